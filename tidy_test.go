@@ -32,6 +32,7 @@ var layers = map[string][]string{
 
 	"internal/text/plaintext":         {},
 	"internal/text/storeerror":        {},
+	"internal/checker/calls":          {"harness", "harness/checker/timeline", "harness/history"},
 	"internal/checker/claim":          {"harness", "harness/checker/story"},
 	"internal/checker/nodestate":      {"harness", "harness/checker/..."},
 	"internal/text/secret":            {},
@@ -155,12 +156,13 @@ var layers = map[string][]string{
 	"harness/checker/register": {
 		"harness", "harness/checker/causality", "harness/checker/finding",
 		"harness/checker/index", "harness/checker/replica", "harness/checker/story",
-		"harness/checker/timeline", "harness/history", "internal/checker/property",
+		"harness/checker/timeline", "harness/history", "internal/checker/calls",
+		"internal/checker/property",
 	},
 	"harness/checker/datatype": {
 		"harness", "harness/checker/finding", "harness/checker/index",
 		"harness/checker/replica", "harness/checker/story", "harness/checker/timeline",
-		"harness/history",
+		"harness/history", "internal/checker/calls",
 	},
 	"harness/checker/availability": {
 		"harness", "harness/checker/finding", "harness/checker/story",
@@ -168,7 +170,7 @@ var layers = map[string][]string{
 	},
 	"harness/checker/event": {
 		"harness", "harness/checker/causality", "harness/checker/index",
-		"harness/checker/timeline", "harness/history",
+		"harness/checker/timeline", "harness/history", "internal/checker/calls",
 	},
 	"harness/checker/checkertest": {"harness", "harness/checker/story", "harness/history"},
 	"harness/checker/child":       {"harness/checker"},
@@ -259,7 +261,8 @@ var layers = map[string][]string{
 	"harness/lab/anomaly":         {"harness"},
 	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
 	"internal/report": {
-		"internal/checker/crash", "internal/report/logs", "internal/search/failure",
+		"internal/checker/calls", "internal/checker/crash", "internal/report/logs",
+		"internal/search/failure",
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
 		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
 	},

@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 
 	"cartwheel/harness"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
@@ -137,13 +137,9 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 	shown, omitted := map[bool]int{}, 0 // by whether the checker names the operation
 	cells := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(cells, "index\tstart\tend\tclient\tnode\toperation\toutcome")
-	for _, p := range history.Pairs(i.History) {
-		inv, done := i.History[p.Invoke], harness.Op{Index: -1, Kind: harness.Info}
-		if p.Completion >= 0 {
-			done = i.History[p.Completion]
-		}
+	for _, c := range calls.Of(i.History) {
 		among := func(ops []int) bool {
-			return slices.Contains(ops, inv.Index) || slices.Contains(ops, done.Index)
+			return slices.Contains(ops, c.Inv.Index) || slices.Contains(ops, c.Done.Index)
 		}
 		switch named := among(an.Ops); {
 		case !among(chosen):
@@ -151,7 +147,7 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 			omitted++
 		default:
 			shown[named]++
-			_, _ = fmt.Fprintln(cells, i.row(inv, done))
+			_, _ = fmt.Fprintln(cells, i.row(*c.Inv, *c.Done))
 		}
 	}
 	if _ = cells.Flush(); len(shown) == 0 { // writing to a builder cannot fail

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // ReturnedElement is an element that a read returns after it was removed.
@@ -79,30 +79,23 @@ func checkContents(ctx context.Context, h []harness.Op, t terms) harness.Finding
 
 // removesOf returns the removes that may have taken effect, by key and element. Removes that clear
 // the whole set are listed under "".
-func removesOf(h []harness.Op) map[string]map[string][]addition {
-	out := map[string]map[string][]addition{}
-	for _, p := range history.Pairs(h) {
-		inv := h[p.Invoke]
-		if inv.F != harness.Remove {
+func removesOf(h []harness.Op) map[string]map[string][]calls.Call {
+	out := map[string]map[string][]calls.Call{}
+	for _, r := range calls.Of(h) {
+		if r.Inv.F != harness.Remove || r.Done.Kind == harness.Fail {
 			continue
 		}
-		done := harness.Op{Kind: harness.Info}
-		if p.Completion >= 0 {
-			done = h[p.Completion]
+		if out[r.Inv.Key] == nil {
+			out[r.Inv.Key] = map[string][]calls.Call{}
 		}
-		if r := newAddition(&h[p.Invoke], done); !r.fail {
-			if out[inv.Key] == nil {
-				out[inv.Key] = map[string][]addition{}
-			}
-			out[inv.Key][inv.Element] = append(out[inv.Key][inv.Element], r)
-		}
+		out[r.Inv.Key][r.Inv.Element] = append(out[r.Inv.Key][r.Inv.Element], r)
 	}
 	return out
 }
 
 // checkRead checks one read against the adds and removes of every element.
 func (c *collection) checkRead(found *finding.Collector, r wholeRead,
-	removes map[string][]addition, t terms,
+	removes map[string][]calls.Call, t terms,
 ) {
 	shown := map[string]int{}
 	for _, e := range r.items {
@@ -110,36 +103,36 @@ func (c *collection) checkRead(found *finding.Collector, r wholeRead,
 	}
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a, removes := c.adds[e], slices.Concat(removes[e], removes[""])
-		began := slices.ContainsFunc(removes, func(m addition) bool {
-			return m.inv.Time <= r.done.Time
-		}) || t.ttl > 0 && a.inv.Time+t.ttl <= r.done.Time
+		began := slices.ContainsFunc(removes, func(m calls.Call) bool {
+			return m.Inv.Time <= r.Done.Time
+		}) || t.ttl > 0 && a.Inv.Time+t.ttl <= r.Done.Time
 		switch {
-		case shown[e] == 0 && a.acked < r.inv.Time && !began:
+		case shown[e] == 0 && a.Acked() < r.Inv.Time && !began:
 			found.Add(LostElement, 0, func() harness.Anomaly {
 				return c.explainElementOf(r, "lacked", a, fmt.Sprintf(
 					"which %s had added, acknowledged at %s, and no client had removed",
-					story.Op(*a.inv), story.Time(a.acked)))
+					story.Op(*a.Inv), story.Time(a.Acked())))
 			})
 		case shown[e] > 1:
 			found.Add(TwiceElement, 0, func() harness.Anomaly {
 				return c.explainElementOf(r, "showed", a, "more often than it was added")
 			})
-		case shown[e] == 1 && t.ttl > 0 && a.acked < r.inv.Time-t.ttl:
+		case shown[e] == 1 && t.ttl > 0 && a.Acked() < r.Inv.Time-t.ttl:
 			found.Add(ReturnedElement, 0, func() harness.Anomaly {
 				return c.explainElementOf(r, "showed", a, fmt.Sprintf(
-					"which %s had added for %v, acknowledged at %s", story.Op(*a.inv), t.ttl,
-					story.Time(a.acked)))
+					"which %s had added for %v, acknowledged at %s", story.Op(*a.Inv), t.ttl,
+					story.Time(a.Acked())))
 			})
 		case shown[e] == 1 && t.fresh:
-			i := slices.IndexFunc(removes, func(m addition) bool {
-				return a.acked < m.inv.Time && m.acked < r.inv.Time
+			i := slices.IndexFunc(removes, func(m calls.Call) bool {
+				return a.Acked() < m.Inv.Time && m.Acked() < r.Inv.Time
 			})
 			if i >= 0 {
 				m := removes[i]
 				found.Add(ReturnedElement, 0, func() harness.Anomaly {
 					return c.explainElementOf(r, "showed", a, fmt.Sprintf(
-						"which %s had removed, acknowledged at %s", story.Op(*m.inv),
-						story.Time(m.acked)), m.inv.Index)
+						"which %s had removed, acknowledged at %s", story.Op(*m.Inv),
+						story.Time(m.Acked())), m.Inv.Index)
 				})
 			}
 		}
@@ -147,14 +140,14 @@ func (c *collection) checkRead(found *finding.Collector, r wholeRead,
 }
 
 // explainElementOf explains why a read was wrong to return, or to omit, an added element.
-func (c *collection) explainElementOf(r wholeRead, did string, a addition, why string,
+func (c *collection) explainElementOf(r wholeRead, did string, a calls.Call, why string,
 	more ...int,
 ) harness.Anomaly {
-	e := a.inv.Element
+	e := a.Inv.Element
 	return harness.Anomaly{
 		Key: c.key, Element: e,
-		Ops: append([]int{a.inv.Index, r.inv.Index, r.done.Index}, more...),
+		Ops: append([]int{a.Inv.Index, r.Inv.Index, r.Done.Index}, more...),
 		Story: []string{fmt.Sprintf("%s of key %s, called at %s, %s %s, %s.",
-			story.Subject(r.inv), c.key, story.Time(r.inv.Time), did, e, why)},
+			story.Subject(*r.Inv), c.key, story.Time(r.Inv.Time), did, e, why)},
 	}
 }

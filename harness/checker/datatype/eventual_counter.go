@@ -37,7 +37,7 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 		}
 		t := keys[key]
 		final := slices.DeleteFunc(t.reads, func(r storeCounterRead) bool {
-			return !finals[r.inv.Index]
+			return !finals[r.Inv.Index]
 		})
 		adds, reads = adds+len(t.increments), reads+len(final)
 		if len(final) == 0 {
@@ -98,18 +98,18 @@ func finalGets(h []harness.Op) map[int]bool {
 func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 	found *finding.Collector,
 ) (unsettled int) {
-	possible := possibleSums(t.increments, final[0].inv.Time)
+	possible := possibleSums(t.increments, final[0].Inv.Time)
 	all, lastRight, lost := newTimedSums(t.increments), time.Duration(-1), false
 	for _, r := range slices.Backward(final) {
-		b := all.bounds(r.inv.Time, r.done.Time)
+		b := all.bounds(r.Inv.Time, r.Done.Time)
 		within := b.low <= r.count && r.count <= b.high
 		kind := ImpossibleCount
 		switch {
 		case within && possible.has(r.count):
-			lastRight = max(lastRight, r.inv.Time)
+			lastRight = max(lastRight, r.Inv.Time)
 			continue
 		case within, r.count < b.least, r.count > b.most:
-		case r.inv.Phase != harness.Final && r.done.Time < lastRight:
+		case r.Inv.Phase != harness.Final && r.Done.Time < lastRight:
 			unsettled++
 			continue
 		case lost: // a counter is reported once
@@ -117,7 +117,7 @@ func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 		default:
 			kind, lost = LostCount, true
 		}
-		found.Add(kind, r.inv.Index, func() harness.Anomaly {
+		found.Add(kind, r.Inv.Index, func() harness.Anomaly {
 			a := t.explain(key, r, b)
 			if within {
 				a.Story = append(a.Story,

@@ -107,31 +107,31 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 	var bounds []bound
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a := c.adds[e]
-		if a.acked == timeline.Forever {
+		if a.Acked() == timeline.Forever {
 			continue
 		}
 		length, ok := place[e]
 		if !ok {
 			length = len(order) + 1 // after all elements that reads returned
 		}
-		bounds = append(bounds, bound{a.acked, length, fmt.Sprintf("%s was acknowledged at %s",
-			story.Op(*a.inv), story.Time(a.acked)), []int{a.inv.Index, a.done}})
+		bounds = append(bounds, bound{a.Acked(), length, fmt.Sprintf("%s was acknowledged at %s",
+			story.Op(*a.Inv), story.Time(a.Acked())), []int{a.Inv.Index, a.Done.Index}})
 	}
 	for _, r := range c.reads {
 		bounds = append(bounds, bound{
-			r.done.Time, len(r.items), fmt.Sprintf("%s had shown %s by %s", story.Op(r.inv),
-				story.Count(len(r.items), "element", "elements"), story.Time(r.done.Time)),
-			[]int{r.inv.Index, r.done.Index},
+			r.Done.Time, len(r.items), fmt.Sprintf("%s had shown %s by %s", story.Op(*r.Inv),
+				story.Count(len(r.items), "element", "elements"), story.Time(r.Done.Time)),
+			[]int{r.Inv.Index, r.Done.Index},
 		})
 	}
 	slices.SortStableFunc(bounds, func(a, b bound) int { return cmp.Compare(a.from, b.from) })
 	reads := slices.Clone(c.reads)
 	slices.SortStableFunc(reads, func(a, b wholeRead) int {
-		return cmp.Compare(a.inv.Time, b.inv.Time)
+		return cmp.Compare(a.Inv.Time, b.Inv.Time)
 	})
 	most, next := bound{}, 0
 	for _, r := range reads {
-		for ; next < len(bounds) && bounds[next].from < r.inv.Time; next++ {
+		for ; next < len(bounds) && bounds[next].from < r.Inv.Time; next++ {
 			if bounds[next].length > most.length {
 				most = bounds[next]
 			}
@@ -140,15 +140,13 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 			why := most
 			found.Add(StaleList, len(r.items), func() harness.Anomaly {
 				return harness.Anomaly{
-					Key: c.key, Ops: append([]int{r.inv.Index, r.done.Index}, why.ops...),
+					Key: c.key, Ops: append([]int{r.Inv.Index, r.Done.Index}, why.ops...),
 					Story: []string{
 						fmt.Sprintf(
 							"%s%s, called at %s, showed %s only.",
-							story.Subject(
-								r.inv,
-							),
+							story.Subject(*r.Inv),
 							story.With(" of key ", c.key),
-							story.Time(r.inv.Time),
+							story.Time(r.Inv.Time),
 							story.Count(len(r.items),
 								"element", "elements"),
 						),
@@ -172,7 +170,7 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 	}
 	order = slices.Clone(order)
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
-		if c.adds[e].acked < timeline.Forever && !seen[e] {
+		if c.adds[e].Acked() < timeline.Forever && !seen[e] {
 			order = append(order, e)
 		}
 	}
@@ -182,24 +180,24 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 		if !ok {
 			continue
 		}
-		if latest >= 0 && a.acked < c.adds[order[latest]].inv.Time {
+		if latest >= 0 && a.Acked() < c.adds[order[latest]].Inv.Time {
 			b, how := c.adds[order[latest]], "after "
 			if i >= shown {
 				how = "nowhere, but "
 			}
 			found.Add(TwoOrders, 0, func() harness.Anomaly {
 				return harness.Anomaly{
-					Key: c.key, Ops: []int{a.inv.Index, a.done, b.inv.Index},
+					Key: c.key, Ops: []int{a.Inv.Index, a.Done.Index, b.Inv.Index},
 					Story: []string{fmt.Sprintf(
 						"Lists%s show %s %s%s; yet %s was acknowledged at %s and %s began only at %s.",
 						story.With(" of key ", c.key),
-						story.Value(a.inv.Element),
+						story.Value(a.Inv.Element),
 						how,
-						story.Value(b.inv.Element),
-						story.Op(*a.inv),
-						story.Time(a.acked),
-						story.Op(*b.inv),
-						story.Time(b.inv.Time),
+						story.Value(b.Inv.Element),
+						story.Op(*a.Inv),
+						story.Time(a.Acked()),
+						story.Op(*b.Inv),
+						story.Time(b.Inv.Time),
 					)},
 				}
 			})
@@ -207,7 +205,7 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 		if i >= shown {
 			continue // unread elements can be in any order among themselves
 		}
-		if latest < 0 || a.inv.Time > c.adds[order[latest]].inv.Time {
+		if latest < 0 || a.Inv.Time > c.adds[order[latest]].Inv.Time {
 			latest = i
 		}
 	}
@@ -243,10 +241,10 @@ func (c *collection) explainOrders(a, b wholeRead, at int) harness.Anomaly {
 		return story.Value(r.items[at])
 	}
 	return harness.Anomaly{
-		Key: c.key, Ops: []int{a.inv.Index, a.done.Index, b.inv.Index, b.done.Index},
+		Key: c.key, Ops: []int{a.Inv.Index, a.Done.Index, b.Inv.Index, b.Done.Index},
 		Story: []string{
 			fmt.Sprintf("%s and %s%s show lists that no one order explains.",
-				story.Subject(a.inv), story.Op(b.inv), story.With(" of key ", c.key)),
+				story.Subject(*a.Inv), story.Op(*b.Inv), story.With(" of key ", c.key)),
 			fmt.Sprintf(
 				"They agree on the first %d elements; then the one shows %s and the other %s.",
 				at,

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // Kinds of anomalies that [Set] and [List] find, in addition to [LostElement].
@@ -48,32 +48,13 @@ func FreshSet() harness.Checker {
 // A collection is a key that holds elements.
 type collection struct {
 	key   string
-	adds  map[string]addition
+	adds  map[string]calls.Call
 	reads []wholeRead // in invocation order
-}
-
-// An addition is the add or the remove of one element.
-type addition struct {
-	inv   *harness.Op
-	acked time.Duration // time of the acknowledgement, or timeline.Forever
-	done  int           // history index of the acknowledgement
-	fail  bool          // it definitely failed
-}
-
-func newAddition(inv *harness.Op, done harness.Op) addition {
-	a := addition{
-		inv: inv, acked: timeline.Forever, done: index.None,
-		fail: done.Kind == harness.Fail,
-	}
-	if done.Kind == harness.OK {
-		a.acked, a.done = done.Time, done.Index
-	}
-	return a
 }
 
 // A wholeRead is one read of all elements.
 type wholeRead struct {
-	inv, done harness.Op
+	calls.Call
 	items     []string // in the order returned
 }
 
@@ -82,23 +63,19 @@ type wholeRead struct {
 // read returns anything but a list of elements.
 func collections(h []harness.Op, add string) (out []*collection, removes int, err error) {
 	keys := map[string]*collection{}
-	for _, p := range history.Pairs(h) {
-		inv := h[p.Invoke]
+	for _, call := range calls.OfClients(h) {
+		inv, done := call.Inv, call.Done
 		adds := inv.F == add || add == harness.Add && inv.F == harness.Put && inv.Action == "add"
-		if inv.Process < 0 || !adds && inv.F != harness.Get {
-			if inv.Process >= 0 && inv.IsWrite() {
+		if !adds && inv.F != harness.Get {
+			if inv.IsWrite() {
 				removes++
 			}
 			continue
 		}
 		c := keys[inv.Key]
 		if c == nil {
-			c = &collection{key: inv.Key, adds: map[string]addition{}}
+			c = &collection{key: inv.Key, adds: map[string]calls.Call{}}
 			keys[inv.Key] = c
-		}
-		done, ended := harness.Op{Kind: harness.Info}, p.Completion >= 0
-		if ended {
-			done = h[p.Completion]
 		}
 		if !adds {
 			if done.Kind == harness.OK {
@@ -109,16 +86,16 @@ func collections(h []harness.Op, add string) (out []*collection, removes int, er
 							done.Index, story.Value(s.Value), `want {"items":["1","2"]}`)
 					}
 				}
-				c.reads = append(c.reads, wholeRead{inv, done, elementsShown(done.Siblings)})
+				c.reads = append(c.reads, wholeRead{call, elementsShown(done.Siblings)})
 			}
 			continue
 		}
 		if other, ok := c.adds[inv.Element]; ok {
 			return nil, 0, fmt.Errorf(
-				"ops %d and %d both add %s to key %q: elements must be unique", other.inv.Index,
+				"ops %d and %d both add %s to key %q: elements must be unique", other.Inv.Index,
 				inv.Index, story.Value(inv.Element), inv.Key)
 		}
-		c.adds[inv.Element] = newAddition(&h[p.Invoke], done)
+		c.adds[inv.Element] = call
 	}
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		out = append(out, keys[key])
@@ -179,7 +156,7 @@ func (c *collection) checkElements(found *finding.Collector) {
 		for _, e := range r.items {
 			a, ok := c.adds[e]
 			switch {
-			case !ok, a.fail:
+			case !ok, a.Done.Kind == harness.Fail:
 				found.Add(PhantomElement, 0, func() harness.Anomaly {
 					return c.explainElement(
 						r,
@@ -187,14 +164,14 @@ func (c *collection) checkElements(found *finding.Collector) {
 						"which was never added, or only by an add that definitely failed",
 					)
 				})
-			case a.inv.Time > r.done.Time:
+			case a.Inv.Time > r.Done.Time:
 				found.Add(FutureElement, 0, func() harness.Anomaly {
 					return c.explainElement(
 						r,
 						e,
-						fmt.Sprintf("which %s began to add only at %s", story.Op(*a.inv),
-							story.Time(a.inv.Time)),
-						a.inv.Index,
+						fmt.Sprintf("which %s began to add only at %s", story.Op(*a.Inv),
+							story.Time(a.Inv.Time)),
+						a.Inv.Index,
 					)
 				})
 			}
@@ -204,9 +181,9 @@ func (c *collection) checkElements(found *finding.Collector) {
 
 func (c *collection) explainElement(r wholeRead, e, why string, more ...int) harness.Anomaly {
 	return harness.Anomaly{
-		Key: c.key, Element: e, Ops: append([]int{r.inv.Index, r.done.Index}, more...),
-		Story: []string{fmt.Sprintf("%s%s showed %s at %s, %s.", story.Subject(r.inv),
-			story.With(" of key ", c.key), story.Value(e), story.Time(r.done.Time), why)},
+		Key: c.key, Element: e, Ops: append([]int{r.Inv.Index, r.Done.Index}, more...),
+		Story: []string{fmt.Sprintf("%s%s showed %s at %s, %s.", story.Subject(*r.Inv),
+			story.With(" of key ", c.key), story.Value(e), story.Time(r.Done.Time), why)},
 	}
 }
 
@@ -225,14 +202,14 @@ func (c *collection) checkOutcomes(
 	}
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a := c.adds[e]
-		if figures["attempted"]++; a.acked < timeline.Forever {
+		if figures["attempted"]++; a.Acked() < timeline.Forever {
 			figures["acknowledged"]++
 		}
-		known := a.acked
+		known := a.Acked()
 		for _, i := range shown[e] {
-			known = min(known, c.reads[i].done.Time)
+			known = min(known, c.reads[i].Done.Time)
 		}
-		if a.fail || known == timeline.Forever {
+		if a.Done.Kind == harness.Fail || known == timeline.Forever {
 			continue // its add may never have taken effect
 		}
 		present, absent, lacking := c.sightings(shown[e], known)
@@ -263,7 +240,7 @@ func (c *collection) checkOutcomes(
 // element was known and omitted it, and absent is the last of those. -1 means no such read. The
 // running time does not depend on the number of reads that omit the element.
 func (c *collection) sightings(shown []int, known time.Duration) (present, absent, lacking int) {
-	first := sort.Search(len(c.reads), func(i int) bool { return c.reads[i].inv.Time > known })
+	first := sort.Search(len(c.reads), func(i int) bool { return c.reads[i].Inv.Time > known })
 	early, _ := slices.BinarySearch(shown, first)
 	present, absent, lacking = -1, -1, len(c.reads)-first-len(shown[early:])
 	if len(shown) > 0 {
@@ -278,45 +255,45 @@ func (c *collection) sightings(shown []int, known time.Duration) (present, absen
 	return present, absent, lacking
 }
 
-func (c *collection) explainStale(r wholeRead, e string, a addition,
+func (c *collection) explainStale(r wholeRead, e string, a calls.Call,
 	known time.Duration,
 ) harness.Anomaly {
 	return harness.Anomaly{
-		Key: c.key, Element: e, Ops: []int{a.inv.Index, r.inv.Index, r.done.Index},
+		Key: c.key, Element: e, Ops: []int{a.Inv.Index, r.Inv.Index, r.Done.Index},
 		Story: []string{
-			fmt.Sprintf("%s%s was acknowledged or shown at %s.", story.Subject(*a.inv),
+			fmt.Sprintf("%s%s was acknowledged or shown at %s.", story.Subject(*a.Inv),
 				story.With(" to key ", c.key), story.Time(known)),
 			fmt.Sprintf("%s, called at %s, lacks it, and later reads show it again.",
-				story.Subject(r.inv), story.Time(r.inv.Time)),
+				story.Subject(*r.Inv), story.Time(r.Inv.Time)),
 		},
 	}
 }
 
-func (c *collection) explainLost(e string, a addition, present, absent, lacking int,
+func (c *collection) explainLost(e string, a calls.Call, present, absent, lacking int,
 ) harness.Anomaly {
-	an := harness.Anomaly{Key: c.key, Element: e, Ops: []int{a.inv.Index}}
-	if a.done != index.None {
-		an.Ops = append(an.Ops, a.done)
+	an := harness.Anomaly{Key: c.key, Element: e, Ops: []int{a.Inv.Index}}
+	if a.Done.Kind == harness.OK {
+		an.Ops = append(an.Ops, a.Done.Index)
 		an.Story = append(an.Story, fmt.Sprintf("%s%s was acknowledged at %s.",
-			story.Subject(*a.inv), story.With(" to key ", c.key), story.Time(a.acked)))
+			story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(a.Acked())))
 	} else {
 		an.Story = append(an.Story, fmt.Sprintf("%s%s had no answer, but it was shown.",
-			story.Subject(*a.inv), story.With(" to key ", c.key)))
+			story.Subject(*a.Inv), story.With(" to key ", c.key)))
 	}
 	if present >= 0 {
 		r := c.reads[present]
-		an.Ops = append(an.Ops, r.inv.Index, r.done.Index)
+		an.Ops = append(an.Ops, r.Inv.Index, r.Done.Index)
 		an.Story = append(an.Story, fmt.Sprintf("%s, called at %s, was the last to show it.",
-			story.Subject(r.inv), story.Time(r.inv.Time)))
+			story.Subject(*r.Inv), story.Time(r.Inv.Time)))
 	}
 	r := c.reads[absent]
-	an.Ops = append(an.Ops, r.inv.Index, r.done.Index)
+	an.Ops = append(an.Ops, r.Inv.Index, r.Done.Index)
 	an.Story = append(
 		an.Story,
 		fmt.Sprintf(
 			"%s, called at %s, lacks it, as do %d reads in all that began after it was known; none later shows it.",
-			story.Subject(r.inv),
-			story.Time(r.inv.Time),
+			story.Subject(*r.Inv),
+			story.Time(r.Inv.Time),
 			lacking,
 		),
 	)

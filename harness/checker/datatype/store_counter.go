@@ -12,8 +12,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // StoreCounter checks a store's native counters. [harness.Add] adds its Element, an integer. A get
@@ -30,7 +29,7 @@ type storeCounter struct {
 }
 
 type storeCounterRead struct {
-	inv, done *harness.Op
+	calls.Call
 	count     int
 }
 
@@ -49,7 +48,7 @@ func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 		adds, reads = adds+len(t.increments), reads+len(t.reads)
 		all := newTimedSums(t.increments)
 		for _, r := range t.reads {
-			b := all.bounds(r.inv.Time, r.done.Time)
+			b := all.bounds(r.Inv.Time, r.Done.Time)
 			switch {
 			case r.count < b.least || r.count > b.most:
 				found.Add(ImpossibleCount, 0, func() harness.Anomaly {
@@ -75,15 +74,8 @@ func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 // storeCounters groups a history by key. It fails if an amount or a count is not an integer.
 func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 	keys := make(map[string]*storeCounter)
-	never := &harness.Op{Kind: harness.Info, Time: timeline.Forever}
-	for _, p := range history.Pairs(h) {
-		inv, done := &h[p.Invoke], never
-		if inv.Process < 0 {
-			continue
-		}
-		if p.Completion >= 0 {
-			done = &h[p.Completion]
-		}
+	for _, c := range calls.OfClients(h) {
+		inv, done := c.Inv, c.Done
 		t := keys[inv.Key]
 		if t == nil {
 			t = new(storeCounter)
@@ -97,18 +89,14 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 					inv.Element)
 			}
 			i := increment{
-				by: by, call: inv.Time, acked: timeline.Forever,
-				failed: done.Kind == harness.Fail,
-			}
-			if done.Kind == harness.OK {
-				i.acked = done.Time
+				by: by, call: inv.Time, acked: c.Acked(), failed: done.Kind == harness.Fail,
 			}
 			t.increments, t.lines = append(t.increments, i), append(t.lines, inv)
 		case inv.F != harness.Get:
 			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index,
 				inv.F)
 		case done.Kind == harness.OK:
-			r := storeCounterRead{inv: inv, done: done}
+			r := storeCounterRead{Call: c}
 			if shown := index.Live(done.Siblings); len(shown) > 0 {
 				n, err := strconv.Atoi(shown[0].Value)
 				if err != nil || len(shown) > 1 {
@@ -127,12 +115,12 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 // the read began or, for an impossible count, the last one attempted before it ended.
 func (t *storeCounter) explain(key string, r storeCounterRead, b bounds) harness.Anomaly {
 	out := harness.Anomaly{Key: key, Element: strconv.Itoa(r.count), Ops: []int{
-		r.inv.Index,
-		r.done.Index,
+		r.Inv.Index,
+		r.Done.Index,
 	}}
 	out.Story = []string{fmt.Sprintf("%s%s, called at %s, showed %d at %s; %s.",
-		story.Subject(*r.inv), story.With(" of counter ", key), story.Time(r.inv.Time), r.count,
-		story.Time(r.done.Time), b)}
+		story.Subject(*r.Inv), story.With(" of counter ", key), story.Time(r.Inv.Time), r.count,
+		story.Time(r.Done.Time), b)}
 	explain := func(last int, what string, at func(increment) time.Duration) {
 		if last != index.None {
 			inv := t.lines[last]
@@ -143,11 +131,11 @@ func (t *storeCounter) explain(key string, r storeCounterRead, b bounds) harness
 	}
 	acked, called := index.None, index.None
 	for i, inc := range t.increments {
-		if inc.acked < r.inv.Time &&
+		if inc.acked < r.Inv.Time &&
 			(acked == index.None || inc.acked >= t.increments[acked].acked) {
 			acked = i
 		}
-		if inc.call <= r.done.Time && !inc.failed {
+		if inc.call <= r.Done.Time && !inc.failed {
 			called = i
 		}
 	}

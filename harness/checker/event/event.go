@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // Hinted is the event that a fallback node stored a write for an unreachable owner (section 4.6 of
@@ -225,8 +225,8 @@ func countCompletions(h []harness.Op, match func(harness.Op) bool) int {
 // countPairs counts the completed client operations that satisfy match.
 func countPairs(h []harness.Op, match func(inv, done harness.Op) bool) int {
 	n := 0
-	for _, p := range history.Pairs(h) {
-		if h[p.Invoke].Process >= 0 && p.Completion >= 0 && match(h[p.Invoke], h[p.Completion]) {
+	for _, c := range calls.OfClients(h) {
+		if c.Completed() && match(*c.Inv, *c.Done) {
 			n++
 		}
 	}

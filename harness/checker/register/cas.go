@@ -3,7 +3,6 @@ package register
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -15,7 +14,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // Register checks that each key is a linearizable register. Values may repeat, and clients may use
@@ -256,56 +255,51 @@ type casOp struct {
 // casOps groups the operations by key, and sorts the keys by name. plain is true if the zone check
 // can decide: all keys have unique values, or some read returned siblings.
 func casOps(h []harness.Op) (sorted []*casKey, plain bool) {
-	keys := make(map[string]*casKey)
-	for _, p := range history.Pairs(h) {
-		inv := &h[p.Invoke]
-		if inv.Process < 0 {
-			continue
-		}
-		o := casOp{SearchStep{
-			Process: inv.Process, F: inv.F, Old: inv.Element, Value: inv.Value,
-			Unknown: true, Call: inv.Time, Return: timeline.Forever,
-		}, inv, index.None}
-		kind, done := harness.Info, harness.Op{}
-		if p.Completion >= 0 {
-			done = h[p.Completion]
-			kind, o.done = done.Kind, done.Index
-		}
-		if kind != harness.Info {
-			o.Unknown, o.Return = false, done.Time
-		}
-		k := keys[inv.Key]
-		if k == nil {
-			k = &casKey{name: inv.Key}
-		}
-		switch {
-		case inv.F == harness.Get && kind == harness.OK:
-			o.Value = ""
-			if shown := index.Live(done.Siblings); len(shown) == 1 {
-				o.Value = shown[0].Value
-			} else if len(shown) > 1 {
+	plain = true
+	for name, own := range calls.ByKey(calls.OfClients(h)) {
+		k := &casKey{name: name}
+		for _, c := range own {
+			if c.Inv.F == harness.Get && c.Done.Kind == harness.OK &&
+				len(index.Live(c.Done.Siblings)) > 1 {
 				return nil, true
 			}
-		case inv.F == harness.Put && kind != harness.Fail:
-		case inv.F == harness.Append && kind != harness.Fail:
-			o.Value = inv.Element
-		case inv.F == harness.CAS && (kind != harness.Fail || done.Error == ""):
-			o.Missed = kind == harness.Fail
-		case inv.F == harness.Delete && kind != harness.Fail:
-			k.lacks = fmt.Sprintf("op %d is a delete, which this model lacks", inv.Index)
-		default:
-			continue // it had no effect, or its result is unknown
+			k.add(c)
 		}
-		keys[inv.Key] = k
-		k.ops = append(k.ops, o)
-	}
-	plain = true
-	for _, name := range slices.Sorted(maps.Keys(keys)) {
-		k := keys[name]
-		k.plain = unique(k.ops)
-		sorted, plain = append(sorted, k), plain && k.plain
+		if len(k.ops) > 0 {
+			k.plain = unique(k.ops)
+			sorted, plain = append(sorted, k), plain && k.plain
+		}
 	}
 	return sorted, plain
+}
+
+// add appends a call to the key's operations, unless it had no effect or its result is unknown.
+func (k *casKey) add(c calls.Call) {
+	inv, kind := c.Inv, c.Done.Kind
+	o := casOp{SearchStep{
+		Process: inv.Process, F: inv.F, Old: inv.Element, Value: inv.Value,
+		Unknown: true, Call: inv.Time, Return: timeline.Forever,
+	}, inv, c.Done.Index}
+	if kind != harness.Info {
+		o.Unknown, o.Return = false, c.Done.Time
+	}
+	switch {
+	case inv.F == harness.Get && kind == harness.OK:
+		o.Value = ""
+		if shown := index.Live(c.Done.Siblings); len(shown) > 0 {
+			o.Value = shown[0].Value
+		}
+	case inv.F == harness.Put && kind != harness.Fail:
+	case inv.F == harness.Append && kind != harness.Fail:
+		o.Value = inv.Element
+	case inv.F == harness.CAS && (kind != harness.Fail || c.Done.Error == ""):
+		o.Missed = kind == harness.Fail
+	case inv.F == harness.Delete && kind != harness.Fail:
+		k.lacks = fmt.Sprintf("op %d is a delete, which this model lacks", inv.Index)
+	default:
+		return
+	}
+	k.ops = append(k.ops, o)
 }
 
 func stepsOf(ops []casOp) []SearchStep {

@@ -3,7 +3,6 @@ package register
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -11,7 +10,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // A register is a key with a single value, which is initially empty.
@@ -33,36 +32,28 @@ type registerOp struct {
 	line      *harness.Op   // its invocation
 }
 
-// registers converts a history to one register per key, sorted by key. It omits writes that
-// definitely failed and reads that did not succeed.
-func registers(ctx context.Context, h []harness.Op) ([]*register, error) {
-	keys := make(map[string]*register)
-	written := make(map[string]map[string]int)
-	pairs, sizes := history.Pairs(h), make(map[string]int)
-	for _, p := range pairs {
-		sizes[h[p.Invoke].Key]++
-	}
-	never := &harness.Op{Kind: harness.Info, Time: timeline.Forever, Index: index.None}
-	for i, p := range pairs {
-		if i%1024 == 0 && ctx.Err() != nil {
+// registers converts a history to one register per key, sorted by key.
+func registers(ctx context.Context, h []harness.Op) (all []*register, err error) {
+	supported := slices.DeleteFunc(calls.OfClients(h), func(c calls.Call) bool {
+		return c.Inv.F != harness.Get && !c.Inv.IsWrite()
+	})
+	for key, own := range calls.ByKey(supported) {
+		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		inv := &h[p.Invoke]
-		if inv.Process < 0 || inv.F != harness.Get && !inv.IsWrite() {
-			continue
-		}
-		r := keys[inv.Key]
-		if r == nil {
-			r = &register{key: inv.Key, ops: make([]registerOp, 0, sizes[inv.Key])}
-			keys[inv.Key] = r
-			written[inv.Key] = make(map[string]int)
-		}
-		done := never
-		if p.Completion >= 0 {
-			done = &h[p.Completion]
-		}
+		all = append(all, newRegister(key, own))
+	}
+	return all, nil
+}
+
+// newRegister omits writes that definitely failed and reads that did not succeed.
+func newRegister(key string, own []calls.Call) *register {
+	r := &register{key: key, ops: make([]registerOp, 0, len(own))}
+	written := make(map[string]int) // by value: the index of its write
+	for _, c := range own {
+		inv, done := c.Inv, c.Done
 		o := registerOp{
-			process: inv.Process, call: inv.Time, ret: done.Time, inv: inv.Index,
+			process: inv.Process, call: inv.Time, ret: c.Acked(), inv: inv.Index,
 			done: done.Index, line: inv,
 		}
 		switch {
@@ -72,18 +63,15 @@ func registers(ctx context.Context, h []harness.Op) ([]*register, error) {
 			r.doubt = fmt.Sprintf("op %d is a delete, whose value is not unique", inv.Index)
 			continue
 		case inv.F == harness.Put:
-			if other, ok := written[inv.Key][inv.Value]; ok {
+			if other, ok := written[inv.Value]; ok {
 				r.doubt = fmt.Sprintf("ops %d and %d both wrote %s", other, inv.Index,
 					story.Value(inv.Value))
 			} else if inv.Value == "" {
 				r.doubt = fmt.Sprintf(
 					"op %d wrote the empty value, which means that nothing was written", inv.Index)
 			}
-			written[inv.Key][inv.Value] = inv.Index
+			written[inv.Value] = inv.Index
 			o.write, o.value = true, inv.Value
-			if done.Kind == harness.Info {
-				o.ret = timeline.Forever
-			}
 		default:
 			shown := index.Live(done.Siblings)
 			if len(shown) > 1 {
@@ -96,11 +84,7 @@ func registers(ctx context.Context, h []harness.Op) ([]*register, error) {
 		}
 		r.ops = append(r.ops, o)
 	}
-	out := make([]*register, 0, len(keys))
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		out = append(out, keys[key])
-	}
-	return out, nil
+	return r
 }
 
 func siblingsIn(inv, done harness.Op) harness.Anomaly {

@@ -3,7 +3,6 @@ package property
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,7 +11,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/text/storeerror"
 )
@@ -56,22 +55,16 @@ func Sampled(h []harness.Op) bool {
 func samplesOf(terms harness.Terms, h []harness.Op) *samples {
 	s := &samples{terms: terms, nodes: timeline.NodesOf(h)}
 	s.noteFaults(h)
-	byKey := make(map[string][]*operation)
-	for i := range h {
-		if h[i].IsSample() {
-			byKey[h[i].Key] = nil
-		}
-	}
-	for _, p := range history.Pairs(h) {
-		inv := &h[p.Invoke]
-		if _, sampled := byKey[inv.Key]; !sampled {
+	for name, own := range calls.ByKey(calls.Of(h)) {
+		if !slices.ContainsFunc(own, func(c calls.Call) bool { return c.Inv.IsSample() }) {
 			continue
 		}
-		byKey[inv.Key] = append(byKey[inv.Key], new(operationOf(h, p)))
-	}
-	for _, name := range slices.Sorted(maps.Keys(byKey)) {
-		if t, known := typeOfKey(byKey[name]); known {
-			s.addKey(name, t, byKey[name])
+		var ops []*operation
+		for _, c := range own {
+			ops = append(ops, new(operationOf(c)))
+		}
+		if t, known := typeOfKey(ops); known {
+			s.addKey(name, t, ops)
 		}
 	}
 	for _, k := range s.keys {

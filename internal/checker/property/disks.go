@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -71,8 +71,8 @@ func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding 
 	h = slices.Clone(h)
 	reads := claim.Count{Name: string(NoStaleReads), One: "read", Many: "reads"}
 	writes, skipped := make(map[string][]operation), 0
-	for _, p := range history.Pairs(h) {
-		o := operationOf(h, p)
+	for _, call := range calls.Of(h) {
+		o := operationOf(call)
 		earlier := writes[o.inv.Key]
 		switch {
 		case o.inv.Changes():

@@ -16,8 +16,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // A Type is the data type of all keys of a history.
@@ -48,15 +47,11 @@ type operation struct {
 	proof *operation // indeterminate write: the first read that showed it, see [lifetimes.observe]
 }
 
-// operationOf joins a call and its completion. One without a completion is indeterminate.
-func operationOf(h []harness.Op, p history.Pair) operation {
-	inv := &h[p.Invoke]
-	o := operation{inv: inv, done: inv, outcome: harness.Info, end: timeline.Forever}
-	if p.Completion >= 0 {
-		o.done, o.outcome = &h[p.Completion], h[p.Completion].Kind
-	}
-	if o.outcome == harness.OK {
-		o.end = o.done.Time
+// operationOf returns a call as an operation, which still has to be decoded.
+func operationOf(c calls.Call) operation {
+	o := operation{inv: c.Inv, done: c.Inv, outcome: c.Done.Kind, end: c.Acked()}
+	if c.Completed() {
+		o.done = c.Done
 	}
 	return o
 }
@@ -101,11 +96,11 @@ func (k *key) reads() iter.Seq[*operation] {
 // element may be in a list twice: a read does not say which of its appends it shows.
 func keysOf(t Type, h []harness.Op) ([]*key, error) {
 	keys := make(map[string]*key)
-	pairs := history.Pairs(h)
-	ops := make([]operation, len(pairs))
-	for i, p := range pairs {
+	all := calls.Of(h)
+	ops := make([]operation, len(all))
+	for i, c := range all {
 		o := &ops[i]
-		*o = operationOf(h, p)
+		*o = operationOf(c)
 		if o.inv.Page != nil || o.inv.Process < 0 && o.inv.F != harness.ReplicaRead &&
 			(o.inv.F != harness.GetLocal || o.inv.Action != "") {
 			continue

@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 )
 
@@ -52,11 +52,11 @@ func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 	open, prefixes := make(map[int]*listing), make(map[string]bool)
 	nodes := make(map[harness.NodeID]bool)
 	final = make(map[listed]*listing)
-	for _, p := range history.Pairs(h) {
-		if p.Completion < 0 || h[p.Completion].Kind != harness.OK {
+	for _, c := range calls.Of(h) {
+		inv, done := c.Inv, c.Done
+		if done.Kind != harness.OK {
 			continue
 		}
-		inv, done := &h[p.Invoke], &h[p.Completion]
 		if inv.F == harness.ReplicaRead {
 			nodes[inv.Node] = true
 		}

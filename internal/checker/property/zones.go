@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // NoZones is why a claim about zones is not checked in a run without them.
@@ -53,14 +53,13 @@ func InEachZone(zones harness.Zones, recency harness.Checker) harness.Checker {
 // seenFrom returns a history in which only the operations of one zone have succeeded.
 func seenFrom(zone string, zones harness.Zones, h []harness.Op) []harness.Op {
 	h = slices.Clone(h)
-	for _, p := range history.Pairs(h) {
-		o := operationOf(h, p)
+	for _, c := range calls.Of(h) {
 		switch {
-		case o.outcome != harness.OK || o.inv.Fault != nil || zones.Of(o.inv.Node) == zone:
-		case o.inv.Changes():
-			o.done.Kind = harness.Info
+		case c.Done.Kind != harness.OK || c.Inv.Fault != nil || zones.Of(c.Inv.Node) == zone:
+		case c.Inv.Changes():
+			c.Done.Kind = harness.Info
 		default:
-			o.done.Kind = harness.Fail
+			c.Done.Kind = harness.Fail
 		}
 	}
 	return h

@@ -1,0 +1,62 @@
+package calls
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history"
+)
+
+// A Call is an invocation with its completion. If it never completed, Done is an indeterminate line
+// that was given up at [timeline.Forever]. That line has the index -1, and must not be changed.
+type Call struct{ Inv, Done *harness.Op }
+
+var never = &harness.Op{Index: -1, Kind: harness.Info, Time: timeline.Forever, GivenUp: true}
+
+// Of returns the calls of a history, in the order of their invocations.
+func Of(h []harness.Op) []Call {
+	pairs := history.Pairs(h)
+	all := make([]Call, len(pairs))
+	for i, p := range pairs {
+		all[i] = Call{&h[p.Invoke], never}
+		if p.Completion >= 0 {
+			all[i].Done = &h[p.Completion]
+		}
+	}
+	return all
+}
+
+// OfClients is [Of] without the calls of the nemesis and of the runner.
+func OfClients(h []harness.Op) []Call {
+	return slices.DeleteFunc(Of(h), func(c Call) bool { return c.Inv.Process < 0 })
+}
+
+// ByKey groups calls by key. The keys are sorted, and the calls of each keep their order.
+func ByKey(all []Call) iter.Seq2[string, []Call] {
+	groups := make(map[string][]Call)
+	for _, c := range all {
+		groups[c.Inv.Key] = append(groups[c.Inv.Key], c)
+	}
+	return func(yield func(string, []Call) bool) {
+		for _, key := range slices.Sorted(maps.Keys(groups)) {
+			if !yield(key, groups[key]) {
+				return
+			}
+		}
+	}
+}
+
+// Completed reports whether the history has the call's completion.
+func (c Call) Completed() bool { return c.Done != never }
+
+// Acked returns when the call succeeded, or [timeline.Forever] if it did not.
+func (c Call) Acked() time.Duration {
+	if c.Done.Kind != harness.OK {
+		return timeline.Forever
+	}
+	return c.Done.Time
+}
