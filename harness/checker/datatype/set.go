@@ -55,7 +55,7 @@ type collection struct {
 // A wholeRead is one read of all elements.
 type wholeRead struct {
 	calls.Call
-	items     []string // in the order returned
+	items []string // in the order returned
 }
 
 // collections groups a history by key, and counts the writes that are not adds. It fails if an

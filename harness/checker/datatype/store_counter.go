@@ -30,7 +30,7 @@ type storeCounter struct {
 
 type storeCounterRead struct {
 	calls.Call
-	count     int
+	count int
 }
 
 func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {

@@ -60,9 +60,8 @@ type State struct {
 	Report
 	Line int // the index of the report in the history, or 0 if there is none
 
-	DamagedBy string        // the first fault that has damaged its files for good, if any
-	DamagedAt time.Duration // when that fault began
-	Refuses   bool          // it is damaged, and does not serve
+	DamagedBy string // the first fault that has damaged its files for good, if any
+	Refuses   bool   // it is damaged, and does not serve
 }
 
 // States has the nodes about which there is something to say. All others must serve.
@@ -74,7 +73,7 @@ func Of(h []harness.Op) States {
 	for _, w := range timeline.Windows(h) {
 		for _, n := range w.Fault.Nodes {
 			if w.Fault.LeavesDamage() && !all.MayBeDown(n) {
-				all[n] = State{DamagedBy: w.Fault.ID, DamagedAt: w.Begun}
+				all[n] = State{DamagedBy: w.Fault.ID}
 			}
 		}
 	}

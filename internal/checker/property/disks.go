@@ -7,42 +7,19 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/claim"
 )
 
-// diskLosses are the periods in which faults destroyed, damaged or rolled back a disk.
+// diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk.
 // Its node then counts towards read quorums without the writes that it has acknowledged, so quorums
 // no longer overlap until a repair, whose time is unknown.
-type diskLosses []span
-
-// diskLossesOf includes faults that failed, since they may have done the damage.
-func diskLossesOf(h []harness.Op) (losses diskLosses) {
-	for _, w := range timeline.Attempts(h) {
-		switch {
-		case w.Fault.DiskLoss() == harness.NoDiskLoss:
-		case w.HealFailed:
-			losses = append(losses, span{w.Begun, timeline.Forever})
-		default:
-			losses = append(losses, span{w.Begun, w.Healed})
-		}
-	}
-	return losses
-}
-
-// between reports whether a disk may have been lost between a write's call and a read's answer.
-func (d diskLosses) between(written, read time.Duration) bool {
-	for _, s := range d {
-		if written <= s.to && s.from <= read {
-			return true
-		}
-	}
-	return false
+func diskLossesOf(h []harness.Op) periods {
+	return periodsOf(h, func(f harness.Fault) bool { return f.DiskLoss() != harness.NoDiskLoss })
 }
 
 // onIntactDisks returns those of the writes that no lost disk can have held by a time.
-func (a *acknowledged) onIntactDisks(losses diskLosses, by time.Duration) *acknowledged {
+func (a *acknowledged) onIntactDisks(losses periods, by time.Duration) *acknowledged {
 	if len(losses) == 0 {
 		return a
 	}

@@ -51,7 +51,7 @@ func (l liveness) endingOf(h []harness.Op, requests []request, faults []fault) *
 	}
 	e.spare = l.claim.Tolerates(l.nodes, len(e.nodes.Refusing()))
 	for _, f := range faults {
-		e.healed = max(e.healed, f.to)
+		e.healed = max(e.healed, f.Healed)
 	}
 	for _, r := range requests {
 		e.served[r.node] = e.served[r.node] || r.served && r.from >= e.healed

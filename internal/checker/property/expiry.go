@@ -111,7 +111,7 @@ type expiryCheck struct {
 	model      harness.Promise
 	found      *finding.Collector
 	faults     []timeline.Window
-	losses     diskLosses
+	losses     periods
 	converging bool // the run stopped waiting too early
 
 	early, late         claim.Count // of the values with a TTL that were shown

@@ -54,7 +54,7 @@ func (e *ending) hangs() (all []hang) {
 func (e *ending) wasPrimary(g hang) bool {
 	early := g.since
 	if len(e.faults) > 0 {
-		early = min(early, e.faults[0].from)
+		early = min(early, e.faults[0].Begun)
 	}
 	writers := make(map[harness.NodeID]bool)
 	takenOver := false
@@ -73,7 +73,7 @@ func (e *ending) doubtOf(g hang) string {
 		return r.node == g.node && r.served
 	})
 	skewed := slices.ContainsFunc(e.faults, func(f fault) bool {
-		return f.skews && f.from <= g.since
+		return f.Fault.Does(harness.SkewsClocks) && f.Begun <= g.since
 	})
 	othersDown := slices.ContainsFunc(e.failing(), func(n harness.NodeID) bool {
 		return e.nodes[n].TimesOut == ""
@@ -101,8 +101,8 @@ func (e *ending) doubtOf(g hang) string {
 func (e *ending) faultsAround(at time.Duration) []string {
 	ids := []string{}
 	for _, f := range e.faults {
-		if f.from <= at && at-e.recovery <= f.to {
-			ids = append(ids, f.id)
+		if f.Begun <= at && at-e.recovery <= f.Healed {
+			ids = append(ids, f.Fault.ID)
 		}
 	}
 	return ids

@@ -24,24 +24,19 @@ func ShortestTTL(granularity time.Duration) time.Duration {
 type lifetimes struct {
 	granularity time.Duration
 	skews       []timeline.Window
-	scripts     []span // they may set any clock to any time, but must restore it
+	scripts     periods // they may set any clock to any time, but must restore it
 }
 
 // lifetimesOf includes faults that failed, since they may have moved a clock.
 func lifetimesOf(granularity time.Duration, h []harness.Op) lifetimes {
-	t := lifetimes{granularity: cmp.Or(granularity, time.Second)}
-	for _, v := range timeline.Attempts(h) {
-		switch {
-		case v.Fault.Skew != nil:
-			t.skews = append(t.skews, v)
-		case !v.Fault.Does(harness.RunsUserCode):
-		case v.HealFailed:
-			t.scripts = append(t.scripts, span{v.Begun, timeline.Forever})
-		default:
-			t.scripts = append(t.scripts, span{v.Begun, v.Healed})
-		}
+	isScript := func(f harness.Fault) bool { return f.Skew == nil && f.Does(harness.RunsUserCode) }
+	return lifetimes{
+		granularity: cmp.Or(granularity, time.Second),
+		skews: slices.DeleteFunc(timeline.Attempts(h), func(w timeline.Window) bool {
+			return w.Fault.Skew == nil
+		}),
+		scripts: periodsOf(h, isScript),
 	}
-	return t
 }
 
 // withRightClocks returns the lifetimes that values would have without faults.
@@ -63,22 +58,19 @@ func (t lifetimes) margin(w *operation, at time.Duration) time.Duration {
 	return margin
 }
 
-func (t lifetimes) scripted(from, to time.Duration) bool {
-	return slices.ContainsFunc(t.scripts, func(s span) bool { return s.from <= to && from <= s.to })
-}
-
 // mayHaveExpired reports whether a value may be gone by a time. A clock that a script sets forward
 // removes values for good.
 func (t lifetimes) mayHaveExpired(w *operation, by time.Duration) bool {
 	return w.inv.TTL > 0 &&
-		(w.inv.Time+w.inv.TTL-t.margin(w, by) <= by || t.scripted(w.inv.Time, by))
+		(w.inv.Time+w.inv.TTL-t.margin(w, by) <= by || t.scripts.between(w.inv.Time, by))
 }
 
 // hasExpired reports whether a value must be gone throughout a read. A script prolongs only the
 // values that are written or read under it.
 func (t lifetimes) hasExpired(w *operation, read span) bool {
 	return w.inv.TTL > 0 && w.effectiveBy() < read.from-w.inv.TTL-t.margin(w, read.to) &&
-		!t.scripted(w.inv.Time, w.effectiveBy()) && !t.scripted(read.from-t.granularity, read.to)
+		!t.scripts.between(w.inv.Time, w.effectiveBy()) &&
+		!t.scripts.between(read.from-t.granularity, read.to)
 }
 
 // emptiedBy returns the write that ended last among those that may have left their key without a

@@ -83,7 +83,7 @@ type listingCheck struct {
 	all        []*listing
 	final      map[listed]*listing
 	faults     []timeline.Window
-	losses     diskLosses
+	losses     periods
 	converging bool // the run stopped waiting too early
 
 	found       *finding.Collector

@@ -95,15 +95,15 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 		for _, d := range down {
 			longest = max(longest, d.to-d.from)
 			for _, f := range faults {
-				if d.from <= f.from-downMin && d.to >= min(f.held, end) {
-					wasted[f.id] = d
+				if d.from <= f.Begun-downMin && d.to >= min(f.HeldTill, end) {
+					wasted[f.Fault.ID] = d
 				}
 			}
 		}
 	}
 	doubts = append(doubts, wastedFaults(faults, wasted)...)
 	e := l.endingOf(h, requests, faults)
-	e.downBefore = len(faults) > 0 && wasted[faults[0].id] != span{}
+	e.downBefore = len(faults) > 0 && wasted[faults[0].Fault.ID] != span{}
 	summary := e.check()
 	f := e.found.Finding(fmt.Sprintf("that the store made progress; its longest outage took %s",
 		seconds(longest)), append(doubts, e.doubts...),
@@ -162,13 +162,13 @@ func wastedFaults(faults []fault, wasted map[string]span) []string {
 	var first span
 	var activeUntil time.Duration
 	for _, f := range faults {
-		d, ok := wasted[f.id]
-		if ok && (activeUntil <= f.from || len(wasted) > len(faults)/2) {
-			if ids = append(ids, f.id); len(ids) == 1 {
+		d, ok := wasted[f.Fault.ID]
+		if ok && (activeUntil <= f.Begun || len(wasted) > len(faults)/2) {
+			if ids = append(ids, f.Fault.ID); len(ids) == 1 {
 				first = d
 			}
 		}
-		activeUntil = max(activeUntil, f.to)
+		activeUntil = max(activeUntil, f.Healed)
 	}
 	if len(ids) == 0 {
 		return nil

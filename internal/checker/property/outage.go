@@ -80,69 +80,14 @@ func outages(requests []request, writes bool) (all []span) {
 	return all
 }
 
-// A fault is the span from the start of an injection to the end of its healing.
-type fault struct {
-	span
-	id     string
-	undone bool          // it was verifiably healed
-	skews  bool          // it made clocks wrong
-	held   time.Duration // the time at which healing began
-}
-
-// faultsOf returns the faults that were injected, in order.
-func faultsOf(h []harness.Op) (all []fault) {
-	healed := make(map[string]harness.Op)
-	for _, op := range h {
-		if op.Fault != nil && op.Action == timeline.Heal && op.Evidence != nil {
-			healed[op.Fault.ID] = op
-		}
-	}
-	for _, w := range timeline.Windows(h) {
-		f := fault{span: span{w.Begun, w.To}, id: w.Fault.ID, held: w.HeldTill}
-		f.skews = w.Fault.Does(harness.SkewsClocks)
-		if op, ok := healed[f.id]; ok {
-			f.to, f.undone = op.Time, undone(*op.Evidence)
-		}
-		all = append(all, f)
-	}
-	slices.SortStableFunc(all, func(a, b fault) int { return int(a.from - b.from) })
-	return all
-}
-
-// undone reports whether a fault was verifiably healed, or had nothing to affect.
-func undone(e harness.Evidence) bool { return e.Proven() || e.Missed && len(e.Problems) == 1 }
-
-// allUndone reports whether all faults are gone, also those whose injection has failed.
-func allUndone(h []harness.Op) bool {
-	return !slices.ContainsFunc(lastEvidence(h), func(op harness.Op) bool {
-		return !undone(*op.Evidence)
-	})
-}
-
-// lastEvidence returns the last line with evidence of each fault, in the order of their first ones.
-func lastEvidence(h []harness.Op) (lines []harness.Op) {
-	at := make(map[string]int)
-	for _, op := range h {
-		if op.Fault == nil || op.Evidence == nil {
-			continue
-		}
-		if _, known := at[op.Fault.ID]; !known {
-			at[op.Fault.ID] = len(lines)
-			lines = append(lines, op)
-		}
-		lines[at[op.Fault.ID]] = op
-	}
-	return lines
-}
-
 // faultFree returns the periods of the load outside of all faults and their recovery times.
 func faultFree(faults []fault, recovery, end time.Duration) (free []span) {
 	var from time.Duration
 	for _, f := range faults {
-		if to := min(f.from, end); to > from {
+		if to := min(f.Begun, end); to > from {
 			free = append(free, span{from, to})
 		}
-		from = max(from, min(f.to, end)+recovery)
+		from = max(from, min(f.Healed, end)+recovery)
 	}
 	if end > from {
 		free = append(free, span{from, end})
