@@ -145,7 +145,8 @@ var layers = map[string][]string{
 		"harness/checker/story",
 	},
 	"internal/checker/uptime": {
-		"harness", "harness/checker/...", "harness/history", "internal/checker/claim",
+		"harness", "harness/checker/...", "harness/history", "internal/checker/calls",
+		"internal/checker/claim",
 	},
 	"internal/checker/cause": {"harness", "harness/checker/story", "harness/checker/timeline"},
 	"harness/checker/replica": {
@@ -166,7 +167,7 @@ var layers = map[string][]string{
 	},
 	"harness/checker/availability": {
 		"harness", "harness/checker/finding", "harness/checker/story",
-		"harness/checker/timeline", "harness/history",
+		"harness/checker/timeline", "harness/history", "internal/checker/calls",
 	},
 	"harness/checker/event": {
 		"harness", "harness/checker/causality", "harness/checker/index",

@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
 // Kinds of anomalies that [Availability] finds.
@@ -104,13 +104,11 @@ func (c checker) checkRequests(ctx context.Context, h []harness.Op,
 	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted,
 		Detour)
 	j := newModel(*c.plan, h)
-	for i, p := range history.Pairs(h) {
+	for i, r := range calls.OfClients(h) {
 		if i%1024 == 0 && ctx.Err() != nil {
 			break
 		}
-		if r := newRequest(h, p); r.inv.Process >= 0 {
-			j.check(r, found)
-		}
+		j.check(r, found)
 	}
 	j.findOutOfService(found)
 	figures["owed"], figures["unserved"] = float64(j.owed), float64(j.unserved)
@@ -125,15 +123,19 @@ func (c checker) checkRequests(ctx context.Context, h []harness.Op,
 // outcomes counts completions.
 type outcomes struct{ ok, fail, info int }
 
-func (o *outcomes) add(kind harness.Kind) {
-	switch kind {
+// outcomeOf counts one request.
+func outcomeOf(r calls.Call) outcomes {
+	switch r.Done.Kind {
 	case harness.OK:
-		o.ok++
+		return outcomes{ok: 1}
 	case harness.Fail:
-		o.fail++
-	default:
-		o.info++
+		return outcomes{fail: 1}
 	}
+	return outcomes{info: 1}
+}
+
+func (o outcomes) plus(p outcomes) outcomes {
+	return outcomes{o.ok + p.ok, o.fail + p.fail, o.info + p.info}
 }
 
 func (o outcomes) total() int { return o.ok + o.fail + o.info }
@@ -163,34 +165,27 @@ func countOutcomes(
 	var outside, inside outcomes
 	by, smaller, larger := make([]outcomes, len(faults)), make([]outcomes, len(faults)),
 		make([]outcomes, len(faults))
-	for i, p := range history.Pairs(h) {
+	for i, r := range calls.OfClients(h) {
 		if i%1024 == 0 && ctx.Err() != nil {
 			break
 		}
-		inv := h[p.Invoke]
-		if inv.Process < 0 {
-			continue
-		}
-		kind, end, hit := harness.Info, timeline.Forever, false
-		if p.Completion >= 0 {
-			kind, end = h[p.Completion].Kind, h[p.Completion].Time
-		}
+		one, hit := outcomeOf(r), false
 		for i, w := range faults {
-			if !w.Overlaps(inv.Time, end) {
+			if !w.Overlaps(r.Inv.Time, r.Done.Time) {
 				continue
 			}
 			hit = true
-			by[i].add(kind)
-			if sides[i] != nil && slices.Contains(sides[i], inv.Node) {
-				smaller[i].add(kind)
+			by[i] = by[i].plus(one)
+			if sides[i] != nil && slices.Contains(sides[i], r.Inv.Node) {
+				smaller[i] = smaller[i].plus(one)
 			} else if sides[i] != nil {
-				larger[i].add(kind)
+				larger[i] = larger[i].plus(one)
 			}
 		}
 		if hit {
-			inside.add(kind)
+			inside = inside.plus(one)
 		} else {
-			outside.add(kind)
+			outside = outside.plus(one)
 		}
 	}
 	figures = make(map[string]float64)
@@ -206,8 +201,7 @@ func countOutcomes(
 		by[i].into(figures, w.Fault.ID)
 		smaller[i].into(figures, w.Fault.ID+"/minority")
 		larger[i].into(figures, w.Fault.ID+"/majority")
-		small.ok, small.fail, small.info = small.ok+smaller[i].ok, small.fail+smaller[i].fail,
-			small.info+smaller[i].info
+		small = small.plus(smaller[i])
 	}
 	if small.total() > 0 {
 		summary += fmt.Sprintf(", on the smaller side of a split %d of %d", small.ok, small.total())

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/calls"
 )
 
 const (
@@ -24,17 +25,17 @@ const (
 // detour describes how a successful request was slower, or used more fallback nodes, than the
 // active faults justify. It returns "" for a normal request. Fallback nodes and timeouts mask many
 // bugs from all other checkers.
-func (m *model) detour(r request, at *timeline.Reach) string {
-	if !harness.Simulated(m.plan.World) || r.done.Kind != harness.OK || r.done.Meta == nil ||
+func (m *model) detour(r calls.Call, at *timeline.Reach) string {
+	if !harness.Simulated(m.plan.World) || r.Done.Kind != harness.OK || r.Done.Meta == nil ||
 		!m.blameless(r) ||
-		!r.inv.IsWrite() && len(r.inv.Context) > 0 { // a session read may wait for all nodes
+		!r.Inv.IsWrite() && len(r.Inv.Context) > 0 { // a session read may wait for all nodes
 		return ""
 	}
-	took := r.done.Time - r.inv.Time
-	if !m.timeline.FaultFree(r.inv.Time-calmAfter, r.done.Time) {
-		if took > faultTakes && !at.Uncertain && !m.plan.Store.Routed && !r.done.Meta.Forwarded &&
-			m.optionsOf(r.inv).Read.Repair != "blocking" && m.mustServe(r.inv, at) &&
-			m.timeline.Unchanged(r.inv.Time, r.done.Time, 0) {
+	took := r.Latency()
+	if !m.timeline.FaultFree(r.Inv.Time-calmAfter, r.Done.Time) {
+		if took > faultTakes && !at.Uncertain && !m.plan.Store.Routed && !r.Done.Meta.Forwarded &&
+			m.optionsOf(*r.Inv).Read.Repair != "blocking" && m.mustServe(*r.Inv, at) &&
+			m.timeline.Unchanged(r.Inv.Time, r.Done.Time, 0) {
 			return fmt.Sprintf("took %v, although enough nodes were in reach",
 				took.Round(time.Millisecond))
 		}
@@ -43,7 +44,7 @@ func (m *model) detour(r request, at *timeline.Reach) string {
 	if took > calmTakes {
 		return fmt.Sprintf("took %v without any fault", took.Round(time.Millisecond))
 	}
-	if slices.ContainsFunc(r.done.Meta.Replies, func(a harness.Reply) bool {
+	if slices.ContainsFunc(r.Done.Meta.Replies, func(a harness.Reply) bool {
 		return a.For != "" || slices.Contains([]string{"failed", "timeout", "skipped"}, a.State)
 	}) {
 		return "bypassed an owner without any fault"
@@ -51,12 +52,10 @@ func (m *model) detour(r request, at *timeline.Reach) string {
 	return ""
 }
 
-func (m *model) explainDetour(r request, how string) harness.Anomaly {
-	out := m.anomaly(r)
-	out.Story = []string{
-		fmt.Sprintf("%s of key %s, called at %s, %s.", story.Subject(r.inv), r.inv.Key,
-			story.Time(r.inv.Time), how),
-		"The store reported: " + story.Replies(r.done.Meta) + ".",
-	}
-	return out
+func explainDetour(r calls.Call, how string) harness.Anomaly {
+	return anomalyOf(r,
+		fmt.Sprintf("%s of key %s, called at %s, %s.", story.Subject(*r.Inv), r.Inv.Key,
+			story.Time(r.Inv.Time), how),
+		"The store reported: "+story.Replies(r.Done.Meta)+".",
+	)
 }

@@ -12,25 +12,8 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
-
-// A request is one operation of a client.
-type request struct {
-	// If the request never completed, done is a synthetic indeterminate completion.
-	inv, done harness.Op
-}
-
-func newRequest(h []harness.Op, p history.Pair) request {
-	r := request{inv: h[p.Invoke], done: harness.Op{
-		Kind: harness.Info, Time: timeline.Forever,
-		GivenUp: true,
-	}}
-	if p.Completion >= 0 {
-		r.done = h[p.Completion]
-	}
-	return r
-}
 
 // A model decides which requests of a run the store must serve.
 type model struct {
@@ -41,8 +24,8 @@ type model struct {
 	issued map[string]issuedContext
 	// For each disk fault, the time of the first failed write, which may have revealed the fault.
 	firstFailures map[string]time.Duration
-	whileHealthy  map[harness.NodeID]*healthyOutcomes
-	opened        map[int]time.Duration // by process: when its first request began
+	whileHealthy  map[harness.NodeID]outcomes // of the requests while no fault was active
+	opened        map[int]time.Duration       // by process: when its first request began
 
 	seen, owed, unserved int
 }
@@ -55,9 +38,6 @@ type issuedContext struct {
 	till time.Duration // when the response arrived
 }
 
-// healthyOutcomes counts the outcomes of the requests to a node while no fault was active.
-type healthyOutcomes struct{ outcomes }
-
 func newModel(p harness.Plan, h []harness.Op) *model {
 	nodes := p.Nodes
 	if len(nodes) == 0 {
@@ -67,7 +47,7 @@ func newModel(p harness.Plan, h []harness.Op) *model {
 		plan: p, timeline: timeline.New(nodes, h), owners: map[string][]harness.NodeID{},
 		issued:        map[string]issuedContext{},
 		firstFailures: map[string]time.Duration{},
-		whileHealthy:  map[harness.NodeID]*healthyOutcomes{},
+		whileHealthy:  map[harness.NodeID]outcomes{},
 		opened:        map[int]time.Duration{},
 	}
 	for _, op := range h {
@@ -143,68 +123,68 @@ func (m *model) mustServe(op harness.Op, at *timeline.Reach) bool {
 }
 
 // check applies all rules to one request.
-func (m *model) check(r request, c *finding.Collector) {
+func (m *model) check(r calls.Call, c *finding.Collector) {
 	m.seen++
-	if _, known := m.opened[r.inv.Process]; !known {
-		m.opened[r.inv.Process] = r.inv.Time
+	if _, known := m.opened[r.Inv.Process]; !known {
+		m.opened[r.Inv.Process] = r.Inv.Time
 	}
-	if r.done.GivenUp {
+	if r.Done.GivenUp {
 		return
 	}
 	defer m.noteContext(r)
-	if r.done.Blamed && m.blameless(r) {
-		c.Add(Blamed, r.inv.Index, func() harness.Anomaly { return m.explainBlamed(r) })
+	if r.Done.Blamed && m.blameless(r) {
+		c.Add(Blamed, r.Inv.Index, func() harness.Anomaly { return explainBlamed(r) })
 	}
 	if m.plan.Store.RequestsMax > 0 {
 		return // any node may have shed the request, and the history does not record load
 	}
-	need, strict := m.need(r.inv)
-	at := m.timeline.During(r.inv.Time, r.done.Time)
+	need, strict := m.need(*r.Inv)
+	at := m.timeline.During(r.Inv.Time, r.Done.Time)
 	if m.misrouted(r) {
-		c.Add(Misrouted, r.inv.Index, func() harness.Anomaly { return m.explainMisrouted(r) })
+		c.Add(Misrouted, r.Inv.Index, func() harness.Anomaly { return explainMisrouted(r) })
 	}
 	if how := m.detour(r, at); how != "" {
-		c.Add(Detour, r.inv.Index, func() harness.Anomaly { return m.explainDetour(r, how) })
+		c.Add(Detour, r.Inv.Index, func() harness.Anomaly { return explainDetour(r, how) })
 	}
 	if m.plan.Store.Routed && at != m.timeline.Healthy {
 		return // the client may have contacted a node other than the recorded one
 	}
-	owners := m.owners[r.inv.Key]
-	if strict && r.done.Kind == harness.OK && need > 0 && len(owners) > 0 {
-		if most := at.MostOwners(r.inv.Node, owners); most < need {
+	owners := m.owners[r.Inv.Key]
+	if strict && r.Done.Kind == harness.OK && need > 0 && len(owners) > 0 {
+		if most := at.MostOwners(r.Inv.Node, owners); most < need {
 			c.Add(AckedShort, most-need, func() harness.Anomaly {
 				return m.explainShort(r, owners, most, need)
 			})
 		}
 	}
-	if at.Uncertain || m.optionsOf(r.inv).MayBeFull || !m.decidable(r, at) {
+	if at.Uncertain || m.optionsOf(*r.Inv).MayBeFull || !m.decidable(r, at) {
 		return
 	}
 	if at == m.timeline.Healthy {
-		m.noteOutcome(r)
-	} else if !m.mustServe(r.inv, at) {
+		m.whileHealthy[r.Inv.Node] = m.whileHealthy[r.Inv.Node].plus(outcomeOf(r))
+	} else if !m.mustServe(*r.Inv, at) {
 		return
 	}
 	m.owed++
-	if r.done.Kind == harness.OK || m.excused(r, at) {
+	if r.Done.Kind == harness.OK || m.excused(r, at) {
 		return
 	}
 	m.unserved++
 	if harness.Simulated(m.plan.World) {
-		c.Add(Unavailable, r.inv.Index, func() harness.Anomaly { return m.explainUnserved(r, at) })
+		c.Add(Unavailable, r.Inv.Index, func() harness.Anomaly { return m.explainUnserved(r, at) })
 	}
 }
 
 // blameless reports whether the store had no valid reason to reject the request as invalid or to
 // report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
 // mix up contexts on purpose.
-func (m *model) blameless(r request) bool {
-	if of, known := m.issued[string(r.inv.Context)]; len(r.inv.Context) > 0 &&
-		(!known || of.key != r.inv.Key) {
+func (m *model) blameless(r calls.Call) bool {
+	if of, known := m.issued[string(r.Inv.Context)]; len(r.Inv.Context) > 0 &&
+		(!known || of.key != r.Inv.Key) {
 		return false
 	}
 	return !slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
-		return w.Fault.Disk != nil && w.From <= r.done.Time
+		return w.Fault.Disk != nil && w.From <= r.Done.Time
 	})
 }
 
@@ -214,29 +194,29 @@ const learnsLayout = 12 * time.Second
 
 // misrouted reports whether a client with client-side routing sent a write to the wrong node,
 // although it had time to learn the layout and no fault was active.
-func (m *model) misrouted(r request) bool {
+func (m *model) misrouted(r calls.Call) bool {
 	knows := learnsLayout
 	if harness.Simulated(m.plan.World) { // it fetches the layout during its first request
-		knows = m.opened[r.inv.Process] + calmTakes
+		knows = m.opened[r.Inv.Process] + calmTakes
 	}
-	return m.plan.Store.Routed && r.done.Meta != nil && r.done.Meta.Forwarded &&
+	return m.plan.Store.Routed && r.Done.Meta != nil && r.Done.Meta.Forwarded &&
 		// With a smaller N, the client may pick a non-owner.
-		r.inv.Time >= knows && m.optionsOf(r.inv).Write.N == 0 &&
-		m.timeline.FaultFree(r.inv.Time-learnsLayout, r.done.Time)
+		r.Inv.Time >= knows && m.optionsOf(*r.Inv).Write.N == 0 &&
+		m.timeline.FaultFree(r.Inv.Time-learnsLayout, r.Done.Time)
 }
 
 // decidable reports whether the store can be held responsible for a request's outcome: the nodes
 // had time to detect the last change, and there was no reason to reject the request's context.
-func (m *model) decidable(r request, at *timeline.Reach) bool {
-	if len(r.inv.Context) == 0 {
-		return m.timeline.Stable(r.inv.Time, r.done.Time)
+func (m *model) decidable(r calls.Call, at *timeline.Reach) bool {
+	if len(r.Inv.Context) == 0 {
+		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
-	of, known := m.issued[string(r.inv.Context)]
+	of, known := m.issued[string(r.Inv.Context)]
 	switch {
-	case !known || of.key != r.inv.Key:
+	case !known || of.key != r.Inv.Key:
 		return false
-	case r.inv.IsWrite():
-		return m.timeline.Stable(r.inv.Time, r.done.Time)
+	case r.Inv.IsWrite():
+		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
 	return m.mustSatisfy(r, of, at)
 }
@@ -245,45 +225,28 @@ func (m *model) decidable(r request, at *timeline.Reach) bool {
 // session has seen. They must if the session's last response came from one of them, and they have
 // been an isolated group since before that request. Such a read asks every node that may respond,
 // so it needs no time for failure detection.
-func (m *model) mustSatisfy(r request, of issuedContext, at *timeline.Reach) bool {
-	return m.owners != nil && len(at.ReadOnly) == 0 && of.till <= r.inv.Time &&
-		m.timeline.Unchanged(
-			of.from,
-			r.done.Time,
-			0,
-		) && at.Isolated(r.inv.Node) && at.Hears(r.inv.Node,
-		of.node)
+func (m *model) mustSatisfy(r calls.Call, of issuedContext, at *timeline.Reach) bool {
+	return m.owners != nil && len(at.ReadOnly) == 0 && of.till <= r.Inv.Time &&
+		m.timeline.Unchanged(of.from, r.Done.Time, 0) &&
+		at.Isolated(r.Inv.Node) && at.Hears(r.Inv.Node, of.node)
 }
 
 // noteContext records the context that a response returned.
-func (m *model) noteContext(r request) {
-	if r.done.Kind == harness.OK && len(r.done.Token) > 0 {
-		m.issued[string(r.done.Token)] = issuedContext{
-			r.inv.Key,
-			r.inv.Node,
-			r.inv.Time,
-			r.done.Time,
+func (m *model) noteContext(r calls.Call) {
+	if r.Done.Kind == harness.OK && len(r.Done.Token) > 0 {
+		m.issued[string(r.Done.Token)] = issuedContext{
+			key: r.Inv.Key, node: r.Inv.Node, from: r.Inv.Time, till: r.Done.Time,
 		}
 	}
 }
 
 // excused reports whether a failed write may have been the one that revealed an unwritable disk.
-func (m *model) excused(r request, at *timeline.Reach) bool {
-	return r.inv.IsWrite() && len(at.ReadOnly) > 0 && slices.ContainsFunc(m.timeline.Windows,
+func (m *model) excused(r calls.Call, at *timeline.Reach) bool {
+	return r.Inv.IsWrite() && len(at.ReadOnly) > 0 && slices.ContainsFunc(m.timeline.Windows,
 		func(w timeline.Window) bool {
 			first, ok := m.firstFailures[w.Fault.ID]
-			return ok && w.Fault.Disk != nil && w.From <= r.inv.Time && r.inv.Time <= first
+			return ok && w.Fault.Disk != nil && w.From <= r.Inv.Time && r.Inv.Time <= first
 		})
-}
-
-// noteOutcome counts the outcome of a request made while no fault was active.
-func (m *model) noteOutcome(r request) {
-	it := m.whileHealthy[r.inv.Node]
-	if it == nil {
-		it = new(healthyOutcomes)
-		m.whileHealthy[r.inv.Node] = it
-	}
-	it.add(r.done.Kind)
 }
 
 // A node is out of service if it got at least requestsMin requests and failed them all, while the
@@ -300,8 +263,7 @@ func (m *model) findOutOfService(c *finding.Collector) {
 		var others outcomes
 		for other, it := range m.whileHealthy {
 			if other != n {
-				others.ok, others.fail, others.info = others.ok+it.ok, others.fail+it.fail,
-					others.info+it.info
+				others = others.plus(it)
 			}
 		}
 		it := m.whileHealthy[n]
@@ -322,65 +284,62 @@ func (m *model) findOutOfService(c *finding.Collector) {
 	}
 }
 
-func (m *model) explainUnserved(r request, at *timeline.Reach) harness.Anomaly {
+func (m *model) explainUnserved(r calls.Call, at *timeline.Reach) harness.Anomaly {
 	why := "No fault was active"
-	if in := m.timeline.InForce(r.inv.Time); at != m.timeline.Healthy {
+	if in := m.timeline.InForce(r.Inv.Time); at != m.timeline.Healthy {
 		why = fmt.Sprintf("The active faults were %s, which left %s in reach", strings.Join(in, ", "),
-			story.Nodes(at.HeardBy(r.inv.Node)))
+			story.Nodes(at.HeardBy(r.Inv.Node)))
 	}
-	out := m.anomaly(r)
-	out.Story = []string{
-		fmt.Sprintf("%s of key %s was called at %s and ended at %s: %s.", story.Subject(r.inv),
-			r.inv.Key, story.Time(r.inv.Time), ended(r.done.Time), cmp.Or(r.done.Error,
-				string(r.done.Kind))),
-		why + ", and nothing had changed for some seconds: it had to be served.",
-	}
-	if s := story.Replies(r.done.Meta); s != "" {
+	out := anomalyOf(r,
+		fmt.Sprintf("%s of key %s was called at %s and ended at %s: %s.", story.Subject(*r.Inv),
+			r.Inv.Key, story.Time(r.Inv.Time), ended(r.Done.Time), cmp.Or(r.Done.Error,
+				string(r.Done.Kind))),
+		why+", and nothing had changed for some seconds: it had to be served.",
+	)
+	if s := story.Replies(r.Done.Meta); s != "" {
 		out.Story = append(out.Story, "The store reported: "+s+".")
 	}
 	return out
 }
 
-func (m *model) explainBlamed(r request) harness.Anomaly {
-	out := m.anomaly(r)
-	out.Story = []string{
+func explainBlamed(r calls.Call) harness.Anomaly {
+	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, was rejected at %s as invalid: %s.",
-			story.Subject(r.inv), r.inv.Key, story.Time(r.inv.Time), ended(r.done.Time),
-			r.done.Error),
+			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), ended(r.Done.Time),
+			r.Done.Error),
 		"Nothing was wrong with it, and no disk had a fault before.",
-	}
-	return out
+	)
 }
 
-func (m *model) explainMisrouted(r request) harness.Anomaly {
-	out := m.anomaly(r)
-	out.Story = []string{
+func explainMisrouted(r calls.Call) harness.Anomaly {
+	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, was sent to a node that forwarded it to %s.",
-			story.Subject(r.inv), r.inv.Key, story.Time(r.inv.Time), r.done.Meta.Coordinator),
+			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), r.Done.Meta.Coordinator),
 		fmt.Sprintf(
 			"Its client uses client-side routing, and in the last %v there was no fault "+
 				"and no change: it uses an outdated layout.",
 			learnsLayout,
 		),
-	}
-	return out
+	)
 }
 
-func (m *model) explainShort(r request, owners []harness.NodeID, most, need int) harness.Anomaly {
-	out := m.anomaly(r)
-	out.Story = []string{
+func (m *model) explainShort(r calls.Call, owners []harness.NodeID, most, need int,
+) harness.Anomaly {
+	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, was acknowledged at %s as a strict quorum of %d.",
-			story.Subject(r.inv), r.inv.Key, story.Time(r.inv.Time), story.Time(r.done.Time), need),
+			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), story.Time(r.Done.Time),
+			need),
 		fmt.Sprintf("Owners are %s, of which %d at most could be reached; the active faults were %s.",
-			story.Nodes(owners), most, strings.Join(m.timeline.InForce(r.inv.Time), ", ")),
-	}
-	return out
+			story.Nodes(owners), most, strings.Join(m.timeline.InForce(r.Inv.Time), ", ")),
+	)
 }
 
-func (m *model) anomaly(r request) harness.Anomaly {
-	a := harness.Anomaly{Key: r.inv.Key, Element: story.Element(r.inv), Ops: []int{r.inv.Index}}
-	if r.done.Time < timeline.Forever {
-		a.Ops = append(a.Ops, r.done.Index)
+func anomalyOf(r calls.Call, sentences ...string) harness.Anomaly {
+	a := harness.Anomaly{
+		Key: r.Inv.Key, Element: story.Element(*r.Inv), Ops: []int{r.Inv.Index}, Story: sentences,
+	}
+	if r.Completed() {
+		a.Ops = append(a.Ops, r.Done.Index)
 	}
 	return a
 }

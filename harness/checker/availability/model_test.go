@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/calls"
 )
 
 // During a partition, a session's read must succeed if the session's previous response came from
@@ -44,18 +45,18 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 					}},
 				},
 			}
-			d.noteContext(request{
-				inv:  harness.Op{F: harness.Put, Key: "k", Node: c.node, Time: c.at},
-				done: harness.Op{Kind: harness.OK, Token: []byte("seen"), Time: c.at + s/10},
+			d.noteContext(calls.Call{
+				Inv:  &harness.Op{F: harness.Put, Key: "k", Node: c.node, Time: c.at},
+				Done: &harness.Op{Kind: harness.OK, Token: []byte("seen"), Time: c.at + s/10},
 			})
-			r := request{inv: harness.Op{
+			r := calls.Call{Inv: &harness.Op{
 				F: harness.Get, Key: "k", Node: "n1",
 				Context: []byte("seen"), Time: 13 * s,
-			}, done: harness.Op{
+			}, Done: &harness.Op{
 				Kind: harness.Fail,
 				Time: 15 * s,
 			}}
-			if got := d.decidable(r, d.timeline.During(r.inv.Time, r.done.Time)); got != c.want {
+			if got := d.decidable(r, d.timeline.During(r.Inv.Time, r.Done.Time)); got != c.want {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})
@@ -87,9 +88,9 @@ func TestRoutingClientMustLearnLayout(t *testing.T) {
 					Begun: 10 * s, From: 10 * s, HeldTill: 18 * s, To: 20 * s,
 				}}},
 			}
-			r := request{
-				inv: harness.Op{F: harness.Put, Time: c.at},
-				done: harness.Op{
+			r := calls.Call{
+				Inv: &harness.Op{F: harness.Put, Time: c.at},
+				Done: &harness.Op{
 					Kind: harness.OK, Time: c.at + s/10,
 					Meta: &harness.Meta{Forwarded: c.forwarded},
 				},

@@ -35,6 +35,12 @@ func OfClients(h []harness.Op) []Call {
 	return slices.DeleteFunc(Of(h), func(c Call) bool { return c.Inv.Process < 0 })
 }
 
+// Requests returns the calls of clients that ended without being given up. These show whether the
+// store was available.
+func Requests(h []harness.Op) []Call {
+	return slices.DeleteFunc(OfClients(h), func(c Call) bool { return c.Done.GivenUp })
+}
+
 // ByKey groups calls by key. The keys are sorted, and the calls of each keep their order.
 func ByKey(all []Call) iter.Seq2[string, []Call] {
 	groups := make(map[string][]Call)
@@ -52,6 +58,15 @@ func ByKey(all []Call) iter.Seq2[string, []Call] {
 
 // Completed reports whether the history has the call's completion.
 func (c Call) Completed() bool { return c.Done != never }
+
+// Served reports whether the store answered the call. A compare-and-set that found another value
+// fails without an error, see [harness.ErrOtherValue].
+func (c Call) Served() bool {
+	return c.Done.Kind == harness.OK || c.Done.Kind == harness.Fail && c.Done.Error == ""
+}
+
+// Latency returns how long a completed call took.
+func (c Call) Latency() time.Duration { return c.Done.Time - c.Inv.Time }
 
 // Acked returns when the call succeeded, or [timeline.Forever] if it did not.
 func (c Call) Acked() time.Duration {

@@ -33,6 +33,16 @@ func TestCallWithoutCompletionIsIndeterminate(t *testing.T) {
 	}
 }
 
+func TestFailureWithoutAnErrorIsServed(t *testing.T) {
+	requests := Requests(example)
+	if len(requests) != 2 || !requests[0].Served() || !requests[1].Served() {
+		t.Errorf("got %v, want two requests that were served", requests)
+	}
+	if (Call{Done: &harness.Op{Kind: harness.Fail, Error: "no quorum"}}).Served() {
+		t.Error("a rejected request counts as served")
+	}
+}
+
 func TestByKeySortsOnlyTheKeys(t *testing.T) {
 	all := Of(example)
 	var got []Call

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/text/plaintext"
@@ -23,7 +24,7 @@ const errorMax = 120
 // An ending is how the nodes serve after the last fault. It is a part of [Liveness].
 type ending struct {
 	h        []harness.Op
-	requests []request
+	requests []calls.Call
 	faults   []fault
 	nodes    nodestate.States
 	recovery time.Duration // see [uptime.RecoveryTime]
@@ -40,7 +41,7 @@ type ending struct {
 	doubts []string
 }
 
-func (l liveness) endingOf(h []harness.Op, requests []request, faults []fault) *ending {
+func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault) *ending {
 	e := &ending{
 		h: h, requests: requests, faults: faults, nodes: nodestate.Of(h),
 		recovery: uptime.RecoveryTime(l.pace),
@@ -54,7 +55,7 @@ func (l liveness) endingOf(h []harness.Op, requests []request, faults []fault) *
 		e.healed = max(e.healed, f.Healed)
 	}
 	for _, r := range requests {
-		e.served[r.node] = e.served[r.node] || r.served && r.from >= e.healed
+		e.served[r.Inv.Node] = e.served[r.Inv.Node] || r.Served() && r.Inv.Time >= e.healed
 	}
 	for _, op := range h {
 		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 )
@@ -18,7 +19,7 @@ type hang struct {
 	node harness.NodeID
 	nodestate.State
 	writes   bool
-	timeouts []request     // the last of the load
+	timeouts []calls.Call  // the last of the load
 	since    time.Duration // when the first of them began, or else the end of the load
 }
 
@@ -32,15 +33,15 @@ func (e *ending) hangs() (all []hang) {
 		g.writes = g.TimesOut == nodestate.Writes
 		for _, r := range e.requests {
 			switch {
-			case r.node != n || r.write != g.writes:
-			case r.timedOut:
+			case r.Inv.Node != n || r.Inv.Changes() != g.writes:
+			case nodestate.TimedOut(*r.Done, r.Latency()):
 				g.timeouts = append(g.timeouts, r)
 			default:
 				g.timeouts = nil
 			}
 		}
 		if len(g.timeouts) > 0 {
-			g.since = g.timeouts[0].from
+			g.since = g.timeouts[0].Inv.Time
 		}
 		if !g.writes || !e.wasPrimary(g) {
 			all = append(all, g)
@@ -59,18 +60,19 @@ func (e *ending) wasPrimary(g hang) bool {
 	writers := make(map[harness.NodeID]bool)
 	takenOver := false
 	for _, r := range e.requests {
-		if r.write && r.served && r.to <= early {
-			writers[r.node] = true
+		wrote := r.Inv.Changes() && r.Served()
+		if wrote && r.Done.Time <= early {
+			writers[r.Inv.Node] = true
 		}
-		takenOver = takenOver || r.write && r.served && r.from > g.since
+		takenOver = takenOver || wrote && r.Inv.Time > g.since
 	}
 	return len(writers) == 1 && takenOver
 }
 
 // doubtOf returns what else may have made a node time out, or "".
 func (e *ending) doubtOf(g hang) string {
-	worked := slices.ContainsFunc(e.requests, func(r request) bool {
-		return r.node == g.node && r.served
+	worked := slices.ContainsFunc(e.requests, func(r calls.Call) bool {
+		return r.Inv.Node == g.node && r.Served()
 	})
 	skewed := slices.ContainsFunc(e.faults, func(f fault) bool {
 		return f.Fault.Does(harness.SkewsClocks) && f.Begun <= g.since
@@ -135,7 +137,7 @@ func (e *ending) explainHang(g hang, active []string) harness.Anomaly {
 			seconds(e.h[len(e.h)-1].Time-endOfLoad(e.h)), g.Error),
 	}}
 	if len(g.timeouts) > 0 {
-		a.Ops = append(a.Ops, g.timeouts[0].line)
+		a.Ops = append(a.Ops, g.timeouts[0].Done.Index)
 	}
 	if len(e.faults) > 0 {
 		a.Faults = active

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/uptime"
 )
 
@@ -65,6 +66,8 @@ type class struct {
 	least float64
 }
 
+func (c class) has(r calls.Call) bool { return r.Inv.Changes() == c.writes }
+
 var classes = []class{{"read", false, 0.5}, {"write", true, 0.25}}
 
 const (
@@ -79,13 +82,13 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	if len(requests) == 0 {
 		return finding.Unknown("no client ran an operation")
 	}
-	end := requests[len(requests)-1].to
+	end := requests[len(requests)-1].Done.Time
 	free := faultFree(faults, uptime.RecoveryTime(l.pace), end)
 	var doubts []string
 	var longest time.Duration
 	wasted := make(map[string]span) // the outage that covered each fault, by fault ID
 	for _, c := range classes {
-		if !slices.ContainsFunc(requests, func(r request) bool { return r.write == c.writes }) {
+		if !slices.ContainsFunc(requests, c.has) {
 			continue // all operations of a queue are writes
 		}
 		down := outages(requests, c.writes)
@@ -114,7 +117,7 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 
 // rejected describes how the store failed to serve this class of requests while no fault was
 // active, or returns "".
-func (c class) rejected(requests []request, down, free []span) string {
+func (c class) rejected(requests []calls.Call, down, free []span) string {
 	var total, lost time.Duration
 	for _, s := range free {
 		total += s.to - s.from
@@ -127,16 +130,16 @@ func (c class) rejected(requests []request, down, free []span) string {
 	asked, served := make(map[harness.NodeID]int), make(map[harness.NodeID]int)
 	all, ok, lastError := 0, 0, ""
 	for _, r := range requests {
-		within := func(s span) bool { return s.from <= r.from && r.to <= s.to }
-		if r.write != c.writes || !slices.ContainsFunc(free, within) {
+		within := func(s span) bool { return s.from <= r.Inv.Time && r.Done.Time <= s.to }
+		if !c.has(r) || !slices.ContainsFunc(free, within) {
 			continue
 		}
 		all++
-		if asked[r.node]++; r.served {
+		if asked[r.Inv.Node]++; r.Served() {
 			ok++
-			served[r.node]++
+			served[r.Inv.Node]++
 		} else {
-			lastError = fmt.Sprintf(" (last error: %q)", r.err)
+			lastError = fmt.Sprintf(" (last error: %q)", r.Done.Error)
 		}
 	}
 	enough := all < sampleMin

@@ -6,8 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
-	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/checker/calls"
 )
 
 // A span is a stretch of time.
@@ -15,40 +14,19 @@ type span struct{ from, to time.Duration }
 
 func (s span) overlap(o span) time.Duration { return max(0, min(s.to, o.to)-max(s.from, o.from)) }
 
-// A request is a completed operation of a client.
-type request struct {
-	span
-	node          harness.NodeID
-	write, served bool
-	err           string
-	timedOut      bool
-	line          int // the index of its completion
-}
-
 // requestsOf returns the requests of a history in the order of their completions.
-func requestsOf(h []harness.Op) (all []request) {
-	pairs := slices.DeleteFunc(history.Pairs(h), func(p history.Pair) bool {
-		return p.Completion < 0 || h[p.Invoke].Process < 0 || h[p.Completion].GivenUp
-	})
-	slices.SortFunc(pairs, func(a, b history.Pair) int { return a.Completion - b.Completion })
-	for _, p := range pairs {
-		inv, done := &h[p.Invoke], &h[p.Completion]
-		mismatch := done.Kind == harness.Fail && done.Error == "" // see harness.ErrOtherValue
-		all = append(all, request{
-			span{inv.Time, done.Time},
-			inv.Node, inv.Changes(), done.Kind == harness.OK || mismatch,
-			done.Error, nodestate.TimedOut(*done, done.Time-inv.Time), done.Index,
-		})
-	}
+func requestsOf(h []harness.Op) []calls.Call {
+	all := calls.Requests(h)
+	slices.SortStableFunc(all, func(a, b calls.Call) int { return a.Done.Index - b.Done.Index })
 	return all
 }
 
 // outages returns the spans in which the store served no write, or no read. A span counts only if
 // requests failed on every node: a store with one primary rejects writes on all other nodes.
-func outages(requests []request, writes bool) (all []span) {
+func outages(requests []calls.Call, writes bool) (all []span) {
 	nodes := make(map[harness.NodeID]bool)
 	for _, r := range requests {
-		nodes[r.node] = true
+		nodes[r.Inv.Node] = true
 	}
 	var lastServed time.Duration
 	asked := make(map[harness.NodeID]time.Duration) // when its last request ended
@@ -57,23 +35,23 @@ func outages(requests []request, writes bool) (all []span) {
 	idle := make(map[harness.NodeID]time.Duration)
 	from, failed := timeline.Forever, make(map[harness.NodeID]bool)
 	for i, r := range requests {
-		ends := r.served && r.write == writes
-		if !r.served {
-			from, failed[r.node] = min(from, max(r.from, lastServed)), true
-			delete(idle, r.node)
-		} else if _, was := idle[r.node]; !was && r.from-asked[r.node] >= downMin {
-			idle[r.node] = asked[r.node]
+		ends := r.Served() && r.Inv.Changes() == writes
+		if !r.Served() {
+			from, failed[r.Inv.Node] = min(from, max(r.Inv.Time, lastServed)), true
+			delete(idle, r.Inv.Node)
+		} else if _, was := idle[r.Inv.Node]; !was && r.Inv.Time-asked[r.Inv.Node] >= downMin {
+			idle[r.Inv.Node] = asked[r.Inv.Node]
 		}
 		if (ends || i == len(requests)-1) && len(failed) == len(nodes) {
-			to := r.to
-			if since, was := idle[r.node]; was && ends {
+			to := r.Done.Time
+			if since, was := idle[r.Inv.Node]; was && ends {
 				to = max(from, since)
 			}
 			all = append(all, span{from, to})
 		}
-		asked[r.node] = r.to
+		asked[r.Inv.Node] = r.Done.Time
 		if ends {
-			lastServed, from = r.to, timeline.Forever
+			lastServed, from = r.Done.Time, timeline.Forever
 			clear(failed)
 		}
 	}

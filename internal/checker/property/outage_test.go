@@ -6,14 +6,23 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/text/storeerror"
 )
 
 func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 	const s = time.Second
+	request := func(f string, outcome harness.Kind, from, to time.Duration) calls.Call {
+		return calls.Call{
+			Inv: &harness.Op{F: f, Time: from}, Done: &harness.Op{Kind: outcome, Time: to},
+		}
+	}
 	for next, want := range map[time.Duration]span{4 * s: {s, 5 * s}, 15 * s: {s, 4 * s}} {
-		read := request{span: span{next, next + s}, served: true}
-		all := []request{{span: span{s, 4 * s}}, read, {span: read.span, served: true, write: true}}
+		all := []calls.Call{
+			request(harness.Get, harness.Info, s, 4*s),
+			request(harness.Get, harness.OK, next, next+s),
+			request(harness.Put, harness.OK, next, next+s),
+		}
 		for _, writes := range []bool{false, true} {
 			if got := outages(all, writes); !slices.Equal(got, []span{want}) {
 				t.Errorf("next request at %v, writes %t: got %v, want %v", next, writes, got, want)

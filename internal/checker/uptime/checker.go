@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -70,7 +71,7 @@ func RecoveryTime(p harness.Pace) time.Duration {
 type check struct {
 	plan      harness.Plan
 	claim     Claim
-	requests  []request
+	requests  []calls.Call
 	faults    []timeline.Window
 	periods   []period
 	overloads overloads
@@ -78,15 +79,15 @@ type check struct {
 	servedAt  map[stream][]time.Duration // when the requests that succeeded began
 }
 
-func newCheck(p harness.Plan, claimed Claim, h []harness.Op, requests []request) *check {
+func newCheck(p harness.Plan, claimed Claim, h []harness.Op, requests []calls.Call) *check {
 	c := &check{
 		plan: p, claim: claimed, requests: requests, faults: timeline.Windows(h),
 		periods: periodsOf(p, h, requests, RecoveryTime(p.Terms.Pace)), overloads: overloadsOf(h),
 		reliable: map[string]bool{}, servedAt: map[stream][]time.Duration{},
 	}
 	for _, r := range requests {
-		if r.served {
-			c.servedAt[streamOf(r)] = append(c.servedAt[streamOf(r)], r.inv.Time)
+		if r.Served() {
+			c.servedAt[streamOf(r)] = append(c.servedAt[streamOf(r)], r.Inv.Time)
 		}
 	}
 	// The time before the first fault shows how often requests fail anyway.
@@ -96,7 +97,7 @@ func newCheck(p harness.Plan, claimed Claim, h []harness.Op, requests []request)
 	}
 	asked, failed := map[string]float64{}, map[string]float64{}
 	for _, r := range between(requests, 0, calm) {
-		if asked[streamOf(r).class]++; !r.served || r.inv.IsCustom() { // a transaction may abort
+		if asked[streamOf(r).class]++; !r.Served() || r.Inv.IsCustom() { // a transaction may abort
 			failed[streamOf(r).class]++
 		}
 	}
@@ -126,7 +127,7 @@ func (c *check) warnings() []string {
 // verify checks the claim.
 func (c *check) verify() harness.Finding {
 	var outages, violations []outage
-	var owed, timed []request
+	var owed, timed []calls.Call
 	var underFaults, clean, brief int // clean: of those periods, the ones before any lasting fault
 	checked := make(map[string]bool)  // the faults under which nodes had to serve
 	for _, s := range c.periods {
@@ -234,14 +235,14 @@ func (c *check) coverage(checked map[string]bool) harness.ClaimResult {
 
 // checkLatency collects the slow requests if there are more than the percentile allows. Chance
 // alone may make a sample exceed that share, so the limit is three standard deviations above it.
-func (c *check) checkLatency(owed []request, found *finding.Collector) (summary string,
+func (c *check) checkLatency(owed []calls.Call, found *finding.Collector) (summary string,
 	doubts []string,
 ) {
 	if c.claim.percentile == 0 {
 		return "", nil
 	}
-	slow := slices.DeleteFunc(slices.Clone(owed), func(r request) bool {
-		return r.done.Time-r.inv.Time <= c.claim.latency
+	slow := slices.DeleteFunc(slices.Clone(owed), func(r calls.Call) bool {
+		return r.Latency() <= c.claim.latency
 	})
 	expected := float64(len(owed)) * (1 - c.claim.percentile/100)
 	limit := int(expected + 3*math.Sqrt(expected) + 1)
@@ -250,18 +251,18 @@ func (c *check) checkLatency(owed []request, found *finding.Collector) (summary 
 	}
 	summary = fmt.Sprintf("%d of %d requests took longer than %v", len(slow), len(owed),
 		c.claim.latency)
-	if slow = slices.DeleteFunc(slow, func(r request) bool {
-		return c.overloads.during(r.inv.Time, r.done.Time, false)
+	if slow = slices.DeleteFunc(slow, func(r calls.Call) bool {
+		return c.overloads.during(r.Inv.Time, r.Done.Time, false)
 	}); len(slow) <= limit {
 		return "", []string{summary + ", but the machine that ran the test was overloaded"}
 	}
 	for _, r := range slow {
-		took := r.done.Time - r.inv.Time
+		took := r.Latency()
 		found.Add(SlowRequest, -int(took.Microseconds()), func() harness.Anomaly {
 			return harness.Anomaly{
-				Key: r.inv.Key, Ops: []int{r.inv.Index, r.done.Index},
+				Key: r.Inv.Key, Ops: []int{r.Inv.Index, r.Done.Index},
 				Story: []string{fmt.Sprintf("%s, called at %s, took %v on a node that had to serve.",
-					story.Subject(*r.inv), story.Time(r.inv.Time), took.Round(time.Millisecond))},
+					story.Subject(*r.Inv), story.Time(r.Inv.Time), took.Round(time.Millisecond))},
 			}
 		})
 	}

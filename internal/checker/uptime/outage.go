@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/calls"
 )
 
 const (
@@ -32,7 +33,7 @@ type outage struct {
 	period
 	class  string // "read", "write", or "request" for both
 	nodes  []harness.NodeID
-	failed []request
+	failed []calls.Call
 	asked  int
 }
 
@@ -42,16 +43,16 @@ type stream struct {
 	class string
 }
 
-func streamOf(r request) stream {
-	if r.inv.Changes() {
-		return stream{r.inv.Node, "write"}
+func streamOf(r calls.Call) stream {
+	if r.Inv.Changes() {
+		return stream{r.Inv.Node, "write"}
 	}
-	return stream{r.inv.Node, "read"}
+	return stream{r.Inv.Node, "read"}
 }
 
 // outageIn returns the outage of a period, if it has one.
-func (c *check) outageIn(s period, owed []request) (o outage, found bool) {
-	streams := make(map[stream][]request)
+func (c *check) outageIn(s period, owed []calls.Call) (o outage, found bool) {
+	streams := make(map[stream][]calls.Call)
 	for _, r := range owed {
 		streams[streamOf(r)] = append(streams[streamOf(r)], r)
 	}
@@ -76,38 +77,36 @@ func (c *check) outageIn(s period, owed []request) (o outage, found bool) {
 	return o, len(o.failed) >= failuresMin
 }
 
-func failures(requests []request) []request {
-	return slices.DeleteFunc(slices.Clone(requests), func(r request) bool { return r.served })
+func failures(requests []calls.Call) []calls.Call {
+	return slices.DeleteFunc(slices.Clone(requests), func(r calls.Call) bool { return r.Served() })
 }
 
 // stillFails reports whether the requests of a stream show no recovery by the end of their period.
-func (c *check) stillFails(own []request, class string) bool {
+func (c *check) stillFails(own []calls.Call, class string) bool {
 	last := len(own)
-	for last > 0 && !own[last-1].served {
+	for last > 0 && !own[last-1].Served() {
 		last--
 	}
 	run := own[last:] // the failures at the end
-	hung := slices.ContainsFunc(run, func(r request) bool {
-		return r.done.Time-r.inv.Time >= hangMin
-	})
+	hung := slices.ContainsFunc(run, func(r calls.Call) bool { return r.Latency() >= hangMin })
 	if !c.reliable[class] {
 		return len(run) >= refusalsMin || hung && last == 0
 	}
 	// Failures that only precede the first success are a late recovery, not a partial outage.
-	first := slices.IndexFunc(own, func(r request) bool { return r.served })
+	first := slices.IndexFunc(own, func(r calls.Call) bool { return r.Served() })
 	return first < 0 || len(failures(own[max(first, len(own)-partTail):])) >= partFailures
 }
 
 // stopsServing reports whether a stream that had served then failed for longer than a store may
 // take to recover. No failover explains that in a period without faults, even if it serves again.
-func (c *check) stopsServing(own []request) bool {
+func (c *check) stopsServing(own []calls.Call) bool {
 	lastServed := -1
 	for i, r := range own {
 		switch {
-		case r.served:
+		case r.Served():
 			lastServed = i
 		case lastServed < 0 || i-lastServed < refusalsMin:
-		case r.inv.Time-own[lastServed+1].inv.Time >= RecoveryTime(c.plan.Terms.Pace):
+		case r.Inv.Time-own[lastServed+1].Inv.Time >= RecoveryTime(c.plan.Terms.Pace):
 			return true
 		}
 	}
@@ -131,8 +130,8 @@ func (c *check) wasUp(own stream, s period) bool {
 
 // sustained reports whether an outage lasted too long to be one slow failover.
 func (o outage) sustained(notice time.Duration) bool {
-	return slices.ContainsFunc(o.failed, func(r request) bool {
-		return r.inv.Time >= o.from+max(sustainedMin, notice)
+	return slices.ContainsFunc(o.failed, func(r calls.Call) bool {
+		return r.Inv.Time >= o.from+max(sustainedMin, notice)
 	})
 }
 
@@ -165,15 +164,15 @@ func (s period) under() string {
 }
 
 func (o outage) explain(claim Claim) harness.Anomaly {
-	last := slices.MaxFunc(o.failed, func(a, b request) int { return a.inv.Index - b.inv.Index })
+	last := slices.MaxFunc(o.failed, func(a, b calls.Call) int { return a.Inv.Index - b.Inv.Index })
 	a := harness.Anomaly{
-		Key: last.inv.Key, Ops: []int{last.inv.Index, last.done.Index},
+		Key: last.Inv.Key, Ops: []int{last.Inv.Index, last.Done.Index},
 		Story: []string{
 			fmt.Sprintf("From %s to %s, %s.", story.Time(o.from), story.Time(o.to), o.summary()),
-			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.", last.inv.Node,
-				story.Nodes(o.reach.HeardBy(last.inv.Node)), claim),
-			fmt.Sprintf("%s, called at %s, still failed: %s.", story.Subject(*last.inv),
-				story.Time(last.inv.Time), last.done.Error),
+			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.", last.Inv.Node,
+				story.Nodes(o.reach.HeardBy(last.Inv.Node)), claim),
+			fmt.Sprintf("%s, called at %s, still failed: %s.", story.Subject(*last.Inv),
+				story.Time(last.Inv.Time), last.Done.Error),
 		},
 	}
 	for _, w := range o.faults {
@@ -184,15 +183,15 @@ func (o outage) explain(claim Claim) harness.Anomaly {
 
 // totalOutage returns the class of requests that no node served in a period, although they were
 // tried on all nodes that reach a majority. It returns "" if there is none.
-func (c *check) totalOutage(s period, owed []request) string {
+func (c *check) totalOutage(s period, owed []calls.Call) string {
 	served, failed := make(map[string]bool), make(map[string]int)
 	for _, r := range between(c.requests, s.from, s.to) {
-		served[streamOf(r).class] = served[streamOf(r).class] || r.served
+		served[streamOf(r).class] = served[streamOf(r).class] || r.Served()
 	}
 	nodes := make(map[harness.NodeID]bool)
 	for _, r := range failures(owed) {
 		failed[streamOf(r).class]++
-		nodes[r.inv.Node] = true
+		nodes[r.Inv.Node] = true
 	}
 	var down []string
 	for _, class := range slices.Sorted(maps.Keys(failed)) {

@@ -6,41 +6,32 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 )
 
-// A request is a completed operation of a client.
-type request struct {
-	inv, done *harness.Op
-	served    bool
+// requestsOf returns the requests of a history, in the order of their invocations. It omits scans,
+// which may need every node: the claim is about keys.
+func requestsOf(h []harness.Op) []calls.Call {
+	return slices.DeleteFunc(calls.Requests(h), func(r calls.Call) bool {
+		return r.Inv.Page != nil
+	})
 }
 
-// requestsOf returns the requests of a history, in the order of their invocations.
-func requestsOf(h []harness.Op) (all []request) {
-	for _, p := range history.Pairs(h) {
-		if p.Completion < 0 || h[p.Invoke].Process < 0 || h[p.Completion].GivenUp {
-			continue
-		}
-		if h[p.Invoke].Page != nil { // a scan may need every node; the claim is about keys
-			continue
-		}
-		done := &h[p.Completion]
-		mismatch := done.Kind == harness.Fail && done.Error == "" // see harness.ErrOtherValue
-		all = append(all, request{&h[p.Invoke], done, done.Kind == harness.OK || mismatch})
-	}
-	return all
+// since returns the requests that began at a time or later.
+func since(all []calls.Call, from time.Duration) []calls.Call {
+	first, _ := slices.BinarySearchFunc(all, from, func(r calls.Call, t time.Duration) int {
+		return int(r.Inv.Time - t)
+	})
+	return all[first:]
 }
 
 // between returns the requests that began and ended in an interval.
-func between(all []request, from, to time.Duration) (within []request) {
-	first, _ := slices.BinarySearchFunc(all, from, func(r request, t time.Duration) int {
-		return int(r.inv.Time - t)
-	})
-	for _, r := range all[first:] {
-		if r.inv.Time > to {
+func between(all []calls.Call, from, to time.Duration) (within []calls.Call) {
+	for _, r := range since(all, from) {
+		if r.Inv.Time > to {
 			break
 		}
-		if r.done.Time <= to {
+		if r.Done.Time <= to {
 			within = append(within, r)
 		}
 	}
@@ -76,10 +67,10 @@ func (s *period) noteEarlier(f harness.Fault) {
 const warmUp = time.Second
 
 // periodsOf returns the steady periods of a run in which it is clear who reaches whom.
-func periodsOf(p harness.Plan, h []harness.Op, requests []request, recovery time.Duration,
+func periodsOf(p harness.Plan, h []harness.Op, requests []calls.Call, recovery time.Duration,
 ) (all []period) {
 	t := timeline.New(p.Nodes, h)
-	end := requests[len(requests)-1].inv.Time
+	end := requests[len(requests)-1].Inv.Time
 	changes := []time.Duration{0}
 	for _, w := range t.Windows {
 		changes = append(changes, w.From, w.To)
@@ -132,28 +123,25 @@ func hasClearReach(f harness.Fault) bool {
 
 // allServed reports whether every node served a request in an interval, which shows that the
 // cluster had recovered.
-func allServed(requests []request, nodes []harness.NodeID, from, to time.Duration) bool {
+func allServed(requests []calls.Call, nodes []harness.NodeID, from, to time.Duration) bool {
 	served := make(map[harness.NodeID]bool)
-	first, _ := slices.BinarySearchFunc(requests, from, func(r request, t time.Duration) int {
-		return int(r.inv.Time - t)
-	})
-	for _, r := range requests[first:] {
-		if r.inv.Time > to || len(served) == len(nodes) {
+	for _, r := range since(requests, from) {
+		if r.Inv.Time > to || len(served) == len(nodes) {
 			break
 		}
-		if r.served && r.done.Time <= to {
-			served[r.inv.Node] = true
+		if r.Served() && r.Done.Time <= to {
+			served[r.Inv.Node] = true
 		}
 	}
 	return len(served) == len(nodes)
 }
 
 // owed returns the period's requests to nodes that must serve under a claim.
-func (s period) owed(requests []request, c Claim, p harness.Plan) []request {
+func (s period) owed(requests []calls.Call, c Claim, p harness.Plan) []calls.Call {
 	must := make(map[harness.NodeID]bool)
 	all := append(s.hung(requests), between(requests, s.from, s.to)...)
-	return slices.DeleteFunc(all, func(r request) bool {
-		n := r.inv.Node
+	return slices.DeleteFunc(all, func(r calls.Call) bool {
+		n := r.Inv.Node
 		if _, known := must[n]; !known {
 			need := c.need(len(p.Nodes))
 			if c.zone && s.lacksOneZone(p, n) {
@@ -168,20 +156,20 @@ func (s period) owed(requests []request, c Claim, p harness.Plan) []request {
 // hung returns requests that began before the period and failed in it. These count only for a node
 // that served nothing in the period, and at its end had left a later request unanswered for
 // [hangMin]. A period may be too short for a request to begin and time out within it.
-func (s period) hung(requests []request) (failed []request) {
+func (s period) hung(requests []calls.Call) (failed []calls.Call) {
 	served, stalled := make(map[harness.NodeID]bool), make(map[harness.NodeID]bool)
 	for _, r := range requests {
-		switch n := r.inv.Node; {
-		case r.inv.Time > s.to || r.done.Time < s.from:
-		case r.done.Time > s.to:
-			stalled[n] = stalled[n] || s.from <= r.inv.Time && r.inv.Time <= s.to-hangMin
-		case r.served:
-			served[n] = served[n] || r.inv.Time >= s.from
-		case r.inv.Time < s.from:
+		switch n := r.Inv.Node; {
+		case r.Inv.Time > s.to || r.Done.Time < s.from:
+		case r.Done.Time > s.to:
+			stalled[n] = stalled[n] || s.from <= r.Inv.Time && r.Inv.Time <= s.to-hangMin
+		case r.Served():
+			served[n] = served[n] || r.Inv.Time >= s.from
+		case r.Inv.Time < s.from:
 			failed = append(failed, r)
 		}
 	}
-	return slices.DeleteFunc(failed, func(r request) bool {
-		return served[r.inv.Node] || !stalled[r.inv.Node]
+	return slices.DeleteFunc(failed, func(r calls.Call) bool {
+		return served[r.Inv.Node] || !stalled[r.Inv.Node]
 	})
 }
