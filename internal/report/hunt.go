@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -23,15 +22,7 @@ const HuntFile = "hunt.html"
 
 // WriteHunt makes the page of a hunt in its folder.
 func WriteHunt(dir string, r hunt.Result) error {
-	t, err := parse(HuntFile)
-	if err != nil {
-		return err
-	}
-	var buf bytes.Buffer
-	if err := t.Execute(&buf, huntPage{r}); err != nil {
-		return fmt.Errorf("fill page of a hunt: %w", err)
-	}
-	return replace(filepath.Join(dir, HuntFile), buf.Bytes())
+	return writePage(filepath.Join(dir, HuntFile), HuntFile, huntPage{r})
 }
 
 // HuntText returns the result of a hunt as plain text.

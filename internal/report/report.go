@@ -1,8 +1,6 @@
 package report
 
 import (
-	"bytes"
-	"embed"
 	"errors"
 	"fmt"
 	"os"
@@ -17,9 +15,6 @@ const IndexFile = "index.html"
 
 // historyFile is the run's history, in the same folder as the page.
 const historyFile = "history.jsonl"
-
-//go:embed *.html style.css play.js runs.js
-var files embed.FS
 
 // Write writes index.html into a run's folder, along with the checkers' visualizations and the
 // minimal history of each anomaly that has one. It replaces the files of an earlier report. The
@@ -56,13 +51,11 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 	p.Logs, logsErr = writeLogs(dir, res, h)
 	logsErr = errors.Join(logsErr, p.addExcerpts(dir, res, h))
 	p.Data = archives(dir)
-	var buf bytes.Buffer
-	if err := p.render(&buf); err != nil {
+	page, err := fill("page.html", p)
+	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
-	errs := []error{
-		replace(filepath.Join(dir, IndexFile), buf.Bytes()), writeCores(dir, res, h), logsErr,
-	}
+	errs := []error{replace(filepath.Join(dir, IndexFile), page), writeCores(dir, res, h), logsErr}
 	for _, pic := range p.Pictures {
 		errs = append(errs, replace(filepath.Join(dir, pic.File), pic.data))
 	}
@@ -83,17 +76,6 @@ func WriteFor(dir string, res harness.Result, h []harness.Op) error {
 		return err
 	}
 	return Write(dir, res, h)
-}
-
-func (p *page) render(buf *bytes.Buffer) error {
-	t, err := parse("page.html")
-	if err != nil {
-		return err
-	}
-	if err := t.Execute(buf, p); err != nil {
-		return fmt.Errorf("fill page: %w", err)
-	}
-	return nil
 }
 
 // replace writes a file atomically.

@@ -262,13 +262,5 @@ func WriteIndex(results string) (err error) {
 			runs[i].Link += IndexFile
 		}
 	}
-	page, err := parse("runs.html")
-	if err != nil {
-		return err
-	}
-	var buf bytes.Buffer
-	if err := page.Execute(&buf, list(filepath.Base(results), runs, "")); err != nil {
-		return fmt.Errorf("list runs: %w", err)
-	}
-	return replace(file, buf.Bytes())
+	return writePage(file, "runs.html", list(filepath.Base(results), runs, ""))
 }

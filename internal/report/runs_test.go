@@ -116,15 +116,11 @@ func TestThousandRunsFitIntoAPage(t *testing.T) {
 			Plan: res.Plan, Started: res.Started, figures: Figures(res),
 		})
 	}
-	page, err := parse("runs.html")
+	page, err := fill("runs.html", list("results", runs, ""))
 	if err != nil {
 		t.Fatal(err)
 	}
-	var b strings.Builder
-	if err := page.Execute(&b, list("results", runs, "")); err != nil {
-		t.Fatal(err)
-	}
-	if b.Len() > 2<<20 || !strings.Contains(b.String(), "5 older runs are not listed") {
-		t.Errorf("the page has %d bytes", b.Len())
+	if len(page) > 2<<20 || !strings.Contains(string(page), "5 older runs are not listed") {
+		t.Errorf("the page has %d bytes", len(page))
 	}
 }

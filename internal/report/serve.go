@@ -3,10 +3,7 @@ package report
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"html/template"
-	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -15,8 +12,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/internal/report/label"
-	"cartwheel/internal/text/plaintext"
 )
 
 // staleTime is the Cache-Control value that makes a browser revalidate on every request.
@@ -30,10 +25,6 @@ func Handler(results string) (http.Handler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open results: %w", err)
 	}
-	page, err := parse("runs.html")
-	if err != nil {
-		return nil, errors.Join(err, root.Close())
-	}
 	files := http.FileServerFS(root.FS())
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
@@ -42,14 +33,14 @@ func Handler(results string) (http.Handler, error) {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
-		var buf bytes.Buffer
-		if err := page.Execute(&buf, list(results, runs, r.FormValue("verdict"))); err != nil {
+		page, err := fill("runs.html", list(results, runs, r.FormValue("verdict")))
+		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
 		w.Header().Set("Cache-Control", staleTime)
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
-		_, _ = w.Write(buf.Bytes()) // the browser may be gone
+		_, _ = w.Write(page) // the browser may be gone
 	})
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", staleTime)
@@ -99,56 +90,14 @@ func follow(w http.ResponseWriter, res harness.Result, ops []harness.Op, playbac
 	if err != nil {
 		return err
 	}
-	var page bytes.Buffer
-	if err := p.render(&page); err != nil {
+	page, err := fill("page.html", p)
+	if err != nil {
 		return err
 	}
 	if p.Playback == nil { // the nodes are starting, so the page has no polling script yet
 		w.Header().Set("Refresh", "2")
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	_, err = w.Write(page.Bytes())
+	_, err = w.Write(page)
 	return err
-}
-
-// A layout is the template of a page.
-type layout struct{ html *template.Template }
-
-// Execute writes the page. html/template escapes markup; this also escapes the characters that
-// would hide or reorder text.
-func (l *layout) Execute(w io.Writer, data any) error {
-	return l.html.Execute(plaintext.Writer(w), data)
-}
-
-// parse reads a page's template.
-func parse(name string) (*layout, error) {
-	style, err := files.ReadFile("style.css")
-	if err != nil {
-		return nil, fmt.Errorf("read style: %w", err)
-	}
-	var script []byte
-	if file, ok := map[string]string{"page.html": "play.js", "runs.html": "runs.js"}[name]; ok {
-		if script, err = files.ReadFile(file); err != nil {
-			return nil, fmt.Errorf("read script: %w", err)
-		}
-	}
-	t, err := template.New(name).Funcs(template.FuncMap{
-		"style":     func() template.CSS { return template.CSS(style) },
-		"script":    func() template.JS { return template.JS(script) },
-		"short":     short,
-		"instant":   instant,
-		"thousands": thousands,
-		"join":      strings.Join,
-		"clip":      plaintext.Clip,
-		"word":      classWord,
-		"checker":   label.Checker,
-		"kind":      label.Kind,
-
-		"loggedRows": loggedRows,
-		"claimClass": claimClass,
-	}).ParseFS(files, name, "logged.html", "claims.html")
-	if err != nil {
-		return nil, fmt.Errorf("parse page: %w", err)
-	}
-	return &layout{t}, nil
 }

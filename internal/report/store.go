@@ -1,8 +1,6 @@
 package report
 
 import (
-	"bytes"
-	"fmt"
 	"path/filepath"
 
 	"cartwheel/harness"
@@ -14,22 +12,14 @@ const storeFile = "store.html"
 // WriteStore writes the page about a store into a run's folder. s is a target.Store; it is passed
 // as any, because importing that package would link every driver.
 func WriteStore(dir string, s any, name string, terms harness.Terms) error {
-	t, err := parse(storeFile)
-	if err != nil {
-		return err
-	}
 	meanings := make(map[harness.Promise]string)
 	for _, c := range harness.Claims() {
 		meanings[c.Promise] = c.Doc
 	}
-	var buf bytes.Buffer
-	if err := t.Execute(&buf, struct {
+	return writePage(filepath.Join(dir, storeFile), storeFile, struct {
 		Store    any
 		Called   string
 		Terms    harness.Terms
 		Meanings map[harness.Promise]string
-	}{s, name, terms, meanings}); err != nil {
-		return fmt.Errorf("fill the page of the store: %w", err)
-	}
-	return replace(filepath.Join(dir, storeFile), buf.Bytes())
+	}{s, name, terms, meanings})
 }
