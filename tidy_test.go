@@ -263,7 +263,7 @@ var layers = map[string][]string{
 	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
 	"internal/report": {
 		"internal/checker/calls", "internal/checker/crash", "internal/report/logs",
-		"internal/search/failure",
+		"internal/search/failure", "harness/checker/index",
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
 		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
 	},

@@ -162,14 +162,3 @@ func (a *analysis) within(c call) bool {
 		return w.Injected && c.overlaps(w.Start, w.Stop)
 	})
 }
-
-// live counts the siblings of a reading that are not tombstones.
-func live(sibs []harness.Sibling) int {
-	n := 0
-	for _, s := range sibs {
-		if !s.Tombstone {
-			n++
-		}
-	}
-	return n
-}

@@ -122,10 +122,7 @@ func summarize(w io.Writer, title, verdict string, reasons []string, details str
 	for _, reason := range reasons {
 		fmt.Fprintf(&b, "- %s\n", plaintext.Markdown(strings.ReplaceAll(reason, "\n", " ")))
 	}
-	fence := "```"
-	for strings.Contains(details, fence) {
-		fence += "`"
-	}
+	fence := fenceFor(details, "```")
 	fmt.Fprintf(&b, "\n<details><summary>details</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
 		fence, plaintext.Lines(details), fence)
 	if _, err := w.Write(b.Bytes()); err != nil {

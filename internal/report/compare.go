@@ -71,14 +71,8 @@ func Figures(res harness.Result) []Figure {
 	add("result", "verdict", res.Word())
 	reason, _ := headline(res)
 	add("result", "why", brief(reason, res.Findings))
-	if planned := allFaults(res); len(planned) > 0 {
-		verified := 0
-		for _, f := range planned {
-			if f.Evidence.Proven() {
-				verified++
-			}
-		}
-		add("result", "faults verified", fmt.Sprintf("%d of %d", verified, len(planned)))
+	if verified, planned := verifiedFaults(res); planned > 0 {
+		add("result", "faults verified", fmt.Sprintf("%d of %d", verified, planned))
 	}
 	anomalies := anomaliesOf(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
@@ -86,7 +80,7 @@ func Figures(res harness.Result) []Figure {
 	}
 	add("operations", "acknowledged", tally(res.Stats).share())
 	for _, where := range sidesOfFaults {
-		add("operations", where+" faults", outcomesOf(res, where).share())
+		add("operations", where+" faults", outcomesOf(where, res).share())
 	}
 	if l := res.Latency; l != (harness.Latency{}) {
 		add("latency", "p50", short(l.P50))
@@ -115,12 +109,14 @@ func anomaliesOf(res harness.Result) map[string]int {
 // sidesOfFaults are the parts of a run for which the checker "availability" counts outcomes.
 var sidesOfFaults = []string{"outside", "inside"}
 
-// outcomesOf counts how the operations outside or inside faults ended.
-func outcomesOf(res harness.Result, where string) (t tally) {
-	for _, f := range res.Findings {
-		t.OK += int(f.Figures["ok/"+where])
-		t.Fail += int(f.Figures["fail/"+where])
-		t.Info += int(f.Figures["info/"+where])
+// outcomesOf counts how the operations of runs ended, outside or inside faults.
+func outcomesOf(where string, runs ...harness.Result) (t tally) {
+	for _, res := range runs {
+		for _, f := range res.Findings {
+			t.OK += int(f.Figures["ok/"+where])
+			t.Fail += int(f.Figures["fail/"+where])
+			t.Info += int(f.Figures["info/"+where])
+		}
 	}
 	return t
 }

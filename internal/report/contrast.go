@@ -46,12 +46,7 @@ func Contrast(w io.Writer, a, b Side) error {
 	}
 	for _, where := range sidesOfFaults {
 		row("acknowledged "+where+" faults", func(s Side) string {
-			var all tally
-			for _, res := range s.Runs {
-				one := outcomesOf(res, where)
-				all = tally{all.OK + one.OK, all.Fail + one.Fail, all.Info + one.Info}
-			}
-			return all.share()
+			return outcomesOf(where, s.Runs...).share()
 		})
 	}
 	for _, l := range []struct {

@@ -119,7 +119,7 @@ func newPage(res harness.Result, h []harness.Op, lines []trace.Line) (*page, err
 	a := analyse(res, h)
 	p := &page{
 		Res: res, Verdict: res.Word(), Class: class(res, res.Verdict), Started: "an unknown time",
-		Stats: tally{res.Stats.OK, res.Stats.Fail, res.Stats.Info},
+		Stats: tally(res.Stats),
 		Store: storeOptions(res.Plan), Lead: lead(res),
 	}
 	p.Headline, p.Reasons = headline(res)
@@ -194,13 +194,7 @@ func brief(reason string, findings []harness.Finding) string {
 }
 
 func (a *analysis) tiles(p *page) []tile {
-	planned := allFaults(a.res)
-	verified := 0
-	for _, f := range planned {
-		if f.Evidence.Proven() {
-			verified++
-		}
-	}
+	verified, planned := verifiedFaults(a.res)
 	anomalies := 0
 	for _, f := range a.res.Findings {
 		anomalies += anomalyCount(f)
@@ -220,10 +214,10 @@ func (a *analysis) tiles(p *page) []tile {
 			thousands(anomalies), "anomalies", colour(anomalies == 0 || a.res.Found()),
 		})
 	}
-	if len(planned) > 0 && !p.live() {
+	if planned > 0 && !p.live() {
 		tiles = slices.Insert(tiles, 2, tile{
-			fmt.Sprintf("%d of %d", verified, len(planned)),
-			"faults verified", colour(verified == len(planned)),
+			fmt.Sprintf("%d of %d", verified, planned),
+			"faults verified", colour(verified == planned),
 		})
 	}
 	if len(p.Avail) > 1 && p.Avail[1].All.Total() > 0 {

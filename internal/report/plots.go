@@ -15,6 +15,7 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
 )
 
 // plotWidth and plotHeight are the intrinsic size of a plot; the page scales it.
@@ -199,7 +200,7 @@ func (a *analysis) siblingPlot() sketch {
 		if c.inv.F != harness.Get || c.outcome() != harness.OK {
 			continue
 		}
-		i, n := b.of(c.end), float64(live(c.done.Siblings))
+		i, n := b.of(c.end), float64(len(index.Live(c.done.Siblings)))
 		most[i], mean[i], reads[i] = max(most[i], n), mean[i]+n, reads[i]+1
 		top = max(top, n)
 	}

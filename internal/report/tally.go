@@ -8,6 +8,7 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
 )
 
 // A tally counts outcomes.
@@ -167,7 +168,7 @@ func (a *analysis) siblingRows() []siblingRow {
 	total, most := 0, 0
 	for _, c := range a.calls {
 		if c.inv.F == harness.Get && c.outcome() == harness.OK {
-			n := live(c.done.Siblings)
+			n := len(index.Live(c.done.Siblings))
 			counts[n]++
 			total++
 			most = max(most, counts[n])

@@ -167,7 +167,7 @@ func (t *textWriter) verdict(res harness.Result) {
 	if p.Mutant != "" {
 		t.line("bug %s is seeded in the store", p.Mutant)
 	}
-	counts := tally{s.OK, s.Fail, s.Info}
+	counts := tally(s)
 	t.line("operations: %d, %d ok, %d fail, %d info (%s acknowledged)", counts.Total(), s.OK, s.Fail,
 		s.Info, counts.Percent())
 }

@@ -134,6 +134,16 @@ func allFaults(res harness.Result) []harness.FaultRecord {
 	return all
 }
 
+// verifiedFaults counts the faults that were verified, and all that [allFaults] lists.
+func verifiedFaults(res harness.Result) (verified, planned int) {
+	for _, f := range res.Faults {
+		if f.Evidence.Proven() {
+			verified++
+		}
+	}
+	return verified, len(allFaults(res))
+}
+
 // targetMax limits the description of a fault's targets, in characters; a cluster of a
 // hundred nodes has ten thousand links.
 const targetMax = 160
