@@ -390,7 +390,7 @@ var layers = map[string][]string{
 
 	"docker": {},
 
-	"workloads/anything": {"harness", "harness/generator", "harness/checker"},
+	"workloads/anything": {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/cart":     {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/counter":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/kv": {
@@ -408,7 +408,7 @@ var layers = map[string][]string{
 	"workloads/spec/mark":    {},
 	"workloads/spec/prepare": {"harness/cluster/docker"},
 	"workloads/spec/tell":    {"harness/checker/story", "harness/runner", "harness/screen", "internal/report/progress", "workloads/spec/mark"},
-	"workloads/together":     {"harness", "harness/generator", "harness/checker"},
+	"workloads/together":     {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/tombstone":    {},
 }
 

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/workload"
 )
 
 // EpisodesName is the name of [Episodes].
@@ -31,14 +32,12 @@ func Episodes() harness.Workload {
 		Invoke: harness.Workload{}.Perform,
 		Checkers: append(checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Audits()),
 			checker.Surviving(checker.Episodes())),
-		Events: []harness.Event{{Name: "a test sequence completed", Count: func(h []harness.Op) (n int) {
-			for _, op := range h {
-				if op.F == harness.Episode && op.Kind == harness.OK {
-					n++
-				}
-			}
-			return n
-		}}},
+		Events: []harness.Event{{
+			Name: "a test sequence completed",
+			Count: workload.CountLines(func(op harness.Op) bool {
+				return op.F == harness.Episode && op.Kind == harness.OK
+			}),
+		}},
 	}
 }
 

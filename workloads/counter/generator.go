@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/workload"
 )
 
 const (
@@ -70,11 +71,7 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	thread := c.Thread(op.Process)
 	g.memory = g.memory.saw(thread, op)
 	if op.F == harness.Get {
-		g.looked = maps.Clone(g.looked)
-		if g.looked == nil {
-			g.looked = map[int]string{}
-		}
-		g.looked[thread] = op.Key
+		g.looked = workload.With(g.looked, thread, op.Key)
 	}
 	return g
 }

@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/workload"
 )
 
 // memory is what the sessions know: their last read of each counter, until they write to it, and
@@ -82,25 +83,15 @@ func (m memory) saw(thread int, op harness.Op) memory {
 	}
 	at := place{thread, op.Key}
 	m.seen = maps.Clone(m.seen)
-	if m.seen == nil {
-		m.seen = map[place]readResult{}
-	}
 	delete(m.seen, at)
 	switch {
 	case op.F == harness.Get && op.Kind == harness.OK:
-		m.seen[at] = readResult{Merge(op.Siblings), op.Token}
+		m.seen = workload.With(m.seen, at, readResult{Merge(op.Siblings), op.Token})
 	case op.F == harness.Put && op.Kind == harness.OK:
-		m.own = maps.Clone(m.own)
-		if m.own == nil {
-			m.own = map[place]account{}
-		}
-		m.own[at] = m.own[at].after(op.Action)
+		m.own = workload.With(m.own, at, m.own[at].after(op.Action))
 	case op.Kind == harness.Info:
-		m.own, m.broken = maps.Clone(m.own), maps.Clone(m.broken)
-		if m.broken == nil {
-			m.broken = map[int]int{}
-		}
-		m.broken[thread]++
+		m.broken = workload.With(m.broken, thread, m.broken[thread]+1)
+		m.own = maps.Clone(m.own)
 		maps.DeleteFunc(m.own, func(p place, _ account) bool { return p.thread == thread })
 	}
 	return m

@@ -3,12 +3,12 @@ package kv
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/workload"
 )
 
 const (
@@ -220,11 +220,7 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	// If a put's token comes without siblings, it may cover values that the client has never seen.
 	// A write with that token would excuse their loss.
 	if op.Kind == harness.OK && len(op.Token) > 0 && (op.F == harness.Get || len(op.Siblings) > 0) {
-		own.tokens = maps.Clone(own.tokens)
-		if own.tokens == nil {
-			own.tokens = make(map[int][]byte)
-		}
-		own.tokens[thread] = op.Token
+		own.tokens = workload.With(own.tokens, thread, op.Token)
 	}
 	return g
 }

@@ -84,8 +84,7 @@ func (g lister) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 		if c.Rand.IntN(5) == 0 { // a prefix that is a key itself
 			pager.Page.Prefix += strconv.Itoa(1 + c.Rand.IntN(2))
 		}
-		g.pagers = maps.Clone(g.pagers)
-		g.pagers[c.Thread(process)] = pager
+		g.pagers = workload.With(g.pagers, c.Thread(process), pager)
 	}
 	op := harness.Op{Process: process, F: harness.Scan, Page: &pager.Page}
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g

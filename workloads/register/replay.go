@@ -2,10 +2,10 @@ package register
 
 import (
 	"fmt"
-	"maps"
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/workload"
 )
 
 // Replay repeats the steps of an earlier run. Each put uses the token of its thread's last
@@ -46,19 +46,9 @@ func (m memory) Fill(thread int, s harness.Step) (harness.Op, bool) {
 func (m memory) Saw(thread int, op harness.Op) generator.Memory {
 	switch {
 	case op.Kind == harness.OK && (op.IsWrite() || !m.putsOnly):
-		m.tokens = with(m.tokens, place{thread, op.Key}, op.Token)
+		m.tokens = workload.With(m.tokens, place{thread, op.Key}, op.Token)
 	case op.Kind == harness.Info && op.IsWrite():
-		m.left = with(m.left, op.Key, true)
+		m.left = workload.With(m.left, op.Key, true)
 	}
-	return m
-}
-
-// with returns a copy of a map with one more entry.
-func with[K comparable, V any](m map[K]V, k K, v V) map[K]V {
-	m = maps.Clone(m)
-	if m == nil {
-		m = make(map[K]V)
-	}
-	m[k] = v
 	return m
 }

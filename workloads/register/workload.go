@@ -96,15 +96,9 @@ func checkers(mode checker.Mode) []harness.Checker {
 func noQuorum() harness.Event {
 	return harness.Event{
 		Name: "an operation found no quorum",
-		Count: func(h []harness.Op) int {
-			n := 0
-			for _, op := range h {
-				if op.Process >= 0 && (op.Kind == harness.Fail || op.Kind == harness.Info) {
-					n++
-				}
-			}
-			return n
-		},
+		Count: workload.CountLines(func(op harness.Op) bool {
+			return op.Process >= 0 && (op.Kind == harness.Fail || op.Kind == harness.Info)
+		}),
 		Needs: checker.KeepsApart,
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/workload"
 )
 
 const (
@@ -120,12 +121,7 @@ func (f floors) after(session int, op harness.Op) floors {
 	if op.Process < 0 || op.Kind != harness.OK {
 		return f
 	}
-	f = maps.Clone(f)
-	if f == nil {
-		f = floors{}
-	}
-	f[place{session, op.Key}] = op.Token
-	return f
+	return workload.With(f, place{session, op.Key}, op.Token)
 }
 
 // Replay repeats the steps of an earlier run, each with what its thread has seen in the new run.

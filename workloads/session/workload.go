@@ -89,18 +89,12 @@ func checkers(claims checker.Claims) []harness.Checker {
 func staleReplica() harness.Event {
 	return harness.Event{
 		Name: "a read found a stale replica",
-		Count: func(h []harness.Op) int {
-			n := 0
-			for _, op := range h {
-				if op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
-					slices.ContainsFunc(op.Meta.Replies, func(r harness.Reply) bool {
-						return r.State == "stale" || r.State == "notfound" && len(op.Siblings) > 0
-					}) {
-					n++
-				}
-			}
-			return n
-		},
+		Count: workload.CountLines(func(op harness.Op) bool {
+			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
+				slices.ContainsFunc(op.Meta.Replies, func(r harness.Reply) bool {
+					return r.State == "stale" || r.State == "notfound" && len(op.Siblings) > 0
+				})
+		}),
 		Needs: checker.KeepsApart,
 	}
 }
@@ -129,16 +123,10 @@ func mixedUp() harness.Event {
 func repeated() harness.Event {
 	return harness.Event{
 		Name: "a retried put was acknowledged",
-		Count: func(h []harness.Op) int {
-			n := 0
-			for _, op := range h {
-				if op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil &&
-					op.Meta.Attempts > 1 {
-					n++
-				}
-			}
-			return n
-		},
+		Count: workload.CountLines(func(op harness.Op) bool {
+			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil &&
+				op.Meta.Attempts > 1
+		}),
 		// a shorter run may not have any
 		Needs: func(p harness.Plan) bool {
 			return checker.KeepsApart(p) && p.Time >= 30*time.Second
@@ -151,16 +139,10 @@ func repeated() harness.Event {
 func floorNeeded() harness.Event {
 	return harness.Event{
 		Name: "a read asked more replicas to catch up with its session",
-		Count: func(h []harness.Op) int {
-			n := 0
-			for _, op := range h {
-				if op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
-					len(op.Context) > 0 && answers(op.Meta) > 1 {
-					n++
-				}
-			}
-			return n
-		},
+		Count: workload.CountLines(func(op harness.Op) bool {
+			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
+				len(op.Context) > 0 && answers(op.Meta) > 1
+		}),
 		// Only partitions require it: a paused node may miss no write that a session needs.
 		Needs: func(p harness.Plan) bool {
 			return slices.ContainsFunc(p.Schedule, checker.PartitionsNodes)

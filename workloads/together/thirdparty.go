@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/workload"
 )
 
 // partRates has the default numbers of operations a second. Together they make about 200 writes.
@@ -81,14 +82,12 @@ func says(parts []harness.Workload) string {
 // events returns the required events of a part. One is that it has written at all, because
 // liveness is checked only for all parts together.
 func events(p harness.Workload) (all []harness.Event) {
-	wrote := harness.Event{Name: "a write was acknowledged", Count: func(h []harness.Op) (n int) {
-		for _, op := range h {
-			if op.Kind == harness.OK && op.Changes() {
-				n++
-			}
-		}
-		return n
-	}}
+	wrote := harness.Event{
+		Name: "a write was acknowledged",
+		Count: workload.CountLines(func(op harness.Op) bool {
+			return op.Kind == harness.OK && op.Changes()
+		}),
+	}
 	for _, e := range append(slices.Clip(p.Events), wrote) {
 		all = append(all, harness.Event{
 			Name: e.Name + " in " + p.Name, Needs: e.Needs,
