@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"html/template"
+	"maps"
 	"slices"
 	"strings"
 
@@ -124,7 +125,7 @@ func (g *graph) collectFinalStates(byValue map[string]*node) {
 	}
 	groups := make(map[string]*copyState)
 	var order []string
-	for _, n := range sortedNodes(last) {
+	for _, n := range slices.Sorted(maps.Keys(last)) {
 		c := last[n]
 		id := cmp.Or(c.done.State, answered(c.done))
 		if groups[id] == nil {
@@ -141,15 +142,6 @@ func (g *graph) collectFinalStates(byValue map[string]*node) {
 	for _, id := range order {
 		g.copies = append(g.copies, *groups[id])
 	}
-}
-
-func sortedNodes[V any](m map[harness.NodeID]V) []harness.NodeID {
-	out := make([]harness.NodeID, 0, len(m))
-	for n := range m {
-		out = append(out, n)
-	}
-	slices.Sort(out)
-	return out
 }
 
 // pick selects the writes to draw: the anomaly's evidence, the final values, and their nearest

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -156,11 +157,7 @@ func (l *lamport) axis() {
 			add(e.Time, string(e.Node)+">")
 		}
 	}
-	times := make([]time.Duration, 0, len(need))
-	for t := range need {
-		times = append(times, t)
-	}
-	slices.Sort(times)
+	times := slices.Sorted(maps.Keys(need))
 	y, lowest := 18+lamportLabel*float64(max(l.opening()-1, 0)), map[string]float64{}
 	for i, t := range times {
 		if i > 0 {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"html/template"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -142,10 +143,7 @@ func (l *lanes) collect() {
 	}
 	l.rows, l.depth = stack(l.bands)
 	delete(nodes, "")
-	for n := range nodes {
-		l.nodes = append(l.nodes, n)
-	}
-	slices.Sort(l.nodes)
+	l.nodes = slices.Sorted(maps.Keys(nodes))
 }
 
 func replies(c call) []harness.Reply {

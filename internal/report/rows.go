@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -129,7 +130,7 @@ func (a *analysis) matrix() *matrix {
 	if len(last) == 0 {
 		return nil
 	}
-	m := &matrix{Nodes: sortedNodes(nodes), Keys: len(last)}
+	m := &matrix{Nodes: slices.Sorted(maps.Keys(nodes)), Keys: len(last)}
 	for key, copies := range last {
 		row, differs := matrixRowOf(key, m.Nodes, copies)
 		if differs {
