@@ -24,8 +24,7 @@ type Rounds struct {
 	Points map[string]int
 
 	series  runner.Series
-	version string               // of the store in the running cluster
-	memos   map[string]*sync.Map // by all that they depend on, see [engine.WithMemo]
+	version string // of the store in the running cluster
 }
 
 // A Round limits one run of [Rounds], see [runner.Options].
@@ -41,7 +40,7 @@ func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harne
 	if j.onKubernetes() || j.namesReference() {
 		return j.run(ctx, h)
 	}
-	ctx = engine.WithMemo(ctx, r.memo(j.Test))
+	ctx = engine.WithMemo(ctx, memoFor(ctx, j.Test))
 	p, err := j.prepare(ctx, h)
 	if err != nil {
 		return engine.Failed(err)
@@ -49,16 +48,11 @@ func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harne
 	return r.run(ctx, p)
 }
 
-// memo returns what earlier rounds have found out about the store of a test. It outlasts Stop.
-func (r *Rounds) memo(t engine.Test) *sync.Map {
+// memoFor returns the part of the caller's memo that is about the store of a test.
+func memoFor(ctx context.Context, t engine.Test) *sync.Map {
 	key := fmt.Sprintf("%#v", []any{t.Where, t.Settings, t.Model, t.Image, t.UpgradeFrom})
-	if r.memos == nil {
-		r.memos = make(map[string]*sync.Map)
-	}
-	if r.memos[key] == nil {
-		r.memos[key] = new(sync.Map)
-	}
-	return r.memos[key]
+	memo, _ := engine.Memo(ctx).LoadOrStore(key, new(sync.Map))
+	return memo.(*sync.Map)
 }
 
 func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 	"time"
 
 	"github.com/docker/docker/client"
@@ -22,6 +23,13 @@ type kernel struct {
 	untraced error  // why ptrace is not allowed
 	shaper   string // the shaper's image, if it was built
 }
+
+// A trial is a test of what an engine allows.
+type trial struct{ what, engine, image string }
+
+// passed has the result of each trial that has succeeded in this process. They take seconds, and a
+// hunt starts many clusters. Failures are not kept, because they may be transient.
+var passed sync.Map
 
 // Shapes lists the supported packet faults: loss by the packet filter, and all others by a shaper
 // if the kernel has packet queues. The first call tries them on the engine, which takes a second,
@@ -55,8 +63,17 @@ func (c *Cluster) tryKernel(ctx context.Context) (k kernel, err error) {
 			return k, err
 		}
 	}
+	key := trial{what: "kernel", engine: cli.DaemonHost(), image: host}
+	if known, ok := passed.Load(key); ok {
+		k = known.(kernel)
+		k.shaper, err = shaperImage(ctx, cli, c.opts.Root, c.opts.Logger) // it may be gone
+		return k, err
+	}
 	if k, err = tryKernel(ctx, cli, host, c.opts.Root, c.opts.Logger); err != nil {
 		return kernel{}, err
+	}
+	if k.traces && k.QueueErr == nil {
+		passed.Store(key, k)
 	}
 	return k, nil
 }

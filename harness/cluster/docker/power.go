@@ -87,9 +87,14 @@ func (c *Cluster) tryPower(ctx context.Context) error {
 			return err
 		}
 	}
+	key := trial{what: "power", engine: cli.DaemonHost(), image: host}
+	if _, ok := passed.Load(key); ok {
+		return nil
+	}
 	if err := tryPower(ctx, cli, host); err != nil {
 		return fmt.Errorf("%w; %s", err, powerRemedy)
 	}
+	passed.Store(key, nil)
 	return nil
 }
 

@@ -38,7 +38,7 @@ const (
 
 // formWeights says how often each form of data should be tried.
 var formWeights = map[string]float64{
-	plainData: 5, largeValues: 1.6, unusualKeys: 1.4, mediumValues: 1,
+	plainData: 4, largeValues: 1.6, unusualKeys: 1.4, mediumValues: 1,
 }
 
 // draw chooses the form of an outline's data, and returns its round.

@@ -6,10 +6,12 @@ import (
 	"iter"
 	"path/filepath"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/search/campaign"
 )
 
@@ -22,6 +24,7 @@ const (
 // play runs the rounds, and then stops their clusters. It is a [hunt.Workers].
 func (h *Hunt) play(ctx context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool,
 ) error {
+	ctx = engine.WithMemo(ctx, new(sync.Map)) // so the store is probed once, not on each cluster
 	err := h.schedule(ctx, all, h.run, done)
 	h.part.Stopped = err == nil && h.spent(false)
 	err = errors.Join(err, stopAll(ctx, h.clusters.idle))
