@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
 )
 
@@ -143,28 +144,8 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 	last := make([][]string, len(nodes))
 	var reading sync.WaitGroup
 	for i, n := range nodes {
-		reading.Go(func() {
-			c, done := f.copyReader(ctx, n)
-			defer done()
-			c.ownersFailures = 0
-			var errs []string // in a row
-			for j, key := range keys {
-				op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
-				if err := f.skipped(n, errs); err != nil {
-					skip := func(harness.Op) harness.Op {
-						return harness.Op{Kind: harness.Fail, Error: err.Error()}
-					}
-					c.record(op, skip)
-					continue
-				}
-				read := c.read(op, f.copyRounds == 1 || j%len(nodes) == i)
-				errs = append(errs, read.Error)
-				if read.Kind == harness.OK {
-					errs = nil
-				}
-			}
-			last[i] = errs
-		})
+		namesOwners := func(key int) bool { return f.copyRounds == 1 || key%len(nodes) == i }
+		reading.Go(func() { last[i] = f.readCopiesOf(ctx, n, keys, namesOwners) })
 	}
 	reading.Wait()
 	failed = make(map[harness.NodeID][]string)
@@ -172,8 +153,38 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 	for i, n := range nodes {
 		failed[n] = last[i]
 	}
-	f.awaitReads(ctx, false, func(n harness.NodeID) int { return len(failed[n]) })
+	f.awaitReads(ctx, "", func(n harness.NodeID) int { return len(failed[n]) })
 	return failed
+}
+
+// readCopiesOf reads the copies of one node until too many reads have failed, and returns their
+// errors: those in a row, and all timeouts after the time to settle.
+func (f *finalReads) readCopiesOf(ctx context.Context, n harness.NodeID, keys []string,
+	namesOwners func(key int) bool,
+) (errs []string) {
+	c, done := f.copyReader(ctx, n)
+	defer done()
+	c.ownersFailures = 0
+	var overdue []string
+	for i, key := range keys {
+		op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
+		if err := f.skipped(n, errs); err != nil {
+			c.record(op, func(harness.Op) harness.Op {
+				return harness.Op{Kind: harness.Fail, Error: err.Error()}
+			})
+			continue
+		}
+		sent := f.now()
+		read := c.read(op, namesOwners(i))
+		errs = append(errs, read.Error)
+		switch {
+		case read.Kind == harness.OK:
+			errs = slices.Clone(overdue)
+		case nodestate.TimedOut(read, f.now()-sent) && f.now() >= f.loadEnd+f.o.ConvergeLimit:
+			overdue = append(overdue, read.Error)
+		}
+	}
+	return errs
 }
 
 // withReplicas adds the check of local copies, if the run has sampled them or a claim needs that.

@@ -41,27 +41,39 @@ func (s *scheduler) noteTimeout(op, done harness.Op) {
 	s.timeouts[op.Node] = t
 }
 
-// awaitReads waits until all members answer reads, if only with an error. Those that still time out
+// awaitReads waits until the members answer reads, if only with an error. Those that still time out
 // when the time to settle has passed get no further final reads. known returns how many reads of a
-// node have just failed; a node without any is asked, too, if all is set.
-func (f *finalReads) awaitReads(ctx context.Context, all bool, known func(harness.NodeID) int) {
-	keys := slices.Sorted(maps.Keys(f.keys))
-	if f.o.Recovery != Observed || len(keys) == 0 {
+// node have just failed. If those were of one key, it is given, and all members are asked for it: a
+// deadlock often blocks only some keys.
+func (f *finalReads) awaitReads(ctx context.Context, key string, known func(harness.NodeID) int) {
+	all := slices.Sorted(maps.Keys(f.keys))
+	if f.o.Recovery != Observed || len(all) == 0 {
 		return
 	}
-	read := func(try int) harness.Op {
+	maps.Copy(f.silent, onEach(f.members(), func(n harness.NodeID) nodestate.Report {
+		if f.isSilent(n) || key == "" && known(n) == 0 {
+			return f.silent[n]
+		}
+		if key == "" || f.damaged(n) { // it may rightly lack any one key
+			return f.awaitAnswer(ctx, n, nodestate.Reads, known(n), f.readsOf(all))
+		}
+		report := f.awaitAnswer(ctx, n, nodestate.Reads, known(n), f.readsOf([]string{key}))
+		if report.TimesOut != "" {
+			report.Key = key
+		}
+		return report
+	}))
+}
+
+// readsOf returns the reads of some keys in turn.
+func (f *finalReads) readsOf(keys []string) func(try int) harness.Op {
+	return func(try int) harness.Op {
 		op := harness.Op{F: harness.Get, Key: keys[try%len(keys)]}
 		if custom := f.o.Workload.FinalRead; custom != nil {
 			_ = guarded(func() error { op = custom(op.Key); return nil }) // readReplica reports it
 		}
 		return op
 	}
-	maps.Copy(f.silent, onEach(f.members(), func(n harness.NodeID) nodestate.Report {
-		if f.isSilent(n) || !all && known(n) == 0 {
-			return f.silent[n]
-		}
-		return f.awaitAnswer(ctx, n, nodestate.Reads, known(n), read)
-	}))
 }
 
 // isSilent reports whether a node gets no further final reads, see [finalReads.awaitReads].

@@ -78,7 +78,7 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	if r.o.Recovery == Observed {
 		deadline = r.loadEnd + r.o.ConvergeLimit
 	}
-	f.awaitReads(ctx, false, func(n harness.NodeID) int { return len(r.timeouts[n].reads) })
+	f.awaitReads(ctx, "", func(n harness.NodeID) int { return len(r.timeouts[n].reads) })
 	copiesLeft, copiesProgressing, err := f.awaitCopies(ctx, deadline)
 	if err != nil {
 		return nil, err
@@ -314,7 +314,7 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	timedOut := nodestate.TimedOut(op, f.now()-sent)
 	op, err := f.record(op)
 	if timedOut && len(f.failed[n]) == 1 { // the others may hang, too
-		f.awaitReads(ctx, true, func(m harness.NodeID) int { return len(f.failed[m]) })
+		f.awaitReads(ctx, key, func(m harness.NodeID) int { return len(f.failed[m]) })
 	}
 	return op, err
 }

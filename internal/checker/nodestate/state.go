@@ -23,6 +23,7 @@ type Report struct {
 	Error    string `json:"error,omitempty"` // of the last attempt
 
 	// These are set only with TimesOut.
+	Key        string `json:"key,omitempty"`        // the only one that was tried; "": several
 	Running    bool   `json:"running,omitempty"`    // its process was seen to run
 	Overloaded bool   `json:"overloaded,omitempty"` // the machine was severely short of CPU
 	Threads    string `json:"threads,omitempty"`    // the file in the run's folder with their dump

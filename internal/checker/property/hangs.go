@@ -23,6 +23,9 @@ type hang struct {
 	since    time.Duration // when the first of them began, or else the end of the load
 }
 
+// requests names those that time out, as in "reads of key k1".
+func (g hang) requests() string { return g.TimesOut + story.With(" of key ", g.Key) }
+
 // hangs returns the nodes that must serve, and that the runner has found to time out.
 func (e *ending) hangs() (all []hang) {
 	for _, n := range slices.Sorted(maps.Keys(e.nodes)) {
@@ -34,6 +37,7 @@ func (e *ending) hangs() (all []hang) {
 		for _, r := range e.requests {
 			switch {
 			case r.Inv.Node != n || r.Inv.Changes() != g.writes:
+			case g.Key != "" && r.Inv.Key != g.Key:
 			case nodestate.TimedOut(*r.Done, r.Latency()):
 				g.timeouts = append(g.timeouts, r)
 			default:
@@ -132,12 +136,18 @@ func (e *ending) checkHangs() (hung []hang) {
 func (e *ending) explainHang(g hang, active []string) harness.Anomaly {
 	a := harness.Anomaly{Ops: []int{g.Line}, Story: []string{
 		fmt.Sprintf("All %s through %s have timed out since %s, although its process runs.",
-			g.TimesOut, g.node, story.Time(g.since)),
+			g.requests(), g.node, story.Time(g.since)),
 		fmt.Sprintf("%s after the load and all faults had ended, one still failed with %q.",
 			seconds(e.h[len(e.h)-1].Time-endOfLoad(e.h)), g.Error),
 	}}
 	if len(g.timeouts) > 0 {
-		a.Ops = append(a.Ops, g.timeouts[0].Done.Index)
+		first := g.timeouts[0].Done
+		a.Ops = append(a.Ops, first.Index)
+		for _, f := range e.faults {
+			if f.Begun > first.Time {
+				a.Later = append(a.Later, f.Fault.ID)
+			}
+		}
 	}
 	if len(e.faults) > 0 {
 		a.Faults = active
@@ -168,7 +178,7 @@ func hangSummary(hung []hang) string {
 		}
 	}
 	text := fmt.Sprintf("%s hung, and no fault explains it: all %s through %s have timed out since %s",
-		story.Nodes(nodes), first.TimesOut, first.node, story.Time(first.since))
+		story.Nodes(nodes), first.requests(), first.node, story.Time(first.since))
 	if first.Threads != "" {
 		text += ", see " + first.Threads
 	}
