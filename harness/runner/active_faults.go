@@ -36,7 +36,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 			if len(a.Ops) > 0 && a.Faults == nil {
 				a.Faults = activeDuring(spans, res.Faults)
 			}
-			proved := cause.Certain(a.Kind) || f.Checker == crash.Name
+			proved := cause.Complete(a.Kind) || f.Checker == crash.Name
 			cause.Place(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
 		}
 	}

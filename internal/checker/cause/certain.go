@@ -20,3 +20,20 @@ var certain = strings.Fields(`
 // ended. Nothing later can excuse it or have caused it. It may still get a more exact kind, as when
 // a stale read turns out to be a lost write.
 func Certain(kind string) bool { return slices.Contains(certain, kind) }
+
+// responses lists further kinds of anomalies that consist of wrong responses. Only the whole history
+// tells whether they are violations, since a checker may have to exempt them.
+var responses = strings.Fields(`
+	too-many-siblings own-write-missing incomparable-reads inversion foreign-context
+	write-overtaken read-overtaken causality-broken not-2-atomic
+	under-replicated-write forgotten-write copy-went-back slow-request outage
+	unlisted-key truncated-listing listed-deleted-key listed-expired-key
+	expired-early outlived-ttl uncovered-value
+	wrong-total wrong-accounts negative-balance internal-nonrepeatable`)
+
+// Complete reports whether an anomaly of this kind has happened when its last operation has ended,
+// so that no later fault can have caused it.
+func Complete(kind string) bool {
+	cycle := strings.HasSuffix(kind, "-process") || strings.HasSuffix(kind, "-realtime")
+	return cycle || Certain(kind) || slices.Contains(responses, kind)
+}

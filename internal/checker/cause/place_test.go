@@ -40,3 +40,14 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 		}
 	}
 }
+
+func TestAWrongResponseIsCompleteAndALossIsNot(t *testing.T) {
+	for kind, want := range map[string]bool{
+		"stale-read": true, "too-many-siblings": true, "expired-early": true, "G0-realtime": true,
+		"lost-write": false, "divergent": false, "unrecovered": false, "a user's own": false,
+	} {
+		if Complete(kind) != want {
+			t.Errorf("%s: want %t", kind, want)
+		}
+	}
+}
