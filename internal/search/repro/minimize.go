@@ -133,6 +133,7 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 		all := c.workloads()
 		fewer = shows(c.with(all[:len(all)/2])) || shows(c.with(all[len(all)/2:]))
 	}
+	shows(c.until(s.best.Result)) // a workload that has the whole load fails sooner
 	plain := c.Run
 	plain.Test.UnusualKeys = false
 	if !s.Coarse {
