@@ -234,7 +234,8 @@ func (p huntPage) entries() (entries [][]string) {
 			}
 		}
 		related := func(other string) bool {
-			return other == g.Beside || slices.Contains(names, other)
+			return other == g.Beside || slices.Contains(names, other) ||
+				failure.Explains(other, g.Name) || failure.Explains(g.Name, other)
 		}
 		i := slices.IndexFunc(entries, func(entry []string) bool {
 			return slices.ContainsFunc(entry, related)

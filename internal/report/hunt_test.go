@@ -106,10 +106,12 @@ func TestPastedEntriesMergeTheNamesOfOneBug(t *testing.T) {
 			named("stale-read under kill", ""), named("phantom under pause", ""),
 			named("crash in f", ""), named("unrecovered without faults", "crash in f"),
 			named("stale-read under power", ""), named("phantom under power", ""),
+			named("future under pause", ""), named("future without faults in ttl", ""),
 		},
 	}}
 	const want = `[["stale-read under kill" "stale-read under power"] ` +
-		`["crash in f" "unrecovered without faults"] ["phantom under power"]]`
+		`["crash in f" "unrecovered without faults"] ["phantom under power"] ` +
+		`["future under pause" "future under kill" "future under power" "future without faults in ttl"]]`
 	if got := fmt.Sprintf("%q", p.entries()); got != want {
 		t.Errorf("got %s", got)
 	}

@@ -16,6 +16,26 @@ var (
 	overwriting = []string{"register", "set", "cart", "counter"}
 )
 
+// causeOf has the anomalies that another one brings with it, as a second checker sees it.
+var causeOf = map[string]string{
+	"too-many-siblings": "false-sibling", "unequal-siblings": "false-sibling",
+	"listed-deleted-key": "resurrected", "listed-expired-key": "outlived-ttl",
+	"unlisted-key": "lost-write",
+}
+
+// withoutEffects leaves out the instances of a run that others explain, because they are no further
+// failure. Checkers keep only a few examples, so it compares workloads and not keys.
+func withoutEffects(instances []Instance) []Instance {
+	return slices.DeleteFunc(slices.Clone(instances), func(effect Instance) bool {
+		return slices.ContainsFunc(instances, func(in Instance) bool {
+			if effect.Kind == unrecovered { // a node that has crashed stays down, under any faults
+				return located.MatchString(in.String())
+			}
+			return in.Kind == causeOf[effect.Kind] && in.Workload == effect.Workload
+		})
+	})
+}
+
 // Implied returns the names under which a failure must be expected, too. They have another workload
 // or kind of fault that does what the failure needs. A loss of data is never expected under a kill
 // because a partition has caused one: that is mostly another bug.
@@ -44,4 +64,11 @@ func Implied(name string) (names []string) {
 		add(Signature{s.Symptom, []string{kind}, s.Workload})
 	}
 	return names
+}
+
+// Explains reports whether a failure probably is the cause of another: it has the same symptom, and
+// needs no fault, so it shows under any.
+func Explains(name, other string) bool {
+	s := Parse(name)
+	return len(s.Kinds) == 0 && s.Symptom == Parse(other).Symptom
 }

@@ -147,13 +147,6 @@ func (k Known) EntryOf(name string) string {
 	return k.Also[name]
 }
 
-// Mentions reports whether a symptom is known under any faults.
-func (k Known) Mentions(symptom string) bool {
-	return slices.ContainsFunc(k.Names(), func(name string) bool {
-		return Parse(name).Symptom == symptom
-	})
-}
-
 // Entry returns the lines that add a failure to a list, with any further names.
 func Entry(name string, also ...string) string {
 	text := fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)

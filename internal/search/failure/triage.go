@@ -34,13 +34,7 @@ type Triage struct {
 
 // Sort returns the failures of a run, in the order of its report.
 func (t *Triage) Sort(instances []Instance) (failures []Failure) {
-	crashed := func(in Instance) bool { return located.MatchString(in.String()) }
-	if slices.ContainsFunc(instances, crashed) {
-		// A node that has crashed stays down, under any faults. That is no other failure.
-		instances = slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
-			return in.Kind == unrecovered
-		})
-	}
+	instances = withoutEffects(instances)
 	known := t.Known.Names()
 	for {
 		open := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
@@ -69,6 +63,14 @@ func (t *Triage) Sort(instances []Instance) (failures []Failure) {
 		failures = append(failures, f)
 	}
 	return failures
+}
+
+// Mentions reports whether a known or new failure has a symptom or its cause, under any faults.
+func (t *Triage) Mentions(symptom string) bool {
+	return slices.ContainsFunc(append(t.Known.Names(), t.New...), func(name string) bool {
+		named := Parse(name).Symptom
+		return named == symptom || named == causeOf[symptom]
+	})
 }
 
 // follows reports whether the evidence ties a failure to another: both are about the same write, or

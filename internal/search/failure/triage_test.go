@@ -48,6 +48,11 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 			"crash in f",
 		},
 		{
+			"", "", failed("kill", shows(register, "false-sibling", "kill", ""),
+				shows(register, "too-many-siblings", "kill", ""), shows(unique, "unequal-siblings", "kill", "")),
+			"false-sibling under kill; unequal-siblings under kill",
+		},
+		{
 			"crash in f without faults", "", failed("kill", shows("crashes", "crash in f", "kill", "")),
 			"known crash in f",
 		},

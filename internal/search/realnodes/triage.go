@@ -21,8 +21,7 @@ func (h *Hunt) announce(seed uint64) func(runner.Progress) {
 		}
 		symptom := failure.Symptom{Anomaly: *p.Violation}.String()
 		h.mu.Lock()
-		seen := h.triage.Known.Mentions(symptom) || slices.ContainsFunc(h.triage.New,
-			func(name string) bool { return failure.Parse(name).Symptom == symptom })
+		seen := h.triage.Mentions(symptom)
 		h.mu.Unlock()
 		if !seen {
 			h.Say("  seed %d: %s", seed, p.Note)
