@@ -37,7 +37,7 @@ func Play(ctx context.Context, p *Part, o Options) error {
 	}
 	o.Say("  shrinking %d of the failures", len(open))
 	err := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: slices.Values(slices.Sorted(maps.Keys(open))),
+		Tests: slices.Values(p.newFirst(slices.Sorted(maps.Keys(open)))),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Shrink),
 		Tally: func(out seeds.Outcome) bool {
 			open[out.Seed].Smallest = smallestIn(out)
@@ -52,6 +52,18 @@ func Play(ctx context.Context, p *Part, o Options) error {
 	}
 	p.rename()
 	return errors.Join(err, o.Save(*p))
+}
+
+// newFirst moves the samples of known failures to the end of some seeds.
+func (p *Part) newFirst(all []uint64) []uint64 {
+	known := map[uint64]int{}
+	for _, g := range p.Groups {
+		for _, s := range g.Samples {
+			known[s.Seed] = min(1, len(p.Plan.Known[g.Name]))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b uint64) int { return known[a] - known[b] })
+	return all
 }
 
 // search returns the campaign over the seeds that are left.
