@@ -29,6 +29,7 @@ func (r *run) heal(ctx context.Context, f harness.Fault, e *harness.Evidence, de
 	}
 	if !harness.Simulated(r.rec.Plan.World) { // virtual time costs nothing
 		policy := retry.Policy{Limit: r.retryLimit(f), Stop: ctx.Done()}
+		policy.Useless = func() bool { return r.keepCrashing(ctx, f.Nodes) }
 		policy.GivenUp = func() { r.endEarly("a node does not start after " + f.ID) }
 		if healing = retry.With(healing, policy); restartsNodes(f) {
 			limit += policy.Limit

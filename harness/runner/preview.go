@@ -126,11 +126,7 @@ func crashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harn
 	}
 	var f harness.Finding
 	for _, logs := range []bool{false, true} {
-		all := slices.Concat(h, exits.Lines(ctx, logs))
-		for i := range all {
-			all[i].Index = i
-		}
-		f = crash.Checker().Check(ctx, all)
+		f = crash.Checker().Check(ctx, numbered(h, exits.Lines(ctx, logs)))
 		if f.Verdict != harness.Invalid || ctx.Err() != nil {
 			return nil
 		}
@@ -139,6 +135,15 @@ func crashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harn
 	return slices.DeleteFunc(f.Anomalies, func(a harness.Anomaly) bool {
 		return a.Kind == crash.UnexplainedExit && len(a.Faults) > 0
 	})
+}
+
+// numbered joins lines to a history.
+func numbered(lines ...[]harness.Op) []harness.Op {
+	h := slices.Concat(lines...)
+	for i := range h {
+		h[i].Index = i
+	}
+	return h
 }
 
 // announce tells the user of a violation while the run goes on. The run's folder keeps the proof if

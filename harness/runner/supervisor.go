@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/crash"
 )
 
 const (
@@ -98,6 +99,27 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 			s.restart(ctx, n)
 		}
 	}
+}
+
+// keepCrashing reports whether one of the nodes has crashed again and again, which no fault
+// excuses. One that only exits may be waiting for a lease or a peer.
+func (r *run) keepCrashing(ctx context.Context, nodes []harness.NodeID) bool {
+	exits, watched := r.exitsSoFar()
+	if !watched {
+		return false
+	}
+	h := numbered(r.faultLines.all(), exits.Lines(ctx, true))
+	if crash.Checker().Check(ctx, h).Counts[crash.Crash] < startsMax {
+		return false
+	}
+	incidents, _ := crash.Incidents(h) // the checker has read them
+	reports := map[harness.NodeID]int{}
+	for _, in := range incidents {
+		if in.Type == crash.Fatal || in.Type == crash.Exception {
+			reports[in.Node] += 1 + in.Repeats
+		}
+	}
+	return slices.ContainsFunc(nodes, func(n harness.NodeID) bool { return reports[n] >= startsMax })
 }
 
 // mayKeepDown reports whether a fault is under way that may rightly keep a node from running.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -79,6 +80,59 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 			if err != nil || fmt.Sprint(restarts) != c.want || crashed != (c.line[0] == 'p') ||
 				announced != (len(restarts) > 0) {
 				t.Errorf("%+v: restarts %v; %s %q, %v", c, restarts, res.Verdict, res.Reasons, err)
+			}
+		})
+	}
+}
+
+// In a looping cluster n1 exits at each start, with a line in its log.
+type looping struct {
+	*unstartable
+	lastLine string
+	exits    chan time.Time
+}
+
+func (c looping) Monitor() monitor.Sources {
+	var mu sync.Mutex
+	log := ""
+	return monitor.Sources{
+		Events: func(ctx context.Context, report func(monitor.Event)) error {
+			for {
+				select {
+				case <-ctx.Done():
+					return nil
+				case at := <-c.exits:
+					mu.Lock()
+					log += fmt.Sprintln(at.Format(time.RFC3339Nano), c.lastLine)
+					mu.Unlock()
+					report(monitor.Event{Node: "n1", Type: crash.Start, Time: at})
+					report(monitor.Event{Node: "n1", Type: crash.Exit, Time: at, Status: "status 2"})
+				}
+			}
+		},
+		Stamped: func(_ context.Context, n harness.NodeID, w io.Writer) (err error) {
+			mu.Lock()
+			defer mu.Unlock()
+			if n == "n1" {
+				_, err = io.WriteString(w, log)
+			}
+			return err
+		},
+	}
+}
+
+func TestOnlyANodeThatCrashesAtEachStartIsGivenUpEarly(t *testing.T) {
+	for line, early := range map[string]bool{"panic: broken index": true, "the lease is held": false} {
+		synctest.Test(t, func(t *testing.T) {
+			d, nodes := killedTwice()
+			c := looping{nodes, line, make(chan time.Time, 99)}
+			nodes.exits = func() bool { c.exits <- time.Now(); return true }
+			o := &d.options
+			o.Cluster, o.Dir = c, t.TempDir()
+			o.Monitor = &monitor.Options{}
+			res, h, err := d.run(t)
+			if took := h[len(h)-1].Time; err != nil || early != (took < 15*time.Second) {
+				t.Errorf("%s: ended after %v: %s, %v", line, took, reasons(res), err)
 			}
 		})
 	}

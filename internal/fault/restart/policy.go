@@ -20,7 +20,8 @@ type Policy struct {
 	Limit time.Duration   // from the first failure until the last try
 	Stop  <-chan struct{} // closed if the run is interrupted; optional
 
-	GivenUp func() // called when a node has had its tries; optional
+	Useless func() bool // reports that tries beyond those three would fail, too; optional
+	GivenUp func()      // called when a node has had its tries; optional
 }
 
 // Interrupted reports whether the run was interrupted, so that nodes get less than the Limit.
@@ -51,7 +52,7 @@ func (p Policy) Retry(start func() error, wait func(time.Duration) bool) error {
 	deadline := time.Now().Add(p.Limit)
 	for tries, pause := 1, pauseFirst; err != nil; tries, pause = tries+1, min(2*pause, pauseMax) {
 		left := time.Until(deadline)
-		if p.Interrupted() {
+		if p.Interrupted() || tries >= triesMin && p.Useless != nil && p.Useless() {
 			left = 0
 		}
 		if left <= 0 && tries >= triesMin || !wait(max(pauseFirst, min(pause, left))) {
