@@ -180,7 +180,7 @@ func (f *finalReads) readCopiesOf(ctx context.Context, n harness.NodeID, keys []
 		switch {
 		case read.Kind == harness.OK:
 			errs = slices.Clone(overdue)
-		case nodestate.TimedOut(read, f.now()-sent) && f.now() >= f.loadEnd+f.o.ConvergeLimit:
+		case nodestate.TimedOut(read, f.now()-sent) && f.pastSettle():
 			overdue = append(overdue, read.Error)
 		}
 	}

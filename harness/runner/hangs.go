@@ -41,6 +41,30 @@ func (s *scheduler) noteTimeout(op, done harness.Op) {
 	s.timeouts[op.Node] = t
 }
 
+// answersPerTimeout is how many answers make up for one timeout, so that rare ones never add up.
+const answersPerTimeout = 20
+
+// noteAnswer takes the completion of a final read, and reports whether it has timed out.
+func (f *finalReads) noteAnswer(done harness.Op, took time.Duration) (timedOut bool) {
+	timedOut = nodestate.TimedOut(done, took)
+	switch {
+	case !timedOut:
+		f.owed[done.Node] = max(0, f.owed[done.Node]-1)
+	case f.pastSettle():
+		f.owed[done.Node] += answersPerTimeout
+	}
+	return timedOut
+}
+
+// lateTimeouts returns how many reads of a node have timed out since the time to settle has passed,
+// less those that it has made up for.
+func (f *finalReads) lateTimeouts(n harness.NodeID) int {
+	return (f.owed[n] + answersPerTimeout - 1) / answersPerTimeout
+}
+
+// pastSettle reports whether the time to settle has passed.
+func (r *run) pastSettle() bool { return r.now() >= r.loadEnd+r.o.ConvergeLimit }
+
 // awaitReads waits until the members answer reads, if only with an error. Those that still time out
 // when the time to settle has passed get no further final reads. known returns how many reads of a
 // node have just failed. If those were of one key, it is given, and all members are asked for it: a
@@ -126,7 +150,7 @@ func (r *run) awaitAnswer(ctx context.Context, n harness.NodeID, what string, kn
 		if try == 0 {
 			r.board.note(fmt.Sprintf("waiting for %s, whose %s time out", n, what))
 		}
-		over := r.now() >= r.loadEnd+r.o.ConvergeLimit || r.restarts.givenUp.Load()
+		over := r.pastSettle() || r.restarts.givenUp.Load()
 		if over && known+try+1 >= failuresMax {
 			return nodestate.Report{
 				TimesOut: what, Error: done.Error,

@@ -11,7 +11,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/nodestate"
 )
 
 const (
@@ -30,6 +29,7 @@ type finalReads struct {
 	reader     harness.ReplicaReader
 	roundFrom  int                         // the index of the first line of the current round
 	failed     map[harness.NodeID][]string // each node's consecutive errors in this round
+	owed       map[harness.NodeID]int      // answers, see [answersPerTimeout]
 	rounds     int                         // so far
 	copyRounds int                         // calls of [finalReads.readCopies]
 	// clients for the workload's own final reads
@@ -67,7 +67,10 @@ func (r *run) forKeys() time.Duration {
 func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]harness.Flaw, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.finalLimit())
 	defer cancel()
-	f := &finalReads{run: r, reader: reader, workers: make(map[harness.NodeID]*worker)}
+	f := &finalReads{
+		run: r, reader: reader,
+		workers: make(map[harness.NodeID]*worker), owed: make(map[harness.NodeID]int),
+	}
 	defer func() {
 		for _, w := range f.workers {
 			w.closeClient()
@@ -311,21 +314,25 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	} else {
 		f.failed[n] = append(f.failed[n], op.Error)
 	}
-	timedOut := nodestate.TimedOut(op, f.now()-sent)
+	timedOut := f.noteAnswer(op, f.now()-sent)
 	op, err := f.record(op)
-	if timedOut && len(f.failed[n]) == 1 { // the others may hang, too
-		f.awaitReads(ctx, key, func(m harness.NodeID) int { return len(f.failed[m]) })
+	if timedOut && (len(f.failed[n]) == 1 || f.pastSettle()) { // the others may hang, too
+		f.awaitReads(ctx, key, func(m harness.NodeID) int {
+			return max(len(f.failed[m]), f.lateTimeouts(m))
+		})
 	}
 	return op, err
 }
 
 // skipped returns the error of a final read that is not worth sending, given the node's latest
 // errors in a row. Otherwise it returns nil.
-func (r *run) skipped(n harness.NodeID, errs []string) error {
+func (f *finalReads) skipped(n harness.NodeID, errs []string) error {
 	const format = "not sent after %d failures: %s"
 	switch {
-	case r.isSilent(n):
-		return fmt.Errorf(format, failuresMax, r.silent[n].Error)
+	case f.isSilent(n):
+		return fmt.Errorf(format, failuresMax, f.silent[n].Error)
+	case f.lateTimeouts(n) > failuresMax:
+		return fmt.Errorf(format, f.lateTimeouts(n), "many reads time out")
 	case len(errs) >= failuresMax:
 		return fmt.Errorf(format, len(errs), errs[len(errs)-1])
 	}

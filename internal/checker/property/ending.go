@@ -34,6 +34,7 @@ type ending struct {
 	spare      bool // the store claims to serve without the nodes that are rightly down
 
 	served  map[harness.NodeID]bool            // since the last fault was healed
+	reads   map[harness.NodeID]bool            // it has answered a final read
 	unread  map[harness.NodeID]map[string]bool // the keys whose last final read has failed
 	failure map[harness.NodeID]harness.Op      // the last such read
 
@@ -46,6 +47,7 @@ func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault
 		h: h, requests: requests, faults: faults, nodes: nodestate.Of(h),
 		recovery: uptime.RecoveryTime(l.pace),
 		served:   make(map[harness.NodeID]bool),
+		reads:    make(map[harness.NodeID]bool),
 		unread:   make(map[harness.NodeID]map[string]bool),
 		failure:  make(map[harness.NodeID]harness.Op),
 		found:    finding.Collect(finding.Terms{}, PermanentError, Unrecovered, Hang, StuckChange),
@@ -66,6 +68,7 @@ func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault
 		}
 		if op.Kind == harness.OK {
 			e.served[op.Node] = true
+			e.reads[op.Node] = true
 			delete(e.unread[op.Node], op.Key)
 		} else {
 			e.unread[op.Node][op.Key] = true

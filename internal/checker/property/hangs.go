@@ -82,7 +82,7 @@ func (e *ending) doubtOf(g hang) string {
 		return f.Fault.Does(harness.SkewsClocks) && f.Begun <= g.since
 	})
 	othersDown := slices.ContainsFunc(e.failing(), func(n harness.NodeID) bool {
-		return e.nodes[n].TimesOut == ""
+		return e.nodes[n].TimesOut == "" && (!e.reads[n] || e.nodes.Lost(n))
 	})
 	switch {
 	case !g.Running:
