@@ -137,6 +137,9 @@ func (r *Result) judge(rules Rules) {
 	if never := r.Tally.Never(rules); len(never) > 0 {
 		r.problem("required events that happened in no seed: %s", strings.Join(never, "; "))
 	}
+	if why := r.untested(); why != "" {
+		r.problem("known failures have left the store untested: %s", why)
+	}
 	if r.Tally.Diverged > 0 {
 		r.problem("seeds that ran twice with different results: %d", r.Tally.Diverged)
 	}
@@ -145,6 +148,21 @@ func (r *Result) judge(rules Rules) {
 	slices.SortStableFunc(r.Groups, func(a, b Group) int {
 		return cmp.Or(rank[a.End]-rank[b.End], b.Count-a.Count)
 	})
+}
+
+// untested says what is missing in a hunt whose only verdicts are known failures, or returns "".
+// They must not make a store pass that no longer works at all.
+func (r *Result) untested() string {
+	t := r.Tally
+	isFault := func(row string) bool { return strings.HasPrefix(row, FaultRow("")) }
+	switch {
+	case t.Known == 0 || t.Valid+t.Found > 0:
+	case t.Operations == 0:
+		return "no operation succeeded"
+	case t.Faults == 0 && slices.ContainsFunc(r.Plan.Offered, isFault):
+		return "no fault was verified"
+	}
+	return ""
 }
 
 func (r *Result) problem(format string, args ...any) {

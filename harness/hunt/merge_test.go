@@ -102,3 +102,21 @@ func TestAPartIsClaimedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestKnownFailuresThatLeaveNothingTestedAreUnknown(t *testing.T) {
+	for _, c := range []struct {
+		tally   Tally
+		offered string
+		want    harness.Verdict
+	}{
+		{Tally{Known: 2, Operations: 500, Faults: 1}, "fault kill", harness.Valid},
+		{Tally{Known: 2, Operations: 500}, "workload set", harness.Valid},
+		{Tally{Known: 2, Operations: 500}, "fault kill", harness.Unknown},
+		{Tally{Known: 2}, "workload set", harness.Unknown},
+	} {
+		r := Result{Plan: Plan{Offered: []string{c.offered}}, Tally: c.tally}
+		if r.judge(Rules{}); r.Verdict != c.want {
+			t.Errorf("%+v: %s, %q", c, r.Verdict, r.Problems)
+		}
+	}
+}
