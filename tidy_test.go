@@ -334,7 +334,7 @@ var layers = map[string][]string{
 	"internal/search/repro": {
 		"harness", "harness/checker/story", "harness/runner", "internal/engine",
 		"internal/search/failure", "nemesis/schedule", "harness/shrink", "workloads/kv",
-		"workloads/together",
+		"workloads/together", "internal/checker/crash",
 	},
 	"internal/search/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
 	"internal/search": {
@@ -346,6 +346,7 @@ var layers = map[string][]string{
 	"internal/search/realnodes": {
 		"harness/...", "nemesis/...", "workloads/kv", "workloads/together", "internal/engine/...",
 		"internal/search/...", "internal/checker/uptime", "internal/checker/claim", "internal/report/label",
+		"internal/checker/nodestate", "internal/checker/property",
 	},
 	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",

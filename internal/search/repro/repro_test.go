@@ -150,6 +150,40 @@ func TestFixedNeedsProofThatTheFailureWasLookedFor(t *testing.T) {
 	}
 }
 
+func TestACrashIsNotFixedByAnotherCrashOrByASlowerStore(t *testing.T) {
+	crashIn := func(site string) harness.Finding {
+		a := harness.Anomaly{Kind: "crash", Site: site}
+		return harness.Finding{Checker: "crashes", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{a}}
+	}
+	known := failure.Known{Failures: map[string]string{"crash in accepted": "r"}}
+	for _, row := range []struct {
+		site      string // of its crashes, after 90 operations
+		perSecond int
+		want      harness.Verdict
+	}{
+		{"", 100, harness.Valid},
+		{"", 50, harness.Valid},
+		{"accepted", 100, harness.Valid},
+		{"renamed", 100, harness.Unknown},
+		{"f", 50, harness.Invalid},
+	} {
+		c := caseUnder()
+		c.Failure, c.Checker, c.Operations = "crash in f", "crashes", 100
+		run := Runner(func(_ context.Context, c Case) (harness.Result, error) {
+			res := result(c.Run, "")
+			res.Stats.OK = row.perSecond * int(c.Test.Time.Seconds())
+			res.Findings = []harness.Finding{{Checker: "crashes", Verdict: harness.Valid}}
+			if row.site != "" && res.Stats.OK > 90 {
+				res.Verdict, res.Findings[0] = harness.Invalid, crashIn(row.site)
+			}
+			return res, nil
+		})
+		if got, err := run.Verify(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
+			t.Errorf("%+v: got %+v, %v", row, got, err)
+		}
+	}
+}
+
 func TestAFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 	c := caseUnder("/ci/f.sh")
 	c.Test.Nemesis, c.Faults[0] = "kill,/ci/f.sh", harness.Fault{Kind: "script", Name: "/ci/f.sh"}

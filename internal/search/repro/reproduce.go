@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 )
@@ -30,7 +31,7 @@ func (c Case) untested(res harness.Result) string {
 	switch {
 	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "":
 		return cmp.Or(res.Trouble, strings.Join(res.Reasons, "; "), "a run had no verdict")
-	case res.Verdict != harness.Valid && res.Stats.OK < c.Operations/2:
+	case c.lacksOperations(res):
 		return fmt.Sprintf("only %d operations succeeded, and %d when it was saved", res.Stats.OK,
 			c.Operations)
 	}
@@ -44,6 +45,15 @@ func (c Case) untested(res harness.Result) string {
 		}
 	}
 	return c.unchecked(res)
+}
+
+// lacksOperations reports whether a run did much less than the one that showed the failure. A crash
+// often takes a certain amount of data, and that run has ended soon after it.
+func (c Case) lacksOperations(res harness.Result) bool {
+	if c.Checker == crash.Name {
+		return res.Stats.OK < c.Operations*3/4
+	}
+	return res.Stats.OK < c.Operations/2
 }
 
 // unchecked says why a run lacks the check that found the case's failure, or returns "".
@@ -127,6 +137,8 @@ func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bo
 		case n == unknownMax:
 			return res, false, fmt.Errorf("%d runs in a row were %w: %s", n, ErrInconclusive,
 				cmp.Or(c.untested(res), strings.Join(res.Reasons, "; ")))
+		case res.Verdict == harness.Valid && c.lacksOperations(res): // the store has become slower
+			c.Run = c.doubled()
 		}
 		Discard(res)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/search/failure"
 )
 
@@ -68,6 +69,10 @@ type verification struct {
 	rival    string // a known failure that a run may have shown in place of the case's
 	hits     int    // such runs
 	controls int    // runs without faults that have passed
+
+	// For a crash: a new one at another site or with another status, and the runs with one.
+	otherCrash string
+	crashed    int
 }
 
 // Verify runs a case until it fails, at most runs times. It answers only for the case's failure.
@@ -87,6 +92,9 @@ func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Kn
 	switch {
 	case v.rival != "":
 		return v.conclude(harness.Unknown, "it cannot be told from the known "+v.rival), nil
+	case 2*v.crashed > runs:
+		return v.conclude(harness.Unknown, why+", but the new "+v.otherCrash+" may be the same bug, "+
+			"or hide it: fix that one, or accept it as known"), nil
 	case c.Shown == 0:
 		return v.conclude(harness.Unknown, why+", but no replay has ever shown it: save it again "+
 			"from a checkout that has the bug"), nil
@@ -126,7 +134,13 @@ func (v *verification) try(ctx context.Context, n int) (decided bool, err error)
 
 // noteOthers adds the other failures of a run, and reports whether one is new.
 func (v *verification) noteOthers(res harness.Result, shows bool) (isNew bool) {
-	for _, f := range v.triage.Sort(failure.Instances(res, v.c.earlierKinds())) {
+	failures := v.triage.Sort(failure.Instances(res, v.c.earlierKinds()))
+	newCrash := func(f failure.Failure) bool { return !f.Known && f.Checker == crash.Name }
+	if i := slices.IndexFunc(failures, newCrash); i >= 0 && v.c.Checker == crash.Name {
+		v.otherCrash = failures[i].Name
+		v.crashed++
+	}
+	for _, f := range failures {
 		noted := slices.ContainsFunc(v.Others, func(o Other) bool { return o.Name == f.Name })
 		if noted || shows && f.String() == v.c.symptom() {
 			continue
