@@ -57,7 +57,8 @@ type Group struct {
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 	// On real nodes: the time that its part had used when the first seed was counted.
 	After time.Duration `json:"after,omitempty"`
-	// The kind of fault in its name is only the likeliest of several.
+	// The kind of fault in its name is only the likeliest of several. Of a known failure that needs
+	// no fault: it came only after faults.
 	Unsure bool `json:"unsure,omitempty"`
 	// The name of another failure that probably has the same cause.
 	Beside string `json:"beside,omitempty"`

@@ -119,7 +119,8 @@ func (r *run) keepCrashing(ctx context.Context, nodes []harness.NodeID) bool {
 			reports[in.Node] += 1 + in.Repeats
 		}
 	}
-	return slices.ContainsFunc(nodes, func(n harness.NodeID) bool { return reports[n] >= startsMax })
+	often := func(n harness.NodeID) bool { return reports[n] >= startsMax }
+	return slices.ContainsFunc(nodes, often)
 }
 
 // mayKeepDown reports whether a fault is under way that may rightly keep a node from running.

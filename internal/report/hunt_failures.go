@@ -105,15 +105,22 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 	f.Run = g.First.Run
 	f.Often = fmt.Sprintf("in %s, first seed %d after %v", p.Often(g), g.First.Seed,
 		g.After.Round(time.Second)) + story.With("; first seen ", p.Plan.Earlier[g.Name].First)
+	example := label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
 	if f.Reason != "" {
 		f.Status = statusKnown
+		if g.What == "unexplained-exit" { // its name has only the status, which many bugs share
+			f.Example = example
+		}
 		if p.lacksControl(g.Name) {
 			f.Notes = []string{"no run had only other faults, so it may have hidden a new failure"}
+		}
+		if g.Unsure {
+			f.Notes = append(f.Notes, "it came only after faults, so it may be another bug")
 		}
 		f.noteShrunk(g)
 		return f
 	}
-	f.Example = label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
+	f.Example = example
 	if g.Unsure {
 		f.Notes = []string{"other kinds of fault came before it, too; this one is the likeliest cause"}
 	}

@@ -21,8 +21,8 @@ var certain = strings.Fields(`
 // a stale read turns out to be a lost write.
 func Certain(kind string) bool { return slices.Contains(certain, kind) }
 
-// responses lists further kinds of anomalies that consist of wrong responses. Only the whole history
-// tells whether they are violations, since a checker may have to exempt them.
+// responses lists further kinds of anomalies that consist of wrong responses. Only the whole
+// history tells whether they are violations, since a checker may have to exempt them.
 var responses = strings.Fields(`
 	too-many-siblings own-write-missing incomparable-reads inversion foreign-context
 	write-overtaken read-overtaken causality-broken not-2-atomic

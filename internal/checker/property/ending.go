@@ -170,6 +170,7 @@ func (e *ending) explainUnrecovered(n harness.NodeID) harness.Anomaly {
 	if e.nodes.Lost(n) {
 		a.Story = append(a.Story, "Its process has exited, and no fault had damaged its files.")
 	}
+	a.AllRunning = !slices.ContainsFunc(slices.Collect(maps.Keys(e.nodes)), e.nodes.Lost)
 	a.Story = append(a.Story, threadsOf(e.nodes[n])...)
 	return a
 }

@@ -156,6 +156,7 @@ func (e *ending) explainHang(g hang, active []string) harness.Anomaly {
 		a.Story = append(a.Story, "That began during or just after "+strings.Join(active, ", ")+".")
 	}
 	a.Story = append(a.Story, threadsOf(g.State)...)
+	a.Story = append(a.Story, "Note: if the store may stall for that long, raise --settle.")
 	return a
 }
 

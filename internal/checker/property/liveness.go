@@ -98,7 +98,8 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 		for _, d := range down {
 			longest = max(longest, d.to-d.from)
 			for _, f := range faults {
-				if d.from <= f.Begun-downMin && d.to >= min(f.HeldTill, end) {
+				restart := f.Fault.Name == harness.OwnCrash // the store is expected to be down
+				if !restart && d.from <= f.Begun-downMin && d.to >= min(f.HeldTill, end) {
 					wasted[f.Fault.ID] = d
 				}
 			}

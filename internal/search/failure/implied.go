@@ -16,11 +16,14 @@ var (
 	overwriting = []string{"register", "set", "cart", "counter"}
 )
 
-// causeOf has the anomalies that another one brings with it, as a second checker sees it.
-var causeOf = map[string]string{
-	"too-many-siblings": "false-sibling", "unequal-siblings": "false-sibling",
-	"listed-deleted-key": "resurrected", "listed-expired-key": "outlived-ttl",
-	"unlisted-key": "lost-write",
+// causesOf has the anomalies that another one brings with it, as a second checker sees it.
+var causesOf = map[string][]string{
+	"too-many-siblings":  {"false-sibling"},
+	"unequal-siblings":   {"false-sibling", "duplicate-sibling", "phantom", "stale-read"},
+	"listed-deleted-key": {"resurrected"},
+	"listed-expired-key": {"outlived-ttl"},
+	"unlisted-key":       {"lost-write"},
+	unrecovered:          {"hang"},
 }
 
 // withoutEffects leaves out the instances of a run that others explain, because they are no further
@@ -28,10 +31,10 @@ var causeOf = map[string]string{
 func withoutEffects(instances []Instance) []Instance {
 	return slices.DeleteFunc(slices.Clone(instances), func(effect Instance) bool {
 		return slices.ContainsFunc(instances, func(in Instance) bool {
-			if effect.Kind == unrecovered { // a node that has crashed stays down, under any faults
-				return located.MatchString(in.String())
+			if effect.Kind == unrecovered && located.MatchString(in.String()) {
+				return !effect.AllRunning // a node that keeps crashing stays down, under any faults
 			}
-			return in.Kind == causeOf[effect.Kind] && in.Workload == effect.Workload
+			return slices.Contains(causesOf[effect.Kind], in.Kind) && in.Workload == effect.Workload
 		})
 	})
 }

@@ -2,6 +2,7 @@ package failure
 
 import (
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/cause"
@@ -14,7 +15,8 @@ type Failure struct {
 	Instance
 	Name  string // of a known one: the first name of its entry
 	Known bool
-	// Unsure is set if the kind of fault in the name is only the likeliest of several.
+	// Unsure is set if the kind of fault in the name is only the likeliest of several, or if a
+	// known failure that needs no fault came after one.
 	Unsure bool
 	// Beside is the name of another failure of the run that probably has the same cause.
 	Beside string
@@ -46,8 +48,9 @@ func (t *Triage) Sort(instances []Instance) (failures []Failure) {
 		t.New = append(t.New, t.propose(open).String())
 	}
 	for _, in := range instances {
-		f := Failure{Instance: in, Name: t.Known.EntryOf(in.Among(known))}
-		f.Known = f.Name != ""
+		listed := in.Among(known)
+		f := Failure{Instance: in, Name: t.Known.EntryOf(listed), Known: listed != ""}
+		f.Unsure = strings.Contains(listed, withoutFaults) && len(in.Possible) > 0
 		if !f.Known {
 			f.Name = in.Among(t.New)
 			f.Unsure = len(Parse(f.Name).Kinds) > 0 && len(in.Possible) > 1
@@ -69,7 +72,7 @@ func (t *Triage) Sort(instances []Instance) (failures []Failure) {
 func (t *Triage) Mentions(symptom string) bool {
 	return slices.ContainsFunc(append(t.Known.Names(), t.New...), func(name string) bool {
 		named := Parse(name).Symptom
-		return named == symptom || named == causeOf[symptom]
+		return named == symptom || slices.Contains(causesOf[symptom], named)
 	})
 }
 
@@ -77,7 +80,7 @@ func (t *Triage) Mentions(symptom string) bool {
 // a node did not recover from an exit. The same kind of fault is no such evidence.
 func (f Failure) follows(other Failure) bool {
 	sameWrite := f.Key != "" && f.Element != "" && f.Key == other.Key && f.Element == other.Element
-	return sameWrite || f.Kind == unrecovered && other.Checker == "crashes"
+	return sameWrite || f.Kind == unrecovered && !f.AllRunning && other.Checker == "crashes"
 }
 
 // propose returns a name for the first symptom of some instances. It matches the one that rules out

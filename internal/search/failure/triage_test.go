@@ -26,6 +26,8 @@ func shows(checker, kind, near, later string) harness.Finding {
 
 func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 	const register, unique, stale = "register recency", "unique recency", "stale-read"
+	stuck := shows("liveness", "unrecovered", "kill", "")
+	stuck.Anomalies[0].AllRunning = true
 	for _, c := range []struct {
 		listed, earlier string
 		run             harness.Result
@@ -76,8 +78,13 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 		{
 			"stale-read without faults in register", "",
 			failed("kill", shows(register, stale, "kill", ""), shows(unique, stale, "kill", "")),
-			"known stale-read without faults in register; stale-read under kill",
+			"known stale-read without faults in register?; stale-read under kill",
 		},
+		{
+			"", "", failed("kill", shows("liveness", "unrecovered", "kill", ""), shows("liveness", "hang", "", "kill")),
+			"hang without faults",
+		},
+		{"crash in f", "", failed("kill", shows("crashes", "crash in f", "", ""), stuck), "known crash in f; unrecovered under kill"},
 	} {
 		triage := Triage{Workloads: true}
 		if c.listed != "" {

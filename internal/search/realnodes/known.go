@@ -27,6 +27,11 @@ func (h *Hunt) readKnown() (err error) {
 			return engine.Invalidf("%s: %w", file, err)
 		}
 	}
+	for _, name := range h.known.Names() {
+		if why := misspelled(name); why != "" {
+			h.Say("%s: %q will never match: %s", file, name, why)
+		}
+	}
 	if n := len(h.known.Failures); n > 0 {
 		h.Say("%s lists %s", file, story.Count(n, "known failure", "known failures"))
 	}
@@ -48,6 +53,17 @@ func (h *Hunt) readKnown() (err error) {
 		h.Knobs.Nemesis = engine.NoNemesis
 	}
 	return nil
+}
+
+// misspelled says why no failure can have a name, or returns "". Users' checkers name their own
+// anomalies, so those are not checked.
+func misspelled(name string) string {
+	for _, kind := range failure.Parse(name).Kinds {
+		if kind != "upgrade" && checkFault(kind) != nil {
+			return fmt.Sprintf("there is no kind of fault %q", kind)
+		}
+	}
+	return ""
 }
 
 // addKnownOfTarget adds the list of the target file. It leaves out no fault that the user names.

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/workloads/together"
 )
@@ -31,6 +32,7 @@ type observer struct {
 	marks       []mark
 	loaded      atomic.Bool // the load has ended
 	begun       atomic.Bool // the nodes have started
+	timedOut    atomic.Bool // a node's requests still timed out at the end
 	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load
 }
 
@@ -168,6 +170,11 @@ func (o *observer) read(line []byte) {
 			total += t.To - t.From
 		}
 		o.overloaded.Store(total > op.Time/4)
+	case op.F == nodestate.ReportOp:
+		var report nodestate.Report
+		if json.Unmarshal(op.Result, &report) == nil && report.TimesOut != "" {
+			o.timedOut.Store(true)
+		}
 	case op.Process < 0 && op.F != harness.ReplicaRead:
 	case op.Error == "":
 		delete(o.failing, op.Node)

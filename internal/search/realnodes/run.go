@@ -51,6 +51,9 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	}
 	h.running.Delete(seen)
 	a.interrupted = running.Err() != nil
+	if seen.timedOut.Load() && err == nil {
+		a.Result = h.withKnownHang(a.Result)
+	}
 	supported := h.dropUnsupported(*r, a.Result, seen)
 	dropped := supported.Workload != r.Workload
 	if a.Verdict == harness.Invalid && !dropped { // first, because stopping nodes takes a while

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/failure"
 )
@@ -63,6 +64,24 @@ func (h *Hunt) judge(r round, a *attempt, earlier []string) {
 	if slices.ContainsFunc(a.failures, h.isNew) {
 		h.fail()
 	}
+}
+
+// withKnownHang takes a run in which a node still timed out at the end. The checker reports a hang
+// only if it can rule out other causes, such as a skewed clock. But a known hang that needs no
+// fault is the likeliest, and would otherwise make most hunts unknown.
+func (h *Hunt) withKnownHang(res harness.Result) harness.Result {
+	i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool {
+		return f.Checker == "liveness" && f.Verdict == harness.Unknown
+	})
+	if i < 0 || h.known.EntryOf(failure.Name(property.Hang, nil)) == "" {
+		return res
+	}
+	res.Findings = slices.Clone(res.Findings)
+	f := &res.Findings[i]
+	f.Anomalies = []harness.Anomaly{{Kind: property.Hang, Story: []string{f.Summary}}}
+	f.Verdict = harness.Invalid
+	res.Verdict = harness.Invalid
+	return res
 }
 
 // names returns those of all known and new failures. The caller holds the lock.

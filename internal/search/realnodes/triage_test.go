@@ -145,3 +145,28 @@ func TestOnlyTheChecksThatAFailedNodePreventedAreExcused(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestOnlyAKnownHangExplainsTimeoutsThatTheCheckerDoubts(t *testing.T) {
+	doubted := harness.Result{Verdict: harness.Unknown, Findings: []harness.Finding{
+		{Checker: "liveness", Verdict: harness.Unknown, Summary: "it may be waiting for a clock"},
+	}}
+	for listed, want := range map[string]bool{
+		"hang without faults": true, "hang under pause": false, "crash in f": false,
+	} {
+		h := &Hunt{known: failure.Known{Failures: map[string]string{listed: "r"}}}
+		if got := h.withKnownHang(doubted); nodesFailed(got) != want || nodesFailed(doubted) {
+			t.Errorf("with %s listed: %+v", listed, got)
+		}
+	}
+}
+
+func TestAMisspelledKindOfFaultIsPointedOut(t *testing.T) {
+	for name, want := range map[string]bool{
+		"lost-write under kil": true, "lost-write under kill,new": true,
+		"lost-write under kill,upgrade": false, "own under ./cut.sh": false, "crash in f": false,
+	} {
+		if got := misspelled(name); (got != "") != want {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
