@@ -67,7 +67,7 @@ func checkPasted(t *testing.T, site string) {
 	for _, kinds := range [][]string{nil, {"power", "kill"}} {
 		name := Name(symptom, kinds)
 		k, err := parseKnown([]byte(Entry(name)))
-		if err != nil || k.Failures[name] == "" || !(&Triage{Known: k}).Mentions(symptom) {
+		if err != nil || k.Failures[name] == "" || !k.Mentions(symptom) {
 			t.Fatalf("%q: got %v, %v", name, k, err)
 		}
 	}

@@ -147,6 +147,17 @@ func (k Known) EntryOf(name string) string {
 	return k.Also[name]
 }
 
+// Mentions reports whether a symptom is known under any faults.
+func (k Known) Mentions(symptom string) bool { return mentions(k.Names(), symptom) }
+
+// mentions reports whether one of the names has a symptom or its cause.
+func mentions(names []string, symptom string) bool {
+	return slices.ContainsFunc(names, func(name string) bool {
+		named := Parse(name).Symptom
+		return named == symptom || slices.Contains(causesOf[symptom], named)
+	})
+}
+
 // Entry returns the lines that add a failure to a list, with any further names.
 func Entry(name string, also ...string) string {
 	text := fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)

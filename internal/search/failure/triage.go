@@ -70,10 +70,7 @@ func (t *Triage) Sort(instances []Instance) (failures []Failure) {
 
 // Mentions reports whether a known or new failure has a symptom or its cause, under any faults.
 func (t *Triage) Mentions(symptom string) bool {
-	return slices.ContainsFunc(append(t.Known.Names(), t.New...), func(name string) bool {
-		named := Parse(name).Symptom
-		return named == symptom || slices.Contains(causesOf[symptom], named)
-	})
+	return t.Known.Mentions(symptom) || mentions(t.New, symptom)
 }
 
 // follows reports whether the evidence ties a failure to another: both are about the same write, or

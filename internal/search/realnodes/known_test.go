@@ -110,7 +110,7 @@ func TestATargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 		}
 		err := errors.Join(h.readKnown(), h.addKnownOfTarget())
 		got := fmt.Sprint(slices.Sorted(maps.Keys(h.known.Faults)))
-		if err != nil || got != want || !(&failure.Triage{Known: h.known}).Mentions("divergent") {
+		if err != nil || got != want || !h.known.Mentions("divergent") {
 			t.Errorf("%s: got %+v, %v; want %s", list, h.known, err, want)
 		}
 	}

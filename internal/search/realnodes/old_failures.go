@@ -24,7 +24,7 @@ import (
 // those that can be shrunk further, and then the oldest. They get about a sixth of the budget, or
 // half of the seeds.
 func (h *Hunt) oldRounds(s state) (rounds []round) {
-	listed := func(name string) int { return min(1, len(h.known.Failures[name])) }
+	listed := func(name string) int { return min(1, len(h.known.EntryOf(name))) }
 	names := slices.SortedFunc(maps.Keys(s.Failures), func(a, b string) int {
 		return cmp.Or(listed(a)-listed(b), s.Failures[b].Shrinks-s.Failures[a].Shrinks,
 			cmp.Compare(s.Failures[a].Last, s.Failures[b].Last), cmp.Compare(a, b))

@@ -73,7 +73,7 @@ func (h *Hunt) withKnownHang(res harness.Result) harness.Result {
 	i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool {
 		return f.Checker == "liveness" && f.Verdict == harness.Unknown
 	})
-	if i < 0 || h.known.EntryOf(failure.Name(property.Hang, nil)) == "" {
+	if i < 0 || nodesFailed(res) || h.known.EntryOf(failure.Name(property.Hang, nil)) == "" {
 		return res
 	}
 	res.Findings = slices.Clone(res.Findings)
