@@ -173,13 +173,17 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 }
 
 // addFailures counts a run in the group of each of its failures. They often have one cause, so only
-// one is shrunk, and a known one only if an earlier hunt has not finished that.
+// one is shrunk: a new one, or else a known one that an earlier hunt has not finished shrinking.
 func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 	sampled := false
+	unseen := slices.ContainsFunc(failures, func(f Group) bool {
+		counted := slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Name == f.Name })
+		return f.Name != "" && p.Plan.Known[f.Name] == "" && !counted
+	})
 	for _, f := range failures {
 		f.Count, f.After, f.Says = 1, after, clip(f.Says, remarkMax)
 		g := join(&p.Groups, f)
-		wanted := p.Plan.Known[g.Name] == "" || p.Plan.Earlier[g.Name].Shrinks > 0
+		wanted := p.Plan.Known[g.Name] == "" || p.Plan.Earlier[g.Name].Shrinks > 0 && !unseen
 		if !sampled && g.Name != "" && g.Count <= p.Plan.Shrink && wanted {
 			g.Samples, sampled = append(g.Samples, Sample{Example: f.First}), true
 		}

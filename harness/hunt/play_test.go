@@ -210,3 +210,14 @@ func TestNewFailuresAreShrunkBeforeKnownOnes(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestOfOneRunTheNewFailureIsShrunk(t *testing.T) {
+	p := Part{Plan: Plan{
+		Shrink: 1, Known: map[string]string{"old": "a reason"},
+		Earlier: map[string]Seen{"old": {Shrinks: 2}},
+	}}
+	p.addFailures([]Group{{Kind: Kind{Name: "old"}}, {Kind: Kind{Name: "new"}}}, 0)
+	if len(p.Groups[0].Samples) != 0 || len(p.Groups[1].Samples) != 1 {
+		t.Errorf("got %+v", p.Groups)
+	}
+}
