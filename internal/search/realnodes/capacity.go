@@ -16,6 +16,9 @@ const (
 	// keep their rate on a busy machine, so faults and recoveries get ever less of it.
 	idleRoom, idleShort = 0.75, 0.08
 	memoryRoom          = 3 << 30
+	// With less idle time no round begins beside the final reads of another. They would take the
+	// processors from each other, and gain nothing.
+	idleHalf = 0.5
 	// After a measurement without room, so many with room are ignored. A fault that blocks the
 	// clients leaves the machine idle only for a while.
 	roomWait = 3
@@ -47,7 +50,7 @@ type capacity struct {
 	last     usage
 	measured time.Time
 	wait     int  // see roomWait
-	short    bool // of processors or memory, at the last measurement
+	busy     bool // at the last measurement, see idleHalf
 	// Nodes have been starting since then. They mostly wait, so that time hides what they will use.
 	starting bool
 }
@@ -68,9 +71,11 @@ func (c *capacity) adjust(now usage, most int) {
 		return
 	}
 	idle := float64(now.idle-before.idle) / float64(now.total-before.total)
-	if c.short = idle < idleShort || now.available < memoryRoom/2; c.short {
+	short := idle < idleShort || now.available < memoryRoom/2
+	if short {
 		c.more = max(0, c.more-1)
 	}
+	c.busy = short || idle < idleHalf
 	switch {
 	case idle < idleRoom*(1-idle)/float64(1+c.more) || now.available < memoryRoom:
 		c.wait = roomWait

@@ -24,7 +24,7 @@ const (
 	clusterBytes  = 400 << 20
 	// stuckAfter is how much longer than its load a round may take until it no longer counts as
 	// using the machine. It then mostly waits for a node, and another cluster starts beside it,
-	// unless the machine is full.
+	// unless the machine is busy.
 	stuckAfter = 90 * time.Second
 )
 
@@ -50,6 +50,7 @@ type clusters struct {
 
 	mu         sync.Mutex // guards the fields below
 	capacity   capacity
+	most       int // rounds at a time, since one has found the machine overloaded; 0: no limit
 	idle, busy []*cluster
 	points     map[string]int // faults by crash point, in this hunt and earlier ones
 	kinds      []string       // of the faults of nodes that the hunt cannot replace
@@ -68,7 +69,7 @@ func (all *clusters) limit() int {
 func (all *clusters) room(running int) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if !all.offer.Own {
+	if !all.offer.Own || all.most > 0 && running >= all.most {
 		return false
 	}
 	waits := func(c *cluster) bool {
@@ -78,7 +79,7 @@ func (all *clusters) room(running int) bool {
 		all.capacity.starting = true
 	}
 	limit := all.limit()
-	if slices.ContainsFunc(all.busy, waits) && all.workers == 0 && !all.capacity.short {
+	if slices.ContainsFunc(all.busy, waits) && all.workers == 0 && !all.capacity.busy {
 		running--
 	}
 	return running < limit
@@ -136,6 +137,9 @@ func (all *clusters) release(ctx context.Context, c *cluster, r round, res harne
 	c.kinds = failure.Union(c.kinds, failure.Under(res))
 	if !all.offer.Own {
 		all.kinds = c.kinds
+	}
+	if c.seen.overloaded.Load() && all.workers == 0 { // that can keep an outage from counting
+		all.most = max(1, len(all.busy)-1)
 	}
 	addCounts(all.points, hunt.RunFinding(res).Points.Calls)
 	all.busy = slices.DeleteFunc(all.busy, func(o *cluster) bool { return o == c })

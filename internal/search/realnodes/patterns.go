@@ -32,7 +32,7 @@ type pattern struct {
 	own      bool   // only for nodes that the hunt starts
 }
 
-// The patterns.
+// The patterns. Moving data takes several times as long as the others, so it does not come early.
 var (
 	inTurn = &pattern{
 		name: "one fault at a time", withRepair: 4, without: 3,
@@ -52,7 +52,7 @@ var (
 		kindsMax: 2, namesMax: 1, overlap: engine.OverlapWindows,
 	}
 	lastingFaults = &pattern{
-		name: "lasting faults", withRepair: 2, without: 2,
+		name: "lasting faults", withRepair: 2.6, without: 2,
 		takes:    func(f fault) bool { return f.does(lasting) && !f.damages() },
 		kindsMax: 2, namesMax: 3, overlap: engine.OverlapNone,
 	}

@@ -246,8 +246,8 @@ func TestTheIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 	}
 }
 
-func TestASlowRoundGetsAnotherClusterUnlessTheMachineIsFull(t *testing.T) {
-	for idle, want := range map[uint64]bool{2: false, 20: true} {
+func TestASlowRoundGetsAnotherClusterUnlessTheMachineIsBusy(t *testing.T) {
+	for idle, want := range map[uint64]bool{2: false, 20: false, 60: true} {
 		all := clusters{offer: offer(true), busy: []*cluster{{seen: new(observer)}}}
 		all.capacity = capacity{last: usage{total: 100}, measured: time.Now().Add(time.Hour)}
 		if all.capacity.adjust(usage{idle, 200, memoryRoom}, 3); all.room(1) != want {
@@ -266,6 +266,21 @@ func TestARoundBeginsWhenTheLoadOfTheLastHasEnded(t *testing.T) {
 		if room := all.room(1); room != (phase == harness.Settle) || all.room(2) {
 			t.Errorf("in the phase %s: room is %t", phase, room)
 		}
+	}
+}
+
+func TestAnOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
+	all := clusters{offer: offer(true), points: map[string]int{}}
+	all.capacity = capacity{more: 4, measured: time.Now().Add(time.Hour)}
+	for range 3 {
+		all.busy = append(all.busy, &cluster{seen: new(observer)})
+	}
+	all.busy[0].seen.overloaded.Store(true)
+	if err := all.release(t.Context(), all.busy[0], round{}, harness.Result{}); err != nil {
+		t.Fatal(err)
+	}
+	if all.room(2) || !all.room(1) {
+		t.Errorf("after an overload of three rounds, %d may run", all.most)
 	}
 }
 
