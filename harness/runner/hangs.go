@@ -63,7 +63,9 @@ func (f *finalReads) lateTimeouts(n harness.NodeID) int {
 }
 
 // pastSettle reports whether the time to settle has passed.
-func (r *run) pastSettle() bool { return r.now() >= r.loadEnd+r.o.ConvergeLimit }
+func (r *run) pastSettle() bool {
+	return r.o.Recovery == Observed && r.now() >= r.loadEnd+r.o.ConvergeLimit
+}
 
 // awaitReads waits until the members answer reads, if only with an error. Those that still time out
 // when the time to settle has passed get no further final reads. known returns how many reads of a

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/nodestate"
 )
 
 const (
@@ -316,10 +317,8 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	}
 	timedOut := f.noteAnswer(op, f.now()-sent)
 	op, err := f.record(op)
-	if timedOut && (len(f.failed[n]) == 1 || f.pastSettle()) { // the others may hang, too
-		f.awaitReads(ctx, key, func(m harness.NodeID) int {
-			return max(len(f.failed[m]), f.lateTimeouts(m))
-		})
+	if timedOut && len(f.failed[n]) == 1 { // the others may hang, too
+		f.awaitReads(ctx, key, func(m harness.NodeID) int { return len(f.failed[m]) })
 	}
 	return op, err
 }
@@ -332,7 +331,7 @@ func (f *finalReads) skipped(n harness.NodeID, errs []string) error {
 	case f.isSilent(n):
 		return fmt.Errorf(format, failuresMax, f.silent[n].Error)
 	case f.lateTimeouts(n) > failuresMax:
-		return fmt.Errorf(format, f.lateTimeouts(n), "many reads time out")
+		return fmt.Errorf(format, f.lateTimeouts(n), nodestate.FrequentTimeouts)
 	case len(errs) >= failuresMax:
 		return fmt.Errorf(format, len(errs), errs[len(errs)-1])
 	}

@@ -35,6 +35,10 @@ const (
 	Writes = "writes"
 )
 
+// FrequentTimeouts ends the error of a final read that was not sent, because too many reads of its
+// node have timed out, although none did so three times in a row.
+const FrequentTimeouts = "many reads time out"
+
 // Lines returns the history lines of a report, without indices and times.
 func Lines(n harness.NodeID, r Report) []harness.Op {
 	op := harness.Op{

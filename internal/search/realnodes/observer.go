@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -137,6 +138,9 @@ func (o *observer) read(line []byte) {
 		return
 	}
 	o.enter(activities[op.Phase])
+	if strings.HasSuffix(op.Error, nodestate.FrequentTimeouts) {
+		o.timedOut.Store(true)
+	}
 	switch {
 	case op.Kind == harness.Invoke:
 		return

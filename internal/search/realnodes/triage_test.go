@@ -160,6 +160,21 @@ func TestOnlyAKnownHangExplainsTimeoutsThatTheCheckerDoubts(t *testing.T) {
 	}
 }
 
+func TestTheObserverSeesNodesThatStillTimeOut(t *testing.T) {
+	for line, want := range map[string]bool{
+		`"f":"node-state","result":{"times_out":"reads"}`:                             true,
+		`"f":"node-state","result":{"exited":true}`:                                   false,
+		`"f":"replica-read","error":"not sent after 4 failures: many reads time out"`: true,
+		`"f":"replica-read","error":"connection refused"`:                             false,
+	} {
+		seen := newObserver(round{})
+		_, _ = seen.Write([]byte(`{"process":-2,"kind":"ok",` + line + "}\n"))
+		if seen.timedOut.Load() != want {
+			t.Errorf("%s: want %t", line, want)
+		}
+	}
+}
+
 func TestAMisspelledKindOfFaultIsPointedOut(t *testing.T) {
 	for name, want := range map[string]bool{
 		"lost-write under kil": true, "lost-write under kill,new": true,
