@@ -166,6 +166,7 @@ func TestACrashIsNotFixedByAnotherCrashOrByASlowerStore(t *testing.T) {
 		{"accepted", 100, harness.Valid},
 		{"renamed", 100, harness.Unknown},
 		{"f", 50, harness.Invalid},
+		{"f", 85, harness.Invalid},
 	} {
 		c := caseUnder()
 		c.Failure, c.Checker, c.Operations = "crash in f", "crashes", 100

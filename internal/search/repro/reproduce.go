@@ -50,10 +50,13 @@ func (c Case) untested(res harness.Result) string {
 // lacksOperations reports whether a run did much less than the one that showed the failure. A crash
 // often takes a certain amount of data, and that run has ended soon after it.
 func (c Case) lacksOperations(res harness.Result) bool {
-	if c.Checker == crash.Name {
-		return res.Stats.OK < c.Operations*3/4
+	switch {
+	case c.Checker != crash.Name:
+		return res.Stats.OK < c.Operations/2
+	case res.Verdict == harness.Valid: // a longer run will do them
+		return res.Stats.OK < c.Operations
 	}
-	return res.Stats.OK < c.Operations/2
+	return res.Stats.OK < c.Operations*3/4
 }
 
 // unchecked says why a run lacks the check that found the case's failure, or returns "".
