@@ -22,7 +22,7 @@ const reservedLimit = 2 * time.Second
 // A fullDisk is the state of a disk that has no free space.
 type fullDisk struct {
 	since   time.Time       // the first call on it
-	refused map[string]bool // the files that have been refused space
+	refused map[uint64]bool // the inodes of the files that have been refused space
 }
 
 // disturb applies the disk fault to a call, and reports whether it has taken the thread over.
@@ -67,7 +67,7 @@ func (s *server) disturb(t *thread, c fileCall) bool {
 // write(2) allows.
 func (d *fullDisk) outcome(tid int, c fileCall) (count uint64, errno unix.Errno) {
 	if d.since.IsZero() {
-		d.since, d.refused = time.Now(), map[string]bool{}
+		d.since, d.refused = time.Now(), map[uint64]bool{}
 	} else if len(d.refused) == 0 && time.Since(d.since) > reservedLimit {
 		return 0, unix.ENOSPC
 	}
@@ -97,8 +97,8 @@ func (d *fullDisk) outcome(tid int, c fileCall) (count uint64, errno unix.Errno)
 	if length == 0 || offset+length <= file.allocated {
 		return 0, 0
 	}
-	first := !d.refused[c.file]
-	d.refused[c.file] = true
+	first := !d.refused[file.inode]
+	d.refused[file.inode] = true
 	// Half of a direct write might not be aligned.
 	if first && c.class == harness.CallWrite && c.args[2] > 1 && file.flags&unix.O_DIRECT == 0 {
 		return c.args[2] / 2, 0
@@ -120,6 +120,7 @@ type openFile struct {
 	position  uint64 // of the next write
 	allocated uint64 // bytes, without the rest of the last block
 	flags     int
+	inode     uint64
 }
 
 // inspect describes a thread's descriptor, see proc_pid_fdinfo(5). It is zero for a closed one.
@@ -129,6 +130,7 @@ func inspect(tid int, fd int32) (f openFile) {
 	_, _ = fmt.Sscanf(string(info), "pos: %d\nflags: %o", &f.position, &f.flags)
 	var stat unix.Stat_t
 	_ = unix.Stat(procfs.File(tid, "fd/"+name), &stat)
+	f.inode = stat.Ino
 	if f.flags&unix.O_APPEND != 0 {
 		f.position = uint64(stat.Size)
 	}

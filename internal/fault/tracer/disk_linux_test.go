@@ -112,3 +112,12 @@ func TestAnyCleanupPassesOverWritesAndFollowsLinks(t *testing.T) {
 		s.expect(s.reached().Reached.String(), want)
 	}
 }
+
+func TestAFullDiskAlsoCutsTheFirstAppendToANewLogShort(t *testing.T) {
+	s := startWithLog(t)
+	s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.expect(s.store.call("append"), "3 <nil>")
+	s.expect(s.store.call("rename"), "<nil>")
+	s.expect(s.store.call("empty"), "<nil>")
+	s.expect(s.store.call("append"), "3 <nil>")
+}
