@@ -75,9 +75,9 @@ func (o object) text(name string, to *string) error {
 	if err := o.read(name, "text", to); err != nil {
 		return err
 	}
-	raw := bytes.ToLower(o[name])
+	raw := o[name]
 	if strings.ContainsRune(*to, utf8.RuneError) && !bytes.ContainsRune(raw, utf8.RuneError) &&
-		!bytes.Contains(raw, []byte(`\ufffd`)) {
+		!bytes.Contains(bytes.ToLower(raw), []byte(`\ufffd`)) {
 		return &mistake{
 			what:   "has an unpaired surrogate, as from bytes that are not UTF-8",
 			remedy: asBytes,
