@@ -128,6 +128,7 @@ func (c *check) warnings() []string {
 func (c *check) verify() harness.Finding {
 	var outages, violations []outage
 	var owed, timed []calls.Call
+	var leads []harness.Lead
 	var underFaults, clean, brief int // clean: of those periods, the ones before any lasting fault
 	checked := make(map[string]bool)  // the faults under which nodes had to serve
 	for _, s := range c.periods {
@@ -148,12 +149,13 @@ func (c *check) verify() harness.Finding {
 			if outages = append(outages, o); len(s.faults) > 0 && s.after == nil {
 				brief++
 			}
+		} else {
+			leads = append(leads, c.lateFailures(s, own)...)
 		}
 	}
 	recurs := brief >= 2 && 3*brief >= clean
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
 	var doubts, warnings, unexplained []string
-	var leads []harness.Lead
 	summary := ""
 	for _, o := range outages {
 		repeated := recurs || o.after != nil && len(outages) > 1

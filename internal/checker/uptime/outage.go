@@ -135,6 +135,24 @@ func (o outage) sustained(notice time.Duration) bool {
 	})
 }
 
+// lateFailures returns a lead if requests failed far into a period without an outage. Clients whose
+// requests hang send so few that one late success can pass for a recovery.
+func (c *check) lateFailures(s period, owed []calls.Call) []harness.Lead {
+	late := since(owed, s.from+max(sustainedMin, c.plan.Terms.Pace.Notice))
+	o := outage{period: s, class: "request", asked: len(late)}
+	for _, r := range failures(late) {
+		if c.reliable[streamOf(r).class] {
+			o.failed = append(o.failed, r)
+			o.nodes = append(o.nodes, r.Inv.Node)
+		}
+	}
+	if len(o.failed) < failuresMin || len(s.faults) == 0 {
+		return nil
+	}
+	o.nodes = slices.Compact(slices.Sorted(slices.Values(o.nodes)))
+	return []harness.Lead{{Kind: harness.LeadSlowRecovery, Text: o.summary(), At: s.from}}
+}
+
 // OutageTime returns how long a fault must last for an outage under it to be a violation by itself.
 // A request must begin late enough and then time out, and clients whose requests hang begin the
 // next only after each timeout.

@@ -1,0 +1,28 @@
+package uptime
+
+import (
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/calls"
+)
+
+func TestFailuresFarIntoAFaultAreALeadEvenIfTheLastRequestSucceeds(t *testing.T) {
+	c := check{reliable: map[string]bool{"write": true}}
+	paused := period{to: 10 * time.Second, faults: make([]timeline.Window, 1)}
+	for recovered, want := range map[time.Duration]int{3 * time.Second: 0, 9 * time.Second: 1} {
+		var puts []calls.Call
+		for at := time.Duration(0); at < paused.to; at += time.Second {
+			put := harness.Op{F: harness.Put, Node: "n1", Time: at, Kind: harness.OK}
+			if at < recovered {
+				put.Kind, put.Error = harness.Info, "timeout"
+			}
+			puts = append(puts, calls.Call{Inv: &put, Done: &put})
+		}
+		if got := c.lateFailures(paused, puts); len(got) != want {
+			t.Errorf("recovered after %v: got %v", recovered, got)
+		}
+	}
+}
