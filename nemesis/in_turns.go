@@ -18,7 +18,10 @@ type Turns struct {
 	Given schedule.Timing // times that override those of each kind
 	// Windows adds faults that are aimed at moving data, see [harness.Trigger].
 	Windows bool
-	Events  []string // at which they can be aimed
+	Events  []string // names of the target file's events, which such faults can wait for
+	// Changes says that the run changes members. With Windows, a kind then gets no turn of its own
+	// if it names only faults that are aimed at the changes.
+	Changes bool
 
 	// Outage is the length of the faults that test a claim of availability; 0: there are none. The
 	// claim must hold while Tolerated of the cluster's Nodes are away.
@@ -31,10 +34,12 @@ const tombstonesMax = 20 * time.Second
 
 // Timing returns the times that the nemesis of a kind should have.
 func (t Turns) Timing(kind string) schedule.Timing {
-	least, spread, gap := t.Pace.Notice+2*time.Second, 2*time.Second, time.Second
+	least, spread, gap := t.Pace.Notice+2*time.Second, time.Second, time.Second
 	switch kind {
 	case CrashKind, PowerKind: // what counts is the instant, not the absence
 		least, spread, gap = 100*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond
+	case ClockKind, DiskKind: // no failure detector needs to notice them
+		least, spread = 1500*time.Millisecond, 1500*time.Millisecond
 	case OperatorKind, StallKind:
 		least, spread = time.Second, time.Second
 	case MembershipKind: // keys are deleted and collected before they move back
@@ -53,6 +58,13 @@ func (t Turns) Timing(kind string) schedule.Timing {
 
 // Length returns how much of the load a kind needs, given as in "kill=one+behind".
 func (t Turns) Length(title string) time.Duration {
+	if t.onlyAimed(title) {
+		return 0
+	}
+	return t.lengthOfTurn(title)
+}
+
+func (t Turns) lengthOfTurn(title string) time.Duration {
 	kind, names, _ := strings.Cut(title, "=")
 	timing := t.Timing(kind)
 	length := timing.Head + timing.FaultMax + timing.Tail
@@ -65,6 +77,9 @@ func (t Turns) Length(title string) time.Duration {
 	if names != "" { // each of them once
 		more := time.Duration(strings.Count(names, "+"))
 		length = timing.Head + timing.FaultMax + more*(timing.GapMax+timing.FaultMax) + timing.Tail
+		if kind == DiskKind { // twice, because a flush or a new log may undo the harm in time
+			length *= 2
+		}
 	} else if t.Reserved(title) > 0 { // in place of one of them
 		length -= timing.FaultMin
 	}
@@ -107,8 +122,9 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 	var samples, upgrades []harness.Fault
 	for _, n := range parts {
 		total += weight(n)
-		samples = append(samples, n.Plan(r, nodes, 10*t.Length(n.Name()))...)
+		samples = append(samples, n.Plan(r, nodes, 10*t.lengthOfTurn(n.Name()))...)
 	}
+	parts = slices.DeleteFunc(parts, func(n harness.Nemesis) bool { return t.onlyAimed(n.Name()) })
 	for _, f := range samples {
 		if f.Upgrade {
 			f.Start, f.Stop = 0, max(span/100, 10*time.Millisecond)

@@ -19,7 +19,8 @@ const longGap = 500 * time.Millisecond
 // covered returns the names of a kind's faults under which some nodes must still serve.
 func (t Turns) covered(title string) (names []string) {
 	kind, given, limited := strings.Cut(title, "=")
-	if t.Outage == 0 || t.Given.FaultMax > 0 || kind != PauseKind && kind != PartitionKind {
+	if t.Outage == 0 || t.Given.FaultMax > 0 || t.onlyAimed(title) ||
+		kind != PauseKind && kind != PartitionKind {
 		return nil
 	}
 	for _, f := range []struct {

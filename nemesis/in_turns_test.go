@@ -79,3 +79,21 @@ func TestTransfersAreResetWhileAMemberIsBehind(t *testing.T) {
 		}
 	}
 }
+
+func TestFaultsForAChangeHaveNoTurnOfTheirOwn(t *testing.T) {
+	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
+	turns := nemesis.Turns{Windows: true, Changes: true, Outage: time.Second, Tolerated: 1, Nodes: 5}
+	if turns.Length("partition=isolate") != 0 || turns.Length("kill=one+all") == 0 {
+		t.Error("the wrong kinds have a turn")
+	}
+	for seed := range uint64(20) {
+		plan := turns.Of(nemesis.Compose(
+			&nemesis.Kill{Names: []string{"one"}}, &nemesis.Partition{Names: []string{"isolate"}},
+			&nemesis.Membership{Timing: turns.Timing(nemesis.MembershipKind)},
+		)).Plan(rand.New(rand.NewPCG(seed, 0)), nodes, 16*time.Second)
+		if len(plan) != 4 || plan[1].Kind != nemesis.MembershipKind || plan[2].On == nil ||
+			plan[3].On == nil {
+			t.Errorf("seed %d: %+v", seed, plan)
+		}
+	}
+}

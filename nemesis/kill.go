@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -78,6 +79,7 @@ var kills = Kind{
 		sequence(behind, "one falls far behind; another is killed as it returns"),
 		sequence(Promote, "the only node with all writes among those that restart must lead"),
 		sequence(absent, "one stays down while the others, which hold its hints, are killed in turn"),
+		sequence(Rotating, "each node in turn, without a gap for repair"),
 		zoneFault(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
@@ -125,6 +127,10 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 		switch {
 		case f.Start < busy:
 			continue
+		case f.Name == Rotating:
+			plan = append(plan, planRotating(r, f, max(f.Stop, span-sequenceGap))...)
+			busy = plan[len(plan)-1].Stop + sequenceGap
+			continue
 		case IsSequence(KillKind, f.Name):
 			f.Stop = max(f.Stop, min(f.Start+sequenceMin, span-sequenceGap))
 			plan, busy = append(plan, planSequence(r, f)...), f.Stop+sequenceGap
@@ -158,7 +164,7 @@ func inTurn(f harness.Fault) []harness.Fault {
 	return faults
 }
 
-// Inject kills the fault's nodes in immediate succession. Before SIGTERM, a paused process is
+// Inject kills the fault's nodes at the same time. Before SIGTERM, a paused process is
 // resumed so that it can handle the signal. Inject verifies that the nodes were alive before and
 // are dead afterwards, and that a node that no fault kills is still alive.
 func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
@@ -197,8 +203,22 @@ func killOf(reg *registry) *Kill {
 func (k *Kill) endAll(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
 	var errs []error
 	cl := c.(harness.Killer)
-	for _, n := range f.Nodes {
-		if err := k.end(ctx, c, cl, n, f); err != nil {
+	// A node that is killed later has time to save what the others have lost. A simulation takes no
+	// time for a kill, and must keep its order.
+	atOnce := !harness.Simulated(c.World()) && f.Signal != SignalTerm && !evicts(f.Name)
+	ended := make([]error, len(f.Nodes))
+	var ending sync.WaitGroup
+	for i, n := range f.Nodes {
+		end := func() { ended[i] = k.end(ctx, c, cl, n, f) }
+		if atOnce {
+			ending.Go(end)
+		} else {
+			end()
+		}
+	}
+	ending.Wait()
+	for i, n := range f.Nodes {
+		if err := ended[i]; err != nil {
 			e.problem("%s was not killed: %v", n, err)
 			errs = append(errs, err)
 		}

@@ -29,7 +29,7 @@ const (
 // IsSequence reports whether a named fault is a sequence of faults that takes many seconds.
 func IsSequence(kind, name string) bool {
 	return kind == KillKind && (name == behind || name == absent || name == Promote) ||
-		kind == PartitionKind && name == Rotating
+		(kind == KillKind || kind == PartitionKind) && name == Rotating
 }
 
 // DamagesFiles reports whether a named fault damages the files of a node that is not running.

@@ -297,3 +297,22 @@ func TestOnlyPodsAreDeletedAndDrained(t *testing.T) {
 		}
 	}
 }
+
+// slowKiller takes a second for each kill.
+type slowKiller struct{ *fake.Cluster }
+
+func (c slowKiller) Kill(ctx context.Context, n harness.NodeID) error {
+	time.Sleep(time.Second)
+	return c.Cluster.Kill(ctx, n)
+}
+
+func TestNodesAreKilledAtTheSameTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, now := stage(t)
+		began := now()
+		e, err := new(Kill).Inject(t.Context(), slowKiller{c}, killTwo, now)
+		if took := e.Injected - began; err != nil || took.Round(time.Second) != time.Second {
+			t.Errorf("two kills took %v: %v", took, err)
+		}
+	})
+}

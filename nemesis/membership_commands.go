@@ -92,12 +92,12 @@ func (ch commandedChange) inject(ctx context.Context) error {
 		return err
 	}
 	began := ch.now()
-	defer ch.reg.running.Delete(MembershipKind)
 	err := ch.make(ctx)
 	if err == nil {
 		err = ch.await(ctx, ch.membersWith(), false)
 		ch.probeMembers(during, ch.membersWith(), err)
 	}
+	ch.reg.running.Delete(MembershipKind)
 	if err != nil {
 		ch.problem("the members were not changed: %v", ch.conclude(ctx, err))
 		return err
@@ -331,7 +331,9 @@ func (ch commandedChange) awaitSettled(ctx context.Context, members []harness.No
 // await waits until a majority of the members reports this membership. If settled is set, all
 // running members must report it and have no data left to move.
 func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, settled bool) error {
-	var busy []harness.NodeID // one that has data to move; it is asked first, to save commands
+	// Commands take processor time from the store, so the others are asked only once one node
+	// agrees. That is the last to disagree or, where a majority is enough, each in turn.
+	first := 0
 	return ch.retry(ctx, func() error {
 		running := slices.DeleteFunc(slices.Clone(members), func(n harness.NodeID) bool {
 			return !ch.reg.serves(n)
@@ -339,26 +341,26 @@ func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, s
 		if 2*len(running) <= len(members) {
 			return fmt.Errorf("of the members %v only %v run: %w", members, running, errHeld)
 		}
-		if settled && busy != nil && ch.reg.serves(busy[0]) {
-			if views, err := ch.views(ctx, busy); err == nil && !views[busy[0]].Settled {
-				return errMoving(busy[0], views[busy[0]])
+		if !settled {
+			first++
+		}
+		one := running[first%len(running)]
+		if views, err := ch.views(ctx, []harness.NodeID{one}); err == nil {
+			err = ch.compare(one, views[one], members, settled)
+			if errors.Is(err, harness.ErrPending) {
+				return err
 			}
 		}
 		views, err := ch.views(ctx, running)
 		agreed := 0
-		for _, n := range running {
+		for i, n := range running {
 			v, answered := views[n]
-			same := answered && slices.Equal(v.Members, members)
-			switch {
-			case same && (v.Settled || !settled):
+			switch differs := ch.compare(n, v, members, settled); {
+			case !answered:
+			case differs == nil:
 				agreed++
-			case answered && !v.Settled:
-				busy, err = []harness.NodeID{n}, errMoving(n, v)
-			case answered && err == nil:
-				err = fmt.Errorf("%s prints the members %v, not %v", n, v.Members, members)
-				if ch.changing() { // the store has accepted the command
-					err = fmt.Errorf("%w: %w", err, harness.ErrPending)
-				}
+			case !v.Settled || err == nil:
+				first, err = i, differs
 			}
 		}
 		if !settled && 2*agreed > len(members) {
@@ -368,9 +370,21 @@ func (ch commandedChange) await(ctx context.Context, members []harness.NodeID, s
 	})
 }
 
-func errMoving(n harness.NodeID, v harness.MemberView) error {
-	return fmt.Errorf("%s prints the members %v, and has data to move: %w", n, v.Members,
-		harness.ErrPending)
+// compare returns an error unless a node's view is what [commandedChange.await] waits for.
+func (ch commandedChange) compare(n harness.NodeID, v harness.MemberView, members []harness.NodeID,
+	settled bool,
+) error {
+	switch {
+	case slices.Equal(v.Members, members) && (v.Settled || !settled):
+		return nil
+	case !v.Settled:
+		return fmt.Errorf("%s prints the members %v, and has data to move: %w", n, v.Members,
+			harness.ErrPending)
+	case ch.changing(): // the store has accepted the command
+		return fmt.Errorf("%s prints the members %v, not %v: %w", n, v.Members, members,
+			harness.ErrPending)
+	}
+	return fmt.Errorf("%s prints the members %v, not %v", n, v.Members, members)
 }
 
 // views asks nodes for the members, all at once. It returns the answers, and the first error.

@@ -3,6 +3,7 @@ package nemesis
 import (
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -18,8 +19,8 @@ const (
 	commandWithin, eventWithin = time.Minute, 4 * time.Second
 )
 
-// afterWindow returns how long an aimed fault may outlast a kind's turn, or 0 if the kind opens no
-// window.
+// afterWindow returns the time that a kind's turn keeps for the faults that are aimed at its end. It
+// is 0 if no data moves because of that kind.
 func (t Turns) afterWindow(kind string) time.Duration {
 	returns := (kind == KillKind || kind == PartitionKind) && len(t.Events) > 0
 	if t.Windows && (kind == MembershipKind || kind == OperatorKind || returns) {
@@ -39,6 +40,18 @@ func (t Turns) beforeWindow(kind string) time.Duration {
 // The faults that take one node away.
 var killOne, isolateOne = faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"}
 
+// onlyAimed reports whether a nemesis has no turn of its own, see [Turns.Changes].
+func (t Turns) onlyAimed(title string) bool {
+	aimed := []faultName{killOne, isolateOne, {PacketKind, reset}, {PacketKind, "slow"}}
+	kind, names, _ := strings.Cut(title, "=")
+	for name := range strings.SplitSeq(names, "+") {
+		if !slices.Contains(aimed, faultName{kind, name}) {
+			return false
+		}
+	}
+	return t.Windows && t.Changes
+}
+
 // spanning returns how long a fault lasts from the start of a membership change. Data may move
 // seconds after the command.
 func (t Turns) spanning(r *rand.Rand) time.Duration {
@@ -55,7 +68,12 @@ func (t Turns) behind(r *rand.Rand, change harness.Fault, nodes []harness.NodeID
 	if lead == 0 || len(nodes) < least {
 		return nil
 	}
-	f, ok := chooseNamed(r, sparing(samples, change.Nodes), killOne, isolateOne)
+	// A restarted node stays behind for longer, because the timers of its repair begin again.
+	samples = sparing(samples, change.Nodes)
+	f, ok := chooseNamed(r, samples, killOne)
+	if !ok || r.IntN(4) == 0 {
+		f, ok = chooseNamed(r, samples, killOne, isolateOne)
+	}
 	if !ok {
 		return nil
 	}

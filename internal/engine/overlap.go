@@ -27,6 +27,7 @@ func (t Test) turns(terms harness.Terms, events map[string]string) nemesis.Turns
 		Pace: terms.Pace, Given: t.timing(harness.Terms{}), Windows: t.Overlap == OverlapWindows,
 		Events: slices.Sorted(maps.Keys(events)),
 		Outage: uptime.OutageTime(terms.Pace), Nodes: t.Nodes,
+		Changes: t.Does(harness.ChangesMembers),
 	}
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
 	for turns.Tolerated+1 < t.Nodes && claim.Tolerates(t.Nodes, turns.Tolerated+1) {
