@@ -94,6 +94,7 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 		if f.On != nil {
 			stop = max(stop, evidence.Injected+f.On.Lasts)
 		}
+		stop = r.outlastTombstones(f, stop)
 	}
 	stop = r.outlastChange(ctx, f, stop)
 	if !r.until(ctx, stop+own, over) {

@@ -146,3 +146,21 @@ func TestAMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
 		}
 	})
 }
+
+func TestASlowChangeStillOutlastsTheTombstones(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := joinBed(t)
+		o := &d.options
+		o.Nemesis.(*joining).boots = 6 * time.Second
+		o.Recovery = runner.Observed
+		o.Workload.Terms.Pace.Tombstones = 3 * time.Second
+		o.Schedule[0].On = &harness.Trigger{During: nemesis.MembershipKind, Within: time.Second}
+		res, _, err := d.run(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if e := res.Faults[1].Evidence; (e.Healed - e.Injected).Round(time.Second) != 5*time.Second {
+			t.Errorf("the change lasted from %v to %v", e.Injected, e.Healed)
+		}
+	})
+}

@@ -106,6 +106,7 @@ type thread struct {
 
 	rereading bool          // op is not from the generator, see [rereads]
 	failures  int           // consecutive operations that did not succeed
+	refusals  int           // the same, if they ended at once
 	restUntil time.Duration // it begins no operation before this time
 }
 
@@ -119,8 +120,13 @@ const (
 
 // rest decides how long a thread rests after an operation.
 func (s *scheduler) rest(th *thread, op harness.Op) {
-	if th.failures++; op.Kind == harness.OK {
+	th.failures++
+	th.refusals++
+	if op.Kind == harness.OK {
 		th.failures = 0
+	}
+	if op.Kind == harness.OK || op.Time-th.op.Time > slowRequest {
+		th.refusals = 0
 	}
 	switch most := time.Duration(len(s.threads)) * time.Second / slowRate; {
 	case s.full(), s.restarts.long.Load() > 0:
@@ -192,7 +198,7 @@ func (s *scheduler) draw(ctx context.Context) (done bool) {
 		s.wait(ctx, min(s.relieve(now), s.nextGiveUp(), s.nextRested(now), s.end()))
 		return false
 	}
-	if s.reread(c) {
+	if s.rereadAfterFailure(c) || s.reread(c) {
 		return false
 	}
 	var d harness.Draw

@@ -144,6 +144,8 @@ type Progress struct {
 	SoFar        string          // see [harness.Result]
 	// Violation is set if Note announces an anomaly that makes the run invalid, whatever follows.
 	Violation *harness.Anomaly
+	// Waits is set if Note announces a wait of this length, in which the run sends no requests.
+	Waits time.Duration
 }
 
 // These scale the default timeouts of the final phases and of membership changes. They take longer

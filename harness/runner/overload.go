@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/cluster/monitor"
 )
 
 const (
@@ -19,6 +19,8 @@ const (
 	// are this many runnable threads per core (queue).
 	lagBusy, lagSevere     = 50 * time.Millisecond, 500 * time.Millisecond
 	queueBusy, queueSevere = 2, 8
+	// With this share of idle time a queue is only a burst, and no thread waits for long.
+	idleEnough = 0.1
 )
 
 // An overload lists the times in which this machine was short of CPU.
@@ -34,14 +36,18 @@ func (r *run) measureOverload(ctx context.Context) (stop func() overload) {
 	var all overload
 	var sampling sync.WaitGroup
 	sampling.Go(func() {
-		for cores := machineCores(); ctx.Err() == nil; {
+		for ctx.Err() == nil {
+			before := monitor.MeasureMachine()
 			from, queue, lag := r.now(), 0, time.Duration(0)
 			for range overloadSamples {
 				began := time.Now()
 				sleep(ctx, overloadEvery)
 				queue, lag = queue+runnable(), max(lag, time.Since(began)-overloadEvery)
 			}
-			queue /= overloadSamples * cores
+			queue /= overloadSamples * max(1, before.Cores)
+			if idle, _ := monitor.MeasureMachine().IdleSince(before); idle >= idleEnough {
+				queue = min(queue, queueBusy)
+			}
 			r.crowded.Store(lag >= lagSevere/2 || queue >= queueSevere/2)
 			if lag >= lagBusy || queue >= queueBusy {
 				all.add(uptime.Overload{
@@ -92,11 +98,4 @@ func runnable() (threads int) {
 	var average float64
 	_, _ = fmt.Sscanf(string(data), "%f %f %f %d/", &average, &average, &average, &threads)
 	return threads
-}
-
-// machineCores counts the cores of the whole machine, ignoring a container's CPU limit, because
-// [runnable] covers the whole machine too.
-func machineCores() int {
-	data, _ := os.ReadFile("/proc/stat")
-	return max(1, bytes.Count(data, []byte("\ncpu")))
 }

@@ -150,11 +150,7 @@ func numbered(lines ...[]harness.Op) []harness.Op {
 // it is interrupted.
 func (r *run) announce(a harness.Anomaly) {
 	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.Lead(a), " "), r.rec.Dir)
-	r.board.change(func() {
-		p := r.board.now()
-		p.Note, p.Violation = note, &a
-		r.board.notes = append(r.board.notes, p)
-	})
+	r.board.announce(func(p *Progress) { p.Note, p.Violation = note, &a })
 }
 
 // violated returns the invalid findings for a partial history. They are not a verdict: a missing

@@ -111,6 +111,15 @@ func (b *board) say(note string) {
 
 func (b *board) note(note string) { b.change(func() { b.say(note) }) }
 
+// announce adds a note that the callback may act on, and that is therefore never dropped.
+func (b *board) announce(describe func(*Progress)) {
+	b.change(func() {
+		p := b.now()
+		describe(&p)
+		b.notes = append(b.notes, p)
+	})
+}
+
 func (b *board) enter(p harness.Phase, limit time.Duration, note string) {
 	b.change(func() {
 		b.phase, b.since, b.limit = p, time.Now(), limit

@@ -89,7 +89,10 @@ func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]har
 	}
 	left, progressing, err := f.converge(ctx, deadline, f.readRound)
 	if err == nil && left == 0 && r.now() < deadline && f.mayRegress() {
-		r.board.note("all keys have converged; reading them again when --settle has passed")
+		r.board.announce(func(p *Progress) {
+			p.Note = "all keys have converged; reading them again when --settle has passed"
+			p.Waits = deadline - r.now()
+		})
 		if r.until(ctx, deadline, nil) {
 			left, progressing, err = f.converge(ctx, deadline, f.readRound)
 		}

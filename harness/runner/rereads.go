@@ -16,6 +16,8 @@ const (
 	rereadEvery = 5 * time.Millisecond    // the least time between two of their reads
 	rereadFor   = 1500 * time.Millisecond // after a fault has been healed
 	rereadsMax  = 600                     // for each heal or change, which may take minutes
+
+	triesPerDraw = 8 // see [scheduler.rereadAfterFailure]
 )
 
 // rereads are further reads by the clients, see [harness.Workload.Rereads]. A wrong quorum shows
@@ -29,8 +31,10 @@ type rereads struct {
 	moved   atomic.Bool  // a membership change has ended, and no sweep has begun since
 
 	// Only the scheduler uses these.
-	keys []string // written during outages, oldest first
-	due  time.Duration
+	keys   []string // written during outages, oldest first
+	last   string   // the key of the last acknowledged write
+	due    time.Duration
+	moving bool // a node was joining or leaving at the last look
 	// A sweep reads all those keys once, before the store has time to repair a new owner.
 	sweep     []string         // those that are left
 	receivers []harness.NodeID // through which they are read; nil: any node
@@ -62,9 +66,15 @@ func (x *rereads) during(f harness.Fault, action string, now func() time.Duratio
 // note remembers the key of a write that a replica may have missed. Reads repair, so it leaves half
 // of the rows to hints and anti-entropy.
 func (x *rereads) note(op harness.Op) {
+	if op.Kind != harness.OK || !op.Changes() || op.Key == "" {
+		return
+	}
 	_, row := field.Split(op.Key)
-	if op.Kind == harness.OK && op.Changes() && op.Key != "" && x.outages.Load() > 0 &&
-		crc32.ChecksumIEEE([]byte(row))%2 == 0 && !slices.Contains(x.keys, op.Key) {
+	if crc32.ChecksumIEEE([]byte(row))%2 != 0 {
+		return
+	}
+	x.last = op.Key
+	if x.outages.Load() > 0 && !slices.Contains(x.keys, op.Key) {
 		x.keys = append(x.keys[max(0, len(x.keys)-missedKeys+1):], op.Key)
 	}
 }
@@ -79,9 +89,12 @@ func (x *rereads) beginSweep(receivers []harness.NodeID) {
 // for the workload.
 func (s *scheduler) reread(c harness.GenContext) bool {
 	x := &s.rereads
-	if len(x.sweep) == 0 && x.moved.Swap(false) {
+	// The nemesis may know that data has moved seconds before it has verified the change.
+	moving := x.open.Load() > 0 && s.running("membership") != ""
+	if len(x.sweep) == 0 && (x.moving && !moving || x.moved.Swap(false)) {
 		x.beginSweep(nil)
 	}
+	x.moving = moving
 	if len(x.keys) == 0 || c.Time < x.due || 2*len(c.Free) <= len(c.All) {
 		return false
 	}
@@ -98,10 +111,30 @@ func (s *scheduler) reread(c harness.GenContext) bool {
 	if s.o.Rate > 0 { // they at most double a given rate
 		x.due = max(x.due, c.Time+time.Duration(float64(time.Second)/s.o.Rate))
 	}
-	op.F = harness.Get
-	s.threads[c.Thread(op.Process)].rereading = true
-	s.begin(op)
+	s.beginReread(c, op.Process, op.Key)
 	return true
+}
+
+// rereadAfterFailure begins a read on a thread that keeps failing, and reports whether it has. Only
+// one of its requests in triesPerDraw comes from the workload. Each failed write would cost a new
+// client and leave a key that proves nothing, whereas these reads show if a node answers before it
+// has its data.
+func (s *scheduler) rereadAfterFailure(c harness.GenContext) bool {
+	if s.rereads.last == "" || s.restarts.underway.Load() == 0 {
+		return false
+	}
+	for _, process := range c.Free {
+		if th := s.threads[c.Thread(process)]; th.refusals > 1 && th.refusals%triesPerDraw != 0 {
+			s.beginReread(c, process, s.rereads.last)
+			return true
+		}
+	}
+	return false
+}
+
+func (s *scheduler) beginReread(c harness.GenContext, process int, key string) {
+	s.threads[c.Thread(process)].rereading = true
+	s.begin(harness.Op{Process: process, F: harness.Get, Key: key})
 }
 
 // nextOfSweep returns the process and the key of a sweep's next read, if a receiver has a free

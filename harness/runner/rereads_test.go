@@ -1,12 +1,15 @@
 package runner_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
+	"cartwheel/harness/runner"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/grudge"
 )
@@ -57,6 +60,38 @@ func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 		}
 		if len(read) <= len(missed)/3 || len(read) > len(missed)*2/3 {
 			t.Errorf("%d of %d keys were read", len(read), len(missed))
+		}
+	})
+}
+
+func TestClientsOfADeadNodeMostlyRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newBed(bugs{}, 1)
+		o := &d.options
+		o.Nemesis, o.Schedule = &nemesis.Kill{}, []harness.Fault{{
+			ID: "f1", Kind: nemesis.KillKind, Name: "one", Nodes: []harness.NodeID{"n1"},
+			Start: 2 * time.Second, Stop: 8 * time.Second,
+		}}
+		o.Time, o.Rate, o.Workload.Rereads, o.Recovery = 9*time.Second, 0, true, runner.Observed
+		o.Workload.Generator = func(harness.Setup) harness.Generator {
+			return generator.Stagger(50, 1, writer{t})
+		}
+		invoke := o.Workload.Invoke
+		o.Workload.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
+			if alive, _ := d.cluster.Alive(ctx, op.Node); !alive {
+				return harness.Complete(op, harness.NotDone(errors.New("connection refused")))
+			}
+			return invoke(ctx, c, op)
+		}
+		_, h, err := d.run(t)
+		failed := map[string]int{}
+		for _, op := range h {
+			if op.Node == "n1" && op.Kind == harness.Fail {
+				failed[op.F]++
+			}
+		}
+		if err != nil || failed[harness.Put] < 5 || failed[harness.Get] < 4*failed[harness.Put] {
+			t.Errorf("%v failed: %v", failed, err)
 		}
 	})
 }

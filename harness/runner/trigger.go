@@ -40,12 +40,15 @@ func (r *run) delayOf(i int) time.Duration {
 	return delay
 }
 
-// awaitSuccessor delays the heal of a partition until the next of its sequence is active, if they
-// are planned to overlap. A gap would let the store repair its replicas.
+// awaitSuccessor delays the heal of a partition or a rotating kill until the next of its sequence
+// is active, if they are planned to overlap. A gap would let the store repair its replicas.
 func (r *run) awaitSuccessor(ctx context.Context, f harness.Fault) {
+	if !f.Does(harness.BlocksLinks) && f.Name != "rotating" {
+		return
+	}
 	for _, g := range r.rec.Plan.Schedule {
 		follows := g.Name == f.Name && g.On == nil && f.Start < g.Start && g.Start < f.Stop
-		if !follows || !f.Does(harness.BlocksLinks) || g.Kind != f.Kind {
+		if !follows || g.Kind != f.Kind {
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, successorLimit)
@@ -95,6 +98,19 @@ func (r *run) outlastChange(ctx context.Context, f harness.Fault, stop time.Dura
 		}
 	}
 	return stop
+}
+
+// outlastTombstones returns when to revert a membership change that has just been made. If it was
+// planned to outlast the store's tombstones, that counts from now: keys must be deleted and
+// collected before they move back, however long other faults have held up the change.
+func (r *run) outlastTombstones(f harness.Fault, stop time.Duration) time.Duration {
+	const deleting = 2 * time.Second
+	lifetime := r.o.Workload.Terms.Pace.Tombstones
+	if !f.Does(harness.ChangesMembers) || lifetime == 0 || lifetime > f.Stop-f.Start ||
+		!slices.ContainsFunc(r.rec.Plan.Schedule, aimsAtTransfer) {
+		return stop
+	}
+	return max(stop, r.now()+deleting+lifetime)
 }
 
 // awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has

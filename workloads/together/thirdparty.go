@@ -14,7 +14,7 @@ import (
 // partRates has the default numbers of operations a second. Together they make about 200 writes.
 // Most go to registers, because each new key costs a final read on every node.
 var partRates = map[string]float64{
-	"register": 260, "unique": 60, "delete": 50, "scan": 40, "ttl": 40,
+	"register": 260, "unique": 40, "delete": 50, "scan": 60, "ttl": 40, "set": 12,
 }
 
 const partRate = 30 // that of other workloads

@@ -191,7 +191,7 @@ func UnsettledListings(t harness.Terms, h []harness.Op) (scans []harness.Op) {
 		}
 		if l == nil || !l.complete() || l.repeats() && !c.Repeats || c.differs(l) {
 			scans = append(scans, harness.Op{F: harness.Scan, Node: at.node, Page: &harness.Page{
-				Prefix: at.prefix, Limit: PageLimits[i%len(PageLimits)],
+				Prefix: at.prefix, Limit: finalPageLimit(i),
 			}})
 		}
 	}

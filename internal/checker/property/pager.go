@@ -1,9 +1,22 @@
 package property
 
-import "cartwheel/harness"
+import (
+	"slices"
+
+	"cartwheel/harness"
+)
 
 // PageLimits are the limits of listings. Most are small, so that a listing has several pages.
 var PageLimits = []int{1, 2, 3, 5, 7, 10, 100}
+
+// finalPageLimit returns the limit of the i-th final listing. Each prefix is listed through every
+// node, so after the first few listings only every fourth has small pages.
+func finalPageLimit(i int) int {
+	if i >= 2*len(PageLimits) && i%4 != 0 {
+		return slices.Max(PageLimits)
+	}
+	return PageLimits[i%len(PageLimits)]
+}
 
 // Limits of a [Pager].
 const (
