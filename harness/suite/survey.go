@@ -49,6 +49,9 @@ type Offer struct {
 	Nodes    int           // size of the cluster
 	Notice   time.Duration // see [harness.Pace]
 	Pace     harness.Pace  // all time limits of the store
+	// Smallest is the size of a smaller cluster in which every node has every key. It is 0 unless
+	// the target file says that the store works with so few nodes.
+	Smallest int
 	// Availability is the store's claim, or empty.
 	Availability string
 	target.Variation
@@ -114,6 +117,10 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	if o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
 		o.Build = p.build(ctx)
+		terms := p.Options.Workload.Terms
+		if n := terms.Replication.N; n > 2 && n == p.store.Least && n < o.Nodes && len(terms.Zones) == 0 {
+			o.Smallest = n
+		}
 	}
 	if p.store.Known != nil {
 		if o.Known, err = p.store.Known(p.Options.Workload.Terms.Settings); err != nil {

@@ -1,11 +1,10 @@
 package realnodes
 
 import (
-	"fmt"
-	"os"
 	"runtime"
-	"strings"
 	"time"
+
+	"cartwheel/internal/cluster/monitor"
 )
 
 const (
@@ -24,30 +23,10 @@ const (
 	roomWait = 3
 )
 
-// A usage is the state of this machine. It is zero on systems other than Linux.
-type usage struct {
-	idle, total uint64 // time of all processors since the machine started
-	available   uint64 // bytes of memory
-}
-
-// measureUsage reads proc_stat(5) and proc_meminfo(5).
-func measureUsage() (u usage) {
-	stat, _ := os.ReadFile("/proc/stat")
-	var user, nice, system, wait, irq, soft, steal uint64
-	_, _ = fmt.Sscan(strings.TrimPrefix(string(stat), "cpu"), &user, &nice, &system, &u.idle, &wait,
-		&irq, &soft, &steal)
-	u.total = user + nice + system + u.idle + wait + irq + soft + steal
-	memory, _ := os.ReadFile("/proc/meminfo")
-	_, available, _ := strings.Cut(string(memory), "MemAvailable:")
-	_, _ = fmt.Sscan(available, &u.available)
-	u.available <<= 10
-	return u
-}
-
 // A capacity decides how many clusters run at a time. It begins with one.
 type capacity struct {
 	more     int // than one
-	last     usage
+	last     monitor.Machine
 	measured time.Time
 	wait     int  // see roomWait
 	busy     bool // at the last measurement, see idleHalf
@@ -59,25 +38,29 @@ type capacity struct {
 func (c *capacity) clusters() int {
 	if time.Since(c.measured) >= roomEvery {
 		c.measured = time.Now()
-		c.adjust(measureUsage(), min(runtime.GOMAXPROCS(0)+1, clustersMax))
+		c.adjust(monitor.MeasureMachine(), min(runtime.GOMAXPROCS(0)+1, clustersMax))
 	}
 	return 1 + c.more
 }
 
-func (c *capacity) adjust(now usage, most int) {
+// hasMemory reports whether another cluster fitted at the last measurement, if there was one.
+func (c *capacity) hasMemory() bool { return c.last.Total == 0 || c.last.Available >= memoryRoom }
+
+func (c *capacity) adjust(now monitor.Machine, most int) {
 	before, starting := c.last, c.starting
 	c.starting = false
-	if c.last = now; before.total == 0 || now.total <= before.total {
+	c.last = now
+	idle, known := now.IdleSince(before)
+	if !known {
 		return
 	}
-	idle := float64(now.idle-before.idle) / float64(now.total-before.total)
-	short := idle < idleShort || now.available < memoryRoom/2
+	short := idle < idleShort || now.Available < memoryRoom/2
 	if short {
 		c.more = max(0, c.more-1)
 	}
 	c.busy = short || idle < idleHalf
 	switch {
-	case idle < idleRoom*(1-idle)/float64(1+c.more) || now.available < memoryRoom:
+	case idle < idleRoom*(1-idle)/float64(1+c.more) || now.Available < memoryRoom:
 		c.wait = roomWait
 	case starting:
 	case c.wait > 0:

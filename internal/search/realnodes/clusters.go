@@ -26,6 +26,8 @@ const (
 	// using the machine. It then mostly waits for a node, and another cluster starts beside it,
 	// unless the machine is busy.
 	stuckAfter = 90 * time.Second
+	// worthOverlapping is the shortest wait of a round for which another begins on a busy machine.
+	worthOverlapping = 8 * time.Second
 )
 
 // A cluster is the nodes of consecutive rounds.
@@ -69,7 +71,14 @@ func (all *clusters) limit() int {
 func (all *clusters) room(running int) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	if !all.offer.Own || all.most > 0 && running >= all.most {
+	if !all.offer.Own {
+		return false
+	}
+	onlyWaits := running == 1 && len(all.busy) == 1 && all.busy[0].seen.waiting.Load()
+	if onlyWaits && all.workers == 0 && all.capacity.hasMemory() {
+		return true
+	}
+	if all.most > 0 && running >= all.most {
 		return false
 	}
 	waits := func(c *cluster) bool {
@@ -107,7 +116,11 @@ func (all *clusters) take(ctx context.Context, r round, seen *observer) (*cluste
 	c.seen, c.stuck = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
 	c.last = !r.control
 	all.busy = append(all.busy, c)
-	keep := min(len(all.idle), max(0, all.limit()-len(all.busy)))
+	keep := max(0, all.limit()-len(all.busy))
+	if all.offer.Smallest > 0 { // the two sizes take turns
+		keep++
+	}
+	keep = min(keep, len(all.idle))
 	surplus := slices.Clone(all.idle[keep:])
 	all.idle = all.idle[:keep]
 	all.mu.Unlock()

@@ -3,24 +3,33 @@ package realnodes
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
+	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
 )
 
-// faultFreeTime is the longest load of a control run without faults.
-const faultFreeTime = 10 * time.Second
+const (
+	// faultFreeTime is the longest load of a control run without faults.
+	faultFreeTime = 10 * time.Second
+	// The one with large values needs only a few writes.
+	largeTime, largeRate = 2 * time.Second, 30
+)
 
-// withoutFaults returns the control run that precedes a round, if one of its workloads has not run
-// without faults yet. A failure that needs no fault would otherwise be blamed on one, or pass for a
-// known failure. Final reads come after all faults, so their evidence cannot show this.
+// withoutFaults returns the next control run that precedes a round, if one of its workloads or the
+// largest values have not run without faults yet. A failure that needs no fault would otherwise be
+// blamed on one, or pass for a known failure. Final reads come after all faults, so their evidence
+// cannot show this.
 func (p *planner) withoutFaults(r round) (control round, due bool) {
 	control = round{Knobs: p.knobs, control: true}
 	control.Seed, control.Results, control.Workload = r.Seed, r.Results, r.Workload
@@ -43,28 +52,61 @@ func (p *planner) withoutFaults(r round) (control round, due bool) {
 			due = !faultFree
 		}
 	}
-	return control, due
+	if due || faultFree || slices.Contains(p.faultFree, largeValues) {
+		return control, due
+	}
+	p.faultFree = append(p.faultFree, largeValues)
+	control.Workload = kv.Unique
+	control.Time = min(control.Time, largeTime)
+	control.Rate = cmp.Or(control.Rate, float64(min(largeRate, max(5, byteRate/p.offer.ValueLimit))))
+	due = control.set(harness.AdjustValueSize, fmt.Sprint(p.offer.ValueLimit, "B"))
+	control.allowShedding()
+	return control, due && p.offer.Own && slices.Contains(p.offer.Workloads, kv.Unique)
 }
 
-// control makes the run of [planner.withoutFaults], if it is due. Only its failures count: it is
-// too short for some checks. The round loses the workloads that turn out to be unsupported.
-func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt) {
-	h.mu.Lock()
-	control, due := h.planner.withoutFaults(*r)
-	h.mu.Unlock()
-	if !due || budget.Err() != nil {
-		return a
+// control makes the runs of [planner.withoutFaults] that are due, and returns the last with the
+// failures and the time of all. Only their failures count: they are too short for some checks. The
+// round loses the workloads that turn out to be unsupported. If ends is set, it must not follow.
+func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt, ends bool) {
+	for budget.Err() == nil {
+		h.mu.Lock()
+		control, due := h.planner.withoutFaults(*r)
+		h.mu.Unlock()
+		if !due {
+			break
+		}
+		last := h.attempt(ctx, budget, &control)
+		earlier := a
+		a = last
+		a.failures = append(earlier.failures, last.failures...)
+		a.took += earlier.took
+		h.mu.Lock()
+		h.planner.noteControl(control, last, r)
+		h.mu.Unlock()
+		aborted := a.err != nil && !a.cut && !refused(a.err)
+		if aborted || h.FailFast && h.failed.Load() && a.Dir != "" {
+			return a, true
+		}
+		if a.Dir != "" {
+			h.Say("  seed %d, control run without faults%s: %s in %v", r.Seed,
+				story.With(", ", control.load()), a.Word(), last.took.Round(time.Second))
+		}
+		if len(last.failures) == 0 {
+			_ = discard(a.Dir) // a folder that stays does no harm
+		}
 	}
-	a = h.attempt(ctx, budget, &control)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.planner.noteNodeFailures(control, a)
-	r.Workload = h.planner.supported(r.Workload)
-	if nodesFailed(a.Result) && r.outline.pattern != nil { // or it would only fail again
-		others := h.planner.withoutSuspects(strings.Split(r.Workload, together.Separator))
+	return a, false
+}
+
+// noteControl takes from a round the workloads that its control run has shown to be unsupported, or
+// to make nodes fail.
+func (p *planner) noteControl(control round, a attempt, r *round) {
+	p.noteNodeFailures(control, a)
+	r.Workload = p.supported(r.Workload)
+	if nodesFailed(a.Result) && r.outline.pattern != nil {
+		others := p.withoutSuspects(strings.Split(r.Workload, together.Separator))
 		r.Workload = strings.Join(others, together.Separator)
 	}
-	return a
 }
 
 // avoid sets the faults that control runs leave out, given the names of all failures. Another bug

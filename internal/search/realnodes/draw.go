@@ -38,13 +38,16 @@ const (
 
 // formWeights says how often each form of data should be tried.
 var formWeights = map[string]float64{
-	plainData: 4, largeValues: 1.6, unusualKeys: 1.4, mediumValues: 1,
+	plainData: 4, unusualKeys: 2.5, largeValues: 1.1, mediumValues: 0.9,
 }
 
 // draw chooses the form of an outline's data, and returns its round.
 func (p *planner) draw(o outline, workloads []string, seed uint64) round {
 	form := leastTried(p, p.forms(o, workloads), func(form string) (float64, []string) {
 		rows := []string{o.name + " with " + form, form}
+		if o.pattern == movingData && form == unusualKeys { // a transfer has its own encoding of keys
+			return 2 * formWeights[plainData], rows
+		}
 		return formWeights[form], rows
 	})
 	return p.fill(round{Knobs: p.varied, outline: o, form: form}, workloads, seed)
@@ -135,12 +138,17 @@ func (p *planner) drawTimes(r *round, workloads []string) {
 	o := r.outline
 	var rest time.Duration
 	for _, name := range workloads {
-		rest = max(rest, 2*p.offer.Traits[name].Rest)
+		rest = max(rest, p.offer.Traits[name].Rest*3/2)
 	}
 	length := max(roundTime, p.offer.Notice+noticeMore, min(rest, restMax))
 	switch {
 	case o.overlap != "" && p.offer.Turns:
 		r.set("overlap", p.overlap(o))
+		if o.pattern == shortFaults {
+			r.set("fault-time", p.millis(600, 1200))
+			r.set("gap-time", 100*time.Millisecond)
+			break
+		}
 		length = max(length, p.timeForTurns(o))
 	case o.pattern == rapid && r.set("fault-time", p.millis(30, 300)):
 		r.set("gap-time", p.millis(150, 600))
@@ -156,7 +164,7 @@ func (p *planner) drawTimes(r *round, workloads []string) {
 		r.FaultsUntil = 2 * r.Time
 	}
 	if o.pattern == rapid && r.FaultsUntil > 0 { // its restarts take longer than its faults
-		r.FaultsUntil = max(3*rapidTime, r.Time+rapidTime)
+		r.FaultsUntil = max(5*rapidTime/2, r.Time+rapidTime)
 	}
 }
 

@@ -85,6 +85,10 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		}
 		h.Workers = 1
 	}
+	if h.Workers == 1 || h.Knobs.Nodes > 0 || len(h.offer.Sizes) > 0 ||
+		flagsOf(h.Knobs).Has("availability") {
+		h.offer.Smallest = 0 // the user has chosen the clusters, or what they must withstand
+	}
 	if err := h.addKnownOfTarget(); err != nil {
 		return p, err
 	}

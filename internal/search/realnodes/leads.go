@@ -93,6 +93,7 @@ func (p *planner) trial(found harness.Lead, r round, res harness.Result) (l lead
 		}
 	case harness.LeadStaleCopy: // that replica is needed for a quorum
 		wanted = fault.isSequence
+		l.outline.pattern = staleReplicas
 	case harness.LeadShortOutage, harness.LeadSlowRecovery:
 		l.faultTime = 2 * uptime.RecoveryTime(p.offer.Pace)
 	}

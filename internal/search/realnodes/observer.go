@@ -32,6 +32,7 @@ type observer struct {
 	writes      int
 	marks       []mark
 	loaded      atomic.Bool // the load has ended
+	waiting     atomic.Bool // little but a long wait is left
 	begun       atomic.Bool // the nodes have started
 	timedOut    atomic.Bool // a node's requests still timed out at the end
 	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load

@@ -93,6 +93,8 @@ func (r *round) adopt(t engine.Test, offer suite.Offer) {
 	r.Round = suite.Round{FaultsUntil: t.FaultsUntil, OpsUntil: t.OpsUntil}
 	if slices.Contains(offer.Sizes, t.Nodes) {
 		r.Nodes = cmp.Or(r.Nodes, t.Nodes)
+	} else if offer.Smallest > 0 && t.Nodes == offer.Smallest {
+		r.useSmallest(offer)
 	}
 	for _, setting := range t.Settings {
 		name, value, _ := strings.Cut(setting, "=")

@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -30,31 +31,53 @@ type pattern struct {
 	namesMax int    // of one kind
 	overlap  string // see [engine.OverlapRandom]
 	own      bool   // only for nodes that the hunt starts
+	small    bool   // mostly on the smallest cluster, see [planner.shrinksCluster]
 }
 
-// The patterns. Moving data takes several times as long as the others, so it does not come early.
+// The patterns. Moving data takes twice as long as the others, so it does not come first.
 var (
 	inTurn = &pattern{
 		name: "one fault at a time", withRepair: 4, without: 3,
-		takes:    func(f fault) bool { return !f.does(lasting | moving) },
+		takes:    func(f fault) bool { return !f.does(lasting|moving) && !f.isSequence() },
 		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone,
+	}
+	// Replicas miss writes, and are needed for quorums before they have been repaired.
+	staleReplicas = &pattern{
+		name: "stale replicas", withRepair: 3.8, without: 1.6,
+		takes: fault.isSequence, kindsMax: 2, namesMax: 1, overlap: engine.OverlapNone, small: true,
 	}
 	// Nodes restart at once, and writes are in flight.
 	rapid = &pattern{
-		name: "rapid restarts", withRepair: 3.5, without: 8,
+		name: "rapid restarts", withRepair: 3.6, without: 8,
 		takes:    func(f fault) bool { return f.does(harness.KillsNodes) && !f.isSequence() },
-		kindsMax: 1, namesMax: 3, own: true,
-	}
-	// Further faults are aimed at the moving data, see [planner.aimed].
-	movingData = &pattern{
-		name: "moving data", withRepair: 2.5, without: 2,
-		takes:    func(f fault) bool { return f.does(moving) },
-		kindsMax: 2, namesMax: 1, overlap: engine.OverlapWindows,
+		kindsMax: 1, namesMax: 3, own: true, small: true,
 	}
 	lastingFaults = &pattern{
-		name: "lasting faults", withRepair: 2.6, without: 2,
+		name: "lasting faults", withRepair: 3.4, without: 2,
 		takes:    func(f fault) bool { return f.does(lasting) && !f.damages() },
-		kindsMax: 2, namesMax: 3, overlap: engine.OverlapNone,
+		kindsMax: 2, namesMax: 3, overlap: engine.OverlapNone, small: true,
+	}
+	// Further faults are aimed at the moving data, see [planner.complete].
+	movingData = &pattern{
+		name: "moving data", withRepair: 3.3, without: 1.9,
+		takes:    func(f fault) bool { return f.does(harness.ChangesMembers) },
+		kindsMax: 1, namesMax: 1, overlap: engine.OverlapWindows,
+	}
+	// Faults end before the store notices them, so it makes no hints, and late messages arrive.
+	shortFaults = &pattern{
+		name: "short faults", withRepair: 2.6, without: 1.8,
+		takes: func(f fault) bool {
+			repeats := f.isSequence() || f.name == "stutter" || f.name == "flapping"
+			return f.does(harness.BlocksLinks|harness.FreezesNodes) && !repeats ||
+				f.kind == nemesis.StallKind
+		},
+		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone, own: true,
+	}
+	// Faults are aimed at hooks, and at the repair of a node that has returned.
+	maintenance = &pattern{
+		name: "maintenance", withRepair: 1.6, without: 1.4,
+		takes:    func(f fault) bool { return f.does(harness.RunsTask) },
+		kindsMax: 1, namesMax: 3, overlap: engine.OverlapWindows,
 	}
 	overlapping = &pattern{
 		name: "overlapping faults", withRepair: 1.5, without: 1.5,
@@ -71,13 +94,14 @@ var (
 	// A few clients write one register as fast as they can, so that its writes reach the replicas
 	// in different orders. At other rates a write has mostly ended before the next one of its key.
 	contention = &pattern{
-		name: "contention", withRepair: 1, without: 1,
+		name: "contention", withRepair: 1.55, without: 1.2,
 		takes:    func(f fault) bool { return f == fault{nemesis.PauseKind, "stutter"} },
 		kindsMax: 1, namesMax: 1, own: true,
 	}
 
 	patterns = []*pattern{
-		inTurn, rapid, movingData, lastingFaults, overlapping, damagedFiles, contention,
+		inTurn, staleReplicas, rapid, lastingFaults, movingData, shortFaults, maintenance,
+		overlapping, damagedFiles, contention,
 	}
 )
 
@@ -110,20 +134,26 @@ func (f fault) does(effects harness.Effect) bool {
 func (f fault) isSequence() bool { return nemesis.IsSequence(f.kind, f.name) }
 func (f fault) damages() bool    { return nemesis.DamagesFiles(f.kind, f.name) }
 
-// telling has the faults that published bugs of Dynamo-like stores need most often. They leave a
-// replica behind, take away a quorum, lose what no replica has on disk, or interrupt a write.
-var telling = []string{
-	"partition=isolate", "partition=halves", "pause=one", "kill=one", "kill=minority",
-	"kill=all", "power=all", "crash=power-all", "crash=call", "crash=function", "crash=cleanup",
-	"disk=full", "membership=join", "membership=leave",
+// weights says how often faults should be tried, compared to the others. These are what published
+// bugs of Dynamo-like stores need. Each line has one such condition, and begins with the fault that
+// brings it about most surely.
+var weights = map[string]float64{
+	"pause=one": 3.5, "partition=isolate": 2.5, "kill=one": 2.5, // a replica is away
+	"partition=halves": 3.5, "kill=minority": 3, // a second one is, too
+	"kill=rotating": 3.5, "partition=rotating": 3.5, // a quorum needs one that is behind
+	"crash=power-all": 3.6, "power=all": 3.5, "kill=all": 2.5, // no replica has it on disk
+	"crash=call": 3, "crash=function": 2.5, "crash=cleanup": 2.4, // a write is interrupted
+	"disk=full": 3.5, "disk=write-errors": 2.5, // a write fails
+	"disk=slow": 2.5, "stall=call": 2, // a request races with a flush
+	"membership=join": 3.5, "membership=leave": 3, // data moves
 }
 
-// weight says how often a fault should be tried, compared to others.
 func (f fault) weight() float64 {
-	if f.name == "" || f.isSequence() || slices.Contains(telling, f.String()) {
-		return 3
+	usual := 1.0
+	if f.name == "" || f.isSequence() {
+		usual = 3
 	}
-	return 1
+	return cmp.Or(weights[f.String()], usual)
 }
 
 // An outline says which faults a round has, and how they are arranged.
@@ -132,13 +162,12 @@ type outline struct {
 	faults []fault
 }
 
-// admits reports whether the pattern allows a further fault. A sequence needs all the time of its
-// kind.
+// admits reports whether the pattern allows a further fault.
 func (o outline) admits(f fault) bool {
 	kinds, names := []string{f.kind}, 1
 	for _, other := range o.faults {
 		switch {
-		case other.kind == f.kind && (f.isSequence() || other.isSequence() || f == other):
+		case other == f:
 			return false
 		case other.kind == f.kind:
 			names++

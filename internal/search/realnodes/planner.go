@@ -82,11 +82,28 @@ func (p *planner) next(seed uint64, left time.Duration) (r round) {
 		workloads = p.withoutSuspects(workloads)
 	}
 	r = p.draw(o, workloads, seed)
+	if p.shrinksCluster(o) {
+		r.useSmallest(p.offer)
+	}
 	p.count(r, o.faults, 1)
 	if r.endsCluster() {
 		p.varyCluster()
 	}
 	return r
+}
+
+// shrinksCluster decides whether a round runs on the smallest cluster. There a fault hits a replica
+// of every key, and restarts and final reads cost less. Only the usual one has fallback nodes.
+func (p *planner) shrinksCluster(o outline) bool {
+	if !o.small || p.offer.Smallest == 0 {
+		return false
+	}
+	return leastTried(p, []bool{true, false}, func(small bool) (float64, []string) {
+		if small {
+			return 1.5, []string{o.name + " on the smallest cluster"}
+		}
+		return 1, []string{o.name + " on the usual cluster"}
+	})
 }
 
 // count adds to how often some faults of a round have been planned, in general and in its pattern.
@@ -95,7 +112,9 @@ func (p *planner) count(r round, faults []fault, by int) {
 		return // availability is not checked, so these faults must come again
 	}
 	for _, f := range faults {
-		p.planned[hunt.FaultRow(f.String())] += by
+		if r.outline.pattern != shortFaults { // or it would put off the long ones
+			p.planned[hunt.FaultRow(f.String())] += by
+		}
 		p.planned[combination(f, r.outline.name)] += by
 	}
 }
@@ -138,14 +157,15 @@ func (p *planner) outline(faults []fault, longest time.Duration) outline {
 	})
 	// The limit only keeps a pattern from the end of a hunt. Its faults are cut short otherwise.
 	i := slices.IndexFunc(possible, func(pt *pattern) bool {
-		return pt != movingData || longest == 0 || p.knobs.Time > 0 || longest > 2*turnsTime
+		return pt != movingData || longest == 0 || p.knobs.Time > 0 || longest > 3*turnsTime/2
 	})
 	o := outline{pattern: possible[max(i, 0)]}
 	p.planned[o.name]++
 	length := max(turnsTime, turnsMin*(p.offer.Notice+4*time.Second))
 	length = min(length, cmp.Or(longest, length))
 	fits := func(o outline) bool {
-		return len(o.faults) == 1 || o.overlap == "" || p.offer.Turns && p.timeForTurns(o) <= length
+		return len(o.faults) == 1 || o.overlap == "" || o.pattern == shortFaults ||
+			p.offer.Turns && p.timeForTurns(o) <= length
 	}
 	for _, f := range ranked(p, faults, func(f fault) (float64, []string) {
 		return f.weight(), []string{combination(f, o.name), hunt.FaultRow(f.String())}
@@ -168,6 +188,8 @@ func (p *planner) complete(o outline, offered []fault) outline {
 			{nemesis.PacketKind, "slow"},
 			{nemesis.PacketKind, "reset"},
 		}
+	case o.pattern == maintenance && p.offer.Own:
+		more = []fault{{nemesis.KillKind, "one"}, {nemesis.PartitionKind, "isolate"}}
 	case o.pattern == damagedFiles: // the node must lead, because a follower would be repaired
 		more = []fault{{nemesis.KillKind, nemesis.Promote}}
 	}

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/internal/cluster/monitor"
 )
 
 func offer(own bool) suite.Offer {
@@ -204,7 +205,7 @@ func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 
 func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 	var c capacity
-	var now usage
+	var now monitor.Machine
 	for i, step := range []struct {
 		idle, gigabytes uint64
 		want            int
@@ -224,7 +225,7 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 		{90, 20, 0},
 		{90, 20, 1},
 	} {
-		now = usage{now.idle + step.idle, now.total + 100, step.gigabytes << 30}
+		now = monitor.Machine{Idle: now.Idle + step.idle, Total: now.Total + 100, Available: step.gigabytes << 30}
 		if c.adjust(now, 3); c.more != step.want {
 			t.Errorf("step %d: %d further clusters, want %d", i, c.more, step.want)
 		}
@@ -234,11 +235,11 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 func TestTheIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 	seen := new(observer)
 	all := clusters{offer: offer(true), busy: []*cluster{{seen: seen}}}
-	all.capacity = capacity{last: usage{total: 100}, measured: time.Now().Add(time.Hour)}
+	all.capacity = capacity{last: monitor.Machine{Total: 100}, measured: time.Now().Add(time.Hour)}
 	for want := range 2 {
 		all.room(1)
 		last := all.capacity.last
-		all.capacity.adjust(usage{last.idle + 90, last.total + 100, memoryRoom}, 3)
+		all.capacity.adjust(monitor.Machine{Idle: last.Idle + 90, Total: last.Total + 100, Available: memoryRoom}, 3)
 		if all.capacity.more != want {
 			t.Errorf("%d further clusters, want %d", all.capacity.more, want)
 		}
@@ -249,8 +250,8 @@ func TestTheIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 func TestASlowRoundGetsAnotherClusterUnlessTheMachineIsBusy(t *testing.T) {
 	for idle, want := range map[uint64]bool{2: false, 20: false, 60: true} {
 		all := clusters{offer: offer(true), busy: []*cluster{{seen: new(observer)}}}
-		all.capacity = capacity{last: usage{total: 100}, measured: time.Now().Add(time.Hour)}
-		if all.capacity.adjust(usage{idle, 200, memoryRoom}, 3); all.room(1) != want {
+		all.capacity = capacity{last: monitor.Machine{Total: 100}, measured: time.Now().Add(time.Hour)}
+		if all.capacity.adjust(monitor.Machine{Idle: idle, Total: 200, Available: memoryRoom}, 3); all.room(1) != want {
 			t.Errorf("%d %% idle: room is %t", idle, !want)
 		}
 	}
@@ -290,5 +291,50 @@ func TestContentionIsForOneKey(t *testing.T) {
 	if r.Workload != "register" || r.Nemesis != "pause=stutter" || r.Rate != saturatingRate ||
 		r.Concurrency < 3 || r.Concurrency > 5 || flagsOf(r.Knobs).Has("keys") {
 		t.Errorf("got %+v", r.Knobs)
+	}
+}
+
+func TestARoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
+	seen := newObserver(round{})
+	all := clusters{offer: offer(true), most: 1, busy: []*cluster{{seen: seen}}}
+	all.capacity = capacity{busy: true, last: monitor.Machine{Total: 1, Available: memoryRoom}}
+	before := all.room(1)
+	seen.waiting.Store(true)
+	if before || !all.room(1) || all.room(2) {
+		t.Errorf("room before the wait: %t, in it: %t, for a third: %t", before, all.room(1), all.room(2))
+	}
+	if all.capacity.last.Available--; all.room(1) {
+		t.Error("there is room without memory")
+	}
+}
+
+func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
+	o := offer(true)
+	o.Nodes, o.Smallest, o.Sizes = 5, 3, nil
+	sizes := map[*pattern][]int{}
+	for _, r := range rounds(o, suite.Knobs{}) {
+		sizes[r.outline.pattern] = append(sizes[r.outline.pattern], r.Nodes)
+		if r.Nodes == 3 && flagsOf(r.Knobs).Get("availability") != "none" {
+			t.Fatalf("seed %d holds three nodes to a claim about five", r.Seed)
+		}
+	}
+	for pt, got := range sizes {
+		if pt.small != slices.Contains(got, 3) || pt.small && !slices.Equal(got[:2], []int{3, 0}) {
+			t.Errorf("%s has the sizes %v", pt.name, got)
+		}
+	}
+}
+
+func TestTheLargestValuesRunBeforeAnyFault(t *testing.T) {
+	for own, want := range map[bool][]int{true: {0, 1 << 20}, false: {0}} {
+		p := newPlanner(offer(own), suite.Knobs{}, 0, state{})
+		r := p.next(0, 0)
+		var sizes []int
+		for control, due := p.withoutFaults(r); due; control, due = p.withoutFaults(r) {
+			sizes = append(sizes, control.valueBytes())
+		}
+		if !slices.Equal(sizes, want) {
+			t.Errorf("own nodes: %t: the control runs have values of %v bytes, want %v", own, sizes, want)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/workloads/together"
@@ -55,6 +56,13 @@ func (r round) endsCluster() bool {
 	return r.UpgradeFrom != "" || engine.Test{Nemesis: r.Nemesis}.Does(lasting)
 }
 
+// useSmallest moves the round to the smallest cluster. A claim of availability may count on more
+// nodes.
+func (r *round) useSmallest(o suite.Offer) {
+	r.Nodes = o.Smallest
+	r.set("availability", "none")
+}
+
 // heavy reports whether the load may saturate the store and the machine.
 func (r round) heavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valueBytes()) > 1<<20 }
 
@@ -87,6 +95,9 @@ func (r round) describe(workload string) string {
 	text := workload + " under " + r.Nemesis
 	if r.follows != "" {
 		text += ", for a lead"
+	}
+	if r.Nodes > 0 {
+		text += ", on " + story.Count(r.Nodes, "node", "nodes")
 	}
 	if load := r.load(); load != "" {
 		text += " (" + load + ")"

@@ -46,7 +46,12 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	c, err := h.clusters.take(running, *r, seen)
 	a.earlier = slices.Clone(c.seeds)
 	if err == nil {
-		hooks := suite.Hooks{Journal: seen, Progress: h.announce(r.Seed)}
+		hooks := suite.Hooks{Journal: seen, Progress: func(p runner.Progress) {
+			h.announce(r.Seed, p)
+			if p.Waits >= worthOverlapping {
+				seen.waiting.Store(true)
+			}
+		}}
 		a.Result, err = c.Run(running, r.Knobs, h.inTime(budget, *r), hooks)
 	}
 	h.running.Delete(seen)
@@ -123,18 +128,10 @@ func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 func (h *Hunt) run(ctx context.Context, r round, done func(seeds.Outcome)) error {
 	limited, cancel := h.inBudget(ctx)
 	defer cancel()
-	control := h.control(ctx, limited, &r)
-	aborted := control.err != nil && !control.cut && !refused(control.err)
-	if aborted || h.FailFast && h.failed.Load() && control.Dir != "" {
+	control, ends := h.control(ctx, limited, &r)
+	if ends {
 		r.Nemesis = engine.NoNemesis
 		return h.conclude(ctx, r, control, nil, done)
-	}
-	if control.Dir != "" {
-		h.Say("  seed %d, control run without faults: %s in %v", r.Seed, control.Word(),
-			control.took.Round(time.Second))
-	}
-	if len(control.failures) == 0 {
-		_ = discard(control.Dir) // a folder that stays does no harm
 	}
 	budget := limited
 	if first, _ := h.part.Plan.Share(h.Part); r.Seed == first {

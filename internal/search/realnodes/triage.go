@@ -15,18 +15,16 @@ import (
 )
 
 // announce prints a violation that a run has found while it goes on. Its name needs the whole run.
-func (h *Hunt) announce(seed uint64) func(runner.Progress) {
-	return func(p runner.Progress) {
-		if p.Violation == nil {
-			return
-		}
-		symptom := failure.Symptom{Anomaly: *p.Violation}.String()
-		h.mu.Lock()
-		seen := h.triage.Mentions(symptom)
-		h.mu.Unlock()
-		if !seen {
-			h.Say("  seed %d: %s", seed, p.Note)
-		}
+func (h *Hunt) announce(seed uint64, p runner.Progress) {
+	if p.Violation == nil {
+		return
+	}
+	symptom := failure.Symptom{Anomaly: *p.Violation}.String()
+	h.mu.Lock()
+	seen := h.triage.Mentions(symptom)
+	h.mu.Unlock()
+	if !seen {
+		h.Say("  seed %d: %s", seed, p.Note)
 	}
 }
 
