@@ -15,7 +15,7 @@ type expecter interface {
 
 // completeLinks extends a partition or packet fault to the nodes that membership changes have added
 // or may add before it ends. It also gives links to a packet fault that was aimed at a node.
-func (r *run) completeLinks(f *harness.Fault) {
+func (r *loadingRun) completeLinks(f *harness.Fault) {
 	if !f.Does(harness.BlocksLinks) && f.Shape == nil || f.OfClients() {
 		return
 	}

@@ -56,7 +56,7 @@ func (r *run) earlierLimit() time.Duration { return r.o.FinalLimit + 2*r.o.Conve
 
 // readEarlier reads the keys of the series' first run again, and those of another one. Compaction
 // and snapshots have had time to touch them.
-func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) {
+func (r *endingRun) readEarlier(ctx context.Context, current harness.ReplicaReader) {
 	s := r.o.Series
 	if s == nil || len(s.earlier) == 0 || r.o.Connect == nil || r.lacksAnswers() {
 		return
@@ -79,7 +79,7 @@ func (r *run) readEarlier(ctx context.Context, current harness.ReplicaReader) {
 }
 
 // readRun reads the keys of an earlier run, and again those that no node shows, until a deadline.
-func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID,
+func (r *endingRun) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID,
 	deadline time.Duration,
 ) {
 	target := r.o.Connect(e.plan)
@@ -113,7 +113,7 @@ func (r *run) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID
 
 // readEarlierThrough reads keys of an earlier run through one node, and adds those that are as
 // they should be to shown. The journal returns an error again for its next line.
-func (r *run) readEarlierThrough(ctx context.Context, reader harness.ReplicaReader,
+func (r *endingRun) readEarlierThrough(ctx context.Context, reader harness.ReplicaReader,
 	n harness.NodeID, prefix string, puts []harness.Op, shown *sync.Map,
 ) {
 	failures := 0

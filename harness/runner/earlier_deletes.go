@@ -15,7 +15,7 @@ const earlierDeletes = 10
 // deleteEarlier deletes some keys of an earlier run, now that the store has settled. They may have
 // moved since they were written, and later runs check that they stay deleted. A key is forgotten
 // unless its delete is acknowledged and shows on every node.
-func (r *run) deleteEarlier(ctx context.Context, e *earlierRun, target harness.Target,
+func (r *endingRun) deleteEarlier(ctx context.Context, e *earlierRun, target harness.Target,
 	reader harness.ReplicaReader, nodes []harness.NodeID,
 ) {
 	if !e.plan.Terms.Has(harness.Delete) || len(nodes) == 0 {

@@ -22,7 +22,7 @@ const pendingEvery = 100 * time.Millisecond
 // the load ends. After the end of the load it does not begin. On a busy machine a fault may begin
 // late. It then still lasts half of its planned time, up to [lateFaultMax], because a shorter fault
 // would test nothing. See [restarts] for how recovery delays later faults.
-func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
+func (r *loadingRun) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.
 	own := time.Duration(i)
@@ -124,16 +124,16 @@ func (r *run) fault(ctx context.Context, i int, f harness.Fault, over <-chan str
 
 // enough reports whether a fault that would begin at a time is to be skipped, see
 // [Options.FaultsUntil] and [Options.OpsUntil].
-func (r *run) enough(start time.Duration) bool {
+func (r *loadingRun) enough(start time.Duration) bool {
 	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full() || r.restarts.endsLoad()
 }
 
 // full reports whether the load has had its operations. Each has two lines.
-func (r *run) full() bool { return r.o.OpsUntil > 0 && r.journal.Len() >= 2*r.o.OpsUntil }
+func (r *loadingRun) full() bool { return r.o.OpsUntil > 0 && r.journal.Len() >= 2*r.o.OpsUntil }
 
 // amendSchedule makes the plan say what has happened, for replays: it removes the skipped faults,
 // and names the points that were reached.
-func (r *run) amendSchedule() error {
+func (r *loadingRun) amendSchedule() error {
 	var faults []harness.Fault
 	changed := false
 	for _, f := range r.rec.Plan.Schedule {
@@ -166,7 +166,7 @@ var errNoNode = errors.New("no node")
 
 // resolve finds the nodes of a fault that names a role. It waits until a node has the role, but at
 // most until the fault's end.
-func (r *run) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
+func (r *loadingRun) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
 	over <-chan struct{},
 ) error {
 	if f.Role == nil || len(f.Nodes) > 0 {
@@ -216,7 +216,9 @@ func (r *run) until(ctx context.Context, at time.Duration, over <-chan struct{})
 
 // act runs the injection or the healing of a fault and writes it to the journal. Errors become
 // part of the evidence.
-func (r *run) act(f harness.Fault, action string, evidence *harness.Evidence, do func() error) {
+func (r *loadingRun) act(f harness.Fault, action string, evidence *harness.Evidence,
+	do func() error,
+) {
 	op := harness.Op{
 		Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind,
 		Phase: harness.Load, Action: action, Fault: &f,

@@ -29,7 +29,7 @@ func aimsAtTransfer(f harness.Fault) bool {
 }
 
 // fill writes keys until the cluster has enough, the time is up, or the store refuses them.
-func (r *run) fill(ctx context.Context) {
+func (r startingRun) fill(ctx context.Context) {
 	var filled int64
 	if r.o.Series != nil {
 		filled = r.o.Series.filled
@@ -68,7 +68,7 @@ func (r *run) fill(ctx context.Context) {
 }
 
 // fillThrough writes the keys that next numbers through one client, until the first error.
-func (r *run) fillThrough(ctx context.Context, target harness.Target, n harness.NodeID,
+func (r startingRun) fillThrough(ctx context.Context, target harness.Target, n harness.NodeID,
 	written *atomic.Int64, next func() (i int64, more bool),
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, min(fillFor, r.o.StartLimit)+r.o.OpTimeout)

@@ -5,12 +5,33 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/nodestate"
 )
 
+// An endingRun is a run after its load.
+type endingRun struct {
+	*run
+	loadSummary
+	loadEnd time.Duration                       // when all operations and faults had ended
+	atRest  bool                                // the store has reported that it is quiescent
+	silent  map[harness.NodeID]nodestate.Report // see [finalReads.awaitReads]
+}
+
+// finish lets the store settle, and reads its final state.
+func finish(ctx context.Context, shared *run, used loadSummary) error {
+	r := &endingRun{run: shared, loadSummary: used, silent: map[harness.NodeID]nodestate.Report{}}
+	r.noteImpaired()
+	if err := r.settle(ctx); err != nil {
+		return err
+	}
+	return r.final(ctx)
+}
+
 // final reads every key on every replica, audits the nodes and writes the end of the history.
-func (r *run) final(ctx context.Context) error {
+func (r *endingRun) final(ctx context.Context) error {
 	r.board.enter(harness.Final, cmp.Or(r.o.ConvergeLimit, r.o.FinalLimit)+r.forKeys(),
 		fmt.Sprintf("reading %d keys on their replicas", len(r.keys)))
 	end := harness.Op{
@@ -60,7 +81,7 @@ func (r *run) final(ctx context.Context) error {
 const auditOps = 10
 
 // audit asks every node to check its own invariants. It returns only journal errors.
-func (r *run) audit(ctx context.Context, auditor harness.Auditor) error {
+func (r *endingRun) audit(ctx context.Context, auditor harness.Auditor) error {
 	for _, n := range r.nodes {
 		op := harness.Op{
 			Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.Audit,

@@ -63,7 +63,7 @@ func (f *finalReads) lateTimeouts(n harness.NodeID) int {
 }
 
 // pastSettle reports whether the time to settle has passed.
-func (r *run) pastSettle() bool {
+func (r *endingRun) pastSettle() bool {
 	return r.o.Recovery == Observed && r.now() >= r.loadEnd+r.o.ConvergeLimit
 }
 
@@ -72,8 +72,7 @@ func (r *run) pastSettle() bool {
 // node have just failed. If those were of one key, it is given, and all members are asked for it: a
 // deadlock often blocks only some keys.
 func (f *finalReads) awaitReads(ctx context.Context, key string, known func(harness.NodeID) int) {
-	all := slices.Sorted(maps.Keys(f.keys))
-	if f.o.Recovery != Observed || len(all) == 0 {
+	if f.o.Recovery != Observed || len(f.keys) == 0 {
 		return
 	}
 	maps.Copy(f.silent, onEach(f.members(), func(n harness.NodeID) nodestate.Report {
@@ -81,6 +80,7 @@ func (f *finalReads) awaitReads(ctx context.Context, key string, known func(harn
 			return f.silent[n]
 		}
 		if key == "" || f.damaged(n) { // it may rightly lack any one key
+			all := slices.Sorted(maps.Keys(f.keys))
 			return f.awaitAnswer(ctx, n, nodestate.Reads, known(n), f.readsOf(all))
 		}
 		report := f.awaitAnswer(ctx, n, nodestate.Reads, known(n), f.readsOf([]string{key}))
@@ -103,11 +103,11 @@ func (f *finalReads) readsOf(keys []string) func(try int) harness.Op {
 }
 
 // isSilent reports whether a node gets no further final reads, see [finalReads.awaitReads].
-func (r *run) isSilent(n harness.NodeID) bool { return r.silent[n].TimesOut != "" }
+func (r *endingRun) isSilent(n harness.NodeID) bool { return r.silent[n].TimesOut != "" }
 
 // lacksAnswers reports whether a node that must serve gets no further final reads. No key can
 // converge without it.
-func (r *run) lacksAnswers() bool {
+func (r *endingRun) lacksAnswers() bool {
 	for n := range r.silent {
 		if !r.damaged(n) {
 			return true
@@ -118,7 +118,7 @@ func (r *run) lacksAnswers() bool {
 
 // awaitWrite repeats the writes with which a node ended the load, if they timed out. They are not
 // recorded, so all reads of the run must be over.
-func (r *run) awaitWrite(ctx context.Context, n harness.NodeID) nodestate.Report {
+func (r *endingRun) awaitWrite(ctx context.Context, n harness.NodeID) nodestate.Report {
 	t := r.timeouts[n]
 	if r.o.Recovery != Observed || r.restarts.givenUp.Load() || !t.wrote || len(t.writes) == 0 {
 		return nodestate.Report{}
@@ -130,10 +130,10 @@ func (r *run) awaitWrite(ctx context.Context, n harness.NodeID) nodestate.Report
 
 // awaitAnswer sends requests to a node until one does not time out, and then returns no report. It
 // gives up once the time to settle has passed and failuresMax have timed out, with the known ones.
-func (r *run) awaitAnswer(ctx context.Context, n harness.NodeID, what string, known int,
+func (r *endingRun) awaitAnswer(ctx context.Context, n harness.NodeID, what string, known int,
 	request func(try int) harness.Op,
 ) nodestate.Report {
-	w := &worker{run: r, ctx: ctx, node: n}
+	w := &worker{run: r.run, ctx: ctx, node: n}
 	defer w.closeClient()
 	began := r.now()
 	stop := r.measureOverload(ctx)
@@ -164,7 +164,7 @@ func (r *run) awaitAnswer(ctx context.Context, n harness.NodeID, what string, kn
 
 // listens reports whether a node accepts connections at the address of its clients. That tells a
 // process that hangs from a machine that is gone, where the run cannot see processes.
-func (r *run) listens(ctx context.Context, n harness.NodeID) bool {
+func (r *endingRun) listens(ctx context.Context, n harness.NodeID) bool {
 	dialer := net.Dialer{Timeout: r.o.OpTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", r.o.Cluster.Address(n))
 	return err == nil && conn.Close() == nil
@@ -175,7 +175,7 @@ const threadsLimit = 20 * time.Second
 
 // saveThreads saves a dump of a node's threads, and returns its path in the run's folder, or "". It
 // spares a cluster that is to be kept, because a Go program exits after its dump.
-func (r *run) saveThreads(ctx context.Context, n harness.NodeID) string {
+func (r *endingRun) saveThreads(ctx context.Context, n harness.NodeID) string {
 	m := r.monitor.Load()
 	if m == nil || m.Threads == nil || r.rec.Dir == "" || r.o.Keep {
 		return ""

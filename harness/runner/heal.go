@@ -20,7 +20,8 @@ const (
 
 // heal undoes a fault, even if the run was interrupted. If a node cannot be started, the run cannot
 // be valid any more, so it is marked to end.
-func (r *run) heal(ctx context.Context, f harness.Fault, e *harness.Evidence, delay time.Duration,
+func (r *loadingRun) heal(ctx context.Context, f harness.Fault, e *harness.Evidence,
+	delay time.Duration,
 ) error {
 	// Healing may have to wait for other faults to end.
 	healing, limit := context.WithoutCancel(ctx), r.o.FaultLimit+max(0, r.o.Time+delay-r.now())
@@ -76,7 +77,7 @@ func (r *run) nodeEnded(ctx context.Context) bool {
 }
 
 // healed reports the end of a fault, and samples what it has left behind.
-func (r *run) healed(f harness.Fault, e harness.Evidence) {
+func (r *loadingRun) healed(f harness.Fault, e harness.Evidence) {
 	outcome := "healed"
 	down := func(n harness.NodeID) bool {
 		_, overdue := r.restarts.overdue.Load(n)
@@ -93,7 +94,7 @@ func (r *run) healed(f harness.Fault, e harness.Evidence) {
 
 // retryLimit returns how long the heal of a fault retries a node that does not start. It counts
 // from the end of the faults that do not wait for this one, because they may be the cause.
-func (r *run) retryLimit(f harness.Fault) time.Duration {
+func (r *loadingRun) retryLimit(f harness.Fault) time.Duration {
 	if r.restarts.givenUp.Load() {
 		return 0
 	}
@@ -107,13 +108,13 @@ func (r *run) retryLimit(f harness.Fault) time.Duration {
 }
 
 // recoveryLimit returns how long a node that has been started may wait for its peers.
-func (r *run) recoveryLimit() time.Duration {
+func (r *loadingRun) recoveryLimit() time.Duration {
 	return min(r.o.StartLimit, max(exitsFor, r.o.ConvergeLimit)+r.o.Workload.Terms.Pace.Notice)
 }
 
 // slowDownIfLong slows the clients down once a recovery has taken longer than the planned load,
 // until done is called. Otherwise the wait would make up most of the history.
-func (r *run) slowDownIfLong() (done func()) {
+func (r *loadingRun) slowDownIfLong() (done func()) {
 	timer := time.AfterFunc(max(slowAfter, r.o.Time), func() { r.restarts.long.Add(1) })
 	return func() {
 		if !timer.Stop() {

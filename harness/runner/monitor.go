@@ -17,7 +17,7 @@ import (
 const monitorLimit = 3 * time.Minute
 
 // startMonitor begins to observe the nodes, if the options ask for it.
-func (r *run) startMonitor(ctx context.Context) error {
+func (r startingRun) startMonitor(ctx context.Context) error {
 	if r.o.Monitor == nil {
 		return nil
 	}
@@ -70,7 +70,7 @@ func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
 }
 
 // monitorTime returns how long the monitor may keep a run from recording anything.
-func (r *run) monitorTime() time.Duration {
+func (r watchedRun) monitorTime() time.Duration {
 	if r.stoppedAt.Load() == 0 {
 		return 0
 	}

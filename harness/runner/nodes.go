@@ -46,7 +46,7 @@ func (r *run) nodeStates() nodestate.States {
 func (r *run) damaged(n harness.NodeID) bool { return r.nodeStates().MayBeDown(n) }
 
 // examine returns a report for each member that does not serve after the final reads.
-func (r *run) examine(ctx context.Context) map[harness.NodeID]nodestate.Report {
+func (r *endingRun) examine(ctx context.Context) map[harness.NodeID]nodestate.Report {
 	if harness.Simulated(r.rec.Plan.World) {
 		return nil
 	}
@@ -94,7 +94,7 @@ func onEach(nodes []harness.NodeID, examine func(harness.NodeID) nodestate.Repor
 }
 
 // alive reports whether a node has a process, if the cluster can tell.
-func (r *run) alive(ctx context.Context, n harness.NodeID) (alive, known bool) {
+func (r *endingRun) alive(ctx context.Context, n harness.NodeID) (alive, known bool) {
 	k, ok := r.o.Cluster.(harness.Killer)
 	if !ok {
 		return false, false
@@ -107,7 +107,8 @@ func (r *run) alive(ctx context.Context, n harness.NodeID) (alive, known bool) {
 
 // recordReports adds the reports to the history, with dumps of the threads of nodes that hang. The
 // monitor must have finished, because a dump may end the process.
-func (r *run) recordReports(ctx context.Context, reports map[harness.NodeID]nodestate.Report) {
+func (r *endingRun) recordReports(ctx context.Context, reports map[harness.NodeID]nodestate.Report,
+) {
 	for _, n := range r.everyNode() {
 		report, ok := reports[n]
 		if !ok {
@@ -139,7 +140,7 @@ func nameRefusing(res *harness.Result, h []harness.Op) {
 
 // damagedLast moves damaged nodes to the end of a round of final reads. Checkers detect a new
 // round when a node is read again, so a node whose read may be omitted must not come first.
-func (r *run) damagedLast(nodes []harness.NodeID) []harness.NodeID {
+func (r *endingRun) damagedLast(nodes []harness.NodeID) []harness.NodeID {
 	intact := func(n harness.NodeID) bool { return !r.damaged(n) }
 	return append(slices.DeleteFunc(slices.Clone(nodes), r.damaged),
 		slices.DeleteFunc(slices.Clone(nodes), intact)...)

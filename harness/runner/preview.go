@@ -27,7 +27,7 @@ const (
 )
 
 // preview checks the history now and then while it grows, until stop is called.
-func (r *run) preview(ctx context.Context) (stop func()) {
+func (r *loadingRun) preview(ctx context.Context) (stop func()) {
 	if r.o.PreviewEvery == 0 || r.rec.Dir == "" {
 		return func() {}
 	}
@@ -48,7 +48,7 @@ func (r *run) preview(ctx context.Context) (stop func()) {
 
 // previewOnce checks the history so far, and writes the result to the progress and the run's
 // folder. It announces the kinds of violations that are certain, each only once.
-func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error {
+func (r *loadingRun) previewOnce(ctx context.Context, announced map[string]bool) error {
 	until := r.now().Round(time.Second).String()
 	// The exits come first, so that the history has every fault that may explain one.
 	exits, watched := r.exitsSoFar()
@@ -94,7 +94,7 @@ func (r *run) previewOnce(ctx context.Context, announced map[string]bool) error 
 	return err
 }
 
-func (r *run) exitsSoFar() (monitor.Snapshot, bool) {
+func (r *loadingRun) exitsSoFar() (monitor.Snapshot, bool) {
 	if m := r.monitor.Load(); m != nil {
 		return m.SoFar(*r.epoch.Load())
 	}
@@ -103,7 +103,7 @@ func (r *run) exitsSoFar() (monitor.Snapshot, bool) {
 
 // noteCrashes announces the first crashes of a run, and reports whether there have been any. It
 // then looks no further, because that would fetch the logs each time.
-func (r *run) noteCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
+func (r *loadingRun) noteCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
 	if r.crashed.Load() {
 		return true
 	}
@@ -148,7 +148,7 @@ func numbered(lines ...[]harness.Op) []harness.Op {
 
 // announce tells the user of a violation while the run goes on. The run's folder keeps the proof if
 // it is interrupted.
-func (r *run) announce(a harness.Anomaly) {
+func (r *loadingRun) announce(a harness.Anomaly) {
 	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.Lead(a), " "), r.rec.Dir)
 	r.board.announce(func(p *Progress) { p.Note, p.Violation = note, &a })
 }

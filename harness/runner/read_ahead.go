@@ -24,7 +24,8 @@ type answer struct {
 }
 
 // ask reads a key through a node.
-func (r *run) ask(ctx context.Context, reader harness.ReplicaReader, n harness.NodeID, key string,
+func (r *endingRun) ask(ctx context.Context, reader harness.ReplicaReader, n harness.NodeID,
+	key string,
 ) (a answer) {
 	ctx, cancel := context.WithTimeout(ctx, r.clientStartLimit()+r.o.OpTimeout)
 	defer cancel()

@@ -26,7 +26,7 @@ const (
 
 // finalReads reads keys on their replicas, in rounds.
 type finalReads struct {
-	*run
+	*endingRun
 	reader     harness.ReplicaReader
 	roundFrom  int                         // the index of the first line of the current round
 	failed     map[harness.NodeID][]string // each node's consecutive errors in this round
@@ -65,11 +65,12 @@ func (r *run) forKeys() time.Duration {
 // replicas reads every key on every replica, and rereads keys until they have converged or the
 // deadline has passed. It returns a [harness.Flaw] if keys were still converging at the deadline.
 // It returns only journal errors.
-func (r *run) replicas(ctx context.Context, reader harness.ReplicaReader) ([]harness.Flaw, error) {
+func (r *endingRun) replicas(ctx context.Context, reader harness.ReplicaReader,
+) ([]harness.Flaw, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.finalLimit())
 	defer cancel()
 	f := &finalReads{
-		run: r, reader: reader,
+		endingRun: r, reader: reader,
 		workers: make(map[harness.NodeID]*worker), owed: make(map[harness.NodeID]int),
 	}
 	defer func() {

@@ -23,7 +23,7 @@ type restarts struct {
 	long    atomic.Int32 // recoveries for which clients slow down
 
 	underway atomic.Int32 // faults that are active, or whose nodes are restarting
-	deserted atomic.Bool  // nodes do not serve, see [run.watchOutage] and [supervisor]
+	deserted atomic.Bool  // nodes do not serve, see [loadingRun.watchOutage] and [supervisor]
 	failed   atomic.Int64 // time of the last operation that did not succeed
 
 	read, wrote atomic.Int64 // time of the last successful read and write
@@ -38,7 +38,7 @@ type restart struct {
 	healed  atomic.Bool   // the fault is over; the store may not serve yet
 	done    chan struct{} // closed when the store serves again, or the wait is abandoned
 	delay   time.Duration // how much later than planned that was; valid once done is closed
-	skipped bool          // the fault did not begin, see [run.enough]; valid likewise
+	skipped bool          // the fault did not begin, see [loadingRun.enough]; valid likewise
 }
 
 // expect selects the faults whose recovery the run waits for. With all set, for [Observed]
@@ -81,7 +81,7 @@ func (s *restarts) observe(op harness.Op) {
 // awaitClients waits after the last active fault until clients have read and written again, so that
 // the next fault does not hit a store that is still down. It waits at most ConvergeLimit, and not
 // at all for a store that has not recovered since it missed that limit.
-func (r *run) awaitClients(ctx context.Context, over <-chan struct{}) {
+func (r *loadingRun) awaitClients(ctx context.Context, over <-chan struct{}) {
 	s, healed := &r.restarts, r.now()
 	servedSince := func(t int64) bool { // a workload may have no reads or no writes
 		return !slices.ContainsFunc([]int64{s.read.Load(), s.wrote.Load()}, func(last int64) bool {
@@ -172,7 +172,7 @@ const (
 
 // awaitNodes waits until the nodes of a kill serve again, and records that as the heal time. A
 // node that stays down does not invalidate the fault; the history and the final reads show it.
-func (r *run) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Evidence) {
+func (r *loadingRun) awaitNodes(ctx context.Context, f harness.Fault, e *harness.Evidence) {
 	probes := make([]harness.Probe, len(f.Nodes))
 	var waiting sync.WaitGroup
 	for i, n := range f.Nodes {
@@ -204,7 +204,7 @@ const DefaultStartup = 5 * time.Minute
 
 // awaitNode returns nil once a restarted node serves. The startup limit counts from the end of the
 // other active faults. It does not wait for a node that has missed the limit before, or has exited.
-func (r *run) awaitNode(ctx context.Context, n harness.NodeID) error {
+func (r *loadingRun) awaitNode(ctx context.Context, n harness.NodeID) error {
 	began, noted := r.now(), false
 	_, overdue := r.restarts.overdue.Load(n)
 	startup, pause := r.o.StartLimit, serveEvery

@@ -15,7 +15,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/text/secret"
 )
@@ -86,13 +85,9 @@ func record(ctx context.Context, o Options, concludes bool) (*Recording, error) 
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	r := &run{
-		o:     o,
-		rec:   &Recording{Started: o.Started, Plan: plan(o)},
-		nodes: o.Cluster.Nodes(),
-		keys:  make(map[string]bool),
-
-		timeouts:  make(map[harness.NodeID]timeouts),
-		silent:    make(map[harness.NodeID]nodestate.Report),
+		o:         o,
+		rec:       &Recording{Started: o.Started, Plan: plan(o)},
+		nodes:     o.Cluster.Nodes(),
 		concludes: concludes,
 	}
 	r.restarts.expect(r.rec.Plan, o.Recovery == Observed)
@@ -107,7 +102,7 @@ func record(ctx context.Context, o Options, concludes bool) (*Recording, error) 
 		o.Planned(r.rec.Plan, r.rec.Dir)
 	}
 	r.board.start(o.Progress)
-	r.rec.Trouble = secret.Error(r.watched(ctx), o.Mask)
+	r.rec.Trouble = secret.Error(watchedRun{r}.watched(ctx), o.Mask)
 	r.rec.Epoch = *r.epoch.Load()
 	r.board.stop()
 	r.rec.History, err = r.readBack()
@@ -140,35 +135,22 @@ func plan(o Options) harness.Plan {
 	return p
 }
 
-// run is the state of a run.
+// run is the state that the phases of a run share. Each has a type of its own, see [run.play].
 type run struct {
-	o      Options
-	rec    *Recording
-	nodes  []harness.NodeID
-	epoch  atomic.Pointer[time.Time] // start of the load, or of the run until the load starts
-	board  board
-	atRest bool // the store has reported that it is quiescent
+	o     Options
+	rec   *Recording
+	nodes []harness.NodeID
+	epoch atomic.Pointer[time.Time] // start of the load, or of the run until the load starts
+	board board
 
-	loadEnd time.Duration // when all operations had ended and all faults were healed
-
-	pending   atomic.Int32 // faults that have begun, but have not been active for long enough
-	restarts  restarts
-	reached   sync.Map // by fault id: the *harness.Point at which it has held a thread
-	permanent permanentError
-	sampler   sampler
-	rereads   rereads
-	overload  overload
-	crowded   atomic.Bool // the machine is halfway to a severe overload
+	restarts   restarts
+	permanent  permanentError
+	faultLines faultLog
+	supervised atomic.Bool // nodes that exit are restarted, see [supervisor]
+	crowded    atomic.Bool // the machine is halfway to a severe overload
 
 	starting    sync.Map // by *worker: since when it has been starting a program
 	copyReaders sync.Map // by node: its *copyReader
-
-	faultLines faultLog
-	crashed    atomic.Bool // a crash has made the run invalid
-	supervised atomic.Bool // nodes that exit are restarted, see [supervisor]
-
-	timeouts map[harness.NodeID]timeouts         // only the scheduler writes it
-	silent   map[harness.NodeID]nodestate.Report // see [finalReads.awaitReads]
 
 	created    atomic.Bool                     // the cluster's Start has returned
 	concludes  bool                            // see [record]
@@ -179,13 +161,10 @@ type run struct {
 	journal *history.Writer // all lines of the history
 	parsed  journalReader
 
-	keys     map[string]bool // keys that clients used
-	keyCount atomic.Int64    // their number, once the load has ended
-	listed   bool            // the load had scans
+	keyCount atomic.Int64 // that clients used, once the load has ended
 
 	mu       sync.Mutex
 	problems []string // what went wrong with the run itself; makes the verdict unknown
-	latest   string   // key of the latest operation
 }
 
 func (r *run) now() time.Duration { return time.Since(*r.epoch.Load()) }
@@ -259,78 +238,20 @@ func (r *run) unfinished() harness.Result {
 func (r *run) play(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
 	r.board.enter(Starting, r.o.StartLimit, "starting "+r.rec.Plan.World)
-	started := r.start(ctx)
+	started := startingRun{r}.start(ctx)
 	r.created.Store(true)
 	defer func() { err = errors.Join(r.stop(ctx, started == nil), err) }()
 	if started != nil {
 		return fmt.Errorf("start cluster: %w", started)
 	}
-	if err := r.startMonitor(ctx); err != nil {
+	if err := (startingRun{r}).prepare(ctx); err != nil {
 		return err
 	}
-	if err := r.ready(ctx); err != nil {
-		return err
-	}
-	if r.o.Inspect != nil {
-		if err := r.o.Inspect(ctx, r.o.Cluster); err != nil {
-			return err
-		}
-	}
-	r.fill(ctx)
-	r.begin()
-	stop := r.preview(ctx)
-	stopSupervising := r.supervise(ctx)
-	err = r.load(ctx)
-	stopSupervising()
-	stop()
+	used, err := applyLoad(ctx, r)
 	if err != nil {
 		return err
 	}
-	if ctx.Err() != nil {
-		return fmt.Errorf("load was interrupted: %w", context.Cause(ctx))
-	}
-	r.noteImpaired()
-	if err := r.settle(ctx); err != nil {
-		return err
-	}
-	return r.final(ctx)
-}
-
-// ready waits until every node serves requests, and is prepared for the load.
-func (r *run) ready(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, r.o.StartLimit)
-	defer cancel()
-	err := r.retryOnNodes(ctx, r.o.Target.Ready)
-	if p, able := r.o.Target.(harness.Preparer); able && err == nil {
-		return r.retryOnNodes(ctx, p.Prepare)
-	}
-	return err
-}
-
-// retryOnNodes retries a step on each node until it succeeds there.
-func (r *run) retryOnNodes(ctx context.Context,
-	step func(context.Context, harness.Cluster, harness.NodeID) error,
-) error {
-	for _, n := range r.nodes {
-		for last := error(nil); ; {
-			attempt, cancel := context.WithTimeout(ctx, r.o.ReadyLimit)
-			err := step(attempt, r.o.Cluster, n)
-			cancel()
-			if err == nil {
-				break
-			}
-			if errors.Is(err, harness.ErrValueSize) {
-				return err
-			}
-			if last == nil || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
-				last = err // keep the previous error if this one is only the timeout
-			}
-			if !sleep(ctx, 50*time.Millisecond) {
-				return fmt.Errorf("wait for %s to serve: %w", n, last)
-			}
-		}
-	}
-	return nil
+	return finish(ctx, r, used)
 }
 
 // ErrNotCleanedUp marks a run whose cluster may still have a fault, or a node that is down.

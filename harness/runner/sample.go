@@ -58,7 +58,7 @@ type crashOf struct {
 }
 
 // startSampling reads samples until stop is called, which waits for the reads in flight.
-func (r *run) startSampling(ctx context.Context) (stop func()) {
+func (r *loadingRun) startSampling(ctx context.Context) (stop func()) {
 	if !r.o.Workload.CrashReads {
 		return func() {}
 	}
@@ -78,7 +78,7 @@ func (r *run) startSampling(ctx context.Context) (stop func()) {
 	}
 }
 
-func (r *run) sampleNode(ctx context.Context, n harness.NodeID, queue <-chan sample,
+func (r *loadingRun) sampleNode(ctx context.Context, n harness.NodeID, queue <-chan sample,
 	over <-chan struct{},
 ) {
 	var pause, resume time.Duration
@@ -108,7 +108,7 @@ func (r *run) sampleNode(ctx context.Context, n harness.NodeID, queue <-chan sam
 
 // sampleWrite notes a client's completed operation. It samples some writes as soon as they are
 // acknowledged, and with every second of them a key that it has sampled before.
-func (r *run) sampleWrite(op harness.Op) {
+func (r *loadingRun) sampleWrite(op harness.Op) {
 	s := &r.sampler
 	if s.queues == nil || op.Kind != harness.OK || !op.Changes() || op.Key == "" {
 		return
@@ -131,7 +131,7 @@ func (r *run) sampleWrite(op harness.Op) {
 }
 
 // sampleAfterFault reads the most recently sampled keys again.
-func (r *run) sampleAfterFault() {
+func (r *loadingRun) sampleAfterFault() {
 	s := &r.sampler
 	s.heals.Add(1)
 	s.mu.Lock()
@@ -147,7 +147,7 @@ func (r *run) sampleAfterFault() {
 
 // enqueue has all members read their copies of a key. One of them also names its owners, or all if
 // the members change. The caller holds the sampler's lock.
-func (r *run) enqueue(key string) {
+func (r *loadingRun) enqueue(key string) {
 	nodes := r.members()
 	asked, all := r.sampler.rand.IntN(max(1, len(nodes))), r.roster() != nil
 	for i, n := range nodes {
@@ -173,7 +173,7 @@ func (s *sampler) next(read map[string]int) (keyWrite, bool) {
 // readBeforeCrash starts reading the local copies on the nodes that a fault will kill at the given
 // time. The reads do not delay the fault. The caller must wait for the returned group before the
 // load ends.
-func (r *run) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Duration,
+func (r *loadingRun) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Duration,
 	over <-chan struct{},
 ) *sync.WaitGroup {
 	s, reading, nodes := &r.sampler, new(sync.WaitGroup), f.Nodes
@@ -208,7 +208,7 @@ func (r *run) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Dura
 }
 
 // readAfterRestart rereads the local copies that were read before a node's crash.
-func (r *run) readAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
+func (r *loadingRun) readAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
 	s, crash := &r.sampler, crashOf{f.ID, n}
 	s.mu.Lock()
 	keys := s.read[crash]
@@ -224,7 +224,7 @@ func (r *run) readAfterRestart(ctx context.Context, f harness.Fault, n harness.N
 	}
 }
 
-func (r *run) readForCrash(ctx context.Context, crash crashOf, key, action string) bool {
+func (r *loadingRun) readForCrash(ctx context.Context, crash crashOf, key, action string) bool {
 	c, done := r.copyReader(ctx, crash.node)
 	defer done()
 	op := harness.Op{Key: key, Phase: harness.Load, Action: action, Element: crash.fault}

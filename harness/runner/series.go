@@ -23,7 +23,7 @@ type Series struct {
 	observed time.Time // up to when the nodes' logs and processes have been checked
 	earlier  []*earlierRun
 	impaired bool
-	filled   int64 // keys, see [run.fill]
+	filled   int64 // keys, see [startingRun.fill]
 
 	mu      sync.Mutex               // guards changes, which the faults of a run use
 	changes map[string]time.Duration // the longest that each membership change took to complete
@@ -62,7 +62,7 @@ func (s *Series) Cluster() harness.Cluster {
 func (s *Series) Impaired() bool { return s.impaired }
 
 // noteImpaired tells the series about the nodes that the run has done without.
-func (r *run) noteImpaired() {
+func (r *endingRun) noteImpaired() {
 	for _, n := range r.nodes {
 		_, overdue := r.restarts.overdue.Load(n)
 		if r.o.Series != nil && (overdue || r.damaged(n)) {
@@ -86,7 +86,7 @@ func (s *Series) Stop(ctx context.Context) error {
 }
 
 // start starts the run's cluster, unless an earlier run has left it running.
-func (r *run) start(ctx context.Context) error {
+func (r startingRun) start(ctx context.Context) error {
 	s := r.o.Series
 	if s.Cluster() != nil {
 		return nil

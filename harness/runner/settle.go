@@ -10,7 +10,7 @@ import (
 )
 
 // settle waits until the store is quiescent, if the target can report that.
-func (r *run) settle(ctx context.Context) error {
+func (r *endingRun) settle(ctx context.Context) error {
 	note := "load finished, all faults healed"
 	if r.restarts.givenUp.Load() {
 		note = "load finished, but a node does not run"
@@ -53,7 +53,7 @@ func (r *run) settle(ctx context.Context) error {
 
 // scrub makes the nodes that wrote corrupted records scan for them. Otherwise the final reads
 // would be the first to find some, too late for the store to repair them.
-func (r *run) scrub(ctx context.Context) {
+func (r *endingRun) scrub(ctx context.Context) {
 	s, able := r.o.Target.(harness.Scrubber)
 	for _, f := range r.rec.Plan.Schedule {
 		if !able || f.Disk == nil || f.Disk.BadRecords == 0 {
@@ -73,7 +73,7 @@ const quietPoll = 500 * time.Millisecond
 
 // quiet waits until the store is quiescent. On timeout it returns the last reason why it was not.
 // told is true if the last response came from the store, and was not an error.
-func (r *run) quiet(ctx context.Context) (last string, told bool) {
+func (r *endingRun) quiet(ctx context.Context) (last string, told bool) {
 	q, ok := r.o.Target.(harness.Quiescer)
 	if !ok {
 		return "", false

@@ -27,7 +27,7 @@ const (
 // A supervisor restarts the nodes that crash under the load, so that the run goes on testing. It
 // acts only once a crash has made the run invalid, because a restart can excuse an exit.
 type supervisor struct {
-	*run
+	*loadingRun
 	killer   harness.Killer
 	examined int // exits and lines of faults that the checker of crashes has seen
 	count    int // of restarts
@@ -36,13 +36,13 @@ type supervisor struct {
 }
 
 // supervise restarts crashed nodes until stop is called. Only the run's own nodes are restarted.
-func (r *run) supervise(ctx context.Context) (stop func()) {
+func (r *loadingRun) supervise(ctx context.Context) (stop func()) {
 	m := r.monitor.Load()
 	killer, able := r.o.Cluster.(harness.Killer)
 	if r.o.Recovery != Observed || m == nil || m.Data == nil || !able {
 		return func() {}
 	}
-	s := &supervisor{run: r, killer: killer, failures: map[harness.NodeID]*atomic.Int32{}}
+	s := &supervisor{loadingRun: r, killer: killer, failures: map[harness.NodeID]*atomic.Int32{}}
 	for _, n := range r.nodes {
 		s.failures[n] = new(atomic.Int32)
 	}
@@ -103,7 +103,7 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 
 // keepCrashing reports whether one of the nodes has crashed again and again, which no fault
 // excuses. One that only exits may be waiting for a lease or a peer.
-func (r *run) keepCrashing(ctx context.Context, nodes []harness.NodeID) bool {
+func (r *loadingRun) keepCrashing(ctx context.Context, nodes []harness.NodeID) bool {
 	exits, watched := r.exitsSoFar()
 	if !watched {
 		return false

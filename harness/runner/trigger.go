@@ -28,7 +28,7 @@ type logFollower interface {
 
 // delayOf waits for the recoveries that are planned before a fault, and returns its delay. A fault
 // that is aimed at an earlier one has the delay of that one.
-func (r *run) delayOf(i int) time.Duration {
+func (r *loadingRun) delayOf(i int) time.Duration {
 	plan := r.rec.Plan.Schedule
 	f := plan[i]
 	delay := r.restarts.before(f)
@@ -42,7 +42,7 @@ func (r *run) delayOf(i int) time.Duration {
 
 // awaitSuccessor delays the heal of a partition or a rotating kill until the next of its sequence
 // is active, if they are planned to overlap. A gap would let the store repair its replicas.
-func (r *run) awaitSuccessor(ctx context.Context, f harness.Fault) {
+func (r *loadingRun) awaitSuccessor(ctx context.Context, f harness.Fault) {
 	if !f.Does(harness.BlocksLinks) && f.Name != "rotating" {
 		return
 	}
@@ -59,19 +59,19 @@ func (r *run) awaitSuccessor(ctx context.Context, f harness.Fault) {
 }
 
 // awaitInjected waits until a fault is active or over, or ctx ends.
-func (r *run) awaitInjected(ctx context.Context, f harness.Fault) {
+func (r *loadingRun) awaitInjected(ctx context.Context, f harness.Fault) {
 	for r.upcoming(f) && sleep(ctx, runningEvery) {
 	}
 }
 
 // upcoming reports whether a fault is neither active nor over.
-func (r *run) upcoming(f harness.Fault) bool {
+func (r *loadingRun) upcoming(f harness.Fault) bool {
 	is := func(active harness.Fault) bool { return active.ID == f.ID }
 	return r.awaited(f) && !slices.ContainsFunc(r.board.snapshot().Active, is)
 }
 
 // running returns the node on which a command of a kind of fault is under way, or "".
-func (r *run) running(kind string) harness.NodeID {
+func (r *loadingRun) running(kind string) harness.NodeID {
 	if n, ok := r.o.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
 		return n.Running(kind)
 	}
@@ -81,7 +81,7 @@ func (r *run) running(kind string) harness.NodeID {
 // outlastChange returns when to heal a fault that is planned to keep a node away as a membership
 // change begins, in a run that aims at transfers. A new machine may take longer to start than the
 // fault lasts, so the planned overlap counts from the command.
-func (r *run) outlastChange(ctx context.Context, f harness.Fault, stop time.Duration,
+func (r *loadingRun) outlastChange(ctx context.Context, f harness.Fault, stop time.Duration,
 ) time.Duration {
 	plan := r.rec.Plan.Schedule
 	i := slices.IndexFunc(plan, func(g harness.Fault) bool {
@@ -103,7 +103,7 @@ func (r *run) outlastChange(ctx context.Context, f harness.Fault, stop time.Dura
 // outlastTombstones returns when to revert a membership change that has just been made. If it was
 // planned to outlast the store's tombstones, that counts from now: keys must be deleted and
 // collected before they move back, however long other faults have held up the change.
-func (r *run) outlastTombstones(f harness.Fault, stop time.Duration) time.Duration {
+func (r *loadingRun) outlastTombstones(f harness.Fault, stop time.Duration) time.Duration {
 	const deleting = 2 * time.Second
 	lifetime := r.o.Workload.Terms.Pace.Tombstones
 	if !f.Does(harness.ChangesMembers) || lifetime == 0 || lifetime > f.Stop-f.Start ||
@@ -115,7 +115,7 @@ func (r *run) outlastTombstones(f harness.Fault, stop time.Duration) time.Durati
 
 // awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has
 // met the condition, or "".
-func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.NodeID) {
+func (r *loadingRun) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.NodeID) {
 	_, expects := r.o.Cluster.(expecter)
 	slows := f.Shape != nil && f.Shape.Reset == 0 && f.On.SameNode && f.On.Delay == 0
 	for _, g := range r.rec.Plan.Schedule {
@@ -144,7 +144,8 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && r.running(f.On.During) == "" {
 		return ""
 	}
-	// An added node is removed once it has left, which only faults on links can outlast.
+	// The container of an added node is removed after it leaves. Rules for its links do not need
+	// it, and the removal waits for a kill. Any other fault could not be healed then.
 	reachable := slices.Contains(r.nodes, by) ||
 		expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
 		f.Does(harness.KillsNodes) && r.running("membership") == by
@@ -155,7 +156,7 @@ func (r *run) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.No
 }
 
 // awaited reports whether the run still waits for a fault, or for the recovery from it.
-func (r *run) awaited(f harness.Fault) bool {
+func (r *loadingRun) awaited(f harness.Fault) bool {
 	restart := r.restarts.of(f)
 	if restart == nil {
 		return false
@@ -169,7 +170,7 @@ func (r *run) awaited(f harness.Fault) bool {
 }
 
 // awaitEvent returns the first node that logs an event, or "" when ctx ends.
-func (r *run) awaitEvent(ctx context.Context, event string) (by harness.NodeID) {
+func (r *loadingRun) awaitEvent(ctx context.Context, event string) (by harness.NodeID) {
 	logs, able := r.o.Cluster.(logFollower)
 	if !able || r.o.Monitor == nil {
 		r.problem("a fault waits for the event %q, but the run cannot follow the logs of these "+

@@ -23,11 +23,14 @@ const stacksMax = 16 << 20
 // start. That depends on the host and on images to pull, and not on the store.
 const createLimit = 15 * time.Minute
 
+// A watchedRun is a run as seen from outside its phases.
+type watchedRun struct{ *run }
+
 // watched runs play, and ends it when it stalls. Each step of a run has a time limit, but code
 // that ignores its context exceeds it. In that case watched saves the stacks of all goroutines,
 // cancels the run and returns [ErrStalled]. If play still does not return, watched stops the
 // cluster without it.
-func (r *run) watched(ctx context.Context) error {
+func (r watchedRun) watched(ctx context.Context) error {
 	if r.o.StallAfter == 0 {
 		return r.play(ctx)
 	}
@@ -72,7 +75,7 @@ func within(limit time.Duration, done <-chan error) (err error, ended bool) {
 
 // watch returns why the run has stalled, or nil when it has ended. The result is then still in
 // done.
-func (r *run) watch(done chan error) error {
+func (r watchedRun) watch(done chan error) error {
 	const looks = 20 // checks per StallAfter
 	tick := time.NewTicker(max(r.o.StallAfter/looks, time.Millisecond))
 	defer tick.Stop()
@@ -111,7 +114,7 @@ func (r *run) watch(done chan error) error {
 }
 
 // silence returns how long a phase may record nothing, according to the limits of its steps.
-func (r *run) silence(p harness.Phase) time.Duration {
+func (r watchedRun) silence(p harness.Phase) time.Duration {
 	switch p {
 	case Starting:
 		return 2*r.o.StartLimit + fillFor // once for starting, and once for readiness
@@ -126,7 +129,7 @@ func (r *run) silence(p harness.Phase) time.Duration {
 }
 
 // between returns a generous bound on the gap between two operations, at the configured rate.
-func (r *run) between() time.Duration {
+func (r watchedRun) between() time.Duration {
 	if r.o.Rate == 0 {
 		return 0
 	}
@@ -134,7 +137,7 @@ func (r *run) between() time.Duration {
 }
 
 // most returns how long the whole run may take, according to its limits.
-func (r *run) most() time.Duration {
+func (r watchedRun) most() time.Duration {
 	o := r.o
 	// A restart may wait for other faults to be healed, and then for its nodes.
 	o.Time += time.Duration(len(r.restarts.all)) *
@@ -146,7 +149,7 @@ func (r *run) most() time.Duration {
 }
 
 // saveStacks saves the stacks of all goroutines of the harness.
-func (r *run) saveStacks() {
+func (r watchedRun) saveStacks() {
 	if r.rec.Dir == "" {
 		return
 	}
