@@ -156,6 +156,10 @@ func (c *check) verify() harness.Finding {
 	recurs := brief >= 2 && 3*brief >= clean
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
 	var doubts, warnings, unexplained []string
+	for _, late := range leads {
+		warnings = append(warnings, late.Text+" long after notice, but served later ones: raise "+
+			"--fault-time to see whether that is an outage")
+	}
 	summary := ""
 	for _, o := range outages {
 		repeated := recurs || o.after != nil && len(outages) > 1
@@ -170,7 +174,7 @@ func (c *check) verify() harness.Finding {
 			unexplained = append(unexplained, fmt.Sprintf("%s, which may be a late effect of %s (%s "+
 				"%s): run again without that kind of fault", o.summary(), o.after.ID, o.after.Kind,
 				o.after.Name))
-		case c.overloads.during(o.from-RecoveryTime(c.plan.Terms.Pace), o.to, true):
+		case c.overloadExplains(o):
 			doubts = append(doubts[:0], o.summary()+", but the machine that ran the test was overloaded")
 		default:
 			violations = append(violations, o)

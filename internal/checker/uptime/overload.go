@@ -35,6 +35,34 @@ func (all overloads) during(from, to time.Duration, severely bool) bool {
 	})
 }
 
+// overloadExplains reports whether a severe overload may have caused an outage. One that the store
+// has withstood before the fault cannot have, nor can one that began when the outage was certain.
+func (c *check) overloadExplains(o outage) bool {
+	const sampling = time.Second // by so much an overload may seem to last longer
+	pace := c.plan.Terms.Pace
+	from := o.from - RecoveryTime(pace)
+	if !c.overloads.during(from, o.to, true) {
+		return false
+	}
+	if len(o.faults) == 1 {
+		earlier := between(c.requests, from, o.faults[0].Begun)
+		if len(earlier) >= usualSample && len(failures(earlier)) == 0 {
+			from = max(from, min(o.from, o.faults[0].From+sampling))
+		}
+	}
+	calm := o.period
+	for _, overload := range c.overloads {
+		if overload.Severe && overload.To >= from {
+			calm.to = min(calm.to, overload.From)
+		}
+	}
+	if calm.to <= calm.from {
+		return true
+	}
+	before, found := c.outageIn(calm, calm.owed(c.requests, c.claim, c.plan))
+	return !found || !before.sustained(pace.Notice)
+}
+
 // Starved reports whether the machine was severely overloaded from a time until the end of the
 // load, and that for long enough to keep a store from catching up with its clients' retries.
 func Starved(h []harness.Op, from time.Duration) bool {

@@ -24,3 +24,53 @@ func TestOnlyALongSevereOverloadUntilTheEndStarvesARecovery(t *testing.T) {
 		}
 	}
 }
+
+// outageUnderPause returns a history in which n3 is paused from 4 s to 16 s, and n1 fails its puts
+// meanwhile.
+func outageUnderPause(overloads []Overload) (h []harness.Op) {
+	const from, to = 4 * time.Second, 16 * time.Second
+	add := func(op harness.Op, outcome harness.Kind) {
+		for _, op.Kind = range []harness.Kind{harness.Invoke, outcome} {
+			op.Index = len(h)
+			h = append(h, op)
+		}
+	}
+	pause := harness.Op{Process: harness.NemesisProcess, F: "pause", Fault: &harness.Fault{
+		ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n3"}, Start: from, Stop: to,
+	}}
+	for at := time.Duration(0); at < to+time.Second; at += 100 * time.Millisecond {
+		if action := map[time.Duration]string{from: "inject", to: "heal"}[at]; action != "" {
+			pause.Time, pause.Action = at, action
+			pause.Evidence = &harness.Evidence{Injected: from, Healed: to, Probes: []harness.Probe{
+				{When: "during", Want: true, Got: true, Time: at},
+			}}
+			add(pause, harness.OK)
+		}
+		put, outcome := harness.Op{F: harness.Put, Key: "k", Node: "n1", Time: at}, harness.OK
+		if from < at && at <= to {
+			put.Error, outcome = "no quorum", harness.Fail
+		}
+		add(put, outcome)
+	}
+	result, _ := json.Marshal(overloads)
+	add(harness.Op{Process: harness.FinalProcess, Phase: harness.Settle, Result: result}, harness.OK)
+	return h
+}
+
+func TestAnOverloadExcusesOnlyAnOutageThatItMayHaveCaused(t *testing.T) {
+	const s = time.Second
+	plan := harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}
+	plan.Terms.Availability, plan.Terms.Pace.Notice = "majority", 2*s
+	for o, want := range map[Overload]harness.Verdict{
+		{0, 16 * s, false}:     harness.Invalid,
+		{0, 4 * s, true}:       harness.Invalid, // all requests succeeded under it
+		{14 * s, 16 * s, true}: harness.Invalid,
+		{0, 6 * s, true}:       harness.Unknown, // it may have delayed the failover
+		{8 * s, 9 * s, true}:   harness.Unknown,
+	} {
+		f := Checker().(harness.Briefed).Brief(plan).Check(t.Context(), outageUnderPause([]Overload{o}))
+		if f.Verdict != want {
+			t.Errorf("%+v: got %s: %s", o, f.Verdict, f.Summary)
+		}
+	}
+}
