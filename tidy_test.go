@@ -344,6 +344,7 @@ var layers = map[string][]string{
 		"internal/search/failure", "internal/search/repro", "harness/target",
 	},
 	"internal/search/realnodes": {
+		"internal/cluster/monitor",
 		"harness/...", "nemesis/...", "workloads/kv", "workloads/together", "internal/engine/...",
 		"internal/search/...", "internal/checker/uptime", "internal/checker/claim", "internal/report/label",
 		"internal/checker/nodestate", "internal/checker/property",

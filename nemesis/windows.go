@@ -19,8 +19,8 @@ const (
 	commandWithin, eventWithin = time.Minute, 4 * time.Second
 )
 
-// afterWindow returns the time that a kind's turn keeps for the faults that are aimed at its end. It
-// is 0 if no data moves because of that kind.
+// afterWindow returns the time that a kind's turn keeps for the faults that are aimed at its end.
+// It is 0 if no data moves because of that kind.
 func (t Turns) afterWindow(kind string) time.Duration {
 	returns := (kind == KillKind || kind == PartitionKind) && len(t.Events) > 0
 	if t.Windows && (kind == MembershipKind || kind == OperatorKind || returns) {

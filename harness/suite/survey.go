@@ -118,7 +118,8 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
 		o.Build = p.build(ctx)
 		terms := p.Options.Workload.Terms
-		if n := terms.Replication.N; n > 2 && n == p.store.Least && n < o.Nodes && len(terms.Zones) == 0 {
+		n := terms.Replication.N
+		if n > 2 && n == p.store.Least && n < o.Nodes && len(terms.Zones) == 0 {
 			o.Smallest = n
 		}
 	}

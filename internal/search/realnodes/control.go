@@ -58,7 +58,8 @@ func (p *planner) withoutFaults(r round) (control round, due bool) {
 	p.faultFree = append(p.faultFree, largeValues)
 	control.Workload = kv.Unique
 	control.Time = min(control.Time, largeTime)
-	control.Rate = cmp.Or(control.Rate, float64(min(largeRate, max(5, byteRate/p.offer.ValueLimit))))
+	rate := min(largeRate, max(5, byteRate/p.offer.ValueLimit))
+	control.Rate = cmp.Or(control.Rate, float64(rate))
 	due = control.set(harness.AdjustValueSize, fmt.Sprint(p.offer.ValueLimit, "B"))
 	control.allowShedding()
 	return control, due && p.offer.Own && slices.Contains(p.offer.Workloads, kv.Unique)

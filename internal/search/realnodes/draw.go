@@ -45,7 +45,7 @@ var formWeights = map[string]float64{
 func (p *planner) draw(o outline, workloads []string, seed uint64) round {
 	form := leastTried(p, p.forms(o, workloads), func(form string) (float64, []string) {
 		rows := []string{o.name + " with " + form, form}
-		if o.pattern == movingData && form == unusualKeys { // a transfer has its own encoding of keys
+		if o.pattern == movingData && form == unusualKeys { // transfers encode keys their own way
 			return 2 * formWeights[plainData], rows
 		}
 		return formWeights[form], rows

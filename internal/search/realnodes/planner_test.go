@@ -203,6 +203,10 @@ func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 	}
 }
 
+func machine(idle, total, available uint64) monitor.Machine {
+	return monitor.Machine{Idle: idle, Total: total, Available: available}
+}
+
 func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 	var c capacity
 	var now monitor.Machine
@@ -225,7 +229,7 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 		{90, 20, 0},
 		{90, 20, 1},
 	} {
-		now = monitor.Machine{Idle: now.Idle + step.idle, Total: now.Total + 100, Available: step.gigabytes << 30}
+		now = machine(now.Idle+step.idle, now.Total+100, step.gigabytes<<30)
 		if c.adjust(now, 3); c.more != step.want {
 			t.Errorf("step %d: %d further clusters, want %d", i, c.more, step.want)
 		}
@@ -235,11 +239,11 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 func TestTheIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 	seen := new(observer)
 	all := clusters{offer: offer(true), busy: []*cluster{{seen: seen}}}
-	all.capacity = capacity{last: monitor.Machine{Total: 100}, measured: time.Now().Add(time.Hour)}
+	all.capacity = capacity{last: machine(0, 100, 0), measured: time.Now().Add(time.Hour)}
 	for want := range 2 {
 		all.room(1)
 		last := all.capacity.last
-		all.capacity.adjust(monitor.Machine{Idle: last.Idle + 90, Total: last.Total + 100, Available: memoryRoom}, 3)
+		all.capacity.adjust(machine(last.Idle+90, last.Total+100, memoryRoom), 3)
 		if all.capacity.more != want {
 			t.Errorf("%d further clusters, want %d", all.capacity.more, want)
 		}
@@ -250,8 +254,8 @@ func TestTheIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 func TestASlowRoundGetsAnotherClusterUnlessTheMachineIsBusy(t *testing.T) {
 	for idle, want := range map[uint64]bool{2: false, 20: false, 60: true} {
 		all := clusters{offer: offer(true), busy: []*cluster{{seen: new(observer)}}}
-		all.capacity = capacity{last: monitor.Machine{Total: 100}, measured: time.Now().Add(time.Hour)}
-		if all.capacity.adjust(monitor.Machine{Idle: idle, Total: 200, Available: memoryRoom}, 3); all.room(1) != want {
+		all.capacity = capacity{last: machine(0, 100, 0), measured: time.Now().Add(time.Hour)}
+		if all.capacity.adjust(machine(idle, 200, memoryRoom), 3); all.room(1) != want {
 			t.Errorf("%d %% idle: room is %t", idle, !want)
 		}
 	}
@@ -301,7 +305,8 @@ func TestARoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
 	before := all.room(1)
 	seen.waiting.Store(true)
 	if before || !all.room(1) || all.room(2) {
-		t.Errorf("room before the wait: %t, in it: %t, for a third: %t", before, all.room(1), all.room(2))
+		t.Errorf("room before the wait: %t, in it: %t, for a third: %t",
+			before, all.room(1), all.room(2))
 	}
 	if all.capacity.last.Available--; all.room(1) {
 		t.Error("there is room without memory")
@@ -334,7 +339,7 @@ func TestTheLargestValuesRunBeforeAnyFault(t *testing.T) {
 			sizes = append(sizes, control.valueBytes())
 		}
 		if !slices.Equal(sizes, want) {
-			t.Errorf("own nodes: %t: the control runs have values of %v bytes, want %v", own, sizes, want)
+			t.Errorf("own nodes: %t: values of %v bytes, want %v", own, sizes, want)
 		}
 	}
 }

@@ -87,18 +87,21 @@ func (s slowStart) Restart(ctx context.Context, n harness.NodeID) error {
 }
 
 func TestRotatingKillsHaveNoGapAndFindOnlyRealLosses(t *testing.T) {
-	for undeletes, want := range map[string]harness.Verdict{"": harness.Valid, "d": harness.Invalid} {
+	verdicts := map[string]harness.Verdict{"": harness.Valid, "d": harness.Invalid}
+	for undeletes, want := range verdicts {
 		synctest.Test(t, func(t *testing.T) {
 			s := newFakeStore()
 			s.undeletes = undeletes
 			res, err := suite.Run(t.Context(), suite.Knobs{
-				Store: s.describe(), There: slowStart{s}, Nemesis: "kill=rotating", Workload: "delete",
+				Store: s.describe(), There: slowStart{s},
+				Nemesis: "kill=rotating", Workload: "delete",
 			}, suite.Hooks{})
 			if err != nil || res.Verdict != want {
 				t.Fatal(err, res.Reasons)
 			}
 			for i, f := range res.Faults[1:4] {
-				if restarted := res.Faults[i].Evidence.Healed - time.Second; f.Evidence.Injected > restarted {
+				restarted := res.Faults[i].Evidence.Healed - time.Second
+				if f.Evidence.Injected > restarted {
 					t.Errorf("%s began at %v, after %v", f.Fault.ID, f.Evidence.Injected, restarted)
 				}
 			}
