@@ -140,7 +140,7 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, behind *harness.Fault,
 			// This breaks the transfers of every sender, also those that wait for that member.
 			f = resets
 			f.On = spanning(true)
-			f.On.Lasts += f.On.Lasts / 2
+			f.On.Lasts += t.spanning(r)
 		case possible && opener.Kind == MembershipKind && i == away && !early:
 			f = outage
 			f.On = spanning(false)

@@ -86,7 +86,7 @@ func (x *rereads) beginSweep(receivers []harness.NodeID) {
 }
 
 // reread begins a read if one is due, and reports whether it has. Half of the clients stay free
-// for the workload.
+// for the workload, except in a sweep, which must be faster than the store's repair.
 func (s *scheduler) reread(c harness.GenContext) bool {
 	x := &s.rereads
 	// The nemesis may know that data has moved seconds before it has verified the change.
@@ -95,12 +95,13 @@ func (s *scheduler) reread(c harness.GenContext) bool {
 		x.beginSweep(nil)
 	}
 	x.moving = moving
-	if len(x.keys) == 0 || c.Time < x.due || 2*len(c.Free) <= len(c.All) {
+	if len(x.keys) == 0 || c.Time < x.due {
 		return false
 	}
 	op, ok := s.nextOfSweep(c)
 	if !ok {
-		if x.open.Load() == 0 && int64(c.Time) > x.until.Load() || x.left.Add(-1) < 0 {
+		over := x.open.Load() == 0 && int64(c.Time) > x.until.Load()
+		if over || 2*len(c.Free) <= len(c.All) || x.left.Add(-1) < 0 {
 			return false
 		}
 		latest := x.keys[max(0, len(x.keys)-rereadKeys):]
