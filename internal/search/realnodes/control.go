@@ -15,7 +15,6 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
-	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
 )
 
@@ -23,7 +22,7 @@ const (
 	// faultFreeTime is the longest load of a control run without faults.
 	faultFreeTime = 10 * time.Second
 	// The one with large values needs only a few writes.
-	largeTime, largeRate = 2 * time.Second, 30
+	largeTime, largeRate = 2 * time.Second, 50
 )
 
 // withoutFaults returns the next control run that precedes a round, if one of its workloads or the
@@ -56,13 +55,21 @@ func (p *planner) withoutFaults(r round) (control round, due bool) {
 		return control, due
 	}
 	p.faultFree = append(p.faultFree, largeValues)
-	control.Workload = kv.Unique
+	return p.withLargestValues(control)
+}
+
+// withLargestValues returns a short control run with those, if the hunt may choose their size. It
+// has several workloads, so that a failure is not named after one.
+func (p *planner) withLargestValues(control round) (_ round, possible bool) {
+	needsTime := func(name string) bool { return p.offer.Traits[name].Rest > 0 || name == "scan" }
+	workloads := slices.DeleteFunc(p.taking(harness.AdjustValueSize, p.mixable()), needsTime)
+	control.Workload = strings.Join(workloads, together.Separator)
 	control.Time = min(control.Time, largeTime)
 	rate := min(largeRate, max(5, byteRate/p.offer.ValueLimit))
 	control.Rate = cmp.Or(control.Rate, float64(rate))
-	due = control.set(harness.AdjustValueSize, fmt.Sprint(p.offer.ValueLimit, "B"))
+	chosen := control.set(harness.AdjustValueSize, fmt.Sprint(p.offer.ValueLimit, "B"))
 	control.allowShedding()
-	return control, due && p.offer.Own && slices.Contains(p.offer.Workloads, kv.Unique)
+	return control, chosen && p.offer.Own && len(workloads) > 0
 }
 
 // control makes the runs of [planner.withoutFaults] that are due, and returns the last with the
