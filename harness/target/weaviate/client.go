@@ -140,10 +140,14 @@ func (c *client) fetch(ctx context.Context, path string) (*object, error) {
 	return &o, nil
 }
 
+// missingValue is what an object shows if it has lost its value. It cannot be the empty string,
+// because workloads write that, and the loss would look like that write.
+const missingValue = "(no value)"
+
 func (c *client) read(ctx context.Context, path string) (r harness.Reading, err error) {
 	o, err := c.fetch(ctx, path)
-	if o != nil { // an object that has lost its value shows the empty one
-		r.Siblings = []harness.Sibling{{Value: *cmp.Or(o.Properties["value"], new(""))}}
+	if o != nil {
+		r.Siblings = []harness.Sibling{{Value: *cmp.Or(o.Properties["value"], new(missingValue))}}
 	}
 	return r, err
 }

@@ -24,6 +24,8 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 		value   string
 	}{
 		{"found", get, 200, `{"properties":{"value":"v1"}}`, harness.OK, "v1"},
+		{"empty", get, 200, `{"properties":{"value":""}}`, harness.OK, ""},
+		{"lost its value", get, 200, `{"properties":{"key":"6b"}}`, harness.OK, "(no value)"},
 		{"absent", get, 404, "", harness.OK, ""},
 		{"no class", get, noClass, "", harness.Fail, ""},
 		{"no quorum", get, 500, "", harness.Fail, ""},
