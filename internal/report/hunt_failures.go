@@ -69,6 +69,9 @@ func (p huntPage) Named() (all []namedFailure) {
 			}
 		}
 	}
+	if p.Done < p.Plan.Parts { // the runs that were interrupted may have shown the others
+		return all
+	}
 	names := slices.AppendSeq(slices.Sorted(maps.Keys(p.Plan.Earlier)), maps.Keys(p.Plan.Known))
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		listed := func(f namedFailure) bool { return f.Name == name }
