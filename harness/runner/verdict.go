@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
 )
 
@@ -28,7 +29,8 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 			broken = append(broken, reason)
 		default:
 			violated := model
-			if model == "" || len(f.Properties) == 0 {
+			inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
+			if model == "" || len(f.Properties) == 0 || inZone { // these are no part of the model
 				violated = label.Guarantee(f.Checker)
 			}
 			what, remark := label.CutRemark(what) // the remark is too long for a headline

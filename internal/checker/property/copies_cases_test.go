@@ -157,3 +157,19 @@ func TestAValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
 		t.Errorf("got %s, want %q and that operation", told(f), want)
 	}
 }
+
+func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
+	terms := harness.Terms{Promise: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
+	terms.Replication = harness.Replication{N: 2, Zones: 3} // there are only two
+	for copies, want := range map[string]harness.ClaimOutcome{
+		"owners:n1,n2 n1=a n2=a n3= n4=": harness.ClaimHeld,
+		"owners:n1,n2 n1=a n2= n3= n4=":  harness.ClaimNotChecked,
+		"owners:n1,n2 n1=a n2= n3=a n4=": harness.ClaimViolated,
+		"owners:n1,n3 n1=a n2=a n3= n4=": harness.ClaimViolated,
+	} {
+		f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a quiet "+copies))
+		if c := f.Claims[1]; c.Name != "replicas in 2 zones" || c.Outcome != want {
+			t.Errorf("%s: got %+v", copies, c)
+		}
+	}
+}

@@ -20,7 +20,7 @@ func (c *replicasCheck) nameClaims() {
 	claimed := c.terms.Replication
 	c.replicated = keys(fmt.Sprint("N = ", claimed.N))
 	c.written = claim.Count{Name: fmt.Sprint("W = ", claimed.W), One: "write", Many: "writes"}
-	c.spread = keys(fmt.Sprintf("replicas in %d zones", claimed.Zones))
+	c.spread = keys(spreadName(claimed.Zones))
 	c.writtenInZones = c.written
 	c.writtenInZones.Name = fmt.Sprintf("W = %d in each zone", claimed.WPerZone)
 	c.converged = keys("convergence without reads")
@@ -74,7 +74,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	case claimed.WPerZone > 0 && zones == 0:
 		all = append(all, claim.Unexercised(c.writtenInZones.Name, NoZones))
 	case claimed.WPerZone > 0:
-		add(c.writtenInZones, intact, cmp.Or(failure, "leave more time between faults"),
+		add(c.writtenInZones, intact, failure,
 			c.unsampled()...)
 	}
 	if claimed.Converges {

@@ -13,8 +13,8 @@ import (
 // TooFewZones is a key whose replicas are in fewer zones than the store claims.
 const TooFewZones = "too-few-zones"
 
-// countZones checks in how many zones a key is after the load. Without the names of its owners it
-// uses the nodes that have a copy. It asks for no more zones than the members are in.
+// countZones checks in how many zones a key is after the load: its owners, if the store names them,
+// and its copies. It asks for no more zones than the members are in.
 func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
 	zones, claimed := c.terms.Zones, c.terms.Replication
 	members := slices.Sorted(maps.Keys(k.quiet))
@@ -22,18 +22,31 @@ func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
 	if need < 2 {
 		return
 	}
-	held := slices.DeleteFunc(slices.Clone(p.copies), isEmptyCopy)
+	c.spread.Name = spreadName(need)
+	var held []*operation
+	unread := false
+	for _, n := range members {
+		if read := k.quiet[n]; read.outcome != harness.OK {
+			unread = true
+		} else if !isEmptyCopy(read) {
+			held = append(held, read)
+		}
+	}
 	nodes, evidence, what := nodesOf(held), held, "has its copies on"
-	if p.owners != nil {
+	misowned := p.owners != nil && len(zones.Among(p.owners)) < need
+	if misowned {
 		nodes, evidence, what = p.owners, k.views[len(k.views)-1:], "is owned by"
 	}
+	complete := !c.hasLeftovers() && !unread && len(held) == claimed.N
 	in := zones.Among(nodes)
 	switch {
-	case p.owners == nil && len(held) == 0 && len(k.deletes) > 0:
-	case p.owners == nil && (c.hasLeftovers() || len(held) != claimed.N):
+	case len(nodes) == 0 && (len(k.deletes) > 0 || len(k.acked) == 0):
+	case p.owners == nil && !complete:
 		c.spread.Exempt("whose owners are not known")
 	case len(in) >= need:
 		c.spread.Pass()
+	case !misowned && (!complete || p.exempt != ""):
+		c.spread.Exempt("that lacked a copy on an owner")
 	case !settled || slices.ContainsFunc(members, c.states.MayBeDown):
 		c.spread.Exempt("that the store had not finished")
 	default:
@@ -49,6 +62,8 @@ func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
 	}
 }
 
+func spreadName(zones int) string { return fmt.Sprintf("replicas in %d zones", zones) }
+
 // countInZones checks that a write had enough copies in each zone when it was acknowledged.
 func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) {
 	zones, claimed := c.terms.Zones, c.terms.Replication.WPerZone
@@ -63,7 +78,10 @@ func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) {
 	confirmed := q.owners != nil || !w.isDelete()
 	for _, zone := range zones.Among(c.nodes) {
 		need := min(claimed, len(zones.In(zone, c.nodes)))
-		confirmed = confirmed && len(zones.In(zone, q.confirmed)) >= need
+		confirmed = confirmed && len(zones.In(zone, q.confirmed)) >= claimed
+		if need < claimed {
+			q.doubt = "for which zone " + zone + " has too few nodes"
+		}
 		if holders := zones.In(zone, q.holders); len(holders) < need {
 			c.writtenInZones.Violate()
 			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {

@@ -40,9 +40,13 @@ func (c *check) zoneResult(whole harness.ClaimResult, outages []outage) harness.
 			periods.Violate()
 		}
 	}
+	lost := false
 	for _, s := range c.periods {
-		owed := s.owed(c.requests, c.claim, c.plan)
-		if whole.Outcome == harness.ClaimHeld && s.lacksWholeZone(c.plan, owed) {
+		if !s.lacksWholeZone(c.plan, s.owed(c.requests, c.claim, c.plan)) {
+			continue
+		}
+		lost = true
+		if whole.Outcome == harness.ClaimHeld {
 			periods.Pass()
 		}
 	}
@@ -52,6 +56,8 @@ func (c *check) zoneResult(whole harness.ClaimResult, outages []outage) harness.
 		return result
 	case whole.Outcome != harness.ClaimHeld && !whole.Unexercised:
 		return claim.Unexercised(result.Name, "availability has not held")
+	case lost:
+		return claim.Unexercised(result.Name, whole.Detail)
 	}
 	return claim.Unexercised(result.Name,
 		"no zone was lost for long enough: pass --zones, and --nemesis partition=zone or kill=zone")
