@@ -29,6 +29,7 @@ const (
 	opsPerRow     = 12 // operations between two new rows
 	recentRows    = 30 // most reads are of these
 	lastOneIn     = 3  // one in so many writes of a field is its last
+	emptyOneIn    = 10 // of the reads
 	listRowsOneIn = 30
 )
 
@@ -124,6 +125,9 @@ func (g rowWriter) Next(c harness.GenContext) (harness.Draw, harness.Generator) 
 		}
 	default:
 		names := append([]string{field.Created}, g.changing...)
+		if c.Rand.IntN(emptyOneIn) == 0 {
+			names = []string{field.Empty}
+		}
 		even := recent(c, g.rows, recentRows) &^ 1
 		op.F = harness.Get
 		op.Key = field.Key(names[c.Rand.IntN(len(names))], listedKey(rowStem, even))

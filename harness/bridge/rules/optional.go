@@ -90,7 +90,8 @@ func (t *trial) findCopy(ctx context.Context, op harness.Op, want, remedy string
 			return broken(remedy, "a get-local on %s showed %s, want %q", n, words(values), want)
 		}
 	}
-	return skipped("no node showed a copy of a new key: name all nodes with --at")
+	return skipped("no node showed a copy of a new key: name all nodes with --at, or check " +
+		"that get-local answers in the same form as the other read")
 }
 
 func checkOwners(ctx context.Context, t *trial) error {

@@ -99,6 +99,9 @@ func (r *ringStore) doFields(n harness.NodeID, op harness.Op) (harness.Reading, 
 		for _, s := range read.Siblings {
 			got.Fields[name] = s.Value
 		}
+		if r.has("fills-empty-field") && name == "b" {
+			got.Fields[name] = "default"
+		}
 		afterEmpty = afterEmpty || read.Siblings == nil
 	}
 	return got, nil

@@ -42,6 +42,7 @@ var ringDefects = []ringDefect{
 	{"drops-field", "fields", nil},
 	{"field-returns", "fields", nil},
 	{"stale-beside-empty", "fields", nil},
+	{"fills-empty-field", "fields", nil},
 	{"whole-rows", "fields", []string{"no-merges-fields"}},
 	{"unlisted-rows", "fields", nil},
 	{"one-copy", "fields", nil},

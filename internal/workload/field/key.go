@@ -9,9 +9,11 @@ const Workload = "fields"
 // in listings, and even under last-write-wins no delete can explain its loss.
 const Created = "a"
 
-// Names returns all fields of a row. The second is never written: a store may mishandle what
-// follows an empty field.
-func Names() []string { return append([]string{Created, "b"}, Changing()...) }
+// Empty is never written. A store may mishandle what follows an empty field.
+const Empty = "b"
+
+// Names returns all fields of a row.
+func Names() []string { return append([]string{Created, Empty}, Changing()...) }
 
 // Changing returns the fields that are overwritten and removed.
 func Changing() []string { return []string{"c", "d"} }
