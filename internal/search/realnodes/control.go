@@ -68,6 +68,7 @@ func (p *planner) withLargestValues(control round) (_ round, possible bool) {
 	rate := min(largeRate, max(5, byteRate/p.offer.ValueLimit))
 	control.Rate = cmp.Or(control.Rate, float64(rate))
 	chosen := control.set(harness.AdjustValueSize, fmt.Sprint(p.offer.ValueLimit, "B"))
+	control.OpsUntil = control.opsMax()
 	control.allowShedding()
 	return control, chosen && p.offer.Own && len(workloads) > 0
 }
@@ -95,9 +96,12 @@ func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt, ends b
 		if aborted || h.FailFast && h.failed.Load() && a.Dir != "" {
 			return a, true
 		}
-		if a.Dir != "" {
+		if word := a.Word(); a.Dir != "" {
+			if a.Thin { // later runs have the events that it was too short for
+				word = "no anomaly"
+			}
 			h.Say("  seed %d, control run without faults%s: %s in %v", r.Seed,
-				story.With(", ", control.load()), a.Word(), last.took.Round(time.Second))
+				story.With(", ", control.load()), word, last.took.Round(time.Second))
 		}
 		if len(last.failures) == 0 {
 			_ = discard(a.Dir) // a folder that stays does no harm

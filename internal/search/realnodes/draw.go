@@ -93,7 +93,7 @@ func (p *planner) fill(r round, workloads []string, seed uint64) round {
 	if !p.offer.Own {
 		return r
 	}
-	r.OpsUntil = min(roundOps, max(roundBytes/max(r.valueBytes(), 1), 100))
+	r.OpsUntil = r.opsMax()
 	if r.outline.pattern == contention {
 		r.Rate = cmp.Or(r.Rate, p.rateMax)
 		r.Concurrency = cmp.Or(r.Concurrency, contendersMin+p.rand.IntN(3))
@@ -103,6 +103,9 @@ func (p *planner) fill(r round, workloads []string, seed uint64) round {
 	r.allowShedding()
 	return r
 }
+
+// opsMax returns the number of operations at which a round reaches one of its limits.
+func (r round) opsMax() int { return min(roundOps, max(roundBytes/max(r.valueBytes(), 1), 100)) }
 
 func (p *planner) oneIn(n int) bool { return p.rand.IntN(n) == 0 }
 
