@@ -33,7 +33,7 @@ availability: >-
   {{if eq .Settings.level "all"}} none
   {{else if and (gt .Zones 1) (eq .Settings.level "local_quorum" "local_serial")}} away=1,away=zone
   {{else}} majority,away=1 {{end}}
-tried: 4.0.14 and 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
+tried: 4.1.5, 4.0.14 and 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
 image: cassandra:5.0
 command:
   - bash
@@ -98,7 +98,7 @@ port: 9042
 data: /var/lib/cassandra
 protocol: cql
 direct: true
-startup: 10m # nodes join one after the other, in 40 to 90 s each
+startup: 15m # nodes join one after the other, in up to 140 s each, and two datacenters have six
 timeout: 6s # a read waits 5 s for replicas (read_request_timeout)
 notice: "{{.Settings.notice}}" # 2.3 times phi heartbeats of a little over 1 s (FailureDetector.java)
 settle: "{{.Settings.settle}}"
