@@ -132,7 +132,11 @@ func (all *clusters) take(ctx context.Context, r round, seen *observer) (*cluste
 func (all *clusters) release(ctx context.Context, c *cluster, r round, res harness.Result,
 ) (err error) {
 	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
-	keep := (res.Verdict == harness.Valid || res.Thin) && c.Reusable() && r.UpgradeFrom == "" &&
+	// A control run is too short for some checks, which says nothing against its nodes.
+	undecided := r.control && res.Verdict == harness.Unknown && res.Trouble == "" &&
+		res.Stats.OK > 0 && c.seen.serving()
+	keep := (res.Verdict == harness.Valid || res.Thin || undecided) &&
+		c.Reusable() && r.UpgradeFrom == "" &&
 		len(c.seeds) < clusterRounds && c.bytes < clusterBytes &&
 		!slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
 			return f.Fault.Does(lasting)

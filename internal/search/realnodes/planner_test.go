@@ -343,3 +343,14 @@ func TestTheLargestValuesRunBeforeAnyFault(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUndecidedControlRunKeepsItsCluster(t *testing.T) {
+	res := harness.Result{Verdict: harness.Unknown, Stats: harness.Stats{OK: 1}}
+	for _, control := range []bool{false, true} {
+		all := clusters{offer: offer(true), points: map[string]int{}}
+		err := all.release(t.Context(), &cluster{seen: new(observer)}, round{control: control}, res)
+		if err != nil || control != (len(all.idle) == 1) {
+			t.Errorf("control: %t: %d clusters are kept: %v", control, len(all.idle), err)
+		}
+	}
+}
