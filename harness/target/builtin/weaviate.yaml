@@ -14,7 +14,7 @@ listings: # one replica chooses the objects of a search, at any level
   rows: '{{if eq .Settings.queries "on"}}{{.Settings.fields}}{{end}}'
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
-tried: 1.35.2 and 1.39.3, built from its Go module
+tried: 1.35.2, 1.38.6 and 1.39.3, built from its Go module
 module: github.com/weaviate/weaviate/cmd/weaviate-server@v1.35.2
 packages: [curl, jq]
 command: [weaviate, --scheme=http, --host=0.0.0.0, --port=8080]
@@ -145,6 +145,16 @@ published:
     test: --workload unique --nemesis kill=one --rate 100 --time 35s --settle 15s
     anomaly: stale-read
     passes: --nemesis pause=one
+    defect: true
+  - id: projection
+    what: read repair stores only the properties that a search selected
+    by: Weaviate's developers, 2026
+    source: https://github.com/weaviate/weaviate/pull/12355
+    version: 1.38.6
+    # The weaker claims keep weaviate/quorum out of the control.
+    test: --promises eventual --set local_reads=off --workload scan --nemesis partition=isolate --fault-time 12s --rate 150 --time 35s --settle 40s
+    anomaly: phantom # an object without its value
+    fixed: 1.39.3
     defect: true
   - id: power
     what: the log is written but not synced before a put is acknowledged, so a power loss of all nodes loses puts
