@@ -99,6 +99,8 @@ func (h *Hunt) control(ctx, budget context.Context, r *round) (a attempt, ends b
 		if word := a.Word(); a.Dir != "" {
 			if a.Thin { // later runs have the events that it was too short for
 				word = "no anomaly"
+			} else if a.Verdict == harness.Unknown && len(a.Reasons) > 0 {
+				word += " (" + a.Reasons[0] + ")"
 			}
 			h.Say("  seed %d, control run without faults%s: %s in %v", r.Seed,
 				story.With(", ", control.load()), word, last.took.Round(time.Second))

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"cartwheel/harness"
+	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 )
 
@@ -68,5 +69,16 @@ func TestAnUnknownRunCountsIfTheBudgetLeavesNoTimeToRepeatIt(t *testing.T) {
 	cancel()
 	if got, _ := h.repeatIfSpoiled(t.Context(), spent, &round{}, a); got.cut || len(got.Reasons) != 1 {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestANewFailureDoesNotHideAChangeThatNeverEnded(t *testing.T) {
+	stuck := harness.FaultRecord{Fault: harness.Fault{Kind: "membership", Name: "join"}}
+	stuck.Evidence.Problems = []string{"it neither ended nor was refused"}
+	a := attempt{failures: []hunt.Group{{Kind: hunt.Kind{Name: "stale-read under kill"}}}}
+	a.Faults = []harness.FaultRecord{stuck}
+	_, limits := new(Hunt).repeatIfSpoiled(t.Context(), t.Context(), &round{}, a)
+	if len(limits) != 1 || !strings.Contains(limits[0], "membership=join: it neither ended") {
+		t.Errorf("got %q", limits)
 	}
 }

@@ -95,7 +95,7 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 ) (attempt, []string) {
 	if slices.ContainsFunc(a.failures, h.isNew) {
-		return a, nil
+		return a, h.unfinishedFaults(r.Seed, a)
 	}
 	h.mu.Lock()
 	gentle, cause := h.planner.gentler(*r, a)
@@ -122,6 +122,19 @@ func (h *Hunt) repeatIfSpoiled(ctx, budget context.Context, r *round, a attempt,
 	again.failures = append(a.failures, again.failures...)
 	again.record.Spent["runs that were repeated"] = a.took
 	return again, []string{limit}
+}
+
+// unfinishedFaults describes the changes and hooks that the store has not finished in a failed run.
+// They may be a bug of their own.
+func (h *Hunt) unfinishedFaults(seed uint64, a attempt) (limits []string) {
+	for _, f := range a.Faults {
+		if unfinished(f) && !a.interrupted {
+			limits = append(limits, fmt.Sprintf("seed %d also did not finish %v: %s (%s)", seed,
+				fault{f.Fault.Kind, f.Fault.Name}, strings.Join(f.Evidence.Problems, "; "),
+				h.relative(a.Dir)))
+		}
+	}
+	return limits
 }
 
 // run runs one round. An aborted run counts as unknown: on real nodes it does not prove a bug.
