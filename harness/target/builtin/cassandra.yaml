@@ -201,10 +201,15 @@ published:
     test: --set level=quorum,commitlog=periodic --promises eventual --workload set --nemesis power=all --time 40s --settle 30s
     anomaly: lost-element
     passes: --set commitlog=batch
-  - what: in 4.1.5, a forwarded counter update is acknowledged at QUORUM when its replication times out
+  - id: counter
+    what: a forwarded counter update is acknowledged at QUORUM when its replication times out
     by: found with cartwheel
     source: https://github.com/apache/cassandra/blob/cassandra-4.1.5/src/java/org/apache/cassandra/db/CounterMutationVerbHandler.java
+    version: 4.1.5
     test: --set level=quorum --nodes 4 --workload counter --nemesis partition=n1-n2_n3-n4 --fault-time 12s --concurrency 32 --rate 60 --time 30s
+    anomaly: stale-read
+    passes: --workload set # only counters have a leader
+    defect: true
   - what: before 3.0.24, 3.11.10 and 4.0, a serial read could miss a write that appeared later
     by: Cassandra's developers
     source: https://issues.apache.org/jira/browse/CASSANDRA-12126
