@@ -14,8 +14,8 @@ import (
 
 // inReadme are the findings that README.md shows.
 var inReadme = []string{
-	"weaviate/quorum", "weaviate/lost-write", "syncthing/conflicts", "nats/cas", "nats/bit-flip",
-	"galera/repeatable-read", "redis/failover",
+	"cassandra/counter", "weaviate/quorum", "weaviate/lost-write", "syncthing/conflicts",
+	"nats/cas", "nats/bit-flip", "galera/repeatable-read", "redis/failover",
 }
 
 // TestGoldenFindings compares the tables of findings with the target files and the recorded runs.

@@ -146,6 +146,23 @@ published:
     anomaly: stale-read
     passes: --nemesis pause=one
     defect: true
+  - id: stuck-move
+    what: a write whose commit was lost blocks later replica movements
+    by: found with cartwheel
+    source: https://github.com/weaviate/weaviate/blob/v1.39.3/adapters/repos/db/shard_changelog.go
+    version: 1.39.3
+    test: --promises eventual --set local_reads=off --workload unique --nemesis membership,packet --rate 100 --time 32s --startup 60s --settle 15s
+    # The first join is the control. The second begins after connections have been reset.
+    schedule: |
+      [
+        {"id": "f1", "kind": "membership", "name": "join", "spare": "n4", "start": "1s", "stop": "2s"},
+        {"id": "f2", "kind": "packet", "name": "reset", "start": "3s", "stop": "15s",
+         "shape": {"reset": 150000000},
+         "links": [{"from": "n1", "to": "n2"}, {"from": "n2", "to": "n3"}, {"from": "n3", "to": "n1"}]},
+        {"id": "f3", "kind": "membership", "name": "join", "spare": "n5", "start": "29s", "stop": "30s"}
+      ]
+    anomaly: stuck-membership-change
+    defect: true
   - id: projection
     what: read repair stores only the properties that a search selected
     by: Weaviate's developers, 2026
