@@ -93,7 +93,7 @@ jobs:
           path: results/
   findings: # docs/FINDINGS.md: each must still reproduce, and its control must pass
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 240
     strategy:
       fail-fast: false
       matrix:
