@@ -21,6 +21,7 @@ type quorum struct {
 	holders []harness.NodeID // the nodes that may have had it
 	most    int              // how many of them can be owners
 	without []*operation     // reads that lack it
+	before  []*operation     // what those nodes had counted before an add
 	down    []*disturbance   // the faults that kept nodes from having it
 	absent  []string         // the same, in words
 
@@ -87,6 +88,9 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 		case read == nil:
 		case s.lacks(k, read, w):
 			q.without = append(q.without, read)
+			if held := s.countBefore(k, read, w); held != nil {
+				q.before = append(q.before, held)
+			}
 			continue
 		case !k.holds(read, w):
 			q.doubt = "of which a copy shows a value that proves nothing"
@@ -126,6 +130,10 @@ func (q quorum) explain(k *sampledKey, w *operation, claimed string) harness.Ano
 			story.With(" of the owners ", story.Nodes(q.owners)),
 			story.With(", but ", strings.Join(absent, ", and "))),
 	}
+	for _, held := range q.before {
+		a.Ops = append(a.Ops, lines(held)...)
+		a.Story = append(a.Story, fmt.Sprintf("Before the add, %s.", k.tell(held)))
+	}
 	return a
 }
 
@@ -134,11 +142,7 @@ func (q quorum) explain(k *sampledKey, w *operation, claimed string) harness.Ano
 func (s *samples) readAfter(k *sampledKey, n harness.NodeID, w *operation) *operation {
 	reads := k.copies[n]
 	i := sort.Search(len(reads), func(i int) bool { return reads[i].inv.Index > w.done.Index })
-	if i == len(reads) {
-		return nil
-	}
-	from, to := w.inv.Time, reads[i].end
-	if s.mayLose(n, from, to) || s.restart(n, from, to) != nil || len(s.movesIn(from, to)) > 0 {
+	if i == len(reads) || !s.undisturbed(n, w.inv.Time, reads[i].end) {
 		return nil
 	}
 	return reads[i]

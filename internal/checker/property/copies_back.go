@@ -167,20 +167,3 @@ func (s *samples) dropped(k *sampledKey, held, now *operation, returned bool) *o
 	}
 	return nil
 }
-
-// droppedCount returns the last acknowledged add before a read, if the count has since fallen by
-// more than the adds that were not acknowledged.
-func (k *sampledKey) droppedCount(held, now *operation) (last *operation) {
-	doubtful := 0
-	for _, w := range k.ops {
-		if w.end <= held.end {
-			last = w
-		} else if w.inv.Time <= held.end {
-			doubtful += w.number
-		}
-	}
-	if now.number < held.number-doubtful {
-		return last
-	}
-	return nil
-}

@@ -14,6 +14,7 @@ import (
 // copyHistory returns the history of one key on four nodes. Its steps are 200 ms apart:
 //
 //	put:a  put?:a  ttl:a  delete   writes: acknowledged, indeterminate, with a TTL of 1 s
+//	add:2  add?:2                  adds to a counter
 //	n1=a,b  n1=                    a local copy
 //	owners:n1,n2                   an answer to owners
 //	+kill/one:n1  -kill/one:n1     a fault is injected, and healed
@@ -40,6 +41,11 @@ func copyHistory(script string) (h []harness.Op) {
 			continue
 		case word == "put?":
 			outcome = harness.Info
+		case word == "add", word == "add?":
+			op.F, op.Element, op.Value = harness.Add, argument, ""
+			if word == "add?" {
+				outcome = harness.Info
+			}
 		case word == "ttl":
 			op.TTL = s
 		case word == "delete":
@@ -88,6 +94,10 @@ W eventual w         OWNERS put:a delete n1= n2=a n3=a n4=
 W eventual w         OWNERS +kill:n2,n3 put:a n1=a -kill:n2,n3
 . eventual w         OWNERS +kill:n2,n4 put:a n1=a -kill:n2,n4
 . eventual w         OWNERS +kill/delete:n2,n3 put:a n1=a -kill/delete:n2,n3
+W eventual w         OWNERS add:5 n1=5 n2=5 n3=5 add:2 n1=7 n2=5 n3=5
+. eventual w         OWNERS add:5 n1=5 n2=5 n3=5 add:2 n1=7 n2=7 n3=5
+. eventual w         OWNERS add:3 add?:2 n1=5 n2=5 n3=5 add:2 n1=7 n2=5 n3=5
+. eventual w         OWNERS add:5 n1=5 n2=5 n3=5 +power:n2 -power:n2 add:2 n1=7 n2=5 n3=5
 B eventual n         OWNERS put:a n1=a n1=
 . eventual durable   OWNERS put:a n1=a n1=
 . eventual n         OWNERS put?:a n1=a n1=
@@ -170,6 +180,20 @@ func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
 		f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a quiet "+copies))
 		if c := f.Claims[1]; c.Name != "replicas in 2 zones" || c.Outcome != want {
 			t.Errorf("%s: got %+v", copies, c)
+		}
+	}
+}
+
+func TestACountConfirmsOnlyTheAddsThatItNeeds(t *testing.T) {
+	terms := harness.Terms{Promise: harness.EventuallyOne}
+	terms.Replication = harness.Replication{W: 2}
+	for copies, want := range map[string]harness.ClaimOutcome{
+		"n1=7 n2=7 n3=5": harness.ClaimHeld,
+		"n1=7 n2=5 n3=5": harness.ClaimNotChecked,
+	} {
+		h := copyHistory("owners:n1,n2,n3 add?:5 add:2 " + copies)
+		if c := property.Replicas(terms).Check(t.Context(), h).Claims[0]; c.Outcome != want {
+			t.Errorf("%s: got %+v, want %s", copies, c, want)
 		}
 	}
 }

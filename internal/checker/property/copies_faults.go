@@ -103,6 +103,11 @@ func (s *samples) restart(n harness.NodeID, from, to time.Duration) *disturbance
 	return nil
 }
 
+// undisturbed reports whether no fault and no move can have taken data from a node in an interval.
+func (s *samples) undisturbed(n harness.NodeID, from, to time.Duration) bool {
+	return !s.mayLose(n, from, to) && s.restart(n, from, to) == nil && len(s.movesIn(from, to)) == 0
+}
+
 // dead returns a fault that verifiably kept a node's process from running throughout an interval,
 // or nil. It omits the kills after which an orchestrator starts the node.
 func (s *samples) dead(n harness.NodeID, from, to time.Duration) *disturbance {

@@ -89,7 +89,7 @@ func (k *sampledKey) holds(read, w *operation) bool {
 	}
 	switch {
 	case k.typ == Counter:
-		return read.number >= w.number
+		return k.countNeeds(read, w)
 	case k.typ != Register:
 		return slices.Contains(read.shown, w.value)
 	case isEmptyCopy(read):
@@ -119,7 +119,7 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 	case k.typ != Register && s.anyWinner(read.end):
 		return isEmptyCopy(read)
 	case k.typ == Counter:
-		return read.number < w.number
+		return s.countLacks(k, read, w)
 	case k.typ != Register:
 		return !slices.Contains(read.shown, w.value)
 	case w.isDelete() && s.keepsSiblings():

@@ -43,6 +43,7 @@ type sampledKey struct {
 	views    []*operation                    // answers that name all owners
 	deletes  []*operation                    // that may have taken effect
 	expiring []*operation                    // puts with a TTL, likewise
+	adds     map[*operation]addsSoFar        // the cache of [sampledKey.addsBy]
 
 	readInLoad, failedInLoad int // reads of copies
 }
@@ -104,6 +105,7 @@ func (s *samples) addKey(name string, t Type, ops []*operation) {
 	k := &sampledKey{
 		key:    &key{name: name, typ: t, byValue: make(map[string]*operation)},
 		copies: make(map[harness.NodeID][]*operation), quiet: make(map[harness.NodeID]*operation),
+		adds: make(map[*operation]addsSoFar),
 	}
 	for _, o := range ops {
 		switch {

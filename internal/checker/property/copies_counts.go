@@ -1,0 +1,76 @@
+package property
+
+import "sort"
+
+// A count does not say which adds it includes, so the copies of a counter are checked by bounds.
+
+// addsSoFar describes the adds of a key at the end of a read.
+type addsSoFar struct {
+	begun, doubtful int        // their sum, and the part that was not acknowledged by then
+	last            *operation // that was acknowledged
+}
+
+func (k *sampledKey) addsBy(read *operation) addsSoFar {
+	adds, known := k.adds[read]
+	if known {
+		return adds
+	}
+	for _, w := range k.ops {
+		if w.inv.Time > read.end {
+			break
+		}
+		adds.begun += w.number
+		if w.end <= read.end {
+			adds.last = w
+		} else {
+			adds.doubtful += w.number
+		}
+	}
+	k.adds[read] = adds
+	return adds
+}
+
+// countNeeds reports whether all other adds together cannot make up the count of a read.
+func (k *sampledKey) countNeeds(read, add *operation) bool {
+	return read.number > k.addsBy(read).begun-add.number
+}
+
+// firmCount returns the part of a count that the store cannot roll back.
+func (k *sampledKey) firmCount(read *operation) int {
+	return max(0, read.number-k.addsBy(read).doubtful)
+}
+
+// droppedCount returns the last acknowledged add before a read, if the count has since fallen by
+// more than the adds that were not acknowledged.
+func (k *sampledKey) droppedCount(held, now *operation) *operation {
+	if now.number < k.firmCount(held) {
+		return k.addsBy(held).last
+	}
+	return nil
+}
+
+// countBefore returns the last read of a counter before an add on the node of a later read, if the
+// node must have kept that count. Otherwise it returns nil.
+func (s *samples) countBefore(k *sampledKey, later, add *operation) *operation {
+	n := later.inv.Node
+	reads := k.copies[n]
+	i := sort.Search(len(reads), func(i int) bool { return reads[i].done.Index > add.inv.Index })
+	if k.typ != Counter || i == 0 || len(k.deletes) > 0 {
+		return nil
+	}
+	held := reads[i-1]
+	// A count that has fallen is another anomaly, or a spare copy that was dropped.
+	if later.number < held.number || !s.undisturbed(n, held.inv.Time, later.end) {
+		return nil
+	}
+	return held
+}
+
+// countLacks reports whether a count is too low to include an add.
+func (s *samples) countLacks(k *sampledKey, read, add *operation) bool {
+	least := add.number
+	if held := s.countBefore(k, read, add); held != nil {
+		least += k.firmCount(held)
+	}
+	return read.number < least
+}
