@@ -213,8 +213,9 @@ func listingDoubts(final map[listed]*listing, unsettled int) (doubts []string) {
 		doubts = append(doubts, "no scan or no final read succeeded")
 	}
 	if failed > 0 && endless == 0 {
-		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed or did not end: "+
-			"\"cartwheel client check\" may show why", failed, len(final)))
+		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed, did not end or were "+
+			"not sent: if the final reads finished, \"cartwheel client check\" may show why",
+			failed, len(final)))
 	}
 	if endless > 0 {
 		doubts = append(doubts, fmt.Sprintf("a final listing had over %d pages: if the store "+
