@@ -109,13 +109,14 @@ func (t *Triage) propose(open []Instance) Signature {
 type suspicion struct {
 	near      int // instances to which it was near
 	destroyed int // of those, losses for which it may have destroyed the data
+	moved     int // near, if it moves data. The faults that are aimed at that have passed alone
 	active    int // instances during which it was active
 	closest   int // instances in which it came last before a read, or first after a write
 }
 
 func (s suspicion) compare(o suspicion) int {
-	return slices.Compare([]int{s.near, s.destroyed, s.active, s.closest},
-		[]int{o.near, o.destroyed, o.active, o.closest})
+	return slices.Compare([]int{s.near, s.destroyed, s.moved, s.active, s.closest},
+		[]int{o.near, o.destroyed, o.moved, o.active, o.closest})
 }
 
 func suspicionOf(kind string, instances []Instance) (s suspicion) {
@@ -131,6 +132,9 @@ func suspicionOf(kind string, instances []Instance) (s suspicion) {
 		s.near++
 		if !cause.Certain(in.Kind) && slices.ContainsFunc(own, destroys) {
 			s.destroyed++
+		}
+		if own[0].Does(harness.ChangesMembers) {
+			s.moved++
 		}
 		active := func(f harness.Fault) bool { return slices.Contains(in.Faults, f.ID) }
 		if slices.ContainsFunc(own, active) {

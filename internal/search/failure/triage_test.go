@@ -46,6 +46,10 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 		},
 		{"", "", failed("kill power", shows(unique, "lost-write", "kill power", "")), "lost-write under power?"},
 		{
+			"", "", failed("kill membership packet", shows(unique, stale, "kill membership packet", "")),
+			"stale-read under membership?",
+		},
+		{
 			"", "", failed("kill", shows("crashes", "crash in f", "kill", ""), shows("liveness", "unrecovered", "", "")),
 			"crash in f",
 		},
