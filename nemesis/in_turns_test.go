@@ -88,12 +88,17 @@ func TestFaultsForAChangeHaveNoTurnOfTheirOwn(t *testing.T) {
 	}
 	for seed := range uint64(20) {
 		plan := turns.Of(nemesis.Compose(
-			&nemesis.Kill{Names: []string{"one"}}, &nemesis.Partition{Names: []string{"isolate"}},
+			&nemesis.Kill{Names: []string{"one"}},
+			&nemesis.Partition{Names: []string{"isolate"}, Timing: turns.Timing(nemesis.PartitionKind)},
 			&nemesis.Membership{Timing: turns.Timing(nemesis.MembershipKind)},
 		)).Plan(rand.New(rand.NewPCG(seed, 0)), nodes, 16*time.Second)
 		if len(plan) != 4 || plan[1].Kind != nemesis.MembershipKind || plan[2].On == nil ||
 			plan[3].On == nil {
-			t.Errorf("seed %d: %+v", seed, plan)
+			t.Fatalf("seed %d: %+v", seed, plan)
+		}
+		cutOff := plan[3].Kind == nemesis.PartitionKind && plan[3].On.Lasts > 0
+		if plan[0].Kind == nemesis.KillKind && !cutOff {
+			t.Errorf("seed %d: no member is isolated while data moves: %+v", seed, plan)
 		}
 	}
 }

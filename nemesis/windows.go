@@ -127,13 +127,17 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, behind *harness.Fault,
 			During: MembershipKind, Within: commandWithin, SameNode: sameNode, Lasts: t.spanning(r),
 		}
 	}
-	away := r.IntN(len(starts))
+	away, outages := r.IntN(len(starts)), []faultName{killOne, isolateOne}
+	// A node that is cut off goes on serving with the old ring, which one that is down does not.
+	if _, can := choose(isolateOne); can && behind != nil && behind.Kind == KillKind {
+		away, outages = 0, []faultName{isolateOne}
+	}
 	for i, start := range starts {
 		f, ok := choose(killOne, isolateOne, faultName{PacketKind, reset})
 		f.On = t.trigger(r, opener)
 		early := behind != nil && start == opener.Start // a member is away already
 		resets, canReset := choose(faultName{PacketKind, reset})
-		switch outage, possible := choose(killOne, isolateOne); {
+		switch outage, possible := choose(outages...); {
 		case !ok:
 			continue
 		case early && canReset:
