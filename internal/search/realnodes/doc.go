@@ -10,7 +10,7 @@
 //     pattern and the faults that were tried least (patterns.go). Together they are its outline;
 //     draw.go adds its data, its load and its times.
 //  3. The workloads and the largest values first run without faults, and every second round leaves
-//     out the faults of some failure. So no bug hides behind another (control.go).
+//     out the faults of some failure. So a bug seldom hides behind another (control.go).
 //  4. The round runs (run.go) when the load of the last has ended (schedule.go, clusters.go), and
 //     is cut off at the end of the budget (budget.go). If the hunt's load or the machine has kept
 //     it from a verdict, it is repeated more gently (retry.go). Its history shows what it has

@@ -34,12 +34,19 @@ type pattern struct {
 	small    bool   // mostly on the smallest cluster, see [planner.shrinksCluster]
 }
 
-// The patterns. Moving data takes twice as long as the others, so it does not come first.
+// The patterns. Moving data takes twice as long as the others, so it does not come first. But many
+// bugs need it, and a store that settles slowly gets only four rounds in ten minutes.
 var (
 	inTurn = &pattern{
 		name: "one fault at a time", withRepair: 4, without: 3,
 		takes:    func(f fault) bool { return !f.does(lasting|moving) && !f.isSequence() },
 		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone,
+	}
+	// Further faults are aimed at the moving data, see [planner.complete].
+	movingData = &pattern{
+		name: "moving data", withRepair: 3.9, without: 1.9,
+		takes:    func(f fault) bool { return f.does(harness.ChangesMembers) },
+		kindsMax: 1, namesMax: 1, overlap: engine.OverlapWindows,
 	}
 	// Replicas miss writes, and are needed for quorums before they have been repaired.
 	staleReplicas = &pattern{
@@ -56,12 +63,6 @@ var (
 		name: "lasting faults", withRepair: 3.4, without: 2,
 		takes:    func(f fault) bool { return f.does(lasting) && !f.damages() },
 		kindsMax: 2, namesMax: 3, overlap: engine.OverlapNone, small: true,
-	}
-	// Further faults are aimed at the moving data, see [planner.complete].
-	movingData = &pattern{
-		name: "moving data", withRepair: 3.3, without: 1.9,
-		takes:    func(f fault) bool { return f.does(harness.ChangesMembers) },
-		kindsMax: 1, namesMax: 1, overlap: engine.OverlapWindows,
 	}
 	// Faults end before the store notices them, so it makes no hints, and late messages arrive.
 	shortFaults = &pattern{
@@ -100,7 +101,7 @@ var (
 	}
 
 	patterns = []*pattern{
-		inTurn, staleReplicas, rapid, lastingFaults, movingData, shortFaults, maintenance,
+		inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults, maintenance,
 		overlapping, damagedFiles, contention,
 	}
 )
