@@ -56,7 +56,8 @@ func untilServing(ctx, budget context.Context, seen *observer) (context.Context,
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// inTime returns the limits of a round that leave the usual time for its end.
+// inTime returns the limits of a round that leave time for its end. That is more than the usual
+// time, which half of all rounds exceed: one that is cut off has checked little.
 func (h *Hunt) inTime(budget context.Context, r round) suite.Round {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -65,7 +66,8 @@ func (h *Hunt) inTime(budget context.Context, r round) suite.Round {
 	if len(h.overheads) == 0 {
 		left = left * 2 / 3
 	}
-	left = max(left-median(h.overheads)-h.offer.Notice-lastFault, time.Second).Round(time.Second)
+	reserve := median(h.overheads)*3/2 + h.offer.Notice + lastFault
+	left = max(left-reserve, time.Second).Round(time.Second)
 	if limited && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
 		r.FaultsUntil = left
 	}
@@ -119,6 +121,12 @@ func (h *Hunt) overdue(r round, took time.Duration) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return took > 3*max(median(h.lengths), h.loadTime(r))
+}
+
+// afterViolation returns how long a run may outlast its planned load once it has shown a new
+// failure. The same bug often keeps a membership change from ending, which would use up the budget.
+func (h *Hunt) afterViolation() time.Duration {
+	return cmp.Or(h.offer.Pace.Settle, usualSettle) + stuckAfter
 }
 
 // warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first

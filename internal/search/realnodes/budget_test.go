@@ -55,3 +55,17 @@ func TestARunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
 		}
 	})
 }
+
+func TestTheLastRoundLeavesTimeForASlowEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		budget, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+		defer cancel()
+		var h Hunt
+		var r round
+		r.Time = time.Minute
+		h.noteLength(attempt{took: 40 * time.Second})
+		if got := h.inTime(budget, r).FaultsUntil; got != 30*time.Second {
+			t.Errorf("faults begin for %v", got)
+		}
+	})
+}

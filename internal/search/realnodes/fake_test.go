@@ -22,13 +22,15 @@ import (
 // A fakeStore is a linearizable store on a fake cluster. Its bugs are optional.
 type fakeStore struct {
 	*fake.Cluster
-	custom    []string  // functions that its client lists, and that always fail
-	undeletes string    // a restart brings back the deleted keys that contain this
-	hangsAt   time.Time // from then on it serves nothing
+	custom     []string      // functions that its client lists, and that always fail
+	undeletes  string        // a restart brings back the deleted keys that contain this
+	hangsAt    time.Time     // from then on it serves nothing
+	restarting time.Duration // how long it refuses requests after a restart
 	// drops decides whether it acknowledges a put and forgets it
 	drops    func(key string) bool
 	restarts atomic.Int32
 	pauses   atomic.Int32
+	servesAt atomic.Int64
 
 	mu              sync.Mutex
 	values, deleted map[string]string
@@ -43,6 +45,7 @@ func (s *fakeStore) Restart(ctx context.Context, n harness.NodeID) error {
 	maps.Copy(s.values, s.deleted)
 	s.mu.Unlock()
 	s.restarts.Add(1)
+	s.servesAt.Store(time.Now().Add(s.restarting).UnixNano())
 	return s.Cluster.Restart(ctx, n)
 }
 
@@ -60,6 +63,7 @@ func (c fakeClient) serve(ctx context.Context, do func()) error {
 	time.Sleep(time.Millisecond)
 	alive, _ := c.Alive(ctx, c.node)
 	paused, _ := c.Paused(ctx, c.node)
+	alive = alive && time.Now().UnixNano() >= c.servesAt.Load()
 	if !alive || paused || !c.hangsAt.IsZero() && time.Now().After(c.hangsAt) {
 		return harness.NotDone(errors.New("connection refused"))
 	}

@@ -92,3 +92,19 @@ func TestACustomFunctionWithAnOptionalNameDoesNotFailTheHunt(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyARunWithANewFailureStopsWaitingForASlowStore(t *testing.T) {
+	for _, faulty := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h, began := newFakeStore(), &Hunt{}, time.Now()
+			h.Workloads = []string{"register"}
+			s.restarting = 4 * time.Minute
+			s.drops = func(string) bool { return faulty && time.Since(began) > faultFreeTime }
+			r, out := s.hunt(t, h, "kill=one", 1)
+			took := time.Since(began)
+			if (took < s.restarting) != faulty || (r.Verdict == harness.Invalid) != faulty {
+				t.Errorf("faulty %t: %s after %v\n%s", faulty, r.Verdict, took, out)
+			}
+		})
+	}
+}

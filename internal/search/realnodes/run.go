@@ -47,7 +47,9 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	a.earlier = slices.Clone(c.seeds)
 	if err == nil {
 		hooks := suite.Hooks{Journal: seen, Progress: func(p runner.Progress) {
-			h.announce(r.Seed, p)
+			if h.announce(r.Seed, p) {
+				time.AfterFunc(p.Remaining+h.afterViolation(), stop)
+			}
 			if p.Waits >= worthOverlapping {
 				seen.waiting.Store(true)
 			}
