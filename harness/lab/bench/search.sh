@@ -87,8 +87,7 @@ hunt syncthing "1.19" lost-write --target syncthing --set files=key
 hunt syncthing "control" none --target syncthing --set files=write
 hunt weaviate "1.35.2" lost-write,copy-went-back --target weaviate
 if wanted cartwheel; then
-	use_image_flags
-	go build -o bin/tools/ ./harness/lab/bench/client
+	(use_image_flags && go build -o bin/tools/ ./harness/lab/bench/client) # hunts keep their GOGC
 	list=harness/lab/bench/search-bugs.txt
 	ids=${MUTANTS:-$(awk '/^[^#]/ { print $1 }' $list)}
 	for id in ${ids//,/ }; do # a bug that is not in the list counts with any anomaly
