@@ -92,7 +92,7 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 				q.before = append(q.before, held)
 			}
 			continue
-		case !k.holds(read, w):
+		case !s.holds(k, read, w):
 			q.doubt = "of which a copy shows a value that proves nothing"
 		case read.inv.Time <= w.end+promptRead:
 			q.confirmed = append(q.confirmed, n)

@@ -184,14 +184,16 @@ func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
 	}
 }
 
-func TestACountConfirmsOnlyTheAddsThatItNeeds(t *testing.T) {
+func TestALargeCountAloneConfirmsNoAdd(t *testing.T) {
 	terms := harness.Terms{Promise: harness.EventuallyOne}
 	terms.Replication = harness.Replication{W: 2}
 	for copies, want := range map[string]harness.ClaimOutcome{
-		"n1=7 n2=7 n3=5": harness.ClaimHeld,
-		"n1=7 n2=5 n3=5": harness.ClaimNotChecked,
+		"add:2 n1=7 n2=7 n3=5":      harness.ClaimHeld,
+		"add:2 n1=7 n2=5 n3=5":      harness.ClaimNotChecked,
+		"n2=5 add:2 n1=7 n2=5 n3=5": harness.ClaimNotChecked,
+		"n2=0 add:2 n1=7 n2=2 n3=5": harness.ClaimHeld,
 	} {
-		h := copyHistory("owners:n1,n2,n3 add?:5 add:2 " + copies)
+		h := copyHistory("owners:n1,n2,n3 add?:5 " + copies)
 		if c := property.Replicas(terms).Check(t.Context(), h).Claims[0]; c.Outcome != want {
 			t.Errorf("%s: got %+v, want %s", copies, c, want)
 		}

@@ -89,7 +89,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	}
 	if c.terms.Has(harness.Owners) && c.held > 0 {
 		add(c.named, claimed.N > 0 || claimed.W > 0,
-			cmp.Or(c.ownersProblem, "the nodes named different owners"))
+			cmp.Or(c.ownersProblem, "the nodes named no owners, or different ones"))
 	}
 	if len(all) == 0 && c.held == 0 {
 		all = append(all, claim.Unexercised("local copies", c.withoutCopies()))

@@ -30,11 +30,6 @@ func (k *sampledKey) addsBy(read *operation) addsSoFar {
 	return adds
 }
 
-// countNeeds reports whether all other adds together cannot make up the count of a read.
-func (k *sampledKey) countNeeds(read, add *operation) bool {
-	return read.number > k.addsBy(read).begun-add.number
-}
-
 // firmCount returns the part of a count that the store cannot roll back.
 func (k *sampledKey) firmCount(read *operation) int {
 	return max(0, read.number-k.addsBy(read).doubtful)
@@ -73,4 +68,12 @@ func (s *samples) countLacks(k *sampledKey, read, add *operation) bool {
 		least += k.firmCount(held)
 	}
 	return read.number < least
+}
+
+// countHolds reports whether a count has grown by an add since the node's last read, or cannot be
+// made up of all other adds. As in a register, a concurrent write may stand in for it.
+func (s *samples) countHolds(k *sampledKey, read, add *operation) bool {
+	held := s.countBefore(k, read, add)
+	return held != nil && read.number >= held.number+add.number ||
+		read.number > k.addsBy(read).begun-add.number
 }

@@ -83,13 +83,13 @@ func (s *samples) mayHaveExpired(k *sampledKey, w *operation, at time.Duration) 
 
 // holds reports whether a copy shows a write, or one that had not ended when that write began. A
 // copy for which neither this nor [samples.lacks] is true proves nothing.
-func (k *sampledKey) holds(read, w *operation) bool {
+func (s *samples) holds(k *sampledKey, read, w *operation) bool {
 	recent := func(other *operation) bool {
 		return other != nil && other.done.Time >= w.inv.Time && other.inv.Time <= read.end
 	}
 	switch {
 	case k.typ == Counter:
-		return k.countNeeds(read, w)
+		return s.countHolds(k, read, w)
 	case k.typ != Register:
 		return slices.Contains(read.shown, w.value)
 	case isEmptyCopy(read):
