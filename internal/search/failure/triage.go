@@ -109,7 +109,7 @@ func (t *Triage) propose(open []Instance) Signature {
 type suspicion struct {
 	near      int // instances to which it was near
 	destroyed int // of those, losses for which it may have destroyed the data
-	moved     int // near, if it moves data. The faults that are aimed at that have passed alone
+	moved     int // the same as near for a membership change: the faults aimed at it also run alone
 	active    int // instances during which it was active
 	closest   int // instances in which it came last before a read, or first after a write
 }

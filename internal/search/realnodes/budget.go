@@ -66,8 +66,10 @@ func (h *Hunt) inTime(budget context.Context, r round) suite.Round {
 	if len(h.overheads) == 0 {
 		left = left * 2 / 3
 	}
-	reserve := median(h.overheads)*3/2 + h.offer.Notice + lastFault
-	left = max(left-reserve, time.Second).Round(time.Second)
+	usual := median(h.overheads)
+	left -= usual + h.offer.Notice + lastFault
+	least := min(left, rapidTime) // for which [Hunt.fits] has let the round begin
+	left = max(left-usual/2, least, time.Second).Round(time.Second)
 	if limited && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
 		r.FaultsUntil = left
 	}

@@ -67,5 +67,9 @@ func TestTheLastRoundLeavesTimeForASlowEnd(t *testing.T) {
 		if got := h.inTime(budget, r).FaultsUntil; got != 30*time.Second {
 			t.Errorf("faults begin for %v", got)
 		}
+		time.Sleep(35 * time.Second)
+		if got := h.inTime(budget, r).FaultsUntil; got != rapidTime {
+			t.Errorf("in a round that barely fits, faults begin for %v", got)
+		}
 	})
 }

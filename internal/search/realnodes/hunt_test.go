@@ -3,6 +3,7 @@ package realnodes
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -107,4 +108,17 @@ func TestOnlyARunWithANewFailureStopsWaitingForASlowStore(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestRunsThatWereCutOffAfterAViolationDoNotStopTheHunt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, h := newFakeStore(), &Hunt{}
+		h.Workloads = []string{"register"}
+		s.restarting = 4 * time.Minute
+		var puts atomic.Int32
+		s.drops = func(string) bool { return puts.Add(1)%2 == 0 }
+		if r, out := s.hunt(t, h, "kill=one", abortsMax+1); r.Tally.Seeds != abortsMax+1 {
+			t.Errorf("%+v\n%s", r.Tally, out)
+		}
+	})
 }

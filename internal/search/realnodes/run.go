@@ -201,7 +201,7 @@ func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string
 	if len(a.failures) > 0 && nodesFailed(a.Result) {
 		f.Claims = preventedByFailure(f.Claims)
 	}
-	if (accepted || a.cut) && !errors.Is(err, runner.ErrNotCleanedUp) {
+	if (accepted || a.interrupted) && !errors.Is(err, runner.ErrNotCleanedUp) {
 		err = nil // no reason to stop the hunt
 	}
 	out.Report.Data, _ = json.Marshal(f) // strings and numbers always marshal
