@@ -47,7 +47,9 @@ func (h *Hunt) attempt(ctx, budget context.Context, r *round) (a attempt) {
 	a.earlier = slices.Clone(c.seeds)
 	if err == nil {
 		hooks := suite.Hooks{Journal: seen, Progress: func(p runner.Progress) {
-			if h.announce(r.Seed, p) {
+			h.announce(r.Seed, p)
+			// The rest of the run could show that the violation is a known failure.
+			if p.Violation != nil && len(h.known.Failures) == 0 {
 				time.AfterFunc(p.Remaining+h.afterViolation(), stop)
 			}
 			if p.Waits >= worthOverlapping {

@@ -15,11 +15,9 @@ import (
 )
 
 // announce prints a violation that a run has found while it goes on. Its name needs the whole run.
-// announce reports whether the failure is certain to be new: with a more exact kind it could still
-// match a known one.
-func (h *Hunt) announce(seed uint64, p runner.Progress) (isNew bool) {
+func (h *Hunt) announce(seed uint64, p runner.Progress) {
 	if p.Violation == nil {
-		return false
+		return
 	}
 	symptom := failure.Symptom{Anomaly: *p.Violation}.String()
 	h.mu.Lock()
@@ -28,7 +26,6 @@ func (h *Hunt) announce(seed uint64, p runner.Progress) (isNew bool) {
 	if !seen {
 		h.Say("  seed %d: %s", seed, p.Note)
 	}
-	return len(h.known.Failures) == 0
 }
 
 // judge names the failures of an attempt, and prints those that the hunt has not seen before.
