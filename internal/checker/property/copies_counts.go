@@ -47,10 +47,13 @@ func (k *sampledKey) droppedCount(held, now *operation) *operation {
 // countBefore returns the last read of a counter before an add on the node of a later read, if the
 // node must have kept that count. Otherwise it returns nil.
 func (s *samples) countBefore(k *sampledKey, later, add *operation) *operation {
+	if k.typ != Counter || len(k.deletes) > 0 {
+		return nil
+	}
 	n := later.inv.Node
 	reads := k.copies[n]
 	i := sort.Search(len(reads), func(i int) bool { return reads[i].done.Index > add.inv.Index })
-	if k.typ != Counter || i == 0 || len(k.deletes) > 0 {
+	if i == 0 {
 		return nil
 	}
 	held := reads[i-1]
