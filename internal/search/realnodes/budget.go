@@ -41,11 +41,12 @@ func (h *Hunt) inBudget(ctx context.Context) (context.Context, context.CancelFun
 }
 
 // untilServing returns a context that ends with ctx, or after the budget as soon as all nodes
-// serve. A store that does not serve may hang, and only the run's own limits can tell.
+// serve. A store that does not serve may hang, and only the run's own limits can tell. A run
+// that has missed such a limit is finished, even if a later restart makes its nodes serve.
 func untilServing(ctx, budget context.Context, seen *observer) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(budget, func() {
-		for !seen.serving() && ctx.Err() == nil {
+		for (!seen.serving() || seen.unrecovered.Load()) && ctx.Err() == nil {
 			select {
 			case <-time.After(servingEvery):
 			case <-ctx.Done():

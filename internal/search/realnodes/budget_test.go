@@ -56,6 +56,25 @@ func TestARunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
 	})
 }
 
+func TestARunInWhichANodeHasMissedItsStartupLimitIsFinished(t *testing.T) {
+	for _, inTime := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			budget, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			var seen observer
+			running, stop := untilServing(t.Context(), budget, &seen)
+			defer stop()
+			_, _ = fmt.Fprintf(&seen, `{"process":-1,"kind":"ok","action":"heal","evidence":{"probes":`+
+				`[{"when":"after","what":"n1 serves","want":true,"got":%t}]}}`+"\n", inTime)
+			_, _ = fmt.Fprintln(&seen, `{"kind":"ok","node":"n1"}`)
+			time.Sleep(time.Minute)
+			if cut := running.Err() != nil; cut != inTime {
+				t.Errorf("served in time: %t, cut off: %t", inTime, cut)
+			}
+		})
+	}
+}
+
 func TestTheLastRoundLeavesTimeForASlowEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		budget, cancel := context.WithTimeout(t.Context(), 100*time.Second)

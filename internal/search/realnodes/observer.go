@@ -35,6 +35,7 @@ type observer struct {
 	waiting     atomic.Bool // little but a long wait is left
 	begun       atomic.Bool // the nodes have started
 	timedOut    atomic.Bool // a node's requests still timed out at the end
+	unrecovered atomic.Bool // a fault's effect has outlasted it, as when a node misses --startup
 	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load
 }
 
@@ -129,6 +130,7 @@ func (o *observer) read(line []byte) {
 		Page          *harness.Page
 		Action        string
 		Fault         *harness.Fault
+		Evidence      struct{ Probes []harness.Probe }
 	}
 	// Only the invocations of clients during the load are common enough to be worth skipping.
 	if len(o.marks) > 1 && !o.loaded.Load() && bytes.Contains(line, []byte(`"kind":"invoke"`)) &&
@@ -141,6 +143,9 @@ func (o *observer) read(line []byte) {
 	o.enter(activities[op.Phase])
 	if strings.HasSuffix(op.Error, nodestate.FrequentTimeouts) {
 		o.timedOut.Store(true)
+	}
+	if slices.ContainsFunc(op.Evidence.Probes, failedAfterHeal) {
+		o.unrecovered.Store(true)
 	}
 	switch {
 	case op.Kind == harness.Invoke:
@@ -189,6 +194,8 @@ func (o *observer) read(line []byte) {
 		o.failing[op.Node] = true
 	}
 }
+
+func failedAfterHeal(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }
 
 // changeOf says what an operation does to its key, or returns "".
 func changeOf(op harness.Op) string {
