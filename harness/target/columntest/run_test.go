@@ -102,7 +102,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 		{"cassandra", "counter", "level=quorum", "eventual", ""},
 		{"cassandra", "counter", rewrites, "eventual", checker.LostCount},
 		{"cassandra", "register", "level=one", "eventual", ""},
-		{"cassandra", "register", "level=one", "", checker.NotLinearizable},
+		{"cassandra", "register", "level=one", "linearizable", checker.NotLinearizable},
 		{"cassandra", "delete", "", "", ""},
 		{"cassandra", "delete", "level=quorum", "eventual", ""},
 		{"alternator", "delete", "", "", ""},
