@@ -81,7 +81,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	if err != nil {
 		return out, err
 	}
-	s.note("%s reports %s: %s, on the %s cluster", out.Checker, out.Kind, out.From, stored.Plan.World)
+	s.note("the run shows %s: %s, on the %s cluster", out.Kind, out.From, stored.Plan.World)
 	if out.Outcome, err = s.search(ctx, t, stored.Plan.World, c); err != nil {
 		return out, err
 	}

@@ -36,8 +36,8 @@ func (s Shrinking) onRealNodes(ctx context.Context, stored harness.Result, sympt
 	if s.Budget > 0 && c.Irreducible() {
 		return out, engine.Invalidf("the run had no faults: there is nothing to remove")
 	}
-	s.note("%s reports %s: %s; this run cannot be simulated, so each try uses real nodes",
-		out.Checker, out.Kind, out.From)
+	s.note("the run shows %s: %s; it cannot be simulated, so each try uses real nodes",
+		out.Kind, out.From)
 	runs, hooks := 0, Hooks{Note: s.Note}
 	m := repro.Minimizer{
 		Budget: s.Budget, NeedsFault: s.NeedsFault, Note: s.note, Progress: s.Progress,
