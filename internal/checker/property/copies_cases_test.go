@@ -135,6 +135,10 @@ M eventual converges put:a quiet owners:n1,n1,n1 n1=a n2= n3= n4=
 W lww w put:a put:b OWNERS n1=b n2=a n3=a n2=b n3=b
 . lww w put:a put:b OWNERS n1=b n2=a n3=a n1=a
 W lww w put:a delete OWNERS n1= n2=a n3=a n2= n3=
+W lww w put:a put:b OWNERS n1=b n2=a n3=a n4=a n2=b n3=b
+W lww w put:a put:b n1=b n2=a n3=a n4=a n2=b n3=b
+. lww w put:a put:b OWNERS n1=b n2=b n3=a n4=a n3=b
+. lww w put:a put:b OWNERS n1=b n2=a n3=a n4=a n1=a
 W eventual w +script:n1 -script:n1 put:a put:b OWNERS n1=b n2=a n3=a
 . eventual w +script:n1 put:a -script:n1 put:b OWNERS n1=b n2=a n3=a
 W eventual w ttl:a put:b OWNERS n1=b n2= n3=

@@ -133,7 +133,8 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 		if source == nil || source == w {
 			return true
 		}
-		overtaken := source.end < w.inv.Time && s.winsLater(k, read, w)
+		overtaken := source.end < w.inv.Time &&
+			(s.winsLater(k, read, w) || s.spareCopies && s.winsOnAnyNode(k, read, w))
 		return s.mayReplace(source, w, read.end) && !overtaken
 	})
 }
@@ -166,4 +167,13 @@ func (s *samples) winsLater(k *sampledKey, read, w *operation) bool {
 		return isEmptyCopy(next)
 	}
 	return slices.Equal(next.shown, []string{w.value})
+}
+
+// winsOnAnyNode reports whether w replaces, on some node, what a read of a register has shown. A
+// spare copy may never change, so only the other nodes can tell that it has lost.
+func (s *samples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
+	return slices.ContainsFunc(s.nodes, func(n harness.NodeID) bool {
+		other := s.readAfter(k, n, w)
+		return other != nil && same(other, read) && s.winsLater(k, other, w)
+	})
 }
