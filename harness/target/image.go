@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/distribution/reference"
@@ -24,6 +26,7 @@ type source struct {
 
 	dockerfile *docker.Dockerfile
 	local      string // a binary or Go package on this machine
+	starts     string // the first word of the command, if the image has nothing but the program
 }
 
 // locate adds the sources on this machine, whose paths begin at dir.
@@ -46,6 +49,10 @@ func (f *file) source(version string) (source, error) {
 	s := source{image: f.Image, packages: f.Packages, wanted: version}
 	s.module.Package, s.module.Version, _ = strings.Cut(f.Module, "@")
 	s.module.Program, s.module.Tags = cmp.Or(f.Program, f.Name), strings.Join(f.Tags, ",")
+	start := slices.Concat(f.Entrypoint, f.Command)
+	if len(start) > 0 && f.Image == "" && len(f.Packages) == 0 && f.Build == nil {
+		s.starts = start[0]
+	}
 	switch {
 	case version == "":
 	case f.Compose != nil || f.Build != nil || f.local() != "":
@@ -80,8 +87,22 @@ func within(version, wanted string) bool {
 	return ok && (rest == "" || strings.ContainsAny(rest[:1], ".+~-"))
 }
 
+// checkStart returns an error if the command starts a program that the image cannot have.
+func (s source) checkStart() error {
+	program := "/usr/local/bin/" + s.module.Program
+	if s.starts == "" || s.starts == s.module.Program || path.Join("/", s.starts) == program ||
+		strings.Contains(s.starts, "{{") {
+		return nil
+	}
+	return fmt.Errorf("the command starts %s, but the image has only %s: start that, "+
+		"or add other programs with the field packages", s.starts, program)
+}
+
 // build returns the image, and pulls or builds it if necessary.
 func (s source) build(ctx context.Context, b docker.Build) (string, error) {
+	if err := s.checkStart(); err != nil {
+		return "", err
+	}
 	image, err := s.base(ctx, b)
 	if err != nil || s.local == "" {
 		return image, err

@@ -29,6 +29,32 @@ func TestVersionSelectsImageTagOrModuleVersion(t *testing.T) {
 	}
 }
 
+func TestAnEmptyImageCanStartOnlyItsProgram(t *testing.T) {
+	for _, c := range []struct {
+		file file
+		ok   bool
+	}{
+		{file{Command: words{"shop"}}, true},
+		{file{Command: words{"/usr/local/bin/shop"}}, true},
+		{file{Command: words{"{{.Settings.program}}"}}, true},
+		{file{Command: words{"shopd"}, Program: "shopd"}, true},
+		{file{Command: words{"serve"}, Entrypoint: words{"shop"}}, true},
+		{file{Command: words{"sh"}, Packages: []string{"dash"}}, true},
+		{file{Command: words{"sh"}}, false},
+		{file{Command: words{"shopd"}}, false},
+		{file{Command: words{"./shop"}}, false},
+	} {
+		c.file.Name, c.file.Module = "shop", "./cmd/shopd"
+		s, err := c.file.source("")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := s.checkStart(); (err == nil) != c.ok {
+			t.Errorf("%s: %v", c.file.Command, err)
+		}
+	}
+}
+
 func TestVersionPrefixMatchesPatchReleases(t *testing.T) {
 	for wanted, want := range map[string]bool{
 		"3": true, "3.4": true, "v3.4": true, "3.4.23": true, "3.4.2": false, "3.5": false,
