@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -135,8 +136,11 @@ func slowRecoveries(res harness.Result) (found []harness.Lead) {
 		took = append(took, d)
 		if d == slices.Max(took) {
 			slowest.At = e.Injected
-			slowest.Text = "the nodes of " + f.Fault.ID + " took " + d.Round(time.Second).String() +
-				" to serve again"
+			text := "the nodes of %s took %v to serve again"
+			if slices.ContainsFunc(e.Probes, failedAfterHeal) {
+				text = "a node of %s still did not serve after %v"
+			}
+			slowest.Text = fmt.Sprintf(text, f.Fault.ID, d.Round(time.Second))
 		}
 	}
 	allowed := uptime.RecoveryTime(res.Plan.Terms.Pace)

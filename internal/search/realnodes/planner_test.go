@@ -137,6 +137,31 @@ func TestALeadGetsOneTrial(t *testing.T) {
 	}
 }
 
+func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
+	restart := func(took time.Duration, serves bool) harness.FaultRecord {
+		return harness.FaultRecord{
+			Fault: harness.Fault{ID: "k1", Kind: "kill"},
+			Evidence: harness.Evidence{
+				Healed: took, Probes: []harness.Probe{{When: "after", Want: true, Got: serves}},
+			},
+		}
+	}
+	usual := restart(time.Second, true)
+	for want, last := range map[string]harness.FaultRecord{
+		"": restart(2*time.Second, true),
+		"the nodes of k1 took 1m0s to serve again":    restart(time.Minute, true),
+		"a node of k1 still did not serve after 1m0s": restart(time.Minute, false),
+	} {
+		res, got := harness.Result{Faults: []harness.FaultRecord{usual, usual, last}}, ""
+		for _, lead := range slowRecoveries(res) {
+			got += lead.Text
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 	o, seen := offer(true), map[string]bool{}
 	for _, r := range rounds(o, suite.Knobs{}) {
