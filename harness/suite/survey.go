@@ -123,6 +123,10 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 			o.Smallest = n
 		}
 	}
+	advice := thirdparty.Advice(p.store.Protocol, p.Options.Workload.Terms)
+	if advice != "" && !j.namesReference() && o.Traits[j.Workload].Mixable {
+		p.Notef("%s", advice)
+	}
 	if p.store.Known != nil {
 		if o.Known, err = p.store.Known(p.Options.Workload.Terms.Settings); err != nil {
 			return o, engine.Invalidf("%s: known: %w", p.store.Name, err)

@@ -40,6 +40,7 @@ type Hunt struct {
 	clusters clusters
 	failed   atomic.Bool // a round had a new failure
 	running  sync.Map    // for each attempt, the func() that cuts it off
+	noted    sync.Map    // the notes on the setup that have been printed
 	known    failure.Known
 
 	earlier      state    // as the hunt has found it
@@ -70,7 +71,10 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := h.readKnown(); err != nil {
 		return p, err
 	}
-	note := func(text string) { h.Say("  %s", text) }
+	note := func(text string) {
+		h.noted.Store(text, true)
+		h.Say("  %s", text)
+	}
 	if h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: note}); err != nil {
 		return p, err
 	}

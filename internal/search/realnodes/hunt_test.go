@@ -36,6 +36,10 @@ func TestAFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
 			!strings.Contains(out, ", with only delete\n") || time.Since(began) > h.Budget*11/10 {
 			t.Fatalf("after %v: %+v\n%s", time.Since(began), r.Groups, out)
 		}
+		const advice = "add get-local"
+		if strings.Count(out, advice) != 1 || strings.Index(out, advice) > strings.Index(out, "seed 0,") {
+			t.Errorf("want %q once, before the first run:\n%s", advice, out)
+		}
 		if after := r.Groups[0].After; after < 2*faultFreeTime || after > time.Minute {
 			t.Errorf("found after %v, want the end of the first run:\n%s", after, out)
 		}

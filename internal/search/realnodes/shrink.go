@@ -34,7 +34,11 @@ func (h *Hunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
 	s := suite.Shrinking{
 		Path: dir, Budget: shrinkTime, Results: filepath.Dir(dir), Program: h.Knobs.Program,
 		Made: suite.Made{Store: h.Knobs.Store, There: h.Knobs.There},
-		Note: func(text string) { h.Say("    %s", text) },
+		Note: func(text string) {
+			if _, printed := h.noted.Load(text); !printed {
+				h.Say("    %s", text)
+			}
+		},
 	}
 	if left := h.cutOff() - h.part.Took; h.Budget > 0 {
 		s.Budget = min(left, max(left/time.Duration(len(open)), shrinkRuns*median(h.lengths)))
