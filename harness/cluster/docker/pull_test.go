@@ -22,7 +22,7 @@ import (
 
 // serveImage starts a registry on loopback, which engines use without TLS, and returns the name of
 // its image. It sends the image's layer in ten parts, and calls pause before each.
-func serveImage(t *testing.T, pause func(*http.Request)) string {
+func serveImage(t *testing.T, pause func()) string {
 	t.Helper()
 	var layer bytes.Buffer
 	content := strings.Repeat(rand.Text(), 1<<18) // an engine reports each 512 KB
@@ -52,14 +52,16 @@ func serveImage(t *testing.T, pause func(*http.Request)) string {
 		case layerID:
 			w.Header().Set("Content-Length", fmt.Sprint(layer.Len()))
 			for part := range slices.Chunk(layer.Bytes(), layer.Len()/10+1) {
-				pause(r)
+				pause()
+				if t.Context().Err() != nil {
+					return
+				}
 				_, _ = w.Write(part)
 			}
 		}
 	}))
 	ref := registry.Listener.Addr().String() + "/store:1"
 	t.Cleanup(func() {
-		registry.CloseClientConnections()
 		registry.Close()
 		_ = exec.Command("docker", "rmi", ref).Run() // it is not there after a failed pull
 	})
@@ -68,7 +70,7 @@ func serveImage(t *testing.T, pause func(*http.Request)) string {
 
 func TestARunPullsTheImageThatItIsGiven(t *testing.T) {
 	docker.NeedEngine(t)
-	ref := serveImage(t, func(*http.Request) {})
+	ref := serveImage(t, func() {})
 	_, ended := suite.Run(t.Context(), suite.Knobs{Target: "etcd", Nodes: 1, Nemesis: "none", Image: ref},
 		suite.Hooks{}) // the image has no store to start
 	if _, err := docker.ImageContents(t.Context(), ref); err != nil {
@@ -79,11 +81,12 @@ func TestARunPullsTheImageThatItIsGiven(t *testing.T) {
 func TestAPullEndsOnlyWithoutProgress(t *testing.T) {
 	docker.NeedEngine(t)
 	const stall = 5 * time.Second
-	slow := serveImage(t, func(*http.Request) { time.Sleep(stall / 8) })
+	slow := serveImage(t, func() { time.Sleep(stall / 8) })
 	if err := docker.PullUnlessStalled(t.Context(), slow, stall); err != nil {
 		t.Errorf("a slow registry: %v", err)
 	}
-	stuck := serveImage(t, func(r *http.Request) { <-r.Context().Done() })
+	// An engine may keep the request of a cancelled pull open, and repeat it if that is cut off.
+	stuck := serveImage(t, func() { <-t.Context().Done() })
 	err := docker.PullUnlessStalled(t.Context(), stuck, time.Second)
 	if err == nil || !strings.Contains(err.Error(), "no progress for 1s") {
 		t.Errorf("a registry that sends no layer: %v", err)
