@@ -37,6 +37,9 @@ type guest struct {
 	cordoned string       // the machine that was cordoned to drain this pod
 	log      bytes.Buffer // logs of earlier processes; grows until it exceeds logMax
 	logged   string       // the last container whose log is in log
+
+	// the last container that ended by itself, and the last whose pod was deleted while it ran
+	exited, deleted string
 }
 
 // logMax limits the bytes of log that are kept from a node's earlier processes.

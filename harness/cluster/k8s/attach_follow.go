@@ -41,6 +41,9 @@ func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 	pod, err := c.opts.get(ctx, n.pod)
 	status := c.workload.status(pod)
 	_, id, _ := strings.Cut(status.ContainerID, "://")
+	if err == nil {
+		n.noteEnd(pod, id == n.process.container && status.State.Running != nil)
+	}
 	if err != nil || status.State.Running == nil || pod.Status.PodIP == "" || id == "" ||
 		id == n.process.container || n.held {
 		return pod, err
@@ -63,6 +66,22 @@ func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 		n.process, n.helper, n.network, n.host = found, h, network, pod.Spec.NodeName
 	}
 	return pod, err
+}
+
+// noteEnd notes whether the node's container ends by itself or with its pod, whichever comes first.
+func (n *node) noteEnd(pod corev1.Pod, running bool) {
+	switch container := n.process.container; {
+	case container == "" || container == n.exited:
+	case !n.site.Load().livesIn(pod):
+		n.deleted = container
+	case !running:
+		n.exited = container
+	}
+}
+
+// livesIn reports whether a pod is that of the site, and is not terminating.
+func (s *site) livesIn(pod corev1.Pod) bool {
+	return s.uid == string(pod.UID) && pod.DeletionTimestamp == nil
 }
 
 // move updates the rules and the clients' hosts file for a node's new network namespace.
@@ -106,7 +125,7 @@ func (c *Attached) sites(ctx context.Context) (map[harness.NodeID]*site, error) 
 		if err != nil {
 			return nil, err
 		}
-		if at := n.site.Load(); at.uid == string(pod.UID) && pod.DeletionTimestamp == nil {
+		if at := n.site.Load(); at.livesIn(pod) {
 			all[id] = at
 		}
 	}

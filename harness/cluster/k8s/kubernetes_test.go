@@ -92,7 +92,7 @@ func TestFaultsInAttachedPodsAreVerifiedWithThePrintedRole(t *testing.T) {
 func TestCleanAfterAKilledRunLeavesNothing(t *testing.T) {
 	n := newNamespace(t)
 	flags := n.deploy("base") + " --target cartwheel --time 10m --schedule testdata/lasting.json"
-	run, wait := n.begin(flags, "f1 struck")
+	run, wait := n.begin(flags, "f1 injected")
 	if said, _ := n.cartwheel("test " + flags).CombinedOutput(); !strings.Contains(string(said),
 		"attached already") {
 		t.Errorf("a second run was not refused:\n%s", said)
@@ -123,6 +123,10 @@ func TestARollingUpdateUnderLoadLosesNothing(t *testing.T) {
 		// The update is not a recorded fault, so the availability checker would report it.
 		if f.Verdict != harness.Valid && f.Checker != "availability" {
 			t.Errorf("%s is %s: %s", f.Checker, f.Verdict, f.Summary)
+		}
+		warnings := strings.Join(f.Warnings, "\n")
+		if f.Checker == "crashes" && !strings.Contains(warnings, "its pod was deleted") {
+			t.Errorf("the deleted pods are not among the warnings:\n%s", warnings)
 		}
 	}
 	t.Logf("the update ended %v into the run", updated.Sub(res.Started))

@@ -53,6 +53,7 @@ func (c *Attached) lookAtProcess(ctx context.Context, id harness.NodeID,
 			return err
 		}
 		p = ending(pod, c.workload.status(pod))
+		p.Deleted = n.deleted
 		p.IDs, err = n.processIDs(ctx)
 		return err
 	})

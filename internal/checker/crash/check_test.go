@@ -48,6 +48,8 @@ func TestWhatFaultsExplain(t *testing.T) {
 	}
 	polled, probed := at(20.5, Fatal), at(18, Exit)
 	polled.Lag, probed.Probed = time.Second, true
+	evicted := at(18, Exit)
+	evicted.Deleted = true
 	watched, custom := at(0, ChildrenWatched), at(3, Fatal)
 	killed, segfault := at(10.5, Exit), at(10.5, Exit)
 	custom.Custom, killed.Status, segfault.Status = true, killedStatus, "status 139"
@@ -85,6 +87,8 @@ func TestWhatFaultsExplain(t *testing.T) {
 		},
 		"exit after a pause":   {pause, all{at(21, Exit)}, UnexplainedExit},
 		"liveness probe":       {pause, all{probed}, "warning"},
+		"evicted":              {pause, all{evicted}, "warning"},
+		"panic, then evicted":  {pause, all{at(17, Fatal), evicted}, Crash},
 		"exit before the load": {pause, all{at(-3, Exit)}, "warning"},
 		"announced":            {pause, all{at(20, Announcement), at(21, Exit)}, ""},
 		"survived":             {pause, all{at(3, Exception)}, "warning"},

@@ -90,6 +90,10 @@ func (t record) excuse(in Incident) (found excuse) {
 	if found.why == "" && !defect && t.has(in, Announcement, announced) {
 		return excuse{why: "as it had announced"}
 	}
+	dying := func(report Incident) bool { return report.precedes(in, dyingMax) }
+	if found.why == "" && in.Deleted && !crashed && !t.has(in, Fatal, dying) {
+		return excuse{"because its pod was deleted, but not by a fault", true}
+	}
 	return found
 }
 

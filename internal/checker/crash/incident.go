@@ -58,6 +58,8 @@ type Incident struct {
 	Status string `json:"status,omitempty"` // of an exit, if it is known
 	// of an exit: a liveness probe ends the process if it does not answer
 	Probed bool `json:"probed,omitempty"`
+	// of an exit: its pod was deleted first, as by a rolling update or an eviction
+	Deleted bool `json:"deleted,omitempty"`
 	// of a report: the user's pattern makes it a crash, even if no process ends
 	Custom bool `json:"custom,omitempty"`
 

@@ -38,6 +38,7 @@ func (w *processWatch) poll(ctx context.Context) {
 		lag := now.Sub(w.seen)
 		if len(w.ids) > 0 {
 			exit := crash.Incident{Type: crash.Exit, Lag: lag, Probed: p.Probed}
+			exit.Deleted = slices.Contains(w.ids, p.Deleted)
 			w.changes = append(w.changes, change{exit, now, w.ids})
 		}
 		if len(p.IDs) > 0 {

@@ -62,6 +62,7 @@ type Process struct {
 	// kill.
 	Ended, Status string
 	OOM           bool
+	Deleted       string // the id of the last process whose pod was deleted while it ran
 }
 
 // A Monitored cluster has sources of its own.

@@ -1,0 +1,27 @@
+package k8s
+
+import (
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+func TestADeletionExplainsNoEarlierExit(t *testing.T) {
+	own := corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "a"}}
+	for name, next := range map[string]metav1.ObjectMeta{
+		"terminating": {UID: "a", DeletionTimestamp: new(metav1.Now())},
+		"gone":        {},
+		"replaced":    {UID: "b"},
+	} {
+		for running, want := range map[bool]string{true: "c1", false: ""} {
+			n := &node{process: process{container: "c1"}}
+			n.site.Store(&site{uid: "a"})
+			n.noteEnd(own, running)
+			n.noteEnd(corev1.Pod{ObjectMeta: next}, false)
+			if n.deleted != want {
+				t.Errorf("running %t, then %s: deleted %q, want %q", running, name, n.deleted, want)
+			}
+		}
+	}
+}
