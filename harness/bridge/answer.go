@@ -149,10 +149,11 @@ func (a answer) outcome(f string) error {
 		return nil
 	case a.kind == harness.Fail && a.error == "" && f == harness.CAS:
 		return harness.ErrOtherValue
-	case a.error == "":
+	case strings.TrimSpace(a.error) == "":
 		a.error = fmt.Sprintf("the client answered %s and gave no reason", a.kind)
 	}
-	return clientError{text: a.error, fail: a.kind == harness.Fail}
+	// Clients often pass on the body of an HTTP error, with its line break.
+	return clientError{text: strings.TrimSpace(a.error), fail: a.kind == harness.Fail}
 }
 
 func siblingOf(raw []byte) (v harness.Sibling, err error) {

@@ -181,3 +181,13 @@ func FuzzAnswer(f *testing.F) {
 		}
 	})
 }
+
+func TestAnErrorLosesItsLineBreak(t *testing.T) {
+	for text, want := range map[string]string{
+		"busy\r\n": "busy", "\n": "the client answered fail and gave no reason",
+	} {
+		if err := (answer{kind: harness.Fail, error: text}).outcome(harness.CAS); err.Error() != want {
+			t.Errorf("%q: got %q, want %q", text, err, want)
+		}
+	}
+}
