@@ -28,6 +28,7 @@ type Lead struct {
 	Name string `json:"name"`
 	Text string `json:"text"`
 	Seed uint64 `json:"seed,string"`
+	Run  string `json:"run,omitempty"` // its folder, relative to the hunt's
 }
 
 // Add adds the record of further runs.

@@ -23,6 +23,9 @@ func (p huntPage) coverage() string {
 func (p huntPage) leads() (lines []string) {
 	var followed []string
 	for _, l := range p.Tally.Leads {
+		if l.Run != "" {
+			l.Text += " (" + l.Run + ")"
+		}
 		if slices.Contains(p.Tally.Followed, l.Name) {
 			followed = append(followed, fmt.Sprintf("lead of seed %d, followed up: %s", l.Seed, l.Text))
 		} else {

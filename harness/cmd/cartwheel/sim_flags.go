@@ -30,7 +30,7 @@ func searchFlags(c *cobra.Command, s *search.Search, of option.Commands) {
 		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
 	f.BoolVar(&s.KeepGoing, "keep-going", false, "continue after a failure")
 	f.BoolVar(&s.UnknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
-	f.BoolVar(&s.Verbose, "verbose", false, "print the command of every seed")
+	f.BoolVar(&s.Verbose, "verbose", false, "print the command of every simulated seed")
 	f.String("cluster", sim.World,
 		"sim, sim-grpc as with --grpc, or sim-ties as with --ties; CARTWHEEL_CLUSTER does not set it")
 	f.Lookup("cluster").Annotations = map[string][]string{runflags.TypedOnly: nil}

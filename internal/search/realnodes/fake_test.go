@@ -14,7 +14,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/hunt"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/target/thirdparty"
 )
@@ -136,7 +135,8 @@ func (s *fakeStore) huntUntil(ctx context.Context, t *testing.T, h *Hunt, nemesi
 ) (hunt.Result, string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	h.Knobs = suite.Knobs{There: s, Nemesis: nemesis, Rate: 30, Store: s.describe()}
+	h.Knobs.There, h.Knobs.Store = s, s.describe()
+	h.Knobs.Nemesis, h.Knobs.Rate = nemesis, 30
 	var out strings.Builder
 	h.Say = func(format string, args ...any) {
 		fmt.Fprintf(&out, format+"\n", args...)

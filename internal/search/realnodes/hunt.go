@@ -22,7 +22,7 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// runsFolder is the subfolder of a hunt that keeps the runs that were not valid.
+// runsFolder is the subfolder of a hunt that keeps the runs that were not valid, or had a new lead.
 const runsFolder = "runs"
 
 // A Hunt is a hunt on real nodes of any store. Each seed is a round: a run on its own keys,

@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/hunt"
+	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
@@ -26,14 +28,19 @@ type lead struct {
 	faultTime time.Duration // 0: as usual
 }
 
+// row is the name under which the planner counts the lead's trials.
+func (l lead) row() string { return "lead " + l.Name }
+
 // leads are those of a hunt.
 type leads struct {
-	waiting []lead
-	rest    int // rounds until the next follow-up
+	waiting  []lead
+	rest     int             // rounds until the next follow-up
+	hasTrial map[string]bool // for the name of each that was noted
 }
 
 // noteLeads plans the trials for the new leads of a run, and returns those leads. A lead that comes
-// again is not new, and neither is an error that the store has logged in an earlier hunt.
+// again is not new, and neither is a logged error that an earlier hunt has followed up. One for
+// which the hunt lacks the faults stays open.
 func (p *planner) noteLeads(r round, res harness.Result) (noted []hunt.Lead) {
 	if res.Verdict == harness.Invalid { // they are probably effects of its failure
 		return nil
@@ -44,21 +51,22 @@ func (p *planner) noteLeads(r round, res harness.Result) (noted []hunt.Lead) {
 	}
 	for _, found := range append(all, slowRecoveries(res)...) {
 		l := p.trial(found, r, res)
-		if len(l.outline.faults) == 0 {
+		possible, logged := len(l.outline.faults) > 0, found.Kind == harness.LeadLoggedError
+		l.Lead = hunt.Lead{Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed}
+		if possible && !logged {
+			l.Name += " under " + l.outline.faults[0].kind
+		}
+		hasTrial, again := p.leads.hasTrial[l.Name]
+		if hasTrial || logged && p.before[l.row()] > 0 {
 			continue
 		}
-		l.Name = found.Kind + " " + found.Site + " under " + l.outline.faults[0].kind
-		if found.Kind == harness.LeadLoggedError {
-			l.Name = found.Kind + " " + found.Site
+		p.leads.hasTrial[l.Name] = possible
+		if possible {
+			p.leads.waiting = append(p.leads.waiting, l)
 		}
-		row := "lead " + l.Name
-		if p.planned[row] > 0 || found.Kind == harness.LeadLoggedError && p.before[row] > 0 {
-			continue
+		if !again {
+			noted = append(noted, l.Lead)
 		}
-		p.planned[row]++
-		l.Seed, l.Text = r.Seed, found.Text
-		p.leads.waiting = append(p.leads.waiting, l)
-		noted = append(noted, l.Lead)
 	}
 	return noted
 }
@@ -113,7 +121,8 @@ func (p *planner) followUp(seed uint64) (r round, due bool) {
 		return r, false
 	}
 	l := p.leads.waiting[0]
-	p.leads = leads{p.leads.waiting[1:], followEvery}
+	p.leads.waiting, p.leads.rest = p.leads.waiting[1:], followEvery
+	p.planned[l.row()]++
 	r = round{Knobs: p.varied, outline: l.outline, form: plainData, follows: l.Name}
 	if l.faultTime > 0 {
 		r.set("fault-time", l.faultTime)
@@ -122,10 +131,11 @@ func (p *planner) followUp(seed uint64) (r round, due bool) {
 	return p.fill(r, l.workloads, seed), true
 }
 
-// slowRecoveries returns a lead for a restart that took much longer than is usual in its run.
-func slowRecoveries(res harness.Result) (found []harness.Lead) {
+// slowRecoveries returns a lead for the slowest restart of a run, if it missed the startup limit or
+// took much longer than is usual there.
+func slowRecoveries(res harness.Result) []harness.Lead {
 	var took []time.Duration
-	var slowest harness.Lead
+	var slowest harness.FaultRecord
 	for _, f := range res.Faults {
 		e := f.Evidence
 		i := slices.IndexFunc(e.Probes, func(p harness.Probe) bool { return p.When == "after" })
@@ -133,20 +143,24 @@ func slowRecoveries(res harness.Result) (found []harness.Lead) {
 			continue
 		}
 		d := e.Healed - e.Probes[i].Time
-		took = append(took, d)
-		if d == slices.Max(took) {
-			slowest.At = e.Injected
-			text := "the nodes of %s took %v to serve again"
-			if slices.ContainsFunc(e.Probes, failedAfterHeal) {
-				text = "a node of %s still did not serve after %v"
-			}
-			slowest.Text = fmt.Sprintf(text, f.Fault.ID, d.Round(time.Second))
+		if took = append(took, d); d == slices.Max(took) {
+			slowest = f
 		}
 	}
-	allowed := uptime.RecoveryTime(res.Plan.Terms.Pace)
-	if len(took) > 2 && slices.Max(took) > max(5*median(took), allowed) {
-		slowest.Kind = harness.LeadSlowRecovery
-		found = append(found, slowest)
+	if len(took) == 0 {
+		return nil
 	}
-	return found
+	longest, pace := slices.Max(took), res.Plan.Terms.Pace
+	slow := len(took) > 2 && longest > max(5*median(took), uptime.RecoveryTime(pace))
+	text := "the nodes of %s (%v) took %v to serve again"
+	if slices.ContainsFunc(slowest.Evidence.Probes, failedAfterHeal) {
+		slow = slow || longest >= cmp.Or(pace.Startup, runner.DefaultStartup)
+		text = "a node of %s (%v) still did not serve after %v"
+	}
+	if !slow {
+		return nil
+	}
+	f, at := slowest.Fault, slowest.Evidence.Injected
+	text = fmt.Sprintf(text, f.ID, fault{f.Kind, f.Name}, longest.Round(time.Second))
+	return []harness.Lead{{Kind: harness.LeadSlowRecovery, At: at, Text: text}}
 }

@@ -30,6 +30,8 @@ type planner struct {
 	rand    *rand.Rand
 	before  map[string]int // how often earlier hunts have planned each choice and combination
 	planned map[string]int // the same for this hunt
+	// by seed: the part of planned whose round has not ended, or was cut off
+	unfinished map[uint64]map[string]int
 
 	faultFree  []string     // the rows of the workloads that have run without faults
 	avoided    [][][]string // for each symptom, the kinds of fault that each of its names needs
@@ -51,13 +53,42 @@ func newPlanner(o suite.Offer, k suite.Knobs, first uint64, s state) *planner {
 	p := &planner{
 		offer: o, knobs: k, rand: rand.New(rand.NewPCG(first, s.Rounds)), before: s.Planned,
 		planned: map[string]int{}, controls: first + s.Rounds, rateMax: saturatingRate,
+		unfinished: map[uint64]map[string]int{}, leads: leads{hasTrial: map[string]bool{}},
 	}
 	p.varyCluster()
 	return p
 }
 
 // next returns the next round. Its load should fit into the time that is left, unless that is 0.
-func (p *planner) next(seed uint64, left time.Duration) (r round) {
+func (p *planner) next(seed uint64, left time.Duration) round {
+	earlier := maps.Clone(p.planned)
+	r := p.choose(seed, left)
+	p.unfinished[seed] = minus(p.planned, earlier)
+	return r
+}
+
+// tried returns the counts that later hunts go on from. They must not put off what this one has
+// planned but had no time for.
+func (p *planner) tried() map[string]int {
+	counts := p.planned
+	for _, part := range p.unfinished {
+		counts = minus(counts, part)
+	}
+	return counts
+}
+
+// minus returns the counts that are left without a part of them.
+func minus(counts, part map[string]int) map[string]int {
+	left := map[string]int{}
+	for name, n := range counts {
+		if n > part[name] {
+			left[name] = n - part[name]
+		}
+	}
+	return left
+}
+
+func (p *planner) choose(seed uint64, left time.Duration) (r round) {
 	if len(p.old) > 0 {
 		r, p.old = p.old[0], p.old[1:]
 		r.Seed = seed
@@ -119,9 +150,10 @@ func (p *planner) count(r round, faults []fault, by int) {
 	}
 }
 
-// noteResult takes back the faults whose turn did not come, because the store took
-// long to recover from the others.
+// noteResult counts a round as tried. It takes back the faults whose turn did not come, because the
+// store took long to recover from the others.
 func (p *planner) noteResult(r round, res harness.Result) {
+	delete(p.unfinished, r.Seed)
 	skipped := slices.DeleteFunc(slices.Clone(r.outline.faults), func(f fault) bool {
 		return slices.ContainsFunc(res.Faults, func(begun harness.FaultRecord) bool {
 			return f.kind == begun.Fault.Kind || f.kind == begun.Fault.Name // that of a script

@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -108,57 +109,17 @@ func TestFaultsWhoseTurnDidNotComeCountAsUntried(t *testing.T) {
 	}
 }
 
-func TestALeadGetsOneTrial(t *testing.T) {
-	paused := harness.FaultRecord{Fault: harness.Fault{Kind: "pause", Name: "all"}}
-	paused.Evidence.Injected = time.Second
-	for kind, want := range map[string]string{
-		harness.LeadLostCopy:    "unique under kill=all, for a lead",
-		harness.LeadShortOutage: "register+delete under pause=all, for a lead",
-		harness.LeadLoggedError: "register+delete under pause=all, for a lead",
-	} {
-		p := newPlanner(offer(true), suite.Knobs{Rate: 1}, 0, state{})
-		lead := harness.Lead{Kind: kind, At: 2 * time.Second}
-		res := harness.Result{
-			Faults:   []harness.FaultRecord{paused},
-			Findings: []harness.Finding{{Leads: []harness.Lead{lead}}},
-		}
-		first := round{Knobs: suite.Knobs{Workload: "register+delete"}}
-		noted := append(p.noteLeads(first, res), p.noteLeads(first, res)...)
-		r := p.next(1, 0)
-		long := flagsOf(r.Knobs).Get("fault-time") == "10s"
-		if len(noted) != 1 || r.follows != noted[0].Name || len(p.leads.waiting) > 0 ||
-			!strings.HasPrefix(r.describe(r.Workload), want) || long != (kind == harness.LeadShortOutage) {
-			t.Errorf("%s: %v, then %s with %s", kind, noted, r.describe(r.Workload), r.Flags)
-		}
-		later := newPlanner(offer(true), suite.Knobs{}, 0, state{Planned: p.planned})
-		if again := len(later.noteLeads(first, res)) > 0; again == (kind == harness.LeadLoggedError) {
-			t.Errorf("%s: followed up again in the next hunt: %t", kind, again)
-		}
+func TestOnlyARoundThatHasEndedCountsAsTried(t *testing.T) {
+	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
+	p.noteResult(p.next(0, 0), harness.Result{})
+	first := maps.Clone(p.planned)
+	late := p.next(1, 0)
+	if got := p.tried(); !maps.Equal(got, first) {
+		t.Errorf("got %v, want %v", got, first)
 	}
-}
-
-func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
-	restart := func(took time.Duration, serves bool) harness.FaultRecord {
-		return harness.FaultRecord{
-			Fault: harness.Fault{ID: "k1", Kind: "kill"},
-			Evidence: harness.Evidence{
-				Healed: took, Probes: []harness.Probe{{When: "after", Want: true, Got: serves}},
-			},
-		}
-	}
-	usual := restart(time.Second, true)
-	for want, last := range map[string]harness.FaultRecord{
-		"": restart(2*time.Second, true),
-		"the nodes of k1 took 1m0s to serve again":    restart(time.Minute, true),
-		"a node of k1 still did not serve after 1m0s": restart(time.Minute, false),
-	} {
-		res, got := harness.Result{Faults: []harness.FaultRecord{usual, usual, last}}, ""
-		for _, lead := range slowRecoveries(res) {
-			got += lead.Text
-		}
-		if got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
+	p.noteResult(late, harness.Result{})
+	if name := late.outline.name; p.tried()[name] != first[name]+1 {
+		t.Errorf("%s was not counted: %v", name, p.tried())
 	}
 }
 

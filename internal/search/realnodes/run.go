@@ -179,7 +179,9 @@ func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string
 		return errors.Join(fatal, discard(a.Dir))
 	}
 	h.mu.Lock()
-	h.planner.noteResult(r, a.Result)
+	if !a.cut {
+		h.planner.noteResult(r, a.Result)
+	}
 	h.planner.noteNodeFailures(r, a)
 	a.record.Leads = h.planner.noteLeads(r, a.Result)
 	ended := h.took + time.Since(h.counted)
@@ -215,6 +217,9 @@ func (h *Hunt) conclude(ctx context.Context, r round, a attempt, limits []string
 // recordOf returns what an attempt has covered. One without a verdict has only cost time.
 func (h *Hunt) recordOf(r round, a attempt) hunt.Record {
 	record := a.record
+	for i := range record.Leads {
+		record.Leads[i].Run = h.relative(a.Dir)
+	}
 	if a.Verdict == harness.Unknown && !a.Thin {
 		return record
 	}
@@ -240,9 +245,9 @@ func (h *Hunt) finding(r round, a attempt) (hunt.Finding, error) {
 	f, word, err := hunt.RunFinding(a.Result), a.Word(), a.err
 	switch {
 	case a.cut && !h.overdue(r, a.took):
-		f, word, err = hunt.Finding{Cut: true}, "cut off", discard(a.Dir)
+		f, word, err = hunt.Finding{Cut: true}, "cut off", a.discardUnlessLead()
 	case a.Verdict == harness.Valid:
-		err = errors.Join(err, discard(a.Dir))
+		err = errors.Join(err, a.discardUnlessLead())
 	default:
 		f.Run = h.relative(a.Dir)
 		if len(a.earlier) > 0 {
@@ -266,6 +271,14 @@ func (h *Hunt) finding(r round, a attempt) (hunt.Finding, error) {
 	h.Say("  seed %d, %s: %s in %v, %s", r.Seed, r.describe(cmp.Or(a.Plan.Suite, "no run")), word,
 		a.took.Round(time.Second), faults)
 	return f, err
+}
+
+// discardUnlessLead removes the attempt's folder, unless it has the evidence of a new lead.
+func (a attempt) discardUnlessLead() error {
+	if len(a.record.Leads) > 0 {
+		return nil
+	}
+	return discard(a.Dir)
 }
 
 // mustStop returns an error if the hunt cannot go on after a run with this error.

@@ -187,7 +187,7 @@ func (h *Hunt) saveState(p hunt.Part, finished bool) {
 		s.addFailures(p, h.Folder, time.Now().UTC())
 		if finished {
 			s.addTried(p)
-			addCounts(s.Planned, h.planner.planned)
+			addCounts(s.Planned, h.planner.tried())
 		}
 	}
 	if err := updateState(h.StateFile, h.storeName(), add); err != nil {
