@@ -88,6 +88,8 @@ type Anomaly struct {
 	Later []string `json:"later,omitempty"`
 	// of a crash: the place in the store's code, or what else tells it from other crashes
 	Site string `json:"site,omitempty"`
+	// of a crash: less exact sites that also name it, such as the site that earlier releases gave it
+	Aliases []string `json:"aliases,omitempty"`
 	// of a failure to recover: no node had exited for good, so a crash does not explain it
 	AllRunning bool `json:"all_running,omitempty"`
 	// the transactions that must each precede the next, if the anomaly is such a cycle

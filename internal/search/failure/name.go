@@ -65,6 +65,14 @@ func Parse(name string) Signature {
 	return s
 }
 
+// HasName reports whether the symptom part of a name refers to this symptom. A crash also has the
+// less exact names that earlier releases gave it, because users' files still contain those names.
+func (s Symptom) HasName(symptom string) bool {
+	return symptom == s.String() || slices.ContainsFunc(s.Aliases, func(site string) bool {
+		return symptom == Symptom{Anomaly: harness.Anomaly{Kind: s.Kind, Site: site}}.String()
+	})
+}
+
 // Name names a symptom under some kinds of fault, in any workload.
 func Name(symptom string, kinds []string) string {
 	return Signature{Symptom: symptom, Kinds: kinds}.String()
