@@ -160,6 +160,8 @@ type Abilities struct {
 	Doubles bool `json:"doubles,omitempty"`
 	// tombstones are garbage collected, so a fully replicated delete may leave no trace
 	Collects bool `json:"collects,omitempty"`
+	// an [Add] to a counter may have a negative amount
+	Decrements bool `json:"decrements,omitempty"`
 }
 
 // A Skip is a group of faults that was skipped because the cluster or the target does not support
