@@ -19,6 +19,8 @@ type image struct {
 	command    []string
 	variables  map[string]string
 	sources    []string // that any stage copies from the build context
+	shell      []string // that runs commands in the shell form; nil: the default
+	ownCommand bool     // the command is not inherited from an earlier stage
 }
 
 var (
@@ -74,7 +76,7 @@ func parseDockerfile(text string) image {
 			// A stage may declare an earlier ARG again without its value.
 			variables := maps.Clone(im.variables)
 			im = stages["as "+strings.ToLower(words[0])]
-			im.variables = variables
+			im.variables, im.ownCommand = variables, false
 			stage = strings.ToLower(strings.Join(words[1:], " "))
 		case name == "COPY", name == "ADD":
 			if len(words) > 1 && !strings.Contains(rest, "--from") && !strings.Contains(rest, "://") {
@@ -99,18 +101,26 @@ func (im *image) apply(name, rest string) {
 		}
 	case "EXPOSE":
 		for _, word := range im.words(rest) {
-			first, _, _ := strings.Cut(strings.TrimSuffix(word, "/tcp"), "-")
+			// Docker accepts [[IP:]HOST_PORT:]PORT[-PORT][/PROTOCOL], and ignores the host's part.
+			ports, protocol, _ := strings.Cut(word[strings.LastIndex(word, ":")+1:], "/")
+			first, _, _ := strings.Cut(ports, "-")
+			tcp := protocol == "" || strings.EqualFold(protocol, "tcp")
 			port := portNumber(first)
-			if port != 0 && !strings.HasSuffix(word, "/udp") && !slices.Contains(im.ports, port) {
+			if port != 0 && tcp && !slices.Contains(im.ports, port) {
 				im.ports = append(im.ports, port)
 			}
 		}
 	case "VOLUME":
 		im.volumes = slices.Concat(im.volumes, im.words(rest))
+	case "SHELL":
+		im.shell = im.commandOf(rest)
 	case "ENTRYPOINT":
-		im.entrypoint = commandOf(rest)
+		im.entrypoint = im.commandOf(rest)
+		if !im.ownCommand { // as in BuildKit's dispatchEntrypoint
+			im.command = nil
+		}
 	case "CMD":
-		im.command = commandOf(rest)
+		im.command, im.ownCommand = im.commandOf(rest), true
 	}
 }
 
@@ -135,10 +145,13 @@ func (im *image) expand(text string) string {
 }
 
 // commandOf reads the exec form or the shell form.
-func commandOf(text string) []string {
+func (im *image) commandOf(text string) []string {
 	var words []string
 	if json.Unmarshal([]byte(text), &words) == nil {
 		return words
+	}
+	if im.shell != nil {
+		return append(slices.Clone(im.shell), text)
 	}
 	return []string{"/bin/sh", "-c", text}
 }

@@ -13,8 +13,6 @@ var (
 	packageMain = regexp.MustCompile(`(?m)^package main\b`)
 	funcMain    = regexp.MustCompile(`(?m)^func main\(\)`)
 	notBuilt    = regexp.MustCompile(`(?m)^//go:build (ignore|tools|mage)\b`)
-	// cargoName matches the kind and the name of a package or a program in Cargo.toml.
-	cargoName = regexp.MustCompile(`(?m)^\[+(package|bin)\]+\s(?:[^\[\n].*\n|\n)*?name *= *"(.+?)"`)
 )
 
 // mainPackages returns the directories of the project's Go programs, the likeliest server first.
@@ -27,34 +25,6 @@ func (p *project) mainPackages() (dirs []string) {
 		}
 	}
 	return dirs
-}
-
-// cargoPrograms returns the names of the project's Rust programs, the likeliest server first.
-func (p *project) cargoPrograms() (names []string) {
-	for _, manifest := range p.named(regexp.MustCompile(`^Cargo\.toml$`)) {
-		src := path.Join(path.Dir(manifest), "src")
-		var own []string
-		var crate string
-		for _, m := range cargoName.FindAllStringSubmatch(p.read(manifest), -1) {
-			if m[1] == "bin" {
-				own = append(own, m[2])
-			} else {
-				crate = m[2]
-			}
-		}
-		if len(own) == 0 { // Cargo then finds the programs by their places
-			for _, name := range p.files {
-				if name == src+"/main.rs" && crate != "" {
-					own = append(own, crate)
-				} else if path.Dir(name) == src+"/bin" {
-					own = append(own, strings.TrimSuffix(path.Base(name), ".rs"))
-				}
-			}
-		}
-		names = append(names, own...)
-	}
-	sortLikeliest(names)
-	return names
 }
 
 // A flag is one that a Go program defines with package flag or pflag.

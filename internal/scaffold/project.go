@@ -20,7 +20,7 @@ type project struct {
 	files []string // relative to dir, the likeliest to be the server's first
 }
 
-const maxDepth = 4 // of directories, as in deploy/docker/cluster/local
+const maxDepth = 5 // of directories, as in crates/server/src/bin/node
 
 var (
 	notInName = regexp.MustCompile(`[^A-Za-z0-9]+`)

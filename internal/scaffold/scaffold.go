@@ -84,12 +84,32 @@ func writeWorkflow(p *project, dir string, done func(path string, kept bool)) er
 		})
 	text, err := fill(workflow, map[string]string{
 		"Arguments": arguments,
+		"Build":     buildCommand(p.read("cartwheel.yaml"), below),
 		"Name":      strings.TrimSuffix(filepath.Base(path), ".yml"),
 	})
 	if err != nil {
 		return err
 	}
 	return create(path, text, 0o666, done)
+}
+
+var binaryField = regexp.MustCompile(`(?m)^binary: *['"]?([^#\n]*)`)
+
+// buildCommand returns, in YAML, the command that builds the binary of a target file in the
+// repository's directory dir. It returns "" for other target files, whose stores the runs build.
+func buildCommand(target, dir string) string {
+	binary := binaryField.FindStringSubmatch(target)
+	if binary == nil {
+		return ""
+	}
+	inRepository := func(parts ...string) string {
+		return plaintext.ShellWord(filepath.ToSlash(filepath.Join(dir, filepath.Join(parts...))))
+	}
+	if workspace, _, ok := strings.Cut(binary[1], cargoOutput); ok {
+		return scalar("cargo build --release --workspace --manifest-path " +
+			inRepository(workspace, "Cargo.toml"))
+	}
+	return scalar("make -C "+inRepository()) + " # change this to the command that builds the binary"
 }
 
 // freeName returns the usual path, unless a file that is not ours has it. It then tries another

@@ -72,7 +72,7 @@ func (p *project) fromCompose(ctx context.Context) (fields []field, cluster bool
 	o, err := readOutline(ctx, filepath.Join(p.dir, all[0]))
 	file := guessed("compose", scalar(all[0]), "check that it has several nodes of the store")
 	if err != nil {
-		file.comment = `it cannot be read as it is: "cartwheel test" says why`
+		file.comment = `this compose file cannot be loaded; "cartwheel test" says why`
 	} else if len(clusters) > 0 {
 		file = chosen("compose", file.value, "it has several nodes", clusters)
 	}
@@ -82,11 +82,11 @@ func (p *project) fromCompose(ctx context.Context) (fields []field, cluster bool
 	// A run finds the only port and the data directory by itself.
 	port := stated("# port", "8001", "the port for clients, if the nodes have several")
 	if len(o.Ports) > 1 {
-		port, _ = p.port(o.Ports, "a port in the compose file")
+		port, _ = p.port(o.Ports, "the compose file")
 	} else if names, im := p.dockerfiles(); len(o.Ports) == 0 && len(im.ports) > 1 {
 		port, _ = p.port(im.ports, "EXPOSE in "+names[0])
 	}
-	data := stated("# data", "/data", "the data directory, if they have no volume or several")
+	data := stated("# data", "/data", "the data directory, if the nodes have no volume or several")
 	return []field{file, port, data}, len(all) > len(others)
 }
 
@@ -97,8 +97,13 @@ func (p *project) fromSource() (fields []field, found bool) {
 	if len(mains) > 0 {
 		known = p.flagsOf(mains[0])
 	}
+	program, found := p.program(mains)
 	names, im := p.dockerfiles()
 	name := append(names, "")[0]
+	if toolWord.MatchString(name) && (found || path.Dir(name) != ".") {
+		fields = []field{stated("# build", p.build(name, im), "not used: its name suggests a tool")}
+		name, im = "", image{}
+	}
 	port, number := p.port(im.ports, "EXPOSE in "+name)
 	if len(im.ports) == 0 {
 		port, number = p.port(known.ports(), "the default of a flag")
@@ -107,27 +112,42 @@ func (p *project) fromSource() (fields []field, found bool) {
 	arguments := known.arguments(number, dir)
 	if name != "" {
 		build := chosen("build", p.build(name, im), "a Dockerfile", names)
+		if !build.guess && !usualDockerfile.MatchString(name) {
+			build = guessed("build", build.value, "check that this Dockerfile builds the store")
+		}
 		fields = append([]field{build}, commands(name, im, arguments)...)
 		return append(fields, port, data), true
 	}
-	const static = `build it first; unless it is static, add an "image" with its libraries`
-	program := guessed("binary", "./"+p.name, "an executable for Linux: "+static)
-	switch crates := p.cargoPrograms(); {
-	case len(mains) > 0:
-		local := strings.TrimSuffix("./"+mains[0], "/.")
-		program = chosen("module", scalar(local), "a main package", mains)
-		found = true
-	case len(crates) > 0:
-		program = chosen("binary", scalar("./target/release/"+crates[0]), static, crates)
-		found = true
-	case exists(filepath.Join(p.dir, "go.mod")):
-		program = guessed("module", ".", "no main package was found: name or write one")
-	}
 	command := guessed("command", list([]string{p.name}, arguments...), usualFlags)
-	if len(arguments) == 0 {
+	if program.name == "build" {
+		command = stated("# command", "[]", "what a node runs, if not the image's CMD")
+	} else if len(arguments) == 0 {
 		command.comment = "add the arguments that a node needs"
 	}
-	return []field{program, command, port, data}, found
+	return append(fields, program, command, port, data), found
+}
+
+var usualDockerfile = regexp.MustCompile(`(?i)^((\.?docker|build|deploy)/)*(docker|container)file$`)
+
+// program returns the field that says what nodes run if there is no Dockerfile, and whether the
+// project has such a program. mains are the project's main packages in Go.
+func (p *project) program(mains []string) (f field, found bool) {
+	const static = `build it first; if it is linked dynamically, add an "image" with its libraries`
+	crates, runtime := p.cargoPrograms(), p.runtime()
+	hasServer := len(slices.DeleteFunc(slices.Concat(mains, crates), toolWord.MatchString)) > 0
+	switch {
+	case runtime != "" && !hasServer:
+		return guessed("build", ".", "the store needs an image with "+runtime+
+			`: write a Dockerfile in this folder, or replace this line by "image: NAME"`), false
+	case len(mains) > 0:
+		local := strings.TrimSuffix("./"+mains[0], "/.")
+		return chosen("module", scalar(local), "a main package", mains), true
+	case len(crates) > 0:
+		return chosen("binary", scalar(crates[0]), static, crates), true
+	case exists(filepath.Join(p.dir, "go.mod")):
+		return guessed("module", ".", "no main package was found: name or write one"), false
+	}
+	return guessed("binary", "./"+p.name, "an executable for Linux: "+static), false
 }
 
 const usualFlags = "the program's flags, with values that suit their names"
@@ -144,7 +164,8 @@ func (p *project) build(name string, im image) string {
 	return "{context: " + scalar(dir) + ", dockerfile: " + scalar(file) + "}"
 }
 
-// commands returns what an image runs. Only a program without any arguments gets ours.
+// commands returns what an image runs. If the image runs a bare program, commands adds the
+// arguments that were guessed.
 func commands(dockerfile string, im image, arguments []string) (fields []field) {
 	if len(im.entrypoint) > 0 {
 		fields = append(fields, stated("entrypoint", list(im.entrypoint), "ENTRYPOINT in "+dockerfile))
@@ -152,7 +173,7 @@ func commands(dockerfile string, im image, arguments []string) (fields []field) 
 	command := stated("# command", "[]", "further arguments")
 	switch words := len(im.entrypoint) + len(im.command); {
 	case words == 0:
-		command.comment = dockerfile + " has no CMD, so that of its base image runs"
+		command.comment = dockerfile + " has no CMD, so the CMD of its base image runs"
 	case words == 1 && len(arguments) > 0:
 		command = guessed("command", list(im.command, arguments...), usualFlags)
 	case len(im.command) > 0:
@@ -181,12 +202,12 @@ func (p *project) port(ports []int, place string) (field, int) {
 	switch {
 	case len(ports) > 0:
 		ports = slices.SortedStableFunc(slices.Values(ports), likelier)
-		return chosen("port", strconv.Itoa(ports[0]), "for clients; "+place, ports), ports[0]
+		return chosen("port", strconv.Itoa(ports[0]), "the port for clients, from "+place, ports), ports[0]
 	case len(uses) > 0:
 		port := slices.MinFunc(slices.Sorted(maps.Keys(uses)), likelier)
-		return guessed("port", strconv.Itoa(port), "for clients; README.md uses it"), port
+		return guessed("port", strconv.Itoa(port), "the port for clients, from README.md"), port
 	}
-	return guessed("port", "8001", "for clients; the project names none"), 8001
+	return guessed("port", "8001", "the port for clients; the project names no port"), 8001
 }
 
 var dataWord = regexp.MustCompile(`(?i)data|storage|db|/var/lib/`)
@@ -210,5 +231,5 @@ func dataDirectory(dockerfile string, im image) (field, string) {
 			return guessed("data", scalar(dir), name+" in "+dockerfile), dir
 		}
 	}
-	return guessed("data", "/data", "a node must keep its files here for disk faults to act"), "/data"
+	return guessed("data", "/data", "where a node keeps its data; disk faults act only here"), "/data"
 }

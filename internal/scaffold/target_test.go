@@ -29,6 +29,7 @@ var nodeField = regexp.MustCompile(
 	`(?m)^((?:compose|build|module|binary|entrypoint|command|port|data): .*?) +# (guess)?`)
 
 func TestTargetFileHasWhatTheProjectStates(t *testing.T) {
+	needsImage := []string{"build: .?", "port: 8001?", "data: /data?"}
 	for name, c := range map[string]struct {
 		has  files
 		dir  string
@@ -111,6 +112,35 @@ CMD ["serve", "a, b"]`,
 			},
 			want: []string{"module: ./cmd/storage?", "command: [kv]?", "port: 5000?", "data: /data?"},
 		},
+		"Java": {
+			has:  files{"pom.xml": "", "src/main/java/Ring.java": "", "tools/gen/main.go": program},
+			want: needsImage,
+		},
+		"Python": {has: files{"ring/node.py": ""}, want: needsImage},
+		"Elixir, and the Dockerfile of a benchmark": {
+			has:  files{"mix.exs": "", "bench/web/Dockerfile": "FROM debian\nEXPOSE 80\nCMD [\"/web\"]"},
+			want: needsImage,
+		},
+		"C with scripts": {
+			has:  files{"kv.c": "", "tests/a.py": "", "tests/b.py": ""},
+			want: []string{"binary: ./kv?", "command: [kv]?", "port: 8001?", "data: /data?"},
+		},
+		"a Dockerfile in an unusual place": {
+			has:  files{"site/Dockerfile": "FROM debian"},
+			want: []string{"build: {context: ., dockerfile: site/Dockerfile}?", "port: 8001?", "data: /data?"},
+		},
+		"ports of the host": {
+			has:  files{"Dockerfile": "FROM debian\nEXPOSE 80:6666 127.0.0.1:81:6666/TCP 53:53/UDP"},
+			want: []string{"build: .", "port: 6666", "data: /data?"},
+		},
+		"a new entry point drops an inherited command": {
+			has: files{"Dockerfile": `FROM debian AS base
+SHELL ["bash", "-ec"]
+CMD ["test"]
+FROM base
+ENTRYPOINT kv`},
+			want: []string{"build: .", "entrypoint: [bash, '-ec', kv]", "port: 8001?", "data: /data?"},
+		},
 		"Rust": {
 			has: files{
 				"Cargo.toml":  "[package]\nversion = \"1\"\nname = \"ring\"\n",
@@ -147,5 +177,56 @@ func TestComposeFileThatLacksAVariableIsAGuess(t *testing.T) {
 	}), ".")
 	if len(r.Guesses) != 1 || !strings.HasPrefix(r.Guesses[0], "compose: . ") {
 		t.Errorf("got the guesses %q, want the compose file", r.Guesses)
+	}
+}
+
+func TestInitNamesTheRuntimeThatAnImageNeeds(t *testing.T) {
+	for file, want := range map[string]string{
+		"build.gradle.kts": "Java", "pyproject.toml": "Python", "mix.exs": "Elixir",
+	} {
+		r, _ := write(t, repository(t, files{file: ""}), ".")
+		if !strings.Contains(r.Guesses[0], "an image with "+want+": write a Dockerfile") {
+			t.Errorf("%s: got %q", file, r.Guesses)
+		}
+	}
+}
+
+func TestCargoProgramsAreDeclaredOrDiscovered(t *testing.T) {
+	const crate = "[package]\nname = 'ring'\nedition = '2021'\n"
+	const client = "[[bin]]\nname = \"cli\"\npath = \"src/cli.rs\"\n"
+	for manifest, want := range map[string]string{
+		crate + client:                        "ring repair cli",
+		crate + "autobins = false\n" + client: "cli",
+		crate + "[[bin]]\npath = './src/main.rs'\nname = 'ringd'\n": "ringd repair",
+	} {
+		p, err := readProject(repository(t, files{
+			"Cargo.toml": "[workspace]", "crates/a/Cargo.toml": manifest, "crates/a/src/main.rs": "",
+			"crates/a/src/bin/repair/main.rs": "", "crates/a/src/bin/repair/tree.rs": "",
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Join(p.cargoPrograms(), " ")
+		if strings.ReplaceAll(got, "./target/release/", "") != want {
+			t.Errorf("%s: got %s, want %s", manifest, got, want)
+		}
+	}
+}
+
+func TestTheWorkflowBuildsOnlyABinary(t *testing.T) {
+	for want, has := range map[string]files{
+		"cargo build --release --workspace --manifest-path db/Cargo.toml": {
+			"db/Cargo.toml": "[package]\nname = 'ring'", "db/src/main.rs": "",
+		},
+		"make -C db": {"db/kv.c": ""},
+		"":           {"db/Dockerfile": "FROM scratch"},
+	} {
+		root := repository(t, has)
+		write(t, root, "db")
+		text := contents(root + "/.github/workflows/cartwheel.yml")
+		_, got, _ := strings.Cut(text, "build the store\n        run: '")
+		if got, _, _ = strings.Cut(got, "'"); got != want {
+			t.Errorf("want the command %q in\n%s", want, text)
+		}
 	}
 }

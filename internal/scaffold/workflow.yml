@@ -1,7 +1,8 @@
 # Searches the store for an hour each night, with all workloads and faults that it supports.
 # That takes over 1,800 runner minutes a month; GitHub's free plan has 2,000 for all private
 # repositories together. To use fewer, lower the budget, or run twice a week: "17 2 * * 0,3".
-# GitHub removes the state of the search if it is not used for seven days.
+# GitHub removes the state of the search if it is not used for seven days. In a public repository,
+# GitHub also turns off the schedule after 60 days without activity.
 name: [[.Name]]
 on:
   schedule:
@@ -15,6 +16,10 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
+[[- with .Build]]
+      - name: build the store
+        run: [[.]]
+[[- end]]
       - uses: OWNER/cartwheel@main # change this to the location of cartwheel's repository
         with:
           start: cartwheel
