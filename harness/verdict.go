@@ -53,6 +53,11 @@ type Finding struct {
 	// that the store does not guarantee.
 	Unchecked   bool `json:"unchecked,omitempty"`
 	Unsatisfied bool `json:"unsatisfied,omitempty"`
+	// The number of cases, such as reads or keys, that could have violated what the checker verifies.
+	// The finding's claim has held only if there was such a case.
+	Checked int `json:"checked,omitempty"`
+	// The finding only describes the run, and checks nothing that the store guarantees.
+	Informational bool `json:"informational,omitempty"`
 	// the properties of the store's consistency model that the checker verifies
 	Properties []string `json:"properties,omitempty"`
 	// The claims that the checker decides, for [Result.Claims]. It need not set their Workload and

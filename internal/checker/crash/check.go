@@ -12,7 +12,7 @@ import (
 	"cartwheel/internal/checker/nodestate"
 )
 
-// Name is that of the checker.
+// Name is the name of the checker.
 const Name = "crashes"
 
 // Kinds of anomalies.
@@ -30,7 +30,7 @@ const Quote = "| "
 
 const warningsMax = 10
 
-// Checker returns the checker for crashes. It reports one anomaly for each stack trace.
+// Checker returns the checker for crashes. It reports one anomaly for each [Signature].
 func Checker() harness.Checker { return checker{} }
 
 type checker struct{}
@@ -103,7 +103,8 @@ func coverage(f *harness.Finding, h []harness.Op) error {
 				fmt.Sprintf("crashes of %s may be missed: %s", op.Node, p))
 		}
 	}
-	f.Unchecked = lines+processes == 0
+	f.Checked = lines + processes
+	f.Unchecked = f.Checked == 0
 	f.Summary = "checked " + story.Count(lines, "line", "lines") + " of logs"
 	if processes > 0 {
 		f.Summary += " and the processes of " + story.Count(processes, "node", "nodes")
