@@ -74,7 +74,7 @@ func checkPasted(t *testing.T, site string) {
 }
 
 func TestAPastedEntryMatchesItsFailure(t *testing.T) {
-	parts := []string{under, withoutFaults, `"`, `\`, "#", ": ", "\n", "\xff", "é", "\u2028", ",", "a"}
+	parts := []string{under, withoutFaults, anyFault, `"`, `\`, "#", ": ", "\n", "\xff", "é", "\u2028", ",", "a"}
 	for seed := range uint64(300) {
 		r, site := rand.New(rand.NewPCG(seed, 0)), ""
 		for range r.IntN(6) {

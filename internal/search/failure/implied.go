@@ -51,7 +51,7 @@ func Implied(name string) (names []string) {
 	}
 	if slices.Contains(overwriting, s.Workload) {
 		for _, workload := range overwriting {
-			add(Signature{s.Symptom, s.Kinds, workload})
+			add(Signature{Symptom: s.Symptom, Kinds: s.Kinds, Workload: workload})
 		}
 	}
 	if len(s.Kinds) != 1 {
@@ -64,7 +64,7 @@ func Implied(name string) (names []string) {
 		kinds = unreachable
 	}
 	for _, kind := range kinds {
-		add(Signature{s.Symptom, []string{kind}, s.Workload})
+		add(Signature{Symptom: s.Symptom, Kinds: []string{kind}, Workload: s.Workload})
 	}
 	return names
 }

@@ -8,24 +8,30 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// ofCluster lists the checkers that are about no single workload.
-var ofCluster = []string{"crashes", "liveness", "availability", earlierChecker}
+// OfCluster reports whether a checker is about the whole cluster, and not about one workload.
+func OfCluster(checker string) bool {
+	return slices.Contains([]string{"crashes", "liveness", "availability", earlierChecker}, checker)
+}
 
-// earlierChecker checks the keys of earlier runs on the same nodes.
-const earlierChecker = "earlier"
+// earlierChecker checks the keys of earlier runs on the same nodes. In a name, earlierKeys takes
+// the place of the workload for the anomalies of those keys.
+const earlierChecker, earlierKeys = "earlier", "earlier-keys"
 
 // An Instance is one anomaly of a run, with the evidence for its cause.
 type Instance struct {
 	Symptom
-	Workload string   // the built-in workload that shows it, if there is one
-	Possible []string // the sorted kinds of fault that had begun when it was proved
+	Workload string   // the built-in workload that shows the anomaly, if there is one
+	Possible []string // the sorted kinds of fault that had begun when the anomaly was proved
+	// The number of violations of this kind in this workload, at least 1. Checkers overlap, so it is
+	// the largest count of any one checker.
+	Size int
 
-	faults []harness.Fault // those of its own run, in order
+	faults []harness.Fault // the faults of its own run that had begun, in order
 }
 
-// Instances returns the anomalies of a run. earlier has the kinds of fault that its nodes had in
-// earlier runs. They have passed the checks of those runs since, so these kinds count only for the
-// keys of that time, and if no other fault is possible.
+// Instances returns the anomalies of a run. earlier has the kinds of fault that the run's nodes had
+// in earlier runs. The nodes passed the checks of those runs, so an earlier fault is a possible
+// cause in only two cases: the key was written in an earlier run, or no other fault is possible.
 func Instances(res harness.Result, earlier []string) (all []Instance) {
 	for _, s := range examples(res) {
 		in := Instance{Symptom: s, Workload: workloadOf(res.Plan, s)}
@@ -38,9 +44,35 @@ func Instances(res harness.Result, earlier []string) (all []Instance) {
 		if len(in.Possible) == 0 || s.Checker == earlierChecker {
 			in.Possible = Union(in.Possible, earlier)
 		}
+		in.Size = in.sizeIn(res)
 		all = append(all, in)
 	}
 	return all
+}
+
+func (in Instance) sizeIn(res harness.Result) int {
+	size := 1
+	for _, f := range res.Findings {
+		workload := workloadOf(res.Plan, Symptom{f.Checker, in.Anomaly})
+		if f.Verdict != harness.Invalid || workload != in.Workload {
+			continue
+		}
+		// A checker's count may include other workloads, or crashes at other sites.
+		own, foreign := 0, 0
+		for _, a := range f.Anomalies {
+			switch {
+			case a.Kind != in.Kind:
+			case a.Site == in.Site && workloadOf(res.Plan, Symptom{f.Checker, a}) == in.Workload:
+				own++
+			default:
+				foreign++
+			}
+		}
+		if own > 0 || foreign == 0 {
+			size = max(size, own, f.Counts[in.Kind]-foreign)
+		}
+	}
+	return size
 }
 
 func workloadOf(p harness.Plan, s Symptom) string {
@@ -51,23 +83,32 @@ func workloadOf(p harness.Plan, s Symptom) string {
 			name = prefix
 		}
 	}
-	if slices.Contains(ofCluster, s.Checker) || !workloadName.MatchString(name) {
+	if OfCluster(s.Checker) || !workloadName.MatchString(name) {
 		return ""
 	}
 	return name
 }
 
+// Scope returns the word after "in" in the narrowest name that matches the instance. That is
+// usually its workload. The scope is empty for an anomaly of the whole cluster.
+func (in Instance) Scope() string {
+	if in.Checker == earlierChecker {
+		return earlierKeys
+	}
+	return in.Workload
+}
+
 // Is reports whether the evidence allows that the instance is the failure with this name.
 func (in Instance) Is(name string) bool {
 	s := Parse(name)
-	return s.Symptom == in.String() && (s.Workload == "" || s.Workload == in.Workload) &&
+	return in.HasName(s.Symptom) && (s.Workload == "" || s.Workload == in.Scope()) &&
 		!slices.ContainsFunc(s.Kinds, func(kind string) bool {
 			return !slices.Contains(in.Possible, kind)
 		})
 }
 
-// Among returns the name that fits the instance best, or "" if none matches. One that needs no
-// fault explains it without any assumption, so it comes first.
+// Among returns the name that fits the instance best, or "" if none matches. A name that needs no
+// fault is preferred, because it explains the instance without any assumption.
 func (in Instance) Among(names []string) (best string) {
 	var most suspicion
 	for _, name := range names {
@@ -84,4 +125,45 @@ func (in Instance) Among(names []string) (best string) {
 		}
 	}
 	return best
+}
+
+// suspects returns the possible kinds of fault after which a new failure may be named. It omits the
+// faults that began after a read had already missed a lost write. Such a fault remains possible,
+// because that read may only have been stale, but the explanation of the loss does not mention it.
+func (in Instance) suspects() []string {
+	explained := in.Kind == "lost-write" && in.Faults != nil
+	if !explained || len(in.faults) == 0 || in.Checker == earlierChecker {
+		return in.Possible
+	}
+	faults := in.faults
+	for len(faults) > 0 && !slices.Contains(in.Near, faults[len(faults)-1].ID) {
+		faults = faults[:len(faults)-1]
+	}
+	return Kinds(faults)
+}
+
+// illustrates reports whether a report can show the instance as an example of a name.
+func (in Instance) illustrates(name string) bool {
+	return in.Is(name) && !slices.ContainsFunc(Parse(name).Kinds, func(kind string) bool {
+		return !slices.Contains(in.suspects(), kind)
+	})
+}
+
+// hasOtherCauses reports whether more kinds of fault are possible than a matching name has. The
+// name of a crash at a known site says nothing about faults.
+func (in Instance) hasOtherCauses(name string) bool {
+	return !located.MatchString(name) && len(in.Possible) > len(Parse(name).Kinds)
+}
+
+// Cause returns the kind of fault that most likely led to the instance, or "" if no fault came
+// before it. It prefers the kinds in the name of the instance's failure.
+func (in Instance) Cause(name string) string {
+	kinds := Parse(name).Kinds
+	if len(kinds) == 0 || !in.Is(name) {
+		kinds = in.suspects()
+	}
+	if len(kinds) == 0 {
+		return ""
+	}
+	return likeliest(kinds, []Instance{in})
 }

@@ -15,11 +15,11 @@ import (
 // KnownFile is the default list of known failures, in the working directory.
 const KnownFile = "cartwheel-known.yaml"
 
-// Known is what a store's maintainers have accepted, each with their reason.
+// Known is what a store's maintainers have accepted.
 type Known struct {
-	Failures map[string]string // by the first name of an entry
-	Also     map[string]string // for each further name of an entry, its first
-	Faults   map[string]string // that the store need not survive, as KIND or KIND=NAME
+	Failures map[string]string // the reason of each entry, by its first name
+	Also     map[string]string // for each further name of an entry, the entry's first name
+	Faults   map[string]string // why the store need not survive a fault, by KIND or KIND=NAME
 }
 
 // ReadKnown reads a list. Without a name it reads [KnownFile], which need not exist.

@@ -10,6 +10,9 @@ import (
 
 const under, withoutFaults, in = " under ", " without faults", " in "
 
+// anyFault takes the place of the kinds of fault in a name that matches with and without faults.
+const anyFault = under + "any fault"
+
 var (
 	// located matches the symptoms that say where the store has failed, and so are whole names.
 	located      = regexp.MustCompile(`^(crash|sanitizer-report) (in \S+|\(.*\))$`)
@@ -19,14 +22,18 @@ var (
 // A Signature is a name in its parts.
 type Signature struct {
 	Symptom  string
-	Kinds    []string // of the faults that it needs
-	Workload string   // empty: any
+	Kinds    []string // the kinds of fault that the symptom needs
+	Workload string   // empty: any workload
+	// The name says "under any fault". Kinds is then empty, although the symptom may need a fault.
+	AnyFault bool
 }
 
 // String returns the name.
 func (s Signature) String() string {
 	name := s.Symptom + withoutFaults
-	if len(s.Kinds) > 0 {
+	if s.AnyFault {
+		name = s.Symptom + anyFault
+	} else if len(s.Kinds) > 0 {
 		name = s.Symptom + under + strings.Join(slices.Sorted(slices.Values(s.Kinds)), ",")
 	}
 	switch {
@@ -38,7 +45,7 @@ func (s Signature) String() string {
 	return name
 }
 
-// Parse is the reverse of [Signature.String]. The symptom is empty if the text is no name.
+// Parse is the reverse of [Signature.String]. The symptom is empty if the text is not a name.
 func Parse(name string) Signature {
 	if located.MatchString(name) {
 		return Signature{Symptom: name}
@@ -50,6 +57,9 @@ func Parse(name string) Signature {
 	}
 	if symptom, ok := strings.CutSuffix(name, withoutFaults); ok {
 		return Signature{Symptom: symptom}
+	}
+	if symptom, ok := strings.CutSuffix(name, anyFault); ok {
+		return Signature{Symptom: symptom, AnyFault: true}
 	}
 	i := strings.LastIndex(name, under)
 	if i < 0 {
@@ -65,12 +75,32 @@ func Parse(name string) Signature {
 	return s
 }
 
-// HasName reports whether the symptom part of a name refers to this symptom. A crash also has the
-// less exact names that earlier releases gave it, because users' files still contain those names.
-func (s Symptom) HasName(symptom string) bool {
-	return symptom == s.String() || slices.ContainsFunc(s.Aliases, func(site string) bool {
-		return symptom == Symptom{Anomaly: harness.Anomaly{Kind: s.Kind, Site: site}}.String()
-	})
+// Names returns the texts by which a name can refer to this symptom, the exact one first. A crash
+// also has the less exact names that earlier releases gave it, because users' files contain them.
+func (s Symptom) Names() []string {
+	names := []string{s.String()}
+	for _, site := range s.Aliases {
+		names = append(names, Symptom{Anomaly: harness.Anomaly{Kind: s.Kind, Site: site}}.String())
+	}
+	return names
+}
+
+// HasName reports whether the symptom part of a name refers to this symptom.
+func (s Symptom) HasName(symptom string) bool { return slices.Contains(s.Names(), symptom) }
+
+// InWorkload returns a name with its workload replaced. An empty workload stands for any.
+func InWorkload(name, workload string) string {
+	s := Parse(name)
+	s.Workload = workload
+	return s.String()
+}
+
+var notInFileName = regexp.MustCompile(`[^A-Za-z0-9]+`)
+
+// FileName returns a form of a failure's name that is safe as the name of a file.
+func FileName(name string) string {
+	name = notInFileName.ReplaceAllString(name, "-")
+	return strings.Trim(name[:min(len(name), 100)], "-")
 }
 
 // Name names a symptom under some kinds of fault, in any workload.
@@ -84,8 +114,8 @@ func StopsNodes(name string) bool {
 	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, kind)
 }
 
-// Kind returns the kind of a fault as names have it. Each script is a kind, a power loss at a crash
-// point is a power loss, and the restart of an upgrade is no ordinary kill.
+// Kind returns the kind of a fault as it appears in names. Each script is a kind of its own. A power
+// loss at a crash point counts as "power", and the restart for an upgrade as "upgrade".
 func Kind(f harness.Fault) string {
 	switch {
 	case f.Does(harness.RunsUserCode):

@@ -16,7 +16,8 @@ type Symptom struct {
 	harness.Anomaly
 }
 
-// String returns the kind, and for a crash its site. Checkers overlap, so it has none.
+// String returns the kind, and for a crash its site. It omits the checker, because several
+// checkers can report the same anomaly.
 func (s Symptom) String() string {
 	text := s.Kind
 	if strings.Contains(s.Site, " ") {
@@ -62,8 +63,8 @@ func examples(res harness.Result) (all []Symptom) {
 
 // Find returns a symptom of a run, given as text.
 func Find(res harness.Result, symptom string) (Symptom, bool) {
-	for _, s := range Symptoms(res) {
-		if s.String() == symptom {
+	for _, s := range examples(res) {
+		if s.HasName(symptom) {
 			return s, true
 		}
 	}
@@ -74,11 +75,13 @@ func Find(res harness.Result, symptom string) (Symptom, bool) {
 func Choose(res harness.Result, wanted string) (Symptom, error) {
 	var others []string
 	named := Parse(wanted).Symptom
-	for _, s := range Symptoms(res) {
-		if wanted == "" || wanted == s.Kind || wanted == s.String() || named == s.String() {
+	for _, s := range examples(res) {
+		if wanted == "" || wanted == s.Kind || s.HasName(wanted) || s.HasName(named) {
 			return s, nil
 		}
-		others = append(others, s.String())
+		if !slices.Contains(others, s.String()) {
+			others = append(others, s.String())
+		}
 	}
 	if len(others) > 0 {
 		return Symptom{}, fmt.Errorf("the run has no anomaly %q, only %s", wanted,

@@ -136,10 +136,10 @@ func TestAnEntryHasSeveralNames(t *testing.T) {
 	}
 }
 
-func TestOnlyTheSameWriteOrAnExitTiesFailuresTogether(t *testing.T) {
+func TestOnlyTheSameKeyOrAnExitTiesFailuresTogether(t *testing.T) {
 	about := func(kind, key string) harness.Finding {
 		f := shows("c", kind, "kill", "")
-		f.Anomalies[0].Key, f.Anomalies[0].Element = key, "v1"
+		f.Anomalies[0].Key, f.Anomalies[0].Element = key, kind
 		return f
 	}
 	res := failed("kill", about("lost-write", "k"), about("stale-read", "k"), about("phantom", "other"),
@@ -170,6 +170,106 @@ func TestANameImpliesThoseThatDoWhatItNeeds(t *testing.T) {
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: got %q, want %s", name, got, want)
+		}
+	}
+}
+
+// lostBefore returns a finding with a lost write, whose explanation names the given faults.
+func lostBefore(key, faults string) harness.Finding {
+	f := shows("unique lasting", "lost-write", faults, "")
+	a := &f.Anomalies[0]
+	a.Key, a.Ops, a.Faults = key, []int{1}, append([]string{}, a.Near...)
+	return f
+}
+
+func TestANameAgreesWithItsExample(t *testing.T) {
+	early, late := lostBefore("early", ""), lostBefore("late", "partition")
+	for want, res := range map[string]harness.Result{
+		"lost-write without faults in unique: early": failed("partition", early),
+		"lost-write under partition: late":           failed("partition", early, late),
+		"lost-write under pause: k":                  failed("pause partition", lostBefore("k", "pause")),
+	} {
+		released := []string{"lost-write under partition", "lost-write under kill"}
+		for _, before := range [][]string{nil, released} {
+			triage := Triage{Workloads: true, New: before}
+			got := triage.Sort(Instances(res, nil))
+			if len(got) != 1 || got[0].Name+": "+got[0].Key != want {
+				t.Errorf("after %q: got %+v, want %s", before, got, want)
+			}
+		}
+		if Instances(res, nil)[0].Among(released) == "" {
+			t.Errorf("%s: a released list no longer matches", want)
+		}
+	}
+}
+
+func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
+	counted := func(checker string, n int) harness.Finding {
+		f := shows(checker, "lost-write", "kill", "")
+		f.Counts = map[string]int{"lost-write": n}
+		return f
+	}
+	res := failed("kill", counted("register a", 2), counted("unique a", 7), counted("unique b", 941),
+		shows("crashes", "crash in f", "", ""))
+	for byWorkload, want := range map[bool]string{
+		false: "lost-write under kill: 941; crash in f: 1; ",
+		true:  "lost-write under kill in register: 2; lost-write under kill in unique: 941; crash in f: 1; ",
+	} {
+		triage, got := Triage{ByWorkload: byWorkload, New: []string{"lost-write under kill"}}, ""
+		for _, f := range triage.Sort(Instances(res, nil)) {
+			got += fmt.Sprintf("%s: %d; ", f.Name, f.Size)
+		}
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestAnEntryCanAcceptAWorkloadUnderAnyFault(t *testing.T) {
+	const name = "phantom under any fault in register"
+	known, err := parseKnown([]byte(Entry(name)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, kinds := range []string{"", "kill", "disk power"} {
+		triage := Triage{Known: known}
+		got := triage.Sort(Instances(failed(kinds, shows("register c", "phantom", "", ""),
+			shows("unique c", "phantom", "", "")), nil))
+		if len(got) != 2 || got[0].Name != name || !got[0].Known || got[0].Unsure || got[1].Known {
+			t.Errorf("under %q: got %+v", kinds, got)
+		}
+	}
+}
+
+func TestALessExactNameAcceptsACrashButDoesNotNameIt(t *testing.T) {
+	res := failed("", shows("crashes", "crash in exact", "", ""))
+	res.Findings[0].Anomalies[0].Aliases = []string{"old"}
+	for want, triage := range map[string]Triage{
+		"crash in old":   {Known: Known{Failures: map[string]string{"crash in old": "r"}}},
+		"crash in exact": {New: []string{"crash in old"}},
+	} {
+		if got := triage.Sort(Instances(res, nil)); got[0].Name != want {
+			t.Errorf("got %s, want %s", got[0].Name, want)
+		}
+	}
+	if _, found := Find(res, "crash in old"); !found {
+		t.Error("the crash was not found by its old name")
+	}
+}
+
+func TestAFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
+	restarted := failed("kill", lostBefore("k", "kill"))
+	restarted.Faults[0].Fault.Name = harness.OwnCrash
+	for want, res := range map[string]harness.Result{
+		"":                         failed("kill", lostBefore("k", "kill")),
+		"crashed by itself":        restarted,
+		"in an earlier run":        failed("", lostBefore("k", "")),
+		"No kill fault was active": failed("kill pause", lostBefore("k", "pause")),
+	} {
+		triage := Triage{New: []string{"lost-write under kill"}}
+		got := triage.Sort(Instances(res, []string{"kill"}))[0].Caveat()
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -1,0 +1,83 @@
+package failure
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+)
+
+const unrecovered = "unrecovered"
+
+// A Failure stands for all instances of a run that have the same name. The embedded instance is the
+// best example of that name, but its Size is the largest of all the instances.
+type Failure struct {
+	Instance
+	Name  string // for a known failure, the first name of its entry
+	Known bool
+	// Unsure is set if a kind of fault that the name does not mention may be the cause.
+	Unsure bool
+	// Beside is the name of another failure of the run that probably has the same cause.
+	Beside string
+
+	others []Instance
+}
+
+// Instances returns all instances of the failure, beginning with its example.
+func (f Failure) Instances() []Instance { return append([]Instance{f.Instance}, f.others...) }
+
+// Caveat explains in a sentence why the failure's example does not show a fault that the name
+// mentions. It returns "" if the example does show the fault.
+func (f Failure) Caveat() string {
+	for _, kind := range Parse(f.Name).Kinds {
+		injected := func(fault harness.Fault) bool {
+			return Kind(fault) == kind && fault.Name != harness.OwnCrash
+		}
+		switch {
+		case !f.Is(f.Name): // it has matched another name of a known entry
+		case !slices.Contains(Kinds(f.faults), kind):
+			return "The " + kind + " fault was injected in an earlier run on the same nodes."
+		case !slices.ContainsFunc(f.faults, injected):
+			return "No kill was injected: a node crashed by itself and was restarted."
+		case len(f.Ops) > 0 && suspicionOf(kind, []Instance{f.Instance}).near == 0:
+			return "No " + kind + " fault was active at the time of this example."
+		}
+	}
+	return ""
+}
+
+// merge adds a failure that has the same name and one instance, and keeps the better example.
+func (f *Failure) merge(other Failure) {
+	if other.fit() > f.fit() {
+		f.Instance, other.Instance = other.Instance, f.Instance
+	}
+	f.others = append(f.others, other.Instance)
+	f.Size = max(f.Size, other.Size)
+	f.Unsure = f.Unsure && other.Unsure
+}
+
+// fit rates how well the failure's example agrees with its name. Higher is better.
+func (f Failure) fit() int {
+	switch {
+	case !f.illustrates(f.Name):
+		return 0
+	case f.Caveat() != "", len(Parse(f.Name).Kinds) == 0 && len(f.suspects()) > 0:
+		return 1
+	}
+	return 2
+}
+
+// follows reports whether the evidence ties a failure to another: both are about the same key, or a
+// node did not recover from an exit. The same kind of fault is no such evidence.
+func (f Failure) follows(other Failure) bool {
+	for _, in := range f.Instances() {
+		if slices.ContainsFunc(other.Instances(), in.sharesKey) {
+			return true
+		}
+	}
+	return f.Kind == unrecovered && !f.AllRunning && other.Checker == "crashes"
+}
+
+func (in Instance) sharesKey(other Instance) bool {
+	aboutData := !OfCluster(in.Checker) || in.Checker == earlierChecker
+	return aboutData && in.Key != "" && in.Key == other.Key && in.Workload == other.Workload
+}

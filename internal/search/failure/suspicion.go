@@ -1,0 +1,65 @@
+package failure
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/cause"
+)
+
+// A suspicion says how strongly some instances point at a kind of fault. Each field counts
+// instances, and only breaks a tie of the fields before it.
+type suspicion struct {
+	near      int // such a fault was active, or the store was recovering from one
+	destroyed int // data is missing, and a nearby fault of this kind can destroy data
+	// The nearby fault was a membership change. It outranks the faults that were aimed at it, because
+	// a hunt also tries those faults alone.
+	moved   int
+	active  int // such a fault was active
+	closest int // such a fault was the last before a wrong read, or the first after a lost write
+}
+
+func (s suspicion) compare(o suspicion) int {
+	return slices.Compare([]int{s.near, s.destroyed, s.moved, s.active, s.closest},
+		[]int{o.near, o.destroyed, o.moved, o.active, o.closest})
+}
+
+func suspicionOf(kind string, instances []Instance) (s suspicion) {
+	for _, in := range instances {
+		near := slices.DeleteFunc(slices.Clone(in.faults), func(f harness.Fault) bool {
+			return !slices.Contains(in.Near, f.ID)
+		})
+		otherKind := func(f harness.Fault) bool { return Kind(f) != kind }
+		own := slices.DeleteFunc(slices.Clone(near), otherKind)
+		if len(own) == 0 {
+			continue
+		}
+		s.near++
+		if !cause.Certain(in.Kind) && slices.ContainsFunc(own, destroys) {
+			s.destroyed++
+		}
+		if own[0].Does(harness.ChangesMembers) {
+			s.moved++
+		}
+		active := func(f harness.Fault) bool { return slices.Contains(in.Faults, f.ID) }
+		if slices.ContainsFunc(own, active) {
+			s.active++
+		}
+		if cause.Certain(in.Kind) {
+			slices.Reverse(near)
+		}
+		if Kind(near[max(0, slices.IndexFunc(near, active))]) == kind {
+			s.closest++
+		}
+	}
+	return s
+}
+
+func destroys(f harness.Fault) bool { return f.Does(harness.DropsUnsynced) || f.LeavesDamage() }
+
+// likeliest returns the kind of fault that some instances point at most.
+func likeliest(kinds []string, instances []Instance) string {
+	return slices.MaxFunc(kinds, func(a, b string) int {
+		return suspicionOf(a, instances).compare(suspicionOf(b, instances))
+	})
+}
