@@ -39,6 +39,8 @@ var layers = map[string][]string{
 	"internal/text/yamlfile":          {},
 	"internal/text/secret/secrettest": {},
 	"internal/search/campaign":        {},
+	"internal/git":                    {},
+	"internal/git/gittest":            {},
 	"internal/report/junit":           {"internal/report/label", "harness"},
 	"internal/report/label":           {"harness"},
 	"internal/report/progress":        {"harness", "harness/runner", "harness/screen"},
@@ -213,7 +215,7 @@ var layers = map[string][]string{
 		"harness", "harness/cluster/sim", "harness/cluster/sim/disk", "store/...",
 	},
 	"harness/target": {
-		"internal/checker/crash", "internal/cluster/compose", "internal/search/failure",
+		"internal/checker/crash", "internal/cluster/compose", "internal/search/failure", "internal/git",
 		"harness", "harness/bridge", "harness/cluster/...", "workloads/kv",
 		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
 		"internal/target/sqlclient", "internal/cluster/ssh", "internal/text/secret", "internal/target/login",
@@ -323,6 +325,10 @@ var layers = map[string][]string{
 
 	"internal/engine/option":   {"harness", "internal/engine", "nemesis/schedule"},
 	"internal/engine/runflags": {"harness/suite", "internal/engine/..."},
+	"internal/search/baseline": {
+		"harness", "harness/bridge", "harness/cluster/docker", "harness/suite", "harness/target",
+		"internal/engine/...", "internal/git", "internal/text/...",
+	},
 	"internal/search/findings": {
 		"harness", "harness/bridge", "harness/report", "harness/suite", "harness/target",
 		"internal/search/campaign", "internal/engine/runflags", "internal/text/secret",

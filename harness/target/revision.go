@@ -1,16 +1,13 @@
 package target
 
 import (
-	"archive/zip"
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"os"
-	"os/exec"
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/git"
 )
 
 // RevisionImage builds the image of the reference store as it is in a commit, tag or branch.
@@ -29,25 +26,13 @@ func RevisionImage(ctx context.Context, revision string) (image string, err erro
 // unpackRevision writes the files of a Git revision into dir. It uses the repository that contains
 // the working directory, and does not modify it.
 func unpackRevision(ctx context.Context, revision, dir string) error {
-	git := func(args ...string) ([]byte, error) {
-		out, err := exec.CommandContext(ctx, "git", args...).Output()
-		if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && ctx.Err() == nil {
-			err = engine.Invalidf("git: %s", bytes.TrimSpace(exit.Stderr))
-		}
-		return out, err
-	}
-	root, err := git("rev-parse", "--show-toplevel")
+	repository, err := git.Open(ctx, ".")
 	if err != nil {
-		return err
+		return engine.Invalidf("%w", err)
 	}
-	data, err := git("-C", string(bytes.TrimSpace(root)), "archive", "--format=zip", "-0", "--",
-		revision)
+	commit, err := repository.Commit(ctx, revision)
 	if err != nil {
-		return err
+		return engine.Invalidf("there is no revision %q: %w", revision, err)
 	}
-	files, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
-	if err != nil {
-		return fmt.Errorf("read the archive of %s: %w", revision, err)
-	}
-	return os.CopyFS(dir, files)
+	return repository.Unpack(ctx, commit, dir)
 }

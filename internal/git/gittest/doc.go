@@ -1,0 +1,2 @@
+// Package gittest makes local Git repositories for tests.
+package gittest

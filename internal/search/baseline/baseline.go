@@ -1,0 +1,157 @@
+package baseline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/git"
+)
+
+// ErrNoRevision means that a commit does not exist, even after fetching. Such an error is also
+// [engine.ErrInvalid].
+var ErrNoRevision = git.ErrNoRevision
+
+// A Build is a baseline that is ready to run.
+type Build struct {
+	Name   string // such as "commit 1a2b3c4"; it has no secrets
+	Commit string // the full hash, if the baseline is a Git revision
+
+	// ID identifies the code, the start configuration and the settings of the baseline, and
+	// CurrentID those of the build under test. A commit has the same ID on every machine. Both
+	// are empty, which means unknown, for nodes that no target file or compose file starts.
+	ID, CurrentID string
+
+	changes []func(*suite.Knobs) // turn a run of the build under test into a run of the baseline
+	scratch string               // the temporary directory of a revision
+}
+
+// Apply returns the same run on the baseline.
+func (b *Build) Apply(k suite.Knobs) suite.Knobs {
+	for _, change := range b.changes {
+		change(&k)
+	}
+	return k
+}
+
+// Close removes the files of a revision. Its image stays until "cartwheel clean" removes it.
+func (b *Build) Close() error { return os.RemoveAll(b.scratch) }
+
+// Head returns the commit that is checked out in the working directory. It returns "" outside of a
+// Git repository, and if tracked files are modified.
+func Head(ctx context.Context) string {
+	repository := git.Repository{Root: "."}
+	if changes, err := repository.Changes(ctx); err != nil || changes != "" {
+		return ""
+	}
+	commit, _ := repository.Commit(ctx, "HEAD") // empty after an error
+	return commit
+}
+
+// Prepare builds the store that k describes, and its baseline old: a Git revision, an image with
+// its tag, a version, or settings as NAME=VALUE,NAME=VALUE. If old is empty, the store is its own
+// baseline. A bad argument is [engine.ErrInvalid]; a baseline that does not build is another error.
+func Prepare(ctx context.Context, old string, k suite.Knobs, note func(string)) (*Build, error) {
+	if note == nil {
+		note = func(string) {}
+	}
+	// The knobs of a hunt list what its runs may choose, and are not valid for a single run.
+	k.Workload, k.Nemesis, k.UpgradeFrom = "", engine.NoNemesis, ""
+	p := preparation{Build: &Build{Name: "this build"}, current: k, note: note, builder: buildStore}
+	if err := p.prepare(ctx, old); err != nil {
+		return nil, errors.Join(err, p.Close())
+	}
+	return p.Build, nil
+}
+
+// A preparation is one call of [Prepare].
+type preparation struct {
+	*Build
+	current  suite.Knobs
+	checkout *checkout // nil unless the baseline is a revision of a user's project
+	note     func(string)
+	builder  func(context.Context, suite.Knobs, func(string)) (builtStore, error)
+}
+
+func (p *preparation) change(f func(*suite.Knobs)) { p.changes = append(p.changes, f) }
+
+func (p *preparation) prepare(ctx context.Context, old string) error {
+	if err := p.choose(ctx, old); err != nil || !startsNodes(p.current) {
+		return err
+	}
+	current, err := p.builder(ctx, p.current, p.note)
+	if err != nil {
+		return err
+	}
+	tree, err := readWorkingTree(ctx, p.current)
+	if err != nil {
+		return err
+	}
+	p.CurrentID = current.id(tree)
+	if old == "" {
+		p.ID = p.CurrentID
+		return nil
+	}
+	p.note("building the baseline, " + p.Name)
+	if p.checkout != nil {
+		return p.buildRevision(ctx, current, tree)
+	}
+	baseline, err := p.builder(ctx, p.Apply(p.current), p.note)
+	p.ID = baseline.id(tree)
+	return p.buildError(err)
+}
+
+// buildError describes a failure to build the baseline. The result is never [engine.ErrInvalid],
+// because no argument of the user can correct the files of an old commit.
+func (p *preparation) buildError(err error) error {
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, engine.ErrInvalid) {
+		err = errors.New(strings.TrimPrefix(err.Error(), engine.ErrInvalid.Error()+": "))
+	}
+	return fmt.Errorf("the baseline, %s, does not build: %w", p.Name, err)
+}
+
+// startsNodes reports whether runs start containers from a description that this package can read.
+func startsNodes(k suite.Knobs) bool {
+	return k.Attach+k.NodesAt+k.SSH == "" && k.There == nil && k.Store == nil &&
+		cmp.Or(k.Cluster, "docker") == "docker"
+}
+
+// choose decides which kind of baseline old names.
+func (p *preparation) choose(ctx context.Context, old string) error {
+	switch {
+	case old == "":
+		return nil
+	case strings.Contains(old, "="):
+		return p.useSettings(old)
+	case !startsNodes(p.current):
+		return engine.Invalidf("--baseline %s needs nodes that the hunt starts in Docker, from a "+
+			"target file or a compose file; for other nodes, name settings as NAME=VALUE", old)
+	}
+	s, err := readSources(p.current)
+	if err != nil {
+		return engine.Invalidf("%w", err)
+	}
+	name, _ := target.Split(cmp.Or(p.current.Target, target.OwnName))
+	builtin := s.targetFile == "" && len(s.compose) == 0
+	if builtin {
+		old = strings.TrimPrefix(old, name+":")
+	}
+	switch {
+	case strings.Contains(old, ":"):
+		return p.useImage(old, s)
+	case builtin && name == target.OwnName:
+		return p.useReferenceRevision(ctx, old)
+	case builtin || len(s.compose)+len(s.code()) == 0 && isVersion(old):
+		return p.useVersion(name, old)
+	}
+	return p.useRevision(ctx, old, s)
+}

@@ -1,0 +1,172 @@
+package baseline
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"cartwheel/harness/bridge"
+	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
+	"cartwheel/internal/git"
+)
+
+// A checkout is a temporary directory with the files of a revision.
+type checkout struct {
+	repository git.Repository
+	root       string
+	borrowed   []string // names of the files that come from the working tree
+}
+
+// path returns where a file of the working tree is in the checkout. Other paths stay as they are.
+func (c *checkout) path(current string) string {
+	at := physical(current)
+	if isFile(current) { // the revision has its own version of a link to a file
+		at = filepath.Join(physical(filepath.Dir(current)), filepath.Base(current))
+	}
+	if !within(c.repository.Root, at) || within(c.root, at) {
+		return current
+	}
+	return filepath.Join(c.root, strings.TrimPrefix(at, c.repository.Root))
+}
+
+// name returns a path of the checkout as Git would print it.
+func (c *checkout) name(path string) string { return strings.TrimPrefix(path, c.root+"/") }
+
+// redirect makes a run use the target file, the compose files and the client of the checkout.
+func (c *checkout) redirect(k *suite.Knobs) {
+	k.Image = ""
+	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
+		k.Target = c.path(absolute(k.Dir, name)) + strings.TrimPrefix(k.Target, name)
+	}
+	if flags, err := url.ParseQuery(k.Flags); err == nil {
+		for i, name := range flags["compose"] {
+			flags["compose"][i] = c.path(absolute(k.Dir, name))
+		}
+		k.Flags = flags.Encode()
+	}
+	if words, err := bridge.Split(k.Client); err == nil {
+		for i, word := range words {
+			if own := c.path(absolute(k.Dir, word)); isFile(own) {
+				word = own
+			}
+			words[i] = suite.Quoted(word)
+		}
+		k.Client = strings.Join(words, " ")
+	}
+}
+
+// borrow copies or links those files of the working tree that the checkout lacks.
+func (c *checkout) borrow(transfer func(from, to string) error, paths ...string) error {
+	for _, from := range paths {
+		to := c.path(from)
+		if !exists(from) || exists(to) || !within(c.root, physical(to)) {
+			continue
+		}
+		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o777), transfer(from, to)); err != nil {
+			return err
+		}
+		c.borrowed = append(c.borrowed, c.name(to))
+	}
+	return nil
+}
+
+func copyFile(from, to string) error {
+	data, err := os.ReadFile(from)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(to, data, 0o666)
+}
+
+// borrowDescription copies the files that say how to build and start the store, if the revision is
+// older than those files or Git does not track them.
+func (c *checkout) borrowDescription(current sources, untracked []string) error {
+	files := []string{current.targetFile, current.dockerfile}
+	var own sources
+	for _, path := range current.compose {
+		own.compose = append(own.compose, c.path(path))
+	}
+	// A directory that has compose files must not get an override file from a later commit.
+	described := slices.ContainsFunc(own.composeFiles(), exists)
+	for _, path := range current.composeFiles() {
+		if !described || slices.Contains(untracked, physical(path)) ||
+			slices.Contains(current.compose, path) {
+			files = append(files, path)
+		}
+	}
+	for _, path := range untracked {
+		if len(current.compose) > 0 && strings.Contains(filepath.Base(path), ".env") && isFile(path) {
+			files = append(files, path)
+		}
+	}
+	return c.borrow(copyFile, files...)
+}
+
+// linkDependencies links the untracked files of the working tree into the checkout, because the
+// client may need some of them, such as node_modules. Untracked files may be built from the current
+// code. So the images must have been built already, and nothing is linked that a container mounts.
+func (c *checkout) linkDependencies(untracked, mounts []string) error {
+	unmounted := slices.DeleteFunc(slices.Clone(untracked), func(path string) bool {
+		return slices.ContainsFunc(mounts, func(mount string) bool {
+			return within(c.path(mount), c.path(path)) || within(c.path(path), c.path(mount))
+		})
+	})
+	return c.borrow(os.Symlink, unmounted...)
+}
+
+// pwdVariable matches $PWD in a compose file, and the escape $$.
+var pwdVariable = regexp.MustCompile(`\$\$|\$PWD\b|\$\{PWD(:?[-?][^}]*)?\}`)
+
+// replacePWD makes $PWD in the checkout's compose files lead into the checkout.
+func (c *checkout) replacePWD(files []string) error {
+	for _, file := range files {
+		if !within(c.root, physical(file)) {
+			continue
+		}
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		text = pwdVariable.ReplaceAllFunc(text, func(match []byte) []byte {
+			if string(match) == "$$" {
+				return match
+			}
+			return []byte(c.path(absolute("", ".")))
+		})
+		if err := os.WriteFile(file, text, 0o666); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// rebuildOutputLines is how much of the output of a failed rebuild is shown.
+const rebuildOutputLines = 30
+
+// rebuild runs the target file's command of that name in a directory of the checkout.
+func (c *checkout) rebuild(ctx context.Context, script, dir string) error {
+	if !within(c.root, physical(dir)) {
+		return errors.New("a target file with the field rebuild must be in the repository")
+	}
+	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
+	cmd.Dir, cmd.WaitDelay, cmd.SysProcAttr = dir, time.Second, &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	out, err := cmd.CombinedOutput()
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a build tool may leave a daemon running
+		return nil
+	}
+	lines := bytes.SplitAfter(bytes.TrimSpace(out), []byte("\n"))
+	return fmt.Errorf("rebuild: %w\n%s", err,
+		bytes.Join(lines[max(0, len(lines)-rebuildOutputLines):], nil))
+}

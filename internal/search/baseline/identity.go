@@ -1,0 +1,77 @@
+package baseline
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"cartwheel/harness/suite"
+	"cartwheel/internal/git"
+)
+
+// A workingTree is the state of the user's repository. It is empty outside of Git.
+type workingTree struct {
+	files     string   // identifies the tracked files, including their uncommitted changes
+	complete  bool     // every file is either tracked or ignored
+	untracked []string // absolute paths, also of ignored files
+}
+
+// readWorkingTree leaves out the folder of results, which is no part of any build.
+func readWorkingTree(ctx context.Context, k suite.Knobs) (workingTree, error) {
+	repository, err := git.Open(ctx, k.Dir)
+	if err != nil {
+		return workingTree{}, ctx.Err()
+	}
+	tree, err := repository.Tree(ctx, "HEAD")
+	if err != nil { // there is no commit yet
+		return workingTree{}, ctx.Err()
+	}
+	results := physical(absolute("", cmp.Or(k.Results, "results")))
+	list := func(withIgnored bool) (paths []string, err error) {
+		names, err := repository.Untracked(ctx, withIgnored)
+		for _, name := range names {
+			if path := filepath.Join(repository.Root, name); !within(path, results) {
+				paths = append(paths, path)
+			}
+		}
+		return paths, err
+	}
+	changes, changesErr := repository.Changes(ctx)
+	unknown, unknownErr := list(false)
+	untracked, err := list(true)
+	return workingTree{files: tree + changes, complete: len(unknown) == 0, untracked: untracked},
+		errors.Join(changesErr, unknownErr, err)
+}
+
+// id identifies a store that was built in a working tree. The tracked files count even if the image
+// is the same, because the client may import a library that is part of the store. They also stand
+// for the artifacts, which differ between machines, unless the build may have read other files.
+func (s builtStore) id(tree workingTree) string {
+	switch {
+	case s.sources.targetFile == "" && len(s.sources.compose) == 0: // a built-in store
+		return digest(s.inputs, s.artifacts)
+	case tree.complete || len(s.artifacts) == 0:
+		return digest(s.inputs, tree.files)
+	}
+	return digest(s.inputs, tree.files, s.artifacts)
+}
+
+// revisionIDs identifies a revision that has the given tracked files, and the build under test. If
+// only untracked files can make the two differ, then their artifacts decide.
+func revisionIDs(baseline builtStore, files string, current builtStore, tree workingTree,
+) (id, currentID string) {
+	if files == tree.files && len(tree.untracked) > 0 {
+		tree.complete = slices.Equal(baseline.artifacts, current.artifacts)
+	}
+	return baseline.id(workingTree{files: files, complete: true}), current.id(tree)
+}
+
+// digest returns a short hash of strings, and of lists and maps of strings.
+func digest(parts ...any) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q", parts))
+	return fmt.Sprintf("%x", sum[:8])
+}

@@ -1,0 +1,182 @@
+package baseline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/git"
+	"cartwheel/internal/text/secret"
+)
+
+const rebuildAdvice = `add the command that builds it to the target file, as in "rebuild: make"`
+
+// findCommit sets the baseline's commit, which it fetches if necessary.
+func (p *preparation) findCommit(ctx context.Context, revision string) (git.Repository, error) {
+	repository, err := git.Open(ctx, p.current.Dir)
+	if err != nil {
+		return repository, engine.Invalidf("--baseline %s: run the hunt in the store's Git "+
+			"repository, or name an image with its tag: %w", revision, err)
+	}
+	if p.Commit, err = repository.Fetch(ctx, revision); errors.Is(err, ErrNoRevision) {
+		err = engine.Invalidf("--baseline: %w; if that is an image, add its tag", err)
+	}
+	p.Name = fmt.Sprintf("commit %.7s", p.Commit)
+	return repository, err
+}
+
+func (p *preparation) useReferenceRevision(ctx context.Context, revision string) error {
+	if _, err := p.findCommit(ctx, revision); err != nil {
+		return err
+	}
+	image, err := target.RevisionImage(ctx, p.Commit)
+	p.change(func(k *suite.Knobs) { k.Image, k.Overlay, k.Mutant = image, "", "" })
+	return p.buildError(err)
+}
+
+// useRevision unpacks a revision of the user's project.
+func (p *preparation) useRevision(ctx context.Context, revision string, s sources) error {
+	repository, err := p.findCommit(ctx, revision)
+	if err != nil {
+		return err
+	}
+	if p.scratch, err = os.MkdirTemp("", "cartwheel-baseline-"); err != nil {
+		return err
+	}
+	// Compose names a project after its directory, so the checkout has the same name.
+	root := filepath.Join(physical(absolute("", p.scratch)), filepath.Base(repository.Root))
+	p.checkout = &checkout{repository: repository, root: root}
+	described := s.compose
+	if len(described) == 0 {
+		described = []string{s.targetFile}
+	}
+	for _, path := range described {
+		if p.checkout.path(path) == path {
+			return engine.Invalidf("--baseline %s: %s is outside of the repository %s; move it "+
+				"there, so that its paths lead to the old code", revision, path, repository.Root)
+		}
+	}
+	p.change(p.checkout.redirect)
+	return repository.Unpack(ctx, p.Commit, root)
+}
+
+// buildRevision completes the unpacked revision, builds it, and identifies it.
+func (p *preparation) buildRevision(ctx context.Context, current builtStore, tree workingTree,
+) error {
+	c := p.checkout
+	own, err := p.complete(ctx, current, tree)
+	if err != nil {
+		return p.buildError(err)
+	}
+	if err := p.checkSources(own); err != nil {
+		return err
+	}
+	baseline, err := p.builder(ctx, p.Apply(p.current), p.note)
+	if err != nil {
+		return fmt.Errorf("%w\nIf the build needs a file that Git does not track, %s",
+			p.buildError(err), rebuildAdvice)
+	}
+	if err := p.checkNodes(baseline, current); err != nil {
+		return err
+	}
+	// Runs may vary a setting that was added after the baseline, which would refuse that setting.
+	added := slices.DeleteFunc(slices.Clone(current.settings), func(name string) bool {
+		return slices.Contains(baseline.settings, name)
+	})
+	p.change(func(k *suite.Knobs) { dropSettings(k, added) })
+	if len(c.borrowed) > 0 {
+		p.note(fmt.Sprintf("the baseline uses these files of the working tree, because %s lacks "+
+			"them: %s", p.Name, strings.Join(c.borrowed, ", ")))
+	}
+	if own.text != current.sources.text {
+		p.note("the target file has changed; the baseline runs with its own target file and claims")
+	}
+	files, err := c.repository.Tree(ctx, p.Commit)
+	if err != nil {
+		return err
+	}
+	p.ID, p.CurrentID = revisionIDs(baseline, files, current, tree)
+	return c.linkDependencies(tree.untracked, slices.Concat(current.mounts, baseline.mounts))
+}
+
+// complete gives the revision the files that it needs in order to be tested, and returns its
+// sources.
+func (p *preparation) complete(ctx context.Context, current builtStore, tree workingTree,
+) (own sources, err error) {
+	c := p.checkout
+	if err := c.borrowDescription(current.sources, tree.untracked); err != nil {
+		return own, err
+	}
+	if own, err = readSources(p.Apply(p.current)); err != nil {
+		return own, err
+	}
+	if err := c.replacePWD(own.composeFiles()); err != nil {
+		return own, err
+	}
+	if script := cmp.Or(own.rebuild, current.sources.rebuild); script != "" {
+		if err := c.rebuild(ctx, script, filepath.Dir(own.targetFile)); err != nil {
+			return own, secret.Error(err, current.secrets.Mask)
+		}
+	}
+	return own, c.borrow(os.Symlink, current.sources.client...)
+}
+
+// absoluteContext matches a build context with an absolute path in a compose file.
+var absoluteContext = regexp.MustCompile(`\b(?:build|context): *["']?(/[^"',}\n]*)`)
+
+// checkSources refuses a revision whose image would be built from the current code.
+func (p *preparation) checkSources(own sources) error {
+	c := p.checkout
+	if within(c.root, own.binary) && !exists(own.binary) {
+		if own.rebuild != "" {
+			return p.buildError(fmt.Errorf("rebuild did not create %s", c.name(own.binary)))
+		}
+		return engine.Invalidf("--baseline: Git does not track the binary %s, so %s lacks it: %s",
+			c.name(own.binary), p.Name, rebuildAdvice)
+	}
+	paths := append(own.code(), own.compose...)
+	for _, file := range own.composeFiles() {
+		text, _ := os.ReadFile(file) // the build reports a missing file
+		for _, match := range absoluteContext.FindAllSubmatch(text, -1) {
+			paths = append(paths, string(match[1]))
+		}
+	}
+	for _, path := range paths {
+		if !within(c.root, physical(path)) {
+			return p.outside(path)
+		}
+	}
+	return nil
+}
+
+// checkNodes refuses a revision whose nodes would run the current code.
+func (p *preparation) checkNodes(baseline, current builtStore) error {
+	c := p.checkout
+	for _, path := range baseline.mounts {
+		if at := physical(path); within(c.repository.Root, at) && !within(c.root, at) {
+			return p.outside(path)
+		}
+	}
+	if image := baseline.prebuilt; image != "" && image == current.prebuilt &&
+		!strings.Contains(image, "@") {
+		return engine.Invalidf("--baseline: %s would run the same image as the build under test, "+
+			"%s. Build the store from source with the field build, or name an older image as the "+
+			"baseline. If your commits do not change the image, pin it as IMAGE@sha256:DIGEST",
+			p.Name, image)
+	}
+	return nil
+}
+
+func (p *preparation) outside(path string) error {
+	return engine.Invalidf("--baseline: the store is made from %s, which is not a file of %s: "+
+		"use a relative path that stays in the repository", physical(path), p.Name)
+}

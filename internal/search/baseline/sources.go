@@ -1,0 +1,156 @@
+package baseline
+
+import (
+	"cmp"
+	"fmt"
+	"go/build"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"cartwheel/harness/bridge"
+	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
+	"cartwheel/internal/text/yamlfile"
+)
+
+// sources are the files on this machine that describe a store. All paths are absolute, and the
+// files need not exist: package target can load a revision only after it has been completed.
+type sources struct {
+	targetFile, text string   // empty for a built-in store
+	compose          []string // files, or directories that have them
+	client           []string // each word of the target file's client command, read as a path
+
+	binary, module, context, dockerfile string
+
+	image, tags, rebuild string // the fields of these names
+}
+
+// code returns the paths from which the target file builds the store.
+func (s sources) code() []string {
+	return slices.DeleteFunc([]string{s.binary, s.module, s.context},
+		func(path string) bool { return path == "" })
+}
+
+// readSources returns the files that a run's flags and its target file name.
+func readSources(k suite.Knobs) (s sources, err error) {
+	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
+		if s, err = readTargetFile(absolute(k.Dir, name)); err != nil {
+			return s, err
+		}
+	}
+	flags, err := url.ParseQuery(k.Flags)
+	if flags.Has("compose") || k.Image != "" { // these flags replace the image of the target file
+		s = sources{targetFile: s.targetFile, text: s.text, client: s.client, rebuild: s.rebuild}
+		s.image = k.Image
+	}
+	for _, name := range flags["compose"] {
+		s.compose = append(s.compose, absolute(k.Dir, name))
+	}
+	return s, err
+}
+
+func readTargetFile(path string) (sources, error) {
+	data, err := yamlfile.ReadFile(path)
+	if err != nil {
+		return sources{}, err
+	}
+	root, err := yamlfile.Parse(data)
+	if err != nil {
+		return sources{}, fmt.Errorf("%s: %w", path, err)
+	}
+	dir := filepath.Dir(path)
+	field := func(names ...string) string { return strings.Join(values(root, names...), ",") }
+	s := sources{
+		targetFile: path, text: string(data), binary: absolute(dir, field("binary")),
+		image: field("image"), tags: field("tags"), rebuild: field("rebuild"),
+	}
+	if module := field("module"); build.IsLocalImport(module) || filepath.IsAbs(module) {
+		s.module = absolute(dir, module)
+	}
+	if n := root.Values["build"]; n != nil && n.Kind != yamlfile.Null {
+		s.context = absolute(dir, cmp.Or(field("build"), field("build", "context"), "."))
+		s.dockerfile = absolute(s.context, cmp.Or(field("build", "dockerfile"), "Dockerfile"))
+		if isFile(s.context) {
+			s.context, s.dockerfile = filepath.Dir(s.context), s.context
+		}
+	}
+	for _, name := range append(values(root, "compose"), values(root, "compose", "files")...) {
+		s.compose = append(s.compose, absolute(dir, name))
+	}
+	words := values(root, "client")
+	if len(words) == 1 && root.Values["client"].Kind == yamlfile.Scalar {
+		words, _ = bridge.Split(words[0]) // package target reports the error
+	}
+	for _, word := range words {
+		s.client = append(s.client, absolute(dir, word))
+	}
+	return s, nil
+}
+
+// values returns the text of a nested field, or the texts of its items if the field is a list.
+func values(n *yamlfile.Node, names ...string) (texts []string) {
+	for _, name := range names {
+		if n = n.Values[name]; n == nil {
+			return nil
+		}
+	}
+	if n.Kind == yamlfile.Scalar {
+		return []string{n.Text}
+	}
+	for _, item := range n.Items {
+		texts = append(texts, item.Text)
+	}
+	return texts
+}
+
+// composeFiles returns the compose files, with each directory replaced by those that it has.
+func (s sources) composeFiles() (files []string) {
+	for _, path := range s.compose {
+		entries, err := os.ReadDir(path)
+		if err != nil {
+			files = append(files, path)
+		}
+		for _, entry := range entries {
+			if matches, _ := filepath.Match("*compose*.y*ml", entry.Name()); matches {
+				files = append(files, filepath.Join(path, entry.Name()))
+			}
+		}
+	}
+	return files
+}
+
+// absolute resolves a path that begins at dir. An empty path stays empty.
+func absolute(dir, path string) string {
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	path, _ = filepath.Abs(filepath.Join(dir, path)) // empty if the working directory is gone
+	return path
+}
+
+// physical resolves the symbolic links in a path, as far as the path exists.
+func physical(path string) string {
+	if resolved, err := filepath.EvalSymlinks(path); err == nil || path == filepath.Dir(path) {
+		return resolved
+	}
+	return filepath.Join(physical(filepath.Dir(path)), filepath.Base(path))
+}
+
+// within reports whether path is dir, or is below dir.
+func within(dir, path string) bool {
+	relative, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(relative)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+func isFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.Mode().IsRegular()
+}

@@ -1,0 +1,145 @@
+package baseline
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine/option"
+	"cartwheel/internal/text/secret"
+)
+
+// A builtStore describes a store whose images are ready.
+type builtStore struct {
+	sources  sources
+	secrets  secret.Set
+	settings []string // the names that the target file declares
+	mounts   []string // the files of this machine that containers get
+	prebuilt string   // the nodes' image, if the user's files name it without building it
+
+	// inputs identify the code, the start configuration and the settings on any machine.
+	inputs []string
+	// artifacts identify the images of Dockerfiles, and mounted files. Two builds of one commit may
+	// have different artifacts, for example because an image records the times of its files.
+	artifacts []string
+}
+
+// buildStore builds the images of the store that k describes.
+func buildStore(ctx context.Context, k suite.Knobs, note func(string)) (s builtStore, err error) {
+	store, image, err := suite.BuildStore(ctx, k, suite.Hooks{Note: note})
+	if err != nil {
+		return s, err
+	}
+	if s.sources, err = readSources(k); err != nil {
+		return s, err
+	}
+	secrets, _ := store.Secrets() // BuildStore has checked them
+	s.secrets = secret.Set{}
+	s.secrets.Include(secrets...)
+	if project := s.addConfiguration(k, store).Project; project != nil {
+		err = s.addProject(ctx, project)
+	} else {
+		err = s.addCode(ctx, store, image)
+	}
+	return s, err
+}
+
+func (s *builtStore) add(parts ...any) { s.inputs = append(s.inputs, digest(parts...)) }
+
+// addConfiguration records the settings and how nodes start. It returns the nodes' options.
+func (s *builtStore) addConfiguration(k suite.Knobs, store target.Store) docker.Options {
+	settings := map[string]string{}
+	maps.Copy(settings, target.Defaults(store.Settings))
+	s.settings = slices.Collect(maps.Keys(settings))
+	for setting := range strings.SplitSeq(k.Settings, ",") {
+		if name, value, ok := strings.Cut(setting, "="); ok {
+			settings[name] = value
+		}
+	}
+	for _, flag := range option.Table {
+		if flag.Setting && !flag.InKnobs(&k).IsZero() {
+			settings[flag.Name] = fmt.Sprint(flag.InKnobs(&k))
+		}
+	}
+	s.add(s.sources.text, settings, k.Promises, k.Ready, k.Quiescent, fmt.Sprint(k.Nodes))
+	o := store.Pods.Options(target.Run{Terms: harness.Terms{Settings: settings}})
+	if o.Custom != nil { // these fields may take values from the environment
+		s.add(o.Custom.User, fmt.Sprint(o.Port), o.Custom.Env("n1", map[harness.NodeID]string{"n1": ""}))
+	}
+	return o
+}
+
+// addCode records what the image of a target file or of a built-in store contains.
+func (s *builtStore) addCode(ctx context.Context, store target.Store, image string) error {
+	from := s.sources
+	if from.binary != "" {
+		s.add(hashFiles(from.binary))
+	}
+	if from.module != "" {
+		hash, err := hashModule(ctx, from.module, from.tags)
+		if err != nil {
+			return err
+		}
+		s.add(hash)
+	}
+	switch {
+	case from.context != "" || from.image != "" && len(from.code()) > 0:
+		s.artifacts = append(s.artifacts, image)
+	case len(from.code()) > 0: // the text of the target file has the names of any packages
+	case store.Pods.Version == nil && strings.HasPrefix(image, "cartwheel-store:"):
+		s.add(image) // the reference store's tag is a hash of its binary
+	case from.image == "" && strings.HasPrefix(image, "cartwheel-"): // from packages or a module
+		version, err := store.Pods.Version(ctx, image)
+		s.add(store.Name, version)
+		return err
+	default:
+		s.prebuilt = image
+		return s.addImage(ctx, image)
+	}
+	return nil
+}
+
+// addImage records an image that was not built here. Its tag is not enough, because tags move.
+func (s *builtStore) addImage(ctx context.Context, image string) error {
+	contents, err := docker.ImageContents(ctx, image)
+	s.add(image, contents)
+	return err
+}
+
+// addProject records the services of a compose file, without the paths of this machine.
+func (s *builtStore) addProject(ctx context.Context, project *docker.Project) error {
+	for _, service := range project.Services {
+		image := service.Config.Image
+		if strings.HasPrefix(image, "cartwheel-build:") { // see [docker.DockerfileImage]
+			s.artifacts = append(s.artifacts, image)
+		} else if err := s.addImage(ctx, image); err != nil {
+			return err
+		} else if service.Node != "" {
+			s.prebuilt = image
+		}
+		for _, file := range service.Copies {
+			if file.Source != "" {
+				s.mounts = append(s.mounts, file.Source)
+			}
+			if file.Hollow != file.Target && (file.Source != "" || file.Content != "") {
+				s.add(file.Target, file.Content)
+				s.artifacts = append(s.artifacts, hashFiles(file.Source))
+			}
+		}
+		service.Config.Image, service.Copies, service.Volumes = "", nil, nil
+		service.Config.Env = slices.Sorted(slices.Values(service.Config.Env))
+		text, err := json.Marshal(service)
+		if err != nil {
+			return err
+		}
+		s.add(text)
+	}
+	return nil
+}
