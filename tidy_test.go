@@ -198,6 +198,7 @@ var layers = map[string][]string{
 	"harness/bridge":            {"harness"},
 	"harness/bridge/bridgetest": {},
 	"harness/bridge/rules": {
+		"internal/search/failure",
 		"harness", "harness/bridge", "internal/workload/txn", "internal/checker/property",
 		"internal/target/thirdparty", "harness/cluster/fixed", "internal/workload/field",
 	},
@@ -218,6 +219,7 @@ var layers = map[string][]string{
 		"internal/checker/crash", "internal/cluster/compose", "internal/search/failure", "internal/git",
 		"harness", "harness/bridge", "harness/cluster/...", "workloads/kv",
 		"harness/target/...", "internal/text/yamlfile", "internal/engine", "internal/target/thirdparty",
+		"internal/target/s3client",
 		"internal/target/sqlclient", "internal/cluster/ssh", "internal/text/secret", "internal/target/login",
 	},
 	"internal/checker/isolation": {
@@ -234,6 +236,7 @@ var layers = map[string][]string{
 	},
 	"internal/workload/txn":     {"harness"},
 	"internal/target/sqlclient": {"harness", "internal/workload/txn", "internal/target/login"},
+	"internal/target/s3client":  {"harness", "harness/bridge", "internal/target/login"},
 	"internal/target/role":      {"harness"},
 	"internal/target/login":     {"harness"},
 
@@ -403,7 +406,7 @@ var layers = map[string][]string{
 	"workloads/counter":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/kv": {
 		"internal/checker/isolation", "harness", "harness/generator", "harness/checker/...", "workloads/...",
-		"internal/checker/property", "internal/workload", "internal/workload/field",
+		"internal/checker/property", "internal/workload", "internal/workload/field", "internal/workload/txn",
 	},
 	"workloads/library":  {"harness", "harness/generator", "harness/checker", "internal/workload"},
 	"workloads/register": {"harness", "harness/generator", "harness/checker", "internal/workload"},

@@ -41,6 +41,9 @@ const (
 	// read and change some [Fields] of the row Key. The history has each field as a key
 	GetFields = "get-fields"
 	PutFields = "put-fields"
+	// sets Value if the key has no value; otherwise it is a Fail without an Error. The history has
+	// a [CAS] with an empty Element and with this Action
+	PutIfAbsent = "put-if-absent"
 )
 
 // A Trait is a property of a function. Traits can be combined with |.
@@ -77,6 +80,7 @@ var functions = []struct {
 	{PutTTL, Optional | Mutates | TakesValue},
 	{GetFields, Optional},
 	{PutFields, Optional | Mutates},
+	{PutIfAbsent, Optional | Mutates | TakesValue},
 	{Remove, reserved | Mutates | TakesElement | collects},
 	{ReplicaRead, reserved},
 	{Audit, reserved},
@@ -127,11 +131,11 @@ func (o Op) IsOfElement() bool { return collects.Of(o.F) }
 
 // IsCustom reports whether a client's operation has a function that its workload defines, such as
 // "transfer". The harness passes Keys, Args and Result on without interpreting them. A function
-// with the name of an [Optional] one is custom, unless the operation has a Page, a TTL or Fields,
-// or is the harness's own.
+// with the name of an [Optional] one is custom, unless the operation has a Page, a TTL, Fields or
+// the Action [PutIfAbsent], or is the harness's own.
 func (o Op) IsCustom() bool {
 	return o.Process >= 0 && o.F != "" && o.Page == nil && o.TTL == 0 && o.Fields == nil &&
-		!(Basic | reserved).Of(o.F)
+		o.Action != PutIfAbsent && !(Basic | reserved).Of(o.F)
 }
 
 // IsSample reports whether the operation is the harness's own [GetLocal] or [Owners].

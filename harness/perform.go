@@ -20,6 +20,9 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	if op.F == Put && op.TTL > 0 {
 		call.F = PutTTL
 	}
+	if op.F == CAS && op.Action == PutIfAbsent {
+		call.F = PutIfAbsent
+	}
 	switch call.F {
 	case Get:
 		// a read with a context must show at least what the context covers

@@ -27,7 +27,7 @@ var (
 		"kind", "siblings", "token", "write", "error", "result", "keys", "next", "owners", "fields",
 	}
 	siblingFields  = []string{"value", "bytes", "tombstone", "write"}
-	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects"}
+	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects", "decrements"}
 )
 
 // fieldAdvice says what to write in place of the wrong fields that clients often use.
@@ -141,13 +141,13 @@ func (a answer) fits(op harness.Op) error {
 	return &mistake{what: fmt.Sprintf("answers a %s with %s", op.F, field), remedy: remedy}
 }
 
-// outcome converts an answer to an error. A compare-and-set that fails without a message means
-// that the key had a different value.
+// outcome converts an answer to an error. A conditional write that fails without a message means
+// that the condition did not hold.
 func (a answer) outcome(f string) error {
 	switch {
 	case a.kind == harness.OK:
 		return nil
-	case a.kind == harness.Fail && a.error == "" && f == harness.CAS:
+	case a.kind == harness.Fail && a.error == "" && (f == harness.CAS || f == harness.PutIfAbsent):
 		return harness.ErrOtherValue
 	case strings.TrimSpace(a.error) == "":
 		a.error = fmt.Sprintf("the client answered %s and gave no reason", a.kind)
@@ -224,9 +224,9 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 	if err == nil {
 		err = o.read("can", "a list of functions", &able.Can)
 	}
-	for i, to := range []*bool{&able.Contexts, &able.Doubles, &able.Collects} {
+	for i, to := range []*bool{&able.Contexts, &able.Doubles, &able.Collects, &able.Decrements} {
 		if err == nil {
-			err = o.read([]string{"contexts", "doubles", "collects"}[i], "true or false", to)
+			err = o.read([]string{"contexts", "doubles", "collects", "decrements"}[i], "true or false", to)
 		}
 	}
 	if err != nil {

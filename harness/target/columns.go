@@ -16,7 +16,8 @@ import (
 // CQL returns the protocol of Cassandra and ScyllaDB. Clients connect with dial, or over TCP if it
 // is nil.
 func CQL(dial func(ctx context.Context, network, address string) (net.Conn, error)) Protocol {
-	can := append(harness.Functions(), harness.Owners, harness.Scan, harness.PutTTL)
+	can := append(harness.Functions(), harness.Owners, harness.Scan, harness.PutTTL,
+		harness.PutIfAbsent)
 	return securable(harness.Abilities{Can: can},
 		func(h Hello, l login.Login) (harness.Client, error) {
 			return cql.New(cql.Options{

@@ -41,8 +41,9 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 	}
 	c.Unsettled = final.Unsettled
 	addRecency(&c, t, property.Quorum{Type: data, AnyWinner: final.AnyWinner}.Recency())
-	deletes := slices.Contains(functions, harness.Delete) // the zone test needs unique writes
-	if data == property.Register && !final.AnyWinner && !deletes {
+	// The zone test needs writes that are unique and unconditional.
+	onlyPuts := !slices.Contains(functions, harness.Delete) && !slices.Contains(functions, harness.CAS)
+	if data == property.Register && !final.AnyWinner && onlyPuts {
 		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
 	}

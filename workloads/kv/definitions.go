@@ -2,7 +2,6 @@ package kv
 
 import (
 	"errors"
-	"fmt"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
@@ -37,18 +36,6 @@ func registers(t harness.Terms, m model) (workload.Parts, error) {
 	return withSiblings(t, harness.Workload{
 		Generator: operations(m, t), Adjustable: adjustable(unique),
 	})
-}
-
-var casRegisterWorkload = workload.Definition{
-	Name: "cas-register", Things: "registers with compare-and-set",
-	Doc: "the same, and clients compare and set; only for linearizable stores",
-	For: func(t harness.Terms) (workload.Parts, error) {
-		if t.Promise != harness.Linearizable {
-			return workload.Parts{}, fmt.Errorf("needs a store that guarantees linearizability, not %s",
-				t.Promise)
-		}
-		return withoutSiblings(t, casRegister, property.Register, harness.Put, harness.CAS)
-	},
 }
 
 var setWorkload = workload.Definition{

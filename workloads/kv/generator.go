@@ -32,17 +32,16 @@ const (
 type model int
 
 const (
-	register    model = iota
-	casRegister       // a register with compare-and-set
-	set               // a set with an operation to add an element
-	keySet            // a set with a key for each element, written once
-	count             // a counter with an operation to add a number
+	register model = iota
+	set            // a set with an operation to add an element
+	keySet         // a set with a key for each element, written once
+	count          // a counter with an operation to add a number
 	list
 	unique // every write has a new key
 )
 
 var prefixes = map[model]string{
-	register: "r", casRegister: "r", set: "s", keySet: "s", count: "c",
+	register: "r", set: "s", keySet: "s", count: "c",
 	list: "l", unique: "u",
 }
 
@@ -68,7 +67,7 @@ func operations(m model, t harness.Terms) func(harness.Setup) harness.Generator 
 // adjustable returns the parts of [harness.Traffic] that the operations of a model follow.
 func adjustable(m model) []string {
 	switch m {
-	case register, casRegister:
+	case register:
 		return []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
 	case unique, keySet:
 		return []string{harness.AdjustWrites, harness.AdjustValueSize}
@@ -92,7 +91,6 @@ type group struct {
 	key           string
 	ops           int
 	indeterminate int            // writes of unknown outcome
-	seen          string         // a recent value, as the expected value of a compare-and-set
 	added         []string       // keySet: the keys of the elements
 	tokens        map[int][]byte // each thread's last context, if the store has contexts
 }
@@ -158,16 +156,13 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 			op.F, op.Value = harness.Put, fmt.Sprintf("v%d", n)
 		}
 		op.Key = prefixes[unique] + strconv.Itoa(n)
-	case register, casRegister:
+	case register:
 		if reads {
 			op.F = harness.Get
 			break
 		}
 		g.values++
 		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.values), own.tokens[thread]
-		if g.model == casRegister && own.seen != "" && c.Rand.IntN(2) == 0 {
-			op.F, op.Element = harness.CAS, own.seen
-		}
 	case keySet:
 		if reads && len(own.added) > 0 {
 			op.F, op.Key = harness.Get, own.added[c.Rand.IntN(len(own.added))]
@@ -194,7 +189,7 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-// Update remembers recent values and tokens, and counts writes of unknown outcome.
+// Update remembers tokens, and counts writes of unknown outcome.
 func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
@@ -208,14 +203,8 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	if own.key != op.Key {
 		return g // the group has moved on, or this is an element's key
 	}
-	switch {
-	case op.Kind == harness.Info:
+	if op.Kind == harness.Info {
 		own.indeterminate++
-	case op.Kind != harness.OK:
-	case op.F != harness.Get:
-		own.seen = op.Value
-	case len(op.Siblings) > 0:
-		own.seen = op.Siblings[0].Value
 	}
 	// If a put's token comes without siblings, it may cover values that the client has never seen.
 	// A write with that token would excuse their loss.

@@ -229,10 +229,8 @@ func TestUnsupportedWorkloadIsRefused(t *testing.T) {
 			"set", harness.EventuallyOne, "get", false,
 			"set needs clients that do add, or put; no workload fits",
 		},
-		{
-			"cas-register", harness.EventuallyOne, "get put cas", false,
-			"needs a store that guarantees linearizability",
-		},
+		{"cas-register", harness.EventuallyOne, "get put cas", false, ""},
+		{"cas-register", harness.EventuallyOne, "get put", false, "needs clients that do cas"},
 		{"cart", harness.EventuallyOne, "get put", false, "needs a store that keeps siblings"},
 		{"register", harness.SiblingsKept, "get put", false, "contexts"},
 		{"counter", harness.SiblingsKept, "get put", true, ""},

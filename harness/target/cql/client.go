@@ -147,6 +147,8 @@ func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err 
 		return r, c.write(ctx, setExpiring, int(op.TTL.Seconds()), op.Value, op.Key)
 	case op.F == harness.CAS:
 		return r, c.transact(ctx, swapText, op.Value, op.Key, op.Element)
+	case op.F == harness.PutIfAbsent:
+		return r, c.transact(ctx, swapText, op.Value, op.Key, (*string)(nil))
 	case op.F != harness.Add && op.F != harness.Append:
 		return r, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	case c.column == texts:

@@ -20,7 +20,7 @@ import (
 // Abilities returns what clients can do.
 func Abilities() harness.Abilities {
 	return harness.Abilities{Can: slices.Concat(harness.Functions(), txn.Functions(),
-		[]string{harness.GetLocal, harness.Scan})}
+		[]string{harness.GetLocal, harness.Scan, harness.PutIfAbsent})}
 }
 
 // New returns a client of the member at an address. With serializable set, reads come from the
@@ -152,13 +152,12 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		}
 		_, err = c.call(ctx, "kv/put", pair{Key: key, Value: []byte(op.Value), Lease: granted.Lease})
 		return harness.Reading{}, err
-	case op.F == harness.CAS:
-		done, err := c.swap(
-			ctx,
-			key,
-			compare{Key: key, Target: "VALUE", Result: "EQUAL", Value: []byte(op.Element)},
-			op.Value,
-		)
+	case op.F == harness.CAS, op.F == harness.PutIfAbsent:
+		condition := compare{Key: key, Target: "VALUE", Result: "EQUAL", Value: []byte(op.Element)}
+		if op.F == harness.PutIfAbsent {
+			condition = compare{Key: key, Target: "MOD", Result: "EQUAL", Revision: "0"}
+		}
+		done, err := c.swap(ctx, key, condition, op.Value)
 		if err == nil && !done {
 			err = harness.ErrOtherValue
 		}

@@ -1,0 +1,121 @@
+package kv
+
+import (
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/workload"
+)
+
+var casRegisterWorkload = workload.Definition{
+	Name: "cas-register", Things: "registers with compare-and-set",
+	Doc: "registers with conditional writes, some of whose conditions cannot hold",
+	For: conditionalParts,
+}
+
+const (
+	neverWritten = "never" // the prefix of expected values that no client writes
+	absentKey    = "a"     // the prefix of keys that only get writes whose condition cannot hold
+	seenMax      = 1024    // keys whose last value the generator remembers
+)
+
+func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
+	function := harness.CAS
+	if t.Promise == harness.Linearizable && t.Has(harness.PutIfAbsent) {
+		function = harness.PutIfAbsent // only this model can check the function without a cas
+	}
+	if err := workload.Needs(t, []string{function}); err != nil {
+		return p, err
+	}
+	if t.Promise.Base() == harness.SiblingsKept {
+		p, err = registers(t, register)
+		// The checkers of siblings know only puts and deletes.
+		phantoms := finding.NewChecker("conditions", property.Phantoms(property.Register, t.Doubles).Check)
+		p.Checks = append(p.Checks, property.Verifies(phantoms, property.NoPhantoms))
+	} else {
+		p, err = withoutSiblings(t, register, property.Register, harness.Put, function)
+	}
+	plain := p.Generator
+	p.Generator = func(s harness.Setup) harness.Generator {
+		return conditioner{plain: plain(s), model: t.Promise, able: t.Abilities}
+	}
+	if t.Promise != harness.Linearizable { // weaker models constrain no other condition
+		p.Events = append(p.Events, harness.Event{
+			Name: "the store evaluated a cas whose condition cannot hold",
+			Count: workload.CountLines(func(op harness.Op) bool {
+				return op.Kind != harness.Invoke && op.Error == "" &&
+					strings.HasPrefix(op.Element, neverWritten)
+			}),
+		})
+	}
+	return p, err
+}
+
+// A conditioner adds conditions to the puts of another generator. It is immutable.
+type conditioner struct {
+	plain harness.Generator
+	model harness.Promise
+	able  harness.Abilities
+	seen  map[string]string // the value that was last read or written, by key
+	rival *harness.Op       // a put-if-absent to send at once, so that it races with the last one
+}
+
+func (g conditioner) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	if g.rival != nil {
+		op := *g.rival
+		op.Process, g.rival = c.Free[c.Rand.IntN(len(c.Free))], nil
+		return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
+	}
+	draw, plain := g.plain.Next(c)
+	g.plain = plain
+	if draw.State != harness.Ready || draw.Op.F != harness.Put {
+		return draw, g
+	}
+	draw.Op = g.withCondition(c, draw.Op)
+	if draw.Op.Action == harness.PutIfAbsent && g.seen[draw.Op.Key] == "" {
+		g.rival = new(draw.Op)
+		g.rival.Value += "b"
+	}
+	return draw, g
+}
+
+// withCondition returns a conditional write in place of a put, or the put itself.
+func (g conditioner) withCondition(c harness.GenContext, put harness.Op) harness.Op {
+	op := harness.Op{Process: put.Process, F: harness.CAS, Key: put.Key, Value: put.Value}
+	seen, compares := g.seen[put.Key], g.able.Has(harness.CAS)
+	switch choice := c.Rand.IntN(16); {
+	case compares && choice == 0:
+		op.Key, op.Element = absentKey+op.Key, neverWritten+op.Value
+	case compares && choice < 4:
+		op.Element = neverWritten + op.Value
+	case g.model.Base() == harness.SiblingsKept:
+		return put // no model says which siblings a successful conditional write replaces
+	case g.able.Has(harness.PutIfAbsent) && (seen == "" || choice == 4):
+		op.Action = harness.PutIfAbsent
+	case !compares || seen == "":
+		return put
+	case g.model == harness.Linearizable && choice < 9:
+		// Other stores, such as Cassandra, need not order plain writes with conditional ones.
+		return put
+	default:
+		op.Element = seen
+	}
+	return op
+}
+
+func (g conditioner) Update(c harness.GenContext, op harness.Op) harness.Generator {
+	g.plain = g.plain.Update(c, op)
+	value := op.Value
+	if op.F == harness.Get && len(op.Siblings) > 0 {
+		value = op.Siblings[0].Value
+	}
+	if op.Process >= 0 && op.Kind == harness.OK && value != "" && value != g.seen[op.Key] {
+		if len(g.seen) >= seenMax {
+			g.seen = nil
+		}
+		g.seen = workload.With(g.seen, op.Key, value)
+	}
+	return g
+}
