@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
+	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/target/thirdparty"
 )
@@ -24,7 +25,14 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 		return err
 	}
 	if !thirdparty.IsProgram(p.store.Protocol) {
-		return engine.Invalidf("%s has no client program to check", p.store.Name)
+		return engine.Invalidf("%s has no client program to check: its client is built in, "+
+			`so go on with "cartwheel test"`, p.store.Name)
+	}
+	var known target.Known
+	if p.store.Known != nil {
+		if known, err = p.store.Known(p.Options.Workload.Terms.Settings); err != nil {
+			return engine.Invalidf("%s: known: %w", p.store.Name, err)
+		}
 	}
 	var tried error
 	p.Options.Inspect = func(ctx context.Context, c harness.Cluster) error {
@@ -37,7 +45,7 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 		}
 		claims := rules.Claims{
 			Listings: p.Session.Terms.Listings, TTLGranularity: p.Session.Terms.TTLGranularity,
-			Cluster: c,
+			Cluster: c, Known: &known,
 		}
 		tried = try(ctx, thirdparty.ProgramOptions(p.store.Protocol, p.Session), hello, claims)
 		return errInspected

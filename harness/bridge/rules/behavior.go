@@ -115,7 +115,9 @@ func checkConnectionRefused(ctx context.Context, t *trial) error {
 // has received the write.
 func checkLostResponse(ctx context.Context, t *trial) error {
 	tried, why := false, error(skipped("the client lists no write function"))
-	for _, f := range []string{harness.Put, harness.CAS, harness.Add, harness.Append} {
+	for _, f := range []string{
+		harness.Put, harness.CAS, harness.PutIfAbsent, harness.Add, harness.Append,
+	} {
 		if !t.can(f) {
 			continue
 		}

@@ -38,9 +38,10 @@ func checkTTL(ctx context.Context, t *trial) error {
 			return err
 		}
 		if last {
-			return broken(remedy+". If the store is this late by design, pass --ttl-granularity, and "+
+			return t.unlessKnown(property.OutlivedTTL, broken(remedy+
+				". If the store is this late by design, pass --ttl-granularity, and "+
 				"state the same in the target file", "a value with a TTL of %v was not gone after %v",
-				short.TTL, short.TTL+late+t.limits.show)
+				short.TTL, short.TTL+late+t.limits.show))
 		}
 	}
 }

@@ -88,18 +88,42 @@ func (t *trial) awaitListing(ctx context.Context, first harness.Page, keys []str
 			return err
 		}
 		distinct := slices.Compact(slices.Clone(got))
-		switch {
-		case slices.Equal(got, want), slices.Equal(distinct, want) && t.claims.Listings.Repeats:
-			return nil
-		case slices.Equal(distinct, want):
-			return broken(`continue after the last key of the page before. `+byDesign("repeats"),
-				"a scan of %q showed a key twice: %s", first.Prefix, words(got))
-		case time.Since(began) > t.limits.show:
-			return broken(`answer with the whole "keys" that begin with "key", and with "next" unless `+
-				"the page is the last", "a scan of %q showed %s, want %s", first.Prefix, words(got),
-				words(want))
+		if !slices.Equal(distinct, want) && time.Since(began) <= t.limits.show {
+			continue
 		}
+		for _, anomaly := range listingAnomalies(distinct, want) {
+			if err := t.unlessKnown(anomaly, broken(
+				`answer with the whole "keys" that begin with "key", and with "next" unless the page is `+
+					"the last", "a scan of %q with a limit of %d showed %s, want %s", first.Prefix,
+				first.Limit, words(got), words(want))); err != nil {
+				return err
+			}
+		}
+		if len(distinct) == len(got) || t.claims.Listings.Repeats {
+			return nil
+		}
+		return t.unlessKnown(property.ListedTwice, broken(
+			`continue after the last key of the page before. `+byDesign("repeats"),
+			"a scan of %q showed a key twice: %s", first.Prefix, words(got)))
 	}
+}
+
+// listingAnomalies returns the kinds of anomalies in a listing. Both lists are sorted.
+func listingAnomalies(got, want []string) (kinds []string) {
+	expected := slices.DeleteFunc(slices.Clone(got), func(key string) bool {
+		return !slices.Contains(want, key)
+	})
+	if len(expected) < len(got) {
+		kinds = append(kinds, property.ListedPhantom)
+	}
+	switch n := len(expected); {
+	case n == len(want):
+	case n > 0 && slices.Equal(expected, want[:n]):
+		kinds = append(kinds, property.TruncatedListing)
+	default:
+		kinds = append(kinds, property.UnlistedKey)
+	}
+	return kinds
 }
 
 func byDesign(field string) string {
@@ -119,8 +143,11 @@ func (t *trial) list(ctx context.Context, first harness.Page) (keys []string, er
 			return keys, err
 		}
 		if n := len(got.Listing.Keys); n > pager.Page.Limit && !t.claims.Listings.ExceedsLimit {
-			return nil, broken(`pass "limit" to the store. `+byDesign("exceeds-limit"),
-				"a page has %d keys, and its limit was %d", n, pager.Page.Limit)
+			if err := t.unlessKnown(property.OverfullPage, broken(
+				`pass "limit" to the store. `+byDesign("exceeds-limit"),
+				"a page has %d keys, and its limit was %d", n, pager.Page.Limit)); err != nil {
+				return nil, err
+			}
 		}
 		keys = append(keys, got.Listing.Keys...)
 		more = pager.Advance(harness.Op{Kind: harness.OK, Listing: got.Listing})

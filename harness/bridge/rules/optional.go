@@ -23,6 +23,7 @@ func optionalRules() []rule {
 		{"names the owners of a key", with(harness.Owners), checkOwners},
 		{"lists the keys of a prefix in pages", with(harness.Scan), checkScan},
 		{"lists keys with special characters", with(harness.Scan), checkScanOfSpecialKeys},
+		{"applies a put-if-absent only to a missing key", with(harness.PutIfAbsent), checkPutIfAbsent},
 		{"puts a value that expires after its TTL", with(harness.PutTTL), checkTTL},
 		{
 			"changes and reads single fields of a row",
@@ -42,7 +43,7 @@ func (t *trial) first(ctx context.Context, op harness.Op) (harness.Reading, erro
 	if err == nil && got.Result != nil {
 		err = errors.New(`it has a "result"`)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, harness.ErrOtherValue) {
 		err = skipped(fmt.Sprintf("unless %s is a custom function, it does not work: %s", op.F,
 			problemOf(err)))
 	}

@@ -47,14 +47,16 @@ func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 				t.Skip("SKIPPED: it is compiled, or starts processes for each operation")
 			}
 			t.Parallel()
-			functions := harness.Optional.Functions()
+			functions := slices.DeleteFunc(harness.Optional.Functions(), func(f string) bool {
+				return f == harness.PutIfAbsent // the examples have no conditional writes
+			})
 			all, left := results(t, immediate, nil, exampleWith(t, name, functions))
 			for _, r := range all {
 				if !r.OK {
 					t.Errorf("%+v", r)
 				}
 			}
-			if len(all) != 4+len(optionalRules()) || left != 0 {
+			if len(all) != 4+len(optionalRules())-1 || left != 0 {
 				t.Errorf("got %d rules, and %d keys left", len(all), left)
 			}
 		})

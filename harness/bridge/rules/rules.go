@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/workload/txn"
 )
 
@@ -25,6 +26,10 @@ type Result struct {
 	Remedy  string // how to correct it
 	// Unless the rule was kept: its last requests (">") and answers ("<"), one on each line.
 	Transcript string
+	// If the store may have caused the Problem: its name for a list of known failures.
+	Failure string
+	// If the Failure is known: the reason that the list gives. OK is then set.
+	Accepted string
 }
 
 // Claims are what a store does by design, as in its target file. Without them it would count as
@@ -34,6 +39,8 @@ type Claims struct {
 	TTLGranularity time.Duration
 	// Cluster knows the addresses that the nodes have among themselves, for owners; optional.
 	Cluster harness.Cluster
+	// Known lists the store's accepted failures. Those that need no fault break no rule; optional.
+	Known *failure.Known
 }
 
 // ErrNoStore means that nothing listens at the node's address.
@@ -69,12 +76,13 @@ func rules() []rule {
 	get, put, cas, add, list := harness.Get, harness.Put, harness.CAS, harness.Add, harness.Append
 	return []rule{
 		{bridge.Ends, nil, checkExit},
-		{"returns no siblings for a missing key", []string{get}, checkMissingKey},
+		{"returns no value for a missing key", []string{get}, checkMissingKey},
 		{"returns the value that was put", []string{get, put}, checkPut},
 		{"overwrites a value with a put", []string{get, put}, checkOverwrite},
 		{"removes a key with a delete", []string{get, put, harness.Delete}, checkDelete},
 		{"applies a cas if the value matches", []string{get, put, cas}, checkCASMatch},
 		{"answers fail without an error if a cas does not match", []string{get, put, cas}, checkCASMismatch},
+		{"answers fail to a cas of a missing key", []string{get, cas}, checkCASOfMissingKey},
 		{"returns the elements of an add as items", []string{get, add}, checkCollection(add)},
 		{"returns the elements of an append as items", []string{get, list}, checkCollection(list)},
 		{"preserves special characters in values", []string{get, put}, checkSpecialValues},
@@ -134,11 +142,17 @@ func (t *trial) try(ctx context.Context, all []rule, tell func(Result)) error {
 			res = Result{
 				Rule:    r.name,
 				Skipped: true,
-				Problem: "the client does not list " + strings.Join(lacks, " and "),
+				Problem: "this rule does not apply, because the client does not list " +
+					strings.Join(lacks, " and ") + ` in "can"`,
 			}
 		} else if err := r.try(ctx, t); err != nil {
 			res = resultOf(r.name, err)
 		}
+		if t.accepted != nil && (res.OK || res.Skipped) {
+			res = *t.accepted
+			res.Rule = r.name
+		}
+		t.accepted = nil
 		if text := t.transcript.take(); !res.OK {
 			res.Transcript = text
 		}
@@ -162,7 +176,9 @@ func resultOf(name string, err error) Result {
 	case errors.As(err, &s):
 		return Result{Rule: name, Skipped: true, Problem: string(s)}
 	case errors.As(err, &broken):
+		d, _ := errors.AsType[deviation](err)
 		return Result{
+			Failure: d.failure,
 			Rule:    cmp.Or(broken.Rule, name),
 			Problem: broken.Problem,
 			Remedy:  broken.Remedy,

@@ -90,7 +90,7 @@ func TestExampleClientsFollowAllRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const skipped = 4 // cas, add, append
+	const skipped = 5 // cas, add, append
 	for _, name := range []string{"client.py", "siblings_client.py"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -136,7 +136,7 @@ func TestClientsWithAllFunctionsFollowAllRules(t *testing.T) {
 	t.Run("siblings", func(t *testing.T) {
 		t.Parallel()
 		o := bridge.Options{Command: []string{"testdata/full.py", "siblings"}, Env: env}
-		expectPass(t, o, 4)
+		expectPass(t, o, 5)
 	})
 }
 

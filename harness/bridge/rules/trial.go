@@ -28,6 +28,7 @@ type trial struct {
 	client  *bridge.Client // nil until needed
 
 	transcript transcript
+	accepted   *Result // the first known failure that the current rule has shown
 
 	other *trial         // runs in parallel, if there is one
 	tasks sync.WaitGroup // the goroutine of other
@@ -127,6 +128,11 @@ type refusal struct {
 
 func (r refusal) Unwrap() error { return r.error }
 
+// wrongValues is the error of a get that succeeded, but did not show the expected values.
+type wrongValues struct{ error }
+
+func (w wrongValues) Unwrap() error { return w.error }
+
 // problemOf returns what went wrong, without the remedy.
 func problemOf(err error) string {
 	if b := (*bridge.Broken)(nil); errors.As(err, &b) {
@@ -178,9 +184,9 @@ func (t *trial) until(ctx context.Context, do doer, key string, want []string) (
 			return got.Token, nil
 		}
 		if ctx.Err() != nil || time.Since(began) > t.limits.show {
-			return nil, broken(
+			return nil, wrongValues{broken(
 				`answer a get with "siblings":[{"value":...}], and with none for a missing key`,
-				"a get of %q showed %s, want %s", key, words(values), words(want))
+				"a get of %q showed %s, want %s", key, words(values), words(want))}
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -94,40 +93,6 @@ func checkDelete(ctx context.Context, t *trial) error {
 	return err
 }
 
-// swap runs a compare-and-set on a key with the value "a". It returns the error of that operation,
-// and an error if the key does not have the value "then" afterwards.
-func (t *trial) swap(ctx context.Context, expected, then string) (failed, shown error) {
-	key, _, err := t.begin(ctx)
-	if err != nil {
-		return err, nil
-	}
-	_, failed = t.do(ctx, harness.Op{F: harness.CAS, Key: key, Element: expected, Value: "b"})
-	_, shown = t.awaitValues(ctx, key, then)
-	return failed, shown
-}
-
-func checkCASMatch(ctx context.Context, t *trial) error {
-	failed, shown := t.swap(ctx, "a", "b")
-	if errors.Is(failed, harness.ErrOtherValue) {
-		return broken(`"element" is the value that is expected, "value" the one to set`,
-			"a cas that expected the right value was answered fail")
-	}
-	return cmp.Or(failed, shown)
-}
-
-func checkCASMismatch(ctx context.Context, t *trial) error {
-	failed, shown := t.swap(ctx, "x", "a")
-	switch {
-	case failed == nil:
-		return broken(`answer {"kind":"fail"} if the store has another value`,
-			"a cas that expected another value was answered ok")
-	case !errors.Is(failed, harness.ErrOtherValue):
-		return broken(`answer {"kind":"fail"} without an "error", which means "not attempted"`,
-			"%v", failed)
-	}
-	return shown
-}
-
 // checkCollection returns a check that adds or appends elements and reads them back.
 func checkCollection(f string) func(context.Context, *trial) error {
 	return func(ctx context.Context, t *trial) error {
@@ -162,7 +127,7 @@ func checkCollection(f string) func(context.Context, *trial) error {
 }
 
 func checkSpecialValues(ctx context.Context, t *trial) error {
-	return t.roundTrip(ctx, []example{
+	return t.roundTrip(ctx, changedValue, []example{
 		{"quotes", `say "a" and 'b'`},
 		{"backslashes", `C:\new\table \u0041 \\`},
 		{"line ends", "one\ntwo\r\nthree\n"},
@@ -179,7 +144,7 @@ func checkSpecialValues(ctx context.Context, t *trial) error {
 
 func checkSpecialKeys(ctx context.Context, t *trial) error {
 	stem := t.key()
-	return t.roundTrip(ctx, []example{
+	return t.roundTrip(ctx, changedKey, []example{
 		{"a slash", "a/b"},
 		{"an escaped slash", "a%2Fb"},
 		{"a blank", "a b"},
@@ -195,6 +160,9 @@ func checkSpecialKeys(ctx context.Context, t *trial) error {
 
 // withExample adds to an error the name of the example that caused it.
 func withExample(name string, err error) error {
+	if d, ok := errors.AsType[deviation](err); ok {
+		return deviation{withExample(name, d.error), d.failure}
+	}
 	var b *bridge.Broken
 	if !errors.As(err, &b) {
 		return fmt.Errorf("%s: %w", name, err)
@@ -211,6 +179,7 @@ type example struct{ name, text string }
 // because that is not the client's fault.
 func (t *trial) roundTrip(
 	ctx context.Context,
+	anomaly string,
 	all []example,
 	pair func(example) (key, value string),
 ) error {
@@ -231,7 +200,11 @@ func (t *trial) roundTrip(
 		entries = append(entries, entry{e.name, key, value})
 	}
 	for _, e := range entries {
-		if _, err := t.awaitValues(ctx, e.key, e.value); err != nil {
+		_, err := t.awaitValues(ctx, e.key, e.value)
+		if errors.As(err, &wrongValues{}) {
+			err = t.unlessKnown(anomaly, err)
+		}
+		if err != nil {
 			return withExample(e.name, err)
 		}
 	}

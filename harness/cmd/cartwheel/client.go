@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
 )
@@ -29,11 +31,18 @@ func (a *app) clientCommand() *cobra.Command {
 	return c
 }
 
+// A knownList is the user's list of known failures.
+type knownList struct {
+	failure.Known
+	file string // the value of --known
+}
+
 func (a *app) clientCheckCommand() *cobra.Command {
 	var at, set, listings []string
 	var claims rules.Claims
 	var startup time.Duration
 	var target string
+	var known knownList
 	c := &cobra.Command{
 		Use:   "check [COMMAND]",
 		Short: "Check whether a client program follows the protocol",
@@ -43,13 +52,19 @@ of docs/CLIENTS.md. It uses new keys, and deletes them at the end.
 With --target it starts the store of a target file, and takes the client, the settings and the claims
 from that file. Otherwise start the store yourself, and give COMMAND and --at.
 
+A rule can also be broken by the store itself. The check then prints an entry for the list of known
+failures, which hunts read too. With that entry the rule counts as accepted.
+
 Exit codes: 0 the client follows all rules, 1 it violates one, 254 wrong usage, or nothing listens at
 the address of the store.`,
 		Example: `  cartwheel client check --target cartwheel.yaml
   cartwheel client check ./client.py --at n1=127.0.0.1:6379
   cartwheel client check 'python3 client.py --verbose' --at n1=127.0.0.1:8001,n2=127.0.0.1:8002`,
 		Args: arguments(cobra.MaximumNArgs(1)),
-		RunE: func(c *cobra.Command, args []string) error {
+		RunE: func(c *cobra.Command, args []string) (err error) {
+			if known.Known, err = failure.ReadKnown(known.file); err != nil {
+				return fmt.Errorf("%w: %v", errUsage, err)
+			}
 			if startup <= 0 {
 				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
 			}
@@ -64,7 +79,7 @@ the address of the store.`,
 				if c.Flags().Changed("startup") {
 					k.Pace.Startup = startup
 				}
-				return a.checkClientOf(c.Context(), k)
+				return a.checkClientOf(c.Context(), k, known)
 			}
 			if len(args) == 0 {
 				return fmt.Errorf("%w: check takes COMMAND, or --target FILE", errUsage)
@@ -86,7 +101,7 @@ the address of the store.`,
 				err = fmt.Errorf("%w: %w", errUsage, err)
 			} else {
 				o.Greeting = startup
-				err = a.checkClient(c.Context(), o, h, claims)
+				err = a.checkClient(c.Context(), o, h, claims, known)
 			}
 			return secret.Error(err, secrets.Mask)
 		},
@@ -98,6 +113,7 @@ the address of the store.`,
 	c.Flags().
 		StringArrayVar(&set, "set", nil,
 			"setting for the client, as NAME=VALUE; may be repeated")
+	c.Flags().StringVar(&known.file, "known", "", knownUsage)
 	c.Flags().DurationVar(&startup, "startup", 10*time.Second, "time for the client to start")
 	c.Flags().StringSliceVar(&listings, "listings", nil,
 		"what the store's scans do by design: repeats, exceeds-limit")
@@ -172,7 +188,7 @@ func helloOf(at []string) (bridge.Hello, error) {
 }
 
 // checkClientOf starts a store, and checks its client. The logs are kept only if that goes wrong.
-func (a *app) checkClientOf(ctx context.Context, k suite.Knobs) (err error) {
+func (a *app) checkClientOf(ctx context.Context, k suite.Knobs, known knownList) (err error) {
 	if k.Results, err = os.MkdirTemp("", "cartwheel-client-"); err != nil {
 		return err
 	}
@@ -185,38 +201,32 @@ func (a *app) checkClientOf(ctx context.Context, k suite.Knobs) (err error) {
 	err = suite.WithClient(ctx, k, hooks,
 		func(ctx context.Context, o bridge.Options, h bridge.Hello, claims rules.Claims) error {
 			o.Stderr = a.err
-			return a.checkClient(ctx, o, h, claims)
+			return a.checkClient(ctx, o, h, claims, known)
 		})
 	if dir != "" && (err != nil || a.verdict == harness.Invalid) {
 		note("the logs are in " + dir)
 		return err
+	}
+	if err == nil {
+		next := "cartwheel test --target " + suite.Quoted(k.Target)
+		if k.Client+k.Settings != "" {
+			next += " (with the same client and settings)"
+		}
+		a.print("Next, test the store under faults: %s", next)
 	}
 	return errors.Join(err, os.RemoveAll(k.Results))
 }
 
 // checkClient prints a line for each rule, and advice for those that are broken.
 func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello,
-	claims rules.Claims,
+	claims rules.Claims, known knownList,
 ) error {
-	kept, broken, skipped := 0, 0, 0
-	err := claims.Try(ctx, o, h, func(r rules.Result) {
-		r.Problem = plaintext.Indent(o.Mask(r.Problem), "           ")
-		switch {
-		case r.Skipped:
-			skipped++
-			a.print("skipped  %s\n           %s", r.Rule, r.Problem)
-		case r.OK:
-			kept++
-			a.print("ok       %s", r.Rule)
-		default:
-			broken++
-			a.print("BROKEN   %s\n           %s\n           %s", r.Rule, r.Problem, r.Remedy)
-		}
-		if r.Transcript != "" {
-			a.print("           %s", plaintext.Indent(r.Transcript, "           "))
-		}
-	})
-	if broken > 0 {
+	claims.Known = cmp.Or(claims.Known, &failure.Known{})
+	claims.Known.Include(known.Known)
+	a.print("Checking the client against node %s, without faults. A correct client:", h.Node)
+	printer := rulePrinter{app: a, mask: o.Mask, knownFile: cmp.Or(known.file, failure.KnownFile)}
+	err := claims.Try(ctx, o, h, printer.result)
+	if printer.broken > 0 {
 		a.verdict = harness.Invalid
 	}
 	if errors.Is(err, rules.ErrNoStore) {
@@ -225,7 +235,7 @@ func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello,
 		return fmt.Errorf("%w: %v; start the store, and say with --at where it is", errUsage, err)
 	}
 	if err == nil {
-		a.print("%d kept, %d broken, %d skipped", kept, broken, skipped)
+		printer.summary()
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -39,7 +40,7 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 		{"right", []string{
 			"python3 " + right, "--at", "n1=" + address + ",n2=" + address, "--set",
 			"reads=all",
-		}, exitValid, "17 kept, 0 broken, 4 skipped"},
+		}, exitValid, "17 passed, 0 broken, 5 skipped"},
 		{
 			"wrong",
 			[]string{"python3 " + wrong, "--at", "n1=" + address},
@@ -93,5 +94,27 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 				t.Errorf("it speaks of results:\n%s", stderr)
 			}
 		})
+	}
+}
+
+func TestClientCheckAcceptsTheEntryThatItPrints(t *testing.T) {
+	t.Setenv("PATH", strings.TrimPrefix(bridgetest.Python(t), "PATH="))
+	_, address := bridgetest.Serve(t)
+	source, err := os.ReadFile("../../bridge/rules/testdata/full.py")
+	if err != nil {
+		t.Fatal(err)
+	}
+	client, known := filepath.Join(t.TempDir(), "client.py"), filepath.Join(t.TempDir(), "known.yaml")
+	write(t, client, strings.Replace(string(source), "status == 409", "False", 1))
+	args := []string{"client", "check", "python3 " + client, "--at", "n1=" + address}
+	code, out, _ := cartwheel(nil, args...)
+	entry := regexp.MustCompile(` *- failure: .*\n.*\n`).FindString(out)
+	if code != exitInvalid || !strings.Contains(entry, "ignored-condition without faults") {
+		t.Fatalf("got exit code %d:\n%s", code, out)
+	}
+	write(t, known, entry)
+	code, out, stderr := cartwheel(nil, append(args, "--known", known)...)
+	if code != exitValid || !strings.Contains(out, "0 broken, 0 skipped, 2 accepted") {
+		t.Errorf("got exit code %d:\n%s%s", code, out, stderr)
 	}
 }
