@@ -36,6 +36,7 @@ func protocols() map[string]Protocol {
 		"redis":         led{securable(all, openRedis, user, password)},
 		"redis-cluster": led{securable(all, openRedisCluster, user, password)},
 		"riak":          riakProtocol.offering("local_reads", harness.GetLocal, harness.Owners),
+		"s3":            newS3Protocol(),
 		"swift":         securable(swift.Abilities(), openSwift, user, password, token, "account"),
 		"tarantool":     securable(tarantool.Abilities(), openTarantool, user, password),
 		"weaviate":      weaviateProtocol.offering("queries", harness.Owners, harness.Scan),
