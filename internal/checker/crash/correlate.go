@@ -41,7 +41,7 @@ func (t record) events() (all []event) {
 	for _, exit := range exits {
 		e := event{Incident: exit, kind: UnexplainedExit, excuse: t.excuse(exit)}
 		if e.excuse.why == "" {
-			if c := causeOf(exit, all); c != nil {
+			if c := t.causeOf(exit, all); c != nil {
 				c.exit, c.kind = &exit, cmp.Or(c.kind, Crash)
 				if c.Type == Exception && exit.At-exit.Lag < 0 { // perhaps for lack of its peers
 					c.excuse = excuse{t.doubt(exit), true}
@@ -54,19 +54,31 @@ func (t record) events() (all []event) {
 		all = append(all, e)
 	}
 	slices.SortStableFunc(all, func(a, b event) int { return cmp.Compare(a.At, b.At) })
-	return all
+	return withoutCauses(all)
 }
 
-// causeOf returns the latest report that has ended a process, or else the last exception before.
-func causeOf(exit Incident, reports []event) (cause *event) {
+// withoutCauses removes each exception that a crash is named after, because the process has not
+// survived that exception.
+func withoutCauses(all []event) []event {
+	return slices.DeleteFunc(slices.Clone(all), func(e event) bool {
+		return e.kind == "" && e.Signature.Kind != "" && slices.ContainsFunc(all, func(c event) bool {
+			return c.kind == Crash && c.Node == e.Node && e.precedes(c.Incident, consequenceWithin) &&
+				c.Signature.String() == e.Signature.String()
+		})
+	})
+}
+
+// causeOf returns the latest report that has ended a process, or else the last exception that
+// the same process has logged.
+func (t record) causeOf(exit Incident, reports []event) (cause *event) {
 	for i := len(reports) - 1; i >= 0; i-- {
 		switch r := &reports[i]; {
 		case r.Node != exit.Node || r.exit != nil || r.Type == Exit || r.excuse.why != "",
 			r.Type == ChildExit && r.kind == "":
-		case r.Type == OOM && exit.precedes(r.Incident, reportSpan), // the engine may tell it later
-			(r.Type == Fatal || r.Type == OOM) && r.precedes(exit, dyingMax):
+		case r.Type == OOM && exit.precedes(r.Incident, reportSpan), // Docker may report it late
+			(r.Type == Fatal || r.Type == OOM) && t.leadsTo(r.Incident, exit, dyingMax):
 			return r
-		case cause == nil && r.precedes(exit, reportSpan):
+		case cause == nil && t.leadsTo(r.Incident, exit, reportSpan):
 			cause = r
 		}
 	}

@@ -34,15 +34,26 @@ func (in Incident) byCrashSignal() bool {
 	return false
 }
 
-// explains reports whether a report may be about an exit. A supervisor reports it afterwards.
-func (in Incident) explains(exit Incident) bool {
-	return in.precedes(exit, dyingMax) || exit.Type != Exit && exit.precedes(in, reportSpan)
+// explains reports whether a report may be about an exit. A supervisor reports the exit of its
+// child only afterwards.
+func (t record) explains(report, exit Incident) bool {
+	return t.leadsTo(report, exit, dyingMax) || exit.Type != Exit && exit.precedes(report, reportSpan)
+}
+
+// leadsTo reports whether an incident may have happened at most d before a later one, and in the
+// same life of the node's process.
+func (t record) leadsTo(in, later Incident, d time.Duration) bool {
+	return in.precedes(later, d) && !t.has(later, Exit, func(exit Incident) bool {
+		restart := func(start Incident) bool { return exit.At <= start.At && start.At <= later.At }
+		return in.At <= exit.At-exit.Lag && exit.At < later.At-later.Lag && t.has(exit, Start, restart)
+	})
 }
 
 // childEvent returns the event for the failure of a process below the first one, unless a log has
-// reported it. Only a signal makes it a crash: helpers and workers may exit with any status.
+// reported the failure. Only a death by a signal is a crash, because helpers and workers may exit
+// with any status.
 func (t record) childEvent(in Incident) (e event, ok bool) {
-	reported := func(r Incident) bool { return r.explains(in) && t.excuse(r).why == "" }
+	reported := func(r Incident) bool { return t.explains(r, in) && t.excuse(r).why == "" }
 	if t.has(in, Fatal, reported) || t.has(in, Sanitizer, reported) {
 		return e, false
 	}
@@ -54,11 +65,12 @@ func (t record) childEvent(in Incident) (e event, ok bool) {
 	return e, true
 }
 
-// survived returns the indices of the fatal reports that no process died of. That is known where
-// all exits are seen, and assumed of equal reports at other times and of single lines at start-up.
+// survived returns the indices of the fatal reports that no process died of. Survival is certain
+// while the exits of all processes are watched. It is assumed for an equal report at another time,
+// and for a report of a single line before the load.
 func (t record) survived() map[int]bool {
 	var candidates []Incident
-	harmless := map[string]bool{} // by stack
+	harmless := map[string]bool{} // by identity
 	for _, in := range t.incidents {
 		if in.Type != Fatal || in.Custom || t.diedOf(in) {
 			continue
@@ -68,12 +80,12 @@ func (t record) survived() map[int]bool {
 			ended := func(e Incident) bool { return e.Status != "" && w.At < e.At && e.At < in.At }
 			return in.At < 0 && len(in.Text) == 1 || w.At <= in.At-in.Lag && !t.has(in, Exit, ended)
 		}) {
-			harmless[in.Stack] = true
+			harmless[in.identity()] = true
 		}
 	}
 	indices := map[int]bool{}
 	for _, in := range candidates {
-		indices[in.Index] = harmless[in.Stack]
+		indices[in.Index] = harmless[in.identity()]
 	}
 	return indices
 }
@@ -82,7 +94,7 @@ func (t record) survived() map[int]bool {
 func (t record) diedOf(report Incident) bool {
 	return slices.ContainsFunc(t.incidents, func(end Incident) bool {
 		return (end.Type == Exit || end.Type == ChildExit) && end.Node == report.Node &&
-			report.explains(end) && (t.excuse(end).why == "" ||
+			t.explains(report, end) && (t.excuse(end).why == "" ||
 			end.Status != killedStatus && end.Status != "status 0" && report.precedes(end, reportSpan))
 	})
 }

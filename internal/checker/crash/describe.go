@@ -1,7 +1,6 @@
 package crash
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -76,10 +75,8 @@ func (t record) report(f *harness.Finding, groups []group) {
 
 func (t record) anomaly(g group) harness.Anomaly {
 	e := g[0]
-	a := harness.Anomaly{
-		Kind: e.kind, Site: cmp.Or(e.Function, e.Site), Ops: []int{e.Index},
-		Story: []string{g.sentence() + "."},
-	}
+	a := harness.Anomaly{Kind: e.kind, Ops: []int{e.Index}, Story: []string{g.sentence() + "."}}
+	a.Site, a.Aliases = g.names()
 	say := func(format string, args ...any) {
 		a.Story = append(a.Story, fmt.Sprintf(format, args...))
 	}
@@ -108,12 +105,15 @@ func (t record) anomaly(g group) harness.Anomaly {
 	if e.Type == Exit && len(e.Text) > 0 {
 		say("The last line of its log was %q.", plaintext.Clip(e.Text[len(e.Text)-1], 160))
 	}
+	if e.Type == Exit || e.Type == ChildExit || e.Signature.Kind != "" && e.Signature.Functions == nil {
+		say("The log has no stack trace for this failure, so its name matches every such crash.")
+	}
 	if e.Type == Exit {
 		say("%sif it exits by design, name the line that announces this with --crash-exit.", label.Note)
 	}
 	text := e.Text
 	for _, in := range t.incidents {
-		if text == nil && e.Stack != "" && in.Stack == e.Stack {
+		if text == nil && e.Stack != "" && in.identity() == e.identity() {
 			text = in.Text
 		}
 	}

@@ -4,5 +4,7 @@
 // history as [Incident] lines, together with the exits of processes. [Checker] sees only those
 // lines and the faults, so a stored run can be checked again without its logs.
 //
+// Each crash is named by its [Signature], by which a hunt tells a new crash from a known one.
+//
 // The same scan counts the events that a target file names, such as elections: see [Events].
 package crash

@@ -19,8 +19,8 @@ type Burst struct {
 }
 
 const (
-	// burstSpan is how long the first burst of an event may last. Each later one may last that much
-	// longer, so that a log which repeats a line for an hour has some hundred bursts.
+	// burstSpan is how long the first burst of an event may last. The nth burst may last n times
+	// as long, so that a log which repeats a line for an hour has only some hundred bursts.
 	burstSpan = 20 * time.Millisecond
 	// catchUp is how long after its heal a fault may cause events, such as a state transfer.
 	catchUp = 5 * time.Second

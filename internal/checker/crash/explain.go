@@ -26,8 +26,8 @@ const (
 // healing returns when the heal of a fault began, or forever.
 func healing(w timeline.Window) time.Duration { return min(w.Healing, forever) }
 
-// healed returns when the heal of a fault ended, or forever. A disk or a membership may stay as it
-// is if that has failed.
+// healed returns when the heal of a fault ended, or forever. If the heal has failed, a faulty disk
+// or a changed membership may last to the end of the run.
 func healed(w timeline.Window) time.Duration {
 	if w.HealFailed && w.Fault.Does(harness.ChangesMembers|harness.DisturbsDisk) {
 		return forever
@@ -42,7 +42,7 @@ func (in Incident) within(from, to time.Duration) bool {
 // An excuse says why an incident is no violation.
 type excuse struct {
 	why  string // continues "n1 exited ..."; empty: there is none
-	warn bool   // the user should hear of it all the same
+	warn bool   // the incident is still reported as a warning
 }
 
 // A record has all that may explain an incident.
@@ -52,7 +52,7 @@ type record struct {
 	nodes     nodestate.States
 }
 
-// has reports whether the node of an incident has one of a type that satisfies ok.
+// has reports whether the same node has another incident that is of a type and satisfies ok.
 func (t record) has(of Incident, is Type, ok func(Incident) bool) bool {
 	return slices.ContainsFunc(t.incidents, func(in Incident) bool {
 		return in.Node == of.Node && in.Type == is && in.Index != of.Index && ok(in)
@@ -61,7 +61,7 @@ func (t record) has(of Incident, is Type, ok func(Incident) bool) bool {
 
 // excuse explains an incident by a fault that is meant to end the process, or may rightly do so.
 func (t record) excuse(in Incident) (found excuse) {
-	// Nothing that a fault does to a running store makes these right.
+	// No fault of a running store excuses a sanitizer's report or a lack of memory.
 	defect := in.Type == Sanitizer || in.Type == OOM
 	crashed := in.Type == Fatal || in.byCrashSignal()
 	for _, w := range t.faults {
@@ -85,12 +85,13 @@ func (t record) excuse(in Incident) (found excuse) {
 		}
 	}
 	announced := func(a Incident) bool {
-		return a.precedes(in, announcedWithin) || in.Type == ChildExit && in.precedes(a, reportSpan)
+		return t.leadsTo(a, in, announcedWithin) ||
+			in.Type == ChildExit && in.precedes(a, reportSpan)
 	}
 	if found.why == "" && !defect && t.has(in, Announcement, announced) {
 		return excuse{why: "as it had announced"}
 	}
-	dying := func(report Incident) bool { return report.precedes(in, dyingMax) }
+	dying := func(report Incident) bool { return t.leadsTo(report, in, dyingMax) }
 	if found.why == "" && in.Deleted && !crashed && !t.has(in, Fatal, dying) {
 		return excuse{"because its pod was deleted, but not by a fault", true}
 	}
@@ -110,12 +111,12 @@ func (t record) neverRecovers(w timeline.Window, in Incident) bool {
 func (t record) stops(w timeline.Window, in Incident) bool {
 	f := w.Fault
 	if f.Point != nil && !f.Point.Starting && in.byCrashSignal() {
-		return false // it ran as usual while the fault waited for its point
+		return false // the process ran as usual while the fault waited for its point
 	}
 	if in.within(w.Begun, healing(w)) {
 		return true
 	}
-	// The news of the kill itself may come late, but only once.
+	// The exit that the kill has caused may be seen late, but a kill causes only one exit.
 	earlier := func(e Incident) bool { return e.At >= w.Begun && e.At < in.At }
 	if in.Type != Exit || !in.within(w.Begun, healed(w)) {
 		return false
@@ -148,8 +149,8 @@ func (t record) doubt(in Incident) string {
 			return "around " + f.ID + ", perhaps because its liveness probe failed"
 		case hit && f.Does(harness.RunsTask) && back && in.within(w.Begun, healed(w)):
 			return "while the command of " + f.ID + " ran"
-		// A store may refuse to start without its peers. Without a status, what has ended may also
-		// be a script that started it.
+		// A store may refuse to start without its peers. An exit without a status may also be that
+		// of a script that has started the store.
 		case hit && f.Does(harness.KillsNodes) && back && in.within(healing(w), healed(w)) &&
 			(!alone || in.Status == ""):
 			return "while it was starting after " + f.ID

@@ -34,9 +34,12 @@ var (
 		`sort|strconv|strings|sync|time)[./]\S* .*\.go:|^(erlang|lists|maps|ets|gen_\w+):`)
 )
 
-// functionOf names the place of a crash in a way that survives new builds: the innermost function
-// of the store's own code, or else of a library. A report without functions gives its file and its
-// message, and one without files gives "".
+// functionOf returns the name that earlier releases gave to a crash: the innermost function of the
+// store's own code, or else of a library. A report without functions gives its file and its
+// message, and a report without files gives "".
+//
+// Users' lists of known failures and their regression tests contain these names, so the result must
+// not change. Improve [signatureOf] instead.
 func functionOf(lines []string, message string) string {
 	var own, others []string
 	goroutines := 0
@@ -71,7 +74,7 @@ func functionOf(lines []string, message string) string {
 		message = cmp.Or(strings.TrimLeft(message[at[1]:], ":]0123456789 "), message[:at[0]])
 	}
 	file, _, _ := strings.Cut(frames[0], ":")
-	return file + ": " + plaintext.Clip(number.ReplaceAllString(message, "#"), 80)
+	return file + ": " + withoutNumbers(message)
 }
 
 // frameAt returns the function that a line of a stack trace names, and the text with its file.

@@ -1,18 +1,22 @@
 package crash
 
 import (
+	"cmp"
 	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 )
 
-// A group is the events with the same stack trace, in the order of time.
+// A group is the occurrences of one crash or warning, in the order of time.
 type group []event
 
 func grouped(events []event) (groups []group) {
 	for _, e := range events {
 		i := slices.IndexFunc(groups, func(g group) bool {
+			if name := e.Signature.String(); name != "" && e.kind != "" {
+				return g[0].kind == e.kind && g[0].Signature.String() == name
+			}
 			return g[0].kind == e.kind && g[0].Stack == e.Stack && g[0].Site == e.Site
 		})
 		if i < 0 {
@@ -24,13 +28,32 @@ func grouped(events []event) (groups []group) {
 }
 
 func (g group) count() (n int) {
-	for _, e := range g {
+	for i, e := range g {
+		if e.Consequence && i > 0 {
+			continue
+		}
 		n++
 		if e.Type != Exception || e.kind == "" {
 			n += e.Repeats
 		}
 	}
 	return n
+}
+
+// names returns the name of the group's crash, and the less exact names that also refer to it.
+func (g group) names() (name string, aliases []string) {
+	for _, e := range g {
+		aliases = append(aliases, cmp.Or(e.Function, e.Site))
+		if e.Function != "" && javaThrowable.MatchString(e.Message) {
+			// Earlier releases took the last line of such a Python traceback for a report of its own.
+			aliases = append(aliases, withoutNumbers(e.Message))
+		}
+	}
+	if name = g[0].Signature.String(); name == "" {
+		return aliases[0], nil
+	}
+	aliases = append(aliases, g[0].Signature.withFewerCallers()...)
+	return name, slices.Compact(slices.Sorted(slices.Values(aliases)))
 }
 
 func (g group) nodes() string {

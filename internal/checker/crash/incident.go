@@ -18,7 +18,7 @@ const (
 
 // A Watch says what was observed of a node.
 type Watch struct {
-	Lines     int      `json:"lines"`               // of its logs that were searched
+	Lines     int      `json:"lines"`               // how many lines of logs were searched
 	Processes bool     `json:"processes,omitempty"` // exits could be seen
 	Problems  []string `json:"problems,omitempty"`  // what could not be observed
 
@@ -51,28 +51,34 @@ const (
 // An Incident is something that happened to a node's process.
 type Incident struct {
 	Type Type `json:"type"`
-	// since the load began, and negative before. It may have happened up to Lag earlier.
+	// At counts from the beginning of the load, and is negative before the load. The incident may
+	// have happened up to Lag earlier.
 	At  time.Duration `json:"at"`
 	Lag time.Duration `json:"lag,omitempty"`
 
-	Status string `json:"status,omitempty"` // of an exit, if it is known
-	// of an exit: a liveness probe ends the process if it does not answer
+	Status string `json:"status,omitempty"` // of an exit, if the status is known
+	// Probed marks the exit of a process that Kubernetes ends if a liveness probe fails.
 	Probed bool `json:"probed,omitempty"`
-	// of an exit: its pod was deleted first, as by a rolling update or an eviction
+	// Deleted marks the exit of a process whose pod was evicted or deleted.
 	Deleted bool `json:"deleted,omitempty"`
-	// of a report: the user's pattern makes it a crash, even if no process ends
+	// Custom marks a report that matches a user's pattern. It is a crash even if no process ends.
 	Custom bool `json:"custom,omitempty"`
+	// Consequence marks a further report of a crash that the log has already reported.
+	Consequence bool `json:"consequence,omitempty"`
 
 	Log     string `json:"log,omitempty"`  // the file in the run's folder logs
-	Line    int    `json:"line,omitempty"` // in it, from 1
+	Line    int    `json:"line,omitempty"` // in that file, from 1
 	Message string `json:"message,omitempty"`
 	Site    string `json:"site,omitempty"`  // the innermost frame of the stack, or else the message
-	Stack   string `json:"stack,omitempty"` // equal for equal stack traces
-	// the place in the store's own code, without a line number
+	Stack   string `json:"stack,omitempty"` // a hash that is equal for equal stack traces
+	// Signature names a report that may be a crash. Histories of earlier releases lack it.
+	Signature Signature `json:"signature,omitzero"`
+	// Function, or else Site, is the name that earlier releases gave to the crash.
 	Function string `json:"function,omitempty"`
-	// the report, or the last lines before an exit. Of equal reports only the first few have it.
+	// Text is the report, or the last lines before an exit. Only the first few of equal reports
+	// have a text.
 	Text    []string `json:"text,omitempty"`
-	Repeats int      `json:"repeats,omitempty"` // later equal reports that have no incident
+	Repeats int      `json:"repeats,omitempty"` // how many later equal reports have no incident
 
 	Node  harness.NodeID `json:"-"`
 	Index int            `json:"-"` // of its line in the history
@@ -123,6 +129,9 @@ func Incidents(h []harness.Op) (all []Incident, err error) {
 func unreadable(op harness.Op, err error) error {
 	return fmt.Errorf("the result of operation %d is no %s: %w", op.Index, op.F, err)
 }
+
+// identity is equal for equal reports.
+func (in Incident) identity() string { return in.Stack + in.Signature.String() }
 
 // precedes reports whether the incident may have happened at most d before another one.
 func (in Incident) precedes(later Incident, d time.Duration) bool {

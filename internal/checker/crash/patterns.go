@@ -18,8 +18,8 @@ type joining int
 
 const (
 	alone  joining = iota
-	sequel         // it reports the death that a fatal report has just announced
-	inner          // it may be part of an exception
+	sequel         // the line reports the death that a fatal report has just announced
+	inner          // the line may be part of an exception
 )
 
 var re = regexp.MustCompile

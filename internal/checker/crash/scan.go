@@ -1,16 +1,21 @@
 package crash
 
 import (
+	"crypto/sha256"
 	"slices"
 	"strings"
 	"time"
+
+	"cartwheel/internal/text/plaintext"
 )
 
 // Limits of a report.
 const (
 	reportMax = 400 // lines
+	laterMax  = 150 // lines after a report that are searched for its stack trace
 	strayMax  = 4   // lines in a row that are no part of a trace, such as other threads' output
-	// from its first line to its last, and from an exception to the exit that it has caused
+	// reportSpan is the longest time from a report's first line to its last line, and from an
+	// exception to the exit that the exception has caused.
 	reportSpan = 2 * time.Second
 )
 
@@ -19,8 +24,11 @@ const (
 	stacksMax     = 50  // different stack traces of each type
 	examplesMax   = 3   // reports with equal stacks that keep their text
 	repeatsMax    = 500 // crashes with equal stacks
-	lastLinesKept = 8   // before an exit
+	lastLinesKept = 8   // lines before an exit
 )
+
+// tracesMax is how many stack traces of exceptions a scanner recognizes without parsing them again.
+const tracesMax = 1000
 
 // A Scanner finds the reports in one log. Its memory is bounded.
 type Scanner struct {
@@ -29,31 +37,26 @@ type Scanner struct {
 
 	log                     string
 	patterns, ignore, exits patterns
-	ends                    []Incident // of the node's processes, in the order of time
+	ends                    []Incident // the exits of the node's processes, in the order of time
 	seesRestarts            bool
 	events                  map[string]patterns
 
 	open     *report
-	recent   []string // the last lines
+	earlier  []*report // the last reports, which may be the cause of the open one
+	recent   []string  // the last lines
 	lastLine int
-	ended    int // of ends, those that have their last lines
+	ended    int // how many of ends have been given their last lines
 	found    []Incident
 	stacks   map[Type]map[string]*tally
-	bursts   map[string][]Burst // by event
-}
-
-type report struct {
-	Incident
-	rule  *rule
-	lines []string
-	stray int // at the end of lines
+	traces   map[[sha256.Size]byte]*tally // by the hash of an exception's stack trace
+	bursts   map[string][]Burst           // by event
 }
 
 type tally struct{ count, last int } // last is an index in found
 
-// Scanner returns a scanner for the log with a name. ends are the exits of the node; it adds
-// their last lines to those that have none. Unless seesRestarts is set, a process may have
-// ended without such an exit.
+// Scanner returns a scanner for the log with a name. ends are the exits of the node. The scanner
+// adds the last lines of the log to each exit that has no text yet. Unless seesRestarts is set, a
+// process may have ended without an entry in ends.
 func (r Rules) Scanner(log string, ends []Incident, seesRestarts bool) *Scanner {
 	events := map[string]patterns{}
 	for name, pattern := range r.Events {
@@ -62,13 +65,15 @@ func (r Rules) Scanner(log string, ends []Incident, seesRestarts bool) *Scanner 
 	return &Scanner{
 		log: log, patterns: compile(r.Patterns), ignore: compile(r.Ignore), exits: compile(r.Exits),
 		ends: ends, seesRestarts: seesRestarts, stacks: map[Type]map[string]*tally{},
-		events: events, bursts: map[string][]Burst{},
+		events: events, bursts: map[string][]Burst{}, traces: map[[sha256.Size]byte]*tally{},
 	}
 }
 
 var (
 	// chain matches what Python prints between the tracebacks of one exception.
 	chain = re(`^(During handling of the above|The above exception was)`)
+	// failedBoot matches what Erlang prints before it writes the crash dump of a failed start.
+	failedBoot = re(`^(init terminating in do_boot|Runtime terminating during boot)`)
 
 	// What terminals, syslog and journalctl add to a line.
 	colour = re("\x1b\\[[0-9;]*m")
@@ -87,7 +92,8 @@ func undecorated(line string) string {
 
 var custom = rule{is: Fatal}
 
-// Add takes the next line, with its number in the log. It was printed up to lag before at.
+// Add takes the next line, with its number in the log. The line was printed between the times
+// at-lag and at.
 func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 	here := Incident{At: at, Lag: lag, Log: s.log, Line: number}
 	line := undecorated(text)
@@ -105,7 +111,8 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 	if here.Custom && (r == nil || r.is == Exception) {
 		r = &custom
 	}
-	if o := s.open; o != nil && here.At-here.Lag <= o.At+reportSpan && o.takes(line, r) {
+	if o := s.open; o != nil && here.At-here.Lag <= o.At+reportSpan &&
+		!s.exitBetween(o.Incident, here) && o.add(line, r) {
 		return
 	}
 	s.close()
@@ -117,40 +124,14 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 		last := s.found[n-1]
 		dying := last.Type == Fatal || last.Type == Sanitizer || last.Type == Announcement
 		loop := ruleFor(last.Message) == r
-		if dying && !loop && last.precedes(here, reportSpan) {
+		if dying && !loop && last.precedes(here, reportSpan) && !s.exitBetween(last, here) {
 			return
 		}
 	}
 	s.open = &report{Incident: here, rule: r, lines: []string{line}}
-}
-
-// takes adds a line to the report, unless the report has ended. r is the line's rule, if any.
-func (o *report) takes(line string, r *rule) bool {
-	chained := isTraceback(line) && len(o.lines) > 2 && chain.MatchString(o.lines[len(o.lines)-2])
-	switch {
-	case r == nil && o.stray == strayMax && !partOfTrace.MatchString(line):
-		return false
-	case r == nil && !partOfTrace.MatchString(line):
-		o.stray++
-		if last := o.lines[len(o.lines)-1]; !unindented(last) && last != "" &&
-			slices.ContainsFunc(o.lines, isTraceback) {
-			o.stray = 0 // Python's message comes last
-		}
-	case r == nil, chained, r.joins == inner && len(o.lines) <= strayMax,
-		r.joins == sequel && o.Type != Exception && r != o.rule:
-		if line != "" {
-			o.stray = 0
-		} else if o.stray > 0 && o.stray < strayMax {
-			o.stray++
-		}
-	default:
-		return false
+	if n := len(s.recent); r.joins == sequel && n > 1 && failedBoot.MatchString(s.recent[n-2]) {
+		s.open.reason = s.recent[n-2]
 	}
-	if len(o.lines) == reportMax {
-		o.lines = slices.Delete(o.lines, reportMax/2, reportMax/2+1)
-	}
-	o.lines = append(o.lines, line)
-	return true
 }
 
 // close ends the open report.
@@ -159,19 +140,16 @@ func (s *Scanner) close() {
 	if s.open = nil; o == nil {
 		return
 	}
-	keep := len(o.lines) - o.stray
-	if keep == 1 && strings.HasSuffix(o.lines[0], ":") { // the message is on the next line
-		keep = min(2, len(o.lines))
-	}
-	lines := o.lines[:max(1, keep)]
-	for len(lines) > 1 && lines[len(lines)-1] == "" {
-		lines = lines[:len(lines)-1]
-	}
+	lines := o.head()
 	switch {
 	case recovered(lines) && !s.patterns.match(lines[0]):
 		o.Type = Exception
 	case ofMainThread(lines) && !s.seesRestarts:
 		o.Type = Fatal
+	}
+	mayBeCrash := o.Type != Exception || s.beforeExit(o.Incident, reportSpan)
+	if mayBeCrash {
+		lines = o.whole()
 	}
 	if slices.ContainsFunc(lines, s.ignore.match) {
 		if o.Type != Exception || ofMainThread(lines) {
@@ -179,11 +157,43 @@ func (s *Scanner) close() {
 		}
 		return
 	}
-	o.describe(s.masked(lines))
-	s.keep(o.Incident)
+	if mayBeCrash {
+		s.keepCrash(o, s.masked(lines))
+	} else {
+		s.keepException(o, lines)
+	}
+	s.earlier = append(s.earlier[max(0, len(s.earlier)+1-earlierMax):], o)
 }
 
-// masked masks lines together, and before they are clipped: either could split a secret.
+// keepCrash keeps a report that a process may have died of. lines are its whole, masked text.
+func (s *Scanner) keepCrash(o *report, lines []string) {
+	o.describe(s.masked(o.head()))
+	o.Text = excerpt(lines)
+	if heading.MatchString(o.Message) {
+		o.Message = plaintext.Clip(messageOf(strings.Join(lines, "\n")), widthMax)
+	}
+	s.sign(o)
+	s.keep(o.Incident, repeatsMax) // a fault may explain some of equal crashes, and not others
+}
+
+// keepException keeps a report that the process has survived. A store may log the same stack trace
+// for each request, so repetitions are counted without being parsed.
+func (s *Scanner) keepException(o *report, lines []string) {
+	trace := slices.DeleteFunc(slices.Clone(lines), unindented)
+	hash := sha256.Sum256([]byte(strings.Join(trace, "\n")))
+	if t := s.traces[hash]; t != nil && t.count >= examplesMax {
+		s.found[t.last].Repeats++
+		return
+	}
+	o.describe(s.masked(lines))
+	t := s.keep(o.Incident, examplesMax)
+	if len(s.traces) < tracesMax && slices.ContainsFunc(trace, position.MatchString) {
+		s.traces[hash] = t
+	}
+}
+
+// masked removes secrets from lines. It masks the lines as one text, because a secret may span
+// several lines. Call it before clipping, which could cut a secret in two.
 func (s *Scanner) masked(lines []string) []string {
 	if s.Mask == nil {
 		return lines
@@ -195,7 +205,8 @@ func (s *Scanner) masked(lines []string) []string {
 func (s *Scanner) announce(in Incident) {
 	in.Type = Announcement
 	n := len(s.found)
-	again := n > 0 && s.found[n-1].Type == Announcement && in.At-s.found[n-1].At < time.Second
+	again := n > 0 && s.found[n-1].Type == Announcement && in.At-s.found[n-1].At < time.Second &&
+		!slices.ContainsFunc(s.ends, func(end Incident) bool { return end.within(s.found[n-1].At, in.At) })
 	if !again && s.beforeExit(in, announcedWithin) {
 		s.found = append(s.found, in)
 	}
@@ -207,33 +218,33 @@ func (s *Scanner) beforeExit(in Incident, d time.Duration) bool {
 	})
 }
 
-// keep adds a report to those found, or counts it as a repetition.
-func (s *Scanner) keep(in Incident) {
+// keep adds a report to those found. After limit equal reports, it only counts a repetition.
+func (s *Scanner) keep(in Incident, limit int) *tally {
 	if s.stacks[in.Type] == nil {
 		s.stacks[in.Type] = map[string]*tally{}
 	}
 	stacks := s.stacks[in.Type]
-	if stacks[in.Stack] == nil && len(stacks) >= stacksMax {
-		in.Stack, in.Site = "others", "other places"
+	key := in.identity()
+	if stacks[key] == nil && len(stacks) >= stacksMax {
+		key, in.Stack, in.Site = "others", "others", "other places"
 	}
-	t := stacks[in.Stack]
+	t := stacks[key]
 	if t == nil {
 		t = new(tally)
-		stacks[in.Stack] = t
+		stacks[key] = t
 	}
-	// Each crash needs its time, because a fault may explain some and not others.
-	needed := in.Type != Exception || s.beforeExit(in, reportSpan)
-	if t.count >= examplesMax && (!needed || t.count >= repeatsMax) {
+	if t.count >= limit {
 		s.found[t.last].Repeats++
-		return
+		return t
 	}
 	if t.count++; t.count > examplesMax {
 		in.Text = nil
 	}
 	t.last, s.found = len(s.found), append(s.found, in)
+	return t
 }
 
-// passExits gives their last lines to the exits before a time.
+// passExits adds the most recent lines of the log to each exit before a time.
 func (s *Scanner) passExits(at time.Duration) {
 	for ; s.ended < len(s.ends) && s.ends[s.ended].At < at; s.ended++ {
 		if end := &s.ends[s.ended]; end.Log == "" && len(s.recent) > 0 {

@@ -149,8 +149,11 @@ func FuzzScanner(f *testing.F) {
 	for log := range reports {
 		f.Add(log)
 	}
+	for file := range recordedNames {
+		f.Add(recorded(f, file))
+	}
 	f.Fuzz(func(t *testing.T, log string) {
-		for _, in := range scan(Rules{}, false, nil, log) {
+		for _, in := range scan(Rules{}, false, []Incident{at(1, Exit)}, log) {
 			if in.Site == "" || len(in.Text) > textMax || in.Line > strings.Count(log, "\n")+1 {
 				t.Errorf("got %+v", in)
 			}

@@ -25,9 +25,9 @@ var (
 
 // Limits of what an incident keeps of a report.
 const (
-	framesMax = 8   // that tell stacks apart
+	framesMax = 8   // frames that tell stacks apart
 	textMax   = 24  // lines
-	widthMax  = 300 // characters of each
+	widthMax  = 300 // characters of each line
 )
 
 const traceback = "Traceback (most recent call last):"
@@ -51,14 +51,18 @@ func (in *Incident) describe(lines []string) {
 	in.Message = plaintext.Clip(strings.TrimSpace(message), widthMax)
 	in.Function = functionOf(lines, in.Message)
 	frames := framesOf(lines)
-	if python { // it prints the innermost frame last
+	if python { // Python prints the innermost frame last
 		slices.Reverse(frames)
 	}
 	if frames = frames[:min(len(frames), framesMax)]; len(frames) == 0 {
-		frames = []string{plaintext.Clip(number.ReplaceAllString(in.Message, "#"), 80)}
+		frames = []string{withoutNumbers(in.Message)}
 	}
 	sum := sha256.Sum256([]byte(strings.Join(frames, "\n")))
 	in.Site, in.Stack, in.Text = frames[0], fmt.Sprintf("%x", sum[:4]), excerpt(lines)
+}
+
+func withoutNumbers(message string) string {
+	return plaintext.Clip(number.ReplaceAllString(message, "#"), 80)
 }
 
 func isTraceback(line string) bool { return strings.Contains(line, traceback) }
@@ -70,7 +74,7 @@ func framesOf(lines []string) (frames []string) {
 	goroutines := 0
 	for _, line := range lines {
 		if goroutine.MatchString(line) {
-			if goroutines++; goroutines > 1 { // the others have nothing to do with it
+			if goroutines++; goroutines > 1 { // only the first goroutine has failed
 				break
 			}
 		}

@@ -1,0 +1,72 @@
+package crash
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+)
+
+// consequences lists reports that only follow from an earlier report of the same process. The
+// crash is named after the earlier report.
+var consequences = []struct{ effect, cause *regexp.Regexp }{
+	{ // Erlang stops when the supervisors of a crashed process have given up.
+		re(`^.*(Kernel pid terminated|Crash dump )`),
+		re(`CRASH REPORT|crasher:| terminating|^\{"Kernel pid terminated`),
+	},
+	{ // In Rust, a panic spreads to the threads that wait for its thread or share a lock with it.
+		re(`^.*panicked at.*\n?.*(Any \{ \.\. \}|JoinError::Panic|PoisonError|cannot unwind|` +
+			`panic in a destructor)|^fatal runtime error|^(\S+: line .*)?Aborted`),
+		re(`panicked at`),
+	},
+	{ // A C library aborts, and the runtime that has called the library reports the signal.
+		re(`^(SIGABRT: |Fatal Python error: Aborted)`),
+		re(`Assertion |^terminate called`),
+	},
+}
+
+const (
+	// consequenceWithin is how long a process may take from a report to its consequence.
+	consequenceWithin = 5 * time.Second
+	// earlierMax is how many reports are kept as possible causes.
+	earlierMax = 16
+)
+
+// sign gives a report its signature, which is that of its cause if the report is a consequence.
+func (s *Scanner) sign(o *report) {
+	text := s.textOf(o)
+	o.Signature = signatureOf(text)
+	for _, c := range consequences {
+		if !c.effect.MatchString(text) {
+			continue
+		}
+		for _, earlier := range slices.Backward(s.earlier) {
+			if !earlier.precedes(o.Incident, consequenceWithin) || s.exitBetween(earlier.Incident, o.Incident) {
+				return
+			}
+			isCause, text := c.cause.MatchString(earlier.lines[0]), s.textOf(earlier)
+			switch {
+			case earlier.Type == Fatal && isCause:
+				o.Signature, o.Consequence = earlier.Signature, true
+				return
+			case earlier.Type == Fatal: // an earlier process has died, and a wrapper has restarted it
+				return
+			case isCause && !c.effect.MatchString(text) && (stackOf(text).own || rustPanic.MatchString(text)):
+				o.Signature = signatureOf(text)
+				return
+			}
+		}
+	}
+}
+
+// textOf returns the whole text of a report, without secrets.
+func (s *Scanner) textOf(o *report) string {
+	return strings.Join(s.masked(o.whole()), "\n")
+}
+
+// exitBetween reports whether the node's process has exited between two lines of its log.
+func (s *Scanner) exitBetween(first, second Incident) bool {
+	return slices.ContainsFunc(s.ends, func(end Incident) bool {
+		return end.Type == Exit && first.At <= end.At-end.Lag && end.At+reordered < second.At-second.Lag
+	})
+}

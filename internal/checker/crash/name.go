@@ -1,0 +1,123 @@
+package crash
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/internal/text/plaintext"
+)
+
+// A Signature tells a crash from other crashes. Like ClusterFuzz's crash type and crash state, it
+// has the kind of the crash and its first frames. It has no line numbers, addresses or times, so it
+// stays the same in other runs and in later builds.
+type Signature struct {
+	// Kind is, for example, "nil dereference". Without functions, it is the report's message.
+	Kind      string   `json:"kind"`
+	Functions []string `json:"functions,omitempty"` // the innermost first
+	File      string   `json:"file,omitempty"`      // only if the report names no function
+}
+
+const (
+	functionsMax = 3
+	partMax      = 120 // characters of a kind or of a function
+)
+
+// String returns the name of the crash, or "" for the zero value.
+func (s Signature) String() string {
+	switch {
+	case s.Kind == "":
+		return ""
+	case len(s.Functions) > 1:
+		return s.Kind + " in " + s.Functions[0] + ", called from " + strings.Join(s.Functions[1:], ", ")
+	case len(s.Functions) == 1:
+		return s.Kind + " in " + s.Functions[0]
+	case s.File != "":
+		return s.Kind + ", anywhere in " + s.File
+	}
+	return s.Kind + ", at any place"
+}
+
+// withFewerCallers returns the names with which a user can accept a crash whatever its callers are.
+func (s Signature) withFewerCallers() (names []string) {
+	for n := 1; n < len(s.Functions); n++ {
+		names = append(names, Signature{Kind: s.Kind, Functions: s.Functions[:n]}.String())
+	}
+	return names
+}
+
+var overflow = re(`(?i)stack.?overflow|RecursionError`)
+
+// signatureOf returns the signature of a report.
+func signatureOf(report string) Signature {
+	s := stackOf(report)
+	if len(s.functions) == 0 {
+		return signatureWithoutStack(report)
+	}
+	kind := cmp.Or(kindOf(report, s), stable(messageOf(report)))
+	switch {
+	case strings.Contains(report, "WARNING: DATA RACE"):
+		kind, s.functions = "data race", []string{racingFunctions(report)}
+	case overflow.MatchString(kind):
+		s.functions = recursive(s.functions)
+	case strings.Contains(report, "\nDuring handling of the above"):
+		// Either exception may be the bug: the first one, or the one that its handler has raised.
+		last := traceback + afterLast(report, traceback)
+		if handler := stackOf(last); handler.own {
+			kind = kindOf(last, handler) + " in " + handler.functions[0] + " after " + kind
+		}
+	}
+	signature := Signature{Kind: shortened(kind)}
+	for _, function := range s.functions {
+		function = shortened(function)
+		if len(signature.Functions) < functionsMax && !slices.Contains(signature.Functions, function) {
+			signature.Functions = append(signature.Functions, function)
+		}
+	}
+	return signature
+}
+
+func signatureWithoutStack(report string) Signature {
+	first, _, _ := strings.Cut(report, "\n")
+	message, kind := messageOf(report), firstKind(assertions, report)
+	if r := ruleFor(first); kind == "" && r != nil && (r.joins == sequel || heading.MatchString(first)) {
+		kind = signalIn(message)
+	}
+	return Signature{Kind: shortened(cmp.Or(kind, stable(message))), File: fileIn(first + " " + message)}
+}
+
+// racingFunctions names the two accesses of a data race, which may be reported in either order.
+func racingFunctions(report string) string {
+	var functions []string
+	for _, access := range blankLine.Split(report, -1) {
+		if s := stackOf(access); len(s.functions) > 0 && len(functions) < 2 {
+			functions = append(functions, s.functions[0])
+		}
+	}
+	slices.Sort(functions)
+	return strings.Join(slices.Compact(functions), " and ")
+}
+
+// recursive returns one function of an endless recursion, because the function in which the stack
+// runs out is a matter of chance. If no function repeats, recursive returns all functions.
+func recursive(functions []string) []string {
+	sorted := slices.Sorted(slices.Values(functions))
+	for i := 2; i < len(sorted); i++ {
+		if sorted[i] == sorted[i-2] {
+			return sorted[i : i+1]
+		}
+	}
+	return functions
+}
+
+// shortened clips a long text, and adds a hash so that texts with different ends stay different.
+func shortened(text string) string {
+	clipped := plaintext.Clip(text, partMax)
+	if clipped == text {
+		return text
+	}
+	sum := sha256.Sum256([]byte(text))
+	return fmt.Sprintf("%s %x", clipped, sum[:3])
+}

@@ -1,0 +1,224 @@
+package crash
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A traceFormat describes the stack traces of one runtime.
+type traceFormat struct {
+	// frame matches one frame. The first group that is not empty is the function.
+	frame *regexp.Regexp
+	// foreign matches the text of frames that are in the runtime or in a dependency.
+	foreign *regexp.Regexp
+	// sections returns the parts of a report that may show where the crash began, the best first.
+	sections func(report string) []string
+	// tidy, if set, returns a short name for a function, given the text of its frame.
+	tidy func(function, frame string) string
+}
+
+const erlangAtom = `(?:[a-z]\w*|'[^'\n]+')`
+
+var (
+	goTrace = traceFormat{
+		frame: re(`(?m)^[ \t]*(\S+)\([^()\n]*\)\n[ \t]+.+\.go:\d+`),
+		foreign: re(`@v\d|/vendor/|/usr/(local|lib)/go[^/]*/src/|_cgo_gotypes|^\s*(panic\(|` +
+			`(bufio|bytes|compress|container|context|crypto|database|encoding|fmt|hash|internal|io|` +
+			`log|maps|math|net|os|reflect|regexp|runtime|slices|sort|strconv|strings|sync|time)[./])`),
+		sections: failedGoroutine,
+		tidy:     func(function, _ string) string { return path.Base(function) },
+	}
+	javaTrace = traceFormat{
+		frame: re(`(?m)^[ \t]*at (?:\S+/)?([\w.$<>-]+)\(`),
+		foreign: re(`[ /](javax?|jakarta|jdk|sun|kotlinx?|scala|clojure|akka|reactor|okhttp3|ch\.qos|` +
+			`com\.(sun|google|fasterxml|sleepycat|codahale|esotericsoftware|lmax|zaxxer)|` +
+			`io\.(netty|grpc|vertx|micrometer)|org\.(rocksdb|iq80|mapdb|h2|sqlite|xerial|slf4j|yaml|` +
+			`eclipse|springframework|apache\.(commons|logging|log4j|lucene|thrift|http|pekko)))\.`),
+		sections: javaCauses,
+		tidy:     func(function, _ string) string { return outerPackages.ReplaceAllString(function, "$1") },
+	}
+	pythonTrace = traceFormat{
+		frame:    re(`File ".+", line \d+,? in (\S+)`),
+		foreign:  re(`/lib(64)?/python|-packages/|"<frozen `),
+		sections: pythonCauses,
+		tidy:     withPythonModule,
+	}
+	rustTrace = traceFormat{
+		frame: re(`(?m)^ *\d+: +(?:0x\w+ - )?(\S.*::.*)(?:\n +at .*)?`),
+		foreign: re(`/rustc/|/rustlib/|/registry/src/|/git/checkouts/|/vendor/|^ *\d+: +(0x\w+ - )?` +
+			`(<\S{1,5} as |[<&]*(dyn )?)(std|core|alloc|__rustc|tokio|futures\w*|hyper|anyhow|backtrace)\b`),
+		sections: func(report string) []string { return []string{report} },
+		tidy:     func(function, _ string) string { return rustTrait.ReplaceAllString(function, "$1") },
+	}
+	erlangTrace = traceFormat{
+		frame: re(`\b(?:in|in function|in call from|matching)\s+(` + erlangAtom + `:` + erlangAtom +
+			`)(?:/\d|\()|\{(` + erlangAtom + `,\s*` + erlangAtom + `),\s*(?:\d+|\[(?s:.*?)\]),\s*` +
+			`\[(?:\{file|\{error_info|\{_|\]\})|(?:\(\w+ [\d.]+\) )?\S+\.exs?:\d+: (?:anonymous fn/\d in )?` +
+			`([\w.?!]+)`),
+		foreign: re(`^(\{|[a-z ]+\s)(erlang|lists|maps|ets|dict|binary|gen|gen_\w+|proc_lib|init|` +
+			`erl_eval|supervisor|application_\w+)[:,]|^\((elixir|stdlib|kernel) |\b_?deps/`),
+		sections: func(report string) []string {
+			return []string{afterLast(report, "Reason for termination")}
+		},
+		tidy: func(function, _ string) string {
+			return strings.NewReplacer(",", ":", "'", "", " ", "", "\n", "").Replace(function)
+		},
+	}
+	nativeTrace = traceFormat{
+		frame: re(`(?m)^.*?\(([A-Za-z_][\w:~]*).*\+0x\w+\) ?\[0x\w+\]` + // backtrace(3), as in Redis
+			`|^[ \t]*(?:#\d+ +(?:0x\w+ in )?|@ +0x\w+ +(?:\d+ +)?|\d+# )` + // sanitizers, glog, Boost
+			`(?:(?:void|bool|int|auto) )?(?:\(anonymous namespace\)::)?` +
+			`([A-Za-z_](?:[\w:~]|\(anonymous namespace\)|<[^()\n]*>)*).*` +
+			`|^# [CVv] +\[.*\] +([\w:~]+)|^# [Jj] .*?([\w.$]+)\(`), // the JVM's "Problematic frame"
+		foreign: re(`/usr/include/|/libsanitizer/|/compiler-rt/|\bsysdeps/|\bnptl/|/third.?party/|` +
+			`\blib(c|pthread|stdc\+\+|gcc_s|[atm]san|jemalloc)[.-]|linux-vdso|\(_ZN?K?St`),
+		sections: belowSignalHandler,
+	}
+	// An assertion of glibc or musl names one function.
+	assertionTrace = traceFormat{
+		frame: re(`:\d+: (?:[^(\n]* )?[*&]*([\w:~<>]+)(?:\(.*\).*)?: Assertion ` +
+			`|Assertion failed: .+ \(.+: (\w+): \d+\)`),
+		foreign:  re(`: (\S+ )*std::\S+\(`),
+		sections: rustTrace.sections,
+	}
+
+	traceFormats = []*traceFormat{
+		&goTrace, &javaTrace, &pythonTrace, &rustTrace, &erlangTrace, &nativeTrace, &assertionTrace,
+	}
+)
+
+var (
+	// reporter matches functions that only report the failure of their caller, and those that every
+	// stack begins with.
+	reporter = re(`^(\w+(\.|::?))?_*(?i:(check|must|fail|die|abort|raise|` +
+		`(server|redis)?(panic|fatal|assert))(f|ln|_?(on|if|no)?_?err(or)?|true|withinfo)?)$` +
+		`|Logger\)?\.(?i:panic|fatal)\w*$|^(__|(std|google|absl|boost)::)` +
+		`|(?i:(sig(nal|segv|abrt)?|crash|fault)_?handler|(log|print|dump)_?(stack_?|back)trace)` +
+		`|^(gsignal|printCrashReport|ExceptionalCondition|_start|start_thread|clone3?)$|\.<module>$`)
+	// perBuild matches the parts of a function's name that may change with each build: the numbers
+	// of closures, hashes, and the arguments of generic functions.
+	perBuild = re(generated.String() + `|::h[0-9a-f]{16}$|\[[0-9a-f]{8,16}\]|::\{+closure[^:]*|::<.*>$`)
+
+	outerPackages  = re(`^(?:\w+\.)+(\w+\.[^.]+\.[^.]+)$`)
+	rustTrait      = re(`^<(\S+).* as .*>`)
+	goroutineStart = re(`(?m)^[ \t]*goroutine [1-9]\d* .*:\n`)
+	goPanicFrame   = re(`(?m)^[ \t]*(panic|runtime\.gopanic)\(`)
+	blankLine      = re(`\n[ \t]*\n`)
+	suppressed     = re(`(?s)\n\s+Suppressed: .*`)
+	// signalReturn matches the frame that the C library puts below a signal handler.
+	signalReturn = re(`__restore_rt|__kernel_rt_sigreturn|<signal handler called>|` +
+		`lib(c|pthread)\.so[.\d]*\(\+0x`)
+	// markedThread matches the stack of the thread that Redis marks as the one that has crashed.
+	markedThread = re(`(?m)^\d+ \S+ \*\n(.+\n?)+`)
+	firstStack   = re(`(?m)^ +#0 (.+\n?)+`)
+)
+
+// A stack is the functions that were running at a crash, the innermost first.
+type stack struct {
+	functions []string
+	own       bool   // the functions are in the store's code, and not in a dependency
+	cause     string // the section of the report that describes the root cause
+	format    *traceFormat
+}
+
+// stackOf returns the store's own functions in a report, or else those of its dependencies.
+func stackOf(report string) (fallback stack) {
+	for _, format := range traceFormats {
+		sections := format.sections(report)
+		for _, section := range sections {
+			own, foreign := format.functions(section)
+			if len(own) > 0 {
+				return stack{own, true, sections[0], format}
+			}
+			if fallback.format == nil && len(foreign) > 0 {
+				fallback = stack{foreign, false, sections[0], format}
+			}
+		}
+	}
+	return fallback
+}
+
+// functions returns the functions in a section of a report, the innermost first.
+func (f *traceFormat) functions(section string) (own, foreign []string) {
+	frames := f.frame.FindAllStringSubmatch(section, -1)
+	if isTraceback(section) {
+		slices.Reverse(frames)
+	}
+	for _, m := range frames {
+		function := perBuild.ReplaceAllString(cmp.Or(m[1:]...), "")
+		if f.tidy != nil {
+			function = f.tidy(function, m[0])
+		}
+		switch {
+		case strings.HasPrefix(m[0], "# C"): // the JVM prints no other frame
+			own = append(own, function)
+		case reporter.MatchString(function), standard.MatchString(m[0]):
+		case f.foreign.MatchString(m[0]):
+			foreign = append(foreign, function)
+		default:
+			own = append(own, function)
+		}
+	}
+	return own, foreign
+}
+
+// standard matches frames that are left out even if a stack has no function of the store. All of a
+// store looks like a dependency if it was installed with "go install" or pip.
+var standard = re(`^\s*(panic\(|runtime[./]|log\.|go\.uber\.org/zap|github\.com/(sirupsen|rs/zerolog))` +
+	`|/rustc/|\d: +(std|core)::|/lib(64)?/python[\d.]+/[\w/]+\.py"|"<frozen `)
+
+// failedGoroutine returns the stack of the first goroutine. If a deferred function has panicked
+// again, the stack begins at the first panic.
+func failedGoroutine(report string) []string {
+	if at := goroutineStart.FindStringIndex(report); at != nil {
+		report = report[at[1]:]
+	}
+	parts := goPanicFrame.Split(blankLine.Split(report, 2)[0], -1)
+	return parts[len(parts)-1:]
+}
+
+// javaCauses returns the exceptions of a chain, the root cause first.
+func javaCauses(report string) (causes []string) {
+	for _, cause := range slices.Backward(strings.Split(report, "\nCaused by: ")) {
+		causes = append(causes, suppressed.ReplaceAllString(cause, ""))
+	}
+	return causes
+}
+
+// pythonCauses returns the tracebacks of a chain, which begins with the root cause. For a dump of
+// all threads, pythonCauses returns the thread that has failed.
+func pythonCauses(report string) (causes []string) {
+	if !isTraceback(report) {
+		return blankLine.Split(afterLast(report, "\nCurrent thread "), 2)[:1]
+	}
+	for _, cause := range strings.Split(report, traceback)[1:] {
+		causes = append(causes, traceback+cause)
+	}
+	return causes
+}
+
+func withPythonModule(function, frame string) string {
+	file := strings.Split(frame, `"`)[1]
+	if strings.HasPrefix(path.Base(file), "__") { // __init__.py or __main__.py
+		file = path.Dir(file)
+	}
+	return strings.TrimSuffix(path.Base(file), ".py") + "." + function
+}
+
+// belowSignalHandler returns the frames that a signal has interrupted, and then all frames.
+func belowSignalHandler(report string) []string {
+	trace := cmp.Or(markedThread.FindString(report), firstStack.FindString(report), report)
+	if at := signalReturn.FindStringIndex(trace); at != nil && signalIn(report) != "" {
+		return []string{trace[at[1]:], trace}
+	}
+	return []string{trace}
+}
+
+// afterLast returns the text after the last separator, or all of the text if it has none.
+func afterLast(text, separator string) string {
+	parts := strings.Split(text, separator)
+	return parts[len(parts)-1]
+}
