@@ -82,9 +82,7 @@ func (f *file) parseClaims(settings map[string]string) (Claims, problems) {
 	c.TTLGranularity, err = timeField{text: f.TTLGranularity}.duration(settings)
 	p.need(err == nil, "ttl-granularity", "%v", err)
 	p.need(r.N == 0 || r.W <= r.N, "replication.w", "%d is more than the %d replicas", r.W, r.N)
-	c.Zones = p.text("zones", strings.Join(f.Zones, " "))
-	_, err = thirdparty.ParseZones(c.Zones)
-	p.need(err == nil, "zones", "%v", err)
+	c.Zones = p.zones(f.Zones)
 	p.need(r.Zones != 1 && r.Zones <= r.N, "replication.zones", "write from 2 to replication.n")
 	p.need(r.WPerZone <= r.W, "replication.w-per-zone", "also state w, the sum over all zones")
 	p.need(!r.Sloppy || r.WPerZone == 0 && !c.LocalQuorum, "replication.sloppy",

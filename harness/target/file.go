@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"cartwheel/harness/bridge"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/text/secret"
@@ -26,37 +25,39 @@ type file struct {
 	MergesFields    string      `yaml:"merges-fields"`
 	TTLGranularity  string      `yaml:"ttl-granularity"`
 
-	Image       string            `yaml:"image"`
-	Compose     *project          `yaml:"compose"`
-	Build       *dockerfile       `yaml:"build"`
-	Binary      string            `yaml:"binary"`
-	Packages    []string          `yaml:"packages"`
-	Module      string            `yaml:"module"`
-	Tags        []string          `yaml:"tags"`
-	Program     string            `yaml:"program"`
-	Nodes       int               `yaml:"nodes"`
-	Zones       words             `yaml:"zones"`
-	Least       int               `yaml:"least"`
-	Entrypoint  words             `yaml:"entrypoint"`
-	Command     words             `yaml:"command"`
-	User        string            `yaml:"user"`
-	Environment map[string]string `yaml:"environment"`
-	Files       map[string]string `yaml:"files"`
-	Port        int               `yaml:"port"`
-	Data        string            `yaml:"data"`
-	Pauses      string            `yaml:"pauses"`
-	Ready       words             `yaml:"ready"`
-	Once        []words           `yaml:"once"`
-	Quiescent   words             `yaml:"quiescent"`
-	Leader      words             `yaml:"leader"`
-	Hooks       map[string]hook   `yaml:"hooks"`
-	Membership  membership        `yaml:"membership"`
-	SSH         service           `yaml:"ssh"`
-	Startup     string            `yaml:"startup"`
-	Timeout     string            `yaml:"timeout"`
-	Notice      string            `yaml:"notice"`
-	Settle      string            `yaml:"settle"`
-	Tombstones  string            `yaml:"tombstones"`
+	Image         string            `yaml:"image"`
+	OldestVersion string            `yaml:"oldest-version"`
+	Compose       *project          `yaml:"compose"`
+	Build         *dockerfile       `yaml:"build"`
+	Binary        string            `yaml:"binary"`
+	Rebuild       string            `yaml:"rebuild"` // read by internal/search/baseline
+	Packages      []string          `yaml:"packages"`
+	Module        string            `yaml:"module"`
+	Tags          []string          `yaml:"tags"`
+	Program       string            `yaml:"program"`
+	Nodes         int               `yaml:"nodes"`
+	Zones         zoneList          `yaml:"zones"`
+	Least         int               `yaml:"least"`
+	Entrypoint    words             `yaml:"entrypoint"`
+	Command       words             `yaml:"command"`
+	User          string            `yaml:"user"`
+	Environment   map[string]string `yaml:"environment"`
+	Files         map[string]string `yaml:"files"`
+	Port          int               `yaml:"port"`
+	Data          string            `yaml:"data"`
+	Pauses        string            `yaml:"pauses"`
+	Ready         words             `yaml:"ready"`
+	Once          []words           `yaml:"once"`
+	Quiescent     words             `yaml:"quiescent"`
+	Leader        words             `yaml:"leader"`
+	Hooks         map[string]hook   `yaml:"hooks"`
+	Membership    membership        `yaml:"membership"`
+	SSH           service           `yaml:"ssh"`
+	Startup       string            `yaml:"startup"`
+	Timeout       string            `yaml:"timeout"`
+	Notice        string            `yaml:"notice"`
+	Settle        string            `yaml:"settle"`
+	Tombstones    string            `yaml:"tombstones"`
 
 	Damage  damage      `yaml:"damage"`
 	Crashes crash.Rules `yaml:"crashes"`
@@ -81,15 +82,6 @@ type file struct {
 	Client   words  `yaml:"client"`
 	Protocol string `yaml:"protocol"`
 	Direct   bool   `yaml:"direct"`
-}
-
-// words are a command: a list, or a string that is split like a shell command.
-type words []string
-
-// UnmarshalText reads the string form.
-func (w *words) UnmarshalText(line []byte) (err error) {
-	*w, err = bridge.Split(string(line))
-	return err
 }
 
 // ErrFile marks a file that does not describe a store.

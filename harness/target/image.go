@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/distribution/reference"
+	"golang.org/x/mod/semver"
 
 	"cartwheel/harness/cluster/docker"
 )
@@ -59,6 +60,10 @@ func (f *file) source(version string) (source, error) {
 		return s, fmt.Errorf("%s is built from files on this machine, so it has no versions", f.Name)
 	case !f.startable():
 		return s, fmt.Errorf("runs do not start %s, so they cannot choose its version", f.Name)
+	case semver.IsValid(moduleVersion(version)) &&
+		semver.Compare(moduleVersion(version), moduleVersion(f.OldestVersion)) < 0:
+		return s, fmt.Errorf("runs start only %s %s and later: start the nodes of %s yourself, and "+
+			"test them with --attach", f.Name, f.OldestVersion, version)
 	case f.Image != "":
 		named, err := reference.ParseNormalizedNamed(f.Image)
 		if err != nil {

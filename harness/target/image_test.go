@@ -2,6 +2,7 @@ package target
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -79,6 +80,18 @@ func TestAVersionFollowsTheLastColon(t *testing.T) {
 	} {
 		if store, version := Split(name); [2]string{store, version} != want {
 			t.Errorf("%s: got %q and %q", name, store, version)
+		}
+	}
+}
+
+func TestAVersionThatARecipeCannotStartIsRefused(t *testing.T) {
+	for name, refused := range map[string]bool{
+		"scylladb:4.2.0": true, "scylladb:5.4": true, "alternator:4.5.0": true,
+		"scylladb:6.0.0": false, "scylladb:2025.1": false, "scylladb:latest": false,
+	} {
+		if _, err := Named(name); (err != nil) != refused ||
+			refused && !strings.Contains(err.Error(), "runs start only") {
+			t.Errorf("%s: got %v", name, err)
 		}
 	}
 }

@@ -55,3 +55,23 @@ func TestInvalidKnownFailuresAreRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyPlainWritesOfScyllaDBNeedClocksThatAgree(t *testing.T) {
+	for _, c := range []struct {
+		store, setting, value string
+		want                  bool
+	}{
+		{"scylladb", "level", "serial", false},
+		{"scylladb", "level", "quorum", true},
+		{"alternator", "isolation", "always", false},
+		{"alternator", "isolation", "only_rmw_uses_lwt", true},
+	} {
+		s := builtinStore(t, c.store)
+		settings := Defaults(s.Settings)
+		settings[c.setting] = c.value
+		k, err := s.Known(settings)
+		if _, got := k.Faults["clock"]; err != nil || got != c.want {
+			t.Errorf("%+v: got %v, %v", c, k.Faults, err)
+		}
+	}
+}

@@ -120,10 +120,14 @@ func (p nodeContext) each(except harness.NodeID, text string, between []string) 
 	return strings.Join(all, ",")
 }
 
+func (p nodeContext) parse(text string) (*template.Template, error) {
+	return template.New("").Option("missingkey=error").Funcs(
+		template.FuncMap{"list": p.list, "peers": p.peers}).Parse(text)
+}
+
 // fill executes a template for one node.
 func (p nodeContext) fill(text string) (string, error) {
-	t, err := template.New("").Option("missingkey=error").Funcs(
-		template.FuncMap{"list": p.list, "peers": p.peers}).Parse(text)
+	t, err := p.parse(text)
 	if err != nil {
 		return "", fmt.Errorf("%s", strings.TrimPrefix(err.Error(), "template: "))
 	}

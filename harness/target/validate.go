@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/crash"
@@ -94,6 +95,8 @@ func (f *file) container(all *problems) {
 		all.need(packageOK.MatchString(p), fmt.Sprintf("packages[%d]", i),
 			"%q is not the name of a Debian package", p)
 	}
+	all.need(f.OldestVersion == "" || semver.IsValid(moduleVersion(f.OldestVersion)), "oldest-version",
+		"%q: want a version such as 6.0", f.OldestVersion)
 	all.need(f.Nodes >= 0 && f.Nodes <= nodesMax, "nodes", "%d: want 1 to %d", f.Nodes, nodesMax)
 	usual := cmp.Or(f.Nodes, defaultNodes)
 	all.need(f.Least >= 0 && f.Least <= max(0, usual), "least",

@@ -2,6 +2,7 @@ package target
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"cartwheel/harness"
@@ -48,6 +49,33 @@ func TestCassandraPromisesLessAtLocalLevelsInSeveralDatacenters(t *testing.T) {
 		if text := fmt.Sprintf("%s %s %t %d %d %d %s", got.Model, got.Listings.Promise, got.LocalQuorum,
 			r.N, r.Zones, r.WPerZone, got.Availability); text != c.want || err != nil {
 			t.Errorf("%+v: got %s, %v", c, text, err)
+		}
+	}
+}
+
+func TestZonesThatCouldBeMisreadAreRefusedWithTheirLine(t *testing.T) {
+	const spaced, counted = `line 4: zones: "US East": a zone's name`, `line 4: zones: "2": list the`
+	for zones, want := range map[string]string{
+		"[US East, EU West]":            spaced,
+		"[US East]":                     spaced,
+		"US East, EU West":              spaced,
+		"['a,b', c]":                    `line 4: zones: "a,b"`,
+		"[a, '']":                       `line 4: zones: ""`,
+		"2":                             counted,
+		"[2]":                           counted,
+		"[1, 2]":                        "<1 2>",
+		"a, b":                          "<a b>",
+		"a b":                           "<a b>",
+		`'{{if eq "x" "x"}}a b{{end}}'`: "<a b>",
+	} {
+		s, err := parse("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\nzones: "+zones))
+		got := fmt.Sprint(err)
+		if err == nil {
+			claims, _ := s.Claims(nil)
+			got = "<" + claims.Zones + ">"
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", zones, got, want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ availability: majority,away=1 # a quorum of the three replicas
 untried: true
 tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 image: scylladb/scylla:2025.3
+oldest-version: "4.6" # earlier images have no scylla-server.sh
 # The image's supervisord would outlive a ScyllaDB that cannot run. So it gets no programs, neither
 # the check for new versions, and ScyllaDB becomes the container's main process.
 entrypoint: [bash, -c, '/docker-entrypoint.py "$@" && exec /opt/scylladb/supervisor/scylla-server.sh', scylla]
@@ -46,6 +47,8 @@ timeout: 11s # a request waits 10 s for replicas (alternator_timeout_in_ms)
 notice: 22s # failure_detector_timeout_in_ms is 20 s (db/config.cc), plus the time between echoes
 settle: "{{.Settings.settle}}"
 known:
+  - fault: '{{if ne .Settings.isolation "always"}}clock{{end}}'
+    reason: the plain write with the later timestamp wins, so clocks must agree
   - fault: '{{if and (eq .Settings.commitlog "periodic") (ne .Settings.isolation "always")}}power{{end}}'
     reason: plain writes are acknowledged before they are synced
   - fault: '{{if and (eq .Settings.commitlog "periodic") (ne .Settings.isolation "always")}}kill{{end}}'

@@ -7,6 +7,7 @@ untried: true
 tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
 merges-fields: "{{.Settings.fields}}" # each cell has its own timestamp
 image: scylladb/scylla:2025.3
+oldest-version: "6.0" # in earlier images, nodetool needs the JMX service that supervisord starts
 # The image's supervisord would outlive a ScyllaDB that cannot run. So it gets no programs, neither
 # the check for new versions, and ScyllaDB becomes the container's main process.
 entrypoint: [bash, -c, '/docker-entrypoint.py "$@" && exec /opt/scylladb/supervisor/scylla-server.sh', scylla]
@@ -82,6 +83,8 @@ membership: # a new node joins by itself
       line=$(nodetool status | grep -F ' {{.Address}} ')
       nodetool removenode "$(echo "$line" | grep -oE '[0-9a-f]{8}-[0-9a-f-]{27}')"
 known:
+  - fault: '{{if not (eq .Settings.level "serial" "local_serial")}}clock{{end}}'
+    reason: the plain write with the later timestamp wins, so clocks must agree
   - fault: '{{if and (eq .Settings.commitlog "periodic") (not (eq .Settings.level "serial" "local_serial"))}}power{{end}}'
     reason: plain writes are acknowledged before they are synced
   - fault: '{{if and (eq .Settings.commitlog "periodic") (not (eq .Settings.level "serial" "local_serial"))}}kill{{end}}'

@@ -1,0 +1,36 @@
+package target
+
+import (
+	"strings"
+
+	"cartwheel/internal/target/thirdparty"
+)
+
+// A zoneList is the field zones: a list of names, or one string with all names.
+type zoneList []string
+
+// UnmarshalText reads the string form. A template is kept whole until the settings are known.
+func (z *zoneList) UnmarshalText(text []byte) error {
+	if strings.Contains(string(text), "{{") {
+		*z = zoneList{string(text)}
+		return nil
+	}
+	zones, err := thirdparty.ParseZones(string(text))
+	*z = zoneList(zones)
+	return err
+}
+
+// zones returns the names of the zones, separated by spaces.
+func (p *claimParser) zones(list zoneList) string {
+	for _, item := range list {
+		if !strings.Contains(item, "{{") {
+			if err := thirdparty.CheckZoneName(item); err != nil {
+				p.need(false, "zones", "%v", err)
+				return ""
+			}
+		}
+	}
+	zones, err := thirdparty.ParseZones(p.text("zones", strings.Join(list, ",")))
+	p.need(err == nil, "zones", "%v", err)
+	return strings.Join(zones, " ")
+}
