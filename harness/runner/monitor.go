@@ -16,6 +16,9 @@ import (
 // monitorLimit is how long it may take to fetch all logs, and to fetch all data.
 const monitorLimit = 3 * time.Minute
 
+// slowLogs is the time after which the progress says that the logs are being read.
+const slowLogs = 3 * time.Second
+
 // startMonitor begins to observe the nodes, if the options ask for it.
 func (r startingRun) startMonitor(ctx context.Context) error {
 	if r.o.Monitor == nil {
@@ -43,12 +46,20 @@ func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
 	if m == nil {
 		return
 	}
+	r.evictions.Load().close()
 	r.stoppedAt.Store(int64(r.now()))
 	if s := r.o.Series; s.Cluster() != nil {
 		s.observed = time.Now()
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), monitorLimit)
+	graceful, release := withGrace(ctx)
+	defer release()
+	ctx, cancel := context.WithTimeout(graceful, monitorLimit)
 	defer cancel()
+	limit := r.board.snapshot().Elapsed + monitorLimit
+	defer time.AfterFunc(slowLogs, func() {
+		r.board.extend(limit)
+		r.board.note("still reading the logs of the nodes")
+	}).Stop()
 	var spares []harness.NodeID
 	for _, f := range r.rec.Plan.Schedule {
 		if f.Spare != "" && !slices.Contains(spares, f.Spare) {
@@ -60,6 +71,9 @@ func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
 		dir = filepath.Join(r.rec.Dir, logsDir)
 	}
 	lines := m.Finish(ctx, dir, *r.epoch.Load(), spares)
+	if graceful.Err() != nil {
+		r.problem("the run was interrupted before all logs were searched for crashes")
+	}
 	if r.journal.Len() == 0 {
 		return // the store has never served, and the run's error says why
 	}

@@ -156,6 +156,7 @@ type run struct {
 	concludes  bool                            // see [record]
 	monitor    atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
 	unrecorded atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
+	evictions  atomic.Pointer[evictionWatch]   // nil: no process is polled
 	stoppedAt  atomic.Int64                    // when the history's clock was stopped; 0: it runs
 
 	journal *history.Writer // all lines of the history
@@ -247,10 +248,12 @@ func (r *run) play(ctx context.Context) (err error) {
 	if err := (startingRun{r}).prepare(ctx); err != nil {
 		return err
 	}
+	r.watchEvictions(ctx)
 	used, err := applyLoad(ctx, r)
 	if err != nil {
 		return err
 	}
+	r.evictions.Load().await(ctx)
 	return finish(ctx, r, used)
 }
 
@@ -261,11 +264,15 @@ var ErrNotCleanedUp = errors.New("the cluster was not cleaned up")
 // ended.
 func (r *run) stop(ctx context.Context, running bool) error {
 	interrupted := ctx.Err() != nil
+	graceful, release := withGrace(ctx)
+	defer release()
 	r.recordIncidents(ctx, "")
+	logs, cancelLogs := context.WithTimeout(graceful, r.o.StopLimit)
+	defer cancelLogs()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.StopLimit)
 	defer cancel()
 	if running && r.rec.Dir != "" {
-		r.saveLogs(ctx)
+		r.saveLogs(logs)
 		r.saveCaptures(ctx)
 	}
 	if c, ok := r.o.Target.(io.Closer); ok { // it has clients of its own

@@ -93,7 +93,7 @@ func (r watchedRun) watch(done chan error) error {
 		if n != lines || p != phase {
 			lines, phase, since = n, p, now
 		}
-		slack := r.monitorTime() + r.o.StallAfter
+		slack := r.monitorTime() + r.evictions.Load().extraTime() + r.o.StallAfter
 		if creating && r.created.Load() {
 			creating, began, since = false, now, now
 		} else if creating {

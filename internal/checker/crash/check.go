@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
@@ -77,6 +78,9 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	if explained > 0 {
 		f.Summary += "; " + story.Count(explained, "exit was", "exits were") + " expected"
 	}
+	if i := slices.IndexFunc(warnings, func(e event) bool { return e.excuse.why == unread }); i >= 0 {
+		f.Verdict, f.Summary = harness.Unknown, group{warnings[i]}.sentence()
+	}
 	if len(violations) > 0 {
 		t.report(&f, grouped(violations))
 	}
@@ -98,6 +102,7 @@ func coverage(f *harness.Finding, h []harness.Op) error {
 		if w.Processes {
 			processes++
 		}
+		f.Warnings = append(f.Warnings, w.Warnings...)
 		for _, p := range w.Problems {
 			f.Warnings = append(f.Warnings,
 				fmt.Sprintf("crashes of %s may be missed: %s", op.Node, p))

@@ -71,6 +71,7 @@ func (t record) excuse(in Incident) (found excuse) {
 			until = forever
 		}
 		switch {
+		case f.Name == Eviction: // it explains only the exit that is marked as Deleted
 		case hit && f.Does(harness.KillsNodes) && t.stops(w, in):
 			return excuse{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
@@ -93,7 +94,7 @@ func (t record) excuse(in Incident) (found excuse) {
 	}
 	dying := func(report Incident) bool { return t.leadsTo(report, in, dyingMax) }
 	if found.why == "" && in.Deleted && !crashed && !t.has(in, Fatal, dying) {
-		return excuse{"because its pod was deleted, but not by a fault", true}
+		return excuse{"because its pod was deleted or evicted from outside the run", true}
 	}
 	return found
 }
@@ -132,10 +133,15 @@ func (t record) stops(w timeline.Window, in Incident) bool {
 	return !t.has(in, Exit, earlier) && !t.has(in, Start, earlier)
 }
 
+const unread = "but its log was not read that far"
+
 // doubt returns why an exit without a crash report may not be the store's fault.
 func (t record) doubt(in Incident) string {
 	if in.At-in.Lag < 0 {
 		return "before the load began"
+	}
+	if in.Unread {
+		return unread
 	}
 	back := t.has(in, Start, func(s Incident) bool { return s.At >= in.At })
 	for _, w := range t.faults {

@@ -16,11 +16,16 @@ const (
 	IncidentOp = "incident" // the result is an [Incident]
 )
 
+// Eviction is the name of a kill that no nemesis has injected: a pod was evicted or deleted from
+// outside the run.
+const Eviction = "evicted"
+
 // A Watch says what was observed of a node.
 type Watch struct {
 	Lines     int      `json:"lines"`               // how many lines of logs were searched
 	Processes bool     `json:"processes,omitempty"` // exits could be seen
 	Problems  []string `json:"problems,omitempty"`  // what could not be observed
+	Warnings  []string `json:"warnings,omitempty"`  // whole sentences, such as on a flood of logs
 
 	Events map[string][]Burst `json:"events,omitempty"` // all of [Rules.Events]
 }
@@ -61,6 +66,8 @@ type Incident struct {
 	Probed bool `json:"probed,omitempty"`
 	// Deleted marks the exit of a process whose pod was evicted or deleted.
 	Deleted bool `json:"deleted,omitempty"`
+	// Unread marks an exit that came after the last line of the log that was read.
+	Unread bool `json:"unread,omitempty"`
 	// Custom marks a report that matches a user's pattern. It is a crash even if no process ends.
 	Custom bool `json:"custom,omitempty"`
 	// Consequence marks a further report of a crash that the log has already reported.

@@ -34,6 +34,9 @@ const tracesMax = 1000
 type Scanner struct {
 	// Mask, if set, removes secrets from the lines that incidents quote.
 	Mask func(string) string
+	// Renumber, if set, maps the number of a line to its number in the saved file. Only
+	// [Scanner.Finish] calls it.
+	Renumber func(int) int
 
 	log                     string
 	patterns, ignore, exits patterns
@@ -253,9 +256,31 @@ func (s *Scanner) passExits(at time.Duration) {
 	}
 }
 
+// CutShort says that the rest of the log was not read. That rest may explain the later exits.
+func (s *Scanner) CutShort() {
+	for ; s.ended < len(s.ends); s.ended++ {
+		s.ends[s.ended].Unread = true
+	}
+}
+
 // Finish returns the reports of the log.
 func (s *Scanner) Finish() []Incident {
 	s.close()
 	s.passExits(forever)
+	if s.Renumber == nil {
+		return s.found
+	}
+	for _, incidents := range [][]Incident{s.found, s.ends} {
+		for i, in := range incidents {
+			if in.Log == s.log {
+				incidents[i].Line = s.Renumber(in.Line)
+			}
+		}
+	}
+	for _, bursts := range s.bursts {
+		for i, b := range bursts {
+			bursts[i].Line = s.Renumber(b.Line)
+		}
+	}
 	return s.found
 }

@@ -3,6 +3,7 @@ package monitor
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -55,11 +56,12 @@ func polledStamps(word string) (time.Time, time.Duration, bool) {
 }
 
 // process scans a stamped log, and saves it masked, with its times. It returns how many lines it
-// has scanned.
-func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time, s *crash.Scanner,
-	fetch func(io.Writer) error,
+// has scanned. It stops reading when ctx ends.
+func (m *Monitor) process(ctx context.Context, saved *savedLog, stamps stampReader, epoch time.Time,
+	s *crash.Scanner, fetch func(io.Writer) error,
 ) (scanned int, err error) {
 	from, to := io.Pipe()
+	defer context.AfterFunc(ctx, func() { _ = to.CloseWithError(context.Cause(ctx)) })()
 	var fetching sync.WaitGroup
 	fetching.Go(func() { _ = to.CloseWithError(fetch(to)) }) // the reader gets the error
 	defer fetching.Wait()
@@ -68,8 +70,7 @@ func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time,
 	if _, err := r.Peek(1); err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
 	}
-	log, closeLog := create(dir, name)
-	times, closeTimes := create(dir, name+TimesExt)
+	saved.open()
 	type stamp struct{ at, lag time.Duration }
 	var block []byte
 	var stampsOfBlock []stamp
@@ -99,8 +100,7 @@ func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time,
 		for _, st := range stampsOfBlock {
 			var text string
 			text, rest, _ = strings.Cut(rest, "\n")
-			_, _ = log.WriteString(text + "\n") // closing returns the errors
-			_, _ = times.WriteString(strconv.FormatInt(st.at.Milliseconds(), 10) + "\n")
+			saved.add(timedLine{text, st.at})
 			text, raw, _ = strings.Cut(raw, "\n")
 			if number++; st.at >= began {
 				s.Add(number, st.at, st.lag, text)
@@ -112,7 +112,7 @@ func (m *Monitor) process(dir, name string, stamps stampReader, epoch time.Time,
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	return scanned, errors.Join(err, closeLog(), closeTimes())
+	return scanned, errors.Join(err, saved.close())
 }
 
 // WriteSimulatedTimes writes the times for the saved log of a simulated node. Its lines begin with

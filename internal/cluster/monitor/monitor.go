@@ -82,6 +82,7 @@ func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, since Sinc
 	// A poll that was cut short could leave a shell without its connection, so they run to their
 	// end.
 	calls := context.WithoutCancel(ctx)
+	caller := ctx
 	ctx, m.stop = context.WithCancel(calls)
 	if m.Events != nil {
 		m.polling.Go(func() { m.follow(ctx) })
@@ -99,8 +100,25 @@ func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, since Sinc
 			m.polling.Go(func() { repeat(ctx, calls, poll, sync.OnceFunc(first.Done)) })
 		}
 	}
-	first.Wait()
+	awaited(caller, &first)
 	return m, nil
+}
+
+// awaited waits for polls, and returns false if ctx ends first. The polls then go on by themselves,
+// each for at most [pollLimit].
+func awaited(ctx context.Context, polls *sync.WaitGroup) bool {
+	done := make(chan struct{})
+	var waiting sync.WaitGroup // it ends with the polls
+	waiting.Go(func() {
+		polls.Wait()
+		close(done)
+	})
+	select {
+	case <-done:
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }
 
 // pollsOf returns what has to be polled of a node.
@@ -164,11 +182,20 @@ func (m *Monitor) follow(ctx context.Context) {
 
 // Finish ends the observation, and returns the lines for the history, without indices and times.
 // It writes the logs into the folder dir, unless that is empty. epoch is the zero of the run's
-// clock. spares are machines that may have been added.
+// clock. spares are machines that may have been added. If ctx ends, Finish returns what it has
+// read by then, which may be nothing.
 func (m *Monitor) Finish(ctx context.Context, dir string, epoch time.Time, spares []harness.NodeID,
 ) []harness.Op {
 	m.stop()
-	m.polling.Wait()
+	defer func() {
+		if m.Close != nil {
+			m.Close()
+		}
+		_ = os.RemoveAll(m.spool) // the system removes temporary files, too
+	}()
+	if !awaited(ctx, &m.polling) {
+		return nil
+	}
 	nodes := slices.Concat(m.nodes, spares)
 	lines := make([][]harness.Op, len(nodes))
 	var finishing sync.WaitGroup
@@ -176,10 +203,6 @@ func (m *Monitor) Finish(ctx context.Context, dir string, epoch time.Time, spare
 		finishing.Go(func() { lines[i] = m.finish(ctx, n, dir, epoch) })
 	}
 	finishing.Wait()
-	if m.Close != nil {
-		m.Close()
-	}
-	_ = os.RemoveAll(m.spool) // the system removes temporary files, too
 	return slices.Concat(lines...)
 }
 
@@ -202,8 +225,17 @@ func (m *Monitor) finish(ctx context.Context, n harness.NodeID, dir string, epoc
 	read := func(name string, stamps stampReader, fetch func(io.Writer) error) error {
 		s := m.rules.Scanner(name, exits, m.SeesRestarts)
 		s.Mask = m.mask
-		lines, err := m.process(dir, name, stamps, epoch, s, fetch)
+		saved := &savedLog{dir: dir, name: name, limit: keptMax}
+		lines, err := m.process(ctx, saved, stamps, epoch, s, fetch)
+		if err != nil && ctx.Err() != nil {
+			s.CutShort()
+		}
+		s.Renumber = saved.lineInFile
 		w.Lines, others = w.Lines+lines, append(others, s.Finish()...)
+		if saved.dropped > 0 {
+			w.Warnings = append(w.Warnings, fmt.Sprintf("%s flooded its log with %d MiB, so logs/%s "+
+				"has only the first and the last %d MiB", n, saved.size>>20, name, keptMax>>20))
+		}
 		w.AddEvents(s)
 		return err
 	}

@@ -3,6 +3,7 @@ package monitor
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -18,12 +19,15 @@ type processWatch struct {
 	seen    time.Time // when the last successful poll began
 	err     error     // of the last poll
 	changes []change
+
+	mu        sync.Mutex // guards evictions, which are read during the run
+	evictions []Eviction
 }
 
 type change struct {
 	crash.Incident
 	time time.Time
-	ids  []string // of an exit whose status is not known yet
+	ids  []string // of the processes that an exit has ended
 }
 
 func (w *processWatch) poll(ctx context.Context) {
@@ -38,7 +42,6 @@ func (w *processWatch) poll(ctx context.Context) {
 		lag := now.Sub(w.seen)
 		if len(w.ids) > 0 {
 			exit := crash.Incident{Type: crash.Exit, Lag: lag, Probed: p.Probed}
-			exit.Deleted = slices.Contains(w.ids, p.Deleted)
 			w.changes = append(w.changes, change{exit, now, w.ids})
 		}
 		if len(p.IDs) > 0 {
@@ -46,14 +49,23 @@ func (w *processWatch) poll(ctx context.Context) {
 			w.changes = append(w.changes, change{start, now, nil})
 		}
 	}
+	w.noteEviction(p, now)
 	w.ids, w.seen = p.IDs, began
-	i := slices.IndexFunc(w.changes, func(c change) bool { return slices.Contains(c.ids, p.Ended) })
-	if i < 0 {
+	exit := w.exitOf(p.Ended)
+	if exit == nil || exit.Status != "" {
 		return
 	}
-	exit := &w.changes[i]
-	if exit.Status, exit.ids = p.Status, nil; p.OOM {
+	if exit.Status = p.Status; p.OOM {
 		oom := crash.Incident{Type: crash.OOM, Lag: exit.Lag}
 		w.changes = append(w.changes, change{oom, exit.time, nil})
 	}
+}
+
+// exitOf returns the recorded exit of a process, or nil.
+func (w *processWatch) exitOf(id string) *change {
+	i := slices.IndexFunc(w.changes, func(c change) bool { return slices.Contains(c.ids, id) })
+	if i < 0 {
+		return nil
+	}
+	return &w.changes[i]
 }

@@ -62,7 +62,7 @@ type Process struct {
 	// kill.
 	Ended, Status string
 	OOM           bool
-	Deleted       string // the id of the last process whose pod was deleted while it ran
+	Deleted       string // the id of the last process that has ended, or is ending, with its pod
 }
 
 // A Monitored cluster has sources of its own.

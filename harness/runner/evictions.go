@@ -1,0 +1,147 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// evictionsEvery is the interval between checks for an evicted pod, and for its return.
+const evictionsEvery = 250 * time.Millisecond
+
+// An evictionWatch records each pod that is evicted or deleted from outside the run as a kill. All
+// checkers then allow what a kill allows.
+type evictionWatch struct {
+	*run
+	count    atomic.Int32 // of recorded evictions
+	underway atomic.Int32 // evictions whose nodes do not serve yet
+	cancel   func()
+	watching sync.WaitGroup
+}
+
+// watchEvictions begins to record evictions. It does nothing if no process is polled.
+func (r *run) watchEvictions(ctx context.Context) {
+	m := r.monitor.Load()
+	if m == nil || m.Process == nil {
+		return
+	}
+	w := &evictionWatch{run: r}
+	ctx, w.cancel = context.WithCancel(ctx)
+	for _, n := range r.nodes {
+		w.watching.Go(func() { w.follow(ctx, m, n) })
+	}
+	r.evictions.Store(w)
+}
+
+// await waits until the evicted nodes serve again, or have used up their time to start.
+func (w *evictionWatch) await(ctx context.Context) {
+	for w != nil && w.underway.Load() > 0 && sleep(ctx, evictionsEvery) {
+	}
+}
+
+// extraTime returns how much longer the run may take because of evictions.
+func (w *evictionWatch) extraTime() time.Duration {
+	if w == nil {
+		return 0
+	}
+	return time.Duration(w.count.Load()) * w.o.StartLimit
+}
+
+// close ends the watch. An eviction that is still under way is recorded as not healed.
+func (w *evictionWatch) close() {
+	if w != nil {
+		w.cancel()
+		w.watching.Wait()
+	}
+}
+
+func (w *evictionWatch) follow(ctx context.Context, m *monitor.Monitor, n harness.NodeID) {
+	for next := 0; sleep(ctx, evictionsEvery); {
+		all := m.Evictions(n)
+		if next == len(all) || w.board.snapshot().Phase == Starting {
+			continue // the clock of the history starts with the load
+		}
+		epoch := *w.epoch.Load()
+		after, seen := all[next].After.Sub(epoch), all[next].Seen.Sub(epoch)
+		if !w.covered(n, after, seen) {
+			w.record(ctx, n, max(1, after), func() bool {
+				all := m.Evictions(n) // the new pod may be evicted, too
+				return all[len(all)-1].Replaced
+			})
+		}
+		next++
+	}
+}
+
+// covered reports whether a recorded fault was keeping a node down between two times.
+func (w *evictionWatch) covered(n harness.NodeID, from, to time.Duration) bool {
+	return slices.ContainsFunc(timeline.Attempts(w.faultLines.all()), func(f timeline.Window) bool {
+		return f.Fault.Does(harness.KillsNodes) && slices.Contains(f.Fault.Nodes, n) &&
+			f.Begun <= to && from <= f.Healed
+	})
+}
+
+// record writes an eviction into the history, and waits until its node serves again.
+func (w *evictionWatch) record(ctx context.Context, n harness.NodeID, began time.Duration,
+	replaced func() bool,
+) {
+	for _, counter := range []*atomic.Int32{&w.underway, &w.restarts.active, &w.restarts.underway} {
+		counter.Add(1)
+		defer counter.Add(-1)
+	}
+	f := harness.Fault{
+		ID: fmt.Sprint("e", w.count.Add(1)), Kind: "kill", Name: crash.Eviction,
+		Nodes: []harness.NodeID{n}, Start: began, Stop: began,
+	}
+	e := harness.Evidence{Injected: began, Probes: []harness.Probe{
+		{When: "during", What: string(n) + " has its pod", Time: w.now()},
+	}}
+	// The lines have no phase, because an eviction may come in any phase.
+	line := func(action string, kind harness.Kind, e *harness.Evidence) {
+		op := harness.Op{
+			Process: harness.NemesisProcess, Kind: kind, F: f.Kind, Action: action, Fault: &f,
+			Evidence: e,
+		}
+		if kind == harness.Info {
+			op.Error = e.Problems[0]
+		}
+		w.append(op)
+	}
+	line(Inject, harness.Invoke, nil)
+	line(Inject, harness.OK, new(e))
+	w.board.note("the pod of " + string(n) + " was evicted or deleted from outside the run")
+
+	ctx, cancel := context.WithTimeout(ctx, w.o.StartLimit)
+	defer cancel()
+	for !replaced() && sleep(ctx, evictionsEvery) {
+	}
+	line(Heal, harness.Invoke, nil)
+	for ctx.Err() == nil && !w.serves(ctx, n) {
+		sleep(ctx, evictionsEvery)
+	}
+	// If a new process has had its time to start, the checkers decide whether it has recovered.
+	if !replaced() || errors.Is(ctx.Err(), context.Canceled) {
+		e.Problems = []string{"the pod of " + string(n) + " was evicted or deleted from outside " +
+			"the run, and did not return in time"}
+		w.problem("%s", e.Problems[0])
+		line(Heal, harness.Info, &e)
+		return
+	}
+	e.Healed = w.now()
+	line(Heal, harness.OK, &e)
+}
+
+func (w *evictionWatch) serves(ctx context.Context, n harness.NodeID) bool {
+	ctx, cancel := context.WithTimeout(ctx, w.o.ReadyLimit)
+	defer cancel()
+	return guarded(func() error { return w.o.Target.Ready(ctx, w.o.Cluster, n) }) == nil
+}
