@@ -1,0 +1,50 @@
+package realnodes
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+	"cartwheel/nemesis"
+)
+
+// sampleStores returns the offers of some typical stores, by name.
+func sampleStores() map[string]suite.Offer {
+	raft := offer(true)
+	raft.Faults, raft.Sizes, raft.Values, raft.ValueLimit = nil, nil, nil, 0
+	for _, kind := range nemesis.Kinds() {
+		choice := suite.FaultChoice{Kind: kind.Name}
+		for _, f := range kind.Faults {
+			choice.Names = append(choice.Names, f.Name)
+		}
+		raft.Faults = append(raft.Faults, choice)
+	}
+	ring := raft
+	ring.Repairs, ring.Nodes, ring.Smallest, ring.Availability = true, 5, 3, "away=1"
+	ring.Notice, ring.Pace = 2*time.Second, harness.Pace{Notice: 2 * time.Second}
+	slow := ring
+	slow.Notice, slow.Pace = 20*time.Second, harness.Pace{Notice: 20 * time.Second}
+	slow.Smallest, slow.Values = 0, map[string][]string{"quorum": {"sloppy", "strict"}}
+	attached := offer(false)
+	attached.Faults, _ = split(attached.Faults, "pause", "kill", "partition")
+	attached.Sizes, attached.Values = nil, nil
+	return map[string]suite.Offer{"raft": raft, "ring": ring, "slow": slow, "attached": attached}
+}
+
+func TestScriptOfTheFirstChoices(t *testing.T) {
+	datadriven.RunTest(t, "testdata/choices.txt", func(_ *testing.T, d *datadriven.TestData) string {
+		var out strings.Builder
+		p := newPlanner(sampleStores()[d.Cmd], suite.Knobs{}, 0, state{})
+		for seed := range uint64(30) {
+			r := p.next(seed, 0)
+			fmt.Fprintf(&out, "%s, %s, %v: %s [%s]\n", r.outline.name, r.form, r.Time,
+				r.describe(r.Workload), r.Settings)
+		}
+		return out.String()
+	})
+}
