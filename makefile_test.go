@@ -46,7 +46,7 @@ func fakeCheckout(t *testing.T) func(fail int, args ...string) (calls []string, 
 		}
 	}
 	for _, pattern := range []string{
-		"Makefile", "internal/make/*", "harness/hunt/bench.sh", "workloads/*/*_suite_test.go",
+		"Makefile", "internal/make/*", "internal/search/hunt/bench.sh", "workloads/*/*_suite_test.go",
 	} {
 		names, _ := filepath.Glob(pattern)
 		for _, name := range names {

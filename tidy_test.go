@@ -265,19 +265,19 @@ var layers = map[string][]string{
 	"harness/lab/bench":           {"store", "store/client", "store/rpc"},
 	"harness/lab/bench/client":    {"store", "store/client"},
 	"harness/lab/anomaly":         {"harness"},
-	"harness/report":              {"harness", "harness/hunt", "harness/target", "internal/report"},
+	"harness/report":              {"harness", "internal/search/hunt", "harness/target", "internal/report"},
 	"internal/report": {
 		"internal/checker/calls", "internal/checker/crash", "internal/report/logs",
 		"internal/search/failure", "harness/checker/index",
 		"harness", "harness/cluster/sim/seeds", "harness/history", "harness/trace",
-		"harness/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
+		"internal/search/hunt", "harness/checker/story", "internal/report/junit", "internal/report/label",
 	},
 	"harness/lab/paper": {
 		"harness", "harness/cluster/sim", "harness/history",
 		"harness/runner", "harness/suite", "harness/target/cartwheel", "store/ring",
 		"harness/lab/strategy", "harness/lab/ancestor",
 	},
-	"harness/hunt": {
+	"internal/search/hunt": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/search/campaign",
 		"harness/shrink", "internal/report/label",
 	},
@@ -347,7 +347,7 @@ var layers = map[string][]string{
 	},
 	"internal/search/program": {"harness", "harness/mutation", "harness/runner", "harness/suite"},
 	"internal/search": {
-		"harness", "harness/checker/story", "harness/cluster/sim/...", "harness/hunt", "harness/reach",
+		"harness", "harness/checker/story", "harness/cluster/sim/...", "internal/search/hunt", "harness/reach",
 		"harness/shrink", "harness/suite", "internal/search/campaign", "internal/search/program", "store/build",
 		"harness/report", "harness/runner", "internal/engine/...", "internal/report/label",
 		"internal/search/failure", "internal/search/repro", "harness/target",
@@ -359,7 +359,7 @@ var layers = map[string][]string{
 		"internal/checker/nodestate", "internal/checker/property",
 	},
 	"internal/search/mutants": {
-		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "harness/hunt",
+		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/search/hunt",
 		"harness/mutation/...", "harness/suite", "internal/search/campaign", "internal/search/program",
 		"internal/search",
 	},
@@ -430,6 +430,7 @@ var moved = map[string]string{
 	"harness/anomaly":        "harness/lab/anomaly",
 	"harness/core":           "harness/counterexample",
 	"harness/paper":          "harness/lab/paper",
+	"harness/hunt":           "internal/search/hunt",
 	"store/bench":            "harness/lab/bench",
 	"store/ring/history":     "store/ring/transition",
 	"store/ring/strategy":    "harness/lab/strategy",

@@ -1,11 +1,101 @@
-// Package hunt aggregates the results of a randomized search over seeds (fuzzing), which may run on
-// many machines.
-//
-// A [Plan] splits its seeds into consecutive ranges. Given the plan and a number, a machine can run
-// that [Part] with [Play], without coordination. A part keeps no list of seeds, only a [Tally] and
-// a [Group] for each kind of failure. Its count of seeds is also the point at which to resume.
-// [Merge] adds up the parts in a folder, and reports those that do not match.
-//
-// The package does not know what a seed does, and schedules nothing. Its values are not safe for
-// concurrent use. A [Claim] keeps two processes from running the same part in the same folder.
+// Package hunt has the results of a randomized search over seeds. Its names forward to
+// cartwheel/internal/search/hunt, which documents them.
 package hunt
+
+import (
+	"context"
+	"iter"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/shrink"
+	"cartwheel/internal/search/hunt"
+)
+
+const (
+	Load     = hunt.Load
+	PartsMax = hunt.PartsMax
+)
+
+var (
+	ErrClaimed = hunt.ErrClaimed
+	ErrDamaged = hunt.ErrDamaged
+	ErrNoParts = hunt.ErrNoParts
+	ErrOther   = hunt.ErrOther
+)
+
+type (
+	Claim     = hunt.Claim
+	ClaimRow  = hunt.ClaimRow
+	Elsewhere = hunt.Elsewhere
+	Example   = hunt.Example
+	Finding   = hunt.Finding
+	Group     = hunt.Group
+	Kind      = hunt.Kind
+	Lead      = hunt.Lead
+	Options   = hunt.Options
+	Part      = hunt.Part
+	Plan      = hunt.Plan
+	Points    = hunt.Points
+	Record    = hunt.Record
+	Result    = hunt.Result
+	Row       = hunt.Row
+	Rules     = hunt.Rules
+	Sample    = hunt.Sample
+	Seen      = hunt.Seen
+	Shape     = hunt.Shape
+	Smallest  = hunt.Smallest
+	Tally     = hunt.Tally
+	Workers   = hunt.Workers
+)
+
+// Decode is [hunt.Decode].
+func Decode(data []byte) (Part, error) { return hunt.Decode(data) }
+
+// FaultRow is [hunt.FaultRow].
+func FaultRow(name string) string { return hunt.FaultRow(name) }
+
+// FindingOf is [hunt.FindingOf].
+func FindingOf(res harness.Result, lines int) Finding { return hunt.FindingOf(res, lines) }
+
+// From is [hunt.From].
+func From(first uint64, count int) iter.Seq[uint64] { return hunt.From(first, count) }
+
+// Gather is [hunt.Gather].
+func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any),
+) error {
+	return hunt.Gather(ctx, dir, plan, play, say)
+}
+
+// Merge is [hunt.Merge].
+func Merge(dir string, unknownOK bool) (Result, error) { return hunt.Merge(dir, unknownOK) }
+
+// NewClaim is [hunt.NewClaim].
+func NewClaim(dir string, number int) (*Claim, error) { return hunt.NewClaim(dir, number) }
+
+// ParseRanges is [hunt.ParseRanges].
+func ParseRanges(text string) ([]int, error) { return hunt.ParseRanges(text) }
+
+// PartsFor is [hunt.PartsFor].
+func PartsFor(seeds int) int { return hunt.PartsFor(seeds) }
+
+// Play is [hunt.Play].
+func Play(ctx context.Context, p *Part, o Options) error { return hunt.Play(ctx, p, o) }
+
+// Ranges is [hunt.Ranges].
+func Ranges(numbers []int) string { return hunt.Ranges(numbers) }
+
+// Remark is [hunt.Remark].
+func Remark(o seeds.Outcome) string { return hunt.Remark(o) }
+
+// RunFinding is [hunt.RunFinding].
+func RunFinding(res harness.Result) Finding { return hunt.RunFinding(res) }
+
+// SmallestOf is [hunt.SmallestOf].
+func SmallestOf(o shrink.Outcome) Smallest { return hunt.SmallestOf(o) }
+
+// WorkloadRow is [hunt.WorkloadRow].
+func WorkloadRow(name string) string { return hunt.WorkloadRow(name) }
+
+// WorkloadRows is [hunt.WorkloadRows].
+func WorkloadRows(name string) []string { return hunt.WorkloadRows(name) }

@@ -5,9 +5,9 @@ import (
 	"net/http"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/target"
 	"cartwheel/internal/report"
+	"cartwheel/internal/search/hunt"
 )
 
 // JUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/report/junit"
 	"cartwheel/internal/report/label"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/text/plaintext"
 )
 

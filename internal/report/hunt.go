@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/report/label"
+	"cartwheel/internal/search/hunt"
 )
 
 // HuntFile is the page that WriteHunt writes. It is not index.html, so that merging a hunt into

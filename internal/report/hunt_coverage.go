@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 )
 
 // coverage continues a sentence with the share of the combinations that the hunt has had.

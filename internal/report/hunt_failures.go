@@ -11,9 +11,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/text/plaintext"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {

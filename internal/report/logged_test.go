@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {

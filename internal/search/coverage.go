@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/reach"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 )
 

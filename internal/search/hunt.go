@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 	"cartwheel/store/build"
 )

@@ -13,9 +13,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/hunt"
 )
 
 // Run runs the seeds, prints each failure at once, and prints a summary. After an error the result

@@ -9,8 +9,8 @@ import (
 
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 )
 

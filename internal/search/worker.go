@@ -14,10 +14,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/harness/cluster/sim/wire"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/reach"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/hunt"
 )
 
 // Work makes this process a worker: it runs or shrinks the seeds that it reads.

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
+	"cartwheel/internal/search/hunt"
 )
 
 // ciOutput names the files that receive results for a CI system, and collects those results.

@@ -16,11 +16,11 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/search"
+	"cartwheel/internal/search/hunt"
 )
 
 // huntOptions say what a hunt searches, and where it runs.

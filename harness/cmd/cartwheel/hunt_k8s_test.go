@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"cartwheel/harness/cluster/k8s/job"
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestAHuntInAPodPrintsItsPartLast(t *testing.T) {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
+	"cartwheel/internal/search/hunt"
 )
 
 func (a *app) mergeCommand() *cobra.Command {

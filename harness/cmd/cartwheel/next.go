@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/engine/option"
+	"cartwheel/internal/search/hunt"
 )
 
 // nextAfterTest prints the commands that follow a test of a user's store.

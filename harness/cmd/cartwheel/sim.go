@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/search"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/mutation/mechanical"
 	"cartwheel/internal/search"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 )
 

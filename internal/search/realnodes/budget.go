@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/hunt"
 )
 
 const (

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/workloads/together"
 )
 

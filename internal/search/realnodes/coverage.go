@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/workloads/together"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/target"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/target/thirdparty"
 )
 

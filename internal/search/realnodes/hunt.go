@@ -13,12 +13,12 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/campaign"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 )
 

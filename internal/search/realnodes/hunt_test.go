@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestAFewRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/workloads/together"
 )
 

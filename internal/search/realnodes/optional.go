@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/workloads/together"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/search/hunt"
 )
 
 func offer(own bool) suite.Offer {

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/hunt"
 )
 
 // abortsMax is the number of consecutive aborted runs after which the hunt stops.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/hunt"
+	"cartwheel/internal/search/hunt"
 )
 
 // scheduled runs rounds that take ten minutes, and returns how long the hunt took.

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/search/campaign"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestHuntsAtOnceLoseNoUpdateOfTheState(t *testing.T) {

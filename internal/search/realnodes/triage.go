@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 )
 
 // announce prints a violation that a run has found while it goes on. Its name needs the whole run.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/hunt"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 )
 
 // accepting returns a hunt of the workload unique with a list of known failures.
