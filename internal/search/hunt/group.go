@@ -62,6 +62,10 @@ type Group struct {
 	Unsure bool `json:"unsure,omitempty"`
 	// The name of another failure that probably has the same cause.
 	Beside string `json:"beside,omitempty"`
+	// On real nodes: the most violations that one run has had.
+	Size int `json:"size,omitempty"`
+	// In a hunt with a baseline, every failure that is not known has a comparison.
+	Comparison Comparison `json:"comparison,omitzero"`
 }
 
 // An Example is a seed and the command that repeats it.
@@ -134,6 +138,7 @@ func join(groups *[]Group, more Group) *Group {
 			g.Unsure = g.Unsure && more.Unsure
 			g.Beside = cmp.Or(g.Beside, more.Beside)
 			g.Count += more.Count
+			g.Size = max(g.Size, more.Size)
 			g.Samples = append(g.Samples, more.Samples...)
 			return g
 		}

@@ -47,6 +47,8 @@ type Plan struct {
 	// What identifies the store's image and settings, in this hunt and in the last, if it is known.
 	Image        string `json:"image,omitempty"`
 	EarlierImage string `json:"earlier_image,omitempty"`
+	// The build that failures are compared with. Its Name is empty if there is none.
+	Baseline Baseline `json:"baseline,omitzero"`
 }
 
 // Seen has the days on which a failure first and last occurred, as in "2026-01-31".
@@ -55,6 +57,8 @@ type Seen struct {
 	Last  string `json:"last"`
 	// How many more hunts go on shrinking it, even if it is known.
 	Shrinks int `json:"shrinks,omitempty"`
+	// The largest Group.Size so far; 0 if it is not known.
+	Size int `json:"size,omitempty"`
 }
 
 // Validate returns all problems of the plan.

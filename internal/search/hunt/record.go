@@ -29,6 +29,8 @@ type Lead struct {
 	Text string `json:"text"`
 	Seed uint64 `json:"seed,string"`
 	Run  string `json:"run,omitempty"` // its folder, relative to the hunt's
+	// What its follow-up has shown, as in "seed 7 was valid". It is empty while the lead is open.
+	Outcome string `json:"outcome,omitempty"`
 }
 
 // Add adds the record of further runs.

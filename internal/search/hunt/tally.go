@@ -26,6 +26,9 @@ type Tally struct {
 	// Runs that count nowhere else, see [Finding].
 	Known int `json:"known,omitempty"`
 	Cut   int `json:"cut,omitempty"`
+	// Runs on real nodes that have no seed of their own, such as control runs and replays. Only
+	// their failures count.
+	Extra int `json:"extra,omitempty"`
 	// total virtual time of the seeds that ran to their end, without second runs
 	Virtual time.Duration `json:"virtual"`
 
@@ -122,6 +125,7 @@ func (t *Tally) merge(u Tally) {
 	t.Meant += u.Meant
 	t.Known += u.Known
 	t.Cut += u.Cut
+	t.Extra += u.Extra
 	t.Virtual += u.Virtual
 	for e, n := range u.Missing {
 		increment(&t.Missing, e, n)
