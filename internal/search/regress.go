@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"time"
 
@@ -29,7 +28,7 @@ const RegressionsFolder = "cartwheel-regressions"
 // A failure that is saved is replayed until it has shown saveShown times, to measure its rate.
 const saveShown, saveTries = 3, 20
 
-// saveBudget is the time for making its test smaller before that.
+// saveBudget is the time for making a test smaller, before its failure rate is measured.
 const saveBudget = 4 * time.Minute
 
 // Regress saves and runs regression tests.
@@ -68,7 +67,8 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 	if !c.Irreducible() && r.Count == 0 {
 		r.Say("removing the workloads and faults that %s does not need", c.Failure)
 		m := repro.Minimizer{Run: r.run, Budget: saveBudget, Coarse: true, Note: r.Say}
-		if best, err := m.Minimize(ctx, c, stored); err == nil { // or the replays below tell why
+		// After an error the case stays as it is, and the replays below report the problem.
+		if best, err := m.Minimize(ctx, c, stored); err == nil {
 			repro.Discard(best.Result)
 			c = best.Case
 		}
@@ -110,7 +110,11 @@ func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Resu
 	if err != nil {
 		return c, res, err
 	}
-	c, err = repro.CaseOf(res, t, symptom.String(), append(r.known(t).Names(), anomaly)...)
+	names := r.known(t).Names()
+	if failure.Parse(anomaly).Symptom != "" { // a whole name, and not only a symptom
+		names = []string{anomaly}
+	}
+	c, err = repro.CaseOf(res, t, symptom.String(), names...)
 	return c.Portable(), res, err
 }
 
@@ -129,12 +133,9 @@ func (r Regress) known(t engine.Test) (all failure.Known) {
 	return all
 }
 
-var notInFileName = regexp.MustCompile(`[^A-Za-z0-9]+`)
-
 // create writes a case into a new file that is named after its failure.
 func create(folder string, c repro.Case) (string, error) {
-	name := notInFileName.ReplaceAllString(c.Failure, "-")
-	base := filepath.Join(folder, strings.Trim(name[:min(len(name), 100)], "-"))
+	base := filepath.Join(folder, failure.FileName(c.Failure))
 	for n, file := 2, base+".json"; ; n++ {
 		f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 		if err == nil {
@@ -148,7 +149,7 @@ func create(folder string, c repro.Case) (string, error) {
 	}
 }
 
-// ReadRegressions reads the tests in files and folders. Each folder must have one.
+// ReadRegressions reads the tests in files and folders. A folder without a test is an error.
 func ReadRegressions(paths []string) (tests []Regression, err error) {
 	for _, path := range paths {
 		files, err := testFiles(path)
@@ -191,7 +192,7 @@ func testFiles(path string) (files []string, err error) {
 	return files, err
 }
 
-// Run runs the tests against the working tree. One that cannot run does not stop the others.
+// Run runs the tests against the working tree. A test that cannot run does not stop the others.
 func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Verdict, errs error) {
 	defer relist(r.Results)()
 	words := map[harness.Verdict]string{harness.Valid: "FIXED", harness.Invalid: "BACK"}
@@ -199,6 +200,9 @@ func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Ver
 	for _, t := range tests {
 		runs := cmp.Or(r.Count, t.Runs())
 		r.Say("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
+		if t.NeedsOwnCrash() {
+			r.Say("  its faults have no kill, so the test relies on a node that crashes by itself")
+		}
 		v, err := repro.Runner(r.run).Verify(ctx, t.Case, runs, r.known(t.Test))
 		if errors.Is(err, repro.ErrInconclusive) {
 			v.Why = err.Error()

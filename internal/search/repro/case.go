@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
@@ -33,8 +34,8 @@ type Case struct {
 	// how many replays showed the failure while the store had the bug
 	Shown int `json:"shown"`
 	Tries int `json:"tries"`
-	// Of the last of those: the checker that reported it, the claims that this found violated, and
-	// the successful operations. Files of earlier releases have none of them.
+	// From the last replay that failed: the checker that reported the failure, the claims that were
+	// violated, and the number of successful operations. Files of earlier releases lack these fields.
 	Checker    string   `json:"checker,omitempty"`
 	Claims     []string `json:"claims,omitempty"`
 	Operations int      `json:"operations,omitempty"`
@@ -79,12 +80,24 @@ func Instances(res harness.Result, symptom string) ([]failure.Instance, error) {
 	return Case{Failure: failure.Name(symptom, nil), Earlier: earlier}.instances(res), err
 }
 
-// instances returns the anomalies of a run of the case that have its symptom.
+// instances returns the anomalies of a run that have the case's symptom, in the case's workload.
 func (c Case) instances(res harness.Result) []failure.Instance {
-	all := failure.Instances(res, c.earlierKinds())
+	all, workload := failure.Instances(res, c.earlierKinds()), c.workload()
 	return slices.DeleteFunc(all, func(in failure.Instance) bool {
-		return in.String() != c.symptom()
+		return !in.HasName(c.symptom()) || workload != "" && in.Workload != workload
 	})
+}
+
+// workload returns the workload that must show the failure, or "" if any may. The same symptom in
+// another workload can be an older bug. Earlier releases ignored the workload in the name, so their
+// files may run another workload, or may have found the failure with another workload's checker.
+func (c Case) workload() string {
+	name := failure.Parse(c.Failure).Workload
+	foundIn, _, mixed := strings.Cut(c.Checker, " ")
+	if !slices.Contains(c.workloads(), name) || mixed && foundIn != name {
+		return ""
+	}
+	return name
 }
 
 // earlierKinds returns the kinds of fault of the earlier runs.
@@ -102,18 +115,38 @@ func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string,
 ) (c Case, err error) {
 	c = Case{Failure: failure.Name(symptom, nil), Run: Run{t, res.Plan.Schedule}}
 	c.Earlier, err = readEarlier(res.Dir)
-	// The earlier runs may turn out to be needless, so the name has only faults of this one.
-	triage := failure.Triage{New: names}
-	if failures := triage.Sort(Case{Failure: c.Failure}.instances(res)); len(failures) > 0 {
+	// The earlier runs may turn out to be needless, so the name has only faults of this run.
+	instances := Case{Failure: c.Failure}.instances(res)
+	for _, in := range instances {
+		if name := in.Among(names); failure.Parse(name).Symptom == symptom {
+			c.Failure = name
+			return c, err
+		}
+	}
+	// A given name whose faults do not match still selects the workload.
+	selected := slices.DeleteFunc(slices.Clone(instances), func(in failure.Instance) bool {
+		return !slices.ContainsFunc(names, func(name string) bool {
+			s := failure.Parse(name)
+			return s.Symptom == symptom && s.Workload != "" && s.Workload == in.Workload
+		})
+	})
+	var triage failure.Triage
+	if len(selected) > 0 {
+		instances, triage.ByWorkload = selected, true
+	}
+	if failures := triage.Sort(instances); len(failures) > 0 {
 		c.Failure = failures[0].Name
 	}
 	return c, err
 }
 
-// FoundBy returns the case with what a run must check before it counts as passed, given one that
-// has shown the failure.
+// FoundBy takes a run that has shown the failure. It returns the case with that run's checker,
+// claims and number of operations, which a later run must match to count as passed.
 func (c Case) FoundBy(res harness.Result) Case {
-	s, _ := failure.Find(res, c.symptom())
+	var s failure.Symptom
+	if found := c.instances(res); len(found) > 0 {
+		s = found[0].Symptom
+	}
 	c.Checker, c.Claims, c.Operations = s.Checker, nil, res.Stats.OK
 	for _, claim := range res.Claims {
 		if claim.Checker == s.Checker && claim.Outcome == harness.ClaimViolated {
@@ -195,11 +228,20 @@ func (c Case) CanFail() error {
 		return engine.Invalidf(`it has no "test" with a "time"`)
 	}
 	for _, kind := range c.kinds() {
-		if !slices.Contains(failure.Kinds(c.Faults), kind) {
+		if kind != kill && !slices.Contains(failure.Kinds(c.Faults), kind) {
 			return engine.Invalidf(`its "faults" have no %s, which %q needs`, kind, c.Failure)
 		}
 	}
 	return nil
+}
+
+// kill is the only kind of fault that can occur without being scheduled: when a node crashes by
+// itself, the run restarts the node and records a kill.
+const kill = "kill"
+
+// NeedsOwnCrash reports whether the failure's name has a kill that the case does not inject.
+func (c Case) NeedsOwnCrash() bool {
+	return slices.Contains(c.kinds(), kill) && !slices.Contains(failure.Kinds(c.Faults), kill)
 }
 
 func (c Case) symptom() string { return failure.Parse(c.Failure).Symptom }

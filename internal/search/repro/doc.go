@@ -2,7 +2,6 @@
 //
 // A [Case] has all that is needed to run a failure again; as a file it is a regression test. A
 // [Runner] finds the case that reproduces a failure, and whether it is fixed. A [Minimizer] makes
-// the case smaller. Hunts, "cartwheel shrink" and "cartwheel regress" share these, and a replay of
-// theirs or of a finding ends when its failure shows ([UntilShown]). The package starts no node
-// itself.
+// the case smaller. Hunts, "cartwheel shrink" and "cartwheel regress" share these types. A replay
+// ends as soon as its failure shows ([UntilShown]). The package starts no node itself.
 package repro

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	// triesMax is the most runs of a smaller case. It gets as many as the failure's rate needs for
-	// a chance of at most rejectMax that all miss it.
+	// A smaller case is run until the chance that all its runs have missed the failure is at most
+	// rejectMax, but no more than triesMax times.
 	triesMax, rejectMax = 5, 0.25
 	// reproduceMax is the most runs of the original case, if the budget lasts.
 	reproduceMax = 30
@@ -38,7 +38,7 @@ type Minimizer struct {
 // A Minimum is the smallest case that has shown the failure, or the original if none has.
 type Minimum struct {
 	Reproduction
-	Replays    string // how often the first case that failed did so
+	Replays    string // how often the failure recurred before the case was made smaller
 	Chances    int    // runs that a smaller case got
 	Minimal    bool   // the search has ended by itself
 	NeedsFault bool   // runs without faults have passed too often for the failure's rate
@@ -52,7 +52,7 @@ type minimization struct {
 }
 
 // Minimize reproduces a case, and then makes it smaller until the budget or ctx ends. origin is the
-// run that had the failure. An error means that it has not shown again.
+// run that had the failure. An error means that the failure has not recurred.
 func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) (Minimum, error) {
 	if m.Budget > 0 {
 		var cancel context.CancelFunc
@@ -170,7 +170,8 @@ func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
 // try runs a smaller case until it shows the failure, and then makes it the best one.
 func (s *minimization) try(ctx context.Context, r Run) (bool, error) {
 	c, faultFree := s.best.Case, len(r.Faults) == 0 && len(s.best.Case.Faults) > 0
-	if r.Equal(c.Run) || faultFree && s.best.NeedsFault {
+	lacksWorkload := c.workload() != "" && !slices.Contains(r.workloads(), c.workload())
+	if r.Equal(c.Run) || lacksWorkload || faultFree && s.best.NeedsFault {
 		return false, nil
 	}
 	c.Run = r

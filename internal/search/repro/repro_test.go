@@ -233,3 +233,54 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestACaseWhoseNodeCrashedByItselfCanBeRun(t *testing.T) {
+	crashing := func(_ context.Context, c Case) (harness.Result, error) {
+		res := result(c.Run, "lost")
+		res.Faults = []harness.FaultRecord{{Fault: harness.Fault{Kind: "kill", Name: harness.OwnCrash}}}
+		return res, nil
+	}
+	res, _ := crashing(t.Context(), Case{})
+	saved, err := CaseOf(res, engine.Test{Time: time.Second}, "lost")
+	saved.Shown, saved.Tries = 3, 3
+	c, unread := Decode(saved.Encode())
+	if err := errors.Join(err, unread, c.CanFail()); err != nil {
+		t.Fatal(err)
+	}
+	if c.Failure != "lost under kill" || !c.NeedsOwnCrash() {
+		t.Errorf("got %+v", c)
+	}
+	fixed := fake(func(Case, int) string { return "" })
+	for want, run := range map[harness.Verdict]Runner{harness.Invalid: crashing, harness.Valid: fixed} {
+		if got, err := run.Verify(t.Context(), c, 3, failure.Known{}); err != nil || got.Verdict != want {
+			t.Errorf("got %+v and %v, want %s", got, err, want)
+		}
+	}
+}
+
+func TestACaseIgnoresItsSymptomInOtherWorkloads(t *testing.T) {
+	run := caseUnder("kill").Run
+	run.Test.Workload = "set+unique"
+	lostIn := func(workloads ...string) harness.Result {
+		res := result(run, "lost")
+		f := res.Findings[0]
+		res.Plan.Workload, res.Findings = run.Test.Workload, nil
+		for _, workload := range workloads {
+			f.Checker = workload + " lasting"
+			res.Findings = append(res.Findings, f)
+		}
+		return res
+	}
+	both := lostIn("set", "unique")
+	for _, name := range []string{"lost under kill in unique", "lost under pause in unique"} {
+		c, err := CaseOf(both, run.Test, "lost", name)
+		c = c.FoundBy(both)
+		if err != nil || c.Failure != "lost under kill in unique" || c.Checker != "unique lasting" ||
+			!c.shownBy(both) || c.shownBy(lostIn("set")) {
+			t.Errorf("%s: got %+v, %v", name, c, err)
+		}
+		if c.Checker = "set lasting"; !c.shownBy(lostIn("set")) {
+			t.Error("a file of an earlier release can no longer fail")
+		}
+	}
+}

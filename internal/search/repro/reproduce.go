@@ -14,6 +14,7 @@ import (
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
+	"cartwheel/workloads/together"
 )
 
 // unknownMax is the number of inconclusive runs in a row after which a try is given up.
@@ -25,8 +26,8 @@ var ErrInconclusive = errors.New("inconclusive")
 // A Runner runs a case once, on new nodes if it starts them.
 type Runner func(context.Context, Case) (harness.Result, error)
 
-// untested says why a run would not have shown the case's failure, or returns "". Other failures
-// are no reason, as long as they have left its check, its faults and its load alone.
+// untested says why a run would not have shown the case's failure, or returns "". A run with other
+// failures still counts, if it had the check, the faults and the load that the case needs.
 func (c Case) untested(res harness.Result) string {
 	switch {
 	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "":
@@ -47,13 +48,14 @@ func (c Case) untested(res harness.Result) string {
 	return c.unchecked(res)
 }
 
-// lacksOperations reports whether a run did much less than the one that showed the failure. A crash
-// often takes a certain amount of data, and that run has ended soon after it.
+// lacksOperations reports whether a run did much less than the run that showed the failure. The
+// limit is stricter for a crash, which often needs a certain amount of data: the original run ended
+// soon after the crash, so it had little more than that amount.
 func (c Case) lacksOperations(res harness.Result) bool {
 	switch {
 	case c.Checker != crash.Name:
 		return res.Stats.OK < c.Operations/2
-	case res.Verdict == harness.Valid: // a longer run will do them
+	case res.Verdict == harness.Valid: // Try then doubles the length of the run
 		return res.Stats.OK < c.Operations
 	}
 	return res.Stats.OK < c.Operations*3/4
@@ -88,7 +90,7 @@ func (c Case) unchecked(res harness.Result) string {
 // shownBy reports whether a run has the case's failure. One of its earlier runs may have the same
 // symptom under other faults, which is another failure.
 func (c Case) shownBy(res harness.Result) bool {
-	_, found := failure.Find(res, c.symptom())
+	found := len(c.instances(res)) > 0
 	return found && !slices.ContainsFunc(failure.Kinds(res.Plan.Schedule), func(kind string) bool {
 		return !slices.Contains(failure.Kinds(c.Faults), kind)
 	})
@@ -115,12 +117,15 @@ func UntilShown(ctx context.Context, wanted func(harness.Anomaly) bool,
 	return res, err
 }
 
-// Is reports whether an anomaly has the case's symptom.
+// Is reports whether an anomaly has the case's symptom, in the case's workload.
 func (c Case) Is(a harness.Anomaly) bool {
-	return failure.Symptom{Anomaly: a}.String() == c.symptom()
+	if w := c.workload(); w != "" && len(c.workloads()) > 1 && together.Owner(a.Key) != w {
+		return false
+	}
+	return failure.Symptom{Anomaly: a}.HasName(c.symptom())
 }
 
-// Discard removes the folder of a run. One that stays does no harm, so there is no error.
+// Discard removes the folder of a run. It ignores errors, because a leftover folder does no harm.
 func Discard(res harness.Result) { _ = os.RemoveAll(res.Dir) }
 
 // Try runs a case until a run is conclusive, and returns that run.
@@ -150,7 +155,7 @@ func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bo
 
 // A Reproduction is the result of [Runner.Reproduce].
 type Reproduction struct {
-	Case   Case           // the one that showed the failure, with its counts; else the original
+	Case   Case           // the variant that failed, with its counts, or else the original
 	Result harness.Result // the last run that showed it; the others are removed
 	Tries  int            // conclusive runs of all variants
 	how    string
@@ -165,8 +170,9 @@ func (r Reproduction) String() string {
 }
 
 // Reproduce replays a case until it has shown its failure want times, or for at most so many
-// conclusive tries. It takes turns with the run alone, a longer one, and the run after the earlier
-// ones, and stays with the first that fails. The result is valid even with an error.
+// conclusive tries. It alternates between three variants: the run alone, a run of twice the length,
+// and the run after the earlier runs of its nodes. Once a variant has failed, only that variant is
+// replayed. The result can be used even if there is an error.
 func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Reproduction, error) {
 	c.Shown, c.Tries = 0, 0
 	alone := &Reproduction{Case: Case{Failure: c.Failure, Run: c.Run}}

@@ -63,7 +63,7 @@ func (r Run) doubled() Run {
 	return r
 }
 
-// workloads returns those that run at once.
+// workloads returns the workloads that run at once.
 func (r Run) workloads() []string {
 	if strings.ContainsAny(r.Test.Workload, "/ ") { // a command
 		return []string{r.Test.Workload}
@@ -71,7 +71,7 @@ func (r Run) workloads() []string {
 	return strings.Split(r.Test.Workload, together.Separator)
 }
 
-// with returns the run with only some of its workloads. None stands for all.
+// with returns the run with only some of its workloads. An empty list keeps all of them.
 func (r Run) with(workloads []string) Run {
 	if name := strings.Join(workloads, together.Separator); name != "" {
 		r.Test.Name = strings.Replace(r.Test.Name, r.Test.Workload, name, 1)
@@ -99,8 +99,8 @@ func (r Run) until(ended harness.Result) Run {
 	return r
 }
 
-// Shrinkable returns the run as package shrink takes it. It has one client as a placeholder, so
-// that none is removed.
+// Shrinkable returns the run as package shrink takes it. The result has a single placeholder
+// client, so that the search does not try to remove clients.
 func (r Run) Shrinkable(p harness.Plan) shrink.Case {
 	return shrink.Case{
 		Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: r.Test.Time, Schedule: r.Faults,

@@ -67,10 +67,10 @@ type verification struct {
 	triage failure.Triage
 
 	rival    string // a known failure that a run may have shown in place of the case's
-	hits     int    // such runs
+	hits     int    // the runs that have shown either the rival or the case's failure
 	controls int    // runs without faults that have passed
 
-	// For a crash: a new one at another site or with another status, and the runs with one.
+	// For a crash: the name of a different new crash, and the number of runs that had such a crash.
 	otherCrash string
 	crashed    int
 }
@@ -142,7 +142,7 @@ func (v *verification) noteOthers(res harness.Result, shows bool) (isNew bool) {
 	}
 	for _, f := range failures {
 		noted := slices.ContainsFunc(v.Others, func(o Other) bool { return o.Name == f.Name })
-		if noted || shows && f.String() == v.c.symptom() {
+		if noted || shows && f.HasName(v.c.symptom()) {
 			continue
 		}
 		other := Other{Name: f.Name, Known: f.Known}
@@ -155,8 +155,9 @@ func (v *verification) noteOthers(res harness.Result, shows bool) (isNew bool) {
 	return isNew
 }
 
-// attribute looks at the anomalies of a run that have the case's symptom. own is set if no other
-// known failure explains one of them. Otherwise rival is one that does, for the case's own checker.
+// attribute looks at the anomalies of a run that have the case's symptom. own is set if one of
+// them matches no other known failure. Otherwise rival is the known failure that
+// explains what the case's own checker has reported.
 func (c Case) attribute(res harness.Result, known failure.Known) (own bool, rival string) {
 	others := slices.DeleteFunc(known.Names(), func(name string) bool {
 		return c.isListedAs(name, known)
@@ -174,13 +175,14 @@ func (c Case) attribute(res harness.Result, known failure.Known) (own bool, riva
 }
 
 // isListedAs reports whether a name on a list, with the case's symptom, is the case's own failure.
-// Earlier releases named a case after all its faults, and a hunt after some of them.
+// Earlier releases named a case after all its faults, while a hunt used only some of those faults.
 func (c Case) isListedAs(name string, known failure.Known) bool {
 	kinds := failure.Parse(name).Kinds
 	foreign := func(kind string) bool { return !slices.Contains(c.kinds(), kind) }
 	return c.Failure == c.symptom() || // a crash is identified by its site
 		known.EntryOf(name) == known.EntryOf(c.Failure) ||
-		!slices.ContainsFunc(kinds, foreign) && (len(kinds) > 0 || len(c.kinds()) == 0)
+		!slices.ContainsFunc(kinds, foreign) && (len(kinds) > 0 || len(c.kinds()) == 0) ||
+		failure.Parse(name).AnyFault && failure.Parse(name).Workload == c.workload()
 }
 
 // compare makes control runs after the n-th run has shown the case's failure or its rival, and
