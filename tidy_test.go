@@ -279,7 +279,7 @@ var layers = map[string][]string{
 	},
 	"internal/search/hunt": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/search/campaign",
-		"harness/shrink", "internal/report/label",
+		"harness/shrink", "internal/report/label", "internal/search/failure",
 	},
 	"harness/screen": {},
 	"harness/shrink": {"harness", "harness/checker/story"},

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
 	"cartwheel/internal/report/label"
+	"cartwheel/internal/search/failure"
 )
 
 // Limits that keep a part small, however many seeds fail.
@@ -57,9 +58,14 @@ type Group struct {
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 	// On real nodes: the time that its part had used when the first seed was counted.
 	After time.Duration `json:"after,omitempty"`
-	// The kind of fault in its name is only the likeliest of several. Of a known failure that needs
-	// no fault: it came only after faults.
+	// A kind of fault that the name does not mention may be the cause.
 	Unsure bool `json:"unsure,omitempty"`
+	// Why the first run does not show the fault in the name, see [failure.Failure.Caveat].
+	Caveat string `json:"caveat,omitempty"`
+	// The sorted workloads that have shown the failure, see [failure.Instance.Scope].
+	Workloads []string `json:"workloads,omitempty"`
+	// For a crash, the less exact forms of Site.
+	Aliases []string `json:"aliases,omitempty"`
 	// The name of another failure that probably has the same cause.
 	Beside string `json:"beside,omitempty"`
 	// On real nodes: the most violations that one run has had.
@@ -135,11 +141,7 @@ func join(groups *[]Group, more Group) *Group {
 		g := &(*groups)[i]
 		same := g.Kind == more.Kind || g.Name != "" && g.Name == more.Name
 		if same || g.Kind == others && alike >= groupsMax && more.Name == "" {
-			g.Unsure = g.Unsure && more.Unsure
-			g.Beside = cmp.Or(g.Beside, more.Beside)
-			g.Count += more.Count
-			g.Size = max(g.Size, more.Size)
-			g.Samples = append(g.Samples, more.Samples...)
+			g.merge(more)
 			return g
 		}
 		if g.End == more.End {
@@ -151,6 +153,23 @@ func join(groups *[]Group, more Group) *Group {
 	}
 	*groups = append(*groups, more)
 	return &(*groups)[len(*groups)-1]
+}
+
+// merge adds a group of the same kind, whose seeds come later.
+func (g *Group) merge(more Group) {
+	if g.Count == 0 && more.Count > 0 { // g was carried over from an earlier hunt, without an example
+		*g, more = more, *g
+	}
+	g.Unsure = g.Unsure && (more.Unsure || more.Count == 0)
+	g.Beside = cmp.Or(g.Beside, more.Beside)
+	g.Count += more.Count
+	g.Size = max(g.Size, more.Size)
+	g.Workloads = failure.Union(g.Workloads, more.Workloads)
+	g.Samples = append(g.Samples, more.Samples...)
+	precedence := map[Answer]int{Undecided: 1, InBaseline: 2, Regression: 3}
+	if precedence[more.Comparison.Answer] > precedence[g.Comparison.Answer] {
+		g.Comparison = more.Comparison
+	}
 }
 
 // Add counts the next seed. It returns its first group, or nil if it is valid.
@@ -188,7 +207,8 @@ func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 	for _, f := range failures {
 		f.Count, f.After, f.Says = 1, after, clip(f.Says, remarkMax)
 		g := join(&p.Groups, f)
-		wanted := p.Plan.Known[g.Name] == "" || p.Plan.Earlier[g.Name].Shrinks > 0 && !unseen
+		before, _ := p.Plan.SeenBefore(*g)
+		wanted := p.Plan.Known[g.Name] == "" || before.Shrinks > 0 && !unseen
 		if !sampled && g.Name != "" && g.Count <= p.Plan.Shrink && wanted {
 			g.Samples, sampled = append(g.Samples, Sample{Example: f.First}), true
 		}
@@ -205,10 +225,15 @@ func (p *Part) rename() {
 			names[g.Name] = cmp.Or(names[g.Name], s.Rename)
 		}
 	}
+	p.Tally.Grid.rename(names)
 	groups := p.Groups
 	p.Groups = nil
 	for _, g := range groups {
-		g.Name = cmp.Or(names[g.Name], g.Name)
+		if name := names[g.Name]; name != "" && name != g.Name {
+			g.Name = name
+			g.Caveat = "The name describes the smallest run. This example is from the first run, " +
+				"which had other faults."
+		}
 		g.Beside = cmp.Or(names[g.Beside], g.Beside)
 		join(&p.Groups, g)
 	}

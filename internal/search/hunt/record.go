@@ -10,6 +10,7 @@ type Record struct {
 	// The combinations of a verified fault with a workload, a form of data or a pattern of faults,
 	// sorted. See [Plan.Combinations].
 	Covered []string `json:"covered,omitempty"`
+	Grid    Grid     `json:"grid,omitempty"` // empty in parts of earlier releases
 	// Keys by what happened to them, as in "deleted while a node was unreachable".
 	Keys   map[string]int `json:"keys,omitempty"`
 	Writes int            `json:"writes,omitempty"` // that were acknowledged
@@ -39,6 +40,7 @@ func (r *Record) Add(more Record) {
 	for event, n := range more.Keys {
 		increment(&r.Keys, event, n)
 	}
+	r.Grid.merge(more.Grid)
 	r.Writes += more.Writes
 	for activity, d := range more.Spent {
 		increment(&r.Spent, activity, d)

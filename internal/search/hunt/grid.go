@@ -1,0 +1,153 @@
+package hunt
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
+)
+
+const (
+	// NoFaults is the column of a [Grid] for runs without faults, and for failures that came before
+	// the first fault of their run.
+	NoFaults = "no faults"
+	// WholeCluster is the row of a [Grid] for the checks that belong to no workload, such as crashes.
+	WholeCluster = "whole cluster"
+)
+
+// A Grid has the results of runs by workload, and then by kind of fault.
+type Grid map[string]map[string]Cell
+
+// A Cell counts the runs of one workload under one kind of fault. A run has neither passed nor
+// failed if it could not be checked, or if its failure is attributed to another kind of fault.
+type Cell struct {
+	Runs     int      `json:"runs"`
+	Passed   int      `json:"passed,omitempty"`
+	Failed   int      `json:"failed,omitempty"`
+	Failures []string `json:"failures,omitempty"` // their names, sorted
+}
+
+func (g *Grid) set(workload, kind string, c Cell) {
+	if *g == nil {
+		*g = Grid{}
+	}
+	if (*g)[workload] == nil {
+		(*g)[workload] = map[string]Cell{}
+	}
+	(*g)[workload][kind] = c
+}
+
+func (g *Grid) merge(other Grid) {
+	for workload, row := range other {
+		for kind, more := range row {
+			c := (*g)[workload][kind]
+			g.set(workload, kind, Cell{
+				Runs: c.Runs + more.Runs, Passed: c.Passed + more.Passed, Failed: c.Failed + more.Failed,
+				Failures: failure.Union(c.Failures, more.Failures),
+			})
+		}
+	}
+}
+
+// rename replaces the names of failures. newNames is indexed by the old name.
+func (g Grid) rename(newNames map[string]string) {
+	for _, row := range g {
+		for kind, c := range row {
+			for i, name := range c.Failures {
+				c.Failures[i] = cmp.Or(newNames[name], name)
+			}
+			c.Failures = failure.Union(c.Failures)
+			row[kind] = c
+		}
+	}
+}
+
+// AddGrid adds a run of the build under test to the grid, with its known and new failures.
+func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
+	var run Grid
+	for _, f := range failures {
+		for _, in := range f.Instances() {
+			row := cmp.Or(in.Workload, rowOf(res.Plan, in.Checker))
+			kind := cmp.Or(in.Cause(f.Name), NoFaults)
+			run.set(row, kind, Cell{Runs: 1, Failed: 1, Failures: append(run[row][kind].Failures, f.Name)})
+		}
+	}
+	for _, row := range append(workloadsOf(res.Plan), WholeCluster) {
+		c := Cell{Runs: 1}
+		if len(run[row]) == 0 && passed(res, row) {
+			c.Passed = 1
+		}
+		for _, kind := range columnsOf(res) {
+			if run[row][kind].Failed == 0 {
+				run.set(row, kind, c)
+			}
+		}
+	}
+	r.Grid.merge(run)
+}
+
+func workloadsOf(p harness.Plan) (names []string) {
+	for _, row := range WorkloadRows(p.Workload) {
+		names = append(names, strings.TrimPrefix(row, WorkloadRow("")))
+	}
+	return names
+}
+
+// rowOf returns the row for the findings of a checker. In a run with several workloads, the name
+// of a checker begins with its workload.
+func rowOf(p harness.Plan, checker string) string {
+	workloads := workloadsOf(p)
+	prefix, _, _ := strings.Cut(checker, " ")
+	switch {
+	case checker == "" || failure.OfCluster(checker):
+	case len(workloads) == 1:
+		return workloads[0]
+	case slices.Contains(workloads, prefix):
+		return prefix
+	}
+	return WholeCluster
+}
+
+// columnsOf returns the kinds of a run's verified faults, or [NoFaults] if the run has injected
+// none. A run that never reached its checkers has no column.
+func columnsOf(res harness.Result) []string {
+	if len(res.Findings) == 0 {
+		return nil
+	}
+	var verified []harness.Fault
+	injected := false
+	for _, r := range res.Faults {
+		if r.Fault.Name == harness.OwnCrash {
+			continue
+		}
+		injected = true
+		if r.Evidence.Proven() {
+			verified = append(verified, r.Fault)
+		}
+	}
+	if !injected {
+		return []string{NoFaults}
+	}
+	return failure.Kinds(verified)
+}
+
+// passed reports whether a run was conclusive, all checkers of a row are valid, and at least one of
+// those checkers had something to check.
+func passed(res harness.Result, row string) bool {
+	if res.Verdict == harness.Unknown && !res.Thin || res.Trouble != "" || len(res.Doubts) > 0 {
+		return false
+	}
+	checked := false
+	for _, f := range res.Findings {
+		if rowOf(res.Plan, f.Checker) != row {
+			continue
+		}
+		if f.Verdict != harness.Valid {
+			return false
+		}
+		checked = checked || !f.Unchecked && !f.Informational
+	}
+	return checked
+}

@@ -1,0 +1,61 @@
+package hunt
+
+import (
+	"reflect"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
+)
+
+func TestTheGridPassesOnlyWhatWasChecked(t *testing.T) {
+	verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
+	lost := harness.Anomaly{Kind: "lost-write", Near: []string{"f1"}}
+	res := harness.Result{
+		Verdict: harness.Invalid, Plan: harness.Plan{Workload: "set+ttl+unique"},
+		Faults: []harness.FaultRecord{
+			{Fault: harness.Fault{ID: "f1", Kind: "kill"}, Evidence: verified},
+			{Fault: harness.Fault{ID: "f2", Kind: "pause"}, Evidence: verified},
+			{Fault: harness.Fault{ID: "f3", Kind: "clock"}},
+		},
+		Findings: []harness.Finding{
+			{Checker: "set lasting", Verdict: harness.Valid},
+			{Checker: "ttl expiry", Verdict: harness.Valid, Unchecked: true},
+			{Checker: "unique lasting", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{lost, lost}},
+			{Checker: "crashes", Verdict: harness.Valid},
+		},
+	}
+	var all, controls Record
+	all.AddGrid(res, new(failure.Triage).Sort(failure.Instances(res, nil)))
+	for _, verdict := range []harness.Verdict{harness.Valid, harness.Unknown} {
+		controls.AddGrid(harness.Result{
+			Verdict: verdict, Plan: harness.Plan{Workload: "set"},
+			Findings: []harness.Finding{{Checker: "lasting", Verdict: harness.Valid}},
+		}, nil)
+	}
+	all.Add(controls)
+	all.Grid.rename(map[string]string{"lost-write under kill": "renamed"})
+	pass, open := Cell{Runs: 1, Passed: 1}, Cell{Runs: 1}
+	want := Grid{
+		"set":        {"kill": pass, "pause": pass, NoFaults: {Runs: 2, Passed: 1}},
+		"ttl":        {"kill": open, "pause": open},
+		"unique":     {"kill": {Runs: 1, Failed: 1, Failures: []string{"renamed"}}, "pause": open},
+		WholeCluster: {"kill": pass, "pause": pass, NoFaults: {Runs: 2}},
+	}
+	if !reflect.DeepEqual(all.Grid, want) {
+		t.Errorf("got %+v", all.Grid)
+	}
+}
+
+func TestJoinedGroupsKeepARegressionAndTheFirstExample(t *testing.T) {
+	var groups []Group
+	for i, answer := range []Answer{Undecided, Regression, InBaseline} {
+		join(&groups, Group{
+			Kind: Kind{Name: "a under kill"}, Count: i, First: Example{Seed: uint64(i)},
+			Comparison: Comparison{Answer: answer},
+		})
+	}
+	if g := groups[0]; g.Comparison.Answer != Regression || g.First.Seed != 1 || g.Count != 3 {
+		t.Errorf("got %+v", groups)
+	}
+}

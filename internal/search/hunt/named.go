@@ -1,0 +1,57 @@
+package hunt
+
+import (
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/search/failure"
+)
+
+// GroupOf returns the group for a failure of one run on real nodes. Count and After are set when
+// the run is added to its part.
+func GroupOf(f failure.Failure, first Example) Group {
+	g := Group{
+		Kind: Kind{
+			End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site, Name: f.Name,
+		},
+		First: first, Says: strings.Join(label.Lead(f.Anomaly), "\n"), Caveat: f.Caveat(),
+		Unsure: f.Unsure, Beside: f.Beside, Size: f.Size, Aliases: f.Aliases,
+	}
+	for _, in := range f.Instances() {
+		g.Workloads = append(g.Workloads, in.Scope())
+	}
+	g.Workloads = failure.Union(g.Workloads)
+	return g
+}
+
+// Symptom returns the symptom of the group's first run. For a known failure it may differ from the
+// symptom in the group's name, because an entry can have several names.
+func (g Group) Symptom() failure.Symptom {
+	return failure.Symptom{Anomaly: harness.Anomaly{Kind: g.What, Site: g.Site, Aliases: g.Aliases}}
+}
+
+// EarlierNames returns the names that earlier hunts may have given a failure, beginning with its
+// present name. A crash may have had a less exact site. A known failure has the name of its entry,
+// which adds a workload to the name that the failure had while it was new.
+func (p Plan) EarlierNames(g Group) []string {
+	names := []string{g.Name}
+	s := failure.Parse(g.Name)
+	for _, s.Symptom = range g.Symptom().Names()[1:] {
+		names = append(names, s.String())
+	}
+	if p.Known[g.Name] != "" {
+		names = append(names, failure.InWorkload(g.Name, ""))
+	}
+	return names
+}
+
+// SeenBefore returns what earlier hunts have recorded about a failure.
+func (p Plan) SeenBefore(g Group) (Seen, bool) {
+	for _, name := range p.EarlierNames(g) {
+		if seen, ok := p.Earlier[name]; ok {
+			return seen, true
+		}
+	}
+	return Seen{}, false
+}
