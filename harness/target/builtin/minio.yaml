@@ -19,6 +19,7 @@ environment:
   MINIO_CI_CD: "1" # allows a drive on the root file system
   MINIO_STORAGE_CLASS_STANDARD: "EC:{{.Settings.parity}}"
   MINIO_STORAGE_CLASS_OPTIMIZE: "{{.Settings.optimize}}"
+ready: [curl, -sSf, "http://127.0.0.1:9000/minio/health/cluster"]
 port: 9000
 data: /data
 protocol: s3
