@@ -168,7 +168,7 @@ func (f *finalReads) readCopiesOf(ctx context.Context, n harness.NodeID, keys []
 	var overdue []string
 	for i, key := range keys {
 		op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
-		if err := f.skipped(n, errs); err != nil {
+		if err := f.skipped(n, key, errs); err != nil {
 			c.record(op, func(harness.Op) harness.Op {
 				return harness.Op{Kind: harness.Fail, Error: err.Error()}
 			})

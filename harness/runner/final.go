@@ -18,11 +18,15 @@ type endingRun struct {
 	loadEnd time.Duration                       // when all operations and faults had ended
 	atRest  bool                                // the store has reported that it is quiescent
 	silent  map[harness.NodeID]nodestate.Report // see [finalReads.awaitReads]
+	stuck   map[harness.NodeID]nodestate.Report // see [finalReads.awaitKey]
 }
 
 // finish lets the store settle, and reads its final state.
 func finish(ctx context.Context, shared *run, used loadSummary) error {
-	r := &endingRun{run: shared, loadSummary: used, silent: map[harness.NodeID]nodestate.Report{}}
+	r := &endingRun{
+		run: shared, loadSummary: used,
+		silent: map[harness.NodeID]nodestate.Report{}, stuck: map[harness.NodeID]nodestate.Report{},
+	}
 	r.noteImpaired()
 	if err := r.settle(ctx); err != nil {
 		return err

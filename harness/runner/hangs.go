@@ -16,29 +16,15 @@ import (
 // A node that hangs costs a whole timeout for each request. So the run asks all such nodes at the
 // same time until the time to settle has passed, and then leaves them alone.
 
-// timeoutsKept is how many of a node's timeouts are kept, to repeat them.
-const timeoutsKept = 8
-
-// timeouts has the reads and writes of a node that have timed out since it last answered one.
-type timeouts struct {
-	reads, writes []harness.Op
-	wrote         bool // it has acknowledged a write
-}
-
 // noteTimeout takes an operation of the load, and its completion.
 func (s *scheduler) noteTimeout(op, done harness.Op) {
-	t := s.timeouts[op.Node]
-	last := &t.reads
-	if op.Changes() {
-		last = &t.writes
-		t.wrote = t.wrote || done.Kind == harness.OK
+	switch {
+	case op.Changes():
+	case nodestate.TimedOut(done, done.Time-op.Time):
+		s.readTimeouts[op.Node] = 1 // earlier timeouts may all have been of the same key
+	default:
+		s.readTimeouts[op.Node] = 0
 	}
-	if nodestate.TimedOut(done, done.Time-op.Time) {
-		*last = append((*last)[max(0, len(*last)+1-timeoutsKept):], op)
-	} else {
-		*last = nil
-	}
-	s.timeouts[op.Node] = t
 }
 
 // answersPerTimeout is how many answers make up for one timeout, so that rare ones never add up.
@@ -67,28 +53,65 @@ func (r *endingRun) pastSettle() bool {
 	return r.o.Recovery == Observed && r.now() >= r.loadEnd+r.o.ConvergeLimit
 }
 
-// awaitReads waits until the members answer reads, if only with an error. Those that still time out
-// when the time to settle has passed get no further final reads. known returns how many reads of a
-// node have just failed. If those were of one key, it is given, and all members are asked for it: a
-// deadlock often blocks only some keys.
-func (f *finalReads) awaitReads(ctx context.Context, key string, known func(harness.NodeID) int) {
-	if f.o.Recovery != Observed || len(f.keys) == 0 {
-		return
-	}
-	maps.Copy(f.silent, onEach(f.members(), func(n harness.NodeID) nodestate.Report {
-		if f.isSilent(n) || key == "" && known(n) == 0 {
-			return f.silent[n]
+// awaitReads waits until the suspected members answer a read of any key but the given one, if only
+// with an error. A member that still times out when the time to settle has passed gets no further
+// final reads. failures returns how many failed reads make a member a suspect, or 0.
+func (f *finalReads) awaitReads(ctx context.Context, except string,
+	failures func(harness.NodeID) int,
+) {
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(f.keys)), func(key string) bool {
+		return key == except && len(f.keys) > 1
+	})
+	maps.Copy(f.silent, f.awaitAnyOf(ctx, keys, failures))
+}
+
+// stuckKeysMax is how many keys may hang before their nodes get no further final reads. Each such
+// key costs a timeout.
+const stuckKeysMax = 4
+
+// awaitKey is called when a final read of a key has timed out on a node. It finds out whether whole
+// nodes hang or only that key does, as in a deadlock. In the second case other keys are still read.
+func (f *finalReads) awaitKey(ctx context.Context, n harness.NodeID, key string) {
+	if !f.hasStuckKey(n) {
+		f.awaitReads(ctx, key, func(harness.NodeID) int { return 1 })
+		hung := f.awaitAnyOf(ctx, []string{key}, func(m harness.NodeID) int {
+			if f.damaged(m) || f.hasStuckKey(m) { // a damaged node may rightly lack any one key
+				return 0
+			}
+			return 1
+		})
+		if len(hung) == 0 {
+			return
 		}
-		if key == "" || f.damaged(n) { // it may rightly lack any one key
-			all := slices.Sorted(maps.Keys(f.keys))
-			return f.awaitAnswer(ctx, n, nodestate.Reads, known(n), f.readsOf(all))
-		}
-		report := f.awaitAnswer(ctx, n, nodestate.Reads, known(n), f.readsOf([]string{key}))
-		if report.TimesOut != "" {
+		for m, report := range hung {
 			report.Key = key
+			f.stuck[m] = report
 		}
-		return report
-	}))
+	}
+	f.stuckKeys = append(f.stuckKeys, key)
+	if len(f.stuckKeys) >= stuckKeysMax {
+		maps.Copy(f.silent, f.stuck)
+	}
+}
+
+func (r *endingRun) hasStuckKey(n harness.NodeID) bool { return r.stuck[n].TimesOut != "" }
+
+// awaitAnyOf reads the keys in turn through each suspected member, and returns a report for each
+// member that answers none of these reads.
+func (f *finalReads) awaitAnyOf(ctx context.Context, keys []string,
+	failures func(harness.NodeID) int,
+) map[harness.NodeID]nodestate.Report {
+	if f.o.Recovery != Observed || len(keys) == 0 {
+		return nil
+	}
+	return onEach(f.members(), func(n harness.NodeID) nodestate.Report {
+		if f.isSilent(n) || failures(n) == 0 {
+			return nodestate.Report{}
+		}
+		w := &worker{run: f.run, ctx: ctx, node: n}
+		defer w.closeClient()
+		return f.awaitAnswer(w, nodestate.Reads, failures(n), f.readsOf(keys))
+	})
 }
 
 // readsOf returns the reads of some keys in turn.
@@ -116,41 +139,22 @@ func (r *endingRun) lacksAnswers() bool {
 	return false
 }
 
-// awaitWrite repeats the writes with which a node ended the load, if they timed out. They are not
-// recorded, so all reads of the run must be over.
-func (r *endingRun) awaitWrite(ctx context.Context, n harness.NodeID) nodestate.Report {
-	t := r.timeouts[n]
-	if r.o.Recovery != Observed || r.restarts.givenUp.Load() || !t.wrote || len(t.writes) == 0 {
-		return nodestate.Report{}
-	}
-	return r.awaitAnswer(ctx, n, nodestate.Writes, len(t.writes), func(try int) harness.Op {
-		return t.writes[try%len(t.writes)]
-	})
-}
-
-// awaitAnswer sends requests to a node until one does not time out, and then returns no report. It
-// gives up once the time to settle has passed and failuresMax have timed out, with the known ones.
-func (r *endingRun) awaitAnswer(ctx context.Context, n harness.NodeID, what string, known int,
+// awaitAnswer sends requests to a worker's node until one does not time out, and then returns no
+// report. It gives up once the time to settle has passed and failuresMax requests have timed out,
+// including those that are already known.
+func (r *endingRun) awaitAnswer(w *worker, what string, known int,
 	request func(try int) harness.Op,
 ) nodestate.Report {
-	w := &worker{run: r.run, ctx: ctx, node: n}
-	defer w.closeClient()
 	began := r.now()
-	stop := r.measureOverload(ctx)
+	stop := r.measureOverload(w.ctx)
 	defer stop()
 	for try := 0; ; try++ {
-		if w.needsStart() { // that time is not the store's
-			w.startClient(ctx)
-		}
-		op, sent := request(try), r.now()
-		op.Node = n
-		done := w.do(op).op
-		if !nodestate.TimedOut(done, r.now()-sent) || ctx.Err() != nil {
+		done, timedOut := w.attempt(request(try))
+		if !timedOut || w.ctx.Err() != nil {
 			return nodestate.Report{}
 		}
-		w.closeClient()
 		if try == 0 {
-			r.board.note(fmt.Sprintf("waiting for %s, whose %s time out", n, what))
+			r.board.note(fmt.Sprintf("waiting for %s, whose %s time out", w.node, what))
 		}
 		over := r.pastSettle() || r.restarts.givenUp.Load()
 		if over && known+try+1 >= failuresMax {
@@ -160,6 +164,21 @@ func (r *endingRun) awaitAnswer(ctx context.Context, n harness.NodeID, what stri
 			}
 		}
 	}
+}
+
+// attempt sends a request that the history does not record.
+func (w *worker) attempt(op harness.Op) (done harness.Op, timedOut bool) {
+	if w.needsStart() { // the time to start a client is not the store's
+		w.startClient(w.ctx)
+	}
+	op.Node = w.node
+	sent := w.run.now()
+	done = w.do(op).op
+	timedOut = nodestate.TimedOut(done, w.run.now()-sent)
+	if done.Kind != harness.OK {
+		w.closeClient()
+	}
+	return done, timedOut
 }
 
 // listens reports whether a node accepts connections at the address of its clients. That tells a

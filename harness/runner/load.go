@@ -26,17 +26,17 @@ type loadingRun struct {
 
 // A loadSummary is what the end of a run needs to know of its load. Only one goroutine writes it.
 type loadSummary struct {
-	keys     map[string]bool // that clients used
-	listed   bool            // the load had scans
-	timeouts map[harness.NodeID]timeouts
-	overload overload
+	keys         map[string]bool        // that clients used
+	listed       bool                   // the load had scans
+	readTimeouts map[harness.NodeID]int // 1 if the last read through the node has timed out
+	overload     overload
 }
 
 // applyLoad runs the load, and meanwhile checks the history and restarts crashed nodes.
 func applyLoad(ctx context.Context, shared *run) (loadSummary, error) {
 	r := &loadingRun{run: shared}
 	r.keys = make(map[string]bool)
-	r.timeouts = make(map[harness.NodeID]timeouts)
+	r.readTimeouts = make(map[harness.NodeID]int)
 	r.begin()
 	stopChecking := r.preview(ctx)
 	stopSupervising := r.supervise(ctx)

@@ -1,7 +1,9 @@
 package runner
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -50,7 +52,7 @@ func (r *endingRun) examine(ctx context.Context) map[harness.NodeID]nodestate.Re
 	if harness.Simulated(r.rec.Plan.World) {
 		return nil
 	}
-	return onEach(r.members(), func(n harness.NodeID) nodestate.Report {
+	reports := onEach(r.members(), func(n harness.NodeID) nodestate.Report {
 		var report nodestate.Report
 		alive, known := r.alive(ctx, n)
 		switch {
@@ -64,12 +66,20 @@ func (r *endingRun) examine(ctx context.Context) map[harness.NodeID]nodestate.Re
 			if err != nil {
 				report.Error = err.Error()
 			}
-		case r.silent[n] != report:
-			report = r.silent[n]
-			report.Running = known || r.listens(ctx, n)
 		default:
-			report = r.awaitWrite(ctx, n)
-			report.Running = report.TimesOut != "" && (known || r.listens(ctx, n))
+			report = cmp.Or(r.silent[n], r.stuck[n])
+		}
+		return report
+	})
+	answering := slices.DeleteFunc(slices.Clone(r.members()), func(n harness.NodeID) bool {
+		return reports[n] != nodestate.Report{}
+	})
+	maps.Copy(reports, r.awaitWrites(ctx, answering))
+	return onEach(r.members(), func(n harness.NodeID) nodestate.Report {
+		report := reports[n]
+		if report.TimesOut != "" || report.RefusesWrites {
+			alive, known := r.alive(ctx, n)
+			report.Running = alive || !known && r.listens(ctx, n)
 		}
 		return report
 	})
@@ -115,7 +125,7 @@ func (r *endingRun) recordReports(ctx context.Context, reports map[harness.NodeI
 			continue
 		}
 		delete(reports, n) // several faults may have added the same node
-		if report.Running {
+		if report.Running && report.TimesOut != "" {
 			report.Threads = r.saveThreads(ctx, n)
 		}
 		for _, op := range nodestate.Lines(n, report) {

@@ -56,7 +56,7 @@ func (f *finalReads) readAhead(ctx context.Context, keys []string) {
 			if f.damaged(n) {
 				break
 			}
-			if f.skipped(n, f.failed[n]) != nil {
+			if f.skipped(n, key, f.failed[n]) != nil {
 				continue
 			}
 			a := f.ask(ctx, f.reader, n, key)

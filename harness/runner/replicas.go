@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/checker/property"
 )
 
 const (
@@ -35,6 +36,11 @@ type finalReads struct {
 	copyRounds int                         // calls of [finalReads.readCopies]
 	// clients for the workload's own final reads
 	workers map[harness.NodeID]*worker
+
+	stuckKeys []string      // whose reads hang, see [finalReads.awaitKey]
+	lostKeys  int           // how many keys are no longer read, see [finalReads.withoutLost]
+	left      int           // keys that had not converged after the last round
+	leftSince time.Duration // when that number last changed
 
 	ahead map[keyOnNode]answer // see [finalReads.readAhead]
 
@@ -83,13 +89,13 @@ func (r *endingRun) replicas(ctx context.Context, reader harness.ReplicaReader,
 	if r.o.Recovery == Observed {
 		deadline = r.loadEnd + r.o.ConvergeLimit
 	}
-	f.awaitReads(ctx, "", func(n harness.NodeID) int { return len(r.timeouts[n].reads) })
+	f.awaitReads(ctx, "", func(n harness.NodeID) int { return r.readTimeouts[n] })
 	copiesLeft, copiesProgressing, err := f.awaitCopies(ctx, deadline)
 	if err != nil {
 		return nil, err
 	}
 	left, progressing, err := f.converge(ctx, deadline, f.readRound)
-	if err == nil && left == 0 && r.now() < deadline && f.mayRegress() {
+	if err == nil && left+f.lostKeys == 0 && r.now() < deadline && f.mayRegress() {
 		r.board.announce(func(p *Progress) {
 			p.Note = "all keys have converged; reading them again when --settle has passed"
 			p.Waits = deadline - r.now()
@@ -137,7 +143,7 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 	// end of the first round, and of the last in which a key converged
 	var first, progress time.Duration
 	for round := 1; ; round++ {
-		before := len(keys)
+		before := len(keys) + f.abandonedKeys()
 		if keys, err = read(ctx, keys); err != nil || len(keys) == 0 || ctx.Err() != nil {
 			return len(keys), false, err
 		}
@@ -146,7 +152,7 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 			first = now
 			least := min(f.o.EqualLimit, cmp.Or(f.o.ConvergeLimit, f.o.EqualLimit)) / 2
 			deadline = max(deadline, now+least)
-		} else if len(keys) < before {
+		} else if len(keys)+f.abandonedKeys() < before {
 			progress = now
 		}
 		if f.lacksAnswers() || f.nodeEnded(ctx) {
@@ -176,6 +182,9 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 		}
 	}
 }
+
+// abandonedKeys returns how many keys are no longer read, although they have not converged.
+func (f *finalReads) abandonedKeys() int { return f.lostKeys + len(f.stuckKeys) }
 
 // readRound reads keys on all their replicas, and returns those that have not converged.
 func (f *finalReads) readRound(ctx context.Context, keys []string) (left []string, err error) {
@@ -207,9 +216,41 @@ func (f *finalReads) readRound(ctx context.Context, keys []string) (left []strin
 		}
 	}
 	if f.o.Workload.Unsettled != nil {
-		return f.unsettled(ctx, keys)
+		if left, err = f.unsettled(ctx, keys); err != nil {
+			return nil, err
+		}
 	}
-	return left, nil
+	return f.withoutLost(ctx, slices.DeleteFunc(left, func(key string) bool {
+		return slices.Contains(f.stuckKeys, key)
+	}))
+}
+
+// withoutLost removes the keys whose violation is certain, see [property.CertainlyLost]. While
+// other keys still converge it removes none, so that a late write is not reported as a lost one.
+func (f *finalReads) withoutLost(ctx context.Context, keys []string) ([]string, error) {
+	if len(keys) != f.left {
+		f.left, f.leftSince = len(keys), f.now()
+	}
+	w := f.o.Workload
+	checksRecency := w.Rereads && w.Terms.Promise.HasQuorum()
+	if !checksRecency || len(keys) == 0 || f.now() < f.leftSince+trendMin || f.pastSettle() {
+		return keys, nil
+	}
+	h, err := f.linesOf(keys, true)
+	if err != nil {
+		return nil, err
+	}
+	lost := property.CertainlyLost(ctx, w.Terms, h)
+	if len(lost) > 0 && f.lostKeys == 0 {
+		for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
+			f.append(harness.Op{
+				Process: harness.FinalProcess, Kind: kind, F: property.StopWaitingOp, Phase: harness.Final,
+				Node: f.nodes[0], // the line without a node is that of EndOp, which is still open
+			})
+		}
+	}
+	f.lostKeys += len(lost)
+	return slices.DeleteFunc(keys, func(key string) bool { return lost[key] }), nil
 }
 
 // linesOf returns the lines that are about the keys, and those of faults if wanted. Of the reads
@@ -298,7 +339,7 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	if _, err := f.record(op); err != nil {
 		return op, err
 	}
-	if err := f.skipped(n, f.failed[n]); err != nil && f.o.Recovery == Observed {
+	if err := f.skipped(n, key, f.failed[n]); err != nil && f.o.Recovery == Observed {
 		return f.record(harness.Complete(op, err))
 	}
 	sent := f.now()
@@ -321,19 +362,24 @@ func (f *finalReads) readReplica(ctx context.Context, n harness.NodeID, key stri
 	}
 	timedOut := f.noteAnswer(op, f.now()-sent)
 	op, err := f.record(op)
-	if timedOut && len(f.failed[n]) == 1 { // the others may hang, too
-		f.awaitReads(ctx, key, func(m harness.NodeID) int { return len(f.failed[m]) })
+	if timedOut && (len(f.failed[n]) == 1 || f.hasStuckKey(n)) {
+		f.awaitKey(ctx, n, key)
+		if f.hasStuckKey(n) { // the failure is the key's, and is no reason to skip the node
+			delete(f.failed, n)
+		}
 	}
 	return op, err
 }
 
 // skipped returns the error of a final read that is not worth sending, given the node's latest
 // errors in a row. Otherwise it returns nil.
-func (f *finalReads) skipped(n harness.NodeID, errs []string) error {
-	const format = "not sent after %d failures: %s"
+func (f *finalReads) skipped(n harness.NodeID, key string, errs []string) error {
+	const format = nodestate.NotSent + " %d failures: %s"
 	switch {
 	case f.isSilent(n):
 		return fmt.Errorf(format, failuresMax, f.silent[n].Error)
+	case f.hasStuckKey(n) && slices.Contains(f.stuckKeys, key):
+		return fmt.Errorf(format, failuresMax, f.stuck[n].Error)
 	case f.lateTimeouts(n) > failuresMax:
 		return fmt.Errorf(format, f.lateTimeouts(n), nodestate.FrequentTimeouts)
 	case len(errs) >= failuresMax:

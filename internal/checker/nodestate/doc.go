@@ -5,5 +5,6 @@
 // healed.
 //
 // The runner examines the nodes after the final reads, and adds a [Report] to the history for each
-// one that has exited, does not answer, or refuses its damaged files.
+// one that has exited, does not answer, takes no writes, or refuses its damaged files. [Writers]
+// decides which nodes must take writes.
 package nodestate

@@ -20,10 +20,12 @@ type Report struct {
 	Exited bool `json:"exited,omitempty"` // its process has ended, and will not be started again
 	// "reads" or "writes", if these still timed out when the time to settle had passed
 	TimesOut string `json:"times_out,omitempty"`
-	Error    string `json:"error,omitempty"` // of the last attempt
+	// it still refused every write when the time to settle had passed
+	RefusesWrites bool   `json:"refuses_writes,omitempty"`
+	Error         string `json:"error,omitempty"` // of the last attempt
 
-	// These are set only with TimesOut.
-	Key        string `json:"key,omitempty"`        // the only one that was tried; "": several
+	// These are set only with TimesOut or RefusesWrites.
+	Key        string `json:"key,omitempty"`        // whose requests time out; "": all keys
 	Running    bool   `json:"running,omitempty"`    // its process was seen to run
 	Overloaded bool   `json:"overloaded,omitempty"` // the machine was severely short of CPU
 	Threads    string `json:"threads,omitempty"`    // the file in the run's folder with their dump
@@ -34,6 +36,9 @@ const (
 	Reads  = "reads"
 	Writes = "writes"
 )
+
+// NotSent begins the error of a final read that the runner has skipped.
+const NotSent = "not sent after"
 
 // FrequentTimeouts ends the error of a final read that was not sent, because too many reads of its
 // node have timed out, although none did so three times in a row.

@@ -177,3 +177,19 @@ func (s *samples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
 		return other != nil && same(other, read) && s.winsLater(k, other, w)
 	})
 }
+
+// lostAtEnd reports whether every node has answered the last final reads of a key without a write.
+func (s *samples) lostAtEnd(k *sampledKey, w *operation) bool {
+	rounds := k.rounds()
+	return len(rounds) > 0 && s.allLack(k, rounds[len(rounds)-1], w)
+}
+
+// allLack reports whether all of some reads after the load have succeeded, and lack a write. For a
+// counter, they may lack any add.
+func (s *samples) allLack(k *sampledKey, reads []*operation, w *operation) bool {
+	final := FinalState{Type: k.typ, Doubles: s.terms.Doubles}
+	return !slices.ContainsFunc(reads, func(r *operation) bool {
+		return r.outcome != harness.OK || k.typ == Counter && final.missing(k.key, r) == nil ||
+			k.typ != Counter && !s.lacks(k, r, w)
+	})
+}

@@ -54,10 +54,15 @@ func Sampled(h []harness.Op) bool {
 }
 
 func samplesOf(terms harness.Terms, h []harness.Op) *samples {
+	return keysWith(terms, h, harness.Op.IsSample)
+}
+
+// keysWith returns the samples of the keys that have a wanted operation.
+func keysWith(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool) *samples {
 	s := &samples{terms: terms, nodes: timeline.NodesOf(h)}
 	s.noteFaults(h)
 	for name, own := range calls.ByKey(calls.Of(h)) {
-		if !slices.ContainsFunc(own, func(c calls.Call) bool { return c.Inv.IsSample() }) {
+		if !slices.ContainsFunc(own, func(c calls.Call) bool { return wanted(*c.Inv) }) {
 			continue
 		}
 		var ops []*operation
@@ -112,6 +117,9 @@ func (s *samples) addKey(name string, t Type, ops []*operation) {
 		case o.inv.IsSample():
 			s.addSample(k, o)
 		case o.inv.F == harness.ReplicaRead:
+			if o.decode(t) != nil {
+				o.outcome = harness.Fail
+			}
 			k.finals = append(k.finals, o)
 		case !o.isWrite() || o.outcome == harness.Fail:
 		case o.decode(t) != nil:

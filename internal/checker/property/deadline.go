@@ -1,6 +1,7 @@
 package property
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -44,8 +45,41 @@ func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	if h[start].Action == harness.AskQuiescent {
 		why = "the wait took " + waited + ", and the store had reported that it was quiescent."
 	}
+	stopped := slices.ContainsFunc(h[start:], func(op harness.Op) bool { return op.F == StopWaitingOp })
+	if stopped && !slices.Contains(f.Properties, string(Convergence)) {
+		why = "the run did not wait until --settle had passed for writes that no node showed, because " +
+			"such reads already violate quorum consistency. To see whether the writes appear later, " +
+			"run again with a model without quorum, such as --promises eventual."
+	}
 	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)
 	return f
+}
+
+// StopWaitingOp is the function of the history lines which say that the runner has stopped
+// rereading the keys that are [CertainlyLost].
+const StopWaitingOp = "stop-waiting"
+
+// CertainlyLost returns the keys with an acknowledged write that neither the last final reads nor
+// any local copy shows. Under a quorum model these reads are violations, whatever happens later.
+func CertainlyLost(ctx context.Context, terms harness.Terms, h []harness.Op) map[string]bool {
+	if terms.Replication.Sloppy || len(diskLossesOf(h)) > 0 { // quorums need not overlap
+		return nil
+	}
+	s := keysWith(terms, h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })
+	s.linkContexts(ctx, h)
+	lost := make(map[string]bool)
+	for _, k := range s.keys {
+		var copies []*operation
+		for _, reads := range k.copies {
+			copies = append(copies, reads[len(reads)-1])
+		}
+		if slices.ContainsFunc(k.acked, func(w *operation) bool {
+			return s.lostAtEnd(k, w) && s.allLack(k, copies, w)
+		}) {
+			lost[k.name] = true
+		}
+	}
+	return lost
 }
 
 // stillConverging reports whether a history line shows that the runner stopped waiting too early:

@@ -27,6 +27,7 @@ type ending struct {
 	requests []calls.Call
 	faults   []fault
 	nodes    nodestate.States
+	writers  nodestate.Writers
 	recovery time.Duration // see [uptime.RecoveryTime]
 	healed   time.Duration // when the last fault was healed
 
@@ -35,16 +36,17 @@ type ending struct {
 
 	served  map[harness.NodeID]bool            // since the last fault was healed
 	reads   map[harness.NodeID]bool            // it has answered a final read
-	unread  map[harness.NodeID]map[string]bool // the keys whose last final read has failed
+	unread  map[harness.NodeID]map[string]bool // keys whose final reads fail; true: one was sent
 	failure map[harness.NodeID]harness.Op      // the last such read
 
-	found  *finding.Collector
-	doubts []string
+	found            *finding.Collector
+	doubts, warnings []string
 }
 
 func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault) *ending {
 	e := &ending{
 		h: h, requests: requests, faults: faults, nodes: nodestate.Of(h),
+		writers:  nodestate.WritersOf(h),
 		recovery: uptime.RecoveryTime(l.pace),
 		served:   make(map[harness.NodeID]bool),
 		reads:    make(map[harness.NodeID]bool),
@@ -71,7 +73,8 @@ func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault
 			e.reads[op.Node] = true
 			delete(e.unread[op.Node], op.Key)
 		} else {
-			e.unread[op.Node][op.Key] = true
+			sent := !strings.HasPrefix(op.Error, nodestate.NotSent) || op.Key == e.nodes[op.Node].Key
+			e.unread[op.Node][op.Key] = e.unread[op.Node][op.Key] || sent
 			e.failure[op.Node] = op
 		}
 	}
@@ -94,7 +97,7 @@ func (e *ending) check() (summary string) {
 	if summary == "" && len(hung) > 0 {
 		summary = hangSummary(hung)
 	}
-	return cmp.Or(summary, stuck)
+	return cmp.Or(summary, e.checkRefusals(), stuck)
 }
 
 // failing returns the nodes that must serve, and through which a key could not be read.
@@ -136,7 +139,7 @@ func (e *ending) checkRecovery(failing []harness.NodeID) (summary string) {
 		}
 		switch {
 		case !e.unrecovered(n):
-			doubt("did not answer the final reads of %s", story.Count(len(e.unread[n]), "key", "keys"))
+			doubt("%s", e.describeUnread(n))
 		case e.lacksNodes() && !e.nodes.Lost(n):
 			doubt("did not serve again, but it may need %s", story.Nodes(e.nodes.Refusing()))
 		case kind == Unrecovered && !e.nodes.Lost(n) && uptime.Starved(e.h, e.healed):
@@ -170,7 +173,30 @@ func (e *ending) explainUnrecovered(n harness.NodeID) harness.Anomaly {
 	if e.nodes.Lost(n) {
 		a.Story = append(a.Story, "Its process has exited, and no fault had damaged its files.")
 	}
-	a.AllRunning = !slices.ContainsFunc(slices.Collect(maps.Keys(e.nodes)), e.nodes.Lost)
+	a.AllRunning = e.allRunning()
 	a.Story = append(a.Story, threadsOf(e.nodes[n])...)
 	return a
+}
+
+// allRunning reports whether no node that must serve has exited for good.
+func (e *ending) allRunning() bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(e.nodes)), e.nodes.Lost)
+}
+
+// describeUnread says which final reads a node has failed, and how many it was never sent.
+func (e *ending) describeUnread(n harness.NodeID) string {
+	const namedMax = 3
+	asked := slices.DeleteFunc(slices.Sorted(maps.Keys(e.unread[n])), func(key string) bool {
+		return !e.unread[n][key]
+	})
+	text := "did not answer the final reads"
+	if len(asked) > namedMax {
+		text += fmt.Sprintf(" of %d keys, such as %s", len(asked), asked[0])
+	} else {
+		text += story.With(" of key ", strings.Join(asked, ", key "))
+	}
+	if skipped := len(e.unread[n]) - len(asked); skipped > 0 {
+		text += ", and was then not asked for " + story.Count(skipped, "key", "keys")
+	}
+	return text
 }

@@ -19,6 +19,8 @@ type FinalState struct {
 	Type Type
 	// AnyWinner asks only for [NoLostKeys] instead of [NoLostWrites].
 	AnyWinner bool
+	// Doubles is set if the store may apply an indeterminate write twice.
+	Doubles bool
 	// Tombstones is the store's tombstone lifetime, for explanations, or 0 if unknown.
 	Tombstones time.Duration
 }

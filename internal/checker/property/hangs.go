@@ -47,39 +47,17 @@ func (e *ending) hangs() (all []hang) {
 		if len(g.timeouts) > 0 {
 			g.since = g.timeouts[0].Inv.Time
 		}
-		if !g.writes || !e.wasPrimary(g) {
+		if !g.writes || g.Key != "" || e.mustWrite(n, g.since) {
 			all = append(all, g)
 		}
 	}
 	return all
 }
 
-// wasPrimary reports whether a node at first took all writes, and another has taken them over. The
-// clients of some stores retry a write until their timeout on all but the primary.
-func (e *ending) wasPrimary(g hang) bool {
-	early := g.since
-	if len(e.faults) > 0 {
-		early = min(early, e.faults[0].Begun)
-	}
-	writers := make(map[harness.NodeID]bool)
-	takenOver := false
-	for _, r := range e.requests {
-		wrote := r.Inv.Changes() && r.Served()
-		if wrote && r.Done.Time <= early {
-			writers[r.Inv.Node] = true
-		}
-		takenOver = takenOver || wrote && r.Inv.Time > g.since
-	}
-	return len(writers) == 1 && takenOver
-}
-
-// doubtOf returns what else may have made a node time out, or "".
+// doubtOf returns what else may have made the requests of a node fail, or "".
 func (e *ending) doubtOf(g hang) string {
 	worked := slices.ContainsFunc(e.requests, func(r calls.Call) bool {
 		return r.Inv.Node == g.node && r.Served()
-	})
-	skewed := slices.ContainsFunc(e.faults, func(f fault) bool {
-		return f.Fault.Does(harness.SkewsClocks) && f.Begun <= g.since
 	})
 	othersDown := slices.ContainsFunc(e.failing(), func(n harness.NodeID) bool {
 		return e.nodes[n].TimesOut == "" && (!e.reads[n] || e.nodes.Lost(n))
@@ -89,18 +67,24 @@ func (e *ending) doubtOf(g hang) string {
 		return "its process was not seen to run"
 	case !worked:
 		return "it has never served a client"
-	case g.Overloaded || uptime.Starved(e.h, g.since):
+	// A slow machine explains timeouts, but not a refusal that began while the machine kept up.
+	case g.Overloaded && !g.RefusesWrites, uptime.Starved(e.h, g.since):
 		return "the machine was overloaded"
 	case e.lacksNodes() || othersDown:
 		return "it may be waiting for a node that is down"
 	case !allUndone(e.h):
 		return "a fault may not have been healed"
-	case skewed:
+	case e.hadFault(harness.SkewsClocks, g.since):
 		return "it may be waiting for a clock that was skewed"
-	case g.writes && len(g.timeouts) < 2:
-		return "only one write of the load did"
 	}
 	return ""
+}
+
+// hadFault reports whether a fault with one of the effects had begun by a time.
+func (e *ending) hadFault(effects harness.Effect, by time.Duration) bool {
+	return slices.ContainsFunc(e.faults, func(f fault) bool {
+		return f.Fault.Does(effects) && f.Begun <= by
+	})
 }
 
 // faultsAround returns the IDs of the faults that were active at a time, or shortly before it.
@@ -122,26 +106,43 @@ func (e *ending) checkHangs() (hung []hang) {
 		if !g.writes && len(active) > 0 && e.unrecovered(g.node) {
 			continue
 		}
+		what := fmt.Sprintf("the %s through %s time out since %s", g.requests(), g.node,
+			story.Time(g.since))
+		// If all writes hung during the load, the run has tested too little even with an excuse.
+		tested := g.Key != "" || len(g.timeouts) == 0
+		if why := e.excuseForWrites(g); g.writes && tested && why != "" {
+			e.warnings = append(e.warnings, what+", but "+why)
+			continue
+		}
 		if why := e.doubtOf(g); why != "" {
-			e.doubts = append(e.doubts, fmt.Sprintf("the %s of %s time out since %s, but %s",
-				g.TimesOut, g.node, story.Time(g.since), why))
+			e.doubts = append(e.doubts, what+", but "+why)
 			continue
 		}
 		hung = append(hung, g)
-		e.found.Add(Hang, int(g.since), func() harness.Anomaly { return e.explainHang(g, active) })
+		e.found.Add(Hang, int(g.since), func() harness.Anomaly { return e.explainHang(g) })
 	}
 	return hung
 }
 
-func (e *ending) explainHang(g hang, active []string) harness.Anomaly {
-	a := harness.Anomaly{Ops: []int{g.Line}, Story: []string{
-		fmt.Sprintf("All %s through %s have timed out since %s, although its process runs.",
-			g.requests(), g.node, story.Time(g.since)),
+func (e *ending) explainHang(g hang) harness.Anomaly {
+	a := e.explainFailures(g, g.timeouts, fmt.Sprintf(
+		"All %s through %s have timed out since %s, although its process runs.", g.requests(), g.node,
+		story.Time(g.since)))
+	a.Story = append(a.Story, threadsOf(g.State)...)
+	a.Story = append(a.Story, "Note: if the store may stall for that long, raise --settle.")
+	return a
+}
+
+// explainFailures describes requests that fail for good, and relates the first to the faults.
+func (e *ending) explainFailures(g hang, failed []calls.Call, opening string) harness.Anomaly {
+	active := e.faultsAround(g.since)
+	a := harness.Anomaly{Key: g.Key, Ops: []int{g.Line}, Story: []string{
+		opening,
 		fmt.Sprintf("%s after the load and all faults had ended, one still failed with %q.",
 			seconds(e.h[len(e.h)-1].Time-endOfLoad(e.h)), g.Error),
 	}}
-	if len(g.timeouts) > 0 {
-		first := g.timeouts[0].Done
+	if len(failed) > 0 {
+		first := failed[0].Done
 		a.Ops = append(a.Ops, first.Index)
 		for _, f := range e.faults {
 			if f.Begun > first.Time {
@@ -155,8 +156,6 @@ func (e *ending) explainHang(g hang, active []string) harness.Anomaly {
 	if len(active) > 0 {
 		a.Story = append(a.Story, "That began during or just after "+strings.Join(active, ", ")+".")
 	}
-	a.Story = append(a.Story, threadsOf(g.State)...)
-	a.Story = append(a.Story, "Note: if the store may stall for that long, raise --settle.")
 	return a
 }
 
@@ -178,8 +177,12 @@ func hangSummary(hung []hang) string {
 			first = g
 		}
 	}
-	text := fmt.Sprintf("%s hung, and no fault explains it: all %s through %s have timed out since %s",
-		story.Nodes(nodes), first.requests(), first.node, story.Time(first.since))
+	subject := story.Nodes(nodes) + " hung"
+	if !slices.ContainsFunc(hung, func(g hang) bool { return g.Key == "" || g.Key != first.Key }) {
+		subject = "key " + first.Key + " hung on " + story.Nodes(nodes)
+	}
+	text := fmt.Sprintf("%s, and no fault explains it: all %s through %s have timed out since %s",
+		subject, first.requests(), first.node, story.Time(first.since))
 	if first.Threads != "" {
 		text += ", see " + first.Threads
 	}

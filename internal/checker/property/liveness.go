@@ -17,7 +17,8 @@ import (
 
 // Kinds of anomalies that [Liveness] finds.
 const (
-	// Unrecovered is a node that never served again after all faults were healed.
+	// Unrecovered is a node that never served again after all faults were healed, or that has
+	// stopped taking writes for good.
 	Unrecovered = "unrecovered"
 	// PermanentError means that no node served again, and all return the same non-retryable error.
 	// Usually the store has lost its data.
@@ -35,14 +36,16 @@ const (
 //   - a fault was injected while the store was already down, or
 //   - a key could not be read through every node at the end.
 //
-// It is invalid if a node never served again after the last fault was healed, if a node hangs, or
-// if a membership change is stuck. A store may reject any request during a fault and shortly after.
+// It is invalid if a node never served again after the last fault was healed, if a node hangs or
+// no longer takes writes, or if a membership change is stuck.
+// A store may reject any request during a fault and shortly after.
 func Liveness() harness.Checker { return liveness{} }
 
 type liveness struct {
 	pace  harness.Pace
 	claim uptime.Claim
 	nodes int
+	model harness.Promise
 }
 
 func (liveness) Name() string { return "liveness" }
@@ -50,7 +53,7 @@ func (liveness) Name() string { return "liveness" }
 // Brief tells the checker how slow the store may be, and how many nodes it can do without.
 func (liveness) Brief(p harness.Plan) harness.Checker {
 	claim, _ := uptime.Parse(p.Terms.Availability) // the checker of availability reports an error
-	return liveness{p.Terms.Pace, claim, len(p.Nodes)}
+	return liveness{p.Terms.Pace, claim, len(p.Nodes), p.Terms.Promise}
 }
 
 func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {
@@ -109,10 +112,14 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	e := l.endingOf(h, requests, faults)
 	e.downBefore = len(faults) > 0 && wasted[faults[0].Fault.ID] != span{}
 	summary := e.check()
-	f := e.found.Finding(fmt.Sprintf("that the store made progress; its longest outage took %s",
-		seconds(longest)), append(doubts, e.doubts...),
+	if l.model != harness.Linearizable && l.model != harness.StrictSerializable {
+		e.warnOfIdleWriters()
+	}
+	f := e.found.Among(len(requests)).Finding(
+		"that the store made progress; its longest outage took "+seconds(longest),
+		append(doubts, e.doubts...),
 		map[string]float64{"longest_outage_seconds": longest.Seconds()})
-	f.Summary = cmp.Or(summary, f.Summary)
+	f.Summary, f.Warnings = cmp.Or(summary, f.Summary), e.warnings
 	return f
 }
 

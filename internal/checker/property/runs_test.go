@@ -188,7 +188,7 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 			rejects: func(now time.Duration, _ harness.NodeID, op harness.Op) bool {
 				return now > 3*s && op.Changes()
 			},
-			want: harness.Unknown, says: "2 of 3 faults (f2, f3) hit a store that was already down",
+			want: harness.Invalid, finds: "unrecovered", says: "n1, n2, n3 stopped taking writes",
 		},
 		{
 			name: "one fault hits a dead store", pauses: three, rejects: down(10*s, 17*s),

@@ -1,5 +1,5 @@
 // Package storeerror classifies the error texts of third-party stores.
 //
 // Clients pass on only text, so the classes are guesses. They decide how long a run waits and how a
-// finding is worded, but never whether a store is correct.
+// finding is worded, and may excuse a store, but never accuse one.
 package storeerror

@@ -1,0 +1,143 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/checker/uptime"
+)
+
+// repeatedWrites is how many of a node's writes of the load are candidates for being sent again.
+const repeatedWrites = 8
+
+// finalWrites finds out whether the store takes writes again. These writes are not recorded in the
+// history, so all reads of the run must be over.
+type finalWrites struct {
+	*endingRun
+	load  nodestate.Writers
+	plain harness.Op // the model for writes of new keys; zero if the workload has none
+}
+
+// awaitWrites returns a report for each of the nodes that must take writes and does not, or on
+// which the writes of a key hang.
+func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
+) map[harness.NodeID]nodestate.Report {
+	if r.o.Recovery != Observed || r.restarts.givenUp.Load() {
+		return nil
+	}
+	h, _ := r.readBack() // the run reads the history again at its end, and reports the error
+	f := finalWrites{endingRun: r, load: nodestate.WritersOf(h)}
+	f.plain, _ = nodestate.FirstPlainWrite(h)
+	writing, reports := f.awaitNodes(ctx, nodes)
+	maps.Copy(reports, onEach(writing, func(n harness.NodeID) nodestate.Report {
+		if r.damaged(n) || !slices.Contains(nodes, n) {
+			return nodestate.Report{}
+		}
+		return f.awaitKeys(ctx, n)
+	}))
+	return reports
+}
+
+// awaitNodes writes through the nodes until all that must take writes have taken one since the last
+// fault, or the time to recover has passed. Followers are tried too, because one of them may have
+// become the leader. It returns the nodes that take writes, and reports for those that fail to.
+func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
+) (writing []harness.NodeID, reports map[harness.NodeID]nodestate.Report) {
+	writing = f.load.WritingSince(f.load.Healed())
+	writes := func(n harness.NodeID) bool { return slices.Contains(writing, n) }
+	excused := func(n harness.NodeID) bool { return f.damaged(n) || !f.load.MustWrite(n, writing) }
+	began := f.now()
+	stop := f.measureOverload(ctx)
+	defer stop()
+	var failures map[harness.NodeID]nodestate.Report
+	reports = make(map[harness.NodeID]nodestate.Report)
+	for try := 0; ; try++ {
+		pending := slices.DeleteFunc(slices.Clone(nodes), writes)
+		awaited := slices.DeleteFunc(slices.Clone(pending), excused)
+		if len(awaited) == 0 || ctx.Err() != nil {
+			return writing, reports
+		}
+		if try >= failuresMax && f.hadTimeToRecover() || try > 0 && f.hopeless(ctx, f.loadEnd) {
+			overloaded := stop().severeFor() > (f.now()-began)/2
+			for _, n := range awaited {
+				report := failures[n]
+				report.Overloaded = overloaded
+				reports[n] = report
+			}
+			return writing, reports
+		}
+		if try == 1 {
+			f.board.note("waiting for " + story.Nodes(awaited) + " to take writes again")
+		}
+		if try > 0 {
+			sleep(ctx, rereadPause)
+		}
+		failures = onEach(pending, func(n harness.NodeID) nodestate.Report {
+			return f.tryWrite(ctx, n, f.writeFor(n, awaited[0], try))
+		})
+		for _, n := range pending {
+			if _, failed := failures[n]; !failed {
+				writing = append(writing, n)
+			}
+		}
+	}
+}
+
+// hadTimeToRecover reports whether both the time to settle and the store's time to recover from
+// the last fault have passed.
+func (f finalWrites) hadTimeToRecover() bool {
+	healed := min(f.load.Healed(), f.loadEnd)
+	return f.pastSettle() && f.now() >= healed+uptime.RecoveryTime(f.o.Workload.Terms.Pace)
+}
+
+// writeFor returns a write for node n. The write has a new key if possible, because a store may
+// rightly refuse to repeat a write. Otherwise it is one of the last writes of n, or of the node
+// other if n had no clients.
+func (f finalWrites) writeFor(n, other harness.NodeID, try int) harness.Op {
+	if op := f.plain; op.F != "" {
+		op.Key += fmt.Sprintf("-%dw%d", slices.Index(f.members(), n), try)
+		return op
+	}
+	sent := f.load.Through(n)
+	if len(sent) == 0 {
+		sent = f.load.Through(other)
+	}
+	return *sent[len(sent)-1-try%min(len(sent), repeatedWrites)].Inv
+}
+
+// tryWrite sends one write with a new client. The report is empty if the node has served the write.
+func (f finalWrites) tryWrite(ctx context.Context, n harness.NodeID, op harness.Op,
+) nodestate.Report {
+	w := &worker{run: f.run, ctx: ctx, node: n}
+	defer w.closeClient()
+	switch done, timedOut := w.attempt(op); {
+	case timedOut:
+		return nodestate.Report{TimesOut: nodestate.Writes, Error: done.Error}
+	case done.Error != "":
+		return nodestate.Report{RefusesWrites: true, Error: done.Error}
+	}
+	return nodestate.Report{}
+}
+
+// awaitKeys repeats writes that timed out in the load, through a node that takes other writes. It
+// returns a report for the first key whose writes still time out.
+func (f finalWrites) awaitKeys(ctx context.Context, n harness.NodeID) nodestate.Report {
+	w := &worker{run: f.run, ctx: ctx, node: n}
+	defer w.closeClient()
+	suspects := f.load.Unanswered(n)
+	for _, timeouts := range suspects[:min(len(suspects), repeatedWrites)] {
+		report := f.awaitAnswer(w, nodestate.Writes, 0, func(try int) harness.Op {
+			return *timeouts[try%len(timeouts)].Inv
+		})
+		if report.TimesOut != "" {
+			report.Key = timeouts[0].Inv.Key
+			return report
+		}
+	}
+	return nodestate.Report{}
+}

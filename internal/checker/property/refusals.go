@@ -1,0 +1,103 @@
+package property
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/storeerror"
+)
+
+// mustWrite reports whether a node whose writes have failed since a time had to take them.
+func (e *ending) mustWrite(n harness.NodeID, since time.Duration) bool {
+	writing := slices.DeleteFunc(e.writers.WritingSince(since), func(m harness.NodeID) bool {
+		return e.nodes[m].Line > 0
+	})
+	return e.writers.MustWrite(n, writing)
+}
+
+// excuseForWrites returns why even a correct store may not take a node's writes, or "".
+func (e *ending) excuseForWrites(g hang) string {
+	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(e.nodes)), e.nodes.MayBeDown)
+	_, newKeys := nodestate.FirstPlainWrite(e.h)
+	switch {
+	case damaged && !e.spare:
+		return "the writes may need a node whose files were damaged"
+	case e.hadFault(harness.SkewsClocks, g.since):
+		return "the store may be waiting for a clock that was skewed"
+	case storeerror.Full(g.Error) && !e.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
+		return "the load may have filled the store"
+	case g.RefusesWrites && !newKeys:
+		return "the run could only repeat earlier operations, which the store may rightly refuse"
+	}
+	return ""
+}
+
+// checkRefusals records the nodes that serve reads, but no longer take writes. It returns their
+// headline.
+func (e *ending) checkRefusals() (summary string) {
+	var refusing []harness.NodeID
+	for _, n := range slices.Sorted(maps.Keys(e.nodes)) {
+		g := hang{node: n, State: e.nodes[n], writes: true, since: endOfLoad(e.h)}
+		if !g.RefusesWrites || !e.reads[n] {
+			continue
+		}
+		if failed := e.writers.Failed(n); len(failed) > 0 {
+			g.since = failed[0].Done.Time
+		}
+		what := fmt.Sprintf("%s has taken no write since %s (%q), but ", n, story.Time(g.since),
+			plaintext.Clip(g.Error, errorMax))
+		switch excuse, doubt := e.excuseForWrites(g), e.doubtOf(g); {
+		case excuse != "":
+			e.warnings = append(e.warnings, what+excuse)
+		case strings.Contains(g.Error, storeerror.NoClient):
+			e.doubts = append(e.doubts, what+"the last write was never sent")
+		case doubt != "":
+			e.doubts = append(e.doubts, what+doubt)
+		default:
+			refusing = append(refusing, n)
+			e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly { return e.explainRefusal(g) })
+		}
+	}
+	if len(refusing) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s stopped taking writes and never took one again: %q",
+		story.Nodes(refusing), plaintext.Clip(e.nodes[refusing[0]].Error, errorMax))
+}
+
+func (e *ending) explainRefusal(g hang) harness.Anomaly {
+	a := e.explainFailures(g, e.writers.Failed(g.node), fmt.Sprintf(
+		"%s took writes at first and still answers reads, but all its writes have failed since %s.",
+		g.node, story.Time(g.since)))
+	a.AllRunning = e.allRunning()
+	a.Story = append(a.Story, "Note: if the store needs longer to take writes again, raise --settle.")
+	return a
+}
+
+// warnOfIdleWriters warns of nodes that never took a write, unless they behave like followers. A
+// follower refuses writes at once, while a single other node takes them.
+func (e *ending) warnOfIdleWriters() {
+	writing := e.writers.WritingSince(e.healed)
+	for _, n := range e.writers.Nodes() {
+		failed := e.writers.Failed(n)
+		if e.writers.Wrote(n) || len(writing) == 0 || e.nodes.MayBeDown(n) ||
+			!slices.ContainsFunc(failed, e.writers.Undisturbed) {
+			continue
+		}
+		last := failed[len(failed)-1]
+		hangs := e.writers.Undisturbed(last) && nodestate.TimedOut(*last.Done, last.Latency())
+		if hangs || len(writing) > 1 {
+			e.warnings = append(e.warnings, fmt.Sprintf("%s took none of its %s (%q), although %s took "+
+				"writes: unless %[1]s is a read-only replica, look at its log", n,
+				story.Count(len(failed), "write", "writes"), plaintext.Clip(last.Done.Error, errorMax),
+				story.Nodes(writing)))
+		}
+	}
+}
