@@ -162,6 +162,8 @@ type Abilities struct {
 	Collects bool `json:"collects,omitempty"`
 	// an [Add] to a counter may have a negative amount
 	Decrements bool `json:"decrements,omitempty"`
+	// [Add] and [Append] read the whole value and write it back, so last-write-wins may lose them
+	Rewrites bool `json:"rewrites,omitempty"`
 }
 
 // A Skip is a group of faults that was skipped because the cluster or the target does not support

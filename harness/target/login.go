@@ -26,6 +26,7 @@ type secured struct {
 	logins   sync.Map // by settings, so that clients share sessions and files are read once
 
 	optional map[string][]string // functions, by the setting that must be "on" for them
+	rewrites []string            // the settings, as NAME=VALUE, of which each implies Abilities.Rewrites
 }
 
 func securable(able harness.Abilities, open opener, settings ...string) *secured {
@@ -41,6 +42,12 @@ func (s *secured) offering(setting string, functions ...string) *secured {
 	return s
 }
 
+// rewritingWith names the settings under which an add reads a whole value and writes it back.
+func (s *secured) rewritingWith(settings ...string) *secured {
+	s.rewrites = settings
+	return s
+}
+
 var _ thirdparty.Securable = (*secured)(nil)
 
 func (s *secured) LoginSettings() []string { return s.settings }
@@ -53,6 +60,9 @@ func (s *secured) Able(_ context.Context, h Hello) (harness.Abilities, error) {
 		if h.Settings[setting] == "on" {
 			able.Can = append(slices.Clip(able.Can), s.optional[setting]...)
 		}
+	}
+	for name, value := range h.Settings {
+		able.Rewrites = able.Rewrites || slices.Contains(s.rewrites, name+"="+value)
 	}
 	return able, err
 }
