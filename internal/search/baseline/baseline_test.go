@@ -1,0 +1,214 @@
+package baseline
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"cartwheel/harness/suite"
+	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/git/gittest"
+)
+
+type files = gittest.Files
+
+const shop = "name: shop\npromises: eventual\nport: 7\ncommand: [shop]\nclient: ./client\n"
+
+var shopKnobs = suite.Knobs{Target: "cartwheel.yaml"}
+
+// describeOnly is [buildStore] without Docker. The image of a Dockerfile depends on the directory
+// of its build, as if the build were not reproducible.
+func describeOnly(ctx context.Context, k suite.Knobs, _ func(string)) (s builtStore, err error) {
+	store, err := target.Named(k.Target)
+	if err != nil {
+		return s, engine.Invalidf("%w", err)
+	}
+	if s.sources, err = readSources(k); err != nil {
+		return s, err
+	}
+	s.addConfiguration(k, store)
+	if s.prebuilt = s.sources.image; len(s.sources.code()) > 0 {
+		err = s.addCode(ctx, store, s.sources.context)
+	}
+	return s, err
+}
+
+func tryPrepare(t *testing.T, old string, k suite.Knobs) (*Build, error) {
+	p := preparation{Build: &Build{}, current: k, note: func(string) {}, builder: describeOnly}
+	t.Cleanup(func() {
+		if err := p.Close(); err != nil || exists(p.scratch) {
+			t.Errorf("the checkout was not removed: %v", err)
+		}
+	})
+	return p.Build, p.prepare(t.Context(), old)
+}
+
+func mustPrepare(t *testing.T, old string, k suite.Knobs) *Build {
+	t.Helper()
+	b, err := tryPrepare(t, old, k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func TestARevisionRunsWithItsOwnFiles(t *testing.T) {
+	root := gittest.Init(t)
+	own := files{"db/cartwheel.yaml": shop + "build: ..\nsettings: {w: [1, 2]}", "db/client": "old"}
+	old := gittest.Commit(t, own)
+	gittest.Commit(t, files{
+		"db/cartwheel.yaml": shop + "build: ..\nsettings: {w: [1, 2], added: [a]}", "db/client": "new",
+	})
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink(root+"/db", link); err != nil {
+		t.Fatal(err)
+	}
+	t.Chdir(link)
+	k := suite.Knobs{Target: "cartwheel.yaml", Client: "sh client", Settings: "added=a,w=2", Seed: 7}
+	b := mustPrepare(t, "HEAD~1", k)
+	got := b.Apply(k)
+	dir := filepath.Dir(got.Target)
+	gittest.Expect(t, filepath.Dir(dir), own)
+	want := suite.Knobs{Target: got.Target, Client: "sh " + dir + "/client", Settings: "w=2", Seed: 7}
+	if got != want || b.Commit != old || b.Name != "commit "+old[:7] {
+		t.Errorf("got %+v with the run %+v", b, got)
+	}
+}
+
+func TestARevisionBorrowsEverythingButTheStore(t *testing.T) {
+	gittest.Init(t)
+	old := gittest.Commit(t, files{"source": "old"})
+	text := shop + "binary: ./shop\nrebuild: cp source shop"
+	gittest.Commit(t, files{"source": "new", "added": "new", "cartwheel.yaml": text})
+	gittest.Write(t, files{"shop": "new", "client": "compiled", "node_modules/driver": "installed"})
+	b := mustPrepare(t, old, shopKnobs)
+	gittest.Expect(t, filepath.Dir(b.Apply(shopKnobs).Target), files{
+		"shop": "old", "added": "", "cartwheel.yaml": text, "client": "compiled",
+		"node_modules/driver": "installed",
+	})
+	if err := b.Close(); err != nil {
+		t.Fatal(err)
+	}
+	gittest.Expect(t, ".", files{"shop": "new", "node_modules/driver": "installed"})
+}
+
+func TestARevisionNeverRunsTheNewCode(t *testing.T) {
+	root := gittest.Init(t)
+	gittest.Write(t, files{".gitignore": "shop\nclient", "shop": "new", "client": "new"})
+	if err := os.Symlink(root+"/shop", "link"); err != nil {
+		t.Fatal(err)
+	}
+	for field, want := range map[string]string{
+		"binary: ./shop":     "Git does not track the binary shop",
+		"binary: ./link":     "is not a file of commit",
+		"binary: ./client":   "is not a file of commit",
+		"build: " + root:     "is not a file of commit",
+		"image: shop:latest": "would run the same image",
+	} {
+		_, err := tryPrepare(t, gittest.Commit(t, files{"cartwheel.yaml": shop + field}), shopKnobs)
+		if !errors.Is(err, engine.ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", field, err, want)
+		}
+	}
+}
+
+func TestABrokenRevisionIsNotABadArgument(t *testing.T) {
+	gittest.Init(t)
+	for fields, want := range map[string]string{
+		"build: .\nunknown: 1":                       `unknown field "unknown"`,
+		"build: .\nrebuild: echo no compiler; false": "no compiler",
+		"binary: ./shop\nrebuild: touch other":       "rebuild did not create shop",
+	} {
+		old := gittest.Commit(t, files{"cartwheel.yaml": shop + fields})
+		gittest.Commit(t, files{"cartwheel.yaml": shop + "build: ."})
+		_, err := tryPrepare(t, old, shopKnobs)
+		if err == nil || errors.Is(err, engine.ErrInvalid) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", fields, err, want)
+		}
+	}
+}
+
+func TestACommitKeepsItsIDInANewClone(t *testing.T) {
+	for _, field := range []string{"module: .", "build: .", "binary: ./main.go"} {
+		origin := gittest.Init(t)
+		old := gittest.Commit(t, files{
+			"cartwheel.yaml": shop + field, "go.mod": "module shop", "main.go": "package main",
+		})
+		gittest.Write(t, files{"results/index.html": "an earlier hunt"})
+		lastNight := mustPrepare(t, "", shopKnobs)
+		gittest.Commit(t, files{"main.go": "package main // changed"})
+		gittest.ShallowClone(t, origin)
+		tonight := mustPrepare(t, old, shopKnobs)
+		if tonight.ID != lastNight.CurrentID || tonight.ID == tonight.CurrentID {
+			t.Errorf("%s: last night %+v, tonight %+v", field, lastNight, tonight)
+		}
+	}
+}
+
+func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
+	for _, c := range []struct {
+		field, written string
+		same           bool
+	}{
+		{"module: .", "state.json", true},
+		{"module: .", "untracked.go", false},
+		{"module: .", "ignored.go", false},
+		{"module: .", "client", false},
+		{"build: .", "results/index.html", true},
+		{"build: .", "main.go", false},
+		{"build: .", "ignored.go", false},
+	} {
+		gittest.Init(t)
+		head := gittest.Commit(t, files{
+			"cartwheel.yaml": shop + c.field, "go.mod": "module shop", "main.go": "package main",
+			"client": "old", ".gitignore": "ignored.go",
+		})
+		modified := exists(c.written)
+		gittest.Write(t, files{c.written: "package main // changed"})
+		if b := mustPrepare(t, "HEAD", shopKnobs); (b.ID == b.CurrentID) != c.same {
+			t.Errorf("%+v: got %+v", c, b)
+		}
+		if got := Head(t.Context()); modified && got != "" || !modified && got != head {
+			t.Errorf("%+v: Head is %q", c, got)
+		}
+	}
+}
+
+func TestImagesVersionsAndSettings(t *testing.T) {
+	k := suite.Knobs{Target: "etcd:3.5", Settings: "reads=linearizable"}
+	for old, want := range map[string]suite.Knobs{
+		"3.4":                {Target: "etcd:3.4", Settings: k.Settings},
+		"etcd:3.4":           {Target: "etcd:3.4", Settings: k.Settings},
+		"example.org/etcd:1": {Target: k.Target, Settings: k.Settings, Image: "example.org/etcd:1"},
+		"reads=serializable": {Target: k.Target, Settings: "reads=serializable"},
+	} {
+		if got := mustPrepare(t, old, k).Apply(k); got != want {
+			t.Errorf("%s: got %+v", old, got)
+		}
+	}
+	for old, same := range map[string]bool{"reads=linearizable": true, "reads=serializable": false} {
+		if b := mustPrepare(t, old, suite.Knobs{Target: "etcd"}); (b.ID == b.CurrentID) != same {
+			t.Errorf("%s: got %+v", old, b)
+		}
+	}
+	for _, old := range []string{"HEAD", "HEAD~1", "reads=fast", "typo=1", "a=1,b", "=1", "A B:1"} {
+		if _, err := tryPrepare(t, old, k); !errors.Is(err, engine.ErrInvalid) {
+			t.Errorf("%s: got %v", old, err)
+		}
+	}
+}
+
+func TestRunningNodesTakeOnlySettings(t *testing.T) {
+	k := suite.Knobs{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}
+	b, err := Prepare(t.Context(), "user=ann,password=opensesame", k, nil)
+	if err != nil || b.Name != "settings user=ann,password=***" || b.ID+b.CurrentID != "" {
+		t.Errorf("got %+v, %v", b, err)
+	}
+	if _, err := Prepare(t.Context(), "3.4", k, nil); !errors.Is(err, engine.ErrInvalid) {
+		t.Errorf("got %v", err)
+	}
+}
