@@ -14,5 +14,5 @@ func PullUnlessStalled(ctx context.Context, ref string, stall time.Duration) err
 		return err
 	}
 	defer func() { _ = cli.Close() }()
-	return pullImage(ctx, cli, ref, "", stall)
+	return pullImage(ctx, cli, ref, "", registryTimeout, stall)
 }

@@ -69,7 +69,7 @@ func debian(ctx context.Context, cli *client.Client, log *slog.Logger, ref, kind
 	recipe []byte, packages []string,
 ) error {
 	log.Info("building image, this happens once", "image", ref)
-	first := obtain(ctx, cli, debianBase)
+	first := obtainWithin(ctx, cli, debianBase, optionalTimeout)
 	if first == nil {
 		if first = buildImage(ctx, cli, ref, kind, []file{{
 			name: "Dockerfile", mode: 0o644,

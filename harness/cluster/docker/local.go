@@ -50,6 +50,13 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 		}
 		recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n",
 			cmp.Or(l.Base, "scratch"), l.Program)
+		if l.isPackage() {
+			source, err := l.sourceHash(ctx, engine.Arch)
+			if err != nil {
+				return "", err
+			}
+			recipe = fmt.Appendf(recipe, "LABEL %s=\"/usr/local/bin/%s %s\"\n", labelSource, l.Program, source)
+		}
 		ref := "cartwheel-local:" + digest(recipe, binary)
 		return ref, once(ctx, cli, ref, func() error {
 			return buildImage(ctx, cli, ref, "local", []file{
@@ -61,9 +68,21 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 	return ref, wrap(err, "image of %s", l.Path)
 }
 
+func (l Local) isPackage() bool {
+	info, err := os.Stat(l.Path)
+	return err == nil && info.IsDir()
+}
+
+func (l Local) goCommand(ctx context.Context, arch string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir = l.Path
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
+	return cmd
+}
+
 // read returns the executable. It compiles a Go package without cgo.
 func (l Local) read(ctx context.Context, arch string) (binary []byte, err error) {
-	if info, err := os.Stat(l.Path); err != nil || !info.IsDir() {
+	if !l.isPackage() {
 		return os.ReadFile(l.Path)
 	}
 	dir, err := os.MkdirTemp("", "cartwheel-local-")
@@ -72,9 +91,7 @@ func (l Local) read(ctx context.Context, arch string) (binary []byte, err error)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	out := filepath.Join(dir, "program")
-	cmd := exec.CommandContext(ctx, "go", "build", "-tags="+l.Tags, "-o", out, ".")
-	cmd.Dir = l.Path
-	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
+	cmd := l.goCommand(ctx, arch, "build", "-tags="+l.Tags, "-o", out, ".")
 	if said, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("go build: %w\n%s", err, bytes.TrimSpace(said))
 	}

@@ -2,7 +2,6 @@ package docker
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 	"strings"
 	"time"
@@ -40,7 +39,7 @@ func (p PullPolicy) apply(ctx context.Context, cli *client.Client, ref string) e
 		(p.MaxAge == 0 || time.Since(has.Metadata.LastTagTime).Abs() < p.MaxAge) {
 		return err
 	}
-	return pullImage(ctx, cli, ref, p.Platform, stallTimeout)
+	return pullImage(ctx, cli, ref, p.Platform, registryTimeout, stallTimeout)
 }
 
 // parsePlatform reads OS/ARCH[/VARIANT]. It returns nil if there is no architecture.
@@ -76,20 +75,4 @@ func ImageConfig(ctx context.Context, ref string) (c container.Config, err error
 		}
 	}
 	return c, nil
-}
-
-// ImageContents returns a short hash of the files of an image that is present. Unlike its ID, that
-// does not depend on when the image was built.
-func ImageContents(ctx context.Context, ref string) (string, error) {
-	cli, err := connect(ctx)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = cli.Close() }()
-	found, err := cli.ImageInspect(ctx, ref)
-	if err != nil {
-		return "", fmt.Errorf("image %s: %w", ref, err)
-	}
-	sum := sha256.Sum256([]byte(strings.Join(found.RootFS.Layers, " ")))
-	return fmt.Sprintf("%x", sum[:6]), nil
 }

@@ -12,8 +12,12 @@ import (
 
 // A pull has no limit as a whole, since images can be large and lines slow.
 const (
-	registryTimeout = 15 * time.Second // until the registry's first answer
-	stallTimeout    = 5 * time.Minute  // without progress after that
+	// registryTimeout is how long a pull waits for its first progress. The engine reports nothing
+	// while it tries its mirrors, for 15 s each (PingV2Registry and pullEndpoints in moby).
+	registryTimeout = 2 * time.Minute
+	// optionalTimeout replaces registryTimeout for an image that can also be built on this machine.
+	optionalTimeout = 15 * time.Second
+	stallTimeout    = 5 * time.Minute // without progress after the first
 )
 
 // Pull pulls an image from its registry, unless it is present.
@@ -28,21 +32,27 @@ func Pull(ctx context.Context, ref string) error {
 
 // obtain pulls an image unless it is present.
 func obtain(ctx context.Context, cli *client.Client, ref string) error {
+	return obtainWithin(ctx, cli, ref, registryTimeout)
+}
+
+// obtainWithin is [obtain] with a limit for the time until a registry answers.
+func obtainWithin(ctx context.Context, cli *client.Client, ref string, first time.Duration) error {
 	if there, err := hasImage(ctx, cli, ref); there || err != nil {
 		return err
 	}
-	return pullImage(ctx, cli, ref, "", stallTimeout)
+	return pullImage(ctx, cli, ref, "", first, stallTimeout)
 }
 
-// pullImage pulls an image, and gives up once it has made no progress for the time stall.
+// pullImage pulls an image. It gives up if no registry answers within the time first, or if the
+// pull later makes no progress for the time stall.
 func pullImage(ctx context.Context, cli *client.Client, ref, platform string,
-	stall time.Duration,
+	first, stall time.Duration,
 ) error {
 	login, noLogin := registryAuth(ref) // a public image needs none, so this error can wait
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	timer := time.AfterFunc(registryTimeout, func() {
-		cancel(fmt.Errorf("no registry answered within %s", registryTimeout))
+	timer := time.AfterFunc(first, func() {
+		cancel(fmt.Errorf("no registry answered within %s: check the network, or try 'docker pull'", first))
 	})
 	progress, err := cli.ImagePull(ctx, ref,
 		image.PullOptions{RegistryAuth: login, Platform: platform})
