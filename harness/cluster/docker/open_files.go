@@ -11,8 +11,12 @@ import (
 // storeOpenFiles is the limit of open files that stores such as Riak ask for.
 const storeOpenFiles = 65536
 
-// openFiles returns the limit of open files for stores, or nil if containers get enough anyway.
-// They inherit containerd's limit, which is 1024 from its package 2.1.5 on (moby/moby#51485).
+// openFilesMax is the highest limit that stores get. Some hosts give containers a billion, and old
+// versions of Erlang allocate memory for each possible file (moby/moby#38814).
+const openFilesMax = 1 << 20
+
+// openFiles returns the limit of open files for stores, or nil if the default suits them.
+// Containers inherit containerd's limit, which is 1024 since version 2.1.5 (moby/moby#51485).
 func openFiles(ctx context.Context, cli *client.Client, hostImage string,
 ) ([]*container.Ulimit, error) {
 	key := []string{"open files", cli.DaemonHost()}
@@ -29,15 +33,18 @@ func openFiles(ctx context.Context, cli *client.Client, hostImage string,
 	if err != nil {
 		return nil, err
 	}
-	return raiseOpenFiles(limits)
+	return adjustOpenFiles(limits)
 }
 
-// raiseOpenFiles takes a soft and a hard limit. It keeps the hard one, which a rootless engine
-// cannot raise.
-func raiseOpenFiles(limits string) ([]*container.Ulimit, error) {
+// adjustOpenFiles takes a soft and a hard limit. It never raises the hard limit, because a
+// rootless engine cannot do that.
+func adjustOpenFiles(limits string) ([]*container.Ulimit, error) {
 	var soft, hard int64
 	if _, err := fmt.Sscan(limits, &soft, &hard); err != nil {
 		return nil, fmt.Errorf("limits %q: %w", limits, err)
+	}
+	if soft > openFilesMax {
+		return []*container.Ulimit{{Name: "nofile", Soft: openFilesMax, Hard: openFilesMax}}, nil
 	}
 	if soft >= storeOpenFiles {
 		return nil, nil

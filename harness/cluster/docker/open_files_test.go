@@ -5,13 +5,14 @@ import (
 	"testing"
 )
 
-func TestOnlyALowLimitOfOpenFilesIsRaised(t *testing.T) {
+func TestOnlyALowOrAHugeLimitOfOpenFilesIsChanged(t *testing.T) {
 	for limits, want := range map[string]string{
-		"1048576\n1048576\n": "[]",
-		"1024\n524288\n":     "[nofile=65536:524288]",
-		"1024\n4096\n":       "[nofile=4096:4096]",
+		"1048576\n1048576\n":       "[]",
+		"1024\n524288\n":           "[nofile=65536:524288]",
+		"1073741816\n1073741816\n": "[nofile=1048576:1048576]",
+		"1024\n4096\n":             "[nofile=4096:4096]",
 	} {
-		if got, err := raiseOpenFiles(limits); fmt.Sprint(got) != want || err != nil {
+		if got, err := adjustOpenFiles(limits); fmt.Sprint(got) != want || err != nil {
 			t.Errorf("%q: got %v, %v, want %s", limits, got, err, want)
 		}
 	}

@@ -12,20 +12,21 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
-// quitScript sends SIGQUIT to the processes that answer it with a dump of their threads, and prints
-// their IDs. Others would only exit, or write a core file. A JVM has a thread of a known name. A Go
-// program is known by catching SIGQUIT, SIGURG and SIGPROF, which are bits 2, 22 and 26.
-const quitScript = `for p in /proc/[0-9]*; do
-	caught=0
-	while read -r name value; do [[ $name != SigCgt: ]] || caught=0x$value; done <$p/status
-	if (( (caught & 0x4400004) == 0x4400004 )) || grep -qsx 'VM Thread' $p/task/*/comm; then
+// quitScript makes JVMs and Go programs dump their threads, and prints their process IDs. Other
+// programs would only exit. A JVM has a thread with a known name, and the executable of a Go
+// program has the marker of package debug/buildinfo. Go programs get SIGABRT, because some of them
+// take SIGQUIT as a request to shut down. The first process comes last, as its end kills the rest.
+const quitScript = `for p in /proc/[2-9]* /proc/1?* /proc/1; do
+	if grep -qsx 'VM Thread' $p/task/*/comm; then
 		kill -QUIT ${p#/proc/} && echo ${p#/proc/}
+	elif LC_ALL=C grep -qsaF $'\xff Go buildinf:' $p/exe; then
+		kill -ABRT ${p#/proc/} && echo ${p#/proc/}
 	fi
 done 2>/dev/null
 true`
 
 // dumpStart matches the first line of a dump by Go or by the JVM.
-var dumpStart = regexp.MustCompile(`(?m)^.*(SIGQUIT: quit|Full thread dump)`)
+var dumpStart = regexp.MustCompile(`(?m)^.*(SIGABRT: abort|Full thread dump)`)
 
 const (
 	dumpEvery = 500 * time.Millisecond // the dump is complete once it has not grown for so long
@@ -62,7 +63,7 @@ func (c *Cluster) threads(ctx context.Context, n harness.NodeID, w io.Writer) er
 		dump = added[start[0]:]
 	}
 	if dump == nil {
-		return errors.New("its output shows none after SIGQUIT")
+		return errors.New("the node printed no dump after the signal")
 	}
 	_, err = w.Write(dump)
 	return err
@@ -90,7 +91,7 @@ func (c *Cluster) quit(ctx context.Context, n harness.NodeID) error {
 	}
 	sidecar := r.plan.toolbox("none")
 	sidecar.host.PidMode, sidecar.host.Init = pidsOf(p.store()), nil
-	sidecar.host.CapAdd = []string{"KILL"}
+	sidecar.host.CapAdd = []string{"KILL", "SYS_PTRACE", "DAC_OVERRIDE"} // the store may have any user
 	id, err := r.plan.startAside(ctx, n, "threads", sidecar)
 	if err != nil {
 		return err

@@ -96,7 +96,7 @@ func serve(l net.Listener, tell func(io.Writer)) error {
 // obey exits on SIGTERM. A container's PID 1 has no default signal actions.
 func obey() {
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM)
+	signal.Notify(signals, syscall.SIGTERM, syscall.SIGQUIT) // some stores shut down on both
 	go func() {
 		for range signals {
 			if os.Getenv("STUBBORN") == "" {
