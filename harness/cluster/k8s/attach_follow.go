@@ -71,7 +71,10 @@ func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
 // noteEnd notes whether the node's container ends by itself or with its pod, whichever comes first.
 func (n *node) noteEnd(pod corev1.Pod, running bool) {
 	switch container := n.process.container; {
-	case container == "" || container == n.exited:
+	case container == "":
+	case n.site.Load().uid == string(pod.UID) && evictedByKubelet(pod):
+		n.deleted = container // the kubelet says so only after it has ended the container
+	case container == n.exited:
 	case !n.site.Load().livesIn(pod):
 		n.deleted = container
 	case !running:
@@ -79,9 +82,18 @@ func (n *node) noteEnd(pod corev1.Pod, running bool) {
 	}
 }
 
+// evictedByKubelet reports whether the kubelet has ended a pod, as it does when its machine runs
+// out of memory or disk space, or shuts down. The kubelet does not delete such a pod.
+func evictedByKubelet(pod corev1.Pod) bool {
+	c := condition(pod, corev1.DisruptionTarget)
+	failed := pod.Status.Phase == corev1.PodFailed && pod.DeletionTimestamp == nil
+	return pod.Status.Reason == "Evicted" || c.Status == corev1.ConditionTrue &&
+		(failed || c.Reason == corev1.PodReasonTerminationByKubelet)
+}
+
 // livesIn reports whether a pod is that of the site, and is not terminating.
 func (s *site) livesIn(pod corev1.Pod) bool {
-	return s.uid == string(pod.UID) && pod.DeletionTimestamp == nil
+	return s.uid == string(pod.UID) && pod.DeletionTimestamp == nil && !evictedByKubelet(pod)
 }
 
 // move updates the rules and the clients' hosts file for a node's new network namespace.

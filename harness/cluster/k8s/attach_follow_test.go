@@ -25,3 +25,20 @@ func TestADeletionExplainsNoEarlierExit(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAnEvictionByTheKubeletExplainsAnEarlierExit(t *testing.T) {
+	for reason, want := range map[string]string{
+		corev1.PodReasonTerminationByKubelet: "c1", "EvictionByEvictionAPI": "",
+	} {
+		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "a"}}
+		n := &node{process: process{container: "c1"}}
+		n.site.Store(&site{uid: "a"})
+		n.noteEnd(pod, false)
+		pod.Status.Conditions = []corev1.PodCondition{
+			{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: reason},
+		}
+		if n.noteEnd(pod, false); n.deleted != want {
+			t.Errorf("%s: deleted %q, want %q", reason, n.deleted, want)
+		}
+	}
+}
