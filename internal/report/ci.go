@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/internal/report/junit"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/hunt"
@@ -40,8 +41,12 @@ func JUnit(w io.Writer, results []harness.Result) error {
 // HuntJUnit is [JUnit] for many seeds. Each group of failures is a test, and so are "all seeds".
 func HuntJUnit(w io.Writer, r hunt.Result) error {
 	p, s := huntPage{r}, junit.New(cmp.Or(r.Plan.Target, huntTitle), r.Took)
-	for _, f := range p.Named() {
-		s.Add(f.Name, f.Class(), f.Message(), p.text(f))
+	for _, f := range append(p.Failures(), p.Unseen()...) {
+		outcome := f.Class()
+		if f.Status == statusUndecided || f.Status == statusInBaseline {
+			outcome = label.NotSatisfied // skipped, because nobody has accepted the failure
+		}
+		s.Add(f.Name, outcome, f.Message(), p.text(f))
 	}
 	for _, g := range p.Unnamed() {
 		class := p.ClassOf(g)
@@ -53,8 +58,15 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		})
 		s.Add(strings.Join(ids, ": "), class, p.Since(g), g.Says)
 	}
-	s.AddClaims(r.Tally.ClaimResults())
-	s.Add("all seeds", p.Class(), p.Headline(), HuntText(r))
+	claims := p.Claims()
+	for i := range claims { // a hunt that has passed must have no test with an error
+		claims[i].Unexercised = claims[i].Unexercised || r.Verdict == harness.Valid
+	}
+	s.AddClaims(claims)
+	s.Add("all seeds", p.Class(), p.Word()+": "+p.Headline(), HuntText(r))
+	if out := s.Testcases[len(s.Testcases)-1].SystemOut; out != nil { // a pass can have warnings
+		out.Data = plaintext.Lines(HuntText(r))
+	}
 	return junit.WriteAll(w, s)
 }
 
@@ -89,7 +101,8 @@ func Summary(w io.Writer, results []harness.Result) error {
 		for _, warning := range warnings(res) {
 			reasons = append(reasons, "warning: "+warning)
 		}
-		if err := summarize(w, title(res), res.Word(), reasons, text.String()); err != nil {
+		err := summarize(w, title(res), res.Word(), bullets(reasons), text.String())
+		if err != nil {
 			return err
 		}
 	}
@@ -99,8 +112,14 @@ func Summary(w io.Writer, results []harness.Result) error {
 // HuntSummary is [Summary] for many seeds.
 func HuntSummary(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
-	reasons := []string{p.Headline()}
-	for _, f := range p.Named() {
+	answer := slices.Concat([]string{p.Headline(), story.With("next: ", p.Next())}, p.Scope(),
+		p.Warnings())
+	body := bullets(answer)
+	if grid := p.Grid(); grid != nil {
+		body += "\n" + grid.markdown() + "\n"
+	}
+	var reasons []string
+	for _, f := range append(p.Failures(), p.Unseen()...) {
 		reasons = append(reasons, f.Message())
 	}
 	for _, g := range p.Unnamed() {
@@ -111,17 +130,23 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 		reasons = append(reasons, line)
 	}
 	reasons = append(reasons, p.Remarks()...)
-	return summarize(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Word()), reasons,
-		HuntText(r)+"\n")
+	return summarize(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Word()),
+		body+bullets(reasons), HuntText(r)+"\n")
 }
 
-// summarize writes one verdict of a summary. The details end with a newline.
-func summarize(w io.Writer, title, verdict string, reasons []string, details string) error {
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "### %s: %s\n\n", plaintext.Markdown(title), verdict)
-	for _, reason := range reasons {
-		fmt.Fprintf(&b, "- %s\n", plaintext.Markdown(strings.ReplaceAll(reason, "\n", " ")))
+// bullets returns the texts that are not empty as a Markdown list.
+func bullets(texts []string) (list string) {
+	for _, text := range texts {
+		list += prefixed("- ", plaintext.Markdown(strings.ReplaceAll(text, "\n", " ")))
 	}
+	return list
+}
+
+// summarize writes one verdict of a summary. The body is Markdown, and the details are plain text.
+// Both end with a newline.
+func summarize(w io.Writer, title, verdict, body, details string) error {
+	var b bytes.Buffer
+	fmt.Fprintf(&b, "### %s: %s\n\n%s", plaintext.Markdown(title), verdict, body)
 	fence := fenceFor(details, "```")
 	fmt.Fprintf(&b, "\n<details><summary>details</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
 		fence, plaintext.Lines(details), fence)

@@ -5,10 +5,77 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/internal/search/hunt"
 )
+
+// Tried summarizes which workloads and faults a hunt on real nodes has covered.
+func (p huntPage) Tried() string {
+	var tried []string
+	for _, row := range p.Rows() {
+		if row.Runs > 0 && !strings.Contains(row.Name, "=") {
+			tried = append(tried, fmt.Sprintf("%s (%s)", row.Name, count(row.Runs, "run", "runs")))
+		}
+	}
+	return fmt.Sprintf("tried %s under %s", count(p.Tally.Operations, "successful operation",
+		"successful operations"), count(p.Tally.Faults, "verified fault", "verified faults")) +
+		story.With(": ", strings.Join(tried, ", ")) +
+		story.With("; ", p.Tally.Points.String()) + p.coverage()
+}
+
+// omitted returns lines with the workloads and faults that have not run.
+func (p huntPage) omitted() (lines []string) {
+	var untried []string
+	for _, row := range p.Rows() {
+		if row.Runs == 0 {
+			untried = append(untried, row.Name)
+		}
+	}
+	if len(untried) > 0 {
+		lines = append(lines, "not tried: "+rowNames(untried))
+	}
+	if len(p.Plan.Unavailable) > 0 {
+		lines = append(lines, "not possible here: "+rowNames(p.Plan.Unavailable))
+	}
+	return lines
+}
+
+// Remarks returns what the hunt has left out, the store's limits that it has met, and its leads.
+func (p huntPage) Remarks() (remarks []string) {
+	if p.Verdict != harness.Valid { // otherwise Scope has these lines
+		remarks = p.omitted()
+	}
+	remarks = append(remarks, p.uncheckedClaims(false)...)
+	for _, limit := range p.Tally.Limits {
+		remarks = append(remarks, "limit: "+limit)
+	}
+	return append(remarks, p.leads()...)
+}
+
+// rowNames joins names such as "fault clock", without repeating their first word.
+func rowNames(names []string) string {
+	var kinds, parts []string
+	byKind := map[string][]string{}
+	for _, name := range names {
+		kind, rest, _ := strings.Cut(name, " ")
+		if byKind[kind] == nil {
+			kinds = append(kinds, kind)
+		}
+		byKind[kind] = append(byKind[kind], rest)
+	}
+	for _, kind := range kinds {
+		list := byKind[kind]
+		if len(list) > 1 {
+			kind += "s"
+		}
+		parts = append(parts, kind+" "+strings.Join(list, ", "))
+	}
+	return strings.Join(parts, " and ")
+}
 
 // coverage continues a sentence with the share of the combinations that the hunt has had.
 func (p huntPage) coverage() string {
@@ -26,7 +93,8 @@ func (p huntPage) leads() (lines []string) {
 		if l.Run != "" {
 			l.Text += " (" + l.Run + ")"
 		}
-		if slices.Contains(p.Tally.Followed, l.Name) {
+		if l.Outcome != "" || slices.Contains(p.Tally.Followed, l.Name) {
+			l.Text += story.With("; result: ", l.Outcome)
 			followed = append(followed, fmt.Sprintf("lead of seed %d, followed up: %s", l.Seed, l.Text))
 		} else {
 			lines = append(lines, fmt.Sprintf("open lead of seed %d: %s", l.Seed, l.Text))

@@ -2,7 +2,6 @@ package report
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -68,7 +67,7 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 		strings.ReplaceAll(string(page), "</span>", ":"), xml.String(), summary.String(),
 	} {
 		for _, want := range []string{
-			"INVALID: a under kill; db, 2 runs", "new: a under kill", "known: a under power",
+			"INVALID: a under kill is new", "db, 2 runs", "new: a under kill", "known: a under power",
 			"not seen since 2026-01-02: b under kill", "cartwheel replay out/runs/1", "- failure: ",
 			"No run had a verified fault of the kind kill",
 		} {
@@ -79,52 +78,20 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 	}
 }
 
-func TestOnlyAHuntWithoutNewFailuresLeadsWithWhatItLeftOut(t *testing.T) {
-	const omitted = "not possible here: workload cart and faults clock, disk"
-	var p huntPage
-	p.Plan.Target, p.Plan.Unavailable = "db", []string{"workload cart", "fault clock", "fault disk"}
-	p.Tally.Limits = []string{"1 MB"}
-	passed := p.Headline()
-	p.Groups = []hunt.Group{{Kind: hunt.Kind{Name: "a under kill"}}}
-	text := HuntText(p.Result)
-	if !strings.HasSuffix(passed, omitted) || strings.Contains(p.Headline(), omitted) ||
-		!strings.Contains(text, omitted) || !strings.Contains(text, "limit: 1 MB") {
-		t.Errorf("got %s\n%s", passed, text)
-	}
-}
-
-func TestPastedEntriesMergeTheNamesOfOneBug(t *testing.T) {
-	named := func(name, beside string) hunt.Group {
-		return hunt.Group{Kind: hunt.Kind{Name: name}, Beside: beside}
-	}
-	p := huntPage{hunt.Result{
-		Plan: hunt.Plan{
-			Offered: []string{"fault kill", "fault power"},
-			Known:   map[string]string{"phantom under pause": "r"},
-		},
-		Groups: []hunt.Group{
-			named("stale-read under kill", ""), named("phantom under pause", ""),
-			named("crash in f", ""), named("unrecovered without faults", "crash in f"),
-			named("stale-read under power", ""), named("phantom under power", ""),
-			named("future under pause", ""), named("future without faults in ttl", ""),
-		},
-	}}
-	const want = `[["stale-read under kill" "stale-read under power"] ` +
-		`["crash in f" "unrecovered without faults"] ["phantom under power"] ` +
-		`["future under pause" "future under kill" "future under power" "future without faults in ttl"]]`
-	if got := fmt.Sprintf("%q", p.entries()); got != want {
-		t.Errorf("got %s", got)
-	}
-	if got := p.resembles(p.Groups[5]); !strings.Contains(got, "known phantom under pause") {
-		t.Errorf("got %q", got)
-	}
+func TestAHuntSaysWhatItLeftOut(t *testing.T) {
+	var r hunt.Result
+	r.Plan.Target, r.Plan.Unavailable = "db", []string{"workload cart", "fault clock", "fault disk"}
+	r.Plan.Offered, r.Tally.Limits = []string{"fault kill"}, []string{"1 MB"}
+	r.Tally.Leads = []hunt.Lead{{Text: "n1 was slow", Outcome: "seed 7 was valid"}}
+	expectInOrder(t, r, "not tried: fault kill", "not possible here: workload cart and faults clock, disk",
+		"limit: 1 MB", "followed up: n1 was slow; result: seed 7 was valid")
 }
 
 func TestANewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
 	for earlier, want := range map[string]string{"a": "late discovery", "b": "regression", "": ""} {
 		p := huntPage{hunt.Result{Plan: hunt.Plan{Image: "a", EarlierImage: earlier}}}
-		got := strings.Join(p.named(hunt.Group{Kind: hunt.Kind{Name: "crash in f"}}).Notes, "")
-		if !strings.HasSuffix(got, want) || (got == "") != (want == "") {
+		got := strings.Join(p.named(hunt.Group{Kind: hunt.Kind{Name: "crash in f"}, Count: 1}).Notes, "")
+		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("after %q: got %q", earlier, got)
 		}
 	}
@@ -138,7 +105,7 @@ func TestAKnownFailureSaysIfItHadNoControl(t *testing.T) {
 			},
 			Tally: hunt.Tally{Seeds: seeds, Tried: map[string]hunt.Row{"fault kill": {Runs: 1}}},
 		}}
-		if got := p.named(hunt.Group{Kind: hunt.Kind{Name: "a under kill"}}).Notes; len(got) != notes {
+		if got := p.named(hunt.Group{Kind: hunt.Kind{Name: "a under kill"}, Count: 1}).Notes; len(got) != notes {
 			t.Errorf("after %d runs: got %q", seeds, got)
 		}
 	}

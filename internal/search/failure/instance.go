@@ -22,8 +22,8 @@ type Instance struct {
 	Symptom
 	Workload string   // the built-in workload that shows the anomaly, if there is one
 	Possible []string // the sorted kinds of fault that had begun when the anomaly was proved
-	// The number of violations of this kind in this workload, at least 1. Checkers overlap, so it is
-	// the largest count of any one checker.
+	// The number of violations of this kind in this workload, at least 1. Checkers overlap, so it
+	// is the largest count of any one checker.
 	Size int
 
 	faults []harness.Fault // the faults of its own run that had begun, in order

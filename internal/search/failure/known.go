@@ -162,7 +162,7 @@ func mentions(names []string, symptom string) bool {
 func Entry(name string, also ...string) string {
 	text := fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)
 	if len(also) > 0 {
-		text += "  also:  # probably the same bug\n"
+		text += "  also:  # the same anomaly elsewhere, or another anomaly of the same key\n"
 	}
 	for _, name := range also {
 		text += fmt.Sprintf("    - %q\n", name)

@@ -114,8 +114,8 @@ func StopsNodes(name string) bool {
 	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, kind)
 }
 
-// Kind returns the kind of a fault as it appears in names. Each script is a kind of its own. A power
-// loss at a crash point counts as "power", and the restart for an upgrade as "upgrade".
+// Kind returns the kind of a fault as it appears in names. Each script is a kind of its own. A
+// power loss at a crash point counts as "power", and the restart for an upgrade as "upgrade".
 func Kind(f harness.Fault) string {
 	switch {
 	case f.Does(harness.RunsUserCode):

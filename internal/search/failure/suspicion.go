@@ -12,8 +12,8 @@ import (
 type suspicion struct {
 	near      int // such a fault was active, or the store was recovering from one
 	destroyed int // data is missing, and a nearby fault of this kind can destroy data
-	// The nearby fault was a membership change. It outranks the faults that were aimed at it, because
-	// a hunt also tries those faults alone.
+	// The nearby fault was a membership change. It outranks the faults that were aimed at it,
+	// because a hunt also tries those faults alone.
 	moved   int
 	active  int // such a fault was active
 	closest int // such a fault was the last before a wrong read, or the first after a lost write

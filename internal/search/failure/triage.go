@@ -12,11 +12,11 @@ type Triage struct {
 	// New has the names of the new failures so far. A later instance gets one of these names if it
 	// matches, so that a failure keeps its name from run to run.
 	New []string
-	// Workloads adds the workload to the name of a failure that needs no fault, if only one workload
-	// has shown the failure. Otherwise the name would match that symptom in every run.
+	// Workloads adds the workload to the name of a failure that needs no fault, if only one
+	// workload has shown the failure. Otherwise the name would match that symptom in every run.
 	Workloads bool
-	// ByWorkload adds the workload to the name of every new failure that has a workload. A name in New
-	// that lacks a workload then matches only instances that lack one.
+	// ByWorkload adds the workload to the name of every new failure that has a workload. A name in
+	// New that lacks a workload then matches only instances that lack one.
 	ByWorkload bool
 }
 

@@ -153,27 +153,6 @@ func TestOnlyTheSameKeyOrAnExitTiesFailuresTogether(t *testing.T) {
 	}
 }
 
-func TestANameImpliesThoseThatDoWhatItNeeds(t *testing.T) {
-	for name, want := range map[string]string{
-		"stale-read under pause":            "partition packet kill crash power",
-		"stale-read under kill":             "crash power",
-		"under-replicated-write under kill": "partition packet pause crash power",
-		"lost-write under partition":        "",
-		"stale-read under membership":       "",
-		"phantom without faults in cart":    "register set counter",
-		"phantom without faults in delete":  "",
-		"crash in main.get":                 "",
-	} {
-		var got []string
-		for _, other := range Implied(name) {
-			got = append(got, other[strings.LastIndex(other, " ")+1:])
-		}
-		if strings.Join(got, " ") != want {
-			t.Errorf("%s: got %q, want %s", name, got, want)
-		}
-	}
-}
-
 // lostBefore returns a finding with a lost write, whose explanation names the given faults.
 func lostBefore(key, faults string) harness.Finding {
 	f := shows("unique lasting", "lost-write", faults, "")

@@ -13,7 +13,8 @@ const (
 	// NoFaults is the column of a [Grid] for runs without faults, and for failures that came before
 	// the first fault of their run.
 	NoFaults = "no faults"
-	// WholeCluster is the row of a [Grid] for the checks that belong to no workload, such as crashes.
+	// WholeCluster is the row of a [Grid] for the checks that belong to no workload, such as
+	// crashes.
 	WholeCluster = "whole cluster"
 )
 
@@ -44,8 +45,8 @@ func (g *Grid) merge(other Grid) {
 		for kind, more := range row {
 			c := (*g)[workload][kind]
 			g.set(workload, kind, Cell{
-				Runs: c.Runs + more.Runs, Passed: c.Passed + more.Passed, Failed: c.Failed + more.Failed,
-				Failures: failure.Union(c.Failures, more.Failures),
+				Runs: c.Runs + more.Runs, Passed: c.Passed + more.Passed,
+				Failed: c.Failed + more.Failed, Failures: failure.Union(c.Failures, more.Failures),
 			})
 		}
 	}
@@ -71,7 +72,8 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 		for _, in := range f.Instances() {
 			row := cmp.Or(in.Workload, rowOf(res.Plan, in.Checker))
 			kind := cmp.Or(in.Cause(f.Name), NoFaults)
-			run.set(row, kind, Cell{Runs: 1, Failed: 1, Failures: append(run[row][kind].Failures, f.Name)})
+			names := append(run[row][kind].Failures, f.Name)
+			run.set(row, kind, Cell{Runs: 1, Failed: 1, Failures: names})
 		}
 	}
 	for _, row := range append(workloadsOf(res.Plan), WholeCluster) {

@@ -157,7 +157,7 @@ func join(groups *[]Group, more Group) *Group {
 
 // merge adds a group of the same kind, whose seeds come later.
 func (g *Group) merge(more Group) {
-	if g.Count == 0 && more.Count > 0 { // g was carried over from an earlier hunt, without an example
+	if g.Count == 0 && more.Count > 0 { // g is from an earlier hunt, and has no example
 		*g, more = more, *g
 	}
 	g.Unsure = g.Unsure && (more.Unsure || more.Count == 0)

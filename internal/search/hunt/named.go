@@ -1,6 +1,8 @@
 package hunt
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
@@ -13,7 +15,8 @@ import (
 func GroupOf(f failure.Failure, first Example) Group {
 	g := Group{
 		Kind: Kind{
-			End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site, Name: f.Name,
+			End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site,
+			Name: f.Name,
 		},
 		First: first, Says: strings.Join(label.Lead(f.Anomaly), "\n"), Caveat: f.Caveat(),
 		Unsure: f.Unsure, Beside: f.Beside, Size: f.Size, Aliases: f.Aliases,
@@ -32,8 +35,8 @@ func (g Group) Symptom() failure.Symptom {
 }
 
 // EarlierNames returns the names that earlier hunts may have given a failure, beginning with its
-// present name. A crash may have had a less exact site. A known failure has the name of its entry,
-// which adds a workload to the name that the failure had while it was new.
+// present name. A crash may have had a less exact site. A known failure has the names of its entry,
+// which add a workload to the names that the failure had while it was new.
 func (p Plan) EarlierNames(g Group) []string {
 	names := []string{g.Name}
 	s := failure.Parse(g.Name)
@@ -43,15 +46,22 @@ func (p Plan) EarlierNames(g Group) []string {
 	if p.Known[g.Name] != "" {
 		names = append(names, failure.InWorkload(g.Name, ""))
 	}
+	for _, name := range slices.Sorted(maps.Keys(p.Also)) {
+		if p.Also[name] == g.Name {
+			names = append(names, name, failure.InWorkload(name, ""))
+		}
+	}
 	return names
 }
 
-// SeenBefore returns what earlier hunts have recorded about a failure.
-func (p Plan) SeenBefore(g Group) (Seen, bool) {
+// SeenBefore returns what earlier hunts have recorded about a failure. The size is the largest
+// under any of the failure's names.
+func (p Plan) SeenBefore(g Group) (before Seen, found bool) {
 	for _, name := range p.EarlierNames(g) {
-		if seen, ok := p.Earlier[name]; ok {
-			return seen, true
+		if !found {
+			before, found = p.Earlier[name]
 		}
+		before.Size = max(before.Size, p.Earlier[name].Size)
 	}
-	return Seen{}, false
+	return before, found
 }

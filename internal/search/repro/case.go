@@ -35,7 +35,8 @@ type Case struct {
 	Shown int `json:"shown"`
 	Tries int `json:"tries"`
 	// From the last replay that failed: the checker that reported the failure, the claims that were
-	// violated, and the number of successful operations. Files of earlier releases lack these fields.
+	// violated, and the number of successful operations. Files of earlier releases lack these
+	// fields.
 	Checker    string   `json:"checker,omitempty"`
 	Claims     []string `json:"claims,omitempty"`
 	Operations int      `json:"operations,omitempty"`

@@ -1,0 +1,96 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
+	"cartwheel/internal/text/plaintext"
+)
+
+// A huntCommand is a shell command that a report offers for a failure.
+type huntCommand struct{ Purpose, Line string }
+
+// Command returns a command for a path in the hunt's folder, as typed where the hunt was started.
+func (p huntPage) Command(words, path string) string {
+	return fmt.Sprintf("%s %s %s", plaintext.ShellWord(cmp.Or(p.Program, "cartwheel")), words,
+		plaintext.ShellWord(filepath.Join(p.Folder, path)))
+}
+
+func (p huntPage) commands(f namedFailure) []huntCommand {
+	run := cmp.Or(f.Shrunk, f.Run)
+	if run == "" {
+		return nil
+	}
+	commands := []huntCommand{{"repeat", p.Command("replay", run)}}
+	if f.group.Checker == "" { // no checker has reported the failure, so the run is not invalid
+		return commands
+	}
+	anomaly := f.Name // the same symptom in another workload may be another bug
+	if s := failure.Parse(f.Name); s.Workload == "" {
+		anomaly = s.Symptom
+	}
+	save := p.Command("regress --anomaly "+plaintext.ShellWord(anomaly)+" --save", run)
+	commands = append(commands, huntCommand{"keep as a test", save},
+		huntCommand{"bug report", p.Command("export --issue", run)})
+	if f.Status != statusRegression || p.Plan.Baseline.Commit == "" {
+		return commands
+	}
+	// The test gets a folder of its own, which stays in place while Git checks out other commits.
+	test := filepath.Join("bisect", failure.FileName(f.Name))
+	for i, line := range []string{
+		save + " " + plaintext.ShellWord(filepath.Join(p.Folder, test)),
+		"git bisect start HEAD " + plaintext.ShellWord(p.Plan.Baseline.Commit),
+		"git bisect run " + p.Command("regress --bisect", test),
+		"git bisect reset",
+	} {
+		commands = append(commands, huntCommand{fmt.Sprint("bisect, step ", i+1), line})
+	}
+	return commands
+}
+
+// Paste returns the lines that accept all new failures of a hunt without a baseline.
+func (p huntPage) Paste() string {
+	return p.acceptance(slices.DeleteFunc(p.Failures(), func(f namedFailure) bool {
+		return f.Status != statusNew
+	})...)
+}
+
+// acceptance returns an entry of the list of known failures for each failure.
+func (p huntPage) acceptance(failures ...namedFailure) string {
+	if len(failures) == 0 {
+		return ""
+	}
+	lines := "# To accept a failure until it is fixed, add its lines to " +
+		cmp.Or(p.Plan.KnownFile, failure.KnownFile) + ":\n"
+	example := ""
+	for _, f := range failures {
+		names := namesSeen(f.group)
+		for _, related := range f.Related {
+			names = append(names, namesSeen(related.group)...)
+		}
+		lines += failure.Entry(names[0], names[1:]...)
+		if s := failure.Parse(names[0]); example == "" && s.Workload != "" && len(s.Kinds) > 0 {
+			s.Kinds, s.AnyFault = nil, true
+			example = s.String()
+		}
+	}
+	if example != "" {
+		lines += fmt.Sprintf("# To accept other faults too, write a name such as %q.\n", example)
+	}
+	return lines
+}
+
+// namesSeen returns the narrowest names that accept a group: one for each of its workloads.
+func namesSeen(g hunt.Group) (names []string) {
+	if len(g.Workloads) == 0 { // earlier releases did not record them
+		return []string{g.Name}
+	}
+	for _, workload := range g.Workloads {
+		names = append(names, failure.InWorkload(g.Name, workload))
+	}
+	return names
+}

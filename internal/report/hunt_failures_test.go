@@ -1,0 +1,234 @@
+package report
+
+import (
+	"errors"
+	"fmt"
+	"html"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
+)
+
+// runUnder returns a mixed run with one kind of fault, or none. Each anomaly is "WORKLOAD KIND KEY".
+func runUnder(kind string, anomalies ...string) harness.Result {
+	res := harness.Result{Plan: harness.Plan{Workload: "cart+delete+register+set+unique"}}
+	if kind != "" {
+		res.Faults = []harness.FaultRecord{{
+			Fault:    harness.Fault{ID: "f1", Kind: kind},
+			Evidence: harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}},
+		}}
+	}
+	for checker := range strings.SplitSeq(res.Plan.Workload+"+crashes", "+") {
+		res.Findings = append(res.Findings, harness.Finding{Checker: checker, Verdict: harness.Valid})
+	}
+	for _, text := range anomalies {
+		words := strings.Fields(text)
+		res.Findings = append(res.Findings, harness.Finding{
+			Checker: words[0] + " check", Verdict: harness.Invalid,
+			Anomalies: []harness.Anomaly{{Kind: words[1], Key: words[2], Story: []string{"It <broke>."}}},
+		})
+	}
+	return res
+}
+
+func runsWithOldBugs() []harness.Result {
+	return []harness.Result{
+		runUnder(""),
+		runUnder("kill", "set stale-set a", "register stale-read b", "register lost-write b",
+			"delete lost-write c"),
+		runUnder("partition", "cart duplicate-sibling d", "register lost-write e"),
+	}
+}
+
+// huntOf returns the result of runs that each have another kind of fault. With a baseline, all
+// failures are in the baseline.
+func huntOf(baseline string, runs ...harness.Result) hunt.Result {
+	r := hunt.Result{Verdict: harness.Invalid, Folder: "out", Took: 10 * time.Minute}
+	r.Plan = hunt.Plan{Target: "db", Offered: []string{"workload ttl", "fault power"}}
+	if baseline != "" {
+		r.Verdict, r.Plan.Baseline = harness.Valid, hunt.Baseline{Name: "commit " + baseline, Commit: baseline}
+	}
+	triage := failure.Triage{ByWorkload: baseline != ""}
+	for i, res := range runs {
+		failures := triage.Sort(failure.Instances(res, nil))
+		r.Tally.AddGrid(res, failures)
+		r.Tally.Seeds++
+		r.Tally.Failures += min(1, len(failures))
+		for _, f := range failures {
+			g := hunt.GroupOf(f, hunt.Example{Seed: uint64(i), Run: fmt.Sprint("runs/", i)})
+			g.Count, g.Comparison.Answer = 1, hunt.InBaseline
+			r.Groups = append(r.Groups, g)
+		}
+	}
+	return r
+}
+
+// huntReports returns the page, the text, the Markdown summary and the JUnit file.
+func huntReports(t *testing.T, r hunt.Result) []string {
+	t.Helper()
+	var summary, xml strings.Builder
+	page, err := fill(HuntFile, huntPage{r})
+	if err := errors.Join(err, HuntSummary(&summary, r), HuntJUnit(&xml, r)); err != nil {
+		t.Fatal(err)
+	}
+	return []string{string(page), HuntText(r), summary.String(), xml.String()}
+}
+
+func expectInOrder(t *testing.T, r hunt.Result, wants ...string) {
+	t.Helper()
+	for _, report := range huntReports(t, r) {
+		rest, found := html.UnescapeString(report), false
+		for _, want := range wants {
+			if _, rest, found = strings.Cut(rest, want); !found {
+				t.Fatalf("%q is missing or out of order in\n%s", want, report)
+			}
+		}
+	}
+}
+
+func expectNowhere(t *testing.T, r hunt.Result, texts ...string) {
+	t.Helper()
+	for _, report := range huntReports(t, r) {
+		for _, text := range texts {
+			if strings.Contains(report, text) {
+				t.Fatalf("%q is in\n%s", text, report)
+			}
+		}
+	}
+}
+
+func TestAHuntBeginsWithItsAnswerItsGridAndLostData(t *testing.T) {
+	r := huntOf("", runsWithOldBugs()...)
+	expectInOrder(t, r, "lost-write under kill and 2 other failures are new", "no faults", "whole cluster",
+		"lost-write under kill", "likely cause, since 1 run without faults passed", "lost-write under partition",
+		"stale-read under kill", "on the same key", "duplicate-sibling under", "stale-set under")
+	const want = `workload       no faults  kill  partition  power
+cart           ok         ok    NEW        -
+delete         ok         NEW   ok         -
+register       ok         NEW   NEW        -
+set            ok         NEW   ok         -
+ttl            -          -     -          -
+unique         ok         ok    ok         -
+whole cluster  ok         ok    ok         -
+`
+	if got := HuntText(r); !strings.Contains(got, want) {
+		t.Errorf("got\n%s", got)
+	}
+	expectInOrder(t, huntOf("", runsWithOldBugs()[1]), "may also occur without faults")
+}
+
+func TestTheGridKeepsNamesAsText(t *testing.T) {
+	reports := huntReports(t, huntOf("", runUnder("a|<script>", "set phantom k")))
+	if strings.Contains(reports[0], "<script>") || strings.Contains(reports[0], "<broke>") ||
+		!strings.Contains(reports[2], `| no faults | a\|&lt;script> | power |`) {
+		t.Errorf("got %s\n%s", reports[0], reports[2])
+	}
+}
+
+func TestThePrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
+	runs := append(runsWithOldBugs(), runUnder("disk", "unique lost-write k"))
+	runs[3].Findings[len(runs[3].Findings)-1].Checker = "earlier"
+	file := filepath.Join(t.TempDir(), "known.yaml")
+	unwritten := os.WriteFile(file, []byte(huntPage{huntOf("", runs...)}.Paste()), 0o644)
+	known, err := failure.ReadKnown(file)
+	if err := errors.Join(unwritten, err); err != nil {
+		t.Fatal(err)
+	}
+	triage := failure.Triage{Known: known, ByWorkload: true}
+	for _, res := range append(runs, runUnder("power", "register lost-write k"),
+		runUnder("kill", "unique lost-write k"), runUnder("disk", "set lost-write k")) {
+		triage.Sort(failure.Instances(res, nil))
+	}
+	want := []string{
+		"lost-write under power in register", "lost-write under kill in unique", "lost-write under disk in set",
+	}
+	if !slices.Equal(triage.New, want) || len(known.Names()) != 7 {
+		t.Errorf("%q are new with the list %q", triage.New, known.Names())
+	}
+}
+
+func TestAGreenHuntHidesNothing(t *testing.T) {
+	r := huntOf("abc", runsWithOldBugs()...)
+	r.Groups = append(r.Groups, hunt.Group{Kind: hunt.Kind{Name: "crash in f"}})
+	r.Plan.Earlier = map[string]hunt.Seen{}
+	for _, g := range r.Groups[1:] {
+		r.Plan.Earlier[g.Name] = hunt.Seen{Last: "2026-01-02"}
+	}
+	expectInOrder(t, r, "NO REGRESSION", "4 failures (1 undecided, 3 already in the baseline); 1 was found",
+		"not tried: fault power",
+		"whole cluster", "stale-set under kill in set", "found for the first time", "crash in f",
+		"Carried over from an earlier hunt", "lost-write under kill in register")
+	expectNowhere(t, r, "VALID", "<failure", "<error", "git bisect", "To accept", "out/index.html", ".//")
+}
+
+func TestARegressionComesFirstWithItsCommands(t *testing.T) {
+	const name, test = "stale-read under kill in register", "out/bisect/stale-read-under-kill-in-register"
+	r := huntOf("abc", runsWithOldBugs()...)
+	r.Verdict, r.Tally.Extra = harness.Invalid, 4
+	r.Groups[1].Comparison = hunt.Comparison{Answer: hunt.Regression, Evidence: "it recurred"}
+	expectInOrder(t, r, "REGRESSION", name+" is new or far more frequent since commit abc",
+		"It recurred.", "1 of 7 runs", "regress --anomaly '"+name+"' --save out/runs/1 "+test,
+		"git bisect start HEAD abc", "git bisect run cartwheel regress --bisect "+test,
+		`- failure: "`+name, "lost-write under kill in register")
+	r.Groups = r.Groups[1:2]
+	r.Groups[0].Checker = ""
+	expectNowhere(t, r, "regress --", "export --")
+}
+
+func TestAKnownFailureThatHasGrownGetsAWarning(t *testing.T) {
+	const name = "lost-write under power in unique"
+	r := huntOf("", runUnder("power", "unique lost-write k"))
+	r.Plan.Earlier = map[string]hunt.Seen{r.Groups[0].Name: {Size: 3}}
+	r.Verdict, r.Plan.Known = harness.Valid, map[string]string{name: "rare"}
+	r.Groups[0].Name, r.Groups[0].Size = name, 941
+	expectInOrder(t, r, "NO NEW FAILURE", "941 violations, but earlier hunts saw at most 3", "whole cluster")
+	r.Groups[0].Size = 29
+	expectNowhere(t, r, "at most 3", "not seen")
+
+	// The large run may belong to another name of the entry, which was as large before.
+	r.Groups[0].Size, r.Plan.Also = 941, map[string]string{"stale-read under power in unique": name}
+	r.Plan.Earlier["stale-read under power"] = hunt.Seen{Size: 800}
+	expectNowhere(t, r, "saw at most", "not seen")
+}
+
+func TestAFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
+	r := huntOf("", runsWithOldBugs()...)
+	r.Tally.Tried = map[string]hunt.Row{"workload scan": {Runs: 1, Invalid: 1}}
+	r.Tally.Claims = []hunt.ClaimRow{
+		{Name: "keys with /", Unexercised: 1, Why: usedInFailedRun},
+		{Name: "listings", Unexercised: 2, Why: "only --workload scan lists keys"},
+		{Name: "merging", Unexercised: 2, Why: "only --workload fields writes rows"},
+	}
+	expectNowhere(t, r, "keys with /", "listings")
+	expectInOrder(t, r, "stale-set under kill", "not checked in any run: merging")
+}
+
+func TestAnUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
+	for _, c := range []struct {
+		cause, next string
+		change      func(*hunt.Result)
+	}{
+		{"no run completed", "larger --budget", func(*hunt.Result) {}},
+		{"did not finish", "resumes", func(r *hunt.Result) { r.Plan.Parts = 1 }},
+		{"does not build", "give --baseline", func(r *hunt.Result) {
+			r.Problems = []string{"the baseline does not build"}
+		}},
+		{"n1 did not start", "logs: out/runs/0/index.html", func(r *hunt.Result) {
+			r.Groups = []hunt.Group{{
+				Kind: hunt.Kind{End: "unknown"}, Says: "UNKNOWN: n1 did not start", First: hunt.Example{Run: "runs/0"},
+			}}
+		}},
+	} {
+		r := huntOf("abc")
+		r.Verdict = harness.Unknown
+		c.change(&r)
+		expectInOrder(t, r, "UNKNOWN", c.cause, c.next)
+	}
+}

@@ -1,0 +1,103 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"cartwheel/internal/search/failure"
+)
+
+// Failures returns the failures of a hunt on real nodes, the most urgent first. Names that probably
+// belong to one bug form one failure, under the most severe of those names.
+func (p huntPage) Failures() (all []namedFailure) {
+	var rest []namedFailure
+	for _, g := range p.Groups {
+		if g.Name != "" {
+			rest = append(rest, p.named(g))
+		}
+	}
+	slices.SortStableFunc(rest, func(a, b namedFailure) int {
+		return cmp.Or(a.urgency()-b.urgency(), a.severity()-b.severity())
+	})
+	for len(rest) > 0 {
+		f := rest[0]
+		f.Number, rest = len(all)+1, rest[1:]
+		for {
+			i := slices.IndexFunc(rest, func(other namedFailure) bool { return f.relation(other) != "" })
+			if i < 0 {
+				break
+			}
+			rest[i].Relation = f.relation(rest[i])
+			f.Related = append(f.Related, rest[i])
+			rest = slices.Delete(rest, i, i+1)
+		}
+		if f.Status == statusRegression {
+			f.Accept = p.acceptance(f)
+		}
+		all = append(all, f)
+	}
+	return all
+}
+
+// relation says why another name is shown as a part of this failure, or returns "". A name never
+// hides below one with another status. Known failures stay as the user's list has grouped them.
+func (f namedFailure) relation(other namedFailure) string {
+	tied := func(member namedFailure) bool {
+		return member.group.Beside == other.Name || other.group.Beside == member.Name
+	}
+	switch {
+	case f.Status != other.Status, f.urgency() != other.urgency(), f.Status == statusKnown:
+	case failure.Parse(f.Name).Symptom == failure.Parse(other.Name).Symptom:
+		return "the same anomaly"
+	case !tied(f) && !slices.ContainsFunc(f.Related, tied):
+	case other.anomaly() == "unrecovered":
+		return "after that exit"
+	default:
+		return "on the same key"
+	}
+	return ""
+}
+
+// urgency ranks a failure by what the reader has to do about it. Lower comes first.
+func (f namedFailure) urgency() int {
+	switch {
+	case f.FailsHunt():
+		return 0
+	case f.FirstTime:
+		return 1
+	}
+	return 2 + slices.Index([]string{statusUndecided, statusInBaseline, statusKnown}, f.Status)
+}
+
+// otherAnomalies stands for all anomalies that severities does not list, such as wrong values.
+const otherAnomalies = "*"
+
+// severities lists anomalies from the most to the least harmful: lost data, deleted data that
+// returns, lost copies, crashes, wrong responses, unavailability, and staleness.
+var severities = strings.Fields(`
+	lost-write lost-element lost-count lost-update buried-write expired-early wrong-balance
+	resurrected returned-element uncovered-value
+	forgotten-write copy-went-back lost-copy missing-replica
+	crash oom-kill unexplained-exit sanitizer-report ` + otherAnomalies + `
+	hang unrecovered permanent-error stuck-membership-change outage
+	stale-replica stale-read stale-set stale-list count-behind own-write-unread read-went-back
+	not-2-atomic slow-request`)
+
+// severity ranks a failure by its anomaly. Lower comes first.
+func (f namedFailure) severity() int {
+	anomaly := f.anomaly()
+	switch {
+	case slices.Contains(severities, anomaly):
+	case strings.HasPrefix(anomaly, "lost-"): // as users' own checkers may report
+		anomaly = "lost-element"
+	default:
+		anomaly = otherAnomalies
+	}
+	return slices.Index(severities, anomaly)
+}
+
+func (f namedFailure) anomaly() string {
+	anomaly, _, _ := strings.Cut(f.Name, " ")
+	return anomaly
+}

@@ -1,0 +1,97 @@
+package report
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/search/hunt"
+)
+
+// HuntText returns the result of a hunt as plain text. For real nodes it has the order of the page,
+// and repeats the verdict at the end, where a terminal leaves the reader.
+func HuntText(r hunt.Result) string {
+	p := huntPage{r}
+	verdict := p.Word() + ": " + p.Headline() + "\n"
+	next, logged := story.With("next: ", p.Next()), loggedText(r.Tally.Logged)
+	if r.Plan.Target == "" {
+		text := p.unnamedText() + verdict +
+			prefixed("  ", slices.Concat(p.Warnings(), p.Remarks(), []string{next})...)
+		return strings.TrimSuffix(text+prefixed("", logged, p.Confidence()), "\n")
+	}
+	blocks := []string{verdict + prefixed("  ", append(p.Scope(), p.Warnings()...)...)}
+	if grid := p.Grid(); grid != nil {
+		blocks = append(blocks, grid.text())
+	}
+	for _, f := range p.Failures() {
+		blocks = append(blocks, f.Title()+"\n"+p.text(f))
+	}
+	unseen := ""
+	for _, f := range p.Unseen() {
+		unseen += f.Message() + "\n"
+	}
+	blocks = append(blocks, p.Paste(), p.unnamedText(), unseen,
+		prefixed("", p.Tried())+prefixed("  ", p.Remarks()...)+prefixed("", logged),
+		verdict+prefixed("", next))
+	return strings.TrimRight(prefixed("", blocks...), "\n")
+}
+
+// prefixed returns each text that is not empty, between a prefix and a line break.
+func prefixed(prefix string, texts ...string) string {
+	var b strings.Builder
+	for _, text := range texts {
+		if text != "" {
+			b.WriteString(prefix + text + "\n")
+		}
+	}
+	return b.String()
+}
+
+// reportOf returns the path of a run's report, or "" if the run was not kept.
+func (p huntPage) reportOf(run string) string {
+	if run == "" {
+		return ""
+	}
+	return filepath.Join(p.Folder, run, IndexFile)
+}
+
+// text returns the lines below the title of a failure.
+func (p huntPage) text(f namedFailure) string {
+	lines := slices.Concat(f.Example, []string{f.Evidence, f.Often}, f.Notes, []string{
+		story.With("report: ", p.reportOf(f.Run)), story.With("smallest run: ", p.reportOf(f.Shrunk)),
+	})
+	for _, r := range f.Related {
+		lines = append(lines, fmt.Sprintf("also %s: %s (%s)%s", r.Status, r.Name, r.Relation,
+			story.With(": ", p.reportOf(r.Run))))
+	}
+	if f.FailsHunt() || f.FirstTime {
+		for _, c := range f.Commands {
+			lines = append(lines, c.Purpose+": "+c.Line)
+		}
+	}
+	return prefixed("  ", lines...) + f.Accept // not indented, so that it can be pasted
+}
+
+func (p huntPage) unnamedText() string {
+	var b strings.Builder
+	for _, g := range p.Unnamed() {
+		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.Since(g))
+		if g.End == string(harness.Unknown) && g.First.Run != "" {
+			fmt.Fprintf(&b, "  %s\n  report: %s\n", strings.TrimPrefix(g.Says, "UNKNOWN: "),
+				p.reportOf(g.First.Run))
+		}
+		for _, s := range g.Shapes() {
+			if p.Plan.Target != "" {
+				fmt.Fprintf(&b, "  seed %d: %s: %s%s\n", s.Seed, s.Shape, s.Size,
+					story.With(", in ", s.Shrunk))
+				continue
+			}
+			fmt.Fprintf(&b, "  %s: %d of %d shrunk, first seed %d\n", s.Shape, s.Count, s.Of,
+				s.Seed)
+		}
+	}
+	return b.String()
+}

@@ -1,0 +1,233 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/search/hunt"
+)
+
+func (p huntPage) hasBaseline() bool { return p.Plan.Baseline.Name != "" }
+
+// Word returns the verdict. It is never VALID if a failure has occurred.
+func (p huntPage) Word() string {
+	switch {
+	case p.hasBaseline() && p.Verdict == harness.Invalid:
+		return "REGRESSION"
+	case p.hasBaseline() && p.Verdict == harness.Valid:
+		return "NO REGRESSION"
+	case p.Verdict == harness.Valid && len(p.Failures()) > 0:
+		return "NO NEW FAILURE"
+	}
+	word, _ := p.Tally.Word(p.Verdict)
+	return word
+}
+
+// Headline returns the short sentence that follows the verdict.
+func (p huntPage) Headline() string {
+	switch {
+	case p.Plan.Target == "":
+		_, failures := p.Tally.Word(p.Verdict)
+		return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s", p.Tally.Seeds,
+			story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
+	case p.Verdict == harness.Invalid:
+		return p.whyInvalid()
+	case p.Verdict == harness.Valid:
+		return p.whyValid()
+	}
+	cause, _ := p.whyUnknown()
+	return firstLineOf(cause)
+}
+
+func firstLineOf(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return line
+}
+
+func (p huntPage) whyInvalid() string {
+	failing := slices.DeleteFunc(p.Failures(), func(f namedFailure) bool { return !f.FailsHunt() })
+	if len(failing) == 0 {
+		return count(p.Tally.Failures, "run", "runs") + " failed"
+	}
+	subject := failing[0].Name + " is"
+	if others := len(failing) - 1; others > 0 {
+		subject = failing[0].Name + " and " + count(others, "other failure", "other failures") + " are"
+	}
+	if p.hasBaseline() {
+		return subject + " new or far more frequent since " + p.Plan.Baseline.Name
+	}
+	return subject + " new"
+}
+
+func (p huntPage) whyValid() string {
+	failures := p.Failures()
+	if len(failures) == 0 {
+		return "no failure was found in " + count(p.runs(), "run", "runs")
+	}
+	byStatus, firstTime := map[string]int{}, 0
+	for _, f := range failures {
+		byStatus[f.Status]++
+		if f.FirstTime {
+			firstTime++
+		}
+	}
+	var counts []string
+	for _, status := range []string{statusUndecided, statusInBaseline, statusKnown} {
+		if n := byStatus[status]; n > 0 {
+			counts = append(counts, fmt.Sprint(n, " ", status))
+		}
+	}
+	text := fmt.Sprintf("the store has %s (%s)", count(len(failures), "failure", "failures"),
+		strings.Join(counts, ", "))
+	if firstTime > 0 {
+		text += "; " + count(firstTime, "was", "were") + " found for the first time"
+	}
+	return text
+}
+
+// whyUnknown returns the main reason why a hunt is inconclusive, and what to do about it.
+func (p huntPage) whyUnknown() (cause, next string) {
+	longer := "hunt again with a larger --budget, more --seeds or a longer --time"
+	if p.Plan.Target == "" {
+		longer = "hunt again with more --seeds or a longer --time"
+	}
+	ofBaseline := slices.IndexFunc(p.Problems, func(problem string) bool {
+		return p.hasBaseline() && strings.Contains(problem, "baseline")
+	})
+	unknown := slices.IndexFunc(p.Groups, func(g hunt.Group) bool {
+		return g.End == string(harness.Unknown)
+	})
+	missed := p.uncheckedClaims(true)
+	switch {
+	case ofBaseline >= 0:
+		return p.Problems[ofBaseline], "give --baseline a version of the store that builds and starts"
+	case p.Done < p.Plan.Parts:
+		return "the hunt did not finish", "run the same hunt again, which resumes where it stopped"
+	case unknown >= 0:
+		g := p.Groups[unknown]
+		next = "repeat that run alone" + story.With(": ", g.First.Repeat)
+		if g.First.Run != "" {
+			next = "read that run's report, which has the nodes' logs: " + p.reportOf(g.First.Run)
+		}
+		return fmt.Sprintf("the run of seed %d could not be checked: %s", g.First.Seed,
+			cmp.Or(strings.TrimPrefix(g.Says, "UNKNOWN: "), g.What)), next
+	case len(missed) > 0:
+		return missed[0], "remove that obstacle, or " + longer
+	case len(p.Problems) == 0:
+		return "no run completed all its checks", longer
+	case len(p.Tally.Never(hunt.Rules{Least: p.Plan.Least})) > 0:
+		return p.Problems[0], longer
+	}
+	return p.Problems[0], "fix that problem, and run the hunt again"
+}
+
+// Next returns the next step after an inconclusive hunt, or "" after any other.
+func (p huntPage) Next() string {
+	if p.Verdict != harness.Unknown {
+		return ""
+	}
+	cause, next := p.whyUnknown()
+	if p.Plan.Target == "" { // the headline of a simulation has only counts
+		return firstLineOf(cause) + "; " + next
+	}
+	return next
+}
+
+// runs returns the number of runs, including control runs and replays.
+func (p huntPage) runs() int { return p.Tally.Seeds + p.Tally.Extra }
+
+// Scope returns lines that say how much a hunt on real nodes has tested, and against which
+// baseline.
+func (p huntPage) Scope() (lines []string) {
+	if p.Plan.Target == "" {
+		return nil
+	}
+	lines = append(lines, p.runCounts())
+	switch b := p.Plan.Baseline; {
+	case b.First:
+		lines = append(lines, "There was no baseline yet. Later hunts are compared with this build.")
+	case b.Identical:
+		lines = append(lines, "This build is identical to the baseline, "+b.Name+
+			", so no failure had to be replayed.")
+	case p.hasBaseline():
+		lines = append(lines, "The baseline is "+b.Name+". Only a regression fails the hunt.")
+	}
+	if p.Verdict == harness.Valid { // a pass is worth only as much as was tried
+		lines = append(lines, p.omitted()...)
+	}
+	return lines
+}
+
+func (p huntPage) runCounts() string {
+	t := p.Tally
+	counts, rest := []string{fmt.Sprint(t.Valid, " valid")}, p.runs()-t.Valid
+	add := func(n int, what string) {
+		if n > 0 {
+			counts, rest = append(counts, fmt.Sprint(n, " ", what)), rest-n
+		}
+	}
+	add(t.Failures, "failed")
+	add(t.Known, "with known failures")
+	add(t.Unknown-t.Thin, "unknown")
+	add(t.Thin, "only partly checked")
+	add(t.Cut, "cut off")
+	if rest > 0 {
+		counts = append(counts, count(rest, "other control run or replay", "other control runs or replays"))
+	}
+	return fmt.Sprintf("%s, %s in %v: %s", p.Plan.Target, story.Count(p.runs(), "run", "runs"),
+		p.Took.Round(time.Second), strings.Join(counts, ", "))
+}
+
+// Warnings returns what a reader must know before trusting the verdict, apart from the headline.
+func (p huntPage) Warnings() []string {
+	warnings := slices.Concat(p.Problems, p.uncheckedClaims(true))
+	for _, g := range p.Groups {
+		if text := p.growth(g); text != "" {
+			warnings = append(warnings, "warning: "+g.Name+": "+text)
+		}
+	}
+	headline := p.Headline()
+	return slices.DeleteFunc(warnings, func(text string) bool { return text == headline })
+}
+
+// usedInFailedRun is what a run records about a feature, such as listings, if any checker objects.
+const usedInFailedRun = "it was used, but not all checkers passed"
+
+// Claims returns the result of each claim over all runs. It omits the features that only failed
+// runs have used: those features were checked, and the claims of their checkers have the results.
+func (p huntPage) Claims() []harness.ClaimResult {
+	return slices.DeleteFunc(p.Tally.ClaimResults(), func(c harness.ClaimResult) bool {
+		// A claim keeps the reason of only one run, which may not have had the claim's workload.
+		rest, needsWorkload := strings.CutPrefix(c.Detail, "only --workload ")
+		workload, _, _ := strings.Cut(rest, " ")
+		return c.Detail == usedInFailedRun ||
+			needsWorkload && p.Tally.Tried[hunt.WorkloadRow(workload)].Invalid > 0
+	})
+}
+
+// uncheckedClaims returns a line for each reason why claims were not checked in any run. missed
+// selects the claims that the hunt should have checked, and otherwise those that it could not
+// check.
+func (p huntPage) uncheckedClaims(missed bool) (lines []string) {
+	var reasons []string
+	claims := map[string][]string{} // by reason
+	for _, c := range p.Claims() {
+		if c.Outcome != harness.ClaimNotChecked || c.Missed() != missed {
+			continue
+		}
+		if claims[c.Detail] == nil {
+			reasons = append(reasons, c.Detail)
+		}
+		claims[c.Detail] = append(claims[c.Detail], label.Claim(c))
+	}
+	for _, why := range reasons {
+		lines = append(lines, "not checked in any run: "+strings.Join(claims[why], ", ")+": "+why)
+	}
+	return lines
+}
