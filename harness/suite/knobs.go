@@ -1,12 +1,6 @@
 package suite
 
 import (
-	"fmt"
-	"maps"
-	"net/url"
-	"reflect"
-	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -105,76 +99,22 @@ var ErrKnobs = engine.ErrInvalid
 // job converts the settings to a job.
 func (k Knobs) job() job {
 	j := job{Made: Made{k.Store, k.There}}
+	j.Test, j.invalid = option.TestOf(&k)
 	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
 	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
 	for _, o := range option.Table {
-		knob, field := o.InKnobs(&k), o.InTest(&j.Test)
-		if !knob.IsValid() || knob.IsZero() {
-			continue
-		}
-		switch {
-		case o.Setting:
-			j.Settings = append(j.Settings, fmt.Sprintf("%s=%v", o.Name, knob))
-		case field.Kind() == reflect.Slice:
-			field.Set(reflect.ValueOf(listed(knob.String())))
-		case field.IsValid():
-			field.Set(knob.Convert(field.Type()))
-		}
-		if o.Group == option.Reference {
+		if knob := o.InKnobs(&k); o.Group == option.Reference && knob.IsValid() && !knob.IsZero() {
 			j.referenceOnly = append(j.referenceOnly, "--"+o.Name)
 		}
-	}
-	if err := j.setFlags(k.Flags); err != nil {
-		j.invalid = engine.Invalidf("%w", err)
 	}
 	return j
 }
 
-// setFlags sets the fields that [Knobs.Flags] has values for.
-func (j *job) setFlags(query string) error {
-	flags, err := url.ParseQuery(query)
-	if err != nil {
-		return err
-	}
-	for _, name := range slices.Sorted(maps.Keys(flags)) {
-		o, ok := option.Named(name)
-		if !ok || o.InKnobs(&Knobs{}).IsValid() {
-			return fmt.Errorf("there is no flag --%s, or it has a field of its own", name)
-		}
-		flag := o.Flag(o.InTest(&j.Test))
-		for _, value := range flags[name] {
-			if err := flag.Value.Set(value); err != nil {
-				return fmt.Errorf("--%s: %w", name, err)
-			}
-		}
-	}
-	return nil
-}
-
 // knobs is the inverse of [Knobs.job], for [Kubernetes]. All settings are in Knobs.Settings.
 func (j job) knobs() Knobs {
-	k, flags := Knobs{Store: j.Store, There: j.There}, url.Values{}
+	k := Knobs{Store: j.Store, There: j.There}
 	k.Suite, k.Dir, k.Mutant, k.Control = j.Name, j.Dir, j.Mutant, j.Control
 	k.Results, k.Keep, k.Built, k.Program = j.results, j.keep, j.built, j.program
-	for _, o := range option.Table {
-		switch knob, field := o.InKnobs(&k), o.InTest(&j.Test); {
-		case !field.IsValid() || field.IsZero():
-		case !knob.IsValid():
-			flags[o.Name] = o.Values(&j.Test)
-		case field.Kind() == reflect.Slice:
-			knob.SetString(strings.Join(o.Values(&j.Test), ","))
-		default:
-			knob.Set(field.Convert(knob.Type()))
-		}
-	}
-	k.Flags = flags.Encode()
+	option.SetKnobs(&k, j.Test)
 	return k
-}
-
-// listed splits a comma-separated list.
-func listed(list string) []string {
-	if list == "" {
-		return nil
-	}
-	return strings.Split(list, ",")
 }

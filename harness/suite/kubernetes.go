@@ -89,7 +89,9 @@ func (j job) order(ctx context.Context) (_ Order, err error) {
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
 	j = j.revealed(secrets)
-	j.Settings = listed(secrets.Reveal(strings.Join(j.Settings, ",")))
+	if len(j.Settings) > 0 {
+		j.Settings = strings.Split(secrets.Reveal(strings.Join(j.Settings, ",")), ",")
+	}
 	o := Order{Knobs: j.knobs(), Files: []string{j.Schedule}}
 	refuse := func(why string) (Order, error) { return o, engine.Invalidf("%s", why) }
 	switch {

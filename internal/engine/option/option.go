@@ -46,7 +46,7 @@ type Option struct {
 	List     bool // the flag may be repeated, and its values are joined with commas
 	Positive bool // 0 is refused, because it would silently mean the default
 	Always   bool // a printed command has the flag even with its default
-	// Typed makes searches ignore the flag's CARTWHEEL_ variable, which is meant for tests of a
+	// Typed makes simulated searches ignore the flag's CARTWHEEL_ variable, which is meant for a
 	// real store.
 	Typed bool
 }

@@ -1,0 +1,64 @@
+package option
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"reflect"
+	"slices"
+	"strings"
+
+	"cartwheel/internal/engine"
+)
+
+// queryField is the field of suite.Knobs for the flags that have no field of their own there.
+const queryField = "Flags"
+
+// TestOf returns the test that the flags in a *suite.Knobs describe.
+func TestOf(knobs any) (t engine.Test, err error) {
+	for _, o := range Table {
+		switch knob, field := o.InKnobs(knobs), o.InTest(&t); {
+		case !knob.IsValid() || knob.IsZero():
+		case o.Setting:
+			t.Settings = append(t.Settings, fmt.Sprintf("%s=%v", o.Name, knob))
+		case field.Kind() == reflect.Slice:
+			field.Set(reflect.ValueOf(strings.Split(knob.String(), ",")))
+		case field.IsValid():
+			field.Set(knob.Convert(field.Type()))
+		}
+	}
+	flags, err := url.ParseQuery(field(knobs, queryField).String())
+	if err != nil {
+		return t, engine.Invalidf("%w", err)
+	}
+	for _, name := range slices.Sorted(maps.Keys(flags)) {
+		o, ok := Named(name)
+		if !ok || o.InKnobs(knobs).IsValid() {
+			return t, engine.Invalidf("there is no flag --%s, or it has a field of its own", name)
+		}
+		flag := o.Flag(o.InTest(&t))
+		for _, value := range flags[name] {
+			if err := flag.Value.Set(value); err != nil {
+				return t, engine.Invalidf("--%s: %w", name, err)
+			}
+		}
+	}
+	return t, nil
+}
+
+// SetKnobs is the inverse of [TestOf], for a *suite.Knobs that has no flags yet.
+func SetKnobs(knobs any, t engine.Test) {
+	flags := url.Values{}
+	for _, o := range Table {
+		switch knob, field := o.InKnobs(knobs), o.InTest(&t); {
+		case !field.IsValid() || field.IsZero():
+		case !knob.IsValid():
+			flags[o.Name] = o.Values(&t)
+		case field.Kind() == reflect.Slice:
+			knob.SetString(strings.Join(o.Values(&t), ","))
+		default:
+			knob.Set(field.Convert(knob.Type()))
+		}
+	}
+	field(knobs, queryField).SetString(flags.Encode())
+}
