@@ -356,7 +356,7 @@ var layers = map[string][]string{
 		"internal/cluster/monitor",
 		"harness/...", "nemesis/...", "workloads/kv", "workloads/together", "internal/engine/...",
 		"internal/search/...", "internal/checker/uptime", "internal/checker/claim", "internal/report/label",
-		"internal/checker/nodestate", "internal/checker/property",
+		"internal/checker/nodestate", "internal/checker/property", "internal/text/secret",
 	},
 	"internal/search/mutants": {
 		"harness", "harness/checker/story", "harness/cluster/sim/seeds", "internal/search/hunt",

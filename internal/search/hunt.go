@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 	"cartwheel/store/build"
@@ -43,24 +45,30 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, p.Plan.Name(p.Build)))
-	err = h.Resume(ctx, &p, func(scratch string) hunt.Options {
+	err = h.Resume(&p, func(claim *hunt.Claim) error {
 		h.Announce(p.Plan.Share(p.Number))
 		shrinking := h.Search
-		shrinking.ShrinkIn, shrinking.Limit = scratch, shrinkLimit*h.Limit
-		return hunt.Options{Play: h.pool, Shrink: shrinking.pool, Repeat: h.repeat}
+		shrinking.ShrinkIn, shrinking.Limit = claim.Scratch, shrinkLimit*h.Limit
+		return hunt.Play(ctx, &p, hunt.Options{
+			Play: h.pool, Shrink: shrinking.pool, Repeat: h.repeat, Save: claim.Save, Say: h.Say,
+		})
 	})
 	return p, err
 }
 
-// Resume locks a part in the hunt's folder, and runs it from its checkpoint. options returns how
-// seeds are run, given a folder for temporary files.
-func (h *Hunt) Resume(ctx context.Context, p *hunt.Part, options func(scratch string) hunt.Options,
-) (err error) {
+// Resume locks a part in the hunt's folder, and loads what was saved of it. It calls run unless the
+// part has finished.
+func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 	claim, err := hunt.NewClaim(h.Folder, p.Number)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, claim.Close()) }()
+	if filepath.Dir(filepath.Clean(h.Folder)) == filepath.Clean(h.Results) {
+		runner.PointLatest(filepath.Clean(h.Folder))
+		// So latest/index.html is the page, as for a test. The link may exist already.
+		_ = os.Symlink(report.HuntFile, filepath.Join(h.Folder, report.IndexFile))
+	}
 	switch *p, err = claim.Resume(*p); {
 	case errors.Is(err, hunt.ErrDamaged):
 		h.Say("%v; running it again", err)
@@ -69,13 +77,11 @@ func (h *Hunt) Resume(ctx context.Context, p *hunt.Part, options func(scratch st
 	case p.Done():
 		h.Say("the hunt in %s has finished before, so nothing is run now", h.Folder)
 		return nil
-	case p.Tally.Seeds > 0:
+	case p.Tally.Seeds+p.Tally.Extra > 0:
 		h.Say("resuming after %s and %v, saved in %s", seedCount(p.Tally.Seeds),
 			p.Took.Round(time.Second), h.Folder)
 	}
-	o := options(claim.Scratch)
-	o.Save, o.Say = claim.Save, h.Say
-	return hunt.Play(ctx, p, o)
+	return run(claim)
 }
 
 // BuildOf returns the path of a binary, by default the running one, and an identifier with its

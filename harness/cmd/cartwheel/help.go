@@ -25,7 +25,7 @@ var commandGroups = []helpGroup{
 // flagGroups has the flags that only some commands define. Those in [option.Table] name their group
 // themselves, and come first, beginning with --target.
 var flagGroups = []helpGroup{
-	{"Seeds", "budget known state fail-fast seeds first workers limit keep-going allow-unknown"},
+	{"Seeds", "budget baseline known state fail-fast seeds first workers limit keep-going allow-unknown"},
 	{option.Store, ""},
 	{option.Load, "count"},
 	{option.Results, "junit summary verbose"},

@@ -47,7 +47,7 @@ names each failure, shrinks the new ones, and writes one page. Known failures do
 If it is interrupted, the same command resumes it. See docs/HUNTS.md.`,
 		examples: `  cartwheel hunt --target cartwheel.yaml --budget 10m
   cartwheel hunt --target cartwheel.yaml --nemesis all,-clock --state hunt.json`,
-		flags: "target compose attach client promises budget workload nemesis known state " +
+		flags: "target compose attach client promises budget workload nemesis baseline known state " +
 			"fail-fast workers junit summary results",
 		usage: map[string]string{
 			"target":    targetUsage,
@@ -56,7 +56,8 @@ If it is interrupted, the same command resumes it. See docs/HUNTS.md.`,
 			"workload":  "only these: " + strings.Join(kv.Names(), ", ") + " (default: all that fit)",
 			"known":     knownUsage,
 			"state":     "file that keeps what was tried and what failed, for the next hunt",
-			"fail-fast": "begin no run after the first new failure",
+			"fail-fast": "stop all runs at the first new failure",
+			"baseline":  "fail only for regressions since this Git revision, image or version",
 			"workers":   "clusters at a time (default: as many as the machine has room for)",
 		},
 	},

@@ -29,6 +29,7 @@ type huntOptions struct {
 	budget       time.Duration // on real nodes
 	failFast     bool          // likewise
 	known, state string        // likewise
+	baseline     string        // likewise
 	split        bool          // this process runs one part, and another one merges
 
 	on       string // "k8s", or empty for this machine
@@ -56,6 +57,10 @@ supports. On nodes that the hunt starts, it also draws the load and the pace of 
 runs share a cluster. A flag that you give, such as --workload or --rate, limits the choice,
 and --nemesis all,-power leaves a kind out. Known failures do not fail it: see docs/HUNTS.md.
 
+With --baseline it replays each failure on this build and on an older one, and fails only for a
+regression. "--baseline last-good" compares with the last commit that had no regression and nothing
+undecided, which --state remembers.
+
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
 With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULATION.md.
@@ -69,6 +74,7 @@ leaves these files in a new folder of the results:
   rest.txt     with --unit-tests: what only those reach, each with its reason
   cover.out    for "go tool cover -html"`,
 		Example: `  cartwheel hunt --target redis --budget 30m
+  cartwheel hunt --target cartwheel.yaml --budget 10m --baseline main
   cartwheel hunt --attach my-compose-project --client ./client.py --budget 2h
   cartwheel hunt --seeds 1000
   cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts
@@ -77,7 +83,7 @@ leaves these files in a new folder of the results:
 		Args: arguments(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			h.kube = a.k8s.Options
-			if real, err := onRealNodes(c.Flags()); err != nil {
+			if real, err := a.onRealNodes(c.Flags()); err != nil {
 				return err
 			} else if real {
 				return a.huntTarget(c.Context(), c.Flags(), h)
@@ -109,11 +115,13 @@ leaves these files in a new folder of the results:
 		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}
 	f.BoolVar(&h.failFast, "fail-fast", false,
-		"on real nodes: stop searching at the first failure; with --shrink 0, end at once")
+		"on real nodes: at the first new failure, stop all runs and only shrink that failure")
 	f.StringVar(&h.known, "known", "", "on real nodes: "+knownUsage)
 	f.StringVar(&h.state, "state", "",
 		"on real nodes: file that keeps what was tried and what failed, for the next hunt")
-	for _, name := range []string{"known", "state"} {
+	f.StringVar(&h.baseline, "baseline", "", "on real nodes: fail only for what this older build does "+
+		"not have: a Git revision, an image, a version, settings as NAME=VALUE, or last-good")
+	for _, name := range []string{"known", "state", "baseline"} {
 		f.Lookup(name).Annotations = map[string][]string{runflags.TypedOnly: nil}
 	}
 	a.ci.flags(f)

@@ -28,24 +28,43 @@ var searchFlagsOfHunts = []string{
 
 // realNodeFlags are those that only a hunt on real nodes has.
 var realNodeFlags = []string{
-	"budget", "fail-fast", "known", "state", "k8s-client-image", "k8s-copy",
+	"budget", "fail-fast", "known", "state", "baseline", "k8s-client-image", "k8s-copy",
 }
 
-// onRealNodes reports whether the flags ask for a hunt on real nodes. It returns an error if flags
-// for real nodes and for simulation are mixed.
-func onRealNodes(f *pflag.FlagSet) (real bool, err error) {
-	real = slices.ContainsFunc([]string{"target", "compose", "attach", "nodes-at", "ssh"}, f.Changed)
+// storeFlags are the flags that make a hunt one on real nodes.
+var storeFlags = []string{"target", "compose", "attach", "nodes-at", "ssh"}
+
+// onlyInSimulation reports whether a hunt on real nodes refuses a flag.
+func onlyInSimulation(g *pflag.Flag) bool {
+	o, _ := option.Named(g.Name)
+	return o.In&option.Hunt == 0 && !strings.HasPrefix(g.Name, "k8s-") &&
+		!slices.Contains(slices.Concat(searchFlagsOfHunts, realNodeFlags), g.Name)
+}
+
+// onlyOnRealNodes reports whether a hunt in simulation refuses a flag.
+func onlyOnRealNodes(g *pflag.Flag) bool {
+	o, _ := option.Named(g.Name)
+	return o.In&(option.Hunt|option.Sim) == option.Hunt || slices.Contains(realNodeFlags, g.Name)
+}
+
+// onRealNodes reports whether the flags or the environment ask for a hunt on real nodes. Only such
+// a hunt reads the variables that describe a store. It is an error to mix flags for real nodes and
+// for simulation.
+func (a *app) onRealNodes(f *pflag.FlagSet) (real bool, err error) {
+	simulated := false
+	f.Visit(func(g *pflag.Flag) { simulated = simulated || onlyInSimulation(g) })
+	err = a.environment(f, func(g *pflag.Flag) bool {
+		return !simulated && slices.Contains(storeFlags, g.Name)
+	})
+	if real = slices.ContainsFunc(storeFlags, f.Changed); real && err == nil {
+		err = a.environment(f, func(g *pflag.Flag) bool { return !onlyInSimulation(g) })
+	}
 	f.Visit(func(g *pflag.Flag) {
-		o, _ := option.Named(g.Name)
-		takes := o.In&option.Hunt != 0 ||
-			slices.Contains(realNodeFlags, g.Name)
 		switch {
-		case slices.Contains(searchFlagsOfHunts, g.Name):
-		case strings.HasPrefix(g.Name, "k8s-") && !takes:
-		case !real && takes && o.In&option.Sim == 0:
+		case !real && onlyOnRealNodes(g):
 			err = errors.Join(err, fmt.Errorf("%w: --%s is for a hunt on real nodes: add --target "+
 				"or --attach", errUsage, g.Name))
-		case real && !takes:
+		case real && onlyInSimulation(g):
 			err = errors.Join(err, fmt.Errorf("%w: --%s is for a hunt in simulation, and not for "+
 				"one on real nodes", errUsage, g.Name))
 		}
@@ -57,6 +76,9 @@ func onRealNodes(f *pflag.FlagSet) (real bool, err error) {
 func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) error {
 	if err := errors.Join(h.validate(f), refuseZero(f, "budget")); err != nil {
 		return err
+	}
+	if f.Changed("baseline") && h.baseline == "" { // as from a variable that the job has not set
+		return fmt.Errorf("%w: --baseline is empty", errUsage)
 	}
 	for _, o := range option.Table {
 		if knob := o.InKnobs(&h.Knobs); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
@@ -75,7 +97,7 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 	}
 	real := realnodes.Hunt{
 		Hunt: h.Hunt, Budget: h.budget, FailFast: h.failFast,
-		KnownFile: h.known, StateFile: h.state,
+		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline,
 	}
 	p, err := real.RunPart(ctx)
 	h.Folder = real.Folder

@@ -44,14 +44,15 @@ func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
 		t.Fatalf("pages: %q", pages)
 	}
 	folder := filepath.Dir(pages[0])
-	page, _ := os.ReadFile(pages[0])
+	page, _ := os.ReadFile("results/latest/index.html")
 	part, _ := os.ReadFile(filepath.Join(folder, "part-0.json"))
+	log, _ := os.ReadFile(filepath.Join(folder, "part-0.log"))
 	_, link, _ := strings.Cut(string(page), `<a href="`)
 	link, _, _ = strings.Cut(link, `"`)
 	if _, err := os.Stat(filepath.Join(folder, link)); err != nil || link == "" {
 		t.Errorf("the page links to %q: %v", link, err)
 	}
-	if strings.Contains(out+string(page)+string(part), "hunter2") {
+	if strings.Contains(out+string(page)+string(part)+string(log), "hunter2") {
 		t.Error("the hunt shows a secret")
 	}
 	expect(t, append(hunt, "--folder", folder), exitInvalid, "nothing is run now")
@@ -90,6 +91,8 @@ func TestAHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 		"--budget 1m":                        "add --target",
 		"--target etcd --coverage":           "--coverage is for a hunt in simulation",
 		"--k8s-copy lib":                     "add --target",
+		"--target etcd --baseline last-good": "needs --state",
+		"--target etcd --baseline=":          "is empty",
 		"--state s":                          "add --target",
 		"--target etcd --nemesis all,-powr":  `no fault "powr"`,
 		"--target etcd --known missing.yaml": "known failures in missing.yaml",
@@ -107,5 +110,23 @@ func TestASimulatedSearchTakesAnySetting(t *testing.T) {
 		args := append(search, "--seeds", "1", "--time", "5s", "--workload", "cart", "--nemesis", "none")
 		expect(t, append(args, "--set", "speed=9"), exitUsage, `no setting "speed"`)
 		expect(t, append(args, "--set", "batch-keys=2", "--settle", "1m"), exitValid, "1 valid")
+	}
+}
+
+func TestAHuntReadsItsFlagsFromTheEnvironment(t *testing.T) {
+	variables := map[string]string{
+		"CARTWHEEL_TARGET": "etcd", "CARTWHEEL_BUDGET": "7m", "CARTWHEEL_CLUSTER": "docker",
+	}
+	a := &app{lookup: func(name string) (string, bool) { return variables[name], true }}
+	for args, budget := range map[string]string{"": "7m0s", "--budget 1m": "1m0s", "--coverage": ""} {
+		f := a.huntCommand().Flags()
+		if err := f.Parse(strings.Fields(args)); err != nil {
+			t.Fatal(err)
+		}
+		real, err := a.onRealNodes(f)
+		if got := f.Lookup("budget").Value.String(); err != nil || real != (budget != "") ||
+			real && got != budget {
+			t.Errorf("%q: on real nodes: %t, budget %s, %v", args, real, got, err)
+		}
 	}
 }

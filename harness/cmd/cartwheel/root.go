@@ -80,8 +80,9 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 		return exitSkip
 	case errors.Is(err, errUsage), errors.Is(err, suite.ErrKnobs),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
-		if takesRun(c) && errors.Is(err, fs.ErrNotExist) {
-			a.say("name a folder that \"cartwheel test\" has written; the newest is results/latest")
+		if (takesRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
+			a.say("name a folder that \"cartwheel test\" has written; the newest is results/latest. " +
+				"After a hunt, name one of the folders in results/latest/runs")
 		}
 		a.say("see: %s --help", c.CommandPath())
 		return exitUsage
@@ -139,7 +140,10 @@ lines "figure NAME VALUE UNIT".`,
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			return a.environment(c.Flags())
+			return a.environment(c.Flags(), func(f *pflag.Flag) bool {
+				_, typed := f.Annotations[runflags.TypedOnly]
+				return !typed
+			})
 		},
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	}
@@ -181,14 +185,13 @@ func arguments(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// environment sets flags that were not given from variables named CARTWHEEL_NAME.
-func (a *app) environment(flags *pflag.FlagSet) error {
+// environment sets the wanted flags that were not given from variables named CARTWHEEL_NAME.
+func (a *app) environment(flags *pflag.FlagSet, wanted func(*pflag.Flag) bool) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		name := "CARTWHEEL_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
 		value, ok := a.lookup(name)
-		_, typed := f.Annotations[runflags.TypedOnly]
-		if f.Changed || typed || !ok || value == "" || f.Name == "help" || f.Name == "version" {
+		if f.Changed || !wanted(f) || !ok || value == "" || f.Name == "help" || f.Name == "version" {
 			return
 		}
 		if err := flags.Set(f.Name, value); err != nil {

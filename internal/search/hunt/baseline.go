@@ -1,5 +1,7 @@
 package hunt
 
+import "slices"
+
 // A Baseline is the older build with which a hunt compares its failures.
 type Baseline struct {
 	Name   string `json:"name"`             // for people, such as "commit 1a2b3c4"
@@ -25,4 +27,39 @@ type Comparison struct {
 	Answer Answer `json:"answer"`
 	// As in "it recurred in 4 of 4 replays of this build, and in 0 of 4 of the baseline".
 	Evidence string `json:"evidence"`
+}
+
+// Outranks reports whether an answer needs more attention than another.
+func Outranks(a, b Answer) bool {
+	order := []Answer{InBaseline, Undecided, Regression}
+	return slices.Index(order, a) > slices.Index(order, b)
+}
+
+// applyComparisons gives the failures their comparisons, each with the example that it is about. A
+// failure that an earlier hunt has left open is listed even if no run of this hunt has shown it.
+func (p *Part) applyComparisons(compared []Group) {
+	p.Groups = slices.DeleteFunc(p.Groups, func(g Group) bool { return g.Count == 0 })
+	for _, c := range compared {
+		g := join(&p.Groups, c)
+		g.Comparison = c.Comparison
+		if c.First.Run != "" {
+			g.First, g.Says = c.First, c.Says
+		}
+	}
+}
+
+// againstBaseline returns the tally that decides a hunt with a baseline, in which every failure but
+// a regression counts as known. It marks the failures that were never compared as undecided.
+func (r *Result) againstBaseline() Tally {
+	t := r.Tally
+	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.Cut, 0
+	for i, g := range r.Groups {
+		switch {
+		case g.Comparison.Answer == Regression:
+			t.Found++
+		case g.Comparison.Answer == "" && g.Name != "" && r.Plan.Known[g.Name] == "":
+			r.Groups[i].Comparison = Comparison{Undecided, "its run did not finish"}
+		}
+	}
+	return t
 }

@@ -20,12 +20,21 @@ func fileOf(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf("part-%d.json", number))
 }
 
+// load reads a part. Its log comes first, because a kill can leave the file one entry behind.
 func load(file string) (Part, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return Part{}, err
 	}
-	return Decode(data)
+	saved, err := Decode(data)
+	if err != nil {
+		return saved, err
+	}
+	log, _, err := readLog[Entry](logOf(file))
+	if derived, ok := derive(log, saved); ok {
+		return derived, nil
+	}
+	return saved, err
 }
 
 // A Claim is an exclusive lock on the file of one part. It is released when its process exits.

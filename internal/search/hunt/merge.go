@@ -129,7 +129,12 @@ func (r *Result) add(p Part) {
 	r.Tally.merge(p.Tally)
 	r.Took += p.Took
 	for _, g := range p.Groups {
-		join(&r.Groups, g)
+		if all := join(&r.Groups, g); Outranks(g.Comparison.Answer, all.Comparison.Answer) {
+			all.Comparison, all.First, all.Says = g.Comparison, g.First, g.Says
+		}
+	}
+	if p.Problem != "" {
+		r.problem("%s", p.Problem)
 	}
 }
 
@@ -137,13 +142,17 @@ func (r *Result) judge(rules Rules) {
 	if never := r.Tally.Never(rules); len(never) > 0 {
 		r.problem("required events that happened in no seed: %s", strings.Join(never, "; "))
 	}
-	if why := r.untested(); why != "" {
+	t := r.Tally
+	if r.Plan.Baseline.Name != "" {
+		t = r.againstBaseline()
+	}
+	if why := r.untested(t); why != "" {
 		r.problem("known failures have left the store untested: %s", why)
 	}
 	if r.Tally.Diverged > 0 {
 		r.problem("seeds that ran twice with different results: %d", r.Tally.Diverged)
 	}
-	r.Verdict = r.Tally.Verdict(rules, len(r.Problems) == 0)
+	r.Verdict = t.Verdict(rules, len(r.Problems) == 0)
 	rank := map[string]int{"found": 1, "unknown": 2}
 	slices.SortStableFunc(r.Groups, func(a, b Group) int {
 		return cmp.Or(rank[a.End]-rank[b.End], b.Count-a.Count)
@@ -152,8 +161,7 @@ func (r *Result) judge(rules Rules) {
 
 // untested says what is missing in a hunt whose only verdicts are known failures, or returns "".
 // They must not make a store pass that no longer works at all.
-func (r *Result) untested() string {
-	t := r.Tally
+func (r *Result) untested(t Tally) string {
 	isFault := func(row string) bool { return strings.HasPrefix(row, FaultRow("")) }
 	switch {
 	case t.Known == 0 || t.Valid+t.Found > 0:

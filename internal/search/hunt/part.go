@@ -2,6 +2,8 @@ package hunt
 
 import (
 	"fmt"
+	"iter"
+	"slices"
 	"time"
 
 	"cartwheel/internal/search/campaign"
@@ -26,6 +28,40 @@ type Part struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// On real nodes: the seeds that were counted while a lower one was still running.
 	Ahead []uint64 `json:"ahead,omitempty"`
+	// On real nodes: the log has no last entry yet.
+	Running bool `json:"running,omitempty"`
+	// On real nodes: why the part cannot pass, whatever its runs show. See Result.Problems.
+	Problem string `json:"problem,omitempty"`
+}
+
+// nextSeed returns the lowest seed that has not been counted.
+func (p Part) nextSeed() uint64 {
+	first, _ := p.Plan.Share(p.Number)
+	return first + uint64(p.Tally.Seeds-len(p.Ahead))
+}
+
+// noteCounted updates Ahead after a seed was counted. next is what nextSeed returned before.
+func (p *Part) noteCounted(seed, next uint64) {
+	p.Ahead = append(p.Ahead, seed)
+	for ; slices.Contains(p.Ahead, next); next++ {
+		p.Ahead = slices.DeleteFunc(p.Ahead, func(seed uint64) bool { return seed == next })
+	}
+	if len(p.Ahead) == 0 {
+		p.Ahead = nil // as after decoding
+	}
+}
+
+// Uncounted yields the seeds that a part has not counted yet, in order.
+func Uncounted(p Part) iter.Seq[uint64] {
+	_, count := p.Plan.Share(p.Number)
+	ahead := slices.Clone(p.Ahead)
+	return func(yield func(uint64) bool) {
+		for seed := range From(p.nextSeed(), count-p.Tally.Seeds+len(ahead)) {
+			if !slices.Contains(ahead, seed) && !yield(seed) {
+				return
+			}
+		}
+	}
 }
 
 // Left returns how many seeds are still to be run.
@@ -38,7 +74,7 @@ func (p Part) Left() int {
 }
 
 // Done reports whether nothing is left to run or to shrink.
-func (p Part) Done() bool { return p.Left() == 0 && len(p.Unshrunk()) == 0 }
+func (p Part) Done() bool { return !p.Running && p.Left() == 0 && len(p.Unshrunk()) == 0 }
 
 // Unshrunk returns the samples that still have to be shrunk, by seed.
 func (p Part) Unshrunk() map[uint64]*Sample {

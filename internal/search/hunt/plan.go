@@ -108,6 +108,9 @@ func (p Plan) Args() []string {
 // identity returns what tells one hunt from another.
 func (p Plan) identity() []string {
 	args := p.Args()
+	if p.Baseline.Name != "" {
+		args = append(args, "(baseline: "+p.Baseline.Name+")")
+	}
 	for _, name := range slices.Sorted(maps.Keys(p.Known)) {
 		args = append(args, "(known: "+name+")")
 	}

@@ -37,7 +37,7 @@ func Play(ctx context.Context, p *Part, o Options) error {
 	}
 	o.Say("  shrinking %d of the failures", len(open))
 	err := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: slices.Values(p.newFirst(slices.Sorted(maps.Keys(open)))),
+		Tests: slices.Values(slices.Sorted(maps.Keys(open))),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Shrink),
 		Tally: func(out seeds.Outcome) bool {
 			open[out.Seed].Smallest = smallestIn(out)
@@ -54,22 +54,10 @@ func Play(ctx context.Context, p *Part, o Options) error {
 	return errors.Join(err, o.Save(*p))
 }
 
-// newFirst moves the samples of known failures to the end of some seeds.
-func (p *Part) newFirst(all []uint64) []uint64 {
-	known := map[uint64]int{}
-	for _, g := range p.Groups {
-		for _, s := range g.Samples {
-			known[s.Seed] = min(1, len(p.Plan.Known[g.Name]))
-		}
-	}
-	slices.SortStableFunc(all, func(a, b uint64) int { return known[a] - known[b] })
-	return all
-}
-
 // search returns the campaign over the seeds that are left.
 func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
-	first, count := p.Plan.Share(p.Number)
-	next := first + uint64(p.Tally.Seeds-len(p.Ahead))
+	_, count := p.Plan.Share(p.Number)
+	next := p.nextSeed()
 	// Simulated seeds are counted in order, so that the result does not depend on the workers.
 	// Outcomes that arrive early are buffered; the time limit per seed bounds the buffer. A run on
 	// real nodes may never fail again, so it is counted at once.
@@ -78,17 +66,11 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 		if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {
 			o.Say("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind, g.First.Repeat)
 		}
-		p.Ahead = append(p.Ahead, out.Seed)
-		for slices.Contains(p.Ahead, next) {
-			p.Ahead = slices.DeleteFunc(p.Ahead, func(seed uint64) bool { return seed == next })
-			next++
-		}
-		if len(p.Ahead) == 0 {
-			p.Ahead = nil // as after decoding
-		}
+		p.noteCounted(out.Seed, next)
+		next = p.nextSeed()
 	}
 	c := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: without(From(next, p.Left()+len(p.Ahead)), slices.Clone(p.Ahead), p.Left()),
+		Tests: Uncounted(*p),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Play),
 		Tally: func(out seeds.Outcome) bool {
 			if p.Plan.Target != "" {
@@ -108,27 +90,11 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 				p.Tally.Failures)
 		},
 	}
-	if p.Plan.Target != "" {
-		c.Progress = nil // each run prints its own progress line
+	if p.Left() == 0 {
+		c.Tests = From(next, 0)
 	}
 	return c
 }
 
 // From yields count consecutive seeds, starting at first.
 func From(first uint64, count int) iter.Seq[uint64] { return campaign.Range(first, count) }
-
-// without yields the first seeds that are not among those done, up to a count.
-func without(all iter.Seq[uint64], done []uint64, count int) iter.Seq[uint64] {
-	return func(yield func(uint64) bool) {
-		left := count
-		for seed := range all {
-			if slices.Contains(done, seed) {
-				continue
-			}
-			if left == 0 || !yield(seed) {
-				return
-			}
-			left--
-		}
-	}
-}

@@ -200,17 +200,6 @@ func TestShrinkingRenamesAFailure(t *testing.T) {
 	}
 }
 
-func TestNewFailuresAreShrunkBeforeKnownOnes(t *testing.T) {
-	p := Part{Plan: Plan{Known: map[string]string{"old": "a reason"}}}
-	for seed, name := range []string{"old", "new", "newer"} {
-		sample := Sample{Example: Example{Seed: uint64(seed)}}
-		p.Groups = append(p.Groups, Group{Kind: Kind{Name: name}, Samples: []Sample{sample}})
-	}
-	if got := p.newFirst([]uint64{0, 1, 2}); !slices.Equal(got, []uint64{1, 2, 0}) {
-		t.Errorf("got %v", got)
-	}
-}
-
 func TestOfOneRunTheNewFailureIsShrunk(t *testing.T) {
 	p := Part{Plan: Plan{
 		Shrink: 1, Known: map[string]string{"old": "a reason"},

@@ -55,8 +55,9 @@ type Rules struct {
 }
 
 // Add counts a seed.
-func (t *Tally) Add(o seeds.Outcome) {
-	f := decodeFinding(o)
+func (t *Tally) Add(o seeds.Outcome) { t.add(o, decodeFinding(o)) }
+
+func (t *Tally) add(o seeds.Outcome, f Finding) {
 	t.Seeds++
 	t.addTried(f)
 	if o.End == seeds.Passed || o.End == seeds.Failed {
@@ -72,12 +73,7 @@ func (t *Tally) Add(o seeds.Outcome) {
 		t.Unknown++
 	case f.Known:
 		t.Known++
-		for _, e := range f.Seen {
-			increment(&t.Seen, e, 1)
-		}
-		for _, e := range f.Missing {
-			increment(&t.Missing, e, 1)
-		}
+		t.addEvents(f.Seen, f.Missing)
 	case o.End == seeds.Passed:
 		t.passed(f)
 	case o.End == seeds.Diverged:
@@ -85,22 +81,39 @@ func (t *Tally) Add(o seeds.Outcome) {
 	default:
 		t.Failures++
 		t.Found++
+		if len(f.Failures) > 0 { // the hunt may still pass, if its baseline has them too
+			t.addEvents(f.Seen, nil)
+		}
 		if o.End == seeds.Failed && o.Report.Error == "" && !o.Differs && f.Control {
 			t.Meant++
 		}
 	}
 }
 
+func (t *Tally) addExtra(f Finding) {
+	t.Extra++
+	t.addTried(f)
+	if len(f.Failures) > 0 && !f.Known {
+		t.Failures++
+		t.Found++
+	}
+}
+
+func (t *Tally) addEvents(seen, missing []string) {
+	for _, e := range seen {
+		increment(&t.Seen, e, 1)
+	}
+	for _, e := range missing {
+		increment(&t.Missing, e, 1)
+	}
+}
+
 // passed counts a seed that did not fail. A short run may lack some required events; each of them
 // must then happen in at least one other seed.
 func (t *Tally) passed(f Finding) {
-	for _, e := range f.Seen {
-		increment(&t.Seen, e, 1)
-	}
+	t.addEvents(f.Seen, nil)
 	if f.Thin {
-		for _, e := range f.Missing {
-			increment(&t.Missing, e, 1)
-		}
+		t.addEvents(nil, f.Missing)
 	}
 	switch {
 	case f.countsAsValid():

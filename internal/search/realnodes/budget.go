@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -22,22 +21,90 @@ const (
 	usualSettle = 30 * time.Second
 )
 
+// forever is the time that is left in a hunt without a budget.
+const forever = 100 * 365 * 24 * time.Hour
+
 var errBudget = errors.New("the budget of the hunt was used up")
 
-// cutOff returns the time after which runs are interrupted, so that the hunt ends within a tenth of
-// its budget.
-func (h *Hunt) cutOff() time.Duration {
-	return max(h.Budget/2, min(h.Budget, h.Budget+h.Budget/10-cleanUpTime))
+// timeLeft returns the time until runs are cut off, so that the hunt ends within a tenth of its
+// budget.
+func (p *planner) timeLeft() time.Duration {
+	budget := p.part.Plan.Budget
+	if budget == 0 {
+		return forever
+	}
+	return max(budget/2, min(budget, budget+budget/10-cleanUpTime)) - p.elapsed
 }
 
-// inBudget returns a context that ends at the cut-off.
-func (h *Hunt) inBudget(ctx context.Context) (context.Context, context.CancelFunc) {
-	if h.Budget == 0 {
-		return context.WithCancel(ctx)
+// reserve returns the time that the search leaves for replays and shrinking.
+func (p *planner) reserve() time.Duration {
+	if _, due := (replays{}).next(p); due {
+		return p.part.Plan.Budget / 3
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return context.WithDeadlineCause(ctx, h.counted.Add(h.cutOff()-h.took), errBudget)
+	return p.shrinkingTime()
+}
+
+// loadLeft returns the time for the load of a round that begins now.
+func (p *planner) loadLeft(reserve time.Duration) time.Duration {
+	_, overhead := p.usualTimes()
+	return p.timeLeft() - reserve - overhead
+}
+
+// maySearch reports whether a further seed may begin, and has time for a useful load.
+func (p *planner) maySearch(reserve time.Duration) bool {
+	return p.hasSeed && !p.failedFast() &&
+		(p.lacksResult() || p.loadLeft(reserve) > shortestLoad+p.offer.Notice+lastFault)
+}
+
+// lacksResult reports whether no seed has a result or is running. The next one then runs to its
+// end, whatever the budget.
+func (p *planner) lacksResult() bool {
+	return p.part.Tally.Seeds == p.part.Tally.Cut && len(p.running) == 0
+}
+
+// mayCutOff reports whether a round that begins now ends with the budget. A round that decides
+// whether the hunt has a verdict at all does not.
+func (p *planner) mayCutOff(r round) bool {
+	if r.Limit != "" && r.Does(moving) { // only a whole repeat shows that the store can finish
+		return false
+	}
+	return r.usesSeed() && !p.lacksResult() || r.Purpose == forControl || r.Purpose == forComparison
+}
+
+// usualTimes returns the median length of the seeds' runs, and the same without their loads.
+func (p *planner) usualTimes() (length, overhead time.Duration) {
+	var lengths, overheads []time.Duration
+	for _, e := range p.log {
+		if e.Finding != nil && !e.Extra && !e.Finding.Cut {
+			lengths = append(lengths, e.Took)
+			overheads = append(overheads, e.Took-e.Finding.Record.Spent[hunt.Load])
+		}
+	}
+	return median(lengths), median(overheads)
+}
+
+func median(all []time.Duration) time.Duration {
+	if len(all) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(all))[(len(all)-1)/2]
+}
+
+// faultsUntil returns the limit for the faults of a round that leaves time for its end. That is
+// more than the median time, because a round that is cut off has checked little.
+func (p *planner) faultsUntil(r round) time.Duration {
+	left := p.timeLeft()
+	length, overhead := p.usualTimes()
+	if length == 0 {
+		left -= left / 3
+	}
+	left -= overhead + p.offer.Notice + lastFault
+	least := min(left, shortestLoad) // for which [planner.maySearch] has let the round begin
+	left = max(left-overhead/2, least, time.Second).Round(time.Second)
+	if r.usesSeed() && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
+		return left
+	}
+	return r.FaultsUntil
 }
 
 // untilServing returns a context that ends with ctx, or after the budget as soon as all nodes
@@ -57,86 +124,23 @@ func untilServing(ctx, budget context.Context, seen *observer) (context.Context,
 	return ctx, func() { stop(); cancel(nil) }
 }
 
-// inTime returns the limits of a round that leave time for its end. That is more than the usual
-// time, which half of all rounds exceed: one that is cut off has checked little.
-func (h *Hunt) inTime(budget context.Context, r round) suite.Round {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	end, limited := budget.Deadline()
-	left := time.Until(end)
-	if len(h.overheads) == 0 {
-		left = left * 2 / 3
-	}
-	usual := median(h.overheads)
-	left -= usual + h.offer.Notice + lastFault
-	least := min(left, rapidTime) // for which [Hunt.fits] has let the round begin
-	left = max(left-usual/2, least, time.Second).Round(time.Second)
-	if limited && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
-		r.FaultsUntil = left
-	}
-	return r.Round
-}
-
-// loadLeft returns the time for the load of a round that begins after took. A third of the budget
-// is kept for shrinking a new failure, and a sixth for an old one. The caller holds the lock.
-func (h *Hunt) loadLeft(took time.Duration) time.Duration {
-	limit := h.cutOff()
-	switch {
-	case h.Shrink == 0:
-	case h.failed.Load():
-		limit = min(limit, h.Budget-h.Budget/3)
-	case h.resumes:
-		limit = min(limit, h.Budget-h.Budget/6)
-	}
-	return limit - took - median(h.overheads)
-}
-
-// fits reports whether a round that begins after took has time for a useful load. The caller holds
-// the lock.
-func (h *Hunt) fits(took time.Duration) bool {
-	return h.Budget == 0 || took == 0 || h.loadLeft(took) > rapidTime+h.offer.Notice+lastFault
-}
-
-// noteLength records how long a round has taken.
-func (h *Hunt) noteLength(a attempt) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.lengths = append(h.lengths, a.took)
-	h.overheads = append(h.overheads, a.took-a.record.Spent[hunt.Load])
-}
-
-func median(all []time.Duration) time.Duration {
-	if len(all) == 0 {
-		return 0
-	}
-	return slices.Sorted(slices.Values(all))[(len(all)-1)/2]
-}
-
 // loadTime returns about how long the load of a round may take.
-func (h *Hunt) loadTime(r round) time.Duration {
-	usual := 2 * max(h.offer.Notice+noticeMore, h.offer.Traits[r.Workload].Rest)
-	return cmp.Or(r.Time, usual)
+func (p *planner) loadTime(r round) time.Duration {
+	return cmp.Or(r.Time, 2*max(p.offer.Notice+noticeMore, p.offer.Traits[r.Workload].Rest))
 }
 
 // overdue reports whether a round that was cut off had been running for so long that the store may
 // hang. It then counts as unknown.
-func (h *Hunt) overdue(r round, took time.Duration) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return took > 3*max(median(h.lengths), h.loadTime(r))
-}
-
-// afterViolation returns how long a run may outlast its planned load once it has shown a new
-// failure. The same bug often keeps a membership change from ending, which would use up the budget.
-func (h *Hunt) afterViolation() time.Duration {
-	return cmp.Or(h.offer.Pace.Settle, usualSettle) + stuckAfter
+func (p *planner) overdue(r round, took time.Duration) bool {
+	length, _ := p.usualTimes()
+	return took > 3*max(length, p.loadTime(r))
 }
 
 // warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first
 // is never cut off, because the hunt would have no result.
 func (h *Hunt) warnOfOverrun(first round) {
 	startup := cmp.Or(h.offer.Pace.Startup, runner.DefaultStartup)
-	load, settle := h.loadTime(first), cmp.Or(h.offer.Pace.Settle, usualSettle)
+	load, settle := h.planner.loadTime(first), cmp.Or(h.offer.Pace.Settle, usualSettle)
 	switch {
 	case h.Budget == 0:
 	case startup+load+settle > h.Budget:

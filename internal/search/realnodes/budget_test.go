@@ -6,32 +6,38 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
 )
 
 func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
-	for fails, want := range map[bool]time.Duration{false: 30 * time.Minute, true: 20 * time.Minute} {
-		synctest.Test(t, func(t *testing.T) {
-			h := &Hunt{Budget: 35 * time.Minute, clusters: clusters{workers: 1}}
-			h.Shrink = 1
-			h.noteLength(attempt{took: 10 * time.Minute})
-			if took := scheduled(t, h, fails); took != want {
-				t.Errorf("the search took %v, want %v", took, want)
-			}
-			ctx, cancel := h.inBudget(t.Context())
-			defer cancel()
-			if end, _ := ctx.Deadline(); time.Until(end) != h.Budget-want {
-				t.Errorf("a run would be cut off after %v", time.Until(end))
-			}
-		})
+	for fails, want := range map[bool]int{false: 3, true: 2} {
+		o := offer(false)
+		o.Faults = []suite.FaultChoice{{Kind: engine.NoNemesis}}
+		p := plannerOf(o, engine.Test{}, 0, state{})
+		p.part.Plan.Budget, p.part.Plan.Shrink = 36*time.Minute, 1
+		if fails {
+			p.learn(failedRun("a without faults"))
+		}
+		r, _ := p.next(0, nil)
+		if _, ok := p.next(time.Hour, []round{r}); ok {
+			t.Error("a round begins beside one that has outlasted the budget")
+		}
+		for r, _ = p.next(0, nil); r.usesSeed(); r, _ = p.next(p.elapsed, nil) {
+			p.pass(r, 10*time.Minute)
+		}
+		if p.part.Tally.Seeds != want || fails && r.Time != 12*time.Minute {
+			t.Errorf("%d rounds, want %d; then %v of shrinking", p.part.Tally.Seeds, want, r.Time)
+		}
 	}
 }
 
 func TestARoundThatHangsIsNotExcusedByTheBudget(t *testing.T) {
-	var h Hunt
-	var r round
-	r.Time, h.offer.Pace.Settle = 6*time.Second, time.Hour
-	h.noteLength(attempt{took: 9 * time.Second})
-	if h.overdue(r, 20*time.Second) || !h.overdue(r, time.Minute) {
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	r := round{Purpose: forSearch, Test: engine.Test{Time: 6 * time.Second}}
+	p.pass(r, 3*time.Second)
+	if p.overdue(r, 20*time.Second) || !p.overdue(r, time.Minute) {
 		t.Error("want only the second round to be overdue")
 	}
 }
@@ -76,19 +82,15 @@ func TestARunInWhichANodeHasMissedItsStartupLimitIsFinished(t *testing.T) {
 }
 
 func TestTheLastRoundLeavesTimeForASlowEnd(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		budget, cancel := context.WithTimeout(t.Context(), 100*time.Second)
-		defer cancel()
-		var h Hunt
-		var r round
-		r.Time = time.Minute
-		h.noteLength(attempt{took: 40 * time.Second})
-		if got := h.inTime(budget, r).FaultsUntil; got != 30*time.Second {
-			t.Errorf("faults begin for %v", got)
-		}
-		time.Sleep(35 * time.Second)
-		if got := h.inTime(budget, r).FaultsUntil; got != rapidTime {
-			t.Errorf("in a round that barely fits, faults begin for %v", got)
-		}
-	})
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p.part.Plan.Budget = 200 * time.Second
+	r := round{Purpose: forSearch, Test: engine.Test{Time: time.Minute}}
+	p.pass(r, 40*time.Second)
+	if got := p.faultsUntil(r); got != 30*time.Second {
+		t.Errorf("faults begin for %v", got)
+	}
+	p.elapsed += 35 * time.Second
+	if got := p.faultsUntil(r); got != shortestLoad {
+		t.Errorf("in a round that barely fits, faults begin for %v", got)
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
 	"cartwheel/nemesis"
 )
 
@@ -39,11 +40,11 @@ func sampleStores() map[string]suite.Offer {
 func TestScriptOfTheFirstChoices(t *testing.T) {
 	datadriven.RunTest(t, "testdata/choices.txt", func(_ *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
-		p := newPlanner(sampleStores()[d.Cmd], suite.Knobs{}, 0, state{})
-		for seed := range uint64(30) {
-			r := p.next(seed, 0)
-			fmt.Fprintf(&out, "%s, %s, %v: %s [%s]\n", r.outline.name, r.form, r.Time,
-				r.describe(r.Workload), r.Settings)
+		p := plannerOf(sampleStores()[d.Cmd], engine.Test{}, 0, state{})
+		for range 30 {
+			r := p.passSeed()
+			fmt.Fprintf(&out, "%s, %s, %v: %s [%s]\n", r.Pattern, r.Form, r.Time,
+				r.describe(r.Workload), strings.Join(r.Settings, ","))
 		}
 		return out.String()
 	})

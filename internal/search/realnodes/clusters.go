@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -40,17 +39,15 @@ type cluster struct {
 	bytes int
 	stuck time.Time // when the running round counts as stuck
 	seen  *observer // of the running round
-	last  bool      // no other run of that round's seed follows
 }
 
 func shapeOf(r round) string { return fmt.Sprint(r.Nodes, " ", r.Settings, " ", r.UpgradeFrom) }
 
-// clusters are those of a hunt.
+// clusters keeps track of the clusters of a hunt, and decides how many may run.
 type clusters struct {
 	offer   suite.Offer
 	workers int // fixed number of clusters; 0: as many as the machine has room for
 
-	mu         sync.Mutex // guards the fields below
 	capacity   capacity
 	most       int // rounds at a time, since one has found the machine overloaded; 0: no limit
 	idle, busy []*cluster
@@ -58,7 +55,7 @@ type clusters struct {
 	kinds      []string       // of the faults of nodes that the hunt cannot replace
 }
 
-// limit returns how many clusters may be in use. The caller holds the lock.
+// limit returns how many clusters may be in use.
 func (all *clusters) limit() int {
 	if all.workers > 0 {
 		return all.workers
@@ -69,8 +66,6 @@ func (all *clusters) limit() int {
 // room reports whether another round may start beside those that are running. A round mostly waits
 // once its load has ended, so one such round does not count.
 func (all *clusters) room(running int) bool {
-	all.mu.Lock()
-	defer all.mu.Unlock()
 	if !all.offer.Own {
 		return false
 	}
@@ -82,7 +77,7 @@ func (all *clusters) room(running int) bool {
 		return false
 	}
 	waits := func(c *cluster) bool {
-		return c.last && c.seen.loaded.Load() || time.Now().After(c.stuck)
+		return c.seen.loadEnded.Load() || time.Now().After(c.stuck)
 	}
 	if slices.ContainsFunc(all.busy, func(c *cluster) bool { return !c.seen.begun.Load() }) {
 		all.capacity.starting = true
@@ -94,64 +89,68 @@ func (all *clusters) room(running int) bool {
 	return running < limit
 }
 
-// take returns the oldest cluster that suits a round, or one that has not been started. It stops
-// the idle clusters that are no longer needed.
-func (all *clusters) take(ctx context.Context, r round, seen *observer) (*cluster, error) {
-	c := &cluster{shape: shapeOf(r)}
+// take returns the oldest cluster that suits a round, or one that has not been started. The caller
+// must stop the surplus clusters, which are idle and no longer needed.
+func (all *clusters) take(r round, seen *observer) (c *cluster, surplus []*cluster) {
+	c = &cluster{shape: shapeOf(r)}
 	for _, f := range all.offer.Faults {
 		c.Nemeses = append(c.Nemeses, f.Kind)
 		if len(f.Names) > 0 {
 			c.Nemeses = append(c.Nemeses, f.Kind+"="+strings.Join(f.Names, "+"))
 		}
 	}
-	all.mu.Lock()
 	c.Points = maps.Clone(all.points)
 	c.kinds = slices.Clone(all.kinds)
 	slices.SortStableFunc(all.idle, func(a, b *cluster) int { return len(b.seeds) - len(a.seeds) })
-	suits := func(o *cluster) bool { return o.shape == c.shape }
+	suits := func(o *cluster) bool {
+		// A failure of a control run must not be blamed on the faults of an earlier round.
+		return o.shape == c.shape && (r.usesSeed() || r.sharesCluster() && len(o.kinds) == 0)
+	}
 	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
 		c = all.idle[i]
 		all.idle = slices.Delete(all.idle, i, i+1)
 	}
 	c.seen, c.stuck = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
-	c.last = !r.control
 	all.busy = append(all.busy, c)
 	keep := max(0, all.limit()-len(all.busy))
-	if all.offer.Smallest > 0 { // the two sizes take turns
+	if all.offer.Smallest > 0 && r.sharesCluster() { // the two sizes take turns
 		keep++
 	}
 	keep = min(keep, len(all.idle))
-	surplus := slices.Clone(all.idle[keep:])
+	surplus = slices.Clone(all.idle[keep:])
 	all.idle = all.idle[:keep]
-	all.mu.Unlock()
-	return c, stopAll(ctx, surplus)
+	return c, surplus
 }
 
-// release keeps a cluster for the next round if nothing of this one can affect that, and otherwise
-// stops it.
-func (all *clusters) release(ctx context.Context, c *cluster, r round, res harness.Result,
-) (err error) {
+// note adds a run to the cluster's past, while the run's folder still exists. If the run has
+// failed on nodes that a replay can start again, note saves that past in its folder.
+func (c *cluster) note(r round, res harness.Result, own bool) error {
 	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
+	c.kinds = failure.Union(c.kinds, failure.Under(res))
+	if res.Verdict == harness.Invalid && own {
+		return repro.SaveEarlier(res.Dir, c.runs)
+	}
+	if run, unread := repro.RunOf(res); unread == nil {
+		c.runs = append(c.runs, run)
+	}
+	return nil
+}
+
+// outlives reports whether nothing of a run can affect a later run on the same cluster.
+func (c *cluster) outlives(r round, res harness.Result) bool {
 	// A control run is too short for some checks, which says nothing against its nodes.
-	undecided := r.control && res.Verdict == harness.Unknown && res.Trouble == "" &&
+	undecided := r.Purpose == forControl && res.Verdict == harness.Unknown && res.Trouble == "" &&
 		res.Stats.OK > 0 && c.seen.serving()
-	keep := (res.Verdict == harness.Valid || res.Thin || undecided) &&
-		c.Reusable() && r.UpgradeFrom == "" &&
+	return (res.Verdict == harness.Valid || res.Thin || undecided) &&
+		c.Reusable() && r.sharesCluster() && r.UpgradeFrom == "" &&
 		len(c.seeds) < clusterRounds && c.bytes < clusterBytes &&
 		!slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
 			return f.Fault.Does(lasting)
 		})
-	if !keep {
-		err = c.Stop(ctx)
-	}
-	if res.Verdict == harness.Invalid && all.offer.Own {
-		err = errors.Join(err, repro.SaveEarlier(res.Dir, c.runs))
-	} else if run, unread := repro.RunOf(res); unread == nil {
-		c.runs = append(c.runs, run)
-	}
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	c.kinds = failure.Union(c.kinds, failure.Under(res))
+}
+
+// release takes back a cluster after a run. Unless keep is set, the caller has stopped it.
+func (all *clusters) release(c *cluster, res harness.Result, keep bool) {
 	if !all.offer.Own {
 		all.kinds = c.kinds
 	}
@@ -163,7 +162,6 @@ func (all *clusters) release(ctx context.Context, c *cluster, r round, res harne
 	if keep {
 		all.idle = append(all.idle, c)
 	}
-	return err
 }
 
 func stopAll(ctx context.Context, all []*cluster) (err error) {

@@ -21,11 +21,7 @@ func combination(f fault, condition string) string { return f.String() + " with 
 
 // conditions returns those of a round, except for its workloads.
 func (r round) conditions() []string {
-	conditions := []string{r.form}
-	if r.outline.pattern != nil {
-		conditions = append(conditions, r.outline.name)
-	}
-	return conditions
+	return []string{r.Form, r.Pattern}
 }
 
 // combinations returns all that the planner can draw.
@@ -33,7 +29,7 @@ func (p *planner) combinations() (all []string) {
 	faults := faultsOf(p.offer.Faults)
 	for _, f := range faults {
 		var conditions []string
-		for _, pt := range p.patterns(faults) {
+		for _, pt := range p.possible(patterns, faults) {
 			if p.takes(pt, f) {
 				conditions = append(conditions, pt.name)
 				alone := outline{pt, []fault{f}}
@@ -52,10 +48,10 @@ func (p *planner) combinations() (all []string) {
 
 // covered returns the combinations that a run has had, among those that are possible. A fault must
 // have been verified, and a workload must have had a successful operation since the fault began.
-func covered(possible []string, r round, a attempt) (all []string) {
+func covered(possible []string, a *attempt) (all []string) {
 	for _, record := range a.Faults {
-		conditions := r.conditions()
-		for _, row := range hunt.WorkloadRows(r.Workload) {
+		conditions := a.round.conditions()
+		for _, row := range hunt.WorkloadRows(a.round.Workload) {
 			if slices.ContainsFunc(a.seen.workloadsUnder(record.Fault.ID), func(name string) bool {
 				return name == "" || hunt.WorkloadRow(name) == row
 			}) {

@@ -1,32 +1,45 @@
 // Package realnodes searches for bugs on real nodes: "cartwheel hunt --target".
 //
-// A [Hunt] runs rounds until its budget is used up. A round is the test of one seed, mostly on the
-// cluster of an earlier one. In order:
+// A hunt is a log of runs. [Hunt.RunPart] asks what the store supports, and then repeats three
+// steps until no source has a run left (loop.go):
 //
-//  1. [Hunt.RunPart] asks what the store supports, and reads the known failures (known.go) and
-//     what earlier hunts have tried and found (state.go).
-//  2. The planner chooses each round. Old failures come first (old_failures.go), and what a checker
-//     has noted but must allow gets a trial of its own (leads.go). Any other round takes the
-//     pattern and the faults that were tried least (patterns.go). Together they are its outline;
-//     draw.go adds its data, its load and its times.
-//  3. The workloads and the largest values first run without faults, and every second round leaves
-//     out the faults of some failure. So a bug seldom hides behind another (control.go).
-//  4. The round runs (run.go) when the load of the last has ended (schedule.go, clusters.go), and
-//     is cut off at the end of the budget (budget.go). If the hunt's load or the machine has kept
-//     it from a verdict, it is repeated more gently (retry.go). Its history shows what it has
-//     covered (observer.go, coverage.go).
-//  5. Package failure names its anomalies from their own evidence, without replays. A new failure
-//     is printed and counted at once (triage.go).
-//  6. After a new failure, the last third of the budget shrinks it (shrink.go), and later hunts go
-//     on with that. It may correct the name, but never the verdict.
+//  1. The planner asks its sources, in order, for the next round (sources.go). A round is a test
+//     together with the reason for running it (round.go).
+//  2. The round runs on a new cluster, or on the cluster of an earlier round (run.go, clusters.go).
+//     It is cut off at the end of the budget (budget.go).
+//  3. The run is judged (judge.go), and its entry is appended to the log (log.go). Only then are
+//     its failures printed, so a kill cannot lose them.
 //
-// For example, a store loses writes in a power loss, which its list accepts as "lost-write under
-// power". A new bug also loses them after a kill:
+// Everything else is derived from the entries: the result (package hunt), what the planner knows
+// ([planner.learn]), and the state for the next night (state.go). To resume, a hunt reads its log.
+// One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its own.
+//
+// The sources are, from the most urgent:
+//
+//	repeats       a run that the hunt itself may have spoiled, more gently    repeats.go
+//	replays       a likely regression, on this build and on the baseline      replays.go
+//	controls      workloads that have not run without faults yet              control.go
+//	oldFailures   the smallest runs of earlier hunts' failures                old_failures.go
+//	untriedKinds  every kind of fault once, before any depth                  draws.go
+//	leads         a follow-up of something that a checker had to allow        leads.go
+//	draws         the pattern and the faults that were tried least            draws.go
+//	replays       the failures that are still undecided                       replays.go
+//	shrinking     a smaller run for each new failure                          shrink.go
+//
+// To add a source, write a type with the method of [source] in a file of its own, give its rounds a
+// [purpose], and insert it into the list in sources.go. A source keeps no state. It reads the log
+// to see what it has done; if it needs a further fact about runs, add a field to [entry].
+//
+// A draw has a pattern, which arranges its faults (patterns.go), and a load (load.go). How often
+// each choice is made is in weights.go, and testdata/choices.txt shows the effect.
+//
+// For example, a store loses writes in a power loss, which its list of known failures accepts as
+// "lost-write under power". A new bug also loses them after a kill:
 //
 //	seed 0, control run without faults: valid
 //	seed 0, under kill,pause,power: lost-write under power, known
 //	seed 1, under kill,pause: lost-write under kill, new
 //
-// Seed 0 may have shown both bugs, but a power loss came before each lost write, so the entry
-// matches. Seed 1 is a control. Its lost write is named after the fault that was nearest to it.
+// Seed 0 may have shown both bugs, but a power loss came before each lost write, so the list
+// matches. Every second draw therefore leaves out the faults of some failure, as seed 1 does.
 package realnodes

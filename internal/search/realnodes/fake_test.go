@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,10 +27,13 @@ type fakeStore struct {
 	hangsAt    time.Time     // from then on it serves nothing
 	restarting time.Duration // how long it refuses requests after a restart
 	// drops decides whether it acknowledges a put and forgets it
-	drops    func(key string) bool
-	restarts atomic.Int32
-	pauses   atomic.Int32
-	servesAt atomic.Int64
+	drops func(key string) bool
+	// dropsIn is the same for one value of the setting "build"
+	dropsIn         map[string]func(key string) bool
+	beforeInterrupt func() // see [fakeStore.huntUntil]
+	restarts        atomic.Int32
+	pauses          atomic.Int32
+	servesAt        atomic.Int64
 
 	mu              sync.Mutex
 	values, deleted map[string]string
@@ -55,7 +59,8 @@ func (s *fakeStore) Pause(ctx context.Context, n harness.NodeID) error {
 
 type fakeClient struct {
 	*fakeStore
-	node harness.NodeID
+	node  harness.NodeID
+	build string
 }
 
 func (c fakeClient) serve(ctx context.Context, do func()) error {
@@ -63,7 +68,7 @@ func (c fakeClient) serve(ctx context.Context, do func()) error {
 	alive, _ := c.Alive(ctx, c.node)
 	paused, _ := c.Paused(ctx, c.node)
 	alive = alive && time.Now().UnixNano() >= c.servesAt.Load()
-	if !alive || paused || !c.hangsAt.IsZero() && time.Now().After(c.hangsAt) {
+	if !alive || c.build == "broken" || paused || !c.hangsAt.IsZero() && time.Now().After(c.hangsAt) {
 		return harness.NotDone(errors.New("connection refused"))
 	}
 	for _, peer := range c.Nodes() {
@@ -88,7 +93,7 @@ func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
 func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return harness.Reading{}, c.serve(ctx, func() {
-		if c.drops != nil && c.drops(key) {
+		if own := c.dropsIn[c.build]; own != nil && own(key) || c.drops != nil && c.drops(key) {
 			return
 		}
 		c.values[key] = value
@@ -112,10 +117,11 @@ func (s *fakeStore) describe() *target.Store {
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete}}
 	able.Can = append(able.Can, s.custom...)
 	open := func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
-		return fakeClient{s, h.Node}, nil
+		return fakeClient{s, h.Node, h.Settings["build"]}, nil
 	}
 	return &target.Store{
 		Name: "fake", Promise: harness.Linearizable, Protocol: thirdparty.Driver(able, open),
+		Settings: []target.Setting{{Name: "build", Values: []string{"new", "old", "broken"}}},
 	}
 }
 
@@ -141,13 +147,16 @@ func (s *fakeStore) huntUntil(ctx context.Context, t *testing.T, h *Hunt, nemesi
 	h.Say = func(format string, args ...any) {
 		fmt.Fprintf(&out, format+"\n", args...)
 		if text != "" && strings.Contains(out.String(), text) {
+			if s.beforeInterrupt != nil && ctx.Err() == nil {
+				s.beforeInterrupt()
+			}
 			cancel()
 		}
 	}
 	if h.Workloads == nil {
 		h.Workloads = []string{"all"}
 	}
-	h.Seeds, h.Parts, h.Folder = seeds, 1, t.TempDir()
+	h.Seeds, h.Parts, h.Folder = seeds, 1, cmp.Or(h.Folder, t.TempDir())
 	_, err := h.RunPart(ctx)
 	r, unread := hunt.Merge(h.Folder, false)
 	return r, out.String(), errors.Join(err, unread)

@@ -5,58 +5,59 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/search"
-	"cartwheel/internal/search/campaign"
+	"cartwheel/internal/search/baseline"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
+	"cartwheel/internal/text/secret"
 )
 
 // runsFolder is the subfolder of a hunt that keeps the runs that were not valid, or had a new lead.
 const runsFolder = "runs"
 
-// A Hunt is a hunt on real nodes of any store. Each seed is a round: a run on its own keys,
-// mostly on the cluster of an earlier one. Of its Search it uses Knobs, Workloads, First, Seeds,
-// Workers and Say.
+// A Hunt is a hunt on real nodes of any store. Of its Search it uses Knobs, Workloads, First,
+// Seeds, Workers, UnknownOK and Say.
 type Hunt struct {
 	search.Hunt
 	Budget    time.Duration // see hunt.Plan
 	FailFast  bool
 	KnownFile string // see failure.ReadKnown
 	StateFile string // optional
+	Baseline  string // optional: [LastGood], or see [baseline.Prepare]
 
-	offer    suite.Offer
-	part     *hunt.Part
-	clusters clusters
-	failed   atomic.Bool // a round had a new failure
-	running  sync.Map    // for each attempt, the func() that cuts it off
-	noted    sync.Map    // the notes on the setup that have been printed
-	known    failure.Known
-
-	earlier      state    // as the hunt has found it
+	offer        suite.Offer
+	user         engine.Test       // what the flags say
+	commands     map[string]string // the workloads that have secrets, by their names in the offer
+	known        failure.Known
+	baseline     *baseline.Build
+	head         string   // the commit that may become [LastGood]
 	combinations []string // see [planner.combinations]
+	noted        sync.Map // see [Hunt.sayOnce]
 
-	mu        sync.Mutex // guards the fields below
+	// Only the goroutine of [Hunt.loop] uses the fields below.
+	log       *hunt.Log[entry]
 	planner   *planner
-	triage    failure.Triage
-	supported []string              // see [Hunt.dropUnsupported]
-	dropped   []harness.ClaimResult // the same
-	aborts    int
-	resumes   bool            // an old failure has occurred that can be shrunk further
-	lengths   []time.Duration // of the rounds
-	overheads []time.Duration // the same, without their loads
-	counted   time.Time       // when the last round ended
-	took      time.Duration   // of the part, until then
+	clusters  clusters
+	running   []*attempt
+	workers   sync.WaitGroup // of those runs
+	calls     chan func()    // see [Hunt.inLoop]
+	began     time.Time      // as if the hunt had never been interrupted
+	aborts    int            // consecutive runs that were aborted
+	abort     context.CancelCauseFunc
+	uncleaned error // see [Hunt.noteCleanUp]
 }
 
 // RunPart runs or resumes the part, and sets the default of Folder.
@@ -68,91 +69,102 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
-	if err := h.readKnown(); err != nil {
+	if h.Baseline == LastGood && (h.StateFile == "" || h.Parts > 1) {
+		return p, fmt.Errorf("%w: --baseline %s needs --state, which remembers the last good commit, "+
+			"and takes no --parts", program.ErrUsage, LastGood)
+	}
+	if err := h.survey(ctx); err != nil {
 		return p, err
 	}
-	note := func(text string) {
-		h.noted.Store(text, true)
-		h.Say("  %s", text)
-	}
-	if h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: note}); err != nil {
-		return p, err
-	}
-	if h.Workers > 1 && !h.offer.Own {
-		return p, fmt.Errorf("%w: --workers %d: it is for a third-party store that the hunt starts",
-			program.ErrUsage, h.Workers)
-	}
-	if h.offer.Exclusive {
-		if h.Workers > 1 {
-			return p, fmt.Errorf("%w: --workers %d: the fixed addresses in the compose file allow only "+
-				"one cluster at a time", program.ErrUsage, h.Workers)
-		}
-		h.Workers = 1
-	}
-	if h.Workers == 1 || h.Knobs.Nodes > 0 || len(h.offer.Sizes) > 0 ||
-		flagsOf(h.Knobs).Has("availability") {
-		h.offer.Smallest = 0 // the user has chosen the clusters, or what they must withstand
-	}
-	if err := h.addKnownOfTarget(); err != nil {
-		return p, err
-	}
-	p.Plan.Known, p.Plan.Also, p.Plan.KnownFile = h.known.Failures, h.known.Also, h.KnownFile
-	if err := h.exclude(); err != nil {
-		return p, err
-	}
-	h.dropSlowExpiry()
 	h.describe(&p.Plan)
-	h.combinations = newPlanner(h.offer, h.Knobs, 0, state{}).combinations()
-	p.Plan.Combinations = len(h.combinations)
-	earlier, ran := h.loadState(&p.Plan), false
+	earlier := h.loadState(&p.Plan)
+	for _, l := range earlier.Leads {
+		l.Text += " (from the hunt of " + l.Day + ")"
+		p.Tally.Leads = append(p.Tally.Leads, l.Lead)
+	}
+	if err := h.prepareBaseline(ctx, &p, earlier.Good); err != nil {
+		return p, err
+	}
+	if h.baseline != nil {
+		defer func() { err = errors.Join(err, h.baseline.Close()) }()
+	}
 	if _, p.Build, err = search.BuildOf(""); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 	h.Folder = cmp.Or(h.Folder, h.unfinishedFolder(p))
-	h.part = &p
-	err = h.Resume(ctx, &p, func(string) hunt.Options {
-		ran = true
-		h.plan(earlier)
-		h.clusters = clusters{offer: h.offer, workers: h.Workers, points: earlier.Points}
-		addCounts(h.clusters.points, p.Tally.Points.Calls)
-		return hunt.Options{
-			Play:   h.play,
-			Shrink: hunt.Workers(campaign.Workers(1, h.shrink)),
-			Repeat: func(uint64) string { return "" }, // each run has its own command
+	err = h.Resume(&p, func(claim *hunt.Claim) error {
+		if err := h.openLog(claim, p, earlier); err != nil {
+			return err
 		}
-	})
-	if ran {
+		err := h.loop(ctx)
+		p = h.log.Part
 		_ = relist(filepath.Join(h.Folder, runsFolder)) // there may have been no run
-	}
-	if ran && h.StateFile != "" {
-		h.saveState(p, err == nil)
-	}
+		return errors.Join(err, h.log.Close())
+	})
 	return p, err
 }
 
-// plan sets up the planner, at the round where the part has stopped.
-func (h *Hunt) plan(earlier state) {
-	first, _ := h.part.Plan.Share(h.Part)
-	h.earlier = earlier
-	h.planner = newPlanner(h.offer, h.Knobs, first, earlier)
-	h.triage = failure.Triage{Known: h.known, Workloads: len(h.offer.Workloads) > 1}
-	for _, g := range h.part.Groups {
-		if h.isNew(g) {
-			h.triage.New = append(h.triage.New, g.Name)
+// survey finds out what the hunt may choose from: what the store supports and the user allows.
+func (h *Hunt) survey(ctx context.Context) (err error) {
+	if err := h.readKnown(); err != nil {
+		return err
+	}
+	if h.user, err = option.TestOf(&h.Knobs); err != nil {
+		return err
+	}
+	h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: h.sayOnce})
+	switch {
+	case err != nil:
+		return err
+	case h.Workers > 1 && !h.offer.Own:
+		return fmt.Errorf("%w: --workers %d: it is for a third-party store that the hunt starts",
+			program.ErrUsage, h.Workers)
+	case h.Workers > 1 && h.offer.Exclusive:
+		return fmt.Errorf("%w: --workers %d: the fixed addresses in the compose file allow only "+
+			"one cluster at a time", program.ErrUsage, h.Workers)
+	case h.offer.Exclusive:
+		h.Workers = 1
+	}
+	if h.Workers == 1 || h.user.Nodes > 0 || len(h.offer.Sizes) > 0 || h.user.Availability != "" {
+		h.offer.Smallest = 0 // the user has chosen the clusters, or what they must withstand
+	}
+	h.offer.Values = maps.Clone(h.offer.Values)
+	for _, setting := range slices.Concat(h.user.Settings, strings.Split(h.Baseline, ",")) {
+		name, _, _ := strings.Cut(setting, "=")
+		delete(h.offer.Values, name)
+	}
+	h.hideSecrets()
+	h.dropSlowExpiry()
+	if err := h.addKnownOfTarget(); err != nil {
+		return err
+	}
+	return h.exclude()
+}
+
+// hideSecrets renames the workloads whose commands have secrets, because the log has their names.
+func (h *Hunt) hideSecrets() {
+	h.commands = map[string]string{}
+	for i, command := range h.offer.Workloads {
+		if name := secret.HideScript(command); name != command {
+			h.offer.Workloads[i], h.offer.Traits[name] = name, h.offer.Traits[command]
+			h.commands[name] = command
 		}
 	}
-	h.planner.avoid(h.names())
-	if h.Part == 0 {
-		h.planner.old = h.oldRounds(earlier)
-	}
-	for seed := range hunt.From(first, h.part.Tally.Seeds-len(h.part.Ahead)) {
-		h.planner.next(seed, 0)
+}
+
+// sayOnce prints a note, unless it has been printed before.
+func (h *Hunt) sayOnce(text string) {
+	if _, printed := h.noted.LoadOrStore(text, true); !printed {
+		h.Say("  %s", text)
 	}
 }
 
 // describe adds the available workloads and faults to the plan, and prints them.
 func (h *Hunt) describe(p *hunt.Plan) {
 	o := h.offer
+	h.combinations = newPlanner(o, h.user, nil).combinations()
+	p.Combinations = len(h.combinations)
+	p.Known, p.Also, p.KnownFile = h.known.Failures, h.known.Also, h.KnownFile
 	p.Target, p.Skipped = cmp.Or(o.Store, "the store"), o.Skipped
 	for i := 0; i < len(o.Arguments); i++ {
 		flag := o.Arguments[i]
@@ -218,7 +230,7 @@ func relist(runs string) error {
 }
 
 // relative returns the path of a run's folder relative to the hunt's folder.
-func (h *Hunt) relative(dir string) string {
+func relative(dir string) string {
 	if dir == "" {
 		return ""
 	}

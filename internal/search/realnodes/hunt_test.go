@@ -3,6 +3,7 @@ package realnodes
 import (
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -40,8 +41,8 @@ func TestAFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
 		if strings.Count(out, advice) != 1 || strings.Index(out, advice) > strings.Index(out, "seed 0,") {
 			t.Errorf("want %q once, before the first run:\n%s", advice, out)
 		}
-		if after := r.Groups[0].After; after < 2*faultFreeTime || after > time.Minute {
-			t.Errorf("found after %v, want the end of the first run:\n%s", after, out)
+		if after := r.Groups[0].After; after < faultFreeTime || after > time.Minute {
+			t.Errorf("found after %v, want a time in the first run:\n%s", after, out)
 		}
 	})
 }
@@ -60,13 +61,18 @@ func TestKeysAreWrittenDeletedAndCheckedInDifferentRounds(t *testing.T) {
 }
 
 func TestFailFastCutsOffTheRoundsBesideAFailure(t *testing.T) {
-	for failFast, cut := range map[bool]int{false: 0, true: 1} {
+	for _, failFast := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			h := &Hunt{FailFast: failFast}
-			time.AfterFunc(3*time.Second, h.fail)
-			r, out := newFakeStore().hunt(t, h, "kill=one", 1)
-			if r.Tally.Cut != cut || r.Tally.Valid != 1-cut {
-				t.Errorf("%+v\n%s", r.Tally, out)
+			s, h, stopped := newFakeStore(), &Hunt{FailFast: failFast}, false
+			other := &attempt{stop: func() { stopped = true }}
+			addOther := sync.OnceFunc(func() {
+				h.inLoop(func() { h.running = append(h.running, other) })
+				time.AfterFunc(time.Hour, func() { h.inLoop(func() { h.running = nil }) })
+			})
+			s.drops = func(string) bool { go addOther(); return true }
+			r, out := s.hunt(t, h, "none", 2)
+			if stopped != failFast || (r.Tally.Seeds == 1) != failFast {
+				t.Errorf("stopped: %t, %+v\n%s", stopped, r.Tally, out)
 			}
 		})
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -19,28 +18,33 @@ import (
 
 func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
 	for _, least := range []string{"pause=all", "kill=one", "partition=halves"} {
-		s := state{Rounds: 9, Planned: map[string]int{rapid.name: 9}}
+		s := state{Planned: map[string]int{}, Failures: map[string]oldFailure{
+			"a without faults": {Run: repro.Run{Test: engine.Test{Workload: "bank"}}},
+		}}
 		for _, f := range faultsOf(offer(true).Faults) {
 			if f.String() != least {
-				s.Planned[combination(f, inTurn.name)] = 9
+				s.Planned[combination(f, inTurn.name)] = 19
 			}
 		}
-		p := newPlanner(offer(true), suite.Knobs{}, 0, s)
-		p.begun = true
-		p.old = []round{{Knobs: suite.Knobs{Workload: "set"}}}
-		old, r := p.next(0, 0), p.next(1, time.Second)
-		if old.Workload != "set" || r.Nemesis != least {
+		p := plannerOf(offer(true), engine.Test{Time: time.Second}, 0, s)
+		old, r := p.passSeed(), round{}
+		for r.Pattern != inTurn.name {
+			r = p.passSeed()
+		}
+		if old.Workload != "bank" || r.Nemesis != least {
 			t.Errorf("%s, and then %s in place of %s", old.Workload, r.Nemesis, least)
 		}
 	}
 }
 
 func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
-	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
-	p.avoid([]string{"a under kill", "a under pause", "b under partition", "c without faults"})
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p.known.Failures = map[string]string{
+		"a under kill": "r", "a under pause": "r", "b under partition": "r", "c without faults": "r",
+	}
 	count := map[string]int{}
 	for seed := range uint64(200) {
-		list := p.next(seed, 0).Nemesis
+		list := p.passSeed().Nemesis
 		hasA := engine.Includes(list, "kill") || engine.Includes(list, "pause")
 		hasB := engine.Includes(list, "partition")
 		count[fmt.Sprint(seed%2 == 1, hasA, hasB)]++
@@ -71,15 +75,14 @@ func TestExcludingPowerAlsoExcludesItAtCrashPoints(t *testing.T) {
 }
 
 func TestAnOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
-	h, file := Hunt{offer: offer(true)}, filepath.Join(t.TempDir(), "faults.json")
-	h.Knobs.Target = "etcd"
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
 	old := repro.Run{Test: engine.Test{
 		Where: harness.Where{Client: "./other"}, Workload: "register+unique", Time: time.Minute,
 		Rate: 900, Writes: 90, OpsUntil: 7,
 	}}
-	r, err := h.oldRound(old, file)
+	r, err := p.adopt(old)
 	if err != nil || r.Client != "" || r.Rate != 900 || r.OpsUntil != 7 ||
-		r.Flags != "availability=none&writes=90" {
+		r.Availability != "none" || r.Writes != 90 {
 		t.Errorf("got %+v, %v", r, err)
 	}
 	for _, bad := range []repro.Run{
@@ -87,7 +90,7 @@ func TestAnOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
 		{Test: old.Test, Faults: []harness.Fault{{Kind: "script", Name: "./other"}}},
 		{Test: old.Test, Faults: []harness.Fault{{Kind: "clock", Name: "strobe"}}},
 	} {
-		if _, err := h.oldRound(bad, file); !strings.Contains(fmt.Sprint(err), "this hunt has no") {
+		if _, err := p.adopt(bad); !strings.Contains(fmt.Sprint(err), "this hunt has no") {
 			t.Errorf("%+v: %v", bad, err)
 		}
 	}
@@ -117,16 +120,16 @@ func TestATargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 }
 
 func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
-	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
-	p.avoid([]string{"crash in main.remove"})
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p.known.Failures = map[string]string{"crash in main.remove": "r"}
 	crashed := harness.Result{Findings: []harness.Finding{{Checker: "crashes", Verdict: harness.Invalid}}}
 	count := map[string]int{}
-	for seed := range uint64(200) {
-		r, res := p.next(seed, 0), harness.Result{}
+	for range 200 {
+		r, res := p.passSeed(), harness.Result{}
 		if strings.Contains(r.Workload, "delete") {
 			res = crashed
 		}
-		p.noteNodeFailures(r, attempt{Result: res, seen: newObserver(r)})
+		countNodeFailures(p.tried, &attempt{round: r, Result: res, seen: newObserver(r)})
 		count[r.Workload]++
 	}
 	if with, without := count["register+unique+delete"], count["register+unique"]; with == 0 ||
@@ -136,7 +139,7 @@ func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
 }
 
 func TestCrashesAreBlamedOnTheWorkloadWhoseRequestsFailedFirst(t *testing.T) {
-	seen := newObserver(round{Knobs: suite.Knobs{Workload: "set+ttl"}})
+	seen := newObserver(round{Test: engine.Test{Workload: "set+ttl"}})
 	for i, first := range []string{"ttl", "set", "ttl"} {
 		_, _ = fmt.Fprintf(seen, `{"kind":"ok","node":"n1","key":"set--a"}
 {"kind":"fail","node":"n1","key":"%s--a","error":"EOF"}
@@ -155,8 +158,25 @@ func TestEveryHuntBeginsWithTellingFaults(t *testing.T) {
 	for _, f := range faultsOf(o.Faults) {
 		s.Planned[combination(f, inTurn.name)] = 99 * int(f.weight()-1)
 	}
-	r := newPlanner(o, suite.Knobs{}, 0, s).next(0, time.Second)
-	if r.outline.pattern != inTurn || r.outline.faults[0].weight() == 1 {
-		t.Errorf("got %s with %s", r.outline.name, r.Nemesis)
+	r := plannerOf(o, engine.Test{}, 0, s).passSeed()
+	if r.Pattern != inTurn.name || !slices.Contains(faultsIn(r.Nemesis), fault{"pause", "one"}) {
+		t.Errorf("got %s with %s", r.Pattern, r.Nemesis)
+	}
+}
+
+func TestShortHuntsMixInAWorkloadThatHasCrashedNodes(t *testing.T) {
+	o, mixed := offer(true), 0
+	o.Repairs = true
+	s := state{Planned: map[string]int{runsOf + "workload delete": 1, nodeFailuresIn + "workload delete": 1}}
+	for night := range uint64(3) {
+		p := plannerOf(o, engine.Test{}, night*100_000, s)
+		p.known.Failures = map[string]string{"crash in main.remove": "r"}
+		for range 3 {
+			mixed += strings.Count(p.passSeed().Workload, "+delete")
+		}
+		addCounts(s.Planned, p.tried)
+	}
+	if mixed < 1 || mixed > 2 {
+		t.Errorf("%d of 9 rounds had it", mixed)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -13,122 +12,138 @@ import (
 	"cartwheel/internal/search/hunt"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
-	"cartwheel/workloads/together"
 )
 
-// followEvery is the least number of rounds from one follow-up to the next. Each lead gets one.
-const followEvery = 3
-
-// A lead is something that a run has noted but must allow, with the trial that would turn it into a
-// violation.
+// A lead is something that a run has noted but must allow. It gets one follow-up: the run that
+// would turn it into a violation.
 type lead struct {
 	hunt.Lead
-	outline   outline
-	workloads []string
-	faultTime time.Duration // 0: as usual
+	Kind     string `json:"kind"`
+	Workload string `json:"workload"`
+	// The last fault before the lead.
+	FaultKind string `json:"fault_kind,omitempty"`
+	FaultName string `json:"fault_name,omitempty"`
+	Day       string `json:"day,omitempty"` // on which the state has taken it
 }
 
-// row is the name under which the planner counts the lead's trials.
+// row is the name under which the planner counts the lead's follow-ups.
 func (l lead) row() string { return "lead " + l.Name }
 
-// leads are those of a hunt.
-type leads struct {
-	waiting  []lead
-	rest     int             // rounds until the next follow-up
-	hasTrial map[string]bool // for the name of each that was noted
+// leads is the source of follow-ups. It takes the oldest lead for which the hunt has the faults.
+type leads struct{}
+
+func (leads) next(p *planner) (round, bool) {
+	rounds := p.rounds(forSearch, forLead)
+	recent := rounds[max(0, len(rounds)-followEvery+1):]
+	if !p.maySearch(p.reserve()) ||
+		slices.ContainsFunc(recent, func(r *round) bool { return r.Purpose == forLead }) {
+		return round{}, false
+	}
+	for _, l := range p.leads() {
+		o := p.outlineFor(l)
+		follows := func(r *round) bool { return r.About == l.Name }
+		if len(o.faults) > 0 && !slices.ContainsFunc(rounds, follows) {
+			return p.followUp(l, o), true
+		}
+	}
+	return round{}, false
 }
 
-// noteLeads plans the trials for the new leads of a run, and returns those leads. A lead that comes
-// again is not new, and neither is a logged error that an earlier hunt has followed up. One for
-// which the hunt lacks the faults stays open.
-func (p *planner) noteLeads(r round, res harness.Result) (noted []hunt.Lead) {
-	if res.Verdict == harness.Invalid { // they are probably effects of its failure
-		return nil
+// leads returns the leads that earlier hunts have left open, and all of this hunt.
+func (p *planner) leads() []lead {
+	all := slices.Clone(p.earlier.Leads)
+	for _, e := range p.log {
+		all = append(all, e.Leads...)
+	}
+	return all
+}
+
+// noteLeads adds the new leads of a run to its entry. A lead that comes again is not new, and
+// neither is a logged error that an earlier hunt has followed up.
+func (p *planner) noteLeads(e *entry, res harness.Result) {
+	if res.Verdict == harness.Invalid { // its leads are probably effects of its failure
+		return
 	}
 	var all []harness.Lead
 	for _, f := range res.Findings {
 		all = append(all, f.Leads...)
 	}
+	hasFollowUp := func(l lead) bool { return len(p.outlineFor(l).faults) > 0 }
 	for _, found := range append(all, slowRecoveries(res)...) {
-		l := p.trial(found, r, res)
-		possible, logged := len(l.outline.faults) > 0, found.Kind == harness.LeadLoggedError
-		l.Lead = hunt.Lead{Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed}
-		if possible && !logged {
-			l.Name += " under " + l.outline.faults[0].kind
-		}
-		hasTrial, again := p.leads.hasTrial[l.Name]
-		if hasTrial || logged && p.before[l.row()] > 0 {
-			continue
-		}
-		p.leads.hasTrial[l.Name] = possible
-		if possible {
-			p.leads.waiting = append(p.leads.waiting, l)
-		}
-		if !again {
-			noted = append(noted, l.Lead)
+		l := leadOf(found, e.Round, res)
+		same := filter(append(p.leads(), e.Leads...), func(o lead) bool { return o.Name == l.Name })
+		switch {
+		case l.Kind == harness.LeadLoggedError && p.earlier.Planned[l.row()] > 0:
+		case len(same) == 0:
+			e.Leads = append(e.Leads, l)
+			e.Finding.Record.Leads = append(e.Finding.Record.Leads, l.Lead)
+		case hasFollowUp(l) && !slices.ContainsFunc(same, hasFollowUp):
+			e.Leads = append(e.Leads, l)
 		}
 	}
-	return noted
 }
 
-// trial returns what would follow up on a lead. It has no faults if the hunt lacks them.
-func (p *planner) trial(found harness.Lead, r round, res harness.Result) (l lead) {
-	l.workloads = strings.Split(r.Workload, together.Separator)
-	if len(hunt.WorkloadRows(r.Workload)) == 1 {
-		l.workloads = []string{r.Workload}
-	}
-	offered := faultsOf(p.offer.Faults)
-	var last harness.Fault // before the lead
+func leadOf(found harness.Lead, r round, res harness.Result) lead {
+	l := lead{Kind: found.Kind, Workload: r.Workload, Lead: hunt.Lead{
+		Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed, Run: relative(res.Dir),
+	}}
 	for _, f := range res.Faults {
 		if 0 < f.Evidence.Injected && f.Evidence.Began() <= found.At {
-			last = f.Fault
+			l.FaultKind, l.FaultName = f.Fault.Kind, f.Fault.Name
 		}
 	}
-	wanted := func(f fault) bool {
-		return f.kind == last.Kind && (f.name == last.Name || f.name == "")
-	}
-	l.outline.pattern = inTurn
-	switch found.Kind {
-	case harness.LeadLostCopy: // no replica is left to hide the loss
-		wanted = func(f fault) bool { return f.does(harness.KillsNodes) && f.name == "all" }
-		if slices.Contains(offered, fault{nemesis.PowerKind, "all"}) {
-			wanted = func(f fault) bool { return f == fault{nemesis.PowerKind, "all"} }
-		}
-		if p.offer.Own {
-			l.outline.pattern = rapid
-		}
-		if slices.Contains(p.offer.Workloads, kv.Unique) {
-			l.workloads = []string{kv.Unique}
-		}
-	case harness.LeadStaleCopy: // that replica is needed for a quorum
-		wanted = fault.isSequence
-		l.outline.pattern = staleReplicas
-	case harness.LeadShortOutage, harness.LeadSlowRecovery:
-		l.faultTime = 2 * uptime.RecoveryTime(p.offer.Pace)
-	}
-	for _, f := range shuffled(p.rand, offered) {
-		if wanted(f) && l.outline.admits(f) {
-			l.outline = l.outline.with(f)
-		}
+	if l.needsLongerFault() {
+		l.Name += " under " + l.FaultKind
 	}
 	return l
 }
 
-// followUp returns the trial for the oldest lead, if one is due.
-func (p *planner) followUp(seed uint64) (r round, due bool) {
-	p.leads.rest--
-	if len(p.leads.waiting) == 0 || p.leads.rest > 0 {
-		return r, false
+func (l lead) needsLongerFault() bool {
+	return l.Kind == harness.LeadShortOutage || l.Kind == harness.LeadSlowRecovery
+}
+
+// outlineFor returns the faults that follow up a lead. There are none if the hunt lacks them.
+func (p *planner) outlineFor(l lead) outline {
+	o, offered := outline{pattern: inTurn}, faultsOf(p.offer.Faults)
+	wanted := func(f fault) bool {
+		return f.kind == l.FaultKind && (f.name == l.FaultName || f.name == "")
 	}
-	l := p.leads.waiting[0]
-	p.leads.waiting, p.leads.rest = p.leads.waiting[1:], followEvery
-	p.planned[l.row()]++
-	r = round{Knobs: p.varied, outline: l.outline, form: plainData, follows: l.Name}
-	if l.faultTime > 0 {
-		r.set("fault-time", l.faultTime)
-		r.Time = max(r.Time, min(3*l.faultTime, l.faultTime+turnsTime))
+	switch powerAll := (fault{nemesis.PowerKind, "all"}); l.Kind {
+	case harness.LeadLostCopy: // no replica is left to hide the loss
+		wanted = func(f fault) bool { return f.does(harness.KillsNodes) && f.name == "all" }
+		if slices.Contains(offered, powerAll) {
+			offered = []fault{powerAll}
+		}
+		if p.offer.Own {
+			o.pattern = rapid
+		}
+	case harness.LeadStaleCopy: // that replica is needed for a quorum
+		o.pattern, wanted = staleReplicas, fault.isSequence
 	}
-	return p.fill(r, l.workloads, seed), true
+	for _, f := range shuffled(p.rand, offered) {
+		if wanted(f) && o.admits(f) {
+			o = o.with(f)
+		}
+	}
+	return o
+}
+
+func (p *planner) followUp(l lead, o outline) round {
+	r := p.newRound(forLead)
+	r.About, r.Form, r.Workload = l.Name, plainData, l.Workload
+	r.Choices[l.row()]++
+	if l.Kind == harness.LeadLostCopy && slices.Contains(p.offer.Workloads, kv.Unique) {
+		r.Workload = kv.Unique
+	} else if !p.offersWorkloads(r) {
+		r.Workload = mix(p.chooseWorkloads(o.pattern))
+	}
+	if l.needsLongerFault() {
+		long := 2 * uptime.RecoveryTime(p.offer.Pace)
+		setDefault(&r.FaultTime, long)
+		r.Time = max(r.Time, min(3*long, long+turnsTime))
+	}
+	p.fill(&r, o, r.workloads())
+	return r
 }
 
 // slowRecoveries returns a lead for the slowest restart of a run, if it missed the startup limit or

@@ -10,6 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestALeadGetsOneTrial(t *testing.T) {
@@ -20,30 +22,38 @@ func TestALeadGetsOneTrial(t *testing.T) {
 		harness.LeadShortOutage: "register+delete under pause=all, for a lead",
 		harness.LeadLoggedError: "register+delete under pause=all, for a lead",
 	} {
-		p := newPlanner(offer(true), suite.Knobs{Rate: 1}, 0, state{})
+		p := plannerOf(offer(true), engine.Test{Rate: 1}, 0, state{})
 		lead := harness.Lead{Kind: kind, At: 2 * time.Second}
 		res := harness.Result{
 			Faults:   []harness.FaultRecord{paused},
 			Findings: []harness.Finding{{Leads: []harness.Lead{lead}}},
 		}
-		first := round{Knobs: suite.Knobs{Workload: "register+delete"}}
-		noted := append(p.noteLeads(first, res), p.noteLeads(first, res)...)
-		r := p.next(1, 0)
-		long := flagsOf(r.Knobs).Get("fault-time") == "10s"
-		if len(noted) != 1 || r.follows != noted[0].Name || len(p.leads.waiting) > 0 ||
-			!strings.HasPrefix(r.describe(r.Workload), want) || long != (kind == harness.LeadShortOutage) {
-			t.Errorf("%s: %v, then %s with %s", kind, noted, r.describe(r.Workload), r.Flags)
+		noted := append(p.withLeadsOf(res), p.withLeadsOf(res)...)
+		for range 12 {
+			p.passSeed()
 		}
-		later := newPlanner(offer(true), suite.Knobs{}, 0, state{Planned: p.tried()})
-		if len(later.noteLeads(first, res)) != 1 {
-			t.Errorf("%s: the next hunt ignores it, although its trial has not ended", kind)
+		all := p.rounds(forLead)
+		if len(noted) != 1 || len(all) != 1 {
+			t.Fatalf("%s: %v, then %+v", kind, noted, all)
 		}
-		p.noteResult(r, harness.Result{})
-		later = newPlanner(offer(true), suite.Knobs{}, 0, state{Planned: p.tried()})
-		if again := len(later.noteLeads(first, res)) > 0; again == (kind == harness.LeadLoggedError) {
+		if r := all[0]; r.About != noted[0].Name || !strings.HasPrefix(r.describe(r.Workload), want) ||
+			(r.FaultTime == 10*time.Second) != (kind == harness.LeadShortOutage) {
+			t.Errorf("%s: %+v", kind, r)
+		}
+		later := plannerOf(offer(true), engine.Test{}, 0, state{Planned: p.tried})
+		if again := len(later.withLeadsOf(res)) > 0; again == (kind == harness.LeadLoggedError) {
 			t.Errorf("%s: followed up again in the next hunt: %t", kind, again)
 		}
 	}
+}
+
+// withLeadsOf adds a run to the log, and returns its new leads.
+func (p *planner) withLeadsOf(res harness.Result) []hunt.Lead {
+	e := entry{Entry: hunt.Entry{Finding: new(hunt.Finding)}}
+	e.Round.Workload = "register+delete"
+	p.noteLeads(&e, res)
+	p.learn(e)
+	return e.Finding.Record.Leads
 }
 
 func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
@@ -74,20 +84,19 @@ func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
 func TestALeadWithoutATrialIsListedOnce(t *testing.T) {
 	o := offer(true)
 	o.Faults = []suite.FaultChoice{{Kind: "power", Names: []string{"one"}, Only: true}}
-	p := newPlanner(o, suite.Knobs{}, 0, state{})
+	p := plannerOf(o, engine.Test{}, 0, state{})
 	lost := []harness.Lead{{Kind: harness.LeadLostCopy}, {Kind: harness.LeadLostCopy}}
-	noted := p.noteLeads(round{}, harness.Result{Findings: []harness.Finding{{Leads: lost}}})
-	if r := p.next(1, 0); len(noted) != 1 || r.follows != "" {
-		t.Errorf("%v, then a trial for %q", noted, r.follows)
+	noted := p.withLeadsOf(harness.Result{Findings: []harness.Finding{{Leads: lost}}})
+	p.passSeed()
+	if r := p.passSeed(); len(noted) != 1 || r.About != "" {
+		t.Errorf("%v, then a trial for %q", noted, r.About)
 	}
 }
 
 func TestARestartThatMissesStartupIsALead(t *testing.T) {
 	for restarting, want := range map[time.Duration]int{time.Second: 0, 12 * time.Second: 1} {
 		synctest.Test(t, func(t *testing.T) {
-			s, h := newFakeStore(), &Hunt{}
-			h.Workloads, h.Knobs.Pace.Startup = []string{"register"}, 8*time.Second
-			h.Knobs.Time, h.Knobs.Flags = time.Minute, "fault-time=2s&gap-time=30s"
+			s, h := withALead("")
 			s.restarting = restarting
 			r, out := s.hunt(t, h, "kill=all", 1)
 			if r.Verdict != harness.Valid || len(r.Tally.Leads) != want {
@@ -100,4 +109,28 @@ func TestARestartThatMissesStartupIsALead(t *testing.T) {
 			}
 		})
 	}
+}
+
+// withALead returns a store whose slow restarts are a lead, and a hunt of it.
+func withALead(stateFile string) (*fakeStore, *Hunt) {
+	s, h := newFakeStore(), &Hunt{StateFile: stateFile}
+	h.Workloads, h.Knobs.Pace.Startup = []string{"register"}, 8*time.Second
+	h.Knobs.Time, h.Knobs.Flags = time.Minute, "fault-time=2s&gap-time=30s"
+	s.restarting = 12 * time.Second
+	return s, h
+}
+
+func TestAnOpenLeadReachesTheNextNight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "state.json")
+		s, h := withALead(file)
+		s.hunt(t, h, "kill=all", 1)
+		_, h = withALead(file)
+		r, out := newFakeStore().hunt(t, h, "kill=all", 2)
+		state, _ := readState(file, "fake")
+		if l := r.Tally.Leads; len(l) != 1 || l[0].Outcome != "seed 1 showed no violation" ||
+			len(state.Leads) > 0 {
+			t.Errorf("got %+v, and %+v in the state\n%s", l, state.Leads, out)
+		}
+	})
 }

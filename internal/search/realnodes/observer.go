@@ -31,11 +31,13 @@ type observer struct {
 	events      keyEvents
 	writes      int
 	marks       []mark
-	loaded      atomic.Bool // the load has ended
+	loadEnded   atomic.Bool // the load has ended
 	waiting     atomic.Bool // little but a long wait is left
 	begun       atomic.Bool // the nodes have started
 	timedOut    atomic.Bool // a node's requests still timed out at the end
 	unrecovered atomic.Bool // a fault's effect has outlasted it, as when a node misses --startup
+	changedBack atomic.Bool // a membership change has been reverted
+	stuck       atomic.Bool // see [neverEnded]
 	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load
 }
 
@@ -62,7 +64,7 @@ func (o *observer) enter(activity string) {
 	begun := func(m mark) bool { return m.activity == activity }
 	if activity != "" && !slices.ContainsFunc(o.marks, begun) {
 		o.marks = append(o.marks, mark{activity, time.Now()})
-		o.loaded.Store(activity != hunt.Load)
+		o.loadEnded.Store(activity != hunt.Load)
 	}
 }
 
@@ -130,10 +132,13 @@ func (o *observer) read(line []byte) {
 		Page          *harness.Page
 		Action        string
 		Fault         *harness.Fault
-		Evidence      struct{ Probes []harness.Probe }
+		Evidence      struct {
+			Probes  []harness.Probe
+			Changes []harness.MemberChange
+		}
 	}
 	// Only the invocations of clients during the load are common enough to be worth skipping.
-	if len(o.marks) > 1 && !o.loaded.Load() && bytes.Contains(line, []byte(`"kind":"invoke"`)) &&
+	if len(o.marks) > 1 && !o.loadEnded.Load() && bytes.Contains(line, []byte(`"kind":"invoke"`)) &&
 		!bytes.Contains(line, []byte(`"process":-`)) {
 		return
 	}
@@ -146,6 +151,11 @@ func (o *observer) read(line []byte) {
 	}
 	if slices.ContainsFunc(op.Evidence.Probes, failedAfterHeal) {
 		o.unrecovered.Store(true)
+	}
+	if slices.ContainsFunc(op.Evidence.Changes, neverEnded) {
+		o.stuck.Store(true)
+	} else if len(op.Evidence.Changes) > 0 && op.Action == runner.Heal && op.Kind == harness.OK {
+		o.changedBack.Store(true)
 	}
 	switch {
 	case op.Kind == harness.Invoke:

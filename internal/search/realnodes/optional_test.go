@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/hunt"
 )
 
 func TestAHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
@@ -29,6 +32,59 @@ func TestAHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 		said := strings.Contains(strings.Join(h.offer.Skipped, ""), "--workload ttl --time 12m")
 		if slices.Contains(h.offer.Workloads, "ttl") != c.kept || said == c.kept {
 			t.Errorf("%+v: got %q, and left out %q", c, h.offer.Workloads, h.offer.Skipped)
+		}
+	}
+}
+
+// withFailedCalls returns the unchecked claims of a run in which all calls of a workload failed.
+func withFailedCalls(workload string, res harness.Result, earlier state) []harness.ClaimResult {
+	h := &Hunt{offer: suite.Offer{Workloads: []string{"register", workload}}}
+	h.planner, h.Say = plannerOf(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
+	res.Stats.OK = 1
+	var e entry
+	h.noteSupport(&e, &attempt{Result: res, seen: &observer{calls: map[string]bool{workload: false}}})
+	return h.missedWorkloads(e, res.Plan.Terms)
+}
+
+func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
+	for _, c := range []struct {
+		workload string
+		before   int
+		terms    harness.Terms
+		missed   bool
+	}{
+		{"scan", 0, harness.Terms{}, false},
+		{"scan", 3, harness.Terms{}, true},
+		{"scan", 0, harness.Terms{Listings: harness.Listings{Ordered: true}}, true},
+		{"fields", 0, harness.Terms{}, false},
+		{"fields", 0, harness.Terms{MergesFields: true}, true},
+	} {
+		row, res := hunt.WorkloadRow(c.workload), harness.Result{Plan: harness.Plan{Terms: c.terms}}
+		got := withFailedCalls(c.workload, res, state{Tried: map[string]int{row: c.before}})
+		if len(got) != 1 || got[0].Name != row || got[0].Missed() != c.missed {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
+func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
+	for checker, want := range map[string]int{"crashes": 0, "availability": 1} {
+		res := harness.Result{Findings: []harness.Finding{{Checker: checker, Verdict: harness.Invalid}}}
+		if got := withFailedCalls("scan", res, state{}); len(got) != want {
+			t.Errorf("beside %s: got %+v", checker, got)
+		}
+	}
+}
+
+func TestAHuntMissesClaimsWhoseFunctionsTheClientLacks(t *testing.T) {
+	terms := harness.Terms{
+		Listings: harness.Listings{Ordered: true}, TTLGranularity: time.Second, MergesFields: true,
+	}
+	for workload, want := range map[string]int{"all": 3, "register": 0} {
+		h := &Hunt{planner: new(planner)}
+		h.Workloads = []string{workload}
+		if got := h.missedWorkloads(entry{}, terms); len(got) != want {
+			t.Errorf("--workload %s: got %+v", workload, got)
 		}
 	}
 }

@@ -1,9 +1,10 @@
 package realnodes
 
 import (
-	"cmp"
+	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
@@ -18,91 +19,131 @@ const lasting = harness.DisturbsDisk | harness.SkewsClocks | harness.RunsUserCod
 // moving are the effects of faults during which a store moves or rewrites data.
 const moving = harness.ChangesMembers | harness.RunsTask
 
-// A pattern is a way to arrange the faults of a round.
+// A pattern is a way to arrange the faults of a round. Its row has all its rules.
 type pattern struct {
 	name string
-	// Its share of the rounds, for a store whose replicas may differ until they are repaired, and
-	// for any other. The first gets more rounds with replicas that are behind, and with moving
-	// data.
-	withRepair, without float64
 
 	takes    func(fault) bool
-	kindsMax int    // in one round
-	namesMax int    // of one kind
-	overlap  string // see [engine.OverlapRandom]
-	own      bool   // only for nodes that the hunt starts
-	small    bool   // mostly on the smallest cluster, see [planner.shrinksCluster]
+	kindsMax int // in one round
+	namesMax int // of one kind
+	// leavesToRapid has the kinds for which only the instant counts. Where restarts can be rapid, a
+	// longer turn for them would be wasted.
+	leavesToRapid []string
+	companions    []fault // are added to every round, if the hunt has them
+	overlap       string  // see [engine.OverlapRandom]
+	// brief says that the faults are shortened to fit into one round. They do not count as tried in
+	// general, because that would put off their full turn.
+	brief bool
+
+	own   bool // only for nodes that the hunt starts
+	small bool // mostly on the smallest cluster, see [planner.shrinksCluster]
+
+	faultMillis, gapMillis span          // zero: as the store needs
+	load                   time.Duration // zero: long enough for the store to notice a fault
+	needsTime              time.Duration // of the budget; other patterns are cut short instead
+
+	workloads []string // a round has one of these; nil: any, mostly mixed
+	forms     []string // of its data; nil: all
+	// traffic chooses the rate and the clients; nil: [planner.usualTraffic].
+	traffic func(*planner, *round)
 }
 
-// The patterns. Moving data takes twice as long as the others, so it does not come first. But many
-// bugs need it, and a store that settles slowly gets only four rounds in ten minutes.
+// A span is a range from which a number is drawn.
+type span struct{ low, high int }
+
 var (
+	killOne = fault{nemesis.KillKind, "one"}
+	isolate = fault{nemesis.PartitionKind, "isolate"}
+
 	inTurn = &pattern{
-		name: "one fault at a time", withRepair: 4, without: 3,
+		name:     "one fault at a time",
 		takes:    func(f fault) bool { return !f.does(lasting|moving) && !f.isSequence() },
 		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone,
+		leavesToRapid: []string{nemesis.CrashKind, nemesis.PowerKind},
 	}
-	// Further faults are aimed at the moving data, see [planner.complete].
+	// The companions are aimed at the moving data. Large values would leave too few operations.
 	movingData = &pattern{
-		name: "moving data", withRepair: 3.9, without: 1.9,
+		name:     "moving data",
 		takes:    func(f fault) bool { return f.does(harness.ChangesMembers) },
-		kindsMax: 1, namesMax: 1, overlap: engine.OverlapWindows,
+		kindsMax: 1, namesMax: 1, overlap: engine.OverlapWindows, needsTime: time.Minute,
+		companions: []fault{
+			killOne, isolate, {nemesis.PacketKind, "slow"}, {nemesis.PacketKind, "reset"},
+		},
+		forms: []string{plainData, unusualKeys, mediumValues},
 	}
 	// Replicas miss writes, and are needed for quorums before they have been repaired.
 	staleReplicas = &pattern{
-		name: "stale replicas", withRepair: 3.8, without: 1.6,
+		name:  "stale replicas",
 		takes: fault.isSequence, kindsMax: 2, namesMax: 1, overlap: engine.OverlapNone, small: true,
 	}
 	// Nodes restart at once, and writes are in flight.
 	rapid = &pattern{
-		name: "rapid restarts", withRepair: 3.6, without: 8,
+		name:     "rapid restarts",
 		takes:    func(f fault) bool { return f.does(harness.KillsNodes) && !f.isSequence() },
 		kindsMax: 1, namesMax: 3, own: true, small: true,
+		faultMillis: span{30, 300}, gapMillis: span{150, 600}, load: shortestLoad,
+		traffic: (*planner).mostlyWrites,
 	}
 	lastingFaults = &pattern{
-		name: "lasting faults", withRepair: 3.4, without: 2,
+		name:     "lasting faults",
 		takes:    func(f fault) bool { return f.does(lasting) && !f.damages() },
 		kindsMax: 2, namesMax: 3, overlap: engine.OverlapNone, small: true,
 	}
 	// Faults end before the store notices them, so it makes no hints, and late messages arrive.
 	shortFaults = &pattern{
-		name: "short faults", withRepair: 2.6, without: 1.8,
+		name: "short faults",
 		takes: func(f fault) bool {
 			repeats := f.isSequence() || f.name == "stutter" || f.name == "flapping"
 			return f.does(harness.BlocksLinks|harness.FreezesNodes) && !repeats ||
 				f.kind == nemesis.StallKind
 		},
-		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone, own: true,
+		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone, own: true, brief: true,
+		faultMillis: span{600, 1200}, gapMillis: span{100, 100},
 	}
-	// Faults are aimed at hooks, and at the repair of a node that has returned.
+	// The companions are aimed at hooks, and at the repair of a node that has returned.
 	maintenance = &pattern{
-		name: "maintenance", withRepair: 1.6, without: 1.4,
+		name:     "maintenance",
 		takes:    func(f fault) bool { return f.does(harness.RunsTask) },
 		kindsMax: 1, namesMax: 3, overlap: engine.OverlapWindows,
+		companions: []fault{killOne, isolate},
 	}
 	overlapping = &pattern{
-		name: "overlapping faults", withRepair: 1.5, without: 1.5,
+		name: "overlapping faults",
 		takes: func(f fault) bool {
 			return !f.does(lasting|harness.ChangesMembers) && !f.isSequence()
 		},
 		kindsMax: 3, namesMax: 2,
 	}
-	// A node may then stay down, so no other fault follows but a restart.
+	// The damaged node must then lead, because a follower would be repaired. It may also stay down,
+	// so no other fault follows.
 	damagedFiles = &pattern{
-		name: "damaged files", withRepair: 0.9, without: 1,
+		name:  "damaged files",
 		takes: fault.damages, kindsMax: 1, namesMax: 1,
+		companions: []fault{{nemesis.KillKind, nemesis.Promote}},
 	}
 	// A few clients write one register as fast as they can, so that its writes reach the replicas
 	// in different orders. At other rates a write has mostly ended before the next one of its key.
 	contention = &pattern{
-		name: "contention", withRepair: 1.55, without: 1.2,
+		name:     "contention",
 		takes:    func(f fault) bool { return f == fault{nemesis.PauseKind, "stutter"} },
 		kindsMax: 1, namesMax: 1, own: true,
+		workloads: []string{"register", "cas-register"}, forms: []string{plainData},
+		traffic: (*planner).oneHotKey,
 	}
 
 	patterns = []*pattern{
 		inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults, maintenance,
 		overlapping, damagedFiles, contention,
+	}
+
+	// everyKind is only for [untriedKinds]: one fault of each kind, in turn.
+	everyKind = &pattern{
+		name: "every kind of fault",
+		takes: func(f fault) bool {
+			return !f.does(harness.ChangesMembers) && !f.isSequence() && !f.damages()
+		},
+		kindsMax: math.MaxInt, namesMax: 1, overlap: engine.OverlapNone, brief: true, small: true,
+		forms: []string{plainData, unusualKeys},
 	}
 )
 
@@ -126,6 +167,15 @@ func faultsOf(choices []suite.FaultChoice) (all []fault) {
 	return all
 }
 
+// faultsIn returns the single faults of a list such as "kill=one+all,pause".
+func faultsIn(list string) []fault {
+	var choices []suite.FaultChoice
+	for kind, names := range engine.Listed(list) {
+		choices = append(choices, suite.FaultChoice{Kind: kind, Names: names, Only: true})
+	}
+	return faultsOf(choices)
+}
+
 func (f fault) String() string { return strings.TrimSuffix(f.kind+"="+f.name, "=") }
 
 func (f fault) does(effects harness.Effect) bool {
@@ -134,28 +184,6 @@ func (f fault) does(effects harness.Effect) bool {
 
 func (f fault) isSequence() bool { return nemesis.IsSequence(f.kind, f.name) }
 func (f fault) damages() bool    { return nemesis.DamagesFiles(f.kind, f.name) }
-
-// weights says how often faults should be tried, compared to the others. These are what published
-// bugs of Dynamo-like stores need. Each line has one such condition, and begins with the fault that
-// brings it about most surely.
-var weights = map[string]float64{
-	"pause=one": 3.5, "partition=isolate": 2.5, "kill=one": 2.5, // a replica is away
-	"partition=halves": 3.5, "kill=minority": 3, // a second one is, too
-	"kill=rotating": 3.5, "partition=rotating": 3.5, // a quorum needs one that is behind
-	"crash=power-all": 3.6, "power=all": 3.5, "kill=all": 2.5, // no replica has it on disk
-	"crash=call": 3, "crash=function": 2.5, "crash=cleanup": 2.4, // a write is interrupted
-	"disk=full": 3.5, "disk=write-errors": 2.5, // a write fails
-	"disk=slow": 2.5, "stall=call": 2, // a request races with a flush
-	"membership=join": 3.5, "membership=leave": 3, // data moves
-}
-
-func (f fault) weight() float64 {
-	usual := 1.0
-	if f.name == "" || f.isSequence() {
-		usual = 3
-	}
-	return cmp.Or(weights[f.String()], usual)
-}
 
 // An outline says which faults a round has, and how they are arranged.
 type outline struct {

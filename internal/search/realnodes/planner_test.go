@@ -1,9 +1,8 @@
 package realnodes
 
 import (
-	"fmt"
 	"maps"
-	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -12,7 +11,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/option"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -41,27 +41,88 @@ func offer(own bool) suite.Offer {
 	}
 }
 
-func rounds(o suite.Offer, k suite.Knobs) (all []round) {
-	p := newPlanner(o, k, 1000, state{})
-	for n := range uint64(1000) {
-		all = append(all, p.next(1000+n, 0))
+// plannerOf returns the planner of a hunt without a budget.
+func plannerOf(o suite.Offer, user engine.Test, first uint64, earlier state) *planner {
+	part := &hunt.Part{Plan: hunt.Plan{First: first, Seeds: 100_000, Parts: 1}}
+	part.Tally.Tried = map[string]hunt.Row{}
+	p := newPlanner(o, user, part)
+	p.learn(entry{Earlier: &earlier})
+	p.beginChoice()
+	return p
+}
+
+// pass notes that a round was valid, and took its load and some overhead.
+func (p *planner) pass(r round, overhead time.Duration) {
+	e := entry{Round: r, Took: r.Time + overhead}
+	e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.Load: r.Time}}}
+	e.Extra = !r.usesSeed()
+	p.learn(e)
+	p.elapsed += e.Took
+	if r.usesSeed() {
+		p.part.Tally.Seeds++
+	}
+	for kind := range engine.Listed(r.Nemesis) {
+		p.part.Tally.Tried[hunt.FaultRow(kind)] = hunt.Row{Runs: 1}
+	}
+}
+
+// passSeed lets rounds pass until one has used up a seed, and returns that round.
+func (p *planner) passSeed() round {
+	for {
+		r, ok := p.next(p.elapsed, nil)
+		if p.pass(r, 0); r.usesSeed() || !ok {
+			return r
+		}
+	}
+}
+
+func rounds(o suite.Offer, user engine.Test) (all []round) {
+	p := plannerOf(o, user, 1000, state{})
+	for range 1000 {
+		all = append(all, p.passSeed())
 	}
 	return all
+}
+
+func TestEveryKindOfFaultIsTriedWithinFiveMinutesEvenAfterAFailure(t *testing.T) {
+	for name, o := range sampleStores() {
+		p := plannerOf(o, engine.Test{}, 0, state{})
+		p.part.Plan.Budget, p.part.Plan.Shrink = 5*time.Minute, 1
+		if name == "slow" {
+			p.part.Plan.Budget += time.Minute
+		}
+		p.learn(failedRun("lost-write without faults"))
+		for r, _ := p.next(0, nil); r.Purpose != forShrinking; r, _ = p.next(p.elapsed, nil) {
+			p.pass(r, 15*time.Second)
+		}
+		for _, c := range o.Faults {
+			if p.part.Tally.Tried[hunt.FaultRow(c.Kind)].Runs == 0 {
+				t.Errorf("%s: shrinking begins after %v, before any %s", name, p.elapsed, c.Kind)
+			}
+		}
+	}
+}
+
+// failedRun returns the entry of a run with one failure.
+func failedRun(name string) (e entry) {
+	e.Extra = true
+	e.Finding = &hunt.Finding{Failures: []hunt.Group{{Kind: hunt.Kind{Name: name, Checker: "c"}}}}
+	return e
 }
 
 func TestTheFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 	o, starts := offer(true), map[string]bool{}
 	o.Repairs = true
 	for first := range uint64(20) {
-		p, seen, all := newPlanner(o, suite.Knobs{}, first, state{}), map[string]bool{}, ""
-		for n := range uint64(16) {
-			r := p.next(first+n, 0)
+		p, seen, all := plannerOf(o, engine.Test{}, first, state{}), map[string]bool{}, ""
+		for range 20 {
+			r := p.passSeed()
 			all += r.Nemesis + " "
-			seen[r.form], seen[r.outline.name], seen[shapeOf(r)] = true, true, true
-			for _, f := range r.outline.faults {
+			seen[r.Form], seen[r.Pattern], seen[shapeOf(r)] = true, true, true
+			for _, f := range faultsIn(r.Nemesis) {
 				seen[f.String()] = true
 			}
-			if last := r.outline.faults[len(r.outline.faults)-1]; r.endsCluster() && !last.does(lasting) {
+			if faults := faultsIn(r.Nemesis); r.Does(lasting) && !faults[len(faults)-1].does(lasting) {
 				t.Errorf("%s has a fault after a lasting one", r.Nemesis)
 			}
 		}
@@ -83,10 +144,10 @@ func TestTheFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 
 func TestEnoughRoundsHaveEveryCombination(t *testing.T) {
 	seen := map[string]bool{}
-	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
-	for seed := range uint64(3000) {
-		r := p.next(seed, 0)
-		for _, f := range r.outline.faults {
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	for range 1200 {
+		r := p.passSeed()
+		for _, f := range faultsIn(r.Nemesis) {
 			for _, condition := range append(r.conditions(), hunt.WorkloadRows(r.Workload)...) {
 				seen[combination(f, condition)] = true
 			}
@@ -100,34 +161,35 @@ func TestEnoughRoundsHaveEveryCombination(t *testing.T) {
 }
 
 func TestFaultsWhoseTurnDidNotComeCountAsUntried(t *testing.T) {
-	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
-	r := round{outline: outline{inTurn, []fault{{"pause", "one"}, {"kill", "all"}}}}
-	p.count(r, r.outline.faults, 1)
-	p.noteResult(r, harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "pause"}}}})
-	if p.planned["fault pause=one"] != 1 || p.planned["fault kill=all"] != 0 {
-		t.Errorf("got %v", p.planned)
+	r := round{Choices: map[string]int{"fault pause=one": 1, "fault kill=all": 1}}
+	r.Nemesis = "pause=one,kill=all"
+	got := choicesMade(r, harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "pause"}}}})
+	if !maps.Equal(got, map[string]int{"fault pause=one": 1}) {
+		t.Errorf("got %v", got)
 	}
 }
 
-func TestOnlyARoundThatHasEndedCountsAsTried(t *testing.T) {
-	p := newPlanner(offer(true), suite.Knobs{}, 0, state{})
-	p.noteResult(p.next(0, 0), harness.Result{})
-	first := maps.Clone(p.planned)
-	late := p.next(1, 0)
-	if got := p.tried(); !maps.Equal(got, first) {
-		t.Errorf("got %v, want %v", got, first)
+func TestOnlyARoundThatHasBegunChangesTheNextChoice(t *testing.T) {
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p.passSeed()
+	first, _ := p.next(0, nil)
+	beside, _ := p.next(0, []round{first})
+	if again, _ := p.next(0, nil); !reflect.DeepEqual(again, first) {
+		t.Errorf("got %+v, and then %+v", first, again)
 	}
-	p.noteResult(late, harness.Result{})
-	if name := late.outline.name; p.tried()[name] != first[name]+1 {
-		t.Errorf("%s was not counted: %v", name, p.tried())
+	if beside.Seed == first.Seed || beside.Pattern == first.Pattern {
+		t.Errorf("%+v runs beside %+v", beside, first)
 	}
 }
 
 func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 	o, seen := offer(true), map[string]bool{}
-	for _, r := range rounds(o, suite.Knobs{}) {
-		flags, _ := url.ParseQuery(r.Flags)
-		for name := range flags {
+	for _, r := range rounds(o, engine.Test{}) {
+		for _, flag := range option.Table {
+			name := flag.Name
+			if flag.Values(&r.Test) == nil {
+				continue
+			}
 			seen[name] = true
 			for w := range strings.SplitSeq(r.Workload, "+") {
 				if slices.Contains(o.Traits["register"].Adjustable, name) &&
@@ -136,10 +198,10 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 				}
 			}
 		}
-		for _, f := range r.outline.faults {
+		for _, f := range faultsIn(r.Nemesis) {
 			seen[f.String()] = true
 		}
-		seen[r.Nemesis], seen[r.Settings], seen[r.Workload] = true, true, true
+		seen[r.Nemesis], seen[r.Settings[0]], seen[r.Workload] = true, true, true
 		seen["five"] = seen["five"] || r.Nodes == 5
 		seen["saturating"] = seen["saturating"] || r.Rate == saturatingRate
 		seen["largest"] = seen["largest"] || r.valueBytes() == o.ValueLimit
@@ -147,7 +209,7 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 		case r.valueBytes() > o.ValueLimit, r.OpsUntil*r.valueBytes() > roundBytes,
 			r.Rate*float64(r.valueBytes()) > byteRate:
 			t.Errorf("seed %d writes too much: %+v", r.Seed, r)
-		case r.heavy() && flags.Get("availability") != "none":
+		case r.heavy() && r.Availability != "none":
 			t.Errorf("seed %d may blame the store for shedding load", r.Seed)
 		case r.Workload == "delete" && r.Time != 0:
 			t.Errorf("seed %d is too short for tombstones to expire", r.Seed)
@@ -165,178 +227,67 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 }
 
 func TestRoundsKeepWhatTheUserGave(t *testing.T) {
-	k := suite.Knobs{
-		Rate: 70, Concurrency: 4, Time: time.Minute, Nodes: 4, Settings: "log=c",
-		Flags: "fault-time=2s&gap-time=9s&value-size=1KB&writes=10",
+	k := engine.Test{
+		Rate: 70, Concurrency: 4, Time: time.Minute, Nodes: 4,
+		FaultTime: 2 * time.Second, GapTime: 9 * time.Second, ValueSize: "1KB", Writes: 10,
 	}
 	for _, r := range rounds(offer(true), k) {
-		flags, _ := url.ParseQuery(r.Flags)
-		flags.Del("keys")
-		flags.Del("overlap")
-		flags.Del("unusual-keys")
 		if r.Rate != k.Rate || r.Concurrency != 4 || r.Time != k.Time || r.Nodes != 4 ||
-			r.Settings != k.Settings || flags.Encode() != k.Flags || r.FaultsUntil < k.Time {
+			r.FaultTime != k.FaultTime || r.GapTime != k.GapTime || r.ValueSize != k.ValueSize ||
+			r.Writes != 10 || r.FaultsUntil < k.Time {
 			t.Fatalf("seed %d: %+v", r.Seed, r)
 		}
 	}
 }
 
 func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
-	for _, r := range rounds(offer(false), suite.Knobs{}) {
-		if r.Rate != 0 || r.Concurrency != 0 || r.Flags != "" && r.Flags != "overlap=none" {
-			t.Fatalf("seed %d: %+v", r.Seed, r.Knobs)
+	for _, r := range rounds(offer(false), engine.Test{}) {
+		if r.Rate != 0 || r.Concurrency != 0 || r.ValueSize != "" || r.FaultTime != 0 || r.UnusualKeys ||
+			r.Overlap == engine.OverlapWindows {
+			t.Fatalf("seed %d: %+v", r.Seed, r.Test)
 		}
-	}
-}
-
-func machine(idle, total, available uint64) monitor.Machine {
-	return monitor.Machine{Idle: idle, Total: total, Available: available}
-}
-
-func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
-	var c capacity
-	var now monitor.Machine
-	for i, step := range []struct {
-		idle, gigabytes uint64
-		want            int
-	}{
-		{90, 20, 0},
-		{90, 20, 1},
-		{30, 20, 2},
-		{90, 20, 2},
-		{10, 20, 2},
-		{5, 20, 1},
-		{90, 1, 0},
-		{90, 2, 0},
-		{90, 20, 0},
-		{30, 20, 0}, // the wait begins again
-		{90, 20, 0},
-		{90, 20, 0},
-		{90, 20, 0},
-		{90, 20, 1},
-	} {
-		now = machine(now.Idle+step.idle, now.Total+100, step.gigabytes<<30)
-		if c.adjust(now, 3); c.more != step.want {
-			t.Errorf("step %d: %d further clusters, want %d", i, c.more, step.want)
-		}
-	}
-}
-
-func TestTheIdleTimeOfAStartAddsNoCluster(t *testing.T) {
-	seen := new(observer)
-	all := clusters{offer: offer(true), busy: []*cluster{{seen: seen}}}
-	all.capacity = capacity{last: machine(0, 100, 0), measured: time.Now().Add(time.Hour)}
-	for want := range 2 {
-		all.room(1)
-		last := all.capacity.last
-		all.capacity.adjust(machine(last.Idle+90, last.Total+100, memoryRoom), 3)
-		if all.capacity.more != want {
-			t.Errorf("%d further clusters, want %d", all.capacity.more, want)
-		}
-		_, _ = seen.Write([]byte("{}\n"))
-	}
-}
-
-func TestASlowRoundGetsAnotherClusterUnlessTheMachineIsBusy(t *testing.T) {
-	for idle, want := range map[uint64]bool{2: false, 20: false, 60: true} {
-		all := clusters{offer: offer(true), busy: []*cluster{{seen: new(observer)}}}
-		all.capacity = capacity{last: machine(0, 100, 0), measured: time.Now().Add(time.Hour)}
-		if all.capacity.adjust(machine(idle, 200, memoryRoom), 3); all.room(1) != want {
-			t.Errorf("%d %% idle: room is %t", idle, !want)
-		}
-	}
-}
-
-func TestARoundBeginsWhenTheLoadOfTheLastHasEnded(t *testing.T) {
-	seen := newObserver(round{})
-	all := clusters{offer: offer(true), busy: []*cluster{{seen: seen, last: true}}}
-	all.busy[0].stuck = time.Now().Add(time.Hour)
-	all.capacity.measured = all.busy[0].stuck
-	for _, phase := range []harness.Phase{harness.Load, harness.Settle} {
-		_, _ = fmt.Fprintf(seen, `{"process":-2,"kind":"invoke","phase":%q}`+"\n", phase)
-		if room := all.room(1); room != (phase == harness.Settle) || all.room(2) {
-			t.Errorf("in the phase %s: room is %t", phase, room)
-		}
-	}
-}
-
-func TestAnOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
-	all := clusters{offer: offer(true), points: map[string]int{}}
-	all.capacity = capacity{more: 4, measured: time.Now().Add(time.Hour)}
-	for range 3 {
-		all.busy = append(all.busy, &cluster{seen: new(observer)})
-	}
-	all.busy[0].seen.overloaded.Store(true)
-	if err := all.release(t.Context(), all.busy[0], round{}, harness.Result{}); err != nil {
-		t.Fatal(err)
-	}
-	if all.room(2) || !all.room(1) {
-		t.Errorf("after an overload of three rounds, %d may run", all.most)
 	}
 }
 
 func TestContentionIsForOneKey(t *testing.T) {
-	all := rounds(offer(true), suite.Knobs{})
-	r := all[slices.IndexFunc(all, func(r round) bool { return r.outline.pattern == contention })]
+	all := rounds(offer(true), engine.Test{})
+	r := all[slices.IndexFunc(all, func(r round) bool { return r.Pattern == contention.name })]
 	if r.Workload != "register" || r.Nemesis != "pause=stutter" || r.Rate != saturatingRate ||
-		r.Concurrency < 3 || r.Concurrency > 5 || flagsOf(r.Knobs).Has("keys") {
-		t.Errorf("got %+v", r.Knobs)
-	}
-}
-
-func TestARoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
-	seen := newObserver(round{})
-	all := clusters{offer: offer(true), most: 1, busy: []*cluster{{seen: seen}}}
-	all.capacity = capacity{busy: true, last: monitor.Machine{Total: 1, Available: memoryRoom}}
-	before := all.room(1)
-	seen.waiting.Store(true)
-	if before || !all.room(1) || all.room(2) {
-		t.Errorf("room before the wait: %t, in it: %t, for a third: %t",
-			before, all.room(1), all.room(2))
-	}
-	if all.capacity.last.Available--; all.room(1) {
-		t.Error("there is room without memory")
+		r.Concurrency < 3 || r.Concurrency > 5 || r.Keys != 0 {
+		t.Errorf("got %+v", r.Test)
 	}
 }
 
 func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
 	o := offer(true)
 	o.Nodes, o.Smallest, o.Sizes = 5, 3, nil
-	sizes := map[*pattern][]int{}
-	for _, r := range rounds(o, suite.Knobs{}) {
-		sizes[r.outline.pattern] = append(sizes[r.outline.pattern], r.Nodes)
-		if r.Nodes == 3 && flagsOf(r.Knobs).Get("availability") != "none" {
+	sizes := map[string][]int{}
+	for _, r := range rounds(o, engine.Test{}) {
+		sizes[r.Pattern] = append(sizes[r.Pattern], r.Nodes)
+		if r.Nodes == 3 && r.Availability != "none" {
 			t.Fatalf("seed %d holds three nodes to a claim about five", r.Seed)
 		}
 	}
-	for pt, got := range sizes {
+	for _, pt := range patterns {
+		got := sizes[pt.name]
 		if pt.small != slices.Contains(got, 3) || pt.small && !slices.Equal(got[:2], []int{3, 0}) {
 			t.Errorf("%s has the sizes %v", pt.name, got)
 		}
 	}
 }
 
-func TestTheLargestValuesRunBeforeAnyFault(t *testing.T) {
-	for own, want := range map[bool][]int{true: {0, 1 << 20}, false: {0}} {
-		p := newPlanner(offer(own), suite.Knobs{}, 0, state{})
-		r := p.next(0, 0)
-		var sizes []int
-		for control, due := p.withoutFaults(r); due; control, due = p.withoutFaults(r) {
-			sizes = append(sizes, control.valueBytes())
+func TestControlRunsComeBeforeAnyFault(t *testing.T) {
+	for own, want := range map[bool]string{
+		true:  "register+unique+delete ;register+unique 1048576B;",
+		false: "register+unique+delete ;bank ;", // these nodes cannot be replaced later
+	} {
+		p, got := plannerOf(offer(own), engine.Test{}, 0, state{}), ""
+		p.passSeed()
+		for _, r := range p.rounds(forControl) {
+			got += r.Workload + " " + r.ValueSize + ";"
 		}
-		if !slices.Equal(sizes, want) {
-			t.Errorf("own nodes: %t: values of %v bytes, want %v", own, sizes, want)
-		}
-	}
-}
-
-func TestAnUndecidedControlRunKeepsItsCluster(t *testing.T) {
-	res := harness.Result{Verdict: harness.Unknown, Stats: harness.Stats{OK: 1}}
-	for _, control := range []bool{false, true} {
-		all := clusters{offer: offer(true), points: map[string]int{}}
-		err := all.release(t.Context(), &cluster{seen: new(observer)}, round{control: control}, res)
-		if err != nil || control != (len(all.idle) == 1) {
-			t.Errorf("control: %t: %d clusters are kept: %v", control, len(all.idle), err)
+		if got != want {
+			t.Errorf("own nodes: %t: got %q, want %q", own, got, want)
 		}
 	}
 }

@@ -2,7 +2,6 @@ package realnodes
 
 import (
 	"fmt"
-	"net/url"
 	"strings"
 
 	"cartwheel/harness"
@@ -12,55 +11,95 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// A round is one test of a hunt.
+// A purpose says why a round was chosen. A repeat keeps the purpose of the round that it repeats.
+type purpose string
+
+const (
+	forSearch     purpose = "search"
+	forOldFailure purpose = "old failure"
+	forLead       purpose = "lead"
+
+	forControl       purpose = "control run without faults"
+	forStuckChange   purpose = "the same membership change without data or other faults"
+	forBaselineStart purpose = "trial start"
+	forUnknownRun    purpose = "replay of an unknown run"
+	forComparison    purpose = "replay"
+	forShrinking     purpose = "shrinking"
+)
+
+// A round is one test of a hunt, with the reason for running it.
 type round struct {
-	suite.Knobs
-	suite.Round
-	outline outline // of a drawn round
-	form    string  // of its data, such as largeValues
-	follows string  // the name of the lead that it is the trial for
-	control bool    // another run of its seed follows
+	// Test has only what a hunt may choose, see [withChoices]. So the log has no secrets, and a
+	// state from a shared cache cannot name a program.
+	engine.Test `json:"test"`
+	// Faults is the schedule to replay. If it is nil, the run plans its faults from the seed.
+	Faults     []harness.Fault `json:"faults,omitzero"`
+	OnBaseline bool            `json:"on_baseline,omitempty"`
+
+	Purpose purpose `json:"purpose,omitempty"`
+	About   string  `json:"about,omitempty"`   // the name of its failure or lead
+	Answers int     `json:"answers,omitempty"` // the index of the entry that has called for it
+	// Of a gentler repeat: why the first run had no verdict, as a sentence.
+	Limit string `json:"limit,omitempty"`
+
+	Pattern string `json:"pattern,omitempty"`
+	Form    string `json:"form,omitempty"` // of its data, such as largeValues
+	// Choices is what the round adds to the planner's counts.
+	Choices map[string]int `json:"choices,omitempty"`
 }
 
-// flagsOf returns the flags without a field of their own.
-func flagsOf(k suite.Knobs) url.Values {
-	flags, _ := url.ParseQuery(k.Flags) // the survey has checked them
-	return flags
+// withChoices returns a test in which the fields that a hunt may choose are those of another.
+func withChoices(t, from engine.Test) engine.Test {
+	t.Seed, t.Workload, t.Nemesis, t.Time = from.Seed, from.Workload, from.Nemesis, from.Time
+	t.Rate, t.Concurrency, t.Writes, t.Keys = from.Rate, from.Concurrency, from.Writes, from.Keys
+	t.ValueSize, t.UnusualKeys = from.ValueSize, from.UnusualKeys
+	t.Overlap, t.FaultTime, t.GapTime = from.Overlap, from.FaultTime, from.GapTime
+	t.FaultsUntil, t.OpsUntil = from.FaultsUntil, from.OpsUntil
+	t.Nodes, t.UpgradeFrom = from.Nodes, from.UpgradeFrom
+	t.Availability, t.Pace.Settle = from.Availability, from.Pace.Settle
+	return t
 }
 
-// set gives a flag a value, unless it has one. It reports whether it did.
-func (r *round) set(flag string, value any) bool {
-	flags := flagsOf(r.Knobs)
-	if flags.Has(flag) {
-		return false
+// setDefault sets a field unless it has a value, as it does if the user gave its flag.
+func setDefault[T comparable](field *T, value T) {
+	var zero T
+	if *field == zero {
+		*field = value
 	}
-	flags.Set(flag, fmt.Sprint(value))
-	r.Flags = flags.Encode()
-	return true
 }
 
-// reset gives a flag the value that the user gave it, or none.
-func (r *round) reset(flag string, user suite.Knobs) {
-	flags := flagsOf(r.Knobs)
-	flags[flag] = flagsOf(user)[flag]
-	r.Flags = flags.Encode()
+// usesSeed reports whether the round counts as the run of its seed. Of any other round only the
+// failures count, and no round begins while it runs, because its result decides what comes next.
+func (r round) usesSeed() bool {
+	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead
 }
+
+// sharesCluster reports whether other rounds may run on the same nodes, before or after it.
+func (r round) sharesCluster() bool { return r.usesSeed() || r.Purpose == forControl }
+
+// workloads returns the workloads that run at once.
+func (r round) workloads() []string {
+	if strings.ContainsAny(r.Workload, "/ ") { // a command
+		return []string{r.Workload}
+	}
+	return strings.Split(r.Workload, together.Separator)
+}
+
+// mix is the inverse of [round.workloads].
+func mix(workloads []string) string { return strings.Join(workloads, together.Separator) }
 
 func (r round) valueBytes() int {
-	size, _ := engine.ParseSize(flagsOf(r.Knobs).Get(harness.AdjustValueSize))
+	size, _ := engine.ParseSize(r.ValueSize) // the survey has checked the user's size
 	return int(size)
 }
 
-// endsCluster reports whether no later round can use the same nodes.
-func (r round) endsCluster() bool {
-	return r.UpgradeFrom != "" || engine.Test{Nemesis: r.Nemesis}.Does(lasting)
-}
+func sizeOf(bytes int) string { return fmt.Sprint(bytes, "B") }
 
 // useSmallest moves the round to the smallest cluster. A claim of availability may count on more
 // nodes.
 func (r *round) useSmallest(o suite.Offer) {
 	r.Nodes = o.Smallest
-	r.set("availability", "none")
+	setDefault(&r.Availability, "none")
 }
 
 // heavy reports whether the load may saturate the store and the machine.
@@ -69,7 +108,7 @@ func (r round) heavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valu
 // allowShedding checks no availability under a heavy load.
 func (r *round) allowShedding() {
 	if r.heavy() {
-		r.set("availability", "none")
+		setDefault(&r.Availability, "none")
 	}
 }
 
@@ -93,8 +132,19 @@ func (r round) describe(workload string) string {
 		workload = fmt.Sprint(n+1, " workloads")
 	}
 	text := workload + " under " + r.Nemesis
-	if r.follows != "" {
+	switch r.Purpose {
+	case forSearch:
+	case forLead:
 		text += ", for a lead"
+	case forOldFailure:
+		text += ", which repeats " + r.About
+	case forComparison:
+		text = "replay of " + text
+	default:
+		text = string(r.Purpose)
+	}
+	if r.OnBaseline {
+		text += ", on the baseline"
 	}
 	if r.Nodes > 0 {
 		text += ", on " + story.Count(r.Nodes, "node", "nodes")

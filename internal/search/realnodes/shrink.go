@@ -2,7 +2,6 @@ package realnodes
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -11,8 +10,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/cluster/sim/seeds"
-	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/search/failure"
@@ -27,55 +24,127 @@ const (
 	shrinkRuns = 5
 )
 
-// shrink reproduces and shrinks the failure of a seed, in its share of the remaining budget.
-func (h *Hunt) shrink(ctx context.Context, seed uint64) (seeds.Outcome, error) {
-	began, open := time.Now(), h.part.Unshrunk()
-	dir := filepath.Join(h.Folder, filepath.FromSlash(open[seed].Run))
+// shrinking is the source of the rounds that make a failure smaller. Such a round is a search of
+// its own, with many runs (package repro). It may correct the failure's name, but not the verdict.
+type shrinking struct{}
+
+func (shrinking) next(p *planner) (round, bool) {
+	open := p.unshrunk()
+	if len(open) == 0 || len(p.running) > 0 {
+		return round{}, false
+	}
+	r := open[0]
+	r.Time = shrinkTime
+	if p.part.Plan.Budget > 0 {
+		left := min(p.timeLeft(), p.shrinkingTime())
+		length, overhead := p.usualTimes()
+		r.Time = min(left, max(left/time.Duration(len(open)), shrinkRuns*length))
+		if r.Time <= overhead+shortestLoad {
+			r.Time = 0
+		}
+	}
+	return r, true
+}
+
+// unshrunk returns a round for each run that is still to be shrunk, those with new failures first.
+// The failures of one run often have one cause, so only one of them is shrunk.
+func (p *planner) unshrunk() []round {
+	var fresh, old []round
+	done, runs := p.answered(forShrinking), map[string]int{}
+	resumes := func(g hunt.Group) bool {
+		seen, _ := p.part.Plan.SeenBefore(g)
+		return p.comparison == nil && seen.Shrinks > 0
+	}
+	for i, e := range p.log {
+		if e.Shrunk != nil {
+			runs[e.Shrunk.Samples[0].Rename]++
+		}
+		var wanted []hunt.Group
+		for _, g := range filter(e.failures(), func(g hunt.Group) bool { return g.Checker != "" }) {
+			if runs[g.Name]++; runs[g.Name] <= p.part.Plan.Shrink && !done[i] {
+				wanted = append(wanted, g)
+			}
+		}
+		r := round{Purpose: forShrinking, Answers: i}
+		if at := slices.IndexFunc(wanted, p.failsHunt); at >= 0 {
+			r.About = wanted[at].Name
+			fresh = append(fresh, r)
+		} else if at := slices.IndexFunc(wanted, resumes); at >= 0 {
+			r.About = wanted[at].Name
+			old = append(old, r)
+		}
+	}
+	return append(fresh, old...)
+}
+
+// shrinkingTime returns what is left of the time for shrinking: a third of the budget, or a sixth
+// if only known failures are waiting.
+func (p *planner) shrinkingTime() time.Duration {
+	open := p.unshrunk()
+	if len(open) == 0 {
+		return 0
+	}
+	left := p.part.Plan.Budget / 3
+	if p.known.Failures[open[0].About] != "" {
+		left /= 2
+	}
+	for _, e := range p.log {
+		if e.Shrunk != nil {
+			left -= e.Took
+		}
+	}
+	return max(left, 0)
+}
+
+// shrink reproduces and shrinks a failure for the round's time, and records the result.
+func (h *Hunt) shrink(ctx context.Context, r round) {
+	p, began := h.planner, time.Now()
+	named := func(g hunt.Group) bool { return g.Name == r.About }
+	g := filter(p.log[r.Answers].failures(), named)[0]
+	dir := filepath.Join(h.Folder, filepath.FromSlash(g.First.Run))
 	s := suite.Shrinking{
-		Path: dir, Budget: shrinkTime, Results: filepath.Dir(dir), Program: h.Knobs.Program,
-		Made: suite.Made{Store: h.Knobs.Store, There: h.Knobs.There},
+		Path: dir, Anomaly: g.Name, Budget: r.Time, Results: filepath.Dir(dir),
+		Program: h.Knobs.Program, Made: suite.Made{Store: h.Knobs.Store, There: h.Knobs.There},
 		Note: func(text string) {
 			if _, printed := h.noted.Load(text); !printed {
 				h.Say("    %s", text)
 			}
 		},
 	}
-	if left := h.cutOff() - h.part.Took; h.Budget > 0 {
-		s.Budget = min(left, max(left/time.Duration(len(open)), shrinkRuns*median(h.lengths)))
-	}
-	name := ""
-	for _, g := range h.part.Groups {
-		if slices.Contains(g.Samples, *open[seed]) {
-			name, s.Anomaly = g.Name, g.Name
-			// The run of a known failure may have the symptom of another of its names.
-			symptom := failure.Symptom{Anomaly: harness.Anomaly{Kind: g.What, Site: g.Site}}
-			if symptom.String() != failure.Parse(name).Symptom {
-				s.Anomaly = symptom.String()
-			}
-		}
+	// The run of a known failure may have the symptom of another of its names.
+	symptom := g.Symptom().String()
+	if symptom != failure.Parse(g.Name).Symptom {
+		s.Anomaly = symptom
 	}
 	// Without faults it would be another failure, if that has a name of its own.
-	faultFree := func(other string) bool {
-		o := failure.Parse(other)
-		return other != name && o.Symptom == failure.Parse(name).Symptom && len(o.Kinds) == 0
+	s.NeedsFault = p.earlier.Failures[g.Name].NeedsFault ||
+		slices.ContainsFunc(p.failureNames(), func(other string) bool {
+			o := failure.Parse(other)
+			return other != g.Name && o.Symptom == symptom && len(o.Kinds) == 0 && !o.AnyFault
+		})
+	small := h.smallest(ctx, &r, s)
+	if ctx.Err() != nil {
+		return // a resumed hunt begins this round again
 	}
-	s.NeedsFault = h.earlier.Failures[name].NeedsFault || slices.ContainsFunc(h.names(), faultFree)
-	data, _ := json.Marshal(h.smallest(ctx, name, s)) // strings always marshal
-	return seeds.Outcome{Seed: seed, Took: time.Since(began), Report: seeds.Report{Data: data}},
-		context.Cause(ctx)
+	g.Samples = []hunt.Sample{{Example: g.First, Smallest: small}}
+	h.record(entry{Entry: hunt.Entry{Shrunk: &g}, Round: r, Took: time.Since(began)})
+	h.Say("  seed %d: %s", g.First.Seed, small.Shape)
 }
 
-func (h *Hunt) smallest(ctx context.Context, name string, s suite.Shrinking) hunt.Smallest {
+// smallest does the search, and leaves the smallest test in the round.
+func (h *Hunt) smallest(ctx context.Context, r *round, s suite.Shrinking) hunt.Smallest {
+	name, first := r.About, h.planner.log[r.Answers].Round
 	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget was used up"}
-	if stored, err := runner.Stored(s.Path); err == nil && len(stored.Plan.Schedule) == 0 &&
-		len(hunt.WorkloadRows(stored.Plan.Workload)) == 1 {
+	if len(first.Faults) == 0 && len(first.workloads()) == 1 {
 		small.Size = "it had no fault to remove"
 		return small
 	}
-	if s.Budget <= median(h.overheads)+rapidTime {
+	if s.Budget == 0 {
 		small.Unfinished = true
 		return small
 	}
+	h.Say("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
+	h.stopIdle(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 	out, err := suite.Shrink(ctx, s)
@@ -85,9 +154,13 @@ func (h *Hunt) smallest(ctx context.Context, name string, s suite.Shrinking) hun
 		small = hunt.SmallestOf(out.Outcome)
 		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1) +
 			story.With(", with only ", out.Workload)
-		small.Shrunk = h.relative(out.Result.Dir)
+		small.Shrunk = relative(out.Result.Dir)
+		if run, err := repro.RunOf(out.Result); err == nil {
+			r.Test, r.Faults = withChoices(first.Test, run.Test), run.Faults
+		}
 		small.Rename = h.rename(name, out.Result)
-		if h.known.Failures[name] != "" && small.Rename != "" { // only its user changes the list
+		// The user's list and the comparison with a baseline both refer to the present name.
+		if (h.known.Failures[name] != "" || h.baseline != nil) && small.Rename != "" {
 			small.Size += "; a better name is " + small.Rename
 			small.Rename = ""
 		}
@@ -110,7 +183,8 @@ func (h *Hunt) rename(name string, smallest harness.Result) string {
 	if err != nil {
 		return ""
 	}
-	t := failure.Triage{Known: h.known, New: []string{name}, Workloads: h.triage.Workloads}
+	t := h.planner.triage()
+	t.New = []string{name}
 	if failures := t.Sort(instances); len(failures) == 1 && len(t.New) == 2 {
 		return failures[0].Name
 	}

@@ -9,12 +9,11 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
-	"cartwheel/harness"
-	"cartwheel/harness/runner"
 	"cartwheel/internal/search/campaign"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
@@ -36,12 +35,16 @@ type state struct {
 	Planned  map[string]int        `json:"planned,omitempty"` // see [planner]
 	Points   map[string]int        `json:"points"`            // faults, by crash point
 	Failures map[string]oldFailure `json:"failures"`
+	Leads    []lead                `json:"leads,omitempty"` // that are open
+	baselineState
 }
 
 type oldFailure struct {
 	hunt.Seen
 	repro.Run       // its load and faults, as small as they have been made
 	NeedsFault bool `json:"needs_fault,omitempty"` // see [repro.Minimum]
+	// The run that has announced the failure, as long as that run has not given it its final name.
+	Provisional string `json:"provisional,omitempty"`
 }
 
 // readState returns the state in a file. It is empty if the file is missing, and after an error.
@@ -68,6 +71,7 @@ func readState(file, store string) (state, error) {
 		return s, err
 	}
 	s.Image, s.Rounds = read.Image, read.Rounds
+	s.Leads, s.baselineState = read.Leads, read.baselineState
 	maps.Copy(s.Tried, read.Tried)
 	maps.Copy(s.Points, read.Points)
 	maps.Copy(s.Planned, read.Planned)
@@ -108,47 +112,86 @@ func updateState(file, store string, change func(*state)) (err error) {
 	return errors.Join(c.Save(s), c.Close())
 }
 
-// addTried notes what a finished part has tried.
-func (s *state) addTried(p hunt.Part) {
-	s.Image = p.Plan.Image
-	s.Rounds += uint64(p.Tally.Seeds - p.Tally.Cut)
-	for name, row := range p.Tally.Tried {
-		s.Tried[name] += row.Runs
+// add takes the next entry of a hunt's log.
+func (s *state) add(e entry, plan hunt.Plan, now time.Time) {
+	today := now.Format(time.DateOnly)
+	addCounts(s.Planned, e.Round.Choices)
+	for _, l := range e.Leads {
+		l.Run, l.Day = "", today // the next hunt does not have this hunt's folders
+		s.Leads = append(s.Leads, l)
 	}
-	addCounts(s.Points, p.Tally.Points.Calls)
+	for _, g := range e.failures() {
+		s.rename(plan.EarlierNames(g))
+	}
+	if e.Finding != nil {
+		s.addRun(e, today)
+	}
+	if e.Shrunk != nil {
+		s.addShrunk(e)
+	}
+	oldest := now.AddDate(0, 0, -forgetDays).Format(time.DateOnly)
+	s.Leads = filter(s.Leads, func(l lead) bool { return l.Day >= oldest })
+	maps.DeleteFunc(s.Failures, func(name string, f oldFailure) bool {
+		return f.Last < oldest && plan.Known[name] == ""
+	})
 }
 
-// addFailures notes the failures of a part, whose runs are in a folder.
-func (s *state) addFailures(p hunt.Part, folder string, now time.Time) {
-	today := now.Format(time.DateOnly)
-	for _, g := range p.Groups {
-		if g.Name == "" {
+// rename gives a failure the first of its names, if the state has it only under another.
+func (s *state) rename(names []string) {
+	for _, name := range names {
+		if f, seen := s.Failures[name]; seen {
+			delete(s.Failures, name)
+			s.Failures[names[0]] = f
+			return
+		}
+	}
+}
+
+func (s *state) addRun(e entry, today string) {
+	if !e.Extra && !e.Finding.Cut {
+		s.Rounds++
+	}
+	for _, row := range e.Finding.Tried {
+		s.Tried[row]++
+	}
+	addCounts(s.Points, e.Finding.Points.Calls)
+	s.Leads = filter(s.Leads, func(l lead) bool {
+		return !slices.Contains(e.Finding.Record.Followed, l.Name)
+	})
+	if !e.Provisional {
+		maps.DeleteFunc(s.Failures, func(_ string, f oldFailure) bool {
+			return f.Provisional != "" && slices.ContainsFunc(e.Finding.Failures,
+				func(g hunt.Group) bool { return g.First.Run == f.Provisional })
+		})
+	}
+	for _, g := range e.failures() {
+		f, seen := s.Failures[g.Name]
+		if seen && e.Provisional {
 			continue
 		}
-		f, seen := s.Failures[g.Name]
-		f.First, f.Last = cmp.Or(f.First, today), today
-		if !seen {
-			f.Shrinks = shrinksMax
+		if f.Test.Workload == "" { // any run that the state has is at least as small as this one
+			f.Run, f.Shrinks = repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}, shrinksMax
 		}
-		run := g.First.Run
-		for _, sample := range g.Shapes() {
-			run = cmp.Or(sample.Shrunk, run)
-			f.NeedsFault = f.NeedsFault || sample.NeedsFault
-			f.Shrinks = max(f.Shrinks-1, 0)
-			if !sample.Unfinished {
-				f.Shrinks = 0
-			}
-		}
-		if res, err := runner.Stored(filepath.Join(folder, run)); err == nil {
-			f.Run, _ = repro.RunOf(res) // without its test it is not replayed
-			f.Test.Where, f.Test.Schedule = harness.Where{}, ""
+		f.First, f.Last, f.Size = cmp.Or(f.First, today), today, max(f.Size, g.Size)
+		if e.Provisional {
+			f.Provisional = g.First.Run
 		}
 		s.Failures[g.Name] = f
 	}
-	oldest := now.AddDate(0, 0, -forgetDays).Format(time.DateOnly)
-	maps.DeleteFunc(s.Failures, func(name string, f oldFailure) bool {
-		return f.Last < oldest && p.Plan.Known[name] == ""
-	})
+}
+
+func (s *state) addShrunk(e entry) {
+	f, small := s.Failures[e.Shrunk.Name], e.Shrunk.Samples[0]
+	if small.Shrunk != "" && len(e.Round.Faults) <= len(f.Faults) {
+		f.Run = repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}
+	}
+	f.NeedsFault = f.NeedsFault || small.NeedsFault
+	f.Shrinks = max(f.Shrinks-1, 0)
+	if !small.Unfinished {
+		f.Shrinks = 0
+	}
+	delete(s.Failures, e.Shrunk.Name)
+	s.Failures[cmp.Or(small.Rename, e.Shrunk.Name)] = f
 }
 
 func addCounts(to, from map[string]int) {
@@ -180,17 +223,21 @@ func (h *Hunt) loadState(p *hunt.Plan) state {
 	return s
 }
 
-// saveState adds the part to the state. A failure to do so does not change the hunt's result. Of a
-// part that may be resumed it keeps only the failures, so that no run is counted twice.
-func (h *Hunt) saveState(p hunt.Part, finished bool) {
-	add := func(s *state) {
-		s.addFailures(p, h.Folder, time.Now().UTC())
-		if finished {
-			s.addTried(p)
-			addCounts(s.Planned, h.planner.tried())
-		}
+// saveState adds an entry to the state. A failure to do so does not change the hunt's result.
+func (h *Hunt) saveState(e entry) {
+	if h.StateFile == "" {
+		return
 	}
-	if err := updateState(h.StateFile, h.storeName(), add); err != nil {
-		h.Say("the state was not saved in %s: %v", h.StateFile, err)
+	err := updateState(h.StateFile, h.storeName(), func(s *state) {
+		s.add(e, h.log.Part.Plan, time.Now().UTC())
+		if e.End {
+			s.Image = h.log.Part.Plan.Image
+		}
+		if h.baseline != nil {
+			h.saveComparison(&s.baselineState, e)
+		}
+	})
+	if err != nil {
+		h.sayOnce(fmt.Sprintf("the state was not saved in %s: %v", h.StateFile, err))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/internal/search/campaign"
 	"cartwheel/internal/search/hunt"
 )
@@ -47,20 +48,31 @@ func TestADamagedOrForeignStateIsSetAside(t *testing.T) {
 
 func TestTheStateDatesFailuresAndForgetsOldOnes(t *testing.T) {
 	s, _ := readState("", "s")
-	p := hunt.Part{Plan: hunt.Plan{Known: map[string]string{"listed": "r"}}}
-	for _, name := range []string{"again", "listed", "gone"} {
-		p.Groups = append(p.Groups, hunt.Group{Kind: hunt.Kind{Name: name}})
+	listed, day := map[string]string{"listed": "r"}, time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	for i, name := range []string{"again", "listed", "gone", "again"} {
+		e := failedRun(name)
+		e.Finding.Points.Calls = map[string]int{"before syncing wal": 1}
+		s.add(e, hunt.Plan{Known: listed}, day.AddDate(0, i/3*2, 0))
 	}
-	p.Tally.Points.Calls = map[string]int{"before syncing wal": 2}
-	day := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	s.addFailures(p, t.TempDir(), day)
-	s.addTried(p)
-	p.Groups = p.Groups[:1]
-	s.addFailures(p, t.TempDir(), day.AddDate(0, 2, 0))
-	s.addTried(p)
 	if len(s.Failures) != 2 || s.Failures["listed"].Last != "2026-01-01" ||
 		s.Points["before syncing wal"] != 4 ||
 		s.Failures["again"].Seen != (hunt.Seen{First: "2026-01-01", Last: "2026-03-01", Shrinks: 4}) {
 		t.Errorf("got %+v", s.Failures)
+	}
+}
+
+func TestTheStateKeepsTheSmallestRunOfAFailure(t *testing.T) {
+	s, _ := readState("", "s")
+	mixed, shrunk := failedRun("a"), entry{}
+	mixed.Round.Workload, mixed.Round.Faults = "set+unique", make([]harness.Fault, 9)
+	shrunk.Round.Workload, shrunk.Round.Faults = "set", make([]harness.Fault, 1)
+	shrunk.Shrunk = &hunt.Group{
+		Kind: hunt.Kind{Name: "a"}, Samples: []hunt.Sample{{Smallest: hunt.Smallest{Shrunk: "runs/b"}}},
+	}
+	for _, e := range []entry{mixed, shrunk, mixed} {
+		s.add(e, hunt.Plan{}, time.Now())
+	}
+	if f := s.Failures["a"]; f.Test.Workload != "set" || len(f.Faults) != 1 || f.Shrinks != 0 {
+		t.Errorf("got %+v", f)
 	}
 }

@@ -24,7 +24,7 @@ func TestASurveyOffersWhatTheTargetSupports(t *testing.T) {
 	}
 	for name, want := range map[string]bool{
 		"one": true, "coordinator": true, "hint-holder": false, "all": false,
-		"set": true, "cas-register": false,
+		"set": true, "cart": false,
 	} {
 		if slices.Contains(slices.Concat(o.Faults[0].Names, o.Workloads), name) != want {
 			t.Errorf("%s: want %t in %+v", name, want, o)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
@@ -68,7 +69,7 @@ func TestAnInterruptionLosesNoFailure(t *testing.T) {
 			r, out, err := s.huntUntil(t.Context(), t, h, "kill=one", 5, at)
 			state, _ := readState(h.StateFile, "fake")
 			if !errors.Is(err, context.Canceled) || r.Verdict != harness.Invalid || r.Tally.Seeds != 1 ||
-				len(state.Failures) == 0 || state.Rounds != 0 {
+				len(state.Failures) == 0 || state.Rounds != 1 {
 				t.Fatalf("at %q: %s, %v, %+v\n%s", at, r.Verdict, err, state, out)
 			}
 			if _, err := os.Stat(filepath.Join(h.Folder, r.Groups[0].First.Run, "index.html")); err != nil {
@@ -79,8 +80,8 @@ func TestAnInterruptionLosesNoFailure(t *testing.T) {
 }
 
 func TestAKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
-	run := func(failed string, doubts ...string) attempt {
-		return attempt{Result: harness.Result{
+	run := func(failed string, doubts ...string) *attempt {
+		return &attempt{Result: harness.Result{
 			Verdict: harness.Invalid, Doubts: doubts, Findings: []harness.Finding{
 				{Checker: "own", Verdict: harness.Unknown, Summary: "idle"},
 				{Checker: failed, Verdict: harness.Invalid},
@@ -97,20 +98,6 @@ func TestAKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
 	}
 }
 
-func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
-	for checker, left := range map[string]int{"crashes": 2, "availability": 1} {
-		h := &Hunt{planner: &planner{}}
-		h.Say = t.Logf
-		h.planner.offer.Workloads = []string{"scan", "set"}
-		res := harness.Result{Findings: []harness.Finding{{Checker: checker, Verdict: harness.Invalid}}}
-		res.Stats.OK = 1
-		h.dropUnsupported(round{}, res, &observer{scans: map[string]bool{"scan": false}})
-		if got := h.planner.offer.Workloads; len(got) != left {
-			t.Errorf("beside %s: %q are left", checker, got)
-		}
-	}
-}
-
 func TestTheNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const name = "not-linearizable under kill"
@@ -124,7 +111,7 @@ func TestTheNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 			state, _ := readState(file, "fake")
 			sizes = append(sizes, len(state.Failures[name].Faults))
 			if (r.Verdict == harness.Valid) != (night > 0) ||
-				strings.Contains(out, "shrinking") != (night < 2) {
+				strings.Contains(out, "shrunk") != (night < 2) {
 				t.Errorf("night %d: %s\n%s", night, r.Verdict, out)
 			}
 		}
@@ -183,5 +170,17 @@ func TestAMisspelledKindOfFaultIsPointedOut(t *testing.T) {
 		if got := misspelled(name); (got != "") != want {
 			t.Errorf("%s: got %q", name, got)
 		}
+	}
+}
+
+func TestNewFailuresAreShrunkBeforeKnownOnes(t *testing.T) {
+	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p.part.Plan.Earlier = map[string]hunt.Seen{"old": {Shrinks: 1}}
+	p.part.Plan.Shrink, p.known.Failures = 1, map[string]string{"old": "r", "small": "r"}
+	for _, name := range []string{"old", "small", "new", "new"} {
+		p.learn(failedRun(name))
+	}
+	if got := p.unshrunk(); len(got) != 2 || got[0].About != "new" || got[1].About != "old" {
+		t.Errorf("got %+v", got)
 	}
 }

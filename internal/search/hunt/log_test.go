@@ -1,0 +1,59 @@
+package hunt
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+)
+
+// writeLog appends runs with one failure each to the log in a folder.
+func writeLog(t *testing.T, dir string, names ...string) {
+	t.Helper()
+	c, err := NewClaim(dir, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	saved, _ := c.Resume(Part{Plan: Plan{Seeds: 9, Parts: 1}})
+	l, err := OpenLog(c, Entry{Start: &saved})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	for _, name := range names {
+		f := &Finding{Failures: []Group{{Kind: Kind{Name: name}}}}
+		if err := l.Append(Entry{After: l.Part.Took + 1, Seed: l.Part.nextSeed(), Finding: f}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestAPartHasEveryEntryThatItsLogOrItsFileHas(t *testing.T) {
+	dir := t.TempDir()
+	file := fileOf(dir, 0)
+	writeLog(t, dir, "a")
+	behind, _ := os.ReadFile(file)
+	writeLog(t, dir, "b")
+	part, _ := os.ReadFile(file)
+	log, _ := os.ReadFile(logOf(file))
+	check := func(part, log []byte, want string) {
+		if err := errors.Join(os.WriteFile(file, part, 0o644), os.WriteFile(logOf(file), log, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+		writeLog(t, dir, "c")
+		r, err := Merge(dir, false)
+		got := ""
+		for _, g := range r.Groups {
+			got += strings.Repeat(g.Name, g.Count)
+		}
+		if err != nil || got != want || r.Tally.Seeds != len(want) {
+			t.Errorf("with %d bytes of the log: got %q, want %q: %v", len(log), got, want, err)
+		}
+	}
+	check(behind, log, "abc")
+	for size := len(log) - 1; size >= 0; size -= 97 {
+		check(behind, log[:size], "ac")
+		check(part, log[:size], "abc")
+	}
+}

@@ -1,0 +1,171 @@
+package realnodes
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/report/label"
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
+)
+
+// judge returns the entry of a run that has ended, and what to tell the user about a repeat. An
+// aborted run counts as unknown: on real nodes it does not prove a bug.
+func (h *Hunt) judge(a *attempt) (e entry, message string) {
+	p, r := h.planner, a.round
+	e = entry{Round: r, Took: a.took}
+	e.Seed, e.Replaces = r.Seed, a.announced
+	e.Extra = !r.usesSeed() && !(r.Purpose == forControl && a.aborted())
+	if r.sharesCluster() {
+		h.noteSupport(&e, a)
+	}
+	if a.seen.timedOut.Load() && a.err == nil {
+		a.Result = h.withKnownHang(a.Result)
+	}
+	instances := failure.Instances(a.Result, a.earlierKinds)
+	var failures []failure.Failure
+	if !a.lacksFunction && !r.OnBaseline {
+		failures = p.triage().Sort(instances)
+	}
+	e.Finding = new(h.finding(e, a, failures))
+	if a.Verdict != harness.Valid { // a replay needs the faults that the run has had
+		e.Round.Time = cmp.Or(a.Plan.Time, r.Time)
+		e.Round.Faults = append([]harness.Fault{}, a.Plan.Schedule...)
+	}
+	e.Round.Choices = nil
+	if r.sharesCluster() && !a.cut {
+		e.Round.Choices = choicesMade(r, a.Result)
+		countNodeFailures(e.Round.Choices, a)
+	}
+	if r.usesSeed() {
+		p.noteLeads(&e, a.Result)
+	}
+	switch {
+	case !r.sharesCluster(), p.planStuckControl(&e, a):
+	case slices.ContainsFunc(e.Finding.Failures, p.isNew):
+		e.Finding.Limits = append(e.Finding.Limits, a.unfinishedFaults()...)
+	default:
+		message = p.planRepeat(&e, a)
+	}
+	if r.usesSeed() && r.Answers > 0 {
+		e.Extra = a.cut // then nothing has shown that the store is not to blame for the first run
+		if !a.cut {
+			e.Replaces = append(e.Replaces, r.Answers)
+		}
+	}
+	if e.Extra {
+		e.Finding = new(hunt.OnlyFailures(*e.Finding, "control runs and replays"))
+	}
+	if r.sharesCluster() && !a.cut && !e.Finding.Cut {
+		e.Finding.Record.AddGrid(a.Result, failures)
+	}
+	if r.Purpose == forStuckChange {
+		p.judgeStuckChange(&e, a)
+	} else if p.comparison != nil {
+		p.judgeForBaseline(&e, a, instances, failures)
+	}
+	return e, message
+}
+
+// finding summarizes a run for the result of the hunt.
+func (h *Hunt) finding(e entry, a *attempt, failures []failure.Failure) hunt.Finding {
+	r, f := a.round, hunt.RunFinding(a.Result)
+	if a.cut && !h.planner.overdue(r, a.took) {
+		return hunt.Finding{Cut: true, Record: a.seen.record()}
+	}
+	f.Run, f.Record, f.After = relative(a.Dir), a.seen.record(), cmp.Or(a.failedAfter, h.elapsed())
+	f.Claims = append(f.Claims, h.missedWorkloads(e, a.Plan.Terms)...)
+	if n := len(a.earlierSeeds); n > 0 && a.Verdict != harness.Valid {
+		f.Reasons = append(slices.Clone(f.Reasons), fmt.Sprintf("its nodes had run %s before: %v",
+			story.Count(n, "seed", "seeds"), a.earlierSeeds))
+	}
+	if r.Limit != "" {
+		f.Limits = []string{r.Limit}
+	}
+	if a.Verdict != harness.Unknown || a.Thin { // a run without a verdict has only cost time
+		f.Record.Covered = covered(h.combinations, a)
+		if r.Purpose == forLead {
+			f.Record.Followed = []string{r.About}
+		}
+	}
+	example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: f.Run}
+	for _, named := range failures {
+		f.Failures = append(f.Failures, hunt.GroupOf(named, example))
+	}
+	f.Known = len(failures) > 0 && !slices.ContainsFunc(f.Failures, h.planner.isNew)
+	if doubts := a.doubts(); f.Known && len(doubts) > 0 && h.baseline == nil {
+		f.Failures = append(f.Failures, hunt.Group{
+			Kind:  hunt.Kind{End: string(harness.Unknown), What: "undecided beside a known failure"},
+			First: example, Says: strings.Join(doubts, "; "),
+		})
+	}
+	if nodesFailed(a.Result) {
+		f.Claims = preventedByFailure(f.Claims)
+	}
+	return f
+}
+
+// withKnownHang takes a run in which a node still timed out at the end. The checker reports a hang
+// only if it can rule out other causes, such as a skewed clock. But a known hang that needs no
+// fault is the likeliest, and would otherwise make most hunts unknown.
+func (h *Hunt) withKnownHang(res harness.Result) harness.Result {
+	i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool {
+		return f.Checker == "liveness" && f.Verdict == harness.Unknown
+	})
+	if i < 0 || nodesFailed(res) || h.known.EntryOf(failure.Name(property.Hang, nil)) == "" {
+		return res
+	}
+	res.Findings = slices.Clone(res.Findings)
+	f := &res.Findings[i]
+	f.Anomalies = []harness.Anomaly{{Kind: property.Hang, Story: []string{f.Summary}}}
+	f.Verdict = harness.Invalid
+	res.Verdict = harness.Invalid
+	return res
+}
+
+// doubts returns why an attempt would be unknown without its failures, since accepting them does
+// not accept what else went wrong. Nodes that have crashed or do not serve are explanation enough,
+// as is a run that the hunt cut off.
+func (a *attempt) doubts() []string {
+	if a.Verdict == harness.Unknown && !a.Thin && !a.cut {
+		return a.Reasons
+	}
+	if a.Verdict != harness.Invalid || a.interrupted || nodesFailed(a.Result) {
+		return nil
+	}
+	doubts := slices.Clone(a.Doubts)
+	if a.Trouble != "" {
+		doubts = append(doubts, a.Trouble)
+	}
+	for _, f := range a.Findings {
+		if f.Verdict == harness.Unknown {
+			doubts = append(doubts, label.Checker(f.Checker)+": "+f.Summary)
+		}
+	}
+	return doubts
+}
+
+// preventedByFailure marks the claims that a run has not checked as ones that it could not check.
+// The result still lists them, but a store whose accepted failure ends every run can pass.
+func preventedByFailure(claims []harness.ClaimResult) []harness.ClaimResult {
+	claims = slices.Clone(claims)
+	for i, c := range claims {
+		if c.Missed() && c.Checker != "" {
+			claims[i].Unexercised = true
+			claims[i].Detail = "a node crashed or did not serve"
+		}
+	}
+	return claims
+}
+
+// nodesFailed reports whether nodes of a run have crashed, or did not serve.
+func nodesFailed(res harness.Result) bool {
+	return slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+		return f.Verdict == harness.Invalid && (f.Checker == "crashes" || f.Checker == "liveness")
+	})
+}

@@ -1,0 +1,65 @@
+package realnodes
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"cartwheel/harness"
+	"cartwheel/internal/search/hunt"
+)
+
+// killedAt returns a copy of a hunt's folder as it was when the hunt printed a text. That is what
+// SIGKILL would leave. The copy also has the state, in state.json.
+func (s *fakeStore) killedAt(t *testing.T, h *Hunt, nemesis string, seeds int, text string) string {
+	left := t.TempDir()
+	h.Folder = t.TempDir()
+	h.StateFile = filepath.Join(h.Folder, "state.json")
+	s.beforeInterrupt = func() {
+		if err := os.CopyFS(left, os.DirFS(h.Folder)); err != nil {
+			t.Error(err)
+		}
+	}
+	if _, out, err := s.huntUntil(t.Context(), t, h, nemesis, seeds, text); !errors.Is(err, context.Canceled) {
+		t.Fatalf("the hunt did not print %q: %v\n%s", text, err, out)
+	}
+	return left
+}
+
+func TestAKillLosesNoFailureThatWasPrinted(t *testing.T) {
+	for _, text := range []string{"found not-linearizable", ", new\n"} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h, resumed := newFakeStore(), &Hunt{}, &Hunt{}
+			h.Workloads, resumed.Workloads = []string{"register"}, []string{"register"}
+			s.drops = func(string) bool { return true } // so the control run fails
+			resumed.Folder = s.killedAt(t, h, "kill=one", 1, text)
+			state, _ := readState(filepath.Join(resumed.Folder, "state.json"), "fake")
+			if r, err := hunt.Merge(resumed.Folder, false); r.Verdict != harness.Invalid || len(state.Failures) == 0 {
+				t.Errorf("after %q: %s, %v; the state has %v", text, r.Verdict, err, state.Failures)
+			}
+			r, out := newFakeStore().hunt(t, resumed, "kill=one", 1)
+			if r.Verdict != harness.Invalid || r.Tally.Valid != 1 || r.Tally.Failures != 1 {
+				t.Errorf("after %q, the resumed hunt is %s: %+v\n%s", text, r.Verdict, r.Tally, out)
+			}
+		})
+	}
+}
+
+func TestAResumedHuntKeepsItsCountsAndItsLeads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, h := withALead("")
+		left := s.killedAt(t, h, "kill=all", 3, "seed 0, register under")
+		_, h = withALead(filepath.Join(left, "state.json"))
+		h.Folder = left
+		r, out := newFakeStore().hunt(t, h, "kill=all", 3)
+		state, _ := readState(h.StateFile, "fake")
+		if len(r.Tally.Leads) != 1 || len(r.Tally.Followed) != 1 || strings.Contains(out, "control run") ||
+			state.Rounds != 3 || state.Planned[allDraws] != 2 {
+			t.Errorf("%+v\n%+v\n%s", r.Tally.Record, state, out)
+		}
+	})
+}

@@ -1,0 +1,105 @@
+package realnodes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness/runner"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/hunt"
+)
+
+const (
+	// heavyMax is the most rounds with a heavy load at a time; their histories take memory.
+	heavyMax   = 2
+	heavyCores = 4 // that each of them needs
+	// abortsMax is the number of consecutive aborted runs after which the hunt stops.
+	abortsMax = 3
+)
+
+// loop begins rounds while the sources have some, and returns when no round is running any more.
+func (h *Hunt) loop(ctx context.Context) error {
+	ctx = engine.WithMemo(ctx, new(sync.Map)) // so the store is probed once, not on each cluster
+	ctx, h.abort = context.WithCancelCause(ctx)
+	defer h.abort(nil)
+	h.calls = make(chan func())
+	again := time.NewTicker(time.Second) // the machine may have room for another round by then
+	defer again.Stop()
+	for h.beginRounds(ctx); len(h.running) > 0; h.beginRounds(ctx) {
+		select {
+		case call := <-h.calls:
+			call()
+		case <-again.C:
+		}
+	}
+	h.workers.Wait()
+	err := stopAll(ctx, h.clusters.idle)
+	h.record(entry{Entry: hunt.Entry{End: ctx.Err() == nil}})
+	return errors.Join(context.Cause(ctx), err, h.uncleaned)
+}
+
+// inLoop lets the goroutine of the loop call a function for a run, and waits for it.
+func (h *Hunt) inLoop(call func()) {
+	done := make(chan struct{})
+	h.calls <- func() {
+		defer close(done)
+		call()
+	}
+	<-done
+}
+
+func (h *Hunt) beginRounds(ctx context.Context) {
+	for ctx.Err() == nil && h.hasRoom() {
+		var running []round
+		for _, a := range h.running {
+			running = append(running, a.round)
+		}
+		switch r, ok := h.planner.next(h.elapsed(), running); {
+		case !ok:
+			return
+		case r.Purpose == forShrinking:
+			h.shrink(ctx, r)
+		default:
+			h.begin(ctx, r)
+		}
+	}
+}
+
+// hasRoom reports whether a round may begin beside those that are running. None does while a run
+// that has been judged stops or returns its cluster.
+func (h *Hunt) hasRoom() bool {
+	blocks := func(a *attempt) bool { return a.judged || !a.round.usesSeed() }
+	heavy := len(filter(h.running, func(a *attempt) bool { return a.round.heavy() }))
+	return len(h.running) == 0 || !slices.ContainsFunc(h.running, blocks) &&
+		h.clusters.room(len(h.running)) &&
+		heavy < min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores))
+}
+
+func (h *Hunt) stopIdle(ctx context.Context) {
+	h.noteCleanUp(stopAll(ctx, h.clusters.idle))
+	h.clusters.idle = nil
+}
+
+// noteCleanUp ends the hunt if the error says that the user must repair the nodes first.
+func (h *Hunt) noteCleanUp(err error) {
+	if errors.Is(err, runner.ErrNotCleanedUp) {
+		h.uncleaned = errors.Join(h.uncleaned, err)
+		h.abort(errors.New("the hunt cannot go on"))
+	}
+}
+
+// noteAbort ends the hunt if too many runs in a row had an error.
+func (h *Hunt) noteAbort(err error) {
+	h.aborts++
+	if err == nil {
+		h.aborts = 0
+	} else if h.aborts >= abortsMax {
+		h.abort(fmt.Errorf("%d runs in a row were aborted; the same command resumes the hunt. "+
+			"The last error: %w", abortsMax, err))
+	}
+}

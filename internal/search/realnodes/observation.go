@@ -1,0 +1,102 @@
+package realnodes
+
+import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
+)
+
+// A sighting is an anomaly of one run. Builds are compared by its symptom and its workload.
+type sighting struct {
+	Symptom  string   `json:"symptom"`
+	Workload string   `json:"workload,omitempty"`
+	Check    string   `json:"check,omitempty"`    // that has found it, see [checkName]
+	Possible []string `json:"possible,omitempty"` // see [failure.Instance]
+	Size     int      `json:"size"`               // the number of violations
+}
+
+func sightingOf(in failure.Instance) sighting {
+	check := checkName(in.Workload, in.Checker)
+	return sighting{in.String(), in.Workload, check, in.Possible, in.Size}
+}
+
+func (s sighting) resembles(other sighting) bool {
+	return s.Symptom == other.Symptom && s.Workload == other.Workload
+}
+
+// checkName names a checker in the same way whether its workload runs alone or in a mix.
+func checkName(workload, checker string) string {
+	return strings.TrimSpace(workload + " " + strings.TrimPrefix(checker, workload+" "))
+}
+
+// An observation is what one run says about the failures of its build.
+type observation struct {
+	Test      string     `json:"test,omitempty"` // of a replay, see [round.testID]
+	Sightings []sighting `json:"sightings,omitempty"`
+	// The checks that have come to a decision, and the kinds of fault that were verified.
+	Checks     []string `json:"checks,omitempty"`
+	Kinds      []string `json:"kinds,omitempty"`
+	Operations int      `json:"operations"` // that succeeded
+}
+
+// testID identifies the test and the schedule of a round.
+func (r round) testID() string {
+	data, _ := json.Marshal([]any{r.Test, r.Faults}) // both are also written to the log
+	sum := sha256.Sum256(data)
+	return fmt.Sprintf("%x", sum[:6])
+}
+
+func observe(a *attempt, instances []failure.Instance) *observation {
+	o := &observation{Operations: a.Stats.OK}
+	if a.round.Purpose == forComparison {
+		o.Test = a.round.testID()
+	}
+	if stuck := stuckIn(a.Result); stuck != nil {
+		instances = append(slices.Clip(instances), stuck.instance())
+	}
+	for _, in := range instances {
+		s := sightingOf(in)
+		if !slices.ContainsFunc(o.Sightings, func(other sighting) bool {
+			return other.resembles(s) && containsAll(s.Possible, other.Possible)
+		}) {
+			o.Sightings = append(o.Sightings, s)
+		}
+	}
+	for _, f := range a.Faults {
+		if f.Evidence.Proven() {
+			o.Kinds = failure.Union(o.Kinds, []string{failure.Kind(f.Fault)})
+		}
+	}
+	if a.interrupted || a.Trouble != "" || a.Stats.OK == 0 {
+		return o
+	}
+	o.Checks = []string{""} // for the failures that the hunt finds without a checker
+	for _, f := range a.Findings {
+		if f.Verdict == harness.Unknown || f.Unchecked {
+			continue
+		}
+		o.Checks = append(o.Checks, f.Checker)
+		if prefix, _, _ := strings.Cut(f.Checker, " "); !strings.Contains(f.Checker, " ") ||
+			!slices.Contains(a.round.workloads(), prefix) {
+			for _, workload := range a.round.workloads() {
+				o.Checks = append(o.Checks, checkName(workload, f.Checker))
+			}
+		}
+	}
+	return o
+}
+
+// size returns how many violations like those of a sighting the run has had.
+func (o observation) size(like sighting) (size int) {
+	for _, s := range o.Sightings {
+		if s.resembles(like) {
+			size = max(size, s.Size)
+		}
+	}
+	return size
+}

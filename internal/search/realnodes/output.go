@@ -1,0 +1,109 @@
+package realnodes
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
+)
+
+// announce prints a new violation that a run has found while it goes on. The failure's name needs
+// the whole run, so until then the log has it under all kinds of fault of the run.
+func (h *Hunt) announce(a *attempt, p runner.Progress) {
+	symptom, triage := failure.Symptom{Anomaly: *p.Violation}, h.planner.triage()
+	if a.round.OnBaseline || slices.ContainsFunc(symptom.Names(), triage.Mentions) {
+		return
+	}
+	setDefault(&a.failedAfter, h.elapsed())
+	g := hunt.GroupOf(failure.Failure{
+		Instance: failure.Instance{Symptom: symptom},
+		Name:     failure.Name(symptom.String(), failure.Kinds(a.Plan.Schedule)),
+	}, hunt.Example{Seed: a.round.Seed, Repeat: a.Plan.Repeat, Run: relative(a.Dir)})
+	e := entry{Round: round{Test: a.round.Test, Faults: a.Plan.Schedule}}
+	e.Seed, e.Extra, e.Provisional, e.Round.Time = a.round.Seed, true, true, a.Plan.Time
+	e.Finding = &hunt.Finding{Failures: []hunt.Group{g}, After: h.elapsed()}
+	a.announced = append(a.announced, h.record(e))
+	h.Say("  seed %d: %s", e.Seed, p.Note)
+}
+
+// printRun prints a run that has been recorded. before has the hunt's failures without that run.
+func (h *Hunt) printRun(a *attempt, e entry, before []hunt.Group) {
+	earlier := map[string]hunt.Group{}
+	for _, g := range before {
+		earlier[g.Name] = g
+	}
+	for _, g := range e.failures() {
+		switch {
+		case !h.planner.isNew(g):
+			h.Say("  seed %d: %s, known", e.Seed, g.Name)
+		case earlier[g.Name].Checker != "":
+			h.Say("  seed %d: %s, again", e.Seed, g.Name)
+		default:
+			status := ", new"
+			if h.baseline != nil { // only the comparison can tell
+				status = ""
+			}
+			h.Say("  seed %d: %s%s\n    %s\n    report: %s", e.Seed, g.Name, status,
+				strings.ReplaceAll(g.Says, "\n", "\n    "),
+				filepath.Join(h.Folder, g.First.Run, report.IndexFile))
+		}
+	}
+	if e.Repeat == nil || a.Stats.OK > 0 {
+		h.Say("  seed %d, %s: %s in %v%s", e.Seed, a.round.describe(cmp.Or(a.Plan.Suite, "no run")),
+			a.word(), a.took.Round(time.Second), a.countFaults())
+	}
+	for _, g := range h.log.Part.Groups {
+		c := g.Comparison
+		if c.Answer != earlier[g.Name].Comparison.Answer && c.Answer != hunt.Undecided {
+			h.Say("  %s: %s: %s", g.Name, c.Answer, c.Evidence)
+		}
+	}
+	for _, l := range h.log.Part.Tally.Leads {
+		if slices.Contains(e.Finding.Record.Followed, l.Name) {
+			h.Say("  the lead of seed %d was followed up: %s", l.Seed, l.Outcome)
+		}
+	}
+}
+
+// word says how a run has ended.
+func (a *attempt) word() string {
+	switch {
+	case a.seen.stuck.Load() && a.Verdict == harness.Unknown:
+		return "the membership change did not end"
+	case a.round.Purpose == forStuckChange && a.seen.changedBack.Load():
+		return "it ended"
+	case a.cut:
+		return "cut off"
+	case a.Thin && !a.round.usesSeed(): // other runs have the events that it was too short for
+		return "no anomaly"
+	case a.Thin:
+		return a.Word() + " (no anomaly, but " + a.Reasons[0] + ")"
+	case a.Verdict == harness.Unknown && len(a.Reasons) > 0:
+		return a.Word() + " (" + a.Reasons[0] + ")"
+	}
+	return a.Word()
+}
+
+// countFaults continues the line of a run with the number of its verified faults.
+func (a *attempt) countFaults() string {
+	if a.cut || !a.round.usesSeed() {
+		return ""
+	}
+	text := ", " + story.Count(hunt.RunFinding(a.Result).Faults, "fault", "faults")
+	aimed := len(filter(a.Faults, func(f harness.FaultRecord) bool {
+		return f.Evidence.TriggeredBy != "" && f.Evidence.Proven()
+	}))
+	if aimed > 0 {
+		text += fmt.Sprintf(", %d of them during a change, hook or event", aimed)
+	}
+	return text
+}

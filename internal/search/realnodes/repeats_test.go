@@ -1,0 +1,141 @@
+package realnodes
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/hunt"
+)
+
+// judging returns a hunt with a log, whose runs the test makes up. Its budget is a minute.
+func judging(t *testing.T, user engine.Test) *Hunt {
+	h := &Hunt{offer: offer(true), user: user, abort: func(err error) { t.Error(err) }}
+	h.Folder, h.Say = t.TempDir(), t.Logf
+	claim, err := hunt.NewClaim(h.Folder, 0)
+	if err == nil {
+		err = h.openLog(claim, hunt.Part{Plan: hunt.Plan{Seeds: 9, Parts: 1, Budget: time.Minute}}, state{})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = errors.Join(h.log.Close(), claim.Close()) })
+	return h
+}
+
+// ended returns an attempt with a verdict and some faults.
+func ended(r round, v harness.Verdict, faults ...harness.FaultRecord) *attempt {
+	res := harness.Result{Verdict: v, Reasons: []string{"why"}, Faults: faults, Stats: harness.Stats{OK: 1}}
+	res.Plan.Workload = r.Workload
+	return &attempt{round: r, seen: newObserver(r), Result: res}
+}
+
+func drawnUnder(nemesis string) round {
+	return round{Purpose: forSearch, Test: engine.Test{Workload: "unique", Nemesis: nemesis}}
+}
+
+// join returns a join that has completed, or has run out of time.
+func join(took time.Duration, completed bool) harness.FaultRecord {
+	f := harness.FaultRecord{Fault: harness.Fault{Kind: "membership", Name: "join"}}
+	f.Evidence.Changes = []harness.MemberChange{
+		{Name: "join", Node: "n4", Ended: took, Completed: completed, Pending: !completed},
+	}
+	return f
+}
+
+var refusedJoin = harness.FaultRecord{Fault: harness.Fault{Kind: "membership", Name: "join"}}
+
+func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
+	large := func(a *attempt) { a.round.ValueSize = "500KB" }
+	overloaded := func(a *attempt) { a.seen.overloaded.Store(true) }
+	for i, c := range []struct {
+		userSize string
+		spoil    func(*attempt)
+		cause    string
+	}{
+		{"", large, "values of 500000 bytes"},
+		{"500KB", large, ""},
+		{"", func(a *attempt) { large(a); a.Verdict = harness.Invalid }, ""},
+		{"", func(*attempt) {}, ""},
+		{"", func(a *attempt) { overloaded(a); a.seen.failing = map[harness.NodeID]bool{"n1": true} }, ""},
+		{"", overloaded, "overloaded"},
+		{"", func(a *attempt) { overloaded(a); a.crowded = true }, "own clusters"},
+		{"", func(a *attempt) { a.Faults = append(a.Faults, refusedJoin) }, "membership change"},
+	} {
+		h, a := judging(t, engine.Test{ValueSize: c.userSize}), ended(drawnUnder("membership,kill"), harness.Unknown)
+		c.spoil(a)
+		h.conclude(t.Context(), a)
+		r, due := repeats{}.next(h.planner)
+		if !strings.Contains(r.Limit, c.cause) || due != (c.cause != "") ||
+			due && (r.Overlap != engine.OverlapNone || r.Rate != gentleRate || r.ValueSize != "") ||
+			strings.Contains(c.cause, "values") != (h.planner.offer.ValueLimit < 500_000) {
+			t.Errorf("case %d: want %q, got %+v", i, c.cause, r)
+		}
+	}
+}
+
+func TestAnUnknownRunCountsUnlessItsRepeatHasAVerdict(t *testing.T) {
+	for cut, unknown := range map[bool]int{false: 0, true: 1} {
+		h, a := judging(t, engine.Test{}), ended(drawnUnder("kill"), harness.Unknown)
+		a.seen.overloaded.Store(true)
+		h.conclude(t.Context(), a)
+		if r, ok := h.planner.next(time.Hour, nil); ok {
+			t.Errorf("%+v begins after the budget", r)
+		}
+		r, _ := h.planner.next(0, nil)
+		a = ended(r, harness.Valid)
+		a.cut = cut
+		h.conclude(t.Context(), a)
+		if n := h.log.Part.Tally; n.Seeds != 1 || n.Unknown != unknown || n.Valid != 1-unknown ||
+			len(n.Limits) != n.Valid || len(h.log.Part.Groups) != unknown {
+			t.Errorf("cut off: %t: got %+v", cut, n)
+		}
+	}
+}
+
+func TestAChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
+	h := judging(t, engine.Test{})
+	h.conclude(t.Context(), ended(drawnUnder("membership,kill"), harness.Unknown, refusedJoin))
+	if r, ok := h.planner.next(time.Hour, nil); !ok || h.planner.mayCutOff(r) {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestANewFailureDoesNotHideAChangeThatDidNotFinish(t *testing.T) {
+	h, a := judging(t, engine.Test{}), ended(drawnUnder("membership"), harness.Invalid, refusedJoin)
+	a.Findings = []harness.Finding{{Checker: "recency", Verdict: harness.Invalid}}
+	h.conclude(t.Context(), a)
+	if limits := h.log.Part.Tally.Limits; len(limits) != 1 || !strings.Contains(limits[0], "membership=join") {
+		t.Errorf("got %q", limits)
+	}
+}
+
+func TestAStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
+	for _, c := range []struct {
+		control    harness.FaultRecord
+		name, says string
+	}{
+		{join(5*time.Second, true), "stuck-membership-change in join under membership", "it took 5s"},
+		{join(time.Minute, false), "", "check the membership commands"},
+		{join(40*time.Second, true), "", "takes 40s even without data"},
+	} {
+		h := judging(t, engine.Test{})
+		h.conclude(t.Context(), ended(drawnUnder("membership,kill"), harness.Unknown, join(time.Minute, false)))
+		r, _ := h.planner.next(time.Hour, nil)
+		if len(r.Faults) != 1 || r.Rate != emptyRate || r.sharesCluster() {
+			t.Fatalf("the control run is %+v", r)
+		}
+		h.conclude(t.Context(), ended(r, harness.Unknown, c.control))
+		got, err := hunt.Merge(h.Folder, false)
+		if err != nil || len(got.Groups) != 1 || got.Groups[0].Name != c.name || got.Tally.Seeds != 1 ||
+			!strings.Contains(got.Groups[0].Says, c.says) || (got.Verdict == harness.Invalid) != (c.name != "") {
+			t.Errorf("want %q, got %s: %+v, %v", c.says, got.Verdict, got.Groups, err)
+		}
+		if again, _ := split(h.planner.offer.Faults, "membership"); len(again) > 0 {
+			t.Error("the hunt would wait for another join")
+		}
+	}
+}

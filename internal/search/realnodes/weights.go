@@ -1,0 +1,80 @@
+package realnodes
+
+import (
+	"cmp"
+
+	"cartwheel/workloads/kv"
+)
+
+// This file says in which order, and how often, the planner makes its choices. A choice with twice
+// the weight is made twice as often, see [ranked].
+
+// A strategy has the patterns for one class of stores.
+type strategy struct {
+	// opening lists the first patterns, in order. [untriedKinds] inserts rounds after the first.
+	opening []*pattern
+	weights map[*pattern]float64 // for the draws after the opening; default 2
+}
+
+var (
+	// withRepair is for stores whose replicas may differ until they are repaired. Most of their
+	// published bugs need a replica that is behind, or moving data.
+	withRepair = strategy{
+		opening: []*pattern{inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults},
+		weights: map[*pattern]float64{
+			inTurn: 4, movingData: 4, staleReplicas: 4, rapid: 4, lastingFaults: 4, damagedFiles: 1,
+		},
+	}
+	// withoutRepair is for all other stores, whose bugs are mostly in the recovery from a crash.
+	withoutRepair = strategy{
+		opening: []*pattern{rapid, movingData, rapid, inTurn, rapid, lastingFaults},
+		weights: map[*pattern]float64{rapid: 8, inTurn: 3, damagedFiles: 1, contention: 1},
+	}
+)
+
+func (s strategy) weight(pt *pattern) float64 { return cmp.Or(s.weights[pt], 2) }
+
+// faultWeights has the faults that published bugs of Dynamo-like stores need. Each line has one
+// such condition, and begins with the fault that brings it about most surely.
+var faultWeights = map[string]float64{
+	"pause=one": 3.5, "partition=isolate": 2.5, "kill=one": 2.5, // a replica is away
+	"partition=halves": 3.5, "kill=minority": 3, // a second one is, too
+	"kill=rotating": 3.5, "partition=rotating": 3.5, // a quorum needs one that is behind
+	"crash=power-all": 3.6, "power=all": 3.5, "kill=all": 2.5, // no replica has it on disk
+	"crash=call": 3, "crash=function": 2.5, "crash=cleanup": 2.4, // a write is interrupted
+	"disk=full": 3.5, "disk=write-errors": 2.5, // a write fails
+	"disk=slow": 2.5, "stall=call": 2, // a request races with a flush
+	"membership=join": 3.5, "membership=leave": 3, // data moves
+}
+
+func (f fault) weight() float64 {
+	usual := 1.0
+	if f.name == "" || f.isSequence() {
+		usual = 3
+	}
+	return cmp.Or(faultWeights[f.String()], usual)
+}
+
+var formWeights = map[string]float64{
+	plainData: 4, unusualKeys: 2.5, largeValues: 1.1, mediumValues: 0.9,
+}
+
+// favourites overrides the weight of a workload or a form of data within one pattern.
+var favourites = map[*pattern]map[string]float64{
+	rapid:      {kv.Unique: 16},  // this workload shows every write that a crash loses
+	movingData: {unusualKeys: 8}, // transfers encode keys in their own way
+}
+
+// Further weights. The alternative to each has the weight 1.
+const (
+	mixedWeight     = 8   // all workloads at once
+	unmixableWeight = 3   // a workload that can only run alone
+	smallestWeight  = 1.5 // the smallest cluster, for the patterns that may use it
+)
+
+// One in so many rounds is of a special kind.
+const (
+	avoidEvery   = 2 // it leaves out the faults of a failure
+	followEvery  = 3 // it may follow up a lead
+	suspectEvery = 4 // it keeps the workloads under which nodes crash or hang
+)
