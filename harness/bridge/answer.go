@@ -27,7 +27,9 @@ var (
 		"kind", "siblings", "token", "write", "error", "result", "keys", "next", "owners", "fields",
 	}
 	siblingFields  = []string{"value", "bytes", "tombstone", "write"}
-	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects", "decrements"}
+	greetingFields = []string{
+		"protocol", "can", "contexts", "doubles", "collects", "decrements", "rewrites",
+	}
 )
 
 // fieldAdvice says what to write in place of the wrong fields that clients often use.
@@ -224,10 +226,15 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 	if err == nil {
 		err = o.read("can", "a list of functions", &able.Can)
 	}
-	for i, to := range []*bool{&able.Contexts, &able.Doubles, &able.Collects, &able.Decrements} {
-		if err == nil {
-			err = o.read([]string{"contexts", "doubles", "collects", "decrements"}[i], "true or false", to)
-		}
+	if err == nil {
+		const want = "true or false"
+		err = cmp.Or(
+			o.read("contexts", want, &able.Contexts),
+			o.read("doubles", want, &able.Doubles),
+			o.read("collects", want, &able.Collects),
+			o.read("decrements", want, &able.Decrements),
+			o.read("rewrites", want, &able.Rewrites),
+		)
 	}
 	if err != nil {
 		return Able{}, asViolation(err, mask(text), Greets)

@@ -336,7 +336,7 @@ func TestGreetings(t *testing.T) {
 	o := shell(
 		`read -r hello; test "$hello" = "$WANT" && ` +
 			`echo '{"protocol":1,"can":["get"],"contexts":true,"doubles":true,"collects":true,` +
-			`"decrements":true}'; cat >/dev/null`,
+			`"decrements":true,"rewrites":true}'; cat >/dev/null`,
 	)
 	o.Settings = map[string]string{"reads": "serializable", "ä": "\n"}
 	o.Env = []string{
@@ -344,7 +344,7 @@ func TestGreetings(t *testing.T) {
 			`"settings":{"reads":"serializable","\u00e4":"\n"}}`,
 	}
 	if able, err := o.Ask(t.Context(), hello); err != nil || len(able.Can) != 1 || !able.Contexts ||
-		!able.Doubles || !able.Collects || !able.Decrements {
+		!able.Doubles || !able.Collects || !able.Decrements || !able.Rewrites {
 		t.Errorf("got %v, %v", able, err)
 	}
 }
