@@ -217,6 +217,9 @@ func TestAnUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 	}{
 		{"no run completed", "larger --budget", func(*hunt.Result) {}},
 		{"did not finish", "resumes", func(r *hunt.Result) { r.Plan.Parts = 1 }},
+		{`check the claim "W = 2"`, "fix what the line", func(r *hunt.Result) {
+			r.Tally.Claims = []hunt.ClaimRow{{Name: "W = 2", Missed: 1, Why: "no copy was read"}}
+		}},
 		{"does not build", "give --baseline", func(r *hunt.Result) {
 			r.Problems = []string{"the baseline does not build"}
 		}},

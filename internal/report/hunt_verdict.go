@@ -103,7 +103,7 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	unknown := slices.IndexFunc(p.Groups, func(g hunt.Group) bool {
 		return g.End == string(harness.Unknown)
 	})
-	missed := p.uncheckedClaims(true)
+	missed := slices.IndexFunc(p.Claims(), harness.ClaimResult.Missed)
 	switch {
 	case ofBaseline >= 0:
 		return p.Problems[ofBaseline], "give --baseline a version of the store that builds and starts"
@@ -117,8 +117,9 @@ func (p huntPage) whyUnknown() (cause, next string) {
 		}
 		return fmt.Sprintf("the run of seed %d could not be checked: %s", g.First.Seed,
 			cmp.Or(strings.TrimPrefix(g.Says, "UNKNOWN: "), g.What)), next
-	case len(missed) > 0:
-		return missed[0], "remove that obstacle, or " + longer
+	case missed >= 0:
+		return fmt.Sprintf("no run could check the claim %q", label.Claim(p.Claims()[missed])),
+			`fix what the line "not checked in any run" reports, or ` + longer
 	case len(p.Problems) == 0:
 		return "no run completed all its checks", longer
 	case len(p.Tally.Never(hunt.Rules{Least: p.Plan.Least})) > 0:
