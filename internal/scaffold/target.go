@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"cartwheel/internal/text/plaintext"
 )
 
 // targetFile returns a target file that suits the project, and its lines that are guesses.
@@ -24,7 +26,7 @@ func (p *project) targetFile(ctx context.Context, client []field) (string, []str
 		composed = false
 	}
 	var guesses []string
-	for _, f := range fields {
+	for _, f := range slices.Concat(client, fields) {
 		if f.guess {
 			guesses = append(guesses, f.String())
 		}
@@ -124,7 +126,22 @@ func (p *project) fromSource() (fields []field, found bool) {
 	} else if len(arguments) == 0 {
 		command.comment = "add the arguments that a node needs"
 	}
-	return append(fields, program, command, port, data), found
+	if fields = append(fields, program); program.name == "binary" {
+		fields = append(fields, p.rebuild())
+	}
+	return append(fields, command, port, data), found
+}
+
+// rebuild returns the field with the command that builds the binary.
+func (p *project) rebuild() field {
+	const why = "builds the binary of an older commit, with which a hunt compares"
+	crates := p.cargoPrograms()
+	if len(crates) == 0 {
+		return stated("# rebuild", "make", why)
+	}
+	workspace, _, _ := strings.Cut(crates[0], cargoOutput)
+	manifest := plaintext.ShellWord(path.Join(workspace, "Cargo.toml"))
+	return stated("rebuild", scalar("cargo build --release --workspace --manifest-path "+manifest), why)
 }
 
 var usualDockerfile = regexp.MustCompile(`(?i)^((\.?docker|build|deploy)/)*(docker|container)file$`)

@@ -26,7 +26,7 @@ func init() { flag.StringVar(&c.Dir, "data-dir", "./data", "where to store") }
 )
 
 var nodeField = regexp.MustCompile(
-	`(?m)^((?:compose|build|module|binary|entrypoint|command|port|data): .*?) +# (guess)?`)
+	`(?m)^((?:compose|build|module|binary|rebuild|entrypoint|command|port|data): .*?) +# (guess)?`)
 
 func TestTargetFileHasWhatTheProjectStates(t *testing.T) {
 	needsImage := []string{"build: .?", "port: 8001?", "data: /data?"}
@@ -147,7 +147,9 @@ ENTRYPOINT kv`},
 				"src/main.rs": "", "src/bin/cli.rs": "",
 			},
 			want: []string{
-				"binary: ./target/release/ring?", "command: [kv]?", "port: 8001?", "data: /data?",
+				"binary: ./target/release/ring?",
+				"rebuild: 'cargo build --release --workspace --manifest-path Cargo.toml'",
+				"command: [kv]?", "port: 8001?", "data: /data?",
 			},
 		},
 	} {

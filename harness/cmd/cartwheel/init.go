@@ -17,7 +17,8 @@ func (a *app) initCommand() *cobra.Command {
 		Long: `Writes cartwheel.yaml, client.py or in a Go module client.go, and .github/workflows/cartwheel.yml
 at the root of the repository. The target file has what the project states in a compose file with
 several nodes, or else in a Dockerfile, a Go main package or Cargo.toml. Other values are marked as
-guesses. A store that needs a runtime, such as Java, Python or Elixir, needs a Dockerfile or an image.
+guesses. A store that needs a runtime, such as Java, Python or Elixir, needs a Dockerfile or an
+image. A project that serves S3 gets the built-in S3 client in place of a client program.
 
 No file is overwritten. If a file of the project already has the name of the client or of the
 workflow, the new file gets another name.`,
