@@ -30,8 +30,8 @@ func Client(t http.RoundTripper) *http.Client {
 
 // A Scheme says how a store takes credentials over HTTP.
 type Scheme struct {
-	// Add puts the credentials into a request. token is the login's own, or that of a session.
-	// Default: a bearer token or basic authentication.
+	// Add puts the credentials into a request. token is the login's token or a session's token. By
+	// default, requests use a bearer token or basic authentication.
 	Add func(r *http.Request, token string) error
 	// Open logs in with user and password, and returns the token of a session; optional.
 	Open func(ctx context.Context, c *http.Client) (token string, err error)

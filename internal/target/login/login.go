@@ -167,7 +167,7 @@ func signedBy(roots *x509.CertPool) func(tls.ConnectionState) error {
 }
 
 // authorities returns the certificates in a file. Without a file it returns nil, which stands for
-// those of the system.
+// the system's certificates.
 func authorities(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil

@@ -13,7 +13,7 @@ import (
 // not among [Workloads], because that would change what each seed runs.
 var generic = []string{"scan", "ttl"}
 
-// genericWorkload returns one of them, with strict quorums.
+// genericWorkload returns one of the generic workloads, with strict quorums.
 func genericWorkload(name string) (harness.Workload, error) {
 	w, err := kv.New(name, harness.Terms{
 		Promise: harness.QuorumSiblings, TTLGranularity: 100 * time.Millisecond,

@@ -47,7 +47,7 @@ func (Store) Stored(workload string, _ harness.Plan) (harness.Workload, error) {
 // Connect returns the target of one run.
 func (s Store) Connect(r engine.Session) harness.Target { return s.Target(r) }
 
-// Settings of requests and of the search. Those of nodes and clients are in [cartwheel.Set].
+// Settings of requests and of the search. The settings of nodes and clients are in [cartwheel.Set].
 const (
 	ReadQuorum  = "read-quorum"
 	WriteQuorum = "write-quorum"

@@ -52,7 +52,8 @@ var responseCheckers = []string{
 	"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones",
 }
 
-// Names lists the workloads that a correct store passes, and with controls also the others.
+// Names lists the workloads that a correct store passes. If controls is set, Names also lists the
+// workloads that are expected to fail.
 func Names(controls bool) (names []string) {
 	for _, w := range Workloads() {
 		if controls || !w.Control {

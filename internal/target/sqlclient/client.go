@@ -30,7 +30,8 @@ type Dialect struct {
 	noTable func(error) bool
 	// denied reports whether an error refuses a login, or a statement for lack of privileges.
 	denied func(error) bool
-	// multiPrimary is set if a node may accept writes before it has those of other nodes.
+	// multiPrimary is set if a node may accept writes before it has received the writes of other
+	// nodes.
 	multiPrimary bool
 }
 
