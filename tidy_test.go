@@ -126,6 +126,7 @@ var layers = map[string][]string{
 	"internal/cluster/monitor": {"harness", "internal/checker/crash"},
 	"internal/report/logs":     {"internal/cluster/monitor"},
 	"harness/runner": {
+		"workloads/together",
 		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
 		"internal/checker/cause", "internal/checker/claim", "harness/checker/timeline",
 		"internal/checker/nodestate", "internal/workload/field",

@@ -10,8 +10,8 @@ import (
 const (
 	// afterInterrupt applies to Ctrl-C, because the user is waiting.
 	afterInterrupt = 2 * time.Second
-	// afterEarlyEnd applies if the caller has given a cause, such as a hunt that has seen a failure.
-	// Such a caller still needs the verdict.
+	// afterEarlyEnd applies if the caller has given a cause, such as a hunt that has seen a
+	// failure. Such a caller still needs the verdict.
 	afterEarlyEnd = 10 * time.Second
 )
 

@@ -19,7 +19,8 @@ var action = regexp.MustCompile("(?s)\\{\\{(?:\"(?:[^\"\\\\]|\\\\.)*\"|`[^`]*`|.
 // UnmarshalText reads the string form. The spaces and quotes in a template's action belong to the
 // action, unless the user has already escaped them as for a shell.
 func (w *words) UnmarshalText(line []byte) (err error) {
-	if *w, err = bridge.Split(string(line)); err == nil && !slices.ContainsFunc(*w, isBrokenTemplate) {
+	*w, err = bridge.Split(string(line))
+	if err == nil && !slices.ContainsFunc(*w, isBrokenTemplate) {
 		return nil
 	}
 	var replacements []string

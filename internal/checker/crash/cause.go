@@ -7,9 +7,11 @@ import (
 	"time"
 )
 
-// consequences lists reports that only follow from an earlier report of the same process. The
+// A consequence is a report that only follows from an earlier report of the same process. The
 // crash is named after the earlier report.
-var consequences = []struct{ effect, cause *regexp.Regexp }{
+type consequence struct{ effect, cause *regexp.Regexp }
+
+var consequences = []consequence{
 	{ // Erlang stops when the supervisors of a crashed process have given up.
 		re(`^.*(Kernel pid terminated|Crash dump )`),
 		re(`CRASH REPORT|crasher:| terminating|^\{"Kernel pid terminated`),
@@ -36,25 +38,29 @@ const (
 func (s *Scanner) sign(o *report) {
 	text := s.textOf(o)
 	o.Signature = signatureOf(text)
-	for _, c := range consequences {
-		if !c.effect.MatchString(text) {
-			continue
+	i := slices.IndexFunc(consequences, func(c consequence) bool {
+		return c.effect.MatchString(text)
+	})
+	if i < 0 {
+		return
+	}
+	c := consequences[i]
+	for _, earlier := range slices.Backward(s.earlier) {
+		if !earlier.precedes(o.Incident, consequenceWithin) ||
+			s.exitBetween(earlier.Incident, o.Incident) {
+			return
 		}
-		for _, earlier := range slices.Backward(s.earlier) {
-			if !earlier.precedes(o.Incident, consequenceWithin) || s.exitBetween(earlier.Incident, o.Incident) {
-				return
-			}
-			isCause, text := c.cause.MatchString(earlier.lines[0]), s.textOf(earlier)
-			switch {
-			case earlier.Type == Fatal && isCause:
-				o.Signature, o.Consequence = earlier.Signature, true
-				return
-			case earlier.Type == Fatal: // an earlier process has died, and a wrapper has restarted it
-				return
-			case isCause && !c.effect.MatchString(text) && (stackOf(text).own || rustPanic.MatchString(text)):
-				o.Signature = signatureOf(text)
-				return
-			}
+		isCause, text := c.cause.MatchString(earlier.lines[0]), s.textOf(earlier)
+		hasPlace := stackOf(text).own || rustPanic.MatchString(text)
+		switch {
+		case earlier.Type == Fatal && isCause:
+			o.Signature, o.Consequence = earlier.Signature, true
+			return
+		case earlier.Type == Fatal: // an earlier process has died, and a wrapper has restarted it
+			return
+		case isCause && hasPlace && !c.effect.MatchString(text):
+			o.Signature = signatureOf(text)
+			return
 		}
 	}
 }
@@ -67,6 +73,7 @@ func (s *Scanner) textOf(o *report) string {
 // exitBetween reports whether the node's process has exited between two lines of its log.
 func (s *Scanner) exitBetween(first, second Incident) bool {
 	return slices.ContainsFunc(s.ends, func(end Incident) bool {
-		return end.Type == Exit && first.At <= end.At-end.Lag && end.At+reordered < second.At-second.Lag
+		return end.Type == Exit && first.At <= end.At-end.Lag &&
+			end.At+reordered < second.At-second.Lag
 	})
 }

@@ -78,7 +78,8 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	if explained > 0 {
 		f.Summary += "; " + story.Count(explained, "exit was", "exits were") + " expected"
 	}
-	if i := slices.IndexFunc(warnings, func(e event) bool { return e.excuse.why == unread }); i >= 0 {
+	isUnread := func(e event) bool { return e.excuse.why == unread }
+	if i := slices.IndexFunc(warnings, isUnread); i >= 0 {
 		f.Verdict, f.Summary = harness.Unknown, group{warnings[i]}.sentence()
 	}
 	if len(violations) > 0 {

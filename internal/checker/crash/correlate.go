@@ -62,7 +62,8 @@ func (t record) events() (all []event) {
 func withoutCauses(all []event) []event {
 	return slices.DeleteFunc(slices.Clone(all), func(e event) bool {
 		return e.kind == "" && e.Signature.Kind != "" && slices.ContainsFunc(all, func(c event) bool {
-			return c.kind == Crash && c.Node == e.Node && e.precedes(c.Incident, consequenceWithin) &&
+			return c.kind == Crash && c.Node == e.Node &&
+				e.precedes(c.Incident, consequenceWithin) &&
 				c.Signature.String() == e.Signature.String()
 		})
 	})

@@ -37,7 +37,8 @@ func (in Incident) byCrashSignal() bool {
 // explains reports whether a report may be about an exit. A supervisor reports the exit of its
 // child only afterwards.
 func (t record) explains(report, exit Incident) bool {
-	return t.leadsTo(report, exit, dyingMax) || exit.Type != Exit && exit.precedes(report, reportSpan)
+	return t.leadsTo(report, exit, dyingMax) ||
+		exit.Type != Exit && exit.precedes(report, reportSpan)
 }
 
 // leadsTo reports whether an incident may have happened at most d before a later one, and in the
@@ -45,7 +46,8 @@ func (t record) explains(report, exit Incident) bool {
 func (t record) leadsTo(in, later Incident, d time.Duration) bool {
 	return in.precedes(later, d) && !t.has(later, Exit, func(exit Incident) bool {
 		restart := func(start Incident) bool { return exit.At <= start.At && start.At <= later.At }
-		return in.At <= exit.At-exit.Lag && exit.At < later.At-later.Lag && t.has(exit, Start, restart)
+		return in.At <= exit.At-exit.Lag && exit.At < later.At-later.Lag &&
+			t.has(exit, Start, restart)
 	})
 }
 

@@ -45,7 +45,7 @@ func (g group) names() (name string, aliases []string) {
 	for _, e := range g {
 		aliases = append(aliases, cmp.Or(e.Function, e.Site))
 		if e.Function != "" && javaThrowable.MatchString(e.Message) {
-			// Earlier releases took the last line of such a Python traceback for a report of its own.
+			// Earlier releases took the last line of such a Python traceback for a new report.
 			aliases = append(aliases, withoutNumbers(e.Message))
 		}
 	}

@@ -72,7 +72,8 @@ func signatureOf(report string) Signature {
 	signature := Signature{Kind: shortened(kind)}
 	for _, function := range s.functions {
 		function = shortened(function)
-		if len(signature.Functions) < functionsMax && !slices.Contains(signature.Functions, function) {
+		if len(signature.Functions) < functionsMax &&
+			!slices.Contains(signature.Functions, function) {
 			signature.Functions = append(signature.Functions, function)
 		}
 	}

@@ -27,7 +27,8 @@ func (o *report) add(line string, r *rule) bool {
 	if o.later == nil && o.takes(line, r) {
 		return true
 	}
-	sameDeath := r != nil && r.joins == sequel && r != o.rule && o.Type == Fatal && !recovered(o.lines)
+	sameDeath := r != nil && r.joins == sequel && r != o.rule &&
+		o.Type == Fatal && !recovered(o.lines)
 	if r != nil && !sameDeath || o.rule == &custom || len(o.later) == laterMax {
 		return false
 	}

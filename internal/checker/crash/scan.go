@@ -209,7 +209,9 @@ func (s *Scanner) announce(in Incident) {
 	in.Type = Announcement
 	n := len(s.found)
 	again := n > 0 && s.found[n-1].Type == Announcement && in.At-s.found[n-1].At < time.Second &&
-		!slices.ContainsFunc(s.ends, func(end Incident) bool { return end.within(s.found[n-1].At, in.At) })
+		!slices.ContainsFunc(s.ends, func(end Incident) bool {
+			return end.within(s.found[n-1].At, in.At)
+		})
 	if !again && s.beforeExit(in, announcedWithin) {
 		s.found = append(s.found, in)
 	}
