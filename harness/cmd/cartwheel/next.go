@@ -60,8 +60,7 @@ func (a *app) nextAfterHunt(r hunt.Result) {
 	case r.Plan.Target == "" || a.ci.arguments() != nil:
 	case r.Verdict == harness.Invalid:
 		a.say("next: keep each new failure as a test and fix it, or accept it; then hunt again")
-	case r.Verdict == harness.Unknown:
-		a.say("next: look up the reasons in docs/DEBUGGING.md, and hunt again")
+	case r.Verdict == harness.Unknown: // the result has the cause and the next step
 	case missing != nil:
 		a.say("next: hunt every night, see docs/CI.md")
 	default:

@@ -60,7 +60,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, good string) (
 		return err
 	case err != nil:
 		h.baseline, p.Plan.Baseline.Name = nil, secret.HideScript(cmp.Or(old, h.Baseline))
-		p.Problem = fmt.Sprintf("the baseline could not be built: %v", err)
+		p.Problem = fmt.Sprintf("there is no baseline to compare with: %v", err)
 		return nil
 	case old == "" && h.head == "": // every hunt would be the first, and pass
 		return errors.Join(h.baseline.Close(), engine.Invalidf("--baseline %s: the first hunt becomes "+

@@ -16,15 +16,16 @@
 //
 // The sources are, from the most urgent:
 //
-//	repeats       a run that the hunt itself may have spoiled, more gently    repeats.go
-//	replays       a likely regression, on this build and on the baseline      replays.go
-//	controls      workloads that have not run without faults yet              control.go
-//	oldFailures   the smallest runs of earlier hunts' failures                old_failures.go
-//	untriedKinds  every kind of fault once, before any depth                  draws.go
-//	leads         a follow-up of something that a checker had to allow        leads.go
-//	draws         the pattern and the faults that were tried least            draws.go
-//	replays       the failures that are still undecided                       replays.go
-//	shrinking     a smaller run for each new failure                          shrink.go
+//	repeats         a run that the hunt itself may have spoiled, more gently     repeats.go
+//	baselineChecks  on the baseline: a trial start, and runs that were unknown   baseline.go
+//	replays         a likely regression, on this build and on the baseline       replays.go
+//	controls        workloads that have not run without faults yet               control.go
+//	oldFailures     the smallest runs of earlier hunts' failures                 old_failures.go
+//	untriedKinds    every kind of fault once, before any depth                   draws.go
+//	leads           a follow-up of something that a checker had to allow         leads.go
+//	draws           the pattern and the faults that were tried least             draws.go
+//	replays         the failures that are still undecided                        replays.go
+//	shrinking       a smaller run for each new failure                           shrink.go
 //
 // To add a source, write a type with the method of [source] in a file of its own, give its rounds a
 // [purpose], and insert it into the list in sources.go. A source keeps no state. It reads the log

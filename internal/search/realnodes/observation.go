@@ -77,11 +77,11 @@ func observe(a *attempt, instances []failure.Instance) *observation {
 	}
 	o.Checks = []string{""} // for the failures that the hunt finds without a checker
 	for _, f := range a.Findings {
-		if f.Verdict == harness.Unknown || f.Unchecked {
+		if f.Verdict == harness.Unknown || f.Unchecked || f.Informational {
 			continue
 		}
 		o.Checks = append(o.Checks, f.Checker)
-		if prefix, _, _ := strings.Cut(f.Checker, " "); !strings.Contains(f.Checker, " ") ||
+		if prefix, _, _ := strings.Cut(f.Checker, " "); prefix == f.Checker ||
 			!slices.Contains(a.round.workloads(), prefix) {
 			for _, workload := range a.round.workloads() {
 				o.Checks = append(o.Checks, checkName(workload, f.Checker))

@@ -134,6 +134,9 @@ func TestAStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 			!strings.Contains(got.Groups[0].Says, c.says) || (got.Verdict == harness.Invalid) != (c.name != "") {
 			t.Errorf("want %q, got %s: %+v, %v", c.says, got.Verdict, got.Groups, err)
 		}
+		if cell := got.Tally.Grid[hunt.WholeCluster]["membership"]; strings.Join(cell.Failures, "") != c.name {
+			t.Errorf("the grid has %+v", cell)
+		}
 		if again, _ := split(h.planner.offer.Faults, "membership"); len(again) > 0 {
 			t.Error("the hunt would wait for another join")
 		}

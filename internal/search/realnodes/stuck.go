@@ -91,7 +91,7 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 	e.Round.Test, e.Round.Faults = first.Round.Test, first.Round.Faults
 	if f.Verdict == harness.Unknown { // the control run decides on the seed
 		f.Failures, f.Limits, f.Record, f.Thin = e.Finding.Failures, nil, e.Finding.Record, false
-		f.Reasons, f.After = []string{"the " + what + doubt}, e.Finding.After
+		f.Reasons, f.Claims = []string{"the " + what + doubt}, nil // it ended before its checks
 		e.Finding, e.Extra, e.Replaces = &f, false, append(e.Replaces, e.Round.Answers)
 	} else if doubt != "" {
 		e.Finding.Limits = []string{fmt.Sprintf("in seed %d the %s%s", e.Seed, what, doubt)}
@@ -102,12 +102,14 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 	named := p.triage().Sort([]failure.Instance{s.instance()})[0]
 	g := hunt.GroupOf(named, hunt.Example{Seed: e.Seed, Repeat: f.Repeat, Run: f.Run})
 	g.Says = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
+	g.Caveat = "If the store only needs longer to move its data, raise --startup."
 	if len(s.Others) > 0 {
-		g.Says += " The run also had these faults: " + strings.Join(s.Others, ", ") + "."
+		g.Caveat += " The run also had these faults: " + strings.Join(s.Others, ", ") + "."
 	}
 	e.Finding.Verdict, e.Finding.Failures = harness.Invalid, append(e.Finding.Failures, g)
 	e.Finding.Known = !slices.ContainsFunc(e.Finding.Failures, p.isNew)
-	e.Finding.Claims = preventedByFailure(e.Finding.Claims)
+	e.Finding.After, e.Finding.Cut = p.elapsed+control.took, false
+	e.Finding.Record.AddGrid(harness.Result{}, []failure.Failure{named})
 	if p.comparison != nil && !named.Known {
 		run := repro.Run{Test: first.Round.Test, Faults: first.Round.Faults}
 		e.Suspects = []suspect{{Group: g, Sighting: sightingOf(named.Instance), Run: run}}
