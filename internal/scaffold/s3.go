@@ -54,11 +54,10 @@ func (p *project) s3Client(ctx context.Context) []field {
 // s3Credential returns a setting whose value is that of a variable in the text of a compose file.
 // The default is MinIO's.
 func s3Credential(setting, meaning, variables, compose string) field {
-	value := "minioadmin"
 	assignment := regexp.MustCompile(
 		`(?m)^[\s"'-]*[A-Z0-9]+_(?:` + variables + `)(?::\s+|=)["']?([^\s"'$]+)(["'\s]|$)`)
 	if m := assignment.FindStringSubmatch(compose); m != nil {
-		value = m[1]
+		return stated("  "+setting, "["+scalar(m[1])+", ...]", meaning+", from the compose file")
 	}
-	return guessed("  "+setting, "["+scalar(value)+", ...]", meaning)
+	return guessed("  "+setting, "[minioadmin, ...]", meaning)
 }
