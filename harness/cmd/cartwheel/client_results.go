@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/search/failure"
@@ -19,7 +21,17 @@ type rulePrinter struct {
 	passed, accepted, broken, skipped int
 }
 
+// ruleTitles rewords the rules whose names are exported constants, which must keep their values.
+var ruleTitles = map[string]string{
+	bridge.Greets: "answers the first line of its input before it connects to the store",
+	bridge.Names:  `lists valid function names in "can"`,
+	bridge.Words:  "uses only the fields and outcomes of the protocol in its answers",
+	bridge.Stays:  "keeps running until its input ends",
+	bridge.Ends:   "exits when its input ends",
+}
+
 func (p *rulePrinter) result(r rules.Result) {
+	r.Rule = cmp.Or(ruleTitles[r.Rule], r.Rule)
 	switch {
 	case r.Skipped:
 		p.skipped++
