@@ -185,7 +185,7 @@ func TestStoresAreFoundByName(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"voldemort":     "only cartwheel, alternator, cassandra, etcd, galera, garage, nats,",
+		"voldemort":     "only cartwheel, alternator, cassandra, etcd, galera, garage, minio,",
 		"./none.yaml":   "no such file",
 		"./none.yaml:2": "none.yaml: no such file",
 		"etcd:":         `there is no store "etcd:"`,
