@@ -34,7 +34,7 @@ var layers = map[string][]string{
 	"internal/text/storeerror":        {},
 	"internal/checker/calls":          {"harness", "harness/checker/timeline", "harness/history"},
 	"internal/checker/claim":          {"harness", "harness/checker/story"},
-	"internal/checker/nodestate":      {"harness", "harness/checker/..."},
+	"internal/checker/nodestate":      {"harness", "harness/checker/...", "internal/checker/calls"},
 	"internal/text/secret":            {},
 	"internal/text/yamlfile":          {},
 	"internal/text/secret/secrettest": {},
@@ -129,7 +129,7 @@ var layers = map[string][]string{
 		"workloads/together",
 		"internal/fault/restart", "internal/checker/crash", "internal/cluster/monitor",
 		"internal/checker/cause", "internal/checker/claim", "harness/checker/timeline",
-		"internal/checker/nodestate", "internal/workload/field",
+		"internal/checker/nodestate", "internal/checker/calls", "internal/workload/field",
 		"harness/checker/story", "internal/report/junit", "internal/report/label",
 		"harness", "harness/counterexample", "harness/history",
 		"harness/generator", "internal/text/...", "internal/checker/uptime", "internal/checker/property",
@@ -151,7 +151,9 @@ var layers = map[string][]string{
 		"harness", "harness/checker/...", "harness/history", "internal/checker/calls",
 		"internal/checker/claim",
 	},
-	"internal/checker/cause": {"harness", "harness/checker/story", "harness/checker/timeline"},
+	"internal/checker/cause": {
+		"harness", "harness/checker/story", "harness/checker/timeline", "internal/checker/calls",
+	},
 	"harness/checker/replica": {
 		"internal/checker/cause",
 		"harness", "harness/checker/finding", "harness/checker/index", "harness/checker/story",
@@ -366,7 +368,7 @@ var layers = map[string][]string{
 	},
 	"internal/checker/property": {
 		"harness", "harness/checker/...", "harness/history",
-		"internal/checker/...", "internal/text/storeerror",
+		"internal/checker/...", "internal/text/storeerror", "internal/workload/field",
 	},
 	"internal/workload": {"harness", "internal/checker/..."},
 
@@ -382,10 +384,10 @@ var layers = map[string][]string{
 		"internal/checker/claim", "internal/checker/property",
 		"internal/text/plaintext", "internal/checker/nodestate", "internal/workload/field",
 	},
-	"internal/workload/field": {},
+	"internal/workload/field": {"harness"},
 	"internal/workload/custom": {
 		"harness", "harness/bridge", "harness/checker/...", "harness/generator", "harness/runner",
-		"internal/checker/property", "internal/text/secret", "internal/workload",
+		"harness/history", "internal/checker/property", "internal/text/secret", "internal/workload",
 	},
 	"internal/target/reference": {
 		"harness", "harness/checker", "harness/target/cartwheel", "nemesis", "workloads/...",

@@ -22,7 +22,7 @@ type ClaimResult struct {
 	// If it held, the evidence. If it was violated, how. Otherwise why it was not checked, and what
 	// to do about that.
 	Detail string `json:"detail"`
-	// The cases that could have violated the claim; 0 if the checker does not count them.
+	// The cases that could have violated the claim. A claim holds only if there was such a case.
 	Checked int `json:"checked,omitempty"`
 	// The cases that could not, by reason.
 	Exempt map[string]int `json:"exempt,omitempty"`

@@ -53,7 +53,7 @@ type Finding struct {
 	// that the store does not guarantee.
 	Unchecked   bool `json:"unchecked,omitempty"`
 	Unsatisfied bool `json:"unsatisfied,omitempty"`
-	// The number of cases, such as reads or keys, that could have violated what the checker verifies.
+	// The number of cases, such as reads or keys, that could have violated the guarantee.
 	// The finding's claim has held only if there was such a case.
 	Checked int `json:"checked,omitempty"`
 	// The finding only describes the run, and checks nothing that the store guarantees.
@@ -93,7 +93,7 @@ type Anomaly struct {
 	Later []string `json:"later,omitempty"`
 	// of a crash: the place in the store's code, or what else tells it from other crashes
 	Site string `json:"site,omitempty"`
-	// of a crash: less exact sites that also name it, such as the site that earlier releases gave it
+	// of a crash: less exact sites that also name it, such as its site in earlier releases
 	Aliases []string `json:"aliases,omitempty"`
 	// of a failure to recover: no node had exited for good, so a crash does not explain it
 	AllRunning bool `json:"all_running,omitempty"`

@@ -146,7 +146,7 @@ func (e proof) writesAtRisk(cuts []harness.PowerCut) {
 		files, written = files || cut.FilesBefore > 0, written || !cut.Unwritten
 		outside, direct = cmp.Or(outside, cut.Outside), cmp.Or(direct, cut.Direct)
 	}
-	advice := ", so nothing could be lost: " + remedy
+	advice := ", so the disk had nothing to lose: " + remedy
 	if outside != "" {
 		advice += "; it writes in " + outside
 		e.Untested = append(e.Untested, "power loss did not test the writes in "+outside+

@@ -26,7 +26,7 @@ func (m measured) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		f.Unchecked = true
 		prefix = m.what + " is not guaranteed, and could not be checked: "
 	}
-	f.Claims = []harness.ClaimResult{}
+	f.Claims, f.Informational = []harness.ClaimResult{}, true
 	for kind, n := range f.Counts {
 		if f.Figures == nil {
 			f.Figures = make(map[string]float64)

@@ -77,7 +77,7 @@ type search struct {
 	proof   []int           // pairs that the anomaly names
 	near    []int           // pairs on the anomaly's key
 	all     []int           // pairs of clients and of the final phase
-	opaque  []int           // pairs of custom functions that may have changed the store
+	opaque  []int           // pairs of writes that no response names, such as custom functions
 	wrote   map[value][]int // pairs that wrote a value
 	gave    map[value]int   // the first pair that received a context
 	tries   int
@@ -105,6 +105,15 @@ func newSearch(h []harness.Op, a harness.Anomaly) *search {
 		if inv.Key == a.Key || lists || slices.Contains(inv.Keys, a.Key) {
 			s.near = append(s.near, i)
 		}
+	}
+	// Without any one of its adds, a counter that is also decremented would be wrong anyway.
+	adds := slices.DeleteFunc(slices.Clone(s.near), func(i int) bool {
+		return h[s.pairs[i].Invoke].F != harness.Add
+	})
+	if slices.ContainsFunc(adds, func(i int) bool {
+		return strings.HasPrefix(h[s.pairs[i].Invoke].Element, "-")
+	}) {
+		s.opaque = append(s.opaque, adds...)
 	}
 	for _, index := range a.Ops {
 		if i, ok := s.at[index]; ok && slices.Contains(s.all, i) && !slices.Contains(s.proof, i) {

@@ -6,6 +6,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/property"
@@ -13,14 +14,33 @@ import (
 	"cartwheel/internal/report/label"
 )
 
+// explainAnomalies adds to the anomalies of a run what may have triggered them.
+func explainAnomalies(res harness.Result, h []harness.Op) {
+	found := func(f harness.Finding) bool { return len(f.Anomalies) > 0 }
+	if !slices.ContainsFunc(res.Findings, found) {
+		return
+	}
+	if !res.Plan.ThirdParty() {
+		noteActiveFaults(res, h)
+		return
+	}
+	explainMissedWrites(res.Findings, h)
+	noteActiveFaults(res, h)
+	requests := calls.OfClients(h)
+	for _, f := range res.Findings {
+		if f.Checker == "availability" || f.Checker == "liveness" { // timeouts are their subject
+			continue
+		}
+		for i := range f.Anomalies {
+			cause.AddIndeterminate(&f.Anomalies[i], requests)
+		}
+	}
+}
+
 // noteActiveFaults relates the anomalies of a run to its faults. It keeps the
 // [harness.Anomaly.Faults] that a checker has set: that knows better which came too late to matter.
 func noteActiveFaults(res harness.Result, h []harness.Op) {
-	if res.Plan.ThirdParty() {
-		explainMissedWrites(res.Findings, h)
-	}
-	found := func(f harness.Finding) bool { return len(f.Anomalies) > 0 }
-	if len(res.Faults) == 0 || !slices.ContainsFunc(res.Findings, found) {
+	if len(res.Faults) == 0 {
 		return
 	}
 	byLine, faults := spansOf(h), timeline.Attempts(h)
@@ -34,12 +54,26 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 				}
 			}
 			if len(a.Ops) > 0 && a.Faults == nil {
-				a.Faults = activeDuring(spans, res.Faults)
+				a.Faults = activeDuring(spans, res.Faults, replicasOf(*a, h))
 			}
 			proved := cause.Complete(a.Kind) || f.Checker == crash.Name
 			cause.Place(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
 		}
 	}
+}
+
+// replicasOf returns the replicas of an anomaly's key, with the nodes that its clients asked.
+func replicasOf(a harness.Anomaly, h []harness.Op) cause.Replicas {
+	var coordinators []harness.NodeID
+	for _, i := range a.Ops {
+		at, found := slices.BinarySearchFunc(h, i, func(op harness.Op, i int) int {
+			return op.Index - i
+		})
+		if found && h[at].Process >= 0 {
+			coordinators = append(coordinators, h[at].Node)
+		}
+	}
+	return cause.ReplicasOf(h, a.Key, coordinators...)
 }
 
 // spansOf returns the times of all operations, by the index of either line.
@@ -58,8 +92,10 @@ func spansOf(h []harness.Op) map[int]cause.Span {
 	return spans
 }
 
-// activeDuring returns the ids of the faults that were active during one of the spans.
-func activeDuring(spans []cause.Span, faults []harness.FaultRecord) []string {
+// activeDuring returns the ids of the faults that were active during one of the spans, and touched
+// the replicas.
+func activeDuring(spans []cause.Span, faults []harness.FaultRecord, replicas cause.Replicas,
+) []string {
 	ids := []string{}
 	for _, f := range faults {
 		from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if it was never healed
@@ -73,7 +109,7 @@ func activeDuring(spans []cause.Span, faults []harness.FaultRecord) []string {
 			active = slices.ContainsFunc(spans, endsAfter) &&
 				slices.ContainsFunc(spans, beginsBefore)
 		}
-		if f.Evidence.Injected > 0 && active {
+		if f.Evidence.Injected > 0 && active && replicas.TouchedBy(f.Fault) {
 			ids = append(ids, f.Fault.ID)
 		}
 	}

@@ -23,7 +23,7 @@ import (
 )
 
 // Conclude checks a recording, and writes the verdict and the reports into the run's folder. If ctx
-// has already ended, the checkers still get up to 10 seconds.
+// ends, the checkers get only a few more seconds.
 func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, error) {
 	o = o.withDefaults()
 	budget := o.CheckBudget
@@ -38,7 +38,9 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 			OK: s.OK, Fail: s.Fail, Info: s.Info,
 		})
 	}
-	res := Judge(context.WithoutCancel(ctx), rec.Plan, o.Workload, rec.History, budget)
+	checking, release := withGrace(ctx)
+	defer release()
+	res := Judge(checking, rec.Plan, o.Workload, rec.History, budget)
 	res.Started, res.Dir = rec.Started, rec.Dir
 	if rec.Trouble != nil {
 		res = troubled(res, rec.Trouble.Error())
@@ -179,7 +181,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", err))
 	} else {
 		res.Findings = findings(ctx, briefed(w.Checkers, p), h, budget)
-		noteActiveFaults(res, h)
+		explainAnomalies(res, h)
 		res.Claims = claimsOf(res, h)
 	}
 	if len(w.Checkers) == 0 {
@@ -193,6 +195,9 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	doubts = append(doubts, untouched(res)...)
 	mixed, unmixed := mixedVersions(p, res.Faults, h)
 	unwritten, untested := powerCoverage(res.Faults)
+	if blamesPowerLoss(res) {
+		unwritten = nil
+	}
 	unaimed := append(unreached(res.Faults), unwritten...)
 	doubts = slices.Concat(doubts, unmixed, unaimed)
 	var eventDoubts []string
@@ -202,7 +207,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	ofCheckers, _ := decide(res, nil)
 	res.Verdict, res.Reasons = decide(res, doubts)
 	nameRefusing(&res, h)
-	res.Reasons = slices.Concat(res.Reasons, mixed, untested)
+	res.Reasons = slices.Concat(refusedWrites(res, h), res.Reasons, mixed, untested)
 	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)+
 		len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin

@@ -7,8 +7,11 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
+	"cartwheel/internal/workload/field"
 )
 
 // A claimSource is a target that knows the results of some claims, such as the forms of keys that
@@ -32,6 +35,7 @@ func targetClaims(t harness.Target) json.RawMessage {
 }
 
 // claimsOf returns the claims of a run: those of its findings, and those that its target recorded.
+// No claim holds without a count of the cases that could have violated it.
 func claimsOf(res harness.Result, h []harness.Op) []harness.ClaimResult {
 	var recorded []harness.ClaimResult
 	for _, op := range h {
@@ -39,27 +43,79 @@ func claimsOf(res harness.Result, h []harness.Op) []harness.ClaimResult {
 			_ = json.Unmarshal(op.Result, &recorded) // other tools may put anything there
 		}
 	}
-	// The target knows only that something was used. It has held if no checker objects.
-	objects := func(f harness.Finding) bool { return f.Verdict != harness.Valid }
-	for i, c := range recorded {
-		if c.Outcome == harness.ClaimHeld && slices.ContainsFunc(res.Findings, objects) {
-			recorded[i] = claim.Unexercised(c.Name, "it was used, but not all checkers passed")
+	all := findingClaims(res)
+	for _, c := range recorded {
+		all = append(all, decideRecorded(c, res, h)...)
+	}
+	for i, c := range all {
+		if c.Outcome == harness.ClaimHeld && c.Checked == 0 {
+			all[i].Outcome = harness.ClaimNotChecked
+			all[i].Detail = "nothing in the run could have violated it: raise --time"
 		}
 	}
-	return append(findingClaims(res.Plan.Workload, res.Findings), recorded...)
+	return all
+}
+
+// decideRecorded returns the result of a claim that the target has recorded. The target knows only
+// that the run has used a feature, which it records as held. The findings decide the outcome.
+func decideRecorded(c harness.ClaimResult, res harness.Result, h []harness.Op,
+) []harness.ClaimResult {
+	findings := func(keep func(harness.Finding) bool) []harness.Finding {
+		return slices.DeleteFunc(slices.Clone(res.Findings), func(f harness.Finding) bool {
+			return !keep(f)
+		})
+	}
+	switch {
+	case c.Outcome != harness.ClaimHeld:
+	case c.Name == property.MergesFields:
+		c = property.MergeClaim(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
+			return !slices.Contains(wholeRun, f.Checker) &&
+				cmp.Or(partOf(f), res.Plan.Workload) == field.Workload
+		}))
+	case c.Name == property.ListingsClaim:
+		c = combinedClaim(c.Name, findings(func(f harness.Finding) bool {
+			return strings.TrimPrefix(f.Checker, partOf(f)+" ") == c.Name
+		}))
+	case slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+		return f.Verdict != harness.Valid
+	}):
+		return nil // a form of keys may or may not have caused the failure, so it has no result
+	}
+	return []harness.ClaimResult{c}
+}
+
+// combinedClaim returns one result for the findings of a checker in several workloads.
+func combinedClaim(name string, findings []harness.Finding) harness.ClaimResult {
+	c := harness.ClaimResult{Name: name, Outcome: harness.ClaimHeld}
+	for _, f := range findings {
+		c.Checked += f.Checked
+		switch {
+		case f.Verdict == harness.Invalid:
+			c.Outcome, c.Detail = harness.ClaimViolated, label.Summary(f)
+		case f.Verdict != harness.Valid && c.Outcome == harness.ClaimHeld:
+			c.Outcome, c.Detail = harness.ClaimNotChecked, label.Summary(f)
+		}
+	}
+	c.Unexercised = c.Outcome == harness.ClaimNotChecked // the finding itself makes the run unknown
+	c.Detail = cmp.Or(c.Detail, "checked "+story.Count(c.Checked, "case", "cases"))
+	return c
 }
 
 // wholeRun are the checkers whose claims belong to no single workload.
 var wholeRun = []string{"availability", "crashes", "earlier", "liveness", "replicas"}
 
-// findingClaims returns the claims of a run's findings. workload is that of the run.
-func findingClaims(workload string, findings []harness.Finding) (all []harness.ClaimResult) {
-	for _, f := range findings {
-		for _, c := range claimsOfOne(f, findings) {
+// findingClaims returns the claims of a run's findings.
+func findingClaims(res harness.Result) (all []harness.ClaimResult) {
+	for _, f := range res.Findings {
+		// A user's own checker need not count its cases, and may object to any operation.
+		if f.Checked == 0 && len(f.Properties) == 0 && !f.Unchecked {
+			f.Checked = res.Stats.OK + res.Stats.Fail + res.Stats.Info
+		}
+		for _, c := range claimsOfOne(f, res.Findings) {
 			c.Checker = f.Checker
 			c.Workload = partOf(f)
 			if !slices.Contains(wholeRun, f.Checker) {
-				c.Workload = cmp.Or(c.Workload, workload)
+				c.Workload = cmp.Or(c.Workload, res.Plan.Workload)
 			}
 			sameName := func(other harness.ClaimResult) bool {
 				return other.Name == c.Name && other.Workload == c.Workload
@@ -87,6 +143,7 @@ func claimsOfOne(f harness.Finding, all []harness.Finding) []harness.ClaimResult
 		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.Guarantee(f.Checker)),
 		Outcome: harness.ClaimNotChecked,
 		Detail:  label.Summary(f),
+		Checked: f.Checked,
 	}
 	switch {
 	case f.Verdict == harness.Invalid:
@@ -121,10 +178,10 @@ func listedClaims(f harness.Finding) []harness.ClaimResult {
 // verifiedByOthers reports whether other checkers of the same workload have checked all properties
 // of a finding.
 func verifiedByOthers(f harness.Finding, all []harness.Finding) bool {
-	for _, property := range f.Properties {
+	for _, name := range f.Properties {
 		verifies := func(other harness.Finding) bool {
 			return partOf(other) == partOf(f) && !other.Unchecked &&
-				slices.Contains(other.Properties, property)
+				slices.Contains(other.Properties, name)
 		}
 		if !slices.ContainsFunc(all, verifies) {
 			return false

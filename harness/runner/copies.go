@@ -135,16 +135,22 @@ func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (l
 	return 0, false, nil
 }
 
-// readCopies reads the local copies of keys after the load, on all nodes at the same time. One
-// node names the owners of each key. In the second call all do, in case that node was wrong. It
-// returns the errors with which each node ended.
+// fullyComparedKeys is for how many keys every node is asked to name the owners.
+const fullyComparedKeys = 100
+
+// readCopies reads the local copies of keys after the load, on all nodes at the same time. In the
+// first call, two nodes name the owners of each key, so that their answers can be compared. All
+// nodes name them for the first keys, and for the keys that are read again.
+// It returns the errors with which each node ended.
 func (f *finalReads) readCopies(ctx context.Context, keys []string,
 ) (failed map[harness.NodeID][]string) {
 	nodes := f.members()
 	last := make([][]string, len(nodes))
 	var reading sync.WaitGroup
 	for i, n := range nodes {
-		namesOwners := func(key int) bool { return f.copyRounds == 1 || key%len(nodes) == i }
+		namesOwners := func(key int) bool {
+			return f.copyRounds > 0 || key < fullyComparedKeys || (key+i)%len(nodes) < 2
+		}
 		reading.Go(func() { last[i] = f.readCopiesOf(ctx, n, keys, namesOwners) })
 	}
 	reading.Wait()

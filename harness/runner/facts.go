@@ -91,7 +91,7 @@ func faultsOf(h []harness.Op) []harness.FaultRecord {
 			to = h[p.Completion].Time
 		}
 		for i := range records {
-			if e := &records[i].Evidence; e.Injected > 0 && e.Injected <= to &&
+			if e := &records[i].Evidence; e.Injected > 0 && e.Began() <= to &&
 				(e.Healed == 0 || from <= e.Healed) {
 				records[i].Ops++
 			}

@@ -24,3 +24,17 @@ func powerCoverage(records []harness.FaultRecord) (doubts, limits []string) {
 	slices.Sort(limits)
 	return nil, slices.Compact(limits)
 }
+
+// blamesPowerLoss reports whether a power loss may have caused an anomaly. It has then tested the
+// store even if nothing was written to disk, as when writes stay in the memory of the process.
+func blamesPowerLoss(res harness.Result) bool {
+	var suspects []string
+	for _, f := range res.Findings {
+		for _, a := range f.Anomalies {
+			suspects = slices.Concat(suspects, a.Faults, a.Near)
+		}
+	}
+	return slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool {
+		return r.Fault.Does(harness.DropsUnsynced) && slices.Contains(suspects, r.Fault.ID)
+	})
+}

@@ -244,8 +244,9 @@ func (f *finalReads) withoutLost(ctx context.Context, keys []string) ([]string, 
 	if len(lost) > 0 && f.lostKeys == 0 {
 		for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
 			f.append(harness.Op{
-				Process: harness.FinalProcess, Kind: kind, F: property.StopWaitingOp, Phase: harness.Final,
-				Node: f.nodes[0], // the line without a node is that of EndOp, which is still open
+				Process: harness.FinalProcess, Kind: kind, F: property.StopWaitingOp,
+				Phase: harness.Final,
+				Node:  f.nodes[0], // the line without a node is that of EndOp, which is still open
 			})
 		}
 	}

@@ -66,7 +66,7 @@ func (x *rereads) during(f harness.Fault, action string, now func() time.Duratio
 // note remembers the key of a write that a replica may have missed. Reads repair, so it leaves half
 // of the rows to hints and anti-entropy.
 func (x *rereads) note(op harness.Op) {
-	if op.Kind != harness.OK || !op.Changes() || op.Key == "" {
+	if op.Kind != harness.OK || !op.Changes() || op.Key == "" || field.MayBeDropped(op.Key) {
 		return
 	}
 	_, row := field.Split(op.Key)

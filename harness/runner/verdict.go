@@ -47,19 +47,19 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 		// A problem with the run is often why a checker is unsure, so it comes first.
 		return verdict, slices.Concat(broken, doubts, unsure)
 	}
-	return verdict, []string{passed(res)}
+	return verdict, passed(res)
 }
 
-// passed returns the headline of a valid run: what has held, on how much evidence, and which of
-// the claims of a third-party store were not checked.
-func passed(res harness.Result) string {
+// passed returns the reasons of a valid run: a headline with the amount of evidence, the claims
+// that have held, and the claims that were not checked.
+func passed(res harness.Result) []string {
 	model := res.Plan.Terms.Says
 	var held, unchecked []string
 	checkers, whole := 0, true
 	byChecker := make(map[string]harness.Finding)
 	for _, f := range res.Findings {
 		byChecker[f.Checker] = f
-		if label.Outcome(f) == string(harness.Valid) {
+		if label.Outcome(f) == string(harness.Valid) && !f.Informational {
 			checkers++
 		}
 	}
@@ -73,7 +73,8 @@ func passed(res harness.Result) string {
 			held = append(held, names...)
 		} else if len(names) > 0 || !ofChecker {
 			unchecked = append(unchecked, label.Claim(c))
-			whole = whole && len(f.Properties) == 0
+			ofModel := len(f.Properties) > 0 && c.Name != string(property.NoStaleReadsInZone)
+			whole = whole && !ofModel
 		}
 	}
 	var named []string
@@ -89,17 +90,21 @@ func passed(res harness.Result) string {
 	case model != "":
 		why = storeName(res.Plan) + " satisfied a part of " + model
 	}
-	if len(named) > 0 {
-		why += " (" + strings.Join(named, ", ") + ")"
-	}
 	why += " in " + story.Count(res.Stats.OK, "successful operation", "successful operations")
 	if n := len(res.Plan.Schedule); n > 0 {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
 	}
-	return why + story.With("; not checked: ", listed(unchecked))
+	reasons := []string{why}
+	if len(named) > 0 {
+		reasons = append(reasons, "held: "+strings.Join(named, ", "))
+	}
+	if len(unchecked) > 0 {
+		reasons = append(reasons, "not checked: "+listed(unchecked))
+	}
+	return reasons
 }
 
-// listed joins the first few names, to keep a headline short.
+// listed joins the first few names, to keep a summary short.
 func listed(names []string) string {
 	const most = 4
 	if len(names) > most {

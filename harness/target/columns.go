@@ -25,7 +25,8 @@ func CQL(dial func(ctx context.Context, network, address string) (net.Conn, erro
 				Level: h.Settings["level"], Rewrite: h.Settings["updates"] == "rewrite",
 			})
 		}, login.User, login.Password).offering("local_reads", harness.GetLocal).
-		offering("fields", harness.GetFields, harness.PutFields)
+		offering("fields", harness.GetFields, harness.PutFields).
+		rewritingWith("updates=rewrite", "level=local_serial")
 }
 
 // Alternator returns DynamoDB's API, as ScyllaDB serves it. The transport may be nil.
@@ -36,5 +37,5 @@ func Alternator(transport http.RoundTripper) Protocol {
 				Address: h.Address, Workload: h.Workload, Transport: transport, Login: l,
 				Eventual: h.Settings["reads"] == "eventual", Region: h.Settings["region"],
 			}), nil
-		}, login.User, login.Password, login.Token, "region")
+		}, login.User, login.Password, login.Token, "region").rewritingWith("isolation=unsafe_rmw")
 }

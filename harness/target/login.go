@@ -26,7 +26,7 @@ type secured struct {
 	logins   sync.Map // by settings, so that clients share sessions and files are read once
 
 	optional map[string][]string // functions, by the setting that must be "on" for them
-	rewrites []string            // the settings, as NAME=VALUE, of which each implies Abilities.Rewrites
+	rewrites []string            // as NAME=VALUE, see [secured.rewritingWith]
 }
 
 func securable(able harness.Abilities, open opener, settings ...string) *secured {

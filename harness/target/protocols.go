@@ -20,7 +20,7 @@ import (
 func protocols() map[string]Protocol {
 	const user, password, token = login.User, login.Password, login.Token
 	natsLogin := []string{user, password, token, login.CredsFile, login.NKeyFile, login.TLSFirst}
-	all := harness.Abilities{Can: harness.Functions()}
+	all := harness.Abilities{Can: harness.Functions(), Decrements: true}
 	riakProtocol := securable(riak.Abilities(), openRiak, user, password)
 	weaviateProtocol := securable(weaviate.Abilities(), openWeaviate, token).
 		offering("fields", harness.GetFields, harness.PutFields)

@@ -142,7 +142,7 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 			return slices.Contains(ops, c.Inv.Index) || slices.Contains(ops, c.Done.Index)
 		}
 		switch named := among(an.Ops); {
-		case !among(chosen):
+		case !among(chosen) && !(named && c.Done.Kind == harness.Info): // it may be the trigger
 		case shown[named] == issueOps:
 			omitted++
 		default:

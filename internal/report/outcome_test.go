@@ -22,7 +22,8 @@ func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
 		return checker.Measured("recency", c).Check(t.Context(), nil)
 	}
 	for want, findings := range map[string][]harness.Finding{
-		"valid":         {checked(10), measured(checked(1))},
+		"valid":         {checked(10)},
+		"measured":      {measured(checked(1))},
 		"not checked":   {checked(0), measured(checked(0)), measured(finding.Unknown("no time"))},
 		"not satisfied": {measured(harness.Finding{Verdict: harness.Invalid})},
 	} {
@@ -38,7 +39,7 @@ func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
 			}
 			if !strings.Contains(summary.String(), "\n"+strings.ToUpper(want)+" ") ||
 				!strings.Contains(string(page), ">"+want+"</b> <b>c</b>") ||
-				strings.Contains(xml.String(), "<skipped") == (want == "valid") {
+				strings.Contains(xml.String(), "<skipped") == (want == "valid" || want == "measured") {
 				t.Errorf("%q is not shown as %s:\n%s%s", f.Summary, want, &summary, &xml)
 			}
 		}

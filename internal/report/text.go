@@ -152,6 +152,9 @@ func (t *textWriter) verdict(res harness.Result) {
 	for _, w := range warnings(res) {
 		t.line("  warning: %s", w)
 	}
+	if res.Verdict == harness.Unknown {
+		t.line("  next step: %s", label.NextStep(first))
+	}
 	p, s := res.Plan, res.Stats
 	switch {
 	case p.World == "" && p.Suite != "":

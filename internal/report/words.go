@@ -24,6 +24,9 @@ func class(res harness.Result, v harness.Verdict) string {
 
 // findingClass is [class] for one checker, see [label.Outcome].
 func findingClass(res harness.Result, f harness.Finding) string {
+	if f.Informational && label.Outcome(f) == string(harness.Valid) {
+		return "measured"
+	}
 	return class(res, harness.Verdict(label.Outcome(f)))
 }
 
@@ -280,6 +283,8 @@ func opLabel(op harness.Op) string {
 	switch {
 	case op.Action != "" && op.Element != "":
 		return op.Action + " " + op.Element
+	case op.F == harness.CAS && op.Action == harness.PutIfAbsent:
+		return op.Action + " " + valueLabel(op.Value)
 	case op.F == harness.Put:
 		return "put " + valueLabel(op.Value)
 	case len(op.Args) > 0:

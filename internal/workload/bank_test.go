@@ -65,7 +65,7 @@ func checkBank(_ context.Context, h []harness.Op) harness.Finding {
 	}
 	model := porcupine.Model{Init: func() any { return [3]int{} }, Step: stepBank}
 	if porcupine.CheckOperations(model, ops) {
-		return harness.Finding{Verdict: harness.Valid, Summary: "the transfers were atomic"}
+		return harness.Finding{Verdict: harness.Valid, Summary: "the transfers were atomic", Checked: len(ops)}
 	}
 	return harness.Finding{Verdict: harness.Invalid, Summary: "no order explains the balances"}
 }

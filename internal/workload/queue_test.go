@@ -75,5 +75,5 @@ func checkQueue(_ context.Context, h []harness.Op) harness.Finding {
 			report("lost-item", item, acknowledged[item])
 		}
 	}
-	return found.Finding("the queue", nil, nil)
+	return found.Among(len(queued)).Finding("the queue", nil, nil)
 }

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/internal/checker/property"
@@ -22,15 +23,21 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 		return c, err
 	}
 	c.Generator, c.Adjustable = operations(m, t), adjustable(m)
-	final, kept := property.FinalState{Type: data, Tombstones: t.Pace.Tombstones},
-		property.NoLostWrites
+	final := property.FinalState{
+		Type: data, AnyWinner: property.AnyWinner(t, data), Doubles: t.Doubles,
+		Tombstones: t.Pace.Tombstones,
+	}
+	kept, lost := property.NoLostWrites, final.Lost()
 	if t.Promise.Base() == harness.LastWriteWins {
-		final.AnyWinner, kept = true, property.NoLostKeys
+		kept = property.NoLostKeys
+		if !final.AnyWinner {
+			lost = withSentence(lost, func(harness.Anomaly) string { return rewritesNote })
+		}
 	}
 	c.Checks = []property.Check{
 		property.Verifies(linearizable(data), property.Linearizability),
 		property.Verifies(property.Phantoms(data, t.Doubles), property.NoPhantoms),
-		property.Verifies(final.Lost(), kept),
+		property.Verifies(lost, kept),
 		property.Verifies(final.Convergence(), property.Convergence),
 		property.Verifies(property.Sessions(data), property.ReadYourWrites,
 			property.MonotonicReads),
@@ -40,9 +47,11 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
 	c.Unsettled = final.Unsettled
-	addRecency(&c, t, property.Quorum{Type: data, AnyWinner: final.AnyWinner}.Recency())
+	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, Doubles: t.Doubles}
+	addRecency(&c, t, quorum.Recency())
 	// The zone test needs writes that are unique and unconditional.
-	onlyPuts := !slices.Contains(functions, harness.Delete) && !slices.Contains(functions, harness.CAS)
+	onlyPuts := !slices.Contains(functions, harness.Delete) &&
+		!slices.Contains(functions, harness.CAS)
 	if data == property.Register && !final.AnyWinner && onlyPuts {
 		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
@@ -50,12 +59,28 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 	return c, nil
 }
 
+const rewritesNote = "Note: last-write-wins does not explain a lost add, unless an add reads the " +
+	`whole value and writes it back. If it does, have the client greet with "rewrites": true.`
+
+// withSentence ends the story of each anomaly of a checker with a sentence, unless that is empty.
+func withSentence(c harness.Checker, sentence func(harness.Anomaly) string) harness.Checker {
+	return finding.NewChecker(c.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
+		f := c.Check(ctx, h)
+		for i, a := range f.Anomalies {
+			if text := sentence(a); text != "" {
+				f.Anomalies[i].Story = append(a.Story, text)
+			}
+		}
+		return f
+	})
+}
+
 // addRecency adds a checker of stale reads. Under a model that allows them, it only measures them.
 func addRecency(c *workload.Parts, t harness.Terms, recency harness.Checker) {
 	if t.LocalQuorum && len(t.Zones) > 0 && t.Promise.Base() != harness.SiblingsKept {
 		c.Rereads = true
 		c.Checkers = append(c.Checkers,
-			property.Verifies(property.InEachZone(t.Zones, recency), property.NoStaleReadsInZone))
+			property.Verifies(property.InEachZone(t, recency), property.NoStaleReadsInZone))
 	}
 	if t.Promise.HasQuorum() {
 		c.Rereads = true

@@ -2,7 +2,6 @@ package kv
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/generator"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
@@ -30,6 +28,7 @@ const (
 	recentRows    = 30 // most reads are of these
 	lastOneIn     = 3  // one in so many writes of a field is its last
 	emptyOneIn    = 10 // of the reads
+	bareOneIn     = 4  // of the rows; this is even, so that they are among those that are not read
 	listRowsOneIn = 30
 )
 
@@ -49,6 +48,7 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 	// Where the latest version of a whole row wins, a write of one field may undo that of another.
 	// With only one field that changes, the order of the rows is that of the field.
 	g := rowWriter{changing: field.Changing()[:1], pauseMax: shortMax + t.Pace.Notice}
+	g.bareRows = field.RepeatsCreated(t)
 	why := "Only one field of the row changed after it had been created, so keeping the latest " +
 		"version of a whole row does not explain this, unless that version was incomplete."
 	if t.MergesFields {
@@ -76,15 +76,17 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 
 // withRows adds to each anomaly of a checker what its key stands for, and why the store is blamed.
 func withRows(c harness.Checker, why string) harness.Checker {
-	return finding.NewChecker(c.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
-		f := c.Check(ctx, h)
-		for i, a := range f.Anomalies {
-			if name, row := field.Split(a.Key); name != "" {
-				f.Anomalies[i].Story = append(a.Story,
-					fmt.Sprintf("The key is field %s of %s. %s", name, row, why))
-			}
+	return withSentence(c, func(a harness.Anomaly) string {
+		name, row := field.Split(a.Key)
+		switch {
+		case name == "":
+			return ""
+		case field.MayBeDropped(a.Key):
+			return fmt.Sprintf("The key is field %s of %s, whose updates do not repeat that field. A "+
+				"replica may make a row from an update alone, but all replicas must agree in the end.",
+				name, row)
 		}
-		return f
+		return fmt.Sprintf("The key is field %s of %s. %s", name, row, why)
 	})
 }
 
@@ -95,6 +97,7 @@ func withRows(c harness.Checker, why string) harness.Checker {
 type rowWriter struct {
 	changing []string      // the fields that are overwritten and removed
 	pauseMax time.Duration // between two writes of a field
+	bareRows bool          // some rows have the name [field.BareRow]
 
 	waiting   []plannedOp // sorted by due time
 	ops, rows int
@@ -113,7 +116,11 @@ func (g rowWriter) Next(c harness.GenContext) (harness.Draw, harness.Generator) 
 	switch {
 	case g.ops%opsPerRow == 0:
 		op.F = harness.Put
-		op.Key = field.Key(field.Created, listedKey(rowStem, g.rows))
+		stem := rowStem
+		if g.bareRows && g.rows%bareOneIn == 1 {
+			stem = field.BareRow
+		}
+		op.Key = field.Key(field.Created, listedKey(stem, g.rows))
 		g.rows++
 	case len(g.waiting) > 0 && g.waiting[0].due <= c.Time:
 		next := g.waiting[0]
@@ -148,6 +155,8 @@ func (g rowWriter) Update(c harness.GenContext, op harness.Op) harness.Generator
 		g.plan(plannedOp{f: harness.Get, key: op.Key, by: op.Process})
 	}
 	switch {
+	case field.MayBeDropped(op.Key) && op.Kind == harness.OK: // the update races with the creation
+		g.plan(plannedOp{f: harness.Put, key: field.Key(g.changing[0], row), due: c.Time})
 	case name == field.Created && op.Kind == harness.OK:
 		for _, name := range g.changing {
 			g.planWrite(c, harness.Put, field.Key(name, row))
@@ -162,7 +171,7 @@ func (g rowWriter) Update(c harness.GenContext, op harness.Op) harness.Generator
 }
 
 // isRead reports whether a row has an even number. [listedKey] preserves that in the last digit.
-func isRead(row string) bool { return (row[len(row)-1]-'0')%2 == 0 }
+func isRead(row string) bool { return hasEvenNumber(row) }
 
 // planWrite plans a write that either races with replication, or may fall on the other side of a
 // fault's start or end.

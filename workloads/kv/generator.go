@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 )
 
@@ -53,13 +54,14 @@ func operations(m model, t harness.Terms) func(harness.Setup) harness.Generator 
 		most := opsMax
 		switch p := t.Promise; {
 		case m != register:
-		case p == harness.SessionOrder || p == harness.Quorum || p == harness.QuorumLWW:
+		case p == harness.SessionOrder, p == harness.Quorum, p == harness.QuorumLWW, t.LocalQuorum:
 			most = opsSession
 		case p == harness.EventuallyOne || p == harness.LastWriteWins:
 			most = opsFew
 		}
 		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, genState{
-			model: m, most: most, traffic: t.Traffic,
+			model: m, most: most, traffic: t.Traffic, zoned: len(t.Zones) > 1,
+			decrements: t.Decrements && !property.AnyWinner(t, property.Counter),
 		})
 	}
 }
@@ -77,13 +79,15 @@ func adjustable(m model) []string {
 
 // A genState is the state of all groups. It is immutable: shared data is copied before it changes.
 type genState struct {
-	model   model
-	most    int // maximum operations per key
-	traffic harness.Traffic
-	groups  []group
-	ops     int // operations so far
-	keys    int // keys so far; the number of the next one
-	values  int // values written or added so far
+	model      model
+	most       int // maximum operations per key
+	traffic    harness.Traffic
+	decrements bool // some counters also get negative adds
+	zoned      bool // the nodes are in several zones
+	groups     []group
+	ops        int // operations so far
+	keys       int // keys so far; the number of the next one
+	values     int // values written or added so far
 }
 
 // A group is the clients that share a key.
@@ -111,6 +115,15 @@ func (g genState) ready(c harness.GenContext) genState {
 	return g
 }
 
+// groupOf returns the group of a thread. Threads take the zones in rotation, so with zones a group
+// has neighbouring threads. Otherwise each key might be used in only one zone.
+func (g genState) groupOf(c harness.GenContext, thread int) *group {
+	if g.zoned {
+		return &g.groups[thread*len(g.groups)/len(c.All)]
+	}
+	return &g.groups[thread%len(g.groups)]
+}
+
 // choose returns the group whose key a thread uses next, and counts the operation.
 //
 // With more keys than groups, it draws a key from all of them instead. They are replaced together,
@@ -121,7 +134,7 @@ func (g genState) choose(c harness.GenContext, thread int) (genState, *group) {
 		first := g.ops / (n * opsFew) * n
 		return g, &group{key: fmt.Sprintf("%s-%d", prefixes[g.model], first+c.Rand.IntN(n))}
 	}
-	own := &g.groups[thread%len(g.groups)]
+	own := g.groupOf(c, thread)
 	if own.ops >= g.most || own.indeterminate >= indeterminateMax {
 		g, *own = g.fresh()
 	}
@@ -180,7 +193,7 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 		g.values++
 		op.F, op.Element = harness.Add, strconv.Itoa(g.values)
 		if g.model == count {
-			op.Element = strconv.Itoa(1 + c.Rand.IntN(amountMax))
+			op.Element = strconv.Itoa(g.amount(c, op.Key))
 		}
 		if g.model == list {
 			op.F = harness.Append
@@ -188,6 +201,18 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	}
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
+
+// amount draws the number to add to a counter. Only every second counter is also decremented,
+// because sessions and local copies can be checked only for a count that never falls.
+func (g genState) amount(c harness.GenContext, key string) int {
+	n := 1 + c.Rand.IntN(amountMax)
+	if g.decrements && hasEvenNumber(key) && c.Rand.IntN(2) == 0 {
+		return -n
+	}
+	return n
+}
+
+func hasEvenNumber(key string) bool { return (key[len(key)-1]-'0')%2 == 0 }
 
 // Update remembers tokens, and counts writes of unknown outcome.
 func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
@@ -199,7 +224,7 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	}
 	g = g.ready(c)
 	thread := c.Thread(op.Process)
-	own := &g.groups[thread%len(g.groups)]
+	own := g.groupOf(c, thread)
 	if own.key != op.Key {
 		return g // the group has moved on, or this is an element's key
 	}

@@ -175,7 +175,7 @@ func TestConsistencyModelDecidesWhichDefectsAreViolations(t *testing.T) {
 		{"cas-register", harness.Linearizable, everything, v, x, x, x},
 		{"set", harness.Linearizable, everything, v, x, x, x},
 		{"set", harness.EventuallyOne, everything, v, v, x, x},
-		{"set", harness.LastWriteWins, everything, v, v, v, x},
+		{"set", harness.LastWriteWins, everything, v, v, x, x},
 		{"set", harness.EventuallyOne, plain, v, v, x, v}, // each key is written once
 		{"unique", harness.Linearizable, plain, v, v, x, v},
 		{"unique", harness.EventuallyOne, plain, v, v, x, v},

@@ -161,5 +161,6 @@ func checkFinalBalances(_ context.Context, h []harness.Op) harness.Finding {
 	}
 	checked := fmt.Sprintf("%d accounts after %s", len(accounts),
 		story.Count(l.transfers, "transfer", "transfers"))
-	return found.Finding(checked, doubts, map[string]float64{"transfers": float64(l.transfers)})
+	return found.Among(l.transfers).Finding(checked, doubts,
+		map[string]float64{"transfers": float64(l.transfers)})
 }

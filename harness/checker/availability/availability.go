@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
@@ -159,7 +160,9 @@ func countOutcomes(
 ) (figures map[string]float64, summary string) {
 	faults, all := timeline.Windows(h), timeline.NodesOf(h)
 	sides := make([][]harness.NodeID, len(faults))
+	began := make([]time.Duration, len(faults)) // as in reports: when the injection began
 	for i, w := range faults {
+		began[i] = w.Evidence.Began()
 		sides[i] = timeline.Minority(w.Fault, all)
 	}
 	var outside, inside outcomes
@@ -171,11 +174,14 @@ func countOutcomes(
 		}
 		one, hit := outcomeOf(r), false
 		for i, w := range faults {
-			if !w.Overlaps(r.Inv.Time, r.Done.Time) {
+			if r.Done.Time < began[i] || w.To < r.Inv.Time {
 				continue
 			}
 			hit = true
 			by[i] = by[i].plus(one)
+			if r.Done.Time < w.From { // the sides were not fully separated yet
+				continue
+			}
 			if sides[i] != nil && slices.Contains(sides[i], r.Inv.Node) {
 				smaller[i] = smaller[i].plus(one)
 			} else if sides[i] != nil {
@@ -194,8 +200,11 @@ func countOutcomes(
 	}
 	outside.into(figures, "outside")
 	inside.into(figures, "inside")
-	summary = fmt.Sprintf("outside of faults %d of %d operations succeeded, inside %d of %d",
-		outside.ok, outside.total(), inside.ok, inside.total())
+	both := outside.plus(inside)
+	summary = fmt.Sprintf("%d of %d operations succeeded", both.ok, both.total())
+	if inside.total() > 0 {
+		summary += fmt.Sprintf(", and %d of %d during faults", inside.ok, inside.total())
+	}
 	var small outcomes
 	for i, w := range faults {
 		by[i].into(figures, w.Fault.ID)
@@ -204,7 +213,7 @@ func countOutcomes(
 		small = small.plus(smaller[i])
 	}
 	if small.total() > 0 {
-		summary += fmt.Sprintf(", on the smaller side of a split %d of %d", small.ok, small.total())
+		summary += fmt.Sprintf("; %d of %d on the smaller side of a partition", small.ok, small.total())
 		small.into(figures, "minority")
 	}
 	return figures, summary

@@ -39,7 +39,7 @@ type staleness struct {
 
 func recency(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Stale)
-	reads, open := 0, 0
+	var reads, open, afterWrite, staleKeys int
 	var ages []time.Duration
 	var versions []int
 	curve := pbs.Curve{Predicted: pbs.Predict(x.Latencies, copiesPerKey(x))}
@@ -51,14 +51,27 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 			break
 		}
 		lag, longest := make(map[int32]time.Duration), time.Duration(0)
-		n, skipped := findStale(k, x.Terms, &curve, func(s staleness) {
+		staleAtEnd := false
+		n := findStale(k, x.Terms, &curve, func(s staleness) {
+			final := k.Answers[s.answer].Replica
+			if !final || !staleAtEnd { // final reads are repeated, so they count once for each key
+				c.Add(Stale, len(s.missing), func() harness.Anomaly {
+					return explainStale(k, x, s)
+				})
+			}
+			if final {
+				staleAtEnd = true
+				return
+			}
 			for _, w := range s.missing {
 				lag[w] = k.Times[k.Answers[s.answer].Inv] - k.Times[k.Writes[w].Done]
 			}
 			ages, versions = append(ages, s.age), append(versions, len(s.missing))
-			c.Add(Stale, len(s.missing), func() harness.Anomaly { return explainStale(k, x, s) })
 		})
-		reads, open = reads+n, open+skipped
+		reads, open, afterWrite = reads+n.checked, open+n.skipped, afterWrite+n.afterWrite
+		if staleAtEnd {
+			staleKeys++
+		}
 		for i := range k.Writes {
 			if k.Writes[i].Acked() {
 				lags = append(lags, lag[int32(i)])
@@ -69,12 +82,12 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 			lagging[k.Name] = longest
 		}
 	}
-	if reads == 0 {
+	if reads+afterWrite == 0 {
 		return unchecked(x.Terms, Stale, "no get with a known causal past")
 	}
 	figures := map[string]float64{
 		"reads": float64(reads), "unjudged": float64(open),
-		"stale": float64(len(ages)), "stale_share": float64(len(ages)) / float64(reads),
+		"stale": float64(len(ages)), "stale_share": float64(len(ages)) / float64(max(reads, 1)),
 	}
 	finding.Percentiles(figures, "stale_seconds", ages, time.Duration.Seconds)
 	finding.Percentiles(
@@ -92,16 +105,27 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 	if len(ages) > 0 {
 		checked += fmt.Sprintf(", up to %.3f s behind", slices.Max(ages).Seconds())
 	}
-	return c.Finding(checked, nil, figures)
+	if staleKeys > 0 {
+		figures["stale_final_keys"] = float64(staleKeys)
+		checked += ", and in the final reads, which were stale for " +
+			story.Count(staleKeys, "key", "keys")
+	}
+	return c.Among(afterWrite).Finding(checked, nil, figures)
 }
 
-// findStale calls found for each get of a key that misses an acknowledged write. It returns the
-// numbers of gets that it checked and skipped. In a third-party store an incomplete causal past is
-// usual, so such a get is not skipped, but checked against all that it may hold.
+// readCounts are the numbers of reads of a key.
+type readCounts struct {
+	checked, skipped int // gets of clients
+	afterWrite       int // gets and final reads that could have been stale
+}
+
+// findStale calls found for each read of a key that misses an acknowledged write. In a third-party
+// store an incomplete causal past is usual, so such a get is not skipped, but checked against all
+// that it may hold.
 func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(staleness),
-) (judged, open int) {
+) (n readCounts) {
 	if k.NoTombstones && !t.ThroughNodes {
-		return 0, 0 // without tombstones, an empty get may be due to a delete
+		return n // without tombstones, an empty get may be due to a delete
 	}
 	finalReads := t.ThroughNodes && guaranteed(t, Stale)
 	var ends, gets []int32
@@ -128,22 +152,25 @@ func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(stale
 			ends = ends[1:]
 		}
 		if a.Incomplete && !t.ThroughNodes {
-			open++
+			n.skipped++
 			continue
 		}
-		judged++
+		if !a.Replica {
+			n.checked++
+		}
 		var s staleness
 		if !a.Covered.Covers(acked) {
 			s = measureStaleness(k, g, acked, t.Doubles)
 		}
 		if newest != index.None {
+			n.afterWrite++
 			curve.Add(call-k.Times[k.Writes[newest].Done], !slices.Contains(s.missing, newest))
 		}
 		if len(s.missing) > 0 {
 			found(s)
 		}
 	}
-	return judged, open
+	return n
 }
 
 // measureStaleness lists the writes in acked that get g missed, and finds the oldest.

@@ -60,7 +60,7 @@ func sanity(ctx context.Context, x *index.Index) harness.Finding {
 		"key",
 		"keys",
 	)
-	f := c.Finding(checked, nil, map[string]float64{
+	f := c.Among(answers).Finding(checked, nil, map[string]float64{
 		"answers":          float64(answers),
 		"unknown_contexts": float64(unknownContexts),
 	})

@@ -56,7 +56,7 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	mean := float64(shown) / float64(reads)
 	checked := story.Count(reads, "get", "gets") + " of " + story.Count(len(byKey), "key", "keys")
-	f := c.Finding(checked, nil, map[string]float64{
+	f := c.Among(reads).Finding(checked, nil, map[string]float64{
 		"reads": float64(reads), "siblings_mean": mean, "siblings_max": float64(most),
 		"branched_reads": float64(branched),
 	})

@@ -68,7 +68,7 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 		doubts = append(doubts, story.Count(moving, "element", "elements")+
 			" missing when the run ended, but perhaps only late: "+x.Unrest)
 	}
-	f := c.Finding(fmt.Sprintf("%s, %d acknowledged, %d of them in the final carts",
+	f := c.Among(t.attempted).Finding(fmt.Sprintf("%s, %d acknowledged, %d of them in the final carts",
 		story.Count(t.attempted, "add", "adds"), t.acked, t.survivors), doubts, t.figures())
 	return f
 }

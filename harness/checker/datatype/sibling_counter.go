@@ -71,7 +71,7 @@ func checkCounters(ctx context.Context, x *index.Index) harness.Finding {
 		doubts = append(doubts, story.Count(t.moving, "counter", "counters")+
 			" too low when the run ended, but perhaps only late: "+x.Unrest)
 	}
-	return c.Finding(fmt.Sprintf(
+	return c.Among(t.attempted).Finding(fmt.Sprintf(
 		"%s, %d acknowledged, and %s of %s",
 		story.Count(t.attempted,
 			"increment", "increments"),

@@ -20,6 +20,7 @@ type Collector struct {
 
 	kinds []string // most severe first
 	terms Terms
+	cases int // see [Collector.Among]
 	empty bool
 	best  map[string][]example
 	first map[string]example // see [Collector.AddAt]
@@ -61,10 +62,10 @@ func (c *Collector) AddAt(kind string, rank, line int, tell func() harness.Anoma
 	c.best[kind] = best[:min(len(best), ExamplesMax)]
 }
 
-// Among returns the collector after noting how many cases were checked. Without any, a valid
-// finding is unchecked.
+// Among returns the collector after noting how many cases could have violated the guarantee.
+// Without any, a valid finding is unchecked.
 func (c *Collector) Among(cases int) *Collector {
-	c.empty = cases == 0
+	c.cases, c.empty = cases, cases == 0
 	return c
 }
 
@@ -124,7 +125,7 @@ func (c *Collector) Finding(checked string, doubts []string,
 ) harness.Finding {
 	f := harness.Finding{
 		Verdict: harness.Valid, Summary: "checked " + checked,
-		Anomalies: c.anomalies(), Figures: figures,
+		Anomalies: c.anomalies(), Figures: figures, Checked: c.cases,
 	}
 	for kind, n := range c.Counts {
 		if !c.terms.breaks(kind) {

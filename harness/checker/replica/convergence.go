@@ -96,7 +96,7 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 			story.Count(half, "key", "keys"))
 		figures["half_written"] = float64(half)
 	}
-	f := c.Finding(checked, doubts, figures)
+	f := c.Among(compared).Finding(checked, doubts, figures)
 	return f
 }
 

@@ -119,7 +119,7 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			", %d on only some replicas because a node failed before handing them off", t.half)
 		figures["half_written"] = float64(t.half)
 	}
-	return c.Finding(checked, t.doubts(x), figures)
+	return c.Among(t.acked).Finding(checked, t.doubts(x), figures)
 }
 
 // lossCounts counts acknowledged writes, and those that were excused or could not be checked.

@@ -160,24 +160,31 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 			seen = r
 		}
 	}
-	text, after := "No response contained it.", w.Done
+	write := "the lost " + k.Lines[w.Inv].F
+	text, after := "No response to a client contained "+write+".", w.Done
+	if w.Tombstone { // an empty response may or may not have been due to the delete
+		write, text = "the delete", ""
+	}
 	if seen != nil {
 		loss.Seen, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
-		what := "It"
+		what := write
 		if !slices.Contains(k.Seen(seen), int32(l.Write)) {
-			what = "A successor of it"
+			what = "a successor of " + write
 		}
-		text = fmt.Sprintf("%s was last seen in the response to %s, at %s.", what,
+		text = fmt.Sprintf("The last response with %s was that to %s, at %s.", what,
 			story.Op(k.Lines[seen.Inv]), story.Time(k.Lines[seen.Done].Time))
-		if int(seen.Write) == l.Write && what == "It" {
-			text = "Only its own response contained it."
+		if int(seen.Write) == l.Write && what == write {
+			text = "Only its own response contained " + write + "."
 		}
 	}
 	missed := &k.Answers[l.Absent[0].Answer]
 	for i := range k.Answers {
 		r := &k.Answers[i]
 		lists := r.Write == index.None || len(k.Lines[r.Done].Siblings) > 0
+		if w.Tombstone && len(k.Lines[r.Done].Siblings) == 0 {
+			continue
+		}
 		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete &&
 			(!r.Replica || provesLoss(k, l, r)) {
 			missed = r
@@ -186,9 +193,10 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 	}
 	inv, done := k.Lines[missed.Inv], k.Lines[missed.Done]
 	loss.Missed, a.Ops = done.Time, append(a.Ops, inv.Index, done.Index)
-	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf(
-		"%s The first later response without it was that to %s, at %s: %s.", text, story.Op(inv),
-		story.Time(done.Time), story.Siblings(done.Siblings)))
+	a.Story = slices.Insert(a.Story, 1, strings.TrimSpace(fmt.Sprintf(
+		"%s The first later response without %s was that to %s, at %s: %s.", text, write, story.Op(inv),
+		story.Time(done.Time), story.Siblings(done.Siblings))))
+	loss.Replicas = cause.ReplicasOf(k.Lines, k.Name, k.Lines[w.Inv].Node, inv.Node)
 	loss.Explain(a, x.Faults)
 }
 

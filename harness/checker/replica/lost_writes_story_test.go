@@ -19,8 +19,17 @@ func TestALossNamesThePutThatGotTheSameToken(t *testing.T) {
 		}
 		story := f.Anomalies[0].Story
 		if strings.Contains(story[1], "same token: this one and put b") != same ||
-			!strings.Contains(strings.Join(story, " "), "No response contained it") {
+			!strings.Contains(strings.Join(story, " "), "No response to a client contained the lost put") {
 			t.Errorf("got %q", story)
 		}
+	}
+}
+
+func TestAResurrectedValueIsNotSaidToBeMissing(t *testing.T) {
+	h := checkertest.History(t, "0 put x a ok sees=a token=1\n0 delete x ctx=1 ok\n0 get x ok\nfinal n1 x sees=a")
+	f := replica.LostWrites().Check(t.Context(), h)
+	const want = "The first later response without the delete was that to replica-read"
+	if len(f.Anomalies) != 1 || !strings.HasPrefix(f.Anomalies[0].Story[1], want) {
+		t.Errorf("got %+v", f)
 	}
 }

@@ -59,6 +59,8 @@ func Title(op harness.Op) string {
 	switch {
 	case op.Action != "" && op.Element != "":
 		return op.Action + " " + Value(op.Element)
+	case op.F == harness.CAS && op.Action == harness.PutIfAbsent:
+		return op.Action + " " + Value(op.Value)
 	case op.F == harness.Put:
 		return "put " + Value(op.Value)
 	case op.IsOfElement():

@@ -19,8 +19,8 @@ import (
 
 // Abilities returns what clients can do.
 func Abilities() harness.Abilities {
-	return harness.Abilities{Can: slices.Concat(harness.Functions(), txn.Functions(),
-		[]string{harness.GetLocal, harness.Scan, harness.PutIfAbsent})}
+	return harness.Abilities{Decrements: true, Can: slices.Concat(harness.Functions(),
+		txn.Functions(), []string{harness.GetLocal, harness.Scan, harness.PutIfAbsent})}
 }
 
 // New returns a client of the member at an address. With serializable set, reads come from the

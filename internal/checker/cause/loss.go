@@ -18,6 +18,7 @@ type Loss struct {
 	Sent, Acked time.Duration
 	Seen        time.Duration // when the last read that showed it began; 0: none did
 	Missed      time.Duration // when the next read ended
+	Replicas    Replicas      // faults elsewhere are left out
 }
 
 // Explain sets the faults of an anomaly, and describes them after the first sentence of its story.
@@ -26,6 +27,10 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 		return
 	}
 	a.Faults = []string{}
+	where := ""
+	if touching := l.Replicas.Touching(faults); len(touching) < len(faults) {
+		faults, where = touching, " on the key's replicas"
+	}
 	var during, after []timeline.Window
 	var before *timeline.Window
 	unnamed := 0
@@ -62,12 +67,12 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 	switch {
 	case unnamed > 0 && text == "":
 		text = " A read still showed it after " + story.Count(unnamed, "fault", "faults") +
-			", and none was active from then until it was missed."
+			", and none was active" + where + " from then until it was missed."
 	case unnamed > 0:
 		text += fmt.Sprintf(" %s before a read missed it.",
 			story.Count(unnamed, "other fault came", "other faults came"))
 	case text == "":
-		text = " No fault was active from the write until a read missed it."
+		text = " No fault was active" + where + " from the write until a read missed it."
 		if before != nil {
 			text += fmt.Sprintf(" It was sent %s after the end of %s, in which %s.",
 				seconds(l.Sent-before.To), before.Fault.ID, Event(*before))

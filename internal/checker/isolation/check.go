@@ -71,7 +71,8 @@ func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 	case !tested && len(doubts) == 0:
 		doubts = append(doubts, "no committed transaction read what another one wrote")
 	}
-	f := found.Finding(story.Count(committed, "committed transaction", "committed transactions"),
+	f := found.Among(committed).Finding(
+		story.Count(committed, "committed transaction", "committed transactions"),
 		doubts, map[string]float64{
 			"transactions": float64(len(a.txns)), "committed": float64(committed),
 			"keys": float64(len(a.keys)),

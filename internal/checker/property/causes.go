@@ -19,7 +19,7 @@ const faultsMax = 3
 // only some nodes lack w at the end, only their reads count.
 func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
 	if k.typ == Counter {
-		k.addShortCount(a, faults)
+		k.addShortCount(a, faults, f.Doubles)
 		return
 	}
 	s := f.last(k)
@@ -38,6 +38,7 @@ func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults [
 		return
 	}
 	loss := cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: missed.end}
+	loss.Replicas = cause.ReplicasOf(k.history, k.name, w.inv.Node, missed.inv.Node)
 	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, readAt(missed))
 	if seen != nil {
 		loss.Seen, a.Ops = seen.inv.Time, append(a.Ops, lines(seen)...)
@@ -46,7 +47,9 @@ func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults [
 	}
 	a.Ops = append(a.Ops, lines(missed)...)
 	// A probable cause belongs among the first sentences, which reports lead with.
-	i := slices.IndexFunc(a.Story, func(s string) bool { return strings.HasPrefix(s, probable) })
+	i := slices.IndexFunc(a.Story, func(s string) bool {
+		return strings.HasPrefix(s, cause.Probable)
+	})
 	if i > 0 {
 		a.Story = slices.Concat(a.Story[:1], []string{a.Story[i], text},
 			a.Story[1:i], a.Story[i+1:])
@@ -74,6 +77,7 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 		return
 	}
 	k, f, faults := keys[0], FinalState{Type: Register}, timeline.Windows(h)
+	k.history = h
 	named := func(o *operation) bool { return slices.Contains(a.Ops, o.inv.Index) }
 	var plain harness.Anomaly
 	if s := f.last(k); len(s.lost) > 0 && named(s.lost[0]) {
@@ -91,7 +95,9 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 			w := k.acked[i]
 			plain.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but %s showed %s.",
 				story.Subject(*w.inv), k.name, story.Time(w.end), readAt(r), k.describe(r))}
-			cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: r.end}.Explain(&plain, faults)
+			loss := cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: r.end}
+			loss.Replicas = cause.ReplicasOf(h, k.name, w.inv.Node, r.inv.Node)
+			loss.Explain(&plain, faults)
 		}
 	}
 	a.Story, a.Faults = append(plain.Story, a.Story...), plain.Faults
@@ -103,14 +109,13 @@ func readAt(r *operation) string {
 }
 
 // addShortCount is addFaults for a counter, whose reads do not show which add is missing.
-func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window) {
+func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window, doubles bool) {
 	var short *operation
 	for _, r := range slices.Backward(k.ops) {
 		if r.isWrite() {
 			continue
 		}
-		later := func(w *operation) bool { return w.end >= r.inv.Time }
-		if r.number < sum(slices.DeleteFunc(slices.Clone(k.acked), later)) {
+		if k.lacksAdds(r, doubles) {
 			short = r
 		} else if r.inv.Process >= 0 {
 			break
@@ -120,6 +125,9 @@ func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window) {
 		return
 	}
 	text := "The count was too low from " + readAt(short) + " on."
+	if k.decremented {
+		text = "The count lacked an increment or a decrement from " + readAt(short) + " on."
+	}
 	for _, w := range slices.Backward(faults) {
 		a.Faults = []string{}
 		if w.From <= short.end && w.To >= k.acked[0].inv.Time {
@@ -131,9 +139,6 @@ func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window) {
 	}
 	a.Ops, a.Story = append(a.Ops, lines(short)...), slices.Insert(a.Story, 1, text)
 }
-
-// probable begins a sentence that is an inference.
-const probable = "Probable cause: "
 
 // A clockError is a bound on how far a node's clock was ahead during an operation.
 type clockError struct {
@@ -193,7 +198,7 @@ func skewCause(earlier, lost *operation, faults []timeline.Window) string {
 		second, _ := clockErrors(lost, p[1], faults)
 		if first.offset-second.offset >= gap {
 			errs := slices.Concat(first.during("first"), second.during("second"))
-			return fmt.Sprintf(probable+"clock skew. %s ended %.3f s before %s began, "+
+			return fmt.Sprintf(cause.Probable+"clock skew. %s ended %.3f s before %s began, "+
 				"but %s. A last-write-wins store then keeps the earlier write.",
 				story.Subject(*earlier.inv), gap.Seconds(), story.Op(*lost.inv),
 				strings.Join(errs, ", and "))

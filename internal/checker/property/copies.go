@@ -43,6 +43,7 @@ func (replicasChecker) ExplainsMinimally() {}
 type replicasCheck struct {
 	*samples
 	found     *finding.Collector
+	losses    []copyLoss
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
 
 	// Why the claims of converging and of durable replicas are undecided.
@@ -52,7 +53,7 @@ type replicasCheck struct {
 
 	// The cases of each claim, see [replicasCheck.claims].
 	replicated, written, converged, named, monotonic, durable claim.Count
-	spread, writtenInZones                                    claim.Count
+	spread, writtenInZones, agreed                            claim.Count
 
 	readAcrossCrash bool // even on a node that happened to own none of the keys
 }
@@ -69,6 +70,7 @@ var copyAnomalies = []struct{ kind, one, many, text, advice string }{
 		replica.CopyWentBack, "local copy", "local copies", "went back or vanished without a crash",
 		"if a replica should keep what it has shown, state replication in the target file",
 	},
+	{ConflictingOwners, "key", "keys", "had different owners according to different nodes", ""},
 	{TooFewZones, "key", "keys", "had replicas in too few zones", ""},
 	{replica.MissingReplica, "key", "keys", "lacked a copy on an owner before the final reads", ""},
 	{replica.Divergent, "key", "keys", "differed between owners before the final reads", ""},
@@ -106,9 +108,15 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 			if ctx.Err() != nil {
 				return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
 			}
-			c.countCopies(k)
+			c.noteLosses(k)
 			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
 				c.followCopy(k, n)
+			}
+		}
+		c.reportLosses()
+		for _, k := range c.keys {
+			if ctx.Err() == nil {
+				c.countCopies(k)
 			}
 		}
 		c.convergenceDoubts = c.compareOwners(h)
@@ -136,7 +144,7 @@ func (c *replicasCheck) conclude() harness.Finding {
 		story.Count(c.read, "local copy", "local copies"), story.Count(len(c.keys), "key", "keys"),
 		c.compared, c.acrossCrashes)
 	counted := c.written.Result("").Checked
-	if claimed := c.terms.Replication; claimed.W > 0 && !claimed.Sloppy {
+	if claimed := c.terms.Replication; counted > 0 && claimed.W <= len(c.nodes) {
 		checked += fmt.Sprintf(", and W = %d for %s", claimed.W,
 			story.Count(counted, "write", "writes"))
 	}

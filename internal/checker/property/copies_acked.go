@@ -26,6 +26,7 @@ type quorum struct {
 	absent  []string         // the same, in words
 
 	confirmed []harness.NodeID // whose prompt reads show it
+	strangers int              // how many of the confirmed nodes may be no owners
 	doubt     string           // why a holder is not confirmed
 }
 
@@ -33,6 +34,7 @@ type quorum struct {
 //
 // Reads of several nodes are no snapshot, but copies only advance. So a node that lacks a write
 // after the acknowledgement also lacked it then, unless a fault or a move of the key came between.
+// That does not hold in a store that is seen to undo writes, see [samples.mayHaveUndone].
 // Every node counts as a copy until it is ruled out. Under sloppy quorums none can be, because any
 // node may have held a hint, which get-local need not show.
 func (c *replicasCheck) countCopies(k *sampledKey) {
@@ -43,18 +45,21 @@ func (c *replicasCheck) countCopies(k *sampledKey) {
 	need := min(claimed.W, len(c.nodes))
 	for _, w := range k.acked {
 		q := c.quorumOf(k, w)
-		c.countInZones(k, w, q)
+		violated := c.countInZones(k, w, q)
 		switch {
 		case q.most < need:
 			c.written.Violate()
-			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
-				return q.explain(k, w, fmt.Sprint(claimed.W))
-			})
+			violated = fmt.Sprint(claimed.W)
 		case !k.sampledSoonAfter(w):
-		case len(q.confirmed) >= need:
+		case len(q.confirmed)-q.strangers >= need:
 			c.written.Pass()
 		default:
 			c.written.Exempt(q.doubt)
+		}
+		if violated != "" {
+			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
+				return q.explain(k, w, violated)
+			})
 		}
 	}
 }
@@ -86,6 +91,8 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 			q.absent = append(q.absent, fmt.Sprintf("%s was down (%s)", n, kill.ID))
 			continue
 		case read == nil:
+		case s.lacks(k, read, w) && s.mayHaveUndone(k, read, w):
+			q.doubt = "that the store may have overwritten or rolled back"
 		case s.lacks(k, read, w):
 			q.without = append(q.without, read)
 			if held := s.countBefore(k, read, w); held != nil {
@@ -104,6 +111,7 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 	// owners, and there are only N.
 	if n := s.terms.Replication.N; n > 0 && w.isDelete() && q.owners == nil && !s.spareCopies {
 		q.most = min(q.most, max(0, n-len(q.without)))
+		q.strangers = max(0, len(s.nodes)-n)
 	}
 	return q
 }

@@ -47,15 +47,16 @@ func (s *samples) steady(read *operation) bool {
 		})
 }
 
-// compare reports whether a copy had to keep its writes between two reads, and has.
+// compare notes what a copy has lost between two reads. It returns true if the copy had to keep its
+// writes, and has kept them.
 func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[string]*operation,
 ) bool {
 	n := now.inv.Node
 	restart := c.restart(n, held.end, now.end)
 	c.readAcrossCrash = c.readAcrossCrash || restart != nil
-	kind, claimed, count := replica.CopyWentBack, c.claimsReplication(), &c.monotonic
+	count := &c.monotonic
 	if restart != nil {
-		kind, claimed, count = ForgottenWrite, c.terms.DurableReplicas, &c.durable
+		count = &c.durable
 	}
 	switch {
 	case c.mayLose(n, held.inv.Time, now.end):
@@ -71,32 +72,74 @@ func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[st
 	}
 	earlier := c.returned(k, held, now, seen)
 	w := c.dropped(k, held, now, earlier != nil)
-	if w == nil {
+	switch {
+	case w != nil:
+		c.losses = append(c.losses, copyLoss{k, w, held, now, earlier, restart})
+		if restart == nil {
+			k.rolledBack, c.undoesWrites = min(k.rolledBack, now.end), true
+		}
+	case k.hasToKeep(held):
 		count.Pass()
-		return true
 	}
-	count.Violate()
-	c.report(kind, claimed, now.inv.Index, func() harness.Anomaly {
-		a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, held, now)}
-		cause := "No fault stopped the node or touched its disk in between."
-		if restart != nil {
-			a.Faults = []string{restart.ID}
-			cause = fmt.Sprintf("In between came %s (%s %s), at %s.", restart.ID, restart.Kind,
-				restart.Name, story.Time(restart.from))
-		}
-		a.Story = []string{
-			fmt.Sprintf("%s of key %s was acknowledged at %s, and %s.", story.Subject(*w.inv),
-				k.name, story.Time(w.end), k.tell(held)),
-			"Then " + k.tell(now) + ", without that write or one that replaces it.", cause,
-		}
-		if earlier != nil {
-			a.Ops = append(a.Ops, lines(earlier)...)
-			a.Story[1] = fmt.Sprintf("Then %s, so a value that it had replaced came back: %s.",
-				k.tell(now), k.tell(earlier))
-		}
-		return a
+	return w == nil
+}
+
+// hasToKeep reports whether a copy shows an acknowledged write, and so has something to lose.
+func (k *sampledKey) hasToKeep(held *operation) bool {
+	if k.typ == Counter {
+		return !k.decremented && k.firmCount(held) > 0
+	}
+	return slices.ContainsFunc(k.acked, func(w *operation) bool {
+		return w.end <= held.end &&
+			(slices.Contains(held.shown, w.value) || w.isDelete() && isEmptyCopy(held))
 	})
-	return false
+}
+
+// A copyLoss is an acknowledged write that one read of a copy showed, and the next one lacked.
+type copyLoss struct {
+	key              *sampledKey
+	write, held, now *operation
+	earlier          *operation   // an earlier read of the value that has come back, or nil
+	restart          *disturbance // of the node between the two reads, or nil
+}
+
+// reportLosses reports what copies have lost. All copies must have been followed by then.
+func (c *replicasCheck) reportLosses() {
+	for _, l := range c.losses {
+		switch {
+		case l.restart == nil:
+			c.monotonic.Violate()
+			c.report(replica.CopyWentBack, c.claimsReplication(), l.now.inv.Index, l.explain)
+		case !c.crashIsUnproven(l):
+			c.durable.Violate()
+			c.report(ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
+		case c.terms.DurableReplicas:
+			c.durabilityDoubts = []string{"a copy of key " + l.key.name + " lacked a write after a " +
+				"crash, but the store also undoes writes of that key without a crash"}
+		}
+	}
+}
+
+func (l copyLoss) explain() harness.Anomaly {
+	k, w := l.key, l.write
+	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, l.held, l.now)}
+	cause := "No fault stopped the node or touched its disk in between."
+	if f := l.restart; f != nil {
+		a.Faults = []string{f.ID}
+		cause = fmt.Sprintf("In between came %s (%s %s), at %s.", f.ID, f.Kind, f.Name,
+			story.Time(f.from))
+	}
+	a.Story = []string{
+		fmt.Sprintf("%s of key %s was acknowledged at %s, and %s.", story.Subject(*w.inv), k.name,
+			story.Time(w.end), k.tell(l.held)),
+		"Then " + k.tell(l.now) + ", without that write or one that replaces it.", cause,
+	}
+	if l.earlier != nil {
+		a.Ops = append(a.Ops, lines(l.earlier)...)
+		a.Story[1] = fmt.Sprintf("Then %s, so a value that it had replaced came back: %s.",
+			k.tell(l.now), k.tell(l.earlier))
+	}
+	return a
 }
 
 // staysOwner reports whether a node owned a key from one read to the next. A fallback node or a
@@ -139,7 +182,7 @@ func (s *samples) returned(k *sampledKey, held, now *operation, seen map[string]
 // back other writes. returned says that a replaced value is back.
 func (s *samples) dropped(k *sampledKey, held, now *operation, returned bool) *operation {
 	if k.typ == Counter {
-		if s.anyWinner(now.end) && now.number > 0 || len(k.deletes) > 0 {
+		if s.mayLoseAdds(now.end) && now.number > 0 || k.decremented || len(k.deletes) > 0 {
 			return nil
 		}
 		return k.droppedCount(held, now)

@@ -19,8 +19,9 @@ import (
 //	owners:n1,n2                   an answer to owners
 //	+kill/one:n1  -kill/one:n1     a fault is injected, and healed
 //	quiet                          the load ends
+//	lost                           the final reads show nothing; otherwise they fail
 func copyHistory(script string) (h []harness.Op) {
-	phase := harness.Load
+	phase, final := harness.Load, harness.Fail
 	add := func(op harness.Op, outcome harness.Kind) {
 		for _, kind := range []harness.Kind{harness.Invoke, outcome} {
 			op.Kind, op.Index, op.Time, op.Phase = kind, len(h), time.Duration(len(h))*s/10, phase
@@ -39,6 +40,9 @@ func copyHistory(script string) (h []harness.Op) {
 		case word == "quiet":
 			phase = harness.Final
 			continue
+		case word == "lost":
+			final = harness.OK
+			continue
 		case word == "put?":
 			outcome = harness.Info
 		case word == "add", word == "add?":
@@ -55,12 +59,13 @@ func copyHistory(script string) (h []harness.Op) {
 		case word[0] == 'n':
 			op.Process, op.F, op.Node, op.Siblings = harness.FinalProcess, harness.GetLocal, harness.NodeID(word), values
 		case word != "put":
+			now := time.Duration(len(h)+1) * s / 10
 			kind, name, _ := strings.Cut(word[1:], "/")
 			op = harness.Op{
 				Process: harness.NemesisProcess, F: kind,
 				Action:   map[byte]string{'+': "inject", '-': "heal"}[word[0]],
 				Fault:    &harness.Fault{ID: word[1:], Kind: kind, Name: name, Nodes: nodes},
-				Evidence: &harness.Evidence{Injected: 1, Healed: 1, Probes: []harness.Probe{{}}},
+				Evidence: &harness.Evidence{Injected: now, Healed: now, Probes: []harness.Probe{{}}},
 			}
 			if kind == "disk" {
 				op.Fault.Disk = &harness.DiskFault{Empty: true, Stays: true}
@@ -69,7 +74,7 @@ func copyHistory(script string) (h []harness.Op) {
 		add(op, outcome)
 	}
 	for _, n := range []harness.NodeID{"n1", "n2", "n3", "n4"} {
-		add(harness.Op{Process: harness.FinalProcess, F: harness.ReplicaRead, Key: "k", Node: n}, harness.OK)
+		add(harness.Op{Process: harness.FinalProcess, F: harness.ReplicaRead, Key: "k", Node: n}, final)
 	}
 	return h
 }
@@ -98,6 +103,17 @@ W eventual w         OWNERS add:5 n1=5 n2=5 n3=5 add:2 n1=7 n2=5 n3=5
 . eventual w         OWNERS add:5 n1=5 n2=5 n3=5 add:2 n1=7 n2=7 n3=5
 . eventual w         OWNERS add:3 add?:2 n1=5 n2=5 n3=5 add:2 n1=7 n2=5 n3=5
 . eventual w         OWNERS add:5 n1=5 n2=5 n3=5 +power:n2 -power:n2 add:2 n1=7 n2=5 n3=5
+. eventual w         OWNERS add:5 n1=5 n2=5 n3=5 add:-2 n1=3 n2=3 n3=5
+B eventual w         OWNERS put:a put:b n1=b n2=a n3=a n1=a
+B eventual w         OWNERS put:a n1=a n2= n3= n1=
+. eventual w         OWNERS put:a n1=a n2= n3= lost
+W siblings w         OWNERS put:a n1=a put?:b n2=b n3=b
+. siblings w         OWNERS put:a n1=a put?:b n2=b n3=b lost
+B eventual n,durable OWNERS put:a n1=a n2=a +power:n1 n2= -power:n1 n1=
+F siblings n,durable OWNERS put:a n1=a +power:n1 put:b -power:n1 n1=b
+? siblings n,durable OWNERS put:a n1=a +power:n1 put:b -power:n1 n1=b lost
+? eventual w,durable OWNERS put:a n1=a +power:n1 -power:n1 n1= lost
+F eventual w,durable OWNERS put:a n1=a +power:n1,n2,n3 -power:n1,n2,n3 n1= lost
 B eventual n         OWNERS put:a n1=a n1=
 . eventual durable   OWNERS put:a n1=a n1=
 . eventual n         OWNERS put?:a n1=a n1=
@@ -195,11 +211,54 @@ func TestALargeCountAloneConfirmsNoAdd(t *testing.T) {
 		"add:2 n1=7 n2=7 n3=5":      harness.ClaimHeld,
 		"add:2 n1=7 n2=5 n3=5":      harness.ClaimNotChecked,
 		"n2=5 add:2 n1=7 n2=5 n3=5": harness.ClaimNotChecked,
-		"n2=0 add:2 n1=7 n2=2 n3=5": harness.ClaimHeld,
+		"n2=0 add:2 n1=7 n2=5 n3=5": harness.ClaimNotChecked, // n2 has grown by the earlier add
 	} {
 		h := copyHistory("owners:n1,n2,n3 add?:5 " + copies)
 		if c := property.Replicas(terms).Check(t.Context(), h).Claims[0]; c.Outcome != want {
 			t.Errorf("%s: got %+v, want %s", copies, c, want)
+		}
+	}
+}
+
+// Each history could be that of a store that violates the claim, but cannot show the violation.
+func TestAClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
+	const everywhere = "put:a n1=a n2=a n3=a n4=a quiet n1=a n2=a n3=a n4=a"
+	for _, c := range []struct {
+		name          string
+		n, w          int
+		blind, seeing string
+	}{
+		{"N = 5", 5, 0, everywhere, ""},
+		{"W = 5", 5, 5, everywhere, ""},
+		{"N = 4", 4, 0, "put:a +disk:n4 -disk:n4 quiet n1=a n2=a n3=a n4=", everywhere},
+		{"W = 2", 3, 2, "put?:a n1=a delete n1= n4=", "put?:a n1=a delete n1= n2= n4="},
+		{"no replica rollbacks", 4, 0, "put:a n1=a n2= n2=", "put:a n1=a n1=a"},
+		{
+			"durable replicas", 4, 0, "put:a n1=a n2= +power:n2 -power:n2 n2=",
+			"put:a n2=a +power:n2 -power:n2 n2=a",
+		},
+		{"known owners", 3, 0, "put:a quiet n1=a n2=a n3=a n4= owners:n1,n2,n3", ""},
+	} {
+		terms := claim(harness.Terms{Promise: harness.EventuallyOne}, "owners,durable")
+		terms.Replication = harness.Replication{N: c.n, W: c.w}
+		for script, want := range map[string]harness.ClaimOutcome{
+			c.blind: harness.ClaimNotChecked, c.seeing: harness.ClaimHeld,
+		} {
+			f := property.Replicas(terms).Check(t.Context(), copyHistory(script))
+			if got := claimNamed(f.Claims, c.name); script != "" && got.Outcome != want {
+				t.Errorf("%s in %q: got %+v, want %s", c.name, script, got, want)
+			}
+		}
+	}
+}
+
+func TestAWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
+	terms := harness.Terms{Promise: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
+	terms.Replication = harness.Replication{N: 4, W: 4, WPerZone: 2}
+	f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a n1=a n2= n3=a n4="))
+	for _, name := range []string{"W = 4", "W = 2 in each zone"} {
+		if c := claimNamed(f.Claims, name); c.Outcome != harness.ClaimViolated || f.Counts[property.UnderReplicated] != 1 {
+			t.Errorf("got %+v and %v", c, f.Counts)
 		}
 	}
 }

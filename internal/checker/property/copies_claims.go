@@ -25,6 +25,7 @@ func (c *replicasCheck) nameClaims() {
 	c.writtenInZones.Name = fmt.Sprintf("W = %d in each zone", claimed.WPerZone)
 	c.converged = keys("convergence without reads")
 	c.named = keys("known owners")
+	c.agreed = c.named
 	c.monotonic = copies("no replica rollbacks")
 	c.durable = copies("durable replicas")
 }
@@ -51,9 +52,17 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	failure := story.With("get-local failed: ", c.failure)
 	// After such faults a correct store's copies may prove nothing, but its get-local still works.
 	intact := c.held == 0 || !c.losesCopies()
+	// A run with too few nodes can violate a claim, but cannot confirm it.
+	needsNodes := func(least int) {
+		if last := &all[len(all)-1]; len(c.nodes) < least && last.Outcome == harness.ClaimHeld {
+			*last = claim.Unexercised(last.Name, fmt.Sprintf("it needs %d nodes, and the run has %d",
+				least, len(c.nodes)))
+		}
+	}
 	if claimed.N > 0 {
 		add(c.replicated, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
 			c.mostlyShort()...)
+		needsNodes(claimed.N)
 	}
 	switch {
 	case claimed.W > 0 && claimed.Sloppy:
@@ -62,6 +71,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	case claimed.W > 0:
 		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
 			c.unsampled()...)
+		needsNodes(claimed.W)
 	}
 	zones := len(c.terms.Zones.Among(c.nodes))
 	switch {
@@ -69,6 +79,9 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 		all = append(all, claim.Unexercised(c.spread.Name, "it needs two zones: pass --zones"))
 	case claimed.Zones > 0:
 		add(c.spread, intact, cmp.Or(failure, c.ownersProblem, "have the client answer owners"))
+		if name := spreadName(claimed.Zones); name != c.spread.Name {
+			all = append(all, claim.Unexercised(name, "the nodes are in fewer zones: pass --zones"))
+		}
 	}
 	switch {
 	case claimed.WPerZone > 0 && zones == 0:
@@ -79,6 +92,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	}
 	if claimed.Converges {
 		add(c.converged, intact, failure, c.convergenceDoubts...)
+		needsNodes(2)
 	}
 	if c.claimsReplication() && c.held > 0 {
 		add(c.monotonic, false, "")
@@ -90,6 +104,12 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	if c.terms.Has(harness.Owners) && c.held > 0 {
 		add(c.named, claimed.N > 0 || claimed.W > 0,
 			cmp.Or(c.ownersProblem, "the nodes named no owners, or different ones"))
+		// Answers that can be used still confirm nothing unless they were compared.
+		if last := &all[len(all)-1]; last.Outcome == harness.ClaimHeld ||
+			c.found.Counts[ConflictingOwners] > 0 {
+			*last = c.agreed.Result("")
+			last.Unexercised = last.Outcome == harness.ClaimNotChecked
+		}
 	}
 	if len(all) == 0 && c.held == 0 {
 		all = append(all, claim.Unexercised("local copies", c.withoutCopies()))

@@ -6,8 +6,8 @@ import "sort"
 
 // addsSoFar describes the adds of a key at the end of a read.
 type addsSoFar struct {
-	begun, doubtful int        // their sum, and the part that was not acknowledged by then
-	last            *operation // that was acknowledged
+	doubtful int        // the sum of those that had begun, but were not acknowledged by then
+	last     *operation // that was acknowledged
 }
 
 func (k *sampledKey) addsBy(read *operation) addsSoFar {
@@ -19,7 +19,6 @@ func (k *sampledKey) addsBy(read *operation) addsSoFar {
 		if w.inv.Time > read.end {
 			break
 		}
-		adds.begun += w.number
 		if w.end <= read.end {
 			adds.last = w
 		} else {
@@ -73,10 +72,15 @@ func (s *samples) countLacks(k *sampledKey, read, add *operation) bool {
 	return read.number < least
 }
 
-// countHolds reports whether a count has grown by an add since the node's last read, or cannot be
-// made up of all other adds. As in a register, a concurrent write may stand in for it.
-func (s *samples) countHolds(k *sampledKey, read, add *operation) bool {
-	held := s.countBefore(k, read, add)
-	return held != nil && read.number >= held.number+add.number ||
-		read.number > k.addsBy(read).begun-add.number
+// countHolds reports whether a count is higher than all adds that had ended before an add began. As
+// in a register, a concurrent write may stand in for the add. Mere growth since the last read
+// proves nothing, because a replica that lags behind grows by earlier adds.
+func (k *sampledKey) countHolds(read, add *operation) bool {
+	earlier := 0
+	for _, w := range k.ops {
+		if w.done.Index < add.inv.Index {
+			earlier += w.number
+		}
+	}
+	return read.number > earlier
 }

@@ -45,6 +45,9 @@ func (s *samples) noteFaults(h []harness.Op) {
 		switch d := &s.faults[faults[f.ID]]; {
 		case op.Action != timeline.Heal:
 			d.injected = op.Time
+			if e := op.Evidence; e != nil && e.Injected > 0 { // an eviction is recorded late
+				d.from = min(d.from, e.Injected)
+			}
 		case begins:
 			d.healed = op.Time
 		default:

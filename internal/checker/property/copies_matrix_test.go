@@ -100,7 +100,7 @@ func (c replicatedClient) Do(ctx context.Context, op harness.Op) (harness.Readin
 		return l.copyOn(c.node, op.Key), nil
 	}
 	r, err := c.directClient.Do(ctx, op)
-	if now := time.Since(l.start); op.Changes() {
+	if now := time.Since(l.start); op.Changes() && err == nil {
 		state, _ := c.directClient.Get(ctx, op.Key, harness.ReadOptions{})
 		l.states[op.Key] = append(l.states[op.Key], harness.Op{Time: now, Siblings: state.Siblings})
 	} else if now > replicaLoad {

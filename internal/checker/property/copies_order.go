@@ -39,6 +39,11 @@ func (s *samples) anyWinner(at time.Duration) bool {
 	return s.terms.Promise.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.skewed(at)
 }
 
+// mayLoseAdds reports whether one version of a set, list or counter may have replaced another.
+func (s *samples) mayLoseAdds(at time.Duration) bool {
+	return AnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.skewed(at)
+}
+
 // mayReplace reports whether the write by may have replaced w on a replica, by a time.
 func (s *samples) mayReplace(by, w *operation, at time.Duration) bool {
 	switch {
@@ -89,7 +94,7 @@ func (s *samples) holds(k *sampledKey, read, w *operation) bool {
 	}
 	switch {
 	case k.typ == Counter:
-		return s.countHolds(k, read, w)
+		return !k.decremented && k.countHolds(read, w)
 	case k.typ != Register:
 		return slices.Contains(read.shown, w.value)
 	case isEmptyCopy(read):
@@ -102,7 +107,7 @@ func (s *samples) holds(k *sampledKey, read, w *operation) bool {
 
 // lacks reports whether a copy certainly holds neither a write nor one that has replaced it.
 func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
-	if s.mayHaveExpired(k, w, read.end) {
+	if k.decremented || s.mayHaveExpired(k, w, read.end) {
 		return false
 	}
 	deleted := isEmptyCopy(read) || s.keepsSiblings() && !w.isDelete() ||
@@ -116,7 +121,7 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 		}
 	}
 	switch {
-	case k.typ != Register && s.anyWinner(read.end):
+	case k.typ != Register && s.mayLoseAdds(read.end):
 		return isEmptyCopy(read)
 	case k.typ == Counter:
 		return s.countLacks(k, read, w)
@@ -187,7 +192,7 @@ func (s *samples) lostAtEnd(k *sampledKey, w *operation) bool {
 // allLack reports whether all of some reads after the load have succeeded, and lack a write. For a
 // counter, they may lack any add.
 func (s *samples) allLack(k *sampledKey, reads []*operation, w *operation) bool {
-	final := FinalState{Type: k.typ, Doubles: s.terms.Doubles}
+	final := FinalState{Type: k.typ, AnyWinner: AnyWinner(s.terms, k.typ), Doubles: s.terms.Doubles}
 	return !slices.ContainsFunc(reads, func(r *operation) bool {
 		return r.outcome != harness.OK || k.typ == Counter && final.missing(k.key, r) == nil ||
 			k.typ != Counter && !s.lacks(k, r, w)

@@ -29,7 +29,7 @@ type placement struct {
 
 // UnsettledOwners returns the keys whose copies are worth waiting for, by their last reads. If the
 // store claims that copies converge, these are all whose owners differ. Otherwise it is enough if
-// enough keys show that the store keeps N copies.
+// enough keys show that the store keeps N copies. Nodes must also agree on the owners.
 func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 	s, names := samplesOf(terms, h), make(map[string]bool)
 	var replicated claim.Count
@@ -42,7 +42,12 @@ func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 	}
 	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld &&
 		s.mostlyShort() == nil {
-		return nil
+		clear(names)
+	}
+	for _, k := range s.keys {
+		if s.conflictingViews(k) != nil {
+			names[k.name] = true
+		}
 	}
 	return names
 }
@@ -51,13 +56,7 @@ func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 // given after the load and until a time. It is nil if there are no such answers, or if they agree
 // on fewer than N.
 func (s *samples) finalOwners(k *sampledKey, until time.Duration) []harness.NodeID {
-	last := make(map[harness.NodeID]*operation)
-	for _, v := range k.views {
-		if v.inv.Phase == harness.Final && v.end <= until {
-			last[v.inv.Node] = v
-		}
-	}
-	owners, _ := s.ownersIn(slices.Collect(maps.Values(last)))
+	owners, _ := s.ownersIn(k.finalViews(until))
 	if len(owners) < max(1, min(s.terms.Replication.N, len(k.quiet))) {
 		return nil
 	}
@@ -169,9 +168,11 @@ func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 		} else {
 			c.named.Exempt("whose owners are not known")
 		}
+		c.compareViews(k, waited)
 		c.countZones(k, p, waited)
 		reported := false
 		switch {
+		case p.kind == "" && len(k.ops) == 0: // nothing was written that could differ
 		case p.kind == "" && p.exempt == "" && p.unread == nil:
 			c.converged.Pass()
 		case p.kind == "":
@@ -190,9 +191,13 @@ func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 				return c.explainPlacement(k, p, endOfLoad(h))
 			})
 		}
-		if reported && p.kind == replica.MissingReplica {
+		switch {
+		case reported && p.kind == replica.MissingReplica:
 			c.replicated.Violate()
-		} else {
+		case p.unread == nil && p.held > 0 && p.held >= p.want &&
+			p.held < min(c.terms.Replication.N, len(c.nodes)):
+			c.replicated.Exempt("for which fewer than N nodes were left")
+		default:
 			p.countCopies(&c.replicated)
 		}
 	}

@@ -31,6 +31,7 @@ type samples struct {
 
 	ownersProblem string // why an answer to [harness.Owners] could not be used
 	otherNames    bool   // the store has other names for the nodes, so no answer can be used
+	undoesWrites  bool   // some key has lost a write, or a copy went back without a crash
 	spareCopies   bool   // more than N nodes had a copy of some key
 }
 
@@ -44,6 +45,9 @@ type sampledKey struct {
 	deletes  []*operation                    // that may have taken effect
 	expiring []*operation                    // puts with a TTL, likewise
 	adds     map[*operation]addsSoFar        // the cache of [sampledKey.addsBy]
+
+	rolledBack time.Duration // when a copy first went back without a crash, or [timeline.Forever]
+	lost       bool          // the final reads lack an acknowledged write
 
 	readInLoad, failedInLoad int // reads of copies
 }
@@ -110,7 +114,7 @@ func (s *samples) addKey(name string, t Type, ops []*operation) {
 	k := &sampledKey{
 		key:    &key{name: name, typ: t, byValue: make(map[string]*operation)},
 		copies: make(map[harness.NodeID][]*operation), quiet: make(map[harness.NodeID]*operation),
-		adds: make(map[*operation]addsSoFar),
+		adds: make(map[*operation]addsSoFar), rolledBack: timeline.Forever,
 	}
 	for _, o := range ops {
 		switch {

@@ -186,11 +186,10 @@ func (s *samples) checkCopies(keys []*key, enough map[*key]bool) harness.Finding
 		checked += fmt.Sprintf("; exempt: %s whose old copy may be on a node that is no owner",
 			story.Count(exempt, "key", "keys"))
 	}
-	f := conclude(found, checked, doubts,
+	f := conclude(found.Among(read), checked, doubts,
 		map[string]float64{"copies": float64(read), "repaired_late": float64(late)},
 		clause{replica.StaleReplica, "of " + story.Count(len(keys), "key", "keys") +
 			" kept a value in a local copy that reads do not show"})
-	f.Unchecked = read == 0
 	return f
 }
 

@@ -64,15 +64,16 @@ func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
 
 func spreadName(zones int) string { return fmt.Sprintf("replicas in %d zones", zones) }
 
-// countInZones checks that a write had enough copies in each zone when it was acknowledged.
-func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) {
+// countInZones checks that a write had enough copies in each zone when it was acknowledged. If not,
+// it returns the number that the write has missed, as in "2 in zone a".
+func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) (violated string) {
 	zones, claimed := c.terms.Zones, c.terms.Replication.WPerZone
 	if claimed == 0 || len(zones) == 0 {
-		return
+		return ""
 	}
 	if c.changesMembers() || q.most > len(q.holders) { // the size of a zone is not known
 		c.writtenInZones.Exempt("whose owners may have changed")
-		return
+		return ""
 	}
 	// A node that is no owner looks as if it had every delete.
 	confirmed := q.owners != nil || !w.isDelete()
@@ -84,10 +85,7 @@ func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) {
 		}
 		if holders := zones.In(zone, q.holders); len(holders) < need {
 			c.writtenInZones.Violate()
-			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
-				return q.explain(k, w, fmt.Sprintf("%d in zone %s", claimed, zone))
-			})
-			return
+			return fmt.Sprintf("%d in zone %s", claimed, zone)
 		}
 	}
 	switch {
@@ -97,4 +95,5 @@ func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) {
 	default:
 		c.writtenInZones.Exempt(q.doubt)
 	}
+	return ""
 }

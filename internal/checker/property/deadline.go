@@ -45,7 +45,9 @@ func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	if h[start].Action == harness.AskQuiescent {
 		why = "the wait took " + waited + ", and the store had reported that it was quiescent."
 	}
-	stopped := slices.ContainsFunc(h[start:], func(op harness.Op) bool { return op.F == StopWaitingOp })
+	stopped := slices.ContainsFunc(h[start:], func(op harness.Op) bool {
+		return op.F == StopWaitingOp
+	})
 	if stopped && !slices.Contains(f.Properties, string(Convergence)) {
 		why = "the run did not wait until --settle had passed for writes that no node showed, because " +
 			"such reads already violate quorum consistency. To see whether the writes appear later, " +

@@ -60,7 +60,7 @@ func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding 
 			o.done.Kind = harness.Fail
 			reads.Exempt("after the loss of a disk")
 			skipped++
-		default:
+		case slices.ContainsFunc(earlier, func(w operation) bool { return w.mustShowIn(o) }):
 			reads.Pass()
 		}
 	}
@@ -77,10 +77,15 @@ func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding 
 	return f
 }
 
+// mustShowIn reports whether a read is stale unless it shows this write or a later one.
+func (o *operation) mustShowIn(read operation) bool {
+	return o.end < read.inv.Time && o.inv.Action != otherZone
+}
+
 // oldestNeeded returns when the oldest write began that a read may have to show.
 func (c intactDisks) oldestNeeded(writes []operation, read operation) time.Duration {
 	for i := len(writes) - 1; i > 0 && c.overwrites; i-- {
-		if writes[i].end < read.inv.Time {
+		if writes[i].mustShowIn(read) {
 			return writes[i].inv.Time
 		}
 	}

@@ -66,7 +66,8 @@ func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
 			story.Count(len(unread), "key", "keys"), unread[0].Error))
 	}
 	all := story.Count(len(reads), "key", "keys") + " of earlier runs"
-	return conclude(found, all, doubts, map[string]float64{"keys": float64(len(reads))},
+	return conclude(found.Among(len(reads)), all, doubts,
+		map[string]float64{"keys": float64(len(reads))},
 		clause{replica.LostWrite, "of " + all + " were lost on all nodes"},
 		clause{causality.Phantom, "of " + all + " showed something that was never written"},
 		clause{replica.Resurrected, "of " + all + " were back after their deletion"},

@@ -73,7 +73,8 @@ func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault
 			e.reads[op.Node] = true
 			delete(e.unread[op.Node], op.Key)
 		} else {
-			sent := !strings.HasPrefix(op.Error, nodestate.NotSent) || op.Key == e.nodes[op.Node].Key
+			sent := !strings.HasPrefix(op.Error, nodestate.NotSent) ||
+				op.Key == e.nodes[op.Node].Key
 			e.unread[op.Node][op.Key] = e.unread[op.Node][op.Key] || sent
 			e.failure[op.Node] = op
 		}

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/claim"
 )
 
 // FinalState checks what the nodes show at the end of a run.
@@ -50,7 +51,7 @@ func (f FinalState) missing(k *key, read *operation) []*operation {
 		return last
 	case f.Type == Set || f.Type == List:
 		return absent(k.acked, read)
-	case f.Type == Counter && read.number < sum(k.acked),
+	case f.Type == Counter && k.lacksAdds(read, f.Doubles),
 		f.Type == Register && k.predates(read, last[0]):
 		return last
 	}
@@ -132,16 +133,23 @@ func (f FinalState) Convergence() harness.Checker {
 	return newChecker("convergence", f.Type, f.checkConvergence)
 }
 
+// oneNode is why a claim that nodes agree is not checked in a run with a single node.
+const oneNode = "there was no second node to compare with"
+
 func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness.Op,
 ) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
 	stale := make(map[harness.NodeID]bool)
 	var took []time.Duration // convergence times of the keys that were not converged at first
-	compared, converged, changing, loadEnd := 0, 0, 0, endOfLoad(h)
+	var compared, onSeveral, converged, changing int
+	loadEnd := endOfLoad(h)
 	for _, k := range keys {
 		s := f.last(k)
 		if s.whole {
 			compared++
+		}
+		if len(s.reads) > 1 {
+			onSeveral++
 		}
 		back, _ := k.resurrected(s.behind)
 		switch {
@@ -185,10 +193,15 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 	}
 	figures := map[string]float64{"keys": float64(len(keys))}
 	finding.Percentiles(figures, "agreed_within_seconds", took, time.Duration.Seconds)
-	return conclude(found, checked, doubts, figures,
+	result := conclude(found.Among(onSeveral), checked, doubts, figures,
 		clause{replica.StaleReplica, fmt.Sprintf("of %s stayed stale on %s", all,
 			story.Nodes(slices.Sorted(maps.Keys(stale))))},
 		clause{replica.Divergent, "of " + all + " diverged between nodes"})
+	if result.Unchecked {
+		result.Summary = oneNode
+		result.Claims = []harness.ClaimResult{claim.Unexercised(string(Convergence), oneNode)}
+	}
+	return result
 }
 
 // convergedAt returns the time from which all final reads found a key converged. late reports

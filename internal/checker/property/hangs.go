@@ -12,6 +12,7 @@ import (
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/text/storeerror"
 )
 
 // A hang is a node whose reads or writes have timed out from some time until the run gave up.
@@ -67,8 +68,7 @@ func (e *ending) doubtOf(g hang) string {
 		return "its process was not seen to run"
 	case !worked:
 		return "it has never served a client"
-	// A slow machine explains timeouts, but not a refusal that began while the machine kept up.
-	case g.Overloaded && !g.RefusesWrites, uptime.Starved(e.h, g.since):
+	case (g.Overloaded || uptime.Starved(e.h, g.since)) && e.mayBeSlowness(g):
 		return "the machine was overloaded"
 	case e.lacksNodes() || othersDown:
 		return "it may be waiting for a node that is down"
@@ -78,6 +78,29 @@ func (e *ending) doubtOf(g hang) string {
 		return "it may be waiting for a clock that was skewed"
 	}
 	return ""
+}
+
+// mayBeSlowness reports whether a slow machine can explain a node's failures. It does not explain
+// an error that is no sign of load, nor the timeouts of one key while all other requests succeed.
+func (e *ending) mayBeSlowness(g hang) bool {
+	if g.RefusesWrites {
+		return storeerror.Permanent(g.Error) == ""
+	}
+	const answersMin = 20
+	answers := 0
+	for _, op := range e.h {
+		if op.Node != g.node || op.Key == "" || op.Key == g.Key ||
+			op.Time < max(g.since, e.healed) {
+			continue
+		}
+		if op.Error != "" {
+			return true
+		}
+		if op.Kind == harness.OK {
+			answers++
+		}
+	}
+	return g.Key == "" || answers < answersMin
 }
 
 // hadFault reports whether a fault with one of the effects had begun by a time.

@@ -16,7 +16,9 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/workload/field"
 )
 
 // A Type is the data type of all keys of a history.
@@ -27,7 +29,7 @@ const (
 	Register Type = iota // puts replace the value
 	Set                  // elements are added
 	List                 // elements are appended
-	Counter              // positive numbers are added
+	Counter              // integers are added
 )
 
 // Initial is the action of a put that no client sent. It stands for the value that a register had
@@ -70,6 +72,7 @@ func lines(ops ...*operation) (indices []int) {
 type key struct {
 	name    string
 	typ     Type
+	history []harness.Op          // all of it, for explanations
 	ops     []*operation          // writes, and reads that succeeded
 	acked   []*operation          // writes that succeeded
 	byValue map[string]*operation // writes by value; "" maps to the delete that may have been last
@@ -77,8 +80,9 @@ type key struct {
 	locals  []*operation          // every attempt to read a node's local copy at the end
 
 	// the earlier entries of byValue, for values that repeat; their calls and their ends ascend
-	repeats  map[string][]*operation
-	emptyPut bool // a put wrote the empty string, which byValue does not tell from a delete
+	repeats     map[string][]*operation
+	decremented bool // a negative number may have been added to the counter
+	emptyPut    bool // a put wrote the empty string, which byValue does not tell from a delete
 }
 
 // reads returns the reads that succeeded.
@@ -112,7 +116,7 @@ func keysOf(t Type, h []harness.Op) ([]*key, error) {
 		}
 		k := keys[o.inv.Key]
 		if k == nil {
-			k = &key{name: o.inv.Key, typ: t, byValue: make(map[string]*operation)}
+			k = &key{name: o.inv.Key, typ: t, history: h, byValue: make(map[string]*operation)}
 			keys[k.name] = k
 		}
 		if other := k.repeatedAppend(o); other != nil {
@@ -148,9 +152,13 @@ func (k *key) add(o *operation) {
 	if !o.isWrite() {
 		return
 	}
-	if o.outcome == harness.OK {
+	if o.outcome == harness.OK && field.MayBeDropped(k.name) { // like an indeterminate write
+		o.outcome, o.end = harness.Info, timeline.Forever
+	}
+	if o.outcome == harness.OK && o.inv.Action != otherZone {
 		k.acked = append(k.acked, o)
 	}
+	k.decremented = k.decremented || o.number < 0 && o.outcome != harness.Fail
 	k.emptyPut = k.emptyPut || o.value == "" && !o.isDelete()
 	switch other := k.byValue[o.value]; {
 	case other == nil || other.outcome == harness.Fail:
@@ -207,8 +215,8 @@ func (o *operation) decode(t Type) (err error) {
 			o.value = o.inv.Value
 		}
 		if t == Counter {
-			if o.number, err = strconv.Atoi(o.value); err != nil || o.number <= 0 {
-				return fmt.Errorf("op %d adds %q, which is not a positive integer", o.inv.Index,
+			if o.number, err = strconv.Atoi(o.value); err != nil || o.number == 0 {
+				return fmt.Errorf("op %d adds %q, which is zero or not an integer", o.inv.Index,
 					o.value)
 			}
 		}

@@ -14,11 +14,11 @@ func (k *key) changedByLateWrites() bool {
 	reads := slices.DeleteFunc(slices.Concat(rounds[max(0, len(rounds)-2):]...),
 		func(r *operation) bool { return r.outcome != harness.OK })
 	pending := make(map[string]int) // indeterminate writes, by value
-	amount := 0                     // their sum, in a counter
+	amount := 0                     // how far they can move a counter
 	for _, w := range k.ops {
 		if w.isWrite() && w.outcome == harness.Info {
 			pending[w.value]++
-			amount += w.number
+			amount += max(w.number, -w.number)
 		}
 	}
 	for i := 1; i < len(reads); i++ {
@@ -27,7 +27,7 @@ func (k *key) changedByLateWrites() bool {
 			continue
 		}
 		written, possible := k.writtenBetween(before, after)
-		amount -= after.number - before.number
+		amount -= max(after.number-before.number, before.number-after.number)
 		if !possible || amount < 0 {
 			return false
 		}
@@ -46,7 +46,7 @@ func (k *key) changedByLateWrites() bool {
 func (k *key) writtenBetween(before, after *operation) (values []string, possible bool) {
 	switch {
 	case k.typ == Counter:
-		return nil, after.number > before.number
+		return nil, after.number > before.number || k.decremented
 	case k.typ == Register && len(after.shown) == 0:
 		return []string{""}, true
 	case k.typ == Register:

@@ -59,7 +59,7 @@ func searchOrders(ctx context.Context, keys []*key, _ []harness.Op) harness.Find
 		}
 	}
 	all := story.Count(len(keys), "key", "keys")
-	return conclude(found, all, doubts, map[string]float64{},
+	return conclude(found.Among(len(keys)), all, doubts, map[string]float64{},
 		clause{notLinearizable, "of " + all + " had reads that no order of the writes explains"})
 }
 

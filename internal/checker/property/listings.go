@@ -151,7 +151,7 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.Of(h).Refusing()) > 0 {
 		doubts = nil // the listings of the load have tested this claim
 	}
-	f := c.found.Finding(fmt.Sprintf("%s, %d of them with several pages",
+	f := c.found.Among(len(c.all)).Finding(fmt.Sprintf("%s, %d of them with several pages",
 		story.Count(len(c.all), "listing", "listings"), paged), doubts,
 		map[string]float64{"listings": float64(len(c.all)), "stale_listings": float64(stale)})
 	if stale > 0 {
@@ -443,3 +443,6 @@ func (l *listing) explain(key, what string, ops ...*operation) harness.Anomaly {
 		fmt.Sprintf("%s %s.", l, what), "The listing had [" + strings.Join(keys, ", ") + "].",
 	}}
 }
+
+// ListingsClaim names all that a store claims about its listings, and the checker of these claims.
+const ListingsClaim = "listings"

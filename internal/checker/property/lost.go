@@ -79,7 +79,7 @@ func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) 
 		Counter: datatype.LostCount,
 	}[f.Type]}
 	l.Collector = finding.Collect(finding.Terms{}, replica.Resurrected, replica.BuriedWrite, l.kind)
-	written, acked, unread := 0, 0, 0
+	var written, acked, unread, losable int
 	for _, k := range keys {
 		if len(k.acked) == 0 {
 			continue
@@ -88,6 +88,9 @@ func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) 
 		s := f.last(k)
 		if len(s.reads) == 0 {
 			unread++
+		}
+		if !f.AnyWinner || !k.mayBeDeleted() {
+			losable++
 		}
 		l.addKey(k, s)
 	}
@@ -109,6 +112,7 @@ func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) 
 	case f.Type == Counter:
 		loss = "of " + all + " lost acknowledged adds on all nodes"
 	}
+	l.Among(losable)
 	result := conclude(l.Collector, writes+" of "+all+f.deleteSummary(keys), doubts, map[string]float64{
 		"keys": float64(written), "acknowledged": float64(acked), "lost": float64(l.Total()),
 	},
@@ -119,10 +123,11 @@ func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) 
 		result.Figures["lost_to_clock_skew"] = float64(l.skewed)
 		result.Summary += fmt.Sprintf("; clock skew is the probable cause of %d", l.skewed)
 	}
-	if f.AnyWinner && f.Type == Register && result.Verdict == harness.Valid {
+	if f.AnyWinner && result.Verdict == harness.Valid {
 		f.AnyWinner = false
 		if strict := f.checkLost(ctx, keys, h); strict.Verdict == harness.Invalid {
 			result.Summary += "; allowed by the consistency model: " + strict.Summary
+			result.Figures["measured/lost"] = strict.Figures["lost"]
 		}
 	}
 	return result

@@ -24,6 +24,7 @@ type ringStore struct {
 	log          map[string][]ringWrite
 	writes, gets int
 	lastWrite    time.Time
+	timedOut     bool
 }
 
 // A ringWrite is a put or a delete.
@@ -141,6 +142,9 @@ func (r *ringStore) doKey(n harness.NodeID, op harness.Op) (harness.Reading, err
 		return harness.Reading{}, harness.NotDone(errors.New("no such route"))
 	case op.Page != nil:
 		return harness.Reading{Listing: r.scan(*op.Page)}, nil
+	case op.F == harness.Owners && n == "n2" &&
+		(r.has("other-ring") || r.has("late-ring") && now.Sub(r.lastWrite) < time.Second):
+		return harness.Reading{Owners: r.preference(op.Key)[1:]}, nil
 	case op.F == harness.Owners:
 		return harness.Reading{Owners: r.owners(op.Key)}, nil
 	case op.F == harness.GetLocal:
@@ -192,6 +196,10 @@ func (r *ringStore) read(key string, has func(ringWrite) bool) (got harness.Read
 }
 
 func (r *ringStore) write(op harness.Op) error {
+	if r.has("one-timeout") && strings.Contains(op.Key, "#") && !r.timedOut {
+		r.timedOut = true
+		return context.DeadlineExceeded
+	}
 	r.writes++
 	now, deletes, nodes := time.Now(), op.F == harness.Delete, r.preference(op.Key)
 	r.lastWrite = now
@@ -260,8 +268,10 @@ func (r *ringStore) scan(p harness.Page) *harness.Listing {
 }
 
 type ringClient struct {
-	store *ringStore
-	node  harness.NodeID
+	store interface {
+		do(harness.NodeID, harness.Op) (harness.Reading, error)
+	}
+	node harness.NodeID
 }
 
 func (c ringClient) Do(_ context.Context, op harness.Op) (harness.Reading, error) {

@@ -96,6 +96,7 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		Replication: harness.Replication{N: 3, W: 2, Converges: !r.has("no-converges")},
 		Traffic:     harness.Traffic{UnusualKeys: r.has("unusual-keys") || r.has("skips-for-hash")},
 	}
+	terms.Listings.Ordered = r.has("ordered")
 	if r.has("lww") {
 		terms.Promise = harness.QuorumLWW
 	}
@@ -264,7 +265,7 @@ func TestTheVerdictNamesWhatWasNotChecked(t *testing.T) {
 
 func TestAStoreThatKeepsWholeRowsIsBlamedOnlyUnderTheClaim(t *testing.T) {
 	res := runRing(t, 1, "fields", "whole-rows", "no-merges-fields")
-	if res.Verdict != harness.Valid || !strings.Contains(res.Reasons[0], "merging by field") {
+	if res.Verdict != harness.Valid || !claimNamed(res.Claims, "merging by field").Unexercised {
 		t.Errorf("without the claim: got %s: %q", res.Verdict, res.Reasons)
 	}
 	res = runRing(t, 1, "fields", "whole-rows")
@@ -338,7 +339,7 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 		}
 		return held, unused
 	}
-	if held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy")); held != 11 || unused != 0 {
+	if held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy", "one-timeout")); held != 11 || unused != 0 {
 		t.Errorf("got %d forms that held and %d unused, want all 11", held, unused)
 	}
 	if held, unused := outcomes(runRing(t, 1, "unique")); held+unused != 0 {
@@ -348,7 +349,7 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 
 func TestAClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
 	res := runRing(t, 1, "unique", "unusual-keys", "owners-cuts-at-hash")
-	if res.Verdict != harness.Valid || !strings.HasSuffix(res.Reasons[0], "not checked: keys with #") {
+	if res.Verdict != harness.Valid || !slices.Contains(res.Reasons, "not checked: keys with #") {
 		t.Errorf("got %s: %q", res.Verdict, res.Reasons)
 	}
 }
@@ -368,5 +369,32 @@ func TestEachClaimOfARunHasItsOwnNameAndResult(t *testing.T) {
 		if got[name] != want {
 			t.Errorf("%s: got %q, want %s", name, got[name], want)
 		}
+	}
+}
+
+func TestNodesMustNameTheSameOwnersInTheEnd(t *testing.T) {
+	for words, want := range map[string]harness.ClaimOutcome{
+		"late-ring": harness.ClaimHeld, "late-ring no-converges": harness.ClaimHeld,
+		"other-ring": harness.ClaimViolated, "other-ring no-converges": harness.ClaimViolated,
+	} {
+		res := runRing(t, 1, "unique", strings.Fields(words)...)
+		if c := claimNamed(res.Claims, "known owners"); c.Outcome != want ||
+			(res.Verdict == harness.Valid) != (want == harness.ClaimHeld) {
+			t.Errorf("%s: got %s with %+v: %q", words, res.Verdict, c, res.Reasons)
+		}
+	}
+}
+
+func TestTheClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
+	for defect, want := range map[string]harness.ClaimOutcome{
+		"lists-deleted": harness.ClaimViolated, "lazy-deletes": harness.ClaimHeld,
+	} {
+		res := runRing(t, 1, "scan", "ordered", defect)
+		if c := claimNamed(res.Claims, "listings"); res.Verdict != harness.Invalid || c.Outcome != want {
+			t.Errorf("%s: got %s with %+v", defect, res.Verdict, c)
+		}
+	}
+	if c := claimNamed(runRing(t, 1, "unique", "skips-for-hash").Claims, "keys with /"); c.Name != "" {
+		t.Errorf("a run that failed has the result %+v", c)
 	}
 }

@@ -52,6 +52,13 @@ unique       quorum+lww      .    .     X     X     X    .     X    X     .    X
 unique       siblings        .    .     X     .     X    X     X    X     .    X     ?    -     -
 unique       quorum+siblings .    .     X     X     X    X     X    X     .    X     ?    -     -
 cas-register linearizable    .    X     X     X     X    .     X    X     X    X     ?    -     -
+cas-register session         .    -     X     -     X    -     -    -     -    -     -    -     -
+cas-register eventual        .    -     X     -     X    -     -    -     -    -     -    -     -
+cas-register quorum          .    -     X     -     X    -     -    -     -    -     -    -     -
+cas-register lww             .    -     X     -     X    -     -    -     -    -     -    -     -
+cas-register quorum+lww      .    -     X     -     X    -     -    -     -    -     -    -     -
+cas-register siblings        .    -     X     -     X    -     -    -     -    -     -    -     -
+cas-register quorum+siblings .    -     X     -     X    -     -    -     -    -     -    -     -
 delete       linearizable    .    X     X     X     X    .     X    X     X    X     ?    X     X
 delete       session         .    X     X     X     X    .     X    X     X    X     ?    X     X
 delete       eventual        .    X     X     .     X    .     X    X     X    X     ?    X     X
@@ -64,8 +71,8 @@ set          linearizable    .    X     X     X     X    .     X    X     .    X
 set          session         .    X     X     X     X    .     X    X     .    X     ?    -     -
 set          eventual        .    X     X     .     X    .     X    X     .    X     ?    -     -
 set          quorum          .    X     X     X     X    .     X    X     .    X     ?    -     -
-set          lww             .    .     X     .     X    .     X    X     .    X     ?    -     -
-set          quorum+lww      .    .     X     X     X    .     X    X     .    X     ?    -     -
+set          lww             .    X     X     .     X    .     X    X     .    X     ?    -     -
+set          quorum+lww      .    X     X     X     X    .     X    X     .    X     ?    -     -
 set          siblings        .    X     X     .     X    X     X    X     X    X     ?    -     -
 set          quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    -     -
 set/keys     linearizable    .    .     X     X     X    .     X    X     .    X     ?    -     -
@@ -78,16 +85,16 @@ counter      linearizable    .    X     X     X     X    X     X    X     X    X
 counter      session         .    X     X     X     X    X     X    X     X    X     ?    -     -
 counter      eventual        .    X     X     .     X    X     X    X     X    X     ?    -     -
 counter      quorum          .    X     X     X     X    X     X    X     X    X     ?    -     -
-counter      lww             .    .     X     .     X    X     X    X     X    X     ?    -     -
-counter      quorum+lww      .    .     X     X     X    X     X    X     X    X     ?    -     -
+counter      lww             .    X     X     .     X    X     X    X     X    X     ?    -     -
+counter      quorum+lww      .    X     X     X     X    X     X    X     X    X     ?    -     -
 counter      siblings        .    X     X     .     X    X     X    X     X    X     ?    -     -
 counter      quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    -     -
 list-append  linearizable    .    X     X     X     X    X     X    X     X    X     ?    -     -
 list-append  session         .    X     X     X     X    X     X    X     X    X     ?    -     -
 list-append  eventual        .    X     X     .     X    X     X    X     X    X     ?    -     -
 list-append  quorum          .    X     X     X     X    X     X    X     X    X     ?    -     -
-list-append  lww             .    .     X     .     X    X     X    X     X    X     ?    -     -
-list-append  quorum+lww      .    .     X     X     X    X     X    X     X    X     ?    -     -
+list-append  lww             .    X     X     .     X    X     X    X     X    X     ?    -     -
+list-append  quorum+lww      .    X     X     X     X    X     X    X     X    X     ?    -     -
 cart         siblings        .    X     X     .     X    X     X    X     X    X     ?    X     X
 cart         quorum+siblings .    X     X     X     X    X     X    X     X    X     ?    X     X
 #
@@ -242,8 +249,8 @@ func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict)
 	}
 	if want == harness.Valid && res.Plan.Workload != "bank" { // it checks only an invariant
 		for _, p := range property.Of(res.Plan.Terms.Promise) {
-			if !strings.Contains(res.Reasons[0], string(p)) {
-				t.Errorf("the verdict does not name %s: %s", p, res.Reasons[0])
+			if !strings.Contains(strings.Split(strings.Join(res.Reasons, "\n"), "not checked")[0], string(p)) {
+				t.Errorf("the verdict does not name %s: %q", p, res.Reasons)
 			}
 		}
 	}

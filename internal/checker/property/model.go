@@ -20,7 +20,8 @@ const (
 	NoPhantoms Property = "no phantom values"
 	// NoLostWrites: an acknowledged write remains until a later write replaces it.
 	NoLostWrites Property = "no lost writes"
-	// NoLostKeys: a key with an acknowledged write ends up with one of its writes.
+	// NoLostKeys: a key with an acknowledged write ends up with one of its writes. A set, list or
+	// counter keeps all its adds, see [AnyWinner].
 	NoLostKeys Property = "no lost keys"
 	// Convergence: all nodes eventually return the same value.
 	Convergence Property = "convergence"
@@ -55,6 +56,12 @@ func Of(model harness.Promise) []Property {
 		harness.EventuallyOne: {NoPhantoms, NoLostWrites, Convergence},
 		harness.LastWriteWins: {NoPhantoms, NoLostKeys, Convergence},
 	}[model]
+}
+
+// AnyWinner reports whether a key of a data type may end up with any one of its writes. That is so
+// under last-write-wins, but only for writes that replace a value: clocks explain no lost add.
+func AnyWinner(t harness.Terms, data Type) bool {
+	return t.Promise.Base() == harness.LastWriteWins && (data == Register || t.Rewrites)
 }
 
 // A Check is a checker with the properties that it verifies. Its findings name them.

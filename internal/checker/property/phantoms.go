@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sort"
 
 	"cartwheel/harness"
@@ -37,16 +38,24 @@ type phantomCheck struct {
 
 func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, p.unwritten, causality.FailedVisible, p.future,
-		p.twice, datatype.ImpossibleCount)
+		p.twice, datatype.ImpossibleCount, IgnoredCondition)
 	reads := 0
 	for _, k := range keys {
-		attempted := p.attempted(k)
+		k.findIgnoredConditions(found)
+		increments, decrements := p.attempted(k, 1), p.attempted(k, -1)
+		repeats := rereads{}
 		for r := range k.reads() {
+			if repeats.has(r) {
+				continue
+			}
 			reads++
 			kind, value, why := p.inspect(k, r)
-			if most := attempted(r); r.number < 0 || r.number > most {
+			if least, most := decrements(r), increments(r); r.number < least || r.number > most {
 				kind, value = datatype.ImpossibleCount, k.describe(r)
 				why = fmt.Sprintf("although the adds that may have taken effect sum to %d", most)
+				if k.decremented {
+					why = fmt.Sprintf("although the adds allow only counts from %d to %d", least, most)
+				}
 			}
 			if kind == "" {
 				continue
@@ -69,12 +78,29 @@ func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harn
 	}
 	all := story.Count(reads, "read", "reads")
 	of := "of " + all + " showed "
-	return conclude(found, all, doubts, map[string]float64{"answers": float64(reads)},
+	return conclude(found.Among(reads), all, doubts, map[string]float64{"answers": float64(reads)},
 		clause{p.unwritten, of + "something that was never written"},
 		clause{causality.FailedVisible, of + "a write that had failed"},
 		clause{p.future, of + "a write that had not begun"},
+		clause{IgnoredCondition, "of the conditional writes took effect against their condition"},
 		clause{p.twice, of + "a write twice"},
 		clause{datatype.ImpossibleCount, of + "a count that the adds cannot explain"})
+}
+
+// rereads holds the different answers to the final reads of a key. The runner repeats these reads
+// while a key is wrong, so their number says nothing about the store.
+type rereads []*operation
+
+// has reports whether a read is a final one whose answer is already known, and otherwise notes it.
+func (known *rereads) has(read *operation) bool {
+	if read.inv.F != harness.ReplicaRead {
+		return false
+	}
+	if slices.ContainsFunc(*known, func(r *operation) bool { return same(r, read) }) {
+		return true
+	}
+	*known = append(*known, read)
+	return false
 }
 
 // inspect returns the first value of a read that must not be there, if there is one.
@@ -102,12 +128,12 @@ func (p phantomCheck) inspect(k *key, read *operation) (kind, value, why string)
 
 func (p phantomCheck) mayRepeat(w *operation) bool { return p.doubles && w.outcome == harness.Info }
 
-// attempted returns a function that gives the greatest count that a read of k may show.
-func (p phantomCheck) attempted(k *key) func(read *operation) int {
+// attempted returns a function that sums the adds with a sign, 1 or -1, that a read may include.
+func (p phantomCheck) attempted(k *key, sign int) func(read *operation) int {
 	var adds []*operation
 	sums := []int{0}
 	for _, w := range k.ops {
-		if k.typ != Counter || !w.isWrite() || w.outcome == harness.Fail {
+		if k.typ != Counter || !w.isWrite() || w.outcome == harness.Fail || w.number*sign < 0 {
 			continue
 		}
 		sum := sums[len(adds)] + w.number

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -13,6 +14,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/cause"
 )
 
 // Quorum checks [NoStaleReads] for every read, including the final ones. A register is then
@@ -24,6 +26,8 @@ type Quorum struct {
 	// one. A read is then stale only if it shows nothing that was written, or if another read
 	// proves that the write which it misses is the winner.
 	AnyWinner bool
+	// Doubles is set if the store may apply an indeterminate write twice.
+	Doubles bool
 }
 
 // Recency returns the checker of stale reads.
@@ -46,8 +50,8 @@ func (q Quorum) Regular() harness.Checker {
 // acknowledged holds the acknowledged writes of a key, to find those that a read misses.
 type acknowledged struct {
 	*key
-	anyWinner bool
-	writes    []*operation // in the order of their acknowledgements
+	anyWinner, doubles bool
+	writes             []*operation // in the order of their acknowledgements
 	// One of writes[:i+1] has replaced every write that ended before replaced[i].
 	replaced []time.Duration
 	sums     []int                     // counter: the sum of writes[:i+1]
@@ -104,6 +108,10 @@ func firstOf(writes []*operation, holds func(i int) bool) *operation {
 // missedBy returns the write whose acknowledgement made a read's answer stale, or nil.
 func (a *acknowledged) missedBy(r *operation) *operation {
 	switch {
+	case a.decremented:
+		if before := a.before(r.inv.Time); len(before) > 0 && a.lacksAdds(r, a.doubles) {
+			return before[len(before)-1]
+		}
 	case a.typ == Counter && a.anyWinner && r.number > 0: // a count does not name its write
 	case a.typ == Counter:
 		return firstOf(a.before(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
@@ -128,41 +136,68 @@ func (a *acknowledged) missedBy(r *operation) *operation {
 func (q Quorum) check(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
 	found, faults := finding.Collect(finding.Terms{}, causality.Stale), timeline.Windows(h)
 	var ages []time.Duration
-	reads, afterWrite := 0, 0
+	var reads, afterWrite, finalKeys, staleKeys int
 	for _, k := range keys {
 		if ctx.Err() != nil {
 			break
 		}
 		acked := k.acknowledged(q.AnyWinner)
+		acked.doubles = q.Doubles
+		report := func(r *operation) (missed *operation) {
+			if missed = acked.missedBy(r); missed != nil {
+				found.AddAt(causality.Stale, r.inv.Index-missed.inv.Index, r.done.Index,
+					func() harness.Anomaly { return acked.explain(r, missed, faults) })
+			}
+			return missed
+		}
+		var finals []*operation
 		for r := range k.reads() {
+			if r.inv.F == harness.ReplicaRead {
+				finals = append(finals, r)
+				continue
+			}
 			reads++
-			if len(acked.writes) > 0 && acked.writes[0].end < r.inv.Time {
+			if len(acked.before(r.inv.Time)) > 0 {
 				afterWrite++
 			}
-			if w := acked.missedBy(r); w != nil {
+			if w := report(r); w != nil {
 				ages = append(ages, r.inv.Time-w.end)
-				distance := r.inv.Index - w.inv.Index
-				found.AddAt(causality.Stale, distance, r.done.Index, func() harness.Anomaly {
-					return acked.explain(r, w, faults)
-				})
 			}
+		}
+		// The runner repeats the final reads while a key is wrong, so they count once for each key.
+		if len(finals) > 0 && len(acked.writes) > 0 {
+			finalKeys++
+		}
+		if slices.ContainsFunc(finals, func(r *operation) bool { return report(r) != nil }) {
+			staleKeys++
 		}
 	}
 	figures := map[string]float64{"reads": float64(reads), "stale": float64(len(ages))}
 	finding.Percentiles(figures, "stale_seconds", ages, time.Duration.Seconds)
-	f := found.Finding(fmt.Sprintf("%s, %d of them after an acknowledged write",
-		story.Count(reads, "read", "reads"), afterWrite), nil, figures)
-	f.Unchecked = afterWrite == 0
-	if len(ages) > 0 {
+	checked := fmt.Sprintf("%s, %d of them after an acknowledged write",
+		story.Count(reads, "read", "reads"), afterWrite)
+	if finalKeys > 0 {
+		checked += ", and the final reads of " + story.Count(finalKeys, "key", "keys")
+		figures["stale_final_keys"] = float64(staleKeys)
+	}
+	f := found.Among(afterWrite+finalKeys).Finding(checked, nil, figures)
+	if f.Verdict == harness.Invalid {
 		f.Summary = staleSummary(figures)
 	}
 	return f
 }
 
 func staleSummary(figures map[string]float64) string {
-	return fmt.Sprintf("%.0f of %.0f reads were stale, by up to %.3f s, with a median of %.3f s",
-		figures["stale"], figures["reads"], figures["stale_seconds_max"],
-		figures["stale_seconds_p50"])
+	var parts []string
+	if figures["stale"] > 0 {
+		parts = append(parts, fmt.Sprintf(
+			"%.0f of %.0f reads were stale, by up to %.3f s, with a median of %.3f s", figures["stale"],
+			figures["reads"], figures["stale_seconds_max"], figures["stale_seconds_p50"]))
+	}
+	if keys := int(figures["stale_final_keys"]); keys > 0 {
+		parts = append(parts, "the final reads of "+story.Count(keys, "key", "keys")+" were stale")
+	}
+	return strings.Join(parts, "; ")
 }
 
 // explain describes how read r misses write w.
@@ -188,11 +223,12 @@ func (a *acknowledged) explain(r, w *operation, faults []timeline.Window) harnes
 			out.Ops = append(out.Ops, lines(proof)...)
 			out.Story = append(out.Story, fmt.Sprintf("Timestamps do not explain it: %s showed %s.",
 				story.Op(*proof.inv), a.describe(proof)))
-		} else if cause := skewCause(old, w, faults); cause != "" {
-			out.Story = append(out.Story, cause)
+		} else if skew := skewCause(old, w, faults); skew != "" {
+			out.Story = append(out.Story, skew)
 		}
 	}
-	addFaultsBetween(&out, faults, w.inv.Time, r.end)
+	replicas := cause.ReplicasOf(a.history, a.name, w.inv.Node, r.inv.Node)
+	addFaultsBetween(&out, replicas.Touching(faults), w.inv.Time, r.end)
 	return out
 }
 

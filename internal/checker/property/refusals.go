@@ -31,7 +31,8 @@ func (e *ending) excuseForWrites(g hang) string {
 		return "the writes may need a node whose files were damaged"
 	case e.hadFault(harness.SkewsClocks, g.since):
 		return "the store may be waiting for a clock that was skewed"
-	case storeerror.Full(g.Error) && !e.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
+	case storeerror.Full(g.Error) &&
+		!e.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
 		return "the load may have filled the store"
 	case g.RefusesWrites && !newKeys:
 		return "the run could only repeat earlier operations, which the store may rightly refuse"
@@ -62,7 +63,9 @@ func (e *ending) checkRefusals() (summary string) {
 			e.doubts = append(e.doubts, what+doubt)
 		default:
 			refusing = append(refusing, n)
-			e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly { return e.explainRefusal(g) })
+			e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
+				return e.explainRefusal(g)
+			})
 		}
 	}
 	if len(refusing) == 0 {

@@ -32,6 +32,9 @@ func checkSessions(_ context.Context, keys []*key, _ []harness.Op) harness.Findi
 	found := finding.Collect(finding.Terms{}, causality.OwnWriteUnread, causality.ReadWentBack)
 	reads, afterWrite, afterRead := 0, 0, 0
 	for _, k := range keys {
+		if k.decremented { // its count may move either way
+			continue
+		}
 		sessions := make(map[int]*session)
 		for _, o := range k.ops {
 			if o.inv.Process < 0 || o.outcome != harness.OK {
@@ -76,7 +79,7 @@ func checkSessions(_ context.Context, keys []*key, _ []harness.Op) harness.Findi
 		doubts = append(doubts, "no client read a key again after seeing a value")
 	}
 	all := story.Count(reads, "read", "reads")
-	return conclude(found,
+	return conclude(found.Among(max(afterWrite, afterRead)),
 		fmt.Sprintf("%s, %d of them after the client's own write", all, afterWrite), doubts,
 		map[string]float64{"reads": float64(reads)},
 		clause{causality.OwnWriteUnread, "of " + all + " lacked the client's own acknowledged write"},

@@ -10,52 +10,64 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/claim"
 )
 
 // NoZones is why a claim about zones is not checked in a run without them.
 const NoZones = "the nodes have no zones: pass --zones"
 
 // InEachZone applies a checker of stale reads to what each zone has acknowledged and read, which is
-// [NoStaleReadsInZone]. Dropping the writes of other zones would make their values phantoms and the
-// effect of their deletes stale. So they become indeterminate: they may arrive at any time.
-func InEachZone(zones harness.Zones, recency harness.Checker) harness.Checker {
+// [NoStaleReadsInZone]. The claim holds only if it was checked in every zone.
+func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
 	return finding.NewChecker("zone-recency", func(ctx context.Context, h []harness.Op,
 	) harness.Finding {
-		all := harness.Finding{Verdict: harness.Valid, Unchecked: true}
-		var summaries []string
-		for _, zone := range zones.Among(timeline.NodesOf(h)) {
-			f := recency.Check(ctx, seenFrom(zone, zones, h))
+		all := harness.Finding{Verdict: harness.Valid}
+		var summaries, unchecked []string
+		exempt := false // reads were skipped after the loss of a disk
+		for _, zone := range terms.Zones.Among(timeline.NodesOf(h)) {
+			f := recency.Check(ctx, seenFrom(zone, terms, h))
 			f.Summary = fmt.Sprintf("in zone %s, %s", zone, f.Summary)
-			for i := range f.Claims {
-				f.Claims[i].Name = string(NoStaleReadsInZone)
-			}
 			for i, a := range f.Anomalies {
-				f.Anomalies[i].Story = append(a.Story, fmt.Sprintf("Both went through zone %s.", zone))
+				f.Anomalies[i].Story = append(a.Story,
+					fmt.Sprintf("The read and the write that it missed both went through zone %s.", zone))
 			}
 			switch {
 			case f.Verdict == harness.Invalid:
 				return f
-			case f.Verdict != harness.Valid:
-				all.Verdict = f.Verdict
-			case !f.Unchecked:
-				all.Unchecked = false
+			case f.Claims != nil && f.Claims[0].Outcome != harness.ClaimHeld:
+				unchecked, exempt = append(unchecked, "in zone "+zone+", "+f.Claims[0].Detail), true
+			case f.Unchecked:
+				unchecked = append(unchecked,
+					"in zone "+zone+", no read followed a write that the zone had acknowledged")
 			}
-			if f.Claims != nil && (all.Claims == nil || f.Claims[0].Outcome == harness.ClaimHeld) {
-				all.Claims = f.Claims
-			}
+			all.Verdict, all.Checked = harness.Worst(all.Verdict, f.Verdict), all.Checked+f.Checked
 			summaries = append(summaries, f.Summary)
 		}
-		all.Summary = strings.Join(summaries, "; ")
+		all.Summary, all.Unchecked = strings.Join(summaries, "; "), len(unchecked) > 0
+		if all.Unchecked && (all.Checked > 0 || exempt) { // a zone may rightly be read-only
+			all.Claims = []harness.ClaimResult{
+				claim.Unexercised(string(NoStaleReadsInZone), strings.Join(unchecked, "; ")),
+			}
+		}
 		return all
 	})
 }
 
-// seenFrom returns a history in which only the operations of one zone have succeeded.
-func seenFrom(zone string, zones harness.Zones, h []harness.Op) []harness.Op {
+// otherZone is the action with which [seenFrom] marks a write that no read has to show.
+const otherZone = "other-zone"
+
+// seenFrom returns a history in which only the reads of one zone have succeeded, and only the
+// writes of that zone must show. The writes of other zones may arrive at any time, or never.
+//
+// A put or delete of another zone keeps its end, because it cannot replace a write that began
+// later. Under last-write-wins it can, so it becomes indeterminate, as adds do.
+func seenFrom(zone string, terms harness.Terms, h []harness.Op) []harness.Op {
 	h = slices.Clone(h)
 	for _, c := range calls.Of(h) {
 		switch {
-		case c.Done.Kind != harness.OK || c.Inv.Fault != nil || zones.Of(c.Inv.Node) == zone:
+		case c.Done.Kind != harness.OK || c.Inv.Fault != nil || terms.Zones.Of(c.Inv.Node) == zone:
+		case c.Inv.IsWrite() && !AnyWinner(terms, Register):
+			c.Inv.Action = otherZone
 		case c.Inv.Changes():
 			c.Done.Kind = harness.Info
 		default:

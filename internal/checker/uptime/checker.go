@@ -44,7 +44,7 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	case counted.Verdict != harness.Valid:
 		return counted
 	}
-	counted.Claims = []harness.ClaimResult{}
+	counted.Claims, counted.Informational = []harness.ClaimResult{}, true
 	if claimed.none || len(requests) == 0 {
 		return counted
 	}

@@ -6,6 +6,7 @@ var checkers = map[string]string{
 	"audits":           "internal invariants",
 	"availability":     "availability",
 	"causal":           "causal consistency",
+	"conditions":       "conditional writes",
 	"contents":         "set consistency (with removals)",
 	"contexts":         "context isolation between keys",
 	"convergence":      "convergence",
@@ -68,6 +69,7 @@ var kinds = map[string]string{
 	"false-sibling":      "false sibling(s)",
 	"foreign-context":    "accepted context(s) of another key",
 	"future":             "read(s) from the future",
+	"ignored-condition":  "ignored condition(s)",
 	"incomparable-reads": "key(s) with incomparable reads",
 	"inversion":          "order inversion(s)",
 	"own-write-missing":  "write(s) missing from the write's own response",
@@ -81,6 +83,7 @@ var kinds = map[string]string{
 	"write-overtaken":    "monotonic-writes violation(s)",
 
 	// Replicas.
+	"conflicting-owners":     "key(s) with conflicting owners",
 	"too-few-zones":          "key(s) in too few zones",
 	"under-replicated-write": "under-replicated write(s)",
 

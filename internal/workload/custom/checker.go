@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/harness/history"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/text/plaintext"
 )
@@ -43,7 +44,8 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	if why := unfinished(h); why != "" {
 		return finding.Unknown("not checked, because %s", why)
 	}
-	f, err := validated(c.Checker.Check(ctx, clientView(h)), h)
+	view := clientView(h)
+	f, err := validated(c.Checker.Check(ctx, view), h)
 	switch {
 	case err != nil:
 		return finding.Unknown("the checker %v", err)
@@ -53,6 +55,9 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		f.Properties = []string{c.guarantee}
 	}
 	f.Checker = c.Name()
+	if f.Checked == 0 { // a user's checker need not count, and may object to any operation
+		f.Checked = len(history.Pairs(view))
+	}
 	return f
 }
 

@@ -1,6 +1,11 @@
 package field
 
-import "regexp"
+import (
+	"regexp"
+	"strings"
+
+	"cartwheel/harness"
+)
 
 // Workload is the name of the only workload whose keys are fields.
 const Workload = "fields"
@@ -31,4 +36,21 @@ func Split(key string) (name, row string) {
 		return "", key
 	}
 	return m[2], m[1] + m[3]
+}
+
+// RepeatsCreated reports whether updates of a row repeat its field [Created], because a correct
+// store may lose it otherwise: a node that has not seen the row yet makes a version without that
+// field, and the latest whole row may win. A store that forbids stale reads must have seen the row.
+func RepeatsCreated(t harness.Terms) bool {
+	return !t.MergesFields && !t.Promise.HasQuorum() && t.Promise != harness.Linearizable
+}
+
+// BareRow begins the names of the rows that are exceptions to [RepeatsCreated]. They test what a
+// replica does with an update of a row that it has missed.
+const BareRow = "bare"
+
+// MayBeDropped reports whether a key is the field [Created] of a [BareRow]. A store may lose that
+// field, but its replicas must agree in the end.
+func MayBeDropped(key string) bool {
+	return strings.HasPrefix(strings.TrimPrefix(key, Workload+"--"), Key(Created, BareRow))
 }

@@ -1,0 +1,22 @@
+//go:build !nodrivers
+
+package target
+
+import "testing"
+
+func TestOnlyAddsThatRewriteAValueMayBeLost(t *testing.T) {
+	for _, c := range []struct {
+		protocol, setting, value string
+		want                     bool
+	}{
+		{"cql", "updates", "rewrite", true},
+		{"cql", "level", "quorum", false},
+		{"alternator", "isolation", "unsafe_rmw", true},
+		{"alternator", "isolation", "always", false},
+	} {
+		hello := Hello{Settings: map[string]string{c.setting: c.value}}
+		if able, err := protocols()[c.protocol].Able(t.Context(), hello); err != nil || able.Rewrites != c.want {
+			t.Errorf("%+v: got %+v, %v", c, able, err)
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package cause
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/calls"
+)
+
+// ofFinalState lists the kinds of anomalies whose stories have room for a likely trigger among
+// their first sentences, which reports lead with.
+var ofFinalState = strings.Fields("lost-write lost-element lost-count resurrected buried-write")
+
+// AddIndeterminate adds the indeterminate writes of an anomaly's key to its story and its
+// operations. They prove nothing, but a write that was interrupted halfway is often the trigger.
+func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
+	if a.Key == "" || len(a.Ops) == 0 || len(a.Story) == 0 {
+		return
+	}
+	first, last := slices.Min(a.Ops), slices.Max(a.Ops)
+	var writes []calls.Call
+	earlier := 0 // of the writes, those that had ended before the first operation of the anomaly
+	for _, c := range all {
+		if c.Inv.Key == a.Key && c.Inv.Changes() && c.Done.Kind == harness.Info &&
+			c.Inv.Index < last {
+			writes = append(writes, c)
+			if c.Completed() && c.Done.Index < first {
+				earlier++
+			}
+		}
+	}
+	if len(writes) == 0 {
+		return
+	}
+	from := max(0, min(earlier, len(writes)-namedMax))
+	var named []string
+	for _, c := range writes[from:min(from+namedMax, len(writes))] {
+		named = append(named, story.Op(*c.Inv)+" at "+story.Time(c.Inv.Time))
+		if !slices.Contains(a.Ops, c.Inv.Index) {
+			a.Ops = append(a.Ops, c.Inv.Index)
+		}
+	}
+	if more := len(writes) - len(named); more > 0 {
+		named = append(named, fmt.Sprintf("and %d more", more))
+	}
+	at := len(a.Story)
+	for at > 1 && strings.HasPrefix(a.Story[at-1], "Note: ") {
+		at--
+	}
+	if slices.Contains(ofFinalState, a.Kind) && at > 2 && !strings.HasPrefix(a.Story[2], Probable) {
+		at = 2
+	}
+	a.Story = slices.Insert(slices.Clip(a.Story), at, fmt.Sprintf(
+		"The key had %s with an unknown outcome: %s.", story.Count(len(writes), "write", "writes"),
+		strings.Join(named, ", ")))
+}
+
+// Probable begins a sentence that is an inference.
+const Probable = "Probable cause: "

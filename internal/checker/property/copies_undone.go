@@ -1,0 +1,54 @@
+package property
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness/checker/timeline"
+)
+
+// The checks of W and of durable replicas infer the past from a later read of a copy, which assumes
+// that copies only advance. This file finds the evidence against that assumption. The overwrite or
+// rollback is then reported as what it is, and not also as a missing copy or a loss in a crash.
+
+// instantRead is how soon after an acknowledgement a read of a copy must end to be trusted in a
+// store that undoes writes.
+const instantRead = 100 * time.Millisecond
+
+// noteLosses records whether the final reads of a key lack an acknowledged write.
+func (s *samples) noteLosses(k *sampledKey) {
+	k.lost = slices.ContainsFunc(k.acked, func(w *operation) bool { return s.lostAtEnd(k, w) })
+	s.undoesWrites = s.undoesWrites || k.lost
+}
+
+// mayHaveUndone reports whether a copy that lacks a write may have had it at its acknowledgement.
+func (s *samples) mayHaveUndone(k *sampledKey, read, w *operation) bool {
+	return k.rolledBack < timeline.Forever || k.lost && k.showsRival(read, w) ||
+		s.undoesWrites && read.end > w.end+instantRead
+}
+
+// showsRival reports whether a copy shows a put that may have arrived after w, and overwritten it.
+func (k *sampledKey) showsRival(read, w *operation) bool {
+	return k.typ == Register && slices.ContainsFunc(read.shown, func(value string) bool {
+		rival := k.byValue[value]
+		return rival != nil && rival.end >= w.inv.Time
+	})
+}
+
+// crashIsUnproven reports whether something else than a crash may have taken a write from a copy.
+func (s *samples) crashIsUnproven(l copyLoss) bool {
+	k := l.key
+	rival := k.showsRival(l.now, l.write)
+	if k.rolledBack < timeline.Forever {
+		// Without a claim the store may have a primary, whose loss in a crash the others repeat.
+		return rival || s.claimsReplication() || k.rolledBack < l.restart.from
+	}
+	disturbed := 0
+	for _, n := range s.nodes {
+		if !s.undisturbed(n, l.write.inv.Time, timeline.Forever) {
+			disturbed++
+		}
+	}
+	// Crashes of fewer than W nodes cannot take a write from all of them.
+	return s.lostAtEnd(k, l.write) && (rival || disturbed < s.terms.Replication.W)
+}

@@ -1,0 +1,108 @@
+package property
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
+)
+
+// ConflictingOwners is a key for which two nodes name different owners after the time to settle.
+const ConflictingOwners = "conflicting-owners"
+
+// finalViews returns each node's last answer that names the owners, among the answers that were
+// given after the load and until a time. They are sorted by node.
+func (k *sampledKey) finalViews(until time.Duration) (views []*operation) {
+	last := make(map[harness.NodeID]*operation)
+	for _, v := range k.views {
+		if v.inv.Phase == harness.Final && v.end <= until {
+			last[v.inv.Node] = v
+		}
+	}
+	for _, n := range slices.Sorted(maps.Keys(last)) {
+		views = append(views, last[n])
+	}
+	return views
+}
+
+// mayDisagree returns why the nodes of a correct store may name different owners, or "".
+func (s *samples) mayDisagree() string {
+	switch {
+	case s.terms.Replication.N == 0:
+		return "without a claim of N"
+	case s.changesMembers():
+		return "after a change of members"
+	case slices.ContainsFunc(s.nodes, s.states.MayBeDown):
+		return "after damage to a disk"
+	}
+	return ""
+}
+
+// conflictingViews returns two last answers, of which the first names an owner that the second does
+// not even have as a fallback node. It returns nil if there are none, or if nodes may disagree.
+func (s *samples) conflictingViews(k *sampledKey) []*operation {
+	if s.mayDisagree() != "" {
+		return nil
+	}
+	views := k.finalViews(timeline.Forever)
+	for _, a := range views {
+		owners := a.done.Owners[:min(len(a.done.Owners), s.terms.Replication.N)]
+		for _, b := range views {
+			unnamed := func(n harness.NodeID) bool { return !slices.Contains(b.done.Owners, n) }
+			if slices.ContainsFunc(owners, unnamed) {
+				return []*operation{a, b}
+			}
+		}
+	}
+	return nil
+}
+
+// compareViews checks that all nodes name the same owners of a key. Nodes that disagree send their
+// requests to different replicas, so that quorums need not overlap.
+func (c *replicasCheck) compareViews(k *sampledKey, settled bool) {
+	views, conflict := k.finalViews(timeline.Forever), c.conflictingViews(k)
+	switch why := c.mayDisagree(); {
+	case why != "":
+		c.agreed.Exempt(why)
+	case len(views) < 2:
+		c.agreed.Exempt("whose owners were named by fewer than two nodes")
+	case len(c.nodes) <= c.terms.Replication.N:
+		c.agreed.Exempt("that every node owns")
+	case conflict == nil:
+		c.agreed.Pass()
+	case !settled || slices.ContainsFunc(conflict, k.isOutdated):
+		c.agreed.Exempt("that the store had not finished")
+	default:
+		c.agreed.Violate()
+		c.found.Add(ConflictingOwners, -len(views), func() harness.Anomaly {
+			return k.explainViews(views)
+		})
+	}
+}
+
+// isOutdated reports whether a node has failed to name the owners again in a later round.
+func (k *sampledKey) isOutdated(view *operation) bool {
+	read := k.quiet[view.inv.Node]
+	return read != nil && read.inv.Index > view.inv.Index
+}
+
+func (k *sampledKey) explainViews(views []*operation) harness.Anomaly {
+	a := harness.Anomaly{Key: k.name, Ops: lines(views...), Story: []string{fmt.Sprintf(
+		"At %s the nodes still named different owners of key %s, although the run changed no members.",
+		story.Time(views[0].end), k.name)}}
+	byAnswer := make(map[string][]harness.NodeID)
+	for _, v := range views {
+		answer := story.Nodes(slices.Sorted(slices.Values(v.done.Owners)))
+		byAnswer[answer] = append(byAnswer[answer], v.inv.Node)
+	}
+	for _, answer := range slices.Sorted(maps.Keys(byAnswer)) {
+		a.Story = append(a.Story, fmt.Sprintf("According to %s, the owners are %s.",
+			story.Nodes(byAnswer[answer]), answer))
+	}
+	a.Story = append(a.Story, "Note: if the nodes need longer to agree, raise --settle.")
+	return a
+}

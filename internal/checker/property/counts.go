@@ -1,0 +1,29 @@
+package property
+
+import "cartwheel/harness"
+
+// countBounds returns the least and the greatest count that a read may show, if it includes every
+// add that was acknowledged before it began. With doubles, an indeterminate add may count twice.
+func (k *key) countBounds(read *operation, doubles bool) (low, high int) {
+	for _, w := range k.ops {
+		amount := w.number
+		if doubles && w.outcome == harness.Info {
+			amount *= 2
+		}
+		switch {
+		case !w.isWrite() || w.outcome == harness.Fail || w.inv.Time > read.end:
+		case w.end < read.inv.Time, w.outcome == harness.OK && read.inv.F == harness.ReplicaRead:
+			low, high = low+amount, high+amount
+		default:
+			low, high = low+min(amount, 0), high+max(amount, 0)
+		}
+	}
+	return low, high
+}
+
+// lacksAdds reports whether a count lacks an add that was acknowledged before the read began. A
+// count that is too high lacks a decrement, if there is one; otherwise [Phantoms] reports it.
+func (k *key) lacksAdds(read *operation, doubles bool) bool {
+	low, high := k.countBounds(read, doubles)
+	return read.number < low || k.decremented && read.number > high
+}

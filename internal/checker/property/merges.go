@@ -1,0 +1,94 @@
+package property
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/workload/field"
+)
+
+// MergesFields names the claim that replicas merge rows field by field.
+const MergesFields = "merging by field"
+
+// catchUpTime is how long after a fault a replica is assumed to still lack the writes it missed.
+const catchUpTime = time.Second
+
+// MergeClaim returns the result of [MergesFields], given the findings of the workload fields.
+//
+// A store that keeps the latest whole row loses a write only if a replica changes another field of
+// the row before that write has reached it. So a field counts as a case only if a fault may have
+// kept its last write from a replica until another field was written.
+func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
+) harness.ClaimResult {
+	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
+	rows := make(map[string][]*key)
+	for _, k := range keys {
+		if name, row := field.Split(k.name); name != "" && len(k.acked) > 0 {
+			rows[row] = append(rows[row], k)
+		}
+	}
+	var faults []timeline.Window
+	if len(timeline.NodesOf(h)) > 1 {
+		faults = timeline.Windows(h)
+	}
+	verdict := harness.Valid
+	for _, f := range findings {
+		verdict = harness.Worst(verdict, f.Verdict)
+	}
+	final := FinalState{Type: Register, AnyWinner: terms.Promise.Base() == harness.LastWriteWins}
+	fields := claim.Count{Name: MergesFields, One: "field", Many: "fields"}
+	for _, row := range rows {
+		for _, k := range row {
+			switch {
+			case !k.hadToMerge(row, faults):
+			case verdict == harness.Invalid && len(final.last(k).behind) > 0:
+				fields.Violate()
+			case final.AnyWinner && (len(k.acked) > 1 || k.mayBeDeleted()):
+				fields.Exempt("whose earlier write may win under last-write-wins")
+			case verdict != harness.Valid:
+				fields.Exempt("in a workload that did not pass for another reason")
+			default:
+				fields.Pass()
+			}
+		}
+	}
+	result := fields.Result("")
+	if result.Checked+len(result.Exempt) == 0 {
+		result.Detail = "no replicas had to merge two versions of a row: run several nodes under " +
+			"--nemesis partition"
+	}
+	result.Unexercised = result.Outcome == harness.ClaimNotChecked
+	return result
+}
+
+// hadToMerge reports whether a replica may have changed another field of the row while a fault had
+// kept the last write of this field from it.
+func (k *key) hadToMerge(row []*key, faults []timeline.Window) bool {
+	w := k.acked[len(k.acked)-1]
+	for _, f := range faults {
+		if f.Fault.Does(harness.SkewsClocks|harness.RunsTask) || !f.Overlaps(w.inv.Time, w.end) {
+			continue
+		}
+		conflicts := func(v *operation) bool {
+			return v.end > w.inv.Time && v.inv.Time-catchUpTime <= f.To &&
+				(v.end >= f.HeldTill || separates(f.Fault, w.inv.Node, v.inv.Node))
+		}
+		if slices.ContainsFunc(row, func(other *key) bool {
+			return other != k && slices.ContainsFunc(other.acked, conflicts)
+		}) {
+			return true
+		}
+	}
+	return false
+}
+
+// separates reports whether a fault may keep the messages of one node from another.
+func separates(f harness.Fault, from, to harness.NodeID) bool {
+	if len(f.Links) > 0 {
+		return slices.Contains(f.Links, harness.Link{From: from, To: to})
+	}
+	return from != to && (slices.Contains(f.Nodes, from) || slices.Contains(f.Nodes, to))
+}
