@@ -134,7 +134,7 @@ func partOf(f harness.Finding) string {
 	return f.Checker[:max(0, strings.LastIndexByte(f.Checker, ' '))]
 }
 
-// claimsOfOne returns the claims of one among all findings.
+// claimsOfOne returns the claims of finding f. all has every finding of the run.
 func claimsOfOne(f harness.Finding, all []harness.Finding) []harness.ClaimResult {
 	if f.Claims != nil {
 		return listedClaims(f)
@@ -159,8 +159,9 @@ func claimsOfOne(f harness.Finding, all []harness.Finding) []harness.ClaimResult
 	return []harness.ClaimResult{c}
 }
 
-// listedClaims returns the claims that a checker has listed itself. One that is undecided has
-// neither confirmed nor refuted them, unless it says which it has missed.
+// listedClaims returns the claims that a checker has listed itself. If the checker's verdict is
+// unknown, none of its claims counts as violated. They count as held only if the checker names
+// another claim as the one that it could not check.
 func listedClaims(f harness.Finding) []harness.ClaimResult {
 	claims := slices.Clone(f.Claims)
 	if f.Verdict != harness.Unknown {
@@ -190,8 +191,9 @@ func verifiedByOthers(f harness.Finding, all []harness.Finding) bool {
 	return true
 }
 
-// missedClaims returns a doubt for each reason why claims that the run should have checked were
-// not. It omits those of undecided checkers, which give their own reason.
+// missedClaims returns doubts about the claims that the run should have checked but did not, with
+// one doubt for each reason. It omits the claims of checkers whose verdict is unknown, because
+// these checkers give their own reason.
 func missedClaims(res harness.Result) (doubts []string) {
 	var reasons []string
 	titles := make(map[string][]string)

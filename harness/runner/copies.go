@@ -163,8 +163,9 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 	return failed
 }
 
-// readCopiesOf reads the copies of one node until too many reads have failed, and returns their
-// errors: those in a row, and all timeouts after the time to settle.
+// readCopiesOf reads the copies of one node until too many reads have failed. It returns the
+// errors that count towards that limit: the latest consecutive errors, and all timeouts after the
+// time to settle.
 func (f *finalReads) readCopiesOf(ctx context.Context, n harness.NodeID, keys []string,
 	namesOwners func(key int) bool,
 ) (errs []string) {

@@ -192,8 +192,9 @@ func unverified(p harness.Plan, records []harness.FaultRecord) []string {
 	return doubts
 }
 
-// unreached returns a doubt if faults were aimed at points, and no node has come to one. A single
-// miss leaves none: its node was ended at a random instant.
+// unreached returns a doubt if faults were aimed at crash points, and no node reached any of these
+// points. A single missed point is no reason for doubt, because the node is then killed at a
+// random instant.
 func unreached(records []harness.FaultRecord) []string {
 	crashed := func(r harness.FaultRecord) bool {
 		return r.Fault.Point != nil && r.Evidence.Proven()

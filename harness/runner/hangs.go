@@ -42,8 +42,8 @@ func (f *finalReads) noteAnswer(done harness.Op, took time.Duration) (timedOut b
 	return timedOut
 }
 
-// lateTimeouts returns how many reads of a node have timed out since the time to settle has passed,
-// less those that it has made up for.
+// lateTimeouts returns how many reads of a node have timed out since the time to settle has
+// passed. Every [answersPerTimeout] answers of the node cancel one timeout.
 func (f *finalReads) lateTimeouts(n harness.NodeID) int {
 	return (f.owed[n] + answersPerTimeout - 1) / answersPerTimeout
 }

@@ -6,14 +6,15 @@ import (
 	"cartwheel/harness"
 )
 
-// powerCoverage returns a doubt if no power loss has hit a node that wrote under load, or else
-// what the power losses did not test. A single idle node leaves no doubt: it may own no keys.
+// powerCoverage returns a doubt if no power loss has hit a node that wrote under load. Otherwise
+// it returns which writes the power losses did not test. A single idle node is no reason for
+// doubt, because that node may own no keys.
 func powerCoverage(records []harness.FaultRecord) (doubts, limits []string) {
 	tested, why := false, ""
 	for _, r := range records {
 		if e := r.Evidence; r.Fault.Does(harness.DropsUnsynced) && e.Proven() {
 			tested, limits = tested || e.Idle == "", append(limits, e.Untested...)
-			if len(e.Idle) > len(why) { // that one says where the store writes
+			if len(e.Idle) > len(why) { // the longest reason says where the store writes
 				why = e.Idle
 			}
 		}

@@ -254,8 +254,8 @@ func (f *finalReads) withoutLost(ctx context.Context, keys []string) ([]string, 
 	return slices.DeleteFunc(keys, func(key string) bool { return lost[key] }), nil
 }
 
-// linesOf returns the lines that are about the keys, and those of faults if wanted. Of the reads
-// through nodes it has only the current round.
+// linesOf returns the history lines about the keys, and the lines of faults if faults is set. It
+// omits the final reads of earlier rounds.
 func (f *finalReads) linesOf(keys []string, faults bool) ([]harness.Op, error) {
 	wanted := make(map[string]bool, len(keys))
 	for _, key := range keys {
@@ -273,7 +273,7 @@ func (f *finalReads) linesOf(keys []string, faults bool) ([]harness.Op, error) {
 	}), err
 }
 
-// unsettled returns those of the keys that the workload still waits for.
+// unsettled returns the keys that have not converged according to the workload.
 func (f *finalReads) unsettled(ctx context.Context, keys []string) ([]string, error) {
 	h, err := f.linesOf(keys, f.o.Workload.Terms.Has(harness.PutTTL))
 	if err != nil {

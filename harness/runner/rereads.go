@@ -36,7 +36,7 @@ type rereads struct {
 	due    time.Duration
 	moving bool // a node was joining or leaving at the last look
 	// A sweep reads all those keys once, before the store has time to repair a new owner.
-	sweep     []string         // those that are left
+	sweep     []string         // the keys that are still to be read
 	receivers []harness.NodeID // through which they are read; nil: any node
 }
 

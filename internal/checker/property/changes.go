@@ -27,8 +27,9 @@ func changesOf(h []harness.Op) (all []change) {
 }
 
 // checkChanges records the first membership change that neither ended nor was refused, and returns
-// its description. Later ones may only have waited for it. The change must have completed before:
-// otherwise the store may be slow, or the commands of its target file may be wrong.
+// its description. Later changes may only have waited for the first. A change of the same kind
+// must have completed earlier: otherwise the store may be slow, or the commands of its target file
+// may be wrong.
 func (e *ending) checkChanges() (summary string) {
 	changes := changesOf(e.h)
 	at := slices.IndexFunc(changes, func(c change) bool { return c.Pending })

@@ -135,8 +135,8 @@ func (s *samples) crashed() bool {
 	})
 }
 
-// userClaims reports whether the user states the claims, and so expects to hear what they miss.
-// Those of the reference store follow from its workload.
+// userClaims reports whether a user has stated the claims, and so expects to hear which were not
+// checked. The claims of the reference store follow from its workload.
 func (c *replicasCheck) userClaims() bool { return c.terms.Promise != "" }
 
 func (c *replicasCheck) conclude() harness.Finding {

@@ -43,8 +43,8 @@ func (k *sampledKey) droppedCount(held, now *operation) *operation {
 	return nil
 }
 
-// countBefore returns the last read of a counter before an add on the node of a later read, if the
-// node must have kept that count. Otherwise it returns nil.
+// countBefore returns the last read of a counter's copy before an add, on the same node as a later
+// read. It returns nil if there is no such read, or if the node may have lost that count since.
 func (s *samples) countBefore(k *sampledKey, later, add *operation) *operation {
 	if k.typ != Counter || len(k.deletes) > 0 {
 		return nil

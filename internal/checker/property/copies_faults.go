@@ -22,8 +22,8 @@ func (d disturbance) affects(n harness.NodeID) bool {
 	return len(d.Nodes) == 0 && d.Spare == "" || d.Spare == n || slices.Contains(d.Nodes, n)
 }
 
-// A move is the injection or the healing of a membership change, in which keys get other owners.
-// One that failed never ends.
+// A move is the injection or the healing of a membership change, in which keys get other owners. A
+// move that failed never ends.
 type move struct {
 	*harness.Fault
 	from, to time.Duration

@@ -35,7 +35,8 @@ type samples struct {
 	spareCopies   bool   // more than N nodes had a copy of some key
 }
 
-// A sampledKey has only the writes and the final reads in its key.
+// A sampledKey has the reads of one key's local copies. The embedded key has only the writes and
+// the final reads.
 type sampledKey struct {
 	*key
 	copies   map[harness.NodeID][]*operation // successful reads, in order
@@ -43,7 +44,7 @@ type sampledKey struct {
 	asked    []time.Duration                 // when reads of copies began, also failed ones
 	views    []*operation                    // answers that name all owners
 	deletes  []*operation                    // that may have taken effect
-	expiring []*operation                    // puts with a TTL, likewise
+	expiring []*operation                    // puts with a TTL that may have taken effect
 	adds     map[*operation]addsSoFar        // the cache of [sampledKey.addsBy]
 
 	rolledBack time.Duration // when a copy first went back without a crash, or [timeline.Forever]
@@ -219,9 +220,9 @@ func isEmptyCopy(read *operation) bool { return len(read.shown) == 0 && read.num
 
 func (s *samples) claimsReplication() bool { return s.terms.Replication != harness.Replication{} }
 
-// ownersAt returns the nodes that all answers name as owners of a key, and those that any answer
-// names. It uses the answers that no change of members separates from the given time. Both are
-// empty if there are none.
+// ownersAt returns the certain owners of a key, which every answer names, and the possible owners,
+// which some answer names. It ignores an answer if members changed between that answer and the
+// given time. Without any answers, both results are empty.
 func (s *samples) ownersAt(k *sampledKey, at time.Duration) (certain, possible []harness.NodeID) {
 	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.views), func(v *operation) bool {
 		return len(s.movesIn(min(at, v.inv.Time), max(at, v.end))) > 0

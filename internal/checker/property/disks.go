@@ -18,7 +18,8 @@ func diskLossesOf(h []harness.Op) periods {
 	return periodsOf(h, func(f harness.Fault) bool { return f.DiskLoss() != harness.NoDiskLoss })
 }
 
-// onIntactDisks returns those of the writes that no lost disk can have held by a time.
+// onIntactDisks returns the acknowledged writes that cannot have been on a disk that was lost by a
+// time.
 func (a *acknowledged) onIntactDisks(losses periods, by time.Duration) *acknowledged {
 	if len(losses) == 0 {
 		return a

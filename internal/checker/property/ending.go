@@ -108,19 +108,20 @@ func (e *ending) failing() []harness.NodeID {
 	})
 }
 
-// lacksNodes reports whether nodes are rightly down without which the others need not serve.
+// lacksNodes reports whether damaged nodes are down, and the store does not claim to serve without
+// them.
 func (e *ending) lacksNodes() bool { return len(e.nodes.Refusing()) > 0 && !e.spare }
 
-// unrecovered reports whether a node has served nothing since the faults. They are to blame only if
-// the store worked before them, and all were verifiably healed.
+// unrecovered reports whether a node has served nothing since the faults. That counts as a failure
+// to recover only if the store worked before the faults, and every fault was verifiably healed.
 func (e *ending) unrecovered(n harness.NodeID) bool {
 	return len(e.faults) > 0 && !e.downBefore && !e.served[n] &&
 		!slices.ContainsFunc(e.faults, func(f fault) bool { return !f.undone }) &&
 		!strings.Contains(e.failure[n].Error, storeerror.NoClient)
 }
 
-// checkRecovery records those of the failing nodes that never recovered, and returns their
-// headline. The others are doubts.
+// checkRecovery records an anomaly for each failing node that never recovered from the faults, and
+// a doubt for each other failing node. It returns the headline of the anomalies.
 func (e *ending) checkRecovery(failing []harness.NodeID) (summary string) {
 	var errs []string
 	for _, n := range failing {

@@ -277,8 +277,9 @@ func (c *expiryCheck) missedBy(acked *acknowledged, r *operation) *operation {
 	return acked.successor(shown, r.inv.Time)
 }
 
-// countLife counts whether a value has shown that values do not expire early. checkMissed reports
-// one that vanished, unless it is exempt. The reads begin with the first that shows the value.
+// countLife counts a pass if a value was read after half its TTL, or an exemption if its early
+// loss has an excuse. checkMissed reports a loss without an excuse. The reads begin with the first
+// read that shows the value.
 func (c *expiryCheck) countLife(k *key, w *operation, reads []*operation) {
 	last := len(reads) - 1
 	for !w.isShownBy(reads[last]) {

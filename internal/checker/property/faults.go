@@ -12,8 +12,8 @@ import (
 // periods are the times in which some faults may have had effects.
 type periods []span
 
-// periodsOf returns those of the faults that match. It includes faults whose injection failed. A
-// period never ends if the heal has failed.
+// periodsOf returns the periods of the faults that match, including faults whose injection failed.
+// A period never ends if the heal has failed.
 func periodsOf(h []harness.Op, match func(harness.Fault) bool) (all periods) {
 	for _, w := range timeline.Attempts(h) {
 		switch {
@@ -63,7 +63,8 @@ func allUndone(h []harness.Op) bool {
 	})
 }
 
-// lastEvidence returns the last line with evidence of each fault, in the order of their first ones.
+// lastEvidence returns each fault's last history line that has evidence. The faults are in the
+// order in which they first had evidence.
 func lastEvidence(h []harness.Op) (lines []harness.Op) {
 	at := make(map[string]int)
 	for _, op := range h {

@@ -24,7 +24,7 @@ type hang struct {
 	since    time.Duration // when the first of them began, or else the end of the load
 }
 
-// requests names those that time out, as in "reads of key k1".
+// requests names the requests that time out, as in "reads of key k1".
 func (g hang) requests() string { return g.TimesOut + story.With(" of key ", g.Key) }
 
 // hangs returns the nodes that must serve, and that the runner has found to time out.
@@ -121,8 +121,8 @@ func (e *ending) faultsAround(at time.Duration) []string {
 	return ids
 }
 
-// checkHangs records the nodes that hang, and returns them. One that a fault has left without any
-// service has failed to recover instead.
+// checkHangs records the nodes that hang, and returns them. It omits a node that has served
+// nothing since a fault, which [ending.checkRecovery] reports as a failure to recover.
 func (e *ending) checkHangs() (hung []hang) {
 	for _, g := range e.hangs() {
 		active := e.faultsAround(g.since)

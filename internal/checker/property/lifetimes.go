@@ -119,7 +119,7 @@ func (t lifetimes) observe(k *key, model harness.Promise) {
 		others := slices.Delete(slices.Clone(k.ops), i, i+1)
 		for r := range k.reads() {
 			shows := w.isShownBy(r)
-			if w.isDelete() { // an empty read names no write, but would be stale without this one
+			if w.isDelete() { // an empty read proves the delete if nothing else explains it
 				shows = isFresh(model) && len(r.shown) == 0 &&
 					acked.successor(t.emptiedBy(others, r.end), r.inv.Time) != nil
 			}
