@@ -48,8 +48,6 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 				fields.Violate()
 			case final.AnyWinner && (len(k.acked) > 1 || k.mayBeDeleted()):
 				fields.Exempt("whose earlier write may win under last-write-wins")
-			case verdict != harness.Valid:
-				fields.Exempt("in a workload that did not pass for another reason")
 			default:
 				fields.Pass()
 			}
@@ -59,6 +57,9 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 	if result.Checked+len(result.Exempt) == 0 {
 		result.Detail = "no replicas had to merge two versions of a row: run several nodes under " +
 			"--nemesis partition"
+	}
+	if result.Outcome == harness.ClaimHeld && verdict != harness.Valid {
+		return claim.Unexercised(MergesFields, "the workload did not pass for another reason")
 	}
 	result.Unexercised = result.Outcome == harness.ClaimNotChecked
 	return result
