@@ -133,10 +133,10 @@ func TestABrokenRevisionIsNotABadArgument(t *testing.T) {
 }
 
 func TestACommitKeepsItsIDInANewClone(t *testing.T) {
-	for _, field := range []string{"module: .", "build: .", "binary: ./main.go"} {
+	for _, field := range []string{"build: .", "binary: ./main.go"} {
 		origin := gittest.Init(t)
 		old := gittest.Commit(t, files{
-			"cartwheel.yaml": shop + field, "go.mod": "module shop", "main.go": "package main",
+			"cartwheel.yaml": shop + field, "main.go": "package main",
 		})
 		gittest.Write(t, files{"results/index.html": "an earlier hunt"})
 		lastNight := mustPrepare(t, "", shopKnobs)
@@ -154,17 +154,17 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 		field, written string
 		same           bool
 	}{
-		{"module: .", "state.json", true},
-		{"module: .", "untracked.go", false},
-		{"module: .", "ignored.go", false},
-		{"module: .", "client", false},
+		{"binary: ./main.go", "state.json", true},
+		{"binary: ./ignored.go\nrebuild: cp main.go ignored.go", "ignored.go", false},
+		{"binary: ./main.go", "client", false},
+		{"build: .", "untracked.go", false},
 		{"build: .", "results/index.html", true},
 		{"build: .", "main.go", false},
 		{"build: .", "ignored.go", false},
 	} {
 		gittest.Init(t)
 		head := gittest.Commit(t, files{
-			"cartwheel.yaml": shop + c.field, "go.mod": "module shop", "main.go": "package main",
+			"cartwheel.yaml": shop + c.field, "main.go": "package main",
 			"client": "old", ".gitignore": "ignored.go",
 		})
 		modified := exists(c.written)

@@ -25,7 +25,7 @@ type sources struct {
 
 	binary, module, context, dockerfile string
 
-	image, tags, rebuild string // the fields of these names
+	image, program, tags, rebuild string // the fields of these names
 }
 
 // code returns the paths from which the target file builds the store.
@@ -65,7 +65,8 @@ func readTargetFile(path string) (sources, error) {
 	field := func(names ...string) string { return strings.Join(values(root, names...), ",") }
 	s := sources{
 		targetFile: path, text: string(data), binary: absolute(dir, field("binary")),
-		image: field("image"), tags: field("tags"), rebuild: field("rebuild"),
+		program: cmp.Or(field("program"), field("name")),
+		image:   field("image"), tags: field("tags"), rebuild: field("rebuild"),
 	}
 	if module := field("module"); build.IsLocalImport(module) || filepath.IsAbs(module) {
 		s.module = absolute(dir, module)

@@ -83,11 +83,9 @@ func (s *builtStore) addCode(ctx context.Context, store target.Store, image stri
 		s.add(hashFiles(from.binary))
 	}
 	if from.module != "" {
-		hash, err := hashModule(ctx, from.module, from.tags)
-		if err != nil {
+		if err := s.addModule(ctx); err != nil {
 			return err
 		}
-		s.add(hash)
 	}
 	switch {
 	case from.context != "" || from.image != "" && len(from.code()) > 0:
@@ -104,6 +102,20 @@ func (s *builtStore) addCode(ctx context.Context, store target.Store, image stri
 		return s.addImage(ctx, image)
 	}
 	return nil
+}
+
+// addModule records the source code of a Go program. It asks for an image that has only that
+// program, because an image with Debian packages differs from machine to machine.
+func (s *builtStore) addModule(ctx context.Context) error {
+	from := s.sources
+	image, err := docker.LocalImage(ctx,
+		docker.Local{Path: from.module, Program: from.program, Tags: from.tags})
+	if err != nil {
+		return err
+	}
+	contents, err := docker.ImageContents(ctx, image)
+	s.add(contents)
+	return err
 }
 
 // addImage records an image that was not built here. Its tag is not enough, because tags move.
