@@ -66,9 +66,15 @@ type shop struct {
 
 // eachShop runs a test for every release that has a shop, whose client then has these defects.
 func eachShop(t *testing.T, defects []string, test func(shop)) {
+	eachShopIn(t, "claims.tar.gz", defects, test)
+}
+
+// eachShopIn is like eachShop, for the shops in another archive.
+func eachShopIn(t *testing.T, archive string, defects []string, test func(shop)) {
 	t.Parallel()
 	env := []string{bridgetest.Python(t)}
-	eachRelease(t, "claims.tar.gz", func(t *testing.T, path string) {
+	eachRelease(t, archive, func(t *testing.T, path string) {
+		t.Parallel() // a run spends most of its time waiting
 		s := shop{t, unpack(t, path), env}
 		for _, name := range defects {
 			if err := os.WriteFile(filepath.Join(s.dir, name), nil, 0o644); err != nil {

@@ -14,23 +14,25 @@ import (
 // commit matches the name of a release's folder.
 var commit = regexp.MustCompile(`^[0-9a-f]{7,40}$`)
 
-// eachRelease runs a test for every release that has a file of that name.
+// eachRelease runs a test for every release that has a file of that name. If several releases have
+// the same bytes in that file, only one of them is tested.
 func eachRelease(t *testing.T, file string, test func(t *testing.T, path string)) {
 	t.Helper()
 	entries, err := os.ReadDir("testdata")
 	if err != nil {
 		t.Fatal(err)
 	}
-	found := false
+	tested := map[string]bool{}
 	for _, e := range entries {
 		path := filepath.Join("testdata", e.Name(), file)
-		if _, err := os.Stat(path); err != nil || !commit.MatchString(e.Name()) {
+		data, err := os.ReadFile(path)
+		if err != nil || !commit.MatchString(e.Name()) || tested[string(data)] {
 			continue
 		}
-		found = true
+		tested[string(data)] = true
 		t.Run(e.Name(), func(t *testing.T) { test(t, path) })
 	}
-	if !found {
+	if len(tested) == 0 {
 		t.Errorf("no release has a %s: nothing was compared", file)
 	}
 }

@@ -31,9 +31,12 @@ test_run keeps-one-copy --workload unique --time 1s
 test_run lists-backwards --workload scan --time 2s
 test_run never-expires --workload ttl --time 10s
 test_run garbles --workload register --time 1s
+test_run fields --target ./zones.yaml --workload fields --time 2s
+test_run replaces-rows --target ./zones.yaml --workload fields --time 2s
+test_run too-few-zones --target ./zones.yaml --zones a,a,a,b --workload unique --time 1s
 
 touch garbles
 cartwheel regress --save garbles.run
 cartwheel hunt $store --workload register --time 1s --seeds 1 --shrink 0 --known known.yaml \
-	--state state.json
+	--state state.json || [ $? = 2 ] # the garbled copies leave the claim of W unchecked
 rm -rf garbles results store.db ./*.run/*.html ./*.run/logs-merged

@@ -5,14 +5,15 @@
 #
 # With "disks" it also records disks on which hunts begin. That changes what their seeds draw.
 # It builds the release from its commit, so it needs the git history, Docker and some minutes.
-# The tests need none of these.
+# The tests need none of these. To record an earlier release again, use the version of this script
+# that recorded it.
 set -eu
 commit=$(git rev-parse --short=7 "$1")
 here=$(cd "$(dirname "$0")" && pwd)
 cd "$here/../../../.."
 release=$here/../$commit
 work=$(mktemp -d)
-tests='Commands|Make|Metrics' # the tests that record their own data
+tests='Commands|Make|Metrics|HTTP' # the tests that record their own data
 trap 'git worktree remove --force "$work/source"; rm -rf "$work"' EXIT
 
 git worktree add --quiet --detach "$work/source" "$commit"
@@ -33,33 +34,31 @@ pack "$work/data" "$release/data.tar.gz"
 if [ "${2-}" = disks ]; then
 	(cd "$work/source" && go run "$here/disks.go" "$here/../../../target/cartwheel/releases/$commit.zip")
 fi
-if [ -e "$work/source/docs/CLIENTS.md" ]; then # the first release has no target files and clients
-	cp -r "$here/target" "$work/target"
-	(cd "$work/target" && cartwheel $(cat arguments.txt) --target ./store.yaml)
-	pack "$here/target" "$release/target.tar.gz"
-fi
-if [ -e "$work/source/docs/OWN-WORKLOADS.md" ]; then # earlier releases have none of these
-	cp -r "$here/programs" "$work/own"
-	(cd "$work/own" && cartwheel $(cat arguments.txt) &&
-		mv "$(readlink -f results/latest)" run && rm -rf results calls notes run/*.html)
-	pack "$work/own" "$release/programs.tar.gz"
-	"$here/hunts.sh" "$work/programs" "$work/hunts"
-	pack "$work/hunts" "$release/hunts.tar.gz"
-	tests="$tests|HTTP"
-fi
-if [ -e "$work/source/docs/COMPOSE.md" ]; then # earlier releases have no init and no crash points
-	"$here/projects.sh" "$work/programs" "$work/projects"
-	pack "$work/projects" "$release/projects.tar.gz"
-	(cd "$work/source" && cartwheel test --target etcd --seed 7 --time 8s \
-		--rate 20 --nemesis crash=call+function+start,stall --fault-time 300ms --gap-time 700ms \
-		--results "$work/points")
-	rm -r "$work"/points/latest/*.html "$work/points/latest/logs-merged"
-	pack "$work/points/latest" "$release/points.tar.gz"
-fi
-if [ -e "$work/source/docs/REPLICAS.md" ]; then # earlier releases have none of these claims
-	"$here/claims.sh" "$work/programs" "$work/claims"
-	pack "$work/claims" "$release/claims.tar.gz"
-fi
+
+cp -r "$here/target" "$work/target"
+(cd "$work/target" && cartwheel $(cat arguments.txt) --target ./store.yaml)
+pack "$here/target" "$release/target.tar.gz"
+
+cp -r "$here/programs" "$work/own"
+(cd "$work/own" && cartwheel $(cat arguments.txt) &&
+	mv "$(readlink -f results/latest)" run && rm -rf results calls notes run/*.html)
+pack "$work/own" "$release/programs.tar.gz"
+"$here/hunts.sh" "$work/programs" "$work/hunts"
+pack "$work/hunts" "$release/hunts.tar.gz"
+
+"$here/projects.sh" "$work/programs" "$work/projects"
+pack "$work/projects" "$release/projects.tar.gz"
+(cd "$work/source" && cartwheel test --target etcd --seed 7 --time 8s \
+	--rate 20 --nemesis crash=call+function+start,stall --fault-time 300ms --gap-time 700ms \
+	--results "$work/points")
+rm -r "$work"/points/latest/*.html "$work/points/latest/logs-merged"
+pack "$work/points/latest" "$release/points.tar.gz"
+
+"$here/claims.sh" "$work/programs" "$work/claims"
+pack "$work/claims" "$release/claims.tar.gz"
+
+"$here/nights.sh" "$work/programs" "$work/nights"
+pack "$work/nights" "$release/nights.tar.gz"
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"
 go test ./harness/compat -vet=off -count=1 -run "$tests" -record "$commit=$work/programs"
