@@ -1,4 +1,4 @@
-# Tests the store of a compose file. docs/CI.md shows a workflow that uses it.
+# Tests a store in containers. docs/CI.md shows a workflow that uses it.
 name: cartwheel
 description: Test a store in containers under faults, and keep the report
 inputs:
@@ -7,6 +7,14 @@ inputs:
     required: true
   budget:
     description: search for this long, such as 1h, with all workloads and faults ("cartwheel hunt")
+    default: ""
+  baseline:
+    description: >-
+      with a budget, fail only for a regression against this build: "last-good" for a nightly job,
+      "pull-request" for the base of a pull request, or any other value of "hunt --baseline"
+    default: ""
+  state-from:
+    description: the ID of another job, whose state this search reads and does not change
     default: ""
   start:
     description: >-
@@ -72,11 +80,12 @@ runs:
       with:
         path: ${{ runner.temp }}/cartwheel-state-${{ inputs.artifact }}
         key: cartwheel/${{ github.job }}/${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}
-        restore-keys: cartwheel/${{ github.job }}/${{ inputs.artifact }}/
+        restore-keys: cartwheel/${{ inputs.state-from || github.job }}/${{ inputs.artifact }}/
     - name: test the store
       shell: bash
       env:
         ARGUMENTS: ${{ inputs.arguments }}
+        BASELINE: ${{ inputs.baseline }}
         BUDGET: ${{ inputs.budget }}
         SERVICE: ${{ inputs.service }}
         START: ${{ inputs.start }}
@@ -94,6 +103,20 @@ runs:
           if [[ " ${arguments[*]}" =~ \ --(target|compose)[\ =] ]]; then nodes=(); fi
           if [ -n "$SERVICE" ]; then nodes+=(--service "$SERVICE"); fi
         fi
+        if [ -n "$BASELINE" ] && [ -z "$BUDGET" ]; then
+          echo "::error::the input baseline needs a budget, such as 10m"
+          exit 254
+        fi
+        if [ "$BASELINE" = pull-request ]; then
+          if [ "$GITHUB_EVENT_NAME" != pull_request ] || [ "$(git rev-parse HEAD)" != "$GITHUB_SHA" ]; then
+            echo "::error::the baseline pull-request needs the event pull_request, and a checkout without ref"
+            exit 254
+          fi
+          # GitHub checks out a merge whose first parent is the base; the event's base.sha may be
+          # older. In a shallow clone, only the commit object itself names its parents.
+          BASELINE=$(git cat-file commit HEAD | sed -n '2s/^parent //p')
+        fi
+        if [ -n "$BASELINE" ]; then arguments=(--baseline "$BASELINE" "${arguments[@]}"); fi
         # exec, because a cancellation signals only the step's own process
         if [ -z "$BUDGET" ]; then
           exec cartwheel test "${nodes[@]}" --results results \
@@ -106,7 +129,7 @@ runs:
         fi
     # A cache cannot be changed, so each run saves one under a new key, also after a failure.
     - uses: actions/cache/save@v5
-      if: always() && inputs.budget != ''
+      if: always() && inputs.budget != '' && inputs.state-from == ''
       with:
         path: ${{ runner.temp }}/cartwheel-state-${{ inputs.artifact }}
         key: cartwheel/${{ github.job }}/${{ inputs.artifact }}/${{ github.run_id }}-${{ github.run_attempt }}

@@ -191,6 +191,31 @@ func TestActionSearchesNewSeedsIfItHasABudget(t *testing.T) {
 	}
 }
 
+func TestActionPassesItsBaselineOn(t *testing.T) {
+	for baseline, want := range map[string]string{
+		"":          " --budget 1h --target etcd\n",
+		"last-good": " --budget 1h --baseline last-good --target etcd\n",
+	} {
+		out, _ := runStep(t, "test the store", "cartwheel", `echo "$@"`, "BUDGET=1h",
+			"BASELINE="+baseline, "ARGUMENTS=--target etcd")
+		if !strings.HasSuffix(out, want) {
+			t.Errorf("got %s, want it to end with %s", out, want)
+		}
+	}
+}
+
+func TestActionRefusesABaselineThatItCannotUse(t *testing.T) {
+	for want, env := range map[string][]string{
+		"needs a budget":  {"BASELINE=last-good", "BUDGET="},
+		"needs the event": {"BASELINE=pull-request", "BUDGET=10m", "GITHUB_EVENT_NAME=push"},
+	} {
+		out, code := runStep(t, "test the store", "cartwheel", "true", env...)
+		if code == 0 || !strings.Contains(out, want) {
+			t.Errorf("%s: got exit code %d and %q, want %q", env, code, out, want)
+		}
+	}
+}
+
 func TestActionLeavesTheChoiceOfFilesToCompose(t *testing.T) {
 	out, _ := runStep(t, "test the store", "cartwheel", `echo "$@"`, "START=cartwheel", "FILE=")
 	if !strings.HasPrefix(out, "test --compose . ") {

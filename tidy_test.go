@@ -193,7 +193,7 @@ var layers = map[string][]string{
 	},
 	"internal/cluster/ssh":      {"harness", "internal/cluster/monitor", "internal/fault/inject"},
 	"internal/cluster/compose":  {"harness", "harness/cluster/docker", "internal/text/secret"},
-	"internal/scaffold":         {"internal/cluster/compose", "internal/text/plaintext"},
+	"internal/scaffold":         {"internal/cluster/compose", "internal/text/..."},
 	"internal/fault/vdso":       {"harness", "internal/fault/procfs", "internal/fault/requests"},
 	"internal/fault/tracer":     {"harness", "internal/fault/procfs", "internal/fault/requests"},
 	"internal/fault/requests":   {},

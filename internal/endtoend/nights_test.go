@@ -1,6 +1,7 @@
 package endtoend
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"os/exec"
@@ -28,11 +29,8 @@ runpy.run_path("/bin/store", run_name="__main__")
 `
 }
 
-func TestFourNightsAndABisection(t *testing.T) {
-	if testing.Short() {
-		t.Skip("about forty runs")
-	}
-	const a, b = "lost-write under power", "lost-write under kill"
+// newRepository returns a Git repository with everything but the code of the store.
+func newRepository(t *testing.T) project {
 	p := newProject(t, map[string]string{
 		".gitignore":    "results\ncartwheel-regressions\n",
 		"compose.yaml":  "name: nights\nservices:\n  kv: {build: ., ports: ['8000'], volumes: [/data]}\n",
@@ -42,36 +40,48 @@ func TestFourNightsAndABisection(t *testing.T) {
 	})
 	p.env = append(p.env, "PATH="+prefix+"/bin:"+os.Getenv("PATH"), "GIT_CONFIG_GLOBAL=/dev/null")
 	p.shell(0, "git init -q && git config user.name test && git config user.email test@example.com")
-	commit := func(tag, bugs string) {
-		p.write("main.py", storeWith(bugs))
-		p.shell(0, "git add -A && git commit -q --allow-empty -m "+tag+" && git tag "+tag)
+	return p
+}
+
+// commit commits and tags a store with the given bugs, and returns the short hash of the commit.
+func (p project) commit(tag, bugs string) string {
+	p.write("main.py", storeWith(bugs))
+	p.shell(0, "git add -A && git commit -q --allow-empty -m "+tag+" && git tag "+tag)
+	return p.shell(0, "git rev-parse HEAD")[:7]
+}
+
+func TestFourNightsAndABisection(t *testing.T) {
+	if testing.Short() {
+		t.Skip("about forty runs")
 	}
+	const a, b = "lost-write under power", "lost-write under kill"
+	p := newRepository(t)
 	saveCommand := regexp.MustCompile(`cartwheel regress .*`)
 	ci := workflow{repository: p}
 
-	commit("first", noSync)
+	p.commit("first", noSync)
 	summary := ci.night(invalid, "new: "+a)
 	p.shell(0, saveCommand.FindString(summary), "3 of 3")
-	p.write("cartwheel-known.yaml", regexp.MustCompile(`- failure: .*\n.*\n`).FindString(summary))
-	commit("listed", noSync)
+	p.write("cartwheel-known.yaml", regexp.MustCompile(`- failure: .*\n(  .*\n)+`).FindString(summary))
+	p.commit("listed", noSync)
 	ci.night(valid, "known: "+a)
 
-	commit("broken", noSync+"(\n")
+	p.commit("broken", noSync+"(\n")
 	p.expect(125, "regress --bisect")
-	commit("repaired", noSync)
-	commit("culprit", noSync+badShutdown)
-	commit("later", noSync+badShutdown)
+	p.commit("repaired", noSync)
+	p.commit("culprit", noSync+badShutdown)
+	p.commit("later", noSync+badShutdown)
 	summary = ci.night(invalid, "known: "+a, "new: "+b)
 	p.shell(0, saveCommand.FindString(summary))
 	p.expect(invalid, "regress", "BACK: "+a, "BACK: "+b)
 	p.shell(0, `git bisect start later first
 git checkout -q broken
-git bisect run cartwheel regress --bisect cartwheel-regressions/lost-write-under-kill.json
+git bisect run cartwheel regress --bisect cartwheel-regressions/lost-write-under-kill*.json
 test "$(git rev-parse refs/bisect/bad)" = "$(git rev-parse culprit)"
 git bisect log
 git bisect reset`, "is the first bad commit", "git bisect skip")
 
-	commit("fixed", "")
+	p.commit("fixed", "")
 	ci.night(valid, "not seen since ", ": "+a, ": "+b)
 	// A parallel test cannot set its PATH, so the Go test of the store is another process.
 	p.env = append(p.env, "SELF="+os.Args[0], "STORE_REPOSITORY="+p.dir)
@@ -110,6 +120,10 @@ type workflow struct {
 	repository project
 	nights     int
 	caches     [][2]string // key and folder, the oldest first
+
+	job    string            // its ID
+	inputs map[string]string // replace the usual inputs of the action
+	env    []string          // variables that GitHub sets for the event
 }
 
 // night returns the job's summary, and puts its artifact into the repository. The summary and the
@@ -136,13 +150,20 @@ func (w *workflow) night(code int, phrases ...string) string {
 	w.nights++
 	temp, number := t.TempDir(), fmt.Sprint(w.nights)
 	values := []string{
+		"${{ github.job }}", w.job,
+		"${{ inputs.state-from || github.job }}", cmp.Or(w.inputs["state-from"], w.job),
+	}
+	for name, value := range w.inputs {
+		values = append(values, "${{ inputs."+name+" }}", value)
+	}
+	values = append(values,
 		"${{ inputs.start }}", "cartwheel", "${{ inputs.budget }}", "8m", "${{ inputs.arguments }}",
-		"--client ./client.py --promises eventual --workload unique " +
-			"--nemesis power=all,kill=terminate " +
-			"--seeds 3 --shrink 0 --workers 1 --time 5s --rate 40 --concurrency 2 --value-size 16B " +
+		"--client ./client.py --promises eventual --workload unique "+
+			"--nemesis power=all,kill=terminate "+
+			"--seeds 3 --shrink 0 --workers 1 --time 5s --rate 40 --concurrency 2 --value-size 16B "+
 			"--writes 50 --settle 2s --fault-time 300ms --gap-time 2s",
 		"${{ runner.temp }}", temp, "${{ github.run_id }}", number,
-	}
+	)
 	for name, input := range action.Inputs {
 		values = append(values, "${{ inputs."+name+" }}", input.Default)
 	}
@@ -151,7 +172,8 @@ func (w *workflow) night(code int, phrases ...string) string {
 	job.env = append([]string{
 		"RUNNER_TEMP=" + temp, "GITHUB_RUN_NUMBER=" + number, "GITHUB_STEP_SUMMARY=" + temp + "/job.md",
 	}, job.env...)
-	job.shell(0, fmt.Sprintf("git clone -q %q .", w.repository.dir))
+	job.env = append(job.env, w.env...)
+	job.shell(0, fmt.Sprintf("git clone -q --depth 1 %q .", "file://"+w.repository.dir))
 	copyFolder := func(from, to string) {
 		job.shell(0, fmt.Sprintf("rm -rf %[2]q && cp -r %[1]q %[2]q", from, to))
 	}
@@ -160,6 +182,7 @@ func (w *workflow) night(code int, phrases ...string) string {
 		uses, _, _ := strings.Cut(step.Uses, "@")
 		switch path := expand(step.With["path"]); {
 		case strings.Contains(step.If, "inputs.start != 'cartwheel'"):
+		case strings.Contains(step.If, "inputs.state-from == ''") && w.inputs["state-from"] != "":
 		case failed && !strings.Contains(step.If, "always()"):
 		case uses == "actions/cache/restore":
 			for _, c := range w.caches {

@@ -10,10 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"text/template"
-
-	"cartwheel/internal/text/plaintext"
 )
 
 var (
@@ -26,7 +23,7 @@ var (
 // A Result says what is left for the user to do. Its paths begin as the directory's does.
 type Result struct {
 	Target  string
-	Client  string   // "" if a target file that was kept has another client
+	Client  string   // "" if the target file has a built-in client, or another program
 	Guesses []string // lines of a new target file
 }
 
@@ -50,8 +47,14 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 		if !hasWord(contents(r.Target), name) && !hasWord(contents(r.Target), "./"+name) {
 			r.Client = ""
 		}
-	} else if text, r.Guesses, err = p.targetFile(ctx, client.fields(name)); err != nil {
-		return r, err
+	} else {
+		fields := client.fields(name)
+		if builtIn := p.s3Client(ctx); builtIn != nil && !exists(r.Client) {
+			fields, r.Client = builtIn, ""
+		}
+		if text, r.Guesses, err = p.targetFile(ctx, fields); err != nil {
+			return r, err
+		}
 	}
 	if err := create(r.Target, text, 0o666, done); err != nil {
 		return r, err
@@ -61,55 +64,7 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 			return r, err
 		}
 	}
-	return r, writeWorkflow(p, dir, done)
-}
-
-// writeWorkflow writes to the root of the repository, the only place where GitHub looks.
-func writeWorkflow(p *project, dir string, done func(path string, kept bool)) error {
-	below, err := filepath.Rel(p.root, p.dir)
-	if err != nil {
-		return err
-	}
-	if below != "." {
-		dir = p.root
-	}
-	file := filepath.ToSlash(filepath.Join(below, "cartwheel.yaml"))
-	arguments := "--target " + plaintext.ShellWord(file)
-	if arguments != "--target "+file {
-		arguments = scalar(arguments)
-	}
-	path := freeName(filepath.Join(dir, ".github/workflows/cartwheel.yml"), "cartwheel-"+p.name,
-		func(text string) bool {
-			return hasWord(text, file) || hasWord(text, "./"+file) || strings.Contains(text, arguments)
-		})
-	text, err := fill(workflow, map[string]string{
-		"Arguments": arguments,
-		"Build":     buildCommand(p.read("cartwheel.yaml"), below),
-		"Name":      strings.TrimSuffix(filepath.Base(path), ".yml"),
-	})
-	if err != nil {
-		return err
-	}
-	return create(path, text, 0o666, done)
-}
-
-var binaryField = regexp.MustCompile(`(?m)^binary: *['"]?([^#\n]*)`)
-
-// buildCommand returns, in YAML, the command that builds the binary of a target file in the
-// repository's directory dir. It returns "" for other target files, whose stores the runs build.
-func buildCommand(target, dir string) string {
-	binary := binaryField.FindStringSubmatch(target)
-	if binary == nil {
-		return ""
-	}
-	inRepository := func(parts ...string) string {
-		return plaintext.ShellWord(filepath.ToSlash(filepath.Join(dir, filepath.Join(parts...))))
-	}
-	if workspace, _, ok := strings.Cut(binary[1], cargoOutput); ok {
-		return scalar("cargo build --release --workspace --manifest-path " +
-			inRepository(workspace, "Cargo.toml"))
-	}
-	return scalar("make -C "+inRepository()) + " # change this to the command that builds the binary"
+	return r, writeWorkflow(ctx, p, dir, done)
 }
 
 // freeName returns the usual path, unless a file that is not ours has it. It then tries another

@@ -3,19 +3,51 @@
 # repositories together. To use fewer, lower the budget, or run twice a week: "17 2 * * 0,3".
 # GitHub removes the state of the search if it is not used for seven days. In a public repository,
 # GitHub also turns off the schedule after 60 days without activity.
+#
+[[- if .Compares]]
+# A second job searches each pull request for ten minutes. Both jobs fail only for a regression:
+# they build an older commit too, and only list the failures which that commit already has.
+[[- else]]
+# The target file does not build the store from this repository, so the job cannot compare commits,
+# and fails for every failure that is not known. To change that, see "Run in CI" in the manual.
+[[- end]]
 name: [[.Name]]
 on:
   schedule:
     - cron: "17 2 * * *"
+[[- if .Compares]]
+  pull_request:
+[[- end]]
   workflow_dispatch:
 permissions:
   contents: read
 jobs:
   hunt:
-    runs-on: ubuntu-24.04
+    if: github.event_name != 'pull_request'
     timeout-minutes: 90
+[[- template "steps" .]]
+          budget: 1h
+[[- if .Compares]]
+          baseline: last-good # the last commit without a regression or an undecided failure
+  pull-request:
+    if: github.event_name == 'pull_request'
+    timeout-minutes: 40
+    concurrency: # a new push cancels the search of the previous push
+      group: ${{ github.workflow }}-${{ github.ref }}
+      cancel-in-progress: true
+[[- template "steps" .]]
+          budget: 10m # a shorter search rarely has time to confirm a regression
+          baseline: pull-request # the commit into which the pull request would be merged
+          state-from: hunt # reads what the nightly job has recorded
+[[- end]]
+[[- define "steps"]]
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v7
+[[- if .Submodules]]
+        with:
+          submodules: recursive
+[[- end]]
 [[- with .Build]]
       - name: build the store
         run: [[.]]
@@ -25,4 +57,4 @@ jobs:
           start: cartwheel
           arguments: [[.Arguments]]
           artifact: [[.Name]]
-          budget: 1h
+[[- end]]

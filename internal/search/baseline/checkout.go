@@ -73,7 +73,10 @@ func (c *checkout) borrow(transfer func(from, to string) error, paths ...string)
 		if !exists(from) || exists(to) || !within(c.root, physical(to)) {
 			continue
 		}
-		if err := errors.Join(os.MkdirAll(filepath.Dir(to), 0o777), transfer(from, to)); err != nil {
+		if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
+			return err
+		}
+		if err := transfer(from, to); err != nil {
 			return err
 		}
 		c.borrowed = append(c.borrowed, c.name(to))

@@ -1,0 +1,84 @@
+package scaffold
+
+import (
+	"context"
+	"go/build"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/text/yamlfile"
+)
+
+// writeWorkflow writes to the root of the repository, the only place where GitHub looks.
+func writeWorkflow(ctx context.Context, p *project, dir string, done func(path string, kept bool),
+) error {
+	below, err := filepath.Rel(p.root, p.dir)
+	if err != nil {
+		return err
+	}
+	if below != "." {
+		dir = p.root
+	}
+	file := filepath.ToSlash(filepath.Join(below, "cartwheel.yaml"))
+	arguments := "--target " + plaintext.ShellWord(file)
+	if arguments != "--target "+file {
+		arguments = scalar(arguments)
+	}
+	path := freeName(filepath.Join(dir, ".github/workflows/cartwheel.yml"), "cartwheel-"+p.name,
+		func(text string) bool {
+			return hasWord(text, file) || hasWord(text, "./"+file) || strings.Contains(text, arguments)
+		})
+	text, err := fill(workflow, map[string]any{
+		"Arguments":  arguments,
+		"Build":      buildCommand(p.read("cartwheel.yaml"), below),
+		"Compares":   p.buildsOldCommits(ctx),
+		"Submodules": exists(filepath.Join(p.root, ".gitmodules")),
+		"Name":       strings.TrimSuffix(filepath.Base(path), ".yml"),
+	})
+	if err != nil {
+		return err
+	}
+	return create(path, text, 0o666, done)
+}
+
+var binaryField = regexp.MustCompile(`(?m)^binary: *['"]?([^#\n]*)`)
+
+// buildCommand returns, in YAML, the command that builds the binary of a target file in the
+// repository's directory dir. It returns "" for other target files, whose stores the runs build.
+func buildCommand(target, dir string) string {
+	binary := binaryField.FindStringSubmatch(target)
+	if binary == nil {
+		return ""
+	}
+	inRepository := func(parts ...string) string {
+		return plaintext.ShellWord(filepath.ToSlash(filepath.Join(dir, filepath.Join(parts...))))
+	}
+	if workspace, _, ok := strings.Cut(binary[1], cargoOutput); ok {
+		return scalar("cargo build --release --workspace --manifest-path " +
+			inRepository(workspace, "Cargo.toml"))
+	}
+	return scalar("make -C "+inRepository()) + " # change this to the command that builds the binary"
+}
+
+// buildsOldCommits reports whether the project's target file says how to build the store from the
+// repository. Only then can a hunt have a commit as its baseline.
+func (p *project) buildsOldCommits(ctx context.Context) bool {
+	root, err := yamlfile.Parse([]byte(p.read("cartwheel.yaml")))
+	if err != nil {
+		return false
+	}
+	if compose := root.Values["compose"]; compose != nil {
+		if files := compose.Values["files"]; files != nil && len(files.Items) > 0 {
+			compose = files.Items[0]
+		}
+		outline, err := readOutline(ctx, filepath.Join(p.dir, compose.Text))
+		return err != nil || outline.Image == "" // the file may only lack its .env
+	}
+	if root.Values["binary"] != nil {
+		return root.Values["rebuild"] != nil
+	}
+	module := root.Values["module"]
+	return root.Values["build"] != nil || module != nil && build.IsLocalImport(module.Text)
+}

@@ -1,0 +1,48 @@
+package scaffold
+
+import (
+	"fmt"
+	"testing"
+
+	"go.yaml.in/yaml/v4"
+)
+
+func TestTheWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
+	const (
+		compares = "map[hunt:[1h last-good ] pull-request:[10m pull-request hunt]] true"
+		nightly  = "map[hunt:[1h  ]] false"
+	)
+	for _, c := range []struct{ name, text, want string }{
+		{"Dockerfile", "FROM scratch", compares},
+		{"go.mod", "module shop", compares},
+		{"compose.yaml", "services: {db: {build: ., scale: 3}}", compares},
+		{"cartwheel.yaml", "binary: ./shop\nrebuild: make", compares},
+		{"compose.yaml", "services: {db: {image: shop, scale: 3}}", nightly},
+		{"cartwheel.yaml", "binary: ./shop", nightly},
+		{"cartwheel.yaml", "module: example.org/shop@v1.0.0", nightly},
+	} {
+		root := repository(t, files{"db/" + c.name: c.text, ".gitmodules": ""})
+		write(t, root, "db")
+		type step struct{ With map[string]string }
+		var written struct {
+			On   map[string]any
+			Jobs map[string]struct{ Steps []step }
+		}
+		text := contents(root + "/.github/workflows/cartwheel.yml")
+		if err := yaml.Unmarshal([]byte(text), &written); err != nil {
+			t.Fatalf("%v:\n%s", err, text)
+		}
+		jobs := map[string][]string{}
+		for name, job := range written.Jobs {
+			with := job.Steps[len(job.Steps)-1].With
+			jobs[name] = []string{with["budget"], with["baseline"], with["state-from"]}
+			if job.Steps[0].With["submodules"] != "recursive" {
+				t.Errorf("job %s does not check out submodules", name)
+			}
+		}
+		_, onPullRequests := written.On["pull_request"]
+		if got := fmt.Sprint(jobs, onPullRequests); got != c.want {
+			t.Errorf("%s: got %s, want %s", c.text, got, c.want)
+		}
+	}
+}
