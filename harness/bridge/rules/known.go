@@ -22,7 +22,7 @@ type deviation struct {
 func (d deviation) Unwrap() error { return d.error }
 
 // unlessKnown marks an error as a deviation with this kind of anomaly. If the anomaly is a known
-// failure of the store, it notes the deviation and returns nil, so that the rule is checked further.
+// failure of the store, it notes the deviation and returns nil, so that the check goes on.
 func (t *trial) unlessKnown(anomaly string, err error) error {
 	name := failure.Name(anomaly, nil)
 	known := cmp.Or(t.claims.Known, &failure.Known{})

@@ -26,18 +26,22 @@ func (k *key) findIgnoredConditions(found *finding.Collector) {
 			continue
 		}
 		found.AddAt(IgnoredCondition, len(k.ops), proof.done.Index, func() harness.Anomaly {
-			effect := "The store acknowledged the write all the same."
-			if proof != w {
-				effect = fmt.Sprintf("The write took effect all the same: %s showed its value at %s.",
-					story.Op(*proof.inv), story.Time(proof.end))
-			}
-			return harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, proof), Story: []string{
-				fmt.Sprintf("%s was to write %s only if key %s had the value %s, which no client wrote.",
-					story.Subject(*w.inv), story.Value(w.value), k.name, story.Value(w.inv.Element)),
-				effect,
-			}}
+			return k.explainIgnoredCondition(w, proof)
 		})
 	}
+}
+
+func (k *key) explainIgnoredCondition(w, proof *operation) harness.Anomaly {
+	effect := "The store acknowledged the write all the same."
+	if proof != w {
+		effect = fmt.Sprintf("The write took effect all the same: %s showed its value at %s.",
+			story.Op(*proof.inv), story.Time(proof.end))
+	}
+	return harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, proof), Story: []string{
+		fmt.Sprintf("%s was to write %s only if key %s had the value %s, which no client wrote.",
+			story.Subject(*w.inv), story.Value(w.value), k.name, story.Value(w.inv.Element)),
+		effect,
+	}}
 }
 
 // proofOfEffect returns the write itself if it was acknowledged. For an indeterminate write it

@@ -13,8 +13,8 @@ import (
 // compareAndSet always lets the store evaluate the condition, also one that cannot hold.
 //
 // The ETag of an object is usually the MD5 of its content, so the first request expects that ETag.
-// Encrypted objects and some stores have other ETags. After a refusal the client therefore reads the
-// object, and sends the real ETag if the object has the expected value under another ETag.
+// Encrypted objects and some stores have other ETags. After a refusal the client therefore reads
+// the object, and sends the real ETag if the object has the expected value under another ETag.
 func (c *Client) compareAndSet(ctx context.Context, op harness.Op) error {
 	sum := fmt.Sprintf("%x", md5.Sum([]byte(op.Element)))
 	if err := c.putIfMatch(ctx, op, `"`+sum+`"`); !errors.Is(err, harness.ErrOtherValue) {

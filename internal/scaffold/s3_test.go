@@ -1,0 +1,43 @@
+package scaffold
+
+import (
+	"testing"
+
+	stores "cartwheel/harness/target"
+)
+
+func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
+	const cluster = `services:
+  node:
+    image: quay.io/minio/minio:latest
+    scale: 4
+    expose: [9000]
+    environment:
+      - MINIO_ROOT_USER=tester
+      - MINIO_ROOT_PASSWORD=not-a-secret
+`
+	const backups = "services: {db: {image: kv, scale: 3, expose: [80]}, s3: {image: minio/minio}}"
+	for _, c := range []struct{ file, text, user string }{
+		{"compose.yaml", cluster, "tester"},
+		{"bench/compose.yaml", cluster, ""},
+		{"compose.yaml", backups, ""},
+		{"README.md", "Pail is a small, S3-compatible\ndistributed object store for homes.", "minioadmin"},
+		{"README.md", "# Pail\n\nAn S3 compatible server.", "minioadmin"},
+		{"README.md", "Pail is a database on S3-compatible storage.", ""},
+		{"README.md", "Pail is an S3-compatible storage client.", ""},
+		{"README.md", "Backups go to an S3-compatible store.", ""},
+		{"README.md", "Requirements:\n\n* An S3-compatible store", ""},
+	} {
+		r, _ := write(t, repository(t, files{c.file: c.text}), "")
+		if (r.Client == "") != (c.user != "") {
+			t.Errorf("%q: got the client %q", c.text, r.Client)
+		}
+		if c.user == "" {
+			continue
+		}
+		s, err := stores.Read(r.Target)
+		if user := stores.Defaults(s.Settings)["user"]; err != nil || user != c.user {
+			t.Errorf("%q: got the user %q, %v; want %q", c.text, user, err, c.user)
+		}
+	}
+}
