@@ -4,7 +4,7 @@ about: an S3 object store with erasure coding and quorums, here with one drive o
 # (docs/distributed/README.md in its source).
 promises: quorum
 listings: {promises: quorum, ordered: true}
-tried: the release of 2025-07-18 and commit 7aac2a2c5 of 2026-02-12, built from source; not the official image minio/minio
+tried: the releases of 2025-07-18 and 2025-09-07, and commit 7aac2a2c5 of 2026-02-12, built from source; not the official image minio/minio
 image: minio/minio:RELEASE.2025-09-07T16-13-09Z
 nodes: 4
 least: 4
@@ -43,3 +43,23 @@ meanings:
   password: the secret key
   parity: how many drives hold the parity of an object; MinIO's default for four drives is 2
   optimize: with "availability", an object gets more parity if drives are offline when it is written
+published:
+  - id: missing-object
+    what: a put with If-Match succeeds if the object does not exist
+    by: MinIO's issue tracker, 2025
+    source: https://github.com/minio/minio/issues/21526
+    version: RELEASE.2025-07-18T21-56-31Z
+    test: --workload cas-register --nemesis none --rate 40 --time 10s
+    anomaly: ignored-condition
+    defect: true
+    fixed: RELEASE.2025-09-07T16-13-09Z
+  - id: lost-write
+    what: undoing a failed overwrite deletes the previous, acknowledged object on remote drives
+    by: found with cartwheel
+    source: https://github.com/minio/minio/blob/7aac2a2c5/cmd/storage-rest-server.go#L365
+    version: 7aac2a2c5
+    test: --workload register --nemesis partition --fault-time 3s --gap-time 2s --concurrency 24 --writes 80 --keys 200 --rate 300 --timeout 2s --settle 10s
+    anomaly: lost-write
+    defect: true
+    passes: --workload unique --keys 0 --rate 15
+    manual: true
