@@ -13,9 +13,11 @@ func OfCluster(checker string) bool {
 	return slices.Contains([]string{"crashes", "liveness", "availability", earlierChecker}, checker)
 }
 
-// earlierChecker checks the keys of earlier runs on the same nodes. In a name, earlierKeys takes
-// the place of the workload for the anomalies of those keys.
-const earlierChecker, earlierKeys = "earlier", "earlier-keys"
+// earlierChecker checks the keys of earlier runs on the same nodes.
+const earlierChecker = "earlier"
+
+// EarlierKeys takes the place of the workload in the names of the anomalies of those keys.
+const EarlierKeys = "earlier-keys"
 
 // An Instance is one anomaly of a run, with the evidence for its cause.
 type Instance struct {
@@ -93,7 +95,7 @@ func workloadOf(p harness.Plan, s Symptom) string {
 // usually its workload. The scope is empty for an anomaly of the whole cluster.
 func (in Instance) Scope() string {
 	if in.Checker == earlierChecker {
-		return earlierKeys
+		return EarlierKeys
 	}
 	return in.Workload
 }

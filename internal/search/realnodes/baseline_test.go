@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
 )
@@ -181,5 +182,17 @@ func TestAnUnknownRunIsExcusedIfTheBaselineIsUnknownToo(t *testing.T) {
 		if n := h.log.Part.Tally; n.Unknown != 1 || n.Thin != thin {
 			t.Errorf("with a baseline that is %s: %+v", old, n)
 		}
+	}
+}
+
+func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
+	lost := failure.Symptom{Checker: "earlier", Anomaly: harness.Anomaly{Kind: "lost-write"}}
+	s := &suspect{Sighting: sightingOf(failure.Instance{Symptom: lost})}
+	c := comparison{baseline: []observation{
+		{Checks: []string{anyCheck}},
+		{Sightings: []sighting{{Symptom: "lost-write", Workload: "unique", Size: 4}}},
+	}}
+	if got := c.trial(s, "").baseline; !slices.Equal(got, []int{0, 4}) {
+		t.Errorf("got %v", got)
 	}
 }

@@ -20,13 +20,22 @@ type sighting struct {
 	Size     int      `json:"size"`               // the number of violations
 }
 
+// anyCheck stands for the check of a failure that no particular checker of a replay can find.
+const anyCheck = ""
+
 func sightingOf(in failure.Instance) sighting {
 	check := checkName(in.Workload, in.Checker)
-	return sighting{in.String(), in.Workload, check, in.Possible, in.Size}
+	if in.Scope() == failure.EarlierKeys {
+		check = anyCheck
+	}
+	return sighting{in.String(), in.Scope(), check, in.Possible, in.Size}
 }
 
+// resembles reports whether a sighting shows the failure of another. Replays run on new clusters,
+// so any of their workloads stands in for the keys of earlier runs.
 func (s sighting) resembles(other sighting) bool {
-	return s.Symptom == other.Symptom && s.Workload == other.Workload
+	return s.Symptom == other.Symptom &&
+		(s.Workload == other.Workload || other.Workload == failure.EarlierKeys)
 }
 
 // checkName names a checker in the same way whether its workload runs alone or in a mix.
@@ -75,7 +84,7 @@ func observe(a *attempt, instances []failure.Instance) *observation {
 	if a.interrupted || a.Trouble != "" || a.Stats.OK == 0 {
 		return o
 	}
-	o.Checks = []string{""} // for the failures that the hunt finds without a checker
+	o.Checks = []string{anyCheck}
 	for _, f := range a.Findings {
 		if f.Verdict == harness.Unknown || f.Unchecked || f.Informational {
 			continue
