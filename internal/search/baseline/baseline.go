@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"cartwheel/harness/suite"
@@ -22,6 +23,8 @@ var ErrNoRevision = git.ErrNoRevision
 type Build struct {
 	Name   string // such as "commit 1a2b3c4"; it has no secrets
 	Commit string // the full hash, if the baseline is a Git revision
+	// The shell command that builds the binary of the working tree, if the target file has one.
+	Rebuild string
 
 	// ID identifies the code, the start configuration and the settings of the baseline, and
 	// CurrentID those of the build under test. A commit has the same ID on every machine. Both
@@ -152,6 +155,10 @@ func (p *preparation) choose(ctx context.Context, old string) error {
 		return p.useReferenceRevision(ctx, old)
 	case builtin || len(s.compose)+len(s.code()) == 0 && isVersion(old):
 		return p.useVersion(name, old)
+	}
+	if s.rebuild != "" {
+		p.Rebuild = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)),
+			suite.Quoted(s.rebuild))
 	}
 	return p.useRevision(ctx, old, s)
 }

@@ -6,6 +6,8 @@ import "slices"
 type Baseline struct {
 	Name   string `json:"name"`             // for people, such as "commit 1a2b3c4"
 	Commit string `json:"commit,omitempty"` // if it is a Git revision
+	// The shell command with which a bisection must build each commit, if any.
+	Rebuild string `json:"rebuild,omitempty"`
 	// The build under test is the same as the baseline, so nothing was replayed.
 	Identical bool `json:"identical,omitempty"`
 	// The state had no good commit yet, so the build under test has become the first baseline.
