@@ -189,7 +189,7 @@ test-install: go ## test each installation method; with CARTWHEEL_DOCKER=1, also
 # Experiments
 
 .PHONY: findings
-findings: build ## reproduce known bugs of real stores (all, or STORES); update docs/FINDINGS.md
+findings: build ## reproduce known bugs of real stores (all, or STORES); update docs/reference/FINDINGS.md
 	bin/cartwheel findings $(run_flags) --record harness/target/builtin/reproduced.json \
 		$(subst $(comma), ,$(STORES))
 	go test ./harness/target -run GoldenFindings -rewrite

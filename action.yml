@@ -1,4 +1,4 @@
-# Tests a store in containers. docs/CI.md shows a workflow that uses it.
+# Tests a store in containers. docs/guides/CI.md shows a workflow that uses it.
 name: cartwheel
 description: Test a store in containers under faults, and keep the report
 inputs:

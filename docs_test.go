@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -23,7 +24,48 @@ var (
 	yamlTag = regexp.MustCompile(`yaml:"([\w-]+)`)
 )
 
-func TestRelativeLinksResolve(t *testing.T) {
+func TestRelativeLinksResolve(t *testing.T) { checkRelativeLinks(t) }
+
+func TestLinksResolveInTheInstalledManual(t *testing.T) {
+	manual := t.TempDir()
+	if out, err := exec.Command("harness/packaging/manual.sh", manual).CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	t.Chdir(manual)
+	checkRelativeLinks(t)
+}
+
+func TestPathsThatReleasedProgramsPrintStillExist(t *testing.T) {
+	for _, link := range strings.Fields(`CHECKS.md#isolation-models CI.md COMPOSE.md DEBUGGING.md
+		CLIENTS.md#optional-functions FAULTS.md#clock-skew FINDINGS.md GO-TEST.md HISTORY.md HUNTS.md
+		INSTALL.md OWN-WORKLOADS.md REMOTE.md STORES.md TARGET-FILES.md#ssh YOUR-STORE.md`) {
+		file, anchor, _ := strings.Cut(link, "#")
+		if err := checkLink(t, path.Join("docs", file), anchor); err != nil {
+			t.Errorf("%s: %v", link, err)
+		}
+	}
+}
+
+// Other tests load or run the example files, so the guides must show exactly those files.
+func TestGuidesQuoteTheExampleFiles(t *testing.T) {
+	for example, guide := range map[string]string{
+		"targets/raft.yaml":            "GUARANTEES.md",
+		"targets/quorum.yaml":          "GUARANTEES.md",
+		"targets/vector-clocks.yaml":   "GUARANTEES.md",
+		"targets/last-write-wins.yaml": "GUARANTEES.md",
+		"targets/zones.yaml":           "RECIPES.md",
+		"written_once.py":              "EXTEND.md",
+		"fault.sh":                     "EXTEND.md",
+	} {
+		if !strings.Contains(readText(t, "docs/guides/"+guide), readText(t, "docs/examples/"+example)) {
+			t.Errorf("%s does not show the present text of %s", guide, example)
+		}
+	}
+}
+
+// checkRelativeLinks checks all pages below the working directory.
+func checkRelativeLinks(t *testing.T) {
+	t.Helper()
 	for _, page := range filesEndingIn(t, ".md") {
 		for _, m := range markdownLink.FindAllStringSubmatch(prose(t, page), -1) {
 			file, anchor, _ := strings.Cut(m[1], "#")
@@ -54,7 +96,7 @@ func TestDocsThatCodeNamesExist(t *testing.T) {
 }
 
 func TestEveryFieldOfTargetFilesIsDocumented(t *testing.T) {
-	const page = "docs/TARGET-FILES.md"
+	const page = "docs/reference/TARGET-FILES.md"
 	text, fields := readText(t, page), 0
 	for _, name := range filesEndingIn(t, ".go") {
 		if path.Dir(name) != "harness/target" || strings.HasSuffix(name, "_test.go") {

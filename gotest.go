@@ -92,7 +92,7 @@ type Run struct {
 	Crashes CrashRules
 }
 
-// CrashRules are patterns for the lines of a store's logs, see docs/TARGET-FILES.md.
+// CrashRules are patterns for the lines of a store's logs, see docs/reference/TARGET-FILES.md.
 type CrashRules = crash.Rules
 
 // At returns a cluster of nodes that are already running. addresses maps each node's name to its

@@ -52,8 +52,8 @@ const (
 )
 
 // An Op is one line of a history: an invocation or its completion. A completion repeats the fields
-// of its invocation. docs/HISTORY.md explains the names of the fields on disk. Unset fields are
-// left out.
+// of its invocation. docs/reference/HISTORY.md explains the names of the fields on disk. Unset
+// fields are left out.
 type Op struct {
 	Index int `json:"index"` // position in the history, from 0
 	Line  int `json:"-"`     // line number in the source file, from 1; 0 if not read from one

@@ -314,7 +314,7 @@ func (d *Disk) count(ctx context.Context, e proof, cl harness.DiskFaulter, f har
 	case e.Hit > 0:
 	case d.damagedNodes > 0:
 		e.missed("no operation met the fault: the store made none of the system calls that it " +
-			"hits (see docs/FAULTS.md); name other disk faults, or make the store sync its writes")
+			"hits (see docs/reference/FAULTS.md); name other disk faults, or make the store sync its writes")
 	default:
 		e.missed("no operation met the fault: nobody used the disks")
 	}

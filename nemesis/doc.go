@@ -19,7 +19,7 @@
 // If clusters already have the capability, the fault is one entry in the Faults of its kind, for
 // example in clock.go. Put it last and wrap it in optIn: a new default fault would change the
 // plans of stored seeds (golden_test.go). Then run "make golden", which writes the table in
-// docs/FAULTS.md.
+// docs/reference/FAULTS.md.
 //
 // # Add a way to disturb packets
 //

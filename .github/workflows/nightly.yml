@@ -91,7 +91,7 @@ jobs:
         with:
           name: full
           path: results/
-  findings: # docs/FINDINGS.md: each must still reproduce, and its control must pass
+  findings: # docs/reference/FINDINGS.md: each must still reproduce, and its control must pass
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     strategy:

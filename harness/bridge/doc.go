@@ -1,8 +1,8 @@
 // Package bridge lets client programs in any language talk to a store.
 //
 // Each process of the program is one client's connection to one node. It reads operations from
-// standard input and writes answers to standard output, each as one line of JSON. docs/CLIENTS.md
-// is the reference of this protocol.
+// standard input and writes answers to standard output, each as one line of JSON.
+// docs/reference/CLIENT-PROTOCOL.md is the reference of this protocol.
 //
 // A program may time out, print invalid output or crash. The package then treats the operation as
 // indeterminate if the program may have sent it. It kills the process with all its children and

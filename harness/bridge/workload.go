@@ -14,8 +14,8 @@ import (
 )
 
 // A Workload is a running workload program, which generates operations or checks a history.
-// docs/OWN-WORKLOADS.md is the reference of its protocol. After an error it can only be closed. It
-// is not safe for concurrent use.
+// docs/reference/WORKLOAD-PROTOCOL.md is the reference of its protocol. After an error it can only
+// be closed. It is not safe for concurrent use.
 type Workload struct {
 	WorkloadGreeting
 

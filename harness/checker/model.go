@@ -9,7 +9,7 @@ import (
 )
 
 // A Model is a consistency model for histories from any source, with the checkers that verify it.
-// docs/HISTORY.md specifies the operations of each.
+// docs/reference/HISTORY.md specifies the operations of each.
 type Model struct {
 	Name   string
 	Doc    string // one sentence

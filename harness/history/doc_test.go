@@ -9,9 +9,9 @@ import (
 	"cartwheel/harness"
 )
 
-// The example lines of docs/HISTORY.md together form one history.
+// The example lines of docs/reference/HISTORY.md together form one history.
 func TestTheDocumentedHistoryIsWellFormed(t *testing.T) {
-	page, err := os.ReadFile("../../docs/HISTORY.md")
+	page, err := os.ReadFile("../../docs/reference/HISTORY.md")
 	if err != nil {
 		t.Fatal(err)
 	}

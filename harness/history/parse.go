@@ -95,7 +95,7 @@ func readableJSON(err error) error {
 		case field == "":
 			return errors.New("not an operation: want a JSON object")
 		case errors.Is(err, json.ErrUnknownName):
-			return fmt.Errorf("not an operation: there is no field %.60q; docs/HISTORY.md lists them",
+			return fmt.Errorf("not an operation: there is no field %.60q; docs/reference/HISTORY.md lists them",
 				field)
 		case wrong.Err != nil && wrong.JSONKind == '"':
 			return fmt.Errorf("not an operation: field %q: %w", field, wrong.Err)

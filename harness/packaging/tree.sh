@@ -33,8 +33,8 @@ share=$folder/share
 bash=$share/bash-completion/completions
 zsh=$share/zsh/site-functions
 fish=$share/fish/vendor_completions.d
-mkdir -p "$share/man/man1" "$bash" "$zsh" "$fish" "$share/doc/cartwheel"
-cp -R README.md docs "$share/doc/cartwheel" # messages and the tutorial refer to these files
+mkdir -p "$share/man/man1" "$bash" "$zsh" "$fish"
+harness/packaging/manual.sh "$share/doc/cartwheel"
 for program in cartwheel cartwheelctl cartwheeld; do
 	bin/$program man "$share/man/man1"
 	bin/$program completion bash >"$bash/$program"

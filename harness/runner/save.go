@@ -17,7 +17,7 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
-// Files in a run's folder. results/README.md explains them.
+// Files in a run's folder. docs/reference/RUN-FILES.md explains them.
 const (
 	historyFile  = "history.jsonl"
 	scheduleFile = "schedule.json"

@@ -11,9 +11,9 @@ import (
 	"cartwheel/nemesis"
 )
 
-const faultsFile = "../../docs/FAULTS.md"
+const faultsFile = "../../docs/dev/FAULTS.md"
 
-// The tables in docs/FAULTS.md must match nemesis.Kinds; -rewrite regenerates them.
+// The tables in docs/dev/FAULTS.md must match nemesis.Kinds; -rewrite regenerates them.
 func TestGoldenFaults(t *testing.T) {
 	text, err := os.ReadFile(faultsFile)
 	if err != nil {
@@ -38,11 +38,12 @@ func TestGoldenFaults(t *testing.T) {
 
 const faultsHead = "\n## All faults\n"
 
+var roleFaults = []string{
+	harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
+}
+
 func faultTables(t *testing.T) string {
 	t.Helper()
-	roles := []string{
-		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
-	}
 	var names strings.Builder
 	for _, k := range nemesis.Kinds() {
 		var usual, asked []string
@@ -52,7 +53,7 @@ func faultTables(t *testing.T) string {
 				name += " (" + f.Doc + ")"
 			}
 			switch {
-			case slices.Contains(roles, f.Name):
+			case slices.Contains(roleFaults, f.Name):
 			case f.Asked:
 				asked = append(asked, name)
 			default:
@@ -72,4 +73,23 @@ only if you name them, as are faults on roles, nodes and groups.
 ## Injection and evidence
 
 ` + supportTable(t)
+}
+
+func TestTheManualExplainsEveryFaultOfThirdPartyStores(t *testing.T) {
+	const page = "docs/reference/FAULTS.md"
+	text, err := os.ReadFile("../../" + page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, k := range nemesis.Kinds() {
+		for _, f := range k.Faults {
+			referenceOnly := k.Name == nemesis.OperatorKind ||
+				k.Name == nemesis.MembershipKind && f.Asked || strings.HasPrefix(f.Doc, "simulated only")
+			name := "`" + k.Name + "=" + f.Name + "`"
+			if !referenceOnly && !slices.Contains(roleFaults, f.Name) &&
+				!strings.Contains(string(text), name) {
+				t.Errorf("%s does not explain %s", page, name)
+			}
+		}
+	}
 }

@@ -12,7 +12,7 @@ import (
 
 const workloadsFile = "../../docs/store/WORKLOADS.md"
 
-var rewriteDocs = flag.Bool("rewrite", false, "regenerate the tables in docs/store/WORKLOADS.md and docs/FAULTS.md")
+var rewriteDocs = flag.Bool("rewrite", false, "regenerate the tables in docs/store/WORKLOADS.md and docs/dev/FAULTS.md")
 
 const workloadsHead = `# Workloads
 
@@ -36,7 +36,7 @@ the code (` + "`make golden`" + `). Start with these six:
 A workload marked **expected failure** checks a guarantee that the store does not give in that
 configuration. Its run must be invalid, which tests the checkers. If a required event could have
 occurred under a run's faults and did not, the run is ` + "`unknown`" + `. Third-party stores have
-[workloads of their own](../YOUR-STORE.md#workloads).
+[workloads of their own](../reference/CHECKS.md#workloads).
 
 | workload | description | requests | node settings | required events |
 | --- | --- | --- | --- | --- |

@@ -46,7 +46,7 @@ func TestGoldenBuiltinStores(t *testing.T) {
 			seconds(attached.Notice), seconds(own.Settle))
 	}
 	for _, table := range []string{tried, experimental, times} {
-		checkTable(t, "../../docs/STORES.md", table)
+		checkTable(t, "../../docs/reference/STORES.md", table)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"cartwheel/internal/text/yamlfile"
 )
 
-// A file is a decoded target file. docs/TARGET-FILES.md explains the fields.
+// A file is a decoded target file. docs/reference/TARGET-FILES.md explains the fields.
 type file struct {
 	Name     string `yaml:"name"`
 	About    string `yaml:"about"`

@@ -13,10 +13,7 @@ import (
 )
 
 // inReadme are the findings that README.md shows.
-var inReadme = []string{
-	"cassandra/counter", "weaviate/quorum", "weaviate/lost-write", "syncthing/conflicts",
-	"nats/cas", "nats/bit-flip", "galera/repeatable-read", "redis/failover",
-}
+var inReadme = []string{"cassandra/counter", "weaviate/quorum", "minio/lost-write"}
 
 // TestGoldenFindings compares the tables of findings with the target files and the recorded runs.
 // Each finding must have been reproduced with the flags that its file has now.
@@ -35,6 +32,8 @@ func TestGoldenFindings(t *testing.T) {
 		true:  "| finding | version | defect" + columns,
 		false: "| finding | version | documented behaviour" + columns,
 	}
+	defects := "| finding | version | what happens | source | reproduced |\n" +
+		"| --- | --- | --- | --- | --- |\n"
 	best := make([]string, len(inReadme))
 	for _, f := range all {
 		row := rows[f.Name()]
@@ -51,15 +50,20 @@ func TestGoldenFindings(t *testing.T) {
 			row.Test.Median().Seconds())
 		tables[f.Defect] += cells("`"+f.Name()+"`", row.Test.Version, f.What,
 			row.Test.Guarantee+": `"+f.Anomaly+"`", "["+f.By+"]("+f.Source+")", reproduced, passes)
+		if f.Defect {
+			defects += cells("`"+f.Name()+"`", row.Test.Version, f.What, f.By, reproduced)
+		}
 		if i := slices.Index(inReadme, f.Name()); i >= 0 {
-			best[i] = cells("`"+f.Name()+"`", row.Test.Version, f.What, f.By, reproduced)
+			store, _, _ := strings.Cut(f.Name(), "/")
+			best[i] = cells(store+" "+row.Test.Version, f.What, "`cartwheel findings "+f.Name()+"`")
 		}
 	}
 	for _, table := range tables {
-		target.CheckTable(t, "../../docs/FINDINGS.md", table)
+		target.CheckTable(t, "../../docs/reference/FINDINGS.md", table)
 	}
-	target.CheckTable(t, "../../README.md", "| finding | version | what happens | source | reproduced |\n"+
-		"| --- | --- | --- | --- | --- |\n"+strings.Join(best, ""))
+	target.CheckTable(t, "../../docs/reference/EVIDENCE.md", defects)
+	target.CheckTable(t, "../../README.md", "| store | what happens | reproduce it |\n"+
+		"| --- | --- | --- |\n"+strings.Join(best, ""))
 }
 
 func TestReproduceNamesTheAffectedVersion(t *testing.T) {

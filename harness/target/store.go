@@ -132,7 +132,8 @@ type Pods struct {
 	Trial func(ctx context.Context, r Run, complete func(*docker.Options)) error
 }
 
-// Compose names compose files, and what cannot be inferred from them. See docs/COMPOSE.md.
+// Compose names compose files, and what cannot be inferred from them. See
+// docs/reference/COMPOSE.md.
 type Compose struct {
 	Files    []string // or directories that have them
 	Services []string // the nodes

@@ -1,6 +1,7 @@
 package endtoend
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -67,6 +68,8 @@ type project struct {
 	t   *testing.T
 	dir string
 	env []string // further variables for the command
+
+	limit time.Duration // for one command; default 10 minutes
 }
 
 // newProject returns a directory with the given files and the client that "init" writes. It makes
@@ -108,7 +111,7 @@ func (p project) write(name, text string) {
 // exit with the code and print the phrases, however it wraps its lines.
 func (p project) expect(code int, args string, phrases ...string) string {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(p.t.Context(), cmp.Or(p.limit, 10*time.Minute))
 	defer cancel()
 	c := exec.CommandContext(ctx, "sh", "-c", `exec "$0" `+args, prefix+"/bin/cartwheel")
 	c.Dir, c.WaitDelay = p.dir, time.Minute

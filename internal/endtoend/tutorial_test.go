@@ -2,9 +2,70 @@ package endtoend
 
 import (
 	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 )
+
+// shownCommand matches a command of a guide, with its continuation lines.
+var shownCommand = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)`)
+
+func TestTutorialWorksAsPrinted(t *testing.T) {
+	if testing.Short() {
+		t.Skip("SKIPPED: makes about twenty runs; '.ci/run full' runs it")
+	}
+	p := newProject(t, nil)
+	p.limit = 40 * time.Minute // more than the default budget of a hunt
+	p.env = append(p.env, "PYTHON_IMAGE="+standIn, "PATH="+prefix+"/bin:"+os.Getenv("PATH"),
+		"GIT_CONFIG_GLOBAL="+p.dir+"/gitconfig")
+	p.write("gitconfig", "[user]\nname = Reader\nemail = reader@example.com\n")
+	manual := prefix + "/share/doc/cartwheel"
+	if out, err := exec.Command("../../harness/packaging/manual.sh", manual).CombinedOutput(); err != nil {
+		t.Fatalf("installing the manual: %v\n%s", err, out)
+	}
+	page, err := os.ReadFile(manual + "/docs/guides/TUTORIAL.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	results := []struct { // of the tutorial's cartwheel commands, in order
+		code int
+		says string
+	}{
+		{valid, "wrote cartwheel.yaml"},
+		{valid, "The check passed"},
+		{valid, "VALID: dynamo satisfied eventual consistency"},
+		{invalid, "but at the end no node shows it"},
+		{valid, "saved cartwheel-regressions/lost-write-under-power.json"},
+		{valid, "FIXED"},
+		{invalid, "REGRESSION"},
+	}
+	for _, m := range shownCommand.FindAllStringSubmatch(string(page), -1) {
+		command := m[1]
+		switch program, args, _ := strings.Cut(command, " "); program {
+		case "cd":
+			p.dir = filepath.Join(p.dir, args)
+		case "cartwheel":
+			if len(results) == 0 || !strings.Contains(string(page), results[0].says) {
+				t.Fatalf("the tutorial and this test expect different results of %s", command)
+			}
+			t.Logf("$ %s\n%s", command, p.expect(results[0].code, args, results[0].says))
+			results = results[1:]
+		default:
+			c := exec.CommandContext(t.Context(), "sh", "-c", command)
+			c.Dir = p.dir
+			c.Env = append(c.Environ(), p.env...)
+			if out, err := c.CombinedOutput(); err != nil {
+				t.Fatalf("%s: %v\n%s", command, err, out)
+			}
+		}
+	}
+	if len(results) > 0 {
+		t.Errorf("the tutorial has no commands for %v", results)
+	}
+}
 
 // A store that reads one replica converges all the same, so only the quorum model finds it.
 func TestQuorumModelTellsTheTutorialStoreFromOneThatReadsLocally(t *testing.T) {

@@ -91,7 +91,7 @@ func (w *readinessWaiter) advice(startup time.Duration) (text string) {
 	}
 	if !w.refused.IsZero() {
 		text += "\nCheck the settings user, password, token and those of TLS: see \"Secured clusters\" " +
-			"in docs/STORES.md."
+			"in docs/reference/STORES.md."
 	}
 	if len(w.prepare) > 0 && (!w.gaveUp || !w.missing.IsZero()) {
 		if w.failed != nil {

@@ -1,5 +1,5 @@
 # Describes the store for "cartwheel test --target cartwheel.yaml".
-# All fields: docs/TARGET-FILES.md in cartwheel's manual.
+# All fields: docs/reference/TARGET-FILES.md in cartwheel's manual.
 name: [[.Name]]
 promises: eventual         # the consistency model to check: eventual, quorum (R + W > N), session,
                            # linearizable, siblings, lww, or several, as in quorum+siblings

@@ -180,7 +180,7 @@ func (r *Report) kernel(ctx context.Context, cli *client.Client, ref, root strin
 			"use an engine whose kernel has nf_tables or ip_tables with the comment match")
 	default:
 		r.add("containers", Broken, err.Error(),
-			"make 'docker run --init' work with this engine; for Podman, see docs/INSTALL.md")
+			"make 'docker run --init' work with this engine; for Podman, see docs/guides/INSTALL.md")
 		return false
 	}
 	return true

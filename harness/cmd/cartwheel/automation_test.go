@@ -9,10 +9,10 @@ import (
 	"github.com/mattn/go-shellwords"
 )
 
-// The commands in action.yml and docs/CI.md are not run here, but their flags must parse.
+// The commands in action.yml and docs/guides/CI.md are not run here, but their flags must parse.
 func TestCommandsForCIParse(t *testing.T) {
 	command := regexp.MustCompile(`(?m)^[ -]*(?:exec )?(cartwheel (?:.*\\\n)*.*)$`)
-	for _, file := range []string{"../../../action.yml", "../../../docs/CI.md"} {
+	for _, file := range []string{"../../../action.yml", "../../../docs/guides/CI.md"} {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

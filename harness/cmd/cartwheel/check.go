@@ -34,13 +34,14 @@ func (a *app) checkCommand() *cobra.Command {
 unless --report says where to write a new report.
 
 With --model it checks histories of any store, from any tool. They are JSON lines or Jepsen's EDN,
-which the command recognises by the content; - is standard input. docs/HISTORY.md describes the
-format.
+which the command recognises by the content; - is standard input. docs/reference/HISTORY.md
+describes the format.
 
 Models:
 ` + modelHelp() + `
 Maelstrom's workloads broadcast, g-set, g-counter, pn-counter and lin-kv are accepted as models.
-list-append also takes Elle's transactions of several micro-operations; see docs/CHECKS.md.
+list-append also takes Elle's transactions of several micro-operations; see
+docs/reference/CHECKS.md.
 
 Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict counts.`,
 		Example: `  cartwheel check results/latest
@@ -119,7 +120,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		"quorum, quorum+lww or quorum+siblings for single keys; or, with --model, "+
 			"the isolation of transactions: strict-serializable (default), "+
 			"serializable, snapshot-isolation, repeatable-read, read-committed, read-uncommitted, "+
-			"or a strong- or strong-session- variant; see docs/CHECKS.md#isolation-models")
+			"or a strong- or strong-session- variant; see docs/reference/CHECKS.md#isolation-models")
 	c.Flags().Int64Var(&total, "total", 0,
 		"with --model bank: the sum of all balances (default: that of the first read)")
 	c.Flags().BoolVar(&m.Overdrafts, "allow-negative-balances", false,

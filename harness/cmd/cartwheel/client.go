@@ -47,7 +47,7 @@ func (a *app) clientCheckCommand() *cobra.Command {
 		Use:   "check [COMMAND]",
 		Short: "Check whether a client program follows the protocol",
 		Long: `Starts a client program several times, lets it work on a running store, and checks each rule
-of docs/CLIENTS.md. It uses new keys, and deletes them at the end.
+of docs/reference/CLIENT-PROTOCOL.md. It uses new keys, and deletes them at the end.
 
 With --target it starts the store of a target file, and takes the client, the settings and the claims
 from that file. Otherwise start the store yourself, and give COMMAND and --at.

@@ -25,7 +25,7 @@ or setting is known in which the same test passes, that control runs too, with t
 
 A store is a built-in one, or a target file that lists its own findings under "published". Without
 arguments all built-in findings run, except those whose image is built by hand. That takes hours.
-docs/FINDINGS.md lists them.
+docs/reference/FINDINGS.md lists them.
 
 Exit codes: 0 each finding was reproduced at least once and no control failed, 1 otherwise, 2 runs
 were inconclusive.`,

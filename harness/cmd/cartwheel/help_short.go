@@ -22,7 +22,7 @@ const targetUsage = `your target file, which "cartwheel init" writes, or a store
 	`"cartwheel targets" (default: the reference store)`
 
 const promisesUsage = "the consistency model, such as eventual, quorum, siblings or " +
-	"linearizable; see docs/YOUR-STORE.md (default: the target's)"
+	"linearizable; see docs/guides/GUARANTEES.md (default: the target's)"
 
 var shortHelps = map[string]shortHelp{
 	"test": {
@@ -44,7 +44,7 @@ history against the store's consistency model. The report is results/latest/inde
 	"hunt": {
 		text: `Tests your store with all workloads and faults that it supports, until the budget is used up. It
 names each failure, shrinks the new ones, and writes one page. Known failures do not fail it.
-If it is interrupted, the same command resumes it. See docs/HUNTS.md.`,
+If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.`,
 		examples: `  cartwheel hunt --target cartwheel.yaml --budget 10m
   cartwheel hunt --target cartwheel.yaml --nemesis all,-clock --state hunt.json`,
 		flags: "target compose attach client promises budget workload nemesis baseline known state " +

@@ -55,7 +55,7 @@ With --target, --compose or --attach it searches any store on real nodes, for --
 is a run of "cartwheel test" with one of the workloads and some of the faults that the store
 supports. On nodes that the hunt starts, it also draws the load and the pace of the faults, and many
 runs share a cluster. A flag that you give, such as --workload or --rate, limits the choice,
-and --nemesis all,-power leaves a kind out. Known failures do not fail it: see docs/HUNTS.md.
+and --nemesis all,-power leaves a kind out. Known failures do not fail it: see docs/guides/HUNTS.md.
 
 With --baseline it replays each failure on this build and on an older one, and fails only for a
 regression. "--baseline last-good" compares with the last commit that had no regression and nothing

@@ -22,7 +22,7 @@ func (a *app) nextAfterTest(flags *pflag.FlagSet, res harness.Result) {
 		return
 	}
 	if res.Verdict == harness.Unknown {
-		a.say("next: look up the reason in docs/DEBUGGING.md, and run the test again")
+		a.say("next: look up the reason in docs/guides/UNKNOWN.md, and run the test again")
 		return
 	}
 	if res.Plan.World == "k8s" || strings.HasPrefix(strings.Join(t.Attach, ","), "k8s:") {
@@ -62,7 +62,7 @@ func (a *app) nextAfterHunt(r hunt.Result) {
 		a.say("next: keep each new failure as a test and fix it, or accept it; then hunt again")
 	case r.Verdict == harness.Unknown: // the result has the cause and the next step
 	case missing != nil:
-		a.say("next: hunt every night, see docs/CI.md")
+		a.say("next: hunt every night, see docs/guides/CI.md")
 	default:
 		a.say("next: to hunt every night, set the location of cartwheel in the workflow, and "+
 			"commit it with your other files:\n  git add %s", workflow)

@@ -62,7 +62,7 @@ func listStores(b *strings.Builder) error {
 		fmt.Fprintf(b, "  try       %s\n\n", s.Trial(s.Name, ""))
 	}
 	b.WriteString("\"cartwheel targets NAME\" describes a store.\n" +
-		"Yours: docs/YOUR-STORE.md shows how to test a store that is not here, in five minutes.\n")
+		"Yours: docs/guides/YOUR-STORE.md shows how to test a store that is not here, in five minutes.\n")
 	return nil
 }
 

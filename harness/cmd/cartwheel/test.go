@@ -37,8 +37,8 @@ faults. Then it heals all faults, reads the final state from every node, and che
 history against the store's consistency model. The report is written to results/latest.
 
 --target chooses the store: one that "cartwheel targets" lists, or your own, described in a YAML
-file (docs/TARGET-FILES.md). The default is the reference store, a Dynamo-style store that is part
-of this project.
+file (docs/reference/TARGET-FILES.md). The default is the reference store, a Dynamo-style store that
+is part of this project.
 
 ` + workloadsHelp() + `
 
@@ -113,7 +113,7 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 func workloadsHelp() string {
 	var b strings.Builder
 	b.WriteString("Workloads for third-party stores:\n" + columns(kv.Names()))
-	b.WriteString("  or a program of your own, such as ./my.py (docs/OWN-WORKLOADS.md)\n")
+	b.WriteString("  or a program of your own, such as ./my.py (docs/guides/EXTEND.md)\n")
 	b.WriteString("\nWorkloads for the reference store:\n")
 	for _, q := range suite.Questions() {
 		fmt.Fprintf(&b, "  %-15s %s\n", q.Workload, q.Asks)

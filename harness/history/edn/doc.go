@@ -11,5 +11,5 @@
 //
 // Single keys and transactions may use Jepsen's independent keys, whose values are [key value]
 // pairs. The readers only convert: call [history.WellFormed] to find a completion that contradicts
-// its invocation. docs/HISTORY.md explains how values are converted.
+// its invocation. docs/reference/HISTORY.md explains how values are converted.
 package edn

@@ -45,7 +45,7 @@ func printedRecords(r io.Reader) (all *packed, notes []string, err error) {
 		line = bytes.TrimSpace(line)
 		if noHistory == nil && len(line) > 0 {
 			noHistory = fmt.Errorf("line %d: neither JSON nor EDN nor a log with Jepsen's operations, "+
-				"which docs/HISTORY.md describes, but %.40q; a table has to be converted first",
+				"which docs/reference/HISTORY.md describes, but %.40q; a table has to be converted first",
 				in.Number(), line)
 		}
 		m := printed.FindSubmatch(line[:min(len(line), HeadBytes)])

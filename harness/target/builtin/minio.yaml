@@ -1,7 +1,7 @@
 name: minio
 about: an S3 object store with erasure coding and quorums, here with one drive on each node
 # MinIO guarantees read-after-write and list-after-write consistency, except on ext4 and NFS
-# (docs/distributed/README.md in its source).
+# (minio/docs/distributed/README.md in its source).
 promises: quorum
 listings: {promises: quorum, ordered: true}
 tried: the releases of 2025-07-18 and 2025-09-07, and commit 7aac2a2c5 of 2026-02-12, built from source; not the official image minio/minio

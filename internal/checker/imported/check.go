@@ -54,7 +54,7 @@ func New(o Options) (*Checker, error) {
 }
 
 var errNoOperations = errors.New(
-	"the file has no operations: docs/HISTORY.md says what a line must contain")
+	"the file has no operations: docs/reference/HISTORY.md says what a line must contain")
 
 // Check checks a history file, or the one in a folder; "-" is standard input. It also returns the
 // operations as the checkers saw them, unless it checked the file as a stream. An error means that

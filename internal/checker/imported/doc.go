@@ -1,5 +1,5 @@
 // Package imported checks histories that other tools have recorded. It implements
-// "cartwheel check --model"; docs/HISTORY.md describes the formats and the models.
+// "cartwheel check --model"; docs/reference/HISTORY.md describes the formats and the models.
 //
 // [Checker.Check] takes a file through these steps:
 //

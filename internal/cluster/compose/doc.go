@@ -4,5 +4,5 @@
 // services are nodes, which port and directory each uses, and what cannot work in a copy. Where
 // the file leaves that open, a trial start shows what listens and where it writes. Nothing in the
 // result refers to the user's containers, networks or volumes, and bind mounts become copies.
-// docs/COMPOSE.md has the rules.
+// docs/reference/COMPOSE.md has the rules.
 package compose

@@ -52,10 +52,10 @@ func (c *Cluster) Refuses(kind string) error {
 		return s.noRules
 	case len(s.Hosts[0].Service.Find) == 0:
 		return errors.New("the harness cannot find the store's processes: add the command " +
-			"ssh.find to a target file, see docs/TARGET-FILES.md#ssh")
+			"ssh.find to a target file, see docs/reference/TARGET-FILES.md#ssh")
 	case kind == "kill" && len(s.Hosts[0].Service.Start) == 0:
 		return errors.New("the harness could not restart the store: add the command ssh.start " +
-			"to its target file, see docs/TARGET-FILES.md#ssh")
+			"to its target file, see docs/reference/TARGET-FILES.md#ssh")
 	case kind == "clock":
 		return s.noClock
 	}
@@ -88,8 +88,8 @@ func (c *Cluster) examine() (s Survey) {
 		s.noClock = f.each(func(h *host) error { return h.tryClock(ctx) })
 	}
 	if s.noClock != nil {
-		s.noClock = fmt.Errorf("clocks cannot be skewed: %w; see docs/FAULTS.md#clock-skew for what that "+
-			"needs, or choose other faults", s.noClock)
+		s.noClock = fmt.Errorf("clocks cannot be skewed: %w; see docs/reference/FAULTS.md#clock-skew "+
+			"for what that needs, or choose other faults", s.noClock)
 	}
 	if s.kernel, err = f.tryKernels(ctx, s.noShaper); err != nil {
 		s.noRules = fmt.Errorf("the packet filter cannot be used: %w; or choose other faults", err)

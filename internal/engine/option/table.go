@@ -85,7 +85,7 @@ var Table = []Option{
 	{
 		Name: "compose", Field: "Compose", Group: Store, In: Hunt, Typed: true,
 		Usage: "start a private copy of the cluster in this compose file, or in the directory " +
-			"that has one; may be repeated; see docs/COMPOSE.md",
+			"that has one; may be repeated; see docs/reference/COMPOSE.md",
 	},
 	{
 		Name: "service", Field: "Services", Group: Store, In: Hunt, Typed: true,
@@ -110,7 +110,7 @@ var Table = []Option{
 	{
 		Name: "ssh", Field: "SSH", Group: Store, In: Hunt | Doctor, Typed: true, List: true,
 		Usage: "hosts on which the nodes are running, and which you can log in to: " +
-			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/REMOTE.md",
+			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/guides/REMOTE.md",
 	},
 	{
 		Name: "ssh-config", Field: "SSHConfig", Group: Store, In: Hunt | Doctor, Typed: true,
@@ -132,7 +132,7 @@ var Table = []Option{
 	},
 	{
 		Name: "client", Field: "Client", Group: Store, In: Hunt, Typed: true,
-		Usage: "your client program for the store, such as ./client.py; see docs/CLIENTS.md",
+		Usage: "your client program for the store, such as ./client.py; see docs/guides/CLIENTS.md",
 	},
 	{
 		Name: "promises", Field: "Model", Knob: "Promises", Group: Store, In: Hunt, Typed: true,

@@ -7,10 +7,14 @@ import (
 )
 
 func TestTheManualListsEveryAnomaly(t *testing.T) {
-	const page = "docs/ANOMALIES.md"
-	text, err := os.ReadFile("../../../" + page)
-	if err != nil {
-		t.Fatal(err)
+	const page = "docs/reference/ANOMALIES.md"
+	var text []byte
+	for _, name := range []string{page, "docs/dev/ANOMALIES.md"} {
+		part, err := os.ReadFile("../../../" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, part...)
 	}
 	listed := map[string]string{}
 	row := regexp.MustCompile("(?m)^\\| `(.+?)` \\| (.+?) \\|")

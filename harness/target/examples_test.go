@@ -1,0 +1,31 @@
+package target
+
+import (
+	"path/filepath"
+	"testing"
+)
+
+func TestExampleTargetFilesStateTheirGuarantees(t *testing.T) {
+	want := map[string][2]string{ // the model and the availability
+		"raft.yaml":            {"linearizable", "majority"},
+		"quorum.yaml":          {"quorum", "away=1"},
+		"vector-clocks.yaml":   {"quorum+siblings", "away=1"},
+		"last-write-wins.yaml": {"lww", "live"},
+		"zones.yaml":           {"quorum", "away=zone"},
+	}
+	files, err := filepath.Glob("../../docs/examples/targets/*")
+	if err != nil || len(files) != len(want) {
+		t.Fatalf("found the files %v, want %d: %v", files, len(want), err)
+	}
+	for _, file := range files {
+		s, err := Read(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		claims, err := s.Claims(Defaults(s.Settings))
+		got, name := [2]string{string(s.Promise), claims.Availability}, filepath.Base(file)
+		if err != nil || got != want[name] {
+			t.Errorf("%s states %v, want %v: %v", name, got, want[name], err)
+		}
+	}
+}
