@@ -341,6 +341,7 @@ var layers = map[string][]string{
 		"harness/runner", "internal/search/repro",
 	},
 	"internal/search/failure": {
+		"internal/checker/crash",
 		"harness", "internal/text/yamlfile", "internal/checker/cause", "workloads/together",
 	},
 	"internal/search/repro": {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/crash"
 )
 
 const under, withoutFaults, in = " under ", " without faults", " in "
@@ -126,6 +127,11 @@ func Kind(f harness.Fault) string {
 		return "upgrade"
 	}
 	return f.Kind
+}
+
+// Injected reports whether a nemesis has caused a fault. A run also records crashes and evictions.
+func Injected(f harness.Fault) bool {
+	return f.Name != harness.OwnCrash && f.Name != crash.Eviction
 }
 
 // Kinds returns the sorted kinds of some faults.

@@ -121,7 +121,7 @@ func columnsOf(res harness.Result) []string {
 	var verified []harness.Fault
 	injected := false
 	for _, r := range res.Faults {
-		if r.Fault.Name == harness.OwnCrash {
+		if !failure.Injected(r.Fault) {
 			continue
 		}
 		injected = true

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
 )
 
 // A Row counts the runs of a hunt on real nodes that used one workload, fault kind or fault.
@@ -52,7 +53,7 @@ func RunFinding(res harness.Result) Finding {
 		f.Tried = WorkloadRows(res.Plan.Workload)
 	}
 	for _, r := range res.Faults {
-		if r.Evidence.Proven() && r.Fault.Name != harness.OwnCrash {
+		if r.Evidence.Proven() && failure.Injected(r.Fault) {
 			f.Points.note(r.Evidence)
 			f.Faults++
 			f.Tried = append(f.Tried, faultRows(r.Fault)...)

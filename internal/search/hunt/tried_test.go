@@ -90,6 +90,7 @@ func TestOnlyVerifiedFaultsCountAsTried(t *testing.T) {
 	verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
 	f := RunFinding(harness.Result{Verdict: harness.Invalid, Faults: []harness.FaultRecord{
 		{Fault: harness.Fault{Kind: "script", Name: "./a.sh"}, Evidence: verified},
+		{Fault: harness.Fault{Kind: "kill", Name: "evicted"}, Evidence: verified},
 		{Fault: harness.Fault{Kind: "pause", Name: "one"}, Evidence: verified},
 		{Fault: harness.Fault{Kind: "kill", Name: "one"}, Evidence: harness.Evidence{Injected: 1}},
 	}})

@@ -138,7 +138,7 @@ func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Ins
 			e.Seed, why, strings.Join(unknown.Reasons, "; "), unknown.Run))
 	}
 	switch r := e.Round; {
-	case r.Purpose == forBaselineStart && a.Stats.OK == 0:
+	case r.Purpose == forBaselineStart && a.progress() == 0:
 		e.Problem = "the baseline does not start or serve: " + strings.Join(a.Reasons, "; ")
 	case r.Purpose == forUnknownRun && a.Stats.OK > 0 &&
 		(len(a.doubts()) > 0 || nodesFailed(a.Result)):

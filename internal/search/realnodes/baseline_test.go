@@ -118,6 +118,9 @@ func TestABaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
 		{Test: "t", Checks: checks, Operations: 90},
 		{Test: "t", Kinds: kinds, Operations: 90},
 	}}
+	if o := observe(ended(round{}, harness.Unknown), nil); len(o.Checks) > 0 {
+		t.Errorf("an unknown run has checked %q", o.Checks)
+	}
 	if got := c.trial(s, "t").baseline; len(got) != 1 {
 		t.Errorf("got %v", got)
 	}
@@ -144,6 +147,7 @@ func TestAHuntWithABaselineFailsOnlyForARegression(t *testing.T) {
 		{"old", []string{"old"}, harness.Valid, ""},
 		{"old", []string{"old", "new"}, harness.Valid, hunt.InBaseline},
 		{"old", []string{"new"}, harness.Invalid, hunt.Regression},
+		{"read-only", []string{"new"}, harness.Unknown, ""},
 		{"broken", nil, harness.Unknown, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {

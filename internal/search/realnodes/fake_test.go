@@ -92,6 +92,9 @@ func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
 
 func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
+	if c.build == "read-only" {
+		return harness.Reading{}, harness.NotDone(errors.New("read only"))
+	}
 	return harness.Reading{}, c.serve(ctx, func() {
 		if own := c.dropsIn[c.build]; own != nil && own(key) || c.drops != nil && c.drops(key) {
 			return
@@ -121,7 +124,7 @@ func (s *fakeStore) describe() *target.Store {
 	}
 	return &target.Store{
 		Name: "fake", Promise: harness.Linearizable, Protocol: thirdparty.Driver(able, open),
-		Settings: []target.Setting{{Name: "build", Values: []string{"new", "old", "broken"}}},
+		Settings: []target.Setting{{Name: "build", Values: []string{"new", "old", "broken", "read-only"}}},
 	}
 }
 

@@ -50,7 +50,7 @@ type observation struct {
 	// The checks that have come to a decision, and the kinds of fault that were verified.
 	Checks     []string `json:"checks,omitempty"`
 	Kinds      []string `json:"kinds,omitempty"`
-	Operations int      `json:"operations"` // that succeeded
+	Operations int      `json:"operations"` // see [attempt.progress]
 }
 
 // testID identifies the test and the schedule of a round.
@@ -60,8 +60,17 @@ func (r round) testID() string {
 	return fmt.Sprintf("%x", sum[:6])
 }
 
+// progress counts the successful writes of a run, because a store that only serves reads can show
+// few bugs. If the workload has no operation that is known to write, all operations count.
+func (a *attempt) progress() int {
+	if a.seen.triedWrite.Load() {
+		return a.seen.record().Writes
+	}
+	return a.Stats.OK
+}
+
 func observe(a *attempt, instances []failure.Instance) *observation {
-	o := &observation{Operations: a.Stats.OK}
+	o := &observation{Operations: a.progress()}
 	if a.round.Purpose == forComparison {
 		o.Test = a.round.testID()
 	}
@@ -81,7 +90,8 @@ func observe(a *attempt, instances []failure.Instance) *observation {
 			o.Kinds = failure.Union(o.Kinds, []string{failure.Kind(f.Fault)})
 		}
 	}
-	if a.interrupted || a.Trouble != "" || a.Stats.OK == 0 {
+	if a.interrupted || a.Trouble != "" || o.Operations == 0 ||
+		a.Verdict == harness.Unknown && !a.Thin {
 		return o
 	}
 	o.Checks = []string{anyCheck}

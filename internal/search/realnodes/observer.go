@@ -36,6 +36,7 @@ type observer struct {
 	begun       atomic.Bool // the nodes have started
 	timedOut    atomic.Bool // a node's requests still timed out at the end
 	unrecovered atomic.Bool // a fault's effect has outlasted it, as when a node misses --startup
+	triedWrite  atomic.Bool // a client has sent a write
 	changedBack atomic.Bool // a membership change has been reverted
 	stuck       atomic.Bool // see [neverEnded]
 	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load
@@ -146,6 +147,9 @@ func (o *observer) read(line []byte) {
 		return
 	}
 	o.enter(activities[op.Phase])
+	if op.Process >= 0 && changeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
+		o.triedWrite.Store(true)
+	}
 	if strings.HasSuffix(op.Error, nodestate.FrequentTimeouts) {
 		o.timedOut.Store(true)
 	}
