@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/search/hunt"
+	"cartwheel/internal/search/repro"
 )
 
 const (
@@ -43,11 +44,12 @@ func (t trial) decide(size, allHits int) hunt.Comparison {
 	// The current build may fail more often than the baseline, or with far more violations.
 	farLarger := farMore * slices.Max(append([]int{0}, t.baseline...))
 	for _, least := range []int{1, max(large, farLarger)} {
-		chance := t.chance(least)
+		failed := hits(t.current, least)
+		chance := repro.ByChance(failed, len(t.current), hits(t.baseline, least), len(t.baseline))
 		if t.largestOld >= least {
 			chance *= seenBefore
 		}
-		if hits(t.current, least) >= hitsMin && !t.asOften(least) && chance <= limit {
+		if failed >= hitsMin && !t.asOften(least) && chance <= limit {
 			return hunt.Comparison{Answer: hunt.Regression, Evidence: t.describe(least)}
 		}
 	}
@@ -69,24 +71,6 @@ func (t trial) asOften(least int) bool {
 	}
 	old := hits(t.baseline, least)
 	return old > 0 && 2*old*runs >= failed*len(t.baseline)
-}
-
-// chance returns the probability that the current build gets this many of the failed runs, or more,
-// although both builds fail equally often (Fisher's exact test, one-sided).
-func (t trial) chance(least int) (p float64) {
-	all := hits(t.current, least) + hits(t.baseline, least)
-	for n := hits(t.current, least); n <= all; n++ {
-		p += binomial(len(t.current), n) * binomial(len(t.baseline), all-n)
-	}
-	return p / binomial(len(t.current)+len(t.baseline), all)
-}
-
-func binomial(n, k int) float64 {
-	ways := 1.0
-	for i := range k {
-		ways *= float64(n-i) / float64(i+1)
-	}
-	return ways
 }
 
 func (t trial) describe(least int) string {

@@ -213,7 +213,7 @@ func (v *verification) compare(ctx context.Context, n int) (decided bool, err er
 			return true, err
 		}
 	}
-	if onlyByChance(v.hits, n) > missMax {
+	if ByChance(v.hits, n, 0, n) > missMax {
 		return false, nil
 	}
 	v.conclude(harness.Invalid, fmt.Sprintf("it failed in %d of %d runs, and in none without faults",
@@ -221,13 +221,20 @@ func (v *verification) compare(ctx context.Context, n int) (decided bool, err er
 	return true, nil
 }
 
-// onlyByChance returns the chance that all hits are in the first of two groups of n runs, although
-// both fail equally often (Fisher's exact test).
-func onlyByChance(hits, n int) float64 {
-	ways, all := 1.0, 1.0
-	for i := range hits {
-		ways *= float64(n - i)
-		all *= float64(2*n - i)
+// ByChance returns the probability that the first of two groups of runs gets this many of the
+// failures, or more, although both groups fail equally often (Fisher's exact test, one-sided).
+func ByChance(failed, runs, otherFailed, otherRuns int) float64 {
+	all, ways := failed+otherFailed, 0.0
+	for n := failed; n <= all; n++ {
+		ways += binomial(runs, n) * binomial(otherRuns, all-n)
 	}
-	return ways / all
+	return ways / binomial(runs+otherRuns, all)
+}
+
+func binomial(n, k int) float64 {
+	ways := 1.0
+	for i := range k {
+		ways = ways * float64(n-i) / float64(i+1)
+	}
+	return ways
 }
