@@ -15,7 +15,7 @@ import (
 func TestPartsOfHuntsOnRealNodesAreMerged(t *testing.T) {
 	texts := map[string][]string{
 		"valid":      {"2 runs"},
-		"unfinished": {"missing parts: 0"},
+		"unfinished": {"missing part numbers: 0"},
 		"garbled":    {"phantom without faults", "2 of 2 runs", "which no client wrote"},
 		"etcd":       {"2 runs", "partition", "cartwheel replay etcd/runs/"},
 	}

@@ -18,7 +18,7 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 	r := hunt.Result{
 		Plan: hunt.Plan{Seeds: 2e6, Parts: 2, Flags: []string{text}}, Build: text,
 		Verdict: harness.Invalid, Tally: hunt.Tally{Seeds: 1e6, Failures: 3},
-		Problems: []string{"missing parts: 1", text},
+		Problems: []string{"missing part numbers: 1", text},
 		Groups: []hunt.Group{{
 			Kind:  hunt.Kind{End: text, Checker: text, What: text},
 			Count: 3, First: seed, Says: text, Samples: []hunt.Sample{sample},
@@ -33,7 +33,7 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 		t.Fatalf("got %v and\n%s", err, page)
 	}
 	for _, want := range []string{
-		"INVALID", "1000000 of 2000000 seeds", "3 seeds (0.00030%)", "missing parts: 1",
+		"INVALID", "1000000 of 2000000 seeds", "3 seeds (0.00030%)", "missing part numbers: 1",
 		"1 of 1 shrunk, first seed 4711",
 	} {
 		if !strings.Contains(string(page), want) || !strings.Contains(HuntText(r), want) {

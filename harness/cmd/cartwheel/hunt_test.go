@@ -37,7 +37,7 @@ func TestHuntResultIsTheSameWhenSplitOrResumed(t *testing.T) {
 
 	dir := t.TempDir()
 	mustEnd(t, exitValid, "3 seeds from 3", lossy(dir, "--part=1", "--parts=2")...)
-	mustEnd(t, exitInvalid, "missing parts: 0", "hunt", "merge", dir)
+	mustEnd(t, exitInvalid, "missing part numbers: 0", "hunt", "merge", dir)
 	mustEnd(t, exitUsage, "--time=2s", lossy(dir, "--part=1", "--parts=2", "--time=2s")...)
 	if err := os.WriteFile(filepath.Join(dir, "part-0.json"), []byte("{"), 0o644); err != nil {
 		t.Fatal(err)

@@ -39,16 +39,17 @@ func (a *app) shrinkCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "shrink FOLDER",
 		Short: "Shrink a failing run to a minimal counterexample",
-		Long: `Repeats a failing run on the simulated cluster with fewer faults, clients, keys, nodes and
-operations, while the same checker still reports the same kind of anomaly. It writes the smallest
-run into a new folder. Press Ctrl-C to end the search early and keep the smallest run so far.
+		Long: `Replays a failed run with fewer faults and a shorter load, as long as it still shows the same
+kind of anomaly. It writes the smallest run into a new folder. Press Ctrl-C to end the search early
+and keep the smallest run so far.
 
-A simulated run is repeated exactly. A run in Docker is simulated with the same faults and
-operations and a few seeds, which may not show the anomaly again. If the run had a seeded bug,
+A run of your own store (--target, --attach) is replayed on real nodes. This takes minutes, because
+each try is a whole run and may be repeated.
+
+A run of the reference store is shrunk in simulation, which also removes clients, keys, nodes and
+operations. A simulated run is repeated exactly. A run in Docker is simulated with the same faults
+and operations and a few seeds, which may not show the anomaly again. If the run had a seeded bug,
 name it with --mutant.
-
-A run of a third-party store (--target, --attach) is repeated on its real nodes, with fewer and shorter
-faults and a shorter load. This takes minutes, because each try is a whole run and may be repeated.
 
 Exit codes: 0 the smaller run shows the anomaly, 2 the anomaly did not show again, 254 there is
 nothing to shrink, 255 the harness itself failed.`,

@@ -33,7 +33,7 @@ func TestGatherDispatchesOnlyMissingParts(t *testing.T) {
 	}
 	r, err := Merge(dir, false)
 	if err != nil || r.Tally.Seeds != 40 ||
-		!slices.Equal(r.Problems, []string{"missing parts: 4"}) {
+		!slices.Equal(r.Problems, []string{"missing part numbers: 4"}) {
 		t.Errorf("got %v and %+v", err, r)
 	}
 }

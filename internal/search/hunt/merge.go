@@ -71,10 +71,10 @@ func Merge(dir string, unknownOK bool) (Result, error) {
 		}
 	}
 	if len(missing) > 0 {
-		r.problem("missing parts: %s", Ranges(missing))
+		r.problem("missing part numbers: %s", Ranges(missing))
 	}
 	if len(unfinished) > 0 {
-		r.problem("unfinished parts: %s", Ranges(unfinished))
+		r.problem("unfinished part numbers: %s", Ranges(unfinished))
 	}
 	r.Done = len(counted) - len(unfinished)
 	r.judge(Rules{unknownOK, r.Plan.Least})

@@ -66,9 +66,9 @@ func TestMergeReportsMismatchedParts(t *testing.T) {
 		says  string
 	}{
 		{"notes.json", nil, 30, ""},
-		{"part-1.json", nil, 20, "missing parts: 1"},
+		{"part-1.json", nil, 20, "missing part numbers: 1"},
 		{"part-0.json", done(Part{Plan: plan})[:99], 20, "part-0.json is left out: truncated"},
-		{"part-0.json", Part{Plan: plan}.Encode(), 20, "unfinished parts: 0"},
+		{"part-0.json", Part{Plan: plan}.Encode(), 20, "unfinished part numbers: 0"},
 		{"part-0.json", done(Part{Plan: other}), 20, `it has "--time=4s", not "--time=3s"`},
 		{"part-0.json", done(Part{Plan: plan, Build: "b"}), 20, `its build is "b"`},
 		{"part-1.json", done(Part{Plan: plan}), 20, "part 0 is a duplicate"},
