@@ -15,13 +15,13 @@ no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./st
 	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... $long"
 # Packages whose tests take over a minute with the race detector, which SHORT leaves out.
 slow_race="./harness/cluster/sim ./harness/target/columntest ./harness/target/cartwheel
-	./internal/target/thirdparty ./store/storage"
+	./internal/target/thirdparty ./store/storage ./internal/search/realnodes"
 # Packages that "make test" leaves to "make test-race".
 slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
 simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/shrink/trial
 	./harness/lab/... ./harness/mutation/... ./internal/checker/property ./harness/runner
-	./harness/target/columntest ./harness/target/dynamotest"
+	./harness/target/columntest ./harness/target/dynamotest ./internal/search/realnodes"
 
 all_except() {
 	local excluded
