@@ -44,7 +44,7 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 		}
 	}
 	want := "events in the logs: <b>handoff (never); election (partition 4, kill 2)"
-	if got := HuntText(r); !strings.HasSuffix(got, want) {
+	if got := HuntText(r); !strings.Contains(got, "\n"+want+"\n") {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
