@@ -99,9 +99,9 @@ var ErrKnobs = engine.ErrInvalid
 // job converts the settings to a job.
 func (k Knobs) job() job {
 	j := job{Made: Made{k.Store, k.There}}
-	j.Test, j.invalid = option.TestOf(&k)
 	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
 	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
+	j.invalid = option.SetTest(&j.Test, &k)
 	for _, o := range option.Table {
 		if knob := o.InKnobs(&k); o.Group == option.Reference && knob.IsValid() && !knob.IsZero() {
 			j.referenceOnly = append(j.referenceOnly, "--"+o.Name)

@@ -14,10 +14,10 @@ import (
 // queryField is the field of suite.Knobs for the flags that have no field of their own there.
 const queryField = "Flags"
 
-// TestOf returns the test that the flags in a *suite.Knobs describe.
-func TestOf(knobs any) (t engine.Test, err error) {
+// SetTest adds the flags of a *suite.Knobs to a test.
+func SetTest(t *engine.Test, knobs any) error {
 	for _, o := range Table {
-		switch knob, field := o.InKnobs(knobs), o.InTest(&t); {
+		switch knob, field := o.InKnobs(knobs), o.InTest(t); {
 		case !knob.IsValid() || knob.IsZero():
 		case o.Setting:
 			t.Settings = append(t.Settings, fmt.Sprintf("%s=%v", o.Name, knob))
@@ -29,24 +29,24 @@ func TestOf(knobs any) (t engine.Test, err error) {
 	}
 	flags, err := url.ParseQuery(field(knobs, queryField).String())
 	if err != nil {
-		return t, engine.Invalidf("%w", err)
+		return engine.Invalidf("%w", err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
 		o, ok := Named(name)
 		if !ok || o.InKnobs(knobs).IsValid() {
-			return t, engine.Invalidf("there is no flag --%s, or it has a field of its own", name)
+			return engine.Invalidf("there is no flag --%s, or it has a field of its own", name)
 		}
-		flag := o.Flag(o.InTest(&t))
+		flag := o.Flag(o.InTest(t))
 		for _, value := range flags[name] {
 			if err := flag.Value.Set(value); err != nil {
-				return t, engine.Invalidf("--%s: %w", name, err)
+				return engine.Invalidf("--%s: %w", name, err)
 			}
 		}
 	}
-	return t, nil
+	return nil
 }
 
-// SetKnobs is the inverse of [TestOf], for a *suite.Knobs that has no flags yet.
+// SetKnobs is the inverse of [SetTest], for a *suite.Knobs that has no flags yet.
 func SetKnobs(knobs any, t engine.Test) {
 	flags := url.Values{}
 	for _, o := range Table {

@@ -109,7 +109,7 @@ func (h *Hunt) survey(ctx context.Context) (err error) {
 	if err := h.readKnown(); err != nil {
 		return err
 	}
-	if h.user, err = option.TestOf(&h.Knobs); err != nil {
+	if err := option.SetTest(&h.user, &h.Knobs); err != nil {
 		return err
 	}
 	h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: h.sayOnce})
