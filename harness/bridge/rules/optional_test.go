@@ -146,3 +146,19 @@ func TestOddStores(t *testing.T) {
 		})
 	}
 }
+
+func TestDecrementsAreTriedIfTheClientOffersThem(t *testing.T) {
+	t.Parallel()
+	for deviation, says := range map[string]string{
+		"none": "", "refuses-decrements": "unsupported",
+		"drops-decrements": `showed "5", want "2"`, "stops-at-zero": `showed "0", want "-2"`,
+	} {
+		all, _ := results(t, immediate, nil, bridge.Options{
+			Command: []string{"testdata/deviating.py", deviation}, Env: []string{bridgetest.Python(t)},
+		})
+		r := all[len(all)-1]
+		if r.Rule != decrementRule || r.OK != (says == "") || !strings.Contains(r.Problem, says) {
+			t.Errorf("%s: got %+v", deviation, r)
+		}
+	}
+}

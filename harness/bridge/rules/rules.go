@@ -125,6 +125,9 @@ func (t *trial) try(ctx context.Context, all []rule, tell func(Result)) error {
 	if t.able.Contexts {
 		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPut})
 	}
+	if t.able.Decrements {
+		all = append(all, rule{decrementRule, []string{harness.Get, harness.Add}, checkDecrements})
+	}
 	if t.can(txn.Txn) {
 		all = slices.Concat(all, txnRules())
 	}

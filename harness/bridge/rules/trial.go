@@ -116,7 +116,7 @@ func (t *trial) doBy(
 	}
 	kind := harness.Complete(op, err).Kind
 	return got, refusal{broken("answer ok if the store applied it; otherwise read the store's log",
-		"a %s on a healthy store was answered %s: %v", op.F, kind, err), harness.Definite(err)}
+		"the %s on a healthy store was answered %s: %v", op.F, kind, err), harness.Definite(err)}
 }
 
 // A refusal is an operation that the client answered with fail or info. A store may refuse some

@@ -126,6 +126,33 @@ func checkCollection(f string) func(context.Context, *trial) error {
 	}
 }
 
+const decrementRule = "subtracts a negative number from a counter"
+
+// checkDecrements takes a counter below 0. It needs a client of its own, because only the workload
+// in the hello message tells a counter from a set.
+func checkDecrements(ctx context.Context, t *trial) error {
+	hello := t.hello
+	hello.Workload = "counter"
+	c, err := t.options.Open(ctx, hello)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = c.Close() }() // checkExit tests Close
+	key := t.key()
+	for _, step := range []struct{ add, count string }{{"5", "5"}, {"-3", "2"}, {"-4", "-2"}} {
+		_, err := t.doBy(ctx, c, harness.Op{F: harness.Add, Key: key, Element: step.add})
+		if err == nil {
+			_, err = t.until(ctx, t.by(c), key, []string{step.count})
+		}
+		if err != nil {
+			return broken(`if the workload is "counter", add "element" with its sign and answer a get `+
+				`with the count, or greet without "decrements":true`,
+				"adding %s to a counter: %s", step.add, problemOf(err))
+		}
+	}
+	return nil
+}
+
 func checkSpecialValues(ctx context.Context, t *trial) error {
 	return t.roundTrip(ctx, changedValue, []example{
 		{"quotes", `say "a" and 'b'`},

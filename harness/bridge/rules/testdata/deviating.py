@@ -17,6 +17,13 @@ def do(op, deviations=sys.argv[1:]):
         page = keys[:op["limit"]]
         shown = [k.lower() if "lowers" in deviations and k.endswith("-A") else k for k in page]
         return {"keys": shown, "next": page[-1] if page != keys else None}
+    if f == "add" and hello.get("workload") == "counter":
+        amount = int(op["element"])
+        if amount < 0 and "refuses-decrements" in deviations:
+            return {"kind": "fail", "error": "unsupported"}
+        count = int(data.get(key, 0)) + (max(amount, 0) if "drops-decrements" in deviations else amount)
+        data[key] = str(max(count, 0) if "stops-at-zero" in deviations else count)
+        return {}
     holds = f == "put" or data.get(key) == op.get("element")
     if f == "cas" and key not in data and "upserts" in deviations:
         holds = True
@@ -27,7 +34,8 @@ def do(op, deviations=sys.argv[1:]):
     return {} if holds else {"kind": "fail"}
 
 
-sys.stdin.readline()
-print(json.dumps({"protocol": 1, "can": ["get", "put", "cas", "put-if-absent", "scan"]}))
+hello = json.loads(sys.stdin.readline())
+can = ["get", "put", "cas", "put-if-absent", "scan", "add"]
+print(json.dumps({"protocol": 1, "can": can, "decrements": True}))
 for line in sys.stdin:
     print(json.dumps({"kind": "ok", **do(json.loads(line))}))
