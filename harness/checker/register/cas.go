@@ -337,9 +337,13 @@ func (k *casKey) explain(ctx context.Context) harness.Anomaly {
 		}
 	}
 	a := harness.Anomaly{Kind: NotLinearizable, Key: k.name}
+	enough := fmt.Sprintf("these %d of %d are", len(few), len(k.ops))
+	if len(few) == 1 {
+		enough = "this operation is"
+	}
 	a.Story = append(a.Story, fmt.Sprintf(
-		"No order of the operations%s explains what they saw; these %d of %d are enough to show it.",
-		onKey(k.name), len(few), len(k.ops)))
+		"No order of the operations%s explains what they saw; %s enough to show it.",
+		onKey(k.name), enough))
 	if len(few) > explainedMax {
 		a.Story = append(a.Story, fmt.Sprintf("The last %d of them are:", explainedMax))
 	}
@@ -389,6 +393,12 @@ func (o casOp) describe() string {
 	case o.F == harness.Append:
 		return fmt.Sprintf("Process %d appended %s (op %d, %s%s).", o.Process, story.Value(o.Value),
 			o.inv.Index, span, what)
+	case o.Old == "" && o.Missed:
+		return fmt.Sprintf("Process %d found that the key had a value, and did not write %s (op %d, %s).",
+			o.Process, story.Value(o.Value), o.inv.Index, span)
+	case o.Old == "":
+		return fmt.Sprintf("Process %d wrote %s on condition that the key had no value (op %d, %s%s).",
+			o.Process, story.Value(o.Value), o.inv.Index, span, what)
 	case o.Missed:
 		return fmt.Sprintf(
 			"Process %d found another value than %s and did not write %s (op %d, %s).",

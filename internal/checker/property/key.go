@@ -302,6 +302,9 @@ func newChecker(name string, t Type,
 // A clause is the summary text for one kind of anomaly. It is printed after their count.
 type clause struct{ kind, text string }
 
+// singular adapts the text of a clause to a count of 1.
+var singular = strings.NewReplacer(" their ", " its ", " were ", " was ")
+
 // conclude returns the finding of a collector. If it is invalid, its summary has one clause for
 // each kind that was found.
 func conclude(c *finding.Collector, checked string, doubts []string, figures map[string]float64,
@@ -310,7 +313,9 @@ func conclude(c *finding.Collector, checked string, doubts []string, figures map
 	f := c.Finding(checked, doubts, figures)
 	var parts []string
 	for _, cl := range clauses {
-		if n := c.Counts[cl.kind]; n > 0 {
+		if n := c.Counts[cl.kind]; n == 1 {
+			parts = append(parts, "1 "+singular.Replace(cl.text))
+		} else if n > 1 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, cl.text))
 		}
 	}

@@ -3,6 +3,7 @@ package property_test
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,6 +55,12 @@ func TestAViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 	f := property.LinearizableDeletes(0).Check(t.Context(), h)
 	if got := fmt.Sprint(f.Counts); got != "map[not-linearizable:1 phantom:1 resurrected:5]" {
 		t.Errorf("linearizable: %s: %s", got, f.Summary)
+	}
+	h.do(harness.Put, "lost", "v")
+	h.do(harness.ReplicaRead, "lost", "")
+	f = property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
+	if !strings.Contains(f.Summary, "1 of 9 keys lost its last") {
+		t.Errorf("the summary is %q", f.Summary)
 	}
 	f = property.Quorum{Type: property.Register}.Regular().Check(t.Context(), h)
 	if f.Counts["phantom"] != 1 || f.Counts["stale-read"] == 0 {

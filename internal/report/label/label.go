@@ -54,8 +54,13 @@ var counted = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
 // Summary returns the summary of a finding with display names. It leaves out the first example,
 // which reports show in full.
 func Summary(f harness.Finding) string {
-	return counted.ReplaceAllStringFunc(WithoutExample(f.Summary, f), func(count string) string {
+	text := WithoutExample(f.Summary, f)
+	ofUser := strings.HasSuffix(text, " in the history") // a user's checker names its own kinds
+	return counted.ReplaceAllStringFunc(text, func(count string) string {
 		m := counted.FindStringSubmatch(count)
+		if n := f.Counts[m[2]]; ofUser && n > 1 && kinds[m[2]] == "" {
+			return m[1] + " cases of " + m[2] + m[3]
+		}
 		if m[1] == "1" {
 			return "1 " + Kind(m[2]) + m[3]
 		}

@@ -54,3 +54,13 @@ func TestViolation(t *testing.T) {
 		}
 	}
 }
+
+func TestAUsersKindOfAnomalyIsCountedInCases(t *testing.T) {
+	f := harness.Finding{
+		Summary: "159 missing-value, 2 lost-write in the history",
+		Counts:  map[string]int{"missing-value": 159, "lost-write": 2},
+	}
+	if got := Summary(f); got != "159 cases of missing-value, 2 lost writes in the history" {
+		t.Errorf("got %q", got)
+	}
+}

@@ -80,3 +80,15 @@ func TestFinalReadsRepeatUntilNodesAgreeAndCheckPasses(t *testing.T) {
 		}
 	}
 }
+
+func TestAvailabilityIsOnlyMeasured(t *testing.T) {
+	w, err := Workload{Name: "queue", Checker: says(harness.Finding{})}.New(harness.Terms{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	h := []harness.Op{{F: "enqueue", Kind: harness.Invoke}, {Index: 1, F: "enqueue", Kind: harness.OK}}
+	f := w.Checkers[len(w.Checkers)-1].Check(t.Context(), h)
+	if f.Checker != "availability" || f.Verdict != harness.Valid || !f.Informational {
+		t.Errorf("got %+v", f)
+	}
+}

@@ -39,7 +39,9 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 	checker := Checker(c.Checker, t.Says)
 	w := harness.Workload{
 		Name: c.Name, Terms: t, FinalRead: c.Final,
-		Checkers: []harness.Checker{checker, property.Liveness(), availability.Outcomes()},
+		Checkers: []harness.Checker{
+			checker, property.Liveness(), outcomes{availability.Outcomes()},
+		},
 		Generator: func(s harness.Setup) harness.Generator {
 			own := c.Generator(s)
 			return closing{generator.Stagger(cmp.Or(s.Rate, c.Rate, defaultRate), s.Seed, own), own}
@@ -50,6 +52,15 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 	}
 	w.Invoke = w.Perform
 	return w, nil
+}
+
+// outcomes marks the counts of requests as a measurement, because they check no claim.
+type outcomes struct{ harness.Checker }
+
+func (o outcomes) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	f := o.Checker.Check(ctx, h)
+	f.Claims, f.Informational = []harness.ClaimResult{}, true
+	return f
 }
 
 // closing forwards Close to the generator that the rate limiter wraps.
