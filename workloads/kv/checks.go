@@ -100,7 +100,7 @@ func linearizable(data property.Type) harness.Checker {
 		property.List: checker.List(), property.Counter: checker.StoreCounter(),
 	}[data])
 	if data == property.Register {
-		return quick
+		return property.WithPhantoms(quick)
 	}
 	return property.Linearizable(data, quick)
 }

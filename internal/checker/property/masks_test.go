@@ -398,3 +398,17 @@ func TestTheClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
 		t.Errorf("a run that failed has the result %+v", c)
 	}
 }
+
+func TestCorruptionHasItsOwnNameUnderLinearizability(t *testing.T) {
+	for defect, want := range map[string]string{
+		"timeouts": "", "stale-reads": "not-linearizable", "garbage": "not-linearizable phantom",
+	} {
+		var kinds []string
+		for _, a := range runRing(t, 1, "register", "model=linearizable", defect).Findings[0].Anomalies {
+			kinds = append(kinds, a.Kind)
+		}
+		if got := strings.Join(slices.Compact(kinds), " "); got != want {
+			t.Errorf("%s: got %q, want %q", defect, got, want)
+		}
+	}
+}

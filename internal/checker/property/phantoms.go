@@ -19,6 +19,21 @@ func Phantoms(t Type, doubles bool) harness.Checker {
 	return newChecker("sanity", t, phantomsOf(t, doubles).check)
 }
 
+// WithPhantoms adds to the violations that a checker of registers finds the reads of values that
+// nobody wrote. Corruption then has a name of its own, and a known lost write does not hide it.
+func WithPhantoms(c harness.Checker) harness.Checker {
+	p := phantomsOf(Register, false)
+	p.onlyUnwritten = true
+	phantoms := newChecker("", Register, p.check)
+	return finding.NewChecker(c.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
+		f := c.Check(ctx, h)
+		if f.Verdict != harness.Invalid {
+			return f
+		}
+		return withViolations(f, phantoms.Check(ctx, h))
+	})
+}
+
 func phantomsOf(t Type, doubles bool) phantomCheck {
 	p := phantomCheck{
 		doubles: doubles, unwritten: datatype.PhantomElement, failed: datatype.PhantomElement,
@@ -32,7 +47,7 @@ func phantomsOf(t Type, doubles bool) phantomCheck {
 }
 
 type phantomCheck struct {
-	doubles                          bool
+	doubles, onlyUnwritten           bool
 	unwritten, failed, future, twice string // kinds of anomalies
 }
 
@@ -41,7 +56,9 @@ func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harn
 		p.twice, datatype.ImpossibleCount, IgnoredCondition)
 	reads := 0
 	for _, k := range keys {
-		k.findIgnoredConditions(found)
+		if !p.onlyUnwritten {
+			k.findIgnoredConditions(found)
+		}
 		increments, decrements := p.attempted(k, 1), p.attempted(k, -1)
 		repeats := rereads{}
 		for r := range k.reads() {
@@ -57,7 +74,7 @@ func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harn
 					why = fmt.Sprintf("although the adds allow only counts from %d to %d", least, most)
 				}
 			}
-			if kind == "" {
+			if kind == "" || p.onlyUnwritten && kind != p.unwritten {
 				continue
 			}
 			found.AddAt(kind, len(r.shown), r.done.Index, func() harness.Anomaly {
