@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
@@ -24,7 +25,7 @@ type finalWrites struct {
 }
 
 // awaitWrites returns a report for each of the nodes that must take writes and does not, or on
-// which the writes of a key hang.
+// which the writes of a key hang. If there is no such node, it looks for a key that refuses writes.
 func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 ) map[harness.NodeID]nodestate.Report {
 	if r.o.Recovery != Observed || r.restarts.givenUp.Load() {
@@ -32,7 +33,7 @@ func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 	}
 	h, _ := r.readBack() // the run reads the history again at its end, and reports the error
 	f := finalWrites{endingRun: r, load: nodestate.WritersOf(h)}
-	f.plain, _ = nodestate.FirstPlainWrite(h)
+	f.plain, _ = nodestate.WriteForNewKeys(h)
 	writing, reports := f.awaitNodes(ctx, nodes)
 	maps.Copy(reports, onEach(writing, func(n harness.NodeID) nodestate.Report {
 		if r.damaged(n) || !slices.Contains(nodes, n) {
@@ -40,6 +41,10 @@ func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 		}
 		return f.awaitKeys(ctx, n)
 	}))
+	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.damaged)
+	if intact && len(reports) == 0 {
+		return f.awaitRefusedKeys(ctx, nodes, writing)
+	}
 	return reports
 }
 
@@ -91,8 +96,12 @@ func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
 // hadTimeToRecover reports whether both the time to settle and the store's time to recover from
 // the last fault have passed.
 func (f finalWrites) hadTimeToRecover() bool {
-	healed := min(f.load.Healed(), f.loadEnd)
-	return f.pastSettle() && f.now() >= healed+uptime.RecoveryTime(f.o.Workload.Terms.Pace)
+	return f.pastSettle() && f.now() >= f.endOfRecovery()
+}
+
+// endOfRecovery returns until when the last fault allows the store to reject requests.
+func (f finalWrites) endOfRecovery() time.Duration {
+	return min(f.load.Healed(), f.loadEnd) + uptime.RecoveryTime(f.o.Workload.Terms.Pace)
 }
 
 // writeFor returns a write for node n. The write has a new key if possible, because a store may
@@ -140,4 +149,58 @@ func (f finalWrites) awaitKeys(ctx context.Context, n harness.NodeID) nodestate.
 		}
 	}
 	return nodestate.Report{}
+}
+
+// awaitRefusedKeys repeats writes that were refused in the load. It reports the first key that no
+// node takes within the time to recover. All nodes are tried, because each key may have its own
+// leader, but the nodes that are known to take writes come first.
+func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harness.NodeID,
+) map[harness.NodeID]nodestate.Report {
+	var first, others []*worker
+	for _, n := range nodes {
+		w := &worker{run: f.run, ctx: ctx, node: n}
+		defer w.closeClient()
+		if slices.Contains(writing, n) {
+			first = append(first, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+	refused := f.load.Refused()
+	for _, write := range refused[:min(len(refused), repeatedWrites)] {
+		for {
+			lastTry := f.now() >= f.endOfRecovery()
+			report := f.repeatWrite(slices.Concat(first, others), *write.Inv)
+			if report == nil || ctx.Err() != nil {
+				break
+			}
+			if lastTry {
+				return report
+			}
+			sleep(ctx, rereadPause)
+		}
+	}
+	return nil
+}
+
+// repeatWrite sends a write through each worker until a node serves it, and then returns nil.
+// Otherwise it returns a report for the first node.
+func (f finalWrites) repeatWrite(workers []*worker, op harness.Op,
+) (report map[harness.NodeID]nodestate.Report) {
+	for _, w := range workers {
+		if f.o.Workload.Terms.Contexts { // a store may refuse an old context as obsolete
+			read, _ := w.attempt(harness.Op{F: harness.Get, Key: op.Key})
+			op.Context = read.Token
+		}
+		done, _ := w.attempt(op)
+		if done.Error == "" {
+			return nil
+		}
+		if report == nil {
+			report = map[harness.NodeID]nodestate.Report{
+				w.node: {RefusedKey: op.Key, Error: done.Error},
+			}
+		}
+	}
+	return report
 }

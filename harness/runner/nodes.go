@@ -131,7 +131,7 @@ func (r *endingRun) recordReports(ctx context.Context, reports map[harness.NodeI
 		for _, op := range nodestate.Lines(n, report) {
 			r.append(op)
 		}
-		if r.o.Series != nil {
+		if r.o.Series != nil && report.RefusedKey == "" { // the next run has other keys
 			r.o.Series.impaired = true
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -54,6 +55,20 @@ func ByKey(all []Call) iter.Seq2[string, []Call] {
 			}
 		}
 	}
+}
+
+// Function names what the call asks of the store. Unlike the F of its lines, the name tells a
+// put-if-absent from a compare-and-set, a put with a TTL from a put, and a decrement from an add.
+func (c Call) Function() string {
+	switch op := c.Inv; {
+	case op.Action == harness.PutIfAbsent:
+		return harness.PutIfAbsent
+	case op.TTL > 0:
+		return harness.PutTTL
+	case op.F == harness.Add && strings.HasPrefix(op.Element, "-"):
+		return "decrement"
+	}
+	return c.Inv.F
 }
 
 // Completed reports whether the history has the call's completion.

@@ -21,8 +21,10 @@ type Report struct {
 	// "reads" or "writes", if these still timed out when the time to settle had passed
 	TimesOut string `json:"times_out,omitempty"`
 	// it still refused every write when the time to settle had passed
-	RefusesWrites bool   `json:"refuses_writes,omitempty"`
-	Error         string `json:"error,omitempty"` // of the last attempt
+	RefusesWrites bool `json:"refuses_writes,omitempty"`
+	// it takes writes, but neither it nor any other node took a write of this key
+	RefusedKey string `json:"refused_key,omitempty"`
+	Error      string `json:"error,omitempty"` // of the last attempt
 
 	// These are set only with TimesOut or RefusesWrites.
 	Key        string `json:"key,omitempty"`        // whose requests time out; "": all keys

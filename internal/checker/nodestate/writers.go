@@ -157,17 +157,50 @@ func (w Writers) Unanswered(n harness.NodeID) (byKey [][]calls.Call) {
 	return byKey
 }
 
-// FirstPlainWrite returns the first acknowledged write of a history that would also be valid for a
-// new key. Workloads that have only transactions or custom functions have no such write.
-func FirstPlainWrite(h []harness.Op) (write harness.Op, found bool) {
-	for _, op := range h {
-		if op.Process >= 0 && op.Kind == harness.OK &&
-			(op.F == harness.Put || op.F == harness.Add || op.F == harness.Append) {
-			return harness.Op{
-				F: op.F, Key: op.Key, Value: op.Value, Action: op.Action, Element: op.Element,
-				Request: op.Request,
-			}, true
+// Refused returns the last write of each key, if that write failed without a timeout. Writes that
+// no fault explains come first. Custom functions are left out, because a store may rightly refuse
+// to repeat them, and so are the kinds of write that never succeeded for any key.
+func (w Writers) Refused() []calls.Call {
+	var all, undisturbed, disturbed []calls.Call
+	for _, n := range w.Nodes() {
+		all = append(all, w.writes[n]...)
+	}
+	works := make(map[string]bool)
+	for _, c := range all {
+		works[c.Function()] = works[c.Function()] || acknowledged(c)
+	}
+	for _, writes := range calls.ByKey(all) {
+		last := slices.MaxFunc(writes, func(a, b calls.Call) int {
+			return cmp.Compare(a.Inv.Index, b.Inv.Index)
+		})
+		switch {
+		case acknowledged(last), TimedOut(*last.Done, last.Latency()):
+		case last.Inv.IsCustom(), !works[last.Function()]:
+		case w.Undisturbed(last):
+			undisturbed = append(undisturbed, last)
+		default:
+			disturbed = append(disturbed, last)
 		}
 	}
-	return write, false
+	return append(undisturbed, disturbed...)
+}
+
+// WriteForNewKeys returns an acknowledged write of a history that would also be valid for a new
+// key. It prefers a write without a condition. Workloads that have only transactions or custom
+// functions have no such write.
+func WriteForNewKeys(h []harness.Op) (write harness.Op, found bool) {
+	for _, op := range h {
+		plain := op.F == harness.Put || op.F == harness.Add || op.F == harness.Append
+		if op.Process < 0 || op.Kind != harness.OK || !plain && op.Action != harness.PutIfAbsent {
+			continue
+		}
+		write, found = harness.Op{
+			F: op.F, Key: op.Key, Value: op.Value, Action: op.Action, Element: op.Element,
+			Request: op.Request,
+		}, true
+		if plain {
+			break
+		}
+	}
+	return write, found
 }

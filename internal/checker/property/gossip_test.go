@@ -88,19 +88,23 @@ func (g *gossipStore) write(n harness.NodeID, op harness.Op) error {
 	if g.has("whole-rows") {
 		maps.Copy(changed, g.rows[string(n)+op.Key])
 	}
+	conditional := op.F == harness.CAS || op.F == harness.PutIfAbsent
 	var err error
 	if g.has("timeouts") && g.stamp%15 == 0 {
 		err = context.DeadlineExceeded
 	}
 	switch {
-	case g.has("read-only-zone") && twoZones.Of(n) == "b":
+	case g.has("read-only-zone") && twoZones.Of(n) == "b", g.has("turns-read-only") && g.stamp > 150,
+		g.has("refuses-decrements") && strings.HasPrefix(op.Element, "-"):
 		return harness.NotDone(errors.New("read-only"))
+	case conditional && (g.has("refuses-"+op.F) || g.valueOf(n, op.Key) != op.Element):
+		return harness.ErrOtherValue
 	case g.has("drops-decrements") && strings.HasPrefix(op.Element, "-"),
 		(err != nil || g.has("loses-writes") && g.rows[string(n)+op.Key] != nil) && g.stamp%2 == 0:
 		return err
 	case op.F == harness.Add:
 		changed[strconv.Itoa(g.stamp)] = cell{g.stamp, &op.Element}
-	case op.F == harness.Put:
+	case op.F == harness.Put, conditional:
 		changed[""] = cell{g.stamp, &op.Value}
 	default:
 		for name, value := range op.Fields.Values {
@@ -115,6 +119,13 @@ func (g *gossipStore) write(n harness.NodeID, op harness.Op) error {
 		g.pending = append(g.pending, m)
 	}
 	return err
+}
+
+func (g *gossipStore) valueOf(n harness.NodeID, key string) string {
+	if c, ok := g.rows[string(n)+key][""]; ok {
+		return *c.value
+	}
+	return ""
 }
 
 func (g *gossipStore) read(n harness.NodeID, op harness.Op) harness.Reading {
@@ -154,7 +165,7 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 	words := strings.Fields(test)
 	g := &gossipStore{words: words, rows: map[string]cells{}, hiding: map[string]gossip{}}
 	terms := harness.Terms{Promise: harness.Promise(words[1]), MergesFields: g.has("merges-fields")}
-	terms.Can = strings.Fields("get put add get-fields put-fields")
+	terms.Can = strings.Fields("get put cas put-if-absent add get-fields put-fields")
 	terms.Decrements, terms.Rewrites = g.has("decrements"), g.has("rewrites")
 	if g.has("zones") {
 		terms.Zones, terms.LocalQuorum = twoZones, true
@@ -177,6 +188,12 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 		}
 		if g.has("partitions") {
 			o.Nemesis, o.Time = &nemesis.Partition{Names: []string{"halves"}}, 15*s
+		}
+		if g.has("idle-script") {
+			o.Nemesis = new(idleScript)
+			o.Schedule = []harness.Fault{
+				{ID: "f1", Kind: "script", Name: "./idle.sh", Nodes: ringNodes[:1], Start: s, Stop: 5 * s},
+			}
 		}
 		if res, err = runner.Run(t.Context(), o); err != nil {
 			t.Fatal(err)
@@ -214,6 +231,10 @@ func TestDefectsAreToldFromReplicationLag(t *testing.T) {
 		"counter quorum decrements timeouts":               "",
 		"counter linearizable decrements timeouts":         "",
 
+		"cas-register eventual":                 "",
+		"cas-register eventual turns-read-only": "unrecovered",
+		"cas-register quorum turns-read-only":   "unrecovered",
+
 		"fields eventual lags":            "",
 		"fields eventual lags whole-rows": "",
 		"fields session lags whole-rows":  "",
@@ -238,6 +259,7 @@ func TestAClaimHoldsOnlyIfTheRunCouldHaveViolatedIt(t *testing.T) {
 		{"fields eventual merges-fields whole-rows", merges, harness.ClaimNotChecked, "no replicas had to merge"},
 		{"fields eventual merges-fields whole-rows partitions", merges, harness.ClaimViolated, "fields"},
 		{"fields eventual merges-fields partitions", merges, harness.ClaimHeld, "fields"},
+		{"fields eventual merges-fields idle-script", merges, harness.ClaimHeld, "assumes that your own fault"},
 		{"register eventual zones read-only-zone", local, harness.ClaimNotChecked, "in zone b, no read"},
 		{"register eventual zones", local, harness.ClaimHeld, "in zone b"},
 		{"fields eventual half-rows lags one-node", "convergence", harness.ClaimNotChecked, "no second node"},
@@ -262,5 +284,29 @@ func TestALossIsToldWithIndeterminateWritesAndWithoutRereads(t *testing.T) {
 	if keys := lost.Figures["lost"]; keys == 0 || stale.Figures["stale_final_keys"] != keys ||
 		stale.Counts["stale-read"] != int(stale.Figures["stale"]+keys) {
 		t.Errorf("%v lost keys, but %v and %v", keys, stale.Counts, stale.Figures)
+	}
+}
+
+func TestAFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
+	for test, want := range map[string]string{
+		"counter eventual decrements timeouts":           "",
+		"counter eventual decrements refuses-decrements": "no decrement ever succeeded",
+		"cas-register eventual lags":                     "",
+		"cas-register quorum refuses-cas":                "no cas ever succeeded",
+	} {
+		res, warnings := runGossip(t, test), ""
+		for _, f := range res.Findings {
+			warnings += strings.Join(f.Warnings, "\n")
+		}
+		if got, _, _ := strings.Cut(warnings, ","); got != want || res.Verdict != harness.Valid {
+			t.Errorf("%s: got %s with the warnings %q", test, res.Verdict, warnings)
+		}
+	}
+}
+
+func TestARefusedPutIfAbsentIsToldAsSuch(t *testing.T) {
+	story := told(runGossip(t, "cas-register linearizable refuses-put-if-absent").Findings[0])
+	if !strings.Contains(story, "this operation is enough") || !strings.Contains(story, "the key had a value") {
+		t.Errorf("the story is %s", story)
 	}
 }

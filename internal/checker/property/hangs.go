@@ -84,7 +84,7 @@ func (e *ending) doubtOf(g hang) string {
 // an error that is no sign of load, nor the timeouts of one key while all other requests succeed.
 func (e *ending) mayBeSlowness(g hang) bool {
 	if g.RefusesWrites {
-		return storeerror.Permanent(g.Error) == ""
+		return storeerror.Permanent(g.Error) == "" && !e.readOnlyAlone(g)
 	}
 	const answersMin = 20
 	answers := 0

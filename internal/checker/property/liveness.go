@@ -112,6 +112,7 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	e := l.endingOf(h, requests, faults)
 	e.downBefore = len(faults) > 0 && wasted[faults[0].Fault.ID] != span{}
 	summary := e.check()
+	e.warnOfFailingFunctions()
 	if l.model != harness.Linearizable && l.model != harness.StrictSerializable {
 		e.warnOfIdleWriters()
 	}

@@ -1,6 +1,7 @@
 package property
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -40,6 +41,10 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 	}
 	final := FinalState{Type: Register, AnyWinner: terms.Promise.Base() == harness.LastWriteWins}
 	fields := claim.Count{Name: MergesFields, One: "field", Many: "fields"}
+	builtIn := slices.DeleteFunc(slices.Clone(faults), func(w timeline.Window) bool {
+		return w.Fault.Does(harness.RunsUserCode)
+	})
+	assumed := 0 // the fields that count only because of a user's fault, whose effect is not known
 	for _, row := range rows {
 		for _, k := range row {
 			switch {
@@ -50,6 +55,9 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 				fields.Exempt("whose earlier write may win under last-write-wins")
 			default:
 				fields.Pass()
+				if !k.hadToMerge(row, builtIn) {
+					assumed++
+				}
 			}
 		}
 	}
@@ -60,6 +68,10 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 	}
 	if result.Outcome == harness.ClaimHeld && verdict != harness.Valid {
 		return claim.Unexercised(MergesFields, "the workload did not pass for another reason")
+	}
+	if result.Outcome == harness.ClaimHeld && assumed > 0 {
+		result.Detail += fmt.Sprintf("; for %d of the checked fields, this assumes that your own "+
+			"fault kept writes from replicas, which cartwheel cannot verify", assumed)
 	}
 	result.Unexercised = result.Outcome == harness.ClaimNotChecked
 	return result

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/storeerror"
@@ -25,7 +26,7 @@ func (e *ending) mustWrite(n harness.NodeID, since time.Duration) bool {
 // excuseForWrites returns why even a correct store may not take a node's writes, or "".
 func (e *ending) excuseForWrites(g hang) string {
 	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(e.nodes)), e.nodes.MayBeDown)
-	_, newKeys := nodestate.FirstPlainWrite(e.h)
+	_, newKeys := nodestate.WriteForNewKeys(e.h)
 	switch {
 	case damaged && !e.spare:
 		return "the writes may need a node whose files were damaged"
@@ -46,6 +47,11 @@ func (e *ending) checkRefusals() (summary string) {
 	var refusing []harness.NodeID
 	for _, n := range slices.Sorted(maps.Keys(e.nodes)) {
 		g := hang{node: n, State: e.nodes[n], writes: true, since: endOfLoad(e.h)}
+		if g.RefusedKey != "" {
+			e.warnings = append(e.warnings, fmt.Sprintf("no node took a write of key %s at the end of "+
+				"the run (%q), although other keys took writes: look at the log of %s", g.RefusedKey,
+				plaintext.Clip(g.Error, errorMax), n))
+		}
 		if !g.RefusesWrites || !e.reads[n] {
 			continue
 		}
@@ -75,6 +81,18 @@ func (e *ending) checkRefusals() (summary string) {
 		story.Nodes(refusing), plaintext.Clip(e.nodes[refusing[0]].Error, errorMax))
 }
 
+// readOnlyAlone reports whether a node says at once that it is read-only, while another node takes
+// writes.
+func (e *ending) readOnlyAlone(g hang) bool {
+	timedOut := func(c calls.Call) bool {
+		return e.writers.Undisturbed(c) && nodestate.TimedOut(*c.Done, c.Latency())
+	}
+	writes := func(n harness.NodeID) bool { return e.nodes[n].Line == 0 }
+	return storeerror.ReadOnly(g.Error) &&
+		!slices.ContainsFunc(e.writers.Failed(g.node), timedOut) &&
+		slices.ContainsFunc(e.writers.WritingSince(g.since), writes)
+}
+
 func (e *ending) explainRefusal(g hang) harness.Anomaly {
 	a := e.explainFailures(g, e.writers.Failed(g.node), fmt.Sprintf(
 		"%s took writes at first and still answers reads, but all its writes have failed since %s.",
@@ -102,5 +120,40 @@ func (e *ending) warnOfIdleWriters() {
 				story.Count(len(failed), "write", "writes"), plaintext.Clip(last.Done.Error, errorMax),
 				story.Nodes(writing)))
 		}
+	}
+}
+
+// failedCallsMin is how many calls of a function must fail outside faults to cause a warning.
+const failedCallsMin = 3
+
+// warnOfFailingFunctions warns of each kind of write or custom function that never succeeded. A
+// store need not offer it, but then the run has not tested it. Scans and TTLs have their own
+// warnings.
+func (e *ending) warnOfFailingFunctions() {
+	type keyValue struct{ key, value string }
+	written, works := make(map[keyValue]bool), make(map[string]bool)
+	failed := make(map[string][]calls.Call)
+	for _, r := range e.requests {
+		switch op := r.Inv; {
+		case !op.Changes() && !op.IsCustom(), op.TTL > 0:
+		case r.Done.Kind == harness.OK:
+			works[r.Function()], written[keyValue{op.Key, op.Value}] = true, true
+		case r.Function() == harness.CAS && r.Served() && !written[keyValue{op.Key, op.Element}]:
+			// Its condition was not meant to hold.
+		case e.writers.Undisturbed(r):
+			failed[r.Function()] = append(failed[r.Function()], r)
+		}
+	}
+	for _, function := range slices.Sorted(maps.Keys(failed)) {
+		n := len(failed[function])
+		if works[function] || n < failedCallsMin {
+			continue
+		}
+		why := "because the store found its condition false"
+		if text := failed[function][n-1].Done.Error; text != "" {
+			why = fmt.Sprintf("with %q", plaintext.Clip(text, errorMax))
+		}
+		e.warnings = append(e.warnings, fmt.Sprintf("no %s ever succeeded, so its effect was not "+
+			"tested: %d failed while no fault was active, the last %s", function, n, why))
 	}
 }

@@ -15,6 +15,8 @@ var (
 		`loading|starting|initiali[sz]|ready|not yet|recover|replay|restor|bootstrap|sync|leader|` +
 		`primary|master|quorum|majority|replicas|respon|clusterdown|read.?only|busy|overload|` +
 		`too many|try ?again|retry|temporar|\b50[234]\b`)
+	readOnly = regexp.MustCompile(`(?i)read.?only`)
+	refused  = regexp.MustCompile(`(?i)refused`)
 	// what the harness and its clients put before the store's own words
 	context = regexp.MustCompile(`^(not sent after \d+ failures: |at \S+: |open client of \S+: )+`)
 	digits  = regexp.MustCompile(`\d+`)
@@ -38,6 +40,13 @@ func Permanent(texts ...string) (common string) {
 		}
 	}
 	return common
+}
+
+// ReadOnly reports whether an error says that a node is read-only, and names no passing cause such
+// as a lost quorum.
+func ReadOnly(text string) bool {
+	rest := refused.ReplaceAllString(readOnly.ReplaceAllString(text, ""), "")
+	return readOnly.MatchString(text) && !transient.MatchString(rest)
 }
 
 // NoClient is in the error of a request that never reached the store, for lack of a client.
