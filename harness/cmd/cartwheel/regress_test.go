@@ -21,7 +21,7 @@ func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
 	write("cartwheel-known.yaml", "- {failure: lost-message under power, reason: another bug}")
 	out := expect(t, hunt, exitInvalid, "INVALID: "+name, "not seen: lost-message under power")
 	write("cartwheel-known.yaml", regexp.MustCompile(`- failure: .*\n.*\n`).FindString(out))
-	expect(t, hunt, exitValid, "seed 0 repeats "+name, "known: "+name, "NO NEW FAILURE")
+	expect(t, hunt, exitValid, "which repeats "+name, "known: "+name, "NO NEW FAILURE")
 
 	expect(t, []string{"regress", "--bisect"}, exitUsage, "cartwheel-regressions")
 	save := strings.Fields(regexp.MustCompile(`regress --.*`).FindString(out) + " --count 1")
