@@ -28,7 +28,8 @@ func TestClaimsAboutZonesAndFieldsKeepTheirMeaning(t *testing.T) {
 	})
 }
 
-const testFields = "test STORE --target ./zones.yaml --seed 7 --workload fields --time 2s"
+// The load must be long enough to delete a field and write it again, also on a busy machine.
+const testFields = "test STORE --target ./zones.yaml --seed 7 --workload fields --time 8s"
 
 func TestFieldsOfAClientWork(t *testing.T) {
 	eachShopIn(t, "nights.tar.gz", nil, func(s shop) { s.expect(testFields, 0) })
