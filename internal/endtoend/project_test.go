@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"cartwheel/harness/bridge/bridgetest"
 )
 
 // Flags for the store in testdata/store.py. Later flags override them.
@@ -102,9 +104,7 @@ func (p project) write(name, text string) {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		p.t.Fatal(err)
 	}
-	if err := os.WriteFile(name, []byte(text), 0o755); err != nil {
-		p.t.Fatal(err)
-	}
+	bridgetest.WriteScript(p.t, name, text)
 }
 
 // expect runs cartwheel with arguments in shell syntax, and returns its output. The command must

@@ -1,8 +1,10 @@
 package bridgetest
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -29,6 +31,18 @@ print(os.path.dirname(sys.executable), os.environ["PATH"], sep=":", end="")`
 		t.Skipf("this machine's python3 does not run: %v", err)
 	}
 	return "PATH=" + string(path)
+}
+
+// WriteScript creates an executable file. No parallel test can start a process meanwhile. That
+// process would inherit the open file, and running the script would then fail with "text file busy"
+// (https://go.dev/issue/22315).
+func WriteScript(t testing.TB, name, text string) {
+	t.Helper()
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
+	if err := os.WriteFile(name, []byte(text), 0o755); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Build compiles a program from one Go file and returns its path.

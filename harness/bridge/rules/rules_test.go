@@ -204,9 +204,7 @@ func TestSeededClientBugsAreDetected(t *testing.T) {
 				wrong = strings.Replace(wrong, "\n"+e[0], "\n"+e[1], 1)
 			}
 			program := filepath.Join(t.TempDir(), "client.py")
-			if err := os.WriteFile(program, []byte(wrong), 0o755); err != nil {
-				t.Fatal(err)
-			}
+			bridgetest.WriteScript(t, program, wrong)
 			o := bridge.Options{Command: []string{program}, Env: []string{python}}
 			if m.name == "greets late" {
 				o.Greeting = 2 * time.Second
