@@ -3,13 +3,13 @@
 # Tests the seeded bugs in simulation, and then in containers unless CLUSTER is sim.
 . internal/make/common.sh
 
-# sample prints one bug of --gate for each checker. Each commit gets the next ones.
+# sample prints three bugs of --gate, from different parts of the catalogue. Each commit gets the
+# next ones.
 sample() {
 	awk -v turn="$(git rev-list --count HEAD)" '
 		$1 == "id:" { id = $2 }
-		$1 == "checker:" { checker = $2 }
-		$0 == "gate: yes" { bugs[checker, count[checker]++] = id }
-		END { for (checker in count) print bugs[checker, turn % count[checker]] }
+		$0 == "gate: yes" { bugs[count++] = id }
+		END { for (i = 0; i < 3; i++) print bugs[(turn + int(i * count / 3)) % count] }
 	' harness/mutation/catalogue/*
 }
 
