@@ -21,9 +21,10 @@ func TestGoldenBuiltinStores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tried := "| `--target` | has been run with |\n| --- | --- |\n"
+	tried := "| `--target` | what we have tested |\n| --- | --- |\n"
 	experimental := "| experimental " + tried[2:]
-	times := "| `--target` | `notice` | with `--attach` | `settle` |\n| --- | --- | --- | --- |\n"
+	times := "| `--target` | time to detect a failure (`notice`) | `notice` with `--attach` | " +
+		"time to converge (`settle`) |\n| --- | --- | --- | --- |\n"
 	for _, s := range all[1:] {
 		if s.Tried == "" || s.Pace == nil {
 			t.Fatalf("%s lacks the field tried, or its time limits", s.Name)

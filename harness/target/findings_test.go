@@ -1,7 +1,6 @@
 package target_test
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +25,7 @@ func TestGoldenFindings(t *testing.T) {
 	if err != nil || len(rows) != len(all) {
 		t.Errorf("%d findings have %d records: %v", len(all), len(rows), err)
 	}
-	const columns = " | violates | published by | reproduced | passes with |\n" +
+	const columns = " | what the test found | source | reproduced in | the test passes with |\n" +
 		"| --- | --- | --- | --- | --- | --- | --- |\n"
 	tables := map[bool]string{
 		true:  "| finding | version | defect" + columns,
@@ -41,15 +40,20 @@ func TestGoldenFindings(t *testing.T) {
 			f.HasControl() && row.Control.Flags != f.Flags(true) {
 			t.Errorf("%s has not been reproduced as it is now: make findings STORES=%[1]s", f.Name())
 		}
-		passes := "none known"
+		passes := "no version or flag that we know of"
 		if f.HasControl() {
-			passes = fmt.Sprintf("%s (%d of %d)", cmp.Or(f.Fixed, "`"+f.Passes+"`"),
-				row.Control.Expected, row.Control.Runs)
+			passes = "`" + f.Passes + "`"
+			if f.Fixed != "" {
+				passes = "version " + f.Fixed
+			}
+			passes += fmt.Sprintf(" (valid in %d of %d runs)", row.Control.Expected,
+				row.Control.Runs)
 		}
-		reproduced := fmt.Sprintf("%d of %d, %.0f s", row.Test.Expected, row.Test.Runs,
-			row.Test.Median().Seconds())
+		reproduced := fmt.Sprintf("%d of %d runs; a run takes %.0f s", row.Test.Expected,
+			row.Test.Runs, row.Test.Median().Seconds())
+		found := "the anomaly `" + f.Anomaly + "`, in a check of " + row.Test.Guarantee
 		tables[f.Defect] += cells("`"+f.Name()+"`", row.Test.Version, f.What,
-			row.Test.Guarantee+": `"+f.Anomaly+"`", "["+f.By+"]("+f.Source+")", reproduced, passes)
+			found, "["+f.By+"]("+f.Source+")", reproduced, passes)
 		if f.Defect {
 			defects += cells("`"+f.Name()+"`", row.Test.Version, f.What, f.By, reproduced)
 		}

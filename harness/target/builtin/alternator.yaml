@@ -3,7 +3,7 @@ about: ScyllaDB with Alternator, its implementation of DynamoDB's API
 promises: linearizable
 availability: majority,away=1 # a quorum of the three replicas
 untried: true
-tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
+tried: the client has run only against a fake server, and never against the official image scylladb/scylla:2025.3
 image: scylladb/scylla:2025.3
 oldest-version: "4.6" # earlier images have no scylla-server.sh
 # The image's supervisord would outlive a ScyllaDB that cannot run. So it gets no programs, neither
@@ -61,8 +61,8 @@ settings:
 attached:
   commitlog: periodic
 meanings:
-  isolation: which writes are lightweight transactions; nodes that run already keep their own choice
-  reads: a quorum of replicas answers "consistent" reads, and one replica the others
+  isolation: which writes are lightweight transactions; this setting does not reconfigure nodes that are already running
+  reads: a "consistent" read asks a quorum of replicas; any other read asks one replica
   commitlog: in "periodic" mode, ScyllaDB's default, a kill or a power loss loses up to 10 s of plain writes
   settle: the deadline for replicas to converge after the last fault
 weaker:
@@ -70,11 +70,11 @@ weaker:
   isolation=unsafe_rmw: lww
   reads=eventual: eventual
 published:
-  - what: with unsafe_rmw an update reads and writes in two steps, and others can come between
+  - what: with isolation=unsafe_rmw, an update reads and writes in two steps, and another write can come between the steps
     by: ScyllaDB's documentation
     source: https://github.com/scylladb/scylladb/blob/master/docs/alternator/new-apis.md
     test: --set isolation=unsafe_rmw --workload counter --nemesis none
-  - what: only_rmw_uses_lwt is not safe if plain and conditional writes meet on one item
+  - what: isolation=only_rmw_uses_lwt is not safe if the same item gets both plain and conditional writes
     by: ScyllaDB's documentation
     source: https://github.com/scylladb/scylladb/blob/master/docs/alternator/new-apis.md
     test: --set isolation=only_rmw_uses_lwt --workload cas-register --nemesis none

@@ -33,7 +33,7 @@ availability: >-
   {{if eq .Settings.level "all"}} none
   {{else if and (gt .Zones 1) (eq .Settings.level "local_quorum" "local_serial")}} away=1,away=zone
   {{else}} majority,away=1 {{end}}
-tried: 4.1.5, 4.0.14 and 4.0-beta4, built from source, with the entry point of the official image; not the official image cassandra:5.0
+tried: versions 4.1.5, 4.0.14 and 4.0-beta4, built from source and started with the official image's start script; the official image cassandra:5.0 itself is untested
 image: cassandra:5.0
 command:
   - bash
@@ -159,18 +159,18 @@ attached:
   local_reads: "off"
   fields: "off"
 meanings:
-  datacenters: each of --zones is one and needs three nodes; if they are "unknown", local levels promise less
+  datacenters: each zone in --zones is a datacenter and needs three nodes; with "unknown", levels such as local_quorum are checked against a weaker model
   fields: enables the workload fields, which needs the columns a to d
   local_reads: get-local reads at the level NODE_LOCAL, which needs -Dcassandra.enable_nodelocal_queries=true
-  level: the consistency level; at a serial one every write is a lightweight transaction
-  updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
+  level: the consistency level; with "serial" or "local_serial", every write is a lightweight transaction
+  updates: with "native", sets, lists and counters are columns of those types; with "rewrite", each is one value that clients read and write back
   commitlog: in "periodic" mode, Cassandra's default, a write is acknowledged up to 10 s before it is synced
   gc_grace: for how many seconds tombstones and hints are kept (gc_grace_seconds)
-  notice: the failure detection time; it follows phi_convict_threshold, which runs set to 5 in place of 8
+  notice: the failure detection time; it depends on phi_convict_threshold, which cartwheel lowers from 8 to 5
   settle: the deadline for replicas to converge after the last fault; hints are flushed and sent every 10 s
 published:
   - id: rewrite
-    what: clients that read a cell and wrote it back lost acknowledged writes, even at QUORUM
+    what: if clients concurrently read a value, change it and write it back, they overwrite each other's acknowledged changes, even at QUORUM
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/294-call-me-maybe-cassandra
     version: 4.0-beta4
@@ -178,7 +178,7 @@ published:
     anomaly: lost-element
     passes: --set updates=native
   - id: clock
-    what: a write whose timestamp is older than the cell's is acknowledged and dropped
+    what: with clock skew, a new write can get an older timestamp than the stored value; Cassandra acknowledges that write but discards it
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/299-the-trouble-with-timestamps
     version: 4.0-beta4
@@ -186,7 +186,7 @@ published:
     anomaly: lost-write
     passes: --nemesis none
   - id: gc-grace
-    what: a node that returns after gc_grace_seconds brings back deleted data
+    what: deleted data comes back if a node misses the delete, and stays down for longer than tombstones are kept (gc_grace_seconds)
     by: Cassandra's documentation
     source: https://cassandra.apache.org/doc/4.0/cassandra/operating/compaction/index.html
     version: 4.0-beta4
@@ -194,7 +194,7 @@ published:
     anomaly: resurrected
     passes: --set gc_grace=864000
   - id: commitlog
-    what: in periodic mode, a power loss of all nodes loses acknowledged writes
+    what: if the commit log is synced only periodically, as it is by default, acknowledged writes are lost when all nodes lose power
     by: Cassandra's documentation
     source: https://cassandra.apache.org/doc/4.0/cassandra/architecture/storage_engine.html
     version: 4.0-beta4
@@ -202,7 +202,7 @@ published:
     anomaly: lost-element
     passes: --set commitlog=batch
   - id: counter
-    what: a forwarded counter update is acknowledged at QUORUM when its replication times out
+    what: a counter update is acknowledged at QUORUM even if copying the update to the other replicas has timed out, so later reads can miss it
     by: found with cartwheel
     source: https://github.com/apache/cassandra/blob/cassandra-4.1.5/src/java/org/apache/cassandra/db/CounterMutationVerbHandler.java
     version: 4.1.5

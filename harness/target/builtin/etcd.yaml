@@ -7,7 +7,7 @@ listings:
   ordered: true
 # a lease lasts at least 2 s, and is revoked up to 0.5 s late (lessor.go)
 ttl-granularity: '{{if eq .Settings.leases "on"}}2s{{else}}0s{{end}}'
-tried: 3.4.23 of Debian 12; 3.5.2 and 3.5.21, built from its Go module
+tried: version 3.4.23 from Debian 12's package, and versions 3.5.2 and 3.5.21 built from etcd's Go module
 packages: [etcd-server, etcd-client]
 module: go.etcd.io/etcd/server/v3 # for versions that Debian lacks, from 3.5 on
 command:
@@ -71,14 +71,14 @@ published:
     source: https://jepsen.io/analyses/etcd-3.4.3
     test: --workload cas-register --nemesis partition,pause,kill
   - id: serializable
-    what: serializable reads may be stale
+    what: a read with etcd's option "serializable" is answered from one node's own copy, and so may return an old value
     by: etcd's documentation
     source: https://etcd.io/docs/v3.5/learning/api_guarantees/
     test: --set reads=serializable --nemesis partition=isolate
     anomaly: not-linearizable
     passes: --set reads=linearizable
   - id: skipped-entry
-    what: a member that is killed while it applies an entry skips that entry after its restart
+    what: if a node is killed while it applies a write from its Raft log, the node skips that write after its restart
     by: etcd's developers, 2022
     source: https://github.com/etcd-io/etcd/issues/13766
     version: 3.5.2
@@ -87,7 +87,7 @@ published:
     defect: true
     fixed: 3.5.21
   - id: early-answer
-    what: a cluster of one member acknowledges a write before it is in the log
+    what: a single-node cluster acknowledges a write before saving the write in its log, so a crash can lose the write
     by: etcd's developers, 2022
     source: https://github.com/etcd-io/etcd/issues/14370
     version: 3.5.2

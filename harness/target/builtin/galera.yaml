@@ -2,7 +2,7 @@ name: galera
 about: MariaDB Galera Cluster, whose nodes all take writes and certify them in one order
 promises: snapshot-isolation
 availability: majority,away=1 # the primary component goes on ("Weighted Quorum" in its manual)
-tried: MariaDB 10.11.19 with Galera 4, of Debian 12
+tried: MariaDB 10.11.19 with Galera 4, both from Debian 12's packages
 packages: [mariadb-server, galera-4, rsync, iproute2, procps, lsof]
 command:
   - sh
@@ -78,7 +78,7 @@ weaker:
   isolation=read-committed: read-committed
 published:
   - id: repeatable-read
-    what: repeatable read is weaker than snapshot isolation, without any fault
+    what: the isolation level repeatable read does not give a transaction one consistent snapshot, even when no fault is injected
     by: Kyle Kingsbury, 2026
     source: https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2
     test: --workload txn-list-append --nemesis none --rate 200
@@ -86,7 +86,7 @@ published:
     defect: true
     passes: --set snapshot=on
   - id: stale-read
-    what: a transaction can miss one that committed before it began
+    what: a transaction can miss the writes of an earlier transaction that has already committed
     by: Kyle Kingsbury, 2026
     source: https://jepsen.io/blog/2026-03-16-mariadb-galera-cluster-12.1.2
     test: --workload register --promises linearizable --nemesis none --rate 600

@@ -3,7 +3,7 @@ about: K2V of Garage, a key-value store after the Dynamo paper, over HTTP
 promises: siblings
 availability: majority,away=1 # a quorum of the three replicas
 untried: true
-tried: only the client, with a fake server; not the official image dxflrs/garage:v2.0.0
+tried: the client has run only against a fake server, and never against the official image dxflrs/garage:v2.0.0
 prepare:
   - garage key import --yes GKca27eee1ca27eee1ca27eee1 ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1ca27eee1
   - garage bucket create cartwheel
@@ -19,7 +19,7 @@ meanings:
   region: s3_region in the configuration of Garage
   settle: the deadline for replicas to converge after the last fault; anti-entropy runs every 10 minutes
 published:
-  - what: a put that has failed may be stored all the same, and a put may be stored twice
+  - what: a put may be stored even though it returned an error, and a put may be stored twice
     by: specification of K2V
     source: https://git.deuxfleurs.fr/Deuxfleurs/garage/src/branch/main/doc/drafts/k2v-spec.md
     test: --workload register

@@ -2,7 +2,7 @@ name: nats
 about: key-value buckets of NATS JetStream, on the Raft consensus algorithm
 promises: linearizable
 availability: majority,away=1 # a quorum of the three replicas ("JetStream Clustering" in its docs)
-tried: 2.9.10 of Debian 12; 2.12 and 2.15, built from its Go module
+tried: version 2.9.10 from Debian 12's package, and versions 2.12 and 2.15 built from NATS's Go module
 packages: [nats-server]
 module: github.com/nats-io/nats-server/v2 # for versions that Debian lacks
 program: nats-server
@@ -64,7 +64,7 @@ weaker:
   reads=direct: eventual
 published:
   - id: cas
-    what: before 2.9.21, conditional puts at the same time can all succeed
+    what: before version 2.9.21, concurrent compare-and-set writes to one key can all succeed, although only one should
     by: NATS's developers, 2023
     source: https://github.com/nats-io/nats-server/issues/4320
     test: --workload cas-register --nemesis none --rate 600
@@ -72,14 +72,14 @@ published:
     defect: true
     fixed: 2.9.21
   - id: direct
-    what: direct gets, the usual way to read, may miss acknowledged writes
+    what: NATS's usual reads ("direct gets") are answered by any replica, and so may miss acknowledged writes
     by: NATS's developers, 2025
     source: https://github.com/nats-io/nats.docs/pull/815
     test: --set reads=direct --nemesis none --rate 600
     anomaly: not-linearizable
     passes: --set reads=leader
   - id: power
-    what: writes are acknowledged before they are synced, and lost if all nodes lose power
+    what: writes are acknowledged before they are synced to disk, so they are lost if all nodes lose power
     by: Kyle Kingsbury, 2025
     source: https://github.com/nats-io/nats-server/issues/7564
     version: 2.12.1
@@ -87,7 +87,7 @@ published:
     anomaly: not-linearizable
     passes: --set sync=always
   - id: bit-flip
-    what: a flipped bit on one node loses an acknowledged write
+    what: if one bit in a data file of one node is flipped, the cluster can lose an acknowledged write
     by: Kyle Kingsbury, 2025
     source: https://github.com/nats-io/nats-server/issues/7549
     version: 2.12.1
@@ -105,7 +105,7 @@ published:
     anomaly: not-linearizable
     defect: true
   - id: old-leader
-    what: an isolated leader answers gets after another has been elected
+    what: a leader that is cut off by a partition still answers reads, with old values, after the other nodes have elected a new leader
     by: NATS's developers, 2026
     source: https://github.com/nats-io/nats-server/pull/7748
     version: 2.12.1

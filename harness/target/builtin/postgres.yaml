@@ -1,7 +1,7 @@
 name: postgres
 about: PostgreSQL on one node
 promises: strict-serializable # holds for one node; the manual guarantees serializable
-tried: 15.20 of Debian 12
+tried: version 15.20 from Debian 12's package
 packages: [postgresql-15]
 command:
   - sh
@@ -54,14 +54,14 @@ weaker:
   isolation=repeatable-read: snapshot-isolation
 published:
   - id: repeatable-read
-    what: repeatable read is snapshot isolation, and allows G2-item
+    what: the level repeatable read gives only snapshot isolation, so two transactions can each change what the other has read (write skew)
     by: Kyle Kingsbury, 2020
     source: https://jepsen.io/analyses/postgresql-12.3
     test: --workload txn-list-append --set isolation=repeatable-read --promises serializable --nemesis none
     anomaly: G2-item
     passes: --set isolation=serializable
   - id: fsync
-    what: without fsync a power loss loses committed writes
+    what: with the setting fsync=off, committed writes are lost when the power fails
     by: PostgreSQL's documentation
     source: https://www.postgresql.org/docs/15/runtime-config-wal.html
     test: --workload set --set fsync=off --nemesis power --rate 50 --settle 10s

@@ -2,7 +2,7 @@ name: redis-cluster
 about: Redis Cluster, whose primaries share the keys and have a replica each
 promises: eventual
 availability: none # only a primary takes writes, and a failover may take long
-tried: 7.0.15 of Debian 12
+tried: version 7.0.15 from Debian 12's package
 # the same packages as the target redis, to share its image
 packages: [redis-server, redis-sentinel]
 nodes: 6
@@ -34,10 +34,10 @@ settings:
 attached:
   notice: 23s
 meanings:
-  notice: the failure detection time; 1.5 times cluster-node-timeout, which runs set to 2 s in place of 15 s
+  notice: the failure detection time; it is 1.5 times cluster-node-timeout, which cartwheel lowers from 15 s to 2 s
 published:
   - id: failover
-    what: an isolated primary acknowledges writes, which are then lost
+    what: a primary that is cut off by a partition still acknowledges writes, which are lost when its replica takes over
     by: specification of Redis Cluster
     source: https://redis.io/topics/cluster-spec/
     test: --workload set --nemesis partition=n1_n2-n3-n4-n5-n6 --settle 10s

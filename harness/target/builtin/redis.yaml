@@ -1,8 +1,8 @@
 name: redis
-about: Redis with one primary, replicas, and Sentinel, which promotes one of them
+about: Redis with one primary and its replicas; Sentinel promotes a replica if the primary fails
 promises: eventual
 availability: none # only a primary takes writes, and a failover may take long
-tried: 7.0.15 of Debian 12
+tried: version 7.0.15 from Debian 12's package
 packages: [redis-server, redis-sentinel]
 command:
   - sh
@@ -51,10 +51,10 @@ attached:
   notice: 31s
 meanings:
   appendfsync: when the append-only file is synced; only "always" keeps all writes through a power loss
-  notice: the failure detection time; a ping interval more than down-after-milliseconds, which runs set to 1 s in place of 30 s
+  notice: the failure detection time; it is one ping interval plus down-after-milliseconds, which cartwheel lowers from 30 s to 1 s
 published:
   - id: failover
-    what: a replaced primary goes on acknowledging writes, which are then lost
+    what: after a failover, the old primary still acknowledges writes for a while, and those writes are lost
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/283-call-me-maybe-redis
     test: --workload set --nemesis pause=coordinator --settle 15s
@@ -62,7 +62,7 @@ published:
   # This test uses one node, because Sentinel may promote a lagging replica, whatever the primary
   # has synced.
   - id: appendfsync
-    what: without a sync for each write, a power loss loses acknowledged writes
+    what: unless Redis syncs every write to disk, acknowledged writes are lost when the power fails
     by: Redis's documentation
     source: https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/
     test: --workload set --set appendfsync=no --nemesis power=all --nodes 1 --settle 10s

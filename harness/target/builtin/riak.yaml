@@ -8,7 +8,7 @@ replication:
   sloppy: '{{eq .Settings.quorum "sloppy"}}'
   converges: '{{.Settings.local_reads}}'
 durable-replicas: '{{eq .Settings.sync "o_sync"}}' # on_write skips handoff and repair
-tried: OpenRiak 3.2.3 with riak_kv of September 2024, built from source, with a simpler start script; not the official image basho/riak-kv
+tried: OpenRiak 3.2.3, built from source, with its component riak_kv as of September 2024; the official image basho/riak-kv, which has a more complex start script, is untested
 image: basho/riak-kv:ubuntu-2.2.3 # the last official one
 nodes: 5
 command:
@@ -202,17 +202,17 @@ attached:
 meanings:
   type: the bucket type; "siblings" has allow_mult=true, and "default" stands for plain buckets
   quorum: with "strict" only a key's primary replicas count, and no fallback nodes (pr, pw)
-  sync: with "on_write" the type "siblings" has sync_on_write=all, which needs Riak 3.0.8; the others are strategies of bitcask, where "none" is the default
-  notice: the failure detection time; 1.25 times net_ticktime, which runs set to 10 s in place of 60 s
+  sync: '"on_write" sets sync_on_write=all for the bucket type "siblings", and needs Riak 3.0.8; the other values are sync strategies of Bitcask, whose default is "none"'
+  notice: the failure detection time; it is 1.25 times net_ticktime, which cartwheel lowers from 60 s to 10 s
   settle: the deadline for replicas to converge after the last fault; handoff takes about 4 minutes with Riak's default timers
   delete_mode: tombstones are kept, or removed this many ms after all owners have them; Riak's default is 3000
   tree_expiry: how often the hash trees of anti-entropy are rebuilt from the data; Riak's default is 1w
-  local_reads: get-local and owners use routes that only this file adds to Riak 3
+  local_reads: enables the client functions get-local and owners, which use HTTP routes that only this target file adds to Riak 3
 weaker:
   type=default: lww
 published:
   - id: o-sync
-    what: bitcask drops the flag O_SYNC, so a power loss loses writes that it was told to sync
+    what: Riak's storage engine, Bitcask, ignores the option to sync every write (O_SYNC), so acknowledged writes are lost when the power fails
     by: nuno-faria, 2024
     source: https://github.com/basho/bitcask/pull/272
     version: 3.2.3
@@ -222,7 +222,7 @@ published:
     passes: --set sync=on_write
     defect: true
   - id: stale-tree
-    what: after a power loss, anti-entropy misses keys until its trees expire, by default after a week
+    what: after a power loss, background repair (anti-entropy) does not notice that a replica lacks keys until Riak rebuilds its hash trees, by default after a week
     by: Riak's developers, 2013
     source: https://github.com/basho/riak_kv/pull/765
     version: 3.2.3
@@ -234,7 +234,7 @@ published:
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/285-call-me-maybe-riak
     test: --set type=default --workload set --nemesis none
-  - what: under a partition it was 91.7 %, although clients took turns and quorums were strict
+  - what: with last-write-wins and a partition, 91.7 % of acknowledged writes were lost, although clients wrote one at a time and quorums were strict
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/285-call-me-maybe-riak
     test: --set type=default --set quorum=strict --workload set

@@ -2,7 +2,7 @@ name: s3
 about: any store with the API of Amazon S3, in a compose file or on nodes that already run
 promises: eventual # for read-after-write consistency, pass --promises quorum
 listings: {promises: "{{.Settings.listings}}", ordered: true}
-tried: MinIO, and the S3 middleware of Swift 2.30.1
+tried: MinIO, and Swift 2.30.1 with its middleware for the S3 API
 port: 9000
 protocol: s3
 direct: true

@@ -4,7 +4,7 @@ promises: linearizable
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
 untried: true
-tried: only the client, with a fake server; not the official image scylladb/scylla:2025.3
+tried: the client has run only against a fake server, and never against the official image scylladb/scylla:2025.3
 merges-fields: "{{.Settings.fields}}" # each cell has its own timestamp
 image: scylladb/scylla:2025.3
 oldest-version: "6.0" # in earlier images, nodetool needs the JMX service that supervisord starts
@@ -100,8 +100,8 @@ attached:
   commitlog: periodic
 meanings:
   fields: enables the workload fields, which needs the columns a to d
-  level: the consistency level; at a serial one every write is a lightweight transaction
-  updates: sets, lists and counters are "native" columns, or one cell that clients read and "rewrite"
+  level: the consistency level; with "serial" or "local_serial", every write is a lightweight transaction
+  updates: with "native", sets, lists and counters are columns of those types; with "rewrite", each is one value that clients read and write back
   commitlog: in "periodic" mode, ScyllaDB's default, a kill or a power loss loses up to 10 s of plain writes
   settle: the deadline for replicas to converge after the last fault
 weaker:

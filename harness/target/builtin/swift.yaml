@@ -8,7 +8,7 @@ replication:
   sloppy: true # handoff nodes count towards a quorum
   converges: '{{.Settings.local_reads}}'
 listings: {promises: eventual, ordered: true, shows-expired: true} # no object expirer runs
-tried: 2.30.1 of Debian 12
+tried: version 2.30.1 from Debian 12's packages
 packages: [python3-swift, memcached, rsync]
 command: [python3, /etc/swift/node.py]
 environment: # these halve the time that a node takes to start
@@ -274,19 +274,19 @@ settings:
 attached:
   local_reads: "off"
 meanings:
-  local_reads: checks the replication, which needs a route that only this file adds to the proxy
+  local_reads: enables the checks of each node's own copy; they need an HTTP route that only this target file adds to the proxy
   reclaim_age: for how many seconds a node keeps the tombstone of a deleted object
-  reads: the first replica that has the object answers, or the newest of all (X-Newest)
+  reads: whether a read returns the first copy that Swift finds, or the newest copy of all replicas (X-Newest)
 published:
   - id: reclaim
-    what: a node that returns after reclaim_age brings back deleted objects
+    what: a deleted object comes back if a node misses the delete, and stays down for longer than tombstones are kept (reclaim_age)
     by: Swift's documentation
     source: https://docs.openstack.org/swift/latest/config/object_server_config.html
     test: --workload delete --set reclaim_age=2 --nemesis kill=one
     anomaly: resurrected
     passes: --set reclaim_age=604800
   - id: clock
-    what: the proxy acknowledges and drops a put whose timestamp is older than the stored object
+    what: with clock skew, a new put can get an older timestamp than the stored object; Swift's proxy acknowledges that put but discards it
     by: Swift's source code, version 2.30.1
     source: https://github.com/openstack/swift/blob/2.30.1/swift/proxy/controllers/obj.py
     test: --workload register --nemesis clock=bump --rate 40 --settle 15s

@@ -1,8 +1,8 @@
 name: syncthing
-about: Syncthing, which keeps a folder equal on all devices, and both files where changes conflict
+about: Syncthing, which synchronizes a folder between devices, and keeps both versions of a file if changes conflict
 promises: siblings
 availability: live # each device works on its own files
-tried: 1.19.2 of Debian 12; 1.30.0, built from its Go module
+tried: version 1.19.2 from Debian 12's package, and version 1.30.0 built from Syncthing's Go module
 packages: [syncthing, python3]
 module: github.com/syncthing/syncthing/cmd/syncthing # for versions 1.x that Debian lacks
 tags: [noassets] # the module lacks the generated web interface
@@ -184,10 +184,10 @@ events:
 settings:
   files: [write, key]
 meanings:
-  files: each write is a file of its own, or each key is one
+  files: with "write", each write creates a separate file; with "key", all writes of a key change the same file
 published:
   - id: conflicts
-    what: if three devices change a file, two conflict copies get the same name and one is deleted
+    what: if three devices change a file concurrently, the two losing versions can be saved under the same file name, and one of them is then deleted
     by: found with cartwheel
     source: https://docs.syncthing.net/users/syncing.html
     test: --set files=key --workload register --nemesis none --settle 20s

@@ -2,7 +2,7 @@ name: tarantool
 about: Tarantool with asynchronous replication between nodes that all take writes
 promises: eventual
 availability: live # replication is asynchronous
-tried: 2.6.0 of Debian 12
+tried: version 2.6.0 from Debian 12's package
 packages: [tarantool]
 command: [tarantool, /etc/node.lua]
 files:
@@ -43,11 +43,11 @@ events:
   subscription: subscribed replica
 published:
   - id: divergence
-    what: writes of one key through several nodes leave the nodes different for good
+    what: if clients write the same key through several nodes at once, the nodes can keep different values permanently
     by: Tarantool's documentation
     source: https://www.tarantool.io/en/doc/latest/concepts/replication/repl_architecture/
     test: --workload register --nemesis none --settle 10s
     anomaly: divergent
-  - what: an insert of one key on two nodes stops replication between them
+  - what: if two nodes each insert the same key, replication between those nodes stops
     by: a user of Tarantool, 2019
     source: https://github.com/tarantool/tarantool/issues/4503

@@ -14,7 +14,7 @@ listings: # one replica chooses the objects of a search, at any level
   rows: '{{if eq .Settings.queries "on"}}{{.Settings.fields}}{{end}}'
 # a quorum of the three replicas, or at level one any of them
 availability: '{{if eq .Settings.level "all"}}none{{else}}majority,away=1{{end}}'
-tried: 1.35.2, 1.38.6 and 1.39.3, built from its Go module
+tried: versions 1.35.2, 1.38.6 and 1.39.3, built from Weaviate's Go module
 module: github.com/weaviate/weaviate/cmd/weaviate-server@v1.35.2
 packages: [curl, jq]
 command: [weaviate, --scheme=http, --host=0.0.0.0, --port=8080]
@@ -110,11 +110,11 @@ attached:
 meanings:
   fields: enables the workload fields, which needs the properties a to d; repair keeps whole objects
   queries: enables scan, which needs the property "key", and owners, which needs REPLICA_MOVEMENT_ENABLED
-  local_reads: checks the replication, which needs each node's name in the run as its CLUSTER_HOSTNAME
+  local_reads: enables the checks of each node's own copy; each node's CLUSTER_HOSTNAME must be cartwheel's name for that node, such as n1
   level: how many of an object's three replicas must answer a read or a write
 published:
   - id: lost-write
-    what: a late commit overwrites a newer one, so acknowledged puts at QUORUM are lost
+    what: a replica lets an older put that arrives late overwrite a newer put, so a put that was acknowledged at QUORUM can be lost
     by: found with cartwheel
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/adapters/repos/db/shard_write_put.go
     # Pauses only make late commits more frequent.
@@ -122,14 +122,14 @@ published:
     anomaly: lost-write
     defect: true
   - id: divergence
-    what: two puts in the same millisecond leave the replicas different for good
+    what: if two puts of one object happen in the same millisecond, replicas can keep different values, and repair never notices the difference
     by: found with cartwheel
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/usecases/replica/finder_stream.go
     test: --promises eventual --workload register --nemesis none --rate 600 --concurrency 5 --time 60s --settle 15s
     anomaly: divergent
     defect: true
   - id: quorum
-    what: QUORUM counts only the replicas that a node believes alive, so one replica can be a quorum
+    what: a node computes QUORUM from only the replicas that it believes to be alive, so an isolated node counts its own copy as a quorum
     by: found with cartwheel
     source: https://github.com/weaviate/weaviate/blob/v1.39.3/cluster/router/router.go
     version: 1.39.3
@@ -138,7 +138,7 @@ published:
     passes: --fault-time 2s # too short for failure detection
     defect: true
   - id: not-found
-    what: a node that is starting answers reads at QUORUM with 404, without asking a replica
+    what: while a node is starting, it answers QUORUM reads of existing objects with "404 Not Found", without asking any replica
     by: found with cartwheel
     source: https://github.com/weaviate/weaviate/blob/v1.39.3/adapters/repos/db/crud.go
     version: 1.39.3
@@ -147,7 +147,7 @@ published:
     passes: --nemesis pause=one
     defect: true
   - id: stuck-move
-    what: a write whose commit was lost blocks later replica movements
+    what: after a network fault, moving a replica to a new node can get stuck, probably because the move waits for a write whose commit message was lost
     by: found with cartwheel
     source: https://github.com/weaviate/weaviate/blob/v1.39.3/adapters/repos/db/shard_changelog.go
     version: 1.39.3
@@ -164,7 +164,7 @@ published:
     anomaly: stuck-membership-change
     defect: true
   - id: projection
-    what: read repair stores only the properties that a search selected
+    what: if a search asks for only some fields of an object and triggers a read repair, the repaired replica stores the object without its other fields
     by: Weaviate's developers, 2026
     source: https://github.com/weaviate/weaviate/pull/12355
     version: 1.38.6
@@ -174,7 +174,7 @@ published:
     fixed: 1.39.3
     defect: true
   - id: power
-    what: the log is written but not synced before a put is acknowledged, so a power loss of all nodes loses puts
+    what: a put is acknowledged after it is written to the log but before the log is synced, so puts are lost if all nodes lose power
     by: Weaviate's source code, version 1.35.2
     source: https://github.com/weaviate/weaviate/blob/v1.35.2/adapters/repos/db/lsmkv/commitlogger.go
     # Only the last puts before the fault are lost, so a low rate may lose none.
@@ -184,6 +184,6 @@ published:
   - what: read repair brought back objects that were deleted while a node was away
     by: Weaviate's developers, 2024
     source: https://github.com/weaviate/weaviate/issues/4945
-  - what: a partial update on a replica that lacks the object leaves a copy that no read repairs
+  - what: if a replica gets a partial update of an object that it lacks, the replica keeps an incomplete copy, which no read repairs
     by: Weaviate's developers, 2024
     source: https://github.com/weaviate/weaviate/issues/5277
