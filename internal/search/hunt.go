@@ -35,7 +35,8 @@ func (h Hunt) Plan() hunt.Plan {
 	}
 }
 
-// RunPart runs or resumes the part, and sets the default of Folder.
+// RunPart runs or resumes the part with the number h.Part. If h.Folder is empty, RunPart sets that
+// field to the default folder.
 func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	p = hunt.Part{Plan: h.Plan(), Number: h.Part}
 	if err := p.Validate(); err != nil {
@@ -56,8 +57,8 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	return p, err
 }
 
-// Resume locks a part in the hunt's folder, and loads what was saved of it. It calls run unless the
-// part has finished.
+// Resume locks a part in the hunt's folder, and loads the part's saved state into p. Resume then
+// calls run, unless the part has already finished.
 func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 	claim, err := hunt.NewClaim(h.Folder, p.Number)
 	if err != nil {
@@ -66,7 +67,8 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 	defer func() { err = errors.Join(err, claim.Close()) }()
 	if filepath.Dir(filepath.Clean(h.Folder)) == filepath.Clean(h.Results) {
 		runner.PointLatest(filepath.Clean(h.Folder))
-		// So latest/index.html is the page, as for a test. The link may exist already.
+		// With this link, latest/index.html opens the hunt's report, as it opens the report of a
+		// single test. The error is ignored, because the link may exist already.
 		_ = os.Symlink(report.HuntFile, filepath.Join(h.Folder, report.IndexFile))
 	}
 	switch *p, err = claim.Resume(*p); {
@@ -87,7 +89,8 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 // BuildOf returns the path of a binary, by default the running one, and an identifier with its
 // hash. The version alone would not distinguish two modified checkouts.
 func BuildOf(binary string) (file, name string, err error) {
-	// This link stays the same if "make build" replaces the program during a hunt.
+	// /proc/self/exe still leads to the running binary if "make build" replaces the program's file
+	// during a hunt.
 	file = cmp.Or(binary, "/proc/self/exe")
 	if _, err = os.Stat(file); err != nil {
 		if file, err = os.Executable(); err != nil {

@@ -13,8 +13,8 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-// secondProcs is GOMAXPROCS for the second run of a seed. It differs from the first on purpose:
-// the result must not depend on it.
+// secondProcs is GOMAXPROCS for the second run of a seed. The value differs from that of the first
+// run on purpose, to check that a seed's result does not depend on GOMAXPROCS.
 const secondProcs = 4
 
 // WithBuild calls do. If a bug was requested, it first builds a binary with that bug for the
@@ -38,7 +38,9 @@ func (s Search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.O
 	}
 	o := seeds.Options{Seeds: of, Workers: s.Workers, Limit: s.Limit, Procs: secondProcs}
 	if s.Ties || s.ShrinkIn != "" {
-		o.Recheck = -1 // with ties a second run differs; shrinking reports no hash
+		// Run no seed twice, because the two runs could not be compared: a run with --ties is not
+		// deterministic, and a worker that shrinks reports no hash.
+		o.Recheck = -1
 	}
 	o.Command = func() *exec.Cmd {
 		cmd := exec.Command(cmp.Or(s.Program, self), slices.Concat(
@@ -46,7 +48,8 @@ func (s Search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.O
 			s.Flags, s.Bug.BuiltFlags())...)
 		cmd.Args[0] = self
 		cmd.Env = append(s.WorkerEnv(), os.Environ()...) // variables that are set already win
-		// Otherwise the runtime prints a warning ahead of any crash output.
+		// Without GOCOVERDIR, a binary with coverage counters prints a warning, which would come
+		// before the output of any crash.
 		if s.Counters != "" {
 			cmd.Env = append(cmd.Env, "GOCOVERDIR="+s.Counters)
 		}

@@ -25,7 +25,8 @@ import (
 // RegressionsFolder is the default folder of regression tests.
 const RegressionsFolder = "cartwheel-regressions"
 
-// A failure that is saved is replayed until it has shown saveShown times, to measure its rate.
+// To measure how often a failure recurs, Save replays the test until the failure has occurred
+// saveShown times. By default, Save stops after saveTries replays.
 const saveShown, saveTries = 3, 20
 
 // saveBudget is the time for making a test smaller, before its failure rate is measured.
@@ -34,7 +35,7 @@ const saveBudget = 4 * time.Minute
 // Regress saves and runs regression tests.
 type Regress struct {
 	suite.Replaying
-	Count      int // runs of each test; 0: as many as its rate needs
+	Count      int // runs of each test; 0: as many as the test's failure rate requires
 	Known      failure.Known
 	Say, Print func(format string, args ...any) // progress, and results
 }
@@ -118,8 +119,9 @@ func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Resu
 	return c.Portable(), res, err
 }
 
-// known returns the known failures of a test's store, as a hunt has them: those of its target file,
-// and the user's. If that file cannot be used, the runs report it.
+// known returns the known failures of a test's store. As in a hunt, they come from the store's
+// target file and from the user's list. An error in the target file is ignored here, because the
+// runs will report that error.
 func (r Regress) known(t engine.Test) (all failure.Known) {
 	if store, err := target.Named(t.Target); err == nil && store.Known != nil {
 		settings := target.Defaults(store.Settings)
@@ -177,7 +179,8 @@ func ReadRegressions(paths []string) (tests []Regression, err error) {
 	return tests, nil
 }
 
-// testFiles returns a file itself, or the JSON files below a folder that are not hidden.
+// testFiles returns path itself if path is a file. For a folder, testFiles returns all JSON files
+// below the folder, skipping hidden files and hidden folders.
 func testFiles(path string) (files []string, err error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return []string{path}, err
@@ -228,8 +231,9 @@ func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Ver
 	return worst, errs
 }
 
-// relist returns a function that repairs the list of runs and the link "latest" in a folder, after
-// runs have been made and removed there.
+// relist returns a function to call after runs have been added to the results folder and removed
+// from it. That function rewrites the folder's list of runs. If the link "latest" leads to a
+// removed run, the function restores the link's earlier target, or else removes the link.
 func relist(results string) func() {
 	latest := filepath.Join(results, "latest")
 	before, _ := filepath.EvalSymlinks(latest)

@@ -31,7 +31,7 @@ type Search struct {
 	Workers   int
 	Limit     time.Duration // real time for one seed
 	Bug       program.Bug
-	Program   string // the workers' build, if it is not this one
+	Program   string // the binary that workers run; default: the running binary
 	Verbose   bool
 	KeepGoing bool
 	UnknownOK bool // unknown seeds do not make the verdict unknown
@@ -99,8 +99,9 @@ func (s Search) repeat(seed uint64) string {
 	return k.Command()
 }
 
-// LeastSeedsPerEvent is hunt.Rules.Least for searches over all workloads, in which only a few seeds
-// run each workload.
+// LeastSeedsPerEvent is the value of hunt.Rules.Least for a search over all workloads. In such a
+// search only a few seeds run each workload, so all of those seeds may lack a required event by
+// chance.
 const LeastSeedsPerEvent = 5
 
 func (s Search) rules() hunt.Rules {

@@ -35,7 +35,8 @@ type Build struct {
 	scratch string               // the temporary directory of a revision
 }
 
-// Apply returns the same run on the baseline.
+// Apply takes the settings of a run of the build under test, and returns the settings of the same
+// run on the baseline.
 func (b *Build) Apply(k suite.Knobs) suite.Knobs {
 	for _, change := range b.changes {
 		change(&k)
@@ -57,14 +58,16 @@ func Head(ctx context.Context) string {
 	return commit
 }
 
-// Prepare builds the store that k describes, and its baseline old: a Git revision, an image with
-// its tag, a version, or settings as NAME=VALUE,NAME=VALUE. If old is empty, the store is its own
-// baseline. A bad argument is [engine.ErrInvalid]; a baseline that does not build is another error.
+// Prepare builds the store that k describes, and the baseline that old names. old is a Git
+// revision, an image with its tag, a version, or settings as NAME=VALUE,NAME=VALUE. If old is
+// empty, the store is its own baseline. The error for a bad argument is [engine.ErrInvalid]. The
+// error for a baseline that does not build is not.
 func Prepare(ctx context.Context, old string, k suite.Knobs, note func(string)) (*Build, error) {
 	if note == nil {
 		note = func(string) {}
 	}
-	// The knobs of a hunt list what its runs may choose, and are not valid for a single run.
+	// In a hunt, these fields list the choices for all runs. Such lists are not valid settings for
+	// a single run, so clear the fields.
 	k.Workload, k.Nemesis, k.UpgradeFrom = "", engine.NoNemesis, ""
 	p := preparation{Build: &Build{Name: "this build"}, current: k, note: note, builder: buildStore}
 	if err := p.prepare(ctx, old); err != nil {

@@ -28,10 +28,12 @@ type checkout struct {
 	borrowed   []string // names of the files that come from the working tree
 }
 
-// path returns where a file of the working tree is in the checkout. Other paths stay as they are.
+// path maps a path in the working tree to the corresponding path in the checkout. A path that is
+// outside of the repository, or already in the checkout, is returned unchanged.
 func (c *checkout) path(current string) string {
 	at := physical(current)
-	if isFile(current) { // the revision has its own version of a link to a file
+	if isFile(current) {
+		// Do not follow a symbolic link to a file: the revision has its own version of the link.
 		at = filepath.Join(physical(filepath.Dir(current)), filepath.Base(current))
 	}
 	if !within(c.repository.Root, at) || within(c.root, at) {
@@ -117,8 +119,11 @@ func (c *checkout) borrowDescription(current sources, untracked []string) error 
 }
 
 // linkDependencies links the untracked files of the working tree into the checkout, because the
-// client may need some of them, such as node_modules. Untracked files may be built from the current
-// code. So the images must have been built already, and nothing is linked that a container mounts.
+// client may need some of those files, such as node_modules.
+//
+// An untracked file may have been built from the current code, which the baseline must not run. So
+// the caller must build the baseline's images first, and linkDependencies skips every path that a
+// container mounts.
 func (c *checkout) linkDependencies(untracked, mounts []string) error {
 	unmounted := slices.DeleteFunc(slices.Clone(untracked), func(path string) bool {
 		return slices.ContainsFunc(mounts, func(mount string) bool {
@@ -157,7 +162,8 @@ func (c *checkout) replacePWD(files []string) error {
 // rebuildOutputLines is how much of the output of a failed rebuild is shown.
 const rebuildOutputLines = 30
 
-// rebuild runs the target file's command of that name in a directory of the checkout.
+// rebuild runs script, the value of the target file's field "rebuild", in a directory of the
+// checkout.
 func (c *checkout) rebuild(ctx context.Context, script, dir string) error {
 	if !within(c.root, physical(dir)) {
 		return errors.New("a target file with the field rebuild must be in the repository")

@@ -9,8 +9,9 @@ import (
 	"strings"
 )
 
-// hashFiles returns a hash of a file, or of the names and contents of the files in a directory. A
-// file that cannot be read counts with its error, and is reported by the run that needs the file.
+// hashFiles returns a hash of a file, or of the names and contents of the files in a directory. If
+// a file cannot be read, the error's text is hashed in place of the contents. The run that needs
+// the file will report the error.
 func hashFiles(root string) string {
 	if root == "" {
 		return ""

@@ -20,7 +20,8 @@ type workingTree struct {
 	untracked []string // absolute paths, also of ignored files
 }
 
-// readWorkingTree leaves out the folder of results, which is no part of any build.
+// readWorkingTree returns the state of the repository that contains k.Dir. The results folder does
+// not count as untracked, because no build reads that folder.
 func readWorkingTree(ctx context.Context, k suite.Knobs) (workingTree, error) {
 	repository, err := git.Open(ctx, k.Dir)
 	if err != nil {
@@ -47,9 +48,12 @@ func readWorkingTree(ctx context.Context, k suite.Knobs) (workingTree, error) {
 		errors.Join(changesErr, unknownErr, err)
 }
 
-// id identifies a store that was built in a working tree. The tracked files count even if the image
-// is the same, because the client may import a library that is part of the store. They also stand
-// for the artifacts, which differ between machines, unless the build may have read other files.
+// id returns an identifier for a store that was built in a working tree.
+//
+// For a user's store, the identifier depends on all tracked files, even on files that do not change
+// the image, because the client may import a library that is part of the store. The artifacts
+// differ between machines, so they are normally left out. They are included if the tree is not
+// complete, because the build may then have read files that Git does not track.
 func (s builtStore) id(tree workingTree) string {
 	switch {
 	case s.sources.targetFile == "" && len(s.sources.compose) == 0: // a built-in store
@@ -60,8 +64,10 @@ func (s builtStore) id(tree workingTree) string {
 	return digest(s.inputs, tree.files, s.artifacts)
 }
 
-// revisionIDs identifies a revision that has the given tracked files, and the build under test. If
-// only untracked files can make the two differ, then their artifacts decide.
+// revisionIDs returns the identifiers of a baseline revision and of the build under test. files
+// identifies the revision's tracked files. If both builds have the same tracked files, an untracked
+// file may still have changed the build under test. In that case the builds get different
+// identifiers if their artifacts differ.
 func revisionIDs(baseline builtStore, files string, current builtStore, tree workingTree,
 ) (id, currentID string) {
 	if files == tree.files && len(tree.untracked) > 0 {

@@ -88,7 +88,8 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 	if err := p.checkNodes(baseline, current); err != nil {
 		return err
 	}
-	// Runs may vary a setting that was added after the baseline, which would refuse that setting.
+	// Runs may vary a setting that was added to the store after the baseline's commit. The baseline
+	// would refuse the unknown setting, so remove such settings from the baseline's runs.
 	added := slices.DeleteFunc(slices.Clone(current.settings), func(name string) bool {
 		return slices.Contains(baseline.settings, name)
 	})

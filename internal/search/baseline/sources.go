@@ -17,15 +17,16 @@ import (
 )
 
 // sources are the files on this machine that describe a store. All paths are absolute, and the
-// files need not exist: package target can load a revision only after it has been completed.
+// files need not exist. This package reads the paths from the target file itself, because package
+// target can load a revision only after the revision's missing files have been added.
 type sources struct {
 	targetFile, text string   // empty for a built-in store
-	compose          []string // files, or directories that have them
+	compose          []string // compose files, or directories that contain compose files
 	client           []string // each word of the target file's client command, read as a path
 
 	binary, module, context, dockerfile string
 
-	image, program, tags, rebuild string // the fields of these names
+	image, program, tags, rebuild string // the target file's fields with these names
 }
 
 // code returns the paths from which the target file builds the store.
@@ -107,7 +108,8 @@ func values(n *yamlfile.Node, names ...string) (texts []string) {
 	return texts
 }
 
-// composeFiles returns the compose files, with each directory replaced by those that it has.
+// composeFiles returns the paths in s.compose, with each directory replaced by the compose files in
+// that directory.
 func (s sources) composeFiles() (files []string) {
 	for _, path := range s.compose {
 		entries, err := os.ReadDir(path)
@@ -123,7 +125,7 @@ func (s sources) composeFiles() (files []string) {
 	return files
 }
 
-// absolute resolves a path that begins at dir. An empty path stays empty.
+// absolute returns the absolute form of a path that is relative to dir. An empty path stays empty.
 func absolute(dir, path string) string {
 	if path == "" || filepath.IsAbs(path) {
 		return path

@@ -90,7 +90,9 @@ func (s *builtStore) addCode(ctx context.Context, store target.Store, image stri
 	switch {
 	case from.context != "" || from.image != "" && len(from.code()) > 0:
 		s.artifacts = append(s.artifacts, image)
-	case len(from.code()) > 0: // the text of the target file has the names of any packages
+	case len(from.code()) > 0:
+		// Nothing to add: the target file names any packages of the image, and addConfiguration has
+		// recorded that file's text.
 	case store.Pods.Version == nil && strings.HasPrefix(image, "cartwheel-store:"):
 		s.add(image) // the reference store's tag is a hash of its binary
 	case from.image == "" && strings.HasPrefix(image, "cartwheel-"): // from packages or a module
@@ -104,8 +106,9 @@ func (s *builtStore) addCode(ctx context.Context, store target.Store, image stri
 	return nil
 }
 
-// addModule records the source code of a Go program. It asks for an image that has only that
-// program, because an image with Debian packages differs from machine to machine.
+// addModule records the code of a Go program, by the contents of an image that has only that
+// program. The nodes' own image is not used, because it may have Debian packages, which differ from
+// machine to machine.
 func (s *builtStore) addModule(ctx context.Context) error {
 	from := s.sources
 	image, err := docker.LocalImage(ctx,

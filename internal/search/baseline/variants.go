@@ -29,7 +29,8 @@ func (p *preparation) useImage(image string, s sources) error {
 	return nil
 }
 
-// isVersion tells 7, 3.5 and v1.2-alpine from the hashes and the usual branch names of Git.
+// isVersion matches versions such as 7, 3.5 and v1.2-alpine, but not Git's commit hashes or the
+// usual branch names.
 var isVersion = regexp.MustCompile(`^v?\d{1,4}([.-]|$)`).MatchString
 
 var isCommitHash = regexp.MustCompile(`^[0-9a-f]{40,64}$`).MatchString
@@ -49,7 +50,8 @@ func (p *preparation) useSettings(list string) error {
 	var names, shown []string
 	for setting := range strings.SplitSeq(list, ",") {
 		name, value, ok := strings.Cut(setting, "=")
-		if !ok || name == "" { // the text is not quoted, because it may be part of a password
+		if !ok || name == "" {
+			// The error does not show the text, which may be part of a password.
 			return engine.Invalidf("--baseline: write settings as NAME=VALUE, separated by commas")
 		}
 		names, shown = append(names, name), append(shown, name+"="+secret.Hide(name, value))
@@ -78,7 +80,8 @@ func dropSettings(k *suite.Knobs, names []string) {
 	})
 	k.Settings = strings.Join(kept, ",")
 	for _, name := range names {
-		if flag, _ := option.Named(name); flag.Setting { // the reference store also has flags
+		if flag, _ := option.Named(name); flag.Setting {
+			// A setting of the reference store may also have been given as a flag of its own.
 			flag.InKnobs(k).SetZero()
 		}
 	}

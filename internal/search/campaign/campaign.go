@@ -15,7 +15,8 @@ const saveEvery = 2 * time.Second
 type Campaign[T, R any] struct {
 	Tests iter.Seq[T] // read as workers become free, so a test may depend on earlier results
 	Pool  Pool[T, R]
-	// Tally counts a result. After it returns false no test starts, but running tests still count.
+	// Tally counts a result. After Tally has returned false no further test starts, but Tally still
+	// receives the results of the tests that are running.
 	Tally func(R) (more bool)
 	// Save stores the tally: before the first test, every few seconds, and at the end. Optional.
 	Save func() error

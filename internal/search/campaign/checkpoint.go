@@ -65,7 +65,8 @@ type Checkpoint struct {
 	lock *os.File
 }
 
-// Lock locks a checkpoint, whose file and folder need not exist. It does not wait: see [ErrLocked].
+// Lock locks a checkpoint, whose file and folder need not exist. If another process holds the lock,
+// Lock returns [ErrLocked] without waiting.
 func Lock(file string) (*Checkpoint, error) {
 	c := &Checkpoint{File: file, Scratch: file + ScratchSuffix}
 	err := os.MkdirAll(c.Scratch, 0o755)

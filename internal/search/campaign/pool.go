@@ -36,8 +36,8 @@ func Series[T, R any](n int, run func(ctx context.Context, test T, report func(R
 // roomEvery is how often a full pool asks whether it has room again.
 const roomEvery = time.Second
 
-// Elastic is [Series] with a number of workers that may change. A test starts if none is running,
-// or if there is room for it beside those that are.
+// Elastic is like [Series], but the number of workers may change. The next test starts if no test
+// is running, or if room returns true for the number of running tests.
 func Elastic[T, R any](room func(running int) bool,
 	run func(ctx context.Context, test T, report func(R)) error,
 ) Pool[T, R] {

@@ -33,7 +33,7 @@ func (f Failure) Caveat() string {
 			return Kind(fault) == kind && fault.Name != harness.OwnCrash
 		}
 		switch {
-		case !f.Is(f.Name): // it has matched another name of a known entry
+		case !f.Is(f.Name): // the example matched a further name of a known entry, not f.Name
 		case !slices.Contains(Kinds(f.faults), kind):
 			return "The " + kind + " fault was injected in an earlier run on the same nodes."
 		case !slices.ContainsFunc(f.faults, injected):
@@ -66,8 +66,9 @@ func (f Failure) fit() int {
 	return 2
 }
 
-// follows reports whether the evidence ties a failure to another: both are about the same key, or a
-// node did not recover from an exit. The same kind of fault is no such evidence.
+// follows reports whether f probably has the same cause as other. That is so if both failures are
+// about the same key, or if other is the exit of a node and f says that a node stayed down. Having
+// the same kind of fault is not enough.
 func (f Failure) follows(other Failure) bool {
 	for _, in := range f.Instances() {
 		if slices.ContainsFunc(other.Instances(), in.sharesKey) {

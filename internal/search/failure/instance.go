@@ -16,7 +16,8 @@ func OfCluster(checker string) bool {
 // earlierChecker checks the keys of earlier runs on the same nodes.
 const earlierChecker = "earlier"
 
-// EarlierKeys takes the place of the workload in the names of the anomalies of those keys.
+// EarlierKeys takes the place of the workload in a failure's name, if the anomaly is in a key that
+// an earlier run wrote on the same nodes.
 const EarlierKeys = "earlier-keys"
 
 // An Instance is one anomaly of a run, with the evidence for its cause.
@@ -24,11 +25,12 @@ type Instance struct {
 	Symptom
 	Workload string   // the built-in workload that shows the anomaly, if there is one
 	Possible []string // the sorted kinds of fault that had begun when the anomaly was proved
-	// The number of violations of this kind in this workload, at least 1. Checkers overlap, so it
-	// is the largest count of any one checker.
+	// Size is the number of violations of this kind in this workload, and at least 1. Several
+	// checkers can report the same violation, so Size is the largest count of any one checker and
+	// not the sum.
 	Size int
 
-	faults []harness.Fault // the faults of its own run that had begun, in order
+	faults []harness.Fault // the run's faults that had begun when the anomaly was proved, in order
 }
 
 // Instances returns the anomalies of a run. earlier has the kinds of fault that the run's nodes had
@@ -100,7 +102,8 @@ func (in Instance) Scope() string {
 	return in.Workload
 }
 
-// Is reports whether the evidence allows that the instance is the failure with this name.
+// Is reports whether the instance matches the name of a failure: the symptom agrees, the workload
+// agrees if the name has one, and every kind of fault in the name is a possible cause.
 func (in Instance) Is(name string) bool {
 	s := Parse(name)
 	return in.HasName(s.Symptom) && (s.Workload == "" || s.Workload == in.Scope()) &&
@@ -129,9 +132,10 @@ func (in Instance) Among(names []string) (best string) {
 	return best
 }
 
-// suspects returns the possible kinds of fault after which a new failure may be named. It omits the
-// faults that began after a read had already missed a lost write. Such a fault remains possible,
-// because that read may only have been stale, but the explanation of the loss does not mention it.
+// suspects returns the kinds of fault that may appear in the name of a new failure. Usually these
+// are all the kinds in Possible. For a lost write, suspects omits the faults that began after a
+// read had already missed the write. Such a fault remains a possible cause, because that read may
+// only have been stale. But the report's explanation of the loss does not mention the fault.
 func (in Instance) suspects() []string {
 	explained := in.Kind == "lost-write" && in.Faults != nil
 	if !explained || len(in.faults) == 0 || in.Checker == earlierChecker {
@@ -151,8 +155,9 @@ func (in Instance) illustrates(name string) bool {
 	})
 }
 
-// hasOtherCauses reports whether more kinds of fault are possible than a matching name has. The
-// name of a crash at a known site says nothing about faults.
+// hasOtherCauses takes a name that matches the instance, and reports whether a kind of fault that
+// the name does not mention is also a possible cause. The result is false for a crash that is named
+// after its site, because such a name says nothing about faults.
 func (in Instance) hasOtherCauses(name string) bool {
 	return !located.MatchString(name) && len(in.Possible) > len(Parse(name).Kinds)
 }

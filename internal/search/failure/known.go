@@ -15,14 +15,16 @@ import (
 // KnownFile is the default list of known failures, in the working directory.
 const KnownFile = "cartwheel-known.yaml"
 
-// Known is what a store's maintainers have accepted.
+// Known lists the failures that a store's maintainers have accepted, and the faults that the store
+// need not survive.
 type Known struct {
 	Failures map[string]string // the reason of each entry, by its first name
 	Also     map[string]string // for each further name of an entry, the entry's first name
 	Faults   map[string]string // why the store need not survive a fault, by KIND or KIND=NAME
 }
 
-// ReadKnown reads a list. Without a name it reads [KnownFile], which need not exist.
+// ReadKnown reads a list of known failures from a file. If file is empty, ReadKnown reads
+// [KnownFile], which need not exist.
 func ReadKnown(file string) (k Known, err error) {
 	name := cmp.Or(file, KnownFile)
 	data, err := yamlfile.ReadFile(name)
@@ -104,7 +106,7 @@ func (k *Known) add(e userItem) error {
 	return nil
 }
 
-// normalized returns a name that a user has written, as a hunt prints it.
+// normalized converts a failure's name that a user has written to the form that a hunt prints.
 func normalized(text string) (string, error) {
 	s := Parse(strings.Trim(strings.Join(strings.Fields(text), " "), "“”"))
 	switch {
@@ -139,7 +141,8 @@ func (k Known) Names() []string {
 	return Union(slices.Collect(maps.Keys(k.Failures)), slices.Collect(maps.Keys(k.Also)))
 }
 
-// EntryOf returns the first name of the entry that has a name.
+// EntryOf finds the entry that lists the given name, and returns that entry's first name. It
+// returns "" if no entry lists the name.
 func (k Known) EntryOf(name string) string {
 	if k.Failures[name] != "" {
 		return name
@@ -147,10 +150,11 @@ func (k Known) EntryOf(name string) string {
 	return k.Also[name]
 }
 
-// Mentions reports whether a symptom is known under any faults.
+// Mentions reports whether a known failure has the given symptom, or a symptom that can cause it.
+// The faults and workloads in the names are ignored.
 func (k Known) Mentions(symptom string) bool { return mentions(k.Names(), symptom) }
 
-// mentions reports whether one of the names has a symptom or its cause.
+// mentions reports whether one of the names has the given symptom, or a symptom that can cause it.
 func mentions(names []string, symptom string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		named := Parse(name).Symptom

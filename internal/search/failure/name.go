@@ -15,12 +15,13 @@ const under, withoutFaults, in = " under ", " without faults", " in "
 const anyFault = under + "any fault"
 
 var (
-	// located matches the symptoms that say where the store has failed, and so are whole names.
+	// located matches the symptoms that say where in its code the store has failed, such as "crash
+	// in main.compact". Such a symptom is a complete name without any kind of fault.
 	located      = regexp.MustCompile(`^(crash|sanitizer-report) (in \S+|\(.*\))$`)
 	workloadName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
 )
 
-// A Signature is a name in its parts.
+// A Signature is the name of a failure, split into its parts.
 type Signature struct {
 	Symptom  string
 	Kinds    []string // the kinds of fault that the symptom needs
@@ -104,7 +105,8 @@ func FileName(name string) string {
 	return strings.Trim(name[:min(len(name), 100)], "-")
 }
 
-// Name names a symptom under some kinds of fault, in any workload.
+// Name returns the name of the failure that has this symptom and needs these kinds of fault. The
+// name has no workload, so it matches in any workload.
 func Name(symptom string, kinds []string) string {
 	return Signature{Symptom: symptom, Kinds: kinds}.String()
 }
@@ -129,7 +131,8 @@ func Kind(f harness.Fault) string {
 	return f.Kind
 }
 
-// Injected reports whether a nemesis has caused a fault. A run also records crashes and evictions.
+// Injected reports whether a nemesis has caused a fault. Not every fault is injected: a run also
+// records a fault when a node crashes by itself or is evicted.
 func Injected(f harness.Fault) bool {
 	return f.Name != harness.OwnCrash && f.Name != crash.Eviction
 }

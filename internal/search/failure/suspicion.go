@@ -7,13 +7,14 @@ import (
 	"cartwheel/internal/checker/cause"
 )
 
-// A suspicion says how strongly some instances point at a kind of fault. Each field counts
-// instances, and only breaks a tie of the fields before it.
+// A suspicion measures the evidence that one kind of fault has caused some instances. Each field
+// counts the instances for which the field's comment is true. Suspicions are compared field by
+// field, so a later field matters only if all earlier fields are equal.
 type suspicion struct {
 	near      int // such a fault was active, or the store was recovering from one
 	destroyed int // data is missing, and a nearby fault of this kind can destroy data
-	// The nearby fault was a membership change. It outranks the faults that were aimed at it,
-	// because a hunt also tries those faults alone.
+	// The nearby fault was a membership change. The change is blamed before the other faults that
+	// were timed to hit it, because a hunt also tries those faults without a membership change.
 	moved   int
 	active  int // such a fault was active
 	closest int // such a fault was the last before a wrong read, or the first after a lost write
@@ -57,7 +58,7 @@ func suspicionOf(kind string, instances []Instance) (s suspicion) {
 
 func destroys(f harness.Fault) bool { return f.Does(harness.DropsUnsynced) || f.LeavesDamage() }
 
-// likeliest returns the kind of fault that some instances point at most.
+// likeliest returns the one of kinds that has most likely caused the instances.
 func likeliest(kinds []string, instances []Instance) string {
 	return slices.MaxFunc(kinds, func(a, b string) int {
 		return suspicionOf(a, instances).compare(suspicionOf(b, instances))

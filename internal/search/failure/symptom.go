@@ -61,7 +61,7 @@ func examples(res harness.Result) (all []Symptom) {
 	return all
 }
 
-// Find returns a symptom of a run, given as text.
+// Find returns the first anomaly of a run that has the named symptom, see [Symptom.HasName].
 func Find(res harness.Result, symptom string) (Symptom, bool) {
 	for _, s := range examples(res) {
 		if s.HasName(symptom) {
@@ -71,7 +71,8 @@ func Find(res harness.Result, symptom string) (Symptom, bool) {
 	return Symptom{}, false
 }
 
-// Choose returns the symptom that a user has named, perhaps only by its kind, or else the first.
+// Choose returns the symptom of a run that a user has asked for. wanted is a kind of anomaly, a
+// symptom, or the whole name of a failure. If wanted is empty, Choose returns the first symptom.
 func Choose(res harness.Result, wanted string) (Symptom, error) {
 	var others []string
 	named := Parse(wanted).Symptom

@@ -52,8 +52,9 @@ func (t *Triage) Sort(instances []Instance) (failures []Failure) {
 	return failures
 }
 
-// name returns names that together match all the instances, and adds the missing ones to t.New.
-// Each name has an example among the instances.
+// name returns a list of names such that every instance matches one of them. It reuses names from
+// t.New, and adds to t.New the names that it has to create. Each returned name has an example among
+// the instances.
 func (t *Triage) name(instances []Instance) []string {
 	names := slices.DeleteFunc(slices.Clone(t.New), func(name string) bool {
 		return !hasExample(instances, name)
@@ -83,14 +84,15 @@ func (t *Triage) match(in Instance, names []string) string {
 	}))
 }
 
-// Mentions reports whether a known or new failure has a symptom or its cause, under any faults.
+// Mentions is like [Known.Mentions], but also considers the new failures.
 func (t *Triage) Mentions(symptom string) bool {
 	return t.Known.Mentions(symptom) || mentions(t.New, symptom)
 }
 
-// propose returns a name for the first symptom of some instances. The name matches the instance
-// that rules out the most faults. It has at most one kind of fault, because a needless kind would
-// make the same bug look new in the next hunt.
+// propose returns a name for the symptom of the first unnamed instance. Among the instances with
+// that symptom, the name is chosen to match the one with the fewest possible kinds of fault. The
+// name has at most one kind of fault, because a needless kind would make the same bug look new in
+// the next hunt.
 func (t *Triage) propose(unnamed []Instance) Signature {
 	s := Signature{Symptom: unnamed[0].String()}
 	if t.ByWorkload {

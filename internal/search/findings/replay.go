@@ -41,7 +41,7 @@ type outcome struct {
 // Run checks the flags of all findings, and then runs them. A store that cannot be built or started
 // does not keep the others from running.
 func (r Replay) Run(ctx context.Context) error {
-	tests := map[Finding][]suite.Knobs{} // the second is the control
+	tests := map[Finding][]suite.Knobs{} // each finding's test, and then its control, if any
 	for _, f := range r.Findings {
 		for _, control := range []bool{false, true} {
 			if control && !f.HasControl() {

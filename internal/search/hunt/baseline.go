@@ -10,7 +10,8 @@ type Baseline struct {
 	Rebuild string `json:"rebuild,omitempty"`
 	// The build under test is the same as the baseline, so nothing was replayed.
 	Identical bool `json:"identical,omitempty"`
-	// The state had no good commit yet, so the build under test has become the first baseline.
+	// The state saved by earlier hunts had no good commit to compare with, so the build under test
+	// has become the first baseline.
 	First bool `json:"first,omitempty"`
 }
 
@@ -37,8 +38,9 @@ func Outranks(a, b Answer) bool {
 	return slices.Index(order, a) > slices.Index(order, b)
 }
 
-// applyComparisons gives the failures their comparisons, each with the example that it is about. A
-// failure that an earlier hunt has left open is listed even if no run of this hunt has shown it.
+// applyComparisons copies each comparison to the group of its failure. If a comparison refers to a
+// kept run, that run becomes the group's example. A compared failure gets a group even if no run of
+// this hunt has shown it, as happens when an earlier hunt has left the failure open.
 func (p *Part) applyComparisons(compared []Group) {
 	p.Groups = slices.DeleteFunc(p.Groups, func(g Group) bool { return g.Count == 0 })
 	for _, c := range compared {
@@ -50,8 +52,9 @@ func (p *Part) applyComparisons(compared []Group) {
 	}
 }
 
-// againstBaseline returns the tally that decides a hunt with a baseline, in which every failure but
-// a regression counts as known. It marks the failures that were never compared as undecided.
+// againstBaseline returns the tally from which a hunt with a baseline gets its verdict. In that
+// tally, every failure except a regression counts as known. againstBaseline also marks the new
+// failures that were never compared as undecided.
 func (r *Result) againstBaseline() Tally {
 	t := r.Tally
 	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.Cut, 0

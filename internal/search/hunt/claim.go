@@ -20,7 +20,8 @@ func fileOf(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf("part-%d.json", number))
 }
 
-// load reads a part. Its log comes first, because a kill can leave the file one entry behind.
+// load reads a part from its file. If the part has a matching log, load derives the part from the
+// log instead, because a killed hunt can leave the file one entry behind the log.
 func load(file string) (Part, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {

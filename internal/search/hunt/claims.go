@@ -15,10 +15,11 @@ type ClaimRow struct {
 	Workload string `json:"workload,omitempty"`
 	Held     int    `json:"held,omitempty"`
 	Violated int    `json:"violated,omitempty"`
-	// Runs that should have checked it, and runs that did not exercise it.
+	// Both count runs that did not check the claim. A run is Missed if it should have checked the
+	// claim, and Unexercised if it did nothing that tests the claim.
 	Missed      int    `json:"missed,omitempty"`
 	Unexercised int    `json:"unexercised,omitempty"`
-	Why         string `json:"why,omitempty"` // it was not checked, in one of those runs
+	Why         string `json:"why,omitempty"` // why one of those runs did not check the claim
 }
 
 func claimRowOf(c harness.ClaimResult) ClaimRow {
@@ -47,7 +48,8 @@ func (t *Tally) addClaim(more ClaimRow) {
 		return
 	}
 	row := &t.Claims[i]
-	if row.Missed == 0 { // the reason of a miss is the one to act on
+	// Once a run has missed the claim, keep that run's reason, which the user must act on.
+	if row.Missed == 0 {
 		row.Why = cmp.Or(more.Why, row.Why)
 	}
 	row.Held += more.Held
@@ -56,8 +58,8 @@ func (t *Tally) addClaim(more ClaimRow) {
 	row.Unexercised += more.Unexercised
 }
 
-// ClaimResults returns the result of each claim over all runs. One run that has checked it makes
-// up for all that have not.
+// ClaimResults returns the result of each claim over all runs. A claim counts as checked if at
+// least one run has checked it.
 func (t Tally) ClaimResults() (all []harness.ClaimResult) {
 	for _, row := range t.Claims {
 		c := harness.ClaimResult{Name: row.Name, Workload: row.Workload}

@@ -11,7 +11,8 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-// derive adds up a log. ok is false if the log does not belong to the saved part, or has less.
+// derive computes a part by applying all entries of a log. ok is false if the log does not belong
+// to the saved part, or if the log records less progress than the saved part.
 func derive[E AnyEntry](log []E, saved Part) (p Part, ok bool) {
 	if len(log) == 0 || log[0].entry().Start == nil {
 		return p, false
@@ -44,7 +45,9 @@ func derive[E AnyEntry](log []E, saved Part) (p Part, ok bool) {
 	return p, p.Took >= saved.Took
 }
 
-// OnlyFailures returns what counts of an extra run: its failures, and its time as one activity.
+// OnlyFailures reduces a finding to what a hunt counts for an extra run, see Tally.Extra. The
+// result keeps the run's named failures but not its coverage, and attributes all of the run's time
+// to the given activity.
 func OnlyFailures(f Finding, activity string) Finding {
 	var took time.Duration
 	for _, d := range f.Record.Spent {

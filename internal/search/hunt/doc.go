@@ -6,8 +6,9 @@
 // a [Group] for each kind of failure. Its count of seeds is also the point at which to resume.
 // [Merge] adds up the parts in a folder, and reports those that do not match.
 //
-// On real nodes, where a run may never fail again, each run is appended to a [Log] as soon as it is
-// judged, and the part is derived from that log.
+// On real nodes a failure may be impossible to reproduce, so no result must get lost. Each run is
+// therefore appended to a [Log] as soon as it has been checked, and the part is derived from that
+// log.
 //
 // The package does not know what a seed does, and schedules nothing. Its values are not safe for
 // concurrent use. A [Claim] keeps two processes from running the same part in the same folder.

@@ -42,17 +42,20 @@ type Finding struct {
 	Limits []string              `json:"limits,omitempty"` // see Tally
 	Record Record                `json:"record,omitzero"`
 
-	Failures []Group `json:"failures,omitempty"` // of an invalid run; no name: undecided
-	Known    bool    `json:"known,omitempty"`    // all their names are in Plan.Known
-	Cut      bool    `json:"cut,omitempty"`      // the hunt ended the run before it had a verdict
+	// The failures of an invalid run. A group without a name stands for an undecided result.
+	Failures []Group `json:"failures,omitempty"`
+	Known    bool    `json:"known,omitempty"` // all named failures are in Plan.Known
+	Cut      bool    `json:"cut,omitempty"`   // the hunt ended the run before it had a verdict
 
-	// The hunt's time when the run ended. Runs overlap, so it is not the sum of the earlier seeds.
+	// The time that the hunt had used when the run ended. Runs overlap, so this is not the sum of
+	// the durations of the runs so far.
 	After time.Duration `json:"after,omitempty"`
 }
 
-// countsAsValid reports whether a search counts the run as valid. Simulated seeds are short, so
-// their required events are checked over all seeds. A run on real nodes keeps the verdict of its
-// folder.
+// countsAsValid reports whether a search counts the run as valid. A simulated run that only lacks
+// coverage counts as valid: such runs are short, so their required events are checked over all
+// seeds together. A run on real nodes, recognized by its Tried rows, keeps the verdict that its own
+// report shows.
 func (f Finding) countsAsValid() bool {
 	return f.Verdict == harness.Valid || f.Thin && len(f.Tried) == 0
 }

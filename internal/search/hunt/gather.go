@@ -18,8 +18,9 @@ const roundsMax = 3
 // Results may get lost. It stops at the first error from keep.
 type Elsewhere func(ctx context.Context, numbers []int, keep func([]byte) error) error
 
-// PartsFor chooses the number of parts when a worker that dies loses its whole part. A part has up
-// to 1,000 seeds. A small hunt has parts of 50 seeds, so that it still runs in parallel.
+// PartsFor chooses the number of parts for a hunt in which a worker that dies loses the results of
+// its whole part. To limit that loss, a part has at most 1,000 seeds, unless that needs more than
+// [PartsMax] parts. A small hunt has parts of up to 50 seeds, so that it still runs in parallel.
 func PartsFor(seeds int) int {
 	return min(max(min((seeds-1)/50, 99), (seeds-1)/1000)+1, PartsMax)
 }

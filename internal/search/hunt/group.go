@@ -48,15 +48,16 @@ func (k Kind) String() string {
 // Judged reports whether runs of this kind produced a verdict, and did not crash or hang.
 func (k Kind) Judged() bool { return slices.Contains([]string{"invalid", "found", "unknown"}, k.End) }
 
-// A Group is a set of seeds that failed in the same way. Each seed that is not valid belongs to
-// one group, and on real nodes to one for each of its failures.
+// A Group is a set of seeds that failed in the same way. In a simulation, each seed that is not
+// valid belongs to one group. On real nodes a run can have several failures, and its seed then
+// belongs to the group of each failure.
 type Group struct {
 	Kind
 	Count   int      `json:"count"`
 	First   Example  `json:"first"`
 	Says    string   `json:"says"`              // the Remark for the first seed
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
-	// On real nodes: the time that its part had used when the first seed was counted.
+	// On real nodes: the time that the part had used when the group's first seed was counted.
 	After time.Duration `json:"after,omitempty"`
 	// A kind of fault that the name does not mention may be the cause.
 	Unsure bool `json:"unsure,omitempty"`
@@ -133,8 +134,8 @@ func clip(text string, bytes int) string {
 	return strings.ToValidUTF8(text, "?")
 }
 
-// join merges more, whose seeds come later, into the group of the same kind, and returns that
-// group. It creates the group if needed.
+// join merges more into the group of the same kind, which it creates if needed, and returns that
+// group. The seeds of more must come after the seeds that are already in groups.
 func join(groups *[]Group, more Group) *Group {
 	others, alike := Kind{End: more.End, What: "all other kinds"}, 0
 	for i := range *groups {
@@ -148,7 +149,9 @@ func join(groups *[]Group, more Group) *Group {
 			alike++
 		}
 	}
-	if alike >= groupsMax && more.Name == "" { // a list of known failures needs every name
+	// Named failures are exempt from this limit, because users need every name for their list of
+	// known failures.
+	if alike >= groupsMax && more.Name == "" {
 		more.Kind = others
 	}
 	*groups = append(*groups, more)
@@ -172,7 +175,8 @@ func (g *Group) merge(more Group) {
 	}
 }
 
-// Add counts the next seed. It returns its first group, or nil if it is valid.
+// Add counts the next seed. It returns the group of the seed's first failure, or nil if the seed is
+// valid.
 func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	p.Tally.Add(o)
 	p.Took += o.Took
@@ -196,8 +200,10 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	return g
 }
 
-// addFailures counts a run in the group of each of its failures. They often have one cause, so only
-// one is shrunk: a new one, or else a known one that an earlier hunt has not finished shrinking.
+// addFailures counts a run in the group of each of its failures, and returns the group of the first
+// failure. The failures of one run often have the same cause, so at most one failure is selected
+// for shrinking. A known failure is selected only if an earlier hunt has not finished shrinking it,
+// and the run shows no new failure for the first time.
 func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 	sampled := false
 	unseen := slices.ContainsFunc(failures, func(f Group) bool {

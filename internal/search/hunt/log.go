@@ -26,13 +26,15 @@ type Entry struct {
 	// The run has announced a violation and is still going on. The entry counts only if the hunt is
 	// killed before the run ends.
 	Provisional bool `json:"provisional,omitempty"`
-	// The indices of the entries whose verdict this one replaces: provisional entries of the same
-	// run, and the run that it repeats.
+	// The indices of earlier entries whose verdict this entry replaces. Those are the provisional
+	// entries of the same run and, if this run repeats another, the entry of the repeated run.
 	Replaces []int `json:"replaces,omitempty"`
-	// The index of an unknown run that must not make the hunt unknown; 0: none.
+	// The index of the entry of an unknown run that must not make the hunt's verdict unknown, or 0
+	// if there is no such run.
 	Excuses int `json:"excuses,omitempty"`
 
-	// Shrunk names a failure, and has the result of shrinking it as its only sample.
+	// Shrunk is set when a failure has been shrunk. The group has the failure's name, and its only
+	// sample is the result of shrinking.
 	Shrunk *Group `json:"shrunk,omitempty"`
 	// Compared has every failure with its present comparison. Nil means that nothing has changed.
 	Compared []Group `json:"compared,omitzero"`
@@ -57,8 +59,9 @@ type Log[E AnyEntry] struct {
 // logOf returns the name of the log that belongs to the file of a part.
 func logOf(partFile string) string { return strings.TrimSuffix(partFile, ".json") + ".log" }
 
-// OpenLog continues the log of a part. If there is no log that explains start.Start, which is the
-// result of [Claim.Resume], it begins a new log with start.
+// OpenLog opens the log of a part for appending. start.Start must be the part that [Claim.Resume]
+// returned. If there is no log, or that part cannot be derived from the log, OpenLog begins a new
+// log whose first entry is start.
 func OpenLog[E AnyEntry](c *Claim, start E) (l *Log[E], err error) {
 	l = &Log[E]{claim: c}
 	name, saved := logOf(c.checkpoint.File), *start.entry().Start
@@ -100,12 +103,13 @@ func readLog[E AnyEntry](name string) (entries []E, size int64, err error) {
 	return entries, size, err
 }
 
-// Append returns once the entry is on disk. It also saves the derived part, because users copy that
-// file to the machine that merges.
+// Append adds an entry to the log, and returns once the entry is on disk. Append also saves the
+// derived part, because the part's file is what users copy to the machine that merges the parts.
 func (l *Log[E]) Append(e E) error {
 	l.Entries = append(l.Entries, e)
 	if added := e.entry(); added.Start != nil || len(added.Replaces) > 0 || added.Excuses > 0 {
-		l.Part, _ = derive(l.Entries, *l.Entries[0].entry().Start) // its own start always fits
+		// derive cannot fail here, because a log always belongs to the part in its first entry.
+		l.Part, _ = derive(l.Entries, *l.Entries[0].entry().Start)
 	} else {
 		l.Part.apply(added)
 	}

@@ -8,8 +8,9 @@ import (
 	"cartwheel/harness"
 )
 
-// addLogged returns the sum of two lists of events, sorted by name. It changes neither, and drops
-// their places in logs, since a hunt does not keep all runs.
+// addLogged adds up the counts in two lists of events, and returns a new list that is sorted by
+// name. The result omits the log file and line of each event, because a hunt does not keep the logs
+// of all runs.
 func addLogged(a, b []harness.LoggedEvent) []harness.LoggedEvent {
 	sum := map[string]harness.LoggedEvent{}
 	for _, more := range slices.Concat(a, b) {

@@ -159,8 +159,9 @@ func (r *Result) judge(rules Rules) {
 	})
 }
 
-// untested says what is missing in a hunt whose only verdicts are known failures, or returns "".
-// They must not make a store pass that no longer works at all.
+// untested returns why a hunt has not tested the store, or "". It applies only if all conclusive
+// runs had known failures. Without this check, a store that no longer works at all could pass, as
+// long as its failures are known.
 func (r *Result) untested(t Tally) string {
 	isFault := func(row string) bool { return strings.HasPrefix(row, FaultRow("")) }
 	switch {

@@ -34,9 +34,10 @@ func (g Group) Symptom() failure.Symptom {
 	return failure.Symptom{Anomaly: harness.Anomaly{Kind: g.What, Site: g.Site, Aliases: g.Aliases}}
 }
 
-// EarlierNames returns the names that earlier hunts may have given a failure, beginning with its
-// present name. A crash may have had a less exact site. A known failure has the names of its entry,
-// which add a workload to the names that the failure had while it was new.
+// EarlierNames returns the names that earlier hunts may have given a failure, beginning with the
+// present name. A crash may have been named after a less exact site. A known failure may have had
+// any name of its entry in the list of known failures. Each of those names is also returned without
+// its workload, because the workload may have been added only when the failure was listed.
 func (p Plan) EarlierNames(g Group) []string {
 	names := []string{g.Name}
 	s := failure.Parse(g.Name)

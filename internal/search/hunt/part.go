@@ -15,8 +15,8 @@ var (
 	ErrOther   = campaign.ErrOther
 )
 
-// A Part holds the results so far for one range of a hunt's seeds. They cover
-// Tally.Seeds seeds: the first of the range, and those in Ahead.
+// A Part holds the results so far for one range of a hunt's seeds. The results cover Tally.Seeds
+// seeds: consecutive seeds from the start of the range, and the seeds in Ahead.
 type Part struct {
 	Plan   Plan          `json:"plan"`
 	Build  string        `json:"build"`  // identifies the binary that runs the part
@@ -28,7 +28,7 @@ type Part struct {
 	Stopped bool `json:"stopped,omitempty"`
 	// On real nodes: the seeds that were counted while a lower one was still running.
 	Ahead []uint64 `json:"ahead,omitempty"`
-	// On real nodes: the log has no last entry yet.
+	// On real nodes: the log does not yet end with the entry that marks the hunt as finished.
 	Running bool `json:"running,omitempty"`
 	// On real nodes: why the part cannot pass, whatever its runs show. See Result.Problems.
 	Problem string `json:"problem,omitempty"`
@@ -40,7 +40,8 @@ func (p Part) nextSeed() uint64 {
 	return first + uint64(p.Tally.Seeds-len(p.Ahead))
 }
 
-// noteCounted updates Ahead after a seed was counted. next is what nextSeed returned before.
+// noteCounted updates Ahead after a seed was counted. next is the result of nextSeed from before
+// the seed was counted.
 func (p *Part) noteCounted(seed, next uint64) {
 	p.Ahead = append(p.Ahead, seed)
 	for ; slices.Contains(p.Ahead, next); next++ {

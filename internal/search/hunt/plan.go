@@ -42,9 +42,10 @@ type Plan struct {
 	KnownFile string            `json:"known_file,omitempty"`
 	// For each further name of a known failure, its name in Known.
 	Also map[string]string `json:"also,omitempty"`
-	// The failures of earlier hunts, by name. Parts may differ in these.
+	// The failures of earlier hunts, by name. The parts of a hunt need not agree on this field.
 	Earlier map[string]Seen `json:"earlier,omitempty"`
-	// What identifies the store's image and settings, in this hunt and in the last, if it is known.
+	// Image identifies the store's image and settings in this hunt, and EarlierImage those in the
+	// previous hunt. An empty value means unknown.
 	Image        string `json:"image,omitempty"`
 	EarlierImage string `json:"earlier_image,omitempty"`
 	// The build that failures are compared with. Its Name is empty if there is none.
@@ -55,7 +56,7 @@ type Plan struct {
 type Seen struct {
 	First string `json:"first"`
 	Last  string `json:"last"`
-	// How many more hunts go on shrinking it, even if it is known.
+	// How many further hunts may continue to shrink the failure, even if it is listed as known.
 	Shrinks int `json:"shrinks,omitempty"`
 	// The largest Group.Size so far; 0 if it is not known.
 	Size int `json:"size,omitempty"`
@@ -120,7 +121,8 @@ func (p Plan) identity() []string {
 	return args
 }
 
-// Name returns a folder name derived from a hash of the plan and of with, usually the build.
+// Name returns a folder name for the hunt. The name has a hash of the plan and of the argument,
+// which usually identifies the build.
 func (p Plan) Name(with string) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", append(p.identity(), with)))
 	return fmt.Sprintf("hunt-%x", sum[:6])

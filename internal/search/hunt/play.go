@@ -60,7 +60,8 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 	next := p.nextSeed()
 	// Simulated seeds are counted in order, so that the result does not depend on the workers.
 	// Outcomes that arrive early are buffered; the time limit per seed bounds the buffer. A run on
-	// real nodes may never fail again, so it is counted at once.
+	// real nodes is counted at once, because its failure may not recur if an interruption loses the
+	// buffered outcome.
 	early := map[uint64]seeds.Outcome{}
 	add := func(out seeds.Outcome) {
 		if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {

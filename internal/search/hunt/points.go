@@ -9,9 +9,11 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// Points counts the faults that have held a thread, by the name of the [harness.Point].
+// Points counts how many faults have held a thread of the store at each crash point. A crash point
+// is a system call or the entry of a function, see [harness.Point]. The keys are the points' names.
 type Points struct {
-	// Calls also has the points that a store has come to and that no fault has tried, with 0.
+	// Calls has a count of 0 for a point that the store has reached, but at which no fault has held
+	// a thread.
 	Calls     map[string]int `json:"calls,omitempty"`
 	Functions map[string]int `json:"functions,omitempty"`
 }
@@ -38,7 +40,8 @@ func (p *Points) merge(more Points) {
 	}
 }
 
-// Untried lists the points at system calls that a store has come to without a fault there.
+// Untried lists the points at system calls that the store has reached, but at which no fault has
+// held a thread.
 func (p Points) Untried() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.Calls)), func(name string) bool {
 		return p.Calls[name] > 0

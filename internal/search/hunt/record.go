@@ -18,7 +18,7 @@ type Record struct {
 	Spent map[string]time.Duration `json:"spent,omitempty"`
 
 	Leads    []Lead   `json:"leads,omitempty"`
-	Followed []string `json:"followed,omitempty"` // names of the leads whose trial has had a verdict
+	Followed []string `json:"followed,omitempty"` // the leads whose follow-up run was conclusive
 }
 
 // Load is the activity in [Record.Spent] during which clients and faults run.
@@ -30,7 +30,8 @@ type Lead struct {
 	Text string `json:"text"`
 	Seed uint64 `json:"seed,string"`
 	Run  string `json:"run,omitempty"` // its folder, relative to the hunt's
-	// What its follow-up has shown, as in "seed 7 was valid". It is empty while the lead is open.
+	// The result of the run that followed up the lead, as in "seed 7 showed no violation". Outcome
+	// is empty until there is such a run.
 	Outcome string `json:"outcome,omitempty"`
 }
 

@@ -22,9 +22,12 @@ type Smallest struct {
 	Size  string `json:"size,omitempty"`
 	// the shrunk run's folder, relative to the hunt's, if it was kept
 	Shrunk string `json:"shrunk,omitempty"`
-	// On real nodes: the failure's name from now on, if that run shows that its first was wrong.
+	// On real nodes: the failure's new name, if the shrunk run shows that the original name was
+	// wrong.
 	Rename string `json:"rename,omitempty"`
-	// On real nodes: the budget has ended the search, and runs without faults have passed.
+	// On real nodes: Unfinished means that shrinking ran out of time or was interrupted. NeedsFault
+	// means that the failure is taken to need a fault, usually because runs without faults have
+	// passed.
 	Unfinished bool `json:"unfinished,omitempty"`
 	NeedsFault bool `json:"needs_fault,omitempty"`
 }

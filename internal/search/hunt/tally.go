@@ -16,14 +16,16 @@ type Tally struct {
 	Seeds   int `json:"seeds"`
 	Valid   int `json:"valid"` // in simulation, includes seeds that only lack required events
 	Unknown int `json:"unknown"`
-	// unknown runs on real nodes that lack only a required event, a claim's check or a fault's
-	// effect. Other runs can cover those, so they do not make the verdict unknown.
+	// Thin counts the unknown runs on real nodes that only lack coverage: a required event, the
+	// check of a claim, or the effect of a fault. Other runs can provide that coverage, so these
+	// runs do not by themselves make the hunt's verdict unknown.
 	Thin     int `json:"thin,omitempty"`
 	Failures int `json:"failures"` // invalid, crashed, hung or diverged
 	Diverged int `json:"diverged"` // two runs of the seed gave different results
 	Found    int `json:"found"`    // failures except those that only diverged
 	Meant    int `json:"meant"`    // how many of Found were expected failures
-	// Runs that count nowhere else, see [Finding].
+	// Known counts the runs that had only known failures, and Cut the runs that the hunt ended
+	// before they had a verdict. Neither count is included in Valid, Unknown or Failures.
 	Known int `json:"known,omitempty"`
 	Cut   int `json:"cut,omitempty"`
 	// Runs on real nodes that have no seed of their own, such as control runs and replays. Only
@@ -43,7 +45,8 @@ type Tally struct {
 
 	Logged []harness.LoggedEvent `json:"logged,omitempty"` // of all runs together
 	Points Points                `json:"points,omitzero"`
-	// Why runs were repeated more gently, each as a sentence.
+	// Sentences about what has limited the hunt, such as why a run had to be repeated under easier
+	// conditions, or why a run had no verdict.
 	Limits []string `json:"limits,omitempty"`
 	Record `json:"record,omitzero"`
 }
@@ -81,7 +84,9 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 	default:
 		t.Failures++
 		t.Found++
-		if len(f.Failures) > 0 { // the hunt may still pass, if its baseline has them too
+		if len(f.Failures) > 0 {
+			// Count the run's events: the hunt may still pass, if the baseline has the same
+			// failures.
 			t.addEvents(f.Seen, nil)
 		}
 		if o.End == seeds.Failed && o.Report.Error == "" && !o.Differs && f.Control {

@@ -22,7 +22,7 @@ import (
 type Random struct {
 	Bugs      int
 	Each      time.Duration // CPU time of the search per mutant
-	UnitTests bool          // also run the store's unit tests on them
+	UnitTests bool          // also run the store's unit tests on each mutant
 	Seed      uint64
 	Workers   int // default one for each core
 

@@ -82,7 +82,8 @@ func (s Seeded) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix
 			return s.try(ctx, c, t)
 		},
 	}
-	if s.Cluster == "sim" { // containers need the whole machine
+	// Only simulated runs are parallel, because a run in containers needs the whole machine.
+	if s.Cluster == "sim" {
 		o.Workers = cmp.Or(max(s.Workers, 0), runtime.GOMAXPROCS(0))
 	}
 	if s.Resume {

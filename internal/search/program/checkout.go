@@ -54,8 +54,9 @@ func Root(ctx context.Context) (string, error) {
 	return dir, nil
 }
 
-// Build builds the command with additional flags. The others are those of "make build", so that
-// only what differs is compiled again. Panics show line numbers even without debug information.
+// Build builds the command with the flags of "make build" and the given flags. Sharing the flags of
+// "make build" lets Go reuse its build cache for unchanged packages. The binary has no debug
+// information, but panics still show line numbers.
 func (c *Checkout) Build(ctx context.Context, flags ...string) (binary string, err error) {
 	dir, err := os.MkdirTemp(c.Dir, "bin-")
 	if err != nil {

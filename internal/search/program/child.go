@@ -47,7 +47,8 @@ func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
 func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ...string,
 ) (harness.Verdict, error) {
 	child := Command(ctx, binary, args...)
-	child.Args[0] = os.Args[0] // command lines that it prints must not name a temporary build
+	// The command lines that the child prints must name this program, not the temporary build.
+	child.Args[0] = os.Args[0]
 	child.Stdout, child.Stderr = out, stderr
 	// An interrupt from a terminal reaches the child directly. Do not send another, because a
 	// second interrupt would end the child without cleanup.
@@ -71,7 +72,8 @@ func Test(ctx context.Context, child *exec.Cmd, results string) (harness.Result,
 	added := slices.DeleteFunc(verdictFiles(results), func(file string) bool {
 		return slices.Contains(before, file)
 	})
-	if _, err = verdictOf(err); err == nil && len(added) != 1 { // a panic exits with 2, too
+	// The exit code alone proves no verdict, because a panic also exits with ExitUnknown.
+	if _, err = verdictOf(err); err == nil && len(added) != 1 {
 		err = fmt.Errorf("%d new verdicts in %s, want one", len(added), results)
 	}
 	if err != nil {

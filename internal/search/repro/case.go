@@ -24,14 +24,15 @@ import (
 // format is the version of a case's file.
 const format = 1
 
-// earlierFile, in a run's folder, has the runs that its nodes had before.
+// earlierFile is a file in a run's folder. It lists the earlier runs on the same nodes.
 const earlierFile = "earlier.json"
 
-// A Case is the runs that lead to a failure.
+// A Case describes how to reproduce a failure: the run that fails, and any earlier runs on the same
+// nodes.
 type Case struct {
 	Format  int    `json:"cartwheel_regression"`
 	Failure string `json:"failure"` // its name
-	// how many replays showed the failure while the store had the bug
+	// While the store had the bug, the case was replayed Tries times and failed Shown times.
 	Shown int `json:"shown"`
 	Tries int `json:"tries"`
 	// From the last replay that failed: the checker that reported the failure, the claims that were
@@ -50,7 +51,7 @@ func RunOf(res harness.Result) (Run, error) {
 	return Run{t, res.Plan.Schedule}, err
 }
 
-// SaveEarlier notes in a run's folder what its nodes had run before.
+// SaveEarlier records the earlier runs on the same nodes in dir, the folder of a run.
 func SaveEarlier(dir string, runs []Run) error {
 	if len(runs) == 0 || dir == "" {
 		return nil
@@ -89,9 +90,12 @@ func (c Case) instances(res harness.Result) []failure.Instance {
 	})
 }
 
-// workload returns the workload that must show the failure, or "" if any may. The same symptom in
-// another workload can be an older bug. Earlier releases ignored the workload in the name, so their
-// files may run another workload, or may have found the failure with another workload's checker.
+// workload returns the workload in which the failure must occur, or "" if any workload counts. The
+// workload matters because the same symptom in another workload can be an older bug.
+//
+// Earlier releases ignored the workload in a failure's name. A file that they saved may not run the
+// named workload, or may record the checker of another workload. For such a file, any workload
+// counts.
 func (c Case) workload() string {
 	name := failure.Parse(c.Failure).Workload
 	foundIn, _, mixed := strings.Cut(c.Checker, " ")
@@ -110,8 +114,9 @@ func (c Case) earlierKinds() []string {
 	return failure.Kinds(faults)
 }
 
-// CaseOf returns the case for a symptom of a stored run with this test. It gets one of the given
-// names if one matches, and otherwise the name that a hunt would propose.
+// CaseOf returns the case that reproduces a symptom of a stored run. t is the run's test. If one of
+// the given names matches the anomaly, the case's failure gets that name. Otherwise the failure
+// gets the name that a hunt would propose.
 func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string,
 ) (c Case, err error) {
 	c = Case{Failure: failure.Name(symptom, nil), Run: Run{t, res.Plan.Schedule}}
@@ -141,8 +146,9 @@ func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string,
 	return c, err
 }
 
-// FoundBy takes a run that has shown the failure. It returns the case with that run's checker,
-// claims and number of operations, which a later run must match to count as passed.
+// FoundBy takes a run that has shown the failure, and returns the case with that run's checker,
+// violated claims and number of successful operations. A later run counts as passed only if it
+// makes the same checks and completes a comparable number of operations.
 func (c Case) FoundBy(res harness.Result) Case {
 	var s failure.Symptom
 	if found := c.instances(res); len(found) > 0 {
@@ -177,7 +183,7 @@ func (c Case) Portable() Case {
 	c.Failure, c.Earlier = local(c.Failure), slices.Clone(c.Earlier)
 	for i := range c.Earlier {
 		strip(&c.Earlier[i])
-		c.Earlier[i].Test.Where = harness.Where{} // they use the last run's
+		c.Earlier[i].Test.Where = harness.Where{} // earlier runs use the nodes of c.Run
 	}
 	return c
 }
@@ -185,7 +191,7 @@ func (c Case) Portable() Case {
 // Encode returns the contents of the case's file.
 func (c Case) Encode() []byte {
 	c.Format = format
-	data, _ := json.MarshalIndent(c, "", " ") // its parts were read from JSON
+	data, _ := json.MarshalIndent(c, "", " ") // cannot fail: the case's parts were read from JSON
 	return append(data, '\n')
 }
 
@@ -197,7 +203,9 @@ func Decode(data []byte) (c Case, err error) {
 		return c, engine.Invalidf("not a regression test: %w", err)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
-	d.DisallowUnknownFields() // a run without one of its settings would pass too easily
+	// Ignoring an unknown field would run the test without one of its settings, and the test might
+	// pass for that reason alone.
+	d.DisallowUnknownFields()
 	err = d.Decode(&c)
 	var syntax *json.SyntaxError
 	switch {

@@ -1,7 +1,9 @@
-// Package repro reproduces failures on real nodes, where a replay shows one only by chance.
+// Package repro reproduces failures on real nodes. Timing there is not deterministic, so a replay
+// of a failed run fails again only with some probability.
 //
-// A [Case] has all that is needed to run a failure again; as a file it is a regression test. A
-// [Runner] finds the case that reproduces a failure, and whether it is fixed. A [Minimizer] makes
-// the case smaller. Hunts, "cartwheel shrink" and "cartwheel regress" share these types. A replay
-// ends as soon as its failure shows ([UntilShown]). The package starts no node itself.
+// A [Case] has all that is needed to replay a failure. Saved as a file, a case is a regression
+// test. A [Runner] finds the case that reproduces a failure, and checks whether the failure is
+// fixed. A [Minimizer] makes the case smaller. Hunts, "cartwheel shrink" and "cartwheel regress"
+// share these types. A replay ends as soon as its failure occurs ([UntilShown]). The package starts
+// no node itself.
 package repro

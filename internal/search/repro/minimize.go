@@ -13,10 +13,11 @@ import (
 )
 
 const (
-	// A smaller case is run until the chance that all its runs have missed the failure is at most
-	// rejectMax, but no more than triesMax times.
+	// A smaller case that can still fail may pass by chance. So each smaller case gets enough runs
+	// that the probability of rejecting it wrongly is at most rejectMax, but no more than triesMax
+	// runs.
 	triesMax, rejectMax = 5, 0.25
-	// reproduceMax is the most runs of the original case, if the budget lasts.
+	// reproduceMax limits the replays of the original case. The budget may end the replays sooner.
 	reproduceMax = 30
 	// gapUsual is the minimum length of a fault, or of a pause between faults, because real nodes
 	// take time to react. gapRapid replaces it for a run that had shorter faults.
@@ -38,10 +39,12 @@ type Minimizer struct {
 // A Minimum is the smallest case that has shown the failure, or the original if none has.
 type Minimum struct {
 	Reproduction
-	Replays    string // how often the failure recurred before the case was made smaller
-	Chances    int    // runs that a smaller case got
-	Minimal    bool   // the search has ended by itself
-	NeedsFault bool   // runs without faults have passed too often for the failure's rate
+	Replays string // how often the failure recurred before the case was made smaller
+	Chances int    // how many runs a smaller case got to show the failure
+	Minimal bool   // the search has finished, and was not cut short
+	// The failure is taken to need a fault, usually because more runs without faults have passed
+	// than its failure rate makes likely.
+	NeedsFault bool
 }
 
 // A minimization is the state of one search.
@@ -74,8 +77,9 @@ func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) 
 	return s.best, nil
 }
 
-// reproduce tries what the evidence points at before the whole case: the failing workload without
-// faults, and then with the faults of the failure's name.
+// reproduce makes the failure occur again. If there is a budget, reproduce first tries two small
+// guesses: the failing workload without faults, and that workload with only the kinds of fault in
+// the failure's name. If neither guess fails, reproduce replays the whole case.
 func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Result) error {
 	s.best.Case = Case{Failure: c.Failure, Run: c.Run}
 	s.best.Chances = 1
@@ -102,7 +106,8 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 	if s.best.Case.Shown > 0 {
 		return nil
 	}
-	// There is no rate to compare with, but a search that is resumed should get further.
+	// The failure has not recurred, so a passed run without faults proves little. Assume anyway
+	// that a fault is needed, so that a resumed search does not spend its time on the same guess.
 	s.best.NeedsFault = s.best.NeedsFault || s.faultFree > 0
 	if err != nil && (s.best.Tries == 0 || !errors.Is(err, context.DeadlineExceeded)) {
 		return fmt.Errorf("repeat the run: %w", err)
@@ -114,7 +119,9 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 // simplify removes whole parts of the case, those that save the most time first.
 func (s *minimization) simplify(ctx context.Context) (err error) {
 	c := &s.best.Case
-	rate := Case{Shown: 1, Tries: max(c.Tries, s.best.Tries)} // the other variants have missed it
+	// Estimate the failure rate from the replays of all variants, including the variants that never
+	// showed the failure.
+	rate := Case{Shown: 1, Tries: max(c.Tries, s.best.Tries)}
 	s.best.Chances = rate.runsFor(rejectMax, triesMax)
 	shows := func(r Run) (ok bool) {
 		if err == nil {
@@ -124,7 +131,9 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 	}
 	shows(c.until(s.best.Result))
 	shows(c.with(c.workloadIn(s.best.Result)))
-	if slices.Contains(c.workloads(), kv.Unique) { // the simplest; a crash names no workload
+	if slices.Contains(c.workloads(), kv.Unique) {
+		// Also try the simplest workload alone, because a crash does not tell which workload caused
+		// it.
 		shows(c.with([]string{kv.Unique}))
 	}
 	shows(c.Only(nil))
@@ -133,7 +142,8 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 		all := c.workloads()
 		fewer = shows(c.with(all[:len(all)/2])) || shows(c.with(all[len(all)/2:]))
 	}
-	shows(c.until(s.best.Result)) // a workload that has the whole load fails sooner
+	// Shorten the load again: the remaining workloads now get all operations, so they fail sooner.
+	shows(c.until(s.best.Result))
 	plain := c.Run
 	plain.Test.UnusualKeys = false
 	if !s.Coarse {
@@ -154,7 +164,8 @@ func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
 	}
 	reproduced := true
 	o.Judge = func(ctx context.Context, c shrink.Case) (bool, error) {
-		if reproduced { // the search begins with the case that it was given
+		if reproduced {
+			// Shrink first checks the case that it was given, which has already been reproduced.
 			reproduced = false
 			return true, nil
 		}
@@ -167,7 +178,8 @@ func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
 	return err
 }
 
-// try runs a smaller case until it shows the failure, and then makes it the best one.
+// try runs a smaller case up to Chances times, and reports whether a run showed the failure. If so,
+// the smaller case becomes the best case.
 func (s *minimization) try(ctx context.Context, r Run) (bool, error) {
 	c, faultFree := s.best.Case, len(r.Faults) == 0 && len(s.best.Case.Faults) > 0
 	lacksWorkload := c.workload() != "" && !slices.Contains(r.workloads(), c.workload())

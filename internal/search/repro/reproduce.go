@@ -23,11 +23,12 @@ const unknownMax = 3
 // ErrInconclusive means that runs neither showed a failure nor tested for it.
 var ErrInconclusive = errors.New("inconclusive")
 
-// A Runner runs a case once, on new nodes if it starts them.
+// A Runner runs a case once. A Runner that starts the nodes itself uses new nodes for each call.
 type Runner func(context.Context, Case) (harness.Result, error)
 
-// untested says why a run would not have shown the case's failure, or returns "". A run with other
-// failures still counts, if it had the check, the faults and the load that the case needs.
+// untested returns why a run could not have detected the case's failure, or "" if the run was a
+// valid test. A run with other failures is still a valid test, if it had the check, the faults and
+// the load that the case needs.
 func (c Case) untested(res harness.Result) string {
 	switch {
 	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "":
@@ -48,9 +49,10 @@ func (c Case) untested(res harness.Result) string {
 	return c.unchecked(res)
 }
 
-// lacksOperations reports whether a run did much less than the run that showed the failure. The
-// limit is stricter for a crash, which often needs a certain amount of data: the original run ended
-// soon after the crash, so it had little more than that amount.
+// lacksOperations reports whether a run completed too few operations, compared with the run that
+// showed the failure. The threshold is higher for a crash, which often needs a certain amount of
+// data. The original run ended soon after the crash, so that run wrote little more than the
+// necessary amount.
 func (c Case) lacksOperations(res harness.Result) bool {
 	switch {
 	case c.Checker != crash.Name:
@@ -87,8 +89,9 @@ func (c Case) unchecked(res harness.Result) string {
 	return ""
 }
 
-// shownBy reports whether a run has the case's failure. One of its earlier runs may have the same
-// symptom under other faults, which is another failure.
+// shownBy reports whether a result has the case's failure. The result may come from one of the
+// case's earlier runs. If that run scheduled kinds of fault that the case's main run lacks, the
+// same symptom counts as a different failure.
 func (c Case) shownBy(res harness.Result) bool {
 	found := len(c.instances(res)) > 0
 	return found && !slices.ContainsFunc(failure.Kinds(res.Plan.Schedule), func(kind string) bool {
@@ -99,8 +102,8 @@ func (c Case) shownBy(res harness.Result) bool {
 // errShown interrupts a run that has served its purpose.
 var errShown = errors.New("the failure has shown")
 
-// UntilShown makes a run, and interrupts it as soon as its progress reports a wanted anomaly. The
-// run must pass its progress to the function that it is given.
+// UntilShown calls run, and cancels run's context as soon as run reports an anomaly for which
+// wanted returns true. run must report its progress to the function that it receives.
 func UntilShown(ctx context.Context, wanted func(harness.Anomaly) bool,
 	run func(context.Context, func(runner.Progress)) (harness.Result, error),
 ) (harness.Result, error) {
@@ -156,7 +159,7 @@ func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bo
 // A Reproduction is the result of [Runner.Reproduce].
 type Reproduction struct {
 	Case   Case           // the variant that failed, with its counts, or else the original
-	Result harness.Result // the last run that showed it; the others are removed
+	Result harness.Result // the last run that showed the failure; other runs are removed
 	Tries  int            // conclusive runs of all variants
 	how    string
 }
@@ -169,10 +172,10 @@ func (r Reproduction) String() string {
 	return fmt.Sprintf("failed again in %d of %d replays%s", r.Case.Shown, r.Case.Tries, r.how)
 }
 
-// Reproduce replays a case until it has shown its failure want times, or for at most so many
-// conclusive tries. It alternates between three variants: the run alone, a run of twice the length,
-// and the run after the earlier runs of its nodes. Once a variant has failed, only that variant is
-// replayed. The result can be used even if there is an error.
+// Reproduce replays a case until the failure has occurred want times, or until the number of
+// conclusive runs reaches tries. Reproduce alternates between three variants: the run alone, a run
+// of twice the length, and the run preceded by the earlier runs on the same nodes. Once a variant
+// has failed, only that variant is replayed. The result can be used even if there is an error.
 func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Reproduction, error) {
 	c.Shown, c.Tries = 0, 0
 	alone := &Reproduction{Case: Case{Failure: c.Failure, Run: c.Run}}

@@ -14,7 +14,7 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// loadMin is the shortest load that is left when its end is cut off.
+// loadMin is the minimum duration to which [Run.until] shortens a load.
 const loadMin = 10 * time.Second
 
 // A Run is a test with its faults.
@@ -32,7 +32,7 @@ func (r Run) Equal(other Run) bool {
 // Irreducible reports whether the run has neither a fault nor a workload to remove.
 func (r Run) Irreducible() bool { return len(r.Faults) == 0 && len(r.workloads()) == 1 }
 
-// Only returns the run with the faults of some kinds.
+// Only returns a copy of the run that keeps only the faults of the given kinds.
 func (r Run) Only(kinds []string) Run {
 	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
 		return !slices.Contains(kinds, failure.Kind(f))
@@ -40,7 +40,8 @@ func (r Run) Only(kinds []string) Run {
 	return r
 }
 
-// Repeatable reports whether a run can have its faults twice: none changes the cluster for good.
+// Repeatable reports whether the run's faults can be injected a second time on the same nodes. That
+// requires that no fault changes the cluster permanently.
 func (r Run) Repeatable() bool {
 	return !slices.ContainsFunc(r.Faults, func(f harness.Fault) bool {
 		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
@@ -80,7 +81,9 @@ func (r Run) with(workloads []string) Run {
 	return r
 }
 
-// until returns the run with twice the load that it had when it ended at its failure.
+// until shortens the run's load. ended is the result of a replay that stopped at the failure. The
+// new load lasts twice as long as the load of that replay, at least loadMin, and long enough for
+// the faults that have begun to end. Later faults are removed. The run never gets longer.
 func (r Run) until(ended harness.Result) Run {
 	i := slices.IndexFunc(ended.Phases, func(p harness.PhaseRecord) bool {
 		return p.Phase == harness.Load

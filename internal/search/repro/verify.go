@@ -19,8 +19,9 @@ const (
 	verifyMax = 50
 )
 
-// missChance returns the chance that n runs all miss the failure although the bug is there. The
-// rate is only estimated, so each run follows Laplace's rule of succession.
+// missChance returns the probability that n runs all pass although the store has the bug. The
+// failure rate is only an estimate from a few replays, so the probability for each run comes from
+// Laplace's rule of succession, counting the runs before it as passed.
 func (c Case) missChance(n int) float64 {
 	chance := 1.0
 	for i := range n {
@@ -32,8 +33,8 @@ func (c Case) missChance(n int) float64 {
 // Runs returns how often the case must pass until its failure counts as fixed.
 func (c Case) Runs() int { return c.runsFor(missMax, verifyMax) }
 
-// runsFor returns the number of runs, up to a limit, that all miss the failure with at most the
-// given chance.
+// runsFor returns the smallest number of runs for which missChance does not exceed chance. The
+// second argument is an upper limit for the result.
 func (c Case) runsFor(chance float64, most int) int {
 	n := 1
 	for n < most && c.missChance(n) > chance {
@@ -48,7 +49,8 @@ type Verdict struct {
 	harness.Verdict
 	Why string
 	Dir string // of the run that did not pass
-	// Others has the other failures of its runs. Only the runs of new ones are kept.
+	// Others lists the other failures that the test's runs have shown. A run's folder is kept for a
+	// new failure, but not for a known failure.
 	Others []Other
 }
 
@@ -66,7 +68,7 @@ type verification struct {
 	c      Case
 	triage failure.Triage
 
-	rival    string // a known failure that a run may have shown in place of the case's
+	rival    string // a known failure that matches the same anomaly as the case's failure
 	hits     int    // the runs that have shown either the rival or the case's failure
 	controls int    // runs without faults that have passed
 
@@ -75,7 +77,8 @@ type verification struct {
 	crashed    int
 }
 
-// Verify runs a case until it fails, at most runs times. It answers only for the case's failure.
+// Verify runs a case until its failure occurs, at most runs times. The verdict is only about the
+// case's own failure. Other failures are listed in Verdict.Others.
 func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Known,
 ) (Verdict, error) {
 	v := verification{run: run, c: c, triage: failure.Triage{Known: known}}
@@ -155,9 +158,10 @@ func (v *verification) noteOthers(res harness.Result, shows bool) (isNew bool) {
 	return isNew
 }
 
-// attribute looks at the anomalies of a run that have the case's symptom. own is set if one of
-// them matches no other known failure. Otherwise rival is the known failure that
-// explains what the case's own checker has reported.
+// attribute decides which failure explains the anomalies of a run that have the case's symptom. own
+// is true if one of those anomalies matches no other known failure, and so counts as the case's
+// failure. Otherwise rival is the known failure that matches an anomaly from the case's own
+// checker, if there is such an anomaly.
 func (c Case) attribute(res harness.Result, known failure.Known) (own bool, rival string) {
 	others := slices.DeleteFunc(known.Names(), func(name string) bool {
 		return c.isListedAs(name, known)
@@ -174,8 +178,10 @@ func (c Case) attribute(res harness.Result, known failure.Known) (own bool, riva
 	return false, rival
 }
 
-// isListedAs reports whether a name on a list, with the case's symptom, is the case's own failure.
-// Earlier releases named a case after all its faults, while a hunt used only some of those faults.
+// isListedAs reports whether a name in the list of known failures refers to the case's own failure,
+// assuming that the name has the case's symptom. The name may have fewer kinds of fault than the
+// case's name: earlier releases named a case after all its faults, while a hunt used only some of
+// those faults.
 func (c Case) isListedAs(name string, known failure.Known) bool {
 	kinds := failure.Parse(name).Kinds
 	foreign := func(kind string) bool { return !slices.Contains(c.kinds(), kind) }
@@ -185,12 +191,13 @@ func (c Case) isListedAs(name string, known failure.Known) bool {
 		failure.Parse(name).AnyFault && failure.Parse(name).Workload == c.workload()
 }
 
-// compare makes control runs after the n-th run has shown the case's failure or its rival, and
-// reports whether they decide the test.
+// compare is called when the n-th run has an anomaly that could be either the case's failure or the
+// known failure v.rival. compare makes control runs with fewer faults to distinguish the two
+// failures, and reports whether the control runs decide the test.
 func (v *verification) compare(ctx context.Context, n int) (decided bool, err error) {
 	control := v.c
 	control.Earlier = nil
-	control.Claims = nil // some are checked only under the faults that it lacks
+	control.Claims = nil // some claims are checked only under faults that the control run lacks
 
 	if len(failure.Parse(v.rival).Kinds) > 0 { // the rival cannot occur without its faults
 		control.Run = v.c.Only(v.c.kinds())

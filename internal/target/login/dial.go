@@ -18,7 +18,8 @@ func (l Login) Config(address string) *tls.Config {
 	return c
 }
 
-// Dial connects to a node whose protocol runs entirely within TLS, if that is used.
+// Dial connects to a node, and does the TLS handshake at once if the login uses TLS. Dial is for
+// protocols that exchange no plain text before the handshake.
 func (l Login) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {

@@ -4,7 +4,7 @@
 // copy and use concurrently. Its zero value connects over plain TCP without credentials; every
 // other Login must come from Parse.
 //
-// An error that only other settings can fix is [harness.ErrLogin]. Such an error is not a definite
-// failure by itself: callers mark the error with [harness.NotDone] if they know that the request
-// was not executed.
+// An error that the user can fix only by changing the settings is [harness.ErrLogin]. Such an error
+// is not a definite failure by itself: callers mark the error with [harness.NotDone] if they know
+// that the request was not executed.
 package login

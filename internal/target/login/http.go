@@ -14,8 +14,8 @@ import (
 // reasonMax limits how many bytes of a refusal are quoted.
 const reasonMax = 300
 
-// Transport returns one dedicated connection for HTTP. It uses TLS as the login says, although URLs
-// begin with http://.
+// Transport returns an HTTP transport with at most one connection to each host. URLs must begin
+// with http:// even if the login uses TLS, because the transport's dialer does the TLS handshake.
 func (l Login) Transport() *http.Transport {
 	return &http.Transport{MaxConnsPerHost: 1, DisableCompression: true, DialContext: l.Dial}
 }
@@ -37,9 +37,10 @@ type Scheme struct {
 	Open func(ctx context.Context, c *http.Client) (token string, err error)
 }
 
-// HTTP returns a transport that adds the credentials to the requests of base, by default
-// [Login.Transport]. The statuses 401 and 403 become definite errors. Only after a 401 for a
-// session, which may have expired, it logs in and sends the request again. Use it with [Client].
+// HTTP returns a transport that adds the credentials to each request and sends it through base, by
+// default [Login.Transport]. The statuses 401 and 403 become definite errors, with one exception:
+// if a saved session token gets a 401, the session may have expired, so the transport logs in again
+// and resends the request once. Use the transport with [Client].
 func (l Login) HTTP(base http.RoundTripper, s Scheme) http.RoundTripper {
 	if base == nil {
 		base = l.Transport()
@@ -117,7 +118,9 @@ func checked(r *http.Response, err error) (*http.Response, error) {
 func Refusal(r *http.Response) error {
 	reason, _ := io.ReadAll(io.LimitReader(r.Body, reasonMax)) // the status is enough
 	_ = r.Body.Close()
-	if len(reason) == reasonMax { // a part of a secret would not be masked
+	if len(reason) == reasonMax {
+		// The limit may have cut a secret in two, and a partial secret would not be masked. So drop
+		// the last word.
 		reason = reason[:max(0, bytes.LastIndexAny(reason, " \n\""))]
 	}
 	err := fmt.Errorf("status %d: %s", r.StatusCode, bytes.TrimSpace(reason))

@@ -107,8 +107,9 @@ func Parse(settings map[string]string) (l Login, err error) {
 		if err != nil {
 			return l, fmt.Errorf("settings %s and %s: %w", CertFile, KeyFile, err)
 		}
-		// Go would withhold a certificate of an authority that the node does not list. The node
-		// would then report a missing certificate instead of a wrong one.
+		// Always send the certificate. By default, Go withholds a certificate whose authority the
+		// node does not list, and the node would report a missing certificate instead of a wrong
+		// one.
 		l.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			return &pair, nil
 		}
@@ -152,11 +153,12 @@ func (l Login) For(n harness.NodeID) Login {
 	return l
 }
 
-// signedBy returns a check of a node's certificate that accepts any name.
+// signedBy returns a function that verifies a node's certificate against the authorities in roots,
+// without checking the host name.
 func signedBy(roots *x509.CertPool) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
 		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-		for _, c := range s.PeerCertificates[1:] { // a client always gets at least one
+		for _, c := range s.PeerCertificates[1:] { // a node always sends a certificate
 			o.Intermediates.AddCert(c)
 		}
 		if _, err := s.PeerCertificates[0].Verify(o); err != nil {

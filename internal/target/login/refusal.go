@@ -27,7 +27,8 @@ const (
 		"TLS_RSA suites, set tls-rsa=on"
 )
 
-// mismatches pairs the errors of TLS with their remedies. Some drivers keep only an error's text.
+// mismatches pairs TLS errors with their remedies. Errors are matched by their text, because some
+// drivers do not preserve an error's type.
 var mismatches = []struct {
 	text   *regexp.Regexp
 	remedy string
@@ -50,7 +51,8 @@ var mismatches = []struct {
 		certificateRemedy,
 	},
 	{
-		// Up to TLS 1.2, this alert has both meanings (RFC 5246, sections 7.4.1.3 and 7.4.6).
+		// Up to TLS 1.2, this alert can mean either that there is no common cipher suite or that
+		// the client certificate is not accepted (RFC 5246, sections 7.4.1.3 and 7.4.6).
 		regexp.MustCompile(handshakeFailure), cipherRemedy + "; otherwise " + certificateRemedy,
 	},
 	{
@@ -64,8 +66,8 @@ var mismatches = []struct {
 	},
 }
 
-// Explain marks an error as [harness.ErrLogin] and adds a remedy, if it shows that the settings of
-// TLS do not fit the node. It returns other errors unchanged.
+// Explain checks whether an error shows that the TLS settings do not fit the node. If so, Explain
+// marks the error as [harness.ErrLogin] and adds a remedy. Other errors are returned unchanged.
 func Explain(err error) error {
 	if err == nil || errors.Is(err, harness.ErrLogin) {
 		return err
@@ -78,19 +80,21 @@ func Explain(err error) error {
 	return err
 }
 
-// hungUp matches the errors of a plain client at a port with TLS, whose server closes the
-// connection or answers with an alert.
+// hungUp matches the errors that a client without TLS gets from a server that expects TLS. Such a
+// server closes the connection or answers with a TLS alert.
 var hungUp = regexp.MustCompile(`\bEOF\b|reset by peer|broken pipe|closed|malformed HTTP|HTTPS|` +
 	`protocol (response )?version|bad response line|unexpected response line`)
 
-// Diagnose is [Explain] that may also connect to the node: it finds out whether a node that hung up
-// on a client without TLS expects TLS. It sends no credentials.
+// Diagnose is like [Explain], but may also connect to the node. If the node hung up on a client
+// without TLS, Diagnose tries a TLS handshake to find out whether the node expects TLS. Diagnose
+// sends no credentials.
 func (l Login) Diagnose(ctx context.Context, address string, err error) error {
 	if err = Explain(err); err == nil || l.tls != nil || errors.Is(err, harness.ErrLogin) ||
 		!hungUp.MatchString(err.Error()) {
 		return err
 	}
-	// Without authorities no handshake succeeds, but the attempt shows a certificate.
+	// This handshake trusts no authority, so it cannot succeed. But a verification error proves
+	// that the node has sent a certificate, and therefore uses TLS.
 	conn, probe := Login{tls: &tls.Config{RootCAs: x509.NewCertPool()}}.Dial(ctx, "tcp", address)
 	if probe == nil {
 		_ = conn.Close()

@@ -130,7 +130,9 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	r, partitioned := ofSettings.rand(seed), o.Partitions > 0
 	draw := func(set bool, change func()) {
-		if r.IntN(2) == 0 && !set { // always draws, so that a setting does not depend on others
+		// Draw even if the option is already set, so that setting one option does not change the
+		// random choices for the others.
+		if r.IntN(2) == 0 && !set {
 			change()
 		}
 	}
@@ -170,7 +172,8 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.Upgrading, func() { o.Upgrading = true })
 	releases := cartwheel.Releases()
 	release, upgrades := releases[r.IntN(len(releases))], r.IntN(3) == 0
-	// One node starts without the release's data, and only anti-entropy is sure to fill it.
+	// When a cluster starts from the disks of an earlier release, one node starts without data.
+	// Only anti-entropy is sure to copy the data to that node.
 	fits := !partitioned && !o.NoAntiEntropy
 	draw(o.Release != "" || !fits || !upgrades, func() { o.Release = release })
 	requests, refuses := 2<<r.IntN(4), r.IntN(3) == 0
@@ -183,8 +186,8 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	return o
 }
 
-// baselineOps is the largest run, in operations, whose data the random hint and transfer rates can
-// move in time.
+// baselineOps is the number of operations up to which the hint and transfer rates that vary picks
+// are high enough to move a run's data in time.
 const baselineOps = 1000
 
 // scaleRates raises the random hint and transfer rates in proportion to a larger run. Rates that

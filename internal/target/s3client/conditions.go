@@ -10,7 +10,9 @@ import (
 	"cartwheel/harness"
 )
 
-// compareAndSet always lets the store evaluate the condition, also one that cannot hold.
+// compareAndSet writes op.Value if the object has the value op.Element. It always sends a
+// conditional write first, so that the store evaluates the condition, even a condition that cannot
+// hold.
 //
 // The ETag of an object is usually the MD5 of its content, so the first request expects that ETag.
 // Encrypted objects and some stores have other ETags. After a refusal the client therefore reads

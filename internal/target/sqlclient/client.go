@@ -134,7 +134,9 @@ func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.Wri
 ) {
 	rows, err := c.exec(ctx, c.dialect.delete, key)
 	if err == nil && rows == 0 && c.dialect.multiPrimary {
-		err = errors.New("the node has no such row") // so it replicates no delete
+		// The node replicates nothing for this delete, so a put that the node has not received yet
+		// would survive. The delete must therefore not count as acknowledged.
+		err = errors.New("the node has no such row")
 	}
 	return harness.Reading{}, err
 }
@@ -184,8 +186,8 @@ func (c *client) transact(ctx context.Context, conn *sql.Conn, op harness.Op) (
 	return result, nil
 }
 
-// discard closes a connection whose transaction may still be open. In MySQL the next BEGIN would
-// commit it.
+// discard closes a connection whose transaction may still be open. If the connection were reused,
+// MySQL would commit that transaction at the next BEGIN.
 func discard(conn *sql.Conn) {
 	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 }

@@ -6,6 +6,6 @@
 //
 // A client has one connection and never retries. A write has definitely failed if its statement or
 // its COMMIT was never sent, or if the server reports that it refused the statement or rolled the
-// transaction back. With MySQL, a delete that matches no row is not acknowledged: a put that a
-// Galera node has yet to apply will survive it.
+// transaction back. With MySQL, a delete that matches no row counts as indeterminate: a Galera node
+// may not have applied an earlier put yet, and that put would survive the delete.
 package sqlclient

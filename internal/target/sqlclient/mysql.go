@@ -27,14 +27,15 @@ func MySQL() Dialect {
 		cas:       "UPDATE cartwheel SET v = ? WHERE k = ? AND v = ?",
 		// A deadlock, which is also how Galera reports a conflict.
 		rolledBack: mysqlError(1213),
-		// A row that changed since it was read; a Galera node outside of the primary component,
-		// which rejects a statement before it runs ("Galera Cluster: Known Limitations"); a lock
-		// wait timeout, which rolls back only the statement ("InnoDB Error Handling" in MySQL's
-		// manual); a read-only server.
+		// 1020: a row has changed since it was read. 1047: a Galera node outside of the primary
+		// component rejects a statement before running it ("Galera Cluster: Known Limitations").
+		// 1205: a lock wait has timed out, which rolls back only the statement ("InnoDB Error
+		// Handling" in MySQL's manual). 1290: the server is read-only.
 		refused: mysqlError(1020, 1047, 1205, 1290),
 		noTable: mysqlError(1146),
-		// No access to the database, for the user, from the host or to the table; no password; an
-		// expired one; a locked account in MySQL and in MariaDB; a connection without TLS.
+		// Access is denied to the database (1044), for the user (1045), from the host (1130) or to
+		// the table (1142). The password is missing (1698) or has expired (1820, 1862). The account
+		// is locked (3118 in MySQL, 4151 in MariaDB). The server requires TLS (3159).
 		denied:       mysqlError(1044, 1045, 1130, 1142, 1698, 1820, 1862, 3118, 4151, 3159),
 		multiPrimary: true,
 	}

@@ -27,9 +27,10 @@ func Postgres() Dialect {
 		increment:  upsert + "(cartwheel.v::bigint + excluded.v::bigint)::text",
 		cas:        "UPDATE cartwheel SET v = $1 WHERE k = $2 AND v = $3",
 		rolledBack: postgresError("40001", "40P01"), // a conflict, a deadlock
-		refused:    postgresError("25006", "0A000"), // a standby: a write, or serializable isolation
-		noTable:    postgresError("42P01"),
-		denied:     postgresError("28000", "28P01", "42501"), // pg_hba.conf, a password, a privilege
+		// A standby refuses writes (25006) and serializable isolation (0A000).
+		refused: postgresError("25006", "0A000"),
+		noTable: postgresError("42P01"),
+		denied:  postgresError("28000", "28P01", "42501"), // pg_hba.conf, a password, a privilege
 	}
 }
 
@@ -47,7 +48,8 @@ func postgresConnector(address string, settings map[string]string, l login.Login
 	if err != nil {
 		return nil, err
 	}
-	if secure := l.Config(address); secure != nil || l.Plain { // these replace sslmode
+	if secure := l.Config(address); secure != nil || l.Plain {
+		// The login's TLS settings take precedence over sslmode.
 		config.TLSConfig, config.Fallbacks = secure, nil
 	}
 	return stdlib.GetConnector(*config), nil
