@@ -12,8 +12,9 @@ import (
 	"cartwheel/harness/history"
 )
 
-// A Call is an invocation with its completion. If it never completed, Done is an indeterminate line
-// that was given up at [timeline.Forever]. That line has the index -1, and must not be changed.
+// A Call is an invocation with its completion. If the call never completed, Done points to a
+// placeholder: an indeterminate completion with the index -1, given up at [timeline.Forever]. All
+// such calls share the placeholder, so it must not be changed.
 type Call struct{ Inv, Done *harness.Op }
 
 var never = &harness.Op{Index: -1, Kind: harness.Info, Time: timeline.Forever, GivenUp: true}
@@ -36,8 +37,8 @@ func OfClients(h []harness.Op) []Call {
 	return slices.DeleteFunc(Of(h), func(c Call) bool { return c.Inv.Process < 0 })
 }
 
-// Requests returns the calls of clients that ended without being given up. These show whether the
-// store was available.
+// Requests returns the calls of clients that ended without being given up. Only these calls show
+// whether the store was available.
 func Requests(h []harness.Op) []Call {
 	return slices.DeleteFunc(OfClients(h), func(c Call) bool { return c.Done.GivenUp })
 }
@@ -74,8 +75,9 @@ func (c Call) Function() string {
 // Completed reports whether the history has the call's completion.
 func (c Call) Completed() bool { return c.Done != never }
 
-// Served reports whether the store answered the call. A compare-and-set that found another value
-// fails without an error, see [harness.ErrOtherValue].
+// Served reports whether the store answered the call. A failure without an error counts as an
+// answer, because that is how a compare-and-set ends if it finds another value, see
+// [harness.ErrOtherValue].
 func (c Call) Served() bool {
 	return c.Done.Kind == harness.OK || c.Done.Kind == harness.Fail && c.Done.Error == ""
 }

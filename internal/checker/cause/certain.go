@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// certain lists the kinds of anomalies that a few completed operations prove. Most others are about
-// what is still missing at the end.
+// certain lists the kinds of anomalies that a few completed operations prove. Most other kinds are
+// about data that is still missing at the end of the run.
 var certain = strings.Fields(`
 	phantom failed-visible future stale-read own-write-unread read-went-back
 	false-sibling duplicate-sibling unequal-siblings siblings-in-register not-linearizable
@@ -17,8 +17,8 @@ var certain = strings.Fields(`
 	incompatible-order lost-update internal`)
 
 // Certain reports whether an anomaly of this kind is a violation as soon as its last operation has
-// ended. Nothing later can excuse it or have caused it. It may still get a more exact kind, as when
-// a stale read turns out to be a lost write.
+// ended. No later event can excuse the anomaly or have caused it. The anomaly may still get a more
+// exact kind, as when a stale read turns out to be a lost write.
 func Certain(kind string) bool { return slices.Contains(certain, kind) }
 
 // responses lists further kinds of anomalies that consist of wrong responses. Only the whole

@@ -57,8 +57,9 @@ func were(nodes []harness.NodeID) string {
 	return story.Nodes(nodes) + " were"
 }
 
-// holds returns the nodes that came to a fault's point, and by when all had. Only the probes of
-// package nemesis record that for each node.
+// holds returns the nodes that were held at a fault's point (see [harness.Fault.Point]), and the
+// time by which all of these nodes had reached the point. It searches the text of the probes of
+// package nemesis, because nothing else records this for each node.
 func holds(w timeline.Window) (nodes []harness.NodeID, since time.Duration) {
 	if w.Evidence.Reached == nil {
 		return nil, 0

@@ -10,19 +10,20 @@ import (
 	"cartwheel/internal/checker/calls"
 )
 
-// ofFinalState lists the kinds of anomalies whose stories have room for a likely trigger among
-// their first sentences, which reports lead with.
+// ofFinalState lists the kinds of anomalies for which [AddIndeterminate] may put its sentence third
+// in the explanation instead of at the end. Reports lead with the first sentences, and for these
+// kinds there is room among them for a likely trigger.
 var ofFinalState = strings.Fields("lost-write lost-element lost-count resurrected buried-write")
 
-// AddIndeterminate adds the indeterminate writes of an anomaly's key to its story and its
-// operations. They prove nothing, but a write that was interrupted halfway is often the trigger.
+// AddIndeterminate adds the indeterminate writes of an anomaly's key to the anomaly's Story and
+// Ops. Such writes prove nothing, but a write that was interrupted halfway is often the trigger.
 func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
 	if a.Key == "" || len(a.Ops) == 0 || len(a.Story) == 0 {
 		return
 	}
 	first, last := slices.Min(a.Ops), slices.Max(a.Ops)
 	var writes []calls.Call
-	earlier := 0 // of the writes, those that had ended before the first operation of the anomaly
+	earlier := 0 // how many of the writes had ended before the anomaly's first operation
 	for _, c := range all {
 		if c.Inv.Key == a.Key && c.Inv.Changes() && c.Done.Kind == harness.Info &&
 			c.Inv.Index < last {
@@ -58,5 +59,5 @@ func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
 		strings.Join(named, ", ")))
 }
 
-// Probable begins a sentence that is an inference.
+// Probable is the prefix of a sentence that states an inference rather than an observed fact.
 const Probable = "Probable cause: "

@@ -16,12 +16,13 @@ const namedMax = 3
 // A Loss has the times of a lost write.
 type Loss struct {
 	Sent, Acked time.Duration
-	Seen        time.Duration // when the last read that showed it began; 0: none did
-	Missed      time.Duration // when the next read ended
-	Replicas    Replicas      // faults elsewhere are left out
+	Seen        time.Duration // when the last read that showed the write began; 0: no read did
+	Missed      time.Duration // when the next read, which missed the write, ended
+	Replicas    Replicas      // faults that did not affect these nodes are left out
 }
 
-// Explain sets the faults of an anomaly, and describes them after the first sentence of its story.
+// Explain sets a.Faults to the faults that may have caused the loss, and inserts a description of
+// these faults after the first sentence of a.Story.
 func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 	if len(faults) == 0 {
 		return
@@ -42,7 +43,7 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 		}
 		destroys := w.Fault.Does(harness.DropsUnsynced) || w.Fault.LeavesDamage()
 		if destroys && onset(w) <= l.Missed && w.To >= max(l.Sent, l.Seen) {
-			a.Near = append(a.Near, w.Fault.ID) // even if the story has no room for it
+			a.Near = append(a.Near, w.Fault.ID) // even if the explanation does not name this fault
 		}
 		held, since := holds(w)
 		switch {
@@ -81,8 +82,8 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 	a.Story = slices.Insert(a.Story, 1, text[1:])
 }
 
-// onset returns the earliest time at which a fault can have destroyed anything. A crash first waits
-// for its point.
+// onset returns the earliest time at which a fault can have destroyed anything. A kill that waits
+// for a running process to reach a point does no harm while it waits.
 func onset(w timeline.Window) time.Duration {
 	if p := w.Fault.Point; p != nil && !p.Starting && w.Fault.Does(harness.KillsNodes) {
 		return w.From
@@ -90,7 +91,7 @@ func onset(w timeline.Window) time.Duration {
 	return w.Evidence.Began()
 }
 
-// relate places a fault in time, relative to the write.
+// relate returns a sentence that says when a fault happened, relative to the write.
 func (l Loss) relate(w timeline.Window) string {
 	held, since := holds(w)
 	switch {

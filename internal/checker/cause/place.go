@@ -14,8 +14,10 @@ type Span struct {
 	Final    bool // a read after the load, whose time says nothing about the cause
 }
 
-// Place sets [harness.Anomaly.Near] and [harness.Anomaly.Later]. A store may need the time recovery
-// after a fault. proved says that the anomaly was a violation by the end of its last span.
+// Place relates faults to an anomaly by time: it sets [harness.Anomaly.Near] and
+// [harness.Anomaly.Later]. recovery is how long the store may still be affected after a fault has
+// ended. proved says that the anomaly was a violation by the end of its last span, so that faults
+// which began later cannot have caused it.
 func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Window,
 	recovery time.Duration,
 ) {
@@ -44,7 +46,9 @@ func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Wind
 		}
 	}
 	a.Near = near
-	if near == nil { // effects such as a second primary can outlast a fault for long
+	if near == nil {
+		// Fall back on the last fault before the anomaly, because effects such as a second primary
+		// can last long after their fault.
 		a.Near = before
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// A claim is not checked unless at least one case in checkedOneIn could have violated it.
+// A claim counts as checked only if at least one in every checkedOneIn cases was not exempt.
 const checkedOneIn = 20
 
 // A Count counts the cases of one claim, such as the writes whose copies were read.
@@ -41,8 +41,9 @@ func (c *Count) Exempt(reason string) {
 	c.exempt[reason]++
 }
 
-// Result returns the result of the claim. advice says what to do if it was not checked. The caller
-// sets Unexercised if the run's own flags are the cause of that.
+// Result returns the result of the claim. advice tells the user what to do if the claim was not
+// checked. The caller sets the result's Unexercised field if the run's own flags prevented the
+// check.
 func (c *Count) Result(advice string) harness.ClaimResult {
 	r := harness.ClaimResult{Name: c.Name, Checked: c.checked, Exempt: c.exempt}
 	total := c.checked
@@ -79,8 +80,8 @@ func reasons(exempt map[string]int) string {
 	return strings.Join(list, ", ")
 }
 
-// NotChecked returns the result of a claim that the run should have checked. why also says what to
-// do about it.
+// NotChecked returns the result of a claim that the run should have checked, but did not. why gives
+// the cause, and tells the user what to do about it.
 func NotChecked(name, why string) harness.ClaimResult {
 	return harness.ClaimResult{Name: name, Outcome: harness.ClaimNotChecked, Detail: why}
 }

@@ -26,7 +26,7 @@ const (
 
 var kinds = []string{Crash, SanitizerReport, OOMKill, UnexplainedExit}
 
-// Quote begins the lines of an anomaly's story that quote a log.
+// Quote is the prefix of the lines in an anomaly's explanation that quote a log.
 const Quote = "| "
 
 const warningsMax = 10
@@ -88,7 +88,8 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// coverage says what was observed, and what could not be.
+// coverage records in f how many log lines and processes were observed, and adds a warning for
+// everything that could not be observed.
 func coverage(f *harness.Finding, h []harness.Op) error {
 	lines, processes := 0, 0
 	for _, op := range h {

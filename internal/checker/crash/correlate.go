@@ -12,12 +12,13 @@ const dyingMax = 30 * time.Second
 // An event is a crash, or a reason for a warning.
 type event struct {
 	Incident
-	kind   string    // of anomaly; empty for an exception
-	exit   *Incident // that followed a report
+	kind   string    // the kind of anomaly; empty if the event is at most a warning
+	exit   *Incident // the exit that followed the report, if any
 	excuse excuse
 }
 
-// events joins each exit with the report that has caused it, and looks for excuses.
+// events turns the incidents into events, in the order of time. It joins each exit with the report
+// that explains the exit, and looks for an excuse for each event.
 func (t record) events() (all []event) {
 	var exits []Incident
 	survived := t.survived()
@@ -43,7 +44,8 @@ func (t record) events() (all []event) {
 		if e.excuse.why == "" {
 			if c := t.causeOf(exit, all); c != nil {
 				c.exit, c.kind = &exit, cmp.Or(c.kind, Crash)
-				if c.Type == Exception && exit.At-exit.Lag < 0 { // perhaps for lack of its peers
+				if c.Type == Exception && exit.At-exit.Lag < 0 {
+					// Before the load, a node may exit because its peers are not up yet.
 					c.excuse = excuse{t.doubt(exit), true}
 				}
 				continue
@@ -57,8 +59,8 @@ func (t record) events() (all []event) {
 	return withoutCauses(all)
 }
 
-// withoutCauses removes each exception that a crash is named after, because the process has not
-// survived that exception.
+// withoutCauses removes each exception that a crash is named after, which would otherwise also be
+// reported as an exception that the process survived.
 func withoutCauses(all []event) []event {
 	return slices.DeleteFunc(slices.Clone(all), func(e event) bool {
 		return e.kind == "" && e.Signature.Kind != "" && slices.ContainsFunc(all, func(c event) bool {
@@ -69,8 +71,9 @@ func withoutCauses(all []event) []event {
 	})
 }
 
-// causeOf returns the latest report that has ended a process, or else the last exception that
-// the same process has logged.
+// causeOf returns the report that explains an exit: the latest fatal report or OOM kill, or else
+// the last other report of the same process shortly before the exit. It returns nil if there is
+// none.
 func (t record) causeOf(exit Incident, reports []event) (cause *event) {
 	for i := len(reports) - 1; i >= 0; i-- {
 		switch r := &reports[i]; {

@@ -9,8 +9,9 @@ import (
 // crashSignals are the signals of Linux that a process gets for an error of its own.
 var crashSignals = map[int]string{4: "SIGILL", 6: "SIGABRT", 7: "SIGBUS", 8: "SIGFPE", 11: "SIGSEGV"}
 
-// ChildStatus returns the Status of a [ChildExit] from a wait status and the age of the process. It
-// is empty for ordinary ends: by a signal such as SIGTERM, or of a short command that answers "no".
+// ChildStatus returns the Status of a [ChildExit] from a wait status and the age of the process.
+// The result is empty if the process ended normally: with status 0, by a signal such as SIGTERM, or
+// quickly with status 1, which is how a command such as grep answers "no".
 func ChildStatus(wait int, age time.Duration) string {
 	switch signal, code := wait&0x7f, wait>>8; {
 	case signal == 9:
@@ -34,15 +35,15 @@ func (in Incident) byCrashSignal() bool {
 	return false
 }
 
-// explains reports whether a report may be about an exit. A supervisor reports the exit of its
-// child only afterwards.
+// explains reports whether a report may be about an exit. For a child process the report may also
+// follow the exit, because a supervisor logs the exit of its child afterwards.
 func (t record) explains(report, exit Incident) bool {
 	return t.leadsTo(report, exit, dyingMax) ||
 		exit.Type != Exit && exit.precedes(report, reportSpan)
 }
 
-// leadsTo reports whether an incident may have happened at most d before a later one, and in the
-// same life of the node's process.
+// leadsTo reports whether an incident may have happened at most d before a later one, with no
+// restart of the node's process between the two.
 func (t record) leadsTo(in, later Incident, d time.Duration) bool {
 	return in.precedes(later, d) && !t.has(later, Exit, func(exit Incident) bool {
 		restart := func(start Incident) bool { return exit.At <= start.At && start.At <= later.At }
@@ -51,9 +52,9 @@ func (t record) leadsTo(in, later Incident, d time.Duration) bool {
 	})
 }
 
-// childEvent returns the event for the failure of a process below the first one, unless a log has
-// reported the failure. Only a death by a signal is a crash, because helpers and workers may exit
-// with any status.
+// childEvent returns the event for the failure of a descendant of the node's first process, unless
+// a log has reported the failure. Only a death by a signal is a crash, because helpers and workers
+// may exit with any status.
 func (t record) childEvent(in Incident) (e event, ok bool) {
 	reported := func(r Incident) bool { return t.explains(r, in) && t.excuse(r).why == "" }
 	if t.has(in, Fatal, reported) || t.has(in, Sanitizer, reported) {
@@ -67,12 +68,13 @@ func (t record) childEvent(in Incident) (e event, ok bool) {
 	return e, true
 }
 
-// survived returns the indices of the fatal reports that no process died of. Survival is certain
-// while the exits of all processes are watched. It is assumed for an equal report at another time,
-// and for a report of a single line before the load.
+// survived returns the history indices of the fatal reports that no process died of. Survival is
+// certain if the exits of all the node's processes were being watched at the time of the report.
+// Survival is assumed in two more cases: an equal report was survived at another time, or the
+// report is a single line from before the load, on a node whose child processes were ever watched.
 func (t record) survived() map[int]bool {
 	var candidates []Incident
-	harmless := map[string]bool{} // by identity
+	harmless := map[string]bool{} // by the identity of the report
 	for _, in := range t.incidents {
 		if in.Type != Fatal || in.Custom || t.diedOf(in) {
 			continue

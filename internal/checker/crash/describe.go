@@ -38,7 +38,8 @@ func (g group) sentence() string {
 	if e.Type == ChildExit && e.kind == "" {
 		what = "had a process fail"
 	}
-	if e.kind == UnexplainedExit && g.count() > 1 { // it may end with a number
+	if e.kind == UnexplainedExit && g.count() > 1 {
+		// The text may end with an exit status, and the count of exits comes next.
 		what += ","
 	}
 	text := g.nodes() + " " + what + when + Time(e.At)
@@ -58,7 +59,7 @@ func (g group) warning() string {
 	return fmt.Sprintf("%s, see logs/%s:%d", g.sentence(), g[0].Log, g[0].Line)
 }
 
-// report makes a finding invalid.
+// report makes a finding invalid, and adds an anomaly for each group.
 func (t record) report(f *harness.Finding, groups []group) {
 	slices.SortStableFunc(groups, func(a, b group) int {
 		return slices.Index(kinds, a[0].kind) - slices.Index(kinds, b[0].kind)

@@ -1,7 +1,7 @@
 // Package crash finds crashes of a store, and decides which of them a fault explains.
 //
-// At the end of a run, [Rules.Scanner] finds crash reports in the nodes' logs. They go into the
-// history as [Incident] lines, together with the exits of processes. [Checker] sees only those
+// At the end of a run, [Rules.Scanner] finds crash reports in the nodes' logs. The reports go into
+// the history as [Incident] lines, together with the exits of processes. [Checker] sees only those
 // lines and the faults, so a stored run can be checked again without its logs.
 //
 // Each crash is named by its [Signature], by which a hunt tells a new crash from a known one.

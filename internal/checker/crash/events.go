@@ -35,7 +35,7 @@ func CheckEvents(events map[string]string, report func(name string, err error)) 
 	}
 }
 
-// countEvents adds a line to the events that it shows.
+// countEvents counts a line of the log for each event whose pattern matches the line.
 func (s *Scanner) countEvents(here Incident, line string) {
 	for name, pattern := range s.events {
 		if !pattern.match(line) {
@@ -50,7 +50,8 @@ func (s *Scanner) countEvents(here Incident, line string) {
 	}
 }
 
-// AddEvents adds the events that a scanner has looked for.
+// AddEvents adds the bursts that a scanner has found. An event that never occurred gets an empty
+// entry, which records that the log was searched for it.
 func (w *Watch) AddEvents(s *Scanner) {
 	for name := range s.events {
 		if w.Events == nil {
@@ -60,7 +61,7 @@ func (w *Watch) AddEvents(s *Scanner) {
 	}
 }
 
-// Events returns the events that the logs of a history's nodes were searched for, by name.
+// Events returns the events that the logs of a history's nodes were searched for, sorted by name.
 func Events(h []harness.Op) (events []harness.LoggedEvent) {
 	bursts := map[string][]Burst{}
 	for _, op := range h {

@@ -41,27 +41,30 @@ func (in Incident) within(from, to time.Duration) bool {
 
 // An excuse says why an incident is no violation.
 type excuse struct {
-	why  string // continues "n1 exited ..."; empty: there is none
+	why  string // continues "n1 exited ..."; empty: there is no excuse
 	warn bool   // the incident is still reported as a warning
 }
 
-// A record has all that may explain an incident.
+// A record holds the parts of a history that may explain an incident.
 type record struct {
 	faults    []timeline.Window
 	incidents []Incident
 	nodes     nodestate.States
 }
 
-// has reports whether the same node has another incident that is of a type and satisfies ok.
+// has reports whether the node of the given incident has another incident that is of the given type
+// and satisfies ok.
 func (t record) has(of Incident, is Type, ok func(Incident) bool) bool {
 	return slices.ContainsFunc(t.incidents, func(in Incident) bool {
 		return in.Node == of.Node && in.Type == is && in.Index != of.Index && ok(in)
 	})
 }
 
-// excuse explains an incident by a fault that is meant to end the process, or may rightly do so.
+// excuse returns why an incident is no violation, or the zero value if there is no reason. The
+// usual reason is a fault that is meant to end the process, or under which a correct store may
+// exit. An exit that the store has announced and a deleted pod are excuses too.
 func (t record) excuse(in Incident) (found excuse) {
-	// No fault of a running store excuses a sanitizer's report or a lack of memory.
+	// Only a fault that was stopping the process excuses a sanitizer's report or an OOM kill.
 	defect := in.Type == Sanitizer || in.Type == OOM
 	crashed := in.Type == Fatal || in.byCrashSignal()
 	for _, w := range t.faults {
@@ -71,7 +74,7 @@ func (t record) excuse(in Incident) (found excuse) {
 			until = forever
 		}
 		switch {
-		case f.Name == Eviction: // it explains only the exit that is marked as Deleted
+		case f.Name == Eviction: // an eviction explains only an exit that is marked as Deleted
 		case hit && f.Does(harness.KillsNodes) && t.stops(w, in):
 			return excuse{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
@@ -99,16 +102,17 @@ func (t record) excuse(in Incident) (found excuse) {
 	return found
 }
 
-// neverRecovers reports whether an incident is of a process that was started on the healed disk,
-// on a node that has not run since. Such a process has met no error of that disk.
+// neverRecovers reports whether the process of an incident was started after the heal of the disk
+// fault w began, on a node that never came back. Such a process has met no injected disk error, so
+// the fault does not excuse the incident.
 func (t record) neverRecovers(w timeline.Window, in Incident) bool {
 	return t.nodes.Lost(in.Node) && !w.HealFailed && t.has(in, Start, func(s Incident) bool {
 		return healing(w) <= s.At && s.At <= in.At
 	})
 }
 
-// stops reports whether a kill was ending the process. A crash after the restart is the store's
-// own.
+// stops reports whether the kill w was ending the process when the incident happened. The kill does
+// not explain a crash after the restart.
 func (t record) stops(w timeline.Window, in Incident) bool {
 	f := w.Fault
 	if f.Point != nil && !f.Point.Starting && in.byCrashSignal() {
@@ -135,7 +139,8 @@ func (t record) stops(w timeline.Window, in Incident) bool {
 
 const unread = "but its log was not read that far"
 
-// doubt returns why an exit without a crash report may not be the store's fault.
+// doubt returns why an exit without a crash report may not be a bug of the store, or "" if there is
+// no reason for doubt.
 func (t record) doubt(in Incident) string {
 	if in.At-in.Lag < 0 {
 		return "before the load began"

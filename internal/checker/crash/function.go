@@ -10,7 +10,8 @@ import (
 )
 
 var (
-	// framed has a group for the function in a line of each kind of stack trace.
+	// framed matches a frame of a stack trace. It has one alternative for each kind of trace, whose
+	// group captures the function.
 	framed = re(`^\s*at (?:\S+/)?([\w.$<>]+)\(` + // JVM
 		`|File ".+", line \d+, in (\S+)` + // Python
 		`|^\s*#\d+ +(?:0x\w+ in )?([A-Za-z_][\w:~]*)` + // sanitizers
@@ -35,8 +36,8 @@ var (
 )
 
 // functionOf returns the name that earlier releases gave to a crash: the innermost function of the
-// store's own code, or else of a library. A report without functions gives its file and its
-// message, and a report without files gives "".
+// store's own code, or else of a library. If the report names no function, the name is a source
+// file and the message. If the report names no file either, the name is "".
 //
 // Users' lists of known failures and their regression tests contain these names, so the result must
 // not change. Improve [signatureOf] instead.

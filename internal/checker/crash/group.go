@@ -45,7 +45,8 @@ func (g group) names() (name string, aliases []string) {
 	for _, e := range g {
 		aliases = append(aliases, cmp.Or(e.Function, e.Site))
 		if e.Function != "" && javaThrowable.MatchString(e.Message) {
-			// Earlier releases took the last line of such a Python traceback for a new report.
+			// Earlier releases mistook the last line of a Python traceback for a new report if that
+			// line looked like a Java exception, and named the crash after the line.
 			aliases = append(aliases, withoutNumbers(e.Message))
 		}
 	}

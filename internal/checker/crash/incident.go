@@ -27,7 +27,7 @@ type Watch struct {
 	Problems  []string `json:"problems,omitempty"`  // what could not be observed
 	Warnings  []string `json:"warnings,omitempty"`  // whole sentences, such as on a flood of logs
 
-	Events map[string][]Burst `json:"events,omitempty"` // all of [Rules.Events]
+	Events map[string][]Burst `json:"events,omitempty"` // an entry for each of [Rules.Events]
 }
 
 // A Type is what happened in an incident.
@@ -39,7 +39,7 @@ const (
 	Start Type = "start"
 	OOM   Type = "oom" // the kernel killed a process for lack of memory
 
-	// ChildExit is the failure of a process below the node's first one, see [ChildStatus].
+	// ChildExit is the failure of a descendant of the node's first process, see [ChildStatus].
 	ChildExit Type = "child-exit"
 	// ChildrenWatched means that each ChildExit is seen from now until the first process exits.
 	ChildrenWatched Type = "children-watched"
@@ -48,7 +48,7 @@ const (
 // Incidents in logs.
 const (
 	Fatal        Type = "fatal"        // a report that only a dying process prints
-	Sanitizer    Type = "sanitizer"    // of a race detector or a sanitizer
+	Sanitizer    Type = "sanitizer"    // a report of a race detector or a sanitizer
 	Exception    Type = "exception"    // a report that a process may survive
 	Announcement Type = "announcement" // the store is about to exit, and the user allows that
 )
@@ -73,7 +73,7 @@ type Incident struct {
 	// Consequence marks a further report of a crash that the log has already reported.
 	Consequence bool `json:"consequence,omitempty"`
 
-	Log     string `json:"log,omitempty"`  // the file in the run's folder logs
+	Log     string `json:"log,omitempty"`  // the file name in the run's logs/ folder
 	Line    int    `json:"line,omitempty"` // in that file, from 1
 	Message string `json:"message,omitempty"`
 	Site    string `json:"site,omitempty"`  // the innermost frame of the stack, or else the message
@@ -82,13 +82,13 @@ type Incident struct {
 	Signature Signature `json:"signature,omitzero"`
 	// Function, or else Site, is the name that earlier releases gave to the crash.
 	Function string `json:"function,omitempty"`
-	// Text is the report, or the last lines before an exit. Only the first few of equal reports
-	// have a text.
+	// Text is the report, or the last lines before an exit. If a report repeats, only its first few
+	// occurrences keep their text.
 	Text    []string `json:"text,omitempty"`
-	Repeats int      `json:"repeats,omitempty"` // how many later equal reports have no incident
+	Repeats int      `json:"repeats,omitempty"` // how many later equal reports were only counted
 
 	Node  harness.NodeID `json:"-"`
-	Index int            `json:"-"` // of its line in the history
+	Index int            `json:"-"` // the index of the incident's line in the history
 }
 
 // Lines returns the history lines for a node, without indices and times.
@@ -97,7 +97,7 @@ func Lines(n harness.NodeID, w Watch, incidents []Incident) (lines []harness.Op)
 		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: f, Node: n}
 		done := op
 		done.Kind = harness.OK
-		done.Result, _ = json.Marshal(result) // it has only strings and numbers
+		done.Result, _ = json.Marshal(result) // cannot fail: the result is plain data
 		lines = append(lines, op, done)
 	}
 	for _, in := range incidents {
@@ -137,7 +137,7 @@ func unreadable(op harness.Op, err error) error {
 	return fmt.Errorf("the result of operation %d is no %s: %w", op.Index, op.F, err)
 }
 
-// identity is equal for equal reports.
+// identity returns a key that is the same for reports with the same stack and signature.
 func (in Incident) identity() string { return in.Stack + in.Signature.String() }
 
 // precedes reports whether the incident may have happened at most d before another one.
@@ -145,5 +145,5 @@ func (in Incident) precedes(later Incident, d time.Duration) bool {
 	return in.At-in.Lag <= later.At+reordered && later.At-later.Lag-d <= in.At
 }
 
-// reordered is how much later than an exit its last output may get its time stamp.
+// reordered is how long after an exit the last output of the process may get its time stamp.
 const reordered = 100 * time.Millisecond

@@ -14,7 +14,8 @@ import (
 // has the kind of the crash and its first frames. It has no line numbers, addresses or times, so it
 // stays the same in other runs and in later builds.
 type Signature struct {
-	// Kind is, for example, "nil dereference". Without functions, it is the report's message.
+	// Kind is, for example, "nil dereference". If the report names no function, Kind is usually the
+	// report's message.
 	Kind      string   `json:"kind"`
 	Functions []string `json:"functions,omitempty"` // the innermost first
 	File      string   `json:"file,omitempty"`      // only if the report names no function

@@ -7,7 +7,7 @@ import (
 
 // A rule recognizes the first line of a report.
 type rule struct {
-	literal string         // is in the line, and much faster to look for than the pattern
+	literal string         // must be in the line; much faster to look for than the pattern
 	pattern *regexp.Regexp // nil: the literal is enough
 	is      Type
 	joins   joining

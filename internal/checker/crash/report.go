@@ -36,7 +36,8 @@ func (o *report) add(line string, r *rule) bool {
 	return true
 }
 
-// takes adds a line to the report, unless the report has ended. r is the line's rule, if any.
+// takes adds a line to the report and returns true, or returns false if the report has ended. r is
+// the rule that matches the line, if any.
 func (o *report) takes(line string, r *rule) bool {
 	chained := isTraceback(line) && len(o.lines) > 2 && chain.MatchString(o.lines[len(o.lines)-2])
 	switch {

@@ -12,13 +12,13 @@ import (
 
 // Rules add to the built-in patterns. Each pattern is a regular expression for one line of a log.
 type Rules struct {
-	// Patterns match further lines that are crashes.
+	// Patterns match lines that count as crashes, in addition to the built-in patterns.
 	Patterns []string `json:"patterns,omitempty" yaml:"patterns"`
 	// Ignore drops each report that has a matching line.
 	Ignore []string `json:"ignore,omitempty" yaml:"ignore"`
 	// Exits match lines with which the store announces a deliberate exit.
 	Exits []string `json:"exits,omitempty" yaml:"exits"`
-	// Logs are files on the nodes that are searched in addition to their output.
+	// Logs are files on the nodes that are searched in addition to the nodes' output.
 	Logs []string `json:"logs,omitempty" yaml:"logs"`
 	// Events has patterns for events of the store that are only counted, by name.
 	Events map[string]string `json:"events,omitempty"`

@@ -48,7 +48,7 @@ type Scanner struct {
 	earlier  []*report // the last reports, which may be the cause of the open one
 	recent   []string  // the last lines
 	lastLine int
-	ended    int // how many of ends have been given their last lines
+	ended    int // how many exits in ends the scanner has passed, see passExits
 	found    []Incident
 	stacks   map[Type]map[string]*tally
 	traces   map[[sha256.Size]byte]*tally // by the hash of an exception's stack trace
@@ -57,9 +57,9 @@ type Scanner struct {
 
 type tally struct{ count, last int } // last is an index in found
 
-// Scanner returns a scanner for the log with a name. ends are the exits of the node. The scanner
-// adds the last lines of the log to each exit that has no text yet. Unless seesRestarts is set, a
-// process may have ended without an entry in ends.
+// Scanner returns a scanner for the named log. ends are the exits of the node. The scanner adds the
+// last lines of the log to each exit that has no text yet. Unless seesRestarts is set, a process
+// may have ended without an entry in ends.
 func (r Rules) Scanner(log string, ends []Incident, seesRestarts bool) *Scanner {
 	events := map[string]patterns{}
 	for name, pattern := range r.Events {
@@ -176,7 +176,8 @@ func (s *Scanner) keepCrash(o *report, lines []string) {
 		o.Message = plaintext.Clip(messageOf(strings.Join(lines, "\n")), widthMax)
 	}
 	s.sign(o)
-	s.keep(o.Incident, repeatsMax) // a fault may explain some of equal crashes, and not others
+	// Keep many equal crashes, because a fault may explain some of them and not others.
+	s.keep(o.Incident, repeatsMax)
 }
 
 // keepException keeps a report that the process has survived. A store may log the same stack trace
@@ -204,7 +205,8 @@ func (s *Scanner) masked(lines []string) []string {
 	return strings.Split(s.Mask(strings.Join(lines, "\n")), "\n")
 }
 
-// announce notes that an exit is allowed, if one follows.
+// announce records that a line of the log allows the process to exit. It records nothing if no exit
+// follows, or if the same exit has just been announced.
 func (s *Scanner) announce(in Incident) {
 	in.Type = Announcement
 	n := len(s.found)
@@ -249,7 +251,8 @@ func (s *Scanner) keep(in Incident, limit int) *tally {
 	return t
 }
 
-// passExits adds the most recent lines of the log to each exit before a time.
+// passExits attaches the most recent lines of the log to each exit that happened before the given
+// time and has no lines yet.
 func (s *Scanner) passExits(at time.Duration) {
 	for ; s.ended < len(s.ends) && s.ends[s.ended].At < at; s.ended++ {
 		if end := &s.ends[s.ended]; end.Log == "" && len(s.recent) > 0 {
@@ -258,7 +261,8 @@ func (s *Scanner) passExits(at time.Duration) {
 	}
 }
 
-// CutShort says that the rest of the log was not read. That rest may explain the later exits.
+// CutShort tells the scanner that the rest of the log was not read. The remaining exits are marked
+// as Unread, because the missing lines may explain them.
 func (s *Scanner) CutShort() {
 	for ; s.ended < len(s.ends); s.ended++ {
 		s.ends[s.ended].Unread = true

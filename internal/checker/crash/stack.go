@@ -165,8 +165,10 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 	return own, foreign
 }
 
-// standard matches frames that are left out even if a stack has no function of the store. All of a
-// store looks like a dependency if it was installed with "go install" or pip.
+// standard matches the frames of runtimes, standard libraries and loggers. Unlike the frames of
+// other dependencies, they are left out even if a stack has no function of the store. The other
+// dependencies must stay, because a whole store looks like a dependency if it was installed with
+// "go install" or pip.
 var standard = re(`^\s*(panic\(|runtime[./]|log\.|go\.uber\.org/zap|github\.com/(sirupsen|rs/zerolog))` +
 	`|/rustc/|\d: +(std|core)::|/lib(64)?/python[\d.]+/[\w/]+\.py"|"<frozen `)
 
@@ -208,7 +210,8 @@ func withPythonModule(function, frame string) string {
 	return strings.TrimSuffix(path.Base(file), ".py") + "." + function
 }
 
-// belowSignalHandler returns the frames that a signal has interrupted, and then all frames.
+// belowSignalHandler returns the sections of a native stack trace, the best first: the frames that
+// a signal has interrupted, if there was a signal, and then the whole trace.
 func belowSignalHandler(report string) []string {
 	trace := cmp.Or(markedThread.FindString(report), firstStack.FindString(report), report)
 	if at := signalReturn.FindStringIndex(trace); at != nil && signalIn(report) != "" {

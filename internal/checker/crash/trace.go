@@ -89,7 +89,7 @@ func framesOf(lines []string) (frames []string) {
 	return frames
 }
 
-// excerpt returns the beginning and the end of many lines.
+// excerpt shortens a text to at most textMax lines by leaving out the middle, and clips each line.
 func excerpt(lines []string) (text []string) {
 	if over := len(lines) - textMax; over > 0 {
 		const head = textMax * 2 / 3
@@ -101,7 +101,8 @@ func excerpt(lines []string) (text []string) {
 	return text
 }
 
-// recovered reports whether a Go program has printed a panic itself, and so has survived it.
+// recovered reports whether a Go panic was printed by the program rather than by the runtime, which
+// means that the program has survived the panic.
 func recovered(lines []string) bool {
 	if !strings.HasPrefix(lines[0], "panic: ") && !strings.HasPrefix(lines[0], "fatal error: ") {
 		return false

@@ -13,7 +13,8 @@ import (
 	"cartwheel/harness/runner"
 )
 
-// Options say how to read and check histories. Errors name them by the flags of "cartwheel check".
+// Options say how to read and check histories. Errors name the options by the flags of "cartwheel
+// check".
 type Options struct {
 	Model       string        // the name of one of [Models], or an alias
 	Independent bool          // EDN values are [key value] pairs
@@ -82,7 +83,7 @@ func (c *Checker) checkLoaded(ctx context.Context, f file) (harness.Result, []ha
 		return harness.Result{}, nil, err
 	}
 	res := runner.JudgeModel(ctx, m.Name, m.Checkers(), m.Unique, h, c.Budget)
-	if !isTransactional(m) { // the checkers of transactions look for evidence themselves
+	if !isTransactional(m) { // the transaction checkers do their own read-back check
 		back.apply(&res)
 	}
 	res.Reasons = slices.Concat(res.Reasons, f.notes, changes, c.hints(m, res, h))

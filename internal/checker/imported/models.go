@@ -93,7 +93,7 @@ func (o Options) findModel() (m checker.Model, err error) {
 }
 
 // shapeOf says how to read Jepsen's operations for a model. Elle calls its transactions on lists
-// "list-append" too, so that model takes both.
+// "list-append" too, so that model accepts both transactions and operations on single keys.
 func shapeOf(m checker.Model) edn.Shape {
 	switch {
 	case slices.Contains(m.Functions, txn.Txn):

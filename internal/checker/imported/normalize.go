@@ -13,7 +13,7 @@ import (
 )
 
 // normalize puts the operations in order, and gives them increasing times and our function names.
-// It passes each operation to back, and returns notes on what it changed.
+// It passes each operation to back.add, and returns notes on what it changed.
 func (o Options) normalize(m checker.Model, f file, back *readBack,
 ) (_ []harness.Op, notes []string, err error) {
 	sorted, err := o.sortByTime(f)
@@ -55,10 +55,10 @@ func (o Options) normalize(m checker.Model, f file, back *readBack,
 	return h, slices.Concat(notes, o.clockNotes(&clock), processes.Notes()), nil
 }
 
-// withoutEarlierReplicaReads keeps only each node's last replica-read of a key. The others may
+// withoutEarlierReplicaReads keeps only each node's last replica-read of a key. Earlier reads may
 // show a replica that had not caught up yet, and tell nothing about what clients could read.
 func withoutEarlierReplicaReads(h []harness.Op) []harness.Op {
-	last := make(map[reader]int) // the position of its invocation
+	last := make(map[reader]int) // the position of the last read's invocation
 	for i, op := range h {
 		if op.F == harness.ReplicaRead && op.Kind == harness.Invoke {
 			last[reader{op.Process, op.Key, op.Node}] = i
@@ -82,8 +82,9 @@ var synonyms = map[string]string{
 	"broadcast": harness.Add,
 }
 
-// translate rewrites an operation in our vocabulary. It refuses to invoke a function that the model
-// lacks, because the checkers would ignore it and their verdict would be meaningless.
+// translate rewrites an operation in our vocabulary. It returns an error if a client invokes a
+// function that the model lacks, because the checkers would ignore that operation and their verdict
+// would be meaningless.
 func translate(m checker.Model, op *harness.Op) error {
 	if f, ok := synonyms[op.F]; ok {
 		op.F = f

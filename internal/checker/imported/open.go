@@ -26,7 +26,8 @@ import (
 type file struct {
 	ops   []harness.Op
 	notes []string
-	// indexed is set if Jepsen has numbered the operations in this order, so they are of one log.
+	// indexed is set if Jepsen has numbered the operations in the order of the file. The file is
+	// then a single log, and not a concatenation of logs.
 	indexed bool
 }
 

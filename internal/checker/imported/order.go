@@ -56,7 +56,8 @@ func stepsBack() func(harness.Op) bool {
 	}
 }
 
-// concatenated reports whether time steps back at a line where all clients so far have ended.
+// concatenated reports whether a history looks like several clients' logs, one after another: time
+// steps back at some line, and no client from before that line appears again.
 func concatenated(h []harness.Op) bool {
 	ends := map[int]int{}
 	for i, op := range h {
@@ -76,8 +77,8 @@ func concatenated(h []harness.Op) bool {
 	return false
 }
 
-// clockNotes returns the notes of a clock that has seen all lines. They warn if the times
-// contradict the order of the lines, unless the user chose that order.
+// clockNotes returns the notes of a clock that has seen all lines. The notes include a warning if
+// the times contradict the order of the lines, unless the user chose that order.
 func (o Options) clockNotes(c *history.Clock) []string {
 	by, line := c.StepBack()
 	if by == 0 || o.Order == OrderLines {

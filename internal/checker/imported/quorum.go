@@ -24,12 +24,14 @@ func withQuorum(m checker.Model, p harness.Promise) (checker.Model, error) {
 		}[data]
 		q := property.Quorum{Type: data, AnyWinner: p == harness.QuorumLWW}
 		m.Checkers = func() []harness.Checker { return []harness.Checker{q.Regular()} }
-	case m.Name == "counter" && p == harness.Quorum: // its bounds are this rule already
+	case m.Name == "counter" && p == harness.Quorum:
+		// The counter's usual checker already requires reads to include acknowledged writes.
 		m.Checkers = func() []harness.Checker {
 			return []harness.Checker{property.OnIntactDisks(usual()[0])}
 		}
 	case (m.Name == "mvr" || m.Name == "cart") && p != harness.QuorumLWW:
-		// A history does not say whether its store collects tombstones or repeats writes.
+		// A history does not say whether its store collects tombstones or repeats writes, so allow
+		// both.
 		strict := checker.Claims{
 			Mode: checker.Strict, ThroughNodes: true, Collects: true, Doubles: true,
 		}

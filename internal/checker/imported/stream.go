@@ -21,8 +21,8 @@ import (
 const streamBytes int64 = 256 << 20
 
 // stream returns a checker that reads a long history line by line. It returns nil if the history
-// must be loaded as a whole: it is short, not a regular file, not JSON lines, or the options or the
-// model need all of it.
+// must be loaded as a whole: the file is short, is not a regular file or is not JSON lines, or the
+// options or the model need the whole history.
 func (c *Checker) stream(name string) *checker.Stream {
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() || info.Size() < c.streamFrom ||
@@ -55,7 +55,8 @@ func (c *Checker) checkStream(ctx context.Context, s *checker.Stream, name strin
 	res, err := runner.JudgeStream(ctx, c.model.Name, s, func() iter.Seq2[harness.Op, error] {
 		lines, back = 0, c.newReadBack(c.model)
 		var clock history.Clock
-		processes := history.Processes{Next: 1 << 30} // the file's highest number is not yet known
+		// New process numbers start high, because the file's highest one is not yet known.
+		processes := history.Processes{Next: 1 << 30}
 		return func(yield func(harness.Op, error) bool) {
 			f, err := os.Open(name)
 			if err != nil {

@@ -31,7 +31,7 @@ type BankOptions struct {
 }
 
 // Bank returns a checker of the invariant of Jepsen's bank test: transfers never change the total.
-// The [BankModels] preserve it.
+// The [BankModels] preserve this invariant.
 func Bank(o BankOptions) harness.Checker {
 	return minimal{finding.NewChecker("bank", o.check)}
 }
@@ -74,14 +74,14 @@ func transfersOf(h []harness.Op, pairs []history.Pair) transfers {
 
 // check follows jepsen.tests.bank: a read may omit accounts if its total is right, and must show no
 // unknown account. Jepsen takes the accounts from the test's configuration, which a history lacks.
-// Here they are those of the first read and those that transfers name.
+// Here the accounts are those of the first read and those that transfers name.
 func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, WrongTotal, NegativeBalance, WrongAccounts)
 	pairs := history.Pairs(h)
 	moved := transfersOf(h, pairs)
 	accounts := maps.Clone(moved.accounts)
 	unknown := func(account string) bool { return !accounts[account] }
-	var first map[string]int64 // the balances of the first read, except those of 0
+	var first map[string]int64 // the nonzero balances of the first read
 	reads, tested, totalGiven := 0, false, o.Total != nil
 	for _, p := range pairs {
 		if p.Completion < 0 || h[p.Completion].Kind != harness.OK || !isBalances(h[p.Invoke]) {

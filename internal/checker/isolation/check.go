@@ -21,9 +21,9 @@ type Options struct {
 	AssumeWrites bool
 }
 
-// Checker returns a checker of the transactions in a history, which has the name of o.Model. Its
-// finding names the strongest model that the history satisfies, and counts the anomalies that
-// o.Model allows among its figures.
+// Checker returns a checker of the transactions in a history. The checker is named after o.Model.
+// Its finding names the strongest model that the history satisfies. Anomalies that o.Model allows
+// are counted in the finding's figures.
 func Checker(o Options) harness.Checker {
 	check := func(ctx context.Context, h []harness.Op) harness.Finding {
 		a := &analysis{Options: o}
@@ -102,6 +102,7 @@ func firstOfEachKindFirst(all []harness.Anomaly) []harness.Anomaly {
 	return append(first, rest...)
 }
 
-// tested reports whether a transaction read what another one wrote to the key. If the history
-// omits the write, it takes a second reader to contradict the first.
+// tested reports whether a transaction read what another one wrote to the key. If the history omits
+// the write, the key also needs two readers, because only another read can contradict a read of
+// such a write.
 func (k *key) tested() bool { return k.readRecorded || k.readAssumed && k.readers > 1 }

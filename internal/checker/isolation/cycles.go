@@ -80,7 +80,8 @@ func (d *dependencies) cycles(ctx context.Context, compared modelSet) []cycle {
 	return s.found
 }
 
-// under finds the cycles under an ordering. Those that need only a weaker ordering come first.
+// under finds the cycles among edges, which must be the edges that count under the ordering o. In
+// each component it first finds the cycles that also exist under a weaker ordering.
 func (s *cycleSearch) under(ctx context.Context, o ordering, edges []edge) {
 	isProcess := func(e edge) bool { return e.kind == process }
 	if o == processOrder && !slices.ContainsFunc(edges, isProcess) {
@@ -116,20 +117,21 @@ func (s *cycleSearch) inComponent(ctx context.Context, edges []edge, suffix stri
 	s.shortest(edges, false, G2Item+suffix)
 }
 
-// The search in a component tries no further transaction once it has followed this many arcs. That
-// keeps the time linear, and is enough for all transactions of a component of about a hundred.
+// The search in a component tries no further transaction once it has followed arcsPerComponent
+// arcs, plus arcsPerEdge for each edge. The limit keeps the time linear, and is enough to try every
+// transaction in a component of about a hundred transactions.
 const (
 	arcsPerComponent = 50_000
 	arcsPerEdge      = 8
 )
 
 // shortest finds the shortest cycle through each transaction of a component, and keeps the shortest
-// of each wanted kind. It drops a cycle if it shares a transaction with reported cycles that
-// already violate the same models.
+// of each wanted kind. It drops a cycle that shares a transaction with reported cycles that already
+// violate the same models.
 func (s *cycleSearch) shortest(edges []edge, split bool, kinds ...string) {
 	g := newDigraph(s.txns, edges, split)
 	best := make([]cycle, len(kinds))
-	violates := forbidding(kinds[0]) // the same for all kinds
+	violates := forbidding(kinds[0]) // the same models forbid all the given kinds
 	known := func(e edge) bool { return violates&s.compared&^s.reported[e.from] == 0 }
 	for v, node := range g.node {
 		if g.work > arcsPerComponent+arcsPerEdge*len(edges) || len(best[0]) == 2 {

@@ -24,7 +24,8 @@ func compared(wanted model) modelSet {
 	})
 }
 
-// Limits of the arcs that a search for an order may follow, unless the verdict depends on it.
+// Limits on how many arcs the search for an order of writes may follow for one landmark. The search
+// that decides the verdict has no such limit.
 const (
 	searchArcs        = 2_000_000
 	searchArcsPerEdge = 40
@@ -34,7 +35,7 @@ const (
 type standing struct{ satisfied, violated modelSet }
 
 // decide searches for orders of the unordered writes that satisfy the landmarks and the wanted
-// model. If a search proves that there is none, it adds an anomaly to found.
+// model. If a search proves that no such order exists, decide adds an anomaly to found.
 func (a *analysis) decide(ctx context.Context, d *dependencies, wanted model,
 	found *finding.Collector,
 ) (s standing) {
@@ -69,8 +70,9 @@ func (a *analysis) decide(ctx context.Context, d *dependencies, wanted model,
 		if !unexplained.has(f.model) {
 			continue
 		}
-		// The example is the cycle of one order. Other orders may have only milder cycles, so its
-		// kind must not count against a model that the search has not ruled out.
+		// The example is a cycle that one particular order of the writes produces. Other orders may
+		// have only milder cycles, so the example's kind must not count against a model that the
+		// search has not ruled out.
 		kind, mildest := f.example.kind(), f.model.mildestCycle()
 		if (forbidding(kind)^forbidding(mildest))&compared(wanted) != 0 {
 			kind = mildest

@@ -29,7 +29,7 @@ type edge struct {
 	from, to int32
 	key      *key // nil in process and real-time edges
 	kind     dependency
-	choice   int32 // the number of the search's choice that added it; 0: the history shows it
+	choice   int32 // which choice of the search added the edge; 0: the history shows the edge
 }
 
 // dependencies are all edges that a history shows.
@@ -50,7 +50,7 @@ func (d *dependencies) junction() int32 {
 }
 
 // dependencies returns the edges of a history. As in Elle, only a session model gets process edges:
-// for the others, real-time edges already connect the transactions of a client.
+// for the other models, real-time edges already connect the transactions of a client.
 func (a *analysis) dependencies(wanted model) *dependencies {
 	d := &dependencies{txns: int32(len(a.txns)), nodes: int32(len(a.txns))}
 	for _, k := range a.keys {
@@ -83,7 +83,7 @@ func (a *analysis) dependencies(wanted model) *dependencies {
 			later[i] = v.writer
 		}
 		d.replaces(k, last, later)
-		for _, v := range k.open { // only registers have updaters of such versions
+		for _, v := range k.open { // only in registers can an unordered version have updaters
 			d.replaces(k, v, v.updaters)
 		}
 	}
@@ -110,8 +110,9 @@ func (d *dependencies) replaces(k *key, v *version, writers []*transaction) {
 		}
 		return
 	}
-	// A reader that is a writer too must not reach itself. So upTo[i] leads to writers[:i+1], and
-	// from[i] to writers[i:].
+	// Connect the readers to the writers through junctions, to keep the number of edges linear. A
+	// single junction would give a reader that is also a writer a path to itself. So there are two
+	// chains of junctions: upTo[i] leads to writers[:i+1], and from[i] to writers[i:].
 	upTo, from := make([]int32, len(writers)), make([]int32, len(writers))
 	for i, w := range writers {
 		upTo[i], from[i] = d.junction(), d.junction()
@@ -148,7 +149,9 @@ func (d *dependencies) addProcessOrder(txns []*transaction) {
 		if before := last[t.inv.Process]; before != nil {
 			d.add(before.id, t.id, process, nil)
 		}
-		if t.outcome == harness.OK { // an indeterminate one may commit after the client's next
+		if t.outcome == harness.OK {
+			// An indeterminate transaction is left out, because it may commit after the client's
+			// next transaction.
 			last[t.inv.Process] = t
 		}
 	}

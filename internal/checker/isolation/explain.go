@@ -33,7 +33,7 @@ func (v *version) String() string { return story.Value(v.value) }
 // show formats the result of a read. Of a long list it shows the end.
 func (a *analysis) show(read []*version) string { return a.showFrom(read, len(read)) }
 
-// showFrom is show for the part of a list around a position.
+// showFrom is like show, but shows the part of a long list around the given position.
 func (a *analysis) showFrom(read []*version, position int) string {
 	if a.Registers && len(read) == 0 {
 		return story.Value(cmp.Or(a.Initial, "null"))
@@ -106,7 +106,7 @@ func (a *analysis) introduce(an *harness.Anomaly, txns ...*transaction) {
 	}
 }
 
-// addRead reports an anomalous read. why completes the sentence "It read this, but".
+// addRead reports an anomalous read. why completes the sentence "T1 read [1] from key x, but ...".
 func (a *analysis) addRead(found *finding.Collector, kind string, t *transaction, s *step,
 	why string, others ...*transaction,
 ) {

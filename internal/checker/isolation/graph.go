@@ -13,8 +13,8 @@ import (
 //
 // In a split graph a transaction has two vertices, its snapshot and its commit, with an arc from
 // the first to the second. An rw edge leads from a snapshot to a commit, and every other edge from
-// a commit to a snapshot. Its cycles are therefore those without two adjacent rw edges, which are
-// the ones that snapshot isolation forbids.
+// a commit to a snapshot. The cycles of a split graph are therefore those without two adjacent rw
+// edges, which are the ones that snapshot isolation forbids.
 type digraph struct {
 	txns  int32 // the number of transactions, which are the first nodes
 	split bool
@@ -96,7 +96,7 @@ type visit struct {
 }
 
 // shortestPath returns the edges of a path with the fewest transactions, or nil if there is none.
-// If from equals to, the path is a cycle. It enters only vertices that are allowed.
+// If from equals to, the path is a cycle. The path enters only vertices that are allowed.
 func (g *digraph) shortestPath(from, to int32, allowed func(vertex int32) bool) []edge {
 	if len(g.visits) < len(g.node) {
 		g.visits = make([]visit, len(g.node))

@@ -18,8 +18,10 @@ import (
 
 // A transaction is an invocation with its outcome.
 type transaction struct {
-	id        int32       // the number of its node in graphs
-	inv, done *harness.Op // done is inv without a completion; both are nil under AssumeWrites
+	id int32 // the number of its node in graphs
+	// done equals inv if the transaction never completed. Both are nil for a transaction that the
+	// history omits, see [Options.AssumeWrites].
+	inv, done *harness.Op
 	outcome   harness.Kind
 	committed bool   // the transaction succeeded, or a read shows one of its writes
 	steps     []step // only the writes, unless the transaction succeeded
@@ -39,10 +41,10 @@ type version struct {
 	previous *version     // the writer's previous write of the same key
 	replaced bool         // the writer wrote the key again
 	position int          // the index in key.order; unordered if no read shows it
-	// Transactions that read the key in this state before they wrote it themselves, and those of
-	// them that then wrote it.
+	// readers are the transactions that read this version before they had written the key
+	// themselves. updaters are the readers that then wrote the key.
 	readers, updaters []*transaction
-	seenIn            *step // the last read in which it was found, to detect duplicates
+	seenIn            *step // the last read that showed this version, to detect duplicates
 }
 
 const unordered = math.MaxInt
@@ -55,14 +57,16 @@ type key struct {
 	initial  version    // the state before all writes
 
 	order   []*version   // the longest read of a list
-	witness *transaction // the transaction that read order
+	witness *transaction // the transaction that made the longest read
 	open    []*version   // last writes of committed transactions whose order no read shows
 
-	readers                   int  // committed transactions that read it
-	readRecorded, readAssumed bool // a read showed another's write: a recorded one, an omitted one
+	readers int // how many committed transactions read the key
+	// Whether a read showed another transaction's write: readRecorded for a write that is in the
+	// history, readAssumed for a write that the history omits.
+	readRecorded, readAssumed bool
 
 	ambiguous bool // a value does not identify its writer, so nothing can be inferred
-	broken    bool // its reads are anomalous, so only the order within the longest one is known
+	broken    bool // reads are anomalous, so only the order within the longest read is known
 
 	// State of the transaction that checkReads is examining.
 	user     *transaction
@@ -80,7 +84,7 @@ type analysis struct {
 	byName map[string]*key
 	doubts []string
 	in     jsontext.Decoder
-	text   bytes.Buffer // the input of in
+	text   bytes.Buffer // the input of the decoder
 }
 
 // isTxn reports whether a line belongs to a transaction of a client or of the final reads.
@@ -115,7 +119,7 @@ func (a *analysis) load(h []harness.Op) error {
 
 // loadSteps sets the steps of a transaction. It fails if the completion does not repeat the
 // functions, keys and written values of the invocation. A transaction that did not succeed needs no
-// result, and may have one that ends early.
+// result, and its result may lack the last steps.
 func (a *analysis) loadSteps(t *transaction) error {
 	requested, err := a.decode(t.inv.Args, false)
 	onlyResult := t.committed && len(t.inv.Args) == 0

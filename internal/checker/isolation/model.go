@@ -43,8 +43,8 @@ func Kinds() []string {
 	return kinds
 }
 
-// A level says which cycles of dependencies a model forbids. Each forbids all that the one before
-// it does.
+// A level says which cycles of dependencies a model forbids. Each level also forbids everything
+// that the lower levels forbid.
 type level int
 
 const (
@@ -54,7 +54,8 @@ const (
 	serializable
 )
 
-// An ordering says which edges a model adds to the dependencies. Each includes the one before it.
+// An ordering says which edges a model adds to the dependencies. Each ordering includes the edges
+// of the previous ordering.
 type ordering int
 
 const (
@@ -74,7 +75,7 @@ type model struct {
 	ownWrites bool // a transaction must read its own writes
 }
 
-// models follows Elle's src/elle/consistency_model.clj. Without predicate reads, its repeatable
+// models follows Elle's src/elle/consistency_model.clj. Without predicate reads, Elle's repeatable
 // read differs from serializability only in allowing [Internal].
 var models = []model{
 	{"read-uncommitted", readUncommitted, anyOrder, false},

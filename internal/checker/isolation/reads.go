@@ -65,7 +65,9 @@ func (a *analysis) checkRead(found *finding.Collector, t *transaction, s *step) 
 	case len(sound) < len(s.read):
 	case !a.checkOwnWrites(found, t, s):
 		a.recordReader(found, t, s, k.state(s.read))
-	case !a.Registers || len(k.own) == 0: // after a write, a register shows nothing of others
+	case !a.Registers || len(k.own) == 0:
+		// A register that the transaction has already written is left out, because reading it shows
+		// nothing of other transactions.
 		base := s.read[:len(s.read)-len(k.own)]
 		if k.snapshot != nil && !slices.Equal(base, k.base) {
 			a.addRead(found, NonRepeatable, t, s, "it had read "+a.show(k.snapshot.read)+" before")
@@ -85,7 +87,7 @@ func (a *analysis) checkRead(found *finding.Collector, t *transaction, s *step) 
 func (a *analysis) checkValues(found *finding.Collector, t *transaction, s *step) []*version {
 	k := s.key
 	var unsound []int     // positions in the read
-	var reported []string // kinds
+	var reported []string // the kinds of anomalies already reported for this read
 	for i, v := range s.read {
 		if v.writer == nil && a.AssumeWrites {
 			v.writer = &transaction{outcome: harness.Info, steps: []step{{key: k, wrote: v}}}

@@ -12,10 +12,11 @@ import (
 // An orderSearch looks for an order of the writes that no read has ordered, such that the graph
 // stays free of cycles.
 //
-// It keeps a topological order of the graph (Pearce and Kelly, "A Dynamic Topological Sort
-// Algorithm for Directed Acyclic Graphs", 2006), and reads it as an execution. Where two writes of
-// a key contradict that execution, it chooses which comes first and adds the edges that follow. If
-// these close a cycle, it reverses the latest choice that the cycle depends on.
+// The search keeps a topological order of the graph (Pearce and Kelly, "A Dynamic Topological Sort
+// Algorithm for Directed Acyclic Graphs", 2006), and treats that order as an execution. Where two
+// writes of a key contradict that execution, the search chooses which write comes first and adds
+// the edges that follow. If these edges close a cycle, the search reverses the latest choice that
+// the cycle depends on.
 type orderSearch struct {
 	*digraph
 	in       [][]int32 // the predecessors of each vertex
@@ -55,13 +56,14 @@ type conflict struct {
 }
 
 // search decides whether some order of writes satisfies a model. The edges must have no cycle that
-// the model forbids. If there is no such order, it returns a cycle of one order as an example. It
-// gives up after following about limit arcs.
+// the model forbids. If there is no such order, search returns a cycle that one of the orders
+// produces, as an example. It gives up, with decided set to false, after following about limit
+// arcs.
 func (a *analysis) search(ctx context.Context, d *dependencies, m model, limit int) (
 	violation cycle, decided bool,
 ) {
 	keys := slices.DeleteFunc(slices.Clone(a.keys), func(k *key) bool { return len(k.open) < 2 })
-	// Any topological order will do if the model ignores rw edges. It also will for serializable
+	// Any topological order will do if the model ignores rw edges. The same holds for serializable
 	// lists, whose unordered appends have no readers.
 	if len(keys) == 0 || m.level <= readCommitted || !a.Registers && m.level == serializable {
 		return nil, true
@@ -289,7 +291,8 @@ func (s *orderSearch) removeEdges(n int) {
 	s.edges = s.edges[:n]
 }
 
-// reorder moves vertices so that from precedes to. It fails if there is a path from to to from.
+// reorder changes the topological order so that the vertex "from" precedes the vertex "to". It
+// returns false if that is impossible, because a path leads from "to" back to "from".
 func (s *orderSearch) reorder(from, to int32) bool {
 	low, high := s.position[to], s.position[from]
 	if high < low {

@@ -1,10 +1,10 @@
 // Package nodestate decides which nodes may be down at the end of a run, and which must serve.
 //
-// [Of] is the one answer for the runner's final reads and for all checkers. A node may be down only
+// The runner's final reads and all checkers ask [Of], so that they agree. A node may be down only
 // if a fault has damaged its files for good. A full or failing disk excuses nothing once it is
 // healed.
 //
 // The runner examines the nodes after the final reads, and adds a [Report] to the history for each
-// one that has exited, does not answer, takes no writes, or refuses its damaged files. [Writers]
-// decides which nodes must take writes.
+// node that has exited, does not answer, takes no writes, or refuses to serve from its damaged
+// files. [Writers] decides which nodes must take writes.
 package nodestate

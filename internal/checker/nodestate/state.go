@@ -17,20 +17,23 @@ const ReportOp = "node-state"
 
 // A Report says what is wrong with a node at the end of a run.
 type Report struct {
-	Exited bool `json:"exited,omitempty"` // its process has ended, and will not be started again
-	// "reads" or "writes", if these still timed out when the time to settle had passed
+	Exited bool `json:"exited,omitempty"` // the process has ended, and will not be restarted
+	// TimesOut is [Reads] or [Writes] if those requests still timed out when the time to settle had
+	// passed.
 	TimesOut string `json:"times_out,omitempty"`
-	// it still refused every write when the time to settle had passed
+	// RefusesWrites is set if the node still refused every write when the time to settle had
+	// passed.
 	RefusesWrites bool `json:"refuses_writes,omitempty"`
-	// it takes writes, but neither it nor any other node took a write of this key
+	// RefusedKey is a key for which no node accepted a write, although this node accepts writes of
+	// other keys.
 	RefusedKey string `json:"refused_key,omitempty"`
 	Error      string `json:"error,omitempty"` // of the last attempt
 
-	// These are set only with TimesOut or RefusesWrites.
-	Key        string `json:"key,omitempty"`        // whose requests time out; "": all keys
-	Running    bool   `json:"running,omitempty"`    // its process was seen to run
+	// The following fields are set only with TimesOut or RefusesWrites.
+	Key        string `json:"key,omitempty"`        // the key whose requests time out; "": all keys
+	Running    bool   `json:"running,omitempty"`    // the node's process was seen to run
 	Overloaded bool   `json:"overloaded,omitempty"` // the machine was severely short of CPU
-	Threads    string `json:"threads,omitempty"`    // the file in the run's folder with their dump
+	Threads    string `json:"threads,omitempty"`    // the thread dump's file in the run's folder
 }
 
 // Values of [Report.TimesOut].
@@ -39,11 +42,11 @@ const (
 	Writes = "writes"
 )
 
-// NotSent begins the error of a final read that the runner has skipped.
+// NotSent is the prefix of the error of a final read that the runner has skipped.
 const NotSent = "not sent after"
 
 // FrequentTimeouts ends the error of a final read that was not sent, because too many reads of its
-// node have timed out, although none did so three times in a row.
+// node have timed out, although no read timed out three times in a row.
 const FrequentTimeouts = "many reads time out"
 
 // Lines returns the history lines of a report, without indices and times.
@@ -54,15 +57,17 @@ func Lines(n harness.NodeID, r Report) []harness.Op {
 	}
 	done := op
 	done.Kind = harness.OK
-	done.Result, _ = json.Marshal(r) // it has only strings and booleans
+	done.Result, _ = json.Marshal(r) // cannot fail: a report has only strings and booleans
 	return []harness.Op{op, done}
 }
 
-// timeoutMin is the shortest failure that counts as a timeout. Clients have timeouts of their own
-// and word them as they like, but a store that rejects a request does so at once.
+// timeoutMin is the shortest failure that counts as a timeout. The error text cannot identify a
+// timeout, because each client words its timeouts differently. The duration can, because a store
+// that rejects a request does so at once.
 const timeoutMin = 400 * time.Millisecond
 
-// TimedOut reports whether a request that took so long has failed for lack of an answer.
+// TimedOut reports whether a request has failed for lack of an answer, given the request's
+// completion and its duration.
 func TimedOut(done harness.Op, took time.Duration) bool {
 	return done.Kind != harness.OK && done.Error != "" && took >= timeoutMin
 }
@@ -72,11 +77,12 @@ type State struct {
 	Report
 	Line int // the index of the report in the history, or 0 if there is none
 
-	DamagedBy string // the first fault that has damaged its files for good, if any
-	Refuses   bool   // it is damaged, and does not serve
+	DamagedBy string // the first fault that has permanently damaged the node's files, if any
+	Refuses   bool   // the node is damaged, and does not serve
 }
 
-// States has the nodes about which there is something to say. All others must serve.
+// States has an entry for each node that was damaged or has a [Report]. A node without an entry
+// must serve.
 type States map[harness.NodeID]State
 
 // Of returns the states of a history's nodes. The history may be incomplete.
@@ -112,22 +118,22 @@ func Of(h []harness.Op) States {
 	return all
 }
 
-// MayBeDown reports whether a node may refuse to run or to serve. What it does answer must be
-// right.
+// MayBeDown reports whether a node may refuse to run or to serve, because a fault has damaged its
+// files. Any answer that such a node does give must still be correct.
 func (all States) MayBeDown(n harness.NodeID) bool { return all[n].DamagedBy != "" }
 
 // Lost reports whether a node must serve, but has exited for good.
 func (all States) Lost(n harness.NodeID) bool { return all[n].Exited && !all.MayBeDown(n) }
 
-// Refusing returns the nodes that may be down and are, sorted. The others may be unable to finish
-// their work without them.
+// Refusing returns the damaged nodes that do not serve, sorted. The remaining nodes may be unable
+// to finish their work without these nodes.
 func (all States) Refusing() []harness.NodeID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(n harness.NodeID) bool {
 		return !all[n].Refuses
 	})
 }
 
-// Remark names the nodes that may be down and are, or is empty.
+// Remark returns a clause that names the damaged nodes that do not serve, or "" if there are none.
 func (all States) Remark() string {
 	down := all.Refusing()
 	if len(down) == 0 {
@@ -138,12 +144,14 @@ func (all States) Remark() string {
 
 type key struct{}
 
-// With returns a context that tells a target the states, for a call that concerns all nodes.
+// With returns a context that carries the states. A target reads them with [From], to learn which
+// nodes may be down during a call that concerns all nodes.
 func With(ctx context.Context, all States) context.Context {
 	return context.WithValue(ctx, key{}, all)
 }
 
-// From returns the states of a context. Without any, all nodes must serve.
+// From returns the states that [With] has stored in a context. If the context has none, the result
+// is nil, which means that all nodes must serve.
 func From(ctx context.Context) States {
 	all, _ := ctx.Value(key{}).(States)
 	return all

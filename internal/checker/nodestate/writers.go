@@ -78,11 +78,13 @@ func (w Writers) Undisturbed(c calls.Call) bool {
 // firstWrites is how many writes a node must fail from the start to be taken for a follower.
 const firstWrites = 3
 
-// MustWrite reports whether a node must take writes at the end of the run, given the other nodes
-// that do. A follower need not, and neither need a leader whose role has moved to another node.
+// MustWrite reports whether node n must accept writes at the end of the run. writing lists the
+// other nodes that accept writes then. A follower may refuse writes, and so may a former leader
+// whose role has moved to another node.
 //
-// The roles are inferred from the time before the first fault and before the node's final failures.
-// Later there may be two leaders, so that a store with a leader looks like one without.
+// The roles are inferred only from the time before the first fault and before n's final series of
+// failed writes. Later there may be two leaders, which would make a store with a leader look
+// leaderless.
 func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 	if !w.Wrote(n) || len(writing) == 0 {
 		return w.Wrote(n)
@@ -123,9 +125,10 @@ func (w Writers) outcomes(n harness.NodeID, until time.Duration) (took, failed i
 	return took, failed
 }
 
-// Unanswered returns, for each key whose last writes through a node have timed out, those writes.
-// Keys come first if no fault explains their last timeout, and then by the number of timeouts. A
-// key is left out if only other nodes take its writes, because each key may have its own leader.
+// Unanswered finds the keys whose last writes through a node have timed out, and returns these
+// writes, grouped by key. Keys whose last timeout no fault explains come first; otherwise keys with
+// more timeouts come first. A key is left out if only other nodes accept its writes, because each
+// key may have its own leader.
 func (w Writers) Unanswered(n harness.NodeID) (byKey [][]calls.Call) {
 	lastAcked := make(map[string]time.Duration)
 	for _, writes := range w.writes {
@@ -159,7 +162,7 @@ func (w Writers) Unanswered(n harness.NodeID) (byKey [][]calls.Call) {
 
 // Refused returns the last write of each key, if that write failed without a timeout. Writes that
 // no fault explains come first. Custom functions are left out, because a store may rightly refuse
-// to repeat them, and so are the kinds of write that never succeeded for any key.
+// to repeat them. Kinds of write that never succeeded for any key are left out too.
 func (w Writers) Refused() []calls.Call {
 	var all, undisturbed, disturbed []calls.Call
 	for _, n := range w.Nodes() {

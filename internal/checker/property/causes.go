@@ -15,8 +15,9 @@ import (
 // faultsMax is how many faults an explanation describes.
 const faultsMax = 3
 
-// addFaults adds to an anomaly when w was last seen and first missed, and the faults until then. If
-// only some nodes lack w at the end, only their reads count.
+// addFaults extends the explanation of the missing write w: when a read last showed w, when a read
+// first missed w, and which faults came before that miss. If only some nodes lack w at the end,
+// only the reads through those nodes count.
 func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
 	if k.typ == Counter {
 		k.addShortCount(a, faults, f.Doubles)
@@ -59,8 +60,8 @@ func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults [
 	loss.Explain(a, faults)
 }
 
-// ExplainMissedWrite begins the story of a non-linearizable register with a plainer account, if its
-// evidence is a read that lacks an acknowledged put.
+// ExplainMissedWrite puts a simpler account at the start of the explanation of a non-linearizable
+// register. It does so only if the anomaly's evidence is a read that lacks an acknowledged put.
 func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 	if a.Kind != notLinearizable {
 		return

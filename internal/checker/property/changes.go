@@ -27,9 +27,9 @@ func changesOf(h []harness.Op) (all []change) {
 }
 
 // checkChanges records the first membership change that neither ended nor was refused, and returns
-// its description. Later changes may only have waited for the first. A change of the same kind
-// must have completed earlier: otherwise the store may be slow, or the commands of its target file
-// may be wrong.
+// its description. Later changes may only have waited for the first. The change counts as stuck
+// only if a change of the same kind has completed earlier. Otherwise it is only recorded as a
+// doubt, because the store may be slow, or the commands of its target file may be wrong.
 func (e *ending) checkChanges() (summary string) {
 	changes := changesOf(e.h)
 	at := slices.IndexFunc(changes, func(c change) bool { return c.Pending })
@@ -69,7 +69,7 @@ func (e *ending) doubtOfChange(c change) string {
 	disturbed := slices.ContainsFunc(timeline.Attempts(e.h), func(w timeline.Window) bool {
 		over := !w.HealFailed && !w.Fault.LeavesDamage() && w.Healed <= c.Began-e.quietFor(w.Fault)
 		return w.Fault.ID != c.line.Fault.ID && w.Begun < c.Ended && !over &&
-			!(w.From == 0 && w.Fault.Does(harness.ChangesMembers)) // it has waited for its turn
+			!(w.From == 0 && w.Fault.Does(harness.ChangesMembers)) // it only waited behind c
 	})
 	switch {
 	case disturbed:
@@ -85,8 +85,9 @@ func (e *ending) doubtOfChange(c change) string {
 	return ""
 }
 
-// quietFor returns how long after its heal a fault may still disturb a membership change. The heal
-// of another change has waited for the store to finish.
+// quietFor returns how long after its heal a fault may still disturb a membership change. The
+// result is 0 if the fault is itself a membership change, because its heal waits until the store
+// has finished.
 func (e *ending) quietFor(f harness.Fault) time.Duration {
 	if f.Does(harness.ChangesMembers) {
 		return 0

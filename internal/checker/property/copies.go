@@ -24,9 +24,9 @@ const (
 	ForgottenWrite = "forgotten-write"
 )
 
-// Replicas checks the samples of the nodes' own copies, see [harness.Workload.CrashReads]. What it
-// finds is a violation only under the claim in the terms that forbids it. The keys of the history
-// may have different data types.
+// Replicas checks the samples of the nodes' own copies, see [harness.Workload.CrashReads]. An
+// anomaly is a violation only if the terms include a claim that forbids the anomaly. The keys of
+// the history may have different data types.
 func Replicas(terms harness.Terms) harness.Checker {
 	return replicasChecker{finding.NewChecker("replicas",
 		func(ctx context.Context, h []harness.Op) harness.Finding {
@@ -46,7 +46,7 @@ type replicasCheck struct {
 	losses    []copyLoss
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
 
-	// Why the claims of converging and of durable replicas are undecided.
+	// Reasons why the claims of convergence and of durable replicas could not be decided.
 	convergenceDoubts, durabilityDoubts []string
 
 	compared, acrossCrashes int // pairs of successive reads of a copy
@@ -55,11 +55,13 @@ type replicasCheck struct {
 	replicated, written, converged, named, monotonic, durable claim.Count
 	spread, writtenInZones, agreed                            claim.Count
 
-	readAcrossCrash bool // even on a node that happened to own none of the keys
+	// readAcrossCrash is set if some copy was read both before and after a crash, even if its node
+	// did not own the key.
+	readAcrossCrash bool
 }
 
-// copyAnomalies has the text of each kind, the worst first. Without its claim, a kind that has
-// advice is a warning, and any other is only counted.
+// copyAnomalies has the summary text of each kind of anomaly, the worst kind first. If no claim
+// forbids a kind, the kind causes a warning if it has advice, and is otherwise only counted.
 var copyAnomalies = []struct{ kind, one, many, text, advice string }{
 	{UnderReplicated, "write", "writes", "had fewer than W copies when acknowledged", ""},
 	{
@@ -76,7 +78,8 @@ var copyAnomalies = []struct{ kind, one, many, text, advice string }{
 	{replica.Divergent, "key", "keys", "differed between owners before the final reads", ""},
 }
 
-// copyLeads has the kind of lead for the anomalies that no claim forbids.
+// copyLeads maps a kind of anomaly to the kind of [harness.Lead] that the finding gets if no claim
+// forbids the anomaly.
 var copyLeads = map[string]string{
 	ForgottenWrite:         harness.LeadLostCopy,
 	replica.CopyWentBack:   harness.LeadStaleCopy,
@@ -102,7 +105,7 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 		unclaimed: make(map[string]int),
 	}
 	c.nameClaims()
-	if c.held > 0 { // otherwise the client may not support this data type
+	if c.held > 0 { // if no copy had a value, the client may not support this data type
 		c.linkContexts(ctx, h)
 		for _, k := range c.keys {
 			if ctx.Err() != nil {

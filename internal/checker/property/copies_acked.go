@@ -12,31 +12,35 @@ import (
 )
 
 // promptRead is how soon after an acknowledgement a read of a copy must begin to count as evidence
-// for W. By the time of a later one, replication in the background may have made up for it.
+// for W. A later read may show a copy that background replication has made since the
+// acknowledgement.
 const promptRead = time.Second
 
 // A quorum is what the reads of copies say about one write at the time of its acknowledgement.
 type quorum struct {
 	owners  []harness.NodeID // nil if they are not known
-	holders []harness.NodeID // the nodes that may have had it
-	most    int              // how many of them can be owners
-	without []*operation     // reads that lack it
-	before  []*operation     // what those nodes had counted before an add
-	down    []*disturbance   // the faults that kept nodes from having it
-	absent  []string         // the same, in words
+	holders []harness.NodeID // the nodes that may have had the write
+	most    int              // the most holders that can be owners
+	without []*operation     // the reads of copies that lack the write
+	before  []*operation     // for a counter: the reads of those copies before the add
+	down    []*disturbance   // the kills that kept nodes from receiving the write
+	absent  []string         // a description of each entry of down
 
-	confirmed []harness.NodeID // whose prompt reads show it
-	strangers int              // how many of the confirmed nodes may be no owners
+	confirmed []harness.NodeID // the nodes whose copy showed the write within promptRead
+	strangers int              // how many of the confirmed nodes may be non-owners
 	doubt     string           // why a holder is not confirmed
 }
 
 // countCopies finds the writes of a key that were acknowledged with fewer than W copies.
 //
-// Reads of several nodes are no snapshot, but copies only advance. So a node that lacks a write
-// after the acknowledgement also lacked it then, unless a fault or a move of the key came between.
-// That does not hold in a store that is seen to undo writes, see [samples.mayHaveUndone].
-// Every node counts as a copy until it is ruled out. Under sloppy quorums none can be, because any
-// node may have held a hint, which get-local need not show.
+// Reads of several nodes happen at different times, but copies only advance. So a node that lacks a
+// write after the acknowledgement also lacked the write at the acknowledgement, unless a fault or a
+// move of the key came between. This inference does not hold in a store that is seen to undo
+// writes, see [samples.mayHaveUndone].
+//
+// Every node is assumed to have had the write unless there is evidence that it did not. Under
+// sloppy quorums there can be no such evidence, because any node may have held a hint, which
+// get-local need not show.
 func (c *replicasCheck) countCopies(k *sampledKey) {
 	claimed := c.terms.Replication
 	if claimed.W == 0 || claimed.Sloppy {
@@ -107,8 +111,9 @@ func (s *samples) quorumOf(k *sampledKey, w *operation) (q quorum) {
 		q.holders = append(q.holders, n)
 	}
 	q.most = len(q.holders)
-	// A node that is no owner looks as if it had every delete. But those with the old value are
-	// owners, and there are only N.
+	// A node that does not own the key has no copy, so it looks as if it had applied every delete.
+	// But the nodes that still show the old value are owners, and there are only N owners. So only
+	// the rest of the N can have had the delete.
 	if n := s.terms.Replication.N; n > 0 && w.isDelete() && q.owners == nil && !s.spareCopies {
 		q.most = min(q.most, max(0, n-len(q.without)))
 		q.strangers = max(0, len(s.nodes)-n)
@@ -146,7 +151,7 @@ func (q quorum) explain(k *sampledKey, w *operation, claimed string) harness.Ano
 }
 
 // readAfter returns a node's first read of its copy that began after a write was acknowledged. It
-// is nil if there is none, or if the node may have had the write and lost it.
+// returns nil if there is no such read, or if the node may have had the write and lost it.
 func (s *samples) readAfter(k *sampledKey, n harness.NodeID, w *operation) *operation {
 	reads := k.copies[n]
 	i := sort.Search(len(reads), func(i int) bool { return reads[i].inv.Index > w.done.Index })

@@ -11,7 +11,7 @@ import (
 )
 
 // SyncTime is how long a node may take to sync a write that its copy already shows. A read that
-// ends closer to a crash is not compared with those after it.
+// ends closer to a crash is not compared with the reads after the crash.
 const SyncTime = 50 * time.Millisecond
 
 // followCopy compares each read of a node's copy with the one before.
@@ -35,8 +35,8 @@ func (c *replicasCheck) followCopy(k *sampledKey, n harness.NodeID) {
 	}
 }
 
-// steady reports whether a read shows what its node has to keep. That is not so while data moves,
-// just before a crash, or while the node may still replay its log.
+// steady reports whether a read shows what its node has to keep. A read does not show that while
+// data moves, just before a crash, or while the node may still replay its log.
 func (s *samples) steady(read *operation) bool {
 	from, to := read.inv.Time, read.end+SyncTime
 	return len(s.movesIn(from, read.end)) == 0 &&
@@ -142,8 +142,8 @@ func (l copyLoss) explain() harness.Anomaly {
 	return a
 }
 
-// staysOwner reports whether a node owned a key from one read to the next. A fallback node or a
-// former owner may drop its copy.
+// staysOwner reports whether a node owned a key from one read to the next. Only an owner must keep
+// its copy: a fallback node or a former owner may drop it.
 func (s *samples) staysOwner(k *sampledKey, held, now *operation, restarted bool) bool {
 	// In two moves, or in a replacement, the node may lose the key and get it back.
 	moves := s.movesIn(held.inv.Time, now.end)
@@ -161,8 +161,9 @@ func (s *samples) staysOwner(k *sampledKey, held, now *operation, restarted bool
 	return slices.Contains(before, now.inv.Node) && slices.Contains(after, now.inv.Node)
 }
 
-// returned finds the earlier read of a value that a copy had replaced and shows again, or nil.
-// Whichever write wins, such a value must not come back.
+// returned detects a value that a copy had replaced by the read held, and shows again in the read
+// now. It returns the earlier read that showed this value, or nil. Whichever write wins, a replaced
+// value must not come back.
 func (s *samples) returned(k *sampledKey, held, now *operation, seen map[string]*operation,
 ) *operation {
 	i := slices.IndexFunc(now.shown, func(value string) bool {
@@ -179,7 +180,8 @@ func (s *samples) returned(k *sampledKey, held, now *operation, seen map[string]
 }
 
 // dropped returns an acknowledged write that a copy held and has lost, or nil. A store may roll
-// back other writes. returned says that a replaced value is back.
+// back writes that it has not acknowledged. returned says that the copy shows a replaced value
+// again, see [samples.returned].
 func (s *samples) dropped(k *sampledKey, held, now *operation, returned bool) *operation {
 	if k.typ == Counter {
 		if s.mayLoseAdds(now.end) && now.number > 0 || k.decremented || len(k.deletes) > 0 {
@@ -197,7 +199,7 @@ func (s *samples) dropped(k *sampledKey, held, now *operation, returned bool) *o
 	if !returned || !isEmptyCopy(held) {
 		return nil
 	}
-	var last *operation // of the deletes that may have emptied the copy
+	var last *operation // the last of the deletes that may have emptied the copy
 	for _, d := range k.deletes {
 		if d.inv.Time <= held.end && d.end > held.end {
 			return nil

@@ -31,11 +31,12 @@ func (c *replicasCheck) nameClaims() {
 }
 
 // claims returns the results of the claims in the terms, and of the optional functions that the
-// client offers for them.
+// client offers for checking these claims.
 func (c *replicasCheck) claims() []harness.ClaimResult {
 	claimed := c.terms.Replication
 	all := []harness.ClaimResult{}
-	// add lists a claim. exercised is false if the run's flags may be why it was not checked.
+	// add lists a claim. exercised is false if the run's flags may be why the claim was not
+	// checked.
 	add := func(count claim.Count, exercised bool, advice string, doubts ...string) {
 		r := count.Result(advice)
 		if len(doubts) > 0 && r.Outcome != harness.ClaimViolated {
@@ -50,7 +51,9 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 		all = append(all, r)
 	}
 	failure := story.With("get-local failed: ", c.failure)
-	// After such faults a correct store's copies may prove nothing, but its get-local still works.
+	// After the faults that losesCopies looks for, even a correct store's copies may prove nothing,
+	// so an unchecked claim counts as not exercised. These faults do not excuse a get-local that
+	// never showed a value.
 	intact := c.held == 0 || !c.losesCopies()
 	// A run with too few nodes can violate a claim, but cannot confirm it.
 	needsNodes := func(least int) {
@@ -104,7 +107,8 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	if c.terms.Has(harness.Owners) && c.held > 0 {
 		add(c.named, claimed.N > 0 || claimed.W > 0,
 			cmp.Or(c.ownersProblem, "the nodes named no owners, or different ones"))
-		// Answers that can be used still confirm nothing unless they were compared.
+		// Knowing the owners is not enough: the claim holds only if the answers of several nodes
+		// were compared and agree. So report the result of that comparison instead.
 		if last := &all[len(all)-1]; last.Outcome == harness.ClaimHeld ||
 			c.found.Counts[ConflictingOwners] > 0 {
 			*last = c.agreed.Result("")
@@ -117,8 +121,9 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	return all
 }
 
-// byWorkload groups the keys by the workload that a mixed run puts before their names. The keys of
-// one workload are no evidence for those of another, which may have another data type.
+// byWorkload groups the keys by workload. In a mixed run, the name of a key begins with its
+// workload and "--". The keys of one workload are no evidence for those of another, which may have
+// another data type.
 func (s *samples) byWorkload() map[string][]*sampledKey {
 	groups := make(map[string][]*sampledKey)
 	for _, k := range s.keys {
@@ -159,7 +164,7 @@ func (s *samples) mostlyShort() (doubts []string) {
 
 // unsampled returns a doubt for each workload whose copies could never be read during the load.
 func (s *samples) unsampled() (doubts []string) {
-	const attemptsMin = 5 // fewer may all have met a fault
+	const attemptsMin = 5 // fewer attempts may all have failed because of faults
 	groups := s.byWorkload()
 	for _, workload := range slices.Sorted(maps.Keys(groups)) {
 		var failed, read int

@@ -6,8 +6,8 @@ import "sort"
 
 // addsSoFar describes the adds of a key at the end of a read.
 type addsSoFar struct {
-	doubtful int        // the sum of those that had begun, but were not acknowledged by then
-	last     *operation // that was acknowledged
+	doubtful int        // the sum of the adds that had begun, but were not yet acknowledged
+	last     *operation // the last add that had been acknowledged
 }
 
 func (k *sampledKey) addsBy(read *operation) addsSoFar {
@@ -29,13 +29,15 @@ func (k *sampledKey) addsBy(read *operation) addsSoFar {
 	return adds
 }
 
-// firmCount returns the part of a count that the store cannot roll back.
+// firmCount returns the part of a count that the store cannot roll back: the count minus the adds
+// that were not acknowledged when the read ended.
 func (k *sampledKey) firmCount(read *operation) int {
 	return max(0, read.number-k.addsBy(read).doubtful)
 }
 
-// droppedCount returns the last acknowledged add before a read, if the count has since fallen by
-// more than the adds that were not acknowledged.
+// droppedCount detects a count that fell between the reads held and now by more than a rollback of
+// unacknowledged adds explains. It then returns the last add that was acknowledged by the end of
+// held, and otherwise nil.
 func (k *sampledKey) droppedCount(held, now *operation) *operation {
 	if now.number < k.firmCount(held) {
 		return k.addsBy(held).last
@@ -72,9 +74,9 @@ func (s *samples) countLacks(k *sampledKey, read, add *operation) bool {
 	return read.number < least
 }
 
-// countHolds reports whether a count is higher than all adds that had ended before an add began. As
-// in a register, a concurrent write may stand in for the add. Mere growth since the last read
-// proves nothing, because a replica that lags behind grows by earlier adds.
+// countHolds reports whether a count is higher than the sum of all adds that had ended before the
+// given add began. As in a register, a concurrent write may stand in for the add. Mere growth since
+// the last read proves nothing, because a replica that lags behind grows by earlier adds.
 func (k *sampledKey) countHolds(read, add *operation) bool {
 	earlier := 0
 	for _, w := range k.ops {

@@ -10,11 +10,12 @@ import (
 )
 
 // A disturbance is a fault from the start of its injection to the end of its healing. Unlike a
-// [timeline.Window] it exists even if the injection failed, because that may have had effects.
+// [timeline.Window] it exists even if the injection failed, because a failed injection may have had
+// effects.
 type disturbance struct {
 	harness.Fault
 	from, to         time.Duration
-	injected, healed time.Duration // it was fully active between these, if it is verified
+	injected, healed time.Duration // if verified, the fault was fully active between these times
 	verified         bool
 }
 
@@ -31,7 +32,7 @@ type move struct {
 
 func (s *samples) noteFaults(h []harness.Op) {
 	s.states = nodestate.Of(h)
-	faults, moves := make(map[string]int), make(map[string]int) // positions, by ID
+	faults, moves := make(map[string]int), make(map[string]int) // indices in s.faults and s.moves
 	for i := range h {
 		op := &h[i]
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
@@ -80,12 +81,13 @@ func (s *samples) movesIn(from, to time.Duration) (moves []move) {
 // mayLose reports whether a fault allows even a durable node to lose data in an interval.
 func (s *samples) mayLose(n harness.NodeID, from, to time.Duration) bool {
 	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
-		// Without a claim the store may have a primary, whose loss the other nodes repeat.
+		// A store that claims nothing about replication may have a primary. If the primary loses
+		// data, the other nodes copy that loss, so a fault on any node counts.
 		concerned := d.affects(n) || !s.claimsReplication()
 		switch {
 		case d.from > to:
 			return false
-		case d.Disk != nil && d.Disk.Damages(), d.RewindsDisk(): // it may be noticed much later
+		case d.Disk != nil && d.Disk.Damages(), d.RewindsDisk(): // the loss may show much later
 			return concerned
 		}
 		return from <= d.to && (d.Does(harness.RunsUserCode) ||
@@ -94,7 +96,7 @@ func (s *samples) mayLose(n harness.NodeID, from, to time.Duration) bool {
 }
 
 // restart returns the first fault that may have restarted a node in an interval, or nil. An
-// administrative task may do that, too.
+// administrative task may restart a node, too.
 func (s *samples) restart(n harness.NodeID, from, to time.Duration) *disturbance {
 	for i := range s.faults {
 		d := &s.faults[i]
@@ -125,16 +127,16 @@ func (s *samples) dead(n harness.NodeID, from, to time.Duration) *disturbance {
 	return nil
 }
 
-// skewed reports whether a fault has set a clock before a time. Logical clocks and timestamps that
-// lie in the future keep its effect after it is healed.
+// skewed reports whether a fault has set a clock before a time. A healed fault counts too, because
+// its effect lives on in logical clocks and in timestamps that lie in the future.
 func (s *samples) skewed(at time.Duration) bool {
 	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
 		return d.from <= at && d.Does(harness.SkewsClocks)
 	})
 }
 
-// scripted reports whether a user's own fault was active in an interval. It may have done anything
-// in that time, such as setting a clock.
+// scripted reports whether a user's own fault was active in an interval. Such a fault may have done
+// anything in that time, such as setting a clock.
 func (s *samples) scripted(from, to time.Duration) bool {
 	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
 		return d.from <= to && from <= d.to && d.Does(harness.RunsUserCode)

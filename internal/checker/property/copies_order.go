@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness/checker/index"
 )
 
-// keepsSiblings reports whether contexts order the writes, and not time. The terms of the reference
-// store name no model.
+// keepsSiblings reports whether the store orders writes by their causal contexts rather than by
+// time. The terms of the reference store name no model, so their Contexts field decides.
 func (s *samples) keepsSiblings() bool {
 	return s.terms.Promise.Base() == harness.SiblingsKept ||
 		s.terms.Promise == "" && s.terms.Contexts
@@ -24,7 +24,9 @@ func (s *samples) linkContexts(ctx context.Context, h []harness.Op) {
 	}
 	x, err := index.Build(ctx, h)
 	if err != nil {
-		return // other checkers report it, and any later write may then supersede an earlier one
+		// Other checkers report the error. Without s.causal, mayReplace assumes that any later
+		// write may supersede an earlier write.
+		return
 	}
 	s.causal = make(map[int]*index.Write)
 	for _, k := range x.Keys {
@@ -34,7 +36,8 @@ func (s *samples) linkContexts(ctx context.Context, h []harness.Op) {
 	}
 }
 
-// anyWinner reports whether an earlier write may have won against a later one by a time.
+// anyWinner reports whether, by the given time, an earlier write may have won against a later
+// write. Last-write-wins allows that, and so does clock skew in a store without siblings.
 func (s *samples) anyWinner(at time.Duration) bool {
 	return s.terms.Promise.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.skewed(at)
 }
@@ -44,7 +47,8 @@ func (s *samples) mayLoseAdds(at time.Duration) bool {
 	return AnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.skewed(at)
 }
 
-// mayReplace reports whether the write by may have replaced w on a replica, by a time.
+// mayReplace reports whether the write "by" may have replaced the write w on a replica, at or
+// before the given time.
 func (s *samples) mayReplace(by, w *operation, at time.Duration) bool {
 	switch {
 	case by.inv.Time > at:
@@ -64,7 +68,8 @@ func (s *samples) supersedes(by, w *operation) bool {
 	return later != nil && earlier != nil && later.Supersedes(earlier)
 }
 
-// mayBeOlderThan reports whether the store may take a write for older than an age, by a time.
+// mayBeOlderThan reports whether, at the given time, the store may consider w to be older than age.
+// Any age is possible once a fault may have set a clock.
 func (s *samples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
 	return at >= w.inv.Time+age || s.skewed(at) || s.scripted(w.inv.Time, at)
 }
@@ -78,7 +83,8 @@ func (s *samples) mayBeCollected(del *operation, at time.Duration) bool {
 }
 
 // mayHaveExpired reports whether w, or a write that may have replaced it, may have expired by a
-// time. Each replica then drops it when it likes. A nil w stands for any write of the key.
+// time. Each replica then drops the value at a time of its own choosing. A nil w stands for any
+// write of the key.
 func (s *samples) mayHaveExpired(k *sampledKey, w *operation, at time.Duration) bool {
 	return slices.ContainsFunc(k.expiring, func(put *operation) bool {
 		current := w == nil || put == w || s.mayReplace(put, w, at)
@@ -86,8 +92,8 @@ func (s *samples) mayHaveExpired(k *sampledKey, w *operation, at time.Duration) 
 	})
 }
 
-// holds reports whether a copy shows a write, or one that had not ended when that write began. A
-// copy for which neither this nor [samples.lacks] is true proves nothing.
+// holds reports whether a copy shows w, or another write that had not ended when w began and so may
+// have replaced w. If neither holds nor [samples.lacks] is true, the copy proves nothing.
 func (s *samples) holds(k *sampledKey, read, w *operation) bool {
 	recent := func(other *operation) bool {
 		return other != nil && other.done.Time >= w.inv.Time && other.inv.Time <= read.end
@@ -144,8 +150,9 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 	})
 }
 
-// winsLater reports whether w replaces, on the same node, what a read of a register has shown.
-// Whatever the timestamps are, w is then the winner, and the node did not have it before.
+// winsLater reports whether the register value that a read showed is later replaced by w on the
+// same node. Whatever the timestamps are, w then wins against that value, so the node cannot have
+// had w at the time of the read.
 func (s *samples) winsLater(k *sampledKey, read, w *operation) bool {
 	n := read.inv.Node
 	reads := k.copies[n]
@@ -161,7 +168,8 @@ func (s *samples) winsLater(k *sampledKey, read, w *operation) bool {
 		s.mayHaveExpired(k, nil, next.end) {
 		return false
 	}
-	// Another delete may have emptied the copy, or made room for w once its tombstone was gone.
+	// Another delete may have emptied the copy, or made room for w once that delete's tombstone was
+	// gone.
 	interferes := func(d *operation) bool {
 		return d != w && d.inv.Time <= next.end && (w.isDelete() || s.mayBeCollected(d, next.end))
 	}
@@ -174,8 +182,9 @@ func (s *samples) winsLater(k *sampledKey, read, w *operation) bool {
 	return slices.Equal(next.shown, []string{w.value})
 }
 
-// winsOnAnyNode reports whether w replaces, on some node, what a read of a register has shown. A
-// spare copy may never change, so only the other nodes can tell that it has lost.
+// winsOnAnyNode is like winsLater, but looks at every node that showed the same value as the read.
+// A spare copy (one beyond the N that the store must keep) may never change, so only the other
+// nodes can show that its value loses against w.
 func (s *samples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
 	return slices.ContainsFunc(s.nodes, func(n harness.NodeID) bool {
 		other := s.readAfter(k, n, w)
@@ -183,14 +192,16 @@ func (s *samples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
 	})
 }
 
-// lostAtEnd reports whether every node has answered the last final reads of a key without a write.
+// lostAtEnd reports whether every node has answered the last round of final reads of a key, and all
+// the answers lack w.
 func (s *samples) lostAtEnd(k *sampledKey, w *operation) bool {
 	rounds := k.rounds()
 	return len(rounds) > 0 && s.allLack(k, rounds[len(rounds)-1], w)
 }
 
-// allLack reports whether all of some reads after the load have succeeded, and lack a write. For a
-// counter, they may lack any add.
+// allLack reports whether the given reads, which were made after the load, have all succeeded and
+// all lack w. A count does not identify its adds, so for a counter it is enough that each read
+// lacks some add.
 func (s *samples) allLack(k *sampledKey, reads []*operation, w *operation) bool {
 	final := FinalState{Type: k.typ, AnyWinner: AnyWinner(s.terms, k.typ), Doubles: s.terms.Doubles}
 	return !slices.ContainsFunc(reads, func(r *operation) bool {

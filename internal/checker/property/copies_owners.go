@@ -18,18 +18,19 @@ import (
 // A placement is where a key is after the load, before the final reads can repair it.
 type placement struct {
 	owners []harness.NodeID // nil if they are not known
-	copies []*operation     // of the owners, or else of all nodes
+	copies []*operation     // the reads of the owners, or of all nodes if owners is nil
 	unread *operation       // a failed read of such a copy
 	kind   string           // the anomaly, if any
 	exempt string           // why the copies may differ
-	spare  bool             // the anomaly may be only that of a spare copy
+	spare  bool             // the differing copy may be a spare one, on a non-owner
 
 	held, want int // copies that have a value, and how many should
 }
 
-// UnsettledOwners returns the keys whose copies are worth waiting for, by their last reads. If the
-// store claims that copies converge, these are all whose owners differ. Otherwise it is enough if
-// enough keys show that the store keeps N copies. Nodes must also agree on the owners.
+// UnsettledOwners returns the keys whose copies the runner should read again, judging by their last
+// reads. These are the keys with a copy that differs, is missing or could not be read. If the store
+// does not claim that copies converge, such keys are returned only until enough keys have confirmed
+// that the store keeps N copies. Keys for which nodes name conflicting owners are always returned.
 func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 	s, names := samplesOf(terms, h), make(map[string]bool)
 	var replicated claim.Count
@@ -52,9 +53,9 @@ func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 	return names
 }
 
-// finalOwners returns the owners on which the nodes' last answers agree, among those that were
-// given after the load and until a time. It is nil if there are no such answers, or if they agree
-// on fewer than N.
+// finalOwners returns the owners on which the nodes' last answers agree. Only answers between the
+// end of the load and until count. It returns nil if there are no such answers, or if the answers
+// agree on fewer than N owners.
 func (s *samples) finalOwners(k *sampledKey, until time.Duration) []harness.NodeID {
 	owners, _ := s.ownersIn(k.finalViews(until))
 	if len(owners) < max(1, min(s.terms.Replication.N, len(k.quiet))) {
@@ -80,7 +81,7 @@ func (s *samples) place(k *sampledKey) (p placement) {
 		switch {
 		case s.mayHaveExpired(k, last, read.done.Time):
 			return placement{owners: p.owners, exempt: "that may have expired"}
-		case s.states.MayBeDown(n): // it may need an operator
+		case s.states.MayBeDown(n): // a damaged node may need an operator to repair it
 			p.want--
 		case p.owners != nil && !slices.Contains(p.owners, n):
 			elsewhere = elsewhere || read.outcome == harness.OK && !isEmptyCopy(read)
@@ -103,7 +104,7 @@ func (s *samples) place(k *sampledKey) (p placement) {
 	case len(p.copies) < min(2, s.terms.Replication.N, len(k.quiet)) || len(p.copies) == 0:
 		p.exempt = "whose nodes were damaged or did not answer"
 	case len(held) == 0 && !mustExist:
-	case len(held) == 0 && !elsewhere: // if it is lost, other checkers say so
+	case len(held) == 0 && !elsewhere: // other checkers report a lost key
 		p.exempt = "of which no node showed a copy"
 	case equal >= max(p.want, len(held)):
 	case enough && s.hasLeftovers():
@@ -117,7 +118,8 @@ func (s *samples) place(k *sampledKey) (p placement) {
 	return p
 }
 
-// countCopies counts the key as a case of the claim of N, unless it has no value.
+// countCopies counts the key for the claim that the store keeps N copies. A key that rightly has no
+// value is not counted.
 func (p placement) countCopies(replicated *claim.Count) {
 	switch {
 	case p.unread != nil:
@@ -145,8 +147,9 @@ func mostEqual(copies []*operation) (most int) {
 	return most
 }
 
-// compareOwners finds the keys that their owners lack or differ in. If the store claims that they
-// converge, the runner has read such keys again until its deadline.
+// compareOwners finds the keys whose copies are missing on an owner, or differ between owners. If
+// the store claims that copies converge, the runner has already reread such keys until its
+// deadline.
 func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 	claimed := c.terms.Replication.Converges
 	var unread, late, spare int
@@ -155,7 +158,7 @@ func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 	waited := !slices.ContainsFunc(h, stillConverging) &&
 		slices.ContainsFunc(c.keys, func(k *sampledKey) bool { return len(k.finals) > 0 })
 	for _, k := range c.keys {
-		if len(k.quiet) == 0 { // it was only sampled during the load
+		if len(k.quiet) == 0 { // the key was sampled only during the load
 			continue
 		}
 		p := c.place(k)

@@ -20,7 +20,7 @@ import (
 type samples struct {
 	terms  harness.Terms
 	keys   []*sampledKey
-	nodes  []harness.NodeID // all that were ever asked or added
+	nodes  []harness.NodeID // all nodes that were ever sent a request, or added by a fault
 	faults []disturbance
 	states nodestate.States
 	moves  []move
@@ -39,18 +39,20 @@ type samples struct {
 // the final reads.
 type sampledKey struct {
 	*key
-	copies   map[harness.NodeID][]*operation // successful reads, in order
-	quiet    map[harness.NodeID]*operation   // the last attempt before the key's final reads
-	asked    []time.Duration                 // when reads of copies began, also failed ones
-	views    []*operation                    // answers that name all owners
-	deletes  []*operation                    // that may have taken effect
-	expiring []*operation                    // puts with a TTL that may have taken effect
-	adds     map[*operation]addsSoFar        // the cache of [sampledKey.addsBy]
+	copies map[harness.NodeID][]*operation // successful reads, in order
+	// quiet has each node's last attempt to read its copy between the end of the load and the key's
+	// final reads.
+	quiet    map[harness.NodeID]*operation
+	asked    []time.Duration          // when reads of copies began, also failed ones
+	views    []*operation             // answers that name all owners
+	deletes  []*operation             // that may have taken effect
+	expiring []*operation             // puts with a TTL that may have taken effect
+	adds     map[*operation]addsSoFar // the cache of [sampledKey.addsBy]
 
 	rolledBack time.Duration // when a copy first went back without a crash, or [timeline.Forever]
 	lost       bool          // the final reads lack an acknowledged write
 
-	readInLoad, failedInLoad int // reads of copies
+	readInLoad, failedInLoad int // how many reads of copies succeeded and failed during the load
 }
 
 // Sampled reports whether a history has reads of local copies.
@@ -62,7 +64,7 @@ func samplesOf(terms harness.Terms, h []harness.Op) *samples {
 	return keysWith(terms, h, harness.Op.IsSample)
 }
 
-// keysWith returns the samples of the keys that have a wanted operation.
+// keysWith returns the samples of the keys that have an operation for which wanted returns true.
 func keysWith(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool) *samples {
 	s := &samples{terms: terms, nodes: timeline.NodesOf(h)}
 	s.noteFaults(h)
@@ -89,7 +91,7 @@ func keysWith(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool)
 	return s
 }
 
-// typeOfKey infers a key's data type from its operations. It is not known if a function with
+// typeOfKey infers a key's data type from its operations. The type is unknown if a function with
 // unknown effects, or a removal of elements, has changed the key.
 func typeOfKey(ops []*operation) (t Type, known bool) {
 	number := false
@@ -176,14 +178,15 @@ func (s *samples) addSample(k *sampledKey, o *operation) {
 }
 
 // addView keeps an answer that names the owners of a key. What the store says must not weaken the
-// claim of N, so an answer with fewer owners counts as none.
+// claim of N, so an answer with fewer than N owners is ignored.
 func (s *samples) addView(k *sampledKey, o *operation) {
 	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
 	unknown := strings.Contains(o.done.Error, storeerror.UnknownNode)
 	switch {
 	case unknown && len(s.movesIn(0, o.done.Time)) == 0:
-		// In other answers the store's names may fit ours by accident. After a change of members,
-		// the unknown node may just be a former one.
+		// The store names its nodes differently than the run does. No answer can be trusted then,
+		// because names that match ours may match by accident. This does not follow after a change
+		// of members, when the unknown node may just be a former member.
 		s.otherNames = true
 		s.ownersProblem = o.done.Error
 	case o.outcome != harness.OK:
@@ -210,7 +213,8 @@ func (k *sampledKey) holders() (n int) {
 // hasLeftovers reports whether fallback nodes or former owners may have old copies.
 func (s *samples) hasLeftovers() bool { return s.terms.Replication.Sloppy || s.changesMembers() }
 
-// spareDoubt is for keys whose odd copy may be either a defect or a spare one.
+// spareDoubt returns the doubt for keys with an old copy that may be either a defect on an owner or
+// a harmless spare copy on another node.
 func spareDoubt(keys int) string {
 	return fmt.Sprintf("one copy of %s is old, but the store keeps more than N, and it is not known "+
 		"whether that node is an owner: have the client answer owners", story.Count(keys, "key", "keys"))

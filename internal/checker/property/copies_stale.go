@@ -44,10 +44,10 @@ func UnsettledCopies(terms harness.Terms, h []harness.Op) (names []string) {
 	return names
 }
 
-// keepOwners drops the reads of local copies that prove nothing: a node that does not own a key
-// may keep an old copy, and a damaged node may refuse its last read. It returns the keys whose
+// keepOwners drops the reads of local copies that prove nothing: a node that does not own a key may
+// keep an old copy, and a damaged node may refuse its last read. keepOwners returns the keys whose
 // owners are unknown but that have N current copies. An old copy of such a key may be on a node
-// that is no owner.
+// that does not own the key.
 func (s *samples) keepOwners(keys []*key) (enough map[*key]bool) {
 	owners := make(map[string][]harness.NodeID)
 	for _, k := range s.keys {

@@ -9,7 +9,8 @@ import (
 
 // The checks of W and of durable replicas infer the past from a later read of a copy, which assumes
 // that copies only advance. This file finds the evidence against that assumption. The overwrite or
-// rollback is then reported as what it is, and not also as a missing copy or a loss in a crash.
+// rollback is then reported only as an overwrite or rollback, and not also as a missing copy or a
+// loss in a crash.
 
 // instantRead is how soon after an acknowledgement a read of a copy must end to be trusted in a
 // store that undoes writes.
@@ -21,7 +22,8 @@ func (s *samples) noteLosses(k *sampledKey) {
 	s.undoesWrites = s.undoesWrites || k.lost
 }
 
-// mayHaveUndone reports whether a copy that lacks a write may have had it at its acknowledgement.
+// mayHaveUndone reports whether a copy that lacks a write may have had the write when it was
+// acknowledged, and have overwritten it or rolled it back since.
 func (s *samples) mayHaveUndone(k *sampledKey, read, w *operation) bool {
 	return k.rolledBack < timeline.Forever || k.lost && k.showsRival(read, w) ||
 		s.undoesWrites && read.end > w.end+instantRead
@@ -35,12 +37,15 @@ func (k *sampledKey) showsRival(read, w *operation) bool {
 	})
 }
 
-// crashIsUnproven reports whether something else than a crash may have taken a write from a copy.
+// crashIsUnproven reports whether something other than the crash may have taken a write from a
+// copy.
 func (s *samples) crashIsUnproven(l copyLoss) bool {
 	k := l.key
 	rival := k.showsRival(l.now, l.write)
 	if k.rolledBack < timeline.Forever {
-		// Without a claim the store may have a primary, whose loss in a crash the others repeat.
+		// A store that claims nothing about replication may have a primary. If the primary loses a
+		// write in a crash, the other nodes copy that loss. In such a store, a rollback after the
+		// crash is therefore no sign of another cause.
 		return rival || s.claimsReplication() || k.rolledBack < l.restart.from
 	}
 	disturbed := 0
@@ -49,6 +54,6 @@ func (s *samples) crashIsUnproven(l copyLoss) bool {
 			disturbed++
 		}
 	}
-	// Crashes of fewer than W nodes cannot take a write from all of them.
+	// Crashes of fewer than W nodes cannot remove all W copies of a write.
 	return s.lostAtEnd(k, l.write) && (rival || disturbed < s.terms.Replication.W)
 }

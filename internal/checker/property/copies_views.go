@@ -15,7 +15,7 @@ import (
 const ConflictingOwners = "conflicting-owners"
 
 // finalViews returns each node's last answer that names the owners, among the answers that were
-// given after the load and until a time. They are sorted by node.
+// given after the load and until a time. The answers are sorted by node.
 func (k *sampledKey) finalViews(until time.Duration) (views []*operation) {
 	last := make(map[harness.NodeID]*operation)
 	for _, v := range k.views {
@@ -42,8 +42,9 @@ func (s *samples) mayDisagree() string {
 	return ""
 }
 
-// conflictingViews returns two last answers, of which the first names an owner that the second does
-// not even have as a fallback node. It returns nil if there are none, or if nodes may disagree.
+// conflictingViews returns the last answers of two nodes that conflict: the first answer names an
+// owner that the second does not list at all, not even as a fallback node. It returns nil if no
+// answers conflict, or if the nodes are allowed to disagree.
 func (s *samples) conflictingViews(k *sampledKey) []*operation {
 	if s.mayDisagree() != "" {
 		return nil
@@ -84,7 +85,8 @@ func (c *replicasCheck) compareViews(k *sampledKey, settled bool) {
 	}
 }
 
-// isOutdated reports whether a node has failed to name the owners again in a later round.
+// isOutdated reports whether a node's last answer about the owners is from an earlier round than
+// the node's last read of its copy. The node may have changed its view since.
 func (k *sampledKey) isOutdated(view *operation) bool {
 	read := k.quiet[view.inv.Node]
 	return read != nil && read.inv.Index > view.inv.Index

@@ -13,8 +13,9 @@ import (
 // TooFewZones is a key whose replicas are in fewer zones than the store claims.
 const TooFewZones = "too-few-zones"
 
-// countZones checks in how many zones a key is after the load: its owners, if the store names them,
-// and its copies. It asks for no more zones than the members are in.
+// countZones checks that a key is spread over enough zones after the load. Both the key's copies
+// and its owners, if the store names them, must be. It never requires more zones than the cluster's
+// members are in.
 func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
 	zones, claimed := c.terms.Zones, c.terms.Replication
 	members := slices.Sorted(maps.Keys(k.quiet))
@@ -65,7 +66,7 @@ func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
 func spreadName(zones int) string { return fmt.Sprintf("replicas in %d zones", zones) }
 
 // countInZones checks that a write had enough copies in each zone when it was acknowledged. If not,
-// it returns the number that the write has missed, as in "2 in zone a".
+// it returns the requirement that the write has violated, as in "2 in zone a".
 func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) (violated string) {
 	zones, claimed := c.terms.Zones, c.terms.Replication.WPerZone
 	if claimed == 0 || len(zones) == 0 {
@@ -75,7 +76,8 @@ func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) (vio
 		c.writtenInZones.Exempt("whose owners may have changed")
 		return ""
 	}
-	// A node that is no owner looks as if it had every delete.
+	// A node that does not own the key has no copy, so it looks as if it had applied every delete.
+	// A delete can therefore be confirmed only if the owners are known.
 	confirmed := q.owners != nil || !w.isDelete()
 	for _, zone := range zones.Among(c.nodes) {
 		need := min(claimed, len(zones.In(zone, c.nodes)))

@@ -22,7 +22,8 @@ func (k *key) countBounds(read *operation, doubles bool) (low, high int) {
 }
 
 // lacksAdds reports whether a count lacks an add that was acknowledged before the read began. A
-// count that is too high lacks a decrement, if there is one; otherwise [Phantoms] reports it.
+// count that is too high lacks a decrement, if the key has decrements; otherwise [Phantoms] reports
+// that count.
 func (k *key) lacksAdds(read *operation, doubles bool) bool {
 	low, high := k.countBounds(read, doubles)
 	return read.number < low || k.decremented && read.number > high

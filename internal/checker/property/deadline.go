@@ -20,8 +20,8 @@ var curable = []string{
 
 // allowForDelay qualifies an invalid finding that depends only on the final reads. Eventual
 // consistency has no deadline, but a run does. If the store was still converging at the deadline,
-// the finding becomes unknown. Otherwise its first example ends by saying whether the store
-// reported quiescence or a timer ended the wait.
+// the finding becomes unknown. Otherwise the finding's first anomaly ends by saying whether the
+// store reported quiescence or a timer ended the wait.
 func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
 	for kind := range f.Counts {
 		if !slices.Contains(curable, kind) {

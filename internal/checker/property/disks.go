@@ -11,9 +11,9 @@ import (
 	"cartwheel/internal/checker/claim"
 )
 
-// diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk.
-// Its node then counts towards read quorums without the writes that it has acknowledged, so quorums
-// no longer overlap until a repair, whose time is unknown.
+// diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk. The
+// disk's node then counts towards read quorums without the writes that it has acknowledged, so
+// quorums no longer overlap until a repair, whose time is unknown.
 func diskLossesOf(h []harness.Op) periods {
 	return periodsOf(h, func(f harness.Fault) bool { return f.DiskLoss() != harness.NoDiskLoss })
 }
@@ -31,13 +31,15 @@ func (a *acknowledged) onIntactDisks(losses periods, by time.Duration) *acknowle
 	return intact.acknowledged(a.anyWinner)
 }
 
-// OnIntactDisks hides from a checker of stale reads what happens to a key after a disk that may
-// have held it was lost. Keys that are first written later are checked in full.
+// OnIntactDisks wraps a checker of stale reads. Once a disk that may have held a key is lost, the
+// later reads of that key are hidden from the checker, because quorums need no longer overlap. Keys
+// that are first written after the loss are checked in full.
 func OnIntactDisks(c harness.Checker) harness.Checker { return intactDisks{Checker: c} }
 
 type intactDisks struct {
 	harness.Checker
-	// Each write replaces the whole value, so a key is checked again once it has been rewritten.
+	// overwrites says that each write replaces the whole value. A key is then checked again once it
+	// has been rewritten.
 	overwrites bool
 }
 
@@ -83,7 +85,7 @@ func (o *operation) mustShowIn(read operation) bool {
 	return o.end < read.inv.Time && o.inv.Action != otherZone
 }
 
-// oldestNeeded returns when the oldest write began that a read may have to show.
+// oldestNeeded returns the start time of the oldest write that a read may have to show.
 func (c intactDisks) oldestNeeded(writes []operation, read operation) time.Duration {
 	for i := len(writes) - 1; i > 0 && c.overwrites; i-- {
 		if writes[i].mustShowIn(read) {

@@ -14,10 +14,13 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// Earlier checks the lines of [harness.EarlierRead]. Each key was written once, and every node has
-// shown it. So a key is lost if no node shows it any more, and no node may show another value. In
-// a linearizable store every node that answers must show it. With the Action [harness.Delete], a
-// later run has deleted the key, and the same holds for its absence.
+// Earlier checks the reads of keys that earlier runs left in the store, see [harness.EarlierRead].
+// Each key was written once, and every node showed its value at the end of that run. So a key is
+// lost if no node shows the value any more, and no node may show another value. In a linearizable
+// store, every node that answers must show the value.
+//
+// If a read has the Action [harness.Delete], a run has deleted the key since. The same rules then
+// apply to the key's absence.
 func Earlier() harness.Checker { return earlier{} }
 
 type earlier struct{ everyRead bool }
@@ -74,7 +77,8 @@ func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
 		clause{replica.StaleReplica, "of " + all + " were missing on some nodes"})
 }
 
-// classify returns the kind of anomaly in the answers about a key, if any, and those that show it.
+// classify returns the kind of anomaly in the answers about a key, if any, and the answers that
+// show the anomaly.
 func (e earlier) classify(answers []harness.Op) (kind string, wrong []harness.Op) {
 	for _, op := range answers {
 		other := func(s harness.Sibling) bool { return s.Value != op.Value }

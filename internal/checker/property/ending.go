@@ -21,7 +21,8 @@ import (
 // errorMax is how many characters of an error a headline quotes.
 const errorMax = 120
 
-// An ending is how the nodes serve after the last fault. It is a part of [Liveness].
+// An ending is the state of the part of [Liveness] that checks whether the nodes serve after the
+// last fault.
 type ending struct {
 	h        []harness.Op
 	requests []calls.Call
@@ -32,12 +33,14 @@ type ending struct {
 	healed   time.Duration // when the last fault was healed
 
 	downBefore bool // the store was down before the first fault
-	spare      bool // the store claims to serve without the nodes that are rightly down
+	spare      bool // the store claims to serve without the damaged nodes that are down
 
-	served  map[harness.NodeID]bool            // since the last fault was healed
-	reads   map[harness.NodeID]bool            // it has answered a final read
-	unread  map[harness.NodeID]map[string]bool // keys whose final reads fail; true: one was sent
-	failure map[harness.NodeID]harness.Op      // the last such read
+	served map[harness.NodeID]bool // the node has served since the last heal
+	reads  map[harness.NodeID]bool // the node has answered a final read
+	// unread has, for each node, the keys whose last final read failed. The value is true if a
+	// failed read was really sent, and false if the runner only skipped the key.
+	unread  map[harness.NodeID]map[string]bool
+	failure map[harness.NodeID]harness.Op // each node's last failed final read
 
 	found            *finding.Collector
 	doubts, warnings []string
@@ -185,7 +188,8 @@ func (e *ending) allRunning() bool {
 	return !slices.ContainsFunc(slices.Collect(maps.Keys(e.nodes)), e.nodes.Lost)
 }
 
-// describeUnread says which final reads a node has failed, and how many it was never sent.
+// describeUnread says which final reads a node has failed, and how many keys the node was never
+// asked for.
 func (e *ending) describeUnread(n harness.NodeID) string {
 	const namedMax = 3
 	asked := slices.DeleteFunc(slices.Sorted(maps.Keys(e.unread[n])), func(key string) bool {

@@ -23,9 +23,11 @@ const (
 	UncoveredValue = "uncovered-value" // a replaced value is back once its successor has expired
 )
 
-// vanishedMin is how many values must vanish early to blame a store that allows stale reads. At
-// least half of a run's values are not about to expire, and none of those may have been missed. The
-// chance that lagging replicas cause this is below 2^-vanishedMin.
+// vanishedMin is how many values must vanish before their TTL ends to report early expiry in a
+// store that allows stale reads. There, a lagging replica can also make a value seem to vanish. But
+// lag would equally hit the values that are not about to expire, which are at least half of a run's
+// values, and early expiry is reported only if no missed value was shown again. The chance that lag
+// alone meets both conditions is below 2^-vanishedMin.
 const vanishedMin = 16
 
 // Reasons for which a value or a key of a listing is exempt.
@@ -41,7 +43,8 @@ const (
 // Expiry checks registers whose puts have a TTL, see [lifetimes].
 //
 // No read may show a value that has expired. A read that misses a write is a violation if the model
-// forbids stale reads, or if it is one of the last final reads; but see vanishedMin.
+// forbids stale reads, or if it is one of the last final reads. Other reads that miss a write count
+// only if many values vanish early, see vanishedMin.
 type Expiry struct {
 	Model       harness.Promise
 	Granularity time.Duration // default 1s
@@ -69,7 +72,8 @@ func (e Expiry) Sessions() harness.Checker {
 }
 
 // withoutExpiredReads returns the operations of a key without the empty reads that may follow an
-// expiry. It keeps those whose client knows of a write that came after all that may have expired.
+// expiry. It keeps an empty read if the client has already made or seen a write that is newer than
+// every write that may have expired, because expiry cannot explain that read.
 func (t lifetimes) withoutExpiredReads(k *key) (ops []*operation) {
 	known := make(map[int]time.Duration) // by process: when the newest write that it knows began
 	for _, o := range k.ops {
@@ -114,13 +118,14 @@ type expiryCheck struct {
 	losses     periods
 	converging bool // the run stopped waiting too early
 
-	early, late         claim.Count // of the values with a TTL that were shown
-	kept, fresh, agreed claim.Count // of the keys
-	shown, due          int         // values with a TTL, and those that were read after their time
-	unsettled           int         // keys
-	// Where stale reads are allowed: values that were shown, and then missed before their time.
-	vanished []func() harness.Anomaly // for good
-	returned int                      // only for a while
+	early, late         claim.Count // these count the values with a TTL that were shown
+	kept, fresh, agreed claim.Count // these count keys
+	shown, due          int         // values with a TTL: shown by a read; read again after expiry
+	unsettled           int         // keys that were still converging at the end
+	// If the model allows stale reads, these fields record the values that a read showed, and that
+	// a later read missed before they could have expired.
+	vanished []func() harness.Anomaly // values that were never shown again
+	returned int                      // misses after which the value was shown again
 }
 
 func (e Expiry) prepare(keys []*key, h []harness.Op) *expiryCheck {
@@ -237,7 +242,8 @@ func (c *expiryCheck) doubts(refused string) (doubts []string) {
 	return doubts
 }
 
-// refusedTTLs describes the shortest TTL that the store has never taken, or returns "".
+// refusedTTLs describes the shortest TTL that the store has repeatedly been sent but has never
+// accepted, or returns "".
 func refusedTTLs(keys []*key) string {
 	const triesMin = 2
 	failed := make(map[time.Duration][]*operation)
@@ -310,8 +316,8 @@ func (c *expiryCheck) countLife(k *key, w *operation, reads []*operation) {
 	}
 }
 
-// checkEnd reports the first read that shows a value after its time. The reads begin with the first
-// that shows the value.
+// checkEnd reports the first read that shows a value after the value must have expired. The reads
+// begin with the first read that shows the value.
 func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
 	var gone *operation
 	due, excused := false, false
@@ -350,8 +356,9 @@ func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
 	}
 }
 
-// checkMissed reports the first read of a key that must not have missed a write. It returns whether
-// there is one.
+// checkMissed reports the first read of a key that misses a write although the model forbids the
+// miss. It returns true if there is such a read, or if a final read misses a write while the store
+// is still converging.
 func (c *expiryCheck) checkMissed(k *key, reads []*operation) bool {
 	acked, final := c.writesOf(k), FinalState{}.last(k).reads
 	var vanished func() harness.Anomaly
@@ -396,7 +403,8 @@ func (c *expiryCheck) checkMissed(k *key, reads []*operation) bool {
 	return false
 }
 
-// kindOfMiss names the anomaly of a read that misses a write, which a later read may reflect again.
+// kindOfMiss returns the kind of anomaly for the read r, which misses the write w. returns says
+// that a later read reflects w again.
 func (c *expiryCheck) kindOfMiss(k *key, w, r *operation, returns bool) string {
 	switch {
 	case len(r.shown) > 0 && c.mayHaveExpired(w, r.end):

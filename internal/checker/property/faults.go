@@ -32,7 +32,7 @@ func (all periods) between(from, to time.Duration) bool {
 	return slices.ContainsFunc(all, func(s span) bool { return s.from <= to && from <= s.to })
 }
 
-// A fault is one that was injected.
+// A fault is the time window of an injected fault, with the outcome of its heal.
 type fault struct {
 	timeline.Window
 	undone bool // it was verifiably healed

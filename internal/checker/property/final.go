@@ -29,7 +29,7 @@ type FinalState struct {
 // A state classifies a key after one round of final reads.
 type state struct {
 	reads  []*operation // the reads that succeeded
-	failed []*operation // the others
+	failed []*operation // the reads that failed
 	whole  bool         // every node answered
 	lost   []*operation // acknowledged writes that no node shows
 	behind []*operation // reads that lack an acknowledged write
@@ -39,7 +39,8 @@ type state struct {
 func (s state) converged() bool { return s.whole && len(s.lost) == 0 && !s.differ }
 
 // missing returns the acknowledged writes that a final read should reflect but does not. For
-// registers and counters, whose reads do not list individual writes, it returns only the last.
+// registers and counters, whose reads do not list individual writes, it returns only the last
+// acknowledged write.
 func (f FinalState) missing(k *key, read *operation) []*operation {
 	if len(k.acked) == 0 {
 		return nil
@@ -205,7 +206,8 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 }
 
 // convergedAt returns the time from which all final reads found a key converged. late reports
-// whether an earlier round found it unconverged; if not, the time is only that of the first read.
+// whether an earlier round found it unconverged; if not, the time is only that of the first round,
+// and the key may have converged long before.
 func (f FinalState) convergedAt(k *key) (at time.Duration, late bool) {
 	for _, round := range slices.Backward(k.rounds()) {
 		if !f.classify(k, round).converged() {

@@ -20,8 +20,8 @@ type hang struct {
 	node harness.NodeID
 	nodestate.State
 	writes   bool
-	timeouts []calls.Call  // the last of the load
-	since    time.Duration // when the first of them began, or else the end of the load
+	timeouts []calls.Call  // the unbroken series of timeouts at the end of the load
+	since    time.Duration // when the first timed-out request began, or else the end of the load
 }
 
 // requests names the requests that time out, as in "reads of key k1".
@@ -55,7 +55,7 @@ func (e *ending) hangs() (all []hang) {
 	return all
 }
 
-// doubtOf returns what else may have made the requests of a node fail, or "".
+// doubtOf returns a reason why the node's failing requests may not be a bug of the store, or "".
 func (e *ending) doubtOf(g hang) string {
 	worked := slices.ContainsFunc(e.requests, func(r calls.Call) bool {
 		return r.Inv.Node == g.node && r.Served()
@@ -80,8 +80,9 @@ func (e *ending) doubtOf(g hang) string {
 	return ""
 }
 
-// mayBeSlowness reports whether a slow machine can explain a node's failures. It does not explain
-// an error that is no sign of load, nor the timeouts of one key while all other requests succeed.
+// mayBeSlowness reports whether a slow machine can explain a node's failures. Slowness explains
+// neither an error that is unrelated to load, nor the timeouts of one key while all other requests
+// succeed.
 func (e *ending) mayBeSlowness(g hang) bool {
 	if g.RefusesWrites {
 		return storeerror.Permanent(g.Error) == "" && !e.readOnlyAlone(g)
@@ -131,7 +132,8 @@ func (e *ending) checkHangs() (hung []hang) {
 		}
 		what := fmt.Sprintf("the %s through %s time out since %s", g.requests(), g.node,
 			story.Time(g.since))
-		// If all writes hung during the load, the run has tested too little even with an excuse.
+		// An excuse reduces hanging writes to a warning. That does not apply if the writes of all
+		// keys already hung during the load, because the run has then tested too little.
 		tested := g.Key != "" || len(g.timeouts) == 0
 		if why := e.excuseForWrites(g); g.writes && tested && why != "" {
 			e.warnings = append(e.warnings, what+", but "+why)
@@ -156,7 +158,8 @@ func (e *ending) explainHang(g hang) harness.Anomaly {
 	return a
 }
 
-// explainFailures describes requests that fail for good, and relates the first to the faults.
+// explainFailures describes requests that fail for good, and relates the first failure to the
+// faults.
 func (e *ending) explainFailures(g hang, failed []calls.Call, opening string) harness.Anomaly {
 	active := e.faultsAround(g.since)
 	a := harness.Anomaly{Key: g.Key, Ops: []int{g.Line}, Story: []string{

@@ -72,14 +72,15 @@ func lines(ops ...*operation) (indices []int) {
 type key struct {
 	name    string
 	typ     Type
-	history []harness.Op          // all of it, for explanations
+	history []harness.Op          // the whole history, for explanations
 	ops     []*operation          // writes, and reads that succeeded
 	acked   []*operation          // writes that succeeded
 	byValue map[string]*operation // writes by value; "" maps to the delete that may have been last
 	finals  []*operation          // every attempt at a final read
 	locals  []*operation          // every attempt to read a node's local copy at the end
 
-	// the earlier entries of byValue, for values that repeat; their calls and their ends ascend
+	// repeats has, for a value that was written more than once, the writes that byValue held
+	// earlier. Both the start times and the end times of these writes ascend.
 	repeats     map[string][]*operation
 	decremented bool // a negative number may have been added to the counter
 	emptyPut    bool // a put wrote the empty string, which byValue does not tell from a delete
@@ -97,7 +98,7 @@ func (k *key) reads() iter.Seq[*operation] {
 }
 
 // keysOf groups a history by key. It fails if a response is not a value of the data type, or if an
-// element may be in a list twice: a read does not say which of its appends it shows.
+// element may be in a list twice: a read would not say which append of that element it shows.
 func keysOf(t Type, h []harness.Op) ([]*key, error) {
 	keys := make(map[string]*key)
 	all := calls.Of(h)
@@ -152,7 +153,8 @@ func (k *key) add(o *operation) {
 	if !o.isWrite() {
 		return
 	}
-	if o.outcome == harness.OK && field.MayBeDropped(k.name) { // like an indeterminate write
+	if o.outcome == harness.OK && field.MayBeDropped(k.name) {
+		// The store may drop this write, so treat it as indeterminate.
 		o.outcome, o.end = harness.Info, timeline.Forever
 	}
 	if o.outcome == harness.OK && o.inv.Action != otherZone {
@@ -299,14 +301,15 @@ func newChecker(name string, t Type,
 	})
 }
 
-// A clause is the summary text for one kind of anomaly. It is printed after their count.
+// A clause is the summary text for one kind of anomaly. The text follows the number of such
+// anomalies.
 type clause struct{ kind, text string }
 
 // singular adapts the text of a clause to a count of 1.
 var singular = strings.NewReplacer(" their ", " its ", " were ", " was ")
 
-// conclude returns the finding of a collector. If it is invalid, its summary has one clause for
-// each kind that was found.
+// conclude returns the finding of a collector. If the finding is invalid, its summary has one
+// clause for each kind that was found.
 func conclude(c *finding.Collector, checked string, doubts []string, figures map[string]float64,
 	clauses ...clause,
 ) harness.Finding {

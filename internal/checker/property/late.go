@@ -6,15 +6,16 @@ import (
 	"cartwheel/harness"
 )
 
-// changedByLateWrites reports whether the last two rounds of final reads differ only as the reads
-// of a single copy would, if indeterminate writes took effect between them. Nodes that really
-// differ show that in a second round, where the answers go back to an earlier one.
+// changedByLateWrites reports whether indeterminate writes that took effect late explain all
+// differences in the last two rounds of final reads. They do if the reads, taken in order, could
+// all come from a single copy. Nodes that really differ fail this test, because the second round
+// goes back to an answer from the first round.
 func (k *key) changedByLateWrites() bool {
 	rounds := k.rounds()
 	reads := slices.DeleteFunc(slices.Concat(rounds[max(0, len(rounds)-2):]...),
 		func(r *operation) bool { return r.outcome != harness.OK })
 	pending := make(map[string]int) // indeterminate writes, by value
-	amount := 0                     // how far they can move a counter
+	amount := 0                     // how far the indeterminate writes can move a counter
 	for _, w := range k.ops {
 		if w.isWrite() && w.outcome == harness.Info {
 			pending[w.value]++
@@ -41,8 +42,8 @@ func (k *key) changedByLateWrites() bool {
 	return true
 }
 
-// writtenBetween returns the values whose writes turn one answer into another, if any writes can.
-// For a counter it returns none.
+// writtenBetween returns the values that must have been written to turn one read's answer into the
+// next. possible is false if no writes can do that. For a counter, values is always nil.
 func (k *key) writtenBetween(before, after *operation) (values []string, possible bool) {
 	switch {
 	case k.typ == Counter:

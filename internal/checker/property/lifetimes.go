@@ -18,16 +18,18 @@ func ShortestTTL(granularity time.Duration) time.Duration {
 	return max(3*granularity, 3*time.Second).Round(time.Second)
 }
 
-// lifetimes tells when values end. A value expires between its call plus the TTL and the time by
-// which it had taken effect plus the TTL, give or take the granularity and what faults did to
-// clocks. From then on its put counts as a delete.
+// lifetimes computes when values expire. At the earliest, a value expires one TTL after its put was
+// invoked. At the latest, it expires one TTL after the put had certainly taken effect. Both bounds
+// are widened by the store's TTL granularity and by injected clock skew. Once a value has expired,
+// its put counts as a delete.
 type lifetimes struct {
 	granularity time.Duration
 	skews       []timeline.Window
-	scripts     periods // they may set any clock to any time, but must restore it
+	scripts     periods // users' faults, which may set any clock, but must restore it
 }
 
-// lifetimesOf includes faults that failed, since they may have moved a clock.
+// lifetimesOf returns the lifetimes under the faults of a history. Faults whose injection failed
+// count too, since they may have moved a clock.
 func lifetimesOf(granularity time.Duration, h []harness.Op) lifetimes {
 	isScript := func(f harness.Fault) bool { return f.Skew == nil && f.Does(harness.RunsUserCode) }
 	return lifetimes{
@@ -43,7 +45,8 @@ func lifetimesOf(granularity time.Duration, h []harness.Op) lifetimes {
 func (t lifetimes) withRightClocks() lifetimes { return lifetimes{granularity: t.granularity} }
 
 // margin is how much earlier or later than its TTL a value may expire, as seen at a time. The skew
-// of any node counts. A hybrid logical clock stays ahead after the fault, until time has caught up.
+// of any node counts. A skew also counts for a while after its heal, because a hybrid logical clock
+// stays ahead until real time has caught up.
 func (t lifetimes) margin(w *operation, at time.Duration) time.Duration {
 	margin := t.granularity
 	for _, v := range t.skews {
@@ -58,15 +61,17 @@ func (t lifetimes) margin(w *operation, at time.Duration) time.Duration {
 	return margin
 }
 
-// mayHaveExpired reports whether a value may be gone by a time. A clock that a script sets forward
-// removes values for good.
+// mayHaveExpired reports whether a value may be gone by a time. Any fault script since the put
+// makes that possible: the script may have set a clock forward, and restoring the clock does not
+// bring expired values back.
 func (t lifetimes) mayHaveExpired(w *operation, by time.Duration) bool {
 	return w.inv.TTL > 0 &&
 		(w.inv.Time+w.inv.TTL-t.margin(w, by) <= by || t.scripts.between(w.inv.Time, by))
 }
 
-// hasExpired reports whether a value must be gone throughout a read. A script prolongs only the
-// values that are written or read under it.
+// hasExpired reports whether a value must be gone throughout a read. A fault script may set a
+// clock, but that can extend a value's life only if the script was active during the put or the
+// read.
 func (t lifetimes) hasExpired(w *operation, read span) bool {
 	return w.inv.TTL > 0 && w.effectiveBy() < read.from-w.inv.TTL-t.margin(w, read.to) &&
 		!t.scripts.between(w.inv.Time, w.effectiveBy()) &&
@@ -106,7 +111,8 @@ func (t lifetimes) mayFollowExpiry(k *key, o *operation) bool {
 }
 
 // observe finds the reads that prove that indeterminate writes took effect. In a linearizable store
-// such a write is then as good as acknowledged. It must not be called if writes may apply twice.
+// such a write is then as good as acknowledged. observe must not be called if writes may apply
+// twice.
 func (t lifetimes) observe(k *key, model harness.Promise) {
 	if !slices.ContainsFunc(k.ops, (*operation).isIndeterminate) {
 		return

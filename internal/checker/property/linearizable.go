@@ -18,18 +18,20 @@ import (
 const notLinearizable = "not-linearizable"
 
 // Linearizable checks [Linearizability] of sets, lists and counters. The final-state checks run
-// first, because they distinguish lost writes from stale nodes. Next comes quick, which finds most
-// violations and explains them well. If all pass, a search for a linearization decides.
+// first, because they distinguish lost writes from stale nodes. Next comes the caller's checker
+// quick, which finds most violations and explains them well. If all pass, a search for a
+// linearization decides.
 func Linearizable(t Type, quick harness.Checker) harness.Checker {
 	final := FinalState{Type: t}
 	stages := []harness.Checker{final.Lost(), final.Convergence(), quick, Phantoms(t, false)}
-	if t != List { // for lists quick is exact
+	if t != List { // for lists, quick finds every violation
 		stages = append(stages, newChecker("", t, searchOrders))
 	}
 	return FirstViolation(stages...)
 }
 
-// searchOrders asks Porcupine for a linearization of each key. Workloads keep keys small enough.
+// searchOrders asks Porcupine for a linearization of each key. Workloads keep keys small enough for
+// this search.
 func searchOrders(ctx context.Context, keys []*key, _ []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, notLinearizable)
 	var doubts []string

@@ -29,14 +29,15 @@ const (
 	OverfullPage     = "overfull-page" // it has more keys than its limit
 )
 
-// Listings returns the checker of a store's claims about scans. A listing is no snapshot: it reads
-// each key at some time between the call of its first page and the answer of its last. If listings
-// claim a quorum model or linearizability, no such read may be stale. Otherwise only the last
-// listing through each node must agree with the final reads.
+// Listings returns the checker of a store's claims about scans. A listing is not a snapshot: it
+// reads each key at some time between the call of its first page and the answer of its last. If
+// listings claim a quorum model or linearizability, no such read may be stale. Otherwise only the
+// last listing through each node must agree with the final reads.
 func Listings(t harness.Terms) (harness.Checker, error) { return listingChecker(t, false) }
 
-// ExpiringListings is [Listings] for a workload that lists keys only to see when they expire. It
-// leaves the form of pages to the workload that is about listings, and passes without any scan.
+// ExpiringListings is [Listings] for a workload that lists keys only to see when they expire. The
+// checker allows repeated keys and overfull pages, which the workload for listings checks. It also
+// passes if no scan has succeeded.
 func ExpiringListings(t harness.Terms) (harness.Checker, error) {
 	t.Listings.Repeats = true
 	t.Listings.ExceedsLimit = true
@@ -87,8 +88,8 @@ type listingCheck struct {
 	converging bool // the run stopped waiting too early
 
 	found       *finding.Collector
-	shown       claim.Count // of the keys of listings
-	form, order claim.Count // of the listings
+	shown       claim.Count // counts each key of each listing
+	form, order claim.Count // these count whole listings
 }
 
 func newListingCheck(t harness.Terms, keys []*key, h []harness.Op) *listingCheck {
@@ -161,7 +162,8 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 	if c.Ordered {
 		f.Claims = append(f.Claims, c.order.Result("only those with several keys count: raise --time"))
 	}
-	// A violation is not one of the model of gets.
+	// Name the property only if it held. A wrong listing must not be reported as a violation of the
+	// store's consistency model, which is about gets.
 	if f.Verdict == harness.Valid && f.Claims[0].Outcome == harness.ClaimHeld {
 		f.Properties = []string{c.shown.Name}
 	}
@@ -186,7 +188,7 @@ func UnsettledListings(t harness.Terms, h []harness.Op) (scans []harness.Op) {
 		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.node, b.node))
 	}) {
 		l := c.final[at]
-		if l != nil && l.tooLong() { // so will the others be
+		if l != nil && l.tooLong() { // the other listings would be too long as well
 			return nil
 		}
 		if l == nil || !l.complete() || l.repeats() && !c.Repeats || c.differs(l) {
@@ -239,7 +241,7 @@ func withPrefix(keys []*key, prefix string) []*key {
 // checkForm reports the first defect of a listing that no stale replica explains.
 func (c *listingCheck) checkForm(l *listing) {
 	times := make(map[string]int)
-	var previous string // of the keys that have come for the first time
+	var previous string // the greatest key so far
 	for _, name := range l.keys {
 		var puts []*operation
 		if same := withPrefix(c.keys, name); len(same) > 0 && same[0].name == name {
@@ -284,8 +286,9 @@ func byDesign(field string) string {
 	return " (if that is by design, state `listings: {" + field + ": true}`)"
 }
 
-// places returns how often a listing may show a key with these puts. Without an order, a put may
-// move its key to a later page, if it reaches the listings while one is in progress.
+// places returns how often a listing may show a key with these puts. If listings are unordered,
+// each put that becomes visible to scans during the listing may move its key to a later page, where
+// the key appears again.
 func (c *listingCheck) places(l *listing, puts []*operation) int {
 	if c.Ordered {
 		return 1
@@ -360,7 +363,8 @@ func (c *listingCheck) contraryRead(l *listing, k *key) (*operation, string) {
 		if !w.isWrite() || w.outcome == harness.Fail {
 			continue
 		}
-		// A write that no read has shown may reach the listing alone, or come in between.
+		// An indeterminate write that no read has shown may be visible only to the listing, or may
+		// have taken effect between the final read and the listing.
 		if w.effectiveBy() == timeline.Forever && (shows != w.isDelete() || w.inv.TTL > 0) {
 			return nil, indeterminate
 		}
@@ -373,8 +377,8 @@ func (c *listingCheck) contraryRead(l *listing, k *key) (*operation, string) {
 	return read, ""
 }
 
-// mismatches returns the operations that contradict a listing, in the order of their keys. It
-// counts the keys that had been written.
+// mismatches returns the operations that contradict a listing, in the order of their keys. Each key
+// that had been written by the end of the listing is added to count.
 func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.Count,
 ) (wrong []*operation) {
 	for _, k := range withPrefix(c.keys, l.first.Page.Prefix) {
@@ -398,7 +402,8 @@ func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.Count,
 	return wrong
 }
 
-// report counts a listing by the first operation that contradicts it, if there is one.
+// report records one anomaly for a listing that the operations in wrong contradict. The first of
+// these operations decides the kind. report does nothing if wrong is empty.
 func (c *listingCheck) report(l *listing, wrong []*operation) {
 	if len(wrong) == 0 {
 		return
@@ -444,5 +449,6 @@ func (l *listing) explain(key, what string, ops ...*operation) harness.Anomaly {
 	}}
 }
 
-// ListingsClaim names all that a store claims about its listings, and the checker of these claims.
+// ListingsClaim is the collective name of a store's claims about its listings. It is also the name
+// of their checker.
 const ListingsClaim = "listings"

@@ -65,7 +65,8 @@ type class struct {
 	name   string
 	writes bool
 	// least is the fraction of these requests that at least one node must serve while no fault is
-	// active. It is lower for writes, which only one node at a time may accept.
+	// active. The fraction is lower for writes, because a store may accept writes on only one node
+	// at a time.
 	least float64
 }
 
@@ -92,7 +93,7 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	wasted := make(map[string]span) // the outage that covered each fault, by fault ID
 	for _, c := range classes {
 		if !slices.ContainsFunc(requests, c.has) {
-			continue // all operations of a queue are writes
+			continue // for example, a queue has no reads: all its operations are writes
 		}
 		down := outages(requests, c.writes)
 		if doubt := c.rejected(requests, down, free); doubt != "" && len(doubts) == 0 {
@@ -166,9 +167,9 @@ func (c class) rejected(requests []calls.Call, down, free []span) string {
 	return ""
 }
 
-// wastedFaults reports faults that began and ended within an outage, and so tested nothing. An
-// outage during an overlapping fault is legitimate, so such faults are reported only if most
-// faults were wasted.
+// wastedFaults reports faults that began and ended within an outage, and so tested nothing. If an
+// earlier fault was still active when a fault began, the outage is legitimate. Such a fault is
+// reported only if most faults were wasted.
 func wastedFaults(faults []fault, wasted map[string]span) []string {
 	var ids []string
 	var first span

@@ -17,11 +17,11 @@ const MergesFields = "merging by field"
 // catchUpTime is how long after a fault a replica is assumed to still lack the writes it missed.
 const catchUpTime = time.Second
 
-// MergeClaim returns the result of [MergesFields], given the findings of the workload fields.
+// MergeClaim returns the result of [MergesFields], given the findings of the "fields" workload.
 //
 // A store that keeps the latest whole row loses a write only if a replica changes another field of
-// the row before that write has reached it. So a field counts as a case only if a fault may have
-// kept its last write from a replica until another field was written.
+// the row before that write has reached the replica. So a field counts as a case only if a fault
+// may have kept its last write from a replica until another field was written.
 func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 ) harness.ClaimResult {
 	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
@@ -78,7 +78,7 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 }
 
 // hadToMerge reports whether a replica may have changed another field of the row while a fault had
-// kept the last write of this field from it.
+// kept the last write of this field from that replica.
 func (k *key) hadToMerge(row []*key, faults []timeline.Window) bool {
 	w := k.acked[len(k.acked)-1]
 	for _, f := range faults {

@@ -32,10 +32,11 @@ const (
 	// NoStaleReads: a read shows every write that was acknowledged before it began, or one that may
 	// have replaced it.
 	NoStaleReads Property = "no stale reads"
-	// NoStaleReadsInZone is [NoStaleReads] for reads and writes through the nodes of one zone.
-	// It is a claim of its own, and no part of any model.
+	// NoStaleReadsInZone is [NoStaleReads] for reads and writes through the nodes of one zone. It
+	// is a claim of its own, and is not part of any model.
 	NoStaleReadsInZone Property = "no stale reads within a zone"
-	// ExactSiblings: siblings are concurrent, and no more than there were concurrent writers.
+	// ExactSiblings: siblings are concurrent, and there are no more siblings than there were
+	// concurrent writers.
 	ExactSiblings Property = "no false siblings"
 )
 
@@ -64,7 +65,7 @@ func AnyWinner(t harness.Terms, data Type) bool {
 	return t.Promise.Base() == harness.LastWriteWins && (data == Register || t.Rewrites)
 }
 
-// A Check is a checker with the properties that it verifies. Its findings name them.
+// A Check is a checker with the properties that it verifies. Its findings name these properties.
 type Check struct {
 	harness.Checker
 	Properties []Property
@@ -107,8 +108,8 @@ func (c Check) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// Alone returns the checker to use when minimizing a counterexample. It does not share an index,
-// and ignores how long the run waited for convergence.
+// Alone returns the checker to use when minimizing a counterexample. That checker shares no index
+// with other checkers, and ignores how long the run waited for convergence.
 func (c Check) Alone() harness.Checker {
 	if shared, ok := c.Checker.(interface{ Alone() harness.Checker }); ok {
 		return shared.Alone()

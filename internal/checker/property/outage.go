@@ -29,9 +29,10 @@ func outages(requests []calls.Call, writes bool) (all []span) {
 		nodes[r.Inv.Node] = true
 	}
 	var lastServed time.Duration
-	asked := make(map[harness.NodeID]time.Duration) // when its last request ended
-	// Nobody asks a node while its clients restart. If it has not failed since such a gap began, it
-	// may have been back all along.
+	asked := make(map[harness.NodeID]time.Duration) // when each node's last request ended
+	// A node gets no requests while its clients restart. idle records when such a gap began. If no
+	// request to the node has failed since, the node may have been available throughout the gap, so
+	// the gap does not count as part of an outage.
 	idle := make(map[harness.NodeID]time.Duration)
 	from, failed := timeline.Forever, make(map[harness.NodeID]bool)
 	for i, r := range requests {

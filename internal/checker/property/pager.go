@@ -6,7 +6,8 @@ import (
 	"cartwheel/harness"
 )
 
-// PageLimits are the limits of listings. Most are small, so that a listing has several pages.
+// PageLimits are the page sizes that listings ask for. Most are small, so that a listing has
+// several pages.
 var PageLimits = []int{1, 2, 3, 5, 7, 10, 100}
 
 // finalPageLimit returns the limit of the i-th final listing. Each prefix is listed through every
@@ -21,22 +22,23 @@ func finalPageLimit(i int) int {
 // Limits of a [Pager].
 const (
 	// Some stores count the keys that they examined towards the limit, so other data in the store
-	// makes most pages empty. After emptyMax such pages in a row the limit grows, up to limitMax.
+	// makes most pages empty. After emptyMax empty pages in a row the limit grows, up to limitMax.
 	emptyMax = 3
 	limitMax = 1000
 	pagesMax = 2000
 
-	keysMax = 200 // no prefix has that many, even if some come twice
+	keysMax = 200 // no prefix has that many keys, even if some are listed twice
 	idleMax = 200 // pages in a row with neither a key nor a new token
 )
 
-// A Pager follows the pages of one listing. It gives up on a listing that seems endless. An equal
-// token alone is no sign of that, because it may name a cursor on the server.
+// A Pager follows the pages of one listing. It gives up on a listing that seems endless. A repeated
+// continuation token alone does not show that a listing is endless, because the token may name a
+// cursor on the server.
 type Pager struct {
-	Page harness.Page // the next one to ask for
+	Page harness.Page // the next page to ask for
 
 	pages, keys int
-	empty, idle int // pages in a row
+	empty, idle int // consecutive pages without a key; without a key or a new token
 }
 
 // Advance takes the completion of a scan, and reports whether to ask for another page.

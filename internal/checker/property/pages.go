@@ -46,8 +46,9 @@ type listed struct {
 	node   harness.NodeID
 }
 
-// listingsOf joins the pages of a history. final has an entry for each prefix and each node that
-// answered a final read: its last listing after the load, or nil.
+// listingsOf joins the pages of a history into listings. final has an entry for each prefix and
+// each node that answered a final read: the last listing of that prefix through that node after the
+// load, or nil.
 func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 	open, prefixes := make(map[int]*listing), make(map[string]bool)
 	nodes := make(map[harness.NodeID]bool)
@@ -91,8 +92,9 @@ func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 	return all, final
 }
 
-// excuseListings removes the final listings that are missing because scans through their node have
-// failed, if that node may be down or another one rightly is. A scan may need every node.
+// excuseListings removes from final the listings that are missing or incomplete because scans
+// through their node have failed. It does so only if that node is damaged, or if any damaged node
+// is down, because a scan may need every node.
 func excuseListings(final map[listed]*listing, h []harness.Op) {
 	nodes := nodestate.Of(h)
 	anyDown := len(nodes.Refusing()) > 0

@@ -19,8 +19,9 @@ func Phantoms(t Type, doubles bool) harness.Checker {
 	return newChecker("sanity", t, phantomsOf(t, doubles).check)
 }
 
-// WithPhantoms adds to the violations that a checker of registers finds the reads of values that
-// nobody wrote. Corruption then has a name of its own, and a known lost write does not hide it.
+// WithPhantoms wraps a checker of registers. If that checker finds a violation, the wrapper also
+// reports the reads of values that nobody wrote. Corruption then has its own kind of anomaly, so a
+// lost write that is listed as a known failure cannot hide it.
 func WithPhantoms(c harness.Checker) harness.Checker {
 	p := phantomsOf(Register, false)
 	p.onlyUnwritten = true
@@ -108,7 +109,8 @@ func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harn
 // while a key is wrong, so their number says nothing about the store.
 type rereads []*operation
 
-// has reports whether a read is a final one whose answer is already known, and otherwise notes it.
+// has reports whether a read is a final read with an answer that is already known. It records the
+// answer of any other final read.
 func (known *rereads) has(read *operation) bool {
 	if read.inv.F != harness.ReplicaRead {
 		return false
@@ -145,7 +147,8 @@ func (p phantomCheck) inspect(k *key, read *operation) (kind, value, why string)
 
 func (p phantomCheck) mayRepeat(w *operation) bool { return p.doubles && w.outcome == harness.Info }
 
-// attempted returns a function that sums the adds with a sign, 1 or -1, that a read may include.
+// attempted returns a function that sums the adds that a read may include: the increments if sign
+// is 1, or the decrements if sign is -1.
 func (p phantomCheck) attempted(k *key, sign int) func(read *operation) int {
 	var adds []*operation
 	sums := []int{0}

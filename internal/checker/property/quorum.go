@@ -24,7 +24,7 @@ type Quorum struct {
 	Type Type
 	// AnyWinner is for last-write-wins, where a wrong clock may let an earlier write beat a later
 	// one. A read is then stale only if it shows nothing that was written, or if another read
-	// proves that the write which it misses is the winner.
+	// proves that the write which the first read misses is the winner.
 	AnyWinner bool
 	// Doubles is set if the store may apply an indeterminate write twice.
 	Doubles bool
@@ -74,7 +74,7 @@ func (k *key) acknowledged(anyWinner bool) *acknowledged {
 	for i, w := range a.writes {
 		if !anyWinner {
 			replaced = max(replaced, w.inv.Time)
-		} else if r := a.lastRead[w]; r != nil { // r preferred w to all writes before it
+		} else if r := a.lastRead[w]; r != nil { // r shows that w won against all earlier writes
 			replaced = max(replaced, min(w.inv.Time, r.inv.Time))
 		}
 		sum += w.number
@@ -97,7 +97,8 @@ func (a *acknowledged) successor(w *operation, t time.Duration) *operation {
 	return firstOf(a.before(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
 }
 
-// firstOf returns the write at the position from which on a condition holds, or nil.
+// firstOf returns the first write whose index satisfies holds, or nil. It uses binary search, so
+// holds must also be true for all later indices.
 func firstOf(writes []*operation, holds func(i int) bool) *operation {
 	if i := sort.Search(len(writes), holds); i < len(writes) {
 		return writes[i]
@@ -112,7 +113,8 @@ func (a *acknowledged) missedBy(r *operation) *operation {
 		if before := a.before(r.inv.Time); len(before) > 0 && a.lacksAdds(r, a.doubles) {
 			return before[len(before)-1]
 		}
-	case a.typ == Counter && a.anyWinner && r.number > 0: // a count does not name its write
+	case a.typ == Counter && a.anyWinner && r.number > 0:
+		// A count does not show which write has won, so the read proves nothing.
 	case a.typ == Counter:
 		return firstOf(a.before(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
 	case a.typ == Register || a.anyWinner:
@@ -164,7 +166,8 @@ func (q Quorum) check(ctx context.Context, keys []*key, h []harness.Op) harness.
 				ages = append(ages, r.inv.Time-w.end)
 			}
 		}
-		// The runner repeats the final reads while a key is wrong, so they count once for each key.
+		// The runner repeats the final reads while a key is wrong, so all final reads of a key
+		// count as one.
 		if len(finals) > 0 && len(acked.writes) > 0 {
 			finalKeys++
 		}
@@ -242,8 +245,8 @@ func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to tim
 	}
 }
 
-// Staleness turns a checker of stale reads into one whose summary is for a store that allows them.
-// It says how stale reads were, and names the model that forbids this.
+// Staleness adapts the summary of a checker of stale reads for a store that allows stale reads. The
+// summary says how stale the reads were, and names the model that would forbid them.
 func Staleness(recency harness.Checker, forbiddenBy harness.Promise) harness.Checker {
 	return finding.NewChecker(recency.Name(), func(ctx context.Context, h []harness.Op,
 	) harness.Finding {

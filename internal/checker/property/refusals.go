@@ -15,7 +15,8 @@ import (
 	"cartwheel/internal/text/storeerror"
 )
 
-// mustWrite reports whether a node whose writes have failed since a time had to take them.
+// mustWrite reports whether a node was required to accept writes, given that all its writes have
+// failed since the given time.
 func (e *ending) mustWrite(n harness.NodeID, since time.Duration) bool {
 	writing := slices.DeleteFunc(e.writers.WritingSince(since), func(m harness.NodeID) bool {
 		return e.nodes[m].Line > 0
@@ -41,8 +42,8 @@ func (e *ending) excuseForWrites(g hang) string {
 	return ""
 }
 
-// checkRefusals records the nodes that serve reads, but no longer take writes. It returns their
-// headline.
+// checkRefusals records the nodes that serve reads, but no longer take writes. It returns the
+// headline for these nodes, or "".
 func (e *ending) checkRefusals() (summary string) {
 	var refusing []harness.NodeID
 	for _, n := range slices.Sorted(maps.Keys(e.nodes)) {
@@ -127,8 +128,8 @@ func (e *ending) warnOfIdleWriters() {
 const failedCallsMin = 3
 
 // warnOfFailingFunctions warns of each kind of write or custom function that never succeeded. A
-// store need not offer it, but then the run has not tested it. Scans and TTLs have their own
-// warnings.
+// store need not offer every function, but the user should know that the run has not tested this
+// one. Scans and TTLs have their own warnings.
 func (e *ending) warnOfFailingFunctions() {
 	type keyValue struct{ key, value string }
 	written, works := make(map[keyValue]bool), make(map[string]bool)
@@ -139,7 +140,7 @@ func (e *ending) warnOfFailingFunctions() {
 		case r.Done.Kind == harness.OK:
 			works[r.Function()], written[keyValue{op.Key, op.Value}] = true, true
 		case r.Function() == harness.CAS && r.Served() && !written[keyValue{op.Key, op.Element}]:
-			// Its condition was not meant to hold.
+			// The expected value had not been written, so this compare-and-set was meant to fail.
 		case e.writers.Undisturbed(r):
 			failed[r.Function()] = append(failed[r.Function()], r)
 		}

@@ -19,20 +19,20 @@ func Sessions(t Type) harness.Checker { return newChecker("steady", t, checkSess
 type session struct {
 	*key
 	writes []*operation // the client's acknowledged writes
-	last   *operation   // its last read that showed something, or may have shown a delete
+	last   *operation   // the client's last read that showed something, or may have shown a delete
 
-	newest   *operation            // register: the latest-invoked write that it has read
+	newest   *operation            // register: the latest-invoked write that the client has read
 	newestBy *operation            // register: the read that showed newest
-	replaced map[string]*operation // register: values that it saw replaced, and by which read
+	replaced map[string]*operation // register: values that the client saw replaced, by which read
 	seen     map[string]*operation // set, list: the first read that showed each element
-	floor    int                   // counter: its highest read, plus its own adds since
+	floor    int                   // counter: the client's highest read, plus its own adds since
 }
 
 func checkSessions(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, causality.OwnWriteUnread, causality.ReadWentBack)
 	reads, afterWrite, afterRead := 0, 0, 0
 	for _, k := range keys {
-		if k.decremented { // its count may move either way
+		if k.decremented { // a counter with decrements may rightly go down as well as up
 			continue
 		}
 		sessions := make(map[int]*session)

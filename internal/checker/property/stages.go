@@ -10,10 +10,11 @@ import (
 	"cartwheel/harness/checker/replica"
 )
 
-// FirstViolation runs checkers in order, and reports for each key what the first of them finds
-// there. Later checkers would describe the same violation less exactly, but a violation on one key
-// must not hide another on the next. It takes the first checker's name, and returns that checker's
-// finding if all are valid.
+// FirstViolation runs checkers in order. For each key, it reports only the violations of the first
+// checker that finds any, because later checkers would describe the same violation less exactly.
+// The later checkers still run on the remaining keys, so that a violation on one key does not hide
+// a violation on another. The combined checker has the first checker's name, and returns that
+// checker's finding if all findings are valid.
 func FirstViolation(stages ...harness.Checker) harness.Checker {
 	return finding.NewChecker(stages[0].Name(), func(ctx context.Context, h []harness.Op,
 	) (worst harness.Finding) {
@@ -36,7 +37,8 @@ func FirstViolation(stages ...harness.Checker) harness.Checker {
 	})
 }
 
-// withViolations returns a finding with the violations of another one, if that has any.
+// withViolations adds the violations of the finding more, if it has any, to f. If only more is
+// invalid, the result is more.
 func withViolations(f, more harness.Finding) harness.Finding {
 	if more.Verdict != harness.Invalid {
 		return f
@@ -55,8 +57,9 @@ func withViolations(f, more harness.Finding) harness.Finding {
 	return f
 }
 
-// withoutViolatedKeys removes the keys on which a checker finds a violation. A finding has only a
-// few examples, so each key is checked alone, with the lines that belong to none.
+// withoutViolatedKeys removes the keys on which a checker finds a violation. A finding lists only a
+// few anomalies, so it may not name all such keys. Each key is therefore checked alone, together
+// with the lines that have no key.
 func withoutViolatedKeys(ctx context.Context, c harness.Checker, h []harness.Op) []harness.Op {
 	byKey := map[string][]harness.Op{}
 	for _, op := range h {
@@ -76,8 +79,10 @@ func withoutViolatedKeys(ctx context.Context, c harness.Checker, h []harness.Op)
 	return withoutKeys(h, violated)
 }
 
-// withoutCoveredLosses removes the registers that have lost a write, although a later one hides
-// that in the final state. Beside a loss that shows there, they are the same violation.
+// withoutCoveredLosses removes the registers that lost a write which a later write then overwrote,
+// so that the final state does not show the loss. It is called once the final state has shown a
+// loss on another key. Later checkers would report these keys under another name, although the
+// violation is the same.
 func withoutCoveredLosses(h []harness.Op) []harness.Op {
 	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
 	lost := map[string]bool{}

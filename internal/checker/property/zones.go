@@ -57,10 +57,12 @@ func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
 const otherZone = "other-zone"
 
 // seenFrom returns a history in which only the reads of one zone have succeeded, and only the
-// writes of that zone must show. The writes of other zones may arrive at any time, or never.
+// writes of that zone must be visible to these reads. The writes of other zones may arrive at any
+// time, or never.
 //
-// A put or delete of another zone keeps its end, because it cannot replace a write that began
-// later. Under last-write-wins it can, so it becomes indeterminate, as adds do.
+// A put or delete of another zone keeps its completion time, because it cannot replace a write that
+// began later. Under last-write-wins it can replace such a write, so there it becomes
+// indeterminate, as adds do.
 func seenFrom(zone string, terms harness.Terms, h []harness.Op) []harness.Op {
 	h = slices.Clone(h)
 	for _, c := range calls.Of(h) {

@@ -24,7 +24,8 @@ const (
 )
 
 // Checker counts the outcomes of requests, as [availability.Outcomes] does. Once it has a plan, it
-// checks the claim in its terms. Without a claim it warns of total outages under minority faults.
+// also checks the claim of availability in the plan's terms. Without a claim it warns of total
+// outages under minority faults.
 func Checker() harness.Checker { return checker{Checker: availability.Outcomes()} }
 
 type checker struct {
@@ -75,7 +76,7 @@ type check struct {
 	faults    []timeline.Window
 	periods   []period
 	overloads overloads
-	reliable  map[string]bool            // by class: its requests hardly fail without a fault
+	reliable  map[string]bool            // by class: whether requests rarely fail without faults
 	servedAt  map[stream][]time.Duration // when the requests that succeeded began
 }
 
@@ -129,8 +130,11 @@ func (c *check) verify() harness.Finding {
 	var outages, violations []outage
 	var owed, timed []calls.Call
 	var leads []harness.Lead
-	var underFaults, clean, brief int // clean: of those periods, the ones before any lasting fault
-	checked := make(map[string]bool)  // the faults under which nodes had to serve
+	// underFaults counts the periods in which nodes had to serve under a fault. clean counts those
+	// periods that follow no fault with lasting effects, and brief counts the clean periods that
+	// had an outage.
+	var underFaults, clean, brief int
+	checked := make(map[string]bool) // the faults under which nodes had to serve
 	for _, s := range c.periods {
 		own := s.owed(c.requests, c.claim, c.plan)
 		if owed = append(owed, own...); len(own) > 0 && len(s.faults) > 0 {
@@ -215,11 +219,12 @@ func (c *check) verify() harness.Finding {
 	return f
 }
 
-// name is that of the claim in a run's list.
+// name is the name of the availability claim in a run's list of claims.
 const name = "availability"
 
-// coverage returns the result of the claim if there was no outage. Which faults put it to the test
-// depends only on their kinds and lengths, and so on the run's flags.
+// coverage returns the result of the claim if there was no outage. Whether a fault tests the claim
+// depends only on the fault's kind and length, which the run's flags decide. An unchecked claim
+// therefore counts as not exercised.
 func (c *check) coverage(checked map[string]bool) harness.ClaimResult {
 	faults := claim.Count{Name: name, One: "fault", Many: "faults"}
 	for _, w := range c.faults {

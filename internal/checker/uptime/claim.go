@@ -11,11 +11,11 @@ import (
 // A Claim says which nodes must serve under faults, and how fast. The zero Claim says nothing.
 type Claim struct {
 	none     bool // the store is known to give no guarantee
-	live     bool // every node that runs
-	majority bool // every node that reaches a majority
-	limited  bool // every node that reaches all but away others
+	live     bool // every node that runs must serve
+	majority bool // every node that reaches a majority must serve
+	limited  bool // a node must serve unless it fails to reach more than "away" nodes
 	away     int
-	zone     bool // every node that reaches all but those of one other zone
+	zone     bool // a node must serve if all nodes that it cannot reach are in one other zone
 
 	percentile float64 // 0: no latency is claimed
 	latency    time.Duration
@@ -52,9 +52,9 @@ func Parse(text string) (c Claim, err error) {
 			c.zone = true
 		case away != nil && !c.limited:
 			c.limited = true
-			c.away, _ = strconv.Atoi(away[1]) // it is digits
+			c.away, _ = strconv.Atoi(away[1]) // cannot fail: the pattern matched digits
 		case latency != nil && c.percentile == 0:
-			c.percentile, _ = strconv.ParseFloat(latency[1], 64) // it is a number
+			c.percentile, _ = strconv.ParseFloat(latency[1], 64) // the pattern matched a number
 			c.latency, err = time.ParseDuration(latency[2])
 			if err != nil || c.latency <= 0 || c.percentile == 0 {
 				return bad("write a percentile and a time, as in p99.9=300ms")
@@ -76,11 +76,12 @@ func Parse(text string) (c Claim, err error) {
 // Claims reports whether any node must serve.
 func (c Claim) Claims() bool { return c.live || c.majority || c.limited || c.zone }
 
-// Tolerates reports whether the other nodes must serve while so many of a cluster are down.
+// Tolerates reports whether the remaining nodes of a cluster must serve while the given number of
+// its nodes are down.
 func (c Claim) Tolerates(nodes, down int) bool { return c.Claims() && nodes-down >= c.need(nodes) }
 
-// need returns how many nodes, itself included, a node must reach before it has to serve, in
-// whichever zones they are.
+// need returns how many nodes, itself included, a node must reach before it has to serve,
+// regardless of their zones.
 func (c Claim) need(nodes int) int {
 	need := 1
 	if c.majority {

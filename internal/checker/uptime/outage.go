@@ -15,16 +15,17 @@ import (
 const (
 	// failuresMin is the fewest failed requests that make an outage.
 	failuresMin = 3
-	// A node still fails in part if partFailures of its last partTail requests failed.
+	// A node has a partial outage if at least partFailures of its last partTail requests failed.
 	partTail, partFailures = 20, 2
-	// usualMax is the share of requests that may fail without a fault, if failures of only some
-	// requests are to mean anything. It takes usualSample requests to know that share.
+	// Partial outages count only for a class of requests that is reliable: before the first fault
+	// there were at least usualSample such requests, and at most the share usualMax of them failed.
 	usualMax, usualSample = 0.02, 20
-	// Where failures are usual, a node is down only after so many of them in a row, or after one
-	// that took hangMin.
+	// If requests often fail even without faults, a node counts as down only after refusalsMin
+	// failures in a row, or if it served nothing and one failure took at least hangMin.
 	refusalsMin, hangMin = 20, time.Second
-	// sustainedMin is how far into a period failures must last to be a violation by themselves. It
-	// is at least the time to notice a fault, which leaves room for a second election.
+	// sustainedMin is how far into a period failures must last to be a violation by themselves. If
+	// the store's time to notice a fault is longer, that time applies instead, which leaves room
+	// for a second election.
 	sustainedMin = 3 * time.Second
 )
 
@@ -98,7 +99,8 @@ func (c *check) stillFails(own []calls.Call, class string) bool {
 }
 
 // stopsServing reports whether a stream that had served then failed for longer than a store may
-// take to recover. No failover explains that in a period without faults, even if it serves again.
+// take to recover. No failover explains that in a period without faults, even if the stream serves
+// again later.
 func (c *check) stopsServing(own []calls.Call) bool {
 	lastServed := -1
 	for i, r := range own {
@@ -136,7 +138,7 @@ func (o outage) sustained(notice time.Duration) bool {
 }
 
 // lateFailures returns a lead if requests failed far into a period without an outage. Clients whose
-// requests hang send so few that one late success can pass for a recovery.
+// requests hang send so few requests that one late success can pass for a recovery.
 func (c *check) lateFailures(s period, owed []calls.Call) []harness.Lead {
 	late := since(owed, s.from+max(sustainedMin, c.plan.Terms.Pace.Notice))
 	o := outage{period: s, class: "request", asked: len(late)}
@@ -154,8 +156,8 @@ func (c *check) lateFailures(s period, owed []calls.Call) []harness.Lead {
 }
 
 // OutageTime returns how long a fault must last for an outage under it to be a violation by itself.
-// A request must begin late enough and then time out, and clients whose requests hang begin the
-// next only after each timeout.
+// A request must begin late enough and then time out, and clients whose requests hang begin their
+// next request only after each timeout.
 func OutageTime(p harness.Pace) time.Duration {
 	late := p.Notice + max(sustainedMin, p.Notice)
 	if p.Timeout > 0 {

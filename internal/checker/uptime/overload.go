@@ -35,10 +35,11 @@ func (all overloads) during(from, to time.Duration, severely bool) bool {
 	})
 }
 
-// overloadExplains reports whether a severe overload may have caused an outage. One that the store
-// has withstood before the fault cannot have, nor can one that began when the outage was certain.
+// overloadExplains reports whether a severe overload may have caused an outage. An overload is not
+// the cause if the store served all requests under it before the fault, or if it began only after
+// the outage had already become a violation.
 func (c *check) overloadExplains(o outage) bool {
-	const sampling = time.Second // by so much an overload may seem to last longer
+	const sampling = time.Second // sampling may make an overload seem this much longer
 	pace := c.plan.Terms.Pace
 	from := o.from - RecoveryTime(pace)
 	if !c.overloads.during(from, o.to, true) {
@@ -64,7 +65,7 @@ func (c *check) overloadExplains(o outage) bool {
 }
 
 // Starved reports whether the machine was severely overloaded from a time until the end of the
-// load, and that for long enough to keep a store from catching up with its clients' retries.
+// load, and for long enough to keep a store from catching up with its clients' retries.
 func Starved(h []harness.Op, from time.Duration) bool {
 	const least, slack = 10 * time.Second, 2 * time.Second
 	i := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })

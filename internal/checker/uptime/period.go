@@ -44,7 +44,8 @@ type period struct {
 	faults   []timeline.Window
 	reach    *timeline.Reach
 
-	// An earlier fault whose effects outlast it, or nil. It may explain an outage.
+	// after is an earlier fault whose effects last beyond its heal, or nil. Such a fault may
+	// explain an outage.
 	after *harness.Fault
 	away  []harness.NodeID // nodes that such faults may have taken out of service
 }

@@ -31,8 +31,8 @@ func (s period) lacksWholeZone(p harness.Plan, requests []calls.Call) bool {
 	})
 }
 
-// zoneResult returns the result of away=zone. whole is that of the whole claim, and outages are
-// those that violate it.
+// zoneResult returns the result of away=zone. whole is the result of the entire availability claim,
+// and outages are the outages that violate that claim.
 func (c *check) zoneResult(whole harness.ClaimResult, outages []outage) harness.ClaimResult {
 	periods := claim.Count{Name: name + " without a zone", One: "period", Many: "periods"}
 	for _, o := range outages {
