@@ -28,7 +28,9 @@ func explainAnomalies(res harness.Result, h []harness.Op) {
 	noteActiveFaults(res, h)
 	requests := calls.OfClients(h)
 	for _, f := range res.Findings {
-		if f.Checker == "availability" || f.Checker == "liveness" { // timeouts are their subject
+		if f.Checker == "availability" || f.Checker == "liveness" {
+			// These checkers report failed requests, so indeterminate writes are their subject and
+			// not a trigger.
 			continue
 		}
 		for i := range f.Anomalies {
@@ -38,7 +40,8 @@ func explainAnomalies(res harness.Result, h []harness.Op) {
 }
 
 // noteActiveFaults relates the anomalies of a run to its faults. It keeps the
-// [harness.Anomaly.Faults] that a checker has set: that knows better which came too late to matter.
+// [harness.Anomaly.Faults] that a checker has set, because the checker knows better which faults
+// came too late to matter.
 func noteActiveFaults(res harness.Result, h []harness.Op) {
 	if len(res.Faults) == 0 {
 		return
@@ -62,7 +65,8 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 	}
 }
 
-// replicasOf returns the replicas of an anomaly's key, with the nodes that its clients asked.
+// replicasOf returns the replicas of an anomaly's key, together with the nodes that received the
+// anomaly's client requests.
 func replicasOf(a harness.Anomaly, h []harness.Op) cause.Replicas {
 	var coordinators []harness.NodeID
 	for _, i := range a.Ops {
@@ -86,7 +90,7 @@ func spansOf(h []harness.Op) map[int]cause.Span {
 		spans[invoke.Index], spans[completion.Index] = s, s
 	}
 	incidents, _ := crash.Incidents(h) // the checker of crashes reports the error
-	for _, in := range incidents {     // their lines are written at the end
+	for _, in := range incidents {     // an incident's line is written late, so use in.At
 		spans[in.Index] = cause.Span{From: in.At - in.Lag, To: in.At}
 	}
 	return spans
@@ -98,7 +102,7 @@ func activeDuring(spans []cause.Span, faults []harness.FaultRecord, replicas cau
 ) []string {
 	ids := []string{}
 	for _, f := range faults {
-		from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if it was never healed
+		from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if the fault was never healed
 		endsAfter := func(s cause.Span) bool { return s.To >= from }
 		beginsBefore := func(s cause.Span) bool { return to == 0 || s.From <= to }
 		active := slices.ContainsFunc(spans, func(s cause.Span) bool {
@@ -116,14 +120,16 @@ func activeDuring(spans []cause.Span, faults []harness.FaultRecord, replicas cau
 	return ids
 }
 
-// explainMissedWrites adds what checkers of linearizability do not know: faults and final states.
+// explainMissedWrites adds faults and final states to the explanations of non-linearizable
+// registers, because the checkers of linearizability know about neither.
 func explainMissedWrites(findings []harness.Finding, h []harness.Op) {
 	for i, f := range findings {
 		brief := label.WithoutExample(f.Summary, f)
 		for j := range f.Anomalies {
 			property.ExplainMissedWrite(&f.Anomalies[j], h)
 		}
-		if label.WithoutExample(f.Summary, f) != brief { // it quotes the old first sentence
+		if label.WithoutExample(f.Summary, f) != brief {
+			// The summary quotes a sentence that no longer begins the explanation.
 			findings[i].Summary = brief
 		}
 	}

@@ -14,7 +14,8 @@ type expecter interface {
 }
 
 // completeLinks extends a partition or packet fault to the nodes that membership changes have added
-// or may add before it ends. It also gives links to a packet fault that was aimed at a node.
+// or may add before the fault ends. If a packet fault names nodes but no links, completeLinks gives
+// it the links between those nodes and all others.
 func (r *loadingRun) completeLinks(f *harness.Fault) {
 	if !f.Does(harness.BlocksLinks) && f.Shape == nil || f.OfClients() {
 		return
@@ -41,8 +42,8 @@ func (r *loadingRun) completeLinks(f *harness.Fault) {
 	}
 }
 
-// linksWith returns a fault's links with those of one more node. That node shares the links of the
-// least affected one, so it is on the larger side of a partition.
+// linksWith returns a fault's links, extended to an added node. The added node gets the same links
+// as the least affected node, which puts it on the larger side of a partition.
 func linksWith(f harness.Fault, nodes []harness.NodeID, added harness.NodeID) []harness.Link {
 	affected := map[harness.NodeID]int{}
 	for _, l := range f.Links {

@@ -245,8 +245,8 @@ func findings(ctx context.Context, checkers []harness.Checker, h []harness.Op,
 	return out
 }
 
-// Limits of the search for small counterexamples. Only the first few anomalies of each kind get
-// one, because people read only those.
+// Limits of the search for small counterexamples. Only the first few anomalies of each kind get a
+// counterexample, because people read only those.
 const (
 	coresMax   = 2
 	coreBudget = 3 * time.Second

@@ -79,7 +79,8 @@ func decideRecorded(c harness.ClaimResult, res harness.Result, h []harness.Op,
 	case slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 		return f.Verdict != harness.Valid
 	}):
-		return nil // a form of keys may or may not have caused the failure, so it has no result
+		// A form of keys may or may not have caused the run's failure, so the claim gets no result.
+		return nil
 	}
 	return []harness.ClaimResult{c}
 }
@@ -96,7 +97,8 @@ func combinedClaim(name string, findings []harness.Finding) harness.ClaimResult 
 			c.Outcome, c.Detail = harness.ClaimNotChecked, label.Summary(f)
 		}
 	}
-	c.Unexercised = c.Outcome == harness.ClaimNotChecked // the finding itself makes the run unknown
+	// The finding already makes the run unknown, so the claim need not do so again.
+	c.Unexercised = c.Outcome == harness.ClaimNotChecked
 	c.Detail = cmp.Or(c.Detail, "checked "+story.Count(c.Checked, "case", "cases"))
 	return c
 }
@@ -151,7 +153,7 @@ func claimsOfOne(f harness.Finding, all []harness.Finding) []harness.ClaimResult
 	case f.Verdict != harness.Valid:
 	case !f.Unchecked:
 		c.Outcome = harness.ClaimHeld
-	case len(f.Properties) == 0: // it is no part of the consistency model
+	case len(f.Properties) == 0: // the claim is not part of the consistency model
 		c.Unexercised = true
 	case verifiedByOthers(f, all):
 		return nil

@@ -8,8 +8,8 @@ import (
 )
 
 // A client program may take longer to start than an operation may take, and is started again after
-// each timeout. That says nothing about the store. So a thread gets no operation until its program
-// runs, and waits for the store are longer by that time.
+// each timeout. This startup time says nothing about the store. So a thread gets no operation until
+// its program runs, and the runner extends its waits for the store by the startup time.
 
 // clientStartLimit returns how long a client may take to start. If it is 0, opening a client is a
 // part of its first operation.
@@ -25,7 +25,8 @@ func (w *worker) needsStart() bool {
 	return w.client == nil && w.startErr == nil && w.run.clientStartLimit() > 0
 }
 
-// startClient starts the worker's program. After a failure the next operation fails.
+// startClient starts the worker's program. If the start fails, the worker's next operation fails
+// with that error.
 func (w *worker) startClient(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, w.run.clientStartLimit())
 	defer cancel()

@@ -23,7 +23,9 @@ type copyReader struct {
 	*worker
 	turn chan struct{} // the lock; it is held during a request
 
-	ownersFailures int // in a row; an old client may have another function of that name
+	// ownersFailures counts consecutive failed requests for owners. The reader stops asking after
+	// failuresMax, because an old client may use that function name for something else.
+	ownersFailures int
 }
 
 // copyReader returns the reader of a node, and locks it until done is called.
@@ -36,7 +38,7 @@ func (r *run) copyReader(ctx context.Context, n harness.NodeID) (c *copyReader, 
 	return c, func() { <-c.turn }
 }
 
-// closeCopyReaders closes their clients. No reader may be in use.
+// closeCopyReaders closes the clients of all copy readers. No reader may be in use.
 func (r *run) closeCopyReaders() {
 	for _, c := range r.copyReaders.Range {
 		c.(*copyReader).closeClient()
@@ -44,8 +46,8 @@ func (r *run) closeCopyReaders() {
 	r.copyReaders.Clear()
 }
 
-// read reads the copy of op.Key, and then asks for its owners if that is wanted. It returns the
-// completion of the read.
+// read reads the copy of op.Key, and then asks for the key's owners if owners is set. It returns
+// the completion of the read.
 func (c *copyReader) read(op harness.Op, owners bool) harness.Op {
 	op.F = harness.GetLocal
 	done := c.record(op, c.send)
@@ -62,8 +64,8 @@ func (c *copyReader) read(op harness.Op, owners bool) harness.Op {
 	return done
 }
 
-// record writes the lines of a request, and returns the second. The journal returns an error again
-// for its next line.
+// record sends a request, writes its invocation and completion to the journal, and returns the
+// completion. It ignores journal errors, because the journal returns them again for the next line.
 func (c *copyReader) record(op harness.Op, send func(harness.Op) harness.Op) harness.Op {
 	op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, c.node
 	_, _ = c.run.journal.Append(op)
@@ -97,13 +99,13 @@ func (r *run) members() []harness.NodeID {
 	return r.nodes
 }
 
-// unclaimedKeys limits the keys whose copies are read before the final reads, if they only serve to
-// explain other anomalies.
+// unclaimedKeys limits for how many keys the local copies are read when no claim needs them, and
+// the copies serve only to explain other anomalies.
 const unclaimedKeys = 1000
 
 // awaitCopies reads the local copies before the final reads can repair them. If the store claims
-// that they converge without reads, it waits for that as [finalReads.converge] does. If it claims
-// only their number, it waits until enough keys have that many.
+// that copies converge without reads, awaitCopies waits for that as [finalReads.converge] does. If
+// the store claims only the number of copies, awaitCopies waits until enough keys have that many.
 func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (left int,
 	progressing bool, err error,
 ) {
@@ -140,8 +142,8 @@ const fullyComparedKeys = 100
 
 // readCopies reads the local copies of keys after the load, on all nodes at the same time. In the
 // first call, two nodes name the owners of each key, so that their answers can be compared. All
-// nodes name them for the first keys, and for the keys that are read again.
-// It returns the errors with which each node ended.
+// nodes name the owners for the first keys, and for the keys that are read again. readCopies
+// returns each node's errors, see [finalReads.readCopiesOf].
 func (f *finalReads) readCopies(ctx context.Context, keys []string,
 ) (failed map[harness.NodeID][]string) {
 	nodes := f.members()

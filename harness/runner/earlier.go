@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	earlierKeys = 100 // that a [Series] remembers of one run
-	earlierRuns = 16  // of which it remembers keys: the first, and the latest
+	earlierKeys = 100 // how many keys of each run a [Series] remembers
+	earlierRuns = 16  // how many runs a Series remembers: the first run, and the latest ones
 )
 
-// An earlierRun has keys that were written once, and that every node showed at its end.
+// An earlierRun has keys that were written once, and that every node showed at the end of that run.
 type earlierRun struct {
 	plan    harness.Plan
 	puts    []harness.Op
-	deleted []harness.Op // by later runs
+	deleted []harness.Op // the keys that later runs have deleted
 }
 
 // remember keeps a sample of a valid run's acknowledged writes.
@@ -34,7 +34,8 @@ func (s *Series) remember(rec *Recording, w harness.Workload) {
 			acked = append(acked, i)
 		}
 	}
-	// Each run finds out anew how to spell unusual keys.
+	// Unusual keys are not remembered: each run determines their encoding again, so a later run
+	// might not find them.
 	if len(acked) == 0 || w.Terms.Traffic.UnusualKeys {
 		return
 	}
@@ -54,8 +55,8 @@ func (s *Series) remember(rec *Recording, w harness.Workload) {
 // earlierLimit is how long the reads of earlier runs' keys may take.
 func (r *run) earlierLimit() time.Duration { return r.o.FinalLimit + 2*r.o.ConvergeLimit }
 
-// readEarlier reads the keys of the series' first run again, and those of another one. Compaction
-// and snapshots have had time to touch them.
+// readEarlier rereads the keys of the series' first run, and the keys of one other earlier run,
+// chosen at random. By now, compaction and snapshots have had time to affect these keys.
 func (r *endingRun) readEarlier(ctx context.Context, current harness.ReplicaReader) {
 	s := r.o.Series
 	if s == nil || len(s.earlier) == 0 || r.o.Connect == nil || r.lacksAnswers() {
@@ -63,7 +64,8 @@ func (r *endingRun) readEarlier(ctx context.Context, current harness.ReplicaRead
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.earlierLimit())
 	defer cancel()
-	nodes, err := current.Replicas(ctx, r.o.Cluster, "") // it knows of membership changes
+	// Ask the current run's reader for the nodes, because it knows of membership changes.
+	nodes, err := current.Replicas(ctx, r.o.Cluster, "")
 	if err != nil {
 		r.problem("the nodes that hold the keys of earlier runs are not known: %v", err)
 		return
@@ -78,13 +80,14 @@ func (r *endingRun) readEarlier(ctx context.Context, current harness.ReplicaRead
 	}
 }
 
-// readRun reads the keys of an earlier run, and again those that no node shows, until a deadline.
+// readRun reads the keys of an earlier run through every node. Until the deadline, it rereads each
+// key for which no node has given the expected answer.
 func (r *endingRun) readRun(ctx context.Context, e *earlierRun, nodes []harness.NodeID,
 	deadline time.Duration,
 ) {
 	target := r.o.Connect(e.plan)
 	if c, ok := target.(io.Closer); ok {
-		defer func() { _ = guarded(c.Close) }() // nothing depends on it
+		defer func() { _ = guarded(c.Close) }() // a failure to close does not affect the run
 	}
 	reader, ok := target.(harness.ReplicaReader)
 	left := e.puts
@@ -111,8 +114,9 @@ func (r *endingRun) readRun(ctx context.Context, e *earlierRun, nodes []harness.
 	}
 }
 
-// readEarlierThrough reads keys of an earlier run through one node, and adds those that are as
-// they should be to shown. The journal returns an error again for its next line.
+// readEarlierThrough reads keys of an earlier run through one node, and adds each key with the
+// expected answer to shown. It ignores journal errors, because the journal returns them again for
+// the next line.
 func (r *endingRun) readEarlierThrough(ctx context.Context, reader harness.ReplicaReader,
 	n harness.NodeID, prefix string, puts []harness.Op, shown *sync.Map,
 ) {

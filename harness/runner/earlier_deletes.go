@@ -9,12 +9,12 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// earlierDeletes is how many keys of an earlier run each later one deletes, until half are gone.
+// earlierDeletes is how many keys of an earlier run each later run deletes, until half are gone.
 const earlierDeletes = 10
 
-// deleteEarlier deletes some keys of an earlier run, now that the store has settled. They may have
-// moved since they were written, and later runs check that they stay deleted. A key is forgotten
-// unless its delete is acknowledged and shows on every node.
+// deleteEarlier deletes some keys of an earlier run, now that the store has settled. The keys may
+// have moved to other nodes since they were written, and later runs check that they stay deleted.
+// The series stops tracking a key unless its delete is acknowledged and shows on every node.
 func (r *endingRun) deleteEarlier(ctx context.Context, e *earlierRun, target harness.Target,
 	reader harness.ReplicaReader, nodes []harness.NodeID,
 ) {
@@ -25,7 +25,7 @@ func (r *endingRun) deleteEarlier(ctx context.Context, e *earlierRun, target har
 	if err != nil {
 		return
 	}
-	defer func() { _ = guarded(client.Close) }() // nothing depends on it
+	defer func() { _ = guarded(client.Close) }() // a failure to close does not affect the run
 	do := func(op harness.Op) harness.Op {
 		ctx, cancel := context.WithTimeout(ctx, r.o.OpTimeout)
 		defer cancel()

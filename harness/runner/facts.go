@@ -134,8 +134,9 @@ func incomplete(h []harness.Op) []string {
 		}
 		switch {
 		case op.F == SettleOp && op.Kind == harness.Info:
-			// Nodes may keep work for one that is rightly down, such as hints. The store has had
-			// its time, and the final reads show whether that was enough.
+			// Nodes may keep pending work, such as hints, for a damaged node that is down, and so
+			// never become quiescent. That is no reason for doubt: the store has had its time to
+			// settle, and the final reads show whether that was enough.
 			if len(nodestate.Of(h).Refusing()) == 0 {
 				doubts = append(doubts, "the cluster did not become quiescent: "+op.Error)
 			}

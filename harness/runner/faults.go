@@ -19,7 +19,7 @@ const lateFaultMax = 2 * time.Second
 const pendingEvery = 100 * time.Millisecond
 
 // fault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once if
-// the load ends. After the end of the load it does not begin. On a busy machine a fault may begin
+// the load ends. No fault begins after the end of the load. On a busy machine a fault may begin
 // late. It then still lasts half of its planned time, up to [lateFaultMax], because a shorter fault
 // would test nothing. See [restarts] for how recovery delays later faults.
 func (r *loadingRun) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
@@ -128,7 +128,8 @@ func (r *loadingRun) enough(start time.Duration) bool {
 	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full() || r.restarts.endsLoad()
 }
 
-// full reports whether the load has had its operations. Each has two lines.
+// full reports whether the load has reached [Options.OpsUntil]. Each operation has two lines in the
+// journal.
 func (r *loadingRun) full() bool { return r.o.OpsUntil > 0 && r.journal.Len() >= 2*r.o.OpsUntil }
 
 // amendSchedule makes the plan say what has happened, for replays: it removes the skipped faults,
@@ -159,7 +160,8 @@ func (r *loadingRun) amendSchedule() error {
 // roleEvery is the polling interval while no node has a fault's role.
 const roleEvery = 100 * time.Millisecond
 
-// leaderLimit is how long a target may take to name its leader. It may have to start a program.
+// leaderLimit is how long a target may take to name its leader. The limit is long because the
+// target may have to start a program.
 const leaderLimit = 30 * time.Second
 
 var errNoNode = errors.New("no node")
@@ -245,8 +247,8 @@ func (r *loadingRun) act(f harness.Fault, action string, evidence *harness.Evide
 	r.append(op)
 }
 
-// append writes a nemesis line to the journal. It only logs an error, because the next client line
-// or closing the journal returns it again.
+// append writes a nemesis line to the journal. If that fails, append only logs the error, because
+// the next client line or closing the journal returns it again.
 func (r *run) append(op harness.Op) {
 	line, err := r.journal.Append(op)
 	if err != nil {

@@ -13,9 +13,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A store with few keys moves them before a fault that is aimed at the transfer has begun. So such
-// a run first fills the cluster. These keys are not in the history: reading them all on every node
-// would take longer than the run.
+// A store with few keys finishes moving them to a new owner before a fault that is aimed at the
+// transfer can begin. So a run with such a fault first fills the cluster with extra keys. These
+// keys are not in the history: reading them all on every node would take longer than the run.
 const (
 	fillKeys    = 8000 // in a cluster, over all runs of a [Series]
 	fillBytes   = 512  // of a value
@@ -44,7 +44,7 @@ func (r startingRun) fill(ctx context.Context) {
 	plan.Terms.Traffic.ValueBytes = fillBytes
 	target := r.o.Connect(plan)
 	if c, ok := target.(io.Closer); ok {
-		defer func() { _ = guarded(c.Close) }() // nothing depends on it
+		defer func() { _ = guarded(c.Close) }() // a failure to close does not affect the run
 	}
 	deadline := r.now() + min(fillFor, r.o.StartLimit)
 	var begun, written atomic.Int64
@@ -67,7 +67,8 @@ func (r startingRun) fill(ctx context.Context) {
 	r.board.note(fmt.Sprintf("the cluster has %d further keys, so that moving them takes time", filled))
 }
 
-// fillThrough writes the keys that next numbers through one client, until the first error.
+// fillThrough writes keys through one client of node n. next gives the number of each key, and says
+// when to stop. The first error also ends the writing.
 func (r startingRun) fillThrough(ctx context.Context, target harness.Target, n harness.NodeID,
 	written *atomic.Int64, next func() (i int64, more bool),
 ) error {
@@ -77,7 +78,7 @@ func (r startingRun) fillThrough(ctx context.Context, target harness.Target, n h
 	if err != nil {
 		return err
 	}
-	defer func() { _ = client.Close() }() // nothing depends on it
+	defer func() { _ = client.Close() }() // a failure to close does not affect the run
 	for i, more := next(); more; i, more = next() {
 		key := strconv.FormatInt(i, 10)
 		if _, err := client.Put(ctx, key, "v"+key, nil, r.o.Workload.Write); err != nil {

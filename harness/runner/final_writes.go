@@ -48,9 +48,10 @@ func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 	return reports
 }
 
-// awaitNodes writes through the nodes until all that must take writes have taken one since the last
-// fault, or the time to recover has passed. Followers are tried too, because one of them may have
-// become the leader. It returns the nodes that take writes, and reports for those that fail to.
+// awaitNodes writes through the nodes until every node that must take writes has taken a write
+// since the last fault, or the time to recover has passed. Followers are tried too, because one of
+// them may have become the leader. It returns the nodes that take writes, and reports for the nodes
+// that must take writes but do not.
 func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
 ) (writing []harness.NodeID, reports map[harness.NodeID]nodestate.Report) {
 	writing = f.load.WritingSince(f.load.Healed())
@@ -105,8 +106,8 @@ func (f finalWrites) endOfRecovery() time.Duration {
 }
 
 // writeFor returns a write for node n. The write has a new key if possible, because a store may
-// rightly refuse to repeat a write. Otherwise it is one of the last writes of n, or of the node
-// other if n had no clients.
+// rightly refuse to repeat a write. Otherwise it repeats one of the last writes that n was sent. If
+// n was sent none, it repeats a write that the node "other" was sent.
 func (f finalWrites) writeFor(n, other harness.NodeID, try int) harness.Op {
 	if op := f.plain; op.F != "" {
 		op.Key += fmt.Sprintf("-%dw%d", slices.Index(f.members(), n), try)

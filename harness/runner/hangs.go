@@ -14,23 +14,27 @@ import (
 )
 
 // A node that hangs costs a whole timeout for each request. So the run asks all such nodes at the
-// same time until the time to settle has passed, and then leaves them alone.
+// same time until the time to settle has passed, and then sends them no further requests.
 
-// noteTimeout takes an operation of the load, and its completion.
+// noteTimeout records whether the latest read of the load through a node has timed out. done is the
+// completion of op.
 func (s *scheduler) noteTimeout(op, done harness.Op) {
 	switch {
 	case op.Changes():
 	case nodestate.TimedOut(done, done.Time-op.Time):
-		s.readTimeouts[op.Node] = 1 // earlier timeouts may all have been of the same key
+		// Count at most one timeout, because earlier timeouts may all have been of the same key.
+		s.readTimeouts[op.Node] = 1
 	default:
 		s.readTimeouts[op.Node] = 0
 	}
 }
 
-// answersPerTimeout is how many answers make up for one timeout, so that rare ones never add up.
+// answersPerTimeout is how many answers make up for one timeout, so that rare timeouts never add up
+// to a skipped node.
 const answersPerTimeout = 20
 
-// noteAnswer takes the completion of a final read, and reports whether it has timed out.
+// noteAnswer counts a completed final read for [finalReads.lateTimeouts], and reports whether the
+// read has timed out.
 func (f *finalReads) noteAnswer(done harness.Op, took time.Duration) (timedOut bool) {
 	timedOut = nodestate.TimedOut(done, took)
 	switch {
@@ -53,9 +57,10 @@ func (r *endingRun) pastSettle() bool {
 	return r.o.Recovery == Observed && r.now() >= r.loadEnd+r.o.ConvergeLimit
 }
 
-// awaitReads waits until the suspected members answer a read of any key but the given one, if only
-// with an error. A member that still times out when the time to settle has passed gets no further
-// final reads. failures returns how many failed reads make a member a suspect, or 0.
+// awaitReads waits until each member that is suspected of hanging answers a read. An error counts
+// as an answer. The key "except" is not read, unless it is the only key. A member that still times
+// out when the time to settle has passed gets no further final reads. failures returns how many
+// reads of a member have already failed; 0 means that the member is not suspected.
 func (f *finalReads) awaitReads(ctx context.Context, except string,
 	failures func(harness.NodeID) int,
 ) {
@@ -114,12 +119,13 @@ func (f *finalReads) awaitAnyOf(ctx context.Context, keys []string,
 	})
 }
 
-// readsOf returns the reads of some keys in turn.
+// readsOf returns a function that makes the read for each try, cycling through the keys.
 func (f *finalReads) readsOf(keys []string) func(try int) harness.Op {
 	return func(try int) harness.Op {
 		op := harness.Op{F: harness.Get, Key: keys[try%len(keys)]}
 		if custom := f.o.Workload.FinalRead; custom != nil {
-			_ = guarded(func() error { op = custom(op.Key); return nil }) // readReplica reports it
+			// A panic is ignored here, because readReplica reports it.
+			_ = guarded(func() error { op = custom(op.Key); return nil })
 		}
 		return op
 	}
@@ -139,9 +145,9 @@ func (r *endingRun) lacksAnswers() bool {
 	return false
 }
 
-// awaitAnswer sends requests to a worker's node until one does not time out, and then returns no
-// report. It gives up once the time to settle has passed and failuresMax requests have timed out,
-// including those that are already known.
+// awaitAnswer sends requests to a worker's node until one does not time out, and then returns an
+// empty report. It gives up once the time to settle has passed and failuresMax requests have timed
+// out, counting the earlier timeouts that the caller passes as known.
 func (r *endingRun) awaitAnswer(w *worker, what string, known int,
 	request func(try int) harness.Op,
 ) nodestate.Report {
@@ -168,7 +174,7 @@ func (r *endingRun) awaitAnswer(w *worker, what string, known int,
 
 // attempt sends a request that the history does not record.
 func (w *worker) attempt(op harness.Op) (done harness.Op, timedOut bool) {
-	if w.needsStart() { // the time to start a client is not the store's
+	if w.needsStart() { // start the client first, so that its startup does not count as latency
 		w.startClient(w.ctx)
 	}
 	op.Node = w.node
@@ -181,8 +187,8 @@ func (w *worker) attempt(op harness.Op) (done harness.Op, timedOut bool) {
 	return done, timedOut
 }
 
-// listens reports whether a node accepts connections at the address of its clients. That tells a
-// process that hangs from a machine that is gone, where the run cannot see processes.
+// listens reports whether a node accepts connections at the address that clients use. If the run
+// cannot see processes, this distinguishes a process that hangs from a machine that is gone.
 func (r *endingRun) listens(ctx context.Context, n harness.NodeID) bool {
 	dialer := net.Dialer{Timeout: r.o.OpTimeout}
 	conn, err := dialer.DialContext(ctx, "tcp", r.o.Cluster.Address(n))
@@ -193,7 +199,7 @@ func (r *endingRun) listens(ctx context.Context, n harness.NodeID) bool {
 const threadsLimit = 20 * time.Second
 
 // saveThreads saves a dump of a node's threads, and returns its path in the run's folder, or "". It
-// spares a cluster that is to be kept, because a Go program exits after its dump.
+// takes no dump if the cluster is to keep running, because a Go program exits after its dump.
 func (r *endingRun) saveThreads(ctx context.Context, n harness.NodeID) string {
 	m := r.monitor.Load()
 	if m == nil || m.Threads == nil || r.rec.Dir == "" || r.o.Keep {

@@ -11,24 +11,28 @@ import (
 )
 
 const (
-	// exitsFor is how long a correct node may exit at each start, for example until its old lease
-	// has expired. A store's own times can raise and lower it.
+	// exitsFor is how long a correct node may keep exiting whenever it is started, for example
+	// until its old lease has expired. The store's time limits can raise or lower this time, see
+	// [loadingRun.recoveryLimit].
 	exitsFor = 45 * time.Second
 	// slowAfter is the least time that a recovery takes before clients slow down.
 	slowAfter = 30 * time.Second
 )
 
 // heal undoes a fault, even if the run was interrupted. If a node cannot be started, the run cannot
-// be valid any more, so it is marked to end.
+// be valid any more, so heal ends the run early.
 func (r *loadingRun) heal(ctx context.Context, f harness.Fault, e *harness.Evidence,
 	delay time.Duration,
 ) error {
 	// Healing may have to wait for other faults to end.
 	healing, limit := context.WithoutCancel(ctx), r.o.FaultLimit+max(0, r.o.Time+delay-r.now())
 	if r.o.Recovery == Observed && f.Does(harness.ChangesMembers) {
-		healing = ctx // it may take minutes, and such a cluster is removed after an interrupt
+		// Let an interrupt cancel this heal: reverting a membership change may take minutes, and
+		// such a cluster is removed after an interrupt anyway.
+		healing = ctx
 	}
-	if !harness.Simulated(r.rec.Plan.World) { // virtual time costs nothing
+	if !harness.Simulated(r.rec.Plan.World) {
+		// A simulation needs no policy that cuts retries short, because virtual time costs nothing.
 		policy := retry.Policy{Limit: r.retryLimit(f), Stop: ctx.Done()}
 		policy.Useless = func() bool { return r.keepCrashing(ctx, f.Nodes) }
 		policy.GivenUp = func() { r.endEarly("a node does not start after " + f.ID) }
@@ -76,7 +80,7 @@ func (r *run) nodeEnded(ctx context.Context) bool {
 	return r.restarts.givenUp.Load()
 }
 
-// healed reports the end of a fault, and samples what it has left behind.
+// healed reports the end of a fault, and samples local copies again to see the fault's effects.
 func (r *loadingRun) healed(f harness.Fault, e harness.Evidence) {
 	outcome := "healed"
 	down := func(n harness.NodeID) bool {
@@ -92,8 +96,9 @@ func (r *loadingRun) healed(f harness.Fault, e harness.Evidence) {
 	r.sampleAfterFault()
 }
 
-// retryLimit returns how long the heal of a fault retries a node that does not start. It counts
-// from the end of the faults that do not wait for this one, because they may be the cause.
+// retryLimit returns how long the heal of a fault retries a node that does not start. The limit
+// includes the time until the end of all faults that do not wait for this fault, because they may
+// be what keeps the node from starting.
 func (r *loadingRun) retryLimit(f harness.Fault) time.Duration {
 	if r.restarts.givenUp.Load() {
 		return 0
@@ -124,7 +129,8 @@ func (r *loadingRun) slowDownIfLong() (done func()) {
 }
 
 // awaitFailed waits until the nodes that the last round of final reads skipped serve again, or
-// until the deadline. No key can converge without them, and each round records every key.
+// until the deadline. No key can converge without those nodes, so further rounds would only fill
+// the history with reads of every key.
 func (f *finalReads) awaitFailed(ctx context.Context, deadline time.Duration) {
 	began := f.now()
 	ctx, cancel := context.WithTimeout(ctx, deadline-began)

@@ -17,7 +17,7 @@ type loadingRun struct {
 	*run
 	loadSummary
 	pending atomic.Int32 // faults that have begun, but have not been active for long enough
-	reached sync.Map     // by fault id: the *harness.Point at which it has held a thread
+	reached sync.Map     // by fault id: the *harness.Point at which the fault held a thread
 	crashed atomic.Bool  // a crash has made the run invalid
 	latest  string       // key of the latest operation; guarded by mu
 	sampler sampler
@@ -26,7 +26,7 @@ type loadingRun struct {
 
 // A loadSummary is what the end of a run needs to know of its load. Only one goroutine writes it.
 type loadSummary struct {
-	keys         map[string]bool        // that clients used
+	keys         map[string]bool        // the keys that clients used
 	listed       bool                   // the load had scans
 	readTimeouts map[harness.NodeID]int // 1 if the last read through the node has timed out
 	overload     overload

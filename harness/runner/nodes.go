@@ -57,7 +57,8 @@ func (r *endingRun) examine(ctx context.Context) map[harness.NodeID]nodestate.Re
 		alive, known := r.alive(ctx, n)
 		switch {
 		case known && !alive:
-			// An orchestrator may yet start it, unless the run has learned otherwise.
+			// An orchestrator may still restart the node. The exit counts as permanent only if the
+			// run has given up on restarts, or the node is damaged.
 			report.Exited = r.restarts.givenUp.Load() || r.damaged(n)
 		case r.damaged(n):
 			attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.o.OpTimeout)
@@ -131,13 +132,15 @@ func (r *endingRun) recordReports(ctx context.Context, reports map[harness.NodeI
 		for _, op := range nodestate.Lines(n, report) {
 			r.append(op)
 		}
-		if r.o.Series != nil && report.RefusedKey == "" { // the next run has other keys
+		if r.o.Series != nil && report.RefusedKey == "" {
+			// A refused key does not impair the series, because the next run uses other keys.
 			r.o.Series.impaired = true
 		}
 	}
 }
 
-// nameRefusing names the nodes that are rightly down, in the headline if the run is valid.
+// nameRefusing adds to a result's reasons the damaged nodes that refuse to serve. In a valid run,
+// they are named in the headline.
 func nameRefusing(res *harness.Result, h []harness.Op) {
 	switch remark := nodestate.Of(h).Remark(); {
 	case remark == "":

@@ -67,8 +67,9 @@ type Options struct {
 	// StopLimit is the timeout for stopping the cluster, and for stuck clients. Default: 30s.
 	StopLimit   time.Duration
 	CheckBudget time.Duration // time limit of each checker; default 60s
-	// StallAfter aborts a run with [ErrStalled] if its silence or its total duration exceeds what
-	// the other limits allow by this much. Default: never, which suits virtual time.
+	// StallAfter aborts a run with [ErrStalled] if the time without a new history line, or the
+	// run's total duration, is this much longer than the other limits allow. Default: never, which
+	// suits virtual time.
 	StallAfter time.Duration
 	// Overtime is how much longer than Time the load may last. On a busy machine faults start
 	// late, and must still overlap operations. Default: 0, which suits virtual time.
@@ -148,9 +149,9 @@ type Progress struct {
 	Waits time.Duration
 }
 
-// These scale the default timeouts of the final phases and of membership changes. They take longer
-// in a large cluster, where a node syncs with one peer at a time, and after a heavy load, which
-// leaves more to repair and read.
+// These scale the default timeouts of the final phases and of membership changes. These steps take
+// longer in a large cluster, where a node syncs with one peer at a time, and after a heavy load,
+// which leaves more to repair and read.
 const (
 	endForNode = 12 * time.Second
 	endForOp   = 20 * time.Millisecond

@@ -12,8 +12,8 @@ import (
 const outageEvery = time.Second
 
 // watchOutage ends the load when no node is left to serve it, until stop is called. That is so if
-// all requests fail, and either a node has exited for good or they have failed for too long. Faults
-// and the restarts after them do not count towards that time.
+// all requests fail, and either a node has exited for good or the requests have been failing for
+// too long. Faults and the restarts after them do not count towards that time.
 func (r *loadingRun) watchOutage(ctx context.Context) (stop func()) {
 	if r.o.Recovery != Observed {
 		return func() {}

@@ -19,15 +19,16 @@ const (
 	// are this many runnable threads per core (queue).
 	lagBusy, lagSevere     = 50 * time.Millisecond, 500 * time.Millisecond
 	queueBusy, queueSevere = 2, 8
-	// With this share of idle time a queue is only a burst, and no thread waits for long.
+	// If the CPUs were idle for at least this share of the time, a long run queue was only a burst
+	// in which no thread waited for long. The queue then does not count as severe.
 	idleEnough = 0.1
 )
 
 // An overload lists the times in which this machine was short of CPU.
 type overload []uptime.Overload
 
-// measureOverload samples the machine's load until stop is called, which may happen twice. It does
-// nothing in virtual time.
+// measureOverload samples the machine's load until stop is called. stop may be called twice.
+// measureOverload does nothing in virtual time.
 func (r *run) measureOverload(ctx context.Context) (stop func() overload) {
 	if r.o.StallAfter == 0 || r.o.Recovery != Observed {
 		return func() overload { return nil }

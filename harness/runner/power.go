@@ -26,8 +26,9 @@ func powerCoverage(records []harness.FaultRecord) (doubts, limits []string) {
 	return nil, slices.Compact(limits)
 }
 
-// blamesPowerLoss reports whether a power loss may have caused an anomaly. It has then tested the
-// store even if nothing was written to disk, as when writes stay in the memory of the process.
+// blamesPowerLoss reports whether a power loss may have caused an anomaly. The power loss has then
+// tested the store even if nothing was written to disk, as when writes stay in the memory of the
+// process.
 func blamesPowerLoss(res harness.Result) bool {
 	var suspects []string
 	for _, f := range res.Findings {

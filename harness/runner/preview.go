@@ -50,7 +50,8 @@ func (r *loadingRun) preview(ctx context.Context) (stop func()) {
 // folder. It announces the kinds of violations that are certain, each only once.
 func (r *loadingRun) previewOnce(ctx context.Context, announced map[string]bool) error {
 	until := r.now().Round(time.Second).String()
-	// The exits come first, so that the history has every fault that may explain one.
+	// Fetch the exits before the history, so that the history has every fault that may explain an
+	// exit.
 	exits, watched := r.exitsSoFar()
 	h, err := r.readBack()
 	if err != nil {
@@ -101,8 +102,8 @@ func (r *loadingRun) exitsSoFar() (monitor.Snapshot, bool) {
 	return monitor.Snapshot{}, false
 }
 
-// noteCrashes announces the first crashes of a run, and reports whether there have been any. It
-// then looks no further, because that would fetch the logs each time.
+// noteCrashes announces the first crashes of a run, and reports whether there have been any. Once
+// it has found a crash it stops checking, because every further check would fetch the logs again.
 func (r *loadingRun) noteCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
 	if r.crashed.Load() {
 		return true
@@ -120,7 +121,8 @@ func (r *loadingRun) noteCrashes(ctx context.Context, exits monitor.Snapshot, h 
 // logs only after such an exit.
 func crashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harness.Anomaly {
 	for _, w := range timeline.Attempts(h) {
-		if w.From == 0 && w.Healed == timeline.Forever { // its nodes may not be known yet
+		if w.From == 0 && w.Healed == timeline.Forever {
+			// This fault is still being injected, so its nodes may not be known yet.
 			return nil
 		}
 	}
@@ -137,7 +139,7 @@ func crashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harn
 	})
 }
 
-// numbered joins lines to a history.
+// numbered concatenates lists of lines into one history, and renumbers the lines.
 func numbered(lines ...[]harness.Op) []harness.Op {
 	h := slices.Concat(lines...)
 	for i := range h {
@@ -146,8 +148,8 @@ func numbered(lines ...[]harness.Op) []harness.Op {
 	return h
 }
 
-// announce tells the user of a violation while the run goes on. The run's folder keeps the proof if
-// it is interrupted.
+// announce tells the user of a violation while the run goes on. The run's folder keeps the proof
+// even if the run is interrupted.
 func (r *loadingRun) announce(a harness.Anomaly) {
 	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.Lead(a), " "), r.rec.Dir)
 	r.board.announce(func(p *Progress) { p.Note, p.Violation = note, &a })

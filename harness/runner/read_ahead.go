@@ -8,8 +8,8 @@ import (
 	"cartwheel/harness"
 )
 
-// aheadKeys is how many keys are read concurrently before their lines are written. Fewer keys are
-// read one at a time.
+// aheadKeys is how many keys are read concurrently before their lines are written. A round with
+// fewer keys than this reads them one at a time.
 const aheadKeys = 256
 
 type keyOnNode struct {
@@ -37,9 +37,9 @@ func (r *endingRun) ask(ctx context.Context, reader harness.ReplicaReader, n har
 }
 
 // readAhead reads keys concurrently, if the target allows that, and keeps the answers for
-// [finalReads.readReplica]. Their lines are then written late. That is sound: all clients have
-// ended, and the reads of each key keep their order. The first failure ends the reading ahead, and
-// the read is repeated in its turn.
+// [finalReads.readReplica]. The history lines of these reads are then written late. That is sound:
+// all clients have ended, and the reads of each key keep their order. The first failure ends the
+// reading ahead, and readReplica repeats the failed read when it gets to that key.
 func (f *finalReads) readAhead(ctx context.Context, keys []string) {
 	f.ahead = nil
 	target, able := f.reader.(interface{ ConcurrentReads() int })

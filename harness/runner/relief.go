@@ -9,24 +9,26 @@ import (
 
 // If only some keys or nodes hang, all threads soon wait for those, and the rest of the store gets
 // no load. So under a fault a thread does not wait for a slow request, see
-// [harness.Workload.KeepsRate]. It goes on as it would after a timeout: as a new process with a new
-// client, and its generator is told that the outcome is unknown. But the old process stays in the
-// history until its request ends, so the checkers get the true outcome.
+// [harness.Workload.KeepsRate]. The thread goes on as it would after a timeout: as a new process
+// with a new client, and its generator is told that the outcome is unknown. But the old process
+// stays in the history until its request ends, so the checkers get the true outcome.
 
 const (
 	slowRequest = 100 * time.Millisecond
-	// The most such requests of one node. A program's client is a process, and costs memory.
+	// The maximum number of slow requests per node that no thread waits for. The limit is lower for
+	// client programs, because each of their clients is a process and costs memory.
 	slowDriverRequests  = 32
 	slowProgramRequests = 6
 )
 
-// relief is the scheduler's state for this.
+// relief is the scheduler's state for the slow requests that threads have left behind.
 type relief struct {
 	slow []request // in flight, but their threads have gone on
-	// idle has the workers of slow requests that have ended. They replace those of the next,
-	// because starting a program costs as much as a hundred requests.
+	// idle has the workers of slow requests that have ended. A thread that leaves a slow request
+	// behind reuses one of these workers, because starting a program costs as much as a hundred
+	// requests.
 	idle  []*worker
-	heals int32 // faults that had been healed when they became idle
+	heals int32 // how many faults had been healed when the workers became idle
 }
 
 // relieve frees the threads whose requests are slow. The caller has found no free thread. It
@@ -36,7 +38,7 @@ func (s *scheduler) relieve(now time.Duration) (next time.Duration) {
 		return now + time.Hour
 	}
 	next = now + slowRequest
-	// More load would not help a store that is slow by itself, or for lack of processor time.
+	// More load would not help a store that is slow by itself, or for lack of CPU time.
 	if s.restarts.underway.Load() == 0 || s.crowded.Load() {
 		return next
 	}

@@ -31,7 +31,7 @@ type finalReads struct {
 	reader     harness.ReplicaReader
 	roundFrom  int                         // the index of the first line of the current round
 	failed     map[harness.NodeID][]string // each node's consecutive errors in this round
-	owed       map[harness.NodeID]int      // answers, see [answersPerTimeout]
+	owed       map[harness.NodeID]int      // answers needed to cancel a node's late timeouts
 	rounds     int                         // so far
 	copyRounds int                         // calls of [finalReads.readCopies]
 	// clients for the workload's own final reads
@@ -126,7 +126,8 @@ func (r *endingRun) replicas(ctx context.Context, reader harness.ReplicaReader,
 
 // mayRegress reports whether converged keys may still change. An eventually consistent store may
 // deliver writes late after a fault, and without [harness.Quiescer] we cannot tell when it has
-// finished. In a [Series], later runs read keys that were written once.
+// finished. The result is false for write-once keys in a [Series], because later runs read a sample
+// of these keys again anyway.
 func (f *finalReads) mayRegress() bool {
 	_, asked := f.o.Target.(harness.Quiescer)
 	return !asked && f.o.Recovery == Observed && f.o.Workload.Unsettled != nil &&
@@ -140,7 +141,8 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 	read func(ctx context.Context, keys []string) (left []string, err error),
 ) (left int, progressing bool, err error) {
 	keys := slices.Sorted(maps.Keys(f.keys))
-	// end of the first round, and of the last in which a key converged
+	// first is when the first round ended. progress is the end of the last round in which a key
+	// converged.
 	var first, progress time.Duration
 	for round := 1; ; round++ {
 		before := len(keys) + f.abandonedKeys()
@@ -225,8 +227,9 @@ func (f *finalReads) readRound(ctx context.Context, keys []string) (left []strin
 	}))
 }
 
-// withoutLost removes the keys whose violation is certain, see [property.CertainlyLost]. While
-// other keys still converge it removes none, so that a late write is not reported as a lost one.
+// withoutLost removes the keys whose violation is certain, see [property.CertainlyLost]. It removes
+// no key until the number of unconverged keys has stopped changing, so that a late write is not
+// reported as a lost one.
 func (f *finalReads) withoutLost(ctx context.Context, keys []string) ([]string, error) {
 	if len(keys) != f.left {
 		f.left, f.leftSince = len(keys), f.now()
@@ -246,7 +249,9 @@ func (f *finalReads) withoutLost(ctx context.Context, keys []string) ([]string, 
 			f.append(harness.Op{
 				Process: harness.FinalProcess, Kind: kind, F: property.StopWaitingOp,
 				Phase: harness.Final,
-				Node:  f.nodes[0], // the line without a node is that of EndOp, which is still open
+				// Name a node, so that these lines are not paired with the invocation of EndOp,
+				// which has no node and is still open.
+				Node: f.nodes[0],
 			})
 		}
 	}

@@ -11,36 +11,39 @@ import (
 )
 
 const (
-	rereadKeys  = 100                     // the latest keys, among which these reads choose
+	rereadKeys  = 100                     // a reread chooses among this many latest keys
 	missedKeys  = 1000                    // the most keys that are remembered
-	rereadEvery = 5 * time.Millisecond    // the least time between two of their reads
-	rereadFor   = 1500 * time.Millisecond // after a fault has been healed
+	rereadEvery = 5 * time.Millisecond    // the least time between two rereads
+	rereadFor   = 1500 * time.Millisecond // how long rereads go on after a heal
 	rereadsMax  = 600                     // for each heal or change, which may take minutes
 
 	triesPerDraw = 8 // see [scheduler.rereadAfterFailure]
 )
 
 // rereads are further reads by the clients, see [harness.Workload.Rereads]. A wrong quorum shows
-// only on a key that a replica has missed, and only until that replica is repaired. By then the
-// workloads have moved on to other keys.
+// only on a key that a replica has missed, and only until that replica is repaired. The workloads
+// alone would miss that short time, because they have moved on to other keys when the fault is
+// healed.
 type rereads struct {
 	outages atomic.Int32 // active faults that may keep writes from a replica
 	open    atomic.Int32 // heals and membership changes in progress
-	until   atomic.Int64 // the end of the reads after the last of them
+	until   atomic.Int64 // when the rereads after the last heal or change end
 	left    atomic.Int32 // reads that may still be sent
 	moved   atomic.Bool  // a membership change has ended, and no sweep has begun since
 
-	// Only the scheduler uses these.
+	// Only the scheduler uses the following fields.
 	keys   []string // written during outages, oldest first
 	last   string   // the key of the last acknowledged write
 	due    time.Duration
-	moving bool // a node was joining or leaving at the last look
-	// A sweep reads all those keys once, before the store has time to repair a new owner.
+	moving bool // a node was joining or leaving at the last check
+	// A sweep reads each key in the field keys once, before the store has time to repair a new
+	// owner.
 	sweep     []string         // the keys that are still to be read
-	receivers []harness.NodeID // through which they are read; nil: any node
+	receivers []harness.NodeID // the nodes through which the sweep reads; nil: any node
 }
 
-// during notes the start of the injection or the heal of a fault, and returns what notes its end.
+// during notes the start of the injection or the heal of a fault, and returns a function to call
+// when that step ends.
 func (x *rereads) during(f harness.Fault, action string, now func() time.Duration) (end func()) {
 	moves := f.Does(harness.ChangesMembers)
 	switch {
@@ -63,8 +66,8 @@ func (x *rereads) during(f harness.Fault, action string, now func() time.Duratio
 	}
 }
 
-// note remembers the key of a write that a replica may have missed. Reads repair, so it leaves half
-// of the rows to hints and anti-entropy.
+// note remembers the key of a write that a replica may have missed. It skips half of the rows: a
+// reread triggers read repair, which would hide bugs in hints and anti-entropy.
 func (x *rereads) note(op harness.Op) {
 	if op.Kind != harness.OK || !op.Changes() || op.Key == "" || field.MayBeDropped(op.Key) {
 		return
@@ -109,7 +112,7 @@ func (s *scheduler) reread(c harness.GenContext) bool {
 		op.Key = latest[c.Rand.IntN(len(latest))]
 	}
 	x.due = c.Time + rereadEvery
-	if s.o.Rate > 0 { // they at most double a given rate
+	if s.o.Rate > 0 { // rereads at most double the configured rate
 		x.due = max(x.due, c.Time+time.Duration(float64(time.Second)/s.o.Rate))
 	}
 	s.beginReread(c, op.Process, op.Key)
@@ -117,9 +120,9 @@ func (s *scheduler) reread(c harness.GenContext) bool {
 }
 
 // rereadAfterFailure begins a read on a thread that keeps failing, and reports whether it has. Only
-// one of its requests in triesPerDraw comes from the workload. Each failed write would cost a new
-// client and leave a key that proves nothing, whereas these reads show if a node answers before it
-// has its data.
+// one in every triesPerDraw requests of such a thread comes from the workload. Each failed write
+// would cost a new client and leave a key that proves nothing, whereas these reads show if a node
+// answers before it has its data.
 func (s *scheduler) rereadAfterFailure(c harness.GenContext) bool {
 	if s.rereads.last == "" || s.restarts.underway.Load() == 0 {
 		return false
@@ -148,7 +151,7 @@ func (s *scheduler) nextOfSweep(c harness.GenContext) (op harness.Op, ok bool) {
 	if !slices.ContainsFunc(s.threads, func(th thread) bool {
 		return slices.Contains(x.receivers, s.homes[th.worker.thread%len(s.homes)])
 	}) {
-		x.receivers = nil // they have left again, or there are too few clients
+		x.receivers = nil // the receivers have left the cluster, or no client uses them
 	}
 	free := slices.DeleteFunc(slices.Clone(c.Free), func(process int) bool {
 		n := s.threads[c.Thread(process)].worker.node

@@ -13,8 +13,9 @@ import (
 )
 
 // restarts stretch a schedule by the time that a store takes to serve again after a fault. A fault
-// that is planned after another one's heal waits for that, and then for the planned gap. Faults
-// that have begun are healed on time, because a node may need the others in order to serve.
+// that is planned after another fault's heal waits until the store serves again, and then for the
+// planned gap. Faults that have begun are healed on time, because a node may need the other nodes
+// in order to serve.
 type restarts struct {
 	all     []*restart   // immutable during the load
 	active  atomic.Int32 // faults that have begun and have not been undone
@@ -38,7 +39,7 @@ type restart struct {
 	healed  atomic.Bool   // the fault is over; the store may not serve yet
 	done    chan struct{} // closed when the store serves again, or the wait is abandoned
 	delay   time.Duration // how much later than planned that was; valid once done is closed
-	skipped bool          // the fault did not begin, see [loadingRun.enough]; valid likewise
+	skipped bool          // the fault did not begin, see [loadingRun.enough]; read after done
 }
 
 // expect selects the faults whose recovery the run waits for. With all set, for [Observed]
@@ -80,7 +81,7 @@ func (s *restarts) observe(op harness.Op) {
 
 // awaitClients waits after the last active fault until clients have read and written again, so that
 // the next fault does not hit a store that is still down. It waits at most ConvergeLimit, and not
-// at all for a store that has not recovered since it missed that limit.
+// at all for a store that missed this limit after an earlier fault and has not recovered since.
 func (r *loadingRun) awaitClients(ctx context.Context, over <-chan struct{}) {
 	s, healed := &r.restarts, r.now()
 	servedSince := func(t int64) bool { // a workload may have no reads or no writes
@@ -114,7 +115,8 @@ func (s *restarts) of(f harness.Fault) *restart {
 	return nil
 }
 
-// before waits for the restarts that are planned before a fault, and returns its delay.
+// before waits for the restarts that are planned before a fault, and returns how much later than
+// planned the fault must begin.
 func (s *restarts) before(f harness.Fault) (delay time.Duration) {
 	for _, g := range s.all {
 		if g.planned <= f.Start && g.planned < f.Stop {
@@ -198,12 +200,14 @@ func (r *loadingRun) awaitNodes(ctx context.Context, f harness.Fault, e *harness
 	e.Probes, e.Healed = append(e.Probes, probes...), r.now()
 }
 
-// DefaultStartup is the startup limit of a third-party store that states none. It is long enough
-// for a slow store, so a restarted node that already answers clients gets less to become ready.
+// DefaultStartup is the startup limit of a third-party store that states none. The limit is
+// generous, to suit slow stores. Under this default, a restarted node that already answers clients
+// therefore gets a shorter time to become ready.
 const DefaultStartup = 5 * time.Minute
 
 // awaitNode returns nil once a restarted node serves. The startup limit counts from the end of the
-// other active faults. It does not wait for a node that has missed the limit before, or has exited.
+// other active faults. awaitNode does not wait for a node that has missed the limit before, or has
+// exited.
 func (r *loadingRun) awaitNode(ctx context.Context, n harness.NodeID) error {
 	began, noted := r.now(), false
 	_, overdue := r.restarts.overdue.Load(n)

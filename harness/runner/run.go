@@ -47,7 +47,8 @@ type Recording struct {
 	// Attach adds further files to the run's folder before the report is made; optional.
 	Attach func(res harness.Result, h []harness.Op) error
 
-	// stops a cluster that waits for the verdict
+	// release saves the data of a failed run and stops the cluster. It is set only if the cluster
+	// has been left running until the verdict is known.
 	release func(context.Context, harness.Result) error
 }
 
@@ -71,7 +72,8 @@ func Run(ctx context.Context, o Options) (harness.Result, error) {
 // recorded until then.
 func Play(ctx context.Context, o Options) (*Recording, error) { return record(ctx, o, false) }
 
-// record is [Play]. If the caller concludes the recording, the cluster may run until then.
+// record implements [Play]. concludes says that the caller will pass the recording to [Conclude].
+// The cluster may then keep running until the verdict is known, so that its data can be saved.
 func record(ctx context.Context, o Options, concludes bool) (*Recording, error) {
 	o = o.withDefaults()
 	err := o.validate()
@@ -135,7 +137,8 @@ func plan(o Options) harness.Plan {
 	return p
 }
 
-// run is the state that the phases of a run share. Each has a type of its own, see [run.play].
+// run is the state that the phases of a run share. Each phase has a type of its own, see
+// [run.play].
 type run struct {
 	o     Options
 	rec   *Recording
@@ -162,7 +165,7 @@ type run struct {
 	journal *history.Writer // all lines of the history
 	parsed  journalReader
 
-	keyCount atomic.Int64 // that clients used, once the load has ended
+	keyCount atomic.Int64 // how many keys clients used; set when the load ends
 
 	mu       sync.Mutex
 	problems []string // what went wrong with the run itself; makes the verdict unknown
@@ -275,7 +278,7 @@ func (r *run) stop(ctx context.Context, running bool) error {
 		r.saveLogs(logs)
 		r.saveCaptures(ctx)
 	}
-	if c, ok := r.o.Target.(io.Closer); ok { // it has clients of its own
+	if c, ok := r.o.Target.(io.Closer); ok { // the target may have clients of its own
 		if err := guarded(c.Close); err != nil {
 			r.o.Logger.Warn("target was not closed", "err", err)
 		}

@@ -17,7 +17,8 @@ const (
 	sampleEvery, sampleUnclaimedEvery = 100 * time.Millisecond, 500 * time.Millisecond
 
 	afterFaultKeys = 30 // sampled keys that are read again after a fault
-	// A node's samples pause after a failure, twice as long each time, until a fault is healed.
+	// After a failed read, the sampling of a node pauses for samplePause. The pause doubles with
+	// each further failure, and is reset when a read succeeds or a fault is healed.
 	samplePause = time.Second
 	sampled     = "sample" // the Action of these reads
 
@@ -31,8 +32,10 @@ const (
 // [harness.Workload.CrashReads]. A wrong copy is outvoted and soon repaired, so neither clients nor
 // the final reads would notice it.
 type sampler struct {
-	queues map[harness.NodeID]chan sample // nil: nothing is sampled. A full queue drops
-	heals  atomic.Int32                   // faults that have been healed
+	// queues has each node's pending samples, or is nil if nothing is sampled. A full queue drops
+	// new samples.
+	queues map[harness.NodeID]chan sample
+	heals  atomic.Int32 // faults that have been healed
 
 	mu     sync.Mutex
 	rand   *rand.Rand
@@ -107,7 +110,7 @@ func (r *loadingRun) sampleNode(ctx context.Context, n harness.NodeID, queue <-c
 }
 
 // sampleWrite notes a client's completed operation. It samples some writes as soon as they are
-// acknowledged, and with every second of them a key that it has sampled before.
+// acknowledged. With every second sample, it also rereads a key that was sampled before.
 func (r *loadingRun) sampleWrite(op harness.Op) {
 	s := &r.sampler
 	if s.queues == nil || op.Kind != harness.OK || !op.Changes() || op.Key == "" {
@@ -145,8 +148,9 @@ func (r *loadingRun) sampleAfterFault() {
 	}
 }
 
-// enqueue has all members read their copies of a key. One of them also names its owners, or all if
-// the members change. The caller holds the sampler's lock.
+// enqueue has all members read their copies of a key. One member is also asked for the key's
+// owners; all members are asked if the run changes the membership. The caller holds the sampler's
+// lock.
 func (r *loadingRun) enqueue(key string) {
 	nodes := r.members()
 	asked, all := r.sampler.rand.IntN(max(1, len(nodes))), r.roster() != nil

@@ -61,7 +61,7 @@ func PointLatest(dir string) {
 		return
 	}
 	if os.Rename(tmp, filepath.Join(root, latestLink)) != nil {
-		_ = os.Remove(tmp) // a folder has that name: leave it alone
+		_ = os.Remove(tmp) // a folder may be named "latest": leave it alone
 	}
 }
 

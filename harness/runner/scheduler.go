@@ -46,11 +46,11 @@ type thread struct {
 
 	rereading bool          // op is not from the generator, see [rereads]
 	failures  int           // consecutive operations that did not succeed
-	refusals  int           // the same, if they ended at once
+	refusals  int           // consecutive operations that failed within slowRequest
 	restUntil time.Duration // it begins no operation before this time
 }
 
-// Requests to a dead node fail at once, so its clients would use up the rate, and the processors. A
+// Requests to a dead node fail at once, so its clients would use up the rate, and CPU time. A
 // thread therefore rests after consecutive failures, twice as long each time, until all threads
 // together would send only slowRate operations a second.
 const (

@@ -10,8 +10,8 @@ import (
 )
 
 // A Series is consecutive runs on the same nodes, each on its own keys. Later runs read some keys
-// of earlier ones again. Start a new series after a run that found an anomaly or left damage. It is
-// not safe for concurrent use.
+// of earlier ones again. Start a new series after a run that found an anomaly or left damage. A
+// Series is not safe for concurrent use.
 type Series struct {
 	// Keep leaves the cluster running from one run to the next, until Stop. Otherwise each run
 	// starts and stops its cluster, as for nodes that somebody else runs.
@@ -29,8 +29,9 @@ type Series struct {
 	changes map[string]time.Duration // the longest that each membership change took to complete
 }
 
-// compareChanges remembers the membership changes that have completed, and notes in the others how
-// long the same change took before. The series may be nil.
+// compareChanges remembers how long completed membership changes took. In each pending change it
+// sets TookBefore to the longest time that the same kind of change has taken. The series may be
+// nil.
 func (s *Series) compareChanges(changes []harness.MemberChange) {
 	if s == nil {
 		return

@@ -30,7 +30,8 @@ func (r *endingRun) settle(ctx context.Context) error {
 	op.Kind, op.Result = harness.OK, r.overload.report()
 	r.scrub(ctx)
 	reason, told := r.quiet(ctx)
-	// A real network may deliver a write late, and some stores change replicas even when quiescent.
+	// Trust quiescence to mean that replicas no longer change only in a simulation, because a real
+	// network may deliver a write late. Even there, some stores change replicas while quiescent.
 	busy, ok := r.o.Target.(interface{ NeverRests() bool })
 	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
 		!(ok && busy.NeverRests())
@@ -95,7 +96,7 @@ func (r *endingRun) quiet(ctx context.Context) (last string, told bool) {
 			last, told = err.Error(), false
 		}
 		if r.nodeEnded(ctx) {
-			return last, false // the store has not had its time
+			return last, false // the wait ended early, so the store is not to blame
 		}
 		if r.hopeless(ctx, r.loadEnd) || !sleep(ctx, quietPoll) {
 			return last, told

@@ -20,7 +20,8 @@ const (
 	superviseWithin = 2 * time.Second
 	// startsMax is how often in a row a node is started without serving afterwards.
 	startsMax = 3
-	// After so many restarts for each node the load ends, because it would test little else.
+	// The load ends after restartsMax restarts per node on average, because a store that crashes so
+	// often lets the run test little else.
 	restartsMax = 2
 )
 
@@ -29,7 +30,7 @@ const (
 type supervisor struct {
 	*loadingRun
 	killer   harness.Killer
-	examined int // exits and lines of faults that the checker of crashes has seen
+	examined int // how many exits and fault lines the crash checker has seen
 	count    int // of restarts
 	starting sync.WaitGroup
 	failures map[harness.NodeID]*atomic.Int32 // starts since a node last served
@@ -82,7 +83,7 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 		if s.damaged(n) || mayKeepDown(timeline.Attempts(faults), n) {
 			return true
 		}
-		alive, err := s.killer.Alive(ctx, n) // the news of a start may be late
+		alive, err := s.killer.Alive(ctx, n) // the monitor may not have seen a restart yet
 		return alive || err != nil
 	})
 	news := exits.Count() + len(faults)
@@ -102,7 +103,8 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 }
 
 // keepCrashing reports whether one of the nodes has crashed again and again, which no fault
-// excuses. One that only exits may be waiting for a lease or a peer.
+// excuses. A node that exits without a crash report does not count, because it may be waiting for a
+// lease or a peer.
 func (r *loadingRun) keepCrashing(ctx context.Context, nodes []harness.NodeID) bool {
 	exits, watched := r.exitsSoFar()
 	if !watched {
@@ -135,8 +137,9 @@ func mayKeepDown(faults []timeline.Window, n harness.NodeID) bool {
 	})
 }
 
-// restart begins to restart a node. That is recorded as a kill, because it has the same effects.
-// Checkers then allow what a kill allows, and no failure that follows seems to need no fault.
+// restart begins to restart a node. The crash and the restart are recorded as a kill, because they
+// have the same effects. Checkers then allow what a kill allows, and a later failure is not
+// reported as having happened without any fault.
 func (s *supervisor) restart(ctx context.Context, n harness.NodeID) {
 	s.count++
 	if s.count == restartsMax*len(s.nodes) {

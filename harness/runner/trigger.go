@@ -14,9 +14,10 @@ import (
 )
 
 const (
-	runningEvery = 5 * time.Millisecond   // between looks at the nemesis
-	followAgain  = 100 * time.Millisecond // after a log has ended, as that of a dead node does
-	// successorLimit ends the wait for a fault that may itself wait for this one to be healed.
+	runningEvery = 5 * time.Millisecond   // interval for polling the nemesis
+	followAgain  = 100 * time.Millisecond // pause before following a log again after it has ended
+	// successorLimit is how long the heal of a fault waits for a later fault to begin. The limit
+	// prevents a deadlock, because the later fault may itself be waiting for that heal.
 	successorLimit = 20 * time.Second
 )
 
@@ -26,8 +27,9 @@ type logFollower interface {
 	FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error
 }
 
-// delayOf waits for the recoveries that are planned before a fault, and returns its delay. A fault
-// that is aimed at an earlier one has the delay of that one.
+// delayOf waits for the recoveries that are planned before a fault, and returns the fault's delay.
+// A fault that is aimed at an earlier fault gets the same delay as that fault, so that the two
+// still overlap.
 func (r *loadingRun) delayOf(i int) time.Duration {
 	plan := r.rec.Plan.Schedule
 	f := plan[i]
@@ -40,8 +42,9 @@ func (r *loadingRun) delayOf(i int) time.Duration {
 	return delay
 }
 
-// awaitSuccessor delays the heal of a partition or a rotating kill until the next of its sequence
-// is active, if they are planned to overlap. A gap would let the store repair its replicas.
+// awaitSuccessor delays the heal of a partition or a rotating kill until the next fault of the same
+// kind and name is active, if the two are planned to overlap. A gap would let the store repair its
+// replicas.
 func (r *loadingRun) awaitSuccessor(ctx context.Context, f harness.Fault) {
 	if !f.Does(harness.BlocksLinks) && f.Name != "rotating" {
 		return
@@ -78,9 +81,10 @@ func (r *loadingRun) running(kind string) harness.NodeID {
 	return ""
 }
 
-// outlastChange returns when to heal a fault that is planned to keep a node away as a membership
-// change begins, in a run that aims at transfers. A new machine may take longer to start than the
-// fault lasts, so the planned overlap counts from the command.
+// outlastChange returns when to heal a fault that is planned to be still active when a membership
+// change begins. A new machine may take longer to start than the fault lasts. So outlastChange
+// waits until the change's command runs, and counts the planned overlap from then. This applies
+// only in a run with faults that are aimed at data transfers; otherwise the result is stop.
 func (r *loadingRun) outlastChange(ctx context.Context, f harness.Fault, stop time.Duration,
 ) time.Duration {
 	plan := r.rec.Plan.Schedule
@@ -100,9 +104,10 @@ func (r *loadingRun) outlastChange(ctx context.Context, f harness.Fault, stop ti
 	return stop
 }
 
-// outlastTombstones returns when to revert a membership change that has just been made. If it was
-// planned to outlast the store's tombstones, that counts from now: keys must be deleted and
-// collected before they move back, however long other faults have held up the change.
+// outlastTombstones returns when to revert a membership change that has just been made. If the
+// change was planned to last longer than the store's tombstones, their lifetime is counted from
+// now: keys must be deleted and collected before they move back, however long other faults have
+// held up the change.
 func (r *loadingRun) outlastTombstones(f harness.Fault, stop time.Duration) time.Duration {
 	const deleting = 2 * time.Second
 	lifetime := r.o.Workload.Terms.Pace.Tombstones
@@ -122,9 +127,9 @@ func (r *loadingRun) awaitTrigger(ctx context.Context, f *harness.Fault) (by har
 		switch {
 		case g.On != nil:
 		case g.Start < f.Start && f.Start < g.Stop && g.Stop < f.Stop:
-			r.awaitInjected(ctx, g) // f is aimed at the end of g, however long its beginning takes
+			r.awaitInjected(ctx, g) // f is aimed at the end of g, however long g takes to inject
 		case slows && expects && g.Kind == f.On.During && g.Start == f.Start && g.Spare != "":
-			// Shapers take seconds to start, so they must be there before the new node is.
+			// Traffic shapers take seconds to start, so inject the fault before the new node joins.
 			f.Nodes, f.Links = []harness.NodeID{g.Spare}, nil
 			return g.Spare
 		}
@@ -134,7 +139,7 @@ func (r *loadingRun) awaitTrigger(ctx context.Context, f *harness.Fault) (by har
 	if f.On.Event != "" {
 		by = r.awaitEvent(waiting, f.On.Event)
 	}
-	mayRun := func(g harness.Fault) bool { // shrinking may have removed it
+	mayRun := func(g harness.Fault) bool { // shrinking may have removed the awaited fault
 		return g.Kind == f.On.During && g.Start < f.Stop && r.awaited(g)
 	}
 	plan := r.rec.Plan.Schedule
@@ -144,8 +149,9 @@ func (r *loadingRun) awaitTrigger(ctx context.Context, f *harness.Fault) (by har
 	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && r.running(f.On.During) == "" {
 		return ""
 	}
-	// The container of an added node is removed after it leaves. Rules for its links do not need
-	// it, and the removal waits for a kill. Any other fault could not be healed then.
+	// Only some faults can be aimed at an added node, because its container is removed when the
+	// node leaves. Partitions and packet faults can be healed without the container, and the
+	// removal waits for a kill. Any other fault could no longer be healed.
 	reachable := slices.Contains(r.nodes, by) ||
 		expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
 		f.Does(harness.KillsNodes) && r.running("membership") == by

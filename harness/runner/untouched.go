@@ -7,8 +7,9 @@ import (
 )
 
 // untouched returns a doubt if the probes verified a run's partitions, but the store's traffic
-// bypassed them. One partition may drop nothing, since two followers need not talk to each other.
-// The same goes for aimed packet faults.
+// bypassed them. Dropped packets are summed over all partitions, because a single partition may
+// rightly drop nothing: two followers need not talk to each other. The same goes for aimed packet
+// faults.
 func untouched(res harness.Result) []string {
 	type tally struct {
 		verified bool

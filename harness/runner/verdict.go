@@ -30,7 +30,8 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 		default:
 			violated := model
 			inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
-			if model == "" || len(f.Properties) == 0 || inZone { // these are no part of the model
+			if model == "" || len(f.Properties) == 0 || inZone {
+				// The violated guarantee is not part of the consistency model.
 				violated = label.Guarantee(f.Checker)
 			}
 			what, remark := label.CutRemark(what) // the remark is too long for a headline
@@ -65,7 +66,8 @@ func passed(res harness.Result) []string {
 	}
 	for _, c := range res.Claims {
 		f, ofChecker := byChecker[c.Checker]
-		names := f.Properties // none for what no store needs to claim, such as crash freedom
+		// Properties is empty for guarantees that need no claim, such as not crashing.
+		names := f.Properties
 		if f.Claims != nil {
 			names = []string{c.Name}
 		}

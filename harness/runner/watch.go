@@ -23,13 +23,13 @@ const stacksMax = 16 << 20
 // start. That depends on the host and on images to pull, and not on the store.
 const createLimit = 15 * time.Minute
 
-// A watchedRun is a run as seen from outside its phases.
+// A watchedRun is a run with a watchdog, which detects a stall in any phase.
 type watchedRun struct{ *run }
 
-// watched runs play, and ends it when it stalls. Each step of a run has a time limit, but code
-// that ignores its context exceeds it. In that case watched saves the stacks of all goroutines,
-// cancels the run and returns [ErrStalled]. If play still does not return, watched stops the
-// cluster without it.
+// watched runs play, and ends it when it stalls. Each step of a run has a time limit, but code that
+// ignores its context can exceed that limit. In that case watched saves the stacks of all
+// goroutines, cancels the run and returns [ErrStalled]. If play still does not return, watched
+// stops the cluster itself.
 func (r watchedRun) watched(ctx context.Context) error {
 	if r.o.StallAfter == 0 {
 		return r.play(ctx)
@@ -73,8 +73,8 @@ func within(limit time.Duration, done <-chan error) (err error, ended bool) {
 	}
 }
 
-// watch returns why the run has stalled, or nil when it has ended. The result is then still in
-// done.
+// watch returns why the run has stalled, or nil when it has ended. In the second case the run's
+// result is left in done for the caller.
 func (r watchedRun) watch(done chan error) error {
 	const looks = 20 // checks per StallAfter
 	tick := time.NewTicker(max(r.o.StallAfter/looks, time.Millisecond))

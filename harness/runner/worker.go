@@ -22,9 +22,9 @@ type worker struct {
 
 	cancelStart context.CancelFunc
 	startErr    error // why its program did not start
-	starting    bool  // it takes no operation yet; only the scheduler uses this
+	starting    bool  // the worker is starting its program; only the scheduler uses this
 
-	retired atomic.Bool // no thread has it, so it starts no further program
+	retired atomic.Bool // no thread uses the worker, so it starts no further program
 }
 
 // An outcome is an operation's completion.
