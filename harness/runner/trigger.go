@@ -201,8 +201,13 @@ func (r *loadingRun) awaitEvent(ctx context.Context, event string) (by harness.N
 			_ = to.Close() // never fails
 		})
 		following.Go(func() {
-			for lines := bufio.NewScanner(from); lines.Scan(); {
-				if pattern.Match(lines.Bytes()) {
+			// A longer line is searched in pieces. A bufio.Scanner would stop at such a line.
+			for lines := bufio.NewReaderSize(from, bufio.MaxScanTokenSize); ; {
+				line, _, err := lines.ReadLine()
+				if err != nil {
+					break
+				}
+				if pattern.Match(line) {
 					first.Do(func() { by = n })
 					cancel()
 				}

@@ -142,7 +142,7 @@ func (r watchedRun) most() time.Duration {
 	// A restart may wait for other faults to be healed, and then for its nodes.
 	o.Time += time.Duration(len(r.restarts.all)) *
 		(o.Time + o.FaultLimit + o.StartLimit + o.ConvergeLimit)
-	audits := time.Duration(len(r.nodes)) * o.OpTimeout
+	audits := time.Duration(len(r.nodes)) * auditOps * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
 		o.SettleLimit + r.finalLimit() + o.EqualLimit + r.earlierLimit() +
 		audits + 3*o.StopLimit

@@ -18,7 +18,7 @@ import (
 func (s *fakeStore) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) (err error) {
 	select {
 	case <-time.After(2 * time.Second):
-		_, err = fmt.Fprintln(w, "sending from", n)
+		_, err = fmt.Fprintf(w, "%100000s\nsending from %s\n", "a long line", n)
 	case <-ctx.Done():
 	}
 	return err
