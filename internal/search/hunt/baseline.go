@@ -38,17 +38,21 @@ func Outranks(a, b Answer) bool {
 	return slices.Index(order, a) > slices.Index(order, b)
 }
 
-// applyComparisons copies each comparison to the group of its failure. If a comparison refers to a
-// kept run, that run becomes the group's example. A compared failure gets a group even if no run of
-// this hunt has shown it, as happens when an earlier hunt has left the failure open.
+// applyComparisons copies each comparison to the group of its failure. A compared failure gets a
+// group even if no run of this hunt has shown it, as when an earlier hunt has left it open.
 func (p *Part) applyComparisons(compared []Group) {
 	p.Groups = slices.DeleteFunc(p.Groups, func(g Group) bool { return g.Count == 0 })
 	for _, c := range compared {
-		g := join(&p.Groups, c)
-		g.Comparison = c.Comparison
-		if c.First.Run != "" {
-			g.First, g.Says = c.First, c.Says
-		}
+		join(&p.Groups, c).takeComparison(c)
+	}
+}
+
+// takeComparison copies the comparison of another group. If the run that was compared has been
+// kept, that run becomes the example.
+func (g *Group) takeComparison(from Group) {
+	g.Comparison = from.Comparison
+	if from.First.Run != "" {
+		g.First, g.Says, g.Caveat = from.First, from.Says, from.Caveat
 	}
 }
 
@@ -58,6 +62,10 @@ func (p *Part) applyComparisons(compared []Group) {
 func (r *Result) againstBaseline() Tally {
 	t := r.Tally
 	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.Cut, 0
+	if t.Known > 0 {
+		// An old bug can keep every run from checking a claim. The report warns of such a claim.
+		t.Claims = nil
+	}
 	for i, g := range r.Groups {
 		switch {
 		case g.Comparison.Answer == Regression:

@@ -169,9 +169,8 @@ func (g *Group) merge(more Group) {
 	g.Size = max(g.Size, more.Size)
 	g.Workloads = failure.Union(g.Workloads, more.Workloads)
 	g.Samples = append(g.Samples, more.Samples...)
-	precedence := map[Answer]int{Undecided: 1, InBaseline: 2, Regression: 3}
-	if precedence[more.Comparison.Answer] > precedence[g.Comparison.Answer] {
-		g.Comparison = more.Comparison
+	if Outranks(more.Comparison.Answer, g.Comparison.Answer) {
+		g.takeComparison(more)
 	}
 }
 

@@ -129,9 +129,7 @@ func (r *Result) add(p Part) {
 	r.Tally.merge(p.Tally)
 	r.Took += p.Took
 	for _, g := range p.Groups {
-		if all := join(&r.Groups, g); Outranks(g.Comparison.Answer, all.Comparison.Answer) {
-			all.Comparison, all.First, all.Says = g.Comparison, g.First, g.Says
-		}
+		join(&r.Groups, g)
 	}
 	if p.Problem != "" {
 		r.problem("%s", p.Problem)
@@ -168,6 +166,7 @@ func (r *Result) untested(t Tally) string {
 	case t.Known == 0 || t.Valid+t.Found > 0:
 	case t.Operations == 0:
 		return "no operation succeeded"
+	case r.Plan.Baseline.Name != "": // replays and old crashes may have left no time for faults
 	case t.Faults == 0 && slices.ContainsFunc(r.Plan.Offered, isFault):
 		return "no fault was verified"
 	}

@@ -140,6 +140,9 @@ func (p *Part) relocate(dir string) {
 			*link = path.Join(dir, *link)
 		}
 	}
+	for i := range p.Tally.Leads {
+		move(&p.Tally.Leads[i].Run)
+	}
 	for i := range p.Groups {
 		g := &p.Groups[i]
 		move(&g.First.Run)

@@ -16,6 +16,7 @@ import (
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
 	"cartwheel/internal/text/secret"
+	"cartwheel/workloads/kv"
 )
 
 // LastGood is the baseline that stands for the last commit whose hunt had no regression and nothing
@@ -97,6 +98,9 @@ func (baselineChecks) next(p *planner) (round, bool) {
 	if len(p.rounds(forBaselineStart)) == 0 {
 		r := p.withoutFaults(forBaselineStart, largeTime)
 		r.OnBaseline = true
+		if slices.Contains(p.offer.Workloads, kv.Unique) { // the simplest, so it meets fewest bugs
+			r.Workload = kv.Unique
+		}
 		return r, true
 	}
 	done := p.answered(forUnknownRun)

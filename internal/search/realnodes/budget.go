@@ -24,7 +24,11 @@ const (
 // forever is the time that is left in a hunt without a budget.
 const forever = 100 * 365 * 24 * time.Hour
 
-var errBudget = errors.New("the budget of the hunt was used up")
+// Why a run was cut off. A run that is given a cause takes the time to check its history.
+var (
+	errBudget = errors.New("the budget of the hunt was used up")
+	errEnough = errors.New("the hunt did not need the rest of the run")
+)
 
 // timeLeft returns the time until runs are cut off, so that the hunt ends within a tenth of its
 // budget.
@@ -121,7 +125,7 @@ func untilServing(ctx, budget context.Context, seen *observer) (context.Context,
 		}
 		cancel(context.Cause(budget))
 	})
-	return ctx, func() { stop(); cancel(nil) }
+	return ctx, func() { stop(); cancel(errEnough) }
 }
 
 // loadTime returns about how long the load of a round may take.

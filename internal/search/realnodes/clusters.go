@@ -89,6 +89,18 @@ func (all *clusters) room(running int) bool {
 	return running < limit
 }
 
+// replaysAtOnce returns how many light replays may run at a time. A regression needs at least seven
+// replays, which mostly wait for nodes and faults, so even a small machine runs two.
+func (all *clusters) replaysAtOnce() int {
+	if !all.offer.Own {
+		return 1
+	}
+	if limit := all.limit(); all.workers > 0 || limit > 1 || !all.capacity.hasMemory() {
+		return limit
+	}
+	return 2
+}
+
 // take returns the oldest cluster that suits a round, or one that has not been started. The caller
 // must stop the surplus clusters, which are idle and no longer needed.
 func (all *clusters) take(r round, seen *observer) (c *cluster, surplus []*cluster) {

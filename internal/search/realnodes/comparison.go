@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -18,8 +19,8 @@ type suspect struct {
 	Group    hunt.Group `json:"group"` // with the answer so far
 	Sighting sighting   `json:"sighting"`
 	Run      repro.Run  `json:"run"` // that discovered the failure; it is no evidence itself
-	// By test: the violations in each replay of the current build, and the successful operations in
-	// the last replay that had the failure.
+	// By test: the violations in each replay of the current build, and the fewest successful
+	// operations of a replay that had the failure.
 	Replays    map[string][]int `json:"replays,omitempty"`
 	Operations map[string]int   `json:"operations,omitempty"`
 	Hunts      int              `json:"hunts,omitempty"` // that have passed it on
@@ -29,7 +30,7 @@ type suspect struct {
 	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
 	recurred  bool
 	rechecked bool // a replay of this hunt has tested the baseline
-	unchecked int  // replays of this hunt that could not have shown the failure
+	unchecked int  // replays that could not have shown the failure, since it last recurred
 	settled   bool
 }
 
@@ -63,9 +64,7 @@ func (c *comparison) learn(p *planner, e entry) {
 	}
 	for _, s := range e.Suspects {
 		if !slices.ContainsFunc(c.suspects, func(old *suspect) bool {
-			return old.Group.Name == s.Group.Name && old.Sighting.resembles(s.Sighting) &&
-				(old.Hunts == 0 && old.Sighting.Size >= comparableTo(s.Sighting.Size) ||
-					e.Round.Purpose == forComparison || old.answer() == hunt.Regression)
+			return old.covers(s, e.Round.Purpose == forComparison)
 		}) {
 			c.add(p, s)
 		}
@@ -75,6 +74,19 @@ func (c *comparison) learn(p *planner, e entry) {
 			c.decide(s)
 		}
 	}
+}
+
+// covers reports whether a later sighting is of the same failure, and offers no better test for it.
+func (s *suspect) covers(later suspect, inReplay bool) bool {
+	switch {
+	case s.Group.Name != later.Group.Name || !s.Sighting.resembles(later.Sighting):
+		return false
+	case s.answer() == hunt.Regression:
+		return true
+	case s.followsCrash() && !later.followsCrash():
+		return false
+	}
+	return inReplay || s.Hunts == 0 && s.Sighting.Size >= comparableTo(later.Sighting.Size)
 }
 
 func (c *comparison) add(p *planner, s suspect) {
@@ -90,6 +102,12 @@ func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
 
 // kinds returns the kinds of fault that the failure probably needs.
 func (s *suspect) kinds() []string { return failure.Parse(s.Group.Name).Kinds }
+
+// followsCrash reports whether the failure needs a fault that was not injected, because a node has
+// crashed by itself.
+func (s *suspect) followsCrash() bool {
+	return !containsAll(failure.Kinds(s.Run.Faults), s.kinds())
+}
 
 func (s *suspect) isAccepted(known failure.Known) bool {
 	in := failure.Instance{Workload: s.Sighting.Workload, Possible: s.Sighting.Possible}
@@ -108,6 +126,7 @@ func (c *comparison) addEvidence(o observation, onBaseline bool) {
 	if onBaseline {
 		c.baseline = append(c.baseline, o)
 	}
+	recurred := map[string]bool{} // anomalies of one write or key count as one failure
 	for _, s := range c.suspects {
 		switch size := o.size(s.Sighting); {
 		case s.settled || o.Test != s.narrow.id && o.Test != s.whole.id:
@@ -118,11 +137,13 @@ func (c *comparison) addEvidence(o observation, onBaseline bool) {
 		default:
 			s.Replays[o.Test] = append(slices.Clip(s.Replays[o.Test]), size)
 			if size >= c.least(s, o.Test) {
-				c.hits++
-				s.recurred, s.Operations[o.Test] = true, o.Operations
+				recurred[cmp.Or(s.Group.Beside, s.Group.Name)] = true
+				s.recurred, s.unchecked = true, 0
+				s.Operations[o.Test] = min(o.Operations, cmp.Or(s.Operations[o.Test], o.Operations))
 			}
 		}
 	}
+	c.hits += len(recurred)
 }
 
 // trial returns the evidence of one test.
@@ -147,14 +168,17 @@ func (c *comparison) least(s *suspect, test string) int {
 }
 
 // recorded returns the violations in each run of the baseline that had the same faults as the
-// failure, or that has shown it with fewer.
+// failure, or that has shown it with fewer. If a failure names no workload, as a crash does, any
+// workload of its run may be the cause. A run that passed then counts only if it had them all.
 func (c *comparison) recorded(s *suspect) (runs []int) {
 	had := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible)
 	for _, o := range c.baseline {
 		o.Sightings = filter(o.Sightings, func(old sighting) bool {
 			return containsAll(had, old.Possible)
 		})
-		if size := o.size(s.Sighting); size > 0 || containsAll(had, o.Kinds) && s.testedBy(o) {
+		alike := containsAll(had, o.Kinds) && containsAll(o.Kinds, s.kinds()) &&
+			(s.Sighting.Workload != "" || containsAll(o.Workloads, s.whole.workloads()))
+		if size := o.size(s.Sighting); size > 0 || alike && s.testedBy(o) {
 			runs = append(runs, size)
 		}
 	}

@@ -32,6 +32,9 @@ func (c controls) next(p *planner) (round, bool) {
 	}
 	r := p.withoutFaults(forControl, min(cmp.Or(coming.Time, faultFreeTime), faultFreeTime))
 	r.Nodes, r.Settings = coming.Nodes, coming.Settings
+	if r.Nodes > 0 && r.Nodes == p.offer.Smallest {
+		r.useSmallest(p.offer)
+	}
 	due, large := coming.workloads(), true
 	if !p.offer.Own { // there will be no other nodes that have never had a fault
 		due = p.offer.Workloads
@@ -80,7 +83,7 @@ func (p *planner) withLargestValues(r round) (_ round, possible bool) {
 // Symptoms take turns, or the faults of one would never be searched for another.
 func (p *planner) unavoidedFaults() []fault {
 	symptoms, drawn := p.needsBySymptom(), uint64(p.drawn())
-	if drawn%avoidEvery == 0 || len(symptoms) == 0 {
+	if p.firstDraw || drawn%avoidEvery == 0 || len(symptoms) == 0 {
 		return faultsOf(p.offer.Faults)
 	}
 	turn := p.part.Plan.First + p.earlier.Rounds + drawn/avoidEvery
@@ -153,6 +156,9 @@ func (p *planner) withoutSuspects(workloads []string) []string {
 	}
 	// The turns go on from hunt to hunt, because a short hunt has only a few draws.
 	theirTurn := (p.earlier.Planned[allDraws]+p.drawn()+1)%suspectEvery == 0
+	if p.comparison != nil && p.firstDraw { // an old crash must not delay a regression
+		theirTurn = false
+	}
 	if worst == 0 || len(workloads) == 1 || theirTurn ||
 		!slices.ContainsFunc(p.failureNames(), failure.StopsNodes) {
 		return workloads

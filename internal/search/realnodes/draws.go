@@ -70,11 +70,8 @@ func (draws) next(p *planner) (round, bool) {
 
 // drawNext draws a round whose load should fit into the time that is left.
 func (p *planner) drawNext(left time.Duration) (round, bool) {
-	s, offered := withoutRepair, p.unavoidedFaults()
-	if p.offer.Repairs {
-		s = withRepair
-	}
-	var order []*pattern
+	s, offered := p.strategy(), p.unavoidedFaults()
+	order := filter(p.firstPatterns(), func(pt *pattern) bool { return p.count(pt.name) == 0 })
 	due := map[*pattern]int{}
 	for _, pt := range s.opening {
 		if due[pt]++; p.count(pt.name) < due[pt] {

@@ -60,7 +60,7 @@ func (h *Hunt) beginRounds(ctx context.Context) {
 			running = append(running, a.round)
 		}
 		switch r, ok := h.planner.next(h.elapsed(), running); {
-		case !ok:
+		case !ok, h.isReplaying() && !r.isLightReplay():
 			return
 		case r.Purpose == forShrinking:
 			h.shrink(ctx, r)
@@ -73,11 +73,20 @@ func (h *Hunt) beginRounds(ctx context.Context) {
 // hasRoom reports whether a round may begin beside those that are running. None does while a run
 // that has been judged stops or returns its cluster.
 func (h *Hunt) hasRoom() bool {
+	if h.isReplaying() {
+		return len(h.running) < h.clusters.replaysAtOnce()
+	}
 	blocks := func(a *attempt) bool { return a.judged || !a.round.usesSeed() }
 	heavy := len(filter(h.running, func(a *attempt) bool { return a.round.heavy() }))
 	return len(h.running) == 0 || !slices.ContainsFunc(h.running, blocks) &&
 		h.clusters.room(len(h.running)) &&
 		heavy < min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores))
+}
+
+// isReplaying reports whether light replays are running, and no other round.
+func (h *Hunt) isReplaying() bool {
+	return len(h.running) > 0 &&
+		!slices.ContainsFunc(h.running, func(a *attempt) bool { return !a.round.isLightReplay() })
 }
 
 func (h *Hunt) stopIdle(ctx context.Context) {

@@ -46,6 +46,7 @@ func checkName(workload, checker string) string {
 // An observation is what one run says about the failures of its build.
 type observation struct {
 	Test      string     `json:"test,omitempty"` // of a replay, see [round.testID]
+	Workloads []string   `json:"workloads,omitempty"`
 	Sightings []sighting `json:"sightings,omitempty"`
 	// The checks that have come to a decision, and the kinds of fault that were verified.
 	Checks     []string `json:"checks,omitempty"`
@@ -70,7 +71,7 @@ func (a *attempt) progress() int {
 }
 
 func observe(a *attempt, instances []failure.Instance) *observation {
-	o := &observation{Operations: a.progress()}
+	o := &observation{Workloads: a.round.workloads(), Operations: a.progress()}
 	if a.round.Purpose == forComparison {
 		o.Test = a.round.testID()
 	}
@@ -90,11 +91,15 @@ func observe(a *attempt, instances []failure.Instance) *observation {
 			o.Kinds = failure.Union(o.Kinds, []string{failure.Kind(f.Fault)})
 		}
 	}
-	if a.interrupted || a.Trouble != "" || o.Operations == 0 ||
-		a.Verdict == harness.Unknown && !a.Thin {
+	switch {
+	case o.Operations == 0:
 		return o
+	case a.endedAtHang.Load(): // its load is complete, so the checks that need no final reads count
+	case a.interrupted, a.Trouble != "", a.Verdict == harness.Unknown && !a.Thin:
+		return o
+	default:
+		o.Checks = []string{anyCheck}
 	}
-	o.Checks = []string{anyCheck}
 	for _, f := range a.Findings {
 		if f.Verdict == harness.Unknown || f.Unchecked || f.Informational {
 			continue

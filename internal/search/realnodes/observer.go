@@ -231,6 +231,16 @@ func (o *observer) serving() bool {
 	return len(o.failing) == 0
 }
 
+// seemsToHang reports whether a node still does not serve some time into the final reads.
+func (o *observer) seemsToHang() bool {
+	const patience = 5 * time.Second
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now := o.marks[len(o.marks)-1]
+	return len(o.failing) > 0 && now.activity == activities[harness.Final] &&
+		time.Since(now.at) > patience
+}
+
 // noteCall adds a call to those that have succeeded or not, by workload.
 func noteCall(calls map[string]bool, key string, outcome harness.Kind) map[string]bool {
 	if calls == nil {

@@ -81,6 +81,8 @@ func (a *attempt) word() string {
 		return "the membership change did not end"
 	case a.round.Purpose == forStuckChange && a.seen.changedBack.Load():
 		return "it ended"
+	case a.cut && a.endedAtHang.Load():
+		return "no anomaly until a node stopped answering"
 	case a.cut:
 		return "cut off"
 	case a.Thin && !a.round.usesSeed(): // other runs have the events that it was too short for

@@ -35,8 +35,8 @@ type planner struct {
 	hasSeed bool
 	rand    *rand.Rand
 	chosen  map[string]int // becomes round.Choices
-	// The store may have changed since earlier hunts, so the first draw ignores their counts, and
-	// takes what finds most bugs.
+	// The store may have changed since earlier hunts, so the first draws ignore their counts, and
+	// take what finds most bugs. See [planner.firstPatterns].
 	firstDraw bool
 }
 
@@ -79,7 +79,7 @@ func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
 			break
 		}
 	}
-	p.firstDraw = p.drawn() == 0
+	p.firstDraw = p.drawn() < len(p.firstPatterns())
 	if p.part.Problem != "" {
 		return round{}, false
 	}

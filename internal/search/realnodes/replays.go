@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -43,18 +44,25 @@ func (source replays) next(p *planner) (round, bool) {
 		return cmp.Or(c.suspicion(b)-c.suspicion(a), b.Sighting.Size-a.Sighting.Size)
 	})
 	for _, s := range open {
-		if r := c.nextReplay(s, open); r.Time < p.timeLeft() {
+		if s.unchecked > 1 && len(p.running) > 0 { // a busy machine may have spoiled its replays
+			break
+		}
+		if r := c.nextReplay(s, open, p.running); r.Time < p.timeLeft() {
 			r.About = s.Group.Name
+			r.EndsAtHang = s.Sighting.Check != "liveness" && slices.ContainsFunc(c.baseline, hangs)
 			return r, true
 		}
 	}
 	return round{}, false
 }
 
+func hangs(o observation) bool { return o.size(sighting{Symptom: property.Hang}) > 0 }
+
 // nextReplay chooses the test and the build. One replay of a whole run on the baseline can clear
 // many failures, so it comes first if there are many. Then the builds alternate, but the baseline
-// needs further replays only as long as the failure recurs on the current build.
-func (c *comparison) nextReplay(s *suspect, open []*suspect) round {
+// needs further replays only as long as the failure recurs on the current build. A replay that
+// is running counts for its build.
+func (c *comparison) nextReplay(s *suspect, open []*suspect, running []round) round {
 	tests := map[string]bool{}
 	for _, other := range open {
 		if other.whole.id == s.whole.id {
@@ -65,16 +73,26 @@ func (c *comparison) nextReplay(s *suspect, open []*suspect) round {
 		return o.Test == s.whole.id
 	})
 	r := c.testFor(s)
-	switch t := c.trial(s, r.id); {
+	t := c.trial(s, r.id)
+	current, baseline := len(t.current), len(t.baseline)
+	for _, other := range running {
+		screened = screened || other.OnBaseline && other.testID() == s.whole.id
+		if other.testID() == r.id && other.OnBaseline {
+			baseline++
+		} else if other.testID() == r.id {
+			current++
+		}
+	}
+	switch {
 	case s.answer() == hunt.Regression:
 		r.OnBaseline = s.recurred
 	case len(tests) > 2 && !screened:
 		r = s.whole
 		r.OnBaseline = true
 	case len(t.current) == 0:
-		r.OnBaseline = len(t.baseline) == 0 && !screened && r.id == s.narrow.id
+		r.OnBaseline = baseline == 0 && !screened && r.id == s.narrow.id
 	default:
-		r.OnBaseline = hits(t.current, 1) > 0 && len(t.baseline) <= len(t.current) && s.recurred
+		r.OnBaseline = hits(t.current, 1) > 0 && baseline <= current && s.recurred
 	}
 	return r.round
 }
@@ -95,7 +113,8 @@ func (c *comparison) testFor(s *suspect) replay {
 }
 
 // suspicion grows with each replay of the current build that shows a failure. It falls with each
-// replay that does not, and if the baseline has ever shown the failure.
+// replay that does not, and if the baseline has ever shown the failure. It falls less if the
+// baseline has shown the same anomaly only in another workload, or if the failure followed a crash.
 func (c *comparison) suspicion(s *suspect) int {
 	if s.answer() == hunt.Regression {
 		return replaysMax
@@ -106,8 +125,20 @@ func (c *comparison) suspicion(s *suspect) int {
 	}
 	if c.trial(s, s.whole.id).largestOld >= large {
 		n -= 2
+	} else if s.followsCrash() || slices.ContainsFunc(c.baseline, s.hasSymptomIn) {
+		n--
 	}
 	return n
+}
+
+// hasSymptomIn reports whether any workload of a run has shown the failure's anomaly, with a
+// comparable number of violations and possibly for the same reason.
+func (s *suspect) hasSymptomIn(o observation) bool {
+	return slices.ContainsFunc(o.Sightings, func(old sighting) bool {
+		others := without(old.Possible, s.Sighting.Possible)
+		return old.Symptom == s.Sighting.Symptom && old.Size >= comparableTo(s.Sighting.Size) &&
+			(len(others) == 0 || len(others) < len(old.Possible))
+	})
 }
 
 // isLikely reports whether a failure is worth replaying before any further search. A failure with
@@ -133,6 +164,9 @@ func (p *planner) replaysOf(s suspect) (narrow, whole replay) {
 	}
 	r.Purpose, r.Nemesis = forComparison, nemesisOf(r.Faults)
 	whole = replay{r, r.testID()}
+	if s.followsCrash() {
+		return whole, whole // another workload may have caused the crash
+	}
 	if slices.Contains(r.workloads(), s.Sighting.Workload) {
 		r.Workload = s.Sighting.Workload
 	}

@@ -35,6 +35,9 @@ type round struct {
 	// Faults is the schedule to replay. If it is nil, the run plans its faults from the seed.
 	Faults     []harness.Fault `json:"faults,omitzero"`
 	OnBaseline bool            `json:"on_baseline,omitempty"`
+	// EndsAtHang ends a replay if a node does not answer its final reads. The store is known to
+	// hang, and proving that again would take most of the replay's time.
+	EndsAtHang bool `json:"ends_at_hang,omitempty"`
 
 	Purpose purpose `json:"purpose,omitempty"`
 	About   string  `json:"about,omitempty"`   // the name of its failure or lead
@@ -69,7 +72,7 @@ func setDefault[T comparable](field *T, value T) {
 }
 
 // usesSeed reports whether the round counts as the run of its seed. Of any other round only the
-// failures count, and no round begins while it runs, because its result decides what comes next.
+// failures count, and no seed begins while it runs, because its result decides what comes next.
 func (r round) usesSeed() bool {
 	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead
 }
@@ -104,6 +107,11 @@ func (r *round) useSmallest(o suite.Offer) {
 
 // heavy reports whether the load may saturate the store and the machine.
 func (r round) heavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valueBytes()) > 1<<20 }
+
+// isLightReplay reports whether the round is a replay that leaves room on the machine for another.
+func (r round) isLightReplay() bool {
+	return r.Purpose == forComparison && len(r.workloads()) == 1 && !r.heavy()
+}
 
 // allowShedding checks no availability under a heavy load.
 func (r *round) allowShedding() {

@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
@@ -37,6 +39,7 @@ type attempt struct {
 	cut           bool // interrupted before it had a verdict
 	lacksFunction bool // see [Hunt.noteSupport]
 	judged        bool
+	endedAtHang   atomic.Bool // see round.EndsAtHang
 }
 
 // aborted reports whether the harness or the cluster has failed.
@@ -84,7 +87,9 @@ func (h *Hunt) begin(ctx context.Context, r round) {
 // run runs an attempt on a cluster, once the surplus clusters have stopped.
 func (h *Hunt) run(ctx context.Context, a *attempt, c *cluster, surplus []*cluster) {
 	began, r := time.Now(), a.round
-	k, err := h.knobs(r)
+	var k suite.Knobs
+	var err error
+	h.inLoop(func() { k, err = h.knobs(r) })
 	if err = errors.Join(err, stopAll(ctx, surplus)); err != nil {
 		a.Result, a.err = engine.Failed(err)
 		return
@@ -109,7 +114,8 @@ func (h *Hunt) knobs(r round) (suite.Knobs, error) {
 	if len(r.Faults) > 0 {
 		t.Schedule = filepath.Join(h.Folder, fmt.Sprintf("faults-%s.json", r.testID()))
 		data, err := schedule.Encode(r.Faults)
-		if err == nil {
+		// Another replay of the same test may be reading the file.
+		if written, _ := os.ReadFile(t.Schedule); err == nil && !bytes.Equal(written, data) {
 			err = os.WriteFile(t.Schedule, data, 0o644)
 		}
 		if err != nil {
@@ -133,6 +139,10 @@ func (h *Hunt) watch(a *attempt, p runner.Progress) {
 		a.seen.waiting.Store(true)
 	}
 	if a.seen.stuck.Load() || a.round.Purpose == forStuckChange && a.seen.changedBack.Load() {
+		a.stop()
+	}
+	if a.round.EndsAtHang && a.seen.seemsToHang() {
+		a.endedAtHang.Store(true)
 		a.stop()
 	}
 	if p.Violation == nil {

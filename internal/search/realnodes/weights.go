@@ -13,24 +13,44 @@ import (
 type strategy struct {
 	// opening lists the first patterns, in order. [untriedKinds] inserts rounds after the first.
 	opening []*pattern
-	weights map[*pattern]float64 // for the draws after the opening; default 2
+	// againstBaseline lists the patterns with which every hunt with a baseline begins. The replays
+	// that confirm a regression take minutes, so the patterns that find most bugs must come early.
+	againstBaseline []*pattern
+	weights         map[*pattern]float64 // for the draws after the opening; default 2
 }
 
 var (
 	// withRepair is for stores whose replicas may differ until they are repaired. Most of their
 	// published bugs need a replica that is behind, or moving data.
 	withRepair = strategy{
-		opening: []*pattern{inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults},
+		opening:         []*pattern{inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults},
+		againstBaseline: []*pattern{staleReplicas, inTurn},
 		weights: map[*pattern]float64{
 			inTurn: 4, movingData: 4, staleReplicas: 4, rapid: 4, lastingFaults: 4, damagedFiles: 1,
 		},
 	}
 	// withoutRepair is for all other stores, whose bugs are mostly in the recovery from a crash.
 	withoutRepair = strategy{
-		opening: []*pattern{rapid, movingData, rapid, inTurn, rapid, lastingFaults},
-		weights: map[*pattern]float64{rapid: 8, inTurn: 3, damagedFiles: 1, contention: 1},
+		opening:         []*pattern{rapid, movingData, rapid, inTurn, rapid, lastingFaults},
+		againstBaseline: []*pattern{rapid},
+		weights:         map[*pattern]float64{rapid: 8, inTurn: 3, damagedFiles: 1, contention: 1},
 	}
 )
+
+func (p *planner) strategy() strategy {
+	if p.offer.Repairs {
+		return withRepair
+	}
+	return withoutRepair
+}
+
+// firstPatterns returns the patterns with which every hunt begins, whatever earlier hunts have run.
+func (p *planner) firstPatterns() []*pattern {
+	if p.comparison != nil {
+		return p.strategy().againstBaseline
+	}
+	return p.strategy().opening[:1]
+}
 
 func (s strategy) weight(pt *pattern) float64 { return cmp.Or(s.weights[pt], 2) }
 

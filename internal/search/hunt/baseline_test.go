@@ -1,0 +1,45 @@
+package hunt
+
+import (
+	"testing"
+
+	"cartwheel/harness"
+)
+
+func TestOldFailuresMayPreventChecksIfThereIsABaseline(t *testing.T) {
+	for _, c := range []struct {
+		baseline          string
+		known, operations int
+		want              harness.Verdict
+	}{
+		{"old", 2, 100, harness.Valid},
+		{"old", 2, 0, harness.Unknown},
+		{"old", 0, 100, harness.Unknown},
+		{"", 2, 100, harness.Unknown},
+	} {
+		var r Result
+		r.Plan.Baseline.Name, r.Plan.Offered = c.baseline, []string{FaultRow("kill")}
+		r.Tally.Seeds, r.Tally.Known, r.Tally.Valid = 2, c.known, 2-c.known
+		r.Tally.Operations = c.operations
+		r.Tally.Claims = []ClaimRow{{Name: "convergence", Missed: 2}}
+		if r.judge(Rules{}); r.Verdict != c.want {
+			t.Errorf("%+v: got %s, %q", c, r.Verdict, r.Problems)
+		}
+	}
+}
+
+func TestMergedPartsShowTheRunOfTheMostUrgentAnswer(t *testing.T) {
+	for _, urgent := range []Answer{Undecided, Regression} {
+		var r Result
+		for _, answer := range []Answer{InBaseline, urgent, InBaseline} {
+			r.add(Part{Groups: []Group{{
+				Kind: Kind{Name: "a under kill"}, Count: 1, Comparison: Comparison{Answer: answer},
+				First: Example{Run: string(answer)}, Caveat: string(answer),
+			}}})
+		}
+		g := r.Groups[0]
+		if g.Comparison.Answer != urgent || g.First.Run != string(urgent) || g.Caveat != g.First.Run {
+			t.Errorf("got %+v", g)
+		}
+	}
+}
