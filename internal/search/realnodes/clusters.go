@@ -89,6 +89,11 @@ func (all *clusters) room(running int) bool {
 	return running < limit
 }
 
+// isLightReplay reports whether a round is a replay that leaves room on the machine for another.
+func (all *clusters) isLightReplay(r round) bool {
+	return r.Purpose == forComparison && !r.heavy() && (len(r.workloads()) == 1 || !all.capacity.busy)
+}
+
 // replaysAtOnce returns how many light replays may run at a time. A regression needs at least seven
 // replays, which mostly wait for nodes and faults, so even a small machine runs two.
 func (all *clusters) replaysAtOnce() int {

@@ -35,6 +35,7 @@ func (c controls) next(p *planner) (round, bool) {
 	if r.Nodes > 0 && r.Nodes == p.offer.Smallest {
 		r.useSmallest(p.offer)
 	}
+	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHangs()
 	due, large := coming.workloads(), true
 	if !p.offer.Own { // there will be no other nodes that have never had a fault
 		due = p.offer.Workloads

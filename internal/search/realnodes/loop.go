@@ -60,7 +60,7 @@ func (h *Hunt) beginRounds(ctx context.Context) {
 			running = append(running, a.round)
 		}
 		switch r, ok := h.planner.next(h.elapsed(), running); {
-		case !ok, h.isReplaying() && !r.isLightReplay():
+		case !ok, h.isReplaying() && !h.clusters.isLightReplay(r):
 			return
 		case r.Purpose == forShrinking:
 			h.shrink(ctx, r)
@@ -85,8 +85,8 @@ func (h *Hunt) hasRoom() bool {
 
 // isReplaying reports whether light replays are running, and no other round.
 func (h *Hunt) isReplaying() bool {
-	return len(h.running) > 0 &&
-		!slices.ContainsFunc(h.running, func(a *attempt) bool { return !a.round.isLightReplay() })
+	isOther := func(a *attempt) bool { return !h.clusters.isLightReplay(a.round) }
+	return len(h.running) > 0 && !slices.ContainsFunc(h.running, isOther)
 }
 
 func (h *Hunt) stopIdle(ctx context.Context) {

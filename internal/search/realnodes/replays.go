@@ -49,14 +49,18 @@ func (source replays) next(p *planner) (round, bool) {
 		}
 		if r := c.nextReplay(s, open, p.running); r.Time < p.timeLeft() {
 			r.About = s.Group.Name
-			r.EndsAtHang = s.Sighting.Check != "liveness" && slices.ContainsFunc(c.baseline, hangs)
+			r.EndsAtHang = s.Sighting.Check != "liveness" && c.baselineHangs()
 			return r, true
 		}
 	}
 	return round{}, false
 }
 
-func hangs(o observation) bool { return o.size(sighting{Symptom: property.Hang}) > 0 }
+func (c *comparison) baselineHangs() bool {
+	return slices.ContainsFunc(c.baseline, func(o observation) bool {
+		return o.size(sighting{Symptom: property.Hang}) > 0
+	})
+}
 
 // nextReplay chooses the test and the build. One replay of a whole run on the baseline can clear
 // many failures, so it comes first if there are many. Then the builds alternate, but the baseline

@@ -27,7 +27,7 @@ func TestTwoReplaysAtOnceTestBothBuilds(t *testing.T) {
 	first, _ := replays{}.next(p)
 	p.running = []round{first}
 	second, _ := replays{}.next(p)
-	if !first.isLightReplay() || first.testID() != second.testID() ||
+	if !new(clusters).isLightReplay(first) || first.testID() != second.testID() ||
 		first.OnBaseline == second.OnBaseline {
 		t.Errorf("got %+v and %+v", first, second)
 	}

@@ -35,8 +35,8 @@ type round struct {
 	// Faults is the schedule to replay. If it is nil, the run plans its faults from the seed.
 	Faults     []harness.Fault `json:"faults,omitzero"`
 	OnBaseline bool            `json:"on_baseline,omitempty"`
-	// EndsAtHang ends a replay if a node does not answer its final reads. The store is known to
-	// hang, and proving that again would take most of the replay's time.
+	// EndsAtHang ends the run if a node does not answer its final reads. The store is known to
+	// hang, and proving that again would take most of the run's time.
 	EndsAtHang bool `json:"ends_at_hang,omitempty"`
 
 	Purpose purpose `json:"purpose,omitempty"`
@@ -107,11 +107,6 @@ func (r *round) useSmallest(o suite.Offer) {
 
 // heavy reports whether the load may saturate the store and the machine.
 func (r round) heavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valueBytes()) > 1<<20 }
-
-// isLightReplay reports whether the round is a replay that leaves room on the machine for another.
-func (r round) isLightReplay() bool {
-	return r.Purpose == forComparison && len(r.workloads()) == 1 && !r.heavy()
-}
 
 // allowShedding checks no availability under a heavy load.
 func (r *round) allowShedding() {
