@@ -147,7 +147,7 @@ func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Ins
 	case r.Purpose == forUnknownRun && a.Stats.OK > 0 &&
 		(len(a.doubts()) > 0 || nodesFailed(a.Result)):
 		e.Excuses = r.Answers
-		excuse(p.log[r.Answers].Finding, "and the baseline did no better in the same test")
+		excuse(p.log[r.Answers].Finding, "and the baseline also failed the same test, or had no verdict")
 	case p.comparison.identical && e.isUnknown():
 		e.Excuses = len(p.log)
 		excuse(e.Finding, "but this build is the baseline")

@@ -146,10 +146,20 @@ func (c *comparison) addEvidence(o observation, onBaseline bool) {
 	c.hits += len(recurred)
 }
 
+// baselineFor returns the runs of the baseline that say something about a failure. The same anomaly
+// on a cluster of another size may have another cause, such as the fallback nodes that only a large
+// cluster has. A crash is identified by its place instead.
+func (c *comparison) baselineFor(s *suspect) []observation {
+	if failure.StopsNodes(s.Sighting.Symptom) {
+		return c.baseline
+	}
+	return filter(c.baseline, func(o observation) bool { return o.Nodes == s.whole.Nodes })
+}
+
 // trial returns the evidence of one test.
 func (c *comparison) trial(s *suspect, test string) trial {
 	t := trial{current: s.Replays[test]}
-	for _, o := range c.baseline {
+	for _, o := range c.baselineFor(s) {
 		t.largestOld = max(t.largestOld, o.size(s.Sighting))
 		if o.Test == test && s.testedBy(o) {
 			t.baseline = append(t.baseline, o.size(s.Sighting))
@@ -172,7 +182,7 @@ func (c *comparison) least(s *suspect, test string) int {
 // workload of its run may be the cause. A run that passed then counts only if it had them all.
 func (c *comparison) recorded(s *suspect) (runs []int) {
 	had := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible)
-	for _, o := range c.baseline {
+	for _, o := range c.baselineFor(s) {
 		o.Sightings = filter(o.Sightings, func(old sighting) bool {
 			return containsAll(had, old.Possible)
 		})
@@ -205,6 +215,9 @@ func (c *comparison) decide(s *suspect) {
 		now.Answer = hunt.InBaseline
 		now.Evidence = fmt.Sprintf("it occurred in %d of %s of the baseline with the same faults",
 			hits(recorded, large), story.Count(len(recorded), "run", "runs"))
+	}
+	if s.Hunts > 0 && len(t.current) > 0 {
+		now.Evidence += "; this includes earlier hunts, and the builds that they tested"
 	}
 	s.Group.Comparison, s.settled = now, now.Answer != hunt.Undecided
 }

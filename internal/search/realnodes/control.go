@@ -35,7 +35,7 @@ func (c controls) next(p *planner) (round, bool) {
 	if r.Nodes > 0 && r.Nodes == p.offer.Smallest {
 		r.useSmallest(p.offer)
 	}
-	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHangs()
+	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHas(isHang)
 	due, large := coming.workloads(), true
 	if !p.offer.Own { // there will be no other nodes that have never had a fault
 		due = p.offer.Workloads
@@ -140,6 +140,12 @@ func countNodeFailures(counts map[string]int, a *attempt) {
 	}
 }
 
+// nodesStillFail reports whether a crash or a hang is known, new, or in the baseline.
+func (p *planner) nodesStillFail() bool {
+	return slices.ContainsFunc(p.failureNames(), failure.StopsNodes) ||
+		p.comparison != nil && p.comparison.baselineHas(failure.StopsNodes)
+}
+
 // withoutSuspects returns the workloads for the next draw. A crash or a hang names no workload, and
 // spoils the checks of all. So most draws leave out the workloads in whose runs nodes have failed
 // most often, or half of them if there are several, which soon narrows them down to the cause.
@@ -160,8 +166,7 @@ func (p *planner) withoutSuspects(workloads []string) []string {
 	if p.comparison != nil && p.firstDraw { // an old crash must not delay a regression
 		theirTurn = false
 	}
-	if worst == 0 || len(workloads) == 1 || theirTurn ||
-		!slices.ContainsFunc(p.failureNames(), failure.StopsNodes) {
+	if worst == 0 || len(workloads) == 1 || theirTurn || !p.nodesStillFail() {
 		return workloads
 	}
 	isWorst := func(name string) bool { return rate(name) == worst }

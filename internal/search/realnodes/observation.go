@@ -45,7 +45,8 @@ func checkName(workload, checker string) string {
 
 // An observation is what one run says about the failures of its build.
 type observation struct {
-	Test      string     `json:"test,omitempty"` // of a replay, see [round.testID]
+	Test      string     `json:"test,omitempty"`  // of a replay, see [round.testID]
+	Nodes     int        `json:"nodes,omitempty"` // 0 for the default size
 	Workloads []string   `json:"workloads,omitempty"`
 	Sightings []sighting `json:"sightings,omitempty"`
 	// The checks that have come to a decision, and the kinds of fault that were verified.
@@ -71,7 +72,7 @@ func (a *attempt) progress() int {
 }
 
 func observe(a *attempt, instances []failure.Instance) *observation {
-	o := &observation{Workloads: a.round.workloads(), Operations: a.progress()}
+	o := &observation{Nodes: a.round.Nodes, Workloads: a.round.workloads(), Operations: a.progress()}
 	if a.round.Purpose == forComparison {
 		o.Test = a.round.testID()
 	}

@@ -49,16 +49,19 @@ func (source replays) next(p *planner) (round, bool) {
 		}
 		if r := c.nextReplay(s, open, p.running); r.Time < p.timeLeft() {
 			r.About = s.Group.Name
-			r.EndsAtHang = s.Sighting.Check != "liveness" && c.baselineHangs()
+			r.EndsAtHang = s.Sighting.Check != "liveness" && c.baselineHas(isHang)
 			return r, true
 		}
 	}
 	return round{}, false
 }
 
-func (c *comparison) baselineHangs() bool {
+func isHang(symptom string) bool { return symptom == property.Hang }
+
+// baselineHas reports whether any run of the baseline has shown a matching symptom.
+func (c *comparison) baselineHas(matches func(symptom string) bool) bool {
 	return slices.ContainsFunc(c.baseline, func(o observation) bool {
-		return o.size(sighting{Symptom: property.Hang}) > 0
+		return slices.ContainsFunc(o.Sightings, func(s sighting) bool { return matches(s.Symptom) })
 	})
 }
 
@@ -129,7 +132,7 @@ func (c *comparison) suspicion(s *suspect) int {
 	}
 	if c.trial(s, s.whole.id).largestOld >= large {
 		n -= 2
-	} else if s.followsCrash() || slices.ContainsFunc(c.baseline, s.hasSymptomIn) {
+	} else if s.followsCrash() || slices.ContainsFunc(c.baselineFor(s), s.hasSymptomIn) {
 		n--
 	}
 	return n

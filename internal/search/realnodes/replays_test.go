@@ -84,3 +84,13 @@ func TestOnlyAnOldHangEndsAReplay(t *testing.T) {
 		t.Errorf("it has checked %q", got)
 	}
 }
+
+func TestAnAnomalyOnAnotherSizeOfClusterClearsNothing(t *testing.T) {
+	for nodes, settled := range map[int]bool{0: true, 3: false} {
+		_, s := suspecting("stale-read under kill", staleSet, "kill",
+			observation{Nodes: nodes, Sightings: []sighting{staleSet}})
+		if s.settled != settled {
+			t.Errorf("on %d nodes: %s", nodes, s.answer())
+		}
+	}
+}
