@@ -62,10 +62,10 @@ func (g *Group) takeComparison(from Group) {
 func (r *Result) againstBaseline() Tally {
 	t := r.Tally
 	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.Cut, 0
-	if t.Known > 0 {
-		// An old bug can keep every run from checking a claim. The report warns of such a claim.
-		t.Claims = nil
-	}
+	// An old bug can keep every run from checking a claim. The report warns of such a claim.
+	t.Claims = slices.DeleteFunc(slices.Clone(t.Claims), func(c ClaimRow) bool {
+		return slices.Contains(r.BaselineMissed, c.Name)
+	})
 	for i, g := range r.Groups {
 		switch {
 		case g.Comparison.Answer == Regression:

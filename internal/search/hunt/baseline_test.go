@@ -8,18 +8,18 @@ import (
 
 func TestOldFailuresMayPreventChecksIfThereIsABaseline(t *testing.T) {
 	for _, c := range []struct {
-		baseline          string
-		known, operations int
-		want              harness.Verdict
+		baseline, missed string
+		operations       int
+		want             harness.Verdict
 	}{
-		{"old", 2, 100, harness.Valid},
-		{"old", 2, 0, harness.Unknown},
-		{"old", 0, 100, harness.Unknown},
-		{"", 2, 100, harness.Unknown},
+		{"old", "convergence", 100, harness.Valid},
+		{"old", "convergence", 0, harness.Unknown},
+		{"old", "listings", 100, harness.Unknown},
+		{"", "", 100, harness.Unknown},
 	} {
 		var r Result
 		r.Plan.Baseline.Name, r.Plan.Offered = c.baseline, []string{FaultRow("kill")}
-		r.Tally.Seeds, r.Tally.Known, r.Tally.Valid = 2, c.known, 2-c.known
+		r.Tally.Seeds, r.Tally.Known, r.BaselineMissed = 2, 2, []string{c.missed}
 		r.Tally.Operations = c.operations
 		r.Tally.Claims = []ClaimRow{{Name: "convergence", Missed: 2}}
 		if r.judge(Rules{}); r.Verdict != c.want {

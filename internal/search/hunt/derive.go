@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/search/failure"
 )
 
 // derive computes a part by applying all entries of a log. ok is false if the log does not belong
@@ -65,6 +66,7 @@ func OnlyFailures(f Finding, activity string) Finding {
 func (p *Part) apply(e Entry) {
 	p.Took, p.Stopped, p.Running = max(p.Took, e.After), e.End, !e.End
 	p.Problem = cmp.Or(p.Problem, e.Problem)
+	p.BaselineMissed = failure.Union(p.BaselineMissed, e.BaselineMissed)
 	if e.Finding != nil {
 		p.applyRun(e, *e.Finding)
 	}

@@ -32,6 +32,8 @@ type Entry struct {
 	// The index of the entry of an unknown run that must not make the hunt's verdict unknown, or 0
 	// if there is no such run.
 	Excuses int `json:"excuses,omitempty"`
+	// The names of the claims that a run of the baseline should have checked, but could not.
+	BaselineMissed []string `json:"baseline_missed,omitempty"`
 
 	// Shrunk is set when a failure has been shrunk. The group has the failure's name, and its only
 	// sample is the result of shrinking.

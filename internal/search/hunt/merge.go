@@ -32,6 +32,7 @@ type Result struct {
 	Problems []string
 	// For the commands in reports: the hunt's folder, and how this program is called. Optional.
 	Folder, Program string
+	BaselineMissed  []string // see [Entry]
 }
 
 // Merge combines the parts in a folder and its subfolders. If they come from different hunts, it
@@ -128,6 +129,7 @@ func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
 func (r *Result) add(p Part) {
 	r.Tally.merge(p.Tally)
 	r.Took += p.Took
+	r.BaselineMissed = append(r.BaselineMissed, p.BaselineMissed...)
 	for _, g := range p.Groups {
 		join(&r.Groups, g)
 	}

@@ -32,6 +32,8 @@ type Part struct {
 	Running bool `json:"running,omitempty"`
 	// On real nodes: why the part cannot pass, whatever its runs show. See Result.Problems.
 	Problem string `json:"problem,omitempty"`
+	// On real nodes: the names from Entry.BaselineMissed, sorted.
+	BaselineMissed []string `json:"baseline_missed,omitempty"`
 }
 
 // nextSeed returns the lowest seed that has not been counted.

@@ -130,6 +130,12 @@ func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Ins
 	failures []failure.Failure,
 ) {
 	e.Observed = observe(a, instances)
+	p.judgeFunctions(e, a)
+	if p.comparison.identical || e.Round.OnBaseline && e.Round.Purpose != forBaselineStart {
+		for _, c := range filter(a.Claims, harness.ClaimResult.Missed) {
+			e.BaselineMissed = append(e.BaselineMissed, c.Name)
+		}
+	}
 	for i, g := range e.failures() {
 		if p.isNew(g) {
 			run := repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}

@@ -18,6 +18,7 @@
 //
 //	repeats         a run that the hunt itself may have spoiled, more gently     repeats.go
 //	baselineChecks  on the baseline: a trial start, and runs that were unknown   baseline.go
+//	brokenFunctions on the baseline: a function whose calls have all failed      functions.go
 //	replays         a likely regression, on this build and on the baseline       replays.go
 //	controls        workloads that have not run without faults yet               control.go
 //	oldFailures     the smallest runs of earlier hunts' failures                 old_failures.go

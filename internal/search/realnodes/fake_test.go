@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,7 +31,8 @@ type fakeStore struct {
 	drops func(key string) bool
 	// dropsIn is the same for one value of the setting "build"
 	dropsIn         map[string]func(key string) bool
-	beforeInterrupt func() // see [fakeStore.huntUntil]
+	refusesDeletes  []string // in these builds
+	beforeInterrupt func()   // see [fakeStore.huntUntil]
 	restarts        atomic.Int32
 	pauses          atomic.Int32
 	servesAt        atomic.Int64
@@ -106,6 +108,9 @@ func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harn
 
 func (c fakeClient) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
+	if slices.Contains(c.refusesDeletes, c.build) {
+		return harness.Reading{}, harness.NotDone(errors.New("bad request"))
+	}
 	return harness.Reading{}, c.serve(ctx, func() {
 		if value, ok := c.values[key]; ok && c.undeletes != "" && strings.Contains(key, c.undeletes) {
 			c.deleted[key] = value

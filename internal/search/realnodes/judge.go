@@ -104,7 +104,7 @@ func (h *Hunt) finding(e entry, a *attempt, failures []failure.Failure) hunt.Fin
 			First: example, Says: strings.Join(doubts, "; "),
 		})
 	}
-	if nodesFailed(a.Result) {
+	if nodesFailed(a.Result) || h.baseline != nil && a.seen.timedOut.Load() {
 		f.Claims = preventedByFailure(f.Claims)
 	}
 	return f

@@ -29,8 +29,9 @@ type entry struct {
 	Unsupported []string `json:"unsupported,omitempty"`
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
-	Observed *observation `json:"observed,omitempty"`
-	Suspects []suspect    `json:"suspects,omitempty"`
+	Calls    map[string]callCount `json:"calls,omitempty"` // see [planner.judgeFunctions]
+	Observed *observation         `json:"observed,omitempty"`
+	Suspects []suspect            `json:"suspects,omitempty"`
 }
 
 // failures returns the named failures of the entry's run.

@@ -19,12 +19,13 @@ const (
 	forOldFailure purpose = "old failure"
 	forLead       purpose = "lead"
 
-	forControl       purpose = "control run without faults"
-	forStuckChange   purpose = "the same membership change without data or other faults"
-	forBaselineStart purpose = "trial start"
-	forUnknownRun    purpose = "replay of an unknown run"
-	forComparison    purpose = "replay"
-	forShrinking     purpose = "shrinking"
+	forControl        purpose = "control run without faults"
+	forStuckChange    purpose = "the same membership change without data or other faults"
+	forBaselineStart  purpose = "trial start"
+	forUnknownRun     purpose = "replay of an unknown run"
+	forBrokenFunction purpose = "replay of a run in which a function always failed"
+	forComparison     purpose = "replay"
+	forShrinking      purpose = "shrinking"
 )
 
 // A round is one test of a hunt, with the reason for running it.
@@ -40,7 +41,7 @@ type round struct {
 	EndsAtHang bool `json:"ends_at_hang,omitempty"`
 
 	Purpose purpose `json:"purpose,omitempty"`
-	About   string  `json:"about,omitempty"`   // the name of its failure or lead
+	About   string  `json:"about,omitempty"`   // the name of its failure, lead or function
 	Answers int     `json:"answers,omitempty"` // the index of the entry that has called for it
 	// Of a gentler repeat: why the first run had no verdict, as a sentence.
 	Limit string `json:"limit,omitempty"`

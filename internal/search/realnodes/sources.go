@@ -12,6 +12,7 @@ type source interface {
 var sources = firstOf{
 	repeats{},
 	baselineChecks{},
+	brokenFunctions{},
 	replays{onlyLikely: true},
 	controls{before: searches},
 	searches,
