@@ -4,7 +4,7 @@ about: an S3 object store with erasure coding and quorums, here with one drive o
 # (minio/docs/distributed/README.md in its source).
 promises: quorum
 listings: {promises: quorum, ordered: true}
-tried: the releases of 2025-07-18 and 2025-09-07, and commit 7aac2a2c5 of 2026-02-12, built from source; not the official image minio/minio
+tried: the releases of 2025-07-18 and 2025-09-07, and commit 7aac2a2c5 of 2026-02-12, built from source; the official image minio/minio is untested
 image: minio/minio:RELEASE.2025-09-07T16-13-09Z
 nodes: 4
 least: 4
@@ -53,6 +53,23 @@ published:
     anomaly: ignored-condition
     defect: true
     fixed: RELEASE.2025-09-07T16-13-09Z
+    manual: true
+  - id: read-quorum
+    what: a put with a wrong If-Match succeeds if too few drives are online to read the object
+    by: MinIO's issue tracker, 2025
+    source: https://github.com/minio/minio/issues/21603
+    version: RELEASE.2025-09-07T16-13-09Z
+    test: --set parity=1,optimize=capacity --promises eventual --workload cas-register --nemesis kill --keys 100 --rate 25 --time 40s --timeout 10s
+    # Objects that n1 has missed cannot be read while n2 is down, but they can be written.
+    schedule: |
+      [
+        {"id": "f1", "kind": "kill", "name": "n1", "nodes": ["n1"], "start": "1s", "stop": "12s"},
+        {"id": "f2", "kind": "kill", "name": "n2", "nodes": ["n2"], "start": "11s", "stop": "34s"}
+      ]
+    anomaly: ignored-condition
+    defect: true
+    fixed: 7aac2a2c5
+    manual: true
   - id: lost-write
     what: undoing a failed overwrite deletes the previous, acknowledged object on remote drives
     by: found with cartwheel
