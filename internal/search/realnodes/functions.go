@@ -6,11 +6,14 @@ import (
 	"slices"
 
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/repro"
 )
 
-// successesMin is how many calls of a function would have to succeed, at the baseline's rate,
-// before it means something that none did.
-const successesMin = 8
+const (
+	callsMin = 8 // that must fail before a function is tried on the baseline
+	// A function is broken if the difference between the builds has at most this chance.
+	brokenChance = 0.005
+)
 
 // A callCount says how often the clients of a run have called a function, such as delete.
 type callCount struct {
@@ -33,7 +36,7 @@ func (brokenFunctions) next(p *planner) (round, bool) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(e.Calls)) {
 			tried := func(r *round) bool { return r.About == name }
-			if e.Calls[name].Calls >= successesMin && !p.hasWorked(name) &&
+			if e.Calls[name].Calls >= callsMin && !p.hasWorked(name) &&
 				!slices.ContainsFunc(p.rounds(forBrokenFunction), tried) {
 				r := round{Test: e.Round.Test, Purpose: forBrokenFunction, About: name}
 				r.OnBaseline, r.Answers = true, i
@@ -63,7 +66,7 @@ func (p *planner) judgeFunctions(e *entry, a *attempt) {
 		return
 	}
 	now, old := p.log[r.Answers].Calls[r.About], e.Calls[r.About]
-	if old.OK > 0 && now.Calls*old.OK >= successesMin*old.Calls {
+	if repro.ByChance(now.Calls, now.Calls, old.Calls-old.OK, old.Calls) <= brokenChance {
 		e.Problem = fmt.Sprintf("%s no longer works: all %d calls failed in a run without faults, "+
 			"but %d of %d succeeded on the old build", r.About, now.Calls, old.OK, old.Calls)
 	}
