@@ -21,6 +21,17 @@ type callCount struct {
 	OK    int `json:"ok"`
 }
 
+// worksUnlike reports whether these calls have succeeded too often for chance to explain why all
+// calls of another run have failed.
+func (c callCount) worksUnlike(failed int) bool {
+	const most = 200 // far larger counts would overflow the binomial coefficients
+	if c.Calls > most {
+		c = callCount{Calls: most, OK: c.OK * most / c.Calls}
+	}
+	failed = min(failed, most)
+	return repro.ByChance(failed, failed, c.Calls-c.OK, c.Calls) <= brokenChance
+}
+
 // brokenFunctions is the source of the rounds that try a function on the baseline, after all its
 // calls have failed on the current build. A refused call violates no consistency model, so a change
 // that breaks every delete would otherwise pass.
@@ -66,7 +77,7 @@ func (p *planner) judgeFunctions(e *entry, a *attempt) {
 		return
 	}
 	now, old := p.log[r.Answers].Calls[r.About], e.Calls[r.About]
-	if repro.ByChance(now.Calls, now.Calls, old.Calls-old.OK, old.Calls) <= brokenChance {
+	if old.worksUnlike(now.Calls) {
 		e.Problem = fmt.Sprintf("%s no longer works: all %d calls failed in a run without faults, "+
 			"but %d of %d succeeded on the old build", r.About, now.Calls, old.OK, old.Calls)
 	}

@@ -26,3 +26,14 @@ func TestAnOldBugDoesNotHideAFunctionThatNoLongerWorks(t *testing.T) {
 		})
 	}
 }
+
+func TestAFunctionIsBrokenOnlyIfItOftenWorksOnTheBaseline(t *testing.T) {
+	for _, c := range []struct {
+		failed, calls, ok int
+		broken            bool
+	}{{10, 35, 19, true}, {10, 35, 5, false}, {10, 0, 0, false}, {20_000, 30_000, 9000, true}} {
+		if got := (callCount{c.calls, c.ok}).worksUnlike(c.failed); got != c.broken {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
