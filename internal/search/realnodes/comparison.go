@@ -137,7 +137,9 @@ func (c *comparison) addEvidence(o observation, onBaseline bool) {
 		default:
 			s.Replays[o.Test] = append(slices.Clip(s.Replays[o.Test]), size)
 			if size >= c.least(s, o.Test) {
-				recurred[cmp.Or(s.Group.Beside, s.Group.Name)] = true
+				if s.Sighting.Workload != failure.EarlierKeys { // a workload's failure stands in
+					recurred[cmp.Or(s.Group.Beside, s.Group.Name)] = true
+				}
 				s.recurred, s.unchecked = true, 0
 				s.Operations[o.Test] = min(o.Operations, cmp.Or(s.Operations[o.Test], o.Operations))
 			}
