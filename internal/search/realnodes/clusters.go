@@ -91,7 +91,8 @@ func (all *clusters) room(running int) bool {
 
 // isLightReplay reports whether a round is a replay that leaves room on the machine for another.
 func (all *clusters) isLightReplay(r round) bool {
-	return r.Purpose == forComparison && !r.heavy() && (len(r.workloads()) == 1 || !all.capacity.busy)
+	return r.Purpose == forComparison && !r.heavy() &&
+		(len(r.workloads()) == 1 || !all.capacity.busy)
 }
 
 // replaysAtOnce returns how many light replays may run at a time. A regression needs at least seven

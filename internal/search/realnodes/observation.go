@@ -72,7 +72,9 @@ func (a *attempt) progress() int {
 }
 
 func observe(a *attempt, instances []failure.Instance) *observation {
-	o := &observation{Nodes: a.round.Nodes, Workloads: a.round.workloads(), Operations: a.progress()}
+	o := &observation{
+		Nodes: a.round.Nodes, Workloads: a.round.workloads(), Operations: a.progress(),
+	}
 	if a.round.Purpose == forComparison {
 		o.Test = a.round.testID()
 	}

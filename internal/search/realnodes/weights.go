@@ -23,7 +23,9 @@ var (
 	// withRepair is for stores whose replicas may differ until they are repaired. Most of their
 	// published bugs need a replica that is behind, or moving data.
 	withRepair = strategy{
-		opening:         []*pattern{inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults},
+		opening: []*pattern{
+			inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults,
+		},
 		againstBaseline: []*pattern{staleReplicas, inTurn},
 		weights: map[*pattern]float64{
 			inTurn: 4, movingData: 4, staleReplicas: 4, rapid: 4, lastingFaults: 4, damagedFiles: 1,
