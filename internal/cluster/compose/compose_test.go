@@ -67,6 +67,7 @@ func TestRolesAndRefusals(t *testing.T) {
 			Options{Port: 2},
 			"b is n2: port 4, data in an unknown",
 		},
+		{"named like its node", "services: {n1: {image: s, expose: [1]}}", Options{}, "n1 is a node: port 1"},
 		{"unset variable", "services: {a: {image: 's${NOT_SET_}', expose: [1]}}", Options{}, "NOT_SET_ is not set"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

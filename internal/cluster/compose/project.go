@@ -42,7 +42,7 @@ func (f *File) copy(images map[string]container.Config, trial bool) (*docker.Pro
 				c.Port, err = f.port(s, image)
 				c.Data, noData = f.data(s, image)
 				p.NoData, emptied = cmp.Or(p.NoData, noData), append(f.emptied(s, trial), c.Data)
-				note = fmt.Sprintf("is %s: port %d, data in %s%s", c.Node, c.Port,
+				note = fmt.Sprintf("%s: port %d, data in %s%s", nodeRole(c), c.Port,
 					cmp.Or(c.Data, "an unknown directory"), f.contentsNote(s, emptied))
 				if trial {
 					err = f.onTrial(&c, s, err)
@@ -218,4 +218,12 @@ func ulimits(limits map[string]*types.UlimitsConfig) (all []*container.Ulimit) {
 		})
 	}
 	return all
+}
+
+// nodeRole says that a container is a node, and which one unless it has that name already.
+func nodeRole(c docker.Service) string {
+	if c.Name == string(c.Node) {
+		return "is a node"
+	}
+	return "is " + string(c.Node)
 }
