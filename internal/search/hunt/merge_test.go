@@ -87,6 +87,18 @@ func TestMergeReportsMismatchedParts(t *testing.T) {
 	}
 }
 
+func TestAMergedLeadLinksIntoTheFolderOfItsPart(t *testing.T) {
+	dir := t.TempDir()
+	p := runPart(t, Part{Plan: Plan{Seeds: 3, Parts: 1}}, testOptions(0, passing))
+	p.Tally.Leads = []Lead{{Name: "stale copy", Run: "runs/1"}}
+	write(t, filepath.Join(dir, "job-a", "part-0.json"), p.Encode())
+	r, err := Merge(dir, false)
+	want := []Lead{{Name: "stale copy", Run: "job-a/runs/1"}}
+	if err != nil || !slices.Equal(r.Tally.Leads, want) {
+		t.Errorf("got %+v and %v, want %+v", r.Tally.Leads, err, want)
+	}
+}
+
 func TestAPartIsClaimedOnce(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 {

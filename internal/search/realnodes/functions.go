@@ -24,11 +24,6 @@ type callCount struct {
 // worksUnlike reports whether these calls have succeeded too often for chance to explain why all
 // calls of another run have failed.
 func (c callCount) worksUnlike(failed int) bool {
-	const most = 200 // far larger counts would overflow the binomial coefficients
-	if c.Calls > most {
-		c = callCount{Calls: most, OK: c.OK * most / c.Calls}
-	}
-	failed = min(failed, most)
 	return repro.ByChance(failed, failed, c.Calls-c.OK, c.Calls) <= brokenChance
 }
 

@@ -83,10 +83,11 @@ func (c *comparison) nextReplay(s *suspect, open []*suspect, running []round) ro
 	t := c.trial(s, r.id)
 	current, baseline := len(t.current), len(t.baseline)
 	for _, other := range running {
-		screened = screened || other.OnBaseline && other.testID() == s.whole.id
-		if other.testID() == r.id && other.OnBaseline {
+		id := other.testID()
+		screened = screened || other.OnBaseline && id == s.whole.id
+		if id == r.id && other.OnBaseline {
 			baseline++
-		} else if other.testID() == r.id {
+		} else if id == r.id {
 			current++
 		}
 	}

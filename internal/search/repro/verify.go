@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/big"
 	"slices"
 
 	"cartwheel/harness"
@@ -231,17 +232,12 @@ func (v *verification) compare(ctx context.Context, n int) (decided bool, err er
 // ByChance returns the probability that the first of two groups of runs gets this many of the
 // failures, or more, although both groups fail equally often (Fisher's exact test, one-sided).
 func ByChance(failed, runs, otherFailed, otherRuns int) float64 {
-	all, ways := failed+otherFailed, 0.0
-	for n := failed; n <= all; n++ {
-		ways += binomial(runs, n) * binomial(otherRuns, all-n)
+	all, ways := failed+otherFailed, new(big.Int)
+	for n := failed; n <= min(all, runs); n++ {
+		ways.Add(ways, new(big.Int).Mul(binomial(runs, n), binomial(otherRuns, all-n)))
 	}
-	return ways / binomial(runs+otherRuns, all)
+	chance, _ := new(big.Rat).SetFrac(ways, binomial(runs+otherRuns, all)).Float64()
+	return chance
 }
 
-func binomial(n, k int) float64 {
-	ways := 1.0
-	for i := range k {
-		ways = ways * float64(n-i) / float64(i+1)
-	}
-	return ways
-}
+func binomial(n, k int) *big.Int { return new(big.Int).Binomial(int64(n), int64(k)) }
