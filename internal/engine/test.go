@@ -128,7 +128,7 @@ func (t Test) validate(s Info, running int) error {
 	p.Need(t.FaultsUntil >= 0, "--faults-until %v: must be positive", t.FaultsUntil)
 	p.Need(t.OpsUntil >= 0, "--ops-until %d: must be positive", t.OpsUntil)
 	p.Need(t.Nodes >= max(1, s.Least),
-		"%d nodes: the store keeps %d replicas of each key, so there must be at least as many",
+		"--nodes %d: the store needs at least %d",
 		t.Nodes, max(1, s.Least))
 	p.Need(running == 0 || t.Nodes == running, "--nodes %d: but %d nodes are already running", t.Nodes, running)
 	for _, f := range TimeFlags(&t.Pace) {
