@@ -61,8 +61,8 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }
 
-// finalGets returns the indices of the invocations of final reads. If a node was read several
-// times in the final phase, its last read counts.
+// finalGets returns the indices of the invocations of final reads. If one process has read a node
+// several times in the final phase, only the last of those reads counts.
 func finalGets(h []harness.Op) map[int]bool {
 	type reader struct {
 		key     string

@@ -1,7 +1,7 @@
 // Package tracer injects faults into running, unmodified processes with ptrace(2). It delays or
 // fails their calls on data files, and holds one thread at such a call or at a function.
 //
-// [Serve] traces only the descendants of one process, and only while a request asks for a fault. A
+// [Serve] traces only one process and its descendants, and only while a request asks for a fault. A
 // traced thread stops twice for each system call. For a function, it puts breakpoints into the
 // process's private copy of its code, and removes them before it holds a thread.
 //
