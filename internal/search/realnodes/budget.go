@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/search/hunt"
 )
@@ -73,6 +74,17 @@ func (p *planner) mayCutOff(r round) bool {
 		return false
 	}
 	return r.usesSeed() && !p.lacksResult() || r.Purpose == forControl || r.Purpose == forComparison
+}
+
+// timeLimit returns the time after which a round that begins now is cut off. If a round with a
+// membership change would be overdue by then, cutting it off would make the hunt unknown. That
+// round runs on instead, until the change ends or misses its own limit, see [stuckChange].
+func (p *planner) timeLimit(r round) time.Duration {
+	mayBeStuck := r.usesSeed() && r.Does(harness.ChangesMembers) && p.overdue(r, p.timeLeft())
+	if mayBeStuck || !p.mayCutOff(r) {
+		return forever
+	}
+	return p.timeLeft()
 }
 
 // usualTimes returns the median length of the seeds' runs, and the same without their loads.

@@ -42,6 +42,25 @@ func TestARoundThatHangsIsNotExcusedByTheBudget(t *testing.T) {
 	}
 }
 
+func TestTheBudgetDoesNotCutOffAMembershipChangeThatSeemsStuck(t *testing.T) {
+	for _, c := range []struct {
+		nemesis       string
+		elapsed, want time.Duration
+	}{
+		{"kill,membership=join", 5 * time.Minute, forever},
+		{"kill,membership=join", 9 * time.Minute, time.Minute},
+		{"kill", 5 * time.Minute, 5 * time.Minute},
+	} {
+		p := plannerOf(offer(true), engine.Test{}, 0, state{})
+		r := round{Purpose: forSearch, Test: engine.Test{Nemesis: c.nemesis, Time: 20 * time.Second}}
+		p.pass(r, time.Minute)
+		p.part.Plan.Budget, p.elapsed = 10*time.Minute, c.elapsed
+		if got := p.timeLimit(r); got != c.want {
+			t.Errorf("%s after %v: got the limit %v, want %v", c.nemesis, c.elapsed, got, c.want)
+		}
+	}
+}
+
 func TestARunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		budget, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -47,10 +47,8 @@ func (a *attempt) aborted() bool { return a.err != nil && !a.interrupted && !ref
 
 // begin starts the goroutine of a round.
 func (h *Hunt) begin(ctx context.Context, r round) {
-	p, limit := h.planner, forever
-	if p.mayCutOff(r) {
-		limit = p.timeLeft()
-	} else if r.usesSeed() && r.Answers == 0 {
+	p := h.planner
+	if !p.mayCutOff(r) && r.usesSeed() && r.Answers == 0 {
 		h.warnOfOverrun(r)
 	}
 	if p.mayCutOff(r) || r.Limit == "" {
@@ -63,7 +61,7 @@ func (h *Hunt) begin(ctx context.Context, r round) {
 		a.crowded, other.crowded = true, true
 	}
 	h.running = append(h.running, a)
-	budget, cancel := context.WithTimeoutCause(ctx, limit, errBudget)
+	budget, cancel := context.WithTimeoutCause(ctx, p.timeLimit(r), errBudget)
 	running, stop := untilServing(ctx, budget, a.seen)
 	a.stop = stop
 	h.workers.Go(func() {
