@@ -118,21 +118,25 @@ func columnsOf(res harness.Result) []string {
 	if len(res.Findings) == 0 {
 		return nil
 	}
-	var verified []harness.Fault
+	var verified []string
 	injected := false
 	for _, r := range res.Faults {
 		if !failure.Injected(r.Fault) {
 			continue
 		}
 		injected = true
-		if r.Evidence.Proven() {
-			verified = append(verified, r.Fault)
+		if !r.Evidence.Proven() {
+			continue
+		}
+		verified = append(verified, failure.Kind(r.Fault))
+		if r.Fault.Does(harness.DropsUnsynced) { // a power loss at a crash point is of both kinds
+			verified = append(verified, r.Fault.Kind)
 		}
 	}
 	if !injected {
 		return []string{NoFaults}
 	}
-	return failure.Kinds(verified)
+	return failure.Union(verified)
 }
 
 // passed reports whether a run was conclusive, all checkers of a row are valid, and at least one of

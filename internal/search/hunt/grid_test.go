@@ -47,6 +47,19 @@ func TestTheGridPassesOnlyWhatWasChecked(t *testing.T) {
 	}
 }
 
+func TestAPowerLossAtACrashPointFillsBothColumns(t *testing.T) {
+	got := columnsOf(harness.Result{
+		Findings: []harness.Finding{{}},
+		Faults: []harness.FaultRecord{{
+			Fault:    harness.Fault{Kind: "crash", Name: "power-all"},
+			Evidence: harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}},
+		}},
+	})
+	if !reflect.DeepEqual(got, []string{"crash", "power"}) {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestJoinedGroupsKeepARegressionAndTheFirstExample(t *testing.T) {
 	var groups []Group
 	for i, answer := range []Answer{Undecided, Regression, InBaseline} {
