@@ -115,8 +115,10 @@ func (p huntPage) whyUnknown() (cause, next string) {
 		if g.First.Run != "" {
 			next = "read that run's report, which has the nodes' logs: " + p.reportOf(g.First.Run)
 		}
+		// Every checker of every workload may add a reason. The run's own entry lists them all.
+		firstReason, _, _ := strings.Cut(strings.TrimPrefix(g.Says, "UNKNOWN: "), "; ")
 		return fmt.Sprintf("the run of seed %d could not be checked: %s", g.First.Seed,
-			cmp.Or(strings.TrimPrefix(g.Says, "UNKNOWN: "), g.What)), next
+			cmp.Or(firstReason, g.What)), next
 	case missed >= 0:
 		return fmt.Sprintf("no run could check the claim %q", label.Claim(p.Claims()[missed])),
 			`fix what the line "not checked in any run" reports, or ` + longer
