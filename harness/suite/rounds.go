@@ -31,7 +31,18 @@ type Rounds struct {
 type Round struct {
 	FaultsUntil time.Duration
 	OpsUntil    int
+	// NoLoad keeps the clients of a third-party store idle during the faults, except on Kubernetes.
+	NoLoad bool
 }
+
+// idle is a generator that never has an operation. One that is done would end the faults too.
+type idle struct{}
+
+func (g idle) Next(harness.GenContext) (harness.Draw, harness.Generator) {
+	return harness.Draw{State: harness.Pending}, g
+}
+
+func (g idle) Update(harness.GenContext, harness.Op) harness.Generator { return g }
 
 // Run is like the function [Run].
 func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harness.Result, error) {
@@ -44,6 +55,9 @@ func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harne
 	p, err := j.prepare(ctx, h)
 	if err != nil {
 		return engine.Failed(err)
+	}
+	if limits.NoLoad {
+		p.Options.Workload.Generator = func(harness.Setup) harness.Generator { return idle{} }
 	}
 	return r.run(ctx, p)
 }

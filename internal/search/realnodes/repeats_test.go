@@ -4,9 +4,11 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/hunt"
 )
@@ -113,6 +115,19 @@ func TestANewFailureDoesNotHideAChangeThatDidNotFinish(t *testing.T) {
 	}
 }
 
+func TestARoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newFakeStore()
+		k := suite.Knobs{
+			There: s, Store: s.describe(), Nemesis: "pause", Time: 20 * time.Second, Results: t.TempDir(),
+		}
+		_, err := new(suite.Rounds).Run(t.Context(), k, suite.Round{NoLoad: true}, suite.Hooks{})
+		if err != nil || s.pauses.Load() == 0 || len(s.values) > 0 {
+			t.Errorf("got %d pauses, the values %v, and %v", s.pauses.Load(), s.values, err)
+		}
+	})
+}
+
 func TestAStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 	for _, c := range []struct {
 		control    harness.FaultRecord
@@ -125,7 +140,7 @@ func TestAStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 		h := judging(t, engine.Test{})
 		h.conclude(t.Context(), ended(drawnUnder("membership,kill"), harness.Unknown, join(time.Minute, false)))
 		r, _ := h.planner.next(time.Hour, nil)
-		if len(r.Faults) != 1 || r.Rate != emptyRate || r.sharesCluster() {
+		if len(r.Faults) != 1 || r.Purpose != forStuckChange || r.sharesCluster() {
 			t.Fatalf("the control run is %+v", r)
 		}
 		h.conclude(t.Context(), ended(r, harness.Unknown, c.control))

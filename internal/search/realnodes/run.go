@@ -92,7 +92,9 @@ func (h *Hunt) run(ctx context.Context, a *attempt, c *cluster, surplus []*clust
 		a.Result, a.err = engine.Failed(err)
 		return
 	}
-	limits := suite.Round{FaultsUntil: r.FaultsUntil, OpsUntil: r.OpsUntil}
+	limits := suite.Round{
+		FaultsUntil: r.FaultsUntil, OpsUntil: r.OpsUntil, NoLoad: r.Purpose == forStuckChange,
+	}
 	a.Result, err = c.Run(ctx, k, limits, suite.Hooks{
 		Journal:  a.seen,
 		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },

@@ -13,9 +13,6 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// emptyRate is so low that the control run of a stuck change writes next to nothing.
-const emptyRate = 0.01
-
 // A stuckChange is a membership change that neither ended nor was refused. The run cannot tell
 // whether the store or the commands of its target file are to blame. A control run can: it makes
 // the same change on a new cluster, without data or other faults.
@@ -58,7 +55,7 @@ func (p *planner) planStuckControl(e *entry, a *attempt) bool {
 	f.ID, f.Start, f.Stop, f.On = "f1", time.Second, 2*time.Second, nil
 	r := p.withoutFaults(forStuckChange, 3*time.Second)
 	r.Seed, r.Nodes, r.Settings = e.Round.Seed, e.Round.Nodes, e.Round.Settings
-	r.Nemesis, r.Faults, r.Rate = f.Kind, []harness.Fault{f}, emptyRate
+	r.Nemesis, r.Faults = f.Kind, []harness.Fault{f}
 	e.Repeat = &r
 	return true
 }
