@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/containerd/errdefs"
@@ -76,8 +77,9 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 		for _, path := range condemned.leases(here) {
 			leases[path] = true
 		}
-		if failed = condemned.remove(ctx, cli, runs, &done); errors.Is(failed, errNotRestored) {
-			break // release has retried already
+		failed = condemned.remove(ctx, cli, runs, &done)
+		if errors.Is(failed, errNotRestored) || condemned.onlyLeaked(failed) {
+			break // remove has retried already
 		}
 		if err := pause(ctx, time.Duration(round)*50*time.Millisecond); err != nil {
 			failed = errors.Join(failed, err)
@@ -212,13 +214,34 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 					}))
 			}),
 		each("network", v.networks, &done.Networks, func(ctx context.Context, o object) error {
-			return removed(0, cli.NetworkRemove(ctx, o.id))
+			return removeNetwork(ctx, cli, o.id)
 		}),
 		each("volume", v.volumes, &done.Volumes, func(ctx context.Context, o object) error {
 			return removed(0, cli.VolumeRemove(ctx, o.id, true))
 		}),
 		v.release(ctx, cli, runs, done),
 	)
+}
+
+// errLeakedNetwork marks a bug of the engine: it can miscount the endpoints of a network, and then
+// refuses to remove the network (https://github.com/moby/moby/issues/42119).
+var errLeakedNetwork = errors.New("the network has no containers, so restart Docker and try again")
+
+func removeNetwork(ctx context.Context, cli *client.Client, id string) error {
+	refusal := removed(0, cli.NetworkRemove(ctx, id))
+	if refusal == nil || !strings.Contains(refusal.Error(), "has active endpoints") {
+		return refusal
+	}
+	n, err := cli.NetworkInspect(ctx, id, network.InspectOptions{})
+	if err != nil || len(n.Containers) > 0 {
+		return refusal
+	}
+	return fmt.Errorf("%w: %w", refusal, errLeakedNetwork)
+}
+
+// onlyLeaked reports whether only networks were left, and their removal met [errLeakedNetwork].
+func (v inventory) onlyLeaked(removal error) bool {
+	return len(v.containers)+len(v.volumes) == 0 && errors.Is(removal, errLeakedNetwork)
 }
 
 // removeRun removes all objects of one run. It repeats until none is left, because the engine may
@@ -236,6 +259,9 @@ func removeRun(ctx context.Context, cli *client.Client, run string) error {
 		failed = left.remove(ctx, cli, map[string]bool{}, &Cleaned{})
 		if errors.Is(failed, errNotRestored) { // release has retried already
 			return failed
+		}
+		if left.onlyLeaked(failed) { // an empty network is no reason to fail a run
+			return nil
 		}
 		if ctx.Err() != nil {
 			break
