@@ -27,8 +27,9 @@ hunt() {
 		first=$((${SEED:-0} + n * 100000))
 		log=$folder/$1-${2// /-}-$first.log
 		code=0
+		# In a shared folder, a hunt would resume an unfinished hunt that had the same flags.
 		"$cartwheel" hunt "${@:4}" --budget "${TIME:-10m}" --first "$first" --fail-fast --shrink 0 \
-			--results "$folder" >"$log" 2>&1 || code=$?
+			--results "${log%.log}" >"$log" 2>&1 || code=$?
 		all=$(awk '$1 == "new:" { print $2 } /^  also new: / { print $3 }' "$log" | sort -u)
 		own=$(grep -xE "${3//,/|}" <<<"$all" | xargs) || true
 		case $code,$3,$own in
