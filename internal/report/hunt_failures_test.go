@@ -212,6 +212,14 @@ func TestAFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
 	expectInOrder(t, r, "stale-set under kill", "not checked in any run: merging")
 }
 
+func TestTheVerdictOfAnUnknownHuntHasOnlyTheFirstReason(t *testing.T) {
+	r := huntOf("")
+	r.Verdict = harness.Unknown
+	r.Groups = []hunt.Group{{Kind: hunt.Kind{End: "unknown"}, Says: "the load ended; no key was read"}}
+	expectInOrder(t, r, "could not be checked: the load ended")
+	expectNowhere(t, r, "could not be checked: the load ended;")
+}
+
 func TestAnUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 	for _, c := range []struct {
 		cause, next string
