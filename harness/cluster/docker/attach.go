@@ -85,7 +85,7 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 	defer func() { _ = cli.Close() }()
 	all, nodes, err := find(ctx, cli, a)
 	if err == nil && abandoned(nodes, all) {
-		if _, err = clean(ctx, cli, Stale); err == nil || errors.Is(err, errLeakedNetwork) {
+		if _, err = clean(ctx, cli, Stale); err == nil {
 			all, nodes, err = find(ctx, cli, a)
 		}
 	}
