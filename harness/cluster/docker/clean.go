@@ -33,13 +33,18 @@ const (
 // restored.
 type Cleaned struct {
 	Runs, Containers, Networks, Volumes, Images, Released int
+	// Leaked counts the empty networks that the engine refuses to remove until it is restarted.
+	// They do not disturb other runs, so they are not an error.
+	Leaked int
 }
 
-// Plus returns the sum of two counts.
+// Plus returns the sum of two counts. Every cleanup meets the same leaked networks again, so Plus
+// takes the larger count of those.
 func (c Cleaned) Plus(d Cleaned) Cleaned {
 	return Cleaned{
 		c.Runs + d.Runs, c.Containers + d.Containers, c.Networks + d.Networks,
 		c.Volumes + d.Volumes, c.Images + d.Images, c.Released + d.Released,
+		max(c.Leaked, d.Leaked),
 	}
 }
 
@@ -71,15 +76,15 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 		condemned := left.keep(func(o owner) bool {
 			return scope == All || o.stale(here, now, holderGone)
 		})
-		if failed = nil; condemned.empty() {
+		if failed, done.Leaked = nil, 0; condemned.empty() {
 			break
 		}
 		for _, path := range condemned.leases(here) {
 			leases[path] = true
 		}
 		failed = condemned.remove(ctx, cli, runs, &done)
-		if errors.Is(failed, errNotRestored) || condemned.onlyLeaked(failed) {
-			break // remove has retried already
+		if errors.Is(failed, errNotRestored) || condemned.size() == done.Leaked {
+			break // another round would not help
 		}
 		if err := pause(ctx, time.Duration(round)*50*time.Millisecond); err != nil {
 			failed = errors.Join(failed, err)
@@ -123,7 +128,9 @@ type inventory struct {
 	containers, networks, volumes []object
 }
 
-func (v inventory) empty() bool { return len(v.containers)+len(v.networks)+len(v.volumes) == 0 }
+func (v inventory) size() int { return len(v.containers) + len(v.networks) + len(v.volumes) }
+
+func (v inventory) empty() bool { return v.size() == 0 }
 
 func (v inventory) keep(f func(owner) bool) inventory {
 	pick := func(all []object) (kept []object) {
@@ -213,9 +220,7 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 						RemoveVolumes: true,
 					}))
 			}),
-		each("network", v.networks, &done.Networks, func(ctx context.Context, o object) error {
-			return removeNetwork(ctx, cli, o.id)
-		}),
+		v.removeNetworks(ctx, cli, runs, done),
 		each("volume", v.volumes, &done.Volumes, func(ctx context.Context, o object) error {
 			return removed(0, cli.VolumeRemove(ctx, o.id, true))
 		}),
@@ -223,25 +228,42 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 	)
 }
 
-// errLeakedNetwork marks a bug of the engine: it can miscount the endpoints of a network, and then
-// refuses to remove the network (https://github.com/moby/moby/issues/42119).
-var errLeakedNetwork = errors.New("the network has no containers, so restart Docker and try again")
+// removeNetworks is the part of remove that handles networks.
+func (v inventory) removeNetworks(ctx context.Context, cli *client.Client, runs map[string]bool,
+	done *Cleaned,
+) (failed error) {
+	for _, o := range v.networks {
+		var leaked bool
+		err := retryBriefly(ctx, func() (err error) {
+			leaked, err = removeNetwork(ctx, cli, o.id)
+			return err
+		})
+		switch {
+		case err != nil:
+			failed = errors.Join(failed, fmt.Errorf("remove network %s: %w", o.id, err))
+		case leaked:
+			done.Leaked++
+		default:
+			runs[o.run] = true
+			done.Networks++
+		}
+	}
+	return failed
+}
 
-func removeNetwork(ctx context.Context, cli *client.Client, id string) error {
+// removeNetwork removes a network, or reports that the engine has leaked it. The engine can
+// miscount the endpoints of an empty network, and then refuses to remove the network until the
+// engine restarts (https://github.com/moby/moby/issues/42119).
+func removeNetwork(ctx context.Context, cli *client.Client, id string) (leaked bool, err error) {
 	refusal := removed(0, cli.NetworkRemove(ctx, id))
 	if refusal == nil || !strings.Contains(refusal.Error(), "has active endpoints") {
-		return refusal
+		return false, refusal
 	}
 	n, err := cli.NetworkInspect(ctx, id, network.InspectOptions{})
 	if err != nil || len(n.Containers) > 0 {
-		return refusal
+		return false, refusal
 	}
-	return fmt.Errorf("%w: %w", refusal, errLeakedNetwork)
-}
-
-// onlyLeaked reports whether only networks were left, and their removal met [errLeakedNetwork].
-func (v inventory) onlyLeaked(removal error) bool {
-	return len(v.containers)+len(v.volumes) == 0 && errors.Is(removal, errLeakedNetwork)
+	return true, nil
 }
 
 // removeRun removes all objects of one run. It repeats until none is left, because the engine may
@@ -256,11 +278,12 @@ func removeRun(ctx context.Context, cli *client.Client, run string) error {
 		if left.empty() {
 			return nil
 		}
-		failed = left.remove(ctx, cli, map[string]bool{}, &Cleaned{})
+		var done Cleaned
+		failed = left.remove(ctx, cli, map[string]bool{}, &done)
 		if errors.Is(failed, errNotRestored) { // release has retried already
 			return failed
 		}
-		if left.onlyLeaked(failed) { // an empty network is no reason to fail a run
+		if left.size() == done.Leaked { // an empty network is no reason to fail a run
 			return nil
 		}
 		if ctx.Err() != nil {

@@ -173,7 +173,7 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, err error) {
 	if done, err := clean(ctx, cli, Stale); err != nil {
 		c.opts.Logger.Warn("stale runs not removed", "err", err)
-	} else if done != (Cleaned{}) {
+	} else if done.Runs > 0 {
 		c.opts.Logger.Info("stale runs removed", "runs", done.Runs, "containers", done.Containers,
 			"released", done.Released)
 	}

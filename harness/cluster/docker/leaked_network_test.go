@@ -1,40 +1,80 @@
 package docker
 
 import (
-	"errors"
+	"encoding/json"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"slices"
+	"sync"
 	"testing"
 
+	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/client"
 )
 
-// The refusal is that of Docker Engine 20.10.24.
-func TestAnEmptyNetworkThatTheEngineKeepsDoesNotFailARun(t *testing.T) {
-	t.Parallel()
+// engineWithNetworks returns a client of a fake engine that has only networks, each from another
+// run. The engine removes only the network "ordinary", and only the network "used" has a container.
+// The text of the refusal is that of Docker Engine 20.10.24.
+func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
+	t.Helper()
 	answers := map[string]string{
-		"json": `[]`, "volumes": `{}`, "networks": `[{"Id":"empty"}]`,
-		"empty": `{"Containers":{}}`, "used": `{"Containers":{"c":{}}}`,
+		"json": `[]`, "volumes": `{}`, "leaked": `{"Containers":{}}`,
+		"used": `{"Containers":{"c":{}}}`,
 	}
+	var mu sync.Mutex
 	engine := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodDelete {
+		mu.Lock()
+		defer mu.Unlock()
+		switch name := path.Base(r.URL.Path); {
+		case r.Method == http.MethodDelete && name == "ordinary":
+			ids = slices.DeleteFunc(ids, func(id string) bool { return id == name })
+		case r.Method == http.MethodDelete:
 			http.Error(w, "network n id 85d6 has active endpoints", http.StatusForbidden)
-			return
+		case name == "networks":
+			var all []network.Summary
+			for _, id := range ids {
+				all = append(all, network.Summary{ID: id, Labels: map[string]string{labelRun: id}})
+			}
+			_ = json.NewEncoder(w).Encode(all)
+		default:
+			_, _ = io.WriteString(w, answers[name])
 		}
-		_, _ = io.WriteString(w, answers[path.Base(r.URL.Path)])
 	}))
-	defer engine.Close()
+	t.Cleanup(engine.Close)
 	cli, err := client.NewClientWithOpts(client.WithHost("tcp://" + engine.Listener.Addr().String()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = cli.Close() }()
-	if err := removeRun(t.Context(), cli, "run"); err != nil {
-		t.Errorf("an empty network: got %v", err)
+	t.Cleanup(func() { _ = cli.Close() })
+	return cli
+}
+
+func TestALeakedNetworkDoesNotFailItsRun(t *testing.T) {
+	t.Parallel()
+	if err := removeRun(t.Context(), engineWithNetworks(t, "leaked"), "leaked"); err != nil {
+		t.Error(err)
 	}
-	if err := removeNetwork(t.Context(), cli, "used"); err == nil || errors.Is(err, errLeakedNetwork) {
-		t.Errorf("a network with a container: got %v", err)
+}
+
+func TestCleanCountsALeakedNetworkAndRemovesTheRest(t *testing.T) {
+	t.Parallel()
+	cli := engineWithNetworks(t, "leaked", "ordinary")
+	var total Cleaned
+	for range 2 {
+		done, err := clean(t.Context(), cli, All)
+		total = total.Plus(done)
+		if want := (Cleaned{Runs: 1, Networks: 1, Leaked: 1}); err != nil || total != want {
+			t.Errorf("got %+v, %v; want %+v", total, err, want)
+		}
+	}
+}
+
+func TestANetworkWithAContainerIsNotLeaked(t *testing.T) {
+	t.Parallel()
+	leaked, err := removeNetwork(t.Context(), engineWithNetworks(t, "used"), "used")
+	if leaked || err == nil {
+		t.Errorf("got %v, %v; want the engine's refusal", leaked, err)
 	}
 }

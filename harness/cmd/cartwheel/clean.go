@@ -58,6 +58,11 @@ If a run on Kubernetes was killed on this machine, it also cleans the current co
 			if err != nil {
 				return fmt.Errorf("print what was removed: %w", err)
 			}
+			if done.Leaked > 0 {
+				return fmt.Errorf("the Docker Engine refuses to remove %s: restart Docker and "+
+					"try again; tests work in the meantime",
+					story.Count(done.Leaked, "empty network", "empty networks"))
+			}
 			return nil
 		},
 	}
