@@ -71,6 +71,7 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 		// single test. The error is ignored, because the link may exist already.
 		_ = os.Symlink(report.HuntFile, filepath.Join(h.Folder, report.IndexFile))
 	}
+	image := p.Plan.Image
 	switch *p, err = claim.Resume(*p); {
 	case errors.Is(err, hunt.ErrDamaged):
 		h.Say("%v; running it again", err)
@@ -82,6 +83,10 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 	case p.Tally.Seeds+p.Tally.Extra > 0:
 		h.Say("resuming after %s and %v, saved in %s", seedCount(p.Tally.Seeds),
 			p.Took.Round(time.Second), h.Folder)
+		if image != p.Plan.Image {
+			h.Say("warning: the store's image has changed since then, so the verdict will cover runs " +
+				"of both images; to test only the new image, choose another --folder")
+		}
 	}
 	return run(claim)
 }

@@ -200,10 +200,11 @@ func (h *Hunt) describe(p *hunt.Plan) {
 	}
 }
 
-// unfinishedFolder returns the folder of the last hunt with this plan, or a new folder if that
-// hunt has finished. A finished hunt is not reused, because the store may have changed since.
+// unfinishedFolder returns the folder of the last hunt with this plan and this image of the store,
+// or a new folder if that hunt has finished. A finished hunt is not reused, because a store can
+// also change outside its image.
 func (h *Hunt) unfinishedFolder(p hunt.Part) string {
-	base := filepath.Join(h.Results, p.Plan.Name(p.Build))
+	base := filepath.Join(h.Results, p.Plan.Name(p.Build+p.Plan.Image))
 	for n, dir := 2, base; ; n++ {
 		if r, err := hunt.Merge(dir, true); err != nil || r.Done < r.Plan.Parts {
 			return dir

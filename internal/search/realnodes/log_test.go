@@ -63,3 +63,15 @@ func TestAResumedHuntKeepsItsCountsAndItsLeads(t *testing.T) {
 		}
 	})
 }
+
+func TestAHuntOfAnotherImageDoesNotResumeTheOldHunt(t *testing.T) {
+	h := &Hunt{}
+	h.Results = t.TempDir()
+	folderOf := func(image string) string {
+		return h.unfinishedFolder(hunt.Part{Plan: hunt.Plan{Seeds: 1, Parts: 1, Image: image}})
+	}
+	first, again, fixed := folderOf("buggy"), folderOf("buggy"), folderOf("fixed")
+	if again != first || fixed == first {
+		t.Errorf("after %s, the same image has %s, and another image has %s", first, again, fixed)
+	}
+}
