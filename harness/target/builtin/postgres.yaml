@@ -65,5 +65,9 @@ published:
     by: PostgreSQL's documentation
     source: https://www.postgresql.org/docs/15/runtime-config-wal.html
     test: --workload set --set fsync=off --nemesis power --rate 50 --settle 10s
+    # This power loss tears no writes. Torn writes can corrupt the log, so that the server does not
+    # start again and cannot show what it has lost.
+    schedule: |
+      [{"id": "f1", "kind": "power", "name": "all", "nodes": ["n1"], "start": "5s", "stop": "7s"}]
     anomaly: lost-element
     passes: --set fsync=on
