@@ -104,12 +104,12 @@ var basicTrials = []trial{
 	}},
 }
 
-// chosen returns the trials that the comma-separated names in STORES select, or all if it is
-// empty.
+// chosen returns the trials that the comma-separated names in STORES select. If STORES is empty,
+// it returns all trials except those of Cassandra, whose images come from a registry.
 func chosen(names string) (some []trial, err error) {
 	trials, err := allTrials(schedules)
 	if err != nil || names == "" {
-		return trials, err
+		return slices.DeleteFunc(trials, func(t trial) bool { return t.selectedBy("cassandra") }), err
 	}
 	for name := range strings.SplitSeq(names, ",") {
 		of := slices.DeleteFunc(slices.Clone(trials), func(t trial) bool {

@@ -146,7 +146,7 @@ func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
 		Progress: run.follow(),
 	})
 	ginkgo.AddReportEntry("verdict", res.Word(), ginkgo.ReportEntryVisibilityNever)
-	if res.Plan.Control {
+	if k.Control || res.Plan.Control { // a run that could not start has no plan
 		ginkgo.AddReportEntry("control", "", ginkgo.ReportEntryVisibilityNever)
 	}
 	if res.Plan.ThirdParty() {
