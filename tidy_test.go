@@ -486,7 +486,7 @@ var bans = []ban{
 
 // columnsMax is the maximum line length, with tabs counted as four. Lines with string literals may
 // be longer, so that messages stay searchable, and so may tables and code in comments.
-const columnsMax = 100
+const columnsMax = 120
 
 func TestTreeKeepsTheHouseRules(t *testing.T) {
 	packages := map[string]bool{}
@@ -775,7 +775,7 @@ func TestRulesReportViolations(t *testing.T) {
 		{"naked go", "store/node/x.go", "func f() { go f() }", "naked go"},
 		{"init", "store/node/x.go", "func init() {}", "no init"},
 		{"undocumented", "store/node/x.go", "func Exported() {}", "no comment"},
-		{"long line", "store/node/x.go", "//" + strings.Repeat(" why", 25), "after column 100"},
+		{"long line", "store/node/x.go", "//" + strings.Repeat(" why", 30), "after column 120"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := inspect(t, c.file, []byte("package x\n"+c.src+"\n"))
