@@ -10,4 +10,4 @@ files=$(git ls-files '*.go' ':!*.pb.go')
 unformatted=$(go tool gofumpt -l $files)
 [ -z "$unformatted" ] || die "run 'go tool gofumpt -w' on these files:"$'\n'"$unformatted"
 go tool errcheck -exclude .errcheck -ignoretests ./...
-go test -count=1 .
+go test -count=1 ./internal/lint

@@ -2,7 +2,7 @@
 
 //go:build !race
 
-package cartwheel
+package lint
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package cartwheel
+package lint
 
 import (
 	"os"
@@ -14,8 +14,7 @@ var (
 )
 
 // Each row of docs/store/CHECKLIST.md names existing tests, or says why it is left out. A package in
-// backquotes applies to the test names after it. This test is in the root package, with
-// tidy_test.go, because it concerns every package and "make lint" runs both.
+// backquotes applies to the test names after it.
 func TestEveryLineOfTheChecklistHasItsTest(t *testing.T) {
 	text, err := os.ReadFile("docs/store/CHECKLIST.md")
 	if err != nil {

@@ -1,4 +1,4 @@
-package cartwheel
+package lint
 
 import (
 	"fmt"
