@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -183,7 +184,7 @@ func (k *Clock) verifyActive(ctx context.Context, e proof, cl harness.ClockSkewe
 	for _, want := range []time.Duration{f.Skew.Offset, 0} {
 		seen := false
 		for range 12 {
-			if seen = k.near(ctx, cl, f, want); seen || !wait(ctx, f.Skew.Strobe/4) {
+			if seen = k.near(ctx, cl, f, want); seen || !ctxtime.Sleep(ctx, f.Skew.Strobe/4) {
 				break
 			}
 		}

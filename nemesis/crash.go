@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -145,7 +146,7 @@ func (x *Crash) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 		a.restart = cl
 	}
 	if a.holdAll(ctx, running, *f.Point); e.Reached != nil {
-		wait(ctx, f.Point.Hold)
+		ctxtime.Sleep(ctx, f.Point.Hold)
 	}
 	var err error
 	if loses {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -245,7 +246,7 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
 		if err == nil && f.Disk.Full && has[ThirdPartyDisks](c) {
 			err = reg.unlocked(ctx, func() error {
-				wait(ctx, roomTime)
+				ctxtime.Sleep(ctx, roomTime)
 				return nil
 			})
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // Stages of a fault's observations.
@@ -121,19 +122,7 @@ const hitLimit = 3 * time.Second
 func awaitHit(ctx context.Context, look func() bool) {
 	ctx, cancel := context.WithTimeout(ctx, hitLimit)
 	defer cancel()
-	for !look() && wait(ctx, retryEvery) {
-	}
-}
-
-// wait sleeps for d, and reports whether ctx is still active.
-func wait(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
+	for !look() && ctxtime.Sleep(ctx, retryEvery) {
 	}
 }
 
@@ -145,7 +134,7 @@ func retry(ctx context.Context, undo func() error) error {
 		if err == nil {
 			return nil
 		}
-		if !wait(ctx, retryEvery) {
+		if !ctxtime.Sleep(ctx, retryEvery) {
 			return err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/restart"
 )
 
@@ -99,7 +100,7 @@ func (reg *registry) retryStart(ctx context.Context, k harness.Killer, nodes []h
 	}
 	err = policy.Retry(startAll, func(pause time.Duration) bool {
 		return reg.unlocked(ctx, func() error {
-			wait(ctx, pause)
+			ctxtime.Sleep(ctx, pause)
 			return ctx.Err()
 		}) == nil
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -130,7 +131,7 @@ func killWhileStarting(ctx context.Context, e proof, c harness.Killer, n harness
 		_ = c.Restart(starting, n) // it is cut short; the next start reports a node that cannot run
 	})
 	alive := false
-	for returned := false; !alive && !returned && wait(ctx, aliveEvery); {
+	for returned := false; !alive && !returned && ctxtime.Sleep(ctx, aliveEvery); {
 		select {
 		case <-ended:
 			returned = true
@@ -138,7 +139,7 @@ func killWhileStarting(ctx context.Context, e proof, c harness.Killer, n harness
 		}
 		alive, _ = c.Alive(ctx, n)
 	}
-	wait(ctx, secondKillMin<<(int64(f.Stop)%secondKillSteps))
+	ctxtime.Sleep(ctx, secondKillMin<<(int64(f.Stop)%secondKillSteps))
 	stop()
 	restart.Wait()
 	if !alive {

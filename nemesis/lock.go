@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // A lock is a mutex that may be held across calls to the cluster. It is a channel, so that a wait
@@ -29,7 +30,7 @@ func (l *lock) acquire(ctx context.Context) error {
 	l.once.Do(func() { l.ch = make(chan struct{}, 1) })
 	select {
 	case l.ch <- struct{}{}:
-		wait(ctx, moment)
+		ctxtime.Sleep(ctx, moment)
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)

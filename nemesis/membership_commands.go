@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // The membership of a third-party store is changed by commands from its target file. Such a store
@@ -104,7 +105,7 @@ func (ch commandedChange) inject(ctx context.Context) error {
 	}
 	ch.Injected = began
 	return ch.reg.unlocked(ctx, func() error {
-		wait(ctx, changedFor)
+		ctxtime.Sleep(ctx, changedFor)
 		return nil
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/grudge"
 	"cartwheel/nemesis/schedule"
 )
@@ -314,7 +315,7 @@ func (p *Partition) expectOpen(ctx context.Context, e proof, net harness.Partiti
 				return !told || seen[l]
 			})
 		}
-		if err == nil && len(closed) == 0 || !wait(ctx, retryEvery) {
+		if err == nil && len(closed) == 0 || !ctxtime.Sleep(ctx, retryEvery) {
 			if !probed {
 				e.problem("%s: links could not be probed: %v", when, err)
 				return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/tracer"
 )
 
@@ -105,7 +106,7 @@ func (a aiming) hold(ctx context.Context, n harness.NodeID, p harness.Point,
 		})
 	}
 	for deadline := a.now() + limit; ; {
-		more := wait(ctx, sightEvery) && a.now() < deadline
+		more := ctxtime.Sleep(ctx, sightEvery) && a.now() < deadline
 		if s, err = a.holder.Aimed(calls, n); err != nil || s.Reached != nil || !more {
 			return s, err
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // A registry lists the active faults that stop nodes. Composed nemeses share one, so that none
@@ -149,7 +150,7 @@ func (reg *registry) retryPaced(
 			lastErr = err
 		}
 		reg.release()
-		more := wait(ctx, pause)
+		more := ctxtime.Sleep(ctx, pause)
 		_ = reg.acquire(
 			context.WithoutCancel(ctx),
 		) // cannot fail: the context is never cancelled

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // nodeOn returns the name of the member on a machine as other nodes know it, or "" if none does.
@@ -79,7 +80,7 @@ func (ch change) reviveReplaced(ctx context.Context) error {
 		return fmt.Errorf("start %s: %w", n, err)
 	}
 	err := ch.reg.unlocked(ctx, func() error {
-		wait(ctx, revivedFor)
+		ctxtime.Sleep(ctx, revivedFor)
 		return ch.store.Join(ctx, ch.cluster, n)
 	})
 	if err != nil {
@@ -133,7 +134,7 @@ func (ch change) restoreDisk(ctx context.Context) (change, error) {
 		return ch, fmt.Errorf("rewind %s: %w", n, err)
 	}
 	_ = ch.reg.unlocked(ctx, func() error {
-		wait(ctx, rewoundFor)
+		ctxtime.Sleep(ctx, rewoundFor)
 		return nil
 	})
 	ch.state(during, n, "alive", !ch.reg.isDead(n), func() (bool, error) { return ch.Alive(ctx, n) })

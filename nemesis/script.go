@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -170,7 +171,7 @@ func (s scriptCall) expect(ctx context.Context, e proof, when string, want bool)
 	status, output, err := s.run(ctx, "verify")
 	for end := time.Now().Add(cmp.Or(s.lag, verifyLimit)); err == nil && status <= 1 &&
 		(status == 0) != want && when != before &&
-		time.Now().Before(end) && wait(ctx, retryEvery); {
+		time.Now().Before(end) && ctxtime.Sleep(ctx, retryEvery); {
 		status, output, err = s.run(ctx, "verify")
 	}
 	name := s.fault.Name

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -107,7 +108,7 @@ func (r *endingRun) readRun(ctx context.Context, e *earlierRun, nodes []harness.
 			_, ok := shown.Load(put.Key)
 			return ok
 		})
-		ok = len(left) > 0 && r.now() < deadline && sleep(ctx, r.o.ConvergeLimit/6)
+		ok = len(left) > 0 && r.now() < deadline && ctxtime.Sleep(ctx, r.o.ConvergeLimit/6)
 	}
 	if reader != nil && len(left) == 0 {
 		r.deleteEarlier(ctx, e, target, reader, nodes)

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/ctxtime"
 )
 
 // evictionsEvery is the interval between checks for an evicted pod, and for its return.
@@ -44,7 +45,7 @@ func (r *run) watchEvictions(ctx context.Context) {
 
 // await waits until the evicted nodes serve again, or have used up their time to start.
 func (w *evictionWatch) await(ctx context.Context) {
-	for w != nil && w.underway.Load() > 0 && sleep(ctx, evictionsEvery) {
+	for w != nil && w.underway.Load() > 0 && ctxtime.Sleep(ctx, evictionsEvery) {
 	}
 }
 
@@ -65,7 +66,7 @@ func (w *evictionWatch) close() {
 }
 
 func (w *evictionWatch) follow(ctx context.Context, m *monitor.Monitor, n harness.NodeID) {
-	for next := 0; sleep(ctx, evictionsEvery); {
+	for next := 0; ctxtime.Sleep(ctx, evictionsEvery); {
 		all := m.Evictions(n)
 		if next == len(all) || w.board.snapshot().Phase == Starting {
 			continue // the clock of the history starts with the load
@@ -122,11 +123,11 @@ func (w *evictionWatch) record(ctx context.Context, n harness.NodeID, began time
 
 	ctx, cancel := context.WithTimeout(ctx, w.o.StartLimit)
 	defer cancel()
-	for !replaced() && sleep(ctx, evictionsEvery) {
+	for !replaced() && ctxtime.Sleep(ctx, evictionsEvery) {
 	}
 	line(Heal, harness.Invoke, nil)
 	for ctx.Err() == nil && !w.serves(ctx, n) {
-		sleep(ctx, evictionsEvery)
+		ctxtime.Sleep(ctx, evictionsEvery)
 	}
 	// If a new process has had its time to start, the checkers decide whether it has recovered.
 	if !replaced() || errors.Is(ctx.Err(), context.Canceled) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // lateFaultMax caps the minimum duration of a fault that was injected late.
@@ -98,7 +99,7 @@ func (r *loadingRun) fault(ctx context.Context, i int, f harness.Fault, over <-c
 	}
 	stop = r.outlastChange(ctx, f, stop)
 	if !r.until(ctx, stop+own, over) {
-		sleep(context.WithoutCancel(ctx), own+1)
+		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
 	}
 	r.awaitSuccessor(ctx, f)
 	proven()

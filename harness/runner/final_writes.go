@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/ctxtime"
 )
 
 // repeatedWrites is how many of a node's writes of the load are candidates for being sent again.
@@ -81,7 +82,7 @@ func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
 			f.board.note("waiting for " + story.Nodes(awaited) + " to take writes again")
 		}
 		if try > 0 {
-			sleep(ctx, rereadPause)
+			ctxtime.Sleep(ctx, rereadPause)
 		}
 		failures = onEach(pending, func(n harness.NodeID) nodestate.Report {
 			return f.tryWrite(ctx, n, f.writeFor(n, awaited[0], try))
@@ -178,7 +179,7 @@ func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harn
 			if lastTry {
 				return report
 			}
-			sleep(ctx, rereadPause)
+			ctxtime.Sleep(ctx, rereadPause)
 		}
 	}
 	return nil

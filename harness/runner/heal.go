@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	retry "cartwheel/internal/fault/restart"
 )
 
@@ -138,7 +139,7 @@ func (f *finalReads) awaitFailed(ctx context.Context, deadline time.Duration) {
 	for _, n := range f.nodes {
 		for len(f.failed[n]) >= failuresMax && !f.damaged(n) &&
 			guarded(func() error { return f.o.Target.Ready(ctx, f.o.Cluster, n) }) != nil {
-			if f.nodeEnded(ctx) || f.hopeless(ctx, began) || !sleep(ctx, rereadPause) {
+			if f.nodeEnded(ctx) || f.hopeless(ctx, began) || !ctxtime.Sleep(ctx, rereadPause) {
 				return
 			}
 		}

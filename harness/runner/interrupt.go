@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"cartwheel/internal/ctxtime"
 )
 
 // How long a run may go on collecting logs, or checking, after it was cancelled.
@@ -23,7 +25,7 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 		if errors.Is(context.Cause(ctx), context.Canceled) {
 			grace = afterInterrupt
 		}
-		sleep(later, grace)
+		ctxtime.Sleep(later, grace)
 		cancel(context.Cause(ctx))
 	})
 	return later, func() {

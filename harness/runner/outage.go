@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/ctxtime"
 )
 
 // outageEvery is the interval between checks whether any node still serves the load.
@@ -25,7 +26,7 @@ func (r *loadingRun) watchOutage(ctx context.Context) (stop func()) {
 		s := &r.restarts
 		var served int64
 		var lasted time.Duration
-		for sleep(ctx, outageEvery) {
+		for ctxtime.Sleep(ctx, outageEvery) {
 			if last := max(s.read.Load(), s.wrote.Load()); last != served {
 				served, lasted = last, 0
 				continue

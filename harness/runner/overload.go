@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -42,7 +43,7 @@ func (r *run) measureOverload(ctx context.Context) (stop func() overload) {
 			from, queue, lag := r.now(), 0, time.Duration(0)
 			for range overloadSamples {
 				began := time.Now()
-				sleep(ctx, overloadEvery)
+				ctxtime.Sleep(ctx, overloadEvery)
 				queue, lag = queue+runnable(), max(lag, time.Since(began)-overloadEvery)
 			}
 			queue /= overloadSamples * max(1, before.Cores)

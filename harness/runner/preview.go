@@ -14,6 +14,7 @@ import (
 	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/report/label"
 )
 
@@ -35,7 +36,7 @@ func (r *loadingRun) preview(ctx context.Context) (stop func()) {
 	var looking sync.WaitGroup
 	looking.Go(func() {
 		announced := map[string]bool{}
-		for pause := r.o.PreviewEvery; sleep(ctx, pause) && r.journal.Len() <= previewLinesMax; {
+		for pause := r.o.PreviewEvery; ctxtime.Sleep(ctx, pause) && r.journal.Len() <= previewLinesMax; {
 			began := time.Now()
 			if err := r.previewOnce(ctx, announced); err != nil {
 				r.o.Logger.Warn("the history so far was not checked", "err", err)

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -179,7 +180,7 @@ func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 		if f.o.Recovery == Observed { // growing pauses keep the history of a long wait short
 			pause = min(max(pause, min((now-first)/4, f.o.ConvergeLimit/12)), deadline-now)
 		}
-		if sleep(ctx, pause) && f.o.Recovery == Observed {
+		if ctxtime.Sleep(ctx, pause) && f.o.Recovery == Observed {
 			f.awaitFailed(ctx, deadline)
 		}
 	}

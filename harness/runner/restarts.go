@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // restarts stretch a schedule by the time that a store takes to serve again after a fault. A fault
@@ -235,7 +236,7 @@ func (r *loadingRun) awaitNode(ctx context.Context, n harness.NodeID) error {
 		}
 		if err == nil || overdue || r.restarts.givenUp.Load() || r.now() >= deadline ||
 			alone && errors.Is(err, harness.ErrEnded) || r.hopeless(ctx, began) ||
-			!sleep(ctx, pause) {
+			!ctxtime.Sleep(ctx, pause) {
 			return err
 		}
 		if !noted && r.now() >= began+serveNote {

@@ -296,18 +296,6 @@ func (r *run) stop(ctx context.Context, running bool) error {
 	return nil
 }
 
-// sleep waits. It returns false if ctx ended first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
-
 // guarded turns a panic in f into an error. A bug in a workload, a target or a checker must not
 // prevent the harness from healing and stopping the cluster.
 func guarded(f func() error) (err error) {

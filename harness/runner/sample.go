@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -193,7 +194,7 @@ func (r *loadingRun) readBeforeCrash(ctx context.Context, f harness.Fault, at ti
 			for r.now() < at-property.SyncTime && ctx.Err() == nil {
 				write, ok := s.next(read)
 				if !ok {
-					sleep(ctx, copiesEvery)
+					ctxtime.Sleep(ctx, copiesEvery)
 					continue
 				}
 				if !r.readForCrash(ctx, crash, write.key, harness.BeforeCrash) {

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/ctxtime"
 )
 
 // settle waits until the store is quiescent, if the target can report that.
@@ -98,7 +99,7 @@ func (r *endingRun) quiet(ctx context.Context) (last string, told bool) {
 		if r.nodeEnded(ctx) {
 			return last, false // the wait ended early, so the store is not to blame
 		}
-		if r.hopeless(ctx, r.loadEnd) || !sleep(ctx, quietPoll) {
+		if r.hopeless(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quietPoll) {
 			return last, told
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // A startingRun is a run before its load.
@@ -58,7 +59,7 @@ func (r startingRun) retryOnNodes(ctx context.Context,
 			if last == nil || ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
 				last = err // keep the previous error if this one is only the timeout
 			}
-			if !sleep(ctx, 50*time.Millisecond) {
+			if !ctxtime.Sleep(ctx, 50*time.Millisecond) {
 				return fmt.Errorf("wait for %s to serve: %w", n, last)
 			}
 		}

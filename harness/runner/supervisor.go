@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -50,7 +51,7 @@ func (r *loadingRun) supervise(ctx context.Context) (stop func()) {
 	waiting, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		for sleep(waiting, superviseEvery) {
+		for ctxtime.Sleep(waiting, superviseEvery) {
 			s.restartCrashed(ctx)
 		}
 	})
@@ -60,7 +61,7 @@ func (r *loadingRun) supervise(ctx context.Context) (stop func()) {
 		// A node that starts may need its peers, which may crash meanwhile.
 		for quiet := time.Duration(0); quiet < superviseWithin; quiet += superviseEvery {
 			s.restartCrashed(ctx)
-			if !r.supervised.Load() || !sleep(ctx, superviseEvery) {
+			if !r.supervised.Load() || !ctxtime.Sleep(ctx, superviseEvery) {
 				break
 			}
 			if r.restarts.underway.Load() > 0 {

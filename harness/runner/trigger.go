@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -63,7 +64,7 @@ func (r *loadingRun) awaitSuccessor(ctx context.Context, f harness.Fault) {
 
 // awaitInjected waits until a fault is active or over, or ctx ends.
 func (r *loadingRun) awaitInjected(ctx context.Context, f harness.Fault) {
-	for r.upcoming(f) && sleep(ctx, runningEvery) {
+	for r.upcoming(f) && ctxtime.Sleep(ctx, runningEvery) {
 	}
 }
 
@@ -96,7 +97,7 @@ func (r *loadingRun) outlastChange(ctx context.Context, f harness.Fault, stop ti
 	}
 	ctx, cancel := context.WithTimeout(ctx, stop+successorLimit-r.now())
 	defer cancel()
-	for change := plan[i]; r.upcoming(change) && sleep(ctx, runningEvery); {
+	for change := plan[i]; r.upcoming(change) && ctxtime.Sleep(ctx, runningEvery); {
 		if r.running(change.Kind) != "" {
 			return max(stop, r.now()+f.Stop-change.Start)
 		}
@@ -143,10 +144,10 @@ func (r *loadingRun) awaitTrigger(ctx context.Context, f *harness.Fault) (by har
 		return g.Kind == f.On.During && g.Start < f.Stop && r.awaited(g)
 	}
 	plan := r.rec.Plan.Schedule
-	for by == "" && slices.ContainsFunc(plan, mayRun) && sleep(waiting, runningEvery) {
+	for by == "" && slices.ContainsFunc(plan, mayRun) && ctxtime.Sleep(waiting, runningEvery) {
 		by = r.running(f.On.During)
 	}
-	if by == "" || !sleep(ctx, f.On.Delay) || f.On.During != "" && r.running(f.On.During) == "" {
+	if by == "" || !ctxtime.Sleep(ctx, f.On.Delay) || f.On.During != "" && r.running(f.On.During) == "" {
 		return ""
 	}
 	// Only some faults can be aimed at an added node, because its container is removed when the
@@ -195,7 +196,7 @@ func (r *loadingRun) awaitEvent(ctx context.Context, event string) (by harness.N
 	for _, n := range r.everyNode() {
 		from, to := io.Pipe()
 		following.Go(func() {
-			for again := true; again; again = sleep(ctx, followAgain) {
+			for again := true; again; again = ctxtime.Sleep(ctx, followAgain) {
 				_ = logs.FollowLog(ctx, n, to) // the node may not have been added yet
 			}
 			_ = to.Close() // never fails

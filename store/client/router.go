@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
@@ -105,10 +106,8 @@ func (r *router) loop(ctx context.Context) {
 		case <-r.wake:
 			// Other requests may fail at the same time. Pause, so that one fetch serves them all
 			// and none is sent if the client is being closed.
-			select {
-			case <-ctx.Done():
+			if !ctxtime.Sleep(ctx, wakePause) {
 				return
-			case <-time.After(wakePause):
 			}
 			outdated = true
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 )
 
@@ -36,7 +37,7 @@ func (c *Client) Update(ctx context.Context, key store.Key,
 	var pending *request // a put whose outcome is unknown
 	for attempt := range updateAttempts {
 		if attempt > 0 {
-			if werr := wait(ctx, pause); werr != nil {
+			if !ctxtime.Sleep(ctx, pause) {
 				return store.WriteResult{}, err
 			}
 			pause *= 2
@@ -98,7 +99,7 @@ func (c *Client) PutAgain(ctx context.Context, key store.Key, value []byte, past
 			e.definite = false // an earlier attempt may have had an effect
 		}
 		if err == nil || Definite(err) || sent >= attempts || unclear && isFinal(err) ||
-			wait(ctx, pause) != nil {
+			!ctxtime.Sleep(ctx, pause) {
 			return res, sent, err
 		}
 		pause *= 2
@@ -142,15 +143,4 @@ func isFinal(err error) bool {
 	return errors.As(err, &own) || errors.Is(err, store.ErrInvalid) ||
 		errors.Is(err, store.ErrTooLarge) ||
 		errors.Is(err, store.ErrBadContext) || errors.Is(err, store.ErrClosed)
-}
-
-func wait(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -304,7 +305,7 @@ func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *st
 	take := func() { open, last = open-1, max(last, <-ended) }
 	for i, one := range page {
 		now := h.opts.Now()
-		if !h.pause(ctx, p.spend(now, one.SizeBytes())) ||
+		if !ctxtime.Sleep(ctx, p.spend(now, one.SizeBytes())) ||
 			h.opts.Admit(ctx, one.SizeBytes()) != nil {
 			break
 		}
@@ -356,21 +357,6 @@ func (h *Handoff) underWay(target store.NodeID) (end func()) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		h.atOnce[target]--
-	}
-}
-
-// pause waits for d, and reports whether the handoff should go on.
-func (h *Handoff) pause(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	wait := time.NewTimer(d)
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/repair"
@@ -135,22 +136,11 @@ func (t *Transfers) walk(v transition.Version, j job) *repair.Walk {
 // throttle waits as long as the rate limit demands, and until there is capacity for more
 // background work.
 func (t *Transfers) throttle(ctx context.Context, sizeBytes int) error {
-	if err := wait(ctx, time.Duration(float64(sizeBytes)/float64(t.opts.RateBytes)*float64(
-		time.Second))); err != nil {
-		return err
-	}
-	return t.opts.Admit(ctx, sizeBytes)
-}
-
-func wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err()
-	case <-ctx.Done():
+	delay := time.Duration(float64(sizeBytes) / float64(t.opts.RateBytes) * float64(time.Second))
+	if !ctxtime.Sleep(ctx, delay) {
 		return context.Cause(ctx)
 	}
+	return t.opts.Admit(ctx, sizeBytes)
 }
 
 // loop refills partitions that were damaged, and deletes records that this node no longer owns.

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/ctxtime"
 )
 
 func checkUnknownFunction(ctx context.Context, t *trial) error {
@@ -36,7 +37,7 @@ func checkManyOperations(ctx context.Context, t *trial) error {
 			return err
 		}
 		if i == 0 {
-			pause(ctx, 100*time.Millisecond)
+			ctxtime.Sleep(ctx, 100*time.Millisecond)
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/ctxtime"
 )
 
 // lateMax is the coarsest granularity for which the check waits until a value has expired.
@@ -27,7 +28,7 @@ func checkTTL(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	pause(ctx, short.TTL)
+	ctxtime.Sleep(ctx, short.TTL)
 	if _, err := t.awaitValues(ctx, long.Key, "a"); err != nil {
 		return broken(remedy, "a value with a TTL of %v was gone after %v", long.TTL, short.TTL)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/workload/field"
 )
 
@@ -56,7 +57,7 @@ func (t *trial) awaitFields(ctx context.Context, key string, names []string,
 ) error {
 	const remedy = `put-fields changes only its "fields", and null removes one; ` +
 		`answer get-fields with "fields":{"a":"1"}, without those that are empty`
-	for began := time.Now(); ; pause(ctx, 20*time.Millisecond) {
+	for began := time.Now(); ; ctxtime.Sleep(ctx, 20*time.Millisecond) {
 		got, err := t.do(ctx, readOf(harness.GetFields, key, names...))
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/target/thirdparty"
 )
 
@@ -82,7 +83,7 @@ func (t *trial) awaitListing(ctx context.Context, first harness.Page, keys []str
 	want := slices.DeleteFunc(slices.Sorted(slices.Values(keys)), func(key string) bool {
 		return !strings.HasPrefix(key, first.Prefix)
 	})
-	for began := time.Now(); ; pause(ctx, 100*time.Millisecond) {
+	for began := time.Now(); ; ctxtime.Sleep(ctx, 100*time.Millisecond) {
 		got, err := t.list(ctx, first)
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/ctxtime"
 )
 
 // A trial holds the state of the conformance test of one client program.
@@ -174,7 +175,7 @@ func (t *trial) by(c *bridge.Client) doer {
 
 func (t *trial) until(ctx context.Context, do doer, key string, want []string) ([]byte, error) {
 	slices.Sort(want)
-	for began := time.Now(); ; pause(ctx, 20*time.Millisecond) {
+	for began := time.Now(); ; ctxtime.Sleep(ctx, 20*time.Millisecond) {
 		got, err := do(ctx, harness.Op{F: harness.Get, Key: key})
 		if err != nil {
 			return nil, err
@@ -214,12 +215,6 @@ func words(values []string) string {
 		all = append(all, text)
 	}
 	return strings.Join(all, " and ")
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-ctx.Done()
 }
 
 // clean deletes the keys, if the client can delete.

@@ -11,6 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/client"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -91,8 +92,8 @@ func release(ctx context.Context, cli *client.Client, sidecar object) error {
 		if starts == releaseStarts && err != nil && !alive(started) {
 			break // the engine's error says why it cannot start
 		}
-		if err := pause(ctx, wait); err != nil {
-			failed = errors.Join(failed, err)
+		if !ctxtime.Sleep(ctx, wait) {
+			failed = errors.Join(failed, ctx.Err())
 			break
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker/pcap"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -122,8 +123,8 @@ func (p *plan) captures(ctx context.Context, id string, lives int) error {
 			return fmt.Errorf("tcpdump has not started after %s: %s", captureLimit,
 				strings.TrimSpace(said))
 		}
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
-			return err
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
+			return ctx.Err()
 		}
 	}
 }
@@ -159,8 +160,8 @@ func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) er
 	if err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
-	if err := pause(ctx, captureLag+captureLag/10); err != nil {
-		return fmt.Errorf("packets of %s: %w", n, err)
+	if !ctxtime.Sleep(ctx, captureLag+captureLag/10) {
+		return fmt.Errorf("packets of %s: %w", n, ctx.Err())
 	}
 	// On exit tcpdump flushes its buffer and prints how many packets it missed. Files can still be
 	// copied from a stopped container.

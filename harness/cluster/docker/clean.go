@@ -16,6 +16,8 @@ import (
 	"github.com/docker/docker/api/types/volume"
 	"github.com/docker/docker/client"
 	"golang.org/x/sync/errgroup"
+
+	"cartwheel/internal/ctxtime"
 )
 
 // A Scope says what [Clean] removes.
@@ -86,8 +88,8 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 		if errors.Is(failed, errNotRestored) || condemned.size() == done.Leaked {
 			break // another round would not help
 		}
-		if err := pause(ctx, time.Duration(round)*50*time.Millisecond); err != nil {
-			failed = errors.Join(failed, err)
+		if !ctxtime.Sleep(ctx, time.Duration(round)*50*time.Millisecond) {
+			failed = errors.Join(failed, ctx.Err())
 			break
 		}
 	}
@@ -302,8 +304,8 @@ func retryBriefly(ctx context.Context, f func() error) error {
 		if err = f(); err == nil {
 			return nil
 		}
-		if waited := pause(ctx, time.Duration(50<<attempt)*time.Millisecond); waited != nil {
-			return errors.Join(err, waited)
+		if !ctxtime.Sleep(ctx, time.Duration(50<<attempt)*time.Millisecond) {
+			return errors.Join(err, ctx.Err())
 		}
 	}
 	return err

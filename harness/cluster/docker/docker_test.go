@@ -15,6 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -137,7 +138,7 @@ func reach(t *testing.T, address string) string {
 			return said
 		}
 		last = err
-		if err := pause(t.Context(), 100*time.Millisecond); err != nil {
+		if !ctxtime.Sleep(t.Context(), 100*time.Millisecond) {
 			break
 		}
 	}
@@ -243,8 +244,8 @@ func TestClientsAreCutOff(t *testing.T) {
 				t.Fatalf("nothing of %s->%s was discarded: %v, %v", cut.From, cut.To, all, err)
 			}
 			if lost = all[cut]; lost == 0 {
-				if err := pause(t.Context(), 50*time.Millisecond); err != nil {
-					t.Fatal(err)
+				if !ctxtime.Sleep(t.Context(), 50*time.Millisecond) {
+					t.Fatal(t.Context().Err())
 				}
 			}
 		}

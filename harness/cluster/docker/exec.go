@@ -14,6 +14,7 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -145,23 +146,11 @@ func exitStatus(ctx context.Context, cli *client.Client, exec string) (int, erro
 		if !state.Running {
 			return state.ExitCode, nil
 		}
-		if err := pause(ctx, 5*time.Millisecond); err != nil {
-			return 0, fmt.Errorf("exec: wait for the exit status: %w", err)
+		if !ctxtime.Sleep(ctx, 5*time.Millisecond) {
+			return 0, fmt.Errorf("exec: wait for the exit status: %w", ctx.Err())
 		}
 	}
 	return 0, errors.New("exec: output ended but the command still runs")
-}
-
-// pause sleeps for d, or returns ctx's error if ctx is done first.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // ContainerID returns the id of the container that runs a node's store, or "" if there is none.

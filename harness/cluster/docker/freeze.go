@@ -13,6 +13,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // pauseAttempts is how often the engine's pause is tried before SIGSTOP. The cgroup freezer can
@@ -121,8 +122,8 @@ func settle(ctx context.Context, cli *client.Client, p *pod, want bool, call fun
 		if frozen == want {
 			return nil
 		}
-		if err := pause(ctx, time.Duration(25<<attempt)*time.Millisecond); err != nil {
-			return errors.Join(said, err)
+		if !ctxtime.Sleep(ctx, time.Duration(25<<attempt)*time.Millisecond) {
+			return errors.Join(said, ctx.Err())
 		}
 	}
 	if said == nil {
@@ -150,8 +151,8 @@ func isFrozen(ctx context.Context, cli *client.Client, p *pod) (bool, error) {
 		if stopped || err != nil || attempt == pauseAttempts {
 			return stopped, err
 		}
-		if err := pause(ctx, time.Duration(25<<attempt)*time.Millisecond); err != nil {
-			return false, err
+		if !ctxtime.Sleep(ctx, time.Duration(25<<attempt)*time.Millisecond) {
+			return false, ctx.Err()
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // Timeouts for a store to exit. A graceful shutdown takes a few seconds at most.
@@ -170,8 +171,8 @@ func (p *pod) end(ctx context.Context, cli *client.Client, limit time.Duration,
 			return state.State.ExitCode, nil
 		}
 		said = call(state.State.Paused)
-		if err := pause(ctx, wait); err != nil {
-			return 0, errors.Join(said, err)
+		if !ctxtime.Sleep(ctx, wait) {
+			return 0, errors.Join(said, ctx.Err())
 		}
 	}
 	return 0, errors.Join(fmt.Errorf("%w after %s", errStillRuns, limit), said)

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/ctxtime"
 )
 
 func expectAlive(t *testing.T, c *Cluster, when string, n harness.NodeID, want bool) {
@@ -165,7 +166,7 @@ func TestARestartThatFailsSaysWhy(t *testing.T) {
 		if alive, aerr := c.Alive(t.Context(), "n1"); aerr != nil || !alive {
 			break
 		}
-		if pause(t.Context(), 50*time.Millisecond) != nil {
+		if !ctxtime.Sleep(t.Context(), 50*time.Millisecond) {
 			break
 		}
 	}

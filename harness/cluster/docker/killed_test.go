@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartwheel/internal/ctxtime"
 )
 
 // commandsOf builds the cartwheel command and a Ginkgo suite.
@@ -96,7 +98,7 @@ func TestCleanRemovesCommandsKilledAtRandomTimes(t *testing.T) {
 		}
 		v.await(t, words)
 		moment := time.Duration(r.Int64N(int64(most)))
-		_ = pause(t.Context(), moment)
+		ctxtime.Sleep(t.Context(), moment)
 		pid := cmd.Process.Pid
 		v.kill(t)
 		before := ownedBy(t, pid)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"cartwheel/internal/ctxtime"
 )
 
 // A lease is a locked file. The kernel releases the lock when its process exits, even by SIGKILL,
@@ -60,8 +62,8 @@ func await(ctx context.Context, name string) (*lease, error) {
 		if !errors.Is(err, errHeld) {
 			return l, err
 		}
-		if waited := pause(ctx, 100*time.Millisecond); waited != nil {
-			return nil, errors.Join(err, waited)
+		if !ctxtime.Sleep(ctx, 100*time.Millisecond) {
+			return nil, errors.Join(err, ctx.Err())
 		}
 	}
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/docker/docker/api/types/network"
 	"github.com/docker/docker/client"
+
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -102,7 +104,7 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 		if ctx.Err() != nil || client.IsErrConnectionFailed(err) {
 			break
 		}
-		if err := pause(ctx, 20*time.Millisecond); err != nil {
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			break
 		}
 	}

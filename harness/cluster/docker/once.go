@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -53,8 +54,7 @@ func (s *setup) advance(ctx context.Context, ready func() error) error {
 	defer unlock(s.busy)
 	for ; s.next < s.steps; s.next++ {
 		if s.attempt == nil {
-			if errors.Is(s.failed, harness.ErrSetup) || s.failed != nil && pause(ctx,
-				oncePause) != nil {
+			if errors.Is(s.failed, harness.ErrSetup) || s.failed != nil && !ctxtime.Sleep(ctx, oncePause) {
 				return s.failed
 			}
 			if err := ready(); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
 	"cartwheel/internal/fault/tracer"
 )
@@ -275,7 +276,7 @@ func (c *Cluster) holdSyncs(ctx context.Context, n harness.NodeID) (release func
 	if c.refusesTracing() != nil || ask(tracer.HoldSyncs) != nil {
 		return func() error { return nil }
 	}
-	_ = pause(ctx, 200*time.Millisecond) // the power loss reports the end of ctx
+	ctxtime.Sleep(ctx, 200*time.Millisecond) // the power loss reports the end of ctx
 	return func() error { return wrap(ask(tracer.ReleaseSyncs), "release the syncs of %s", n) }
 }
 

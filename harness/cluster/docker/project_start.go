@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // A Condition is what a service waits for in another one before it starts.
@@ -225,8 +226,8 @@ func (p *projectStart) watch(ctx context.Context, m *member, check func() error)
 			noted.Do(func() { p.notef("waiting for %s: %s", m.Name, first) })
 		}
 		// Checks cost CPU time, which a slow start needs for itself.
-		if err := pause(ctx, min(servicePoll+waited/10, time.Second)); err != nil {
-			return errors.Join(last, err)
+		if !ctxtime.Sleep(ctx, min(servicePoll+waited/10, time.Second)) {
+			return errors.Join(last, ctx.Err())
 		}
 	}
 }

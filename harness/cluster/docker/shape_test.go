@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -57,7 +58,7 @@ func eventually(t *testing.T, what string, look func() (bool, string)) {
 			return
 		}
 		last = saw
-		if err := pause(t.Context(), 100*time.Millisecond); err != nil {
+		if !ctxtime.Sleep(t.Context(), 100*time.Millisecond) {
 			break
 		}
 	}
@@ -131,7 +132,7 @@ func TestEveryShapeAffectsPacketsAsSpecified(t *testing.T) {
 			t.Logf("shaped within %s", time.Since(begun))
 			// Discard the statistics of packets that were in flight before the fault.
 			settled := listenTo(t, c, there)
-			_ = pause(t.Context(), 2*late)
+			ctxtime.Sleep(t.Context(), 2*late)
 			listenTo(t, c, back)
 			settled = listenTo(t, c, there)
 			eventually(t, "what the shape says", func() (bool, string) {

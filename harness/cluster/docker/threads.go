@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/ctxtime"
 )
 
 // quitScript makes JVMs and Go programs dump their threads, and prints their process IDs. Other
@@ -45,8 +46,8 @@ func (c *Cluster) threads(ctx context.Context, n harness.NodeID, w io.Writer) er
 	}
 	var dump []byte
 	for range dumpPolls {
-		if err := pause(ctx, dumpEvery); err != nil {
-			return err
+		if !ctxtime.Sleep(ctx, dumpEvery) {
+			return ctx.Err()
 		}
 		log, err := c.output(ctx, n)
 		if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/ctxtime"
 )
 
 // TestHelperStartsAClusterAndWaits is not a test: it is the process that the next one kills.
@@ -193,7 +194,7 @@ func TestCleanRemovesRunsKilledAtRandomTimes(t *testing.T) {
 			most = 3 * time.Second // kill it during its faults
 		}
 		moment := time.Duration(r.Int64N(int64(most)))
-		_ = pause(t.Context(), moment)
+		ctxtime.Sleep(t.Context(), moment)
 		v.kill(t)
 		before := leftBy(t, run)
 		// The engine may still be creating an object that the first clean does not see.

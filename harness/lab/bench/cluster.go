@@ -17,6 +17,7 @@ import (
 
 	"google.golang.org/grpc/health/grpc_health_v1"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store/rpc"
 )
 
@@ -159,10 +160,8 @@ func serving(ctx context.Context, address string) (err error) {
 		if err == nil && reply.GetStatus() == grpc_health_v1.HealthCheckResponse_SERVING {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			return fmt.Errorf("%s does not serve: %w", address, err)
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 }

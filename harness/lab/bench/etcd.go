@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store/rpc"
 )
 
@@ -105,11 +106,9 @@ func (e *Etcd) ready(ctx context.Context) (err error) {
 			if err == nil {
 				break
 			}
-			select {
-			case <-ctx.Done():
+			if !ctxtime.Sleep(ctx, 50*time.Millisecond) {
 				return fmt.Errorf("etcd on %s takes no write within %v: %w", address, etcdStart,
 					err)
-			case <-time.After(50 * time.Millisecond):
 			}
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -206,18 +207,11 @@ type request struct {
 	limit    time.Duration
 }
 
-// wait sleeps for d, or until ctx ends.
-func wait(ctx context.Context, d time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-ctx.Done()
-}
-
 // get reads a key through a node, with read repair.
 func (s *Store) get(ctx context.Context, by harness.NodeID, d request) (object, error) {
 	o, err := s.read(by, d)
 	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
-		wait(ctx, d.limit)
+		ctxtime.Sleep(ctx, d.limit)
 	}
 	return o, err
 }
@@ -263,7 +257,7 @@ func (s *Store) put(ctx context.Context, by harness.NodeID, d request, v value, 
 ) {
 	o, err := s.write(by, d, v, c)
 	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
-		wait(ctx, d.limit)
+		ctxtime.Sleep(ctx, d.limit)
 	}
 	return o, err
 }

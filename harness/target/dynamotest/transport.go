@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // latency is the simulated duration of a request.
@@ -41,7 +42,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if hooks := httptrace.ContextClientTrace(r.Context()); hooks != nil && hooks.GotConn != nil {
 		hooks.GotConn(httptrace.GotConnInfo{})
 	}
-	wait(r.Context(), latency)
+	ctxtime.Sleep(r.Context(), latency)
 	w := httptest.NewRecorder()
 	if t.store.o.Send(harness.Clients, n) {
 		t.handler(n).ServeHTTP(w, r)

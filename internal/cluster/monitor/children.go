@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // followChildren watches the processes below a node's first one until ctx ends, again after each
@@ -29,10 +30,7 @@ func (m *Monitor) followChildren(ctx context.Context, n harness.NodeID, begun fu
 		if begun(); err != nil && reported == 0 {
 			failures = append(failures, err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pollEvery / 2):
-		}
+		ctxtime.Sleep(ctx, pollEvery/2)
 		switch {
 		case ctx.Err() == nil && len(failures) < attempts:
 		case reported > childEventsMax:

@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/ctxtime"
 )
 
 // Options say what a run observes and keeps.
@@ -158,10 +159,7 @@ func repeat(ctx, calls context.Context, poll func(context.Context), done func())
 		poll(call)
 		cancel()
 		done()
-		select {
-		case <-ctx.Done():
-		case <-time.After(min(max(pollEvery, pollPause*time.Since(began)), pollLimit)):
-		}
+		ctxtime.Sleep(ctx, min(max(pollEvery, pollPause*time.Since(began)), pollLimit))
 	}
 }
 

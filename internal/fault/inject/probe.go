@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -73,9 +74,7 @@ func (l *Links) Probe(ctx context.Context, links []harness.Link,
 		if len(unseen) == 0 {
 			return arrived, nil
 		}
-		select {
-		case <-time.After(time.Duration(10<<round) * time.Millisecond):
-		case <-ctx.Done():
+		if !ctxtime.Sleep(ctx, time.Duration(10<<round)*time.Millisecond) {
 			return nil, ctx.Err()
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
 )
 
 // Connections are reset by "ss --kill", which prints only the sockets that it has closed (ss(8)).
@@ -25,12 +26,7 @@ func CanReset(ctx context.Context, run RunFunc) bool {
 
 // keepResetting repeats a fault's resets until ctx ends.
 func (l *Links) keepResetting(ctx context.Context, sh shaping) {
-	for {
-		select {
-		case <-time.After(sh.shape.Reset):
-		case <-ctx.Done():
-			return
-		}
+	for ctxtime.Sleep(ctx, sh.shape.Reset) {
 		limited, cancel := context.WithTimeout(ctx, time.Minute)
 		err := l.locked(limited, func(s *nodeSet) error { return s.reset(limited, sh) })
 		cancel()

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/internal/ctxtime"
 )
 
 // Options describe a Job. All are required.
@@ -87,10 +88,7 @@ func (f *follower) follow(ctx context.Context) error {
 				f.once("no pods", "there are no pods: see kubectl describe job/"+f.Name)
 			}
 		}
-		select {
-		case <-time.After(pollEvery + time.Duration(pods)*restPerPod):
-		case <-ctx.Done():
-		}
+		ctxtime.Sleep(ctx, pollEvery+time.Duration(pods)*restPerPod)
 	}
 }
 

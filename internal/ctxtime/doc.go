@@ -1,0 +1,2 @@
+// Package ctxtime provides a sleep that a context can interrupt.
+package ctxtime
