@@ -15,6 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/text/plaintext"
 )
 
 //go:embed host.sh
@@ -169,16 +170,16 @@ func (h *host) do(ctx context.Context, args ...string) (string, error) {
 
 // use stores host.sh and the store's commands on the host.
 func (h *host) use(ctx context.Context, s Service) error {
-	text := fmt.Sprintf("store_find() { command %s; }\n", quoted(s.Find))
+	text := fmt.Sprintf("store_find() { command %s; }\n", plaintext.ShellQuote(s.Find...))
 	if len(s.Stop) > 0 {
-		text += fmt.Sprintf("store_stop() { command %s; }\n", quoted(s.Stop))
+		text += fmt.Sprintf("store_stop() { command %s; }\n", plaintext.ShellQuote(s.Stop...))
 	}
 	if len(s.Start) > 0 {
-		text += fmt.Sprintf("store_start() { exec \"$@\" %s; }\n", quoted(s.Start))
-		text += fmt.Sprintf("start_line=%s\n", quoted([]string{commandLine(s.Start)}))
+		text += fmt.Sprintf("store_start() { exec \"$@\" %s; }\n", plaintext.ShellQuote(s.Start...))
+		text += fmt.Sprintf("start_line=%s\n", plaintext.ShellQuote(commandLine(s.Start)))
 	}
 	if units := systemdUnits(s.Start); len(units) > 0 {
-		text += fmt.Sprintf("store_reset() { systemctl reset-failed %s; }\n", quoted(units))
+		text += fmt.Sprintf("store_reset() { systemctl reset-failed %s; }\n", plaintext.ShellQuote(units...))
 	}
 	_, err := h.store.Script(ctx,
 		`cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"cartwheel/internal/text/plaintext"
 )
 
 // bootstrap is the only command that the login shell sees. It becomes root, and runs the script
@@ -87,7 +89,7 @@ func (h *host) start(ctx context.Context, master bool, args ...string) (*session
 		return nil, "", err
 	}
 	defer context.AfterFunc(ctx, func() { _ = s.cmd.Process.Kill() })()
-	_, _ = fmt.Fprintf(s, "printf '\\n%%s\\n' '%s'; set -- %s\n%s\x00", greeting, quoted(args),
+	_, _ = fmt.Fprintf(s, "printf '\\n%%s\\n' '%s'; set -- %s\n%s\x00", greeting, plaintext.ShellQuote(args...),
 		hostScript) // if ssh has failed, its output says why
 	var line string
 	for line != greeting && err == nil {
@@ -180,15 +182,6 @@ func (t *tail) String() string {
 	return strings.Join(strings.Fields(strings.ToValidUTF8(string(t.text), "")), " ")
 }
 
-// quoted joins words into a line for bash, each in single quotes.
-func quoted(words []string) string {
-	all := make([]string, len(words))
-	for i, word := range words {
-		all[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
-	return strings.Join(all, " ")
-}
-
 var plainWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 
 // commandLine formats a command for the user to copy. It quotes only where a shell needs it.
@@ -196,7 +189,7 @@ func commandLine(words []string) string {
 	all := make([]string, len(words))
 	for i, word := range words {
 		if all[i] = word; !plainWord.MatchString(word) {
-			all[i] = quoted([]string{word})
+			all[i] = plaintext.ShellQuote(word)
 		}
 	}
 	return strings.Join(all, " ")

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync/atomic"
+
+	"cartwheel/internal/text/plaintext"
 )
 
 // A RunFunc runs a command on a node or in its sidecar, and returns the standard output. A
@@ -109,17 +111,13 @@ func readResult(output *bufio.Reader, token string) (out string, status int, err
 // printed only if it fails, and a last line has its exit status. A bash script runs in a subshell,
 // which is faster than a new bash.
 func encodeCommand(token, stdin string, command []string) string {
-	quoted := make([]string, len(command))
-	for i, word := range command {
-		quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-	}
-	line := strings.Join(quoted, " ")
+	line := plaintext.ShellQuote(command...)
 	if len(command) > 3 && command[0] == "bash" && command[1] == "-c" {
 		// Bash reads commands from a pipe with one system call for each byte, but not this data.
 		line = fmt.Sprintf("LC_ALL=C IFS= read -rN %d cartwheel_script\n%s\n", len(command[2])+1,
 			command[2])
-		line += "(BASH_ARGV0=" + quoted[3] + "; set -- " + strings.Join(quoted[4:], " ") +
-			`; eval "$cartwheel_script")`
+		line += fmt.Sprintf(`(BASH_ARGV0=%s; set -- %s; eval "$cartwheel_script")`,
+			plaintext.ShellQuote(command[3]), plaintext.ShellQuote(command[4:]...))
 	}
 	from := "</dev/null\n"
 	if stdin != "" {

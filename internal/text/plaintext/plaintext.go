@@ -58,7 +58,17 @@ func ShellWord(s string) string {
 	if s != Line(s) { // bash and zsh decode the escapes of Line within $'...'
 		return "$'" + Line(strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(s)) + "'"
 	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return ShellQuote(s)
+}
+
+// ShellQuote puts each word in single quotes, and joins the words with spaces. A POSIX shell reads
+// them back unchanged. Control characters are not escaped, so use [ShellWord] for text to be shown.
+func ShellQuote(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	}
+	return strings.Join(quoted, " ")
 }
 
 // Markdown escapes s for use within a line of GitHub Flavored Markdown.
