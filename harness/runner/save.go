@@ -13,6 +13,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/renameio/v2"
+
 	"cartwheel/harness"
 	"cartwheel/internal/cluster/monitor"
 )
@@ -91,11 +93,7 @@ func saveJSON(path string, v any) error {
 }
 
 func saveFile(path string, data []byte) error {
-	tmp := path + ".new"
-	if err := os.WriteFile(tmp, data, 0o644); err != nil {
-		return fmt.Errorf("save: %w", err)
-	}
-	if err := os.Rename(tmp, path); err != nil {
+	if err := renameio.WriteFile(path, data, 0o644, renameio.WithTempDir(filepath.Dir(path))); err != nil {
 		return fmt.Errorf("save: %w", err)
 	}
 	return nil

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/google/renameio/v2"
+
 	"cartwheel/harness"
 )
 
@@ -129,10 +131,7 @@ func Write(dir string, lines []Line) error {
 		}
 	}
 	path := filepath.Join(dir, File)
-	if err := os.WriteFile(path+".new", buf.Bytes(), 0o644); err != nil {
-		return fmt.Errorf("save trace: %w", err)
-	}
-	if err := os.Rename(path+".new", path); err != nil {
+	if err := renameio.WriteFile(path, buf.Bytes(), 0o644, renameio.WithTempDir(dir)); err != nil {
 		return fmt.Errorf("save trace: %w", err)
 	}
 	return nil

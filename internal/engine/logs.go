@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/google/renameio/v2"
+
 	"cartwheel/harness"
 	"cartwheel/internal/text/secret"
 )
@@ -83,10 +85,14 @@ func maskFile(path string, set secret.Set) error {
 		return err
 	}
 	defer func() { _ = from.Close() }() // it was only read
-	to, err := os.Create(path + ".new")
+
+	to, err := renameio.NewPendingFile(path,
+		renameio.WithExistingPermissions(), renameio.WithTempDir(filepath.Dir(path)))
 	if err != nil {
 		return err
 	}
+	defer func() { _ = to.Cleanup() }() // has work to do only after another error
+
 	r, w := bufio.NewReader(from), bufio.NewWriter(to)
 	for err == nil {
 		var lines []byte
@@ -100,10 +106,10 @@ func maskFile(path string, set secret.Set) error {
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
-	if err := errors.Join(err, w.Flush(), to.Close()); err != nil {
+	if err := errors.Join(err, w.Flush()); err != nil {
 		return err
 	}
-	return os.Rename(to.Name(), path)
+	return to.CloseAtomicallyReplace()
 }
 
 // lastWords says what a node had printed in the end, by the log that the run in that folder has

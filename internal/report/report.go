@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/google/renameio/v2"
+
 	"cartwheel/harness"
 	"cartwheel/harness/trace"
 )
@@ -80,11 +82,7 @@ func WriteFor(dir string, res harness.Result, h []harness.Op) error {
 
 // replace writes a file atomically.
 func replace(path string, data []byte) error {
-	tmp := path + ".new"
-	if err := os.WriteFile(tmp, data, 0o644); err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	if err := os.Rename(tmp, path); err != nil {
+	if err := renameio.WriteFile(path, data, 0o644, renameio.WithTempDir(filepath.Dir(path))); err != nil {
 		return fmt.Errorf("save report: %w", err)
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"os"
 	"syscall"
+
+	"github.com/google/renameio/v2"
 )
 
 // Reasons why a checkpoint cannot be used.
@@ -96,14 +98,7 @@ func (c *Checkpoint) Save(tally any) error {
 
 // WriteFile atomically replaces a file in the checkpoint's folder.
 func (c *Checkpoint) WriteFile(file string, data []byte) error {
-	f, err := os.CreateTemp(c.Scratch, "new-")
-	if err == nil {
-		_, err = f.Write(data)
-		err = errors.Join(err, f.Chmod(0o644), f.Sync(), f.Close())
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), file)
-	}
+	err := renameio.WriteFile(file, data, 0o644, renameio.IgnoreUmask(), renameio.WithTempDir(c.Scratch))
 	if err != nil {
 		return fmt.Errorf("save %s: %w", file, err)
 	}
