@@ -24,6 +24,7 @@ address=$(printf '%s' "$hello" | jq -r .address)
 # Add the other functions below that your store has: runs then check more.
 echo '{"protocol":1,"can":["get","put","delete"]}'
 
+# shellcheck disable=SC2154 # the eval sets key, ttl, limit and after
 while read -r op; do
 	: >"$content"
 	eval "$(printf '%s' "$op" | jq -r '@sh "f=\(.f) key=\(.key | @uri) ttl=\(.ttl)",

@@ -8,14 +8,14 @@ import sys
 numbers = itertools.count(1)
 
 
-def generate():
+def generate() -> dict:
     if random.random() < 0.6:
         return {"f": "enqueue", "args": next(numbers)}
     return {"f": "dequeue"}
 
 
-def check(history):
-    def ops(f, kind):
+def check(history: list) -> dict:
+    def ops(f: str, kind: str) -> list:
         return [op for op in history if op["f"] == f and op["kind"] == kind]
 
     last = {op["node"]: op for op in ops("peek", "ok")}  # the final read of each node

@@ -3,9 +3,10 @@
 import json
 import socket
 import sys
+from typing import TextIO
 
 
-def read(redis):
+def read(redis: TextIO) -> object:
     """Reads one reply. All values that this client stores are numbers."""
     line = redis.readline().rstrip()
     if line[0] == "-":
@@ -17,7 +18,7 @@ def read(redis):
     return int(line[1:])
 
 
-def do(redis, op):
+def do(redis: TextIO, op: dict) -> dict:
     key = op["key"] + "queue"  # an operation without a key gets the run's prefix
     redis.write({"enqueue": f"RPUSH {key} {op.get('args')}", "dequeue": f"LPOP {key}",
                  "peek": f"LRANGE {key} 0 -1", "get": f"EXISTS {key}"}[op["f"]] + "\r\n")

@@ -16,7 +16,7 @@ import kv_pb2_grpc
 TIMEOUT = 2.5  # seconds, less than the harness's timeout
 
 
-def read(kv, key):
+def read(kv: kv_pb2_grpc.KVStub, key: bytes) -> tuple:
     """Returns the items of the cart, and the context of all that was read."""
     reply = kv.Get(kv_pb2.GetRequest(key=key), timeout=TIMEOUT)
     items = set()
@@ -26,7 +26,7 @@ def read(kv, key):
     return items, reply.context
 
 
-def write(kv, key, items, context):
+def write(kv: kv_pb2_grpc.KVStub, key: bytes, items: set, context: bytes) -> str:
     """Replaces what has the context. Returns "ok", "not-written" or "unknown"."""
     request = kv_pb2.PutRequest(
         key=key, value=json.dumps(sorted(items)).encode(), context=context,

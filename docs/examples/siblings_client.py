@@ -13,7 +13,7 @@ from urllib.parse import quote
 METHODS = {"get": "GET", "put": "PUT", "delete": "DELETE"}
 
 
-def do(store, op):
+def do(store: http.client.HTTPConnection, op: dict) -> dict:
     if op["f"] not in METHODS:
         return {"kind": "fail", "error": "this client does no " + op["f"]}
     if store.sock is None:

@@ -15,6 +15,7 @@ import sys
 import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any, Optional
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
@@ -23,13 +24,13 @@ BALLAST = 60000
 pool = ThreadPoolExecutor(6)
 
 
-def call(node, path, body=None):
+def call(node: str, path: str, body: Any = None) -> Any:
     with urlopen(Request(f"http://{node}/v1/{path}", body and json.dumps(body).encode(),
                          {"Content-Type": "application/json"})) as answer:
         return json.load(answer)
 
 
-def put(node, keys, value, ballast=0):
+def put(node: str, keys: list, value: str, ballast: int = 0) -> None:
     """Invalid objects in the batch delay the put after it has got its timestamp."""
     objects = [{"class": "LostWrite", "id": key, "properties": {"v": value}} for key in keys]
     objects += [{"class": "LostWrite", "properties": {"v": 0}}] * ballast
@@ -37,7 +38,7 @@ def put(node, keys, value, ballast=0):
     assert all(a["result"]["status"] == "SUCCESS" for a in answers[:len(keys)]), answers[0]
 
 
-def finals(key):
+def finals(key: str) -> list:
     """Reads at ALL through each node, which repairs the replicas, and then once more."""
     for tries_left in range(20, -1, -1):
         try:
@@ -51,16 +52,17 @@ def finals(key):
     return [(o["properties"]["v"], o["lastUpdateTimeUnix"]) for o in objects]
 
 
-def diverge():
+def diverge() -> Optional[str]:
     """Puts with the same timestamp reach the replicas in different orders."""
     key = str(uuid.uuid4())
     list(pool.map(lambda i: put(NODES[i % 3], [key], str(i)), range(6)))
     time.sleep(0.5)
     if len(set(values := finals(key))) > 1:
         return f"the replicas of {key} differ, with equal timestamps: {values}"
+    return None
 
 
-def lose():
+def lose() -> Optional[str]:
     """A is acknowledged before B begins. C is older than both, and commits after them."""
     *others, key = [str(uuid.uuid4()) for _ in range(200)]
     began = time.monotonic()
@@ -78,6 +80,7 @@ def lose():
     time.sleep(3)
     if all(value == "A" for value, _ in finals(key)):
         return f"{key} ends as A on all nodes, although B was acknowledged after A"
+    return None
 
 
 if [len(NODES), COMMAND[:1], len(COMMAND)] not in ([3, ["diverge"], 1], [3, ["lose"], 2]):

@@ -4,7 +4,7 @@ import json
 import sys
 
 
-def check(history):
+def check(history: list) -> dict:
     done = [op for op in history if op["kind"] == "ok"]
     puts = {op["key"]: op for op in done if op["f"] == "put"}
     last_reads = {(op["key"], op["node"]): op for op in done

@@ -25,7 +25,7 @@ REQUESTS = {
 }
 
 
-def do(store, op):
+def do(store: http.client.HTTPConnection, op: dict) -> dict:
     if op["f"] not in CAN:
         return {"kind": "fail", "error": "this client does no " + op["f"]}
     if store.sock is None:

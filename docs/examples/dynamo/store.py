@@ -4,13 +4,15 @@ import http.client
 import http.server
 import json
 import os
+import socketserver
 import threading
 import time
 import zlib
 
 NODES, QUORUM = ["n1", "n2", "n3"], 2
 NOTHING = [0, ""]  # a version is a timestamp and a value; a delete writes ""
-versions, lock = {}, threading.Lock()
+versions: dict = {}
+lock = threading.Lock()
 
 log = open("/data/log", "ab+")
 os.fsync(os.open("/data", os.O_RDONLY))
@@ -21,7 +23,7 @@ for line in log:
         versions.update(json.loads(record))
 
 
-def merge(key, version):
+def merge(key: str, version: list) -> list:
     """Stores a version on this replica if it is newer, and returns the newest."""
     with lock:
         if version > versions.get(key, NOTHING):
@@ -33,13 +35,13 @@ def merge(key, version):
         return versions.get(key, NOTHING)
 
 
-def send(node, key, version):
+def send(node: str, key: str, version: list) -> list:
     peer = http.client.HTTPConnection(node, 8001, timeout=1)
     peer.request("POST", key, json.dumps(version))
     return json.load(peer.getresponse())
 
 
-def quorum(key, version):
+def quorum(key: str, version: list) -> list:
     """Sends a version to all replicas, and returns the first two answers."""
     pool, answers = concurrent.futures.ThreadPoolExecutor(), []
     calls = [pool.submit(send, node, key, version) for node in NODES]
@@ -52,7 +54,7 @@ def quorum(key, version):
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
-    def answer(self, key, body):
+    def answer(self, key: str, body: str) -> tuple:
         if self.command == "POST":
             return 200, json.dumps(merge(key, json.loads(body)))
         if self.command != "GET":
@@ -63,7 +65,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             quorum(key, newer)
         return 200 if newer[1] else 404, newer[1]
 
-    def serve(self):
+    def serve(self) -> None:
         size = int(self.headers.get("Content-Length", 0))
         body = self.rfile.read(size)
         if len(body) < size:
@@ -73,17 +75,17 @@ class Handler(http.server.BaseHTTPRequestHandler):
         except OSError as e:
             status, text = 503, str(e)
         self.send_response_only(status)
-        self.send_header("Content-Length", len(text.encode()))
+        self.send_header("Content-Length", str(len(text.encode())))
         self.end_headers()
         self.wfile.write(text.encode())
 
     do_GET = do_PUT = do_DELETE = do_POST = serve
 
 
-class Server(http.server.socketserver.ThreadingTCPServer):
+class Server(socketserver.ThreadingTCPServer):
     allow_reuse_address, request_queue_size = True, 128
 
-    def handle_error(self, *_):
+    def handle_error(self, *_: object) -> None:
         """A caller that has gone away is no error."""
 
 

@@ -6,6 +6,7 @@
 #   hold PID     hides the exit of a process from Kubernetes, see package hold
 #   release PID  reveals the exit
 #   undo         releases and resumes processes, and removes our rules
+# shellcheck shell=bash
 shopt -s nullglob
 
 release() {

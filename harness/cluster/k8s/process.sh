@@ -4,9 +4,11 @@
 #   start PORT COMMAND...             starts a store, waits until it listens, prints PID TICK
 #   state PID TICK                    prints running, paused or dead
 #   signal PID TICK SIGNAL CONTAINER  signals the process, and all others of a named container
+# shellcheck shell=bash
 
 fields() { # DIR: sets f to the stat fields after the name; 0 is the state, 19 the start time
 	local line
+	# shellcheck disable=SC2206 # one element for each field
 	{ read -r line <"$1/stat"; } 2>/dev/null && f=(${line##*) })
 }
 
@@ -23,7 +25,7 @@ state() {
 		case ${f[0]} in
 		Z | X) ;;
 		T) state=paused ;;
-		t) [ -e "/tmp/paused.$1" ] && state=paused || { state=running && break; } ;; # traced
+		t) if [ -e "/tmp/paused.$1" ]; then state=paused; else state=running && break; fi ;; # traced
 		*) state=running && break ;;
 		esac
 	done
@@ -51,6 +53,7 @@ signal)
 	is "$2" "$3" || exit 0
 	[ "$4" != STOP ] || echo "$2 $3 $5" >"/tmp/paused.$2"
 	kill "-$4" "$2" || ! is "$2" "$3" || exit
+	# shellcheck disable=SC2046 # one argument for each process
 	[ -z "$5" ] || kill "-$4" $(members "$5") 2>/dev/null # some may have ended
 	[ "$4" = STOP ] || rm -f "/tmp/paused.$2"
 	;;

@@ -72,7 +72,7 @@ func inQueueProject(t *testing.T, lossy bool) (flags []string) {
 	// Without site packages Python starts in half the time.
 	time, edits := "1s", []string{"env python3\n", "env -S python3 -S\n"}
 	if lossy {
-		time, edits = "1m", append(edits, "def generate():\n",
+		time, edits = "1m", append(edits, "def generate() -> dict:\n",
 			"def generate(n=itertools.count()):\n    if next(n) == 30: return {'done': True}\n")
 	}
 	for _, name := range []string{"message_queue.py", "redis_client.py"} {

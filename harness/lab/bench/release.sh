@@ -107,16 +107,16 @@ sim+=' --allow-unknown'
 
 echo "| benchmark | CPU time, $revision | now | ratio | peak memory, $revision | now | ratio |"
 echo "| --- | --- | --- | --- | --- | --- | --- |"
-against '`sim`, 60 seeds' "$sim --time 20s --seeds 60"
-against '`hunt`, 24 seeds' 'hunt --seeds 24 --workers 1 --allow-unknown'
-against '`check`, a register, 1M operations, JSON lines' 'check --model register json.1000000'
-against '`check`, the same in EDN' 'check --model register edn.1000000'
-against '`check`, a counter, 1M operations, EDN' 'check --model counter counter.1000000'
-against '`check`, a list, 40,000 appends, EDN' 'check --model list-append list.40000'
+against 'sim, 60 seeds' "$sim --time 20s --seeds 60"
+against 'hunt, 24 seeds' 'hunt --seeds 24 --workers 1 --allow-unknown'
+against 'check, a register, 1M operations, JSON lines' 'check --model register json.1000000'
+against 'check, the same in EDN' 'check --model register edn.1000000'
+against 'check, a counter, 1M operations, EDN' 'check --model counter counter.1000000'
+against 'check, a list, 40,000 appends, EDN' 'check --model list-append list.40000'
 echo
 echo "| ten times the input | CPU time | tenfold | ratio | peak memory | tenfold | ratio |"
 echo "| --- | --- | --- | --- | --- | --- | --- |"
-tenfold '`sim`, 6 seeds' "$sim --time 20s --seeds %" 6
-tenfold '`sim`, 4 seeds of 20 virtual seconds' "$sim --seeds 4 --time %s" 20
-tenfold '`check`, a register, 100,000 operations' 'check --model register json.%' 100000
-tenfold '`check`, a list, 10,000 appends' 'check --model list-append list.%' 10000
+tenfold 'sim, 6 seeds' "$sim --time 20s --seeds %" 6
+tenfold 'sim, 4 seeds of 20 virtual seconds' "$sim --seeds 4 --time %s" 20
+tenfold 'check, a register, 100,000 operations' 'check --model register json.%' 100000
+tenfold 'check, a list, 10,000 appends' 'check --model list-append list.%' 10000

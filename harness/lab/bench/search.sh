@@ -76,7 +76,7 @@ if [ -n "${TARGET:-}" ]; then
 	done
 	conclude
 fi
-lost=lost-write,lost-element,not-linearizable
+lost='lost-write,lost-element,not-linearizable'
 hunt etcd "3.5.2" $lost,stale-replica --target etcd:3.5.2
 hunt etcd "3.5.2 on one node" $lost --target etcd:3.5.2 --nodes 1
 hunt etcd "control" none --target etcd:3.5.21

@@ -6,6 +6,7 @@
 #                       act on the store, through the functions store_* in $dir/commands
 # Each fault is recorded in $dir before it is injected. If a new guard finds such records, the
 # previous guard was killed, and the new one undoes those faults first.
+# shellcheck shell=bash
 dir=/run/cartwheel log=/var/log/cartwheel-start.log
 silence=20 # seconds without a line from the harness, after which the connection counts as lost
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
@@ -17,6 +18,7 @@ die() { echo "$*" >&2 && exit 1; }
 
 fields() { # PID: sets f to the stat fields after the name; 0 is the state, 1 the parent
 	local line
+	# shellcheck disable=SC2206 # one element for each field
 	{ read -r line <"/proc/$1/stat"; } 2>/dev/null && f=(${line##*) })
 }
 
@@ -27,6 +29,7 @@ noted() { # FILE STATES: prints the noted processes whose state matches the patt
 	local pid tick
 	[ -e "$dir/$1" ] || return 0
 	while read -r pid tick; do
+		# shellcheck disable=SC2053 # $2 is a pattern
 		fields "$pid" && [[ ${f[19]} = "$tick" && ${f[0]} = $2 ]] && echo "$pid"
 	done <"$dir/$1"
 }
@@ -39,6 +42,7 @@ lives() { # PID. Its first thread may be a zombie while others still run.
 find_pids() {
 	local found pid child i
 	local -A children=() seen=()
+	# shellcheck source=/dev/null
 	. "$dir/commands" || exit
 	found=$(store_find 2>"$dir/said" </dev/null 8<&- 9<&-)
 	[ $? -lt 126 ] || die "the command ssh.find did not run: $(<"$dir/said")"
@@ -46,10 +50,11 @@ find_pids() {
 	for pid in /proc/[0-9]*; do
 		fields "${pid#/proc/}" && children[${f[1]}]+=" ${pid#/proc/}"
 	done
+	# shellcheck disable=SC2206 # one element for each process
 	pids=() found=($found)
 	for ((i = 0; i < ${#found[@]}; i++)); do
 		pid=$((10#${found[i]}))
-		[ -z "${seen[$pid]}" ] && lives "$pid" || continue
+		if [ -n "${seen[$pid]}" ] || ! lives "$pid"; then continue; fi
 		[[ $pid != [12] && $pid != "$$" && $pid != "$(<"$dir/guard")" ]] ||
 			die "ssh.find names init or the SSH connection itself: make it name only the store"
 		seen[$pid]=1 pids+=("$pid")
@@ -87,10 +92,12 @@ freeze() {
 	[ ${#pids[@]} != 0 ] || die "the store has no process"
 	touch "$dir/paused"
 	for pid in "${pids[@]}"; do
-		note stopped "$pid" && seen[$pid]=1 && pid=${f[1]} || continue
+		note stopped "$pid" || continue
+		seen[$pid]=1 pid=${f[1]}
 		# runuser, su and sudo stop themselves when their child stops, so note ancestors too.
 		while [[ $pid -gt 1 && -z ${seen[$pid]} ]] && fields "$pid" && [ "${f[0]}" != T ]; do
-			note stopped "$pid" && seen[$pid]=1 && pid=${f[1]} || break
+			note stopped "$pid" || break
+			seen[$pid]=1 pid=${f[1]}
 		done
 	done
 	kill -STOP "${pids[@]}" 2>/dev/null
@@ -103,6 +110,7 @@ thaw() {
 	stopped=$(noted stopped '[Tt]')
 	[ ! -e "$dir/paused" ] || stopped=$(noted stopped '*') # SIGSTOP may still be pending
 	for ((try = 0; try < 20 && ${#stopped} > 0; try++)); do
+		# shellcheck disable=SC2086 # one argument for each process
 		kill -CONT $stopped 2>/dev/null
 		sleep 0.02
 		stopped=$(noted stopped T)
@@ -154,12 +162,13 @@ start() { # The command may return, or stay in the foreground as the store.
 }
 
 stays() { # SECONDS: waits until a process of the store is that old
-	local pid now hertz=$(getconf CLK_TCK 2>/dev/null) end=$((SECONDS + $1 + 10)) seen=$SECONDS
-	while [[ $SECONDS -le $end && $SECONDS -le $((seen + 2)) ]]; do
+	local pid now hertz end=$((SECONDS + $1 + 10)) last_seen=$SECONDS
+	hertz=$(getconf CLK_TCK 2>/dev/null) || true
+	while [[ $SECONDS -le $end && $SECONDS -le $((last_seen + 2)) ]]; do
 		find_pids
 		now=$(fields $BASHPID && echo "${f[19]}") # the start of a new process is the current tick
 		for pid in "${pids[@]}"; do
-			seen=$SECONDS
+			last_seen=$SECONDS
 			fields "$pid" && ((now - f[19] >= $1 * ${hertz:-100})) && return
 		done
 		sleep 0.1
@@ -170,6 +179,7 @@ stays() { # SECONDS: waits until a process of the store is that old
 # Starts the store if it is down, and checks that it keeps running.
 revive() {
 	local why
+	# shellcheck source=/dev/null
 	. "$dir/commands" || return
 	if ! why=$( (start && stays 5) 2>&1); then
 		echo "the store is down: $why; start it as root on the host${start_line:+: $start_line};" >&2
@@ -184,6 +194,7 @@ revive() {
 undo() { # Every step runs, even if an earlier one fails.
 	local status=0 shaper
 	rm -f "$dir/open"
+	# shellcheck disable=SC2046 # one argument for each process
 	kill -TERM $(noted sessions '*') 2>/dev/null
 	[ ! -e "$dir/busy" ] || flock -w 15 "$dir/busy" true # wait for running commands
 	if [ -e "$dir/rules" ]; then # rules.sh has written to the packet filter
@@ -213,6 +224,7 @@ guard() {
 	remove_rules=$1
 	for tool in flock setsid; do command -v $tool >/dev/null || die "$tool is missing"; done
 	while :; do # retry, since the previous guard removes the directory when it exits
+		# shellcheck disable=SC2174 # only the last directory is private
 		mkdir -p -m 700 "$dir" && exec 9<"$dir" || exit
 		flock -w 2 9 && [ "$dir" -ef /dev/fd/9 ] && break
 		[[ ! -e $dir/open && $SECONDS -lt 45 ]] ||
@@ -227,6 +239,7 @@ guard() {
 	touch "$dir/open" "$dir/busy"
 	addresses=$({ ip -o -4 address show scope global && ip -o -6 address show; } 2>/dev/null |
 		sed 's/.* inet6* \([0-9a-f.:]*\).*/\1/')
+	# shellcheck disable=SC2086 # puts the addresses on one line
 	echo "$(uname -m) ${connection:-- - - -}" ${addresses:-$(hostname -I 2>/dev/null)}
 	while read -rt $silence || { [ $? -gt 128 ] && still_waits; }; do :; done
 }

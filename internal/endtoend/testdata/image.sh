@@ -6,7 +6,9 @@ cd "$(dirname "$0")"
 root=$(mktemp -d); trap 'rm -rf "$root"' EXIT
 library=$(/usr/bin/python3 -c 'import sysconfig; print(sysconfig.get_path("stdlib"))')
 programs=$(echo /usr/bin/python3 /bin/{sh,bash,sleep,cat,ls,rm,tee,true})
+# shellcheck disable=SC2086 # one argument for each file
 shared=$(ldd $programs "$library"/lib-dynload/*.so | grep -o '/[^ ]* (' | cut -d' ' -f1 | sort -u)
+# shellcheck disable=SC2086 # one argument for each file
 tar -ch --exclude 'config-*' --exclude test $programs $shared "$library" 2>/dev/null | tar -x -C "$root"
 install store.py "$root/bin/store"
 mkdir -p "$root"/{tmp,data,app/node_modules,root/.cache}

@@ -5,6 +5,7 @@
 #   damage.sh old DIR     takes a copy of the directory
 #   damage.sh empty DIR   deletes everything in it
 #   damage.sh mend DIR    restores that copy, or the damaged file if it has not changed since
+# shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
 keep=${KEEP:-/tmp}/damage
@@ -103,7 +104,7 @@ if [ "$1" = truncated ]; then
 else
 	at=$((at < size ? at : size - 1))
 	byte=$(od -An -tu1 -j "$at" -N 1 "$keep/before")
-	printf "\\x$(printf %02x $((byte ^ 1)))" | dd of=$open bs=1 seek="$at" conv=notrunc status=none
+	printf %b "\\x$(printf %02x $((byte ^ 1)))" | dd of=$open bs=1 seek="$at" conv=notrunc status=none
 	what="has a flipped bit in byte $at of $size"
 fi
 sync $open

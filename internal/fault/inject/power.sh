@@ -11,6 +11,7 @@
 #   power.sh recover       waits until the disk is unmounted, replays its journal, and prints the
 #                          files, the bytes, and whether the unsynced and the synced canary are there
 #   power.sh shutdown DIR  only shuts the file system down, with the safety checks of cut
+# shellcheck shell=bash
 set -euo pipefail
 image=/disk/image mnt=/tmp/mnt canary=.cartwheel-canary
 # The canary that must survive is an attribute, which the store cannot see: some stores refuse a
@@ -37,8 +38,9 @@ shutdown() {
 	local dir on
 	exec {dir}<"$1"
 	on=$(stat -L -c %Hd:%Ld "/proc/self/fd/$dir")
-	[[ $on == 7:* && -b $device && $on == "$(stat -c %Hr:%Lr "$device")" ]] && backed "$device" ||
+	if ! [[ $on == 7:* && -b $device && $on == "$(stat -c %Hr:%Lr "$device")" ]] || ! backed "$device"; then
 		fail "refused to shut down $1: it is on device $on, not on this run's loop device $device"
+	fi
 	# EXT4_IOC_SHUTDOWN with EXT4_GOING_FLAGS_NOLOGFLUSH, from the kernel's uapi/linux/ext4.h
 	perl -e 'my $flag = pack "L", 2; ioctl STDIN, 0x8004587D, $flag or die "shut down: $!\n"' <&"$dir"
 	exec {dir}<&-
@@ -89,6 +91,7 @@ attach() {
 		((try < 20)) || fail "$(</tmp/error)"
 	done
 	device=$(findmnt --noheadings --output SOURCE $mnt)
+	# shellcheck disable=SC2217 # sleep only holds the device open
 	sleep infinity <"$device" &>/dev/null & # keeps the device attached while the container runs
 	rmdir $mnt/lost+found                   # Docker copies an image's files only into an empty volume
 	mark

@@ -11,6 +11,7 @@
 # node's firewall does. CARTWHEEL-QUEUE comes last in the security table, after the firewall: a
 # queued packet skips the rest of its table, and the shaper's copies arrive through the loopback
 # interface, which most firewalls trust.
+# shellcheck shell=bash
 set -euo pipefail
 PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
 used=${CARTWHEEL_DIR:-/tmp}/rules # names the backend that has been written to
@@ -67,7 +68,7 @@ block_link_local() {
 # Writes the rules that belong to one family. Words are cut out of lines because that is faster
 # than a regular expression in bash.
 write() { # FAMILY
-	local line mark foreign='/128 ' lines queue= text=$'*mangle\n:CARTWHEEL-IN - [0:0]\n:CARTWHEEL-OUT - [0:0]'
+	local line mark foreign='/128 ' lines queue='' text=$'*mangle\n:CARTWHEEL-IN - [0:0]\n:CARTWHEEL-OUT - [0:0]'
 	local -A counter=()
 	if list "$1" mangle; then # otherwise write anyway, since this call may heal a fault
 		[[ $saved == *"-j CARTWHEEL-IN"* ]] ||
@@ -112,19 +113,19 @@ apply() {
 install() {
 	local family why=
 	for backend in nft legacy; do
-		use $backend || continue
+		use "$backend" || continue
 		for family in $families; do
 			list "$family" mangle && continue
 			[ $? != 2 ] || fail "$saved"
 			why+="; $family ($backend): $saved"
 			continue 2
 		done
-		echo $backend >"$used"
+		echo "$backend" >"$used"
 		apply || { why+="; the $backend backend rejects the rules" && continue; }
 		if [[ -z ${CARTWHEEL_KEEP_IPV6-} && -e /proc/net/if_inet6 ]]; then
 			block_link_local || ! has_ipv6 || fail "IPv6 between the nodes cannot be blocked"
 		fi
-		echo $backend
+		echo "$backend"
 		return
 	done
 	fail "no iptables backend works${why:-: install iptables 1.8 or later}"
@@ -133,26 +134,26 @@ install() {
 # Removes a chain if it exists, without listing the table. Emptying the chain ends its faults.
 # iptables cannot delete a jump that comes after a native rule, but nft can.
 remove_chain() { # FAMILY TABLE PARENT CHAIN COMMENT
-	local line iptables="$1$suffix -w 5 -t $2" table="${1%tables} $2 $3"
+	local line iptables="$1$suffix -w 5 -t $2" parent=("${1%tables}" "$2" "$3")
 	$iptables -F "$4" 2>/dev/null || return 0
 	while $iptables -D "$3" -m comment --comment "cartwheel/$5" -j "$4" 2>/dev/null; do :; done
 	! $iptables -X "$4" 2>/dev/null || return 0
 	while read -r line; do
-		[[ $line != *"jump $4 "* ]] || nft delete rule $table handle "${line##* }" || true
-	done < <(nft -a list chain $table 2>/dev/null)
+		[[ $line != *"jump $4 "* ]] || nft delete rule "${parent[@]}" handle "${line##* }" || true
+	done < <(nft -a list chain "${parent[@]}" 2>/dev/null)
 	$iptables -X "$4" || left+=" $4 ($1$suffix -t $2)"
 }
 
 # Other rules and their counters are not touched. Earlier releases used the filter table.
 remove() {
-	local family table left= written
+	local family table left='' written
 	written=$(cat "$used" 2>/dev/null) || true
 	for backend in nft legacy; do
-		use $backend || { [ $backend != "$written" ] || fail "iptables is gone"; continue; }
+		use "$backend" || { [ "$backend" != "$written" ] || fail "iptables is gone"; continue; }
 		for family in iptables ip6tables; do
 			for table in mangle security filter; do
 				# Listing a legacy table would create it.
-				[ $backend = nft ] ||
+				[ "$backend" = nft ] ||
 					grep -qsx $table "/proc/net/${family%tables}_tables_names" || continue
 				if list $family $table; then
 					[[ $saved == *:CARTWHEEL-* ]] || continue

@@ -2,6 +2,7 @@
 #   writes.sh SINCE DEVICE
 # Each entry ends with NUL. "direct FILE" is open for direct writes that are not synchronous.
 # "outside FILE" has changed since a time, in seconds, and is not on the device with that number.
+# shellcheck shell=bash
 direct=040000 dsync=010000 # O_DIRECT and O_DSYNC, from the kernel's uapi/asm/fcntl.h
 [ "$(uname -m)" != aarch64 ] || direct=0200000
 grep -rs ^flags: /proc/[0-9]*/fdinfo | while IFS=: read -r info _ flags; do

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A client that runs transactions on in-memory lists. Its argument names a bug to seed."""
-import json, sys
+import json
+import sys
 
 mistake, lists = sys.argv[1], {}
 sys.stdin.readline()

@@ -5,6 +5,7 @@
 #	claims.sh PROGRAMS CLAIMS
 #
 # CLAIMS/codes.txt has the exit code of each run. One that failed is named after its defect.
+# shellcheck disable=SC2086 # $store has several arguments
 set -eu
 PATH=$(cd "$1" && pwd):$PATH # stored commands then have no directory
 cp -r "$(dirname "$0")/claims" "$2"

@@ -36,10 +36,12 @@ if [ "${2-}" = disks ]; then
 fi
 
 cp -r "$here/target" "$work/target"
+# shellcheck disable=SC2046 # the file has several arguments
 (cd "$work/target" && cartwheel $(cat arguments.txt) --target ./store.yaml)
 pack "$here/target" "$release/target.tar.gz"
 
 cp -r "$here/programs" "$work/own"
+# shellcheck disable=SC2046 # the file has several arguments
 (cd "$work/own" && cartwheel $(cat arguments.txt) &&
 	mv "$(readlink -f results/latest)" run && rm -rf results calls notes run/*.html)
 pack "$work/own" "$release/programs.tar.gz"

@@ -3,7 +3,12 @@
 
 A file named after a defect turns that on. A request that lacks a documented field ends the client.
 """
-import json, os, sqlite3, sys, time, zlib
+import json
+import os
+import sqlite3
+import sys
+import time
+import zlib
 
 hello = json.loads(sys.stdin.readline())
 can = ["get", "put", "delete", "get-local", "owners", "scan", "put-ttl", "get-fields", "put-fields"]

@@ -1,4 +1,5 @@
 # A client of protocol 1. Its store is a folder, with a file for each key.
+# shellcheck shell=sh
 set -eu
 
 # field sets $text to the value of a field in $line. Without the field the client exits.
@@ -11,7 +12,7 @@ field() {
 
 read -r line
 case $line in
-*'"protocol":1'[,}]*) ;;
+*'"protocol":1'[,\}]*) ;;
 *) echo "another protocol: $line" >&2 && exit 1 ;;
 esac
 field node
