@@ -35,7 +35,7 @@ func broken(rule, problem, remedy string) *Broken {
 
 // Error returns the problem, the rule and the remedy in one sentence.
 func (b *Broken) Error() string {
-	if b.Rule == "" {
+	if b.Rule == "" || b.Rule == Words { // the released text of Words names a page that has moved
 		return b.Problem + ": " + b.Remedy
 	}
 	return fmt.Sprintf("%s; a client %s: %s", b.Problem, b.Rule, b.Remedy)
