@@ -199,9 +199,9 @@ mutants: build ## seed known bugs in the reference store, and check that each is
 	@$(scripts)/mutants.sh $(run_flags)
 
 .PHONY: mutants-all
-mutants-all: build ## test every seeded bug and SEEDS runs without one; update docs/dev/DETECTION.md
+mutants-all: build ## test every seeded bug and SEEDS runs without one; update the catalogue's README
 	bin/cartwheel mutants --cluster sim --control $(or $(SEEDS),1000) --results "$(RESULTS)" \
-		--document docs/dev/DETECTION.md
+		--document harness/mutation/catalogue/README.md
 
 .PHONY: anomalies
 anomalies: build ## reproduce published anomalies of Dynamo-style stores

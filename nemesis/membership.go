@@ -74,7 +74,7 @@ var memberships = Kind{
 		optIn("during a partition", oneOf(4).fault(amid+"leave", nil)),
 		optIn("as a partition ends", oneOf(4).fault(late+"leave", nil)),
 		optIn("a node loses its disk and is rebuilt in place", oneOf(4).fault(rebuild, nil)),
-		optIn("", oneOf(4).fault(late+rebuild, nil)),
+		optIn("a rebuild as a partition ends", oneOf(4).fault(late+rebuild, nil)),
 		optIn("a replaced node comes back", oneOf(4).fault(zombie, nil)),
 		optIn("a healthy member is replaced", oneOf(4).fault(evict, nil)),
 		optIn("a member moves to another zone and owns more", oneOf(4).fault(weigh, nil)),

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/report/label"
 )
 
 const guaranteesFile = "../../docs/store/GUARANTEES.md"
@@ -32,6 +33,9 @@ table, which is generated from their code (` + "`harness/checker/promises.go`" +
 | *sloppy* | fallback nodes count, too: the usual mode |
 | *lww* | the last write wins |
 
+The last column has the ids and names under which violations are reported. Background work that is
+still pending at the end is reported as ` + "`unfinished`" + ` (unfinished background task).
+
 `
 
 // TestGuaranteesGolden compares docs/store/GUARANTEES.md with the table; -rewrite regenerates the file.
@@ -42,7 +46,7 @@ func TestGuaranteesGolden(t *testing.T) {
 	for _, m := range Modes {
 		fmt.Fprintf(&b, " %s |", m)
 	}
-	fmt.Fprintf(&b, "\n%s\n", strings.Repeat("| --- ", len(Modes)+2)+"|")
+	fmt.Fprintf(&b, " anomalies |\n%s\n", strings.Repeat("| --- ", len(Modes)+3)+"|")
 	var notes []string
 	for _, p := range promises {
 		says := p.property
@@ -56,11 +60,11 @@ func TestGuaranteesGolden(t *testing.T) {
 		for _, m := range Modes {
 			fmt.Fprintf(&b, " %s |", p.in(m))
 		}
-		b.WriteString("\n")
-	}
-	b.WriteString("\nKinds of anomalies, by property:\n\n| kinds | property |\n| --- | --- |\n")
-	for _, p := range promises {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", strings.Join(p.kinds, "` `"), p.property)
+		var anomalies []string
+		for _, kind := range p.kinds {
+			anomalies = append(anomalies, fmt.Sprintf("`%s` (%s)", kind, label.Kind(kind)))
+		}
+		fmt.Fprintf(&b, " %s |\n", strings.Join(anomalies, ", "))
 	}
 	b.WriteString("\n")
 	for i, n := range notes {

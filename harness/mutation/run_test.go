@@ -360,9 +360,9 @@ func TestTheControlMayRunMoreThanTheMutants(t *testing.T) {
 	}
 }
 
-var rewrite = flag.Bool("rewrite", false, "write docs/dev/DETECTION.md anew from the published matrix")
+var rewrite = flag.Bool("rewrite", false, "write harness/mutation/catalogue/README.md anew from the published matrix")
 
-// docs/dev/DETECTION.md must match what published.json generates.
+// harness/mutation/catalogue/README.md must match what published.json generates.
 func TestGoldenDetection(t *testing.T) {
 	p, err := Load("../../" + PublishedFile)
 	if err != nil {
@@ -372,7 +372,7 @@ func TestGoldenDetection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const name = "../../docs/dev/DETECTION.md"
+	const name = "catalogue/README.md"
 	if *rewrite {
 		if err := os.WriteFile(name, want, 0o644); err != nil {
 			t.Fatal(err)
@@ -380,7 +380,7 @@ func TestGoldenDetection(t *testing.T) {
 	}
 	got, err := os.ReadFile(name)
 	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("docs/dev/DETECTION.md is not what %s gives (%v): 'make mutants-all' measures anew, 'make golden' writes it from what was measured", PublishedFile, err)
+		t.Errorf("harness/mutation/catalogue/README.md is not what %s gives (%v): 'make mutants-all' measures anew, 'make golden' writes it from what was measured", PublishedFile, err)
 	}
 }
 

@@ -7,7 +7,7 @@ folder=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
 
 for path in README.md CONTRIBUTING.md docs docker/README.md docker/compose.yaml docker/kubernetes \
-	harness/target/builtin store/storepb/kv.proto store/crdt/doc.go; do
+	harness/mutation/catalogue/README.md harness/target/builtin store/storepb/kv.proto store/crdt/doc.go; do
 	mkdir -p "$folder/$(dirname "$path")"
 	cp -R "$path" "$folder/$(dirname "$path")"
 done

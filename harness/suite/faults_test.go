@@ -36,39 +36,32 @@ func TestGoldenFaults(t *testing.T) {
 	}
 }
 
-const faultsHead = "\n## All faults\n"
+const faultsHead = "\n## Faults of the reference store\n"
 
 var roleFaults = []string{
 	harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
+}
+
+func isForReferenceStore(kind, doc string, onlyByName bool) bool {
+	return kind == nemesis.OperatorKind || kind == nemesis.MembershipKind && onlyByName ||
+		strings.HasPrefix(doc, "simulated only")
 }
 
 func faultTables(t *testing.T) string {
 	t.Helper()
 	var names strings.Builder
 	for _, k := range nemesis.Kinds() {
-		var usual, asked []string
 		for _, f := range k.Faults {
-			name := "`" + f.Name + "`"
-			if f.Doc != "" {
-				name += " (" + f.Doc + ")"
-			}
-			switch {
-			case slices.Contains(roleFaults, f.Name):
-			case f.Asked:
-				asked = append(asked, name)
-			default:
-				usual = append(usual, name)
+			if isForReferenceStore(k.Name, f.Doc, f.Asked) {
+				fmt.Fprintf(&names, "| `%s=%s` | %s |\n", k.Name, f.Name, f.Doc)
 			}
 		}
-		fmt.Fprintf(&names, "| `%s` | %s | %s |\n", k.Name, strings.Join(usual, ", "),
-			strings.Join(asked, ", "))
 	}
 	return `
-Naming only a kind selects the faults in the second column. Those in the third column are injected
-only if you name them, as are faults on roles, nodes and groups.
+Except for the operator's tasks, a test injects these faults only if you name them.
 
-| kind | default faults | only by name |
-| --- | --- | --- |
+| fault | effect |
+| --- | --- |
 ` + names.String() + `
 ## Injection and evidence
 
@@ -83,10 +76,8 @@ func TestTheManualExplainsEveryFaultOfThirdPartyStores(t *testing.T) {
 	}
 	for _, k := range nemesis.Kinds() {
 		for _, f := range k.Faults {
-			referenceOnly := k.Name == nemesis.OperatorKind ||
-				k.Name == nemesis.MembershipKind && f.Asked || strings.HasPrefix(f.Doc, "simulated only")
 			name := "`" + k.Name + "=" + f.Name + "`"
-			if !referenceOnly && !slices.Contains(roleFaults, f.Name) &&
+			if !isForReferenceStore(k.Name, f.Doc, f.Asked) && !slices.Contains(roleFaults, f.Name) &&
 				!strings.Contains(string(text), name) {
 				t.Errorf("%s does not explain %s", page, name)
 			}

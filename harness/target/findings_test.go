@@ -31,8 +31,6 @@ func TestGoldenFindings(t *testing.T) {
 		true:  "| finding | version | defect" + columns,
 		false: "| finding | version | documented behaviour" + columns,
 	}
-	defects := "| finding | version | what happens | source | reproduced |\n" +
-		"| --- | --- | --- | --- | --- |\n"
 	best := make([]string, len(inReadme))
 	for _, f := range all {
 		row := rows[f.Name()]
@@ -54,9 +52,6 @@ func TestGoldenFindings(t *testing.T) {
 		found := "the anomaly `" + f.Anomaly + "`, in a check of " + row.Test.Guarantee
 		tables[f.Defect] += cells("`"+f.Name()+"`", row.Test.Version, f.What,
 			found, "["+f.By+"]("+f.Source+")", reproduced, passes)
-		if f.Defect {
-			defects += cells("`"+f.Name()+"`", row.Test.Version, f.What, f.By, reproduced)
-		}
 		if i := slices.Index(inReadme, f.Name()); i >= 0 {
 			store, _, _ := strings.Cut(f.Name(), "/")
 			best[i] = cells(store+" "+row.Test.Version, f.What, "`cartwheel findings "+f.Name()+"`")
@@ -65,7 +60,6 @@ func TestGoldenFindings(t *testing.T) {
 	for _, table := range tables {
 		target.CheckTable(t, "../../docs/reference/FINDINGS.md", table)
 	}
-	target.CheckTable(t, "../../docs/reference/EVIDENCE.md", defects)
 	target.CheckTable(t, "../../README.md", "| store | what happens | reproduce it |\n"+
 		"| --- | --- | --- |\n"+strings.Join(best, ""))
 }

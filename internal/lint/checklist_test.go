@@ -13,10 +13,10 @@ var (
 	checkName = regexp.MustCompile("`([^`]+)`|\\b((?:Test|Example|Fuzz|Benchmark)[A-Z]\\w+)")
 )
 
-// Each row of docs/store/CHECKLIST.md names existing tests, or says why it is left out. A package in
+// Each row of store-checklist.md names existing tests, or says why it is left out. A package in
 // backquotes applies to the test names after it.
 func TestEveryLineOfTheChecklistHasItsTest(t *testing.T) {
-	text, err := os.ReadFile("docs/store/CHECKLIST.md")
+	text, err := os.ReadFile("internal/lint/store-checklist.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func bugFlags(f *pflag.FlagSet, b *program.Bug) {
 }
 
 const (
-	mutantUsage = "build the store with this seeded bug, such as M48; docs/dev/DETECTION.md lists them"
+	mutantUsage = "build the store with this seeded bug, such as M48; harness/mutation/catalogue/README.md lists them"
 )
 
 // builtFlags adds the hidden flags that tell a binary which bug it was built with.

@@ -89,7 +89,7 @@ func TestExitCodes(t *testing.T) {
 		},
 		{
 			name: "no such mutant", args: []string{"test", "--cluster", "sim", "--mutant", "M00"},
-			code: exitUsage, says: "there is no mutant \"M00\": docs/dev/DETECTION.md lists them",
+			code: exitUsage, says: "there is no mutant \"M00\": harness/mutation/catalogue/README.md lists them",
 		},
 		{
 			name: "two bugs", args: []string{"test", "--mutant", "M14", "--overlay", "x.json"},

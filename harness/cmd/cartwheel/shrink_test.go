@@ -85,7 +85,7 @@ func TestShrinkUsageErrors(t *testing.T) {
 		{
 			"no such mutant",
 			[]string{"--mutant", "M0", valid},
-			`there is no mutant "M0": docs/dev/DETECTION.md lists them`,
+			`there is no mutant "M0": harness/mutation/catalogue/README.md lists them`,
 		},
 		{
 			"no such overlay",

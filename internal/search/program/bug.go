@@ -92,5 +92,5 @@ func Mutant(id string) (none mutation.Mutant, err error) {
 			return none, fmt.Errorf("%w: %s (%s) is left out: %s", ErrUsage, id, l.Title, l.Reason)
 		}
 	}
-	return none, fmt.Errorf("%w: there is no mutant %q: docs/dev/DETECTION.md lists them all", ErrUsage, id)
+	return none, fmt.Errorf("%w: there is no mutant %q: harness/mutation/catalogue/README.md lists them all", ErrUsage, id)
 }
