@@ -28,6 +28,8 @@ type Result struct {
 	// of an invalid run: what would make it unknown without its violations, apart from undecided
 	// checkers and from what Thin stands for
 	Doubts []string `json:"doubts,omitempty"`
+	// functions, such as cas, that clients called without any success; the verdict does not cover them
+	NeverSucceeded []string `json:"never_succeeded,omitempty"`
 	// preliminary findings of a run that has not finished; not a verdict
 	SoFar string `json:"so_far,omitempty"`
 }

@@ -170,7 +170,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	res := harness.Result{
 		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(h),
 		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},
-		Logged: crash.Events(h),
+		Logged: crash.Events(h), NeverSucceeded: functionSuccessesOf(h).neverSucceeded(),
 	}
 	if whole && len(w.Checkers) > 0 {
 		w.Checkers = withEarlier(withCrashes(withReplicas(w, p, h), h), h)

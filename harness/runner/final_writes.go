@@ -26,7 +26,8 @@ type finalWrites struct {
 }
 
 // awaitWrites returns a report for each of the nodes that must take writes and does not, or on
-// which the writes of a key hang. If there is no such node, it looks for a key that refuses writes.
+// which the writes of a key hang. If there is no such node, it looks for keys that refuse writes.
+// Before any write can repair a key, it retries a key that no node could read.
 func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 ) map[harness.NodeID]nodestate.Report {
 	if r.o.Recovery != Observed || r.restarts.givenUp.Load() {
@@ -35,6 +36,13 @@ func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 	h, _ := r.readBack() // the run reads the history again at its end, and reports the error
 	f := finalWrites{endingRun: r, load: nodestate.WritersOf(h)}
 	f.plain, _ = nodestate.WriteForNewKeys(h)
+	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.damaged)
+
+	var unreadable map[harness.NodeID]nodestate.Report
+	if intact {
+		unreadable = f.confirmUnreadableKey(ctx, nodestate.FinalReadsOf(h))
+	}
+
 	writing, reports := f.awaitNodes(ctx, nodes)
 	maps.Copy(reports, onEach(writing, func(n harness.NodeID) nodestate.Report {
 		if r.damaged(n) || !slices.Contains(nodes, n) {
@@ -42,9 +50,14 @@ func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 		}
 		return f.awaitKeys(ctx, n)
 	}))
-	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.damaged)
 	if intact && len(reports) == 0 {
-		return f.awaitRefusedKeys(ctx, nodes, writing)
+		maps.Copy(reports, f.awaitRefusedKeys(ctx, nodes, writing))
+	}
+
+	for n := range unreadable {
+		report := reports[n]
+		report.UnreadableKey = unreadable[n].UnreadableKey
+		reports[n] = report
 	}
 	return reports
 }
@@ -151,58 +164,4 @@ func (f finalWrites) awaitKeys(ctx context.Context, n harness.NodeID) nodestate.
 		}
 	}
 	return nodestate.Report{}
-}
-
-// awaitRefusedKeys repeats writes that were refused in the load. It reports the first key that no
-// node takes within the time to recover. All nodes are tried, because each key may have its own
-// leader, but the nodes that are known to take writes come first.
-func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harness.NodeID,
-) map[harness.NodeID]nodestate.Report {
-	var first, others []*worker
-	for _, n := range nodes {
-		w := &worker{run: f.run, ctx: ctx, node: n}
-		defer w.closeClient()
-		if slices.Contains(writing, n) {
-			first = append(first, w)
-		} else {
-			others = append(others, w)
-		}
-	}
-	refused := f.load.Refused()
-	for _, write := range refused[:min(len(refused), repeatedWrites)] {
-		for {
-			lastTry := f.now() >= f.endOfRecovery()
-			report := f.repeatWrite(slices.Concat(first, others), *write.Inv)
-			if report == nil || ctx.Err() != nil {
-				break
-			}
-			if lastTry {
-				return report
-			}
-			ctxtime.Sleep(ctx, rereadPause)
-		}
-	}
-	return nil
-}
-
-// repeatWrite sends a write through each worker until a node serves it, and then returns nil.
-// Otherwise it returns a report for the first node.
-func (f finalWrites) repeatWrite(workers []*worker, op harness.Op,
-) (report map[harness.NodeID]nodestate.Report) {
-	for _, w := range workers {
-		if f.o.Workload.Terms.Contexts { // a store may refuse an old context as obsolete
-			read, _ := w.attempt(harness.Op{F: harness.Get, Key: op.Key})
-			op.Context = read.Token
-		}
-		done, _ := w.attempt(op)
-		if done.Error == "" {
-			return nil
-		}
-		if report == nil {
-			report = map[harness.NodeID]nodestate.Report{
-				w.node: {RefusedKey: op.Key, Error: done.Error},
-			}
-		}
-	}
-	return report
 }

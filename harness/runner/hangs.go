@@ -120,10 +120,10 @@ func (f *finalReads) awaitAnyOf(ctx context.Context, keys []string,
 }
 
 // readsOf returns a function that makes the read for each try, cycling through the keys.
-func (f *finalReads) readsOf(keys []string) func(try int) harness.Op {
+func (r *endingRun) readsOf(keys []string) func(try int) harness.Op {
 	return func(try int) harness.Op {
 		op := harness.Op{F: harness.Get, Key: keys[try%len(keys)]}
-		if custom := f.o.Workload.FinalRead; custom != nil {
+		if custom := r.o.Workload.FinalRead; custom != nil {
 			// A panic is ignored here, because readReplica reports it.
 			_ = guarded(func() error { op = custom(op.Key); return nil })
 		}

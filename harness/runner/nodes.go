@@ -132,8 +132,8 @@ func (r *endingRun) recordReports(ctx context.Context, reports map[harness.NodeI
 		for _, op := range nodestate.Lines(n, report) {
 			r.append(op)
 		}
-		if r.o.Series != nil && report.RefusedKey == "" {
-			// A refused key does not impair the series, because the next run uses other keys.
+		if r.o.Series != nil && (report.RefusedKey == "" || report.RefusesSeveralKeys || report.UnreadableKey != "") {
+			// One refused key does not impair the series, because the next run uses other keys.
 			r.o.Series.impaired = true
 		}
 	}

@@ -33,6 +33,7 @@ func JudgeStream(ctx context.Context, name string, s Streamer, lines func() iter
 		Events: []harness.EventRecord{}, Findings: []harness.Finding{},
 	}
 	formed, threads := history.NewValidator(), make(map[int]bool)
+	successes := functionSuccesses{}
 	for op, err := range lines() {
 		if err != nil {
 			return res, err
@@ -44,6 +45,7 @@ func JudgeStream(ctx context.Context, name string, s Streamer, lines func() iter
 			break
 		}
 		s.Add(op)
+		successes.add(&op)
 		if op.Process >= 0 {
 			count(&res.Stats, op.Kind)
 			threads[op.Process] = true
@@ -54,6 +56,7 @@ func JudgeStream(ctx context.Context, name string, s Streamer, lines func() iter
 		}
 	}
 	res.Plan.Concurrency = len(threads)
+	res.NeverSucceeded = successes.neverSucceeded()
 	doubts := idle(res.Stats)
 	if err := formed.Err(); err != nil {
 		doubts = append([]string{fmt.Sprintf("the history is malformed: %v", err)}, doubts...)

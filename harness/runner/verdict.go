@@ -56,7 +56,7 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 func passed(res harness.Result) []string {
 	model := res.Plan.Terms.Says
 	var held, unchecked []string
-	checkers, whole := 0, true
+	checkers, whole := 0, len(res.NeverSucceeded) == 0
 	byChecker := make(map[string]harness.Finding)
 	for _, f := range res.Findings {
 		byChecker[f.Checker] = f
@@ -95,6 +95,9 @@ func passed(res harness.Result) []string {
 	why += " in " + story.Count(res.Stats.OK, "successful operation", "successful operations")
 	if n := len(res.Plan.Schedule); n > 0 {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
+	}
+	if len(res.NeverSucceeded) > 0 {
+		why += "; not tested, because no call succeeded: " + listed(res.NeverSucceeded)
 	}
 	reasons := []string{why}
 	if len(named) > 0 {

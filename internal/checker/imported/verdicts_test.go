@@ -45,6 +45,11 @@ func TestAVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
 		{"a wrong last line is not cut short", "register", strings.TrimSpace(jsonLines(
 			"1 0 invoke get", `2 0 ok get "sibling":[]`)), refused, `no field "sibling"`},
 
+		{
+			"no cas succeeds", "cas-register",
+			did("0", "write 1") + edns("0 invoke cas [1 2]", "0 fail cas [1 2]") + read("1"),
+			valid, "operations; not tested, because no call succeeded: cas",
+		},
 		{"set read too early", "set", read("[]") + did("0", "add 1"), unknown, untested},
 		{"list read too early", "list-append", read("[]") + did("0", "append 1"), unknown, untested},
 		{"counter read too early", "counter", read("0") + did("0", "add 1"), unknown, untested},

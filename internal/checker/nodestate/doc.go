@@ -6,5 +6,6 @@
 //
 // The runner examines the nodes after the final reads, and adds a [Report] to the history for each
 // node that has exited, does not answer, takes no writes, or refuses to serve from its damaged
-// files. [Writers] decides which nodes must take writes.
+// files. [Writers] decides which nodes must take writes, and [FinalReads] lists the keys that no
+// node could read.
 package nodestate

@@ -27,7 +27,13 @@ type Report struct {
 	// RefusedKey is a key for which no node accepted a write, although this node accepts writes of
 	// other keys.
 	RefusedKey string `json:"refused_key,omitempty"`
-	Error      string `json:"error,omitempty"` // of the last attempt
+	// RefusesSeveralKeys is set with RefusedKey if at least two keys still refused writes when the
+	// time to settle had passed.
+	RefusesSeveralKeys bool `json:"refuses_several_keys,omitempty"`
+	// UnreadableKey is a key that this node still failed to read when the time to settle had passed,
+	// although the node read another key.
+	UnreadableKey string `json:"unreadable_key,omitempty"`
+	Error         string `json:"error,omitempty"` // of the last attempt
 
 	// The following fields are set only with TimesOut or RefusesWrites.
 	Key        string `json:"key,omitempty"`        // the key whose requests time out; "": all keys

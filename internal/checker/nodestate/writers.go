@@ -52,6 +52,16 @@ func (w Writers) Failed(n harness.NodeID) []calls.Call {
 	return w.writes[n]
 }
 
+// LastAcknowledged returns the invocation of each node's last acknowledged write.
+func (w Writers) LastAcknowledged() (writes []harness.Op) {
+	for _, n := range w.Nodes() {
+		if i := len(w.writes[n]) - len(w.Failed(n)) - 1; i >= 0 {
+			writes = append(writes, *w.writes[n][i].Inv)
+		}
+	}
+	return writes
+}
+
 // WritingSince returns the nodes whose last write was sent at or after a time, and acknowledged.
 func (w Writers) WritingSince(at time.Duration) []harness.NodeID {
 	return slices.DeleteFunc(w.Nodes(), func(n harness.NodeID) bool {

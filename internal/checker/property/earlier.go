@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"sync"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/causality"
@@ -12,6 +14,8 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/text/storeerror"
 )
 
 // Earlier checks the reads of keys that earlier runs left in the store, see [harness.EarlierRead].
@@ -50,14 +54,17 @@ func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
 			reads[op.Key] = append(reads[op.Key], op)
 		}
 	}
-	found := finding.Collect(finding.Terms{}, replica.LostWrite, causality.Phantom,
+	found := finding.Collect(finding.Terms{}, replica.LostWrite, UnreadableKey, causality.Phantom,
 		replica.Resurrected, replica.StaleReplica)
+	readers := sync.OnceValue(func() []harness.NodeID { return intactReaders(h) })
 	var unread []harness.Op
 	for _, key := range slices.Sorted(maps.Keys(reads)) {
 		answers := slices.DeleteFunc(slices.Clone(reads[key]), func(op harness.Op) bool {
 			return op.Kind != harness.OK
 		})
-		if len(answers) == 0 {
+		if len(answers) == 0 && failedForGood(reads[key], readers()) {
+			found.Add(UnreadableKey, 0, func() harness.Anomaly { return explainEarlier(reads[key][:1]) })
+		} else if len(answers) == 0 {
 			unread = append(unread, reads[key][0])
 		} else if kind, wrong := e.classify(answers); kind != "" {
 			found.Add(kind, 0, func() harness.Anomaly { return explainEarlier(wrong) })
@@ -72,9 +79,41 @@ func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return conclude(found.Among(len(reads)), all, doubts,
 		map[string]float64{"keys": float64(len(reads))},
 		clause{replica.LostWrite, "of " + all + " were lost on all nodes"},
+		clause{UnreadableKey, "of " + all + " could no longer be read through any node"},
 		clause{causality.Phantom, "of " + all + " showed something that was never written"},
 		clause{replica.Resurrected, "of " + all + " were back after their deletion"},
 		clause{replica.StaleReplica, "of " + all + " were missing on some nodes"})
+}
+
+// intactReaders returns the nodes that have answered the final reads of this run's own keys. It
+// returns none if a fault or the state of a node can explain why other reads fail.
+func intactReaders(h []harness.Op) (nodes []harness.NodeID) {
+	if len(nodestate.Of(h)) > 0 || len(diskLossesOf(h)) > 0 || !allUndone(h) {
+		return nil
+	}
+
+	for i := range h {
+		if op := &h[i]; op.F == harness.ReplicaRead && op.Kind == harness.OK && !slices.Contains(nodes, op.Node) {
+			nodes = append(nodes, op.Node)
+		}
+	}
+	return nodes
+}
+
+// failedForGood reports whether the failed reads of a key were repeated on exactly these nodes, and
+// have always got an error that does not suggest trying again.
+func failedForGood(failures []harness.Op, nodes []harness.NodeID) bool {
+	const triesMin = 3
+	tries := make(map[harness.NodeID]int)
+	for _, op := range failures {
+		if storeerror.Permanent(op.Error) == "" || strings.Contains(op.Error, storeerror.NoClient) {
+			return false
+		}
+		tries[op.Node]++
+	}
+
+	return len(tries) == len(nodes) &&
+		!slices.ContainsFunc(nodes, func(n harness.NodeID) bool { return tries[n] < triesMin })
 }
 
 // classify returns the kind of anomaly in the answers about a key, if any, and the answers that
@@ -114,6 +153,8 @@ func explainEarlier(wrong []harness.Op) harness.Anomaly {
 		shown := "nothing"
 		if live := index.Live(op.Siblings); len(live) > 0 {
 			shown = story.Siblings(live)
+		} else if op.Error != "" {
+			shown = fmt.Sprintf("only the error %q, like all other nodes", op.Error)
 		}
 		a.Ops = append(a.Ops, op.Index)
 		a.Story = append(a.Story, fmt.Sprintf("%s now shows %s (op %d at %s).", op.Node, shown,

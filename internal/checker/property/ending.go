@@ -32,8 +32,9 @@ type ending struct {
 	recovery time.Duration // see [uptime.RecoveryTime]
 	healed   time.Duration // when the last fault was healed
 
-	downBefore bool // the store was down before the first fault
-	spare      bool // the store claims to serve without the damaged nodes that are down
+	unusualWrites bool // see [liveness]
+	downBefore    bool // the store was down before the first fault
+	spare         bool // the store claims to serve without the damaged nodes that are down
 
 	served map[harness.NodeID]bool // the node has served since the last heal
 	reads  map[harness.NodeID]bool // the node has answered a final read
@@ -55,8 +56,9 @@ func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault
 		reads:    make(map[harness.NodeID]bool),
 		unread:   make(map[harness.NodeID]map[string]bool),
 		failure:  make(map[harness.NodeID]harness.Op),
-		found:    finding.Collect(finding.Terms{}, PermanentError, Unrecovered, Hang, StuckChange),
+		found:    finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
+	e.unusualWrites = l.unusualWrites
 	e.spare = l.claim.Tolerates(l.nodes, len(e.nodes.Refusing()))
 	for _, f := range faults {
 		e.healed = max(e.healed, f.Healed)
@@ -98,10 +100,13 @@ func (e *ending) check() (summary string) {
 		return slices.ContainsFunc(hung, func(g hang) bool { return g.node == n })
 	})
 	summary = e.checkRecovery(failing)
+	if summary == "" {
+		summary = e.checkUnreadableKeys()
+	}
 	if summary == "" && len(hung) > 0 {
 		summary = hangSummary(hung)
 	}
-	return cmp.Or(summary, e.checkRefusals(), stuck)
+	return cmp.Or(summary, e.checkRefusals(), e.checkRefusedKeys(), stuck)
 }
 
 // failing returns the nodes that must serve, and through which a key could not be read.

@@ -301,6 +301,11 @@ func TestAFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
 		if got, _, _ := strings.Cut(warnings, ","); got != want || res.Verdict != harness.Valid {
 			t.Errorf("%s: got %s with the warnings %q", test, res.Verdict, warnings)
 		}
+		for _, limit := range []string{"satisfied a part of", "not tested, because no call succeeded"} {
+			if got := strings.Contains(res.Reasons[0], limit); got != (want != "") {
+				t.Errorf("%s: got the headline %q, want %q in it: %v", test, res.Reasons[0], limit, !got)
+			}
+		}
 	}
 }
 

@@ -80,6 +80,24 @@ func (e *ending) doubtOf(g hang) string {
 	return ""
 }
 
+// doubtOfKeys is like [ending.doubtOf], for keys that fail with an error since the given time, while
+// all nodes serve other keys.
+func (e *ending) doubtOfKeys(failure string, since time.Duration) string {
+	switch {
+	case !allUndone(e.h):
+		return "a fault may not have been healed"
+	case strings.Contains(failure, storeerror.NoClient):
+		return "the last request was never sent"
+	case storeerror.Permanent(failure) != "" || storeerror.ReadOnly(failure):
+		return "" // the store does not say that it is waiting for anything
+	case uptime.Starved(e.h, since):
+		return "the machine was overloaded"
+	case e.hadFault(harness.SkewsClocks, since):
+		return "the store may be waiting for a clock that was skewed"
+	}
+	return ""
+}
+
 // mayBeSlowness reports whether a slow machine can explain a node's failures. Slowness explains
 // neither an error that is unrelated to load, nor the timeouts of one key while all other requests
 // succeed.

@@ -18,8 +18,11 @@ import (
 // Kinds of anomalies that [Liveness] finds.
 const (
 	// Unrecovered is a node that never served again after all faults were healed, or that has
-	// stopped taking writes for good.
+	// stopped taking writes for good. It is also a store that has done so for several keys.
 	Unrecovered = "unrecovered"
+	// UnreadableKey is a key with an acknowledged write whose reads fail on all nodes for good,
+	// although the nodes read other keys. Its data is lost.
+	UnreadableKey = "unreadable-key"
 	// PermanentError means that no node served again, and all return the same non-retryable error.
 	// Usually the store has lost its data.
 	PermanentError = "permanent-error"
@@ -37,7 +40,8 @@ const (
 //   - a key could not be read through every node at the end.
 //
 // It is invalid if a node never served again after the last fault was healed, if a node hangs or
-// no longer takes writes, or if a membership change is stuck.
+// no longer takes writes, if keys can no longer be read or written, or if a membership change is
+// stuck.
 // A store may reject any request during a fault and shortly after.
 func Liveness() harness.Checker { return liveness{} }
 
@@ -46,6 +50,8 @@ type liveness struct {
 	claim uptime.Claim
 	nodes int
 	model harness.Promise
+	// The run has large values or unusual keys, some of which a correct store may refuse.
+	unusualWrites bool
 }
 
 func (liveness) Name() string { return "liveness" }
@@ -53,7 +59,8 @@ func (liveness) Name() string { return "liveness" }
 // Brief tells the checker how slow the store may be, and how many nodes it can do without.
 func (liveness) Brief(p harness.Plan) harness.Checker {
 	claim, _ := uptime.Parse(p.Terms.Availability) // the checker of availability reports an error
-	return liveness{p.Terms.Pace, claim, len(p.Nodes), p.Terms.Promise}
+	unusualWrites := p.Terms.Traffic.ValueBytes > 0 || p.Terms.Traffic.UnusualKeys
+	return liveness{p.Terms.Pace, claim, len(p.Nodes), p.Terms.Promise, unusualWrites}
 }
 
 func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {

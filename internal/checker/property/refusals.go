@@ -1,6 +1,7 @@
 package property
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -48,11 +49,6 @@ func (e *ending) checkRefusals() (summary string) {
 	var refusing []harness.NodeID
 	for _, n := range slices.Sorted(maps.Keys(e.nodes)) {
 		g := hang{node: n, State: e.nodes[n], writes: true, since: endOfLoad(e.h)}
-		if g.RefusedKey != "" {
-			e.warnings = append(e.warnings, fmt.Sprintf("no node took a write of key %s at the end of "+
-				"the run (%q), although other keys took writes: look at the log of %s", g.RefusedKey,
-				plaintext.Clip(g.Error, errorMax), n))
-		}
 		if !g.RefusesWrites || !e.reads[n] {
 			continue
 		}
@@ -71,7 +67,9 @@ func (e *ending) checkRefusals() (summary string) {
 		default:
 			refusing = append(refusing, n)
 			e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
-				return e.explainRefusal(g)
+				return e.explainRefusal(g, e.writers.Failed(n), fmt.Sprintf(
+					"%s took writes at first and still answers reads, but all its writes have failed since %s.",
+					n, story.Time(g.since)))
 			})
 		}
 	}
@@ -80,6 +78,60 @@ func (e *ending) checkRefusals() (summary string) {
 	}
 	return fmt.Sprintf("%s stopped taking writes and never took one again: %q",
 		story.Nodes(refusing), plaintext.Clip(e.nodes[refusing[0]].Error, errorMax))
+}
+
+// checkRefusedKeys records keys for which no node takes writes any more, although the nodes take
+// writes of other keys. It returns the headline for these keys, or "".
+func (e *ending) checkRefusedKeys() (summary string) {
+	g := hang{writes: true, since: endOfLoad(e.h)}
+	for n, state := range e.nodes {
+		if state.RefusedKey != "" { // the runner reports only one node
+			g.node, g.State = n, state
+		}
+	}
+	if g.RefusedKey == "" {
+		return ""
+	}
+	if !g.RefusesSeveralKeys {
+		e.warnings = append(e.warnings, fmt.Sprintf("no node took a write of key %s at the end of "+
+			"the run (%q), although other keys took writes: look at the log of %s", g.RefusedKey,
+			plaintext.Clip(g.Error, errorMax), g.node))
+		return ""
+	}
+
+	refused := e.writers.Refused()
+	slices.SortFunc(refused, func(a, b calls.Call) int { return cmp.Compare(a.Done.Time, b.Done.Time) })
+	first := slices.IndexFunc(refused, func(c calls.Call) bool {
+		return c.Done.Error == g.Error || c.Inv.Key == g.RefusedKey
+	})
+	if first >= 0 {
+		refused, g.since = refused[first:], refused[first].Done.Time
+	}
+	afterFault := len(e.faults) > 0 && e.faults[0].Begun <= g.since
+	summary = fmt.Sprintf("no node takes writes of some keys, such as %s (%q), and %s ended the load with a "+
+		"refused write", g.RefusedKey, plaintext.Clip(g.Error, errorMax), story.Count(len(refused), "key", "keys"))
+
+	const unusual = ", but the store may refuse large values or unusual keys"
+	switch excuse, doubt := e.excuseForWrites(g), e.doubtOfKeys(g.Error, g.since); {
+	case excuse != "":
+		e.warnings = append(e.warnings, summary+", but "+excuse)
+	case e.unusualWrites && !afterFault:
+		e.warnings = append(e.warnings, summary+unusual)
+	case e.unusualWrites && !storeerror.ReadOnly(g.Error):
+		e.doubts = append(e.doubts, summary+unusual+": repeat the run without --value-size and --unusual-keys")
+	case !afterFault:
+		e.doubts = append(e.doubts, summary+", although no fault came first: look at the log of "+string(g.node))
+	case doubt != "":
+		e.doubts = append(e.doubts, summary+", but "+doubt)
+	default:
+		g.Key = g.RefusedKey
+		e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
+			return e.explainRefusal(g, refused, fmt.Sprintf("Since %s, all nodes refuse the writes of key %s "+
+				"and of further keys, although other keys take writes.", story.Time(g.since), g.Key))
+		})
+		return summary
+	}
+	return ""
 }
 
 // readOnlyAlone reports whether a node says at once that it is read-only, while another node takes
@@ -94,10 +146,8 @@ func (e *ending) readOnlyAlone(g hang) bool {
 		slices.ContainsFunc(e.writers.WritingSince(g.since), writes)
 }
 
-func (e *ending) explainRefusal(g hang) harness.Anomaly {
-	a := e.explainFailures(g, e.writers.Failed(g.node), fmt.Sprintf(
-		"%s took writes at first and still answers reads, but all its writes have failed since %s.",
-		g.node, story.Time(g.since)))
+func (e *ending) explainRefusal(g hang, refused []calls.Call, opening string) harness.Anomaly {
+	a := e.explainFailures(g, refused, opening)
 	a.AllRunning = e.allRunning()
 	a.Story = append(a.Story, "Note: if the store needs longer to take writes again, raise --settle.")
 	return a

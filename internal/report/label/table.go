@@ -173,6 +173,7 @@ var kinds = map[string]string{
 	"permanent-error": "node(s) with a permanent error",
 	"slow-request":    "slow request(s)",
 	"unavailable":     "unserved request(s)",
+	"unreadable-key":  "unreadable key(s)",
 	"unrecovered":     "failure(s) to recover",
 
 	"stuck-membership-change": "stuck membership change(s)",

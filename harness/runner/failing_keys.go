@@ -1,0 +1,156 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/ctxtime"
+)
+
+// A store may serve most keys, and fail others for good, for example those of a broken shard. The
+// requests in this file tell such keys from a store that is down or fails at random. The history
+// does not record these requests.
+
+const (
+	// keyFailuresMin is how often a key must fail, each time beside a request that succeeds.
+	keyFailuresMin = 8
+	// newKeysMax is how many new keys are written in search of a second key that refuses writes.
+	newKeysMax = 64
+)
+
+// failsForGood reports whether a request keeps failing until the store has had time to recover,
+// while a control request keeps succeeding. send reports whether a request was served.
+func (f finalWrites) failsForGood(ctx context.Context, request, control harness.Op, send func(harness.Op) bool) bool {
+	for !f.hadTimeToRecover() {
+		if send(request) || !send(control) || !ctxtime.Sleep(ctx, rereadPause) {
+			return false
+		}
+	}
+
+	for range keyFailuresMin {
+		if send(request) || !send(control) || ctx.Err() != nil {
+			return false
+		}
+	}
+	return true
+}
+
+// confirmUnreadableKey retries one of the keys whose final reads have failed on every node. It
+// returns a report for each node that still cannot read the key, although it reads another key.
+func (f finalWrites) confirmUnreadableKey(ctx context.Context, reads nodestate.FinalReads,
+) map[harness.NodeID]nodestate.Report {
+	if len(reads.Failed) == 0 {
+		return nil
+	}
+	failed := reads.Failed[0]
+	read := f.readsOf([]string{failed.Key, cmp.Or(reads.ReadableKey, failed.Key+"-absent")})
+
+	return onEach(failed.Nodes, func(n harness.NodeID) nodestate.Report {
+		w := &worker{run: f.run, ctx: ctx, node: n}
+		defer w.closeClient()
+		send := func(op harness.Op) bool {
+			done, _ := w.attempt(op)
+			return done.Kind == harness.OK
+		}
+		if !f.failsForGood(ctx, read(0), read(1), send) {
+			return nodestate.Report{}
+		}
+		return nodestate.Report{UnreadableKey: failed.Key}
+	})
+}
+
+// awaitRefusedKeys repeats writes that were refused in the load. It reports the first key that no
+// node takes within the time to recover, and whether there are more such keys. All nodes are tried,
+// because each key may have its own leader, but the nodes that are known to take writes come first.
+func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harness.NodeID,
+) map[harness.NodeID]nodestate.Report {
+	var writers, others []*worker
+	for _, n := range nodes {
+		w := &worker{run: f.run, ctx: ctx, node: n}
+		defer w.closeClient()
+		if slices.Contains(writing, n) {
+			writers = append(writers, w)
+		} else {
+			others = append(others, w)
+		}
+	}
+	workers := slices.Concat(writers, others)
+
+	var refused []harness.Op
+	for _, write := range f.load.Refused() {
+		if len(refused) < repeatedWrites {
+			refused = append(refused, *write.Inv)
+		}
+	}
+	for i, write := range refused {
+		refusal := f.repeatWrite(workers, write)
+		for refusal != "" && f.now() < f.endOfRecovery() && ctxtime.Sleep(ctx, rereadPause) {
+			refusal = f.repeatWrite(workers, write)
+		}
+		if refusal == "" || ctx.Err() != nil {
+			continue
+		}
+
+		report := nodestate.Report{RefusedKey: write.Key, Error: refusal}
+		report.RefusesSeveralKeys = f.refusesSeveralKeys(ctx, workers, refused[i:])
+		return map[harness.NodeID]nodestate.Report{workers[0].node: report}
+	}
+	return nil
+}
+
+// refusesSeveralKeys reports whether the store refuses the writes of two keys for good. It tries
+// the refused writes, and new keys that sort next to the first of them.
+func (f finalWrites) refusesSeveralKeys(ctx context.Context, workers []*worker, refused []harness.Op) bool {
+	if f.plain.F == "" {
+		return false
+	}
+	// A store may rightly refuse to add to a set or a list that is full.
+	suspects := slices.DeleteFunc(slices.Clone(refused), func(op harness.Op) bool {
+		return op.F != harness.Put && op.F != harness.CAS && op.F != harness.Delete
+	})
+	var controls []harness.Op
+	for i := range newKeysMax {
+		suspect, control := f.plain, f.plain
+		suspect.Key, control.Key = fmt.Sprintf("%s-s%d", refused[0].Key, i), fmt.Sprintf("%s-c%d", f.plain.Key, i)
+		suspects, controls = append(suspects, suspect), append(controls, control)
+	}
+
+	// Writes that time out would make the search take minutes.
+	ctx, cancel := context.WithTimeout(ctx, f.o.ConvergeLimit+f.o.FinalLimit)
+	defer cancel()
+	send := func(op harness.Op) bool { return f.repeatWrite(workers, op) == "" }
+	controls = append(f.load.LastAcknowledged(), controls...)
+	served := slices.IndexFunc(controls, func(op harness.Op) bool { return ctx.Err() == nil && send(op) })
+
+	found := 0
+	for _, suspect := range suspects {
+		if served < 0 || found == 2 || ctx.Err() != nil {
+			break
+		}
+		if f.failsForGood(ctx, suspect, controls[served], send) {
+			found++
+		}
+	}
+	return found == 2
+}
+
+// repeatWrite sends a write through each worker until a node serves it, and then returns "".
+// Otherwise it returns the error of the first node.
+func (f finalWrites) repeatWrite(workers []*worker, op harness.Op) (refusal string) {
+	for _, w := range workers {
+		if f.o.Workload.Terms.Contexts { // a store may refuse an old context as obsolete
+			read, _ := w.attempt(harness.Op{F: harness.Get, Key: op.Key})
+			op.Context = read.Token
+		}
+		done, _ := w.attempt(op)
+		if done.Error == "" {
+			return ""
+		}
+		refusal = cmp.Or(refusal, done.Error)
+	}
+	return refusal
+}

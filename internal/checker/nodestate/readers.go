@@ -1,0 +1,78 @@
+package nodestate
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// FinalReads describes which keys the nodes could read at the end of a run.
+type FinalReads struct {
+	// Failed has the keys with an acknowledged write whose last read has failed on every node. The
+	// key with the latest failure comes first. Reads that the runner has skipped do not count.
+	Failed []FailedKey
+	// ReadableKey is a key whose last read has succeeded on every node, or "".
+	ReadableKey string
+	// LastRecovery is the last time at which a node read a key that it had failed to read, or 0.
+	LastRecovery time.Duration
+}
+
+// A FailedKey is a key that no node could read.
+type FailedKey struct {
+	Key         string
+	Nodes       []harness.NodeID // sorted
+	LastFailure *harness.Op
+}
+
+// FinalReadsOf summarizes the final reads of a history.
+func FinalReadsOf(h []harness.Op) (reads FinalReads) {
+	failures := make(map[string]map[harness.NodeID]*harness.Op) // that no success has followed
+	for i := range h {
+		switch op := &h[i]; {
+		case !isFinalResponse(op), strings.HasPrefix(op.Error, NotSent):
+		case op.Kind != harness.OK:
+			if failures[op.Key] == nil {
+				failures[op.Key] = make(map[harness.NodeID]*harness.Op)
+			}
+			failures[op.Key][op.Node] = op
+		case failures[op.Key][op.Node] != nil:
+			delete(failures[op.Key], op.Node)
+			reads.LastRecovery = op.Time
+		}
+	}
+
+	written, mayBeReadable := make(map[string]bool), make(map[string]bool)
+	for i := range h {
+		switch op := &h[i]; {
+		case op.Process >= 0 && op.Kind == harness.OK && op.Changes():
+			for _, key := range op.AllKeys() {
+				if len(failures[key]) > 0 {
+					written[key] = true
+				}
+			}
+		case !isFinalResponse(op):
+		case len(failures[op.Key]) > 0 && failures[op.Key][op.Node] == nil:
+			mayBeReadable[op.Key] = true
+		case len(failures[op.Key]) == 0 && op.Kind == harness.OK:
+			reads.ReadableKey = op.Key
+		}
+	}
+
+	byIndex := func(a, b *harness.Op) int { return cmp.Compare(a.Index, b.Index) }
+	for key, byNode := range failures {
+		if written[key] && !mayBeReadable[key] {
+			last := slices.MaxFunc(slices.Collect(maps.Values(byNode)), byIndex)
+			reads.Failed = append(reads.Failed, FailedKey{key, slices.Sorted(maps.Keys(byNode)), last})
+		}
+	}
+	slices.SortFunc(reads.Failed, func(a, b FailedKey) int { return byIndex(b.LastFailure, a.LastFailure) })
+	return reads
+}
+
+func isFinalResponse(op *harness.Op) bool {
+	return op.F == harness.ReplicaRead && op.Kind != harness.Invoke
+}

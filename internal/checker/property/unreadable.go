@@ -1,0 +1,85 @@
+package property
+
+import (
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/text/plaintext"
+)
+
+// checkUnreadableKeys records the keys with acknowledged writes that no node can read any more,
+// although the nodes read other keys. It returns the headline for these keys, or "".
+func (e *ending) checkUnreadableKeys() (summary string) {
+	if len(e.failing()) == 0 {
+		return ""
+	}
+	reads := nodestate.FinalReadsOf(e.h)
+	if len(reads.Failed) == 0 {
+		return ""
+	}
+	retried := reads.Failed[0]
+	if slices.ContainsFunc(retried.Nodes, func(n harness.NodeID) bool { return e.nodes[n].UnreadableKey != retried.Key }) {
+		return ""
+	}
+
+	// The runner skips reads after several failures in a row, so there may be more such keys.
+	summary = fmt.Sprintf("at least %s with acknowledged writes can no longer be read through any node: %q",
+		story.Count(len(reads.Failed), "key", "keys"), plaintext.Clip(retried.LastFailure.Error, errorMax))
+	if doubt := e.doubtOfUnreadable(reads); doubt != "" {
+		e.doubts = slices.Insert(e.doubts, 0, summary+", but "+doubt)
+		return ""
+	}
+
+	for rank, key := range reads.Failed {
+		e.found.Add(UnreadableKey, rank, func() harness.Anomaly { return e.explainUnreadable(key) })
+	}
+	return summary
+}
+
+// doubtOfUnreadable returns why a correct store may fail to read the keys, or "".
+func (e *ending) doubtOfUnreadable(reads nodestate.FinalReads) string {
+	retried := reads.Failed[0]
+	loadEnd, waitEnd := endOfLoad(e.h), retried.LastFailure.Time
+
+	switch {
+	case len(diskLossesOf(e.h)) > 0:
+		return "a fault has damaged or replaced a disk"
+	case reads.LastRecovery > waitEnd-(waitEnd-loadEnd)/3:
+		return "other keys were still becoming readable: raise --settle to wait longer"
+	}
+	return e.doubtOfKeys(retried.LastFailure.Error, loadEnd)
+}
+
+func (e *ending) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
+	var write *harness.Op
+	var loss cause.Loss
+	firstFailure := key.LastFailure
+	for _, r := range e.requests {
+		switch {
+		case !slices.Contains(r.Inv.AllKeys(), key.Key):
+		case r.Done.Kind == harness.OK && r.Inv.Changes():
+			write, loss, firstFailure = r.Inv, cause.Loss{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
+		case r.Done.Kind == harness.OK:
+			loss.Seen, firstFailure = r.Inv.Time, key.LastFailure
+		case !r.Inv.Changes() && r.Done.Error == key.LastFailure.Error && r.Done.Time < firstFailure.Time:
+			firstFailure = r.Done
+		}
+	}
+	loss.Missed = firstFailure.Time
+
+	a := harness.Anomaly{Key: key.Key, Ops: slices.Compact([]int{write.Index, firstFailure.Index, key.LastFailure.Index})}
+	a.Story = []string{
+		fmt.Sprintf("%s of key %s was acknowledged at %s, but at the end no node can read the key.",
+			story.Subject(*write), key.Key, story.Time(loss.Acked)),
+		fmt.Sprintf("At %s, reads through %s still failed with %q, although other keys could be read.",
+			story.Time(key.LastFailure.Time), story.Nodes(key.Nodes), key.LastFailure.Error),
+		"Note: if the store needs longer to serve all keys again, raise --settle.",
+	}
+	loss.Explain(&a, timeline.Windows(e.h))
+	return a
+}
