@@ -53,7 +53,7 @@ func (g group) names() (name string, aliases []string) {
 	if name = g[0].Signature.String(); name == "" {
 		return aliases[0], nil
 	}
-	aliases = append(aliases, g[0].Signature.withFewerCallers()...)
+	aliases = append(aliases, g[0].Signature.aliases()...)
 	return name, slices.Compact(slices.Sorted(slices.Values(aliases)))
 }
 

@@ -19,6 +19,9 @@ type Signature struct {
 	Kind      string   `json:"kind"`
 	Functions []string `json:"functions,omitempty"` // the innermost first
 	File      string   `json:"file,omitempty"`      // only if the report names no function
+	// ReleasedFunctions are the Functions of a Rust program as release 8836202 named them, if that
+	// differs. Users' lists of known failures contain these names.
+	ReleasedFunctions []string `json:"released_functions,omitempty"`
 }
 
 const (
@@ -41,10 +44,14 @@ func (s Signature) String() string {
 	return s.Kind + ", at any place"
 }
 
-// withFewerCallers returns the names with which a user can accept a crash whatever its callers are.
-func (s Signature) withFewerCallers() (names []string) {
+// aliases returns the names with which a user can accept a crash whatever its callers are, and the
+// names that the crash had in an earlier release.
+func (s Signature) aliases() (names []string) {
 	for n := 1; n < len(s.Functions); n++ {
 		names = append(names, Signature{Kind: s.Kind, Functions: s.Functions[:n]}.String())
+	}
+	for i := range s.ReleasedFunctions {
+		names = append(names, Signature{Kind: s.Kind, Functions: s.ReleasedFunctions[:i+1]}.String())
 	}
 	return names
 }
@@ -70,15 +77,29 @@ func signatureOf(report string) Signature {
 			kind = kindOf(last, handler) + " in " + handler.functions[0] + " after " + kind
 		}
 	}
-	signature := Signature{Kind: shortened(kind)}
-	for _, function := range s.functions {
-		function = shortened(function)
-		if len(signature.Functions) < functionsMax &&
-			!slices.Contains(signature.Functions, function) {
-			signature.Functions = append(signature.Functions, function)
+	signature := Signature{Kind: shortened(kind), Functions: firstFunctions(s.functions)}
+
+	if s.format == &rustTrace {
+		released, foreign := releasedRustTrace.functions(report)
+		if len(released) == 0 {
+			released = foreign
+		}
+		if released = firstFunctions(released); !slices.Equal(released, signature.Functions) {
+			signature.ReleasedFunctions = released
 		}
 	}
 	return signature
+}
+
+// firstFunctions returns the functions of a stack that a signature has.
+func firstFunctions(stack []string) (first []string) {
+	for _, function := range stack {
+		function = shortened(function)
+		if len(first) < functionsMax && !slices.Contains(first, function) {
+			first = append(first, function)
+		}
+	}
+	return first
 }
 
 func signatureWithoutStack(report string) Signature {

@@ -14,6 +14,7 @@ import (
 
 const (
 	inReplay = " in main.(*wal).replay, called from main.main"
+	inGet    = " in generic::Store::get, called from generic::Store::repair, generic::Store::serve"
 	inDebug  = " in debugCommand, called from call, processCommand"
 )
 
@@ -56,6 +57,9 @@ var recordedNames = map[string]string{
 		"anywhere in codec/src/lib.rs",
 	"rust-unwrap": "called `Result::unwrap()` on an `Err` value: ParseIntError " +
 		"{ kind: InvalidDigit }, anywhere in ring.rs",
+	"rust-generic-legacy":   "failed Result::unwrap" + inGet,
+	"rust-generic-v0":       "failed Result::unwrap" + inGet,
+	"rust-full-v0":          "failed Result::unwrap" + inGet,
 	"rust-full-unwrap":      "failed Result::unwrap in ring::replay, called from ring::main",
 	"rust-trace-assert":     "failed assertion in ring::Wal::drop, called from ring::main",
 	"rust-trace-dependency": "index out of bounds in ring::deliver, called from ring::main",
@@ -111,7 +115,7 @@ func TestEachRecordedCrashHasOneName(t *testing.T) {
 	}
 }
 
-// The file has the names that release dff0f37 gives to the recorded crashes.
+// The file has the names that the releases dff0f37 and 8836202 give to the recorded crashes.
 func TestReleasedNamesStillReferToTheirCrashes(t *testing.T) {
 	for line := range strings.Lines(recorded(t, "../released-names")) {
 		file, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"cartwheel/internal/text/rustname"
 )
 
 // A traceFormat describes the stack traces of one runtime.
@@ -16,6 +18,8 @@ type traceFormat struct {
 	foreign *regexp.Regexp
 	// sections returns the parts of a report that may show where the crash began, the best first.
 	sections func(report string) []string
+	// simplify, if set, rewrites a function before [perBuild] is applied.
+	simplify func(function string) string
 	// tidy, if set, returns a short name for a function, given the text of its frame.
 	tidy func(function, frame string) string
 }
@@ -47,6 +51,15 @@ var (
 		tidy:     withPythonModule,
 	}
 	rustTrace = traceFormat{
+		frame: releasedRustTrace.frame,
+		// With v0 symbols, calls of closures and methods of primitive types do not begin with "core".
+		foreign: re(releasedRustTrace.foreign.String() + `|::ops::function::Fn\w*<.*>>::call|` +
+			`^ *\d+: +(0x\w+ - )?<(\w+|\[.*\]|\*(const|mut) \S+)>::`),
+		sections: releasedRustTrace.sections,
+		simplify: rustname.Simplify,
+	}
+	// releasedRustTrace yields [Signature.ReleasedFunctions], and must not change.
+	releasedRustTrace = traceFormat{
 		frame: re(`(?m)^ *\d+: +(?:0x\w+ - )?(\S.*::.*)(?:\n +at .*)?`),
 		foreign: re(`/rustc/|/rustlib/|/registry/src/|/git/checkouts/|/vendor/|^ *\d+: +(0x\w+ - )?` +
 			`(<\S{1,5} as |[<&]*(dyn )?)(std|core|alloc|__rustc|tokio|futures\w*|hyper|anyhow|backtrace)\b`),
@@ -148,7 +161,11 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 		slices.Reverse(frames)
 	}
 	for _, m := range frames {
-		function := perBuild.ReplaceAllString(cmp.Or(m[1:]...), "")
+		function := cmp.Or(m[1:]...)
+		if f.simplify != nil {
+			function = f.simplify(function)
+		}
+		function = perBuild.ReplaceAllString(function, "")
 		if f.tidy != nil {
 			function = f.tidy(function, m[0])
 		}

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/text/rustname"
 )
 
 const under, withoutFaults, in = " under ", " without faults", " in "
@@ -87,8 +88,12 @@ func (s Symptom) Names() []string {
 	return names
 }
 
-// HasName reports whether the symptom part of a name refers to this symptom.
-func (s Symptom) HasName(symptom string) bool { return slices.Contains(s.Names(), symptom) }
+// HasName reports whether the symptom part of a name refers to this symptom. The name of a crash may
+// have the generic arguments of Rust functions, as earlier releases printed them.
+func (s Symptom) HasName(symptom string) bool {
+	names := s.Names()
+	return slices.Contains(names, symptom) || s.Site != "" && slices.Contains(names, rustname.Simplify(symptom))
+}
 
 // InWorkload returns a name with its workload replaced. An empty workload stands for any.
 func InWorkload(name, workload string) string {

@@ -252,3 +252,15 @@ func TestAFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
 		}
 	}
 }
+
+func TestHasNameIgnoresGenericArgumentsOfRust(t *testing.T) {
+	crash := Symptom{Anomaly: harness.Anomaly{Kind: "crash", Site: "panic in kv::Store::get, called from kv::Wal::open"}}
+	for name, want := range map[string]bool{
+		"crash (panic in kv::Store<T,U>::get, called from kv::io::<impl kv::Wal>::open)": true,
+		"crash (panic in kv::Store<T,U>::put, called from kv::Wal::open)":                false,
+	} {
+		if got := crash.HasName(name); got != want {
+			t.Errorf("%s: got %v, want %v", name, got, want)
+		}
+	}
+}

@@ -26,6 +26,11 @@ rustc -g --edition 2021 --extern codec=libcodec.rlib ring.rs
 record rust 'unwrap dependency assert' env RUST_BACKTRACE=0 ./ring
 record rust-trace 'unwrap dependency assert' env RUST_BACKTRACE=1 ./ring
 record rust-full unwrap env RUST_BACKTRACE=full ./ring
+for scheme in legacy v0; do
+	RUSTC_BOOTSTRAP=1 rustc -g -Z unstable-options -C symbol-mangling-version=$scheme generic.rs
+	record rust-generic $scheme env RUST_BACKTRACE=1 ./generic
+done
+record rust-full v0 env RUST_BACKTRACE=full ./generic
 
 redis() {
 	redis-server --port 0 --unixsocket socket --enable-debug-command yes |
