@@ -78,6 +78,8 @@ type Evidence struct {
 	// for a fault with a Point: the one at which a thread was held, and see [Sighting.Passed]
 	Reached *Point   `json:"reached,omitempty"`
 	Passed  []string `json:"passed,omitempty"`
+	// for a fault that has not reached its Point: see [Sighting.MissingFunction]
+	MissingFunction string `json:"missing_function,omitempty"`
 	// for a power loss: why its nodes had nothing to lose, and which of their writes it cannot drop
 	Idle     string   `json:"idle,omitempty"`
 	Untested []string `json:"untested,omitempty"`

@@ -69,6 +69,9 @@ func (a aiming) holdAll(ctx context.Context, nodes []harness.NodeID, p harness.P
 		switch {
 		case errs[i] != nil:
 			a.problem("no thread of %s was held: %v", n, errs[i])
+		case s.MissingFunction != "" && a.Reached == nil:
+			a.MissingFunction = s.MissingFunction
+			a.probe(during, fmt.Sprintf("the program of %s has no function %s", n, s.MissingFunction), true, true)
 		case s.Reached == nil:
 			a.probe(during, fmt.Sprintf("%s did not come to the point", n), true, true)
 		case s.Previous != "" && !s.Reached.After:

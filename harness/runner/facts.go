@@ -195,8 +195,15 @@ func unverified(p harness.Plan, records []harness.FaultRecord) []string {
 
 // unreached returns a doubt if faults were aimed at crash points, and no node reached any of these
 // points. A single missed point is no reason for doubt, because the node is then killed at a
-// random instant.
+// random instant. But a function that the program lacks can never be reached.
 func unreached(records []harness.FaultRecord) []string {
+	for _, r := range records {
+		if name := r.Evidence.MissingFunction; name != "" {
+			return []string{fmt.Sprintf("fault %s missed its crash point: the store's program has no function %s",
+				r.Fault.ID, name)}
+		}
+	}
+
 	crashed := func(r harness.FaultRecord) bool {
 		return r.Fault.Point != nil && r.Evidence.Proven()
 	}

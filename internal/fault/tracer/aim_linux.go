@@ -37,6 +37,7 @@ type aim struct {
 
 	firstCall time.Time // when the node first called on a data file
 
+	functions   []function   // at which a thread is to be held
 	breakpoints *breakpoints // nil unless the point is a function
 	drawn, ends time.Time
 	countdown   int // system calls until a random instant; 0: the point is another
@@ -69,6 +70,11 @@ func (s *server) takeAim(q Request) error {
 	}
 	pids := procfs.Descendants([]int{root})
 	s.symbols = symbolsOf(pids, s.symbols) // before the threads have to wait for this process
+	if q.Point.Function != harness.AnyPoint {
+		if a.functions = s.symbols.find(q.Point.Function); len(a.functions) == 0 {
+			a.MissingFunction = withoutHashes(q.Point.Function)
+		}
+	}
 	if err := s.attach(root); err != nil {
 		return err
 	}
@@ -92,7 +98,10 @@ func (s *server) steer(now time.Time) time.Duration {
 		a.breakpoints.set(nil)
 	case now.Sub(a.drawn) >= drawEvery:
 		a.drawn = now
-		a.breakpoints.set(s.symbols.choose(a.Point.Function, s.rand))
+		if a.Point.Function == harness.AnyPoint {
+			a.functions = s.symbols.draw(s.rand)
+		}
+		a.breakpoints.set(a.functions)
 		fallthrough
 	default:
 		return drawEvery - now.Sub(a.drawn)

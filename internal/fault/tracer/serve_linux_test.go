@@ -340,3 +340,41 @@ func TestHeldCallsWaitForTheirReleaseAndNotForATime(t *testing.T) {
 		s.expect(s.store.receive(), "<nil>")
 	}
 }
+
+func TestAimNamesAMissingFunction(t *testing.T) {
+	s := startTraced(t)
+	s.ask(Request{Op: Aim, Point: harness.Point{Function: "_ZN7generic4main17hda433ebcb978b772E"}})
+
+	if got := s.ask(Request{Op: Look}).MissingFunction; got != "generic::main" {
+		t.Errorf("got %q, want generic::main", got)
+	}
+	s.ask(Request{Op: Release})
+}
+
+// The symbols of Rust are those of internal/checker/crash/testdata/programs/generic.rs.
+func TestFindMatchesTheSymbolsOfOtherBuilds(t *testing.T) {
+	const get = "_ZN7generic18Store$LT$T$C$U$GT$3get17h"
+	const repair = "_RNvMNtCsdjWSHz6dZOB_7generic11replicationINtB4_5StoreNtB4_4DiskINtNtCslNYArtu3iFV_5alloc" +
+		"3vec3VecFEhEE6repairB4_"
+	program := symbols{functions: []function{
+		{get + "05fd289d0d7017f9E", 1}, {get + "b6252318b0cc3f54E", 2}, {repair, 3}, {"flush.llvm.4711", 4},
+	}}
+
+	for symbol, want := range map[string][]uint64{
+		get + "b6252318b0cc3f54E":                  {2},
+		get + "0123456789abcdefE.llvm.12":          {1, 2},
+		strings.Replace(repair, "djWS", "abcd", 1): {3},
+		"flush.llvm.815":                           {4},
+		"_ZN7generic4main17hda433ebcb978b772E":     nil,
+
+		"_ZN7generic11replication45_$LT$impl$u20$generic..Store$LT$T$C$U$GT$$GT$6repair17hfe07d321e2103b27E": {3},
+	} {
+		var got []uint64
+		for _, f := range program.find(symbol) {
+			got = append(got, f.address)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got the addresses %v, want %v", symbol, got, want)
+		}
+	}
+}

@@ -9,11 +9,14 @@ import (
 	"debug/gosym"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
-	"cartwheel/harness"
+	"github.com/ianlancetaylor/demangle"
+
 	"cartwheel/internal/fault/procfs"
+	"cartwheel/internal/text/rustname"
 )
 
 // symbols are the functions of a program.
@@ -136,13 +139,42 @@ func ownFunctions(all []function, module string) []function {
 	})
 }
 
-// choose returns the function with a name, or random ones for [harness.AnyPoint].
-func (s *symbols) choose(name string, r *rand.Rand) (chosen []function) {
-	if name != harness.AnyPoint {
-		return slices.DeleteFunc(slices.Clone(s.functions), func(f function) bool {
-			return f.name != name
-		})
+// find returns the functions with a symbol's name. The symbol may come from another build, so if no
+// function has exactly that name, find compares names without hashes, and then also without the
+// generic arguments of Rust.
+func (s *symbols) find(symbol string) (found []function) {
+	if s == nil {
+		return nil
 	}
+
+	for _, normalize := range []func(string) string{
+		func(name string) string { return name },
+		withoutHashes,
+		func(name string) string { return rustname.Simplify(withoutHashes(name)) },
+	} {
+		wanted := normalize(symbol)
+		for _, f := range s.functions {
+			if normalize(f.name) == wanted {
+				found = append(found, f)
+			}
+		}
+		if len(found) > 0 {
+			break
+		}
+	}
+	return found
+}
+
+// buildSuffix matches what LLVM and GCC append to the symbols of local or specialized functions.
+var buildSuffix = regexp.MustCompile(`\.(llvm|__uniq|lto_priv|isra|constprop)\.\d+`)
+
+// withoutHashes demangles a symbol of Rust or C++, and removes the parts that depend on the build.
+func withoutHashes(symbol string) string {
+	return demangle.Filter(buildSuffix.ReplaceAllString(symbol, ""))
+}
+
+// draw returns random functions.
+func (s *symbols) draw(r *rand.Rand) (chosen []function) {
 	for range min(drawnMax, 1+len(s.functions)/10) {
 		chosen = append(chosen, s.functions[r.IntN(len(s.functions))])
 	}

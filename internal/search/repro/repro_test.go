@@ -284,3 +284,34 @@ func TestACaseIgnoresItsSymptomInOtherWorkloads(t *testing.T) {
 		}
 	}
 }
+
+func TestVerifyCountsNoReplayThatMissedItsCrashPoint(t *testing.T) {
+	for outcomes, want := range map[string]string{
+		"reached":                 "",
+		"reached reached missed":  "",
+		"missed":                  "no node came to the crash point on entering f0",
+		"reached missed":          "no node came to the crash point on entering f1",
+		"reached reached removed": "no longer has the function f2",
+	} {
+		c := caseUnder(slices.Repeat([]string{"crash"}, len(strings.Fields(outcomes)))...)
+		var run Runner = func(context.Context, Case) (harness.Result, error) {
+			res := result(c.Run, "")
+			for i, outcome := range strings.Fields(outcomes) {
+				record := &res.Faults[i]
+				record.Fault.Point = &harness.Point{Function: fmt.Sprint("f", i)}
+				switch outcome {
+				case "reached":
+					record.Evidence.Reached = record.Fault.Point
+				case "removed":
+					record.Evidence.MissingFunction = record.Fault.Point.Function
+				}
+			}
+			return res, nil
+		}
+
+		got, err := run.Verify(t.Context(), c, 3, failure.Known{})
+		if (got.Verdict == harness.Valid) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %s with the error %v, want the error %q", outcomes, got.Verdict, err, want)
+		}
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -46,7 +47,28 @@ func (c Case) untested(res harness.Result) string {
 			return "no fault of the kind " + kind + " was verified"
 		}
 	}
-	return c.unchecked(res)
+	return cmp.Or(MissedPoints(res), c.unchecked(res))
+}
+
+// MissedPoints returns why a replay has not tested its crash points, or "". A node that misses its
+// point is killed at another instant, where the bug may not show. Some points are rare, so a replay
+// with many points need only reach most of them, as long as all their functions still exist.
+func MissedPoints(res harness.Result) string {
+	reached := make(map[string]bool) // by the name of the point
+	for _, r := range res.Faults {
+		if name := r.Evidence.MissingFunction; name != "" {
+			return "the store's program no longer has the function " + name + ", which is a crash point"
+		}
+		if p := r.Fault.Point; p != nil && p.Call != harness.AnyPoint && p.Function != harness.AnyPoint {
+			reached[p.String()] = reached[p.String()] || r.Evidence.Reached != nil
+		}
+	}
+
+	missed := slices.DeleteFunc(slices.Sorted(maps.Keys(reached)), func(name string) bool { return reached[name] })
+	if len(missed) == 0 || 2*len(missed) < len(reached) {
+		return ""
+	}
+	return "no node came to the crash point " + strings.Join(missed, ", or ")
 }
 
 // lacksOperations reports whether a run completed too few operations, compared with the run that
