@@ -13,6 +13,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
@@ -24,7 +25,7 @@ const labelSource = "cartwheel.source"
 
 // ImageContents returns a short hash of an image that is present. Unlike the image's ID, the hash
 // does not depend on when or in which folder the image was built, as long as its build tools
-// produce the same files. It reads all files of an image that was not pulled.
+// produce the same files. It reads all files of an image that may have been built here.
 func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 	defer func() { err = wrap(err, "image %s", ref) }()
 	cli, err := connect(ctx)
@@ -36,8 +37,12 @@ func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 	if err != nil {
 		return "", err
 	}
+	engine, err := cli.Info(ctx)
+	if err != nil {
+		return "", err
+	}
 	config := found.Config
-	if config == nil || len(found.RepoDigests) > 0 && config.Labels[labelImage] == "" {
+	if config == nil || isFromRegistry(found.RepoDigests, engine.DriverStatus) && config.Labels[labelImage] == "" {
 		sum := sha256.Sum256([]byte(strings.Join(found.RootFS.Layers, " ")))
 		return fmt.Sprintf("%x", sum[:6]), nil
 	}
@@ -64,6 +69,14 @@ func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 		})
 		return fmt.Sprintf("%x", sum.Sum(nil)[:6]), err
 	})
+}
+
+// isFromRegistry reports whether an image with these digests is known to have been pulled or pushed.
+// Containerd's image store gives a digest to every tag, see collectRepoTagsAndDigests in moby.
+// docs.docker.com/engine/storage/containerd says how the status of the driver shows that store.
+func isFromRegistry(repoDigests []string, driverStatus [][2]string) bool {
+	return len(repoDigests) > 0 &&
+		!slices.Contains(driverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 }
 
 // byProduct matches the logs and caches that a build leaves behind. They contain its time.

@@ -61,3 +61,13 @@ func TestOnlyAChangedSourceChangesTheContentsOfAnImage(t *testing.T) {
 		}
 	}
 }
+
+func TestIsFromRegistryDistrustsTheDigestsOfContainerd(t *testing.T) {
+	for status, want := range map[[2]string]bool{
+		{"Backing Filesystem", "extfs"}: true, {"driver-type", "io.containerd.snapshotter.v1"}: false,
+	} {
+		if got := isFromRegistry([]string{"shop@sha256:12ab"}, [][2]string{status}); got != want {
+			t.Errorf("%q: got %v, want %v", status, got, want)
+		}
+	}
+}
