@@ -34,5 +34,6 @@ func unpackRevision(ctx context.Context, revision, dir string) error {
 	if err != nil {
 		return engine.Invalidf("there is no revision %q: %w", revision, err)
 	}
-	return repository.Unpack(ctx, commit, dir)
+	_, err = repository.Unpack(ctx, commit, dir) // the reference store has no submodules
+	return err
 }

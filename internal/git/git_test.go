@@ -62,14 +62,85 @@ func TestUnpackKeepsLinksSubmodulesAndUnexportedFiles(t *testing.T) {
 	gittest.Commit(t, gittest.Files{"file": "new", "added": "new"})
 
 	gittest.ShallowClone(t, origin)
-	r, dir := open(t), t.TempDir()
-	_, err := r.Fetch(t.Context(), old)
-	if err := errors.Join(err, r.Unpack(t.Context(), old, dir)); err != nil {
-		t.Fatal(err)
-	}
+	dir, _ := unpack(t, old)
 	gittest.Expect(t, dir,
 		gittest.Files{"file": "old", "link": "old", "lib/code": "old library", "added": ""})
 	if status := gittest.Run(t, "status", "--porcelain"); status != "" {
 		t.Errorf("the working tree has changed:\n%s", status)
+	}
+}
+
+func unpack(t *testing.T, commit string) (dir string, emptySubmodules []string) {
+	t.Helper()
+	r, dir := open(t), t.TempDir()
+	_, fetchErr := r.Fetch(t.Context(), commit)
+	emptySubmodules, err := r.Unpack(t.Context(), commit, dir)
+	if err := errors.Join(fetchErr, err); err != nil {
+		t.Fatal(err)
+	}
+	return dir, emptySubmodules
+}
+
+func TestUnpackMakesASeparateRepository(t *testing.T) {
+	origin := gittest.Init(t)
+	gittest.Run(t, "config", "uploadpack.allowFilter", "true")
+	old := gittest.Commit(t, gittest.Files{"src/file": "old"})
+	gittest.Run(t, "tag", "--message=release", "v1")
+	head := gittest.Commit(t, gittest.Files{"src/file": "new"})
+
+	for command, want := range map[string]string{
+		"clone file://" + origin:                             "v1",
+		"clone --filter=blob:none --sparse file://" + origin: "v1",
+		"clone --depth=1 file://" + origin:                   old[:7],
+		"-C " + origin + " worktree add --detach":            "v1",
+	} {
+		clone := t.TempDir()
+		gittest.Run(t, append(strings.Fields(command), clone)...)
+		t.Chdir(clone)
+		dir, _ := unpack(t, old)
+		if got := gittest.Run(t, "rev-parse", "HEAD"); got != head {
+			t.Errorf("%s: got the original's HEAD %s, want %s", command, got, head)
+		}
+
+		// A container has the checkout at another path, and lacks the original.
+		t.Chdir(origin)
+		if err := errors.Join(os.RemoveAll(clone), os.Rename(dir, dir+"-moved")); err != nil {
+			t.Fatal(err)
+		}
+		if got := gittest.Run(t, "-C", dir+"-moved", "describe", "--always", "--dirty"); got != want {
+			t.Errorf("%s: got the version %s, want %s", command, got, want)
+		}
+	}
+}
+
+func TestUnpackFindsSubmodulesThatHaveChangedSince(t *testing.T) {
+	for _, c := range []struct {
+		change          string
+		remoteIsGone    bool
+		code, wantEmpty string
+	}{
+		{"mv lib moved", true, "library", ""},
+		{"rm lib", false, "library", ""},
+		{"rm lib", true, "", "lib"},
+		{"submodule deinit lib", false, "", "lib"},
+	} {
+		library := gittest.Init(t)
+		gittest.Commit(t, gittest.Files{"code": "library"})
+		gittest.Init(t)
+		gittest.Run(t, "submodule", "add", "file://"+library, "lib")
+		old := gittest.Commit(t, nil)
+		gittest.Run(t, strings.Fields(c.change)...)
+		gittest.Commit(t, nil)
+		if c.remoteIsGone {
+			if err := os.RemoveAll(library); err != nil {
+				t.Fatal(err)
+			}
+		}
+
+		dir, empty := unpack(t, old)
+		gittest.Expect(t, dir, gittest.Files{"lib/code": c.code})
+		if got := strings.Join(empty, " "); got != c.wantEmpty {
+			t.Errorf("%s: got the empty submodules %q, want %q", c.change, got, c.wantEmpty)
+		}
 	}
 }

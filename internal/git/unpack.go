@@ -3,44 +3,26 @@ package git
 import (
 	"context"
 	"errors"
-	"fmt"
+	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 )
 
-// submoduleEntry begins the line of a submodule in the output of git-ls-tree(1).
-const submoduleEntry = "160000 commit "
-
-// Unpack writes the files of a commit into a directory with an absolute path. The files include
-// those of the submodules that are checked out in the repository.
-func (r Repository) Unpack(ctx context.Context, commit, dir string) error {
+// Unpack checks a commit out into a new directory with an absolute path, together with its
+// submodules. The directory gets its own copy of the repository, because builds often ask Git for
+// their version, also in containers. Unpack returns the paths of the submodules that stay empty.
+func (r Repository) Unpack(ctx context.Context, commit, dir string) (emptySubmodules []string, err error) {
+	// The files come first, because a partial clone fetches its missing objects to write them.
 	if err := r.writeFiles(ctx, commit, dir); err != nil {
-		return err
+		return nil, err
 	}
-	entries, err := r.list(ctx, "ls-tree", "-z", "-r", commit)
+
+	checkout, err := r.copyGitDirectory(ctx, commit, dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, entry := range entries {
-		entry, isSubmodule := strings.CutPrefix(entry, submoduleEntry)
-		if !isSubmodule {
-			continue
-		}
-		pinned, path, _ := strings.Cut(entry, "\t")
-		submodule := Repository{Root: filepath.Join(r.Root, path)}
-		if _, err := os.Stat(filepath.Join(submodule.Root, ".git")); err != nil {
-			continue
-		}
-		if _, err := submodule.Fetch(ctx, pinned); err != nil {
-			// The error is not wrapped, because the revision that the caller named does exist.
-			return fmt.Errorf("submodule %s: %v", path, err)
-		}
-		if err := submodule.Unpack(ctx, pinned, filepath.Join(dir, path)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.unpackSubmodules(ctx, checkout)
 }
 
 // writeFiles checks a commit out with a temporary index. "git archive" would leave out the files
@@ -58,4 +40,83 @@ func (r Repository) writeFiles(ctx context.Context, commit, dir string) (err err
 	_, err = r.run(ctx, "read-tree", "-u", "--reset", "--no-sparse-checkout",
 		"--no-recurse-submodules", commit)
 	return err
+}
+
+// copyGitDirectory gives the files of a commit in dir a repository with that commit as its HEAD.
+// "git clone" cannot do that for partial clones, or for the fetched commits of shallow ones. See
+// gitrepository-layout(5) for the names of the files.
+func (r Repository) copyGitDirectory(ctx context.Context, commit, dir string) (Repository, error) {
+	source, err := r.run(ctx, "rev-parse", "--git-common-dir")
+	if err != nil {
+		return Repository{}, err
+	}
+	if !filepath.IsAbs(source) {
+		source = filepath.Join(r.Root, source)
+	}
+
+	gitDir := filepath.Join(dir, ".git")
+	for _, name := range []string{"objects", "refs", "packed-refs", "reftable", "shallow", "config", "info", "HEAD"} {
+		if err := copyTree(filepath.Join(source, name), filepath.Join(gitDir, name), name == "objects"); err != nil {
+			return Repository{}, err
+		}
+	}
+
+	// In a Git hook, the inherited variables would lead these commands to the user's repository.
+	checkout := Repository{Root: dir, env: []string{
+		"GIT_DIR=" + gitDir, "GIT_WORK_TREE=" + dir, "GIT_INDEX_FILE=" + filepath.Join(gitDir, "index"),
+		"GIT_COMMON_DIR=" + gitDir,
+	}}
+	for _, args := range [][]string{
+		{"config", "core.bare", "false"},
+		{"config", "core.worktree", ".."},
+		{"config", "core.sparseCheckout", "false"},
+		{"update-ref", "--no-deref", "HEAD", commit},
+		{"reset", "--quiet", "--no-recurse-submodules"},
+	} {
+		if _, err := checkout.run(ctx, args...); err != nil {
+			return Repository{}, err
+		}
+	}
+	return checkout, nil
+}
+
+// copyTree copies a file or a directory, if it exists. Immutable files are linked where possible.
+func copyTree(from, to string, immutable bool) error {
+	info, err := os.Stat(from)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.IsDir() && immutable && os.Link(from, to) == nil:
+		return nil
+	case !info.IsDir():
+		return copyFile(from, to)
+	}
+
+	entries, err := os.ReadDir(from)
+	if err := errors.Join(err, os.MkdirAll(to, 0o777)); err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		if err := copyTree(filepath.Join(from, entry.Name()), filepath.Join(to, entry.Name()), immutable); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func copyFile(from, to string) error {
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = source.Close() }()
+
+	destination, err := os.OpenFile(to, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(destination, source)
+	return errors.Join(err, destination.Close())
 }

@@ -30,6 +30,10 @@ type Build struct {
 	// CurrentID those of the build under test. A commit has the same ID on every machine. Both
 	// are empty, which means unknown, for nodes that no target file or compose file starts.
 	ID, CurrentID string
+	// SamePrograms is set if a revision has other files than the working tree, but the nodes of both
+	// run the same programs. Either the change does not affect the store, or one of the builds was
+	// not made from its own code.
+	SamePrograms bool
 
 	changes []func(*suite.Knobs) // turn a run of the build under test into a run of the baseline
 	scratch string               // the temporary directory of a revision
@@ -121,6 +125,10 @@ func (p *preparation) buildError(err error) error {
 	}
 	if errors.Is(err, engine.ErrInvalid) {
 		err = errors.New(strings.TrimPrefix(err.Error(), engine.ErrInvalid.Error()+": "))
+	}
+	if c := p.checkout; c != nil && len(c.emptySubmodules) > 0 {
+		err = fmt.Errorf("%w\nThese submodules are empty, because they are not checked out here or cannot be "+
+			"cloned: %s", err, strings.Join(c.emptySubmodules, ", "))
 	}
 	return fmt.Errorf("the baseline, %s, does not build: %w", p.Name, err)
 }

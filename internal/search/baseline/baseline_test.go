@@ -31,6 +31,7 @@ func describeOnly(ctx context.Context, k suite.Knobs, _ func(string)) (s builtSt
 		return s, err
 	}
 	s.addConfiguration(k, store)
+	s.programs = []string{hashFiles(s.sources.binary)}
 	if s.prebuilt = s.sources.image; len(s.sources.code()) > 0 {
 		err = s.addCode(ctx, store, s.sources.context)
 	}
@@ -99,6 +100,7 @@ func TestARevisionBorrowsEverythingButTheStore(t *testing.T) {
 func TestARevisionNeverRunsTheNewCode(t *testing.T) {
 	root := gittest.Init(t)
 	gittest.Write(t, files{".gitignore": "shop\nclient", "shop": "new", "client": "new"})
+	gittest.Write(t, files{"test/Dockerfile": "from --platform=linux shop:ci AS test\nENV LOG=debug"})
 	if err := os.Symlink(root+"/shop", "link"); err != nil {
 		t.Fatal(err)
 	}
@@ -107,6 +109,7 @@ func TestARevisionNeverRunsTheNewCode(t *testing.T) {
 		"binary: ./link":     "is not a file of commit",
 		"binary: ./client":   "is not a file of commit",
 		"build: " + root:     "is not a file of commit",
+		"build: test":        "shop:ci, because test/Dockerfile adds no files",
 		"image: shop:latest": "would run the same image",
 	} {
 		_, err := tryPrepare(t, gittest.Commit(t, files{"cartwheel.yaml": shop + field}), shopKnobs)
@@ -174,6 +177,18 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 		}
 		if got := Head(t.Context()); modified && got != "" || !modified && got != head {
 			t.Errorf("%+v: Head is %q", c, got)
+		}
+	}
+}
+
+func TestSameProgramsNeedsChangedCodeAndAnUnchangedStore(t *testing.T) {
+	for changed, want := range map[string]bool{"source": true, "shop": false, "ignored": false} {
+		gittest.Init(t)
+		old := gittest.Commit(t, files{"cartwheel.yaml": shop + "binary: ./shop", "shop": "old", ".gitignore": "ignored"})
+		gittest.Commit(t, files{changed: "new"})
+
+		if got := mustPrepare(t, old, shopKnobs).SamePrograms; got != want {
+			t.Errorf("after a change of %s: got %v, want %v", changed, got, want)
 		}
 	}
 }

@@ -24,8 +24,11 @@ import (
 // A checkout is a temporary directory with the files of a revision.
 type checkout struct {
 	repository git.Repository
-	root       string
+	scratch    string   // stands for the root of the file system
+	root       string   // the repository's path below scratch
 	borrowed   []string // names of the files that come from the working tree
+
+	emptySubmodules []string
 }
 
 // path maps a path in the working tree to the corresponding path in the checkout. A path that is

@@ -1,13 +1,14 @@
 // Package baseline builds the store with which a hunt compares the build under test: a Git
 // revision of the user's project, an image, a version, or the same store with other settings.
 //
-// A revision is unpacked into a temporary directory. It runs with its own target file, compose
+// A revision is checked out into a temporary directory. It runs with its own target file, compose
 // files and client, because a commit may change the store's flags or its API together with those
 // files. So the baseline is also checked for its own claims. Workload programs and fault scripts
 // are part of the test, and always come from the working tree.
 //
 // A revision borrows from the working tree what it lacks in order to be tested, such as a target
-// file that was added later or a compiled client. It never borrows the store's code: a baseline
-// that ran the new code would hide every regression. [Prepare] refuses a revision if the nodes
-// would run a binary or an image that does not come from that revision.
+// file that was added later, a compiled client, or a library beside the repository. It never
+// borrows the store's code: a baseline that ran the new code would hide every regression. [Prepare]
+// refuses a revision if the nodes would run a binary or an image that does not come from that
+// revision.
 package baseline

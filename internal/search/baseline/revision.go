@@ -52,9 +52,8 @@ func (p *preparation) useRevision(ctx context.Context, revision string, s source
 	if p.scratch, err = os.MkdirTemp("", "cartwheel-baseline-"); err != nil {
 		return err
 	}
-	// Compose names a project after its directory, so the checkout has the same name.
-	root := filepath.Join(physical(absolute("", p.scratch)), filepath.Base(repository.Root))
-	p.checkout = &checkout{repository: repository, root: root}
+	scratch := physical(absolute("", p.scratch))
+	p.checkout = &checkout{repository: repository, scratch: scratch, root: filepath.Join(scratch, repository.Root)}
 	described := s.compose
 	if len(described) == 0 {
 		described = []string{s.targetFile}
@@ -66,7 +65,8 @@ func (p *preparation) useRevision(ctx context.Context, revision string, s source
 		}
 	}
 	p.change(p.checkout.redirect)
-	return repository.Unpack(ctx, p.Commit, root)
+	p.checkout.emptySubmodules, err = repository.Unpack(ctx, p.Commit, p.checkout.root)
+	return err
 }
 
 // buildRevision completes the unpacked revision, builds it, and identifies it.
@@ -106,6 +106,7 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 		return err
 	}
 	p.ID, p.CurrentID = revisionIDs(baseline, files, current, tree)
+	p.SamePrograms = files != tree.files && slices.Equal(baseline.programs, current.programs)
 	return c.linkDependencies(tree.untracked, slices.Concat(current.mounts, baseline.mounts))
 }
 
@@ -115,6 +116,9 @@ func (p *preparation) complete(ctx context.Context, current builtStore, tree wor
 ) (own sources, err error) {
 	c := p.checkout
 	if err := c.borrowDescription(current.sources, tree.untracked); err != nil {
+		return own, err
+	}
+	if err := errors.Join(c.linkNeighbors(), c.borrowGoWorkspaces(tree.untracked)); err != nil {
 		return own, err
 	}
 	if own, err = readSources(p.Apply(p.current)); err != nil {
@@ -173,6 +177,13 @@ func (p *preparation) checkNodes(baseline, current builtStore) error {
 			"%s. Build the store from source with the field build, or name an older image as the "+
 			"baseline. If your commits do not change the image, pin it as IMAGE@sha256:DIGEST",
 			p.Name, image)
+	}
+	if image := baseline.sources.unchangedBase(); image != "" && image == current.sources.unchangedBase() &&
+		slices.Equal(baseline.programs, current.programs) { // ONBUILD instructions of the base may add files
+		return engine.Invalidf("--baseline: %s would run the same image as the build under test, %s, "+
+			"because %s adds no files to that image. Build the store from source in that Dockerfile, or name "+
+			"an older image as the baseline. If your commits do not change the image, pin it as "+
+			"IMAGE@sha256:DIGEST", p.Name, image, c.name(baseline.sources.dockerfile))
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,6 +34,22 @@ type sources struct {
 func (s sources) code() []string {
 	return slices.DeleteFunc([]string{s.binary, s.module, s.context},
 		func(path string) bool { return path == "" })
+}
+
+var (
+	fromInstruction = regexp.MustCompile(`(?im)^\s*FROM\s+(?:--\S+\s+)*(\S+)`)
+	fileInstruction = regexp.MustCompile(`(?im)^\s*(ADD|COPY|RUN)\b`)
+)
+
+// unchangedBase returns the tag of the image from which the Dockerfile takes all its files. It
+// returns "" if the Dockerfile adds files, or names its base by a digest or a variable.
+func (s sources) unchangedBase() string {
+	text, _ := os.ReadFile(s.dockerfile) // the store need not have a Dockerfile
+	stages := fromInstruction.FindAllStringSubmatch(string(text), -1)
+	if len(stages) != 1 || fileInstruction.Match(text) || strings.ContainsAny(stages[0][1], "@$") {
+		return ""
+	}
+	return stages[0][1]
 }
 
 // readSources returns the files that a run's flags and its target file name.

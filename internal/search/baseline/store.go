@@ -3,6 +3,7 @@ package baseline
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,6 +30,8 @@ type builtStore struct {
 	// artifacts identify the images of Dockerfiles, and mounted files. Two builds of one commit may
 	// have different artifacts, for example because an image records the times of its files.
 	artifacts []string
+	// programs identify the contents of the nodes' images, and of mounted files.
+	programs []string
 }
 
 // buildStore builds the images of the store that k describes.
@@ -46,7 +49,7 @@ func buildStore(ctx context.Context, k suite.Knobs, note func(string)) (s builtS
 	if project := s.addConfiguration(k, store).Project; project != nil {
 		err = s.addProject(ctx, project)
 	} else {
-		err = s.addCode(ctx, store, image)
+		err = errors.Join(s.addCode(ctx, store, image), s.addPrograms(ctx, image))
 	}
 	return s, err
 }
@@ -128,6 +131,13 @@ func (s *builtStore) addImage(ctx context.Context, image string) error {
 	return err
 }
 
+// addPrograms records the contents of an image that nodes run.
+func (s *builtStore) addPrograms(ctx context.Context, image string) error {
+	contents, err := docker.ImageContents(ctx, image)
+	s.programs = append(s.programs, contents)
+	return err
+}
+
 // addProject records the services of a compose file, without the paths of this machine.
 func (s *builtStore) addProject(ctx context.Context, project *docker.Project) error {
 	for _, service := range project.Services {
@@ -139,13 +149,19 @@ func (s *builtStore) addProject(ctx context.Context, project *docker.Project) er
 		} else if service.Node != "" {
 			s.prebuilt = image
 		}
+		if service.Node != "" {
+			if err := s.addPrograms(ctx, image); err != nil {
+				return err
+			}
+		}
 		for _, file := range service.Copies {
 			if file.Source != "" {
 				s.mounts = append(s.mounts, file.Source)
 			}
 			if file.Hollow != file.Target && (file.Source != "" || file.Content != "") {
 				s.add(file.Target, file.Content)
-				s.artifacts = append(s.artifacts, hashFiles(file.Source))
+				hash := hashFiles(file.Source)
+				s.artifacts, s.programs = append(s.artifacts, hash), append(s.programs, hash)
 			}
 		}
 		service.Config.Image, service.Copies, service.Volumes = "", nil, nil
