@@ -151,6 +151,11 @@ func (p huntPage) Scope() (lines []string) {
 	if p.Plan.Target == "" {
 		return nil
 	}
+	if b := p.Plan.Baseline; b.SamePrograms {
+		lines = append(lines, "Warning: the code has changed since "+b.Name+", but the nodes of both builds "+
+			"run the same programs. If the change affects the store, one build was not made from its own "+
+			"code, and this hunt cannot show a regression.")
+	}
 	lines = append(lines, p.runCounts())
 	switch b := p.Plan.Baseline; {
 	case b.First:

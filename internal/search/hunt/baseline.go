@@ -10,6 +10,8 @@ type Baseline struct {
 	Rebuild string `json:"rebuild,omitempty"`
 	// The build under test is the same as the baseline, so nothing was replayed.
 	Identical bool `json:"identical,omitempty"`
+	// The code of the two builds differs, but their nodes run the same programs.
+	SamePrograms bool `json:"same_programs,omitempty"`
 	// The state saved by earlier hunts had no good commit to compare with, so the build under test
 	// has become the first baseline.
 	First bool `json:"first,omitempty"`

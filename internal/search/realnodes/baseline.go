@@ -70,7 +70,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, good string) (
 	b := h.baseline
 	p.Plan.Baseline = hunt.Baseline{
 		Name: b.Name, Commit: b.Commit, Rebuild: secret.HideScript(b.Rebuild), First: old == "",
-		Identical: old == "" || b.ID != "" && b.ID == b.CurrentID,
+		Identical: old == "" || b.ID != "" && b.ID == b.CurrentID, SamePrograms: b.SamePrograms,
 	}
 	return nil
 }
