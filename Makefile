@@ -26,7 +26,7 @@ commit = $(shell git log -1 --format='%h of %cI' 2>/dev/null)$(changes)
 ldflags = -X 'cartwheel/store/build.made=$(commit)'
 comma := ,
 # SHORT=1 leaves the slowest tests out of test-docker, test-end-to-end, test-install, test-race and
-# mutants.
+# mutants, and the vet for macOS out of lint.
 docker_test = CARTWHEEL_DOCKER=1 $(scripts)/test.sh image-flags -v -count=1 -vet=off \
 	$(if $(SHORT),-short -timeout 30m,-timeout 2h)
 
@@ -280,7 +280,7 @@ bench-check: go ## measure the checkers on large histories, and compare with Por
 
 .PHONY: lint
 lint: export GOGC := $(or $(GOGC),400)
-lint: go generated ## run vet, staticcheck, gofumpt and errcheck; check layers and generated code
+lint: go generated ## lint Go, shell and Python; check links, layers and generated code
 	$(scripts)/lint.sh
 
 .PHONY: proto

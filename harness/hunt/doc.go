@@ -1,5 +1,7 @@
 // Package hunt has the results of a randomized search over seeds. Its names forward to
 // cartwheel/internal/search/hunt, which documents them.
+//
+// Deprecated: use the command "cartwheel hunt".
 package hunt
 
 import (

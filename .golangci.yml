@@ -1,0 +1,167 @@
+# The Go linters of "make lint". docs/STYLE.md and docs/ARCHITECTURE.md explain the rules.
+version: "2"
+
+run:
+  allow-parallel-runners: true
+
+issues:
+  max-issues-per-linter: 0
+  max-same-issues: 0
+
+linters:
+  default: standard # errcheck, govet, ineffassign, staticcheck and unused
+  enable: [depguard, forbidigo, gochecknoinits, lll, nolintlint, revive]
+
+  settings:
+    # A package stands for all packages below it, unless it ends with $. In the mode "lax", the
+    # longest match decides, and an import without a match is allowed.
+    depguard:
+      rules:
+        store-imports-no-harness:
+          list-mode: lax
+          files:
+            - ${config-path}/store/**
+            - "!${config-path}/store/{bench,ring/strategy,version/ancestor}/*" # deprecated aliases
+          deny:
+            - {pkg: cartwheel, desc: the store must not know that it is tested}
+          allow: [cartwheel/store, cartwheel/internal/ctxtime, cartwheel/internal/text]
+
+        store-mechanisms-are-independent:
+          files:
+            - ${config-path}/store/{admission,coordinator,detector,gossip,hint,membership,placement,reap,repair,storage,transfer}/**
+            - "!$test"
+          deny:
+            - {pkg: cartwheel/store/coordinator, desc: &wiring declare an interface for store/node to connect}
+            - {pkg: cartwheel/store/gossip, desc: *wiring}
+            - {pkg: cartwheel/store/hint, desc: *wiring}
+            - {pkg: cartwheel/store/reap, desc: *wiring}
+            - {pkg: cartwheel/store/transfer, desc: *wiring}
+            - {pkg: cartwheel/store/storepb, desc: &wire messages belong in store/transport}
+            - {pkg: google.golang.org/grpc, desc: *wire}
+
+        store-is-deterministic:
+          files:
+            - ${config-path}/store/**
+            - "!${config-path}/store/{client,cmd,credentials/certtest}/**"
+            - "!$test"
+          deny:
+            - {pkg: crypto/rand, desc: take a store.Rand so that a simulation repeats}
+
+        harness-is-generic:
+          list-mode: lax
+          files:
+            - "!${config-path}/store/**"
+            - "!${config-path}/harness/{target/cartwheel,cluster/sim,lab}/**"
+            - "!$test"
+          deny:
+            - {pkg: cartwheel/store, desc: reach the reference store through harness/target/cartwheel}
+          allow: [cartwheel/store/build, cartwheel/store/manual]
+
+        checkers-and-workloads-see-only-operations:
+          files:
+            - ${config-path}/{harness/checker,internal/checker,internal/workload,workloads}/**
+            - "!${config-path}/workloads/spec/**" # runs the Ginkgo suites
+            - "!$test"
+          deny:
+            - {pkg: cartwheel/harness/cluster, desc: &history a verdict must follow from the stored history}
+            - {pkg: cartwheel/harness/target, desc: *history}
+            - {pkg: cartwheel/internal/cluster, desc: *history}
+            - {pkg: cartwheel/internal/target, desc: *history}
+            - {pkg: cartwheel/nemesis, desc: *history}
+
+        runner-and-faults-use-capabilities:
+          list-mode: lax
+          files: ["${config-path}/{harness/runner,nemesis}/**", "!$test"]
+          deny:
+            - {pkg: cartwheel/harness/cluster, desc: &capability use an interface of package harness}
+            - {pkg: cartwheel/harness/target, desc: *capability}
+            - {pkg: cartwheel/internal/cluster, desc: *capability}
+            - {pkg: cartwheel/internal/target, desc: *capability}
+            - {pkg: cartwheel/internal/search, desc: a run knows nothing of other runs}
+          allow: [cartwheel/internal/cluster/monitor]
+
+        shared-packages-are-leaves:
+          list-mode: lax
+          files: ["${config-path}/harness/*.go", "${config-path}/internal/{ctxtime,text}/**", "!$test"]
+          deny:
+            - {pkg: cartwheel, desc: all parts import this package}
+          allow: [cartwheel/internal/text]
+
+        pure-packages-only-compute:
+          files:
+            - ${config-path}/store/{crdt,merkle,quorum,ring,version}/**
+            - ${config-path}/harness/{generator,lab/ancestor,lab/strategy}/**
+            - ${config-path}/nemesis/{grudge,schedule}/**
+            - "!$test"
+          deny:
+            - {pkg: context, desc: &pure leave input and output and concurrency to the caller}
+            - {pkg: io, desc: *pure}
+            - {pkg: log, desc: *pure}
+            - {pkg: net, desc: *pure}
+            - {pkg: os, desc: *pure}
+            - {pkg: sync$, desc: *pure}
+
+        one-package-calls-docker:
+          files: ["!${config-path}/harness/cluster/docker/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/docker/docker/client, desc: use harness/cluster/docker}
+
+        no-superseded-packages:
+          deny:
+            - {pkg: math/rand$, desc: use math/rand/v2}
+            - {pkg: cartwheel/harness/anomaly, desc: use harness/lab/anomaly}
+            - {pkg: cartwheel/harness/core, desc: use harness/counterexample}
+            - {pkg: cartwheel/harness/hunt, desc: use internal/search/hunt}
+            - {pkg: cartwheel/harness/paper, desc: use harness/lab/paper}
+            - {pkg: cartwheel/store/bench, desc: use harness/lab/bench}
+            - {pkg: cartwheel/store/ring/history, desc: use store/ring/transition}
+            - {pkg: cartwheel/store/ring/strategy, desc: use harness/lab/strategy}
+            - {pkg: cartwheel/store/transport/trunk, desc: use store/transport/callstream}
+            - {pkg: cartwheel/store/version/ancestor, desc: use harness/lab/ancestor}
+
+    errcheck:
+      verbose: true # names the types, for an exclusion below
+      exclude-functions: [fmt.Fprint, fmt.Fprintf, fmt.Fprintln, (hash.Hash64).Write]
+
+    forbidigo:
+      analyze-types: true
+      forbid:
+        - {pattern: ^context\.TODO$, msg: pass the caller's context}
+        - {pattern: ^(log\.Print.*|slog\.Default)$, msg: take a *slog.Logger in Options}
+        - {pattern: ^(log\.Fatal.*|os\.Exit)$, msg: return an error to main}
+        - {pattern: ^os\.Getenv$, msg: only commands read the environment}
+        - {pattern: ^runtime\.NumCPU$, msg: runtime.GOMAXPROCS(0) also knows the limit of a container}
+        - {pattern: ^time\.(Now|Since)$, msg: take a clock.Clock or a monotonic func() time.Duration}
+        - pattern: ^rand\.(N|Perm|Shuffle|(Int|Uint|Float|ExpFloat|NormFloat)\w*)$
+          pkg: ^math/rand
+          msg: take a seeded *rand.Rand or a store.Rand
+
+    lll: {line-length: 120, tab-width: 4}
+
+    nolintlint: {require-explanation: true, require-specific: true}
+
+    revive:
+      rules:
+        - {name: exported, arguments: [disable-stuttering-check]}
+
+    staticcheck:
+      checks: [all, -QF*, -ST1000, -ST1003, -ST1016, -ST1020, -ST1021, -ST1022, -ST1023] # its own defaults
+
+  exclusions:
+    rules:
+      # Messages stay on one line, so that they can be searched for. So do URLs and tables.
+      - {linters: [lll], source: '["`]|://|^//\t'}
+      # A test loses nothing if closing a connection fails. Closing a file or a database must succeed.
+      - linters: [errcheck]
+        path: _test\.go$
+        text: '\((io\.(Read)?Closer|\*?net\.\w+|\*google\.golang\.org/grpc\.ClientConn|\*cartwheel/store/client\.\w+)\)\.Close`'
+      # These files hold only the aliases of released names.
+      - {linters: [revive], path: /(doc|deprecated)\.go$}
+      - {linters: [forbidigo, gochecknoinits], path: _test\.go$}
+      - {linters: [forbidigo], text: '`time\.', path: ^(harness|internal|nemesis|workloads|store/clock|store/cmd)/}
+      - {linters: [forbidigo], text: '`os\.', path: ^(harness|store)/cmd/}
+      - {linters: [forbidigo], text: '`os\.Exit', path: ^(harness/(packaging/archive|lab/bench/client)|workloads/spec/tell)/}
+      # This package finds its engine as the docker command does.
+      - {linters: [forbidigo], text: '`os\.Getenv', path: ^harness/cluster/docker/}
+      # These packages divide the CPUs among processes.
+      - {linters: [forbidigo], text: '`runtime\.NumCPU', path: ^(harness/lab/bench|store/machine)/}
