@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// AnyPoint, as the Call or the Function of a [Point], leaves the choice to the cluster.
+// AnyPoint leaves the choice of the Call or the Function of a [Point] to the cluster.
 const AnyPoint = "*"
 
 // The classes of system calls on data files.

@@ -289,7 +289,9 @@ func TestOnlyPodsAreDeletedAndDrained(t *testing.T) {
 		if k.Check(c.Cluster) == nil || k.Check(c) != nil {
 			t.Errorf("%s: without pods %v, with pods %v", name, k.Check(c.Cluster), k.Check(c))
 		}
-		c.Start(t.Context())
+		if err := c.Start(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		f := k.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute)[0]
 		_, err := k.Inject(t.Context(), c, f, func() time.Duration { return time.Second })
 		if err != nil || c.how != name {

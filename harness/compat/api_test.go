@@ -46,7 +46,7 @@ func release(t *testing.T, file string) (out []*types.Package) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it is only read
 	z, err := gzip.NewReader(f)
 	if err != nil {
 		t.Fatal(err)

@@ -149,7 +149,11 @@ func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer d.Close()
+		defer func() {
+			if err := d.Close(); err != nil {
+				t.Error(err)
+			}
+		}()
 		others := func(note func(h transition.History, n store.NodeID) transition.History) {
 			t.Helper()
 			if _, err := k.Change(t.Context(), func(h transition.History) (transition.History,
@@ -233,7 +237,11 @@ func TestRetryPauseDependsOnlyOnFailureCount(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer d.Close()
+			defer func() {
+				if err := d.Close(); err != nil {
+					t.Error(err)
+				}
+			}()
 			if _, err := k.Change(t.Context(), commit("n1", "n2", "n4")); err != nil {
 				t.Fatal(err)
 			}

@@ -16,6 +16,7 @@ import (
 // A Bug is a defect that can be seeded in the simulated store.
 type Bug string
 
+// The bugs. Correct stands for none.
 const (
 	Correct       Bug = "correct"
 	NoPruning     Bug = "merge keeps superseded siblings"

@@ -7,7 +7,8 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-const FaultsMax = 4 // maximum number of faults that an explanation lists
+// FaultsMax is the maximum number of faults that an explanation lists.
+const FaultsMax = 4
 
 // FaultsDuring returns a sentence for each fault that was active in a time interval.
 func (x *Index) FaultsDuring(from, to time.Duration) []string {

@@ -32,7 +32,7 @@ func etcdLog(t testing.TB, name string) (h []harness.Op) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // it is only read
 	open := map[int]harness.Op{}
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {

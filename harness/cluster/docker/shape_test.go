@@ -131,10 +131,10 @@ func TestEveryShapeAffectsPacketsAsSpecified(t *testing.T) {
 			}
 			t.Logf("shaped within %s", time.Since(begun))
 			// Discard the statistics of packets that were in flight before the fault.
-			settled := listenTo(t, c, there)
+			listenTo(t, c, there)
 			ctxtime.Sleep(t.Context(), 2*late)
 			listenTo(t, c, back)
-			settled = listenTo(t, c, there)
+			settled := listenTo(t, c, there)
 			eventually(t, "what the shape says", func() (bool, string) {
 				h := listenTo(t, c, there)
 				if test.never != nil && test.never(h) {

@@ -57,7 +57,8 @@ func copyHistory(script string) (h []harness.Op) {
 		case word == "owners":
 			op.Process, op.F, op.Owners = harness.FinalProcess, harness.Owners, nodes
 		case word[0] == 'n':
-			op.Process, op.F, op.Node, op.Siblings = harness.FinalProcess, harness.GetLocal, harness.NodeID(word), values
+			op.Process, op.F = harness.FinalProcess, harness.GetLocal
+			op.Node, op.Siblings = harness.NodeID(word), values
 		case word != "put":
 			now := time.Duration(len(h)+1) * s / 10
 			kind, name, _ := strings.Cut(word[1:], "/")
@@ -257,7 +258,8 @@ func TestAWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
 	terms.Replication = harness.Replication{N: 4, W: 4, WPerZone: 2}
 	f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a n1=a n2= n3=a n4="))
 	for _, name := range []string{"W = 4", "W = 2 in each zone"} {
-		if c := claimNamed(f.Claims, name); c.Outcome != harness.ClaimViolated || f.Counts[property.UnderReplicated] != 1 {
+		c := claimNamed(f.Claims, name)
+		if c.Outcome != harness.ClaimViolated || f.Counts[property.UnderReplicated] != 1 {
 			t.Errorf("got %+v and %v", c, f.Counts)
 		}
 	}

@@ -49,7 +49,7 @@ func submitWrite(fd int, _ string) (int, error) {
 func callOnLog(command, dir string) string {
 	name := filepath.Join(dir+"-link", "log")
 	fd, _ := unix.Open(name, unix.O_RDWR, 0)
-	defer unix.Close(fd)
+	defer func() { _ = unix.Close(fd) }()
 	_, _ = unix.Seek(fd, 0, unix.SEEK_END)
 	return fmt.Sprint(fileCalls[command](fd, name))
 }

@@ -14,13 +14,21 @@ func writeLog(t *testing.T, dir string, names ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
+	defer func() {
+		if err := c.Close(); err != nil {
+			t.Error(err)
+		}
+	}()
 	saved, _ := c.Resume(Part{Plan: Plan{Seeds: 9, Parts: 1}})
 	l, err := OpenLog(c, Entry{Start: &saved})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer l.Close()
+	defer func() {
+		if err := l.Close(); err != nil {
+			t.Error(err)
+		}
+	}()
 	for _, name := range names {
 		f := &Finding{Failures: []Group{{Kind: Kind{Name: name}}}}
 		if err := l.Append(Entry{After: l.Part.Took + 1, Seed: l.Part.nextSeed(), Finding: f}); err != nil {
