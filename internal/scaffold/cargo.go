@@ -2,9 +2,12 @@ package scaffold
 
 import (
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"cartwheel/internal/text/plaintext"
 )
 
 var (
@@ -17,6 +20,30 @@ var (
 
 // cargoOutput is the directory, in a workspace, into which Cargo builds programs.
 const cargoOutput = "target/release/"
+
+const (
+	cargoDockerfileName = "cartwheel.Dockerfile"
+	// cargoBuild is the value of the field build for a crate that has no Dockerfile. A program that
+	// Cargo has built on this machine would need this machine's system and libraries.
+	cargoBuild = "{dockerfile: " + cargoDockerfileName + "}"
+)
+
+// writeCargoDockerfile writes the Dockerfile of [cargoBuild], and keeps Cargo's output out of its context.
+func (p *project) writeCargoDockerfile(dir string, done func(path string, kept bool)) error {
+	workspace, program, _ := strings.Cut(p.cargoPrograms()[0], cargoOutput)
+	text, err := fill(cargoDockerfile, map[string]string{
+		"Manifest": plaintext.ShellWord(path.Join(workspace, "Cargo.toml")),
+		"Program":  plaintext.ShellWord(program),
+	})
+	if err != nil {
+		return err
+	}
+
+	if err := create(filepath.Join(dir, cargoDockerfileName), text, 0o666, done); err != nil {
+		return err
+	}
+	return create(filepath.Join(dir, ".dockerignore"), path.Join(workspace, "target")+"\nresults\n", 0o666, done)
+}
 
 // cargoPrograms returns the paths at which Cargo builds the project's Rust programs, the likeliest
 // server first.

@@ -4,4 +4,6 @@ package scaffold
 
 import "cartwheel/internal/cluster/compose"
 
+type outline = compose.Outline
+
 var readOutline = compose.ReadOutline

@@ -11,6 +11,9 @@ type outline struct {
 	Nodes int
 	Ports []int
 	Image string
+
+	ServicePorts map[string][]int
+	Environment  map[string]string
 }
 
 // readOutline fails: this build has no reader of compose files.

@@ -1,6 +1,7 @@
 package scaffold
 
 import (
+	"strings"
 	"testing"
 
 	stores "cartwheel/harness/target"
@@ -38,6 +39,39 @@ func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
 		s, err := stores.Read(r.Target)
 		if user := stores.Defaults(s.Settings)["user"]; err != nil || user != c.user {
 			t.Errorf("%q: got the user %q, %v; want %q", c.text, user, err, c.user)
+		}
+	}
+}
+
+func TestS3CredentialFollowsTheVariablesOfCompose(t *testing.T) {
+	for value, want := range map[string]string{
+		"${PAIL_UNSET:-made-up}":              "[made-up, ...]",
+		"${PAIL_UNSET-made-up}":               "[made-up, ...]",
+		"${PAIL_UNSET:-${PAIL_NONE:-nested}}": "[nested, ...]",
+		"${PAIL_KEY:-made-up}":                "['${CARTWHEEL_SECRET_PASSWORD}', ...]",
+		"${PAIL_UNSET}":                       "[minioadmin, ...]",
+	} {
+		r, _ := write(t, repository(t, files{
+			"compose.yaml": "services: {db: {image: rustfs, scale: 4, environment: {RUSTFS_SECRET_KEY: '" + value + "'}}}",
+			".env":         "PAIL_KEY=private",
+		}), "")
+		if got := contents(r.Target); !strings.Contains(got, "password: "+want) {
+			t.Errorf("%s: want the password %s, got:\n%s", value, want, got)
+		}
+	}
+}
+
+func TestS3PortMayBelongToAnyService(t *testing.T) {
+	for service, want := range map[string]string{
+		"s3: {image: seaweedfs, expose: [9327, 8333]}": "8333",
+		"front: {image: seaweedfs, expose: [8333]}":    "8333",
+		"s3-api: {image: seaweedfs, expose: [7000]}":   "7000",
+	} {
+		r, _ := write(t, repository(t, files{
+			"compose.yaml": "services: {filer: {image: seaweedfs, expose: [8888, 18888]}, " + service + "}",
+		}), "")
+		if got := contents(r.Target); !strings.Contains(got, "\nport: "+want+" ") {
+			t.Errorf("%s: want the port %s, got:\n%s", service, want, got)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"text/template"
 )
 
@@ -18,6 +19,8 @@ var (
 	target string
 	//go:embed workflow.yml
 	workflow string
+	//go:embed cargo.Dockerfile
+	cargoDockerfile string
 )
 
 // A Result says what is left for the user to do. Its paths begin as the directory's does.
@@ -50,7 +53,7 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 	} else {
 		fields := client.fields(name)
 		if builtIn := p.s3Client(ctx); builtIn != nil && !exists(r.Client) {
-			fields, r.Client = builtIn, ""
+			fields, r.Client, p.servesS3 = builtIn, "", true
 		}
 		if text, r.Guesses, err = p.targetFile(ctx, fields); err != nil {
 			return r, err
@@ -58,6 +61,11 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 	}
 	if err := create(r.Target, text, 0o666, done); err != nil {
 		return r, err
+	}
+	if strings.Contains(text, "\nbuild: "+cargoBuild) {
+		if err := p.writeCargoDockerfile(dir, done); err != nil {
+			return r, err
+		}
 	}
 	if r.Client != "" {
 		if err := create(r.Client, client.text, client.mode, done); err != nil {

@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-
-	"cartwheel/internal/text/plaintext"
 )
 
 // targetFile returns a target file that suits the project, and its lines that are guesses.
@@ -83,7 +81,9 @@ func (p *project) fromCompose(ctx context.Context) (fields []field, cluster bool
 	}
 	// A run finds the only port and the data directory by itself.
 	port := stated("# port", "8001", "the port for clients, if the nodes have several")
-	if len(o.Ports) > 1 {
+	if s3Port, found := p.s3Port(o); found && p.servesS3 {
+		port = s3Port
+	} else if len(o.Ports) > 1 {
 		port, _ = p.port(o.Ports, "the compose file")
 	} else if names, im := p.dockerfiles(); len(o.Ports) == 0 && len(im.ports) > 1 {
 		port, _ = p.port(im.ports, "EXPOSE in "+names[0])
@@ -121,27 +121,17 @@ func (p *project) fromSource() (fields []field, found bool) {
 		return append(fields, port, data), true
 	}
 	command := guessed("command", list([]string{p.name}, arguments...), usualFlags)
-	if program.name == "build" {
+	if program.value == cargoBuild {
+		command = guessed("command", list([]string{path.Base(p.cargoPrograms()[0])}), "add the arguments that a node needs")
+	} else if program.name == "build" {
 		command = stated("# command", "[]", "what a node runs, if not the image's CMD")
 	} else if len(arguments) == 0 {
 		command.comment = "add the arguments that a node needs"
 	}
 	if fields = append(fields, program); program.name == "binary" {
-		fields = append(fields, p.rebuild())
+		fields = append(fields, stated("# rebuild", "make", "builds the binary of an older commit, with which a hunt compares"))
 	}
 	return append(fields, command, port, data), found
-}
-
-// rebuild returns the field with the command that builds the binary.
-func (p *project) rebuild() field {
-	const why = "builds the binary of an older commit, with which a hunt compares"
-	crates := p.cargoPrograms()
-	if len(crates) == 0 {
-		return stated("# rebuild", "make", why)
-	}
-	workspace, _, _ := strings.Cut(crates[0], cargoOutput)
-	manifest := plaintext.ShellWord(path.Join(workspace, "Cargo.toml"))
-	return stated("rebuild", scalar("cargo build --release --workspace --manifest-path "+manifest), why)
 }
 
 var usualDockerfile = regexp.MustCompile(`(?i)^((\.?docker|build|deploy)/)*(docker|container)file$`)
@@ -160,7 +150,10 @@ func (p *project) program(mains []string) (f field, found bool) {
 		local := strings.TrimSuffix("./"+mains[0], "/.")
 		return chosen("module", scalar(local), "a main package", mains), true
 	case len(crates) > 0:
-		return chosen("binary", scalar(crates[0]), static, crates), true
+		for i := range crates {
+			crates[i] = path.Base(crates[i])
+		}
+		return chosen("build", cargoBuild, "builds the program "+crates[0], crates), true
 	case exists(filepath.Join(p.dir, "go.mod")):
 		return guessed("module", ".", "no main package was found: name or write one"), false
 	}

@@ -147,9 +147,7 @@ ENTRYPOINT kv`},
 				"src/main.rs": "", "src/bin/cli.rs": "",
 			},
 			want: []string{
-				"binary: ./target/release/ring?",
-				"rebuild: 'cargo build --release --workspace --manifest-path Cargo.toml'",
-				"command: [kv]?", "port: 8001?", "data: /data?",
+				"build: {dockerfile: cartwheel.Dockerfile}?", "command: [ring]?", "port: 8001?", "data: /data?",
 			},
 		},
 	} {
@@ -215,10 +213,23 @@ func TestCargoProgramsAreDeclaredOrDiscovered(t *testing.T) {
 	}
 }
 
+func TestCargoDockerfileBuildsTheLikeliestProgram(t *testing.T) {
+	root := repository(t, files{"db/Cargo.toml": "[package]\nname = 'ring'", "db/src/main.rs": "", "db/src/bin/cli.rs": ""})
+	write(t, root, "")
+
+	for file, want := range map[string]string{
+		cargoDockerfileName: "--manifest-path db/Cargo.toml --bin ring ", ".dockerignore": "db/target\n",
+	} {
+		if got := contents(root + "/" + file); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q in it", file, got, want)
+		}
+	}
+}
+
 func TestTheWorkflowBuildsOnlyABinary(t *testing.T) {
 	for want, has := range map[string]files{
 		"cargo build --release --workspace --manifest-path db/Cargo.toml": {
-			"db/Cargo.toml": "[package]\nname = 'ring'", "db/src/main.rs": "",
+			"db/cartwheel.yaml": "binary: ./target/release/ring",
 		},
 		"make -C db": {"db/kv.c": ""},
 		"":           {"db/Dockerfile": "FROM scratch"},

@@ -19,6 +19,7 @@ at the root of the repository. The target file has what the project states in a 
 several nodes, or else in a Dockerfile, a Go main package or Cargo.toml. Other values are marked as
 guesses. A store that needs a runtime, such as Java, Python or Elixir, needs a Dockerfile or an
 image. A project that serves S3 gets the built-in S3 client in place of a client program.
+For a Rust project without a Dockerfile, init also writes cartwheel.Dockerfile and .dockerignore.
 
 No file is overwritten. If a file of the project already has the name of the client or of the
 workflow, the new file gets another name.`,

@@ -2,6 +2,7 @@ package compose
 
 import (
 	"context"
+	"maps"
 
 	"cartwheel/internal/text/secret"
 )
@@ -11,6 +12,9 @@ type Outline struct {
 	Nodes int    // containers
 	Ports []int  // that the first node publishes, or else exposes
 	Image string // of the first node, if the project does not build it
+
+	ServicePorts map[string][]int  // of all services, by their names
+	Environment  map[string]string // the variables of all nodes; their values may be secrets
 }
 
 // ReadOutline reads a compose file, or those of a directory. Unlike [Load] it accepts a project
@@ -29,6 +33,14 @@ func ReadOutline(ctx context.Context, name string) (Outline, error) {
 	o := Outline{Nodes: groups[0].containers, Ports: ports(first)}
 	if f.dockerfile(first) == nil {
 		o.Image = first.Image
+	}
+
+	o.ServicePorts, o.Environment = map[string][]int{}, map[string]string{}
+	for name, service := range f.project.Services {
+		o.ServicePorts[name] = ports(service)
+	}
+	for _, name := range groups[0].names {
+		maps.Copy(o.Environment, f.project.Services[name].Environment.ToMapping())
 	}
 	return o, nil
 }
