@@ -61,6 +61,8 @@ pack "$work/claims" "$release/claims.tar.gz"
 
 "$here/nights.sh" "$work/programs" "$work/nights"
 pack "$work/nights" "$release/nights.tar.gz"
+"$here/baselines.sh" "$work/programs" "$work/baselines"
+pack "$work/baselines" "$release/baselines.tar.gz"
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"
 go test ./harness/compat -vet=off -count=1 -run "$tests" -record "$commit=$work/programs"

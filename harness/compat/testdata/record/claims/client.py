@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """A client with all optional functions. The store is one SQLite file in the working directory.
 
-A file named after a defect turns that on. A request that lacks a documented field ends the client.
+A file named after a defect turns that on, and so does the setting "defect". A request that lacks a
+documented field ends the client.
 """
 import json
 import os
@@ -17,7 +18,10 @@ db = sqlite3.connect("store.db", timeout=20, isolation_level=None)
 db.execute("pragma synchronous=off")
 db.execute("create table if not exists kv(key primary key, value, expires)")
 db.execute("create table if not exists fields(key, name, value, primary key(key, name))")
-defect = os.path.exists
+
+
+def defect(name):
+    return os.path.exists(name) or (hello.get("settings") or {}).get("defect") == name
 
 
 def owners(key):
