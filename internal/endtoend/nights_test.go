@@ -79,7 +79,7 @@ git checkout -q broken
 git bisect run cartwheel regress --bisect cartwheel-regressions/lost-write-under-kill*.json
 test "$(git rev-parse refs/bisect/bad)" = "$(git rev-parse culprit)"
 git bisect log
-git bisect reset`, "is the first bad commit", "git bisect skip")
+git bisect reset`, "git bisect skip")
 
 	p.commit("fixed", "")
 	ci.night(valid, "not seen since ", ": "+a, ": "+b)

@@ -72,7 +72,7 @@ var _ = Describe("faults that do nothing", Label("stores"), func() {
 	}
 	It("make a run unknown", limit, func(ctx SpecContext) {
 		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
-			Suite: "etcd-idle", Target: ownEtcd, Nemesis: "operator=idle,/bin/true", Control: true,
+			Suite: "etcd-idle", Target: ownEtcd, Nemesis: "operator=idle,/usr/bin/true", Control: true,
 		})
 		Expect(res.Verdict).To(Equal(harness.Unknown), spec.Where(res))
 		Expect(res.Reasons).To(ContainElements(ContainSubstring("it had no effect"),

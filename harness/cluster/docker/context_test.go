@@ -27,6 +27,18 @@ func storeFile(t *testing.T, dir, path, text string) {
 	}
 }
 
+// shortSocketPath returns an unused path. On macOS, a path below [testing.T.TempDir] may exceed the
+// 103 bytes that a socket's address can hold.
+func shortSocketPath(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/tmp", "cartwheel-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return filepath.Join(dir, "docker.sock")
+}
+
 func storeContext(t *testing.T, dir, name, host string) (id string) {
 	t.Helper()
 	id = fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
@@ -37,7 +49,7 @@ func storeContext(t *testing.T, dir, name, host string) (id string) {
 }
 
 func TestEngineIsSelectedLikeDockerCLI(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "docker.sock")
+	socket := shortSocketPath(t)
 	l, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)

@@ -64,7 +64,7 @@ func TestNothingWorksBeforeStart(t *testing.T) {
 }
 
 func TestNoEngineSaysHowToGetOne(t *testing.T) {
-	t.Setenv("DOCKER_HOST", "unix://"+filepath.Join(t.TempDir(), "docker.sock"))
+	t.Setenv("DOCKER_HOST", "unix://"+shortSocketPath(t))
 	c, err := New(Options{Run: "r", Image: "i", Port: 7000})
 	if err != nil {
 		t.Fatal(err)

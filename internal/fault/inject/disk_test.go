@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -14,6 +15,14 @@ import (
 type dataDir struct {
 	*testing.T
 	path, keep string
+}
+
+func newDataDir(t *testing.T) dataDir {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("the script runs in Linux containers, and needs /proc, bash 4 and GNU find")
+	}
+	return dataDir{t, t.TempDir(), t.TempDir()}
 }
 
 func (d dataDir) write(name, text string) {
@@ -42,7 +51,7 @@ func (d dataDir) run(command []string) (string, error) {
 
 // A damaged file is restored, unless the store has changed it since.
 func TestScriptDamagesAndRestoresAFile(t *testing.T) {
-	d := dataDir{t, t.TempDir(), t.TempDir()}
+	d := newDataDir(t)
 	const digits, first = "0123456789", 1e-6
 	outside := filepath.Join(t.TempDir(), "outside")
 	d.write("data/2.log", "")
@@ -97,7 +106,7 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 }
 
 func TestScriptRollsBackOrEmptiesADisk(t *testing.T) {
-	d := dataDir{t, t.TempDir(), t.TempDir()}
+	d := newDataDir(t)
 	step := func(command []string, fails bool, want string) {
 		t.Helper()
 		said, err := d.run(command)
