@@ -23,7 +23,8 @@ func (e *ending) checkUnreadableKeys() (summary string) {
 		return ""
 	}
 	retried := reads.Failed[0]
-	if slices.ContainsFunc(retried.Nodes, func(n harness.NodeID) bool { return e.nodes[n].UnreadableKey != retried.Key }) {
+	isUnconfirmed := func(n harness.NodeID) bool { return e.nodes[n].UnreadableKey != retried.Key }
+	if slices.ContainsFunc(retried.Nodes, isUnconfirmed) {
 		return ""
 	}
 
@@ -72,7 +73,8 @@ func (e *ending) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
 	}
 	loss.Missed = firstFailure.Time
 
-	a := harness.Anomaly{Key: key.Key, Ops: slices.Compact([]int{write.Index, firstFailure.Index, key.LastFailure.Index})}
+	a := harness.Anomaly{Key: key.Key}
+	a.Ops = slices.Compact([]int{write.Index, firstFailure.Index, key.LastFailure.Index})
 	a.Story = []string{
 		fmt.Sprintf("%s of key %s was acknowledged at %s, but at the end no node can read the key.",
 			story.Subject(*write), key.Key, story.Time(loss.Acked)),
