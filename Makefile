@@ -68,7 +68,7 @@ image: build ## build a container image for CI jobs, named IMAGE (default cartwh
 # Tests without Docker
 
 .PHONY: test
-test: go ## run the unit tests; needs no Docker
+test: go ## run the quick tests, also of the runner, the checkers and hunts; needs no Docker
 	@$(scripts)/test.sh unit
 
 .PHONY: test-sim
@@ -141,6 +141,10 @@ coverage = go run ./harness/cmd/cartwheel coverage "$(RESULTS)"
 test-chaos: go ## test the reference store under all kinds of faults at once
 	@$(scripts)/suites.sh chaos 1 || { $(coverage); exit 1; }
 	@$(coverage)
+
+.PHONY: nightly
+nightly: build ## run the scheduled CI job: two suites, and a hunt of the reference store for TIME (default 20m)
+	@$(scripts)/nightly.sh
 
 .PHONY: test-stores
 test-stores: go ## test third-party stores (all, or STORES=etcd,nats) against known results
@@ -226,7 +230,7 @@ bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the
 
 .PHONY: bench-release
 bench-release: build ## compare CPU time and memory with RELEASE (default: the last release)
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),5ef8c68) $(ROUNDS)
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),8836202) $(ROUNDS)
 
 .PHONY: bench-hunt
 bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one

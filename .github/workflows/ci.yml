@@ -15,7 +15,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-go@v7
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x
       # "make lint" generates code again, and can install protoc only as root
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends protobuf-compiler
       - run: .ci/run
@@ -24,3 +24,12 @@ jobs:
         with:
           name: results
           path: results/
+  newest-go: # a dependency of Pebble names the versions of Go with which it compiles
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-go@v7
+        with:
+          go-version: stable
+      - run: make build test

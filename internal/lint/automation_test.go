@@ -59,8 +59,8 @@ func TestWorkflowsUseSupportedActionsAndInstallProtoc(t *testing.T) {
 }
 
 // Half of a job's time is left for builds, downloads and slower runners.
-func TestNightlyFindingsFitTheirJobs(t *testing.T) {
-	var nightly struct {
+func TestMatrixFindingsFitTheirJobs(t *testing.T) {
+	var matrix struct {
 		Jobs map[string]struct {
 			Minutes  int `yaml:"timeout-minutes"`
 			Strategy struct{ Matrix struct{ Stores []string } }
@@ -69,7 +69,7 @@ func TestNightlyFindingsFitTheirJobs(t *testing.T) {
 	}
 	var recorded map[string]map[string]struct{ Seconds []int }
 	for file, into := range map[string]any{
-		".github/workflows/nightly.yml":          &nightly,
+		".github/workflows/matrix.yml":           &matrix,
 		"harness/target/builtin/reproduced.json": &recorded,
 	} {
 		text, err := os.ReadFile(file)
@@ -84,9 +84,9 @@ func TestNightlyFindingsFitTheirJobs(t *testing.T) {
 		}
 	}
 	for name, parts := range map[string][]string{
-		"findings": nightly.Jobs["findings"].Strategy.Matrix.Stores, "official": {"cassandra"},
+		"findings": matrix.Jobs["findings"].Strategy.Matrix.Stores, "official": {"cassandra"},
 	} {
-		job, count := nightly.Jobs[name], 0
+		job, count := matrix.Jobs[name], 0
 		_, flag, _ := strings.Cut(fmt.Sprint(job.Steps), "--count ")
 		if _, err := fmt.Sscan(flag, &count); err != nil || len(parts) == 0 {
 			t.Fatalf("job %s runs no findings: %v", name, err)

@@ -20,8 +20,7 @@ slow_race="./harness/cluster/sim ./harness/target/columntest ./harness/target/ca
 slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
 simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/shrink/trial
-	./harness/lab/... ./harness/mutation/... ./internal/checker/property ./harness/runner
-	./harness/target/columntest ./harness/target/dynamotest ./internal/search/realnodes"
+	./harness/lab/... ./harness/mutation/... ./harness/target/columntest ./harness/target/dynamotest"
 
 all_except() {
 	local excluded
