@@ -63,6 +63,12 @@ func (f Fault) OfClients() bool {
 	})
 }
 
+// Affects reports whether a node is one of the fault's nodes, or an end of one of its links.
+func (f Fault) Affects(n NodeID) bool {
+	return slices.Contains(f.Nodes, n) ||
+		slices.ContainsFunc(f.Links, func(l Link) bool { return l.From == n || l.To == n })
+}
+
 // Evidence holds the observations that verify a fault. Times are relative to the start of the load.
 type Evidence struct {
 	Injected time.Duration `json:"injected"`         // when the fault became active

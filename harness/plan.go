@@ -13,6 +13,7 @@ type Plan struct {
 	Target      string        `json:"target"`
 	Seed        uint64        `json:"seed"`
 	Nodes       []NodeID      `json:"nodes"`
+	Layout      Layout        `json:"layout,omitzero"`
 	Concurrency int           `json:"concurrency"`
 	Time        time.Duration `json:"time"`
 	// operations a second; 0: the workload's default

@@ -25,6 +25,7 @@ type Clock struct {
 
 	turns
 	registered
+	layout harness.Layout // set by Check
 }
 
 // clockTolerance is the allowed error of a clock measurement, which takes time itself.
@@ -75,11 +76,14 @@ func (k *Clock) Name() string { return clocks.title(k.Names) }
 func (k *Clock) kinds() []string { return []string{ClockKind} }
 
 // Check requires a cluster that can skew clocks, and known fault names.
-func (k *Clock) Check(c harness.Cluster) error { return clocks.check(c, k.Names) }
+func (k *Clock) Check(c harness.Cluster) error {
+	k.layout = harness.LayoutOf(c)
+	return clocks.check(c, k.Names)
+}
 
 // Plan schedules faults, one at a time.
 func (k *Clock) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	return clocks.draw(r, nodes, span, k.Timing, k.Names)
+	return clocks.within(k.layout).draw(r, nodes, span, k.Timing, k.Names)
 }
 
 // Inject verifies that the clocks of the fault's nodes are correct, and then skews them. A node

@@ -71,6 +71,9 @@ func (p *possible) Check(cl harness.Cluster) error {
 	if p.turns != nil {
 		p.Nemesis = p.turns.Of(p.Nemesis)
 	}
+	if c, ok := p.Nemesis.(*composed); ok {
+		c.layout = harness.LayoutOf(cl)
+	}
 	return nil
 }
 
@@ -104,7 +107,8 @@ type composed struct {
 	// injected
 	owners map[faultName][]int
 	reg    *registry
-	turns  *Turns // nil: the parts overlap at random
+	turns  *Turns         // nil: the parts overlap at random
+	layout harness.Layout // set by Check
 }
 
 func (c *composed) Name() string {
@@ -149,6 +153,7 @@ func skippedBy(n harness.Nemesis) []harness.Skip {
 }
 
 func (c *composed) Check(cl harness.Cluster) error {
+	c.layout = harness.LayoutOf(cl)
 	var errs []error
 	for _, n := range c.parts {
 		errs = append(errs, n.Check(cl))
@@ -164,7 +169,7 @@ const lateMax = 4 * time.Second
 
 func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	if c.turns != nil {
-		return c.turns.plan(r, c.parts, nodes, span)
+		return c.turns.plan(r, c.parts, nodes, c.layout, span)
 	}
 	plans := make([][]harness.Fault, len(c.parts))
 	for i, n := range c.parts {
@@ -188,14 +193,14 @@ func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 	plan = quietAfterChanges(plan)
 	plan = damageAfterChanges(plan)
 	plan = keepNodesUpInPartitions(r, plan)
-	plan = avoidDeadNodes(plan, nodes)
+	plan = avoidDeadNodes(plan, nodes, c.layout)
 	for _, n := range c.parts {
 		if d, ok := n.(*Disk); ok {
 			plan = d.avoidFragileNodes(plan, nodes)
 		}
 	}
-	plan = damageBeforePromotion(plan)
-	plan = stallFreeNodes(plan, nodes)
+	plan = damageBeforePromotion(plan, c.layout)
+	plan = stallFreeNodes(plan, nodes, c.layout)
 	plan = keepLinksOpen(plan, nodes)
 	return schedule.Merge(plan)
 }

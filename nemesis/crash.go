@@ -30,6 +30,7 @@ type Crash struct {
 	Timing schedule.Timing // fault durations and gaps
 
 	registered
+	layout harness.Layout // set by Check
 }
 
 var crashes = Kind{
@@ -94,6 +95,7 @@ func (x *Crash) kinds() []string { return []string{CrashKind} }
 // Check requires a cluster that can hold threads and kill nodes, and for some faults one that can
 // cut the power.
 func (x *Crash) Check(c harness.Cluster) error {
+	x.layout = harness.LayoutOf(c)
 	if err := crashes.check(c, x.Names); err != nil {
 		return err
 	}
@@ -107,9 +109,9 @@ func (x *Crash) Check(c harness.Cluster) error {
 
 // Plan schedules crashes one at a time. As with [Power], the first power loss tears no writes.
 func (x *Crash) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plan := crashes.draw(r, nodes, span, x.Timing, x.Names)
+	plan := crashes.within(x.layout).draw(r, nodes, span, x.Timing, x.Names)
 	for i, f := range plan {
-		if len(f.Nodes) == len(nodes) {
+		if len(f.Nodes) > 1 || len(nodes) == 1 {
 			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
 		}
 	}

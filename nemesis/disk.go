@@ -37,6 +37,7 @@ type Disk struct {
 	damagedNodes int // see [ThirdPartyDisks]; 0 for other clusters
 	turns
 	registered
+	layout harness.Layout // set by Check
 }
 
 // few selects a minority of the nodes, but at least one.
@@ -116,6 +117,7 @@ func (d *Disk) kinds() []string { return []string{DiskKind} }
 // Check requires a cluster that can inject disk faults. It must support all named faults or,
 // without names, at least one. Check records which.
 func (d *Disk) Check(c harness.Cluster) (err error) {
+	d.layout = harness.LayoutOf(c)
 	if err := disks.check(c, d.Names); err != nil {
 		return err
 	}
@@ -142,9 +144,9 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	if slices.Contains(d.Names, harness.DiskBadRecords) {
 		t.GapMin, t.GapMax = cmp.Or(t.GapMin, 12*time.Second), cmp.Or(t.GapMax, 18*time.Second)
 	}
-	faults := disks.draw(r, nodes, span, t, d.either(d.Names))
+	faults := disks.within(d.layout).draw(r, nodes, span, t, d.either(d.Names))
 	if d.damagedNodes > 0 {
-		confine(r, faults, nodes, d.damagedNodes)
+		confine(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
 		return d.avoidFragileNodes(faults, nodes)
 	}
 	var corrupting []harness.NodeID

@@ -90,11 +90,12 @@ func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID,
 		}
 		up := func(n harness.NodeID) bool { return !down[n] }
 		if !slices.ContainsFunc(f.Nodes, up) {
-			i := slices.IndexFunc(nodes, up)
+			peers := d.layout.InRoleOf(f.Nodes[0], nodes)
+			i := slices.IndexFunc(peers, up)
 			if i < 0 {
 				continue
 			}
-			f.Nodes = []harness.NodeID{nodes[i]}
+			f.Nodes = []harness.NodeID{peers[i]}
 		}
 		plan = append(plan, f)
 	}

@@ -12,7 +12,7 @@
 // that the effect of one fault is not mistaken for the failure of another. A plan of several kinds
 // is adjusted so that every fault can be verified (overlap.go). A nemesis is used for one run.
 // Package schedule decides when faults are injected, and package grudge which links a partition
-// blocks.
+// blocks. If the nodes have roles, a fault chooses its nodes within one role (layout.go).
 //
 // # Add a fault to a kind
 //

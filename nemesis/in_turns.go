@@ -106,7 +106,7 @@ func (t Turns) Of(n harness.Nemesis) harness.Nemesis {
 }
 
 func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeID,
-	span time.Duration,
+	layout harness.Layout, span time.Duration,
 ) (plan []harness.Fault) {
 	parts = slices.Clone(parts)
 	// After a disk fault a node may not run again.
@@ -142,7 +142,7 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 	}
 	for _, n := range parts {
 		reserved := t.Reserved(n.Name())
-		if f, ok := t.long(r, n.Name(), samples); ok && reserved < left {
+		if f, ok := t.long(r, n.Name(), sparingSoleNodes(samples, layout)); ok && reserved < left {
 			add([]harness.Fault{f}, reserved)
 			left -= reserved
 		}

@@ -34,6 +34,7 @@ type Kill struct {
 	upgrading bool // the nodes start on an old version
 	registered
 	zoned
+	layout harness.Layout // set by Check
 }
 
 // An Evictor is a [harness.Killer] that can also end a node as Kubernetes does. Both methods return
@@ -101,6 +102,7 @@ func (k *Kill) kinds() []string { return []string{KillKind} }
 
 // Check requires a cluster that can kill and restart processes, and known fault names.
 func (k *Kill) Check(c harness.Cluster) error {
+	k.layout = harness.LayoutOf(c)
 	if slices.ContainsFunc(k.Names, evicts) && !has[Evictor](c) {
 		return fmt.Errorf("nemesis %s: %w", KillKind, errNoEvictor)
 	}
@@ -122,13 +124,13 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 			return schedule.Merge(plan)
 		}
 	}
-	drawn := kills.plus(listed(names, nodes)).draw(r, nodes, span, k.Timing, names)
+	drawn := kills.plus(listed(names, nodes)).within(k.layout).draw(r, nodes, span, k.Timing, names)
 	for _, f := range k.place(r, nodes, drawn) {
 		switch {
 		case f.Start < busy:
 			continue
 		case f.Name == Rotating:
-			plan = append(plan, planRotating(r, f, max(f.Stop, span-sequenceGap))...)
+			plan = append(plan, planRotating(r, f, nodes, max(f.Stop, span-sequenceGap))...)
 			busy = plan[len(plan)-1].Stop + sequenceGap
 			continue
 		case IsSequence(KillKind, f.Name):

@@ -76,7 +76,7 @@ func planSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 
 // damageBeforePromotion moves a fault that damages a stopped node's files into the first promotion.
 // The nodes of the promotion swap their parts, so that no further node is damaged.
-func damageBeforePromotion(faults []harness.Fault) []harness.Fault {
+func damageBeforePromotion(faults []harness.Fault, layout harness.Layout) []harness.Fault {
 	plan := slices.Clone(faults)
 	promotes := func(f harness.Fault) bool { return f.Kind == KillKind && f.Name == Promote }
 	l := slices.IndexFunc(plan, func(f harness.Fault) bool {
@@ -85,7 +85,7 @@ func damageBeforePromotion(faults []harness.Fault) []harness.Fault {
 	d := slices.IndexFunc(plan, func(f harness.Fault) bool {
 		return f.LeavesDamage() && f.Disk.AtRest() && len(f.Nodes) == 1
 	})
-	if l < 0 || d < 0 {
+	if l < 0 || d < 0 || len(layout.InRoleOf(plan[l].Nodes[0], plan[d].Nodes)) == 0 {
 		return plan
 	}
 	leader, damaged := plan[l], plan[d].Nodes[0]

@@ -155,6 +155,9 @@ func (k Kind) check(c harness.Cluster, names []string) error {
 	if len(errs) == 0 && !k.Fits(names, len(c.Nodes())) {
 		bad("needs more nodes than the cluster's %d", len(c.Nodes()))
 	}
+	if len(errs) == 0 && !k.within(harness.LayoutOf(c)).Fits(names, len(c.Nodes())) {
+		bad("no role that supports %s has enough nodes for it", k.title(names))
+	}
 	return errors.Join(errs...)
 }
 

@@ -31,6 +31,7 @@ type Operator struct {
 	failed map[string]bool
 	turns
 	registered
+	layout harness.Layout // set by Check
 }
 
 var operators = Kind{
@@ -65,6 +66,7 @@ func (o *Operator) Meet(t harness.Target) {
 
 // Check requires a target whose nodes support the tasks.
 func (o *Operator) Check(c harness.Cluster) error {
+	o.layout = harness.LayoutOf(c)
 	if o.hooks != nil {
 		k, err := hookKind(o.hooks, c)
 		if err != nil {
@@ -100,7 +102,7 @@ func (o *Operator) tasks() []string {
 func (o *Operator) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	names := o.Names
 	if o.hooks != nil {
-		return o.able.draw(r, nodes, span, o.Timing, names)
+		return o.able.within(o.layout).draw(r, nodes, span, o.Timing, names)
 	}
 	if len(names) == 0 && o.store != nil {
 		names = o.tasks()

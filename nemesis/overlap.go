@@ -245,22 +245,14 @@ const spareAround = 2 * time.Second
 // avoidDeadNodes moves node faults away from nodes that are planned to be dead, where they could
 // not be verified. It drops a fault if no node is available. Kills may target any node: a kill of
 // a paused node ends the pause.
-func avoidDeadNodes(faults []harness.Fault, nodes []harness.NodeID) []harness.Fault {
+func avoidDeadNodes(faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout) []harness.Fault {
 	// Move disk faults last: they need running nodes, so they depend on where the other faults end
 	// up.
-	faults = avoidDeadNodesIn(
-		faults,
-		nodes,
-		func(f harness.Fault) bool { return f.Kind != DiskKind },
-	)
-	return avoidDeadNodesIn(
-		faults,
-		nodes,
-		func(f harness.Fault) bool { return f.Kind == DiskKind },
-	)
+	faults = avoidDeadNodesIn(faults, nodes, layout, func(f harness.Fault) bool { return f.Kind != DiskKind })
+	return avoidDeadNodesIn(faults, nodes, layout, func(f harness.Fault) bool { return f.Kind == DiskKind })
 }
 
-func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID,
+func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout,
 	these func(harness.Fault) bool,
 ) []harness.Fault {
 	var plan []harness.Fault
@@ -276,7 +268,8 @@ func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID,
 			dead[n] = true
 		}
 		if f.Kind == DiskKind {
-			if !quorumUp(faults, nodes, f) {
+			lacksQuorum := func(n harness.NodeID) bool { return !quorumUp(faults, layout.InRoleOf(n, nodes), f) }
+			if slices.ContainsFunc(nodes, lacksQuorum) {
 				continue
 			}
 			maps.Copy(dead, rarelyUp(faults, nodes, f))
@@ -284,7 +277,7 @@ func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID,
 		whom := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
 			return dead[n]
 		})
-		for _, n := range nodes {
+		for _, n := range layout.InRoleOf(f.Nodes[0], nodes) {
 			if len(whom) < len(f.Nodes) && !dead[n] && !slices.Contains(whom, n) {
 				whom = append(whom, n)
 			}
@@ -391,7 +384,9 @@ func quorumUp(faults []harness.Fault, nodes []harness.NodeID, f harness.Fault) b
 		for _, o := range faults {
 			if stops(o) && o.Start <= from && from < o.Stop {
 				for _, n := range o.Nodes {
-					held[n] = true
+					if slices.Contains(nodes, n) {
+						held[n] = true
+					}
 				}
 			}
 		}

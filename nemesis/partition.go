@@ -33,14 +33,15 @@ type Partition struct {
 	allowZeroDrops bool // nodes may be idle, so a partition may drop no packet
 	zoned
 
-	lock  lock // serializes probes and changes, so that no probe sees a half-applied partition
-	links map[string][]harness.Link
+	lock   lock // serializes probes and changes, so that no probe sees a half-applied partition
+	links  map[string][]harness.Link
+	layout harness.Layout // set by Check
 }
 
 var partitions = Kind{
 	Name: PartitionKind,
 	Faults: append(roles(),
-		cutting("halves", 2, grudge.Halves),
+		cutting(halves, 2, grudge.Halves),
 		described("one node", cutting("isolate", 2, grudge.Isolate)),
 		cutting("minority", 3, grudge.MinorityMajority),
 		described("each node reaches a different majority",
@@ -75,6 +76,8 @@ func fromClients(t target) func(*rand.Rand, []harness.NodeID) grudge.Cut {
 	}
 }
 
+const halves = "halves"
+
 // flapping is a link that goes down and up repeatedly. A schedule has a fault for each outage.
 const flapping = "flapping"
 
@@ -85,19 +88,12 @@ func groupings(names []string) (cuts []schedule.Maker) {
 	for _, name := range names {
 		if strings.Contains(name, "_") {
 			cuts = append(cuts, optIn("", cutting(name, 2,
-				func(*rand.Rand, []harness.NodeID) grudge.Cut {
-					return grudge.Cut{Links: grudge.Groups(groupsOf(name))}
+				func(_ *rand.Rand, nodes []harness.NodeID) grudge.Cut {
+					return grudge.Cut{Links: grudge.Groups(groupsOf(name, nodes))}
 				})))
 		}
 	}
 	return cuts
-}
-
-func groupsOf(name string) (groups [][]harness.NodeID) {
-	for group := range strings.SplitSeq(name, "_") {
-		groups = append(groups, nodesOf(group))
-	}
-	return groups
 }
 
 func cutting(name string, nodes int, draw func(*rand.Rand,
@@ -127,13 +123,14 @@ func (p *Partition) kinds() []string { return []string{PartitionKind} }
 // Check requires a cluster of at least two nodes that can block links, and known partition shapes
 // that fit its size.
 func (p *Partition) Check(c harness.Cluster) error {
+	p.layout = harness.LayoutOf(c)
 	errs := []error{partitions.plus(groupings(p.Names)).check(c, p.Names)}
 	errs = append(errs, p.checkZones(PartitionKind, p.Names, c))
 	for _, name := range p.Names {
 		if !strings.Contains(name, "_") {
 			continue
 		}
-		for _, n := range slices.Concat(groupsOf(name)...) {
+		for _, n := range slices.Concat(groupsOf(name, c.Nodes())...) {
 			if n != harness.Clients && !slices.Contains(c.Nodes(), n) {
 				errs = append(errs, fmt.Errorf(
 					"nemesis partition: %q: no node %q in the cluster %v", name, n, c.Nodes()))
@@ -151,11 +148,11 @@ func (p *Partition) Plan(
 ) []harness.Fault {
 	var plan []harness.Fault
 	var busy time.Duration // until when a sequence lasts
-	for _, f := range partitions.plus(groupings(p.Names)).draw(r, nodes, span, p.Timing, p.Names) {
+	for _, f := range partitions.plus(groupings(p.Names)).within(p.layout).draw(r, nodes, span, p.Timing, p.Names) {
 		switch {
 		case f.Start < busy:
 		case f.Name == Rotating:
-			plan = append(plan, planRotating(r, f, max(f.Stop, span-sequenceGap))...)
+			plan = append(plan, planRotating(r, f, nodes, max(f.Stop, span-sequenceGap))...)
 			busy = plan[len(plan)-1].Stop + sequenceGap
 		case f.Name == flapping:
 			plan = append(plan, splitRepeating(f, flapEvery, flapEvery)...)

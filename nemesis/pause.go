@@ -27,6 +27,7 @@ type Pause struct {
 	Timing schedule.Timing // fault durations and gaps
 
 	registered
+	layout harness.Layout // set by Check
 }
 
 var pauses = Kind{
@@ -64,13 +65,14 @@ func (p *Pause) kinds() []string { return []string{PauseKind} }
 
 // Check requires a cluster that can pause processes, and known fault names.
 func (p *Pause) Check(c harness.Cluster) error {
+	p.layout = harness.LayoutOf(c)
 	return pauses.plus(listed(p.Names, c.Nodes())).check(c, p.Names)
 }
 
 // Plan schedules pauses, one at a time.
 func (p *Pause) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var plan []harness.Fault
-	for _, f := range pauses.plus(listed(p.Names, nodes)).draw(r, nodes, span, p.Timing, p.Names) {
+	for _, f := range pauses.plus(listed(p.Names, nodes)).within(p.layout).draw(r, nodes, span, p.Timing, p.Names) {
 		if f.Name == stutter {
 			plan = append(plan, splitRepeating(f, stutterHeld, stutterRuns)...)
 			continue

@@ -28,6 +28,7 @@ type Power struct {
 
 	registered
 	zoned
+	layout harness.Layout // set by Check
 }
 
 var powerLosses = Kind{
@@ -59,6 +60,7 @@ func (p *Power) kinds() []string { return []string{PowerKind} }
 
 // Check requires a cluster that can cut the power, and has it prepare the disks for that.
 func (p *Power) Check(c harness.Cluster) error {
+	p.layout = harness.LayoutOf(c)
 	if harness.Simulated(c.World()) {
 		return fmt.Errorf("nemesis %s: in a simulation every kill is a power loss: use %q",
 			PowerKind, KillKind)
@@ -78,7 +80,7 @@ func (p *Power) Check(c harness.Cluster) error {
 // Plan schedules power losses one at a time. The first keeps nothing that was not synced, which
 // best shows a missing sync. Three of four later ones tear writes.
 func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plan := powerLosses.plus(listed(p.Names, nodes)).draw(r, nodes, span, p.Timing, p.Names)
+	plan := powerLosses.plus(listed(p.Names, nodes)).within(p.layout).draw(r, nodes, span, p.Timing, p.Names)
 	for i, f := range p.place(r, nodes, plan) {
 		if f.Name == "all" {
 			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)

@@ -16,7 +16,7 @@ const Rotating = "rotating"
 
 // planRotating takes away the nodes of a fault for about its length each, twice around, as far as
 // that fits before the end.
-func planRotating(r *rand.Rand, f harness.Fault, end time.Duration) (plan []harness.Fault) {
+func planRotating(r *rand.Rand, f harness.Fault, nodes []harness.NodeID, end time.Duration) (plan []harness.Fault) {
 	order := slices.Repeat(shuffled(r, f.Nodes), 2)
 	step := min((f.Stop-f.Start)*3/4, (end-f.Start)/3)
 	for i := range order {
@@ -28,7 +28,7 @@ func planRotating(r *rand.Rand, f harness.Fault, end time.Duration) (plan []harn
 		one.Stop = min(one.Start+step+step/50, end)
 		one.Nodes = order[i : i+1 : i+1]
 		if f.Kind == PartitionKind {
-			one.Links = grudge.Off(f.Nodes, one.Nodes)
+			one.Links = grudge.Off(nodes, one.Nodes)
 		}
 		plan = append(plan, one)
 	}

@@ -41,6 +41,7 @@ type Script struct {
 	started sync.Map      // the call of each fault that needs "stop", by its id
 	turn    lock          // held while a fault is active
 	registered
+	layout harness.Layout // set by Check
 }
 
 // Name returns the programs as a command line names them.
@@ -90,6 +91,7 @@ func (s *Script) resolve(path string) string {
 
 // Check requires executable programs, and nodes that they can reach.
 func (s *Script) Check(c harness.Cluster) error {
+	s.layout = harness.LayoutOf(c)
 	if harness.Simulated(c.World()) {
 		return fmt.Errorf("nemesis %s: a script cannot reach simulated nodes: use --cluster docker",
 			s.Name())
@@ -105,7 +107,7 @@ func (s *Script) Check(c harness.Cluster) error {
 func (s *Script) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var makers []schedule.Maker
 	for _, path := range slices.Sorted(maps.Keys(s.Programs)) {
-		for _, m := range s.kind(path, nodes).chosen(s.Programs[path]) {
+		for _, m := range s.kind(path, nodes).within(s.layout).chosen(s.Programs[path]) {
 			m.Kind, m.Name = ScriptKind, path
 			makers = append(makers, m)
 		}

@@ -22,6 +22,7 @@ type Stall struct {
 
 	turns
 	registered
+	layout harness.Layout // set by Check
 }
 
 var stalls = Kind{
@@ -46,11 +47,14 @@ func (s *Stall) Name() string { return stalls.title(s.Names) }
 func (s *Stall) kinds() []string { return []string{StallKind} }
 
 // Check requires a cluster that can hold threads.
-func (s *Stall) Check(c harness.Cluster) error { return stalls.check(c, s.Names) }
+func (s *Stall) Check(c harness.Cluster) error {
+	s.layout = harness.LayoutOf(c)
+	return stalls.check(c, s.Names)
+}
 
 // Plan schedules stalls one at a time.
 func (s *Stall) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plan := stalls.draw(r, nodes, span, s.Timing, s.Names)
+	plan := stalls.within(s.layout).draw(r, nodes, span, s.Timing, s.Names)
 	for _, f := range plan {
 		f.Point.Hold = 0 // the thread is held until the fault ends
 	}
@@ -59,7 +63,7 @@ func (s *Stall) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 
 // stallFreeNodes moves each stall to a node that no other fault affects at the time, or drops it.
 // A held thread would keep its process from shutting down, and from being patched for a skew.
-func stallFreeNodes(faults []harness.Fault, nodes []harness.NodeID) (plan []harness.Fault) {
+func stallFreeNodes(faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout) (plan []harness.Fault) {
 	for _, f := range faults {
 		free := func(n harness.NodeID) bool {
 			return !slices.ContainsFunc(faults, func(o harness.Fault) bool {
@@ -70,11 +74,12 @@ func stallFreeNodes(faults []harness.Fault, nodes []harness.NodeID) (plan []harn
 			})
 		}
 		if f.Kind == StallKind && !free(f.Nodes[0]) {
-			i := slices.IndexFunc(nodes, free)
+			peers := layout.InRoleOf(f.Nodes[0], nodes)
+			i := slices.IndexFunc(peers, free)
 			if i < 0 {
 				continue
 			}
-			f.Nodes = []harness.NodeID{nodes[i]}
+			f.Nodes = []harness.NodeID{peers[i]}
 		}
 		plan = append(plan, f)
 	}

@@ -89,10 +89,11 @@ func leader(names []string) []schedule.Maker {
 func listed(names []string, nodes []harness.NodeID) []schedule.Maker {
 	faults := leader(names)
 	for _, name := range names {
-		whom := nodesOf(name)
+		groups := groupsOf(name, nodes)
+		whom := groups[0]
 		slices.Sort(whom)
 		whom = slices.Compact(whom)
-		if slices.ContainsFunc(whom, func(n harness.NodeID) bool {
+		if len(groups) > 1 || slices.ContainsFunc(whom, func(n harness.NodeID) bool {
 			return !slices.Contains(nodes, n)
 		}) {
 			continue
@@ -103,12 +104,27 @@ func listed(names []string, nodes []harness.NodeID) []schedule.Maker {
 	return faults
 }
 
-// nodesOf parses a node list such as "n1-n3".
-func nodesOf(list string) (nodes []harness.NodeID) {
-	for n := range strings.SplitSeq(list, "-") {
-		nodes = append(nodes, harness.NodeID(n))
+// groupsOf parses lists of nodes such as "n1_n2-n3", in which "-" separates nodes and "_" separates
+// groups. The names of services may contain both signs, so the longest name of a known node wins.
+func groupsOf(text string, known []harness.NodeID) [][]harness.NodeID {
+	var groups [][]harness.NodeID
+	var group []harness.NodeID
+
+	for rest := text + "_"; rest != ""; {
+		end := strings.IndexAny(rest, "-_")
+		for _, n := range known {
+			if strings.HasPrefix(rest, string(n)+"-") || strings.HasPrefix(rest, string(n)+"_") {
+				end = max(end, len(n))
+			}
+		}
+
+		group = append(group, harness.NodeID(rest[:end]))
+		if rest[end] == '_' {
+			groups, group = append(groups, group), nil
+		}
+		rest = rest[end+1:]
 	}
-	return nodes
+	return groups
 }
 
 // splitRepeating splits a fault into several that each last for held, separated by gaps of gone.

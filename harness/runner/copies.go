@@ -96,7 +96,7 @@ func (r *run) members() []harness.NodeID {
 	if roster, ok := r.o.Target.(harness.Roster); ok {
 		return roster.Members(r.o.Cluster)
 	}
-	return r.nodes
+	return r.clientNodes()
 }
 
 // unclaimedKeys limits for how many keys the local copies are read when no claim needs them, and

@@ -49,7 +49,7 @@ func (r startingRun) fill(ctx context.Context) {
 	deadline := r.now() + min(fillFor, r.o.StartLimit)
 	var begun, written atomic.Int64
 	var writing sync.WaitGroup
-	for _, n := range slices.Repeat(r.nodes, fillWriters) {
+	for _, n := range slices.Repeat(r.clientNodes(), fillWriters) {
 		writing.Go(func() {
 			_ = guarded(func() error { // the load will show what is wrong
 				return r.fillThrough(ctx, target, n, &written, func() (int64, bool) {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -66,7 +67,8 @@ func (r *endingRun) final(ctx context.Context) error {
 			return err
 		}
 	}
-	reports := r.examine(ctx)
+	reports := r.examineBackends(ctx)
+	maps.Copy(reports, r.examine(ctx))
 	r.recordIncidents(ctx, harness.Final)
 	r.recordReports(ctx, reports)
 	end.Kind = harness.OK

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -65,7 +64,7 @@ func (r *loadingRun) load(ctx context.Context) error {
 		rand:       Stream(r.o.Seed, "generator"),
 		results:    make(chan outcome),
 		begun:      -1,
-		homes:      r.nodes,
+		homes:      r.clientNodes(),
 		roster:     r.roster(),
 	}
 	for t := range s.o.Concurrency {
@@ -102,7 +101,7 @@ func (r *loadingRun) load(ctx context.Context) error {
 
 func (r *loadingRun) setup() harness.Setup {
 	return harness.Setup{
-		Nodes: slices.Clone(r.nodes), Concurrency: r.o.Concurrency,
+		Nodes: r.clientNodes(), Concurrency: r.o.Concurrency,
 		Time: r.o.Time, Rate: r.o.Rate, Seed: Stream(r.o.Seed, "setup").Uint64(),
 	}
 }

@@ -55,7 +55,7 @@ func (r *run) hopeless(ctx context.Context, waitingSince time.Duration) bool {
 // commonError returns the permanent error with which all nodes fail to serve, or "".
 func (r *run) commonError(ctx context.Context) string {
 	var texts []string
-	for _, n := range r.nodes {
+	for _, n := range r.clientNodes() {
 		attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.o.OpTimeout)
 		err := guarded(func() error { return r.o.Target.Ready(attempt, r.o.Cluster, n) })
 		cancel()

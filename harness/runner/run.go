@@ -119,7 +119,7 @@ func plan(o Options) harness.Plan {
 	p := harness.Plan{
 		Suite: o.Suite, Workload: o.Workload.Name, Nemesis: "none",
 		World: o.Cluster.World(), Target: o.Target.Name(),
-		Seed: o.Seed, Nodes: o.Cluster.Nodes(),
+		Seed: o.Seed, Nodes: o.Cluster.Nodes(), Layout: harness.LayoutOf(o.Cluster),
 		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
 		Read: o.Workload.Read, Write: o.Workload.Write, Store: o.Workload.Store,
 		Terms:    o.Workload.Terms,

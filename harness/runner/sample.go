@@ -70,7 +70,7 @@ func (r *loadingRun) startSampling(ctx context.Context) (stop func()) {
 	s.queues, s.read = make(map[harness.NodeID]chan sample), make(map[crashOf][]string)
 	s.rand = Stream(r.o.Seed, "samples")
 	var reading sync.WaitGroup
-	for _, n := range slices.Compact(slices.Sorted(slices.Values(r.everyNode()))) {
+	for _, n := range slices.Compact(slices.Sorted(slices.Values(r.rec.Plan.Layout.ClientNodes(r.everyNode())))) {
 		queue := make(chan sample, copiesMax)
 		s.queues[n] = queue
 		reading.Go(func() { r.sampleNode(ctx, n, queue, over) })
@@ -188,7 +188,7 @@ func (r *loadingRun) readBeforeCrash(ctx context.Context, f harness.Fault, at ti
 	if len(nodes) == 0 { // the fault names a role, so any node may be chosen
 		nodes = r.nodes
 	}
-	for _, n := range nodes {
+	for _, n := range r.rec.Plan.Layout.ClientNodes(nodes) {
 		reading.Go(func() {
 			read, crash := make(map[string]int), crashOf{f.ID, n}
 			for r.now() < at-property.SyncTime && ctx.Err() == nil {

@@ -40,7 +40,7 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 		hello := bridge.Hello{
 			Node: first, Address: c.Address(first), Nodes: map[harness.NodeID]string{},
 		}
-		for _, n := range c.Nodes() {
+		for _, n := range harness.LayoutOf(c).ClientNodes(c.Nodes()) {
 			hello.Nodes[n] = c.Address(n)
 		}
 		claims := rules.Claims{

@@ -142,7 +142,7 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 	if err != nil {
 		return engine.Failed(err)
 	}
-	if err := docker.CheckCapture(ctx, host, k.Capture, Nodes(k.Nodes)); errors.Is(err,
+	if err := docker.CheckCapture(ctx, host, k.Capture, p.Nodes); errors.Is(err,
 		docker.ErrFilter) {
 		return engine.Failed(engine.Invalidf("capture: %w", err))
 	} else if err != nil {

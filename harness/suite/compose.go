@@ -65,10 +65,15 @@ func (j job) composed(s target.Store) (_ target.Store, err error) {
 	return s, err
 }
 
+// needsTrial reports whether the store's nodes are not known until its compose file has been started.
+func (j job) needsTrial(s target.Store) bool {
+	return !j.external() && isComposed(s) && s.Pods.Trial != nil
+}
+
 // prepare is [job.resolve], after a trial start of a compose file that needs one.
 func (j job) prepare(ctx context.Context, h Hooks) (prepared, error) {
 	p, err := j.resolve(ctx, h)
-	if err != nil || j.external() || !isComposed(p.store) || p.store.Pods.Trial == nil {
+	if err != nil || !j.needsTrial(p.store) {
 		return p, err
 	}
 	p.Notef("starting the services once, to see which of them listen and where they write " +
@@ -109,7 +114,7 @@ func (p prepared) onProject(ctx context.Context, c harness.Cluster) (harness.Res
 	res, err := p.on(ctx, c, p.store.Prepare)
 	if errors.As(err, new(*engine.NotReady)) && ctx.Err() == nil {
 		err = fmt.Errorf("%w\nIf that is not a node, or not its port for clients, use --service or "+
-			"--port", err)
+			"--port. If it is a node that serves no clients, state roles in a target file", err)
 	}
 	return res, err
 }

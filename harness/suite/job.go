@@ -127,7 +127,7 @@ func (j job) implement(s target.Store, secrets secret.Set) (engine.Store, error)
 	return thirdparty.Store{
 		Name: s.Name, Nodes: s.Nodes, Least: s.Least, Model: s.Promise, Protocol: s.Protocol,
 		Settings: s.Settings, AnySetting: j.Client != "", Secrets: secrets, Pace: s.Pace,
-		Claims: s.Claims, Crashes: s.Crashes, Dir: j.Dir,
+		Claims: s.Claims, Crashes: s.Crashes, Dir: j.Dir, Layout: s.Layout,
 		Custom: func(r target.Run) harness.Target { return j.runnable(s, r.Shell).Target(r) },
 	}, nil
 }
@@ -156,7 +156,7 @@ func (j job) running(ctx context.Context, s target.Store, log *slog.Logger) (c h
 	case len(j.Attach) > 0:
 		c, err = docker.Attach(ctx, docker.Attachment{
 			Run: runName(), At: j.Attach, Port: cmp.Or(j.Port, s.Port), Capture: j.Capture,
-			Logger: log, AllowDamage: j.AllowDamage, Damage: s.Damage,
+			Logger: log, AllowDamage: j.AllowDamage, Damage: s.Damage, Roles: s.Roles,
 		})
 	case j.NodesAt != "":
 		c, err = nodesAt(j.NodesAt)

@@ -42,11 +42,7 @@ func (j job) checkFaults(ctx context.Context, faults []harness.Fault) error {
 	if err != nil {
 		return err
 	}
-	nodes := Nodes(p.Test.Nodes)
-	if p.Env.Running != nil {
-		nodes = p.Env.Running.Nodes()
-	}
-	if err := schedule.Validate(faults, nodes, p.Test.Time); err != nil {
+	if err := schedule.Validate(faults, p.Nodes, p.Test.Time); err != nil {
 		return engine.Invalidf("%w", err)
 	}
 	return nil

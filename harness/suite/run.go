@@ -110,6 +110,9 @@ func (j job) resolve(ctx context.Context, h Hooks) (p prepared, err error) {
 	if env.Running, err = j.running(ctx, store, h.Logger); err != nil {
 		return p, err
 	}
+	if j.needsTrial(store) {
+		j.Schedule = "" // it is read after the trial, which may rename the nodes
+	}
 	run, err := engine.Prepare(ctx, j.Test, env)
 	if env.Running == nil {
 		err = errors.Join(j.startable(store), err)

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target"
+	"cartwheel/internal/cluster/layout"
 	"cartwheel/internal/engine"
 )
 
@@ -16,6 +17,10 @@ import (
 func (p prepared) on(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result,
 	error,
 ) {
+	for _, line := range layout.Describe(harness.LayoutOf(c)) {
+		p.Notef("%s", line)
+	}
+
 	p.Session.Shell = p.job.shell(c)
 	p.rounds.adopt(p, c)
 	return p.On(ctx, c, prepare)

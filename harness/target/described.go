@@ -44,7 +44,7 @@ func (f *file) store(dir, version string) (Store, error) {
 		Tried: f.Tried, Untried: f.Untried, Damage: docker.Damage(f.Damage),
 		SSH: f.SSH.commands(), Published: f.Published, Crashes: f.Crashes,
 		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
-		Claims: f.claims, Known: f.known,
+		Claims: f.claims, Known: f.known, Roles: f.Roles,
 	}
 	if c, _ := f.claims(Defaults(s.Settings)); c.Model != "" { // the file is valid
 		s.Promise = c.Model
@@ -155,6 +155,9 @@ func (f *file) optionsAt(at contextFunc, r Run) docker.Options {
 		Ready: at.command(f.Ready, settings),
 	}}
 	o.Damage = docker.Damage(f.Damage)
+	if f.Restart != "" && f.Restart != "no" {
+		o.Custom.RestartFor = r.Terms.Pace.Startup
+	}
 	if f.Entrypoint != nil { // an empty one removes the image's
 		o.Custom.Entrypoint = at.command(f.Entrypoint, settings)
 	}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/layout"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/text/secret"
 	"cartwheel/internal/text/yamlfile"
@@ -28,6 +29,8 @@ type file struct {
 	Image         string            `yaml:"image"`
 	OldestVersion string            `yaml:"oldest-version"`
 	Compose       *project          `yaml:"compose"`
+	Roles         layout.Roles      `yaml:"roles"`
+	Restart       string            `yaml:"restart"`
 	Build         *dockerfile       `yaml:"build"`
 	Binary        string            `yaml:"binary"`
 	Rebuild       string            `yaml:"rebuild"` // read by internal/search/baseline

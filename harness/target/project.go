@@ -37,14 +37,18 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	if c.Data != "" && (!path.IsAbs(c.Data) || path.Clean(c.Data) == "/") {
 		return s, fmt.Errorf("data %q: want the absolute path of a directory in the container", c.Data)
 	}
+	if len(c.Services) > 0 {
+		s.Roles = nil // flags override the target file
+	}
 	loaded, err := compose.Load(context.Background(), compose.Options{
 		Files: c.Files, Services: c.Services, Without: c.Without, Port: c.Port, Data: c.Data,
-		UsualPort: s.Port,
+		UsualPort: s.Port, Roles: s.Roles,
 	})
 	if err != nil {
 		return s, err
 	}
 	s.Name, s.Nodes, s.Variation.Sizes = cmp.Or(s.Name, loaded.Name), loaded.Nodes, nil
+	s.Layout = loaded.Layout
 	s.secrets.values = slices.Concat(s.secrets.values, loaded.Secrets)
 	options := func(r Run, project *docker.Project) docker.Options {
 		o := f.options(r)

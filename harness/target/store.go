@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/layout"
 	"cartwheel/internal/target/thirdparty"
 )
 
@@ -20,6 +21,10 @@ type Store struct {
 	Nodes   int // default size of a cluster
 	Least   int // smallest size of a cluster
 	Port    int // where nodes serve clients
+	// Roles are those that the target file states for a compose file or for attached containers.
+	Roles layout.Roles
+	// Layout names the nodes of a compose file, if they have roles.
+	Layout harness.Layout
 	// Copies is the number of replicas of each key. It is set only for stores whose requests and
 	// nodes support harness.ReadOptions, WriteOptions and StoreOptions.
 	Copies    int

@@ -86,3 +86,14 @@ func possibleOn(c harness.Cluster, schedule []harness.Fault) error {
 	}
 	return nil
 }
+
+// checkLocalReads returns an error if the client would ask a gateway for its own copy of a key. The
+// checks of replicas would blame the store for copies that no client can see.
+func checkLocalReads(c harness.Cluster, terms harness.Terms) error {
+	i := slices.IndexFunc(c.Nodes(), harness.LayoutOf(c).IsGateway)
+	if i < 0 || !terms.Has(harness.GetLocal) {
+		return nil
+	}
+	return Invalidf(`the client offers get-local, but it calls %s, which holds no data: remove get-local from "can", `+
+		"or state the data directory of that role in the target file", c.Nodes()[i])
+}

@@ -40,6 +40,7 @@ type Env struct {
 // A Run is a test that has been validated, and lacks only its cluster.
 type Run struct {
 	Test    Test // with its defaults
+	Nodes   []harness.NodeID
 	Env     Env
 	Session Session
 	Options runner.Options // without Cluster and Target
@@ -59,15 +60,15 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	var nodes []harness.NodeID
 	if env.Running != nil {
 		nodes = env.Running.Nodes()
-		info.Nodes = len(nodes)
+		info.Nodes, info.Layout = len(nodes), harness.LayoutOf(env.Running)
 	}
 	t = t.WithDefaults(info)
 	invalid := t.validate(info, len(nodes))
 	if env.Running == nil {
-		nodes = NodeNames(max(1, t.Nodes))
+		nodes = info.Layout.NodesOr(NodeNames(max(1, t.Nodes)))
 	}
 	addresses := make(map[harness.NodeID]string, len(nodes))
-	for _, n := range nodes {
+	for _, n := range info.Layout.ClientNodes(nodes) {
 		if addresses[n] = ""; env.Running != nil {
 			addresses[n] = env.Running.Address(n)
 		}
@@ -110,7 +111,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		return nil, err
 	}
 	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
-	r := &Run{Test: t, Env: env, monitor: observed}
+	r := &Run{Test: t, Nodes: nodes, Env: env, monitor: observed}
 	switch {
 	case chosenTime == 0 || t.Time == chosenTime:
 	case t.Time == least:
@@ -127,7 +128,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	log := &clientLog{secrets: env.Secrets}
 	r.Session = Session{
 		Store: w.Store, Workload: w.Name, Terms: w.Terms, Stderr: log, Mask: env.Secrets.Mask,
-		Clients: (t.Concurrency + len(nodes) - 1) / len(nodes), Notef: r.Notef,
+		Clients: (t.Concurrency + len(addresses) - 1) / len(addresses), Notef: r.Notef,
 	}
 	r.Options = runner.Options{
 		Suite: t.Name, Seed: t.Seed, Workload: w, Nemesis: nemesis, Schedule: faults,
@@ -199,7 +200,7 @@ const (
 // names the commands in prepare.
 func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
 	o, session := r.Options, r.Session
-	if err := possibleOn(c, o.Schedule); err != nil {
+	if err := errors.Join(possibleOn(c, o.Schedule), checkLocalReads(c, session.Terms)); err != nil {
 		return Failed(err)
 	}
 	running, giveUp := context.WithCancel(ctx)

@@ -15,7 +15,7 @@ type Store interface {
 	Info() Info
 	// Workload returns the workload of a test, with the test's settings applied and the store's
 	// times in its Terms. It refuses settings that the store lacks. nodes has the address of each
-	// node; it is empty for one that has not been started.
+	// node that serves clients; it is empty for one that has not been started.
 	Workload(ctx context.Context, t Test, nodes map[harness.NodeID]string) (harness.Workload, error)
 	// Connect returns the target through which one run reaches the nodes.
 	Connect(Session) harness.Target
@@ -29,10 +29,11 @@ type Store interface {
 // not infer them from other fields.
 type Info struct {
 	Name     string
-	Workload string // the default
-	Nodes    int    // default size of a cluster
-	Least    int    // smallest size of a cluster
-	Replicas int    // of each key; 0: unknown
+	Workload string         // the default
+	Nodes    int            // default size of a cluster
+	Least    int            // smallest size of a cluster
+	Replicas int            // of each key; 0: unknown
+	Layout   harness.Layout // of the nodes that a run starts
 	// Clients returns the minimum default number of clients for a workload; optional.
 	Clients func(workload string) int
 	// Workloads returns the names of the workloads that a search tries.

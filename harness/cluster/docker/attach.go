@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
+	"cartwheel/internal/cluster/layout"
 	"cartwheel/internal/fault/inject"
 )
 
@@ -34,6 +36,10 @@ type Attachment struct {
 	// destroy what is in it. Default: disks can only be made slow.
 	AllowDamage string
 	Damage      Damage // as [Options.Damage]
+
+	// Roles says which of the selected containers are nodes, and which of those serve clients.
+	// Default: roles are inferred if only some containers have the port.
+	Roles layout.Roles
 }
 
 // An Attached cluster consists of containers that are already running, with any image. Each gets a
@@ -61,6 +67,8 @@ type powers interface {
 	harness.LogFetcher
 	harness.Capturer
 	harness.Refuser
+	Layout() harness.Layout
+	CheckListening(ctx context.Context, n harness.NodeID) error
 }
 
 // abilities are the operations that attached containers support.
@@ -92,6 +100,13 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
+	nodes, assigned, err := assignRoles(nodes, a)
+	if err != nil {
+		return nil, fmt.Errorf("attach: %w", err)
+	}
+	if len(assigned.DataRoles()) == 0 {
+		assigned.DataOutside = dataOutside(nodes, all)
+	}
 	port, err := portOf(nodes, a.Port)
 	err = errors.Join(inject.CheckName("run", a.Run), attachable(nodes), free(nodes, all), err)
 	if err != nil {
@@ -105,7 +120,7 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 		Cluster: newCluster(Options{
 			Run: a.Run, Nodes: len(nodes), Port: port,
 			Capture: a.Capture, HostImage: a.HostImage, Logger: a.Logger,
-		}.withDefaults()),
+		}.withDefaults(), assigned),
 		found: nodes, here: here, refused: refusals(nodes, all),
 		common: shared(nodes)[0].network, meet: sharedNetworkIDs(nodes),
 	}
@@ -120,7 +135,7 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 // find returns all containers of the engine, and those that the attachment selects.
 func find(ctx context.Context, cli *client.Client, a Attachment) (all, nodes []guest, err error) {
 	if all, err = guestsOf(ctx, cli); err == nil {
-		nodes, err = choose(all, a.At, a.Port)
+		nodes, err = choose(all, a)
 	}
 	return all, nodes, err
 }
@@ -142,12 +157,13 @@ func (a *Attached) Inside(n harness.NodeID) string {
 		return ""
 	}
 	addresses := a.guests.found[i].location(a.guests.meet, 0).Addresses
+	port := cmp.Or(a.guests.found[i].role.Port, a.guests.opts.Port)
 	if _, p, err := a.guests.pod(n); err == nil && p.Location.Load().Since != "" {
-		addresses = p.Location.Load().Addresses
+		addresses, port = p.Location.Load().Addresses, p.port()
 	}
 	for _, w := range addresses {
 		if w.Network == a.guests.common {
-			return net.JoinHostPort(w.IP.String(), strconv.Itoa(a.guests.opts.Port))
+			return net.JoinHostPort(w.IP.String(), strconv.Itoa(port))
 		}
 	}
 	return ""

@@ -132,7 +132,7 @@ func (g *guests) follow(ctx context.Context, r *running, n harness.NodeID, p *po
 	if err != nil {
 		return nil, err
 	}
-	moved := g.settled(n, here.location(now, g.meet, g.opts.Port))
+	moved := g.settled(n, here.location(now, g.meet, p.port()))
 	if len(moved.Addresses) == 0 {
 		return nil, errors.New("it no longer shares a network with the other nodes")
 	}
@@ -164,7 +164,7 @@ func (g *guests) rejoin(ctx context.Context, r *running, p *pod, moved *inject.L
 	if g.relay == nil {
 		return nil
 	}
-	return r.forward(ctx, g.relay, g.common, g.opts.Port)
+	return r.forward(ctx, g.relay, g.common)
 }
 
 // probeAttempts is how often Probe starts over because a node has restarted meanwhile.

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/docker/docker/api/types/container"
+
+	"cartwheel/internal/cluster/layout"
 )
 
 // Labels that Docker Compose puts on its containers.
@@ -34,6 +36,8 @@ type guest struct {
 	autoRemove      bool   // it is removed when it exits (--rm)
 	term            string // its stop signal, if the image sets one
 	pids            string // the PID namespace that it has joined; empty if it has its own
+	mounts          []container.MountPoint
+	role            layout.Role // set by [assignRoles]
 
 	// The remaining fields describe its network namespace, which may be another container's.
 	owner string // ID of the container that owns the namespace
@@ -60,7 +64,7 @@ func guestOf(c container.InspectResponse) guest {
 		image: c.Config.Image, labels: c.Config.Labels,
 		state: c.State.Status, autoRemove: c.HostConfig.AutoRemove, term: c.Config.StopSignal,
 		owner: c.ID, mode: string(c.HostConfig.NetworkMode), ports: map[int][]netip.AddrPort{},
-		pids: string(c.HostConfig.PidMode),
+		pids: string(c.HostConfig.PidMode), mounts: c.Mounts,
 	}
 	if c.State.Running {
 		g.since = c.State.StartedAt
@@ -122,29 +126,29 @@ func (g guest) exposes(port int) bool {
 
 func (g guest) service() string { return g.labels[labelProject] + "/" + g.labels[labelService] }
 
-// choose returns the containers that match any selector in at, sorted by name, without duplicates.
-func choose(all []guest, at []string, port int) ([]guest, error) {
+// choose returns the containers that match any selector, sorted by name, without duplicates.
+func choose(all []guest, a Attachment) ([]guest, error) {
 	all = slices.DeleteFunc(slices.Clone(all), func(g guest) bool {
 		return g.labels[labelRun] != "" || g.labels[labelOneOff] == "True"
 	})
 	slices.SortFunc(all, func(a, b guest) int { return natural(a.name, b.name) })
 	var errs []error
 	chosen := map[string]bool{}
-	for _, what := range at {
-		some, err := matchSelector(all, what, port)
+	for _, what := range a.At {
+		some, err := matchSelector(all, what, a)
 		errs = append(errs, err)
 		for _, g := range some {
 			chosen[g.id] = true
 		}
 	}
-	if len(at) == 0 {
+	if len(a.At) == 0 {
 		errs = append(errs, fmt.Errorf("no containers to attach to were named; %s", whatRuns(all)))
 	}
 	return slices.DeleteFunc(all, func(g guest) bool { return !chosen[g.id] }), errors.Join(errs...)
 }
 
 // matchSelector returns the containers that match one selector, see [Attachment.At].
-func matchSelector(all []guest, what string, port int) ([]guest, error) {
+func matchSelector(all []guest, what string, a Attachment) ([]guest, error) {
 	those := func(match func(guest) bool) []guest {
 		return slices.DeleteFunc(slices.Clone(all), func(g guest) bool { return !match(g) })
 	}
@@ -158,8 +162,11 @@ func matchSelector(all []guest, what string, port int) ([]guest, error) {
 		some = those(func(g guest) bool { return g.service() == what })
 	} else {
 		project := those(func(g guest) bool { return g.labels[labelProject] == what })
+		if len(project) > 0 && len(a.Roles) > 0 {
+			return project, nil // the roles choose among them
+		}
 		if len(project) > 0 {
-			return nodesOf(project, what, port)
+			return nodesOf(project, what, a.Port)
 		}
 		some = those(func(g guest) bool { return g.name == what })
 		if len(some) == 0 && len(what) >= 4 {

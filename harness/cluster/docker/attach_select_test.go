@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"cartwheel/harness"
 )
 
 // someGuests builds containers from lines of the form "PROJECT/SERVICE NAME IMAGE PORT...".
@@ -70,7 +72,7 @@ func TestNodesAreSelectedByProjectNameIDOrLabel(t *testing.T) {
 		{at: "shop/nobody", want: "there is no"},
 		{at: "", want: "no containers to attach to were named; running: etcd"},
 	} {
-		some, err := choose(all, strings.Fields(c.at), c.port)
+		some, err := choose(all, Attachment{At: strings.Fields(c.at), Port: c.port})
 		var names []string
 		for _, g := range some {
 			names = append(names, g.name)
@@ -80,7 +82,7 @@ func TestNodesAreSelectedByProjectNameIDOrLabel(t *testing.T) {
 			t.Errorf("%q, port %d: got %q, %v; want %q", c.at, c.port, got, err, c.want)
 		}
 	}
-	_, err := choose(nil, []string{"x"}, 0)
+	_, err := choose(nil, Attachment{At: []string{"x"}})
 	if err == nil || !strings.Contains(err.Error(), "no container is running") {
 		t.Errorf("an empty engine: got %v", err)
 	}
@@ -195,7 +197,7 @@ func TestCaptureFilterResolvesNodeNames(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 	g := &guests{
-		Cluster: newCluster(Options{Capture: CaptureAll, Port: 5432}),
+		Cluster: newCluster(Options{Capture: CaptureAll, Port: 5432}, harness.Layout{}),
 		found:   []guest{{ends: slices.Clone(manyGuests[0].ends)}},
 		meet:    map[string]bool{"net": true},
 	}

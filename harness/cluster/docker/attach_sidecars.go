@@ -98,7 +98,7 @@ func (g *guests) startRelay(ctx context.Context, r *running) (err error) {
 	for n, p := range r.pods {
 		p.Location.Store(g.settled(n, p.Location.Load()))
 	}
-	return r.forward(ctx, g.relay, g.common, g.opts.Port)
+	return r.forward(ctx, g.relay, g.common)
 }
 
 // settled returns the location at which clients reach a node: through the relay if they need it.
@@ -124,7 +124,6 @@ func (g *guests) adopt(ctx context.Context, p *plan, here locals, n harness.Node
 	}
 	made := &pod{busy: make(chan struct{}, 1), term: now.term}
 	made.storeID.Store(id)
-	made.Location.Store(here.location(now, g.meet, g.opts.Port))
 	sidecar := p.toolbox(container.NetworkMode("container:" + now.owner))
 	sidecar.name = sidecarName(now.owner)
 	sidecar.config.Labels = map[string]string{labelAttached: id, labelFound: now.state}
@@ -140,6 +139,13 @@ func (g *guests) adopt(ctx context.Context, p *plan, here locals, n harness.Node
 		return nil, fmt.Errorf("sidecar of %s: %w", now.name, err)
 	}
 	made.Shell = newShell(p.cli, made.host)
+
+	port, err := g.nodePort(ctx, n, made)
+	if err != nil {
+		made.Shell.Close()
+		return nil, err
+	}
+	made.Location.Store(here.location(now, g.meet, port))
 	return made, nil
 }
 

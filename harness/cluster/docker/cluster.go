@@ -32,8 +32,9 @@ type Cluster struct {
 	clocks     clocks
 	tries      inject.Tries
 
-	opts  Options
-	nodes []harness.NodeID
+	opts   Options
+	nodes  []harness.NodeID
+	layout harness.Layout
 	// pods creates the pods, and returns them with the iptables backend that they use.
 	pods func(context.Context, *plan) (map[harness.NodeID]*pod, string, error)
 
@@ -90,17 +91,18 @@ func New(o Options) (*Cluster, error) {
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("docker cluster: %w", err)
 	}
-	c := newCluster(o)
+	c := newCluster(o, cmp.Or(o.Project, &Project{}).Layout)
 	c.pods = c.ownPods
 	return c, nil
 }
 
 // newCluster is New with options that are known to be good.
-func newCluster(o Options) *Cluster {
-	c := &Cluster{opts: o, lifecycle: make(chan struct{}, 1)}
+func newCluster(o Options, layout harness.Layout) *Cluster {
+	c := &Cluster{opts: o, layout: layout, lifecycle: make(chan struct{}, 1)}
 	for i := range o.Nodes {
 		c.nodes = append(c.nodes, harness.NodeID(fmt.Sprintf("n%d", i+1)))
 	}
+	c.nodes = layout.NodesOr(c.nodes)
 	c.kernel = sync.OnceValue(c.detectKernel)
 	c.links = inject.NewLinks(inject.Options{
 		Members: c.nodes, Shapes: c.Shapes, StartShaper: c.startShaper, Logger: o.Logger,
@@ -112,7 +114,7 @@ func newCluster(o Options) *Cluster {
 // World is "docker".
 func (c *Cluster) World() string { return "docker" }
 
-// Nodes are n1, n2, and so on.
+// Nodes are n1, n2, and so on. Nodes with roles are named after their services.
 func (c *Cluster) Nodes() []harness.NodeID { return append([]harness.NodeID(nil), c.nodes...) }
 
 // Address is where clients reach the node. It is empty before Start and after Stop.
@@ -239,10 +241,16 @@ func (c *Cluster) ownPods(ctx context.Context, p *plan) (pods map[harness.NodeID
 		}
 		p.peers = append(p.peers, self)
 	}
-	if pods, backend, err = p.startAll(ctx); err == nil && c.opts.Project != nil {
-		if err = p.startProject(ctx, pods); err != nil {
-			closeShells(pods)
-		}
+
+	switch pods, backend, err = p.startAll(ctx); {
+	case err != nil:
+	case c.opts.Project != nil:
+		err = p.startProject(ctx, pods)
+	case c.opts.restartsAtStart():
+		err = p.startWithRestarts(ctx, pods)
+	}
+	if err != nil {
+		closeShells(pods)
 	}
 	return pods, backend, err
 }

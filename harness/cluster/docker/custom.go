@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
@@ -30,6 +31,9 @@ type Custom struct {
 	// Joining has the Command and Custom for a node that joins a running store. They receive the
 	// current members plus the new node. Default: no node can join.
 	Joining *Options
+	// RestartFor is how long nodes that exit are started again, until they first listen. Default:
+	// such an exit fails the start.
+	RestartFor time.Duration
 }
 
 // Pods returns a cluster that is not started. If [Options.Custom] is set, the cluster has only the
@@ -101,7 +105,7 @@ func (c *customized) serves(ctx context.Context, n harness.NodeID) error {
 		custom = custom.Joining.Custom
 	}
 	command := custom.Ready(n, r.reached())
-	if len(command) == 0 {
+	if len(command) == 0 || c.Layout().IsBackend(n) {
 		return wrap(r.plan.healthy(ctx, r.plan.opts.Project.node(n), p.store()), "%s is not ready", n)
 	}
 	output, status, err := c.Exec(ctx, n, command)

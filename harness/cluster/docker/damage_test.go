@@ -53,7 +53,7 @@ func TestUnsurvivableDamageIsRefused(t *testing.T) {
 		{3, Damage{Survives: []string{"empty"}}, harness.DiskOld, "survives: [old]"},
 		{3, Damage{}, harness.DiskBadHints, "only a simulation"},
 	} {
-		d := startedDisks(newCluster(Options{Nodes: tt.nodes, Damage: tt.damage}), "/data")
+		d := startedDisks(newCluster(Options{Nodes: tt.nodes, Damage: tt.damage}, harness.Layout{}), "/data")
 		if err := d.RefusesDisk(tt.name); (err == nil) != (tt.want == "") ||
 			!strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("%+v: got %v", tt, err)

@@ -75,7 +75,7 @@ func attachedDisks(ctx context.Context, cli *client.Client, g *guests, a Attachm
 			"containers", a.AllowDamage)
 	}
 	users := map[string]string{}
-	for _, node := range g.found {
+	for i, node := range g.found {
 		c, err := cli.ContainerInspect(ctx, node.id)
 		if err != nil {
 			return d, fmt.Errorf("inspect %s: %w", node.name, err)
@@ -85,7 +85,7 @@ func attachedDisks(ctx context.Context, cli *client.Client, g *guests, a Attachm
 				"which the fault would hit too: start it without", node.name, mode)
 			g.refused["crash"], g.refused["stall"] = d.untraced, d.untraced
 		}
-		if a.AllowDamage == "" {
+		if a.AllowDamage == "" || g.lacksData(g.nodes[i]) {
 			continue
 		}
 		data, below, err := mountOf(c.Mounts, a.AllowDamage)
@@ -121,7 +121,7 @@ func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.of.opts.Damage.Nod
 func (d thirdPartyDisks) RefusesDisk(name string) error {
 	whole := name == harness.DiskOld || name == harness.DiskEmpty
 	files := whole || slices.Contains(inject.DiskFaults(false), name)
-	switch nodes := len(d.of.nodes); {
+	switch nodes := d.of.dataNodeCount(); {
 	case !whole && !slices.Contains(inject.DiskFaults(true), name):
 		return errors.New("only a simulation supports it")
 	case name != harness.DiskSlow && d.protected != nil:
@@ -150,6 +150,9 @@ func (d thirdPartyDisks) DiskFaults() []string {
 
 // Disturb injects a disk fault, unless it is refused.
 func (d thirdPartyDisks) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+	if d.of.lacksData(n) {
+		return fmt.Errorf("disturb the disk of %s: its role has no data directory", n)
+	}
 	for _, name := range f.Does() {
 		if err := d.RefusesDisk(name); err != nil {
 			return fmt.Errorf("disturb the disk of %s: %s: %w", n, name, err)

@@ -213,7 +213,7 @@ func (p *plan) start(ctx context.Context, self peer, command []string) (made *po
 	if err := eg.Wait(); err != nil {
 		return nil, "", err
 	}
-	if p.unstarted || p.opts.Project != nil {
+	if p.unstarted || p.opts.Project != nil || p.opts.restartsAtStart() {
 		return made, backend, nil
 	}
 	if err := p.run(ctx, made.store()); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -79,8 +80,10 @@ func (c *Cluster) tryPower(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = cli.Close() }()
-	if err := c.opts.dataOnOneVolume(ctx, cli); err != nil {
-		return err
+	for _, n := range slices.DeleteFunc(c.Nodes(), c.lacksData) {
+		if err := c.opts.of(n).dataOnOneVolume(ctx, cli); err != nil {
+			return err
+		}
 	}
 	host := c.opts.HostImage
 	if host == "" {

@@ -17,9 +17,10 @@ import (
 // cluster runs its nodes as pods, and its other services as plain containers on the same network.
 type Project struct {
 	Services []Service
-	Subnet   netip.Prefix // needed for fixed addresses; default: a free one
-	NoData   error        // why the nodes' data directories are not known
-	Notes    []string     // what a user should know about this copy
+	Subnet   netip.Prefix   // needed for fixed addresses; default: a free one
+	NoData   error          // why the nodes' data directories are not known
+	Layout   harness.Layout // if it has roles, their nodes replace n1, n2 and so on
+	Notes    []string       // what a user should know about this copy
 
 	Startup time.Duration     // limits the wait for the services; default 5 minutes
 	Note    func(text string) // reports what the start observes; optional

@@ -85,7 +85,8 @@ func (p *projectStart) awaitHealthy(ctx context.Context, m *member) error {
 // awaitHealthyNode waits for the health check of a node that listens. Compose starts a project even
 // if such a check never passes, so its author may not know that it is broken.
 func (p *projectStart) awaitHealthyNode(ctx context.Context, m *member) error {
-	if m.pod == nil || m.awaited || len(p.opts.Custom.Ready(m.Node, p.reached())) > 0 {
+	if m.pod == nil || m.awaited ||
+		!p.opts.Project.Layout.IsBackend(m.Node) && len(p.opts.Custom.Ready(m.Node, p.reached())) > 0 {
 		return nil
 	}
 	began := time.Now()

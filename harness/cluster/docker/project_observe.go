@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/mount"
+
+	"cartwheel/internal/fault/inject"
 )
 
 // An Observation is what a container did while its project started.
@@ -143,6 +145,11 @@ func (p *plan) openPorts(ctx context.Context, m *member) ([]int, error) {
 	} else if m.host == "" {
 		return nil, nil
 	}
+	return listOpenPorts(ctx, run)
+}
+
+// listOpenPorts is [plan.openPorts] for the network namespace in which run executes commands.
+func listOpenPorts(ctx context.Context, run inject.RunFunc) ([]int, error) {
 	table, err := run(ctx, "", "sh", "-c", "cat /proc/net/tcp*")
 	return listeningPorts(table), wrap(err, "list its ports")
 }

@@ -63,8 +63,8 @@ func pendingf(format string, args ...any) error { return pendingError{fmt.Errorf
 func (p *projectStart) notef(format string, args ...any) {
 	p.noting.Lock()
 	defer p.noting.Unlock()
-	if note := p.opts.Project.Note; note != nil {
-		note(fmt.Sprintf(format, args...))
+	if project := p.opts.Project; project != nil && project.Note != nil {
+		project.Note(fmt.Sprintf(format, args...))
 	}
 }
 
@@ -185,9 +185,11 @@ func (p *projectStart) listens(ctx context.Context, m *member) error {
 		return err
 	case len(p.opts.Custom.Once) > 0: // it may need those commands first
 		return p.awaitListening(ctx, m.pod)
+	case p.opts.Project == nil:
+		return pendingf("it does not listen on port %d, or only on a loopback address", m.Port)
 	case len(open) > 0:
 		return pendingf("it listens on %v, but not on port %d (--port names the port for clients, "+
-			"--service the nodes)", open, m.Port)
+			"--service the nodes, and roles in a target file the nodes that serve no clients)", open, m.Port)
 	}
 	return pendingf("it does not listen on port %d, or only on a loopback address (--service names "+
 		"the nodes)", m.Port)
@@ -212,7 +214,9 @@ func (p *projectStart) watch(ctx context.Context, m *member, check func() error)
 		case state.State.ExitCode == 0 && (m.Setup || p.trial && m.pod != nil):
 			m.seen = Observation{Exited: true}
 			return nil
-		case !m.Restart || overdue:
+		case overdue && p.opts.Project == nil:
+			return fmt.Errorf("after restarts for %v (--startup): %w", p.limit, stillRuns(ctx, p.cli, m.id))
+		case overdue || !m.Restart && (m.pod == nil || !p.opts.restartsAtStart()):
 			return errors.Join(stillRuns(ctx, p.cli, m.id), errors.New(
 				"--service names the nodes, and --without leaves a service out"))
 		default:

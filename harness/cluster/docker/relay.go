@@ -86,14 +86,14 @@ func (p *plan) startRelay(ctx context.Context, nodes []harness.NodeID, on string
 }
 
 // forward points the relay's ports at the nodes' current addresses.
-func (r *running) forward(ctx context.Context, by *relay, on string, port int) error {
+func (r *running) forward(ctx context.Context, by *relay, on string) error {
 	var rules strings.Builder
 	for i, n := range by.stations {
 		at := r.pod(n).Location.Load()
 		for _, w := range at.Addresses {
 			if w.Network == on && at.Since != "" {
 				fmt.Fprintf(&rules, "-A CARTWHEEL-RELAY -p tcp -m tcp --dport %d "+
-					"-j DNAT --to-destination %s:%d\n", relayPort+i, w.IP, port)
+					"-j DNAT --to-destination %s:%d\n", relayPort+i, w.IP, at.Clients.Port)
 			}
 		}
 	}

@@ -31,6 +31,10 @@ func (a *app) examineAttached(ctx context.Context, at attachment) error {
 	for _, c := range cluster.Containers() {
 		fmt.Fprintf(&b, "\n%-8s %-16s %s\n", c.Node, "container", c.Name)
 		line("image", "%s", c.Image)
+		if roles := cluster.Layout(); roles.IsBackend(c.Node) {
+			line("role", "%s, which serves no clients", roles.RoleOf(c.Node).Name)
+			continue
+		}
 		line("nodes reach it", "at %s", cluster.Inside(c.Node))
 		line("clients reach it", "at %s", c.Clients)
 	}

@@ -102,8 +102,12 @@ func Of(h []harness.Op) States {
 		}
 	}
 	read, finished := map[harness.NodeID]bool{}, false
+	called := map[harness.NodeID]bool{} // a node behind a gateway gets no requests, and no final reads
 	for i := range h {
 		op := &h[i]
+		if all.MayBeDown(op.Node) && op.Key != "" {
+			called[op.Node] = true
+		}
 		if op.Process != harness.FinalProcess || op.Kind == harness.Invoke {
 			continue
 		}
@@ -118,7 +122,7 @@ func Of(h []harness.Op) States {
 		}
 	}
 	for n, s := range all {
-		s.Refuses = all.MayBeDown(n) && (s.Line > 0 || finished && !read[n])
+		s.Refuses = all.MayBeDown(n) && (s.Line > 0 || finished && called[n] && !read[n])
 		all[n] = s
 	}
 	return all

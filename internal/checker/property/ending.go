@@ -59,7 +59,9 @@ func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault
 		found:    finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
 	e.unusualWrites = l.unusualWrites
-	e.spare = l.claim.Tolerates(l.nodes, len(e.nodes.Refusing()))
+	if down := e.nodes.Refusing(); len(down) > 0 { // a run damages the nodes of only one role
+		e.spare = l.claim.Tolerates(len(l.layout.InRoleOf(down[0], l.nodes)), len(down))
+	}
 	for _, f := range faults {
 		e.healed = max(e.healed, f.Healed)
 	}

@@ -46,10 +46,11 @@ const (
 func Liveness() harness.Checker { return liveness{} }
 
 type liveness struct {
-	pace  harness.Pace
-	claim uptime.Claim
-	nodes int
-	model harness.Promise
+	pace   harness.Pace
+	claim  uptime.Claim
+	nodes  []harness.NodeID
+	layout harness.Layout
+	model  harness.Promise
 	// The run has large values or unusual keys, some of which a correct store may refuse.
 	unusualWrites bool
 }
@@ -60,7 +61,7 @@ func (liveness) Name() string { return "liveness" }
 func (liveness) Brief(p harness.Plan) harness.Checker {
 	claim, _ := uptime.Parse(p.Terms.Availability) // the checker of availability reports an error
 	unusualWrites := p.Terms.Traffic.ValueBytes > 0 || p.Terms.Traffic.UnusualKeys
-	return liveness{p.Terms.Pace, claim, len(p.Nodes), p.Terms.Promise, unusualWrites}
+	return liveness{p.Terms.Pace, claim, p.Nodes, p.Layout, p.Terms.Promise, unusualWrites}
 }
 
 func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {

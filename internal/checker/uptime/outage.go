@@ -215,7 +215,7 @@ func (c *check) totalOutage(s period, owed []calls.Call) string {
 	}
 	var down []string
 	for _, class := range slices.Sorted(maps.Keys(failed)) {
-		if !served[class] && len(nodes) > len(c.plan.Nodes)/2 {
+		if !served[class] && len(nodes) > len(c.plan.Layout.ClientNodes(c.plan.Nodes))/2 {
 			down = append(down, class)
 		}
 	}

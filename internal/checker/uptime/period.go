@@ -144,14 +144,35 @@ func (s period) owed(requests []calls.Call, c Claim, p harness.Plan) []calls.Cal
 	return slices.DeleteFunc(all, func(r calls.Call) bool {
 		n := r.Inv.Node
 		if _, known := must[n]; !known {
-			need := c.need(len(p.Nodes))
-			if c.zone && s.lacksOneZone(p, n) {
-				need = Claim{majority: c.majority}.need(len(p.Nodes))
-			}
-			must[n] = !slices.Contains(s.away, n) && s.reach.MustServe(n, need+len(s.away), false)
+			must[n] = s.mustServe(n, c, p)
 		}
 		return !must[n]
 	})
+}
+
+// mustServe reports whether a node reaches as many nodes as the claim requires. If the nodes have
+// roles, it must reach that many in each role, except that a gateway needs no other gateway.
+func (s period) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool {
+	if slices.Contains(s.away, n) {
+		return false
+	}
+	if c.zone && s.lacksOneZone(p, n) {
+		c = Claim{majority: c.majority}
+	}
+	if len(p.Layout.Roles) == 0 {
+		return s.reach.MustServe(n, c.need(len(p.Nodes))+len(s.away), false)
+	}
+
+	for _, role := range p.Layout.Roles {
+		reached := slices.DeleteFunc(slices.Clone(role.Nodes), func(other harness.NodeID) bool {
+			return !s.reach.Hears(n, other) || slices.Contains(s.away, other)
+		})
+		needed := !p.Layout.IsGateway(n) || !slices.Contains(role.Nodes, n)
+		if needed && len(reached) < c.need(len(role.Nodes)) {
+			return false
+		}
+	}
+	return s.reach.MustServe(n, 1, false)
 }
 
 // hung returns requests that began before the period and failed in it. These count only for a node

@@ -200,6 +200,19 @@ func (f *File) emptied(s types.ServiceConfig, trial bool) []string {
 	return f.dataDirs(s, f.candidates(s))
 }
 
+// dataNote says where a node keeps its data.
+func (f *File) dataNote(s types.ServiceConfig, dir string) string {
+	switch written := f.written(s); {
+	case dir != "":
+		return "data in " + dir
+	case len(f.roles) == 0:
+		return "data in an unknown directory"
+	case len(written) > 0 && f.roles.Of(s.Name).Data == "":
+		return "no data directory, although it wrote " + written[0] + " (roles in a target file can name one)"
+	}
+	return "no data directory"
+}
+
 // contentsNote says what becomes of files that may be old data.
 func (f *File) contentsNote(s types.ServiceConfig, emptied []string) (note string) {
 	for _, c := range f.candidates(s) {

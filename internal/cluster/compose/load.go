@@ -19,17 +19,20 @@ import (
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/sirupsen/logrus"
 
+	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/cluster/layout"
 	"cartwheel/internal/text/secret"
 )
 
 // Options name the files, and what cannot be inferred from them.
 type Options struct {
-	Files    []string // merged in order; a directory stands for the files that Compose finds there
-	Services []string // the nodes
-	Without  []string // services to leave out
-	Port     int      // for clients, in the container
-	Data     string   // the data directory in the container
+	Files    []string     // merged in order; a directory stands for the files that Compose finds there
+	Services []string     // the nodes
+	Without  []string     // services to leave out
+	Port     int          // for clients, in the container
+	Data     string       // the data directory in the container
+	Roles    layout.Roles // the nodes, if they differ; Services must then be empty
 
 	UsualPort int // of this kind of store; the file may have another
 }
@@ -40,16 +43,20 @@ type File struct {
 	Nodes   int      // a trial may correct it, see [File.InDoubt]
 	Fixed   bool     // it has fixed addresses, so only one copy can run at a time
 	Secrets []string // to mask in all output
+	// Layout names the nodes if they have roles. Only [File.Project] knows all that hold data.
+	Layout harness.Layout
 
 	opts    Options
 	project *types.Project
 	nodes   []string // names of services
 	rivals  []string // services of other images with as many containers
 	notes   []string
+	roles   layout.Roles // empty if all nodes are alike
 
-	key    string                        // in trials
-	seen   map[string]docker.Observation // by container; nil before the trial
-	needed map[string]bool               // bind mounts that nodes need with their files
+	key        string                        // in trials
+	seen       map[string]docker.Observation // by container; nil before the trial
+	triedNodes []string                      // the services that were nodes in the trial
+	needed     map[string]bool               // bind mounts that nodes need with their files
 }
 
 // Load reads and checks a project. It needs no engine.
@@ -127,16 +134,17 @@ func (f *File) read(ctx context.Context, secrets secret.Set) error {
 	}
 	f.notes = slices.Compact(slices.Sorted(slices.Values(f.notes)))
 	all := f.project.AllServices()
-	for _, name := range slices.Concat(f.opts.Services, f.opts.Without) {
+	nodes := append(f.opts.Roles.Services(), f.opts.Services...)
+	for _, name := range slices.Concat(nodes, f.opts.Without) {
 		if _, ok := all[name]; !ok {
 			return fmt.Errorf("there is no service %q, only %s", name,
 				strings.Join(slices.Sorted(maps.Keys(all)), ", "))
 		}
-		if slices.Contains(f.opts.Services, name) && slices.Contains(f.opts.Without, name) {
+		if slices.Contains(nodes, name) && slices.Contains(f.opts.Without, name) {
 			return fmt.Errorf("service %s cannot be both a node and left out", name)
 		}
 	}
-	if f.project, err = f.project.WithServicesEnabled(f.opts.Services...); err != nil {
+	if f.project, err = f.project.WithServicesEnabled(nodes...); err != nil {
 		return err
 	}
 	f.project = f.project.WithServicesDisabled(f.opts.Without...)

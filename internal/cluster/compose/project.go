@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/internal/cluster/layout"
 )
 
 // Project returns the private copy, with the nodes first.
@@ -29,6 +30,7 @@ func (f *File) copy(images map[string]container.Config, trial bool) (*docker.Pro
 	})
 	used := sources{disks: map[string][]docker.Volume{}, copied: map[string]bool{}}
 	nodes := map[string]harness.NodeID{}
+	var beside []string // services that may keep running, and are not nodes
 	for _, name := range slices.Concat(f.nodes, others) {
 		s, image := f.project.Services[name], images[name]
 		for i := range s.GetScale() {
@@ -38,17 +40,22 @@ func (f *File) copy(images map[string]container.Config, trial bool) (*docker.Pro
 			var emptied []string
 			if slices.Contains(f.nodes, name) {
 				c.Node = harness.NodeID(fmt.Sprintf("n%d", len(p.Services)+1))
+				if len(f.roles) > 0 {
+					c.Node = harness.NodeID(c.Name)
+				}
 				nodes[name] = cmp.Or(nodes[name], c.Node)
-				c.Port, err = f.port(s, image)
-				c.Data, noData = f.data(s, image)
-				p.NoData, emptied = cmp.Or(p.NoData, noData), append(f.emptied(s, trial), c.Data)
-				note = fmt.Sprintf("%s: port %d, data in %s%s", nodeRole(c), c.Port,
-					cmp.Or(c.Data, "an unknown directory"), f.contentsNote(s, emptied))
+				c.Port, err = f.nodePort(s, image)
+				c.Data, noData = f.nodeData(s, image)
+				p.NoData, emptied = cmp.Or(p.NoData, noData), append(f.withinRole(s).emptied(s, trial), c.Data)
+				note = fmt.Sprintf("%s: port %d, %s%s", nodeRole(c), c.Port, f.dataNote(s, c.Data), f.contentsNote(s, emptied))
 				if trial {
 					err = f.onTrial(&c, s, err)
 				}
 			} else {
 				note, c.Joins = f.otherRole(&c, s, image), nodes[joined(s)]
+				if !c.Setup || c.Guessed {
+					beside = append(beside, name)
+				}
 			}
 			if joined(s) != "" && c.Joins == "" {
 				err = fmt.Errorf("service %s: network_mode can only join another service to a node: "+
@@ -59,6 +66,12 @@ func (f *File) copy(images map[string]container.Config, trial bool) (*docker.Pro
 			}
 			p.Services, p.Notes = append(p.Services, c), append(p.Notes, c.Name+" "+note)
 		}
+	}
+
+	p.Layout, _ = f.layoutWith(images) // Load has checked the names
+	p.Layout.DataOutside = f.dataOutside(beside, images)
+	if len(p.Layout.DataRoles()) > 0 {
+		p.NoData = nil
 	}
 	return p, nil
 }
@@ -110,10 +123,7 @@ func healthCheck(own *types.HealthCheckConfig, image *container.HealthConfig,
 
 // replica names a container of a service.
 func replica(s types.ServiceConfig, i int) string {
-	if s.GetScale() == 1 {
-		return s.Name
-	}
-	return fmt.Sprintf("%s-%d", s.Name, i+1)
+	return layout.ContainerName(s.Name, i, s.GetScale())
 }
 
 var conditions = map[string]docker.Condition{

@@ -2,156 +2,126 @@ package compose
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/compose-spec/compose-go/v2/types"
 	"github.com/docker/docker/api/types/container"
 
-	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness"
+	"cartwheel/internal/cluster/layout"
 )
 
-// awaited reports whether another service depends on this one with a condition. An empty condition
-// matches any.
-func (f *File) awaited(name, condition string) bool {
-	for _, s := range f.project.Services {
-		if d, ok := s.DependsOn[name]; ok && (condition == "" || d.Condition == condition) {
-			return true
-		}
+// chooseRoleNodes makes the services of all roles the nodes.
+func (f *File) chooseRoleNodes() (err error) {
+	servers := slices.DeleteFunc(f.project.ServiceNames(), func(name string) bool {
+		return !f.mayBeNode(f.project.Services[name])
+	})
+	isNoServer := func(name string) bool { return !slices.Contains(servers, name) }
+
+	if len(f.opts.Roles) > 0 {
+		f.roles, err = f.opts.Roles.Resolve(f.project.ServiceNames())
+	} else { // a trial may have shown that some services only set up the others
+		services := slices.DeleteFunc(f.roles.Services(), isNoServer)
+		isBackend := func(name string) bool { return !f.roles.Of(name).Clients }
+		f.roles = layout.Infer(services, slices.DeleteFunc(slices.Clone(services), isBackend))
 	}
-	return false
-}
-
-// serves reports whether the file says that a service keeps running.
-func serves(s types.ServiceConfig) bool {
-	return len(s.Ports)+len(s.Expose) > 0 || s.HealthCheck != nil && !s.HealthCheck.Disable ||
-		slices.Contains([]string{"always", "any", "unless-stopped"}, restartPolicy(s))
-}
-
-// restartPolicy returns when a service is restarted, or "" if never.
-func restartPolicy(s types.ServiceConfig) string {
-	policy := s.Restart
-	if s.Deploy != nil && s.Deploy.RestartPolicy != nil {
-		policy = cmp.Or(s.Deploy.RestartPolicy.Condition, "any")
+	if err := cmp.Or(err, f.roles.Validate()); err != nil {
+		return err
 	}
-	if policy == "no" || policy == "none" {
-		return ""
+
+	f.nodes, f.rivals = f.roles.Services(), nil
+	if len(f.nodes) == 0 {
+		return errNothingListens
 	}
-	return policy
-}
-
-// program returns the first word of a service's command, or "" if it runs that of its image.
-func program(s types.ServiceConfig) string {
-	if words := slices.Concat(s.Entrypoint, s.Command); len(words) > 0 && words[0] != "" &&
-		words[0][0] != '-' {
-		return path.Base(words[0])
+	if i := slices.IndexFunc(f.nodes, isNoServer); i >= 0 {
+		return fmt.Errorf("service %s cannot have a role: a node must keep running, and listen on a TCP port "+
+			"in a network namespace of its own", f.nodes[i])
 	}
-	return ""
+
+	f.Layout, err = f.layoutWith(nil)
+	f.Nodes = len(f.Layout.NodesOr(nil))
+	return err
 }
 
-// joined returns the service whose network namespace a service shares, or "".
-func joined(s types.ServiceConfig) string {
-	if name, ok := strings.CutPrefix(s.NetworkMode, types.ServicePrefix); ok {
-		return name
-	}
-	return ""
-}
-
-// A group is the services of one image that may be nodes.
-type group struct {
-	names      []string
-	containers int
-	ports      []int // that the file declares
-}
-
-// groups returns the groups that may be the nodes, the likeliest first.
-func (f *File) groups() []group {
-	byImage := map[string]group{}
-	for _, name := range f.project.ServiceNames() {
+// layoutWith returns the layout of the nodes, whose images may declare their data directories.
+func (f *File) layoutWith(images map[string]container.Config) (harness.Layout, error) {
+	return f.roles.Layout(func(name string) (int, bool) {
 		s := f.project.Services[name]
-		image := s.Image
-		if d := f.dockerfile(s); d != nil {
-			image = fmt.Sprint(*d)
-		}
-		seen, observed := f.observation(s)
-		switch {
-		case s.GetScale() == 0:
-			continue
-		case slices.Contains(f.opts.Services, name):
-			image = ""
-		case len(f.opts.Services) > 0, observed && len(seen.Ports) == 0, joined(s) != "",
-			f.awaited(name, types.ServiceConditionCompletedSuccessfully):
-			continue
-		}
-		g := byImage[image]
-		byImage[image] = group{
-			append(g.names, name), g.containers + s.GetScale(),
-			append(g.ports, declaredPorts(s)...),
-		}
-	}
-	return slices.SortedFunc(maps.Values(byImage), func(a, b group) int {
-		return cmp.Or(b.containers-a.containers, len(b.ports)-len(a.ports),
-			slices.Compare(a.names, b.names))
+		dir, _ := f.nodeData(s, images[name])
+		return s.GetScale(), dir != ""
 	})
 }
 
-// chooseNodes takes the services whose image has the most containers, unless the user named some.
-// Those that did not listen in the trial do not count.
-func (f *File) chooseNodes() error {
-	var largest, withPort []group
-	for _, g := range f.groups() {
-		if len(largest) > 0 && g.containers < largest[0].containers {
-			break
-		}
-		largest = append(largest, g)
-		if slices.Contains(g.ports, cmp.Or(f.opts.Port, f.opts.UsualPort)) {
-			withPort = append(withPort, g)
-		}
-	}
-	if len(withPort) == 1 {
-		largest = withPort
-	}
-	if len(largest) == 0 && f.seen != nil {
-		return errors.New("no service listens on a TCP port: a node must stay in the foreground, and " +
-			"not listen only on a loopback address; --service names the nodes")
-	}
-	if len(largest) == 0 || len(largest) > 1 && (f.seen != nil || len(largest[1].ports) > 0) {
-		return fmt.Errorf("cannot tell which services are the nodes: name them with --service (%s)",
-			strings.Join(f.project.ServiceNames(), ", "))
-	}
-	f.nodes, f.Nodes, f.rivals = largest[0].names, largest[0].containers, nil
-	for _, g := range largest[1:] {
-		f.rivals = append(f.rivals, g.names...)
-	}
-	slices.SortFunc(f.nodes, func(a, b string) int { // node2 comes before node10
-		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+// rolesNeedTrial reports whether the port or the data of a node is neither stated nor observed.
+func (f *File) rolesNeedTrial() bool {
+	return slices.ContainsFunc(f.nodes, func(name string) bool {
+		s := f.project.Services[name]
+		stated := f.withinRole(s).opts.Port != 0 && f.roles.Of(name).Data != ""
+		return !stated && !slices.Contains(f.triedNodes, name)
 	})
-	for _, name := range f.nodes {
-		if f.awaited(name, types.ServiceConditionCompletedSuccessfully) {
-			return fmt.Errorf("service %s cannot be a node: another one waits for it to exit", name)
-		}
-	}
-	return nil
 }
 
-// otherRole decides whether the test waits for a service that is not a node, and says so.
-func (f *File) otherRole(c *docker.Service, s types.ServiceConfig, image container.Config) string {
-	switch seen, observed := f.observation(s); {
-	case seen.Exited || f.awaited(s.Name, types.ServiceConditionCompletedSuccessfully):
-		c.Setup = true
-		return "is a set-up container: the test waits until it has exited"
-	case observed && len(seen.Ports) > 0, observed && seen.Overdue:
-	case observed, slices.Contains(f.rivals, s.Name), !serves(s) && !f.awaited(s.Name, "") &&
-		(program(s) != "" || len(image.ExposedPorts) == 0 && image.Healthcheck == nil):
-		c.Setup, c.Guessed = true, true
-		return "is not a node: the test waits until it exits, listens or is idle"
+// withinRole returns the file as if the role of a service were all of its nodes, so that the rules
+// for ports and data directories apply to each role by itself.
+func (f *File) withinRole(s types.ServiceConfig) *File {
+	if len(f.roles) == 0 {
+		return f
 	}
-	if c.Restart {
-		c.Host.RestartPolicy.Name = container.RestartPolicyOnFailure
+
+	role, view := f.roles.Of(s.Name), *f
+	view.nodes = role.Services
+	if role.Port != 0 || !role.Clients {
+		view.opts.Port, view.opts.UsualPort = role.Port, 0
 	}
-	return "runs beside the nodes, without faults"
+
+	// The store's data directory is meant for the roles that use it, and for backends without volumes.
+	first := f.project.Services[role.Services[0]]
+	inherits := f.usesDirectory(first, f.opts.Data) || !role.Clients && len(f.candidates(first)) == 0
+	if role.Data != "" || !inherits {
+		view.opts.Data = role.Data
+	}
+	return &view
+}
+
+// nodePort returns the port on which a node listens once it has started. For a backend, any of its
+// ports will do.
+func (f *File) nodePort(s types.ServiceConfig, image container.Config) (int, error) {
+	role := f.roles.Of(s.Name)
+	if len(f.roles) == 0 || role.Clients || role.Port != 0 {
+		return f.withinRole(s).port(s, image)
+	}
+
+	seen, observed := f.observation(s)
+	declared := slices.DeleteFunc(declaredPorts(s), func(port int) bool {
+		return observed && !slices.Contains(seen.Ports, port)
+	})
+	return cmp.Or(append(declared, seen.Ports...)...), nil
+}
+
+// nodeData returns a node's data directory, or why it has none.
+func (f *File) nodeData(s types.ServiceConfig, image container.Config) (string, error) {
+	role, view := f.roles.Of(s.Name), f.withinRole(s)
+	if role.Data == layout.NoData {
+		return "", fmt.Errorf("the role of service %s has no data", s.Name)
+	}
+
+	// An image that runs all roles declares its volume also for those that do not write there.
+	dir, err := view.data(s, image)
+	if len(f.roles) > 0 && !f.usesDirectory(s, dir) && (role.Clients || len(f.written(s)) > 0) {
+		return view.data(s, container.Config{})
+	}
+	return dir, err
+}
+
+// usesDirectory reports whether a service mounts a directory, names it, or wrote there in a trial.
+func (f *File) usesDirectory(s types.ServiceConfig, dir string) bool {
+	if dir == "" {
+		return false
+	}
+
+	dir = path.Clean(dir)
+	return mentions(s, dir) || slices.ContainsFunc(append(f.written(s), targets(f.candidates(s))...),
+		func(name string) bool { return below(name, dir) || below(dir, name) })
 }

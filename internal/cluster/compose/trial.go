@@ -20,8 +20,9 @@ var trials sync.Map
 func (f *File) recallTrial() error {
 	text, err := f.project.MarshalYAML()
 	f.key = fmt.Sprintf("%#v %s", f.opts, text)
-	if tried, ok := trials.Load(f.key); ok {
-		f.seen, f.needed = tried.(*File).seen, tried.(*File).needed
+	if stored, ok := trials.Load(f.key); ok {
+		tried := stored.(*File)
+		f.seen, f.needed, f.roles, f.triedNodes = tried.seen, tried.needed, tried.roles, tried.triedNodes
 	}
 	return err
 }
@@ -33,9 +34,15 @@ func (f *File) observation(s types.ServiceConfig) (docker.Observation, bool) {
 
 // InDoubt reports whether the nodes, their port or their data are a guess that needs [File.Try].
 func (f *File) InDoubt() bool {
-	if f.seen != nil {
+	switch {
+	case f.seen != nil:
 		return false
+	case len(f.roles) > 0:
+		return f.rolesNeedTrial()
+	case f.hasBackends(nil):
+		return true
 	}
+
 	// A job may share all but its command or one variable with the nodes.
 	shape := func(s types.ServiceConfig) string {
 		return fmt.Sprintln(program(s), len(s.Command), len(s.Entrypoint), len(s.DependsOn) > 0,
@@ -75,29 +82,56 @@ func (f *File) onTrial(c *docker.Service, s types.ServiceConfig, noPort error) e
 	}
 	if f.opts.Port == 0 && f.opts.UsualPort != 0 && !f.hasUsualPort() {
 		c.Port = f.opts.UsualPort
-	} else if len(f.nodePorts()) > 0 {
+	} else if noPort != nil && len(f.nodePorts()) > 0 && !f.hasBackends(nil) {
 		return noPort
 	}
 	c.Port = cmp.Or(c.Port, 1) // a pod must publish some port
 	return nil
 }
 
-// Try has observe start a copy of the project. Later calls of [Load] use what it has shown.
-func (f *File) Try(images map[string]container.Config,
-	observe func(*docker.Project) (map[string]docker.Observation, error),
-) error {
+// An Observer starts a project, and returns what its services did, as [docker.Observe] does.
+type Observer func(*docker.Project) (map[string]docker.Observation, error)
+
+// Try has observe start a copy of the project. Later calls of [Load] use what it has shown. If that
+// is a store with a gateway, and further services become nodes, the project is started once more.
+func (f *File) Try(images map[string]container.Config, observe Observer) error {
 	trial := *f
 	trial.needed = map[string]bool{}
+	if err := trial.observeNodes(images, observe); err != nil {
+		return err
+	}
+
+	// Load reports the errors of chooseNodes.
+	if trial.chooseNodes() == nil && len(trial.roles) == 0 && trial.hasBackends(images) {
+		trial.inferRoles(trial.nodes)
+	}
+	if len(trial.roles) > 0 && trial.chooseNodes() == nil && trial.rolesNeedTrial() {
+		if err := trial.observeNodes(images, observe); err != nil {
+			return err
+		}
+	}
+
+	trials.LoadOrStore(f.key, &trial)
+	return nil
+}
+
+// observeNodes starts the project with its present nodes, and records what its services did.
+func (f *File) observeNodes(images map[string]container.Config, observe Observer) error {
 	for {
-		p, err := trial.copy(images, true)
+		p, err := f.copy(images, true)
 		if err != nil {
 			return err
 		}
-		if trial.seen, err = observe(p); err == nil {
-			trials.LoadOrStore(f.key, &trial)
+
+		seen, err := observe(p)
+		if err == nil {
+			all := map[string]docker.Observation{}
+			maps.Copy(all, f.seen)
+			maps.Copy(all, seen)
+			f.seen, f.triedNodes = all, f.nodes
 			return nil
 		}
-		if f.opts.Data != "" || !trial.refill(false) && !trial.refill(true) {
+		if f.opts.Data != "" || !f.refill(false) && !f.refill(true) {
 			return err
 		}
 	}

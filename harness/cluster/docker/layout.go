@@ -1,0 +1,47 @@
+package docker
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// Layout returns the roles of the nodes, if they differ.
+func (c *Cluster) Layout() harness.Layout { return c.layout }
+
+// CheckListening returns nil if a node has opened its port. That is how a node that serves no
+// clients shows that it has started.
+func (c *Cluster) CheckListening(ctx context.Context, n harness.NodeID) error {
+	r, p, err := c.pod(n)
+	if err != nil {
+		return err
+	}
+	if err := stillRuns(ctx, r.cli, p.store()); err != nil {
+		return err
+	}
+
+	open, err := listOpenPorts(ctx, p.Shell.Run)
+	if err == nil && !slices.Contains(open, p.port()) {
+		err = fmt.Errorf("it does not listen on port %d", p.port())
+	}
+	return err
+}
+
+// dataNodeCount returns the size of the largest role that holds data, or of a cluster without roles.
+func (c *Cluster) dataNodeCount() (count int) {
+	if len(c.layout.Roles) == 0 {
+		return len(c.nodes)
+	}
+
+	for _, role := range c.layout.DataRoles() {
+		count = max(count, len(role.Nodes))
+	}
+	return count
+}
+
+// lacksData reports whether a node has a role that holds no data.
+func (c *Cluster) lacksData(n harness.NodeID) bool {
+	return len(c.layout.DataRoles()) > 0 && !c.layout.RoleOf(n).HasData
+}

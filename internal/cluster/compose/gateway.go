@@ -1,0 +1,136 @@
+package compose
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/compose-spec/compose-go/v2/types"
+	"github.com/docker/docker/api/types/container"
+
+	"cartwheel/internal/cluster/layout"
+)
+
+// This file recognizes a store with a gateway. Nodes that can all serve clients never get roles,
+// even if a load balancer stands in front of them.
+
+// gatewayPort returns the port by which a gateway is recognized, or 0.
+func (f *File) gatewayPort() int {
+	if f.opts.Port != 0 {
+		return f.opts.Port
+	}
+	if slices.Contains(f.nodePorts(), f.opts.UsualPort) {
+		return f.opts.UsualPort
+	}
+
+	var published []int
+	for _, name := range f.nodes {
+		if s := f.project.Services[name]; len(s.Ports) > 0 {
+			published = append(published, ports(s)...)
+		}
+	}
+	if published = slices.Compact(published); len(published) == 1 {
+		return published[0]
+	}
+	return 0
+}
+
+// gateways returns the services that have the port for clients.
+func (f *File) gateways() []string {
+	port := f.gatewayPort()
+	return slices.DeleteFunc(f.project.ServiceNames(), func(name string) bool {
+		s := f.project.Services[name]
+		seen, _ := f.observation(s)
+		return !f.mayBeNode(s) || !slices.Contains(append(declaredPorts(s), seen.Ports...), port)
+	})
+}
+
+// hasBackends reports whether one of the nodes leaves the clients to a gateway. Before a trial,
+// the answer is only a suspicion.
+func (f *File) hasBackends(images map[string]container.Config) bool {
+	gateways := f.gateways()
+	return len(gateways) > 0 && slices.ContainsFunc(f.nodes, func(name string) bool {
+		return !layout.HasSibling(name, gateways) &&
+			f.isBehind(f.project.Services[name], f.project.Services[gateways[0]], images[name])
+	})
+}
+
+// isBehind reports whether a node that lacks the gateway's port serves no clients on another port.
+func (f *File) isBehind(s, gateway types.ServiceConfig, image container.Config) bool {
+	sameGroup := slices.Contains(f.nodes, gateway.Name)
+	if sameGroup && len(s.Ports) == 0 && len(gateway.Ports) > 0 &&
+		len(f.candidates(s)) > 0 && len(f.candidates(gateway)) == 0 {
+		return true // only the gateway is published, and only the node has a volume
+	}
+
+	port, err := f.port(s, image)
+	seen, observed := f.observation(s)
+	switch {
+	case err != nil || slices.Contains(append(declaredPorts(s), seen.Ports...), port):
+		return false
+	case !observed:
+		skipsTrial := len(f.opts.Services) > 0 && f.opts.Port != 0 && f.opts.Data != ""
+		return !skipsTrial || len(declaredPorts(s)) > 0
+	case !sameGroup:
+		return !slices.Contains(tcpPorts(slices.Collect(maps.Keys(image.ExposedPorts))), port)
+	}
+
+	// A slow node opens its port for peers long before its port for clients.
+	ofGateway, _ := f.observation(gateway)
+	return slices.ContainsFunc(seen.Ports, func(open int) bool { return !slices.Contains(ofGateway.Ports, open) })
+}
+
+// inferRoles gives roles to the gateways, to the given services, and to all that these rely on.
+func (f *File) inferRoles(services []string) {
+	gateways := f.gateways()
+	members := slices.Concat(gateways, services)
+
+	for i := 0; i < len(members); i++ {
+		member := f.project.Services[members[i]]
+		for _, name := range f.project.ServiceNames() {
+			s := f.project.Services[name]
+			related := reliesOn(member, s) || layout.BaseName(name) == layout.BaseName(member.Name)
+			if related && f.mayBeNode(s) && !slices.Contains(members, name) {
+				members = append(members, name)
+			}
+		}
+	}
+	f.roles = layout.Infer(members, gateways)
+}
+
+// reliesOn reports whether a service depends on another one, or is given that one's host and port.
+func reliesOn(s, other types.ServiceConfig) bool {
+	if _, depends := s.DependsOn[other.Name]; depends {
+		return true
+	}
+
+	text := strings.Join(slices.Concat(s.Entrypoint, s.Command, s.Environment.ToMapping().Values()), " ")
+	return slices.ContainsFunc([]string{other.Name, other.Hostname, other.ContainerName}, func(host string) bool {
+		return host != "" && regexp.MustCompile(`(^|[^\w.-])`+regexp.QuoteMeta(host)+`:\d`).MatchString(text)
+	})
+}
+
+// dataOutside returns the services beside the nodes that hold data, unless a node holds data too.
+func (f *File) dataOutside(beside []string, images map[string]container.Config) []string {
+	inferring := *f
+	inferring.opts.Data = ""
+	holders := slices.DeleteFunc(slices.Compact(beside), func(name string) bool {
+		dir, _ := inferring.data(f.project.Services[name], images[name])
+		return dir == ""
+	})
+
+	for _, name := range f.nodes {
+		s := f.project.Services[name]
+		dir, _ := f.nodeData(s, images[name])
+		// An image that runs all roles declares its volume for the gateway too.
+		inherited := !f.usesDirectory(s, dir) && slices.ContainsFunc(holders, func(holder string) bool {
+			other := f.project.Services[holder]
+			return f.imageKey(other) == f.imageKey(s) && reliesOn(s, other) && !layout.HasSibling(holder, f.nodes)
+		})
+		if dir != "" && !inherited || len(f.dataDirs(s, f.candidates(s))) > 1 {
+			return nil
+		}
+	}
+	return holders
+}
