@@ -15,7 +15,7 @@ import (
 var errInspected = errors.New("the run only checked its client")
 
 // WithClient starts the store of a test, and stops it again after a call of try in place of the
-// load. try gets what package rules needs to check the store's client program at the first node.
+// load. try gets what package rules needs to check the store's client at the first node.
 func WithClient(ctx context.Context, k Knobs, h Hooks,
 	try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
 ) error {
@@ -24,9 +24,8 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 	if err != nil {
 		return err
 	}
-	if !thirdparty.IsProgram(p.store.Protocol) {
-		return engine.Invalidf("%s has no client program to check: its client is built in, "+
-			`so go on with "cartwheel test"`, p.store.Name)
+	if p.store.Protocol == nil {
+		return engine.Invalidf(`%s has no client that these rules apply to, so go on with "cartwheel test"`, p.store.Name)
 	}
 	var known target.Known
 	if p.store.Known != nil {
@@ -47,11 +46,23 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 			Listings: p.Session.Terms.Listings, TTLGranularity: p.Session.Terms.TTLGranularity,
 			Cluster: c, Known: &known,
 		}
-		tried = try(ctx, thirdparty.ProgramOptions(p.store.Protocol, p.Session), hello, claims)
+		options := bridge.Options{Mask: p.Session.Mask}
+		if thirdparty.IsProgram(p.store.Protocol) {
+			options = thirdparty.ProgramOptions(p.store.Protocol, p.Session)
+		} else {
+			claims.BuiltIn = &rules.BuiltIn{Abilities: p.Session.Terms.Abilities, Open: p.openBuiltIn}
+		}
+		tried = try(ctx, options, hello, claims)
 		return errInspected
 	}
 	if _, err := p.execute(ctx); !errors.Is(err, errInspected) {
 		return err
 	}
 	return tried
+}
+
+func (p prepared) openBuiltIn(ctx context.Context, h bridge.Hello) (harness.Client, error) {
+	return p.store.Protocol.Open(ctx, target.Hello{
+		Node: h.Node, Address: h.Address, Nodes: h.Nodes, Workload: h.Workload, Settings: p.Session.Terms.Settings,
+	})
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,6 +32,7 @@ type readinessWaiter struct {
 	giveUp func()
 	// one-time setup commands for externally managed nodes
 	prepare []string
+	logins  []string     // the settings with which the client logs in
 	started bool         // the run has started the nodes
 	create  func() error // runs prepare; nil if the user must, or once it has succeeded
 	failed  error        // of create
@@ -90,8 +92,8 @@ func (w *readinessWaiter) advice(startup time.Duration) (text string) {
 		text = fmt.Sprintf("\nIf the store needs more than %v to start, raise --startup.", startup)
 	}
 	if !w.refused.IsZero() {
-		text += "\nCheck the settings user, password, token and those of TLS: see \"Secured clusters\" " +
-			"in docs/reference/STORES.md."
+		text += "\nCheck the settings " + cmp.Or(strings.Join(w.logins, ", "), "for the login") +
+			" and those of TLS: see \"Secured clusters\" in docs/reference/STORES.md."
 	}
 	if len(w.prepare) > 0 && (!w.gaveUp || !w.missing.IsZero()) {
 		if w.failed != nil {

@@ -39,6 +39,8 @@ type Info struct {
 	// Workloads returns the names of the workloads that a search tries.
 	Workloads func() []string
 
+	LoginSettings []string // the settings that may explain a refused login
+
 	Crashes crash.Rules // what its logs say beyond the built-in patterns
 
 	Recovery     runner.Recovery

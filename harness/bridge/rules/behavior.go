@@ -26,7 +26,7 @@ func checkUnknownFunction(ctx context.Context, t *trial) error {
 // checkManyOperations runs 200 operations in one process, or fewer if the client is slow. It
 // pauses after the first, so that any extra output has time to arrive.
 func checkManyOperations(ctx context.Context, t *trial) error {
-	c, err := t.options.Open(ctx, t.hello)
+	c, err := t.open(ctx, t.hello)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func checkManyOperations(ctx context.Context, t *trial) error {
 }
 
 func checkTwoClients(ctx context.Context, t *trial) error {
-	other, err := t.options.Open(ctx, t.hello)
+	other, err := t.open(ctx, t.hello)
 	if err != nil {
 		return err
 	}
@@ -77,7 +77,7 @@ func checkConnectionRefused(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	c, err := t.options.Open(ctx, t.at(nowhere))
+	c, err := t.open(ctx, t.at(nowhere))
 	if err != nil {
 		return err
 	}
@@ -164,7 +164,7 @@ func (t *trial) writeWithoutResponse(ctx context.Context, f string, mute bool) e
 		return err
 	}
 	defer proxy.close()
-	c, err := t.options.Open(ctx, t.at(proxy.address()))
+	c, err := t.open(ctx, t.at(proxy.address()))
 	if err != nil {
 		return err
 	}
@@ -196,7 +196,7 @@ func (t *trial) writeWithoutResponse(ctx context.Context, f string, mute bool) e
 }
 
 func checkExit(ctx context.Context, t *trial) error {
-	c, err := t.options.Open(ctx, t.hello)
+	c, err := t.open(ctx, t.hello)
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,10 @@ func optionalRules() []rule {
 // answer with a result, or fail for lack of its arguments; the rule is then skipped.
 func (t *trial) first(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	got, err := t.do(ctx, op)
+	if t.claims.BuiltIn != nil {
+		return got, err
+	}
+
 	var b *bridge.Broken
 	if errors.As(err, &b) && b.Rule == bridge.Words && !strings.Contains(b.Problem, `"result"`) {
 		return got, err
@@ -72,7 +76,7 @@ func (t *trial) findCopy(ctx context.Context, op harness.Op, want, remedy string
 	for _, n := range slices.Sorted(maps.Keys(t.hello.Nodes)) {
 		h := t.hello
 		h.Node, h.Address = n, h.Nodes[n]
-		c, err := t.options.Open(ctx, h)
+		c, err := t.open(ctx, h)
 		if err != nil {
 			return err
 		}

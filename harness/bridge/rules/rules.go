@@ -41,6 +41,8 @@ type Claims struct {
 	Cluster harness.Cluster
 	// Known lists the store's accepted failures. Those that need no fault break no rule; optional.
 	Known *failure.Known
+	// BuiltIn is checked in place of a client program; optional.
+	BuiltIn *BuiltIn
 }
 
 // ErrNoStore means that nothing listens at the node's address.
@@ -110,7 +112,9 @@ func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell 
 
 func (t *trial) try(ctx context.Context, all []rule, tell func(Result)) error {
 	h := t.hello
-	if !t.greeting(ctx, tell) {
+	if t.claims.BuiltIn != nil {
+		t.able = t.claims.BuiltIn.Abilities
+	} else if !t.greeting(ctx, tell) {
 		return ctx.Err()
 	}
 	conn, err := (&net.Dialer{Timeout: t.limits.answer}).DialContext(ctx, "tcp", h.Address)
@@ -131,6 +135,7 @@ func (t *trial) try(ctx context.Context, all []rule, tell func(Result)) error {
 	if t.can(txn.Txn) {
 		all = slices.Concat(all, txnRules())
 	}
+	all = t.applicable(all)
 	for i, r := range all {
 		if r.name == lateResponseRule && len(t.lacks(r)) == 0 {
 			all[i].try = t.inBackground(ctx, r.try)

@@ -25,8 +25,8 @@ type trial struct {
 	limits  limits
 	prefix  string // prefix of all keys
 	keys    []string
-	row     string         // the key that has fields, which a get need not show
-	client  *bridge.Client // nil until needed
+	row     string // the key that has fields, which a get need not show
+	client  client // nil until needed
 
 	transcript transcript
 	accepted   *Result // the first known failure that the current rule has shown
@@ -90,7 +90,7 @@ func (t *trial) key() string {
 // do runs an operation that must succeed, because the store is healthy.
 func (t *trial) do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	if t.client == nil {
-		c, err := t.options.Open(ctx, t.hello)
+		c, err := t.open(ctx, t.hello)
 		if err != nil {
 			return harness.Reading{}, err
 		}
@@ -107,7 +107,7 @@ func (t *trial) do(ctx context.Context, op harness.Op) (harness.Reading, error) 
 
 func (t *trial) doBy(
 	ctx context.Context,
-	c *bridge.Client,
+	c client,
 	op harness.Op,
 ) (harness.Reading, error) {
 	got, err := t.attempt(ctx, c, op, t.limits.answer)
@@ -144,7 +144,7 @@ func problemOf(err error) string {
 
 func (t *trial) attempt(
 	ctx context.Context,
-	c *bridge.Client,
+	c client,
 	op harness.Op,
 	limit time.Duration,
 ) (harness.Reading, error) {
@@ -167,7 +167,7 @@ func (t *trial) awaitValues(ctx context.Context, key string, want ...string) ([]
 // A doer runs an operation with a particular client.
 type doer func(context.Context, harness.Op) (harness.Reading, error)
 
-func (t *trial) by(c *bridge.Client) doer {
+func (t *trial) by(c client) doer {
 	return func(ctx context.Context, op harness.Op) (harness.Reading, error) {
 		return t.doBy(ctx, c, op)
 	}

@@ -133,7 +133,7 @@ const decrementRule = "subtracts a negative number from a counter"
 func checkDecrements(ctx context.Context, t *trial) error {
 	hello := t.hello
 	hello.Workload = "counter"
-	c, err := t.options.Open(ctx, hello)
+	c, err := t.open(ctx, hello)
 	if err != nil {
 		return err
 	}

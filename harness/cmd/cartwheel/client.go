@@ -15,6 +15,8 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/bridge/rules"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine/option"
+	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
@@ -41,16 +43,17 @@ func (a *app) clientCheckCommand() *cobra.Command {
 	var at, set, listings []string
 	var claims rules.Claims
 	var startup time.Duration
-	var target string
+	var k, defaults suite.Knobs
 	var known knownList
 	c := &cobra.Command{
 		Use:   "check [COMMAND]",
-		Short: "Check whether a client program follows the protocol",
+		Short: "Check whether a client works with the store, and follows the protocol",
 		Long: `Starts a client program several times, lets it work on a running store, and checks each rule
 of docs/reference/CLIENT-PROTOCOL.md. It uses new keys, and deletes them at the end.
 
-With --target it starts the store of a target file, and takes the client, the settings and the claims
-from that file. Otherwise start the store yourself, and give COMMAND and --at.
+It finds or starts the store as "cartwheel test" does, with --target, --compose, --attach, --ssh or
+--nodes-at. A built-in client is checked too, which shows whether the store and the settings suit it.
+With only COMMAND and --at, the check begins at once, without waiting for the store.
 
 A rule can also be broken by the store itself. The check then prints an entry for the list of known
 failures, which hunts read too. With that entry the rule counts as accepted.
@@ -58,6 +61,7 @@ failures, which hunts read too. With that entry the rule counts as accepted.
 Exit codes: 0 the client follows all rules, 1 it violates one, 254 wrong usage, or nothing listens at
 the address of the store.`,
 		Example: `  cartwheel client check --target cartwheel.yaml
+  cartwheel client check --target s3 --nodes-at n1=127.0.0.1:9000
   cartwheel client check ./client.py --at n1=127.0.0.1:6379
   cartwheel client check 'python3 client.py --verbose' --at n1=127.0.0.1:8001,n2=127.0.0.1:8002`,
 		Args: arguments(cobra.MaximumNArgs(1)),
@@ -68,14 +72,16 @@ the address of the store.`,
 			if startup <= 0 {
 				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
 			}
-			if target != "" {
-				if len(at)+len(listings) > 0 || claims.TTLGranularity != 0 {
-					return fmt.Errorf("%w: --target replaces --at, --listings and --ttl-granularity",
-						errUsage)
+			if len(args) > 0 && k.Client != "" || len(at) > 0 && k.NodesAt != "" {
+				return fmt.Errorf("%w: give only one of COMMAND and --client, and one of --at and --nodes-at", errUsage)
+			}
+			if k != defaults {
+				if len(listings) > 0 || claims.TTLGranularity != 0 {
+					return fmt.Errorf("%w: --listings and --ttl-granularity go only with COMMAND and --at: "+
+						"state them in the target file", errUsage)
 				}
-				k := suite.Knobs{
-					Target: target, Client: strings.Join(args, ""), Settings: strings.Join(set, ","),
-				}
+				k.Client, k.NodesAt = cmp.Or(k.Client, strings.Join(args, "")), cmp.Or(k.NodesAt, strings.Join(at, ","))
+				k.Settings = strings.Join(set, ",")
 				if c.Flags().Changed("startup") {
 					k.Pace.Startup = startup
 				}
@@ -106,7 +112,9 @@ the address of the store.`,
 			return secret.Error(err, secrets.Mask)
 		},
 	}
-	c.Flags().StringVar(&target, "target", "", "target file whose store to start in Docker")
+	c.Flags().StringVar(&k.Target, "target", "", `a target file, or a store from "cartwheel targets"`)
+	runflags.Add(c.Flags(), &k, option.ClientCheck)
+	defaults = k
 	c.Flags().
 		StringSliceVar(&at, "at", nil,
 			"addresses of the store's nodes, as NODE=HOST:PORT; the first one is used")
@@ -196,7 +204,7 @@ func (a *app) checkClientOf(ctx context.Context, k suite.Knobs, known knownList)
 	var dir string
 	hooks := suite.Hooks{Note: note, Planned: func(p harness.Plan, folder string) {
 		dir = folder
-		note("starting " + p.Target)
+		note("waiting for " + p.Target)
 	}}
 	err = suite.WithClient(ctx, k, hooks,
 		func(ctx context.Context, o bridge.Options, h bridge.Hello, claims rules.Claims) error {
@@ -208,9 +216,9 @@ func (a *app) checkClientOf(ctx context.Context, k suite.Knobs, known knownList)
 		return err
 	}
 	if err == nil {
-		next := "cartwheel test --target " + suite.Quoted(k.Target)
-		if k.Client+k.Settings != "" {
-			next += " (with the same client and settings)"
+		next := `"cartwheel test" with the same flags for the store, its nodes and its client`
+		if k == (suite.Knobs{Target: k.Target, Results: k.Results, Pace: k.Pace}) {
+			next = "cartwheel test --target " + suite.Quoted(k.Target)
 		}
 		a.print("Next, test the store under faults: %s", next)
 	}
@@ -225,6 +233,7 @@ func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello,
 	claims.Known.Include(known.Known)
 	a.print("Checking the client against node %s, without faults. A correct client:", h.Node)
 	printer := rulePrinter{app: a, mask: o.Mask, knownFile: cmp.Or(known.file, failure.KnownFile)}
+	printer.builtIn = claims.BuiltIn != nil
 	err := claims.Try(ctx, o, h, printer.result)
 	if printer.broken > 0 {
 		a.verdict = harness.Invalid

@@ -17,6 +17,7 @@ type rulePrinter struct {
 	*app
 	mask      func(string) string
 	knownFile string
+	builtIn   bool // the user cannot change the client
 
 	passed, accepted, broken, skipped int
 }
@@ -57,6 +58,9 @@ func (p *rulePrinter) result(r rules.Result) {
 }
 
 func (p *rulePrinter) remedy(r rules.Result) {
+	if p.builtIn {
+		r.Remedy = `read the store's log, and check the settings that "cartwheel targets NAME" lists for the client`
+	}
 	if r.Failure == "" {
 		p.detail("What to do: %s", r.Remedy)
 		return

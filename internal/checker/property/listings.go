@@ -148,7 +148,7 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 		}
 		c.report(l, wrong)
 	}
-	doubts := listingDoubts(c.final, unsettled)
+	doubts := listingDoubts(c.final, unsettled, lastScanError(h))
 	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.Of(h).Refusing()) > 0 {
 		doubts = nil // the listings of the load have tested this claim
 	}
@@ -200,7 +200,17 @@ func UnsettledListings(t harness.Terms, h []harness.Op) (scans []harness.Op) {
 	return scans
 }
 
-func listingDoubts(final map[listed]*listing, unsettled int) (doubts []string) {
+// lastScanError quotes the error of the last scan that failed, or returns "".
+func lastScanError(h []harness.Op) string {
+	for i := range slices.Backward(h) {
+		if h[i].Page != nil && h[i].Error != "" {
+			return fmt.Sprintf(" (last error: %q)", h[i].Error)
+		}
+	}
+	return ""
+}
+
+func listingDoubts(final map[listed]*listing, unsettled int, lastError string) (doubts []string) {
 	failed, endless := 0, 0
 	for _, l := range final {
 		switch {
@@ -212,12 +222,11 @@ func listingDoubts(final map[listed]*listing, unsettled int) (doubts []string) {
 		}
 	}
 	if len(final) == 0 {
-		doubts = append(doubts, "no scan or no final read succeeded")
+		doubts = append(doubts, "no scan or no final read succeeded"+lastError)
 	}
 	if failed > 0 && endless == 0 {
-		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed, did not end or were "+
-			"not sent: if the final reads finished, \"cartwheel client check\" may show why",
-			failed, len(final)))
+		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed, did not end or were not sent%s",
+			failed, len(final), lastError))
 	}
 	if endless > 0 {
 		doubts = append(doubts, fmt.Sprintf("a final listing had over %d pages: if the store "+

@@ -22,6 +22,7 @@ const (
 	Sim              // also a hunt in simulation, and the replay of a seed
 	Hunt             // on real nodes
 	Doctor
+	ClientCheck
 
 	All = Compare | Sim | Hunt // all commands that run tests
 )

@@ -33,7 +33,7 @@ func Add(f *pflag.FlagSet, k *suite.Knobs, of option.Commands) {
 			continue
 		}
 		flag := bind(o, k)
-		if o.Typed && of&(option.Sim|option.Hunt) != 0 {
+		if o.Typed && of&(option.Sim|option.Hunt) != 0 || of == option.ClientCheck {
 			flag.Annotations = map[string][]string{TypedOnly: nil}
 		}
 		f.AddFlag(flag)

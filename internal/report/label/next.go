@@ -19,7 +19,7 @@ var nextSteps = []struct{ reason, step string }{
 	{`was not verified|was not healed`, "find the fault in the report, and leave its kind out of " +
 		"--nemesis if it cannot work on these nodes"},
 	{`no operation succeeded|refused or failed|no write was ack|local copy|listings`, "read " +
-		"logs/clients.log in the run's folder, and test the client with 'cartwheel client check'"},
+		"the errors in the report, and run 'cartwheel client check' with the same flags for the store and its nodes"},
 	{`required event|never injected|no fault to inject|no client r`, "raise --time, or try " +
 		"another --seed"},
 	{`succeeded while no fault|succeeded for`, "if the store cannot keep up, lower --rate or raise " +

@@ -48,6 +48,9 @@ func outcome(err error) error {
 	}
 	reason := strings.TrimRight(answer.ErrorCode()+": "+answer.ErrorMessage(), ":. ")
 	brief := fmt.Errorf("status %d: %s", response.HTTPStatusCode(), reason)
+	if hasCode(err, "AuthorizationHeaderMalformed", "PermanentRedirect") {
+		brief = fmt.Errorf("%w (if the store has its own region, pass --set region=NAME)", brief)
+	}
 	switch {
 	case hasCode(err, loginCodes...):
 		return harness.NotDone(login.Refused(brief))
