@@ -57,6 +57,8 @@ type Terms struct {
 	Listings        Listings    `json:"listings,omitzero"`
 	// replicas merge a row field by field, and do not keep one version of all of it
 	MergesFields bool `json:"merges_fields,omitempty"`
+	// at most one conditional write succeeds on each condition, even if reads may be stale
+	AtomicConditions bool `json:"atomic_conditions,omitempty"`
 	// how much earlier or later than its TTL a value may expire, if clocks are right
 	TTLGranularity time.Duration `json:"ttl_granularity,omitempty"`
 

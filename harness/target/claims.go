@@ -59,11 +59,12 @@ func (f *file) parseClaims(settings map[string]string) (Claims, problems) {
 		WPerZone:  p.count("replication.w-per-zone", f.Replication.WPerZone),
 	}
 	c := Claims{
-		Availability:    p.text("availability", f.Availability),
-		DurableReplicas: p.flag("durable-replicas", f.DurableReplicas),
-		LocalQuorum:     p.flag("local-quorum", f.LocalQuorum),
-		MergesFields:    p.flag("merges-fields", f.MergesFields),
-		Replication:     r,
+		Availability:     p.text("availability", f.Availability),
+		DurableReplicas:  p.flag("durable-replicas", f.DurableReplicas),
+		LocalQuorum:      p.flag("local-quorum", f.LocalQuorum),
+		MergesFields:     p.flag("merges-fields", f.MergesFields),
+		AtomicConditions: p.flag("atomic-conditions", f.AtomicConditions),
+		Replication:      r,
 		Listings: harness.Listings{
 			Promise: p.model("listings.promises", f.Listings.Promises),
 			Ordered: p.flag("listings.ordered", f.Listings.Ordered),

@@ -18,15 +18,17 @@ type file struct {
 	About    string `yaml:"about"`
 	Promises string `yaml:"promises"`
 
-	Availability    string      `yaml:"availability"`
-	DurableReplicas string      `yaml:"durable-replicas"`
-	Replication     replication `yaml:"replication"`
-	Listings        listings    `yaml:"listings"`
-	LocalQuorum     string      `yaml:"local-quorum"`
-	MergesFields    string      `yaml:"merges-fields"`
-	TTLGranularity  string      `yaml:"ttl-granularity"`
+	Availability     string      `yaml:"availability"`
+	DurableReplicas  string      `yaml:"durable-replicas"`
+	Replication      replication `yaml:"replication"`
+	Listings         listings    `yaml:"listings"`
+	LocalQuorum      string      `yaml:"local-quorum"`
+	MergesFields     string      `yaml:"merges-fields"`
+	AtomicConditions string      `yaml:"atomic-conditions"`
+	TTLGranularity   string      `yaml:"ttl-granularity"`
 
 	Image         string            `yaml:"image"`
+	ImageAdvice   string            `yaml:"image-advice"`
 	OldestVersion string            `yaml:"oldest-version"`
 	Compose       *project          `yaml:"compose"`
 	Roles         layout.Roles      `yaml:"roles"`

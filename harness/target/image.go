@@ -3,6 +3,7 @@ package target
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
@@ -21,6 +22,7 @@ var versionOK = regexp.MustCompile(`^` + reference.TagRegexp.String() + `$`)
 // A source says what a store's image is built from: an image, Debian packages or a Go module.
 type source struct {
 	image    string
+	advice   string // what to do if the image cannot be pulled
 	packages []string
 	module   docker.Module // is built only if it has a version
 	wanted   string        // the requested version; empty: the file's own
@@ -47,7 +49,7 @@ func (f *file) startable() bool {
 
 // source returns the source of a version of the store. An empty version means the file's own.
 func (f *file) source(version string) (source, error) {
-	s := source{image: f.Image, packages: f.Packages, wanted: version}
+	s := source{image: f.Image, advice: f.ImageAdvice, packages: f.Packages, wanted: version}
 	s.module.Package, s.module.Version, _ = strings.Cut(f.Module, "@")
 	s.module.Program, s.module.Tags = cmp.Or(f.Program, f.Name), strings.Join(f.Tags, ",")
 	start := slices.Concat(f.Entrypoint, f.Command)
@@ -124,7 +126,11 @@ func (s source) base(ctx context.Context, b docker.Build) (image string, err err
 		return docker.DockerfileImage(ctx, *s.dockerfile)
 	}
 	if s.image != "" {
-		return s.image, docker.Pull(ctx, s.image)
+		err := docker.Pull(ctx, s.image)
+		if err != nil && s.advice != "" && ctx.Err() == nil && !errors.Is(err, docker.ErrNoEngine) {
+			err = fmt.Errorf("%w\n%s", err, s.advice)
+		}
+		return s.image, err
 	}
 	if len(s.packages) > 0 {
 		if image, err = docker.PackagesImage(ctx, b, s.packages...); err != nil {

@@ -29,9 +29,10 @@ type Test struct {
 	// the consistency model; default: the store's
 	Model harness.Promise `json:"model,omitempty"`
 	// further claims, see [harness.Terms]; default: the store's
-	Availability    string `json:"availability,omitempty"`
-	DurableReplicas string `json:"durable_replicas,omitempty"` // "true" or "false"
-	Zones           string `json:"zones,omitempty"`            // as in "a,b"
+	Availability     string `json:"availability,omitempty"`
+	DurableReplicas  string `json:"durable_replicas,omitempty"`  // "true" or "false"
+	AtomicConditions string `json:"atomic_conditions,omitempty"` // likewise
+	Zones            string `json:"zones,omitempty"`             // as in "a,b"
 
 	Cluster string `json:"cluster,omitempty"` // where a run starts nodes; default "docker"
 	Nodes   int    `json:"nodes,omitempty"`   // default: the store's

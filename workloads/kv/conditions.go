@@ -23,8 +23,9 @@ const (
 
 func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 	function := harness.CAS
-	if t.Promise == harness.Linearizable && t.Has(harness.PutIfAbsent) {
-		function = harness.PutIfAbsent // only this model can check the function without a cas
+	atomic := t.AtomicConditions && t.Promise.Base() != harness.SiblingsKept
+	if (atomic || t.Promise == harness.Linearizable) && t.Has(harness.PutIfAbsent) {
+		function = harness.PutIfAbsent // nothing weaker can check the function without a cas
 	}
 	if err := workload.Needs(t, []string{function}); err != nil {
 		return p, err
@@ -36,12 +37,15 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 		p.Checks = append(p.Checks, property.Verifies(phantoms, property.NoPhantoms))
 	} else {
 		p, err = withoutSiblings(t, register, property.Register, harness.Put, function)
+		if atomic || t.Promise != harness.Linearizable {
+			p.Checkers = append(p.Checkers, property.AtomicConditions(atomic))
+		}
 	}
 	plain := p.Generator
 	p.Generator = func(s harness.Setup) harness.Generator {
-		return conditioner{plain: plain(s), model: t.Promise, able: t.Abilities}
+		return conditioner{plain: plain(s), model: t.Promise, able: t.Abilities, atomic: atomic}
 	}
-	if t.Promise != harness.Linearizable { // weaker models constrain no other condition
+	if t.Promise != harness.Linearizable && t.Has(harness.CAS) { // weaker models constrain no other condition
 		p.Events = append(p.Events, harness.Event{
 			Name: "the store evaluated a cas whose condition cannot hold",
 			Count: workload.CountLines(func(op harness.Op) bool {
@@ -59,7 +63,9 @@ type conditioner struct {
 	model harness.Promise
 	able  harness.Abilities
 	seen  map[string]string // the value that was last read or written, by key
-	rival *harness.Op       // a put-if-absent to send at once, so that it races with the last one
+	rival *harness.Op       // a conditional write to send at once, so that it races with the last one
+
+	atomic bool // the store claims atomic conditions, so some compare-and-sets get a rival too
 }
 
 func (g conditioner) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
@@ -74,7 +80,8 @@ func (g conditioner) Next(c harness.GenContext) (harness.Draw, harness.Generator
 		return draw, g
 	}
 	draw.Op = g.withCondition(c, draw.Op)
-	if draw.Op.Action == harness.PutIfAbsent && g.seen[draw.Op.Key] == "" {
+	mayHold := draw.Op.F == harness.CAS && draw.Op.Element == g.seen[draw.Op.Key]
+	if mayHold && (draw.Op.Action == harness.PutIfAbsent || g.atomic && c.Rand.IntN(2) == 0) {
 		g.rival = new(draw.Op)
 		g.rival.Value += "b"
 	}

@@ -6,6 +6,9 @@ promises: quorum
 listings: {promises: quorum, ordered: true}
 tried: the releases of 2025-07-18 and 2025-09-07, and commit 7aac2a2c5 of 2026-02-12, built from source; the official image minio/minio is untested
 image: minio/minio:RELEASE.2025-09-07T16-13-09Z
+image-advice: >-
+  MinIO has withdrawn its images from Docker Hub. Pass --image with a copy from another registry, or
+  with your own build. The image needs the programs minio, sh and curl.
 nodes: 4
 least: 4
 entrypoint: [sh, -c]

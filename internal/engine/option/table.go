@@ -83,45 +83,45 @@ var Table = []Option{
 			"store; a version may follow, as in etcd:3.5 (default cartwheel)",
 	},
 	{
-		Name: "compose", Field: "Compose", Group: Store, In: Hunt, Typed: true,
+		Name: "compose", Field: "Compose", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "start a private copy of the cluster in this compose file, or in the directory " +
 			"that has one; may be repeated; see docs/reference/COMPOSE.md",
 	},
 	{
-		Name: "service", Field: "Services", Group: Store, In: Hunt, Typed: true,
+		Name: "service", Field: "Services", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "with --compose: a service that is a node; may be repeated (default: those of " +
 			"the most used image that listen)",
 	},
 	{
-		Name: "without", Field: "Without", Group: Store, In: Hunt, Typed: true,
+		Name: "without", Field: "Without", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "with --compose: a service to leave out; may be repeated",
 	},
 	{
-		Name: "data", Field: "Data", Group: Store, In: Hunt, Typed: true,
+		Name: "data", Field: "Data", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "with --compose: the data directory in the nodes' containers (default: the " +
 			"volume that they write)",
 	},
 	{
-		Name: "attach", Field: "Attach", Group: Store, In: Hunt, Typed: true, List: true,
+		Name: "attach", Field: "Attach", Group: Store, In: Hunt | ClientCheck, Typed: true, List: true,
 		Usage: "test containers that are running already: a compose project, PROJECT/SERVICE, a " +
 			"container's name, or a label KEY=VALUE; may be repeated. Or pods: " +
 			"k8s:NAMESPACE/statefulset/NAME",
 	},
 	{
-		Name: "ssh", Field: "SSH", Group: Store, In: Hunt | Doctor, Typed: true, List: true,
+		Name: "ssh", Field: "SSH", Group: Store, In: Hunt | Doctor | ClientCheck, Typed: true, List: true,
 		Usage: "hosts on which the nodes are running, and which you can log in to: " +
 			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/guides/REMOTE.md",
 	},
 	{
-		Name: "ssh-config", Field: "SSHConfig", Group: Store, In: Hunt | Doctor, Typed: true,
+		Name: "ssh-config", Field: "SSHConfig", Group: Store, In: Hunt | Doctor | ClientCheck, Typed: true,
 		Usage: "with --ssh: the configuration file of ssh (default: your own)",
 	},
 	{
-		Name: "nodes-at", Field: "NodesAt", Group: Store, In: Hunt, Typed: true,
+		Name: "nodes-at", Field: "NodesAt", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "test nodes that are running anywhere, with only scripts as faults: n1=HOST:PORT,n2=HOST:PORT",
 	},
 	{
-		Name: "port", Field: "Port", Group: Store, In: Hunt, Typed: true,
+		Name: "port", Field: "Port", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "with --compose, --attach or --ssh: port for clients on the nodes (default: the " +
 			"target's, or the only exposed one)",
 	},
@@ -131,11 +131,11 @@ var Table = []Option{
 			"data in it",
 	},
 	{
-		Name: "client", Field: "Client", Group: Store, In: Hunt, Typed: true,
+		Name: "client", Field: "Client", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "your client program for the store, such as ./client.py; see docs/guides/CLIENTS.md",
 	},
 	{
-		Name: "promises", Field: "Model", Knob: "Promises", Group: Store, In: Hunt, Typed: true,
+		Name: "promises", Field: "Model", Knob: "Promises", Group: Store, In: Hunt | ClientCheck, Typed: true,
 		Usage: "the consistency model to check a third-party store against: " + models() +
 			" (default: the target's)",
 	},
@@ -150,6 +150,12 @@ var Table = []Option{
 		Typed: true, Bare: "true",
 		Usage: "a node of a third-party store must keep its own copy in a crash; needs a client " +
 			"with get-local (default: the target's)",
+	},
+	{
+		Name: "atomic-conditions", Field: "AtomicConditions", Group: Store, In: Compare | Hunt,
+		Typed: true, Bare: "true",
+		Usage: "at most one conditional write of a third-party store may succeed on each condition, " +
+			"under any model (default: the target's)",
 	},
 	{
 		Name: "zones", Field: "Zones", Group: Store, In: Compare | Hunt, Typed: true,
@@ -183,7 +189,7 @@ var Table = []Option{
 		Usage: "how long the store keeps tombstones; --workload delete lets keys rest longer",
 	},
 	{
-		Name: "ready", Field: "Ready", Group: Timeouts, In: Compare | Hunt, Typed: true,
+		Name: "ready", Field: "Ready", Group: Timeouts, In: Compare | Hunt | ClientCheck, Typed: true,
 		Usage: "command that exits with 0 once a node serves; it runs in each node's container, " +
 			"with --nodes-at on this machine",
 	},
@@ -230,7 +236,7 @@ var Table = []Option{
 		Usage: "replay the faults in this file: the schedule.json of a run, which you may edit",
 	},
 	{
-		Name: "image", Field: "Image", Group: Store, In: Compare | Hunt, Typed: true,
+		Name: "image", Field: "Image", Group: Store, In: Compare | Hunt | ClientCheck, Typed: true,
 		Usage: "container image of the store (default: the target's own)",
 	},
 	{

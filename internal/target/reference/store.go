@@ -73,8 +73,8 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	a, varied := s.apply(t.Settings, &w.Store, &p)
 	p.Need(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
 		"it guarantees, see docs/store/GUARANTEES.md", s.Name)
-	p.Need(t.Availability+t.DurableReplicas == "",
-		"--availability and --durable-replicas are for third-party stores")
+	p.Need(t.Availability+t.DurableReplicas+t.AtomicConditions == "",
+		"--atomic-conditions, --availability and --durable-replicas are for third-party stores")
 	p.Need(t.Zones == "", "--zones is for third-party stores")
 	p.Need(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")
 	p.Need(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},

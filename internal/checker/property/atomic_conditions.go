@@ -1,0 +1,131 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/claim"
+)
+
+const (
+	// AtomicConditionsClaim is the name of the claim that [AtomicConditions] checks.
+	AtomicConditionsClaim = "atomic conditional writes"
+	// NonAtomicCondition is the anomaly of two conditional writes that both took effect, although
+	// each of them makes their common condition false.
+	NonAtomicCondition = "non-atomic-condition"
+)
+
+// AtomicConditions checks that at most one write succeeds on each condition. That needs no recent
+// reads. Unless the store has claimed it, the checker only warns of such writes.
+func AtomicConditions(claimed bool) harness.Checker {
+	return newChecker("atomic-conditions", Register, func(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
+		f := checkAtomicConditions(keys)
+		if claimed {
+			return f
+		}
+
+		measured := harness.Finding{
+			Verdict: harness.Valid, Summary: f.Summary, Figures: f.Figures, Claims: []harness.ClaimResult{},
+			Informational: true, Unchecked: f.Unchecked, Unsatisfied: f.Verdict == harness.Invalid,
+		}
+		if measured.Unsatisfied {
+			measured.Warnings = []string{f.Summary + ": if conditional writes should be atomic, " +
+				`state "atomic-conditions: true" in the target file, or pass --atomic-conditions`}
+		}
+		return measured
+	})
+}
+
+func checkAtomicConditions(keys []*key) harness.Finding {
+	found := finding.Collect(finding.Terms{}, NonAtomicCondition)
+	count := claim.Count{Name: AtomicConditionsClaim, One: "contested condition", Many: "contested conditions"}
+
+	for _, k := range keys {
+		for _, writes := range k.contestedConditions() {
+			winners := slices.DeleteFunc(slices.Clone(writes), func(w *operation) bool { return k.proofOfEffect(w) == nil })
+			refused := slices.ContainsFunc(writes, func(w *operation) bool {
+				return w.outcome == harness.Fail && w.done.Error == ""
+			})
+
+			switch {
+			case len(winners) == 0 || len(winners) == 1 && !refused: // the store has decided no contest
+			case k.mayHoldAgain(writes[0].inv.Element):
+				count.Exempt("that another write may have made true again")
+			case len(winners) == 1:
+				count.Pass()
+			default:
+				count.Violate()
+				found.AddAt(NonAtomicCondition, len(k.ops), k.proofOfEffect(winners[1]).done.Index,
+					func() harness.Anomaly { return k.explainWinners(winners) })
+			}
+		}
+	}
+
+	result := count.Result("raise --time or --rate")
+	contested := story.Count(result.Checked, count.One, count.Many)
+	figures := map[string]float64{"non_atomic_conditions": float64(found.Counts[NonAtomicCondition])}
+	f := conclude(found.Among(result.Checked), contested, nil, figures,
+		clause{NonAtomicCondition, "of " + contested + " let more than one write succeed"})
+	f.Claims, f.Unchecked = []harness.ClaimResult{result}, result.Outcome == harness.ClaimNotChecked
+	return f
+}
+
+// contestedConditions returns each group of two or more writes that expect the same value, or that
+// all expect the key to be absent.
+func (k *key) contestedConditions() (groups [][]*operation) {
+	position := make(map[string]int)
+	for _, w := range k.ops {
+		if w.inv.F != harness.CAS {
+			continue
+		}
+
+		i, known := position[w.inv.Element]
+		if !known {
+			i, position[w.inv.Element] = len(groups), len(groups)
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], w)
+	}
+	return slices.DeleteFunc(groups, func(writes []*operation) bool { return len(writes) < 2 })
+}
+
+// mayHoldAgain reports whether a key may rightly return to a value, or to absence if the value is
+// empty. That includes the value of an unconditional put: stores such as Cassandra do not order
+// those with conditional writes.
+func (k *key) mayHoldAgain(value string) bool {
+	sources := 0
+	for _, w := range k.ops {
+		switch {
+		case !w.isWrite() || w.outcome == harness.Fail:
+		case value == "" && (w.value == "" || w.inv.TTL > 0), w.value == value && w.inv.F != harness.CAS:
+			return true
+		case w.value == value:
+			sources++
+		}
+	}
+	return sources > 1
+}
+
+func (k *key) explainWinners(winners []*operation) harness.Anomaly {
+	condition := "did not exist"
+	if expected := winners[0].inv.Element; expected != "" {
+		condition = "had the value " + story.Value(expected)
+	}
+	a := harness.Anomaly{Key: k.name, Element: winners[1].value, Story: []string{fmt.Sprintf(
+		"%d writes took effect on the condition that key %s %s, although the first of them made it false.",
+		len(winners), k.name, condition)}}
+
+	for _, w := range winners[:2] {
+		proof, effect := k.proofOfEffect(w), "was acknowledged"
+		if proof != w {
+			effect = "was shown by " + story.Op(*proof.inv)
+		}
+		a.Ops = append(a.Ops, lines(slices.Compact([]*operation{w, proof})...)...)
+		a.Story = append(a.Story, fmt.Sprintf("%s %s at %s.", story.Subject(*w.inv), effect, story.Time(proof.end)))
+	}
+	return a
+}

@@ -1,0 +1,48 @@
+package property_test
+
+import (
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/property"
+)
+
+func TestAtomicConditionsAllowOneWinner(t *testing.T) {
+	const held, violated, unchecked = harness.ClaimHeld, harness.ClaimViolated, harness.ClaimNotChecked
+	const created = "0 cas x absent a ok; "
+
+	for name, c := range map[string]struct {
+		script string
+		want   harness.ClaimOutcome
+	}{
+		"one creator":             {created + "1 cas x absent b fail", held},
+		"two creators":            {created + "1 cas x absent b ok", violated},
+		"creators of two keys":    {created + "1 cas y absent b ok", unchecked},
+		"created after a delete":  {created + "0 delete x ok; 1 cas x absent b ok", unchecked},
+		"a stale read":            {created + "0 cas x a b ok; 1 get x ok sees=a; 1 cas x a c fail", held},
+		"two replace one value":   {created + "0 cas x a b; 1 cas x a c; 0 ok; 1 ok", violated},
+		"an unknown outcome":      {created + "0 cas x a b ok; 1 cas x a c info", unchecked},
+		"a read shows the second": {created + "0 cas x a b ok; 1 cas x a c info; 2 get x ok sees=c", violated},
+		"the value of a put":      {"0 put x a ok; 0 cas x a b ok; 1 cas x a c ok", unchecked},
+	} {
+		h := historyOf(t, c.script)
+		for i := range h {
+			if h[i].Element == "absent" {
+				h[i].Element, h[i].Action = "", harness.PutIfAbsent
+			}
+		}
+
+		claimed := property.AtomicConditions(true).Check(t.Context(), h)
+		if got := claimed.Claims[0].Outcome; got != c.want || (claimed.Verdict == harness.Invalid) != (c.want == violated) {
+			t.Errorf("%s: got the claim %s and the verdict %s, want the claim %s", name, got, claimed.Verdict, c.want)
+		}
+
+		unclaimed := property.AtomicConditions(false).Check(t.Context(), h)
+		warns := strings.Contains(strings.Join(unclaimed.Warnings, ""), "atomic-conditions: true")
+		if unclaimed.Verdict != harness.Valid || warns != (c.want == violated) {
+			t.Errorf("%s, unclaimed: got %s with %q, want valid, with a warning only for a violation",
+				name, unclaimed.Verdict, unclaimed.Warnings)
+		}
+	}
+}
