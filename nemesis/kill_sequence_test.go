@@ -58,7 +58,7 @@ func TestTheDamagedNodeIsPromoted(t *testing.T) {
 				Disk: &harness.DiskFault{Rotten: 0.5, Stays: true},
 			})
 		}
-		p := damageBeforePromotion(plan)
+		p := damageBeforePromotion(plan, harness.Layout{})
 		all := slices.Sorted(slices.Values(deadAt(p, p[2].Start)))
 		if len(p) != 4 || p[1].Nodes[0] != nodes[0] || p[3].Start <= p[1].Start || p[3].Stop >= p[1].Stop ||
 			!slices.Equal(all, nodes) {

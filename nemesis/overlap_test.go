@@ -261,7 +261,7 @@ func TestNodesThatWillBeReplacedAreSpared(t *testing.T) {
 			ID: "f1", Kind: c.kind, Name: "one", Nodes: []harness.NodeID{"n3"},
 			Start: c.from * time.Second, Stop: c.to * time.Second,
 		}
-		for _, got := range avoidDeadNodes([]harness.Fault{f, replace}, nodes) {
+		for _, got := range avoidDeadNodes([]harness.Fault{f, replace}, nodes, harness.Layout{}) {
 			if got.ID == "f1" && (len(got.Nodes) != 1 || (got.Nodes[0] != "n3") != c.spared) {
 				t.Errorf("%s from %ds to %ds strikes %v, want n3 spared: %t", c.kind, c.from, c.to,
 					got.Nodes, c.spared)

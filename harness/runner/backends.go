@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
 )
@@ -42,47 +41,4 @@ func (r *endingRun) examineBackends(ctx context.Context) map[harness.NodeID]node
 			}
 		}
 	})
-}
-
-// noteUnreachedData says beside the verdict if none of a run's faults reached a service with data.
-func noteUnreachedData(res *harness.Result) {
-	reason := whyDataIsUnreached(res.Plan.Layout, res.Faults)
-	if reason == "" {
-		return
-	}
-
-	const remark = "no fault reached a service with data"
-	res.Claims = append(res.Claims, claim.Unexercised("faults on services with data", reason))
-	if res.Verdict == harness.Valid {
-		res.Reasons[0] += ", but " + remark
-		res.Reasons = slices.Insert(res.Reasons, 1, reason)
-	} else {
-		res.Reasons = append(res.Reasons, remark+": "+reason)
-	}
-}
-
-// whyDataIsUnreached returns "" if a fault reached data, or if nothing suggests otherwise.
-func whyDataIsUnreached(layout harness.Layout, faults []harness.FaultRecord) string {
-	switch {
-	case len(faults) == 0:
-		return ""
-	case len(layout.DataOutside) > 0:
-		return "the services with data are not nodes (" + strings.Join(layout.DataOutside, ", ") +
-			"): state their roles in the target file"
-	}
-
-	var unreached []string
-	for _, role := range layout.DataRoles() {
-		for _, record := range faults {
-			if slices.ContainsFunc(role.Nodes, record.Fault.Affects) {
-				return ""
-			}
-		}
-		unreached = append(unreached, role.Name)
-	}
-	if len(unreached) == 0 {
-		return ""
-	}
-	return "the faults missed the roles with data (" + strings.Join(unreached, ", ") +
-		"): raise --time, or name their nodes in --nemesis"
 }

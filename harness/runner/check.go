@@ -206,7 +206,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	doubts = slices.Concat(doubts, eventDoubts, unchecked)
 	ofCheckers, _ := decide(res, nil)
 	res.Verdict, res.Reasons = decide(res, doubts)
-	noteUnreachedData(&res)
+	noteRoleCoverage(&res)
 	nameRefusing(&res, h)
 	res.Reasons = slices.Concat(refusedWrites(res, h), res.Reasons, mixed, untested)
 	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)+

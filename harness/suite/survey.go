@@ -123,7 +123,7 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 			o.Smallest = n
 		}
 	}
-	advice := thirdparty.Advice(p.store.Protocol, p.Options.Workload.Terms)
+	advice := thirdparty.Advice(p.store.Protocol, p.Options.Workload.Terms, p.Layout)
 	if advice != "" && !j.namesReference() && o.Traits[j.Workload].Mixable {
 		p.Notef("%s", advice)
 	}

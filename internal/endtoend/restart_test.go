@@ -28,3 +28,16 @@ func TestHuntEndsAtANodeThatCannotRestart(t *testing.T) {
 		t.Errorf("the hunt went on:\n%s", out)
 	}
 }
+
+func TestRestartPolicyOfATargetFileCoversTheFirstStart(t *testing.T) {
+	const file = `name: hasty
+image: ${STAND_IN}
+nodes: 1
+port: 8000
+command: [sh, -c, '[ -f /data/tried ] && exec store; true >/data/tried; python3 -c "raise OSError(111)"']
+`
+	p := newProject(t, map[string]string{"once.yaml": file, "again.yaml": file + "restart: on-failure\n"})
+
+	p.expect(failed, testStandIn+" --target once.yaml", "the store ended with status 1")
+	p.expect(valid, testStandIn+" --target again.yaml")
+}

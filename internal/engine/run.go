@@ -41,6 +41,7 @@ type Env struct {
 type Run struct {
 	Test    Test // with its defaults
 	Nodes   []harness.NodeID
+	Layout  harness.Layout
 	Env     Env
 	Session Session
 	Options runner.Options // without Cluster and Target
@@ -111,7 +112,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		return nil, err
 	}
 	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
-	r := &Run{Test: t, Nodes: nodes, Env: env, monitor: observed}
+	r := &Run{Test: t, Nodes: nodes, Layout: info.Layout, Env: env, monitor: observed}
 	switch {
 	case chosenTime == 0 || t.Time == chosenTime:
 	case t.Time == least:

@@ -296,7 +296,9 @@ func TestAFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
 	} {
 		res, warnings := runGossip(t, test), ""
 		for _, f := range res.Findings {
-			warnings += strings.Join(f.Warnings, "\n")
+			if f.Checker == "liveness" {
+				warnings += strings.Join(f.Warnings, "\n")
+			}
 		}
 		if got, _, _ := strings.Cut(warnings, ","); got != want || res.Verdict != harness.Valid {
 			t.Errorf("%s: got %s with the warnings %q", test, res.Verdict, warnings)

@@ -1,0 +1,66 @@
+package runner
+
+import (
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/claim"
+)
+
+const adviceForMissedRole = "raise --time, or name its nodes in --nemesis"
+
+// noteRoleCoverage adds to a result which roles its faults have hit. If no fault has reached a
+// service with data, it says so beside the verdict.
+func noteRoleCoverage(res *harness.Result) {
+	if len(res.Plan.Schedule) == 0 {
+		return
+	}
+
+	layout, reachedData := res.Plan.Layout, false
+	for _, role := range layout.Roles {
+		coverage := roleCoverage(role, res.Faults)
+		res.Claims = append(res.Claims, coverage)
+		reachedData = reachedData || role.HasData && coverage.Checked > 0
+	}
+
+	var reason string
+	switch holders := layout.DataRoles(); {
+	case len(layout.DataOutside) > 0:
+		reason = "the services with data are not nodes (" + strings.Join(layout.DataOutside, ", ") +
+			"): state roles in the target file, see docs/reference/ROLES.md"
+		res.Claims = append(res.Claims, claim.Unexercised("faults on services with data", reason))
+	case len(holders) > 0 && !reachedData:
+		reason = "the role " + holders[0].Name + " holds data: " + adviceForMissedRole
+	default:
+		return
+	}
+
+	const remark = "no fault reached a service with data"
+	if res.Verdict == harness.Valid {
+		res.Reasons[0] += ", but " + remark
+		res.Reasons = slices.Insert(res.Reasons, 1, reason)
+	} else {
+		res.Reasons = append(res.Reasons, remark+": "+reason)
+	}
+}
+
+// roleCoverage counts the verified faults on the nodes of a role, or on their links.
+func roleCoverage(role harness.ServiceRole, faults []harness.FaultRecord) harness.ClaimResult {
+	name, hits := "faults on the role "+role.Name, 0
+	for _, record := range faults {
+		injected := record.Evidence.Proven() && record.Fault.Name != harness.OwnCrash
+		if injected && slices.ContainsFunc(role.Nodes, record.Fault.Affects) {
+			hits++
+		}
+	}
+
+	if hits == 0 {
+		return claim.Unexercised(name, "no verified fault hit it: "+adviceForMissedRole)
+	}
+	return harness.ClaimResult{
+		Name: name, Outcome: harness.ClaimHeld, Checked: hits,
+		Detail: story.Count(hits, "verified fault", "verified faults") + " hit its nodes or their links",
+	}
+}

@@ -1,0 +1,39 @@
+package runner
+
+import (
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+func TestHeadlineSaysIfNoFaultReachedData(t *testing.T) {
+	withRoles := harness.Layout{Roles: []harness.ServiceRole{
+		{Name: "gateway", Nodes: []harness.NodeID{"gateway"}, ServesClients: true},
+		{Name: "storage", Nodes: []harness.NodeID{"storage"}, HasData: true},
+	}}
+
+	for _, c := range []struct {
+		layout harness.Layout
+		killed harness.NodeID
+		want   bool
+	}{
+		{harness.Layout{}, "n1", false},
+		{harness.Layout{DataOutside: []string{"storage"}}, "n1", true},
+		{withRoles, "gateway", true},
+		{withRoles, "storage", false},
+	} {
+		kill := harness.Fault{Kind: "kill", Nodes: []harness.NodeID{c.killed}}
+		verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
+		res := harness.Result{
+			Plan:    harness.Plan{Layout: c.layout, Schedule: []harness.Fault{kill}},
+			Faults:  []harness.FaultRecord{{Fault: kill, Evidence: verified}},
+			Verdict: harness.Valid, Reasons: []string{"all held"},
+		}
+
+		noteRoleCoverage(&res)
+		if got := strings.Contains(res.Reasons[0], "no fault reached"); got != c.want {
+			t.Errorf("a kill of %s in %v: got %q, want a remark: %v", c.killed, c.layout, res.Reasons, c.want)
+		}
+	}
+}
