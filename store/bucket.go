@@ -59,24 +59,27 @@ func (bs Buckets) Validate(n int) error {
 	var errs []error
 	seen := map[string]bool{}
 	for _, b := range bs {
-		bad := func(format string, args ...any) {
-			errs = append(errs, fmt.Errorf("bucket %q: "+format+": %w",
-				append(append([]any{b.Name}, args...), ErrInvalid)...))
+		reject := func(format string, args ...any) {
+			errs = append(errs,
+				fmt.Errorf("bucket %q: "+format+": %w", append(append([]any{b.Name}, args...), ErrInvalid)...))
 		}
 		if seen[b.Name] {
-			bad("declared twice")
+			reject("declared twice")
 		}
+
 		seen[b.Name] = true
 		if strings.Contains(b.Name, "/") {
-			bad("a name ends at the first slash of a key")
+			reject("a name ends at the first slash of a key")
 		}
+
 		most := n
 		if b.N != 0 {
 			if b.N < 1 || b.N > n {
-				bad("n is %d, the cluster keeps %d replicas", b.N, n)
+				reject("n is %d, the cluster keeps %d replicas", b.N, n)
 			}
 			most = b.N
 		}
+
 		for _, q := range []struct {
 			name  string
 			value int
@@ -89,13 +92,13 @@ func (bs Buckets) Validate(n int) error {
 			{"node-confirms", b.NodeConfirms},
 		} {
 			if q.value < 0 || q.value > most {
-				bad("%s is %d of %d replicas", q.name, q.value, most)
+				reject("%s is %d of %d replicas", q.name, q.value, most)
 			}
 		}
+
 		if b.Mode > Strict || b.Repair > RepairSampled || b.NotFound > NotFoundBasicQuorum ||
 			b.Durability > DurabilityNone {
-			bad("mode %d, repair %d, not-found %d, durability %d", b.Mode, b.Repair, b.NotFound,
-				b.Durability)
+			reject("mode %d, repair %d, not-found %d, durability %d", b.Mode, b.Repair, b.NotFound, b.Durability)
 		}
 	}
 	return errors.Join(errs...)
@@ -108,14 +111,14 @@ func ParseBucket(s string) (Bucket, error) {
 	name, list, found := strings.Cut(s, ":")
 	b := Bucket{Name: name}
 	if !found || list == "" {
-		return b,
-			fmt.Errorf("bucket %q: want NAME:OPTION,OPTION..., for example carts:r=2,w=2: %w", s,
-				ErrInvalid)
+		return b, fmt.Errorf("bucket %q: want NAME:OPTION,OPTION..., for example carts:r=2,w=2: %w", s, ErrInvalid)
 	}
+
 	numbers := map[string]*int{
 		"n": &b.N, "r": &b.R, "w": &b.W, "pr": &b.PR, "pw": &b.PW,
 		"dw": &b.DW, "node-confirms": &b.NodeConfirms,
 	}
+
 	for knob := range strings.SplitSeq(list, ",") {
 		key, value, _ := strings.Cut(knob, "=")
 		var err error
@@ -125,20 +128,20 @@ func ParseBucket(s string) (Bucket, error) {
 				err = fmt.Errorf("want a number, such as %s=2", key)
 			}
 		case key == "mode":
-			b.Mode, err = named(value, Sloppy, Strict)
+			b.Mode, err = parseEnum(value, Sloppy, Strict)
 		case key == "repair":
-			b.Repair, err = named(value, RepairAsync, RepairBlocking, RepairNone, RepairSampled)
+			b.Repair, err = parseEnum(value, RepairAsync, RepairBlocking, RepairNone, RepairSampled)
 		case key == "not-found":
-			b.NotFound, err = named(value, NotFoundCounts, NotFoundDoesNotCount,
-				NotFoundBasicQuorum)
+			b.NotFound, err = parseEnum(value, NotFoundCounts, NotFoundDoesNotCount, NotFoundBasicQuorum)
 		case key == "durability":
-			b.Durability, err = named(value, DurabilityAll, DurabilityOne, DurabilityNone)
+			b.Durability, err = parseEnum(value, DurabilityAll, DurabilityOne, DurabilityNone)
 		case knob == "last-write-wins":
 			b.LastWriteWins = true
 		case key == "last-write-wins":
 			err = errors.New("it takes no value: write last-write-wins to turn it on, or leave it out")
 		default:
-			err = errors.New("want n, r, w, pr, pw, dw, node-confirms, mode, repair, not-found, durability or last-write-wins")
+			err = errors.New(
+				"want n, r, w, pr, pw, dw, node-confirms, mode, repair, not-found, durability or last-write-wins")
 		}
 		if err != nil {
 			if !errors.Is(err, ErrInvalid) {
@@ -152,28 +155,28 @@ func ParseBucket(s string) (Bucket, error) {
 
 // ParseRepair parses "async", "blocking", "none" or "sampled". The empty string is the default.
 func ParseRepair(s string) (RepairMode, error) {
-	return optional(s, RepairAsync, RepairBlocking, RepairNone, RepairSampled)
+	return parseOptionalEnum(s, RepairAsync, RepairBlocking, RepairNone, RepairSampled)
 }
 
 // ParseNotFound parses "counts", "does-not-count" or "basic-quorum". The empty string is the
 // default.
 func ParseNotFound(s string) (NotFoundMode, error) {
-	return optional(s, NotFoundCounts, NotFoundDoesNotCount, NotFoundBasicQuorum)
+	return parseOptionalEnum(s, NotFoundCounts, NotFoundDoesNotCount, NotFoundBasicQuorum)
 }
 
-func optional[T fmt.Stringer](s string, known ...T) (T, error) {
+func parseOptionalEnum[T fmt.Stringer](s string, known ...T) (T, error) {
 	if s == "" {
-		var none T
-		return none, nil
+		var zero T
+		return zero, nil
 	}
-	return named(s, known...)
+	return parseEnum(s, known...)
 }
 
-// named returns the known value whose String is s.
-func named[T fmt.Stringer](s string, known ...T) (T, error) {
+// parseEnum returns the known value whose String is s.
+func parseEnum[T fmt.Stringer](s string, known ...T) (T, error) {
 	if i := slices.IndexFunc(known, func(t T) bool { return t.String() == s }); i >= 0 {
 		return known[i], nil
 	}
-	var none T
-	return none, fmt.Errorf("%q is none of %v: %w", s, known, ErrInvalid)
+	var zero T
+	return zero, fmt.Errorf("%q is none of %v: %w", s, known, ErrInvalid)
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAKeyBelongsToTheBucketBeforeItsFirstSlash(t *testing.T) {
+func TestKeyBelongsToTheBucketBeforeItsFirstSlash(t *testing.T) {
 	bs := Buckets{{Name: "carts", R: 1}, {Name: "", R: 3}}
 	for key, want := range map[Key]int{
 		"carts/1": 1, "carts/1/2": 1, "carts": 3, "cartsx/1": 3,
@@ -42,8 +42,7 @@ func TestParseBucket(t *testing.T) {
 		"c:repair=later": "blocking", "c:not-found=maybe": "basic-quorum",
 		"c:durability=some": "none", "c:last-write-wins=no": "last-write-wins",
 	} {
-		if _, err := ParseBucket(text); !errors.Is(err, ErrInvalid) ||
-			!strings.Contains(err.Error(), word) {
+		if _, err := ParseBucket(text); !errors.Is(err, ErrInvalid) || !strings.Contains(err.Error(), word) {
 			t.Errorf("%q: got %v, want it to say %q", text, err, word)
 		}
 	}
@@ -58,6 +57,7 @@ func TestValidateReportsEveryInvalidBucket(t *testing.T) {
 		{Name: "e", PW: -1},
 		{Name: "f", Mode: 9},
 	}.Validate(3)
+
 	for _, want := range []string{
 		`"a": n is 4`, `"a": declared twice`, `"b": w is 3 of 2`,
 		`"c/d": a name`, `"e": pw is -1`, `"f": mode 9`,
@@ -66,6 +66,7 @@ func TestValidateReportsEveryInvalidBucket(t *testing.T) {
 			t.Errorf("%v\ndoes not say %s", err, want)
 		}
 	}
+
 	if err := (Buckets{{Name: "a", N: 2, R: 2}, {Name: ""}}).Validate(3); err != nil {
 		t.Error(err)
 	}

@@ -27,5 +27,5 @@ func (d Durability) String() string {
 
 // ParseDurability parses "all", "one" or "none". The empty string is the default.
 func ParseDurability(s string) (Durability, error) {
-	return optional(s, DurabilityAll, DurabilityOne, DurabilityNone)
+	return parseOptionalEnum(s, DurabilityAll, DurabilityOne, DurabilityNone)
 }

@@ -59,8 +59,8 @@ type QuorumError struct {
 
 // Error returns a message with the number of answers needed and received.
 func (e *QuorumError) Error() string {
-	return fmt.Sprintf("%s: %d of %d %s answered, %d replicas were asked: %v", e.Op, e.Acks, e.Need,
-		cmp.Or(e.Counted, "replicas"), e.Sent, ErrNoQuorum)
+	return fmt.Sprintf("%s: %d of %d %s answered, %d replicas were asked: %v",
+		e.Op, e.Acks, e.Need, cmp.Or(e.Counted, "replicas"), e.Sent, ErrNoQuorum)
 }
 
 // Unwrap makes errors.Is(err, ErrNoQuorum) true.
@@ -99,6 +99,7 @@ func Definite(err error) bool {
 	if errors.As(err, &missed) {
 		return missed.Outcome() == OutcomeNotWritten
 	}
+
 	for _, refusal := range []error{
 		ErrInvalid, ErrTooLarge, ErrBadContext, ErrNotOwner,
 		ErrNotMember, ErrWrongRing, ErrSiblings, ErrDenied, ErrDraining, ErrProtocol, ErrElsewhere,

@@ -40,18 +40,15 @@ func TestDefiniteOnlyIfNothingWasWritten(t *testing.T) {
 		want bool
 	}{
 		{name: "refused", err: fmt.Errorf("put: %w", ErrOverloaded), want: true},
+		{name: "refused by a disk that has failed", err: fmt.Errorf("put: %w", ErrReadOnly), want: true},
+		{name: "sent to nobody", err: &QuorumError{Need: 2}, want: true},
 		{
-			name: "refused by a disk that has failed", err: fmt.Errorf("put: %w", ErrReadOnly),
+			name: "sent to nobody in time",
+			err:  fmt.Errorf("%w: %w", &QuorumError{Need: 2}, context.DeadlineExceeded),
 			want: true,
 		},
-		{name: "sent to nobody", err: &QuorumError{Need: 2}, want: true},
-		{name: "sent to nobody in time", err: fmt.Errorf("%w: %w", &QuorumError{Need: 2},
-			context.DeadlineExceeded), want: true},
 		{name: "sent to one", err: &QuorumError{Need: 2, Sent: 1}},
-		{name: "sent to one, another refused", err: fmt.Errorf("%w: %w", &QuorumError{
-			Need: 2,
-			Sent: 1,
-		}, ErrDown)},
+		{name: "sent to one, another refused", err: fmt.Errorf("%w: %w", &QuorumError{Need: 2, Sent: 1}, ErrDown)},
 		{name: "deadline", err: context.DeadlineExceeded},
 		{name: "damaged", err: ErrCorrupt},
 		{name: "anything else", err: errors.New("boom")},

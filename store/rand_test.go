@@ -15,6 +15,7 @@ func TestJitterAddsUpToAQuarter(t *testing.T) {
 		}
 		return seed
 	})
+
 	seen := map[time.Duration]bool{}
 	for n := range uint64(1000) {
 		d := r.Jitter(time.Second, "test: pause", n)
@@ -26,6 +27,7 @@ func TestJitterAddsUpToAQuarter(t *testing.T) {
 		}
 		seen[d] = true
 	}
+
 	if len(seen) < 990 {
 		t.Errorf("1000 pauses take %d different times", len(seen))
 	}

@@ -16,8 +16,8 @@ func IsRequestID(id string) bool {
 	})
 }
 
-// requestKey is the key of a request's id in a context.
-type requestKey struct{}
+// requestIDKey is the key of a request's id in a context.
+type requestIDKey struct{}
 
 // WithRequest returns a context that carries the id of a client's request. Every node that takes
 // part adds the id to its logs and errors. Without an id it returns ctx.
@@ -25,11 +25,11 @@ func WithRequest(ctx context.Context, id string) context.Context {
 	if id == "" {
 		return ctx
 	}
-	return context.WithValue(ctx, requestKey{}, id)
+	return context.WithValue(ctx, requestIDKey{}, id)
 }
 
 // RequestOf returns the id of the client's request that ctx belongs to, or "" if there is none.
 func RequestOf(ctx context.Context) string {
-	id, _ := ctx.Value(requestKey{}).(string)
+	id, _ := ctx.Value(requestIDKey{}).(string)
 	return id
 }

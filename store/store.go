@@ -87,10 +87,7 @@ const (
 
 // String returns the state's name in lower case.
 func (s ReplicaState) String() string {
-	return [...]string{
-		"ok", "stale", "notfound", "repaired", "failed", "timeout", "skipped",
-		"refused",
-	}[s]
+	return [...]string{"ok", "stale", "notfound", "repaired", "failed", "timeout", "skipped", "refused"}[s]
 }
 
 // A Reply describes one replica's part in a request.
