@@ -15,14 +15,14 @@ const (
 )
 
 const (
-	tick       = 250 * time.Millisecond // between decisions
-	windowLong = 40                     // ticks in the trailing window: 10 seconds
+	tickInterval = 250 * time.Millisecond // between decisions
+	windowLong   = 40                     // ticks in the trailing window: 10 seconds
 	// share when client requests begin, before their latency is known
-	shareFirst = ShareMax / 64
-	gain       = ShareMax / 64 // most slices added in a tick
+	initialShare   = ShareMax / 64
+	gainPerTickMax = ShareMax / 64 // most slices added in a tick
 	// a tick adds at most 1/growth of the share: half a minute from ShareMin to no limit
-	growth     = 16
-	samplesMin = 20 // requests needed before a high percentile counts
+	growthDivisor = 16
+	samplesMin    = 20 // requests needed before a high percentile counts
 	// ticks without client requests after which there is no limit
 	idleTicks = 8
 )
@@ -30,34 +30,34 @@ const (
 // A Controller computes the limit of background work from the latencies of client requests. It is
 // pure: callers pass in the time. It is not safe for concurrent use.
 type Controller struct {
-	target time.Duration
-	seen   window
-	share  float64
-	stalls int
-	next   time.Duration // time of the next decision
-	quiet  int           // ticks since the last client request
-	fresh  int           // client requests in this tick
-	p99    time.Duration // from the last decision
-	cuts   uint64
+	target         time.Duration
+	latencies      latencyWindow
+	share          float64
+	stalls         int
+	nextDecision   time.Duration
+	quietTicks     int // ticks since the last client request
+	requestsInTick int
+	p99            time.Duration // from the last decision
+	cuts           uint64
 }
 
 // NewController returns a controller without a limit until client requests begin. now is monotonic
 // time since any fixed moment.
 func NewController(target, now time.Duration) *Controller {
 	return &Controller{
-		target: target, seen: window{steps: make([]step, windowLong)},
-		share: ShareMax, next: now + tick, quiet: idleTicks,
+		target: target, latencies: latencyWindow{steps: make([]latencyHistogram, windowLong)},
+		share: ShareMax, nextDecision: now + tickInterval, quietTicks: idleTicks,
 	}
 }
 
 // Observe notes that a client request has ended, and how long it took.
 func (c *Controller) Observe(now, latency time.Duration) {
 	c.advance(now)
-	if c.quiet >= idleTicks {
-		c.quiet, c.share = 0, min(c.share, shareFirst)
+	if c.quietTicks >= idleTicks {
+		c.quietTicks, c.share = 0, min(c.share, initialShare)
 	}
-	c.fresh++
-	c.seen.add(latency)
+	c.requestsInTick++
+	c.latencies.add(latency)
 }
 
 // Stalled notes that the engine starts or stops holding up writes. A stall reduces the share to
@@ -69,7 +69,7 @@ func (c *Controller) Stalled(now time.Duration, begins bool) {
 		return
 	}
 	c.stalls++
-	c.cut(0)
+	c.reduceShare(0)
 }
 
 // Share returns how many slices background work may use each second, from ShareMin to ShareMax,
@@ -89,46 +89,48 @@ func (c *Controller) P99(now time.Duration) time.Duration {
 // advance makes all decisions that are due. After a long idle period it catches up on at most one
 // window of ticks.
 func (c *Controller) advance(now time.Duration) {
-	if late := now - c.next; late > windowLong*tick {
-		c.next = now - windowLong*tick
+	if late := now - c.nextDecision; late > windowLong*tickInterval {
+		c.nextDecision = now - windowLong*tickInterval
 	}
-	for ; c.next <= now; c.next += tick {
-		c.decide()
+	for ; c.nextDecision <= now; c.nextDecision += tickInterval {
+		c.adjustShare()
 	}
 }
 
-// decide adapts the share once a tick. The share grows slowly and stops growing when the latency
-// reaches half of the target. Probing for the limit would delay some requests each time, and a few
-// late requests are enough to raise a high percentile.
-func (c *Controller) decide() {
-	if c.quiet++; c.fresh > 0 {
-		c.quiet = 0
+// adjustShare adapts the share once a tick. The share grows slowly and stops growing when the
+// latency reaches half of the target. Probing for the limit would delay some requests each time,
+// and a few late requests are enough to raise a high percentile.
+func (c *Controller) adjustShare() {
+	if c.quietTicks++; c.requestsInTick > 0 {
+		c.quietTicks = 0
 	}
-	c.fresh = 0
-	p99, count := c.seen.quantile(0.99)
-	if count > 0 || c.quiet >= idleTicks {
+
+	c.requestsInTick = 0
+	p99, count := c.latencies.quantile(0.99)
+	if count > 0 || c.quietTicks >= idleTicks {
 		c.p99 = p99
 	}
+
 	switch {
 	case c.stalls > 0:
-		c.cut(0)
+		c.reduceShare(0)
 	case count >= samplesMin && p99 > c.target:
-		c.cut(0.5)
-	case c.quiet >= idleTicks:
+		c.reduceShare(0.5)
+	case c.quietTicks >= idleTicks:
 		c.share = ShareMax // no client requests to protect
 	case p99 > c.target/2: // keep the share, however few samples there are
 	default:
-		c.share = min(c.share+min(c.share/growth, gain), ShareMax)
+		c.share = min(c.share+min(c.share/growthDivisor, gainPerTickMax), ShareMax)
 	}
-	c.seen.next()
+	c.latencies.rotate()
 }
 
-// cut reduces the share. It also forgets all latencies, because they were measured with the old
-// share.
-func (c *Controller) cut(factor float64) {
+// reduceShare reduces the share. It also forgets all latencies, because they were measured with the
+// old share.
+func (c *Controller) reduceShare(factor float64) {
 	if c.share > ShareMin {
 		c.cuts++
 	}
 	c.share = max(c.share*factor, ShareMin)
-	c.seen.forget()
+	c.latencies.reset()
 }

@@ -9,7 +9,7 @@ import (
 // controllerWithShare returns a controller that is already seeing client requests.
 func controllerWithShare(share float64) *Controller {
 	c := NewController(50*time.Millisecond, 0)
-	c.quiet, c.share = 0, share
+	c.quietTicks, c.share = 0, share
 	return c
 }
 
@@ -65,10 +65,7 @@ func TestShareFollowsClientLatency(t *testing.T) {
 			from:    256,
 			want:    "256 256",
 		},
-		{
-			name: "nothing in the foreground: no limit", rate: 0, seconds: 3, from: 256,
-			want: "326 4096 4096",
-		},
+		{name: "nothing in the foreground: no limit", rate: 0, seconds: 3, from: 256, want: "326 4096 4096"},
 		{
 			name: "a stall leaves the floor", rate: 100, latency: time.Millisecond, stall: true,
 			seconds: 2, from: ShareMax, want: "16 16",
@@ -79,6 +76,7 @@ func TestShareFollowsClientLatency(t *testing.T) {
 			if test.stall {
 				c.Stalled(0, true)
 			}
+
 			got := ""
 			for second := range test.seconds {
 				at := time.Duration(second) * time.Second
@@ -92,6 +90,7 @@ func TestShareFollowsClientLatency(t *testing.T) {
 				share, _ := c.Share(at + time.Second)
 				got += fmt.Sprintf(" %.0f", share)
 			}
+
 			if got != " "+test.want {
 				t.Errorf("got%s, want %s", got, test.want)
 			}
@@ -100,7 +99,7 @@ func TestShareFollowsClientLatency(t *testing.T) {
 }
 
 // Unlimited background work would slow most clients, so the first client request after an idle
-// period drops the share to shareFirst.
+// period drops the share to initialShare.
 func TestFirstClientRequestLowersTheShare(t *testing.T) {
 	c := NewController(50*time.Millisecond, 0)
 	for _, at := range []time.Duration{time.Second, time.Hour} {
@@ -108,14 +107,14 @@ func TestFirstClientRequestLowersTheShare(t *testing.T) {
 			t.Errorf("before: share %v, limited %t", share, limited)
 		}
 		c.Observe(at, time.Millisecond)
-		if share, limited := c.Share(at); share != shareFirst || !limited {
-			t.Errorf("after the first operation: share %v, limited %t, want %d", share, limited,
-				shareFirst)
+		if share, limited := c.Share(at); share != initialShare || !limited {
+			t.Errorf("after the first operation: share %v, limited %t, want %d", share, limited, initialShare)
 		}
 	}
+
 	c.Observe(time.Hour+time.Second, time.Millisecond)
-	if share, _ := c.Share(time.Hour + time.Second); share <= shareFirst {
-		t.Errorf("a second later: share %v, want more than %d", share, shareFirst)
+	if share, _ := c.Share(time.Hour + time.Second); share <= initialShare {
+		t.Errorf("a second later: share %v, want more than %d", share, initialShare)
 	}
 }
 
@@ -123,7 +122,7 @@ func TestLongIdlePeriodRemovesTheLimit(t *testing.T) {
 	c := NewController(time.Millisecond, 0)
 	c.Stalled(0, true)
 	c.Stalled(time.Second, false)
-	if share, limited := c.Share(time.Second); share > ShareMin+gain || !limited {
+	if share, limited := c.Share(time.Second); share > ShareMin+gainPerTickMax || !limited {
 		t.Errorf("after a stall: share %v, limited %t", share, limited)
 	}
 	if share, limited := c.Share(1000 * time.Hour); share != ShareMax || limited {
@@ -139,11 +138,10 @@ func TestReductionDiscardsEarlierLatencies(t *testing.T) {
 		c.Observe(time.Duration(n)*time.Millisecond, time.Second)
 	}
 	for n := range 100 {
-		c.Observe(tick+time.Duration(n)*time.Millisecond, time.Millisecond)
+		c.Observe(tickInterval+time.Duration(n)*time.Millisecond, time.Millisecond)
 	}
-	if share, _ := c.Share(2 * tick); share != ShareMax/2+gain {
-		t.Errorf("share is %v after one slow tick and one fast one, want %d", share,
-			ShareMax/2+gain)
+	if share, _ := c.Share(2 * tickInterval); share != ShareMax/2+gainPerTickMax {
+		t.Errorf("share is %v after one slow tick and one fast one, want %d", share, ShareMax/2+gainPerTickMax)
 	}
 }
 
@@ -152,18 +150,19 @@ func TestQuantilesAreAnEighthTooHighAtMost(t *testing.T) {
 		0, time.Microsecond, 3 * time.Microsecond,
 		777 * time.Microsecond, 50 * time.Millisecond, 2 * time.Second, 60 * time.Second,
 	} {
-		w := window{steps: make([]step, 4)}
+		w := latencyWindow{steps: make([]latencyHistogram, 4)}
 		w.add(d)
 		got, count := w.quantile(0.99)
 		floor := max(d, time.Microsecond)
 		if count != 1 || got < floor || float64(got) > 1.126*float64(floor) {
-			t.Errorf("%v: got %v of %d", d, got, count)
+			t.Errorf("%v: got %v of %d, want one sample, at most an eighth above %v", d, got, count, floor)
 		}
 	}
-	w := window{steps: make([]step, 2)}
+
+	w := latencyWindow{steps: make([]latencyHistogram, 2)}
 	w.add(time.Hour) // beyond the range, so it counts in the last bucket
-	w.next()
-	w.next()
+	w.rotate()
+	w.rotate()
 	if _, count := w.quantile(0.5); count != 0 {
 		t.Errorf("%d are left in a window that has passed, want 0", count)
 	}

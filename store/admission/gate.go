@@ -50,11 +50,11 @@ type Gate struct {
 
 	mu         sync.Mutex // guards the fields below; never held during a wait
 	controller *Controller
-	overload   overload
-	line       []*waiter
+	overload   overloadMonitor
+	queue      []*waiter
 	// Time at which the slices granted so far are used up, at the current rate.
-	paid  time.Duration
-	stats Stats
+	paidUntil time.Duration
+	stats     Stats
 }
 
 // A waiter is a request for slices.
@@ -72,7 +72,7 @@ func New(o Options) (*Gate, error) {
 	now := o.Now()
 	return &Gate{
 		now: o.Now, controller: NewController(o.Target, now),
-		overload: overload{target: o.Target, next: now + tick},
+		overload: overloadMonitor{target: o.Target, nextTick: now + tickInterval},
 	}, nil
 }
 
@@ -85,7 +85,7 @@ func (g *Gate) Observe(latency time.Duration) {
 	defer g.mu.Unlock()
 	now := g.now()
 	g.controller.Observe(now, latency)
-	g.overload.observe(now, latency)
+	g.overload.observeLatency(now, latency)
 }
 
 // Stalled notes that the engine starts or stops holding up writes.
@@ -108,7 +108,7 @@ func (g *Gate) Of(k Kind) func(ctx context.Context, sizeBytes int) error {
 		if g == nil {
 			return ctx.Err()
 		}
-		return g.ask(ctx, k, 1+float64(sizeBytes)/SliceBytes)
+		return g.acquire(ctx, k, 1+float64(sizeBytes)/SliceBytes)
 	}
 }
 
@@ -120,50 +120,56 @@ func (g *Gate) Arrived(ctx context.Context, sizeBytes int) error {
 	if g == nil {
 		return ctx.Err()
 	}
+
 	most := waitMax
 	if deadline, ok := ctx.Deadline(); ok {
 		most = min(most, time.Until(deadline)/2)
 	}
 	limited, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
+
 	if err := g.Of(Arrival)(limited, sizeBytes); err == nil || ctx.Err() != nil {
 		return ctx.Err()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	g.stats.Unpaid++
 	return nil
 }
 
-func (g *Gate) ask(ctx context.Context, k Kind, slices float64) error {
+func (g *Gate) acquire(ctx context.Context, k Kind, slices float64) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	began := g.now()
 	defer func() { g.stats.Waited[k] += g.now() - began }()
+
 	w := &waiter{due: began + time.Duration(k)*headStart, turn: make(chan struct{}, 1)}
-	g.enter(w)
-	defer g.leave(w)
+	g.enqueue(w)
+	defer g.dequeue(w)
+
 	for {
-		first, wait := g.line[0] == w, time.Duration(0)
+		first, wait := g.queue[0] == w, time.Duration(0)
 		if first {
-			if wait = g.spend(slices); wait <= 0 {
+			if wait = g.trySpend(slices); wait <= 0 {
 				g.stats.Granted[k] += slices
-				g.overload.grant(g.now(), slices)
+				g.overload.recordGrant(g.now(), slices)
 				return nil
 			}
 		}
-		if err := g.pause(ctx, w, first, min(wait, tick)); err != nil {
+		if err := g.waitUnlocked(ctx, w, first, min(wait, tickInterval)); err != nil {
 			return err
 		}
 	}
 }
 
-// pause releases the lock and waits. The first waiter in line waits for d, and the others until
-// they become first.
-func (g *Gate) pause(ctx context.Context, w *waiter, first bool, d time.Duration) error {
+// waitUnlocked releases the lock and waits. The first waiter in line waits for d, and the others
+// until they become first.
+func (g *Gate) waitUnlocked(ctx context.Context, w *waiter, first bool, d time.Duration) error {
 	g.mu.Unlock()
 	defer g.mu.Lock()
 	var passed <-chan time.Time
@@ -172,6 +178,7 @@ func (g *Gate) pause(ctx context.Context, w *waiter, first bool, d time.Duration
 		defer timer.Stop()
 		passed = timer.C
 	}
+
 	select {
 	case <-passed: // check again: the share may have changed
 	case <-w.turn:
@@ -181,27 +188,27 @@ func (g *Gate) pause(ctx context.Context, w *waiter, first bool, d time.Duration
 	return nil
 }
 
-// enter inserts a waiter behind all that are due earlier or at the same time.
-func (g *Gate) enter(w *waiter) {
-	i := len(g.line)
-	for i > 0 && g.line[i-1].due > w.due {
+// enqueue inserts a waiter behind all that are due earlier or at the same time.
+func (g *Gate) enqueue(w *waiter) {
+	i := len(g.queue)
+	for i > 0 && g.queue[i-1].due > w.due {
 		i--
 	}
-	g.line = append(g.line, nil)
-	copy(g.line[i+1:], g.line[i:])
-	g.line[i] = w
+	g.queue = append(g.queue, nil)
+	copy(g.queue[i+1:], g.queue[i:])
+	g.queue[i] = w
 }
 
-// leave removes a waiter. If it was the first, leave wakes the next.
-func (g *Gate) leave(w *waiter) {
-	for i := range g.line {
-		if g.line[i] != w {
+// dequeue removes a waiter. If it was the first, dequeue wakes the next.
+func (g *Gate) dequeue(w *waiter) {
+	for i := range g.queue {
+		if g.queue[i] != w {
 			continue
 		}
-		g.line = append(g.line[:i], g.line[i+1:]...)
-		if i == 0 && len(g.line) > 0 {
+		g.queue = append(g.queue[:i], g.queue[i+1:]...)
+		if i == 0 && len(g.queue) > 0 {
 			select {
-			case g.line[0].turn <- struct{}{}:
+			case g.queue[0].turn <- struct{}{}:
 			default: // it was woken already
 			}
 		}
@@ -209,18 +216,18 @@ func (g *Gate) leave(w *waiter) {
 	}
 }
 
-// spend takes the slices, or returns how long to wait until the rate limit allows more.
-func (g *Gate) spend(slices float64) (wait time.Duration) {
+// trySpend takes the slices, or returns how long to wait until the rate limit allows more.
+func (g *Gate) trySpend(slices float64) (wait time.Duration) {
 	now := g.now()
 	share, limited := g.controller.Share(now)
 	if !limited {
-		g.paid = now
+		g.paidUntil = now
 		return 0
 	}
-	if wait = g.paid - now; wait > 0 {
+	if wait = g.paidUntil - now; wait > 0 {
 		return wait
 	}
-	g.paid = now + time.Duration(slices/share*float64(time.Second))
+	g.paidUntil = now + time.Duration(slices/share*float64(time.Second))
 	return 0
 }
 
@@ -250,7 +257,7 @@ func (g *Gate) Stats() Stats {
 	defer g.mu.Unlock()
 	s := g.stats
 	s.Share, _ = g.controller.Share(g.now())
-	s.Late, s.Beyond = g.overload.granted, g.overload.beyond
+	s.Late, s.Beyond = g.overload.granted, g.overload.excess
 	s.P99, s.Cuts = g.controller.P99(g.now()), g.controller.cuts
 	return s
 }

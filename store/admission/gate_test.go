@@ -23,7 +23,7 @@ func newGate(t *testing.T) *Gate {
 	return g
 }
 
-func TestAnOpenGateLetsAllThroughAtOnce(t *testing.T) {
+func TestOpenGateLetsAllThroughAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, g := range []*Gate{nil, newGate(t)} {
 			began := time.Now()
@@ -49,14 +49,16 @@ func TestStallLimitsWorkToTheMinimumShare(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if waited := time.Since(began).Round(time.Second); waited != 10*time.Second {
 			t.Errorf("ten seconds' slices of the floor took %v", waited)
 		}
+
 		s := g.Stats()
-		if s.Stalls != 1 || s.Share != ShareMin || s.Granted[Hint] != 10*ShareMin ||
-			s.Waited[Hint] == 0 {
-			t.Errorf("stats: %+v", s)
+		if s.Stalls != 1 || s.Share != ShareMin || s.Granted[Hint] != 10*ShareMin || s.Waited[Hint] == 0 {
+			t.Errorf("stats: %+v, want 1 stall, the minimum share, and hints that waited for %v slices", s, 10*ShareMin)
 		}
+
 		g.Stalled(false)
 		time.Sleep(3 * time.Second) // no client requests
 		if s := g.Stats(); s.Share != ShareMax {
@@ -72,6 +74,7 @@ func TestNoKindIsStarved(t *testing.T) {
 		g.Stalled(true)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
+
 		var wg sync.WaitGroup
 		for k := range Kinds {
 			for range 8 {
@@ -81,6 +84,7 @@ func TestNoKindIsStarved(t *testing.T) {
 				})
 			}
 		}
+
 		wg.Wait()
 		s := g.Stats()
 		for k := range Kinds {
@@ -88,8 +92,7 @@ func TestNoKindIsStarved(t *testing.T) {
 				t.Errorf("%v got %.0f slices in a minute", k, s.Granted[k])
 			}
 			if k > 0 && s.Granted[k] > s.Granted[k-1]+5 {
-				t.Errorf("%v got %.0f slices, more than %v with %.0f", k, s.Granted[k], k-1,
-					s.Granted[k-1])
+				t.Errorf("%v got %.0f slices, more than %v with %.0f", k, s.Granted[k], k-1, s.Granted[k-1])
 			}
 		}
 	})
@@ -102,10 +105,12 @@ func TestCancelledWaiterDoesNotBlockTheNext(t *testing.T) {
 		if err := g.Of(Transfer)(t.Context(), 100<<20); err != nil { // more than a minute's worth
 			t.Fatal(err)
 		}
+
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		var wg sync.WaitGroup
 		defer wg.Wait()
+
 		wg.Go(func() {
 			began := time.Now()
 			if err := g.Of(Hint)(ctx, 0); !errors.Is(err, context.DeadlineExceeded) ||
@@ -113,17 +118,17 @@ func TestCancelledWaiterDoesNotBlockTheNext(t *testing.T) {
 				t.Errorf("got %v after %v, want a deadline after 1s", err, time.Since(began))
 			}
 		})
+
 		wg.Go(func() {
 			began := time.Now()
 			if err := g.Of(Rebuild)(t.Context(), 0); err != nil || time.Since(began) < time.Minute {
-				t.Errorf("got %v after %v, want its turn after more than a minute", err,
-					time.Since(began))
+				t.Errorf("got %v after %v, want its turn after more than a minute", err, time.Since(began))
 			}
 		})
 	})
 }
 
-func TestAGateNeedsATargetAndAClock(t *testing.T) {
+func TestGateNeedsATargetAndAClock(t *testing.T) {
 	for _, o := range []Options{{}, {Target: time.Second}, {Target: -1, Now: func() time.Duration {
 		return 0
 	}}} {
@@ -145,30 +150,32 @@ func TestArrivalWaitIsBounded(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if waited := time.Since(began); waited.Round(time.Millisecond) != time.Second/8 ||
-			g.Stats().Unpaid != 0 {
+
+		if waited := time.Since(began); waited.Round(time.Millisecond) != time.Second/8 || g.Stats().Unpaid != 0 {
 			t.Errorf("an eighth of a second's slices took %v, %d unpaid", waited, g.Stats().Unpaid)
 		}
 		began = time.Now()
+
 		// Uses up one second of slices.
 		if err := g.Arrived(t.Context(), ShareMin*SliceBytes); err != nil {
 			t.Fatal(err)
 		}
+
 		paid := time.Since(began)
 		if err := g.Arrived(t.Context(), 0); err != nil {
 			t.Error(err)
 		}
 		if waited := time.Since(began) - paid; waited != waitMax || g.Stats().Unpaid != 1 {
-			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, waitMax,
-				g.Stats().Unpaid)
+			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, waitMax, g.Stats().Unpaid)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), waitMax)
 		defer cancel()
+
 		began = time.Now()
 		if err := g.Arrived(ctx, 0); err != nil || time.Since(began) != waitMax/2 {
-			t.Errorf("waited %v with %v left to its sender, want half of it: %v", time.Since(began),
-				waitMax, err)
+			t.Errorf("waited %v with %v left to its sender, want half of it: %v", time.Since(began), waitMax, err)
 		}
+
 		cancel()
 		if err := g.Arrived(ctx, 0); !errors.Is(err, context.Canceled) {
 			t.Errorf("its sender has gone: %v", err)

@@ -10,24 +10,24 @@ const (
 	overloadTicks = 8
 	overloadOps   = 2 * samplesMin
 	// Highest share that a working controller allows during overload.
-	overloadShare = ShareMax/2 + overloadTicks*gain
+	overloadShare = ShareMax/2 + overloadTicks*gainPerTickMax
 )
 
-// An overload is an independent check of the controller. It counts the slices granted while client
-// requests exceeded the target latency, without using the controller's state.
-type overload struct {
+// An overloadMonitor is an independent check of the controller. It counts the slices granted while
+// client requests exceeded the target latency, without using the controller's state.
+type overloadMonitor struct {
 	target time.Duration
 	// request counts per tick, oldest first
-	ticks [windowLong + overloadTicks]struct{ seen, late int }
-	next  time.Duration // start of the next tick
+	ticks    [windowLong + overloadTicks]struct{ seen, late int }
+	nextTick time.Duration // start of the next tick
 	// time at which the slices granted so far are used up, at the rate overloadShare
-	paid    time.Duration
-	beyond  float64
-	granted float64 // slices granted during overload
+	paidUntil time.Duration
+	excess    float64
+	granted   float64 // slices granted during overload
 }
 
-// observe notes that a client request has ended, and how long it took.
-func (s *overload) observe(now, latency time.Duration) {
+// observeLatency notes that a client request has ended, and how long it took.
+func (s *overloadMonitor) observeLatency(now, latency time.Duration) {
 	s.advance(now)
 	t := &s.ticks[len(s.ticks)-1]
 	t.seen++
@@ -36,22 +36,22 @@ func (s *overload) observe(now, latency time.Duration) {
 	}
 }
 
-// grant notes slices that were granted now.
-func (s *overload) grant(now time.Duration, slices float64) {
-	if s.advance(now); !s.overloaded() {
-		s.paid = now
+// recordGrant notes slices that were granted now.
+func (s *overloadMonitor) recordGrant(now time.Duration, slices float64) {
+	if s.advance(now); !s.isOverloaded() {
+		s.paidUntil = now
 		return
 	}
 	s.granted += slices
-	if now < s.paid {
-		s.beyond += slices
+	if now < s.paidUntil {
+		s.excess += slices
 	}
-	s.paid = max(s.paid, now) + time.Duration(slices/overloadShare*float64(time.Second))
+	s.paidUntil = max(s.paidUntil, now) + time.Duration(slices/overloadShare*float64(time.Second))
 }
 
-// overloaded reports whether there is overload now (see overloadTicks). It leaves out the current
+// isOverloaded reports whether there is overload now (see overloadTicks). It leaves out the current
 // tick.
-func (s *overload) overloaded() bool {
+func (s *overloadMonitor) isOverloaded() bool {
 	all, late := 0, 0
 	past := s.ticks[:len(s.ticks)-1]
 	for i, t := range past {
@@ -67,12 +67,12 @@ func (s *overload) overloaded() bool {
 	return late >= overloadOps && 50*late >= all
 }
 
-func (s *overload) advance(now time.Duration) {
-	if late := now - s.next; late > time.Duration(len(s.ticks))*tick {
-		s.next += late / tick * tick
+func (s *overloadMonitor) advance(now time.Duration) {
+	if late := now - s.nextTick; late > time.Duration(len(s.ticks))*tickInterval {
+		s.nextTick += late / tickInterval * tickInterval
 		clear(s.ticks[:])
 	}
-	for ; s.next <= now; s.next += tick {
+	for ; s.nextTick <= now; s.nextTick += tickInterval {
 		copy(s.ticks[:], s.ticks[1:])
 		s.ticks[len(s.ticks)-1].seen, s.ticks[len(s.ticks)-1].late = 0, 0
 	}

@@ -18,6 +18,7 @@ func TestGrantsStayWithinTheOverloadBound(t *testing.T) {
 			g, r := newGate(t), rand.New(rand.NewPCG(seed, 1))
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 			defer cancel()
+
 			var wg sync.WaitGroup
 			for range 4 {
 				wg.Go(func() {
@@ -26,6 +27,7 @@ func TestGrantsStayWithinTheOverloadBound(t *testing.T) {
 					}
 				})
 			}
+
 			// Each period has its own request rate and share of slow requests.
 			for ctx.Err() == nil {
 				rate, chance := 1+r.ExpFloat64()*100, []float64{0, 0.05, 0.5, 1, 1}[r.IntN(5)]
@@ -39,11 +41,13 @@ func TestGrantsStayWithinTheOverloadBound(t *testing.T) {
 				}
 				time.Sleep(time.Duration(r.IntN(2)) * time.Second)
 			}
+
 			wg.Wait()
 			s := g.Stats()
 			late, beyond = late+s.Late, beyond+s.Beyond
 		})
 	}
+
 	if beyond != 0 || late < 300 {
 		t.Errorf("%.0f of %.0f slices were beyond the bound", beyond, late)
 	}
@@ -66,23 +70,22 @@ func TestOverloadCheckDetectsUnthrottledGrants(t *testing.T) {
 		{name: "some in time", late: 6, other: 1, ticks: 10},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := overload{target: target, next: tick}
+			s := overloadMonitor{target: target, nextTick: tickInterval}
 			now := time.Duration(0)
 			for range c.ticks {
 				for range c.late {
-					s.observe(now, 2*target)
+					s.observeLatency(now, 2*target)
 				}
 				for range c.other {
-					s.observe(now, target)
+					s.observeLatency(now, target)
 				}
-				now += tick
+				now += tickInterval
 			}
 			for range 10 {
-				s.grant(now, 1)
+				s.recordGrant(now, 1)
 			}
-			if got := s.beyond > 0; got != c.want {
-				t.Errorf("%v of %v slices beyond the bound, want any: %t", s.beyond, s.granted,
-					c.want)
+			if got := s.excess > 0; got != c.want {
+				t.Errorf("%v of %v slices beyond the bound, want any: %t", s.excess, s.granted, c.want)
 			}
 		})
 	}
