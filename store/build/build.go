@@ -15,33 +15,34 @@ const revisionShown = 12
 // Template is the version template of all cobra commands: one line.
 const Template = "{{.Name}} {{.Version}}\n"
 
-// made is the commit for builds in linked worktrees and submodules, where the toolchain records
-// none. The Makefile sets it.
-var made string
+// buildCommit is the commit for builds in linked worktrees and submodules, where the toolchain
+// records none. The Makefile sets it.
+var buildCommit string
 
-// archived names the commit in a source archive, where "git archive" writes it.
+// archiveCommit names the commit in a source archive, where "git archive" writes it.
 //
 //go:embed commit.txt
-var archived string
+var archiveCommit string
 
 // Version returns the module's version, the commit, the toolchain and the platform.
 func Version() string {
 	info, _ := debug.ReadBuildInfo() // nil if the program was built without modules
-	if strings.HasPrefix(archived, "$") {
+	if strings.HasPrefix(archiveCommit, "$") {
 		// The placeholder is unexpanded, so this is not a source archive.
-		return describe(info, made)
+		return formatVersion(info, buildCommit)
 	}
-	return describe(info, cmp.Or(made, strings.TrimSpace(archived)))
+	return formatVersion(info, cmp.Or(buildCommit, strings.TrimSpace(archiveCommit)))
 }
 
-// describe formats the version. known is the commit to use if the build info has none.
-func describe(info *debug.BuildInfo, known string) string {
+// formatVersion formats the version. known is the commit to use if the build info has none.
+func formatVersion(info *debug.BuildInfo, known string) string {
 	version, commit := "(devel)", ", no commit known"
 	if info != nil {
 		setting := make(map[string]string)
 		for _, s := range info.Settings {
 			setting[s.Key] = s.Value
 		}
+
 		version = cmp.Or(info.Main.Version, version)
 		revision := setting["vcs.revision"]
 		revision = revision[:min(len(revision), revisionShown)]
@@ -59,6 +60,5 @@ func describe(info *debug.BuildInfo, known string) string {
 			}
 		}
 	}
-	return fmt.Sprintf("%s%s, %s %s/%s", version, commit, runtime.Version(), runtime.GOOS,
-		runtime.GOARCH)
+	return fmt.Sprintf("%s%s, %s %s/%s", version, commit, runtime.Version(), runtime.GOOS, runtime.GOARCH)
 }

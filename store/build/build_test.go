@@ -6,12 +6,13 @@ import (
 	"testing"
 )
 
-func TestDescribe(t *testing.T) {
+func TestFormatVersion(t *testing.T) {
 	toolchain := ", " + runtime.Version() + " " + runtime.GOOS + "/" + runtime.GOARCH
 	commit := []debug.BuildSetting{
 		{Key: "vcs.revision", Value: "0123456789abcdef0123"},
 		{Key: "vcs.time", Value: "2026-01-02T03:04:05Z"},
 	}
+
 	for _, c := range []struct {
 		name  string
 		info  *debug.BuildInfo
@@ -23,12 +24,11 @@ func TestDescribe(t *testing.T) {
 			"a worktree", &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}},
 			"0123456 of 2026-01-02", "(devel), commit 0123456 of 2026-01-02",
 		},
+		{"a release", &debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}}, "", "v1.2.3, no commit known"},
 		{
-			"a release", &debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}},
-			"", "v1.2.3, no commit known",
-		},
-		{
-			"between releases", &debug.BuildInfo{Main: debug.Module{Version: "v0.0.0-20260102030405-0123456789ab+dirty"}, Settings: commit},
+			"between releases", &debug.BuildInfo{
+				Main: debug.Module{Version: "v0.0.0-20260102030405-0123456789ab+dirty"}, Settings: commit,
+			},
 			"", "v0.0.0-20260102030405-0123456789ab+dirty",
 		},
 		{
@@ -42,7 +42,7 @@ func TestDescribe(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := describe(c.info, c.known); got != c.want+toolchain {
+			if got := formatVersion(c.info, c.known); got != c.want+toolchain {
 				t.Errorf("got %q, want %q", got, c.want+toolchain)
 			}
 		})
