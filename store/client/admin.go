@@ -47,9 +47,7 @@ func DialAdmin(address string, o Options) (*Admin, error) {
 
 // NewAdmin returns an Admin that uses an existing connection.
 func NewAdmin(conn grpc.ClientConnInterface) *Admin {
-	return &Admin{conn: conn, timeout: Options{}.withDefaults().Timeout, close: func() error {
-		return nil
-	}}
+	return &Admin{conn: conn, timeout: Options{}.withDefaults().Timeout, close: func() error { return nil }}
 }
 
 // Close closes the connection if DialAdmin created it.
@@ -142,12 +140,10 @@ func (a *Admin) Ring(ctx context.Context) (Layout, error) {
 	if err != nil {
 		return Layout{}, &Error{Op: "ring", Err: rpc.Decode(err), definite: true}
 	}
-	return layoutOf(reply), nil
+	return layoutFromProto(reply), nil
 }
 
-func (a *Admin) call(ctx context.Context, f func(context.Context,
-	storepb.AdminClient) error,
-) error {
+func (a *Admin) call(ctx context.Context, f func(context.Context, storepb.AdminClient) error) error {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
 	return rpc.Decode(f(ctx, storepb.NewAdminClient(a.conn)))

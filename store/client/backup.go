@@ -34,9 +34,7 @@ type Archive = admin.Archive
 // Archive makes the node copy its records of a partition to a new file on its own machine, in
 // backups/name in its data directory. If the node does not own the partition the error wraps
 // store.ErrNotOwner.
-func (a *Admin) Archive(ctx context.Context, name string, p ring.Partition) (file Archive,
-	err error,
-) {
+func (a *Admin) Archive(ctx context.Context, name string, p ring.Partition) (file Archive, err error) {
 	err = a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
 		number := uint32(p)
 		reply, err := admin.Backup(ctx, &storepb.BackupRequest{Name: name, Partition: &number})
@@ -55,15 +53,12 @@ func (a *Admin) Archive(ctx context.Context, name string, p ring.Partition) (fil
 // Restore makes the node merge such a file into its records. Newer data stays. It returns the
 // number of keys in the file, and how many of the node's records changed. After an error some keys
 // may have been merged; it is safe to repeat the call.
-func (a *Admin) Restore(ctx context.Context, name string, p ring.Partition) (keys, changed int,
-	err error,
-) {
+func (a *Admin) Restore(ctx context.Context, name string, p ring.Partition) (keys, changed int, err error) {
 	return a.restore(ctx, "restore", &storepb.RestoreRequest{Name: name, Partition: uint32(p)})
 }
 
 // restore calls the method Restore. op names the operation in errors.
-func (a *Admin) restore(ctx context.Context, op string, r *storepb.RestoreRequest,
-) (keys, changed int, err error) {
+func (a *Admin) restore(ctx context.Context, op string, r *storepb.RestoreRequest) (keys, changed int, err error) {
 	err = a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Restore(ctx, r)
 		keys, changed = int(reply.GetKeys()), int(reply.GetChanged())

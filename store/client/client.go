@@ -52,15 +52,15 @@ type Options struct {
 
 // A Client reads and writes keys. It is safe for concurrent use.
 type Client struct {
-	opts   Options
-	conns  []grpc.ClientConnInterface
-	close  func() error
-	writes atomic.Uint64 // number of write ids drawn from Options.Rand
-	calls  atomic.Uint64 // number of request ids drawn from Options.Rand
-	turns  atomic.Uint64 // round-robin counter that selects the first connection to try
-	router *router       // nil: ServerDriven
-	hedger hedger
-	work   sync.WaitGroup // running calls, including reads that were slower than their hedge
+	opts       Options
+	conns      []grpc.ClientConnInterface
+	close      func() error
+	writeIDs   atomic.Uint64 // number of write ids drawn from Options.Rand
+	requestIDs atomic.Uint64 // number of request ids drawn from Options.Rand
+	roundRobin atomic.Uint64 // round-robin counter that selects the first connection to try
+	router     *router       // nil: ServerDriven
+	hedger     hedger
+	work       sync.WaitGroup // running calls, including reads that were slower than their hedge
 
 	direct, redirects, hedges, hedgeWins atomic.Uint64
 
@@ -75,6 +75,7 @@ func Dial(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, fmt.Errorf("client: no addresses: %w", store.ErrInvalid)
 	}
+
 	var conns []*grpc.ClientConn
 	closeAll := func() (err error) {
 		for _, c := range conns {
@@ -82,6 +83,7 @@ func Dial(o Options) (*Client, error) {
 		}
 		return err
 	}
+
 	c := &Client{opts: o.withDefaults(), close: closeAll}
 	for _, address := range o.Addresses {
 		conn, err := rpc.DialFromOutside(address, o.DialOptions...)
@@ -91,24 +93,24 @@ func Dial(o Options) (*Client, error) {
 		conns = append(conns, conn)
 		c.conns = append(c.conns, conn)
 	}
-	if err := c.beginAnywhere(); err != nil {
+
+	if err := c.randomizeFirstAddress(); err != nil {
 		return nil, errors.Join(err, closeAll())
 	}
-	return c.start(), nil
+	return c.startRouting(), nil
 }
 
 // New returns a client that uses an existing connection. The caller closes it.
 func New(conn grpc.ClientConnInterface, o Options) *Client {
 	c := &Client{
-		opts: o.withDefaults(), conns: []grpc.ClientConnInterface{conn},
-		close: func() error {
-			return nil
-		},
+		opts:  o.withDefaults(),
+		conns: []grpc.ClientConnInterface{conn},
+		close: func() error { return nil },
 	}
-	return c.start()
+	return c.startRouting()
 }
 
-func (c *Client) start() *Client {
+func (c *Client) startRouting() *Client {
 	if c.opts.Routing == ClientDriven {
 		c.router = startRouter(c.opts, c.conns)
 	}
@@ -147,12 +149,10 @@ func (c *Client) Close() error {
 }
 
 // Get reads a key. If the key does not exist the result has no siblings; that is not an error.
-func (c *Client) Get(ctx context.Context, key store.Key, o store.ReadOptions) (res store.ReadResult,
-	err error,
-) {
-	ctx = c.request(ctx)
-	err = c.serve(ctx, func(ctx context.Context) error {
-		reply, err := c.read(ctx, target{key: key, read: true}, rpc.GetRequest(key, o))
+func (c *Client) Get(ctx context.Context, key store.Key, o store.ReadOptions) (res store.ReadResult, err error) {
+	ctx = c.withRequestID(ctx)
+	err = c.runWithTimeout(ctx, func(ctx context.Context) error {
+		reply, err := c.hedgedRead(ctx, routingInfo{key: key, read: true}, rpc.GetRequest(key, o))
 		if err != nil {
 			return err
 		}
@@ -171,38 +171,35 @@ func (c *Client) Get(ctx context.Context, key store.Key, o store.ReadOptions) (r
 // Put writes a value that supersedes all versions in the context past. An empty context supersedes
 // nothing. The result has all siblings, the new value included. A key has 1 to
 // store.KeySizeBytesMax bytes (1 KiB) and a value up to store.ValueSizeBytesMax (1 MiB).
-func (c *Client) Put(ctx context.Context, key store.Key, value []byte, past store.Context,
-	o store.WriteOptions,
+func (c *Client) Put(
+	ctx context.Context, key store.Key, value []byte, past store.Context, o store.WriteOptions,
 ) (store.WriteResult, error) {
 	return c.write(ctx, store.Write{Key: key, Value: value, Context: past, Options: o})
 }
 
 // Delete deletes all versions in the context past, and no others. past must not be empty.
-func (c *Client) Delete(ctx context.Context, key store.Key, past store.Context,
-	o store.WriteOptions,
+func (c *Client) Delete(
+	ctx context.Context, key store.Key, past store.Context, o store.WriteOptions,
 ) (store.WriteResult, error) {
-	return c.write(ctx, store.Write{
-		Key: key, Tombstone: true, Context: past,
-		Options: o,
-	})
+	return c.write(ctx, store.Write{Key: key, Tombstone: true, Context: past, Options: o})
 }
 
-// A request is a put or delete with its id.
-type request = store.Write
+// A writeRequest is a put or delete with its id.
+type writeRequest = store.Write
 
-func (c *Client) write(ctx context.Context, w request) (store.WriteResult, error) {
+func (c *Client) write(ctx context.Context, w writeRequest) (store.WriteResult, error) {
 	w, err := c.prepareWrite(w)
 	if err != nil {
 		return store.WriteResult{}, err
 	}
-	return c.send(ctx, w)
+	return c.sendWrite(ctx, w)
 }
 
 // prepareWrite assigns an id to a write that has none, and rejects an oversized value.
-func (c *Client) prepareWrite(w request) (request, error) {
+func (c *Client) prepareWrite(w writeRequest) (writeRequest, error) {
 	var err error
 	if n := len(w.Value); n > store.ValueSizeBytesMax {
-		return w, &Error{Op: opOf(w), Key: w.Key, Err: fmt.Errorf(
+		return w, &Error{Op: operationName(w), Key: w.Key, Err: fmt.Errorf(
 			"value of %d bytes, %d at most: %w", n, store.ValueSizeBytesMax, store.ErrTooLarge,
 		), definite: true}
 	}
@@ -210,23 +207,23 @@ func (c *Client) prepareWrite(w request) (request, error) {
 		return w, nil
 	}
 	if w.WriteID, err = c.newWriteID(); err != nil {
-		return w, &Error{Op: opOf(w), Key: w.Key, Err: err, definite: true}
+		return w, &Error{Op: operationName(w), Key: w.Key, Err: err, definite: true}
 	}
 	return w, nil
 }
 
-// opOf returns the name of a write in errors.
-func opOf(w request) string {
+// operationName returns the name of a write in errors.
+func operationName(w writeRequest) string {
 	if w.Tombstone {
 		return "delete"
 	}
 	return "put"
 }
 
-// send sends a write once.
-func (c *Client) send(ctx context.Context, w request) (res store.WriteResult, err error) {
-	ctx = c.request(ctx)
-	t := targetOfWrite(w)
+// sendWrite sends a write once.
+func (c *Client) sendWrite(ctx context.Context, w writeRequest) (res store.WriteResult, err error) {
+	ctx = c.withRequestID(ctx)
+	r := writeRoutingInfo(w)
 	attempt := func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		kv := storepb.NewKVClient(conn)
 		var reply *storepb.PutReply
@@ -245,13 +242,14 @@ func (c *Client) send(ctx context.Context, w request) (res store.WriteResult, er
 		}
 		return nil
 	}
-	err = c.serve(ctx, func(ctx context.Context) error {
-		return c.walk(ctx, t, c.route(t), attempt)
+
+	err = c.runWithTimeout(ctx, func(ctx context.Context) error {
+		return c.tryEndpoints(ctx, r, c.route(r), attempt)
 	})
 	res.WriteID = w.WriteID
 	if err != nil {
 		return store.WriteResult{}, &Error{
-			Op: opOf(w), Key: w.Key, Err: err, WriteID: w.WriteID,
+			Op: operationName(w), Key: w.Key, Err: err, WriteID: w.WriteID,
 			Request: store.RequestOf(ctx), definite: store.Definite(err),
 		}
 	}
@@ -264,7 +262,7 @@ func (c *Client) newWriteID() (id store.WriteID, err error) {
 		_, err = rand.Read(id[:])
 		return id, err
 	}
-	n := c.writes.Add(1)
+	n := c.writeIDs.Add(1)
 	binary.BigEndian.PutUint64(id[:8], c.opts.Rand(n, 0))
 	binary.BigEndian.PutUint64(id[8:], c.opts.Rand(n, 1))
 	return id, nil

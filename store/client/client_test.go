@@ -20,20 +20,18 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A conn answers every call with f.
-type conn struct {
+// A fakeConn answers every call with f.
+type fakeConn struct {
 	calls atomic.Int64
 	f     func(ctx context.Context, args, reply any) error
 }
 
-func (c *conn) Invoke(ctx context.Context, _ string, args, reply any, _ ...grpc.CallOption) error {
+func (c *fakeConn) Invoke(ctx context.Context, _ string, args, reply any, _ ...grpc.CallOption) error {
 	c.calls.Add(1)
 	return c.f(ctx, args, reply)
 }
 
-func (c *conn) NewStream(context.Context, *grpc.StreamDesc, string,
-	...grpc.CallOption,
-) (grpc.ClientStream, error) {
+func (c *fakeConn) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
 	return nil, status.Error(codes.Unimplemented, "unary only")
 }
 
@@ -49,8 +47,8 @@ func statusError(t *testing.T, code codes.Code, reason, definite string) error {
 	return st.Err()
 }
 
-func answering(err error) *conn {
-	return &conn{f: func(context.Context, any, any) error { return err }}
+func connReturning(err error) *fakeConn {
+	return &fakeConn{f: func(context.Context, any, any) error { return err }}
 }
 
 func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
@@ -90,12 +88,11 @@ func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a, b := answering(c.answers[0]), answering(c.answers[1])
+			a, b := connReturning(c.answers[0]), connReturning(c.answers[1])
 			cl := New(a, Options{})
 			cl.conns = append(cl.conns, b)
 			_, err := cl.Put(context.Background(), "k", []byte("v"), nil, store.WriteOptions{})
-			if got := Outcome(err); got != c.outcome ||
-				Definite(err) != (c.outcome == store.OutcomeNotWritten) {
+			if got := Outcome(err); got != c.outcome || Definite(err) != (c.outcome == store.OutcomeNotWritten) {
 				t.Errorf("%v is %v, want %v", err, got, c.outcome)
 			}
 			if int(a.calls.Load()) != c.calls[0] || int(b.calls.Load()) != c.calls[1] {
@@ -105,13 +102,13 @@ func TestAnotherAddressIsTriedOnlyIfNothingWasSent(t *testing.T) {
 	}
 }
 
-// A stated conn reports a connectivity state, as a gRPC connection does.
-type stated struct {
-	*conn
+// A connWithState reports a connectivity state, as a gRPC connection does.
+type connWithState struct {
+	*fakeConn
 	state connectivity.State
 }
 
-func (s *stated) GetState() connectivity.State { return s.state }
+func (s *connWithState) GetState() connectivity.State { return s.state }
 
 func TestAddressesAreUsedRoundRobin(t *testing.T) {
 	for _, c := range []struct {
@@ -128,19 +125,21 @@ func TestAddressesAreUsedRoundRobin(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			cl := New(nil, Options{InOrder: c.inOrder})
 			cl.conns = nil
-			var conns []*conn
+			var conns []*fakeConn
 			for i := range 3 {
-				at := &stated{conn: answering(nil), state: connectivity.Ready}
+				at := &connWithState{fakeConn: connReturning(nil), state: connectivity.Ready}
 				if i == c.down {
 					at.state = connectivity.TransientFailure
 				}
-				conns, cl.conns = append(conns, at.conn), append(cl.conns, at)
+				conns, cl.conns = append(conns, at.fakeConn), append(cl.conns, at)
 			}
+
 			for range 9 {
 				if _, err := cl.Get(t.Context(), "k", store.ReadOptions{}); err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			var got []int64
 			for _, at := range conns {
 				got = append(got, at.calls.Load())
@@ -154,7 +153,7 @@ func TestAddressesAreUsedRoundRobin(t *testing.T) {
 
 // Reads change nothing, so every failed read is definite.
 func TestFailedReadsAreDefinite(t *testing.T) {
-	cl := New(answering(status.Error(codes.Unavailable, "reset")), Options{})
+	cl := New(connReturning(status.Error(codes.Unavailable, "reset")), Options{})
 	_, err := cl.Get(context.Background(), "k", store.ReadOptions{})
 	var e interface{ Definite() bool }
 	if !Definite(err) || !errors.As(err, &e) || !e.Definite() {
@@ -162,9 +161,9 @@ func TestFailedReadsAreDefinite(t *testing.T) {
 	}
 }
 
-func TestACallHasADeadline(t *testing.T) {
+func TestCallHasADeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cl := New(&conn{f: func(ctx context.Context, _, _ any) error {
+		cl := New(&fakeConn{f: func(ctx context.Context, _, _ any) error {
 			<-ctx.Done()
 			return status.FromContextError(ctx.Err()).Err()
 		}}, Options{})
@@ -172,7 +171,7 @@ func TestACallHasADeadline(t *testing.T) {
 		_, err := cl.Put(context.Background(), "k", nil, nil, store.WriteOptions{})
 		if !errors.Is(err, context.DeadlineExceeded) || Outcome(err) != store.OutcomeUnknown ||
 			time.Since(began) != 5*time.Second {
-			t.Errorf("got %v after %v", err, time.Since(began))
+			t.Errorf("got %v after %v, want DeadlineExceeded with an unknown outcome after 5s", err, time.Since(began))
 		}
 	})
 }
@@ -181,12 +180,13 @@ func TestACallHasADeadline(t *testing.T) {
 // omits.
 func TestWritesGetIDsAndElidedValuesAreFilledIn(t *testing.T) {
 	seen := map[string]bool{}
-	echo := &conn{f: func(_ context.Context, args, reply any) error {
+	echo := &fakeConn{f: func(_ context.Context, args, reply any) error {
 		id := args.(*storepb.PutRequest).GetWriteId()
 		seen[string(id)] = true
 		reply.(*storepb.PutReply).Versions = []*storepb.Version{{WriteId: id, ValueElided: true}}
 		return nil
 	}}
+
 	seeded := Options{Rand: func(names ...uint64) uint64 { return names[0]*10 + names[1] }}
 	for _, o := range []Options{{}, {}, seeded} {
 		cl := New(echo, o)
@@ -194,10 +194,11 @@ func TestWritesGetIDsAndElidedValuesAreFilledIn(t *testing.T) {
 			res, err := cl.Put(context.Background(), "k", []byte("milk"), nil, store.WriteOptions{})
 			if err != nil || len(res.Siblings) != 1 || string(res.Siblings[0].Value) != "milk" ||
 				res.Siblings[0].WriteID.IsZero() || res.WriteID != res.Siblings[0].WriteID {
-				t.Fatalf("got %+v, %v", res, err)
+				t.Fatalf("got %+v, %v; want milk with the write's id", res, err)
 			}
 		}
 	}
+
 	if len(seen) != 9 {
 		t.Errorf("%d names for 9 writes", len(seen))
 	}
@@ -206,27 +207,27 @@ func TestWritesGetIDsAndElidedValuesAreFilledIn(t *testing.T) {
 	}
 }
 
-func TestAClosedClientSendsNothing(t *testing.T) {
-	a := answering(nil)
+func TestClosedClientSendsNothing(t *testing.T) {
+	a := connReturning(nil)
 	cl := New(a, Options{})
 	if err := errors.Join(cl.Close(), cl.Close()); err != nil {
 		t.Error(err)
 	}
-	if _, err := cl.Put(context.Background(), "k", nil, nil, store.WriteOptions{}); !errors.Is(err,
-		store.ErrClosed) || !Definite(err) || a.calls.Load() != 0 {
+	if _, err := cl.Put(context.Background(), "k", nil, nil, store.WriteOptions{}); !errors.Is(err, store.ErrClosed) ||
+		!Definite(err) || a.calls.Load() != 0 {
 		t.Errorf("got %v after %d calls", err, a.calls.Load())
 	}
 }
 
 // After a malformed reply, the outcome of the write is unknown.
 func TestMalformedReplyHasUnknownOutcome(t *testing.T) {
-	cl := New(&conn{f: func(_ context.Context, _, reply any) error {
+	cl := New(&fakeConn{f: func(_ context.Context, _, reply any) error {
 		reply.(*storepb.PutReply).Versions = []*storepb.Version{{WriteId: []byte("short")}}
 		return nil
 	}}, Options{})
-	if _, err := cl.Put(context.Background(), "k", nil, nil,
-		store.WriteOptions{}); Outcome(err) != store.OutcomeUnknown {
-		t.Errorf("%v is %v", err, Outcome(err))
+	if _, err := cl.Put(context.Background(),
+		"k", nil, nil, store.WriteOptions{}); Outcome(err) != store.OutcomeUnknown {
+		t.Errorf("%v is %v, want an unknown outcome", err, Outcome(err))
 	}
 }
 
@@ -239,6 +240,7 @@ func TestErrorsNameTheCallAndTheKey(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+
 	if Outcome(fmt.Errorf("wrapped: %w", &Error{
 		Err:      errors.New("no"),
 		definite: true,
@@ -250,10 +252,11 @@ func TestErrorsNameTheCallAndTheKey(t *testing.T) {
 	}
 }
 
-func TestAValueThatIsTooLargeIsNotSent(t *testing.T) {
-	there := answering(status.Error(codes.Unavailable, "reset"))
+func TestValueThatIsTooLargeIsNotSent(t *testing.T) {
+	there := connReturning(status.Error(codes.Unavailable, "reset"))
 	c := New(there, Options{})
 	defer c.Close()
+
 	value := make([]byte, store.ValueSizeBytesMax+1)
 	for name, put := range map[string]func() error{
 		"put": func() error {
@@ -265,9 +268,10 @@ func TestAValueThatIsTooLargeIsNotSent(t *testing.T) {
 			return err
 		},
 	} {
-		if err := put(); Outcome(err) != store.OutcomeNotWritten || !errors.Is(err,
-			store.ErrTooLarge) || there.calls.Load() > 0 {
-			t.Errorf("%s: %v, %v after %d calls", name, err, Outcome(err), there.calls.Load())
+		if err := put(); Outcome(err) != store.OutcomeNotWritten ||
+			!errors.Is(err, store.ErrTooLarge) || there.calls.Load() > 0 {
+			t.Errorf("%s: %v, %v after %d calls; want ErrTooLarge, not written, and no call",
+				name, err, Outcome(err), there.calls.Load())
 		}
 	}
 }

@@ -17,28 +17,28 @@ import (
 const HedgeP95 time.Duration = -1
 
 const (
-	latencyWindow = 128 // number of recent reads
-	latencyFewest = 20  // reads needed before HedgeP95 takes effect
-	hedgeBurst    = 10  // most hedges in a row; every ten reads earn one more
+	latencyWindow     = 128 // number of recent reads
+	latencySamplesMin = 20  // reads needed before HedgeP95 takes effect
+	hedgeBurst        = 10  // most hedges in a row; every ten reads earn one more
 )
 
 // A hedger decides when to hedge a read. It limits hedges to one in ten reads: if the whole
 // cluster is slow, more requests would make it slower.
 type hedger struct {
-	mu     sync.Mutex // guards the fields below; never held during a wait
-	took   []time.Duration
-	next   int // index in took to replace next
-	tenths int // hedge budget in tenths of a hedge; at most 10*hedgeBurst
+	mu           sync.Mutex // guards the fields below; never held during a wait
+	latencies    []time.Duration
+	next         int // index in took to replace next
+	budgetTenths int // hedge budget in tenths of a hedge; at most 10*hedgeBurst
 }
 
 // delay returns how long to wait before a read that starts now is hedged. false: do not hedge it.
 func (p *hedger) delay(after time.Duration) (time.Duration, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.tenths = min(p.tenths+1, 10*hedgeBurst)
+	p.budgetTenths = min(p.budgetTenths+1, 10*hedgeBurst)
 	switch {
-	case after == HedgeP95 && len(p.took) >= latencyFewest:
-		sorted := slices.Sorted(slices.Values(p.took))
+	case after == HedgeP95 && len(p.latencies) >= latencySamplesMin:
+		sorted := slices.Sorted(slices.Values(p.latencies))
 		return sorted[len(sorted)*95/100], true
 	case after > 0:
 		return after, true
@@ -46,92 +46,91 @@ func (p *hedger) delay(after time.Duration) (time.Duration, bool) {
 	return 0, false
 }
 
-// spend reports whether a hedge is allowed now, and counts it.
-func (p *hedger) spend() bool {
+// trySpend reports whether a hedge is allowed now, and counts it.
+func (p *hedger) trySpend() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.tenths < 10 {
+	if p.budgetTenths < 10 {
 		return false
 	}
-	p.tenths -= 10
+	p.budgetTenths -= 10
 	return true
 }
 
-// note records the latency of a read.
-func (p *hedger) note(took time.Duration) {
+func (p *hedger) recordLatency(took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.took) < latencyWindow {
-		p.took = append(p.took, took)
+	if len(p.latencies) < latencyWindow {
+		p.latencies = append(p.latencies, took)
 		return
 	}
-	p.took[p.next] = took
+	p.latencies[p.next] = took
 	p.next = (p.next + 1) % latencyWindow
 }
 
-// read sends a get. If it takes long, read asks a second node, too, and returns the first answer
-// (hedged request; J. Dean, L. Barroso, "The Tail at Scale", 2013). A read that fails early is not
-// hedged, because it has already tried other nodes where that helps.
-func (c *Client) read(ctx context.Context, t target, r *storepb.GetRequest) (*storepb.GetReply,
-	error,
-) {
-	stops := c.route(t)
+// hedgedRead sends a get. If it takes long, hedgedRead asks a second node, too, and returns the
+// first answer (hedged request; J. Dean, L. Barroso, "The Tail at Scale", 2013). A read that fails
+// early is not hedged, because it has already tried other nodes where that helps.
+func (c *Client) hedgedRead(ctx context.Context, ri routingInfo, r *storepb.GetRequest) (*storepb.GetReply, error) {
+	endpoints := c.route(ri)
 	began := c.opts.Clock.Now()
 	delay, hedge := c.hedger.delay(c.opts.HedgeAfter)
-	if !hedge || len(stops) < 2 {
-		reply, err := c.readFrom(ctx, t, stops, r)
+	if !hedge || len(endpoints) < 2 {
+		reply, err := c.readFrom(ctx, ri, endpoints, r)
 		if err == nil {
-			c.hedger.note(c.opts.Clock.Now().Sub(began))
+			c.hedger.recordLatency(c.opts.Clock.Now().Sub(began))
 		}
 		return reply, err
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // cancels the slower read
-	type answer struct {
+
+	type readResult struct {
 		second bool
 		reply  *storepb.GetReply
 		err    error
 	}
-	answers := make(chan answer, 2)
-	ask := func(second bool, stops []stop) {
+
+	answers := make(chan readResult, 2)
+	startRead := func(second bool, endpoints []endpoint) {
 		c.work.Go(func() {
-			reply, err := c.readFrom(ctx, t, stops, r)
-			answers <- answer{second, reply, err}
+			reply, err := c.readFrom(ctx, ri, endpoints, r)
+			answers <- readResult{second, reply, err}
 		})
 	}
-	ask(false, stops)
+	startRead(false, endpoints)
 	late := time.NewTimer(delay)
 	defer late.Stop()
+
 	var failures error
 	for running := 1; running > 0; {
 		select {
-		case a := <-answers:
+		case rr := <-answers:
 			running--
-			if a.err == nil {
-				if a.second {
+			if rr.err == nil {
+				if rr.second {
 					c.hedgeWins.Add(1)
 				}
-				c.hedger.note(c.opts.Clock.Now().Sub(began))
-				return a.reply, nil
+				c.hedger.recordLatency(c.opts.Clock.Now().Sub(began))
+				return rr.reply, nil
 			}
-			failures = errors.Join(failures, a.err)
+			failures = errors.Join(failures, rr.err)
 		case <-late.C:
-			if c.hedger.spend() {
+			if c.hedger.trySpend() {
 				c.hedges.Add(1)
 				running++
-				ask(true, stops[1:])
+				startRead(true, endpoints[1:])
 			}
 		}
 	}
 	return nil, failures
 }
 
-func (c *Client) readFrom(ctx context.Context, t target, stops []stop,
-	r *storepb.GetRequest,
+func (c *Client) readFrom(
+	ctx context.Context, ri routingInfo, endpoints []endpoint, r *storepb.GetRequest,
 ) (reply *storepb.GetReply, err error) {
-	err = c.walk(ctx, t, stops, func(ctx context.Context,
-		conn grpc.ClientConnInterface,
-	) (err error) {
+	err = c.tryEndpoints(ctx, ri, endpoints, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
 		reply, err = storepb.NewKVClient(conn).Get(ctx, r)
 		return err
 	})

@@ -12,9 +12,9 @@ import (
 	"cartwheel/store"
 )
 
-// slow delays every call to the node.
-func (r *ringed) slow(node string, took time.Duration) {
-	r.hold = func(ctx context.Context, n string) {
+// slowDown delays every call to the node.
+func (f *fakeCluster) slowDown(node string, took time.Duration) {
+	f.hold = func(ctx context.Context, n string) {
 		if n != node {
 			return
 		}
@@ -27,8 +27,8 @@ func (r *ringed) slow(node string, took time.Duration) {
 	}
 }
 
-func TestASlowReadIsHedgedAndTheFirstAnswerWins(t *testing.T) {
-	routed(t, func(r *ringed, c *Client) {
+func TestSlowReadIsHedgedAndTheFirstAnswerWins(t *testing.T) {
+	withRoutingClient(t, func(f *fakeCluster, c *Client) {
 		c.opts.HedgeAfter = 20 * time.Millisecond
 		for range 100 { // earn the budget for ten hedges
 			if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err != nil {
@@ -38,34 +38,36 @@ func TestASlowReadIsHedgedAndTheFirstAnswerWins(t *testing.T) {
 		if s := c.Stats(); s.Hedged != 0 {
 			t.Fatalf("hedged %d reads that were fast", s.Hedged)
 		}
-		r.asked()
-		r.slow("a", time.Second)
+
+		f.takeCalls()
+		f.slowDown("a", time.Second)
 		began := time.Now()
 		if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err != nil ||
 			time.Since(began) != 20*time.Millisecond {
-			t.Errorf("got %v after %v, want the second node's answer after 20ms", err,
-				time.Since(began))
+			t.Errorf("got %v after %v, want the second node's answer after 20ms", err, time.Since(began))
 		}
+
 		if s := c.Stats(); s.Hedged != 1 || s.HedgeWins != 1 {
-			t.Errorf("counted %+v", s)
+			t.Errorf("counted %+v, want 1 hedged read that won", s)
 		}
 		if _, err := c.Put(context.Background(), "k", nil, nil, store.WriteOptions{}); err != nil ||
 			c.Stats().Hedged != 1 {
-			t.Errorf("%v, %d hedges: a write is never hedged, for it would be made twice", err,
-				c.Stats().Hedged)
+			t.Errorf("%v, %d hedges: a write is never hedged, for it would be made twice", err, c.Stats().Hedged)
 		}
-		r.slow("a", 30*time.Millisecond)
-		r.answer = func(node string, _ any) error {
+
+		f.slowDown("a", 30*time.Millisecond)
+		f.answer = func(node string, _ any) error {
 			if node != "a" {
 				return errors.New("boom")
 			}
 			return nil
 		}
-		if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err != nil ||
-			c.Stats().HedgeWins != 1 {
+
+		if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err != nil || c.Stats().HedgeWins != 1 {
 			t.Errorf("%v: the first node's answer came, later than the second's error", err)
 		}
-		r.answer = func(string, any) error { return status.Error(codes.Internal, "boom") }
+
+		f.answer = func(string, any) error { return status.Error(codes.Internal, "boom") }
 		if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err == nil {
 			t.Error("the read succeeded although both nodes failed")
 		}
@@ -74,9 +76,9 @@ func TestASlowReadIsHedgedAndTheFirstAnswerWins(t *testing.T) {
 
 // Hedging must not double the load when every read is slow.
 func TestHedgesAreOneInTenReads(t *testing.T) {
-	routed(t, func(r *ringed, c *Client) {
+	withRoutingClient(t, func(f *fakeCluster, c *Client) {
 		c.opts.HedgeAfter = 20 * time.Millisecond
-		r.slow("a", 50*time.Millisecond)
+		f.slowDown("a", 50*time.Millisecond)
 		for range 200 {
 			if _, err := c.Get(context.Background(), "k", store.ReadOptions{}); err != nil {
 				t.Fatal(err)
@@ -90,17 +92,18 @@ func TestHedgesAreOneInTenReads(t *testing.T) {
 
 func TestHedgeDelayFollowsRecentLatencies(t *testing.T) {
 	var p hedger
-	for i := range latencyFewest {
+	for i := range latencySamplesMin {
 		if _, ok := p.delay(HedgeP95); ok {
 			t.Fatalf("a percentile of %d reads", i)
 		}
-		p.note(time.Duration(i+1) * time.Millisecond)
+		p.recordLatency(time.Duration(i+1) * time.Millisecond)
 	}
 	if d, ok := p.delay(HedgeP95); d != 20*time.Millisecond || !ok {
 		t.Errorf("p95 of 1 to 20 ms is %v, %v", d, ok)
 	}
+
 	for range 2 * latencyWindow {
-		p.note(time.Second)
+		p.recordLatency(time.Second)
 	}
 	if d, _ := p.delay(HedgeP95); d != time.Second {
 		t.Errorf("p95 is %v, and all recent reads took 1s", d)

@@ -16,14 +16,10 @@ import (
 //
 // It queries all owners of all partitions, and fails if any partition lacks a read quorum. It
 // therefore returns every key that a strict read would find.
-func (c *Client) List(ctx context.Context, prefix, after store.Key, limit int) (page store.KeyPage,
-	err error,
-) {
-	ctx = c.request(ctx)
-	r := &storepb.ListRequest{
-		Prefix: []byte(prefix), After: []byte(after), Limit: uint32(limit),
-	}
-	err = c.call(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+func (c *Client) List(ctx context.Context, prefix, after store.Key, limit int) (page store.KeyPage, err error) {
+	ctx = c.withRequestID(ctx)
+	r := &storepb.ListRequest{Prefix: []byte(prefix), After: []byte(after), Limit: uint32(limit)}
+	err = c.callAnyNode(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		reply, err := storepb.NewKeysClient(conn).List(ctx, r)
 		if err != nil {
 			return err
@@ -35,9 +31,7 @@ func (c *Client) List(ctx context.Context, prefix, after store.Key, limit int) (
 		return nil
 	})
 	if err != nil {
-		return store.KeyPage{}, &Error{
-			Op: "list", Err: err, Request: store.RequestOf(ctx), definite: true,
-		}
+		return store.KeyPage{}, &Error{Op: "list", Err: err, Request: store.RequestOf(ctx), definite: true}
 	}
 	return page, nil
 }

@@ -8,9 +8,9 @@ import (
 	"cartwheel/store"
 )
 
-// manyAtOnce limits the requests in flight for one GetMany or WriteMany, because an overloaded
+// concurrencyMax limits the requests in flight for one GetMany or WriteMany, because an overloaded
 // node rejects requests.
-const manyAtOnce = 64
+const concurrencyMax = 64
 
 // A ReadOutcome is the result of one read of a GetMany.
 type ReadOutcome struct {
@@ -27,11 +27,9 @@ type WriteOutcome struct {
 // GetMany reads several keys concurrently, with the same options. It returns one outcome per key,
 // in the order of the keys. The reads are independent, like separate Gets: they are not a
 // snapshot.
-func (c *Client) GetMany(ctx context.Context, keys []store.Key,
-	o store.ReadOptions,
-) []ReadOutcome {
+func (c *Client) GetMany(ctx context.Context, keys []store.Key, o store.ReadOptions) []ReadOutcome {
 	out := make([]ReadOutcome, len(keys))
-	c.many(ctx, len(keys), func(ctx context.Context, i int) {
+	c.forEachConcurrently(ctx, len(keys), func(ctx context.Context, i int) {
 		out[i].ReadResult, out[i].Err = c.Get(ctx, keys[i], o)
 	})
 	return out
@@ -46,27 +44,27 @@ func (c *Client) GetMany(ctx context.Context, keys []store.Key,
 // about the first attempt.
 func (c *Client) WriteMany(ctx context.Context, writes []store.Write) []WriteOutcome {
 	out := make([]WriteOutcome, len(writes))
-	named := make([]request, len(writes))
+	named := make([]writeRequest, len(writes))
 	for i, w := range writes {
 		named[i], out[i].Err = c.prepareWrite(w)
 		out[i].WriteID = named[i].WriteID
 	}
-	c.many(ctx, len(writes), func(ctx context.Context, i int) {
+	c.forEachConcurrently(ctx, len(writes), func(ctx context.Context, i int) {
 		if out[i].Err == nil {
-			out[i].WriteResult, out[i].Err = c.send(ctx, named[i])
+			out[i].WriteResult, out[i].Err = c.sendWrite(ctx, named[i])
 			out[i].WriteID = named[i].WriteID
 		}
 	})
 	return out
 }
 
-// many calls f for 0 to n-1 with limited concurrency, and waits for all calls. Request ids are
-// assigned in index order, which keeps simulation deterministic.
-func (c *Client) many(ctx context.Context, n int, f func(ctx context.Context, i int)) {
+// forEachConcurrently calls f for 0 to n-1 with limited concurrency, and waits for all calls.
+// Request ids are assigned in index order, which keeps simulation deterministic.
+func (c *Client) forEachConcurrently(ctx context.Context, n int, f func(ctx context.Context, i int)) {
 	var calls errgroup.Group
-	calls.SetLimit(manyAtOnce)
+	calls.SetLimit(concurrencyMax)
 	for i := range n {
-		ctx := c.request(ctx)
+		ctx := c.withRequestID(ctx)
 		calls.Go(func() error {
 			f(ctx, i)
 			return nil

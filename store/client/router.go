@@ -53,7 +53,7 @@ func startRouter(o Options, seeds []grpc.ClientConnInterface) *router {
 	}
 	var ctx context.Context
 	ctx, r.cancel = context.WithCancel(context.Background())
-	r.work.Go(func() { r.loop(ctx) })
+	r.work.Go(func() { r.refreshLoop(ctx) })
 	return r
 }
 
@@ -82,21 +82,25 @@ func sortedIDs(members map[store.NodeID]*memberConn) (ids []store.NodeID) {
 	return ids
 }
 
-// loop refreshes the layout periodically and, more often, probes the nodes that did not answer.
-func (r *router) loop(ctx context.Context) {
+// refreshLoop refreshes the layout periodically and, more often, probes the nodes that did not
+// answer.
+func (r *router) refreshLoop(ctx context.Context) {
 	due := time.NewTimer(r.opts.RefreshInterval)
 	defer due.Stop()
+
 	for outdated := true; ctx.Err() == nil; {
 		select {
 		case <-due.C:
 			outdated = true
 		default:
 		}
+
 		if outdated {
 			due.Reset(r.opts.RefreshInterval)
-			outdated = !r.refresh(ctx)
+			outdated = !r.refreshLayout(ctx)
 		}
-		r.probe(ctx)
+		r.probeSuspects(ctx)
+
 		// Use no ticker: after a slow probe, both a tick and a wake-up could be ready, and select
 		// would choose at random.
 		select {
@@ -114,8 +118,8 @@ func (r *router) loop(ctx context.Context) {
 	}
 }
 
-// probe asks the suspects whether they are up again.
-func (r *router) probe(ctx context.Context) {
+// probeSuspects asks the suspects whether they are up again.
+func (r *router) probeSuspects(ctx context.Context) {
 	r.mu.Lock()
 	var asked []memberConn
 	for _, id := range r.suspects {
@@ -124,34 +128,37 @@ func (r *router) probe(ctx context.Context) {
 		}
 	}
 	r.mu.Unlock()
+
 	for _, m := range asked {
 		if ctx.Err() != nil {
 			return
 		}
-		if _, err := r.fetch(ctx, m.conn); err == nil {
-			r.heard(m.ID, true)
+		if _, err := r.fetchLayout(ctx, m.conn); err == nil {
+			r.recordReachability(m.ID, true)
 		}
 	}
 }
 
-func (r *router) fetch(ctx context.Context, conn grpc.ClientConnInterface) (Layout, error) {
+func (r *router) fetchLayout(ctx context.Context, conn grpc.ClientConnInterface) (Layout, error) {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	// Send the request id, if there is one, so that a fetch for a request can be distinguished
 	// from a probe.
-	return layoutFrom(ctx, storepb.NewKVClient(rpc.Requesting(conn)))
+	return requestLayout(ctx, storepb.NewKVClient(rpc.Requesting(conn)))
 }
 
-// refresh fetches the layout from the first node that answers. It reports whether the layout was
-// fetched after the call began.
-func (r *router) refresh(ctx context.Context) bool {
+// refreshLayout fetches the layout from the first node that answers. It reports whether the layout
+// was fetched after the call began.
+func (r *router) refreshLayout(ctx context.Context) bool {
 	r.mu.Lock()
 	before := r.fetches
 	r.mu.Unlock()
+
 	if r.fetching.Acquire(ctx, 1) != nil {
 		return false
 	}
 	defer r.fetching.Release(1)
+
 	r.mu.Lock()
 	// One completed fetch is not enough, because it may have been answered before this call.
 	fresh := r.fetches > before+1
@@ -162,13 +169,15 @@ func (r *router) refresh(ctx context.Context) bool {
 		}
 	}
 	r.mu.Unlock()
+
 	if fresh {
 		return true
 	}
+
 	for _, conn := range conns {
-		l, err := r.fetch(ctx, conn)
+		l, err := r.fetchLayout(ctx, conn)
 		if err == nil && len(l.Partitions) > 0 {
-			r.install(l)
+			r.setLayout(l)
 			return true
 		}
 		if ctx.Err() != nil {
@@ -178,11 +187,11 @@ func (r *router) refresh(ctx context.Context) bool {
 	return false
 }
 
-// install replaces the current layout.
-func (r *router) install(l Layout) {
+func (r *router) setLayout(l Layout) {
 	r.refreshes.Add(1)
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	r.fetches++
 	r.layout = l
 	was := r.members
@@ -200,16 +209,15 @@ func (r *router) install(l Layout) {
 		}
 		r.members[m.ID] = &memberConn{Member: m, conn: conn, close: close}
 	}
+
 	for _, id := range sortedIDs(was) {
 		r.retired = append(r.retired, was[id].close)
 	}
-	r.suspects = slices.DeleteFunc(r.suspects, func(id store.NodeID) bool {
-		return r.members[id] == nil
-	})
+	r.suspects = slices.DeleteFunc(r.suspects, func(id store.NodeID) bool { return r.members[id] == nil })
 }
 
-// heard records whether a node has answered.
-func (r *router) heard(id store.NodeID, answered bool) {
+// recordReachability records whether a node has answered.
+func (r *router) recordReachability(id store.NodeID, answered bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	at, suspect := slices.BinarySearch(r.suspects, id)
@@ -226,24 +234,24 @@ func (r *router) heard(id store.NodeID, answered bool) {
 }
 
 // route returns the nodes of the key's preference list, or none if there is no layout yet.
-func (r *router) route(t target) (stops []stop) {
+func (r *router) route(ri routingInfo) (endpoints []endpoint) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.layout.Partitions) == 0 {
 		return nil
 	}
-	list := r.layout.Partitions[ring.PartitionOf(t.key, len(r.layout.Partitions))]
-	for _, id := range order(list, min(r.layout.Replicas, len(list)), t.hint, r.suspects) {
+	list := r.layout.Partitions[ring.PartitionOf(ri.key, len(r.layout.Partitions))]
+	for _, id := range orderCandidates(list, min(r.layout.Replicas, len(list)), ri.hint, r.suspects) {
 		if m := r.members[id]; m != nil {
-			stops = append(stops, stop{id: id, name: string(id), conn: m.conn})
+			endpoints = append(endpoints, endpoint{id: id, name: string(id), conn: m.conn})
 		}
 	}
-	return stops
+	return endpoints
 }
 
-// order sorts a preference list with n owners: the owner that was fastest comes first, and nodes
-// that did not answer come last.
-func order(list []store.NodeID, n int, hint store.NodeID, suspects []store.NodeID) []store.NodeID {
+// orderCandidates sorts a preference list with n owners: the owner that was fastest comes first,
+// and nodes that did not answer come last.
+func orderCandidates(list []store.NodeID, n int, hint store.NodeID, suspects []store.NodeID) []store.NodeID {
 	out := slices.Clone(list)
 	rank := func(id store.NodeID) (place int) {
 		if i := slices.Index(list[:n], id); i < 0 || id != hint {

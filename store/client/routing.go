@@ -54,165 +54,171 @@ func (c *Client) Stats() Stats {
 	return s
 }
 
-// A stop is a node to which a request can be sent.
-type stop struct {
+// An endpoint is a node to which a request can be sent.
+type endpoint struct {
 	id   store.NodeID // empty: the node at one of the client's addresses
 	name string
 	conn grpc.ClientConnInterface
 }
 
-// A target is what routing needs to know about a request.
-type target struct {
+// A routingInfo is what routing needs to know about a request.
+type routingInfo struct {
 	key  store.Key
 	read bool
 	// for writes: the replica that answered the preceding read fastest (paper, section 5)
 	hint store.NodeID
 }
 
-// targetOfWrite reads from the context which node should coordinate the write.
-func targetOfWrite(w request) target {
+// writeRoutingInfo reads from the context which node should coordinate the write.
+func writeRoutingInfo(w writeRequest) routingInfo {
 	token, err := version.DecodeToken(w.Key, w.Context)
 	if err != nil { // the server reports the error
-		return target{key: w.Key}
+		return routingInfo{key: w.Key}
 	}
-	return target{key: w.Key, hint: token.Hint}
+	return routingInfo{key: w.Key, hint: token.Hint}
 }
 
 // route returns the nodes to try for a request, in order.
-func (c *Client) route(t target) (stops []stop) {
-	if c.router != nil && t.key != "" {
-		stops = c.router.route(t)
+func (c *Client) route(r routingInfo) (endpoints []endpoint) {
+	if c.router != nil && r.key != "" {
+		endpoints = c.router.route(r)
 	}
-	if len(stops) > 0 {
-		return stops
+	if len(endpoints) > 0 {
+		return endpoints
 	}
+
 	first := 0
 	if !c.opts.InOrder {
-		first = int((c.turns.Add(1) - 1) % uint64(len(c.conns)))
+		first = int((c.roundRobin.Add(1) - 1) % uint64(len(c.conns)))
 	}
+
 	for i := range c.conns {
 		at := (first + i) % len(c.conns)
-		s := stop{conn: c.conns[at]}
+		e := endpoint{conn: c.conns[at]}
 		if len(c.opts.Addresses) > 0 {
-			s.name = c.opts.Addresses[at]
+			e.name = c.opts.Addresses[at]
 		}
-		stops = append(stops, s)
+		endpoints = append(endpoints, e)
 	}
-	slices.SortStableFunc(stops, func(a, b stop) int { return broken(a.conn) - broken(b.conn) })
-	return stops
+
+	slices.SortStableFunc(endpoints,
+		func(a, b endpoint) int { return connectivityRank(a.conn) - connectivityRank(b.conn) })
+	return endpoints
 }
 
-// beginAnywhere picks a random address for the first request, so that short-lived programs do not
-// all use the same node.
-func (c *Client) beginAnywhere() error {
+// randomizeFirstAddress picks a random address for the first request, so that short-lived programs
+// do not all use the same node.
+func (c *Client) randomizeFirstAddress() error {
 	id, err := c.newWriteID()
-	c.turns.Store(uint64(binary.BigEndian.Uint32(id[:])))
+	c.roundRobin.Store(uint64(binary.BigEndian.Uint32(id[:])))
 	return err
 }
 
-// broken returns 1 if a connection could not be made, or 0. gRPC goes on trying in the background.
-func broken(conn grpc.ClientConnInterface) int {
-	if c, ok := conn.(interface{ GetState() connectivity.State }); ok &&
-		c.GetState() == connectivity.TransientFailure {
+// connectivityRank returns 1 if a connection could not be made, or 0. gRPC goes on trying in the
+// background.
+func connectivityRank(conn grpc.ClientConnInterface) int {
+	if c, ok := conn.(interface{ GetState() connectivity.State }); ok && c.GetState() == connectivity.TransientFailure {
 		return 1
 	}
 	return 0
 }
 
-// walk tries the nodes in order. It moves to the next only if that cannot make a write take effect
-// twice. If a node reports that the layout has changed, walk first fetches the new one.
+// tryEndpoints tries the nodes in order. It moves to the next only if that cannot make a write take
+// effect twice. If a node reports that the layout has changed, tryEndpoints first fetches the new
+// one.
 //
-// A node that reaches no quorum may be partitioned from the others, so walk tries one more node.
-// It does not try a third, because the cause may be that too few nodes are up.
-func (c *Client) walk(ctx context.Context, t target, stops []stop, f func(context.Context,
-	grpc.ClientConnInterface) error,
+// A node that reaches no quorum may be partitioned from the others, so tryEndpoints tries one more
+// node. It does not try a third, because the cause may be that too few nodes are up.
+func (c *Client) tryEndpoints(
+	ctx context.Context, r routingInfo, endpoints []endpoint, f func(context.Context, grpc.ClientConnInterface) error,
 ) error {
 	var refusals error
 	var tried []store.NodeID
 	missedQuorums := 0
-	for len(stops) > 0 {
-		s := stops[0]
-		stops = stops[1:]
-		if s.id != "" {
+	for len(endpoints) > 0 {
+		e := endpoints[0]
+		endpoints = endpoints[1:]
+		if e.id != "" {
 			c.direct.Add(1)
 		}
 		if refusals != nil {
 			c.redirects.Add(1)
 		}
-		err := rpc.Decode(f(ctx, rpc.Requesting(s.conn)))
-		again := c.learn(s, t, err)
-		if missedQuorum(t, err) {
+
+		err := rpc.Decode(f(ctx, rpc.Requesting(e.conn)))
+		again := c.recordAttempt(e, r, err)
+		if missedQuorum(r, err) {
 			missedQuorums++
-			again = missedQuorums == 1 && len(stops) > 0
+			again = missedQuorums == 1 && len(endpoints) > 0
 		}
 		if !again {
 			return err
 		}
-		if s.name != "" {
-			err = fmt.Errorf("%s: %w", s.name, err)
+		if e.name != "" {
+			err = fmt.Errorf("%s: %w", e.name, err)
 		}
+
 		refusals = errors.Join(refusals, err)
 		if ctx.Err() != nil {
 			break
 		}
-		if tried = append(tried, s.id); s.id != "" && moved(err) && c.router.refresh(ctx) {
-			stops = slices.DeleteFunc(c.route(t), func(s stop) bool {
-				return slices.Contains(tried, s.id)
+		if tried = append(tried, e.id); e.id != "" && isStaleLayoutError(err) && c.router.refreshLayout(ctx) {
+			endpoints = slices.DeleteFunc(c.route(r), func(e endpoint) bool {
+				return slices.Contains(tried, e.id)
 			})
 		}
 	}
 	return refusals
 }
 
-// learn records how a node has answered, and reports whether to try the next.
-func (c *Client) learn(s stop, t target, err error) (again bool) {
-	if s.id == "" {
-		return neverSent(err) || drained(err)
+// recordAttempt records how a node has answered, and reports whether to try the next.
+func (c *Client) recordAttempt(e endpoint, r routingInfo, err error) (again bool) {
+	if e.id == "" {
+		return wasNeverSent(err) || isDrainingError(err)
 	}
+
 	silent := rpc.Unanswered(err)
 	if !errors.Is(err, context.Canceled) { // a canceled call tells nothing about the node
-		c.router.heard(s.id, !silent)
+		c.router.recordReachability(e.id, !silent)
 	}
+
 	switch {
 	case err == nil:
 		return false
-	case neverSent(err), moved(err), drained(err):
+	case wasNeverSent(err), isStaleLayoutError(err), isDrainingError(err):
 		return true
-	case errors.Is(err, store.ErrClosed), errors.Is(err, store.ErrOverloaded),
-		errors.Is(err, store.ErrReadOnly):
+	case errors.Is(err, store.ErrClosed), errors.Is(err, store.ErrOverloaded), errors.Is(err, store.ErrReadOnly):
 		return store.Definite(err)
 	}
-	return t.read && silent // reads change nothing
+	return r.read && silent // reads change nothing
 }
 
 // missedQuorum reports whether the request reached no quorum and certainly had no effect.
-func missedQuorum(t target, err error) bool {
-	return errors.Is(err, store.ErrNoQuorum) && (t.read || store.Definite(err))
+func missedQuorum(r routingInfo, err error) bool {
+	return errors.Is(err, store.ErrNoQuorum) && (r.read || store.Definite(err))
 }
 
-// drained reports whether a node refused the request because it is being drained.
-func drained(err error) bool { return store.Definite(err) && errors.Is(err, store.ErrDraining) }
+// isDrainingError reports whether a node refused the request because it is being drained.
+func isDrainingError(err error) bool { return store.Definite(err) && errors.Is(err, store.ErrDraining) }
 
-func neverSent(err error) bool { return store.Definite(err) && errors.Is(err, store.ErrDown) }
+func wasNeverSent(err error) bool { return store.Definite(err) && errors.Is(err, store.ErrDown) }
 
-// moved reports whether a node refused the request because the client's layout is outdated.
-func moved(err error) bool {
+// isStaleLayoutError reports whether a node refused the request because the client's layout is
+// outdated.
+func isStaleLayoutError(err error) bool {
 	return store.Definite(err) &&
-		(errors.Is(err, store.ErrNotOwner) || errors.Is(err, store.ErrWrongRing) ||
-			errors.Is(err, store.ErrNotMember))
+		(errors.Is(err, store.ErrNotOwner) || errors.Is(err, store.ErrWrongRing) || errors.Is(err, store.ErrNotMember))
 }
 
-// call makes one attempt at a request that has no key.
-func (c *Client) call(ctx context.Context, f func(context.Context,
-	grpc.ClientConnInterface) error,
-) error {
-	return c.serve(ctx, func(ctx context.Context) error {
-		return c.walk(ctx, target{}, c.route(target{}), f)
+// callAnyNode makes one attempt at a request that has no key.
+func (c *Client) callAnyNode(ctx context.Context, f func(context.Context, grpc.ClientConnInterface) error) error {
+	return c.runWithTimeout(ctx, func(ctx context.Context) error {
+		return c.tryEndpoints(ctx, routingInfo{}, c.route(routingInfo{}), f)
 	})
 }
 
-// serve runs a call with the client's timeout. Close waits for it.
-func (c *Client) serve(ctx context.Context, f func(context.Context) error) error {
+// runWithTimeout runs a call with the client's timeout. Close waits for it.
+func (c *Client) runWithTimeout(ctx context.Context, f func(context.Context) error) error {
 	c.mu.Lock()
 	if c.closed {
 		c.mu.Unlock()
@@ -236,8 +242,8 @@ type Layout struct {
 
 // Layout returns the current layout of the cluster.
 func (c *Client) Layout(ctx context.Context) (l Layout, err error) {
-	err = c.call(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) error {
-		l, err = layoutFrom(ctx, storepb.NewKVClient(conn))
+	err = c.callAnyNode(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+		l, err = requestLayout(ctx, storepb.NewKVClient(conn))
 		return err
 	})
 	if err != nil {
@@ -246,15 +252,15 @@ func (c *Client) Layout(ctx context.Context) (l Layout, err error) {
 	return l, nil
 }
 
-func layoutFrom(ctx context.Context, kv storepb.KVClient) (Layout, error) {
+func requestLayout(ctx context.Context, kv storepb.KVClient) (Layout, error) {
 	reply, err := kv.Ring(ctx, &storepb.RingRequest{})
 	if err != nil {
 		return Layout{}, err
 	}
-	return layoutOf(reply), nil
+	return layoutFromProto(reply), nil
 }
 
-func layoutOf(r *storepb.RingReply) Layout {
+func layoutFromProto(r *storepb.RingReply) Layout {
 	l := Layout{Replicas: int(r.GetReplicas()), Digest: r.GetDigest()}
 	for _, m := range r.GetMembers() {
 		l.Members = append(l.Members, store.Member{
@@ -262,6 +268,7 @@ func layoutOf(r *storepb.RingReply) Layout {
 			Address: m.GetAddress(),
 		})
 	}
+
 	for _, p := range r.GetPartitions() {
 		var list []store.NodeID
 		for _, n := range p.GetNodes() {

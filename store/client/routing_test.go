@@ -21,23 +21,24 @@ import (
 	"cartwheel/store/version"
 )
 
-// A ringed is a fake cluster with one partition. It logs each call and replies with answer.
-type ringed struct {
+// A fakeCluster is a fake cluster with one partition. It logs each call and replies with answer.
+type fakeCluster struct {
 	mu      sync.Mutex
 	list    []string // preference list, the first three are owners
-	journal []string
+	calls   []string
 	fetched int
 	answer  func(node string, args any) error
 	hold    func(ctx context.Context, node string)
 }
 
-func (r *ringed) conn(node string) *conn {
-	return &conn{f: func(ctx context.Context, args, reply any) error {
-		if r.hold != nil {
-			r.hold(ctx, node)
+func (f *fakeCluster) conn(node string) *fakeConn {
+	return &fakeConn{f: func(ctx context.Context, args, reply any) error {
+		if f.hold != nil {
+			f.hold(ctx, node)
 		}
-		r.mu.Lock()
-		defer r.mu.Unlock()
+		f.mu.Lock()
+		defer f.mu.Unlock()
+
 		out, isRing := reply.(*storepb.RingReply)
 		what := map[bool]string{true: "ring"}[isRing]
 		switch args.(type) {
@@ -46,46 +47,46 @@ func (r *ringed) conn(node string) *conn {
 		case *storepb.PutRequest:
 			what = "put"
 		}
+
 		if !isRing {
-			r.journal = append(r.journal, node+" "+what)
+			f.calls = append(f.calls, node+" "+what)
 		}
-		if err := r.answer(node, args); err != nil {
+		if err := f.answer(node, args); err != nil {
 			return err
 		}
+
 		if isRing {
-			r.fetched++
+			f.fetched++
 			out.Replicas = 3
-			for _, n := range r.list {
+			for _, n := range f.list {
 				out.Members = append(out.Members, &storepb.Member{Id: n, Address: n + ":1"})
 			}
-			out.Partitions = []*storepb.PreferenceList{{Nodes: r.list}}
+			out.Partitions = []*storepb.PreferenceList{{Nodes: f.list}}
 		}
 		return nil
 	}}
 }
 
-// asked returns the log of calls and clears it.
-func (r *ringed) asked() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	out := strings.Join(r.journal, ", ")
-	r.journal = nil
+// takeCalls returns the log of calls and clears it.
+func (f *fakeCluster) takeCalls() string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	out := strings.Join(f.calls, ", ")
+	f.calls = nil
 	return out
 }
 
-// routed runs f with a ClientDriven client whose seed address is not a member.
-func routed(t *testing.T, f func(r *ringed, c *Client)) {
+// withRoutingClient runs f with a ClientDriven client whose seed address is not a member.
+func withRoutingClient(t *testing.T, f func(fc *fakeCluster, c *Client)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		r := &ringed{list: []string{"a", "b", "c", "d"}, answer: func(string, any) error {
-			return nil
-		}}
-		conns := map[string]*conn{}
-		c := New(r.conn("seed"), Options{
+		fc := &fakeCluster{list: []string{"a", "b", "c", "d"}, answer: func(string, any) error { return nil }}
+		conns := map[string]*fakeConn{}
+		c := New(fc.conn("seed"), Options{
 			Routing: ClientDriven,
 			Connect: func(m store.Member) (grpc.ClientConnInterface, error) {
 				if conns[m.Address] == nil {
-					conns[m.Address] = r.conn(string(m.ID))
+					conns[m.Address] = fc.conn(string(m.ID))
 				}
 				return conns[m.Address], nil
 			},
@@ -96,11 +97,11 @@ func routed(t *testing.T, f func(r *ringed, c *Client)) {
 			}
 		}()
 		synctest.Wait()
-		f(r, c)
+		f(fc, c)
 	})
 }
 
-func (r *ringed) do(t *testing.T, c *Client, want string, outcome store.Outcome) {
+func (f *fakeCluster) checkRequest(t *testing.T, c *Client, want string, outcome store.Outcome) {
 	t.Helper()
 	op, _, _ := strings.Cut(strings.TrimPrefix(want, "get "), " ")
 	var err error
@@ -109,27 +110,26 @@ func (r *ringed) do(t *testing.T, c *Client, want string, outcome store.Outcome)
 	} else {
 		_, err = c.Put(context.Background(), "k", nil, nil, store.WriteOptions{})
 	}
-	if got := r.asked(); got != want || Outcome(err) != outcome {
-		t.Errorf("%s: asked %q, want %q; %v is %v, want %v", op, got, want, err, Outcome(err),
-			outcome)
+	if got := f.takeCalls(); got != want || Outcome(err) != outcome {
+		t.Errorf("%s: asked %q, want %q; %v is %v, want %v", op, got, want, err, Outcome(err), outcome)
 	}
 }
 
-func TestAClientAsksThePreferenceListItself(t *testing.T) {
-	routed(t, func(r *ringed, c *Client) {
-		r.do(t, c, "a get", store.OutcomeOK)
-		r.do(t, c, "a put", store.OutcomeOK)
+func TestClientAsksThePreferenceListItself(t *testing.T) {
+	withRoutingClient(t, func(f *fakeCluster, c *Client) {
+		f.checkRequest(t, c, "a get", store.OutcomeOK)
+		f.checkRequest(t, c, "a put", store.OutcomeOK)
 		past := version.Token{Hint: "c"}.Encode("k")
-		if _, err := c.Put(context.Background(), "k", nil, past,
-			store.WriteOptions{}); err != nil || r.asked() != "c put" {
+		if _, err := c.Put(context.Background(), "k", nil, past, store.WriteOptions{}); err != nil ||
+			f.takeCalls() != "c put" {
 			t.Errorf("the owner that answered the read fastest was passed over: %v", err)
 		}
-		if _, err := c.Put(context.Background(), "k", nil, []byte("junk"),
-			store.WriteOptions{}); err != nil || r.asked() != "a put" {
+		if _, err := c.Put(context.Background(), "k", nil, []byte("junk"), store.WriteOptions{}); err != nil ||
+			f.takeCalls() != "a put" {
 			t.Errorf("the client must leave an invalid context to the server: %v", err)
 		}
 		if s := c.Stats(); s.Direct != 4 || s.Redirects != 0 || s.Refreshes != 1 {
-			t.Errorf("counted %+v", s)
+			t.Errorf("counted %+v, want 4 direct requests, no redirect and 1 refresh", s)
 		}
 	})
 }
@@ -172,8 +172,8 @@ func TestFailoverOnlyIfTheRequestWasNotServed(t *testing.T) {
 				c.get: store.OutcomeOK,
 				c.put: c.unwritten,
 			} {
-				routed(t, func(r *ringed, cl *Client) {
-					r.answer = func(node string, args any) error {
+				withRoutingClient(t, func(f *fakeCluster, cl *Client) {
+					f.answer = func(node string, args any) error {
 						if _, ring := args.(*storepb.RingRequest); node == "a" && !ring {
 							return c.err
 						}
@@ -182,7 +182,7 @@ func TestFailoverOnlyIfTheRequestWasNotServed(t *testing.T) {
 					if want == "a get" { // a read that fails is definite
 						outcome = store.OutcomeNotWritten
 					}
-					r.do(t, cl, want, outcome)
+					f.checkRequest(t, cl, want, outcome)
 				})
 			}
 		})
@@ -200,106 +200,94 @@ func TestMissedQuorumIsRetriedOnOneMoreNode(t *testing.T) {
 		getEnds  store.Outcome
 		putEnds  store.Outcome
 	}{
-		{
-			"one is cut off", 0, "a", "a get, b get", "a put, b put", store.OutcomeOK,
-			store.OutcomeOK,
-		},
-		{
-			"all are", 0, "abcd", "a get, b get", "a put, b put", store.OutcomeNotWritten,
-			store.OutcomeNotWritten,
-		},
-		{
-			"some may have it", 2, "a", "a get, b get", "a put", store.OutcomeOK,
-			store.OutcomeUnknown,
-		},
+		{"one is cut off", 0, "a", "a get, b get", "a put, b put", store.OutcomeOK, store.OutcomeOK},
+		{"all are", 0, "abcd", "a get, b get", "a put, b put", store.OutcomeNotWritten, store.OutcomeNotWritten},
+		{"some may have it", 2, "a", "a get, b get", "a put", store.OutcomeOK, store.OutcomeUnknown},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			missed, err := status.New(codes.Unavailable, "no").WithDetails(
-				&errdetails.ErrorInfo{
-					Reason: "NO_QUORUM", Domain: "cartwheel",
-					Metadata: map[string]string{"definite": fmt.Sprint(c.sent == 0)},
-				},
-				&storepb.QuorumFailure{Op: "put", Need: 2, Sent: uint32(c.sent)})
+			missed, err := status.New(codes.Unavailable, "no").WithDetails(&errdetails.ErrorInfo{
+				Reason: "NO_QUORUM", Domain: "cartwheel",
+				Metadata: map[string]string{"definite": fmt.Sprint(c.sent == 0)},
+			}, &storepb.QuorumFailure{Op: "put", Need: 2, Sent: uint32(c.sent)})
 			if err != nil {
 				t.Fatal(err)
 			}
-			routed(t, func(r *ringed, cl *Client) {
-				r.answer = func(node string, args any) error {
-					if _, ring := args.(*storepb.RingRequest); !ring && strings.Contains(c.lonely,
-						node) {
+			withRoutingClient(t, func(f *fakeCluster, cl *Client) {
+				f.answer = func(node string, args any) error {
+					if _, ring := args.(*storepb.RingRequest); !ring && strings.Contains(c.lonely, node) {
 						return missed.Err()
 					}
 					return nil
 				}
-				r.do(t, cl, c.get, c.getEnds)
-				r.do(t, cl, c.put, c.putEnds)
+				f.checkRequest(t, cl, c.get, c.getEnds)
+				f.checkRequest(t, cl, c.put, c.putEnds)
 			})
 		})
 	}
 }
 
 // When a node reports a layout change, the client fetches the layout before it retries.
-func TestANewLayoutIsFetchedAtOnce(t *testing.T) {
+func TestNewLayoutIsFetchedAtOnce(t *testing.T) {
 	moved := statusError(t, codes.FailedPrecondition, "WRONG_RING", "true")
-	routed(t, func(r *ringed, c *Client) {
-		r.list = []string{"e", "f", "c", "a"}
-		r.answer = func(node string, args any) error {
-			if _, ring := args.(*storepb.RingRequest); !ring && !slices.Contains(r.list[:3], node) {
+	withRoutingClient(t, func(f *fakeCluster, c *Client) {
+		f.list = []string{"e", "f", "c", "a"}
+		f.answer = func(node string, args any) error {
+			if _, ring := args.(*storepb.RingRequest); !ring && !slices.Contains(f.list[:3], node) {
 				return moved
 			}
 			return nil
 		}
-		r.do(t, c, "a put, e put", store.OutcomeOK)
-		r.do(t, c, "e put", store.OutcomeOK)
-		if r.fetched != 2 {
-			t.Errorf("fetched %d layouts, want 2", r.fetched)
+		f.checkRequest(t, c, "a put, e put", store.OutcomeOK)
+		f.checkRequest(t, c, "e put", store.OutcomeOK)
+		if f.fetched != 2 {
+			t.Errorf("fetched %d layouts, want 2", f.fetched)
 		}
 	})
 }
 
-func TestTheLayoutIsFetchedOnASchedule(t *testing.T) {
-	routed(t, func(r *ringed, c *Client) {
+func TestLayoutIsFetchedOnASchedule(t *testing.T) {
+	withRoutingClient(t, func(f *fakeCluster, c *Client) {
 		time.Sleep(9500 * time.Millisecond)
-		r.list = []string{"e", "f", "c"}
-		r.do(t, c, "a get", store.OutcomeOK)
+		f.list = []string{"e", "f", "c"}
+		f.checkRequest(t, c, "a get", store.OutcomeOK)
 		time.Sleep(time.Second)
 		synctest.Wait()
-		r.do(t, c, "e get", store.OutcomeOK)
+		f.checkRequest(t, c, "e get", store.OutcomeOK)
 	})
 }
 
 // A node that does not answer is asked last, until it answers again.
-func TestASilentNodeIsAskedLastUntilItIsBack(t *testing.T) {
+func TestSilentNodeIsAskedLastUntilItIsBack(t *testing.T) {
 	unsent := statusError(t, codes.Unavailable, "NOT_SENT", "true")
-	routed(t, func(r *ringed, c *Client) {
+	withRoutingClient(t, func(f *fakeCluster, c *Client) {
 		down := true
-		r.answer = func(node string, _ any) error {
+		f.answer = func(node string, _ any) error {
 			if down && node == "a" {
 				return unsent
 			}
 			return nil
 		}
-		r.do(t, c, "a put, b put", store.OutcomeOK)
+		f.checkRequest(t, c, "a put, b put", store.OutcomeOK)
 		time.Sleep(1500 * time.Millisecond)
-		r.do(t, c, "b put", store.OutcomeOK)
-		r.mu.Lock()
+		f.checkRequest(t, c, "b put", store.OutcomeOK)
+		f.mu.Lock()
 		down = false
-		r.mu.Unlock()
+		f.mu.Unlock()
 		time.Sleep(1500 * time.Millisecond)
 		synctest.Wait()
-		r.do(t, c, "a put", store.OutcomeOK)
+		f.checkRequest(t, c, "a put", store.OutcomeOK)
 	})
 }
 
 // Close can race with the wake-up that follows an unanswered call. No layout may be fetched,
 // whichever the router sees first.
-func TestAClientThatIsClosedFetchesNoLayout(t *testing.T) {
+func TestClientThatIsClosedFetchesNoLayout(t *testing.T) {
 	for range 50 { // without the pause, about half of the iterations fetched one
-		var asked *ringed
+		var asked *fakeCluster
 		fetched := 0
-		routed(t, func(r *ringed, c *Client) {
-			asked, fetched = r, r.fetched
-			c.router.heard("a", false)
+		withRoutingClient(t, func(f *fakeCluster, c *Client) {
+			asked, fetched = f, f.fetched
+			c.router.recordReachability("a", false)
 		})
 		if asked.fetched != fetched {
 			t.Fatalf("a layout was fetched by a client that was closed")
@@ -310,20 +298,20 @@ func TestAClientThatIsClosedFetchesNoLayout(t *testing.T) {
 func TestWithoutALayoutTheServersRoute(t *testing.T) {
 	none := errors.New("none")
 	synctest.Test(t, func(t *testing.T) {
-		r := &ringed{answer: func(_ string, args any) error {
+		f := &fakeCluster{answer: func(_ string, args any) error {
 			if _, ring := args.(*storepb.RingRequest); ring {
 				return none
 			}
 			return nil
 		}}
-		c := New(r.conn("seed"), Options{Routing: ClientDriven})
+		c := New(f.conn("seed"), Options{Routing: ClientDriven})
 		defer c.Close()
-		r.do(t, c, "seed put", store.OutcomeOK)
-		r.do(t, c, "seed get", store.OutcomeOK)
+		f.checkRequest(t, c, "seed put", store.OutcomeOK)
+		f.checkRequest(t, c, "seed get", store.OutcomeOK)
 	})
 }
 
-func TestTheOrderOfAPreferenceList(t *testing.T) {
+func TestOrderOfAPreferenceList(t *testing.T) {
 	list := []store.NodeID{"a", "b", "c", "d"}
 	for _, c := range []struct {
 		hint     store.NodeID
@@ -338,7 +326,7 @@ func TestTheOrderOfAPreferenceList(t *testing.T) {
 		// All are suspects, so the order stays.
 		{"x", []store.NodeID{"a", "b", "c", "d"}, "[a b c d]"},
 	} {
-		if got := fmt.Sprint(order(list, 3, c.hint, c.suspects)); got != c.want {
+		if got := fmt.Sprint(orderCandidates(list, 3, c.hint, c.suspects)); got != c.want {
 			t.Errorf("hint %q, suspects %v: got %s, want %s", c.hint, c.suspects, got, c.want)
 		}
 	}

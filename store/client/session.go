@@ -33,12 +33,10 @@ func (c *Client) Session() *Session {
 }
 
 // Get reads a key. If the options have a floor, the read must satisfy that, too.
-func (s *Session) Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult,
-	error,
-) {
-	floor, err := s.seen(key)
+func (s *Session) Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult, error) {
+	floor, err := s.floorContext(key)
 	if err == nil {
-		o.Floor, err = joined(key, floor, o.Floor)
+		o.Floor, err = mergeContexts(key, floor, o.Floor)
 	}
 	if err != nil {
 		return store.ReadResult{}, &Error{Op: "get", Key: key, Err: err, definite: true}
@@ -47,18 +45,19 @@ func (s *Session) Get(ctx context.Context, key store.Key, o store.ReadOptions) (
 		// Leave time for "session not satisfied" to arrive before the call times out.
 		o.Timeout = s.c.opts.Timeout * 3 / 4
 	}
+
 	res, err := s.c.Get(ctx, key, o)
 	if err != nil {
 		return res, err
 	}
-	return res, s.saw("get", key, res.Context)
+	return res, s.raiseFloor("get", key, res.Context)
 }
 
 // Put writes a value that supersedes everything that the session has seen of the key.
-func (s *Session) Put(ctx context.Context, key store.Key, value []byte,
-	o store.WriteOptions,
+func (s *Session) Put(
+	ctx context.Context, key store.Key, value []byte, o store.WriteOptions,
 ) (store.WriteResult, error) {
-	past, err := s.seen(key)
+	past, err := s.floorContext(key)
 	if err != nil {
 		return store.WriteResult{}, &Error{Op: "put", Key: key, Err: err, definite: true}
 	}
@@ -66,15 +65,13 @@ func (s *Session) Put(ctx context.Context, key store.Key, value []byte,
 	if err != nil {
 		return res, err
 	}
-	return res, s.saw("put", key, res.Context)
+	return res, s.raiseFloor("put", key, res.Context)
 }
 
 // Delete deletes everything that the session has seen of the key. It fails if the session has not
 // seen any.
-func (s *Session) Delete(ctx context.Context, key store.Key,
-	o store.WriteOptions,
-) (store.WriteResult, error) {
-	past, err := s.seen(key)
+func (s *Session) Delete(ctx context.Context, key store.Key, o store.WriteOptions) (store.WriteResult, error) {
+	past, err := s.floorContext(key)
 	if err != nil {
 		return store.WriteResult{}, &Error{Op: "delete", Key: key, Err: err, definite: true}
 	}
@@ -82,11 +79,11 @@ func (s *Session) Delete(ctx context.Context, key store.Key,
 	if err != nil {
 		return res, err
 	}
-	return res, s.saw("delete", key, res.Context)
+	return res, s.raiseFloor("delete", key, res.Context)
 }
 
-// seen returns a context with everything that the session has seen of a key.
-func (s *Session) seen(key store.Key) (store.Context, error) {
+// floorContext returns a context with everything that the session has seen of a key.
+func (s *Session) floorContext(key store.Key) (store.Context, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	floor, ok := s.floors[key]
@@ -94,20 +91,16 @@ func (s *Session) seen(key store.Key) (store.Context, error) {
 	case ok:
 		return floor.Encode(key), nil
 	case len(s.floors) >= SessionKeysMax:
-		return nil, fmt.Errorf("session remembers %d keys already, begin another: %w",
-			SessionKeysMax, store.ErrInvalid)
+		return nil, fmt.Errorf("session remembers %d keys already, begin another: %w", SessionKeysMax, store.ErrInvalid)
 	}
 	return nil, nil
 }
 
-// saw adds the context of an answer to the floor of a key.
-func (s *Session) saw(op string, key store.Key, c store.Context) error {
+// raiseFloor adds the context of an answer to the floor of a key.
+func (s *Session) raiseFloor(op string, key store.Key, c store.Context) error {
 	token, err := version.DecodeToken(key, c)
 	if err != nil { // ignore the damaged answer; a write may nevertheless have succeeded
-		return &Error{
-			Op: op, Key: key, Err: fmt.Errorf("context of the answer: %v", err),
-			definite: op == "get",
-		}
+		return &Error{Op: op, Key: key, Err: fmt.Errorf("context of the answer: %v", err), definite: op == "get"}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -116,8 +109,8 @@ func (s *Session) saw(op string, key store.Key, c store.Context) error {
 	return nil
 }
 
-// joined returns a context that covers everything that a and b cover.
-func joined(key store.Key, a, b store.Context) (store.Context, error) {
+// mergeContexts returns a context that covers everything that a and b cover.
+func mergeContexts(key store.Key, a, b store.Context) (store.Context, error) {
 	if len(b) == 0 {
 		return a, nil
 	}

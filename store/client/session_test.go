@@ -14,7 +14,7 @@ import (
 	"cartwheel/store/version"
 )
 
-func seen(key store.Key, counters ...uint64) []byte {
+func encodeContext(key store.Key, counters ...uint64) []byte {
 	var v version.Vector
 	for node, n := range counters {
 		if n > 0 {
@@ -41,11 +41,10 @@ func vectorOf(t *testing.T, key store.Key, c []byte) string {
 func TestSessionFloorNeverShrinks(t *testing.T) {
 	var asked []string
 	var next []byte
-	a := &conn{f: func(_ context.Context, args, reply any) error {
+	a := &fakeConn{f: func(_ context.Context, args, reply any) error {
 		switch r := args.(type) {
 		case *storepb.GetRequest:
-			asked = append(asked, "get "+vectorOf(t, store.Key(r.GetKey()),
-				r.GetOptions().GetFloor()))
+			asked = append(asked, "get "+vectorOf(t, store.Key(r.GetKey()), r.GetOptions().GetFloor()))
 			if r.GetOptions().GetTimeoutNanos() == 0 {
 				t.Error("a session's read has no time of its own: its client would give up first")
 			}
@@ -59,6 +58,7 @@ func TestSessionFloorNeverShrinks(t *testing.T) {
 		}
 		return nil
 	}}
+
 	s, ctx := New(a, Options{}).Session(), context.Background()
 	do := func(err error) {
 		t.Helper()
@@ -66,27 +66,31 @@ func TestSessionFloorNeverShrinks(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	get := func(key store.Key, o store.ReadOptions) error {
 		_, err := s.Get(ctx, key, o)
 		return err
 	}
+
 	put := func(key store.Key) error {
 		_, err := s.Put(ctx, key, nil, store.WriteOptions{})
 		return err
 	}
-	next = seen("k", 1)
+
+	next = encodeContext("k", 1)
 	do(put("k"))
-	next = seen("k", 1, 2)
+	next = encodeContext("k", 1, 2)
 	do(get("k", store.ReadOptions{}))
-	next = seen("k", 3) // a reply that lacks node 2's writes, which the session has already seen
+	next = encodeContext("k", 3) // a reply that lacks node 2's writes, which the session has already seen
 	do(put("k"))
-	next = seen("k", 3, 2, 1)
-	do(get("k", store.ReadOptions{Floor: seen("k", 0, 0, 1)}))
-	next = seen("other", 9)
+	next = encodeContext("k", 3, 2, 1)
+	do(get("k", store.ReadOptions{Floor: encodeContext("k", 0, 0, 1)}))
+	next = encodeContext("other", 9)
 	do(get("other", store.ReadOptions{}))
-	next = seen("k", 4, 2, 1)
+	next = encodeContext("k", 4, 2, 1)
 	_, err := s.Delete(ctx, "k", store.WriteOptions{})
 	do(err)
+
 	want := []string{
 		"put {}", "get {0001.1:1}", "put {0001.1:1 0002.1:2}", "get {0001.1:3 0002.1:2 0003.1:1}",
 		"get {}", "delete {0001.1:3 0002.1:2 0003.1:1}",
@@ -97,20 +101,21 @@ func TestSessionFloorNeverShrinks(t *testing.T) {
 }
 
 func TestSessionRefusesKeysBeyondItsLimit(t *testing.T) {
-	a := &conn{f: func(_ context.Context, args, reply any) error {
+	a := &fakeConn{f: func(_ context.Context, args, reply any) error {
 		r := args.(*storepb.GetRequest)
-		reply.(*storepb.GetReply).Context = seen(store.Key(r.GetKey()), 1)
+		reply.(*storepb.GetReply).Context = encodeContext(store.Key(r.GetKey()), 1)
 		return nil
 	}}
+
 	s := New(a, Options{}).Session()
 	for i := range SessionKeysMax {
-		if _, err := s.Get(context.Background(), store.Key(fmt.Sprint(i)),
-			store.ReadOptions{}); err != nil {
+		if _, err := s.Get(context.Background(), store.Key(fmt.Sprint(i)), store.ReadOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := s.Get(context.Background(), "one more", store.ReadOptions{}); !errors.Is(err,
-		store.ErrInvalid) || a.calls.Load() != SessionKeysMax {
+
+	if _, err := s.Get(context.Background(), "one more", store.ReadOptions{}); !errors.Is(err, store.ErrInvalid) ||
+		a.calls.Load() != SessionKeysMax {
 		t.Errorf("got %v after %d calls", err, a.calls.Load())
 	}
 	if _, err := s.Get(context.Background(), "0", store.ReadOptions{}); err != nil {
@@ -120,15 +125,14 @@ func TestSessionRefusesKeysBeyondItsLimit(t *testing.T) {
 
 // A damaged context is not stored in the session, and leaves the outcome of a put unknown.
 func TestSessionIgnoresDamagedContext(t *testing.T) {
-	s := New(&conn{f: func(_ context.Context, _, reply any) error {
+	s := New(&fakeConn{f: func(_ context.Context, _, reply any) error {
 		if r, ok := reply.(*storepb.PutReply); ok {
 			r.Context = []byte("garbled")
 		}
 		return nil
 	}}, Options{}).Session()
-	if _, err := s.Put(context.Background(), "k", nil,
-		store.WriteOptions{}); Outcome(err) != store.OutcomeUnknown {
-		t.Errorf("%v is %v", err, Outcome(err))
+	if _, err := s.Put(context.Background(), "k", nil, store.WriteOptions{}); Outcome(err) != store.OutcomeUnknown {
+		t.Errorf("%v is %v, want an unknown outcome", err, Outcome(err))
 	}
 	if _, err := s.Get(context.Background(), "k", store.ReadOptions{}); err != nil {
 		t.Errorf("the session is no longer of use: %v", err)
@@ -136,16 +140,14 @@ func TestSessionIgnoresDamagedContext(t *testing.T) {
 }
 
 func TestUnmetFloorReturnsSessionError(t *testing.T) {
-	st, err := status.New(codes.Unavailable,
-		"behind").WithDetails(&storepb.SessionFailure{Meta: &storepb.Meta{Rounds: 7}})
+	st, err := status.New(codes.Unavailable, "behind").WithDetails(
+		&storepb.SessionFailure{Meta: &storepb.Meta{Rounds: 7}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = New(answering(st.Err()), Options{}).Session().Get(context.Background(), "k",
-		store.ReadOptions{})
+	_, err = New(connReturning(st.Err()), Options{}).Session().Get(context.Background(), "k", store.ReadOptions{})
 	var behind *store.SessionError
-	if !errors.Is(err, store.ErrSession) || !errors.As(err, &behind) || behind.Meta.Rounds != 7 ||
-		!Definite(err) {
-		t.Errorf("got %v", err)
+	if !errors.Is(err, store.ErrSession) || !errors.As(err, &behind) || behind.Meta.Rounds != 7 || !Definite(err) {
+		t.Errorf("got %v, want a definite session error after 7 rounds", err)
 	}
 }

@@ -11,9 +11,7 @@ import (
 
 // RemoveItems removes items, whatever their quantities, in one write.
 func (k *Cart) RemoveItems(ctx context.Context, items ...string) error {
-	return change(ctx, k.c, k.key, crdt.DecodeCart, func(v crdt.Cart, _ *crdt.Author) (crdt.Cart,
-		error,
-	) {
+	return updateCRDT(ctx, k.c, k.key, crdt.DecodeCart, func(v crdt.Cart, _ *crdt.Author) (crdt.Cart, error) {
 		held := v.Items()
 		for _, item := range items {
 			if held[item] > 0 {
@@ -38,19 +36,23 @@ func (s *Set) Clear(ctx context.Context) error {
 
 // Mend removes the siblings that are not carts. While the key has such siblings the other methods,
 // except Clear, fail, because a write would silently discard them.
-func (k *Cart) Mend(ctx context.Context) error { return mend(ctx, k.c, k.key, crdt.DecodeCart) }
+func (k *Cart) Mend(ctx context.Context) error {
+	return dropUndecodable(ctx, k.c, k.key, crdt.DecodeCart)
+}
 
 // Mend removes the siblings that are not sets, see [Cart.Mend].
-func (s *Set) Mend(ctx context.Context) error { return mend(ctx, s.c, s.key, crdt.DecodeSet) }
+func (s *Set) Mend(ctx context.Context) error {
+	return dropUndecodable(ctx, s.c, s.key, crdt.DecodeSet)
+}
 
 // Mend removes the siblings that are not counters, see [Cart.Mend].
 func (n *Counter) Mend(ctx context.Context) error {
-	return mend(ctx, n.c, n.key, crdt.DecodeCounter)
+	return dropUndecodable(ctx, n.c, n.key, crdt.DecodeCounter)
 }
 
 // Mend removes the siblings that are not registers, see [Cart.Mend].
 func (r *Register) Mend(ctx context.Context) error {
-	return mend(ctx, r.c, r.key, crdt.DecodeRegister)
+	return dropUndecodable(ctx, r.c, r.key, crdt.DecodeRegister)
 }
 
 // clearValue writes an empty value, which still carries the version vector of all authors. If that
@@ -64,12 +66,13 @@ func clearValue[T interface {
 		if len(live) == 0 {
 			return nil, ErrKeep
 		}
-		v, err := decode(readable(live, decode)...)
+		v, err := decode(decodableValues(live, decode)...)
 		return v.Clear().Encode(), err
 	})
 	if !errors.Is(err, store.ErrTooLarge) {
 		return err
 	}
+
 	res, err := c.Get(ctx, key, store.ReadOptions{})
 	if err != nil {
 		return err
@@ -78,23 +81,23 @@ func clearValue[T interface {
 	return err
 }
 
-func mend[T interface{ Encode() []byte }](ctx context.Context, c *Client, key store.Key,
-	decode func(...[]byte) (T, error),
+func dropUndecodable[T interface{ Encode() []byte }](
+	ctx context.Context, c *Client, key store.Key, decode func(...[]byte) (T, error),
 ) error {
 	_, err := c.Update(ctx, key, func(live []store.Sibling) ([]byte, error) {
-		ours := readable(live, decode)
-		if len(ours) == len(live) {
+		decodable := decodableValues(live, decode)
+		if len(decodable) == len(live) {
 			return nil, ErrKeep
 		}
-		v, err := decode(ours...)
+		v, err := decode(decodable...)
 		return v.Encode(), err
 	})
 	return withShrinkAdvice[T](err)
 }
 
-// readable returns the sibling values that decode accepts.
-func readable[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (out [][]byte) {
-	for _, value := range values(live) {
+// decodableValues returns the sibling values that decode accepts.
+func decodableValues[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (out [][]byte) {
+	for _, value := range siblingValues(live) {
 		if _, err := decode(value); err == nil {
 			out = append(out, value)
 		}
@@ -102,9 +105,10 @@ func readable[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (o
 	return out
 }
 
-// merged merges the siblings of a key. If one cannot be decoded, the error suggests a remedy.
-func merged[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (T, error) {
-	v, err := decode(values(live)...)
+// mergeSiblings merges the siblings of a key. If one cannot be decoded, the error suggests a
+// remedy.
+func mergeSiblings[T any](live []store.Sibling, decode func(...[]byte) (T, error)) (T, error) {
+	v, err := decode(siblingValues(live)...)
 	if err != nil {
 		err = fmt.Errorf("%w: use another key, or remove that value with Mend", err)
 	}

@@ -12,21 +12,21 @@ import (
 	"cartwheel/store/version"
 )
 
-// keyWith returns a client of a store in which a key has these siblings.
-func keyWith(values ...[]byte) *Client {
-	w := &world{replicas: make([]version.Set, 1), draw: func(n int) int { return n - 1 }}
+// clientWithSiblings returns a client of a store in which a key has these siblings.
+func clientWithSiblings(values ...[]byte) *Client {
+	s := &replicatedStore{replicas: make([]version.Set, 1), draw: func(n int) int { return n - 1 }}
 	for i, v := range values {
-		w.made++
-		w.replicas[0] = w.replicas[0].Put(nil, version.Version{
-			Dot:   version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: w.made},
+		s.made++
+		s.replicas[0] = s.replicas[0].Put(nil, version.Version{
+			Dot:   version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: s.made},
 			Value: v, WriteID: store.WriteID{byte(i + 1)},
 		})
 	}
-	return New(w.conn(), Options{})
+	return New(s.conn(), Options{})
 }
 
-// items returns 600 KB of item names, so that two such lists exceed the value size limit.
-func items(side string) (names []string) {
+// largeItemList returns 600 KB of item names, so that two such lists exceed the value size limit.
+func largeItemList(side string) (names []string) {
 	for i := range 600 {
 		names = append(names, fmt.Sprint(side, i, strings.Repeat("x", 1000)))
 	}
@@ -37,7 +37,7 @@ func items(side string) (names []string) {
 func TestOversizedMergedValueCanShrink(t *testing.T) {
 	ctx := context.Background()
 	author := func(n uint64) *crdt.Author { return &crdt.Author{ID: version.Actor{Node: n}} }
-	a, b, left, right := crdt.Cart{}, crdt.Cart{}, items("left"), items("right")
+	a, b, left, right := crdt.Cart{}, crdt.Cart{}, largeItemList("left"), largeItemList("right")
 	for i, by, other := 0, author(1), author(2); i < len(left); i++ {
 		a, b = a.Add(by, left[i], 1), b.Add(other, right[i], 1)
 	}
@@ -51,7 +51,7 @@ func TestOversizedMergedValueCanShrink(t *testing.T) {
 		add, one, some, clear func() error
 		count                 func() (int, error)
 	}
-	cart, set := keyWith(carts...).Cart("k"), keyWith(sets...).Set("k")
+	cart, set := clientWithSiblings(carts...).Cart("k"), clientWithSiblings(sets...).Set("k")
 	for name, c := range map[string]container{
 		"cart": {
 			add:   func() error { return cart.Add(ctx, "milk", 1) },
@@ -72,7 +72,7 @@ func TestOversizedMergedValueCanShrink(t *testing.T) {
 			for _, change := range []func() error{c.add, c.one} {
 				if err := change(); !errors.Is(err, store.ErrTooLarge) || !Definite(err) ||
 					!strings.Contains(err.Error(), "remove several elements in one call") {
-					t.Errorf("got %v", err)
+					t.Errorf("got %v, want a definite ErrTooLarge with advice", err)
 				}
 			}
 			for _, step := range []struct {
@@ -92,7 +92,7 @@ func TestOversizedMergedValueCanShrink(t *testing.T) {
 
 // An empty cart keeps its version vector. Clear must work even if that vector alone exceeds the
 // value size limit.
-func TestACartOfTooManyAuthorsCanBeCleared(t *testing.T) {
+func TestCartOfTooManyAuthorsCanBeCleared(t *testing.T) {
 	var copies [][]byte
 	for side := range uint64(2) {
 		past := version.Vector{}
@@ -103,9 +103,10 @@ func TestACartOfTooManyAuthorsCanBeCleared(t *testing.T) {
 		}
 		copies = append(copies, append([]byte("C"), version.Set{Vector: past}.Encode()...))
 	}
-	cart, ctx := keyWith(copies...).Cart("k"), context.Background()
+
+	cart, ctx := clientWithSiblings(copies...).Cart("k"), context.Background()
 	if err := cart.Add(ctx, "milk", 1); !errors.Is(err, store.ErrTooLarge) {
-		t.Fatalf("got %v", err)
+		t.Fatalf("got %v, want ErrTooLarge", err)
 	}
 	if err := errors.Join(cart.Clear(ctx), cart.Add(ctx, "milk", 1)); err != nil {
 		t.Error(err)
@@ -116,28 +117,30 @@ func TestACartOfTooManyAuthorsCanBeCleared(t *testing.T) {
 func TestForeignValuesCanBeRemoved(t *testing.T) {
 	ctx, by := context.Background(), &crdt.Author{ID: version.Actor{Node: 1}}
 	foreign := []byte(`["milk"]`)
-	cart := keyWith(foreign, crdt.Cart{}.Add(by, "eggs", 6).Encode()).Cart("k")
-	if err := cart.Add(ctx, "bread", 1); !errors.Is(err, store.ErrInvalid) ||
-		!strings.Contains(err.Error(), "Mend") {
-		t.Errorf("add: %v", err)
+	cart := clientWithSiblings(foreign, crdt.Cart{}.Add(by, "eggs", 6).Encode()).Cart("k")
+	if err := cart.Add(ctx, "bread", 1); !errors.Is(err, store.ErrInvalid) || !strings.Contains(err.Error(), "Mend") {
+		t.Errorf("add: %v, want ErrInvalid that suggests Mend", err)
 	}
+
 	if _, err := cart.Items(ctx); err == nil || !strings.Contains(err.Error(), "Mend") {
-		t.Errorf("items: %v", err)
+		t.Errorf("items: %v, want an error that suggests Mend", err)
 	}
 	if err := errors.Join(cart.Mend(ctx), cart.Mend(ctx), cart.Add(ctx, "bread", 1)); err != nil {
 		t.Error(err)
 	}
 	if got, err := cart.Items(ctx); err != nil || got["eggs"] != 6 || got["bread"] != 1 {
-		t.Errorf("got %v, %v", got, err)
+		t.Errorf("got %v, %v; want 6 eggs and 1 bread", got, err)
 	}
-	c := keyWith(foreign)
-	set, counter := c.Set("k"), keyWith(foreign).Counter("k")
-	register := keyWith(foreign).Register("k")
+
+	c := clientWithSiblings(foreign)
+	set, counter := c.Set("k"), clientWithSiblings(foreign).Counter("k")
+	register := clientWithSiblings(foreign).Register("k")
 	if err := errors.Join(set.Mend(ctx), set.Add(ctx, "a"), counter.Mend(ctx), counter.Add(ctx, 1),
 		register.Mend(ctx), register.Set(ctx, []byte("a"))); err != nil {
 		t.Error(err)
 	}
-	cleared := keyWith(foreign).Cart("k")
+
+	cleared := clientWithSiblings(foreign).Cart("k")
 	if err := errors.Join(cleared.Clear(ctx), cleared.Add(ctx, "milk", 1)); err != nil {
 		t.Error(err)
 	}

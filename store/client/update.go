@@ -30,11 +30,11 @@ var ErrKeep = errors.New("keep the current value")
 // so that it takes effect once. If the put certainly had no effect, Update starts again with a new
 // read. It makes at most five attempts, and then returns the error of the last one. [Definite]
 // tells whether that write may still take effect.
-func (c *Client) Update(ctx context.Context, key store.Key,
-	change func(live []store.Sibling) ([]byte, error),
+func (c *Client) Update(
+	ctx context.Context, key store.Key, change func(live []store.Sibling) ([]byte, error),
 ) (res store.WriteResult, err error) {
 	pause := updatePause
-	var pending *request // a put whose outcome is unknown
+	var pending *writeRequest // a put whose outcome is unknown
 	for attempt := range updateAttempts {
 		if attempt > 0 {
 			if !ctxtime.Sleep(ctx, pause) {
@@ -42,8 +42,9 @@ func (c *Client) Update(ctx context.Context, key store.Key,
 			}
 			pause *= 2
 		}
+
 		if pending == nil {
-			next, rerr := c.prepare(ctx, key, change)
+			next, rerr := c.prepareUpdate(ctx, key, change)
 			if errors.Is(rerr, ErrKeep) {
 				return store.WriteResult{}, nil
 			}
@@ -55,10 +56,12 @@ func (c *Client) Update(ctx context.Context, key store.Key,
 			}
 			pending = &next
 		}
+
 		unclear := err != nil && !Definite(err)
-		if res, err = c.send(ctx, *pending); err == nil {
+		if res, err = c.sendWrite(ctx, *pending); err == nil {
 			return res, nil
 		}
+
 		switch {
 		// this attempt had no effect, but an earlier one may have had one
 		case unclear && Definite(err):
@@ -83,42 +86,42 @@ func (c *Client) Update(ctx context.Context, key store.Key,
 //
 // If the write was sent more than once, the result's context may cover only the last attempt. Read
 // the key before you replace or delete the value, or the first attempt can reappear.
-func (c *Client) PutAgain(ctx context.Context, key store.Key, value []byte, past store.Context,
-	attempts int, o store.WriteOptions,
+func (c *Client) PutAgain(
+	ctx context.Context, key store.Key, value []byte, past store.Context, attempts int, o store.WriteOptions,
 ) (res store.WriteResult, sent int, err error) {
-	w, err := c.prepareWrite(request{Key: key, Value: value, Context: past, Options: o})
+	w, err := c.prepareWrite(writeRequest{Key: key, Value: value, Context: past, Options: o})
 	if err != nil {
 		return store.WriteResult{}, 0, err
 	}
+
 	pause := updatePause
 	for unclear := false; ; unclear = true {
-		res, err = c.send(ctx, w)
+		res, err = c.sendWrite(ctx, w)
 		sent++
 		var e *Error
 		if unclear && errors.As(err, &e) {
 			e.definite = false // an earlier attempt may have had an effect
 		}
-		if err == nil || Definite(err) || sent >= attempts || unclear && isFinal(err) ||
-			!ctxtime.Sleep(ctx, pause) {
+		if err == nil || Definite(err) || sent >= attempts || unclear && isFinal(err) || !ctxtime.Sleep(ctx, pause) {
 			return res, sent, err
 		}
 		pause *= 2
 	}
 }
 
-// prepare reads a key and prepares the put that replaces its value.
-func (c *Client) prepare(ctx context.Context, key store.Key, change func([]store.Sibling) ([]byte,
-	error),
-) (request, error) {
+// prepareUpdate reads a key and prepares the put that replaces its value.
+func (c *Client) prepareUpdate(
+	ctx context.Context, key store.Key, change func([]store.Sibling) ([]byte, error),
+) (writeRequest, error) {
 	read, err := c.Get(ctx, key, store.ReadOptions{})
 	if err != nil {
-		return request{}, err
+		return writeRequest{}, err
 	}
 	value, err := change(Live(read.Siblings))
 	if err != nil {
-		return request{}, &Error{Op: "update", Key: key, Err: &changeError{err}, definite: true}
+		return writeRequest{}, &Error{Op: "update", Key: key, Err: &changeError{err}, definite: true}
 	}
-	return c.prepareWrite(request{Key: key, Value: value, Context: read.Context})
+	return c.prepareWrite(writeRequest{Key: key, Value: value, Context: read.Context})
 }
 
 // Live returns the siblings that are not tombstones.
@@ -140,7 +143,6 @@ func (e *changeError) Unwrap() error { return e.err }
 // isFinal reports whether another attempt would fail, too.
 func isFinal(err error) bool {
 	var own *changeError
-	return errors.As(err, &own) || errors.Is(err, store.ErrInvalid) ||
-		errors.Is(err, store.ErrTooLarge) ||
+	return errors.As(err, &own) || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrTooLarge) ||
 		errors.Is(err, store.ErrBadContext) || errors.Is(err, store.ErrClosed)
 }

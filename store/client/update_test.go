@@ -15,16 +15,16 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// oneKey is a fake store. It answers gets with two siblings and a tombstone, and puts with the
-// result of fate.
-type oneKey struct {
+// singleKeyStore is a fake store. It answers gets with two siblings and a tombstone, and puts with
+// the result of fate.
+type singleKeyStore struct {
 	gets int
 	puts []*storepb.PutRequest
 	fate func(put int) error
 }
 
-func (k *oneKey) conn() *conn {
-	return &conn{f: func(_ context.Context, args, reply any) error {
+func (k *singleKeyStore) conn() *fakeConn {
+	return &fakeConn{f: func(_ context.Context, args, reply any) error {
 		switch r := args.(type) {
 		case *storepb.GetRequest:
 			k.gets++
@@ -44,8 +44,8 @@ func (k *oneKey) conn() *conn {
 	}}
 }
 
-// union joins all siblings and adds "eggs".
-func union(live []store.Sibling) ([]byte, error) {
+// mergeAndAddEggs joins all siblings and adds "eggs".
+func mergeAndAddEggs(live []store.Sibling) ([]byte, error) {
 	var all []string
 	for _, s := range live {
 		all = append(all, string(s.Value))
@@ -86,16 +86,17 @@ func TestUpdateRetriesIndeterminatePutWithTheSameID(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := &oneKey{fate: func(put int) error {
+				k := &singleKeyStore{fate: func(put int) error {
 					if put <= len(c.fates) {
 						return c.fates[put-1]
 					}
 					return nil
 				}}
-				_, err := New(k.conn(), Options{}).Update(context.Background(), "k", union)
+				_, err := New(k.conn(), Options{}).Update(context.Background(), "k", mergeAndAddEggs)
 				if Outcome(err) != c.outcome {
 					t.Errorf("%v is %v, want %v", err, Outcome(err), c.outcome)
 				}
+
 				names, got := map[string]byte{}, ""
 				for _, p := range k.puts {
 					id := string(p.GetWriteId())
@@ -105,10 +106,10 @@ func TestUpdateRetriesIndeterminatePutWithTheSameID(t *testing.T) {
 					got += string(names[id])
 					if want := fmt.Sprint("read ", len(names)); string(p.GetContext()) != want ||
 						string(p.GetValue()) != "milk+bread+eggs" {
-						t.Errorf("put %q with context %q, want %q", p.GetValue(), p.GetContext(),
-							want)
+						t.Errorf("put %q with context %q, want %q", p.GetValue(), p.GetContext(), want)
 					}
 				}
+
 				if got != c.puts || k.gets != c.gets {
 					t.Errorf("puts %s after %d gets, want %s after %d", got, k.gets, c.puts, c.gets)
 				}
@@ -128,32 +129,22 @@ func TestPutAgainKeepsTheWriteID(t *testing.T) {
 	}{
 		{name: "at once", sent: 1},
 		{name: "an unknown outcome", fates: []error{lost, lost}, sent: 3},
-		{
-			name: "refused at once", fates: []error{refused}, sent: 1,
-			outcome: store.OutcomeNotWritten,
-		},
-		{
-			name: "a refusal proves nothing of the attempt before", fates: []error{lost, refused},
-			sent: 3,
-		},
-		{
-			name: "never clear", fates: []error{lost, lost, refused}, sent: 3,
-			outcome: store.OutcomeUnknown,
-		},
+		{name: "refused at once", fates: []error{refused}, sent: 1, outcome: store.OutcomeNotWritten},
+		{name: "a refusal proves nothing of the attempt before", fates: []error{lost, refused}, sent: 3},
+		{name: "never clear", fates: []error{lost, lost, refused}, sent: 3, outcome: store.OutcomeUnknown},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				k := &oneKey{fate: func(put int) error {
+				k := &singleKeyStore{fate: func(put int) error {
 					if put <= len(c.fates) {
 						return c.fates[put-1]
 					}
 					return nil
 				}}
-				_, sent, err := New(k.conn(), Options{}).PutAgain(t.Context(), "k", []byte("milk"),
-					nil, 3, store.WriteOptions{})
+				_, sent, err := New(k.conn(), Options{}).PutAgain(t.Context(),
+					"k", []byte("milk"), nil, 3, store.WriteOptions{})
 				if sent != c.sent || len(k.puts) != c.sent || Outcome(err) != c.outcome {
-					t.Errorf("sent %d times, %v is %v; want %d times, %v", sent, err, Outcome(err),
-						c.sent, c.outcome)
+					t.Errorf("sent %d times, %v is %v; want %d times, %v", sent, err, Outcome(err), c.sent, c.outcome)
 				}
 				for _, p := range k.puts {
 					if string(p.GetWriteId()) != string(k.puts[0].GetWriteId()) {
@@ -171,9 +162,9 @@ func TestUpdateWritesNothingIfChangeReturnsAnError(t *testing.T) {
 		nil: func([]store.Sibling) ([]byte, error) { return nil, ErrKeep },
 		odd: func([]store.Sibling) ([]byte, error) { return nil, odd },
 	} {
-		k := &oneKey{}
-		if _, err := New(k.conn(), Options{}).Update(context.Background(), "k",
-			change); !errors.Is(err, want) || len(k.puts) != 0 || k.gets != 1 {
+		k := &singleKeyStore{}
+		if _, err := New(k.conn(), Options{}).Update(context.Background(), "k", change); !errors.Is(err, want) ||
+			len(k.puts) != 0 || k.gets != 1 {
 			t.Errorf("got %v after %d puts and %d gets, want %v", err, len(k.puts), k.gets, want)
 		}
 	}
@@ -186,6 +177,7 @@ func ExampleClient_Update() {
 		return
 	}
 	defer c.Close()
+
 	// Merge the items of all concurrent carts, and add eggs.
 	_, err = c.Update(context.Background(), "cart:1", func(live []store.Sibling) ([]byte, error) {
 		var items []string

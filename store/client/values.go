@@ -35,14 +35,12 @@ func Only(live [][]byte) ([]byte, error) {
 
 // GetOne reads a key and resolves its siblings to one value. found is false if the key has no
 // value.
-func (c *Client) GetOne(ctx context.Context, key store.Key, resolve Resolver) (value []byte,
-	found bool, err error,
-) {
+func (c *Client) GetOne(ctx context.Context, key store.Key, resolve Resolver) (value []byte, found bool, err error) {
 	res, err := c.Get(ctx, key, store.ReadOptions{})
 	if err != nil {
 		return nil, false, err
 	}
-	live := values(Live(res.Siblings))
+	live := siblingValues(Live(res.Siblings))
 	if len(live) == 0 {
 		return nil, false, nil
 	}
@@ -70,21 +68,17 @@ func (c *Client) Cart(key store.Key) *Cart { return &Cart{c, key} }
 // Add adds quantity of an item, 1 to crdt.QuantityMax.
 func (k *Cart) Add(ctx context.Context, item string, quantity int) error {
 	if quantity < 1 || quantity > crdt.QuantityMax {
-		return &Error{Op: "add", Key: k.key, Err: fmt.Errorf("quantity %d: %w", quantity,
-			store.ErrInvalid), definite: true}
+		return &Error{Op: "add", Key: k.key, Err: fmt.Errorf("quantity %d: %w",
+			quantity, store.ErrInvalid), definite: true}
 	}
-	return change(ctx, k.c, k.key, crdt.DecodeCart, func(v crdt.Cart, by *crdt.Author) (crdt.Cart,
-		error,
-	) {
-		return v.Add(by, item, quantity), nil
+	return updateCRDT(ctx, k.c, k.key, crdt.DecodeCart, func(v crdt.Cart, author *crdt.Author) (crdt.Cart, error) {
+		return v.Add(author, item, quantity), nil
 	})
 }
 
 // Remove removes an item, whatever its quantity.
 func (k *Cart) Remove(ctx context.Context, item string) error {
-	return change(ctx, k.c, k.key, crdt.DecodeCart, func(v crdt.Cart, _ *crdt.Author) (crdt.Cart,
-		error,
-	) {
+	return updateCRDT(ctx, k.c, k.key, crdt.DecodeCart, func(v crdt.Cart, _ *crdt.Author) (crdt.Cart, error) {
 		if v.Items()[item] == 0 {
 			return v, ErrKeep
 		}
@@ -109,18 +103,14 @@ func (c *Client) Set(key store.Key) *Set { return &Set{c, key} }
 
 // Add adds elements.
 func (s *Set) Add(ctx context.Context, elements ...string) error {
-	return change(ctx, s.c, s.key, crdt.DecodeSet, func(v crdt.Set, by *crdt.Author) (crdt.Set,
-		error,
-	) {
-		return v.Add(by, elements...), nil
+	return updateCRDT(ctx, s.c, s.key, crdt.DecodeSet, func(v crdt.Set, author *crdt.Author) (crdt.Set, error) {
+		return v.Add(author, elements...), nil
 	})
 }
 
 // Remove removes elements.
 func (s *Set) Remove(ctx context.Context, elements ...string) error {
-	return change(ctx, s.c, s.key, crdt.DecodeSet, func(v crdt.Set, _ *crdt.Author) (crdt.Set,
-		error,
-	) {
+	return updateCRDT(ctx, s.c, s.key, crdt.DecodeSet, func(v crdt.Set, _ *crdt.Author) (crdt.Set, error) {
 		for _, e := range elements {
 			if v.Has(e) {
 				return v.Remove(elements...), nil
@@ -148,8 +138,8 @@ func (c *Client) Counter(key store.Key) *Counter { return &Counter{c, key} }
 
 // Add adds n, which may be negative.
 func (n *Counter) Add(ctx context.Context, by int64) error {
-	return change(ctx, n.c, n.key, crdt.DecodeCounter, func(v crdt.Counter,
-		author *crdt.Author,
+	return updateCRDT(ctx, n.c, n.key, crdt.DecodeCounter, func(
+		v crdt.Counter, author *crdt.Author,
 	) (crdt.Counter, error) {
 		return v.Add(author, by), nil
 	})
@@ -174,7 +164,7 @@ func (c *Client) Register(key store.Key) *Register { return &Register{c, key} }
 // Set sets the value.
 func (r *Register) Set(ctx context.Context, value []byte) error {
 	_, err := r.c.Update(ctx, r.key, func(live []store.Sibling) ([]byte, error) {
-		v, err := merged(live, crdt.DecodeRegister)
+		v, err := mergeSiblings(live, crdt.DecodeRegister)
 		if err != nil {
 			return nil, err
 		}
@@ -197,7 +187,7 @@ func (r *Register) Get(ctx context.Context) (value []byte, found bool, err error
 	return value, found, nil
 }
 
-func values(siblings []store.Sibling) (out [][]byte) {
+func siblingValues(siblings []store.Sibling) (out [][]byte) {
 	for _, s := range siblings {
 		out = append(out, s.Value)
 	}
@@ -205,36 +195,40 @@ func values(siblings []store.Sibling) (out [][]byte) {
 }
 
 // readValue reads a key and merges its siblings.
-func readValue[T any](ctx context.Context, c *Client, key store.Key, decode func(...[]byte) (T,
-	error),
+func readValue[T any](
+	ctx context.Context, c *Client, key store.Key, decode func(...[]byte) (T, error),
 ) (v T, err error) {
 	res, err := c.Get(ctx, key, store.ReadOptions{})
 	if err != nil {
 		return v, err
 	}
-	if v, err = merged(Live(res.Siblings), decode); err != nil {
-		var none T
-		return none, &Error{Op: "get", Key: key, Err: err, definite: true}
+	if v, err = mergeSiblings(Live(res.Siblings), decode); err != nil {
+		var zero T
+		return zero, &Error{Op: "get", Key: key, Err: err, definite: true}
 	}
 	return v, nil
 }
 
-// An authored value can report whether it contains all changes of an author.
-type authored interface {
+// An authoredValue can report whether it contains all changes of an author.
+type authoredValue interface {
 	Knows(crdt.Author) bool
 	Encode() []byte
 }
 
-// change merges the siblings of a key, edits the result and writes it. It uses the client's author
-// for the key if the value has all changes of that author, and otherwise a new one. After a write
-// with an unknown outcome the author is not used again.
-func change[T authored](ctx context.Context, c *Client, key store.Key, decode func(...[]byte) (T,
-	error), edit func(T, *crdt.Author) (T, error),
+// updateCRDT merges the siblings of a key, edits the result and writes it. It uses the client's
+// author for the key if the value has all changes of that author, and otherwise a new one. After a
+// write with an unknown outcome the author is not used again.
+func updateCRDT[T authoredValue](
+	ctx context.Context,
+	c *Client,
+	key store.Key,
+	decode func(...[]byte) (T, error),
+	edit func(T, *crdt.Author) (T, error),
 ) error {
 	before := c.takeAuthor(key)
 	after := before
 	_, err := c.Update(ctx, key, func(live []store.Sibling) ([]byte, error) {
-		v, err := merged(live, decode)
+		v, err := mergeSiblings(live, decode)
 		if err != nil {
 			return nil, err
 		}
@@ -250,6 +244,7 @@ func change[T authored](ctx context.Context, c *Client, key store.Key, decode fu
 		after = author
 		return v.Encode(), nil
 	})
+
 	switch {
 	case err == nil:
 		c.keepAuthor(key, after)
