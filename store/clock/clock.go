@@ -11,11 +11,11 @@ type Clock interface {
 }
 
 // System is the machine's clock.
-var System Clock = system{}
+var System Clock = systemClock{}
 
-type system struct{}
+type systemClock struct{}
 
-func (system) Now() time.Time { return time.Now() }
+func (systemClock) Now() time.Time { return time.Now() }
 
 // A Skewed clock is ahead of its base by an offset that can change at any time.
 type Skewed struct {

@@ -20,15 +20,16 @@ func TestSkewedClockAddsItsOffset(t *testing.T) {
 	})
 }
 
-func TestAClockMayBeSkewedWhileItIsRead(t *testing.T) {
+func TestClockMayBeSkewedWhileItIsRead(t *testing.T) {
 	base := time.Unix(1000, 0)
-	c := &Skewed{Base: fixed(base)}
+	c := &Skewed{Base: fixedClock(base)}
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		for i := range 100 {
 			c.Set(time.Duration(i) * time.Second)
 		}
 	})
+
 	for range 100 {
 		if got := c.Now(); got.Before(base) || got.After(base.Add(99*time.Second)) {
 			t.Errorf("got %v, want a time that was set", got)
@@ -37,6 +38,6 @@ func TestAClockMayBeSkewedWhileItIsRead(t *testing.T) {
 	wg.Wait()
 }
 
-type fixed time.Time
+type fixedClock time.Time
 
-func (f fixed) Now() time.Time { return time.Time(f) }
+func (f fixedClock) Now() time.Time { return time.Time(f) }

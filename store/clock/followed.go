@@ -30,8 +30,7 @@ func (s Skew) At(base time.Time) time.Duration {
 
 // String returns the skew in the format of [ParseSkew].
 func (s Skew) String() string {
-	return fmt.Sprintf("offset=%s drift=%g strobe=%s since=%d", s.Offset, s.Drift, s.Strobe,
-		s.Since.UnixNano())
+	return fmt.Sprintf("offset=%s drift=%g strobe=%s since=%d", s.Offset, s.Drift, s.Strobe, s.Since.UnixNano())
 }
 
 // ParseSkew parses "offset=1m0s drift=0.5 strobe=2s since=1763863200000000000". since is in Unix
@@ -74,7 +73,7 @@ type Followed struct {
 // there is no skew, and [Followed.Check] returns the error.
 func (f *Followed) Now() time.Time {
 	now := f.Base.Now()
-	s, err := f.read()
+	s, err := f.readSkew()
 	if err != nil || s == (Skew{}) {
 		return now
 	}
@@ -83,11 +82,11 @@ func (f *Followed) Now() time.Time {
 
 // Check reports errors in the file. It is no error if the file does not exist.
 func (f *Followed) Check() error {
-	_, err := f.read()
+	_, err := f.readSkew()
 	return err
 }
 
-func (f *Followed) read() (Skew, error) {
+func (f *Followed) readSkew() (Skew, error) {
 	text, err := os.ReadFile(f.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Skew{}, nil

@@ -14,11 +14,12 @@ func TestFollowedClockAppliesTheSkewInItsFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "skew")
 	now := func(after time.Duration) time.Duration {
 		base := begun.Add(after)
-		return (&Followed{Base: fixed(base), File: file}).Now().Sub(base)
+		return (&Followed{Base: fixedClock(base), File: file}).Now().Sub(base)
 	}
 	if got := now(time.Hour); got != 0 {
 		t.Errorf("without a file: got %s ahead", got)
 	}
+
 	for _, c := range []struct {
 		text string
 		at   time.Duration
@@ -30,10 +31,7 @@ func TestFollowedClockAppliesTheSkewInItsFile(t *testing.T) {
 		{text: "offset=-1m since=1000000000000\n", at: 0, want: -time.Minute},
 		{text: "drift=0.5 since=1000000000000", at: 10 * time.Second, want: 5 * time.Second},
 		{text: "drift=-1 since=1000000000000", at: 10 * time.Second, want: -10 * time.Second},
-		{
-			text: "offset=1m strobe=1s since=1000000000000", at: 4500 * time.Millisecond,
-			want: time.Minute,
-		},
+		{text: "offset=1m strobe=1s since=1000000000000", at: 4500 * time.Millisecond, want: time.Minute},
 		{text: "offset=1m strobe=1s since=1000000000000", at: 5500 * time.Millisecond, want: 0},
 		{text: "offset=1m drift=much", at: time.Hour, want: 0, bad: true},
 		{text: "ahead=1m", want: 0, bad: true},
