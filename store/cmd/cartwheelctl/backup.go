@@ -27,36 +27,37 @@ type backupJSON struct {
 	Error   string `json:"error,omitempty"`
 }
 
-func backupCommand(g *globals) *cobra.Command {
+func backupCommand(g *globalFlags) *cobra.Command {
 	partition := -1
 	cmd := &cobra.Command{
-		Use: "backup NAME", Short: "Back up every member, or one partition, while the cluster serves", Args: arguments("a name"),
+		Use:   "backup NAME",
+		Short: "Back up every member, or one partition, while the cluster serves",
+		Args:  requireArgs("a name"),
 		Long: "Make every member copy all its data to backups/NAME in its data directory, while it serves.\n" +
 			"The copies show slightly different moments. 'cartwheeld --restore DIR' starts a node from one of them.\n" +
 			"Anti-entropy then brings the writes that the backup lacks.\n\n" +
 			"With --partition, only the owners of that partition copy it, each to a file in backups/NAME. 'restore' reads these files.",
 		Example: "  cartwheelctl backup monday\n  cartwheelctl backup monday --partition 7",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			backups, err := g.backups(cmd, partition, func(ctx context.Context,
-				a *client.Admin,
+			backups, err := g.runBackupOperation(cmd, partition, func(
+				ctx context.Context, a *client.Admin,
 			) (b backupJSON, err error) {
 				if partition < 0 {
 					b.Dir, b.Bytes, err = a.Backup(ctx, args[0])
 					return b, err
 				}
 				f, err := a.Archive(ctx, args[0], ring.Partition(partition))
-				return backupJSON{
-					Dir: f.File, Bytes: f.SizeBytes, Keys: f.Keys,
-					LeftOut: f.LeftOut,
-				}, err
+				return backupJSON{Dir: f.File, Bytes: f.SizeBytes, Keys: f.Keys, LeftOut: f.LeftOut}, err
 			})
 			if backups == nil {
 				return err
 			}
+
 			rows := [][]string{{"MEMBER", "BYTES", "DIRECTORY"}}
 			if partition >= 0 {
 				rows = [][]string{{"MEMBER", "BYTES", "FILE", "KEYS", "DAMAGED"}}
 			}
+
 			for _, b := range backups {
 				row := []string{string(b.Member), strconv.FormatInt(b.Bytes, 10), orDash(b.Dir)}
 				if b.Error != "" {
@@ -66,19 +67,19 @@ func backupCommand(g *globals) *cobra.Command {
 				}
 				rows = append(rows, row)
 			}
-			return errors.Join(err, g.print(cmd, backups, rows))
+			return errors.Join(err, g.printResult(cmd, backups, rows))
 		},
 	}
-	partitionFlag(cmd, &partition)
+	addPartitionFlag(cmd, &partition)
 	return cmd
 }
 
-func restoreCommand(g *globals) *cobra.Command {
+func restoreCommand(g *globalFlags) *cobra.Command {
 	partition := -1
 	cmd := &cobra.Command{
 		Use:   "restore NAME --partition P",
 		Short: "Merge a backup of one partition into the data of its owners",
-		Args:  arguments("a name"),
+		Args:  requireArgs("a name"),
 		Long: "Make each owner of a partition merge the file that 'backup NAME --partition P' has written to its data directory.\n" +
 			"Newer values stay, missing ones come back, and anti-entropy copies them to the other owners. You may copy the files to\n" +
 			"backups/NAME in the data directory of another machine or cluster, if that has the same number of partitions.\n" +
@@ -86,10 +87,12 @@ func restoreCommand(g *globals) *cobra.Command {
 		Example: "  cartwheelctl restore monday --partition 7",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if partition < 0 {
-				return fmt.Errorf("%w: restore needs --partition; a whole backup is restored by 'cartwheeld --restore DIR'", errUsage)
+				return fmt.Errorf(
+					"%w: restore needs --partition; a whole backup is restored by 'cartwheeld --restore DIR'", errUsage)
 			}
-			restored, err := g.backups(cmd, partition, func(ctx context.Context,
-				a *client.Admin,
+
+			restored, err := g.runBackupOperation(cmd, partition, func(
+				ctx context.Context, a *client.Admin,
 			) (b backupJSON, err error) {
 				b.Keys, b.Changed, err = a.Restore(ctx, args[0], ring.Partition(partition))
 				return b, err
@@ -97,11 +100,10 @@ func restoreCommand(g *globals) *cobra.Command {
 			if restored == nil {
 				return err
 			}
+
 			rows := [][]string{{"MEMBER", "KEYS", "CHANGED", "TROUBLE"}}
 			for _, b := range restored {
-				row := []string{
-					string(b.Member), strconv.Itoa(b.Keys), strconv.Itoa(b.Changed), "-",
-				}
+				row := []string{string(b.Member), strconv.Itoa(b.Keys), strconv.Itoa(b.Changed), "-"}
 				if b.Error != "" {
 					row = []string{string(b.Member), "-", "-", b.Error}
 				}
@@ -110,29 +112,30 @@ func restoreCommand(g *globals) *cobra.Command {
 					err = nil // one owner is enough: the others get the data from it
 				}
 			}
-			return errors.Join(err, g.print(cmd, restored, rows))
+			return errors.Join(err, g.printResult(cmd, restored, rows))
 		},
 	}
-	partitionFlag(cmd, &partition)
+	addPartitionFlag(cmd, &partition)
 	return cmd
 }
 
-func partitionFlag(cmd *cobra.Command, partition *int) {
-	cmd.Flags().IntVar(partition, "partition", -1,
-		"number of a partition, as 'cartwheelctl ring KEY' shows it")
+func addPartitionFlag(cmd *cobra.Command, partition *int) {
+	cmd.Flags().IntVar(partition, "partition", -1, "number of a partition, as 'cartwheelctl ring KEY' shows it")
 }
 
-// backups asks all members, or the owners of a partition, and joins their errors.
-func (g *globals) backups(cmd *cobra.Command, partition int, question func(context.Context,
-	*client.Admin) (backupJSON, error),
+// runBackupOperation asks all members, or the owners of a partition, and joins their errors.
+func (g *globalFlags) runBackupOperation(
+	cmd *cobra.Command, partition int, query func(context.Context, *client.Admin) (backupJSON, error),
 ) (out []backupJSON, err error) {
 	if cmd.Flags().Changed("partition") && (partition < 0 || partition >= ring.PartitionsMax) {
 		return nil, fmt.Errorf("%w: --partition is %d, want a number from 0", errUsage, partition)
 	}
-	answers, _, err := askAll(cmd.Context(), g, question)
+
+	answers, _, err := queryAllMembers(cmd.Context(), g, query)
 	if err != nil {
 		return nil, err
 	}
+
 	var failed []error
 	for _, a := range answers {
 		if errors.Is(a.err, store.ErrNotOwner) {
@@ -148,10 +151,10 @@ func (g *globals) backups(cmd *cobra.Command, partition int, question func(conte
 	return out, errors.Join(failed...)
 }
 
-// print prints a result as JSON or as a table.
-func (g *globals) print(cmd *cobra.Command, list any, rows [][]string) error {
+// printResult prints a result as JSON or as a table.
+func (g *globalFlags) printResult(cmd *cobra.Command, list any, rows [][]string) error {
 	if g.json {
 		return printJSON(cmd.OutOrStdout(), list)
 	}
-	return table(cmd.OutOrStdout(), rows)
+	return printTable(cmd.OutOrStdout(), rows)
 }

@@ -31,8 +31,7 @@ func certsCommand() *cobra.Command {
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil },
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) < 2 {
-				return fmt.Errorf("%w: certs takes a directory, and names of nodes or operators",
-					errUsage)
+				return fmt.Errorf("%w: certs takes a directory, and names of nodes or operators", errUsage)
 			}
 			if days < 1 {
 				return fmt.Errorf("%w: --days is %d, want more than 0", errUsage, days)
@@ -48,6 +47,7 @@ func makeCerts(cmd *cobra.Command, dir string, names []string, days int) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+
 	now := time.Now()
 	from := now.Add(-time.Hour) // other machines' clocks may be behind
 	a, err := credentials.OpenAuthority(dir, rand.Reader, credentials.Period{
@@ -56,6 +56,7 @@ func makeCerts(cmd *cobra.Command, dir string, names []string, days int) error {
 	if err != nil {
 		return err
 	}
+
 	for _, arg := range names {
 		name, hosts, _ := strings.Cut(arg, "=")
 		files, err := a.Issue(name, strings.FieldsFunc(hosts, func(c rune) bool {
@@ -66,7 +67,7 @@ func makeCerts(cmd *cobra.Command, dir string, names []string, days int) error {
 		}
 		cmd.Printf("--tls-ca %s --tls-cert %s --tls-key %s\n", files.CA, files.Cert, files.Key)
 	}
-	cmd.Printf("keep %s away from the nodes: anyone who has it can issue certificates\n",
-		filepath.Join(dir, "ca.key"))
+
+	cmd.Printf("keep %s away from the nodes: anyone who has it can issue certificates\n", filepath.Join(dir, "ca.key"))
 	return nil
 }

@@ -13,13 +13,13 @@ import (
 	"cartwheel/store/client"
 )
 
-// A role has the flags that describe a node.
-type role struct {
+// A roleFlags has the flags that describe a node.
+type roleFlags struct {
 	zone     string
 	capacity int
 }
 
-func (r *role) register(cmd *cobra.Command) {
+func (r *roleFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.zone, "zone", "",
 		"name of nodes that may fail together, such as a rack (default: no change, or the zone of the replaced node)")
 	cmd.Flags().IntVar(&r.capacity, "capacity", 0,
@@ -27,23 +27,23 @@ func (r *role) register(cmd *cobra.Command) {
 }
 
 // apply sets the zone and capacity from the flags in a membership change.
-func (r *role) apply(cmd *cobra.Command, w client.Wish) client.Wish {
+func (r *roleFlags) apply(cmd *cobra.Command, w client.Wish) client.Wish {
 	if w.Capacity = r.capacity; cmd.Flags().Changed("zone") {
 		w.Zone = &r.zone
 	}
 	return w
 }
 
-// check refuses a capacity below 0. 0 means no change.
-func (r *role) check() error {
+// validate refuses a capacity below 0. 0 means no change.
+func (r *roleFlags) validate() error {
 	if r.capacity < 0 {
 		return fmt.Errorf("%w: --capacity is %d, want 1 or more", errUsage, r.capacity)
 	}
 	return nil
 }
 
-// memberOf parses "id" or "id=host:port".
-func memberOf(text string) (id store.NodeID, address string, err error) {
+// parseMember parses "id" or "id=host:port".
+func parseMember(text string) (id store.NodeID, address string, err error) {
 	name, address, given := strings.Cut(text, "=")
 	if name == "" || given && !strings.Contains(address, ":") {
 		return "", "", fmt.Errorf("%w: %q is not of the form id or id=host:port", errUsage, text)
@@ -51,52 +51,51 @@ func memberOf(text string) (id store.NodeID, address string, err error) {
 	return store.NodeID(name), address, nil
 }
 
-func joinCommand(g *globals) *cobra.Command {
-	var r role
+func joinCommand(g *globalFlags) *cobra.Command {
+	var r roleFlags
 	cmd := &cobra.Command{
-		Use: "join ID[=HOST:PORT]", Short: "Plan that a node becomes a member",
+		Use:   "join ID[=HOST:PORT]",
+		Short: "Plan that a node becomes a member",
 		Long: "Plan that a node becomes a member. Start the node with --join first. You may leave out the address once 'members' shows\n" +
 			"the node. 'plan' shows what would move, and 'commit' starts the change.",
-		Args: arguments("ID[=HOST:PORT]"),
+		Args: requireArgs("ID[=HOST:PORT]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, address, err := memberOf(args[0])
-			if err = errors.Join(err, r.check()); err != nil {
+			id, address, err := parseMember(args[0])
+			if err = errors.Join(err, r.validate()); err != nil {
 				return err
 			}
-			return g.stage(cmd, r.apply(cmd, client.Wish{
-				Kind: client.WishJoin, Node: id,
-				Address: address,
-			}))
+			return g.stageChange(cmd, r.apply(cmd, client.Wish{Kind: client.WishJoin, Node: id, Address: address}))
 		},
 	}
 	r.register(cmd)
 	return cmd
 }
 
-func leaveCommand(g *globals) *cobra.Command {
+func leaveCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "leave ID", Short: "Plan that a member leaves; it serves until other nodes have all its data",
-		Args: arguments("ID"),
+		Use:   "leave ID",
+		Short: "Plan that a member leaves; it serves until other nodes have all its data",
+		Args:  requireArgs("ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.stage(cmd, client.Wish{Kind: client.WishLeave, Node: store.NodeID(args[0])})
+			return g.stageChange(cmd, client.Wish{Kind: client.WishLeave, Node: store.NodeID(args[0])})
 		},
 	}
 }
 
-func replaceCommand(g *globals) *cobra.Command {
-	var r role
+func replaceCommand(g *globalFlags) *cobra.Command {
+	var r roleFlags
 	cmd := &cobra.Command{
 		Use:   "replace ID ID[=HOST:PORT]",
 		Short: "Plan that a new node takes a member's place, zone and capacity",
 		Long: "Plan that a new node takes a member's place. If the member is dead, the change waits until you also\n" +
 			"'force-remove' the member and 'commit' that.",
-		Args: arguments("ID", "ID[=HOST:PORT]"),
+		Args: requireArgs("ID", "ID[=HOST:PORT]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, address, err := memberOf(args[1])
-			if err = errors.Join(err, r.check()); err != nil {
+			id, address, err := parseMember(args[1])
+			if err = errors.Join(err, r.validate()); err != nil {
 				return err
 			}
-			return g.stage(cmd, r.apply(cmd, client.Wish{
+			return g.stageChange(cmd, r.apply(cmd, client.Wish{
 				Kind: client.WishReplace,
 				Node: store.NodeID(args[0]), Other: id, Address: address,
 			}))
@@ -106,37 +105,34 @@ func replaceCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-func setCommand(g *globals) *cobra.Command {
-	var r role
+func setCommand(g *globalFlags) *cobra.Command {
+	var r roleFlags
 	cmd := &cobra.Command{
 		Use:   "set ID[=HOST:PORT]",
 		Short: "Plan that a member gets another zone, capacity or address",
 		Long:  "Plan that a member gets another zone, capacity or address. For sets of strings see 'cartwheelctl sets'.",
-		Args:  arguments("ID[=HOST:PORT]"),
+		Args:  requireArgs("ID[=HOST:PORT]"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id, address, err := memberOf(args[0])
-			if err = errors.Join(err, r.check()); err != nil {
+			id, address, err := parseMember(args[0])
+			if err = errors.Join(err, r.validate()); err != nil {
 				return err
 			}
-			return g.stage(cmd, r.apply(cmd, client.Wish{
-				Kind: client.WishSet, Node: id,
-				Address: address,
-			}))
+			return g.stageChange(cmd, r.apply(cmd, client.Wish{Kind: client.WishSet, Node: id, Address: address}))
 		},
 	}
 	r.register(cmd)
 	return cmd
 }
 
-func forceRemoveCommand(g *globals) *cobra.Command {
+func forceRemoveCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "force-remove ID",
 		Short: "Plan to remove a member that will not come back; writes that only it has are lost",
 		Long: "Plan to remove a member that will not come back, without waiting for it. Writes that only it has are lost. If it still\n" +
 			"runs, the other nodes ignore it. Commit this by itself; it is possible while another change is pending.",
-		Args: arguments("ID"),
+		Args: requireArgs("ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.stage(cmd, client.Wish{
+			return g.stageChange(cmd, client.Wish{
 				Kind: client.WishForceRemove,
 				Node: store.NodeID(args[0]),
 			})
@@ -144,8 +140,8 @@ func forceRemoveCommand(g *globals) *cobra.Command {
 	}
 }
 
-// stage adds a membership change to the plan and prints the result.
-func (g *globals) stage(cmd *cobra.Command, w client.Wish) error {
+// stageChange adds a membership change to the plan and prints the result.
+func (g *globalFlags) stageChange(cmd *cobra.Command, w client.Wish) error {
 	return g.withAdmin(cmd.Context(), func(ctx context.Context, a *client.Admin) error {
 		p, err := a.Stage(ctx, w)
 		if errors.Is(err, store.ErrInvalid) {
@@ -159,7 +155,7 @@ func (g *globals) stage(cmd *cobra.Command, w client.Wish) error {
 }
 
 // showStaged prints the plan that is staged on the node.
-func (g *globals) showStaged(cmd *cobra.Command, moves bool) error {
+func (g *globalFlags) showStaged(cmd *cobra.Command, moves bool) error {
 	return g.withAdmin(cmd.Context(), func(ctx context.Context, a *client.Admin) error {
 		p, err := a.Plan(ctx)
 		if err != nil {
@@ -167,24 +163,26 @@ func (g *globals) showStaged(cmd *cobra.Command, moves bool) error {
 		}
 		if len(p.Wishes) == 0 {
 			p.Number = 0
-			fmt.Fprintln(cmd.ErrOrStderr(), "nothing is planned on "+
-				g.servers[0]+"; 'cartwheelctl join --help' explains how to stage a change")
+			fmt.Fprintln(cmd.ErrOrStderr(),
+				"nothing is planned on "+g.servers[0]+"; 'cartwheelctl join --help' explains how to stage a change")
 		}
 		return g.showPlan(cmd, p, moves)
 	})
 }
 
-func commitCommand(g *globals) *cobra.Command {
+func commitCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "commit VERSION", Short: "Make the plan the next version of the layout",
+		Use:   "commit VERSION",
+		Short: "Make the plan the next version of the layout",
 		Long: "Make the plan the next version of the layout. VERSION is the number that 'plan' shows. If the layout has changed since,\n" +
 			"the command fails. The cluster serves requests meanwhile; 'members' and 'transfers' show the progress.",
-		Args: arguments("VERSION"),
+		Args: requireArgs("VERSION"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			number, err := versionOf(args[0])
+			number, err := parseLayoutVersion(args[0])
 			if err != nil {
 				return err
 			}
+
 			return g.withAdmin(cmd.Context(), func(ctx context.Context, a *client.Admin) error {
 				v, err := a.Commit(ctx, number)
 				if err != nil {
@@ -193,26 +191,25 @@ func commitCommand(g *globals) *cobra.Command {
 				if g.json {
 					return printJSON(cmd.OutOrStdout(), map[string]any{
 						"version": v.Number,
-						"id":      ringDigest(v.ID),
+						"id":      formatRingDigest(v.ID),
 					})
 				}
-				fmt.Fprintf(cmd.OutOrStdout(),
-					"version %d is committed; 'members' shows its progress\n", v.Number)
+				fmt.Fprintf(cmd.OutOrStdout(), "version %d is committed; 'members' shows its progress\n", v.Number)
 				return nil
 			})
 		},
 	}
 }
 
-func abortCommand(g *globals) *cobra.Command {
+func abortCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "abort [VERSION]", Short: "Delete the plan, or undo the pending change",
+		Use:   "abort [VERSION]",
+		Short: "Delete the plan, or undo the pending change",
 		Long: "Delete the plan. If there is none, undo the pending change by another version with the old owners.\n" +
 			"VERSION is one more than the newest that 'members' shows.",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return fmt.Errorf("%w: abort takes one VERSION or none, got %d arguments", errUsage,
-					len(args))
+				return fmt.Errorf("%w: abort takes one VERSION or none, got %d arguments", errUsage, len(args))
 			}
 			return nil
 		},
@@ -220,14 +217,15 @@ func abortCommand(g *globals) *cobra.Command {
 			var number uint64
 			if len(args) > 0 {
 				var err error
-				if number, err = versionOf(args[0]); err != nil {
+				if number, err = parseLayoutVersion(args[0]); err != nil {
 					return err
 				}
 			}
+
 			return g.withAdmin(cmd.Context(), func(ctx context.Context, a *client.Admin) error {
 				back, err := a.Abort(ctx, number)
 				if number == 0 && errors.Is(err, store.ErrInvalid) {
-					return g.nothingToAbort(ctx, a, err)
+					return g.explainNothingToAbort(ctx, a, err)
 				}
 				if err != nil {
 					return err
@@ -246,8 +244,8 @@ func abortCommand(g *globals) *cobra.Command {
 	}
 }
 
-// nothingToAbort explains why an abort without a version found no plan.
-func (g *globals) nothingToAbort(ctx context.Context, a *client.Admin, err error) error {
+// explainNothingToAbort explains why an abort without a version found no plan.
+func (g *globalFlags) explainNothingToAbort(ctx context.Context, a *client.Admin, err error) error {
 	m, merr := a.Members(ctx)
 	switch {
 	case merr != nil || len(m.Live) == 0:
@@ -255,14 +253,14 @@ func (g *globals) nothingToAbort(ctx context.Context, a *client.Admin, err error
 	case len(m.Live) == 1:
 		return fmt.Errorf("nothing is planned on %s and no change is pending: there is nothing to abort", g.servers[0])
 	}
-	return fmt.Errorf("nothing is planned on %s; to revert the pending change, run 'abort %d'", g.servers[0], m.Live[len(m.Live)-1].Number+1)
+	return fmt.Errorf("nothing is planned on %s; to revert the pending change, run 'abort %d'",
+		g.servers[0], m.Live[len(m.Live)-1].Number+1)
 }
 
-func versionOf(text string) (uint64, error) {
+func parseLayoutVersion(text string) (uint64, error) {
 	n, err := strconv.ParseUint(text, 10, 64)
 	if err != nil || n == 0 {
-		return 0, fmt.Errorf("%w: %q is no version: want the number that 'plan' shows", errUsage,
-			text)
+		return 0, fmt.Errorf("%w: %q is no version: want the number that 'plan' shows", errUsage, text)
 	}
 	return n, nil
 }

@@ -24,17 +24,15 @@ import (
 	"cartwheel/store/storage"
 )
 
-// cluster starts three nodes on loopback. Their advertised addresses are unreachable, like
+// startCluster starts three nodes on loopback. Their advertised addresses are unreachable, like
 // addresses inside containers, so --map is needed. It returns the flags that reach them.
-func cluster(t *testing.T) (flags []string) {
+func startCluster(t *testing.T) (flags []string) {
 	t.Helper()
-	return clusterWith(t, nil, nil)
+	return startClusterWith(t, nil, nil)
 }
 
-// clusterWith is cluster with more options for servers and connections between them.
-func clusterWith(t *testing.T, dial []grpc.DialOption,
-	options []grpc.ServerOption,
-) (flags []string) {
+// startClusterWith is cluster with more options for servers and connections between them.
+func startClusterWith(t *testing.T, dial []grpc.DialOption, options []grpc.ServerOption) (flags []string) {
 	t.Helper()
 	conns := map[store.NodeID]*grpc.ClientConn{}
 	var members []store.Member
@@ -53,8 +51,9 @@ func clusterWith(t *testing.T, dial []grpc.DialOption,
 		members = append(members, store.Member{ID: id, Address: string(id) + ".invalid:7070"})
 		flags = append(flags, "--map", string(id)+"="+l.Addr().String())
 	}
+
 	for i, m := range members {
-		serve(t, m.ID, members, listeners[i], func(m store.Member) node.Connection {
+		serveNode(t, m.ID, members, listeners[i], func(m store.Member) node.Connection {
 			if conn := conns[m.ID]; conn != nil {
 				return conn
 			}
@@ -64,8 +63,13 @@ func clusterWith(t *testing.T, dial []grpc.DialOption,
 	return append(flags, "--server", listeners[0].Addr().String())
 }
 
-func serve(t *testing.T, id store.NodeID, members []store.Member, l net.Listener,
-	peers func(store.Member) node.Connection, options ...grpc.ServerOption,
+func serveNode(
+	t *testing.T,
+	id store.NodeID,
+	members []store.Member,
+	l net.Listener,
+	peers func(store.Member) node.Connection,
+	options ...grpc.ServerOption,
 ) {
 	t.Helper()
 	began := time.Now()
@@ -83,6 +87,7 @@ func serve(t *testing.T, id store.NodeID, members []store.Member, l net.Listener
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	server := grpc.NewServer(append(rpc.ServerOptions(), options...)...)
 	n.Register(server)
 	var wg sync.WaitGroup
@@ -96,8 +101,8 @@ func serve(t *testing.T, id store.NodeID, members []store.Member, l net.Listener
 	})
 }
 
-// ctl runs one command and returns what it printed.
-func ctl(t *testing.T, args ...string) (stdout, stderr string, err error) {
+// runCtl runs one command and returns what it printed.
+func runCtl(t *testing.T, args ...string) (stdout, stderr string, err error) {
 	t.Helper()
 	var out, errOut bytes.Buffer
 	err = run(t.Context(), args, nil, &out, &errOut)
@@ -105,27 +110,28 @@ func ctl(t *testing.T, args ...string) (stdout, stderr string, err error) {
 }
 
 func TestSeveralKeysAreReadAtATime(t *testing.T) {
-	at := cluster(t)
+	at := startCluster(t)
 	for _, args := range [][]string{{"put", "a", "1"}, {"put", "b", "2"}, {"put", "b", "3"}} {
-		if _, _, err := ctl(t, append(args, at...)...); err != nil {
+		if _, _, err := runCtl(t, append(args, at...)...); err != nil {
 			t.Fatal(err)
 		}
 	}
-	out, _, err := ctl(t, append([]string{"get", "b", "none", "a"}, at...)...)
+
+	out, _, err := runCtl(t, append([]string{"get", "b", "none", "a"}, at...)...)
 	rows := strings.Split(out, "\n")
 	slices.Sort(rows[1:3]) // siblings are ordered by their random write ids
 	if got := strings.Join(rows, "\n"); got != "KEY  VALUE\nb    2\nb    3\na    1\n" ||
 		!errors.Is(err, errNoValue) || exitCode(err) != 1 {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("got %q, %v; want the rows of b and a, and errNoValue with exit code 1", got, err)
 	}
-	if _, _, err := ctl(t, append([]string{"get"}, at...)...); exitCode(err) != 254 {
+	if _, _, err := runCtl(t, append([]string{"get"}, at...)...); exitCode(err) != 254 {
 		t.Errorf("no key: %v", err)
 	}
 }
 
 func TestStoredTextStaysText(t *testing.T) {
 	const text = "a\x1b[2J\u009b\u202e\nforged\t##[error]"
-	at := cluster(t)
+	at := startCluster(t)
 	for _, args := range [][]string{
 		{"put", text, text},
 		{"sets", "add", "s", text},
@@ -136,62 +142,65 @@ func TestStoredTextStaysText(t *testing.T) {
 		{"replicas", text},
 		{"list"},
 	} {
-		out, said, err := ctl(t, append(args, at...)...)
+		out, said, err := runCtl(t, append(args, at...)...)
 		if err != nil && !errors.Is(err, errNoValue) {
-			t.Fatal(err)
+			t.Fatalf("got error %v, want none or errNoValue", err)
 		}
 		if all := out + said; strings.ContainsAny(all, "\x1b\u009b\u202e") ||
 			strings.Contains(all, "\nforged") || strings.Contains(all, "##[") {
-			t.Errorf("%q printed %q", args, all)
+			t.Errorf("%q printed %q, want control characters and CI commands escaped", args, all)
 		}
 	}
-	if out, _, err := ctl(t, append([]string{"get", text}, at...)...); out != text+"\n" {
+
+	if out, _, err := runCtl(t, append([]string{"get", text}, at...)...); out != text+"\n" {
 		t.Errorf("a script got %q, %v", out, err)
 	}
 }
 
 func TestKeysAreListedByPrefix(t *testing.T) {
-	at := cluster(t)
+	at := startCluster(t)
 	for _, key := range []string{"user:3", "user:1", "user:2", "cart:1", "user:\x1b[2J"} {
-		if _, _, err := ctl(t, append([]string{"put", key, "x"}, at...)...); err != nil {
+		if _, _, err := runCtl(t, append([]string{"put", key, "x"}, at...)...); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for _, c := range []struct{ args, want, advice string }{
 		{"list", "cart:1\n\"user:\\x1b[2J\"\nuser:1\nuser:2\nuser:3\n", ""},
 		{"list user: --limit 2 --after user:0", "user:1\nuser:2\n", "--after user:2\n"},
 		{"list user:2 --json", `{"key":"user:2","bytes":"dXNlcjoy"}` + "\n", ""},
 		{"list none", "", ""},
 	} {
-		out, advice, err := ctl(t, append(strings.Fields(c.args), at...)...)
+		out, advice, err := runCtl(t, append(strings.Fields(c.args), at...)...)
 		if err != nil || out != c.want || !strings.HasSuffix(advice, c.advice) {
-			t.Errorf("%s: got %q, %q, %v", c.args, out, advice, err)
+			t.Errorf("%s: got %q, %q, %v; want %q and the advice %q", c.args, out, advice, err, c.want, c.advice)
 		}
 	}
-	if _, _, err := ctl(t, append([]string{"list", "a", "b"}, at...)...); exitCode(err) != 254 {
+
+	if _, _, err := runCtl(t, append([]string{"list", "a", "b"}, at...)...); exitCode(err) != 254 {
 		t.Errorf("two prefixes: %v", err)
 	}
 }
 
-func TestAValueHasATimeToLive(t *testing.T) {
-	at := cluster(t)
-	if _, _, err := ctl(t, append([]string{"put", "a", "1", "--ttl", "1ns"}, at...)...); err != nil {
+func TestValueHasATimeToLive(t *testing.T) {
+	at := startCluster(t)
+	if _, _, err := runCtl(t, append([]string{"put", "a", "1", "--ttl", "1ns"}, at...)...); err != nil {
 		t.Fatal(err)
 	}
-	if out, _, err := ctl(t, append([]string{"get", "a"}, at...)...); !errors.Is(err, errNoValue) {
-		t.Errorf("got %q, %v", out, err)
+	if out, _, err := runCtl(t, append([]string{"get", "a"}, at...)...); !errors.Is(err, errNoValue) {
+		t.Errorf("got %q, %v; want errNoValue", out, err)
 	}
-	if _, _, err := ctl(t, append([]string{"put", "a", "1", "--ttl", "-1s"}, at...)...); !errors.Is(err,
+	if _, _, err := runCtl(t, append([]string{"put", "a", "1", "--ttl", "-1s"}, at...)...); !errors.Is(err,
 		store.ErrInvalid) {
 		t.Errorf("a negative time to live: %v", err)
 	}
 }
 
 func TestCommandsFromPutToDelete(t *testing.T) {
-	at := cluster(t)
+	at := startCluster(t)
 	do := func(args ...string) string {
 		t.Helper()
-		out, _, err := ctl(t, append(args, at...)...)
+		out, _, err := runCtl(t, append(args, at...)...)
 		if err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}
@@ -208,34 +217,32 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 	expect(do("put", "cart:1", "milk"), "milk", "context", "ok")
 	expect(do("put", "cart:1", "bread"), "milk", "bread")
 	expect(do("siblings", "cart:1", "-r", "3", "--strict"), "milk", "bread", "n1", "n2", "n3")
-	out, advice, err := ctl(t, append([]string{"get", "cart:1"}, at...)...)
+	out, advice, err := runCtl(t, append([]string{"get", "cart:1"}, at...)...)
 	if err != nil || out != "milk\nbread\n" && out != "bread\nmilk\n" {
-		t.Errorf("get: %q, %v", out, err)
+		t.Errorf("get: %q, %v; want milk and bread", out, err)
 	}
 	expect(advice, "2 siblings", "--merge")
 
 	// A put with a context supersedes the versions that were read, and no later ones.
 	var read keyJSON
-	if err := json.Unmarshal([]byte(do("siblings", "cart:1", "--json", "--repair", "blocking")),
-		&read); err != nil {
+	if err := json.Unmarshal([]byte(do("siblings", "cart:1", "--json", "--repair", "blocking")), &read); err != nil {
 		t.Fatal(err)
 	}
 	do("put", "cart:1", "eggs")
 	do("put", "cart:1", "milk bread", "--context", read.Context)
 	if got := do("get", "cart:1"); got != "eggs\nmilk bread\n" && got != "milk bread\neggs\n" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want the siblings 'eggs' and 'milk bread'", got)
 	}
 	do("put", "cart:1", "all", "--merge", "-w", "3")
 	if got := do("get", "cart:1"); got != "all\n" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want the value 'all'", got)
 	}
 	expect(do("replicas", "cart:1"), "all 3 owners agree", "owner", "n3")
 	expect(do("ring", "cart:1"), "owners", "fallbacks  -")
 	expect(do("ring"), "8 partitions, 3 replicas", "n2.invalid:7070")
 	expect(do("plan", "--join", "n4=n4.invalid:7070", "--moves"), "NODE", "n4", "FROM ALL OF",
 		"6 of 24 replicas would be copied")
-	expect(do("plan", "--join", "n4=n4.invalid:7070", "--leave", "n1"),
-		"8 of 24 replicas would be copied")
+	expect(do("plan", "--join", "n4=n4.invalid:7070", "--leave", "n1"), "8 of 24 replicas would be copied")
 	expect(do("plan", "--zone", "n1=a"), "0 of 24 replicas would be copied")
 	expect(do("plan"), "0 of 24 replicas would be copied")
 	expect(do("hints"), "no hints wait")
@@ -258,9 +265,9 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 	}
 	do("delete", "cart:1", "--merge")
 	for _, form := range [][]string{nil, {"--json"}} {
-		out, _, err := ctl(t, slices.Concat([]string{"get", "cart:1"}, form, at)...)
-		if exitCode(err) != 1 || !strings.Contains(explain(err), "no value") || form != nil &&
-			!json.Valid([]byte(out)) {
+		out, _, err := runCtl(t, slices.Concat([]string{"get", "cart:1"}, form, at)...)
+		if exitCode(err) != 1 || !strings.Contains(errorWithAdvice(err), "no value") ||
+			form != nil && !json.Valid([]byte(out)) {
 			t.Errorf("get %q of a deleted key: %v, exit code %d\n%s", form, err, exitCode(err), out)
 		}
 	}
@@ -283,14 +290,14 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 }
 
 func TestVersionFlagNeedsNoCluster(t *testing.T) {
-	out, _, err := ctl(t, "--version")
+	out, _, err := runCtl(t, "--version")
 	if want := "cartwheelctl " + build.Version() + "\n"; err != nil || out != want {
 		t.Errorf("got %q, %v; want %q", out, err, want)
 	}
 }
 
 func TestErrorsSayWhatToDoNext(t *testing.T) {
-	at := cluster(t)
+	at := startCluster(t)
 	nowhere := []string{"--server", closedAddress(t)}
 	for _, c := range []struct {
 		name string
@@ -303,52 +310,33 @@ func TestErrorsSayWhatToDoNext(t *testing.T) {
 		{"missing value", append([]string{"put", "k"}, at...), 254, "KEY and VALUE"},
 		{"bad server", []string{"get", "k", "--server", "n1"}, 254, "host:port"},
 		{"bad map", []string{"status", "--map", "n1"}, 254, "id=host:port"},
+		{"plan with too few", append([]string{"plan", "--leave", "n1"}, at...), 254, "at least as many members"},
+		{"plan without a stranger", append([]string{"plan", "--leave", "n9"}, at...), 254, "no such member"},
+		{"plan with a bad address", append([]string{"plan", "--join", "n4"}, at...), 254, "id=host:port"},
+		{"plan with a bad capacity", append([]string{"plan", "--capacity", "n1=much"}, at...), 254, "--capacity"},
 		{
-			"plan with too few", append([]string{"plan", "--leave", "n1"}, at...), 254,
-			"at least as many members",
-		},
-		{
-			"plan without a stranger", append([]string{"plan", "--leave", "n9"}, at...), 254,
-			"no such member",
-		},
-		{
-			"plan with a bad address", append([]string{"plan", "--join", "n4"}, at...), 254,
-			"id=host:port",
-		},
-		{
-			"plan with a bad capacity", append([]string{"plan", "--capacity", "n1=much"}, at...),
+			"plan of an address twice",
+			append([]string{"plan", "--join", "n4=n1.invalid:7070"}, at...),
 			254,
-			"--capacity",
+			"another member's",
 		},
-		{"plan of an address twice", append([]string{"plan", "--join", "n4=n1.invalid:7070"},
-			at...), 254, "another member's"},
 		{"abort of nothing", append([]string{"abort"}, at...), 1, "there is nothing to abort"},
 		{
 			"commit of nothing", append([]string{"commit", "2"}, at...), 1,
 			"commit: nothing is planned on n1: stage join",
 		},
 		{"bad floor", append([]string{"get", "k", "--floor", "%"}, at...), 254, "--floor"},
-		{
-			"bad not found", append([]string{"get", "k", "--not-found", "maybe"}, at...), 254,
-			"basic-quorum",
-		},
-		{
-			"two modes", append([]string{"put", "k", "v", "--strict", "--sloppy"}, at...), 254,
-			"exclude each other",
-		},
+		{"bad not found", append([]string{"get", "k", "--not-found", "maybe"}, at...), 254, "basic-quorum"},
+		{"two modes", append([]string{"put", "k", "v", "--strict", "--sloppy"}, at...), 254, "exclude each other"},
 		{"bad repair", append([]string{"get", "k", "--repair", "lazy"}, at...), 254, "blocking"},
 		{"delete without context", append([]string{"delete", "k"}, at...), 254, "--merge"},
-		{"context and merge", append([]string{"put", "k", "v", "--merge", "--context", "AA"},
-			at...), 254, "exclude"},
+		{"context and merge", append([]string{"put", "k", "v", "--merge", "--context", "AA"}, at...), 254, "exclude"},
 		{
 			"context of another key", append([]string{"put", "k", "v", "--context", "AAAA"}, at...),
 			1,
 			"for this key",
 		},
-		{
-			"quorum too large", append([]string{"put", "k", "v", "-w", "4"}, at...), 1,
-			"w is 4, want 1 to 3",
-		},
+		{"quorum too large", append([]string{"put", "k", "v", "-w", "4"}, at...), 1, "w is 4, want 1 to 3"},
 		{"nobody there", append([]string{"put", "k", "v"}, nowhere...), 1, "--server"},
 		{"members out of reach", []string{
 			"status", "--timeout", "2s", at[len(at)-2],
@@ -356,10 +344,9 @@ func TestErrorsSayWhatToDoNext(t *testing.T) {
 		}, 1, "--map id=host:port"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, _, err := ctl(t, c.args...)
-			if err == nil || exitCode(err) != c.code || !strings.Contains(explain(err), c.want) {
-				t.Errorf("got exit code %d and\n%v\nwant %d and %q", exitCode(err), err, c.code,
-					c.want)
+			_, _, err := runCtl(t, c.args...)
+			if err == nil || exitCode(err) != c.code || !strings.Contains(errorWithAdvice(err), c.want) {
+				t.Errorf("got exit code %d and\n%v\nwant %d and %q", exitCode(err), err, c.code, c.want)
 			}
 		})
 	}
@@ -377,16 +364,17 @@ func closedAddress(t *testing.T) string {
 
 // Only the trees of owners that answered are compared.
 func TestTreesOfOwnersAreCompared(t *testing.T) {
-	answer := func(id store.NodeID, err error, trees ...storage.TreeStat) response[client.TreeReport] {
-		return response[client.TreeReport]{
+	answer := func(id store.NodeID, err error, trees ...storage.TreeStat) memberResponse[client.TreeReport] {
+		return memberResponse[client.TreeReport]{
 			member: store.Member{ID: id},
 			answer: client.TreeReport{Node: id, Trees: trees}, err: err,
 		}
 	}
+
 	tree := func(p ring.Partition, root byte) storage.TreeStat {
 		return storage.TreeStat{Partition: p, Root: merkle.Sum{root}, Keys: int(root)}
 	}
-	got := compareTrees([]response[client.TreeReport]{
+	got := compareTrees([]memberResponse[client.TreeReport]{
 		answer("a", nil, tree(1, 1), tree(2, 1), tree(4, 1)), answer("b", nil, tree(1, 1),
 			tree(2, 2), tree(5, 7)), answer("c", store.ErrDown),
 	}, client.Layout{Replicas: 2, Partitions: [][]store.NodeID{
@@ -397,13 +385,15 @@ func TestTreesOfOwnersAreCompared(t *testing.T) {
 		{"a", "b", "c"}, // only on a
 		{"a", "c", "b"}, // b has a tree, but is no owner
 	}})
+
 	want := map[int]bool{1: true, 2: false, 4: false}
 	if len(got) != len(want) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want %d trees", got, len(want))
 	}
+
 	for _, tree := range got {
 		if equal, ok := want[tree.Partition]; !ok || tree.Equal != equal {
-			t.Errorf("got %+v", tree)
+			t.Errorf("got %+v, want equality by partition as in %v", tree, want)
 		}
 	}
 }
@@ -419,8 +409,7 @@ func TestValuesAreShownOnOneLine(t *testing.T) {
 		{"two lines", store.Sibling{Value: []byte("a\nb")}, `"a\nb"`},
 		{"no text", store.Sibling{Value: []byte{0xff, 0}}, `"\xff\x00"`},
 		{"deleted", store.Sibling{Tombstone: true}, "(deleted)"},
-		{"long", store.Sibling{Value: bytes.Repeat([]byte("x"), 300)}, strings.Repeat("x",
-			200) + "... (300 bytes)"},
+		{"long", store.Sibling{Value: bytes.Repeat([]byte("x"), 300)}, strings.Repeat("x", 200) + "... (300 bytes)"},
 	} {
 		if got := valueText(c.s); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
@@ -429,46 +418,48 @@ func TestValuesAreShownOnOneLine(t *testing.T) {
 }
 
 func TestEveryMemberIsBackedUp(t *testing.T) {
-	at := cluster(t)
-	out, _, err := ctl(t, append(at, "backup", "monday")...)
+	at := startCluster(t)
+	out, _, err := runCtl(t, append(at, "backup", "monday")...)
 	if err != nil || strings.Count(out, "/backups/monday") != 3 {
-		t.Errorf("%v:\n%s", err, out)
+		t.Errorf("got error %v, want the backup's path on three members:\n%s", err, out)
 	}
-	if out, _, err := ctl(t, append(at, "backup", "monday")...); err == nil || strings.Contains(out,
-		"/backups") {
+	if out, _, err := runCtl(t, append(at, "backup", "monday")...); err == nil || strings.Contains(out, "/backups") {
 		t.Errorf("a second backup of the name: %v\n%s", err, out)
 	}
 }
 
-func TestAPartitionIsArchivedAndRestored(t *testing.T) {
-	at := cluster(t)
+func TestPartitionIsArchivedAndRestored(t *testing.T) {
+	at := startCluster(t)
 	do := func(args ...string) (string, error) {
-		out, _, err := ctl(t, append(args, at...)...)
+		out, _, err := runCtl(t, append(args, at...)...)
 		return out, err
 	}
 	if _, err := do("put", "cart:1", "milk", "-w", "3"); err != nil {
 		t.Fatal(err)
 	}
+
 	place, err := do("ring", "cart:1", "--json")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var in struct {
 		Partition int `json:"partition"`
 	}
 	if err := json.Unmarshal([]byte(place), &in); err != nil {
 		t.Fatal(err)
 	}
+
 	partition := strconv.Itoa(in.Partition)
 	out, err := do("backup", "monday", "--partition", partition)
 	if err != nil || strings.Count(out, "/backups/monday/partition-000"+partition) != 3 ||
 		!strings.Contains(out, "KEYS") {
-		t.Errorf("%v:\n%s", err, out)
+		t.Errorf("got error %v, want a table with the archive's path on three owners:\n%s", err, out)
 	}
-	if out, err = do("restore", "monday", "--partition", partition); err != nil ||
-		!strings.Contains(out, "n3") {
-		t.Errorf("%v:\n%s", err, out)
+	if out, err = do("restore", "monday", "--partition", partition); err != nil || !strings.Contains(out, "n3") {
+		t.Errorf("restore: got error %v, want a row for n3:\n%s", err, out)
 	}
+
 	for _, c := range []struct {
 		args []string
 		code int
@@ -490,17 +481,20 @@ func TestDefaultServerIsTheListeningOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_ = free.Close()
 	nobody, here := free.Addr().String(), l.Addr().String()
-	if got := listening([]string{nobody, here}); got != here {
+	if got := firstListeningAddress([]string{nobody, here}); got != here {
 		t.Errorf("got %s, want %s", got, here)
 	}
+
 	_ = l.Close()
-	if got := listening([]string{nobody, here}); got != nobody {
+	if got := firstListeningAddress([]string{nobody, here}); got != nobody {
 		t.Errorf("nobody listens: got %s, want the first, %s", got, nobody)
 	}
 }

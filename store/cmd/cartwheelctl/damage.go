@@ -17,7 +17,7 @@ import (
 )
 
 // printDamage prints the damage that may need an operator, with the commands that resolve it.
-func printDamage(w io.Writer, answers []response[client.Status]) error {
+func printDamage(w io.Writer, answers []memberResponse[client.Status]) error {
 	var text strings.Builder
 	quarantined := map[store.Key][]store.NodeID{}
 	for _, a := range answers {
@@ -29,23 +29,25 @@ func printDamage(w io.Writer, answers []response[client.Status]) error {
 				"see 'cartwheelctl salvage --help'\n", a.member.ID, dir)
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(quarantined)) {
 		outlook := "if no other owner restores it,"
 		if len(quarantined[key]) > 1 {
 			outlook = "they cannot restore each other:"
 		}
 		fmt.Fprintf(&text, "key %q is quarantined on %s; %s see 'cartwheelctl accept-loss --help'\n",
-			key, join(quarantined[key]), outlook)
+			key, joinNodeIDs(quarantined[key]), outlook)
 	}
+
 	_, err := io.WriteString(w, text.String())
 	return err
 }
 
-func salvageCommand(g *globals) *cobra.Command {
+func salvageCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "salvage MEMBER DIRECTORY",
 		Short: "Merge the readable records of a damaged directory into the cluster",
-		Args:  arguments("a member", "a directory"),
+		Args:  requireArgs("a member", "a directory"),
 		Long: "Make a member merge all readable records of a damaged directory that 'status' names.\n" +
 			"Newer values stay, missing ones come back, and anti-entropy copies them to the other owners.\n" +
 			"Deleted values come back, too, if their tombstones are gone.\n\n" +
@@ -54,23 +56,27 @@ func salvageCommand(g *globals) *cobra.Command {
 			"A large directory needs a long --timeout.",
 		Example: "  cartwheelctl salvage n1 data.damaged --timeout 1h",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			layout, err := g.layout(cmd.Context())
+			layout, err := g.fetchLayout(cmd.Context())
 			if err != nil {
 				return err
 			}
+
 			i := slices.IndexFunc(layout.Members, func(m store.Member) bool {
 				return string(m.ID) == args[0]
 			})
 			if i < 0 {
 				return fmt.Errorf("%w: there is no member %q", errUsage, args[0])
 			}
+
 			type salvageJSON struct {
 				Read    int  `json:"read"`
 				Changed int  `json:"changed"`
 				Kept    bool `json:"kept"` // the directory has unreadable parts
 			}
-			m := store.Member{ID: layout.Members[i].ID, Address: g.reach(layout.Members[i])}
-			s, err := askOne(cmd.Context(), g, m, func(ctx context.Context, a *client.Admin,
+
+			m := store.Member{ID: layout.Members[i].ID, Address: g.adminAddress(layout.Members[i])}
+			s, err := queryMember(cmd.Context(), g, m, func(
+				ctx context.Context, a *client.Admin,
 			) (s salvageJSON, err error) {
 				if s.Read, s.Changed, err = a.Salvage(ctx, args[1]); err != nil {
 					return s, err
@@ -82,22 +88,24 @@ func salvageCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			dir := "deleted"
 			if s.Kept {
 				dir = "kept: parts of it cannot be read"
 			}
-			return g.print(cmd, s, [][]string{
+
+			return g.printResult(cmd, s, [][]string{
 				{"READ", "CHANGED", "DIRECTORY"}, {fmt.Sprint(s.Read), fmt.Sprint(s.Changed), dir},
 			})
 		},
 	}
 }
 
-func acceptLossCommand(g *globals) *cobra.Command {
+func acceptLossCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "accept-loss KEY",
 		Short: "End the quarantine of a damaged key that its owners cannot restore",
-		Args:  arguments("a key"),
+		Args:  requireArgs("a key"),
 		Long: "End the quarantine of a key on every member. Use it if the key is damaged on several owners,\n" +
 			"or on the only owner that had it: 'status' then keeps showing it.\n\n" +
 			"The key continues with the copies of the other owners and the writes since the damage, so it\n" +
@@ -106,7 +114,7 @@ func acceptLossCommand(g *globals) *cobra.Command {
 		Example: "  cartwheelctl accept-loss cart:1\n" + `  cartwheelctl accept-loss '"id\x00\x01"'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var key store.Key
-			for _, key = range keysSpelled(args[0]) {
+			for _, key = range candidateKeys(args[0]) {
 				if found, err := acceptLoss(cmd, g, key); found || err != nil {
 					return err
 				}
@@ -116,9 +124,9 @@ func acceptLossCommand(g *globals) *cobra.Command {
 	}
 }
 
-// keysSpelled returns the keys that an argument may mean: itself, and then the key that
+// candidateKeys returns the keys that an argument may mean: itself, and then the key that
 // [printDamage] shows like this. A shell may have removed the quotes.
-func keysSpelled(arg string) []store.Key {
+func candidateKeys(arg string) []store.Key {
 	text, err := strconv.Unquote(`"` + arg + `"`)
 	if strings.HasPrefix(arg, `"`) {
 		text, err = strconv.Unquote(arg)
@@ -133,23 +141,24 @@ func keysSpelled(arg string) []store.Key {
 }
 
 // acceptLoss ends a key's quarantine on all members. It reports whether any had one.
-func acceptLoss(cmd *cobra.Command, g *globals, key store.Key) (found bool, err error) {
-	answers, _, err := askAll(cmd.Context(), g, func(ctx context.Context, a *client.Admin,
-	) (bool, error) {
+func acceptLoss(cmd *cobra.Command, g *globalFlags, key store.Key) (found bool, err error) {
+	answers, _, err := queryAllMembers(cmd.Context(), g, func(ctx context.Context, a *client.Admin) (bool, error) {
 		return a.AcceptLoss(ctx, key)
 	})
 	if err != nil {
 		return false, err
 	}
+
 	var released []store.NodeID
 	for _, a := range answers {
 		if a.answer {
 			released = append(released, a.member.ID)
 		}
 	}
+
 	if len(released) == 0 {
-		return false, unreachable(answers)
+		return false, joinMemberErrors(answers)
 	}
-	return true, errors.Join(unreachable(answers), g.print(cmd, map[string]any{"released": released},
-		[][]string{{fmt.Sprintf("ended the quarantine of %q on %s", key, join(released))}}))
+	return true, errors.Join(joinMemberErrors(answers), g.printResult(cmd, map[string]any{"released": released},
+		[][]string{{fmt.Sprintf("ended the quarantine of %q on %s", key, joinNodeIDs(released))}}))
 }

@@ -11,30 +11,31 @@ import (
 
 func TestStatusNamesDamageAndItsRemedy(t *testing.T) {
 	var out strings.Builder
-	err := printDamage(&out, []response[client.Status]{
+	err := printDamage(&out, []memberResponse[client.Status]{
 		{member: store.Member{ID: "n1"}, answer: client.Status{Quarantined: []store.Key{"a", "b\n"}}},
 		{member: store.Member{ID: "n2"}, answer: client.Status{
 			Quarantined: []store.Key{"a"}, DamagedDirs: []string{"data.damaged"},
 		}},
 	})
+
 	const want = `n2 keeps data.damaged, which may have the only copy of some writes: see 'cartwheelctl salvage --help'
 key "a" is quarantined on n1 n2; they cannot restore each other: see 'cartwheelctl accept-loss --help'
 key "b\n" is quarantined on n1; if no other owner restores it, see 'cartwheelctl accept-loss --help'
 `
 	if err != nil || out.String() != want {
-		t.Errorf("got %v:\n%s", err, out.String())
+		t.Errorf("got %v:\n%s\nwant:\n%s", err, out.String(), want)
 	}
 }
 
 func TestDamageCommandsRefuseHealthyCluster(t *testing.T) {
-	at := cluster(t)
+	at := startCluster(t)
 	for args, want := range map[string]string{
 		"salvage n9 data.damaged": `there is no member "n9"`,
 		"salvage n2 data.damaged": "none of the node's damaged directories",
 		`accept-loss "id\x00"`:    `no member has quarantined "id\x00"`,
 		"accept-loss cart:1":      `no member has quarantined "cart:1"`,
 	} {
-		if _, _, err := ctl(t, append(strings.Fields(args), at...)...); err == nil ||
+		if _, _, err := runCtl(t, append(strings.Fields(args), at...)...); err == nil ||
 			!strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", args, err, want)
 		}
@@ -45,8 +46,8 @@ func TestKeysAreTakenAsStatusShowsThem(t *testing.T) {
 	for _, key := range []store.Key{"a", "id\x00\x01", "\xff\n", `"a"`, `a\x00`, "'é'"} {
 		shown := fmt.Sprintf("%q", key)
 		for _, arg := range []string{shown, shown[1 : len(shown)-1]} {
-			if got := keysSpelled(arg); got[0] != store.Key(arg) || got[len(got)-1] != key {
-				t.Errorf("%s: got %q", arg, got)
+			if got := candidateKeys(arg); got[0] != store.Key(arg) || got[len(got)-1] != key {
+				t.Errorf("%s: got %q, want the argument first and %q last", arg, got, key)
 			}
 		}
 	}

@@ -19,11 +19,12 @@ import (
 // contextEncoding is how contexts are written on the command line.
 var contextEncoding = base64.RawURLEncoding
 
-func getCommand(g *globals) *cobra.Command {
+func getCommand(g *globalFlags) *cobra.Command {
 	var c quorumFlags
 	cmd := &cobra.Command{
-		Use: "get KEY...", Short: "Print the value of a key, or of several",
-		Args: cobra.ArbitraryArgs,
+		Use:   "get KEY...",
+		Short: "Print the value of a key, or of several",
+		Args:  cobra.ArbitraryArgs,
 		Long: "Print the value of a key. If there are siblings, print each on its own line. Several keys are read at the\n" +
 			"same time, independently, and printed as a table. The value of a single key goes to a file or pipe\n" +
 			"byte for byte; everywhere else control characters are escaped.",
@@ -31,16 +32,16 @@ func getCommand(g *globals) *cobra.Command {
 			if len(args) != 1 {
 				return g.getMany(cmd, c, args)
 			}
-			res, err := g.read(cmd, c, args[0], func(res store.ReadResult) error {
+
+			res, err := g.readAndPrint(cmd, c, args[0], func(res store.ReadResult) error {
 				for _, s := range res.Siblings {
 					if !s.Tombstone {
-						fmt.Fprintln(g.values, string(s.Value))
+						fmt.Fprintln(g.rawStdout, string(s.Value))
 					}
 				}
 				if len(res.Siblings) > 1 {
-					fmt.Fprintf(cmd.ErrOrStderr(),
-						"%d siblings: concurrent writes. 'cartwheelctl "+
-							"siblings %s' shows them, a put with --merge replaces them\n",
+					fmt.Fprintf(cmd.ErrOrStderr(), "%d siblings: concurrent writes. 'cartwheelctl "+
+						"siblings %s' shows them, a put with --merge replaces them\n",
 						len(res.Siblings), plaintext.Quote(args[0]))
 				}
 				return nil
@@ -48,8 +49,7 @@ func getCommand(g *globals) *cobra.Command {
 			if err == nil && !slices.ContainsFunc(res.Siblings, func(s store.Sibling) bool {
 				return !s.Tombstone
 			}) {
-				err = fmt.Errorf("%q has %w: it was never written, or was deleted", args[0],
-					errNoValue)
+				err = fmt.Errorf("%q has %w: it was never written, or was deleted", args[0], errNoValue)
 			}
 			return err
 		},
@@ -60,8 +60,8 @@ func getCommand(g *globals) *cobra.Command {
 
 // getMany prints the values of several keys. A key that could not be read, or has no value, does
 // not keep the others from being printed.
-func (g *globals) getMany(cmd *cobra.Command, c quorumFlags, keys []string) error {
-	o, err := c.read()
+func (g *globalFlags) getMany(cmd *cobra.Command, c quorumFlags, keys []string) error {
+	o, err := c.readOptions()
 	switch {
 	case err != nil:
 		return err
@@ -70,10 +70,12 @@ func (g *globals) getMany(cmd *cobra.Command, c quorumFlags, keys []string) erro
 	case len(o.Floor) > 0:
 		return fmt.Errorf("%w: --floor applies to one key, got %d", errUsage, len(keys))
 	}
+
 	var named []store.Key
 	for _, k := range keys {
 		named = append(named, store.Key(k))
 	}
+
 	return g.withClient(func(cl *client.Client) error {
 		var errs []error
 		rows := [][]string{{"KEY", "VALUE"}}
@@ -87,27 +89,29 @@ func (g *globals) getMany(cmd *cobra.Command, c quorumFlags, keys []string) erro
 				errs = append(errs, fmt.Errorf("%q has %w", keys[i], errNoValue))
 			}
 			if g.json {
-				errs = append(errs, printJSON(cmd.OutOrStdout(), stateJSON(keys[i], got.Siblings,
-					got.Context, got.Meta)))
+				errs = append(errs,
+					printJSON(cmd.OutOrStdout(), stateJSON(keys[i], got.Siblings, got.Context, got.Meta)))
 			}
 			for _, s := range live {
 				rows = append(rows, []string{plaintext.Quote(keys[i]), valueText(s)})
 			}
 		}
+
 		if !g.json && len(rows) > 1 {
-			errs = append(errs, table(cmd.OutOrStdout(), rows))
+			errs = append(errs, printTable(cmd.OutOrStdout(), rows))
 		}
 		return errors.Join(errs...)
 	})
 }
 
-func siblingsCommand(g *globals) *cobra.Command {
+func siblingsCommand(g *globalFlags) *cobra.Command {
 	var c quorumFlags
 	cmd := &cobra.Command{
-		Use: "siblings KEY", Short: "Show all versions of a key, their context and who answered",
-		Args: arguments("KEY"),
+		Use:   "siblings KEY",
+		Short: "Show all versions of a key, their context and who answered",
+		Args:  requireArgs("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			_, err := g.read(cmd, c, args[0], func(res store.ReadResult) error {
+			_, err := g.readAndPrint(cmd, c, args[0], func(res store.ReadResult) error {
 				return showState(cmd.OutOrStdout(), res.Siblings, res.Context, res.Meta)
 			})
 			return err
@@ -117,14 +121,15 @@ func siblingsCommand(g *globals) *cobra.Command {
 	return cmd
 }
 
-// read gets a key and prints it, as JSON or with f.
-func (g *globals) read(cmd *cobra.Command, c quorumFlags, key string,
-	f func(store.ReadResult) error,
+// readAndPrint gets a key and prints it, as JSON or with f.
+func (g *globalFlags) readAndPrint(
+	cmd *cobra.Command, c quorumFlags, key string, f func(store.ReadResult) error,
 ) (res store.ReadResult, err error) {
-	o, err := c.read()
+	o, err := c.readOptions()
 	if err != nil {
 		return store.ReadResult{}, err
 	}
+
 	err = g.withClient(func(cl *client.Client) error {
 		if res, err = cl.Get(cmd.Context(), store.Key(key), o); err != nil {
 			return err
@@ -150,9 +155,9 @@ func (p *contextFlags) register(cmd *cobra.Command) {
 		"read the key first, and supersede all versions that the read returns")
 }
 
-// context returns the context for the write.
-func (p *contextFlags) context(cmd *cobra.Command, c *client.Client, key store.Key,
-	o store.WriteOptions,
+// causalContext returns the context for the write.
+func (p *contextFlags) causalContext(
+	cmd *cobra.Command, c *client.Client, key store.Key, o store.WriteOptions,
 ) (store.Context, error) {
 	switch {
 	case p.merge && p.token != "":
@@ -168,12 +173,14 @@ func (p *contextFlags) context(cmd *cobra.Command, c *client.Client, key store.K
 	return token, nil
 }
 
-func putCommand(g *globals) *cobra.Command {
+func putCommand(g *globalFlags) *cobra.Command {
 	var c quorumFlags
 	var p contextFlags
 	var ttl time.Duration
 	cmd := &cobra.Command{
-		Use: "put KEY VALUE", Short: "Write a value", Args: arguments("KEY", "VALUE"),
+		Use:   "put KEY VALUE",
+		Short: "Write a value",
+		Args:  requireArgs("KEY", "VALUE"),
 		Long: "Write a value. With --context it supersedes the versions that the context covers, with --merge all current ones.\n" +
 			"Without either it supersedes nothing, and existing versions stay as siblings.\n" +
 			"A key has up to 1 KiB, a value up to 1 MiB. The VALUE - is read from standard input.",
@@ -187,53 +194,61 @@ func putCommand(g *globals) *cobra.Command {
 					return fmt.Errorf("read the value: %w", err)
 				}
 			}
-			return g.write(cmd, c, p, args[0], func(cl *client.Client, past store.Context,
-				o store.WriteOptions,
+			return g.writeAndPrint(cmd, c, p, args[0], func(
+				cl *client.Client, past store.Context, o store.WriteOptions,
 			) (store.WriteResult, error) {
 				o.TTL = ttl
 				return cl.Put(cmd.Context(), store.Key(args[0]), value, past, o)
 			})
 		},
 	}
+
 	c.registerWrite(cmd)
 	p.register(cmd)
 	cmd.Flags().DurationVar(&ttl, "ttl", 0, "how long the value lives, such as 30m; 0: for ever")
 	return cmd
 }
 
-func deleteCommand(g *globals) *cobra.Command {
+func deleteCommand(g *globalFlags) *cobra.Command {
 	var c quorumFlags
 	var p contextFlags
 	cmd := &cobra.Command{
-		Use: "delete KEY", Short: "Delete the versions of a key that a context covers",
-		Args: arguments("KEY"),
+		Use:   "delete KEY",
+		Short: "Delete the versions of a key that a context covers",
+		Args:  requireArgs("KEY"),
 		Long: "Delete the versions of a key that --context covers, or, with --merge, all current ones. Concurrent writes\n" +
 			"survive the delete.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if p.token == "" && !p.merge {
 				return fmt.Errorf("%w: a delete removes what has been seen: pass the --context that 'cartwheelctl siblings %s' prints, or --merge", errUsage, args[0])
 			}
-			return g.write(cmd, c, p, args[0], func(cl *client.Client, past store.Context,
-				o store.WriteOptions,
+			return g.writeAndPrint(cmd, c, p, args[0], func(
+				cl *client.Client, past store.Context, o store.WriteOptions,
 			) (store.WriteResult, error) {
 				return cl.Delete(cmd.Context(), store.Key(args[0]), past, o)
 			})
 		},
 	}
+
 	c.registerWrite(cmd)
 	p.register(cmd)
 	return cmd
 }
 
-func (g *globals) write(cmd *cobra.Command, c quorumFlags, p contextFlags, key string,
+func (g *globalFlags) writeAndPrint(
+	cmd *cobra.Command,
+	c quorumFlags,
+	p contextFlags,
+	key string,
 	f func(*client.Client, store.Context, store.WriteOptions) (store.WriteResult, error),
 ) error {
-	o, err := c.write()
+	o, err := c.writeOptions()
 	if err != nil {
 		return err
 	}
+
 	return g.withClient(func(cl *client.Client) error {
-		token, err := p.context(cmd, cl, store.Key(key), o)
+		token, err := p.causalContext(cmd, cl, store.Key(key), o)
 		if err != nil {
 			return err
 		}
@@ -257,21 +272,22 @@ func showState(w io.Writer, siblings []store.Sibling, c store.Context, m store.M
 		for _, s := range siblings {
 			rows = append(rows, []string{valueText(s), s.WriteID.String()})
 		}
-		if err := table(w, rows); err != nil {
+		if err := printTable(w, rows); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintf(w, "context %s\n\n%s\n", contextEncoding.EncodeToString(c), servedBy(m))
+
+	fmt.Fprintf(w, "context %s\n\n%s\n", contextEncoding.EncodeToString(c), formatMeta(m))
 	if len(m.Replies) == 0 {
 		return nil
 	}
-	return table(w, replyRows(m))
+	return printTable(w, replyRows(m))
 }
 
-func servedBy(m store.Meta) string {
+func formatMeta(m store.Meta) string {
 	parts := []string{
-		fmt.Sprintf("partition %d, coordinated by %s in %v", m.Partition, m.Coordinator,
-			m.Total.Round(time.Microsecond)),
+		fmt.Sprintf("partition %d, coordinated by %s in %v",
+			m.Partition, m.Coordinator, m.Total.Round(time.Microsecond)),
 		fmt.Sprintf("%d of n=%d answered, %d wanted", m.Owners+m.StandIns, m.N, m.Need),
 	}
 	if m.StandIns > 0 {
@@ -280,6 +296,7 @@ func servedBy(m store.Meta) string {
 	if m.Forwarded {
 		parts = append(parts, "forwarded")
 	}
+
 	if m.Degraded {
 		parts = append(parts, "degraded: too few owners took part")
 	}
@@ -309,13 +326,12 @@ func valueText(s store.Sibling) string {
 	case s.Tombstone:
 		return "(deleted)"
 	case len(s.Value) > 200:
-		return fmt.Sprintf("%s... (%d bytes)", valueText(store.Sibling{Value: s.Value[:200]}),
-			len(s.Value))
+		return fmt.Sprintf("%s... (%d bytes)", valueText(store.Sibling{Value: s.Value[:200]}), len(s.Value))
 	}
 	return plaintext.Quote(string(s.Value))
 }
 
-// isAnswer reports whether an error came from a node, and not from a failed connection.
-func isAnswer(err error) bool {
+// isServerError reports whether an error came from a node, and not from a failed connection.
+func isServerError(err error) bool {
 	return !errors.Is(err, store.ErrDown) && !client.IsUnreachable(err)
 }

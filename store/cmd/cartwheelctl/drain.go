@@ -22,11 +22,13 @@ type drainJSON struct {
 	InFlight uint64       `json:"in_flight"`
 }
 
-func drainCommand(g *globals) *cobra.Command {
+func drainCommand(g *globalFlags) *cobra.Command {
 	var undo bool
 	var within time.Duration
 	cmd := &cobra.Command{
-		Use: "drain", Short: "Make a node refuse new client requests, and wait until it has finished the current ones", Args: arguments(),
+		Use:   "drain",
+		Short: "Make a node refuse new client requests, and wait until it has finished the current ones",
+		Args:  requireArgs(),
 		Long: "Make the node of --server refuse new client requests. Clients then use other nodes, and its health becomes\n" +
 			"NOT_SERVING. It still serves as a replica, so no fallback node replaces it. The command waits until the node has finished its\n" +
 			"current requests. You can then stop it without clients noticing. A restart or --undo ends this.",
@@ -34,23 +36,27 @@ func drainCommand(g *globals) *cobra.Command {
 			if len(g.servers) != 1 {
 				return fmt.Errorf("%w: drain applies to one node: give one --server", errUsage)
 			}
+
 			a, err := client.DialAdmin(g.servers[0], client.Options{
 				Timeout:     g.timeout,
-				DialOptions: g.dial,
+				DialOptions: g.dialOptions,
 			})
 			if err != nil {
 				return err
 			}
 			defer func() { err = errors.Join(err, a.Close()) }()
+
 			ctx, cancel := context.WithTimeout(cmd.Context(), within)
 			defer cancel()
-			d, err := drained(ctx, a, undo)
+
+			d, err := waitUntilDrained(ctx, a, undo)
 			if err != nil {
 				return err
 			}
 			if g.json {
 				return printJSON(cmd.OutOrStdout(), drainJSON(d))
 			}
+
 			text := "is drained: it may be stopped"
 			if undo {
 				text = "takes requests again"
@@ -59,16 +65,18 @@ func drainCommand(g *globals) *cobra.Command {
 			return err
 		},
 	}
+
 	cmd.Flags().BoolVar(&undo, "undo", false, "let the node accept client requests again")
 	cmd.Flags().DurationVar(&within, "within", 30*time.Second,
 		"how long to wait for current requests; the node refuses new ones even if this time is over")
 	return cmd
 }
 
-// drained waits until no request is under way.
-func drained(ctx context.Context, a *client.Admin, undo bool) (client.Drain, error) {
+// waitUntilDrained waits until no request is under way.
+func waitUntilDrained(ctx context.Context, a *client.Admin, undo bool) (client.Drain, error) {
 	poll := time.NewTicker(drainPoll)
 	defer poll.Stop()
+
 	for {
 		d, err := a.Drain(ctx, undo)
 		if err != nil || undo || d.InFlight == 0 {
@@ -76,8 +84,8 @@ func drained(ctx context.Context, a *client.Admin, undo bool) (client.Drain, err
 		}
 		select {
 		case <-ctx.Done():
-			return d, fmt.Errorf("%s takes no new requests, and %d are still under way: %w", d.Node,
-				d.InFlight, context.Cause(ctx))
+			return d, fmt.Errorf("%s takes no new requests, and %d are still under way: %w",
+				d.Node, d.InFlight, context.Cause(ctx))
 		case <-poll.C:
 		}
 	}

@@ -14,7 +14,7 @@ func main() {
 	defer stop()
 	err := run(ctx, os.Args[1:], os.Environ(), os.Stdout, os.Stderr)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "cartwheelctl:", explain(err))
+		fmt.Fprintln(os.Stderr, "cartwheelctl:", errorWithAdvice(err))
 	}
 	os.Exit(exitCode(err))
 }

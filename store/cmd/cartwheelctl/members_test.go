@@ -8,15 +8,16 @@ import (
 
 // A membership change from staging to abort, as an operator sees it.
 func TestMembershipCommandsFromStageToAbort(t *testing.T) {
-	at := cluster(t)
+	at := startCluster(t)
 	do := func(args ...string) string {
 		t.Helper()
-		out, _, err := ctl(t, append(args, at...)...)
+		out, _, err := runCtl(t, append(args, at...)...)
 		if err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}
 		return out
 	}
+
 	expect := func(out string, wants ...string) {
 		t.Helper()
 		for _, want := range wants {
@@ -25,24 +26,25 @@ func TestMembershipCommandsFromStageToAbort(t *testing.T) {
 			}
 		}
 	}
+
 	expect(do("members"), "n1", "member", "version 1 of the layout, settled")
 	expect(do("join", "n4=n4.invalid:7070", "--zone", "b", "--capacity", "2"),
-		"8 of 24 replicas would be copied",
-		"planned: join n4=n4.invalid:7070 --zone b --capacity 2", "commit 2")
+		"8 of 24 replicas would be copied", "planned: join n4=n4.invalid:7070 --zone b --capacity 2", "commit 2")
 	expect(do("plan", "--moves"), "FROM ALL OF", "commit 2")
 	expect(do("abort"), "the plan was discarded")
 	do("join", "n4=n4.invalid:7070")
 	expect(do("commit", "2"), "version 2 is committed")
 	expect(do("members"), "joining", "versions 1 (planned) and 2 (planned) are live",
 		"reads to those of 1", "waits for the ack of")
+
 	var m struct {
 		Step    string `json:"step"`
 		Settled bool   `json:"settled"`
 	}
-	if err := json.Unmarshal([]byte(do("members", "--json")), &m); err != nil || m.Settled ||
-		m.Step != "ack" {
-		t.Errorf("got %+v, %v", m, err)
+	if err := json.Unmarshal([]byte(do("members", "--json")), &m); err != nil || m.Settled || m.Step != "ack" {
+		t.Errorf("got %+v, %v; want a pending change at the step ack", m, err)
 	}
+
 	expect(do("abort", "3"), "version 3 reverts the change")
 	for _, c := range []struct {
 		args []string
@@ -56,18 +58,18 @@ func TestMembershipCommandsFromStageToAbort(t *testing.T) {
 		{[]string{"commit", "soon"}, 254, "no version"},
 		{[]string{"abort", "2"}, 1, "layout has changed since"},
 	} {
-		_, _, err := ctl(t, append(c.args, at...)...)
+		_, _, err := runCtl(t, append(c.args, at...)...)
 		if exitCode(err) != c.code || err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("%q: exit code %d, %v, want %d and %q", c.args, exitCode(err), err, c.code,
-				c.want)
+			t.Errorf("%q: exit code %d, %v, want %d and %q", c.args, exitCode(err), err, c.code, c.want)
 		}
 	}
+
 	do("set", "n1", "--capacity", "3")
-	_, _, err := ctl(t, append([]string{"commit", "4"}, at...)...)
-	if err == nil || !strings.Contains(err.Error(),
-		"wait until 'members' shows that it has settled") {
+	_, _, err := runCtl(t, append([]string{"commit", "4"}, at...)...)
+	if err == nil || !strings.Contains(err.Error(), "wait until 'members' shows that it has settled") {
 		t.Errorf("a second change: %v", err)
 	}
+
 	do("abort")
 	expect(do("force-remove", "n4"), "planned: force-remove n4")
 	expect(do("transfers"), "MEMBER", "n3", "STILL TO DROP")

@@ -14,8 +14,9 @@ import (
 	"cartwheel/store/client"
 )
 
-// table prints rows in columns. The first row is the heading. Shorter rows end with empty cells.
-func table(w io.Writer, rows [][]string) error {
+// printTable prints rows in columns. The first row is the heading. Shorter rows end with empty
+// cells.
+func printTable(w io.Writer, rows [][]string) error {
 	var text strings.Builder
 	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	for _, r := range rows {
@@ -26,9 +27,11 @@ func table(w io.Writer, rows [][]string) error {
 		// a missing cell would end the column for tabwriter, and the rows below would shift
 		fmt.Fprintln(t, strings.Join(r, "\t")+strings.Repeat("\t", len(rows[0])-len(r)))
 	}
+
 	if err := t.Flush(); err != nil {
 		return err
 	}
+
 	for line := range strings.Lines(text.String()) {
 		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
 			return err
@@ -44,7 +47,7 @@ func orDash(s string) string {
 	return s
 }
 
-func join(nodes []store.NodeID) string {
+func joinNodeIDs(nodes []store.NodeID) string {
 	names := make([]string, len(nodes))
 	for i, n := range nodes {
 		names[i] = string(n)
@@ -132,19 +135,30 @@ type (
 	}
 )
 
-func statusOf(member store.NodeID, s client.Status) statusJSON {
+func newStatusJSON(member store.NodeID, s client.Status) statusJSON {
 	out := statusJSON{
-		Member: member, NodeNumber: fmt.Sprintf("%016x", s.NodeNumber), Incarnation: s.Incarnation,
-		Ring:    ringDigest(s.RingDigest),
-		Settled: s.Settled, Draining: s.Draining, Fault: s.Fault, Damage: s.Damage,
-		DamagedDirs: s.DamagedDirs, Quarantined: s.Quarantined,
-		UptimeNanos: int64(s.Uptime), Wall: s.Wall.UTC(),
+		Member:        member,
+		NodeNumber:    fmt.Sprintf("%016x", s.NodeNumber),
+		Incarnation:   s.Incarnation,
+		Ring:          formatRingDigest(s.RingDigest),
+		Settled:       s.Settled,
+		Draining:      s.Draining,
+		Fault:         s.Fault,
+		Damage:        s.Damage,
+		DamagedDirs:   s.DamagedDirs,
+		Quarantined:   s.Quarantined,
+		UptimeNanos:   int64(s.Uptime),
+		Wall:          s.Wall.UTC(),
 		WriteAgeNanos: int64(s.WriteAge),
-		Hints:         s.Hints, InFlight: s.InFlight, Peers: []peerJSON{}, Counters: s.Counters,
+		Hints:         s.Hints,
+		InFlight:      s.InFlight,
+		Peers:         []peerJSON{},
+		Counters:      s.Counters,
 	}
 	if s.ClockKnown {
 		out.ClockOffsetNanos = &s.ClockOffset
 	}
+
 	for _, p := range s.Peers {
 		peer := peerJSON{p.Node, p.Up, p.Compared, int64(p.CleanAge), nil}
 		if p.ClockKnown {
@@ -155,24 +169,33 @@ func statusOf(member store.NodeID, s client.Status) statusJSON {
 	return out
 }
 
-// ringDigest formats the digest or id of a layout.
-func ringDigest(d uint64) string { return fmt.Sprintf("%016x", d) }
+// formatRingDigest formats the digest or id of a layout.
+func formatRingDigest(d uint64) string { return fmt.Sprintf("%016x", d) }
 
 func stateJSON(key string, siblings []store.Sibling, c store.Context, m store.Meta) keyJSON {
 	out := keyJSON{
-		Key: key, Siblings: siblingsJSON(siblings), Context: contextEncoding.EncodeToString(c),
+		Key:      key,
+		Siblings: siblingsJSON(siblings),
+		Context:  contextEncoding.EncodeToString(c),
 		Meta: metaJSON{
-			Coordinator: m.Coordinator, Partition: m.Partition, Forwarded: m.Forwarded,
-			Degraded: m.Degraded, Hinted: m.Hinted, Repairs: m.Repairs, Replies: []replyJSON{},
-			N: m.N, Need: m.Need, Owners: m.Owners, StandIns: m.StandIns,
-			TotalNanos: int64(m.Total), Entries: m.VectorEntries,
+			Coordinator: m.Coordinator,
+			Partition:   m.Partition,
+			Forwarded:   m.Forwarded,
+			Degraded:    m.Degraded,
+			Hinted:      m.Hinted,
+			Repairs:     m.Repairs,
+			Replies:     []replyJSON{},
+			N:           m.N,
+			Need:        m.Need,
+			Owners:      m.Owners,
+			StandIns:    m.StandIns,
+			TotalNanos:  int64(m.Total),
+			Entries:     m.VectorEntries,
 		},
 	}
+
 	for _, r := range m.Replies {
-		out.Meta.Replies = append(out.Meta.Replies, replyJSON{
-			r.Node, r.For, r.State.String(),
-			int64(r.RTT),
-		})
+		out.Meta.Replies = append(out.Meta.Replies, replyJSON{r.Node, r.For, r.State.String(), int64(r.RTT)})
 	}
 	return out
 }

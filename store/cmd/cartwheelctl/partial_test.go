@@ -11,10 +11,11 @@ import (
 
 // Output says how many members answered, and claims nothing if none did.
 func TestOutputSaysHowManyMembersAnswered(t *testing.T) {
-	at := cluster(t)
-	if _, _, err := ctl(t, append([]string{"put", "k", "v", "-w", "3"}, at...)...); err != nil {
+	at := startCluster(t)
+	if _, _, err := runCtl(t, append([]string{"put", "k", "v", "-w", "3"}, at...)...); err != nil {
 		t.Fatal(err)
 	}
+
 	gone := closedAddress(t)
 	for _, c := range []struct {
 		command string
@@ -27,8 +28,7 @@ func TestOutputSaysHowManyMembersAnswered(t *testing.T) {
 		{"replicas k", "the 2 of 3 owners that answered agree", "none of the 3 owners answered"},
 	} {
 		ask := func(silent string) (string, error) { // the first --map of a member counts
-			out, _, err := ctl(t, slices.Concat(strings.Fields(c.command),
-				[]string{"--map", silent}, at)...)
+			out, _, err := runCtl(t, slices.Concat(strings.Fields(c.command), []string{"--map", silent}, at)...)
 			return out, err
 		}
 		out, err := ask("n3=" + gone)
@@ -42,7 +42,7 @@ func TestOutputSaysHowManyMembersAnswered(t *testing.T) {
 	}
 }
 
-func TestADrainedNodeIsShownAsSuch(t *testing.T) {
+func TestDrainedNodeIsShownAsSuch(t *testing.T) {
 	for want, s := range map[string]client.Status{
 		"drained":              {Draining: true, Settled: true},
 		"read only: full disk": {Draining: true, Fault: "full disk"},
@@ -52,14 +52,14 @@ func TestADrainedNodeIsShownAsSuch(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	if !statusOf("n1", client.Status{Draining: true}).Draining {
+	if !newStatusJSON("n1", client.Status{Draining: true}).Draining {
 		t.Error("JSON does not show it")
 	}
 }
 
 func TestShortRowsDoNotShiftColumns(t *testing.T) {
 	var out strings.Builder
-	if err := table(&out, [][]string{
+	if err := printTable(&out, [][]string{
 		{"A", "B", "C"}, {"1", "2", "3"}, {"1", "not reached"}, {"1", "2", "3"},
 	}); err != nil {
 		t.Fatal(err)
@@ -96,10 +96,9 @@ func TestMisspelledNamesAreCorrected(t *testing.T) {
 }
 
 // A value above the size limit fails definitely, even without a reachable node.
-func TestALargeValueIsNotWritten(t *testing.T) {
-	_, _, err := ctl(t, "put", "k", strings.Repeat("x", store.ValueSizeBytesMax+1), "--server",
-		closedAddress(t))
-	if exitCode(err) != 1 || !strings.Contains(explain(err), "at most 1048576 bytes") {
+func TestLargeValueIsNotWritten(t *testing.T) {
+	_, _, err := runCtl(t, "put", "k", strings.Repeat("x", store.ValueSizeBytesMax+1), "--server", closedAddress(t))
+	if exitCode(err) != 1 || !strings.Contains(errorWithAdvice(err), "at most 1048576 bytes") {
 		t.Errorf("got %v, exit code %d", err, exitCode(err))
 	}
 }

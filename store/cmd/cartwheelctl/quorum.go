@@ -15,26 +15,23 @@ import (
 type quorumFlags struct {
 	replicas, quorum, owners, durable, confirms int
 
-	strict, sloppy bool
-	repair, absent string
-	durability     string
-	floor          string // a context as it is printed
-	within         time.Duration
+	strict, sloppy   bool
+	repair, notFound string
+	durability       string
+	floor            string // a context as it is printed
+	timeout          time.Duration
 }
 
-func (c *quorumFlags) register(cmd *cobra.Command, letter, of, primaries string) {
+func (c *quorumFlags) register(cmd *cobra.Command, letter, operation, primaries string) {
 	f := cmd.Flags()
-	f.IntVarP(&c.quorum, of+"-quorum", letter, 0,
+	f.IntVarP(&c.quorum, operation+"-quorum", letter, 0,
 		"replicas that must answer; 0: the default of the key's bucket")
-	f.IntVarP(&c.replicas, "replicas", "n", 0,
-		"owners to ask, in the order of the preference list")
-	f.IntVar(&c.owners, primaries, 0,
-		"owners that must answer; fallback nodes do not count")
+	f.IntVarP(&c.replicas, "replicas", "n", 0, "owners to ask, in the order of the preference list")
+	f.IntVar(&c.owners, primaries, 0, "owners that must answer; fallback nodes do not count")
 	f.IntVar(&c.confirms, "node-confirms", 0, "distinct nodes that must answer, including fallback nodes")
 	f.BoolVar(&c.strict, "strict", false, "count only answers of the key's owners")
-	f.BoolVar(&c.sloppy, "sloppy", false,
-		"also count answers of fallback nodes for owners that are down")
-	f.DurationVar(&c.within, "within", 0,
+	f.BoolVar(&c.sloppy, "sloppy", false, "also count answers of fallback nodes for owners that are down")
+	f.DurationVar(&c.timeout, "within", 0,
 		"how long the cluster may take before it gives up; --timeout is how long this command waits")
 }
 
@@ -42,7 +39,7 @@ func (c *quorumFlags) registerRead(cmd *cobra.Command) {
 	c.register(cmd, "r", "read", "pr")
 	cmd.Flags().StringVar(&c.repair, "repair", "",
 		"when to update replicas that are behind: async, blocking, none, or sampled, which asks no more owners than needed")
-	cmd.Flags().StringVar(&c.absent, "not-found", "",
+	cmd.Flags().StringVar(&c.notFound, "not-found", "",
 		"whether an answer without the key counts toward -r: counts, does-not-count or basic-quorum")
 	cmd.Flags().StringVar(&c.floor, "floor", "",
 		"return at least what this context covers, or fail; reads and writes print a context")
@@ -55,8 +52,8 @@ func (c *quorumFlags) registerWrite(cmd *cobra.Command) {
 		"copies that are on disk when the write is acknowledged: all, one (the coordinator's copy) or none")
 }
 
-// counts refuses negative numbers, which the store would report as large positive ones.
-func (c *quorumFlags) counts(quorum, owners string) error {
+// validateCounts refuses negative numbers, which the store would report as large positive ones.
+func (c *quorumFlags) validateCounts(quorum, owners string) error {
 	for _, f := range []struct {
 		flag  string
 		value int
@@ -86,39 +83,40 @@ func (c *quorumFlags) mode() (store.Mode, error) {
 	return store.ModeDefault, nil
 }
 
-func (c *quorumFlags) read() (store.ReadOptions, error) {
+func (c *quorumFlags) readOptions() (store.ReadOptions, error) {
 	mode, merr := c.mode()
 	repair, rerr := store.ParseRepair(c.repair)
-	absent, aerr := store.ParseNotFound(c.absent)
+	absent, aerr := store.ParseNotFound(c.notFound)
 	floor, ferr := contextEncoding.DecodeString(c.floor)
 	if ferr != nil {
 		ferr = errors.New("want a context as 'cartwheelctl siblings KEY' prints it")
 	}
-	if err := errors.Join(c.counts("--read-quorum", "--pr"), merr, named("--repair", rerr),
-		named("--not-found", aerr), named("--floor", ferr)); err != nil {
+	if err := errors.Join(c.validateCounts("--read-quorum", "--pr"), merr, wrapFlagError("--repair", rerr),
+		wrapFlagError("--not-found", aerr), wrapFlagError("--floor", ferr)); err != nil {
 		return store.ReadOptions{}, fmt.Errorf("%w: %w", errUsage, err)
 	}
+
 	return store.ReadOptions{
 		N: c.replicas, R: c.quorum, PR: c.owners, NodeConfirms: c.confirms,
-		Mode: mode, Repair: repair, NotFound: absent, Timeout: c.within, Floor: floor,
+		Mode: mode, Repair: repair, NotFound: absent, Timeout: c.timeout, Floor: floor,
 	}, nil
 }
 
-func (c *quorumFlags) write() (store.WriteOptions, error) {
+func (c *quorumFlags) writeOptions() (store.WriteOptions, error) {
 	mode, merr := c.mode()
 	durability, derr := store.ParseDurability(c.durability)
-	if err := errors.Join(c.counts("--write-quorum", "--pw"), merr, named("--durability",
-		derr)); err != nil {
+	if err := errors.Join(c.validateCounts("--write-quorum", "--pw"),
+		merr, wrapFlagError("--durability", derr)); err != nil {
 		return store.WriteOptions{}, fmt.Errorf("%w: %w", errUsage, err)
 	}
 	return store.WriteOptions{
 		N: c.replicas, W: c.quorum, PW: c.owners, DW: c.durable, NodeConfirms: c.confirms,
-		Mode: mode, Durability: durability, Timeout: c.within,
+		Mode: mode, Durability: durability, Timeout: c.timeout,
 	}, nil
 }
 
-// named adds the name of a flag to an error.
-func named(flag string, err error) error {
+// wrapFlagError adds the name of a flag to an error.
+func wrapFlagError(flag string, err error) error {
 	if err == nil {
 		return nil
 	}

@@ -15,36 +15,40 @@ import (
 	"cartwheel/store/ring"
 )
 
-func replicasCommand(g *globals) *cobra.Command {
+func replicasCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "replicas KEY", Short: "Show each member's own copy of a key", Args: arguments("KEY"),
-		Long: "Show each member's own copy of a key, and the owners for which it keeps hints of the key.",
+		Use:   "replicas KEY",
+		Short: "Show each member's own copy of a key",
+		Args:  requireArgs("KEY"),
+		Long:  "Show each member's own copy of a key, and the owners for which it keeps hints of the key.",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answers, layout, err := askAll(cmd.Context(), g, func(ctx context.Context,
-				a *client.Admin,
+			answers, layout, err := queryAllMembers(cmd.Context(), g, func(
+				ctx context.Context, a *client.Admin,
 			) (client.Copy, error) {
 				return a.ReadReplica(ctx, store.Key(args[0]))
 			})
 			if err != nil {
 				return err
 			}
+
 			_, list, err := preferenceList(layout, args[0])
 			if err != nil {
 				return err
 			}
-			copies := inOrder(answers, list)
+
+			copies := sortByPreference(answers, list)
 			if g.json {
-				return errors.Join(printJSON(cmd.OutOrStdout(), replicasJSON(copies)),
-					unreachable(answers))
+				return errors.Join(printJSON(cmd.OutOrStdout(), replicasJSON(copies)), joinMemberErrors(answers))
 			}
-			err = table(cmd.OutOrStdout(), replicaRows(copies, layout.Replicas))
-			fmt.Fprintln(cmd.OutOrStdout(), agreement(copies, layout.Replicas))
-			return errors.Join(err, unreachable(answers))
+
+			err = printTable(cmd.OutOrStdout(), replicaRows(copies, layout.Replicas))
+			fmt.Fprintln(cmd.OutOrStdout(), describeAgreement(copies, layout.Replicas))
+			return errors.Join(err, joinMemberErrors(answers))
 		},
 	}
 }
 
-func inOrder(answers []response[client.Copy], list []store.NodeID) (out []response[client.Copy]) {
+func sortByPreference(answers []memberResponse[client.Copy], list []store.NodeID) (out []memberResponse[client.Copy]) {
 	for _, n := range list {
 		for _, a := range answers {
 			if a.member.ID == n {
@@ -55,7 +59,7 @@ func inOrder(answers []response[client.Copy], list []store.NodeID) (out []respon
 	return out
 }
 
-func replicaRows(copies []response[client.Copy], owners int) [][]string {
+func replicaRows(copies []memberResponse[client.Copy], owners int) [][]string {
 	rows := [][]string{{"MEMBER", "ROLE", "VALUES", "VECTOR", "STATE", "HINTS FOR"}}
 	for i, a := range copies {
 		role := "owner"
@@ -72,7 +76,7 @@ func replicaRows(copies []response[client.Copy], owners int) [][]string {
 		}
 		rows = append(rows, []string{
 			string(a.member.ID), role, orDash(strings.Join(values, " | ")), a.answer.Vector,
-			digest(a.answer.State), orDash(join(a.answer.HintedFor)),
+			digest(a.answer.State), orDash(joinNodeIDs(a.answer.HintedFor)),
 		})
 	}
 	return rows
@@ -86,8 +90,8 @@ func digest(state []byte) string {
 	return fmt.Sprintf("%08x", crc32.ChecksumIEEE(state))
 }
 
-// agreement tells whether the owners that answered have equal records.
-func agreement(copies []response[client.Copy], owners int) string {
+// describeAgreement tells whether the owners that answered have equal records.
+func describeAgreement(copies []memberResponse[client.Copy], owners int) string {
 	var first []byte
 	answered, differ := 0, false
 	for i, a := range copies {
@@ -102,21 +106,23 @@ func agreement(copies []response[client.Copy], owners int) string {
 		}
 		answered++
 	}
+
 	switch {
 	case differ:
-		return fmt.Sprintf("the %d owners that answered differ: a read repairs them, and so does anti-entropy within seconds", answered)
+		return fmt.Sprintf(
+			"the %d owners that answered differ: a read repairs them, and so does anti-entropy within seconds",
+			answered)
 	case answered == 0:
 		return fmt.Sprintf("none of the %d owners answered", owners)
 	case answered == 1 && owners > 1:
-		return fmt.Sprintf("only one of %d owners answered: there is nothing to compare it with",
-			owners)
+		return fmt.Sprintf("only one of %d owners answered: there is nothing to compare it with", owners)
 	case answered < owners:
 		return fmt.Sprintf("the %d of %d owners that answered agree", answered, owners)
 	}
 	return fmt.Sprintf("all %d owners agree", owners)
 }
 
-func replicasJSON(copies []response[client.Copy]) any {
+func replicasJSON(copies []memberResponse[client.Copy]) any {
 	type copyJSON struct {
 		Member    store.NodeID   `json:"member"`
 		Owner     bool           `json:"owner"`
@@ -126,12 +132,16 @@ func replicasJSON(copies []response[client.Copy]) any {
 		HintedFor []store.NodeID `json:"hinted_for"`
 		Error     string         `json:"error,omitempty"`
 	}
+
 	out := []copyJSON{}
 	for _, a := range copies {
 		c := copyJSON{
-			Member: a.member.ID, Owner: a.answer.Owner, Siblings: siblingsJSON(a.answer.Siblings),
-			Vector: a.answer.Vector, State: a.answer.State, HintedFor: append([]store.NodeID{},
-				a.answer.HintedFor...),
+			Member:    a.member.ID,
+			Owner:     a.answer.Owner,
+			Siblings:  siblingsJSON(a.answer.Siblings),
+			Vector:    a.answer.Vector,
+			State:     a.answer.State,
+			HintedFor: append([]store.NodeID{}, a.answer.HintedFor...),
 		}
 		if a.err != nil {
 			c.Error = a.err.Error()
@@ -143,10 +153,7 @@ func replicasJSON(copies []response[client.Copy]) any {
 
 // preferenceList returns the partition and the preference list of a key.
 func preferenceList(l client.Layout, key string) (ring.Partition, []store.NodeID, error) {
-	own, err := ring.New(ring.Options{
-		Members: l.Members, Partitions: len(l.Partitions),
-		Replicas: l.Replicas,
-	})
+	own, err := ring.New(ring.Options{Members: l.Members, Partitions: len(l.Partitions), Replicas: l.Replicas})
 	if err != nil {
 		return 0, nil, err
 	}

@@ -10,13 +10,13 @@ import (
 	"cartwheel/store/client"
 )
 
-func ringCommand(g *globals) *cobra.Command {
+func ringCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
-		Use: "ring [KEY]", Short: "Show how many partitions each member owns, or which nodes serve a key",
+		Use:   "ring [KEY]",
+		Short: "Show how many partitions each member owns, or which nodes serve a key",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 1 {
-				return fmt.Errorf("%w: ring takes one KEY or none, got %d arguments", errUsage,
-					len(args))
+				return fmt.Errorf("%w: ring takes one KEY or none, got %d arguments", errUsage, len(args))
 			}
 			return nil
 		},
@@ -35,13 +35,14 @@ func ringCommand(g *globals) *cobra.Command {
 	}
 }
 
-func (g *globals) showMembers(cmd *cobra.Command, l client.Layout) error {
+func (g *globalFlags) showMembers(cmd *cobra.Command, l client.Layout) error {
 	type memberJSON struct {
 		ID      store.NodeID `json:"id"`
 		Address string       `json:"address"`
 		Leads   int          `json:"leads"` // partitions of which the member is the first owner
 		Owns    int          `json:"owns"`
 	}
+
 	list, rows := []memberJSON{}, [][]string{{"MEMBER", "ADDRESS", "LEADS", "OWNS"}}
 	for _, m := range l.Members {
 		j := memberJSON{ID: m.ID, Address: m.Address}
@@ -54,23 +55,22 @@ func (g *globals) showMembers(cmd *cobra.Command, l client.Layout) error {
 			}
 		}
 		list = append(list, j)
-		rows = append(rows, []string{
-			string(m.ID), m.Address, fmt.Sprint(j.Leads),
-			fmt.Sprint(j.Owns),
-		})
+		rows = append(rows, []string{string(m.ID), m.Address, fmt.Sprint(j.Leads), fmt.Sprint(j.Owns)})
 	}
+
 	if g.json {
 		return printJSON(cmd.OutOrStdout(), map[string]any{
 			"members": list, "partitions": len(l.Partitions), "replicas": l.Replicas,
-			"digest": ringDigest(l.Digest),
+			"digest": formatRingDigest(l.Digest),
 		})
 	}
-	fmt.Fprintf(cmd.OutOrStdout(), "%d partitions, %d replicas, digest %s\n", len(l.Partitions),
-		l.Replicas, ringDigest(l.Digest))
-	return table(cmd.OutOrStdout(), rows)
+
+	fmt.Fprintf(cmd.OutOrStdout(), "%d partitions, %d replicas, digest %s\n",
+		len(l.Partitions), l.Replicas, formatRingDigest(l.Digest))
+	return printTable(cmd.OutOrStdout(), rows)
 }
 
-func (g *globals) showKey(cmd *cobra.Command, l client.Layout, key string) error {
+func (g *globalFlags) showKey(cmd *cobra.Command, l client.Layout, key string) error {
 	partition, list, err := preferenceList(l, key)
 	if err != nil {
 		return err
@@ -82,6 +82,6 @@ func (g *globals) showKey(cmd *cobra.Command, l client.Layout, key string) error
 		})
 	}
 	fmt.Fprintf(cmd.OutOrStdout(), "partition  %d\nowners     %s\nfallbacks  %s\n",
-		partition, join(list[:l.Replicas]), orDash(join(list[l.Replicas:])))
+		partition, joinNodeIDs(list[:l.Replicas]), orDash(joinNodeIDs(list[l.Replicas:])))
 	return nil
 }

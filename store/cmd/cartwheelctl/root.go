@@ -34,9 +34,9 @@ import (
 // 'cartwheeld local', and the default of --listen.
 var defaultServers = []string{"127.0.0.1:7071", "127.0.0.1:7070"}
 
-// listening returns the first address that accepts a connection, or the first address if none
-// does.
-func listening(addresses []string) string {
+// firstListeningAddress returns the first address that accepts a connection, or the first address
+// if none does.
+func firstListeningAddress(addresses []string) string {
 	for _, a := range addresses {
 		if conn, err := net.DialTimeout("tcp", a, time.Second); err == nil {
 			_ = conn.Close()
@@ -52,35 +52,35 @@ var errUsage = errors.New("wrong usage")
 // errNoValue is the error of a read that found no value.
 var errNoValue = errors.New("no value")
 
-// globals are the flags that all commands have.
-type globals struct {
-	servers []string
-	mapped  []string // id=host:port
-	timeout time.Duration
-	json    bool
-	tls     credentials.Files
-	token   string            // name of a file
-	dial    []grpc.DialOption // options for tls and token
+// globalFlags are the flags that all commands have.
+type globalFlags struct {
+	servers          []string
+	addressOverrides []string // id=host:port
+	timeout          time.Duration
+	json             bool
+	tls              credentials.Files
+	tokenFile        string
+	dialOptions      []grpc.DialOption // options for tls and token
 
 	adminPort int // port for operators on every member; 0: the port of its address
 
-	values io.Writer // standard output for a value, which scripts need unchanged
+	rawStdout io.Writer // standard output for a value, which scripts need unchanged
 }
 
 // run runs the command line.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) error {
-	g := &globals{values: stdout}
+	g := &globalFlags{rawStdout: stdout}
 	if f, ok := stdout.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		g.values = plaintext.Writer(stdout)
+		g.rawStdout = plaintext.Writer(stdout)
 	}
-	cmd := root(g, environ)
+	cmd := rootCommand(g, environ)
 	cmd.SetArgs(args)
 	cmd.SetOut(plaintext.Writer(stdout))
 	cmd.SetErr(plaintext.Writer(stderr))
 	return cmd.ExecuteContext(ctx)
 }
 
-func root(g *globals, environ []string) *cobra.Command {
+func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cartwheelctl",
 		Short: "Read, write and inspect a cluster of the store",
@@ -106,34 +106,36 @@ func root(g *globals, environ []string) *cobra.Command {
 			return cmd.Help()
 		},
 		PersistentPreRunE: func(*cobra.Command, []string) error {
-			if err := checkVariables(environ); err != nil {
+			if err := checkEnvironment(environ); err != nil {
 				return err
 			}
-			return g.fromEnvironment(func(name string) (string, bool) {
+			return g.applyEnvironment(func(name string) (string, bool) {
 				return spelling.Lookup(environ, name)
 			})
 		},
 	}
+
 	cmd.SetVersionTemplate(build.Template)
 	f := cmd.PersistentFlags()
 	f.StringSliceVar(&g.servers, "server", nil,
-		"host:port of a node, may be repeated: the next is tried when one cannot be reached\n(default "+strings.Join(defaultServers, " or ")+", or CARTWHEELCTL_SERVER)")
-	f.StringSliceVar(&g.mapped, "map", nil,
+		"host:port of a node, may be repeated: the next is tried when one cannot be reached\n(default "+
+			strings.Join(defaultServers, " or ")+", or CARTWHEELCTL_SERVER)")
+	f.StringSliceVar(&g.addressOverrides, "map", nil,
 		"id=host:port: address of a member as seen from here, if it differs; may be repeated\n(or CARTWHEELCTL_MAP)")
 	f.DurationVar(&g.timeout, "timeout", 5*time.Second, "how long one call may take")
 	f.BoolVar(&g.json, "json", false, "print JSON instead of tables")
 	f.StringVar(&g.tls.CA, "tls-ca", "",
 		"file with the authorities that sign the nodes' certificates; turns on TLS\n(or CARTWHEELCTL_TLS_CA)")
-	f.StringVar(&g.tls.Cert, "tls-cert", "",
-		"file of the client certificate (or CARTWHEELCTL_TLS_CERT)")
+	f.StringVar(&g.tls.Cert, "tls-cert", "", "file of the client certificate (or CARTWHEELCTL_TLS_CERT)")
 	f.StringVar(&g.tls.Key, "tls-key", "", "file of its private key (or CARTWHEELCTL_TLS_KEY)")
-	f.StringVar(&g.token, "token-file", "",
+	f.StringVar(&g.tokenFile, "token-file", "",
 		"file with the operators' secret, if nodes have --admin-token-file (or CARTWHEELCTL_TOKEN_FILE)")
 	f.IntVar(&g.adminPort, "admin-port", 0,
 		"port for operators on every member, if nodes have --admin-listen (or CARTWHEELCTL_ADMIN_PORT);\n--server must have this port, too")
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w: %w", errUsage, spelling.Flag(err, cmd.Flags()))
 	})
+
 	cmd.AddCommand(getCommand(g), siblingsCommand(g), putCommand(g), deleteCommand(g),
 		listCommand(g),
 		ringCommand(g), membersCommand(g), joinCommand(g), leaveCommand(g), replaceCommand(g),
@@ -146,8 +148,8 @@ func root(g *globals, environ []string) *cobra.Command {
 	return cmd
 }
 
-// checkVariables refuses misspelled environment variables.
-func checkVariables(environ []string) error {
+// checkEnvironment refuses misspelled environment variables.
+func checkEnvironment(environ []string) error {
 	known := []string{
 		"CARTWHEELCTL_SERVER", "CARTWHEELCTL_MAP", "CARTWHEELCTL_ADMIN_PORT",
 		"CARTWHEELCTL_TOKEN_FILE", "CARTWHEELCTL_TLS_CA", "CARTWHEELCTL_TLS_CERT",
@@ -155,99 +157,97 @@ func checkVariables(environ []string) error {
 	}
 	for _, name := range spelling.Unknown(environ, "CARTWHEELCTL_", known) {
 		if near := spelling.Nearest(name, known); near != "" {
-			return fmt.Errorf("%w: the environment variable %s is unknown: %s is meant?", errUsage,
-				name, near)
+			return fmt.Errorf("%w: the environment variable %s is unknown: %s is meant?", errUsage, name, near)
 		}
 	}
 	return nil
 }
 
-func (g *globals) fromEnvironment(lookupEnv func(string) (string, bool)) error {
+func (g *globalFlags) applyEnvironment(lookupEnv func(string) (string, bool)) error {
 	if v, ok := lookupEnv("CARTWHEELCTL_SERVER"); ok && v != "" && len(g.servers) == 0 {
 		g.servers = strings.Split(v, ",")
 	}
-	if v, ok := lookupEnv("CARTWHEELCTL_MAP"); ok && v != "" && len(g.mapped) == 0 {
-		g.mapped = strings.Split(v, ",")
+	if v, ok := lookupEnv("CARTWHEELCTL_MAP"); ok && v != "" && len(g.addressOverrides) == 0 {
+		g.addressOverrides = strings.Split(v, ",")
 	}
 	if len(g.servers) == 0 {
-		g.servers = []string{listening(defaultServers)}
+		g.servers = []string{firstListeningAddress(defaultServers)}
 	}
 	if g.timeout < 0 {
 		return fmt.Errorf("%w: --timeout is %v, want more than 0", errUsage, g.timeout)
 	}
+
 	for _, s := range g.servers {
 		if host, port, err := net.SplitHostPort(s); err != nil || host == "" || port == "" {
 			return fmt.Errorf("%w: --server %q is not of the form host:port", errUsage, s)
 		}
 	}
+
 	if v, ok := lookupEnv("CARTWHEELCTL_ADMIN_PORT"); ok && v != "" && g.adminPort == 0 {
 		port, err := strconv.Atoi(v)
 		if err != nil {
-			return fmt.Errorf("%w: CARTWHEELCTL_ADMIN_PORT is %q, want the number of a port",
-				errUsage, v)
+			return fmt.Errorf("%w: CARTWHEELCTL_ADMIN_PORT is %q, want the number of a port", errUsage, v)
 		}
 		g.adminPort = port
 	}
 	if g.adminPort < 0 || g.adminPort > math.MaxUint16 {
-		return fmt.Errorf("%w: --admin-port is %d, want the number of a port", errUsage,
-			g.adminPort)
+		return fmt.Errorf("%w: --admin-port is %d, want the number of a port", errUsage, g.adminPort)
 	}
-	for _, m := range g.mapped {
-		if id, address, ok := strings.Cut(m, "="); !ok || id == "" || !strings.Contains(address,
-			":") {
+
+	for _, m := range g.addressOverrides {
+		if id, address, ok := strings.Cut(m, "="); !ok || id == "" || !strings.Contains(address, ":") {
 			return fmt.Errorf("%w: --map %q is not of the form id=host:port", errUsage, m)
 		}
 	}
-	return g.secure(lookupEnv)
+	return g.loadCredentials(lookupEnv)
 }
 
-// secure sets up TLS and the operators' token, if their flags are set.
-func (g *globals) secure(lookupEnv func(string) (string, bool)) error {
-	for name, file := range map[string]*string{
-		"CA": &g.tls.CA, "CERT": &g.tls.Cert,
-		"KEY": &g.tls.Key,
-	} {
+// loadCredentials sets up TLS and the operators' token, if their flags are set.
+func (g *globalFlags) loadCredentials(lookupEnv func(string) (string, bool)) error {
+	for name, file := range map[string]*string{"CA": &g.tls.CA, "CERT": &g.tls.Cert, "KEY": &g.tls.Key} {
 		if v, ok := lookupEnv("CARTWHEELCTL_TLS_" + name); ok && *file == "" {
 			*file = v
 		}
 	}
-	if v, ok := lookupEnv("CARTWHEELCTL_TOKEN_FILE"); ok && g.token == "" {
-		g.token = v
+	if v, ok := lookupEnv("CARTWHEELCTL_TOKEN_FILE"); ok && g.tokenFile == "" {
+		g.tokenFile = v
 	}
-	if g.token != "" {
-		token, err := credentials.OpenToken(g.token)
+
+	if g.tokenFile != "" {
+		token, err := credentials.OpenToken(g.tokenFile)
 		if err != nil {
 			return fmt.Errorf("%w: --token-file: %w", errUsage, err)
 		}
-		g.dial = append(g.dial, rpc.WithBearer(token.Text))
+		g.dialOptions = append(g.dialOptions, rpc.WithBearer(token.Text))
 	}
 	if g.tls == (credentials.Files{}) {
 		return nil
 	}
+
 	source, err := credentials.Open(g.tls, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return fmt.Errorf("%w: --tls-ca, --tls-cert, --tls-key: %w", errUsage, err)
 	}
-	g.dial = append(g.dial, grpc.WithTransportCredentials(source.Client()))
+	g.dialOptions = append(g.dialOptions, grpc.WithTransportCredentials(source.Client()))
 	return nil
 }
 
-// arguments checks the number of arguments. The error names those that are expected.
-func arguments(names ...string) cobra.PositionalArgs {
+// requireArgs checks the number of arguments. The error names those that are expected.
+func requireArgs(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if len(args) == len(names) {
 			return nil
 		}
-		return fmt.Errorf("%w: %s takes %s, got %d arguments", errUsage, cmd.Name(),
-			cmp.Or(strings.Join(names, " and "), "no arguments"), len(args))
+		return fmt.Errorf("%w: %s takes %s, got %d arguments",
+			errUsage, cmd.Name(), cmp.Or(strings.Join(names, " and "), "no arguments"), len(args))
 	}
 }
 
 // withClient runs f with a client of the cluster.
-func (g *globals) withClient(f func(*client.Client) error) error {
+func (g *globalFlags) withClient(f func(*client.Client) error) error {
 	c, err := client.Dial(client.Options{
 		Addresses: g.servers, InOrder: true, Timeout: g.timeout,
-		DialOptions: g.dial,
+		DialOptions: g.dialOptions,
 	})
 	if err != nil {
 		return err
@@ -269,8 +269,8 @@ func exitCode(err error) int {
 	return 1
 }
 
-// explain adds to an error what the user can do about it.
-func explain(err error) string {
+// errorWithAdvice adds to an error what the user can do about it.
+func errorWithAdvice(err error) string {
 	var e *client.Error
 	isWrite := errors.As(err, &e) && (e.Op == "put" || e.Op == "delete")
 	hint := ""
@@ -284,7 +284,9 @@ func explain(err error) string {
 	case errors.Is(err, store.ErrSiblings):
 		hint = "merge the siblings: read them with 'cartwheelctl siblings KEY', then put their merged value with --merge"
 	case errors.Is(err, store.ErrTooLarge):
-		hint = fmt.Sprintf("a value has at most %d bytes: store larger ones in parts, or merge the siblings that fill the key", store.ValueSizeBytesMax)
+		hint = fmt.Sprintf(
+			"a value has at most %d bytes: store larger ones in parts, or merge the siblings that fill the key",
+			store.ValueSizeBytesMax)
 	case errors.Is(err, store.ErrSession):
 		hint = "the nodes that have it cannot be reached: 'cartwheelctl status' shows who is up; without --floor an older state is shown"
 	case errors.Is(err, store.ErrNoQuorum):
@@ -308,6 +310,7 @@ func explain(err error) string {
 	case errors.Is(err, context.DeadlineExceeded):
 		hint = "--timeout allows more time, 'cartwheelctl status' shows who is up"
 	}
+
 	message := plaintext.Indent(err.Error(), "  ")
 	if hint == "" {
 		return message

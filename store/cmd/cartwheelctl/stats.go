@@ -13,10 +13,11 @@ import (
 	"cartwheel/store/client"
 )
 
-func statsCommand(g *globals) *cobra.Command {
+func statsCommand(g *globalFlags) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
-		Use: "stats [PREFIX]", Short: "Show the counters of every member",
+		Use:   "stats [PREFIX]",
+		Short: "Show the counters of every member",
 		Long: "Show the counters of every member since it started. Counters that are 0 on all members are left out.\n" +
 			"docs/store/OPERATIONS.md says which to watch. cartwheeld --debug-listen exports them to Prometheus.",
 		Example: "  cartwheelctl stats hints\n  cartwheelctl stats --all",
@@ -28,14 +29,15 @@ func statsCommand(g *globals) *cobra.Command {
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answers, _, err := askAll(cmd.Context(), g, func(ctx context.Context,
-				a *client.Admin,
+			answers, _, err := queryAllMembers(cmd.Context(), g, func(
+				ctx context.Context, a *client.Admin,
 			) (client.Status, error) {
 				return a.Status(ctx)
 			})
 			if err != nil {
 				return err
 			}
+
 			byMember := make(map[store.NodeID]map[string]uint64)
 			rows, names := [][]string{{"COUNTER"}}, []string{}
 			for _, a := range answers {
@@ -48,6 +50,7 @@ func statsCommand(g *globals) *cobra.Command {
 					}
 				}
 			}
+
 			slices.Sort(names)
 			for _, name := range names {
 				row := []string{name}
@@ -60,6 +63,7 @@ func statsCommand(g *globals) *cobra.Command {
 				}
 				rows = append(rows, row)
 			}
+
 			switch {
 			case g.json:
 				err = printJSON(cmd.OutOrStdout(), byMember)
@@ -68,14 +72,14 @@ func statsCommand(g *globals) *cobra.Command {
 				if len(args) > 0 {
 					nothing = fmt.Sprintf("no counter that begins with %q is above 0", args[0])
 				}
-				err = printNone(cmd.OutOrStdout(), nothing, answers)
-				if _, some := scope(answers); some && !all {
+				err = printNothingFound(cmd.OutOrStdout(), nothing, answers)
+				if _, anyAnswered := describeCoverage(answers); anyAnswered && !all {
 					fmt.Fprintln(cmd.ErrOrStderr(), "--all also shows counters that are 0")
 				}
 			default:
-				err = table(cmd.OutOrStdout(), rows)
+				err = printTable(cmd.OutOrStdout(), rows)
 			}
-			return errors.Join(err, unreachable(answers))
+			return errors.Join(err, joinMemberErrors(answers))
 		},
 	}
 	c.Flags().BoolVar(&all, "all", false, "also show counters that are 0")

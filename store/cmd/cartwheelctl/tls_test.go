@@ -18,38 +18,33 @@ import (
 // flags.
 func TestTLSFlagsApplyToEveryConnection(t *testing.T) {
 	authority := certtest.New(t)
-	source, err := credentials.Open(authority.Write(t, t.TempDir(), "n1"),
-		slog.New(slog.DiscardHandler))
+	source, err := credentials.Open(authority.Write(t, t.TempDir(), "n1"), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
 	guard := transport.Guard{Peers: []string{"n1"}, Admins: []string{"ops"}}
-	servers := clusterWith(t, []grpc.DialOption{grpc.WithTransportCredentials(source.Client())},
+	servers := startClusterWith(t, []grpc.DialOption{grpc.WithTransportCredentials(source.Client())},
 		[]grpc.ServerOption{
 			grpc.Creds(source.Server(false)),
 			grpc.ChainUnaryInterceptor(guard.Interceptor()),
 		})
 	flags := func(f credentials.Files) []string {
-		return slices.Concat(servers, []string{
-			"--tls-ca", f.CA, "--tls-cert", f.Cert, "--tls-key",
-			f.Key,
-		})
+		return slices.Concat(servers, []string{"--tls-ca", f.CA, "--tls-cert", f.Cert, "--tls-key", f.Key})
 	}
-	ops, shopper := flags(authority.Write(t, t.TempDir(), "ops")),
-		flags(authority.Write(t, t.TempDir(), "shopper"))
+	ops, shopper := flags(authority.Write(t, t.TempDir(), "ops")), flags(authority.Write(t, t.TempDir(), "shopper"))
 
-	if _, stderr, err := ctl(t, append([]string{"put", "k", "v"}, ops...)...); err != nil {
+	if _, stderr, err := runCtl(t, append([]string{"put", "k", "v"}, ops...)...); err != nil {
 		t.Fatalf("put: %v, %s", err, stderr)
 	}
-	if out, stderr, err := ctl(t, append([]string{"get", "k"}, shopper...)...); err != nil ||
+	if out, stderr, err := runCtl(t, append([]string{"get", "k"}, shopper...)...); err != nil ||
 		!strings.Contains(out, "v") {
-		t.Errorf("get: %q, %v, %s", out, err, stderr)
+		t.Errorf("get: %q, %v, %s; want the value v", out, err, stderr)
 	}
-	if out, stderr, err := ctl(t, append([]string{"status"}, ops...)...); err != nil ||
+	if out, stderr, err := runCtl(t, append([]string{"status"}, ops...)...); err != nil ||
 		strings.Contains(out, "denied") {
 		t.Errorf("an operator's status: %s, %v, %s", out, err, stderr)
 	}
-	if out, _, err := ctl(t, append([]string{"status"}, shopper...)...); !strings.Contains(out,
+	if out, _, err := runCtl(t, append([]string{"status"}, shopper...)...); !strings.Contains(out,
 		"permission denied") {
 		t.Errorf("a client's status: %s, %v, want permission denied", out, err)
 	}
@@ -63,29 +58,30 @@ func TestTLSFlagsApplyToEveryConnection(t *testing.T) {
 			"name yours with --tls-cert",
 		},
 	} {
-		_, _, err := ctl(t, slices.Concat([]string{"get", "k"}, servers, c.flags)...)
-		if err == nil || !strings.Contains(explain(err), c.want) {
+		_, _, err := runCtl(t, slices.Concat([]string{"get", "k"}, servers, c.flags)...)
+		if err == nil || !strings.Contains(errorWithAdvice(err), c.want) {
 			t.Errorf("get %s: %v, want %q", name, err, c.want)
 		}
 	}
-	if _, _, err := ctl(t, append([]string{"get", "k", "--tls-cert", "only"},
-		servers...)...); exitCode(err) != 254 {
+	if _, _, err := runCtl(t, append([]string{"get", "k", "--tls-cert", "only"}, servers...)...); exitCode(err) != 254 {
 		t.Errorf("a certificate without its key: %v, want wrong usage", err)
 	}
 }
 
 func TestCertsCreatesUsableCertificates(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "certs")
-	out, _, err := ctl(t, "certs", dir, "n1=127.0.0.1", "ops")
+	out, _, err := runCtl(t, "certs", dir, "n1=127.0.0.1", "ops")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var flags []string // the TLS flags for ops
 	for line := range strings.Lines(out) {
 		if strings.Contains(line, "ops.pem") {
 			flags = strings.Fields(line)
 		}
 	}
+
 	source, err := credentials.Open(credentials.Files{
 		CA: filepath.Join(dir, "ca.pem"), Cert: filepath.Join(dir, "n1.pem"),
 		Key: filepath.Join(dir, "n1.key"),
@@ -93,13 +89,15 @@ func TestCertsCreatesUsableCertificates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	servers := clusterWith(t, []grpc.DialOption{grpc.WithTransportCredentials(source.Client())},
+
+	servers := startClusterWith(t, []grpc.DialOption{grpc.WithTransportCredentials(source.Client())},
 		[]grpc.ServerOption{grpc.Creds(source.Server(false))})
-	if _, _, err := ctl(t, slices.Concat([]string{"put", "k", "v"}, servers, flags)...); err != nil {
+	if _, _, err := runCtl(t, slices.Concat([]string{"put", "k", "v"}, servers, flags)...); err != nil {
 		t.Errorf("put with %q: %v", flags, err)
 	}
+
 	for _, args := range [][]string{{"certs"}, {"certs", dir}, {"certs", dir, "n1", "--days", "0"}} {
-		if _, _, err := ctl(t, args...); exitCode(err) != 254 {
+		if _, _, err := runCtl(t, args...); exitCode(err) != 254 {
 			t.Errorf("%q: %v, want wrong usage", args, err)
 		}
 	}

@@ -23,8 +23,8 @@ type treeJSON struct {
 	Silent    []store.NodeID          `json:"silent,omitempty"` // owners that did not answer
 }
 
-// A checkJSON is the result of a check of one member's hash trees.
-type checkJSON struct {
+// A treeCheckJSON is the result of a check of one member's hash trees.
+type treeCheckJSON struct {
 	Keys    int `json:"keys"`
 	Leaves  int `json:"wrong_leaves"`
 	Orphans int `json:"orphans"`
@@ -32,35 +32,38 @@ type checkJSON struct {
 	Damaged int `json:"damaged"`
 }
 
-func treesCommand(g *globals) *cobra.Command {
+func treesCommand(g *globalFlags) *cobra.Command {
 	var check bool
 	cmd := &cobra.Command{
-		Use: "trees", Short: "Compare the hash trees of the owners of every partition",
-		Args: arguments(),
+		Use:   "trees",
+		Short: "Compare the hash trees of the owners of every partition",
+		Args:  requireArgs(),
 		Long: "Compare the hash trees of the owners of every partition that has keys.\n" +
 			"With --check, each member first compares its trees with its records, which finds damaged data.\n" +
 			"That reads all data, so use a long --timeout.",
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answers, layout, err := askAll(cmd.Context(), g, func(ctx context.Context,
-				a *client.Admin,
+			answers, layout, err := queryAllMembers(cmd.Context(), g, func(
+				ctx context.Context, a *client.Admin,
 			) (client.TreeReport, error) {
 				return a.Trees(ctx, check)
 			})
 			if err != nil {
 				return err
 			}
-			trees, checks := compareTrees(answers, layout), map[store.NodeID]checkJSON{}
+
+			trees, checks := compareTrees(answers, layout), map[store.NodeID]treeCheckJSON{}
 			for _, a := range answers {
 				if c := a.answer.Check; c != nil {
-					checks[a.member.ID] = checkJSON{c.Keys, c.Leaves, c.Orphans, c.Trees, c.Damaged}
+					checks[a.member.ID] = treeCheckJSON{c.Keys, c.Leaves, c.Orphans, c.Trees, c.Damaged}
 				}
 			}
+
 			if g.json {
 				err = printJSON(cmd.OutOrStdout(), map[string]any{"trees": trees, "checks": checks})
 			} else {
 				err = showTrees(cmd, trees, checks, answers)
 			}
-			return errors.Join(err, unreachable(answers))
+			return errors.Join(err, joinMemberErrors(answers))
 		},
 	}
 	cmd.Flags().BoolVar(&check, "check", false, "compare the trees with the records first")
@@ -68,11 +71,12 @@ func treesCommand(g *globals) *cobra.Command {
 }
 
 // compareTrees returns the partitions in which any owner has keys.
-func compareTrees(answers []response[client.TreeReport], layout client.Layout) []treeJSON {
+func compareTrees(answers []memberResponse[client.TreeReport], layout client.Layout) []treeJSON {
 	type root struct {
 		sum  merkle.Sum
 		keys int
 	}
+
 	held := map[store.NodeID]map[int]root{} // only members that answered
 	for _, a := range answers {
 		if a.err != nil {
@@ -83,12 +87,10 @@ func compareTrees(answers []response[client.TreeReport], layout client.Layout) [
 			held[a.member.ID][int(t.Partition)] = root{t.Root, t.Keys}
 		}
 	}
+
 	out := []treeJSON{}
 	for p, preference := range layout.Partitions {
-		t := treeJSON{
-			Partition: p, Equal: true, Roots: map[store.NodeID]string{},
-			Keys: map[store.NodeID]int{},
-		}
+		t := treeJSON{Partition: p, Equal: true, Roots: map[store.NodeID]string{}, Keys: map[store.NodeID]int{}}
 		var first *root
 		some := false
 		for _, owner := range preference[:min(layout.Replicas, len(preference))] {
@@ -107,6 +109,7 @@ func compareTrees(answers []response[client.TreeReport], layout client.Layout) [
 			}
 			t.Equal = t.Equal && r.sum == first.sum
 		}
+
 		if some {
 			out = append(out, t)
 		}
@@ -114,14 +117,18 @@ func compareTrees(answers []response[client.TreeReport], layout client.Layout) [
 	return out
 }
 
-func showTrees(cmd *cobra.Command, trees []treeJSON, checks map[store.NodeID]checkJSON,
-	answers []response[client.TreeReport],
+func showTrees(
+	cmd *cobra.Command,
+	trees []treeJSON,
+	checks map[store.NodeID]treeCheckJSON,
+	answers []memberResponse[client.TreeReport],
 ) error {
 	var members []store.NodeID
 	heading := []string{"PARTITION"}
 	for _, a := range answers {
 		members, heading = append(members, a.member.ID), append(heading, string(a.member.ID))
 	}
+
 	rows, different := [][]string{append(heading, "OWNERS")}, 0
 	for _, t := range trees {
 		row := []string{fmt.Sprint(t.Partition)}
@@ -136,6 +143,7 @@ func showTrees(cmd *cobra.Command, trees []treeJSON, checks map[store.NodeID]che
 				row = append(row, fmt.Sprintf("%s (%d)", root[:8], t.Keys[m]))
 			}
 		}
+
 		switch answered := len(t.Roots); {
 		case !t.Equal:
 			different++
@@ -149,23 +157,26 @@ func showTrees(cmd *cobra.Command, trees []treeJSON, checks map[store.NodeID]che
 		}
 		rows = append(rows, row)
 	}
-	whose, some := scope(answers)
-	if !some {
+
+	whose, anyAnswered := describeCoverage(answers)
+	if !anyAnswered {
 		return nil
 	}
-	if err := table(cmd.OutOrStdout(), rows); err != nil {
+	if err := printTable(cmd.OutOrStdout(), rows); err != nil {
 		return err
 	}
+
 	verdict := "all owners are equal"
 	if whose != "" {
 		verdict = "no difference was found, and owners that did not answer may have one"
 	}
 	if different > 0 {
 		verdict = fmt.Sprintf(
-			"in %d of them the owners differ: anti-entropy repairs that within seconds, once they reach each other", different)
+			"in %d of them the owners differ: anti-entropy repairs that within seconds, once they reach each other",
+			different)
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%d partitions hold keys%s; %s\n", len(trees), whose,
-		verdict)
+
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%d partitions hold keys%s; %s\n", len(trees), whose, verdict)
 	slices.Sort(members)
 	for _, m := range members {
 		if c, ok := checks[m]; ok {

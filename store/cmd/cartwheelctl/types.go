@@ -16,8 +16,8 @@ import (
 // Commands for CRDTs (package crdt). Their names are plurals, because the command 'set' changes a
 // member.
 
-func cartsCommand(g *globals) *cobra.Command {
-	return typeCommand("carts", "Show and change carts: items with quantities",
+func cartsCommand(g *globalFlags) *cobra.Command {
+	return dataTypeCommand("carts", "Show and change carts: items with quantities",
 		g.changeCommand("add KEY ITEM[=QUANTITY]...", "Add items to a cart", 2, func(
 			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
@@ -35,13 +35,11 @@ func cartsCommand(g *globals) *cobra.Command {
 				}
 			}
 			return nil
-		}),
-		g.changeCommand("remove KEY ITEM...", "Remove items from a cart, whatever their quantities",
+		}), g.changeCommand("remove KEY ITEM...", "Remove items from a cart, whatever their quantities",
 			2, func(cmd *cobra.Command, c *client.Client, key store.Key, args []string) error {
 				return c.Cart(key).RemoveItems(cmd.Context(), args...)
-			}),
-		g.showCommand("Show the items of a cart", func(cmd *cobra.Command, c *client.Client,
-			key store.Key,
+			}), g.showCommand("Show the items of a cart", func(
+			cmd *cobra.Command, c *client.Client, key store.Key,
 		) (any, [][]string, error) {
 			items, err := c.Cart(key).Items(cmd.Context())
 			rows := [][]string{{"ITEM", "QUANTITY"}}
@@ -52,20 +50,18 @@ func cartsCommand(g *globals) *cobra.Command {
 		}))
 }
 
-func setsCommand(g *globals) *cobra.Command {
-	return typeCommand("sets", "Show and change sets of strings",
-		g.changeCommand("add KEY ELEMENT...", "Add elements to a set", 2, func(cmd *cobra.Command,
-			c *client.Client, key store.Key, args []string,
+func setsCommand(g *globalFlags) *cobra.Command {
+	return dataTypeCommand("sets",
+		"Show and change sets of strings", g.changeCommand("add KEY ELEMENT...", "Add elements to a set", 2, func(
+			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
 			return c.Set(key).Add(cmd.Context(), args...)
-		}),
-		g.changeCommand("remove KEY ELEMENT...", "Remove elements from a set", 2, func(
+		}), g.changeCommand("remove KEY ELEMENT...", "Remove elements from a set", 2, func(
 			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
 			return c.Set(key).Remove(cmd.Context(), args...)
-		}),
-		g.showCommand("Show the elements of a set", func(cmd *cobra.Command, c *client.Client,
-			key store.Key,
+		}), g.showCommand("Show the elements of a set", func(
+			cmd *cobra.Command, c *client.Client, key store.Key,
 		) (any, [][]string, error) {
 			elements, err := c.Set(key).Elements(cmd.Context())
 			rows := [][]string{{"ELEMENT"}}
@@ -76,37 +72,36 @@ func setsCommand(g *globals) *cobra.Command {
 		}))
 }
 
-func countersCommand(g *globals) *cobra.Command {
+func countersCommand(g *globalFlags) *cobra.Command {
 	add := func(use, short string, sign int64) *cobra.Command {
-		return g.changeCommand(use, short, 1, func(cmd *cobra.Command, c *client.Client,
-			key store.Key, args []string,
+		return g.changeCommand(use, short, 1, func(
+			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
-			by := int64(1)
+			amount := int64(1)
 			if len(args) > 0 {
 				var err error
-				if by, err = strconv.ParseInt(args[0], 10, 64); err != nil || len(args) > 1 {
-					return fmt.Errorf("%w: %q is not one whole number", errUsage,
-						strings.Join(args, " "))
+				if amount, err = strconv.ParseInt(args[0], 10, 64); err != nil || len(args) > 1 {
+					return fmt.Errorf("%w: %q is not one whole number", errUsage, strings.Join(args, " "))
 				}
 			}
-			return c.Counter(key).Add(cmd.Context(), sign*by)
+			return c.Counter(key).Add(cmd.Context(), sign*amount)
 		})
 	}
-	return typeCommand("counters", "Show and change counters",
-		add("add KEY [N]", "Add N to a counter, or 1", 1),
+	return dataTypeCommand("counters", "Show and change counters", add("add KEY [N]", "Add N to a counter, or 1", 1),
 		add("subtract KEY [N]", "Subtract N from a counter, or 1", -1),
-		g.showCommand("Show the value of a counter", func(cmd *cobra.Command, c *client.Client,
-			key store.Key,
+		g.showCommand("Show the value of a counter", func(
+			cmd *cobra.Command, c *client.Client, key store.Key,
 		) (any, [][]string, error) {
 			n, err := c.Counter(key).Value(cmd.Context())
 			return n, [][]string{{strconv.FormatInt(n, 10)}}, err
 		}))
 }
 
-func typeCommand(name, short string, actions ...*cobra.Command) *cobra.Command {
+func dataTypeCommand(name, short string, actions ...*cobra.Command) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: name, Short: short,
-		Long: short + ".\nChanges that are made at the same time are merged, and none is lost.",
+		Use:   name,
+		Short: short,
+		Long:  short + ".\nChanges that are made at the same time are merged, and none is lost.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("%w: %s has no command %q", errUsage, name, args[0])
@@ -120,11 +115,13 @@ func typeCommand(name, short string, actions ...*cobra.Command) *cobra.Command {
 }
 
 // changeCommand returns a command that changes the value of a key. args are those after the key.
-func (g *globals) changeCommand(use, short string, least int, change func(cmd *cobra.Command,
-	c *client.Client, key store.Key, args []string) error,
+func (g *globalFlags) changeCommand(
+	use, short string, least int, change func(cmd *cobra.Command, c *client.Client, key store.Key, args []string) error,
 ) *cobra.Command {
 	return &cobra.Command{
-		Use: use, Short: short, Args: cobra.ArbitraryArgs,
+		Use:   use,
+		Short: short,
+		Args:  cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) < least {
 				return fmt.Errorf("%w: want %s", errUsage, cmd.UseLine())
@@ -137,11 +134,13 @@ func (g *globals) changeCommand(use, short string, least int, change func(cmd *c
 }
 
 // showCommand returns a command that prints the value of a key, as JSON or as rows.
-func (g *globals) showCommand(short string, read func(*cobra.Command, *client.Client,
-	store.Key) (value any, rows [][]string, err error),
+func (g *globalFlags) showCommand(
+	short string, read func(*cobra.Command, *client.Client, store.Key) (value any, rows [][]string, err error),
 ) *cobra.Command {
 	return &cobra.Command{
-		Use: "show KEY", Short: short, Args: arguments("KEY"),
+		Use:   "show KEY",
+		Short: short,
+		Args:  requireArgs("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.withClient(func(c *client.Client) error {
 				value, rows, err := read(cmd, c, store.Key(args[0]))
@@ -151,7 +150,7 @@ func (g *globals) showCommand(short string, read func(*cobra.Command, *client.Cl
 				case g.json:
 					return printJSON(cmd.OutOrStdout(), value)
 				}
-				return table(cmd.OutOrStdout(), rows)
+				return printTable(cmd.OutOrStdout(), rows)
 			})
 		},
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func TestCartSetAndCounterCommands(t *testing.T) {
-	at := cluster(t)
+	at := startCluster(t)
 	for _, c := range []struct {
 		args string
 		want string // printed
@@ -35,30 +35,31 @@ func TestCartSetAndCounterCommands(t *testing.T) {
 		{args: "counters show hits", want: "-4\n"},
 		{args: "counters add hits 1 2", code: 254},
 	} {
-		out, _, err := ctl(t, append(strings.Fields(c.args), at...)...)
+		out, _, err := runCtl(t, append(strings.Fields(c.args), at...)...)
 		if out != c.want || exitCode(err) != c.code {
 			t.Errorf("%s: got %q, %v, want %q and code %d", c.args, out, err, c.want, c.code)
 		}
 	}
 }
 
-func TestAValueComesFromStandardInput(t *testing.T) {
-	at := cluster(t)
+func TestValueComesFromStandardInput(t *testing.T) {
+	at := startCluster(t)
 	put := func(value []byte) error {
-		cmd := root(&globals{}, nil)
+		cmd := rootCommand(&globalFlags{}, nil)
 		cmd.SetArgs(slices.Concat([]string{"put", "k", "-", "--merge"}, at))
 		cmd.SetIn(bytes.NewReader(value))
 		cmd.SetOut(&bytes.Buffer{})
 		return cmd.ExecuteContext(t.Context())
 	}
+
 	if err := put([]byte("two\nlines")); err != nil {
 		t.Fatal(err)
 	}
-	if out, _, err := ctl(t, append([]string{"get", "k"}, at...)...); out != "two\nlines\n" {
-		t.Errorf("got %q, %v", out, err)
+	if out, _, err := runCtl(t, append([]string{"get", "k"}, at...)...); out != "two\nlines\n" {
+		t.Errorf("got %q, %v; want both lines of the input", out, err)
 	}
 	if err := put(make([]byte, 2*store.ValueSizeBytesMax)); exitCode(err) != 1 ||
-		!strings.Contains(explain(err), "store larger ones in parts") {
+		!strings.Contains(errorWithAdvice(err), "store larger ones in parts") {
 		t.Errorf("a value that is too large: %v", err)
 	}
 }
