@@ -19,14 +19,13 @@ func (s *settings) checkAddresses() (errs []error) {
 		errs = append(errs, errors.New(
 			"one of --members and --join is required: begin a cluster with all its nodes as n1=host:port,n2=host:port and so on, or join one by host:port of some of its nodes"))
 	case len(s.members) == 0 && s.advertise == "":
-		errs = append(errs, errors.New(
-			"--advertise is required with --join: host:port at which the other nodes reach this one"))
-	case len(s.members) == 0 && !slices.ContainsFunc(s.join, func(a string) bool {
-		return a != s.advertise
-	}):
-		errs = append(errs, fmt.Errorf(
-			"--join names only this node, %s: name other nodes, which are members already", s.advertise))
+		errs = append(errs,
+			errors.New("--advertise is required with --join: host:port at which the other nodes reach this one"))
+	case len(s.members) == 0 && !slices.ContainsFunc(s.join, func(a string) bool { return a != s.advertise }):
+		errs = append(errs,
+			fmt.Errorf("--join names only this node, %s: name other nodes, which are members already", s.advertise))
 	}
+
 	for _, a := range []struct{ flag, address string }{
 		{"--listen", s.listen},
 		{"--debug-listen", s.debugListen},
@@ -37,12 +36,15 @@ func (s *settings) checkAddresses() (errs []error) {
 			errs = append(errs, checkAddress(a.flag, a.address, false))
 		}
 	}
+
 	if s.advertise != "" {
 		errs = append(errs, checkAddress("--advertise", s.advertise, true))
 	}
+
 	for _, a := range s.join {
 		errs = append(errs, checkAddress("--join", a, true))
 	}
+
 	for _, m := range s.members {
 		id, address, ok := strings.Cut(m, "=")
 		if !ok || id == "" {
@@ -51,18 +53,17 @@ func (s *settings) checkAddresses() (errs []error) {
 		}
 		errs = append(errs, checkAddress("--members", strings.TrimSpace(address), true))
 	}
-	if s.httpPlaintext && s.tls.enabled() && !onLoopback(s.httpListen) {
-		errs = append(errs, fmt.Errorf(
-			"with --http-plaintext, --http-listen %q has no TLS, and the other ports do: let it "+
-				"listen on 127.0.0.1, behind a proxy with TLS",
-			s.httpListen))
+
+	if s.httpPlaintext && s.tls.enabled() && !isLoopback(s.httpListen) {
+		errs = append(errs,
+			fmt.Errorf("with --http-plaintext, --http-listen %q has no TLS, and the other ports do: let it "+
+				"listen on 127.0.0.1, behind a proxy with TLS", s.httpListen))
 	}
 	if s.adminListen != "" && s.adminListen == s.listen {
-		errs = append(errs, fmt.Errorf(
-			"--admin-listen and --listen are both %s: two ports are needed", s.listen))
+		errs = append(errs, fmt.Errorf("--admin-listen and --listen are both %s: two ports are needed", s.listen))
 	}
 	if errors.Join(errs...) == nil && len(s.members) > 0 && s.isFirstStart() {
-		errs = append(errs, s.checkFirst()...)
+		errs = append(errs, s.checkInitialMembers()...)
 	}
 	return errs
 }
@@ -72,16 +73,16 @@ func checkAddress(flag, address string, host bool) error {
 	h, port, err := net.SplitHostPort(address)
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s: %q is not of the form host:port, such as %s", flag, address,
-			net.JoinHostPort(address, "7070"))
+		return fmt.Errorf("%s: %q is not of the form host:port, such as %s",
+			flag, address, net.JoinHostPort(address, "7070"))
 	case port == "" || host && h == "":
 		return fmt.Errorf("%s: %q lacks the host or the port: want host:port", flag, address)
 	}
 	return nil
 }
 
-// onLoopback reports whether only this machine reaches an address.
-func onLoopback(address string) bool {
+// isLoopback reports whether only this machine reaches an address.
+func isLoopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
@@ -96,20 +97,19 @@ func (s *settings) isFirstStart() bool {
 	return s.storage == "memory" || errors.Is(err, os.ErrNotExist)
 }
 
-// checkFirst checks the members of a new cluster.
-func (s *settings) checkFirst() (errs []error) {
+// checkInitialMembers checks the members of a new cluster.
+func (s *settings) checkInitialMembers() (errs []error) {
 	members := s.memberList()
 	if len(members) < s.replicas {
 		errs = append(errs, fmt.Errorf(
 			"%d replicas on %d members: name all first nodes in --members, or keep fewer copies until more nodes join, with --replicas %d --read-quorum %[3]d --write-quorum %[3]d",
 			s.replicas, len(members), len(members)))
 	}
-	if !slices.ContainsFunc(members, func(m store.Member) bool {
-		return string(m.ID) == s.id
-	}) {
-		errs = append(errs, fmt.Errorf(
-			"--id %q is not among the members: --members names every first node, this one too", s.id))
+	if !slices.ContainsFunc(members, func(m store.Member) bool { return string(m.ID) == s.id }) {
+		errs = append(errs,
+			fmt.Errorf("--id %q is not among the members: --members names every first node, this one too", s.id))
 	}
+
 	for _, seed := range s.join {
 		if !slices.ContainsFunc(members, func(m store.Member) bool { return m.Address == seed }) {
 			errs = append(errs, fmt.Errorf(

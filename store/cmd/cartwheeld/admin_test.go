@@ -20,16 +20,16 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// services asks a port by reflection what it serves.
-func services(t *testing.T, address string) string {
+// listServices asks a port by reflection what it serves.
+func listServices(t *testing.T, address string) string {
 	t.Helper()
 	conn, err := rpc.Dial(address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	stream, err := grpc_reflection_v1.NewServerReflectionClient(conn).ServerReflectionInfo(
-		t.Context())
+
+	stream, err := grpc_reflection_v1.NewServerReflectionClient(conn).ServerReflectionInfo(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,10 +38,12 @@ func services(t *testing.T, address string) string {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	reply, err := stream.Recv()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var names []string
 	for _, s := range reply.GetListServicesResponse().GetService() {
 		names = append(names, s.GetName())
@@ -56,34 +58,33 @@ func TestAdminServiceHasItsOwnPort(t *testing.T) {
 	if err := os.WriteFile(token, []byte(strings.Repeat("secret", 5)+"\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	stop, log := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
-		"--data", t.TempDir(), "--partitions", "8",
-		"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1", "--admin-listen", operators,
-		"--admin-token-file", token)
-	ready(t, address)
-	ready(t, operators)
+
+	stop, log := startDaemon(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
+		"--data", t.TempDir(), "--partitions", "8", "--replicas", "1", "--read-quorum", "1",
+		"--write-quorum", "1", "--admin-listen", operators, "--admin-token-file", token)
+	waitUntilReady(t, address)
+	waitUntilReady(t, operators)
+
 	admin, kv, peer := storepb.Admin_ServiceDesc.ServiceName, storepb.KV_ServiceDesc.ServiceName,
 		storepb.Peer_ServiceDesc.ServiceName
 	for at, want := range map[string]map[string]bool{
 		address:   {admin: false, kv: true, peer: true},
 		operators: {admin: true, kv: true, peer: false},
 	} {
-		got := services(t, at)
+		got := listServices(t, at)
 		for name, served := range want {
 			if strings.Contains(got, name) != served {
 				t.Errorf("%s serves %s, want %s among them: %v", at, got, name, served)
 			}
 		}
 	}
+
 	for _, c := range []struct {
 		name, at, token string
 		denied          bool
 		code            codes.Code
 	}{
-		{
-			name: "on the clients' port", at: address, token: strings.Repeat("secret", 5),
-			code: codes.Unimplemented,
-		},
+		{name: "on the clients' port", at: address, token: strings.Repeat("secret", 5), code: codes.Unimplemented},
 		{name: "with the token", at: operators, token: strings.Repeat("secret", 5)},
 		{
 			name: "with another", at: operators, token: strings.Repeat("Secret", 5), denied: true,
@@ -107,6 +108,7 @@ func TestAdminServiceHasItsOwnPort(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
@@ -116,13 +118,13 @@ func TestAdminServiceHasItsOwnPort(t *testing.T) {
 }
 
 func TestAdminPortMustDifferFromMainPort(t *testing.T) {
-	var out buffer
+	var out syncBuffer
 	err := run(t.Context(), []string{
 		"--id", "n1", "--members", "n1=a:1", "--listen", ":7070",
 		"--admin-listen", ":7070",
 	}, environment(nil), &out, &out)
 	if err == nil || !strings.Contains(err.Error(), "two ports") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error that asks for two ports", err)
 	}
 }
 
@@ -138,16 +140,13 @@ func TestUnprotectedAdminServiceIsLogged(t *testing.T) {
 		{[]string{"--listen", ":7070", "--admin-listen", "localhost:7080"}, false},
 		{[]string{"--listen", "localhost:7070", "--admin-listen", ":7080"}, true},
 		{[]string{"--listen", ":7070", "--admin-token-file", "secret"}, false},
-		{
-			[]string{"--listen", ":7070", "--tls-ca", "a", "--tls-cert", "b", "--tls-key", "c"},
-			false,
-		},
+		{[]string{"--listen", ":7070", "--tls-ca", "a", "--tls-cert", "b", "--tls-key", "c"}, false},
 	} {
 		var s settings
-		var out buffer
-		cmd := command(&s, nil, func(*cobra.Command) error {
+		var out syncBuffer
+		cmd := rootCommand(&s, nil, func(*cobra.Command) error {
 			log, err := s.logger(&out)
-			s.log(log)
+			s.logValues(log)
 			return err
 		})
 		cmd.SetArgs(append(c.args, "--id", "n1", "--members", "n1=a:1", "--replicas", "1",

@@ -29,54 +29,57 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// startWeb starts a single-node cluster, and returns its gRPC and HTTP addresses.
-func startWeb(t *testing.T, args ...string) (address, web string) {
+// startHTTPNode starts a single-node cluster, and returns its gRPC and HTTP addresses.
+func startHTTPNode(t *testing.T, args ...string) (address, web string) {
 	t.Helper()
 	address, web = freeAddress(t), freeAddress(t)
-	start(t, nil, append(append(aloneAt(t, address, address), "--http-listen", web), args...)...)
-	ready(t, address)
+	startDaemon(t, nil, append(append(singleNodeArgs(t, address, address), "--http-listen", web), args...)...)
+	waitUntilReady(t, address)
 	return address, web
 }
 
-// An answer is a reply with its body read.
-type answer struct {
+// An httpResponse is a reply with its body read.
+type httpResponse struct {
 	*http.Response
 	body string
 }
 
-// ask sends a request. headers alternates names and values.
-func ask(t *testing.T, method, url, body string, headers ...string) answer {
+// sendRequest sends a request. headers alternates names and values.
+func sendRequest(t *testing.T, method, url, body string, headers ...string) httpResponse {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := 0; i < len(headers); i += 2 {
 		req.Header.Add(headers[i], headers[i+1])
 	}
+
 	resp, err := http.DefaultTransport.RoundTrip(req) // follows no redirect
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answer{resp, string(text)}
+	return httpResponse{resp, string(text)}
 }
 
-// want checks the status, and that the body contains some text.
-func (a answer) want(t *testing.T, status int, text string) answer {
+// expect checks the status, and that the body contains some text.
+func (h httpResponse) expect(t *testing.T, status int, text string) httpResponse {
 	t.Helper()
-	if a.StatusCode != status || !strings.Contains(a.body, text) {
-		t.Errorf("%s %.100s: got %d %.300q, want %d with %.100q", a.Request.Method, a.Request.URL,
-			a.StatusCode, a.body, status, text)
+	if h.StatusCode != status || !strings.Contains(h.body, text) {
+		t.Errorf("%s %.100s: got %d %.300q, want %d with %.100q",
+			h.Request.Method, h.Request.URL, h.StatusCode, h.body, status, text)
 	}
-	return a
+	return h
 }
 
-func zipped(t *testing.T, text string) string {
+func gzipText(t *testing.T, text string) string {
 	t.Helper()
 	var b bytes.Buffer
 	z := gzip.NewWriter(&b)
@@ -86,10 +89,10 @@ func zipped(t *testing.T, text string) string {
 	return b.String()
 }
 
-// endless is a body that never ends.
-type endless struct{ read int }
+// endlessReader is a body that never ends.
+type endlessReader struct{ read int }
 
-func (e *endless) Read(p []byte) (int, error) {
+func (e *endlessReader) Read(p []byte) (int, error) {
 	e.read += len(p)
 	clear(p)
 	return len(p), nil
@@ -107,15 +110,15 @@ func TestOnlyALimitedPartOfABodyIsRead(t *testing.T) {
 		{"/v1/keys/k", -1, 0, 413, store.ValueSizeBytesMax + 1},
 		{"/v1/keys/k", -1, bodiesBytesMax - 1000, 429, 64 << 10},
 	} {
-		var a api
+		var a httpAPI
 		a.bodyBytes.Store(c.others)
-		body, w := &endless{}, httptest.NewRecorder()
+		body, w := &endlessReader{}, httptest.NewRecorder()
 		r := httptest.NewRequest(http.MethodPut, c.path, body)
 		r.ContentLength = c.length
 		a.ServeHTTP(w, r)
-		if w.Code != c.status || body.read > c.most ||
-			!strings.Contains(w.Body.String(), `"definite":"true"`) {
-			t.Errorf("%+v: %d after %d bytes: %s", c, w.Code, body.read, w.Body)
+		if w.Code != c.status || body.read > c.most || !strings.Contains(w.Body.String(), `"definite":"true"`) {
+			t.Errorf("%+v: %d after %d bytes: %s, want a definite %d after at most %d bytes",
+				c, w.Code, body.read, w.Body, c.status, c.most)
 		}
 		if left := a.bodyBytes.Load(); left != c.others {
 			t.Errorf("%+v: %d bytes still count", c, left)
@@ -124,20 +127,20 @@ func TestOnlyALimitedPartOfABodyIsRead(t *testing.T) {
 }
 
 // The answer comes before the body is sent, and a client that sends it anyway can finish.
-func TestALargeBodyIsRefusedEarly(t *testing.T) {
-	_, web := startWeb(t)
+func TestLargeBodyIsRefusedEarly(t *testing.T) {
+	_, web := startHTTPNode(t)
 	conn := connectTo(t, web)
 	const size = 32 << 20
 	fmt.Fprintf(conn, "POST /v1/put HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n", size)
 	if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil ||
 		resp.StatusCode != http.StatusRequestEntityTooLarge {
-		t.Fatalf("got %v, %v", resp, err)
+		t.Fatalf("got %v, %v; want status 413", resp, err)
 	}
-	if _, err := io.CopyN(conn, &endless{}, size); err != nil {
+	if _, err := io.CopyN(conn, &endlessReader{}, size); err != nil {
 		t.Errorf("send the body: %v", err)
 	}
-	ask(t, "PUT", "http://"+web+"/v1/keys/k", zipped(t, strings.Repeat("x", 8<<20)),
-		"Content-Encoding", "gzip").want(t, 413, "TOO_LARGE")
+	sendRequest(t, "PUT", "http://"+web+"/v1/keys/k", gzipText(t, strings.Repeat("x", 8<<20)),
+		"Content-Encoding", "gzip").expect(t, 413, "TOO_LARGE")
 }
 
 func connectTo(t *testing.T, address string) net.Conn {
@@ -153,27 +156,29 @@ func connectTo(t *testing.T, address string) net.Conn {
 	return conn
 }
 
-// served reports whether a request on a connection gets an answer. The connection stays open.
-func served(conn net.Conn) bool {
+// isServed reports whether a request on a connection gets an answer. The connection stays open.
+func isServed(conn net.Conn) bool {
 	fmt.Fprint(conn, "HEAD /v1/keys/k HTTP/1.1\r\nHost: a\r\n\r\n")
 	_, err := http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: http.MethodHead})
 	return err == nil
 }
 
 func TestHTTPConnectionsCountTowardTheLimitAndLeaveRoomForNodes(t *testing.T) {
-	address, web := startWeb(t, "--connections-max", "20")
+	address, web := startHTTPNode(t, "--connections-max", "20")
 	var idle []net.Conn
 	for range 30 {
-		if conn := connectTo(t, web); served(conn) {
+		if conn := connectTo(t, web); isServed(conn) {
 			idle = append(idle, conn)
 		}
 	}
+
 	// 17 if the daemon has not yet noticed that the readiness check closed its connection
 	if len(idle) != 18 && len(idle) != 17 {
 		t.Fatalf("%d connections were served, want 18", len(idle))
 	}
-	ready(t, address)
-	if !served(idle[0]) {
+
+	waitUntilReady(t, address)
+	if !isServed(idle[0]) {
 		t.Error("an open connection is not served")
 	}
 }
@@ -181,7 +186,7 @@ func TestHTTPConnectionsCountTowardTheLimitAndLeaveRoomForNodes(t *testing.T) {
 func TestConnectionsFitTheLimitOfOpenFiles(t *testing.T) {
 	for files, want := range map[uint64][2]int{256: {128, 16}, 1 << 20: {4096, 256}} {
 		s := settings{connectionsMax: 4096}
-		s.fitConnections(files, slog.New(slog.DiscardHandler))
+		s.fitConnectionLimits(files, slog.New(slog.DiscardHandler))
 		if got := [2]int{s.connectionsMax, s.sideConnections}; got != want {
 			t.Errorf("%d files: got %v, want %v", files, got, want)
 		}
@@ -199,7 +204,7 @@ func TestSilentConnectionsAreClosed(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l, log := bufconn.Listen(1<<16), slog.New(slog.DiscardHandler)
-			end := serveHTTP(limit(l, new(atomic.Int64), 1, log), nil, &api{}, 0, log)
+			end := serveHTTP(limitListener(l, new(atomic.Int64), 1, log), nil, &httpAPI{}, 0, log)
 			conn, err := l.Dial()
 			if err != nil {
 				t.Fatal(err)
@@ -218,14 +223,15 @@ func TestSilentConnectionsAreClosed(t *testing.T) {
 	}
 }
 
-// overTLS gets a missing key over HTTPS. It trusts ca, and presents the certificate in own, if
+// getOverTLS gets a missing key over HTTPS. It trusts ca, and presents the certificate in own, if
 // any.
-func overTLS(t *testing.T, url, ca string, own credentials.Files) bool {
+func getOverTLS(t *testing.T, url, ca string, own credentials.Files) bool {
 	t.Helper()
 	pem, err := os.ReadFile(ca)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	config := &tls.Config{RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(pem)
 	if own.Cert != "" {
@@ -237,6 +243,7 @@ func overTLS(t *testing.T, url, ca string, own credentials.Files) bool {
 			return &pair, nil
 		}
 	}
+
 	c := http.Client{Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
 	resp, err := c.Get(url + "/v1/keys/k")
 	if err != nil {
@@ -256,23 +263,26 @@ func TestHTTPHasTheTLSOfTheOtherPorts(t *testing.T) {
 	} {
 		address, web, dir := freeAddress(t), freeAddress(t), t.TempDir()
 		f := ours.Write(t, dir, "n1")
-		start(t, nil, append(aloneAt(t, address, address), "--http-listen", web, flag,
+		startDaemon(t, nil, append(singleNodeArgs(t, address, address), "--http-listen", web, flag,
 			"--tls-cert", f.Cert, "--tls-key", f.Key, "--tls-ca", f.CA)...)
-		ready(t, address, secured(t, shopper)...)
+		waitUntilReady(t, address, tlsDialOptions(t, shopper)...)
+
 		got := fmt.Sprintf("certificate %t, none %t, stranger %t, plain %t",
-			overTLS(t, "https://"+web, shopper.CA, shopper),
-			overTLS(t, "https://"+web, shopper.CA, credentials.Files{}),
-			overTLS(t, "https://"+web, shopper.CA, stranger),
-			overTLS(t, "http://"+web, shopper.CA, shopper))
+			getOverTLS(t, "https://"+web, shopper.CA, shopper),
+			getOverTLS(t, "https://"+web, shopper.CA, credentials.Files{}),
+			getOverTLS(t, "https://"+web, shopper.CA, stranger),
+			getOverTLS(t, "http://"+web, shopper.CA, shopper))
 		if got != want {
 			t.Errorf("%s: got %s, want %s", flag, got, want)
 		}
+
 		other.Write(t, dir, "n1")
-		if flag != "--http-plaintext" && (!overTLS(t, "https://"+web, stranger.CA, stranger) ||
-			overTLS(t, "https://"+web, stranger.CA, shopper)) {
+		if flag != "--http-plaintext" && (!getOverTLS(t, "https://"+web, stranger.CA, stranger) ||
+			getOverTLS(t, "https://"+web, stranger.CA, shopper)) {
 			t.Errorf("%s: new certificates are not used", flag)
 		}
 	}
+
 	s := settings{httpListen: "192.0.2.1:80", httpPlaintext: true}
 	s.tls.files = shopper
 	if err := errors.Join(s.checkAddresses()...); !strings.Contains(err.Error(), "has no TLS") {
@@ -281,23 +291,23 @@ func TestHTTPHasTheTLSOfTheOtherPorts(t *testing.T) {
 }
 
 func TestConnectAndGRPCWebAreServed(t *testing.T) {
-	_, web := startWeb(t)
+	_, web := startHTTPNode(t)
 	for name, option := range map[string]connect.ClientOption{
 		"gzip": connect.WithSendGzip(), "JSON": connect.WithProtoJSON(), "web": connect.WithGRPCWeb(),
 	} {
 		c := connect.NewClient[storepb.PutRequest, storepb.PutReply](http.DefaultClient,
 			"http://"+web+storepb.KV_Put_FullMethodName, option)
-		_, err := c.CallUnary(t.Context(), connect.NewRequest(
-			&storepb.PutRequest{Key: []byte(name), Value: []byte("milk")}))
+		_, err := c.CallUnary(t.Context(),
+			connect.NewRequest(&storepb.PutRequest{Key: []byte(name), Value: []byte("milk")}))
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
-		ask(t, "GET", "http://"+web+"/v1/keys/"+name, "").want(t, 200, "milk")
+		sendRequest(t, "GET", "http://"+web+"/v1/keys/"+name, "").expect(t, 200, "milk")
 		_, err = c.CallUnary(t.Context(), connect.NewRequest(&storepb.PutRequest{}))
 		if e, ok := errors.AsType[*connect.Error](err); !ok || len(e.Details()) != 1 ||
 			e.Code() != connect.CodeInvalidArgument || e.Meta().Get("cartwheel-outcome") != "not-written" {
 			t.Errorf("%s without a key: %v", name, err)
 		}
 	}
-	ask(t, "POST", "http://"+web+storepb.Admin_Status_FullMethodName, "{}").want(t, 404, "Not Found")
+	sendRequest(t, "POST", "http://"+web+storepb.Admin_Status_FullMethodName, "{}").expect(t, 404, "Not Found")
 }

@@ -27,54 +27,54 @@ const (
 
 // readBody returns the decompressed body of a request, or fails if it has more than most bytes.
 // The bytes count toward total until release is called. Call release after an error too.
-func readBody(r *http.Request, most int64, total *atomic.Int64,
-) (body []byte, release func(), err error) {
-	from := &countedReader{Reader: r.Body, total: total}
+func readBody(r *http.Request, most int64, total *atomic.Int64) (body []byte, release func(), err error) {
+	from := &countingReader{Reader: r.Body, total: total}
 	release = func() { total.Add(-from.read) }
 	tooLarge := func() error {
-		return rpc.Encode(fmt.Errorf("the body has more than %d bytes: %w", most, store.ErrTooLarge),
-			"")
+		return rpc.Encode(fmt.Errorf("the body has more than %d bytes: %w", most, store.ErrTooLarge), "")
 	}
 	if r.ContentLength > most {
 		return nil, release, tooLarge()
 	}
+
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
 	case "", "identity":
 	case "gzip":
 		from.Reader, err = gzip.NewReader(r.Body)
 	default:
-		return nil, release, refuse(http.StatusUnsupportedMediaType,
-			"Content-Encoding %.40q: want gzip or none", encoding)
+		return nil, release, httpErrorf(http.StatusUnsupportedMediaType, "Content-Encoding %.40q: want gzip or none",
+			encoding)
 	}
+
 	if err == nil {
 		body, err = io.ReadAll(io.LimitReader(from, most+1))
 	}
+
 	switch {
 	case int64(len(body)) > most:
 		err = tooLarge()
 	case errors.Is(err, store.ErrOverloaded):
 		err = rpc.Encode(err, "")
 	case os.IsTimeout(err):
-		err = refuse(http.StatusRequestTimeout, "the request took more than %v", readTimeout)
+		err = httpErrorf(http.StatusRequestTimeout, "the request took more than %v", readTimeout)
 	case err != nil:
-		err = refuse(http.StatusBadRequest, "read the body: %v", err)
+		err = httpErrorf(http.StatusBadRequest, "read the body: %v", err)
 	}
 	return body, release, err
 }
 
-// A countedReader adds what it reads to a total, and fails when that exceeds bodiesBytesMax.
-type countedReader struct {
+// A countingReader adds what it reads to a total, and fails when that exceeds bodiesBytesMax.
+type countingReader struct {
 	io.Reader
 	read  int64
 	total *atomic.Int64
 }
 
-func (c *countedReader) Read(p []byte) (int, error) {
+func (c *countingReader) Read(p []byte) (int, error) {
 	n, err := c.Reader.Read(p)
 	c.read += int64(n)
 	if c.total.Add(int64(n)) > bodiesBytesMax && n > 0 {
-		return n, fmt.Errorf("the requests under way have more than %d bytes: %w", bodiesBytesMax,
-			store.ErrOverloaded)
+		return n, fmt.Errorf("the requests under way have more than %d bytes: %w", bodiesBytesMax, store.ErrOverloaded)
 	}
 	return n, err
 }
@@ -84,10 +84,9 @@ func (c *countedReader) Read(p []byte) (int, error) {
 func refuseBody(w http.ResponseWriter, r *http.Request, err error) {
 	control := http.NewResponseController(w)
 	w.Header().Set("Connection", "close")
-	duplex := control.EnableFullDuplex()
+	duplexErr := control.EnableFullDuplex()
 	sendError(w, r, err)
-	if duplex == nil && control.Flush() == nil &&
-		control.SetReadDeadline(time.Now().Add(discardTimeout)) == nil {
+	if duplexErr == nil && control.Flush() == nil && control.SetReadDeadline(time.Now().Add(discardTimeout)) == nil {
 		_, _ = io.Copy(io.Discard, r.Body) // the connection is closed in any case
 	}
 }

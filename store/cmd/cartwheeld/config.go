@@ -29,7 +29,7 @@ const envPrefix = "CARTWHEELD_"
 
 // settings are the values of all flags.
 type settings struct {
-	config          string // name of a file
+	configFile      string
 	id              string
 	listen          string
 	advertise       string
@@ -65,20 +65,20 @@ type settings struct {
 	httpPlaintext   bool
 	debugListen     string
 	adminListen     string
-	adminToken      string // name of a file
+	adminTokenFile  string
 	requestsMax     int
 	connectionsMax  int
 	transferRate    int
 	admission       string
-	target          time.Duration // parsed from admission; negative: off
+	admissionTarget time.Duration // parsed from admission; negative: off
 	tls             tlsSettings
 	sideConnections int      // limit for --admin-listen and for --debug-listen
-	shares          bool     // GOMAXPROCS is unset, so the node adjusts it
-	ignored         []string // environment variables that resemble no flag
+	sharesCPUs      bool     // GOMAXPROCS is unset, so the node adjusts it
+	ignoredEnvVars  []string // environment variables that resemble no flag
 }
 
-func (s *settings) register(f *pflag.FlagSet) {
-	f.StringVar(&s.config, "config", "",
+func (s *settings) registerFlags(f *pflag.FlagSet) {
+	f.StringVar(&s.configFile, "config", "",
 		"YAML file with more flags, each by its name without dashes, such as 'read-quorum: 2'.\nThe command line and the environment win over it")
 	f.StringVar(&s.id, "id", "", "name of this node (required)")
 	f.StringVar(&s.listen, "listen", ":7070", "host:port on which clients and peers are served")
@@ -95,24 +95,21 @@ func (s *settings) register(f *pflag.FlagSet) {
 		"partitions of a new cluster: a power of two, the same on every node")
 	f.IntVarP(&s.replicas, "replicas", "n", ring.DefaultReplicas,
 		"owners of each key (N), the same on every node; a cluster with fewer nodes grows to it when others join")
-	f.IntVarP(&s.readQuorum, "read-quorum", "r", 2,
-		"replicas that must answer a get (R), unless the request sets it")
-	f.IntVarP(&s.writeQuorum, "write-quorum", "w", 2,
-		"replicas that must store a put (W), unless the request sets it")
+	f.IntVarP(&s.readQuorum, "read-quorum", "r", 2, "replicas that must answer a get (R), unless the request sets it")
+	f.IntVarP(&s.writeQuorum, "write-quorum", "w", 2, "replicas that must store a put (W), unless the request sets it")
 	f.StringArrayVar(&s.bucketFlags, "bucket", nil,
 		"defaults for the keys that begin with NAME/, the same on every node; may be repeated:\n"+
 			"NAME:n=3,r=2,w=2,pr=1,pw=1,dw=2,node-confirms=2,mode=strict,repair=blocking,not-found=does-not-count,durability=one,last-write-wins\n"+
 			"(empty NAME: keys of no other bucket; CARTWHEELD_BUCKET sets only one)")
+
 	f.IntVar(&s.cacheSize, "cache-bytes", storage.CacheSizeBytesDefault,
 		"size of the block cache of each of the node's two databases; 1: no cache.\nThe database of records also caches recent writes, with a quarter of this size in addition")
 	f.IntVar(&s.memtableSize, "memtable-bytes", storage.MemtableSizeBytesDefault,
 		"bytes of writes that each of the node's two databases keeps in memory before it writes a table to disk, 8192 to 1 GiB;\nthe log on disk has them earlier")
 	f.Uint64Var(&s.hintSize, "hint-bytes", 1<<30,
 		"most bytes of hints kept for other nodes, half of it for one node; further hints are refused and do not count toward W")
-	f.IntVar(&s.hintRate, "hint-rate", 10<<20,
-		"most bytes of hints a second that this node delivers to one owner")
-	f.DurationVar(&s.replicaTimeout, "replica-timeout", time.Second,
-		"how long a replica may take to answer")
+	f.IntVar(&s.hintRate, "hint-rate", 10<<20, "most bytes of hints a second that this node delivers to one owner")
+	f.DurationVar(&s.replicaTimeout, "replica-timeout", time.Second, "how long a replica may take to answer")
 	f.DurationVar(&s.repairInterval, "repair-interval", 2*time.Second,
 		"time between rounds of anti-entropy; 0: off, only hints and reads repair")
 	f.StringVar(&s.restore, "restore", "",
@@ -154,26 +151,26 @@ func (s *settings) register(f *pflag.FlagSet) {
 		"host:port for /metrics (Prometheus), /healthz and /debug/pprof/, open to anybody and without encryption:\nuse an address that only operators reach, such as 127.0.0.1:9090; empty: off")
 	f.StringVar(&s.adminListen, "admin-listen", "",
 		"host:port for operators only (cartwheelctl with --server or --admin-port). --connections-max does not limit it.\nEmpty: operators use --listen, like clients")
-	f.StringVar(&s.adminToken, "admin-token-file", "",
+	f.StringVar(&s.adminTokenFile, "admin-token-file", "",
 		"file with a secret that operators must send (cartwheelctl --token-file), at least 22 characters; may be replaced at any time.\n"+
 			"Without TLS anybody who sees the packets learns it. Empty: without TLS everybody is an operator")
 	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
-	s.tls.register(f)
+	s.tls.registerFlags(f)
 }
 
-// variable returns the name of the environment variable for a flag.
-func variable(flag string) string {
+// envVarName returns the name of the environment variable for a flag.
+func envVarName(flag string) string {
 	return envPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
-// fromEnvironment sets flags that are not on the command line from environment variables. A
+// setFlagsFromEnvironment sets flags that are not on the command line from environment variables. A
 // misspelled one is an error. It returns those that resemble no flag: Kubernetes, for example, sets
 // CARTWHEELD_PORT for a service of that name.
-func fromEnvironment(f *pflag.FlagSet, environ []string) (ignored []string, err error) {
+func setFlagsFromEnvironment(f *pflag.FlagSet, environ []string) (ignored []string, err error) {
 	var errs []error
 	var known []string
 	f.VisitAll(func(flag *pflag.Flag) {
-		name := variable(flag.Name)
+		name := envVarName(flag.Name)
 		known = append(known, name)
 		value, ok := spelling.Lookup(environ, name)
 		if !ok || flag.Changed || flag.Name == "help" || flag.Name == "version" {
@@ -183,10 +180,10 @@ func fromEnvironment(f *pflag.FlagSet, environ []string) (ignored []string, err 
 			errs = append(errs, fmt.Errorf("%s: %w", name, err))
 		}
 	})
+
 	for _, name := range spelling.Unknown(environ, envPrefix, known) {
 		if near := spelling.Nearest(name, known); near != "" {
-			errs = append(errs, fmt.Errorf("the environment variable %s is unknown: %s is meant?",
-				name, near))
+			errs = append(errs, fmt.Errorf("the environment variable %s is unknown: %s is meant?", name, near))
 		} else {
 			ignored = append(ignored, name)
 		}
@@ -194,23 +191,24 @@ func fromEnvironment(f *pflag.FlagSet, environ []string) (ignored []string, err 
 	return ignored, errors.Join(errs...)
 }
 
-// check reports all mistakes in the settings, except those that package ring checks.
-func (s *settings) check() error {
+// validate reports all mistakes in the settings, except those that package ring checks.
+func (s *settings) validate() error {
 	var errs []error
 	if s.id == "" {
 		errs = append(errs, errors.New("--id is required: the name of this node"))
 	}
+
 	errs = append(errs, s.checkAddresses()...)
 	for _, q := range []struct {
 		flag  string
 		value int
 	}{{"read-quorum", s.readQuorum}, {"write-quorum", s.writeQuorum}} {
 		if s.replicas > 0 && q.value > s.replicas {
-			errs = append(errs, fmt.Errorf("--%s is %d, and --replicas only %d", q.flag, q.value,
-				s.replicas))
+			errs = append(errs, fmt.Errorf("--%s is %d, and --replicas only %d", q.flag, q.value, s.replicas))
 		}
 	}
-	errs = append(errs, s.tls.check()...)
+
+	errs = append(errs, s.tls.validate()...)
 	s.buckets = nil
 	for _, text := range s.bucketFlags {
 		b, err := store.ParseBucket(text)
@@ -219,6 +217,7 @@ func (s *settings) check() error {
 		}
 		s.buckets = append(s.buckets, b)
 	}
+
 	errs = append(errs, s.checkDisk()...)
 	_, err := s.logger(io.Discard)
 	errs = append(errs, err)
@@ -235,10 +234,11 @@ func (s *settings) check() error {
 			errs = append(errs, fmt.Errorf("--%s is %d, want more than 0", bound.flag, bound.value))
 		}
 	}
+
 	if s.batchKeys < 0 || s.batchKeys > 256 {
 		errs = append(errs, fmt.Errorf("--batch-keys is %d, want 0 to 256", s.batchKeys))
 	}
-	if s.target, err = parseAdmission(s.admission); err != nil {
+	if s.admissionTarget, err = parseAdmission(s.admission); err != nil {
 		errs = append(errs, err)
 	}
 	if s.hintSize == 0 {
@@ -247,17 +247,16 @@ func (s *settings) check() error {
 	if s.checkInterval <= 0 {
 		errs = append(errs, fmt.Errorf("--check-interval is %v, want more than 0", s.checkInterval))
 	}
+
 	if s.tombstoneEvery < 0 || s.tombstoneGrace < 0 {
-		errs = append(errs, fmt.Errorf(
-			"--tombstone-interval is %v and --tombstone-grace %v, want 0 or more", s.tombstoneEvery,
-			s.tombstoneGrace))
+		errs = append(errs, fmt.Errorf("--tombstone-interval is %v and --tombstone-grace %v, want 0 or more",
+			s.tombstoneEvery, s.tombstoneGrace))
 	}
 	if s.repairInterval < 0 {
 		errs = append(errs, fmt.Errorf("--repair-interval is %v, want 0 or more", s.repairInterval))
 	}
 	if s.replicaTimeout <= 0 {
-		errs = append(errs, fmt.Errorf("--replica-timeout is %v, want more than 0",
-			s.replicaTimeout))
+		errs = append(errs, fmt.Errorf("--replica-timeout is %v, want more than 0", s.replicaTimeout))
 	}
 	return errors.Join(errs...)
 }
@@ -269,8 +268,8 @@ func (s *settings) checkDisk() (errs []error) {
 		errs = append(errs, fmt.Errorf("--durability: %w", err))
 	}
 	if s.durability == store.DurabilityNone && !s.objectBuffer {
-		errs = append(errs, errors.New(
-			"--durability none loses acknowledged writes when power is lost: it needs --object-buffer"))
+		errs = append(errs,
+			errors.New("--durability none loses acknowledged writes when power is lost: it needs --object-buffer"))
 	}
 	if s.storage != "disk" && s.storage != "memory" {
 		errs = append(errs, fmt.Errorf("--storage is %q, want disk or memory", s.storage))
@@ -278,27 +277,24 @@ func (s *settings) checkDisk() (errs []error) {
 	if s.storage == "memory" && s.restore != "" {
 		errs = append(errs, errors.New("--restore needs --storage disk"))
 	}
+
 	for _, size := range []struct {
 		flag               string
 		value, least, most int
 	}{
 		{"cache-bytes", s.cacheSize, storage.CacheSizeBytesMin, storage.CacheSizeBytesMax},
-		{
-			"memtable-bytes", s.memtableSize, storage.MemtableSizeBytesMin,
-			storage.MemtableSizeBytesMax,
-		},
+		{"memtable-bytes", s.memtableSize, storage.MemtableSizeBytesMin, storage.MemtableSizeBytesMax},
 	} {
 		if size.value < size.least || size.value > size.most {
-			errs = append(errs, fmt.Errorf("--%s is %d, want %d to %d", size.flag, size.value,
-				size.least, size.most))
+			errs = append(errs, fmt.Errorf("--%s is %d, want %d to %d", size.flag, size.value, size.least, size.most))
 		}
 	}
+
 	if s.flushAfter <= 0 {
 		errs = append(errs, fmt.Errorf("--flush-after is %v, want more than 0", s.flushAfter))
 	}
 	if s.groupCommit < 0 || s.groupCommit > storage.GroupCommitMax {
-		errs = append(errs, fmt.Errorf("--group-commit is %v, want 0 to %v", s.groupCommit,
-			storage.GroupCommitMax))
+		errs = append(errs, fmt.Errorf("--group-commit is %v, want 0 to %v", s.groupCommit, storage.GroupCommitMax))
 	}
 	return errs
 }
@@ -330,23 +326,22 @@ func parseAdmission(text string) (time.Duration, error) {
 	}
 	target, err := time.ParseDuration(text)
 	if err != nil || target <= 0 {
-		return 0, fmt.Errorf("--admission is %q, want off or a duration above 0, such as 50ms",
-			text)
+		return 0, fmt.Errorf("--admission is %q, want off or a duration above 0, such as 50ms", text)
 	}
 	return target, nil
 }
 
-// repairEvery converts the interval: 0 means "off" on the command line, but "default" in a
+// nodeRepairInterval converts the interval: 0 means "off" on the command line, but "default" in a
 // node.Config.
-func (s *settings) repairEvery() time.Duration {
+func (s *settings) nodeRepairInterval() time.Duration {
 	if s.repairInterval == 0 {
 		return -1
 	}
 	return s.repairInterval
 }
 
-// fs returns the file system for the data.
-func (s *settings) fs(log *slog.Logger) vfs.FS {
+// fileSystem returns the file system for the data.
+func (s *settings) fileSystem(log *slog.Logger) vfs.FS {
 	if s.storage == "memory" {
 		log.Warn("keeps all data in memory")
 		return vfs.NewMem()
@@ -364,18 +359,19 @@ func (s *settings) clock(log *slog.Logger) clock.Clock {
 	return skewed
 }
 
-// log logs the settings at the start.
-func (s *settings) log(l *slog.Logger) {
-	if len(s.ignored) > 0 {
-		l.Warn("ignored environment variables that match no flag", "names", s.ignored)
+// logValues logs the settings at the start.
+func (s *settings) logValues(l *slog.Logger) {
+	if len(s.ignoredEnvVars) > 0 {
+		l.Warn("ignored environment variables that match no flag", "names", s.ignoredEnvVars)
 	}
-	if at := cmp.Or(s.adminListen, s.listen); s.adminToken == "" && !s.tls.enabled() &&
-		!onLoopback(at) {
-		l.Warn("the admin service is unprotected: anybody who reaches this address can change members and read all data", "address",
-			at, "restrict_with", "--admin-token-file, --tls-cert, or --admin-listen 127.0.0.1:7080")
+	if at := cmp.Or(s.adminListen, s.listen); s.adminTokenFile == "" && !s.tls.enabled() && !isLoopback(at) {
+		l.Warn(
+			"the admin service is unprotected: anybody who reaches this address can change members and read all data",
+			"address", at, "restrict_with", "--admin-token-file, --tls-cert, or --admin-listen 127.0.0.1:7080")
 	}
+
 	l.Info("configured",
-		"config", s.config,
+		"config", s.configFile,
 		"build", build.Version(), "id", s.id, "listen", s.listen, "advertise", s.advertise,
 		"members", s.members, "join", s.join, "data", s.data, "storage", s.storage, "partitions",
 		s.partitions, "replicas", s.replicas,
@@ -389,14 +385,14 @@ func (s *settings) log(l *slog.Logger) {
 		s.requestsMax, "connections_max", s.connectionsMax, "transfer_rate", s.transferRate,
 		"admission", s.admission, "debug_listen", s.debugListen, "http_listen", s.httpListen,
 		"http_plaintext", s.httpPlaintext,
-		"admin_listen", s.adminListen, "admin_token_file", s.adminToken, "log_level", s.logLevel,
+		"admin_listen", s.adminListen, "admin_token_file", s.adminTokenFile, "log_level", s.logLevel,
 		"tls_cert", s.tls.files.Cert, "tls_key", s.tls.files.Key, "tls_ca", s.tls.files.CA,
 		"tls_client_cert_optional", s.tls.optional,
 		"tls_peer_names", s.tls.guard.Peers, "tls_admin_names", s.tls.guard.Admins)
 }
 
-// command returns the command line.
-func command(s *settings, environ []string, serve func(*cobra.Command) error) *cobra.Command {
+// rootCommand returns the command line.
+func rootCommand(s *settings, environ []string, serve func(*cobra.Command) error) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cartwheeld --id n1 (--members n1=host:port,n2=host:port,... | --join host:port,... --advertise host:port)",
 		Short: "Run a node of the store",
@@ -405,35 +401,36 @@ func command(s *settings, environ []string, serve func(*cobra.Command) error) *c
 			"and in a file, see --config. 'cartwheeld local' runs a whole cluster on this machine.",
 		Version: build.Version(),
 		Args: func(cmd *cobra.Command, args []string) error {
-			return withHelp(cobra.NoArgs(cmd, args))
+			return withHelpHint(cobra.NoArgs(cmd, args))
 		},
 		SilenceUsage:      true,
 		SilenceErrors:     true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			var err error
-			s.ignored, err = fromEnvironment(cmd.Flags(), environ)
-			if ferr := fromFile(cmd.Flags(), s.config); ferr != nil {
-				// check would report settings from the file as missing
-				return withHelp(errors.Join(err, ferr))
+			s.ignoredEnvVars, err = setFlagsFromEnvironment(cmd.Flags(), environ)
+			if ferr := setFlagsFromFile(cmd.Flags(), s.configFile); ferr != nil {
+				// validate would report settings from the file as missing
+				return withHelpHint(errors.Join(err, ferr))
 			}
-			if err = errors.Join(err, s.check()); err != nil {
-				return withHelp(err)
+			if err = errors.Join(err, s.validate()); err != nil {
+				return withHelpHint(err)
 			}
 			return serve(cmd)
 		},
 	}
+
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return withHelp(spelling.Flag(err, cmd.Flags()))
+		return withHelpHint(spelling.Flag(err, cmd.Flags()))
 	})
 	cmd.SetVersionTemplate(build.Template)
-	s.register(cmd.Flags())
+	s.registerFlags(cmd.Flags())
 	manual.Add(cmd)
 	return cmd
 }
 
-// withHelp adds to an error where to find help. nil stays nil.
-func withHelp(err error) error {
+// withHelpHint adds to an error where to find help. nil stays nil.
+func withHelpHint(err error) error {
 	if err == nil {
 		return nil
 	}

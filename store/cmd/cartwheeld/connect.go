@@ -16,18 +16,17 @@ import (
 )
 
 // connectRoute serves a method to clients of the protocols Connect and gRPC-Web.
-func connectRoute[Request, Reply any](name string, call method[Request, Reply]) route {
+func connectRoute[Request, Reply any](name string, call unaryMethod[Request, Reply]) routeHandler {
 	writes := name == storepb.KV_Put_FullMethodName || name == storepb.KV_Delete_FullMethodName
-	handler := connect.NewUnaryHandlerSimple(name,
-		func(ctx context.Context, request *Request) (*Reply, error) {
-			reply, err := call(ctx, request)
-			if err != nil {
-				return nil, connectError(err, writes)
-			}
-			return reply, nil
-		},
-		connect.WithReadMaxBytes(messageBytesMax), connect.WithCodec(strictJSON{"json"}),
+	handler := connect.NewUnaryHandlerSimple(name, func(ctx context.Context, request *Request) (*Reply, error) {
+		reply, err := call(ctx, request)
+		if err != nil {
+			return nil, connectError(err, writes)
+		}
+		return reply, nil
+	}, connect.WithReadMaxBytes(messageBytesMax), connect.WithCodec(strictJSON{"json"}),
 		connect.WithCodec(strictJSON{"json; charset=utf-8"}))
+
 	return func(w http.ResponseWriter, r *http.Request, body []byte) error {
 		r = r.Clone(r.Context())
 		r.Body = io.NopCloser(bytes.NewReader(body))
@@ -46,6 +45,7 @@ func connectError(err error, write bool) error {
 			converted.AddDetail(detail)
 		}
 	}
+
 	if write {
 		outcome := store.OutcomeUnknown
 		if store.Definite(rpc.Decode(err)) {

@@ -17,9 +17,9 @@ import (
 	"cartwheel/store/transport/callstream"
 )
 
-// connections has one connection for each address of another node. A connection connects when it
+// connectionPool has one connection for each address of another node. A connection connects when it
 // is first used. It is safe for concurrent use.
-type connections struct {
+type connectionPool struct {
 	log     *slog.Logger
 	options []grpc.DialOption
 
@@ -28,35 +28,35 @@ type connections struct {
 	closed bool
 }
 
-func newConnections(log *slog.Logger, options ...grpc.DialOption) *connections {
-	return &connections{log: log, options: options, open: map[string]*callstream.Client{}}
+func newConnectionPool(log *slog.Logger, options ...grpc.DialOption) *connectionPool {
+	return &connectionPool{log: log, options: options, open: map[string]*callstream.Client{}}
 }
 
-// to returns the connection to host:port, and creates it if necessary.
-func (c *connections) to(address string) (*callstream.Client, error) {
+// get returns the connection to host:port, and creates it if necessary.
+func (c *connectionPool) get(address string) (*callstream.Client, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if conn := c.open[address]; conn != nil {
 		return conn, nil
 	}
 	if c.closed {
 		return nil, fmt.Errorf("connect to %s: %w", address, store.ErrClosed)
 	}
+
 	conn, err := rpc.Dial(address, c.options...)
 	if err != nil {
 		return nil, err
 	}
-	client := callstream.NewClient(callstream.ClientOptions{
-		Conn: conn, Methods: transport.Frequent,
-		Logger: c.log,
-	})
+
+	client := callstream.NewClient(callstream.ClientOptions{Conn: conn, Methods: transport.Frequent, Logger: c.log})
 	c.open[address] = client
 	return client, nil
 }
 
-// peer returns the connection to a node, or nil if its address is invalid.
-func (c *connections) peer(m store.Member) node.Connection {
-	conn, err := c.to(m.Address)
+// peerConnection returns the connection to a node, or nil if its address is invalid.
+func (c *connectionPool) peerConnection(m store.Member) node.Connection {
+	conn, err := c.get(m.Address)
 	if err != nil {
 		c.log.Warn("no connection to a node", "peer", m.ID, "address", m.Address, "err", err)
 		return nil // not a nil *callstream.Client, which would not equal nil
@@ -64,10 +64,11 @@ func (c *connections) peer(m store.Member) node.Connection {
 	return conn
 }
 
-// keep closes all connections except those to seeds and members. Calls under way on the others
-// fail. A closed connection is created again if it is needed.
-func (c *connections) keep(seeds, members []string) {
+// closeAllExcept closes all connections except those to seeds and members. Calls under way on the
+// others fail. A closed connection is created again if it is needed.
+func (c *connectionPool) closeAllExcept(seeds, members []string) {
 	addresses := slices.Concat(seeds, members)
+
 	// Close waits for goroutines, so call it without the lock
 	former := map[string]*callstream.Client{}
 	c.mu.Lock()
@@ -78,6 +79,7 @@ func (c *connections) keep(seeds, members []string) {
 		}
 	}
 	c.mu.Unlock()
+
 	for _, address := range slices.Sorted(maps.Keys(former)) {
 		err := former[address].Close()
 		c.log.Info("closed the connection to a former address", "address", address, "err", err)
@@ -85,7 +87,7 @@ func (c *connections) keep(seeds, members []string) {
 }
 
 // Close closes all connections. No new ones can be created.
-func (c *connections) Close() (err error) {
+func (c *connectionPool) Close() (err error) {
 	c.mu.Lock()
 	open := c.open
 	c.open, c.closed = nil, true

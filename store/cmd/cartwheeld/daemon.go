@@ -43,17 +43,18 @@ const streamWorkers = 64
 // run runs the daemon until ctx ends. It then returns nil.
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) error {
 	var s settings
-	cmd := command(&s, environ, func(cmd *cobra.Command) error {
+	cmd := rootCommand(&s, environ, func(cmd *cobra.Command) error {
 		log, err := s.logger(stderr)
 		if err != nil {
 			return err
 		}
-		s.log(log)
-		s.shares = !slices.ContainsFunc(environ, func(v string) bool {
+		s.logValues(log)
+		s.sharesCPUs = !slices.ContainsFunc(environ, func(v string) bool {
 			return strings.HasPrefix(v, "GOMAXPROCS=")
 		})
 		return serveWithRestarts(cmd.Context(), s, log)
 	})
+
 	cmd.AddCommand(localCommand(stdout, stderr))
 	cmd.SetArgs(args)
 	cmd.SetOut(stdout)
@@ -63,7 +64,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 
 // serveWithRestarts serves a node until ctx ends. It restarts the node if its files are damaged.
 func serveWithRestarts(ctx context.Context, s settings, log *slog.Logger) error {
-	s.fitConnections(filesMax(), log)
+	s.fitConnectionLimits(openFilesLimit(), log)
 	for {
 		err := serve(ctx, s, log)
 		if !errors.Is(err, errDamaged) || ctx.Err() != nil {
@@ -84,26 +85,31 @@ const restartAfter = 10 * time.Second
 func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	secure, err := s.secure(log)
+
+	secure, err := s.loadSecurity(log)
 	if err != nil {
 		return err
 	}
-	conns := newConnections(log, secure.dial...)
+	conns := newConnectionPool(log, secure.dial...)
 	defer func() { err = errors.Join(err, conns.Close()) }()
+
 	for _, m := range s.memberList() {
 		// report a wrong address now, not when it is first used
-		if _, err := conns.to(m.Address); err != nil {
+		if _, err := conns.get(m.Address); err != nil {
 			return fmt.Errorf("member %s: %w", m.ID, err)
 		}
 	}
+
 	draw, err := newRand()
 	if err != nil {
 		return err
 	}
-	self := duplicateCheck{id: s.id, address: s.advertised(), process: draw(), conns: conns}
-	if err := self.find(ctx); err != nil {
+
+	self := duplicateNodeDetector{id: s.id, address: s.advertisedAddress(), process: draw(), conns: conns}
+	if err := self.check(ctx); err != nil {
 		return err
 	}
+
 	servers, err := listen(s, log)
 	if err != nil {
 		return err
@@ -114,34 +120,56 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		}
 		log.Info("restored a backup", "from", s.restore, "data", s.data)
 	}
+
 	alive := health.NewServer()
 	share := machine.NewShare()
 	began := time.Now()
 	n, err := node.Open(node.Config{
-		ID: store.NodeID(s.id), Process: self.process,
-		Address: s.advertise, Members: s.memberList(), Seeds: s.join,
-		Partitions: s.partitions, N: s.replicas, R: s.readQuorum, W: s.writeQuorum,
-		Buckets: s.buckets,
-		Dir:     s.data, FS: s.fs(log), Clock: s.clock(log), Now: func() time.Duration {
-			return time.Since(began)
-		}, Rand: draw, ReplicaTimeout: s.replicaTimeout,
-		Durability: s.durability, ObjectBuffer: s.objectBuffer, FlushAfter: s.flushAfter,
-		InFlight: s.requestsMax, AdmissionTarget: s.target, TransferRateBytes: s.transferRate,
-		RepairInterval: s.repairEvery(), CheckInterval: s.checkInterval,
-		TombstoneInterval: s.tombstoneEvery, TombstoneGrace: s.tombstoneGrace,
-		MemtableSizeBytes: s.memtableSize, CacheSizeBytes: s.cacheSize, GroupCommit: s.groupCommit,
-		ShareSyncs: s.groupCommit == 0, Pause: time.Sleep,
-		HintSizeBytesMax: s.hintSize, HintRateBytes: s.hintRate, Logger: log,
-		BatchKeys: s.batchKeys, Peers: conns.peer,
+		ID:                store.NodeID(s.id),
+		Process:           self.process,
+		Address:           s.advertise,
+		Members:           s.memberList(),
+		Seeds:             s.join,
+		Partitions:        s.partitions,
+		N:                 s.replicas,
+		R:                 s.readQuorum,
+		W:                 s.writeQuorum,
+		Buckets:           s.buckets,
+		Dir:               s.data,
+		FS:                s.fileSystem(log),
+		Clock:             s.clock(log),
+		Now:               func() time.Duration { return time.Since(began) },
+		Rand:              draw,
+		ReplicaTimeout:    s.replicaTimeout,
+		Durability:        s.durability,
+		ObjectBuffer:      s.objectBuffer,
+		FlushAfter:        s.flushAfter,
+		InFlight:          s.requestsMax,
+		AdmissionTarget:   s.admissionTarget,
+		TransferRateBytes: s.transferRate,
+		RepairInterval:    s.nodeRepairInterval(),
+		CheckInterval:     s.checkInterval,
+		TombstoneInterval: s.tombstoneEvery,
+		TombstoneGrace:    s.tombstoneGrace,
+		MemtableSizeBytes: s.memtableSize,
+		CacheSizeBytes:    s.cacheSize,
+		GroupCommit:       s.groupCommit,
+		ShareSyncs:        s.groupCommit == 0,
+		Pause:             time.Sleep,
+		HintSizeBytesMax:  s.hintSize,
+		HintRateBytes:     s.hintRate,
+		Logger:            log,
+		BatchKeys:         s.batchKeys,
+		Peers:             conns.peerConnection,
 		OnMembers: func(members []store.Member) {
 			var addresses []string
 			for _, m := range members {
 				addresses = append(addresses, m.Address)
 			}
-			conns.keep(s.join, addresses)
+			conns.closeAllExcept(s.join, addresses)
 			share.Among(addresses)
 		},
-		OnDrain: func(draining bool) { alive.SetServingStatus("", healthOf(draining)) },
+		OnDrain: func(draining bool) { alive.SetServingStatus("", servingStatus(draining)) },
 		OnDamage: func() {
 			time.AfterFunc(restartAfter-time.Since(began), func() { end(errDamaged) })
 		},
@@ -153,29 +181,33 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	if err != nil {
 		return errors.Join(err, servers.close())
 	}
+
 	shown := metrics.New(log)
 	servers.register(n, alive, append(secure.intercept, shown.Interceptor()),
 		slices.Concat(rpc.ServerOptions(), secure.server, []grpc.ServerOption{
 			grpc.ChainStreamInterceptor(shown.StreamInterceptor()),
 			grpc.NumStreamWorkers(streamWorkers),
 		}))
-	shown.Show(metrics.Source{Build: build.Version(), Status: n.Status, Engines: n.Engines},
-		servers.servers...)
+
+	shown.Show(metrics.Source{Build: build.Version(), Status: n.Status, Engines: n.Engines}, servers.servers...)
 	endDebug, err := serveDebug(s, shown.Handler(), n, log)
 	if err != nil {
 		return errors.Join(err, servers.close(), n.Close())
 	}
+
 	endAPI, err := serveAPI(s, n, secure, shown.Interceptor(), &servers.open, log)
 	if err != nil {
 		return errors.Join(err, endDebug(), servers.close(), n.Close())
 	}
+
 	beside, endBeside := context.WithCancel(ctx)
 	var watches sync.WaitGroup
-	watches.Go(func() { awaitCluster(beside, n, s.join, log) })
+	watches.Go(func() { warnIfNoCluster(beside, n, s.join, log) })
 	watches.Go(func() { self.watch(beside, end) })
-	if s.shares {
+	if s.sharesCPUs {
 		watches.Go(func() { share.Keep(beside, log) })
 	}
+
 	err = servers.serve(ctx, log)
 	endBeside()
 	watches.Wait()
@@ -183,6 +215,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	var web errgroup.Group
 	web.Go(endAPI) // concurrently with the gRPC servers, because both may be slow
 	servers.stop()
+
 	// Close the node last, because the metrics endpoint reads from it.
 	err = errors.Join(err, web.Wait(), endDebug(), n.Close())
 	servers.running.Wait()
@@ -192,9 +225,9 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	return err
 }
 
-// healthOf returns the health for load balancers. A node that is being drained is not serving,
+// servingStatus returns the health for load balancers. A node that is being drained is not serving,
 // although other nodes still use it.
-func healthOf(draining bool) grpc_health_v1.HealthCheckResponse_ServingStatus {
+func servingStatus(draining bool) grpc_health_v1.HealthCheckResponse_ServingStatus {
 	if draining {
 		return grpc_health_v1.HealthCheckResponse_NOT_SERVING
 	}

@@ -27,19 +27,19 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A buffer collects the output of several goroutines.
-type buffer struct {
+// A syncBuffer collects the output of several goroutines.
+type syncBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer
 }
 
-func (b *buffer) Write(p []byte) (int, error) {
+func (b *syncBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.b.Write(p)
 }
 
-func (b *buffer) String() string {
+func (b *syncBuffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.b.String()
@@ -63,11 +63,11 @@ func freeAddress(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// start runs a daemon until stop is called.
-func start(t *testing.T, vars map[string]string, args ...string) (stop func() error, log *buffer) {
+// startDaemon runs a daemon until stop is called.
+func startDaemon(t *testing.T, vars map[string]string, args ...string) (stop func() error, log *syncBuffer) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	log = &buffer{}
+	log = &syncBuffer{}
 	ended := make(chan error, 1)
 	var wg sync.WaitGroup
 	wg.Go(func() { ended <- run(ctx, args, environment(vars), log, log) })
@@ -75,18 +75,18 @@ func start(t *testing.T, vars map[string]string, args ...string) (stop func() er
 	return func() error { cancel(); return <-ended }, log
 }
 
-// ready waits up to 30 seconds for the daemon to serve.
-func ready(t *testing.T, address string, options ...grpc.DialOption) {
+// waitUntilReady waits up to 30 seconds for the daemon to serve.
+func waitUntilReady(t *testing.T, address string, options ...grpc.DialOption) {
 	t.Helper()
 	conn, err := rpc.Dial(address, options...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	deadline := time.Now().Add(30 * time.Second)
 	for {
-		reply, err := grpc_health_v1.NewHealthClient(conn).Check(t.Context(),
-			&grpc_health_v1.HealthCheckRequest{})
+		reply, err := grpc_health_v1.NewHealthClient(conn).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{})
 		if err == nil && reply.GetStatus() == grpc_health_v1.HealthCheckResponse_SERVING {
 			return
 		}
@@ -103,20 +103,21 @@ func TestOneNodeServesAndKeepsItsDataOverARestart(t *testing.T) {
 		"CARTWHEELD_ID": "n1", "CARTWHEELD_REPLICAS": "1",
 		"CARTWHEELD_READ_QUORUM": "1", "CARTWHEELD_WRITE_QUORUM": "1",
 	}
+
 	for life := range 2 {
-		stop, log := start(t, vars, "--listen", address, "--members", "n1="+address, "--data", dir,
-			"--partitions", "8")
-		ready(t, address)
+		stop, log := startDaemon(t, vars, "--listen", address,
+			"--members", "n1="+address, "--data", dir, "--partitions", "8")
+		waitUntilReady(t, address)
 		c, err := client.Dial(client.Options{Addresses: []string{address}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if life == 0 {
-			if _, err := c.Put(t.Context(), "cart:1", []byte("milk"), nil,
-				store.WriteOptions{}); err != nil {
+			if _, err := c.Put(t.Context(), "cart:1", []byte("milk"), nil, store.WriteOptions{}); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		got, err := c.Get(t.Context(), "cart:1", store.ReadOptions{})
 		if err != nil || len(got.Siblings) != 1 || string(got.Siblings[0].Value) != "milk" {
 			t.Errorf("life %d: got %v, %v", life, got.Siblings, err)
@@ -127,6 +128,7 @@ func TestOneNodeServesAndKeepsItsDataOverARestart(t *testing.T) {
 		if err := stop(); err != nil {
 			t.Errorf("life %d: stop: %v", life, err)
 		}
+
 		for line := range strings.Lines(log.String()) {
 			if !json.Valid([]byte(line)) {
 				t.Errorf("log line is no JSON: %s", line)
@@ -144,34 +146,35 @@ func TestInMemoryNodeRestartsEmpty(t *testing.T) {
 	address, dir := freeAddress(t), filepath.Join(t.TempDir(), "data")
 	var numbers []uint64
 	for life := range 2 {
-		stop, _ := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
-			"--data", dir, "--storage", "memory",
-			"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1")
-		ready(t, address)
+		stop, _ := startDaemon(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
+			"--data", dir, "--storage", "memory", "--replicas", "1", "--read-quorum", "1", "--write-quorum", "1")
+		waitUntilReady(t, address)
 		c, err := client.Dial(client.Options{Addresses: []string{address}})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := c.Get(t.Context(), "k", store.ReadOptions{}); err != nil ||
-			len(got.Siblings) != 0 {
+
+		if got, err := c.Get(t.Context(), "k", store.ReadOptions{}); err != nil || len(got.Siblings) != 0 {
 			t.Errorf("life %d began with %v, %v", life, got.Siblings, err)
 		}
-		if _, err := c.Put(t.Context(), "k", []byte("v"), nil,
-			store.WriteOptions{Durability: store.DurabilityAll}); err != nil {
+		if _, err := c.Put(t.Context(),
+			"k", []byte("v"), nil, store.WriteOptions{Durability: store.DurabilityAll}); err != nil {
 			t.Error(err)
 		}
-		if got, err := c.Get(t.Context(), "k", store.ReadOptions{}); err != nil ||
-			len(got.Siblings) != 1 {
+		if got, err := c.Get(t.Context(), "k", store.ReadOptions{}); err != nil || len(got.Siblings) != 1 {
 			t.Errorf("life %d shows %v, %v", life, got.Siblings, err)
 		}
+
 		admin, err := client.DialAdmin(address, client.Options{})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		st, err := admin.Status(t.Context())
 		if err != nil {
 			t.Error(err)
 		}
+
 		numbers = append(numbers, st.NodeNumber)
 		if _, _, err := admin.Backup(t.Context(), "b"); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("a backup in memory: %v", err)
@@ -180,6 +183,7 @@ func TestInMemoryNodeRestartsEmpty(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	if numbers[0] == numbers[1] {
 		t.Error("a node that has forgotten all went on as the same actor")
 	}
@@ -191,19 +195,16 @@ func TestInMemoryNodeRestartsEmpty(t *testing.T) {
 // The node's reported time lies between two readings of the real clock, plus the skew.
 func TestClockSkewFollowsItsFile(t *testing.T) {
 	address, file := freeAddress(t), filepath.Join(t.TempDir(), "skew")
-	stop, _ := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
-		"--data", t.TempDir(),
-		"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1", "--clock-skew", file)
-	ready(t, address)
+	stop, _ := startDaemon(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
+		"--data", t.TempDir(), "--replicas", "1", "--read-quorum", "1", "--write-quorum", "1", "--clock-skew", file)
+	waitUntilReady(t, address)
 	admin, err := client.DialAdmin(address, client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer admin.Close()
-	for text, want := range map[string]time.Duration{
-		"": 0, "offset=1h": time.Hour,
-		"offset=-1h": -time.Hour,
-	} {
+
+	for text, want := range map[string]time.Duration{"": 0, "offset=1h": time.Hour, "offset=-1h": -time.Hour} {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -212,18 +213,18 @@ func TestClockSkewFollowsItsFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if right := st.Wall.Add(-want); right.Before(before.Round(0)) ||
-			right.After(time.Now().Round(0)) {
+		if right := st.Wall.Add(-want); right.Before(before.Round(0)) || right.After(time.Now().Round(0)) {
 			t.Errorf("%q: it says %s at %s", text, st.Wall, before)
 		}
 	}
+
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
 }
 
 // Over real connections, a refused connection is reported as a definite failure.
-func TestARefusedConnectionProvesThatNothingWasSent(t *testing.T) {
+func TestRefusedConnectionProvesThatNothingWasSent(t *testing.T) {
 	c, err := client.Dial(client.Options{Addresses: []string{freeAddress(t)}})
 	if err != nil {
 		t.Fatal(err)
@@ -236,17 +237,17 @@ func TestARefusedConnectionProvesThatNothingWasSent(t *testing.T) {
 }
 
 // With one address dead the client goes on to the next.
-func TestTheNextAddressIsTriedWhenNothingWasSent(t *testing.T) {
+func TestNextAddressIsTriedWhenNothingWasSent(t *testing.T) {
 	address := freeAddress(t)
-	stop, _ := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
-		"--data", t.TempDir(),
-		"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1")
-	ready(t, address)
+	stop, _ := startDaemon(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
+		"--data", t.TempDir(), "--replicas", "1", "--read-quorum", "1", "--write-quorum", "1")
+	waitUntilReady(t, address)
 	c, err := client.Dial(client.Options{Addresses: []string{freeAddress(t), address}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	for range 2 {
 		if _, err := c.Put(t.Context(), "k", []byte("v"), nil, store.WriteOptions{}); err != nil {
 			t.Error(err)
@@ -258,16 +259,17 @@ func TestTheNextAddressIsTriedWhenNothingWasSent(t *testing.T) {
 }
 
 // Clients that cannot read the details of an error learn the outcome of a write from a trailer.
-func TestAFailedWriteHasItsOutcomeInATrailer(t *testing.T) {
+func TestFailedWriteHasItsOutcomeInATrailer(t *testing.T) {
 	address := freeAddress(t)
-	start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address+",n2="+freeAddress(t),
+	startDaemon(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address+",n2="+freeAddress(t),
 		"--data", t.TempDir(), "--replicas", "2")
-	ready(t, address)
+	waitUntilReady(t, address)
 	conn, err := rpc.Dial(address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	for _, c := range []struct {
 		name    string
 		options *storepb.WriteOptions
@@ -290,15 +292,14 @@ func TestAFailedWriteHasItsOutcomeInATrailer(t *testing.T) {
 		}
 		definite := store.Definite(rpc.Decode(err))
 		if len(got) == 1 && definite != (got[0] == store.OutcomeNotWritten.String()) {
-			t.Errorf("%s: the trailer says %s, the error's details say definite=%v", c.name, got[0],
-				definite)
+			t.Errorf("%s: the trailer says %s, the error's details say definite=%v", c.name, got[0], definite)
 		}
 	}
 }
 
 func TestFlagsWinOverTheEnvironment(t *testing.T) {
 	var s settings
-	cmd := command(&s, environment(map[string]string{
+	cmd := rootCommand(&s, environment(map[string]string{
 		"CARTWHEELD_ID": "n9", "CARTWHEELD_LISTEN": ":1", "CARTWHEELD_REPLICA_TIMEOUT": "3s",
 		"CARTWHEELD_MEMBERS": "n1=a:1,n2=c:3,n9=b:2",
 	}), func(*cobra.Command) error { return nil })
@@ -306,6 +307,7 @@ func TestFlagsWinOverTheEnvironment(t *testing.T) {
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)
 	}
+
 	got := fmt.Sprint(s.id, s.listen, s.members, s.replicaTimeout, s.readQuorum)
 	want := fmt.Sprint("n9", ":2", []string{"n1=a:1", "n2=c:3", "n9=b:2"}, 3*time.Second, 2)
 	if got != want {
@@ -314,7 +316,7 @@ func TestFlagsWinOverTheEnvironment(t *testing.T) {
 }
 
 func TestVersionFlagNeedsNoNode(t *testing.T) {
-	var out buffer
+	var out syncBuffer
 	if err := run(t.Context(), []string{"--version"},
 		environment(map[string]string{"CARTWHEELD_VERSION": "1"}), &out, &out); err != nil {
 		t.Fatal(err)
@@ -338,10 +340,7 @@ func TestWrongSettingsAreRefusedAllAtOnce(t *testing.T) {
 			"one of --members and --join is required", "--help",
 		}, not: "--advertise is required"},
 		{name: "unknown flag", args: []string{"--fast"}, want: []string{"--fast", "--help"}},
-		{
-			name: "malformed member", args: []string{"--id", "n1", "--members", "n1"},
-			want: []string{"id=host:port"},
-		},
+		{name: "malformed member", args: []string{"--id", "n1", "--members", "n1"}, want: []string{"id=host:port"}},
 		{
 			name: "nowhere to be reached", args: []string{"--id", "n1", "--join", "a:1"},
 			want: []string{"--advertise is required"},
@@ -359,9 +358,7 @@ func TestWrongSettingsAreRefusedAllAtOnce(t *testing.T) {
 				"--id", "n1", "--members",
 				"n1=" + address, "--listen", address,
 			},
-			want: []string{
-				"3 replicas on 1 members", "--replicas 1 --read-quorum 1 --write-quorum 1",
-			},
+			want: []string{"3 replicas on 1 members", "--replicas 1 --read-quorum 1 --write-quorum 1"},
 		},
 		{
 			name: "not a member", args: []string{
@@ -374,10 +371,7 @@ func TestWrongSettingsAreRefusedAllAtOnce(t *testing.T) {
 			name: "misspelled variable", vars: map[string]string{"CARTWHEELD_REPLICA": "1"},
 			want: []string{"CARTWHEELD_REPLICA is unknown: CARTWHEELD_REPLICAS is meant"},
 		},
-		{
-			name: "misspelled flag", args: []string{"--replica", "1"},
-			want: []string{"--replicas is meant"},
-		},
+		{name: "misspelled flag", args: []string{"--replica", "1"}, want: []string{"--replicas is meant"}},
 		{
 			name: "a new cluster and another one", args: []string{
 				"--id", "n1", "--members", "n1=a:1", "--replicas", "1", "--join", "b:1",
@@ -432,9 +426,8 @@ func TestWrongSettingsAreRefusedAllAtOnce(t *testing.T) {
 		{name: "argument", args: []string{"start"}, want: []string{"start"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			var out buffer
-			err := run(t.Context(), append(c.args, "--data", t.TempDir()), environment(c.vars),
-				&out, &out)
+			var out syncBuffer
+			err := run(t.Context(), append(c.args, "--data", t.TempDir()), environment(c.vars), &out, &out)
 			for _, want := range c.want {
 				if err == nil || !strings.Contains(err.Error(), want) {
 					t.Errorf("got %v, want it to say %q", err, want)

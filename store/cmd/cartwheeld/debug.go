@@ -18,32 +18,33 @@ const debugBodyBytesMax = 1 << 20
 
 // serveDebug serves metrics, profiles and health over HTTP until end is called. Without an address
 // it serves nothing.
-func serveDebug(s settings, metrics http.Handler, n *node.Node,
-	log *slog.Logger,
-) (end func() error, err error) {
+func serveDebug(s settings, metrics http.Handler, n *node.Node, log *slog.Logger) (end func() error, err error) {
 	if s.debugListen == "" {
 		return func() error { return nil }, nil
 	}
+
 	listener, err := net.Listen("tcp", s.debugListen)
 	if err != nil {
 		return nil, fmt.Errorf("--debug-listen: %w", err)
 	}
+
 	mux := http.NewServeMux()
 	mux.Handle("/metrics", metrics)
-	mux.HandleFunc("/healthz", func(w http.ResponseWriter, r *http.Request) { healthz(w, r, n) })
+	mux.HandleFunc("/healthz", func(w http.ResponseWriter, r *http.Request) { serveHealthz(w, r, n) })
 	mux.HandleFunc("/debug/pprof/", pprof.Index)
 	mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
 	mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	log.Info("serving metrics and profiles", "address", listener.Addr().String())
-	listener = limit(listener, new(atomic.Int64), s.sideConnections, log)
+	listener = limitListener(listener, new(atomic.Int64), s.sideConnections, log)
+
 	// Give requests no grace period: scrapes are repeated anyway.
 	return serveHTTP(listener, nil, http.MaxBytesHandler(mux, debugBodyBytesMax), 0, log), nil
 }
 
-// healthz answers 200 if the node accepts requests and writes, otherwise 503 with the reason.
-func healthz(w http.ResponseWriter, r *http.Request, n *node.Node) {
+// serveHealthz answers 200 if the node accepts requests and writes, otherwise 503 with the reason.
+func serveHealthz(w http.ResponseWriter, r *http.Request, n *node.Node) {
 	ctx, cancel := context.WithTimeout(r.Context(), 5*time.Second)
 	defer cancel()
 	st, err := n.Status(ctx)
@@ -53,8 +54,7 @@ func healthz(w http.ResponseWriter, r *http.Request, n *node.Node) {
 	case st.Fault != "":
 		http.Error(w, "takes no writes: "+st.Fault, http.StatusServiceUnavailable)
 	case st.Draining:
-		http.Error(w, "is being drained: cartwheelctl drain --undo ends that",
-			http.StatusServiceUnavailable)
+		http.Error(w, "is being drained: cartwheelctl drain --undo ends that", http.StatusServiceUnavailable)
 	default:
 		_, _ = fmt.Fprintln(w, "ok")
 	}

@@ -16,17 +16,19 @@ import (
 	"cartwheel/store/client"
 )
 
-func page(t *testing.T, url string) (status int, body string) {
+func getPage(t *testing.T, url string) (status int, body string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	b, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -34,79 +36,83 @@ func page(t *testing.T, url string) (status int, body string) {
 	return resp.StatusCode, string(b)
 }
 
-// documented checks that docs/store/OPERATIONS.md lists exactly the store's served metrics, except
-// for outdated ones.
-func documented(t *testing.T, served string) {
+// checkMetricsDocumented checks that docs/store/OPERATIONS.md lists exactly the store's served
+// metrics, except for outdated ones.
+func checkMetricsDocumented(t *testing.T, served string) {
 	t.Helper()
 	const doc = "../../../docs/store/OPERATIONS.md"
 	text, err := os.ReadFile(doc)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	told := map[string]bool{}
-	for _, m := range regexp.MustCompile(
-		"`(cartwheel_[a-z0-9_]+)(\\{[a-z,]+\\})?`").FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile("`(cartwheel_[a-z0-9_]+)(\\{[a-z,]+\\})?`").FindAllStringSubmatch(string(text),
+		-1) {
 		if m[2] != "{peer}" { // a single node has no peers
 			told[m[1]] = true
 		}
 	}
-	types := regexp.MustCompile("(?m)^# TYPE (cartwheel_[a-z0-9_]+) ").FindAllStringSubmatch(served,
-		-1)
+
+	types := regexp.MustCompile("(?m)^# TYPE (cartwheel_[a-z0-9_]+) ").FindAllStringSubmatch(served, -1)
 	for _, m := range types {
-		if !told[m[1]] && !outdated(served, m[1]) {
+		if !told[m[1]] && !isDeprecatedMetric(served, m[1]) {
 			t.Errorf("%s is served, and %s does not say what it is", m[1], doc)
 		}
 		delete(told, m[1])
 	}
+
 	for name := range told {
 		t.Errorf("%s is in %s, and not served", name, doc)
 	}
 }
 
-// outdated reports whether a metric has a successor, as its help text says.
-func outdated(page, metric string) bool {
+// isDeprecatedMetric reports whether a metric has a successor, as its help text says.
+func isDeprecatedMetric(page, metric string) bool {
 	return strings.Contains(page, "\n# HELP "+metric+" Outdated: use cartwheel_")
 }
 
-// conventional checks that names, types and units follow Prometheus's conventions
+// checkMetricConventions checks that names, types and units follow Prometheus's conventions
 // (https://prometheus.io/docs/practices/naming/), except for outdated metrics.
-func conventional(t *testing.T, page string) {
+func checkMetricConventions(t *testing.T, page string) {
 	t.Helper()
 	problems, err := promlint.New(strings.NewReader(page)).Lint()
 	if err != nil {
 		t.Error(err)
 	}
 	for _, p := range problems {
-		if !outdated(page, p.Metric) {
-			t.Errorf("%s: %s", p.Metric, p.Text)
+		if !isDeprecatedMetric(page, p.Metric) {
+			t.Errorf("metric %s violates a Prometheus convention: %s", p.Metric, p.Text)
 		}
 	}
 }
 
 func TestMetricsReflectRequests(t *testing.T) {
 	address, debug := freeAddress(t), freeAddress(t)
-	stop, log := start(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
+	stop, log := startDaemon(t, nil, "--id", "n1", "--listen", address, "--members", "n1="+address,
 		"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1",
 		"--partitions", "4", "--data", t.TempDir(), "--debug-listen", debug)
-	ready(t, address)
+	waitUntilReady(t, address)
 	c, err := client.Dial(client.Options{Addresses: []string{address}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	if _, err := c.Put(t.Context(), "k", []byte("v"), nil, store.WriteOptions{}); err != nil {
 		t.Fatalf("%v\n%s", err, log)
 	}
+
 	for range 3 {
 		if _, err := c.Get(t.Context(), "k", store.ReadOptions{}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if status, body := page(t, "http://"+debug+"/healthz"); status != http.StatusOK ||
-		body != "ok\n" {
-		t.Errorf("healthz: %d %q", status, body)
+	if status, body := getPage(t, "http://"+debug+"/healthz"); status != http.StatusOK || body != "ok\n" {
+		t.Errorf("healthz: %d %q, want 200 ok", status, body)
 	}
-	_, body := page(t, "http://"+debug+"/metrics")
+
+	_, body := getPage(t, "http://"+debug+"/metrics")
 	for _, want := range []string{
 		`cartwheel_info{build="` + build.Version() + `",node="n1"} 1`,
 		"cartwheel_coordinator_writes_total 1",
@@ -122,18 +128,18 @@ func TestMetricsReflectRequests(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, body)
 		}
 	}
-	documented(t, body)
-	conventional(t, body)
-	if status, body := page(t,
-		"http://"+debug+"/debug/pprof/goroutine?debug=1"); status != http.StatusOK ||
+
+	checkMetricsDocumented(t, body)
+	checkMetricConventions(t, body)
+	if status, body := getPage(t, "http://"+debug+"/debug/pprof/goroutine?debug=1"); status != http.StatusOK ||
 		!strings.Contains(body, "goroutine profile") {
-		t.Errorf("pprof: %d", status)
+		t.Errorf("pprof: %d, want 200 with a goroutine profile", status)
 	}
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
-	req, _ := http.NewRequestWithContext(context.Background(), http.MethodGet,
-		"http://"+debug+"/metrics", nil)
+
+	req, _ := http.NewRequestWithContext(context.Background(), http.MethodGet, "http://"+debug+"/metrics", nil)
 	if resp, err := http.DefaultClient.Do(req); err == nil {
 		resp.Body.Close()
 		t.Error("metrics are served after the end")

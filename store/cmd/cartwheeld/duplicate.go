@@ -20,21 +20,22 @@ const (
 // errDuplicate stops a node whose id another process uses.
 var errDuplicate = errors.New("two processes have one name: give each node its own --id")
 
-// duplicateCheck detects another process with this node's id, as after copying a machine or a
-// configuration. Both would issue the same event numbers for different writes, and replicas would
+// duplicateNodeDetector detects another process with this node's id, as after copying a machine or
+// a configuration. Both would issue the same event numbers for different writes, and replicas would
 // drop one write of each such pair.
 //
 // It pings the node's advertised address. If another process answers there, this one exits. The
 // other process pings the same address, reaches itself, and keeps running. If the address leads to
 // neither, they do not detect each other, and the other members consider the node down.
-type duplicateCheck struct {
+type duplicateNodeDetector struct {
 	id, address string
 	process     uint64 // of this process
-	conns       *connections
+	conns       *connectionPool
 }
 
-// advertised returns the address at which other nodes reach this one, or "" if it is unknown.
-func (s *settings) advertised() string {
+// advertisedAddress returns the address at which other nodes reach this one, or "" if it is
+// unknown.
+func (s *settings) advertisedAddress() string {
 	for _, m := range s.memberList() {
 		if string(m.ID) == s.id {
 			return m.Address
@@ -43,17 +44,19 @@ func (s *settings) advertised() string {
 	return s.advertise
 }
 
-// find returns an error if another process answers in this node's name.
-func (t duplicateCheck) find(ctx context.Context) error {
+// check returns an error if another process answers in this node's name.
+func (t duplicateNodeDetector) check(ctx context.Context) error {
 	if t.address == "" {
 		return nil
 	}
-	conn, err := t.conns.to(t.address)
+
+	conn, err := t.conns.get(t.address)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, duplicateTimeout)
 	defer cancel()
+
 	reply, err := storepb.NewPeerClient(conn).Ping(ctx, &storepb.PingRequest{From: t.id})
 	if err != nil || reply.GetId() != t.id || reply.GetProcess() == t.process {
 		return nil // no duplicate
@@ -63,7 +66,7 @@ func (t duplicateCheck) find(ctx context.Context) error {
 
 // watch repeats the check, and stops the node when it finds a duplicate. A check at startup is not
 // enough, because two machines may start at the same moment.
-func (t duplicateCheck) watch(ctx context.Context, end context.CancelCauseFunc) {
+func (t duplicateNodeDetector) watch(ctx context.Context, end context.CancelCauseFunc) {
 	tick := time.NewTicker(duplicateInterval)
 	defer tick.Stop()
 	for {
@@ -72,7 +75,7 @@ func (t duplicateCheck) watch(ctx context.Context, end context.CancelCauseFunc) 
 			return
 		case <-tick.C:
 		}
-		if err := t.find(ctx); errors.Is(err, errDuplicate) {
+		if err := t.check(ctx); errors.Is(err, errDuplicate) {
 			end(err)
 			return
 		}

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// aloneAt returns the arguments of a one-node cluster that others reach at an address.
-func aloneAt(t *testing.T, listen, address string) []string {
+// singleNodeArgs returns the arguments of a one-node cluster that others reach at an address.
+func singleNodeArgs(t *testing.T, listen, address string) []string {
 	t.Helper()
 	return []string{
 		"--id", "n1", "--listen", listen, "--members", "n1=" + address, "--data", t.TempDir(),
@@ -20,10 +20,10 @@ func aloneAt(t *testing.T, listen, address string) []string {
 // Two machines that were made from one image, or with one configuration, must not both be n1.
 func TestDuplicateNodeDoesNotStart(t *testing.T) {
 	first, second := freeAddress(t), freeAddress(t)
-	stop, _ := start(t, nil, aloneAt(t, first, first)...)
-	ready(t, first)
-	log := &buffer{}
-	err := run(t.Context(), aloneAt(t, second, first), environment(nil), log, log)
+	stop, _ := startDaemon(t, nil, singleNodeArgs(t, first, first)...)
+	waitUntilReady(t, first)
+	log := &syncBuffer{}
+	err := run(t.Context(), singleNodeArgs(t, second, first), environment(nil), log, log)
 	if err == nil || !strings.Contains(err.Error(), "n1 already runs at "+first) {
 		t.Errorf("a second n1 started: %v", err)
 	}
@@ -39,14 +39,16 @@ func TestDuplicateExitsWhenRealNodeStarts(t *testing.T) {
 	ended := make(chan error, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	log := &buffer{}
-	go func() { ended <- run(ctx, aloneAt(t, second, first), environment(nil), log, log) }()
-	ready(t, second)
-	stop, _ := start(t, nil, aloneAt(t, first, first)...)
+
+	log := &syncBuffer{}
+	go func() { ended <- run(ctx, singleNodeArgs(t, second, first), environment(nil), log, log) }()
+	waitUntilReady(t, second)
+	stop, _ := startDaemon(t, nil, singleNodeArgs(t, first, first)...)
 	if err := <-ended; !errors.Is(err, errDuplicate) {
 		t.Errorf("the copy ended with %v", err)
 	}
-	ready(t, first)
+
+	waitUntilReady(t, first)
 	if err := stop(); err != nil {
 		t.Errorf("the node itself ended, too: %v", err)
 	}

@@ -16,12 +16,12 @@ import (
 	"cartwheel/store/client"
 )
 
-// smallDisk mounts a file system of some megabytes, or skips the test where that is not allowed.
-func smallDisk(t *testing.T, megabytes int) (dir string, resize func(megabytes int)) {
+// mountSmallDisk mounts a file system of some megabytes, or skips the test where that is not
+// allowed.
+func mountSmallDisk(t *testing.T, megabytes int) (dir string, resize func(megabytes int)) {
 	t.Helper()
 	dir = t.TempDir()
-	if err := syscall.Mount("cartwheel-test", dir, "tmpfs", 0, fmt.Sprintf("size=%dm",
-		megabytes)); err != nil {
+	if err := syscall.Mount("cartwheel-test", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", megabytes)); err != nil {
 		t.Skipf("cannot mount a small file system: %v", err)
 	}
 	t.Cleanup(func() {
@@ -30,8 +30,8 @@ func smallDisk(t *testing.T, megabytes int) (dir string, resize func(megabytes i
 		}
 	})
 	return dir, func(megabytes int) {
-		if err := syscall.Mount("cartwheel-test", dir, "tmpfs", syscall.MS_REMOUNT,
-			fmt.Sprintf("size=%dm", megabytes)); err != nil {
+		if err := syscall.Mount("cartwheel-test", dir,
+			"tmpfs", syscall.MS_REMOUNT, fmt.Sprintf("size=%dm", megabytes)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -40,17 +40,17 @@ func smallDisk(t *testing.T, megabytes int) (dir string, resize func(megabytes i
 // A daemon fills a real file system. It keeps running and serves the acknowledged writes. A
 // restart without free space fails with a one-line error. After a restart with free space, no
 // write is missing.
-func TestADaemonOnAFullDiskServesReads(t *testing.T) {
-	disk, resize := smallDisk(t, 8)
+func TestDaemonOnAFullDiskServesReads(t *testing.T) {
+	disk, resize := mountSmallDisk(t, 8)
 	address := freeAddress(t)
 	args := []string{
 		"--id", "n1", "--replicas", "1", "--read-quorum", "1", "--write-quorum", "1",
 		"--partitions", "8", "--memtable-bytes", "262144", "--cache-bytes", "1",
 		"--listen", address, "--members", "n1=" + address, "--data", filepath.Join(disk, "data"),
 	}
-	begin := func() (*client.Client, *client.Admin, func() error, *buffer) {
-		stop, log := start(t, nil, args...)
-		ready(t, address)
+	begin := func() (*client.Client, *client.Admin, func() error, *syncBuffer) {
+		stop, log := startDaemon(t, nil, args...)
+		waitUntilReady(t, address)
 		c, err := client.Dial(client.Options{Addresses: []string{address}})
 		if err != nil {
 			t.Fatal(err)
@@ -65,10 +65,8 @@ func TestADaemonOnAFullDiskServesReads(t *testing.T) {
 	has := func(c *client.Client, when string) {
 		t.Helper()
 		for _, key := range acked {
-			if got, err := c.Get(t.Context(), key, store.ReadOptions{}); err != nil ||
-				len(got.Siblings) != 1 {
-				t.Fatalf("%s: %q of %d keys has %d versions, %v", when, key, len(acked),
-					len(got.Siblings), err)
+			if got, err := c.Get(t.Context(), key, store.ReadOptions{}); err != nil || len(got.Siblings) != 1 {
+				t.Fatalf("%s: %q of %d keys has %d versions, %v", when, key, len(acked), len(got.Siblings), err)
 			}
 		}
 	}
@@ -95,8 +93,7 @@ func TestADaemonOnAFullDiskServesReads(t *testing.T) {
 	if err := put(-1); client.Outcome(err) != store.OutcomeNotWritten {
 		t.Errorf("a put on the full disk: %v", err)
 	}
-	if st, err := a.Status(t.Context()); err != nil || !strings.Contains(st.Fault,
-		syscall.ENOSPC.Error()) {
+	if st, err := a.Status(t.Context()); err != nil || !strings.Contains(st.Fault, syscall.ENOSPC.Error()) {
 		t.Errorf("the node says %q of its disk, %v", st.Fault, err)
 	}
 	has(c, "on the full disk")
@@ -108,15 +105,14 @@ func TestADaemonOnAFullDiskServesReads(t *testing.T) {
 	}
 
 	// use up the remaining space
-	if err := os.WriteFile(filepath.Join(disk, "other"), make([]byte, 8<<20),
-		0o600); !errors.Is(err, syscall.ENOSPC) {
-		t.Fatal(err)
+	if err := os.WriteFile(filepath.Join(disk, "other"), make([]byte, 8<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatalf("filling the disk: got %v, want ENOSPC", err)
 	}
 	// stops the daemon if it starts after all
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	if err := run(ctx, args, environment(nil), &buffer{}, &buffer{}); !errors.Is(err,
-		syscall.ENOSPC) || strings.Contains(err.Error(), "\n") {
+	if err := run(ctx, args, environment(nil), &syncBuffer{}, &syncBuffer{}); !errors.Is(err, syscall.ENOSPC) ||
+		strings.Contains(err.Error(), "\n") {
 		t.Errorf("a start without room ends with %v", err)
 	}
 	resize(32)

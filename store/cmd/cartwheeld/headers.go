@@ -26,21 +26,20 @@ func checkHeaders(r *http.Request) error {
 		case !conditionHeader.MatchString(strings.ToLower(strings.ReplaceAll(name, "_", "-"))):
 		case name == contextHeader && keyRoute:
 		case name == contextHeader:
-			return refuse(http.StatusBadRequest,
+			return httpErrorf(http.StatusBadRequest,
 				"%s is not supported on this route: put the context into the message", name)
-		case read && revalidates(name, r.Header.Values(name)):
+		case read && isCacheRevalidation(name, r.Header.Values(name)):
 		default:
-			return refuse(http.StatusBadRequest, "%.80s is not supported: there are no conditional "+
+			return httpErrorf(http.StatusBadRequest, "%.80s is not supported: there are no conditional "+
 				"requests, and a write replaces what its %s covers", name, contextHeader)
 		}
 	}
 	return nil
 }
 
-// revalidates reports whether a header of a read only asks whether a cached copy is still valid.
-// Values have no entity tags or dates, so the full response is the right answer (RFC 9110, sections
-// 13.1.2, 13.1.3 and 13.1.5).
-func revalidates(name string, values []string) bool {
-	return name == "If-Modified-Since" || name == "If-Range" ||
-		name == "If-None-Match" && !slices.Contains(values, "*")
+// isCacheRevalidation reports whether a header of a read only asks whether a cached copy is still
+// valid. Values have no entity tags or dates, so the full response is the right answer (RFC 9110,
+// sections 13.1.2, 13.1.3 and 13.1.5).
+func isCacheRevalidation(name string, values []string) bool {
+	return name == "If-Modified-Since" || name == "If-Range" || name == "If-None-Match" && !slices.Contains(values, "*")
 }

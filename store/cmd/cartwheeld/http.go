@@ -28,24 +28,31 @@ const (
 //
 // It speaks HTTP/1 only: with one request on a connection at a time, the limit of connections also
 // limits requests.
-func serveHTTP(listener net.Listener, secure *tls.Config, handler http.Handler,
-	timeout time.Duration, log *slog.Logger,
+func serveHTTP(
+	listener net.Listener, secure *tls.Config, handler http.Handler, timeout time.Duration, log *slog.Logger,
 ) (end func() error) {
 	if secure != nil {
 		listener = tls.NewListener(listener, secure)
 	}
+
 	server := &http.Server{
-		Handler: handler, MaxHeaderBytes: headerBytesMax, ReadHeaderTimeout: headerTimeout,
-		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
-		ErrorLog: stdlog.New(&serverLog{log: log}, "", 0),
+		Handler:           handler,
+		MaxHeaderBytes:    headerBytesMax,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      writeTimeout,
+		IdleTimeout:       idleTimeout,
+		ErrorLog:          stdlog.New(&httpErrorLog{log: log}, "", 0),
 	}
+
 	var running sync.WaitGroup
-	var failed error
+	var serveErr error
 	running.Go(func() {
 		if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			failed = fmt.Errorf("serve %s: %w", listener.Addr(), err)
+			serveErr = fmt.Errorf("serve %s: %w", listener.Addr(), err)
 		}
 	})
+
 	return func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
@@ -54,18 +61,18 @@ func serveHTTP(listener net.Listener, secure *tls.Config, handler http.Handler,
 			err = server.Close()
 		}
 		running.Wait()
-		return errors.Join(err, failed)
+		return errors.Join(err, serveErr)
 	}
 }
 
-// A serverLog logs the errors of an HTTP server, such as failed handshakes. Clients cause most of
-// them, so it logs one a second at most.
-type serverLog struct {
+// An httpErrorLog logs the errors of an HTTP server, such as failed handshakes. Clients cause most
+// of them, so it logs one a second at most.
+type httpErrorLog struct {
 	log  *slog.Logger
 	rate oncePerSecond
 }
 
-func (l *serverLog) Write(line []byte) (int, error) {
+func (l *httpErrorLog) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
 	// EOF: somebody only tested whether the port is open
 	if !strings.HasSuffix(text, ": EOF") && l.rate.allow() {

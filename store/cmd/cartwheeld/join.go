@@ -11,9 +11,9 @@ import (
 // joinTimeout is how long a node tries to reach a cluster before it logs a warning.
 const joinTimeout = 5 * time.Second
 
-// awaitCluster warns if no node of --join has told this one about a cluster after a few seconds.
+// warnIfNoCluster warns if no node of --join has told this one about a cluster after a few seconds.
 // The node goes on trying.
-func awaitCluster(ctx context.Context, n *node.Node, seeds []string, log *slog.Logger) {
+func warnIfNoCluster(ctx context.Context, n *node.Node, seeds []string, log *slog.Logger) {
 	timeout := time.NewTimer(joinTimeout)
 	defer timeout.Stop()
 	select {

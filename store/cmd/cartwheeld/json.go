@@ -22,25 +22,28 @@ import (
 )
 
 // jsonRoute serves a method as a POST whose body and reply are its messages in JSON.
-func jsonRoute[Request, Reply any](call method[Request, Reply]) route {
+func jsonRoute[Request, Reply any](call unaryMethod[Request, Reply]) routeHandler {
 	return func(w http.ResponseWriter, r *http.Request, body []byte) error {
 		if r.Method != http.MethodPost {
-			return allowOnly(w, http.MethodPost)
+			return methodNotAllowed(w, http.MethodPost)
 		}
+
 		request := new(Request)
 		if err := readMessage(r, body, any(request).(proto.Message)); err != nil {
 			return err
 		}
+
 		ctx := r.Context()
 		if seconds := r.Header.Get("X-Server-Timeout"); seconds != "" {
 			timeout, err := time.ParseDuration(seconds + "s")
 			if err != nil || timeout < 0 {
-				return refuse(http.StatusBadRequest, "X-Server-Timeout %.40q: want seconds", seconds)
+				return httpErrorf(http.StatusBadRequest, "X-Server-Timeout %.40q: want seconds", seconds)
 			}
 			var cancel func()
 			ctx, cancel = context.WithTimeout(ctx, timeout)
 			defer cancel()
 		}
+
 		reply, err := call(ctx, request)
 		if err != nil {
 			return err
@@ -54,39 +57,42 @@ func readMessage(r *http.Request, body []byte, m proto.Message) error {
 	// The charset makes no difference: all names and values of requests are ASCII.
 	if given := r.Header.Get("Content-Type"); given != "" {
 		if media, _, _ := mime.ParseMediaType(given); media != "application/json" {
-			return refuse(http.StatusUnsupportedMediaType,
+			return httpErrorf(http.StatusUnsupportedMediaType,
 				"Content-Type %.80q: want application/json, as curl --json sets it", given)
 		}
 	}
-	query, err := parameters(r)
+
+	query, err := parseQuery(r)
 	if err != nil {
 		return err
 	}
+
 	if len(body) > 0 {
 		if err := (strictJSON{}).Unmarshal(body, m); err != nil {
-			return refuse(http.StatusBadRequest, "%v", err)
+			return httpErrorf(http.StatusBadRequest, "%v", err)
 		}
 	} else if len(query) == 0 {
-		return refuse(http.StatusBadRequest, "the body is empty: want a JSON object, at least {}")
+		return httpErrorf(http.StatusBadRequest, "the body is empty: want a JSON object, at least {}")
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(query)) {
 		if err := setField(m, name, query.Get(name)); err != nil {
-			return refuse(http.StatusBadRequest,
+			return httpErrorf(http.StatusBadRequest,
 				"parameter %.40q: want a field of the message, such as options.n=3: %v", name, err)
 		}
 	}
 	return nil
 }
 
-// parameters returns the query of a request, in which no name occurs twice.
-func parameters(r *http.Request) (url.Values, error) {
+// parseQuery returns the query of a request, in which no name occurs twice.
+func parseQuery(r *http.Request) (url.Values, error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
-		return nil, refuse(http.StatusBadRequest, "the query: %v", err)
+		return nil, httpErrorf(http.StatusBadRequest, "the query: %v", err)
 	}
 	for name, values := range query {
 		if len(values) > 1 {
-			return nil, refuse(http.StatusBadRequest, "parameter %.40q is given twice", name)
+			return nil, httpErrorf(http.StatusBadRequest, "parameter %.40q is given twice", name)
 		}
 	}
 	return query, nil
@@ -110,6 +116,7 @@ func setField(m proto.Message, path, text string) error {
 		proto.Merge(m, part)
 		return nil
 	}
+
 	err := set(text)
 	if err != nil && set(json.Number(text)) == nil { // the number of an enum has no quotes
 		return nil
@@ -151,33 +158,32 @@ func (strictJSON) Unmarshal(text []byte, to any) error {
 		}
 		return fmt.Errorf("%.200s", err) // it may quote the whole body
 	}
+
 	var object map[string]any // small, since it has only the fields of m
 	if err := json.Unmarshal(text, &object); err != nil {
 		return err
 	}
-	return checkBytes(object, m.ProtoReflect().Descriptor().Fields())
+	return checkBase64Fields(object, m.ProtoReflect().Descriptor().Fields())
 }
 
-// checkBytes refuses base64 that protojson reads with a loss. It ignores the spare bits of the last
-// character, so that the keys "order1" and "order2" would be the same.
-func checkBytes(object map[string]any, fields protoreflect.FieldDescriptors) error {
+// checkBase64Fields refuses base64 that protojson reads with a loss. It ignores the spare bits of
+// the last character, so that the keys "order1" and "order2" would be the same.
+func checkBase64Fields(object map[string]any, fields protoreflect.FieldDescriptors) error {
 	for name, value := range object {
 		field := cmp.Or(fields.ByJSONName(name), fields.ByTextName(name))
 		if field == nil {
 			continue
 		}
 		if inner, ok := value.(map[string]any); ok && field.Message() != nil {
-			if err := checkBytes(inner, field.Message().Fields()); err != nil {
+			if err := checkBase64Fields(inner, field.Message().Fields()); err != nil {
 				return err
 			}
 		}
 		if text, ok := value.(string); ok && field.Kind() == protoreflect.BytesKind {
 			// Base64 decoders skip line breaks. Allow them only in a value, where tools wrap long
 			// lines.
-			if _, err := decodeBase64(text); err != nil ||
-				name != "value" && strings.ContainsAny(text, "\r\n") {
-				return fmt.Errorf("%s: %.40q is not canonical base64: encode it, or use %sKEY", name,
-					text, keysPath)
+			if _, err := decodeBase64(text); err != nil || name != "value" && strings.ContainsAny(text, "\r\n") {
+				return fmt.Errorf("%s: %.40q is not canonical base64: encode it, or use %sKEY", name, text, keysPath)
 			}
 		}
 	}

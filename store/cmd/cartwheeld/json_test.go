@@ -22,12 +22,14 @@ func post(t *testing.T, url, body string) (status int, answer map[string]any) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	req.Header.Set("Content-Type", "application/json")
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer resp.Body.Close()
+
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		t.Fatal(err)
@@ -40,36 +42,40 @@ func post(t *testing.T, url, body string) (status int, answer map[string]any) {
 
 func TestClientsMaySpeakJSON(t *testing.T) {
 	address, web := freeAddress(t), freeAddress(t)
-	stop, _ := start(t, nil, append(aloneAt(t, address, address), "--http-listen", web)...)
-	ready(t, address)
+	stop, _ := startDaemon(t, nil, append(singleNodeArgs(t, address, address), "--http-listen", web)...)
+	waitUntilReady(t, address)
 	api := "http://" + web + "/v1/"
+
 	// "cart" and "milk" in base64
 	status, put := post(t, api+"put", `{"key": "Y2FydA==", "value": "bWlsaw=="}`)
 	if status != http.StatusOK || put["context"] == nil {
-		t.Fatalf("put: %d %v", status, put)
+		t.Fatalf("put: %d %v, want 200 with a context", status, put)
 	}
+
 	c, err := client.Dial(client.Options{Addresses: []string{address}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	if got, err := c.Get(t.Context(), "cart", store.ReadOptions{}); err != nil ||
 		len(got.Siblings) != 1 || string(got.Siblings[0].Value) != "milk" {
 		t.Errorf("gRPC reads %v, %v", got.Siblings, err)
 	}
 	if status, got := post(t, api+"list", `{"prefix": "Y2E=", "limit": 5}`); status != http.StatusOK ||
 		fmt.Sprint(got["keys"]) != "[Y2FydA==]" {
-		t.Errorf("list: %d %v", status, got)
+		t.Errorf("list: %d %v, want 200 with the key cart", status, got)
 	}
-	status, del := post(t, api+"delete",
-		fmt.Sprintf(`{"key": "Y2FydA==", "context": %q}`, put["context"]))
+
+	status, del := post(t, api+"delete", fmt.Sprintf(`{"key": "Y2FydA==", "context": %q}`, put["context"]))
 	if status != http.StatusOK {
-		t.Errorf("delete: %d %v", status, del)
+		t.Errorf("delete: %d %v, want 200", status, del)
 	}
 	if status, got := post(t, api+"get", `{"key": "Y2FydA=="}`); status != http.StatusOK ||
 		fmt.Sprint(got["versions"]) != "[map[tombstone:true]]" {
-		t.Errorf("get: %d %v", status, got)
+		t.Errorf("get: %d %v, want 200 with one tombstone", status, got)
 	}
+
 	for name, c := range map[string]struct {
 		path, body string
 		status     int
@@ -85,29 +91,28 @@ func TestClientsMaySpeakJSON(t *testing.T) {
 			t.Errorf("%s: %d %v, want %d and %q", name, status, got, c.status, c.says)
 		}
 	}
+
 	if err := stop(); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestJSONIsReadAsClientsSendIt(t *testing.T) {
-	_, web := startWeb(t)
+	_, web := startHTTPNode(t)
 	api := "http://" + web + "/v1/"
 	const get, milk = `{"key": "YQ=="}`, `"value":"bWlsaw=="`
-	ask(t, "POST", api+"put?options.w=1&options.mode=2&options.durability=DURABILITY_ALL",
-		`{"key": "YQ", "value": "bWlsaw"}`).want(t, 200, "context")
-	for _, media := range []string{
-		"application/json;charset=UTF-8", `Application/JSON; charset="ISO-8859-1"`, "",
-	} {
-		ask(t, "POST", api+"get", get, "Content-Type", media).want(t, 200, milk)
+	sendRequest(t, "POST", api+"put?options.w=1&options.mode=2&options.durability=DURABILITY_ALL",
+		`{"key": "YQ", "value": "bWlsaw"}`).expect(t, 200, "context")
+	for _, media := range []string{"application/json;charset=UTF-8", `Application/JSON; charset="ISO-8859-1"`, ""} {
+		sendRequest(t, "POST", api+"get", get, "Content-Type", media).expect(t, 200, milk)
 	}
-	ask(t, "POST", api+"get", "\ufeff"+get+"\r\n", "X-Server-Timeout", "30.5").want(t, 200, milk)
-	ask(t, "POST", api+"get", zipped(t, get), "Content-Encoding", "gzip").want(t, 200, milk)
-	ask(t, "POST", api+"get?key=YQ==", "").want(t, 200, milk)
-	ask(t, "POST", api+"ring", "{}").want(t, 200, `"id":"n1"`)
+	sendRequest(t, "POST", api+"get", "\ufeff"+get+"\r\n", "X-Server-Timeout", "30.5").expect(t, 200, milk)
+	sendRequest(t, "POST", api+"get", gzipText(t, get), "Content-Encoding", "gzip").expect(t, 200, milk)
+	sendRequest(t, "POST", api+"get?key=YQ==", "").expect(t, 200, milk)
+	sendRequest(t, "POST", api+"ring", "{}").expect(t, 200, `"id":"n1"`)
 	// the largest value, from a library that escapes slashes
-	ask(t, "POST", api+"put", `{"key": "Yg==", "value": "`+
-		strings.Repeat(`\/`, store.ValueSizeBytesMax/3*4)+`\/w=="}`).want(t, 200, "context")
+	sendRequest(t, "POST", api+"put", `{"key": "Yg==", "value": "`+
+		strings.Repeat(`\/`, store.ValueSizeBytesMax/3*4)+`\/w=="}`).expect(t, 200, "context")
 
 	for _, c := range []struct {
 		path, body string
@@ -135,12 +140,12 @@ func TestJSONIsReadAsClientsSendIt(t *testing.T) {
 		{"delete", get, 400, "context"},
 		{"put", `{"key": "YQ==", "value": "` + strings.Repeat("A", 2<<20) + `"}`, 413, "TOO_LARGE"},
 	} {
-		ask(t, "POST", api+c.path, c.body, "Cartwheel-Request", "r7").want(t, c.status, c.says).
-			want(t, c.status, `"definite":"true","request":"r7"`)
+		sendRequest(t, "POST", api+c.path, c.body, "Cartwheel-Request", "r7").expect(t, c.status, c.says).
+			expect(t, c.status, `"definite":"true","request":"r7"`)
 	}
-	ask(t, "POST", api+"get", get, "Content-Type", "text/plain").want(t, 415, "application/json")
-	ask(t, "GET", api+"get", "").want(t, 405, "want POST")
-	ask(t, "POST", api+"get", get).want(t, 200, `"versions":[{`+milk+`}]`)
+	sendRequest(t, "POST", api+"get", get, "Content-Type", "text/plain").expect(t, 415, "application/json")
+	sendRequest(t, "GET", api+"get", "").expect(t, 405, "want POST")
+	sendRequest(t, "POST", api+"get", get).expect(t, 200, `"versions":[{`+milk+`}]`)
 }
 
 // Whatever is accepted as a key is an encoding of that key, so no two keys collide.

@@ -22,29 +22,31 @@ var keyParameters = map[string]string{
 	http.MethodDelete: "n, r, pr, w, pw, dw, node-confirms, mode, durability, timeout",
 }
 
-// keyOptions parses the options in a request's query. copies is the key's N. The node checks the
-// options' ranges.
-func keyOptions(r *http.Request, copies int,
-) (read store.ReadOptions, write store.WriteOptions, err error) {
-	query, err := parameters(r)
+// parseKeyOptions parses the options in a request's query. copies is the key's N. The node checks
+// the options' ranges.
+func parseKeyOptions(r *http.Request, copies int) (read store.ReadOptions, write store.WriteOptions, err error) {
+	query, err := parseQuery(r)
 	if err != nil {
 		return read, write, err
 	}
+
 	allowed := cmp.Or(keyParameters[r.Method], keyParameters[http.MethodGet]) // HEAD is like GET
 	if n, err := strconv.Atoi(query.Get("n")); err == nil && n > 0 {
 		copies = n
 	}
+
 	counts := map[string]*int{
 		"n": &read.N, "r": &read.R, "pr": &read.PR, "node-confirms": &read.NodeConfirms,
 		"w": &write.W, "pw": &write.PW, "dw": &write.DW,
 	}
+
 	for _, given := range slices.Sorted(maps.Keys(query)) {
 		name, text := strings.ReplaceAll(given, "_", "-"), query.Get(given)
 		switch {
 		case !slices.Contains(strings.Split(allowed, ", "), name):
 			err = fmt.Errorf("%s has only %s; write a ? in a key as %%3F", r.Method, allowed)
 		case counts[name] != nil:
-			*counts[name], err = parseCount(text, copies)
+			*counts[name], err = parseReplicaCount(text, copies)
 		case name == "mode":
 			read.Mode, err = parseMode(text)
 		case name == "repair":
@@ -61,16 +63,17 @@ func keyOptions(r *http.Request, copies int,
 			write.TTL, err = parseDuration(text)
 		}
 		if err != nil {
-			return read, write, refuse(http.StatusBadRequest, "parameter %.40q: %.200v", given, err)
+			return read, write, httpErrorf(http.StatusBadRequest, "parameter %.40q: %.200v", given, err)
 		}
 	}
+
 	write.N, write.NodeConfirms = read.N, read.NodeConfirms
 	write.Mode, write.Timeout = read.Mode, read.Timeout
 	return read, write, nil
 }
 
-// parseCount parses a number of replicas, or one of Riak's words for it.
-func parseCount(text string, copies int) (int, error) {
+// parseReplicaCount parses a number of replicas, or one of Riak's words for it.
+func parseReplicaCount(text string, copies int) (int, error) {
 	words := map[string]int{"default": 0, "one": 1, "quorum": copies/2 + 1, "all": copies}
 	if n, ok := words[text]; ok {
 		return n, nil

@@ -30,15 +30,17 @@ const (
 )
 
 // serveKey gets, puts or deletes the key in the path.
-func (a *api) serveKey(w http.ResponseWriter, r *http.Request, body []byte) error {
+func (a *httpAPI) serveKey(w http.ResponseWriter, r *http.Request, body []byte) error {
 	if !slices.Contains([]string{"GET", "HEAD", "PUT", "DELETE"}, r.Method) {
-		return allowOnly(w, "GET, HEAD, PUT, DELETE")
+		return methodNotAllowed(w, "GET, HEAD, PUT, DELETE")
 	}
+
 	key := store.Key(strings.TrimPrefix(r.URL.Path, keysPath))
-	read, write, err := keyOptions(r, a.copies(key))
+	read, write, err := parseKeyOptions(r, a.replicaCount(key))
 	if err != nil {
 		return err
 	}
+
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		reply, err := a.get(r.Context(), rpc.GetRequest(key, read))
 		if err != nil {
@@ -46,20 +48,23 @@ func (a *api) serveKey(w http.ResponseWriter, r *http.Request, body []byte) erro
 		}
 		return sendValues(w, r, reply)
 	}
-	seen, err := writeContext(r)
+
+	seen, err := parseWriteContext(r)
 	if err != nil {
 		return err
 	}
+
 	if r.Method == http.MethodDelete && len(seen) == 0 { // delete what a get shows now
 		reply, err := a.get(r.Context(), rpc.GetRequest(key, read))
 		if err != nil {
 			return err
 		}
-		if len(values(reply.GetVersions())) == 0 {
+		if len(liveVersions(reply.GetVersions())) == 0 {
 			return sendValues(w, r, reply)
 		}
 		seen = reply.GetContext()
 	}
+
 	change := store.Write{Key: key, Value: body, Context: seen, Options: write}
 	var reply *storepb.PutReply
 	if r.Method == http.MethodPut {
@@ -70,22 +75,24 @@ func (a *api) serveKey(w http.ResponseWriter, r *http.Request, body []byte) erro
 	if err != nil {
 		return err
 	}
-	left := values(reply.GetVersions())
+
+	left := liveVersions(reply.GetVersions())
 	w.Header().Set(siblingsHeader, strconv.Itoa(len(left)))
+
 	// The context covers all siblings. If the client has not seen one of them, its next write
 	// would replace that one unread.
 	unseen := func(v *storepb.Version) bool {
 		return r.Method != http.MethodPut || !v.GetValueElided() && !bytes.Equal(v.GetValue(), body)
 	}
 	if !slices.ContainsFunc(left, unseen) {
-		setContext(w, reply.GetContext())
+		setContextHeader(w, reply.GetContext())
 	}
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }
 
-// writeContext returns the context of a put or delete.
-func writeContext(r *http.Request) (store.Context, error) {
+// parseWriteContext returns the context of a put or delete.
+func parseWriteContext(r *http.Request) (store.Context, error) {
 	given := r.Header.Values(contextHeader)
 	if len(given) == 0 {
 		return nil, nil
@@ -93,39 +100,38 @@ func writeContext(r *http.Request) (store.Context, error) {
 	seen, err := decodeBase64(given[0])
 	// An empty header may be a client's bug, which must not delete every value.
 	if err != nil || len(given) > 1 || len(seen) == 0 && r.Method == http.MethodDelete {
-		return nil, refuse(http.StatusBadRequest, "%s: want one header, with the value from an earlier response",
+		return nil, httpErrorf(http.StatusBadRequest, "%s: want one header, with the value from an earlier response",
 			contextHeader)
 	}
 	return seen, nil
 }
 
-func setContext(w http.ResponseWriter, c store.Context) {
+func setContextHeader(w http.ResponseWriter, c store.Context) {
 	if len(c) > 0 {
 		w.Header().Set(contextHeader, base64.RawURLEncoding.EncodeToString(c))
 	}
 }
 
-// values returns the versions that are not tombstones.
-func values(versions []*storepb.Version) []*storepb.Version {
+// liveVersions returns the versions that are not tombstones.
+func liveVersions(versions []*storepb.Version) []*storepb.Version {
 	return slices.DeleteFunc(slices.Clone(versions), (*storepb.Version).GetTombstone)
 }
 
 // sendValues answers a get: 404 without a value, 200 with one, and 300 with siblings.
 func sendValues(w http.ResponseWriter, r *http.Request, reply *storepb.GetReply) error {
-	live := values(reply.GetVersions())
-	setContext(w, reply.GetContext())
+	live := liveVersions(reply.GetVersions())
+	setContextHeader(w, reply.GetContext())
 	w.Header().Set(siblingsHeader, strconv.Itoa(len(live)))
 	switch accept := r.Header.Get("Accept"); {
 	case len(live) == 0:
-		return sendJSON(w, http.StatusNotFound,
-			status.New(codes.NotFound, "the key has no value").Proto())
+		return sendJSON(w, http.StatusNotFound, status.New(codes.NotFound, "the key has no value").Proto())
 	case len(live) == 1:
-		send(w, http.StatusOK, valueType, live[0].GetValue())
+		sendResponse(w, http.StatusOK, valueType, live[0].GetValue())
 		return nil
 	case strings.Contains(accept, "application/json") && !strings.Contains(accept, "multipart/"):
-		return sendJSON(w, http.StatusMultipleChoices,
-			&storepb.GetReply{Versions: live, Context: reply.GetContext()})
+		return sendJSON(w, http.StatusMultipleChoices, &storepb.GetReply{Versions: live, Context: reply.GetContext()})
 	}
+
 	parts := multipart.NewWriter(w) // its boundary is random, so no value can contain it
 	w.Header().Set("Content-Type", "multipart/mixed; boundary="+parts.Boundary())
 	w.WriteHeader(http.StatusMultipleChoices)
@@ -134,6 +140,7 @@ func sendValues(w http.ResponseWriter, r *http.Request, reply *storepb.GetReply)
 			_, _ = part.Write(v.GetValue()) // fails only if the client is gone
 		}
 	}
+
 	_ = parts.Close()
 	return nil
 }

@@ -15,16 +15,17 @@ import (
 	"cartwheel/store/client"
 )
 
-func (a answer) context() string { return a.Header.Get(contextHeader) }
+func (h httpResponse) context() string { return h.Header.Get(contextHeader) }
 
-// parts returns the siblings in an answer, sorted.
-func (a answer) parts(t *testing.T) (values []string) {
+// siblings returns the siblings in an answer, sorted.
+func (h httpResponse) siblings(t *testing.T) (values []string) {
 	t.Helper()
-	_, params, err := mime.ParseMediaType(a.Header.Get("Content-Type"))
+	_, params, err := mime.ParseMediaType(h.Header.Get("Content-Type"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for r := multipart.NewReader(strings.NewReader(a.body), params["boundary"]); ; {
+
+	for r := multipart.NewReader(strings.NewReader(h.body), params["boundary"]); ; {
 		part, err := r.NextPart()
 		if err == io.EOF {
 			return slices.Sorted(slices.Values(values))
@@ -39,94 +40,95 @@ func (a answer) parts(t *testing.T) (values []string) {
 	}
 }
 
-func TestAKeyHasAURL(t *testing.T) {
-	_, web := startWeb(t)
+func TestKeyHasAURL(t *testing.T) {
+	_, web := startHTTPNode(t)
 	cart := "http://" + web + "/v1/keys/cart:1"
-	ask(t, "GET", cart, "").want(t, 404, "no value")
-	ask(t, "DELETE", cart, "").want(t, 404, "no value")
-	first := ask(t, "PUT", cart, "milk", "Content-Type", "application/x-www-form-urlencoded").
-		want(t, 204, "")
-	ask(t, "GET", cart+"?r=all&node_confirms=one&mode=strict&timeout=30s&floor="+first.context(), "").
-		want(t, 200, "milk")
-	if head := ask(t, "HEAD", cart, "").want(t, 200, ""); head.ContentLength != 4 ||
-		head.context() == "" {
-		t.Errorf("HEAD: %v", head.Header)
+	sendRequest(t, "GET", cart, "").expect(t, 404, "no value")
+	sendRequest(t, "DELETE", cart, "").expect(t, 404, "no value")
+	first := sendRequest(t, "PUT", cart, "milk", "Content-Type", "application/x-www-form-urlencoded").
+		expect(t, 204, "")
+	sendRequest(t, "GET", cart+"?r=all&node_confirms=one&mode=strict&timeout=30s&floor="+first.context(), "").
+		expect(t, 200, "milk")
+	if head := sendRequest(t, "HEAD", cart, "").expect(t, 200, ""); head.ContentLength != 4 || head.context() == "" {
+		t.Errorf("HEAD: %v, want a length of 4 and a context", head.Header)
 	}
 
 	// Two clients that have both read only "milk" create siblings. The second has not seen the
 	// first one's value.
-	ask(t, "PUT", cart+"?w=quorum&dw=1", "milk,eggs", contextHeader, first.context()).want(t, 204, "")
-	second := ask(t, "PUT", cart, "milk,\r\n--soap", contextHeader, first.context()).want(t, 204, "")
+	sendRequest(t, "PUT", cart+"?w=quorum&dw=1", "milk,eggs", contextHeader, first.context()).expect(t, 204, "")
+	second := sendRequest(t, "PUT", cart, "milk,\r\n--soap", contextHeader, first.context()).expect(t, 204, "")
 	if second.context() != "" || second.Header.Get(siblingsHeader) != "2" {
 		t.Errorf("a put that leaves siblings: %v", second.Header)
 	}
-	both := ask(t, "GET", cart, "").want(t, 300, "")
-	if got := both.parts(t); !slices.Equal(got, []string{"milk,\r\n--soap", "milk,eggs"}) {
-		t.Errorf("siblings: %q", got)
+	both := sendRequest(t, "GET", cart, "").expect(t, 300, "")
+	if got := both.siblings(t); !slices.Equal(got, []string{"milk,\r\n--soap", "milk,eggs"}) {
+		t.Errorf("siblings: %q, want both values unchanged", got)
 	}
-	ask(t, "HEAD", cart, "").want(t, 300, "")
-	ask(t, "GET", cart, "", "Accept", "application/json").want(t, 300, `{"value":"bWlsayxlZ2dz"}`)
-	ask(t, "PUT", cart, "merged", contextHeader, both.context()).want(t, 204, "")
+	sendRequest(t, "HEAD", cart, "").expect(t, 300, "")
+	sendRequest(t, "GET", cart, "", "Accept", "application/json").expect(t, 300, `{"value":"bWlsayxlZ2dz"}`)
+	sendRequest(t, "PUT", cart, "merged", contextHeader, both.context()).expect(t, 204, "")
 
 	// A delete with a context removes only what that covers; one without removes what it reads.
-	if old := ask(t, "DELETE", cart, "", contextHeader, both.context()).want(t, 204, ""); old.context() != "" {
+	if old := sendRequest(t, "DELETE", cart, "", contextHeader, both.context()).expect(t, 204,
+		""); old.context() != "" {
 		t.Error("the context of a delete covers a value that its client has not seen")
 	}
-	ask(t, "GET", cart, "").want(t, 200, "merged")
-	ask(t, "DELETE", cart+"?r=1&w=1", "").want(t, 204, "")
-	ask(t, "GET", cart, "").want(t, 404, "no value")
-	ask(t, "PUT", cart, "").want(t, 204, "")
-	if empty := ask(t, "GET", cart, "").want(t, 200, ""); empty.body != "" {
+	sendRequest(t, "GET", cart, "").expect(t, 200, "merged")
+	sendRequest(t, "DELETE", cart+"?r=1&w=1", "").expect(t, 204, "")
+	sendRequest(t, "GET", cart, "").expect(t, 404, "no value")
+	sendRequest(t, "PUT", cart, "").expect(t, 204, "")
+	if empty := sendRequest(t, "GET", cart, "").expect(t, 200, ""); empty.body != "" {
 		t.Errorf("an empty value reads as %q", empty.body)
 	}
 
-	ask(t, "PUT", cart+"/brief?ttl=1ns", "gone").want(t, 204, "")
-	ask(t, "GET", cart+"/brief", "").want(t, 404, "no value")
+	sendRequest(t, "PUT", cart+"/brief?ttl=1ns", "gone").expect(t, 204, "")
+	sendRequest(t, "GET", cart+"/brief", "").expect(t, 404, "no value")
 	largest := strings.Repeat("x", store.ValueSizeBytesMax)
-	ask(t, "PUT", cart+"/large", largest).want(t, 204, "")
-	ask(t, "GET", cart+"/large", "").want(t, 200, largest)
+	sendRequest(t, "PUT", cart+"/large", largest).expect(t, 204, "")
+	sendRequest(t, "GET", cart+"/large", "").expect(t, 200, largest)
 	for range store.SiblingsMax {
-		ask(t, "PUT", cart+"/full", "x").want(t, 204, "")
+		sendRequest(t, "PUT", cart+"/full", "x").expect(t, 204, "")
 	}
-	ask(t, "PUT", cart+"/full", "x").want(t, 409, "SIBLINGS")
+	sendRequest(t, "PUT", cart+"/full", "x").expect(t, 409, "SIBLINGS")
 }
 
-func TestAValueIsNeverActiveContent(t *testing.T) {
-	_, web := startWeb(t)
+func TestValueIsNeverActiveContent(t *testing.T) {
+	_, web := startHTTPNode(t)
 	page := "http://" + web + "/v1/keys/page.html"
-	ask(t, "PUT", page, "<script>alert(1)</script>", "Content-Type", "text/html").want(t, 204, "")
-	h := ask(t, "GET", page, "", "Accept", "text/html").want(t, 200, "<script>").Header
-	if h.Get("Content-Type") != "application/octet-stream" ||
-		h.Get("X-Content-Type-Options") != "nosniff" ||
+	sendRequest(t, "PUT", page, "<script>alert(1)</script>", "Content-Type", "text/html").expect(t, 204, "")
+	h := sendRequest(t, "GET", page, "", "Accept", "text/html").expect(t, 200, "<script>").Header
+	if h.Get("Content-Type") != "application/octet-stream" || h.Get("X-Content-Type-Options") != "nosniff" ||
 		!strings.Contains(h.Get("Content-Security-Policy"), "sandbox") {
-		t.Errorf("got %v", h)
+		t.Errorf("got %v, want application/octet-stream with nosniff and a sandbox", h)
 	}
 }
 
 func TestEveryKeyHasItsOwnURL(t *testing.T) {
-	address, web := startWeb(t, "--storage", "memory")
+	address, web := startHTTPNode(t, "--storage", "memory")
 	c, err := client.Dial(client.Options{Addresses: []string{address}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	same := func(path, key string) {
 		t.Helper()
 		at := "http://" + web + keysPath + path
-		ask(t, "PUT", at, key).want(t, 204, "")
+		sendRequest(t, "PUT", at, key).expect(t, 204, "")
 		got, err := c.Get(t.Context(), store.Key(key), store.ReadOptions{})
-		if live := client.Live(got.Siblings); err != nil || len(live) != 1 ||
-			string(live[0].Value) != key {
+		if live := client.Live(got.Siblings); err != nil || len(live) != 1 || string(live[0].Value) != key {
 			t.Errorf("%s is not the key %q: %v, %v", path, key, live, err)
 		}
-		ask(t, "DELETE", at, "").want(t, 204, "")
+		sendRequest(t, "DELETE", at, "").expect(t, 204, "")
 	}
+
 	for path, key := range map[string]string{
 		"a/b": "a/b", "a%2Fb": "a/b", "a//b/": "a//b/", "a/../b": "a/../b", "/": "/", ".": ".",
 		"a+b%20c": "a+b c", "%252F": "%2F", "%00%ff%0A%3F%23": "\x00\xff\n?#", "größe": "größe",
 	} {
 		same(path, key)
 	}
+
 	rapid.Check(t, func(t *rapid.T) {
 		key := string(rapid.SliceOfN(rapid.Byte(), 1, store.KeySizeBytesMax).Draw(t, "key"))
 		same(url.PathEscape(key), key)
@@ -134,10 +136,10 @@ func TestEveryKeyHasItsOwnURL(t *testing.T) {
 }
 
 func TestMistakesWithKeysAreRefusedAndChangeNothing(t *testing.T) {
-	_, web := startWeb(t)
+	_, web := startHTTPNode(t)
 	keys := "http://" + web + keysPath
-	ask(t, "PUT", keys+"k", "kept").want(t, 204, "")
-	foreign := ask(t, "PUT", keys+"other", "x").context()
+	sendRequest(t, "PUT", keys+"k", "kept").expect(t, 204, "")
+	foreign := sendRequest(t, "PUT", keys+"other", "x").context()
 	for _, c := range []struct {
 		method, path string
 		headers      []string
@@ -166,8 +168,8 @@ func TestMistakesWithKeysAreRefusedAndChangeNothing(t *testing.T) {
 		{"PUT", "k", []string{"Content-Encoding", "br"}, 415, "gzip"},
 		{"PUT", "k", []string{"Content-Encoding", "gzip"}, 400, "read the body"},
 	} {
-		ask(t, c.method, keys+c.path, "lost", c.headers...).want(t, c.status, c.says).
-			want(t, c.status, `"definite":"true"`)
+		sendRequest(t, c.method, keys+c.path, "lost", c.headers...).expect(t, c.status, c.says).
+			expect(t, c.status, `"definite":"true"`)
 	}
-	ask(t, "GET", keys+"k", "").want(t, 200, "kept")
+	sendRequest(t, "GET", keys+"k", "").expect(t, 200, "kept")
 }

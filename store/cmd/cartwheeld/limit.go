@@ -12,29 +12,30 @@ import (
 	"cartwheel/store/machine"
 )
 
-// A limited listener closes connections above a limit. The client then notices at once and can try
+// A limitedListener closes connections above a limit. The client then notices at once and can try
 // another node. If the listener only stopped accepting, the client would wait.
-type limited struct {
+type limitedListener struct {
 	net.Listener
-	most int64
-	log  *slog.Logger
-	open *atomic.Int64
-	rate oncePerSecond // of log lines
+	limit int64
+	log   *slog.Logger
+	open  *atomic.Int64
+	rate  oncePerSecond // of log lines
 }
 
-// limit returns a listener that accepts connections while fewer than most are open. Listeners may
-// share the count.
-func limit(l net.Listener, open *atomic.Int64, most int, log *slog.Logger) net.Listener {
-	return &limited{Listener: l, open: open, most: int64(most), log: log}
+// limitListener returns a listener that accepts connections while fewer than most are open.
+// Listeners may share the count.
+func limitListener(l net.Listener, open *atomic.Int64, most int, log *slog.Logger) net.Listener {
+	return &limitedListener{Listener: l, open: open, limit: int64(most), log: log}
 }
 
 // sideConnectionsMax limits the port for operators and that for metrics. Each has its own count,
 // so that they answer when clients have used up --connections-max.
 const sideConnectionsMax = 256
 
-// fitConnections lowers the limits of connections to fit the number of files that the process may
-// open. Pebble fails without free descriptors, so connections get little more than half of them.
-func (s *settings) fitConnections(files uint64, log *slog.Logger) {
+// fitConnectionLimits lowers the limits of connections to fit the number of files that the process
+// may open. Pebble fails without free descriptors, so connections get little more than half of
+// them.
+func (s *settings) fitConnectionLimits(files uint64, log *slog.Logger) {
 	s.sideConnections = int(min(sideConnectionsMax, files/16))
 	if uint64(s.connectionsMax) > files/2 {
 		s.connectionsMax = int(files / 2)
@@ -43,8 +44,8 @@ func (s *settings) fitConnections(files uint64, log *slog.Logger) {
 	}
 }
 
-// filesMax returns how many files the process may open.
-func filesMax() uint64 {
+// openFilesLimit returns how many files the process may open.
+func openFilesLimit() uint64 {
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) != nil {
 		return math.MaxUint64
@@ -60,15 +61,15 @@ func (o *oncePerSecond) allow() bool {
 	return o.last.Swap(now) != now
 }
 
-func (l *limited) Accept() (net.Conn, error) {
+func (l *limitedListener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if l.open.Add(1) <= l.most {
+		if l.open.Add(1) <= l.limit {
 			end := sync.OnceFunc(func() { l.open.Add(-1) })
-			return &counted{Conn: machine.Socket(conn), end: end}, nil
+			return &countedConn{Conn: machine.Socket(conn), end: end}, nil
 		}
 		l.open.Add(-1)
 		l.refuse(conn)
@@ -76,21 +77,21 @@ func (l *limited) Accept() (net.Conn, error) {
 }
 
 // refuse closes a connection. It logs this at most once a second.
-func (l *limited) refuse(conn net.Conn) {
+func (l *limitedListener) refuse(conn net.Conn) {
 	err := conn.Close()
 	if l.rate.allow() {
-		l.log.Warn("refused a connection: there are too many", "from", conn.RemoteAddr().String(),
-			"to", l.Addr().String(), "connections_max", l.most, "err", err)
+		l.log.Warn("refused a connection: there are too many",
+			"from", conn.RemoteAddr().String(), "to", l.Addr().String(), "connections_max", l.limit, "err", err)
 	}
 }
 
-// A counted connection is subtracted from the count when it is closed.
-type counted struct {
+// A countedConn is subtracted from the count when it is closed.
+type countedConn struct {
 	net.Conn
 	end func()
 }
 
-func (c *counted) Close() error {
+func (c *countedConn) Close() error {
 	c.end()
 	return c.Conn.Close()
 }

@@ -16,7 +16,8 @@ func TestConnectionAboveLimitIsClosed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer inner.Close()
-	l := limit(inner, new(atomic.Int64), 2, slog.New(slog.DiscardHandler))
+
+	l := limitListener(inner, new(atomic.Int64), 2, slog.New(slog.DiscardHandler))
 	accepted := make(chan net.Conn, 8)
 	go func() {
 		for {
@@ -27,6 +28,7 @@ func TestConnectionAboveLimitIsClosed(t *testing.T) {
 			accepted <- c
 		}
 	}()
+
 	dial := func() net.Conn {
 		t.Helper()
 		c, err := net.Dial("tcp", inner.Addr().String())
@@ -36,6 +38,7 @@ func TestConnectionAboveLimitIsClosed(t *testing.T) {
 		t.Cleanup(func() { c.Close() })
 		return c
 	}
+
 	dial()
 	dial()
 	first, second := <-accepted, <-accepted
@@ -43,15 +46,16 @@ func TestConnectionAboveLimitIsClosed(t *testing.T) {
 	if err := third.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := third.Read(make([]byte, 1)); err == nil || errors.Is(err, io.ErrNoProgress) ||
-		isTimeout(err) {
+	if _, err := third.Read(make([]byte, 1)); err == nil || errors.Is(err, io.ErrNoProgress) || isTimeout(err) {
 		t.Fatalf("the third connection was not closed: %v", err)
 	}
+
 	// Closing a connection twice frees only one slot.
 	first.Close()
 	first.Close()
 	dial()
 	<-accepted
+
 	fifth := dial()
 	if err := fifth.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
 		t.Fatal(err)

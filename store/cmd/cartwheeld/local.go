@@ -37,11 +37,11 @@ func localCommand(stdout, stderr io.Writer) *cobra.Command {
 		Long: "Run three nodes on this machine until Ctrl-C. They listen on 127.0.0.1 only. Their data stay, and the next\n" +
 			"start finds them. The other flags of a node have their defaults here, whatever the environment says.",
 		Args: func(cmd *cobra.Command, args []string) error {
-			return withHelp(cobra.NoArgs(cmd, args))
+			return withHelpHint(cobra.NoArgs(cmd, args))
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if port < 1 || port > 1<<16-localNodes {
-				return withHelp(fmt.Errorf("--port is %d, want 1 to %d", port, 1<<16-localNodes))
+				return withHelpHint(fmt.Errorf("--port is %d, want 1 to %d", port, 1<<16-localNodes))
 			}
 			dir, err := filepath.Abs(data)
 			if err != nil {
@@ -50,6 +50,7 @@ func localCommand(stdout, stderr io.Writer) *cobra.Command {
 			return runLocal(cmd.Context(), dir, port, web, stdout, stderr)
 		},
 	}
+
 	cmd.Flags().StringVar(&data, "data", "cartwheel-data",
 		"directory of the data, created if missing; each port has its own in there")
 	cmd.Flags().IntVar(&port, "port", 7071, "port of the first node; the others have the next two")
@@ -59,24 +60,23 @@ func localCommand(stdout, stderr io.Writer) *cobra.Command {
 }
 
 // runLocal runs the nodes until ctx ends or one of them fails.
-func runLocal(ctx context.Context, dir string, port int, web string,
-	stdout, stderr io.Writer,
-) error {
+func runLocal(ctx context.Context, dir string, port int, web string, stdout, stderr io.Writer) error {
 	var nodes []settings
 	var members []string
 	for i := range localNodes {
 		var s settings
-		s.register(pflag.NewFlagSet("", pflag.ContinueOnError)) // sets the defaults
+		s.registerFlags(pflag.NewFlagSet("", pflag.ContinueOnError)) // sets the defaults
 		s.id, s.logLevel = fmt.Sprintf("n%d", i+1), "warn"
 		s.listen = net.JoinHostPort("127.0.0.1", strconv.Itoa(port+i))
 		s.data = filepath.Join(dir, strconv.Itoa(port+i))
 		nodes, members = append(nodes, s), append(members, s.id+"="+s.listen)
 	}
+
 	nodes[0].httpListen = web
 	running, ctx := errgroup.WithContext(ctx)
 	for _, s := range nodes {
 		s.members = members
-		if err := s.check(); err != nil {
+		if err := s.validate(); err != nil {
 			return err
 		}
 		log, err := s.logger(stderr)
@@ -85,6 +85,7 @@ func runLocal(ctx context.Context, dir string, port int, web string,
 		}
 		running.Go(func() error { return serveWithRestarts(ctx, s, log) })
 	}
+
 	running.Go(func() error {
 		if err := awaitServing(ctx, nodes); err != nil {
 			if ctx.Err() != nil {
@@ -92,14 +93,16 @@ func runLocal(ctx context.Context, dir string, port int, web string,
 			}
 			return err
 		}
-		_, err := io.WriteString(stdout, welcome(dir, nodes))
+		_, err := io.WriteString(stdout, welcomeMessage(dir, nodes))
 		return err
 	})
+
 	if err := running.Wait(); errors.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("%w --port chooses others", err)
 	} else if err != nil {
 		return err
 	}
+
 	_, err := fmt.Fprintf(stdout, "\nstopped; the data stay in %s\n", dir)
 	return err
 }
@@ -108,6 +111,7 @@ func runLocal(ctx context.Context, dir string, port int, web string,
 func awaitServing(ctx context.Context, nodes []settings) error {
 	ctx, cancel := context.WithTimeout(ctx, localStartMax)
 	defer cancel()
+
 	for _, s := range nodes {
 		conn, err := rpc.Dial(s.listen)
 		if err != nil {
@@ -123,17 +127,19 @@ func awaitServing(ctx context.Context, nodes []settings) error {
 	return nil
 }
 
-// welcome says where the nodes are, and how to talk to them.
-func welcome(dir string, nodes []settings) string {
+// welcomeMessage says where the nodes are, and how to talk to them.
+func welcomeMessage(dir string, nodes []settings) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "three nodes serve on this machine, with their data in %s\n\n", dir)
 	for _, s := range nodes {
 		fmt.Fprintf(&b, "  %s  %s\n", s.id, s.listen)
 	}
+
 	server := ""
 	if nodes[0].listen != "127.0.0.1:7071" { // the default of cartwheelctl
 		server = " --server " + nodes[0].listen
 	}
+
 	fmt.Fprintf(&b, `
 in another terminal:
 

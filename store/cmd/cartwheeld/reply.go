@@ -16,28 +16,28 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// A refusal is a client's mistake that the HTTP layer finds, before the node sees the request.
-type refusal struct {
+// An httpError is a client's mistake that the HTTP layer finds, before the node sees the request.
+type httpError struct {
 	status int
 	text   string
 }
 
-func refuse(status int, format string, args ...any) error {
-	return &refusal{status, fmt.Sprintf(format, args...)}
+func httpErrorf(status int, format string, args ...any) error {
+	return &httpError{status, fmt.Sprintf(format, args...)}
 }
 
-func (r *refusal) Error() string { return r.text }
-func (r *refusal) Unwrap() error { return store.ErrInvalid }
+func (e *httpError) Error() string { return e.text }
+func (e *httpError) Unwrap() error { return store.ErrInvalid }
 
-// allowOnly returns the refusal of a request's method.
-func allowOnly(w http.ResponseWriter, methods string) error {
+// methodNotAllowed returns the refusal of a request's method.
+func methodNotAllowed(w http.ResponseWriter, methods string) error {
 	w.Header().Set("Allow", methods)
-	return refuse(http.StatusMethodNotAllowed, "Method Not Allowed: want %s", methods)
+	return httpErrorf(http.StatusMethodNotAllowed, "Method Not Allowed: want %s", methods)
 }
 
-// statuses are the HTTP statuses of the codes that package rpc uses, as google/rpc/code.proto maps
-// them. All others are 500.
-var statuses = map[codes.Code]int{
+// httpStatusByCode are the HTTP statuses of the codes that package rpc uses, as
+// google/rpc/code.proto maps them. All others are 500.
+var httpStatusByCode = map[codes.Code]int{
 	codes.InvalidArgument:    http.StatusBadRequest,
 	codes.FailedPrecondition: http.StatusBadRequest,
 	codes.PermissionDenied:   http.StatusForbidden,
@@ -49,10 +49,11 @@ var statuses = map[codes.Code]int{
 
 // sendError answers with a refusal or a gRPC status, as JSON.
 func sendError(w http.ResponseWriter, r *http.Request, err error) {
-	code := cmp.Or(statuses[status.Code(err)], http.StatusInternalServerError)
+	code := cmp.Or(httpStatusByCode[status.Code(err)], http.StatusInternalServerError)
+
 	// the other routes keep their released status codes
 	ofKeys := strings.HasPrefix(r.URL.Path, keysPath)
-	var refused *refusal
+	var refused *httpError
 	switch cause := rpc.Decode(err); {
 	case errors.As(err, &refused):
 		code, err = refused.status, rpc.Encode(err, store.RequestOf(r.Context()))
@@ -64,6 +65,7 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 	case ofKeys && status.Code(err) == codes.FailedPrecondition:
 		code = http.StatusServiceUnavailable // another node may succeed
 	}
+
 	if err := sendJSON(w, code, status.Convert(err).Proto()); err != nil {
 		http.Error(w, err.Error(), http.StatusInternalServerError)
 	}
@@ -72,12 +74,12 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 func sendJSON(w http.ResponseWriter, code int, m proto.Message) error {
 	text, err := strictJSON{}.Marshal(m)
 	if err == nil {
-		send(w, code, "application/json", text)
+		sendResponse(w, code, "application/json", text)
 	}
 	return err
 }
 
-func send(w http.ResponseWriter, code int, contentType string, body []byte) {
+func sendResponse(w http.ResponseWriter, code int, contentType string, body []byte) {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	w.WriteHeader(code)

@@ -22,13 +22,12 @@ type tlsSettings struct {
 	guard    transport.Guard
 }
 
-func (s *tlsSettings) register(f *pflag.FlagSet) {
+func (s *tlsSettings) registerFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.files.Cert, "tls-cert", "",
 		"file of this node's certificate, for the host of its address and for both server and client use.\n"+
 			"With it, clients and peers are served by TLS only. The files of --tls-cert, --tls-key and --tls-ca may be replaced at any time")
 	f.StringVar(&s.files.Key, "tls-key", "", "file of its private key")
-	f.StringVar(&s.files.CA, "tls-ca", "",
-		"file of the authorities that sign the certificates of nodes and clients")
+	f.StringVar(&s.files.CA, "tls-ca", "", "file of the authorities that sign the certificates of nodes and clients")
 	f.BoolVar(&s.optional, "tls-client-cert-optional", false,
 		"also serve clients without a certificate; other nodes and operators always need one")
 	f.StringSliceVar(&s.guard.Peers, "tls-peer-names", nil,
@@ -39,11 +38,10 @@ func (s *tlsSettings) register(f *pflag.FlagSet) {
 
 func (s *tlsSettings) enabled() bool { return s.files != credentials.Files{} }
 
-func (s *tlsSettings) check() (errs []error) {
+func (s *tlsSettings) validate() (errs []error) {
 	switch {
 	case s.enabled() && (s.files.Cert == "" || s.files.Key == "" || s.files.CA == ""):
-		errs = append(errs, errors.New(
-			"--tls-cert, --tls-key and --tls-ca are given together or not at all"))
+		errs = append(errs, errors.New("--tls-cert, --tls-key and --tls-ca are given together or not at all"))
 	case !s.enabled() && (s.optional || len(s.guard.Peers)+len(s.guard.Admins) > 0):
 		errs = append(errs, errors.New(
 			"--tls-client-cert-optional, --tls-peer-names and --tls-admin-names need --tls-cert, --tls-key and --tls-ca"))
@@ -51,44 +49,44 @@ func (s *tlsSettings) check() (errs []error) {
 	return errs
 }
 
-// A security has the options for TLS and authorization.
-type security struct {
+// A securityOptions has the options for TLS and authorization.
+type securityOptions struct {
 	server    []grpc.ServerOption
 	intercept []grpc.UnaryServerInterceptor // run for each call that is served
 	dial      []grpc.DialOption             // for connections to other nodes
 	http      *tls.Config                   // for --http-listen; nil: no TLS
 }
 
-// secure returns the options for TLS and, if there is a token file, for the operators' token.
-func (s *settings) secure(log *slog.Logger) (security, error) {
-	secure, err := s.tls.open(log)
-	if err != nil || s.adminToken == "" {
+// loadSecurity returns the options for TLS and, if there is a token file, for the operators' token.
+func (s *settings) loadSecurity(log *slog.Logger) (securityOptions, error) {
+	secure, err := s.tls.load(log)
+	if err != nil || s.adminTokenFile == "" {
 		return secure, err
 	}
-	token, err := credentials.OpenToken(s.adminToken)
+	token, err := credentials.OpenToken(s.adminTokenFile)
 	if err != nil {
-		return security{}, fmt.Errorf("--admin-token-file: %w", err)
+		return securityOptions{}, fmt.Errorf("--admin-token-file: %w", err)
 	}
 	secure.intercept = append(secure.intercept, transport.ForBearers(token.Admits))
 	return secure, nil
 }
 
-// open reads the certificates, if there are any.
-func (s *tlsSettings) open(log *slog.Logger) (security, error) {
+// load reads the certificates, if there are any.
+func (s *tlsSettings) load(log *slog.Logger) (securityOptions, error) {
 	if !s.enabled() {
 		plain := grpc.WithTransportCredentials(machine.Dialed(insecure.NewCredentials()))
-		return security{dial: []grpc.DialOption{plain}}, nil
+		return securityOptions{dial: []grpc.DialOption{plain}}, nil
 	}
+
 	source, err := credentials.Open(s.files, log)
 	if err != nil {
-		return security{}, err
+		return securityOptions{}, err
 	}
-	return security{
+
+	return securityOptions{
 		server:    []grpc.ServerOption{grpc.Creds(source.Server(s.optional))},
 		intercept: []grpc.UnaryServerInterceptor{s.guard.Interceptor()},
 		http:      source.ServerConfig(s.optional),
-		dial: []grpc.DialOption{
-			grpc.WithTransportCredentials(machine.Dialed(source.Client())),
-		},
+		dial:      []grpc.DialOption{grpc.WithTransportCredentials(machine.Dialed(source.Client()))},
 	}, nil
 }

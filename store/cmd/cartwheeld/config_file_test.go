@@ -24,27 +24,28 @@ bucket:
   - carts:r=2,w=2
   - views:last-write-wins
 `
+
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	var s settings
-	cmd := command(&s, environment(map[string]string{
+	cmd := rootCommand(&s, environment(map[string]string{
 		"CARTWHEELD_CONFIG": file, "CARTWHEELD_LISTEN": ":2", "CARTWHEELD_READ_QUORUM": "2",
 	}), func(*cobra.Command) error { return nil })
 	cmd.SetArgs([]string{"--read-quorum", "3"})
 	if err := cmd.Execute(); err != nil {
 		t.Fatal(err)
 	}
-	got := fmt.Sprint(s.id, s.members, s.listen, s.replicaTimeout, s.readQuorum, s.target,
-		len(s.buckets))
-	want := fmt.Sprint("n1", []string{"n1=a:1", "n2=b:2", "n3=c:3"}, ":2", 3*time.Second, 3,
-		time.Duration(-1), 2)
+
+	got := fmt.Sprint(s.id, s.members, s.listen, s.replicaTimeout, s.readQuorum, s.admissionTarget, len(s.buckets))
+	want := fmt.Sprint("n1", []string{"n1=a:1", "n2=b:2", "n3=c:3"}, ":2", 3*time.Second, 3, time.Duration(-1), 2)
 	if got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
-func TestAValueInAFileIsReadLikeTheFlag(t *testing.T) {
+func TestValueInAFileIsReadLikeTheFlag(t *testing.T) {
 	for name, members := range map[string]string{
 		"a list": "[n1=a:1, 007=b:2]", "commas": "n1=a:1,007=b:2", "spaces": "n1=a:1, 007=b:2",
 		"commas in a list": "\r\n  - n1=a:1,007=b:2",
@@ -56,7 +57,7 @@ func TestAValueInAFileIsReadLikeTheFlag(t *testing.T) {
 			t.Fatal(err)
 		}
 		var s settings
-		cmd := command(&s, nil, func(*cobra.Command) error { return nil })
+		cmd := rootCommand(&s, nil, func(*cobra.Command) error { return nil })
 		cmd.SetArgs([]string{"--config", file})
 		if err := cmd.Execute(); err != nil {
 			t.Fatalf("%s: %v", name, err)
@@ -68,7 +69,7 @@ func TestAValueInAFileIsReadLikeTheFlag(t *testing.T) {
 	}
 }
 
-func TestAWrongFileIsRefused(t *testing.T) {
+func TestWrongFileIsRefused(t *testing.T) {
 	for text, want := range map[string]string{
 		"replica: 1":                          `"replica": there is no such flag: replicas is meant?`,
 		"config: other.yaml":                  `"config": there is no such flag for a file`,
@@ -88,7 +89,7 @@ func TestAWrongFileIsRefused(t *testing.T) {
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		var out buffer
+		var out syncBuffer
 		err := run(t.Context(), []string{"--config", file}, nil, &out, &out)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want it to say %q", text, err, want)

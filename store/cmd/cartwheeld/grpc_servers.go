@@ -21,9 +21,9 @@ import (
 	"cartwheel/store/transport/callstream"
 )
 
-// A front has the gRPC servers of a daemon: a single one or, with --admin-listen, one for clients
-// and nodes and one for operators. Each serves health checks and reflection.
-type front struct {
+// A grpcServers has the gRPC servers of a daemon: a single one or, with --admin-listen, one for
+// clients and nodes and one for operators. Each serves health checks and reflection.
+type grpcServers struct {
 	listeners []net.Listener
 	servers   []*grpc.Server
 	calls     *callstream.Server // for the first server
@@ -33,8 +33,8 @@ type front struct {
 
 // listen opens the ports. It is called before the disk is used, so that starting a second daemon
 // by mistake does no harm.
-func listen(s settings, log *slog.Logger) (*front, error) {
-	f := &front{}
+func listen(s settings, log *slog.Logger) (*grpcServers, error) {
+	g := &grpcServers{}
 	for i, address := range []string{s.listen, s.adminListen} {
 		if address == "" {
 			continue
@@ -44,21 +44,21 @@ func listen(s settings, log *slog.Logger) (*front, error) {
 			if errors.Is(err, syscall.EADDRINUSE) {
 				err = fmt.Errorf("%w: is another daemon running?", err)
 			}
-			return nil, errors.Join(err, f.close())
+			return nil, errors.Join(err, g.close())
 		}
 		if i == 0 {
-			l = limit(l, &f.open, s.connectionsMax, log)
+			l = limitListener(l, &g.open, s.connectionsMax, log)
 		} else {
-			l = limit(l, new(atomic.Int64), s.sideConnections, log)
+			l = limitListener(l, new(atomic.Int64), s.sideConnections, log)
 		}
-		f.listeners = append(f.listeners, l)
+		g.listeners = append(g.listeners, l)
 	}
-	return f, nil
+	return g, nil
 }
 
 // close closes the ports, if no server uses them yet.
-func (f *front) close() (err error) {
-	for _, l := range f.listeners {
+func (s *grpcServers) close() (err error) {
+	for _, l := range s.listeners {
 		err = errors.Join(err, l.Close())
 	}
 	return err
@@ -66,43 +66,44 @@ func (f *front) close() (err error) {
 
 // register creates the servers and registers all services. intercept runs for each call. Calls of
 // clients and nodes may use streams.
-func (f *front) register(n *node.Node, alive *health.Server,
-	intercept []grpc.UnaryServerInterceptor, options []grpc.ServerOption,
+func (s *grpcServers) register(
+	n *node.Node, alive *health.Server, intercept []grpc.UnaryServerInterceptor, options []grpc.ServerOption,
 ) {
 	parts := []func(grpc.ServiceRegistrar){n.Register}
-	if len(f.listeners) > 1 {
+	if len(s.listeners) > 1 {
 		parts = []func(grpc.ServiceRegistrar){n.RegisterServing, n.RegisterAdmin}
 	}
+
 	for i, register := range parts {
-		server := grpc.NewServer(append(slices.Clone(options),
-			grpc.ChainUnaryInterceptor(intercept...))...)
+		server := grpc.NewServer(append(slices.Clone(options), grpc.ChainUnaryInterceptor(intercept...))...)
 		if i == 0 {
-			f.calls = callstream.NewServer(callstream.ServerOptions{
+			s.calls = callstream.NewServer(callstream.ServerOptions{
 				Server:    server,
 				Intercept: intercept,
 			})
-			register(f.calls)
+			register(s.calls)
 		} else {
 			register(server)
 		}
 		grpc_health_v1.RegisterHealthServer(server, alive)
 		reflection.Register(server)
-		f.servers = append(f.servers, server)
+		s.servers = append(s.servers, server)
 	}
 }
 
 // serve waits until ctx ends, or until a server fails.
-func (f *front) serve(ctx context.Context, log *slog.Logger) error {
-	failed := make(chan error, len(f.servers))
-	for i, server := range f.servers {
-		l := f.listeners[i]
-		log.Info("serving", "address", l.Addr().String(), "operators", i > 0 || len(f.servers) == 1)
-		f.running.Go(func() {
+func (s *grpcServers) serve(ctx context.Context, log *slog.Logger) error {
+	failed := make(chan error, len(s.servers))
+	for i, server := range s.servers {
+		l := s.listeners[i]
+		log.Info("serving", "address", l.Addr().String(), "operators", i > 0 || len(s.servers) == 1)
+		s.running.Go(func() {
 			if err := server.Serve(l); err != nil {
 				failed <- fmt.Errorf("serve %s: %w", l.Addr(), err)
 			}
 		})
 	}
+
 	select {
 	case <-ctx.Done():
 		log.Info("stopping")
@@ -113,24 +114,26 @@ func (f *front) serve(ctx context.Context, log *slog.Logger) error {
 }
 
 // stop refuses new calls and waits for running ones, up to a limit.
-func (f *front) stop() {
-	f.calls.Drain()
+func (s *grpcServers) stop() {
+	s.calls.Drain()
 	var stopping sync.WaitGroup
 	ended := make(chan struct{})
 	stopping.Go(func() {
 		var all sync.WaitGroup
-		for _, server := range f.servers {
+		for _, server := range s.servers {
 			all.Go(server.GracefulStop)
 		}
 		all.Wait()
 		close(ended)
 	})
+
 	limit := time.NewTimer(gracePeriod)
 	defer limit.Stop()
+
 	select {
 	case <-ended:
 	case <-limit.C:
-		for _, server := range f.servers {
+		for _, server := range s.servers {
 			server.Stop()
 		}
 	}

@@ -13,16 +13,16 @@ import (
 // Operators can connect even if clients have used up the main port's connections.
 func TestAdminPortServesWhileMainPortIsFull(t *testing.T) {
 	address, admin := freeAddress(t), freeAddress(t)
-	stop, log := start(t, nil, "--id", "n1", "--listen", address, "--admin-listen", admin,
+	stop, log := startDaemon(t, nil, "--id", "n1", "--listen", address, "--admin-listen", admin,
 		"--connections-max", "1", "--members", "n1="+address,
-		"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1", "--partitions", "4",
-		"--data", t.TempDir())
-	ready(t, admin)
+		"--replicas", "1", "--read-quorum", "1", "--write-quorum", "1", "--partitions", "4", "--data", t.TempDir())
+	waitUntilReady(t, admin)
 	crowd, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer crowd.Close()
+
 	// The port is full once the daemon refuses a connection.
 	for begun := time.Now(); !strings.Contains(log.String(), "refused a connection"); {
 		if time.Since(begun) > 30*time.Second {
@@ -35,13 +35,15 @@ func TestAdminPortServesWhileMainPortIsFull(t *testing.T) {
 		more.Close()
 		time.Sleep(10 * time.Millisecond)
 	}
+
 	c, err := client.DialAdmin(admin, client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()
+
 	if st, err := c.Status(t.Context()); err != nil || st.Node != "n1" {
-		t.Errorf("got %+v, %v", st, err)
+		t.Errorf("got %+v, %v; want the status of n1", st, err)
 	}
 	if err := stop(); err != nil {
 		t.Errorf("stop: %v", err)
@@ -55,11 +57,13 @@ func TestFirstPortIsReleasedIfSecondIsTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
+
 	quiet := slog.New(slog.DiscardHandler)
-	if _, err := listen(settings{listen: address, adminListen: taken.Addr().String()},
-		quiet); err == nil || !strings.Contains(err.Error(), "another daemon") {
-		t.Errorf("got %v", err)
+	if _, err := listen(settings{listen: address, adminListen: taken.Addr().String()}, quiet); err == nil ||
+		!strings.Contains(err.Error(), "another daemon") {
+		t.Errorf("got %v, want an error about another daemon", err)
 	}
+
 	again, err := listen(settings{listen: address}, quiet)
 	if err != nil {
 		t.Fatalf("the first port was kept: %v", err)
