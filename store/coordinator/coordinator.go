@@ -18,19 +18,19 @@ type Coordinator struct {
 	log   *slog.Logger
 	stats counters
 
-	ctx    context.Context // for replica calls, which may outlive their request; Close cancels it
-	cancel context.CancelFunc
-	work   sync.WaitGroup // tracks requests and their background work
-	pool   *worker.Pool   // runs replica calls and background work
-	once   sync.Once      // closes pool
+	ctx       context.Context // for replica calls, which may outlive their request; Close cancels it
+	cancel    context.CancelFunc
+	work      sync.WaitGroup // tracks requests and their background work
+	pool      *worker.Pool   // runs replica calls and background work
+	closePool sync.Once
 
 	mu       sync.Mutex // guards the fields below; never held while blocking
 	inFlight int
 	closed   bool
 }
 
-// idleMax is the number of idle goroutines that the pool keeps for later requests.
-const idleMax = 64
+// idleWorkersMax is the number of idle goroutines that the pool keeps for later requests.
+const idleWorkersMax = 64
 
 // New returns a coordinator. It starts no background work.
 func New(o Options) (*Coordinator, error) {
@@ -38,10 +38,7 @@ func New(o Options) (*Coordinator, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	c := &Coordinator{
-		opts: o, log: o.Logger.With("component", "coordinator"),
-		pool: worker.NewPool(idleMax),
-	}
+	c := &Coordinator{opts: o, log: o.Logger.With("component", "coordinator"), pool: worker.NewPool(idleWorkersMax)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c, nil
 }
@@ -54,13 +51,13 @@ func (c *Coordinator) Close() error {
 	c.mu.Unlock()
 	c.cancel()
 	c.work.Wait()
-	c.once.Do(c.pool.Close)
+	c.closePool.Do(c.pool.Close)
 	return nil
 }
 
-// enter admits a request, unless the coordinator is closed or overloaded. The caller must call
-// leave when an admitted request ends.
-func (c *Coordinator) enter() error {
+// admitRequest admits a request, unless the coordinator is closed or overloaded. The caller must
+// call releaseRequest when an admitted request ends.
+func (c *Coordinator) admitRequest() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -75,8 +72,9 @@ func (c *Coordinator) enter() error {
 	return nil
 }
 
-// start runs f in the background. It may only be called between a request's enter and leave.
-func (c *Coordinator) start(f func()) {
+// runInBackground runs f in the background. It may only be called between a request's admitRequest
+// and releaseRequest.
+func (c *Coordinator) runInBackground(f func()) {
 	c.work.Add(1)
 	c.pool.Go(func() {
 		defer c.work.Done()
@@ -84,28 +82,28 @@ func (c *Coordinator) start(f func()) {
 	})
 }
 
-func (c *Coordinator) leave() {
+func (c *Coordinator) releaseRequest() {
 	c.mu.Lock()
 	c.inFlight--
 	c.mu.Unlock()
 	c.work.Done()
 }
 
-// up reports whether the failure detector considers a node reachable. This node is always up.
-func (c *Coordinator) up(n store.NodeID) bool { return n == c.opts.Self || c.opts.Detector.Up(n) }
+// isUp reports whether the failure detector considers a node reachable. This node is always up.
+func (c *Coordinator) isUp(n store.NodeID) bool { return n == c.opts.Self || c.opts.Detector.Up(n) }
 
-// mayCoordinate returns an error if this node is not a member. Layout changes wait only for
+// checkMembership returns an error if this node is not a member. Layout changes wait only for
 // requests that members coordinate, so a non-member's write could miss the new owners.
-func (c *Coordinator) mayCoordinate(h transition.History) error {
+func (c *Coordinator) checkMembership(h transition.History) error {
 	if !h.Coordinates(c.opts.Self) {
-		return fmt.Errorf("coordinator: %s has not joined, or has left: %w", c.opts.Self,
-			store.ErrNotMember)
+		return fmt.Errorf("coordinator: %s has not joined, or has left: %w", c.opts.Self, store.ErrNotMember)
 	}
 	return nil
 }
 
-// within adds the timeout of a request's options, if there is one, to the caller's context.
-func within(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+// withOptionalTimeout adds the timeout of a request's options, if there is one, to the caller's
+// context.
+func withOptionalTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	if timeout == 0 {
 		return ctx, func() {}
 	}

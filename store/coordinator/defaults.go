@@ -10,9 +10,9 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// defaults holds the values for options that a request leaves unset. The bucket's settings take
-// precedence over the node's.
-type defaults struct {
+// requestDefaults holds the values for options that a request leaves unset. The bucket's settings
+// take precedence over the node's.
+type requestDefaults struct {
 	bucket store.Bucket
 	n      int // replicas that the cluster keeps
 	r, w   int // the node's default quorums
@@ -21,10 +21,10 @@ type defaults struct {
 	objectBuffer bool             // DurabilityNone is allowed
 }
 
-// defaults returns the default options for requests to the key. While the cluster has fewer
+// defaultsFor returns the default options for requests to the key. While the cluster has fewer
 // members than the configured N, the bucket's quorums are capped at the number of members.
-func (c *Coordinator) defaults(key store.Key, h transition.History) defaults {
-	n, bucket := c.replicas(h), c.opts.Buckets.Of(key)
+func (c *Coordinator) defaultsFor(key store.Key, h transition.History) requestDefaults {
+	n, bucket := c.replicaCount(h), c.opts.Buckets.Of(key)
 	if n < c.opts.Replicas {
 		for _, asked := range []*int{
 			&bucket.N, &bucket.R, &bucket.W, &bucket.PR, &bucket.PW, &bucket.DW,
@@ -33,15 +33,15 @@ func (c *Coordinator) defaults(key store.Key, h transition.History) defaults {
 			*asked = min(*asked, n)
 		}
 	}
-	return defaults{
+	return requestDefaults{
 		bucket: bucket, n: n, r: c.opts.R, w: c.opts.W,
 		durability: c.opts.Durability, objectBuffer: c.opts.ObjectBuffer,
 	}
 }
 
-// replicas returns the effective N: the largest replica count of any live layout version, capped
-// at the configured N. In a version with fewer members than that, every member is an owner.
-func (c *Coordinator) replicas(h transition.History) int {
+// replicaCount returns the effective N: the largest replica count of any live layout version,
+// capped at the configured N. In a version with fewer members than that, every member is an owner.
+func (c *Coordinator) replicaCount(h transition.History) int {
 	n := 0
 	for _, v := range h.Live() {
 		n = max(n, v.Layout.Replicas())
@@ -52,52 +52,52 @@ func (c *Coordinator) replicas(h transition.History) int {
 	return min(n, c.opts.Replicas)
 }
 
-func (d defaults) mode(m store.Mode) store.Mode {
+func (d requestDefaults) resolveMode(m store.Mode) store.Mode {
 	return cmp.Or(m, d.bucket.Mode, store.Sloppy)
 }
 
-// replicas returns the largest N that a request may ask for.
-func (d defaults) replicas() int { return cmp.Or(d.bucket.N, d.n) }
+// maxReplicas returns the largest N that a request may ask for.
+func (d requestDefaults) maxReplicas() int { return cmp.Or(d.bucket.N, d.n) }
 
-// read fills in the defaults of a get's options and reports every invalid option.
-func (d defaults) read(o store.ReadOptions) (store.ReadOptions, error) {
-	o.N = cmp.Or(o.N, d.replicas())
+// resolveReadOptions fills in the defaults of a get's options and reports every invalid option.
+func (d requestDefaults) resolveReadOptions(o store.ReadOptions) (store.ReadOptions, error) {
+	o.N = cmp.Or(o.N, d.maxReplicas())
 	o.R = cmp.Or(o.R, d.bucket.R, min(d.r, o.N))
 	o.PR = cmp.Or(o.PR, d.bucket.PR)
 	o.NodeConfirms = cmp.Or(o.NodeConfirms, d.bucket.NodeConfirms)
-	o.Mode = d.mode(o.Mode)
+	o.Mode = d.resolveMode(o.Mode)
 	o.Repair = cmp.Or(o.Repair, d.bucket.Repair, store.RepairAsync)
 	o.NotFound = cmp.Or(o.NotFound, d.bucket.NotFound, store.NotFoundCounts)
 	var errs []error
-	if o.Mode > store.Strict || o.Repair > store.RepairSampled ||
-		o.NotFound > store.NotFoundBasicQuorum {
-		errs = append(errs, fmt.Errorf("mode %d, repair %d, not found %d: %w", o.Mode, o.Repair,
-			o.NotFound, store.ErrInvalid))
+	if o.Mode > store.Strict || o.Repair > store.RepairSampled || o.NotFound > store.NotFoundBasicQuorum {
+		errs = append(errs,
+			fmt.Errorf("mode %d, repair %d, not found %d: %w", o.Mode, o.Repair, o.NotFound, store.ErrInvalid))
 	}
-	return o, errors.Join(append(errs,
-		between("n", o.N, 1, d.replicas()), between("r", o.R, 1, o.N), between("pr", o.PR, 0, o.N),
-		between("node confirms", o.NodeConfirms, 0, o.N), notNegative(o.Timeout))...)
+
+	return o, errors.Join(append(errs, checkRange("n", o.N, 1, d.maxReplicas()),
+		checkRange("r", o.R, 1, o.N), checkRange("pr", o.PR, 0, o.N),
+		checkRange("node confirms", o.NodeConfirms, 0, o.N), checkTimeout(o.Timeout))...)
 }
 
-// write fills in the defaults of a put's or delete's options and reports every invalid option.
-func (d defaults) write(o store.WriteOptions) (store.WriteOptions, error) {
-	o.N = cmp.Or(o.N, d.replicas())
+// resolveWriteOptions fills in the defaults of a put's or delete's options and reports every
+// invalid option.
+func (d requestDefaults) resolveWriteOptions(o store.WriteOptions) (store.WriteOptions, error) {
+	o.N = cmp.Or(o.N, d.maxReplicas())
 	o.W = cmp.Or(o.W, d.bucket.W, min(d.w, o.N))
 	o.PW = cmp.Or(o.PW, d.bucket.PW)
 	o.DW = cmp.Or(o.DW, d.bucket.DW)
 	o.NodeConfirms = cmp.Or(o.NodeConfirms, d.bucket.NodeConfirms)
-	o.Mode = d.mode(o.Mode)
+	o.Mode = d.resolveMode(o.Mode)
 	o.Durability = cmp.Or(o.Durability, d.bucket.Durability, d.durability, store.DurabilityAll)
 	var errs []error
 	if o.Mode > store.Strict || o.Durability > store.DurabilityNone {
-		errs = append(errs, fmt.Errorf("mode %d, durability %d: %w", o.Mode, o.Durability,
-			store.ErrInvalid))
+		errs = append(errs, fmt.Errorf("mode %d, durability %d: %w", o.Mode, o.Durability, store.ErrInvalid))
 	}
 	if o.Durability == store.DurabilityNone && !d.objectBuffer {
-		errs = append(errs, fmt.Errorf(
-			"durability none is an experiment, for nodes with an object buffer: %w",
-			store.ErrInvalid))
+		errs = append(errs,
+			fmt.Errorf("durability none is an experiment, for nodes with an object buffer: %w", store.ErrInvalid))
 	}
+
 	// DW counts replicas that have the write on disk, so it may raise the durability.
 	switch {
 	case o.DW > 1:
@@ -105,20 +105,20 @@ func (d defaults) write(o store.WriteOptions) (store.WriteOptions, error) {
 	case o.DW == 1 && o.Durability == store.DurabilityNone:
 		o.Durability = store.DurabilityOne
 	}
-	return o, errors.Join(append(errs,
-		between("n", o.N, 1, d.replicas()), between("w", o.W, 1, o.N), between("pw", o.PW, 0, o.N),
-		between("dw", o.DW, 0, o.N),
-		between("node confirms", o.NodeConfirms, 0, o.N), notNegative(o.Timeout))...)
+
+	return o, errors.Join(append(errs, checkRange("n", o.N, 1, d.maxReplicas()),
+		checkRange("w", o.W, 1, o.N), checkRange("pw", o.PW, 0, o.N), checkRange("dw", o.DW, 0, o.N),
+		checkRange("node confirms", o.NodeConfirms, 0, o.N), checkTimeout(o.Timeout))...)
 }
 
-func between(name string, value, least, most int) error {
+func checkRange(name string, value, least, most int) error {
 	if value < least || value > most {
 		return fmt.Errorf("%s is %d, want %d to %d: %w", name, value, least, most, store.ErrInvalid)
 	}
 	return nil
 }
 
-func notNegative(timeout time.Duration) error {
+func checkTimeout(timeout time.Duration) error {
 	if timeout < 0 {
 		return fmt.Errorf("timeout is %v: %w", timeout, store.ErrInvalid)
 	}

@@ -56,7 +56,7 @@ func TestReadOptionPrecedence(t *testing.T) {
 			},
 		},
 	} {
-		got, err := defaults{bucket: c.bucket, n: 3, r: 2, w: 2}.read(c.in)
+		got, err := requestDefaults{bucket: c.bucket, n: 3, r: 2, w: 2}.resolveReadOptions(c.in)
 		if err != nil || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, %v; want %+v", c.name, got, err, c.want)
 		}
@@ -64,10 +64,11 @@ func TestReadOptionPrecedence(t *testing.T) {
 }
 
 func TestWriteOptionPrecedence(t *testing.T) {
-	d := defaults{bucket: store.Bucket{
+	d := requestDefaults{bucket: store.Bucket{
 		N: 2, W: 1, PW: 1, DW: 2, NodeConfirms: 2,
 		Mode: store.Strict,
 	}, n: 3, r: 2, w: 2}
+
 	for _, c := range []struct{ in, want store.WriteOptions }{
 		{store.WriteOptions{}, store.WriteOptions{
 			N: 2, W: 1, PW: 1, DW: 2, NodeConfirms: 2,
@@ -78,10 +79,11 @@ func TestWriteOptionPrecedence(t *testing.T) {
 			DW: 1, NodeConfirms: 2, Mode: store.Sloppy, Durability: store.DurabilityAll,
 		}},
 	} {
-		if got, err := d.write(c.in); err != nil || got != c.want {
+		if got, err := d.resolveWriteOptions(c.in); err != nil || got != c.want {
 			t.Errorf("%+v: got %+v, %v; want %+v", c.in, got, err, c.want)
 		}
 	}
+
 	if got := writeConditions(store.WriteOptions{
 		W: 1, DW: 2, PW: 1,
 		NodeConfirms: 3,
@@ -92,18 +94,20 @@ func TestWriteOptionPrecedence(t *testing.T) {
 
 // One error names every option that is out of range.
 func TestErrorNamesEveryInvalidOption(t *testing.T) {
-	d := defaults{bucket: store.Bucket{N: 2}, n: 3, r: 2, w: 2}
-	_, err := d.read(store.ReadOptions{
+	d := requestDefaults{bucket: store.Bucket{N: 2}, n: 3, r: 2, w: 2}
+	_, err := d.resolveReadOptions(store.ReadOptions{
 		N: 3, R: 4, PR: -1, NodeConfirms: 4, Mode: 9, Repair: 9,
 		NotFound: 9, Timeout: -1,
 	})
-	_, werr := d.write(store.WriteOptions{
+
+	_, werr := d.resolveWriteOptions(store.WriteOptions{
 		N: 3, W: 4, PW: -1, DW: 4, NodeConfirms: 4, Mode: 9,
 		Timeout: -1,
 	})
 	if !errors.Is(err, store.ErrInvalid) || !errors.Is(werr, store.ErrInvalid) {
-		t.Fatalf("got %v, %v", err, werr)
+		t.Fatalf("got %v, %v; want ErrInvalid twice", err, werr)
 	}
+
 	for _, want := range []string{
 		"n is 3, want 1 to 2", "r is 4", "pr is -1", "node confirms is 4",
 		"mode 9, repair 9, not found 9", "timeout is -1ns",
@@ -112,6 +116,7 @@ func TestErrorNamesEveryInvalidOption(t *testing.T) {
 			t.Errorf("%v\ndoes not say %q", err, want)
 		}
 	}
+
 	for _, want := range []string{
 		"n is 3, want 1 to 2", "w is 4", "pw is -1", "dw is 4",
 		"node confirms is 4", "mode 9", "timeout is -1ns",
@@ -123,7 +128,7 @@ func TestErrorNamesEveryInvalidOption(t *testing.T) {
 }
 
 // DW raises the durability where necessary, so that DW replicas have the write on disk.
-func TestTheDurabilityOfAWrite(t *testing.T) {
+func TestDurabilityOfAWrite(t *testing.T) {
 	const none, one, all = store.DurabilityNone, store.DurabilityOne, store.DurabilityAll
 	for _, c := range []struct {
 		node, bucket, request store.Durability
@@ -139,21 +144,22 @@ func TestTheDurabilityOfAWrite(t *testing.T) {
 		{none, 0, 0, 1, one},
 		{none, 0, 0, 2, all},
 	} {
-		d := defaults{
+		d := requestDefaults{
 			bucket: store.Bucket{Durability: c.bucket}, n: 3, r: 2, w: 2,
 			durability: c.node, objectBuffer: true,
 		}
-		if got, err := d.write(store.WriteOptions{DW: c.dw, Durability: c.request}); err != nil ||
+		if got, err := d.resolveWriteOptions(store.WriteOptions{DW: c.dw, Durability: c.request}); err != nil ||
 			got.Durability != c.want {
-			t.Errorf("%+v: got %v, %v", c, got.Durability, err)
+			t.Errorf("%+v: got %v, %v; want %v", c, got.Durability, err, c.want)
 		}
 	}
-	for _, bad := range []store.Durability{none, 9} {
-		if _, err := (defaults{
+
+	for _, reject := range []store.Durability{none, 9} {
+		if _, err := (requestDefaults{
 			n: 3, r: 2,
 			w: 2,
-		}).write(store.WriteOptions{Durability: bad}); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("%d without an object buffer: %v", bad, err)
+		}).resolveWriteOptions(store.WriteOptions{Durability: reject}); !errors.Is(err, store.ErrInvalid) {
+			t.Errorf("%d without an object buffer: %v", reject, err)
 		}
 	}
 }
@@ -166,19 +172,23 @@ func TestReplicaCountIsTheMaximumOfLiveLayouts(t *testing.T) {
 	for _, id := range []store.NodeID{"a", "b", "c"} {
 		members = append(members, store.Member{ID: id, Address: string(id) + ":1"})
 	}
+
 	one, err := ring.New(ring.Options{Members: members[:1], Partitions: 1, Replicas: 1})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	began := transition.New(one)
 	grows, err := began.Grow("a", 2, ring.Plain(members), 3)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	aborted, err := grows.Abort("a", 3)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, of := range map[string]struct {
 		h      transition.History
 		n      int
@@ -189,15 +199,15 @@ func TestReplicaCountIsTheMaximumOfLiveLayouts(t *testing.T) {
 		"aborted":          {aborted, 3, []int{1, 3, 1}},
 		"not yet a member": {transition.History{}, 3, nil},
 	} {
-		if got := c.replicas(of.h); got != of.n {
+		if got := c.replicaCount(of.h); got != of.n {
 			t.Errorf("%s: %d copies, want %d", name, got, of.n)
 		}
 		if of.owners == nil {
 			continue
 		}
-		_, place := placeWrite(of.h, "k", c.replicas(of.h))
+		_, place := placeWrite(of.h, "k", c.replicaCount(of.h))
 		var owners []int
-		for _, version := range place.owning {
+		for _, version := range place.ownersByVersion {
 			owners = append(owners, len(version))
 		}
 		if !slices.Equal(owners, of.owners) {

@@ -21,7 +21,7 @@
 //	.-----------------> ASKING -----------> FAILED no quorum is possible, or
 //	|                    |  |                      the deadline has passed      outcome.go
 //	| a node failed, or  |  |
-//	| is silent: ask the |  |                      silence.go
+//	| is silent: ask the |  |                      pending.go
 //	'-- next node instead   |                      fallback.go, hedge.go
 //	                        |
 //	                        v

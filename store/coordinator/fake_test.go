@@ -20,9 +20,9 @@ import (
 	"cartwheel/store/version"
 )
 
-// A world is a five-node cluster in a synctest bubble: one real coordinator and four fake
+// A testCluster is a five-node cluster in a synctest bubble: one real coordinator and four fake
 // replicas. list is the preference list, with three owners and two fallbacks.
-type world struct {
+type testCluster struct {
 	t     *testing.T
 	c     *coordinator.Coordinator
 	list  []store.NodeID
@@ -32,7 +32,7 @@ type world struct {
 	placement *placement.Placement
 
 	mu     sync.Mutex
-	nodes  map[store.NodeID]*replica
+	nodes  map[store.NodeID]*fakeReplica
 	stamps []transition.Stamp // layout stamps sent to peers, in order
 	// what the peers were asked, in order: "put n2", "hint n4 for n2", "get n3", "forward n1"
 	asked []string
@@ -46,9 +46,9 @@ type world struct {
 	keys func(position int, want storage.KeyRange) (storage.KeyPage, error)
 }
 
-// A replica is a fake node. records is keyed by owner: the node's own name maps to its own record,
-// and any other name to a hint.
-type replica struct {
+// A fakeReplica is a fake node. records is keyed by owner: the node's own name maps to its own
+// record, and any other name to a hint.
+type fakeReplica struct {
 	behaviour
 	records map[store.NodeID]version.Set
 	pruned  version.Vector
@@ -65,8 +65,8 @@ type behaviour struct {
 
 const key = store.Key("cart:1")
 
-// inWorld runs f in a new world. self is the coordinator's position in the preference list.
-func inWorld(t *testing.T, self int, f func(t *testing.T, w *world)) {
+// withCluster runs f in a new world. self is the coordinator's position in the preference list.
+func withCluster(t *testing.T, self int, f func(t *testing.T, c *testCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var members []store.Member
@@ -74,96 +74,105 @@ func inWorld(t *testing.T, self int, f func(t *testing.T, w *world)) {
 			members = append(members, store.Member{ID: store.NodeID(fmt.Sprintf("n%d", i))})
 			members[i-1].Address = string(members[i-1].ID) + ":1"
 		}
+
 		layout, err := ring.New(ring.Options{Members: members, Partitions: 1})
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := &world{
+
+		c := &testCluster{
 			t: t, list: layout.PreferenceList(0), began: time.Now(),
 			placement: placement.New(transition.New(layout)),
-			nodes:     map[store.NodeID]*replica{}, down: map[store.NodeID]bool{},
+			nodes:     map[store.NodeID]*fakeReplica{}, down: map[store.NodeID]bool{},
 		}
-		w.self = w.list[self]
-		for i, n := range w.list {
+
+		c.self = c.list[self]
+		for i, n := range c.list {
 			// Each node is slightly slower than the previous one, which fixes the order of
 			// answers.
-			w.nodes[n] = &replica{behaviour: behaviour{delay: time.Duration(i+
-				1) * time.Millisecond}, records: map[store.NodeID]version.Set{}}
+			c.nodes[n] = &fakeReplica{behaviour: behaviour{delay: time.Duration(
+				i+1) * time.Millisecond}, records: map[store.NodeID]version.Set{}}
 		}
-		w.nodes[w.self].delay = 0
-		w.c, err = coordinator.New(coordinator.Options{
-			Self: w.self, Placement: w.placement, Replicas: layout.Replicas(), Local: local{w},
-			Peers: peers{w}, Detector: w, InFlight: 8, ObjectBuffer: true,
-			Now: func() time.Duration { return time.Since(w.began) },
-			Keys: func(_ context.Context, _ transition.Stamp, of store.NodeID,
-				want storage.KeyRange,
+
+		c.nodes[c.self].delay = 0
+		c.c, err = coordinator.New(coordinator.Options{
+			Self: c.self, Placement: c.placement, Replicas: layout.Replicas(), Local: fakeDisk{c},
+			Peers: fakePeers{c}, Detector: c, InFlight: 8, ObjectBuffer: true,
+			Now: func() time.Duration { return time.Since(c.began) },
+			Keys: func(
+				_ context.Context, _ transition.Stamp, of store.NodeID, want storage.KeyRange,
 			) (storage.KeyPage, error) {
-				return w.keys(slices.Index(w.list, of), want)
+				return c.keys(slices.Index(c.list, of), want)
 			},
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() {
-			if err := w.c.Close(); err != nil {
+			if err := c.c.Close(); err != nil {
 				t.Error(err)
 			}
 		}()
-		f(t, w)
+
+		f(t, c)
 	})
 }
 
-func (w *world) Up(n store.NodeID) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return !w.down[n]
+func (c *testCluster) Up(n store.NodeID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.down[n]
 }
 
-// at returns the node at a position of the preference list.
-func (w *world) at(i int) *replica { return w.nodes[w.list[i]] }
+// replicaAt returns the node at a position of the preference list.
+func (c *testCluster) replicaAt(i int) *fakeReplica { return c.nodes[c.list[i]] }
 
-// believeDown marks nodes as down in the failure detector and makes them stop answering.
-func (w *world) believeDown(positions ...int) {
+// markDown marks nodes as down in the failure detector and makes them stop answering.
+func (c *testCluster) markDown(positions ...int) {
 	for _, i := range positions {
-		w.down[w.list[i]] = true
-		w.at(i).silent = true
+		c.down[c.list[i]] = true
+		c.replicaAt(i).silent = true
 	}
 }
 
-// who returns the log of calls to peers, with positions for node names: "put 1" for "put n4".
-func (w *world) who() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	out := strings.Join(w.asked, ", ")
-	for i, n := range w.list {
+// callLog returns the log of calls to peers, with positions for node names: "put 1" for "put n4".
+func (c *testCluster) callLog() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	out := strings.Join(c.asked, ", ")
+	for i, n := range c.list {
 		out = strings.ReplaceAll(out, string(n), fmt.Sprint(i))
 	}
 	return out
 }
 
-// answer simulates a call to node n: it applies the node's delay or failure, and then runs f.
-func (w *world) answer(ctx context.Context, n store.NodeID, what string, f func(*replica)) error {
-	w.mu.Lock()
-	r := w.nodes[n]
+// simulateCall simulates a call to node n: it applies the node's delay or failure, and then runs f.
+func (c *testCluster) simulateCall(ctx context.Context, n store.NodeID, what string, f func(*fakeReplica)) error {
+	c.mu.Lock()
+	r := c.nodes[n]
 	b := r.behaviour
-	if n != w.self {
-		w.asked = append(w.asked, what)
+	if n != c.self {
+		c.asked = append(c.asked, what)
 	}
-	w.mu.Unlock()
+	c.mu.Unlock()
+
 	if b.silent {
 		<-ctx.Done()
 		return ctx.Err()
 	}
+
 	select {
 	case <-time.After(b.delay):
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+
 	if b.err != nil {
 		return b.err
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
 	f(r)
 	if b.taken != nil {
 		b.taken()
@@ -171,37 +180,37 @@ func (w *world) answer(ctx context.Context, n store.NodeID, what string, f func(
 	return nil
 }
 
-func (w *world) merge(ctx context.Context, n, hintFor store.NodeID, s version.Set) error {
+func (c *testCluster) merge(ctx context.Context, n, hintFor store.NodeID, s version.Set) error {
 	what, at := "put "+string(n), n
 	if hintFor != "" {
 		what, at = fmt.Sprintf("hint %s for %s", n, hintFor), hintFor
 	}
-	return w.answer(ctx, n, what, func(r *replica) {
+	return c.simulateCall(ctx, n, what, func(r *fakeReplica) {
 		r.records[at] = version.Merge(r.records[at], s)
 	})
 }
 
-func (w *world) get(ctx context.Context, n store.NodeID) (s version.Set, err error) {
-	err = w.answer(ctx, n, "get "+string(n), func(r *replica) { s = r.joined() })
+func (c *testCluster) get(ctx context.Context, n store.NodeID) (s version.Set, err error) {
+	err = c.simulateCall(ctx, n, "get "+string(n), func(r *fakeReplica) { s = r.mergedRecords() })
 	return s, err
 }
 
-func (r *replica) joined() (s version.Set) {
+func (r *fakeReplica) mergedRecords() (s version.Set) {
 	for _, record := range r.records {
 		s = version.Merge(s, record)
 	}
 	return s
 }
 
-// give writes a value to the record of one node only.
-func (w *world) give(position int, value string) version.Set {
-	n := w.list[position]
-	r := w.nodes[n]
-	r.records[n] = r.event(position, r.records[n], storage.Write{Value: []byte(value)})
+// writeToReplica writes a value to the record of one node only.
+func (c *testCluster) writeToReplica(position int, value string) version.Set {
+	n := c.list[position]
+	r := c.nodes[n]
+	r.records[n] = r.applyWrite(position, r.records[n], storage.Write{Value: []byte(value)})
 	return r.records[n]
 }
 
-func (r *replica) event(position int, s version.Set, write storage.Write) version.Set {
+func (r *fakeReplica) applyWrite(position int, s version.Set, write storage.Write) version.Set {
 	r.events++
 	dot := version.Dot{
 		Actor:   version.Actor{Node: uint64(position + 1), Epoch: 1},
@@ -213,14 +222,14 @@ func (r *replica) event(position int, s version.Set, write storage.Write) versio
 	})
 }
 
-// holdings describes a node's data. For the node at position 1, "1:milk" is its own record and
+// describeData describes a node's data. For the node at position 1, "1:milk" is its own record and
 // "2:milk" is a hint for the node at position 2.
-func (w *world) holdings(position int) string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (c *testCluster) describeData(position int) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	var out []string
-	for i, owner := range w.list {
-		if s := w.at(position).records[owner]; !s.IsZero() {
+	for i, owner := range c.list {
+		if s := c.replicaAt(position).records[owner]; !s.IsZero() {
 			out = append(out, fmt.Sprintf("%d:%s", i, strings.Join(values(s.Siblings()), "+")))
 		}
 	}
@@ -239,121 +248,120 @@ func values(siblings []store.Sibling) (out []string) {
 	return out
 }
 
-// replies renders a reply list with positions: "0:ok 3/1:ok".
-func (w *world) replies(m store.Meta) string {
+// formatReplies renders a reply list with positions: "0:ok 3/1:ok".
+func (c *testCluster) formatReplies(m store.Meta) string {
 	var out []string
 	for _, r := range m.Replies {
-		name := fmt.Sprint(slices.Index(w.list, r.Node))
+		name := fmt.Sprint(slices.Index(c.list, r.Node))
 		if r.For != "" {
-			name += fmt.Sprintf("/%d", slices.Index(w.list, r.For))
+			name += fmt.Sprintf("/%d", slices.Index(c.list, r.For))
 		}
 		out = append(out, name+":"+r.State.String())
 	}
 	return strings.Join(out, " ")
 }
 
-func (w *world) put(value string, o store.WriteOptions) (store.WriteResult, error) {
-	return w.c.Write(context.Background(), coordinator.Write{
+func (c *testCluster) put(value string, o store.WriteOptions) (store.WriteResult, error) {
+	return c.c.Write(context.Background(), coordinator.Write{
 		Key: key, Value: []byte(value),
 		WriteID: store.WriteID{1}, Options: o,
 	})
 }
 
-// local is the coordinator's own disk.
-type local struct{ *world }
+// fakeDisk is the coordinator's own disk.
+type fakeDisk struct{ *testCluster }
 
-func (l local) Get(ctx context.Context, _ ring.Partition, _ store.Key) (version.Set, error) {
-	return l.get(ctx, l.self)
+func (d fakeDisk) Get(ctx context.Context, _ ring.Partition, _ store.Key) (version.Set, error) {
+	return d.get(ctx, d.self)
 }
 
-func (l local) Recall(ctx context.Context, _ ring.Partition, _ store.Key) (version.Set, error) {
-	return l.recall(l.get(ctx, l.self))(l.self)
+func (d fakeDisk) Recall(ctx context.Context, _ ring.Partition, _ store.Key) (version.Set, error) {
+	return d.addPruned(d.get(ctx, d.self))(d.self)
 }
 
-func (l local) Put(ctx context.Context, _ ring.Partition, _ store.Key, hintFor store.NodeID,
-	write storage.Write,
+func (d fakeDisk) Put(
+	ctx context.Context, _ ring.Partition, _ store.Key, hintFor store.NodeID, write storage.Write,
 ) (s version.Set, err error) {
 	at := hintFor
 	if at == "" {
-		at = l.self
+		at = d.self
 	}
-	l.mu.Lock()
-	r := l.nodes[l.self]
+
+	d.mu.Lock()
+	r := d.nodes[d.self]
 	var uncertain *storage.WriteError
 	if refused := r.err; refused != nil && !errors.As(refused, &uncertain) {
-		l.mu.Unlock()
+		d.mu.Unlock()
 		return s, refused
 	}
-	l.localBuffered = write.Buffered
-	r.records[at] = r.event(slices.Index(l.list, l.self), r.records[at], write)
-	s = r.joined()
-	l.mu.Unlock()
+
+	d.localBuffered = write.Buffered
+	r.records[at] = r.applyWrite(slices.Index(d.list, d.self), r.records[at], write)
+	s = r.mergedRecords()
+	d.mu.Unlock()
+
 	write.Made(s)
 	// A disk write cannot be cancelled.
-	return s, l.answer(context.WithoutCancel(ctx), l.self, "", func(*replica) {})
+	return s, d.simulateCall(context.WithoutCancel(ctx), d.self, "", func(*fakeReplica) {})
 }
 
-func (l local) Merge(ctx context.Context, _ ring.Partition, _ store.Key, hintFor store.NodeID,
-	s version.Set,
+func (d fakeDisk) Merge(
+	ctx context.Context, _ ring.Partition, _ store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
-	return true, l.merge(ctx, l.self, hintFor, s)
+	return true, d.merge(ctx, d.self, hintFor, s)
 }
 
-// peers are the other nodes.
-type peers struct{ *world }
+// fakePeers are the other nodes.
+type fakePeers struct{ *testCluster }
 
-func (p peers) Get(ctx context.Context, at transition.Stamp, to store.NodeID,
-	_ store.Key,
-) (version.Set, error) {
-	p.stamped(at)
+func (p fakePeers) Get(ctx context.Context, at transition.Stamp, to store.NodeID, _ store.Key) (version.Set, error) {
+	p.recordStamp(at)
 	return p.get(ctx, to)
 }
 
-func (p peers) Recall(ctx context.Context, at transition.Stamp, to store.NodeID,
-	_ store.Key,
-) (version.Set, error) {
-	p.stamped(at)
-	return p.recall(p.get(ctx, to))(to)
+func (p fakePeers) Recall(ctx context.Context, at transition.Stamp, to store.NodeID, _ store.Key) (version.Set, error) {
+	p.recordStamp(at)
+	return p.addPruned(p.get(ctx, to))(to)
 }
 
-// recall adds a replica's pruned vector entries to the state that it returned.
-func (w *world) recall(s version.Set, err error) func(of store.NodeID) (version.Set, error) {
+// addPruned adds a replica's pruned vector entries to the state that it returned.
+func (c *testCluster) addPruned(s version.Set, err error) func(of store.NodeID) (version.Set, error) {
 	return func(of store.NodeID) (version.Set, error) {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		s.Vector = s.Vector.Join(w.nodes[of].pruned)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		s.Vector = s.Vector.Join(c.nodes[of].pruned)
 		return s, err
 	}
 }
 
-func (p peers) Merge(ctx context.Context, at transition.Stamp, to store.NodeID, _ store.Key,
-	hintFor store.NodeID, s version.Set,
+func (p fakePeers) Merge(
+	ctx context.Context, at transition.Stamp, to store.NodeID, _ store.Key, hintFor store.NodeID, s version.Set,
 ) error {
-	p.stamped(at)
+	p.recordStamp(at)
 	return p.merge(ctx, to, hintFor, s)
 }
 
-func (p peers) Buffer(ctx context.Context, at transition.Stamp, to store.NodeID, _ store.Key,
-	hintFor store.NodeID, s version.Set,
+func (p fakePeers) Buffer(
+	ctx context.Context, at transition.Stamp, to store.NodeID, _ store.Key, hintFor store.NodeID, s version.Set,
 ) error {
-	p.stamped(at)
+	p.recordStamp(at)
 	p.mu.Lock()
 	p.buffered++
 	p.mu.Unlock()
 	return p.merge(ctx, to, hintFor, s)
 }
 
-func (w *world) stamped(at transition.Stamp) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.stamps = append(w.stamps, at)
+func (c *testCluster) recordStamp(at transition.Stamp) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stamps = append(c.stamps, at)
 }
 
-func (p peers) Forward(ctx context.Context, to store.NodeID,
-	w coordinator.Write,
+func (p fakePeers) Forward(
+	ctx context.Context, to store.NodeID, w coordinator.Write,
 ) (res store.WriteResult, err error) {
 	p.mu.Lock()
 	p.asked = append(p.asked, "forward "+string(to))
 	p.mu.Unlock()
-	return p.world.forward(to)
+	return p.testCluster.forward(to)
 }

@@ -18,163 +18,169 @@ import (
 type fallbackPlan struct {
 	place placement
 	mode  store.Mode
-	up    func(store.NodeID) bool
+	isUp  func(store.NodeID) bool
 	self  store.NodeID // the coordinator of a write; empty for a read, which leaves no hints
 
-	diskFailed bool   // the coordinator's disk has failed and cannot store hints
-	steps      []step // in the order they were planned
+	diskFailed bool       // the coordinator's disk has failed and cannot store hints
+	steps      []planStep // in the order they were planned
 	// owners for which no node has been found yet
 	waiting []store.NodeID
 
 	// hedging is set while a read skips some owners (see hedge.go). No fallback node is asked
 	// during that time.
-	hedging bool
-	spared  []store.NodeID // owners that were not asked yet
+	hedging  bool
+	deferred []store.NodeID // owners that were not asked yet
 }
 
-// A step is a planned message to a node, with its progress.
-type step struct {
-	ask
+// A planStep is a planned message to a node, with its progress.
+type planStep struct {
+	replicaRequest
 	state stepState
 }
 
 type stepState uint8
 
 const (
-	planned stepState = iota
-	sent              // sent, or abandoned before it was sent
-	done              // the node answered successfully
+	stepPlanned stepState = iota
+	stepSent              // sent, or abandoned before it was sent
+	stepDone              // the node answered successfully
 )
 
-// begin plans the first ask for an owner.
-func (p *fallbackPlan) begin(owner store.NodeID) {
-	if p.up(owner) {
-		p.add(owner, owner)
+// planOwner plans the first request for an owner.
+func (p *fallbackPlan) planOwner(owner store.NodeID) {
+	if p.isUp(owner) {
+		p.addStep(owner, owner)
 	} else {
-		p.standIn(owner)
+		p.planFallback(owner)
 	}
 }
 
-func (p *fallbackPlan) add(node, owner store.NodeID) {
-	p.steps = append(p.steps, step{ask: ask{node, owner}})
+func (p *fallbackPlan) addStep(node, owner store.NodeID) {
+	p.steps = append(p.steps, planStep{replicaRequest: replicaRequest{node, owner}})
 }
 
-// begun records a step that started outside the plan: the coordinator's local write.
-func (p *fallbackPlan) begun(a ask) { p.steps = append(p.steps, step{ask: a, state: sent}) }
+// markSent records a step that started outside the plan: the coordinator's local write.
+func (p *fallbackPlan) markSent(req replicaRequest) {
+	p.steps = append(p.steps, planStep{replicaRequest: req, state: stepSent})
+}
 
-// done records a successful answer. It retries the waiting owners, because a node that has stored
-// a write can also store the hints that no other node accepted.
-func (p *fallbackPlan) done(a ask) {
+// markDone records a successful answer. It retries the waiting owners, because a node that has
+// stored a write can also store the hints that no other node accepted.
+func (p *fallbackPlan) markDone(req replicaRequest) {
 	for i := range p.steps {
-		if p.steps[i].ask == a {
-			p.steps[i].state = done
+		if p.steps[i].replicaRequest == req {
+			p.steps[i].state = stepDone
 		}
 	}
 	if !p.hedging {
-		p.retry()
+		p.retryWaiting()
 	}
 }
 
-// replace plans a substitute for a node that failed or did not answer in time. It does nothing if
-// the owner is already served or a substitute was already planned.
-func (p *fallbackPlan) replace(a ask) {
-	if p.served(a.owner) || p.latest(a.owner) != a.node {
+// replaceNode plans a substitute for a node that failed or did not answer in time. It does nothing
+// if the owner is already served or a substitute was already planned.
+func (p *fallbackPlan) replaceNode(req replicaRequest) {
+	if p.isServed(req.owner) || p.latestNode(req.owner) != req.node {
 		return
 	}
 	if p.hedging {
-		p.wait(a.owner)
+		p.markWaiting(req.owner)
 		return
 	}
-	p.standIn(a.owner)
+	p.planFallback(req.owner)
 }
 
-// more widens a hedged read by one stage. The first call plans the skipped owners, the second
+// widen widens a hedged read by one stage. The first call plans the skipped owners, the second
 // plans fallbacks for the owners that failed. It returns false if no stage is left.
-func (p *fallbackPlan) more() bool {
+func (p *fallbackPlan) widen() bool {
 	switch {
 	case !p.hedging:
 		return false
-	case len(p.spared) > 0:
-		for _, o := range p.spared {
-			p.begin(o)
+	case len(p.deferred) > 0:
+		for _, o := range p.deferred {
+			p.planOwner(o)
 		}
-		p.spared = nil
+		p.deferred = nil
 	default:
 		p.hedging = false
-		p.retry()
+		p.retryWaiting()
 	}
 	return true
 }
 
-// loseDisk records that the coordinator's disk has failed, and moves the hints that were planned
-// for that disk to other nodes.
-func (p *fallbackPlan) loseDisk() {
+// markDiskFailed records that the coordinator's disk has failed, and moves the hints that were
+// planned for that disk to other nodes.
+func (p *fallbackPlan) markDiskFailed() {
 	p.diskFailed = true
 	for i, s := range p.steps {
-		if s.state == planned && s.node == p.self {
-			p.steps[i].state = sent
-			p.replace(s.ask)
+		if s.state == stepPlanned && s.node == p.self {
+			p.steps[i].state = stepSent
+			p.replaceNode(s.replicaRequest)
 		}
 	}
 }
 
-// retry searches again for a substitute for each waiting owner.
-func (p *fallbackPlan) retry() {
+// retryWaiting searches again for a substitute for each waiting owner.
+func (p *fallbackPlan) retryWaiting() {
 	waiting := p.waiting
 	p.waiting = nil
 	for _, o := range waiting {
-		if !p.served(o) {
-			p.standIn(o)
+		if !p.isServed(o) {
+			p.planFallback(o)
 		}
 	}
 }
 
-// standIn plans a message to a substitute for the owner. If there is none, the owner waits.
-func (p *fallbackPlan) standIn(owner store.NodeID) {
+// planFallback plans a message to a substitute for the owner. If there is none, the owner waits.
+func (p *fallbackPlan) planFallback(owner store.NodeID) {
 	if p.mode != store.Strict {
 		for _, n := range p.place.fallbacks() {
-			if p.up(n) && !p.has(func(s step) bool { return s.node == n }) {
-				p.add(n, owner)
+			if p.isUp(n) && !p.hasStep(func(s planStep) bool { return s.node == n }) {
+				p.addStep(n, owner)
 				return
 			}
 		}
 	}
+
 	if p.self == "" {
 		return
 	}
-	if !p.diskFailed && !p.asked(p.self, owner) {
-		p.add(p.self, owner)
+	if !p.diskFailed && !p.isPlanned(p.self, owner) {
+		p.addStep(p.self, owner)
 		return
 	}
+
 	for _, n := range p.place.list {
-		stored := p.has(func(s step) bool { return s.node == n && s.state == done })
-		if stored && p.up(n) && !p.place.leaves(n) && !p.asked(n, owner) {
-			p.add(n, owner)
+		stored := p.hasStep(func(s planStep) bool { return s.node == n && s.state == stepDone })
+		if stored && p.isUp(n) && !p.place.isLeaving(n) && !p.isPlanned(n, owner) {
+			p.addStep(n, owner)
 			return
 		}
 	}
-	p.wait(owner)
+	p.markWaiting(owner)
 }
 
-func (p *fallbackPlan) wait(owner store.NodeID) {
+func (p *fallbackPlan) markWaiting(owner store.NodeID) {
 	if !slices.Contains(p.waiting, owner) {
 		p.waiting = append(p.waiting, owner)
 	}
 }
 
-func (p *fallbackPlan) has(what func(step) bool) bool { return slices.ContainsFunc(p.steps, what) }
-
-func (p *fallbackPlan) asked(node, owner store.NodeID) bool {
-	return p.has(func(s step) bool { return s.ask == ask{node, owner} })
+func (p *fallbackPlan) hasStep(what func(planStep) bool) bool {
+	return slices.ContainsFunc(p.steps, what)
 }
 
-// served reports whether an owner or one of its substitutes has answered successfully.
-func (p *fallbackPlan) served(owner store.NodeID) bool {
-	return p.has(func(s step) bool { return s.owner == owner && s.state == done })
+func (p *fallbackPlan) isPlanned(node, owner store.NodeID) bool {
+	return p.hasStep(func(s planStep) bool { return s.replicaRequest == replicaRequest{node, owner} })
 }
 
-// latest returns the node most recently planned for an owner, or "" if there is none.
-func (p *fallbackPlan) latest(owner store.NodeID) store.NodeID {
+// isServed reports whether an owner or one of its substitutes has answered successfully.
+func (p *fallbackPlan) isServed(owner store.NodeID) bool {
+	return p.hasStep(func(s planStep) bool { return s.owner == owner && s.state == stepDone })
+}
+
+// latestNode returns the node most recently planned for an owner, or "" if there is none.
+func (p *fallbackPlan) latestNode(owner store.NodeID) store.NodeID {
 	for _, s := range slices.Backward(p.steps) {
 		if s.owner == owner {
 			return s.node

@@ -8,8 +8,8 @@ import (
 	"cartwheel/store"
 )
 
-// The test feeds failures to a plan and compares the asks that it makes, written as node>owner.
-func TestThePlanAsksEachFallbackOnce(t *testing.T) {
+// The test feeds failures to a plan and compares the requests that it makes, written as node>owner.
+func TestPlanAsksEachFallbackOnce(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		mode store.Mode
@@ -24,16 +24,10 @@ func TestThePlanAsksEachFallbackOnce(t *testing.T) {
 		{name: "an owner is down", down: "b", want: "a>a d>b c>c"},
 		{name: "two are down", down: "a b", want: "d>a e>b c>c"},
 		{name: "three are down: one has no fallback", down: "a b c", want: "d>a e>b"},
-		{
-			name: "three are down: the coordinator stores a hint", last: "a", down: "b c d",
-			want: "a>a e>b a>c",
-		},
+		{name: "three are down: the coordinator stores a hint", last: "a", down: "b c d", want: "a>a e>b a>c"},
 		{name: "an owner fails", fail: "b>b", want: "a>a b>b c>c d>b"},
 		{name: "its fallback fails too", fail: "b>b d>b", want: "a>a b>b c>c d>b e>b"},
-		{
-			name: "everything fails for it", last: "a", fail: "b>b d>b e>b a>b",
-			want: "a>a b>b c>c d>b e>b a>b c>b",
-		},
+		{name: "everything fails for it", last: "a", fail: "b>b d>b e>b a>b", want: "a>a b>b c>c d>b e>b a>b c>b"},
 		{
 			name: "a node that stored the write also refuses the hint", last: "a",
 			fail: "b>b d>b e>b a>b c>b",
@@ -52,10 +46,7 @@ func TestThePlanAsksEachFallbackOnce(t *testing.T) {
 			name: "a leaving owner takes no hint", last: "c", leaves: "a", down: "b d e",
 			fail: "c>b", want: "a>a c>b c>c",
 		},
-		{
-			name: "strict has no fallbacks", mode: store.Strict, down: "b", fail: "c>c",
-			want: "a>a c>c",
-		},
+		{name: "strict has no fallbacks", mode: store.Strict, down: "b", fail: "c>c", want: "a>a c>c"},
 		{
 			name: "strict stores hints on the coordinator", mode: store.Strict, last: "a",
 			down: "b",
@@ -64,22 +55,24 @@ func TestThePlanAsksEachFallbackOnce(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p := fallbackPlan{
-				place: place.staying(upBut(c.leaves)), mode: c.mode, self: c.last,
-				up: upBut(c.down),
+				place: place.withoutLeavingFallbacks(allUpExcept(c.leaves)), mode: c.mode, self: c.last,
+				isUp: allUpExcept(c.down),
 			}
 			for _, o := range place.owners() {
-				p.begin(o)
+				p.planOwner(o)
 			}
+
 			var asked []string
 			for i := 0; i < len(p.steps); i++ {
-				a := p.steps[i].ask
-				asked = append(asked, string(a.node+">"+a.owner))
+				req := p.steps[i].replicaRequest
+				asked = append(asked, string(req.node+">"+req.owner))
 				if slices.Contains(strings.Fields(c.fail), asked[i]) {
-					p.replace(a)
+					p.replaceNode(req)
 				} else {
-					p.done(a)
+					p.markDone(req)
 				}
 			}
+
 			if got := strings.Join(asked, " "); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
@@ -87,29 +80,30 @@ func TestThePlanAsksEachFallbackOnce(t *testing.T) {
 	}
 }
 
-func TestFailedAskIsReplacedOnlyOnce(t *testing.T) {
-	p := fallbackPlan{place: place, mode: store.Sloppy, up: upBut("")}
-	p.begin("b")
-	p.replace(ask{"b", "b"}) // the node is overdue
-	p.replace(ask{"b", "b"}) // and then returns an error
-	if len(p.steps) != 2 || p.steps[1].ask != (ask{"d", "b"}) {
-		t.Fatalf("got %v", p.steps)
+func TestFailedRequestIsReplacedOnlyOnce(t *testing.T) {
+	p := fallbackPlan{place: place, mode: store.Sloppy, isUp: allUpExcept("")}
+	p.planOwner("b")
+	p.replaceNode(replicaRequest{"b", "b"}) // the node is overdue
+	p.replaceNode(replicaRequest{"b", "b"}) // and then returns an error
+	if len(p.steps) != 2 || p.steps[1].replicaRequest != (replicaRequest{"d", "b"}) {
+		t.Fatalf("got %v, want 2 steps, the second to d for b", p.steps)
 	}
-	p.done(ask{"b", "b"})
-	if p.replace(ask{"d", "b"}); len(p.steps) != 2 {
+	p.markDone(replicaRequest{"b", "b"})
+	if p.replaceNode(replicaRequest{"d", "b"}); len(p.steps) != 2 {
 		t.Errorf("a served owner's fallback was replaced: %v", p.steps)
 	}
 }
 
 // A failed disk stores no hints, whether they were planned before or after the failure.
 func TestHintsMoveOffAFailedLocalDisk(t *testing.T) {
-	p := fallbackPlan{place: place, self: "a", up: upBut("b c e")}
-	p.begun(ask{"a", "a"})
-	p.begin("b")
-	p.begin("c")
-	p.replace(ask{"a", "a"})
-	p.loseDisk()
-	p.done(ask{"d", "b"})
+	p := fallbackPlan{place: place, self: "a", isUp: allUpExcept("b c e")}
+	p.markSent(replicaRequest{"a", "a"})
+	p.planOwner("b")
+	p.planOwner("c")
+	p.replaceNode(replicaRequest{"a", "a"})
+	p.markDiskFailed()
+	p.markDone(replicaRequest{"d", "b"})
+
 	var asked []string
 	for _, s := range p.steps {
 		asked = append(asked, string(s.node+">"+s.owner))

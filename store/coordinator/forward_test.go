@@ -24,16 +24,12 @@ func TestCoordinatorSelection(t *testing.T) {
 		{name: "sloppy: a fallback among the first three healthy", self: "d", down: "b", want: "d"},
 		{name: "sloppy: one that is not forwards to those", self: "e", down: "b", want: "a c d"},
 		{name: "sloppy: nobody else is left", self: "e", down: "a b c d", want: "e"},
-		{
-			name: "strict: a fallback never does", self: "d", mode: store.Strict, down: "b",
-			want: "a c",
-		},
+		{name: "strict: a fallback never does", self: "d", mode: store.Strict, down: "b", want: "a c"},
 		{name: "strict: nobody can", self: "d", mode: store.Strict, down: "a b c", want: ""},
 		{name: "strict: an owner does", self: "c", mode: store.Strict, down: "a b", want: "c"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if got := names(coordinators(place, c.self, c.hint, c.mode,
-				upBut(c.down))); got != c.want {
+			if got := names(coordinatorCandidates(place, c.self, c.hint, c.mode, allUpExcept(c.down))); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
@@ -54,7 +50,7 @@ func TestFallbackCoordinatorChoosesAnOwner(t *testing.T) {
 		{"d", "b c", "b"},
 		{"d", "", "c"}, // forwarded by a node that sees an owner down
 	} {
-		if got := standsInFor(place, c.self, upBut(c.down)); got != c.want {
+		if got := hintedOwner(place, c.self, allUpExcept(c.down)); got != c.want {
 			t.Errorf("%s with %q down stands in for %q, want %q", c.self, c.down, got, c.want)
 		}
 	}

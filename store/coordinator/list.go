@@ -23,35 +23,36 @@ import (
 // Keys are placed by hash, so List asks all owners of all partitions and waits for all that are
 // up. It fails unless a read quorum of every partition answers, so it returns every key that a
 // quorum read would find. Fallback nodes are not asked.
-func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit int) (store.KeyPage,
-	error,
-) {
+func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit int) (store.KeyPage, error) {
 	if c.opts.Keys == nil {
 		return store.KeyPage{}, fmt.Errorf("list: Options.Keys is not set: %w", store.ErrInvalid)
 	}
+
 	limit = cmp.Or(limit, store.PageKeysDefault)
 	if len(prefix) > store.KeySizeBytesMax || len(after) > store.KeySizeBytesMax {
 		return store.KeyPage{}, fmt.Errorf("list: prefix of %d bytes, after a key of %d: %w",
 			len(prefix), len(after), store.ErrInvalid)
 	}
-	if err := between("limit", limit, 1, store.PageKeysMax); err != nil {
+	if err := checkRange("limit", limit, 1, store.PageKeysMax); err != nil {
 		return store.KeyPage{}, fmt.Errorf("list: %w", err)
 	}
-	if err := c.enter(); err != nil {
+	if err := c.admitRequest(); err != nil {
 		return store.KeyPage{}, err
 	}
-	defer c.leave()
+	defer c.releaseRequest()
+
 	h, end := c.opts.Placement.Read()
 	defer end()
-	if err := c.mayCoordinate(h); err != nil {
+
+	if err := c.checkMembership(h); err != nil {
 		return store.KeyPage{}, err
 	}
 	began := c.opts.Now()
 	page, err := c.listOnce(ctx, h, prefix, after, limit, limit)
+
 	// Deleted and expired keys can leave a page short. Skip them in growing batches, for a limited
 	// time. If a batch fails, the client gets the error when it asks for the next page.
-	for step := limit; page.Next > after && len(page.Keys) < limit &&
-		c.opts.Now()-began < c.opts.ReplicaTimeout/4; {
+	for step := limit; page.Next > after && len(page.Keys) < limit && c.opts.Now()-began < c.opts.ReplicaTimeout/4; {
 		after, step = page.Next, min(listGrowth*step, store.PageKeysMax)
 		rest, err := c.listOnce(ctx, h, prefix, after, step, limit-len(page.Keys))
 		if err != nil {
@@ -66,18 +67,16 @@ func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit i
 const listGrowth = 32
 
 // listOnce asks all owners for about step records, and returns up to limit keys that have a value.
-func (c *Coordinator) listOnce(ctx context.Context, h transition.History, prefix, after store.Key,
-	step, limit int,
+func (c *Coordinator) listOnce(
+	ctx context.Context, h transition.History, prefix, after store.Key, step, limit int,
 ) (store.KeyPage, error) {
-	l := newListing(h.Read().Layout, c.replicas(h))
-	c.askAll(ctx, h.Stamp(), &l, storage.KeyRange{
-		Prefix: prefix, After: after, Limit: l.share(step),
-	})
-	if err := errors.Join(ctx.Err(), c.complete(&l, prefix, h)); err != nil {
+	l := newListing(h.Read().Layout, c.replicaCount(h))
+	c.fetchKeyPages(ctx, h.Stamp(), &l, storage.KeyRange{Prefix: prefix, After: after, Limit: l.keysPerNode(step)})
+	if err := errors.Join(ctx.Err(), c.checkListQuorums(&l, prefix, h)); err != nil {
 		return store.KeyPage{}, err
 	}
-	return l.page(limit, func(key store.Key, s version.Set) bool {
-		return slices.ContainsFunc(c.visible(key, s), func(v store.Sibling) bool {
+	return l.mergePage(limit, func(key store.Key, s version.Set) bool {
+		return slices.ContainsFunc(c.visibleSiblings(key, s), func(v store.Sibling) bool {
 			return !v.Tombstone
 		})
 	}), nil
@@ -85,14 +84,14 @@ func (c *Coordinator) listOnce(ctx context.Context, h transition.History, prefix
 
 // A listing holds the answers from the owners of all partitions.
 type listing struct {
-	layout *ring.Layout
-	n      int // owners per partition
-	nodes  []listed
-	at     map[store.NodeID]int // each node's index in nodes
+	layout    *ring.Layout
+	n         int // owners per partition
+	nodes     []nodeListing
+	nodeIndex map[store.NodeID]int // each node's index in nodes
 }
 
-// A listed is the answer of one node.
-type listed struct {
+// A nodeListing is the answer of one node.
+type nodeListing struct {
 	id   store.NodeID
 	owns []ring.Partition
 	page storage.KeyPage
@@ -100,13 +99,13 @@ type listed struct {
 }
 
 func newListing(layout *ring.Layout, n int) listing {
-	l := listing{layout: layout, n: n, at: map[store.NodeID]int{}}
+	l := listing{layout: layout, n: n, nodeIndex: map[store.NodeID]int{}}
 	for p := range ring.Partition(layout.Partitions()) {
-		for _, o := range first(layout.PreferenceList(p), n) {
-			i, known := l.at[o]
+		for _, o := range firstNodes(layout.PreferenceList(p), n) {
+			i, known := l.nodeIndex[o]
 			if !known {
 				i = len(l.nodes)
-				l.at[o], l.nodes = i, append(l.nodes, listed{id: o})
+				l.nodeIndex[o], l.nodes = i, append(l.nodes, nodeListing{id: o})
 			}
 			l.nodes[i].owns = append(l.nodes[i].owns, p)
 		}
@@ -114,16 +113,14 @@ func newListing(layout *ring.Layout, n int) listing {
 	return l
 }
 
-// share returns how many keys to request from each node. Keys are spread randomly, so twice a
+// keysPerNode returns how many keys to request from each node. Keys are spread randomly, so twice a
 // node's expected share plus a margin is nearly always enough.
-func (l listing) share(limit int) int {
+func (l listing) keysPerNode(limit int) int {
 	return min(limit, 2*limit*l.n/len(l.nodes)+20)
 }
 
-// askAll asks all nodes at the same time.
-func (c *Coordinator) askAll(ctx context.Context, at transition.Stamp, l *listing,
-	want storage.KeyRange,
-) {
+// fetchKeyPages asks all nodes at the same time.
+func (c *Coordinator) fetchKeyPages(ctx context.Context, at transition.Stamp, l *listing, want storage.KeyRange) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.ReplicaTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)() // Close does not wait for other nodes
@@ -136,26 +133,27 @@ func (c *Coordinator) askAll(ctx context.Context, at transition.Stamp, l *listin
 	asked.Wait()
 }
 
-// complete returns an error if too few owners of a partition have answered.
-func (c *Coordinator) complete(l *listing, prefix store.Key, h transition.History) error {
-	quorums, err := c.quorums(prefix, h)
+// checkListQuorums returns an error if too few owners of a partition have answered.
+func (c *Coordinator) checkListQuorums(l *listing, prefix store.Key, h transition.History) error {
+	quorums, err := c.readOptionsForPrefix(prefix, h)
 	if err != nil {
 		return err
 	}
+
 	for p := range ring.Partition(l.layout.Partitions()) {
 		list := l.layout.PreferenceList(p)
 		for _, q := range quorums {
-			r := c.newReport("list", p, placed([][]store.NodeID{list}, q.N), max(q.R, q.PR))
+			r := c.newReport("list", p, newPlacement([][]store.NodeID{list}, q.N), max(q.R, q.PR))
 			acks := 0
 			for _, o := range r.place.owners() {
-				err := l.of(o, p)
+				err := l.partitionError(o, p)
 				if r.sent++; err == nil {
 					acks++
 				}
-				r.add(answer{ask: ask{o, o}, err: err}, store.ReplicaOK)
+				r.addResponse(replicaResponse{replicaRequest: replicaRequest{o, o}, err: err}, store.ReplicaOK)
 			}
 			if acks < r.need {
-				missed := r.failure(acks)
+				missed := r.quorumError(acks)
 				missed.Counted = "owners"
 				return missed
 			}
@@ -164,27 +162,29 @@ func (c *Coordinator) complete(l *listing, prefix store.Key, h transition.Histor
 	return nil
 }
 
-// of returns the error that kept an owner from listing a partition, or nil.
-func (l *listing) of(owner store.NodeID, p ring.Partition) error {
-	node := l.nodes[l.at[owner]]
+// partitionError returns the error that kept an owner from listing a partition, or nil.
+func (l *listing) partitionError(owner store.NodeID, p ring.Partition) error {
+	node := l.nodes[l.nodeIndex[owner]]
 	if slices.Contains(node.page.Unreadable, p) {
 		return store.ErrCorrupt
 	}
 	return node.err
 }
 
-// quorums returns the default read options of every bucket that can hold keys with the prefix.
-func (c *Coordinator) quorums(prefix store.Key, h transition.History) (out []store.ReadOptions,
-	err error,
-) {
+// readOptionsForPrefix returns the default read options of every bucket that can hold keys with the
+// prefix.
+func (c *Coordinator) readOptionsForPrefix(
+	prefix store.Key, h transition.History,
+) (out []store.ReadOptions, err error) {
 	keys := []store.Key{prefix}
 	for _, b := range c.opts.Buckets {
 		if b.Name != "" && strings.HasPrefix(b.Name, string(prefix)) {
 			keys = append(keys, store.Key(b.Name+"/"))
 		}
 	}
+
 	for _, key := range keys {
-		o, err := c.defaults(key, h).read(store.ReadOptions{})
+		o, err := c.defaultsFor(key, h).resolveReadOptions(store.ReadOptions{})
 		if err != nil {
 			return nil, err
 		}
@@ -193,9 +193,9 @@ func (c *Coordinator) quorums(prefix store.Key, h transition.History) (out []sto
 	return out, nil
 }
 
-// page merges the nodes' answers key by key. If a node has more keys than it returned, the page
-// ends at that node's last key, because later keys would be incomplete.
-func (l listing) page(limit int, live func(store.Key, version.Set) bool) (out store.KeyPage) {
+// mergePage merges the nodes' answers key by key. If a node has more keys than it returned, the
+// page ends at that node's last key, because later keys would be incomplete.
+func (l listing) mergePage(limit int, live func(store.Key, version.Set) bool) (out store.KeyPage) {
 	states := map[store.Key]version.Set{}
 	for _, node := range l.nodes {
 		for _, s := range node.page.States {
@@ -207,6 +207,7 @@ func (l listing) page(limit int, live func(store.Key, version.Set) bool) (out st
 			}
 		}
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(states)) {
 		switch {
 		case out.Next != "" && key > out.Next:

@@ -15,7 +15,7 @@ import (
 
 // Each node's answer is written like "a1 b2 c3† ...". A word is a key and the number of its writes
 // that the node has seen. † marks a delete, and "..." means that more keys follow.
-func TestAListingMergesWhatTheOwnersHave(t *testing.T) {
+func TestListingMergesWhatTheOwnersHave(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		said [3]string // each owner's answer; "!": an error; "?": damaged records
@@ -34,20 +34,20 @@ func TestAListingMergesWhatTheOwnersHave(t *testing.T) {
 		{"a full page", [3]string{"a1 b1 c1 d1 e1", "", ""}, "a b c d, after d"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inWorld(t, 0, func(t *testing.T, w *world) {
-				w.keys = func(position int, want storage.KeyRange) (storage.KeyPage, error) {
+			withCluster(t, 0, func(t *testing.T, tc *testCluster) {
+				tc.keys = func(position int, want storage.KeyRange) (storage.KeyPage, error) {
 					if want.After != "" {
 						return storage.KeyPage{}, errors.New("no further answer")
 					}
-					return pageOf(t, c.said[position])
+					return parsePage(t, c.said[position])
 				}
-				page, err := w.c.List(context.Background(), "", "", 4)
+				page, err := tc.c.List(context.Background(), "", "", 4)
 				got := strings.Trim(fmt.Sprint(page.Keys), "[]")
 				if page.Next != "" {
 					got += ", after " + string(page.Next)
 				}
-				if err == nil && got != c.want || err != nil && (!errors.Is(err,
-					store.ErrNoQuorum) || !strings.Contains(err.Error(), c.want)) {
+				if err == nil && got != c.want ||
+					err != nil && (!errors.Is(err, store.ErrNoQuorum) || !strings.Contains(err.Error(), c.want)) {
 					t.Errorf("got %q, %v, want %q", got, err, c.want)
 				}
 			})
@@ -56,24 +56,24 @@ func TestAListingMergesWhatTheOwnersHave(t *testing.T) {
 }
 
 func TestListSkipsDeletedKeysInFewBatches(t *testing.T) {
-	inWorld(t, 0, func(t *testing.T, w *world) {
+	withCluster(t, 0, func(t *testing.T, c *testCluster) {
 		const deleted = 3000
 		var limits []int
-		w.keys = func(position int, want storage.KeyRange) (page storage.KeyPage, err error) {
+		c.keys = func(position int, want storage.KeyRange) (page storage.KeyPage, err error) {
 			if position == 0 {
 				limits = append(limits, want.Limit)
 			}
 			for i := 0; i < deleted+2 && !page.More; i++ {
 				if key := store.Key(fmt.Sprintf("%04d", i)); key > want.After {
 					v := version.Version{Dot: version.Dot{Counter: 1}, Tombstone: i < deleted}
-					page.States = append(page.States,
-						storage.State{Key: key, Set: version.Set{}.Put(nil, v)})
+					page.States = append(page.States, storage.State{Key: key, Set: version.Set{}.Put(nil, v)})
 					page.More = len(page.States) == want.Limit
 				}
 			}
 			return page, nil
 		}
-		page, err := w.c.List(t.Context(), "", "", 1)
+
+		page, err := c.c.List(t.Context(), "", "", 1)
 		got := fmt.Sprintf("%v, after %s, asked for %v", page.Keys, page.Next, limits)
 		if want := "[3000], after 3000, asked for [1 32 1000 1000 1000]"; err != nil || got != want {
 			t.Errorf("got %s, %v, want %s", got, err, want)
@@ -81,7 +81,7 @@ func TestListSkipsDeletedKeysInFewBatches(t *testing.T) {
 	})
 }
 
-func pageOf(t *testing.T, said string) (page storage.KeyPage, err error) {
+func parsePage(t *testing.T, said string) (page storage.KeyPage, err error) {
 	actor := version.Actor{Node: 1, Epoch: 1}
 	for _, word := range strings.Fields(said) {
 		switch word {
@@ -94,10 +94,12 @@ func pageOf(t *testing.T, said string) (page storage.KeyPage, err error) {
 			page.More = true
 			continue
 		}
+
 		var writes uint64
 		if _, err := fmt.Sscanf(word[1:], "%d", &writes); err != nil {
 			t.Fatal(err)
 		}
+
 		last := version.Version{
 			Dot:       version.Dot{Actor: actor, Counter: writes},
 			Tombstone: strings.HasSuffix(word, "†"),

@@ -28,11 +28,13 @@ type Local interface {
 	// returns the node's resulting state of the key. It calls w.Made once, before the version is
 	// on disk, so that the caller can replicate it. Nothing was written if the error occurred
 	// before that call or is not a *storage.WriteError.
-	Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-		w storage.Write) (version.Set, error)
+	Put(
+		ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w storage.Write,
+	) (version.Set, error)
 	// Merge joins a state into this node's own record, or into the hint for an owner.
-	Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-		s version.Set) (changed bool, err error)
+	Merge(
+		ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
+	) (changed bool, err error)
 }
 
 // Peers calls other nodes. An error that wraps store.ErrDown means that nothing was sent. Get and
@@ -40,18 +42,18 @@ type Local interface {
 // replica that knows this version to be obsolete returns store.ErrWrongRing.
 type Peers interface {
 	// Get returns the node's state of a key, merged with the hints that it holds for the key.
-	Get(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set,
-		error)
+	Get(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set, error)
 	// Recall is like Get but includes the entries pruned from the version vector.
-	Recall(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set,
-		error)
+	Recall(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set, error)
 	// Merge joins a state into the node's own record, or into the hint that it holds for
 	// an owner. It returns when the result is durable there.
-	Merge(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
-		hintFor store.NodeID, s version.Set) error
+	Merge(
+		ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key, hintFor store.NodeID, s version.Set,
+	) error
 	// Buffer is like Merge but may return before the result is durable.
-	Buffer(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
-		hintFor store.NodeID, s version.Set) error
+	Buffer(
+		ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key, hintFor store.NodeID, s version.Set,
+	) error
 	// Forward lets another node coordinate a write (see [Coordinator.Forwarded]). It puts a
 	// deadline on the call. After an error, store.Definite reports whether the write certainly had
 	// no effect.
@@ -80,8 +82,7 @@ type Options struct {
 	Peers     Peers        // required
 	Detector  Detector     // required
 	// lists the keys of a node's own records, local or remote; required by List
-	Keys func(ctx context.Context, at transition.Stamp, of store.NodeID,
-		want storage.KeyRange) (storage.KeyPage, error)
+	Keys func(ctx context.Context, at transition.Stamp, node store.NodeID, want storage.KeyRange) (storage.KeyPage, error)
 
 	// default read quorum; default 2, or N if that is less
 	R int
@@ -120,6 +121,7 @@ func (o Options) withDefaults() Options {
 	orElse(&o.FallbackAfter, 250*time.Millisecond)
 	orElse(&o.HedgeAfter, 25*time.Millisecond)
 	orElse(&o.StragglerWait, 100*time.Millisecond)
+
 	if o.InFlight == 0 {
 		o.InFlight = 1024
 	}
@@ -132,6 +134,7 @@ func (o Options) withDefaults() Options {
 	if o.R == 0 {
 		o.R = min(2, o.Replicas)
 	}
+
 	o.Durability = cmp.Or(o.Durability, store.DurabilityAll)
 	if o.W == 0 {
 		o.W = min(2, o.Replicas)
@@ -141,34 +144,33 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var errs []error
-	bad := func(format string, args ...any) {
-		errs = append(errs, fmt.Errorf("coordinator: "+format+": %w",
-			append(args, store.ErrInvalid)...))
+	reject := func(format string, args ...any) {
+		errs = append(errs, fmt.Errorf("coordinator: "+format+": %w", append(args, store.ErrInvalid)...))
 	}
 	if o.Placement == nil || o.Local == nil || o.Peers == nil || o.Detector == nil || o.Now == nil {
-		bad("Placement, Local, Peers, Detector and Now are required")
+		reject("Placement, Local, Peers, Detector and Now are required")
 	}
 	if o.Self == "" || o.Replicas < 1 {
-		bad("self is %q with %d replicas", o.Self, o.Replicas)
+		reject("self is %q with %d replicas", o.Self, o.Replicas)
 	}
+
 	for _, q := range []struct {
 		name string
 		n    int
 	}{{"R", o.R}, {"W", o.W}} {
 		if q.n < 1 || q.n > o.Replicas {
-			bad("%s is %d with %d replicas", q.name, q.n, o.Replicas)
+			reject("%s is %d with %d replicas", q.name, q.n, o.Replicas)
 		}
 	}
+
 	if err := o.Buckets.Validate(o.Replicas); err != nil {
 		errs = append(errs, fmt.Errorf("coordinator: %w", err))
 	}
-	if o.Durability > store.DurabilityNone || o.Durability == store.DurabilityNone &&
-		!o.ObjectBuffer {
-		bad("durability %d, object buffer %t", o.Durability, o.ObjectBuffer)
+	if o.Durability > store.DurabilityNone || o.Durability == store.DurabilityNone && !o.ObjectBuffer {
+		reject("durability %d, object buffer %t", o.Durability, o.ObjectBuffer)
 	}
-	if o.ReplicaTimeout < 0 || o.FallbackAfter < 0 || o.HedgeAfter < 0 || o.StragglerWait < 0 ||
-		o.InFlight < 0 {
-		bad("negative limits")
+	if o.ReplicaTimeout < 0 || o.FallbackAfter < 0 || o.HedgeAfter < 0 || o.StragglerWait < 0 || o.InFlight < 0 {
+		reject("negative limits")
 	}
 	return errors.Join(errs...)
 }

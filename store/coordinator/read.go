@@ -11,54 +11,57 @@ import (
 // Get serves a read, which any node can coordinate. After R nodes have answered, it returns all
 // versions that no answer supersedes. With store.RepairBlocking it first waits until enough owners
 // hold that result for every later quorum to include one of them.
-func (c *Coordinator) Get(ctx context.Context, key store.Key,
-	o store.ReadOptions,
-) (store.ReadResult, error) {
-	if err := c.enter(); err != nil {
+func (c *Coordinator) Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult, error) {
+	if err := c.admitRequest(); err != nil {
 		return store.ReadResult{}, err
 	}
-	h, end := c.opts.Placement.Read()
-	leave := func() { end(); c.leave() }
+
+	h, releaseLayout := c.opts.Placement.Read()
+	release := func() { releaseLayout(); c.releaseRequest() }
 	floor, err := c.checkRead(key, &o, h)
 	if err != nil {
-		leave()
+		release()
 		return store.ReadResult{}, err
 	}
-	if err := c.mayCoordinate(h); err != nil {
-		leave()
+	if err := c.checkMembership(h); err != nil {
+		release()
 		return store.ReadResult{}, err
 	}
+
 	count := c.stats.gets.Add(1)
-	ctx, cancel := within(ctx, o.Timeout)
+	ctx, cancel := withOptionalTimeout(ctx, o.Timeout)
 	defer cancel()
+
 	r := newReadRequest(c, h, key, o, floor)
 	r.id = store.RequestOf(ctx)
-	if short := r.unmet(); short.need > 0 {
-		defer leave()
+	if shortfall := r.unmetQuorum(); shortfall.need > 0 {
+		defer release()
 		c.stats.failed.Add(1)
-		return store.ReadResult{}, r.tooFew(short)
+		return store.ReadResult{}, r.tooFewNodesError(shortfall)
 	}
+
 	result, err := r.run(ctx, count)
-	c.start(func() {
-		defer leave()
+	c.runInBackground(func() {
+		defer release()
 		r.finish()
 	})
 	if err != nil {
 		c.stats.failed.Add(1)
 		return store.ReadResult{}, err
 	}
+
 	c.stats.versions[min(len(result.Siblings), VersionsCounted-1)].Add(1)
 	return result, nil
 }
 
 // checkRead fills in defaults, validates the request and decodes the session floor.
-func (c *Coordinator) checkRead(key store.Key, o *store.ReadOptions, h transition.History) (
-	floor version.Vector, err error,
-) {
+func (c *Coordinator) checkRead(
+	key store.Key, o *store.ReadOptions, h transition.History,
+) (floor version.Vector, err error) {
 	if err := checkKey(key); err != nil {
 		return nil, err
 	}
-	if *o, err = c.defaults(key, h).read(*o); err != nil {
+	if *o, err = c.defaultsFor(key, h).resolveReadOptions(*o); err != nil {
 		return nil, err
 	}
 	token, err := version.DecodeToken(key, o.Floor)
@@ -70,59 +73,65 @@ func (c *Coordinator) checkRead(key store.Key, o *store.ReadOptions, h transitio
 
 // A readRequest is one get.
 type readRequest struct {
-	request
-	options store.ReadOptions
-	floor   version.Vector // what the result must cover, see session.go
-	rounds  int            // number of retries made to reach the floor
-	found   []answer       // successful answers, one per ask, in order of arrival
-	merged  version.Set    // the result: the merge of found at the last call of conclude
-	repair  repair
+	quorumRequest
+	options      store.ReadOptions
+	floor        version.Vector    // what the result must cover, see session.go
+	floorRetries int               // number of retries made to reach the floor
+	successes    []replicaResponse // successful answers, one per request, in order of arrival
+	merged       version.Set       // the result: the merge of successes at the last call of mergeResponses
+	repair       readRepair
 }
 
-func newReadRequest(c *Coordinator, h transition.History, key store.Key, o store.ReadOptions,
-	floor version.Vector,
+func newReadRequest(
+	c *Coordinator, h transition.History, key store.Key, o store.ReadOptions, floor version.Vector,
 ) *readRequest {
 	p, place, owners := placeRead(h, key, o.N)
 	r := &readRequest{
-		request: newRequest(c, key, h.Stamp(), c.newReport("get", p, place, o.R), readConditions(o),
-			o.Mode, ""),
-		options: o, floor: floor, found: make([]answer, 0, place.count),
-		repair: repair{owners: owners},
+		quorumRequest: newQuorumRequest(c, key, h.Stamp(), c.newReport("get", p, place, o.R), readConditions(o), o.Mode,
+			""),
+		options:   o,
+		floor:     floor,
+		successes: make([]replicaResponse, 0, place.ownerCount),
+		repair:    readRepair{owners: owners},
 	}
 	r.kind = r
+
 	// Nothing receives from the channel after finish returns, so it must buffer every possible
 	// answer: one outstanding read per node, and for each owner one write-back before the reply
 	// and one after it.
-	r.answers = make(chan answer, len(place.list)+2*(len(owners.byVersion)+1)*o.N)
+	r.responses = make(chan replicaResponse, len(place.list)+2*(len(owners.byVersion)+1)*o.N)
 	return r
 }
 
 // run asks the owners and returns the reply. n is the read's sequence number on this node.
 func (r *readRequest) run(caller context.Context, n uint64) (store.ReadResult, error) {
-	r.noteDown()
-	first, spared := r.spare(n)
+	r.reportDownOwners()
+	first, deferred := r.splitOwnersForHedging(n)
 	for _, o := range first {
-		r.plan.begin(o)
+		r.plan.planOwner(o)
 	}
+
 	r.sendPlanned()
-	r.hedge(caller, spared)
-	err := r.reachQuorum(caller)
+	r.startHedgeTimer(caller, deferred)
+	err := r.awaitQuorum(caller)
 	if err == nil {
-		err = r.reachFloor(caller)
+		err = r.awaitSessionFloor(caller)
 	}
-	r.stopAsking()
+
+	r.stopFallbacks()
 	if err == nil && r.options.Repair == store.RepairBlocking {
-		err = r.repairFirst(caller)
+		err = r.runBlockingRepair(caller)
 	}
-	meta, err := r.reply(err)
+
+	meta, err := r.replyMeta(err)
 	if err != nil {
 		return store.ReadResult{}, err
 	}
 	return r.result(meta), nil
 }
 
-// stopAsking stops replacing failed nodes. It is called once the quorum is decided.
-func (r *readRequest) stopAsking() {
+// stopFallbacks stops replacing failed nodes. It is called once the quorum is decided.
+func (r *readRequest) stopFallbacks() {
 	r.plan = fallbackPlan{}
 	if r.alarm != nil {
 		r.alarm.Stop()
@@ -130,64 +139,65 @@ func (r *readRequest) stopAsking() {
 }
 
 // send reads a node's copy.
-func (r *readRequest) send(a ask) (out answer) {
+func (r *readRequest) send(req replicaRequest) (out replicaResponse) {
 	ctx, cancel := r.replicaContext()
 	defer cancel()
 	local, remote := r.c.opts.Local.Get, r.c.opts.Peers.Get
 	if len(r.floor) > 0 {
 		local, remote = r.c.opts.Local.Recall, r.c.opts.Peers.Recall
 	}
-	if a.node == r.c.opts.Self {
+	if req.node == r.c.opts.Self {
 		out.set, out.err = local(ctx, r.partition, r.key)
 	} else {
-		out.set, out.err = remote(ctx, r.stamp, a.node, r.key)
+		out.set, out.err = remote(ctx, r.stamp, req.node, r.key)
 	}
 	return out
 }
 
-func (r *readRequest) take(a answer) {
-	if a.repair {
-		r.repaired(a)
+func (r *readRequest) handleResponse(resp replicaResponse) {
+	if resp.repair {
+		r.handleRepairResponse(resp)
 		return
 	}
-	if a.err == nil {
-		a.absent = a.set.IsZero() && r.options.NotFound != store.NotFoundCounts
-		r.keep(a)
+	if resp.err == nil {
+		resp.absent = resp.set.IsZero() && r.options.NotFound != store.NotFoundCounts
+		r.recordResponse(resp)
 	}
-	r.count(a, readState(a.set, r.merged)) // provisional until conclude has run
+	r.countResponse(resp, classifyReplica(resp.set, r.merged)) // provisional until mergeResponses has run
 }
 
-// keep records an answer. A repeated answer from a node is merged with its earlier one.
-func (r *readRequest) keep(a answer) {
-	for i := range r.found {
-		if r.found[i].ask == a.ask {
-			r.found[i].set = version.Merge(r.found[i].set, a.set)
+// recordResponse records an answer. A repeated answer from a node is merged with its earlier one.
+func (r *readRequest) recordResponse(resp replicaResponse) {
+	for i := range r.successes {
+		if r.successes[i].replicaRequest == resp.replicaRequest {
+			r.successes[i].set = version.Merge(r.successes[i].set, resp.set)
 			return
 		}
 	}
-	r.found = append(r.found, a)
+	r.successes = append(r.successes, resp)
 }
 
-// conclude merges the answers so far into the result, and marks the stale replicas in the report.
-func (r *readRequest) conclude() {
-	r.merged = join(r.found)
-	for _, a := range r.found {
-		r.report.mark(a.ask, readState(a.set, r.merged), 0)
+// mergeResponses merges the answers so far into the result, and marks the stale replicas in the
+// report.
+func (r *readRequest) mergeResponses() {
+	r.merged = mergeStates(r.successes)
+	for _, resp := range r.successes {
+		r.report.setReplyState(resp.replicaRequest, classifyReplica(resp.set, r.merged), 0)
 	}
 }
 
 // result builds the reply to the client.
 func (r *readRequest) result(meta store.Meta) store.ReadResult {
-	siblings := r.c.visible(r.key, r.merged)
+	siblings := r.c.visibleSiblings(r.key, r.merged)
 	meta.Siblings, meta.VectorEntries = len(siblings), len(r.merged.Vector)
-	meta.Repairs, meta.Rounds = r.repair.count, r.rounds
-	token := version.Token{Vector: r.merged.Vector, Hint: fastest(r.report.place, meta.Replies)}
+	meta.Repairs, meta.Rounds = r.repair.succeeded, r.floorRetries
+	token := version.Token{Vector: r.merged.Vector, Hint: fastestOwner(r.report.place, meta.Replies)}
 	return store.ReadResult{Siblings: siblings, Context: token.Encode(r.key), Meta: meta}
 }
 
-// visible returns the siblings that clients see at the current time: all of them, or only the
-// latest in a last-write-wins bucket. The reply's context also covers the hidden ones.
-func (c *Coordinator) visible(key store.Key, s version.Set) []store.Sibling {
+// visibleSiblings returns the siblings that clients see at the current time: all of them, or only
+// the latest in a last-write-wins bucket. The reply's context also covers the hidden ones.
+func (c *Coordinator) visibleSiblings(key store.Key, s version.Set) []store.Sibling {
 	s = s.At(c.opts.Clock.Now().UnixNano())
 	if c.opts.Buckets.Of(key).LastWriteWins {
 		return s.LastWritten()
@@ -195,20 +205,20 @@ func (c *Coordinator) visible(key store.Key, s version.Set) []store.Sibling {
 	return s.Siblings()
 }
 
-// join merges the states of all answers.
-func join(found []answer) (s version.Set) {
-	for _, a := range found {
-		s = version.Merge(s, a.set)
+// mergeStates merges the states of all answers.
+func mergeStates(found []replicaResponse) (s version.Set) {
+	for _, resp := range found {
+		s = version.Merge(s, resp.set)
 	}
 	return s
 }
 
-// readState classifies a replica's answer as not found, up to date or stale.
-func readState(answer, result version.Set) store.ReplicaState {
+// classifyReplica classifies a replica's answer as not found, up to date or stale.
+func classifyReplica(answer, result version.Set) store.ReplicaState {
 	switch {
 	case answer.IsZero():
 		return store.ReplicaNotFound
-	case holds(answer, result):
+	case includesState(answer, result):
 		return store.ReplicaOK
 	}
 	return store.ReplicaStale

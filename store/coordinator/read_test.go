@@ -13,17 +13,17 @@ import (
 	"cartwheel/store/version"
 )
 
-func (w *world) read(o store.ReadOptions) (store.ReadResult, error) {
-	return w.c.Get(context.Background(), key, o)
+func (c *testCluster) read(o store.ReadOptions) (store.ReadResult, error) {
+	return c.c.Get(context.Background(), key, o)
 }
 
 // Unless a case changes it, owner 0 holds "milk" and owner 1 holds the concurrent value "bread".
-func TestAGet(t *testing.T) {
+func TestGet(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		self    int
 		options store.ReadOptions
-		prepare func(w *world)
+		prepare func(tc *testCluster)
 		missed  int // if the get must fail: the number of answers that it needed
 		values  []string
 		after   time.Duration // latency of the reply
@@ -60,9 +60,9 @@ func TestAGet(t *testing.T) {
 			finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
-			name: "what a straggler shows is repaired too", prepare: func(w *world) {
-				w.at(2).delay = 90 * time.Millisecond
-				w.give(2, "eggs")
+			name: "what a straggler shows is repaired too", prepare: func(tc *testCluster) {
+				tc.replicaAt(2).delay = 90 * time.Millisecond
+				tc.writeToReplica(2, "eggs")
 			},
 			values: []string{"bread", "milk"}, after: 2 * time.Millisecond,
 			replies: "0:stale 1:stale",
@@ -70,25 +70,25 @@ func TestAGet(t *testing.T) {
 		},
 		{
 			name: "a straggler that comes too late is left to anti-entropy",
-			prepare: func(w *world) {
-				w.at(2).delay = 200 * time.Millisecond
+			prepare: func(tc *testCluster) {
+				tc.replicaAt(2).delay = 200 * time.Millisecond
 			},
 			values: []string{"bread", "milk"}, after: 2 * time.Millisecond,
 			replies: "0:stale 1:stale",
 			finally: [3]string{"0:bread+milk", "1:bread+milk", ""},
 		},
 		{
-			name: "a failure is not an empty answer", prepare: func(w *world) {
-				w.at(1).err = errBroken
+			name: "a failure is not an empty answer", prepare: func(tc *testCluster) {
+				tc.replicaAt(1).err = errBroken
 			},
 			values: []string{"milk"}, after: 3 * time.Millisecond,
 			replies: "0:ok 1:failed 2:notfound",
 			finally: [3]string{"0:milk", "1:bread", "2:milk"},
 		},
 		{
-			name: "a fallback shows its hint", prepare: func(w *world) {
-				w.believeDown(1)
-				w.at(3).records[w.list[1]] = w.at(1).joined()
+			name: "a fallback shows its hint", prepare: func(tc *testCluster) {
+				tc.markDown(1)
+				tc.replicaAt(3).records[tc.list[1]] = tc.replicaAt(1).mergedRecords()
 			},
 			values: []string{"bread", "milk"}, options: store.ReadOptions{R: 3},
 			after:   4 * time.Millisecond,
@@ -98,23 +98,23 @@ func TestAGet(t *testing.T) {
 			},
 		},
 		{
-			name: "a fallback replaces a silent owner", prepare: func(w *world) {
-				w.at(1).silent, w.at(2).silent = true, true
-				w.at(3).records[w.list[1]] = w.at(1).joined()
+			name: "a fallback replaces a silent owner", prepare: func(tc *testCluster) {
+				tc.replicaAt(1).silent, tc.replicaAt(2).silent = true, true
+				tc.replicaAt(3).records[tc.list[1]] = tc.replicaAt(1).mergedRecords()
 			},
 			values: []string{"bread", "milk"}, after: 254 * time.Millisecond,
 			replies: "0:stale 3/1:stale", finally: [3]string{"0:bread+milk", "1:bread", ""},
 		},
 		{
 			name: "strict: nobody stands in", options: store.ReadOptions{Mode: store.Strict},
-			prepare: func(w *world) { w.at(1).err, w.at(2).err = errBroken, errBroken },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).err, tc.replicaAt(2).err = errBroken, errBroken },
 			missed:  2, after: 3 * time.Millisecond, replies: "0:ok 1:failed 2:failed",
 			finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
 			name:    "strict: too few are known to be up",
 			options: store.ReadOptions{Mode: store.Strict},
-			prepare: func(w *world) { w.believeDown(1, 2) },
+			prepare: func(tc *testCluster) { tc.markDown(1, 2) },
 			missed:  2, replies: "1:skipped 2:skipped", finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
@@ -122,13 +122,13 @@ func TestAGet(t *testing.T) {
 				R:  2,
 				PR: 2,
 			},
-			prepare: func(w *world) { w.at(1).err, w.at(2).err = errBroken, errBroken },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).err, tc.replicaAt(2).err = errBroken, errBroken },
 			missed:  2, after: 3 * time.Millisecond, replies: "0:ok 1:failed 2:failed",
 			finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
 			name: "pr: too few owners are known to be up", options: store.ReadOptions{R: 1, PR: 2},
-			prepare: func(w *world) { w.believeDown(1, 2) },
+			prepare: func(tc *testCluster) { tc.markDown(1, 2) },
 			missed:  2, replies: "1:skipped 2:skipped", finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
@@ -152,55 +152,49 @@ func TestAGet(t *testing.T) {
 		{
 			name:    "sampled: an owner that is down is not asked",
 			options: store.ReadOptions{Repair: store.RepairSampled, Mode: store.Strict},
-			prepare: func(w *world) { w.believeDown(1) },
+			prepare: func(tc *testCluster) { tc.markDown(1) },
 			values:  []string{"milk"}, after: 3 * time.Millisecond,
 			replies: "0:ok 1:skipped 2:notfound", finally: [3]string{"0:milk", "1:bread", "2:milk"},
 		},
 		{
 			name:    "sampled: a failure brings the others in",
 			options: store.ReadOptions{Repair: store.RepairSampled, Mode: store.Strict},
-			prepare: func(w *world) { w.at(1).err = errBroken },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).err = errBroken },
 			values:  []string{"milk"}, after: 5 * time.Millisecond,
 			replies: "0:ok 1:failed 2:notfound", finally: [3]string{"0:milk", "1:bread", "2:milk"},
 		},
 		{
 			name:    "sampled: an owner that was spared comes before a fallback",
 			options: store.ReadOptions{Repair: store.RepairSampled},
-			prepare: func(w *world) { w.at(1).err = errBroken; w.give(2, "eggs") },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).err = errBroken; tc.writeToReplica(2, "eggs") },
 			values:  []string{"eggs", "milk"}, after: 5 * time.Millisecond,
-			replies: "0:stale 1:failed 2:stale", finally: [3]string{
-				"0:eggs+milk", "1:bread",
-				"2:eggs+milk",
-			},
+			replies: "0:stale 1:failed 2:stale", finally: [3]string{"0:eggs+milk", "1:bread", "2:eggs+milk"},
 		},
 		{
 			name:    "sampled: a fallback comes soon where the others are silent",
 			options: store.ReadOptions{Repair: store.RepairSampled},
-			prepare: func(w *world) { w.at(1).err, w.at(2).silent = errBroken, true },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).err, tc.replicaAt(2).silent = errBroken, true },
 			values:  []string{"milk"}, after: 31 * time.Millisecond,
 			replies: "0:ok 1:failed 3/1:notfound", finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
 			name:    "sampled: fallbacks come at once where all others refuse",
 			options: store.ReadOptions{Repair: store.RepairSampled},
-			prepare: func(w *world) { w.at(1).err, w.at(2).err = errBroken, errBroken },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).err, tc.replicaAt(2).err = errBroken, errBroken },
 			values:  []string{"milk"}, after: 9 * time.Millisecond,
-			replies: "0:ok 1:failed 2:failed 3/1:notfound", finally: [3]string{
-				"0:milk", "1:bread",
-				"",
-			},
+			replies: "0:ok 1:failed 2:failed 3/1:notfound", finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
 			name:    "sampled: a short timeout leaves time for the skipped owners",
 			options: store.ReadOptions{Repair: store.RepairSampled, Timeout: 20 * time.Millisecond},
-			prepare: func(w *world) { w.at(1).silent = true },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).silent = true },
 			values:  []string{"milk"}, after: 8 * time.Millisecond, replies: "0:ok 2:notfound",
 			finally: [3]string{"0:milk", "1:bread", "2:milk"},
 		},
 		{
 			name:    "sampled: there is time for a fallback, too",
 			options: store.ReadOptions{Repair: store.RepairSampled, Timeout: 20 * time.Millisecond},
-			prepare: func(w *world) { w.at(1).err, w.at(2).silent = errBroken, true },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).err, tc.replicaAt(2).silent = errBroken, true },
 			values:  []string{"milk"}, after: 11 * time.Millisecond,
 			replies: "0:ok 1:failed 3/1:notfound", finally: [3]string{"0:milk", "1:bread", ""},
 		},
@@ -224,7 +218,7 @@ func TestAGet(t *testing.T) {
 		{
 			name:    "sampled: a late answer brings the others in",
 			options: store.ReadOptions{Repair: store.RepairSampled},
-			prepare: func(w *world) { w.at(1).delay = 60 * time.Millisecond },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).delay = 60 * time.Millisecond },
 			values:  []string{"milk"}, after: 28 * time.Millisecond, replies: "0:ok 2:notfound",
 			finally: [3]string{"0:bread+milk", "1:bread+milk", "2:bread+milk"},
 		},
@@ -234,10 +228,10 @@ func TestAGet(t *testing.T) {
 				Repair:   store.RepairSampled,
 				NotFound: store.NotFoundDoesNotCount,
 			},
-			prepare: func(w *world) {
-				clear(w.at(0).records)
-				clear(w.at(1).records)
-				w.give(2, "eggs")
+			prepare: func(tc *testCluster) {
+				clear(tc.replicaAt(0).records)
+				clear(tc.replicaAt(1).records)
+				tc.writeToReplica(2, "eggs")
 			},
 			values: []string{"eggs"}, after: 3 * time.Millisecond,
 			replies: "0:notfound 1:notfound 2:ok", finally: [3]string{"0:eggs", "1:eggs", "2:eggs"},
@@ -247,27 +241,21 @@ func TestAGet(t *testing.T) {
 				R:      2,
 				Repair: store.RepairNone,
 			},
-			prepare: func(w *world) { w.at(1).records, w.at(0).delay = nil, 9*time.Millisecond },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).records, tc.replicaAt(0).delay = nil, 9*time.Millisecond },
 			after:   3 * time.Millisecond, replies: "1:notfound 2:notfound",
 			finally: [3]string{"0:milk", "", ""},
 		},
 		{
-			name: "not found does not count: the lone holder is waited for",
-			options: store.ReadOptions{
-				R: 2, Repair: store.RepairNone,
-				NotFound: store.NotFoundDoesNotCount,
-			},
-			prepare: func(w *world) { w.at(1).records, w.at(0).delay = nil, 9*time.Millisecond },
+			name:    "not found does not count: the lone holder is waited for",
+			options: store.ReadOptions{R: 2, Repair: store.RepairNone, NotFound: store.NotFoundDoesNotCount},
+			prepare: func(tc *testCluster) { tc.replicaAt(1).records, tc.replicaAt(0).delay = nil, 9*time.Millisecond },
 			values:  []string{"milk"}, after: 9 * time.Millisecond,
 			replies: "0:ok 1:notfound 2:notfound", finally: [3]string{"0:milk", "", ""},
 		},
 		{
-			name: "basic quorum: a majority that has nothing is enough",
-			options: store.ReadOptions{
-				R: 2, Repair: store.RepairNone,
-				NotFound: store.NotFoundBasicQuorum,
-			},
-			prepare: func(w *world) { w.at(1).records, w.at(0).delay = nil, 9*time.Millisecond },
+			name:    "basic quorum: a majority that has nothing is enough",
+			options: store.ReadOptions{R: 2, Repair: store.RepairNone, NotFound: store.NotFoundBasicQuorum},
+			prepare: func(tc *testCluster) { tc.replicaAt(1).records, tc.replicaAt(0).delay = nil, 9*time.Millisecond },
 			after:   3 * time.Millisecond, replies: "1:notfound 2:notfound",
 			finally: [3]string{"0:milk", "", ""},
 		},
@@ -284,7 +272,7 @@ func TestAGet(t *testing.T) {
 		{
 			name:    "blocking: nothing to do where enough hold it",
 			options: store.ReadOptions{Repair: store.RepairBlocking, Mode: store.Strict},
-			prepare: func(w *world) { w.at(1).records[w.list[1]] = w.at(0).joined() },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).records[tc.list[1]] = tc.replicaAt(0).mergedRecords() },
 			values:  []string{"milk"}, after: 2 * time.Millisecond, replies: "0:ok 1:ok",
 			finally: [3]string{"0:milk", "1:milk", "2:milk"},
 		},
@@ -302,34 +290,35 @@ func TestAGet(t *testing.T) {
 			name:    "blocking: an owner that never answered may be the one that holds it",
 			options: store.ReadOptions{Repair: store.RepairBlocking},
 			// Node 0 answers "milk" and node 2 answers "not found".
-			prepare: func(w *world) { w.at(1).delay = 200 * time.Millisecond },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).delay = 200 * time.Millisecond },
 			values:  []string{"milk"}, after: 6 * time.Millisecond, replies: "0:ok 2:repaired",
 			finally: [3]string{"0:milk", "1:bread+milk", "2:milk"},
 		},
 		{
 			name:    "blocking: a fallback's copy is not an owner's",
 			options: store.ReadOptions{Repair: store.RepairBlocking},
-			prepare: func(w *world) { w.believeDown(1, 2) },
+			prepare: func(tc *testCluster) { tc.markDown(1, 2) },
 			missed:  2, replies: "1:skipped 2:skipped", finally: [3]string{"0:milk", "1:bread", ""},
 		},
 		{
 			name:    "blocking: it fails where too few owners can be made to hold it",
 			options: store.ReadOptions{Repair: store.RepairBlocking, R: 2},
-			prepare: func(w *world) { w.at(1).silent, w.at(2).silent = true, true },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).silent, tc.replicaAt(2).silent = true, true },
 			missed:  2, after: 1254 * time.Millisecond,
 			replies: "0:ok 1:timeout 2:timeout 3/1:notfound 4/2:notfound",
 			finally: [3]string{"0:milk", "1:bread", ""},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inWorld(t, c.self, func(t *testing.T, w *world) {
-				w.give(0, "milk")
-				w.give(1, "bread")
+			withCluster(t, c.self, func(t *testing.T, tc *testCluster) {
+				tc.writeToReplica(0, "milk")
+				tc.writeToReplica(1, "bread")
 				if c.prepare != nil {
-					c.prepare(w)
+					c.prepare(tc)
 				}
-				res, err := w.read(c.options)
-				took, meta := time.Since(w.began), res.Meta
+
+				res, err := tc.read(c.options)
+				took, meta := time.Since(tc.began), res.Meta
 				var missed *store.QuorumError
 				if errors.As(err, &missed) {
 					meta = missed.Meta
@@ -339,23 +328,25 @@ func TestAGet(t *testing.T) {
 				} else if err != nil || c.missed > 0 {
 					t.Errorf("got %v, want a missed quorum of %d", err, c.missed)
 				}
+
 				if got := values(res.Siblings); !slices.Equal(got, c.values) {
 					t.Errorf("got %q, want %q", got, c.values)
 				}
 				if took != c.after {
 					t.Errorf("answered after %v, want %v", took, c.after)
 				}
-				if got := w.replies(meta); got != c.replies {
+				if got := tc.formatReplies(meta); got != c.replies {
 					t.Errorf("replies %q, want %q", got, c.replies)
 				}
 				if err == nil {
-					w.checkToken(res)
+					tc.checkToken(res)
 				}
+
 				time.Sleep(5 * time.Second)
-				if got := [3]string{w.holdings(0), w.holdings(1), w.holdings(2)}; got != c.finally {
+				if got := [3]string{tc.describeData(0), tc.describeData(1), tc.describeData(2)}; got != c.finally {
 					t.Errorf("the owners end with %q, want %q", got, c.finally)
 				}
-				if n := w.c.Stats().InFlight; n != 0 {
+				if n := tc.c.Stats().InFlight; n != 0 {
 					t.Errorf("%d requests in flight after the end", n)
 				}
 			})
@@ -364,34 +355,34 @@ func TestAGet(t *testing.T) {
 }
 
 // checkToken checks that a context covers each sibling shown and no event that was not joined.
-func (w *world) checkToken(res store.ReadResult) {
-	w.t.Helper()
+func (c *testCluster) checkToken(res store.ReadResult) {
+	c.t.Helper()
 	token, err := version.DecodeToken(key, res.Context)
 	if err != nil {
-		w.t.Error(err)
+		c.t.Error(err)
 	}
 	if len(token.Vector) != len(res.Siblings) { // here every event is still a sibling
-		w.t.Errorf("the context covers %v, and %d siblings were shown", token.Vector,
-			len(res.Siblings))
+		c.t.Errorf("the context covers %v, and %d siblings were shown", token.Vector, len(res.Siblings))
 	}
-	if !slices.Contains(w.list[:3], token.Hint) {
-		w.t.Errorf("the hint is %q, no owner", token.Hint)
+	if !slices.Contains(c.list[:3], token.Hint) {
+		c.t.Errorf("the hint is %q, no owner", token.Hint)
 	}
 	if res.Meta.Siblings != len(res.Siblings) {
-		w.t.Errorf("meta says %d siblings", res.Meta.Siblings)
+		c.t.Errorf("meta says %d siblings", res.Meta.Siblings)
 	}
 }
 
 func TestSampledRepairAsksEveryOwnerOnceInTenReads(t *testing.T) {
-	inWorld(t, 0, func(t *testing.T, w *world) {
+	withCluster(t, 0, func(t *testing.T, c *testCluster) {
 		read := func() (all bool) {
-			w.asked = nil
-			if _, err := w.read(store.ReadOptions{Repair: store.RepairSampled}); err != nil {
+			c.asked = nil
+			if _, err := c.read(store.ReadOptions{Repair: store.RepairSampled}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)
-			return strings.Contains(w.who(), "get 2")
+			return strings.Contains(c.callLog(), "get 2")
 		}
+
 		// Every periodic subset of the reads, such as every tenth, must be sampled at the same
 		// rate.
 		for rhythm := 1; rhythm <= 10; rhythm++ {
@@ -402,18 +393,19 @@ func TestSampledRepairAsksEveryOwnerOnceInTenReads(t *testing.T) {
 				}
 			}
 			if asked < 7 || asked > 13 {
-				t.Errorf("of 100 reads, each the %dth, %d asked all owners; want about 10", rhythm,
-					asked)
+				t.Errorf("of 100 reads, each the %dth, %d asked all owners; want about 10", rhythm, asked)
 			}
 		}
-		if n := w.c.Stats().Hedged; n != 0 {
+
+		if n := c.c.Stats().Hedged; n != 0 {
 			t.Errorf("%d reads were hedged before an answer was late", n)
 		}
-		w.at(1).delay = 60 * time.Millisecond
+
+		c.replicaAt(1).delay = 60 * time.Millisecond
 		for range 10 {
 			read()
 		}
-		if n := w.c.Stats().Hedged; n < 8 || n > 10 {
+		if n := c.c.Stats().Hedged; n < 8 || n > 10 {
 			t.Errorf("%d of 10 reads were hedged when answers were late; want all but one or so", n)
 		}
 	})
@@ -421,22 +413,21 @@ func TestSampledRepairAsksEveryOwnerOnceInTenReads(t *testing.T) {
 
 func TestGetOfMissingKeySucceeds(t *testing.T) {
 	for _, repair := range []store.RepairMode{store.RepairAsync, store.RepairBlocking} {
-		inWorld(t, 0, func(t *testing.T, w *world) {
-			res, err := w.read(store.ReadOptions{Repair: repair})
-			if err != nil || len(res.Siblings) != 0 ||
-				w.replies(res.Meta) != "0:notfound 1:notfound" {
-				t.Errorf("got %+v, %v", res, err)
+		withCluster(t, 0, func(t *testing.T, c *testCluster) {
+			res, err := c.read(store.ReadOptions{Repair: repair})
+			if err != nil || len(res.Siblings) != 0 || c.formatReplies(res.Meta) != "0:notfound 1:notfound" {
+				t.Errorf("got %+v, %v; want no siblings, and notfound from 0 and 1", res, err)
 			}
 			time.Sleep(time.Second)
-			if got := sorted(w.who()); got != sorted("get 1, get 2") {
-				t.Errorf("asked %q", got)
+			if got := sortCalls(c.callLog()); got != sortCalls("get 1, get 2") {
+				t.Errorf("asked %q, want gets at 1 and 2", got)
 			}
 		})
 	}
 }
 
 func TestOptionsOfAGetAreChecked(t *testing.T) {
-	inWorld(t, 0, func(t *testing.T, w *world) {
+	withCluster(t, 0, func(t *testing.T, c *testCluster) {
 		for _, o := range []store.ReadOptions{
 			{R: 4},
 			{R: -1},
@@ -447,30 +438,29 @@ func TestOptionsOfAGetAreChecked(t *testing.T) {
 			{N: 4},
 			{NotFound: 9},
 		} {
-			if _, err := w.read(o); !errors.Is(err, store.ErrInvalid) {
-				t.Errorf("%+v: got %v", o, err)
+			if _, err := c.read(o); !errors.Is(err, store.ErrInvalid) {
+				t.Errorf("%+v: got %v, want ErrInvalid", o, err)
 			}
 		}
-		if _, err := w.c.Get(context.Background(), "", store.ReadOptions{}); !errors.Is(err,
-			store.ErrInvalid) {
+		if _, err := c.c.Get(context.Background(), "", store.ReadOptions{}); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("empty key: got %v", err)
 		}
 	})
 }
 
 func TestCloseEndsReads(t *testing.T) {
-	inWorld(t, 4, func(t *testing.T, w *world) {
+	withCluster(t, 4, func(t *testing.T, c *testCluster) {
 		for i := range 4 {
-			w.at(i).silent = true
+			c.replicaAt(i).silent = true
 		}
 		failed := make(chan error, 1)
 		go func() {
-			_, err := w.read(store.ReadOptions{})
+			_, err := c.read(store.ReadOptions{})
 			failed <- err
 		}()
 		synctest.Wait()
 		began := time.Now()
-		if err := w.c.Close(); err != nil || time.Since(began) != 0 {
+		if err := c.c.Close(); err != nil || time.Since(began) != 0 {
 			t.Errorf("close took %v: %v", time.Since(began), err)
 		}
 		if err := <-failed; !errors.Is(err, store.ErrNoQuorum) {

@@ -14,81 +14,82 @@ import (
 // normally runs after the reply. With store.RepairBlocking it runs before the reply, so that no
 // later read returns older data.
 
-// resultOwners lists the owners of a key in every live layout version. Blocking repair must store
+// layoutOwners lists the owners of a key in every live layout version. Blocking repair must store
 // the result on enough owners of each version. Later reads may use a newer version, and a node
 // whose disk rejects writes cannot record the change and still reads from an older one.
-type resultOwners struct {
-	byVersion [][]store.NodeID // oldest first
-	past      int              // number of versions older than the one that serves reads
-	removed   []store.NodeID   // members that were removed by force: no node reads from them
+type layoutOwners struct {
+	byVersion    [][]store.NodeID // oldest first
+	pastVersions int              // number of versions older than the one that serves reads
+	removed      []store.NodeID   // members that were removed by force: no node reads from them
 }
 
-// former reports whether a node is an owner only in layout versions that no longer serve reads.
-func (o resultOwners) former(n store.NodeID) bool {
-	return !slices.ContainsFunc(o.byVersion[o.past:], func(owners []store.NodeID) bool {
+// isFormerOwner reports whether a node is an owner only in layout versions that no longer serve
+// reads.
+func (o layoutOwners) isFormerOwner(n store.NodeID) bool {
+	return !slices.ContainsFunc(o.byVersion[o.pastVersions:], func(owners []store.NodeID) bool {
 		return slices.Contains(owners, n)
 	})
 }
 
-// A repair tracks the write-backs of one read.
-type repair struct {
-	owners   resultOwners
-	repaired []store.NodeID // owners that were repaired, or that no longer own the key
-	open     int            // write-backs in flight
-	count    int            // write-backs that succeeded
+// A readRepair tracks the write-backs of one read.
+type readRepair struct {
+	owners    layoutOwners
+	repaired  []store.NodeID // owners that were repaired, or that no longer own the key
+	inFlight  int            // write-backs in flight
+	succeeded int            // write-backs that succeeded
 }
 
 // holdsResult reports whether an owner counts as holding the result: it returned the result, was
 // repaired, or no longer serves reads.
 func (r *readRequest) holdsResult(n store.NodeID) bool {
 	return slices.Contains(r.repair.repaired, n) || slices.Contains(r.repair.owners.removed, n) ||
-		slices.ContainsFunc(r.found, func(a answer) bool {
-			return a.ask == ask{n, n} && holds(a.set, r.merged)
+		slices.ContainsFunc(r.successes, func(resp replicaResponse) bool {
+			return resp.replicaRequest == replicaRequest{n, n} && includesState(resp.set, r.merged)
 		})
 }
 
-// unmet returns a quorum condition that the read cannot meet with the nodes that are up.
-func (r *readRequest) unmet() shortage {
-	short := unmet(readConditions(r.options), r.report.place, r.options.Mode, r.c.up)
-	if short.need > 0 || r.options.Repair != store.RepairBlocking {
-		return short
+// unmetQuorum returns a quorum condition that the read cannot meet with the nodes that are up.
+func (r *readRequest) unmetQuorum() quorumShortfall {
+	shortfall := firstUnmetCondition(readConditions(r.options), r.report.place, r.options.Mode, r.c.isUp)
+	if shortfall.need > 0 || r.options.Repair != store.RepairBlocking {
+		return shortfall
 	}
-	return r.holders(func(n store.NodeID) bool { return r.holdsResult(n) || r.c.up(n) })
+	return r.holderShortfall(func(n store.NodeID) bool { return r.holdsResult(n) || r.c.isUp(n) })
 }
 
-// holders returns the shortfall of the first layout version in which too few owners satisfy
+// holderShortfall returns the shortfall of the first layout version in which too few owners satisfy
 // counts, or the zero shortage if every version has enough.
-func (r *readRequest) holders(counts func(store.NodeID) bool) shortage {
+func (r *readRequest) holderShortfall(counts func(store.NodeID) bool) quorumShortfall {
 	for _, owners := range r.repair.owners.byVersion {
 		have, need := countUp(owners, counts), r.holdersNeeded(len(owners))
 		if have < need {
-			return shortage{"owners", have, need}
+			return quorumShortfall{"owners", have, need}
 		}
 	}
-	return shortage{}
+	return quorumShortfall{}
 }
 
 // holdersNeeded returns how many of n owners must hold a result for any R owners to include one.
 func (r *readRequest) holdersNeeded(n int) int { return n - min(r.options.R, n) + 1 }
 
-// repairFirst runs blocking read repair: it writes the result back until enough owners hold it
-// that no later read can miss it.
-func (r *readRequest) repairFirst(caller context.Context) error {
+// runBlockingRepair runs blocking read repair: it writes the result back until enough owners hold
+// it that no later read can miss it.
+func (r *readRequest) runBlockingRepair(caller context.Context) error {
 	for first := true; ; first = false {
-		short := r.holders(r.holdsResult)
-		if short.need == 0 {
+		shortfall := r.holderShortfall(r.holdsResult)
+		if shortfall.need == 0 {
 			return nil
 		}
 		if first {
 			r.writeBackToAll()
 		}
-		if r.repair.open == 0 {
-			missed := r.report.failure(short.have)
-			missed.Need = short.need
+		if r.repair.inFlight == 0 {
+			missed := r.report.quorumError(shortfall.have)
+			missed.Need = shortfall.need
 			return fmt.Errorf("result is on too few owners: %w", missed)
 		}
-		if r.next(caller.Done()) == callerGone {
-			return r.cutShort(caller)
+		if r.awaitEvent(caller.Done()) == callerGone {
+			return r.interruptedError(caller)
 		}
 	}
 }
@@ -100,7 +101,7 @@ func (r *readRequest) writeBackToAll() {
 		owners = union(owners, version)
 	}
 	for _, o := range owners {
-		if !r.holdsResult(o) && r.c.up(o) {
+		if !r.holdsResult(o) && r.c.isUp(o) {
 			r.writeBack(o, r.merged)
 		}
 	}
@@ -108,8 +109,8 @@ func (r *readRequest) writeBackToAll() {
 
 // writeBack merges a state into an owner's record, in the background.
 func (r *readRequest) writeBack(owner store.NodeID, s version.Set) {
-	r.repair.open++
-	r.c.start(func() {
+	r.repair.inFlight++
+	r.c.runInBackground(func() {
 		ctx, cancel := r.replicaContext()
 		defer cancel()
 		began := r.c.opts.Now()
@@ -119,27 +120,27 @@ func (r *readRequest) writeBack(owner store.NodeID, s version.Set) {
 		} else {
 			err = r.c.opts.Peers.Merge(ctx, r.stamp, owner, r.key, "", s)
 		}
-		r.answers <- answer{
-			ask: ask{owner, owner}, err: err, rtt: r.c.opts.Now() - began, repair: true,
+		r.responses <- replicaResponse{
+			replicaRequest: replicaRequest{owner, owner}, err: err, rtt: r.c.opts.Now() - began, repair: true,
 		}
 	})
 }
 
-// repaired handles the answer to a write-back.
-func (r *readRequest) repaired(a answer) {
-	r.repair.open--
+// handleRepairResponse handles the answer to a write-back.
+func (r *readRequest) handleRepairResponse(resp replicaResponse) {
+	r.repair.inFlight--
 	switch {
-	case a.err == nil:
+	case resp.err == nil:
 		r.c.stats.readRepairs.Add(1)
-		r.repair.count++
-		r.repair.repaired = append(r.repair.repaired, a.node)
-		r.report.mark(a.ask, store.ReplicaRepaired, a.rtt)
-	case errors.Is(a.err, store.ErrNotOwner) && r.repair.owners.former(a.node):
+		r.repair.succeeded++
+		r.repair.repaired = append(r.repair.repaired, resp.node)
+		r.report.setReplyState(resp.replicaRequest, store.ReplicaRepaired, resp.rtt)
+	case errors.Is(resp.err, store.ErrNotOwner) && r.repair.owners.isFormerOwner(resp.node):
 		// The node has dropped the old layout versions, which it does only when no node reads from
 		// them any more.
-		r.repair.repaired = append(r.repair.repaired, a.node)
+		r.repair.repaired = append(r.repair.repaired, resp.node)
 	default:
-		r.c.log.Debug("read repair failed", "key", string(r.key), "target", a.node, "err", a.err)
+		r.c.log.Debug("read repair failed", "key", string(r.key), "target", resp.node, "err", resp.err)
 	}
 }
 
@@ -148,36 +149,40 @@ func (r *readRequest) repaired(a answer) {
 // outstanding then run to their own deadline, so the failure detector sees their timeouts.
 func (r *readRequest) finish() {
 	defer r.stopTimers()
+
 	if r.options.Repair == store.RepairNone {
 		return
 	}
-	if r.open.any() || r.repair.open > 0 {
+	if r.pending.hasAny() || r.repair.inFlight > 0 {
 		r.setAlarm(r.c.opts.StragglerWait)
 	}
-	for r.open.any() || r.repair.open > 0 {
-		if r.next(nil) == timeUp {
+
+	for r.pending.hasAny() || r.repair.inFlight > 0 {
+		if r.awaitEvent(nil) == alarmFired {
 			break
 		}
 	}
-	all := join(r.found)
-	for _, o := range behind(r.report.place, r.found, all) {
-		if !(r.holdsResult(o) && holds(r.merged, all)) {
+
+	all := mergeStates(r.successes)
+	for _, o := range staleOwners(r.report.place, r.successes, all) {
+		if !(r.holdsResult(o) && includesState(r.merged, all)) {
 			r.writeBack(o, all)
 		}
 	}
-	for r.repair.open > 0 {
-		r.next(nil)
+
+	for r.repair.inFlight > 0 {
+		r.awaitEvent(nil)
 	}
 }
 
-// holds reports whether the state have includes everything in want.
-func holds(have, want version.Set) bool { return version.Merge(have, want).Equal(have) }
+// includesState reports whether the state have includes everything in want.
+func includesState(have, want version.Set) bool { return version.Merge(have, want).Equal(have) }
 
-// behind returns the owners whose answers lack part of want, in order of arrival.
-func behind(p placement, found []answer, want version.Set) (out []store.NodeID) {
-	for _, a := range found {
-		if p.isOwner(a.node) && !holds(a.set, want) {
-			out = append(out, a.node)
+// staleOwners returns the owners whose answers lack part of want, in order of arrival.
+func staleOwners(p placement, found []replicaResponse, want version.Set) (out []store.NodeID) {
+	for _, resp := range found {
+		if p.isOwner(resp.node) && !includesState(resp.set, want) {
+			out = append(out, resp.node)
 		}
 	}
 	return out

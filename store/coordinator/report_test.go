@@ -15,24 +15,25 @@ func TestFastestOwnerBecomesTheRoutingHint(t *testing.T) {
 			State: store.ReplicaStale,
 		}, {Node: "d", For: "b", RTT: 1},
 	}
-	if got := fastest(place, replies); got != "c" {
+	if got := fastestOwner(place, replies); got != "c" {
 		t.Errorf("got %q, want c", got)
 	}
-	if got := fastest(place, nil); got != "" {
+	if got := fastestOwner(place, nil); got != "" {
 		t.Errorf("got %q, want nobody", got)
 	}
 }
 
 func TestRepliesAreReportedInPreferenceOrder(t *testing.T) {
-	r := report{place: place, sent: 4, now: func() time.Duration { return 0 }}
-	r.add(answer{ask: ask{"d", "b"}}, store.ReplicaOK)
-	r.add(answer{ask: ask{"c", "c"}, err: store.ErrDown}, store.ReplicaOK)
-	r.add(answer{ask: ask{"a", "a"}, err: store.ErrCorrupt}, store.ReplicaOK)
-	r.skipped("b")
+	r := requestReport{place: place, sent: 4, now: func() time.Duration { return 0 }}
+	r.addResponse(replicaResponse{replicaRequest: replicaRequest{"d", "b"}}, store.ReplicaOK)
+	r.addResponse(replicaResponse{replicaRequest: replicaRequest{"c", "c"}, err: store.ErrDown}, store.ReplicaOK)
+	r.addResponse(replicaResponse{replicaRequest: replicaRequest{"a", "a"}, err: store.ErrCorrupt}, store.ReplicaOK)
+	r.addSkipped("b")
 	got := ""
 	for _, reply := range r.snapshot().Replies {
 		got += fmt.Sprintf("%s/%s:%s ", reply.Node, reply.For, reply.State)
 	}
+
 	if want := "a/:failed b/:skipped c/:skipped d/b:ok "; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -14,58 +14,62 @@ import (
 // retriesPerFallback is the number of retry rounds per Options.FallbackAfter.
 const retriesPerFallback = 4
 
-// reachFloor joins the answers of a quorum, and asks again until the result covers the floor.
-func (r *readRequest) reachFloor(caller context.Context) error {
+// awaitSessionFloor joins the answers of a quorum, and asks again until the result covers the
+// floor.
+func (r *readRequest) awaitSessionFloor(caller context.Context) error {
 	for first := true; ; first = false {
-		if r.conclude(); r.merged.Vector.Includes(r.floor) {
+		if r.mergeResponses(); r.merged.Vector.Includes(r.floor) {
 			return nil
 		}
 		if first {
-			for r.askMore() { // a skipped owner may have newer data
+			for r.widenHedgedRead() { // a skipped owner may have newer data
 			}
-			r.stopAsking()
+			r.stopFallbacks()
 			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallback)
 		}
-		switch r.next(caller.Done()) {
-		case timeUp:
-			r.askAgain()
+
+		switch r.awaitEvent(caller.Done()) {
+		case alarmFired:
+			r.rereadReplicas()
 			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallback)
 		case callerGone:
 			r.c.stats.unsatisfied.Add(1)
 			meta := r.report.snapshot()
-			meta.Rounds = r.rounds
+			meta.Rounds = r.floorRetries
 			return &store.SessionError{Meta: meta}
 		}
 	}
 }
 
-// askAgain re-reads from every reachable node that may hold a copy and has no read outstanding.
-func (r *readRequest) askAgain() {
-	r.rounds++
-	for _, a := range widest(r.report.place, r.options.Mode, r.found) {
-		if _, open := r.open.to(a.node); !open && r.c.up(a.node) {
-			r.ask(a)
+// rereadReplicas re-reads from every reachable node that may hold a copy and has no read
+// outstanding.
+func (r *readRequest) rereadReplicas() {
+	r.floorRetries++
+	for _, req := range requestsToAllHolders(r.report.place, r.options.Mode, r.successes) {
+		if _, open := r.pending.findByNode(req.node); !open && r.c.isUp(req.node) {
+			r.dispatch(req)
 		}
 	}
 }
 
-// widest returns an ask for each node that may hold a copy. A node that has already answered is
-// asked on behalf of the same owner as before.
-func widest(p placement, mode store.Mode, found []answer) []ask {
+// requestsToAllHolders returns a request for each node that may hold a copy. A node that has
+// already answered is asked on behalf of the same owner as before.
+func requestsToAllHolders(p placement, mode store.Mode, found []replicaResponse) []replicaRequest {
 	nodes := p.list
 	if mode == store.Strict {
 		nodes = p.owners()
 	}
-	out := make([]ask, len(nodes))
+
+	out := make([]replicaRequest, len(nodes))
 	for i, n := range nodes {
 		// A fallback node that has not answered yet is assigned an arbitrary owner.
-		out[i] = ask{n, p.list[i%p.count]}
+		out[i] = replicaRequest{n, p.list[i%p.ownerCount]}
 		if p.isOwner(n) {
 			out[i].owner = n
 		}
-		for _, a := range found {
-			if a.node == n {
-				out[i] = a.ask
+		for _, resp := range found {
+			if resp.node == n {
+				out[i] = resp.replicaRequest
 			}
 		}
 	}

@@ -14,7 +14,7 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		options   store.ReadOptions
-		prepare   func(w *world)
+		prepare   func(tc *testCluster)
 		values    []string
 		after     time.Duration
 		unmet     bool
@@ -38,35 +38,35 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 		{
 			name:    "a fallback of an owner that refuses has it, and owners were spared",
 			options: store.ReadOptions{R: 2, Repair: store.RepairSampled},
-			prepare: func(w *world) {
-				w.at(3).records[w.list[1]] = w.at(1).joined()
-				w.at(1).err = errBroken
+			prepare: func(tc *testCluster) {
+				tc.replicaAt(3).records[tc.list[1]] = tc.replicaAt(1).mergedRecords()
+				tc.replicaAt(1).err = errBroken
 			},
 			values: []string{"bread", "milk"}, after: 9 * time.Millisecond,
 		},
 		{
 			name: "the one that has it answers late", options: store.ReadOptions{R: 1},
-			prepare: func(w *world) { w.at(1).delay = 150 * time.Millisecond },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).delay = 150 * time.Millisecond },
 			values:  []string{"bread", "milk"}, after: 150 * time.Millisecond, askedWide: true,
 		},
 		{
 			name: "a fallback has it", options: store.ReadOptions{R: 1},
-			prepare: func(w *world) {
-				w.at(3).records[w.list[1]] = w.at(1).joined()
-				w.at(1).records = map[store.NodeID]version.Set{}
+			prepare: func(tc *testCluster) {
+				tc.replicaAt(3).records[tc.list[1]] = tc.replicaAt(1).mergedRecords()
+				tc.replicaAt(1).records = map[store.NodeID]version.Set{}
 			},
 			values: []string{"bread", "milk"}, after: 62500*time.Microsecond + 4*time.Millisecond,
 			askedWide: true,
 		},
 		{
 			name: "it comes while the read waits", options: store.ReadOptions{R: 1},
-			prepare: func(w *world) {
-				bread := w.at(1).joined()
-				w.at(1).records = map[store.NodeID]version.Set{}
+			prepare: func(tc *testCluster) {
+				bread := tc.replicaAt(1).mergedRecords()
+				tc.replicaAt(1).records = map[store.NodeID]version.Set{}
 				time.AfterFunc(150*time.Millisecond, func() {
-					w.mu.Lock()
-					defer w.mu.Unlock()
-					w.at(2).records[w.list[2]] = bread
+					tc.mu.Lock()
+					defer tc.mu.Unlock()
+					tc.replicaAt(2).records[tc.list[2]] = bread
 				})
 			},
 			values: []string{"bread", "milk"}, after: 3*62500*time.Microsecond + 3*time.Millisecond,
@@ -74,10 +74,10 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 		},
 		{
 			name: "its actor was pruned", options: store.ReadOptions{R: 1},
-			prepare: func(w *world) {
-				bread := w.at(1).joined()
-				w.at(2).pruned = bread.Vector
-				w.at(1).records = map[store.NodeID]version.Set{}
+			prepare: func(tc *testCluster) {
+				bread := tc.replicaAt(1).mergedRecords()
+				tc.replicaAt(2).pruned = bread.Vector
+				tc.replicaAt(1).records = map[store.NodeID]version.Set{}
 			},
 			values: []string{"milk"}, after: 3 * time.Millisecond,
 		},
@@ -86,12 +86,12 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 				R:       1,
 				Timeout: 400 * time.Millisecond,
 			},
-			prepare: func(w *world) { w.at(1).records = map[store.NodeID]version.Set{} },
+			prepare: func(tc *testCluster) { tc.replicaAt(1).records = map[store.NodeID]version.Set{} },
 			unmet:   true, after: 400 * time.Millisecond, askedWide: true,
 		},
 		{
 			name: "the one that has it is down", options: store.ReadOptions{R: 1},
-			prepare: func(w *world) { w.believeDown(1) },
+			prepare: func(tc *testCluster) { tc.markDown(1) },
 			// The default deadline is twice the replica timeout.
 			unmet: true, after: 2 * time.Second, askedWide: true,
 		},
@@ -100,29 +100,32 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 				R:    1,
 				Mode: store.Strict, Timeout: 400 * time.Millisecond,
 			},
-			prepare: func(w *world) {
-				w.at(3).records[w.list[1]] = w.at(1).joined()
-				w.at(1).records = map[store.NodeID]version.Set{}
+			prepare: func(tc *testCluster) {
+				tc.replicaAt(3).records[tc.list[1]] = tc.replicaAt(1).mergedRecords()
+				tc.replicaAt(1).records = map[store.NodeID]version.Set{}
 			},
 			unmet: true, after: 400 * time.Millisecond, askedWide: true,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			inWorld(t, 0, func(t *testing.T, w *world) {
-				w.give(0, "milk")
-				c.options.Floor = version.Token{Vector: w.give(1, "bread").Vector}.Encode(key)
+			withCluster(t, 0, func(t *testing.T, tc *testCluster) {
+				tc.writeToReplica(0, "milk")
+				c.options.Floor = version.Token{Vector: tc.writeToReplica(1, "bread").Vector}.Encode(key)
 				if c.prepare != nil {
-					c.prepare(w)
+					c.prepare(tc)
 				}
-				res, err := w.read(c.options)
-				if took := time.Since(w.began); took != c.after {
+
+				res, err := tc.read(c.options)
+				if took := time.Since(tc.began); took != c.after {
 					t.Errorf("answered after %v, want %v", took, c.after)
 				}
+
 				var unmet *store.SessionError
 				if errors.As(err, &unmet) != c.unmet ||
 					errors.Is(err, store.ErrSession) != c.unmet || (err == nil) == c.unmet {
-					t.Fatalf("got %v", err)
+					t.Fatalf("got %v, want session error = %t", err, c.unmet)
 				}
+
 				meta := res.Meta
 				if c.unmet {
 					meta = unmet.Meta
@@ -130,12 +133,12 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 				if (meta.Rounds > 0) != c.askedWide {
 					t.Errorf("asked again %d times: %+v", meta.Rounds, meta)
 				}
-				if got := values(res.Siblings); len(got) != len(c.values) || len(got) > 0 &&
-					got[0] != c.values[0] {
+				if got := values(res.Siblings); len(got) != len(c.values) || len(got) > 0 && got[0] != c.values[0] {
 					t.Errorf("got %q, want %q", got, c.values)
 				}
+
 				time.Sleep(5 * time.Second)
-				if n := w.c.Stats().InFlight; n != 0 {
+				if n := tc.c.Stats().InFlight; n != 0 {
 					t.Errorf("%d requests in flight after the end", n)
 				}
 			})
@@ -143,11 +146,11 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 	}
 }
 
-func TestAFloorOfAnotherKeyIsRefused(t *testing.T) {
-	inWorld(t, 0, func(t *testing.T, w *world) {
-		floor := version.Token{Vector: w.give(1, "bread").Vector}.Encode("another")
-		if _, err := w.read(store.ReadOptions{Floor: floor}); !errors.Is(err, store.ErrBadContext) {
-			t.Errorf("got %v", err)
+func TestFloorOfAnotherKeyIsRefused(t *testing.T) {
+	withCluster(t, 0, func(t *testing.T, c *testCluster) {
+		floor := version.Token{Vector: c.writeToReplica(1, "bread").Vector}.Encode("another")
+		if _, err := c.read(store.ReadOptions{Floor: floor}); !errors.Is(err, store.ErrBadContext) {
+			t.Errorf("got %v, want ErrBadContext", err)
 		}
 	})
 }

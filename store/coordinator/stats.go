@@ -34,17 +34,24 @@ func (c *Coordinator) Stats() Stats {
 	c.mu.Lock()
 	inFlight := c.inFlight
 	c.mu.Unlock()
+
 	s := &c.stats
 	var versions [VersionsCounted]uint64
 	for i := range versions {
 		versions[i] = s.versions[i].Load()
 	}
+
 	return Stats{
-		Versions: versions,
-		Gets:     s.gets.Load(), Writes: s.writes.Load(), Forwarded: s.forwarded.Load(),
-		Refused: s.refused.Load(),
-		Failed:  s.failed.Load(), Hinted: s.hinted.Load(), ReadRepairs: s.readRepairs.Load(),
-		Hedged: s.hedged.Load(), Degraded: s.degraded.Load(),
+		Versions:    versions,
+		Gets:        s.gets.Load(),
+		Writes:      s.writes.Load(),
+		Forwarded:   s.forwarded.Load(),
+		Refused:     s.refused.Load(),
+		Failed:      s.failed.Load(),
+		Hinted:      s.hinted.Load(),
+		ReadRepairs: s.readRepairs.Load(),
+		Hedged:      s.hedged.Load(),
+		Degraded:    s.degraded.Load(),
 		Unsatisfied: s.unsatisfied.Load(),
 		InFlight:    uint64(inFlight),
 	}
