@@ -19,7 +19,7 @@ const QuantityMax = math.MaxInt32
 // DecodeCart merges encoded carts. Without arguments it returns the empty cart. The error wraps
 // store.ErrInvalid if a value is not a cart, and store.ErrCorrupt if it is damaged.
 func DecodeCart(values ...[]byte) (Cart, error) {
-	s, err := decode(kindCart, values, func(v version.Version) bool {
+	s, err := decodeAndMerge(kindCart, values, func(v version.Version) bool {
 		n, size := binary.Uvarint(v.Value)
 		return size > 0 && n >= 1 && n <= QuantityMax
 	})
@@ -33,13 +33,13 @@ func (c Cart) Encode() []byte { return encode(kindCart, c.s) }
 func (c Cart) Merge(d Cart) Cart { return Cart{version.Merge(c.s, d.s)} }
 
 // Knows reports whether the author may change this copy; see [Author].
-func (c Cart) Knows(a Author) bool { return knows(c.s, a) }
+func (c Cart) Knows(a Author) bool { return hasAllChanges(c.s, a) }
 
 // Add returns c with quantity more of an item. A quantity outside of 1 to QuantityMax is set to
 // the nearest of them.
-func (c Cart) Add(by *Author, item string, quantity int) Cart {
+func (c Cart) Add(author *Author, item string, quantity int) Cart {
 	value := binary.AppendUvarint(nil, uint64(min(max(quantity, 1), QuantityMax)))
-	return Cart{c.s.Put(nil, version.Version{Dot: by.next(), Value: append(value, item...)})}
+	return Cart{c.s.Put(nil, version.Version{Dot: author.nextDot(), Value: append(value, item...)})}
 }
 
 // Remove returns c without the item, whatever its quantity. It needs no author.
@@ -47,9 +47,9 @@ func (c Cart) Remove(item string) Cart { return c.RemoveItems(item) }
 
 // RemoveItems returns c without the items, whatever their quantities. It needs no author.
 func (c Cart) RemoveItems(items ...string) Cart {
-	gone := among(items)
-	return Cart{without(c.s, func(v version.Version) bool {
-		name, _ := line(v)
+	gone := stringSet(items)
+	return Cart{withoutVersions(c.s, func(v version.Version) bool {
+		name, _ := decodeCartItem(v)
 		return gone[name]
 	})}
 }
@@ -62,14 +62,14 @@ func (c Cart) Clear() Cart { return Cart{version.Set{Vector: c.s.Vector}} }
 func (c Cart) Items() map[string]int {
 	items := map[string]int{}
 	for _, v := range c.s.Versions {
-		name, quantity := line(v)
+		name, quantity := decodeCartItem(v)
 		items[name] += quantity
 	}
 	return items
 }
 
-// line decodes one add.
-func line(v version.Version) (item string, quantity int) {
+// decodeCartItem decodes one add.
+func decodeCartItem(v version.Version) (item string, quantity int) {
 	n, size := binary.Uvarint(v.Value)
 	return string(v.Value[size:]), int(n)
 }

@@ -13,7 +13,7 @@ type Counter struct{ s version.Set }
 // DecodeCounter merges encoded counters. Without arguments it returns 0. The error wraps
 // store.ErrInvalid if a value is not a counter, and store.ErrCorrupt if it is damaged.
 func DecodeCounter(values ...[]byte) (Counter, error) {
-	s, err := decode(kindCounter, values, func(v version.Version) bool {
+	s, err := decodeAndMerge(kindCounter, values, func(v version.Version) bool {
 		_, size := binary.Varint(v.Value)
 		return size > 0 && size == len(v.Value)
 	})
@@ -27,30 +27,29 @@ func (c Counter) Encode() []byte { return encode(kindCounter, c.s) }
 func (c Counter) Merge(d Counter) Counter { return Counter{version.Merge(c.s, d.s)} }
 
 // Knows reports whether the author may change this copy; see [Author].
-func (c Counter) Knows(a Author) bool { return knows(c.s, a) }
+func (c Counter) Knows(a Author) bool { return hasAllChanges(c.s, a) }
 
 // Add returns c plus n, which may be negative. The sum wraps at 64 bits.
-func (c Counter) Add(by *Author, n int64) Counter {
-	own := func(v version.Version) bool { return v.Dot.Actor == by.ID }
+func (c Counter) Add(author *Author, n int64) Counter {
+	own := func(v version.Version) bool { return v.Dot.Actor == author.ID }
 	for _, v := range c.s.Versions {
 		if own(v) {
-			n += part(v)
+			n += decodeCount(v)
 		}
 	}
-	rest := without(c.s, own)
-	return Counter{rest.Put(nil, version.Version{Dot: by.next(), Value: binary.AppendVarint(nil,
-		n)})}
+	rest := withoutVersions(c.s, own)
+	return Counter{rest.Put(nil, version.Version{Dot: author.nextDot(), Value: binary.AppendVarint(nil, n)})}
 }
 
 // Value returns the sum.
 func (c Counter) Value() (sum int64) {
 	for _, v := range c.s.Versions {
-		sum += part(v)
+		sum += decodeCount(v)
 	}
 	return sum
 }
 
-func part(v version.Version) int64 {
+func decodeCount(v version.Version) int64 {
 	n, _ := binary.Varint(v.Value)
 	return n
 }

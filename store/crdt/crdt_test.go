@@ -17,15 +17,15 @@ import (
 
 func author(n int) *Author { return &Author{ID: version.Actor{Node: uint64(n), Epoch: 7}} }
 
-// A copier is a value that can be merged and compared.
-type copier[T any] interface {
+// A mergeable is a value that can be merged and compared.
+type mergeable[T any] interface {
 	Merge(T) T
 	Encode() []byte
 }
 
-// history generates three copies of a value by random changes and merges. Each copy has its own
+// drawCopies generates three copies of a value by random changes and merges. Each copy has its own
 // author.
-func history[T copier[T]](t *rapid.T, change func(T, *Author, int) T) []T {
+func drawCopies[T mergeable[T]](t *rapid.T, change func(T, *Author, int) T) []T {
 	copies := make([]T, 3)
 	authors := []*Author{author(1), author(2), author(3)}
 	for range rapid.IntRange(0, 12).Draw(t, "steps") {
@@ -39,15 +39,13 @@ func history[T copier[T]](t *rapid.T, change func(T, *Author, int) T) []T {
 	return copies
 }
 
-func laws[T copier[T]](t *testing.T, decode func(...[]byte) (T, error), change func(T, *Author,
-	int) T,
-) {
+func checkMergeLaws[T mergeable[T]](t *testing.T, decode func(...[]byte) (T, error), change func(T, *Author, int) T) {
 	t.Helper()
 	rapid.Check(t, func(t *rapid.T) {
-		c := history(t, change)
+		c := drawCopies(t, change)
 		same := func(law string, a, b T) {
 			if !bytes.Equal(a.Encode(), b.Encode()) {
-				t.Fatalf("%s: %x and %x", law, a.Encode(), b.Encode())
+				t.Fatalf("%s: got %x and %x, want equal encodings", law, a.Encode(), b.Encode())
 			}
 		}
 		same("commutative", c[0].Merge(c[1]), c[1].Merge(c[0]))
@@ -64,36 +62,39 @@ func laws[T copier[T]](t *testing.T, decode func(...[]byte) (T, error), change f
 func TestMergeIsCommutativeAssociativeAndIdempotent(t *testing.T) {
 	items := []string{"milk", "eggs", "bread"}
 	t.Run("set", func(t *testing.T) {
-		laws(t, DecodeSet, func(s Set, by *Author, n int) Set {
+		checkMergeLaws(t, DecodeSet, func(s Set, author *Author, n int) Set {
 			if n < 3 {
-				return s.Add(by, items[n])
+				return s.Add(author, items[n])
 			}
 			return s.Remove(items[n-3])
 		})
 	})
+
 	t.Run("cart", func(t *testing.T) {
-		laws(t, DecodeCart, func(c Cart, by *Author, n int) Cart {
+		checkMergeLaws(t, DecodeCart, func(c Cart, author *Author, n int) Cart {
 			if n < 3 {
-				return c.Add(by, items[n], n+1)
+				return c.Add(author, items[n], n+1)
 			}
 			return c.Remove(items[n-3])
 		})
 	})
+
 	t.Run("counter", func(t *testing.T) {
-		laws(t, DecodeCounter, func(c Counter, by *Author, n int) Counter {
-			return c.Add(by, int64(n-2))
+		checkMergeLaws(t, DecodeCounter, func(c Counter, author *Author, n int) Counter {
+			return c.Add(author, int64(n-2))
 		})
 	})
+
 	t.Run("register", func(t *testing.T) {
-		laws(t, DecodeRegister, func(r Register, by *Author, n int) Register {
-			return r.Set(by, []byte(items[n%3]), time.Unix(0, int64(n)))
+		checkMergeLaws(t, DecodeRegister, func(r Register, author *Author, n int) Register {
+			return r.Set(author, []byte(items[n%3]), time.Unix(0, int64(n)))
 		})
 	})
 }
 
 // The test compares with a model in which an element is present exactly if one of its adds was not
 // observed by any removal.
-func TestAnAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
+func TestAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 	type add struct {
 		item string
 		n    int
@@ -102,20 +103,16 @@ func TestAnAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 		var carts [3]Cart
 		var sets [3]Set
 		var seen [3]map[add]bool // adds that reached the copy; false: removed since
-		authors := [2][3]*Author{{author(1), author(2), author(3)}, {
-			author(4), author(5),
-			author(6),
-		}}
+		authors := [2][3]*Author{{author(1), author(2), author(3)}, {author(4), author(5), author(6)}}
 		for i := range seen {
 			seen[i] = map[add]bool{}
 		}
+
 		for step := range rapid.IntRange(1, 20).Draw(t, "steps") {
-			i, item := rapid.IntRange(0, 2).Draw(t, "copy"),
-				rapid.SampledFrom([]string{"milk", "eggs"}).Draw(t, "item")
+			i, item := rapid.IntRange(0, 2).Draw(t, "copy"), rapid.SampledFrom([]string{"milk", "eggs"}).Draw(t, "item")
 			switch rapid.IntRange(0, 2).Draw(t, "what") {
 			case 0:
-				carts[i], sets[i] = carts[i].Add(authors[0][i], item, step+1),
-					sets[i].Add(authors[1][i], item)
+				carts[i], sets[i] = carts[i].Add(authors[0][i], item, step+1), sets[i].Add(authors[1][i], item)
 				seen[i][add{item, step + 1}] = true
 			case 1:
 				carts[i], sets[i] = carts[i].Remove(item), sets[i].Remove(item)
@@ -133,12 +130,14 @@ func TestAnAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 					}
 				}
 			}
+
 			want := map[string]int{}
 			for a, live := range seen[i] {
 				if live {
 					want[a.item] += a.n
 				}
 			}
+
 			if got := carts[i].Items(); !maps.Equal(got, want) {
 				t.Fatalf("cart has %v, want %v", got, want)
 			}
@@ -149,15 +148,14 @@ func TestAnAddSurvivesTheRemovalsThatDidNotSeeIt(t *testing.T) {
 	})
 }
 
-func TestACounterCountsEachChangeOnce(t *testing.T) {
+func TestCounterCountsEachChangeOnce(t *testing.T) {
 	a, b := author(1), author(2)
 	one := Counter{}.Add(a, 5)
 	other := one.Add(b, -2)
 	one = one.Add(a, 1)
 	both := one.Merge(other).Merge(one)
 	if one.Value() != 6 || other.Value() != 3 || both.Value() != 4 {
-		t.Errorf("got %d, %d and together %d; want 6, 3 and 4", one.Value(), other.Value(),
-			both.Value())
+		t.Errorf("got %d, %d and together %d; want 6, 3 and 4", one.Value(), other.Value(), both.Value())
 	}
 	if !both.Knows(*a) || other.Knows(*a) || both.Knows(*author(3)) {
 		t.Error("a copy knows an author whose last change it lacks, or does not know one whose it has")
@@ -183,12 +181,12 @@ func TestRegisterOrdersByCausalityThenTimestamp(t *testing.T) {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
 	}
+
 	if v, ok := (Register{}).Value(); ok || v != nil {
 		t.Errorf("never set: %q", v)
 	}
 	if len(answer.Encode()) > len(first.Encode())+10 {
-		t.Errorf("a register grows with its history: %d bytes, then %d", len(first.Encode()),
-			len(answer.Encode()))
+		t.Errorf("a register grows with its history: %d bytes, then %d", len(first.Encode()), len(answer.Encode()))
 	}
 }
 
@@ -197,9 +195,10 @@ func TestValuesOfAnotherKindAreNotMerged(t *testing.T) {
 	damaged := bytes.Clone(cart)
 	damaged[len(damaged)-1]++
 	odd := encode(kindCart, version.Set{}.Put(nil, version.Version{
-		Dot:   author(1).next(),
+		Dot:   author(1).nextDot(),
 		Value: []byte{},
 	}))
+
 	for i, c := range []struct {
 		values [][]byte
 		want   error

@@ -15,7 +15,7 @@ type Register struct{ s version.Set }
 // error wraps store.ErrInvalid if a value is not a register, and store.ErrCorrupt if it is
 // damaged.
 func DecodeRegister(values ...[]byte) (Register, error) {
-	s, err := decode(kindRegister, values, func(version.Version) bool { return true })
+	s, err := decodeAndMerge(kindRegister, values, func(version.Version) bool { return true })
 	return Register{s}, err
 }
 
@@ -27,12 +27,12 @@ func (r Register) Merge(q Register) Register { return Register{version.Merge(r.s
 
 // Set returns a register with the value. Its timestamp is now, or later if r has a later one: a
 // client whose clock is behind can still replace a value that it has read. The author must be new.
-func (r Register) Set(by *Author, value []byte, now time.Time) Register {
+func (r Register) Set(author *Author, value []byte, now time.Time) Register {
 	stamp := now.UnixNano()
 	for _, v := range r.s.Versions {
 		stamp = max(stamp, v.Stamp+1)
 	}
-	v := version.Version{Dot: by.next(), Value: append([]byte{}, value...), Stamp: stamp}
+	v := version.Version{Dot: author.nextDot(), Value: append([]byte{}, value...), Stamp: stamp}
 	// earlier values are not needed: the timestamp decides
 	return Register{version.Set{}.Put(nil, v)}
 }

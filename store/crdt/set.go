@@ -13,7 +13,7 @@ type Set struct{ s version.Set }
 // DecodeSet merges encoded sets. Without arguments it returns the empty set. The error wraps
 // store.ErrInvalid if a value is not a set, and store.ErrCorrupt if it is damaged.
 func DecodeSet(values ...[]byte) (Set, error) {
-	s, err := decode(kindSet, values, func(version.Version) bool { return true })
+	s, err := decodeAndMerge(kindSet, values, func(version.Version) bool { return true })
 	return Set{s}, err
 }
 
@@ -24,22 +24,22 @@ func (s Set) Encode() []byte { return encode(kindSet, s.s) }
 func (s Set) Merge(t Set) Set { return Set{version.Merge(s.s, t.s)} }
 
 // Knows reports whether the author may change this copy; see [Author].
-func (s Set) Knows(a Author) bool { return knows(s.s, a) }
+func (s Set) Knows(a Author) bool { return hasAllChanges(s.s, a) }
 
 // Add returns s with the elements.
-func (s Set) Add(by *Author, elements ...string) Set {
+func (s Set) Add(author *Author, elements ...string) Set {
 	// the new add replaces earlier ones, so that the size depends only on the number of elements
 	s = s.Remove(elements...)
 	for _, e := range elements {
-		s.s = s.s.Put(nil, version.Version{Dot: by.next(), Value: []byte(e)})
+		s.s = s.s.Put(nil, version.Version{Dot: author.nextDot(), Value: []byte(e)})
 	}
 	return s
 }
 
 // Remove returns s without the elements. It needs no author.
 func (s Set) Remove(elements ...string) Set {
-	gone := among(elements)
-	return Set{without(s.s, func(v version.Version) bool { return gone[string(v.Value)] })}
+	gone := stringSet(elements)
+	return Set{withoutVersions(s.s, func(v version.Version) bool { return gone[string(v.Value)] })}
 }
 
 // Clear returns the set without elements. It keeps the version vector, so that a merge does not
