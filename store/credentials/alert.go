@@ -15,14 +15,14 @@ import (
 // read the alert.
 type alertConn struct {
 	net.Conn
-	heard atomic.Bool // the server has sent data, so it has accepted the certificate
+	receivedData atomic.Bool // the server has sent data, so it has accepted the certificate
 }
 
 // Read implements net.Conn.
 func (c *alertConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
-		c.heard.Store(true)
+		c.receivedData.Store(true)
 	}
 	return n, err
 }
@@ -31,12 +31,12 @@ func (c *alertConn) Read(b []byte) (int, error) {
 func (c *alertConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	closed := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
-	if closed && !c.heard.Load() {
+	if closed && !c.receivedData.Load() {
 		// does not block: the connection is closed
-		_, reason := c.Conn.Read(make([]byte, 1))
+		_, readErr := c.Conn.Read(make([]byte, 1))
 		// This is how crypto/tls reports an alert from the peer.
-		if alert := (*net.OpError)(nil); errors.As(reason, &alert) && alert.Op == "remote error" {
-			err = reason
+		if alert := (*net.OpError)(nil); errors.As(readErr, &alert) && alert.Op == "remote error" {
+			err = readErr
 		}
 	}
 	return n, err

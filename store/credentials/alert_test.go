@@ -19,6 +19,7 @@ func TestWriteAfterRejectionReturnsTheTLSAlert(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	closed := make(chan error, 2)
 	go func() {
 		conn, err := l.Accept()
@@ -32,11 +33,13 @@ func TestWriteAfterRejectionReturnsTheTLSAlert(t *testing.T) {
 		}
 		closed <- nil
 	}()
+
 	raw, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer raw.Close()
+
 	conn, _, err := open(t, credentials.Files{CA: files.CA}).Client().ClientHandshake(t.Context(),
 		l.Addr().String(), raw)
 	if err != nil {
@@ -45,11 +48,12 @@ func TestWriteAfterRejectionReturnsTheTLSAlert(t *testing.T) {
 	if err := <-closed; err != nil {
 		t.Fatal(err)
 	}
+
 	// the first write may still find room in the buffers of the kernel
 	for deadline := time.Now().Add(30 * time.Second); err == nil && time.Now().Before(deadline); {
 		_, err = conn.Write([]byte("hello"))
 	}
 	if err == nil || !strings.Contains(err.Error(), "certificate required") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want the alert that a certificate is required", err)
 	}
 }

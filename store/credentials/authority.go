@@ -39,12 +39,11 @@ type Period struct{ From, Until time.Time }
 // OpenAuthority reads the authority in a directory, ca.pem and ca.key. If there is none, it creates
 // one that is valid for that period. It takes keys from random, which must be secret.
 func OpenAuthority(dir string, random io.Reader, p Period) (*Authority, error) {
-	files := Files{
-		Cert: filepath.Join(dir, authorityCert), Key: filepath.Join(dir, authorityKey),
-	}
+	files := Files{Cert: filepath.Join(dir, authorityCert), Key: filepath.Join(dir, authorityKey)}
 	if _, err := os.Stat(files.Cert); errors.Is(err, os.ErrNotExist) {
 		return newAuthority(dir, files, random, p)
 	}
+
 	a := &Authority{dir: dir, rand: random}
 	der, err := readPEM(files.Cert)
 	if err != nil {
@@ -56,14 +55,15 @@ func OpenAuthority(dir string, random io.Reader, p Period) (*Authority, error) {
 	if der, err = readPEM(files.Key); err != nil {
 		return nil, err
 	}
+
 	key, err := x509.ParsePKCS8PrivateKey(der)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", files.Key, err)
 	}
+
 	var ok bool
 	if a.key, ok = key.(*ecdsa.PrivateKey); !ok || !a.key.PublicKey.Equal(a.cert.PublicKey) {
-		return nil, fmt.Errorf("%s does not belong to %s: %w", files.Key, files.Cert,
-			store.ErrInvalid)
+		return nil, fmt.Errorf("%s does not belong to %s: %w", files.Key, files.Cert, store.ErrInvalid)
 	}
 	return a, nil
 }
@@ -74,14 +74,14 @@ func newAuthority(dir string, files Files, random io.Reader, p Period) (*Authori
 	if a.key, err = ecdsa.GenerateKey(elliptic.P256(), random); err != nil {
 		return nil, err
 	}
-	template := unsigned("cartwheel authority", p)
+	template := certificateTemplate("cartwheel authority", p)
 	template.IsCA, template.BasicConstraintsValid = true, true
 	template.KeyUsage = x509.KeyUsageCertSign
 	a.cert = template // it signs itself
 	if a.cert, err = a.sign(template, a.key); err != nil {
 		return nil, err
 	}
-	return a, writePair(files, a.cert, a.key)
+	return a, writeKeyPair(files, a.cert, a.key)
 }
 
 // Issue writes a certificate and its key to NAME.pem and NAME.key in the authority's directory, and
@@ -89,14 +89,15 @@ func newAuthority(dir string, files Files, random io.Reader, p Period) (*Authori
 // names or IP addresses.
 func (a *Authority) Issue(name string, hosts []string, p Period) (Files, error) {
 	if name == "" || name == "ca" || filepath.Base(name) != name {
-		return Files{}, fmt.Errorf("%q cannot be the name of a certificate: %w", name,
-			store.ErrInvalid)
+		return Files{}, fmt.Errorf("%q cannot be the name of a certificate: %w", name, store.ErrInvalid)
 	}
+
 	key, err := ecdsa.GenerateKey(elliptic.P256(), a.rand)
 	if err != nil {
 		return Files{}, err
 	}
-	template := unsigned(name, p)
+
+	template := certificateTemplate(name, p)
 	for _, host := range slices.Compact(append([]string{name}, hosts...)) {
 		if ip := net.ParseIP(host); ip != nil {
 			template.IPAddresses = append(template.IPAddresses, ip)
@@ -104,32 +105,30 @@ func (a *Authority) Issue(name string, hosts []string, p Period) (Files, error) 
 			template.DNSNames = append(template.DNSNames, host)
 		}
 	}
+
 	template.KeyUsage = x509.KeyUsageDigitalSignature
-	template.ExtKeyUsage = []x509.ExtKeyUsage{
-		x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth,
-	}
+	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	cert, err := a.sign(template, key)
 	if err != nil {
 		return Files{}, err
 	}
+
 	files := Files{
 		Cert: filepath.Join(a.dir, name+".pem"), Key: filepath.Join(a.dir, name+".key"),
 		CA: filepath.Join(a.dir, authorityCert),
 	}
-	return files, writePair(files, cert, key)
+	return files, writeKeyPair(files, cert, key)
 }
 
-func (a *Authority) sign(template *x509.Certificate, of *ecdsa.PrivateKey) (*x509.Certificate,
-	error,
-) {
-	der, err := x509.CreateCertificate(a.rand, template, a.cert, &of.PublicKey, a.key)
+func (a *Authority) sign(template *x509.Certificate, subjectKey *ecdsa.PrivateKey) (*x509.Certificate, error) {
+	der, err := x509.CreateCertificate(a.rand, template, a.cert, &subjectKey.PublicKey, a.key)
 	if err != nil {
 		return nil, fmt.Errorf("sign the certificate of %s: %w", template.Subject.CommonName, err)
 	}
 	return x509.ParseCertificate(der)
 }
 
-func unsigned(name string, p Period) *x509.Certificate {
+func certificateTemplate(name string, p Period) *x509.Certificate {
 	return &x509.Certificate{ // x509 chooses a serial number when it signs
 		Subject: pkix.Name{CommonName: name}, NotBefore: p.From, NotAfter: p.Until,
 	}
@@ -147,9 +146,9 @@ func readPEM(file string) ([]byte, error) {
 	return block.Bytes, nil
 }
 
-// writePair writes a key and its certificate. While only one of them is new, a node uses the pair
-// that it has read before.
-func writePair(files Files, cert *x509.Certificate, key *ecdsa.PrivateKey) error {
+// writeKeyPair writes a key and its certificate. While only one of them is new, a node uses the
+// pair that it has read before.
+func writeKeyPair(files Files, cert *x509.Certificate, key *ecdsa.PrivateKey) error {
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return err

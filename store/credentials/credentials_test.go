@@ -50,17 +50,17 @@ func serve(t *testing.T, c grpccredentials.TransportCredentials) string {
 }
 
 // call opens a new connection and returns the server's certificate.
-func call(t *testing.T, address string, c grpccredentials.TransportCredentials) (*x509.Certificate,
-	error,
-) {
+func call(t *testing.T, address string, c grpccredentials.TransportCredentials) (*x509.Certificate, error) {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(c))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
+
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+
 	var p peer.Peer
 	if _, err = grpc_health_v1.NewHealthClient(conn).Check(ctx,
 		&grpc_health_v1.HealthCheckRequest{}, grpc.Peer(&p)); err != nil {
@@ -91,10 +91,7 @@ func TestClientAndServerVerifyEachOther(t *testing.T) {
 			Key:  foreign.Key, CA: good.CA,
 		}, refused: true},
 		{name: "no certificate", files: credentials.Files{CA: good.CA}, refused: true},
-		{
-			name: "no certificate, which is optional", optional: true,
-			files: credentials.Files{CA: good.CA},
-		},
+		{name: "no certificate, which is optional", optional: true, files: credentials.Files{CA: good.CA}},
 		{
 			name: "wrong certificate, which is optional", optional: true,
 			files:   credentials.Files{Cert: foreign.Cert, Key: foreign.Key, CA: good.CA},
@@ -102,25 +99,23 @@ func TestClientAndServerVerifyEachOther(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, err := call(t, serve(t, open(t, server).Server(c.optional)),
-				open(t, c.files).Client())
-			if c.refused != (status.Code(err) == codes.Unavailable) || err != nil &&
-				!strings.Contains(err.Error(), c.want) {
+			_, err := call(t, serve(t, open(t, server).Server(c.optional)), open(t, c.files).Client())
+			if c.refused != (status.Code(err) == codes.Unavailable) ||
+				err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want refused: %v, with %q", err, c.refused, c.want)
 			}
 		})
 	}
 }
 
-func TestAServerForAnotherHostIsRefused(t *testing.T) {
+func TestServerForAnotherHostIsRefused(t *testing.T) {
 	ours := certtest.New(t)
 	s := open(t, ours.Write(t, t.TempDir(), "n1"))
 	_, port, err := net.SplitHostPort(serve(t, s.Server(false)))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := call(t, "localhost:"+port, s.Client()); err == nil ||
-		!strings.Contains(err.Error(), "localhost") {
+	if _, err := call(t, "localhost:"+port, s.Client()); err == nil || !strings.Contains(err.Error(), "localhost") {
 		t.Errorf("a certificate of n1 and 127.0.0.1 was taken for localhost: %v", err)
 	}
 }
@@ -168,11 +163,11 @@ func TestFilesThatCannotBeUsedAreRefused(t *testing.T) {
 		"key, no certificate": {Key: good.Key, CA: good.CA},
 		"authority is a key":  {CA: good.Key},
 	} {
-		if _, err := credentials.Open(f, slog.New(slog.DiscardHandler)); !errors.Is(err,
-			store.ErrInvalid) {
+		if _, err := credentials.Open(f, slog.New(slog.DiscardHandler)); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("%s: got %v, want it refused", name, err)
 		}
 	}
+
 	if _, err := credentials.Open(credentials.Files{CA: good.CA + ".missing"},
 		slog.New(slog.DiscardHandler)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("missing file: got %v", err)

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/credentials"
 )
 
-func TestATokenFollowsItsFile(t *testing.T) {
+func TestTokenFollowsItsFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "token")
 	write := func(text string) {
 		t.Helper()
@@ -19,12 +19,14 @@ func TestATokenFollowsItsFile(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	old, next := strings.Repeat("a", 22), strings.Repeat("b", 40)
 	write(old + "\n")
 	token, err := credentials.OpenToken(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	admits := func(text string, want bool) {
 		t.Helper()
 		if got := token.Admits(text); got != want {
@@ -35,6 +37,7 @@ func TestATokenFollowsItsFile(t *testing.T) {
 	for _, wrong := range []string{"", old + "\n", old[1:], old + "a", next} {
 		admits(wrong, false)
 	}
+
 	write(next)
 	admits(next, true)
 	admits(old, false)
