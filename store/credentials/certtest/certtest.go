@@ -10,8 +10,8 @@ import (
 	"cartwheel/store/credentials"
 )
 
-// always is a validity period that covers both real and simulated test time.
-var always = credentials.Period{
+// alwaysValid is a validity period that covers both real and simulated test time.
+var alwaysValid = credentials.Period{
 	From:  time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
 	Until: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC),
 }
@@ -22,7 +22,7 @@ type Authority struct{ real *credentials.Authority }
 // New creates an authority.
 func New(t *testing.T) *Authority {
 	t.Helper()
-	a, err := credentials.OpenAuthority(t.TempDir(), rand.Reader, always)
+	a, err := credentials.OpenAuthority(t.TempDir(), rand.Reader, alwaysValid)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,18 +33,18 @@ func New(t *testing.T) *Authority {
 // authority's certificate to dir, and replaces existing files.
 func (a *Authority) Write(t *testing.T, dir, name string) credentials.Files {
 	t.Helper()
-	made, err := a.real.Issue(name, []string{"127.0.0.1"}, always)
+	made, err := a.real.Issue(name, []string{"127.0.0.1"}, alwaysValid)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return credentials.Files{
-		Cert: copied(t, made.Cert, dir, "cert.pem"),
-		Key:  copied(t, made.Key, dir, "key.pem"),
-		CA:   copied(t, made.CA, dir, "ca.pem"),
+		Cert: copyFile(t, made.Cert, dir, "cert.pem"),
+		Key:  copyFile(t, made.Key, dir, "key.pem"),
+		CA:   copyFile(t, made.CA, dir, "ca.pem"),
 	}
 }
 
-func copied(t *testing.T, from, dir, name string) string {
+func copyFile(t *testing.T, from, dir, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(from)
 	if err != nil {
