@@ -46,6 +46,7 @@ func (o Options) withDefaults() Options {
 	if o.ProbeTimeout == 0 {
 		o.ProbeTimeout = 400 * time.Millisecond
 	}
+
 	if o.IdleInterval == 0 {
 		o.IdleInterval = 2 * time.Second
 	}
@@ -60,17 +61,16 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var errs []error
-	complain := func(bad bool, text string) {
+	rejectIf := func(bad bool, text string) {
 		if bad {
 			errs = append(errs, fmt.Errorf("detector: %s: %w", text, store.ErrInvalid))
 		}
 	}
-	complain(o.Ping == nil, "no Ping")
-	complain(o.Now == nil, "no Now")
-	complain(o.Rand == nil, "no Rand")
-	complain(o.Failures < 1, "want Failures of at least 1")
-	complain(o.ProbeInterval < 0 || o.ProbeTimeout < 0 || o.IdleInterval < 0,
-		"want no negative durations")
+	rejectIf(o.Ping == nil, "no Ping")
+	rejectIf(o.Now == nil, "no Now")
+	rejectIf(o.Rand == nil, "no Rand")
+	rejectIf(o.Failures < 1, "want Failures of at least 1")
+	rejectIf(o.ProbeInterval < 0 || o.ProbeTimeout < 0 || o.IdleInterval < 0, "want no negative durations")
 	return errors.Join(errs...)
 }
 
@@ -80,7 +80,7 @@ type Detector struct {
 	log  *slog.Logger
 
 	mu sync.Mutex // guards t; never held over a wait or a callback
-	t  *tracker
+	t  *peerTracker
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -95,10 +95,10 @@ func Start(o Options) (*Detector, error) {
 		return nil, err
 	}
 	d := &Detector{opts: o, log: o.Logger.With("component", "detector")}
-	d.t = newTracker(o, o.Now(), d.jitter)
+	d.t = newPeerTracker(o, o.Now(), d.jitter)
 	ctx, cancel := context.WithCancel(context.Background())
 	d.cancel = cancel
-	d.wg.Go(func() { d.loop(ctx) })
+	d.wg.Go(func() { d.probeLoop(ctx) })
 	return d, nil
 }
 
@@ -107,8 +107,8 @@ func Start(o Options) (*Detector, error) {
 func (d *Detector) jitter(n store.NodeID, attempt uint64) time.Duration {
 	peer := fnv.New64a()
 	peer.Write([]byte(n))
-	return time.Duration(d.opts.Rand.Named("detector: probe of ", peer.Sum64(),
-		attempt) % uint64(d.opts.ProbeInterval/4+1))
+	return time.Duration(
+		d.opts.Rand.Named("detector: probe of ", peer.Sum64(), attempt) % uint64(d.opts.ProbeInterval/4+1))
 }
 
 // Up reports whether this node believes n to be up. Self is always up. A node that is not a peer
@@ -119,7 +119,7 @@ func (d *Detector) Up(n store.NodeID) bool {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.t.up(n)
+	return d.t.isUp(n)
 }
 
 // Watch replaces the set of peers. Self is ignored. New peers are believed to be up.
@@ -127,14 +127,14 @@ func (d *Detector) Watch(nodes []store.NodeID) {
 	now := d.opts.Now()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.t.watch(d.opts.Self, nodes, now)
+	d.t.setPeers(d.opts.Self, nodes, now)
 }
 
 // Succeeded notes that a peer answered a request of this node, even with an error.
 func (d *Detector) Succeeded(n store.NodeID) {
 	now := d.opts.Now()
 	d.mu.Lock()
-	cameUp := d.t.succeeded(n, now)
+	cameUp := d.t.recordSuccess(n, now)
 	d.mu.Unlock()
 	if cameUp {
 		d.ups.Add(1)
@@ -147,7 +147,7 @@ func (d *Detector) Succeeded(n store.NodeID) {
 func (d *Detector) Failed(n store.NodeID) {
 	now := d.opts.Now()
 	d.mu.Lock()
-	wentDown := d.t.failed(n, now)
+	wentDown := d.t.recordFailure(n, now)
 	d.mu.Unlock()
 	if wentDown {
 		d.downs.Add(1)
@@ -155,10 +155,11 @@ func (d *Detector) Failed(n store.NodeID) {
 	}
 }
 
-// loop ticks twice in a probe interval, so that a longer gap proves a stall.
-func (d *Detector) loop(ctx context.Context) {
+// probeLoop ticks twice in a probe interval, so that a longer gap proves a stall.
+func (d *Detector) probeLoop(ctx context.Context) {
 	tick := time.NewTicker(max(d.opts.ProbeInterval/2, 1))
 	defer tick.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
@@ -167,12 +168,11 @@ func (d *Detector) loop(ctx context.Context) {
 		}
 		now := d.opts.Now()
 		d.mu.Lock()
-		probes, stalled := d.t.beat(now)
+		probes, stalled := d.t.tick(now)
 		d.mu.Unlock()
 		if stalled > 0 {
 			d.stalls.Add(1)
-			d.log.Warn("this node was stopped; failures of that time are not counted", "stopped",
-				stalled)
+			d.log.Warn("this node was stopped; failures of that time are not counted", "stopped", stalled)
 		}
 		for _, n := range probes {
 			d.wg.Go(func() { d.ping(ctx, n) })
@@ -192,7 +192,7 @@ func (d *Detector) ping(ctx context.Context, n store.NodeID) {
 		d.Failed(n)
 	}
 	d.mu.Lock()
-	d.t.probed(n)
+	d.t.endProbe(n)
 	d.mu.Unlock()
 }
 
@@ -206,10 +206,7 @@ type Stats struct {
 
 // Stats returns the counts.
 func (d *Detector) Stats() Stats {
-	return Stats{
-		Probes: d.probes.Load(), Downs: d.downs.Load(), Ups: d.ups.Load(),
-		Stalls: d.stalls.Load(),
-	}
+	return Stats{Probes: d.probes.Load(), Downs: d.downs.Load(), Ups: d.ups.Load(), Stalls: d.stalls.Load()}
 }
 
 // Close stops the probes and waits for those under way. Up still returns the last beliefs. Close
