@@ -23,23 +23,24 @@ type Hints interface {
 	// NextHints returns up to limit hints for a target after a cursor, in a fixed order, and the
 	// next cursor, nil at the end. An error may concern only some hints; the returned ones are
 	// valid.
-	NextHints(ctx context.Context, target store.NodeID, after []byte, limit int) ([]storage.Hint,
-		[]byte, error)
+	NextHints(ctx context.Context, target store.NodeID, after []byte, limit int) ([]storage.Hint, []byte, error)
 	// DropHint deletes a hint if it has not changed.
 	DropHint(ctx context.Context, h storage.Hint) (dropped bool, err error)
 	// HintTargets returns the owners that have hints here.
 	HintTargets(ctx context.Context) ([]storage.HintStat, error)
 	// Merge merges a set into this node's own record (hintFor is empty here).
-	Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-		s version.Set) (changed bool, err error)
+	Merge(
+		ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
+	) (changed bool, err error)
 }
 
 // Peers sends requests to other nodes.
 type Peers interface {
 	// Merge returns when the node has merged the set into its own record (hintFor is empty here)
 	// and has the result on disk.
-	Merge(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
-		hintFor store.NodeID, s version.Set) error
+	Merge(
+		ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key, hintFor store.NodeID, s version.Set,
+	) error
 }
 
 // A Detector knows which nodes are up.
@@ -91,6 +92,7 @@ func (o Options) withDefaults() Options {
 	if o.Concurrency == 0 {
 		o.Concurrency = 4
 	}
+
 	if o.Rate == 0 {
 		o.Rate = 10 << 20
 	}
@@ -105,20 +107,20 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var errs []error
-	complain := func(bad bool, text string) {
+	rejectIf := func(bad bool, text string) {
 		if bad {
 			errs = append(errs, fmt.Errorf("hinted handoff: %s: %w", text, store.ErrInvalid))
 		}
 	}
-	complain(o.Hints == nil, "no Hints")
-	complain(o.Peers == nil, "no Peers")
-	complain(o.Detector == nil, "no Detector")
-	complain(o.Rand == nil, "no Rand")
-	complain(o.Placement == nil, "no Placement")
-	complain(o.Now == nil, "no Now")
-	complain(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
-	complain(o.Batch < 1 || o.Concurrency < 1 || o.Rate < 1,
-		"want Batch, Concurrency and Rate of at least 1")
+
+	rejectIf(o.Hints == nil, "no Hints")
+	rejectIf(o.Peers == nil, "no Peers")
+	rejectIf(o.Detector == nil, "no Detector")
+	rejectIf(o.Rand == nil, "no Rand")
+	rejectIf(o.Placement == nil, "no Placement")
+	rejectIf(o.Now == nil, "no Now")
+	rejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
+	rejectIf(o.Batch < 1 || o.Concurrency < 1 || o.Rate < 1, "want Batch, Concurrency and Rate of at least 1")
 	return errors.Join(errs...)
 }
 
@@ -130,11 +132,11 @@ type Handoff struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu      sync.Mutex // guards the fields below; never held during a wait
-	targets map[store.NodeID]*watchedTarget
-	atOnce  map[store.NodeID]int // current deliveries by target
-	most    int                  // highest value in atOnce so far
-	closed  bool
+	mu           sync.Mutex // guards the fields below; never held during a wait
+	targets      map[store.NodeID]*watchedTarget
+	inFlight     map[store.NodeID]int // current deliveries by target
+	peakInFlight int                  // highest value in inFlight so far
+	closed       bool
 
 	delivered, failed, kept, rerouted, setBack, astray atomic.Uint64
 }
@@ -147,17 +149,17 @@ func Start(o Options) (*Handoff, error) {
 	}
 	h := &Handoff{
 		opts: o, log: o.Logger.With("component", "hint"),
-		targets: map[store.NodeID]*watchedTarget{}, atOnce: map[store.NodeID]int{},
+		targets: map[store.NodeID]*watchedTarget{}, inFlight: map[store.NodeID]int{},
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.Watch(o.Targets)
-	h.wg.Go(func() { h.strays(h.ctx) })
+	h.wg.Go(func() { h.deliverOrphanedHints(h.ctx) })
 	return h, nil
 }
 
 // A watchedTarget is a target with its own goroutine.
 type watchedTarget struct {
-	kick   chan struct{} // has room for one message, which is enough
+	wake   chan struct{} // has room for one message, which is enough
 	cancel context.CancelFunc
 }
 
@@ -166,27 +168,30 @@ type watchedTarget struct {
 func (h *Handoff) Watch(nodes []store.NodeID) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if h.closed {
 		return
 	}
+
 	for target, w := range h.targets {
 		if !slices.Contains(nodes, target) {
 			w.cancel()
 			delete(h.targets, target)
 		}
 	}
+
 	for _, target := range slices.Sorted(slices.Values(nodes)) {
 		if target == h.opts.Self || h.targets[target] != nil {
 			continue
 		}
 		ctx, cancel := context.WithCancel(h.ctx)
-		w := &watchedTarget{kick: make(chan struct{}, 1), cancel: cancel}
+		w := &watchedTarget{wake: make(chan struct{}, 1), cancel: cancel}
 		h.targets[target] = w
-		h.wg.Go(func() { h.loop(ctx, target, w.kick) })
+		h.wg.Go(func() { h.deliveryLoop(ctx, target, w.wake) })
 	}
 }
 
-func (h *Handoff) watching(target store.NodeID) *watchedTarget {
+func (h *Handoff) lookUpTarget(target store.NodeID) *watchedTarget {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.targets[target]
@@ -194,65 +199,67 @@ func (h *Handoff) watching(target store.NodeID) *watchedTarget {
 
 // Kick starts a round for a target now, or after the current one. It does not block.
 func (h *Handoff) Kick(target store.NodeID) {
-	w := h.watching(target)
+	w := h.lookUpTarget(target)
 	if w == nil {
 		return
 	}
 	select {
-	case w.kick <- struct{}{}:
+	case w.wake <- struct{}{}:
 	default:
 	}
 }
 
-// A delivery is the state of delivery to one owner.
-type delivery struct {
-	target store.NodeID
-	pace   *pace
-	resume []byte // cursor of the hint that failed in the last round; nil: all were delivered
+// A deliveryState is the state of delivery to one owner.
+type deliveryState struct {
+	target  store.NodeID
+	limiter *rateLimiter
+	resume  []byte // cursor of the hint that failed in the last round; nil: all were delivered
 }
 
-func (h *Handoff) newDelivery(target store.NodeID) *delivery {
-	return &delivery{target: target, pace: newPace(h.opts.Rate, h.opts.Concurrency)}
+func (h *Handoff) newDelivery(target store.NodeID) *deliveryState {
+	return &deliveryState{target: target, limiter: newRateLimiter(h.opts.Rate, h.opts.Concurrency)}
 }
 
-// loop runs the rounds of one target.
-func (h *Handoff) loop(ctx context.Context, target store.NodeID, kick <-chan struct{}) {
-	l := h.newDelivery(target)
+// deliveryLoop runs the rounds of one target.
+func (h *Handoff) deliveryLoop(ctx context.Context, target store.NodeID, wake <-chan struct{}) {
+	delivery := h.newDelivery(target)
 	for round := uint64(0); ; round++ {
 		if h.opts.Detector.Up(target) {
-			h.round(ctx, l)
+			h.runRound(ctx, delivery)
 		}
-		wait := time.NewTimer(h.untilNext(target, round))
+		wait := time.NewTimer(h.nextRoundDelay(target, round))
 		select {
 		case <-ctx.Done():
 			wait.Stop()
 			return
-		case <-kick:
+		case <-wake:
 			wait.Stop()
 		case <-wait.C:
 		}
 	}
 }
 
-// strays delivers hints whose target is no longer a member. Their writes were acknowledged, so the
-// current owners must get them.
-func (h *Handoff) strays(ctx context.Context) {
-	deliveries := map[store.NodeID]*delivery{}
+// deliverOrphanedHints delivers hints whose target is no longer a member. Their writes were
+// acknowledged, so the current owners must get them.
+func (h *Handoff) deliverOrphanedHints(ctx context.Context) {
+	deliveries := map[store.NodeID]*deliveryState{}
 	for round := uint64(0); ; round++ {
 		targets, err := h.opts.Hints.HintTargets(ctx)
 		if err != nil && ctx.Err() == nil {
 			h.log.Warn("could not list the targets of hints", "err", err)
 		}
+
 		for _, t := range targets {
-			if h.watching(t.Target) != nil {
+			if h.lookUpTarget(t.Target) != nil {
 				continue
 			}
 			if deliveries[t.Target] == nil {
 				deliveries[t.Target] = h.newDelivery(t.Target)
 			}
-			h.round(ctx, deliveries[t.Target])
+			h.runRound(ctx, deliveries[t.Target])
 		}
-		wait := time.NewTimer(h.untilNext("", round))
+
+		wait := time.NewTimer(h.nextRoundDelay("", round))
 		select {
 		case <-ctx.Done():
 			wait.Stop()
@@ -262,30 +269,30 @@ func (h *Handoff) strays(ctx context.Context) {
 	}
 }
 
-// untilNext returns the time until the next round for a target, or for all former members if it is
-// "".
-func (h *Handoff) untilNext(target store.NodeID, round uint64) time.Duration {
+// nextRoundDelay returns the time until the next round for a target, or for all former members if
+// it is "".
+func (h *Handoff) nextRoundDelay(target store.NodeID, round uint64) time.Duration {
 	return h.opts.Rand.Jitter(h.opts.Interval, "hint: round for "+string(target), round)
 }
 
-// round delivers all hints of a target, page by page, until one fails. The next round starts after
-// that hint and tries it last. So a hint that is too large to be sent in time does not block the
-// others.
-func (h *Handoff) round(ctx context.Context, l *delivery) {
-	after := l.resume
-	for l.resume = nil; ctx.Err() == nil; {
-		page, next, err := h.opts.Hints.NextHints(ctx, l.target, after, h.opts.Batch)
+// runRound delivers all hints of a target, page by page, until one fails. The next round starts
+// after that hint and tries it last. So a hint that is too large to be sent in time does not block
+// the others.
+func (h *Handoff) runRound(ctx context.Context, delivery *deliveryState) {
+	after := delivery.resume
+	for delivery.resume = nil; ctx.Err() == nil; {
+		page, next, err := h.opts.Hints.NextHints(ctx, delivery.target, after, h.opts.Batch)
 		if err != nil && ctx.Err() == nil {
-			h.log.Warn("could not read all hints", "target", l.target, "err", err)
+			h.log.Warn("could not read all hints", "target", delivery.target, "err", err)
 		}
-		if failed := h.deliver(ctx, page, l.pace); failed != nil {
+		if failed := h.deliverPage(ctx, page, delivery.limiter); failed != nil {
 			h.setBack.Add(1)
-			l.pace.failed()
-			l.resume = failed.Cursor()
+			delivery.limiter.reset()
+			delivery.resume = failed.Cursor()
 			return
 		}
 		if next != nil || len(page) > 0 {
-			l.pace.delivered()
+			delivery.limiter.speedUp()
 		}
 		if next == nil {
 			return
@@ -294,40 +301,43 @@ func (h *Handoff) round(ctx context.Context, l *delivery) {
 	}
 }
 
-// deliver sends a page of hints. After a failure it sends no more and waits for deliveries under
-// way. It returns the last hint that failed, or nil.
-func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *storage.Hint {
+// deliverPage sends a page of hints. After a failure it sends no more and waits for deliveries
+// under way. It returns the last hint that failed, or nil.
+func (h *Handoff) deliverPage(ctx context.Context, page []storage.Hint, limiter *rateLimiter) *storage.Hint {
 	// One result per delivery: its index if it ends the round, or -1.
-	ended := make(chan int, p.window)
-	open, last := 0, -1
+	ended := make(chan int, limiter.window)
+	inFlight, last := 0, -1
 	var work sync.WaitGroup
 	defer work.Wait()
-	take := func() { open, last = open-1, max(last, <-ended) }
-	for i, one := range page {
+
+	awaitOne := func() { inFlight, last = inFlight-1, max(last, <-ended) }
+	for i, hint := range page {
 		now := h.opts.Now()
-		if !ctxtime.Sleep(ctx, p.spend(now, one.SizeBytes())) ||
-			h.opts.Admit(ctx, one.SizeBytes()) != nil {
+		if !ctxtime.Sleep(ctx, limiter.reserve(now, hint.SizeBytes())) || h.opts.Admit(ctx, hint.SizeBytes()) != nil {
 			break
 		}
+
 		// Collect early results only if time has passed. Otherwise the scheduler would decide
 		// whether an immediate failure is seen here, and simulation would not be deterministic.
-		for waited := h.opts.Now() > now; open == p.window || waited && len(ended) > 0; {
-			take()
+		for waited := h.opts.Now() > now; inFlight == limiter.window || waited && len(ended) > 0; {
+			awaitOne()
 		}
 		if last >= 0 || ctx.Err() != nil {
 			break
 		}
-		open++
+
+		inFlight++
 		work.Go(func() {
-			if h.try(ctx, one) {
+			if h.tryDeliver(ctx, hint) {
 				ended <- -1
 			} else {
 				ended <- i
 			}
 		})
 	}
-	for open > 0 {
-		take()
+
+	for inFlight > 0 {
+		awaitOne()
 	}
 	if last < 0 {
 		return nil
@@ -335,99 +345,101 @@ func (h *Handoff) deliver(ctx context.Context, page []storage.Hint, p *pace) *st
 	return &page[last]
 }
 
-// try delivers a hint, and reports whether the round may go on.
-func (h *Handoff) try(ctx context.Context, one storage.Hint) bool {
-	defer h.underWay(one.Target)()
-	err := h.deliverOne(ctx, one)
+// tryDeliver delivers a hint, and reports whether the round may go on.
+func (h *Handoff) tryDeliver(ctx context.Context, hint storage.Hint) bool {
+	defer h.trackInFlight(hint.Target)()
+	err := h.deliverOne(ctx, hint)
 	if err == nil || ctx.Err() != nil {
 		return true
 	}
-	h.log.Debug("hint was not delivered", "target", one.Target, "key", string(one.Key), "err", err)
+	h.log.Debug("hint was not delivered", "target", hint.Target, "key", string(hint.Key), "err", err)
 	return store.OfOneKey(err)
 }
 
-// underWay counts a delivery as in flight until end is called. It does not enforce the concurrency
-// limit, so that the statistics would reveal a violation.
-func (h *Handoff) underWay(target store.NodeID) (end func()) {
+// trackInFlight counts a delivery as in flight until end is called. It does not enforce the
+// concurrency limit, so that the statistics would reveal a violation.
+func (h *Handoff) trackInFlight(target store.NodeID) (end func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.atOnce[target]++
-	h.most = max(h.most, h.atOnce[target])
+	h.inFlight[target]++
+	h.peakInFlight = max(h.peakInFlight, h.inFlight[target])
 	return func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
-		h.atOnce[target]--
+		h.inFlight[target]--
 	}
 }
 
 // deliverOne sends a hint and deletes it after the acknowledgement.
-func (h *Handoff) deliverOne(ctx context.Context, one storage.Hint) error {
+func (h *Handoff) deliverOne(ctx context.Context, hint storage.Hint) error {
 	now, end := h.opts.Placement.Write()
 	defer end()
+
 	if !now.Joined() {
 		return store.ErrNotMember
 	}
-	if !now.Newest().Layout.Owns(one.Target, one.Partition) { // the target has left or will leave
-		took, err := h.reroute(ctx, now, one)
+	if !now.Newest().Layout.Owns(hint.Target, hint.Partition) { // the target has left or will leave
+		acked, err := h.rerouteToOwners(ctx, now, hint)
 		if err != nil {
 			h.failed.Add(1)
 			return err
 		}
-		return h.drop(ctx, now, one, took...)
+		return h.deleteHint(ctx, now, hint, acked...)
 	}
+
 	rctx, cancel := context.WithTimeout(ctx, h.opts.Timeout)
 	defer cancel()
-	if err := h.opts.Peers.Merge(rctx, now.Stamp(), one.Target, one.Key, "", one.Set); err != nil {
+
+	if err := h.opts.Peers.Merge(rctx, now.Stamp(), hint.Target, hint.Key, "", hint.Set); err != nil {
 		h.failed.Add(1)
-		return fmt.Errorf("deliver hint of %q to %s: %w", one.Key, one.Target, err)
+		return fmt.Errorf("deliver hint of %q to %s: %w", hint.Key, hint.Target, err)
 	}
-	return h.drop(ctx, now, one, one.Target)
+	return h.deleteHint(ctx, now, hint, hint.Target)
 }
 
-// reroute sends a hint to all owners of its partition, because the target will not own it any
-// more. It returns them. During a change of the layout they include the old owners, because the
+// rerouteToOwners sends a hint to all owners of its partition, because the target will not own it
+// any more. It returns them. During a change of the layout they include the old owners, because the
 // change may be aborted.
-func (h *Handoff) reroute(ctx context.Context, now transition.History,
-	one storage.Hint,
-) (took []store.NodeID, err error) {
-	for _, o := range now.Owners(one.Partition) {
+func (h *Handoff) rerouteToOwners(
+	ctx context.Context, now transition.History, hint storage.Hint,
+) (acked []store.NodeID, err error) {
+	for _, o := range now.Owners(hint.Partition) {
 		if now.Fenced(o) {
 			continue
 		}
-		if err := h.hand(ctx, now.Stamp(), o, one); err != nil {
+		if err := h.sendHint(ctx, now.Stamp(), o, hint); err != nil {
 			return nil, fmt.Errorf("deliver hint of %q for the former owner %s to %s: %w",
-				one.Key, one.Target, o, err)
+				hint.Key, hint.Target, o, err)
 		}
-		took = append(took, o)
+		acked = append(acked, o)
 	}
 	h.rerouted.Add(1)
-	return took, nil
+	return acked, nil
 }
 
-func (h *Handoff) hand(ctx context.Context, at transition.Stamp, to store.NodeID,
-	one storage.Hint,
-) error {
+func (h *Handoff) sendHint(ctx context.Context, at transition.Stamp, to store.NodeID, hint storage.Hint) error {
 	ctx, cancel := context.WithTimeout(ctx, h.opts.Timeout)
 	defer cancel()
 	if to == h.opts.Self {
-		_, err := h.opts.Hints.Merge(ctx, one.Partition, one.Key, "", one.Set)
+		_, err := h.opts.Hints.Merge(ctx, hint.Partition, hint.Key, "", hint.Set)
 		return err
 	}
-	return h.opts.Peers.Merge(ctx, at, to, one.Key, "", one.Set)
+	return h.opts.Peers.Merge(ctx, at, to, hint.Key, "", hint.Set)
 }
 
-// drop deletes a hint that the nodes in took have acknowledged. As an independent check, it counts
-// the hint in Stats.Astray if a required recipient is not among them.
-func (h *Handoff) drop(ctx context.Context, now transition.History, one storage.Hint,
-	took ...store.NodeID,
+// deleteHint deletes a hint that the nodes in acked have acknowledged. As an independent check, it
+// counts the hint in Stats.Astray if a required recipient is not among them.
+func (h *Handoff) deleteHint(
+	ctx context.Context, now transition.History, hint storage.Hint, acked ...store.NodeID,
 ) error {
 	h.delivered.Add(1)
-	if slices.ContainsFunc(recipients(now, one), func(n store.NodeID) bool {
-		return !slices.Contains(took, n)
+	if slices.ContainsFunc(recipients(now, hint), func(n store.NodeID) bool {
+		return !slices.Contains(acked, n)
 	}) {
 		h.astray.Add(1)
 	}
-	dropped, err := h.opts.Hints.DropHint(ctx, one)
+
+	dropped, err := h.opts.Hints.DropHint(ctx, hint)
 	if err != nil {
 		return err
 	}
@@ -440,12 +452,12 @@ func (h *Handoff) drop(ctx context.Context, now transition.History, one storage.
 // recipients returns the nodes that must have a hint before it is deleted: its target or, if the
 // target does not own the partition in the newest layout, all owners there that were not removed.
 // A former owner alone is not enough, because it may already have handed over its data.
-func recipients(now transition.History, one storage.Hint) []store.NodeID {
+func recipients(now transition.History, hint storage.Hint) []store.NodeID {
 	l := now.Newest().Layout
-	if l.Owns(one.Target, one.Partition) {
-		return []store.NodeID{one.Target}
+	if l.Owns(hint.Target, hint.Partition) {
+		return []store.NodeID{hint.Target}
 	}
-	return slices.DeleteFunc(slices.Clone(l.Owners(one.Partition)), now.Fenced)
+	return slices.DeleteFunc(slices.Clone(l.Owners(hint.Partition)), now.Fenced)
 }
 
 // Stats are counts since Start.
@@ -465,12 +477,17 @@ type Stats struct {
 // Stats returns the counts.
 func (h *Handoff) Stats() Stats {
 	h.mu.Lock()
-	most := h.most
+	most := h.peakInFlight
 	h.mu.Unlock()
 	return Stats{
-		AtOnce: uint64(most), AtOnceLimit: uint64(h.opts.Concurrency),
-		Delivered: h.delivered.Load(), Failed: h.failed.Load(), Kept: h.kept.Load(),
-		Rerouted: h.rerouted.Load(), SetBack: h.setBack.Load(), Astray: h.astray.Load(),
+		AtOnce:      uint64(most),
+		AtOnceLimit: uint64(h.opts.Concurrency),
+		Delivered:   h.delivered.Load(),
+		Failed:      h.failed.Load(),
+		Kept:        h.kept.Load(),
+		Rerouted:    h.rerouted.Load(),
+		SetBack:     h.setBack.Load(),
+		Astray:      h.astray.Load(),
 	}
 }
 
