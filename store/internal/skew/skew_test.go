@@ -14,7 +14,7 @@ import (
 	"cartwheel/store/clock"
 )
 
-func TestAMajorityDecidesTheTime(t *testing.T) {
+func TestMajorityDecidesTheTime(t *testing.T) {
 	const unknown = -1
 	at := func(seconds int64) time.Time { return time.Unix(seconds, 0) }
 	for _, c := range []struct {
@@ -34,22 +34,22 @@ func TestAMajorityDecidesTheTime(t *testing.T) {
 		{"two of five are ahead", 3, 90, []int64{50, 50, 50, 90}, 50, 50, 50},
 		{"two of five are known", 3, 90, []int64{90}, 90, unknown, 90},
 	} {
-		v := votes{majority: c.majority}
+		v := clockVotes{majority: c.majority}
 		for _, p := range c.peers {
 			v.peers = append(v.peers, at(p))
 		}
-		passed, ok := v.passed(at(c.own))
+		passed, ok := v.reachedByMajority(at(c.own))
 		if !ok {
 			passed = at(unknown)
 		}
-		got := [3]int64{v.agreed(at(c.own)).Unix(), passed.Unix(), v.median(at(c.own)).Unix()}
+		got := [3]int64{v.agreedTime(at(c.own)).Unix(), passed.Unix(), v.median(at(c.own)).Unix()}
 		if want := [3]int64{c.agreed, c.passed, c.median}; got != want {
 			t.Errorf("%s: agreed, passed and median are %v, want %v", c.name, got, want)
 		}
 	}
 }
 
-func TestAJumpShowsAtOnceAndSilentPeersAreForgotten(t *testing.T) {
+func TestJumpShowsAtOnceAndSilentPeersAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		var silent atomic.Bool
@@ -58,6 +58,7 @@ func TestAJumpShowsAtOnceAndSilentPeersAreForgotten(t *testing.T) {
 			Self: "a", Clock: own, Now: func() time.Duration { return time.Since(began) },
 			Rand: func(...uint64) uint64 { return 0 }, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 		})
+
 		w.Watch([]store.NodeID{"a", "b", "c", "d", "old"})
 		w.Start(func(_ context.Context, id store.NodeID) (time.Time, error) {
 			switch {
@@ -68,18 +69,20 @@ func TestAJumpShowsAtOnceAndSilentPeersAreForgotten(t *testing.T) {
 			}
 			return time.Now(), nil
 		})
+
 		if got := w.Passed(); got.Unix() != 0 {
 			t.Errorf("before any answer %v has passed", got)
 		}
+
 		time.Sleep(time.Second)
 		own.Set(time.Hour)
-		if offset, _ := w.Offset(); offset != time.Hour || !w.Now().Equal(time.Now()) ||
-			!w.Passed().Equal(time.Now()) {
+		if offset, _ := w.Offset(); offset != time.Hour || !w.Now().Equal(time.Now()) || !w.Passed().Equal(time.Now()) {
 			t.Errorf("offset %v, now %v, passed %v at %v", offset, w.Now(), w.Passed(), time.Now())
 		}
 		if _, known := w.PeerOffset("old"); known {
 			t.Error("it knows the clock of a peer that does not report it")
 		}
+
 		time.Sleep(10 * time.Second)
 		silent.Store(true)
 		time.Sleep(2 * forgetAfter)

@@ -5,17 +5,17 @@ import (
 	"time"
 )
 
-// votes holds the peers' clocks. A clock is represented by its origin: the wall time that it
+// clockVotes holds the peers' clocks. A clock is represented by its origin: the wall time that it
 // showed when this node's monotonic clock was zero. The methods take and return origins.
-type votes struct {
+type clockVotes struct {
 	// Size of a majority of the members, including this node; 0 until they are known.
 	majority int
 	peers    []time.Time // the known origins, in ascending order
 }
 
-// agreed returns own, unless a majority is ahead of it, or behind it, by more than the tolerance.
-// Then it returns the nearest clock of that majority.
-func (v votes) agreed(own time.Time) time.Time {
+// agreedTime returns own, unless a majority is ahead of it, or behind it, by more than the
+// tolerance. Then it returns the nearest clock of that majority.
+func (v clockVotes) agreedTime(own time.Time) time.Time {
 	if v.majority == 0 || len(v.peers) < v.majority {
 		return own
 	}
@@ -28,18 +28,19 @@ func (v votes) agreed(own time.Time) time.Time {
 	return own
 }
 
-// passed returns the latest time that a majority has reached, or false if too few clocks are known.
-func (v votes) passed(own time.Time) (time.Time, bool) {
+// reachedByMajority returns the latest time that a majority has reached, or false if too few clocks
+// are known.
+func (v clockVotes) reachedByMajority(own time.Time) (time.Time, bool) {
 	if v.majority == 0 || len(v.peers)+1 < v.majority {
 		return time.Time{}, false
 	}
-	all := v.with(own)
+	all := v.sortedWith(own)
 	return all[len(all)-v.majority], true
 }
 
 // median returns the median of all known clocks. Of two, it returns the one farther from own.
-func (v votes) median(own time.Time) time.Time {
-	all := v.with(own)
+func (v clockVotes) median(own time.Time) time.Time {
+	all := v.sortedWith(own)
 	low, high := all[(len(all)-1)/2], all[len(all)/2]
 	if own.Sub(low) > high.Sub(own) {
 		return low
@@ -47,7 +48,7 @@ func (v votes) median(own time.Time) time.Time {
 	return high
 }
 
-func (v votes) with(own time.Time) []time.Time {
+func (v clockVotes) sortedWith(own time.Time) []time.Time {
 	at, _ := slices.BinarySearchFunc(v.peers, own, time.Time.Compare)
 	return slices.Insert(slices.Clip(v.peers), at, own)
 }

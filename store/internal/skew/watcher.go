@@ -17,7 +17,7 @@ import (
 const Tolerance = time.Second
 
 const (
-	tick = 250 * time.Millisecond // a peer that has not answered yet is asked this often
+	retryInterval = 250 * time.Millisecond // a peer that has not answered yet is asked this often
 	// polling intervals for a peer whose clock agrees with ours, and for one whose clock does not
 	interval, intervalSkewed = 5 * time.Second, time.Second
 	forgetAfter              = 10 * time.Second // an older answer does not count
@@ -39,19 +39,19 @@ type Ask func(context.Context, store.NodeID) (time.Time, error)
 type Watcher struct {
 	opts   Options
 	log    *slog.Logger
-	votes  atomic.Pointer[votes]
+	votes  atomic.Pointer[clockVotes]
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu    sync.Mutex // guards peers; never held during a wait
-	peers []*peer    // in the order of Watch
+	mu    sync.Mutex   // guards peers; never held during a wait
+	peers []*peerClock // in the order of Watch
 }
 
-type peer struct {
-	id       store.NodeID
-	answered bool
-	at       time.Duration // when the last answer arrived
-	rtt      time.Duration // how long it took
+type peerClock struct {
+	id         store.NodeID
+	answered   bool
+	answeredAt time.Duration // when the last answer arrived
+	rtt        time.Duration // how long it took
 	// lower bound of the peer's wall time when the monotonic clock was zero; zero: unknown
 	origin time.Time
 	skewed bool // a warning about its clock has been logged
@@ -60,7 +60,7 @@ type peer struct {
 // New returns a Watcher that knows no members yet.
 func New(o Options) *Watcher {
 	w := &Watcher{opts: o, log: o.Logger.With("component", "skew"), cancel: func() {}}
-	w.votes.Store(&votes{})
+	w.votes.Store(&clockVotes{})
 	return w
 }
 
@@ -70,14 +70,14 @@ func (w *Watcher) Start(ask Ask) {
 	w.cancel = cancel
 	w.wg.Go(func() {
 		for n := uint64(0); ; n++ {
-			wait := time.NewTimer(w.opts.Rand.Jitter(tick, "skew: pause", n))
+			wait := time.NewTimer(w.opts.Rand.Jitter(retryInterval, "skew: pause", n))
 			select {
 			case <-ctx.Done():
 				wait.Stop()
 				return
 			case <-wait.C:
 			}
-			w.round(ctx, ask)
+			w.pollPeers(ctx, ask)
 		}
 	})
 }
@@ -92,10 +92,12 @@ func (w *Watcher) Close() {
 func (w *Watcher) Watch(members []store.NodeID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	known := map[store.NodeID]*peer{}
+
+	known := map[store.NodeID]*peerClock{}
 	for _, p := range w.peers {
 		known[p.id] = p
 	}
+
 	w.peers = nil
 	for _, id := range members {
 		switch {
@@ -103,15 +105,15 @@ func (w *Watcher) Watch(members []store.NodeID) {
 		case known[id] != nil:
 			w.peers = append(w.peers, known[id])
 		default:
-			w.peers = append(w.peers, &peer{id: id})
+			w.peers = append(w.peers, &peerClock{id: id})
 		}
 	}
-	w.count()
+	w.publishVotes()
 }
 
-// count publishes the votes. The caller must hold the lock.
-func (w *Watcher) count() {
-	v := votes{majority: (len(w.peers)+1)/2 + 1}
+// publishVotes publishes the votes. The caller must hold the lock.
+func (w *Watcher) publishVotes() {
+	v := clockVotes{majority: (len(w.peers)+1)/2 + 1}
 	for _, p := range w.peers {
 		if !p.origin.IsZero() {
 			v.peers = append(v.peers, p.origin)
@@ -121,8 +123,8 @@ func (w *Watcher) count() {
 	w.votes.Store(&v)
 }
 
-// own reads both clocks. origin is what the wall clock would have shown when now was zero.
-func (w *Watcher) own() (origin time.Time, now time.Duration) {
+// readOwnClock reads both clocks. origin is what the wall clock would have shown when now was zero.
+func (w *Watcher) readOwnClock() (origin time.Time, now time.Duration) {
 	// Round strips the monotonic reading. With it, package time would hide clock jumps.
 	wall := w.opts.Clock.Now().Round(0)
 	now = w.opts.Now()
@@ -130,82 +132,86 @@ func (w *Watcher) own() (origin time.Time, now time.Duration) {
 }
 
 // offset estimates how far the peer's clock is ahead of a clock with the origin own.
-func (p *peer) offset(own time.Time) time.Duration { return p.origin.Add(p.rtt / 2).Sub(own) }
+func (p *peerClock) offset(own time.Time) time.Duration { return p.origin.Add(p.rtt / 2).Sub(own) }
 
-// round asks the peers that are due, at the same time.
-func (w *Watcher) round(ctx context.Context, ask Ask) {
+// pollPeers asks the peers that are due, at the same time.
+func (w *Watcher) pollPeers(ctx context.Context, ask Ask) {
 	ctx, cancel := context.WithTimeout(ctx, Tolerance)
 	defer cancel()
 	var asked sync.WaitGroup
-	for _, p := range w.due() {
+	for _, p := range w.duePeers() {
 		asked.Go(func() {
 			began := w.opts.Now()
 			if wall, err := ask(ctx, p.id); err == nil {
-				w.note(p, wall, began)
+				w.recordPeerTime(p, wall, began)
 			}
 		})
 	}
 	asked.Wait()
 }
 
-// due forgets old answers, and returns the peers to ask now.
-func (w *Watcher) due() (due []*peer) {
-	own, now := w.own()
+// duePeers forgets old answers, and returns the peers to ask now.
+func (w *Watcher) duePeers() (due []*peerClock) {
+	own, now := w.readOwnClock()
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	for _, p := range w.peers {
-		if !p.origin.IsZero() && now-p.at > forgetAfter {
+		if !p.origin.IsZero() && now-p.answeredAt > forgetAfter {
 			p.origin = time.Time{}
-			w.count()
+			w.publishVotes()
 		}
 		every := interval
 		if !p.origin.IsZero() && p.offset(own).Abs() > Tolerance {
 			every = intervalSkewed
 		}
-		if !p.answered || now-p.at >= every {
+		if !p.answered || now-p.answeredAt >= every {
 			due = append(due, p)
 		}
 	}
 	return due
 }
 
-// note records a peer's answer, and logs when the clocks start or stop disagreeing.
-func (w *Watcher) note(p *peer, wall time.Time, began time.Duration) {
-	own, now := w.own()
+// recordPeerTime records a peer's answer, and logs when the clocks start or stop disagreeing.
+func (w *Watcher) recordPeerTime(p *peerClock, wall time.Time, began time.Duration) {
+	own, now := w.readOwnClock()
 	if now-began > Tolerance {
 		return
 	}
+
 	w.mu.Lock()
 	was, offset := p.skewed, time.Duration(0)
-	p.answered, p.at, p.rtt, p.origin = true, now, now-began, time.Time{}
+	p.answered, p.answeredAt, p.rtt, p.origin = true, now, now-began, time.Time{}
 	if !wall.IsZero() {
 		p.origin = wall.Add(-now)
 		offset = p.offset(own)
 	}
-	is := offset.Abs() > Tolerance
-	p.skewed = is
-	w.count()
+
+	skewed := offset.Abs() > Tolerance
+	p.skewed = skewed
+	w.publishVotes()
 	w.mu.Unlock()
+
 	switch ahead := offset.Round(time.Millisecond).String(); {
-	case is && !was:
-		w.log.Warn("found a clock offset: check the clocks of this node and the peer", "peer", p.id,
-			"peer_ahead_by", ahead)
-	case was && !is:
+	case skewed && !was:
+		w.log.Warn("found a clock offset: check the clocks of this node and the peer",
+			"peer", p.id, "peer_ahead_by", ahead)
+	case was && !skewed:
 		w.log.Info("the clock offset to a peer ended", "peer", p.id, "peer_ahead_by", ahead)
 	}
 }
 
 // Now returns the node's own time or, if a majority of the members disagree with it, theirs.
 func (w *Watcher) Now() time.Time {
-	own, now := w.own()
-	return w.votes.Load().agreed(own).Add(now)
+	own, now := w.readOwnClock()
+	return w.votes.Load().agreedTime(own).Add(now)
 }
 
 // Passed returns the latest time that the clocks of a majority of the members have reached. If too
 // few of them are known, it returns the start of 1970.
 func (w *Watcher) Passed() time.Time {
-	own, now := w.own()
-	if origin, ok := w.votes.Load().passed(own); ok {
+	own, now := w.readOwnClock()
+	if origin, ok := w.votes.Load().reachedByMajority(own); ok {
 		return origin.Add(now)
 	}
 	return time.Unix(0, 0)
@@ -214,14 +220,14 @@ func (w *Watcher) Passed() time.Time {
 // Offset returns how far the node's clock is ahead of the median of all clocks that it knows. It
 // returns false if there are peers, and none of their clocks is known.
 func (w *Watcher) Offset() (time.Duration, bool) {
-	own, _ := w.own()
+	own, _ := w.readOwnClock()
 	v := w.votes.Load()
 	return own.Sub(v.median(own)), len(v.peers) > 0 || v.majority == 1
 }
 
 // PeerOffset returns how far a peer's clock is ahead of the node's, or false if that is not known.
 func (w *Watcher) PeerOffset(id store.NodeID) (time.Duration, bool) {
-	own, _ := w.own()
+	own, _ := w.readOwnClock()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, p := range w.peers {
