@@ -8,18 +8,20 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// batch turns SCHED_BATCH on or off for all threads; new threads inherit it. With it, a thread
-// that is woken by a message does not preempt the sender, which may have more to send. Other
-// policies and the nice value are unchanged. See sched(7).
-func batch(on bool) error {
+// setBatchScheduling turns SCHED_BATCH on or off for all threads; new threads inherit it. With it,
+// a thread that is woken by a message does not preempt the sender, which may have more to send.
+// Other policies and the nice value are unchanged. See sched(7).
+func setBatchScheduling(on bool) error {
 	from, to := uint32(unix.SCHED_NORMAL), uint32(unix.SCHED_BATCH)
 	if !on {
 		from, to = to, from
 	}
+
 	threads, err := os.ReadDir("/proc/self/task")
 	if err != nil {
 		return err
 	}
+
 	for _, thread := range threads {
 		id, err := strconv.Atoi(thread.Name())
 		if err != nil {

@@ -7,4 +7,4 @@ import "net"
 // Socket returns conn unchanged. Only Linux supports system calls that bypass the C library.
 func Socket(conn net.Conn) net.Conn { return conn }
 
-func batch(bool) error { return nil }
+func setBatchScheduling(bool) error { return nil }

@@ -46,31 +46,33 @@ func (s *Share) Keep(ctx context.Context, log *slog.Logger) {
 			}
 			known = addresses
 		}
-		if now := max(1, local(ctx, known)); now != nodes && ctx.Err() == nil {
+		if now := max(1, countLocalAddresses(ctx, known)); now != nodes && ctx.Err() == nil {
 			nodes = now
-			take(nodes, log)
+			applyCPUShare(nodes, log)
 		}
 	}
 }
 
-// take sets GOMAXPROCS and the scheduling policy for a machine that runs this many nodes.
-func take(nodes int, log *slog.Logger) {
+// applyCPUShare sets GOMAXPROCS and the scheduling policy for a machine that runs this many nodes.
+func applyCPUShare(nodes int, log *slog.Logger) {
 	runtime.SetDefaultGOMAXPROCS() // the default respects a container's CPU quota
 	if nodes > 1 {
-		runtime.GOMAXPROCS(part(runtime.NumCPU(), runtime.GOMAXPROCS(0), nodes))
+		runtime.GOMAXPROCS(processorsPerNode(runtime.NumCPU(), runtime.GOMAXPROCS(0), nodes))
 	}
-	log.Info("shared the processors", "nodes_on_machine", nodes, "processors",
-		runtime.GOMAXPROCS(0))
-	if err := batch(nodes > runtime.NumCPU()); err != nil {
+	log.Info("shared the processors", "nodes_on_machine", nodes, "processors", runtime.GOMAXPROCS(0))
+	if err := setBatchScheduling(nodes > runtime.NumCPU()); err != nil {
 		log.Debug("kept the scheduling policy", "err", err)
 	}
 }
 
-// part returns how many of a machine's processors one of its nodes uses.
-func part(processors, quota, nodes int) int { return min(quota, (processors+nodes-1)/nodes) }
+// processorsPerNode returns how many of a machine's processors one of its nodes uses.
+func processorsPerNode(processors, quota, nodes int) int {
+	return min(quota, (processors+nodes-1)/nodes)
+}
 
-// local counts the addresses that resolve to this machine. It skips names that do not resolve.
-func local(ctx context.Context, addresses []string) (n int) {
+// countLocalAddresses counts the addresses that resolve to this machine. It skips names that do not
+// resolve.
+func countLocalAddresses(ctx context.Context, addresses []string) (n int) {
 	own := map[netip.Addr]bool{}
 	interfaces, _ := net.InterfaceAddrs() // without them, loopback still counts
 	for _, a := range interfaces {
@@ -78,6 +80,7 @@ func local(ctx context.Context, addresses []string) (n int) {
 			own[p.Addr()] = true
 		}
 	}
+
 	for _, address := range addresses {
 		host, _, _ := net.SplitHostPort(address)
 		lookup, cancel := context.WithTimeout(ctx, lookupMax)

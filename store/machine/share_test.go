@@ -12,22 +12,23 @@ func TestNodesDivideTheProcessorsWithinTheirQuota(t *testing.T) {
 	for _, c := range []struct{ processors, quota, nodes, want int }{
 		{2, 2, 3, 1}, {8, 8, 3, 3}, {64, 4, 2, 4}, {1, 1, 1000, 1},
 	} {
-		if got := part(c.processors, c.quota, c.nodes); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
+		if got := processorsPerNode(c.processors, c.quota, c.nodes); got != c.want {
+			t.Errorf("%+v: got %d, want %d", c, got, c.want)
 		}
 	}
 }
 
 func TestOnlyAddressesOfThisMachineCount(t *testing.T) {
-	if n := local(t.Context(), []string{
+	if n := countLocalAddresses(t.Context(), []string{
 		"127.0.0.1:1", "127.0.0.2:1", "[::1]:2", "203.0.113.7:1", "[2001:db8::1]:1", "",
 	}); n != 3 {
 		t.Errorf("got %d, want 3", n)
 	}
 }
 
-func TestTheShareFollowsTheMembers(t *testing.T) {
+func TestShareFollowsTheMembers(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+
 	runtime.SetDefaultGOMAXPROCS()
 	all := runtime.GOMAXPROCS(0)
 	synctest.Test(t, func(t *testing.T) {

@@ -18,13 +18,13 @@ import (
 func Socket(conn net.Conn) net.Conn {
 	if tcp, ok := conn.(*net.TCPConn); ok {
 		if raw, err := tcp.SyscallConn(); err == nil {
-			return &socket{Conn: conn, raw: raw}
+			return &rawSocket{Conn: conn, raw: raw}
 		}
 	}
 	return conn
 }
 
-type socket struct {
+type rawSocket struct {
 	net.Conn
 	raw syscall.RawConn // waits until a call can succeed, and heeds deadlines and Close
 }
@@ -33,25 +33,26 @@ type socket struct {
 // thread during it.
 const callBytesMax = 256 << 10
 
-func (s *socket) Read(b []byte) (n int, err error) {
+func (s *rawSocket) Read(b []byte) (n int, err error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
-	if n, err = s.call("read", syscall.SYS_READ, s.raw.Read, b); n == 0 && err == nil {
+	if n, err = s.syscallWhenReady("read", syscall.SYS_READ, s.raw.Read, b); n == 0 && err == nil {
 		return 0, io.EOF
 	}
 	return n, err
 }
 
-func (s *socket) Write(b []byte) (n int, err error) {
+func (s *rawSocket) Write(b []byte) (n int, err error) {
 	for more := 0; n < len(b) && err == nil; n += more {
-		more, err = s.call("write", syscall.SYS_WRITE, s.raw.Write, b[n:])
+		more, err = s.syscallWhenReady("write", syscall.SYS_WRITE, s.raw.Write, b[n:])
 	}
 	return n, err
 }
 
-// call reads or writes once, as soon as the socket is ready.
-func (s *socket) call(name string, trap uintptr, when func(func(uintptr) bool) error, b []byte,
+// syscallWhenReady reads or writes once, as soon as the socket is ready.
+func (s *rawSocket) syscallWhenReady(
+	name string, trap uintptr, when func(func(uintptr) bool) error, b []byte,
 ) (int, error) {
 	var n uintptr
 	var code syscall.Errno
@@ -64,6 +65,7 @@ func (s *socket) call(name string, trap uintptr, when func(func(uintptr) bool) e
 	}); err != nil {
 		return 0, err
 	}
+
 	if code != 0 {
 		return 0, &net.OpError{
 			Op: name, Net: "tcp", Source: s.LocalAddr(), Addr: s.RemoteAddr(),

@@ -12,14 +12,15 @@ import (
 	"golang.org/x/net/nettest"
 )
 
-// pair returns the two ends of a TCP connection on loopback.
-func pair(t *testing.T) (near, far net.Conn) {
+// connPair returns the two ends of a TCP connection on loopback.
+func connPair(t *testing.T) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
+
 	if near, err = net.Dial("tcp", l.Addr().String()); err != nil {
 		t.Fatal(err)
 	}
@@ -30,15 +31,15 @@ func pair(t *testing.T) (near, far net.Conn) {
 	return near, far
 }
 
-func TestASocketIsAConnection(t *testing.T) {
+func TestSocketIsAConnection(t *testing.T) {
 	nettest.TestConn(t, func() (_, _ net.Conn, stop func(), _ error) {
-		near, far := pair(t)
+		near, far := connPair(t)
 		return Socket(near), Socket(far), func() { near.Close(); far.Close() }, nil
 	})
 }
 
-func TestAWriteLargerThanAllBuffersArrivesWhole(t *testing.T) {
-	near, far := pair(t)
+func TestWriteLargerThanAllBuffersArrivesWhole(t *testing.T) {
+	near, far := connPair(t)
 	sent := make([]byte, 16<<20)
 	rand.NewChaCha8([32]byte{}).Read(sent)
 	written := make(chan int)
@@ -54,15 +55,15 @@ func TestAWriteLargerThanAllBuffersArrivesWhole(t *testing.T) {
 }
 
 func TestResetIsNotReportedAsEOF(t *testing.T) {
-	near, far := pair(t)
+	near, far := connPair(t)
 	if err := errors.Join(far.(*net.TCPConn).SetLinger(0), far.Close()); err != nil {
 		t.Fatal(err)
 	}
 	s := Socket(near)
 	if _, err := s.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
-		t.Errorf("read: %v", err)
+		t.Errorf("read: %v, want ECONNRESET", err)
 	}
 	if n, err := s.Write([]byte("x")); n != 0 || !errors.Is(err, syscall.EPIPE) {
-		t.Errorf("wrote %d: %v", n, err)
+		t.Errorf("wrote %d: %v, want 0 bytes and EPIPE", n, err)
 	}
 }
