@@ -15,12 +15,15 @@ import (
 // the date of the pages.
 func Add(root *cobra.Command) {
 	root.AddCommand(&cobra.Command{
-		Use: "man FOLDER", Short: "Write the man pages", Hidden: true, Args: cobra.ExactArgs(1),
+		Use:    "man FOLDER",
+		Short:  "Write the man pages",
+		Hidden: true,
+		Args:   cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return fmt.Errorf("man pages: %w", err)
 			}
-			prepare(root)
+			convertHelpToMarkdown(root)
 			header := &doc.GenManHeader{Source: root.Name(), Manual: "cartwheel"}
 			if err := doc.GenManTree(root, header, args[0]); err != nil {
 				return fmt.Errorf("man pages: %w", err)
@@ -30,31 +33,31 @@ func Add(root *cobra.Command) {
 	})
 }
 
-// prepare converts the help of a command and its subcommands to the Markdown that cobra's package
-// doc expects.
-func prepare(c *cobra.Command) {
+// convertHelpToMarkdown converts the help of a command and its subcommands to the Markdown that
+// cobra's package doc expects.
+func convertHelpToMarkdown(c *cobra.Command) {
 	c.DisableAutoGenTag = true
-	c.Long = markdown(c.Long)
+	c.Long = helpToMarkdown(c.Long)
 	for _, below := range c.Commands() {
-		prepare(below)
+		convertHelpToMarkdown(below)
 	}
 }
 
 var (
-	special = regexp.MustCompile("[\\\\`*_<>\\[\\]]")
-	table   = regexp.MustCompile(`(?m)(^  .*\n?)+`)
+	markdownSpecial = regexp.MustCompile("[\\\\`*_<>\\[\\]]")
+	indentedBlock   = regexp.MustCompile(`(?m)(^  .*\n?)+`)
 )
 
-// markdown converts a help text to Markdown. Indented lines (tables and lists) become code blocks,
-// and special characters elsewhere are escaped.
-func markdown(help string) string {
+// helpToMarkdown converts a help text to Markdown. Indented lines (tables and lists) become code
+// blocks, and special characters elsewhere are escaped.
+func helpToMarkdown(help string) string {
 	var b strings.Builder
 	for help != "" {
-		at := table.FindStringIndex(help)
+		at := indentedBlock.FindStringIndex(help)
 		if at == nil {
 			at = []int{len(help), len(help)}
 		}
-		b.WriteString(special.ReplaceAllString(help[:at[0]], `\$0`))
+		b.WriteString(markdownSpecial.ReplaceAllString(help[:at[0]], `\$0`))
 		if at[0] < at[1] {
 			fmt.Fprintf(&b, "\n```\n%s\n```\n\n", strings.TrimRight(help[at[0]:at[1]], "\n"))
 		}

@@ -15,12 +15,14 @@ func TestEachCommandGetsAPage(t *testing.T) {
 		Use: "sub", Short: "Do one thing", Run: func(*cobra.Command, []string) {},
 		Long: "One of these:\n  first    a_b\n  second   c\nAnd no other.",
 	})
+
 	Add(root)
 	dir := filepath.Join(t.TempDir(), "man1")
 	root.SetArgs([]string{"man", dir})
 	if err := root.Execute(); err != nil {
 		t.Fatal(err)
 	}
+
 	for page, want := range map[string]string{
 		"tool.1":     "Do *all* <things>",
 		"tool-sub.1": "\n  first    a_b\n  second   c\n",
@@ -32,6 +34,7 @@ func TestEachCommandGetsAPage(t *testing.T) {
 			t.Errorf("%s: %q is missing in\n%s", page, want, text)
 		}
 	}
+
 	if _, err := os.Stat(filepath.Join(dir, "tool-man.1")); err == nil {
 		t.Error("the command that writes manuals is hidden, but has one")
 	}
