@@ -65,6 +65,7 @@ func DifferLeaves(local, remote []Leaf) (out []Difference) {
 		default:
 			order = local[0].Compare(remote[0])
 		}
+
 		switch {
 		case order < 0:
 			out = append(out, Difference{Key: local[0].Key, Local: local[0].Sum})
@@ -74,10 +75,7 @@ func DifferLeaves(local, remote []Leaf) (out []Difference) {
 			remote = remote[1:]
 		default:
 			if local[0].Sum != remote[0].Sum {
-				out = append(out, Difference{
-					Key: local[0].Key, Local: local[0].Sum,
-					Remote: remote[0].Sum,
-				})
+				out = append(out, Difference{Key: local[0].Key, Local: local[0].Sum, Remote: remote[0].Sum})
 			}
 			local, remote = local[1:], remote[1:]
 		}

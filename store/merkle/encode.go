@@ -34,44 +34,48 @@ func (t *Tree) Encode() []byte {
 // Decode parses the result of Encode. If b is damaged or has another Format, the error wraps
 // store.ErrCorrupt, and the caller has to rebuild the tree.
 func Decode(b []byte) (*Tree, error) {
-	bad := func(what string) (*Tree, error) {
+	corrupt := func(what string) (*Tree, error) {
 		return nil, fmt.Errorf("hash tree: %s: %w", what, store.ErrCorrupt)
 	}
-	if len(b) < 5 || crc32.Checksum(b[:len(b)-4],
-		castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
-		return bad("wrong checksum")
+	if len(b) < 5 || crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
+		return corrupt("wrong checksum")
 	}
 	if b[0] != Format {
-		return bad(fmt.Sprintf("format %d, want %d", b[0], Format))
+		return corrupt(fmt.Sprintf("format %d, want %d", b[0], Format))
 	}
+
 	b = b[1 : len(b)-4]
 	keys, n := binary.Uvarint(b)
 	if n <= 0 || keys > 1<<62 {
-		return bad("no number of keys")
+		return corrupt("no number of keys")
 	}
+
 	t, b := &Tree{keys: int(keys)}, b[n:]
 	for g := range Fanout {
 		if len(b) < 8 {
-			return bad("too short")
+			return corrupt("too short")
 		}
+
 		held := binary.BigEndian.Uint64(b)
 		if b = b[8:]; held == 0 {
 			continue
 		}
+
 		t.segments[g], t.stale = new(Sums), t.stale|1<<g
 		for i := range Fanout {
 			if held>>i&1 == 0 {
 				continue
 			}
 			if len(b) < len(Sum{}) {
-				return bad("too short")
+				return corrupt("too short")
 			}
 			t.segments[g][i] = Sum(b[:len(Sum{})])
 			b = b[len(Sum{}):]
 		}
 	}
+
 	if len(b) > 0 {
-		return bad("too long")
+		return corrupt("too long")
 	}
 	return t, nil
 }

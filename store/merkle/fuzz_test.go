@@ -29,8 +29,7 @@ func FuzzDecode(f *testing.F) {
 			}
 			again, err := Decode(tree.Encode())
 			if err != nil || again.Root() != tree.Root() {
-				t.Errorf("a tree with root %x does not survive its own encoding: %v", tree.Root(),
-					err)
+				t.Errorf("a tree with root %x does not survive its own encoding: %v", tree.Root(), err)
 			}
 		}
 	})

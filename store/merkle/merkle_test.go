@@ -13,15 +13,15 @@ import (
 	"cartwheel/store"
 )
 
-// A model is a tree together with a map of its leaves.
-type model struct {
+// A treeModel is a tree together with a map of its leaves.
+type treeModel struct {
 	tree   Tree
 	leaves map[store.Key]Sum
 }
 
-func newModel() *model { return &model{leaves: map[store.Key]Sum{}} }
+func newTreeModel() *treeModel { return &treeModel{leaves: map[store.Key]Sum{}} }
 
-func (m *model) set(key store.Key, sum Sum) {
+func (m *treeModel) set(key store.Key, sum Sum) {
 	m.tree.Replace(SegmentOf(key), m.leaves[key], sum)
 	if sum.IsZero() {
 		delete(m.leaves, key)
@@ -31,7 +31,7 @@ func (m *model) set(key store.Key, sum Sum) {
 }
 
 // list returns the leaves of some segments in order.
-func (m *model) list(segments map[Segment]bool) (out []Leaf) {
+func (m *treeModel) list(segments map[Segment]bool) (out []Leaf) {
 	for key, sum := range m.leaves {
 		if segments[SegmentOf(key)] {
 			out = append(out, Leaf{key, sum})
@@ -52,7 +52,7 @@ func leaf(key store.Key, n int) Sum {
 }
 
 // differences compares two trees level by level, as anti-entropy does.
-func differences(a, b *model) []Difference {
+func differences(a, b *treeModel) []Difference {
 	if a.tree.Root() == b.tree.Root() {
 		return nil
 	}
@@ -80,8 +80,8 @@ func keys() []store.Key {
 	}
 }
 
-func drawModel(t *rapid.T, all []store.Key, label string) *model {
-	m := newModel()
+func drawModel(t *rapid.T, all []store.Key, label string) *treeModel {
+	m := newTreeModel()
 	for range rapid.IntRange(0, 40).Draw(t, label) {
 		key := rapid.SampledFrom(all).Draw(t, "key")
 		m.set(key, leaf(key, rapid.IntRange(0, 3).Draw(t, "sum")))
@@ -122,18 +122,22 @@ func TestTreeDependsOnlyOnItsLeaves(t *testing.T) {
 		if rapid.Bool().Draw(t, "look between") {
 			m.tree.Root()
 		}
+
 		for range rapid.IntRange(0, 10).Draw(t, "more changes") {
 			key := rapid.SampledFrom(all).Draw(t, "key")
 			m.set(key, leaf(key, rapid.IntRange(0, 3).Draw(t, "sum")))
 		}
-		fresh := newModel()
+
+		fresh := newTreeModel()
 		for _, key := range slices.Sorted(maps.Keys(m.leaves)) {
 			fresh.set(key, m.leaves[key])
 		}
+
 		back, err := Decode(m.tree.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for name, tree := range map[string]*Tree{"fresh": &fresh.tree, "decoded": back} {
 			if tree.Root() != m.tree.Root() || tree.Groups() != m.tree.Groups() ||
 				!tree.Equal(&m.tree) || tree.Keys() != len(m.leaves) {
@@ -199,8 +203,7 @@ func TestKeysAreSpreadOverSegments(t *testing.T) {
 	for n := range 5 * Segments {
 		held[SegmentOf(store.Key(fmt.Sprint("user:", n)))]++
 	}
-	if most := slices.Max(slices.Collect(maps.Values(held))); most > 30 ||
-		len(held) < Segments*98/100 {
+	if most := slices.Max(slices.Collect(maps.Values(held))); most > 30 || len(held) < Segments*98/100 {
 		t.Errorf("%d segments used, %d keys in one", len(held), most)
 	}
 }

@@ -47,8 +47,8 @@ func (s Segment) Group() int { return int(s) / Fanout }
 // Sums are the sums of all children of one node of a tree.
 type Sums [Fanout]Sum
 
-// sum hashes the children of a node. level makes sums of groups and roots differ.
-func (s *Sums) sum(level byte) Sum {
+// parentSum hashes the children of a node. level makes sums of groups and roots differ.
+func (s *Sums) parentSum(level byte) Sum {
 	if *s == (Sums{}) {
 		return Sum{}
 	}
@@ -83,10 +83,12 @@ func (t *Tree) Replace(seg Segment, before, after Sum) {
 	if after.IsZero() {
 		t.keys--
 	}
+
 	g := seg.Group()
 	if t.segments[g] == nil {
 		t.segments[g] = new(Sums)
 	}
+
 	s := &t.segments[g][int(seg)%Fanout]
 	s.xor(before)
 	s.xor(after)
@@ -98,13 +100,13 @@ func (t *Tree) Keys() int { return t.keys }
 
 // Root returns the sum of all leaves.
 func (t *Tree) Root() Sum {
-	t.refresh()
+	t.rehashStale()
 	return t.root
 }
 
 // Groups returns the sums of the groups.
 func (t *Tree) Groups() Sums {
-	t.refresh()
+	t.rehashStale()
 	return t.groups
 }
 
@@ -116,16 +118,16 @@ func (t *Tree) Group(g int) Sums {
 	return *t.segments[g]
 }
 
-// refresh updates the sums of stale groups and of the root.
-func (t *Tree) refresh() {
+// rehashStale updates the sums of stale groups and of the root.
+func (t *Tree) rehashStale() {
 	if t.stale == 0 {
 		return
 	}
 	for ; t.stale != 0; t.stale &= t.stale - 1 {
 		g := bits.TrailingZeros64(t.stale)
-		t.groups[g] = t.segments[g].sum('g')
+		t.groups[g] = t.segments[g].parentSum('g')
 	}
-	t.root = t.groups.sum('r')
+	t.root = t.groups.parentSum('r')
 }
 
 // Equal reports whether two trees have the same number of keys and the same sums.
