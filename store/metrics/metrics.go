@@ -47,9 +47,10 @@ var latencyBuckets = []float64{
 // New returns metrics without a node. A server needs its interceptors before the node exists.
 func New(log *slog.Logger) *Metrics {
 	m := &Metrics{
-		registry: prometheus.NewRegistry(), log: log.With("component", "metrics"),
-		requests: provider.NewServerMetrics(provider.WithServerHandlingTimeHistogram(
-			provider.WithHistogramBuckets(latencyBuckets))),
+		registry: prometheus.NewRegistry(),
+		log:      log.With("component", "metrics"),
+		requests: provider.NewServerMetrics(
+			provider.WithServerHandlingTimeHistogram(provider.WithHistogramBuckets(latencyBuckets))),
 	}
 	m.registry.MustRegister(m.requests, collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -72,7 +73,7 @@ func (m *Metrics) Show(s Source, servers ...*grpc.Server) {
 	for _, server := range servers {
 		m.requests.InitializeMetrics(server)
 	}
-	m.registry.MustRegister(collector{s, m.log})
+	m.registry.MustRegister(statusCollector{s, m.log})
 }
 
 // Handler serves the metrics.
@@ -81,39 +82,41 @@ func (m *Metrics) Handler() http.Handler {
 		promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(m.log.Handler(), slog.LevelWarn)})
 }
 
-// A collector reads the node's status at each scrape.
-type collector struct {
+// A statusCollector reads the node's status at each scrape.
+type statusCollector struct {
 	source Source
 	log    *slog.Logger
 }
 
 // Describe describes nothing, so that Prometheus accepts whatever counts the node has (an
 // unchecked collector).
-func (collector) Describe(chan<- *prometheus.Desc) {}
+func (statusCollector) Describe(chan<- *prometheus.Desc) {}
 
-// statusLimit limits how long a scrape waits for the node's status.
-const statusLimit = 5 * time.Second
+// statusTimeout limits how long a scrape waits for the node's status.
+const statusTimeout = 5 * time.Second
 
-func (c collector) Collect(out chan<- prometheus.Metric) {
-	ctx, cancel := context.WithTimeout(context.Background(), statusLimit)
+func (c statusCollector) Collect(out chan<- prometheus.Metric) {
+	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
 	defer cancel()
+
 	st, err := c.source.Status(ctx)
 	if err != nil {
 		c.log.Warn("could not read the node's status", "err", err)
 		return
 	}
+
 	e := emitter{out}
-	e.gauge("info", "Always 1; the labels name the node and its build.", 1, "node", string(st.Node),
-		"build", c.source.Build)
-	e.status(st)
-	e.counts(st.Counters)
+	e.emitGauge("info", "Always 1; the labels name the node and its build.", 1,
+		"node", string(st.Node), "build", c.source.Build)
+	e.emitStatus(st)
+	e.emitCounters(st.Counters)
 	for name, m := range c.source.Engines() {
-		e.engine(name, m)
+		e.emitEngineMetrics(name, m)
 	}
 }
 
-// states are the node's counts that can fall, and so are gauges.
-var states = map[string]bool{
+// gaugeNames are the node's counts that can fall, and so are gauges.
+var gaugeNames = map[string]bool{
 	"admission_slices_per_second": true, "admission_foreground_p99_microseconds": true,
 	"admission_foreground_p99_seconds": true,
 	"hints_at_once":                    true, "hints_at_once_limit": true, "repair_same": true,
@@ -122,9 +125,7 @@ var states = map[string]bool{
 
 type emitter struct{ out chan<- prometheus.Metric }
 
-func (e emitter) put(kind prometheus.ValueType, name, help string, value float64,
-	labels ...string,
-) {
+func (e emitter) emit(kind prometheus.ValueType, name, help string, value float64, labels ...string) {
 	var names, values []string
 	for pair := range slices.Chunk(labels, 2) {
 		names, values = append(names, pair[0]), append(values, pair[1])
@@ -133,48 +134,46 @@ func (e emitter) put(kind prometheus.ValueType, name, help string, value float64
 		kind, value, values...)
 }
 
-func (e emitter) gauge(name, help string, value float64, labels ...string) {
-	e.put(prometheus.GaugeValue, name, help, value, labels...)
+func (e emitter) emitGauge(name, help string, value float64, labels ...string) {
+	e.emit(prometheus.GaugeValue, name, help, value, labels...)
 }
 
-func truth(b bool) float64 {
+func boolToFloat(b bool) float64 {
 	if b {
 		return 1
 	}
 	return 0
 }
 
-func (e emitter) status(st transport.Status) {
-	e.gauge("incarnation",
-		"Incarnation of the node; it rises when the node may have forgotten events.",
-		float64(st.Incarnation))
-	e.gauge("ring_version", "Number of the newest layout.", float64(st.Version.Number))
-	e.gauge("ring_layouts_live",
-		"Layouts that writes go to: 1 unless a change is pending, 0 before the node has joined.",
-		float64(st.Live))
-	e.gauge("requests_in_flight", "Requests being coordinated, work after their reply included.",
-		float64(st.InFlight))
-	e.gauge("last_write_age_seconds", "Time since a record last changed here.",
-		st.WriteAge.Seconds())
-	e.gauge("settled", "1 if nothing waits here and all peers had equal data after the last change.", truth(st.Settled))
-	e.gauge("storage_damaged_directories",
-		"Directories with damaged files that may have the only copy of some writes.",
-		float64(len(st.DamagedDirs)))
-	e.gauge("fault", "1 if the node takes no more writes.", truth(st.Fault != ""))
+func (e emitter) emitStatus(st transport.Status) {
+	e.emitGauge("incarnation",
+		"Incarnation of the node; it rises when the node may have forgotten events.", float64(st.Incarnation))
+	e.emitGauge("ring_version", "Number of the newest layout.", float64(st.Version.Number))
+	e.emitGauge("ring_layouts_live",
+		"Layouts that writes go to: 1 unless a change is pending, 0 before the node has joined.", float64(st.Live))
+	e.emitGauge("requests_in_flight",
+		"Requests being coordinated, work after their reply included.", float64(st.InFlight))
+	e.emitGauge("last_write_age_seconds", "Time since a record last changed here.", st.WriteAge.Seconds())
+	e.emitGauge("settled",
+		"1 if nothing waits here and all peers had equal data after the last change.", boolToFloat(st.Settled))
+	e.emitGauge("storage_damaged_directories",
+		"Directories with damaged files that may have the only copy of some writes.", float64(len(st.DamagedDirs)))
+	e.emitGauge("fault", "1 if the node takes no more writes.", boolToFloat(st.Fault != ""))
+
 	if st.ClockKnown {
-		e.gauge("clock_offset_seconds",
-			"How far this node's clock is ahead of the median of the members' clocks.",
-			st.ClockOffset.Seconds())
+		e.emitGauge("clock_offset_seconds",
+			"How far this node's clock is ahead of the median of the members' clocks.", st.ClockOffset.Seconds())
 	}
+
 	for _, p := range st.Peers {
 		if p.ClockKnown {
-			e.gauge("peer_clock_offset_seconds", "How far the peer's clock is ahead of this node's.",
-				p.ClockOffset.Seconds(), "peer", string(p.Node))
+			e.emitGauge("peer_clock_offset_seconds",
+				"How far the peer's clock is ahead of this node's.", p.ClockOffset.Seconds(), "peer", string(p.Node))
 		}
-		e.gauge("peer_up", "1 if the peer answers, as far as this node knows.", truth(p.Up), "peer",
-			string(p.Node))
+		e.emitGauge("peer_up", "1 if the peer answers, as far as this node knows.", boolToFloat(p.Up),
+			"peer", string(p.Node))
 		if p.Compared {
-			e.gauge("peer_clean_age_seconds",
+			e.emitGauge("peer_clean_age_seconds",
 				"Time since the start of the last comparison with the peer that found no difference.",
 				p.CleanAge.Seconds(), "peer", string(p.Node))
 		}
@@ -185,7 +184,7 @@ func (e emitter) status(st transport.Status) {
 // returned. The last one also counts all higher numbers.
 const versionsReturned = "coordinator_versions_returned_"
 
-func (e emitter) counts(counters map[string]uint64) {
+func (e emitter) emitCounters(counters map[string]uint64) {
 	var versions [coordinator.VersionsCounted]uint64
 	for name, n := range counters {
 		if rest, ok := strings.CutPrefix(name, versionsReturned); ok && len(rest) == 1 &&
@@ -196,11 +195,12 @@ func (e emitter) counts(counters map[string]uint64) {
 		outdated := ""
 		if what, ok := strings.CutSuffix(name, "_microseconds"); ok {
 			// Prometheus wants seconds: https://prometheus.io/docs/practices/naming/
-			successor := e.count(what+"_seconds", "", float64(n)/1e6)
+			successor := e.emitCounter(what+"_seconds", "", float64(n)/1e6)
 			outdated = "Outdated: use " + successor + ". "
 		}
-		e.count(name, outdated, float64(n))
+		e.emitCounter(name, outdated, float64(n))
 	}
+
 	buckets, all, sum := map[float64]uint64{}, uint64(0), 0.0
 	for v, n := range versions {
 		all, sum = all+n, sum+float64(v)*float64(n)
@@ -208,46 +208,46 @@ func (e emitter) counts(counters map[string]uint64) {
 			buckets[float64(v)] = all
 		}
 	}
+
 	e.out <- prometheus.MustNewConstHistogram(prometheus.NewDesc(namespace+"versions_returned",
-		"Versions that a get returned (section 6.3 of the Dynamo paper).", nil, nil), all, sum,
-		buckets)
+		"Versions that a get returned (section 6.3 of the Dynamo paper).", nil, nil), all, sum, buckets)
 }
 
-// count exports one of the node's counts and returns its full name. The help text begins with
+// emitCounter exports one of the node's counts and returns its full name. The help text begins with
 // note.
-func (e emitter) count(name, note string, value float64) string {
-	if strings.HasSuffix(name, "_held") || states[name] {
-		e.gauge(name, note+"See docs/store/OPERATIONS.md.", value)
+func (e emitter) emitCounter(name, note string, value float64) string {
+	if strings.HasSuffix(name, "_held") || gaugeNames[name] {
+		e.emitGauge(name, note+"See docs/store/OPERATIONS.md.", value)
 	} else {
 		name += "_total"
-		e.put(prometheus.CounterValue, name, note+"Since start; see docs/store/OPERATIONS.md.", value)
+		e.emit(prometheus.CounterValue, name, note+"Since start; see docs/store/OPERATIONS.md.", value)
 	}
 	return namespace + name
 }
 
-// engine exports the metrics of one of the node's databases.
-func (e emitter) engine(name string, m *pebble.Metrics) {
-	e.gauge("engine_disk_bytes", "Bytes on disk.", float64(m.DiskSpaceUsage()), "engine", name)
-	e.gauge("engine_read_amplification", "Sorted runs that a read may have to search.",
-		float64(m.ReadAmp()),
-		"engine", name)
-	e.gauge("engine_compaction_debt_bytes", "Bytes that compactions still have to move.",
-		float64(m.Compact.EstimatedDebt), "engine", name)
-	e.gauge("engine_cache_bytes", "Bytes of tables in memory.", float64(m.BlockCache.Size),
-		"engine", name)
-	e.put(prometheus.CounterValue, "engine_cache_hits_total",
+// emitEngineMetrics exports the metrics of one of the node's databases.
+func (e emitter) emitEngineMetrics(name string, m *pebble.Metrics) {
+	e.emitGauge("engine_disk_bytes", "Bytes on disk.", float64(m.DiskSpaceUsage()), "engine", name)
+	e.emitGauge("engine_read_amplification",
+		"Sorted runs that a read may have to search.", float64(m.ReadAmp()), "engine", name)
+	e.emitGauge("engine_compaction_debt_bytes",
+		"Bytes that compactions still have to move.", float64(m.Compact.EstimatedDebt), "engine", name)
+	e.emitGauge("engine_cache_bytes", "Bytes of tables in memory.", float64(m.BlockCache.Size), "engine", name)
+	e.emit(prometheus.CounterValue, "engine_cache_hits_total",
 		"Blocks of tables that were in memory.", float64(m.BlockCache.Hits), "engine", name)
-	e.put(prometheus.CounterValue, "engine_cache_misses_total",
-		"Blocks of tables that were read from the disk.", float64(m.BlockCache.Misses), "engine",
-		name)
+	e.emit(prometheus.CounterValue, "engine_cache_misses_total",
+		"Blocks of tables that were read from the disk.", float64(m.BlockCache.Misses), "engine", name)
+
 	var fsync dto.Metric
 	if m.LogWriter.FsyncLatency == nil || m.LogWriter.FsyncLatency.Write(&fsync) != nil {
 		return
 	}
+
 	buckets := map[float64]uint64{}
 	for _, b := range fsync.GetHistogram().GetBucket() {
 		buckets[b.GetUpperBound()/float64(time.Second)] = b.GetCumulativeCount()
 	}
+
 	e.out <- prometheus.MustNewConstHistogram(prometheus.NewDesc(namespace+
 		"engine_wal_fsync_seconds", "How long the log took to reach the disk.", []string{"engine"},
 		nil),

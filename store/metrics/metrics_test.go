@@ -12,8 +12,9 @@ import (
 	"cartwheel/store/transport"
 )
 
-// expect scrapes a node with the given counts and checks that the page contains the wanted lines.
-func expect(t *testing.T, counts map[string]uint64, wanted ...string) {
+// expectMetrics scrapes a node with the given counts and checks that the page contains the wanted
+// lines.
+func expectMetrics(t *testing.T, counts map[string]uint64, wanted ...string) {
 	t.Helper()
 	m := New(slog.New(slog.DiscardHandler))
 	m.Show(Source{
@@ -22,6 +23,7 @@ func expect(t *testing.T, counts map[string]uint64, wanted ...string) {
 		},
 		Engines: func() map[string]*pebble.Metrics { return nil },
 	})
+
 	page := httptest.NewRecorder()
 	m.Handler().ServeHTTP(page, httptest.NewRequest("GET", "/metrics", nil))
 	for _, want := range wanted {
@@ -33,7 +35,7 @@ func expect(t *testing.T, counts map[string]uint64, wanted ...string) {
 
 // Prometheus treats a decreasing counter as a restart, so a value that can fall must be a gauge.
 func TestValuesThatCanFallAreGauges(t *testing.T) {
-	expect(t, map[string]uint64{
+	expectMetrics(t, map[string]uint64{
 		"storage_set_aside": 2, "gossip_forked": 1, "hints_held": 3, "storage_damaged": 4,
 	},
 		"# TYPE cartwheel_storage_set_aside gauge\ncartwheel_storage_set_aside 2\n",
@@ -44,7 +46,7 @@ func TestValuesThatCanFallAreGauges(t *testing.T) {
 }
 
 func TestTimesAreInSecondsAndStillInMicroseconds(t *testing.T) {
-	expect(t, map[string]uint64{
+	expectMetrics(t, map[string]uint64{
 		"admission_waited_hint_microseconds":    2_500_000,
 		"admission_foreground_p99_microseconds": 3_000,
 	},
