@@ -13,8 +13,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// An attempt is one put or delete of the random test and what its client knew.
-type attempt struct {
+// A writeAttempt is one put or delete of the random test and what its client knew.
+type writeAttempt struct {
 	value   string
 	deletes bool     // the attempt is a delete, and writes no value
 	past    []string // the values that its context covers
@@ -28,10 +28,10 @@ type attempt struct {
 func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
-			inCluster(t, func(t *testing.T, c *cluster) {
+			withCluster(t, func(t *testing.T, c *cluster) {
 				keys := []store.Key{"cart:1", "cart:2", "cart:3"}
 				var mu sync.Mutex
-				attempts := map[store.Key][]attempt{}
+				attempts := map[store.Key][]writeAttempt{}
 				var clients sync.WaitGroup
 				for i := range 4 {
 					r := rand.New(rand.NewPCG(seed, uint64(i)))
@@ -47,19 +47,22 @@ func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
 						}
 					})
 				}
+
 				c.injectFaults(rand.New(rand.NewPCG(seed, 99)))
 				clients.Wait()
-				c.net.split()
-				c.settle()
+				c.net.partition()
+				c.waitUntilSettled()
+
 				deletes := 0
 				for _, key := range keys {
-					c.judge(key, attempts[key])
+					c.checkNoWriteLost(key, attempts[key])
 					for _, a := range attempts[key] {
 						if a.deletes && a.outcome == store.OutcomeOK {
 							deletes++
 						}
 					}
 				}
+
 				if deletes == 0 {
 					t.Error("no delete was acknowledged, so nothing was tested")
 				}
@@ -70,12 +73,12 @@ func TestNoAcknowledgedWriteIsLostUnderRandomFaults(t *testing.T) {
 }
 
 // writeOnce writes through a random node. Half of the writes use the context of a preceding read.
-func (c *cluster) writeOnce(r *rand.Rand, key store.Key, value string, mode store.Mode) attempt {
-	ctx, cancel := context.WithTimeout(context.Background(),
-		time.Duration(1+r.IntN(3000))*time.Millisecond)
+func (c *cluster) writeOnce(r *rand.Rand, key store.Key, value string, mode store.Mode) writeAttempt {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(1+r.IntN(3000))*time.Millisecond)
 	defer cancel()
+
 	cl := c.client(five[r.IntN(5)])
-	a := attempt{value: value}
+	a := writeAttempt{value: value}
 	var past store.Context
 	if r.IntN(2) == 0 {
 		if res, err := cl.Get(ctx, key, store.ReadOptions{
@@ -85,12 +88,14 @@ func (c *cluster) writeOnce(r *rand.Rand, key store.Key, value string, mode stor
 			past, a.past = res.Context, values(res.Siblings)
 		}
 	}
+
 	var err error
 	if a.deletes = past != nil && r.IntN(3) == 0; a.deletes {
 		_, err = cl.Delete(ctx, key, past, store.WriteOptions{Mode: mode})
 	} else {
 		_, err = cl.Put(ctx, key, []byte(value), past, store.WriteOptions{Mode: mode})
 	}
+
 	a.outcome = client.Outcome(err)
 	return a
 }
@@ -101,7 +106,7 @@ func (c *cluster) checkTrees() {
 	for _, id := range five {
 		report, err := c.admin(id).Trees(context.Background(), true)
 		if err != nil || report.Check.Drift() > 0 || report.Check.Damaged > 0 {
-			c.t.Errorf("%s: trees %+v, %v", id, report.Check, err)
+			c.t.Errorf("%s: trees %+v, %v; want no drift or damage", id, report.Check, err)
 		}
 	}
 }
@@ -115,9 +120,9 @@ func (c *cluster) injectFaults(r *rand.Rand) {
 			nodes := slices.Clone(five)
 			r.Shuffle(5, func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 			at := 1 + r.IntN(4)
-			c.net.split(nodes[:at], nodes[at:])
+			c.net.partition(nodes[:at], nodes[at:])
 		case 1:
-			c.net.split()
+			c.net.partition()
 		case 2:
 			for _, id := range five {
 				if r.IntN(2) == 0 {
@@ -130,34 +135,34 @@ func (c *cluster) injectFaults(r *rand.Rand) {
 	}
 }
 
-func (c *cluster) judge(key store.Key, attempts []attempt) {
+func (c *cluster) checkNoWriteLost(key store.Key, attempts []writeAttempt) {
 	c.t.Helper()
-	final := values(c.copies(key).Siblings)
+	final := values(c.agreedState(key).Siblings)
 	acked := 0
 	for _, a := range attempts {
-		replaced := slices.ContainsFunc(attempts, func(b attempt) bool {
+		replaced := slices.ContainsFunc(attempts, func(b writeAttempt) bool {
 			return b.outcome != store.OutcomeNotWritten && slices.Contains(b.past, a.value)
 		})
 		if a.outcome == store.OutcomeOK {
 			for _, gone := range a.past {
 				if gone != "†" && slices.Contains(final, gone) {
-					c.t.Errorf("%s: %s was removed by %+v and is back; replicas hold %q", key, gone,
-						a, final)
+					c.t.Errorf("%s: %s was removed by %+v and is back; replicas hold %q", key, gone, a, final)
 				}
 			}
 		}
+
 		switch {
 		case a.deletes:
 		case a.outcome == store.OutcomeOK:
 			acked++
 			if !slices.Contains(final, a.value) && !replaced {
-				c.t.Errorf("%s: %s was acknowledged and is lost; replicas hold %q", key, a.value,
-					final)
+				c.t.Errorf("%s: %s was acknowledged and is lost; replicas hold %q", key, a.value, final)
 			}
 		case a.outcome == store.OutcomeNotWritten && (slices.Contains(final, a.value) || replaced):
 			c.t.Errorf("%s: %s failed definitely, but is visible", key, a.value)
 		}
 	}
+
 	c.t.Logf("%s: %d attempts, %d acknowledged, %d live", key, len(attempts), acked, len(final))
 	if acked == 0 {
 		c.t.Errorf("%s: no write was acknowledged, so nothing was tested", key)

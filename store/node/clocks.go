@@ -14,13 +14,14 @@ func (n *Node) watchClocks(h transition.History) {
 	n.clocks.Watch(slices.DeleteFunc(memberIDs(h), h.Fenced))
 }
 
-// A cautiousClock returns the earlier of this node's time and the time that a majority of the
-// members has reached. So a clock that runs ahead cannot make a tombstone look older than it is.
-type cautiousClock struct {
+// A majorityBoundedClock returns the earlier of this node's time and the time that a majority of
+// the members has reached. So a clock that runs ahead cannot make a tombstone look older than it
+// is.
+type majorityBoundedClock struct {
 	own    clock.Clock
 	others *skew.Watcher
 }
 
-func (c cautiousClock) Now() time.Time {
+func (c majorityBoundedClock) Now() time.Time {
 	return slices.MinFunc([]time.Time{c.own.Now(), c.others.Passed()}, time.Time.Compare)
 }

@@ -136,6 +136,7 @@ func (c Config) withDefaults() Config {
 	orElse(&c.ForwardTimeout, 2*c.ReplicaTimeout)
 	orElse(&c.FallbackAfter, c.ReplicaTimeout/4)
 	orElse(&c.StragglerWait, c.ReplicaTimeout/10)
+
 	if c.N == 0 {
 		c.N = ring.DefaultReplicas
 	}
@@ -145,6 +146,7 @@ func (c Config) withDefaults() Config {
 	if c.OnMembers == nil {
 		c.OnMembers = func([]store.Member) {}
 	}
+
 	if c.OnDrain == nil {
 		c.OnDrain = func(bool) {}
 	}
@@ -154,6 +156,7 @@ func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	c.Logger = c.Logger.With("node", string(c.ID))
 	return c
 }
@@ -167,9 +170,9 @@ func (c Config) validate() error {
 	if c.ID == "" {
 		errs = append(errs, fmt.Errorf("a node without a name: %w", store.ErrInvalid))
 	}
-	if self, ok := c.member(); len(c.Members) > 0 && !ok {
-		errs = append(errs, fmt.Errorf("node %q is not among the members: %w", c.ID,
-			store.ErrInvalid))
+
+	if self, ok := c.selfMember(); len(c.Members) > 0 && !ok {
+		errs = append(errs, fmt.Errorf("node %q is not among the members: %w", c.ID, store.ErrInvalid))
 	} else if ok && c.Address != "" && c.Address != self.Address {
 		errs = append(errs, fmt.Errorf("node %q is at %s among the members, and itself says %s: %w",
 			c.ID, self.Address, c.Address, store.ErrInvalid))
@@ -177,8 +180,8 @@ func (c Config) validate() error {
 	return errors.Join(errs...)
 }
 
-// member returns this node's entry in Members.
-func (c Config) member() (store.Member, bool) {
+// selfMember returns this node's entry in Members.
+func (c Config) selfMember() (store.Member, bool) {
 	i := slices.IndexFunc(c.Members, func(m store.Member) bool { return m.ID == c.ID })
 	if i < 0 {
 		return store.Member{ID: c.ID, Address: c.Address}, false
@@ -186,8 +189,8 @@ func (c Config) member() (store.Member, bool) {
 	return c.Members[i], true
 }
 
-// history returns the first history of a node with a new disk.
-func (c Config) history() (transition.History, error) {
+// initialHistory returns the first history of a node with a new disk.
+func (c Config) initialHistory() (transition.History, error) {
 	if len(c.Members) == 0 {
 		return transition.History{}, nil
 	}

@@ -8,31 +8,31 @@ import (
 	"cartwheel/store/storage"
 )
 
-// rotten selects a record that reads as corrupted until it is overwritten.
-type rotten struct {
+// corruptRecord selects a record that reads as corrupted until it is overwritten.
+type corruptRecord struct {
 	mu  sync.Mutex
 	key store.Key
 	was []byte
 }
 
-func (r *rotten) begin(key store.Key) {
+func (r *corruptRecord) begin(key store.Key) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.key = key
 }
 
-// A decaying disk flips a bit in reads of the selected record.
-type decaying struct {
+// A corruptingDisk flips a bit in reads of the selected record.
+type corruptingDisk struct {
 	storage.KV
-	rot *rotten
+	rot *corruptRecord
 }
 
-func (d decaying) Get(at []byte) ([]byte, bool, error) {
+func (d corruptingDisk) Get(at []byte) ([]byte, bool, error) {
 	b, ok, err := d.KV.Get(at)
 	d.rot.mu.Lock()
 	defer d.rot.mu.Unlock()
-	if d.rot.key == "" || !ok || !bytes.HasPrefix(at, []byte("d/")) || !bytes.HasSuffix(at,
-		[]byte(d.rot.key)) {
+
+	if d.rot.key == "" || !ok || !bytes.HasPrefix(at, []byte("d/")) || !bytes.HasSuffix(at, []byte(d.rot.key)) {
 		return b, ok, err
 	}
 	if d.rot.was == nil {

@@ -12,8 +12,8 @@ import (
 // quarantinedMax limits the number of quarantined keys in a status.
 const quarantinedMax = 100
 
-// quarantined returns the first keys whose records are in quarantine.
-func (n *Node) quarantined() (keys []store.Key) {
+// quarantinedKeys returns the first keys whose records are in quarantine.
+func (n *Node) quarantinedKeys() (keys []store.Key) {
 	for _, u := range n.disk.Unreadable() {
 		if u.Key != "" {
 			keys = append(keys, u.Key)
@@ -25,13 +25,13 @@ func (n *Node) quarantined() (keys []store.Key) {
 
 // Salvage merges the readable records of a damaged directory into the node's records. Transfers
 // then hand over those of partitions that the node does not own.
-func (i inspector) Salvage(ctx context.Context, dir string) (read, changed int, err error) {
+func (i nodeInspector) Salvage(ctx context.Context, dir string) (read, changed int, err error) {
 	defer i.n.disk.noteChange()
 	return i.n.disk.Salvage(ctx, dir)
 }
 
 // AcceptLoss ends the quarantine of a key. It returns 1 if the key was quarantined, or else 0.
-func (i inspector) AcceptLoss(ctx context.Context, key store.Key) (released int, err error) {
+func (i nodeInspector) AcceptLoss(ctx context.Context, key store.Key) (released int, err error) {
 	h := i.n.placement.Now()
 	if !h.Joined() {
 		return 0, fmt.Errorf("%s has not joined a cluster: %w", i.n.config.ID, store.ErrNotMember)
@@ -44,8 +44,8 @@ func (i inspector) AcceptLoss(ctx context.Context, key store.Key) (released int,
 	return 1, nil
 }
 
-// damage describes the node's damage, and counts its lost partitions.
-func (n *Node) damage() (text string, lost int) {
+// describeDamage describes the node's damage, and counts its lost partitions.
+func (n *Node) describeDamage() (text string, lost int) {
 	partitions := ring.PartitionsMax
 	if h := n.placement.Now(); h.Joined() {
 		partitions = h.Newest().Layout.Partitions()

@@ -24,6 +24,7 @@ func flipBits(t *testing.T, fs vfs.FS, dir string, match func(name string) bool)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range names {
 		at := path.Join(dir, name)
 		info, err := fs.Stat(at)
@@ -37,14 +38,17 @@ func flipBits(t *testing.T, fs vfs.FS, dir string, match func(name string) bool)
 		if !match(name) || info.Size() == 0 {
 			continue
 		}
+
 		f, err := fs.Open(at)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		b, err := io.ReadAll(f)
 		if err = errors.Join(err, f.Close()); err != nil {
 			t.Fatal(err)
 		}
+
 		b = bytes.Clone(b)
 		b[len(b)/2] ^= 4
 		if f, err = fs.Create(at, vfs.WriteCategoryUnspecified); err == nil {
@@ -61,19 +65,20 @@ func flipBits(t *testing.T, fs vfs.FS, dir string, match func(name string) bool)
 
 // A node with damaged files has lost acknowledged writes. It starts, but must not answer "not
 // found" until it has copied them from the other owners.
-func TestANodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
+func TestNodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 	for _, files := range []string{"MANIFEST", ".log", ".sst"} {
 		t.Run(files, func(t *testing.T) {
 			change := func(c *node.Config) { c.MemtableSizeBytes = 64 << 10 } // so that there are tables
-			inClusterOf(t, change, func(t *testing.T, c *cluster) {
+			withConfiguredCluster(t, change, func(t *testing.T, c *cluster) {
 				ctx := context.Background()
-				key, owners := c.keyOf("n1")
+				key, owners := c.keyLedBy("n1")
 				second, third := owners[1], owners[2]
 				c.stop(third)
 				if _, err := c.client("n1").Put(ctx, key, []byte("milk"), nil,
 					store.WriteOptions{W: 2, Mode: store.Strict}); err != nil {
 					t.Fatal(err)
 				}
+
 				for i := range 300 { // so that the write is not the last one of the log
 					other := store.Key(fmt.Sprintf("%s/%d", key, i))
 					if _, err := c.client("n1").Put(ctx, other, bytes.Repeat([]byte("x"), 200), nil,
@@ -81,6 +86,7 @@ func TestANodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
+
 				c.stop(second)
 				c.stop("n1")
 				if flipBits(t, c.disks["n1"], "data", func(name string) bool {
@@ -88,17 +94,18 @@ func TestANodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 				}) == 0 {
 					t.Fatal("no such file")
 				}
+
 				c.start("n1")
 				c.start(third)
 				time.Sleep(time.Minute)
 				res, err := c.client(third).Get(ctx, key, store.ReadOptions{R: 2, Mode: store.Strict})
 				if err == nil && fmt.Sprint(values(res.Siblings)) != "[milk]" {
-					t.Errorf("a read without the last owner that has the write shows %v",
-						values(res.Siblings))
+					t.Errorf("a read without the last owner that has the write shows %v", values(res.Siblings))
 				}
+
 				c.start(second)
-				c.settle()
-				if got := c.copies(key); fmt.Sprint(values(got.Siblings)) != "[milk]" {
+				c.waitUntilSettled()
+				if got := c.agreedState(key); fmt.Sprint(values(got.Siblings)) != "[milk]" {
 					t.Errorf("all hold %v", values(got.Siblings))
 				}
 				if st, err := c.admin("n1").Status(ctx); err != nil || st.Damage != "" {
@@ -111,8 +118,8 @@ func TestANodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 
 // A node with a new disk and its old id copies the missing data in batches, and refuses reads
 // until it has finished.
-func TestANewDiskIsFilledSoon(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+func TestNewDiskIsFilledSoon(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		const keys = 2000
 		for i := range keys {
@@ -121,6 +128,7 @@ func TestANewDiskIsFilledSoon(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		c.stop("n1")
 		c.disks["n1"] = nil
 		c.start("n1")
@@ -138,6 +146,7 @@ func TestANewDiskIsFilledSoon(t *testing.T) {
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
+
 		st, err := c.admin("n1").Status(ctx)
 		if err != nil || !refused || st.Counters["transfer_copied"] < keys/10 {
 			t.Errorf("copied %d, refused reads: %v, %v", st.Counters["transfer_copied"], refused, err)

@@ -12,32 +12,32 @@ import (
 	"cartwheel/store/version"
 )
 
-// A disk is the node's storage, with the time of its last change. The result of a comparison with
-// a peer is still valid if the comparison began after that time.
-type disk struct {
+// A trackedDisk is the node's storage, with the time of its last change. The result of a comparison
+// with a peer is still valid if the comparison began after that time.
+type trackedDisk struct {
 	*storage.Replica
-	now     func() time.Duration
-	changed atomic.Int64  // time of the last change
-	changes atomic.Uint64 // number of changes
+	now       func() time.Duration
+	changedAt atomic.Int64  // time of the last change
+	changes   atomic.Uint64 // number of changes
 }
 
-func newDisk(r *storage.Replica, now func() time.Duration) *disk {
-	d := &disk{Replica: r, now: now}
-	d.changed.Store(int64(now()))
+func newTrackedDisk(r *storage.Replica, now func() time.Duration) *trackedDisk {
+	d := &trackedDisk{Replica: r, now: now}
+	d.changedAt.Store(int64(now()))
 	return d
 }
 
 // Put writes a version (see [storage.Replica.Put]).
-func (d *disk) Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	w storage.Write,
+func (d *trackedDisk) Put(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w storage.Write,
 ) (version.Set, error) {
 	defer d.noteChange()
 	return d.Replica.Put(ctx, p, key, hintFor, w)
 }
 
 // Merge merges a set (see [storage.Replica.Merge]).
-func (d *disk) Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set,
+func (d *trackedDisk) Merge(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	changed, err := d.Replica.Merge(ctx, p, key, hintFor, s)
 	if changed || err != nil { // after an error it may have changed
@@ -47,8 +47,8 @@ func (d *disk) Merge(ctx context.Context, p ring.Partition, key store.Key, hintF
 }
 
 // Buffer merges a set (see [storage.Replica.Buffer]).
-func (d *disk) Buffer(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set,
+func (d *trackedDisk) Buffer(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	changed, err := d.Replica.Buffer(ctx, p, key, hintFor, s)
 	if changed || err != nil {
@@ -58,9 +58,7 @@ func (d *disk) Buffer(ctx context.Context, p ring.Partition, key store.Key, hint
 }
 
 // MergeAll merges states (see [storage.Replica.MergeAll]).
-func (d *disk) MergeAll(ctx context.Context, p ring.Partition, states []storage.State) (int,
-	error,
-) {
+func (d *trackedDisk) MergeAll(ctx context.Context, p ring.Partition, states []storage.State) (int, error) {
 	changed, err := d.Replica.MergeAll(ctx, p, states)
 	if changed > 0 || err != nil {
 		d.noteChange()
@@ -69,7 +67,7 @@ func (d *disk) MergeAll(ctx context.Context, p ring.Partition, states []storage.
 }
 
 // DropAll deletes records (see [storage.Replica.DropAll]).
-func (d *disk) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (int, error) {
+func (d *trackedDisk) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (int, error) {
 	dropped, err := d.Replica.DropAll(ctx, p, known)
 	if dropped > 0 || err != nil {
 		d.noteChange()
@@ -78,7 +76,7 @@ func (d *disk) DropAll(ctx context.Context, p ring.Partition, known []merkle.Lea
 }
 
 // Prune removes entries from vectors (see [storage.Replica.Prune]).
-func (d *disk) Prune(ctx context.Context, p ring.Partition, known []storage.Retired) (int, error) {
+func (d *trackedDisk) Prune(ctx context.Context, p ring.Partition, known []storage.Retired) (int, error) {
 	pruned, err := d.Replica.Prune(ctx, p, known)
 	if pruned > 0 || err != nil {
 		d.noteChange()
@@ -87,13 +85,12 @@ func (d *disk) Prune(ctx context.Context, p ring.Partition, known []storage.Reti
 }
 
 // noteChange records the time of a completed change. If calls overlap, the later time is kept.
-func (d *disk) noteChange() {
+func (d *trackedDisk) noteChange() {
 	d.changes.Add(1)
 	now := int64(d.now())
-	for last := d.changed.Load(); last < now && !d.changed.CompareAndSwap(last,
-		now); last = d.changed.Load() {
+	for last := d.changedAt.Load(); last < now && !d.changedAt.CompareAndSwap(last, now); last = d.changedAt.Load() {
 	}
 }
 
 // lastChange returns when the disk last changed.
-func (d *disk) lastChange() time.Duration { return time.Duration(d.changed.Load()) }
+func (d *trackedDisk) lastChange() time.Duration { return time.Duration(d.changedAt.Load()) }

@@ -30,7 +30,7 @@ func TestAllNodesLosePowerAtOnce(t *testing.T) {
 			change := func(n *node.Config) {
 				n.Durability, n.ObjectBuffer, n.FlushAfter = c.durability, true, time.Hour
 			}
-			inClusterOf(t, change, func(t *testing.T, cl *cluster) {
+			withConfiguredCluster(t, change, func(t *testing.T, cl *cluster) {
 				ctx, keys := context.Background(), []store.Key{}
 				for i := range 20 {
 					key := store.Key(fmt.Sprint("cart:", i))
@@ -40,13 +40,16 @@ func TestAllNodesLosePowerAtOnce(t *testing.T) {
 					}
 					keys = append(keys, key)
 				}
+
 				for _, id := range five {
 					cl.crash(id)
 				}
+
 				for _, id := range five {
 					cl.start(id)
 				}
-				cl.settle()
+
+				cl.waitUntilSettled()
 				lost := 0
 				for _, key := range keys {
 					res, err := cl.client("n1").Get(ctx, key, store.ReadOptions{})
@@ -56,10 +59,11 @@ func TestAllNodesLosePowerAtOnce(t *testing.T) {
 					if !slices.Equal(values(res.Siblings), []string{"milk"}) {
 						lost++
 					}
-					if cl.copies(key); c.kept && lost > 0 {
+					if cl.agreedState(key); c.kept && lost > 0 {
 						t.Errorf("%q was acknowledged and is lost", key)
 					}
 				}
+
 				if !c.kept && lost == 0 {
 					t.Error("nothing was lost: the power loss had no effect, or a buffered write was synced")
 				}

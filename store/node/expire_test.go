@@ -15,8 +15,8 @@ import (
 
 // A put with a TTL permanently replaces the versions that its context covers. After it expires it
 // counts as deleted, and a concurrent value stays.
-func TestAValueExpires(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+func TestValueExpires(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		cl := c.client("n1")
 		shows := func(key store.Key, want ...string) store.Context {
@@ -36,8 +36,7 @@ func TestAValueExpires(t *testing.T) {
 		}
 		put := func(key store.Key, value string, past store.Context, ttl time.Duration) {
 			t.Helper()
-			if _, err := cl.Put(ctx, key, []byte(value), past,
-				store.WriteOptions{TTL: ttl}); err != nil {
+			if _, err := cl.Put(ctx, key, []byte(value), past, store.WriteOptions{TTL: ttl}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -51,9 +50,8 @@ func TestAValueExpires(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		past := shows("a", "†")
 		shows("b", "†", "long")
-		if page, err := cl.List(ctx, "", "", 0); err != nil || !slices.Equal(page.Keys,
-			[]store.Key{"b"}) {
-			t.Errorf("listed %q, %v", page.Keys, err)
+		if page, err := cl.List(ctx, "", "", 0); err != nil || !slices.Equal(page.Keys, []store.Key{"b"}) {
+			t.Errorf("listed %q, %v; want only b", page.Keys, err)
 		}
 		put("a", "again", past, 0)
 		time.Sleep(time.Hour)
@@ -61,38 +59,36 @@ func TestAValueExpires(t *testing.T) {
 		shows("b", "†", "†")
 
 		for _, ttl := range []time.Duration{-1, store.TTLMax + 1} {
-			if _, err := cl.Put(ctx, "c", nil, nil, store.WriteOptions{TTL: ttl}); !errors.Is(err,
-				store.ErrInvalid) {
+			if _, err := cl.Put(ctx, "c", nil, nil, store.WriteOptions{TTL: ttl}); !errors.Is(err, store.ErrInvalid) {
 				t.Errorf("a time to live of %v: %v", ttl, err)
 			}
 		}
-		if _, err := cl.Delete(ctx, "a", past, store.WriteOptions{TTL: 1}); !errors.Is(err,
-			store.ErrInvalid) {
+		if _, err := cl.Delete(ctx, "a", past, store.WriteOptions{TTL: 1}); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("a delete with a time to live: %v", err)
 		}
 	})
 }
 
 func TestExpiredValuesAreCollected(t *testing.T) {
-	inClusterOf(t, collecting, func(t *testing.T, c *cluster) {
+	withConfiguredCluster(t, enableCollection, func(t *testing.T, c *cluster) {
 		c.put("n1", "a", "short", store.WriteOptions{TTL: time.Minute})
 		c.put("n1", "b", "long", store.WriteOptions{TTL: 10 * time.Hour})
 		time.Sleep(50 * time.Second)
-		if c.gone("a") {
+		if c.isCollected("a") {
 			t.Error("the value is gone before its time")
 		}
-		c.waitFor("collection", func() bool { return c.gone("a") })
-		if c.gone("b") {
+		c.waitFor("collection", func() bool { return c.isCollected("a") })
+		if c.isCollected("b") {
 			t.Error("another value is gone, too")
 		}
 	})
 }
 
-// skewing returns a configuration with tombstone collection, in which the clock of n1 is off by
-// offset.
-func skewing(offset time.Duration) func(*node.Config) {
+// withSkewedClock returns a configuration with tombstone collection, in which the clock of n1 is
+// off by offset.
+func withSkewedClock(offset time.Duration) func(*node.Config) {
 	return func(c *node.Config) {
-		if collecting(c); c.ID == "n1" {
+		if enableCollection(c); c.ID == "n1" {
 			wrong := &clock.Skewed{Base: clock.System}
 			wrong.Set(offset)
 			c.Clock = wrong
@@ -105,7 +101,7 @@ var offsets = []time.Duration{0, 24 * time.Hour, -24 * time.Hour}
 // A heartbeat writes without a context, and each value has expired before the next one.
 func TestExpiredValuesMakeRoom(t *testing.T) {
 	for _, offset := range offsets {
-		inClusterWith(t, five[:3], skewing(offset), func(t *testing.T, c *cluster) {
+		withClusterOfNodes(t, five[:3], withSkewedClock(offset), func(t *testing.T, c *cluster) {
 			time.Sleep(time.Second)
 			c.put("n2", "beat", "stays", store.WriteOptions{TTL: time.Hour})
 			for range 2 * store.SiblingsMax {
@@ -124,12 +120,13 @@ func TestExpiredValuesMakeRoom(t *testing.T) {
 
 func TestOneWrongClockIsReportedAndExpiresNothing(t *testing.T) {
 	for _, offset := range offsets[1:] {
-		inClusterWith(t, five[:3], skewing(offset), func(t *testing.T, c *cluster) {
+		withClusterOfNodes(t, five[:3], withSkewedClock(offset), func(t *testing.T, c *cluster) {
 			time.Sleep(time.Second)
 			const keys = 13
 			for i := range keys {
 				c.put(five[i%3], store.Key(fmt.Sprint(i)), "v", store.WriteOptions{TTL: time.Hour})
 			}
+
 			time.Sleep(2 * time.Minute) // many rounds of collection
 			for _, id := range five[:3] {
 				page, err := c.client(id).List(t.Context(), "", "", 0)

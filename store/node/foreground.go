@@ -22,72 +22,84 @@ func (n *Node) openDisk() (err error) {
 			return err
 		}
 	}
+
 	replica, err := storage.Open(storage.Options{
-		FS: c.FS, Dir: c.Dir, Self: c.ID, Rand: c.Rand, Clock: c.Clock, Logger: c.Logger,
-		Wrap: c.Disk, Expiry: n.clocks,
-		MemtableSizeBytes: c.MemtableSizeBytes, CacheSizeBytes: c.CacheSizeBytes,
-		GroupCommit: c.GroupCommit, ShareSyncs: c.ShareSyncs, Yield: c.Yield,
-		Pause: c.Pause, HintSizeBytesMax: c.HintSizeBytesMax,
-		FlushAfter: c.FlushAfter, PageKeys: c.BatchKeys,
-		Admit: n.admission.Of(admission.Rebuild), OnStall: n.admission.Stalled,
-		OnDamage: c.OnDamage,
+		FS:                c.FS,
+		Dir:               c.Dir,
+		Self:              c.ID,
+		Rand:              c.Rand,
+		Clock:             c.Clock,
+		Logger:            c.Logger,
+		Wrap:              c.Disk,
+		Expiry:            n.clocks,
+		MemtableSizeBytes: c.MemtableSizeBytes,
+		CacheSizeBytes:    c.CacheSizeBytes,
+		GroupCommit:       c.GroupCommit,
+		ShareSyncs:        c.ShareSyncs,
+		Yield:             c.Yield,
+		Pause:             c.Pause,
+		HintSizeBytesMax:  c.HintSizeBytesMax,
+		FlushAfter:        c.FlushAfter,
+		PageKeys:          c.BatchKeys,
+		Admit:             n.admission.Of(admission.Rebuild),
+		OnStall:           n.admission.Stalled,
+		OnDamage:          c.OnDamage,
 	})
 	if err != nil {
 		return err
 	}
-	n.disk = newDisk(replica, c.Now)
+
+	n.disk = newTrackedDisk(replica, c.Now)
 	return nil
 }
 
-// A foreground wraps the disk for client requests, whichever node coordinates them. It reports
+// A foregroundDisk wraps the disk for client requests, whichever node coordinates them. It reports
 // their latency to the admission gate, which throttles background work accordingly. Operations
 // without a request id, such as hints and repairs from other nodes, are not measured.
-type foreground struct {
-	*disk
+type foregroundDisk struct {
+	*trackedDisk
 	admission *admission.Gate
 }
 
-// observe records the latency of an operation that began at the given time.
-func (f foreground) observe(ctx context.Context, began time.Duration) {
+// observeLatency records the latency of an operation that began at the given time.
+func (f foregroundDisk) observeLatency(ctx context.Context, began time.Duration) {
 	if store.RequestOf(ctx) != "" {
 		f.admission.Observe(f.now() - began)
 	}
 }
 
 // Get reads a key (see [storage.Replica.Get]).
-func (f foreground) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
-	defer f.observe(ctx, f.now())
-	return f.disk.Get(ctx, p, key)
+func (f foregroundDisk) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
+	defer f.observeLatency(ctx, f.now())
+	return f.trackedDisk.Get(ctx, p, key)
 }
 
 // Recall reads a key (see [storage.Replica.Recall]).
-func (f foreground) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set,
-	error,
-) {
-	defer f.observe(ctx, f.now())
-	return f.disk.Recall(ctx, p, key)
+func (f foregroundDisk) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
+	defer f.observeLatency(ctx, f.now())
+	return f.trackedDisk.Recall(ctx, p, key)
 }
 
 // Put writes a version (see [storage.Replica.Put]).
-func (f foreground) Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	w storage.Write,
+func (f foregroundDisk) Put(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w storage.Write,
 ) (version.Set, error) {
-	defer f.observe(ctx, f.now())
-	return f.disk.Put(ctx, p, key, hintFor, w)
+	defer f.observeLatency(ctx, f.now())
+	return f.trackedDisk.Put(ctx, p, key, hintFor, w)
 }
 
 // Merge merges a set (see [storage.Replica.Merge]).
-func (f foreground) Merge(ctx context.Context, p ring.Partition, key store.Key,
-	hintFor store.NodeID, s version.Set,
+func (f foregroundDisk) Merge(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
-	defer f.observe(ctx, f.now())
-	return f.disk.Merge(ctx, p, key, hintFor, s)
+	defer f.observeLatency(ctx, f.now())
+	return f.trackedDisk.Merge(ctx, p, key, hintFor, s)
 }
 
 // Buffer merges a set (see [storage.Replica.Buffer]).
-func (f foreground) Buffer(ctx context.Context, p ring.Partition, key store.Key,
-	hintFor store.NodeID, s version.Set,
+func (f foregroundDisk) Buffer(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
-	defer f.observe(ctx, f.now())
-	return f.disk.Buffer(ctx, p, key, hintFor, s)
+	defer f.observeLatency(ctx, f.now())
+	return f.trackedDisk.Buffer(ctx, p, key, hintFor, s)
 }

@@ -17,39 +17,46 @@ import (
 	"cartwheel/store/version"
 )
 
-// An inspector implements the Admin service.
-type inspector struct{ n *Node }
+// A nodeInspector implements the Admin service.
+type nodeInspector struct{ n *Node }
 
 // Copy returns the node's own record of a key, and the owners for which it has hints of the key.
-func (i inspector) Copy(ctx context.Context, key store.Key) (transport.Copy, error) {
+func (i nodeInspector) Copy(ctx context.Context, key store.Key) (transport.Copy, error) {
 	h := i.n.placement.Now()
 	if !h.Joined() {
-		return transport.Copy{}, fmt.Errorf("%s has not joined a cluster: %w", i.n.config.ID,
-			store.ErrNotMember)
+		return transport.Copy{}, fmt.Errorf("%s has not joined a cluster: %w", i.n.config.ID, store.ErrNotMember)
 	}
+
 	layout := h.Newest().Layout
 	p := layout.Partition(key)
 	set, err := i.n.disk.Record(ctx, p, key)
 	if err != nil {
 		return transport.Copy{}, err
 	}
+
 	hints, err := i.n.disk.Replica.Hints(ctx, p, key)
 	if err != nil {
 		return transport.Copy{}, err
 	}
+
 	now := set.At(i.n.clocks.Now().UnixNano())
 	siblings := now.Siblings()
 	if i.n.config.Buckets.Of(key).LastWriteWins {
 		siblings = now.LastWritten() // the same as in a read
 	}
+
 	c := transport.Copy{
-		Node: i.n.config.ID, Owner: layout.Owns(i.n.config.ID, p), Siblings: siblings,
-		Context: version.Token{Vector: set.Vector}.Encode(key), Vector: set.Vector.String(),
-		Owners: layout.Owners(p),
+		Node:     i.n.config.ID,
+		Owner:    layout.Owns(i.n.config.ID, p),
+		Siblings: siblings,
+		Context:  version.Token{Vector: set.Vector}.Encode(key),
+		Vector:   set.Vector.String(),
+		Owners:   layout.Owners(p),
 	}
 	if !set.IsZero() {
 		c.State = set.Encode()
 	}
+
 	for _, h := range hints {
 		c.HintedFor = append(c.HintedFor, h.Target)
 	}
@@ -57,19 +64,19 @@ func (i inspector) Copy(ctx context.Context, key store.Key) (transport.Copy, err
 }
 
 // Hints returns the number of hints on this node, by owner.
-func (i inspector) Hints(ctx context.Context) ([]storage.HintStat, error) {
+func (i nodeInspector) Hints(ctx context.Context) ([]storage.HintStat, error) {
 	return i.n.disk.HintTargets(ctx)
 }
 
 // Trees describes the hash trees of all partitions in which the node has records.
-func (i inspector) Trees(ctx context.Context, check bool) (transport.TreeReport, error) {
+func (i nodeInspector) Trees(ctx context.Context, check bool) (transport.TreeReport, error) {
 	report := transport.TreeReport{Node: i.n.config.ID}
 	if check {
 		found, err := i.n.disk.CheckTrees(ctx)
 		if err != nil {
 			return report, err
 		}
-		if found.Tombstones, err = i.n.tombstones(ctx); err != nil {
+		if found.Tombstones, err = i.n.countOverdueTombstones(ctx); err != nil {
 			return report, err
 		}
 		report.Check = &found
@@ -82,14 +89,15 @@ func (i inspector) Trees(ctx context.Context, check bool) (transport.TreeReport,
 // even if each scan is late by a quarter of an interval.
 const overdueIntervals = 5
 
-// tombstones counts the node's own tombstones that are overdue: all nodes have searched several
-// times since they became old enough. It leaves out younger ones. A timestamp can be ahead of the
-// clock, because a wrong clock set it, or because it follows such a timestamp.
-func (n *Node) tombstones(ctx context.Context) (count int, err error) {
+// countOverdueTombstones counts the node's own tombstones that are overdue: all nodes have searched
+// several times since they became old enough. It leaves out younger ones. A timestamp can be ahead
+// of the clock, because a wrong clock set it, or because it follows such a timestamp.
+func (n *Node) countOverdueTombstones(ctx context.Context) (count int, err error) {
 	h := n.placement.Now()
 	if !h.Joined() {
 		return 0, nil
 	}
+
 	latest := n.config.Clock.Now().Add(
 		-n.config.TombstoneGrace - overdueIntervals*n.config.TombstoneInterval).UnixNano()
 	for p := range ring.Partition(h.Oldest().Layout.Partitions()) {
@@ -106,28 +114,38 @@ func (n *Node) tombstones(ctx context.Context) (count int, err error) {
 }
 
 // Status returns the state of the node.
-func (i inspector) Status(context.Context) (transport.Status, error) {
+func (i nodeInspector) Status(context.Context) (transport.Status, error) {
 	n := i.n
 	now := n.config.Now()
 	id, stored, coordinated := n.disk.Identity(), n.disk.Stats(), n.coordinator.Stats()
 	h := n.placement.Now()
 	st := transport.Status{
-		Node: n.config.ID, NodeNumber: id.Node, Incarnation: id.Incarnation, Version: h.Stamp(),
-		Live:   len(h.Live()),
-		Uptime: now - n.began, Wall: n.config.Clock.Now(), Hints: stored.Hints,
-		InFlight: coordinated.InFlight, WriteAge: now - n.disk.lastChange(),
-		Counters: n.counters(), Draining: n.server.Draining(),
+		Node:        n.config.ID,
+		NodeNumber:  id.Node,
+		Incarnation: id.Incarnation,
+		Version:     h.Stamp(),
+		Live:        len(h.Live()),
+		Uptime:      now - n.began,
+		Wall:        n.config.Clock.Now(),
+		Hints:       stored.Hints,
+		InFlight:    coordinated.InFlight,
+		WriteAge:    now - n.disk.lastChange(),
+		Counters:    n.counters(),
+		Draining:    n.server.Draining(),
 	}
+
 	if err := n.disk.Healthy(); err != nil {
 		st.Fault = err.Error()
 	}
 	if h.Joined() {
 		st.RingDigest = h.Newest().Layout.Digest()
 	}
-	st.Damage, _ = n.damage()
+
+	st.Damage, _ = n.describeDamage()
 	st.DamagedDirs = n.disk.DamagedDirs()
-	st.Quarantined = n.quarantined()
+	st.Quarantined = n.quarantinedKeys()
 	st.ClockOffset, st.ClockKnown = n.clocks.Offset()
+
 	st.Settled = h.Settled() && st.Hints == 0 && st.InFlight == 0 && st.Fault == "" && st.Damage == ""
 	for _, m := range h.Members() {
 		if m.ID == n.config.ID {
@@ -147,7 +165,7 @@ func (i inspector) Status(context.Context) (transport.Status, error) {
 }
 
 // Drain makes the node refuse new client requests, or ends that.
-func (i inspector) Drain(_ context.Context, draining bool) (transport.Drain, error) {
+func (i nodeInspector) Drain(_ context.Context, draining bool) (transport.Drain, error) {
 	n := i.n
 	if draining != n.server.Draining() {
 		n.log.Info("started or ended draining", "draining", draining)
@@ -161,7 +179,7 @@ func (i inspector) Drain(_ context.Context, draining bool) (transport.Drain, err
 
 // counters returns the counts of all parts since the start, by the names of metrics.
 func (n *Node) counters() map[string]uint64 {
-	_, lost := n.damage()
+	_, lost := n.describeDamage()
 	s, c, d, h := n.disk.Stats(), n.coordinator.Stats(), n.detector.Stats(), n.handoff.Stats()
 	g, t, m := n.gossip.Stats(), n.members.transfers.Stats(), n.members.driver.Stats()
 	tombs := n.reaper.Stats()
@@ -220,6 +238,7 @@ func (n *Node) counters() map[string]uint64 {
 		"detector_stalls":          d.Stalls,
 		"peer_calls_wasted":        n.silence.Wasted(),
 	}
+
 	n.addAdmissionCounters(out)
 	n.addRepairCounters(out)
 	for versions, gets := range c.Versions {
@@ -235,8 +254,7 @@ func (n *Node) addRepairCounters(out map[string]uint64) {
 		r = n.repair.Stats()
 	}
 	out["repair_rounds"], out["repair_broken"], out["repair_capped"] = r.Rounds, r.Broken, r.Capped
-	out["repair_checks"], out["repair_checks_broken"], out["repair_compared"] = r.Checks,
-		r.ChecksBroken, r.Compared
+	out["repair_checks"], out["repair_checks_broken"], out["repair_compared"] = r.Checks, r.ChecksBroken, r.Compared
 	out["repair_repaired"], out["repair_same"] = r.Repaired, r.Same
 }
 
@@ -250,17 +268,15 @@ func (n *Node) addAdmissionCounters(out map[string]uint64) {
 		out["admission_granted_"+k.String()] = uint64(a.Granted[k])
 		out["admission_waited_"+k.String()+"_microseconds"] = uint64(a.Waited[k].Microseconds())
 	}
-	out["admission_stalls"], out["admission_cuts"], out["admission_unpaid"] = a.Stalls, a.Cuts,
-		a.Unpaid
-	out["admission_granted_late"], out["admission_granted_beyond"] = uint64(a.Late),
-		uint64(math.Ceil(a.Beyond))
+	out["admission_stalls"], out["admission_cuts"], out["admission_unpaid"] = a.Stalls, a.Cuts, a.Unpaid
+	out["admission_granted_late"], out["admission_granted_beyond"] = uint64(a.Late), uint64(math.Ceil(a.Beyond))
 	out["admission_slices_per_second"] = uint64(a.Share)
 	out["admission_foreground_p99_microseconds"] = uint64(a.P99.Microseconds())
 }
 
 // Status returns the state of the node, like the Admin service.
 func (n *Node) Status(ctx context.Context) (transport.Status, error) {
-	return inspector{n}.Status(ctx)
+	return nodeInspector{n}.Status(ctx)
 }
 
 // Engines returns the metrics of the node's databases, by name.

@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// listed returns all keys with a prefix, read in pages of limit keys.
-func listed(t *testing.T, c *client.Client, prefix store.Key, limit int) (keys []store.Key) {
+// listAllKeys returns all keys with a prefix, read in pages of limit keys.
+func listAllKeys(t *testing.T, c *client.Client, prefix store.Key, limit int) (keys []store.Key) {
 	t.Helper()
 	var page store.KeyPage
 	for first := true; first || page.Next != ""; first = false {
@@ -30,7 +30,7 @@ func listed(t *testing.T, c *client.Client, prefix store.Key, limit int) (keys [
 }
 
 func TestAnyNodeListsTheKeysOfTheCluster(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		cl := c.client("n1")
 		var want []store.Key
@@ -46,31 +46,36 @@ func TestAnyNodeListsTheKeysOfTheCluster(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		for _, other := range []store.Key{"user", "user;", "\xff\xff"} {
 			if _, err := cl.Put(ctx, other, []byte("x"), nil, store.WriteOptions{}); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		for i, limit := range []int{1, 7, 60, store.PageKeysMax} {
-			if got := listed(t, c.client(five[i]), "user:", limit); !slices.Equal(got, want) {
+			if got := listAllKeys(t, c.client(five[i]), "user:", limit); !slices.Equal(got, want) {
 				t.Errorf("in pages of %d: got %q", limit, got)
 			}
 		}
+
 		all := append([]store.Key{"user"}, append(want, "user;", "\xff\xff")...)
-		if got := listed(t, cl, "", 50); !slices.Equal(got, all) {
+		if got := listAllKeys(t, cl, "", 50); !slices.Equal(got, all) {
 			t.Errorf("all keys: got %q", got)
 		}
+
 		for prefix, want := range map[store.Key][]store.Key{"\xff": {"\xff\xff"}, "no": nil} {
-			if got := listed(t, cl, prefix, 10); !slices.Equal(got, want) {
+			if got := listAllKeys(t, cl, prefix, 10); !slices.Equal(got, want) {
 				t.Errorf("keys with %q: got %q", prefix, got)
 			}
 		}
 		if page, err := cl.List(ctx, "user:", "v", 0); err != nil || len(page.Keys) > 0 {
 			t.Errorf("behind the prefix: %v, %v", page, err)
 		}
+
 		for _, limit := range []int{-1, store.PageKeysMax + 1} {
 			if _, err := cl.List(ctx, "", "", limit); !errors.Is(err, store.ErrInvalid) {
-				t.Errorf("a page of %d: %v", limit, err)
+				t.Errorf("a page of %d: %v, want ErrInvalid", limit, err)
 			}
 		}
 	})
@@ -78,11 +83,12 @@ func TestAnyNodeListsTheKeysOfTheCluster(t *testing.T) {
 
 // A listing fails if two owners of any partition are unreachable. One unreachable node does not
 // matter.
-func TestAListingNeedsAQuorumOfEveryPartition(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+func TestListingNeedsAQuorumOfEveryPartition(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		var want []store.Key
-		c.net.split([]store.NodeID{"n5"}, five[:4])
+		c.net.partition([]store.NodeID{"n5"}, five[:4])
+
 		// until the partition is detected, a write may be forwarded to an unreachable node
 		time.Sleep(10 * time.Second)
 		for i := range 40 {
@@ -92,15 +98,18 @@ func TestAListingNeedsAQuorumOfEveryPartition(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := listed(t, c.client("n2"), "", 9); !slices.Equal(got, want) {
+
+		if got := listAllKeys(t, c.client("n2"), "", 9); !slices.Equal(got, want) {
 			t.Errorf("without n5: got %q", got)
 		}
-		c.net.split([]store.NodeID{"n1"}, five[1:])
+
+		c.net.partition([]store.NodeID{"n1"}, five[1:])
 		time.Sleep(2 * time.Second) // until the other nodes consider n5 up again
-		if got := listed(t, c.client("n2"), "", 9); !slices.Equal(got, want) {
+		if got := listAllKeys(t, c.client("n2"), "", 9); !slices.Equal(got, want) {
 			t.Errorf("without n1: got %q", got)
 		}
-		c.net.split(five[:2], five[2:])
+
+		c.net.partition(five[:2], five[2:])
 		for _, id := range five {
 			page, err := c.client(id).List(ctx, "", "", 0)
 			var missed *store.QuorumError

@@ -17,8 +17,8 @@ import (
 	"cartwheel/store/transport"
 )
 
-// memberParts are the parts of a node that handle changes of the layout.
-type memberParts struct {
+// membershipComponents are the parts of a node that handle changes of the layout.
+type membershipComponents struct {
 	self      store.Member
 	keeper    *membership.Keeper
 	planner   *membership.Planner
@@ -29,41 +29,43 @@ type memberParts struct {
 // openMembership reads the history of layouts from disk, or takes the first one from the
 // configuration, and starts to gossip.
 func (n *Node) openMembership() error {
-	keeper, found, err := membership.Open(context.Background(), n.disk, n.config.history, n.log)
+	keeper, found, err := membership.Open(context.Background(), n.disk, n.config.initialHistory, n.log)
 	if err != nil {
 		return err
 	}
+
 	h := keeper.Now()
-	if found && len(n.config.Members) > 0 && !sameMembers(h.Newest().Layout.Members(),
-		n.config.Members) {
-		n.log.Info("ignored the configured members, because the disk has a layout", "version",
-			h.Newest().String())
+	if found && len(n.config.Members) > 0 && !sameMembers(h.Newest().Layout.Members(), n.config.Members) {
+		n.log.Info("ignored the configured members, because the disk has a layout", "version", h.Newest().String())
 	}
+
 	if h.Joined() {
 		l := h.Newest().Layout
 		if want := min(n.config.N, len(l.Members())); l.Replicas() != want {
 			return fmt.Errorf("the cluster has %d replicas, this node is configured for %d: %w",
 				l.Replicas(), n.config.N, store.ErrInvalid)
 		} else if want < n.config.N {
-			n.log.Warn("keeps fewer copies than configured until more nodes join", "copies", want,
-				"configured", n.config.N)
+			n.log.Warn("keeps fewer copies than configured until more nodes join",
+				"copies", want, "configured", n.config.N)
 		}
 	}
 	n.placement, n.members.keeper = keeper.Placement(), keeper
+
 	// Only data that is on the disk at startup can come from a rolled-back disk.
-	holds := n.disk.HintsHeld() > 0 || len(n.disk.Trees(func(ring.Partition) bool {
-		return true
-	})) > 0
-	keeper.Watch(membership.Guard{
-		Self: n.config.ID, Fence: n.disk.Fence, Holds: func() bool { return holds },
-	})
-	n.members.self, _ = n.config.member()
+	holds := n.disk.HintsHeld() > 0 || len(n.disk.Trees(func(ring.Partition) bool { return true })) > 0
+	keeper.Watch(membership.Guard{Self: n.config.ID, Fence: n.disk.Fence, Holds: func() bool { return holds }})
+	n.members.self, _ = n.config.selfMember()
+
 	// Start gossip now, because the parts that start next may call fetchLayoutFrom.
 	n.gossip, err = gossip.Start(gossip.Options{
-		Self: n.members.self, Keeper: keeper, Peers: transport.GossipPeers{Dial: n.connect},
-		Seeds: n.config.Seeds, Rand: n.config.Rand,
-		Interval: n.config.GossipInterval, Timeout: n.config.ReplicaTimeout,
-		Logger: n.config.Logger,
+		Self:     n.members.self,
+		Keeper:   keeper,
+		Peers:    transport.GossipPeers{Dial: n.connect},
+		Seeds:    n.config.Seeds,
+		Rand:     n.config.Rand,
+		Interval: n.config.GossipInterval,
+		Timeout:  n.config.ReplicaTimeout,
+		Logger:   n.config.Logger,
 	})
 	return err
 }
@@ -71,8 +73,7 @@ func (n *Node) openMembership() error {
 // sameMembers reports whether two lists have the same members in any order.
 func sameMembers(a, b []store.Member) bool {
 	byID := func(a, b store.Member) int { return strings.Compare(string(a.ID), string(b.ID)) }
-	return slices.Equal(slices.SortedFunc(slices.Values(a), byID),
-		slices.SortedFunc(slices.Values(b), byID))
+	return slices.Equal(slices.SortedFunc(slices.Values(a), byID), slices.SortedFunc(slices.Values(b), byID))
 }
 
 // startMembership starts the parts that react to changes of the history. The parts that they use
@@ -80,13 +81,22 @@ func sameMembers(a, b []store.Member) bool {
 func (n *Node) startMembership() (err error) {
 	c, m := n.config, &n.members
 	if m.transfers, err = transfer.Start(transfer.Options{
-		Self: c.ID, Placement: n.placement, Local: n.disk, Peers: n.peers, Rand: c.Rand,
-		Interval: c.DropInterval, Timeout: c.ReplicaTimeout, RateBytes: c.TransferRateBytes,
-		Page: c.BatchKeys, Batch: c.BatchKeys,
-		Admit: n.admission.Of(admission.Transfer), Logger: c.Logger,
+		Self:      c.ID,
+		Placement: n.placement,
+		Local:     n.disk,
+		Peers:     n.peers,
+		Rand:      c.Rand,
+		Interval:  c.DropInterval,
+		Timeout:   c.ReplicaTimeout,
+		RateBytes: c.TransferRateBytes,
+		Page:      c.BatchKeys,
+		Batch:     c.BatchKeys,
+		Admit:     n.admission.Of(admission.Transfer),
+		Logger:    c.Logger,
 	}); err != nil {
 		return err
 	}
+
 	m.planner = membership.NewPlanner(c.ID, m.keeper, n.gossip.Waiting)
 	m.planner.Replicas = c.N
 	if m.driver, err = membership.StartDriver(membership.DriverOptions{
@@ -95,6 +105,7 @@ func (n *Node) startMembership() (err error) {
 	}); err != nil {
 		return err
 	}
+
 	known := true // Subscribe first reports the current history, which is no change
 	n.placement.Subscribe(func(transition.History) {
 		if known {
@@ -123,7 +134,7 @@ func (n *Node) closeMembership() error {
 }
 
 // fetchLayoutFrom starts a gossip exchange with a node that seems to know a newer layout.
-func (n *Node) fetchLayoutFrom(of store.NodeID) { n.gossip.Kick(of) }
+func (n *Node) fetchLayoutFrom(peer store.NodeID) { n.gossip.Kick(peer) }
 
 // logLayout logs the layout at the start.
 func (n *Node) logLayout() {
@@ -133,7 +144,6 @@ func (n *Node) logLayout() {
 		return
 	}
 	l := h.Newest().Layout
-	n.log.Info("opened node", "version", h.Newest().Number, "live", len(h.Live()), "members",
-		len(l.Members()), "partitions", l.Partitions(), "replicas", l.Replicas(),
-		"ring_digest", fmt.Sprintf("%016x", l.Digest()))
+	n.log.Info("opened node", "version", h.Newest().Number, "live", len(h.Live()), "members", len(l.Members()),
+		"partitions", l.Partitions(), "replicas", l.Replicas(), "ring_digest", fmt.Sprintf("%016x", l.Digest()))
 }

@@ -57,11 +57,12 @@ func (n *network) serving(id store.NodeID) *registrar {
 	return n.services[id]
 }
 
-// split blocks all links between the sides, in both directions. Without arguments it heals all
+// partition blocks all links between the sides, in both directions. Without arguments it heals all
 // links.
-func (n *network) split(sides ...[]store.NodeID) {
+func (n *network) partition(sides ...[]store.NodeID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+
 	clear(n.cut)
 	for i, side := range sides {
 		for j, other := range sides {
@@ -77,7 +78,7 @@ func (n *network) split(sides ...[]store.NodeID) {
 	}
 }
 
-func (n *network) open(from, to store.NodeID) bool {
+func (n *network) isConnected(from, to store.NodeID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return !n.cut[[2]store.NodeID{from, to}]
@@ -98,38 +99,39 @@ func (l link) latency() time.Duration {
 	return time.Millisecond + time.Duration(sum%1_000_003)*time.Nanosecond
 }
 
-func (l link) NewStream(context.Context, *grpc.StreamDesc, string,
-	...grpc.CallOption,
-) (grpc.ClientStream, error) {
+func (l link) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
 	return nil, status.Error(codes.Unimplemented, "unary calls only")
 }
 
-func (l link) Invoke(ctx context.Context, name string, args, reply any,
-	_ ...grpc.CallOption,
-) error {
-	if err := l.travel(ctx, l.from, l.to); err != nil {
+func (l link) Invoke(ctx context.Context, name string, args, reply any, _ ...grpc.CallOption) error {
+	if err := l.delayMessage(ctx, l.from, l.to); err != nil {
 		return err
 	}
+
 	r := l.net.serving(l.to)
 	if r == nil {
 		return status.Error(codes.Unavailable, "connection refused")
 	}
+
 	m, ok := r.methods[name]
 	if !ok {
 		return status.Error(codes.Unimplemented, name)
 	}
+
 	body, err := proto.Marshal(args.(proto.Message))
 	if err != nil {
 		return err
 	}
 	serving, cancel := handlerContext(ctx)
 	defer cancel()
+
 	result, err := m.handler(m.impl, serving, func(into any) error {
 		return proto.Unmarshal(body, into.(proto.Message))
 	}, nil)
-	if lost := l.travel(ctx, l.to, l.from); lost != nil {
+	if lost := l.delayMessage(ctx, l.to, l.from); lost != nil {
 		return lost
 	}
+
 	if l.net.serving(l.to) != r {
 		// the node was stopped during the call, which may have taken effect
 		return status.Error(codes.Unavailable, "connection reset")
@@ -155,21 +157,22 @@ func handlerContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return there, func() { stop(); cancel() }
 }
 
-// travel delays a message by the link's latency. It drops the message if the link is blocked at
-// departure or arrival.
-func (l link) travel(ctx context.Context, from, to store.NodeID) error {
-	if l.net.open(from, to) {
+// delayMessage delays a message by the link's latency. It drops the message if the link is blocked
+// at departure or arrival.
+func (l link) delayMessage(ctx context.Context, from, to store.NodeID) error {
+	if l.net.isConnected(from, to) {
 		wait := time.NewTimer(l.latency())
 		defer wait.Stop()
 		select {
 		case <-wait.C:
-			if l.net.open(from, to) {
+			if l.net.isConnected(from, to) {
 				return nil
 			}
 		case <-ctx.Done():
 			return status.FromContextError(ctx.Err()).Err()
 		}
 	}
+
 	<-ctx.Done()
 	return status.FromContextError(ctx.Err()).Err()
 }

@@ -15,21 +15,22 @@ import (
 // Replicas for which no hint was kept stay different.
 func TestWithoutAntiEntropyOnlyHintsAndReadsRepair(t *testing.T) {
 	configure := func(c *node.Config) { c.RepairInterval = -1 }
-	inClusterOf(t, configure, func(t *testing.T, c *cluster) {
+	withConfiguredCluster(t, configure, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
-		key, list := c.keyOf("n1")
+		key, list := c.keyLedBy("n1")
 		lost, last := list[1], list[2]
-		c.net.split([]store.NodeID{last}, append([]store.NodeID{list[0], lost}, list[3:]...))
-		if _, err := c.client(list[0]).Put(ctx, key, []byte("v"), nil,
-			store.WriteOptions{}); err != nil {
+		c.net.partition([]store.NodeID{last}, append([]store.NodeID{list[0], lost}, list[3:]...))
+		if _, err := c.client(list[0]).Put(ctx, key, []byte("v"), nil, store.WriteOptions{}); err != nil {
 			t.Fatal(err)
 		}
+
 		time.Sleep(5 * time.Second)
-		c.net.split()
-		c.settle()
-		if got := c.copies(key); len(got.Siblings) != 1 {
+		c.net.partition()
+		c.waitUntilSettled()
+		if got := c.agreedState(key); len(got.Siblings) != 1 {
 			t.Errorf("after the hint was delivered: %+v", got)
 		}
+
 		c.stop(lost) // and replace its disk
 		c.disks[lost] = vfs.NewCrashableMem()
 		c.start(lost)
@@ -40,10 +41,12 @@ func TestWithoutAntiEntropyOnlyHintsAndReadsRepair(t *testing.T) {
 		if _, err := c.client(list[0]).Get(ctx, key, store.ReadOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		c.settle()
-		if got := c.copies(key); len(got.Siblings) != 1 {
-			t.Errorf("after a read: %+v", got)
+
+		c.waitUntilSettled()
+		if got := c.agreedState(key); len(got.Siblings) != 1 {
+			t.Errorf("after a read: %+v, want one sibling", got)
 		}
+
 		for _, id := range five {
 			st, err := c.admin(id).Status(ctx)
 			if err != nil {

@@ -35,7 +35,7 @@ type Node struct {
 	placement   *placement.Placement
 	began       time.Duration
 	admission   *admission.Gate // nil: background work is not limited
-	disk        *disk
+	disk        *trackedDisk
 	detector    *detector.Detector
 	clocks      *skew.Watcher
 	peers       *transport.Peers
@@ -44,7 +44,7 @@ type Node struct {
 	handoff     *hint.Handoff
 	// nil: this node starts no comparisons, but answers those of others
 	repair  *repair.AntiEntropy
-	members memberParts
+	members membershipComponents
 	reaper  *reap.Reaper
 	gossip  *gossip.Gossip
 	server  *transport.Server
@@ -63,9 +63,7 @@ func Open(c Config) (*Node, error) {
 		return nil, fmt.Errorf("open node: %w", err)
 	}
 	n := &Node{config: c, log: c.Logger, began: c.Now(), closed: make(chan struct{})}
-	n.clocks = skew.New(skew.Options{
-		Self: c.ID, Clock: c.Clock, Now: c.Now, Rand: c.Rand, Logger: c.Logger,
-	})
+	n.clocks = skew.New(skew.Options{Self: c.ID, Clock: c.Clock, Now: c.Now, Rand: c.Rand, Logger: c.Logger})
 	if err := n.start(); err != nil {
 		return nil, fmt.Errorf("open node %s: %w", c.ID, errors.Join(err, n.Close()))
 	}
@@ -79,17 +77,23 @@ func (n *Node) start() error {
 	if err := n.openDisk(); err != nil {
 		return err
 	}
-	own := foreground{disk: n.disk, admission: n.admission}
+
+	own := foregroundDisk{trackedDisk: n.disk, admission: n.admission}
 	if err := n.openMembership(); err != nil {
 		return err
 	}
 	var err error
+
 	// set later: the detector starts before the handoff, and anti-entropy before the transfers
 	var handoff atomic.Pointer[hint.Handoff]
 	var transfers atomic.Pointer[transfer.Transfers]
 	if n.detector, err = detector.Start(detector.Options{
-		Self: c.ID, Peers: memberIDs(n.placement.Now()), Now: c.Now, Rand: c.Rand,
-		ProbeInterval: c.ProbeInterval, Logger: c.Logger,
+		Self:          c.ID,
+		Peers:         memberIDs(n.placement.Now()),
+		Now:           c.Now,
+		Rand:          c.Rand,
+		ProbeInterval: c.ProbeInterval,
+		Logger:        c.Logger,
 		Ping: func(ctx context.Context, to store.NodeID) error {
 			err := transport.Ping(ctx, n.dial, n.placement, c.ID, to)
 			n.silence.Ended(to, err == nil)
@@ -103,47 +107,88 @@ func (n *Node) start() error {
 	}); err != nil {
 		return err
 	}
+
 	n.peers = transport.NewPeers(transport.PeersOptions{
-		Self: c.ID, Placement: n.placement, Dial: n.dial, Detector: n.detector, Silence: &n.silence,
-		Behind:  n.fetchLayoutFrom,
-		Timeout: c.ReplicaTimeout, ForwardTimeout: c.ForwardTimeout,
+		Self:           c.ID,
+		Placement:      n.placement,
+		Dial:           n.dial,
+		Detector:       n.detector,
+		Silence:        &n.silence,
+		Behind:         n.fetchLayoutFrom,
+		Timeout:        c.ReplicaTimeout,
+		ForwardTimeout: c.ForwardTimeout,
 	})
+
 	n.clocks.Start(n.peers.Clock)
 	if n.coordinator, err = coordinator.New(coordinator.Options{
-		Self: c.ID, Placement: n.placement, Replicas: c.N, Local: own, Peers: n.peers,
-		Detector: n.detector, R: c.R, W: c.W, Buckets: c.Buckets,
-		Durability: c.Durability, ObjectBuffer: c.ObjectBuffer,
-		ReplicaTimeout: c.ReplicaTimeout, FallbackAfter: c.FallbackAfter,
-		HedgeAfter: c.ReplicaTimeout / 40, StragglerWait: c.StragglerWait,
-		InFlight: c.InFlight, Now: c.Now, Clock: n.clocks, Logger: c.Logger,
-		Keys: func(ctx context.Context, at transition.Stamp, of store.NodeID,
-			want storage.KeyRange,
+		Self:           c.ID,
+		Placement:      n.placement,
+		Replicas:       c.N,
+		Local:          own,
+		Peers:          n.peers,
+		Detector:       n.detector,
+		R:              c.R,
+		W:              c.W,
+		Buckets:        c.Buckets,
+		Durability:     c.Durability,
+		ObjectBuffer:   c.ObjectBuffer,
+		ReplicaTimeout: c.ReplicaTimeout,
+		FallbackAfter:  c.FallbackAfter,
+		HedgeAfter:     c.ReplicaTimeout / 40,
+		StragglerWait:  c.StragglerWait,
+		InFlight:       c.InFlight,
+		Now:            c.Now,
+		Clock:          n.clocks,
+		Logger:         c.Logger,
+		Keys: func(
+			ctx context.Context, at transition.Stamp, peer store.NodeID, want storage.KeyRange,
 		) (storage.KeyPage, error) {
-			if of == c.ID {
+			if peer == c.ID {
 				return n.disk.Keys(ctx, want)
 			}
-			return n.peers.Keys(ctx, at, of, want)
+			return n.peers.Keys(ctx, at, peer, want)
 		},
 	}); err != nil {
 		return err
 	}
+
 	if n.handoff, err = hint.Start(hint.Options{
-		Self: c.ID, Placement: n.placement, Targets: memberIDs(n.placement.Now()), Hints: n.disk,
-		Peers: n.peers, Detector: n.detector, Rand: c.Rand, Now: c.Now,
-		Interval: c.HintInterval, Rate: c.HintRateBytes, Timeout: c.ReplicaTimeout,
-		Batch: c.BatchKeys, Admit: n.admission.Of(admission.Hint), Logger: c.Logger,
+		Self:      c.ID,
+		Placement: n.placement,
+		Targets:   memberIDs(n.placement.Now()),
+		Hints:     n.disk,
+		Peers:     n.peers,
+		Detector:  n.detector,
+		Rand:      c.Rand,
+		Now:       c.Now,
+		Interval:  c.HintInterval,
+		Rate:      c.HintRateBytes,
+		Timeout:   c.ReplicaTimeout,
+		Batch:     c.BatchKeys,
+		Admit:     n.admission.Of(admission.Hint),
+		Logger:    c.Logger,
 	}); err != nil {
 		return err
 	}
+
 	handoff.Store(n.handoff)
-	n.placement.Subscribe(n.follow)
+	n.placement.Subscribe(n.onLayoutChange)
 	if c.RepairInterval < 0 {
 		n.log.Warn("anti-entropy is off")
 	} else if n.repair, err = repair.Start(repair.Options{
-		Self: c.ID, Placement: n.placement, Local: n.disk, Peers: n.peers, Detector: n.detector,
-		Rand: c.Rand, Now: c.Now,
-		Interval: c.RepairInterval, CheckInterval: c.CheckInterval, Timeout: c.ReplicaTimeout,
-		Page: c.BatchKeys, Admit: n.admission.Of(admission.Repair), Logger: c.Logger,
+		Self:          c.ID,
+		Placement:     n.placement,
+		Local:         n.disk,
+		Peers:         n.peers,
+		Detector:      n.detector,
+		Rand:          c.Rand,
+		Now:           c.Now,
+		Interval:      c.RepairInterval,
+		CheckInterval: c.CheckInterval,
+		Timeout:       c.ReplicaTimeout,
+		Page:          c.BatchKeys,
+		Admit:         n.admission.Of(admission.Repair),
+		Logger:        c.Logger,
 		Copy: func(ctx context.Context, p ring.Partition, from store.NodeID) error {
 			if t := transfers.Load(); t != nil {
 				return t.Copy(ctx, p, from)
@@ -153,25 +198,45 @@ func (n *Node) start() error {
 	}); err != nil {
 		return err
 	}
+
 	if err := n.startMembership(); err != nil {
 		return err
 	}
+
 	transfers.Store(n.members.transfers)
 	if n.reaper, err = reap.Start(reap.Options{
-		Self: c.ID, Placement: n.placement, Keeper: n.members.keeper, Local: n.disk, Peers: n.peers,
-		Rand:     c.Rand,
-		Interval: c.TombstoneInterval, Grace: c.TombstoneGrace,
-		Clock: cautiousClock{c.Clock, n.clocks},
-		Page:  c.BatchKeys, Admit: n.admission.Of(admission.Reap), Logger: c.Logger,
+		Self:      c.ID,
+		Placement: n.placement,
+		Keeper:    n.members.keeper,
+		Local:     n.disk,
+		Peers:     n.peers,
+		Rand:      c.Rand,
+		Interval:  c.TombstoneInterval,
+		Grace:     c.TombstoneGrace,
+		Clock:     majorityBoundedClock{c.Clock, n.clocks},
+		Page:      c.BatchKeys,
+		Admit:     n.admission.Of(admission.Reap),
+		Logger:    c.Logger,
 	}); err != nil {
 		return err
 	}
+
 	n.server = transport.NewServer(transport.Services{
-		Self: c.ID, Placement: n.placement, Coordinator: n.coordinator, Local: own,
-		Inspector: inspector{n},
-		Gossip:    n.gossip, Membership: operator{n}, Reaper: n.reaper, Behind: n.fetchLayoutFrom,
-		Arrived: n.admission.Arrived, Wall: c.Clock.Now,
-		Protocol: c.Protocol, Now: c.Now, Logger: c.Logger, Process: c.Process,
+		Self:        c.ID,
+		Placement:   n.placement,
+		Coordinator: n.coordinator,
+		Local:       own,
+		Inspector:   nodeInspector{n},
+		Gossip:      n.gossip,
+		Membership:  membershipAdmin{n},
+		Reaper:      n.reaper,
+		Behind:      n.fetchLayoutFrom,
+		Arrived:     n.admission.Arrived,
+		Wall:        c.Clock.Now,
+		Protocol:    c.Protocol,
+		Now:         c.Now,
+		Logger:      c.Logger,
+		Process:     c.Process,
 	})
 	return nil
 }
@@ -190,8 +255,8 @@ func (n *Node) connect(m store.Member) Connection {
 	return transport.Speaking(n.config.Peers(m), n.config.Protocol, "")
 }
 
-// follow is called with each new history of layouts.
-func (n *Node) follow(h transition.History) {
+// onLayoutChange is called with each new history of layouts.
+func (n *Node) onLayoutChange(h transition.History) {
 	ids := memberIDs(h)
 	n.detector.Watch(ids)
 	n.handoff.Watch(ids)
@@ -230,15 +295,18 @@ func (n *Node) Close() error {
 	first := !n.closing
 	n.closing = true
 	n.mu.Unlock()
+
 	if !first {
 		<-n.closed
 		return n.closeErr
 	}
+
 	// Close each part before those that it uses. The coordinator, for example, stores hints on the
 	// disk when it closes.
 	if n.server != nil {
 		n.server.Refuse()
 	}
+
 	var errs []error
 	if n.coordinator != nil {
 		errs = append(errs, n.coordinator.Close())
@@ -249,6 +317,7 @@ func (n *Node) Close() error {
 	if n.reaper != nil {
 		errs = append(errs, n.reaper.Close())
 	}
+
 	errs = append(errs, n.closeMembership())
 	if n.repair != nil {
 		errs = append(errs, n.repair.Close())
@@ -256,6 +325,7 @@ func (n *Node) Close() error {
 	if n.handoff != nil {
 		errs = append(errs, n.handoff.Close())
 	}
+
 	n.clocks.Close()
 	if n.detector != nil {
 		errs = append(errs, n.detector.Close())
@@ -266,6 +336,7 @@ func (n *Node) Close() error {
 	if err := errors.Join(errs...); err != nil {
 		n.closeErr = fmt.Errorf("close node %s: %w", n.config.ID, err)
 	}
+
 	n.log.Info("closed node")
 	close(n.closed)
 	return n.closeErr

@@ -40,21 +40,21 @@ type cluster struct {
 	configure func(*node.Config) // changes the default configuration; may be nil
 }
 
-// inCluster runs f with five nodes that are up.
-func inCluster(t *testing.T, f func(t *testing.T, c *cluster)) {
+// withCluster runs f with five nodes that are up.
+func withCluster(t *testing.T, f func(t *testing.T, c *cluster)) {
 	t.Helper()
-	inClusterOf(t, nil, f)
+	withConfiguredCluster(t, nil, f)
 }
 
-// inClusterOf is like inCluster, with a function that changes the nodes' configuration.
-func inClusterOf(t *testing.T, configure func(*node.Config), f func(t *testing.T, c *cluster)) {
+// withConfiguredCluster is like withCluster, with a function that changes the nodes' configuration.
+func withConfiguredCluster(t *testing.T, configure func(*node.Config), f func(t *testing.T, c *cluster)) {
 	t.Helper()
-	inClusterWith(t, five, configure, f)
+	withClusterOfNodes(t, five, configure, f)
 }
 
-// inClusterWith is like inClusterOf, with the given nodes.
-func inClusterWith(t *testing.T, nodes []store.NodeID, configure func(*node.Config),
-	f func(t *testing.T, c *cluster),
+// withClusterOfNodes is like withConfiguredCluster, with the given nodes.
+func withClusterOfNodes(
+	t *testing.T, nodes []store.NodeID, configure func(*node.Config), f func(t *testing.T, c *cluster),
 ) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
@@ -63,18 +63,21 @@ func inClusterWith(t *testing.T, nodes []store.NodeID, configure func(*node.Conf
 			nodes: map[store.NodeID]*node.Node{}, disks: map[store.NodeID]*vfs.MemFS{},
 			configure: configure,
 		}
+
 		layout, err := ring.New(ring.Options{
 			Members: members(nodes...), Partitions: 16, Replicas: min(3, len(nodes)),
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c.layout = layout
 		for _, id := range nodes {
 			c.disks[id] = vfs.NewCrashableMem()
 			c.start(id)
 		}
 		defer c.close()
+
 		f(t, c)
 	})
 }
@@ -98,9 +101,11 @@ func (c *cluster) start(id store.NodeID) {
 			seeds = append(seeds, string(seed)+":7070")
 		}
 	}
+
 	if c.disks[id] == nil {
 		c.disks[id] = vfs.NewCrashableMem()
 	}
+
 	life := uint64(c.starts)
 	config := node.Config{
 		ID: id, Address: string(id) + ":7070", Members: first, Seeds: seeds, Partitions: 16,
@@ -115,16 +120,17 @@ func (c *cluster) start(id store.NodeID) {
 			host, _, _ := strings.Cut(to.Address, ":")
 			return link{c.net, id, store.NodeID(host)}
 		},
-		Logger: slog.New(slog.NewTextHandler(c.t.Output(),
-			&slog.HandlerOptions{Level: slog.LevelWarn})),
+		Logger: slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
 	if c.configure != nil {
 		c.configure(&config)
 	}
+
 	n, err := node.Open(config)
 	if err != nil {
 		c.t.Fatal(err)
 	}
+
 	r := &registrar{methods: map[string]method{}}
 	n.Register(r)
 	c.net.listen(id, r)
@@ -152,8 +158,8 @@ func (c *cluster) stop(id store.NodeID) {
 }
 
 func (c *cluster) close() {
-	c.net.split()
-	for _, id := range c.running() {
+	c.net.partition()
+	for _, id := range c.runningNodes() {
 		c.stop(id)
 	}
 }
@@ -174,8 +180,8 @@ func (c *cluster) admin(id store.NodeID) *client.Admin {
 	return client.NewAdmin(link{c.net, "client", id})
 }
 
-// keyOf returns a key whose preference list begins with n.
-func (c *cluster) keyOf(first store.NodeID) (store.Key, []store.NodeID) {
+// keyLedBy returns a key whose preference list begins with n.
+func (c *cluster) keyLedBy(first store.NodeID) (store.Key, []store.NodeID) {
 	for i := range 1000 {
 		key := store.Key(fmt.Sprintf("cart:%d", i))
 		if list := c.layout.PreferenceList(c.layout.Partition(key)); list[0] == first {
@@ -186,16 +192,16 @@ func (c *cluster) keyOf(first store.NodeID) (store.Key, []store.NodeID) {
 	return "", nil
 }
 
-// running returns the nodes that run, sorted.
-func (c *cluster) running() []store.NodeID { return slices.Sorted(maps.Keys(c.nodes)) }
+// runningNodes returns the nodes that run, sorted.
+func (c *cluster) runningNodes() []store.NodeID { return slices.Sorted(maps.Keys(c.nodes)) }
 
-// settle waits until all nodes say that they have settled.
-func (c *cluster) settle() {
+// waitUntilSettled waits until all nodes say that they have settled.
+func (c *cluster) waitUntilSettled() {
 	c.t.Helper()
 	deadline := time.Now().Add(5 * time.Minute)
 	for quiet := 0; quiet < 2; {
 		if time.Now().After(deadline) {
-			for _, id := range c.running() {
+			for _, id := range c.runningNodes() {
 				st, err := c.admin(id).Status(context.Background())
 				c.t.Logf("%s: %+v, %v", id, st, err)
 			}
@@ -203,7 +209,7 @@ func (c *cluster) settle() {
 		}
 		time.Sleep(time.Second)
 		quiet++
-		for _, id := range c.running() {
+		for _, id := range c.runningNodes() {
 			if st, err := c.admin(id).Status(context.Background()); err != nil || !st.Settled {
 				quiet = 0
 			}
@@ -211,8 +217,8 @@ func (c *cluster) settle() {
 	}
 }
 
-// copies returns what each owner holds of a key, and fails if they differ.
-func (c *cluster) copies(key store.Key) client.Copy {
+// agreedState returns what each owner holds of a key, and fails if they differ.
+func (c *cluster) agreedState(key store.Key) client.Copy {
 	c.t.Helper()
 	var first client.Copy
 	for i, o := range c.layout.Owners(c.layout.Partition(key)) {
@@ -224,8 +230,7 @@ func (c *cluster) copies(key store.Key) client.Copy {
 			first = got
 		}
 		if !slices.Equal(got.State, first.State) {
-			c.t.Errorf("%q: %s holds %s, %s holds %s", key, first.Node, first.Vector, got.Node,
-				got.Vector)
+			c.t.Errorf("%q: %s holds %s, %s holds %s", key, first.Node, first.Vector, got.Node, got.Vector)
 		}
 	}
 	return first
@@ -244,7 +249,7 @@ func values(siblings []store.Sibling) (out []string) {
 }
 
 func TestAnyNodeServesPutGetAndDelete(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		for _, mode := range []store.Mode{store.Sloppy, store.Strict} {
 			for i, id := range five {
@@ -261,14 +266,15 @@ func TestAnyNodeServesPutGetAndDelete(t *testing.T) {
 					store.WriteOptions{Mode: mode}); err != nil {
 					t.Fatal(err)
 				}
+
 				got, err := b.Get(ctx, key, store.ReadOptions{Mode: mode})
 				if err != nil || !slices.Equal(values(got.Siblings), []string{"milk bread"}) {
-					t.Errorf("get %q: %q, %v", key, values(got.Siblings), err)
+					t.Errorf("get %q: %q, %v; want milk bread", key, values(got.Siblings), err)
 				}
-				if _, err := b.Delete(ctx, key, got.Context,
-					store.WriteOptions{Mode: mode}); err != nil {
+				if _, err := b.Delete(ctx, key, got.Context, store.WriteOptions{Mode: mode}); err != nil {
 					t.Fatal(err)
 				}
+
 				got, err = a.Get(ctx, key, store.ReadOptions{Mode: mode})
 				if err != nil || !slices.Equal(values(got.Siblings), []string{"†"}) {
 					t.Errorf("get %q after delete: %q, %v", key, values(got.Siblings), err)
@@ -281,11 +287,11 @@ func TestAnyNodeServesPutGetAndDelete(t *testing.T) {
 // A partition separates the owners of a key. Both sides accept writes. After the heal the hints
 // reach their owners, and the two versions are siblings.
 func TestWritesOnBothSidesOfPartitionBecomeSiblings(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
-		key, list := c.keyOf("n1")
+		key, list := c.keyLedBy("n1")
 		left, right := list[:2], list[2:]
-		c.net.split(left, right)
+		c.net.partition(left, right)
 		for _, side := range [][]store.NodeID{left, right} {
 			res, err := c.client(side[0]).Put(ctx, key, []byte(side[0]), nil, store.WriteOptions{})
 			if err != nil {
@@ -293,6 +299,7 @@ func TestWritesOnBothSidesOfPartitionBecomeSiblings(t *testing.T) {
 			}
 			t.Logf("put on %s: %+v", side[0], res.Meta)
 		}
+
 		var held uint64
 		for _, id := range five {
 			st, err := c.admin(id).Status(ctx)
@@ -304,16 +311,19 @@ func TestWritesOnBothSidesOfPartitionBecomeSiblings(t *testing.T) {
 				t.Errorf("%s says it has settled", id)
 			}
 		}
+
 		if held == 0 {
 			t.Error("no hint was stored, so the partition had no effect")
 		}
-		c.net.split()
-		c.settle()
+
+		c.net.partition()
+		c.waitUntilSettled()
 		want := []string{string(left[0]), string(right[0])}
 		slices.Sort(want)
-		if got := c.copies(key); !slices.Equal(values(got.Siblings), want) {
+		if got := c.agreedState(key); !slices.Equal(values(got.Siblings), want) {
 			t.Errorf("replicas hold %q, want %q", values(got.Siblings), want)
 		}
+
 		for _, id := range five {
 			got, err := c.client(id).Get(ctx, key, store.ReadOptions{})
 			if err != nil || !slices.Equal(values(got.Siblings), want) {
@@ -326,48 +336,48 @@ func TestWritesOnBothSidesOfPartitionBecomeSiblings(t *testing.T) {
 // The side with too few owners refuses strict writes. Once it has detected the partition, it
 // reports them as definitely not written.
 func TestStrictWritesFailOnTheSideWithTooFewOwners(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
-		key, list := c.keyOf("n1")
-		c.net.split(list[:1], list[1:])
+		key, list := c.keyLedBy("n1")
+		c.net.partition(list[:1], list[1:])
 		cl := c.client(list[0])
 		strict := store.WriteOptions{Mode: store.Strict}
 		_, err := cl.Put(ctx, key, []byte("first"), nil, strict)
 		if client.Outcome(err) != store.OutcomeUnknown || !errors.Is(err, store.ErrNoQuorum) {
-			t.Errorf("before anyone knows of the partition: %v is %v, want unknown", err,
-				client.Outcome(err))
+			t.Errorf("before anyone knows of the partition: %v is %v, want unknown", err, client.Outcome(err))
 		}
+
 		time.Sleep(10 * time.Second)
 		_, err = cl.Put(ctx, key, []byte("second"), nil, strict)
 		if client.Outcome(err) != store.OutcomeNotWritten {
-			t.Errorf("after the detector has noticed: %v is %v, want not written", err,
-				client.Outcome(err))
+			t.Errorf("after the detector has noticed: %v is %v, want not written", err, client.Outcome(err))
 		}
 		if _, err := c.client(list[4]).Put(ctx, key, []byte("third"), nil, strict); err != nil {
 			t.Errorf("on the side of the majority: %v", err)
 		}
-		c.net.split()
-		c.settle()
-		if got := values(c.copies(key).Siblings); !slices.Equal(got, []string{"first", "third"}) {
-			t.Errorf("replicas hold %q: an unknown write may live, one not written may not, an acknowledged one must", got)
+
+		c.net.partition()
+		c.waitUntilSettled()
+		if got := values(c.agreedState(key).Siblings); !slices.Equal(got, []string{"first", "third"}) {
+			t.Errorf("replicas hold %q: an unknown write may live, one not written may not, an acknowledged one must",
+				got)
 		}
 	})
 }
 
 // All five nodes lose power at once, several times; acknowledged writes and hints survive.
 func TestAcknowledgedWritesSurviveTheLossOfPower(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		ctx := context.Background()
 		var acked []string
-		key, list := c.keyOf("n2")
+		key, list := c.keyLedBy("n2")
 		for round := range 3 {
-			c.net.split(list[:2], list[2:])
+			c.net.partition(list[:2], list[2:])
 			// until the partition is detected, a write may be forwarded to an unreachable node
 			time.Sleep(10 * time.Second)
 			for i, id := range []store.NodeID{list[0], list[4]} {
 				value := fmt.Sprintf("%d.%d", round, i)
-				if _, err := c.client(id).Put(ctx, key, []byte(value), nil,
-					store.WriteOptions{}); err != nil {
+				if _, err := c.client(id).Put(ctx, key, []byte(value), nil, store.WriteOptions{}); err != nil {
 					t.Fatal(err)
 				}
 				acked = append(acked, value)
@@ -375,14 +385,15 @@ func TestAcknowledgedWritesSurviveTheLossOfPower(t *testing.T) {
 			for _, id := range five {
 				c.crash(id)
 			}
-			c.net.split()
+			c.net.partition()
 			for _, id := range five {
 				c.start(id)
 			}
 		}
-		c.settle()
+
+		c.waitUntilSettled()
 		slices.Sort(acked)
-		if got := values(c.copies(key).Siblings); !slices.Equal(got, acked) {
+		if got := values(c.agreedState(key).Siblings); !slices.Equal(got, acked) {
 			t.Errorf("replicas hold %q, want %q", got, acked)
 		}
 	})
@@ -390,15 +401,15 @@ func TestAcknowledgedWritesSurviveTheLossOfPower(t *testing.T) {
 
 // Close returns while requests are running, may be called twice, and makes later requests fail.
 func TestCloseEndsRunningRequests(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
-		key, list := c.keyOf("n3")
-		c.net.split(list[:1], list[1:])
+	withCluster(t, func(t *testing.T, c *cluster) {
+		key, list := c.keyLedBy("n3")
+		c.net.partition(list[:1], list[1:])
 		done := make(chan error, 1)
 		go func() {
-			_, err := c.client(list[0]).Put(context.Background(), key, []byte("v"), nil,
-				store.WriteOptions{W: 3})
+			_, err := c.client(list[0]).Put(context.Background(), key, []byte("v"), nil, store.WriteOptions{W: 3})
 			done <- err
 		}()
+
 		time.Sleep(50 * time.Millisecond)
 		n := c.nodes[list[0]]
 		began := time.Now()
@@ -411,17 +422,18 @@ func TestCloseEndsRunningRequests(t *testing.T) {
 		if err := <-done; client.Outcome(err) != store.OutcomeUnknown {
 			t.Errorf("the put in flight: %v is %v, want unknown", err, client.Outcome(err))
 		}
-		_, err := c.client(list[0]).Put(context.Background(), key, []byte("w"), nil,
-			store.WriteOptions{})
+
+		_, err := c.client(list[0]).Put(context.Background(), key, []byte("w"), nil, store.WriteOptions{})
 		if !errors.Is(err, store.ErrClosed) || !client.Definite(err) {
 			t.Errorf("a put after close: %v, want a definite refusal", err)
 		}
+
 		// The interrupted write is stored as hints on the closed node's disk.
 		c.stop(list[0])
-		c.net.split()
+		c.net.partition()
 		c.start(list[0])
-		c.settle()
-		if got := values(c.copies(key).Siblings); !slices.Equal(got, []string{"v"}) {
+		c.waitUntilSettled()
+		if got := values(c.agreedState(key).Siblings); !slices.Equal(got, []string{"v"}) {
 			t.Errorf("replicas hold %q", got)
 		}
 	})

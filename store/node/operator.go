@@ -11,22 +11,24 @@ import (
 	"cartwheel/store/transport"
 )
 
-// An operator implements the part of the Admin service that changes the members.
-type operator struct{ n *Node }
+// A membershipAdmin implements the part of the Admin service that changes the members.
+type membershipAdmin struct{ n *Node }
 
 // Members returns the current and future members.
-func (o operator) Members(context.Context) (transport.Members, error) {
-	n, h := o.n, o.n.placement.Now()
+func (a membershipAdmin) Members(context.Context) (transport.Members, error) {
+	n, h := a.n, a.n.placement.Now()
 	out := transport.Members{
 		Node: n.config.ID, Cluster: h.Cluster(), Waiting: n.gossip.Waiting(),
 		Removed: h.Removed(), Forked: map[store.NodeID]string{},
 	}
+
 	for id, err := range n.gossip.Forked() {
 		out.Forked[id] = err.Error()
 	}
 	if !h.Joined() {
 		return out, nil
 	}
+
 	out.Read = h.Read().Number
 	out.Step, out.WaitsFor = h.Pending()
 	for _, v := range h.Live() {
@@ -35,17 +37,18 @@ func (o operator) Members(context.Context) (transport.Members, error) {
 			ID:     v.ID,
 		}, Kind: v.Kind.String()})
 	}
+
 	from, to := h.Oldest().Layout, h.Newest().Layout
 	for _, s := range ring.Shares(from, to) {
 		out.Nodes = append(out.Nodes, transport.MemberState{
-			Role: s.Role, State: stateOf(h, s.ID), Owns: s.Before, WillOwn: s.After,
+			Role: s.Role, State: memberState(h, s.ID), Owns: s.Before, WillOwn: s.After,
 			Up: s.ID == n.config.ID || n.detector.Up(s.ID), Notes: h.Notes(s.ID),
 		})
 	}
 	return out, nil
 }
 
-func stateOf(h transition.History, id store.NodeID) string {
+func memberState(h transition.History, id store.NodeID) string {
 	_, was := h.Oldest().Layout.Member(id)
 	_, will := h.Newest().Layout.Member(id)
 	switch {
@@ -60,20 +63,18 @@ func stateOf(h transition.History, id store.NodeID) string {
 }
 
 // Stage adds membership changes to the plan.
-func (o operator) Stage(ctx context.Context, wishes []membership.Wish) (transport.Plan, error) {
-	v, err := o.n.members.planner.Stage(wishes)
-	return o.plan(ctx, v, err)
+func (a membershipAdmin) Stage(ctx context.Context, wishes []membership.Wish) (transport.Plan, error) {
+	v, err := a.n.members.planner.Stage(wishes)
+	return a.planFromPreview(ctx, v, err)
 }
 
 // Plan returns a preview of the plan.
-func (o operator) Plan(ctx context.Context) (transport.Plan, error) {
-	v, err := o.n.members.planner.Preview()
-	return o.plan(ctx, v, err)
+func (a membershipAdmin) Plan(ctx context.Context) (transport.Plan, error) {
+	v, err := a.n.members.planner.Preview()
+	return a.planFromPreview(ctx, v, err)
 }
 
-func (o operator) plan(ctx context.Context, v membership.Preview, err error) (transport.Plan,
-	error,
-) {
+func (a membershipAdmin) planFromPreview(ctx context.Context, v membership.Preview, err error) (transport.Plan, error) {
 	if err != nil {
 		return transport.Plan{}, err
 	}
@@ -81,28 +82,31 @@ func (o operator) plan(ctx context.Context, v membership.Preview, err error) (tr
 		Number: v.Number, Wishes: v.Wishes, Shares: ring.Shares(v.From, v.To),
 		Moves: ring.Moves(v.From, v.To), Replicas: v.To.Partitions() * v.To.Replicas(),
 	}
-	size, err := o.partitionBytes(ctx, v.From)
+	size, err := a.estimatePartitionBytes(ctx, v.From)
 	p.Bytes = size * uint64(len(p.Moves))
 	return p, err
 }
 
-// partitionBytes estimates the size of a partition from those that the node owns.
-func (o operator) partitionBytes(ctx context.Context, l *ring.Layout) (uint64, error) {
-	record, err := o.n.disk.MeanRecordBytes(ctx)
+// estimatePartitionBytes estimates the size of a partition from those that the node owns.
+func (a membershipAdmin) estimatePartitionBytes(ctx context.Context, l *ring.Layout) (uint64, error) {
+	record, err := a.n.disk.MeanRecordBytes(ctx)
 	if err != nil {
 		return 0, err
 	}
+
 	owned, keys := uint64(0), uint64(0)
 	for p := range ring.Partition(l.Partitions()) {
-		if l.Owns(o.n.config.ID, p) {
+		if l.Owns(a.n.config.ID, p) {
 			owned++
 		}
 	}
-	for _, t := range o.n.disk.Trees(func(p ring.Partition) bool {
-		return int(p) < l.Partitions() && l.Owns(o.n.config.ID, p)
+
+	for _, t := range a.n.disk.Trees(func(p ring.Partition) bool {
+		return int(p) < l.Partitions() && l.Owns(a.n.config.ID, p)
 	}) {
 		keys += uint64(t.Keys)
 	}
+
 	if owned == 0 {
 		return 0, nil
 	}
@@ -110,33 +114,32 @@ func (o operator) partitionBytes(ctx context.Context, l *ring.Layout) (uint64, e
 }
 
 // Commit makes the plan a version of the layout.
-func (o operator) Commit(ctx context.Context, number uint64) (transition.Stamp, error) {
-	v, err := o.n.members.planner.Commit(ctx, number)
+func (a membershipAdmin) Commit(ctx context.Context, number uint64) (transition.Stamp, error) {
+	v, err := a.n.members.planner.Commit(ctx, number)
 	return transition.Stamp{Number: v.Number, ID: v.ID}, err
 }
 
 // Abort deletes the plan, or aborts the pending change.
-func (o operator) Abort(ctx context.Context, number uint64) (uint64, error) {
-	if !o.n.placement.Now().Joined() {
-		return 0, fmt.Errorf("abort: %s has not joined a cluster: %w", o.n.config.ID,
-			store.ErrNotMember)
+func (a membershipAdmin) Abort(ctx context.Context, number uint64) (uint64, error) {
+	if !a.n.placement.Now().Joined() {
+		return 0, fmt.Errorf("abort: %s has not joined a cluster: %w", a.n.config.ID, store.ErrNotMember)
 	}
-	return o.n.members.planner.Abort(ctx, number)
+	return a.n.members.planner.Abort(ctx, number)
 }
 
 // Transfers returns what the node copies, hands over and deletes.
-func (o operator) Transfers(context.Context) (transport.Transfers, error) {
-	t := o.n.members.transfers
-	out := transport.Transfers{Node: o.n.config.ID, Keys: t.Stats(), Hints: o.n.disk.Stats().Hints}
+func (a membershipAdmin) Transfers(context.Context) (transport.Transfers, error) {
+	t := a.n.members.transfers
+	out := transport.Transfers{Node: a.n.config.ID, Keys: t.Stats(), Hints: a.n.disk.Stats().Hints}
 	for _, tree := range t.Foreign() {
 		out.Held += uint64(tree.Keys)
 	}
-	w, busy, trouble := t.Progress()
+	w, busy, lastErr := t.Progress()
 	if busy {
 		out.Work = append(out.Work, w)
 	}
-	if trouble != nil {
-		out.Trouble = trouble.Error()
+	if lastErr != nil {
+		out.Trouble = lastErr.Error()
 	}
 	return out, nil
 }

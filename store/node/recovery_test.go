@@ -26,10 +26,7 @@ func TestOnlyCopiesSurviveLossOfDatabases(t *testing.T) {
 		{"two of three", three, "put, lose n1 n2, start n1 n2, new", ""},
 		{"all at once", three, "put, lose n1 n2 n3, start n1 n2 n3, new", "n1 n2 n3"},
 		{"the only owner", five[:1], "put, lose n1, start n1, new", "n1"},
-		{
-			"the two that have the write", three,
-			"stop n3, put, lose n1 n2, start n1 n2 n3, new", "n1 n2",
-		},
+		{"the two that have the write", three, "stop n3, put, lose n1 n2, start n1 n2 n3, new", "n1 n2"},
 		{"the one that has the write", three, "stop n2 n3, put, lose n1, start n1 n2 n3", "n1"},
 		{
 			"all in turn, with time to recover", three,
@@ -47,11 +44,12 @@ func TestOnlyCopiesSurviveLossOfDatabases(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			configure := func(config *node.Config) { config.N, config.W = len(c.nodes), 1 }
-			inClusterWith(t, c.nodes, configure, func(t *testing.T, cl *cluster) {
+			withClusterOfNodes(t, c.nodes, configure, func(t *testing.T, cl *cluster) {
 				for _, step := range strings.Split(c.steps, ", ") {
 					cl.recoveryStep(strings.Fields(step))
 				}
-				cl.settle()
+
+				cl.waitUntilSettled()
 				var kept []string
 				for _, id := range c.nodes {
 					st, err := cl.admin(id).Status(t.Context())
@@ -62,6 +60,7 @@ func TestOnlyCopiesSurviveLossOfDatabases(t *testing.T) {
 						kept = append(kept, string(id))
 					}
 				}
+
 				if got := strings.Join(kept, " "); got != c.kept {
 					t.Fatalf("data.damaged is kept on %q, want %q", got, c.kept)
 				}
@@ -69,9 +68,9 @@ func TestOnlyCopiesSurviveLossOfDatabases(t *testing.T) {
 					if _, _, err := cl.admin("n1").Salvage(t.Context(), "data.damaged"); err != nil {
 						t.Fatal(err)
 					}
-					cl.settle()
+					cl.waitUntilSettled()
 				}
-				if got := values(cl.copies("old").Siblings); !slices.Equal(got, []string{"put"}) {
+				if got := values(cl.agreedState("old").Siblings); !slices.Equal(got, []string{"put"}) {
 					t.Errorf("the owners have %q", got)
 				}
 			})
@@ -83,7 +82,7 @@ func (c *cluster) recoveryStep(words []string) {
 	c.t.Helper()
 	switch words[0] {
 	case "put", "new":
-		key, running := map[string]store.Key{"put": "old", "new": "new"}[words[0]], c.running()
+		key, running := map[string]store.Key{"put": "old", "new": "new"}[words[0]], c.runningNodes()
 		o := store.WriteOptions{Mode: store.Strict}
 		if words[0] == "put" {
 			o.W = len(running)
@@ -94,6 +93,7 @@ func (c *cluster) recoveryStep(words []string) {
 	case "wait":
 		time.Sleep(time.Minute)
 	}
+
 	for _, name := range words[1:] {
 		id := store.NodeID(name)
 		if words[0] == "start" {
@@ -118,11 +118,13 @@ func TestOperatorEndsQuarantineOnTwoOwners(t *testing.T) {
 			return kv
 		}
 	}
-	inClusterWith(t, three, configure, func(t *testing.T, c *cluster) {
+
+	withClusterOfNodes(t, three, configure, func(t *testing.T, c *cluster) {
 		ctx, all := t.Context(), store.ReadOptions{R: 3, Mode: store.Strict}
 		if _, err := c.client("n3").Put(ctx, key, []byte("milk"), nil, store.WriteOptions{W: 3}); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, id := range three[:2] {
 			var b storage.Batch
 			err := data[id].Scan([]byte("d/"), []byte("d0"), func(at, _ []byte) bool {
@@ -133,24 +135,28 @@ func TestOperatorEndsQuarantineOnTwoOwners(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		for range 2 { // the first read finds the damage, and waiting does not repair it
 			if _, err := c.client("n3").Get(ctx, key, all); err == nil {
 				t.Fatal("read a record that is damaged on two owners")
 			}
 			time.Sleep(time.Minute)
 		}
+
 		for _, id := range three {
 			st, err := c.admin(id).Status(ctx)
 			if err != nil || slices.Contains(st.Quarantined, key) != (id != "n3") {
 				t.Errorf("%s reports %q as quarantined, %v", id, st.Quarantined, err)
 			}
 		}
+
 		for _, id := range three {
 			if was, err := c.admin(id).AcceptLoss(ctx, key); err != nil || was != (id != "n3") {
 				t.Errorf("%s accepts the loss: %v, %v", id, was, err)
 			}
 		}
-		c.settle()
+
+		c.waitUntilSettled()
 		if got, err := c.client("n1").Get(ctx, key, all); err != nil ||
 			!slices.Equal(values(got.Siblings), []string{"milk"}) {
 			t.Errorf("got %q, %v, want the intact owner's value", values(got.Siblings), err)

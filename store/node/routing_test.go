@@ -20,8 +20,9 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// routing returns a client that routes requests to a key's owners itself. Its seed node is n1.
-func (c *cluster) routing() *client.Client {
+// routingClient returns a client that routes requests to a key's owners itself. Its seed node is
+// n1.
+func (c *cluster) routingClient() *client.Client {
 	c.clients++
 	number := c.clients
 	return client.New(link{c.net, "client", "n1"}, client.Options{
@@ -70,44 +71,46 @@ func (c *cluster) measure(t *testing.T, cl *client.Client, name string) (run rou
 
 // A client that knows the layout saves the hop from an arbitrary node to an owner of the key
 // (paper, section 6.4, table 2).
-func TestAClientThatRoutesSavesAHop(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
+func TestClientThatRoutesSavesAHop(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
 		servers := c.measure(t, c.client("n1"), "server")
-		cl := c.routing()
+		cl := c.routingClient()
 		defer cl.Close()
+
 		if _, err := cl.Layout(context.Background()); err != nil {
 			t.Fatal(err)
 		}
+
 		time.Sleep(time.Second) // in virtual time; the client fetches its first layout
 		clients := c.measure(t, cl, "client")
-		t.Logf("of %d writes %d were forwarded, and %d; puts took %.2f as long, gets %.2f",
-			servers.count, servers.hops, clients.hops,
-			float64(clients.puts)/float64(servers.puts),
-			float64(clients.gets)/float64(servers.gets))
+		t.Logf("of %d writes %d were forwarded, and %d; puts took %.2f as long, gets %.2f", servers.count, servers.hops,
+			clients.hops, float64(clients.puts)/float64(servers.puts), float64(clients.gets)/float64(servers.gets))
 		if servers.hops == 0 || clients.hops != 0 {
-			t.Errorf("%d writes were forwarded through servers, want some, and %d by the client, want none", servers.hops, clients.hops)
+			t.Errorf("%d writes were forwarded through servers, want some, and %d by the client, want none",
+				servers.hops, clients.hops)
 		}
+
 		// Only puts get faster: any node can coordinate a read without forwarding it.
 		if clients.puts >= servers.puts {
-			t.Errorf("puts took %v through servers and %v from the client", servers.puts,
-				clients.puts)
+			t.Errorf("puts took %v through servers and %v from the client", servers.puts, clients.puts)
 		}
 	})
 }
 
 // Session guarantees hold with server and client routing, while owners fail and recover.
-func TestASessionHoldsForAClientThatRoutes(t *testing.T) {
-	inCluster(t, func(t *testing.T, c *cluster) {
-		cl := c.routing()
+func TestSessionHoldsForAClientThatRoutes(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		cl := c.routingClient()
 		defer cl.Close()
+
 		time.Sleep(time.Second)
 		s, ctx := cl.Session(), context.Background()
-		key, list := c.keyOf("n3")
+		key, list := c.keyLedBy("n3")
 		write, read := store.WriteOptions{W: 1}, store.ReadOptions{R: 1, Repair: store.RepairNone}
 		for round := range 6 {
 			want := fmt.Sprint(round)
-			c.net.split([]store.NodeID{list[round%3]}, append([]store.NodeID{"client"},
-				slices.DeleteFunc(slices.Clone(five), func(n store.NodeID) bool {
+			c.net.partition([]store.NodeID{list[round%3]},
+				append([]store.NodeID{"client"}, slices.DeleteFunc(slices.Clone(five), func(n store.NodeID) bool {
 					return n == list[round%3]
 				})...))
 			_, err := s.Put(ctx, key, []byte(want), write)
@@ -117,13 +120,13 @@ func TestASessionHoldsForAClientThatRoutes(t *testing.T) {
 			if err != nil {
 				t.Fatalf("round %d: %v", round, err)
 			}
-			c.net.split()
+			c.net.partition()
 			res, err := s.Get(ctx, key, read)
 			if err != nil || !slices.Contains(values(res.Siblings), want) {
-				t.Errorf("round %d: read %v, %v; want %s among it", round, values(res.Siblings),
-					err, want)
+				t.Errorf("round %d: read %v, %v; want %s among it", round, values(res.Siblings), err, want)
 			}
 		}
+
 		if st := cl.Stats(); st.Direct == 0 {
 			t.Errorf("nothing was asked of an owner directly: %+v", st)
 		}
@@ -133,7 +136,7 @@ func TestASessionHoldsForAClientThatRoutes(t *testing.T) {
 // BenchmarkRouting compares the two routings on real connections, five nodes in this process.
 // The hop of a server-driven request is a round trip of its own.
 func BenchmarkRouting(b *testing.B) {
-	addresses := serveFive(b)
+	addresses := serveFiveNodes(b)
 	for _, r := range []struct {
 		name    string
 		routing client.Routing
@@ -145,12 +148,14 @@ func BenchmarkRouting(b *testing.B) {
 					b.Fatal(err)
 				}
 				defer cl.Close()
+
 				ctx := context.Background()
 				for r.routing == client.ClientDriven && cl.Stats().Refreshes == 0 {
 					if _, err := cl.Layout(ctx); err != nil {
 						b.Fatal(err)
 					}
 				}
+
 				hops, i, pasts := 0, 0, map[store.Key]store.Context{}
 				for b.Loop() {
 					i++
@@ -179,8 +184,8 @@ func BenchmarkRouting(b *testing.B) {
 	}
 }
 
-// serveFive starts five nodes on loopback and returns their addresses.
-func serveFive(b *testing.B) (addresses []string) {
+// serveFiveNodes starts five nodes on loopback and returns their addresses.
+func serveFiveNodes(b *testing.B) (addresses []string) {
 	b.Helper()
 	var listeners []net.Listener
 	var members []store.Member
@@ -199,6 +204,7 @@ func serveFive(b *testing.B) (addresses []string) {
 		listeners, addresses = append(listeners, l), append(addresses, l.Addr().String())
 		members = append(members, store.Member{ID: id, Address: l.Addr().String()})
 	}
+
 	for i, id := range five {
 		began := time.Now()
 		n, err := node.Open(node.Config{
@@ -214,6 +220,7 @@ func serveFive(b *testing.B) (addresses []string) {
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		server := grpc.NewServer(rpc.ServerOptions()...)
 		n.Register(server)
 		served := make(chan error, 1)
