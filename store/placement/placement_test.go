@@ -21,7 +21,7 @@ func roles(ids ...store.NodeID) (out []ring.Role) {
 	return out
 }
 
-func settled(t *testing.T) transition.History {
+func settledHistory(t *testing.T) transition.History {
 	t.Helper()
 	var members []store.Member
 	for _, r := range roles("n1", "n2", "n3") {
@@ -47,13 +47,14 @@ func grow(t *testing.T, p *Placement) transition.Version {
 
 func TestWritesEndedWaitsForOlderWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := New(settled(t))
+		p := New(settledHistory(t))
 		_, endOld := p.Write()
 		v := grow(t, p)
 		h, endNew := p.Write()
 		if !h.Knows(v) {
 			t.Fatal("a write begins without what is known")
 		}
+
 		acked := make(chan error, 1)
 		go func() { acked <- p.WritesEnded(t.Context(), v) }()
 		synctest.Wait()
@@ -62,6 +63,7 @@ func TestWritesEndedWaitsForOlderWrites(t *testing.T) {
 			t.Fatalf("acked while an old write runs: %v", err)
 		default:
 		}
+
 		endOld()
 		if err := <-acked; err != nil {
 			t.Fatal(err)
@@ -72,7 +74,7 @@ func TestWritesEndedWaitsForOlderWrites(t *testing.T) {
 
 func TestReadsEndedWaitsForOlderReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := New(settled(t))
+		p := New(settledHistory(t))
 		v := grow(t, p)
 		_, end := p.Read() // by the settled version, since nobody has synced
 		must := func(change func(transition.History) transition.History) {
@@ -82,21 +84,26 @@ func TestReadsEndedWaitsForOlderReads(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		for _, n := range p.Now().Waits() {
 			must(func(h transition.History) transition.History { return h.Acked(n, v) })
 		}
+
 		for _, n := range p.Now().Waits() {
 			must(func(h transition.History) transition.History { return h.Synced(n, v) })
 		}
 		if p.Now().Read().Number != v.Number {
 			t.Fatal("reads have not moved")
 		}
+
 		_, endNew := p.Read()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
+
 		if err := p.ReadsEnded(ctx, v); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("an old read runs, but got %v", err)
 		}
+
 		end()
 		if err := p.ReadsEnded(t.Context(), v); err != nil {
 			t.Error(err)
@@ -109,7 +116,7 @@ func TestReadsEndedWaitsForOlderReads(t *testing.T) {
 // was sent under the newer version.
 func TestJoinsEndedWaitsForIncomingData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := New(settled(t))
+		p := New(settledHistory(t))
 		v := grow(t, p)
 		_, end := p.Join()
 		step := func(note func(h transition.History, n store.NodeID) transition.History) {
@@ -121,22 +128,24 @@ func TestJoinsEndedWaitsForIncomingData(t *testing.T) {
 				}
 			}
 		}
+
 		step(func(h transition.History, n store.NodeID) transition.History { return h.Acked(n, v) })
-		step(func(h transition.History, n store.NodeID) transition.History {
-			return h.Synced(n, v)
-		})
+		step(func(h transition.History, n store.NodeID) transition.History { return h.Synced(n, v) })
 		step(func(h transition.History, n store.NodeID) transition.History {
 			return h.SyncAcked(n, v)
 		})
 		if !p.Now().Settled() {
 			t.Fatal("not settled")
 		}
+
 		_, endNew := p.Join()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
+
 		if err := p.JoinsEnded(ctx, v); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("it is being stored, but got %v", err)
 		}
+
 		end()
 		if err := p.JoinsEnded(t.Context(), v); err != nil {
 			t.Error(err)
@@ -146,22 +155,22 @@ func TestJoinsEndedWaitsForIncomingData(t *testing.T) {
 }
 
 func TestWaitingForUnknownVersionFails(t *testing.T) {
-	p, q := New(settled(t)), New(settled(t))
+	p, q := New(settledHistory(t)), New(settledHistory(t))
 	v := grow(t, q)
 	if err := p.WritesEnded(t.Context(), v); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrInvalid", err)
 	}
 }
 
-func TestARefusedUpdateChangesNothing(t *testing.T) {
-	p := New(settled(t))
+func TestRefusedUpdateChangesNothing(t *testing.T) {
+	p := New(settledHistory(t))
 	sorry := errors.New("no")
 	told := 0
 	p.Subscribe(func(transition.History) { told++ })
 	if err := p.Update(func(transition.History) (transition.History, error) {
 		return transition.History{}, sorry
 	}); err != sorry {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want %v", err, sorry)
 	}
 	if !p.Now().Joined() || told != 1 {
 		t.Errorf("joined %t, told %d times", p.Now().Joined(), told)
@@ -171,7 +180,7 @@ func TestARefusedUpdateChangesNothing(t *testing.T) {
 // With concurrent updates, calls to a subscriber never overlap and the last call has the newest
 // history.
 func TestSubscribersGetTheNewestHistoryLast(t *testing.T) {
-	p := New(settled(t))
+	p := New(settledHistory(t))
 	var busy sync.Mutex
 	var numbers []uint64
 	p.Subscribe(func(h transition.History) {
@@ -182,6 +191,7 @@ func TestSubscribersGetTheNewestHistoryLast(t *testing.T) {
 		defer busy.Unlock()
 		numbers = append(numbers, h.Newest().Number)
 	})
+
 	var work sync.WaitGroup
 	for range 8 {
 		work.Go(func() {
@@ -196,9 +206,9 @@ func TestSubscribersGetTheNewestHistoryLast(t *testing.T) {
 			}
 		})
 	}
+
 	work.Wait()
-	if !slices.IsSorted(numbers) || numbers[len(numbers)-1] != p.Now().Newest().Number ||
-		p.Now().Newest().Number < 2 {
+	if !slices.IsSorted(numbers) || numbers[len(numbers)-1] != p.Now().Newest().Number || p.Now().Newest().Number < 2 {
 		t.Errorf("told of %v, the newest is %d", numbers, p.Now().Newest().Number)
 	}
 }
