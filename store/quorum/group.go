@@ -21,8 +21,8 @@ func NewGroup(want Conditions, mode store.Mode, owners [][]store.NodeID) Group {
 	return g
 }
 
-// of calls f with the trackers that an answer on behalf of the owner counts for.
-func (g Group) of(owner store.NodeID, f func(*Tracker)) {
+// forEachTracker calls f with the trackers that an answer on behalf of the owner counts for.
+func (g Group) forEachTracker(owner store.NodeID, f func(*Tracker)) {
 	for _, t := range g {
 		if len(g) == 1 || slices.Contains(t.owners, owner) {
 			f(t)
@@ -31,16 +31,20 @@ func (g Group) of(owner store.NodeID, f func(*Tracker)) {
 }
 
 // Asked notes that a request on behalf of an owner went out to the node.
-func (g Group) Asked(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Asked(n) }) }
+func (g Group) Asked(n, owner store.NodeID) { g.forEachTracker(owner, func(t *Tracker) { t.Asked(n) }) }
 
 // Acked records the node's acknowledgement on behalf of the owner.
-func (g Group) Acked(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Acked(n) }) }
+func (g Group) Acked(n, owner store.NodeID) { g.forEachTracker(owner, func(t *Tracker) { t.Acked(n) }) }
 
 // Absent records a "not found" answer that does not count as an acknowledgement.
-func (g Group) Absent(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Absent(n) }) }
+func (g Group) Absent(n, owner store.NodeID) {
+	g.forEachTracker(owner, func(t *Tracker) { t.Absent(n) })
+}
 
 // Failed records that the node returned an error or was given up on.
-func (g Group) Failed(n, owner store.NodeID) { g.of(owner, func(t *Tracker) { t.Failed(n) }) }
+func (g Group) Failed(n, owner store.NodeID) {
+	g.forEachTracker(owner, func(t *Tracker) { t.Failed(n) })
+}
 
 // Verdict returns Reached if every layout has its quorum, Lost if any cannot reach it, and
 // otherwise Pending.

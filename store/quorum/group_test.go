@@ -7,7 +7,7 @@ import (
 )
 
 // While c is replaced by d, a write needs two of a, b, c and two of a, b, d.
-func TestAGroupNeedsItsQuorumInEachLayout(t *testing.T) {
+func TestGroupNeedsItsQuorumInEachLayout(t *testing.T) {
 	type step struct{ node, owner store.NodeID } // an acknowledgement
 	old, next := []store.NodeID{"a", "b", "c"}, []store.NodeID{"a", "b", "d"}
 	for _, c := range []struct {
@@ -66,6 +66,7 @@ func TestAGroupNeedsItsQuorumInEachLayout(t *testing.T) {
 			for _, o := range []store.NodeID{"a", "b", "c", "d"} {
 				g.Asked(o, o)
 			}
+
 			for _, s := range c.acks {
 				if s.node != s.owner {
 					g.Failed(s.owner, s.owner)
@@ -73,6 +74,7 @@ func TestAGroupNeedsItsQuorumInEachLayout(t *testing.T) {
 				}
 				g.Acked(s.node, s.owner)
 			}
+
 			for _, s := range c.failed {
 				g.Failed(s.node, s.owner)
 			}

@@ -47,9 +47,9 @@ type Tracker struct {
 	mode   store.Mode
 	owners []store.NodeID
 	// Quorums are small, so slices are faster than maps.
-	asked  []store.NodeID // one entry for each request outstanding
-	acked  []store.NodeID // a node appears at most once in acked and absent together
-	absent []store.NodeID // nodes that answered "not found"
+	outstanding []store.NodeID // one entry for each request outstanding
+	acked       []store.NodeID // a node appears at most once in acked and absent together
+	absent      []store.NodeID // nodes that answered "not found"
 }
 
 // New returns a tracker of the conditions. In strict mode only the owners count toward Acks, in
@@ -65,33 +65,33 @@ func New(want Conditions, mode store.Mode, owners []store.NodeID) *Tracker {
 }
 
 // Asked notes that a request went out to the node.
-func (t *Tracker) Asked(n store.NodeID) { t.asked = append(t.asked, n) }
+func (t *Tracker) Asked(n store.NodeID) { t.outstanding = append(t.outstanding, n) }
 
 // Acked records the node's acknowledgement.
 func (t *Tracker) Acked(n store.NodeID) {
-	t.answered(n)
+	t.markAnswered(n)
 	if slices.Contains(t.acked, n) {
 		return
 	}
 	t.acked = append(t.acked, n)
-	t.absent = without(t.absent, n)
+	t.absent = removeFirst(t.absent, n)
 }
 
 // Absent records a "not found" answer that does not count as an acknowledgement.
 func (t *Tracker) Absent(n store.NodeID) {
-	t.answered(n)
+	t.markAnswered(n)
 	if !slices.Contains(t.acked, n) && !slices.Contains(t.absent, n) {
 		t.absent = append(t.absent, n)
 	}
 }
 
 // Failed records that the node returned an error or was given up on.
-func (t *Tracker) Failed(n store.NodeID) { t.answered(n) }
+func (t *Tracker) Failed(n store.NodeID) { t.markAnswered(n) }
 
-func (t *Tracker) answered(n store.NodeID) { t.asked = without(t.asked, n) }
+func (t *Tracker) markAnswered(n store.NodeID) { t.outstanding = removeFirst(t.outstanding, n) }
 
-// without removes the first occurrence of n from a list.
-func without(list []store.NodeID, n store.NodeID) []store.NodeID {
+// removeFirst removes the first occurrence of n from a list.
+func removeFirst(list []store.NodeID, n store.NodeID) []store.NodeID {
 	if i := slices.Index(list, n); i >= 0 {
 		return slices.Delete(list, i, i+1)
 	}
@@ -99,23 +99,26 @@ func without(list []store.NodeID, n store.NodeID) []store.NodeID {
 }
 
 func (t *Tracker) isOwner(n store.NodeID) bool { return slices.Contains(t.owners, n) }
-func (t *Tracker) counts(n store.NodeID) bool  { return t.mode != store.Strict || t.isOwner(n) }
+func (t *Tracker) countsTowardQuorum(n store.NodeID) bool {
+	return t.mode != store.Strict || t.isOwner(n)
+}
 
-// A tally counts distinct nodes toward each of the three conditions.
-type tally struct{ acks, owners, nodes int }
+// A nodeCounts counts distinct nodes toward each of the three conditions.
+type nodeCounts struct{ acks, owners, nodes int }
 
-// count tallies the nodes that acknowledged. The flags add those that answered "not found" and
+// tallyNodes tallies the nodes that acknowledged. The flags add those that answered "not found" and
 // those with a request outstanding.
-func (t *Tracker) count(absent, outstanding bool) (c tally) {
+func (t *Tracker) tallyNodes(absent, outstanding bool) (c nodeCounts) {
 	add := func(n store.NodeID) {
 		c.nodes++
-		if t.counts(n) {
+		if t.countsTowardQuorum(n) {
 			c.acks++
 		}
 		if t.isOwner(n) {
 			c.owners++
 		}
 	}
+
 	for _, n := range t.acked {
 		add(n)
 	}
@@ -124,9 +127,10 @@ func (t *Tracker) count(absent, outstanding bool) (c tally) {
 			add(n)
 		}
 	}
+
 	if outstanding {
-		for i, n := range t.asked {
-			if !slices.Contains(t.asked[:i], n) && !slices.Contains(t.acked, n) &&
+		for i, n := range t.outstanding {
+			if !slices.Contains(t.outstanding[:i], n) && !slices.Contains(t.acked, n) &&
 				!(absent && slices.Contains(t.absent, n)) {
 				add(n)
 			}
@@ -135,24 +139,24 @@ func (t *Tracker) count(absent, outstanding bool) (c tally) {
 	return c
 }
 
-func (t *Tracker) met(c tally) bool {
+func (t *Tracker) isMet(c nodeCounts) bool {
 	return c.acks >= t.want.Acks && c.owners >= t.want.Owners && c.nodes >= t.want.Nodes
 }
 
 // Acks returns the number of distinct nodes that acknowledged and count under the mode.
-func (t *Tracker) Acks() int { return t.count(false, false).acks }
+func (t *Tracker) Acks() int { return t.tallyNodes(false, false).acks }
 
 // Missing returns how many more nodes must be asked for the quorum to be reachable. It is never
 // negative.
 func (t *Tracker) Missing() int {
-	c := t.count(true, true)
+	c := t.tallyNodes(true, true)
 	return max(0, t.want.Acks-c.acks, t.want.Owners-c.owners, t.want.Nodes-c.nodes)
 }
 
 // Short describes the first unmet condition with the fields of a store.QuorumError: what is
 // counted, the current count and the required count.
 func (t *Tracker) Short() (counted string, have, need int) {
-	c := t.count(true, false)
+	c := t.tallyNodes(true, false)
 	switch {
 	case c.acks >= t.want.Acks && c.owners < t.want.Owners:
 		return "owners", c.owners, t.want.Owners
@@ -166,9 +170,9 @@ func (t *Tracker) Short() (counted string, have, need int) {
 func (t *Tracker) Verdict() Verdict {
 	enough := t.want.AbsentEnough > 0 && len(t.absent) >= t.want.AbsentEnough
 	switch {
-	case t.met(t.count(false, false)):
+	case t.isMet(t.tallyNodes(false, false)):
 		return Reached
-	case (enough || len(t.asked) == 0) && t.met(t.count(true, false)):
+	case (enough || len(t.outstanding) == 0) && t.isMet(t.tallyNodes(true, false)):
 		// All nodes have answered, or enough lack the key to treat it as absent.
 		return Reached
 	case t.Missing() > 0:

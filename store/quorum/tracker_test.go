@@ -28,6 +28,7 @@ func TestScriptReplies(t *testing.T) {
 			if mode == "strict" {
 				m = store.Strict
 			}
+
 			tr := New(want, m, []store.NodeID{"a", "b", "c"})
 			var out strings.Builder
 			for _, line := range strings.Split(strings.TrimSpace(d.Input), "\n") {
@@ -44,9 +45,9 @@ func TestScriptReplies(t *testing.T) {
 				default:
 					t.Fatalf("%s: unknown line %q", d.Pos, line)
 				}
+
 				fmt.Fprintf(&out, "%-8s -> %-8s acks %d", line, tr.Verdict(), tr.Acks())
-				if counted, have, need := tr.Short(); tr.Verdict() != Reached &&
-					counted != "replicas" {
+				if counted, have, need := tr.Short(); tr.Verdict() != Reached && counted != "replicas" {
 					fmt.Fprintf(&out, ", %d of %d %s", have, need, counted)
 				}
 				if n := tr.Missing(); n > 0 {
@@ -66,14 +67,12 @@ func TestTrackerAgreesWithCounting(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		need := rapid.IntRange(1, 3).Draw(t, "need")
 		mode := rapid.SampledFrom([]store.Mode{store.Sloppy, store.Strict}).Draw(t, "mode")
-		needOwners, needNodes := rapid.IntRange(0, 3).Draw(t, "owners"),
-			rapid.IntRange(0, 3).Draw(t, "nodes")
+		needOwners, needNodes := rapid.IntRange(0, 3).Draw(t, "owners"), rapid.IntRange(0, 3).Draw(t, "nodes")
 		tr := New(Conditions{Acks: need, Owners: needOwners, Nodes: needNodes}, mode, owners)
 		outstanding, answer := map[store.NodeID]int{}, map[store.NodeID]string{}
 		for range rapid.IntRange(0, 20).Draw(t, "events") {
 			n := rapid.SampledFrom(all).Draw(t, "node")
-			switch ev := rapid.SampledFrom([]string{"ask", "ack", "none", "fail"}).Draw(t,
-				"event"); {
+			switch ev := rapid.SampledFrom([]string{"ask", "ack", "none", "fail"}).Draw(t, "event"); {
 			case ev == "ask":
 				tr.Asked(n)
 				outstanding[n]++
@@ -92,6 +91,7 @@ func TestTrackerAgreesWithCounting(t *testing.T) {
 				tr.Failed(n)
 				outstanding[n]--
 			}
+
 			// enough counts the nodes of which ok is true and says whether they meet all
 			// conditions.
 			enough := func(ok func(store.NodeID) bool) (bool, int) {
@@ -110,15 +110,15 @@ func TestTrackerAgreesWithCounting(t *testing.T) {
 				}
 				return acks >= need && ownersOK >= needOwners && nodes >= needNodes, acks
 			}
+
 			open := false
 			for _, n := range all {
 				open = open || outstanding[n] > 0
 			}
+
 			acked, acks := enough(func(n store.NodeID) bool { return answer[n] == "ack" })
 			answered, _ := enough(func(n store.NodeID) bool { return answer[n] != "" })
-			possible, _ := enough(func(n store.NodeID) bool {
-				return answer[n] != "" || outstanding[n] > 0
-			})
+			possible, _ := enough(func(n store.NodeID) bool { return answer[n] != "" || outstanding[n] > 0 })
 			want := Pending
 			switch {
 			case acked, answered && !open:
@@ -126,6 +126,7 @@ func TestTrackerAgreesWithCounting(t *testing.T) {
 			case !possible:
 				want = Lost
 			}
+
 			if got := tr.Verdict(); got != want || tr.Acks() != acks {
 				t.Fatalf("need %d, %d owners, %d nodes, %v: got %v with %d acks, want %v with %d",
 					need, needOwners, needNodes, mode, got, tr.Acks(), want, acks)
