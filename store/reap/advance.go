@@ -9,28 +9,30 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// advance takes the next step of a round that holds confirmed tombstones or retired actors.
-func (r *Reaper) advance(ctx context.Context) error {
+// advanceRound takes the next step of a round that holds confirmed tombstones or retired actors.
+func (r *Reaper) advanceRound(ctx context.Context) error {
 	h := r.opts.Placement.Now()
-	if r.round.next(h) == askMembers {
-		if err := r.allReady(ctx, h); err != nil {
+	if r.round.nextStep(h) == stepAskMembers {
+		if err := r.checkMembersReady(ctx, h); err != nil {
 			return err
 		}
-		r.round.ready = h.Oldest()
+		r.round.readyAt = h.Oldest()
 	}
-	switch r.round.next(h) {
-	case settle:
+
+	switch r.round.nextStep(h) {
+	case stepSettle:
 		return fmt.Errorf("version %d of the layout is pending: not all members have acknowledged it",
 			h.Newest().Number)
-	case firstSweep, secondSweep:
-		return r.sweep(ctx, h.Oldest().Number)
+	case stepFirstSweep, stepSecondSweep:
+		return r.appendSweepVersion(ctx, h.Oldest().Number)
 	default:
 		return r.dropAll(ctx, h)
 	}
 }
 
-// sweep appends a sweep version to the layout history, unless a version newer than behind exists.
-func (r *Reaper) sweep(ctx context.Context, behind uint64) error {
+// appendSweepVersion appends a sweep version to the layout history, unless a version newer than
+// behind exists.
+func (r *Reaper) appendSweepVersion(ctx context.Context, behind uint64) error {
 	_, err := r.opts.Keeper.Change(ctx, func(h transition.History) (transition.History, error) {
 		if h.Newest().Number > behind {
 			return h, nil
@@ -43,29 +45,30 @@ func (r *Reaper) sweep(ctx context.Context, behind uint64) error {
 // dropAll deletes what the round has confirmed. A later round repeats this for everything that an
 // owner could not delete, or whose owners have changed.
 func (r *Reaper) dropAll(ctx context.Context, h transition.History) error {
-	held := r.round.held
-	r.round = round{}
+	held := r.round.batches
+	r.round = collectionRound{}
 	var errs []error
 	dropped, pruned := 0, 0
 	for _, b := range held {
 		if !slices.Equal(b.owners, h.Oldest().Layout.Owners(b.partition)) {
 			continue
 		}
-		d, p, err := r.drop(ctx, h, b)
+		d, p, err := r.dropBatch(ctx, h, b)
 		if dropped, pruned = dropped+d, pruned+p; err != nil {
 			errs = append(errs, fmt.Errorf("partition %d: %w", b.partition, err))
 		}
 	}
+
 	if dropped+pruned > 0 {
-		r.log.Info("collected tombstones and retired actors", "keys", dropped, "entries", pruned,
-			"version", h.Oldest().Number)
+		r.log.Info("collected tombstones and retired actors",
+			"keys", dropped, "entries", pruned, "version", h.Oldest().Number)
 	}
 	return errors.Join(errs...)
 }
 
-// allReady returns nil if no member has data from before the version settled that could bring a
-// deleted value back.
-func (r *Reaper) allReady(ctx context.Context, h transition.History) error {
+// checkMembersReady returns nil if no member has data from before the version settled that could
+// bring a deleted value back.
+func (r *Reaper) checkMembersReady(ctx context.Context, h transition.History) error {
 	for _, m := range h.Waits() {
 		var waits string
 		var err error
@@ -84,20 +87,22 @@ func (r *Reaper) allReady(ctx context.Context, h transition.History) error {
 	return nil
 }
 
-// drop makes all owners delete or prune the records of a batch. It returns what this node has
+// dropBatch makes all owners delete or prune the records of a batch. It returns what this node has
 // deleted and pruned.
-func (r *Reaper) drop(ctx context.Context, h transition.History, b batch) (dropped, pruned int,
-	err error,
-) {
+func (r *Reaper) dropBatch(
+	ctx context.Context, h transition.History, b confirmedBatch,
+) (dropped, pruned int, err error) {
 	// Confirm again: an owner's disk may have been rolled back.
-	leaves, err := r.confirmed(ctx, h, b.partition, b.owners, b.leaves)
+	leaves, err := r.confirmTombstones(ctx, h, b.partition, b.owners, b.leaves)
 	if err != nil {
 		return 0, 0, err
 	}
-	retired, err := r.agreed(ctx, h, b.partition, b.owners, b.retired)
+
+	retired, err := r.confirmRetiredActors(ctx, h, b.partition, b.owners, b.retired)
 	if err != nil {
 		return 0, 0, err
 	}
+
 	// This node comes last, so that it finds the tombstone again if another owner fails.
 	for _, o := range slices.Backward(b.owners) {
 		local := o == r.opts.Self

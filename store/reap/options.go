@@ -18,21 +18,22 @@ import (
 // Local is the storage of this node.
 type Local interface {
 	// Tombstones returns leaves of records that have only tombstones, none of them newer than
-	// latest (nanoseconds since 1970). next is empty at the end.
-	Tombstones(ctx context.Context, p ring.Partition, latest int64, after store.Key,
-		limit int) (leaves []merkle.Leaf, next store.Key, err error)
+	// latest (nanoseconds since 1970). nextStep is empty at the end.
+	Tombstones(
+		ctx context.Context, p ring.Partition, latest int64, after store.Key, limit int,
+	) (leaves []merkle.Leaf, next store.Key, err error)
 	// Confirm reports which leaves match the records on disk.
 	Confirm(ctx context.Context, p ring.Partition, leaves []merkle.Leaf) (equal []bool, err error)
 	// DropAll deletes the records that still have these leaves.
 	DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (dropped int, err error)
-	// Retired returns entries of retired actors in vectors with more than most entries. next is
+	// Retired returns entries of retired actors in vectors with more than most entries. nextStep is
 	// empty at the end.
-	Retired(ctx context.Context, p ring.Partition, most int, after store.Key,
-		limit int) (found []storage.Retired, next store.Key, err error)
+	Retired(
+		ctx context.Context, p ring.Partition, most int, after store.Key, limit int,
+	) (found []storage.Retired, next store.Key, err error)
 	// ConfirmRetired returns those of the given entries that are also retired in the records on
 	// disk.
-	ConfirmRetired(ctx context.Context, p ring.Partition,
-		asked []storage.Retired) (both []storage.Retired, err error)
+	ConfirmRetired(ctx context.Context, p ring.Partition, asked []storage.Retired) (agreed []storage.Retired, err error)
 	// Prune removes the entries from the vectors that still have them.
 	Prune(ctx context.Context, p ring.Partition, known []storage.Retired) (pruned int, err error)
 	// HintsHeld returns the number of hints for all owners.
@@ -43,15 +44,19 @@ type Local interface {
 
 // Peers sends requests to other nodes. at identifies the version of the layout for the step.
 type Peers interface {
-	Confirm(ctx context.Context, at transition.Stamp, of store.NodeID, p ring.Partition,
-		leaves []merkle.Leaf) (equal []bool, err error)
-	ConfirmRetired(ctx context.Context, at transition.Stamp, of store.NodeID, p ring.Partition,
-		asked []storage.Retired) (both []storage.Retired, err error)
-	Ready(ctx context.Context, at transition.Stamp, is store.NodeID) (waitsFor string, err error)
-	Drop(ctx context.Context, at transition.Stamp, on store.NodeID, p ring.Partition,
-		leaves []merkle.Leaf) (dropped int, err error)
-	Prune(ctx context.Context, at transition.Stamp, on store.NodeID, p ring.Partition,
-		known []storage.Retired) (pruned int, err error)
+	Confirm(
+		ctx context.Context, at transition.Stamp, peer store.NodeID, p ring.Partition, leaves []merkle.Leaf,
+	) (equal []bool, err error)
+	ConfirmRetired(
+		ctx context.Context, at transition.Stamp, peer store.NodeID, p ring.Partition, asked []storage.Retired,
+	) (agreed []storage.Retired, err error)
+	Ready(ctx context.Context, at transition.Stamp, peer store.NodeID) (waitsFor string, err error)
+	Drop(
+		ctx context.Context, at transition.Stamp, peer store.NodeID, p ring.Partition, leaves []merkle.Leaf,
+	) (dropped int, err error)
+	Prune(
+		ctx context.Context, at transition.Stamp, peer store.NodeID, p ring.Partition, known []storage.Retired,
+	) (pruned int, err error)
 }
 
 // A Placement knows the layouts of the cluster and the requests that use them.
@@ -62,8 +67,7 @@ type Placement interface {
 
 // A Keeper changes the history of layouts and writes it to disk first.
 type Keeper interface {
-	Change(ctx context.Context, change func(transition.History) (transition.History,
-		error)) (transition.History, error)
+	Change(ctx context.Context, change func(transition.History) (transition.History, error)) (transition.History, error)
 }
 
 // Options of a [Reaper].
@@ -103,6 +107,7 @@ func (o Options) withDefaults() Options {
 	if o.Admit == nil {
 		o.Admit = func(ctx context.Context, _ int) error { return ctx.Err() }
 	}
+
 	if o.Page == 0 {
 		o.Page = 256
 	}
@@ -117,13 +122,11 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var errs []error
-	if o.Self == "" || o.Placement == nil || o.Keeper == nil || o.Local == nil || o.Peers == nil ||
-		o.Rand == nil {
-		errs = append(errs, fmt.Errorf(
-			"reap: want Self, Placement, Keeper, Local, Peers and Rand: %w", store.ErrInvalid))
+	if o.Self == "" || o.Placement == nil || o.Keeper == nil || o.Local == nil || o.Peers == nil || o.Rand == nil {
+		errs = append(errs,
+			fmt.Errorf("reap: want Self, Placement, Keeper, Local, Peers and Rand: %w", store.ErrInvalid))
 	}
-	if o.Interval < 0 || o.Grace < 0 || o.Poll < 0 || o.Page < 1 || o.Page > LeavesMax ||
-		o.KeysMax < 1 {
+	if o.Interval < 0 || o.Grace < 0 || o.Poll < 0 || o.Page < 1 || o.Page > LeavesMax || o.KeysMax < 1 {
 		errs = append(errs, fmt.Errorf("reap: interval %v, grace %v, poll %v, page %d, keys %d: %w",
 			o.Interval, o.Grace, o.Poll, o.Page, o.KeysMax, store.ErrInvalid))
 	}

@@ -19,10 +19,10 @@ import (
 	"cartwheel/store/version"
 )
 
-// A fleet is four nodes with real storage, three of which own a key, and a model of what each
-// would hold without pruning. Client requests, messages, hints, crashes and collection steps occur
-// in random order.
-type fleet struct {
+// A modelCluster is four nodes with real storage, three of which own a key, and a model of what
+// each would hold without pruning. Client requests, messages, hints, crashes and collection steps
+// occur in random order.
+type modelCluster struct {
 	*rand.Rand
 	t *testing.T
 	h transition.History
@@ -30,72 +30,76 @@ type fleet struct {
 	nodes     []store.NodeID
 	disks     map[store.NodeID]*vfs.MemFS
 	on        map[store.NodeID]*machine
-	clear     map[place]version.Set // the model: each record without pruning
-	flight    []message
+	unpruned  map[recordID]version.Set // the model: each record without pruning
+	inFlight  []message
 	seen      []version.Vector // contexts that clients hold
 	reaper    *Reaper
 	unasked   bool // seeded bug: each owner prunes without confirmation
 	impatient bool // seeded bug: the collection does not wait for hints
 	puts      int
-	wrong     string // the first difference that was found
+	mismatch  string // the first difference that was found
 }
 
 // A machine holds a node's replica, which is replaced at each restart.
 type machine struct{ *storage.Replica }
 
-// A place identifies a record: a node's own, or the hint that it holds for another node.
-type place struct{ node, hintFor store.NodeID }
+// A recordID identifies a record: a node's own, or the hint that it holds for another node.
+type recordID struct{ node, hintFor store.NodeID }
 
 // A message is a state in flight, together with its unpruned counterpart.
 type message struct {
-	to         place
+	to         recordID
 	set, clear version.Set
 	at         uint64 // the layout version under which it was sent
 }
 
 const pruneKey = store.Key("k")
 
-func newFleet(t *testing.T, seed uint64) *fleet {
+func newModelCluster(t *testing.T, seed uint64) *modelCluster {
 	t.Helper()
-	f := &fleet{
+	c := &modelCluster{
 		Rand: rand.New(rand.NewPCG(seed, 0)), t: t,
 		disks: map[store.NodeID]*vfs.MemFS{}, on: map[store.NodeID]*machine{},
-		clear: map[place]version.Set{},
+		unpruned: map[recordID]version.Set{},
 	}
+
 	var members []store.Member
 	for _, n := range []store.NodeID{"n1", "n2", "n3", "n4"} {
 		members = append(members, store.Member{ID: n, Address: string(n) + ":1"})
 	}
+
 	l, err := ring.New(ring.Options{Members: members, Partitions: 1, Replicas: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.h, f.nodes = transition.New(l), l.PreferenceList(0)
-	for _, n := range f.nodes {
-		f.disks[n], f.on[n] = vfs.NewCrashableMem(), &machine{}
-		f.open(n, 0)
+
+	c.h, c.nodes = transition.New(l), l.PreferenceList(0)
+	for _, n := range c.nodes {
+		c.disks[n], c.on[n] = vfs.NewCrashableMem(), &machine{}
+		c.open(n, 0)
 	}
-	f.reaper, err = Start(Options{
-		Self: f.nodes[0], Placement: f, Keeper: f, Local: f.on[f.nodes[0]], Peers: wires{nil, f},
-		Clock: tomorrow{}, Rand: func(...uint64) uint64 { return 0 },
+
+	c.reaper, err = Start(Options{
+		Self: c.nodes[0], Placement: c, Keeper: c, Local: c.on[c.nodes[0]], Peers: directPeers{nil, c},
+		Clock: tomorrowClock{}, Rand: func(...uint64) uint64 { return 0 },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return f
+	return c
 }
 
-type tomorrow struct{}
+type tomorrowClock struct{}
 
-func (tomorrow) Now() time.Time { return time.Unix(86400, 0) }
+func (tomorrowClock) Now() time.Time { return time.Unix(86400, 0) }
 
-type today struct{}
+type todayClock struct{}
 
-func (today) Now() time.Time { return time.Unix(0, 0) }
+func (todayClock) Now() time.Time { return time.Unix(0, 0) }
 
-func (f *fleet) open(n store.NodeID, life uint64) {
+func (mc *modelCluster) open(n store.NodeID, life uint64) {
 	r, err := storage.Open(storage.Options{
-		FS: f.disks[n], Dir: "d", Self: n, Clock: today{},
+		FS: mc.disks[n], Dir: "d", Self: n, Clock: todayClock{},
 		Rand: func(names ...uint64) uint64 {
 			h := fnv.New64a()
 			fmt.Fprint(h, n, life, names)
@@ -103,79 +107,80 @@ func (f *fleet) open(n store.NodeID, life uint64) {
 		},
 	})
 	if err != nil {
-		f.t.Fatal(err)
+		mc.t.Fatal(err)
 	}
-	f.on[n].Replica = r
+	mc.on[n].Replica = r
 }
 
-func (f *fleet) close() {
-	for _, n := range f.nodes {
-		if f.on[n].Stats().Amnesia > 0 {
-			f.t.Errorf("%s wrongly reports forgotten events", n)
+func (mc *modelCluster) close() {
+	for _, n := range mc.nodes {
+		if mc.on[n].Stats().Amnesia > 0 {
+			mc.t.Errorf("%s wrongly reports forgotten events", n)
 		}
-		f.must(f.on[n].Close())
+		mc.must(mc.on[n].Close())
 	}
-	f.must(f.reaper.Close())
+	mc.must(mc.reaper.Close())
 }
 
-func (f *fleet) must(err error) {
-	f.t.Helper()
+func (mc *modelCluster) must(err error) {
+	mc.t.Helper()
 	if err != nil {
-		f.t.Fatal(err)
+		mc.t.Fatal(err)
 	}
 }
 
-func (f *fleet) Now() transition.History                              { return f.h }
-func (f *fleet) JoinsEnded(context.Context, transition.Version) error { return nil }
+func (mc *modelCluster) Now() transition.History                              { return mc.h }
+func (mc *modelCluster) JoinsEnded(context.Context, transition.Version) error { return nil }
 
-func (f *fleet) Change(_ context.Context, change func(transition.History) (transition.History,
-	error),
+func (mc *modelCluster) Change(
+	_ context.Context, change func(transition.History) (transition.History, error),
 ) (transition.History, error) {
-	h, err := change(f.h)
+	h, err := change(mc.h)
 	if err == nil {
-		f.h = h
+		mc.h = h
 	}
 	return h, err
 }
 
-// wires implements Peers by calling the other nodes' storage. It supports only pruning.
-type wires struct {
+// directPeers implements Peers by calling the other nodes' storage. It supports only pruning.
+type directPeers struct {
 	Peers
-	*fleet
+	*modelCluster
 }
 
-func (w wires) ConfirmRetired(ctx context.Context, _ transition.Stamp, of store.NodeID,
-	p ring.Partition, asked []storage.Retired,
+func (d directPeers) ConfirmRetired(
+	ctx context.Context, _ transition.Stamp, of store.NodeID, p ring.Partition, asked []storage.Retired,
 ) ([]storage.Retired, error) {
-	return w.on[of].ConfirmRetired(ctx, p, asked)
+	return d.on[of].ConfirmRetired(ctx, p, asked)
 }
 
-func (w wires) Prune(ctx context.Context, _ transition.Stamp, on store.NodeID, p ring.Partition,
-	known []storage.Retired,
+func (d directPeers) Prune(
+	ctx context.Context, _ transition.Stamp, on store.NodeID, p ring.Partition, known []storage.Retired,
 ) (int, error) {
-	if w.IntN(4) == 0 {
+	if d.IntN(4) == 0 {
 		return 0, errors.New("lost")
 	}
-	return w.on[on].Prune(ctx, p, known)
+	return d.on[on].Prune(ctx, p, known)
 }
 
-func (w wires) Ready(_ context.Context, _ transition.Stamp, is store.NodeID) (string, error) {
-	if w.on[is].HintsHeld() > 0 && !w.impatient {
+func (d directPeers) Ready(_ context.Context, _ transition.Stamp, is store.NodeID) (string, error) {
+	if d.on[is].HintsHeld() > 0 && !d.impatient {
 		return "hints", nil
 	}
 	return "", nil
 }
 
 // record returns what is stored in a place.
-func (f *fleet) record(at place) (s version.Set) {
-	f.t.Helper()
+func (mc *modelCluster) record(at recordID) (s version.Set) {
+	mc.t.Helper()
 	if at.hintFor == "" {
-		s, err := f.on[at.node].Record(f.t.Context(), 0, pruneKey)
-		f.must(err)
+		s, err := mc.on[at.node].Record(mc.t.Context(), 0, pruneKey)
+		mc.must(err)
 		return s
 	}
-	hints, err := f.on[at.node].Hints(f.t.Context(), 0, pruneKey)
-	f.must(err)
+
+	hints, err := mc.on[at.node].Hints(mc.t.Context(), 0, pruneKey)
+	mc.must(err)
 	for _, h := range hints {
 		if h.Target == at.hintFor {
 			return h.Set
@@ -184,148 +189,152 @@ func (f *fleet) record(at place) (s version.Set) {
 	return version.Set{}
 }
 
-func (f *fleet) merge(to place, set, clear version.Set) {
-	_, err := f.on[to.node].Merge(f.t.Context(), 0, pruneKey, to.hintFor, set)
-	f.must(err)
-	f.clear[to] = version.Merge(f.clear[to], clear)
+func (mc *modelCluster) merge(to recordID, set, unpruned version.Set) {
+	_, err := mc.on[to.node].Merge(mc.t.Context(), 0, pruneKey, to.hintFor, set)
+	mc.must(err)
+	mc.unpruned[to] = version.Merge(mc.unpruned[to], unpruned)
 }
 
 // put makes a client write. Its context is usually current, and sometimes stale or empty.
-func (f *fleet) put() {
-	at := place{node: f.nodes[f.IntN(3)]}
-	if f.IntN(4) == 0 {
-		at = place{node: f.nodes[3], hintFor: at.node}
+func (mc *modelCluster) put() {
+	at := recordID{node: mc.nodes[mc.IntN(3)]}
+	if mc.IntN(4) == 0 {
+		at = recordID{node: mc.nodes[3], hintFor: at.node}
 	}
+
 	var past version.Vector
-	switch n := f.IntN(8); {
+	switch n := mc.IntN(8); {
 	case n > 2:
-		past = f.clear[at].Vector
+		past = mc.unpruned[at].Vector
 		if n > 5 {
-			past = f.record(at).Vector
+			past = mc.record(at).Vector
 		}
-	case n > 0 && len(f.seen) > 0:
-		past = f.seen[f.IntN(len(f.seen))]
+	case n > 0 && len(mc.seen) > 0:
+		past = mc.seen[mc.IntN(len(mc.seen))]
 	}
-	f.puts++
-	id := store.WriteID{byte(f.puts), byte(f.puts >> 8), 1}
-	_, err := f.on[at.node].Put(f.t.Context(), 0, pruneKey, at.hintFor, storage.Write{
+
+	mc.puts++
+	id := store.WriteID{byte(mc.puts), byte(mc.puts >> 8), 1}
+	_, err := mc.on[at.node].Put(mc.t.Context(), 0, pruneKey, at.hintFor, storage.Write{
 		Past:  past,
 		Value: []byte("v"), WriteID: id,
 	})
 	if errors.Is(err, store.ErrSiblings) {
 		return
 	}
-	f.must(err)
-	now := f.record(at)
+
+	mc.must(err)
+	now := mc.record(at)
 	i := slices.IndexFunc(now.Versions, func(v version.Version) bool { return v.WriteID == id })
-	f.clear[at] = f.clear[at].Put(past, now.Versions[i])
-	for _, o := range f.nodes[:3] {
-		to := place{node: o}
-		if f.IntN(4) == 0 && at.hintFor == "" {
-			to = place{f.nodes[3], o}
+	mc.unpruned[at] = mc.unpruned[at].Put(past, now.Versions[i])
+
+	for _, o := range mc.nodes[:3] {
+		to := recordID{node: o}
+		if mc.IntN(4) == 0 && at.hintFor == "" {
+			to = recordID{mc.nodes[3], o}
 		}
 		if o != at.node && o != at.hintFor {
-			f.flight = append(f.flight, message{to, now, f.clear[at], f.h.Newest().Number})
+			mc.inFlight = append(mc.inFlight, message{to, now, mc.unpruned[at], mc.h.Newest().Number})
 		}
 	}
 }
 
-func (f *fleet) act() {
-	a, b := f.nodes[f.IntN(3)], f.nodes[f.IntN(3)]
-	switch n := f.IntN(20); {
+func (mc *modelCluster) randomStep() {
+	a, b := mc.nodes[mc.IntN(3)], mc.nodes[mc.IntN(3)]
+	switch n := mc.IntN(20); {
 	case n < 5:
-		f.put()
-	case n < 9 && len(f.flight) > 0:
-		i := f.IntN(len(f.flight))
-		if m := f.flight[i]; f.IntN(4) > 0 {
-			f.merge(m.to, m.set, m.clear)
+		mc.put()
+	case n < 9 && len(mc.inFlight) > 0:
+		i := mc.IntN(len(mc.inFlight))
+		if m := mc.inFlight[i]; mc.IntN(4) > 0 {
+			mc.merge(m.to, m.set, m.clear)
 		}
-		f.flight = slices.Delete(f.flight, i, i+1)
+		mc.inFlight = slices.Delete(mc.inFlight, i, i+1)
 	case n < 11: // anti-entropy
-		if s := f.record(place{node: a}); !s.IsZero() {
-			f.merge(place{node: b}, s, f.clear[place{node: a}])
+		if s := mc.record(recordID{node: a}); !s.IsZero() {
+			mc.merge(recordID{node: b}, s, mc.unpruned[recordID{node: a}])
 		}
-	case n == 11 && !f.impatient: // a hint is delivered
-		hints, err := f.on[f.nodes[3]].Hints(f.t.Context(), 0, pruneKey)
-		f.must(err)
+	case n == 11 && !mc.impatient: // a hint is delivered
+		hints, err := mc.on[mc.nodes[3]].Hints(mc.t.Context(), 0, pruneKey)
+		mc.must(err)
 		for _, h := range hints {
-			at := place{f.nodes[3], h.Target}
-			f.merge(place{node: h.Target}, h.Set, f.clear[at])
-			_, err := f.on[f.nodes[3]].DropHint(f.t.Context(), h)
-			f.must(err)
-			delete(f.clear, at) // the hint did not change during delivery
+			at := recordID{mc.nodes[3], h.Target}
+			mc.merge(recordID{node: h.Target}, h.Set, mc.unpruned[at])
+			_, err := mc.on[mc.nodes[3]].DropHint(mc.t.Context(), h)
+			mc.must(err)
+			delete(mc.unpruned, at) // the hint did not change during delivery
 		}
 	case n == 12:
-		n := f.nodes[f.IntN(4)]
-		f.disks[n] = f.disks[n].CrashClone(vfs.CrashCloneCfg{})
-		f.must(f.on[n].Close())
-		f.open(n, uint64(f.puts))
+		n := mc.nodes[mc.IntN(4)]
+		mc.disks[n] = mc.disks[n].CrashClone(vfs.CrashCloneCfg{})
+		mc.must(mc.on[n].Close())
+		mc.open(n, uint64(mc.puts))
 	case n == 13:
-		f.read(a, b)
+		mc.read(a, b)
 	default:
-		f.collect()
+		mc.collect()
 	}
 }
 
 // read makes a client read from two owners and sometimes from the fallback node.
-func (f *fleet) read(a, b store.NodeID) {
+func (mc *modelCluster) read(a, b store.NodeID) {
 	var got, want version.Set
-	for _, n := range []store.NodeID{a, b, f.nodes[3-f.IntN(2)]} {
-		s, err := f.on[n].Get(f.t.Context(), 0, pruneKey)
-		f.must(err)
+	for _, n := range []store.NodeID{a, b, mc.nodes[3-mc.IntN(2)]} {
+		s, err := mc.on[n].Get(mc.t.Context(), 0, pruneKey)
+		mc.must(err)
 		got = version.Merge(got, s)
-		for at, c := range f.clear {
+		for at, c := range mc.unpruned {
 			if at.node == n {
 				want = version.Merge(want, c)
 			}
 		}
 	}
-	f.compare("a read", got, want)
-	f.seen = append(f.seen, got.Vector)
+	mc.compare("a read", got, want)
+	mc.seen = append(mc.seen, got.Vector)
 }
 
 // collect takes the next step of a collection.
-func (f *fleet) collect() {
-	if f.unasked {
-		n := f.nodes[f.IntN(3)]
-		found, _, err := f.on[n].Retired(f.t.Context(), 0, 3, "", 10)
-		f.must(err)
-		_, err = f.on[n].Prune(f.t.Context(), 0, found)
-		f.must(err)
+func (mc *modelCluster) collect() {
+	if mc.unasked {
+		n := mc.nodes[mc.IntN(3)]
+		found, _, err := mc.on[n].Retired(mc.t.Context(), 0, 3, "", 10)
+		mc.must(err)
+		_, err = mc.on[n].Prune(mc.t.Context(), 0, found)
+		mc.must(err)
 		return
 	}
 	switch {
-	case !f.h.Settled(): // after a sweep, earlier messages have arrived or are refused
+	case !mc.h.Settled(): // after a sweep, earlier messages have arrived or are refused
 		for range 3 {
-			for _, n := range f.h.Waits() {
-				next := f.h.Next(n)
-				f.h = f.h.Acked(n, next.Ack).Synced(n, next.Sync).SyncAcked(n, next.SyncAck)
+			for _, n := range mc.h.Waits() {
+				next := mc.h.Next(n)
+				mc.h = mc.h.Acked(n, next.Ack).Synced(n, next.Sync).SyncAcked(n, next.SyncAck)
 			}
 		}
-		f.flight = slices.DeleteFunc(f.flight, func(m message) bool {
-			return m.at < f.h.Oldest().Number
+		mc.inFlight = slices.DeleteFunc(mc.inFlight, func(m message) bool {
+			return m.at < mc.h.Oldest().Number
 		})
-	case len(f.reaper.round.held) == 0:
-		_, err := f.reaper.gather(f.t.Context())
-		f.must(err)
+	case len(mc.reaper.round.batches) == 0:
+		_, err := mc.reaper.gatherCandidates(mc.t.Context())
+		mc.must(err)
 	default:
-		_ = f.reaper.advance(f.t.Context()) // a blocked or failed step is retried later
+		_ = mc.reaper.advanceRound(mc.t.Context()) // a blocked or failed step is retried later
 	}
 }
 
-func (f *fleet) compare(what string, got, want version.Set) {
+func (mc *modelCluster) compare(what string, got, want version.Set) {
 	if !slices.Equal(dots(got), dots(want)) {
-		f.differs("%s shows %v of %v, had nothing been pruned %v of %v", what, dots(got),
-			got.Vector, dots(want), want.Vector)
+		mc.recordMismatch("%s shows %v of %v, had nothing been pruned %v of %v",
+			what, dots(got), got.Vector, dots(want), want.Vector)
 	}
 	if !want.Vector.Includes(got.Vector) {
-		f.differs("%s claims %v, had nothing been pruned %v", what, got.Vector, want.Vector)
+		mc.recordMismatch("%s claims %v, had nothing been pruned %v", what, got.Vector, want.Vector)
 	}
 }
 
-func (f *fleet) differs(format string, args ...any) {
-	if f.wrong == "" {
-		f.wrong = fmt.Sprintf(format, args...)
+func (mc *modelCluster) recordMismatch(format string, args ...any) {
+	if mc.mismatch == "" {
+		mc.mismatch = fmt.Sprintf(format, args...)
 	}
 }
 
@@ -338,35 +347,38 @@ func dots(s version.Set) (out []version.Dot) {
 
 // check compares every record with the model, and checks every context that a client has seen as a
 // session floor.
-func (f *fleet) check() {
-	f.t.Helper()
-	var recalled, clear version.Vector
-	for at, want := range f.clear {
-		f.compare(fmt.Sprintf("%s for %q", at.node, at.hintFor), f.record(at), want)
+func (mc *modelCluster) check() {
+	mc.t.Helper()
+	var recalled, unpruned version.Vector
+	for at, want := range mc.unpruned {
+		mc.compare(fmt.Sprintf("%s for %q", at.node, at.hintFor), mc.record(at), want)
 	}
-	for _, o := range f.nodes[:3] {
-		s, err := f.on[o].Recall(f.t.Context(), 0, pruneKey)
-		f.must(err)
-		recalled, clear = recalled.Join(s.Vector), clear.Join(f.clear[place{node: o}].Vector)
+
+	for _, o := range mc.nodes[:3] {
+		s, err := mc.on[o].Recall(mc.t.Context(), 0, pruneKey)
+		mc.must(err)
+		recalled, unpruned = recalled.Join(s.Vector), unpruned.Join(mc.unpruned[recordID{node: o}].Vector)
 	}
-	for _, floor := range f.seen {
-		if got, want := recalled.Includes(floor), clear.Includes(floor); got != want {
-			f.differs("a session that has seen %v: served %t, had nothing been pruned %t; recalled %v", floor, got, want, recalled)
+
+	for _, floor := range mc.seen {
+		if got, want := recalled.Includes(floor), unpruned.Includes(floor); got != want {
+			mc.recordMismatch("a session that has seen %v: served %t, had nothing been pruned %t; recalled %v",
+				floor, got, want, recalled)
 		}
 	}
 }
 
 // runSeed runs one seed. It returns the first difference from the model, and the number of pruned
 // vector entries.
-func runSeed(t *testing.T, seed uint64, change func(f *fleet)) (wrong string, pruned uint64) {
-	f := newFleet(t, seed)
-	defer f.close()
-	change(f)
-	for i := 0; i < 250 && f.wrong == ""; i++ {
-		f.act()
-		f.check()
+func runSeed(t *testing.T, seed uint64, change func(c *modelCluster)) (wrong string, pruned uint64) {
+	c := newModelCluster(t, seed)
+	defer c.close()
+	change(c)
+	for i := 0; i < 250 && c.mismatch == ""; i++ {
+		c.randomStep()
+		c.check()
 	}
-	return f.wrong, f.reaper.Stats().Pruned
+	return c.mismatch, c.reaper.Stats().Pruned
 }
 
 // In any interleaving, a store that prunes returns the same versions and serves the same sessions
@@ -374,7 +386,7 @@ func runSeed(t *testing.T, seed uint64, change func(f *fleet)) (wrong string, pr
 func TestPruningIsInvisibleToClients(t *testing.T) {
 	all := uint64(0)
 	for _, seed := range seeds(20) {
-		wrong, pruned := runSeed(t, seed, func(*fleet) {})
+		wrong, pruned := runSeed(t, seed, func(*modelCluster) {})
 		if wrong != "" {
 			t.Errorf("seed %d: %s", seed, wrong)
 		}
@@ -389,9 +401,9 @@ func TestPruningIsInvisibleToClients(t *testing.T) {
 // Skipping a step of the protocol must cause a failure: old versions reappear, or sessions are
 // refused.
 func TestEveryPruningStepIsNecessary(t *testing.T) {
-	for name, without := range map[string]func(*fleet){
-		"nobody is asked":          func(f *fleet) { f.unasked = true },
-		"hints are not waited for": func(f *fleet) { f.impatient = true },
+	for name, without := range map[string]func(*modelCluster){
+		"nobody is asked":          func(c *modelCluster) { c.unasked = true },
+		"hints are not waited for": func(c *modelCluster) { c.impatient = true },
 	} {
 		found := slices.ContainsFunc(seeds(60), func(seed uint64) bool {
 			wrong, _ := runSeed(t, seed, without)

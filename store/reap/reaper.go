@@ -24,57 +24,58 @@ type Reaper struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	round round // used only by the loop's goroutine
+	round collectionRound // used only by the loop's goroutine
 
 	mu    sync.Mutex // guards stats
 	stats Stats
 }
 
-// A round is the state of one collection, from the confirmation to the deletion. See [round.next]
-// for its steps.
-type round struct {
-	held      []batch            // confirmed by all owners, not deleted yet
-	confirmed transition.Version // version in use when they were confirmed
-	ready     transition.Version // version in use when all members were ready; number 0: not yet
-	polls     int                // time since the confirmation, in quarters of Options.Poll
+// A collectionRound is the state of one collection, from the confirmation to the deletion. See
+// [collectionRound.nextStep] for its steps.
+type collectionRound struct {
+	batches     []confirmedBatch   // confirmed by all owners, not deleted yet
+	confirmedAt transition.Version // version in use when they were confirmed
+	readyAt     transition.Version // version in use when all members were ready; number 0: not yet
+	polls       int                // time since the confirmation, in quarters of Options.Poll
 }
 
-// A batch has tombstones or retired actors of one partition that all owners have confirmed.
-type batch struct {
+// A confirmedBatch has tombstones or retired actors of one partition that all owners have
+// confirmed.
+type confirmedBatch struct {
 	partition ring.Partition
 	owners    []store.NodeID
 	leaves    []merkle.Leaf
 	retired   []storage.Retired
 }
 
-// A step is the next thing to do in a round.
-type step int
+// A roundStep is the next thing to do in a round.
+type roundStep int
 
 const (
-	gather      step = iota // search for tombstones, and confirm them with all owners
-	settle                  // wait until all members know the newest version of the layout
-	firstSweep              // append a version; when it settles, no earlier write is under way
-	askMembers              // wait until no member has older data
-	secondSweep             // append another version, to detect disks that are rolled back later
-	drop                    // delete on all owners
+	stepGather      roundStep = iota // search for tombstones, and confirm them with all owners
+	stepSettle                       // wait until all members know the newest version of the layout
+	stepFirstSweep                   // append a version; when it settles, no earlier write is under way
+	stepAskMembers                   // wait until no member has older data
+	stepSecondSweep                  // append another version, to detect disks that are rolled back later
+	stepDrop                         // delete on all owners
 )
 
-// next returns the next step of the round, given the current history. Each step leads to the one
-// below it, except that a change of members leads back to askMembers.
-func (r round) next(h transition.History) step {
+// nextStep returns the next step of the round, given the current history. Each step leads to the
+// one below it, except that a change of members leads back to stepAskMembers.
+func (r collectionRound) nextStep(h transition.History) roundStep {
 	switch {
-	case len(r.held) == 0:
-		return gather
+	case len(r.batches) == 0:
+		return stepGather
 	case !h.Settled():
-		return settle
-	case h.Oldest().Number == r.confirmed.Number:
-		return firstSweep
-	case r.ready.Number == 0 || r.ready.Layout.Digest() != h.Oldest().Layout.Digest():
-		return askMembers
-	case h.Swept() <= r.ready.Number:
-		return secondSweep
+		return stepSettle
+	case h.Oldest().Number == r.confirmedAt.Number:
+		return stepFirstSweep
+	case r.readyAt.Number == 0 || r.readyAt.Layout.Digest() != h.Oldest().Layout.Digest():
+		return stepAskMembers
+	case h.Swept() <= r.readyAt.Number:
+		return stepSecondSweep
 	default:
-		return drop
+		return stepDrop
 	}
 }
 
@@ -127,7 +128,7 @@ func (r *Reaper) Stats() Stats {
 	return s
 }
 
-func (r *Reaper) note(change func(*Stats)) {
+func (r *Reaper) updateStats(change func(*Stats)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	change(&r.stats)
@@ -139,29 +140,30 @@ const waitsMax = 240
 
 func (r *Reaper) loop(ctx context.Context) {
 	for n := uint64(0); ; n++ {
-		wait := time.NewTimer(r.pause(n))
+		wait := time.NewTimer(r.stepDelay(n))
 		select {
 		case <-ctx.Done():
 			wait.Stop()
 			return
 		case <-wait.C:
 		}
+
 		var err error
 		searched := true
-		if len(r.round.held) == 0 {
-			searched, err = r.gather(ctx)
+		if len(r.round.batches) == 0 {
+			searched, err = r.gatherCandidates(ctx)
 		} else {
-			err = r.advance(ctx)
+			err = r.advanceRound(ctx)
 		}
 		if ctx.Err() != nil {
 			return
 		}
-		r.report(searched, err)
+		r.recordStepResult(searched, err)
 	}
 }
 
-// report updates the counts after a step.
-func (r *Reaper) report(searched bool, err error) {
+// recordStepResult updates the counts after a step.
+func (r *Reaper) recordStepResult(searched bool, err error) {
 	waits := ""
 	if err != nil && r.round.polls > waitsMax {
 		waits = err.Error()
@@ -169,21 +171,22 @@ func (r *Reaper) report(searched bool, err error) {
 			r.log.Info("tombstones wait to be collected", "for", waits)
 		}
 	}
-	r.note(func(s *Stats) {
+
+	r.updateStats(func(s *Stats) {
 		s.Waits, s.Held = waits, 0
-		if searched && err == nil && len(r.round.held) == 0 {
+		if searched && err == nil && len(r.round.batches) == 0 {
 			s.Rounds++
 		}
-		for _, b := range r.round.held {
+		for _, b := range r.round.batches {
 			s.Held += len(b.leaves) + len(b.retired)
 		}
 	})
 }
 
-// pause returns the time to wait before the loop's n-th step.
-func (r *Reaper) pause(n uint64) time.Duration {
+// stepDelay returns the time to wait before the loop's n-th step.
+func (r *Reaper) stepDelay(n uint64) time.Duration {
 	switch {
-	case len(r.round.held) == 0:
+	case len(r.round.batches) == 0:
 	// Poll less often when the next step calls other members than when it only reads the history.
 	case r.opts.Placement.Now().Settled():
 		r.round.polls += 4

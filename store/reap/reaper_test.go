@@ -15,8 +15,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A world is three nodes that hold the same tombstones in one partition.
-type world struct {
+// A fakeCluster is three nodes that hold the same tombstones in one partition.
+type fakeCluster struct {
 	h      transition.History
 	have   map[store.NodeID]map[store.Key]bool
 	keeps  map[store.NodeID]bool // nodes on which the actor of the record "w" is not retired
@@ -27,37 +27,37 @@ type world struct {
 	during func()                // called while owners are asked
 }
 
-func (w *world) Now() transition.History                              { return w.h }
-func (w *world) JoinsEnded(context.Context, transition.Version) error { return nil }
+func (c *fakeCluster) Now() transition.History                              { return c.h }
+func (c *fakeCluster) JoinsEnded(context.Context, transition.Version) error { return nil }
 
-func (w *world) Change(_ context.Context, f func(transition.History) (transition.History,
-	error),
+func (c *fakeCluster) Change(
+	_ context.Context, f func(transition.History) (transition.History, error),
 ) (transition.History, error) {
-	h, err := f(w.h)
+	h, err := f(c.h)
 	if err == nil {
-		w.h = h
+		c.h = h
 	}
 	return h, err
 }
 
 // settle completes the pending layout change on all nodes.
-func (w *world) settle() {
+func (c *fakeCluster) settle() {
 	for range 3 {
-		for _, n := range w.h.Waits() {
-			next := w.h.Next(n)
-			w.h = w.h.Acked(n, next.Ack).Synced(n, next.Sync).SyncAcked(n, next.SyncAck)
+		for _, n := range c.h.Waits() {
+			next := c.h.Next(n)
+			c.h = c.h.Acked(n, next.Ack).Synced(n, next.Sync).SyncAcked(n, next.SyncAck)
 		}
 	}
 }
 
-// A disk is the fake storage of one node.
-type disk struct {
-	*world
+// A fakeDisk is the fake storage of one node.
+type fakeDisk struct {
+	*fakeCluster
 	id store.NodeID
 }
 
-func (d disk) Tombstones(_ context.Context, p ring.Partition, _ int64, _ store.Key,
-	_ int,
+func (d fakeDisk) Tombstones(
+	_ context.Context, p ring.Partition, _ int64, _ store.Key, _ int,
 ) (leaves []merkle.Leaf, next store.Key, err error) {
 	for _, k := range []store.Key{"a", "b"} {
 		if p == 0 && d.have[d.id][k] {
@@ -67,7 +67,7 @@ func (d disk) Tombstones(_ context.Context, p ring.Partition, _ int64, _ store.K
 	return leaves, "", nil
 }
 
-func (d disk) Confirm(_ context.Context, _ ring.Partition, leaves []merkle.Leaf) ([]bool, error) {
+func (d fakeDisk) Confirm(_ context.Context, _ ring.Partition, leaves []merkle.Leaf) ([]bool, error) {
 	if d.during != nil {
 		d.during()
 	}
@@ -78,7 +78,7 @@ func (d disk) Confirm(_ context.Context, _ ring.Partition, leaves []merkle.Leaf)
 	return equal, nil
 }
 
-func (d disk) DropAll(_ context.Context, _ ring.Partition, known []merkle.Leaf) (int, error) {
+func (d fakeDisk) DropAll(_ context.Context, _ ring.Partition, known []merkle.Leaf) (int, error) {
 	if d.refuse[d.id] {
 		return 0, errors.New("sorry")
 	}
@@ -92,8 +92,8 @@ func (d disk) DropAll(_ context.Context, _ ring.Partition, known []merkle.Leaf) 
 }
 
 // Retired reports the retired entries of the record "w", if the node has that record.
-func (d disk) Retired(_ context.Context, p ring.Partition, most int, _ store.Key,
-	_ int,
+func (d fakeDisk) Retired(
+	_ context.Context, p ring.Partition, most int, _ store.Key, _ int,
 ) (found []storage.Retired, next store.Key, err error) {
 	if p == 0 && most == 3 && d.have[d.id]["w"] {
 		found = append(found, storage.Retired{Key: "w", Entries: entries})
@@ -101,18 +101,18 @@ func (d disk) Retired(_ context.Context, p ring.Partition, most int, _ store.Key
 	return found, "", nil
 }
 
-func (d disk) ConfirmRetired(_ context.Context, _ ring.Partition,
-	asked []storage.Retired,
-) (both []storage.Retired, err error) {
+func (d fakeDisk) ConfirmRetired(
+	_ context.Context, _ ring.Partition, asked []storage.Retired,
+) (agreed []storage.Retired, err error) {
 	for _, a := range asked {
 		if d.have[d.id][a.Key] && !d.keeps[d.id] {
-			both = append(both, a)
+			agreed = append(agreed, a)
 		}
 	}
-	return both, nil
+	return agreed, nil
 }
 
-func (d disk) Prune(_ context.Context, _ ring.Partition, known []storage.Retired) (int, error) {
+func (d fakeDisk) Prune(_ context.Context, _ ring.Partition, known []storage.Retired) (int, error) {
 	for _, k := range known {
 		delete(d.have[d.id], k.Key)
 		d.drops = append(d.drops, fmt.Sprintf("%s prunes %s", d.id, k.Key))
@@ -120,198 +120,207 @@ func (d disk) Prune(_ context.Context, _ ring.Partition, known []storage.Retired
 	return len(known), nil
 }
 
-func (d disk) HintsHeld() int                                     { return 0 }
-func (d disk) Trees(func(ring.Partition) bool) []storage.TreeStat { return nil }
+func (d fakeDisk) HintsHeld() int                                     { return 0 }
+func (d fakeDisk) Trees(func(ring.Partition) bool) []storage.TreeStat { return nil }
 
-// peers reach the disks of the others.
-type peers struct{ *world }
+// fakePeers reach the disks of the others.
+type fakePeers struct{ *fakeCluster }
 
-func (p peers) Confirm(ctx context.Context, _ transition.Stamp, of store.NodeID,
-	part ring.Partition,
-	leaves []merkle.Leaf,
+func (p fakePeers) Confirm(
+	ctx context.Context, _ transition.Stamp, of store.NodeID, part ring.Partition, leaves []merkle.Leaf,
 ) ([]bool, error) {
-	return disk{p.world, of}.Confirm(ctx, part, leaves)
+	return fakeDisk{p.fakeCluster, of}.Confirm(ctx, part, leaves)
 }
 
-func (p peers) Ready(_ context.Context, _ transition.Stamp, is store.NodeID) (string, error) {
+func (p fakePeers) Ready(_ context.Context, _ transition.Stamp, is store.NodeID) (string, error) {
 	if is == "n3" {
 		return p.waits, nil
 	}
 	return "", nil
 }
 
-func (p peers) Drop(ctx context.Context, _ transition.Stamp, on store.NodeID, part ring.Partition,
-	leaves []merkle.Leaf,
+func (p fakePeers) Drop(
+	ctx context.Context, _ transition.Stamp, on store.NodeID, part ring.Partition, leaves []merkle.Leaf,
 ) (int, error) {
-	return disk{p.world, on}.DropAll(ctx, part, leaves)
+	return fakeDisk{p.fakeCluster, on}.DropAll(ctx, part, leaves)
 }
 
-func (p peers) ConfirmRetired(ctx context.Context, _ transition.Stamp, of store.NodeID,
-	part ring.Partition, asked []storage.Retired,
+func (p fakePeers) ConfirmRetired(
+	ctx context.Context, _ transition.Stamp, of store.NodeID, part ring.Partition, asked []storage.Retired,
 ) ([]storage.Retired, error) {
-	return disk{p.world, of}.ConfirmRetired(ctx, part, asked)
+	return fakeDisk{p.fakeCluster, of}.ConfirmRetired(ctx, part, asked)
 }
 
-func (p peers) Prune(ctx context.Context, _ transition.Stamp, on store.NodeID, part ring.Partition,
-	known []storage.Retired,
+func (p fakePeers) Prune(
+	ctx context.Context, _ transition.Stamp, on store.NodeID, part ring.Partition, known []storage.Retired,
 ) (int, error) {
-	return disk{p.world, on}.Prune(ctx, part, known)
+	return fakeDisk{p.fakeCluster, on}.Prune(ctx, part, known)
 }
 
 // entries holds one retired vector entry.
 var entries = version.Vector{{Actor: version.Actor{Node: 7, Epoch: 1}, Counter: 3}}
 
-// begin returns the world and the reaper of the first owner of partition 0, whose loop does not
-// run.
-func begin(t *testing.T) (*world, *Reaper, []store.NodeID) {
+// newTestReaper returns the world and the reaper of the first owner of partition 0, whose loop does
+// not run.
+func newTestReaper(t *testing.T) (*fakeCluster, *Reaper, []store.NodeID) {
 	t.Helper()
 	nodes := []store.NodeID{"n1", "n2", "n3", "n4"}
 	var members []store.Member
 	for _, n := range nodes {
 		members = append(members, store.Member{ID: n, Address: string(n) + ":1"})
 	}
+
 	l, err := ring.New(ring.Options{Members: members, Partitions: 8, Replicas: 3})
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &world{
+
+	c := &fakeCluster{
 		h: transition.New(l), have: map[store.NodeID]map[store.Key]bool{},
 		refuse: map[store.NodeID]bool{},
 	}
+
 	owners := l.Owners(0)
 	for _, o := range owners {
-		w.have[o] = map[store.Key]bool{"a": true, "b": true}
+		c.have[o] = map[store.Key]bool{"a": true, "b": true}
 	}
+
 	r, err := Start(Options{
-		Self: owners[0], Placement: w, Keeper: w, Local: disk{w, owners[0]},
-		Peers: peers{w}, Rand: func(...uint64) uint64 {
-			return 0
-		},
+		Self: owners[0], Placement: c, Keeper: c, Local: fakeDisk{c, owners[0]},
+		Peers: fakePeers{c}, Rand: func(...uint64) uint64 { return 0 },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = r.Close() })
-	return w, r, owners
+	return c, r, owners
 }
 
 func TestCollectionTakesItsSteps(t *testing.T) {
-	w, r, owners := begin(t)
-	w.lacks = owners[1]
-	if _, err := r.gather(t.Context()); err != nil || w.h.Newest().Kind != transition.Sweep {
-		t.Fatalf("%v, newest %s", err, w.h.Newest())
+	c, r, owners := newTestReaper(t)
+	c.lacks = owners[1]
+	if _, err := r.gatherCandidates(t.Context()); err != nil || c.h.Newest().Kind != transition.Sweep {
+		t.Fatalf("%v, newest %s; want a sweep", err, c.h.Newest())
 	}
-	if err := r.advance(t.Context()); err == nil || len(w.drops) > 0 {
-		t.Errorf("a sweep that has not settled: %v, dropped %v", err, w.drops)
+	if err := r.advanceRound(t.Context()); err == nil || len(c.drops) > 0 {
+		t.Errorf("a sweep that has not settled: %v, dropped %v", err, c.drops)
 	}
-	w.settle()
-	if w.waits = "2 hints"; owners[0] != "n3" {
-		if err := r.advance(t.Context()); err == nil || len(w.drops) > 0 {
-			t.Errorf("a member that is not ready: %v, dropped %v", err, w.drops)
+
+	c.settle()
+	if c.waits = "2 hints"; owners[0] != "n3" {
+		if err := r.advanceRound(t.Context()); err == nil || len(c.drops) > 0 {
+			t.Errorf("a member that is not ready: %v, dropped %v", err, c.drops)
 		}
 	}
-	w.waits = ""
-	if err := r.advance(t.Context()); err != nil || len(w.drops) > 0 ||
-		w.h.Newest().Kind != transition.Sweep {
-		t.Errorf("all are ready, of which no disk has a note yet: %v, dropped %v, newest %s", err,
-			w.drops, w.h.Newest())
+
+	c.waits = ""
+	if err := r.advanceRound(t.Context()); err != nil || len(c.drops) > 0 || c.h.Newest().Kind != transition.Sweep {
+		t.Errorf("all are ready, of which no disk has a note yet: %v, dropped %v, newest %s",
+			err, c.drops, c.h.Newest())
 	}
-	w.settle()
-	if err := r.advance(t.Context()); err != nil {
+
+	c.settle()
+	if err := r.advanceRound(t.Context()); err != nil {
 		t.Error(err)
 	}
+
 	// The key that one owner lacked is kept. The first owner deletes last.
-	want := []string{
-		string(owners[2]) + ": b", string(owners[1]) + ": b",
-		string(owners[0]) + ": b",
-	}
-	if !slices.Equal(w.drops, want) {
-		t.Errorf("dropped %v, want %v", w.drops, want)
+	want := []string{string(owners[2]) + ": b", string(owners[1]) + ": b", string(owners[0]) + ": b"}
+	if !slices.Equal(c.drops, want) {
+		t.Errorf("dropped %v, want %v", c.drops, want)
 	}
 	if s := r.Stats(); s.Confirmed != 1 || s.Collected != 1 {
-		t.Errorf("%+v", s)
+		t.Errorf("Confirmed = %d and Collected = %d, want 1 and 1", s.Confirmed, s.Collected)
 	}
 }
 
-// twice runs the last steps of a round: the readiness check with the second sweep, then the drop.
-func (r *Reaper) twice(t *testing.T, w *world) error {
+// finishRound runs the last steps of a round: the readiness check with the second sweep, then the
+// drop.
+func (r *Reaper) finishRound(t *testing.T, c *fakeCluster) error {
 	t.Helper()
-	if err := r.advance(t.Context()); err != nil || len(w.drops) > 0 && len(r.round.held) == 0 {
-		t.Fatalf("%v, dropped %v", err, w.drops)
+	if err := r.advanceRound(t.Context()); err != nil || len(c.drops) > 0 && len(r.round.batches) == 0 {
+		t.Fatalf("%v, dropped %v; want no error, and the round still open", err, c.drops)
 	}
-	w.settle()
-	return r.advance(t.Context())
+	c.settle()
+	return r.advanceRound(t.Context())
 }
 
 // Vector entries are pruned by the same steps as tombstones, and only if all owners agree that the
 // actor is retired.
 func TestRetiredActorsArePruned(t *testing.T) {
-	w, r, owners := begin(t)
+	c, r, owners := newTestReaper(t)
 	for _, o := range owners {
-		w.have[o] = map[store.Key]bool{"w": true}
+		c.have[o] = map[store.Key]bool{"w": true}
 	}
-	w.keeps = map[store.NodeID]bool{owners[2]: true}
-	if _, err := r.gather(t.Context()); err != nil || len(r.round.held) > 0 || !w.h.Settled() {
-		t.Fatalf("%v, held %v", err, r.round.held)
+
+	c.keeps = map[store.NodeID]bool{owners[2]: true}
+	if _, err := r.gatherCandidates(t.Context()); err != nil || len(r.round.batches) > 0 || !c.h.Settled() {
+		t.Fatalf("%v, held %v; want no batch and no sweep", err, r.round.batches)
 	}
-	w.keeps = nil
-	if _, err := r.gather(t.Context()); err != nil || len(r.round.held) != 1 {
-		t.Fatalf("%v, held %v", err, r.round.held)
+
+	c.keeps = nil
+	if _, err := r.gatherCandidates(t.Context()); err != nil || len(r.round.batches) != 1 {
+		t.Fatalf("%v, held %v; want one batch", err, r.round.batches)
 	}
-	w.settle()
-	if err := r.twice(t, w); err != nil {
+
+	c.settle()
+	if err := r.finishRound(t, c); err != nil {
 		t.Error(err)
 	}
+
 	want := []string{
 		string(owners[2]) + " prunes w", string(owners[1]) + " prunes w",
 		string(owners[0]) + " prunes w",
 	}
-	if !slices.Equal(w.drops, want) || r.Stats().Pruned != 1 {
-		t.Errorf("%v, %+v", w.drops, r.Stats())
+	if !slices.Equal(c.drops, want) || r.Stats().Pruned != 1 {
+		t.Errorf("got drops %v and %d pruned, want %v and 1", c.drops, r.Stats().Pruned, want)
 	}
 }
 
 // A settled plan ends in-flight writes, as a sweep does. But it leaves no note that would detect a
 // rolled-back disk, so it cannot replace a sweep.
 func TestPlanDoesNotReplaceASweep(t *testing.T) {
-	plan := func(w *world) {
+	plan := func(c *fakeCluster) {
 		t.Helper()
-		roles := slices.Clone(w.h.Newest().Layout.Roles())
+		roles := slices.Clone(c.h.Newest().Layout.Roles())
 		roles[3].Address = "elsewhere:1"
-		h, err := w.h.Commit(roles[0].ID, w.h.Newest().Number+1, roles)
+		h, err := c.h.Commit(roles[0].ID, c.h.Newest().Number+1, roles)
 		if err != nil {
 			t.Fatal(err)
 		}
-		w.h = h
+		c.h = h
 	}
 	for _, before := range []bool{true, false} {
-		w, r, _ := begin(t)
-		if _, err := r.gather(t.Context()); err != nil {
+		c, r, _ := newTestReaper(t)
+		if _, err := r.gatherCandidates(t.Context()); err != nil {
 			t.Fatal(err)
 		}
+
 		if before { // the plan supersedes the first sweep
-			plan(w)
-			w.settle()
+			plan(c)
+			c.settle()
 		} else { // the plan follows the second sweep
-			w.settle()
-			if err := r.advance(t.Context()); err != nil {
+			c.settle()
+			if err := r.advanceRound(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			plan(w)
-			w.settle()
+			plan(c)
+			c.settle()
 		}
+
 		for range 4 {
-			swept := w.h.Swept()
-			if err := r.advance(t.Context()); err != nil {
+			swept := c.h.Swept()
+			if err := r.advanceRound(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			if len(w.drops) > 0 && swept <= r.round.ready.Number {
-				t.Errorf("plan first %t: dropped at sweep %d, all were ready by version %d", before,
-					swept, r.round.ready.Number)
+			if len(c.drops) > 0 && swept <= r.round.readyAt.Number {
+				t.Errorf("plan first %t: dropped at sweep %d, all were ready by version %d",
+					before, swept, r.round.readyAt.Number)
 			}
-			w.settle()
+			c.settle()
 		}
-		if len(w.drops) == 0 {
+
+		if len(c.drops) == 0 {
 			t.Errorf("plan first %t: nothing was dropped", before)
 		}
 	}
@@ -320,27 +329,29 @@ func TestPlanDoesNotReplaceASweep(t *testing.T) {
 // The first owner keeps its tombstone until all other owners have deleted theirs, so a later round
 // finds the key again after a failure.
 func TestFailedDropIsRetriedInALaterRound(t *testing.T) {
-	w, r, owners := begin(t)
-	w.refuse[owners[1]] = true
+	c, r, owners := newTestReaper(t)
+	c.refuse[owners[1]] = true
 	for range 2 {
-		if _, err := r.gather(t.Context()); err != nil {
+		if _, err := r.gatherCandidates(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		w.settle()
-		if err := r.twice(t, w); err == nil || !w.have[owners[0]]["a"] || !w.have[owners[1]]["a"] ||
-			w.have[owners[2]]["a"] {
-			t.Fatalf("%v, left %v", err, w.have)
+		c.settle()
+		if err := r.finishRound(t, c); err == nil || !c.have[owners[0]]["a"] ||
+			!c.have[owners[1]]["a"] || c.have[owners[2]]["a"] {
+			t.Fatalf("%v, left %v; want an error, and key a dropped only on the third owner", err, c.have)
 		}
-		w.have[owners[2]] = map[store.Key]bool{"a": true, "b": true} // simulates anti-entropy
+		c.have[owners[2]] = map[store.Key]bool{"a": true, "b": true} // simulates anti-entropy
 	}
-	w.refuse = nil
-	if _, err := r.gather(t.Context()); err != nil {
+
+	c.refuse = nil
+	if _, err := r.gatherCandidates(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	w.settle()
-	if err := r.twice(t, w); err != nil || len(w.have[owners[0]])+len(w.have[owners[1]])+
-		len(w.have[owners[2]]) > 0 {
-		t.Errorf("%v, left %v", err, w.have)
+
+	c.settle()
+	if err := r.finishRound(t, c); err != nil ||
+		len(c.have[owners[0]])+len(c.have[owners[1]])+len(c.have[owners[2]]) > 0 {
+		t.Errorf("%v, left %v; want no key left", err, c.have)
 	}
 }
 
@@ -357,26 +368,28 @@ func TestChangeOfOwnersCancelsTheRound(t *testing.T) {
 		}
 		return h
 	}
+
 	t.Run("afterwards", func(t *testing.T) {
-		w, r, owners := begin(t)
-		if _, err := r.gather(t.Context()); err != nil {
+		c, r, owners := newTestReaper(t)
+		if _, err := r.gatherCandidates(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		w.settle()
-		w.h = without(w.h, owners[2])
-		w.settle()
-		if err := r.advance(t.Context()); err != nil || len(w.drops) > 0 {
-			t.Errorf("%v, dropped %v", err, w.drops)
+		c.settle()
+		c.h = without(c.h, owners[2])
+		c.settle()
+		if err := r.advanceRound(t.Context()); err != nil || len(c.drops) > 0 {
+			t.Errorf("%v, dropped %v; want no error and no drop", err, c.drops)
 		}
 	})
+
 	t.Run("meanwhile", func(t *testing.T) {
-		w, r, owners := begin(t)
-		w.during = func() {
-			w.during = nil
-			w.h = without(w.h, owners[2])
+		c, r, owners := newTestReaper(t)
+		c.during = func() {
+			c.during = nil
+			c.h = without(c.h, owners[2])
 		}
-		if _, err := r.gather(t.Context()); err == nil || len(r.round.held) > 0 {
-			t.Errorf("%v, held %v", err, r.round.held)
+		if _, err := r.gatherCandidates(t.Context()); err == nil || len(r.round.batches) > 0 {
+			t.Errorf("%v, held %v; want an error and no batch", err, r.round.batches)
 		}
 	})
 }
@@ -384,7 +397,7 @@ func TestChangeOfOwnersCancelsTheRound(t *testing.T) {
 func TestWrongOptionsAreRefused(t *testing.T) {
 	for _, o := range []Options{{}, {Self: "n1", Interval: -1}} {
 		if _, err := Start(o); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("%+v: %v", o, err)
+			t.Errorf("Start(%+v) = %v, want ErrInvalid", o, err)
 		}
 	}
 }

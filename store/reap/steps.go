@@ -11,22 +11,22 @@ import (
 	"cartwheel/store/storage"
 )
 
-// settled returns the current history if no change is pending and at is the version in use.
-func (r *Reaper) settled(at transition.Stamp) (transition.History, error) {
+// settledHistory returns the current history if no change is pending and at is the version in use.
+func (r *Reaper) settledHistory(at transition.Stamp) (transition.History, error) {
 	h := r.opts.Placement.Now()
 	if !h.Joined() || !h.Settled() || h.Stamp() != at {
-		return h, fmt.Errorf("version %d of the layout is not settled on %s: %w", at.Number,
-			r.opts.Self, store.ErrWrongRing)
+		return h, fmt.Errorf("version %d of the layout is not settled on %s: %w",
+			at.Number, r.opts.Self, store.ErrWrongRing)
 	}
 	return h, nil
 }
 
 // Confirm reports which leaves of a partition match this node's records on disk. The keys must
 // ascend.
-func (r *Reaper) Confirm(ctx context.Context, at transition.Stamp, p ring.Partition,
-	leaves []merkle.Leaf,
+func (r *Reaper) Confirm(
+	ctx context.Context, at transition.Stamp, p ring.Partition, leaves []merkle.Leaf,
 ) (equal []bool, err error) {
-	if _, err := r.settled(at); err != nil {
+	if _, err := r.settledHistory(at); err != nil {
 		return nil, err
 	}
 	return r.opts.Local.Confirm(ctx, p, leaves)
@@ -36,7 +36,7 @@ func (r *Reaper) Confirm(ctx context.Context, at transition.Stamp, p ring.Partit
 // deleted value back, or "" if there is nothing. It first waits until data from other nodes that
 // arrived before is stored.
 func (r *Reaper) Ready(ctx context.Context, at transition.Stamp) (waitsFor string, err error) {
-	h, err := r.settled(at)
+	h, err := r.settledHistory(at)
 	if err != nil {
 		return "", err
 	}
@@ -46,6 +46,7 @@ func (r *Reaper) Ready(ctx context.Context, at transition.Stamp) (waitsFor strin
 	if n := r.opts.Local.HintsHeld(); n > 0 {
 		return fmt.Sprintf("%d hints", n), nil
 	}
+
 	foreign := r.opts.Local.Trees(func(p ring.Partition) bool { return !h.Owns(r.opts.Self, p) })
 	if len(foreign) > 0 {
 		return fmt.Sprintf("records of %d partitions that others own", len(foreign)), nil
@@ -55,23 +56,23 @@ func (r *Reaper) Ready(ctx context.Context, at transition.Stamp) (waitsFor strin
 
 // Drop deletes the records of a partition that still have these leaves, and returns their number.
 // The keys must ascend.
-func (r *Reaper) Drop(ctx context.Context, at transition.Stamp, p ring.Partition,
-	leaves []merkle.Leaf,
+func (r *Reaper) Drop(
+	ctx context.Context, at transition.Stamp, p ring.Partition, leaves []merkle.Leaf,
 ) (dropped int, err error) {
-	if _, err := r.settled(at); err != nil {
+	if _, err := r.settledHistory(at); err != nil {
 		return 0, err
 	}
 	dropped, err = r.opts.Local.DropAll(ctx, p, leaves)
-	r.note(func(s *Stats) { s.Collected += uint64(dropped) })
+	r.updateStats(func(s *Stats) { s.Collected += uint64(dropped) })
 	return dropped, err
 }
 
 // ConfirmRetired returns those of the given entries that are also retired in this node's records
 // on disk. The keys must ascend.
-func (r *Reaper) ConfirmRetired(ctx context.Context, at transition.Stamp, p ring.Partition,
-	asked []storage.Retired,
-) (both []storage.Retired, err error) {
-	if _, err := r.settled(at); err != nil {
+func (r *Reaper) ConfirmRetired(
+	ctx context.Context, at transition.Stamp, p ring.Partition, asked []storage.Retired,
+) (agreed []storage.Retired, err error) {
+	if _, err := r.settledHistory(at); err != nil {
 		return nil, err
 	}
 	return r.opts.Local.ConfirmRetired(ctx, p, asked)
@@ -79,13 +80,13 @@ func (r *Reaper) ConfirmRetired(ctx context.Context, at transition.Stamp, p ring
 
 // Prune removes the entries from the vectors of this node's records that still have them, and
 // returns their number. The keys must ascend.
-func (r *Reaper) Prune(ctx context.Context, at transition.Stamp, p ring.Partition,
-	known []storage.Retired,
+func (r *Reaper) Prune(
+	ctx context.Context, at transition.Stamp, p ring.Partition, known []storage.Retired,
 ) (pruned int, err error) {
-	if _, err := r.settled(at); err != nil {
+	if _, err := r.settledHistory(at); err != nil {
 		return 0, err
 	}
 	pruned, err = r.opts.Local.Prune(ctx, p, known)
-	r.note(func(s *Stats) { s.Pruned += uint64(pruned) })
+	r.updateStats(func(s *Stats) { s.Pruned += uint64(pruned) })
 	return pruned, err
 }
