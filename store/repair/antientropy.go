@@ -21,11 +21,11 @@ type AntiEntropy struct {
 	wg     sync.WaitGroup
 
 	// by peer: where the last exchange ended early; only for the loop
-	resume  map[store.NodeID]position
-	repeats map[peerKey]repeat // last repairs by key; only for the loop
+	resume  map[store.NodeID]keyPosition
+	repeats map[peerKey]repeatedRepair // last repairs by key; only for the loop
 
-	mu    sync.Mutex
-	clean map[store.NodeID]time.Duration // start of the last round without a difference
+	mu             sync.Mutex
+	lastCleanRound map[store.NodeID]time.Duration // start of the last round without a difference
 
 	rounds, broken, capped, compared, repaired, same, checks, checksBroken atomic.Uint64
 }
@@ -36,11 +36,15 @@ func Start(o Options) (*AntiEntropy, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
+
 	a := &AntiEntropy{
-		opts: o, log: o.Logger.With("component", "repair"),
-		resume: map[store.NodeID]position{}, repeats: map[peerKey]repeat{},
-		clean: map[store.NodeID]time.Duration{},
+		opts:           o,
+		log:            o.Logger.With("component", "repair"),
+		resume:         map[store.NodeID]keyPosition{},
+		repeats:        map[peerKey]repeatedRepair{},
+		lastCleanRound: map[store.NodeID]time.Duration{},
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	a.cancel = cancel
 	a.wg.Go(func() { a.loop(ctx) })
@@ -60,18 +64,18 @@ func (a *AntiEntropy) loop(ctx context.Context) {
 		case <-wait.C:
 		}
 		var peer store.NodeID
-		if peer, cycle = a.pick(cycle, round); peer != "" {
-			a.round(ctx, peer)
+		if peer, cycle = a.pickPeer(cycle, round); peer != "" {
+			a.runRound(ctx, peer)
 		}
 		if now := a.opts.Now(); now-checked >= a.opts.CheckInterval {
 			checked = now
-			a.check(ctx)
+			a.checkOwnTrees(ctx)
 		}
 	}
 }
 
-// check compares the node's own trees with its records.
-func (a *AntiEntropy) check(ctx context.Context) {
+// checkOwnTrees compares the node's own trees with its records.
+func (a *AntiEntropy) checkOwnTrees(ctx context.Context) {
 	found, err := a.opts.Local.CheckTrees(ctx)
 	switch {
 	case err != nil && ctx.Err() != nil: // caused by Close
@@ -80,28 +84,27 @@ func (a *AntiEntropy) check(ctx context.Context) {
 		a.log.Warn("could not check the hash trees", "err", err)
 	default:
 		a.checks.Add(1)
-		a.log.Info("checked the hash trees", "keys", found.Keys, "drift", found.Drift(), "damaged",
-			found.Damaged)
+		a.log.Info("checked the hash trees", "keys", found.Keys, "drift", found.Drift(), "damaged", found.Damaged)
 	}
 }
 
-// pick returns the next peer that is up, and the rest of the cycle. At the end of a cycle it
+// pickPeer returns the next peer that is up, and the rest of the cycle. At the end of a cycle it
 // starts a new one in random order. It returns "" if no peer is up.
-func (a *AntiEntropy) pick(left []store.NodeID, round uint64) (peer store.NodeID,
-	rest []store.NodeID,
-) {
+func (a *AntiEntropy) pickPeer(left []store.NodeID, round uint64) (peer store.NodeID, rest []store.NodeID) {
 	var fresh []store.NodeID
 	for _, m := range a.opts.Placement.Now().Members() {
 		if m.ID != a.opts.Self {
 			fresh = append(fresh, m.ID)
 		}
 	}
+
 	// remove peers that have left
 	left = slices.DeleteFunc(left, func(n store.NodeID) bool { return !slices.Contains(fresh, n) })
 	slices.SortStableFunc(fresh, func(x, y store.NodeID) int {
 		return cmp.Compare(a.opts.Rand.Named("repair: turn of "+string(x), round),
 			a.opts.Rand.Named("repair: turn of "+string(y), round))
 	})
+
 	for _, list := range [][]store.NodeID{left, fresh} {
 		for i, n := range list {
 			if a.opts.Detector.Up(n) {
@@ -112,10 +115,10 @@ func (a *AntiEntropy) pick(left []store.NodeID, round uint64) (peer store.NodeID
 	return "", nil
 }
 
-// round compares with one peer and counts the result.
-func (a *AntiEntropy) round(ctx context.Context, peer store.NodeID) {
+// runRound compares with one peer and counts the result.
+func (a *AntiEntropy) runRound(ctx context.Context, peer store.NodeID) {
 	began := a.opts.Now()
-	equal, err := a.exchange(ctx, peer)
+	equal, err := a.syncWithPeer(ctx, peer)
 	switch {
 	case err != nil && ctx.Err() != nil: // caused by Close
 		return
@@ -124,13 +127,15 @@ func (a *AntiEntropy) round(ctx context.Context, peer store.NodeID) {
 		a.log.Debug("comparison was interrupted", "peer", peer, "err", err)
 		return
 	}
+
 	a.rounds.Add(1)
 	if !equal {
 		return
 	}
+
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.clean[peer] = began
+	a.lastCleanRound[peer] = began
 }
 
 // LastClean returns the start of the last comparison with the peer that found no difference, on
@@ -138,7 +143,7 @@ func (a *AntiEntropy) round(ctx context.Context, peer store.NodeID) {
 func (a *AntiEntropy) LastClean(peer store.NodeID) (began time.Duration, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	began, ok = a.clean[peer]
+	began, ok = a.lastCleanRound[peer]
 	return began, ok
 }
 
@@ -146,7 +151,7 @@ func (a *AntiEntropy) LastClean(peer store.NodeID) (began time.Duration, ok bool
 func (a *AntiEntropy) Clean() map[store.NodeID]time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return maps.Clone(a.clean)
+	return maps.Clone(a.lastCleanRound)
 }
 
 // Stats are counts since Start.
@@ -165,8 +170,12 @@ type Stats struct {
 // Stats returns the counts.
 func (a *AntiEntropy) Stats() Stats {
 	return Stats{
-		Rounds: a.rounds.Load(), Broken: a.broken.Load(), Capped: a.capped.Load(),
-		Compared: a.compared.Load(), Repaired: a.repaired.Load(), Same: a.same.Load(),
+		Rounds:       a.rounds.Load(),
+		Broken:       a.broken.Load(),
+		Capped:       a.capped.Load(),
+		Compared:     a.compared.Load(),
+		Repaired:     a.repaired.Load(),
+		Same:         a.same.Load(),
 		Checks:       a.checks.Load(),
 		ChecksBroken: a.checksBroken.Load(),
 	}

@@ -50,19 +50,21 @@ func newNetwork(t testing.TB, nodes int) *network {
 		down:  map[store.NodeID]bool{}, cut: map[store.NodeID]bool{}, bad: map[store.Key]error{},
 		slow: map[store.Key]bool{},
 	}
+
 	var members []store.Member
 	for i := range nodes {
 		id := store.NodeID(fmt.Sprint("n", i+1))
 		members = append(members, store.Member{ID: id})
 		r, err := storage.Open(storage.Options{
-			FS: vfs.NewMem(), Dir: "node", Self: id, Rand: named,
-			Wrap: func(kv storage.KV) storage.KV { return &rotten{KV: kv, w: w, on: id} },
+			FS: vfs.NewMem(), Dir: "node", Self: id, Rand: hashRand,
+			Wrap: func(kv storage.KV) storage.KV { return &corruptingDisk{KV: kv, w: w, on: id} },
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
 		w.replicas[id] = r
 	}
+
 	var err error
 	if w.layout, err = ring.New(ring.Options{Members: members, Partitions: 16}); err != nil {
 		t.Fatal(err)
@@ -70,7 +72,7 @@ func newNetwork(t testing.TB, nodes int) *network {
 	return w
 }
 
-func named(names ...uint64) uint64 {
+func hashRand(names ...uint64) uint64 {
 	h := fnv.New64a()
 	fmt.Fprint(h, names)
 	return h.Sum64()
@@ -82,8 +84,8 @@ func (w *network) start(self store.NodeID) *AntiEntropy {
 	w.t.Helper()
 	a, err := Start(Options{
 		Self: self, Placement: placement.New(transition.New(w.layout)), Local: w.replicas[self],
-		Peers: caller{w, self}, Detector: w,
-		Rand: named, Now: w.now, Page: 3, Keys: w.keys,
+		Peers: fakePeers{w, self}, Detector: w,
+		Rand: hashRand, Now: w.now, Page: 3, Keys: w.keys,
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -148,9 +150,7 @@ func (w *network) key(i int, nodes ...store.NodeID) store.Key {
 	for n := 0; ; n++ {
 		key := store.Key(fmt.Sprint("key", n))
 		p := w.layout.Partition(key)
-		if !slices.ContainsFunc(nodes, func(id store.NodeID) bool {
-			return !w.layout.Owns(id, p)
-		}) {
+		if !slices.ContainsFunc(nodes, func(id store.NodeID) bool { return !w.layout.Owns(id, p) }) {
 			if i--; i < 0 {
 				return key
 			}
@@ -158,51 +158,49 @@ func (w *network) key(i int, nodes ...store.NodeID) store.Key {
 	}
 }
 
-// A caller implements Peers for one node of the network.
-type caller struct {
+// A fakePeers implements Peers for one node of the network.
+type fakePeers struct {
 	w    *network
 	self store.NodeID
 }
 
-func (c caller) TreeRoots(ctx context.Context, from store.NodeID, sum merkle.Sum) (bool,
-	[]merkle.Root, error,
-) {
-	c.w.set(func() { c.w.asked, c.w.at = append(c.w.asked, from), c.w.now() })
-	if err := c.w.reach(ctx, from); err != nil {
+func (f fakePeers) TreeRoots(ctx context.Context, from store.NodeID, sum merkle.Sum) (bool, []merkle.Root, error) {
+	f.w.set(func() { f.w.asked, f.w.at = append(f.w.asked, from), f.w.now() })
+	if err := f.w.reach(ctx, from); err != nil {
 		return false, nil, err
 	}
 	both := func(p ring.Partition) bool {
-		return c.w.layout.Owns(c.self, p) && c.w.layout.Owns(from, p)
+		return f.w.layout.Owns(f.self, p) && f.w.layout.Owns(from, p)
 	}
-	roots := c.w.replicas[from].TreeRoots(both)
+	roots := f.w.replicas[from].TreeRoots(both)
 	return merkle.SumRoots(roots) == sum, roots, nil
 }
 
-func (c caller) TreeNodes(ctx context.Context, from store.NodeID, p ring.Partition,
-	groups []int,
+func (f fakePeers) TreeNodes(
+	ctx context.Context, from store.NodeID, p ring.Partition, groups []int,
 ) ([]merkle.Sums, error) {
-	if err := c.w.reach(ctx, from); err != nil {
+	if err := f.w.reach(ctx, from); err != nil {
 		return nil, err
 	}
 	if groups == nil {
-		return []merkle.Sums{c.w.replicas[from].TreeGroups(p)}, nil
+		return []merkle.Sums{f.w.replicas[from].TreeGroups(p)}, nil
 	}
 	var out []merkle.Sums
 	for _, g := range groups {
-		out = append(out, c.w.replicas[from].TreeSegments(p, g))
+		out = append(out, f.w.replicas[from].TreeSegments(p, g))
 	}
 	return out, nil
 }
 
 // TreeLeaves lists leaves as package transport does.
-func (c caller) TreeLeaves(ctx context.Context, from store.NodeID, p ring.Partition,
-	segments []merkle.Segment, after store.Key, limit int) (all []merkle.Leaf, more bool,
-	err error,
-) {
-	if err := c.w.reach(ctx, from); err != nil {
+func (f fakePeers) TreeLeaves(
+	ctx context.Context, from store.NodeID, p ring.Partition, segments []merkle.Segment, after store.Key, limit int,
+) (all []merkle.Leaf, more bool, err error) {
+	if err := f.w.reach(ctx, from); err != nil {
 		return nil, false, err
 	}
-	c.w.set(func() { c.w.listed++ })
+
+	f.w.set(func() { f.w.listed++ })
 	for i, seg := range segments {
 		if i > 0 {
 			after = ""
@@ -211,8 +209,7 @@ func (c caller) TreeLeaves(ctx context.Context, from store.NodeID, p ring.Partit
 			return all, true, nil
 		}
 		var page []merkle.Leaf
-		if page, more, err = c.w.replicas[from].TreeLeaves(ctx, p, seg, after,
-			limit-len(all)); err != nil || more {
+		if page, more, err = f.w.replicas[from].TreeLeaves(ctx, p, seg, after, limit-len(all)); err != nil || more {
 			return append(all, page...), more, err
 		}
 		all = append(all, page...)
@@ -220,24 +217,24 @@ func (c caller) TreeLeaves(ctx context.Context, from store.NodeID, p ring.Partit
 	return all, false, nil
 }
 
-func (c caller) Get(ctx context.Context, _ transition.Stamp, from store.NodeID,
-	key store.Key,
-) (version.Set, error) {
-	if err := c.w.reach(ctx, from); err != nil {
+func (f fakePeers) Get(ctx context.Context, _ transition.Stamp, from store.NodeID, key store.Key) (version.Set, error) {
+	if err := f.w.reach(ctx, from); err != nil {
 		return version.Set{}, err
 	}
-	return c.w.replicas[from].Get(ctx, c.w.layout.Partition(key), key)
+	return f.w.replicas[from].Get(ctx, f.w.layout.Partition(key), key)
 }
 
-func (c caller) Merge(ctx context.Context, _ transition.Stamp, to store.NodeID, key store.Key,
-	hintFor store.NodeID, s version.Set,
+func (f fakePeers) Merge(
+	ctx context.Context, _ transition.Stamp, to store.NodeID, key store.Key, hintFor store.NodeID, s version.Set,
 ) error {
-	if err := c.w.reach(ctx, to); err != nil {
+	if err := f.w.reach(ctx, to); err != nil {
 		return err
 	}
-	c.w.mu.Lock()
-	err, slow := c.w.bad[key], c.w.slow[key]
-	c.w.mu.Unlock()
+
+	f.w.mu.Lock()
+	err, slow := f.w.bad[key], f.w.slow[key]
+	f.w.mu.Unlock()
+
 	if slow {
 		<-ctx.Done()
 		return ctx.Err()
@@ -245,7 +242,7 @@ func (c caller) Merge(ctx context.Context, _ transition.Stamp, to store.NodeID, 
 	if err != nil {
 		return err
 	}
-	_, err = c.w.replicas[to].Merge(ctx, c.w.layout.Partition(key), key, hintFor, s)
+	_, err = f.w.replicas[to].Merge(ctx, f.w.layout.Partition(key), key, hintFor, s)
 	return err
 }
 
@@ -262,6 +259,7 @@ func TestOwnersThatDifferBecomeEqual(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 5)
 		defer w.close()
+
 		var keys []store.Key
 		for n := range 60 {
 			key := store.Key(fmt.Sprint("key", n))
@@ -272,10 +270,12 @@ func TestOwnersThatDifferBecomeEqual(t *testing.T) {
 				}
 			}
 		}
+
 		var all []*AntiEntropy
 		for _, m := range w.layout.Members() {
 			all = append(all, w.start(m.ID))
 		}
+
 		time.Sleep(time.Minute)
 		differences, repaired := 0, uint64(0)
 		for _, key := range keys {
@@ -286,14 +286,15 @@ func TestOwnersThatDifferBecomeEqual(t *testing.T) {
 				}
 			}
 		}
+
 		for _, a := range all {
 			s := a.Stats()
 			repaired += s.Repaired
 			if s.Rounds < 20 || s.Compared == 0 || s.Broken != 0 || len(a.Clean()) != 4 {
-				t.Errorf("stats: got %+v, clean with %v, want whole rounds, clean with all four", s,
-					a.Clean())
+				t.Errorf("stats: got %+v, clean with %v, want whole rounds, clean with all four", s, a.Clean())
 			}
 		}
+
 		if differences > 0 || repaired == 0 {
 			t.Errorf("%d records differ, %d were mended, want 0 and some", differences, repaired)
 		}
@@ -307,27 +308,30 @@ func TestOnlyARoundWithoutADifferenceIsClean(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
+
 		w.set(func() { w.down["n3"] = true })
 		key := w.key(0, "n1", "n2")
 		w.put("n1", key, "")
 		a := w.start("n1")
 		defer closeAll(t, a)
+
 		time.Sleep(2900 * time.Millisecond) // one round
 		if _, ok := a.LastClean("n2"); ok || a.Stats().Repaired != 1 || a.Stats().Rounds != 1 {
 			t.Fatalf("after a round that mended: clean %v, %+v, want not clean", ok, a.Stats())
 		}
+
 		time.Sleep(3 * time.Second)
 		first, ok := a.LastClean("n2")
 		if !ok || first != w.at {
-			t.Fatalf("after the next: clean as of %v, %v, want the start of that round, %v", first,
-				ok, w.at)
+			t.Fatalf("after the next: clean as of %v, %v, want the start of that round, %v", first, ok, w.at)
 		}
+
 		w.set(func() { w.cut["n2"] = true })
 		time.Sleep(10 * time.Second)
 		if again, _ := a.LastClean("n2"); again-first > 3*time.Second || a.Stats().Broken == 0 {
-			t.Errorf("with n2 cut off: clean at %v after %v, %d rounds broken off", again, first,
-				a.Stats().Broken)
+			t.Errorf("with n2 cut off: clean at %v after %v, %d rounds broken off", again, first, a.Stats().Broken)
 		}
+
 		w.set(func() { w.cut["n2"] = false })
 		healed := w.now()
 		time.Sleep(10 * time.Second)
@@ -373,8 +377,7 @@ func TestPeerHintsAreNotMistakenForItsRecord(t *testing.T) {
 		a := w.start("n1")
 		defer closeAll(t, a)
 		time.Sleep(2900 * time.Millisecond)
-		if mine, theirs := w.record("n1", key), w.record("n2", key); len(mine.Versions) != 2 ||
-			!mine.Equal(theirs) {
+		if mine, theirs := w.record("n1", key), w.record("n2", key); len(mine.Versions) != 2 || !mine.Equal(theirs) {
 			t.Errorf("n1 holds %v, n2 %v, want both writes on both", mine, theirs)
 		}
 	})
@@ -384,15 +387,18 @@ func TestUnrepairableKeyDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
+
 		w.set(func() { w.down["n3"] = true })
 		var keys []store.Key
 		for i := range 10 {
 			keys = append(keys, w.key(i, "n1", "n2"))
 			w.put("n1", keys[i], "")
 		}
+
 		w.set(func() { w.bad[keys[0]] = fmt.Errorf("damaged over there: %w", store.ErrCorrupt) })
 		a := w.start("n1")
 		defer closeAll(t, a)
+
 		time.Sleep(10 * time.Second)
 		for _, key := range keys[1:] {
 			if !w.record("n2", key).Equal(w.record("n1", key)) {
@@ -410,24 +416,28 @@ func TestSlowKeyDoesNotBlockLaterKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
+
 		var keys []store.Key
 		for i := range 40 {
 			keys = append(keys, w.key(i, "n1", "n2"))
 			w.put("n1", keys[i], "")
 		}
+
 		w.set(func() { w.down["n3"], w.slow[keys[7]], w.slow[keys[8]] = true, true, true })
 		a := w.start("n1")
 		defer closeAll(t, a)
+
 		time.Sleep(15 * time.Second) // some four rounds of up to 2.5s and a timeout
 		for i, key := range keys {
-			if slow, repairedKeys := i == 7 || i == 8, w.record("n2", key).Equal(w.record("n1",
-				key)); repairedKeys == slow {
+			if slow, repairedKeys := i == 7 ||
+				i == 8, w.record("n2", key).Equal(w.record("n1", key)); repairedKeys == slow {
 				t.Errorf("key %d: mended %v, slow %v", i, repairedKeys, slow)
 			}
 		}
 		if _, ok := a.LastClean("n2"); ok || a.Stats().Broken < 2 {
 			t.Errorf("clean %v, %+v, want never clean, and rounds that broke off", ok, a.Stats())
 		}
+
 		w.set(func() { clear(w.slow) })
 		time.Sleep(15 * time.Second)
 		if _, ok := a.LastClean("n2"); !ok {
@@ -441,12 +451,15 @@ func TestRoundRepairsALimitedNumberOfKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
+
 		w.set(func() { w.down["n3"], w.keys = true, 4 })
 		for i := range 18 {
 			w.put("n1", w.key(i, "n1", "n2"), "")
 		}
+
 		a := w.start("n1")
 		defer closeAll(t, a)
+
 		for round := uint64(1); round <= 4; round++ {
 			for a.Stats().Rounds < round {
 				time.Sleep(10 * time.Millisecond)
@@ -455,6 +468,7 @@ func TestRoundRepairsALimitedNumberOfKeys(t *testing.T) {
 				t.Fatalf("after round %d: %+v, want four keys a round", round, s)
 			}
 		}
+
 		time.Sleep(10 * time.Second)
 		if _, ok := a.LastClean("n2"); !ok || a.Stats().Repaired != 18 {
 			t.Errorf("clean %v, %+v, want all 18 mended", ok, a.Stats())
@@ -471,8 +485,7 @@ func TestEqualOwnersListNothing(t *testing.T) {
 			key := w.key(i, "n1", "n2", "n3")
 			s := w.put("n1", key, "")
 			for _, n := range []store.NodeID{"n2", "n3"} {
-				if _, err := w.replicas[n].Merge(t.Context(), w.layout.Partition(key), key, "",
-					s); err != nil {
+				if _, err := w.replicas[n].Merge(t.Context(), w.layout.Partition(key), key, "", s); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -481,8 +494,7 @@ func TestEqualOwnersListNothing(t *testing.T) {
 		defer closeAll(t, a)
 		time.Sleep(20 * time.Second)
 		if s := a.Stats(); s.Rounds < 6 || s.Compared != 0 || len(a.Clean()) != 2 || w.listed > 0 {
-			t.Errorf("%+v, clean with %v, %d lists of leaves, want rounds that list nothing", s,
-				a.Clean(), w.listed)
+			t.Errorf("%+v, clean with %v, %d lists of leaves, want rounds that list nothing", s, a.Clean(), w.listed)
 		}
 	})
 }

@@ -17,25 +17,21 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A meter counts the bytes of the tree messages that a node exchanges. Calls take no time.
-type meter struct {
-	caller
+// A meteredPeers counts the bytes of the tree messages that a node exchanges. Calls take no time.
+type meteredPeers struct {
+	fakePeers
 	bytes, calls int
 }
 
-func (m *meter) add(messages ...proto.Message) {
+func (m *meteredPeers) add(messages ...proto.Message) {
 	m.calls++
 	for _, msg := range messages {
 		m.bytes += proto.Size(msg)
 	}
 }
 
-func (m *meter) TreeRoots(_ context.Context, from store.NodeID, sum merkle.Sum) (bool,
-	[]merkle.Root, error,
-) {
-	roots := m.w.replicas[from].TreeRoots(func(p ring.Partition) bool {
-		return m.w.layout.Owns(m.self, p)
-	})
+func (m *meteredPeers) TreeRoots(_ context.Context, from store.NodeID, sum merkle.Sum) (bool, []merkle.Root, error) {
+	roots := m.w.replicas[from].TreeRoots(func(p ring.Partition) bool { return m.w.layout.Owns(m.self, p) })
 	reply := &storepb.TreeRootsReply{Equal: merkle.SumRoots(roots) == sum}
 	for _, r := range roots {
 		if !reply.Equal {
@@ -45,6 +41,7 @@ func (m *meter) TreeRoots(_ context.Context, from store.NodeID, sum merkle.Sum) 
 			})
 		}
 	}
+
 	m.add(&storepb.TreeRootsRequest{
 		Format: merkle.Format, Sum: sum[:],
 		Stamp: &storepb.Stamp{From: string(m.self), Version: 1, Id: 1 << 60},
@@ -52,18 +49,18 @@ func (m *meter) TreeRoots(_ context.Context, from store.NodeID, sum merkle.Sum) 
 	return reply.Equal, roots, nil
 }
 
-func (m *meter) TreeNodes(ctx context.Context, from store.NodeID, p ring.Partition,
-	groups []int,
+func (m *meteredPeers) TreeNodes(
+	ctx context.Context, from store.NodeID, p ring.Partition, groups []int,
 ) ([]merkle.Sums, error) {
-	sums, err := m.caller.TreeNodes(ctx, from, p, groups)
+	sums, err := m.fakePeers.TreeNodes(ctx, from, p, groups)
 	m.add(&storepb.TreeNodesReply{Sums: make([]byte, len(sums)*merkle.Fanout*len(merkle.Sum{}))})
 	return sums, err
 }
 
-func (m *meter) TreeLeaves(ctx context.Context, from store.NodeID, p ring.Partition,
-	segments []merkle.Segment, after store.Key, limit int,
+func (m *meteredPeers) TreeLeaves(
+	ctx context.Context, from store.NodeID, p ring.Partition, segments []merkle.Segment, after store.Key, limit int,
 ) ([]merkle.Leaf, bool, error) {
-	leaves, more, err := m.caller.TreeLeaves(ctx, from, p, segments, after, limit)
+	leaves, more, err := m.fakePeers.TreeLeaves(ctx, from, p, segments, after, limit)
 	reply := &storepb.TreeLeavesReply{More: more}
 	for _, l := range leaves {
 		reply.Leaves = append(reply.Leaves, &storepb.TreeLeavesReply_Leaf{
@@ -82,11 +79,12 @@ func (m *meter) TreeLeaves(ctx context.Context, from store.NodeID, p ring.Partit
 func BenchmarkRound(b *testing.B) {
 	w := newNetwork(b, 3)
 	defer w.close()
+
 	w.takes = 0
 	for n := range 10_000 {
 		key := store.Key(fmt.Sprint("key", n))
-		s, err := w.replicas["n1"].Put(b.Context(), w.layout.Partition(key), key, "",
-			storage.Write{Value: make([]byte, 100)})
+		s, err := w.replicas["n1"].Put(b.Context(), w.layout.Partition(key), key,
+			"", storage.Write{Value: make([]byte, 100)})
 		if err == nil {
 			_, err = w.replicas["n2"].Merge(b.Context(), w.layout.Partition(key), key, "", s)
 		}
@@ -94,17 +92,19 @@ func BenchmarkRound(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+
 	for _, different := range []int{0, 1} {
 		b.Run(fmt.Sprintf("%d-differ", different), func(b *testing.B) {
-			m := &meter{caller: caller{w, "n1"}}
+			m := &meteredPeers{fakePeers: fakePeers{w, "n1"}}
 			a := &AntiEntropy{
-				resume: map[store.NodeID]position{}, repeats: map[peerKey]repeat{},
+				resume: map[store.NodeID]keyPosition{}, repeats: map[peerKey]repeatedRepair{},
 				opts: Options{
 					Self: "n1", Placement: placement.New(transition.New(w.layout)),
-					Local: w.replicas["n1"], Peers: m, Detector: w, Rand: named, Now: w.now,
+					Local: w.replicas["n1"], Peers: m, Detector: w, Rand: hashRand, Now: w.now,
 					Interval: time.Second,
 				}.withDefaults(),
 			}
+
 			a.log = a.opts.Logger
 			for b.Loop() {
 				b.StopTimer()
@@ -116,11 +116,11 @@ func BenchmarkRound(b *testing.B) {
 				}
 				m.bytes, m.calls = 0, 0
 				b.StartTimer()
-				if equal, err := a.exchange(b.Context(), "n2"); err != nil ||
-					equal != (different == 0) {
-					b.Fatal(equal, err)
+				if equal, err := a.syncWithPeer(b.Context(), "n2"); err != nil || equal != (different == 0) {
+					b.Fatalf("got equal = %v and error %v, want %v and no error", equal, err, different == 0)
 				}
 			}
+
 			b.ReportMetric(float64(m.bytes), "wire-B/op")
 			b.ReportMetric(float64(m.calls), "calls/op")
 		})

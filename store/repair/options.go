@@ -27,8 +27,9 @@ type Local interface {
 	Record(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error)
 	// Merge merges a set into the node's own record (hintFor is empty here). If the record does
 	// not change, Merge corrects a wrong leaf.
-	Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-		s version.Set) (changed bool, err error)
+	Merge(
+		ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
+	) (changed bool, err error)
 }
 
 // A Restorer is a Local that keeps damaged records in quarantine until all other owners have
@@ -36,8 +37,9 @@ type Local interface {
 type Restorer interface {
 	// Restore records that another owner's copy of a key was merged here, and returns the node's
 	// own record. A damaged record is readable again once this was done for all owners.
-	Restore(ctx context.Context, p ring.Partition, key store.Key, from store.NodeID,
-		owners []store.NodeID) (version.Set, error)
+	Restore(
+		ctx context.Context, p ring.Partition, key store.Key, from store.NodeID, owners []store.NodeID,
+	) (version.Set, error)
 }
 
 // A Loser is a Local that can mark a partition as lost, and then refuses reads of it.
@@ -52,16 +54,15 @@ type Loser interface {
 type Peers interface {
 	// TreeRoots sends the sum of this node's roots of the shared partitions. If the other node's
 	// sum differs, it returns its roots in the order of Local.TreeRoots.
-	TreeRoots(ctx context.Context, from store.NodeID, sum merkle.Sum) (equal bool,
-		roots []merkle.Root, err error)
+	TreeRoots(ctx context.Context, from store.NodeID, sum merkle.Sum) (equal bool, roots []merkle.Root, err error)
 	WalkPeers
 	// Get returns what a node knows about a key.
-	Get(ctx context.Context, at transition.Stamp, from store.NodeID, key store.Key) (version.Set,
-		error)
+	Get(ctx context.Context, at transition.Stamp, from store.NodeID, key store.Key) (version.Set, error)
 	// Merge returns when the node has merged the set into its own record (hintFor is empty here)
 	// and has the result on disk. The set may be empty; the node then only corrects a wrong leaf.
-	Merge(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
-		hintFor store.NodeID, s version.Set) error
+	Merge(
+		ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key, hintFor store.NodeID, s version.Set,
+	) error
 }
 
 // A Detector knows which nodes are up.
@@ -118,6 +119,7 @@ func (o Options) withDefaults() Options {
 	if o.Keys == 0 {
 		o.Keys = 1024
 	}
+
 	if o.CheckInterval == 0 {
 		o.CheckInterval = 7 * 24 * time.Hour
 	}
@@ -132,18 +134,19 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var errs []error
-	complain := func(bad bool, text string) {
+	rejectIf := func(bad bool, text string) {
 		if bad {
 			errs = append(errs, fmt.Errorf("anti-entropy: %s: %w", text, store.ErrInvalid))
 		}
 	}
-	complain(o.Placement == nil, "no Placement")
-	complain(o.Local == nil, "no Local")
-	complain(o.Peers == nil, "no Peers")
-	complain(o.Detector == nil, "no Detector")
-	complain(o.Rand == nil, "no Rand")
-	complain(o.Now == nil, "no Now")
-	complain(o.Interval < 0 || o.Timeout < 0 || o.CheckInterval < 0, "want no negative durations")
-	complain(o.Page < 1 || o.Keys < 1, "want Page and Keys of at least 1")
+
+	rejectIf(o.Placement == nil, "no Placement")
+	rejectIf(o.Local == nil, "no Local")
+	rejectIf(o.Peers == nil, "no Peers")
+	rejectIf(o.Detector == nil, "no Detector")
+	rejectIf(o.Rand == nil, "no Rand")
+	rejectIf(o.Now == nil, "no Now")
+	rejectIf(o.Interval < 0 || o.Timeout < 0 || o.CheckInterval < 0, "want no negative durations")
+	rejectIf(o.Page < 1 || o.Keys < 1, "want Page and Keys of at least 1")
 	return errors.Join(errs...)
 }

@@ -14,9 +14,9 @@ type peerKey struct {
 	key  store.Key
 }
 
-// A repeat is the last difference that was repaired for a key, and how many times in a row it was
-// repaired.
-type repeat struct {
+// A repeatedRepair is the last difference that was repaired for a key, and how many times in a row
+// it was repaired.
+type repeatedRepair struct {
 	local, remote merkle.Sum
 	times         uint64
 }
@@ -28,7 +28,7 @@ func (a *AntiEntropy) countRepeat(peer store.NodeID, d merkle.Difference) (times
 	at := peerKey{peer, d.Key}
 	t := a.repeats[at]
 	if t.local != d.Local || t.remote != d.Remote {
-		t = repeat{local: d.Local, remote: d.Remote}
+		t = repeatedRepair{local: d.Local, remote: d.Remote}
 	}
 	if len(a.repeats) >= repeatsMax {
 		clear(a.repeats)

@@ -27,10 +27,11 @@ func TestDifferenceIsRepairedOnlyOnce(t *testing.T) {
 }
 
 // A node that discards repairs causes the same difference again and again.
-func TestADifferenceThatComesBackIsCounted(t *testing.T) {
+func TestDifferenceThatComesBackIsCounted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newNetwork(t, 3)
 		defer w.close()
+
 		w.put("n1", "cart", "")
 		p := w.layout.Partition("cart")
 		a := w.start("n1")
@@ -40,11 +41,11 @@ func TestADifferenceThatComesBackIsCounted(t *testing.T) {
 				Key: "cart",
 				Sum: merkle.Sum(w.record("n1", "cart").Fingerprint("cart")),
 			}
-			if n, err := w.replicas["n2"].DropAll(t.Context(), p, []merkle.Leaf{leaf}); n != 1 ||
-				err != nil {
-				t.Fatalf("dropped %d: %v", n, err)
+			if n, err := w.replicas["n2"].DropAll(t.Context(), p, []merkle.Leaf{leaf}); n != 1 || err != nil {
+				t.Fatalf("dropped %d: %v, want 1", n, err)
 			}
 		}
+
 		time.Sleep(20 * time.Second)
 		if s := a.Stats(); s.Same != 5 {
 			t.Errorf("got %+v, want the difference mended 5 times", s)
@@ -54,11 +55,12 @@ func TestADifferenceThatComesBackIsCounted(t *testing.T) {
 }
 
 func TestOnlyTheSameDifferenceInARowCounts(t *testing.T) {
-	a := &AntiEntropy{repeats: map[peerKey]repeat{}}
+	a := &AntiEntropy{repeats: map[peerKey]repeatedRepair{}}
 	one, two := merkle.Difference{Key: "k", Local: merkle.Sum{1}}, merkle.Difference{
 		Key:   "k",
 		Local: merkle.Sum{2},
 	}
+
 	for i, c := range []struct {
 		peer store.NodeID
 		d    merkle.Difference
@@ -75,6 +77,7 @@ func TestOnlyTheSameDifferenceInARowCounts(t *testing.T) {
 			t.Errorf("%d: got %d, want %d", i, got, c.want)
 		}
 	}
+
 	for n := range 2 * repeatsMax {
 		a.countRepeat("n2", merkle.Difference{Key: store.Key(fmt.Sprint(n)), Local: merkle.Sum{1}})
 	}
