@@ -15,32 +15,45 @@ import (
 // StatusToProto converts the state of a node.
 func StatusToProto(st admin.Status) *storepb.StatusReply {
 	reply := &storepb.StatusReply{
-		Node: string(st.Node), NodeNumber: st.NodeNumber, Incarnation: st.Incarnation,
-		RingDigest:  st.RingDigest,
-		UptimeNanos: int64(st.Uptime), Hints: st.Hints, InFlight: st.InFlight,
-		WriteAgeNanos: int64(st.WriteAge),
-		Fault:         st.Fault, Settled: st.Settled, Counters: st.Counters,
-		WallNanos: st.Wall.UnixNano(),
-		Version:   st.Version.Number, VersionId: st.Version.ID, LiveVersions: uint32(st.Live),
-		Draining: st.Draining, Damage: st.Damage,
-		ClockOffsetNanos: nanosIf(st.ClockKnown, st.ClockOffset),
+		Node:             string(st.Node),
+		NodeNumber:       st.NodeNumber,
+		Incarnation:      st.Incarnation,
+		RingDigest:       st.RingDigest,
+		UptimeNanos:      int64(st.Uptime),
+		Hints:            st.Hints,
+		InFlight:         st.InFlight,
+		WriteAgeNanos:    int64(st.WriteAge),
+		Fault:            st.Fault,
+		Settled:          st.Settled,
+		Counters:         st.Counters,
+		WallNanos:        st.Wall.UnixNano(),
+		Version:          st.Version.Number,
+		VersionId:        st.Version.ID,
+		LiveVersions:     uint32(st.Live),
+		Draining:         st.Draining,
+		Damage:           st.Damage,
+		ClockOffsetNanos: optionalNanos(st.ClockKnown, st.ClockOffset),
 		DamagedDirs:      st.DamagedDirs,
 	}
+
 	for _, key := range st.Quarantined {
 		reply.Quarantined = append(reply.Quarantined, []byte(key))
 	}
+
 	for _, p := range st.Peers {
 		reply.Peers = append(reply.Peers, &storepb.PeerStatus{
-			Node: string(p.Node), Up: p.Up, Compared: p.Compared,
+			Node:             string(p.Node),
+			Up:               p.Up,
+			Compared:         p.Compared,
 			CleanAgeNanos:    int64(p.CleanAge),
-			ClockOffsetNanos: nanosIf(p.ClockKnown, p.ClockOffset),
+			ClockOffsetNanos: optionalNanos(p.ClockKnown, p.ClockOffset),
 		})
 	}
 	return reply
 }
 
-// nanosIf returns the value of an optional field.
-func nanosIf(known bool, d time.Duration) *int64 {
+// optionalNanos returns the value of an optional field.
+func optionalNanos(known bool, d time.Duration) *int64 {
 	if !known {
 		return nil
 	}
@@ -50,25 +63,36 @@ func nanosIf(known bool, d time.Duration) *int64 {
 // StatusOf converts a reply of Status.
 func StatusOf(r *storepb.StatusReply) admin.Status {
 	st := admin.Status{
-		Node: store.NodeID(r.GetNode()), NodeNumber: r.GetNodeNumber(),
-		Incarnation: r.GetIncarnation(), RingDigest: r.GetRingDigest(),
-		Uptime: time.Duration(r.GetUptimeNanos()), Hints: r.GetHints(), InFlight: r.GetInFlight(),
-		WriteAge: time.Duration(r.GetWriteAgeNanos()),
-		Fault:    r.GetFault(), Settled: r.GetSettled(), Counters: r.GetCounters(),
-		Wall: time.Unix(0,
-			r.GetWallNanos()),
-		Version: transition.Stamp{Number: r.GetVersion(), ID: r.GetVersionId()},
-		Live:    int(r.GetLiveVersions()), Draining: r.GetDraining(), Damage: r.GetDamage(),
+		Node:        store.NodeID(r.GetNode()),
+		NodeNumber:  r.GetNodeNumber(),
+		Incarnation: r.GetIncarnation(),
+		RingDigest:  r.GetRingDigest(),
+		Uptime:      time.Duration(r.GetUptimeNanos()),
+		Hints:       r.GetHints(),
+		InFlight:    r.GetInFlight(),
+		WriteAge:    time.Duration(r.GetWriteAgeNanos()),
+		Fault:       r.GetFault(),
+		Settled:     r.GetSettled(),
+		Counters:    r.GetCounters(),
+		Wall:        time.Unix(0, r.GetWallNanos()),
+		Version:     transition.Stamp{Number: r.GetVersion(), ID: r.GetVersionId()},
+		Live:        int(r.GetLiveVersions()),
+		Draining:    r.GetDraining(),
+		Damage:      r.GetDamage(),
 		ClockOffset: time.Duration(r.GetClockOffsetNanos()),
 		ClockKnown:  r != nil && r.ClockOffsetNanos != nil,
 		DamagedDirs: r.GetDamagedDirs(),
 	}
+
 	for _, key := range r.GetQuarantined() {
 		st.Quarantined = append(st.Quarantined, store.Key(key))
 	}
+
 	for _, p := range r.GetPeers() {
 		st.Peers = append(st.Peers, admin.PeerStatus{
-			Node: store.NodeID(p.GetNode()), Up: p.GetUp(), Compared: p.GetCompared(),
+			Node:        store.NodeID(p.GetNode()),
+			Up:          p.GetUp(),
+			Compared:    p.GetCompared(),
 			CleanAge:    time.Duration(p.GetCleanAgeNanos()),
 			ClockOffset: time.Duration(p.GetClockOffsetNanos()),
 			ClockKnown:  p != nil && p.ClockOffsetNanos != nil,
@@ -86,10 +110,16 @@ func CopyToProto(c admin.Copy) *storepb.ReadReplicaReply {
 			WriteId: writeIDToProto(s.WriteID),
 		})
 	}
+
 	return &storepb.ReadReplicaReply{
-		Node: string(c.Node), Owner: c.Owner, Versions: versions, Context: c.Context,
-		State:  c.State,
-		Vector: c.Vector, HintedFor: NamesToProto(c.HintedFor), Owners: NamesToProto(c.Owners),
+		Node:      string(c.Node),
+		Owner:     c.Owner,
+		Versions:  versions,
+		Context:   c.Context,
+		State:     c.State,
+		Vector:    c.Vector,
+		HintedFor: NamesToProto(c.HintedFor),
+		Owners:    NamesToProto(c.Owners),
 	}
 }
 
@@ -97,10 +127,14 @@ func CopyToProto(c admin.Copy) *storepb.ReadReplicaReply {
 func CopyOf(r *storepb.ReadReplicaReply) (admin.Copy, error) {
 	siblings, err := siblingsFromProto(r.GetVersions(), nil)
 	return admin.Copy{
-		Node: store.NodeID(r.GetNode()), Owner: r.GetOwner(), Siblings: siblings,
-		Context: r.GetContext(), State: r.GetState(),
-		Vector: r.GetVector(), HintedFor: namesFromProto(r.GetHintedFor()),
-		Owners: namesFromProto(r.GetOwners()),
+		Node:      store.NodeID(r.GetNode()),
+		Owner:     r.GetOwner(),
+		Siblings:  siblings,
+		Context:   r.GetContext(),
+		State:     r.GetState(),
+		Vector:    r.GetVector(),
+		HintedFor: namesFromProto(r.GetHintedFor()),
+		Owners:    namesFromProto(r.GetOwners()),
 	}, err
 }
 
@@ -109,10 +143,7 @@ func HintStatsToProto(stats []admin.HintStat) *storepb.HintStatsReply {
 	reply := &storepb.HintStatsReply{}
 	for _, h := range stats {
 		reply.Targets = append(reply.Targets,
-			&storepb.HintStatsReply_Target{
-				Node: string(h.Target), Hints: h.Hints,
-				Bytes: h.Bytes,
-			})
+			&storepb.HintStatsReply_Target{Node: string(h.Target), Hints: h.Hints, Bytes: h.Bytes})
 	}
 	return reply
 }
@@ -131,18 +162,12 @@ func HintStatsOf(r *storepb.HintStatsReply) []admin.HintStat {
 
 // DrainToProto converts the progress of draining.
 func DrainToProto(d admin.Drain) *storepb.DrainReply {
-	return &storepb.DrainReply{
-		Node: string(d.Node), Draining: d.Draining,
-		InFlight: d.InFlight,
-	}
+	return &storepb.DrainReply{Node: string(d.Node), Draining: d.Draining, InFlight: d.InFlight}
 }
 
 // DrainOf converts a reply of Drain.
 func DrainOf(r *storepb.DrainReply) admin.Drain {
-	return admin.Drain{
-		Node: store.NodeID(r.GetNode()), Draining: r.GetDraining(),
-		InFlight: r.GetInFlight(),
-	}
+	return admin.Drain{Node: store.NodeID(r.GetNode()), Draining: r.GetDraining(), InFlight: r.GetInFlight()}
 }
 
 // TreeReportToProto converts the description of the hash trees.
@@ -150,15 +175,16 @@ func TreeReportToProto(report admin.TreeReport) *storepb.TreesReply {
 	reply := &storepb.TreesReply{Node: string(report.Node)}
 	for _, t := range report.Trees {
 		reply.Trees = append(reply.Trees,
-			&storepb.TreesReply_Tree{
-				Partition: uint32(t.Partition), Root: t.Root[:],
-				Keys: uint64(t.Keys),
-			})
+			&storepb.TreesReply_Tree{Partition: uint32(t.Partition), Root: t.Root[:], Keys: uint64(t.Keys)})
 	}
+
 	if c := report.Check; c != nil {
 		reply.Check = &storepb.TreesReply_Check{
-			Keys: uint64(c.Keys), Leaves: uint64(c.Leaves), Orphans: uint64(c.Orphans),
-			Damaged: uint64(c.Damaged), Trees: uint64(c.Trees),
+			Keys:       uint64(c.Keys),
+			Leaves:     uint64(c.Leaves),
+			Orphans:    uint64(c.Orphans),
+			Damaged:    uint64(c.Damaged),
+			Trees:      uint64(c.Trees),
 			Tombstones: uint64(c.Tombstones),
 		}
 	}
@@ -174,15 +200,16 @@ func TreeReportOf(r *storepb.TreesReply) (admin.TreeReport, error) {
 			return report, err
 		}
 		report.Trees = append(report.Trees,
-			admin.TreeStat{
-				Partition: ring.Partition(t.GetPartition()), Root: root,
-				Keys: int(t.GetKeys()),
-			})
+			admin.TreeStat{Partition: ring.Partition(t.GetPartition()), Root: root, Keys: int(t.GetKeys())})
 	}
+
 	if c := r.GetCheck(); c != nil {
 		report.Check = &admin.TreeCheck{
-			Keys: int(c.GetKeys()), Leaves: int(c.GetLeaves()), Orphans: int(c.GetOrphans()),
-			Damaged: int(c.GetDamaged()), Trees: int(c.GetTrees()),
+			Keys:       int(c.GetKeys()),
+			Leaves:     int(c.GetLeaves()),
+			Orphans:    int(c.GetOrphans()),
+			Damaged:    int(c.GetDamaged()),
+			Trees:      int(c.GetTrees()),
 			Tombstones: int(c.GetTombstones()),
 		}
 	}
@@ -192,8 +219,7 @@ func TreeReportOf(r *storepb.TreesReply) (admin.TreeReport, error) {
 // SumOf converts a sum of a hash tree.
 func SumOf(b []byte) (merkle.Sum, error) {
 	if len(b) != len(merkle.Sum{}) {
-		return merkle.Sum{}, fmt.Errorf("sum of %d bytes, want %d: %w", len(b), len(merkle.Sum{}),
-			store.ErrInvalid)
+		return merkle.Sum{}, fmt.Errorf("sum of %d bytes, want %d: %w", len(b), len(merkle.Sum{}), store.ErrInvalid)
 	}
 	return merkle.Sum(b), nil
 }

@@ -11,8 +11,9 @@ import (
 
 // Enums have the same numbers in the protocol and in package store; convert_test.go checks that.
 
-// enum converts an enum. Numbers that are too large stay invalid instead of wrapping around.
-func enum[T ~uint8, E ~int32](e E) T {
+// enumFromProto converts an enum. Numbers that are too large stay invalid instead of wrapping
+// around.
+func enumFromProto[T ~uint8, E ~int32](e E) T {
 	if e < 0 || e > 255 {
 		return T(255)
 	}
@@ -39,14 +40,23 @@ func replyFromProto(r *storepb.Reply) store.Reply {
 
 func metaToProto(m store.Meta) *storepb.Meta {
 	out := &storepb.Meta{
-		Coordinator: string(m.Coordinator), Forwarded: m.Forwarded, Partition: m.Partition,
-		Hinted: uint32(m.Hinted), Durable: uint32(m.Durable), Siblings: uint32(m.Siblings),
-		Degraded: m.Degraded, Repairs: uint32(m.Repairs),
-		N: uint32(m.N), Need: uint32(m.Need), Owners: uint32(m.Owners),
+		Coordinator:   string(m.Coordinator),
+		Forwarded:     m.Forwarded,
+		Partition:     m.Partition,
+		Hinted:        uint32(m.Hinted),
+		Durable:       uint32(m.Durable),
+		Siblings:      uint32(m.Siblings),
+		Degraded:      m.Degraded,
+		Repairs:       uint32(m.Repairs),
+		N:             uint32(m.N),
+		Need:          uint32(m.Need),
+		Owners:        uint32(m.Owners),
 		StandIns:      uint32(m.StandIns),
-		VectorEntries: uint32(m.VectorEntries), Rounds: uint32(m.Rounds),
-		TotalNanos: int64(m.Total),
+		VectorEntries: uint32(m.VectorEntries),
+		Rounds:        uint32(m.Rounds),
+		TotalNanos:    int64(m.Total),
 	}
+
 	for _, r := range m.Replies {
 		out.Replies = append(out.Replies, replyToProto(r))
 	}
@@ -55,15 +65,23 @@ func metaToProto(m store.Meta) *storepb.Meta {
 
 func metaFromProto(m *storepb.Meta) store.Meta {
 	out := store.Meta{
-		Coordinator: store.NodeID(m.GetCoordinator()), Forwarded: m.GetForwarded(),
-		Partition: m.GetPartition(),
-		Hinted:    int(m.GetHinted()), Durable: int(m.GetDurable()), Siblings: int(m.GetSiblings()),
-		Degraded: m.GetDegraded(), Repairs: int(m.GetRepairs()),
-		N: int(m.GetN()), Need: int(m.GetNeed()), Owners: int(m.GetOwners()),
+		Coordinator:   store.NodeID(m.GetCoordinator()),
+		Forwarded:     m.GetForwarded(),
+		Partition:     m.GetPartition(),
+		Hinted:        int(m.GetHinted()),
+		Durable:       int(m.GetDurable()),
+		Siblings:      int(m.GetSiblings()),
+		Degraded:      m.GetDegraded(),
+		Repairs:       int(m.GetRepairs()),
+		N:             int(m.GetN()),
+		Need:          int(m.GetNeed()),
+		Owners:        int(m.GetOwners()),
 		StandIns:      int(m.GetStandIns()),
-		VectorEntries: int(m.GetVectorEntries()), Rounds: int(m.GetRounds()),
-		Total: time.Duration(m.GetTotalNanos()),
+		VectorEntries: int(m.GetVectorEntries()),
+		Rounds:        int(m.GetRounds()),
+		Total:         time.Duration(m.GetTotalNanos()),
 	}
+
 	for _, r := range m.GetReplies() {
 		out.Replies = append(out.Replies, replyFromProto(r))
 	}
@@ -92,8 +110,7 @@ func siblingsToProto(siblings []store.Sibling, sent store.Write) []*storepb.Vers
 		if !s.WriteID.IsZero() {
 			v.WriteId = s.WriteID[:]
 		}
-		if !s.Tombstone && len(s.Value) > 0 && s.WriteID == sent.WriteID && bytes.Equal(s.Value,
-			sent.Value) {
+		if !s.Tombstone && len(s.Value) > 0 && s.WriteID == sent.WriteID && bytes.Equal(s.Value, sent.Value) {
 			v.ValueElided = true
 		} else {
 			v.Value = s.Value
@@ -126,8 +143,7 @@ func siblingsFromProto(versions []*storepb.Version, sent []byte) ([]store.Siblin
 
 func writeIDFromProto(b []byte) (id store.WriteID, err error) {
 	if len(b) != 0 && len(b) != len(id) {
-		return id, fmt.Errorf("write id of %d bytes, want %d: %w", len(b), len(id),
-			store.ErrInvalid)
+		return id, fmt.Errorf("write id of %d bytes, want %d: %w", len(b), len(id), store.ErrInvalid)
 	}
 	copy(id[:], b)
 	return id, nil
@@ -187,10 +203,7 @@ func PutReply(res store.WriteResult, sent store.Write) *storepb.PutReply {
 // leaves it out.
 func WriteResult(r *storepb.PutReply, sent []byte) (store.WriteResult, error) {
 	siblings, err := siblingsFromProto(r.GetVersions(), sent)
-	return store.WriteResult{
-		Siblings: siblings, Context: r.GetContext(),
-		Meta: metaFromProto(r.GetMeta()),
-	}, err
+	return store.WriteResult{Siblings: siblings, Context: r.GetContext(), Meta: metaFromProto(r.GetMeta())}, err
 }
 
 // GetRequest converts a read.
@@ -209,8 +222,5 @@ func GetReply(res store.ReadResult) *storepb.GetReply {
 // ReadResult converts the reply of a read.
 func ReadResult(r *storepb.GetReply) (store.ReadResult, error) {
 	siblings, err := siblingsFromProto(r.GetVersions(), nil)
-	return store.ReadResult{
-		Siblings: siblings, Context: r.GetContext(),
-		Meta: metaFromProto(r.GetMeta()),
-	}, err
+	return store.ReadResult{Siblings: siblings, Context: r.GetContext(), Meta: metaFromProto(r.GetMeta())}, err
 }

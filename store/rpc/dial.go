@@ -74,9 +74,10 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 			grpc.MaxCallSendMsgSize(MessageSizeBytesMax)),
 		grpc.WithStaticStreamWindowSize(streamWindowBytes),
 		grpc.WithStaticConnWindowSize(connectionWindowBytes),
-		grpc.WithStatsHandler(departures{}),
+		grpc.WithStatsHandler(sendTracker{}),
 		grpc.WithUnaryInterceptor(markUnsent),
 	}, extra...)
+
 	// With passthrough the dialer resolves the name at each attempt, so it finds a changed
 	// address. gRPC parses the target as a URL, so the "%" of an IPv6 zone must be escaped.
 	conn, err := grpc.NewClient("passthrough:///"+strings.ReplaceAll(address, "%", "%25"), opts...)
@@ -90,9 +91,7 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 // other clients of gRPC it follows HTTPS_PROXY and NO_PROXY, unless extra has grpc.WithNoProxy.
 func DialFromOutside(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 	// Decide as gRPC does: https://github.com/grpc/grpc-go/blob/master/Documentation/proxy.md
-	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{
-		Scheme: "https", Host: address,
-	}})
+	proxy, err := http.ProxyFromEnvironment(&http.Request{URL: &url.URL{Scheme: "https", Host: address}})
 	if proxy != nil || err != nil {
 		// Only gRPC's own dialer supports proxies. It also reports an invalid HTTPS_PROXY.
 		extra = append([]grpc.DialOption{grpc.WithContextDialer(nil)}, extra...)
@@ -126,45 +125,50 @@ func ServerOptions() []grpc.ServerOption {
 	}
 }
 
-// A departure records whether the request of a call was handed to the connection.
-type departure struct{ left atomic.Bool }
+// A sendState records whether the request of a call was handed to the connection.
+type sendState struct{ sent atomic.Bool }
 
-type departureKey struct{}
+type sendStateKey struct{}
 
 // markUnsent marks the error of a call whose request was never sent. No node can have acted on it,
 // so the caller may try another node. An oversized request is also a definite failure: gRPC sends
 // only its header, and no node would accept it.
-func markUnsent(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn,
-	invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+func markUnsent(
+	ctx context.Context,
+	method string,
+	req, reply any,
+	conn *grpc.ClientConn,
+	invoke grpc.UnaryInvoker,
+	opts ...grpc.CallOption,
 ) error {
-	d := &departure{}
-	err := invoke(context.WithValue(ctx, departureKey{}, d), method, req, reply, conn, opts...)
+	s := &sendState{}
+	err := invoke(context.WithValue(ctx, sendStateKey{}, s), method, req, reply, conn, opts...)
 	switch message, ok := req.(proto.Message); {
 	case err == nil:
 	case ok && proto.Size(message) > MessageSizeBytesMax:
-		return Encode(fmt.Errorf("request of %d bytes, %d at most: %w", proto.Size(message),
-			MessageSizeBytesMax, store.ErrTooLarge), "")
-	case !d.left.Load():
+		return Encode(fmt.Errorf("request of %d bytes, %d at most: %w",
+			proto.Size(message), MessageSizeBytesMax, store.ErrTooLarge), "")
+	case !s.sent.Load():
 		return NotSent(err)
 	}
 	return err
 }
 
-// departures implements stats.Handler. gRPC calls it when a request's header is handed to the
+// sendTracker implements stats.Handler. gRPC calls it when a request's header is handed to the
 // connection, before its body.
-type departures struct{}
+type sendTracker struct{}
 
-func (departures) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
+func (sendTracker) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
 
-func (departures) HandleRPC(ctx context.Context, s stats.RPCStats) {
+func (sendTracker) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	if _, ok := s.(*stats.OutHeader); !ok {
 		return
 	}
-	if d, ok := ctx.Value(departureKey{}).(*departure); ok {
-		d.left.Store(true)
+	if ss, ok := ctx.Value(sendStateKey{}).(*sendState); ok {
+		ss.sent.Store(true)
 	}
 }
 
-func (departures) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (sendTracker) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
 
-func (departures) HandleConn(context.Context, stats.ConnStats) {}
+func (sendTracker) HandleConn(context.Context, stats.ConnStats) {}

@@ -47,14 +47,13 @@ func checkHealth(t *testing.T, conn *grpc.ClientConn) error {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	_, err := grpc_health_v1.NewHealthClient(conn).Check(ctx,
-		&grpc_health_v1.HealthCheckRequest{})
+	_, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 	return err
 }
 
-// far starts a proxy to the address that simulates a long round trip. It also adds the delay of
-// the TCP handshake, which is instant on loopback.
-func far(t *testing.T, address string, roundTrip time.Duration) string {
+// startSlowProxy starts a proxy to the address that simulates a long round trip. It also adds the
+// delay of the TCP handshake, which is instant on loopback.
+func startSlowProxy(t *testing.T, address string, roundTrip time.Duration) string {
 	t.Helper()
 	l := listen(t)
 	relay := func(to, from net.Conn, late time.Duration) {
@@ -68,6 +67,7 @@ func far(t *testing.T, address string, roundTrip time.Duration) string {
 			}
 		}
 	}
+
 	go func() {
 		for {
 			near, err := l.Accept()
@@ -87,15 +87,14 @@ func far(t *testing.T, address string, roundTrip time.Duration) string {
 }
 
 func TestTLSConnectsOverALongLink(t *testing.T) {
-	source, err := credentials.Open(certtest.New(t).Write(t, t.TempDir(), "n1"),
-		slog.New(slog.DiscardHandler))
+	source, err := credentials.Open(certtest.New(t).Write(t, t.TempDir(), "n1"), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	address := serveHealth(t, grpc.Creds(source.Server(false)))
 	for _, roundTrip := range []time.Duration{170 * time.Millisecond, 400 * time.Millisecond} {
-		conn, err := Dial(far(t, address, roundTrip),
-			grpc.WithTransportCredentials(source.Client()))
+		conn, err := Dial(startSlowProxy(t, address, roundTrip), grpc.WithTransportCredentials(source.Client()))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -125,6 +124,7 @@ func TestHelperDials(t *testing.T) {
 	if address == "" {
 		t.Skip("runs as a child of TestOnlyClientsFollowAProxy")
 	}
+
 	for who, dial := range map[string]func() (*grpc.ClientConn, error){
 		"node":   func() (*grpc.ClientConn, error) { return Dial(address) },
 		"client": func() (*grpc.ClientConn, error) { return DialFromOutside(address) },
@@ -157,15 +157,17 @@ func TestOnlyClientsFollowAProxy(t *testing.T) {
 			_ = conn.Close()
 		}
 	}()
+
 	_, port, err := net.SplitHostPort(serveHealth(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperDials$")
+
 	// Go bypasses the proxy for 127.0.0.1 but not for 0.0.0.0, which also means this machine (see
 	// net.Dial).
-	child.Env = append(os.Environ(), "CARTWHEEL_TEST_DIAL=0.0.0.0:"+port, "NO_PROXY=", "no_proxy=",
-		"HTTPS_PROXY=http://"+proxy.Addr().String())
+	child.Env = append(os.Environ(), "CARTWHEEL_TEST_DIAL=0.0.0.0:"+port,
+		"NO_PROXY=", "no_proxy=", "HTTPS_PROXY=http://"+proxy.Addr().String())
 	if said, err := child.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, said)
 	}

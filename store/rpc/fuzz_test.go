@@ -39,28 +39,34 @@ func FuzzMessages(f *testing.F) {
 				}
 			}
 		}
+
 		var del storepb.DeleteRequest
 		if proto.Unmarshal(b, &del) == nil {
 			_, _ = DeleteOf(&del)
 		}
+
 		var get storepb.GetReply
 		if proto.Unmarshal(b, &get) == nil {
 			_, _ = ReadResult(&get)
 		}
+
 		var reply storepb.PutReply
 		if proto.Unmarshal(b, &reply) == nil {
 			_, _ = WriteResult(&reply, b)
 		}
+
 		var failure storepb.QuorumFailure
 		if proto.Unmarshal(b, &failure) == nil {
 			if e := failureFromProto(&failure); e.Unwrap() != store.ErrNoQuorum {
 				t.Errorf("a failure became %v", e)
 			}
 		}
+
 		var read storepb.ReadOptions
 		if proto.Unmarshal(b, &read) == nil {
 			_ = ReadOptionsOf(&read)
 		}
+
 		var wish storepb.Wish
 		if proto.Unmarshal(b, &wish) == nil {
 			_ = WishesFromProto([]*storepb.Wish{&wish})
@@ -76,8 +82,7 @@ func FuzzMessages(f *testing.F) {
 func FuzzStatus(f *testing.F) {
 	for _, err := range []error{
 		Encode(store.ErrOverloaded, "r1"),
-		Encode(&store.QuorumError{Op: "put", Need: 2, Sent: 3}, ""), Encode(&store.SessionError{},
-			""),
+		Encode(&store.QuorumError{Op: "put", Need: 2, Sent: 3}, ""), Encode(&store.SessionError{}, ""),
 	} {
 		b, merr := proto.Marshal(status.Convert(err).Proto())
 		if merr != nil {
@@ -90,18 +95,21 @@ func FuzzStatus(f *testing.F) {
 		if proto.Unmarshal(b, &raw) != nil || raw.GetCode() == int32(codes.OK) {
 			return
 		}
+
 		st := status.FromProto(&raw)
 		err := Decode(st.Err())
 		if err == nil {
 			t.Fatalf("%v became no error", st)
 		}
+
 		markedDefinite := false
 		for _, d := range st.Details() {
-			if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == domain {
+			if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == errorDomain {
 				markedDefinite = info.GetMetadata()[metaDefinite] == "true"
 				break
 			}
 		}
+
 		if store.Definite(err) && !markedDefinite {
 			t.Errorf("%v is definite although the server did not mark it so", st)
 		}

@@ -27,28 +27,27 @@ func Requesting(conn grpc.ClientConnInterface) grpc.ClientConnInterface {
 // WithHeaders returns a connection that adds the request id and the given headers to its calls.
 // headers holds alternating names and values.
 func WithHeaders(conn grpc.ClientConnInterface, headers ...string) grpc.ClientConnInterface {
-	return &withHeaders{conn, headers}
+	return &connWithHeaders{conn, headers}
 }
 
-type withHeaders struct {
+type connWithHeaders struct {
 	grpc.ClientConnInterface          // may be a carrier
 	headers                  []string // of every call
 }
 
-// A carrier is a connection that takes headers as an argument and the id of the request from the
-// context (see package callstream).
-type carrier interface {
-	Try(ctx context.Context, headers []string, method string, args, reply any,
-		opts ...grpc.CallOption) (handled bool, err error)
+// A streamingConn is a connection that takes headers as an argument and the id of the request from
+// the context (see package callstream).
+type streamingConn interface {
+	Try(
+		ctx context.Context, headers []string, method string, args, reply any, opts ...grpc.CallOption,
+	) (handled bool, err error)
 	Beneath() grpc.ClientConnInterface // for calls that it does not handle
 }
 
 // Invoke makes a call.
-func (s *withHeaders) Invoke(ctx context.Context, method string, args, reply any,
-	opts ...grpc.CallOption,
-) error {
+func (s *connWithHeaders) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	conn := s.ClientConnInterface
-	if c, ok := conn.(carrier); ok {
+	if c, ok := conn.(streamingConn); ok {
 		if handled, err := c.Try(ctx, s.headers, method, args, reply, opts...); handled {
 			return err
 		}
@@ -58,8 +57,7 @@ func (s *withHeaders) Invoke(ctx context.Context, method string, args, reply any
 	if id := store.RequestOf(ctx); id != "" {
 		headers = append(slices.Clip(headers), HeaderRequest, id)
 	}
-	return conn.Invoke(metadata.AppendToOutgoingContext(ctx, headers...), method, args, reply,
-		opts...)
+	return conn.Invoke(metadata.AppendToOutgoingContext(ctx, headers...), method, args, reply, opts...)
 }
 
 // The header for an operator's token, as in HTTP (RFC 6750).
@@ -71,8 +69,13 @@ const (
 // WithBearer returns an option for Dial that adds a token to calls of the Admin service, and to no
 // others.
 func WithBearer(token func() string) grpc.DialOption {
-	return grpc.WithChainUnaryInterceptor(func(ctx context.Context, method string, req, reply any,
-		conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption,
+	return grpc.WithChainUnaryInterceptor(func(
+		ctx context.Context,
+		method string,
+		req, reply any,
+		conn *grpc.ClientConn,
+		invoke grpc.UnaryInvoker,
+		opts ...grpc.CallOption,
 	) error {
 		if OfAdmin(method) {
 			ctx = metadata.AppendToOutgoingContext(ctx, HeaderToken, Bearer+token())

@@ -17,8 +17,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// domain marks the error details of this package.
-const domain = "cartwheel"
+// errorDomain marks the error details of this package.
+const errorDomain = "cartwheel"
 
 // Keys in the metadata of the detail.
 const (
@@ -31,16 +31,17 @@ const (
 // reasonNotSent is set by the client side if a request was never sent.
 const reasonNotSent = "NOT_SENT"
 
-// A kind maps an error of package store to its reason and code.
-type kind struct {
+// An errorMapping maps an error of package store to its reason and code.
+type errorMapping struct {
 	reason string
 	err    error
 	code   codes.Code
 }
 
-// kinds are in the order of precedence: the first one that matches an error gives it its code.
-// Errors of sessions and quorums come first, because their details say how far the request got.
-var kinds = []kind{
+// errorMappings are in the order of precedence: the first one that matches an error gives it its
+// code. Errors of sessions and quorums come first, because their details say how far the request
+// got.
+var errorMappings = []errorMapping{
 	{"SESSION_NOT_SATISFIED", store.ErrSession, codes.Unavailable},
 	{"NO_QUORUM", store.ErrNoQuorum, codes.Unavailable},
 	{"INVALID", store.ErrInvalid, codes.InvalidArgument},
@@ -70,35 +71,41 @@ func Encode(err error, request string) error {
 	if err == nil {
 		return nil
 	}
+
 	code, info := codes.Internal, &errdetails.ErrorInfo{
-		Reason: "INTERNAL", Domain: domain,
+		Reason: "INTERNAL", Domain: errorDomain,
 		Metadata: map[string]string{metaDefinite: strconv.FormatBool(store.Definite(err))},
 	}
+
 	var also []string
-	for _, k := range kinds {
+	for _, m := range errorMappings {
 		switch {
-		case k.reason == reasonNotSent || !errors.Is(err, k.err):
+		case m.reason == reasonNotSent || !errors.Is(err, m.err):
 		case info.Reason == "INTERNAL":
-			code, info.Reason = k.code, k.reason
+			code, info.Reason = m.code, m.reason
 		default:
-			also = append(also, k.reason)
+			also = append(also, m.reason)
 		}
 	}
+
 	if request != "" {
 		info.Metadata[metaRequest] = request
 	}
 	if len(also) > 0 {
 		info.Metadata[metaAlso] = strings.Join(also, ",")
 	}
+
 	details := []protoadapt.MessageV1{info}
 	var missed *store.QuorumError
 	if errors.As(err, &missed) {
 		details = append(details, failureToProto(missed))
 	}
+
 	var session *store.SessionError
 	if errors.As(err, &session) {
 		details = append(details, &storepb.SessionFailure{Meta: metaToProto(session.Meta)})
 	}
+
 	st, derr := status.New(code, strings.ToValidUTF8(err.Error(), "?")).WithDetails(details...)
 	if derr != nil { // cannot happen: these messages can always be encoded
 		return status.Error(codes.Internal, err.Error())
@@ -112,14 +119,16 @@ func Encode(err error, request string) error {
 func NotSent(err error) error {
 	s := status.Convert(err)
 	info := &errdetails.ErrorInfo{
-		Reason: reasonNotSent, Domain: domain,
+		Reason: reasonNotSent, Domain: errorDomain,
 		Metadata: map[string]string{metaDefinite: "true"},
 	}
+
 	text := s.Message()
-	if certificateRefused(text) {
+	if isCertificateError(text) {
 		info.Metadata[metaAlso] = "DENIED"
 		text = "certificate refused: " + text
 	}
+
 	st, derr := status.New(s.Code(), text).WithDetails(info)
 	if derr != nil {
 		return err
@@ -127,28 +136,27 @@ func NotSent(err error) error {
 	return st.Err()
 }
 
-// certificateRefused reports whether a TLS handshake failed because of a certificate. gRPC returns
+// isCertificateError reports whether a TLS handshake failed because of a certificate. gRPC returns
 // only the text of the error: from this side's check (x509), or from the alert that the other side
 // sent.
-func certificateRefused(text string) bool {
-	return strings.Contains(text, "x509: ") || strings.Contains(text, "tls: ") &&
-		strings.Contains(text, "certificate")
+func isCertificateError(text string) bool {
+	return strings.Contains(text, "x509: ") || strings.Contains(text, "tls: ") && strings.Contains(text, "certificate")
 }
 
-// remote is an error from another node.
-type remote struct {
+// remoteError is an error from another node.
+type remoteError struct {
 	status *status.Status
 	causes []error
 }
 
-// dialing matches gRPC's text for a failed connection. The group is the reason.
-var dialing = regexp.MustCompile(`^connection error: desc = "transport: [^:]+: (.+)"$`)
+// dialErrorPattern matches gRPC's text for a failed connection. The group is the reason.
+var dialErrorPattern = regexp.MustCompile(`^connection error: desc = "transport: [^:]+: (.+)"$`)
 
-func (e *remote) Error() string {
-	return dialing.ReplaceAllString(e.status.Message(), "$1")
+func (e *remoteError) Error() string {
+	return dialErrorPattern.ReplaceAllString(e.status.Message(), "$1")
 }
-func (e *remote) Unwrap() []error            { return e.causes }
-func (e *remote) GRPCStatus() *status.Status { return e.status }
+func (e *remoteError) Unwrap() []error            { return e.causes }
+func (e *remoteError) GRPCStatus() *status.Status { return e.status }
 
 // Decode converts the error of a call. Test the result with errors.Is for the errors of package
 // store and context, and with errors.As for *store.QuorumError and *store.SessionError.
@@ -157,18 +165,21 @@ func Decode(err error) error {
 	if err == nil {
 		return nil
 	}
+
 	st, ok := status.FromError(err)
 	if !ok {
 		return err
 	}
-	e := &remote{status: st}
-	for _, reason := range reasons(st) {
-		if i := slices.IndexFunc(kinds, func(k kind) bool {
-			return k.reason == reason
-		}); i >= 0 && !carried(kinds[i].err) {
-			e.causes = append(e.causes, kinds[i].err)
+
+	e := &remoteError{status: st}
+	for _, reason := range statusReasons(st) {
+		if i := slices.IndexFunc(errorMappings, func(m errorMapping) bool {
+			return m.reason == reason
+		}); i >= 0 && !hasOwnStatusDetail(errorMappings[i].err) {
+			e.causes = append(e.causes, errorMappings[i].err)
 		}
 	}
+
 	for _, d := range st.Details() {
 		switch f := d.(type) {
 		case *storepb.QuorumFailure:
@@ -177,6 +188,7 @@ func Decode(err error) error {
 			e.causes = append(e.causes, &store.SessionError{Meta: metaFromProto(f.GetMeta())})
 		}
 	}
+
 	// A context that ends on the client side produces a status without details.
 	switch st.Code() {
 	case codes.DeadlineExceeded:
@@ -184,6 +196,7 @@ func Decode(err error) error {
 	case codes.Canceled:
 		e.causes = append(e.causes, context.Canceled)
 	}
+
 	if store.Definite(e) && errorInfo(st).GetMetadata()[metaDefinite] != "true" {
 		// Unless the server states that the failure is definite, the write may have taken effect.
 		e.causes = slices.DeleteFunc(e.causes, store.Definite)
@@ -191,21 +204,21 @@ func Decode(err error) error {
 	return e
 }
 
-// carried reports whether an error has its own detail in a status.
-func carried(err error) bool { return err == store.ErrNoQuorum || err == store.ErrSession }
+// hasOwnStatusDetail reports whether an error has its own detail in a status.
+func hasOwnStatusDetail(err error) bool { return err == store.ErrNoQuorum || err == store.ErrSession }
 
 // errorInfo returns this package's detail of a status, or nil.
 func errorInfo(st *status.Status) *errdetails.ErrorInfo {
 	for _, d := range st.Details() {
-		if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == domain {
+		if info, ok := d.(*errdetails.ErrorInfo); ok && info.GetDomain() == errorDomain {
 			return info
 		}
 	}
 	return nil
 }
 
-// reasons returns all reasons in a status.
-func reasons(st *status.Status) []string {
+// statusReasons returns all reasons in a status.
+func statusReasons(st *status.Status) []string {
 	info := errorInfo(st)
 	if info == nil {
 		return nil

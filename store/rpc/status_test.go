@@ -26,13 +26,11 @@ func TestErrorsCrossTheWire(t *testing.T) {
 			Op: "put", Counted: "owners", Need: 2, Sent: sent,
 			Acks: min(sent, 1), Meta: store.Meta{
 				Coordinator: "n2", Forwarded: true, Partition: 7, Hinted: 1,
-				Replies: []store.Reply{{
-					Node: "n3", For: "n1", State: store.ReplicaTimeout,
-					RTT: time.Second,
-				}},
+				Replies: []store.Reply{{Node: "n3", For: "n1", State: store.ReplicaTimeout, RTT: time.Second}},
 			},
 		}
 	}
+
 	for _, c := range []struct {
 		name     string
 		err      error
@@ -80,42 +78,26 @@ func TestErrorsCrossTheWire(t *testing.T) {
 			name: "refused locally", err: store.ErrDown, code: codes.Unavailable, definite: true,
 			is: []error{store.ErrDown},
 		},
-		{
-			name: "damaged", err: store.ErrCorrupt, code: codes.Internal,
-			is: []error{store.ErrCorrupt},
-		},
+		{name: "damaged", err: store.ErrCorrupt, code: codes.Internal, is: []error{store.ErrCorrupt}},
 		{
 			name: "deadline", err: context.DeadlineExceeded, code: codes.DeadlineExceeded,
 			is: []error{context.DeadlineExceeded},
 		},
-		{
-			name: "cancelled", err: context.Canceled, code: codes.Canceled,
-			is: []error{context.Canceled},
-		},
+		{name: "cancelled", err: context.Canceled, code: codes.Canceled, is: []error{context.Canceled}},
 		{name: "unknown", err: errOdd, code: codes.Internal},
 		{
 			name: "put sent to nobody", err: quorum(0), code: codes.Unavailable, definite: true,
 			is: []error{store.ErrNoQuorum},
 		},
-		{
-			name: "put sent to one, no ack", err: quorum(1), code: codes.Unavailable,
-			is: []error{store.ErrNoQuorum},
-		},
-		{
-			name: "put, one of two", err: quorum(3), code: codes.Unavailable,
-			is: []error{store.ErrNoQuorum},
-		},
+		{name: "put sent to one, no ack", err: quorum(1), code: codes.Unavailable, is: []error{store.ErrNoQuorum}},
+		{name: "put, one of two", err: quorum(3), code: codes.Unavailable, is: []error{store.ErrNoQuorum}},
 		{
 			name: "a missed quorum decides over its causes", err: fmt.Errorf("%w: %w: %w",
 				store.ErrDown, store.ErrInvalid, quorum(2)),
-			code: codes.Unavailable, is: []error{
-				store.ErrNoQuorum, store.ErrDown,
-				store.ErrInvalid,
-			},
+			code: codes.Unavailable, is: []error{store.ErrNoQuorum, store.ErrDown, store.ErrInvalid},
 		},
 		{
-			name: "nothing was written because of damage", err: fmt.Errorf("%w: %w", quorum(0),
-				store.ErrCorrupt),
+			name: "nothing was written because of damage", err: fmt.Errorf("%w: %w", quorum(0), store.ErrCorrupt),
 			code: codes.Unavailable, definite: true, is: []error{
 				store.ErrNoQuorum,
 				store.ErrCorrupt,
@@ -129,22 +111,24 @@ func TestErrorsCrossTheWire(t *testing.T) {
 				if got := status.Code(sent); got != c.code {
 					t.Errorf("hop %d: code %v, want %v", hop, got, c.code)
 				}
+
 				err = Decode(sent)
 				if got := store.Definite(err); got != c.definite {
 					t.Errorf("hop %d: definite %v, want %v", hop, got, c.definite)
 				}
-				for _, k := range kinds {
+
+				for _, m := range errorMappings {
 					want := false
 					for _, e := range c.is {
-						want = want || e == k.err
+						want = want || e == m.err
 					}
-					if got := errors.Is(err, k.err); got != want {
-						t.Errorf("hop %d: is %v: %v, want %v", hop, k.err, got, want)
+					if got := errors.Is(err, m.err); got != want {
+						t.Errorf("hop %d: is %v: %v, want %v", hop, m.err, got, want)
 					}
 				}
+
 				var before, after *store.QuorumError
-				if errors.As(c.err, &before) != errors.As(err, &after) || !reflect.DeepEqual(before,
-					after) {
+				if errors.As(c.err, &before) != errors.As(err, &after) || !reflect.DeepEqual(before, after) {
 					t.Errorf("hop %d: quorum %+v, want %+v", hop, after, before)
 				}
 				if want := "while it was served: " + c.err.Error(); err.Error() != want {
@@ -156,6 +140,7 @@ func TestErrorsCrossTheWire(t *testing.T) {
 			}
 		})
 	}
+
 	if Encode(nil, "") != nil || Decode(nil) != nil {
 		t.Error("no error became one")
 	}
@@ -163,18 +148,20 @@ func TestErrorsCrossTheWire(t *testing.T) {
 
 // An error is indefinite, whatever its code, unless one of the store's servers marked it definite.
 func TestUnmarkedErrorIsIndefinite(t *testing.T) {
-	foreign, err := status.New(codes.ResourceExhausted,
-		"quota").WithDetails(&errdetails.ErrorInfo{Reason: "OVERLOADED", Domain: "elsewhere"})
+	foreign, err := status.New(codes.ResourceExhausted, "quota").WithDetails(
+		&errdetails.ErrorInfo{Reason: "OVERLOADED", Domain: "elsewhere"})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	indefinite,
 		err := status.New(codes.ResourceExhausted, "busy").WithDetails(&errdetails.ErrorInfo{
-		Reason: "OVERLOADED", Domain: domain, Metadata: map[string]string{metaDefinite: "false"},
+		Reason: "OVERLOADED", Domain: errorDomain, Metadata: map[string]string{metaDefinite: "false"},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		name   string
 		err    error
@@ -210,8 +197,7 @@ func TestUnsentRequestIsDefiniteAndUnanswered(t *testing.T) {
 		sent := NotSent(status.Error(code, "connection refused"))
 		if err := Decode(sent); !errors.Is(err, store.ErrDown) || !store.Definite(err) ||
 			!Unanswered(sent) || Canceled(sent) {
-			t.Errorf("%v: got %v, definite %v, silent %v", code, err, store.Definite(err),
-				Unanswered(sent))
+			t.Errorf("%v: got %v, definite %v, silent %v", code, err, store.Definite(err), Unanswered(sent))
 		}
 	}
 	if !Canceled(NotSent(status.Error(codes.Canceled, "gone"))) {
@@ -230,8 +216,8 @@ func TestRejectedCertificateDiffersFromNetworkFault(t *testing.T) {
 	} {
 		wire := NotSent(status.Error(codes.Unavailable, text))
 		err := Decode(wire)
-		if errors.Is(err, store.ErrDenied) != denied || strings.HasPrefix(err.Error(),
-			"certificate refused: ") != denied {
+		if errors.Is(err, store.ErrDenied) != denied ||
+			strings.HasPrefix(err.Error(), "certificate refused: ") != denied {
 			t.Errorf("%s: got %v, want it told as a refused certificate: %t", text, err, denied)
 		}
 		if !errors.Is(err, store.ErrDown) || !store.Definite(err) || !Unanswered(wire) {
