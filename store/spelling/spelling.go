@@ -22,9 +22,7 @@ func Nearest(name string, known []string) string {
 	for letters := 1; letters <= 2; letters++ {
 		all.SuggestionsMinimumDistance = letters // despite its name, the maximum distance
 		if near := all.SuggestionsFor(name); len(near) > 0 {
-			return slices.MinFunc(near, func(a, b string) int {
-				return cmp.Compare(len(a), len(b))
-			})
+			return slices.MinFunc(near, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
 		}
 	}
 	return ""

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTheNearestNameIsFound(t *testing.T) {
+func TestNearestNameIsFound(t *testing.T) {
 	known := []string{"replica-timeout", "replicas", "read-quorum", "id", "join"}
 	for name, want := range map[string]string{
 		"replica": "replicas", "read-quorom": "read-quorum", "raed-quorum": "read-quorum",
@@ -23,6 +23,6 @@ func TestUnknownChecksOnlyVariablesWithThePrefix(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if v, ok := Lookup([]string{"A_B=c=d"}, "A_B"); !ok || v != "c=d" {
-		t.Errorf("got %q, %v", v, ok)
+		t.Errorf("got %q, %v; want c=d, true", v, ok)
 	}
 }
