@@ -51,30 +51,29 @@ func archiveFile(dir, name string, p ring.Partition) string {
 // Archive writes the node's own records of a partition to a new file in Options.Dir/backups/name.
 // The file shows one moment; the node serves requests meanwhile. Several partitions can use the
 // same name. Hints are not included.
-func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a Archive,
-	err error,
-) {
+func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a Archive, err error) {
 	if !backupName.MatchString(name) || p >= ring.PartitionsMax {
 		return a, fmt.Errorf(
-			"archive %q of partition %d: want a name of letters, digits, dots, dashes and underscores: %w", name, p, store.ErrInvalid)
+			"archive %q of partition %d: want a name of letters, digits, dots, dashes and underscores: %w",
+			name, p, store.ErrInvalid)
 	}
 	if !r.gate.enter() {
 		return a, closedError()
 	}
 	defer r.gate.leave()
+
 	fs := r.opts.FS
 	a.File = archiveFile(r.opts.Dir, name, p)
 	if _, err := fs.Stat(a.File); err == nil {
-		return a, fmt.Errorf("archive %q of partition %d is there already: %w", name, p,
-			store.ErrInvalid)
+		return a, fmt.Errorf("archive %q of partition %d is there already: %w", name, p, store.ErrInvalid)
 	}
+
 	dir, partial := fs.PathDir(a.File), a.File+".partial"
 	if err := fs.MkdirAll(dir, 0o755); err != nil {
 		return a, fmt.Errorf("archive %q: %w", name, err)
 	}
 	if err := r.writeArchive(ctx, partial, p, &a); err != nil {
-		return a, fmt.Errorf("archive %q of partition %d: %w", name, p,
-			errors.Join(err, fs.Remove(partial)))
+		return a, fmt.Errorf("archive %q of partition %d: %w", name, p, errors.Join(err, fs.Remove(partial)))
 	}
 	if err := errors.Join(fs.Rename(partial, a.File), syncDir(fs, dir),
 		syncDir(fs, fs.PathDir(dir)), syncDir(fs, r.opts.Dir)); err != nil {
@@ -83,32 +82,32 @@ func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a
 	return a, nil
 }
 
-func (r *Replica) writeArchive(ctx context.Context, file string, p ring.Partition,
-	a *Archive,
-) (err error) {
+func (r *Replica) writeArchive(ctx context.Context, file string, p ring.Partition, a *Archive) (err error) {
 	f, err := r.opts.FS.Create(file, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	out := newArchiveWriter(f, p)
 	prefix := dataKey(p, "")
-	var bad error
+	var visitErr error
 	if err := r.data.Scan(prefix, prefixEnd(prefix), func(at, b []byte) bool {
-		if bad = ctx.Err(); bad != nil {
+		if visitErr = ctx.Err(); visitErr != nil {
 			return false
 		}
-		rec, err := r.decode(at, b)
+		rec, err := r.decodeOrReport(at, b)
 		if err != nil {
 			a.LeftOut++
 			return true
 		}
-		bad = out.add(store.Key(at[len(prefix):]), rec.set)
-		return bad == nil
+		visitErr = out.add(store.Key(at[len(prefix):]), rec.set)
+		return visitErr == nil
 	}); err != nil {
 		return err
 	}
-	if err := errors.Join(bad, out.end()); err != nil {
+
+	if err := errors.Join(visitErr, out.writeTrailer()); err != nil {
 		return err
 	}
 	a.Keys, a.SizeBytes = out.keys, out.size
@@ -117,20 +116,20 @@ func (r *Replica) writeArchive(ctx context.Context, file string, p ring.Partitio
 
 // An archiveWriter writes an archive.
 type archiveWriter struct {
-	to   *bufio.Writer
-	head []byte
-	keys int
-	size int64
+	out    *bufio.Writer
+	header []byte
+	keys   int
+	size   int64
 }
 
 func newArchiveWriter(w io.Writer, p ring.Partition) *archiveWriter {
-	a := &archiveWriter{to: bufio.NewWriter(w), head: archiveHead(p)}
-	a.size = int64(len(a.head))
-	_, _ = a.to.Write(a.head) // the writer returns its first error at the end
+	a := &archiveWriter{out: bufio.NewWriter(w), header: archiveHeader(p)}
+	a.size = int64(len(a.header))
+	_, _ = a.out.Write(a.header) // the writer returns its first error at the end
 	return a
 }
 
-func archiveHead(p ring.Partition) []byte {
+func archiveHeader(p ring.Partition) []byte {
 	return binary.BigEndian.AppendUint16(append([]byte(archiveMagic), archiveFormat), uint16(p))
 }
 
@@ -140,53 +139,56 @@ func (a *archiveWriter) add(key store.Key, s version.Set) error {
 	b = append(b, key...)
 	b = binary.AppendUvarint(b, uint64(len(set)))
 	b = append(b, set...)
-	b = binary.BigEndian.AppendUint32(b, recordSum([]byte(key), set))
+	b = binary.BigEndian.AppendUint32(b, recordChecksum([]byte(key), set))
 	a.keys++
 	a.size += int64(len(b))
-	_, err := a.to.Write(b)
+	_, err := a.out.Write(b)
 	return err
 }
 
-func (a *archiveWriter) end() error {
+func (a *archiveWriter) writeTrailer() error {
 	b := binary.AppendUvarint([]byte{0}, uint64(a.keys))
-	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(append(bytes.Clone(a.head), b[1:]...),
-		castagnoli))
+	b = binary.BigEndian.AppendUint32(b, crc32.Checksum(append(bytes.Clone(a.header), b[1:]...), castagnoli))
 	a.size += int64(len(b))
-	_, err := a.to.Write(b)
-	return errors.Join(err, a.to.Flush())
+	_, err := a.out.Write(b)
+	return errors.Join(err, a.out.Flush())
 }
 
 // readArchive calls each for every record of an archive, ordered by key, and returns the
 // partition. If the archive is damaged or incomplete, the error wraps store.ErrCorrupt; each was
 // then called for the records before the damage.
-func readArchive(from io.Reader, each func(p ring.Partition, key store.Key,
-	s version.Set) error,
+func readArchive(
+	from io.Reader, each func(p ring.Partition, key store.Key, s version.Set) error,
 ) (p ring.Partition, err error) {
 	in := bufio.NewReader(from)
-	head := make([]byte, len(archiveHead(0)))
+	head := make([]byte, len(archiveHeader(0)))
 	if _, err := io.ReadFull(in, head); err != nil {
 		return 0, wrapReadError(err)
 	}
+
 	p = ring.Partition(binary.BigEndian.Uint16(head[len(head)-partSizeBytes:]))
-	if !bytes.Equal(head, archiveHead(p)) || p >= ring.PartitionsMax {
+	if !bytes.Equal(head, archiveHeader(p)) || p >= ring.PartitionsMax {
 		return 0, fmt.Errorf("archive begins with %q: %w", head, store.ErrCorrupt)
 	}
+
 	var last store.Key
 	for n := uint64(0); ; n++ {
-		key, err := readPart(in, 1<<16-1)
+		key, err := readLengthPrefixed(in, 1<<16-1)
 		if err != nil {
 			return p, err
 		}
 		if len(key) == 0 {
-			return p, readEnd(in, head, n)
+			return p, readArchiveTrailer(in, head, n)
 		}
-		set, err := readRecord(in, key)
+
+		set, err := readArchiveRecord(in, key)
 		if err != nil {
 			return p, err
 		}
 		if n > 0 && store.Key(key) <= last {
 			return p, fmt.Errorf("archive: %q is out of order after %q: %w", key, last, store.ErrCorrupt)
 		}
+
 		last = store.Key(key)
 		if err := each(p, last, set); err != nil {
 			return p, err
@@ -194,19 +196,21 @@ func readArchive(from io.Reader, each func(p ring.Partition, key store.Key,
 	}
 }
 
-func readRecord(in *bufio.Reader, key []byte) (version.Set, error) {
-	b, err := readPart(in, archiveSetMax)
+func readArchiveRecord(in *bufio.Reader, key []byte) (version.Set, error) {
+	b, err := readLengthPrefixed(in, archiveSetMax)
 	if err != nil {
 		return version.Set{}, err
 	}
+
 	var sum [4]byte
 	if _, err := io.ReadFull(in, sum[:]); err != nil {
 		return version.Set{}, wrapReadError(err)
 	}
-	if got, want := recordSum(key, b), binary.BigEndian.Uint32(sum[:]); got != want {
-		return version.Set{}, fmt.Errorf("archive: %q has the checksum %08x, want %08x: %w", key,
-			got, want, store.ErrCorrupt)
+	if got, want := recordChecksum(key, b), binary.BigEndian.Uint32(sum[:]); got != want {
+		return version.Set{}, fmt.Errorf("archive: %q has the checksum %08x, want %08x: %w",
+			key, got, want, store.ErrCorrupt)
 	}
+
 	set, err := version.DecodeSet(b)
 	if err == nil && set.IsZero() {
 		err = fmt.Errorf("no event: %w", store.ErrCorrupt)
@@ -217,11 +221,10 @@ func readRecord(in *bufio.Reader, key []byte) (version.Set, error) {
 	return set, nil
 }
 
-// readEnd reads the end of an archive of n records, and checks that nothing follows.
-func readEnd(in *bufio.Reader, head []byte, n uint64) error {
+// readArchiveTrailer reads the end of an archive of n records, and checks that nothing follows.
+func readArchiveTrailer(in *bufio.Reader, head []byte, n uint64) error {
 	tail := binary.AppendUvarint(nil, n)
-	tail = binary.BigEndian.AppendUint32(tail, crc32.Checksum(append(bytes.Clone(head), tail...),
-		castagnoli))
+	tail = binary.BigEndian.AppendUint32(tail, crc32.Checksum(append(bytes.Clone(head), tail...), castagnoli))
 	got := make([]byte, len(tail))
 	if _, err := io.ReadFull(in, got); err != nil {
 		return wrapReadError(err)
@@ -232,17 +235,17 @@ func readEnd(in *bufio.Reader, head []byte, n uint64) error {
 	return nil
 }
 
-// readPart reads a length and that many bytes. It allocates memory only for bytes that exist,
-// because the length may be damaged.
-func readPart(in *bufio.Reader, most uint64) ([]byte, error) {
+// readLengthPrefixed reads a length and that many bytes. It allocates memory only for bytes that
+// exist, because the length may be damaged.
+func readLengthPrefixed(in *bufio.Reader, most uint64) ([]byte, error) {
 	n, err := binary.ReadUvarint(in)
 	if err != nil {
 		return nil, wrapReadError(err)
 	}
 	if n > most {
-		return nil, fmt.Errorf("archive: a part of %d bytes, want %d at most: %w", n, most,
-			store.ErrCorrupt)
+		return nil, fmt.Errorf("archive: a part of %d bytes, want %d at most: %w", n, most, store.ErrCorrupt)
 	}
+
 	b, err := io.ReadAll(io.LimitReader(in, int64(n)))
 	if err == nil && uint64(len(b)) < n {
 		err = io.ErrUnexpectedEOF
@@ -269,18 +272,20 @@ func wrapReadError(err error) error {
 //
 // If the archive is damaged, the records before the damage are merged. If it comes from a ring
 // with another number of partitions, the error wraps store.ErrInvalid.
-func (r *Replica) RestoreArchive(ctx context.Context, name string, p ring.Partition,
-	partitions int,
+func (r *Replica) RestoreArchive(
+	ctx context.Context, name string, p ring.Partition, partitions int,
 ) (keys, changed int, err error) {
 	if !backupName.MatchString(name) || p >= ring.PartitionsMax {
 		return 0, 0, fmt.Errorf("restore %q of partition %d: %w", name, p, store.ErrInvalid)
 	}
+
 	f, err := r.opts.FS.Open(archiveFile(r.opts.Dir, name, p))
 	if err != nil {
 		return 0, 0, fmt.Errorf("restore %q: there is no archive of partition %d here: %v: %w",
 			name, p, err, store.ErrInvalid)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	var states []State
 	size := 0
 	merge := func() error {
@@ -289,10 +294,11 @@ func (r *Replica) RestoreArchive(ctx context.Context, name string, p ring.Partit
 		states, size = states[:0], 0
 		return err
 	}
-	_, err = readArchive(f, func(of ring.Partition, key store.Key, s version.Set) error {
-		if in := ring.PartitionOf(key, partitions); of != p || in != p {
-			return fmt.Errorf("the archive is of partition %d, where %q is in %d: %w", of, key, in,
-				store.ErrInvalid)
+
+	_, err = readArchive(f, func(archived ring.Partition, key store.Key, s version.Set) error {
+		if in := ring.PartitionOf(key, partitions); archived != p || in != p {
+			return fmt.Errorf("the archive is of partition %d, where %q is in %d: %w",
+				archived, key, in, store.ErrInvalid)
 		}
 		keys++
 		states = append(states, State{Key: key, Set: s})

@@ -16,8 +16,8 @@ import (
 
 const archiveRing = 16 // number of partitions in these tests
 
-// keysOf returns keys of one partition.
-func keysOf(p ring.Partition, n int) (keys []store.Key) {
+// keysInPartition returns keys of one partition.
+func keysInPartition(p ring.Partition, n int) (keys []store.Key) {
 	for i := 0; len(keys) < n; i++ {
 		if key := store.Key(fmt.Sprintf("k%d", i)); ring.PartitionOf(key, archiveRing) == p {
 			keys = append(keys, key)
@@ -26,9 +26,7 @@ func keysOf(p ring.Partition, n int) (keys []store.Key) {
 	return keys
 }
 
-func putAt(t *testing.T, r *Replica, p ring.Partition, key store.Key, n int,
-	past version.Vector,
-) version.Set {
+func putAt(t *testing.T, r *Replica, p ring.Partition, key store.Key, n int, past version.Vector) version.Set {
 	t.Helper()
 	s, err := r.Put(context.Background(), p, key, "", Write{
 		Past: past, Value: fmt.Append(nil, n),
@@ -46,7 +44,7 @@ func TestArchiveIsMergedOnRestore(t *testing.T) {
 	ctx := context.Background()
 	d := newDisk("a")
 	r := d.open(t)
-	keys := keysOf(3, 600) // more than one batch of a restore
+	keys := keysInPartition(3, 600) // more than one batch of a restore
 	var first version.Set
 	for i, key := range keys {
 		s := putAt(t, r, 3, key, i+1, nil)
@@ -54,11 +52,10 @@ func TestArchiveIsMergedOnRestore(t *testing.T) {
 			first = s
 		}
 	}
-	putAt(t, r, 4, keysOf(4, 1)[0], 9999, nil)
+	putAt(t, r, 4, keysInPartition(4, 1)[0], 9999, nil)
 	a, err := r.Archive(ctx, "monday", 3)
-	if err != nil || a.Keys != len(keys) || a.LeftOut != 0 ||
-		a.File != "node/backups/monday/partition-0003" {
-		t.Fatalf("got %+v, %v", a, err)
+	if err != nil || a.Keys != len(keys) || a.LeftOut != 0 || a.File != "node/backups/monday/partition-0003" {
+		t.Fatalf("got %+v, %v; want all %d keys in monday/partition-0003", a, err, len(keys))
 	}
 	if info, err := d.fs.Stat(a.File); err != nil || info.Size() != a.SizeBytes {
 		t.Errorf("the file has %v bytes, %v, want %d", info, err, a.SizeBytes)
@@ -83,7 +80,7 @@ func TestArchiveIsMergedOnRestore(t *testing.T) {
 	if err := other.fs.MkdirAll("node/backups/monday", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := carry(d.fs, other.fs, a.File); err != nil {
+	if err := copyBetweenDisks(d.fs, other.fs, a.File); err != nil {
 		t.Fatal(err)
 	}
 	r = other.open(t)
@@ -95,28 +92,28 @@ func TestArchiveIsMergedOnRestore(t *testing.T) {
 	if s, err := r.Record(ctx, 3, keys[0]); err != nil || !s.Equal(first) {
 		t.Errorf("got %v, %v, want %v", s, err, first)
 	}
-	if _, _, err := r.RestoreArchive(ctx, "monday", 3, 2*archiveRing); !errors.Is(err,
-		store.ErrInvalid) {
+	if _, _, err := r.RestoreArchive(ctx, "monday", 3, 2*archiveRing); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("in a ring of twice as many partitions: %v", err)
 	}
 	for _, name := range []string{"tuesday", "../up", ""} {
-		if _, _, err := r.RestoreArchive(ctx, name, 3, archiveRing); !errors.Is(err,
-			store.ErrInvalid) {
-			t.Errorf("%q: %v", name, err)
+		if _, _, err := r.RestoreArchive(ctx, name, 3, archiveRing); !errors.Is(err, store.ErrInvalid) {
+			t.Errorf("RestoreArchive(%q) = %v, want ErrInvalid", name, err)
 		}
 	}
 }
 
-// carry copies a file from one machine to another.
-func carry(from, to vfs.FS, file string) error {
+// copyBetweenDisks copies a file from one machine to another.
+func copyBetweenDisks(from, to vfs.FS, file string) error {
 	in, err := from.Open(file)
 	if err != nil {
 		return err
 	}
+
 	out, err := to.Create(file, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return errors.Join(err, in.Close())
 	}
+
 	var b bytes.Buffer
 	_, err = b.ReadFrom(in)
 	if err == nil {
@@ -138,7 +135,8 @@ func archiveOf(tb testing.TB, p ring.Partition, keys ...store.Key) []byte {
 			tb.Fatal(err)
 		}
 	}
-	if err := w.end(); err != nil {
+
+	if err := w.writeTrailer(); err != nil {
 		tb.Fatal(err)
 	}
 	if w.size != int64(b.Len()) {
@@ -151,9 +149,7 @@ func archiveOf(tb testing.TB, p ring.Partition, keys ...store.Key) []byte {
 func TestDamagedArchiveIsDetected(t *testing.T) {
 	whole := archiveOf(t, 7, "a", "b", "c")
 	read := func(b []byte) error {
-		_, err := readArchive(bytes.NewReader(b), func(ring.Partition, store.Key,
-			version.Set,
-		) error {
+		_, err := readArchive(bytes.NewReader(b), func(ring.Partition, store.Key, version.Set) error {
 			return nil
 		})
 		return err
@@ -161,6 +157,7 @@ func TestDamagedArchiveIsDetected(t *testing.T) {
 	if err := read(whole); err != nil {
 		t.Fatal(err)
 	}
+
 	for n := range whole {
 		if err := read(whole[:n]); !errors.Is(err, store.ErrCorrupt) {
 			t.Errorf("cut to %d bytes: %v", n, err)
@@ -173,6 +170,7 @@ func TestDamagedArchiveIsDetected(t *testing.T) {
 			}
 		}
 	}
+
 	if err := read(append(whole, 0)); !errors.Is(err, store.ErrCorrupt) {
 		t.Errorf("a byte behind its end: %v", err)
 	}
@@ -185,9 +183,7 @@ func FuzzArchive(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var again bytes.Buffer
 		var w *archiveWriter
-		p, err := readArchive(bytes.NewReader(b), func(p ring.Partition, key store.Key,
-			s version.Set,
-		) error {
+		p, err := readArchive(bytes.NewReader(b), func(p ring.Partition, key store.Key, s version.Set) error {
 			if w == nil {
 				w = newArchiveWriter(&again, p)
 			}
@@ -199,10 +195,11 @@ func FuzzArchive(f *testing.F) {
 			}
 			return
 		}
+
 		if w == nil {
 			w = newArchiveWriter(&again, p)
 		}
-		if err := w.end(); err != nil {
+		if err := w.writeTrailer(); err != nil {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(again.Bytes(), b) {

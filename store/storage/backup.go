@@ -38,17 +38,18 @@ type Backup = admin.Backup
 // attempts Backup gives up with store.ErrWrongRing.
 func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error) {
 	if !backupName.MatchString(name) {
-		return b, fmt.Errorf(
-			"backup %q: want a name of letters, digits, dots, dashes and underscores: %w", name,
-			store.ErrInvalid)
+		return b, fmt.Errorf("backup %q: want a name of letters, digits, dots, dashes and underscores: %w",
+			name, store.ErrInvalid)
 	}
 	if !r.gate.enter() {
 		return b, closedError()
 	}
 	defer r.gate.leave()
+
 	if err := ctx.Err(); err != nil {
 		return b, err
 	}
+
 	fs := r.opts.FS
 	b.Dir = path.Join(r.opts.Dir, backupsDir, name)
 	if _, err := fs.Stat(b.Dir); err == nil {
@@ -60,6 +61,7 @@ func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error)
 	if err := r.copyEngines(ctx, b.Dir); err != nil {
 		return b, fmt.Errorf("backup %q: %w", name, errors.Join(err, fs.RemoveAll(b.Dir)))
 	}
+
 	err = eachFile(fs, b.Dir, func(file string, size int64) error {
 		b.SizeBytes += size
 		return nil
@@ -76,27 +78,29 @@ func (r *Replica) copyEngines(ctx context.Context, dir string) error {
 		if err != nil {
 			return err
 		}
+
 		for _, db := range dbs {
 			if err := r.engines[db].checkpoint(path.Join(dir, db)); err != nil {
 				return fmt.Errorf("%s: %w", db, err)
 			}
 		}
+
 		after, err := r.History(ctx)
 		if err != nil || bytes.Equal(before, after) {
 			return err
 		}
+
 		for _, db := range dbs {
 			if err := r.opts.FS.RemoveAll(path.Join(dir, db)); err != nil {
 				return err
 			}
 		}
 	}
-	return fmt.Errorf("the layout changed during each of %d attempts, try again: %w",
-		backupTries, store.ErrWrongRing)
+	return fmt.Errorf("the layout changed during each of %d attempts, try again: %w", backupTries, store.ErrWrongRing)
 }
 
 func (k *pebbleKV) checkpoint(dir string, opts ...pebble.CheckpointOption) (err error) {
-	if err := k.failed(); err != nil {
+	if err := k.fatalError(); err != nil {
 		return err
 	}
 	defer func() { // Pebble panics if it cannot sync the directory of the copy
@@ -108,8 +112,9 @@ func (k *pebbleKV) checkpoint(dir string, opts ...pebble.CheckpointOption) (err 
 			err = fmt.Errorf("checkpoint: %w", cause)
 		}
 	}()
+
 	// After a write error the disk lacks newer files, so the copy is not a backup.
-	return errors.Join(k.db.Checkpoint(dir, append(opts, pebble.WithFlushedWAL())...), k.failed())
+	return errors.Join(k.db.Checkpoint(dir, append(opts, pebble.WithFlushedWAL())...), k.fatalError())
 }
 
 // RestoreBackup copies a backup to a directory that has no data yet. The node that opens it gets a
@@ -118,22 +123,24 @@ func (k *pebbleKV) checkpoint(dir string, opts ...pebble.CheckpointOption) (err 
 // anti-entropy has compared it with the other owners.
 func RestoreBackup(fs vfs.FS, from, to string) error {
 	if _, err := fs.Stat(path.Join(to, "data")); err == nil {
-		return fmt.Errorf("restore %s to %s: the directory has data already: %w", from, to,
-			store.ErrInvalid)
+		return fmt.Errorf("restore %s to %s: the directory has data already: %w", from, to, store.ErrInvalid)
 	}
 	if _, err := fs.Stat(path.Join(from, "data")); err != nil {
 		return fmt.Errorf("restore %s: it holds no backup: %w", from, err)
 	}
+
 	// The data is renamed into place last, so that an interrupted restore can be repeated.
 	partial := path.Join(to, "restoring")
+
 	// Hints that are left without their data may be the only copies of their writes.
 	err := fs.RemoveAll(partial)
-	if _, missing := fs.Stat(path.Join(to, "hints")); err == nil && missing == nil {
-		err = fs.Rename(path.Join(to, "hints"), newAsidePath(fs, to, "hints"))
+	if _, statErr := fs.Stat(path.Join(to, "hints")); err == nil && statErr == nil {
+		err = fs.Rename(path.Join(to, "hints"), newDamagedDirPath(fs, to, "hints"))
 	}
 	if err != nil {
 		return fmt.Errorf("restore %s: %w", from, err)
 	}
+
 	for _, db := range []struct{ from, to string }{
 		{"hints", path.Join(to, "hints")},
 		{"data", partial},
@@ -142,10 +149,12 @@ func RestoreBackup(fs vfs.FS, from, to string) error {
 			return fmt.Errorf("restore %s: %w", from, err)
 		}
 	}
+
 	kv, err := OpenPebble(PebbleOptions{FS: fs, Dir: partial})
 	if err != nil {
 		return fmt.Errorf("restore %s: %w", from, err)
 	}
+
 	var b Batch
 	b.Set(restoredKey, nil)
 	b.Delete(cleanKey)
@@ -198,6 +207,7 @@ func eachFile(fs vfs.FS, dir string, fn func(file string, size int64) error) err
 	if err != nil {
 		return err
 	}
+
 	for _, name := range names {
 		info, err := fs.Stat(path.Join(dir, name))
 		switch {

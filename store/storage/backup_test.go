@@ -23,7 +23,7 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 	mustPut(t, r, "k", "b", 2, nil)
 	backup, err := r.Backup(ctx, "monday")
 	if err != nil || backup.Dir != "node/backups/monday" || backup.SizeBytes == 0 {
-		t.Fatalf("got %+v, %v", backup, err)
+		t.Fatalf("got %+v, %v; want a non-empty backup in node/backups/monday", backup, err)
 	}
 	later := mustPut(t, r, "k", "", 3, nil)
 	before := r.Identity()
@@ -32,7 +32,7 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 		"": store.ErrInvalid,
 	} {
 		if _, err := r.Backup(ctx, name); !errors.Is(err, want) {
-			t.Errorf("backup %q: %v", name, err)
+			t.Errorf("backup %q: %v, want %v", name, err, want)
 		}
 	}
 	closeReplica(t, r)
@@ -48,11 +48,11 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.fs = d.fs.CrashClone(vfs.CrashCloneCfg{}) // the restore must survive a power loss
-	open := func(life uint64) *Replica {
+	open := func(identity uint64) *Replica {
 		t.Helper()
 		r, err := Open(Options{
-			FS: d.fs, Dir: "again", Self: "a", Rand: seeded(life),
-			Clock: stopped{},
+			FS: d.fs, Dir: "again", Self: "a", Rand: seededRand(identity),
+			Clock: stoppedClock{},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -66,13 +66,12 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 	}
 	got := mustGet(t, r, "k")
 	if !got.HasWrite(writeID(1)) || !got.HasWrite(writeID(2)) || got.HasWrite(writeID(3)) {
-		t.Errorf("restored %v", got)
+		t.Errorf("restored %v, want writes 1 and 2, and not 3", got)
 	}
 	// New events must not supersede those that the original issued after the backup.
 	mustPut(t, r, "k", "", 4, nil)
 	mustMerge(t, r, "k", "", later)
-	if got := mustRecord(t, r, "k"); !got.HasWrite(writeID(3)) || !got.HasWrite(writeID(4)) ||
-		r.Stats().Amnesia > 0 {
+	if got := mustRecord(t, r, "k"); !got.HasWrite(writeID(3)) || !got.HasWrite(writeID(4)) || r.Stats().Amnesia > 0 {
 		t.Errorf("after a write and a merge: %v, amnesia %d", got, r.Stats().Amnesia)
 	}
 	if check := mustCheck(t, r); check.Drift()+check.Damaged > 0 {
@@ -90,9 +89,9 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 // would have one dot, and replicas would keep only one of them.
 func TestCopiedDirectoryGetsNewNodeNumber(t *testing.T) {
 	fs := vfs.NewMem()
-	open := func(dir string, self store.NodeID, life uint64) *Replica {
+	open := func(dir string, self store.NodeID, identity uint64) *Replica {
 		t.Helper()
-		r, err := Open(Options{FS: fs, Dir: dir, Self: self, Rand: seeded(life), Clock: stopped{}})
+		r, err := Open(Options{FS: fs, Dir: dir, Self: self, Rand: seededRand(identity), Clock: stoppedClock{}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +102,7 @@ func TestCopiedDirectoryGetsNewNodeNumber(t *testing.T) {
 	first := r.Identity()
 	closeReplica(t, r)
 	if ok, err := vfs.Clone(fs, fs, "n1", "n2"); !ok || err != nil {
-		t.Fatal(ok, err)
+		t.Fatalf("Clone = %v, %v; want true, nil", ok, err)
 	}
 
 	n1, n2 := open("n1", "n1", 2), open("n2", "n2", 3)
@@ -130,13 +129,13 @@ func TestCopiedDirectoryGetsNewNodeNumber(t *testing.T) {
 	}
 }
 
-// A betweenFS calls a function between the backup's copies of the hints and of the data.
-type betweenFS struct {
+// A backupHookFS calls a function between the backup's copies of the hints and of the data.
+type backupHookFS struct {
 	vfs.FS
 	between func()
 }
 
-func (f *betweenFS) MkdirAll(dir string, perm os.FileMode) error {
+func (f *backupHookFS) MkdirAll(dir string, perm os.FileMode) error {
 	if path.Base(dir) == "hints" && f.between != nil {
 		f.between()
 	}
@@ -148,12 +147,13 @@ func (f *betweenFS) MkdirAll(dir string, perm os.FileMode) error {
 // tombstone was collected.
 func TestBackupHasConsistentHintsAndLayoutHistory(t *testing.T) {
 	ctx := context.Background()
-	fs := &betweenFS{FS: vfs.NewMem()}
-	r, err := Open(Options{FS: fs, Dir: "node", Self: "a", Rand: seeded(1), Clock: stopped{}})
+	fs := &backupHookFS{FS: vfs.NewMem()}
+	r, err := Open(Options{FS: fs, Dir: "node", Self: "a", Rand: seededRand(1), Clock: stoppedClock{}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer closeReplica(t, r)
+
 	mustPut(t, r, "k", "b", 1, nil)
 	copied := 0
 	fs.between = func() {
@@ -162,44 +162,48 @@ func TestBackupHasConsistentHintsAndLayoutHistory(t *testing.T) {
 		}
 		page, _, err := r.NextHints(ctx, "b", nil, 10)
 		if err != nil || len(page) != 1 {
-			t.Errorf("hints %v, %v", page, err)
+			t.Errorf("hints %v, %v; want one", page, err)
 			return
 		}
 		if dropped, err := r.DropHint(ctx, page[0]); !dropped || err != nil {
-			t.Errorf("dropped %t, %v", dropped, err)
+			t.Errorf("dropped %t, %v; want true", dropped, err)
 		}
 		if err := r.KeepHistory(ctx, []byte("swept")); err != nil {
 			t.Error(err)
 		}
 	}
+
 	b, err := r.Backup(ctx, "swept")
 	if err != nil || copied != 2 {
 		t.Fatalf("copied %d times, %v", copied, err)
 	}
+
 	fs.between = nil
 	if err := RestoreBackup(fs, b.Dir, "again"); err != nil {
 		t.Fatal(err)
 	}
-	again, err := Open(Options{FS: fs, Dir: "again", Self: "a", Rand: seeded(2), Clock: stopped{}})
+
+	again, err := Open(Options{FS: fs, Dir: "again", Self: "a", Rand: seededRand(2), Clock: stoppedClock{}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer closeReplica(t, again)
+
 	targets, err := again.HintTargets(ctx)
-	if h, herr := again.History(ctx); err != nil || herr != nil || len(targets) != 0 ||
-		string(h) != "swept" {
+	if h, herr := again.History(ctx); err != nil || herr != nil || len(targets) != 0 || string(h) != "swept" {
 		t.Errorf("restored hints %v beside history %q, %v, %v", targets, h, err, herr)
 	}
 }
 
-func TestABackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
+func TestBackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
 	ctx := context.Background()
-	fs := &betweenFS{FS: vfs.NewMem()}
-	r, err := Open(Options{FS: fs, Dir: "node", Self: "a", Rand: seeded(1), Clock: stopped{}})
+	fs := &backupHookFS{FS: vfs.NewMem()}
+	r, err := Open(Options{FS: fs, Dir: "node", Self: "a", Rand: seededRand(1), Clock: stoppedClock{}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer closeReplica(t, r)
+
 	copied := 0
 	fs.between = func() {
 		copied++
@@ -207,6 +211,7 @@ func TestABackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	b, err := r.Backup(ctx, "never")
 	if !errors.Is(err, store.ErrWrongRing) || copied != backupTries {
 		t.Errorf("copied %d times, %v", copied, err)
@@ -214,6 +219,7 @@ func TestABackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
 	if _, err := fs.Stat(b.Dir); err == nil {
 		t.Errorf("%s was left behind", b.Dir)
 	}
+
 	fs.between = nil
 	if _, err := r.Backup(ctx, "never"); err != nil {
 		t.Errorf("and then: %v", err)

@@ -22,7 +22,7 @@ type State struct {
 
 // State returns the node's own record of a key, without hints.
 func (r *Replica) State(ctx context.Context, p ring.Partition, key store.Key) (State, error) {
-	c, err := r.readLocked(ctx, "read record", p, key, r.loadOwn)
+	c, err := r.readLocked(ctx, "read record", p, key, r.loadOwnRecord)
 	if err != nil {
 		return State{}, err
 	}
@@ -32,68 +32,71 @@ func (r *Replica) State(ctx context.Context, p ring.Partition, key store.Key) (S
 // MergeAll merges states of one partition into the node's own records, like [Replica.Merge], but
 // in one batch with one sync. The keys must ascend. It returns how many records changed. The
 // changes are on disk.
-func (r *Replica) MergeAll(ctx context.Context, p ring.Partition, states []State) (changed int,
-	err error,
-) {
+func (r *Replica) MergeAll(ctx context.Context, p ring.Partition, states []State) (changed int, err error) {
 	keys := make([]store.Key, len(states))
 	for i, s := range states {
 		keys[i] = s.Key
 	}
-	leave, err := r.enterAll(ctx, p, keys)
+	unlock, err := r.lockKeys(ctx, p, keys)
 	if err != nil {
 		return 0, fmt.Errorf("merge %d keys of partition %d: %w", len(states), p, err)
 	}
-	defer leave()
+	defer unlock()
 	if changed, err = r.mergeAll(ctx, p, states); err != nil {
 		return 0, fmt.Errorf("merge %d keys of partition %d: %w", len(states), p, err)
 	}
 	return changed, nil
 }
 
-func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State) (changed int,
-	err error,
-) {
+func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State) (changed int, err error) {
 	if err := r.Healthy(); err != nil {
 		return 0, err
 	}
+
 	var b Batch
-	var leaves []newLeaf
+	var leaves []leafUpdate
 	var begun []func()
 	for _, s := range states {
-		held, err := r.loadOwn(p, s.Key)
+		held, err := r.loadOwnRecord(p, s.Key)
 		if err != nil {
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
+
 		rec := held.own
 		if err := r.detectAmnesia(ctx, s.Key, rec, s.Set.Vector); err != nil {
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
+
 		before := rec.set
 		remembers := rec.pruned.Includes(s.Pruned)
 		rec.pruned = rec.pruned.Join(s.Pruned)
 		if rec.set = rec.merge(s.Set); rec.set.Equal(before) && (remembers || before.IsZero()) {
-			if err := r.rehash(p, s.Key, rec); err != nil {
+			if err := r.correctLeaf(p, s.Key, rec); err != nil {
 				return 0, fmt.Errorf("%q: %w", s.Key, err)
 			}
 			continue
 		}
+
 		at := dataKey(p, s.Key)
 		b.Set(at, rec.encode(at))
-		b.index(p, s.Key, rec)
+		b.setListEntry(p, s.Key, rec)
 		begin, err := r.markOverwritten(&b, p, s.Key)
 		if err != nil {
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
+
 		begun = append(begun, begin)
-		leaves = append(leaves, newLeaf{key: s.Key, sum: sumOf(s.Key, rec)})
+		leaves = append(leaves, leafUpdate{key: s.Key, sum: leafSum(s.Key, rec)})
 		r.warnSiblings(s.Key, before, rec.set)
 	}
+
 	if len(leaves) == 0 {
-		return 0, r.syncUnless(false) // data that was held already may not be synced yet
+		return 0, r.syncUnlessBuffered(false) // data that was held already may not be synced yet
 	}
 	if err := r.writeWithLeaves(&b, p, leaves); err != nil {
 		return 0, err
 	}
+
 	for _, done := range begun {
 		done()
 	}
@@ -103,18 +106,16 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 // DropAll deletes the node's own records of the given keys, unless a record has changed since its
 // leaf was read: other nodes may not have the change. It deletes the leaves in the same batch. The
 // keys must ascend. It returns how many records it deleted.
-func (r *Replica) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (dropped int,
-	err error,
-) {
+func (r *Replica) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (dropped int, err error) {
 	keys := make([]store.Key, len(known))
 	for i, l := range known {
 		keys[i] = l.Key
 	}
-	leave, err := r.enterAll(ctx, p, keys)
+	unlock, err := r.lockKeys(ctx, p, keys)
 	if err != nil {
 		return 0, fmt.Errorf("drop %d keys of partition %d: %w", len(known), p, err)
 	}
-	defer leave()
+	defer unlock()
 	if dropped, err = r.dropAll(p, known); err != nil {
 		return 0, fmt.Errorf("drop %d keys of partition %d: %w", len(known), p, err)
 	}
@@ -123,11 +124,11 @@ func (r *Replica) DropAll(ctx context.Context, p ring.Partition, known []merkle.
 
 func (r *Replica) dropAll(p ring.Partition, known []merkle.Leaf) (dropped int, err error) {
 	var b Batch
-	var leaves []newLeaf
+	var leaves []leafUpdate
 	for _, l := range known {
 		// Compare the record itself, not its stored leaf. A damaged record stays, and so does one
 		// with a wrong leaf.
-		sum, damaged, err := r.recordSum(p, l.Key)
+		sum, damaged, err := r.computeLeaf(p, l.Key)
 		if err != nil {
 			return 0, fmt.Errorf("%q: %w", l.Key, err)
 		}
@@ -136,41 +137,39 @@ func (r *Replica) dropAll(p ring.Partition, known []merkle.Leaf) (dropped int, e
 		}
 		b.Delete(dataKey(p, l.Key))
 		b.Delete(listKey(p, l.Key))
-		leaves = append(leaves, newLeaf{key: l.Key})
+		leaves = append(leaves, leafUpdate{key: l.Key})
 	}
 	return len(leaves), r.writeWithLeaves(&b, p, leaves)
 }
 
-// enterAll locks several keys of a partition. The keys must ascend: with one order for all, two
+// lockKeys locks several keys of a partition. The keys must ascend: with one order for all, two
 // operations cannot block each other (deadlock).
-func (r *Replica) enterAll(ctx context.Context, p ring.Partition, keys []store.Key) (leave func(),
-	err error,
-) {
+func (r *Replica) lockKeys(ctx context.Context, p ring.Partition, keys []store.Key) (unlock func(), err error) {
 	var left []func()
-	leave = func() {
+	unlock = func() {
 		for _, l := range left {
 			l()
 		}
 	}
+
 	for i, key := range keys {
 		if i > 0 && key <= keys[i-1] {
-			leave()
-			return nil, fmt.Errorf("%q after %q: want keys in ascending order: %w", key, keys[i-1],
-				store.ErrInvalid)
+			unlock()
+			return nil, fmt.Errorf("%q after %q: want keys in ascending order: %w", key, keys[i-1], store.ErrInvalid)
 		}
-		l, err := r.enter(ctx, p, key, "")
+		l, err := r.lockKey(ctx, p, key, "")
 		if err != nil {
-			leave()
+			unlock()
 			return nil, err
 		}
 		left = append(left, l)
 	}
-	return leave, nil
+	return unlock, nil
 }
 
-// A newLeaf is the new leaf of a changed record, or the zero sum if the record is deleted. A
+// A leafUpdate is the new leaf of a changed record, or the zero sum if the record is deleted. A
 // record in quarantine keeps its leaf unless quarantineChanges is set.
-type newLeaf struct {
+type leafUpdate struct {
 	key               store.Key
 	sum               merkle.Sum
 	quarantineChanges bool // the record enters or leaves quarantine
@@ -178,18 +177,19 @@ type newLeaf struct {
 
 // writeWithLeaves applies changes of records and their leaves in one batch. The caller must have
 // locked the keys.
-func (r *Replica) writeWithLeaves(b *Batch, p ring.Partition, leaves []newLeaf) error {
+func (r *Replica) writeWithLeaves(b *Batch, p ring.Partition, leaves []leafUpdate) error {
 	if len(leaves) == 0 {
 		return nil
 	}
+
 	before, known := make([]merkle.Sum, len(leaves)), make([]bool, len(leaves))
 	var errs []error
 	for i, l := range leaves {
 		var err error
-		before[i], known[i], err = r.leafBefore(p, l.key)
+		before[i], known[i], err = r.leafBeforeChange(p, l.key)
 		errs = append(errs, err)
 		if !l.quarantineChanges && r.quarantine.has(p, l.key) {
-			l.sum = r.damagedSum(p, l.key)
+			l.sum = r.quarantinedLeaf(p, l.key)
 			leaves[i] = l
 		}
 		at := leafKey(p, l.key)
@@ -199,26 +199,31 @@ func (r *Replica) writeWithLeaves(b *Batch, p ring.Partition, leaves []newLeaf) 
 			b.Set(at, encodeLeaf(at, l.sum))
 		}
 	}
+
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	end := r.forest.begin(p)
+
+	end := r.forest.beginWrite(p)
 	if err := r.write(r.data, b); err != nil {
 		end()
 		return err
 	}
+
 	for i, l := range leaves {
 		if known[i] {
-			r.forest.replace(p, l.key, before[i], l.sum)
+			r.forest.replaceLeaf(p, l.key, before[i], l.sum)
 		}
 	}
+
 	end()
 	if !slices.Contains(known, false) {
 		return nil
 	}
+
 	// Neither the old leaf nor the old record could be read, so the sum in memory cannot be
 	// updated. Compute it again from all leaves.
-	if _, done, err := r.resum(context.Background(), p); err != nil || !done {
+	if _, done, err := r.recomputeTree(context.Background(), p); err != nil || !done {
 		r.log.Error("could not rebuild the hash tree of a partition, the next check does it",
 			"partition", p, "err", err)
 	}

@@ -13,12 +13,13 @@ import (
 	"cartwheel/store/ring"
 )
 
-func TestTheHistoryOfLayoutsSurvivesACrash(t *testing.T) {
+func TestHistoryOfLayoutsSurvivesACrash(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
 	if b, err := r.History(t.Context()); b != nil || err != nil {
 		t.Fatalf("of a new disk: %q, %v", b, err)
 	}
+
 	for _, text := range []string{"one", "another"} {
 		if err := r.KeepHistory(t.Context(), []byte(text)); err != nil {
 			t.Fatal(err)
@@ -29,6 +30,7 @@ func TestTheHistoryOfLayoutsSurvivesACrash(t *testing.T) {
 			t.Errorf("got %q, want %q, %v", b, text, err)
 		}
 	}
+
 	closeReplica(t, r)
 	if err := r.KeepHistory(t.Context(), nil); !errors.Is(err, store.ErrClosed) {
 		t.Errorf("kept after close: %v", err)
@@ -38,59 +40,62 @@ func TestTheHistoryOfLayoutsSurvivesACrash(t *testing.T) {
 // MergeAll is atomic, and syncs once.
 func TestMergeAllWritesOneBatch(t *testing.T) {
 	d, batches := newDisk("a"), 0
-	d.wrap = func(kv KV) KV { return counting{kv, &batches} }
-	r, other := open(t, d), open(t, newDisk("b"))
+	d.wrap = func(kv KV) KV { return batchCountingKV{kv, &batches} }
+	r, other := openReplica(t, d), openReplica(t, newDisk("b"))
 	var states []State
 	for n, k := range []store.Key{"a", "b", "c"} {
 		states = append(states, State{Key: k, Set: mustPut(t, other, k, "", n, nil)})
 	}
+
 	before := batches
-	if changed, err := r.MergeAll(t.Context(), part("a"), states); changed != 3 || err != nil {
-		t.Fatalf("%d changed, %v", changed, err)
+	if changed, err := r.MergeAll(t.Context(), partitionOf("a"), states); changed != 3 || err != nil {
+		t.Fatalf("%d changed, %v; want 3", changed, err)
 	}
-	if changed, err := r.MergeAll(t.Context(), part("a"), states); changed != 0 || err != nil {
+	if changed, err := r.MergeAll(t.Context(), partitionOf("a"), states); changed != 0 || err != nil {
 		t.Fatalf("again: %d changed, %v", changed, err)
 	}
 	if batches-before != 1 {
 		t.Errorf("%d batches, want 1", batches-before)
 	}
+
 	states[0], states[1] = states[1], states[0]
-	if _, err := r.MergeAll(t.Context(), part("a"), states); !errors.Is(err, store.ErrInvalid) {
+	if _, err := r.MergeAll(t.Context(), partitionOf("a"), states); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("keys that do not ascend: %v", err)
 	}
 }
 
-type counting struct {
+type batchCountingKV struct {
 	KV
 	batches *int
 }
 
-func (k counting) Apply(b *Batch, sync bool) error {
+func (k batchCountingKV) Apply(b *Batch, sync bool) error {
 	*k.batches++
 	return k.KV.Apply(b, sync)
 }
 
 // An unreadable record is kept, so that an operator can inspect it.
-func TestADamagedRecordIsNotDropped(t *testing.T) {
-	r := open(t, newDisk("a"))
+func TestDamagedRecordIsNotDropped(t *testing.T) {
+	r := openReplica(t, newDisk("a"))
 	mustPut(t, r, "k", "", 1, nil)
 	var b Batch
-	at := dataKey(part("k"), "k")
+	at := dataKey(partitionOf("k"), "k")
 	stored, _, err := r.data.Get(at)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b.Set(at, append(bytes.Clone(stored), 0))
 	if err := r.write(r.data, &b); err != nil {
 		t.Fatal(err)
 	}
-	sum, damaged, err := r.recordSum(part("k"), "k")
+
+	sum, damaged, err := r.computeLeaf(partitionOf("k"), "k")
 	if !damaged || err != nil {
-		t.Fatalf("damaged %v, %v", damaged, err)
+		t.Fatalf("damaged %v, %v; want true", damaged, err)
 	}
-	if n, err := r.DropAll(t.Context(), part("k"), []merkle.Leaf{{Key: "k", Sum: sum}}); n != 0 ||
-		err != nil {
-		t.Errorf("dropped %d, %v", n, err)
+	if n, err := r.DropAll(t.Context(), partitionOf("k"), []merkle.Leaf{{Key: "k", Sum: sum}}); n != 0 || err != nil {
+		t.Errorf("dropped %d, %v; want 0", n, err)
 	}
 }
 
@@ -100,16 +105,17 @@ func TestOverlappingBatchesDoNotDeadlock(t *testing.T) {
 		r, other := newDisk("a").open(t), newDisk("b").open(t)
 		defer closeReplica(t, r)
 		defer closeReplica(t, other)
+
 		var states []State
 		for n, k := range []store.Key{"a", "b", "c", "d"} {
 			states = append(states, State{Key: k, Set: mustPut(t, other, k, "", n, nil)})
 		}
+
 		var work sync.WaitGroup
 		for i := range 4 {
 			work.Go(func() {
 				for range 20 {
-					if _, err := r.MergeAll(context.Background(), ring.Partition(1),
-						states[i:]); err != nil {
+					if _, err := r.MergeAll(context.Background(), ring.Partition(1), states[i:]); err != nil {
 						t.Error(err)
 					}
 					if _, err := r.DropAll(context.Background(), 1, []merkle.Leaf{

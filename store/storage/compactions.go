@@ -7,40 +7,41 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// A scheduler runs one compaction at a time, and none once a table is damaged. A compaction that
-// reads a damaged table fails, and the engine would retry it at once, forever.
-type scheduler struct {
+// A compactionScheduler runs one compaction at a time, and none once a table is damaged. A
+// compaction that reads a damaged table fails, and the engine would retry it at once, forever.
+type compactionScheduler struct {
 	pebble.CompactionScheduler
 	damaged *atomic.Bool
 }
 
-// newScheduler avoids Pebble's default scheduler. That one polls ten times a second for further
-// compactions, and its goroutine leaks if the engine fails to open.
-func newScheduler(damaged *atomic.Bool) *scheduler {
-	return &scheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), damaged}
+// newCompactionScheduler avoids Pebble's default scheduler. That one polls ten times a second for
+// further compactions, and its goroutine leaks if the engine fails to open.
+func newCompactionScheduler(damaged *atomic.Bool) *compactionScheduler {
+	return &compactionScheduler{pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest(), damaged}
 }
 
 // Register is called when the engine opens.
-func (s *scheduler) Register(goroutines int, db pebble.DBForCompaction) {
-	s.CompactionScheduler.Register(goroutines, guardedDB{db, s.damaged})
+func (s *compactionScheduler) Register(goroutines int, db pebble.DBForCompaction) {
+	s.CompactionScheduler.Register(goroutines, damageAwareDB{db, s.damaged})
 }
 
 // TrySchedule reports whether a compaction may run now.
-func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+func (s *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	if s.damaged.Load() {
 		return false, nil
 	}
 	return s.CompactionScheduler.TrySchedule()
 }
 
-// A guardedDB hides the engine's pending compactions from the scheduler once a table is damaged.
-type guardedDB struct {
+// A damageAwareDB hides the engine's pending compactions from the scheduler once a table is
+// damaged.
+type damageAwareDB struct {
 	pebble.DBForCompaction
 	damaged *atomic.Bool
 }
 
 // GetWaitingCompaction returns the next compaction.
-func (w guardedDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
+func (w damageAwareDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 	if w.damaged.Load() {
 		return false, pebble.WaitingCompaction{}
 	}
@@ -51,30 +52,30 @@ func (w guardedDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 // default.
 const sublevelsMax = 12
 
-// awaitRoom stalls a write while compactions are far behind. Pebble's own stall would last forever
-// once a damaged table has stopped compactions. The node could then not even restart, which is how
-// it repairs the damage.
-func (k *pebbleKV) awaitRoom() {
+// waitForCompactions stalls a write while compactions are far behind. Pebble's own stall would last
+// forever once a damaged table has stopped compactions. The node could then not even restart, which
+// is how it repairs the damage.
+func (k *pebbleKV) waitForCompactions() {
 	flushes := k.flushes.Load()
 	if flushes == k.roomAt.Load() {
 		return
 	}
+
 	full := func() bool {
-		return !k.damaged.Load() && k.failed() == nil &&
-			k.db.Metrics().Levels[0].Sublevels >= sublevelsMax
+		return !k.damaged.Load() && k.fatalError() == nil && k.db.Metrics().Levels[0].Sublevels >= sublevelsMax
 	}
 	if full() {
-		k.stall(true)
+		k.reportStall(true)
 		for full() {
 			time.Sleep(10 * time.Millisecond)
 		}
-		k.stall(false)
+		k.reportStall(false)
 	}
 	k.roomAt.Store(flushes)
 }
 
-// stall records the start or the end of a write stall.
-func (k *pebbleKV) stall(begins bool) {
+// reportStall records the start or the end of a write stall.
+func (k *pebbleKV) reportStall(begins bool) {
 	if begins {
 		k.pacer.urgent.Add(1)
 	} else {

@@ -14,7 +14,7 @@ type slowCompactions struct {
 }
 
 func (s slowCompactions) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	if c == compactions {
+	if c == compactionCategory {
 		<-s.until
 	}
 	return s.FS.Create(name, c)
@@ -27,6 +27,7 @@ func TestWriteStallEndsWhenCompactionsStop(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		done := make(chan error, 1)
 		go func() {
 			var err error
@@ -43,10 +44,12 @@ func TestWriteStallEndsWhenCompactionsStop(t *testing.T) {
 		if n := k.db.Metrics().Levels[0].Sublevels; len(done) > 0 || n != sublevelsMax {
 			t.Errorf("writes went on to %d sublevels", n)
 		}
+
 		k.damaged.Store(true)
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
+
 		close(disk.until)
 		if err := k.Close(); err != nil {
 			t.Error(err)

@@ -45,31 +45,29 @@ type damageNotes struct {
 	log    *slog.Logger
 	saving *semaphore.Weighted // held while the file is written
 
-	count atomic.Int32 // number of lost partitions; read without the lock
+	lostCount atomic.Int32 // number of lost partitions; read without the lock
 
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	tables map[string]bool
 	lost   [ring.PartitionsMax]bool
 }
 
-// openDamage reads the notes. If they are damaged themselves, everything counts as lost.
-func openDamage(o Options, log *slog.Logger) (*damageNotes, error) {
-	d := &damageNotes{
-		fs: o.FS, dir: o.Dir, log: log, saving: semaphore.NewWeighted(1), tables: map[string]bool{},
-	}
+// openDamageNotes reads the notes. If they are damaged themselves, everything counts as lost.
+func openDamageNotes(o Options, log *slog.Logger) (*damageNotes, error) {
+	d := &damageNotes{fs: o.FS, dir: o.Dir, log: log, saving: semaphore.NewWeighted(1), tables: map[string]bool{}}
 	b, err := readSmallFile(o.FS, o.Dir, damageFile)
 	if err != nil || b == nil {
 		return d, err
 	}
 	if err := d.decode(b); err != nil {
 		log.Error("could not read which data is damaged, so everything counts as damaged", "err", err)
-		d.lose(allPartitions()...)
+		d.markLost(allPartitions()...)
 	}
 	return d, nil
 }
 
-// note adds a damaged table, such as data/000012.sst. It reports whether the table is new.
-func (d *damageNotes) note(table string) bool {
+// addTable adds a damaged table, such as data/000012.sst. It reports whether the table is new.
+func (d *damageNotes) addTable(table string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	known := d.tables[table]
@@ -77,8 +75,9 @@ func (d *damageNotes) note(table string) bool {
 	return !known
 }
 
-// of returns the damaged tables of one database, or of both if db is empty. They are sorted.
-func (d *damageNotes) of(db string) (tables []string) {
+// damagedTables returns the damaged tables of one database, or of both if db is empty. They are
+// sorted.
+func (d *damageNotes) damagedTables(db string) (tables []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for t := range d.tables {
@@ -90,26 +89,26 @@ func (d *damageNotes) of(db string) (tables []string) {
 	return tables
 }
 
-// forget removes repaired tables from the notes.
-func (d *damageNotes) forget(tables []string) {
+// removeTables removes repaired tables from the notes.
+func (d *damageNotes) removeTables(tables []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	maps.DeleteFunc(d.tables, func(t string, _ bool) bool { return slices.Contains(tables, t) })
 }
 
-func (d *damageNotes) lose(partitions ...ring.Partition) {
+func (d *damageNotes) markLost(partitions ...ring.Partition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, p := range partitions {
 		if !d.lost[p] {
 			d.lost[p] = true
-			d.count.Add(1)
+			d.lostCount.Add(1)
 		}
 	}
 }
 
-func (d *damageNotes) has(p ring.Partition) bool {
-	if d.count.Load() == 0 {
+func (d *damageNotes) isLost(p ring.Partition) bool {
+	if d.lostCount.Load() == 0 {
 		return false
 	}
 	d.mu.Lock()
@@ -117,12 +116,12 @@ func (d *damageNotes) has(p ring.Partition) bool {
 	return d.lost[p]
 }
 
-func (d *damageNotes) partitions() (lost []ring.Partition) {
+func (d *damageNotes) lostPartitions() (lost []ring.Partition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.count.Load() > 0 {
-		for p, is := range d.lost {
-			if is {
+	if d.lostCount.Load() > 0 {
+		for p, isLost := range d.lost {
+			if isLost {
 				lost = append(lost, ring.Partition(p))
 			}
 		}
@@ -146,8 +145,8 @@ func (d *damageNotes) encode() []byte {
 	defer d.mu.Unlock()
 	b := make([]byte, 1+len(d.lost)/8)
 	b[0] = damageFormat
-	for p, is := range d.lost {
-		if is {
+	for p, isLost := range d.lost {
+		if isLost {
 			b[1+p/8] |= 1 << (p % 8)
 		}
 	}
@@ -162,6 +161,7 @@ func (d *damageNotes) decode(b []byte) error {
 		crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
 		return fmt.Errorf("damage notes of %d bytes: %w", len(b), store.ErrCorrupt)
 	}
+
 	tables := string(b[head : len(b)-4])
 	if b[0] == damageFormat {
 		_, rest, ok := strings.Cut(tables[min(1, len(tables)):], "\x00")
@@ -170,19 +170,21 @@ func (d *damageNotes) decode(b []byte) error {
 		}
 		tables = rest
 	}
+
 	for p := range d.lost {
 		if b[1+p/8]&(1<<(p%8)) != 0 {
-			d.lose(ring.Partition(p))
+			d.markLost(ring.Partition(p))
 		}
 	}
+
 	for _, t := range strings.Fields(tables) {
-		d.note(t)
+		d.addTable(t)
 	}
 	return nil
 }
 
-// errLost is the error of reads of a partition that may lack records.
-func errLost(p ring.Partition) error {
+// lostPartitionError is the error of reads of a partition that may lack records.
+func lostPartitionError(p ring.Partition) error {
 	return fmt.Errorf("files of partition %d were damaged, and other owners have not restored it yet: %w",
 		p, store.ErrCorrupt)
 }
@@ -197,9 +199,10 @@ func (r *Replica) Damage() string {
 // ones. A replica does not know that number, so it may mark partitions that do not exist.
 func (r *Replica) DamageAmong(partitions int) (text string, lost int) {
 	var parts []string
-	if tables := r.damage.of(""); len(tables) > 0 {
+	if tables := r.damage.damagedTables(""); len(tables) > 0 {
 		parts = append(parts, "damaged until the next start: "+strings.Join(tables, ", "))
 	}
+
 	marked := r.Lost()
 	lost, _ = slices.BinarySearch(marked, ring.Partition(partitions))
 	switch {
@@ -216,7 +219,7 @@ func (r *Replica) DamageAmong(partitions int) (text string, lost int) {
 // Lost returns the partitions of which records may be missing because files were damaged. Reads of
 // their keys fail until Recovered is called.
 func (r *Replica) Lost() []ring.Partition {
-	return r.damage.partitions()
+	return r.damage.lostPartitions()
 }
 
 // Lose marks a partition as lost: any of its records may be missing.
@@ -225,9 +228,9 @@ func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
 		return closedError()
 	}
 	defer r.gate.leave()
-	if r.damage.has(p) {
+	if r.damage.isLost(p) {
 		return nil
 	}
-	r.damage.lose(p)
+	r.damage.markLost(p)
 	return r.damage.save(ctx)
 }

@@ -17,9 +17,11 @@ func (r *Replica) MeanRecordBytes(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("storage: %w", store.ErrClosed)
 	}
 	defer r.gate.leave()
+
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
+
 	var records, size uint64
 	err := r.data.Scan(dataPrefix, prefixEnd(dataPrefix), func(at, b []byte) bool {
 		records++

@@ -27,16 +27,15 @@ type localClock struct{ clock.Clock }
 
 func (c localClock) Passed() time.Time { return c.Now() }
 
-// crowded reports whether a write may bring a key to the warning threshold for siblings or size.
-// Expired versions are removed only then, which limits the harm of a wrong clock.
-func crowded(s version.Set, w Write) bool {
-	return len(s.Versions)+1 >= store.SiblingsWarn ||
-		valueBytes(s)+len(w.Value) >= store.ObjectSizeBytesWarn
+// mayReachSizeWarning reports whether a write may bring a key to the warning threshold for siblings
+// or size. Expired versions are removed only then, which limits the harm of a wrong clock.
+func mayReachSizeWarning(s version.Set, w Write) bool {
+	return len(s.Versions)+1 >= store.SiblingsWarn || valueBytes(s)+len(w.Value) >= store.ObjectSizeBytesWarn
 }
 
-// counted returns the versions that count toward the sibling limit. Expired versions count only if
-// the key has reached versionsMax or its size limit.
-func (r *Replica) counted(s version.Set, w Write) version.Set {
+// versionsTowardLimit returns the versions that count toward the sibling limit. Expired versions
+// count only if the key has reached versionsMax or its size limit.
+func (r *Replica) versionsTowardLimit(s version.Set, w Write) version.Set {
 	if n := len(s.Versions); n < store.SiblingsMax || n >= versionsMax ||
 		valueBytes(s)+len(w.Value) > store.ObjectSizeBytesMax {
 		return s
@@ -52,11 +51,10 @@ func withoutExpired(s version.Set, at time.Time) version.Set {
 	return s
 }
 
-// mayLive reports whether a set has a value with a TTL that has not yet expired by this node's
-// clock, or by the clocks of a majority.
-func (r *Replica) mayLive(s version.Set) bool {
+// hasUnexpiredValue reports whether a set has a value with a TTL that has not yet expired by this
+// node's clock, or by the clocks of a majority.
+func (r *Replica) hasUnexpiredValue(s version.Set) bool {
 	return slices.ContainsFunc(s.Versions, func(v version.Version) bool {
-		return v.Expires != 0 &&
-			v.Expires > min(r.opts.Clock.Now().UnixNano(), r.opts.Expiry.Passed().UnixNano())
+		return v.Expires != 0 && v.Expires > min(r.opts.Clock.Now().UnixNano(), r.opts.Expiry.Passed().UnixNano())
 	})
 }

@@ -18,7 +18,7 @@ func (c *fixedClocks) Passed() time.Time { return time.Unix(c.passed, 0) }
 // putExpiring puts values that each expire before the next, until it has written most of them or a
 // put fails.
 func putExpiring(t *testing.T, c *fixedClocks, agree bool, sizeBytes, most int) (n int, err error) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	r.opts.Expiry = c
 	for ; n < most; n++ {
 		w := Write{Value: make([]byte, sizeBytes), TTL: time.Second, Buffered: true}
@@ -41,13 +41,13 @@ func TestExpiredValuesDoNotCountTowardsTheSizeOfAKey(t *testing.T) {
 func TestWithoutAMajorityExpiredValuesStayUpToALimit(t *testing.T) {
 	n, err := putExpiring(t, &fixedClocks{}, false, 1, 2*versionsMax)
 	if n != 1000 || !errors.Is(err, store.ErrSiblings) {
-		t.Errorf("after %d puts: %v", n, err)
+		t.Errorf("after %d puts: %v, want ErrSiblings after 1000", n, err)
 	}
 }
 
 // The collector may be of an earlier release, which trusts its own clock.
 func TestConfirmNeedsExpiryByOwnAndMajorityClocks(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	s, err := r.Put(t.Context(), 0, "a", "", Write{TTL: 10 * time.Second})
 	if err != nil {
 		t.Fatal(err)

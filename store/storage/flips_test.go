@@ -13,14 +13,14 @@ import (
 	"cartwheel/store/merkle"
 )
 
-// A flipper flips bits in the results of reads. The stored data stays intact.
-type flipper struct {
+// A bitFlippingKV flips bits in the results of reads. The stored data stays intact.
+type bitFlippingKV struct {
 	KV
 	chance *float64
 	rnd    *rand.Rand
 }
 
-func (k flipper) flip(b []byte) []byte {
+func (k bitFlippingKV) flip(b []byte) []byte {
 	if len(b) == 0 || k.rnd.Float64() >= *k.chance {
 		return b
 	}
@@ -29,12 +29,12 @@ func (k flipper) flip(b []byte) []byte {
 	return b
 }
 
-func (k flipper) Get(key []byte) ([]byte, bool, error) {
+func (k bitFlippingKV) Get(key []byte) ([]byte, bool, error) {
 	b, ok, err := k.KV.Get(key)
 	return k.flip(b), ok, err
 }
 
-func (k flipper) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+func (k bitFlippingKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return k.KV.Scan(lo, hi, func(key, value []byte) bool { return fn(key, k.flip(value)) })
 }
 
@@ -44,31 +44,32 @@ func TestCorruptedReadsDoNotAffectTrees(t *testing.T) {
 	for _, chance := range []float64{0.1, 0.5, 1} {
 		t.Run(fmt.Sprint(chance), func(t *testing.T) {
 			ctx, d, now := t.Context(), newDisk("a"), 0.0
-			d.wrap = func(kv KV) KV { return flipper{kv, &now, rand.New(rand.NewPCG(1, 2))} }
-			r := open(t, d)
-			other := open(t, newDisk("b"))
+			d.wrap = func(kv KV) KV { return bitFlippingKV{kv, &now, rand.New(rand.NewPCG(1, 2))} }
+			r := openReplica(t, d)
+			other := openReplica(t, newDisk("b"))
 			keys := []store.Key{"a", "b", "bb", "ccc"}
 			for n := range 100 {
 				key := keys[n%len(keys)]
 				s := mustPut(t, other, key, "", 2*n, nil)
 				now = chance
-				if _, err := r.Merge(ctx, part(key), key, "", s); err != nil &&
+				if _, err := r.Merge(ctx, partitionOf(key), key, "", s); err != nil &&
 					!errors.Is(err, store.ErrCorrupt) {
-					t.Fatal(err)
+					t.Fatalf("Merge = %v, want nil or ErrCorrupt", err)
 				}
 				if n%3 == 0 {
-					if _, err := r.Restore(ctx, part(key), key, "b",
-						[]store.NodeID{"b"}); err != nil {
+					if _, err := r.Restore(ctx, partitionOf(key), key, "b", []store.NodeID{"b"}); err != nil {
 						t.Fatal(err)
 					}
 				}
 				now = 0
+
 				// If every read is corrupted, rereading cannot help, and only the check corrects
 				// the sums.
 				if c := mustCheck(t, r); chance < 1 && c.Drift() > 0 {
 					t.Fatalf("after merge %d the check found %+v", n, c)
 				}
 			}
+
 			if r.Stats().Damaged == 0 {
 				t.Error("no read was wrong")
 			}
@@ -81,22 +82,23 @@ func TestReadableRecordLeavesQuarantine(t *testing.T) {
 	for _, written := range []bool{false, true} {
 		t.Run(fmt.Sprintf("written %v", written), func(t *testing.T) {
 			d, chance := newDisk("a"), 0.0
-			d.wrap = func(kv KV) KV { return flipper{kv, &chance, rand.New(rand.NewPCG(1, 2))} }
-			r := open(t, d)
+			d.wrap = func(kv KV) KV { return bitFlippingKV{kv, &chance, rand.New(rand.NewPCG(1, 2))} }
+			r := openReplica(t, d)
 			mustPut(t, r, "a", "", 1, nil)
-			want := r.TreeRoots(everything)
+			want := r.TreeRoots(anyPartition)
 			chance = 1
-			if _, err := r.Get(t.Context(), part("a"), "a"); !errors.Is(err, store.ErrCorrupt) ||
+			if _, err := r.Get(t.Context(), partitionOf("a"), "a"); !errors.Is(err, store.ErrCorrupt) ||
 				r.Stats().SetAside != 1 {
-				t.Fatalf("got %v", err)
+				t.Fatalf("got %v, want ErrCorrupt and one record in quarantine", err)
 			}
 			if written {
 				mustPut(t, r, "a", "", 2, nil)
 			}
+
 			chance = 0
 			d.crash(t, r)
-			r = open(t, d)
-			got, err := r.Get(t.Context(), part("a"), "a")
+			r = openReplica(t, d)
+			got, err := r.Get(t.Context(), partitionOf("a"), "a")
 			if written {
 				if !errors.Is(err, store.ErrCorrupt) || r.Stats().SetAside != 1 {
 					t.Errorf("a record of which a part is missing was read: %v, %v", got, err)
@@ -104,13 +106,14 @@ func TestReadableRecordLeavesQuarantine(t *testing.T) {
 				return
 			}
 			if err != nil || !got.HasWrite(writeID(1)) || r.Stats().SetAside != 0 {
-				t.Errorf("got %v, %v", got, err)
+				t.Errorf("got %v, %v; want write 1 and an empty quarantine", got, err)
 			}
-			if roots := r.TreeRoots(everything); !slices.Equal(roots, want) {
+
+			if roots := r.TreeRoots(anyPartition); !slices.Equal(roots, want) {
 				t.Errorf("roots %v, want %v", roots, want)
 			}
 			if c := mustCheck(t, r); c.Drift()+c.Damaged > 0 {
-				t.Errorf("check: %+v", c)
+				t.Errorf("check: %+v, want no drift or damage", c)
 			}
 		})
 	}
@@ -131,14 +134,14 @@ func TestDamagedLeafIsRebuiltFromItsRecord(t *testing.T) {
 		},
 		"drop": func(t *testing.T, _ *disk, r *Replica) *Replica {
 			leaf := merkle.Leaf{Key: "a", Sum: merkle.Sum(mustRecord(t, r, "a").Fingerprint("a"))}
-			if n, err := r.DropAll(ctx, part("a"), []merkle.Leaf{leaf}); n != 1 || err != nil {
-				t.Fatal(n, err)
+			if n, err := r.DropAll(ctx, partitionOf("a"), []merkle.Leaf{leaf}); n != 1 || err != nil {
+				t.Fatalf("DropAll = %d, %v; want 1, nil", n, err)
 			}
 			return r
 		},
 		"list": func(t *testing.T, _ *disk, r *Replica) *Replica {
 			want := merkle.Leaf{Key: "a", Sum: merkle.Sum(mustRecord(t, r, "a").Fingerprint("a"))}
-			got, _, err := r.TreeLeaves(ctx, part("a"), merkle.SegmentOf("a"), "", 10)
+			got, _, err := r.TreeLeaves(ctx, partitionOf("a"), merkle.SegmentOf("a"), "", 10)
 			if err != nil || !slices.Contains(got, want) {
 				t.Errorf("listed %v, %v, want %v", got, err, want)
 			}
@@ -154,17 +157,18 @@ func TestDamagedLeafIsRebuiltFromItsRecord(t *testing.T) {
 			r := d.open(t)
 			mustPut(t, r, "a", "", 1, nil)
 			mustPut(t, r, "bb", "", 1, nil)
-			damage(t, r.data, leafKey(part("a"), "a"))
+			corruptValue(t, r.data, leafKey(partitionOf("a"), "a"))
 			r = meet(t, d, r)
 			defer func() { closeReplica(t, r) }()
+
 			// this start computes the right sum, but leaves the stored leaf to the check
 			if name != "crash" {
-				if _, err := r.leaf(part("a"), "a"); err != nil {
+				if _, err := r.readLeaf(partitionOf("a"), "a"); err != nil {
 					t.Error(err)
 				}
 			}
 			if c := mustCheck(t, r); c.Trees+c.Orphans > 0 {
-				t.Errorf("check: %+v", c)
+				t.Errorf("check: %+v, want no wrong tree and no orphan", c)
 			}
 			if r.Stats().Drift == 0 {
 				t.Error("the damage was not counted")

@@ -9,24 +9,23 @@ import (
 	"time"
 )
 
-// A tail counts the changes of one database that may not be on disk yet. The log is written in
-// order, so a sync also covers everything that was written before.
-type tail struct {
+// A flushProgress counts the changes of one database that may not be on disk yet. The log is
+// written in order, so a sync also covers everything that was written before.
+type flushProgress struct {
 	written atomic.Uint64 // buffered changes that were applied
 	flushed atomic.Uint64 // those of them that are on disk
 }
 
-// reached records that the first n changes are on disk.
-func (t *tail) reached(n uint64) {
-	for was := t.flushed.Load(); was < n && !t.flushed.CompareAndSwap(was,
-		n); was = t.flushed.Load() {
+// markFlushed records that the first n changes are on disk.
+func (p *flushProgress) markFlushed(n uint64) {
+	for was := p.flushed.Load(); was < n && !p.flushed.CompareAndSwap(was, n); was = p.flushed.Load() {
 	}
 }
 
 // A flusher syncs buffered writes, at most Options.FlushAfter after they were acknowledged.
 // (Paper, section 6.1: the engine's memtable serves as the object buffer.)
 type flusher struct {
-	data, hints tail
+	data, hints flushProgress
 	dirty       chan struct{} // has a message while there are buffered writes
 	quit        chan struct{}
 	work        sync.WaitGroup
@@ -76,7 +75,7 @@ func (r *Replica) Flush(ctx context.Context) error {
 
 func (r *Replica) flushAll() error { return errors.Join(r.flush(r.data), r.flush(r.hints)) }
 
-func (r *Replica) tailOf(kv KV) *tail {
+func (r *Replica) flushProgressFor(kv KV) *flushProgress {
 	if kv == r.hints {
 		return &r.flusher.hints
 	}
@@ -85,7 +84,7 @@ func (r *Replica) tailOf(kv KV) *tail {
 
 // flush syncs a database if it has buffered changes.
 func (r *Replica) flush(kv KV) error {
-	if t := r.tailOf(kv); t.flushed.Load() == t.written.Load() {
+	if p := r.flushProgressFor(kv); p.flushed.Load() == p.written.Load() {
 		return nil
 	}
 	var b Batch
@@ -96,12 +95,12 @@ func (r *Replica) flush(kv KV) error {
 	return nil
 }
 
-// buffer applies a change without a sync. The flusher syncs it later.
-func (r *Replica) buffer(kv KV, b *Batch) error {
+// applyBuffered applies a change without a sync. The flusher syncs it later.
+func (r *Replica) applyBuffered(kv KV, b *Batch) error {
 	if err := kv.Apply(b, false); err != nil {
-		return r.stopped(err)
+		return r.recordWriteError(err)
 	}
-	r.tailOf(kv).written.Add(1)
+	r.flushProgressFor(kv).written.Add(1)
 	select {
 	case r.flusher.dirty <- struct{}{}:
 	default:

@@ -13,12 +13,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// A haltFS is the file system under one engine. After the first write error it changes nothing on
-// the disk any more, and keeps what the engine writes in memory.
+// A haltOnErrorFS is the file system under one engine. After the first write error it changes
+// nothing on the disk any more, and keeps what the engine writes in memory.
 //
 // Pebble does not survive write errors: it panics if it cannot create a log, and retries for ever
-// if it cannot write its manifest. So haltFS hides the error from it, and the engine can still
-// serve reads. [pebbleKV.Apply] checks for the error and then fails all writes.
+// if it cannot write its manifest. So haltOnErrorFS hides the error from it, and the engine can
+// still serve reads. [pebbleKV.Apply] checks for the error and then fails all writes.
 //
 // The disk looks as if the process had been killed at the error. If a write depends on an earlier
 // one, the engine starts it only after the earlier one has returned, and by then the error is
@@ -31,12 +31,12 @@ import (
 // Memory holds little more than the last memtables, because no new writes are accepted.
 // Compactions would need more, so they wait until the engine is closed. The exception is while a
 // write or the opening of the engine is under way, which may itself wait for a compaction.
-type haltFS struct {
+type haltOnErrorFS struct {
 	vfs.FS
-	dir    string     // directory of the engine
-	since  *vfs.MemFS // files written since the error
-	first  atomic.Pointer[error]
-	onHalt func(error) // called with the error; must not block
+	dir      string     // directory of the engine
+	overlay  *vfs.MemFS // files written since the error
+	firstErr atomic.Pointer[error]
+	onHalt   func(error) // called with the error; must not block
 	// running calls of the engine that may wait for a compaction; none starts after the error
 	waiting atomic.Int64
 	closing chan struct{} // closed just before the engine is
@@ -45,76 +45,77 @@ type haltFS struct {
 
 // File names and write categories that Pebble uses.
 const (
-	tables                            = ".sst"
-	compactions vfs.DiskWriteCategory = "pebble-compaction"
+	tableSuffix                              = ".sst"
+	compactionCategory vfs.DiskWriteCategory = "pebble-compaction"
 )
 
-func newHaltFS(disk vfs.FS, dir string, onHalt func(error)) *haltFS {
-	return &haltFS{
-		FS: disk, dir: path.Clean(dir), since: vfs.NewMem(), onHalt: onHalt,
+func newHaltOnErrorFS(disk vfs.FS, dir string, onHalt func(error)) *haltOnErrorFS {
+	return &haltOnErrorFS{
+		FS: disk, dir: path.Clean(dir), overlay: vfs.NewMem(), onHalt: onHalt,
 		closing: make(chan struct{}),
 	}
 }
 
-// owns reports whether a file belongs to the engine.
-func (h *haltFS) owns(name string) bool {
+// ownsFile reports whether a file belongs to the engine.
+func (h *haltOnErrorFS) ownsFile(name string) bool {
 	return path.Dir(name) == h.dir || path.Clean(name) == h.dir
 }
 
-// halted returns the first write error.
-func (h *haltFS) halted() error {
-	if err := h.first.Load(); err != nil {
+// haltError returns the first write error.
+func (h *haltOnErrorFS) haltError() error {
+	if err := h.firstErr.Load(); err != nil {
 		return *err
 	}
 	return nil
 }
 
-// succeeded records the result of a change on the disk, and reports whether there was no error.
+// recordResult records the result of a change on the disk, and reports whether there was no error.
 // After the first error no further change is tried.
-func (h *haltFS) succeeded(what, name string, err error) bool {
+func (h *haltOnErrorFS) recordResult(what, name string, err error) bool {
 	if err == nil {
 		return true
 	}
 	if at := (*fs.PathError)(nil); !errors.As(err, &at) { // a PathError already names the file
 		err = fmt.Errorf("%s %s: %w", what, name, err)
 	}
-	if h.first.CompareAndSwap(nil, &err) {
+	if h.firstErr.CompareAndSwap(nil, &err) {
 		h.onHalt(err)
 	}
 	return false
 }
 
 // Create creates a file, on the disk or in memory.
-func (h *haltFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if !h.owns(name) {
+func (h *haltOnErrorFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if !h.ownsFile(name) {
 		return h.FS.Create(name, category)
 	}
-	if h.halted() == nil {
+
+	if h.haltError() == nil {
 		f, err := h.FS.Create(name, category)
-		if strings.HasSuffix(name, tables) && (errors.Is(err, syscall.EMFILE) ||
-			errors.Is(err, syscall.ENFILE)) {
+		if strings.HasSuffix(name, tableSuffix) && (errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE)) {
 			// too many open files is not a disk error: the engine retries the table
 			return nil, err
 		}
-		if h.succeeded("create", name, err) {
-			return &haltFile{File: f, fs: h, name: name}, nil
+		if h.recordResult("create", name, err) {
+			return &haltOnErrorFile{File: f, fs: h, name: name}, nil
 		}
 	}
-	if category == compactions && h.waiting.Load() == 0 {
+
+	if category == compactionCategory && h.waiting.Load() == 0 {
 		<-h.closing
-		return nil, h.halted()
+		return nil, h.haltError()
 	}
-	if err := h.since.MkdirAll(h.PathDir(name), 0o755); err != nil {
+	if err := h.overlay.MkdirAll(h.PathDir(name), 0o755); err != nil {
 		return nil, err
 	}
-	return h.since.Create(name, category)
+	return h.overlay.Create(name, category)
 }
 
 // ReuseForWrite turns an old log into a new one.
-func (h *haltFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if h.halted() == nil {
-		if f, err := h.FS.ReuseForWrite(old, name, category); h.succeeded("reuse", old, err) {
-			return &haltFile{File: f, fs: h, name: name}, nil
+func (h *haltOnErrorFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if h.haltError() == nil {
+		if f, err := h.FS.ReuseForWrite(old, name, category); h.recordResult("reuse", old, err) {
+			return &haltOnErrorFile{File: f, fs: h, name: name}, nil
 		}
 	}
 	if err := h.Remove(old); err != nil {
@@ -124,101 +125,101 @@ func (h *haltFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategory)
 }
 
 // Rename renames a file.
-func (h *haltFS) Rename(old, name string) error {
-	if !h.owns(name) {
+func (h *haltOnErrorFS) Rename(old, name string) error {
+	if !h.ownsFile(name) {
 		return h.FS.Rename(old, name)
 	}
-	if h.halted() == nil && h.succeeded("rename", old, h.FS.Rename(old, name)) {
+	if h.haltError() == nil && h.recordResult("rename", old, h.FS.Rename(old, name)) {
 		return nil
 	}
-	if h.isNew(old) {
-		return h.since.Rename(old, name)
+	if h.isInOverlay(old) {
+		return h.overlay.Rename(old, name)
 	}
 	return nil // the next start repeats it
 }
 
 // Remove deletes a file. A failure does no harm, and the engine logs it.
-func (h *haltFS) Remove(name string) error {
-	if h.halted() == nil || !h.owns(name) {
+func (h *haltOnErrorFS) Remove(name string) error {
+	if h.haltError() == nil || !h.ownsFile(name) {
 		return h.FS.Remove(name)
 	}
-	if h.isNew(name) {
-		return h.since.Remove(name)
+	if h.isInOverlay(name) {
+		return h.overlay.Remove(name)
 	}
 	return nil // the next start repeats it
 }
 
 // Link is only used for backups. After a write error it fails.
-func (h *haltFS) Link(old, name string) error {
-	if err := h.halted(); err != nil {
+func (h *haltOnErrorFS) Link(old, name string) error {
+	if err := h.haltError(); err != nil {
 		return err
 	}
 	return h.FS.Link(old, name)
 }
 
-// isNew reports whether a file was written since the error.
-func (h *haltFS) isNew(name string) bool {
-	if h.halted() == nil {
+// isInOverlay reports whether a file was written since the error.
+func (h *haltOnErrorFS) isInOverlay(name string) bool {
+	if h.haltError() == nil {
 		return false
 	}
-	_, err := h.since.Stat(name)
+	_, err := h.overlay.Stat(name)
 	return err == nil
 }
 
 // Open opens a file for reading.
-func (h *haltFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
+func (h *haltOnErrorFS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if strings.HasSuffix(name, ".log") {
 		h.logs.Store(path.Base(name), nil)
 	}
-	if h.isNew(name) {
-		return h.since.Open(name, opts...)
+	if h.isInOverlay(name) {
+		return h.overlay.Open(name, opts...)
 	}
 	return h.FS.Open(name, opts...)
 }
 
 // OpenDir opens a directory, so that it can be synced.
-func (h *haltFS) OpenDir(name string) (vfs.File, error) {
+func (h *haltOnErrorFS) OpenDir(name string) (vfs.File, error) {
 	f, err := h.FS.OpenDir(name)
-	if err != nil || !h.owns(name) {
+	if err != nil || !h.ownsFile(name) {
 		return f, err
 	}
-	return &haltFile{File: f, fs: h, name: name}, nil
+	return &haltOnErrorFile{File: f, fs: h, name: name}, nil
 }
 
 // Stat describes a file.
-func (h *haltFS) Stat(name string) (vfs.FileInfo, error) {
-	if h.isNew(name) {
-		return h.since.Stat(name)
+func (h *haltOnErrorFS) Stat(name string) (vfs.FileInfo, error) {
+	if h.isInOverlay(name) {
+		return h.overlay.Stat(name)
 	}
 	return h.FS.Stat(name)
 }
 
 // Unwrap returns the underlying file system.
-func (h *haltFS) Unwrap() vfs.FS { return h.FS }
+func (h *haltOnErrorFS) Unwrap() vfs.FS { return h.FS }
 
-// A haltFile is a file or directory on the disk that was opened before the first error.
-type haltFile struct {
+// A haltOnErrorFile is a file or directory on the disk that was opened before the first error.
+type haltOnErrorFile struct {
 	vfs.File
-	fs   *haltFS
+	fs   *haltOnErrorFS
 	name string
 }
 
-// change makes a change to the file, unless there was a write error. For a table it returns that
-// error, because the engine will read the table and has to write it again. Errors of logs,
-// manifests and directories are hidden: the engine reads them only at the next start.
-func (f *haltFile) change(what string, do func() error) error {
-	if f.fs.halted() == nil && f.fs.succeeded(what, f.name, do()) {
+// applyUnlessHalted makes a change to the file, unless there was a write error. For a table it
+// returns that error, because the engine will read the table and has to write it again. Errors of
+// logs, manifests and directories are hidden: the engine reads them only at the next start.
+func (f *haltOnErrorFile) applyUnlessHalted(what string, do func() error) error {
+	if f.fs.haltError() == nil && f.fs.recordResult(what, f.name, do()) {
 		return nil
 	}
-	if strings.HasSuffix(f.name, tables) {
-		return f.fs.halted()
+	if strings.HasSuffix(f.name, tableSuffix) {
+		return f.fs.haltError()
 	}
 	return nil
 }
 
 // Write appends to the file.
-func (f *haltFile) Write(p []byte) (int, error) {
-	if err := f.change("write", func() error {
+func (f *haltOnErrorFile) Write(p []byte) (int, error) {
+	if err := f.applyUnlessHalted("write", func() error {
 		_, err := f.File.Write(p)
 		return err
 	}); err != nil {
@@ -228,27 +229,27 @@ func (f *haltFile) Write(p []byte) (int, error) {
 }
 
 // Sync puts the file on the disk.
-func (f *haltFile) Sync() error { return f.change("sync", f.File.Sync) }
+func (f *haltOnErrorFile) Sync() error { return f.applyUnlessHalted("sync", f.File.Sync) }
 
 // SyncData syncs only what is needed to read the file.
-func (f *haltFile) SyncData() error { return f.change("sync", f.File.SyncData) }
+func (f *haltOnErrorFile) SyncData() error { return f.applyUnlessHalted("sync", f.File.SyncData) }
 
 // SyncTo starts to sync the first bytes.
-func (f *haltFile) SyncTo(length int64) (full bool, err error) {
-	err = f.change("sync", func() (err error) { full, err = f.File.SyncTo(length); return err })
+func (f *haltOnErrorFile) SyncTo(length int64) (full bool, err error) {
+	err = f.applyUnlessHalted("sync", func() (err error) { full, err = f.File.SyncTo(length); return err })
 	return full, err
 }
 
 // Preallocate reserves space. If there is none, the next write fails.
-func (f *haltFile) Preallocate(offset, length int64) error {
-	if f.fs.halted() != nil {
+func (f *haltOnErrorFile) Preallocate(offset, length int64) error {
+	if f.fs.haltError() != nil {
 		return nil
 	}
 	return f.File.Preallocate(offset, length)
 }
 
 // Close closes the file on the disk. Some file systems report a failed write only here.
-func (f *haltFile) Close() error {
-	f.fs.succeeded("close", f.name, f.File.Close())
+func (f *haltOnErrorFile) Close() error {
+	f.fs.recordResult("close", f.name, f.File.Close())
 	return nil
 }

@@ -25,7 +25,7 @@ type Hint struct {
 
 // Cursor returns the position of the hint in the order of NextHints. Pass it to NextHints to get
 // the hints after it.
-func (h Hint) Cursor() []byte { return cursorOf(h.Partition, h.Key) }
+func (h Hint) Cursor() []byte { return encodeCursor(h.Partition, h.Key) }
 
 // SizeBytes estimates the size of the hint on the network.
 func (h Hint) SizeBytes() int {
@@ -45,7 +45,7 @@ func (r *Replica) HintTargets(ctx context.Context) ([]HintStat, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	return r.ledger.list(), nil
+	return r.ledger.statsByTarget(), nil
 }
 
 // NextHints returns up to limit hints for a target, ordered by partition and key, that come after
@@ -54,28 +54,30 @@ func (r *Replica) HintTargets(ctx context.Context) ([]HintStat, error) {
 //
 // Damaged hints are left out and set aside, so that they do not block others. The error then wraps
 // store.ErrCorrupt, and the returned hints are still valid.
-func (r *Replica) NextHints(ctx context.Context, target store.NodeID, after []byte,
-	limit int,
+func (r *Replica) NextHints(
+	ctx context.Context, target store.NodeID, after []byte, limit int,
 ) (hints []Hint, next []byte, err error) {
 	if limit < 1 {
-		return nil, nil, fmt.Errorf("next hints for %s: limit %d: %w", target, limit,
-			store.ErrInvalid)
+		return nil, nil, fmt.Errorf("next hints for %s: limit %d: %w", target, limit, store.ErrInvalid)
 	}
 	if !r.gate.enter() {
 		return nil, nil, fmt.Errorf("storage: %w", store.ErrClosed)
 	}
 	defer r.gate.leave()
+
 	if err := ctx.Err(); err != nil {
 		return nil, nil, err
 	}
-	if r.ledger.of(target) == 0 {
+	if r.ledger.hintCount(target) == 0 {
 		return nil, nil, nil // the usual case; every node asks for every other twice a second
 	}
-	entries, next, err := r.indexPage(target, after, limit)
+
+	entries, next, err := r.readHintIndexPage(target, after, limit)
 	if err != nil {
 		return nil, nil, fmt.Errorf("next hints for %s: %w", target, err)
 	}
-	var damage error
+
+	var damageErr error
 	for _, h := range entries {
 		at := hintKey(h.Partition, h.Key, h.Target)
 		b, ok, err := r.hints.Get(at)
@@ -85,45 +87,47 @@ func (r *Replica) NextHints(ctx context.Context, target store.NodeID, after []by
 		if !ok {
 			continue // deleted since the index was read
 		}
-		rec, err := r.decode(at, b)
+		rec, err := r.decodeOrReport(at, b)
 		if err != nil {
-			damage = errors.Join(damage, fmt.Errorf("hint of %q for %s: %w", h.Key, target, err),
+			damageErr = errors.Join(damageErr, fmt.Errorf("hint of %q for %s: %w", h.Key, target, err),
 				r.setHintAside(ctx, h))
 			continue
 		}
 		h.Set = rec.set
 		hints = append(hints, h)
 	}
-	return hints, next, damage
+	return hints, next, damageErr
 }
 
-// indexPage reads the partitions and keys of up to limit hints of a target.
-func (r *Replica) indexPage(target store.NodeID, after []byte, limit int) (page []Hint, next []byte,
-	err error,
-) {
-	prefix := indexOf(target)
+// readHintIndexPage reads the partitions and keys of up to limit hints of a target.
+func (r *Replica) readHintIndexPage(
+	target store.NodeID, after []byte, limit int,
+) (page []Hint, next []byte, err error) {
+	prefix := targetIndexPrefix(target)
 	lo := slices.Clone(prefix)
 	if len(after) > 0 {
 		lo = append(append(lo, after...), 0) // the first key after the cursor
 	}
-	var bad error
+
+	var parseErr error
 	more := false
 	err = r.hints.Scan(lo, prefixEnd(prefix), func(at, _ []byte) bool {
 		if more = len(page) == limit; more {
 			return false
 		}
-		p, key, target, err := parseIndexKey(at)
-		if bad = err; bad != nil {
+		p, key, target, err := parseHintIndexKey(at)
+		if parseErr = err; parseErr != nil {
 			return false
 		}
 		page = append(page, Hint{Partition: p, Key: key, Target: target})
 		return true
 	})
-	if err = errors.Join(err, bad); err != nil {
+
+	if err = errors.Join(err, parseErr); err != nil {
 		return nil, nil, err
 	}
 	if more {
-		next = cursorOf(page[limit-1].Partition, page[limit-1].Key)
+		next = encodeCursor(page[limit-1].Partition, page[limit-1].Key)
 	}
 	return page, next, nil
 }
@@ -131,11 +135,12 @@ func (r *Replica) indexPage(target store.NodeID, after []byte, limit int) (page 
 // DropHint deletes a delivered hint. If the hint has changed since it was read, it stays, because
 // the target does not have the change yet.
 func (r *Replica) DropHint(ctx context.Context, h Hint) (dropped bool, err error) {
-	leave, err := r.enter(ctx, h.Partition, h.Key, h.Target)
+	unlock, err := r.lockKey(ctx, h.Partition, h.Key, h.Target)
 	if err != nil {
 		return false, fmt.Errorf("drop hint of %q for %s: %w", h.Key, h.Target, err)
 	}
-	defer leave()
+	defer unlock()
+
 	at := hintKey(h.Partition, h.Key, h.Target)
 	stored, ok, err := r.hints.Get(at)
 	if err != nil {
@@ -144,16 +149,18 @@ func (r *Replica) DropHint(ctx context.Context, h Hint) (dropped bool, err error
 	if !ok {
 		return false, nil
 	}
-	rec, err := r.decode(at, stored)
+
+	rec, err := r.decodeOrReport(at, stored)
 	if err != nil {
 		return false, fmt.Errorf("drop hint of %q for %s: %w", h.Key, h.Target, err)
 	}
 	if !bytes.Equal(rec.set.Encode(), h.Set.Encode()) {
 		return false, nil
 	}
+
 	var b Batch
 	b.Delete(at)
-	b.Delete(indexKey(h.Partition, h.Key, h.Target))
+	b.Delete(hintIndexKey(h.Partition, h.Key, h.Target))
 	if err := r.write(r.hints, &b); err != nil {
 		return false, fmt.Errorf("drop hint of %q for %s: %w", h.Key, h.Target, err)
 	}
@@ -164,23 +171,23 @@ func (r *Replica) DropHint(ctx context.Context, h Hint) (dropped bool, err error
 // countHints fills the ledger at the start with the hints from before, so that they are delivered,
 // too.
 func (r *Replica) countHints() error {
-	var bad error
+	var visitErr error
 	err := r.hints.Scan(hintPrefix, prefixEnd(hintPrefix), func(at, b []byte) bool {
 		target, err := hintTarget(at)
-		if bad = err; bad != nil {
+		if visitErr = err; visitErr != nil {
 			return false
 		}
 		r.ledger.add(target, 1, len(at)+len(b))
 		return true
 	})
-	if err = errors.Join(err, bad); err != nil {
+	if err = errors.Join(err, visitErr); err != nil {
 		return fmt.Errorf("count hints: %w", err)
 	}
 	return nil
 }
 
-// A ledger counts the hints in memory, so that counting needs no disk access.
-type ledger struct {
+// A hintLedger counts the hints in memory, so that counting needs no disk access.
+type hintLedger struct {
 	mu      sync.Mutex
 	total   int
 	bytes   uint64
@@ -188,43 +195,48 @@ type ledger struct {
 }
 
 // reserve counts a change of a hint if the limits allow it. A hint may always become smaller.
-func (l *ledger) reserve(target store.NodeID, hints, sizeBytes int, o Options) error {
+func (l *hintLedger) reserve(target store.NodeID, hints, sizeBytes int, o Options) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	var held uint64
 	if t := l.targets[target]; t != nil {
 		held = t.Bytes
 	}
+
 	grows := uint64(max(sizeBytes, 0))
 	switch {
 	case grows == 0:
 	case l.bytes+grows > o.HintSizeBytesMax:
-		return fmt.Errorf("hints fill %d bytes of %d, none of %d more is taken: %w", l.bytes,
-			o.HintSizeBytesMax, grows, store.ErrOverloaded)
+		return fmt.Errorf("hints fill %d bytes of %d, none of %d more is taken: %w",
+			l.bytes, o.HintSizeBytesMax, grows, store.ErrOverloaded)
 	case held+grows > o.HintTargetSizeBytesMax:
-		return fmt.Errorf("hints for %s fill %d bytes of %d, none of %d more is taken: %w", target,
-			held, o.HintTargetSizeBytesMax, grows, store.ErrOverloaded)
+		return fmt.Errorf("hints for %s fill %d bytes of %d, none of %d more is taken: %w",
+			target, held, o.HintTargetSizeBytesMax, grows, store.ErrOverloaded)
 	}
-	l.change(target, hints, sizeBytes)
+
+	l.addLocked(target, hints, sizeBytes)
 	return nil
 }
 
-func (l *ledger) add(target store.NodeID, hints, sizeBytes int) {
+func (l *hintLedger) add(target store.NodeID, hints, sizeBytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.change(target, hints, sizeBytes)
+	l.addLocked(target, hints, sizeBytes)
 }
 
-// change updates the counts. The caller must hold the lock.
-func (l *ledger) change(target store.NodeID, hints, sizeBytes int) {
+// addLocked updates the counts. The caller must hold the lock.
+func (l *hintLedger) addLocked(target store.NodeID, hints, sizeBytes int) {
 	if l.targets == nil {
 		l.targets = map[store.NodeID]*HintStat{}
 	}
+
 	t := l.targets[target]
 	if t == nil {
 		t = &HintStat{Target: target}
 		l.targets[target] = t
 	}
+
 	l.total += hints
 	t.Hints += uint64(hints) // unsigned addition is also correct for negative numbers
 	t.Bytes += uint64(sizeBytes)
@@ -234,14 +246,14 @@ func (l *ledger) change(target store.NodeID, hints, sizeBytes int) {
 	}
 }
 
-func (l *ledger) hints() int {
+func (l *hintLedger) totalHints() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.total
 }
 
-// of returns the number of hints for a target.
-func (l *ledger) of(target store.NodeID) uint64 {
+// hintCount returns the number of hints for a target.
+func (l *hintLedger) hintCount(target store.NodeID) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if t := l.targets[target]; t != nil {
@@ -250,7 +262,7 @@ func (l *ledger) of(target store.NodeID) uint64 {
 	return 0
 }
 
-func (l *ledger) list() []HintStat {
+func (l *hintLedger) statsByTarget() []HintStat {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var out []HintStat

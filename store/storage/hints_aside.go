@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// rereads is how often a hint is read before it counts as damaged. The error may have happened
-// during the read, so another read can succeed.
-const rereads = 3
+// hintReadAttempts is how often a hint is read before it counts as damaged. The error may have
+// happened during the read, so another read can succeed.
+const hintReadAttempts = 3
 
 // setHintAside removes a damaged hint from the hints that wait for delivery. It cannot be
 // repaired, because no other node has the same hint. If it stayed, it would block all requests for
@@ -15,14 +15,15 @@ const rereads = 3
 // other copies. The damaged bytes are kept for inspection. If the hint can be read after all, or
 // is gone, nothing changes.
 func (r *Replica) setHintAside(ctx context.Context, h Hint) error {
-	leave, err := r.enter(ctx, h.Partition, h.Key, h.Target)
+	unlock, err := r.lockKey(ctx, h.Partition, h.Key, h.Target)
 	if err != nil {
 		return fmt.Errorf("set aside a damaged hint: %w", err)
 	}
-	defer leave()
+	defer unlock()
+
 	at := hintKey(h.Partition, h.Key, h.Target)
 	var stored []byte
-	for range rereads {
+	for range hintReadAttempts {
 		b, ok, err := r.hints.Get(at)
 		if err != nil {
 			return fmt.Errorf("set aside a damaged hint: %w", err)
@@ -32,16 +33,17 @@ func (r *Replica) setHintAside(ctx context.Context, h Hint) error {
 		}
 		stored = b
 	}
+
 	var b Batch
 	b.Delete(at)
-	b.Delete(indexKey(h.Partition, h.Key, h.Target))
-	b.Set(asideKey(at), stored)
+	b.Delete(hintIndexKey(h.Partition, h.Key, h.Target))
+	b.Set(damagedHintKey(at), stored)
 	if err := r.write(r.hints, &b); err != nil {
 		return fmt.Errorf("set aside a damaged hint: %w", err)
 	}
+
 	r.ledger.add(h.Target, -1, -len(at)-len(stored))
-	r.log.Error("set aside a damaged hint, its owner gets the write from other copies", "key",
-		string(h.Key),
-		"target", h.Target)
+	r.log.Error("set aside a damaged hint, its owner gets the write from other copies",
+		"key", string(h.Key), "target", h.Target)
 	return nil
 }

@@ -15,10 +15,11 @@ import (
 )
 
 func TestDropHintKeepsWhatWasMergedMeanwhile(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	mustPut(t, r, "k", "b", 1, nil)
 	sent := allHints(t, r, "b")[0]
 	mustPut(t, r, "k", "b", 2, nil)
+
 	drop := func(h Hint) bool {
 		dropped, err := r.DropHint(context.Background(), h)
 		if err != nil {
@@ -29,6 +30,7 @@ func TestDropHintKeepsWhatWasMergedMeanwhile(t *testing.T) {
 	if drop(sent) {
 		t.Error("dropped a hint that had changed")
 	}
+
 	now := allHints(t, r, "b")[0]
 	if !now.Set.HasWrite(writeID(2)) {
 		t.Fatalf("hint: got %v, want write 2", now.Set)
@@ -53,11 +55,13 @@ func TestHintsAreCountedByTargetAcrossRestarts(t *testing.T) {
 		before[1].Target != "c" || before[1].Hints != 1 {
 		t.Fatalf("targets: got %v, want b with 2 and c with 1", before)
 	}
+
 	d.crash(t, r)
-	r = open(t, d)
+	r = openReplica(t, d)
 	if after := targets(t, r); !slices.Equal(after, before) {
 		t.Errorf("after a crash: got %v, want %v", after, before)
 	}
+
 	for _, target := range []store.NodeID{"b", "c"} {
 		for _, h := range allHints(t, r, target) {
 			if _, err := r.DropHint(context.Background(), h); err != nil {
@@ -85,25 +89,25 @@ func TestHintsWithArbitraryNamesAreListedOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := newDisk("a").open(t)
 		defer closeReplica(t, r)
-		name := rapid.SampledFrom([]string{
-			"a", "a/", "/a", "aa", "\x00", "\x00\x01", "\xff",
-			"\xff\xff", "a\x00a",
-		})
+
+		name := rapid.SampledFrom([]string{"a", "a/", "/a", "aa", "\x00", "\x00\x01", "\xff", "\xff\xff", "a\x00a"})
 		type place struct {
 			p      ring.Partition
 			key    store.Key
 			target store.NodeID
 		}
+
 		want := map[place]bool{}
 		for n := range rapid.IntRange(0, 20).Draw(t, "hints") {
-			at := place{ring.Partition(rapid.SampledFrom([]int{0, 1, 255, 256, 1023}).Draw(t,
-				"partition")), store.Key(name.Draw(t, "key")), store.NodeID(name.Draw(t, "target"))}
+			at := place{ring.Partition(rapid.SampledFrom([]int{0, 1, 255, 256, 1023}).Draw(t, "partition")), store.Key(
+				name.Draw(t, "key")), store.NodeID(name.Draw(t, "target"))}
 			if _, err := r.Put(context.Background(), at.p, at.key, at.target,
 				Write{WriteID: writeID(n + 1)}); err != nil {
 				t.Fatalf("put: %v", err)
 			}
 			want[at] = true
 		}
+
 		got := map[place]bool{}
 		for _, stat := range targets(t, r) {
 			limit := rapid.IntRange(1, 4).Draw(t, "limit")
@@ -115,18 +119,20 @@ func TestHintsWithArbitraryNamesAreListedOnce(t *testing.T) {
 				}
 				for _, h := range hints {
 					at := place{h.Partition, h.Key, h.Target}
-					if cursor := cursorOf(h.Partition, h.Key); got[at] || h.Target != stat.Target ||
+					if cursor := encodeCursor(h.Partition, h.Key); got[at] || h.Target != stat.Target ||
 						slices.Compare(last, cursor) >= 0 {
 						t.Fatalf("%v listed twice, for another target, or out of order", at)
 					}
-					got[at], last = true, cursorOf(h.Partition, h.Key)
+					got[at], last = true, encodeCursor(h.Partition, h.Key)
 				}
 				after = next
 			}
 		}
+
 		if fmt.Sprint(got) != fmt.Sprint(want) {
 			t.Fatalf("listed %v, want %v", got, want)
 		}
+
 		for at := range want {
 			hints, err := r.Hints(context.Background(), at.p, at.key)
 			if err != nil {
@@ -148,15 +154,15 @@ func TestHintsWithArbitraryNamesAreListedOnce(t *testing.T) {
 func TestDamageIsReportedAndContained(t *testing.T) {
 	ctx := context.Background()
 	d := newDisk("a")
-	r := open(t, d)
+	r := openReplica(t, d)
 	mustPut(t, r, "bad", "", 1, nil)
 	whole := mustPut(t, r, "good", "", 2, nil)
 	mustPut(t, r, "bad", "b", 3, nil)
 	mustPut(t, r, "good", "b", 4, nil)
-	damage(t, r.data, dataKey(part("bad"), "bad"))
-	damage(t, r.hints, hintKey(part("bad"), "bad", "b"))
+	corruptValue(t, r.data, dataKey(partitionOf("bad"), "bad"))
+	corruptValue(t, r.hints, hintKey(partitionOf("bad"), "bad", "b"))
 
-	p := part("bad")
+	p := partitionOf("bad")
 	_, getErr := r.Get(ctx, p, "bad")
 	_, recordErr := r.Record(ctx, p, "bad")
 	_, hintsErr := r.Hints(ctx, p, "bad")
@@ -176,8 +182,7 @@ func TestDamageIsReportedAndContained(t *testing.T) {
 		}
 	}
 	if _, err := r.Get(ctx, p, "bad"); mergeErr != nil || !errors.Is(err, store.ErrCorrupt) {
-		t.Errorf("merge: %v, and then get: %v; want the merge to succeed and the get to fail",
-			mergeErr, err)
+		t.Errorf("merge: %v, and then get: %v; want the merge to succeed and the get to fail", mergeErr, err)
 	}
 	if len(page) != 1 || page[0].Key != "good" {
 		t.Errorf("next hints: got %v, want the whole one", page)
@@ -186,14 +191,12 @@ func TestDamageIsReportedAndContained(t *testing.T) {
 		t.Errorf("targets: got %v, want the damaged hint set aside", got)
 	}
 	if page, _, err := r.NextHints(ctx, "b", nil, 10); len(page) != 1 || err != nil {
-		t.Errorf("next hints, again: got %v, %v, want the whole one and nothing to complain of",
-			page, err)
+		t.Errorf("next hints, again: got %v, %v, want the whole one and nothing to complain of", page, err)
 	}
 	if _, err := r.Hints(ctx, p, "bad"); err != nil {
 		t.Errorf("hints of the key: %v, want those that are left", err)
 	}
-	if kept, ok, err := r.hints.Get(asideKey(hintKey(p, "bad", "b"))); len(kept) == 0 || !ok ||
-		err != nil {
+	if kept, ok, err := r.hints.Get(damagedHintKey(hintKey(p, "bad", "b"))); len(kept) == 0 || !ok || err != nil {
 		t.Errorf("its bytes: got %d, %v, %v, want them kept", len(kept), ok, err)
 	}
 	if r.Healthy() != nil || r.Stats().Damaged == 0 {
@@ -202,7 +205,7 @@ func TestDamageIsReportedAndContained(t *testing.T) {
 	mustGet(t, r, "good")
 }
 
-func damage(t *testing.T, kv KV, key []byte) {
+func corruptValue(t *testing.T, kv KV, key []byte) {
 	t.Helper()
 	b, ok, err := kv.Get(key)
 	if err != nil || !ok {
@@ -232,48 +235,54 @@ func TestHintSizeLimitsAreEnforced(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			d := newDisk("a")
 			o := Options{
-				FS: d.fs, Dir: "node", Self: "a", Rand: seeded(1), Clock: stopped{},
+				FS: d.fs, Dir: "node", Self: "a", Rand: seededRand(1), Clock: stoppedClock{},
 				HintSizeBytesMax: c.all, HintTargetSizeBytesMax: c.one,
 			}
 			r, err := Open(o)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			large := Write{Value: make([]byte, 2000)}
-			held, err := r.Put(ctx, part("x"), "x", "b", large)
+			held, err := r.Put(ctx, partitionOf("x"), "x", "b", large)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			before := r.Stats()
-			elsewhere := open(t, newDisk("c"))
-			state, err := elsewhere.Put(ctx, part("yy"), "yy", "", large)
+			elsewhere := openReplica(t, newDisk("c"))
+			state, err := elsewhere.Put(ctx, partitionOf("yy"), "yy", "", large)
 			if err != nil {
 				t.Fatal(err)
 			}
-			_, putErr := r.Put(ctx, part("yy"), "yy", "b", large)
-			_, mergeErr := r.Merge(ctx, part("yy"), "yy", "b", state)
+
+			_, putErr := r.Put(ctx, partitionOf("yy"), "yy", "b", large)
+			_, mergeErr := r.Merge(ctx, partitionOf("yy"), "yy", "b", state)
 			for name, err := range map[string]error{"put": putErr, "merge": mergeErr} {
 				if !errors.Is(err, store.ErrOverloaded) || !store.Definite(err) {
 					t.Errorf("%s: got %v, want %v, definite", name, err, store.ErrOverloaded)
 				}
 			}
+
 			after := r.Stats()
 			if got := mustGet(t, r, "yy"); !got.IsZero() || after.Refused != 2 ||
 				after.HintBytes != before.HintBytes || after.Hints != 1 {
 				t.Errorf("holds %v, %+v, want nothing of what was refused", got, after)
 			}
-			if _, err := r.Put(ctx, part("zzz"), "zzz", "d", large); (err == nil) != c.another {
+			if _, err := r.Put(ctx, partitionOf("zzz"), "zzz", "d", large); (err == nil) != c.another {
 				t.Errorf("for another owner: got %v, taken %v", err, c.another)
 			}
-			if _, err := r.Put(ctx, part("own"), "own", "", large); err != nil {
+
+			if _, err := r.Put(ctx, partitionOf("own"), "own", "", large); err != nil {
 				t.Errorf("the node's own record: got %v", err)
 			}
-			if _, err := r.Put(ctx, part("x"), "x", "b", Write{Past: held.Vector}); err != nil {
+			if _, err := r.Put(ctx, partitionOf("x"), "x", "b", Write{Past: held.Vector}); err != nil {
 				t.Errorf("a put that makes the hint smaller: got %v", err)
 			}
-			if _, err := r.Put(ctx, part("yy"), "yy", "b", large); err != nil {
+			if _, err := r.Put(ctx, partitionOf("yy"), "yy", "b", large); err != nil {
 				t.Errorf("where there is room again: got %v", err)
 			}
+
 			// The counts in memory match the disk: a restart computes the same.
 			want := r.Stats()
 			closeReplica(t, r)
@@ -281,6 +290,7 @@ func TestHintSizeLimitsAreEnforced(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer closeReplica(t, r)
+
 			if got := r.Stats(); got.Hints != want.Hints || got.HintBytes != want.HintBytes {
 				t.Errorf("after a restart: %+v, want %+v", got, want)
 			}
@@ -292,12 +302,11 @@ func TestHintSizeLimitsAreEnforced(t *testing.T) {
 func TestHintSurvivesTransientReadCorruption(t *testing.T) {
 	bad := 0
 	d := newDisk("a")
-	d.wrap = func(kv KV) KV { return misread{kv, &bad} }
-	r := open(t, d)
+	d.wrap = func(kv KV) KV { return misreadingKV{kv, &bad} }
+	r := openReplica(t, d)
 	mustPut(t, r, "k", "b", 1, nil)
-	bad = rereads // the first read, and all rereads but one
-	if page, _, err := r.NextHints(t.Context(), "b", nil, 10); len(page) != 0 ||
-		!errors.Is(err, store.ErrCorrupt) {
+	bad = hintReadAttempts // the first read, and all rereads but one
+	if page, _, err := r.NextHints(t.Context(), "b", nil, 10); len(page) != 0 || !errors.Is(err, store.ErrCorrupt) {
 		t.Errorf("read wrong: got %v, %v, want an error", page, err)
 	}
 	if page, _, err := r.NextHints(t.Context(), "b", nil, 10); len(page) != 1 || err != nil {
@@ -305,13 +314,13 @@ func TestHintSurvivesTransientReadCorruption(t *testing.T) {
 	}
 }
 
-// A misread KV flips a bit in the next few hints that it reads.
-type misread struct {
+// A misreadingKV flips a bit in the next few hints that it reads.
+type misreadingKV struct {
 	KV
 	bad *int
 }
 
-func (m misread) Get(key []byte) ([]byte, bool, error) {
+func (m misreadingKV) Get(key []byte) ([]byte, bool, error) {
 	b, ok, err := m.KV.Get(key)
 	if bytes.HasPrefix(key, hintPrefix) && len(b) > 0 && *m.bad > 0 {
 		*m.bad--

@@ -28,20 +28,20 @@ type Identity struct {
 	Incarnation uint64 // starts at 1; raised whenever events may have been forgotten
 }
 
-// A lease is the identity and a range of reserved counters. Numbers from next to end-1 may be
-// issued. end is on disk before they are.
-type lease struct {
+// A counterLease is the identity and a range of reserved counters. Numbers from next to end-1 may
+// be issued. end is on disk before they are.
+type counterLease struct {
 	Identity
 	next, end uint64
 }
 
-// An issuer issues counters from the lease. The lease is in the channel while nobody uses it, so
-// that a user can wait for the disk without holding a mutex.
-type issuer struct {
-	node  uint64 // the lease's node number, which never changes
-	slot  chan lease
-	write func(*Batch) error
-	keep  func(lease) error // called before the lease is written to the engine
+// A counterIssuer issues counters from the lease. The lease is in the channel while nobody uses it,
+// so that a user can wait for the disk without holding a mutex.
+type counterIssuer struct {
+	node     uint64 // the lease's node number, which never changes
+	slot     chan counterLease
+	write    func(*Batch) error
+	saveCopy func(counterLease) error // called before the lease is written to the engine
 }
 
 // openIdentity reads the identity, or creates one, and writes it for this run before anything is
@@ -55,57 +55,64 @@ type issuer struct {
 // A copy of the lease is kept in a file outside of the engine. If the engine's lease is missing or
 // older than the copy, the engine has lost writes. The node then goes on from the copy with a new
 // incarnation.
-func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(lease) error) (*issuer,
-	error,
-) {
+func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(counterLease) error) (*counterIssuer, error) {
 	l, found, err := readIdentity(kv)
 	if err != nil {
 		return nil, err
 	}
+
 	_, clean, err := kv.Get(cleanKey)
 	if err != nil {
 		return nil, fmt.Errorf("read the shutdown mark: %w", err)
 	}
+
 	_, restored, err := kv.Get(restoredKey)
 	if err != nil {
 		return nil, fmt.Errorf("read the mark of a restore: %w", err)
 	}
+
 	owner, owned, err := kv.Get(ownerKey) // the earliest releases did not write it
 	if err != nil {
 		return nil, fmt.Errorf("read the name of the directory's node: %w", err)
 	}
 	if owned && o.Self != "" && store.NodeID(owner) != o.Self {
-		o.Logger.Warn("directory is a copy of another node's, took a new node number", "of",
-			string(owner), "node", o.Self)
+		o.Logger.Warn("directory is a copy of another node's, took a new node number",
+			"of", string(owner), "node", o.Self)
 		restored = true
 	}
-	kept, remembered, err := keptIdentity(o.FS, o.Dir)
+
+	kept, remembered, err := readIdentityFile(o.FS, o.Dir)
 	if err != nil && !errors.Is(err, store.ErrCorrupt) {
 		return nil, err
 	}
+
 	lost := err != nil // the file is damaged: treat it like an unclean shutdown
 	if restored {      // events issued after the backup are unknown here, so use a new node number
-		l.Node = drawNode(o)
+		l.Node = randomNodeNumber(o)
 	}
-	if remembered && !restored && (!found || l.behind(kept)) {
+
+	if remembered && !restored && (!found || l.isOlderThan(kept)) {
 		if found && l.Node != kept.Node { // they belong to different nodes
-			kept.Node = drawNode(o)
+			kept.Node = randomNodeNumber(o)
 		}
 		l, found, lost = kept, true, true
 	}
 	if !found {
-		l = lease{Identity: Identity{Node: drawNode(o)}, end: 1} // epochs and counters are never 0
+		l = counterLease{Identity: Identity{Node: randomNodeNumber(o)}, end: 1} // epochs and counters are never 0
 	}
+
 	clean = clean && !lost
 	if !found || !clean {
 		l.Incarnation++
 	}
+
 	l.next = l.end // the rest of the old lease may have been issued
 	var b Batch
 	b.Delete(cleanKey)
 	if restored {
 		b.Delete(restoredKey)
 	}
+
 	b.Set(identityKey, l.encode())
 	if o.Self != "" {
 		b.Set(ownerKey, []byte(o.Self))
@@ -113,12 +120,13 @@ func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(lease) e
 	if err := errors.Join(keep(l), write(&b)); err != nil {
 		return nil, fmt.Errorf("begin incarnation %d: %w", l.Incarnation, err)
 	}
-	s := &issuer{node: l.Node, slot: make(chan lease, 1), write: write, keep: keep}
+
+	s := &counterIssuer{node: l.Node, slot: make(chan counterLease, 1), write: write, saveCopy: keep}
 	s.slot <- l
 	return s, nil
 }
 
-func drawNode(o Options) uint64 {
+func randomNodeNumber(o Options) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte("storage: node number of " + string(o.Self)))
 	// 0 means no node
@@ -129,21 +137,21 @@ func drawNode(o Options) uint64 {
 	}
 }
 
-func readIdentity(kv KV) (l lease, found bool, err error) {
+func readIdentity(kv KV) (l counterLease, found bool, err error) {
 	b, ok, err := kv.Get(identityKey)
 	if err != nil || !ok {
-		return lease{}, false, err
+		return counterLease{}, false, err
 	}
 	l, err = decodeLease(b)
 	return l, err == nil, err
 }
 
-func decodeLease(b []byte) (lease, error) {
+func decodeLease(b []byte) (counterLease, error) {
 	if len(b) != 1+3*8+4 || b[0] != identityFormat ||
 		crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
-		return lease{}, fmt.Errorf("identity %x: %w", b, store.ErrCorrupt)
+		return counterLease{}, fmt.Errorf("identity %x: %w", b, store.ErrCorrupt)
 	}
-	return lease{
+	return counterLease{
 		Identity: Identity{
 			Node:        binary.BigEndian.Uint64(b[1:]),
 			Incarnation: binary.BigEndian.Uint64(b[9:]),
@@ -152,7 +160,7 @@ func decodeLease(b []byte) (lease, error) {
 	}, nil
 }
 
-func (l lease) encode() []byte {
+func (l counterLease) encode() []byte {
 	b := []byte{identityFormat}
 	b = binary.BigEndian.AppendUint64(b, l.Node)
 	b = binary.BigEndian.AppendUint64(b, l.Incarnation)
@@ -160,8 +168,8 @@ func (l lease) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// take waits for the lease. The caller must put it back.
-func (s *issuer) take(ctx context.Context) (lease, error) {
+// acquireLease waits for the lease. The caller must put it back.
+func (s *counterIssuer) acquireLease(ctx context.Context) (counterLease, error) {
 	select {
 	case l := <-s.slot:
 		return l, nil
@@ -171,31 +179,33 @@ func (s *issuer) take(ctx context.Context) (lease, error) {
 	case l := <-s.slot:
 		return l, nil
 	case <-ctx.Done():
-		return lease{}, ctx.Err()
+		return counterLease{}, ctx.Err()
 	}
 }
 
 // issue returns a number that was never issued before, and the identity that it belongs to.
-func (s *issuer) issue(ctx context.Context) (Identity, uint64, error) {
-	l, err := s.take(ctx)
+func (s *counterIssuer) issue(ctx context.Context) (Identity, uint64, error) {
+	l, err := s.acquireLease(ctx)
 	if err != nil {
 		return Identity{}, 0, err
 	}
 	defer func() { s.slot <- l }()
+
 	if l.next >= l.end {
 		longer := l
 		longer.end = l.next + leaseNumbers
-		if err := s.store(longer); err != nil {
+		if err := s.saveLease(longer); err != nil {
 			return Identity{}, 0, fmt.Errorf("lease counters to %d: %w", longer.end, err)
 		}
 		l = longer
 	}
+
 	l.next++
 	return l.Identity, l.next - 1, nil
 }
 
 // identity returns the node's current identity.
-func (s *issuer) identity() Identity {
+func (s *counterIssuer) identity() Identity {
 	l := <-s.slot
 	s.slot <- l
 	return l.Identity
@@ -208,47 +218,48 @@ func (s *issuer) identity() Identity {
 //
 // In these cases detectAmnesia reserves new numbers above the event and raises the incarnation,
 // which makes all tenures invalid, before the vector is used. It then returns true.
-func (s *issuer) detectAmnesia(ctx context.Context, rec record, v version.Vector) (amnesia bool,
-	err error,
-) {
+func (s *counterIssuer) detectAmnesia(ctx context.Context, rec record, v version.Vector) (amnesia bool, err error) {
 	var highest uint64
 	for _, d := range v {
 		if d.Node == s.node {
 			highest = max(highest, d.Counter, d.Epoch)
 		}
 	}
+
 	if highest == 0 {
 		return false, nil
 	}
 	if highest > counterMax {
-		return false, fmt.Errorf("event %d of this node is too large to be real: %w", highest,
-			store.ErrInvalid)
+		return false, fmt.Errorf("event %d of this node is too large to be real: %w", highest, store.ErrInvalid)
 	}
-	l, err := s.take(ctx)
+
+	l, err := s.acquireLease(ctx)
 	if err != nil {
 		return false, err
 	}
 	defer func() { s.slot <- l }()
+
 	actor := version.Actor{Node: rec.tenure.node, Epoch: rec.tenure.epoch}
-	forgotten := rec.tenure.valid(l.Identity) && v.At(actor) > rec.set.Vector.At(actor)
+	forgotten := rec.tenure.isValidFor(l.Identity) && v.At(actor) > rec.set.Vector.At(actor)
 	if highest < l.next && !forgotten {
 		return false, nil
 	}
+
 	later := l
 	later.Incarnation++
 	later.next = max(l.end, highest+1)
 	later.end = later.next + leaseNumbers
-	if err := s.store(later); err != nil {
+	if err := s.saveLease(later); err != nil {
 		return true, fmt.Errorf("begin incarnation %d after amnesia: %w", later.Incarnation, err)
 	}
 	l = later
 	return true, nil
 }
 
-func (s *issuer) store(l lease) error {
+func (s *counterIssuer) saveLease(l counterLease) error {
 	var b Batch
 	b.Set(identityKey, l.encode())
-	if err := s.keep(l); err != nil {
+	if err := s.saveCopy(l); err != nil {
 		return err
 	}
 	return s.write(&b)

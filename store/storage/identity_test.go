@@ -19,6 +19,7 @@ func TestIncarnationRisesUnlessTheShutdownWasClean(t *testing.T) {
 	if first.Node == 0 || first.Incarnation != 1 {
 		t.Fatalf("first identity: got %+v, want a node number and incarnation 1", first)
 	}
+
 	for _, step := range []struct {
 		name string
 		end  func(tb, *Replica)
@@ -33,15 +34,14 @@ func TestIncarnationRisesUnlessTheShutdownWasClean(t *testing.T) {
 		step.end(t, r)
 		r = d.open(t)
 		if got := r.Identity(); got.Node != first.Node || got.Incarnation != step.want {
-			t.Errorf("after %s: got %+v, want node %x, incarnation %d", step.name, got, first.Node,
-				step.want)
+			t.Errorf("after %s: got %+v, want node %x, incarnation %d", step.name, got, first.Node, step.want)
 		}
 	}
 	closeReplica(t, r)
 }
 
 func TestNodesDrawDifferentNumbers(t *testing.T) {
-	a, b := open(t, newDisk("a")), open(t, newDisk("b"))
+	a, b := openReplica(t, newDisk("a")), openReplica(t, newDisk("b"))
 	if a.Identity().Node == b.Identity().Node {
 		t.Error("two nodes of one seed drew the same node number")
 	}
@@ -51,22 +51,23 @@ func TestNodesDrawDifferentNumbers(t *testing.T) {
 func TestCountersAreNeverIssuedTwice(t *testing.T) {
 	d := newDisk("a")
 	var last uint64
-	for life := range 6 {
+	for identity := range 6 {
 		r := d.open(t)
-		for n := range leaseNumbers + life%2 { // use up the lease exactly, or start a second one
+		for n := range leaseNumbers + identity%2 { // use up the lease exactly, or start a second one
 			_, got, err := r.ids.issue(context.Background())
 			if err != nil {
 				t.Fatal(err)
 			}
 			if got <= last {
-				t.Fatalf("life %d issued %d after %d", life, got, last)
+				t.Fatalf("life %d issued %d after %d", identity, got, last)
 			}
 			last = got
 			if n%1000 == 0 {
-				leaseIsOnDisk(t, d, got)
+				checkLeaseOnDisk(t, d, got)
 			}
 		}
-		if life%2 == 0 {
+
+		if identity%2 == 0 {
 			d.crash(t, r)
 		} else {
 			closeReplica(t, r)
@@ -74,7 +75,7 @@ func TestCountersAreNeverIssuedTwice(t *testing.T) {
 	}
 }
 
-func leaseIsOnDisk(t *testing.T, d *disk, issued uint64) {
+func checkLeaseOnDisk(t *testing.T, d *disk, issued uint64) {
 	t.Helper()
 	kv, err := OpenPebble(PebbleOptions{FS: d.fs.CrashClone(vfs.CrashCloneCfg{}), Dir: "node/data"})
 	if err != nil {
@@ -82,8 +83,7 @@ func leaseIsOnDisk(t *testing.T, d *disk, issued uint64) {
 	}
 	l, ok, err := readIdentity(kv)
 	if err != nil || !ok || l.end <= issued {
-		t.Fatalf("%d was issued while the lease on disk ends at %d (%v, %v)", issued, l.end, ok,
-			err)
+		t.Fatalf("%d was issued while the lease on disk ends at %d (%v, %v)", issued, l.end, ok, err)
 	}
 	if err := kv.Close(); err != nil {
 		t.Fatal(err)
@@ -98,15 +98,15 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 		meet func(r *Replica, s version.Set) error
 	}{
 		{"by a merge", func(r *Replica, s version.Set) error {
-			_, err := r.Merge(context.Background(), part("k"), "k", "", s)
+			_, err := r.Merge(context.Background(), partitionOf("k"), "k", "", s)
 			return err
 		}},
 		{"by a merge into a hint", func(r *Replica, s version.Set) error {
-			_, err := r.Merge(context.Background(), part("k"), "k", "c", s)
+			_, err := r.Merge(context.Background(), partitionOf("k"), "k", "c", s)
 			return err
 		}},
 		{"by a client's context", func(r *Replica, s version.Set) error {
-			_, err := r.Put(context.Background(), part("k"), "k", "", Write{Past: s.Vector})
+			_, err := r.Put(context.Background(), partitionOf("k"), "k", "", Write{Past: s.Vector})
 			return err
 		}},
 	} {
@@ -121,7 +121,7 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 			closeReplica(t, r)
 
 			d.fs = image
-			r = open(t, d)
+			r = openReplica(t, d)
 			id := r.Identity()
 			if err := c.meet(r, forgotten); err != nil {
 				t.Fatal(err)
@@ -135,8 +135,7 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 			after := mustPut(t, r, "k", "", 3, nil)
 			dot := after.Versions[len(after.Versions)-1].Dot
 			if forgotten.Vector.Covers(dot) || forgotten.Vector.At(dot.Actor) > 0 {
-				t.Errorf("the next event is %v, which continues what was forgotten, %v", dot,
-					forgotten.Vector)
+				t.Errorf("the next event is %v, which continues what was forgotten, %v", dot, forgotten.Vector)
 			}
 			if err := c.meet(r, forgotten); err != nil || r.Stats().Amnesia != 1 {
 				t.Errorf("met again: %v, %d alarms, want no second one", err, r.Stats().Amnesia)
@@ -162,9 +161,8 @@ func TestTruncatedLogDoesNotReuseCounters(t *testing.T) {
 	if err := d.fs.RemoveAll("node/data"); err != nil {
 		t.Fatal(err)
 	}
-	if ok, err := vfs.Clone(image, d.fs, "node/data", "node/data", vfs.CloneSync); err != nil ||
-		!ok {
-		t.Fatal(ok, err)
+	if ok, err := vfs.Clone(image, d.fs, "node/data", "node/data", vfs.CloneSync); err != nil || !ok {
+		t.Fatalf("Clone = %v, %v; want true, nil", ok, err)
 	}
 	r = d.open(t)
 	if got := r.Identity(); got.Node != id.Node || got.Incarnation <= id.Incarnation {
@@ -173,8 +171,7 @@ func TestTruncatedLogDoesNotReuseCounters(t *testing.T) {
 	after := mustPut(t, r, "k", "", 3, nil)
 	if dot := after.Versions[len(after.Versions)-1].Dot; forgotten.Vector.Covers(dot) ||
 		forgotten.Vector.At(dot.Actor) > 0 {
-		t.Errorf("the next event is %v, which continues what was forgotten, %v", dot,
-			forgotten.Vector)
+		t.Errorf("the next event is %v, which continues what was forgotten, %v", dot, forgotten.Vector)
 	}
 	id = r.Identity()
 	closeReplica(t, r)
@@ -187,15 +184,14 @@ func TestTruncatedLogDoesNotReuseCounters(t *testing.T) {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if got := open(t, d).Identity(); got.Node != id.Node || got.Incarnation != id.Incarnation+1 {
-		t.Errorf("identity after its file was damaged: got %+v, want incarnation %d", got,
-			id.Incarnation+1)
+	if got := openReplica(t, d).Identity(); got.Node != id.Node || got.Incarnation != id.Incarnation+1 {
+		t.Errorf("identity after its file was damaged: got %+v, want incarnation %d", got, id.Incarnation+1)
 	}
 }
 
 // If the lease already covers the forgotten event, the record's tenure reveals the loss.
 func TestRecordWithForgottenEventsIsDetected(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	s := mustPut(t, r, "k", "", 1, nil)
 	mustPut(t, r, "other", "", 2, nil)
 	later := s.Versions[0]
@@ -207,7 +203,7 @@ func TestRecordWithForgottenEventsIsDetected(t *testing.T) {
 }
 
 func TestImplausiblyLargeCounterIsRefused(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	id := r.Identity()
 	s := version.Set{}.Put(nil, version.Version{Dot: version.Dot{Actor: version.Actor{
 		Node:  id.Node,
@@ -229,28 +225,31 @@ func TestTenure(t *testing.T) {
 		}
 		return out
 	}
+
 	t.Run("a record of one's own is continued", func(t *testing.T) {
 		d := newDisk("a")
 		r := d.open(t)
 		first := mustPut(t, r, "k", "", 1, nil)
 		closeReplica(t, r)
-		r = open(t, d)
+		r = openReplica(t, d)
 		if got := mustPut(t, r, "k", "", 2, nil); !slices.Equal(actors(got), actors(first)) {
 			t.Errorf("after a clean restart: actors %v, want %v", actors(got), actors(first))
 		}
 	})
+
 	t.Run("a crash ends it", func(t *testing.T) {
 		d := newDisk("a")
 		r := d.open(t)
 		mustPut(t, r, "k", "", 1, nil)
 		d.crash(t, r)
-		r = open(t, d)
+		r = openReplica(t, d)
 		if got := mustPut(t, r, "k", "", 2, nil); len(actors(got)) != 2 {
 			t.Errorf("actors %v, want 2", actors(got))
 		}
 	})
+
 	t.Run("a merge does not give one", func(t *testing.T) {
-		r := open(t, newDisk("a"))
+		r := openReplica(t, newDisk("a"))
 		hint := mustPut(t, r, "k", "b", 1, nil)
 		mustMerge(t, r, "k", "", hint) // the node's own event, received from another node
 		mustPut(t, r, "k", "", 2, nil)
@@ -258,13 +257,14 @@ func TestTenure(t *testing.T) {
 			t.Errorf("actors %v, want 2", actors(got))
 		}
 	})
+
 	t.Run("each hint has its own, which dies with it", func(t *testing.T) {
-		r := open(t, newDisk("a"))
+		r := openReplica(t, newDisk("a"))
 		mustPut(t, r, "k", "", 1, nil)
 		mustPut(t, r, "k", "b", 2, nil)
 		first := allHints(t, r, "b")[0]
 		if dropped, err := r.DropHint(context.Background(), first); err != nil || !dropped {
-			t.Fatalf("drop: %v, %v", dropped, err)
+			t.Fatalf("drop: %v, %v; want true, nil", dropped, err)
 		}
 		mustPut(t, r, "k", "b", 3, nil)
 		second := allHints(t, r, "b")[0]

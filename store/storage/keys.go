@@ -49,22 +49,22 @@ var (
 
 const partSizeBytes = 2
 
-// checkNames refuses names that are too long to encode. The limits for clients are much lower and
-// are checked elsewhere.
-func checkNames(p ring.Partition, key store.Key, target store.NodeID) error {
+// checkNameLengths refuses names that are too long to encode. The limits for clients are much lower
+// and are checked elsewhere.
+func checkNameLengths(p ring.Partition, key store.Key, target store.NodeID) error {
 	const sizeMax = 1<<16 - 1
 	if p >= ring.PartitionsMax || len(key) == 0 || len(key) > sizeMax || len(target) > sizeMax {
-		return fmt.Errorf("partition %d, key of %d bytes, hint for %q: %w", p, len(key), target,
-			store.ErrInvalid)
+		return fmt.Errorf("partition %d, key of %d bytes, hint for %q: %w", p, len(key), target, store.ErrInvalid)
 	}
 	return nil
 }
 
-// cursorOf returns the part of a database key by which records are ordered: partition, then key.
-func cursorOf(p ring.Partition, key store.Key) []byte { return below(nil, p, key) }
+// encodeCursor returns the part of a database key by which records are ordered: partition, then
+// key.
+func encodeCursor(p ring.Partition, key store.Key) []byte { return prefixedKey(nil, p, key) }
 
-// below returns the database key of p and key under a prefix.
-func below(prefix []byte, p ring.Partition, key store.Key) []byte {
+// prefixedKey returns the database key of p and key under a prefix.
+func prefixedKey(prefix []byte, p ring.Partition, key store.Key) []byte {
 	b := append(make([]byte, 0, len(prefix)+partSizeBytes+len(key)), prefix...)
 	return append(binary.BigEndian.AppendUint16(b, uint16(p)), key...)
 }
@@ -77,29 +77,29 @@ func parseCursor(b []byte) (ring.Partition, store.Key, error) {
 }
 
 func quarantineKey(p ring.Partition, key store.Key) []byte {
-	return below(quarantinePrefix, p, key)
+	return prefixedKey(quarantinePrefix, p, key)
 }
 
-// asideKey returns the database key for the bytes of a damaged hint.
-func asideKey(hint []byte) []byte { return append([]byte("x/"), hint[len(hintPrefix):]...) }
+// damagedHintKey returns the database key for the bytes of a damaged hint.
+func damagedHintKey(hint []byte) []byte { return append([]byte("x/"), hint[len(hintPrefix):]...) }
 
 // releasedKey returns the database key for the bytes of a damaged record whose quarantine has
 // ended.
 func releasedKey(p ring.Partition, key store.Key) []byte {
-	return below([]byte("x/"), p, key)
+	return prefixedKey([]byte("x/"), p, key)
 }
 
-func dataKey(p ring.Partition, key store.Key) []byte { return below(dataPrefix, p, key) }
+func dataKey(p ring.Partition, key store.Key) []byte { return prefixedKey(dataPrefix, p, key) }
 
-// hintsOf returns the common prefix of all hints of one key.
-func hintsOf(p ring.Partition, key store.Key) []byte {
+// hintKeyPrefix returns the common prefix of all hints of one key.
+func hintKeyPrefix(p ring.Partition, key store.Key) []byte {
 	b := binary.BigEndian.AppendUint16([]byte("h/"), uint16(p))
 	b = binary.BigEndian.AppendUint16(b, uint16(len(key)))
 	return append(b, key...)
 }
 
 func hintKey(p ring.Partition, key store.Key, target store.NodeID) []byte {
-	return append(hintsOf(p, key), target...)
+	return append(hintKeyPrefix(p, key), target...)
 }
 
 // IsHint reports whether a database key belongs to a hint. Simulated disks use it to treat hints
@@ -118,18 +118,18 @@ func hintTarget(b []byte) (store.NodeID, error) {
 	return store.NodeID(b[head+int(binary.BigEndian.Uint16(b[head-2:])):]), nil
 }
 
-// indexOf returns the common prefix of all index entries of one target.
-func indexOf(target store.NodeID) []byte {
+// targetIndexPrefix returns the common prefix of all index entries of one target.
+func targetIndexPrefix(target store.NodeID) []byte {
 	b := binary.BigEndian.AppendUint16([]byte("i/"), uint16(len(target)))
 	return append(b, target...)
 }
 
-func indexKey(p ring.Partition, key store.Key, target store.NodeID) []byte {
-	return below(indexOf(target), p, key)
+func hintIndexKey(p ring.Partition, key store.Key, target store.NodeID) []byte {
+	return prefixedKey(targetIndexPrefix(target), p, key)
 }
 
-// parseIndexKey is the inverse of indexKey.
-func parseIndexKey(b []byte) (p ring.Partition, key store.Key, target store.NodeID, err error) {
+// parseHintIndexKey is the inverse of hintIndexKey.
+func parseHintIndexKey(b []byte) (p ring.Partition, key store.Key, target store.NodeID, err error) {
 	rest := b[min(len(b), len(indexPrefix)):]
 	if len(rest) < 2 || len(rest)-2 < int(binary.BigEndian.Uint16(rest)) {
 		return 0, "", "", fmt.Errorf("hint index entry %x: %w", b, store.ErrCorrupt)
@@ -151,7 +151,7 @@ func Inspect(key, value []byte) (h Hint, err error) {
 	case IsHint(key):
 		if h.Target, err = hintTarget(key); err == nil {
 			h.Partition = ring.Partition(binary.BigEndian.Uint16(key[len(hintPrefix):]))
-			h.Key = store.Key(key[len(hintsOf(0, "")) : len(key)-len(h.Target)])
+			h.Key = store.Key(key[len(hintKeyPrefix(0, "")) : len(key)-len(h.Target)])
 		}
 	default:
 		err = fmt.Errorf("%q is the key of no record and no hint: %w", key, store.ErrInvalid)
@@ -159,7 +159,8 @@ func Inspect(key, value []byte) (h Hint, err error) {
 	if err != nil || value == nil {
 		return h, err
 	}
+
 	rec, err := decodeRecord(key, value)
-	h.Set = rec.withPruned()
+	h.Set = rec.setWithPruned()
 	return h, err
 }

@@ -26,27 +26,27 @@ type Flusher interface {
 // A Batch is a list of changes that are applied together. The zero Batch is empty. The batch and
 // the KV keep the slices, so do not change them afterwards.
 type Batch struct {
-	ops       []change
+	ops       []batchOp
 	sizeBytes int
 	// Only the Replica uses these:
 	buffered   bool   // may be acknowledged before it is synced
 	committing func() // called just before the batch goes to the KV; may be nil
 }
 
-type change struct {
+type batchOp struct {
 	key, value []byte
 	deleted    bool
 }
 
 // Set gives the key a value.
 func (b *Batch) Set(key, value []byte) {
-	b.ops = append(b.ops, change{key: key, value: value})
+	b.ops = append(b.ops, batchOp{key: key, value: value})
 	b.sizeBytes += len(key) + len(value)
 }
 
 // Delete removes the key; it need not exist.
 func (b *Batch) Delete(key []byte) {
-	b.ops = append(b.ops, change{key: key, deleted: true})
+	b.ops = append(b.ops, batchOp{key: key, deleted: true})
 	b.sizeBytes += len(key)
 }
 
@@ -58,8 +58,8 @@ func (b *Batch) SizeBytes() int { return b.sizeBytes }
 
 // Changes calls fn for each change in order. fn must not change the slices.
 func (b *Batch) Changes(fn func(key, value []byte, deleted bool)) {
-	for _, c := range b.ops {
-		fn(c.key, c.value, c.deleted)
+	for _, o := range b.ops {
+		fn(o.key, o.value, o.deleted)
 	}
 }
 

@@ -31,14 +31,15 @@ func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
 		return fmt.Errorf("storage: %w", store.ErrClosed)
 	}
 	defer r.gate.leave()
+
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	var batch Batch
 	batch.Set(historyKey, b)
+
 	// The file is for a node that can no longer read the engine's copy.
-	if err := errors.Join(r.write(r.data, &batch), replaceFile(r.opts.FS, r.opts.Dir, historyFile,
-		b)); err != nil {
+	if err := errors.Join(r.write(r.data, &batch), replaceFile(r.opts.FS, r.opts.Dir, historyFile, b)); err != nil {
 		return fmt.Errorf("keep the history of layouts: %w", err)
 	}
 	return nil

@@ -26,7 +26,7 @@ const leafSizeBytes = 1 + len(merkle.Sum{}) + 4
 func encodeLeaf(dbKey []byte, sum merkle.Sum) []byte {
 	b := append(make([]byte, 0, leafSizeBytes), merkle.Format)
 	b = append(b, sum[:]...)
-	return binary.BigEndian.AppendUint32(b, recordSum(dbKey, b))
+	return binary.BigEndian.AppendUint32(b, recordChecksum(dbKey, b))
 }
 
 // decodeLeaf parses the result of encodeLeaf. For any other input the error wraps
@@ -34,24 +34,23 @@ func encodeLeaf(dbKey []byte, sum merkle.Sum) []byte {
 func decodeLeaf(dbKey, b []byte) (merkle.Sum, error) {
 	const size = leafSizeBytes - 4
 	if len(b) != leafSizeBytes || b[0] != merkle.Format {
-		return merkle.Sum{}, fmt.Errorf("leaf %x, want %d bytes of format %d: %w", b, leafSizeBytes,
-			merkle.Format, store.ErrCorrupt)
+		return merkle.Sum{}, fmt.Errorf("leaf %x, want %d bytes of format %d: %w",
+			b, leafSizeBytes, merkle.Format, store.ErrCorrupt)
 	}
-	if got, want := binary.BigEndian.Uint32(b[size:]), recordSum(dbKey, b[:size]); got != want {
-		return merkle.Sum{}, fmt.Errorf("leaf with checksum %08x, want %08x: %w", got, want,
-			store.ErrCorrupt)
+	if got, want := binary.BigEndian.Uint32(b[size:]), recordChecksum(dbKey, b[:size]); got != want {
+		return merkle.Sum{}, fmt.Errorf("leaf with checksum %08x, want %08x: %w", got, want, store.ErrCorrupt)
 	}
 	return merkle.Sum(b[1:size]), nil
 }
 
-// segmentOf returns the common prefix of all leaves in a segment.
-func segmentOf(p ring.Partition, seg merkle.Segment) []byte { return leafAt(p, seg, "") }
+// segmentPrefix returns the common prefix of all leaves in a segment.
+func segmentPrefix(p ring.Partition, seg merkle.Segment) []byte { return leafKeyInSegment(p, seg, "") }
 
 func leafKey(p ring.Partition, key store.Key) []byte {
-	return leafAt(p, merkle.SegmentOf(key), key)
+	return leafKeyInSegment(p, merkle.SegmentOf(key), key)
 }
 
-func leafAt(p ring.Partition, seg merkle.Segment, key store.Key) []byte {
+func leafKeyInSegment(p ring.Partition, seg merkle.Segment, key store.Key) []byte {
 	b := append(make([]byte, 0, len(leafPrefix)+partSizeBytes+2+len(key)), leafPrefix...)
 	b = binary.BigEndian.AppendUint16(b, uint16(p))
 	b = binary.BigEndian.AppendUint16(b, uint16(seg))
@@ -65,26 +64,24 @@ func parseLeafKey(b []byte) (p ring.Partition, key store.Key, err error) {
 		return 0, "", fmt.Errorf("leaf key %x: %w", b, store.ErrCorrupt)
 	}
 	p, key = ring.Partition(binary.BigEndian.Uint16(b[2:])), store.Key(b[head:])
-	if merkle.Segment(binary.BigEndian.Uint16(b[4:])) != merkle.SegmentOf(key) ||
-		p >= ring.PartitionsMax {
-		return 0, "", fmt.Errorf("leaf key %x: in another segment than its key: %w", b,
-			store.ErrCorrupt)
+	if merkle.Segment(binary.BigEndian.Uint16(b[4:])) != merkle.SegmentOf(key) || p >= ring.PartitionsMax {
+		return 0, "", fmt.Errorf("leaf key %x: in another segment than its key: %w", b, store.ErrCorrupt)
 	}
 	return p, key, nil
 }
 
-// leaf returns the stored leaf of a key, or zero if there is none. It reads a damaged leaf several
-// times before it reports an error.
-func (r *Replica) leaf(p ring.Partition, key store.Key) (sum merkle.Sum, err error) {
+// readLeaf returns the stored leaf of a key, or zero if there is none. It reads a damaged leaf
+// several times before it reports an error.
+func (r *Replica) readLeaf(p ring.Partition, key store.Key) (sum merkle.Sum, err error) {
 	for range readsMax {
-		if sum, err = r.leafOnce(p, key); !errors.Is(err, store.ErrCorrupt) {
+		if sum, err = r.readLeafOnce(p, key); !errors.Is(err, store.ErrCorrupt) {
 			break
 		}
 	}
 	return sum, err
 }
 
-func (r *Replica) leafOnce(p ring.Partition, key store.Key) (merkle.Sum, error) {
+func (r *Replica) readLeafOnce(p ring.Partition, key store.Key) (merkle.Sum, error) {
 	at := leafKey(p, key)
 	b, ok, err := r.data.Get(at)
 	if err != nil || !ok {
@@ -93,93 +90,91 @@ func (r *Replica) leafOnce(p ring.Partition, key store.Key) (merkle.Sum, error) 
 	return decodeLeaf(at, b)
 }
 
-// leafBefore returns the sum with which a key that is about to change is counted in the tree in
-// memory, and whether that is known. If the leaf cannot be read, it computes the sum from the old
-// record.
-func (r *Replica) leafBefore(p ring.Partition, key store.Key) (sum merkle.Sum, known bool,
-	err error,
-) {
-	if sum, err = r.leaf(p, key); err == nil || !errors.Is(err, store.ErrCorrupt) {
+// leafBeforeChange returns the sum with which a key that is about to change is counted in the tree
+// in memory, and whether that is known. If the leaf cannot be read, it computes the sum from the
+// old record.
+func (r *Replica) leafBeforeChange(p ring.Partition, key store.Key) (sum merkle.Sum, known bool, err error) {
+	if sum, err = r.readLeaf(p, key); err == nil || !errors.Is(err, store.ErrCorrupt) {
 		return sum, err == nil, err
 	}
-	r.damagedLeaf(p, key, err)
+	r.reportDamagedLeaf(p, key, err)
 	if r.quarantine.has(p, key) {
-		return r.damagedSum(p, key), true, nil
+		return r.quarantinedLeaf(p, key), true, nil
 	}
 	// The tree still counts this record with the sum from before the damage, which is unknown.
-	sum, damaged, err := r.recordSum(p, key)
+	sum, damaged, err := r.computeLeaf(p, key)
 	return sum, err == nil && !damaged, err
 }
 
-func (r *Replica) damagedLeaf(p ring.Partition, key store.Key, err error) {
+func (r *Replica) reportDamagedLeaf(p ring.Partition, key store.Key, err error) {
 	r.drift.Add(1)
-	r.log.Error("read a damaged leaf of a hash tree", "partition", p, "key", string(key), "err",
-		err)
+	r.log.Error("read a damaged leaf of a hash tree", "partition", p, "key", string(key), "err", err)
 }
 
 // rebuildLeaf replaces a damaged leaf by one computed from its record, and returns it. If the leaf
 // can be read now, it stays.
-func (r *Replica) rebuildLeaf(ctx context.Context, p ring.Partition, key store.Key) (merkle.Sum,
-	error,
-) {
-	unlock, err := r.locks.lock(ctx, place{p, key})
+func (r *Replica) rebuildLeaf(ctx context.Context, p ring.Partition, key store.Key) (merkle.Sum, error) {
+	unlock, err := r.locks.lock(ctx, partitionKey{p, key})
 	if err != nil {
 		return merkle.Sum{}, err
 	}
 	defer unlock()
-	sum, err := r.leaf(p, key)
+	sum, err := r.readLeaf(p, key)
 	if err == nil || !errors.Is(err, store.ErrCorrupt) {
 		return sum, err
 	}
-	if sum, _, err = r.recordSum(p, key); err != nil {
+	if sum, _, err = r.computeLeaf(p, key); err != nil {
 		return merkle.Sum{}, err
 	}
 	return sum, r.writeWithLeaf(&Batch{}, p, key, sum)
 }
 
-// rehash corrects the leaf of a record that a merge did not change. With a wrong leaf,
+// correctLeaf corrects the leaf of a record that a merge did not change. With a wrong leaf,
 // anti-entropy would repeat the same repair for ever. The caller must have locked the key.
-func (r *Replica) rehash(p ring.Partition, key store.Key, rec record) error {
+func (r *Replica) correctLeaf(p ring.Partition, key store.Key, rec record) error {
 	if r.quarantine.has(p, key) {
 		return nil
 	}
-	before, err := r.leaf(p, key)
+
+	before, err := r.readLeaf(p, key)
 	if err != nil && !errors.Is(err, store.ErrCorrupt) {
 		return err
 	}
-	want := sumOf(key, rec)
+
+	want := leafSum(key, rec)
 	if err == nil && before == want {
 		return nil
 	}
 	if err == nil { // damaged leaves are counted where they are replaced
 		r.drift.Add(1)
-		r.log.Error("corrected a leaf of a hash tree that did not match its record", "partition", p,
-			"key", string(key))
+		r.log.Error("corrected a leaf of a hash tree that did not match its record", "partition", p, "key", string(key))
 	}
 	return r.writeWithLeaf(&Batch{}, p, key, want)
 }
 
-// sumOf returns the leaf of a record, or zero if there is no record.
-func sumOf(key store.Key, rec record) merkle.Sum {
+// leafSum returns the leaf of a record, or zero if there is no record.
+func leafSum(key store.Key, rec record) merkle.Sum {
 	if rec.set.IsZero() {
 		return merkle.Sum{}
 	}
 	return merkle.Sum(rec.set.Fingerprint(key))
 }
 
-// resum computes the tree of a partition again from its leaves. If writes interfere, it tries a
-// few times. It reports whether the tree was right, and whether an attempt succeeded.
-func (r *Replica) resum(ctx context.Context, p ring.Partition) (right, done bool, err error) {
+// recomputeTree computes the tree of a partition again from its leaves. If writes interfere, it
+// tries a few times. It reports whether the tree was right, and whether an attempt succeeded.
+func (r *Replica) recomputeTree(ctx context.Context, p ring.Partition) (right, done bool, err error) {
 	for range 4 {
 		if err := ctx.Err(); err != nil {
 			return false, false, err
 		}
+
 		var before uint64
 		r.forest.withTree(p, func(_ *merkle.Tree, wrote uint64) { before = wrote })
-		fresh, err := r.treeOf(p)
+		fresh, err := r.buildTree(p)
 		if err != nil {
 			return false, false, err
 		}
+
 		r.forest.withTree(p, func(t *merkle.Tree, wrote uint64) {
 			// The new tree may already contain a write that is under way, which would then be
 			// counted twice.
@@ -190,6 +185,7 @@ func (r *Replica) resum(ctx context.Context, p ring.Partition) (right, done bool
 				r.forest.trees[p] = fresh
 			}
 		})
+
 		if done {
 			return right, true, nil
 		}
@@ -197,8 +193,8 @@ func (r *Replica) resum(ctx context.Context, p ring.Partition) (right, done bool
 	return false, false, nil
 }
 
-// treeOf builds the tree of a partition from its leaves. For damaged leaves it uses the records.
-func (r *Replica) treeOf(p ring.Partition) (*merkle.Tree, error) {
+// buildTree builds the tree of a partition from its leaves. For damaged leaves it uses the records.
+func (r *Replica) buildTree(p ring.Partition) (*merkle.Tree, error) {
 	t := &merkle.Tree{}
 	prefix := binary.BigEndian.AppendUint16([]byte("t/"), uint16(p))
 	err := r.eachLeaf(prefix, func(_ ring.Partition, key store.Key, sum merkle.Sum) {
@@ -209,33 +205,33 @@ func (r *Replica) treeOf(p ring.Partition) (*merkle.Tree, error) {
 
 // eachLeaf calls fn for all leaves whose database keys have the prefix. It computes damaged leaves
 // from their records, and passes them last.
-func (r *Replica) eachLeaf(prefix []byte, fn func(p ring.Partition, key store.Key,
-	sum merkle.Sum),
-) error {
-	var damaged []place
-	var bad error
+func (r *Replica) eachLeaf(prefix []byte, fn func(p ring.Partition, key store.Key, sum merkle.Sum)) error {
+	var damaged []partitionKey
+	var visitErr error
 	err := r.data.Scan(prefix, prefixEnd(prefix), func(at, b []byte) bool {
 		p, key, err := parseLeafKey(at)
 		if err != nil {
-			bad = err
+			visitErr = err
 			return false
 		}
 		sum, err := decodeLeaf(at, b)
 		if err != nil {
-			damaged = append(damaged, place{p, key})
+			damaged = append(damaged, partitionKey{p, key})
 			return true
 		}
 		fn(p, key, sum)
 		return true
 	})
-	if err = errors.Join(err, bad); err != nil {
+
+	if err = errors.Join(err, visitErr); err != nil {
 		return err
 	}
+
 	for _, d := range damaged {
-		sum, err := r.leaf(d.p, d.key)
+		sum, err := r.readLeaf(d.p, d.key)
 		if errors.Is(err, store.ErrCorrupt) {
-			r.damagedLeaf(d.p, d.key, err)
-			sum, _, err = r.recordSum(d.p, d.key)
+			r.reportDamagedLeaf(d.p, d.key, err)
+			sum, _, err = r.computeLeaf(d.p, d.key)
 		}
 		if err != nil {
 			return err

@@ -36,10 +36,12 @@ func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 	if want.Limit < 1 {
 		return KeyPage{}, fmt.Errorf("list %d keys: %w", want.Limit, store.ErrInvalid)
 	}
+
 	page, places, err := r.scanIndex(ctx, want)
 	if err != nil {
 		return KeyPage{}, fmt.Errorf("list keys of %d partitions: %w", len(want.Partitions), err)
 	}
+
 	for i, at := range places {
 		page.States[i].Set, err = r.listedState(ctx, at, page.States[i].Set)
 		switch {
@@ -49,6 +51,7 @@ func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 			return KeyPage{}, fmt.Errorf("list keys: %w", err)
 		}
 	}
+
 	slices.Sort(page.Unreadable)
 	page.Unreadable = slices.Compact(page.Unreadable)
 	return page, nil
@@ -57,49 +60,50 @@ func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 // listedState returns the state to list for a key, given its index entry. It waits for a running
 // write of the key, so that it shows only what is on disk. Without a usable entry it reads the
 // record.
-func (r *Replica) listedState(ctx context.Context, at place, entry version.Set,
-) (version.Set, error) {
+func (r *Replica) listedState(ctx context.Context, at partitionKey, entry version.Set) (version.Set, error) {
 	if entry.IsZero() || r.quarantine.has(at.p, at.key) {
 		set, err := r.Record(ctx, at.p, at.key)
 		return withoutValues(set), err
 	}
-	leave, err := r.enter(ctx, at.p, at.key, "")
+	unlock, err := r.lockKey(ctx, at.p, at.key, "")
 	if err != nil {
 		return version.Set{}, err
 	}
-	leave()
+	unlock()
 	return entry, nil
 }
 
 // scanIndex reads the entries of a page, and where their records are. A damaged entry is zero.
-func (r *Replica) scanIndex(ctx context.Context, want KeyRange) (page KeyPage, places []place,
-	err error,
-) {
+func (r *Replica) scanIndex(ctx context.Context, want KeyRange) (page KeyPage, places []partitionKey, err error) {
 	if !r.gate.enter() {
 		return page, nil, store.ErrClosed
 	}
 	defer r.gate.leave()
-	if err := r.fenced.Load(); err != nil {
+
+	if err := r.fenceErr.Load(); err != nil {
 		return page, nil, fmt.Errorf("%w: %w", ErrStopped, *err)
 	}
+
 	wanted := make(map[ring.Partition]bool, len(want.Partitions))
 	for _, p := range want.Partitions {
-		if wanted[p] = !r.damage.has(p); !wanted[p] {
+		if wanted[p] = !r.damage.isLost(p); !wanted[p] {
 			page.Unreadable = append(page.Unreadable, p)
 		}
 	}
-	lo, hi := listBound(want.Prefix), prefixEnd(listBound(want.Prefix))
+
+	lo, hi := listKeyPrefix(want.Prefix), prefixEnd(listKeyPrefix(want.Prefix))
 	if want.After >= want.Prefix && want.After != "" {
-		lo = listAfter(want.After)
+		lo = listKeyAfter(want.After)
 	}
 	if bytes.Compare(lo, hi) >= 0 || len(page.Unreadable) == len(want.Partitions) {
 		return page, nil, nil
 	}
-	var bad error
+
+	var visitErr error
 	err = r.data.Scan(lo, hi, func(key, entry []byte) bool {
-		var at place
-		if at, bad = parseListKey(key); bad != nil || !wanted[at.p] {
-			return bad == nil && ctx.Err() == nil
+		var at partitionKey
+		if at, visitErr = parseListKey(key); visitErr != nil || !wanted[at.p] {
+			return visitErr == nil && ctx.Err() == nil
 		}
 		if page.More = len(places) == want.Limit; page.More {
 			return false
@@ -112,5 +116,5 @@ func (r *Replica) scanIndex(ctx context.Context, want KeyRange) (page KeyPage, p
 		page.States = append(page.States, State{Key: at.key, Set: withoutValues(set)})
 		return true
 	})
-	return page, places, cmp.Or(err, bad, context.Cause(ctx))
+	return page, places, cmp.Or(err, visitErr, context.Cause(ctx))
 }

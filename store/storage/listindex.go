@@ -19,9 +19,9 @@ import (
 // listFormat is the format of the index. It is stored once, in leavesMark.
 const listFormat = 1
 
-// listBound returns the common prefix of the entries of all keys that begin with key. Zero bytes
-// are escaped, so that the partition number after a key does not affect the order.
-func listBound(key store.Key) []byte {
+// listKeyPrefix returns the common prefix of the entries of all keys that begin with key. Zero
+// bytes are escaped, so that the partition number after a key does not affect the order.
+func listKeyPrefix(key store.Key) []byte {
 	b := append(make([]byte, 0, len(listPrefix)+len(key)+2+partSizeBytes), listPrefix...)
 	for i := range len(key) {
 		if b = append(b, key[i]); key[i] == 0 {
@@ -32,28 +32,28 @@ func listBound(key store.Key) []byte {
 }
 
 func listKey(p ring.Partition, key store.Key) []byte {
-	return binary.BigEndian.AppendUint16(append(listBound(key), 0, 0), uint16(p))
+	return binary.BigEndian.AppendUint16(append(listKeyPrefix(key), 0, 0), uint16(p))
 }
 
-// listAfter returns a database key that sorts after the entries of key, and before those of all
+// listKeyAfter returns a database key that sorts after the entries of key, and before those of all
 // later keys.
-func listAfter(key store.Key) []byte { return append(listBound(key), 0, 1) }
+func listKeyAfter(key store.Key) []byte { return append(listKeyPrefix(key), 0, 1) }
 
 // parseListKey is the inverse of listKey.
-func parseListKey(at []byte) (place, error) {
+func parseListKey(at []byte) (partitionKey, error) {
 	escaped, part, _ := bytes.Cut(bytes.TrimPrefix(at, listPrefix), []byte{0, 0})
 	if len(escaped) == 0 || len(part) != partSizeBytes {
-		return place{}, fmt.Errorf("key %x of the list index: %w", at, store.ErrCorrupt)
+		return partitionKey{}, fmt.Errorf("key %x of the list index: %w", at, store.ErrCorrupt)
 	}
-	return place{
+	return partitionKey{
 		ring.Partition(binary.BigEndian.Uint16(part)),
 		store.Key(bytes.ReplaceAll(escaped, []byte{0, 0xff}, []byte{0})),
 	}, nil
 }
 
-// listEntry returns the index entry of a record. A damaged record is passed as the zero record,
-// and has an empty entry.
-func listEntry(rec record) []byte {
+// encodeListEntry returns the index entry of a record. A damaged record is passed as the zero
+// record, and has an empty entry.
+func encodeListEntry(rec record) []byte {
 	if rec.set.IsZero() {
 		return nil
 	}
@@ -70,9 +70,9 @@ func withoutValues(s version.Set) version.Set {
 	return s
 }
 
-// index adds the entry of a record to the batch that writes the record.
-func (b *Batch) index(p ring.Partition, key store.Key, rec record) {
-	b.Set(listKey(p, key), listEntry(rec))
+// setListEntry adds the entry of a record to the batch that writes the record.
+func (b *Batch) setListEntry(p ring.Partition, key store.Key, rec record) {
+	b.Set(listKey(p, key), encodeListEntry(rec))
 }
 
 // checkListEntry corrects the entry of a record. The caller must have locked the key.
@@ -81,12 +81,12 @@ func (r *Replica) checkListEntry(p ring.Partition, key store.Key, rec record) er
 	if err != nil && !errors.Is(err, store.ErrCorrupt) {
 		return err
 	}
-	if rec.set.IsZero() || bytes.Equal(got, listEntry(rec)) {
+	if rec.set.IsZero() || bytes.Equal(got, encodeListEntry(rec)) {
 		return nil
 	}
-	r.log.Error("corrected an entry of the list index that did not match its record", "partition", p,
-		"key", string(key), "err", err)
+	r.log.Error("corrected an entry of the list index that did not match its record",
+		"partition", p, "key", string(key), "err", err)
 	var b Batch
-	b.index(p, key, rec)
+	b.setListEntry(p, key, rec)
 	return r.write(r.data, &b)
 }

@@ -14,11 +14,10 @@ import (
 // the disk. In a simulation, time stands still while a goroutine waits with a mutex held.
 type lockTable struct {
 	mu    sync.Mutex // guards the map and the counts; never held during a wait
-	locks map[place]*keyLock
+	locks map[partitionKey]*keyLock
 }
 
-// A place is a key in its partition.
-type place struct {
+type partitionKey struct {
 	p   ring.Partition
 	key store.Key
 }
@@ -30,26 +29,26 @@ type keyLock struct {
 
 // lock waits for the lock of a key and returns a function that releases it. Waiters are served in
 // order.
-func (t *lockTable) lock(ctx context.Context, at place) (unlock func(), err error) {
-	l := t.join(at)
+func (t *lockTable) lock(ctx context.Context, at partitionKey) (unlock func(), err error) {
+	l := t.addRef(at)
 	if err := l.Acquire(ctx, 1); err != nil {
-		t.leave(at, l)
+		t.dropRef(at, l)
 		return nil, err
 	}
 	return func() {
 		l.Release(1)
-		t.leave(at, l)
+		t.dropRef(at, l)
 	}, nil
 }
 
-func (t *lockTable) join(at place) *keyLock {
+func (t *lockTable) addRef(at partitionKey) *keyLock {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	l := t.locks[at]
 	if l == nil {
 		l = &keyLock{Weighted: semaphore.NewWeighted(1)}
 		if t.locks == nil {
-			t.locks = map[place]*keyLock{}
+			t.locks = map[partitionKey]*keyLock{}
 		}
 		t.locks[at] = l
 	}
@@ -57,7 +56,7 @@ func (t *lockTable) join(at place) *keyLock {
 	return l
 }
 
-func (t *lockTable) leave(at place, l *keyLock) {
+func (t *lockTable) dropRef(at partitionKey, l *keyLock) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if l.refs--; l.refs == 0 {
@@ -65,33 +64,33 @@ func (t *lockTable) leave(at place, l *keyLock) {
 	}
 }
 
-// A gate counts running operations, so that Close can wait for them.
-type gate struct {
-	mu     sync.Mutex
-	closed bool
-	inside sync.WaitGroup
+// A shutdownGate counts running operations, so that Close can wait for them.
+type shutdownGate struct {
+	mu      sync.Mutex
+	closed  bool
+	running sync.WaitGroup
 }
 
 // enter reports whether the gate is open. If it is, the caller must call leave.
-func (g *gate) enter() bool {
+func (g *shutdownGate) enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.closed {
 		return false
 	}
-	g.inside.Add(1)
+	g.running.Add(1)
 	return true
 }
 
-func (g *gate) leave() { g.inside.Done() }
+func (g *shutdownGate) leave() { g.running.Done() }
 
-// shut closes the gate and waits until all operations have ended. It reports whether this call
-// closed it.
-func (g *gate) shut() bool {
+// closeAndWait closes the gate and waits until all operations have ended. It reports whether this
+// call closed it.
+func (g *shutdownGate) closeAndWait() bool {
 	g.mu.Lock()
 	first := !g.closed
 	g.closed = true
 	g.mu.Unlock()
-	g.inside.Wait()
+	g.running.Wait()
 	return first
 }

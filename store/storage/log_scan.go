@@ -33,8 +33,8 @@ const (
 	kindsEnd      = 13
 )
 
-// headers has the size of a chunk's header, by the first kind of each group of four.
-var headers = map[byte]int{manifestKinds: 7, newKinds: 11, logKinds: 19}
+// chunkHeaderSizes has the size of a chunk's header, by the first kind of each group of four.
+var chunkHeaderSizes = map[byte]int{manifestKinds: 7, newKinds: 11, logKinds: 19}
 
 // A logFile is a log or a manifest of the engine.
 type logFile struct {
@@ -42,16 +42,16 @@ type logFile struct {
 	number uint32 // 0: a manifest
 	// end is the offset after the last complete record. What follows is not valid.
 	end int64
-	// more is set if bytes follow end that are not the regular end marker of a log.
-	more bool
+	// hasTrailingBytes is set if bytes follow end that are not the regular end marker of a log.
+	hasTrailingBytes bool
 	// corrupted is set if the bytes after end were valid once: a later chunk shows that they had
 	// been synced.
 	corrupted bool
-	// later has the complete records that were found after end.
-	later [][]byte
+	// laterRecords has the complete records that were found after end.
+	laterRecords [][]byte
 }
 
-type chunk struct {
+type logChunk struct {
 	end         int
 	first, last bool   // whether it is the first, or the last, chunk of a record
 	synced      uint64 // how many bytes of the log were synced when it was written
@@ -59,50 +59,54 @@ type chunk struct {
 }
 
 // chunkAt returns the chunk that begins at a position of a block, if it is valid.
-func (l *logFile) chunkAt(block []byte, at int) (c chunk, ok bool) {
-	if at+headers[manifestKinds] > len(block) {
+func (l *logFile) chunkAt(block []byte, at int) (c logChunk, ok bool) {
+	if at+chunkHeaderSizes[manifestKinds] > len(block) {
 		return c, false
 	}
+
 	b := block[at:]
 	kind := b[6]
 	if kind == 0 || kind >= kindsEnd {
 		return c, false
 	}
+
 	part := (kind - 1) % 4
-	header := headers[kind-part]
+	header := chunkHeaderSizes[kind-part]
 	size := header + int(binary.LittleEndian.Uint16(b[4:]))
 	if size > len(b) || (l.number == 0) != (kind < newKinds) ||
 		l.number != 0 && binary.LittleEndian.Uint32(b[7:]) != l.number {
 		return c, false
 	}
+
 	sum := crc32.Checksum(b[6:size], castagnoli)
 	if binary.LittleEndian.Uint32(b) != (sum>>15|sum<<17)+0xa282ead8 {
 		return c, false
 	}
+
 	switch {
 	case kind >= logKinds:
 		c.synced = binary.LittleEndian.Uint64(b[11:])
 	case kind >= newKinds:
 		c.synced = math.MaxInt64 // unknown, so assume that everything was synced
 	}
+
 	c.end, c.data, c.first, c.last = at+size, b[header:size], part < 2, part == 0 || part == 3
 	return c, true
 }
 
-// padding is the longest rest of a block that is left free because no chunk fits.
-func (l *logFile) padding() int {
+// maxPadding is the longest rest of a block that is left free because no chunk fits.
+func (l *logFile) maxPadding() int {
 	if l.number == 0 {
-		return headers[manifestKinds] - 1
+		return chunkHeaderSizes[manifestKinds] - 1
 	}
-	return headers[logKinds] - 1
+	return chunkHeaderSizes[logKinds] - 1
 }
 
 // isEndMarker reports whether a log has its regular end at this position: an empty header with the
 // number of the next log. The number alone is not enough, because a damaged chunk could have it.
 func (l *logFile) isEndMarker(block []byte, at int) bool {
-	return l.number != 0 && at+headers[newKinds] <= len(block) &&
-		bytes.Equal(block[at:at+7], []byte{6: newKinds}) &&
-		binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
+	return l.number != 0 && at+chunkHeaderSizes[newKinds] <= len(block) &&
+		bytes.Equal(block[at:at+7], []byte{6: newKinds}) && binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
 }
 
 // scan finds the end of a file's valid records. The engine treats any invalid chunk as the end,
@@ -123,25 +127,27 @@ func (l *logFile) scan(r io.Reader) error {
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return err
 		}
+
 		for pos, next := 0, 0; pos < n; {
 			c, ok := l.chunkAt(block[:n], pos)
 			if !ok {
-				if !l.more && l.isEndMarker(block[:n], pos) {
-					l.more = record != nil
+				if !l.hasTrailingBytes && l.isEndMarker(block[:n], pos) {
+					l.hasTrailingBytes = record != nil
 					return nil
 				}
-				if !l.more && blockSize-pos <= l.padding() {
+				if !l.hasTrailingBytes && blockSize-pos <= l.maxPadding() {
 					break
 				}
-				l.more, record = true, nil
+				l.hasTrailingBytes, record = true, nil
 				l.corrupted = l.corrupted || l.number == 0 && block[pos] != 0
 				if pos == next { // a chunk should begin here
-					pos = l.resume(block[:n], pos)
+					pos = l.nextChunkOffset(block[:n], pos)
 				} else {
 					pos++
 				}
 				continue
 			}
+
 			pos, next = c.end, c.end
 			if c.first {
 				record = []byte{}
@@ -149,29 +155,30 @@ func (l *logFile) scan(r io.Reader) error {
 			if record != nil {
 				record = append(record, c.data...)
 			}
-			if l.more {
+			if l.hasTrailingBytes {
 				l.corrupted = l.corrupted || c.synced > uint64(l.end)
 			}
+
 			switch {
 			case !c.last || record == nil:
 				continue
-			case l.more:
-				l.later = append(l.later, record)
+			case l.hasTrailingBytes:
+				l.laterRecords = append(l.laterRecords, record)
 			default:
 				l.end = base + int64(pos)
 			}
 			record = nil
 		}
-		l.more = l.more || record != nil && n < blockSize
+		l.hasTrailingBytes = l.hasTrailingBytes || record != nil && n < blockSize
 	}
 }
 
-// resume returns where to search for the next chunk after a damaged one: at the end that its
-// header states. If no valid chunk is there, the length is damaged, and the next chunk can begin
-// anywhere.
-func (l *logFile) resume(block []byte, at int) int {
-	if at+headers[manifestKinds] <= len(block) {
-		for _, header := range headers {
+// nextChunkOffset returns where to search for the next chunk after a damaged one: at the end that
+// its header states. If no valid chunk is there, the length is damaged, and the next chunk can
+// begin anywhere.
+func (l *logFile) nextChunkOffset(block []byte, at int) int {
+	if at+chunkHeaderSizes[manifestKinds] <= len(block) {
+		for _, header := range chunkHeaderSizes {
 			end := at + header + int(binary.LittleEndian.Uint16(block[at+4:]))
 			if _, ok := l.chunkAt(block, end); ok {
 				return end
@@ -181,8 +188,8 @@ func (l *logFile) resume(block []byte, at int) int {
 	return at + 1
 }
 
-// logFiles scans the logs and manifests of a database, in the order of their numbers.
-func logFiles(fs vfs.FS, dir string) (files []logFile, err error) {
+// scanLogFiles scans the logs and manifests of a database, in the order of their numbers.
+func scanLogFiles(fs vfs.FS, dir string) (files []logFile, err error) {
 	names, err := fs.List(dir)
 	if errors.Is(err, iofs.ErrNotExist) {
 		return nil, nil
@@ -190,16 +197,18 @@ func logFiles(fs vfs.FS, dir string) (files []logFile, err error) {
 	if err != nil {
 		return nil, fmt.Errorf("list %s: %w", dir, err)
 	}
+
 	for _, name := range names {
 		l := logFile{name: name, number: logNumber(name)}
 		if l.number == 0 && !strings.HasPrefix(name, "MANIFEST-") {
 			continue
 		}
-		if err := l.read(fs, dir); err != nil {
+		if err := l.openAndScan(fs, dir); err != nil {
 			return nil, err
 		}
 		files = append(files, l)
 	}
+
 	slices.SortFunc(files, func(a, b logFile) int { return cmp.Compare(a.number, b.number) })
 	return files, nil
 }
@@ -214,7 +223,7 @@ func logNumber(name string) uint32 {
 	return uint32(number)
 }
 
-func (l *logFile) read(fs vfs.FS, dir string) error {
+func (l *logFile) openAndScan(fs vfs.FS, dir string) error {
 	f, err := fs.Open(path.Join(dir, l.name), vfs.SequentialReadsOption)
 	if err == nil {
 		err = errors.Join(l.scan(f), f.Close())
@@ -225,8 +234,8 @@ func (l *logFile) read(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// cut truncates the file after its last valid record.
-func (l *logFile) cut(fs vfs.FS, dir string) error {
+// truncate truncates the file after its last valid record.
+func (l *logFile) truncate(fs vfs.FS, dir string) error {
 	f, err := fs.Open(path.Join(dir, l.name))
 	if err != nil {
 		return err

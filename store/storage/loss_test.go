@@ -41,7 +41,7 @@ func newCluster(t *rapid.T, lies bool) *cluster {
 	for _, name := range []store.NodeID{"a", "b", "c"} {
 		d := newDisk(name)
 		if lies && name == "a" {
-			d.wrap = func(kv KV) KV { return liar{kv} }
+			d.wrap = func(kv KV) KV { return syncSkippingKV{kv} }
 		}
 		c.disks = append(c.disks, d)
 		c.nodes = append(c.nodes, d.open(t))
@@ -49,14 +49,14 @@ func newCluster(t *rapid.T, lies bool) *cluster {
 	return c
 }
 
-// A liar acknowledges records without syncing them. It does sync the node's identity, because a
-// node that lost its incarnation could not detect any loss.
-type liar struct{ KV }
+// A syncSkippingKV acknowledges records without syncing them. It does sync the node's identity,
+// because a node that lost its incarnation could not detect any loss.
+type syncSkippingKV struct{ KV }
 
-func (l liar) Apply(b *Batch, sync bool) error {
+func (v syncSkippingKV) Apply(b *Batch, sync bool) error {
 	meta := false
 	b.Changes(func(key, _ []byte, _ bool) { meta = meta || key[0] == 'm' })
-	return l.KV.Apply(b, sync && meta)
+	return v.KV.Apply(b, sync && meta)
 }
 
 func (c *cluster) run(t *rapid.T) {
@@ -106,12 +106,14 @@ func (c *cluster) putAt(t *rapid.T, at int, key store.Key, hintFor store.NodeID)
 			w.seen = append(w.seen, v.WriteID)
 		}
 	}
+
 	c.next++
 	w.id = writeID(c.next)
 	s := mustPut(t, c.nodes[at], key, hintFor, c.next, past)
 	if !s.HasWrite(w.id) {
 		t.Fatalf("put at %s returned a state without itself", c.disks[at].name)
 	}
+
 	c.writes[key] = append(c.writes[key], w)
 	if c.lies { // acknowledged only when an honest node has it too
 		mustMerge(t, c.nodes[1+at%2], key, "", s)
@@ -145,6 +147,7 @@ func (c *cluster) restart(t *rapid.T, crash bool) {
 	} else {
 		closeReplica(t, c.nodes[at])
 	}
+
 	c.nodes[at] = c.disks[at].open(t)
 	after := c.nodes[at].Identity()
 	want := before
@@ -180,12 +183,14 @@ func (c *cluster) check(t *rapid.T) {
 				t.Fatalf("%s raised the amnesia alarm %d times", c.disks[i].name, n)
 			}
 		}
+
 		superseded := map[store.WriteID]bool{}
 		for _, w := range writes {
 			for _, id := range w.seen {
 				superseded[id] = true
 			}
 		}
+
 		for _, w := range writes {
 			if has := final.HasWrite(w.id); has == superseded[w.id] {
 				t.Fatalf("%q: write %s: in the final state: %v, seen by a later write: %v; state %v",

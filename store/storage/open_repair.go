@@ -26,13 +26,14 @@ const repairsMax = 100
 // needs can be read. If that is not enough, it sets a database aside and begins an empty one.
 // Nothing else runs yet, so nobody sees a half-repaired state.
 func (r *Replica) openAndRepair() (err error) {
-	if r.damage, err = openDamage(r.opts, r.log); err != nil {
+	if r.damage, err = openDamageNotes(r.opts, r.log); err != nil {
 		return err
 	}
+
 	seen := map[string]bool{}
 	for range repairsMax {
-		err = r.start()
-		found := r.damage.of("")
+		err = r.openAndLoad()
+		found := r.damage.damagedTables("")
 		if err == nil && len(found) == 0 {
 			return nil
 		}
@@ -41,8 +42,9 @@ func (r *Replica) openAndRepair() (err error) {
 		}
 		if len(found) == 0 || slices.ContainsFunc(found, func(t string) bool { return seen[t] }) {
 			r.log.Error("could not repair the database", "err", err)
-			r.damage.note(path.Join("data", wholeDatabase))
+			r.damage.addTable(path.Join("data", wholeDatabase))
 		}
+
 		for _, t := range found {
 			seen[t] = true
 		}
@@ -51,21 +53,20 @@ func (r *Replica) openAndRepair() (err error) {
 		}
 	}
 	return fmt.Errorf("the databases are still damaged after %d attempts to repair them: %w",
-		repairsMax,
-		cmp.Or(err, store.ErrCorrupt))
+		repairsMax, cmp.Or(err, store.ErrCorrupt))
 }
 
 // A cachedEngine is an engine behind its cache of recent writes.
 type cachedEngine struct {
-	*recentKV
+	*writeCacheKV
 	engine Flusher
 }
 
 func (c cachedEngine) Flush() error { return c.engine.Flush() }
 
-// start opens the databases, and loads the identity, the quarantine, the hash trees and the hint
-// counts.
-func (r *Replica) start() error {
+// openAndLoad opens the databases, and loads the identity, the quarantine, the hash trees and the
+// hint counts.
+func (r *Replica) openAndLoad() error {
 	r.engines, r.ledger.targets, r.ledger.total, r.ledger.bytes = map[string]*pebbleKV{}, nil, 0, 0
 	r.quarantine.keys, r.forest.trees, r.forest.wrote = nil, nil, nil
 	for _, name := range []string{"data", "hints"} {
@@ -75,18 +76,20 @@ func (r *Replica) start() error {
 		}
 		r.engines[name] = kv
 		if name == "hints" {
-			r.hints = r.wrap(kv)
+			r.hints = r.wrapEngine(kv)
 			continue
 		}
-		r.recent = newRecentKV(kv, cmp.Or(r.opts.CacheSizeBytes, CacheSizeBytesDefault)/4)
-		r.data = r.wrap(cachedEngine{r.recent, kv})
+		r.recent = newWriteCacheKV(kv, cmp.Or(r.opts.CacheSizeBytes, CacheSizeBytesDefault)/4)
+		r.data = r.wrapEngine(cachedEngine{r.recent, kv})
 	}
+
 	_, clean, err := r.data.Get(cleanKey) // openIdentity deletes it
 	if err != nil {
 		return fmt.Errorf("read the shutdown mark: %w", err)
 	}
+
 	write := func(b *Batch) error { return r.write(r.data, b) }
-	if r.ids, err = openIdentity(r.data, r.opts, write, r.keepIdentity); err != nil {
+	if r.ids, err = openIdentity(r.data, r.opts, write, r.saveIdentityCopy); err != nil {
 		return err
 	}
 	if err := r.loadQuarantine(); err != nil {
@@ -98,11 +101,11 @@ func (r *Replica) start() error {
 	return r.countHints()
 }
 
-// wrap returns a database as the replica uses it. Syncs are shared above Options.Wrap, so that
-// writers also join while a simulated disk takes its time.
-func (r *Replica) wrap(kv KV) KV {
+// wrapEngine returns a database as the replica uses it. Syncs are shared above Options.Wrap, so
+// that writers also join while a simulated disk takes its time.
+func (r *Replica) wrapEngine(kv KV) KV {
 	if kv = r.opts.Wrap(kv); r.opts.ShareSyncs {
-		return shareSyncs(kv, r.opts.Yield)
+		return withGroupCommit(kv, r.opts.Yield)
 	}
 	return kv
 }
@@ -120,19 +123,20 @@ func (r *Replica) closeEngines() error {
 
 // openEngine opens a database without its damaged tables.
 func (r *Replica) openEngine(name string) (*pebbleKV, error) {
-	tables := r.damage.of(name)
+	tables := r.damage.damagedTables(name)
 	// Damaged hints are set aside as a whole. Owners get the writes from the remaining copies.
-	if len(tables) > 0 && (name == "hints" || slices.Contains(tables, path.Join(name,
-		wholeDatabase))) {
+	if len(tables) > 0 && (name == "hints" || slices.Contains(tables, path.Join(name, wholeDatabase))) {
 		if err := r.setDatabaseAside(name, nil); err != nil {
 			return nil, err
 		}
 		tables = nil
 	}
-	taken, err := r.cutLogs(name)
+
+	taken, err := r.truncateLogs(name)
 	if err != nil {
 		return nil, err
 	}
+
 	kv, err := openPebble(r.engineOptions(name))
 	if errors.Is(err, store.ErrCorrupt) {
 		if err := r.setDatabaseAside(name, err); err != nil {
@@ -143,8 +147,9 @@ func (r *Replica) openEngine(name string) (*pebbleKV, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if len(taken) > 0 {
-		err = applyAgain(kv, taken)
+		err = replayLogRecords(kv, taken)
 	}
 	if err == nil {
 		err = r.removeTables(kv, tables)
@@ -157,32 +162,36 @@ func (r *Replica) openEngine(name string) (*pebbleKV, error) {
 
 func (r *Replica) engineOptions(name string) PebbleOptions {
 	return PebbleOptions{
-		FS: r.opts.FS, Dir: path.Join(r.opts.Dir, name), Logger: r.opts.Logger,
-		OnStall: r.opts.OnStall, OnHalt: func(err error) {
-			_ = r.stopped(err)
+		FS:      r.opts.FS,
+		Dir:     path.Join(r.opts.Dir, name),
+		Logger:  r.opts.Logger,
+		OnStall: r.opts.OnStall,
+		OnHalt: func(err error) {
+			_ = r.recordWriteError(err)
 		},
-		OnDamage:          func(table string) { r.damagedTable(path.Join(name, table)) },
-		MemtableSizeBytes: r.opts.MemtableSizeBytes, CacheSizeBytes: r.opts.CacheSizeBytes,
-		GroupCommit: r.opts.GroupCommit, Pause: r.opts.Pause,
+		OnDamage:          func(table string) { r.reportDamagedTable(path.Join(name, table)) },
+		MemtableSizeBytes: r.opts.MemtableSizeBytes,
+		CacheSizeBytes:    r.opts.CacheSizeBytes,
+		GroupCommit:       r.opts.GroupCommit,
+		Pause:             r.opts.Pause,
 	}
 }
 
-// damagedTable notes a table that the engine could not read, or wholeDatabase. It is removed at
-// the next start.
-func (r *Replica) damagedTable(table string) {
-	if r.damage.note(table) {
+// reportDamagedTable notes a table that the engine could not read, or wholeDatabase. It is removed
+// at the next start.
+func (r *Replica) reportDamagedTable(table string) {
+	if r.damage.addTable(table) {
 		r.tables.Add(1)
-		r.log.Error("data on disk cannot be used, other owners restore them after a restart", "table",
-			table)
+		r.log.Error("data on disk cannot be used, other owners restore them after a restart", "table", table)
 		if r.open.Load() {
 			r.opts.OnDamage()
 		}
 	}
 }
 
-// lose marks partitions as lost, and saves the damage notes.
-func (r *Replica) lose(partitions []ring.Partition) error {
-	r.damage.lose(partitions...)
+// markPartitionsLost marks partitions as lost, and saves the damage notes.
+func (r *Replica) markPartitionsLost(partitions []ring.Partition) error {
+	r.damage.markLost(partitions...)
 	return r.damage.save(context.Background())
 }
 
@@ -197,66 +206,70 @@ func allPartitions() []ring.Partition {
 // setDatabaseAside renames the directory of a database that cannot be repaired. If that is the
 // data, the hints are set aside too: nothing shows any more whether they are older than a
 // collection of tombstones.
-func (r *Replica) setDatabaseAside(name string, damage error) error {
+func (r *Replica) setDatabaseAside(name string, cause error) error {
 	if name == "data" {
-		r.damage.note(path.Join("hints", wholeDatabase))
-		if err := r.lose(allPartitions()); err != nil {
+		r.damage.addTable(path.Join("hints", wholeDatabase))
+		if err := r.markPartitionsLost(allPartitions()); err != nil {
 			return err
 		}
 	}
+
 	fs := r.opts.FS
-	aside := newAsidePath(fs, r.opts.Dir, name)
-	if err := errors.Join(fs.Rename(path.Join(r.opts.Dir, name), aside),
-		syncDir(fs, r.opts.Dir)); err != nil {
-		return fmt.Errorf("set aside the database %s, which is damaged: %w", name, errors.Join(err,
-			damage))
+	aside := newDamagedDirPath(fs, r.opts.Dir, name)
+	if err := errors.Join(fs.Rename(path.Join(r.opts.Dir, name), aside), syncDir(fs, r.opts.Dir)); err != nil {
+		return fmt.Errorf("set aside the database %s, which is damaged: %w", name, errors.Join(err, cause))
 	}
-	r.damage.forget(r.damage.of(name))
-	r.log.Error("set aside a damaged database, other owners restore its records", "database", name,
-		"to", aside, "err", damage)
+
+	r.damage.removeTables(r.damage.damagedTables(name))
+	r.log.Error("set aside a damaged database, other owners restore its records",
+		"database", name, "to", aside, "err", cause)
 	return r.damage.save(context.Background())
 }
 
-// cutLogs truncates each write-ahead log after its last valid record, because the engine tolerates
-// trailing bytes only in the last log. If a log is damaged, cutLogs also removes the records after
-// the damage, in this log and in later ones, and returns these logs for applyAgain. Damage in the
-// manifest or in a log of the hints could bring deleted data back, so the database is then set
-// aside.
-func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
+// truncateLogs truncates each write-ahead log after its last valid record, because the engine
+// tolerates trailing bytes only in the last log. If a log is damaged, truncateLogs also removes the
+// records after the damage, in this log and in later ones, and returns these logs for
+// replayLogRecords. Damage in the manifest or in a log of the hints could bring deleted data back,
+// so the database is then set aside.
+func (r *Replica) truncateLogs(name string) (taken []logFile, err error) {
 	dir := path.Join(r.opts.Dir, name)
-	files, err := logFiles(r.opts.FS, dir)
+	files, err := scanLogFiles(r.opts.FS, dir)
 	if err != nil {
 		return nil, err
 	}
+
 	damaged, aside := false, ""
 	for i, l := range files {
-		if l.corrupted || l.more && l.number != 0 && i < len(files)-1 {
+		if l.corrupted || l.hasTrailingBytes && l.number != 0 && i < len(files)-1 {
 			r.log.Error("a log of a database is damaged, other owners restore what it held",
 				"database", name, "file", l.name, "at", l.end)
 			if l.number == 0 || name == "hints" {
 				return nil, r.setDatabaseAside(name, nil)
 			}
-			if err := r.lose(allPartitions()); err != nil {
+			if err := r.markPartitionsLost(allPartitions()); err != nil {
 				return nil, err
 			}
-			aside = cmp.Or(aside, newAsidePath(r.opts.FS, r.opts.Dir, name))
+			aside = cmp.Or(aside, newDamagedDirPath(r.opts.FS, r.opts.Dir, name))
 		}
+
 		if aside != "" { // the bytes that are cut off may be the only copy of a write
-			if err := keepCopy(r.opts.FS, path.Join(dir, l.name), aside); err != nil {
+			if err := copyIntoDir(r.opts.FS, path.Join(dir, l.name), aside); err != nil {
 				return nil, fmt.Errorf("keep a copy of the damaged log %s: %w", l.name, err)
 			}
 		}
+
 		if damaged { // its records must be applied after those of the damaged log
-			l = logFile{name: l.name, number: l.number, more: true}
-			if err := l.read(r.opts.FS, dir); err != nil {
+			l = logFile{name: l.name, number: l.number, hasTrailingBytes: true}
+			if err := l.openAndScan(r.opts.FS, dir); err != nil {
 				return nil, err
 			}
 		}
+
 		if damaged = damaged || l.corrupted; damaged {
 			taken = append(taken, l)
 		}
-		if l.more && l.number != 0 {
-			if err := l.cut(r.opts.FS, dir); err != nil {
+		if l.hasTrailingBytes && l.number != 0 {
+			if err := l.truncate(r.opts.FS, dir); err != nil {
 				return nil, err
 			}
 		}
@@ -264,9 +277,9 @@ func (r *Replica) cutLogs(name string) (taken []logFile, err error) {
 	return taken, nil
 }
 
-// keepCopy copies a file into a directory, which it creates if necessary. It returns when the copy
-// is on disk.
-func keepCopy(fs vfs.FS, file, dir string) error {
+// copyIntoDir copies a file into a directory, which it creates if necessary. It returns when the
+// copy is on disk.
+func copyIntoDir(fs vfs.FS, file, dir string) error {
 	if err := fs.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -274,18 +287,19 @@ func keepCopy(fs vfs.FS, file, dir string) error {
 		syncDir(fs, fs.PathDir(dir)))
 }
 
-// applyAgain applies the records that cutLogs has removed from logs. It skips logs that the engine
-// did not read, because their changes are already in tables.
-func applyAgain(kv *pebbleKV, taken []logFile) error {
+// replayLogRecords applies the records that truncateLogs has removed from logs. It skips logs that
+// the engine did not read, because their changes are already in tables.
+func replayLogRecords(kv *pebbleKV, taken []logFile) error {
 	var records [][]byte
 	for _, l := range taken {
 		if _, needed := kv.disk.logs.Load(l.name); needed {
-			records = append(records, l.later...)
+			records = append(records, l.laterRecords...)
 		}
 	}
+
 	for _, record := range records {
 		var b Batch
-		if err := eachBatchEntry(record, func(e entry) bool {
+		if err := eachBatchEntry(record, func(e engineEntry) bool {
 			if e.deleted {
 				b.Delete(e.key)
 			} else {
@@ -299,6 +313,7 @@ func applyAgain(kv *pebbleKV, taken []logFile) error {
 			return err
 		}
 	}
+
 	var end Batch
 	end.Set(flushedKey, nil)
 	return kv.Apply(&end, true)

@@ -17,8 +17,8 @@ import (
 	"cartwheel/store"
 )
 
-// contentOf reads a file.
-func contentOf(t testing.TB, fs vfs.FS, file string) []byte {
+// readTestFile reads a file.
+func readTestFile(t testing.TB, fs vfs.FS, file string) []byte {
 	t.Helper()
 	f, err := fs.Open(file)
 	if err != nil {
@@ -67,11 +67,13 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 	for i := range keys {
 		keys[i] = store.Key(fmt.Sprintf("%0*d", 4+i%4, i))
 	}
+
 	for _, end := range []string{"closed", "killed"} {
 		t.Run(end, func(t *testing.T) {
 			ctx := t.Context()
 			d, peer := newDisk("a"), newDisk("b").open(t)
 			defer closeReplica(t, peer)
+
 			r := d.open(t)
 			for i := range 3 * len(keys) {
 				key := keys[i%len(keys)]
@@ -83,6 +85,7 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 					}
 				}
 			}
+
 			// damage at the very end of a log looks like a write that was cut off
 			if err := r.KeepHistory(ctx, []byte("layouts")); err != nil {
 				t.Fatal(err)
@@ -92,12 +95,13 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 			} else {
 				d.crash(t, r)
 			}
-			want := peer.TreeRoots(everything)
+
+			want := peer.TreeRoots(anyPartition)
 			files, hit := filesOf(t, d.fs), map[string]int{}
 			rnd := rand.New(rand.NewPCG(7, 7))
 			for n := range 3 * len(files) {
 				file := files[n%len(files)]
-				whole := contentOf(t, d.fs, file)
+				whole := readTestFile(t, d.fs, file)
 				at := rnd.IntN(8 * len(whole))
 				wrong := &disk{name: "a", fs: d.fs.CrashClone(vfs.CrashCloneCfg{}), life: 9}
 				b := bytes.Clone(whole)
@@ -109,37 +113,42 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 					t.Fatalf("%s: %v", what, err)
 				}
 				kind := strings.TrimLeft(path.Base(file), "0123456789")
+
 				// Restart the node whenever a check finds a damaged table.
 				for n := 0; ; n++ {
 					if _, err := r.CheckTrees(ctx); err != nil && !errors.Is(err, store.ErrCorrupt) {
-						t.Fatalf("%s: %v", what, err)
+						t.Fatalf("%s: CheckTrees = %v, want nil or ErrCorrupt", what, err)
 					}
-					lost := restore(t, what, r, peer, keys, hit, kind)
+					lost := restoreFromPeer(t, what, r, peer, keys, hit, kind)
 					if kind == ".log" && lost > 1 { // one flipped bit damages one write
 						t.Fatalf("%s: %d records were lost", what, lost)
 					}
-					if len(r.damage.of("")) == 0 {
+					if len(r.damage.damagedTables("")) == 0 {
 						break
 					}
 					if n > 3 {
-						t.Fatalf("%s: still damaged after %d starts: %v", what, n, r.damage.of(""))
+						t.Fatalf("%s: still damaged after %d starts: %v", what, n, r.damage.damagedTables(""))
 					}
 					closeReplica(t, r)
 					r = wrong.open(t)
 				}
-				if got := r.TreeRoots(everything); !slices.Equal(got, want) {
+
+				if got := r.TreeRoots(anyPartition); !slices.Equal(got, want) {
 					t.Fatalf("%s: trees differ after the repair", what)
 				}
+
 				for _, p := range r.Lost() {
 					if err := r.Recovered(ctx, p, false); err != nil {
 						t.Fatalf("%s: %v", what, err)
 					}
 				}
+
 				if c := mustCheck(t, r); c.Drift()+c.Damaged > 0 {
 					t.Fatalf("%s: check after the repair: %+v", what, c)
 				}
 				closeReplica(t, r)
 			}
+
 			t.Log("mended:", hit)
 			if hit[".sst"] == 0 || end == "killed" && hit[".log"] == 0 {
 				t.Error("no damage was met")
@@ -148,16 +157,16 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 	}
 }
 
-// restore compares all records with the peer's, and merges the peer's copy of each one that is
-// reported as damaged. It returns how many were missing.
-func restore(t testing.TB, what string, r, peer *Replica, keys []store.Key, hit map[string]int,
-	kind string,
+// restoreFromPeer compares all records with the peer's, and merges the peer's copy of each one that
+// is reported as damaged. It returns how many were missing.
+func restoreFromPeer(
+	t testing.TB, what string, r, peer *Replica, keys []store.Key, hit map[string]int, kind string,
 ) (lost int) {
 	t.Helper()
 	ctx := context.Background()
 	for _, key := range keys {
 		theirs := mustRecord(t, peer, key)
-		got, err := r.Get(ctx, part(key), key)
+		got, err := r.Get(ctx, partitionOf(key), key)
 		if err == nil && got.Equal(theirs) {
 			continue
 		}
@@ -168,7 +177,7 @@ func restore(t testing.TB, what string, r, peer *Replica, keys []store.Key, hit 
 		if mustMerge(t, r, key, "", theirs) {
 			lost++
 		}
-		if _, err := r.Restore(ctx, part(key), key, "b", []store.NodeID{"b"}); err != nil {
+		if _, err := r.Restore(ctx, partitionOf(key), key, "b", []store.NodeID{"b"}); err != nil {
 			t.Fatalf("%s: restore %q: %v", what, key, err)
 		}
 	}
@@ -183,17 +192,19 @@ func TestDamagedLogNumberIsNoEndMarker(t *testing.T) {
 	for i := range 20 {
 		mustPut(t, r, "a", "", i, mustRecord(t, r, "a").Vector)
 	}
+
 	closeReplica(t, r)
 	const file = "node/data/000002.log"
-	b := contentOf(t, d.fs, file)
+	b := readTestFile(t, d.fs, file)
 	l := logFile{number: 2}
 	first, ok := l.chunkAt(b, 0)
 	if !ok || b[first.end+7] != 2 {
 		t.Fatalf("no second chunk at %d", first.end)
 	}
+
 	b[first.end+7] = 3
 	if err := l.scan(bytes.NewReader(b)); err != nil || !l.corrupted || l.end != int64(first.end) ||
-		len(l.later) < 20 {
-		t.Errorf("ends at %d, rotten %v, %d later records, %v", l.end, l.corrupted, len(l.later), err)
+		len(l.laterRecords) < 20 {
+		t.Errorf("ends at %d, rotten %v, %d later records, %v", l.end, l.corrupted, len(l.laterRecords), err)
 	}
 }

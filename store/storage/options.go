@@ -70,6 +70,7 @@ func (o Options) withDefaults() Options {
 	if o.Clock == nil {
 		o.Clock = clock.System
 	}
+
 	if o.Expiry == nil {
 		o.Expiry = localClock{o.Clock}
 	}
@@ -79,6 +80,7 @@ func (o Options) withDefaults() Options {
 	if o.HintSizeBytesMax == 0 {
 		o.HintSizeBytesMax = 1 << 30
 	}
+
 	if o.HintTargetSizeBytesMax == 0 {
 		o.HintTargetSizeBytesMax = o.HintSizeBytesMax / 2
 	}
@@ -88,6 +90,7 @@ func (o Options) withDefaults() Options {
 	if o.Admit == nil {
 		o.Admit = func(ctx context.Context, _ int) error { return ctx.Err() }
 	}
+
 	if o.OnStall == nil {
 		o.OnStall = func(bool) {}
 	}

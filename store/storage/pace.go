@@ -19,32 +19,36 @@ const (
 	paceNoPauses = 8
 )
 
-// A pacer adds pauses while the engine writes tables, so that requests need not wait for it.
+// A tableWritePacer adds pauses while the engine writes tables, so that requests need not wait for
+// it.
 //
 // A flush or a compaction computes for 10 to 100 ms. If that keeps all processors busy, the Go
 // scheduler lets it run for 10 ms at a time, and looks at neither the network nor timers
 // meanwhile. A put makes several hops and can be delayed at each. So the writer of a table pauses
 // after every few keys. The pauses become shorter when more tables wait for compaction. There are
 // none while the engine stalls writes.
-type pacer struct {
+type tableWritePacer struct {
 	pause        func(time.Duration)
 	memtableSize uint64
 	db           atomic.Pointer[pebble.DB] // nil until it is open
 	urgent       atomic.Int32              // above 0: no pauses
 }
 
-// table returns a collector whose only job is to pause. Pebble calls it for each key of a new
-// table. (Its purpose in Pebble is to collect properties of blocks.)
-func (p *pacer) table() pebble.BlockPropertyCollector { return &pacedTable{pacer: p} }
+// newCollector returns a collector whose only job is to pause. Pebble calls it for each key of a
+// new table. (Its purpose in Pebble is to collect properties of blocks.)
+func (p *tableWritePacer) newCollector() pebble.BlockPropertyCollector {
+	return &pacingCollector{pacer: p}
+}
 
-// pauseFor returns the length of a pause, given the number of sublevels that wait for compaction.
-func pauseFor(waiting int) time.Duration {
+// pauseForBacklog returns the length of a pause, given the number of sublevels that wait for
+// compaction.
+func pauseForBacklog(waiting int) time.Duration {
 	left := min(max(paceNoPauses-waiting, 0), paceNoPauses-paceWaiting)
 	return pacePause * time.Duration(left) / (paceNoPauses - paceWaiting)
 }
 
-type pacedTable struct {
-	pacer  *pacer
+type pacingCollector struct {
+	pacer  *tableWritePacer
 	keys   int // since the last pause
 	pauses int
 	pause  time.Duration
@@ -52,13 +56,13 @@ type pacedTable struct {
 }
 
 // AddPointKey pauses after every paceKeys keys.
-func (t *pacedTable) AddPointKey(pebble.InternalKey, []byte) error {
+func (t *pacingCollector) AddPointKey(pebble.InternalKey, []byte) error {
 	if t.keys++; t.keys < paceKeys {
 		return nil
 	}
 	t.keys = 0
 	if t.pauses%paceLook == 0 {
-		t.adjust()
+		t.adjustPause()
 	}
 	t.pauses++
 	if t.pause > 0 && t.pacer.urgent.Load() == 0 {
@@ -67,8 +71,8 @@ func (t *pacedTable) AddPointKey(pebble.InternalKey, []byte) error {
 	return nil
 }
 
-// adjust updates the length of the pauses.
-func (t *pacedTable) adjust() {
+// adjustPause updates the length of the pauses.
+func (t *pacingCollector) adjustPause() {
 	db := t.pacer.db.Load()
 	if db == nil {
 		return
@@ -77,20 +81,20 @@ func (t *pacedTable) adjust() {
 	if t.pauses == 0 {
 		t.logged = m.WAL.BytesIn
 	}
-	t.pause = pauseFor(int(m.Levels[0].Sublevels))
+	t.pause = pauseForBacklog(int(m.Levels[0].Sublevels))
 	// writes come so fast that the next memtable would fill up before this table is done
 	if m.WAL.BytesIn-t.logged > t.pacer.memtableSize/4 {
 		t.pause = 0
 	}
 }
 
-func (*pacedTable) Name() string {
+func (*pacingCollector) Name() string {
 	return "cartwheel.pace"
 }
-func (*pacedTable) AddRangeKeys(sstable.Span) error                        { return nil }
-func (*pacedTable) AddCollectedWithSuffixReplacement(_, _, _ []byte) error { return nil }
-func (*pacedTable) SupportsSuffixReplacement() bool                        { return true }
-func (*pacedTable) FinishDataBlock(b []byte) ([]byte, error)               { return b, nil }
-func (*pacedTable) AddPrevDataBlockToIndexBlock()                          {}
-func (*pacedTable) FinishIndexBlock(b []byte) ([]byte, error)              { return b, nil }
-func (*pacedTable) FinishTable(b []byte) ([]byte, error)                   { return b, nil }
+func (*pacingCollector) AddRangeKeys(sstable.Span) error                        { return nil }
+func (*pacingCollector) AddCollectedWithSuffixReplacement(_, _, _ []byte) error { return nil }
+func (*pacingCollector) SupportsSuffixReplacement() bool                        { return true }
+func (*pacingCollector) FinishDataBlock(b []byte) ([]byte, error)               { return b, nil }
+func (*pacingCollector) AddPrevDataBlockToIndexBlock()                          {}
+func (*pacingCollector) FinishIndexBlock(b []byte) ([]byte, error)              { return b, nil }
+func (*pacingCollector) FinishTable(b []byte) ([]byte, error)                   { return b, nil }

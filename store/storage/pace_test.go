@@ -10,7 +10,7 @@ import (
 func TestPausesShrinkWithCompactionBacklog(t *testing.T) {
 	got := ""
 	for waiting := range 10 {
-		got += fmt.Sprint(pauseFor(waiting), " ")
+		got += fmt.Sprint(pauseForBacklog(waiting), " ")
 	}
 	if want := "1ms 1ms 1ms 1ms 1ms 750µs 500µs 250µs 0s 0s "; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -35,6 +35,7 @@ func TestTablesAreWrittenWithPausesUnlessWritesWait(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+
 			kv.pacer.urgent.Add(c.urgent)
 			if err := kv.db.Flush(); err != nil {
 				t.Fatal(err)
@@ -42,6 +43,7 @@ func TestTablesAreWrittenWithPausesUnlessWritesWait(t *testing.T) {
 			if n := pauses.Load(); n > 0 != c.want {
 				t.Errorf("%d pauses, want some: %t", n, c.want)
 			}
+
 			for i := range 20 {
 				if _, ok, err := kv.Get(fmt.Appendf(nil, "k7-%d", i)); !ok || err != nil {
 					t.Errorf("a key of the table: %t, %v", ok, err)

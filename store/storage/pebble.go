@@ -90,34 +90,35 @@ func (o PebbleOptions) withDefaults() PebbleOptions {
 	if o.OnDamage == nil {
 		o.OnDamage = func(string) {}
 	}
+
 	o.MemtableSizeBytes = cmp.Or(o.MemtableSizeBytes, MemtableSizeBytesDefault)
 	o.CacheSizeBytes = cmp.Or(o.CacheSizeBytes, CacheSizeBytesDefault)
 	return o
 }
 
 func (o PebbleOptions) validate() error {
-	within := func(name string, n, least, most int) error {
+	checkRange := func(name string, n, least, most int) error {
 		if n >= least && n <= most {
 			return nil
 		}
-		return fmt.Errorf("%s of %d bytes, want %d to %d: %w", name, n, least, most,
-			store.ErrInvalid)
+		return fmt.Errorf("%s of %d bytes, want %d to %d: %w", name, n, least, most, store.ErrInvalid)
 	}
+
 	var err error
 	if o.GroupCommit < 0 || o.GroupCommit > GroupCommitMax {
-		err = fmt.Errorf("syncs %v apart, want 0 to %v: %w", o.GroupCommit, GroupCommitMax,
-			store.ErrInvalid)
+		err = fmt.Errorf("syncs %v apart, want 0 to %v: %w", o.GroupCommit, GroupCommitMax, store.ErrInvalid)
 	}
+
 	return errors.Join(
 		err,
-		within("a memtable", o.MemtableSizeBytes, MemtableSizeBytesMin, MemtableSizeBytesMax),
-		within("a cache", o.CacheSizeBytes, CacheSizeBytesMin, CacheSizeBytesMax),
+		checkRange("a memtable", o.MemtableSizeBytes, MemtableSizeBytesMin, MemtableSizeBytesMax),
+		checkRange("a cache", o.CacheSizeBytes, CacheSizeBytesMin, CacheSizeBytesMax),
 	)
 }
 
-// blocksAndMemtables returns the size of a cache that has CacheSizeBytes for blocks: Pebble counts
+// totalCacheSize returns the size of a cache that has CacheSizeBytes for blocks: Pebble counts
 // its memtables, of which there can be two, as part of the cache.
-func (o PebbleOptions) blocksAndMemtables() int64 {
+func (o PebbleOptions) totalCacheSize() int64 {
 	if o.CacheSizeBytes == CacheSizeBytesMin {
 		return CacheSizeBytesMin // no blocks fit even if there is only one memtable
 	}
@@ -132,7 +133,7 @@ func OpenPebble(o PebbleOptions) (KV, error) {
 		return nil, err
 	}
 	if o.ShareSyncs {
-		return shareSyncs(kv, nil), nil
+		return withGroupCommit(kv, nil), nil
 	}
 	return kv, nil
 }
@@ -142,34 +143,37 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("open %s: %w", o.Dir, err)
 	}
+
 	k := &pebbleKV{
 		log:  &pebbleLogger{log: o.Logger.With("component", "pebble", "dir", o.Dir)},
-		disk: newHaltFS(o.FS, o.Dir, o.OnHalt), onStall: o.OnStall,
+		disk: newHaltOnErrorFS(o.FS, o.Dir, o.OnHalt), onStall: o.OnStall,
 	}
 	if err := k.lockDir(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("open %s: %w", o.Dir, err)
 	}
-	cache := pebble.NewCache(o.blocksAndMemtables())
-	defer cache.Unref()   // the instance holds its own reference
+	cache := pebble.NewCache(o.totalCacheSize())
+	defer cache.Unref() // the instance holds its own reference
+
 	k.disk.waiting.Add(1) // Open may wait for compactions
 	var tables []func() pebble.BlockPropertyCollector
 	if o.Pause != nil {
 		k.pacer.pause, k.pacer.memtableSize = o.Pause, uint64(o.MemtableSizeBytes)
-		tables = append(tables, k.pacer.table)
+		tables = append(tables, k.pacer.newCollector)
 	}
+
 	k.opts = &pebble.Options{
 		Lock:                        k.lock,
 		FS:                          k.disk,
 		Cache:                       cache,
 		MemTableSize:                uint64(o.MemtableSizeBytes),
 		MemTableStopWritesThreshold: memtablesMax,
-		L0StopWritesThreshold:       math.MaxInt32, // see awaitRoom
+		L0StopWritesThreshold:       math.MaxInt32, // see waitForCompactions
 		MaxOpenFiles:                openFilesMax,
 		FormatMajorVersion:          engineFormat,
 		Logger:                      k.log,
 		EventListener: &pebble.EventListener{
-			WriteStallBegin: func(pebble.WriteStallBeginInfo) { k.stall(true) },
-			WriteStallEnd:   func() { k.stall(false) },
+			WriteStallBegin: func(pebble.WriteStallBeginInfo) { k.reportStall(true) },
+			WriteStallEnd:   func() { k.reportStall(false) },
 			FlushEnd:        func(pebble.FlushInfo) { k.flushes.Add(1) },
 			// without this handler, the engine treats a damaged table as a fatal error
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
@@ -186,20 +190,22 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		// the statistics help compactions only in much larger databases
 		DisableTableStats: true,
 	}
-	k.opts.Experimental.CompactionScheduler = newScheduler(&k.damaged)
+
+	k.opts.Experimental.CompactionScheduler = newCompactionScheduler(&k.damaged)
 	db, err := pebble.Open(o.Dir, k.opts)
 	k.disk.waiting.Add(-1)
 	if err != nil {
 		close(k.disk.closing) // a compaction may be waiting
 	}
-	// haltFS hides write errors from the engine
-	if halted := k.disk.halted(); halted != nil {
+
+	// haltOnErrorFS hides write errors from the engine
+	if haltErr := k.disk.haltError(); haltErr != nil {
 		if err == nil {
 			close(k.disk.closing)
 			k.pacer.urgent.Add(1)
 			_ = db.Close() // nothing was acknowledged yet
 		}
-		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(halted, k.unlock()))
+		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(haltErr, k.unlock()))
 	}
 	if err != nil {
 		if !isSystemError(err) {
@@ -207,6 +213,7 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		}
 		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(err, k.unlock()))
 	}
+
 	k.db = db
 	k.pacer.db.Store(db)
 	return k, nil
@@ -218,17 +225,19 @@ func (k *pebbleKV) lockDir(fs vfs.FS, dir string) error {
 	if _, err := fs.Stat(dir); errors.Is(err, iofs.ErrNotExist) {
 		return nil
 	}
+
 	var err error
 	if k.lock, err = pebble.LockDirectory(dir, fs); err != nil {
 		return fmt.Errorf("another process uses it: %w", err)
 	}
+
 	found, err := pebble.Peek(dir, fs)
 	if err == nil && found.FormatMajorVersion > engineFormat {
 		err = fmt.Errorf("a newer release has written it, in format %d, and this one reads up to %d: %w",
 			found.FormatMajorVersion, engineFormat, store.ErrInvalid)
 	}
 	if err == nil && !found.Exists {
-		err = checkEmpty(fs, dir)
+		err = checkNoDatabaseFiles(fs, dir)
 	}
 	if err != nil {
 		return errors.Join(err, k.unlock())
@@ -236,12 +245,12 @@ func (k *pebbleKV) lockDir(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// checkEmpty fails with store.ErrCorrupt if a directory without a current manifest has tables or
-// logs. The engine would create a new database there, and delete them as obsolete.
-func checkEmpty(fs vfs.FS, dir string) error {
+// checkNoDatabaseFiles fails with store.ErrCorrupt if a directory without a current manifest has
+// tables or logs. The engine would create a new database there, and delete them as obsolete.
+func checkNoDatabaseFiles(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if slices.ContainsFunc(names, func(name string) bool {
-		return strings.HasSuffix(name, tables) || logNumber(name) != 0
+		return strings.HasSuffix(name, tableSuffix) || logNumber(name) != 0
 	}) {
 		return fmt.Errorf("the marker of the current manifest is missing: %w", store.ErrCorrupt)
 	}
@@ -267,19 +276,19 @@ type pebbleKV struct {
 	db   *pebble.DB
 	opts *pebble.Options
 	log  *pebbleLogger
-	disk *haltFS
+	disk *haltOnErrorFS
 
 	damaged atomic.Bool // set once a damaged table was found
-	pacer   pacer
+	pacer   tableWritePacer
 
 	onStall func(begins bool)
 	// flushes so far, and how many there were when level 0 was last found to have room
 	flushes, roomAt atomic.Uint64
 }
 
-// failed returns the error after which no write is accepted: a write error of the disk, or an
+// fatalError returns the error after which no write is accepted: a write error of the disk, or an
 // error that the engine calls fatal.
-func (k *pebbleKV) failed() error { return cmp.Or(k.disk.halted(), k.log.fatal()) }
+func (k *pebbleKV) fatalError() error { return cmp.Or(k.disk.haltError(), k.log.fatalError()) }
 
 func (k *pebbleKV) Get(key []byte) ([]byte, bool, error) {
 	value, closer, err := k.db.Get(key)
@@ -287,7 +296,7 @@ func (k *pebbleKV) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, nil
 	}
 	if err != nil {
-		return nil, false, fmt.Errorf("get %x: %w", key, corrupt(err))
+		return nil, false, fmt.Errorf("get %x: %w", key, wrapCorruption(err))
 	}
 	out := append([]byte(nil), value...)
 	if err := closer.Close(); err != nil {
@@ -296,8 +305,8 @@ func (k *pebbleKV) Get(key []byte) ([]byte, bool, error) {
 	return out, true, nil
 }
 
-// corrupt adds store.ErrCorrupt to an error of the engine that reports damaged files.
-func corrupt(err error) error {
+// wrapCorruption adds store.ErrCorrupt to an error of the engine that reports damaged files.
+func wrapCorruption(err error) error {
 	if pebble.IsCorruptionError(err) {
 		return fmt.Errorf("%w: %w", store.ErrCorrupt, err)
 	}
@@ -305,12 +314,14 @@ func corrupt(err error) error {
 }
 
 func (k *pebbleKV) Apply(b *Batch, sync bool) error {
-	k.disk.waiting.Add(1) // must come before the check for the error, see haltFS.Create
+	k.disk.waiting.Add(1) // must come before the check for the error, see haltOnErrorFS.Create
 	defer k.disk.waiting.Add(-1)
-	k.awaitRoom()
-	if err := k.failed(); err != nil {
+
+	k.waitForCompactions()
+	if err := k.fatalError(); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
+
 	batch := k.db.NewBatch()
 	var err error
 	b.Changes(func(key, value []byte, deleted bool) {
@@ -323,12 +334,14 @@ func (k *pebbleKV) Apply(b *Batch, sync bool) error {
 	if err != nil {
 		return fmt.Errorf("apply: %w", errors.Join(err, batch.Close()))
 	}
+
 	opts := pebble.NoSync
 	if sync {
 		opts = pebble.Sync
 	}
+
 	// Commit returns nil even if the log could not be written.
-	if err := errors.Join(batch.Commit(opts), k.failed()); err != nil {
+	if err := errors.Join(batch.Commit(opts), k.fatalError()); err != nil {
 		// the engine may still use the batch, so leave it to the garbage collector
 		return fmt.Errorf("apply: %w", err)
 	}
@@ -341,7 +354,7 @@ func (k *pebbleKV) Apply(b *Batch, sync bool) error {
 func (k *pebbleKV) Flush() error {
 	k.disk.waiting.Add(1) // as in Apply
 	defer k.disk.waiting.Add(-1)
-	err := k.failed()
+	err := k.fatalError()
 	if err == nil {
 		_, err = k.db.AsyncFlush()
 	}
@@ -354,24 +367,25 @@ func (k *pebbleKV) Flush() error {
 func (k *pebbleKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) (err error) {
 	it, err := k.db.NewIter(&pebble.IterOptions{LowerBound: lo, UpperBound: hi})
 	if err != nil {
-		return fmt.Errorf("scan: %w", corrupt(err))
+		return fmt.Errorf("scan: %w", wrapCorruption(err))
 	}
 	defer func() {
 		// Close returns the iterator's error again
 		if cerr := it.Close(); cerr != nil && err == nil {
-			err = fmt.Errorf("scan: %w", corrupt(cerr))
+			err = fmt.Errorf("scan: %w", wrapCorruption(cerr))
 		}
 	}()
+
 	for ok := it.First(); ok; ok = it.Next() {
 		value, verr := it.ValueAndErr()
 		if verr != nil {
-			return fmt.Errorf("scan: %w", corrupt(verr))
+			return fmt.Errorf("scan: %w", wrapCorruption(verr))
 		}
 		if !fn(it.Key(), value) {
 			return nil
 		}
 	}
-	return corrupt(it.Error())
+	return wrapCorruption(it.Error())
 }
 
 // Close ignores write errors that happen only now. All synced writes are on disk, and nothing else
@@ -384,14 +398,14 @@ func (k *pebbleKV) Close() error {
 
 // A pebbleLogger forwards log messages and remembers the first fatal error. Pebble calls Fatalf
 // when it cannot continue, and expects the process to exit. Here the instance only stops accepting
-// writes. Disk errors do not get this far, see haltFS.
+// writes. Disk errors do not get this far, see haltOnErrorFS.
 type pebbleLogger struct {
-	log   *slog.Logger
-	first atomic.Pointer[error]
+	log        *slog.Logger
+	firstFatal atomic.Pointer[error]
 }
 
-func (l *pebbleLogger) fatal() error {
-	if err := l.first.Load(); err != nil {
+func (l *pebbleLogger) fatalError() error {
+	if err := l.firstFatal.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -412,6 +426,6 @@ func (l *pebbleLogger) Errorf(format string, args ...any) {
 // Fatalf logs and remembers errors after which the engine cannot continue.
 func (l *pebbleLogger) Fatalf(format string, args ...any) {
 	err := fmt.Errorf(format, args...)
-	l.first.CompareAndSwap(nil, &err)
+	l.firstFatal.CompareAndSwap(nil, &err)
 	l.log.Error("engine failed", "err", err)
 }

@@ -16,7 +16,7 @@ import (
 
 // Without a cache, every read goes to the tables on disk and returns the same data. With the
 // default cache, each block is read once.
-func TestADatabaseReadsItsTables(t *testing.T) {
+func TestDatabaseReadsItsTables(t *testing.T) {
 	const size = 1 << 20
 	for _, c := range []struct {
 		cacheSizeBytes int
@@ -26,6 +26,7 @@ func TestADatabaseReadsItsTables(t *testing.T) {
 			MemtableSizeBytes: size,
 			CacheSizeBytes:    c.cacheSizeBytes,
 		})
+
 		value := make([]byte, 1<<10)
 		for i := range 2 * size / len(value) {
 			b := &Batch{}
@@ -34,10 +35,12 @@ func TestADatabaseReadsItsTables(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		// compact now, so that no table changes during the reads
 		if err := kv.db.Compact(t.Context(), []byte("k"), []byte("l"), false); err != nil {
 			t.Fatal(err)
 		}
+
 		var before int64
 		for range 2 {
 			before = kv.db.Metrics().BlockCache.Misses
@@ -48,8 +51,8 @@ func TestADatabaseReadsItsTables(t *testing.T) {
 				}
 			}
 		}
-		if missed := kv.db.Metrics().BlockCache.Misses - before; missed < c.least ||
-			missed > c.most {
+
+		if missed := kv.db.Metrics().BlockCache.Misses - before; missed < c.least || missed > c.most {
 			t.Errorf("a cache of %d bytes: 400 reads took %d blocks from the disk, want %d to %d",
 				c.cacheSizeBytes, missed, c.least, c.most)
 		}
@@ -92,7 +95,7 @@ func TestWritesOfAGroupShareASync(t *testing.T) {
 	})
 }
 
-func TestATableIsNotReadForAKeyThatItDoesNotHave(t *testing.T) {
+func TestTableIsNotReadForAKeyThatItDoesNotHave(t *testing.T) {
 	kv := openTestPebble(t, PebbleOptions{})
 	b := &Batch{}
 	for i := range 100 {
@@ -101,9 +104,10 @@ func TestATableIsNotReadForAKeyThatItDoesNotHave(t *testing.T) {
 	if err := errors.Join(kv.Apply(b, false), kv.db.Flush()); err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range 99 {
 		if _, ok, err := kv.Get(fmt.Appendf(nil, "k%04d", 2*i+1)); ok || err != nil {
-			t.Fatalf("key %d: %t, %v", 2*i+1, ok, err)
+			t.Fatalf("key %d: %t, %v; want not found", 2*i+1, ok, err)
 		}
 	}
 	if spared := kv.db.Metrics().Filter.Hits; spared < 90 {

@@ -25,22 +25,22 @@ import (
 // If nothing was written since, and the old bytes can be read after all, the record was never
 // damaged on disk. It leaves the quarantine at once.
 type quarantine struct {
-	mu   sync.Mutex     // guards keys; never held during a wait
-	keys map[place]bool // value: whether a new record was started
+	mu   sync.Mutex            // guards keys; never held during a wait
+	keys map[partitionKey]bool // value: whether a new record was started
 }
 
 func (q *quarantine) has(p ring.Partition, key store.Key) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	_, in := q.keys[place{p, key}]
+	_, in := q.keys[partitionKey{p, key}]
 	return in
 }
 
-// untouched reports whether a record is in quarantine and was not written to since.
-func (q *quarantine) untouched(p ring.Partition, key store.Key) bool {
+// hasUnmodified reports whether a record is in quarantine and was not written to since.
+func (q *quarantine) hasUnmodified(p ring.Partition, key store.Key) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	overwritten, in := q.keys[place{p, key}]
+	overwritten, in := q.keys[partitionKey{p, key}]
 	return in && !overwritten
 }
 
@@ -48,15 +48,15 @@ func (q *quarantine) add(p ring.Partition, key store.Key, overwritten bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.keys == nil {
-		q.keys = map[place]bool{}
+		q.keys = map[partitionKey]bool{}
 	}
-	q.keys[place{p, key}] = overwritten
+	q.keys[partitionKey{p, key}] = overwritten
 }
 
 func (q *quarantine) remove(p ring.Partition, key store.Key) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	delete(q.keys, place{p, key})
+	delete(q.keys, partitionKey{p, key})
 }
 
 func (q *quarantine) size() int {
@@ -87,84 +87,86 @@ func (r *Replica) Unreadable() (all []Unreadable) {
 
 // loadQuarantine reads the quarantine at the start.
 func (r *Replica) loadQuarantine() error {
-	var bad error
+	var visitErr error
 	err := r.data.Scan(quarantinePrefix, prefixEnd(quarantinePrefix), func(at, b []byte) bool {
 		var p ring.Partition
 		var key store.Key
-		if p, key, bad = parseCursor(at[len(quarantinePrefix):]); bad != nil {
+		if p, key, visitErr = parseCursor(at[len(quarantinePrefix):]); visitErr != nil {
 			return false
 		}
-		r.quarantine.add(p, key, decodeNote(b).overwritten)
+		r.quarantine.add(p, key, decodeQuarantineNote(b).overwritten)
 		return true
 	})
-	if err = errors.Join(err, bad); err != nil {
+
+	if err = errors.Join(err, visitErr); err != nil {
 		return fmt.Errorf("load quarantine: %w", err)
 	}
 	return nil
 }
 
-// setAside puts a damaged record in quarantine and keeps its bytes for inspection. The caller must
-// have locked the key.
-func (r *Replica) setAside(p ring.Partition, key store.Key, damage error) error {
+// quarantineRecord puts a damaged record in quarantine and keeps its bytes for inspection. The
+// caller must have locked the key.
+func (r *Replica) quarantineRecord(p ring.Partition, key store.Key, cause error) error {
 	if r.quarantine.has(p, key) {
 		return nil
 	}
+
 	evidence, _, err := r.data.Get(dataKey(p, key))
 	if err != nil {
 		evidence = nil // the engine cannot read the damaged bytes
 	}
+
 	var b Batch
-	b.Set(quarantineKey(p, key), note{evidence: evidence}.encode())
-	if err := r.writeWithLeaves(&b, p, []newLeaf{{
-		key: key, sum: r.damagedSum(p, key),
+	b.Set(quarantineKey(p, key), quarantineNote{damagedBytes: evidence}.encode())
+	if err := r.writeWithLeaves(&b, p, []leafUpdate{{
+		key: key, sum: r.quarantinedLeaf(p, key),
 		quarantineChanges: true,
 	}}); err != nil {
 		return fmt.Errorf("quarantine a damaged record: %w", err)
 	}
+
 	r.quarantine.add(p, key, false)
-	r.log.Error("quarantined a damaged record until other owners restore it", "key", string(key),
-		"partition", p, "err", damage)
+	r.log.Error("quarantined a damaged record until other owners restore it",
+		"key", string(key), "partition", p, "err", cause)
 	return nil
 }
 
-// readmit ends the quarantine of a record that could be read after all and was not written to. The
-// caller must have locked the key.
-func (r *Replica) readmit(p ring.Partition, key store.Key, rec record) error {
+// endQuarantine ends the quarantine of a record that could be read after all and was not written
+// to. The caller must have locked the key.
+func (r *Replica) endQuarantine(p ring.Partition, key store.Key, rec record) error {
 	var b Batch
 	b.Delete(quarantineKey(p, key))
-	if err := r.writeWithLeaves(&b, p, []newLeaf{{
-		key: key, sum: sumOf(key, rec),
+	if err := r.writeWithLeaves(&b, p, []leafUpdate{{
+		key: key, sum: leafSum(key, rec),
 		quarantineChanges: true,
 	}}); err != nil {
 		return fmt.Errorf("end the quarantine of a readable record: %w", err)
 	}
 	r.quarantine.remove(p, key)
 	r.restored.Add(1)
-	r.log.Info("ended the quarantine of a record that is readable again", "key",
-		string(key), "partition", p)
+	r.log.Info("ended the quarantine of a record that is readable again", "key", string(key), "partition", p)
 	return nil
 }
 
 // markOverwritten must be called when a batch overwrites a record. If the record is in quarantine,
 // it adds a note to the batch that a new record has replaced the damaged one. Call begun once the
 // batch is on disk. The caller must have locked the key.
-func (r *Replica) markOverwritten(b *Batch, p ring.Partition, key store.Key,
-) (begun func(), err error) {
-	if !r.quarantine.untouched(p, key) {
+func (r *Replica) markOverwritten(b *Batch, p ring.Partition, key store.Key) (begun func(), err error) {
+	if !r.quarantine.hasUnmodified(p, key) {
 		return func() {}, nil
 	}
 	stored, _, err := r.data.Get(quarantineKey(p, key))
 	if err != nil {
 		return nil, err
 	}
-	n := decodeNote(stored)
+	n := decodeQuarantineNote(stored)
 	n.overwritten = true
 	b.Set(quarantineKey(p, key), n.encode())
 	return func() { r.quarantine.add(p, key, true) }, nil
 }
 
-// errDamaged is the error of reads of a record in quarantine.
-func errDamaged() error {
+// quarantinedError is the error of reads of a record in quarantine.
+func quarantinedError() error {
 	return fmt.Errorf("record was damaged and is not restored yet: %w", store.ErrCorrupt)
 }
 
@@ -172,99 +174,106 @@ func errDamaged() error {
 // the record. A record leaves quarantine once this was done for all owners. If no owner had a
 // copy, the damaged one was the only one, and it stays in quarantine. The exception is a record of
 // which no bytes were ever read: a damaged file also fails the reads of keys that it never had.
-func (r *Replica) Restore(ctx context.Context, p ring.Partition, key store.Key, from store.NodeID,
-	owners []store.NodeID,
+func (r *Replica) Restore(
+	ctx context.Context, p ring.Partition, key store.Key, from store.NodeID, owners []store.NodeID,
 ) (version.Set, error) {
-	leave, err := r.enter(ctx, p, key, from)
+	unlock, err := r.lockKey(ctx, p, key, from)
 	if err != nil {
 		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
 	}
-	defer leave()
-	c, err := r.loadOwn(p, key)
+	defer unlock()
+
+	c, err := r.loadOwnRecord(p, key)
 	if err != nil {
 		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
 	}
 	if !c.damaged {
 		return c.own.set, nil
 	}
+
 	at := quarantineKey(p, key)
 	stored, _, err := r.data.Get(at)
 	if err != nil {
 		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
 	}
-	n := decodeNote(stored)
-	if !slices.Contains(n.joined, from) {
-		n.joined = append(n.joined, from)
+
+	n := decodeQuarantineNote(stored)
+	if !slices.Contains(n.mergedOwners, from) {
+		n.mergedOwners = append(n.mergedOwners, from)
 	}
-	whole := !c.own.set.IsZero() || len(n.evidence) == 0 && r.quarantine.untouched(p, key)
+
+	whole := !c.own.set.IsZero() || len(n.damagedBytes) == 0 && r.quarantine.hasUnmodified(p, key)
 	for _, o := range owners {
-		whole = whole && slices.Contains(n.joined, o)
+		whole = whole && slices.Contains(n.mergedOwners, o)
 	}
+
 	var b Batch
 	if whole {
 		b.Delete(at)
-		if len(n.evidence) > 0 { // the other owners may have missed a write that these bytes have
-			b.Set(releasedKey(p, key), n.evidence)
+		if len(n.damagedBytes) > 0 { // the other owners may have missed a write that these bytes have
+			b.Set(releasedKey(p, key), n.damagedBytes)
 		}
 	} else {
 		b.Set(at, n.encode())
 	}
-	if err := r.writeWithLeaves(&b, p, []newLeaf{{
-		key: key, sum: sumOf(key, c.own),
+
+	if err := r.writeWithLeaves(&b, p, []leafUpdate{{
+		key: key, sum: leafSum(key, c.own),
 		quarantineChanges: whole,
 	}}); err != nil {
 		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
 	}
+
 	if whole {
 		r.quarantine.remove(p, key)
 		r.restored.Add(1)
-		r.log.Info("restored a damaged record", "key", string(key), "partition", p, "owners",
-			len(n.joined))
+		r.log.Info("restored a damaged record", "key", string(key), "partition", p, "owners", len(n.mergedOwners))
 	}
 	return c.own.set, nil
 }
 
-// damagedSum returns the leaf of a record in quarantine. It differs from the leaf of every other
-// node.
-func (r *Replica) damagedSum(p ring.Partition, key store.Key) merkle.Sum {
-	of := record{set: version.Set{Vector: version.Vector{{Actor: version.Actor{
+// quarantinedLeaf returns the leaf of a record in quarantine. It differs from the leaf of every
+// other node.
+func (r *Replica) quarantinedLeaf(p ring.Partition, key store.Key) merkle.Sum {
+	placeholder := record{set: version.Set{Vector: version.Vector{{Actor: version.Actor{
 		Node:  r.ids.node,
 		Epoch: uint64(p),
 	}}}}}
-	return sumOf("damaged "+key, of)
+	return leafSum("damaged "+key, placeholder)
 }
 
-// A note is the stored information about a record in quarantine.
-type note struct {
+// A quarantineNote is the stored information about a record in quarantine.
+type quarantineNote struct {
 	// a new record has replaced the damaged one
-	overwritten bool
-	joined      []store.NodeID // owners whose states were merged since
-	evidence    []byte         // the damaged bytes
+	overwritten  bool
+	mergedOwners []store.NodeID // owners whose states were merged since
+	damagedBytes []byte
 }
 
 // encode adds a checksum, because one wrong bit could turn an owner's name into another's.
-func (n note) encode() []byte {
+func (n quarantineNote) encode() []byte {
 	b := []byte{0}
 	if n.overwritten {
 		b[0] = 1
 	}
-	b = binary.AppendUvarint(b, uint64(len(n.joined)))
-	for _, id := range n.joined {
+	b = binary.AppendUvarint(b, uint64(len(n.mergedOwners)))
+	for _, id := range n.mergedOwners {
 		b = append(binary.AppendUvarint(b, uint64(len(id))), id...)
 	}
-	b = append(b, n.evidence...)
+	b = append(b, n.damagedBytes...)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// decodeNote parses a note. A damaged note counts as empty, so that all owners are asked again.
-func decodeNote(b []byte) (n note) {
-	nobody := note{overwritten: true}
-	if len(b) < 5 || b[0] > 1 || crc32.Checksum(b[:len(b)-4],
-		castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
+// decodeQuarantineNote parses a note. A damaged note counts as empty, so that all owners are asked
+// again.
+func decodeQuarantineNote(b []byte) (n quarantineNote) {
+	nobody := quarantineNote{overwritten: true}
+	if len(b) < 5 || b[0] > 1 || crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
 		return nobody
 	}
+
 	n.overwritten, b = b[0] == 1, b[1:len(b)-4]
-	next := func() uint64 {
+	readUvarint := func() uint64 {
 		v, size := binary.Uvarint(b)
 		if size <= 0 {
 			b = nil
@@ -273,14 +282,16 @@ func decodeNote(b []byte) (n note) {
 		b = b[size:]
 		return v
 	}
-	for range min(next(), ring.MembersMax) {
-		size := next()
+
+	for range min(readUvarint(), ring.MembersMax) {
+		size := readUvarint()
 		if size == 0 || size > uint64(len(b)) {
 			return nobody
 		}
-		n.joined = append(n.joined, store.NodeID(b[:size]))
+		n.mergedOwners = append(n.mergedOwners, store.NodeID(b[:size]))
 		b = b[size:]
 	}
-	n.evidence = slices.Clone(b)
+
+	n.damagedBytes = slices.Clone(b)
 	return n
 }

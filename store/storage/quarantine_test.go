@@ -12,14 +12,14 @@ import (
 
 // Reads of a corrupted record fail, also after a restart, until all other owners have sent their
 // copies. They never return "not found". Writes in the meantime are kept.
-func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
+func TestDamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 	ctx, key := context.Background(), store.Key("a")
-	p, owners := part(key), []store.NodeID{"b", "c"}
+	p, owners := partitionOf(key), []store.NodeID{"b", "c"}
 	d := newDisk("a")
 	r := d.open(t)
 	shared := mustPut(t, r, key, "", 1, nil) // c holds it, b does not
-	sum := r.TreeRoots(everything)
-	damage(t, r.data, dataKey(p, key))
+	sum := r.TreeRoots(anyPartition)
+	corruptValue(t, r.data, dataKey(p, key))
 
 	unreadable := func(when string) {
 		t.Helper()
@@ -28,13 +28,13 @@ func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 			"record": func() error { _, err := r.Record(ctx, p, key); return err },
 		} {
 			if err := read(); !errors.Is(err, store.ErrCorrupt) {
-				t.Errorf("%s: %s gave %v", when, name, err)
+				t.Errorf("%s: %s gave %v, want ErrCorrupt", when, name, err)
 			}
 		}
 		if r.Stats().SetAside != 1 {
 			t.Errorf("%s: %d records are set aside", when, r.Stats().SetAside)
 		}
-		if slices.Equal(r.TreeRoots(everything), sum) {
+		if slices.Equal(r.TreeRoots(anyPartition), sum) {
 			t.Errorf("%s: the hash tree shows nothing of it", when)
 		}
 	}
@@ -59,16 +59,16 @@ func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 	restore("b", version.Set{}) // it has never heard of the key
 	unreadable("after one of two owners")
 	d.crash(t, r)
-	r = open(t, d)
+	r = openReplica(t, d)
 	unreadable("after a loss of power")
 	if got := restore("c", shared); !got.HasWrite(writeID(1)) || !got.HasWrite(writeID(2)) {
-		t.Errorf("restored %v", got)
+		t.Errorf("restored %v, want writes 1 and 2", got)
 	}
 	if got := mustGet(t, r, key); !got.HasWrite(writeID(1)) || !got.HasWrite(writeID(2)) {
-		t.Errorf("read %v", got)
+		t.Errorf("read %v, want writes 1 and 2", got)
 	}
 	if s := r.Stats(); s.SetAside != 0 || s.Restored != 1 {
-		t.Errorf("counted %+v", s)
+		t.Errorf("counted %+v, want 1 restored and none in quarantine", s)
 	}
 	if kept, _, err := r.data.Get(releasedKey(p, key)); err != nil || len(kept) == 0 {
 		t.Errorf("the damaged bytes were not kept: %v", err)
@@ -82,11 +82,11 @@ func TestADamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 // the node no longer knows which events it has issued for the key.
 func TestRestoredRecordStartsNewActor(t *testing.T) {
 	ctx, key := context.Background(), store.Key("a")
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	first := mustPut(t, r, key, "", 1, nil)
-	damage(t, r.data, dataKey(part(key), key))
+	corruptValue(t, r.data, dataKey(partitionOf(key), key))
 	mustMerge(t, r, key, "", first)
-	if _, err := r.Restore(ctx, part(key), key, "b", []store.NodeID{"b"}); err != nil {
+	if _, err := r.Restore(ctx, partitionOf(key), key, "b", []store.NodeID{"b"}); err != nil {
 		t.Fatal(err)
 	}
 	second := mustPut(t, r, key, "", 2, nil)
@@ -97,62 +97,64 @@ func TestRestoredRecordStartsNewActor(t *testing.T) {
 
 // If no other owner has the key, the damaged copy was the only one. Answering "not found" would
 // make its loss permanent and silent.
-func TestTheOnlyCopyStaysInQuarantine(t *testing.T) {
+func TestOnlyCopyStaysInQuarantine(t *testing.T) {
 	ctx, key := context.Background(), store.Key("a")
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	mustPut(t, r, key, "", 1, nil)
-	damage(t, r.data, dataKey(part(key), key))
+	corruptValue(t, r.data, dataKey(partitionOf(key), key))
 	for _, from := range []store.NodeID{"b", "c"} {
 		mustMerge(t, r, key, "", version.Set{})
-		if _, err := r.Restore(ctx, part(key), key, from, []store.NodeID{"b", "c"}); err != nil {
+		if _, err := r.Restore(ctx, partitionOf(key), key, from, []store.NodeID{"b", "c"}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := r.Get(ctx, part(key), key); !errors.Is(err, store.ErrCorrupt) {
-		t.Errorf("got %v", err)
+	if _, err := r.Get(ctx, partitionOf(key), key); !errors.Is(err, store.ErrCorrupt) {
+		t.Errorf("got %v, want ErrCorrupt", err)
 	}
 }
 
-// A badBlock fails the reads of one key, whether or not the key exists.
-type badBlock struct {
+// An unreadableKeyKV fails the reads of one key, whether or not the key exists.
+type unreadableKeyKV struct {
 	KV
 	at []byte
 }
 
-func (b *badBlock) Get(at []byte) ([]byte, bool, error) {
-	if slices.Equal(at, b.at) {
+func (v *unreadableKeyKV) Get(at []byte) ([]byte, bool, error) {
+	if slices.Equal(at, v.at) {
 		return nil, false, store.ErrCorrupt
 	}
-	return b.KV.Get(at)
+	return v.KV.Get(at)
 }
 
-func TestAKeyThatNobodyWroteLeavesTheQuarantine(t *testing.T) {
+func TestKeyThatNobodyWroteLeavesTheQuarantine(t *testing.T) {
 	ctx, key := context.Background(), store.Key("a")
-	r := open(t, newDisk("a"))
-	file := &badBlock{r.data, dataKey(part(key), key)}
+	r := openReplica(t, newDisk("a"))
+	file := &unreadableKeyKV{r.data, dataKey(partitionOf(key), key)}
 	r.data = file
+
 	for _, from := range []store.NodeID{"b", "c"} {
-		if _, err := r.Get(ctx, part(key), key); !errors.Is(err, store.ErrCorrupt) {
+		if _, err := r.Get(ctx, partitionOf(key), key); !errors.Is(err, store.ErrCorrupt) {
 			t.Fatalf("before %s has answered: %v", from, err)
 		}
 		file.at = nil
-		if _, err := r.Restore(ctx, part(key), key, from, []store.NodeID{"b", "c"}); err != nil {
+		if _, err := r.Restore(ctx, partitionOf(key), key, from, []store.NodeID{"b", "c"}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := r.Get(ctx, part(key), key); err != nil || !got.IsZero() {
-		t.Errorf("got %v, %v", got, err)
+
+	if got, err := r.Get(ctx, partitionOf(key), key); err != nil || !got.IsZero() {
+		t.Errorf("got %v, %v; want an empty set", got, err)
 	}
 }
 
 func FuzzNotes(f *testing.F) {
-	f.Add(note{joined: []store.NodeID{"n1", "n2"}, evidence: []byte("bad")}.encode())
+	f.Add(quarantineNote{mergedOwners: []store.NodeID{"n1", "n2"}, damagedBytes: []byte("bad")}.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		n := decodeNote(b)
-		again := decodeNote(n.encode())
-		if !slices.Equal(n.joined, again.joined) || !slices.Equal(n.evidence, again.evidence) {
-			t.Errorf("%x: %+v, and then %+v", b, n, again)
+		n := decodeQuarantineNote(b)
+		again := decodeQuarantineNote(n.encode())
+		if !slices.Equal(n.mergedOwners, again.mergedOwners) || !slices.Equal(n.damagedBytes, again.damagedBytes) {
+			t.Errorf("%x: got %+v after a round trip, want %+v", b, again, n)
 		}
 	})
 }
@@ -163,19 +165,22 @@ func TestDamagedRecordsOfAFormerOwnerAreReleased(t *testing.T) {
 	ctx := context.Background()
 	d := newDisk("a")
 	r := d.open(t)
+
 	// keys of one partition
 	lost, since, whole := store.Key("aaaa"), store.Key("bbbb"), store.Key("cccc")
-	p := part(lost)
+	p := partitionOf(lost)
 	for i, key := range []store.Key{lost, since, whole} {
 		mustPut(t, r, key, "", 1+i, nil)
 	}
-	damage(t, r.data, dataKey(p, lost))
-	damage(t, r.data, dataKey(p, since))
+
+	corruptValue(t, r.data, dataKey(p, lost))
+	corruptValue(t, r.data, dataKey(p, since))
 	for _, key := range []store.Key{lost, since} {
 		if _, err := r.Get(ctx, p, key); !errors.Is(err, store.ErrCorrupt) {
-			t.Fatalf("%s: %v", key, err)
+			t.Fatalf("Get(%s) = %v, want ErrCorrupt", key, err)
 		}
 	}
+
 	mustPut(t, r, since, "", 9, nil)
 	if n, err := r.Release(ctx, p+1); n != 0 || err != nil {
 		t.Errorf("released %d of another partition, %v", n, err)
@@ -183,16 +188,17 @@ func TestDamagedRecordsOfAFormerOwnerAreReleased(t *testing.T) {
 	if n, err := r.Release(ctx, p); n != 2 || err != nil || r.Stats().SetAside != 0 {
 		t.Errorf("released %d, %v; %d are still set aside", n, err, r.Stats().SetAside)
 	}
+
 	closeReplica(t, r)
-	r = open(t, d)
+	r = openReplica(t, d)
 	for key, id := range map[store.Key]int{lost: 0, since: 9, whole: 3} {
 		set, err := r.Record(ctx, p, key)
 		if err != nil || set.IsZero() != (id == 0) || id != 0 && !set.HasWrite(writeID(id)) {
 			t.Errorf("%s: got %v, %v, want write %d", key, set, err, id)
 		}
 	}
-	if check := mustCheck(t, r); check.Damaged != 0 || check.Drift() != 0 ||
-		r.Stats().SetAside != 0 {
+
+	if check := mustCheck(t, r); check.Damaged != 0 || check.Drift() != 0 || r.Stats().SetAside != 0 {
 		t.Errorf("a check found %+v, %d set aside", check, r.Stats().SetAside)
 	}
 }

@@ -20,7 +20,7 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// A tenure allows a node to issue further dots of one actor for one record.
+// An actorTenure allows a node to issue further dots of one actor for one record.
 //
 // An entry {actor: n} in a vector claims knowledge of *all* events of the actor for the key up to
 // n. If a copy has the entry but not the version, the version was superseded, and Merge drops it
@@ -32,20 +32,20 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // the network, and it is deleted with the record. It becomes invalid when the node number or the
 // incarnation changes. Without a valid tenure the next event starts a new actor. That costs one
 // vector entry; continuing an actor by mistake would lose acknowledged writes.
-type tenure struct {
+type actorTenure struct {
 	node        uint64
 	incarnation uint64
 	epoch       uint64 // 0: none, because Merge created the record
 }
 
-// valid reports whether the node may continue the actor of t.
-func (t tenure) valid(life Identity) bool {
-	return t.epoch != 0 && t.node == life.Node && t.incarnation == life.Incarnation
+// isValidFor reports whether the node may continue the actor of t.
+func (t actorTenure) isValidFor(identity Identity) bool {
+	return t.epoch != 0 && t.node == identity.Node && t.incarnation == identity.Incarnation
 }
 
 // A record is the value stored under one database key.
 type record struct {
-	tenure tenure
+	tenure actorTenure
 	set    version.Set
 	// pruned has the entries that all owners have removed from the set's vector. The floor of a
 	// session may still contain them (see [Replica.Recall]). They are local to this node: hashes
@@ -53,9 +53,9 @@ type record struct {
 	pruned version.Vector
 }
 
-// prunedIn returns the entries of a client's context that were pruned from this record, and that a
-// put would add to its vector again.
-func (r record) prunedIn(past version.Vector) (out version.Vector) {
+// prunedEntriesIn returns the entries of a client's context that were pruned from this record, and
+// that a put would add to its vector again.
+func (r record) prunedEntriesIn(past version.Vector) (out version.Vector) {
 	for _, d := range past {
 		if r.pruned.Covers(d) && r.set.Vector.At(d.Actor) == 0 {
 			out = append(out, d)
@@ -68,12 +68,11 @@ func (r record) prunedIn(past version.Vector) (out version.Vector) {
 // for example those of an archive. They then come back into the vector, so that other copies learn
 // of them.
 func (r record) merge(s version.Set) version.Set {
-	return version.Set{Vector: r.set.Vector.Join(s.Vector), Versions: version.Merge(r.withPruned(),
-		s).Versions}
+	return version.Set{Vector: r.set.Vector.Join(s.Vector), Versions: version.Merge(r.setWithPruned(), s).Versions}
 }
 
-// withPruned returns the set with the pruned entries in its vector.
-func (r record) withPruned() version.Set {
+// setWithPruned returns the set with the pruned entries in its vector.
+func (r record) setWithPruned() version.Set {
 	return version.Set{Vector: r.set.Vector.Join(r.pruned), Versions: r.set.Versions}
 }
 
@@ -93,7 +92,7 @@ func (r record) encode(dbKey []byte) []byte {
 		b = append(b, pruned...)
 	}
 	b = r.set.Append(b)
-	return binary.BigEndian.AppendUint32(b, recordSum(dbKey, b))
+	return binary.BigEndian.AppendUint32(b, recordChecksum(dbKey, b))
 }
 
 // decodeRecord parses the result of encode. For any other input the error wraps store.ErrCorrupt.
@@ -101,11 +100,12 @@ func decodeRecord(dbKey, b []byte) (rec record, err error) {
 	if len(b) < recordHeadSizeBytes+4 {
 		return record{}, fmt.Errorf("record of %d bytes: %w", len(b), store.ErrCorrupt)
 	}
+
 	body, sum := b[:len(b)-4], binary.BigEndian.Uint32(b[len(b)-4:])
-	if got := recordSum(dbKey, body); got != sum {
-		return record{}, fmt.Errorf("record with checksum %08x, want %08x: %w", got, sum,
-			store.ErrCorrupt)
+	if got := recordChecksum(dbKey, body); got != sum {
+		return record{}, fmt.Errorf("record with checksum %08x, want %08x: %w", got, sum, store.ErrCorrupt)
 	}
+
 	rest := body[recordHeadSizeBytes:]
 	var pruned version.Vector
 	switch body[0] {
@@ -116,14 +116,14 @@ func decodeRecord(dbKey, b []byte) (rec record, err error) {
 			return record{}, fmt.Errorf("record without its pruned entries: %w", store.ErrCorrupt)
 		}
 		if pruned, err = DecodeEntries(rest[n : n+int(size)]); err != nil || len(pruned) == 0 {
-			return record{}, fmt.Errorf("record: pruned entries: %w",
-				errors.Join(err, store.ErrCorrupt))
+			return record{}, fmt.Errorf("record: pruned entries: %w", errors.Join(err, store.ErrCorrupt))
 		}
 		rest = rest[n+int(size):]
 	default:
-		return record{}, fmt.Errorf("record of format %d, want %d or %d: %w", body[0], recordFormat,
-			recordFormatPruned, store.ErrCorrupt)
+		return record{}, fmt.Errorf("record of format %d, want %d or %d: %w",
+			body[0], recordFormat, recordFormatPruned, store.ErrCorrupt)
 	}
+
 	set, err := version.DecodeSet(rest)
 	if err != nil {
 		return record{}, fmt.Errorf("record: %w", err)
@@ -131,8 +131,9 @@ func decodeRecord(dbKey, b []byte) (rec record, err error) {
 	if set.IsZero() {
 		return record{}, fmt.Errorf("record without an event: %w", store.ErrCorrupt)
 	}
+
 	return record{
-		tenure: tenure{
+		tenure: actorTenure{
 			node:        binary.BigEndian.Uint64(body[1:]),
 			incarnation: binary.BigEndian.Uint64(body[9:]),
 			epoch:       binary.BigEndian.Uint64(body[17:]),
@@ -155,8 +156,7 @@ func EncodeEntries(v version.Vector) []byte {
 func DecodeEntries(b []byte) (version.Vector, error) {
 	s, err := version.DecodeSet(b)
 	if err == nil && len(s.Versions) > 0 {
-		err = fmt.Errorf("entries of a vector with %d versions: %w", len(s.Versions),
-			store.ErrCorrupt)
+		err = fmt.Errorf("entries of a vector with %d versions: %w", len(s.Versions), store.ErrCorrupt)
 	}
 	if err != nil {
 		return nil, err
@@ -164,16 +164,16 @@ func DecodeEntries(b []byte) (version.Vector, error) {
 	return s.Vector, nil
 }
 
-func recordSum(dbKey, body []byte) uint32 {
+func recordChecksum(dbKey, body []byte) uint32 {
 	return crc32.Update(crc32.Checksum(dbKey, castagnoli), castagnoli, body)
 }
 
-// next returns the tenure and dot of the record's next event. counter is a new number, and life is
-// the identity that issued it.
-func (r record) next(life Identity, counter uint64) (tenure, version.Dot) {
+// nextDot returns the tenure and dot of the record's next event. counter is a new number, and
+// identity is the identity that issued it.
+func (r record) nextDot(identity Identity, counter uint64) (actorTenure, version.Dot) {
 	t := r.tenure
-	if !t.valid(life) {
-		t = tenure{node: life.Node, incarnation: life.Incarnation, epoch: counter}
+	if !t.isValidFor(identity) {
+		t = actorTenure{node: identity.Node, incarnation: identity.Incarnation, epoch: counter}
 	}
 	return t, version.Dot{Actor: version.Actor{Node: t.node, Epoch: t.epoch}, Counter: counter}
 }

@@ -19,8 +19,8 @@ import (
 // asideName matches the directories with damaged files, such as data.damaged and hints.damaged.2.
 var asideName = regexp.MustCompile(`^(data|hints)\.damaged(\.\d+)?$`)
 
-// newAsidePath returns an unused path in dir for damaged files of the database db.
-func newAsidePath(fs vfs.FS, dir, db string) string {
+// newDamagedDirPath returns an unused path in dir for damaged files of the database db.
+func newDamagedDirPath(fs vfs.FS, dir, db string) string {
 	aside := path.Join(dir, db+".damaged")
 	for n := 2; ; n++ {
 		if _, err := fs.Stat(aside); err != nil {
@@ -47,30 +47,32 @@ func (r *Replica) Recovered(ctx context.Context, p ring.Partition, _ bool) error
 		return closedError()
 	}
 	defer r.gate.leave()
-	if !r.damage.has(p) {
+
+	if !r.damage.isLost(p) {
 		return nil
 	}
+
 	// Delete before saving. After a crash the last partition is still lost, and this is repeated.
-	if last := r.damage.recover(p); last {
+	if last := r.damage.markRecovered(p); last {
 		r.log.Info("copied all lost partitions from their other owners")
 		r.deleteRedundantDirs(ctx)
 	}
 	if err := r.damage.save(ctx); err != nil {
-		r.damage.lose(p)
+		r.damage.markLost(p)
 		return fmt.Errorf("record the recovery of partition %d: %w", p, err)
 	}
 	return nil
 }
 
-// recover marks a partition as no longer lost. It reports whether it was the last one.
-func (d *damageNotes) recover(p ring.Partition) (last bool) {
+// markRecovered marks a partition as no longer lost. It reports whether it was the last one.
+func (d *damageNotes) markRecovered(p ring.Partition) (last bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.lost[p] {
 		d.lost[p] = false
-		d.count.Add(-1)
+		d.lostCount.Add(-1)
 	}
-	return d.count.Load() == 0
+	return d.lostCount.Load() == 0
 }
 
 // deleteRedundantDirs deletes each damaged directory that can be read completely, and whose writes
@@ -81,8 +83,8 @@ func (d *damageNotes) recover(p ring.Partition) (last bool) {
 func (r *Replica) deleteRedundantDirs(ctx context.Context) {
 	for _, name := range r.DamagedDirs() {
 		dir := path.Join(r.opts.Dir, name)
-		unreadable, err := r.scanDamaged(ctx, dir, func(h Hint) error {
-			if !r.includes(h) {
+		unreadable, err := r.scanDamagedDatabase(ctx, dir, func(h Hint) error {
+			if !r.coversHint(h) {
 				return fmt.Errorf("it has a write of %q that this node lacks", h.Key)
 			}
 			return nil
@@ -93,6 +95,7 @@ func (r *Replica) deleteRedundantDirs(ctx context.Context) {
 		if err == nil {
 			err = r.opts.FS.RemoveAll(dir)
 		}
+
 		switch {
 		case err == nil:
 			r.log.Info("deleted a damaged directory whose writes were all restored", "dir", dir)
@@ -103,16 +106,16 @@ func (r *Replica) deleteRedundantDirs(ctx context.Context) {
 	}
 }
 
-// includes reports whether the node's own record has, or supersedes, every version of h. It reads
+// coversHint reports whether the node's own record has, or supersedes, every version of h. It reads
 // the engine directly, so that it neither waits for the key nor quarantines the record.
-func (r *Replica) includes(h Hint) bool {
+func (r *Replica) coversHint(h Hint) bool {
 	at := dataKey(h.Partition, h.Key)
 	stored, found, err := r.engines["data"].Get(at)
 	if err != nil || !found {
 		return false
 	}
 	rec, err := decodeRecord(at, stored)
-	seen := rec.withPruned().Vector
+	seen := rec.setWithPruned().Vector
 	return err == nil && !slices.ContainsFunc(h.Set.Versions, func(v version.Version) bool {
 		return !seen.Covers(v.Dot)
 	})
@@ -127,25 +130,26 @@ func (r *Replica) Salvage(ctx context.Context, name string) (read, changed int, 
 		return 0, 0, closedError()
 	}
 	defer r.gate.leave()
+
 	if dirs := r.DamagedDirs(); !slices.Contains(dirs, name) {
-		return 0, 0, fmt.Errorf("%q is none of the node's damaged directories, %q: %w", name, dirs,
-			store.ErrInvalid)
+		return 0, 0, fmt.Errorf("%q is none of the node's damaged directories, %q: %w", name, dirs, store.ErrInvalid)
 	}
+
 	dir := path.Join(r.opts.Dir, name)
-	unreadable, err := r.scanDamaged(ctx, dir, func(h Hint) error {
+	unreadable, err := r.scanDamagedDatabase(ctx, dir, func(h Hint) error {
 		merged, err := r.Buffer(ctx, h.Partition, h.Key, "", h.Set)
 		if read++; merged {
 			changed++
 		}
 		return err
 	})
+
 	if err = errors.Join(err, r.flushAll()); err == nil && len(unreadable) == 0 {
 		err = r.opts.FS.RemoveAll(dir)
 	}
 	if err != nil {
 		return read, changed, fmt.Errorf("merge %s: %w", name, err)
 	}
-	r.log.Info("salvaged a damaged directory", "dir", dir, "read", read, "changed", changed,
-		"unreadable", unreadable)
+	r.log.Info("salvaged a damaged directory", "dir", dir, "read", read, "changed", changed, "unreadable", unreadable)
 	return read, changed, nil
 }

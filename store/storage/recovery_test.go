@@ -31,7 +31,7 @@ func dataFile(t *testing.T, d *disk, text string) string {
 
 func flipMiddleBit(t *testing.T, d *disk, file string) {
 	t.Helper()
-	b := contentOf(t, d.fs, file)
+	b := readTestFile(t, d.fs, file)
 	b[len(b)/2] ^= 1
 	overwrite(t, d.fs, file, b)
 }
@@ -86,7 +86,7 @@ func TestDamagedDirectoryIsDeletedOnlyIfItsWritesAreRestored(t *testing.T) {
 		"a newer version":  {"a3 b", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			d, peer := newDisk("a"), open(t, newDisk("b"))
+			d, peer := newDisk("a"), openReplica(t, newDisk("b"))
 			r, states := d.open(t), map[string]version.Set{}
 			states["a1"], states["b"] = mustPut(t, r, "a", "", 1, nil), mustPut(t, r, "b", "", 2, nil)
 			flushData(t, r)
@@ -97,16 +97,19 @@ func TestDamagedDirectoryIsDeletedOnlyIfItsWritesAreRestored(t *testing.T) {
 			for _, state := range strings.Fields(c.restored) {
 				mustMerge(t, r, store.Key(state[:1]), "", states[state])
 			}
+
 			d.crash(t, r)
-			r = open(t, d)
+			r = openReplica(t, d)
 			if !c.kept {
 				finishRecovery(t, r)
 				return
 			}
+
 			finishRecovery(t, r, "data.damaged")
 			mustSalvage(t, r, "data.damaged")
 			if !mustGet(t, r, "a").Equal(states["a2"]) || !mustGet(t, r, "b").Equal(states["b"]) {
-				t.Errorf("salvaged %v and %v", mustGet(t, r, "a"), mustGet(t, r, "b"))
+				t.Errorf("salvaged %v and %v, want %v and %v",
+					mustGet(t, r, "a"), mustGet(t, r, "b"), states["a2"], states["b"])
 			}
 			finishRecovery(t, r)
 		})
@@ -154,7 +157,7 @@ func TestDirectoryWithUnknownFileIsKept(t *testing.T) {
 	finishRecovery(t, r, "data.damaged")
 	for _, dir := range []string{"data", "../node/data.damaged", "hints.damaged"} {
 		if _, _, err := r.Salvage(t.Context(), dir); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("salvage %q: %v", dir, err)
+			t.Errorf("salvage %q: %v, want ErrInvalid", dir, err)
 		}
 	}
 }
@@ -175,6 +178,7 @@ func TestRepairKeepsTheDamagedBytes(t *testing.T) {
 			if c.file != ".log" {
 				flushData(t, r)
 			}
+
 			closeReplica(t, r)
 			file := dataFile(t, d, c.file)
 			if c.file == "marker.manifest" {
@@ -185,16 +189,18 @@ func TestRepairKeepsTheDamagedBytes(t *testing.T) {
 			} else {
 				flipMiddleBit(t, d, file)
 			}
-			before := contentOf(t, d.fs, file)
+
+			before := readTestFile(t, d.fs, file)
 			r = d.open(t)
 			_, _ = r.CheckTrees(t.Context()) // finds the damaged table
 			closeReplica(t, r)
 			d.crash(t, d.open(t))
-			r = open(t, d)
+			r = openReplica(t, d)
 			finishRecovery(t, r, "data.damaged")
-			if !bytes.Equal(contentOf(t, d.fs, "node/data.damaged/"+path.Base(file)), before) {
+			if !bytes.Equal(readTestFile(t, d.fs, "node/data.damaged/"+path.Base(file)), before) {
 				t.Error("the copy differs from the damaged file")
 			}
+
 			mustSalvage(t, r, "data.damaged")
 			readable := 0
 			for i := range 300 {
@@ -216,12 +222,14 @@ func TestRestoreOfBackupKeepsLeftoverHints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	hinted := mustPut(t, r, "a", "b", 1, nil)
 	closeReplica(t, r)
 	if err := errors.Join(d.fs.RemoveAll("node/data"), RestoreBackup(d.fs, backup.Dir, "node")); err != nil {
 		t.Fatal(err)
 	}
-	r = open(t, d)
+
+	r = openReplica(t, d)
 	if mustSalvage(t, r, "hints.damaged"); !mustGet(t, r, "a").Equal(hinted) {
 		t.Errorf("salvaged %v, want %v", mustGet(t, r, "a"), hinted)
 	}

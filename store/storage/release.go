@@ -16,7 +16,7 @@ import (
 // never give up the partition. Writes since the damage remain as a normal record. The damaged
 // bytes are kept for inspection only. Release returns the number of records.
 func (r *Replica) Release(ctx context.Context, p ring.Partition) (released int, err error) {
-	for _, key := range r.quarantine.of(p) {
+	for _, key := range r.quarantine.keysInPartition(p) {
 		if _, err := r.ReleaseKey(ctx, p, key); err != nil {
 			return released, fmt.Errorf("release %q: %w", key, err)
 		}
@@ -28,43 +28,47 @@ func (r *Replica) Release(ctx context.Context, p ring.Partition) (released int, 
 // ReleaseKey ends the quarantine of one record without waiting for the other owners, as Release
 // does. It reports whether the record was in quarantine.
 func (r *Replica) ReleaseKey(ctx context.Context, p ring.Partition, key store.Key) (bool, error) {
-	leave, err := r.enter(ctx, p, key, "")
+	unlock, err := r.lockKey(ctx, p, key, "")
 	if err != nil {
 		return false, err
 	}
-	defer leave()
+	defer unlock()
+
 	if !r.quarantine.has(p, key) {
 		return false, nil
 	}
+
 	stored, _, err := r.data.Get(quarantineKey(p, key))
 	if err != nil {
 		return false, err
 	}
+
 	var b Batch
 	b.Delete(quarantineKey(p, key))
-	b.Set(releasedKey(p, key), decodeNote(stored).evidence)
+	b.Set(releasedKey(p, key), decodeQuarantineNote(stored).damagedBytes)
 	var sum merkle.Sum
-	switch since, err := r.readOwn(p, key); {
+	switch since, err := r.readOwnRecord(p, key); {
 	case errors.Is(err, store.ErrCorrupt):
 		b.Delete(dataKey(p, key))
 		b.Delete(listKey(p, key))
 	case err != nil:
 		return false, err
 	case since.ownBytes > 0:
-		sum = sumOf(key, since.own)
+		sum = leafSum(key, since.own)
 	}
-	leaf := newLeaf{key: key, sum: sum, quarantineChanges: true}
-	if err := r.writeWithLeaves(&b, p, []newLeaf{leaf}); err != nil {
+
+	leaf := leafUpdate{key: key, sum: sum, quarantineChanges: true}
+	if err := r.writeWithLeaves(&b, p, []leafUpdate{leaf}); err != nil {
 		return false, err
 	}
+
 	r.quarantine.remove(p, key)
-	r.log.Warn("ended the quarantine of a record that was not restored", "key", string(key),
-		"partition", p)
+	r.log.Warn("ended the quarantine of a record that was not restored", "key", string(key), "partition", p)
 	return true, nil
 }
 
-// of returns the keys of a partition, sorted.
-func (q *quarantine) of(p ring.Partition) (keys []store.Key) {
+// keysInPartition returns the keys of a partition, sorted.
+func (q *quarantine) keysInPartition(p ring.Partition) (keys []store.Key) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for at := range q.keys {

@@ -18,8 +18,7 @@ import (
 )
 
 // ErrStopped is the error of every write after a write error.
-var ErrStopped = fmt.Errorf("storage takes no more writes until the node is restarted: %w",
-	store.ErrReadOnly)
+var ErrStopped = fmt.Errorf("storage takes no more writes until the node is restarted: %w", store.ErrReadOnly)
 
 // A WriteError means that the engine failed during a write, so the change may or may not be on
 // disk. After any other error of Put or Merge nothing was written.
@@ -37,22 +36,22 @@ type Replica struct {
 	log         *slog.Logger
 	data, hints KV
 	engines     map[string]*pebbleKV // the databases, by directory name; the map does not change
-	recent      *recentKV            // the cache of recent writes between data and its engine
-	ids         *issuer
+	recent      *writeCacheKV        // the cache of recent writes between data and its engine
+	ids         *counterIssuer
 	// by partition and key; a lock covers the record and all hints of the key
 	locks      lockTable
-	gate       gate
-	ledger     ledger // number and size of the hints, by target
-	forest     forest // hash trees of the node's own records
+	gate       shutdownGate
+	ledger     hintLedger     // number and size of the hints, by target
+	forest     partitionTrees // hash trees of the node's own records
 	flusher    flusher
 	quarantine quarantine
 	damage     *damageNotes
 	open       atomic.Bool // Open has succeeded
 	pageKeys   int         // page size when all keys are read
 
-	failed atomic.Pointer[error] // the first write error
-	fenced atomic.Pointer[error] // set by Fence: the disk was rolled back
-	// result of the first Close; later calls read it after gate.shut
+	writeErr atomic.Pointer[error] // the first write error
+	fenceErr atomic.Pointer[error] // set by Fence: the disk was rolled back
+	// result of the first Close; later calls read it after shutdownGate.closeAndWait
 	closeErr error
 	closed   chan struct{}
 
@@ -66,6 +65,7 @@ func Open(o Options) (*Replica, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
+
 	r := &Replica{
 		opts: o, pageKeys: o.PageKeys, log: o.Logger.With("component", "storage"),
 		closed: make(chan struct{}),
@@ -73,24 +73,25 @@ func Open(o Options) (*Replica, error) {
 	if err := r.openAndRepair(); err != nil {
 		return nil, fmt.Errorf("open storage in %s: %w", o.Dir, errors.Join(err, r.closeEngines()))
 	}
+
 	r.open.Store(true)
 	r.startFlusher()
 	id := r.ids.identity()
-	r.log.Info("opened storage", "node_number", fmt.Sprintf("%016x", id.Node), "incarnation",
-		id.Incarnation, "hints", r.ledger.hints())
+	r.log.Info("opened storage",
+		"node_number", fmt.Sprintf("%016x", id.Node), "incarnation", id.Incarnation, "hints", r.ledger.totalHints())
 	if dirs := r.DamagedDirs(); len(dirs) > 0 {
 		r.log.Warn("found damaged directories that may have the only copy of some writes", "dirs", dirs)
 	}
 	return r, nil
 }
 
-// keepIdentity writes the copy of the lease. Like any other write error, a failure is final.
-func (r *Replica) keepIdentity(l lease) error {
+// saveIdentityCopy writes the copy of the lease. Like any other write error, a failure is final.
+func (r *Replica) saveIdentityCopy(l counterLease) error {
 	if err := r.Healthy(); err != nil {
 		return err
 	}
-	if err := keepIdentity(r.opts.FS, r.opts.Dir, l); err != nil {
-		return r.stopped(err)
+	if err := writeIdentityFile(r.opts.FS, r.opts.Dir, l); err != nil {
+		return r.recordWriteError(err)
 	}
 	return nil
 }
@@ -100,7 +101,7 @@ func (r *Replica) Identity() Identity { return r.ids.identity() }
 
 // Healthy returns nil, or the error after which no more writes are accepted.
 func (r *Replica) Healthy() error {
-	if err := r.failed.Load(); err != nil {
+	if err := r.writeErr.Load(); err != nil {
 		return fmt.Errorf("%w: %w", ErrStopped, *err)
 	}
 	return nil
@@ -131,11 +132,16 @@ func (r *Replica) Engines() map[string]*pebble.Metrics {
 // Stats returns the counts.
 func (r *Replica) Stats() Stats {
 	s := Stats{
-		Amnesia: r.amnesia.Load(), Damaged: r.damaged.Load(), Drift: r.drift.Load(),
+		Amnesia:  r.amnesia.Load(),
+		Damaged:  r.damaged.Load(),
+		Drift:    r.drift.Load(),
 		Refused:  r.refused.Load(),
-		SetAside: uint64(r.quarantine.size()), Restored: r.restored.Load(), Tables: r.tables.Load(),
+		SetAside: uint64(r.quarantine.size()),
+		Restored: r.restored.Load(),
+		Tables:   r.tables.Load(),
 	}
-	for _, t := range r.ledger.list() {
+
+	for _, t := range r.ledger.statsByTarget() {
 		s.Hints += t.Hints
 		s.HintBytes += t.Bytes
 	}
@@ -145,17 +151,19 @@ func (r *Replica) Stats() Stats {
 // Close waits for running operations, marks the shutdown as clean and closes the databases. Later
 // operations fail with store.ErrClosed.
 func (r *Replica) Close() error {
-	if !r.gate.shut() {
+	if !r.gate.closeAndWait() {
 		<-r.closed
 		return r.closeErr
 	}
+
 	// The mark is the last write, after the hints are closed. If anything fails before it, the
 	// next start finds no mark and raises the incarnation, which does no harm.
 	r.stopFlusher()
 	err := r.flush(r.hints) // writing the mark flushes the data
-	if len(r.damage.of("")) > 0 {
+	if len(r.damage.damagedTables("")) > 0 {
 		err = errors.Join(err, r.damage.save(context.Background()))
 	}
+
 	err = errors.Join(err, r.hints.Close())
 	if err == nil && r.Healthy() == nil {
 		var b Batch
@@ -163,6 +171,7 @@ func (r *Replica) Close() error {
 		r.storeTrees(&b)
 		err = r.write(r.data, &b)
 	}
+
 	if err = errors.Join(err, r.data.Close()); err != nil {
 		r.closeErr = fmt.Errorf("close storage in %s: %w", r.opts.Dir, err)
 	}
@@ -181,20 +190,21 @@ func (r *Replica) write(kv KV, b *Batch) error {
 		b.committing()
 	}
 	if b.buffered {
-		return r.buffer(kv, b)
+		return r.applyBuffered(kv, b)
 	}
-	t := r.tailOf(kv)
-	before := t.written.Load()
+
+	p := r.flushProgressFor(kv)
+	before := p.written.Load()
 	if err := kv.Apply(b, true); err != nil {
-		return r.stopped(err)
+		return r.recordWriteError(err)
 	}
-	t.reached(before)
+	p.markFlushed(before)
 	return nil
 }
 
-// stopped records the first write error.
-func (r *Replica) stopped(err error) error {
-	if r.failed.CompareAndSwap(nil, &err) {
+// recordWriteError records the first write error.
+func (r *Replica) recordWriteError(err error) error {
+	if r.writeErr.CompareAndSwap(nil, &err) {
 		r.log.Error("storage stopped taking writes", "err", err)
 	}
 	return &WriteError{Err: err}
@@ -203,53 +213,55 @@ func (r *Replica) stopped(err error) error {
 // Fence ends all service of this replica, reads included. Use it if the disk was rolled back to an
 // old state. The next start sets the data aside, and the other owners restore them.
 func (r *Replica) Fence(err error) {
-	if r.fenced.CompareAndSwap(nil, &err) {
-		r.failed.CompareAndSwap(nil, &err)
+	if r.fenceErr.CompareAndSwap(nil, &err) {
+		r.writeErr.CompareAndSwap(nil, &err)
 		r.log.Error("this disk was rolled back and may hold values that were deleted", "err", err)
-		r.damagedTable(path.Join("data", wholeDatabase))
+		r.reportDamagedTable(path.Join("data", wholeDatabase))
 	}
 }
 
 func closedError() error { return fmt.Errorf("storage: %w", store.ErrClosed) }
 
-// enter starts an operation on a key and waits until no other one uses the key.
+// lockKey starts an operation on a key and waits until no other one uses the key.
 //
 // Reads take the lock, too. The engine shows a write before it is on disk, and a power failure
 // could undo what a reader has seen. Only buffered writes are visible before they are on disk.
-func (r *Replica) enter(ctx context.Context, p ring.Partition, key store.Key,
-	hintFor store.NodeID,
-) (leave func(), err error) {
-	if err := checkNames(p, key, hintFor); err != nil {
+func (r *Replica) lockKey(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
+) (unlock func(), err error) {
+	if err := checkNameLengths(p, key, hintFor); err != nil {
 		return nil, err
 	}
 	if !r.gate.enter() {
 		return nil, closedError()
 	}
-	if err := r.fenced.Load(); err != nil {
+	if err := r.fenceErr.Load(); err != nil {
 		r.gate.leave()
 		return nil, fmt.Errorf("storage: %w: %w", ErrStopped, *err)
 	}
-	unlock, err := r.locks.lock(ctx, place{p, key})
+
+	unlockKey, err := r.locks.lock(ctx, partitionKey{p, key})
 	if err != nil {
 		r.gate.leave()
 		return nil, fmt.Errorf("wait for key %q: %w", key, err)
 	}
+
 	return func() {
-		unlock()
+		unlockKey()
 		r.gate.leave()
 	}, nil
 }
 
-// copies are the record and all hints that this node has for one key.
-type copies struct {
+// keyCopies are the record and all hints that this node has for one key.
+type keyCopies struct {
 	own      record
 	ownBytes int  // stored size; 0 if there is no record
 	damaged  bool // the record is in quarantine; own has the writes since then
-	hints    []heldHint
+	hints    []storedHint
 }
 
-// A heldHint is a stored hint and the owner that it is for.
-type heldHint struct {
+// A storedHint is a stored hint and the owner that it is for.
+type storedHint struct {
 	target store.NodeID
 	record
 	sizeBytes int
@@ -259,64 +271,66 @@ type heldHint struct {
 // So a fallback node also returns the writes that it holds for owners.
 func (r *Replica) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	c, err := r.get(ctx, p, key)
-	return c.joined(), err
+	return c.merged(), err
 }
 
 // Recall is Get for sessions whose floor may contain pruned actors: it returns the set with the
 // pruned entries in its vector.
-func (r *Replica) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set,
-	error,
-) {
+func (r *Replica) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	c, err := r.get(ctx, p, key)
-	c.own.set = c.own.withPruned()
-	return c.joined(), err
+	c.own.set = c.own.setWithPruned()
+	return c.merged(), err
 }
 
-func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key) (copies, error) {
-	if r.damage.has(p) {
-		return copies{}, fmt.Errorf("get %q: %w", key, errLost(p))
+func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key) (keyCopies, error) {
+	if r.damage.isLost(p) {
+		return keyCopies{}, fmt.Errorf("get %q: %w", key, lostPartitionError(p))
 	}
-	return r.readLocked(ctx, "get", p, key, r.load)
+	return r.readLocked(ctx, "get", p, key, r.loadCopies)
 }
 
 // readLocked locks and loads a key. It fails if the record is damaged.
-func (r *Replica) readLocked(ctx context.Context, what string, p ring.Partition, key store.Key,
-	load func(ring.Partition, store.Key) (copies, error),
-) (copies, error) {
-	leave, err := r.enter(ctx, p, key, "")
+func (r *Replica) readLocked(
+	ctx context.Context,
+	what string,
+	p ring.Partition,
+	key store.Key,
+	load func(ring.Partition, store.Key) (keyCopies, error),
+) (keyCopies, error) {
+	unlock, err := r.lockKey(ctx, p, key, "")
 	if err != nil {
-		return copies{}, fmt.Errorf("%s %q: %w", what, key, err)
+		return keyCopies{}, fmt.Errorf("%s %q: %w", what, key, err)
 	}
-	defer leave()
+	defer unlock()
 	c, err := load(p, key)
 	if err == nil && c.damaged {
-		err = errDamaged()
+		err = quarantinedError()
 	}
 	if err != nil {
-		return copies{}, fmt.Errorf("%s %q: %w", what, key, err)
+		return keyCopies{}, fmt.Errorf("%s %q: %w", what, key, err)
 	}
 	return c, nil
 }
 
 // Record returns the node's own record of a key, without hints.
-func (r *Replica) Record(ctx context.Context, p ring.Partition, key store.Key) (version.Set,
-	error,
-) {
+func (r *Replica) Record(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	s, err := r.State(ctx, p, key)
 	return s.Set, err
 }
 
 // Hints returns the hints for a key, sorted by target.
 func (r *Replica) Hints(ctx context.Context, p ring.Partition, key store.Key) ([]Hint, error) {
-	leave, err := r.enter(ctx, p, key, "")
+	unlock, err := r.lockKey(ctx, p, key, "")
 	if err != nil {
 		return nil, fmt.Errorf("read hints of %q: %w", key, err)
 	}
-	defer leave()
+	defer unlock()
+
 	held, err := r.loadHints(p, key)
 	if err != nil {
 		return nil, fmt.Errorf("read hints of %q: %w", key, err)
 	}
+
 	var out []Hint
 	for _, h := range held {
 		out = append(out, Hint{Partition: p, Key: key, Target: h.target, Set: h.set})
@@ -324,24 +338,24 @@ func (r *Replica) Hints(ctx context.Context, p ring.Partition, key store.Key) ([
 	return out, nil
 }
 
-// load reads the record and the hints of a key. It sets a damaged record aside. The caller must
-// have locked the key.
-func (r *Replica) load(p ring.Partition, key store.Key) (copies, error) {
-	c, err := r.loadOwn(p, key)
+// loadCopies reads the record and the hints of a key. It sets a damaged record aside. The caller
+// must have locked the key.
+func (r *Replica) loadCopies(p ring.Partition, key store.Key) (keyCopies, error) {
+	c, err := r.loadOwnRecord(p, key)
 	if err != nil {
-		return copies{}, err
+		return keyCopies{}, err
 	}
 	c.hints, err = r.loadHints(p, key)
 	return c, err
 }
 
-func (r *Replica) loadOwn(p ring.Partition, key store.Key) (c copies, err error) {
-	c, err = r.readOwn(p, key)
+func (r *Replica) loadOwnRecord(p ring.Partition, key store.Key) (c keyCopies, err error) {
+	c, err = r.readOwnRecord(p, key)
 	switch {
 	case errors.Is(err, store.ErrCorrupt):
-		err = r.setAside(p, key, err)
-	case err == nil && c.ownBytes > 0 && r.quarantine.untouched(p, key):
-		err = r.readmit(p, key, c.own)
+		err = r.quarantineRecord(p, key, err)
+	case err == nil && c.ownBytes > 0 && r.quarantine.hasUnmodified(p, key):
+		err = r.endQuarantine(p, key, c.own)
 	}
 	c.damaged = r.quarantine.has(p, key)
 	return c, err
@@ -351,53 +365,56 @@ func (r *Replica) loadOwn(p ring.Partition, key store.Key) (c copies, err error)
 // during the read, so another read can succeed.
 const readsMax = 3
 
-func (r *Replica) readOwn(p ring.Partition, key store.Key) (c copies, err error) {
+func (r *Replica) readOwnRecord(p ring.Partition, key store.Key) (c keyCopies, err error) {
 	for range readsMax {
-		if c, err = r.readOnce(p, key); !errors.Is(err, store.ErrCorrupt) {
+		if c, err = r.readOwnRecordOnce(p, key); !errors.Is(err, store.ErrCorrupt) {
 			break
 		}
 	}
 	return c, err
 }
 
-func (r *Replica) readOnce(p ring.Partition, key store.Key) (c copies, err error) {
+func (r *Replica) readOwnRecordOnce(p ring.Partition, key store.Key) (c keyCopies, err error) {
 	at := dataKey(p, key)
 	b, ok, err := r.data.Get(at)
 	if err != nil || !ok {
-		return copies{}, err
+		return keyCopies{}, err
 	}
-	if c.own, err = r.decode(at, b); err != nil {
-		return copies{}, err
+	if c.own, err = r.decodeOrReport(at, b); err != nil {
+		return keyCopies{}, err
 	}
 	c.ownBytes = len(b)
 	return c, nil
 }
 
-func (r *Replica) loadHints(p ring.Partition, key store.Key) (held []heldHint, err error) {
-	if r.ledger.hints() == 0 {
+func (r *Replica) loadHints(p ring.Partition, key store.Key) (held []storedHint, err error) {
+	if r.ledger.totalHints() == 0 {
 		return nil, nil // the usual case; the key's lock prevents new hints for it
 	}
-	prefix := hintsOf(p, key)
-	var bad error
+
+	prefix := hintKeyPrefix(p, key)
+	var visitErr error
 	err = r.hints.Scan(prefix, prefixEnd(prefix), func(at, b []byte) bool {
 		var rec record
-		if rec, bad = r.decode(at, b); bad != nil {
+		if rec, visitErr = r.decodeOrReport(at, b); visitErr != nil {
 			return false
 		}
-		held = append(held, heldHint{store.NodeID(at[len(prefix):]), rec, len(at) + len(b)})
+		held = append(held, storedHint{store.NodeID(at[len(prefix):]), rec, len(at) + len(b)})
 		return true
 	})
-	if err = errors.Join(err, bad); err != nil {
+
+	if err = errors.Join(err, visitErr); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(held, func(a, b heldHint) int {
+
+	slices.SortFunc(held, func(a, b storedHint) int {
 		return strings.Compare(string(a.target), string(b.target))
 	})
 	return held, nil
 }
 
-// decode parses a record, and counts and logs damage.
-func (r *Replica) decode(at, b []byte) (record, error) {
+// decodeOrReport parses a record, and counts and logs damage.
+func (r *Replica) decodeOrReport(at, b []byte) (record, error) {
 	rec, err := decodeRecord(at, b)
 	if err != nil {
 		r.damaged.Add(1)
@@ -406,8 +423,8 @@ func (r *Replica) decode(at, b []byte) (record, error) {
 	return rec, err
 }
 
-// joined returns the record merged with all hints.
-func (c copies) joined() version.Set {
+// merged returns the record merged with all hints.
+func (c keyCopies) merged() version.Set {
 	s := c.own.set
 	for _, h := range c.hints {
 		s = version.Merge(s, h.set)
@@ -415,8 +432,8 @@ func (c copies) joined() version.Set {
 	return s
 }
 
-// of returns the record that a write with hintFor changes. It may not exist yet.
-func (c copies) of(hintFor store.NodeID) (rec record, sizeBytes int) {
+// recordFor returns the record that a write with hintFor changes. It may not exist yet.
+func (c keyCopies) recordFor(hintFor store.NodeID) (rec record, sizeBytes int) {
 	if hintFor == "" {
 		return c.own, c.ownBytes
 	}

@@ -14,18 +14,18 @@ import (
 )
 
 func TestGetJoinsTheRecordWithEveryHint(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	mustPut(t, r, "k", "", 1, nil)
 	mustPut(t, r, "k", "b", 2, nil)
 	mustPut(t, r, "k", "c", 3, nil)
-	if got := mustGet(t, r, "k"); !got.HasWrite(writeID(1)) || !got.HasWrite(writeID(2)) ||
-		!got.HasWrite(writeID(3)) {
+	if got := mustGet(t, r, "k"); !got.HasWrite(writeID(1)) || !got.HasWrite(writeID(2)) || !got.HasWrite(writeID(3)) {
 		t.Errorf("get: got %v, want the record and both hints", got)
 	}
 	if got := mustRecord(t, r, "k"); len(got.Versions) != 1 || !got.HasWrite(writeID(1)) {
 		t.Errorf("record: got %v, want write 1 alone", got)
 	}
-	hints, err := r.Hints(context.Background(), part("k"), "k")
+
+	hints, err := r.Hints(context.Background(), partitionOf("k"), "k")
 	if err != nil || len(hints) != 2 || hints[0].Target != "b" || hints[1].Target != "c" ||
 		!hints[1].Set.HasWrite(writeID(3)) {
 		t.Errorf("hints: got %v, %v, want those for b and c", hints, err)
@@ -33,7 +33,7 @@ func TestGetJoinsTheRecordWithEveryHint(t *testing.T) {
 }
 
 func TestPutSupersedesAcrossTheRecordsOfAKey(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	seen := mustPut(t, r, "k", "", 1, nil)
 	after := mustPut(t, r, "k", "b", 2, seen.Vector)
 	if len(after.Versions) != 1 || !after.HasWrite(writeID(2)) {
@@ -45,7 +45,7 @@ func TestPutSupersedesAcrossTheRecordsOfAKey(t *testing.T) {
 }
 
 func TestRetriedPutIsWrittenOnce(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	first := mustPut(t, r, "k", "", 1, nil)
 	for _, hintFor := range []store.NodeID{"", "b"} {
 		if again := mustPut(t, r, "k", hintFor, 1, nil); !again.Equal(first) {
@@ -55,32 +55,31 @@ func TestRetriedPutIsWrittenOnce(t *testing.T) {
 }
 
 func TestPutsThatSupersedeNothingAreRefusedAtTheLimit(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	var s version.Set
 	for n := range store.SiblingsMax {
 		s = mustPut(t, r, "k", "", n+1, nil)
 	}
+
 	blind := Write{Value: []byte("v"), WriteID: writeID(1000)}
-	if _, err := r.Put(context.Background(), part("k"), "k", "", blind); !errors.Is(err,
-		store.ErrSiblings) {
+	if _, err := r.Put(context.Background(), partitionOf("k"), "k", "", blind); !errors.Is(err, store.ErrSiblings) {
 		t.Errorf("blind put: got %v, want %v", err, store.ErrSiblings)
 	}
-	if _, err := r.Put(context.Background(), part("k"), "k", "b", blind); !errors.Is(err,
-		store.ErrSiblings) {
+	if _, err := r.Put(context.Background(), partitionOf("k"), "k", "b", blind); !errors.Is(err, store.ErrSiblings) {
 		t.Errorf("blind put in a hint: got %v, want %v", err, store.ErrSiblings)
 	}
 	if got := mustGet(t, r, "k"); !got.Equal(s) {
 		t.Errorf("a refused put changed the key")
 	}
+
 	one := version.Vector{}.With(s.Versions[0].Dot)
 	if got := mustPut(t, r, "k", "", 1000, one); len(got.Versions) != store.SiblingsMax {
-		t.Errorf("put that supersedes one: got %d versions, want %d", len(got.Versions),
-			store.SiblingsMax)
+		t.Errorf("put that supersedes one: got %d versions, want %d", len(got.Versions), store.SiblingsMax)
 	}
 }
 
 func TestMergeReportsWhetherItChanged(t *testing.T) {
-	a, b := open(t, newDisk("a")), open(t, newDisk("b"))
+	a, b := openReplica(t, newDisk("a")), openReplica(t, newDisk("b"))
 	s := mustPut(t, a, "k", "", 1, nil)
 	for _, want := range []bool{true, false} {
 		if got := mustMerge(t, b, "k", "", s); got != want {
@@ -97,7 +96,7 @@ func TestMergeReportsWhetherItChanged(t *testing.T) {
 func TestReadsDoNotSeeUnsyncedWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDisk("a")
-		late := &lateSync{hold: make(chan struct{})}
+		late := &slowSyncKV{hold: make(chan struct{})}
 		d.wrap = func(kv KV) KV {
 			if late.KV == nil {
 				late.KV = kv
@@ -107,6 +106,7 @@ func TestReadsDoNotSeeUnsyncedWrites(t *testing.T) {
 		}
 		r := d.open(t)
 		defer closeReplica(t, r)
+
 		late.on = true
 		read := make(chan version.Set, 1)
 		var wg sync.WaitGroup
@@ -115,12 +115,14 @@ func TestReadsDoNotSeeUnsyncedWrites(t *testing.T) {
 		wg.Go(func() { read <- mustGet(t, r, "k") })
 		wg.Go(func() { mustGet(t, r, "other") }) // another key does not wait
 		synctest.Wait()
+
 		select {
 		case s := <-read:
 			t.Errorf("a get returned %v before the put was on disk", s)
 			read <- s
 		default:
 		}
+
 		close(late.hold)
 		wg.Wait()
 		if s := <-read; !s.HasWrite(writeID(1)) {
@@ -129,43 +131,46 @@ func TestReadsDoNotSeeUnsyncedWrites(t *testing.T) {
 	})
 }
 
-// lateSync makes a write visible at once and returns later, as an engine does while it waits
+// slowSyncKV makes a write visible at once and returns later, as an engine does while it waits
 // for the disk.
-type lateSync struct {
+type slowSyncKV struct {
 	KV
 	on   bool
 	hold chan struct{}
 }
 
-func (l *lateSync) Apply(b *Batch, sync bool) error {
-	err := l.KV.Apply(b, sync)
-	if l.on {
-		<-l.hold
+func (v *slowSyncKV) Apply(b *Batch, sync bool) error {
+	err := v.KV.Apply(b, sync)
+	if v.on {
+		<-v.hold
 	}
 	return err
 }
 
-func TestAWaitForAKeyEndsWithTheContext(t *testing.T) {
-	r := open(t, newDisk("a"))
-	leave, err := r.enter(context.Background(), part("k"), "k", "")
+func TestWaitForAKeyEndsWithTheContext(t *testing.T) {
+	r := openReplica(t, newDisk("a"))
+	unlock, err := r.lockKey(context.Background(), partitionOf("k"), "k", "")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if _, err := r.Get(ctx, part("k"), "k"); !errors.Is(err, context.Canceled) {
+	if _, err := r.Get(ctx, partitionOf("k"), "k"); !errors.Is(err, context.Canceled) {
 		t.Errorf("get of a locked key: got %v, want %v", err, context.Canceled)
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		var locks lockTable
-		unlock, err := locks.lock(ctx, place{key: "k"})
+		unlock, err := locks.lock(ctx, partitionKey{key: "k"})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			if _, err := locks.lock(ctx, place{key: "k"}); !errors.Is(err, context.Canceled) {
+			if _, err := locks.lock(ctx, partitionKey{key: "k"}); !errors.Is(err, context.Canceled) {
 				t.Errorf("lock: got %v, want %v", err, context.Canceled)
 			}
 		})
@@ -173,18 +178,20 @@ func TestAWaitForAKeyEndsWithTheContext(t *testing.T) {
 		cancel()
 		wg.Wait()
 		unlock()
+
 		if len(locks.locks) > 0 {
 			t.Errorf("%d locks left behind", len(locks.locks))
 		}
 	})
-	leave()
+	unlock()
+
 	mustPut(t, r, "k", "", 1, nil)
 }
 
-func TestTheFirstWriteErrorIsFinal(t *testing.T) {
+func TestFirstWriteErrorIsFinal(t *testing.T) {
 	boom := errors.New("boom")
 	d := newDisk("a")
-	failing := &failOnce{err: boom}
+	failing := &failOnceKV{err: boom}
 	d.wrap = func(kv KV) KV {
 		if failing.KV == nil {
 			failing.KV = kv
@@ -192,26 +199,27 @@ func TestTheFirstWriteErrorIsFinal(t *testing.T) {
 		}
 		return kv
 	}
+
 	r := d.open(t)
 	before := mustPut(t, r, "k", "", 1, nil)
 	failing.armed = true
 	put := func(hintFor store.NodeID) error {
-		_, err := r.Put(context.Background(), part("k"), "k", hintFor, Write{Value: []byte("v")})
+		_, err := r.Put(context.Background(), partitionOf("k"), "k", hintFor, Write{Value: []byte("v")})
 		return err
 	}
+
 	var werr *WriteError
 	if err := put(""); !errors.As(err, &werr) || !errors.Is(err, boom) {
 		t.Errorf("put that fails: got %v, want a WriteError of %v", err, boom)
 	}
+
 	for _, hintFor := range []store.NodeID{"", "b"} { // the other database refuses too
-		if err := put(hintFor); !errors.Is(err, ErrStopped) || !errors.Is(err, boom) ||
-			errors.As(err, &werr) {
-			t.Errorf("put after it: got %v, want %v with its reason, and surely not written", err,
-				ErrStopped)
+		if err := put(hintFor); !errors.Is(err, ErrStopped) || !errors.Is(err, boom) || errors.As(err, &werr) {
+			t.Errorf("put after it: got %v, want %v with its reason, and surely not written", err, ErrStopped)
 		}
 	}
-	if _, err := r.Merge(context.Background(), part("k"), "k", "", before); !errors.Is(err,
-		ErrStopped) {
+
+	if _, err := r.Merge(context.Background(), partitionOf("k"), "k", "", before); !errors.Is(err, ErrStopped) {
 		t.Errorf("merge after it: got %v, want %v", err, ErrStopped)
 	}
 	if err := r.Healthy(); !errors.Is(err, boom) {
@@ -220,23 +228,23 @@ func TestTheFirstWriteErrorIsFinal(t *testing.T) {
 	if got := mustGet(t, r, "k"); !got.Equal(before) {
 		t.Errorf("get after it: got %v, want %v", got, before)
 	}
+
 	id := r.Identity()
 	closeReplica(t, r)
 	d.wrap = nil
-	if again := open(t, d).Identity(); again.Incarnation != id.Incarnation+1 {
-		t.Errorf("incarnation after a write error: got %d, want %d", again.Incarnation,
-			id.Incarnation+1)
+	if again := openReplica(t, d).Identity(); again.Incarnation != id.Incarnation+1 {
+		t.Errorf("incarnation after a write error: got %d, want %d", again.Incarnation, id.Incarnation+1)
 	}
 }
 
-// failOnce returns an error for one write, but applies it anyway.
-type failOnce struct {
+// failOnceKV returns an error for one write, but applies it anyway.
+type failOnceKV struct {
 	KV
 	armed bool
 	err   error
 }
 
-func (f *failOnce) Apply(b *Batch, sync bool) error {
+func (f *failOnceKV) Apply(b *Batch, sync bool) error {
 	if f.armed {
 		f.armed = false
 		return f.err
@@ -246,22 +254,24 @@ func (f *failOnce) Apply(b *Batch, sync bool) error {
 
 // Pebble reports a failed sync of its log only to the logger, and returns success. The put must
 // still fail.
-func TestAFailedSyncIsAnError(t *testing.T) {
+func TestFailedSyncIsAnError(t *testing.T) {
 	d := newDisk("a")
 	toggle := &errorfs.Toggle{Injector: errorfs.ErrInjected.If(errorfs.Writes)}
-	r, err := Open(Options{FS: errorfs.Wrap(d.fs, toggle), Dir: "node", Rand: seeded(1)})
+	r, err := Open(Options{FS: errorfs.Wrap(d.fs, toggle), Dir: "node", Rand: seededRand(1)})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	mustPut(t, r, "k", "", 1, nil)
 	toggle.On()
-	_, err = r.Put(context.Background(), part("k"), "k", "", Write{Value: []byte("v")})
+	_, err = r.Put(context.Background(), partitionOf("k"), "k", "", Write{Value: []byte("v")})
 	var werr *WriteError
 	if !errors.As(err, &werr) {
 		t.Errorf("put: got %v, want a WriteError", err)
 	}
+
 	toggle.Off()
-	_, err = r.Put(context.Background(), part("k"), "k", "", Write{Value: []byte("v")})
+	_, err = r.Put(context.Background(), partitionOf("k"), "k", "", Write{Value: []byte("v")})
 	if !errors.Is(err, ErrStopped) {
 		t.Errorf("put after it: got %v, want %v", err, ErrStopped)
 	}
@@ -273,7 +283,7 @@ func TestCloseWaitsAndIsIdempotent(t *testing.T) {
 	var wg sync.WaitGroup
 	for n := range 8 {
 		wg.Go(func() {
-			_, err := r.Put(context.Background(), part("k"), "k", "", Write{Value: []byte{byte(n)}})
+			_, err := r.Put(context.Background(), partitionOf("k"), "k", "", Write{Value: []byte{byte(n)}})
 			if err != nil && !errors.Is(err, store.ErrClosed) {
 				t.Errorf("put beside close: %v", err)
 			}
@@ -284,6 +294,7 @@ func TestCloseWaitsAndIsIdempotent(t *testing.T) {
 			}
 		})
 	}
+
 	wg.Wait()
 	ctx := context.Background()
 	_, getErr := r.Get(ctx, 0, "k")
@@ -310,7 +321,7 @@ func TestOptionsAreCheckedTogether(t *testing.T) {
 }
 
 func TestOversizedNamesAreRefused(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	for name, get := range map[string]func() error{
 		"empty key": func() error { _, err := r.Get(context.Background(), 0, ""); return err },
 		"long key": func() error {

@@ -22,17 +22,17 @@ type Retired struct {
 // considers the records after the given key whose vectors are longer than the argument most, and
 // returns up to limit of them, ordered by key. It leaves out the node's own actor while that may
 // still issue events. next is as for Tombstones.
-func (r *Replica) Retired(ctx context.Context, p ring.Partition, most int, after store.Key,
-	limit int,
+func (r *Replica) Retired(
+	ctx context.Context, p ring.Partition, most int, after store.Key, limit int,
 ) (found []Retired, next store.Key, err error) {
-	life := r.ids.identity()
+	identity := r.ids.identity()
 	next, err = r.eachRecord(ctx, p, after, func() bool {
 		return len(found) >= limit
 	}, func(key store.Key, rec record) {
 		if len(rec.set.Vector) <= most {
 			return
 		}
-		if entries := rec.retired(life, rec.set.Vector); len(entries) > 0 {
+		if entries := rec.retiredEntries(identity, rec.set.Vector); len(entries) > 0 {
 			found = append(found, Retired{key, entries})
 		}
 	})
@@ -42,11 +42,11 @@ func (r *Replica) Retired(ctx context.Context, p ring.Partition, most int, after
 	return found, next, nil
 }
 
-// retired returns the given entries that the record has with the same counters and that are
+// retiredEntries returns the given entries that the record has with the same counters and that are
 // retired as far as this node knows.
-func (r record) retired(life Identity, entries version.Vector) version.Vector {
+func (r record) retiredEntries(identity Identity, entries version.Vector) version.Vector {
 	_, out := r.set.Prune(entries)
-	if r.tenure.valid(life) {
+	if r.tenure.isValidFor(identity) {
 		own := version.Actor{Node: r.tenure.node, Epoch: r.tenure.epoch}
 		out = out.Without(own)
 	}
@@ -55,28 +55,28 @@ func (r record) retired(life Identity, entries version.Vector) version.Vector {
 
 // ConfirmRetired returns those of the given entries that are also retired in the node's own
 // records on disk. The keys must ascend. Keys without such entries are left out.
-func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition,
-	asked []Retired,
-) (both []Retired, err error) {
-	leave, err := r.enterRetired(ctx, p, asked)
+func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition, asked []Retired) (agreed []Retired, err error) {
+	unlock, err := r.lockRetiredKeys(ctx, p, asked)
 	if err != nil {
 		return nil, fmt.Errorf("confirm retired actors of partition %d: %w", p, err)
 	}
-	defer leave()
-	life := r.ids.identity()
+	defer unlock()
+
+	identity := r.ids.identity()
 	for _, a := range asked {
-		c, err := r.loadOwn(p, a.Key)
+		c, err := r.loadOwnRecord(p, a.Key)
 		if err != nil {
 			return nil, fmt.Errorf("confirm retired actors of %q: %w", a.Key, err)
 		}
-		if entries := c.own.retired(life, a.Entries); !c.damaged && len(entries) > 0 {
-			both = append(both, Retired{a.Key, entries})
+		if entries := c.own.retiredEntries(identity, a.Entries); !c.damaged && len(entries) > 0 {
+			agreed = append(agreed, Retired{a.Key, entries})
 		}
 	}
+
 	if err := errors.Join(r.Healthy(), r.flushAll()); err != nil {
 		return nil, fmt.Errorf("confirm retired actors of partition %d: %w", p, err)
 	}
-	return both, nil
+	return agreed, nil
 }
 
 // Prune removes entries from the vectors of the node's own records, if they are still retired, and
@@ -85,34 +85,33 @@ func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition,
 //
 // The caller must know that all owners had these entries, and that no node has an older version of
 // their actors (see package reap).
-func (r *Replica) Prune(ctx context.Context, p ring.Partition, known []Retired) (pruned int,
-	err error,
-) {
-	leave, err := r.enterRetired(ctx, p, known)
+func (r *Replica) Prune(ctx context.Context, p ring.Partition, known []Retired) (pruned int, err error) {
+	unlock, err := r.lockRetiredKeys(ctx, p, known)
 	if err != nil {
 		return 0, fmt.Errorf("prune %d keys of partition %d: %w", len(known), p, err)
 	}
-	defer leave()
-	if pruned, err = r.prune(p, known); err != nil {
+	defer unlock()
+	if pruned, err = r.pruneRetired(p, known); err != nil {
 		return 0, fmt.Errorf("prune %d keys of partition %d: %w", len(known), p, err)
 	}
 	return pruned, nil
 }
 
-func (r *Replica) prune(p ring.Partition, known []Retired) (pruned int, err error) {
+func (r *Replica) pruneRetired(p ring.Partition, known []Retired) (pruned int, err error) {
 	if err := r.Healthy(); err != nil {
 		return 0, err
 	}
+
 	var b Batch
-	var leaves []newLeaf
-	life := r.ids.identity()
+	var leaves []leafUpdate
+	identity := r.ids.identity()
 	for _, k := range known {
-		c, err := r.loadOwn(p, k.Key)
+		c, err := r.loadOwnRecord(p, k.Key)
 		if err != nil {
 			return 0, fmt.Errorf("%q: %w", k.Key, err)
 		}
 		rec := c.own
-		entries := rec.retired(life, k.Entries)
+		entries := rec.retiredEntries(identity, k.Entries)
 		if c.damaged || len(entries) == 0 {
 			continue
 		}
@@ -120,19 +119,17 @@ func (r *Replica) prune(p ring.Partition, known []Retired) (pruned int, err erro
 		rec.pruned = rec.pruned.Join(entries)
 		at := dataKey(p, k.Key)
 		b.Set(at, rec.encode(at))
-		b.index(p, k.Key, rec)
-		leaves = append(leaves, newLeaf{key: k.Key, sum: sumOf(k.Key, rec)})
+		b.setListEntry(p, k.Key, rec)
+		leaves = append(leaves, leafUpdate{key: k.Key, sum: leafSum(k.Key, rec)})
 		pruned += len(entries)
 	}
 	return pruned, r.writeWithLeaves(&b, p, leaves)
 }
 
-func (r *Replica) enterRetired(ctx context.Context, p ring.Partition, of []Retired) (leave func(),
-	err error,
-) {
-	keys := make([]store.Key, len(of))
-	for i, o := range of {
+func (r *Replica) lockRetiredKeys(ctx context.Context, p ring.Partition, retired []Retired) (unlock func(), err error) {
+	keys := make([]store.Key, len(retired))
+	for i, o := range retired {
 		keys[i] = o.Key
 	}
-	return r.enterAll(ctx, p, keys)
+	return r.lockKeys(ctx, p, keys)
 }

@@ -14,9 +14,9 @@ func retiredOf(t *testing.T, r *Replica, key store.Key, most int) (all []Retired
 	t.Helper()
 	var after store.Key
 	for {
-		found, next, err := r.Retired(t.Context(), part(key), most, after, 2)
+		found, next, err := r.Retired(t.Context(), partitionOf(key), most, after, 2)
 		if err != nil || len(found) > 2 {
-			t.Fatalf("%d found, %v", len(found), err)
+			t.Fatalf("%d found, %v; want at most 2", len(found), err)
 		}
 		if all = append(all, found...); next == "" {
 			return all
@@ -46,27 +46,28 @@ func withRetiredActors(t *testing.T, key store.Key) (r *Replica, seen []version.
 func TestRetiredActorsAreListed(t *testing.T) {
 	r, seen := withRetiredActors(t, "k")
 	want := seen[2].Vector
-	if got := retiredOf(t, r, "k", 3); len(got) != 1 || got[0].Key != "k" ||
-		!got[0].Entries.Equal(want) {
+	if got := retiredOf(t, r, "k", 3); len(got) != 1 || got[0].Key != "k" || !got[0].Entries.Equal(want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	if got := retiredOf(t, r, "k", 4); len(got) != 0 {
 		t.Errorf("a vector of four entries has more than four: %v", got)
 	}
+
 	for i := range 5 { // several pages
 		key := store.Key(fmt.Sprint(i))
 		for n := range 3 {
-			s := version.Set{}.Put(seen[0].Vector,
-				version.Version{Dot: version.Dot{Actor: version.Actor{
-					Node:  1,
-					Epoch: uint64(n + 1),
-				}, Counter: uint64(n + 1)}, Value: []byte("v")})
+			s := version.Set{}.Put(seen[0].Vector, version.Version{Dot: version.Dot{Actor: version.Actor{
+				Node:  1,
+				Epoch: uint64(n + 1),
+			}, Counter: uint64(n + 1)}, Value: []byte("v")})
 			mustMerge(t, r, key, "", s)
 		}
 	}
+
 	if got := retiredOf(t, r, "k", 3); len(got) != 6 {
 		t.Errorf("%d records are listed, want 6", len(got))
 	}
+
 	// Actors that have a sibling are not retired, and neither is the node's current actor.
 	last := mustPut(t, r, "k", "", 9, nil)
 	if got := retiredOf(t, r, "k", 3); len(got) != 6 || !got[5].Entries.Equal(want) {
@@ -77,26 +78,28 @@ func TestRetiredActorsAreListed(t *testing.T) {
 // Another owner confirms and prunes only the entries that match its record exactly.
 func TestRetiredActorsAreConfirmedAndPruned(t *testing.T) {
 	r, seen := withRetiredActors(t, "k")
-	p, last := part("k"), seen[3]
+	p, last := partitionOf("k"), seen[3]
 	d := newDisk("b")
 	other := d.open(t)
 	defer func() { closeReplica(t, other) }()
+
 	asked := retiredOf(t, r, "k", 3)
-	if both, err := other.ConfirmRetired(t.Context(), p, asked); err != nil || len(both) != 0 {
-		t.Errorf("an owner without the record agrees to %v, %v", both, err)
+	if agreed, err := other.ConfirmRetired(t.Context(), p, asked); err != nil || len(agreed) != 0 {
+		t.Errorf("an owner without the record agrees to %v, %v", agreed, err)
 	}
+
 	mustMerge(t, other, "k", "", seen[1])
-	if both, err := other.ConfirmRetired(t.Context(), p, asked); err != nil || len(both) != 1 ||
-		!both[0].Entries.Equal(seen[0].Vector) {
-		t.Errorf("an owner that is behind agrees to %v, %v, want %v", both, err, seen[0].Vector)
+	if agreed, err := other.ConfirmRetired(t.Context(), p, asked); err != nil || len(agreed) != 1 ||
+		!agreed[0].Entries.Equal(seen[0].Vector) {
+		t.Errorf("an owner that is behind agrees to %v, %v, want %v", agreed, err, seen[0].Vector)
 	}
+
 	mustMerge(t, other, "k", "", last)
 	mine := mustPut(t, other, "k", "", 20, last.Vector)
 	with := []Retired{{"k", mine.Vector}}
-	both, err := other.ConfirmRetired(t.Context(), p, with)
-	if err != nil || len(both) != 1 || !both[0].Entries.Equal(last.Vector) {
-		t.Errorf("an owner whose own actor may go on agrees to %v, %v, want %v", both, err,
-			last.Vector)
+	agreed, err := other.ConfirmRetired(t.Context(), p, with)
+	if err != nil || len(agreed) != 1 || !agreed[0].Entries.Equal(last.Vector) {
+		t.Errorf("an owner whose own actor may go on agrees to %v, %v, want %v", agreed, err, last.Vector)
 	}
 	if n, err := other.Prune(t.Context(), p, asked); n != 3 || err != nil {
 		t.Errorf("%d entries pruned, %v", n, err)
@@ -104,6 +107,7 @@ func TestRetiredActorsAreConfirmedAndPruned(t *testing.T) {
 	if n, err := other.Prune(t.Context(), p, asked); n != 0 || err != nil {
 		t.Errorf("%d entries pruned again, %v", n, err)
 	}
+
 	d.crash(t, other)
 	other = d.open(t)
 	if got := mustGet(t, other, "k"); len(got.Vector) != 2 || len(got.Versions) != 1 {
@@ -113,7 +117,7 @@ func TestRetiredActorsAreConfirmedAndPruned(t *testing.T) {
 		t.Errorf("recalled %v, %v, want %v", got.Vector, err, mine.Vector)
 	}
 	if found, err := other.CheckTrees(t.Context()); err != nil || found.Drift() != 0 {
-		t.Errorf("%+v, %v", found, err)
+		t.Errorf("CheckTrees = %+v, %v; want no drift", found, err)
 	}
 }
 
@@ -122,14 +126,16 @@ func TestRetiredActorsAreConfirmedAndPruned(t *testing.T) {
 // copy.
 func TestVersionsOfPrunedActorsStaySuperseded(t *testing.T) {
 	r, seen := withRetiredActors(t, "k")
-	p, last := part("k"), seen[3]
+	p, last := partitionOf("k"), seen[3]
 	if _, err := r.Prune(t.Context(), p, retiredOf(t, r, "k", 3)); err != nil {
 		t.Fatal(err)
 	}
+
 	next := mustPut(t, r, "k", "", 10, last.Vector)
 	if len(next.Vector) != 1 || len(next.Versions) != 1 {
 		t.Errorf("a context from before: %v", next)
 	}
+
 	mustMerge(t, r, "k", "", seen[1])
 	back := mustGet(t, r, "k")
 	if len(back.Versions) != 1 || !back.Vector.Includes(seen[1].Vector) {
@@ -138,20 +144,21 @@ func TestVersionsOfPrunedActorsStaySuperseded(t *testing.T) {
 	if got := version.Merge(seen[1], back); len(got.Versions) != 1 {
 		t.Errorf("the merged state does not supersede the old one: %v", got)
 	}
+
 	// A new owner also stores the pruned entries, even if it already has the set.
-	other := open(t, newDisk("b"))
+	other := openReplica(t, newDisk("b"))
 	state, err := r.State(t.Context(), p, "k")
 	if err != nil || len(state.Pruned) != 3 {
-		t.Fatalf("%v, %v", state, err)
+		t.Fatalf("got %v, %v; want 3 pruned entries", state, err)
 	}
+
 	mustMerge(t, other, "k", "", state.Set)
 	for range 2 {
 		if _, err := other.MergeAll(t.Context(), p, []State{state}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if got, err := other.Recall(t.Context(), p, "k"); err != nil ||
-		!got.Vector.Includes(last.Vector) {
+	if got, err := other.Recall(t.Context(), p, "k"); err != nil || !got.Vector.Includes(last.Vector) {
 		t.Errorf("recalled %v, %v, want %v in it", got.Vector, err, last.Vector)
 	}
 }

@@ -15,14 +15,13 @@ import (
 
 // eachTableEntry visits the entries in all intact blocks of a table, until visit returns false. It
 // reports whether it has visited all entries.
-func (k *pebbleKV) eachTableEntry(ctx context.Context, file string, visit func(entry) bool,
-) (complete bool) {
+func (k *pebbleKV) eachTableEntry(ctx context.Context, file string, visit func(engineEntry) bool) (complete bool) {
 	var last []byte // the engine's iterator ends at the first damage
 	var index *sstable.Layout
 	more := true
 	if table, err := k.openTable(file); err == nil {
 		defer func() { _ = table.Close() }()
-		complete = iterateTable(table, func(e entry) bool {
+		complete = iterateTable(table, func(e engineEntry) bool {
 			last, more = append(last[:0], e.key...), visit(e)
 			return more
 		})
@@ -31,6 +30,7 @@ func (k *pebbleKV) eachTableEntry(ctx context.Context, file string, visit func(e
 		}
 		index, _ = table.Layout() // nil if it is damaged, too
 	}
+
 	for stored := range intactBlocks(ctx, k.readableBytes(file), index) {
 		for _, e := range blockEntries(stored) {
 			if bytes.Compare(e.key, last) > 0 && !visit(e) {
@@ -41,7 +41,7 @@ func (k *pebbleKV) eachTableEntry(ctx context.Context, file string, visit func(e
 	return false
 }
 
-func iterateTable(table *sstable.Reader, visit func(entry) bool) (complete bool) {
+func iterateTable(table *sstable.Reader, visit func(engineEntry) bool) (complete bool) {
 	it, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
 	if err != nil {
 		return false
@@ -56,9 +56,9 @@ func iterateTable(table *sstable.Reader, visit func(entry) bool) (complete bool)
 	return it.Error() == nil
 }
 
-func tableEntry(k pebble.InternalKey, value []byte) entry {
+func tableEntry(k pebble.InternalKey, value []byte) engineEntry {
 	set := k.Kind() == pebble.InternalKeyKindSet || k.Kind() == pebble.InternalKeyKindSetWithDelete
-	return entry{k.UserKey, value, k.SeqNum(), !set}
+	return engineEntry{k.UserKey, value, k.SeqNum(), !set}
 }
 
 // readableBytes returns a file, with zeros for the pages that the disk cannot read.
@@ -69,10 +69,12 @@ func (k *pebbleKV) readableBytes(file string) []byte {
 		return nil
 	}
 	defer func() { _ = f.Close() }()
+
 	info, err := f.Stat()
 	if err != nil {
 		return nil
 	}
+
 	b := make([]byte, info.Size())
 	for at := 0; at < len(b); at += page {
 		_, _ = f.ReadAt(b[at:min(at+page, len(b))], int64(at)) // checksums show what is missing
@@ -131,28 +133,32 @@ func leadingBlock(b []byte) []byte {
 }
 
 // blockEntries decodes an intact block. Only data blocks have entries.
-func blockEntries(stored []byte) (entries []entry) {
+func blockEntries(stored []byte) (entries []engineEntry) {
 	defer func() { _ = recover() }() // the engine's decoder reports malformed input by a panic
+
 	end := len(stored) - block.TrailerLen
 	compression := block.CompressionIndicator(stored[end])
 	size, err := block.DecompressedLen(compression, stored[:end])
 	if err != nil {
 		return nil
 	}
+
 	data := make([]byte, size)
 	if block.DecompressInto(compression, stored[:end], data) != nil ||
 		bytes.Index(data, []byte(dataMark)) != dataMarkAt {
 		return nil
 	}
+
 	schema := colblk.DefaultKeySchema(pebble.DefaultComparer, 16) // the engine's default
 	var decoder colblk.DataBlockDecoder
 	var it colblk.DataBlockIter
 	decoder.Init(&schema, data)
 	it.InitOnce(&schema, pebble.DefaultComparer,
-		noValuesFor(valueFetcher.GetInternalValueForPrefixAndValueHandle))
+		newEmptyValueFetcher(valueFetcher.GetInternalValueForPrefixAndValueHandle))
 	if it.Init(&decoder, sstable.NoTransforms) != nil {
 		return nil
 	}
+
 	for kv := it.First(); kv != nil; kv = it.Next() {
 		if e := tableEntry(kv.K.Clone(), kv.InPlaceValue()); e.deleted || len(e.value) > 0 {
 			entries = append(entries, e)
@@ -162,12 +168,14 @@ func blockEntries(stored []byte) (entries []entry) {
 }
 
 // A valueFetcher gets the values that are outside of their data block. These are only overwritten
-// states of a key, so noValues leaves them empty.
+// states of a key, so emptyValueFetcher leaves them empty.
 type valueFetcher = block.GetInternalValueForPrefixAndValueHandler
 
-type noValues[V any] struct{}
+type emptyValueFetcher[V any] struct{}
 
-func (noValues[V]) GetInternalValueForPrefixAndValueHandle([]byte) (none V) { return none }
+func (emptyValueFetcher[V]) GetInternalValueForPrefixAndValueHandle([]byte) (zero V) { return zero }
 
-// noValuesFor infers the type of values, which the engine does not export.
-func noValuesFor[V any](func(valueFetcher, []byte) V) noValues[V] { return noValues[V]{} }
+// newEmptyValueFetcher infers the type of values, which the engine does not export.
+func newEmptyValueFetcher[V any](func(valueFetcher, []byte) V) emptyValueFetcher[V] {
+	return emptyValueFetcher[V]{}
+}

@@ -15,7 +15,7 @@ import (
 func TestScanFindsEveryIntactBlock(t *testing.T) {
 	const keys = 60
 	d, random := newDisk("a"), rand.NewChaCha8([32]byte{1})
-	kv, want := open(t, d).engines["data"], map[string][]byte{}
+	kv, want := openReplica(t, d).engines["data"], map[string][]byte{}
 	set := func(i int) {
 		key, value := fmt.Sprintf("~%03d", i), make([]byte, 5000)
 		_, _ = random.Read(value[:len(value)>>(i%2)])
@@ -24,27 +24,32 @@ func TestScanFindsEveryIntactBlock(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	set(20)
 	set(41)
 	snapshot := kv.db.NewSnapshot()
 	defer func() { _ = snapshot.Close() }()
+
 	for i := range keys {
 		set(i)
 	}
 	if err := kv.db.Flush(); err != nil {
 		t.Fatal(err)
 	}
+
 	file := dataFile(t, d, ".sst")
-	intact := contentOf(t, d.fs, file)
+	intact := readTestFile(t, d.fs, file)
 	table, err := kv.openTable(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = table.Close() }()
+
 	index, err := table.Layout()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for seed := range 40 {
 		r, b := rand.New(rand.NewPCG(uint64(seed), 0)), slices.Clone(intact)
 		flip := func(h block.Handle) { b[h.Offset+r.Uint64N(h.Length)] ^= 1 << r.IntN(8) }
@@ -52,6 +57,7 @@ func TestScanFindsEveryIntactBlock(t *testing.T) {
 		for _, i := range r.Perm(len(index.Data))[:damaged] {
 			flip(index.Data[i].Handle)
 		}
+
 		switch seed % 4 {
 		case 1:
 			flip(index.Index[0])
@@ -60,17 +66,18 @@ func TestScanFindsEveryIntactBlock(t *testing.T) {
 		case 3:
 			b = b[:len(b)-20]
 		}
+
 		overwrite(t, d.fs, "copy.sst", b)
 		found := 0
-		complete := kv.eachTableEntry(t.Context(), "copy.sst", func(e entry) bool {
+		complete := kv.eachTableEntry(t.Context(), "copy.sst", func(e engineEntry) bool {
 			if value, ok := want[string(e.key)]; ok && bytes.Equal(value, e.value) {
 				found++
 			}
 			return true
 		})
 		if found < keys-damaged || found > keys || complete != bytes.Equal(b, intact) {
-			t.Errorf("seed %d: %d of %d values with %d damaged blocks, complete: %t", seed, found, keys,
-				damaged, complete)
+			t.Errorf("seed %d: %d of %d values with %d damaged blocks, complete: %t",
+				seed, found, keys, damaged, complete)
 		}
 	}
 }

@@ -20,17 +20,17 @@ const identityFile = "identity"
 // copy would have to set all of its data aside.
 const historyFile = "history"
 
-// keepIdentity writes the identity file. It returns when the file is on disk.
-func keepIdentity(fs vfs.FS, dir string, l lease) error {
+// writeIdentityFile writes the identity file. It returns when the file is on disk.
+func writeIdentityFile(fs vfs.FS, dir string, l counterLease) error {
 	return replaceFile(fs, dir, identityFile, l.encode())
 }
 
-// keptIdentity reads the identity file. A new node has none. If the file is damaged, the error
+// readIdentityFile reads the identity file. A new node has none. If the file is damaged, the error
 // wraps store.ErrCorrupt.
-func keptIdentity(fs vfs.FS, dir string) (l lease, found bool, err error) {
+func readIdentityFile(fs vfs.FS, dir string) (l counterLease, found bool, err error) {
 	b, err := readSmallFile(fs, dir, identityFile)
 	if err != nil || b == nil {
-		return lease{}, false, err
+		return counterLease{}, false, err
 	}
 	l, err = decodeLease(b)
 	return l, err == nil, err
@@ -44,6 +44,7 @@ func replaceFile(fs vfs.FS, dir, name string, b []byte) error {
 	if err != nil {
 		return fmt.Errorf("keep %s: %w", name, err)
 	}
+
 	_, err = f.Write(bytes.Clone(b)) // a file system may change what it is given
 	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
 		err = errors.Join(fs.Rename(fresh, at), syncDir(fs, dir))
@@ -70,7 +71,7 @@ func readSmallFile(fs vfs.FS, dir, name string) ([]byte, error) {
 	return b, nil
 }
 
-// behind reports whether l is older than the same node's lease in the identity file.
-func (l lease) behind(kept lease) bool {
+// isOlderThan reports whether l is older than the same node's lease in the identity file.
+func (l counterLease) isOlderThan(kept counterLease) bool {
 	return kept.Incarnation > l.Incarnation || kept.end > l.end
 }

@@ -14,14 +14,14 @@ import (
 // them newer than latest (nanoseconds since 1970). It returns at most limit leaves, ordered by key,
 // from the node's own records after the given key. Each call reads a limited number of records.
 // Pass next to the next call; it is empty at the end.
-func (r *Replica) Tombstones(ctx context.Context, p ring.Partition, latest int64, after store.Key,
-	limit int,
+func (r *Replica) Tombstones(
+	ctx context.Context, p ring.Partition, latest int64, after store.Key, limit int,
 ) (leaves []merkle.Leaf, next store.Key, err error) {
 	next, err = r.eachRecord(ctx, p, after, func() bool {
 		return len(leaves) >= limit
 	}, func(key store.Key, rec record) {
 		if rec.set.Dead(latest) {
-			leaves = append(leaves, merkle.Leaf{Key: key, Sum: sumOf(key, rec)})
+			leaves = append(leaves, merkle.Leaf{Key: key, Sum: leafSum(key, rec)})
 		}
 	})
 	if err != nil {
@@ -33,28 +33,31 @@ func (r *Replica) Tombstones(ctx context.Context, p ring.Partition, latest int64
 // eachRecord calls fn for the node's own records of a partition after the given key, in order,
 // without damaged ones. It stops when full returns true or a page of records was read. next is
 // where to go on, and empty at the end.
-func (r *Replica) eachRecord(ctx context.Context, p ring.Partition, after store.Key,
-	full func() bool, fn func(key store.Key, rec record),
+func (r *Replica) eachRecord(
+	ctx context.Context, p ring.Partition, after store.Key, full func() bool, fn func(key store.Key, rec record),
 ) (next store.Key, err error) {
 	if !r.gate.enter() {
 		return "", store.ErrClosed
 	}
 	defer r.gate.leave()
+
 	if err := ctx.Err(); err != nil {
 		return "", context.Cause(ctx)
 	}
+
 	lo, hi := append(dataKey(p, after), 0), prefixEnd(dataKey(p, ""))
 	if after == "" {
 		lo = dataKey(p, "")
 	}
+
 	seen := 0
 	err = r.data.Scan(lo, hi, func(at, b []byte) bool {
-		_, key, bad := parseCursor(at[len(dataPrefix):])
-		if bad != nil {
+		_, key, visitErr := parseCursor(at[len(dataPrefix):])
+		if visitErr != nil {
 			return true // reads of the key report it
 		}
 		seen, next = seen+1, key
-		if rec, bad := r.decode(at, b); bad == nil && !r.quarantine.has(p, key) {
+		if rec, visitErr := r.decodeOrReport(at, b); visitErr == nil && !r.quarantine.has(p, key) {
 			fn(key, rec)
 		}
 		return seen < r.pageKeys && !full()
@@ -70,31 +73,32 @@ func (r *Replica) eachRecord(ctx context.Context, p ring.Partition, after store.
 
 // HintsHeld returns the number of hints for all owners. Damaged hints that were set aside do not
 // count, because they are never delivered.
-func (r *Replica) HintsHeld() int { return r.ledger.hints() }
+func (r *Replica) HintsHeld() int { return r.ledger.totalHints() }
 
 // Confirm reports for each leaf whether the node's own record still has it. The records are on
 // disk, so a power failure does not change the answer. It confirms no record with a value that has
 // yet to expire, whatever the caller's clock says. The keys must ascend.
-func (r *Replica) Confirm(ctx context.Context, p ring.Partition,
-	leaves []merkle.Leaf,
-) (equal []bool, err error) {
+func (r *Replica) Confirm(ctx context.Context, p ring.Partition, leaves []merkle.Leaf) (equal []bool, err error) {
 	keys := make([]store.Key, len(leaves))
 	for i, l := range leaves {
 		keys[i] = l.Key
 	}
-	leave, err := r.enterAll(ctx, p, keys)
+
+	unlock, err := r.lockKeys(ctx, p, keys)
 	if err != nil {
 		return nil, fmt.Errorf("confirm %d keys of partition %d: %w", len(leaves), p, err)
 	}
-	defer leave()
+	defer unlock()
+
 	equal = make([]bool, len(leaves))
 	for i, l := range leaves {
-		rec, sum, damaged, err := r.summedRecord(p, l.Key)
+		rec, sum, damaged, err := r.readRecordWithLeaf(p, l.Key)
 		if err != nil {
 			return nil, fmt.Errorf("confirm %q: %w", l.Key, err)
 		}
-		equal[i] = !damaged && sum == l.Sum && !sum.IsZero() && !r.mayLive(rec.set)
+		equal[i] = !damaged && sum == l.Sum && !sum.IsZero() && !r.hasUnexpiredValue(rec.set)
 	}
+
 	if err := errors.Join(r.Healthy(), r.flushAll()); err != nil {
 		return nil, fmt.Errorf("confirm %d keys of partition %d: %w", len(leaves), p, err)
 	}

@@ -13,7 +13,7 @@ import (
 
 // Only records that consist of tombstones are listed, in pages.
 func TestTombstonesAreListed(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	r.pageKeys = 3
 	const p = ring.Partition(5)
 	want := map[store.Key]bool{}
@@ -29,6 +29,7 @@ func TestTombstonesAreListed(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		switch i % 4 {
 		case 0: // deleted
 			put(key, false)
@@ -45,6 +46,7 @@ func TestTombstonesAreListed(t *testing.T) {
 			want[key] = true
 		}
 	}
+
 	list := func(latest int64, limit int) (all []merkle.Leaf) {
 		var after store.Key
 		for {
@@ -59,6 +61,7 @@ func TestTombstonesAreListed(t *testing.T) {
 			after = next
 		}
 	}
+
 	for _, limit := range []int{1, 2, 3, 100} {
 		got := list(math.MaxInt64, limit)
 		for _, l := range got {
@@ -70,6 +73,7 @@ func TestTombstonesAreListed(t *testing.T) {
 			t.Errorf("%d at a time: %d are listed, want %d", limit, len(got), len(want))
 		}
 	}
+
 	if got := list(0, 100); len(got) != 0 {
 		t.Errorf("%d are listed that are younger", len(got))
 	}
@@ -77,10 +81,10 @@ func TestTombstonesAreListed(t *testing.T) {
 		next != "" || err != nil {
 		t.Errorf("of another partition: %d, %q, %v", len(got), next, err)
 	}
+
 	closeReplica(t, r)
-	if _, _, err := r.Tombstones(t.Context(), p, math.MaxInt64, "", 100); !errors.Is(err,
-		store.ErrClosed) {
-		t.Errorf("after close: %v", err)
+	if _, _, err := r.Tombstones(t.Context(), p, math.MaxInt64, "", 100); !errors.Is(err, store.ErrClosed) {
+		t.Errorf("after close: %v, want ErrClosed", err)
 	}
 }
 
@@ -88,32 +92,34 @@ func TestTombstonesAreListed(t *testing.T) {
 func TestConfirmedRecordsSurviveACrash(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
-	p := part("k")
+	p := partitionOf("k")
 	if _, err := r.Put(t.Context(), p, "k", "", Write{
 		Tombstone: true,
 		Buffered:  true,
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	leaves, _, err := r.Tombstones(t.Context(), p, math.MaxInt64, "", 10)
 	if err != nil || len(leaves) != 1 {
-		t.Fatalf("%d leaves, %v", len(leaves), err)
+		t.Fatalf("%d leaves, %v; want 1", len(leaves), err)
 	}
+
 	other := merkle.Leaf{Key: "l", Sum: leaves[0].Sum}
 	changed := merkle.Leaf{Key: "k", Sum: merkle.Sum{1}}
 	for _, tt := range []struct {
 		leaf merkle.Leaf
 		want bool
 	}{{leaves[0], true}, {other, false}, {changed, false}} {
-		if equal, err := r.Confirm(t.Context(), p, []merkle.Leaf{tt.leaf}); err != nil ||
-			equal[0] != tt.want {
+		if equal, err := r.Confirm(t.Context(), p, []merkle.Leaf{tt.leaf}); err != nil || equal[0] != tt.want {
 			t.Errorf("%q: %v, %v, want %t", tt.leaf.Key, equal, err, tt.want)
 		}
 	}
+
 	d.crash(t, r)
 	r = d.open(t)
 	if equal, err := r.Confirm(t.Context(), p, leaves); err != nil || !equal[0] {
-		t.Errorf("after a crash: %v, %v", equal, err)
+		t.Errorf("after a crash: %v, %v; want the record confirmed", equal, err)
 	}
 	closeReplica(t, r)
 }

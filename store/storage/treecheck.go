@@ -29,7 +29,8 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 		return check, fmt.Errorf("storage: %w", store.ErrClosed)
 	}
 	defer r.gate.leave()
-	r.recent.forget() // read recent writes from the disk, too
+
+	r.recent.purge() // read recent writes from the disk, too
 	if err := r.eachKey(dataPrefix, func(page [][]byte) error {
 		if err := r.opts.Admit(ctx, len(page)*checkBytes); err != nil {
 			return err
@@ -47,6 +48,7 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 	}); err != nil {
 		return check, fmt.Errorf("check hash trees: records: %w", err)
 	}
+
 	if err := r.eachKey(leafPrefix, func(page [][]byte) error {
 		if err := r.opts.Admit(ctx, len(page)*checkBytes); err != nil {
 			return err
@@ -56,7 +58,7 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 			if err != nil {
 				return err
 			}
-			if err := r.checkOrphan(ctx, p, key, &check); err != nil {
+			if err := r.deleteOrphanedLeaf(ctx, p, key, &check); err != nil {
 				return err
 			}
 		}
@@ -64,49 +66,52 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 	}); err != nil {
 		return check, fmt.Errorf("check hash trees: leaves: %w", err)
 	}
+
 	for _, p := range r.forest.partitions() {
 		if err := r.checkSums(ctx, p, &check); err != nil {
 			return check, fmt.Errorf("check hash trees: partition %d: %w", p, err)
 		}
 	}
+
 	r.drift.Add(uint64(check.Drift()))
 	if check.Drift() > 0 || check.Damaged > 0 {
-		r.log.Error("hash trees did not match the records", "keys", check.Keys, "leaves",
-			check.Leaves,
+		r.log.Error("hash trees did not match the records", "keys", check.Keys, "leaves", check.Leaves,
 			"orphans", check.Orphans, "trees", check.Trees, "damaged", check.Damaged)
 	}
 	return check, nil
 }
 
 // checkLeaf compares the leaf of a record, and its entry in the list index, with the record.
-func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key,
-	check *TreeCheck,
-) error {
-	unlock, err := r.locks.lock(ctx, place{p, key})
+func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key, check *TreeCheck) error {
+	unlock, err := r.locks.lock(ctx, partitionKey{p, key})
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	rec, want, damaged, err := r.summedRecord(p, key)
+
+	rec, want, damaged, err := r.readRecordWithLeaf(p, key)
 	if err != nil {
 		return err
 	}
 	if err := r.checkListEntry(p, key, rec); err != nil {
 		return err
 	}
-	got, err := r.leaf(p, key)
+
+	got, err := r.readLeaf(p, key)
 	if err != nil && !errors.Is(err, store.ErrCorrupt) {
 		return err
 	}
+
 	unread := err != nil
 	check.Keys++
 	if damaged {
 		check.Damaged++
-		if err := r.setAside(p, key, errDamaged()); err != nil {
+		if err := r.quarantineRecord(p, key, quarantinedError()); err != nil {
 			return err
 		}
 		return nil
 	}
+
 	if got == want && !unread {
 		return nil
 	}
@@ -114,23 +119,23 @@ func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key
 	return r.writeWithLeaf(&Batch{}, p, key, want)
 }
 
-// checkOrphan deletes a leaf that has no record.
-func (r *Replica) checkOrphan(ctx context.Context, p ring.Partition, key store.Key,
-	check *TreeCheck,
-) error {
-	unlock, err := r.locks.lock(ctx, place{p, key})
+// deleteOrphanedLeaf deletes a leaf that has no record.
+func (r *Replica) deleteOrphanedLeaf(ctx context.Context, p ring.Partition, key store.Key, check *TreeCheck) error {
+	unlock, err := r.locks.lock(ctx, partitionKey{p, key})
 	if err != nil {
 		return err
 	}
 	defer unlock()
+
 	if _, ok, err := r.data.Get(dataKey(p, key)); err != nil || ok || r.quarantine.has(p, key) {
 		return err
 	}
-	if leaf, err := r.leaf(p, key); errors.Is(err, store.ErrCorrupt) {
-		r.damagedLeaf(p, key, err) // its key names the record, which does not exist
+	if leaf, err := r.readLeaf(p, key); errors.Is(err, store.ErrCorrupt) {
+		r.reportDamagedLeaf(p, key, err) // its key names the record, which does not exist
 	} else if err != nil || leaf.IsZero() {
 		return err // deleted with its record since the leaves were listed
 	}
+
 	check.Orphans++
 	return r.writeWithLeaf(&Batch{}, p, key, merkle.Sum{})
 }
@@ -140,31 +145,29 @@ func (r *Replica) checkSums(ctx context.Context, p ring.Partition, check *TreeCh
 	if err := r.opts.Admit(ctx, 0); err != nil {
 		return err
 	}
-	right, done, err := r.resum(ctx, p)
+	right, done, err := r.recomputeTree(ctx, p)
 	if done && !right {
 		check.Trees++
 	}
 	return err
 }
 
-// recordSum computes the leaf of a record. For a damaged record it is one that no other node has.
-func (r *Replica) recordSum(p ring.Partition, key store.Key) (sum merkle.Sum, damaged bool,
-	err error,
-) {
-	_, sum, damaged, err = r.summedRecord(p, key)
+// computeLeaf computes the leaf of a record. For a damaged record it is one that no other node has.
+func (r *Replica) computeLeaf(p ring.Partition, key store.Key) (sum merkle.Sum, damaged bool, err error) {
+	_, sum, damaged, err = r.readRecordWithLeaf(p, key)
 	return sum, damaged, err
 }
 
-// summedRecord is recordSum that also returns the record, or the zero one if it is damaged.
-func (r *Replica) summedRecord(p ring.Partition, key store.Key) (rec record, sum merkle.Sum,
-	damaged bool, err error,
-) {
-	c, err := r.readOwn(p, key)
+// readRecordWithLeaf is computeLeaf that also returns the record, or the zero one if it is damaged.
+func (r *Replica) readRecordWithLeaf(
+	p ring.Partition, key store.Key,
+) (rec record, sum merkle.Sum, damaged bool, err error) {
+	c, err := r.readOwnRecord(p, key)
 	switch {
 	case r.quarantine.has(p, key), errors.Is(err, store.ErrCorrupt):
-		return record{}, r.damagedSum(p, key), true, nil
+		return record{}, r.quarantinedLeaf(p, key), true, nil
 	case err != nil:
 		return record{}, merkle.Sum{}, false, err
 	}
-	return c.own, sumOf(key, c.own), false, nil
+	return c.own, leafSum(key, c.own), false, nil
 }

@@ -25,6 +25,7 @@ func (r *Replica) loadTrees(clean bool) error {
 			return fmt.Errorf("build hash trees: %w", err)
 		}
 	}
+
 	kept, err := r.takeStoredTrees()
 	if err != nil {
 		return fmt.Errorf("load hash trees: %w", err)
@@ -33,12 +34,13 @@ func (r *Replica) loadTrees(clean bool) error {
 		r.forest.trees, r.forest.wrote = kept, map[ring.Partition]uint64{}
 		return nil
 	}
-	err = r.sumLeaves()
+
+	err = r.buildTreesFromLeaves()
 	if errors.Is(err, store.ErrCorrupt) {
 		r.drift.Add(1)
 		r.log.Error("could not read the leaves, building hash trees from records", "err", err)
 		r.forest.trees, r.forest.wrote = nil, nil
-		err = errors.Join(r.buildLeaves(), r.sumLeaves())
+		err = errors.Join(r.buildLeaves(), r.buildTreesFromLeaves())
 	}
 	if err != nil {
 		return fmt.Errorf("load hash trees: %w", err)
@@ -55,8 +57,8 @@ func (r *Replica) takeStoredTrees() (map[ring.Partition]*merkle.Tree, error) {
 		b.Delete(append([]byte(nil), at...))
 		t, err := merkle.Decode(value)
 		if err != nil || len(at) != len(treePrefix)+partSizeBytes {
-			r.log.Warn("could not read a stored hash tree, building it from leaves", "at",
-				fmt.Sprintf("%q", at), "err", err)
+			r.log.Warn("could not read a stored hash tree, building it from leaves",
+				"at", fmt.Sprintf("%q", at), "err", err)
 			trees = nil
 		} else if trees != nil {
 			trees[ring.Partition(binary.BigEndian.Uint16(at[len(treePrefix):]))] = t
@@ -73,16 +75,15 @@ func (r *Replica) takeStoredTrees() (map[ring.Partition]*merkle.Tree, error) {
 func (r *Replica) storeTrees(b *Batch) {
 	for _, p := range r.forest.partitions() {
 		r.forest.withTree(p, func(t *merkle.Tree, _ uint64) {
-			b.Set(binary.BigEndian.AppendUint16(append([]byte(nil), treePrefix...), uint16(p)),
-				t.Encode())
+			b.Set(binary.BigEndian.AppendUint16(append([]byte(nil), treePrefix...), uint16(p)), t.Encode())
 		})
 	}
 }
 
-// sumLeaves builds the trees from the leaves.
-func (r *Replica) sumLeaves() error {
+// buildTreesFromLeaves builds the trees from the leaves.
+func (r *Replica) buildTreesFromLeaves() error {
 	return r.eachLeaf(leafPrefix, func(p ring.Partition, key store.Key, sum merkle.Sum) {
-		r.forest.replace(p, key, merkle.Sum{}, sum)
+		r.forest.replaceLeaf(p, key, merkle.Sum{}, sum)
 	})
 }
 
@@ -101,6 +102,7 @@ func (r *Replica) buildLeaves() error {
 			return err
 		}
 	}
+
 	if err := r.eachKey(dataPrefix, func(page [][]byte) error {
 		var b Batch
 		for _, at := range page {
@@ -108,17 +110,18 @@ func (r *Replica) buildLeaves() error {
 			if err != nil {
 				return fmt.Errorf("data key %x: %w", at, store.ErrCorrupt)
 			}
-			rec, sum, _, err := r.summedRecord(p, key)
+			rec, sum, _, err := r.readRecordWithLeaf(p, key)
 			if err != nil {
 				return err
 			}
 			b.Set(leafKey(p, key), encodeLeaf(leafKey(p, key), sum))
-			b.index(p, key, rec)
+			b.setListEntry(p, key, rec)
 		}
 		return r.write(r.data, &b)
 	}); err != nil {
 		return err
 	}
+
 	var b Batch
 	b.Set(leavesKey, leavesMark)
 	return r.write(r.data, &b)

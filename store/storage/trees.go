@@ -12,9 +12,9 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A forest has the hash trees of the node's own records, by partition. The leaves are on disk,
-// written in the same batch as their records. The sums above them are in memory.
-type forest struct {
+// A partitionTrees has the hash trees of the node's own records, by partition. The leaves are on
+// disk, written in the same batch as their records. The sums above them are in memory.
+type partitionTrees struct {
 	mu    sync.Mutex // never held during disk access
 	trees map[ring.Partition]*merkle.Tree
 	// A check detects concurrent writes with these counts: the replaced leaves, and the writes
@@ -23,46 +23,46 @@ type forest struct {
 	writing map[ring.Partition]int
 }
 
-// begin announces a write of leaves. Call end after the sums were updated.
-func (f *forest) begin(p ring.Partition) (end func()) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.writing == nil {
-		f.writing = map[ring.Partition]int{}
+// beginWrite announces a write of leaves. Call end after the sums were updated.
+func (pt *partitionTrees) beginWrite(p ring.Partition) (end func()) {
+	pt.mu.Lock()
+	defer pt.mu.Unlock()
+	if pt.writing == nil {
+		pt.writing = map[ring.Partition]int{}
 	}
-	f.writing[p]++
+	pt.writing[p]++
 	return func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.writing[p]--
+		pt.mu.Lock()
+		defer pt.mu.Unlock()
+		pt.writing[p]--
 	}
 }
 
-// replace updates the sums after a leaf was changed on disk.
-func (f *forest) replace(p ring.Partition, key store.Key, before, after merkle.Sum) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.tree(p).Replace(merkle.SegmentOf(key), before, after)
-	f.wrote[p]++
+// replaceLeaf updates the sums after a leaf was changed on disk.
+func (pt *partitionTrees) replaceLeaf(p ring.Partition, key store.Key, before, after merkle.Sum) {
+	pt.mu.Lock()
+	defer pt.mu.Unlock()
+	pt.tree(p).Replace(merkle.SegmentOf(key), before, after)
+	pt.wrote[p]++
 }
 
 // tree returns the tree of a partition. The caller must hold the lock.
-func (f *forest) tree(p ring.Partition) *merkle.Tree {
-	if f.trees == nil {
-		f.trees, f.wrote = map[ring.Partition]*merkle.Tree{}, map[ring.Partition]uint64{}
+func (pt *partitionTrees) tree(p ring.Partition) *merkle.Tree {
+	if pt.trees == nil {
+		pt.trees, pt.wrote = map[ring.Partition]*merkle.Tree{}, map[ring.Partition]uint64{}
 	}
-	if f.trees[p] == nil {
-		f.trees[p] = &merkle.Tree{}
+	if pt.trees[p] == nil {
+		pt.trees[p] = &merkle.Tree{}
 	}
-	return f.trees[p]
+	return pt.trees[p]
 }
 
 // partitions returns all partitions that have had a key since the start, sorted.
-func (f *forest) partitions() []ring.Partition {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	out := make([]ring.Partition, 0, len(f.trees))
-	for p := range f.trees {
+func (pt *partitionTrees) partitions() []ring.Partition {
+	pt.mu.Lock()
+	defer pt.mu.Unlock()
+	out := make([]ring.Partition, 0, len(pt.trees))
+	for p := range pt.trees {
 		out = append(out, p)
 	}
 	slices.Sort(out)
@@ -70,11 +70,11 @@ func (f *forest) partitions() []ring.Partition {
 }
 
 // withTree calls fn with the tree of a partition. fn must not keep the tree.
-func (f *forest) withTree(p ring.Partition, fn func(t *merkle.Tree, wrote uint64)) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	t := f.tree(p)
-	fn(t, f.wrote[p])
+func (pt *partitionTrees) withTree(p ring.Partition, fn func(t *merkle.Tree, wrote uint64)) {
+	pt.mu.Lock()
+	defer pt.mu.Unlock()
+	t := pt.tree(p)
+	fn(t, pt.wrote[p])
 }
 
 // A TreeStat describes the tree of a partition.
@@ -121,25 +121,28 @@ func (r *Replica) TreeSegments(p ring.Partition, group int) (sums merkle.Sums) {
 
 // TreeLeaves returns up to limit leaves of a segment after the given key (empty: from the start),
 // in order, and whether there are more.
-func (r *Replica) TreeLeaves(ctx context.Context, p ring.Partition, seg merkle.Segment,
-	after store.Key, limit int,
+func (r *Replica) TreeLeaves(
+	ctx context.Context, p ring.Partition, seg merkle.Segment, after store.Key, limit int,
 ) (leaves []merkle.Leaf, more bool, err error) {
 	if limit < 1 || p >= ring.PartitionsMax || seg >= merkle.Segments {
-		return nil, false, fmt.Errorf("leaves of segment %d of partition %d: limit %d: %w", seg, p,
-			limit, store.ErrInvalid)
+		return nil, false, fmt.Errorf("leaves of segment %d of partition %d: limit %d: %w",
+			seg, p, limit, store.ErrInvalid)
 	}
 	if !r.gate.enter() {
 		return nil, false, fmt.Errorf("storage: %w", store.ErrClosed)
 	}
 	defer r.gate.leave()
+
 	if err := ctx.Err(); err != nil {
 		return nil, false, err
 	}
-	prefix := segmentOf(p, seg)
+
+	prefix := segmentPrefix(p, seg)
 	lo := slices.Clone(prefix)
 	if after != "" {
 		lo = append(append(lo, after...), 0)
 	}
+
 	var damaged []int
 	err = r.data.Scan(lo, prefixEnd(prefix), func(at, b []byte) bool {
 		if more = len(leaves) == limit; more {
@@ -152,6 +155,7 @@ func (r *Replica) TreeLeaves(ctx context.Context, p ring.Partition, seg merkle.S
 		leaves = append(leaves, merkle.Leaf{Key: store.Key(at[len(prefix):]), Sum: sum})
 		return true
 	})
+
 	for _, i := range damaged {
 		if err == nil {
 			leaves[i].Sum, err = r.rebuildLeaf(ctx, p, leaves[i].Key)
@@ -167,5 +171,5 @@ func (r *Replica) TreeLeaves(ctx context.Context, p ring.Partition, seg merkle.S
 // deleted, in one batch: after a crash there are both or neither. The caller must have locked the
 // key.
 func (r *Replica) writeWithLeaf(b *Batch, p ring.Partition, key store.Key, after merkle.Sum) error {
-	return r.writeWithLeaves(b, p, []newLeaf{{key: key, sum: after}})
+	return r.writeWithLeaves(b, p, []leafUpdate{{key: key, sum: after}})
 }

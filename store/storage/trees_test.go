@@ -15,7 +15,7 @@ import (
 	"cartwheel/store/version"
 )
 
-func everything(ring.Partition) bool { return true }
+func anyPartition(ring.Partition) bool { return true }
 
 func mustCheck(t tb, r *Replica) TreeCheck {
 	t.Helper()
@@ -54,14 +54,14 @@ func leavesOf(t tb, r *Replica, p ring.Partition, limit int) (all []merkle.Leaf)
 	return all
 }
 
-// A pairing counts batches that change a record without its leaf. A crash could leave the two
-// inconsistent.
-type pairing struct {
+// A leafCheckingKV counts batches that change a record without its leaf. A crash could leave the
+// two inconsistent.
+type leafCheckingKV struct {
 	KV
 	alone *int
 }
 
-func (k pairing) Apply(b *Batch, sync bool) error {
+func (k leafCheckingKV) Apply(b *Batch, sync bool) error {
 	records, leaves := 0, 0
 	b.Changes(func(key, _ []byte, _ bool) {
 		switch {
@@ -82,12 +82,14 @@ func (k pairing) Apply(b *Batch, sync bool) error {
 func TestTreesAreConsistentWithRecords(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, alone := newDisk("a"), 0
-		d.wrap = func(kv KV) KV { return pairing{kv, &alone} }
+		d.wrap = func(kv KV) KV { return leafCheckingKV{kv, &alone} }
 		r := d.open(t)
 		r.pageKeys = 2
 		defer func() { closeReplica(t, r) }()
+
 		other := newDisk("b").open(t)
 		defer closeReplica(t, other)
+
 		states := map[store.Key]version.Set{}
 		all := []store.Key{"\x00", "a", "b", "bb", "ccc", "\xff\xff"}
 		key := rapid.SampledFrom(all)
@@ -110,10 +112,10 @@ func TestTreesAreConsistentWithRecords(t *testing.T) {
 				states[k] = mustRecord(t, r, k)
 			},
 			"merge all": func(t *rapid.T) {
-				p := part(key.Draw(t, "of the partition of"))
+				p := partitionOf(key.Draw(t, "of the partition of"))
 				var batch []State
 				for _, k := range all {
-					if n++; part(k) == p {
+					if n++; partitionOf(k) == p {
 						batch = append(batch, State{Key: k, Set: mustPut(t, other, k, "", n, nil)})
 					}
 				}
@@ -125,11 +127,11 @@ func TestTreesAreConsistentWithRecords(t *testing.T) {
 				}
 			},
 			"drop all": func(t *rapid.T) {
-				p := part(key.Draw(t, "of the partition of"))
+				p := partitionOf(key.Draw(t, "of the partition of"))
 				var known []merkle.Leaf
 				want := 0
 				for _, k := range all {
-					if s, held := states[k]; part(k) == p {
+					if s, held := states[k]; partitionOf(k) == p {
 						l := merkle.Leaf{Key: k, Sum: merkle.Sum(s.Fingerprint(k))}
 						if l.Sum[0] ^= byte(rapid.IntRange(0, 1).Draw(t, "has changed")); held &&
 							l.Sum == merkle.Sum(s.Fingerprint(k)) {
@@ -155,21 +157,23 @@ func TestTreesAreConsistentWithRecords(t *testing.T) {
 				}
 				r = d.open(t)
 			},
-			"": func(t *rapid.T) { wantTrees(t, r, states) },
+			"": func(t *rapid.T) { checkTreesMatch(t, r, states) },
 		})
+
 		leaves := map[merkle.Leaf]bool{}
 		for k, s := range states {
 			leaves[merkle.Leaf{Key: k, Sum: merkle.Sum(s.Fingerprint(k))}] = true
 		}
-		for _, tree := range r.Trees(everything) {
-			for _, l := range leavesOf(t, r, tree.Partition, rapid.IntRange(1, 3).Draw(t,
-				"limit")) {
+
+		for _, tree := range r.Trees(anyPartition) {
+			for _, l := range leavesOf(t, r, tree.Partition, rapid.IntRange(1, 3).Draw(t, "limit")) {
 				if !leaves[l] {
 					t.Fatalf("leaf %+v is not of a record or comes twice", l)
 				}
 				delete(leaves, l)
 			}
 		}
+
 		if len(leaves) > 0 {
 			t.Fatalf("not listed: %v", leaves)
 		}
@@ -182,17 +186,18 @@ func TestTreesAreConsistentWithRecords(t *testing.T) {
 	})
 }
 
-// wantTrees compares a node's hash trees with trees built from the expected states.
-func wantTrees(t tb, r *Replica, states map[store.Key]version.Set) {
+// checkTreesMatch compares a node's hash trees with trees built from the expected states.
+func checkTreesMatch(t tb, r *Replica, states map[store.Key]version.Set) {
 	t.Helper()
 	want := map[ring.Partition]*merkle.Tree{}
 	for k, s := range states {
-		if want[part(k)] == nil {
-			want[part(k)] = &merkle.Tree{}
+		if want[partitionOf(k)] == nil {
+			want[partitionOf(k)] = &merkle.Tree{}
 		}
-		want[part(k)].Replace(merkle.SegmentOf(k), merkle.Sum{}, merkle.Sum(s.Fingerprint(k)))
+		want[partitionOf(k)].Replace(merkle.SegmentOf(k), merkle.Sum{}, merkle.Sum(s.Fingerprint(k)))
 	}
-	trees := r.Trees(everything)
+
+	trees := r.Trees(anyPartition)
 	for _, got := range trees {
 		if w := want[got.Partition]; w == nil || got.Root != w.Root() || got.Keys != w.Keys() {
 			t.Fatalf("tree of partition %d: got %+v, want that of its records", got.Partition, got)
@@ -213,41 +218,42 @@ func TestCheckFindsAndRepairsTreeErrors(t *testing.T) {
 		mended bool
 	}{
 		{"a leaf that is not its record's", func(t *testing.T, r *Replica) {
-			set(t, r, leafKey(part("a"), "a"), encodeLeaf(leafKey(part("a"), "a"), merkle.Sum{1}))
+			setRaw(t, r, leafKey(partitionOf("a"), "a"), encodeLeaf(leafKey(partitionOf("a"), "a"), merkle.Sum{1}))
 		}, TreeCheck{Keys: 2, Leaves: 1, Trees: 1}, true},
 		{"a record without a leaf", func(t *testing.T, r *Replica) {
 			var b Batch
-			b.Delete(leafKey(part("a"), "a"))
+			b.Delete(leafKey(partitionOf("a"), "a"))
 			if err := r.data.Apply(&b, true); err != nil {
 				t.Fatal(err)
 			}
 		}, TreeCheck{Keys: 2, Leaves: 1, Trees: 1}, true},
 		{"a leaf without a record", func(t *testing.T, r *Replica) {
-			set(t, r, leafKey(part("gone"), "gone"), encodeLeaf(leafKey(part("gone"), "gone"),
-				merkle.Sum{1}))
+			setRaw(t, r, leafKey(partitionOf("gone"), "gone"),
+				encodeLeaf(leafKey(partitionOf("gone"), "gone"), merkle.Sum{1}))
 		}, TreeCheck{Keys: 2, Orphans: 1, Trees: 1}, true},
 		{"a damaged leaf", func(t *testing.T, r *Replica) {
-			damage(t, r.data, leafKey(part("a"), "a"))
+			corruptValue(t, r.data, leafKey(partitionOf("a"), "a"))
 		}, TreeCheck{Keys: 2, Leaves: 1}, true},
 		{"sums in memory", func(t *testing.T, r *Replica) {
-			r.forest.replace(part("a"), "a", merkle.Sum{}, merkle.Sum{1})
+			r.forest.replaceLeaf(partitionOf("a"), "a", merkle.Sum{}, merkle.Sum{1})
 		}, TreeCheck{Keys: 2, Trees: 1}, true},
 		{"a damaged record", func(t *testing.T, r *Replica) {
-			damage(t, r.data, dataKey(part("a"), "a"))
+			corruptValue(t, r.data, dataKey(partitionOf("a"), "a"))
 		}, TreeCheck{Keys: 2, Damaged: 1}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := open(t, newDisk("a"))
+			r := openReplica(t, newDisk("a"))
 			mustPut(t, r, "a", "", 1, nil)
 			mustPut(t, r, "bb", "", 2, nil)
-			before := r.TreeRoots(everything)
+			before := r.TreeRoots(anyPartition)
 			c.breaks(t, r)
 			if got := mustCheck(t, r); got != c.want {
 				t.Errorf("got %+v, want %+v", got, c.want)
 			}
-			if same := slices.Equal(r.TreeRoots(everything), before); same != c.mended {
+			if same := slices.Equal(r.TreeRoots(anyPartition), before); same != c.mended {
 				t.Errorf("the roots are as before: %v, want %v", same, c.mended)
 			}
+
 			again := TreeCheck{Keys: 2, Damaged: c.want.Damaged}
 			if got := mustCheck(t, r); got != again {
 				t.Errorf("once more: got %+v, want %+v", got, again)
@@ -259,7 +265,7 @@ func TestCheckFindsAndRepairsTreeErrors(t *testing.T) {
 	}
 }
 
-func set(t *testing.T, r *Replica, key, value []byte) {
+func setRaw(t *testing.T, r *Replica, key, value []byte) {
 	t.Helper()
 	var b Batch
 	b.Set(key, value)
@@ -271,27 +277,28 @@ func set(t *testing.T, r *Replica, key, value []byte) {
 // A merge that does not change the record still corrects its leaf. Otherwise anti-entropy would
 // repeat the repair forever.
 func TestUnchangedMergeRepairsTheLeaf(t *testing.T) {
-	r := open(t, newDisk("a"))
+	r := openReplica(t, newDisk("a"))
 	s := mustPut(t, r, "a", "", 1, nil)
-	want := r.TreeRoots(everything)
+	want := r.TreeRoots(anyPartition)
 	for name, leaf := range map[string]merkle.Sum{
 		"wrong": {1},
 		"right": merkle.Sum(s.Fingerprint("a")),
 	} {
-		if err := r.writeWithLeaf(&Batch{}, part("a"), "a", leaf); err != nil {
+		if err := r.writeWithLeaf(&Batch{}, partitionOf("a"), "a", leaf); err != nil {
 			t.Fatal(err)
 		}
 		if mustMerge(t, r, "a", "", s) {
 			t.Errorf("%s leaf: the merge changed the record", name)
 		}
-		if got := r.TreeRoots(everything); !slices.Equal(got, want) {
+		if got := r.TreeRoots(anyPartition); !slices.Equal(got, want) {
 			t.Errorf("%s leaf: root %v after the merge, want %v", name, got, want)
 		}
 	}
-	if err := r.writeWithLeaf(&Batch{}, part("gone"), "gone", merkle.Sum{1}); err != nil {
+
+	if err := r.writeWithLeaf(&Batch{}, partitionOf("gone"), "gone", merkle.Sum{1}); err != nil {
 		t.Fatal(err)
 	}
-	if mustMerge(t, r, "gone", "", version.Set{}) || !slices.Equal(r.TreeRoots(everything), want) {
+	if mustMerge(t, r, "gone", "", version.Set{}) || !slices.Equal(r.TreeRoots(anyPartition), want) {
 		t.Error("a merge of nothing did not remove the leaf of no record")
 	}
 }
@@ -301,17 +308,17 @@ func TestUnreadableTreesAreRebuilt(t *testing.T) {
 	for name, change := range map[string]func(b *Batch, r *Replica){
 		"no leaves yet": func(b *Batch, r *Replica) {
 			b.Delete(leavesKey)
-			b.Delete(leafKey(part("k7"), "k7"))
+			b.Delete(leafKey(partitionOf("k7"), "k7"))
 		},
 		"leaves of another format": func(b *Batch, r *Replica) {
 			b.Set(leavesKey, []byte{merkle.Format + 1})
 		},
 		"an old leaf of no record": func(b *Batch, r *Replica) {
 			b.Delete(leavesKey)
-			b.Set(leafKey(part("x"), "x"), []byte{0})
+			b.Set(leafKey(partitionOf("x"), "x"), []byte{0})
 		},
 		"a damaged leaf": func(b *Batch, r *Replica) {
-			b.Set(leafKey(part("k7"), "k7"), []byte("bad"))
+			b.Set(leafKey(partitionOf("k7"), "k7"), []byte("bad"))
 		},
 		"a damaged tree": func(b *Batch, r *Replica) {
 			b.Set(append(slices.Clone(treePrefix), 0, 2), []byte("bad"))
@@ -330,12 +337,14 @@ func TestUnreadableTreesAreRebuilt(t *testing.T) {
 				for n := range 30 {
 					mustPut(t, r, store.Key(fmt.Sprint("k", n)), "", n, nil)
 				}
-				want := r.TreeRoots(everything)
+
+				want := r.TreeRoots(anyPartition)
 				closeReplica(t, r)
 				kv, err := OpenPebble(PebbleOptions{FS: d.fs, Dir: "node/data"})
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				var b Batch
 				change(&b, r)
 				if !clean {
@@ -347,15 +356,15 @@ func TestUnreadableTreesAreRebuilt(t *testing.T) {
 				if err := kv.Close(); err != nil {
 					t.Fatal(err)
 				}
-				r = open(t, d)
-				if got := r.TreeRoots(everything); !slices.Equal(got, want) &&
-					(name != "a damaged leaf" || !clean) {
+
+				r = openReplica(t, d)
+				if got := r.TreeRoots(anyPartition); !slices.Equal(got, want) && (name != "a damaged leaf" || !clean) {
 					t.Errorf("got %v, want %v", got, want)
 				}
 				if c := mustCheck(t, r); name != "a damaged leaf" && c.Drift() > 0 {
 					t.Errorf("check: got %+v, want no drift", c)
 				}
-				if got := r.TreeRoots(everything); !slices.Equal(got, want) {
+				if got := r.TreeRoots(anyPartition); !slices.Equal(got, want) {
 					t.Errorf("after the check: got %v, want %v", got, want)
 				}
 			})
@@ -372,12 +381,14 @@ func TestStoredTreesAreLoadedOnce(t *testing.T) {
 	closeReplica(t, r)
 	r = d.open(t)
 	mustPut(t, r, "a", "", 2, nil)
-	want := r.TreeRoots(everything)
+	want := r.TreeRoots(anyPartition)
 	d.crash(t, r)
-	r = open(t, d)
-	if got := r.TreeRoots(everything); !slices.Equal(got, want) {
+
+	r = openReplica(t, d)
+	if got := r.TreeRoots(anyPartition); !slices.Equal(got, want) {
 		t.Errorf("after a crash: got %v, want %v", got, want)
 	}
+
 	kept := 0
 	if err := r.data.Scan(treePrefix, prefixEnd(treePrefix), func(_, _ []byte) bool {
 		kept++

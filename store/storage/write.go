@@ -40,14 +40,14 @@ type Write struct {
 // and with store.ErrTooLarge if its values reach store.ObjectSizeBytesMax. A put to a crowded key
 // removes the expired versions. A hint fails with store.ErrOverloaded if there is no room. The
 // error is a *WriteError if the put may have been stored nevertheless.
-func (r *Replica) Put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	w Write,
+func (r *Replica) Put(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w Write,
 ) (version.Set, error) {
-	leave, err := r.enter(ctx, p, key, hintFor)
+	unlock, err := r.lockKey(ctx, p, key, hintFor)
 	if err != nil {
 		return version.Set{}, fmt.Errorf("put %q: %w", key, err)
 	}
-	defer leave()
+	defer unlock()
 	s, err := r.put(ctx, p, key, hintFor, w)
 	if err != nil {
 		return version.Set{}, fmt.Errorf("put %q: %w", key, err)
@@ -55,53 +55,59 @@ func (r *Replica) Put(ctx context.Context, p ring.Partition, key store.Key, hint
 	return s, nil
 }
 
-func (r *Replica) put(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	w Write,
+func (r *Replica) put(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w Write,
 ) (version.Set, error) {
 	if err := r.Healthy(); err != nil {
 		return version.Set{}, err
 	}
-	held, err := r.load(p, key)
+
+	held, err := r.loadCopies(p, key)
 	if err != nil {
 		return version.Set{}, err
 	}
-	before := held.joined()
-	made := func(s version.Set) {
+
+	before := held.merged()
+	notifyMade := func(s version.Set) {
 		if w.Made != nil {
 			w.Made(s)
 		}
 	}
 	if before.HasWrite(w.WriteID) {
-		made(before)
-		if err := r.syncUnless(w.Buffered); err != nil {
+		notifyMade(before)
+		if err := r.syncUnlessBuffered(w.Buffered); err != nil {
 			// a WriteError in any case, because the first attempt was written
 			return version.Set{}, &WriteError{Err: err}
 		}
 		return before, nil
 	}
+
 	if w.LastWriteWins {
 		w.Past = w.Past.Join(before.Vector)
 	}
-	rec, size := held.of(hintFor)
-	if crowded(before, w) {
+
+	rec, size := held.recordFor(hintFor)
+	if mayReachSizeWarning(before, w) {
 		// The dots stay in the vector, so other copies drop these versions when they merge.
 		rec.set = withoutExpired(rec.set, r.opts.Expiry.Passed())
 		before = version.Merge(before, rec.set)
 	}
-	if err := checkRoom(r.counted(before, w), w); err != nil {
+	if err := checkKeyLimits(r.versionsTowardLimit(before, w), w); err != nil {
 		return version.Set{}, err
 	}
 	if err := r.detectAmnesia(ctx, key, rec, w.Past); err != nil {
 		return version.Set{}, err
 	}
-	life, counter, err := r.ids.issue(ctx)
+
+	identity, counter, err := r.ids.issue(ctx)
 	if err != nil {
 		return version.Set{}, err
 	}
-	tenure, dot := rec.next(life, counter)
+
+	tenure, dot := rec.nextDot(identity, counter)
 	v := version.Version{
 		Dot: dot, Tombstone: w.Tombstone, WriteID: w.WriteID,
-		Stamp: stampAfter(before, r.opts.Clock.Now().UnixNano()),
+		Stamp: nextTimestamp(before, r.opts.Clock.Now().UnixNano()),
 	}
 	if w.TTL > 0 {
 		v.Expires = r.opts.Expiry.Now().Add(w.TTL).UnixNano()
@@ -110,23 +116,25 @@ func (r *Replica) put(ctx context.Context, p ring.Partition, key store.Key, hint
 		v.Value = append([]byte{}, w.Value...) // never nil, because nil is for tombstones
 	}
 	after := rec.set.Put(w.Past, v)
+
 	// The client may have seen entries that the owners have pruned since. Remove them again, or
 	// they would return to all copies.
-	after, _ = after.Prune(rec.prunedIn(w.Past))
+	after, _ = after.Prune(rec.prunedEntriesIn(w.Past))
 	rec = record{tenure: tenure, set: after, pruned: rec.pruned}
 	shown := version.Merge(before, rec.set)
-	if err := r.save(p, key, hintFor, rec, size, Batch{buffered: w.Buffered, committing: func() {
-		made(shown)
+	if err := r.saveRecord(p, key, hintFor, rec, size, Batch{buffered: w.Buffered, committing: func() {
+		notifyMade(shown)
 	}}); err != nil {
 		return version.Set{}, err
 	}
+
 	r.warnSiblings(key, before, shown)
 	return shown, nil
 }
 
-// checkRoom refuses a put that only adds to a key that is already too large. A put that supersedes
-// something is allowed, because that is how a client makes the key smaller.
-func checkRoom(before version.Set, w Write) error {
+// checkKeyLimits refuses a put that only adds to a key that is already too large. A put that
+// supersedes something is allowed, because that is how a client makes the key smaller.
+func checkKeyLimits(before version.Set, w Write) error {
 	if supersedesAny(w.Past, before) {
 		return nil
 	}
@@ -134,8 +142,8 @@ func checkRoom(before version.Set, w Write) error {
 		return fmt.Errorf("%d versions: %w", n, store.ErrSiblings)
 	}
 	if n := valueBytes(before) + len(w.Value); n > store.ObjectSizeBytesMax {
-		return fmt.Errorf("%d bytes in %d versions, %d at most: %w", n, len(before.Versions)+1,
-			store.ObjectSizeBytesMax, store.ErrTooLarge)
+		return fmt.Errorf("%d bytes in %d versions, %d at most: %w",
+			n, len(before.Versions)+1, store.ObjectSizeBytesMax, store.ErrTooLarge)
 	}
 	return nil
 }
@@ -147,9 +155,9 @@ func valueBytes(s version.Set) (n int) {
 	return n
 }
 
-// stampAfter returns the timestamp of a write: now, or just after the latest version in before.
+// nextTimestamp returns the timestamp of a write: now, or just after the latest version in before.
 // Without this, a clock that was set back would make later writes lose.
-func stampAfter(before version.Set, now int64) int64 {
+func nextTimestamp(before version.Set, now int64) int64 {
 	for _, v := range before.Versions {
 		now = max(now, v.Stamp+1)
 	}
@@ -170,64 +178,68 @@ func supersedesAny(past version.Vector, s version.Set) bool {
 // has no tenure, because this node did not issue its events (see tenure). If the record does not
 // change, Merge still corrects a wrong leaf. A hint fails with store.ErrOverloaded if there is no
 // room.
-func (r *Replica) Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set,
+func (r *Replica) Merge(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (changed bool, err error) {
-	return r.join(ctx, p, key, hintFor, s, false)
+	return r.lockAndMerge(ctx, p, key, hintFor, s, false)
 }
 
 // Buffer is like Merge but may return before the record is on disk. A power failure within
 // Options.FlushAfter can undo the change.
-func (r *Replica) Buffer(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set,
+func (r *Replica) Buffer(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (changed bool, err error) {
-	return r.join(ctx, p, key, hintFor, s, true)
+	return r.lockAndMerge(ctx, p, key, hintFor, s, true)
 }
 
-func (r *Replica) join(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set, buffered bool,
+func (r *Replica) lockAndMerge(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set, buffered bool,
 ) (changed bool, err error) {
-	leave, err := r.enter(ctx, p, key, hintFor)
+	unlock, err := r.lockKey(ctx, p, key, hintFor)
 	if err != nil {
 		return false, fmt.Errorf("merge %q: %w", key, err)
 	}
-	defer leave()
+	defer unlock()
 	if changed, err = r.merge(ctx, p, key, hintFor, s, buffered); err != nil {
 		return false, fmt.Errorf("merge %q: %w", key, err)
 	}
 	return changed, nil
 }
 
-func (r *Replica) merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set, buffered bool,
+func (r *Replica) merge(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set, buffered bool,
 ) (bool, error) {
 	if err := r.Healthy(); err != nil {
 		// the record may not be on disk, so do not even return "unchanged"
 		return false, err
 	}
-	var held copies
+
+	var held keyCopies
 	var err error
 	if hintFor == "" {
-		held, err = r.loadOwn(p, key)
+		held, err = r.loadOwnRecord(p, key)
 	} else {
 		held.hints, err = r.loadHints(p, key)
 	}
 	if err != nil {
 		return false, err
 	}
-	rec, size := held.of(hintFor)
+
+	rec, size := held.recordFor(hintFor)
 	if err := r.detectAmnesia(ctx, key, rec, s.Vector); err != nil {
 		return false, err
 	}
+
 	before := rec.set
 	rec.set = rec.merge(s)
 	if rec.set.Equal(before) {
 		if hintFor == "" {
-			err = r.rehash(p, key, rec)
+			err = r.correctLeaf(p, key, rec)
 		}
-		return false, errors.Join(err, r.syncUnless(buffered))
+		return false, errors.Join(err, r.syncUnlessBuffered(buffered))
 	}
-	if err := r.save(p, key, hintFor, rec, size, Batch{buffered: buffered}); err != nil {
+
+	if err := r.saveRecord(p, key, hintFor, rec, size, Batch{buffered: buffered}); err != nil {
 		return false, err
 	}
 	r.warnSiblings(key, before, rec.set)
@@ -236,9 +248,7 @@ func (r *Replica) merge(ctx context.Context, p ring.Partition, key store.Key, hi
 
 // detectAmnesia logs an error if a vector from another node, which is about to be merged into rec,
 // shows that this node has forgotten events.
-func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record,
-	v version.Vector,
-) error {
+func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record, v version.Vector) error {
 	amnesia, err := r.ids.detectAmnesia(ctx, rec, v)
 	if amnesia {
 		r.amnesia.Add(1)
@@ -248,42 +258,44 @@ func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record,
 	return err
 }
 
-// syncUnless syncs all buffered writes, unless the caller allows buffering. It is for a write that
-// is already stored, because its first attempt may have been buffered.
-func (r *Replica) syncUnless(buffered bool) error {
+// syncUnlessBuffered syncs all buffered writes, unless the caller allows buffering. It is for a
+// write that is already stored, because its first attempt may have been buffered.
+func (r *Replica) syncUnlessBuffered(buffered bool) error {
 	if buffered {
 		return nil
 	}
 	return r.flushAll()
 }
 
-// save adds a record, or a hint with its index entry, to an empty batch and applies it.
+// saveRecord adds a record, or a hint with its index entry, to an empty batch and applies it.
 // oldSizeBytes is the size of the hint that it replaces, or 0.
-func (r *Replica) save(p ring.Partition, key store.Key, hintFor store.NodeID, rec record,
-	oldSizeBytes int, b Batch,
+func (r *Replica) saveRecord(
+	p ring.Partition, key store.Key, hintFor store.NodeID, rec record, oldSizeBytes int, b Batch,
 ) error {
 	if hintFor == "" {
 		at := dataKey(p, key)
-		b.index(p, key, rec)
+		b.setListEntry(p, key, rec)
 		b.Set(at, rec.encode(at))
 		begun, err := r.markOverwritten(&b, p, key)
 		if err != nil {
 			return err
 		}
-		if err := r.writeWithLeaf(&b, p, key, sumOf(key, rec)); err != nil {
+		if err := r.writeWithLeaf(&b, p, key, leafSum(key, rec)); err != nil {
 			return err
 		}
 		begun()
 		return nil
 	}
+
 	at := hintKey(p, key, hintFor)
 	encoded := rec.encode(at)
 	b.Set(at, encoded)
-	b.Set(indexKey(p, key, hintFor), nil)
+	b.Set(hintIndexKey(p, key, hintFor), nil)
 	hints, grows := 0, len(at)+len(encoded)-oldSizeBytes
 	if oldSizeBytes == 0 {
 		hints = 1
 	}
+
 	// Reserve the space before the write, so that concurrent writes cannot exceed the limits
 	// together.
 	if err := r.ledger.reserve(hintFor, hints, grows, r.opts); err != nil {
@@ -298,13 +310,10 @@ func (r *Replica) save(p ring.Partition, key store.Key, hintFor store.NodeID, re
 }
 
 func (r *Replica) warnSiblings(key store.Key, before, after version.Set) {
-	if n := len(after.Versions); n >= store.SiblingsWarn &&
-		len(before.Versions) < store.SiblingsWarn {
+	if n := len(after.Versions); n >= store.SiblingsWarn && len(before.Versions) < store.SiblingsWarn {
 		r.log.Warn("key has many siblings", "key", string(key), "siblings", n)
 	}
-	if n := valueBytes(after); n >= store.ObjectSizeBytesWarn &&
-		valueBytes(before) < store.ObjectSizeBytesWarn {
-		r.log.Warn("key has grown large", "key", string(key), "bytes", n, "siblings",
-			len(after.Versions))
+	if n := valueBytes(after); n >= store.ObjectSizeBytesWarn && valueBytes(before) < store.ObjectSizeBytesWarn {
+		r.log.Warn("key has grown large", "key", string(key), "bytes", n, "siblings", len(after.Versions))
 	}
 }

@@ -43,7 +43,7 @@ func (d *disk) open(t tb) *Replica {
 
 func (d *disk) tryOpen() (*Replica, error) {
 	return Open(Options{
-		FS: d.fs, Dir: "node", Self: d.name, Rand: seeded(d.life), Clock: stopped{},
+		FS: d.fs, Dir: "node", Self: d.name, Rand: seededRand(d.life), Clock: stoppedClock{},
 		Wrap: d.wrap,
 	})
 }
@@ -62,7 +62,7 @@ func closeReplica(t tb, r *Replica) {
 	}
 }
 
-func seeded(seed uint64) store.Rand {
+func seededRand(seed uint64) store.Rand {
 	return func(names ...uint64) uint64 {
 		h := fnv.New64a()
 		fmt.Fprint(h, seed, names)
@@ -70,12 +70,12 @@ func seeded(seed uint64) store.Rand {
 	}
 }
 
-type stopped struct{}
+type stoppedClock struct{}
 
-func (stopped) Now() time.Time { return time.Unix(0, 0) }
+func (stoppedClock) Now() time.Time { return time.Unix(0, 0) }
 
-// part puts every key in a partition of a small ring.
-func part(key store.Key) ring.Partition {
+// partitionOf puts every key in a partition of a small ring.
+func partitionOf(key store.Key) ring.Partition {
 	return ring.Partition(len(key) % 4)
 }
 
@@ -84,11 +84,9 @@ func writeID(n int) (id store.WriteID) {
 	return id
 }
 
-func mustPut(t tb, r *Replica, key store.Key, hintFor store.NodeID, n int,
-	past version.Vector,
-) version.Set {
+func mustPut(t tb, r *Replica, key store.Key, hintFor store.NodeID, n int, past version.Vector) version.Set {
 	t.Helper()
-	s, err := r.Put(context.Background(), part(key), key, hintFor,
+	s, err := r.Put(context.Background(), partitionOf(key), key, hintFor,
 		Write{Past: past, Value: fmt.Append(nil, n), WriteID: writeID(n)})
 	if err != nil {
 		t.Fatalf("put %q: %v", key, err)
@@ -98,7 +96,7 @@ func mustPut(t tb, r *Replica, key store.Key, hintFor store.NodeID, n int,
 
 func mustMerge(t tb, r *Replica, key store.Key, hintFor store.NodeID, s version.Set) bool {
 	t.Helper()
-	changed, err := r.Merge(context.Background(), part(key), key, hintFor, s)
+	changed, err := r.Merge(context.Background(), partitionOf(key), key, hintFor, s)
 	if err != nil {
 		t.Fatalf("merge %q: %v", key, err)
 	}
@@ -107,7 +105,7 @@ func mustMerge(t tb, r *Replica, key store.Key, hintFor store.NodeID, s version.
 
 func mustGet(t tb, r *Replica, key store.Key) version.Set {
 	t.Helper()
-	s, err := r.Get(context.Background(), part(key), key)
+	s, err := r.Get(context.Background(), partitionOf(key), key)
 	if err != nil {
 		t.Fatalf("get %q: %v", key, err)
 	}
@@ -116,7 +114,7 @@ func mustGet(t tb, r *Replica, key store.Key) version.Set {
 
 func mustRecord(t tb, r *Replica, key store.Key) version.Set {
 	t.Helper()
-	s, err := r.Record(context.Background(), part(key), key)
+	s, err := r.Record(context.Background(), partitionOf(key), key)
 	if err != nil {
 		t.Fatalf("record %q: %v", key, err)
 	}
@@ -132,7 +130,7 @@ func allHints(t tb, r *Replica, target store.NodeID) []Hint {
 	return hints
 }
 
-func open(t *testing.T, d *disk) *Replica {
+func openReplica(t *testing.T, d *disk) *Replica {
 	t.Helper()
 	r := d.open(t)
 	t.Cleanup(func() { closeReplica(t, r) })

@@ -15,12 +15,13 @@ func TestWritersThatWaitShareACommitAndItsError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var commits []string
 		disk, broken := make(chan error), errors.New("broken")
-		gr := newGrouper(func(b *Batch) error {
+		gr := newGroupCommitter(func(b *Batch) error {
 			keys := ""
 			b.Changes(func(key, _ []byte, _ bool) { keys += string(key) })
 			commits = append(commits, keys)
 			return <-disk
 		})
+
 		errs := make([]error, 4)
 		for i, size := range []int{1, 1, groupBytesMax, 1} {
 			var b Batch
@@ -28,6 +29,7 @@ func TestWritersThatWaitShareACommitAndItsError(t *testing.T) {
 			go func() { errs[i] = gr.apply(&b) }()
 			synctest.Wait()
 		}
+
 		for _, err := range []error{nil, broken, nil} {
 			disk <- err
 		}
@@ -39,13 +41,14 @@ func TestWritersThatWaitShareACommitAndItsError(t *testing.T) {
 	})
 }
 
-func TestASharedSyncSurvivesALossOfPowerRightAfterIt(t *testing.T) {
+func TestSharedSyncSurvivesALossOfPowerRightAfterIt(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	kv, err := OpenPebble(PebbleOptions{FS: fs, Dir: "/", ShareSyncs: true})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer kv.Close()
+
 	disks := make([]vfs.FS, 16)
 	var writers sync.WaitGroup
 	for i := range disks {
@@ -60,6 +63,7 @@ func TestASharedSyncSurvivesALossOfPowerRightAfterIt(t *testing.T) {
 			disks[i] = fs.CrashClone(vfs.CrashCloneCfg{})
 		})
 	}
+
 	writers.Wait()
 	for i, disk := range disks {
 		after, err := OpenPebble(PebbleOptions{FS: disk, Dir: "/"})
