@@ -23,25 +23,26 @@ const (
 // gets in v. It returns nil when nothing is missing. It skips nodes that were removed by force. If
 // a node cannot be reached it still copies from the others, and the next call continues with what
 // failed.
-func (t *Transfers) Sync(ctx context.Context, h transition.History,
-	v transition.Version,
-) (err error) {
-	if err := t.enter(ctx); err != nil {
+func (t *Transfers) Sync(ctx context.Context, h transition.History, v transition.Version) (err error) {
+	if err := t.lockTransfers(ctx); err != nil {
 		return err
 	}
-	defer t.leave()
+	defer t.unlockTransfers()
 	defer func() { t.endWork(err) }()
-	if t.finished != v.ID {
-		t.finished, t.done = v.ID, map[job]bool{}
+
+	if t.doneVersion != v.ID {
+		t.doneVersion, t.done = v.ID, map[partitionJob]bool{}
 	}
-	var jobs []job
+
+	var jobs []partitionJob
 	for _, m := range ring.Moves(h.Oldest().Layout, v.Layout) {
 		for _, from := range m.From {
 			if m.To == t.opts.Self && from != t.opts.Self && !h.Fenced(from) {
-				jobs = append(jobs, job{m.Partition, from})
+				jobs = append(jobs, partitionJob{m.Partition, from})
 			}
 		}
 	}
+
 	var errs []error
 	for i, j := range jobs {
 		if t.done[j] {
@@ -51,7 +52,7 @@ func (t *Transfers) Sync(ctx context.Context, h transition.History,
 			Kind: "copy", Version: v.Number, Done: i, All: len(jobs),
 			Partition: j.partition, Peer: j.peer,
 		})
-		err := t.copy(ctx, v, j)
+		err := t.copyPartition(ctx, v, j)
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -61,17 +62,18 @@ func (t *Transfers) Sync(ctx context.Context, h transition.History,
 		}
 		t.done[j] = true
 	}
+
 	if len(errs) > 0 {
-		return fmt.Errorf("%d of %d copies have failed, the first: %w", len(errs), len(jobs),
-			errs[0])
+		return fmt.Errorf("%d of %d copies have failed, the first: %w", len(errs), len(jobs), errs[0])
 	}
 	return nil
 }
 
-// copy copies a partition from one node and repeats the comparison until nothing is missing.
-func (t *Transfers) copy(ctx context.Context, v transition.Version, j job) error {
+// copyPartition copies a partition from one node and repeats the comparison until nothing is
+// missing.
+func (t *Transfers) copyPartition(ctx context.Context, v transition.Version, j partitionJob) error {
 	for pass := range passesMax {
-		changed, err := t.pass(ctx, v, j)
+		changed, err := t.copyPass(ctx, v, j)
 		if err != nil {
 			return err
 		}
@@ -79,22 +81,21 @@ func (t *Transfers) copy(ctx context.Context, v transition.Version, j job) error
 			return nil
 		}
 		if pass == passesMax-1 {
-			t.log.Info("a partition kept changing while it was copied", "partition", j.partition,
-				"peer", j.peer, "keys", changed)
+			t.log.Info("a partition kept changing while it was copied",
+				"partition", j.partition, "peer", j.peer, "keys", changed)
 		}
 	}
 	return nil
 }
 
-// pass compares once and merges what the other node has. It returns how many records changed.
-func (t *Transfers) pass(ctx context.Context, v transition.Version, j job) (changed int,
-	err error,
-) {
-	w := t.walk(v, j)
+// copyPass compares once and merges what the other node has. It returns how many records changed.
+func (t *Transfers) copyPass(ctx context.Context, v transition.Version, j partitionJob) (changed int, err error) {
+	w := t.newTreeWalk(v, j)
 	segments, err := w.Segments(ctx)
 	if err != nil {
 		return 0, err
 	}
+
 	for chunk := range slices.Chunk(segments, segmentsAtOnce) {
 		differences, err := w.Leaves(ctx, chunk)
 		if err != nil {
@@ -118,8 +119,7 @@ func (t *Transfers) pass(ctx context.Context, v transition.Version, j job) (chan
 }
 
 // fetchAndMerge fetches the records of some keys from the job's peer, and merges them.
-func (t *Transfers) fetchAndMerge(ctx context.Context, j job, keys []store.Key,
-) (changed int, err error) {
+func (t *Transfers) fetchAndMerge(ctx context.Context, j partitionJob, keys []store.Key) (changed int, err error) {
 	for len(keys) > 0 {
 		rctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
 		fetched, err := t.opts.Peers.Fetch(rctx, j.peer, j.partition, keys)
@@ -128,24 +128,29 @@ func (t *Transfers) fetchAndMerge(ctx context.Context, j job, keys []store.Key,
 			return changed, fmt.Errorf("fetch from %s: %w", j.peer, err)
 		}
 		if len(fetched) < 1 || len(fetched) > len(keys) {
-			return changed, fmt.Errorf("%s answers for %d keys of %d: %w", j.peer, len(fetched),
-				len(keys), store.ErrInvalid)
+			return changed, fmt.Errorf("%s answers for %d keys of %d: %w",
+				j.peer, len(fetched), len(keys), store.ErrInvalid)
 		}
+
 		var states []storage.State
 		size := 0
 		for i, f := range fetched {
 			if f.Damaged {
 				t.damaged.Add(1)
-				t.log.Error("a record cannot be copied because its owner cannot read it; the other owners are asked, too", "key", string(keys[i]), "peer", j.peer)
+				t.log.Error(
+					"a record cannot be copied because its owner cannot read it; the other owners are asked, too",
+					"key", string(keys[i]), "peer", j.peer)
 			}
 			if size += f.SizeBytes; !f.Set.IsZero() {
 				states = append(states, storage.State{Key: keys[i], Set: f.Set, Pruned: f.Pruned})
 			}
 		}
+
 		n, err := t.opts.Local.MergeAll(ctx, j.partition, states)
 		if err != nil {
 			return changed, err
 		}
+
 		changed += n
 		t.copied.Add(uint64(n))
 		t.copiedBytes.Add(uint64(size))

@@ -17,81 +17,82 @@ import (
 // HandOver sends the owners in v all data that they lack from the partitions that this node gives
 // up in v. It returns nil when they have it and, if this node leaves, when it holds no hints. It
 // runs after all nodes have synced, so it finds only what arrived since then.
-func (t *Transfers) HandOver(ctx context.Context, h transition.History,
-	v transition.Version,
-) (err error) {
-	if err := t.enter(ctx); err != nil {
+func (t *Transfers) HandOver(ctx context.Context, h transition.History, v transition.Version) (err error) {
+	if err := t.lockTransfers(ctx); err != nil {
 		return err
 	}
-	defer t.leave()
+	defer t.unlockTransfers()
 	defer func() { t.endWork(err) }()
-	var jobs []job
+
+	var jobs []partitionJob
 	for p := range ring.Partition(v.Layout.Partitions()) {
 		if h.Oldest().Layout.Owns(t.opts.Self, p) && !v.Layout.Owns(t.opts.Self, p) {
-			jobs = append(jobs, t.owners(h, v, p)...)
+			jobs = append(jobs, t.handoverJobs(h, v, p)...)
 		}
 	}
+
 	for i, j := range jobs {
 		t.setWork(Work{
 			Kind: "hand over", Version: v.Number, Done: i, All: len(jobs),
 			Partition: j.partition, Peer: j.peer,
 		})
-		w := t.walk(v, j)
+		w := t.newTreeWalk(v, j)
 		segments, err := w.Segments(ctx)
 		if err != nil {
 			return fmt.Errorf("hand over partition %d: %w", j.partition, err)
 		}
 		for chunk := range slices.Chunk(segments, segmentsAtOnce) {
-			if err := t.hand(ctx, v, j, chunk); err != nil {
+			if err := t.handOverSegments(ctx, v, j, chunk); err != nil {
 				return fmt.Errorf("hand over partition %d: %w", j.partition, err)
 			}
 		}
 	}
+
 	if _, stays := v.Layout.Member(t.opts.Self); stays {
 		return nil
 	}
+
 	stats, err := t.opts.Local.HintTargets(ctx)
 	for _, s := range stats {
-		err = errors.Join(err, fmt.Errorf("this leaving node still has %d hints for %s",
-			s.Hints, s.Target))
+		err = errors.Join(err, fmt.Errorf("this leaving node still has %d hints for %s", s.Hints, s.Target))
 	}
 	return err
 }
 
-// owners returns a job for each node that a partition is handed over to.
-func (t *Transfers) owners(h transition.History, v transition.Version,
-	p ring.Partition,
-) (out []job) {
+// handoverJobs returns a job for each node that a partition is handed over to.
+func (t *Transfers) handoverJobs(h transition.History, v transition.Version, p ring.Partition) (out []partitionJob) {
 	for _, o := range v.Layout.Owners(p) {
 		if o != t.opts.Self && !h.Fenced(o) {
-			out = append(out, job{p, o})
+			out = append(out, partitionJob{p, o})
 		}
 	}
 	return out
 }
 
-// hand sends the job's peer the records that it lacks in some segments.
-func (t *Transfers) hand(ctx context.Context, v transition.Version, j job,
-	segments []merkle.Segment,
+// handOverSegments sends the job's peer the records that it lacks in some segments.
+func (t *Transfers) handOverSegments(
+	ctx context.Context, v transition.Version, j partitionJob, segments []merkle.Segment,
 ) error {
-	differences, err := t.walk(v, j).Leaves(ctx, segments)
+	differences, err := t.newTreeWalk(v, j).Leaves(ctx, segments)
 	if err != nil {
 		return err
 	}
+
 	var keys []store.Key
 	for _, d := range differences {
 		if !d.Local.IsZero() {
 			keys = append(keys, d.Key)
 		}
 	}
+
 	slices.Sort(keys)
 	for batch := range slices.Chunk(keys, t.opts.Batch) {
 		var states []storage.State
 		for _, k := range batch {
 			state, err := t.opts.Local.State(ctx, j.partition, k)
 			if errors.Is(err, store.ErrCorrupt) {
-				t.log.Error("a record that another node owns cannot be read; it stays here", "key",
-					string(k), "err", err)
+				t.log.Error("a record that another node owns cannot be read; it stays here",
+					"key", string(k), "err", err)
 				t.unsent[k] = true
 				continue
 			}
@@ -102,7 +103,8 @@ func (t *Transfers) hand(ctx context.Context, v transition.Version, j job,
 				states = append(states, state)
 			}
 		}
-		if err := t.send(ctx, j, states); err != nil {
+
+		if err := t.sendRecords(ctx, j, states); err != nil {
 			return err
 		}
 	}
@@ -112,8 +114,8 @@ func (t *Transfers) hand(ctx context.Context, v transition.Version, j job,
 // sizeBytesMax limits the size of one message, unless a single record is larger.
 const sizeBytesMax = 1 << 20
 
-// send sends records to a node, in messages of limited size.
-func (t *Transfers) send(ctx context.Context, j job, states []storage.State) error {
+// sendRecords sends records to a node, in messages of limited size.
+func (t *Transfers) sendRecords(ctx context.Context, j partitionJob, states []storage.State) error {
 	for len(states) > 0 {
 		count, size := 0, 0
 		for count < len(states) && (count == 0 || size < sizeBytesMax) {
@@ -135,27 +137,30 @@ func (t *Transfers) send(ctx context.Context, j job, states []storage.State) err
 	return nil
 }
 
-// clear deletes the records of partitions that this node does not own, once all owners have them.
-func (t *Transfers) clear(ctx context.Context) (err error) {
+// dropUnownedPartitions deletes the records of partitions that this node does not own, once all
+// owners have them.
+func (t *Transfers) dropUnownedPartitions(ctx context.Context) (err error) {
 	h := t.opts.Placement.Now()
 	if !h.Joined() || !h.Settled() {
 		return nil
 	}
 	if h.Fenced(t.opts.Self) {
-		return t.handHints(ctx, h)
+		return t.handOverHints(ctx, h)
 	}
+
 	trees := t.Foreign()
 	if len(trees) == 0 {
 		return nil
 	}
 	defer func() { t.endWork(err) }()
+
 	var errs []error
 	for i, tree := range trees {
 		t.setWork(Work{
 			Kind: "drop", Version: h.Oldest().Number, Done: i, All: len(trees),
 			Partition: tree.Partition,
 		})
-		switch err := t.drop(ctx, tree.Partition); {
+		switch err := t.dropPartition(ctx, tree.Partition); {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case errors.Is(err, errBusy):
@@ -173,8 +178,8 @@ func (t *Transfers) Foreign() []storage.TreeStat {
 	return t.opts.Local.Trees(func(p ring.Partition) bool { return !h.Owns(t.opts.Self, p) })
 }
 
-// drop deletes the records of a partition, a few segments at a time.
-func (t *Transfers) drop(ctx context.Context, p ring.Partition) error {
+// dropPartition deletes the records of a partition, a few segments at a time.
+func (t *Transfers) dropPartition(ctx context.Context, p ring.Partition) error {
 	var segments []merkle.Segment
 	groups := t.opts.Local.TreeGroups(p)
 	for g := range groups {
@@ -188,6 +193,7 @@ func (t *Transfers) drop(ctx context.Context, p ring.Partition) error {
 			}
 		}
 	}
+
 	dropped := 0
 	for chunk := range slices.Chunk(segments, segmentsAtOnce) {
 		n, err := t.dropSegments(ctx, p, chunk)
@@ -195,6 +201,7 @@ func (t *Transfers) drop(ctx context.Context, p ring.Partition) error {
 			return err
 		}
 	}
+
 	if dropped > 0 {
 		t.log.Info("dropped records that other nodes own", "partition", p, "keys", dropped)
 	}
@@ -203,13 +210,12 @@ func (t *Transfers) drop(ctx context.Context, p ring.Partition) error {
 
 // dropSegments holds the lock for moving data. Otherwise it could run at the same time as a copy
 // of the partition for a newer version that returns it to this node.
-func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition,
-	segments []merkle.Segment,
-) (int, error) {
-	if err := t.enter(ctx); err != nil {
+func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition, segments []merkle.Segment) (int, error) {
+	if err := t.lockTransfers(ctx); err != nil {
 		return 0, err
 	}
-	defer t.leave()
+	defer t.unlockTransfers()
+
 	h := t.opts.Placement.Now()
 	if !h.Settled() || h.Fenced(t.opts.Self) || h.Owns(t.opts.Self, p) {
 		return 0, errBusy
@@ -217,17 +223,20 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition,
 	if _, err := t.opts.Local.Release(ctx, p); err != nil {
 		return 0, err
 	}
+
 	// List the leaves first: records that change from now on are not deleted.
 	known, err := t.localLeaves(ctx, p, segments)
 	if err != nil {
 		return 0, err
 	}
+
 	clear(t.unsent)
-	for _, j := range t.owners(h, h.Oldest(), p) {
-		if err := t.hand(ctx, h.Oldest(), j, segments); err != nil {
+	for _, j := range t.handoverJobs(h, h.Oldest(), p) {
+		if err := t.handOverSegments(ctx, h.Oldest(), j, segments); err != nil {
 			return 0, err
 		}
 	}
+
 	// A record that could not be read may be readable again by now, and DropAll would delete it.
 	known = slices.DeleteFunc(known, func(l merkle.Leaf) bool { return t.unsent[l.Key] })
 	dropped := 0
@@ -246,15 +255,14 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition,
 }
 
 // localLeaves returns all of this node's leaves in some segments, sorted by key.
-func (t *Transfers) localLeaves(ctx context.Context, p ring.Partition,
-	segments []merkle.Segment,
+func (t *Transfers) localLeaves(
+	ctx context.Context, p ring.Partition, segments []merkle.Segment,
 ) (all []merkle.Leaf, err error) {
 	for _, seg := range segments {
 		var after store.Key
 		for more := true; more; {
 			var page []merkle.Leaf
-			if page, more, err = t.opts.Local.TreeLeaves(ctx, p, seg, after,
-				t.opts.Page); err != nil {
+			if page, more, err = t.opts.Local.TreeLeaves(ctx, p, seg, after, t.opts.Page); err != nil {
 				return nil, err
 			}
 			if len(page) > 0 {
@@ -263,6 +271,7 @@ func (t *Transfers) localLeaves(ctx context.Context, p ring.Partition,
 			all = append(all, page...)
 		}
 	}
+
 	slices.SortFunc(all, func(a, b merkle.Leaf) int { return cmp.Compare(a.Key, b.Key) })
 	return all, nil
 }
@@ -270,13 +279,14 @@ func (t *Transfers) localLeaves(ctx context.Context, p ring.Partition,
 // errBusy ends a round because the layout changes again.
 var errBusy = errors.New("the layout is changing")
 
-// handHints sends the hints of a node that was removed to the owners of their keys. They no longer
-// accept normal deliveries from it.
-func (t *Transfers) handHints(ctx context.Context, h transition.History) error {
+// handOverHints sends the hints of a node that was removed to the owners of their keys. They no
+// longer accept normal deliveries from it.
+func (t *Transfers) handOverHints(ctx context.Context, h transition.History) error {
 	targets, err := t.opts.Local.HintTargets(ctx)
 	if err != nil {
 		return err
 	}
+
 	for _, target := range targets {
 		var after []byte
 		for more := true; more; {
@@ -285,9 +295,8 @@ func (t *Transfers) handHints(ctx context.Context, h transition.History) error {
 				return err
 			}
 			for _, one := range hints {
-				for _, j := range t.owners(h, h.Oldest(), one.Partition) {
-					if err := t.send(ctx, j,
-						[]storage.State{{Key: one.Key, Set: one.Set}}); err != nil {
+				for _, j := range t.handoverJobs(h, h.Oldest(), one.Partition) {
+					if err := t.sendRecords(ctx, j, []storage.State{{Key: one.Key, Set: one.Set}}); err != nil {
 						return fmt.Errorf("hint of %q: %w", one.Key, err)
 					}
 				}

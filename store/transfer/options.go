@@ -32,8 +32,9 @@ type Local interface {
 	// HintTargets returns the owners that have hints here, sorted.
 	HintTargets(ctx context.Context) ([]storage.HintStat, error)
 	// NextHints returns hints for a target after a cursor. next is nil if there are no more.
-	NextHints(ctx context.Context, target store.NodeID, after []byte,
-		limit int) (hints []storage.Hint, next []byte, err error)
+	NextHints(
+		ctx context.Context, target store.NodeID, after []byte, limit int,
+	) (hints []storage.Hint, next []byte, err error)
 	// DropHint deletes a hint, unless it has changed.
 	DropHint(ctx context.Context, h storage.Hint) (dropped bool, err error)
 }
@@ -53,8 +54,7 @@ type Peers interface {
 	// Fetch returns the node's own records of the given keys, which must ascend. It returns as
 	// many as fit into one reply, but at least the first. A record that the node cannot read is
 	// Damaged.
-	Fetch(ctx context.Context, from store.NodeID, p ring.Partition, keys []store.Key) ([]Fetched,
-		error)
+	Fetch(ctx context.Context, from store.NodeID, p ring.Partition, keys []store.Key) ([]Fetched, error)
 	// HandOver returns when the node, an owner of the partition, has merged the states and has
 	// them on disk. The keys must ascend.
 	HandOver(ctx context.Context, to store.NodeID, p ring.Partition, states []storage.State) error
@@ -103,6 +103,7 @@ func (o Options) withDefaults() Options {
 	if o.Batch == 0 {
 		o.Batch = 256
 	}
+
 	if o.RateBytes == 0 {
 		o.RateBytes = 32 << 20
 	}
@@ -117,18 +118,18 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var errs []error
-	complain := func(bad bool, text string) {
+	rejectIf := func(bad bool, text string) {
 		if bad {
 			errs = append(errs, fmt.Errorf("transfer: %s: %w", text, store.ErrInvalid))
 		}
 	}
-	complain(o.Self == "", "no Self")
-	complain(o.Placement == nil, "no Placement")
-	complain(o.Local == nil, "no Local")
-	complain(o.Peers == nil, "no Peers")
-	complain(o.Rand == nil, "no Rand")
-	complain(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
-	complain(o.Page < 1 || o.Batch < 1 || o.RateBytes < 1,
-		"want Page, Batch and RateBytes of at least 1")
+
+	rejectIf(o.Self == "", "no Self")
+	rejectIf(o.Placement == nil, "no Placement")
+	rejectIf(o.Local == nil, "no Local")
+	rejectIf(o.Peers == nil, "no Peers")
+	rejectIf(o.Rand == nil, "no Rand")
+	rejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
+	rejectIf(o.Page < 1 || o.Batch < 1 || o.RateBytes < 1, "want Page, Batch and RateBytes of at least 1")
 	return errors.Join(errs...)
 }

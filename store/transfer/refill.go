@@ -11,37 +11,40 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// refill copies the partitions that this node has lost to damaged files from all their other
-// owners. Until then, reads of them fail on this node. If an owner is unreachable, the next round
-// tries again, and copies only what the hash trees show to be missing.
-func (t *Transfers) refill(ctx context.Context) (err error) {
+// refillLostPartitions copies the partitions that this node has lost to damaged files from all
+// their other owners. Until then, reads of them fail on this node. If an owner is unreachable, the
+// next round tries again, and copies only what the hash trees show to be missing.
+func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 	local, ok := t.opts.Local.(Recoverer)
 	if !ok {
 		return nil
 	}
+
 	h, lost := t.opts.Placement.Now(), local.Lost()
 	if len(lost) == 0 || !h.Joined() {
 		return nil
 	}
-	if err := t.enter(ctx); err != nil {
+	if err := t.lockTransfers(ctx); err != nil {
 		return err
 	}
-	defer t.leave()
+	defer t.unlockTransfers()
 	defer func() { t.endWork(err) }()
+
 	var errs []error
 	existing, _ := slices.BinarySearch(lost, ring.Partition(h.Newest().Layout.Partitions()))
 	for i, p := range lost {
 		var err error
-		for _, from := range t.sources(h, p) {
+		for _, from := range t.otherOwners(h, p) {
 			t.setWork(Work{
 				Kind: "refill", Version: h.Newest().Number, Done: i, All: existing,
 				Partition: p, Peer: from,
 			})
-			if err = t.copy(ctx, h.Newest(), job{p, from}); err != nil {
+			if err = t.copyPartition(ctx, h.Newest(), partitionJob{p, from}); err != nil {
 				err = fmt.Errorf("refill partition %d: %w", p, err)
 				break
 			}
 		}
+
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -55,19 +58,19 @@ func (t *Transfers) refill(ctx context.Context) (err error) {
 
 // Copy fetches the records of a partition that another node has and this node lacks.
 func (t *Transfers) Copy(ctx context.Context, p ring.Partition, from store.NodeID) (err error) {
-	if err := t.enter(ctx); err != nil {
+	if err := t.lockTransfers(ctx); err != nil {
 		return err
 	}
-	defer t.leave()
+	defer t.unlockTransfers()
 	defer func() { t.endWork(err) }()
 	v := t.opts.Placement.Now().Newest()
 	t.setWork(Work{Kind: "refill", Version: v.Number, All: 1, Partition: p, Peer: from})
-	return t.copy(ctx, v, job{p, from})
+	return t.copyPartition(ctx, v, partitionJob{p, from})
 }
 
-// sources returns the other owners of a partition in all live versions. If this node is not an
+// otherOwners returns the other owners of a partition in all live versions. If this node is not an
 // owner, it needs nothing from them.
-func (t *Transfers) sources(h transition.History, p ring.Partition) (out []store.NodeID) {
+func (t *Transfers) otherOwners(h transition.History, p ring.Partition) (out []store.NodeID) {
 	if int(p) >= h.Newest().Layout.Partitions() || !h.Owns(t.opts.Self, p) {
 		return nil
 	}

@@ -27,14 +27,14 @@ type Transfers struct {
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
 
-	mu   sync.Mutex // guards the fields below; never held during a wait
-	work Work
-	busy bool
-	last error // result of the last attempt
+	mu      sync.Mutex // guards the fields below; never held during a wait
+	work    Work
+	busy    bool
+	lastErr error // result of the last attempt
 
-	finished uint64 // id of the version that done belongs to; guarded by moving
-	done     map[job]bool
-	unsent   map[store.Key]bool // records that a handover could not read; guarded by moving
+	doneVersion uint64 // id of the version that done belongs to; guarded by moving
+	done        map[partitionJob]bool
+	unsent      map[store.Key]bool // records that a handover could not read; guarded by moving
 
 	copied, copiedBytes, handed, dropped, damaged atomic.Uint64
 }
@@ -42,8 +42,8 @@ type Transfers struct {
 // Work describes the current transfer.
 type Work = admin.Transfer
 
-// A job is a partition and the node to copy it from or to hand it over to.
-type job struct {
+// A partitionJob is a partition and the node to copy it from or to hand it over to.
+type partitionJob struct {
 	partition ring.Partition
 	peer      store.NodeID
 }
@@ -55,17 +55,21 @@ func Start(o Options) (*Transfers, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
+
 	t := &Transfers{
-		opts: o, log: o.Logger.With("component", "transfer"),
-		moving: semaphore.NewWeighted(1), wake: make(chan struct{}, 1),
+		opts:   o,
+		log:    o.Logger.With("component", "transfer"),
+		moving: semaphore.NewWeighted(1),
+		wake:   make(chan struct{}, 1),
 		unsent: map[store.Key]bool{},
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	t.cancel = cancel
 	if r, ok := o.Local.(Recoverer); ok && len(r.Lost()) > 0 {
 		t.Changed()
 	}
-	t.wg.Go(func() { t.loop(ctx) })
+	t.wg.Go(func() { t.maintenanceLoop(ctx) })
 	return t, nil
 }
 
@@ -96,10 +100,10 @@ func (t *Transfers) Stats() Stats {
 }
 
 // Progress returns the current work, if busy, and the error of the last attempt.
-func (t *Transfers) Progress() (w Work, busy bool, trouble error) {
+func (t *Transfers) Progress() (w Work, busy bool, lastErr error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.work, t.busy, t.last
+	return t.work, t.busy, t.lastErr
 }
 
 func (t *Transfers) setWork(w Work) {
@@ -111,22 +115,22 @@ func (t *Transfers) setWork(w Work) {
 func (t *Transfers) endWork(err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.busy, t.last = false, err
+	t.busy, t.lastErr = false, err
 }
 
-// enter waits until no other transfer runs.
-func (t *Transfers) enter(ctx context.Context) error {
+// lockTransfers waits until no other transfer runs.
+func (t *Transfers) lockTransfers(ctx context.Context) error {
 	if err := t.moving.Acquire(ctx, 1); err != nil {
 		return context.Cause(ctx)
 	}
 	return nil
 }
 
-func (t *Transfers) leave() { t.moving.Release(1) }
+func (t *Transfers) unlockTransfers() { t.moving.Release(1) }
 
-// walk returns a comparison of a partition with a peer. v decides which keys belong to the
+// newTreeWalk returns a comparison of a partition with a peer. v decides which keys belong to the
 // partition.
-func (t *Transfers) walk(v transition.Version, j job) *repair.Walk {
+func (t *Transfers) newTreeWalk(v transition.Version, j partitionJob) *repair.Walk {
 	return &repair.Walk{
 		Local: t.opts.Local, Peers: t.opts.Peers, Peer: j.peer, Partition: j.partition,
 		Place: v.Layout.Partition, Page: t.opts.Page, Timeout: t.opts.Timeout,
@@ -143,8 +147,9 @@ func (t *Transfers) throttle(ctx context.Context, sizeBytes int) error {
 	return t.opts.Admit(ctx, sizeBytes)
 }
 
-// loop refills partitions that were damaged, and deletes records that this node no longer owns.
-func (t *Transfers) loop(ctx context.Context) {
+// maintenanceLoop refills partitions that were damaged, and deletes records that this node no
+// longer owns.
+func (t *Transfers) maintenanceLoop(ctx context.Context) {
 	for round := uint64(0); ; round++ {
 		pause := time.NewTimer(t.opts.Rand.Jitter(t.opts.Interval, "transfer: pause", round))
 		select {
@@ -154,8 +159,7 @@ func (t *Transfers) loop(ctx context.Context) {
 		case <-t.wake:
 			// Wait a little, because other nodes also react to the change now.
 			soon := t.opts.Interval / 10
-			pause.Reset(soon + time.Duration(t.opts.Rand.Named("transfer: pause",
-				round)%uint64(soon+1)))
+			pause.Reset(soon + time.Duration(t.opts.Rand.Named("transfer: pause", round)%uint64(soon+1)))
 			select {
 			case <-ctx.Done():
 				pause.Stop()
@@ -164,10 +168,11 @@ func (t *Transfers) loop(ctx context.Context) {
 			}
 		case <-pause.C:
 		}
-		if err := t.refill(ctx); err != nil && ctx.Err() == nil {
+
+		if err := t.refillLostPartitions(ctx); err != nil && ctx.Err() == nil {
 			t.log.Warn("could not refill all partitions that were damaged", "err", err)
 		}
-		if err := t.clear(ctx); err != nil && ctx.Err() == nil {
+		if err := t.dropUnownedPartitions(ctx); err != nil && ctx.Err() == nil {
 			t.log.Debug("could not hand over all records of other owners", "err", err)
 		}
 	}
