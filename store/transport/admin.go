@@ -14,10 +14,10 @@ type adminServer struct {
 	s *Server
 }
 
-func (a adminServer) ReadReplica(ctx context.Context,
-	r *storepb.ReadReplicaRequest,
+func (a adminServer) ReadReplica(
+	ctx context.Context, r *storepb.ReadReplicaRequest,
 ) (*storepb.ReadReplicaReply, error) {
-	return handle(a.s, func() (*storepb.ReadReplicaReply, error) {
+	return runHandler(a.s, func() (*storepb.ReadReplicaReply, error) {
 		c, err := a.s.Inspector.Copy(ctx, store.Key(r.GetKey()))
 		if err != nil {
 			return nil, err
@@ -26,10 +26,8 @@ func (a adminServer) ReadReplica(ctx context.Context,
 	})
 }
 
-func (a adminServer) HintStats(ctx context.Context,
-	_ *storepb.HintStatsRequest,
-) (*storepb.HintStatsReply, error) {
-	return handle(a.s, func() (*storepb.HintStatsReply, error) {
+func (a adminServer) HintStats(ctx context.Context, _ *storepb.HintStatsRequest) (*storepb.HintStatsReply, error) {
+	return runHandler(a.s, func() (*storepb.HintStatsReply, error) {
 		stats, err := a.s.Inspector.Hints(ctx)
 		if err != nil {
 			return nil, err
@@ -38,10 +36,8 @@ func (a adminServer) HintStats(ctx context.Context,
 	})
 }
 
-func (a adminServer) Status(ctx context.Context, _ *storepb.StatusRequest) (*storepb.StatusReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.StatusReply, error) {
+func (a adminServer) Status(ctx context.Context, _ *storepb.StatusRequest) (*storepb.StatusReply, error) {
+	return runHandler(a.s, func() (*storepb.StatusReply, error) {
 		st, err := a.s.Inspector.Status(ctx)
 		if err != nil {
 			return nil, err
@@ -50,10 +46,8 @@ func (a adminServer) Status(ctx context.Context, _ *storepb.StatusRequest) (*sto
 	})
 }
 
-func (a adminServer) Drain(ctx context.Context, r *storepb.DrainRequest) (*storepb.DrainReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.DrainReply, error) {
+func (a adminServer) Drain(ctx context.Context, r *storepb.DrainRequest) (*storepb.DrainReply, error) {
+	return runHandler(a.s, func() (*storepb.DrainReply, error) {
 		d, err := a.s.Inspector.Drain(ctx, !r.GetUndo())
 		if err != nil {
 			return nil, err

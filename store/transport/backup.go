@@ -31,16 +31,14 @@ func (s *Server) backuper() (Backuper, error) {
 	return node, nil
 }
 
-func (a adminServer) Backup(ctx context.Context, r *storepb.BackupRequest) (*storepb.BackupReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.BackupReply, error) {
+func (a adminServer) Backup(ctx context.Context, r *storepb.BackupRequest) (*storepb.BackupReply, error) {
+	return runHandler(a.s, func() (*storepb.BackupReply, error) {
 		node, err := a.s.backuper()
 		if err != nil {
 			return nil, err
 		}
 		if r.Partition != nil {
-			c, err := node.Archive(ctx, r.GetName(), partitionFrom(r.GetPartition()))
+			c, err := node.Archive(ctx, r.GetName(), partitionFromProto(r.GetPartition()))
 			if err != nil {
 				return nil, err
 			}
@@ -54,18 +52,13 @@ func (a adminServer) Backup(ctx context.Context, r *storepb.BackupRequest) (*sto
 	})
 }
 
-func (a adminServer) Restore(ctx context.Context, r *storepb.RestoreRequest) (*storepb.RestoreReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.RestoreReply, error) {
+func (a adminServer) Restore(ctx context.Context, r *storepb.RestoreRequest) (*storepb.RestoreReply, error) {
+	return runHandler(a.s, func() (*storepb.RestoreReply, error) {
 		keys, changed, err := a.s.restore(ctx, r)
 		if err != nil {
 			return nil, err
 		}
-		return &storepb.RestoreReply{
-			Node: string(a.s.Self), Keys: uint64(keys),
-			Changed: uint64(changed),
-		}, nil
+		return &storepb.RestoreReply{Node: string(a.s.Self), Keys: uint64(keys), Changed: uint64(changed)}, nil
 	})
 }
 
@@ -76,9 +69,7 @@ type salvager interface {
 }
 
 // restore merges an archive or a damaged directory into the node's records, or ends a quarantine.
-func (s *Server) restore(ctx context.Context, r *storepb.RestoreRequest) (keys, changed int,
-	err error,
-) {
+func (s *Server) restore(ctx context.Context, r *storepb.RestoreRequest) (keys, changed int, err error) {
 	switch node, ok := s.Inspector.(salvager); {
 	case ok && r.GetDamagedDir() != "":
 		return node.Salvage(ctx, r.GetDamagedDir())
@@ -90,8 +81,8 @@ func (s *Server) restore(ctx context.Context, r *storepb.RestoreRequest) (keys, 
 	if err != nil {
 		return 0, 0, err
 	}
-	return node.Restore(ctx, r.GetName(), partitionFrom(r.GetPartition()))
+	return node.Restore(ctx, r.GetName(), partitionFromProto(r.GetPartition()))
 }
 
-// partitionFrom converts a partition number. Numbers that are too large stay invalid.
-func partitionFrom(p uint32) ring.Partition { return ring.Partition(min(p, math.MaxUint16)) }
+// partitionFromProto converts a partition number. Numbers that are too large stay invalid.
+func partitionFromProto(p uint32) ring.Partition { return ring.Partition(min(p, math.MaxUint16)) }

@@ -32,13 +32,11 @@ func (g Guard) Interceptor() grpc.UnaryServerInterceptor {
 		storepb.PeerKeys_ServiceDesc.ServiceName: g.Peers,
 		storepb.Admin_ServiceDesc.ServiceName:    g.Admins,
 	}
-	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo,
-		serve grpc.UnaryHandler,
-	) (any, error) {
+	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
 		service, _, _ := strings.Cut(strings.TrimPrefix(info.FullMethod, "/"), "/")
 		if allowed, guarded := names[service]; guarded {
-			if err := admit(ctx, allowed); err != nil {
-				return nil, rpc.Encode(fmt.Errorf("%s: %w", info.FullMethod, err), requestFrom(ctx))
+			if err := checkCallerCertificate(ctx, allowed); err != nil {
+				return nil, rpc.Encode(fmt.Errorf("%s: %w", info.FullMethod, err), incomingRequestID(ctx))
 			}
 		}
 		return serve(ctx, request)
@@ -49,20 +47,17 @@ func (g Guard) Interceptor() grpc.UnaryServerInterceptor {
 // token. Others fail with store.ErrDenied. Other services are open. The token is only as secret as
 // the connection.
 func ForBearers(admits func(token string) bool) grpc.UnaryServerInterceptor {
-	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo,
-		serve grpc.UnaryHandler,
-	) (any, error) {
-		if rpc.OfAdmin(info.FullMethod) && !admits(tokenFrom(ctx)) {
-			err := fmt.Errorf("%s: the caller did not send the admin token: %w",
-				info.FullMethod, store.ErrDenied)
-			return nil, rpc.Encode(err, requestFrom(ctx))
+	return func(ctx context.Context, request any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
+		if rpc.OfAdmin(info.FullMethod) && !admits(tokenFromContext(ctx)) {
+			err := fmt.Errorf("%s: the caller did not send the admin token: %w", info.FullMethod, store.ErrDenied)
+			return nil, rpc.Encode(err, incomingRequestID(ctx))
 		}
 		return serve(ctx, request)
 	}
 }
 
-// tokenFrom returns the token of a call, or "".
-func tokenFrom(ctx context.Context) string {
+// tokenFromContext returns the token of a call, or "".
+func tokenFromContext(ctx context.Context) string {
 	md, _ := metadata.FromIncomingContext(ctx)
 	shown := md.Get(rpc.HeaderToken)
 	if len(shown) != 1 {
@@ -75,17 +70,19 @@ func tokenFrom(ctx context.Context) string {
 	return token
 }
 
-// admit checks whether the caller's certificate, which the handshake has verified, has an allowed
-// name.
-func admit(ctx context.Context, allowed []string) error {
+// checkCallerCertificate checks whether the caller's certificate, which the handshake has verified,
+// has an allowed name.
+func checkCallerCertificate(ctx context.Context, allowed []string) error {
 	p, _ := peer.FromContext(ctx)
 	if p == nil {
 		return fmt.Errorf("the caller is not known: %w", store.ErrDenied)
 	}
+
 	tls, _ := p.AuthInfo.(credentials.TLSInfo)
 	if len(tls.State.VerifiedChains) == 0 {
 		return fmt.Errorf("the caller presented no certificate: %w", store.ErrDenied)
 	}
+
 	names := tls.State.PeerCertificates[0].DNSNames
 	if len(allowed) == 0 || slices.ContainsFunc(names, func(n string) bool {
 		return slices.Contains(allowed, n)

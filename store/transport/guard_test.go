@@ -20,8 +20,11 @@ import (
 func TestServicesRequireListedCertificateNames(t *testing.T) {
 	shown := func(names ...string) credentials.TLSInfo {
 		cert := &x509.Certificate{DNSNames: names}
-		return credentials.TLSInfo{State: tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}}}}
+		return credentials.TLSInfo{State: tls.ConnectionState{
+			PeerCertificates: []*x509.Certificate{cert}, VerifiedChains: [][]*x509.Certificate{{cert}},
+		}}
 	}
+
 	named := Guard{Peers: []string{"n1", "n2"}, Admins: []string{"ops"}}
 	for _, c := range []struct {
 		name   string
@@ -49,14 +52,8 @@ func TestServicesRequireListedCertificateNames(t *testing.T) {
 			name: "peer as an operator", guard: named, method: storepb.Admin_Status_FullMethodName,
 			caller: shown("n1"), denied: true,
 		},
-		{
-			name: "operator", guard: named, method: storepb.Admin_Status_FullMethodName,
-			caller: shown("ops"),
-		},
-		{
-			name: "operator as a client", guard: named, method: storepb.KV_Get_FullMethodName,
-			caller: shown("ops"),
-		},
+		{name: "operator", guard: named, method: storepb.Admin_Status_FullMethodName, caller: shown("ops")},
+		{name: "operator as a client", guard: named, method: storepb.KV_Get_FullMethodName, caller: shown("ops")},
 		{
 			name: "client without a certificate", guard: named,
 			method: storepb.KV_Get_FullMethodName,
@@ -67,14 +64,8 @@ func TestServicesRequireListedCertificateNames(t *testing.T) {
 			method: storepb.Peer_ReplicaMerge_FullMethodName, caller: credentials.TLSInfo{},
 			denied: true,
 		},
-		{
-			name: "peer without TLS, no list", method: storepb.Peer_ReplicaMerge_FullMethodName,
-			denied: true,
-		},
-		{
-			name: "any certificate, no list", method: storepb.Peer_ReplicaMerge_FullMethodName,
-			caller: shown("c1"),
-		},
+		{name: "peer without TLS, no list", method: storepb.Peer_ReplicaMerge_FullMethodName, denied: true},
+		{name: "any certificate, no list", method: storepb.Peer_ReplicaMerge_FullMethodName, caller: shown("c1")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx := peer.NewContext(t.Context(), &peer.Peer{AuthInfo: c.caller})
@@ -108,14 +99,12 @@ func TestTokenIsSentOnlyToAdminService(t *testing.T) {
 			served := false
 			_, err := ForBearers(func(token string) bool {
 				return token == "right"
-			})(ctx, nil, &grpc.UnaryServerInfo{FullMethod: method}, func(context.Context, any) (any,
-				error,
-			) {
+			})(ctx, nil, &grpc.UnaryServerInfo{FullMethod: method}, func(context.Context, any) (any, error) {
 				served = true
 				return nil, nil
 			})
-			if allowed := !want || name == "right"; served != allowed || errors.Is(rpc.Decode(err),
-				store.ErrDenied) == allowed {
+			if allowed := !want || name == "right"; served != allowed ||
+				errors.Is(rpc.Decode(err), store.ErrDenied) == allowed {
 				t.Errorf("%s, %s: served %v, error %v", method, name, served, err)
 			}
 		}

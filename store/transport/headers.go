@@ -28,8 +28,8 @@ type Protocol struct{ Min, Max int }
 // Current has the versions that this release speaks.
 var Current = Protocol{Min: 1, Max: 1}
 
-// first is the protocol of nodes that send no version header.
-var first = Protocol{Min: 1, Max: 1}
+// firstProtocol is the protocol of nodes that send no version header.
+var firstProtocol = Protocol{Min: 1, Max: 1}
 
 // Overlaps reports whether p and q have a common version.
 func (p Protocol) Overlaps(q Protocol) bool { return p.Min <= q.Max && q.Min <= p.Max }
@@ -41,41 +41,42 @@ func (p Protocol) String() string { return strconv.Itoa(p.Min) + "-" + strconv.I
 func parseProtocol(text string) (p Protocol, err error) {
 	if _, err = fmt.Sscanf(text, "%d-%d", &p.Min, &p.Max); err != nil || p.Min < 1 ||
 		p.Max < p.Min || p.String() != text {
-		return Protocol{}, fmt.Errorf(
-			"versions %q of the protocol between nodes, want a range such as 1-2: %w", text,
-			store.ErrProtocol)
+		return Protocol{}, fmt.Errorf("versions %q of the protocol between nodes, want a range such as 1-2: %w",
+			text, store.ErrProtocol)
 	}
 	return p, nil
 }
 
-// check returns an error if this node and the caller have no protocol version in common.
-func (p Protocol) check(ctx context.Context, self store.NodeID) error {
-	theirs := first
-	if said := metadata.ValueFromIncomingContext(ctx, headerProtocol); len(said) == 1 &&
-		said[0] != theirs.String() {
+// checkCompatible returns an error if this node and the caller have no protocol version in common.
+func (p Protocol) checkCompatible(ctx context.Context, self store.NodeID) error {
+	theirs := firstProtocol
+	if header := metadata.ValueFromIncomingContext(ctx, headerProtocol); len(header) == 1 &&
+		header[0] != theirs.String() {
 		var err error
-		if theirs, err = parseProtocol(said[0]); err != nil {
+		if theirs, err = parseProtocol(header[0]); err != nil {
 			return err
 		}
 	}
 	if p.Overlaps(theirs) {
 		return nil
 	}
+
 	older := "the caller"
 	if p.Max < theirs.Min {
 		older = string(self)
 	}
-	return fmt.Errorf("%s speaks versions %v of the protocol between nodes, the caller %v: upgrade %s, one release at a time: %w", self, p, theirs, older, store.ErrProtocol)
+
+	return fmt.Errorf(
+		"%s speaks versions %v of the protocol between nodes, the caller %v: upgrade %s, one release at a time: %w",
+		self, p, theirs, older, store.ErrProtocol)
 }
 
 // checkCalledNode returns an error if a call is meant for another node. A member that has lost its
 // disk restarts with a new id at the same address. If it answered for the old member, writes that
 // the old member had acknowledged would seem to be missing.
 func checkCalledNode(ctx context.Context, self store.NodeID) error {
-	if called := metadata.ValueFromIncomingContext(ctx, headerCalled); len(called) == 1 &&
-		called[0] != string(self) {
-		return fmt.Errorf("a call for %s has reached %s, check the addresses: %w", called[0], self,
-			store.ErrElsewhere)
+	if called := metadata.ValueFromIncomingContext(ctx, headerCalled); len(called) == 1 && called[0] != string(self) {
+		return fmt.Errorf("a call for %s has reached %s, check the addresses: %w", called[0], self, store.ErrElsewhere)
 	}
 	return nil
 }
@@ -94,23 +95,22 @@ func Speaking(conn grpc.ClientConnInterface, p Protocol, to store.NodeID) grpc.C
 	return rpc.WithHeaders(conn, headers...)
 }
 
-// requestFrom returns the request id of a call, or "" if it has none or an invalid one.
-func requestFrom(ctx context.Context) string {
+// incomingRequestID returns the request id of a call, or "" if it has none or an invalid one.
+func incomingRequestID(ctx context.Context) string {
 	if id := store.RequestOf(ctx); id != "" { // set by package callstream
 		return id
 	}
-	if ids := metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest); len(ids) == 1 &&
-		store.IsRequestID(ids[0]) {
+	if ids := metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest); len(ids) == 1 && store.IsRequestID(ids[0]) {
 		return ids[0]
 	}
 	return ""
 }
 
-// nameRequest returns an id for the n-th request that arrived at a node without one. If the node's
-// id has characters that request ids may not have, it uses a hash.
-func nameRequest(by store.NodeID, n uint64) string {
-	if id := fmt.Sprintf("%s-%d", by, n); store.IsRequestID(id) {
+// generateRequestID returns an id for the n-th request that arrived at a node without one. If the
+// node's id has characters that request ids may not have, it uses a hash.
+func generateRequestID(node store.NodeID, n uint64) string {
+	if id := fmt.Sprintf("%s-%d", node, n); store.IsRequestID(id) {
 		return id
 	}
-	return fmt.Sprintf("%08x-%d", crc32.ChecksumIEEE([]byte(by)), n)
+	return fmt.Sprintf("%08x-%d", crc32.ChecksumIEEE([]byte(node)), n)
 }

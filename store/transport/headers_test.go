@@ -24,19 +24,12 @@ func TestOverlappingProtocolVersionsAreAccepted(t *testing.T) {
 		{name: "the same release", ours: release(3), theirs: release(3)},
 		{name: "the next", ours: release(3), theirs: release(4)},
 		{name: "the one before", ours: release(3), theirs: release(2)},
-		{
-			name: "the one after the next", ours: release(3), theirs: release(5),
-			upgrade: "upgrade n1",
-		},
-		{
-			name: "the one before the last", ours: release(4), theirs: release(2),
-			upgrade: "upgrade the caller",
-		},
+		{name: "the one after the next", ours: release(3), theirs: release(5), upgrade: "upgrade n1"},
+		{name: "the one before the last", ours: release(4), theirs: release(2), upgrade: "upgrade the caller"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(headerProtocol,
-				test.theirs.String()))
-			err := test.ours.check(ctx, "n1")
+			ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(headerProtocol, test.theirs.String()))
+			err := test.ours.checkCompatible(ctx, "n1")
 			if test.upgrade == "" {
 				if err != nil {
 					t.Errorf("got %v, want no error", err)
@@ -46,11 +39,13 @@ func TestOverlappingProtocolVersionsAreAccepted(t *testing.T) {
 			if !errors.Is(err, store.ErrProtocol) || !store.Definite(err) {
 				t.Fatalf("got %v, want ErrProtocol, and definite", err)
 			}
+
 			for _, want := range []string{test.ours.String(), test.theirs.String(), test.upgrade} {
 				if !strings.Contains(err.Error(), want) {
 					t.Errorf("%q does not say %q", err, want)
 				}
 			}
+
 			if back := rpc.Decode(rpc.Encode(err, "")); !errors.Is(back, store.ErrProtocol) ||
 				!cannotReplicate(rpc.Encode(err, "")) {
 				t.Errorf("over the wire it is %v", back)
@@ -60,15 +55,15 @@ func TestOverlappingProtocolVersionsAreAccepted(t *testing.T) {
 }
 
 func TestMissingProtocolHeaderMeansVersionOne(t *testing.T) {
-	if err := Current.check(t.Context(), "n1"); err != nil {
+	if err := Current.checkCompatible(t.Context(), "n1"); err != nil {
 		t.Errorf("got %v", err)
 	}
-	if err := (Protocol{2, 3}).check(t.Context(), "n1"); !errors.Is(err, store.ErrProtocol) {
+	if err := (Protocol{2, 3}).checkCompatible(t.Context(), "n1"); !errors.Is(err, store.ErrProtocol) {
 		t.Errorf("got %v, want ErrProtocol", err)
 	}
 	for _, damaged := range []string{"", "1", "2-1", "0-1", "1-2-3", " 1-2", "one-two"} {
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(headerProtocol, damaged))
-		if err := Current.check(ctx, "n1"); !errors.Is(err, store.ErrProtocol) {
+		if err := Current.checkCompatible(ctx, "n1"); !errors.Is(err, store.ErrProtocol) {
 			t.Errorf("%q: got %v, want ErrProtocol", damaged, err)
 		}
 	}
@@ -80,7 +75,7 @@ func TestGeneratedRequestIDsAreValid(t *testing.T) {
 		"n1", "node 1", "bücher",
 		store.NodeID(strings.Repeat("n", store.RequestIDSizeMax)),
 	} {
-		a, b := nameRequest(self, 1), nameRequest(self, math.MaxUint64)
+		a, b := generateRequestID(self, 1), generateRequestID(self, math.MaxUint64)
 		if a == b || !store.IsRequestID(a) || !store.IsRequestID(b) {
 			t.Errorf("%s calls requests %q and %q", self, a, b)
 		}
@@ -104,20 +99,20 @@ func TestOnlyValidRequestIDsAreAdopted(t *testing.T) {
 			store.RequestIDSizeMax+1): "",
 	} {
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(rpc.HeaderRequest, id))
-		if got := requestFrom(ctx); got != want {
+		if got := incomingRequestID(ctx); got != want {
 			t.Errorf("%q: got %q, want %q", id, got, want)
 		}
 	}
+
 	var conn headerConn
-	if err := rpc.Requesting(&conn).Invoke(store.WithRequest(t.Context(), "r7"), "/service/method", nil,
-		nil); err != nil {
+	if err := rpc.Requesting(&conn).Invoke(store.WithRequest(t.Context(), "r7"),
+		"/service/method", nil, nil); err != nil {
 		t.Fatal(err)
 	}
-	if got := requestFrom(metadata.NewIncomingContext(t.Context(), conn.headers)); got != "r7" {
+	if got := incomingRequestID(metadata.NewIncomingContext(t.Context(), conn.headers)); got != "r7" {
 		t.Errorf("sent r7, got %q", got)
 	}
-	if err := rpc.Encode(store.ErrOverloaded, "r7"); rpc.Request(err) != "r7" ||
-		rpc.Request(store.ErrClosed) != "" {
+	if err := rpc.Encode(store.ErrOverloaded, "r7"); rpc.Request(err) != "r7" || rpc.Request(store.ErrClosed) != "" {
 		t.Errorf("an error names %q", rpc.Request(err))
 	}
 }

@@ -32,13 +32,12 @@ type keysServer struct {
 }
 
 func (k keysServer) List(ctx context.Context, r *storepb.ListRequest) (*storepb.ListReply, error) {
-	return coordinate(ctx, k.s, "list", func(ctx context.Context) (*storepb.ListReply, error) {
+	return handleCoordinatorCall(ctx, k.s, "list", func(ctx context.Context) (*storepb.ListReply, error) {
 		lister, ok := k.s.Coordinator.(Lister)
 		if !ok {
 			return nil, fmt.Errorf("%s lists no keys: %w", k.s.Self, store.ErrInvalid)
 		}
-		page, err := lister.List(ctx, store.Key(r.GetPrefix()), store.Key(r.GetAfter()),
-			int(r.GetLimit()))
+		page, err := lister.List(ctx, store.Key(r.GetPrefix()), store.Key(r.GetAfter()), int(r.GetLimit()))
 		if err != nil {
 			return nil, err
 		}
@@ -51,19 +50,18 @@ func (k keysServer) List(ctx context.Context, r *storepb.ListRequest) (*storepb.
 }
 
 // Keys lists keys of a node's own records.
-func (p *Peers) Keys(ctx context.Context, at transition.Stamp, of store.NodeID,
-	want storage.KeyRange,
+func (p *Peers) Keys(
+	ctx context.Context, at transition.Stamp, peer store.NodeID, want storage.KeyRange,
 ) (page storage.KeyPage, err error) {
 	r := &storepb.ReplicaListRequest{
-		Stamp: p.stamp(at), Prefix: []byte(want.Prefix), After: []byte(want.After),
+		Stamp: p.stampToProto(at), Prefix: []byte(want.Prefix), After: []byte(want.After),
 		Limit: uint32(want.Limit),
 	}
 	for _, part := range want.Partitions {
 		r.Partitions = append(r.Partitions, uint32(part))
 	}
-	err = p.callOn(ctx, of, p.opts.Timeout, func(ctx context.Context,
-		conn grpc.ClientConnInterface,
-	) error {
+
+	err = p.callAndReport(ctx, peer, p.opts.Timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		reply, err := storepb.NewPeerKeysClient(conn).ReplicaList(ctx, r)
 		if err != nil {
 			return err
@@ -90,20 +88,20 @@ type peerKeysServer struct {
 	s *Server
 }
 
-func (p peerKeysServer) ReplicaList(ctx context.Context,
-	r *storepb.ReplicaListRequest,
+func (p peerKeysServer) ReplicaList(
+	ctx context.Context, r *storepb.ReplicaListRequest,
 ) (*storepb.ReplicaListReply, error) {
-	return replicate(ctx, p.s, "replicalist", func(ctx context.Context) (*storepb.ReplicaListReply,
-		error,
-	) {
-		h, err := peerServer{s: p.s}.admit(r.GetStamp())
+	return handlePeerCall(ctx, p.s, "replicalist", func(ctx context.Context) (*storepb.ReplicaListReply, error) {
+		h, err := peerServer{s: p.s}.checkLayoutStamp(r.GetStamp())
 		if err != nil {
 			return nil, err
 		}
+
 		local, ok := p.s.Local.(KeyLister)
 		if limit := r.GetLimit(); !ok || limit > store.PageKeysMax {
 			return nil, fmt.Errorf("list %d keys of %s: %w", limit, p.s.Self, store.ErrInvalid)
 		}
+
 		want := storage.KeyRange{
 			Prefix: store.Key(r.GetPrefix()), After: store.Key(r.GetAfter()),
 			Limit: int(r.GetLimit()),
@@ -114,16 +112,17 @@ func (p peerKeysServer) ReplicaList(ctx context.Context,
 			}
 			want.Partitions = append(want.Partitions, ring.Partition(part))
 		}
+
 		page, err := local.Keys(ctx, want)
 		if err != nil {
 			return nil, err
 		}
+
 		reply := &storepb.ReplicaListReply{More: page.More}
 		for _, s := range page.States {
-			reply.States = append(reply.States, &storepb.KeyState{
-				Key: []byte(s.Key), State: stateToProto(s.Set),
-			})
+			reply.States = append(reply.States, &storepb.KeyState{Key: []byte(s.Key), State: stateToProto(s.Set)})
 		}
+
 		for _, part := range page.Unreadable {
 			reply.Unreadable = append(reply.Unreadable, uint32(part))
 		}

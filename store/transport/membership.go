@@ -19,10 +19,8 @@ type Membership interface {
 	Transfers(ctx context.Context) (Transfers, error)
 }
 
-func (a adminServer) Members(ctx context.Context, _ *storepb.MembersRequest) (*storepb.MembersReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.MembersReply, error) {
+func (a adminServer) Members(ctx context.Context, _ *storepb.MembersRequest) (*storepb.MembersReply, error) {
+	return runHandler(a.s, func() (*storepb.MembersReply, error) {
 		m, err := a.s.Membership.Members(ctx)
 		if err != nil {
 			return nil, err
@@ -31,44 +29,36 @@ func (a adminServer) Members(ctx context.Context, _ *storepb.MembersRequest) (*s
 	})
 }
 
-func (a adminServer) Stage(ctx context.Context, r *storepb.StageRequest) (*storepb.PlanReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.PlanReply, error) {
+func (a adminServer) Stage(ctx context.Context, r *storepb.StageRequest) (*storepb.PlanReply, error) {
+	return runHandler(a.s, func() (*storepb.PlanReply, error) {
 		p, err := a.s.Membership.Stage(ctx, WishesFromProto(r.GetWishes()))
 		return rpc.PlanToProto(p), err
 	})
 }
 
 func (a adminServer) Plan(ctx context.Context, _ *storepb.PlanRequest) (*storepb.PlanReply, error) {
-	return handle(a.s, func() (*storepb.PlanReply, error) {
+	return runHandler(a.s, func() (*storepb.PlanReply, error) {
 		p, err := a.s.Membership.Plan(ctx)
 		return rpc.PlanToProto(p), err
 	})
 }
 
-func (a adminServer) Commit(ctx context.Context, r *storepb.CommitRequest) (*storepb.CommitReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.CommitReply, error) {
+func (a adminServer) Commit(ctx context.Context, r *storepb.CommitRequest) (*storepb.CommitReply, error) {
+	return runHandler(a.s, func() (*storepb.CommitReply, error) {
 		v, err := a.s.Membership.Commit(ctx, r.GetNumber())
 		return &storepb.CommitReply{Number: v.Number, Id: v.ID}, err
 	})
 }
 
-func (a adminServer) Abort(ctx context.Context, r *storepb.AbortRequest) (*storepb.AbortReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.AbortReply, error) {
+func (a adminServer) Abort(ctx context.Context, r *storepb.AbortRequest) (*storepb.AbortReply, error) {
+	return runHandler(a.s, func() (*storepb.AbortReply, error) {
 		number, err := a.s.Membership.Abort(ctx, r.GetNumber())
 		return &storepb.AbortReply{Number: number}, err
 	})
 }
 
-func (a adminServer) Transfers(ctx context.Context,
-	_ *storepb.TransfersRequest,
-) (*storepb.TransfersReply, error) {
-	return handle(a.s, func() (*storepb.TransfersReply, error) {
+func (a adminServer) Transfers(ctx context.Context, _ *storepb.TransfersRequest) (*storepb.TransfersReply, error) {
+	return runHandler(a.s, func() (*storepb.TransfersReply, error) {
 		t, err := a.s.Membership.Transfers(ctx)
 		if err != nil {
 			return nil, err

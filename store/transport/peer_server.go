@@ -18,14 +18,11 @@ type peerServer struct {
 	s *Server
 }
 
-func (p peerServer) Forward(ctx context.Context, r *storepb.ForwardRequest) (*storepb.PutReply,
-	error,
-) {
-	return coordinate(ctx, p.s, "forward", func(ctx context.Context) (*storepb.PutReply, error) {
+func (p peerServer) Forward(ctx context.Context, r *storepb.ForwardRequest) (*storepb.PutReply, error) {
+	return handleCoordinatorCall(ctx, p.s, "forward", func(ctx context.Context) (*storepb.PutReply, error) {
 		from := r.GetStamp().GetFrom()
 		if p.s.Placement.Now().Fenced(store.NodeID(from)) {
-			return nil, fmt.Errorf("forward from %s, which was removed: %w", from,
-				store.ErrNotMember)
+			return nil, fmt.Errorf("forward from %s, which was removed: %w", from, store.ErrNotMember)
 		}
 		var w coordinator.Write
 		var err error
@@ -37,13 +34,13 @@ func (p peerServer) Forward(ctx context.Context, r *storepb.ForwardRequest) (*st
 		default:
 			err = fmt.Errorf("forward from %s: no write in it: %w", from, store.ErrInvalid)
 		}
-		return answerWrite(ctx, w, err, p.s.Coordinator.Forwarded)
+		return serveWrite(ctx, w, err, p.s.Coordinator.Forwarded)
 	})
 }
 
-// admit refuses requests of nodes that were removed, and requests that began under a layout that
-// is no longer in use: they would miss newer writes.
-func (p peerServer) admit(s *storepb.Stamp) (transition.History, error) {
+// checkLayoutStamp refuses requests of nodes that were removed, and requests that began under a
+// layout that is no longer in use: they would miss newer writes.
+func (p peerServer) checkLayoutStamp(s *storepb.Stamp) (transition.History, error) {
 	h := p.s.Placement.Now()
 	from := store.NodeID(s.GetFrom())
 	switch {
@@ -52,27 +49,24 @@ func (p peerServer) admit(s *storepb.Stamp) (transition.History, error) {
 	case h.Fenced(from):
 		return h, fmt.Errorf("asked by %s, which was removed: %w", from, store.ErrNotMember)
 	case !h.Serves(s.GetVersion(), s.GetId()):
-		return h, fmt.Errorf("%s uses version %d of the layout, %s is at %d: %w", from,
-			s.GetVersion(), p.s.Self, h.Newest().Number, store.ErrWrongRing)
+		return h, fmt.Errorf("%s uses version %d of the layout, %s is at %d: %w",
+			from, s.GetVersion(), p.s.Self, h.Newest().Number, store.ErrWrongRing)
 	case h.Outdated(p.s.Self, s.GetSwept()):
 		if p.s.Behind != nil {
 			p.s.Behind(from) // gossip then reveals the rollback to this node and its operator
 		}
 		return h, fmt.Errorf(
-			"%s has not taken part in the sweep of version %d, which %s knows: its data may include deleted values: %w", p.s.Self, s.GetSwept(), from, store.ErrWrongRing)
+			"%s has not taken part in the sweep of version %d, which %s knows: its data may include deleted values: %w",
+			p.s.Self, s.GetSwept(), from, store.ErrWrongRing)
 	case s.GetVersion() > h.Newest().Number && p.s.Behind != nil:
 		p.s.Behind(from)
 	}
 	return h, nil
 }
 
-func (p peerServer) ReplicaGet(ctx context.Context,
-	r *storepb.ReplicaGetRequest,
-) (*storepb.ReplicaGetReply, error) {
-	return replicate(ctx, p.s, "replicaget", func(ctx context.Context) (*storepb.ReplicaGetReply,
-		error,
-	) {
-		h, err := p.admit(r.GetStamp())
+func (p peerServer) ReplicaGet(ctx context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error) {
+	return handlePeerCall(ctx, p.s, "replicaget", func(ctx context.Context) (*storepb.ReplicaGetReply, error) {
+		h, err := p.checkLayoutStamp(r.GetStamp())
 		if err != nil {
 			return nil, err
 		}
@@ -89,66 +83,70 @@ func (p peerServer) ReplicaGet(ctx context.Context,
 	})
 }
 
-func (p peerServer) ReplicaMerge(ctx context.Context,
-	r *storepb.ReplicaMergeRequest,
+func (p peerServer) ReplicaMerge(
+	ctx context.Context, r *storepb.ReplicaMergeRequest,
 ) (*storepb.ReplicaMergeReply, error) {
-	return replicate(ctx, p.s, "replicamerge",
-		func(ctx context.Context) (*storepb.ReplicaMergeReply, error) {
-			if store.RequestOf(ctx) == "" { // no request id: a hint or a repair
-				if err := p.s.Arrived(ctx, len(r.GetState())); err != nil {
-					return nil, err
-				}
+	return handlePeerCall(ctx, p.s, "replicamerge", func(ctx context.Context) (*storepb.ReplicaMergeReply, error) {
+		if store.RequestOf(ctx) == "" { // no request id: a hint or a repair
+			if err := p.s.Arrived(ctx, len(r.GetState())); err != nil {
+				return nil, err
 			}
-			_, end := p.s.Placement.Join() // must come before the check of the stamp
+		}
+
+		_, end := p.s.Placement.Join() // must come before the check of the stamp
+		defer end()
+
+		h, err := p.checkLayoutStamp(r.GetStamp())
+		if err != nil {
+			return nil, err
+		}
+
+		key, hintFor := store.Key(r.GetKey()), store.NodeID(r.GetHintFor())
+		part := h.Newest().Layout.Partition(key)
+		owner := hintFor
+		if owner == "" {
+			owner = p.s.Self
+		}
+
+		// This node must own the key, unless the sender knows a newer layout. Otherwise nodes
+		// with different layouts would store a key on nodes that never compare their data.
+		if r.GetStamp().GetVersion() <= h.Newest().Number && !h.Owns(owner, part) {
+			return nil, fmt.Errorf("merge %q for %s on %s: %w", key, owner, p.s.Self, store.ErrNotOwner)
+		}
+		if hintFor == p.s.Self {
+			hintFor = ""
+		}
+
+		if hintFor != "" {
+			// Storing a hint counts as a write. So once this node has acked a layout without
+			// itself, no more hints can arrive.
+			h, end := p.s.Placement.Write()
 			defer end()
-			h, err := p.admit(r.GetStamp())
-			if err != nil {
-				return nil, err
+			if !h.Stays(p.s.Self) {
+				return nil, fmt.Errorf("keep a hint of %q for %s on %s, which is to leave or has left: %w",
+					key, hintFor, p.s.Self, store.ErrNotMember)
 			}
-			key, hintFor := store.Key(r.GetKey()), store.NodeID(r.GetHintFor())
-			part := h.Newest().Layout.Partition(key)
-			owner := hintFor
-			if owner == "" {
-				owner = p.s.Self
-			}
-			// This node must own the key, unless the sender knows a newer layout. Otherwise nodes
-			// with different layouts would store a key on nodes that never compare their data.
-			if r.GetStamp().GetVersion() <= h.Newest().Number && !h.Owns(owner, part) {
-				return nil, fmt.Errorf("merge %q for %s on %s: %w", key, owner, p.s.Self,
-					store.ErrNotOwner)
-			}
-			if hintFor == p.s.Self {
-				hintFor = ""
-			}
-			if hintFor != "" {
-				// Storing a hint counts as a write. So once this node has acked a layout without
-				// itself, no more hints can arrive.
-				h, end := p.s.Placement.Write()
-				defer end()
-				if !h.Stays(p.s.Self) {
-					return nil, fmt.Errorf(
-						"keep a hint of %q for %s on %s, which is to leave or has left: %w", key,
-						hintFor, p.s.Self, store.ErrNotMember)
-				}
-			}
-			set, err := version.DecodeSet(r.GetState())
-			if err != nil {
-				return nil, fmt.Errorf("merge %q: %w: %w", key, store.ErrInvalid, err)
-			}
-			merge := p.s.Local.Merge
-			if r.GetBuffered() {
-				merge = p.s.Local.Buffer
-			}
-			if _, err := merge(ctx, part, key, hintFor, set); err != nil {
-				return nil, err
-			}
-			return &storepb.ReplicaMergeReply{}, nil
-		})
+		}
+
+		set, err := version.DecodeSet(r.GetState())
+		if err != nil {
+			return nil, fmt.Errorf("merge %q: %w: %w", key, store.ErrInvalid, err)
+		}
+
+		merge := p.s.Local.Merge
+		if r.GetBuffered() {
+			merge = p.s.Local.Buffer
+		}
+		if _, err := merge(ctx, part, key, hintFor, set); err != nil {
+			return nil, err
+		}
+		return &storepb.ReplicaMergeReply{}, nil
+	})
 }
 
 // Ping fails if the node accepts no more writes, so that others use a fallback node.
 func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
-	return replicate(ctx, p.s, "ping", func(ctx context.Context) (*storepb.PingReply, error) {
+	return handlePeerCall(ctx, p.s, "ping", func(ctx context.Context) (*storepb.PingReply, error) {
 		if disk, ok := p.s.Local.(interface{ Healthy() error }); ok && disk.Healthy() != nil {
 			return nil, disk.Healthy()
 		}

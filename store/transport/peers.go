@@ -49,7 +49,7 @@ type PeersOptions struct {
 	Silence   *Silence // counts calls without an answer; default none
 	// called when an answer shows that the other node knows a newer layout; must not block;
 	// default none
-	Behind  func(of store.NodeID)
+	Behind  func(peer store.NodeID)
 	Timeout time.Duration // limit for each call except Forward; default 1s
 	// limit for Forward, in which the other node asks replicas; default 2s
 	ForwardTimeout time.Duration
@@ -83,23 +83,19 @@ func NewPeers(o PeersOptions) *Peers {
 }
 
 // Get returns what a node knows about a key, including the hints that it holds.
-func (p *Peers) Get(ctx context.Context, at transition.Stamp, to store.NodeID,
-	key store.Key,
-) (version.Set, error) {
+func (p *Peers) Get(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set, error) {
 	return p.get(ctx, at, to, &storepb.ReplicaGetRequest{Key: []byte(key)})
 }
 
 // Recall is like Get, with the entries that were pruned from the vector.
-func (p *Peers) Recall(ctx context.Context, at transition.Stamp, to store.NodeID,
-	key store.Key,
-) (version.Set, error) {
+func (p *Peers) Recall(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set, error) {
 	return p.get(ctx, at, to, &storepb.ReplicaGetRequest{Key: []byte(key), Recall: true})
 }
 
-func (p *Peers) get(ctx context.Context, at transition.Stamp, to store.NodeID,
-	r *storepb.ReplicaGetRequest,
+func (p *Peers) get(
+	ctx context.Context, at transition.Stamp, to store.NodeID, r *storepb.ReplicaGetRequest,
 ) (set version.Set, err error) {
-	r.Stamp = p.stamp(at)
+	r.Stamp = p.stampToProto(at)
 	err = p.call(ctx, to, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
 		reply, err := c.ReplicaGet(ctx, r)
 		if err != nil {
@@ -113,8 +109,8 @@ func (p *Peers) get(ctx context.Context, at transition.Stamp, to store.NodeID,
 
 // Merge merges a set into a node's own record, or into the hint that the node holds for hintFor.
 // When Merge returns, the result is on disk there.
-func (p *Peers) Merge(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
-	hintFor store.NodeID, s version.Set,
+func (p *Peers) Merge(
+	ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key, hintFor store.NodeID, s version.Set,
 ) error {
 	return p.merge(ctx, at, to, &storepb.ReplicaMergeRequest{
 		Key:   []byte(key),
@@ -123,8 +119,8 @@ func (p *Peers) Merge(ctx context.Context, at transition.Stamp, to store.NodeID,
 }
 
 // Buffer is like Merge, but the result may not be on disk yet when it returns.
-func (p *Peers) Buffer(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key,
-	hintFor store.NodeID, s version.Set,
+func (p *Peers) Buffer(
+	ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key, hintFor store.NodeID, s version.Set,
 ) error {
 	return p.merge(ctx, at, to, &storepb.ReplicaMergeRequest{
 		Key:   []byte(key),
@@ -132,10 +128,8 @@ func (p *Peers) Buffer(ctx context.Context, at transition.Stamp, to store.NodeID
 	})
 }
 
-func (p *Peers) merge(ctx context.Context, at transition.Stamp, to store.NodeID,
-	r *storepb.ReplicaMergeRequest,
-) error {
-	r.Stamp = p.stamp(at)
+func (p *Peers) merge(ctx context.Context, at transition.Stamp, to store.NodeID, r *storepb.ReplicaMergeRequest) error {
+	r.Stamp = p.stampToProto(at)
 	return p.call(ctx, to, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
 		_, err := c.ReplicaMerge(ctx, r)
 		return err
@@ -143,18 +137,15 @@ func (p *Peers) merge(ctx context.Context, at transition.Stamp, to store.NodeID,
 }
 
 // Forward asks another node to coordinate a write.
-func (p *Peers) Forward(ctx context.Context, to store.NodeID,
-	w coordinator.Write,
-) (res store.WriteResult, err error) {
+func (p *Peers) Forward(ctx context.Context, to store.NodeID, w coordinator.Write) (res store.WriteResult, err error) {
 	// If the client's own short deadline ends, the peer is not to blame. So turn the deadline into
 	// a cancellation, which the detector does not count.
 	fctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	err = p.call(fctx, to, p.opts.ForwardTimeout, func(ctx context.Context,
-		c storepb.PeerClient,
-	) error {
-		r := &storepb.ForwardRequest{Stamp: p.stamp(p.opts.Placement.Now().Stamp())}
+
+	err = p.call(fctx, to, p.opts.ForwardTimeout, func(ctx context.Context, c storepb.PeerClient) error {
+		r := &storepb.ForwardRequest{Stamp: p.stampToProto(p.opts.Placement.Now().Stamp())}
 		if w.Tombstone {
 			r.Write = &storepb.ForwardRequest_Delete{Delete: rpc.DeleteRequest(w)}
 		} else {
@@ -173,7 +164,7 @@ func (p *Peers) Forward(ctx context.Context, to store.NodeID,
 	return res, err
 }
 
-func (p *Peers) stamp(at transition.Stamp) *storepb.Stamp {
+func (p *Peers) stampToProto(at transition.Stamp) *storepb.Stamp {
 	return &storepb.Stamp{
 		From: string(p.opts.Self), Version: at.Number, Id: at.ID,
 		Swept: p.opts.Placement.Now().Swept(),
@@ -181,31 +172,34 @@ func (p *Peers) stamp(at transition.Stamp) *storepb.Stamp {
 }
 
 // call makes one call of the service Peer.
-func (p *Peers) call(ctx context.Context, to store.NodeID, timeout time.Duration,
-	f func(context.Context, storepb.PeerClient) error,
+func (p *Peers) call(
+	ctx context.Context, to store.NodeID, timeout time.Duration, f func(context.Context, storepb.PeerClient) error,
 ) error {
-	return p.callOn(ctx, to, timeout, func(ctx context.Context,
-		conn grpc.ClientConnInterface,
-	) error {
+	return p.callAndReport(ctx, to, timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		return f(ctx, storepb.NewPeerClient(conn))
 	})
 }
 
-// callOn makes one call and reports its result to the detector.
-func (p *Peers) callOn(ctx context.Context, to store.NodeID, timeout time.Duration,
+// callAndReport makes one call and reports its result to the detector.
+func (p *Peers) callAndReport(
+	ctx context.Context,
+	to store.NodeID,
+	timeout time.Duration,
 	f func(context.Context, grpc.ClientConnInterface) error,
 ) error {
 	conn := p.opts.Dial(to)
 	if conn == nil || p.opts.Placement.Now().Fenced(to) || !p.opts.Detector.Up(to) {
 		return fmt.Errorf("%s: %w", to, store.ErrDown)
 	}
+
 	// most callers have set a deadline already
 	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > timeout {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	p.opts.Silence.begin(to)
+
+	p.opts.Silence.beginCall(to)
 	err := f(ctx, conn)
 	switch {
 	case rpc.Canceled(err): // canceled by this side before the peer could answer
@@ -216,6 +210,7 @@ func (p *Peers) callOn(ctx context.Context, to store.NodeID, timeout time.Durati
 		p.opts.Detector.Succeeded(to)
 		p.opts.Silence.Ended(to, true)
 	}
+
 	if err == nil && p.opts.Placement.Now().Fenced(to) {
 		return fmt.Errorf("%s was removed while it answered: %w", to, store.ErrWrongRing)
 	}
@@ -247,11 +242,11 @@ func Ping(ctx context.Context, dial Dialer, placement Placement, self, to store.
 
 // Clock returns the wall time of a node that is believed to be up, or the zero time if its release
 // does not report it. The detector does not learn of the result.
-func (p *Peers) Clock(ctx context.Context, of store.NodeID) (time.Time, error) {
-	if !p.opts.Detector.Up(of) {
-		return time.Time{}, fmt.Errorf("%s: %w", of, store.ErrDown)
+func (p *Peers) Clock(ctx context.Context, peer store.NodeID) (time.Time, error) {
+	if !p.opts.Detector.Up(peer) {
+		return time.Time{}, fmt.Errorf("%s: %w", peer, store.ErrDown)
 	}
-	reply, err := ping(ctx, p.opts.Dial(of), p.opts.Placement, of,
+	reply, err := ping(ctx, p.opts.Dial(peer), p.opts.Placement, peer,
 		&storepb.PingRequest{From: string(p.opts.Self), Clock: true})
 	if err != nil || reply.WallNanos == nil {
 		return time.Time{}, err
@@ -259,20 +254,20 @@ func (p *Peers) Clock(ctx context.Context, of store.NodeID) (time.Time, error) {
 	return time.Unix(0, reply.GetWallNanos()), nil
 }
 
-func ping(ctx context.Context, conn grpc.ClientConnInterface, placement Placement, to store.NodeID,
-	r *storepb.PingRequest,
+func ping(
+	ctx context.Context, conn grpc.ClientConnInterface, placement Placement, to store.NodeID, r *storepb.PingRequest,
 ) (*storepb.PingReply, error) {
 	if conn == nil {
 		return nil, fmt.Errorf("ping %s: %w", to, store.ErrDown)
 	}
+
 	reply, err := storepb.NewPeerClient(conn).Ping(ctx, r)
 	ours, theirs := placement.Now().Cluster(), reply.GetCluster()
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("ping %s: %w", to, rpc.Decode(err))
 	case reply.GetId() != string(to):
-		return nil, fmt.Errorf("ping %s: %q answered, check the addresses: %w", to, reply.GetId(),
-			store.ErrInvalid)
+		return nil, fmt.Errorf("ping %s: %q answered, check the addresses: %w", to, reply.GetId(), store.ErrInvalid)
 	case ours != 0 && theirs != 0 && ours != theirs: // 0: it has not joined yet
 		return nil, fmt.Errorf("ping %s: it belongs to another cluster, started with other members, "+
 			"partitions or replicas: %w", to, store.ErrInvalid)

@@ -16,28 +16,24 @@ import (
 
 // A Reaper carries out the steps of a collection on this node (see package reap).
 type Reaper interface {
-	Confirm(ctx context.Context, at transition.Stamp, p ring.Partition,
-		leaves []merkle.Leaf) (equal []bool, err error)
-	ConfirmRetired(ctx context.Context, at transition.Stamp, p ring.Partition,
-		asked []storage.Retired) (both []storage.Retired, err error)
+	Confirm(ctx context.Context, at transition.Stamp, p ring.Partition, leaves []merkle.Leaf) (equal []bool, err error)
+	ConfirmRetired(
+		ctx context.Context, at transition.Stamp, p ring.Partition, asked []storage.Retired,
+	) (agreed []storage.Retired, err error)
 	Ready(ctx context.Context, at transition.Stamp) (waitsFor string, err error)
-	Drop(ctx context.Context, at transition.Stamp, p ring.Partition,
-		leaves []merkle.Leaf) (dropped int, err error)
-	Prune(ctx context.Context, at transition.Stamp, p ring.Partition,
-		known []storage.Retired) (pruned int, err error)
+	Drop(ctx context.Context, at transition.Stamp, p ring.Partition, leaves []merkle.Leaf) (dropped int, err error)
+	Prune(ctx context.Context, at transition.Stamp, p ring.Partition, known []storage.Retired) (pruned int, err error)
 }
 
 // Confirm asks an owner which leaves match its records on disk.
-func (p *Peers) Confirm(ctx context.Context, at transition.Stamp, of store.NodeID,
-	part ring.Partition,
-	leaves []merkle.Leaf,
+func (p *Peers) Confirm(
+	ctx context.Context, at transition.Stamp, peer store.NodeID, part ring.Partition, leaves []merkle.Leaf,
 ) (equal []bool, err error) {
-	reply, err := p.reap(ctx, at, of, storepb.ReapRequest_CONFIRM, part, leaves, nil)
+	reply, err := p.sendReapStep(ctx, at, peer, storepb.ReapRequest_CONFIRM, part, leaves, nil)
 	equal = make([]bool, len(leaves))
 	for _, i := range reply.GetEqual() {
 		if int(i) >= len(leaves) {
-			return nil, fmt.Errorf("%s: leaf %d of %d is equal: %w", of, i, len(leaves),
-				store.ErrInvalid)
+			return nil, fmt.Errorf("%s: leaf %d of %d is equal: %w", peer, i, len(leaves), store.ErrInvalid)
 		}
 		equal[i] = true
 	}
@@ -45,10 +41,10 @@ func (p *Peers) Confirm(ctx context.Context, at transition.Stamp, of store.NodeI
 }
 
 // ConfirmRetired asks an owner which of the entries are also retired in its records on disk.
-func (p *Peers) ConfirmRetired(ctx context.Context, at transition.Stamp, of store.NodeID,
-	part ring.Partition, asked []storage.Retired,
-) (both []storage.Retired, err error) {
-	reply, err := p.reap(ctx, at, of, storepb.ReapRequest_CONFIRM_RETIRED, part, nil, asked)
+func (p *Peers) ConfirmRetired(
+	ctx context.Context, at transition.Stamp, peer store.NodeID, part ring.Partition, asked []storage.Retired,
+) (agreed []storage.Retired, err error) {
+	reply, err := p.sendReapStep(ctx, at, peer, storepb.ReapRequest_CONFIRM_RETIRED, part, nil, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -56,36 +52,38 @@ func (p *Peers) ConfirmRetired(ctx context.Context, at transition.Stamp, of stor
 }
 
 // Prune asks an owner to remove the entries from the vectors that still have them.
-func (p *Peers) Prune(ctx context.Context, at transition.Stamp, on store.NodeID,
-	part ring.Partition,
-	known []storage.Retired,
+func (p *Peers) Prune(
+	ctx context.Context, at transition.Stamp, peer store.NodeID, part ring.Partition, known []storage.Retired,
 ) (pruned int, err error) {
-	reply, err := p.reap(ctx, at, on, storepb.ReapRequest_PRUNE, part, nil, known)
+	reply, err := p.sendReapStep(ctx, at, peer, storepb.ReapRequest_PRUNE, part, nil, known)
 	return int(reply.GetDropped()), err
 }
 
 // Ready asks a node whether it has data that could bring a deleted value back.
-func (p *Peers) Ready(ctx context.Context, at transition.Stamp, is store.NodeID) (waitsFor string,
-	err error,
-) {
-	reply, err := p.reap(ctx, at, is, storepb.ReapRequest_READY, 0, nil, nil)
+func (p *Peers) Ready(ctx context.Context, at transition.Stamp, peer store.NodeID) (waitsFor string, err error) {
+	reply, err := p.sendReapStep(ctx, at, peer, storepb.ReapRequest_READY, 0, nil, nil)
 	return reply.GetWaitsFor(), err
 }
 
 // Drop asks an owner to delete the records that still have these leaves.
-func (p *Peers) Drop(ctx context.Context, at transition.Stamp, on store.NodeID, part ring.Partition,
-	leaves []merkle.Leaf,
+func (p *Peers) Drop(
+	ctx context.Context, at transition.Stamp, peer store.NodeID, part ring.Partition, leaves []merkle.Leaf,
 ) (dropped int, err error) {
-	reply, err := p.reap(ctx, at, on, storepb.ReapRequest_DROP, part, leaves, nil)
+	reply, err := p.sendReapStep(ctx, at, peer, storepb.ReapRequest_DROP, part, leaves, nil)
 	return int(reply.GetDropped()), err
 }
 
-func (p *Peers) reap(ctx context.Context, at transition.Stamp, to store.NodeID,
-	step storepb.ReapRequest_Step, part ring.Partition, leaves []merkle.Leaf,
+func (p *Peers) sendReapStep(
+	ctx context.Context,
+	at transition.Stamp,
+	to store.NodeID,
+	step storepb.ReapRequest_Step,
+	part ring.Partition,
+	leaves []merkle.Leaf,
 	retired []storage.Retired,
 ) (reply *storepb.ReapReply, err error) {
 	r := &storepb.ReapRequest{
-		Stamp: p.stamp(at), Step: step, Format: merkle.Format,
+		Stamp: p.stampToProto(at), Step: step, Format: merkle.Format,
 		Partition: uint32(part), Retired: retiredToProto(retired),
 	}
 	for _, l := range leaves {
@@ -99,15 +97,15 @@ func (p *Peers) reap(ctx context.Context, at transition.Stamp, to store.NodeID,
 }
 
 func (p peerServer) Reap(ctx context.Context, r *storepb.ReapRequest) (*storepb.ReapReply, error) {
-	return replicate(ctx, p.s, "reap", func(ctx context.Context) (*storepb.ReapReply, error) {
-		_, part, err := p.checkTree(r.GetStamp(), r.GetFormat(), r.GetPartition())
+	return handlePeerCall(ctx, p.s, "reap", func(ctx context.Context) (*storepb.ReapReply, error) {
+		_, part, err := p.checkTreeRequest(r.GetStamp(), r.GetFormat(), r.GetPartition())
 		if err != nil {
 			return nil, err
 		}
 		if n := max(len(r.GetLeaves()), len(r.GetRetired())); n > reap.LeavesMax {
-			return nil, fmt.Errorf("%d records, %d at most: %w", n, reap.LeavesMax,
-				store.ErrInvalid)
+			return nil, fmt.Errorf("%d records, %d at most: %w", n, reap.LeavesMax, store.ErrInvalid)
 		}
+
 		var leaves []merkle.Leaf
 		for _, l := range r.GetLeaves() {
 			sum, err := rpc.SumOf(l.GetSum())
@@ -116,10 +114,12 @@ func (p peerServer) Reap(ctx context.Context, r *storepb.ReapRequest) (*storepb.
 			}
 			leaves = append(leaves, merkle.Leaf{Key: store.Key(l.GetKey()), Sum: sum})
 		}
+
 		retired, err := retiredFromProto(r.GetRetired())
 		if err != nil {
 			return nil, err
 		}
+
 		return p.reapStep(ctx, transition.Stamp{
 			Number: r.GetStamp().GetVersion(),
 			ID:     r.GetStamp().GetId(),
@@ -127,11 +127,14 @@ func (p peerServer) Reap(ctx context.Context, r *storepb.ReapRequest) (*storepb.
 	})
 }
 
-func (p peerServer) reapStep(ctx context.Context, at transition.Stamp,
+func (p peerServer) reapStep(
+	ctx context.Context,
+	at transition.Stamp,
 	step storepb.ReapRequest_Step,
-	part ring.Partition, leaves []merkle.Leaf, retired []storage.Retired) (reply *storepb.ReapReply,
-	err error,
-) {
+	part ring.Partition,
+	leaves []merkle.Leaf,
+	retired []storage.Retired,
+) (reply *storepb.ReapReply, err error) {
 	reply = &storepb.ReapReply{}
 	switch step {
 	case storepb.ReapRequest_CONFIRM:
@@ -164,8 +167,8 @@ func (p peerServer) reapStep(ctx context.Context, at transition.Stamp,
 	return reply, nil
 }
 
-func retiredToProto(of []storage.Retired) (out []*storepb.Retired) {
-	for _, r := range of {
+func retiredToProto(retired []storage.Retired) (out []*storepb.Retired) {
+	for _, r := range retired {
 		out = append(out, &storepb.Retired{
 			Key:     []byte(r.Key),
 			Entries: storage.EncodeEntries(r.Entries),
@@ -174,12 +177,11 @@ func retiredToProto(of []storage.Retired) (out []*storepb.Retired) {
 	return out
 }
 
-func retiredFromProto(of []*storepb.Retired) (out []storage.Retired, err error) {
-	for _, r := range of {
+func retiredFromProto(retired []*storepb.Retired) (out []storage.Retired, err error) {
+	for _, r := range retired {
 		entries, err := storage.DecodeEntries(r.GetEntries())
 		if err != nil {
-			return nil, fmt.Errorf("retired actors of %q: %w: %w", r.GetKey(), store.ErrInvalid,
-				err)
+			return nil, fmt.Errorf("retired actors of %q: %w: %w", r.GetKey(), store.ErrInvalid, err)
 		}
 		out = append(out, storage.Retired{Key: store.Key(r.GetKey()), Entries: entries})
 	}

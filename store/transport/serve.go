@@ -15,10 +15,10 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// coordinate runs a handler that coordinates a request, which may come from a client or from
-// another node. While the node is being drained it refuses; the caller then asks another node.
-func coordinate[Reply any](ctx context.Context, s *Server, op string,
-	f func(context.Context) (Reply, error),
+// handleCoordinatorCall runs a handler that coordinates a request, which may come from a client or
+// from another node. While the node is being drained it refuses; the caller then asks another node.
+func handleCoordinatorCall[Reply any](
+	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
 ) (Reply, error) {
 	// Count before the check of draining. If the count is 0 after draining has begun, it stays 0.
 	s.serving.Add(1)
@@ -26,14 +26,13 @@ func coordinate[Reply any](ctx context.Context, s *Server, op string,
 	return withRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
 		if op == opForward {
 			if err := s.checkCaller(ctx); err != nil {
-				var none Reply
-				return none, err
+				var zero Reply
+				return zero, err
 			}
 		}
 		if s.draining.Load() {
-			var none Reply
-			return none, fmt.Errorf("node %s coordinates no new requests: %w", s.Self,
-				store.ErrDraining)
+			var zero Reply
+			return zero, fmt.Errorf("node %s coordinates no new requests: %w", s.Self, store.ErrDraining)
 		}
 		return f(ctx)
 	})
@@ -42,47 +41,48 @@ func coordinate[Reply any](ctx context.Context, s *Server, op string,
 // opForward is the only call of the service Peer that coordinates a request.
 const opForward = "forward"
 
-// replicate runs the handler of a call from another node.
-func replicate[Reply any](ctx context.Context, s *Server, op string, f func(context.Context) (Reply,
-	error),
+// handlePeerCall runs the handler of a call from another node.
+func handlePeerCall[Reply any](
+	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
 ) (Reply, error) {
 	return withRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
 		if err := s.checkCaller(ctx); err != nil {
-			var none Reply
-			return none, err
+			var zero Reply
+			return zero, err
 		}
 		return f(ctx)
 	})
 }
 
 func (s *Server) checkCaller(ctx context.Context) error {
-	if err := s.Protocol.check(ctx, s.Self); err != nil {
-		s.strangers.Add(1)
+	if err := s.Protocol.checkCompatible(ctx, s.Self); err != nil {
+		s.incompatibleCalls.Add(1)
 		return err
 	}
 	return checkCalledNode(ctx, s.Self)
 }
 
 // Strangers returns how many calls were refused because of the caller's protocol versions.
-func (s *Server) Strangers() uint64 { return s.strangers.Load() }
+func (s *Server) Strangers() uint64 { return s.incompatibleCalls.Load() }
 
 // withRequestID runs a handler with the request's id in its context, and logs slow and failed
 // calls. It assigns an id to a client request that has none.
-func withRequestID[Reply any](ctx context.Context, s *Server, op string,
-	f func(context.Context) (Reply, error),
+func withRequestID[Reply any](
+	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
 ) (Reply, error) {
-	id := requestFrom(ctx)
+	id := incomingRequestID(ctx)
 	if id == "" && slices.Contains([]string{"get", "put", "delete", "list"}, op) {
-		id = nameRequest(s.Self, s.unnamed.Add(1))
+		id = generateRequestID(s.Self, s.generatedIDs.Add(1))
 	}
 	if store.RequestOf(ctx) == "" {
 		ctx = store.WithRequest(ctx, id)
 	}
-	if err := s.enter(); err != nil {
-		var none Reply
-		return none, rpc.Encode(err, id)
+	if err := s.beginCall(); err != nil {
+		var zero Reply
+		return zero, rpc.Encode(err, id)
 	}
 	defer s.handlers.Done()
+
 	began := s.Now()
 	reply, err := f(ctx)
 	err = rpc.Encode(err, id)
@@ -102,8 +102,8 @@ type logLimiter struct {
 	skipped int
 }
 
-// take reports whether to log now, and how many lines were left out before.
-func (n *logLimiter) take(now time.Duration) (ok bool, skipped int) {
+// allow reports whether to log now, and how many lines were left out before.
+func (n *logLimiter) allow(now time.Duration) (ok bool, skipped int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if second := int64(now / time.Second); second != n.second {
@@ -122,23 +122,24 @@ func (n *logLimiter) take(now time.Duration) (ok bool, skipped int) {
 func (s *Server) logCall(op, id string, took time.Duration, err error) {
 	failed := false
 	switch status.Code(err) {
-	case codes.Unavailable, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Internal,
-		codes.Unknown:
+	case codes.Unavailable, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Internal, codes.Unknown:
 		failed = !errors.Is(rpc.Decode(err), store.ErrDraining)
 	}
 	if !failed && took < s.SlowAfter {
 		return
 	}
-	ok, skipped := s.logLimit.take(s.Now())
+
+	ok, skipped := s.logLimit.allow(s.Now())
 	if !ok {
 		return
 	}
+
 	text := "call was slow"
 	if failed {
 		text = "call failed"
 	}
-	s.Logger.Info(text, "component", "transport", "op", op, "request_id", id, "took", took, "err",
-		err, "not_logged", skipped)
+	s.Logger.Info(text, "component", "transport", "op", op,
+		"request_id", id, "took", took, "err", err, "not_logged", skipped)
 }
 
 // Drain makes the server refuse new requests of clients, or ends that. It still serves as a

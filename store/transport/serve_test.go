@@ -23,16 +23,16 @@ func TestSlowAndFailedCallsAreLoggedWithinALimit(t *testing.T) {
 	s.logCall("get", "mistaken", 0, rpc.Encode(store.ErrInvalid, ""))
 	s.logCall("get", "drained", 0, rpc.Encode(store.ErrDraining, ""))
 	if log.Len() > 0 {
-		t.Errorf("logged %s", log.String())
+		t.Errorf("logged %s, want nothing", log.String())
 	}
+
 	for range logLinesMax + 3 {
 		s.logCall("get", "slow", s.SlowAfter, nil)
 	}
+
 	now += time.Second
 	s.logCall("put", "failed", 0, status.Error(codes.Unavailable, "no quorum"))
-	for text, want := range map[string]int{
-		"call was slow": logLinesMax, "call failed": 1, "not_logged=3": 1,
-	} {
+	for text, want := range map[string]int{"call was slow": logLinesMax, "call failed": 1, "not_logged=3": 1} {
 		if got := strings.Count(log.String(), text); got != want {
 			t.Errorf("%d lines with %q, want %d", got, text, want)
 		}

@@ -32,11 +32,13 @@ type Local interface {
 	Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error)
 	// Recall is like Get, with the entries that were pruned from the vector.
 	Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error)
-	Merge(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-		s version.Set) (changed bool, err error)
+	Merge(
+		ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
+	) (changed bool, err error)
 	// Buffer is like Merge, but may return before the result is on disk.
-	Buffer(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-		s version.Set) (changed bool, err error)
+	Buffer(
+		ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
+	) (changed bool, err error)
 	Trees
 	Bulk
 }
@@ -65,7 +67,7 @@ type Services struct {
 	Gossip      Gossiper
 	Membership  Membership
 	Reaper      Reaper
-	Behind      func(of store.NodeID) // see PeersOptions
+	Behind      func(peer store.NodeID) // see PeersOptions
 
 	// Arrived waits until sizeBytes bytes from another node can be stored without slowing down
 	// clients, or returns the error of ctx. It is called only for data that no client waits for;
@@ -86,6 +88,7 @@ func (s Services) withDefaults() Services {
 	if s.Protocol == (Protocol{}) {
 		s.Protocol = Current
 	}
+
 	if s.Now == nil {
 		s.Now = func() time.Duration { return 0 }
 	}
@@ -106,11 +109,11 @@ type Server struct {
 	closed   bool
 	handlers sync.WaitGroup
 
-	draining  atomic.Bool
-	serving   atomic.Int64  // calls that would be refused while draining
-	unnamed   atomic.Uint64 // number of ids given to requests without one
-	strangers atomic.Uint64 // calls refused because of their protocol version
-	logLimit  logLimiter
+	draining          atomic.Bool
+	serving           atomic.Int64  // calls that would be refused while draining
+	generatedIDs      atomic.Uint64 // number of ids given to requests without one
+	incompatibleCalls atomic.Uint64 // calls refused because of their protocol version
+	logLimit          logLimiter
 }
 
 // NewServer returns a server. It serves nothing until Register.
@@ -124,13 +127,13 @@ func (s *Server) Register(r grpc.ServiceRegistrar) {
 
 // RegisterServing adds the services for clients and other nodes to r: KV, Keys, Peer and PeerKeys.
 func (s *Server) RegisterServing(r grpc.ServiceRegistrar) {
-	s.registerClients(r)
+	s.registerClientServices(r)
 	storepb.RegisterPeerServer(r, peerServer{s: s})
 	storepb.RegisterPeerKeysServer(r, peerKeysServer{s: s})
 }
 
-// registerClients adds the services for clients to r.
-func (s *Server) registerClients(r grpc.ServiceRegistrar) {
+// registerClientServices adds the services for clients to r.
+func (s *Server) registerClientServices(r grpc.ServiceRegistrar) {
 	storepb.RegisterKVServer(r, kvServer{s: s})
 	storepb.RegisterKeysServer(r, keysServer{s: s})
 }
@@ -138,7 +141,7 @@ func (s *Server) registerClients(r grpc.ServiceRegistrar) {
 // RegisterAdmin adds Admin to r, and also the services for clients, so that operators need only one
 // address.
 func (s *Server) RegisterAdmin(r grpc.ServiceRegistrar) {
-	s.registerClients(r)
+	s.registerClientServices(r)
 	storepb.RegisterAdminServer(r, adminServer{s: s})
 }
 
@@ -157,7 +160,7 @@ func (s *Server) Refuse() {
 	s.mu.Unlock()
 }
 
-func (s *Server) enter() error {
+func (s *Server) beginCall() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
@@ -167,11 +170,11 @@ func (s *Server) enter() error {
 	return nil
 }
 
-// handle runs a handler and encodes its error.
-func handle[Reply any](s *Server, f func() (Reply, error)) (Reply, error) {
-	if err := s.enter(); err != nil {
-		var none Reply
-		return none, rpc.Encode(err, "")
+// runHandler runs a handler and encodes its error.
+func runHandler[Reply any](s *Server, f func() (Reply, error)) (Reply, error) {
+	if err := s.beginCall(); err != nil {
+		var zero Reply
+		return zero, rpc.Encode(err, "")
 	}
 	defer s.handlers.Done()
 	reply, err := f()
@@ -185,9 +188,8 @@ type kvServer struct {
 }
 
 func (k kvServer) Get(ctx context.Context, r *storepb.GetRequest) (*storepb.GetReply, error) {
-	return coordinate(ctx, k.s, "get", func(ctx context.Context) (*storepb.GetReply, error) {
-		res, err := k.s.Coordinator.Get(ctx, store.Key(r.GetKey()),
-			rpc.ReadOptionsOf(r.GetOptions()))
+	return handleCoordinatorCall(ctx, k.s, "get", func(ctx context.Context) (*storepb.GetReply, error) {
+		res, err := k.s.Coordinator.Get(ctx, store.Key(r.GetKey()), rpc.ReadOptionsOf(r.GetOptions()))
 		if err != nil {
 			return nil, err
 		}
@@ -196,22 +198,24 @@ func (k kvServer) Get(ctx context.Context, r *storepb.GetRequest) (*storepb.GetR
 }
 
 func (k kvServer) Put(ctx context.Context, r *storepb.PutRequest) (*storepb.PutReply, error) {
-	return withOutcome(ctx)(coordinate(ctx, k.s, "put", func(ctx context.Context) (*storepb.PutReply, error) {
-		w, err := rpc.PutOf(r)
-		return answerWrite(ctx, w, err, k.s.Coordinator.Write)
-	}))
+	return withOutcomeTrailer(ctx)(
+		handleCoordinatorCall(ctx, k.s, "put", func(ctx context.Context) (*storepb.PutReply, error) {
+			w, err := rpc.PutOf(r)
+			return serveWrite(ctx, w, err, k.s.Coordinator.Write)
+		}))
 }
 
 func (k kvServer) Delete(ctx context.Context, r *storepb.DeleteRequest) (*storepb.PutReply, error) {
-	return withOutcome(ctx)(coordinate(ctx, k.s, "delete", func(ctx context.Context) (*storepb.PutReply, error) {
-		w, err := rpc.DeleteOf(r)
-		return answerWrite(ctx, w, err, k.s.Coordinator.Write)
-	}))
+	return withOutcomeTrailer(ctx)(
+		handleCoordinatorCall(ctx, k.s, "delete", func(ctx context.Context) (*storepb.PutReply, error) {
+			w, err := rpc.DeleteOf(r)
+			return serveWrite(ctx, w, err, k.s.Coordinator.Write)
+		}))
 }
 
-// withOutcome adds the outcome of a failed write as a gRPC trailer. Calls that do not come through
-// a gRPC server get no trailer.
-func withOutcome(ctx context.Context) func(*storepb.PutReply, error) (*storepb.PutReply, error) {
+// withOutcomeTrailer adds the outcome of a failed write as a gRPC trailer. Calls that do not come
+// through a gRPC server get no trailer.
+func withOutcomeTrailer(ctx context.Context) func(*storepb.PutReply, error) (*storepb.PutReply, error) {
 	return func(reply *storepb.PutReply, err error) (*storepb.PutReply, error) {
 		if err != nil {
 			outcome := store.OutcomeUnknown
@@ -224,12 +228,15 @@ func withOutcome(ctx context.Context) func(*storepb.PutReply, error) (*storepb.P
 	}
 }
 
-// answerWrite serves a write, or returns bad, the error from decoding its request.
-func answerWrite(ctx context.Context, w coordinator.Write, bad error,
+// serveWrite serves a write, or returns decodeErr, the error from decoding its request.
+func serveWrite(
+	ctx context.Context,
+	w coordinator.Write,
+	decodeErr error,
 	serve func(context.Context, coordinator.Write) (store.WriteResult, error),
 ) (*storepb.PutReply, error) {
-	if bad != nil {
-		return nil, bad
+	if decodeErr != nil {
+		return nil, decodeErr
 	}
 	res, err := serve(ctx, w)
 	if err != nil {
@@ -239,11 +246,12 @@ func answerWrite(ctx context.Context, w coordinator.Write, bad error,
 }
 
 func (k kvServer) Ring(context.Context, *storepb.RingRequest) (*storepb.RingReply, error) {
-	return handle(k.s, func() (*storepb.RingReply, error) {
+	return runHandler(k.s, func() (*storepb.RingReply, error) {
 		h := k.s.Placement.Now()
 		if !h.Joined() {
 			return nil, fmt.Errorf("%s has not joined a cluster: %w", k.s.Self, store.ErrNotMember)
 		}
+
 		l := h.Newest().Layout
 		reply := &storepb.RingReply{Replicas: uint32(l.Replicas()), Digest: l.Digest()}
 		for _, m := range l.Members() {
@@ -252,6 +260,7 @@ func (k kvServer) Ring(context.Context, *storepb.RingRequest) (*storepb.RingRepl
 				Address: m.Address,
 			})
 		}
+
 		for p := range l.Partitions() {
 			reply.Partitions = append(reply.Partitions, &storepb.PreferenceList{
 				Nodes: rpc.NamesToProto(l.PreferenceList(ring.Partition(p))),

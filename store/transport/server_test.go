@@ -29,8 +29,9 @@ import (
 	"cartwheel/store/version"
 )
 
-// A node fakes all of a server's dependencies, and is also an in-process connection to the server.
-type node struct {
+// A fakeNode fakes all of a server's dependencies, and is also an in-process connection to the
+// server.
+type fakeNode struct {
 	methods map[string]method
 
 	mu     sync.Mutex
@@ -44,23 +45,23 @@ type method struct {
 	handler grpc.MethodHandler
 }
 
-func (n *node) RegisterService(desc *grpc.ServiceDesc, impl any) {
+func (n *fakeNode) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	for _, m := range desc.Methods {
 		n.methods["/"+desc.ServiceName+"/"+m.MethodName] = method{impl, m.Handler}
 	}
 }
 
-func (n *node) Invoke(ctx context.Context, name string, args, reply any,
-	_ ...grpc.CallOption,
-) error {
+func (n *fakeNode) Invoke(ctx context.Context, name string, args, reply any, _ ...grpc.CallOption) error {
 	m := n.methods[name]
 	if sent, ok := metadata.FromOutgoingContext(ctx); ok {
 		ctx = metadata.NewIncomingContext(ctx, sent)
 	}
+
 	got, err := m.handler(m.impl, ctx, func(into any) error {
 		proto.Merge(into.(proto.Message), args.(proto.Message))
 		return nil
 	}, nil)
+
 	if ctx.Err() != nil {
 		return status.FromContextError(ctx.Err()).Err() // the answer comes too late
 	}
@@ -71,49 +72,39 @@ func (n *node) Invoke(ctx context.Context, name string, args, reply any,
 	return nil
 }
 
-func (n *node) NewStream(context.Context, *grpc.StreamDesc, string,
-	...grpc.CallOption,
-) (grpc.ClientStream, error) {
+func (n *fakeNode) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
 	return nil, status.Error(codes.Unimplemented, "unary only")
 }
 
-type fakeCoordinator struct{ *node }
+type fakeCoordinator struct{ *fakeNode }
 
-func (f fakeCoordinator) Get(ctx context.Context, _ store.Key,
-	_ store.ReadOptions,
-) (store.ReadResult, error) {
+func (f fakeCoordinator) Get(ctx context.Context, _ store.Key, _ store.ReadOptions) (store.ReadResult, error) {
 	return store.ReadResult{}, f.work(ctx)
 }
 
-func (f fakeCoordinator) Write(ctx context.Context, _ coordinator.Write) (store.WriteResult,
-	error,
-) {
+func (f fakeCoordinator) Write(ctx context.Context, _ coordinator.Write) (store.WriteResult, error) {
 	return store.WriteResult{}, f.work(ctx)
 }
 
-func (f fakeCoordinator) Forwarded(ctx context.Context, w coordinator.Write) (store.WriteResult,
-	error,
-) {
+func (f fakeCoordinator) Forwarded(ctx context.Context, w coordinator.Write) (store.WriteResult, error) {
 	return store.WriteResult{Siblings: []store.Sibling{{
 		Value: w.Value, WriteID: w.WriteID,
 		Tombstone: w.Tombstone,
 	}}}, f.work(ctx)
 }
 
-type fakeDisk struct{ *node }
+type fakeDisk struct{ *fakeNode }
 
 func (f fakeDisk) Get(ctx context.Context, _ ring.Partition, key store.Key) (version.Set, error) {
 	return stateOf(string(key)), f.work(ctx)
 }
 
-func (f fakeDisk) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set,
-	error,
-) {
+func (f fakeDisk) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	return f.Get(ctx, p, "recalled "+key)
 }
 
-func (f fakeDisk) Merge(ctx context.Context, _ ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set,
+func (f fakeDisk) Merge(
+	ctx context.Context, _ ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -121,8 +112,8 @@ func (f fakeDisk) Merge(ctx context.Context, _ ring.Partition, key store.Key, hi
 	return true, f.work(ctx)
 }
 
-func (f fakeDisk) Buffer(ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID,
-	s version.Set,
+func (f fakeDisk) Buffer(
+	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	return f.Merge(ctx, p, "buffered "+key, hintFor, s)
 }
@@ -144,9 +135,7 @@ func (f fakeDisk) TreeSegments(_ ring.Partition, group int) merkle.Sums {
 
 // State returns records of 0.6 MiB, so that two fill a reply. The key "bad" is damaged, and "none"
 // does not exist.
-func (f fakeDisk) State(ctx context.Context, _ ring.Partition, key store.Key) (storage.State,
-	error,
-) {
+func (f fakeDisk) State(ctx context.Context, _ ring.Partition, key store.Key) (storage.State, error) {
 	switch key {
 	case "bad":
 		return storage.State{}, store.ErrCorrupt
@@ -167,9 +156,7 @@ func prunedOf(key store.Key) version.Vector {
 	return version.Vector{{Actor: version.Actor{Node: 9, Epoch: 1}, Counter: uint64(len(key))}}
 }
 
-func (f fakeDisk) MergeAll(ctx context.Context, _ ring.Partition, states []storage.State) (int,
-	error,
-) {
+func (f fakeDisk) MergeAll(ctx context.Context, _ ring.Partition, states []storage.State) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, s := range states {
@@ -182,8 +169,8 @@ func (f fakeDisk) MergeAll(ctx context.Context, _ ring.Partition, states []stora
 }
 
 // TreeLeaves returns two leaves per segment. It omits the first if after is its key.
-func (f fakeDisk) TreeLeaves(ctx context.Context, _ ring.Partition, seg merkle.Segment,
-	after store.Key, limit int,
+func (f fakeDisk) TreeLeaves(
+	ctx context.Context, _ ring.Partition, seg merkle.Segment, after store.Key, limit int,
 ) ([]merkle.Leaf, bool, error) {
 	f.limit = limit
 	leaves := []merkle.Leaf{
@@ -213,27 +200,33 @@ type recordingDetector struct {
 func (b *recordingDetector) Up(store.NodeID) bool     { return !b.down }
 func (b *recordingDetector) Succeeded(n store.NodeID) { b.heard = append(b.heard, "ok") }
 func (b *recordingDetector) Failed(n store.NodeID)    { b.heard = append(b.heard, "failed") }
-func (b *recordingDetector) told() (heard []string)   { heard, b.heard = b.heard, nil; return heard }
-func fine(context.Context) error                      { return nil }
-func silence(ctx context.Context) error               { <-ctx.Done(); return ctx.Err() }
-func answers(err error) func(context.Context) error {
+func (b *recordingDetector) takeResults() (heard []string) {
+	heard, b.heard = b.heard, nil
+	return heard
+}
+func succeed(context.Context) error         { return nil }
+func neverAnswer(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }
+func failWith(err error) func(context.Context) error {
 	return func(context.Context) error { return err }
 }
 
-// between returns a peer client of n1 and the server of n2 that it calls; n3 owns nothing.
-func between(t *testing.T) (*Peers, *node, *Server, *recordingDetector) {
+// newPeersAndServer returns a peer client of n1 and the server of n2 that it calls; n3 owns
+// nothing.
+func newPeersAndServer(t *testing.T) (*Peers, *fakeNode, *Server, *recordingDetector) {
 	t.Helper()
 	members := []store.Member{{ID: "n1", Address: "1"}, {ID: "n2", Address: "2"}}
 	layout, err := ring.New(ring.Options{Members: members, Partitions: 1, Replicas: 2})
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &node{methods: map[string]method{}, work: fine}
+
+	n := &fakeNode{methods: map[string]method{}, work: succeed}
 	placed := placement.New(transition.New(layout))
 	s := NewServer(Services{
 		Self: "n2", Placement: placed, Coordinator: fakeCoordinator{n},
-		Local: fakeDisk{n}, Gossip: echo{},
+		Local: fakeDisk{n}, Gossip: echoGossip{},
 	})
+
 	s.Register(n)
 	b := &recordingDetector{}
 	return NewPeers(PeersOptions{
@@ -247,28 +240,28 @@ func between(t *testing.T) (*Peers, *node, *Server, *recordingDetector) {
 	}), n, s, b
 }
 
-func now(p *Peers) transition.Stamp { return p.opts.Placement.Now().Stamp() }
+func currentStamp(p *Peers) transition.Stamp { return p.opts.Placement.Now().Stamp() }
 
 func TestPeersReachTheServer(t *testing.T) {
 	ctx := context.Background()
-	p, n, s, b := between(t)
-	if got, err := p.Get(ctx, now(p), "n2", "milk"); err != nil || !got.Equal(stateOf("milk")) {
-		t.Errorf("get: %v, %v", got, err)
+	p, n, s, b := newPeersAndServer(t)
+	if got, err := p.Get(ctx, currentStamp(p), "n2", "milk"); err != nil || !got.Equal(stateOf("milk")) {
+		t.Errorf("get: %v, %v; want milk", got, err)
 	}
-	if got, err := p.Recall(ctx, now(p), "n2", "milk"); err != nil ||
-		!got.Equal(stateOf("recalled milk")) {
-		t.Errorf("recall: %v, %v", got, err)
+	if got, err := p.Recall(ctx, currentStamp(p), "n2", "milk"); err != nil || !got.Equal(stateOf("recalled milk")) {
+		t.Errorf("recall: %v, %v; want recalled milk", got, err)
 	}
+
 	for _, c := range []struct {
 		hintFor store.NodeID
 		want    error
 	}{{"", nil}, {"n1", nil}, {"n2", nil}, {"n3", store.ErrNotOwner}} {
-		if err := p.Merge(ctx, now(p), "n2", "cart", c.hintFor, stateOf("milk")); !errors.Is(err,
-			c.want) {
+		if err := p.Merge(ctx, currentStamp(p), "n2", "cart", c.hintFor, stateOf("milk")); !errors.Is(err, c.want) {
 			t.Errorf("merge for %q: %v, want %v", c.hintFor, err, c.want)
 		}
 	}
-	if err := p.Buffer(ctx, now(p), "n2", "cart", "n1", stateOf("milk")); err != nil {
+
+	if err := p.Buffer(ctx, currentStamp(p), "n2", "cart", "n1", stateOf("milk")); err != nil {
 		t.Errorf("buffer: %v", err)
 	}
 	if want := []string{
@@ -277,34 +270,36 @@ func TestPeersReachTheServer(t *testing.T) {
 	}; !slices.Equal(n.merges, want) {
 		t.Errorf("merged %q, want %q", n.merges, want)
 	}
+
 	for _, tombstone := range []bool{false, true} {
 		w := Write{Key: "k", WriteID: store.WriteID{5}, Tombstone: tombstone}
 		if !tombstone {
 			w.Value = []byte("milk")
 		}
 		res, err := p.Forward(ctx, "n2", w)
-		if err != nil || len(res.Siblings) != 1 ||
-			string(res.Siblings[0].Value) != string(w.Value) ||
+		if err != nil || len(res.Siblings) != 1 || string(res.Siblings[0].Value) != string(w.Value) ||
 			res.Siblings[0].Tombstone != tombstone {
-			t.Errorf("forward: %+v, %v", res, err)
+			t.Errorf("forward: %+v, %v; want only the written version", res, err)
 		}
 	}
+
 	if err := Ping(ctx, p.opts.Dial, s.Placement, "n1", "n2"); err != nil {
 		t.Error(err)
 	}
-	if got := b.told(); slices.Contains(got, "failed") {
+	if got := b.takeResults(); slices.Contains(got, "failed") {
 		t.Errorf("the detector was told %q", got)
 	}
 }
 
 // Calls for a client request are never throttled, whichever node coordinates it.
 func TestOnlyBackgroundCallsAreThrottled(t *testing.T) {
-	p, _, s, _ := between(t)
+	p, _, s, _ := newPeersAndServer(t)
 	arrived, full := 0, error(nil)
 	s.Arrived = func(_ context.Context, sizeBytes int) error {
 		arrived += sizeBytes
 		return full
 	}
+
 	for _, c := range []struct {
 		request string
 		full    error
@@ -316,35 +311,33 @@ func TestOnlyBackgroundCallsAreThrottled(t *testing.T) {
 		{"", context.Canceled, len(stateOf("milk").Encode())},
 	} {
 		arrived, full = 0, c.full
-		err := p.Merge(store.WithRequest(context.Background(), c.request), now(p), "n2", "cart", "",
-			stateOf("milk"))
+		err := p.Merge(store.WithRequest(context.Background(), c.request), currentStamp(p),
+			"n2", "cart", "", stateOf("milk"))
 		if held := c.want > 0 && c.full != nil; arrived != c.want || (err != nil) != held {
-			t.Errorf("request %q, gate %v: %d bytes waited, want %d; %v", c.request, c.full,
-				arrived, c.want, err)
+			t.Errorf("request %q, gate %v: %d bytes waited, want %d; %v", c.request, c.full, arrived, c.want, err)
 		}
 	}
 }
 
 func TestPeersCompareTrees(t *testing.T) {
 	ctx := context.Background()
-	p, _, s, _ := between(t)
+	p, _, s, _ := newPeersAndServer(t)
 	mine := []merkle.Root{{Tree: 0, Sum: merkle.Sum{1}}}
-	if equal, roots, err := p.TreeRoots(ctx, "n2", merkle.SumRoots(mine)); !equal || roots != nil ||
-		err != nil {
+	if equal, roots, err := p.TreeRoots(ctx, "n2", merkle.SumRoots(mine)); !equal || roots != nil || err != nil {
 		t.Errorf("equal roots: %v, %v, %v", equal, roots, err)
 	}
-	if equal, roots, err := p.TreeRoots(ctx, "n2", merkle.Sum{}); equal || !slices.Equal(roots,
-		mine) || err != nil {
+
+	if equal, roots, err := p.TreeRoots(ctx, "n2", merkle.Sum{}); equal || !slices.Equal(roots, mine) || err != nil {
 		t.Errorf("other roots: %v, %v, %v", equal, roots, err)
 	}
-	if sums, err := p.TreeNodes(ctx, "n2", 0, nil); err != nil || !slices.Equal(sums,
-		[]merkle.Sums{{5: {2}}}) {
-		t.Errorf("groups: %v, %v", sums, err)
+	if sums, err := p.TreeNodes(ctx, "n2", 0, nil); err != nil || !slices.Equal(sums, []merkle.Sums{{5: {2}}}) {
+		t.Errorf("groups: %v, %v; want the server's sums of groups", sums, err)
 	}
-	if sums, err := p.TreeNodes(ctx, "n2", 0, []int{7, 63}); err != nil || !slices.Equal(sums,
-		[]merkle.Sums{{6: {3, 7}}, {6: {3, 63}}}) {
-		t.Errorf("segments: %v, %v", sums, err)
+	if sums, err := p.TreeNodes(ctx, "n2", 0, []int{7, 63}); err != nil ||
+		!slices.Equal(sums, []merkle.Sums{{6: {3, 7}}, {6: {3, 63}}}) {
+		t.Errorf("segments: %v, %v; want the server's sums in groups 7 and 63", sums, err)
 	}
+
 	for _, c := range []struct {
 		segments []merkle.Segment
 		after    store.Key
@@ -370,31 +363,25 @@ func TestPeersCompareTrees(t *testing.T) {
 				c.segments, c.after, c.limit, keys, more, err, c.want, c.more)
 		}
 	}
-	peer, stamp := peerServer{s: s}, p.stampNow()
+
+	peer, stamp := peerServer{s: s}, p.currentStamp()
 	for name, err := range map[string]error{
-		"another format of roots": second(peer.TreeRoots(ctx,
-			&storepb.TreeRootsRequest{
-				Stamp: stamp, Format: merkle.Format + 1,
-				Sum: make([]byte, 16),
-			})),
-		"a short sum": second(peer.TreeRoots(ctx,
-			&storepb.TreeRootsRequest{Stamp: stamp, Format: merkle.Format, Sum: []byte{1}})),
-		"another format of nodes": second(peer.TreeNodes(ctx,
-			&storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format + 1})),
-		"no such partition": second(peer.TreeNodes(ctx,
-			&storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format, Partition: 1})),
-		"no such group": second(peer.TreeNodes(ctx,
-			&storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format, Groups: []uint32{64}})),
-		"too many groups": second(peer.TreeNodes(ctx,
-			&storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format, Groups: make([]uint32,
-				65)})),
-		"another format of leaves": second(peer.TreeLeaves(ctx,
-			&storepb.TreeLeavesRequest{Stamp: stamp, Format: merkle.Format + 1})),
-		"no such segment": second(peer.TreeLeaves(ctx,
-			&storepb.TreeLeavesRequest{
-				Stamp: stamp, Format: merkle.Format,
-				Segments: []uint32{4096},
-			})),
+		"another format of roots": errorOnly(peer.TreeRoots(ctx,
+			&storepb.TreeRootsRequest{Stamp: stamp, Format: merkle.Format + 1, Sum: make([]byte, 16)})),
+		"a short sum": errorOnly(
+			peer.TreeRoots(ctx, &storepb.TreeRootsRequest{Stamp: stamp, Format: merkle.Format, Sum: []byte{1}})),
+		"another format of nodes": errorOnly(
+			peer.TreeNodes(ctx, &storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format + 1})),
+		"no such partition": errorOnly(
+			peer.TreeNodes(ctx, &storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format, Partition: 1})),
+		"no such group": errorOnly(
+			peer.TreeNodes(ctx, &storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format, Groups: []uint32{64}})),
+		"too many groups": errorOnly(peer.TreeNodes(ctx,
+			&storepb.TreeNodesRequest{Stamp: stamp, Format: merkle.Format, Groups: make([]uint32, 65)})),
+		"another format of leaves": errorOnly(
+			peer.TreeLeaves(ctx, &storepb.TreeLeavesRequest{Stamp: stamp, Format: merkle.Format + 1})),
+		"no such segment": errorOnly(peer.TreeLeaves(ctx,
+			&storepb.TreeLeavesRequest{Stamp: stamp, Format: merkle.Format, Segments: []uint32{4096}})),
 	} {
 		if err = rpc.Decode(err); !errors.Is(err, store.ErrInvalid) {
 			t.Errorf("%s: got %v, want %v", name, err, store.ErrInvalid)
@@ -402,11 +389,11 @@ func TestPeersCompareTrees(t *testing.T) {
 	}
 }
 
-func second[T any](_ T, err error) error { return err }
+func errorOnly[T any](_ T, err error) error { return err }
 
 // A node of another cluster, or with an unexpected id, is treated as down.
 func TestPingFindsNodesThatDoNotBelong(t *testing.T) {
-	p, _, s, _ := between(t)
+	p, _, s, _ := newPeersAndServer(t)
 	other, err := ring.New(ring.Options{
 		Members:    []store.Member{{ID: "n1", Address: "1"}},
 		Partitions: 1, Replicas: 1,
@@ -414,10 +401,10 @@ func TestPingFindsNodesThatDoNotBelong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := Ping(context.Background(), p.opts.Dial, placement.New(transition.New(other)), "n1",
-		"n2"); err == nil {
+	if err := Ping(context.Background(), p.opts.Dial, placement.New(transition.New(other)), "n1", "n2"); err == nil {
 		t.Error("a node of another cluster passed")
 	}
+
 	s.Self = "n4"
 	if err := Ping(context.Background(), p.opts.Dial, s.Placement, "n1", "n2"); err == nil {
 		t.Error("a node of another name passed")
@@ -431,34 +418,32 @@ func TestCallResultsAreReportedToDetector(t *testing.T) {
 		cancel time.Duration // when the caller cancels; 0: never
 		want   string
 	}{
-		{name: "an answer", work: fine, want: "ok"},
-		{name: "an error is an answer", work: answers(store.ErrCorrupt), want: "ok"},
-		{name: "so is a missed quorum", work: answers(&store.QuorumError{Sent: 1}), want: "ok"},
-		{name: "silence", work: silence, want: "failed"},
-		{
-			name: "a caller that gave up says nothing", work: silence,
-			cancel: 10 * time.Millisecond,
-			want:   "",
-		},
+		{name: "an answer", work: succeed, want: "ok"},
+		{name: "an error is an answer", work: failWith(store.ErrCorrupt), want: "ok"},
+		{name: "so is a missed quorum", work: failWith(&store.QuorumError{Sent: 1}), want: "ok"},
+		{name: "silence", work: neverAnswer, want: "failed"},
+		{name: "a caller that gave up says nothing", work: neverAnswer, cancel: 10 * time.Millisecond, want: ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				p, n, _, b := between(t)
+				p, n, _, b := newPeersAndServer(t)
 				n.work = c.work
 				ctx, cancel := context.WithCancel(context.Background())
 				defer cancel()
+
 				if c.cancel > 0 {
 					defer time.AfterFunc(c.cancel, cancel).Stop()
 				}
+
 				for _, call := range []func() error{
-					func() error { _, err := p.Get(ctx, now(p), "n2", "k"); return err },
+					func() error { _, err := p.Get(ctx, currentStamp(p), "n2", "k"); return err },
 					func() error { _, err := p.Forward(ctx, "n2", Write{Key: "k"}); return err },
 				} {
 					err := call()
 					if (err == nil) != (c.name == "an answer") {
-						t.Errorf("got %v", err)
+						t.Errorf("got %v, want success only if the peer answers", err)
 					}
-					if got := fmt.Sprint(b.told()); got != fmt.Sprint(
+					if got := fmt.Sprint(b.takeResults()); got != fmt.Sprint(
 						[]string(slices.DeleteFunc([]string{c.want}, func(s string) bool {
 							return s == ""
 						}))) {
@@ -474,42 +459,42 @@ func TestCallResultsAreReportedToDetector(t *testing.T) {
 // outcome is unknown.
 func TestShortClientDeadlineIsNoPeerFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, n, _, b := between(t)
-		n.work = silence
+		p, n, _, b := newPeersAndServer(t)
+		n.work = neverAnswer
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Millisecond)
 		defer cancel()
 		began := time.Now()
 		_, err := p.Forward(ctx, "n2", Write{Key: "k"})
 		if err == nil || store.Definite(err) || time.Since(began) != 5*time.Millisecond {
-			t.Errorf("got %v after %v", err, time.Since(began))
+			t.Errorf("got %v after %v, want an indefinite error after 5ms", err, time.Since(began))
 		}
-		if got := b.told(); len(got) > 0 {
+		if got := b.takeResults(); len(got) > 0 {
 			t.Errorf("the detector was told %q", got)
 		}
 	})
 }
 
-// A garbled connection answers every write with an invalid write id.
-type garbled struct{}
+// A garblingConn answers every write with an invalid write id.
+type garblingConn struct{}
 
-func (garbled) Invoke(_ context.Context, _ string, _, reply any, _ ...grpc.CallOption) error {
+func (garblingConn) Invoke(_ context.Context, _ string, _, reply any, _ ...grpc.CallOption) error {
 	reply.(*storepb.PutReply).Versions = []*storepb.Version{{WriteId: []byte{1}}}
 	return nil
 }
 
-func (garbled) NewStream(context.Context, *grpc.StreamDesc, string,
-	...grpc.CallOption,
+func (garblingConn) NewStream(
+	context.Context, *grpc.StreamDesc, string, ...grpc.CallOption,
 ) (grpc.ClientStream, error) {
 	return nil, status.Error(codes.Unimplemented, "unary only")
 }
 
 // The other node has applied the write. Its invalid reply must not be reported to the client as a
 // definite failure.
-func TestAGarbledReplyLeavesAForwardedWriteUnknown(t *testing.T) {
+func TestGarbledReplyLeavesAForwardedWriteUnknown(t *testing.T) {
 	p := NewPeers(PeersOptions{
 		Self: "n1", Placement: placement.New(transition.History{}),
 		Detector: &recordingDetector{}, Dial: func(store.NodeID) grpc.ClientConnInterface {
-			return garbled{}
+			return garblingConn{}
 		},
 	})
 	_, err := p.Forward(context.Background(), "n2", Write{Key: "k"})
@@ -519,40 +504,43 @@ func TestAGarbledReplyLeavesAForwardedWriteUnknown(t *testing.T) {
 }
 
 func TestNothingIsSentToANodeThatIsDown(t *testing.T) {
-	p, n, _, b := between(t)
+	p, n, _, b := newPeersAndServer(t)
 	b.down = true
-	n.work = answers(errors.New("something odd"))
+	n.work = failWith(errors.New("something odd"))
 	for _, to := range []store.NodeID{"n2", "stranger"} {
-		if err := p.Merge(context.Background(), now(p), to, "k", "", stateOf("v")); !errors.Is(err,
-			store.ErrDown) || !store.Definite(err) {
-			t.Errorf("%s: got %v", to, err)
+		if err := p.Merge(context.Background(), currentStamp(p), to, "k",
+			"", stateOf("v")); !errors.Is(err, store.ErrDown) || !store.Definite(err) {
+			t.Errorf("%s: got %v, want a definite ErrDown", to, err)
 		}
 	}
-	if len(n.merges) > 0 || len(b.told()) > 0 {
+	if len(n.merges) > 0 || len(b.takeResults()) > 0 {
 		t.Error("it was called, or the detector was told")
 	}
 }
 
 func TestCloseJoinsHandlersAndRefusesLaterCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, n, s, _ := between(t)
+		p, n, s, _ := newPeersAndServer(t)
 		release := make(chan struct{})
 		n.work = func(context.Context) error { <-release; return nil }
 		got := make(chan error, 1)
-		go func() { _, err := p.Get(context.Background(), now(p), "n2", "k"); got <- err }()
+		go func() { _, err := p.Get(context.Background(), currentStamp(p), "n2", "k"); got <- err }()
 		synctest.Wait()
 		closed := make(chan error, 1)
 		go func() { closed <- s.Close() }()
 		synctest.Wait()
+
 		select {
 		case <-closed:
 			t.Error("close did not wait for the handler")
 		default:
 		}
-		if _, err := p.Get(context.Background(), now(p), "n2", "k"); !errors.Is(err,
-			store.ErrClosed) || !store.Definite(err) {
+
+		if _, err := p.Get(context.Background(), currentStamp(p), "n2", "k"); !errors.Is(err, store.ErrClosed) ||
+			!store.Definite(err) {
 			t.Errorf("a later call got %v", err)
 		}
+
 		close(release)
 		if err := errors.Join(<-got, <-closed, s.Close()); err != nil {
 			t.Error(err)

@@ -14,38 +14,38 @@ const silenceMax = 4
 // detector, which should prevent most such calls. The zero value is ready to use. It is safe for
 // concurrent use.
 type Silence struct {
-	mu     sync.Mutex // guards the fields below; never held during a wait
-	row    map[store.NodeID]int
-	wasted uint64
+	mu          sync.Mutex // guards the fields below; never held during a wait
+	consecutive map[store.NodeID]int
+	wasted      uint64
 }
 
-// begin is called before each call.
-func (s *Silence) begin(to store.NodeID) {
+// beginCall is called before each call.
+func (s *Silence) beginCall(to store.NodeID) {
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.row[to] >= silenceMax {
+	if s.consecutive[to] >= silenceMax {
 		s.wasted++
 	}
 }
 
 // Ended is called after each call and probe of a peer.
-func (s *Silence) Ended(of store.NodeID, answered bool) {
+func (s *Silence) Ended(peer store.NodeID, answered bool) {
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if answered {
-		delete(s.row, of)
+		delete(s.consecutive, peer)
 		return
 	}
-	if s.row == nil {
-		s.row = map[store.NodeID]int{}
+	if s.consecutive == nil {
+		s.consecutive = map[store.NodeID]int{}
 	}
-	s.row[of]++
+	s.consecutive[peer]++
 }
 
 // Wasted returns how many calls went to peers that had not answered the last four. Probes do not

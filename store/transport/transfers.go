@@ -32,18 +32,20 @@ type Bulk interface {
 
 // Fetch returns a node's own records of some keys of a partition, as many as fit into one reply.
 // The keys must ascend.
-func (p *Peers) Fetch(ctx context.Context, from store.NodeID, part ring.Partition,
-	keys []store.Key,
+func (p *Peers) Fetch(
+	ctx context.Context, from store.NodeID, part ring.Partition, keys []store.Key,
 ) (out []transfer.Fetched, err error) {
 	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
-		r := &storepb.FetchRequest{Partition: uint32(part), Stamp: p.stampNow()}
+		r := &storepb.FetchRequest{Partition: uint32(part), Stamp: p.currentStamp()}
 		for _, k := range keys[:min(len(keys), fetchKeysMax)] {
 			r.Keys = append(r.Keys, []byte(k))
 		}
+
 		reply, err := c.Fetch(ctx, r)
 		if err != nil {
 			return err
 		}
+
 		for _, b := range reply.GetStates() {
 			f := transfer.Fetched{SizeBytes: len(b)}
 			if len(b) > 0 {
@@ -53,16 +55,19 @@ func (p *Peers) Fetch(ctx context.Context, from store.NodeID, part ring.Partitio
 			}
 			out = append(out, f)
 		}
+
 		for _, i := range reply.GetDamaged() {
 			if int(i) >= len(out) {
 				return fmt.Errorf("record %d of %d is damaged: %w", i, len(out), store.ErrInvalid)
 			}
 			out[i].Damaged = true
 		}
+
 		pruned, err := retiredFromProto(reply.GetPruned())
 		if err != nil {
 			return err
 		}
+
 		for i := range out {
 			if len(pruned) > 0 && pruned[0].Key == keys[i] {
 				out[i].Pruned, pruned = pruned[0].Entries, pruned[1:]
@@ -75,9 +80,7 @@ func (p *Peers) Fetch(ctx context.Context, from store.NodeID, part ring.Partitio
 
 // HandOver merges records of a partition into those of a node that owns it. The keys must ascend.
 // When HandOver returns, the result is on disk there.
-func (p *Peers) HandOver(ctx context.Context, to store.NodeID, part ring.Partition,
-	states []storage.State,
-) error {
+func (p *Peers) HandOver(ctx context.Context, to store.NodeID, part ring.Partition, states []storage.State) error {
 	return p.call(ctx, to, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
 		r := &storepb.HandOverRequest{From: string(p.opts.Self), Partition: uint32(part)}
 		for _, s := range states {
@@ -91,25 +94,24 @@ func (p *Peers) HandOver(ctx context.Context, to store.NodeID, part ring.Partiti
 	})
 }
 
-func (p peerServer) Fetch(ctx context.Context, r *storepb.FetchRequest) (*storepb.FetchReply,
-	error,
-) {
-	return replicate(ctx, p.s, "fetch", func(ctx context.Context) (*storepb.FetchReply, error) {
-		h, err := p.admit(r.GetStamp())
+func (p peerServer) Fetch(ctx context.Context, r *storepb.FetchRequest) (*storepb.FetchReply, error) {
+	return handlePeerCall(ctx, p.s, "fetch", func(ctx context.Context) (*storepb.FetchReply, error) {
+		h, err := p.checkLayoutStamp(r.GetStamp())
 		if err != nil {
 			return nil, err
 		}
 		if len(r.GetKeys()) > fetchKeysMax {
-			return nil, fmt.Errorf("fetch %d keys, %d at most: %w", len(r.GetKeys()), fetchKeysMax,
-				store.ErrInvalid)
+			return nil, fmt.Errorf("fetch %d keys, %d at most: %w", len(r.GetKeys()), fetchKeysMax, store.ErrInvalid)
 		}
+
 		reply, size := &storepb.FetchReply{}, 0
 		for _, k := range r.GetKeys() {
 			key := store.Key(k)
 			if got := h.Newest().Layout.Partition(key); uint32(got) != r.GetPartition() {
-				return nil, fmt.Errorf("fetch %q: it belongs to partition %d, not %d: %w", key, got,
-					r.GetPartition(), store.ErrInvalid)
+				return nil, fmt.Errorf("fetch %q: it belongs to partition %d, not %d: %w",
+					key, got, r.GetPartition(), store.ErrInvalid)
 			}
+
 			s, err := p.s.Local.State(ctx, ring.Partition(r.GetPartition()), key)
 			if errors.Is(err, store.ErrCorrupt) {
 				reply.Damaged = append(reply.Damaged, uint32(len(reply.States)))
@@ -117,9 +119,9 @@ func (p peerServer) Fetch(ctx context.Context, r *storepb.FetchRequest) (*storep
 				return nil, err
 			}
 			if len(s.Pruned) > 0 {
-				reply.Pruned = append(reply.Pruned,
-					retiredToProto([]storage.Retired{{Key: key, Entries: s.Pruned}})...)
+				reply.Pruned = append(reply.Pruned, retiredToProto([]storage.Retired{{Key: key, Entries: s.Pruned}})...)
 			}
+
 			state := stateToProto(s.Set)
 			reply.States = append(reply.States, state)
 			if size += len(state); size >= fetchSizeBytesMax {
@@ -132,26 +134,24 @@ func (p peerServer) Fetch(ctx context.Context, r *storepb.FetchRequest) (*storep
 
 // HandOver accepts records from another node, even if that was removed: its records may be the
 // only copies of acknowledged writes, and merging them does no harm.
-func (p peerServer) HandOver(ctx context.Context,
-	r *storepb.HandOverRequest,
-) (*storepb.HandOverReply, error) {
-	return replicate(ctx, p.s, "handover", func(ctx context.Context) (*storepb.HandOverReply,
-		error,
-	) {
+func (p peerServer) HandOver(ctx context.Context, r *storepb.HandOverRequest) (*storepb.HandOverReply, error) {
+	return handlePeerCall(ctx, p.s, "handover", func(ctx context.Context) (*storepb.HandOverReply, error) {
 		if err := p.s.Arrived(ctx, proto.Size(r)); err != nil {
 			return nil, err
 		}
 		h, end := p.s.Placement.Join()
 		defer end()
+
 		part := ring.Partition(r.GetPartition())
 		if !h.Joined() || !h.Owns(p.s.Self, part) {
-			return nil, fmt.Errorf("partition %d of %s is handed to %s: %w", part, r.GetFrom(),
-				p.s.Self, store.ErrNotOwner)
+			return nil, fmt.Errorf("partition %d of %s is handed to %s: %w",
+				part, r.GetFrom(), p.s.Self, store.ErrNotOwner)
 		}
 		if from := store.NodeID(r.GetFrom()); !h.TookPart(from) {
 			return nil, fmt.Errorf(
 				"%s was no longer a member when tombstones were collected by version %d: its data may include deleted values: %w", from, h.Swept(), store.ErrNotMember)
 		}
+
 		var states []storage.State
 		for _, s := range r.GetStates() {
 			key := store.Key(s.GetKey())
@@ -160,8 +160,8 @@ func (p peerServer) HandOver(ctx context.Context,
 				return nil, fmt.Errorf("hand over %q: %w: %w", key, store.ErrInvalid, err)
 			}
 			if h.Newest().Layout.Partition(key) != part {
-				return nil, fmt.Errorf("hand over %q: it does not belong to partition %d: %w", key, part,
-					store.ErrInvalid)
+				return nil, fmt.Errorf("hand over %q: it does not belong to partition %d: %w",
+					key, part, store.ErrInvalid)
 			}
 			var pruned version.Vector
 			if len(s.GetPruned()) > 0 {
@@ -171,6 +171,7 @@ func (p peerServer) HandOver(ctx context.Context,
 			}
 			states = append(states, storage.State{Key: key, Set: set, Pruned: pruned})
 		}
+
 		if _, err := p.s.Local.MergeAll(ctx, part, states); err != nil {
 			return nil, err
 		}
@@ -191,21 +192,15 @@ type GossipPeers struct{ Dial MemberDialer }
 type MemberDialer func(store.Member) grpc.ClientConnInterface
 
 // Gossip exchanges messages with a node.
-func (g GossipPeers) Gossip(ctx context.Context, to store.Member, m gossip.Message) (gossip.Message,
-	error,
-) {
+func (g GossipPeers) Gossip(ctx context.Context, to store.Member, m gossip.Message) (gossip.Message, error) {
 	conn := g.Dial(to)
 	if conn == nil {
-		return gossip.Message{}, fmt.Errorf("gossip with %s at %q: %w", to.ID, to.Address,
-			store.ErrDown)
+		return gossip.Message{}, fmt.Errorf("gossip with %s at %q: %w", to.ID, to.Address, store.ErrDown)
 	}
 	reply, err := storepb.NewPeerClient(conn).Gossip(ctx,
-		&storepb.GossipRequest{
-			From: rpc.MemberToProto(m.From), Digest: m.Digest, History: m.History,
-		})
+		&storepb.GossipRequest{From: rpc.MemberToProto(m.From), Digest: m.Digest, History: m.History})
 	if err != nil {
-		return gossip.Message{}, fmt.Errorf("gossip with %s at %q: %w", to.ID, to.Address,
-			rpc.Decode(err))
+		return gossip.Message{}, fmt.Errorf("gossip with %s at %q: %w", to.ID, to.Address, rpc.Decode(err))
 	}
 	return gossip.Message{
 		From: rpc.MemberOf(reply.GetFrom()), Digest: reply.GetDigest(),
@@ -213,10 +208,8 @@ func (g GossipPeers) Gossip(ctx context.Context, to store.Member, m gossip.Messa
 	}, nil
 }
 
-func (p peerServer) Gossip(ctx context.Context, r *storepb.GossipRequest) (*storepb.GossipReply,
-	error,
-) {
-	return replicate(ctx, p.s, "gossip", func(ctx context.Context) (*storepb.GossipReply, error) {
+func (p peerServer) Gossip(ctx context.Context, r *storepb.GossipRequest) (*storepb.GossipReply, error) {
+	return handlePeerCall(ctx, p.s, "gossip", func(ctx context.Context) (*storepb.GossipReply, error) {
 		m, err := p.s.Gossip.Receive(ctx, gossip.Message{
 			From:   rpc.MemberOf(r.GetFrom()),
 			Digest: r.GetDigest(), History: r.GetHistory(),
@@ -224,9 +217,6 @@ func (p peerServer) Gossip(ctx context.Context, r *storepb.GossipRequest) (*stor
 		if err != nil {
 			return nil, err
 		}
-		return &storepb.GossipReply{
-			From: rpc.MemberToProto(m.From), Digest: m.Digest,
-			History: m.History,
-		}, nil
+		return &storepb.GossipReply{From: rpc.MemberToProto(m.From), Digest: m.Digest, History: m.History}, nil
 	})
 }

@@ -20,19 +20,20 @@ type Trees interface {
 	TreeRoots(owned func(ring.Partition) bool) []merkle.Root
 	TreeGroups(p ring.Partition) merkle.Sums
 	TreeSegments(p ring.Partition, group int) merkle.Sums
-	TreeLeaves(ctx context.Context, p ring.Partition, seg merkle.Segment, after store.Key,
-		limit int) (leaves []merkle.Leaf, more bool, err error)
+	TreeLeaves(
+		ctx context.Context, p ring.Partition, seg merkle.Segment, after store.Key, limit int,
+	) (leaves []merkle.Leaf, more bool, err error)
 }
 
 // TreeRoots compares the trees that this node and another one share. sum is the sum of this node's
 // roots. If the other node's sum differs, TreeRoots returns its roots.
-func (p *Peers) TreeRoots(ctx context.Context, from store.NodeID, sum merkle.Sum) (equal bool,
-	roots []merkle.Root, err error,
-) {
+func (p *Peers) TreeRoots(
+	ctx context.Context, from store.NodeID, sum merkle.Sum,
+) (equal bool, roots []merkle.Root, err error) {
 	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
 		reply, err := c.TreeRoots(ctx, &storepb.TreeRootsRequest{
 			Format: merkle.Format, Sum: sum[:],
-			Stamp: p.stampNow(),
+			Stamp: p.currentStamp(),
 		})
 		if err != nil {
 			return err
@@ -52,27 +53,26 @@ func (p *Peers) TreeRoots(ctx context.Context, from store.NodeID, sum merkle.Sum
 
 // TreeNodes returns the sums of the groups of a node's tree. If groups are given, it returns the
 // sums of their segments instead.
-func (p *Peers) TreeNodes(ctx context.Context, from store.NodeID, part ring.Partition,
-	groups []int,
+func (p *Peers) TreeNodes(
+	ctx context.Context, from store.NodeID, part ring.Partition, groups []int,
 ) (sums []merkle.Sums, err error) {
 	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
-		r := &storepb.TreeNodesRequest{
-			Format: merkle.Format, Partition: uint32(part),
-			Stamp: p.stampNow(),
-		}
+		r := &storepb.TreeNodesRequest{Format: merkle.Format, Partition: uint32(part), Stamp: p.currentStamp()}
 		for _, g := range groups {
 			r.Groups = append(r.Groups, uint32(g))
 		}
+
 		reply, err := c.TreeNodes(ctx, r)
 		if err != nil {
 			return err
 		}
+
 		const size = len(merkle.Sum{})
 		b := reply.GetSums()
 		if len(b) != max(1, len(groups))*merkle.Fanout*size {
-			return fmt.Errorf("%d bytes of sums for %d groups: %w", len(b), len(groups),
-				store.ErrInvalid)
+			return fmt.Errorf("%d bytes of sums for %d groups: %w", len(b), len(groups), store.ErrInvalid)
 		}
+
 		for ; len(b) > 0; b = b[merkle.Fanout*size:] {
 			var children merkle.Sums
 			for i := range children {
@@ -87,22 +87,23 @@ func (p *Peers) TreeNodes(ctx context.Context, from store.NodeID, part ring.Part
 
 // TreeLeaves returns up to limit leaves from the given segments of a node's tree, and whether
 // there are more. after is a key in the first segment; leaves up to it are left out.
-func (p *Peers) TreeLeaves(ctx context.Context, from store.NodeID, part ring.Partition,
-	segments []merkle.Segment, after store.Key, limit int) (leaves []merkle.Leaf, more bool,
-	err error,
-) {
+func (p *Peers) TreeLeaves(
+	ctx context.Context, from store.NodeID, part ring.Partition, segments []merkle.Segment, after store.Key, limit int,
+) (leaves []merkle.Leaf, more bool, err error) {
 	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
 		r := &storepb.TreeLeavesRequest{
 			Format: merkle.Format, Partition: uint32(part),
-			After: []byte(after), Limit: uint32(limit), Stamp: p.stampNow(),
+			After: []byte(after), Limit: uint32(limit), Stamp: p.currentStamp(),
 		}
 		for _, s := range segments {
 			r.Segments = append(r.Segments, uint32(s))
 		}
+
 		reply, err := c.TreeLeaves(ctx, r)
 		if err != nil {
 			return err
 		}
+
 		more = reply.GetMore()
 		for _, l := range reply.GetLeaves() {
 			sum, err := rpc.SumOf(l.GetSum())
@@ -116,19 +117,20 @@ func (p *Peers) TreeLeaves(ctx context.Context, from store.NodeID, part ring.Par
 	return leaves, more, err
 }
 
-func (p *Peers) stampNow() *storepb.Stamp { return p.stamp(p.opts.Placement.Now().Stamp()) }
+func (p *Peers) currentStamp() *storepb.Stamp { return p.stampToProto(p.opts.Placement.Now().Stamp()) }
 
-// checkTree refuses requests for partitions that do not exist, or for trees of another format.
-func (p peerServer) checkTree(stamp *storepb.Stamp, format, partition uint32) (transition.History,
-	ring.Partition, error,
-) {
-	h, err := p.admit(stamp)
+// checkTreeRequest refuses requests for partitions that do not exist, or for trees of another
+// format.
+func (p peerServer) checkTreeRequest(
+	stamp *storepb.Stamp, format, partition uint32,
+) (transition.History, ring.Partition, error) {
+	h, err := p.checkLayoutStamp(stamp)
 	if err != nil {
 		return h, 0, err
 	}
 	if format != merkle.Format {
-		return h, 0, fmt.Errorf("hash trees of format %d, %s has %d: upgrade all nodes: %w", format,
-			p.s.Self, merkle.Format, store.ErrInvalid)
+		return h, 0, fmt.Errorf("hash trees of format %d, %s has %d: upgrade all nodes: %w",
+			format, p.s.Self, merkle.Format, store.ErrInvalid)
 	}
 	if q := h.Newest().Layout.Partitions(); partition >= uint32(q) {
 		return h, 0, fmt.Errorf("tree of partition %d of %d: %w", partition, q, store.ErrInvalid)
@@ -136,20 +138,18 @@ func (p peerServer) checkTree(stamp *storepb.Stamp, format, partition uint32) (t
 	return h, ring.Partition(partition), nil
 }
 
-func (p peerServer) TreeRoots(ctx context.Context,
-	r *storepb.TreeRootsRequest,
-) (*storepb.TreeRootsReply, error) {
-	return replicate(ctx, p.s, "treeroots", func(ctx context.Context) (*storepb.TreeRootsReply,
-		error,
-	) {
-		h, _, err := p.checkTree(r.GetStamp(), r.GetFormat(), 0)
+func (p peerServer) TreeRoots(ctx context.Context, r *storepb.TreeRootsRequest) (*storepb.TreeRootsReply, error) {
+	return handlePeerCall(ctx, p.s, "treeroots", func(ctx context.Context) (*storepb.TreeRootsReply, error) {
+		h, _, err := p.checkTreeRequest(r.GetStamp(), r.GetFormat(), 0)
 		if err != nil {
 			return nil, err
 		}
+
 		theirs, err := rpc.SumOf(r.GetSum())
 		if err != nil {
 			return nil, err
 		}
+
 		from := store.NodeID(r.GetStamp().GetFrom())
 		roots := p.s.Local.TreeRoots(func(part ring.Partition) bool {
 			return h.Owns(p.s.Self, part) && h.Owns(from, part)
@@ -157,6 +157,7 @@ func (p peerServer) TreeRoots(ctx context.Context,
 		if merkle.SumRoots(roots) == theirs {
 			return &storepb.TreeRootsReply{Equal: true}, nil
 		}
+
 		reply := &storepb.TreeRootsReply{}
 		for _, root := range roots {
 			reply.Roots = append(reply.Roots, &storepb.TreeRootsReply_Root{
@@ -168,19 +169,16 @@ func (p peerServer) TreeRoots(ctx context.Context,
 	})
 }
 
-func (p peerServer) TreeNodes(ctx context.Context,
-	r *storepb.TreeNodesRequest,
-) (*storepb.TreeNodesReply, error) {
-	return replicate(ctx, p.s, "treenodes", func(ctx context.Context) (*storepb.TreeNodesReply,
-		error,
-	) {
-		_, part, err := p.checkTree(r.GetStamp(), r.GetFormat(), r.GetPartition())
+func (p peerServer) TreeNodes(ctx context.Context, r *storepb.TreeNodesRequest) (*storepb.TreeNodesReply, error) {
+	return handlePeerCall(ctx, p.s, "treenodes", func(ctx context.Context) (*storepb.TreeNodesReply, error) {
+		_, part, err := p.checkTreeRequest(r.GetStamp(), r.GetFormat(), r.GetPartition())
 		if err != nil {
 			return nil, err
 		}
 		if len(r.GetGroups()) > merkle.Fanout {
 			return nil, fmt.Errorf("%d groups of a tree: %w", len(r.GetGroups()), store.ErrInvalid)
 		}
+
 		reply := &storepb.TreeNodesReply{}
 		add := func(sums merkle.Sums) {
 			for i := range sums {
@@ -190,6 +188,7 @@ func (p peerServer) TreeNodes(ctx context.Context,
 		if len(r.GetGroups()) == 0 {
 			add(p.s.Local.TreeGroups(part))
 		}
+
 		for _, g := range r.GetGroups() {
 			if g >= merkle.Fanout {
 				return nil, fmt.Errorf("group %d of a tree: %w", g, store.ErrInvalid)
@@ -200,20 +199,18 @@ func (p peerServer) TreeNodes(ctx context.Context,
 	})
 }
 
-func (p peerServer) TreeLeaves(ctx context.Context,
-	r *storepb.TreeLeavesRequest,
-) (*storepb.TreeLeavesReply, error) {
-	return replicate(ctx, p.s, "treeleaves", func(ctx context.Context) (*storepb.TreeLeavesReply,
-		error,
-	) {
-		_, part, err := p.checkTree(r.GetStamp(), r.GetFormat(), r.GetPartition())
+func (p peerServer) TreeLeaves(ctx context.Context, r *storepb.TreeLeavesRequest) (*storepb.TreeLeavesReply, error) {
+	return handlePeerCall(ctx, p.s, "treeleaves", func(ctx context.Context) (*storepb.TreeLeavesReply, error) {
+		_, part, err := p.checkTreeRequest(r.GetStamp(), r.GetFormat(), r.GetPartition())
 		if err != nil {
 			return nil, err
 		}
+
 		limit := int(r.GetLimit())
 		if limit == 0 || limit > leavesMax {
 			limit = leavesMax
 		}
+
 		reply, after := &storepb.TreeLeavesReply{}, store.Key(r.GetAfter())
 		for _, seg := range r.GetSegments() {
 			if reply.More = len(reply.Leaves) == limit; reply.More {
@@ -222,15 +219,16 @@ func (p peerServer) TreeLeaves(ctx context.Context,
 			if seg >= merkle.Segments {
 				return nil, fmt.Errorf("segment %d of a tree: %w", seg, store.ErrInvalid)
 			}
+
 			var leaves []merkle.Leaf
 			leaves, reply.More, err = p.s.Local.TreeLeaves(ctx, part, merkle.Segment(seg), after,
 				limit-len(reply.Leaves))
 			if err != nil {
 				return nil, err
 			}
+
 			for _, l := range leaves {
-				reply.Leaves = append(reply.Leaves,
-					&storepb.TreeLeavesReply_Leaf{Key: []byte(l.Key), Sum: l.Sum[:]})
+				reply.Leaves = append(reply.Leaves, &storepb.TreeLeavesReply_Leaf{Key: []byte(l.Key), Sum: l.Sum[:]})
 			}
 			if after = ""; reply.More {
 				break
@@ -240,10 +238,8 @@ func (p peerServer) TreeLeaves(ctx context.Context,
 	})
 }
 
-func (a adminServer) Trees(ctx context.Context, r *storepb.TreesRequest) (*storepb.TreesReply,
-	error,
-) {
-	return handle(a.s, func() (*storepb.TreesReply, error) {
+func (a adminServer) Trees(ctx context.Context, r *storepb.TreesRequest) (*storepb.TreesReply, error) {
+	return runHandler(a.s, func() (*storepb.TreesReply, error) {
 		report, err := a.s.Inspector.Trees(ctx, r.GetCheck())
 		if err != nil {
 			return nil, err
