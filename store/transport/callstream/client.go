@@ -28,7 +28,7 @@ const (
 	// most calls under way on one stream; further ones are sent as ordinary calls
 	callsMax = 1024
 
-	againAfter = 500 * time.Millisecond // pause before a new stream is opened
+	reopenAfter = 500 * time.Millisecond // pause before a new stream is opened
 	// pause before a new stream is opened if the other node does not support streams
 	unknownAfter = 30 * time.Second
 )
@@ -52,11 +52,11 @@ type Client struct {
 	log     *slog.Logger
 	methods map[string]bool
 
-	ctx    context.Context // for the stream
-	cancel context.CancelFunc
-	work   sync.WaitGroup
-	wanted chan struct{} // has a message after a call found no stream
-	now    atomic.Pointer[stream]
+	ctx     context.Context // for the stream
+	cancel  context.CancelFunc
+	work    sync.WaitGroup
+	wanted  chan struct{} // has a message after a call found no stream
+	current atomic.Pointer[clientStream]
 }
 
 // NewClient returns a client. It opens the stream after the first call that could use it.
@@ -72,7 +72,7 @@ func NewClient(o ClientOptions) *Client {
 		c.methods[m] = true
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.work.Go(c.run)
+	c.work.Go(c.reconnectLoop)
 	return c
 }
 
@@ -84,9 +84,7 @@ func (c *Client) Close() error {
 }
 
 // Invoke makes a call, over the stream if possible.
-func (c *Client) Invoke(ctx context.Context, method string, args, reply any,
-	opts ...grpc.CallOption,
-) error {
+func (c *Client) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	if handled, err := c.Try(ctx, nil, method, args, reply, opts...); handled {
 		return err
 	}
@@ -99,13 +97,14 @@ func (c *Client) Beneath() grpc.ClientConnInterface { return c.Connection }
 // Try makes a call over the stream. If handled is false, the call was not sent, and the caller
 // should send it as an ordinary one. headers (name, value, name, value) are added to those of the
 // context. The id of the request also comes from the context ([store.WithRequest]).
-func (c *Client) Try(ctx context.Context, headers []string, method string, args, reply any,
-	opts ...grpc.CallOption,
+func (c *Client) Try(
+	ctx context.Context, headers []string, method string, args, reply any, opts ...grpc.CallOption,
 ) (handled bool, err error) {
-	if !c.methods[method] || !plain(opts) {
+	if !c.methods[method] || !hasNoSpecialOptions(opts) {
 		return false, nil
 	}
-	s := c.now.Load()
+
+	s := c.current.Load()
 	if s == nil {
 		select {
 		case c.wanted <- struct{}{}:
@@ -113,13 +112,15 @@ func (c *Client) Try(ctx context.Context, headers []string, method string, args,
 		}
 		return false, nil
 	}
+
 	request, ok := args.(proto.Message)
 	answer, ok2 := reply.(proto.Message)
 	if !ok || !ok2 || proto.Size(request) > requestSizeBytesMax {
 		return false, nil
 	}
+
 	call := &storepb.Call{
-		Method: method, Headers: withOutgoing(ctx, headers),
+		Method: method, Headers: appendOutgoingHeaders(ctx, headers),
 		RequestId: store.RequestOf(ctx),
 	}
 	if call.Request, err = proto.Marshal(request); err != nil {
@@ -128,16 +129,19 @@ func (c *Client) Try(ctx context.Context, headers []string, method string, args,
 	if deadline, ok := ctx.Deadline(); ok {
 		call.TimeoutNanos = int64(max(time.Until(deadline), 1))
 	}
-	done, ok := s.begin(call)
+
+	done, ok := s.startCall(call)
 	if !ok {
 		return false, nil
 	}
+
 	select {
-	case o := <-done:
-		return !o.unsent, o.read(answer)
+	case r := <-done:
+		return !r.unsent, r.decode(answer)
 	case <-ctx.Done():
 	}
-	if !s.giveUp(call.Number) {
+
+	if !s.cancelCall(call.Number) {
 		// Fall back to an ordinary call, which fails at once with an error that says it was not
 		// sent.
 		return false, nil
@@ -145,8 +149,9 @@ func (c *Client) Try(ctx context.Context, headers []string, method string, args,
 	return true, status.FromContextError(ctx.Err()).Err()
 }
 
-// plain reports whether a call has no special options. Calls of generated code have none.
-func plain(opts []grpc.CallOption) bool {
+// hasNoSpecialOptions reports whether a call has no special options. Calls of generated code have
+// none.
+func hasNoSpecialOptions(opts []grpc.CallOption) bool {
 	for _, o := range opts {
 		if _, ok := o.(grpc.StaticMethodCallOption); !ok {
 			return false
@@ -155,8 +160,8 @@ func plain(opts []grpc.CallOption) bool {
 	return true
 }
 
-// withOutgoing adds the headers of a context to the given ones.
-func withOutgoing(ctx context.Context, headers []string) []string {
+// appendOutgoingHeaders adds the headers of a context to the given ones.
+func appendOutgoingHeaders(ctx context.Context, headers []string) []string {
 	md, _ := metadata.FromOutgoingContext(ctx)
 	for name, values := range md {
 		for _, v := range values {
@@ -166,16 +171,17 @@ func withOutgoing(ctx context.Context, headers []string) []string {
 	return headers
 }
 
-// run opens a stream whenever a call has asked for one, and pauses after each stream ends.
-func (c *Client) run() {
+// reconnectLoop opens a stream whenever a call has asked for one, and pauses after each stream
+// ends.
+func (c *Client) reconnectLoop() {
 	for {
 		select {
 		case <-c.ctx.Done():
 			return
 		case <-c.wanted:
 		}
-		err := c.carry()
-		pause := againAfter
+		err := c.runStream()
+		pause := reopenAfter
 		if status.Code(err) == codes.Unimplemented {
 			pause = unknownAfter
 		}
@@ -189,106 +195,114 @@ func (c *Client) run() {
 	}
 }
 
-// carry opens a stream, uses it, and returns the reason of its end.
-func (c *Client) carry() error {
+// runStream opens a stream, uses it, and returns the reason of its end.
+func (c *Client) runStream() error {
 	ctx, cancel := context.WithCancel(c.ctx)
 	defer cancel()
+
 	conn, err := storepb.NewTrunkClient(c.Connection).Carry(ctx)
 	if err != nil {
 		return err
 	}
+
 	first, err := conn.Recv() // the first message says that the server accepts calls
 	if err == nil && !first.GetTakesShort() {
-		err = status.Error(codes.Unimplemented,
-			"the node uses the stream protocol of an earlier release")
+		err = status.Error(codes.Unimplemented, "the node uses the stream protocol of an earlier release")
 	}
 	if err != nil {
 		return err
 	}
-	s := &stream{box: newOutbox(), calls: map[uint64]chan outcome{}}
+
+	s := &clientStream{box: newOutbox(), calls: map[uint64]chan callResult{}}
 	closing := make(chan struct{})
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		if s.box.run(closing, conn.Send) == nil {
+		if s.box.sendLoop(closing, conn.Send) == nil {
 			_ = conn.CloseSend() // always nil
 		}
 	})
-	c.now.Store(s)
+
+	c.current.Store(s)
 	for err == nil {
 		var b *storepb.Batch
 		if b, err = conn.Recv(); err != nil {
 			break
 		}
-		s.deliver(b.GetAnswers())
-		if b.GetClosing() && c.now.CompareAndSwap(s, nil) {
-			s.refuse()
+		s.deliverAnswers(b.GetAnswers())
+		if b.GetClosing() && c.current.CompareAndSwap(s, nil) {
+			s.refuseNewCalls()
 			close(closing)
 		}
 	}
-	if c.now.CompareAndSwap(s, nil) {
+
+	if c.current.CompareAndSwap(s, nil) {
 		close(closing)
 	}
+
 	cancel()
 	sending.Wait()
-	s.end(err)
+	s.failPendingCalls(err)
 	return err
 }
 
-// A stream is an open stream and its calls.
-type stream struct {
+// A clientStream is an open stream and its calls.
+type clientStream struct {
 	box *outbox
 
-	mu      sync.Mutex
-	calls   map[uint64]chan outcome // calls without an answer
-	last    uint64
-	refuses bool
+	mu         sync.Mutex
+	calls      map[uint64]chan callResult // calls without an answer
+	lastNumber uint64
+	closed     bool
 }
 
-// An outcome is the result of a call.
-type outcome struct {
+// A callResult is the result of a call.
+type callResult struct {
 	answer *storepb.Answer
 	unsent bool  // the call was not sent
 	err    error // the error of a call that was sent but got no answer
 }
 
-// read decodes the answer into reply.
-func (o outcome) read(reply proto.Message) error {
+// decode decodes the answer into reply.
+func (r callResult) decode(reply proto.Message) error {
 	switch {
-	case o.answer == nil:
-		return o.err
-	case len(o.answer.GetStatus()) > 0:
+	case r.answer == nil:
+		return r.err
+	case len(r.answer.GetStatus()) > 0:
 		st := &spb.Status{}
-		if err := proto.Unmarshal(o.answer.GetStatus(), st); err != nil {
+		if err := proto.Unmarshal(r.answer.GetStatus(), st); err != nil {
 			return status.Errorf(codes.Internal, "status of an answer: %v", err)
 		}
 		return status.ErrorProto(st)
 	}
-	if err := proto.Unmarshal(o.answer.GetReply(), reply); err != nil {
+
+	if err := proto.Unmarshal(r.answer.GetReply(), reply); err != nil {
 		return status.Errorf(codes.Internal, "reply: %v", err)
 	}
 	return nil
 }
 
-// begin sends a call, unless the stream accepts no more calls.
-func (s *stream) begin(c *storepb.Call) (done chan outcome, ok bool) {
-	done = make(chan outcome, 1)
+// startCall sends a call, unless the stream accepts no more calls.
+func (s *clientStream) startCall(c *storepb.Call) (done chan callResult, ok bool) {
+	done = make(chan callResult, 1)
 	s.mu.Lock()
-	if s.refuses || len(s.calls) >= callsMax {
+	if s.closed || len(s.calls) >= callsMax {
 		s.mu.Unlock()
 		return nil, false
 	}
-	s.last++
-	c.Number = s.last
+
+	s.lastNumber++
+	c.Number = s.lastNumber
 	s.calls[c.Number] = done
 	s.mu.Unlock()
-	if !s.box.add(entry{call: c}) {
-		return done, s.forget(c.Number) == nil // false if end has reported the call already
+
+	if !s.box.add(outboxEntry{call: c}) {
+		return done, s.removeCall(c.Number) == nil // false if failPendingCalls has reported the call already
 	}
 	return done, true
 }
 
-// forget removes a call that has no answer yet. It returns nil if there is no such call.
-func (s *stream) forget(number uint64) chan outcome {
+// removeCall removes a call that has no answer yet. It returns nil if there is no such call.
+func (s *clientStream) removeCall(number uint64) chan callResult {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	done := s.calls[number]
@@ -296,51 +310,53 @@ func (s *stream) forget(number uint64) chan outcome {
 	return done
 }
 
-// giveUp cancels a call, and reports whether it had been sent.
-func (s *stream) giveUp(number uint64) (sent bool) {
+// cancelCall cancels a call, and reports whether it had been sent.
+func (s *clientStream) cancelCall(number uint64) (sent bool) {
 	if s.box.remove(number) {
-		s.forget(number)
+		s.removeCall(number)
 		return false
 	}
-	if s.forget(number) != nil {
-		s.box.add(entry{givenUp: number})
+	if s.removeCall(number) != nil {
+		s.box.add(outboxEntry{canceled: number})
 	}
 	return true
 }
 
-func (s *stream) deliver(answers []*storepb.Answer) {
+func (s *clientStream) deliverAnswers(answers []*storepb.Answer) {
 	for _, a := range answers {
-		if done := s.forget(a.GetNumber()); done != nil {
-			done <- outcome{answer: a}
+		if done := s.removeCall(a.GetNumber()); done != nil {
+			done <- callResult{answer: a}
 		}
 	}
 }
 
-// refuse makes the stream accept no more calls.
-func (s *stream) refuse() {
+// refuseNewCalls makes the stream accept no more calls.
+func (s *clientStream) refuseNewCalls() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.refuses = true
+	s.closed = true
 }
 
-// end fails all calls that have no answer yet.
-func (s *stream) end(err error) {
-	s.refuse()
+// failPendingCalls fails all calls that have no answer yet.
+func (s *clientStream) failPendingCalls(err error) {
+	s.refuseNewCalls()
 	for _, e := range s.box.close() {
 		if e.call == nil {
 			continue
 		}
-		if done := s.forget(e.call.GetNumber()); done != nil {
-			done <- outcome{unsent: true}
+		if done := s.removeCall(e.call.GetNumber()); done != nil {
+			done <- callResult{unsent: true}
 		}
 	}
+
 	if code := status.Code(err); errors.Is(err, io.EOF) || code != codes.Canceled {
 		err = status.Error(codes.Unavailable, fmt.Sprintf("stream to the node ended: %v", err))
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for number, done := range s.calls {
-		done <- outcome{err: err}
+		done <- callResult{err: err}
 		delete(s.calls, number)
 	}
 }

@@ -15,13 +15,13 @@ const batchSizeBytes = 256 << 10
 // entries.
 const batchSizeBytesSoon = 4 << 10
 
-// An entry is one thing to send. Only one of its fields is set.
-type entry struct {
+// An outboxEntry is one thing to send. Only one of its fields is set.
+type outboxEntry struct {
 	call *storepb.Call
 	// number of a call that was canceled
-	givenUp uint64
-	answer  *storepb.Answer
-	closing bool
+	canceled uint64
+	answer   *storepb.Answer
+	closing  bool
 }
 
 // A lastCall has the method and headers of the last call on a stream. The next call leaves them
@@ -31,8 +31,8 @@ type lastCall struct {
 	headers []string
 }
 
-// shorten removes method and headers from a call if the call before had the same.
-func (s *lastCall) shorten(c *storepb.Call) {
+// omitRepeatedFields removes method and headers from a call if the call before had the same.
+func (s *lastCall) omitRepeatedFields(c *storepb.Call) {
 	if c.Method == s.method {
 		c.Method = ""
 	} else {
@@ -46,7 +46,7 @@ func (s *lastCall) shorten(c *storepb.Call) {
 }
 
 // sizeBytes estimates the size of the entry in a batch.
-func (e entry) sizeBytes() int {
+func (e outboxEntry) sizeBytes() int {
 	const rest = 96 // numbers, tags, and the method and headers of a call
 	return rest + len(e.call.GetRequest()) + len(e.answer.GetReply()) + len(e.answer.GetStatus())
 }
@@ -57,7 +57,7 @@ type outbox struct {
 	wake chan struct{} // has a message while entries wait
 
 	mu      sync.Mutex
-	waiting []entry
+	waiting []outboxEntry
 	bytes   int
 	closed  bool
 	last    lastCall
@@ -66,7 +66,7 @@ type outbox struct {
 func newOutbox() *outbox { return &outbox{wake: make(chan struct{}, 1)} }
 
 // add adds an entry. It returns false if the outbox is closed.
-func (o *outbox) add(e entry) bool {
+func (o *outbox) add(e outboxEntry) bool {
 	o.mu.Lock()
 	if o.closed {
 		o.mu.Unlock()
@@ -77,12 +77,12 @@ func (o *outbox) add(e entry) bool {
 	first := len(o.waiting) == 1
 	o.mu.Unlock()
 	if first {
-		o.rouse()
+		o.wakeSender()
 	}
 	return true
 }
 
-func (o *outbox) rouse() {
+func (o *outbox) wakeSender() {
 	select {
 	case o.wake <- struct{}{}:
 	default:
@@ -93,7 +93,7 @@ func (o *outbox) rouse() {
 func (o *outbox) remove(number uint64) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	i := slices.IndexFunc(o.waiting, func(e entry) bool {
+	i := slices.IndexFunc(o.waiting, func(e outboxEntry) bool {
 		return e.call != nil && e.call.GetNumber() == number
 	})
 	if i < 0 {
@@ -105,7 +105,7 @@ func (o *outbox) remove(number uint64) bool {
 }
 
 // close closes the outbox and returns the entries that were not sent.
-func (o *outbox) close() []entry {
+func (o *outbox) close() []outboxEntry {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	left := o.waiting
@@ -113,20 +113,22 @@ func (o *outbox) close() []entry {
 	return left
 }
 
-// small reports whether it is worth waiting a moment for more entries.
-func (o *outbox) small() bool {
+// hasSmallBatch reports whether it is worth waiting a moment for more entries.
+func (o *outbox) hasSmallBatch() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.bytes < batchSizeBytesSoon
 }
 
-// take returns the next batch, or nil if nothing waits.
-func (o *outbox) take() *storepb.Batch {
+// takeBatch returns the next batch, or nil if nothing waits.
+func (o *outbox) takeBatch() *storepb.Batch {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+
 	if len(o.waiting) == 0 {
 		return nil
 	}
+
 	b, n, size := &storepb.Batch{}, 0, 0
 	for _, e := range o.waiting {
 		if size += e.sizeBytes(); n > 0 && size > batchSizeBytes {
@@ -136,35 +138,36 @@ func (o *outbox) take() *storepb.Batch {
 		o.bytes -= e.sizeBytes()
 		switch {
 		case e.call != nil:
-			o.last.shorten(e.call)
+			o.last.omitRepeatedFields(e.call)
 			b.Calls = append(b.Calls, e.call)
 		case e.answer != nil:
 			b.Answers = append(b.Answers, e.answer)
 		case e.closing:
 			b.Closing = true
 		default:
-			b.GivenUp = append(b.GivenUp, e.givenUp)
+			b.GivenUp = append(b.GivenUp, e.canceled)
 		}
 	}
+
 	left := copy(o.waiting, o.waiting[n:])
 	clear(o.waiting[left:])
 	o.waiting = o.waiting[:left]
 	return b
 }
 
-// run sends batches until over is closed and the outbox is empty, or until send fails.
-func (o *outbox) run(over <-chan struct{}, send func(*storepb.Batch) error) error {
+// sendLoop sends batches until over is closed and the outbox is empty, or until send fails.
+func (o *outbox) sendLoop(over <-chan struct{}, send func(*storepb.Batch) error) error {
 	for last := false; !last; {
 		select {
 		case <-o.wake:
 		case <-over:
 			last = true
 		}
-		if o.small() {
+		if o.hasSmallBatch() {
 			// let other goroutines add entries first, to send one message instead of several
 			runtime.Gosched()
 		}
-		for b := o.take(); b != nil; b = o.take() {
+		for b := o.takeBatch(); b != nil; b = o.takeBatch() {
 			if err := send(b); err != nil {
 				return err
 			}

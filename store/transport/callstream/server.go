@@ -41,14 +41,14 @@ type Server struct {
 	storepb.UnimplementedTrunkServer
 	ordinary  grpc.ServiceRegistrar // for ordinary calls
 	intercept grpc.UnaryServerInterceptor
-	methods   map[string]method // by "/service/method"; does not change once the server serves
+	methods   map[string]methodImpl // by "/service/method"; does not change once the server serves
 
 	drained chan struct{} // closed by Drain
 	drain   sync.Once
 }
 
-// A method is the implementation of a method.
-type method struct {
+// A methodImpl is the implementation of a method.
+type methodImpl struct {
 	impl   any
 	handle grpc.MethodHandler
 }
@@ -56,25 +56,23 @@ type method struct {
 // NewServer returns a server and registers the service that carries the streams.
 func NewServer(o ServerOptions) *Server {
 	srv := &Server{
-		ordinary: o.Server, intercept: chain(o.Intercept), methods: map[string]method{},
+		ordinary: o.Server, intercept: chainInterceptors(o.Intercept), methods: map[string]methodImpl{},
 		drained: make(chan struct{}),
 	}
 	storepb.RegisterTrunkServer(o.Server, srv)
 	return srv
 }
 
-// chain combines interceptors into one, or returns nil if there are none.
-func chain(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+// chainInterceptors combines interceptors into one, or returns nil if there are none.
+func chainInterceptors(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	if len(all) == 0 {
 		return nil
 	}
-	outer, rest := all[0], chain(all[1:])
+	outer, rest := all[0], chainInterceptors(all[1:])
 	if rest == nil {
 		return outer
 	}
-	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo,
-		handler grpc.UnaryHandler,
-	) (any, error) {
+	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
 		return outer(ctx, req, info, func(ctx context.Context, req any) (any, error) {
 			return rest(ctx, req, info, handler)
 		})
@@ -86,7 +84,7 @@ func chain(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 func (srv *Server) RegisterService(desc *grpc.ServiceDesc, impl any) {
 	srv.ordinary.RegisterService(desc, impl)
 	for _, m := range desc.Methods {
-		srv.methods["/"+desc.ServiceName+"/"+m.MethodName] = method{impl, m.Handler}
+		srv.methods["/"+desc.ServiceName+"/"+m.MethodName] = methodImpl{impl, m.Handler}
 	}
 }
 
@@ -102,49 +100,59 @@ func (srv *Server) Carry(conn storepb.Trunk_CarryServer) error {
 		return status.Error(codes.Unavailable, "the node is about to end")
 	default:
 	}
+
 	ctx, cancel := context.WithCancel(conn.Context())
 	defer cancel()
-	s := &serving{
-		server: srv, ctx: ctx, box: newOutbox(), slots: make(chan struct{}, servedMax),
+
+	s := &serverStream{
+		server:         srv,
+		ctx:            ctx,
+		box:            newOutbox(),
+		slots:          make(chan struct{}, servedMax),
 		pool:           worker.NewPool(idleMax),
 		ctxWithHeaders: metadata.NewIncomingContext(ctx, metadata.MD{}),
 		cancels:        map[uint64]context.CancelFunc{},
 	}
+
 	if err := conn.Send(&storepb.Batch{TakesShort: true}); err != nil {
 		return err
 	}
+
 	over := make(chan struct{}) // closed when all answers are in the outbox
 	var sending sync.WaitGroup
 	sending.Go(func() {
 		defer cancel() // if the client accepts no answers, stop reading its calls
-		_ = s.box.run(over, func(b *storepb.Batch) error { return s.send(conn, b) })
+		_ = s.box.sendLoop(over, func(b *storepb.Batch) error { return s.sendBatch(conn, b) })
 	})
+
 	sending.Go(func() {
 		select {
 		case <-srv.drained:
-			s.box.add(entry{closing: true})
+			s.box.add(outboxEntry{closing: true})
 		case <-over:
 		}
 	})
-	err := s.receive(conn)
+
+	err := s.receiveLoop(conn)
 	if err != nil {
 		cancel()
 	}
+
 	s.pool.Close()
 	close(over)
 	sending.Wait()
 	return err
 }
 
-// A served is a call with its context, which is cancelled when the answer is ready.
-type served struct {
+// A serverCall is a call with its context, which is cancelled when the answer is ready.
+type serverCall struct {
 	*storepb.Call
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
-// A serving is the server-side state of one stream.
-type serving struct {
+// A serverStream is the server-side state of one stream.
+type serverStream struct {
 	server *Server
 	ctx    context.Context // for all its calls
 	box    *outbox
@@ -152,7 +160,7 @@ type serving struct {
 	slots chan struct{}
 	pool  *worker.Pool
 
-	// The previous call's method and headers. Only receive uses them.
+	// The previous call's method and headers. Only receiveLoop uses them.
 	method         string
 	ctxWithHeaders context.Context // carries the headers
 
@@ -160,7 +168,7 @@ type serving struct {
 	cancels map[uint64]context.CancelFunc // by number of the call
 }
 
-func (s *serving) send(conn storepb.Trunk_CarryServer, b *storepb.Batch) error {
+func (s *serverStream) sendBatch(conn storepb.Trunk_CarryServer, b *storepb.Batch) error {
 	err := conn.Send(b)
 	for range b.GetAnswers() {
 		<-s.slots
@@ -168,8 +176,8 @@ func (s *serving) send(conn storepb.Trunk_CarryServer, b *storepb.Batch) error {
 	return err
 }
 
-// receive reads and starts calls until the client closes its side, which is no error.
-func (s *serving) receive(conn storepb.Trunk_CarryServer) error {
+// receiveLoop reads and starts calls until the client closes its side, which is no error.
+func (s *serverStream) receiveLoop(conn storepb.Trunk_CarryServer) error {
 	for {
 		b, err := conn.Recv()
 		if errors.Is(err, io.EOF) {
@@ -184,22 +192,23 @@ func (s *serving) receive(conn storepb.Trunk_CarryServer) error {
 			case <-s.ctx.Done():
 				return status.FromContextError(s.ctx.Err()).Err()
 			}
-			call := s.begin(c)
-			s.pool.Go(func() { s.serve(call) })
+			call := s.registerCall(c)
+			s.pool.Go(func() { s.serveCall(call) })
 		}
-		s.giveUp(b.GetGivenUp())
+		s.cancelCalls(b.GetGivenUp())
 	}
 }
 
-// begin registers a call, so that a later message can cancel it.
-func (s *serving) begin(c *storepb.Call) served {
-	begun := served{Call: c}
+// registerCall registers a call, so that a later message can cancel it.
+func (s *serverStream) registerCall(c *storepb.Call) serverCall {
+	begun := serverCall{Call: c}
 	if c.GetMethod() == "" {
 		c.Method = s.method
 	}
 	if !c.GetSameHeaders() {
-		s.ctxWithHeaders = metadata.NewIncomingContext(s.ctx, incoming(c.GetHeaders()))
+		s.ctxWithHeaders = metadata.NewIncomingContext(s.ctx, incomingMetadata(c.GetHeaders()))
 	}
+
 	s.method = c.GetMethod()
 	ctx := s.ctxWithHeaders
 	if store.IsRequestID(c.GetRequestId()) {
@@ -210,28 +219,29 @@ func (s *serving) begin(c *storepb.Call) served {
 	} else {
 		begun.ctx, begun.cancel = context.WithCancel(ctx)
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.cancels[c.GetNumber()] = begun.cancel
 	return begun
 }
 
-// serve runs a call and sends its answer.
-func (s *serving) serve(c served) {
+// serveCall runs a call and sends its answer.
+func (s *serverStream) serveCall(c serverCall) {
 	defer c.cancel()
 	a := &storepb.Answer{Number: c.GetNumber()}
 	var err error
-	if a.Reply, err = s.server.call(c.ctx, c.Call); err != nil {
+	if a.Reply, err = s.server.invokeHandler(c.ctx, c.Call); err != nil {
 		a.Status = encodeStatus(err)
 	}
 	s.mu.Lock()
 	delete(s.cancels, c.GetNumber())
 	s.mu.Unlock()
-	s.box.add(entry{answer: a})
+	s.box.add(outboxEntry{answer: a})
 }
 
-// giveUp cancels calls whose answers are no longer wanted.
-func (s *serving) giveUp(numbers []uint64) {
+// cancelCalls cancels calls whose answers are no longer wanted.
+func (s *serverStream) cancelCalls(numbers []uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, n := range numbers {
@@ -241,8 +251,8 @@ func (s *serving) giveUp(numbers []uint64) {
 	}
 }
 
-// incoming converts the headers of a call for its handler.
-func incoming(pairs []string) metadata.MD {
+// incomingMetadata converts the headers of a call for its handler.
+func incomingMetadata(pairs []string) metadata.MD {
 	md := make(metadata.MD, len(pairs)/2)
 	for i := 0; i+1 < len(pairs); i += 2 {
 		name := strings.ToLower(pairs[i])
@@ -255,13 +265,13 @@ func incoming(pairs []string) metadata.MD {
 	return md
 }
 
-// call runs the handler of a call.
-func (srv *Server) call(ctx context.Context, c *storepb.Call) ([]byte, error) {
+// invokeHandler runs the handler of a call.
+func (srv *Server) invokeHandler(ctx context.Context, c *storepb.Call) ([]byte, error) {
 	m, ok := srv.methods[c.GetMethod()]
 	if !ok {
-		return nil, status.Errorf(codes.Unimplemented, "method %q is not served on streams",
-			c.GetMethod())
+		return nil, status.Errorf(codes.Unimplemented, "method %q is not served on streams", c.GetMethod())
 	}
+
 	reply, err := m.handle(m.impl, ctx, func(request any) error {
 		if err := proto.Unmarshal(c.GetRequest(), request.(proto.Message)); err != nil {
 			return status.Errorf(codes.Internal, "request: %v", err)

@@ -22,21 +22,24 @@ func TestQueuedEntriesShareABatch(t *testing.T) {
 		var sizes []int
 		ended := make(chan error, 1)
 		go func() {
-			ended <- o.run(over, func(b *storepb.Batch) error {
+			ended <- o.sendLoop(over, func(b *storepb.Batch) error {
 				sizes = append(sizes, len(b.GetCalls())+len(b.GetGivenUp()))
 				<-release
 				return nil
 			})
 		}()
-		o.add(entry{call: &storepb.Call{Number: 1}})
+
+		o.add(outboxEntry{call: &storepb.Call{Number: 1}})
 		synctest.Wait()
 		for n := range uint64(3) {
-			o.add(entry{call: &storepb.Call{Number: n + 2}})
+			o.add(outboxEntry{call: &storepb.Call{Number: n + 2}})
 		}
-		o.add(entry{givenUp: 1})
+
+		o.add(outboxEntry{canceled: 1})
 		for range 2 { // larger together than a batch may be
-			o.add(entry{call: &storepb.Call{Request: make([]byte, batchSizeBytes*2/3)}})
+			o.add(outboxEntry{call: &storepb.Call{Request: make([]byte, batchSizeBytes*2/3)}})
 		}
+
 		close(over)
 		close(release)
 		if err := <-ended; err != nil || !slices.Equal(sizes, []int{1, 5, 1}) {
@@ -46,19 +49,19 @@ func TestQueuedEntriesShareABatch(t *testing.T) {
 }
 
 func TestQueuedCallCanBeWithdrawn(t *testing.T) {
-	s := &stream{box: newOutbox(), calls: map[uint64]chan outcome{}}
+	s := &clientStream{box: newOutbox(), calls: map[uint64]chan callResult{}}
 	first, second := &storepb.Call{}, &storepb.Call{}
-	s.begin(first)
-	s.box.take()
-	s.begin(second)
-	if s.giveUp(second.Number) {
+	s.startCall(first)
+	s.box.takeBatch()
+	s.startCall(second)
+	if s.cancelCall(second.Number) {
 		t.Error("a call that waits counts as sent")
 	}
-	if !s.giveUp(first.Number) {
+	if !s.cancelCall(first.Number) {
 		t.Error("a call that was sent counts as taken back")
 	}
-	if b := s.box.take(); len(b.GetCalls()) != 0 || !slices.Equal(b.GetGivenUp(),
-		[]uint64{first.Number}) {
+
+	if b := s.box.takeBatch(); len(b.GetCalls()) != 0 || !slices.Equal(b.GetGivenUp(), []uint64{first.Number}) {
 		t.Errorf("sent behind: %v", b)
 	}
 	if len(s.calls) != 0 {
@@ -67,54 +70,53 @@ func TestQueuedCallCanBeWithdrawn(t *testing.T) {
 }
 
 func TestStreamEndReportsUnsentCalls(t *testing.T) {
-	s := &stream{box: newOutbox(), calls: map[uint64]chan outcome{}}
-	sent, _ := s.begin(&storepb.Call{})
-	s.box.take()
-	waits, _ := s.begin(&storepb.Call{})
-	s.end(io.EOF)
-	if o := <-sent; o.unsent || status.Code(o.read(nil)) != codes.Unavailable {
-		t.Errorf("a call that was sent ends with %+v", o)
+	s := &clientStream{box: newOutbox(), calls: map[uint64]chan callResult{}}
+	sent, _ := s.startCall(&storepb.Call{})
+	s.box.takeBatch()
+	waits, _ := s.startCall(&storepb.Call{})
+	s.failPendingCalls(io.EOF)
+	if r := <-sent; r.unsent || status.Code(r.decode(nil)) != codes.Unavailable {
+		t.Errorf("a call that was sent ends with %+v", r)
 	}
-	if o := <-waits; !o.unsent {
-		t.Errorf("a call that was not sent ends with %+v", o)
+
+	if r := <-waits; !r.unsent {
+		t.Errorf("a call that was not sent ends with %+v", r)
 	}
-	if _, ok := s.begin(&storepb.Call{}); ok {
+	if _, ok := s.startCall(&storepb.Call{}); ok {
 		t.Error("a stream that has ended takes a call")
 	}
 }
 
-// wire is a fake server stream that receives the given batches and records the replies.
-type wire struct {
+// fakeStream is a fake server stream that receives the given batches and records the replies.
+type fakeStream struct {
 	grpc.ServerStream
 	ctx  context.Context
 	in   []*storepb.Batch
 	sent chan *storepb.Batch
 }
 
-func (w *wire) Context() context.Context { return w.ctx }
+func (s *fakeStream) Context() context.Context { return s.ctx }
 
-func (w *wire) Recv() (*storepb.Batch, error) {
-	if len(w.in) == 0 {
+func (s *fakeStream) Recv() (*storepb.Batch, error) {
+	if len(s.in) == 0 {
 		return nil, io.EOF
 	}
-	b := w.in[0]
-	w.in = w.in[1:]
+	b := s.in[0]
+	s.in = s.in[1:]
 	return b, nil
 }
 
-func (w *wire) Send(b *storepb.Batch) error {
-	w.sent <- b
+func (s *fakeStream) Send(b *storepb.Batch) error {
+	s.sent <- b
 	return nil
 }
 
-// echo answers a read with its key.
-type echo struct {
+// echoPeer answers a read with its key.
+type echoPeer struct {
 	storepb.UnimplementedPeerServer
 }
 
-func (echo) ReplicaGet(_ context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply,
-	error,
-) {
+func (echoPeer) ReplicaGet(_ context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error) {
 	return &storepb.ReplicaGetReply{State: r.GetKey()}, nil
 }
 
@@ -124,6 +126,7 @@ func FuzzCarry(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	seed, err := proto.Marshal(&storepb.Batch{
 		Calls: []*storepb.Call{
 			{
@@ -139,6 +142,7 @@ func FuzzCarry(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	f.Add(seed)
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -146,14 +150,15 @@ func FuzzCarry(f *testing.F) {
 		if proto.Unmarshal(data, b) != nil || len(b.GetCalls()) > servedMax {
 			return // gRPC ends the stream
 		}
+
 		server := grpc.NewServer()
 		e := NewServer(ServerOptions{Server: server})
-		storepb.RegisterPeerServer(e, echo{})
-		w := &wire{ctx: t.Context(), in: []*storepb.Batch{b, b}, sent: make(chan *storepb.Batch,
-			2*servedMax+2)}
+		storepb.RegisterPeerServer(e, echoPeer{})
+		w := &fakeStream{ctx: t.Context(), in: []*storepb.Batch{b, b}, sent: make(chan *storepb.Batch, 2*servedMax+2)}
 		if err := e.Carry(w); err != nil {
 			t.Fatal(err)
 		}
+
 		close(w.sent)
 		answers := 0
 		for b := range w.sent {
@@ -162,12 +167,14 @@ func FuzzCarry(f *testing.F) {
 		if want := 2 * len(b.GetCalls()); answers != want {
 			t.Errorf("%d answers, want %d", answers, want)
 		}
+
 		// Also deliver the batch to a client that has one call outstanding.
-		s := &stream{box: newOutbox(), calls: map[uint64]chan outcome{}}
-		done, _ := s.begin(&storepb.Call{})
-		s.deliver(b.GetAnswers())
-		s.end(io.EOF)
+		s := &clientStream{box: newOutbox(), calls: map[uint64]chan callResult{}}
+		done, _ := s.startCall(&storepb.Call{})
+		s.deliverAnswers(b.GetAnswers())
+		s.failPendingCalls(io.EOF)
+
 		// Any outcome is fine, as long as one arrives.
-		_ = (<-done).read(&storepb.ReplicaGetReply{})
+		_ = (<-done).decode(&storepb.ReplicaGetReply{})
 	})
 }
