@@ -18,11 +18,11 @@ const (
 
 // Flags of an encoded version.
 const (
-	isTombstone = 1 << iota
-	expires     // the expiry time follows the stamp
+	flagTombstone = 1 << iota
+	flagExpires   // the expiry time follows the stamp
 )
 
-func (s Set) format() byte {
+func (s Set) encodingFormat() byte {
 	if slices.ContainsFunc(s.Versions, func(v Version) bool { return v.Expires != 0 }) {
 		return expiringFormat
 	}
@@ -50,15 +50,15 @@ func (s Set) SizeBytesAbout() int {
 
 // Append appends the result of Encode to a slice.
 func (s Set) Append(to []byte) []byte {
-	b := append(to, s.format())
+	b := append(to, s.encodingFormat())
 	b = appendVector(b, s.Vector)
 	b = binary.AppendUvarint(b, uint64(len(s.Versions)))
 	for _, v := range s.Versions {
-		b = appendHead(b, v)
+		b = appendVersionHeader(b, v)
 		b = binary.AppendUvarint(b, uint64(len(v.Value)))
 		b = append(b, v.Value...)
 	}
-	return seal(b, len(to))
+	return appendChecksum(b, len(to))
 }
 
 // A Fingerprint is a 128-bit hash. Copies of a key with equal fingerprints are equal.
@@ -72,7 +72,7 @@ func (s Set) Fingerprint(key store.Key) Fingerprint {
 	b = append(b, key...)
 	b = appendVector(b, s.Vector)
 	for _, v := range s.Versions {
-		b = appendHead(b, v)
+		b = appendVersionHeader(b, v)
 		b = binary.AppendUvarint(b, uint64(len(v.Value)))
 		b = binary.BigEndian.AppendUint32(b, crc32.Checksum(v.Value, castagnoli))
 	}
@@ -86,39 +86,42 @@ func DecodeSet(b []byte) (Set, error) {
 	if len(b) == 0 {
 		return Set{}, nil
 	}
+
 	format := byte(setFormat)
 	if b[0] == expiringFormat {
 		format = expiringFormat
 	}
-	d, err := unseal(b, format)
+
+	d, err := newVerifiedDecoder(b, format)
 	if err != nil {
 		return Set{}, fmt.Errorf("version set: %w", err)
 	}
+
 	s := Set{Vector: d.vector()}
-	n := d.count(27) // a version takes at least 27 bytes
+	n := d.length(27) // a version takes at least 27 bytes
 	for range n {
 		v := Version{Dot: d.dot()}
 		flags := d.byte()
-		v.Tombstone = flags&isTombstone != 0
-		d.bad = d.bad || flags > isTombstone|expires
+		v.Tombstone = flags&flagTombstone != 0
+		d.failed = d.failed || flags > flagTombstone|flagExpires
 		copy(v.WriteID[:], d.bytes(len(v.WriteID)))
 		v.Stamp = d.varint()
-		if flags&expires != 0 {
+		if flags&flagExpires != 0 {
 			v.Expires = d.varint()
 		}
-		if size := d.count(1); size > 0 {
+		if size := d.length(1); size > 0 {
 			v.Value = append([]byte(nil), d.bytes(size)...)
 		} else if !v.Tombstone {
 			v.Value = []byte{}
 		}
 		s.Versions = append(s.Versions, v)
 	}
+
 	if err := d.finish(); err != nil {
 		return Set{}, fmt.Errorf("version set: %w", err)
 	}
-	if s.format() != format {
-		return Set{}, fmt.Errorf("version set: expiring versions in format %d: %w", format,
-			store.ErrCorrupt)
+	if s.encodingFormat() != format {
+		return Set{}, fmt.Errorf("version set: expiring versions in format %d: %w", format, store.ErrCorrupt)
 	}
 	return s, s.validate()
 }
@@ -141,16 +144,17 @@ func (s Set) validate() error {
 	return nil
 }
 
-// appendHead appends a version without its value.
-func appendHead(b []byte, v Version) []byte {
+// appendVersionHeader appends a version without its value.
+func appendVersionHeader(b []byte, v Version) []byte {
 	b = appendDot(b, v.Dot)
 	flags := byte(0)
 	if v.Tombstone {
-		flags = isTombstone
+		flags = flagTombstone
 	}
 	if v.Expires != 0 {
-		flags |= expires
+		flags |= flagExpires
 	}
+
 	b = append(b, flags)
 	b = append(b, v.WriteID[:]...)
 	b = binary.AppendVarint(b, v.Stamp)
@@ -174,13 +178,14 @@ func appendVector(b []byte, v Vector) []byte {
 	return b
 }
 
-// seal appends the checksum of b[first:].
-func seal(b []byte, first int) []byte {
+// appendChecksum appends the checksum of b[first:].
+func appendChecksum(b []byte, first int) []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[first:], castagnoli))
 }
 
-// unseal checks the checksum and the format, and returns a decoder for the bytes between them.
-func unseal(b []byte, format byte) (decoder, error) {
+// newVerifiedDecoder checks the checksum and the format, and returns a decoder for the bytes
+// between them.
+func newVerifiedDecoder(b []byte, format byte) (decoder, error) {
 	if len(b) < 5 {
 		return decoder{}, fmt.Errorf("%d bytes are too few: %w", len(b), store.ErrCorrupt)
 	}
@@ -197,13 +202,13 @@ func unseal(b []byte, format byte) (decoder, error) {
 // A decoder reads fields in order. After the first error it returns zeros, and finish reports the
 // error.
 type decoder struct {
-	b   []byte
-	bad bool
+	b      []byte
+	failed bool
 }
 
 func (d *decoder) bytes(n int) []byte {
 	if n < 0 || n > len(d.b) {
-		d.bad = true
+		d.failed = true
 		return make([]byte, min(max(n, 0), 64))
 	}
 	out := d.b[:n]
@@ -216,7 +221,7 @@ func (d *decoder) byte() byte { return d.bytes(1)[0] }
 func (d *decoder) uvarint() uint64 {
 	x, n := binary.Uvarint(d.b)
 	if n <= 0 {
-		d.bad = true
+		d.failed = true
 		return 0
 	}
 	d.b = d.b[n:]
@@ -226,19 +231,19 @@ func (d *decoder) uvarint() uint64 {
 func (d *decoder) varint() int64 {
 	x, n := binary.Varint(d.b)
 	if n <= 0 {
-		d.bad = true
+		d.failed = true
 		return 0
 	}
 	d.b = d.b[n:]
 	return x
 }
 
-// count reads a length. It refuses a length that the remaining bytes cannot hold at size bytes an
+// length reads a length. It refuses a length that the remaining bytes cannot hold at size bytes an
 // element, so that damaged input cannot make us allocate much memory.
-func (d *decoder) count(size int) int {
+func (d *decoder) length(size int) int {
 	n := d.uvarint()
 	if n > uint64(len(d.b)/size) {
-		d.bad = true
+		d.failed = true
 		return 0
 	}
 	return int(n)
@@ -251,10 +256,10 @@ func (d *decoder) dot() Dot {
 
 func (d *decoder) vector() Vector {
 	var v Vector
-	for range d.count(10) {
+	for range d.length(10) {
 		e := d.dot()
 		if len(v) > 0 && v[len(v)-1].Actor.compare(e.Actor) >= 0 {
-			d.bad = true
+			d.failed = true
 		}
 		v = append(v, e)
 	}
@@ -263,7 +268,7 @@ func (d *decoder) vector() Vector {
 
 func (d *decoder) finish() error {
 	switch {
-	case d.bad:
+	case d.failed:
 		return fmt.Errorf("truncated or out of range: %w", store.ErrCorrupt)
 	case len(d.b) > 0:
 		return fmt.Errorf("%d bytes too many: %w", len(d.b), store.ErrCorrupt)

@@ -18,9 +18,9 @@ type Version struct {
 	Expires   int64         // when it becomes a tombstone, Unix nanoseconds; 0: never
 }
 
-// gone returns the time at which the version was deleted or expires. ok is false for a value that
-// never expires.
-func (v Version) gone() (since int64, ok bool) {
+// deletedOrExpiresAt returns the time at which the version was deleted or expires. ok is false for
+// a value that never expires.
+func (v Version) deletedOrExpiresAt() (since int64, ok bool) {
 	if v.Tombstone {
 		return v.Stamp, true
 	}
@@ -78,7 +78,7 @@ func Merge(a, b Set) Set {
 	out := Set{Vector: a.Vector.Join(b.Vector)}
 	x, y := a.Versions, b.Versions
 	for len(x) > 0 || len(y) > 0 {
-		switch c := compareHeads(x, y); {
+		switch c := compareFirstDots(x, y); {
 		case c < 0:
 			if !b.Vector.Covers(x[0].Dot) {
 				out.Versions = append(out.Versions, x[0])
@@ -101,7 +101,7 @@ func Merge(a, b Set) Set {
 	return out
 }
 
-func compareHeads(x, y []Version) int {
+func compareFirstDots(x, y []Version) int {
 	switch {
 	case len(x) == 0:
 		return 1
@@ -111,8 +111,8 @@ func compareHeads(x, y []Version) int {
 	return x[0].Dot.compare(y[0].Dot)
 }
 
-// made reports whether the actor created one of the versions.
-func (s Set) made(a Actor) bool {
+// hasVersionBy reports whether the actor created one of the versions.
+func (s Set) hasVersionBy(a Actor) bool {
 	return slices.ContainsFunc(s.Versions, func(v Version) bool { return v.Dot.Actor == a })
 }
 
@@ -124,7 +124,7 @@ func (s Set) made(a Actor) bool {
 func (s Set) Prune(entries Vector) (out Set, pruned Vector) {
 	out = Set{Versions: s.Versions}
 	for _, d := range s.Vector {
-		if entries.At(d.Actor) == d.Counter && !s.made(d.Actor) {
+		if entries.At(d.Actor) == d.Counter && !s.hasVersionBy(d.Actor) {
 			pruned = append(pruned, d)
 		} else {
 			out.Vector = append(out.Vector, d)
@@ -135,10 +135,8 @@ func (s Set) Prune(entries Vector) (out Set, pruned Vector) {
 
 // Equal reports whether two copies are identical.
 func (s Set) Equal(t Set) bool {
-	return s.Vector.Equal(t.Vector) && slices.EqualFunc(s.Versions, t.Versions,
-		func(a, b Version) bool {
-			return a.Dot == b.Dot && a.compare(b) == 0
-		})
+	return s.Vector.Equal(t.Vector) &&
+		slices.EqualFunc(s.Versions, t.Versions, func(a, b Version) bool { return a.Dot == b.Dot && a.compare(b) == 0 })
 }
 
 // Siblings returns what a reader sees: one sibling for each write, in the order of dots. A retried
@@ -191,14 +189,12 @@ func (s Set) At(now int64) Set {
 // nanoseconds. It is false for a set without versions.
 func (s Set) Dead(since int64) bool {
 	return len(s.Versions) > 0 && !slices.ContainsFunc(s.Versions, func(v Version) bool {
-		at, ok := v.gone()
+		at, ok := v.deletedOrExpiresAt()
 		return !ok || at > since
 	})
 }
 
 // HasWrite reports whether the set has a version of this put.
 func (s Set) HasWrite(id store.WriteID) bool {
-	return !id.IsZero() && slices.ContainsFunc(s.Versions, func(v Version) bool {
-		return v.WriteID == id
-	})
+	return !id.IsZero() && slices.ContainsFunc(s.Versions, func(v Version) bool { return v.WriteID == id })
 }

@@ -22,12 +22,11 @@ type Token struct {
 
 // Encode returns the context for key. It contains a hash of the key and a CRC32C.
 func (t Token) Encode(key store.Key) store.Context {
-	b := append(make([]byte, 0, 32+len(t.Hint)+vectorEntrySizeBytesAbout*len(t.Vector)),
-		tokenFormat)
+	b := append(make([]byte, 0, 32+len(t.Hint)+vectorEntrySizeBytesAbout*len(t.Vector)), tokenFormat)
 	b = binary.BigEndian.AppendUint64(b, keyHash(key))
 	b = binary.AppendUvarint(b, uint64(len(t.Hint)))
 	b = append(b, t.Hint...)
-	return seal(appendVector(b, t.Vector), 0)
+	return appendChecksum(appendVector(b, t.Vector), 0)
 }
 
 // DecodeToken parses a context that was issued for key. The empty context gives the empty token.
@@ -37,26 +36,28 @@ func DecodeToken(key store.Key, c store.Context) (Token, error) {
 	if len(c) == 0 {
 		return Token{}, nil
 	}
-	d, err := unseal(c, tokenFormat)
+
+	d, err := newVerifiedDecoder(c, tokenFormat)
 	if err != nil {
-		return Token{}, badContext(err)
+		return Token{}, asBadContextError(err)
 	}
 	if got := binary.BigEndian.Uint64(d.bytes(8)); got != keyHash(key) {
-		return Token{}, fmt.Errorf("%w: it was issued for another key than %q", store.ErrBadContext,
-			key)
+		return Token{}, fmt.Errorf("%w: it was issued for another key than %q", store.ErrBadContext, key)
 	}
-	t := Token{Hint: store.NodeID(d.bytes(d.count(1)))}
+
+	t := Token{Hint: store.NodeID(d.bytes(d.length(1)))}
 	t.Vector = d.vector()
 	if err := d.finish(); err != nil {
-		return Token{}, badContext(err)
+		return Token{}, asBadContextError(err)
 	}
 	return t, nil
 }
 
-// badContext replaces store.ErrCorrupt by store.ErrBadContext, because no stored data is damaged.
-func badContext(err error) error {
-	return fmt.Errorf("%w: it is damaged or none of ours: %s", store.ErrBadContext,
-		strings.TrimSuffix(err.Error(), ": "+store.ErrCorrupt.Error()))
+// asBadContextError replaces store.ErrCorrupt by store.ErrBadContext, because no stored data is
+// damaged.
+func asBadContextError(err error) error {
+	return fmt.Errorf("%w: it is damaged or none of ours: %s",
+		store.ErrBadContext, strings.TrimSuffix(err.Error(), ": "+store.ErrCorrupt.Error()))
 }
 
 func keyHash(key store.Key) uint64 {

@@ -90,6 +90,7 @@ func (v Vector) Join(w Vector) Vector {
 	if len(v) == 0 {
 		return w
 	}
+
 	out := make(Vector, 0, max(len(v), len(w)))
 	for len(v) > 0 && len(w) > 0 {
 		switch c := v[0].Actor.compare(w[0].Actor); {

@@ -14,9 +14,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A world models a few replicas of one key that follow the rules of package storage: a node issues
-// each dot once, and starts a new actor after it has dropped the record.
-type world struct {
+// A replicaModel models a few replicas of one key that follow the rules of package storage: a node
+// issues each dot once, and starts a new actor after it has dropped the record.
+type replicaModel struct {
 	sets    []Set
 	epochs  []uint64 // each node's epoch for its record; 0: it has no record
 	counter []uint64 // node-wide
@@ -26,8 +26,8 @@ type world struct {
 	covered map[store.WriteID]bool
 }
 
-func newWorld(nodes int) *world {
-	return &world{
+func newReplicaModel(nodes int) *replicaModel {
+	return &replicaModel{
 		sets: make([]Set, nodes), epochs: make([]uint64, nodes), counter: make([]uint64, nodes),
 		seen: []Vector{nil}, acked: map[store.WriteID]Dot{}, covered: map[store.WriteID]bool{},
 	}
@@ -40,56 +40,58 @@ func writeID(n int) store.WriteID {
 }
 
 // put makes node n write with a context, and notes which writes the context supersedes.
-func (w *world) put(n int, past Vector) {
-	w.counter[n]++
-	if w.epochs[n] == 0 {
-		w.epochs[n] = w.counter[n]
+func (m *replicaModel) put(n int, past Vector) {
+	m.counter[n]++
+	if m.epochs[n] == 0 {
+		m.epochs[n] = m.counter[n]
 	}
-	w.writes++
-	id := writeID(w.writes)
-	d := Dot{Actor{uint64(n), w.epochs[n]}, w.counter[n]}
-	for old, dot := range w.acked {
+
+	m.writes++
+	id := writeID(m.writes)
+	d := Dot{Actor{uint64(n), m.epochs[n]}, m.counter[n]}
+	for old, dot := range m.acked {
 		if past.Covers(dot) {
-			w.covered[old] = true
+			m.covered[old] = true
 		}
 	}
-	w.acked[id] = d
-	w.sets[n] = w.sets[n].Put(past, Version{Dot: d, Value: []byte(id.String()), WriteID: id})
+
+	m.acked[id] = d
+	m.sets[n] = m.sets[n].Put(past, Version{Dot: d, Value: []byte(id.String()), WriteID: id})
 }
 
-// act draws one step: a put with a context some client holds, a read, a merge, or the
+// randomStep draws one step: a put with a context some client holds, a read, a merge, or the
 // loss of a record that another node has in full (a delivered hint).
-func (w *world) act(t *rapid.T) {
-	a := rapid.IntRange(0, len(w.sets)-1).Draw(t, "a")
-	b := rapid.IntRange(0, len(w.sets)-1).Draw(t, "b")
+func (m *replicaModel) randomStep(t *rapid.T) {
+	a := rapid.IntRange(0, len(m.sets)-1).Draw(t, "a")
+	b := rapid.IntRange(0, len(m.sets)-1).Draw(t, "b")
 	switch rapid.SampledFrom([]string{"put", "read", "merge", "hand over"}).Draw(t, "step") {
 	case "put":
-		w.put(a, rapid.SampledFrom(w.seen).Draw(t, "context"))
+		m.put(a, rapid.SampledFrom(m.seen).Draw(t, "context"))
 	case "read":
-		w.seen = append(w.seen, w.sets[a].Vector)
+		m.seen = append(m.seen, m.sets[a].Vector)
 	case "merge":
-		w.sets[a] = Merge(w.sets[a], w.sets[b])
-		w.counter[a]++ // numbers are node-wide: other keys use them up
+		m.sets[a] = Merge(m.sets[a], m.sets[b])
+		m.counter[a]++ // numbers are node-wide: other keys use them up
 	case "hand over":
 		if a != b {
-			w.sets[b] = Merge(w.sets[b], w.sets[a])
-			w.sets[a], w.epochs[a] = Set{}, 0
+			m.sets[b] = Merge(m.sets[b], m.sets[a])
+			m.sets[a], m.epochs[a] = Set{}, 0
 		}
 	}
 }
 
-func drawWorld(t *rapid.T) *world {
-	w := newWorld(rapid.IntRange(1, 4).Draw(t, "nodes"))
+func drawReplicaModel(t *rapid.T) *replicaModel {
+	m := newReplicaModel(rapid.IntRange(1, 4).Draw(t, "nodes"))
 	for range rapid.IntRange(0, 25).Draw(t, "steps") {
-		w.act(t)
+		m.randomStep(t)
 	}
-	return w
+	return m
 }
 
 func TestMergeIsAJoin(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := drawWorld(t)
-		pick := func(name string) Set { return rapid.SampledFrom(w.sets).Draw(t, name) }
+		m := drawReplicaModel(t)
+		pick := func(name string) Set { return rapid.SampledFrom(m.sets).Draw(t, name) }
 		a, b, c := pick("x"), pick("y"), pick("z")
 		if x, y := Merge(a, b), Merge(b, a); !x.Equal(y) {
 			t.Fatalf("not commutative:\n%v\n%v", x, y)
@@ -100,10 +102,9 @@ func TestMergeIsAJoin(t *testing.T) {
 		if x := Merge(a, a); !x.Equal(a) {
 			t.Fatalf("not idempotent: %v, want %v", x, a)
 		}
+
 		for _, v := range a.Versions {
-			kept := slices.ContainsFunc(Merge(a, b).Versions, func(o Version) bool {
-				return o.Dot == v.Dot
-			})
+			kept := slices.ContainsFunc(Merge(a, b).Versions, func(o Version) bool { return o.Dot == v.Dot })
 			if !kept && !b.Vector.Covers(v.Dot) {
 				t.Fatalf("%v was dropped, though %v had not heard of it", v.Dot, b.Vector)
 			}
@@ -115,13 +116,13 @@ func TestMergeIsAJoin(t *testing.T) {
 // covered.
 func TestNoWriteIsLostAndNoneComesBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := drawWorld(t)
+		m := drawReplicaModel(t)
 		var all Set
-		for _, s := range w.sets {
+		for _, s := range m.sets {
 			all = Merge(all, s)
 		}
-		for id := range w.acked {
-			if got, want := all.HasWrite(id), !w.covered[id]; got != want {
+		for id := range m.acked {
+			if got, want := all.HasWrite(id), !m.covered[id]; got != want {
 				t.Fatalf("write %s: present %v, want %v, in %v", id, got, want, all)
 			}
 		}
@@ -130,7 +131,7 @@ func TestNoWriteIsLostAndNoneComesBack(t *testing.T) {
 
 func TestEncodingIsCanonicalAndExact(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := rapid.SampledFrom(drawWorld(t).sets).Draw(t, "set")
+		s := rapid.SampledFrom(drawReplicaModel(t).sets).Draw(t, "set")
 		if len(s.Versions) > 0 && rapid.Bool().Draw(t, "tombstone") {
 			s.Versions = slices.Clone(s.Versions)
 			s.Versions[0] = Version{Dot: s.Versions[0].Dot, Tombstone: true, Stamp: -1}
@@ -155,22 +156,16 @@ func TestFingerprintsTellCopiesApart(t *testing.T) {
 		key store.Key
 		set Set
 	}{
-		"key":          {"l", base},
-		"value":        {"k", of(Version{Dot: dot, Value: []byte("w")})},
-		"longer value": {"k", of(Version{Dot: dot, Value: []byte("v\x00")})},
-		"empty value":  {"k", of(Version{Dot: dot, Value: []byte{}})},
-		"tombstone":    {"k", of(Version{Dot: dot, Tombstone: true})},
-		"dot":          {"k", of(Version{Dot: Dot{dot.Actor, 4}, Value: []byte("v")})},
-		"epoch":        {"k", of(Version{Dot: Dot{Actor{7, 2}, 3}, Value: []byte("v")})},
-		"write id": {"k", of(Version{
-			Dot: dot, Value: []byte("v"),
-			WriteID: store.WriteID{1},
-		})},
-		"stamp": {"k", of(Version{Dot: dot, Value: []byte("v"), Stamp: 1})},
-		"sibling": {"k", base.Put(nil, Version{
-			Dot:   Dot{dot.Actor, 4},
-			Value: []byte("v"),
-		})},
+		"key":             {"l", base},
+		"value":           {"k", of(Version{Dot: dot, Value: []byte("w")})},
+		"longer value":    {"k", of(Version{Dot: dot, Value: []byte("v\x00")})},
+		"empty value":     {"k", of(Version{Dot: dot, Value: []byte{}})},
+		"tombstone":       {"k", of(Version{Dot: dot, Tombstone: true})},
+		"dot":             {"k", of(Version{Dot: Dot{dot.Actor, 4}, Value: []byte("v")})},
+		"epoch":           {"k", of(Version{Dot: Dot{Actor{7, 2}, 3}, Value: []byte("v")})},
+		"write id":        {"k", of(Version{Dot: dot, Value: []byte("v"), WriteID: store.WriteID{1}})},
+		"stamp":           {"k", of(Version{Dot: dot, Value: []byte("v"), Stamp: 1})},
+		"sibling":         {"k", base.Put(nil, Version{Dot: Dot{dot.Actor, 4}, Value: []byte("v")})},
 		"known, not held": {"k", Set{Vector: base.Vector}},
 	} {
 		f := c.set.Fingerprint(c.key)
@@ -183,8 +178,8 @@ func TestFingerprintsTellCopiesApart(t *testing.T) {
 
 func TestDamagedBytesNeverDecode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := drawWorld(t)
-		s := rapid.SampledFrom(w.sets).Draw(t, "set").Put(nil, Version{
+		m := drawReplicaModel(t)
+		s := rapid.SampledFrom(m.sets).Draw(t, "set").Put(nil, Version{
 			Dot:   Dot{Actor{9, 1}, 99},
 			Value: []byte("v"),
 		})
@@ -210,6 +205,7 @@ func TestTokenHoldsForItsKeyOnly(t *testing.T) {
 	if _, err := DecodeToken("card", c); !errors.Is(err, store.ErrBadContext) {
 		t.Errorf("another key: got %v, want ErrBadContext", err)
 	}
+
 	for i := range c {
 		bad := slices.Clone(c)
 		bad[i] ^= 1
@@ -218,6 +214,7 @@ func TestTokenHoldsForItsKeyOnly(t *testing.T) {
 			t.Errorf("bit of byte %d flipped: got %v, want ErrBadContext", i, err)
 		}
 	}
+
 	if got, err := DecodeToken("cart", nil); err != nil || got.Vector != nil {
 		t.Errorf("no token: got %v, %v, want the empty token", got, err)
 	}
@@ -229,8 +226,7 @@ func TestRetriedWritesAreShownOnce(t *testing.T) {
 	b := Set{}.Put(nil, Version{Dot: Dot{Actor{2, 1}, 1}, Value: []byte("milk"), WriteID: id})
 	both := Merge(a, b)
 	if got := both.Siblings(); len(both.Versions) != 2 || len(got) != 1 {
-		t.Errorf("got %d versions shown as %d siblings, want 2 shown as 1", len(both.Versions),
-			len(got))
+		t.Errorf("got %d versions shown as %d siblings, want 2 shown as 1", len(both.Versions), len(got))
 	}
 	if after := both.Put(both.Vector, Version{Dot: Dot{Actor{1, 1}, 2}}); len(after.Versions) != 1 {
 		t.Errorf("got %v, want the context to supersede both copies", after)
@@ -246,10 +242,9 @@ func FuzzDecodeSet(f *testing.F) {
 		}
 		// The checksum would reject nearly every input, so also try the input with a valid
 		// checksum.
-		if s, err := DecodeSet(seal(append([]byte{setFormat}, b...), 0)); err == nil {
+		if s, err := DecodeSet(appendChecksum(append([]byte{setFormat}, b...), 0)); err == nil {
 			if again, err := DecodeSet(s.Encode()); err != nil || !again.Equal(s) {
-				t.Errorf("decoded %v, which does not survive its own encoding: %v, %v", s, again,
-					err)
+				t.Errorf("decoded %v, which does not survive its own encoding: %v, %v", s, again, err)
 			}
 		}
 	})
@@ -296,15 +291,15 @@ func TestScriptHistories(t *testing.T) {
 					}
 					node = to
 				}
-				fmt.Fprintf(&out, "%-28s %s: %s\n", line, node, show(sets[node]))
+				fmt.Fprintf(&out, "%-28s %s: %s\n", line, node, formatSet(sets[node]))
 			}
 			return out.String()
 		})
 	})
 }
 
-// show renders a set as values with their dots, and the vector as counters by node.
-func show(s Set) string {
+// formatSet renders a set as values with their dots, and the vector as counters by node.
+func formatSet(s Set) string {
 	var values, vector []string
 	for _, v := range s.Versions {
 		values = append(values, fmt.Sprintf("%s@%c%d", v.Value, rune(v.Dot.Node), v.Dot.Counter))
