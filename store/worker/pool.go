@@ -10,7 +10,7 @@ type Pool struct {
 	work    chan func() // to idle goroutines
 	idleMax int32
 	idle    atomic.Int32
-	all     sync.WaitGroup
+	workers sync.WaitGroup
 }
 
 // NewPool returns a pool that keeps at most idleMax idle goroutines.
@@ -21,11 +21,11 @@ func (p *Pool) Go(f func()) {
 	select {
 	case p.work <- f:
 	default:
-		p.all.Go(func() { p.run(f) })
+		p.workers.Go(func() { p.runWorker(f) })
 	}
 }
 
-func (p *Pool) run(f func()) {
+func (p *Pool) runWorker(f func()) {
 	for ok := true; ok; {
 		f()
 		f = nil // let the garbage collector free what f refers to
@@ -41,5 +41,5 @@ func (p *Pool) run(f func()) {
 // Close waits until all functions have returned and all goroutines have ended. Call it once.
 func (p *Pool) Close() {
 	close(p.work)
-	p.all.Wait()
+	p.workers.Wait()
 }

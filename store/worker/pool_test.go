@@ -24,6 +24,7 @@ func TestFunctionsNeverWaitForEachOther(t *testing.T) {
 		if began.Load() != 10 {
 			t.Errorf("%d of 10 functions began beside each other", began.Load())
 		}
+
 		close(release)
 		p.Close()
 		if ended.Load() != 10 {
