@@ -6,21 +6,22 @@ import (
 	"cartwheel/harness"
 )
 
-// owners is how many nodes own a key.
-const owners = 3
+const ownersPerKey = 3
 
 func oneOf[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// request draws the options of an operation. rare is the probability of each unusual option.
-func request(r *rand.Rand, op harness.Op, rare float64) *harness.Request {
+// drawRequestOptions draws the options of an operation. rare is the probability of each unusual
+// option.
+func drawRequestOptions(r *rand.Rand, op harness.Op, rare float64) *harness.Request {
 	sometimes := func(most int) int {
 		if r.Float64() < rare {
 			return 1 + r.IntN(most)
 		}
 		return 0
 	}
-	n, most := 0, owners
-	if drawn := sometimes(owners); drawn > 0 && !isRecent(op.Key) {
+
+	n, most := 0, ownersPerKey
+	if drawn := sometimes(ownersPerKey); drawn > 0 && !isRecentKey(op.Key) {
 		// While members change, a write to one owner reports two copies, of which one is dropped.
 		// Checkers would expect it to survive the loss of a disk.
 		if op.IsWrite() {
@@ -28,24 +29,29 @@ func request(r *rand.Rand, op harness.Op, rare float64) *harness.Request {
 		}
 		n, most = drawn, drawn
 	}
+
 	acks, own, nodes, strict := r.IntN(most+1), sometimes(most), sometimes(most), r.IntN(2) == 0
 	switch {
-	case isRecent(op.Key) && strict:
+	case isRecentKey(op.Key) && strict:
 		acks = max(acks, 2)
-	case isRecent(op.Key):
+	case isRecentKey(op.Key):
 		own = max(own, 2)
 	}
+
 	if op.F == harness.Get {
 		return &harness.Request{Read: harness.ReadOptions{
-			N: n, R: acks, PR: own, NodeConfirms: nodes, Strict: strict,
-			Repair:   oneOf(r, "", "async", "blocking", "none", "sampled"),
-			NotFound: []string{"", "counts", "does-not-count", "basic-quorum"}[sometimes(3)],
+			N:            n,
+			R:            acks,
+			PR:           own,
+			NodeConfirms: nodes,
+			Strict:       strict,
+			Repair:       oneOf(r, "", "async", "blocking", "none", "sampled"),
+			NotFound:     []string{"", "counts", "does-not-count", "basic-quorum"}[sometimes(3)],
 		}}
 	}
-	w := harness.WriteOptions{
-		N: n, W: acks, PW: own, DW: sometimes(most), NodeConfirms: nodes, Strict: strict,
-	}
-	if !isRecent(op.Key) || w.DW > 1 { // DW > 1 overrides a weaker durability
+
+	w := harness.WriteOptions{N: n, W: acks, PW: own, DW: sometimes(most), NodeConfirms: nodes, Strict: strict}
+	if !isRecentKey(op.Key) || w.DW > 1 { // DW > 1 overrides a weaker durability
 		w.Durability = oneOf(r, "", "all", "one")
 	}
 	return &harness.Request{Write: w}

@@ -13,25 +13,24 @@ const Name = "anything"
 // Workload returns the workload "anything".
 func Workload() harness.Workload {
 	return harness.Workload{
-		Name:      Name,
-		Doc:       "any request with any options, on hot, cold and unusual keys; the seed chooses the mix",
-		Generator: Generator,
-		Replay:    Replay,
-		Invoke:    harness.Workload{}.Perform,
-		Checkers:  checkers(false), IfCollected: checkers(true),
+		Name:        Name,
+		Doc:         "any request with any options, on hot, cold and unusual keys; the seed chooses the mix",
+		Generator:   Generator,
+		Replay:      Replay,
+		Invoke:      harness.Workload{}.Perform,
+		Checkers:    checkers(false),
+		IfCollected: checkers(true),
 	}
 }
 
 func checkers(collects bool) []harness.Checker {
 	all := checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
-		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(),
-		checker.Availability())
-	recency := checker.Under(checker.Claims{Mode: checker.Strict, Collects: collects},
-		checker.Recency())
-	return append(checker.ShareIndex(all...), checker.Among("recency", isRecent, recency[0]))
+		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(), checker.Availability())
+	recency := checker.Under(checker.Claims{Mode: checker.Strict, Collects: collects}, checker.Recency())
+	return append(checker.ShareIndex(all...), checker.Among("recency", isRecentKey, recency[0]))
 }
 
-// recent is the prefix of the keys whose reads must show every acknowledged write.
-const recent = "recent-"
+// recentPrefix is the prefix of the keys whose reads must show every acknowledged write.
+const recentPrefix = "recent-"
 
-func isRecent(key string) bool { return strings.HasPrefix(key, recent) }
+func isRecentKey(key string) bool { return strings.HasPrefix(key, recentPrefix) }
