@@ -21,27 +21,24 @@ import (
 // Play runs a test and returns its result. The environment sets the seed, the cluster and the
 // results folder. It also sets the length of the load, unless k asks for a longer one. A
 // spec with the label [mark.Control] runs that load only if a short one shows no violation.
-func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool),
-	k suite.Knobs,
-) harness.Result {
+func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Knobs) harness.Result {
 	ginkgo.GinkgoHelper()
 	return Find(ctx, lookup, k)
 }
 
 // Find is [Play] for a control that must show anomalies of all these kinds.
-func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Knobs,
-	kinds ...string,
-) harness.Result {
+func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Knobs, kinds ...string) harness.Result {
 	ginkgo.GinkgoHelper()
 	s, err := Read(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter())
 	if err != nil {
 		ginkgo.Fail("settings from the environment: " + err.Error())
 	}
+
 	s, warning := s.Settle(func(cluster string) error { return suite.Reach(ctx, cluster) })
 	if suite.Simulated(s.Cluster) && k.Target != "" {
-		ginkgo.Skip(k.Target +
-			" needs Docker: it cannot run in simulation")
+		ginkgo.Skip(k.Target + " needs Docker: it cannot run in simulation")
 	}
+
 	k.Cluster, k.Seed, k.Time, k.Results = s.Cluster, s.Seed, max(s.Time, k.Time), s.Results
 	run := runLog{ginkgo.GinkgoWriter, k.Suite}
 	for line := range strings.Lines(strings.TrimSpace(warning)) {
@@ -50,21 +47,23 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 	if warning != "" {
 		ginkgo.AddReportEntry("SIMULATED", "there is no Docker Engine")
 	}
+
 	run.eventf("%s", ginkgo.CurrentSpecReport().FullText())
 	ginkgo.AddReportEntry("run", k.Suite, ginkgo.ReportEntryVisibilityNever)
 	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
 		seeds = seedsMax
 	}
-	once := func(k suite.Knobs) harness.Result {
+
+	runTest := func(k suite.Knobs) harness.Result {
 		return runOnce(withKubernetes(ctx, lookup), k, run)
 	}
 	if isControl() {
-		if res, ok := tryShort(k, run, once, kinds); ok {
+		if res, ok := tryShortControl(k, run, runTest, kinds); ok {
 			return res
 		}
 	}
-	return untilConclusive(k, seeds, run, once, kinds...)
+	return runUntilConclusive(k, seeds, run, runTest, kinds...)
 }
 
 func isControl() bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), mark.Control) }
@@ -72,41 +71,42 @@ func isControl() bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels
 // shortLoad has room for one fault, which is enough for most controls.
 const shortLoad = 10 * time.Second
 
-// tryShort runs a control with a short load, and reports whether that result is final. A load is
-// not cut off instead, because lost writes show only in the final reads.
-func tryShort(k suite.Knobs, run runLog, once func(suite.Knobs) harness.Result, kinds []string,
+// tryShortControl runs a control with a short load, and reports whether that result is final. A
+// load is not cut off instead, because lost writes show only in the final reads.
+func tryShortControl(
+	k suite.Knobs, run runLog, runTest func(suite.Knobs) harness.Result, kinds []string,
 ) (res harness.Result, ok bool) {
 	full := k.Time
 	if full <= shortLoad {
 		return res, false
 	}
 	k.Time = shortLoad
-	if res = once(k); inconclusive(res, kinds) {
+	if res = runTest(k); isInconclusive(res, kinds) {
 		run.eventf("the run is inconclusive; trying %v of load", full)
 		return res, false
 	}
 	return res, true
 }
 
-// inconclusive reports whether a run lacks only a required event or, as a control, its anomalies.
-func inconclusive(res harness.Result, kinds []string) bool {
+// isInconclusive reports whether a run lacks only a required event or, as a control, its anomalies.
+func isInconclusive(res harness.Result, kinds []string) bool {
 	return res.Thin || missedAnomalies(res, kinds)
 }
 
 // seedsMax limits the runs of a spec.
 const seedsMax = 3
 
-// untilConclusive tries the next seed while runs are inconclusive. Some events are a matter of
+// runUntilConclusive tries the next seed while runs are inconclusive. Some events are a matter of
 // chance, such as a put that is in flight when a partition begins. Any other result is final, and
 // so is that of the last seed.
-func untilConclusive(k suite.Knobs, seeds int, run runLog, once func(suite.Knobs) harness.Result,
-	kinds ...string,
+func runUntilConclusive(
+	k suite.Knobs, seeds int, run runLog, runTest func(suite.Knobs) harness.Result, kinds ...string,
 ) harness.Result {
-	res := once(k)
-	for ; inconclusive(res, kinds) && seeds > 1; seeds-- {
+	res := runTest(k)
+	for ; isInconclusive(res, kinds) && seeds > 1; seeds-- {
 		k.Seed++
 		run.eventf("the run is inconclusive; trying seed %d", k.Seed)
-		res = once(k)
+		res = runTest(k)
 	}
 	return res
 }
@@ -127,8 +127,7 @@ func missedAnomalies(res harness.Result, kinds []string) bool {
 			return false
 		}
 	}
-	return res.Plan.Control && res.Verdict != harness.Unknown &&
-		(shown < max(len(kinds), 1) || len(res.Missing) > 0)
+	return res.Plan.Control && res.Verdict != harness.Unknown && (shown < max(len(kinds), 1) || len(res.Missing) > 0)
 }
 
 // runOnce runs a test and prints its progress and result.
@@ -139,31 +138,33 @@ func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
 	res, err := suite.Run(ctx, k, suite.Hooks{
 		Note: func(text string) { run.eventf("%s", text) },
 		Planned: func(p harness.Plan, _ string) {
-			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed,
-				len(p.Schedule))
-			mustPrint(report.Plan(ginkgo.GinkgoWriter, p))
+			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed, len(p.Schedule))
+			failOnPrintError(report.Plan(ginkgo.GinkgoWriter, p))
 		},
-		Progress: run.follow(),
+		Progress: run.progressPrinter(),
 	})
+
 	ginkgo.AddReportEntry("verdict", res.Word(), ginkgo.ReportEntryVisibilityNever)
 	if k.Control || res.Plan.Control { // a run that could not start has no plan
 		ginkgo.AddReportEntry("control", "", ginkgo.ReportEntryVisibilityNever)
 	}
 	if res.Plan.ThirdParty() {
-		ginkgo.AddReportEntry("store", cells(res.Plan, k.Settings), ginkgo.ReportEntryVisibilityNever)
+		ginkgo.AddReportEntry("store", thirdPartyCells(res.Plan, k.Settings), ginkgo.ReportEntryVisibilityNever)
 	}
+
 	if res.Dir != "" {
 		if at, err := filepath.Abs(res.Dir); err == nil {
 			res.Dir = at
 		}
 		ginkgo.AddReportEntry("report", filepath.Join(res.Dir, report.IndexFile))
 	}
+
 	if len(res.Plan.Nodes) > 0 { // otherwise the run never started
 		run.eventf("%s: %s", strings.ToUpper(res.Word()), headline(res, isControl()))
 		if res.Dir != "" {
 			run.eventf("report: %s", filepath.Join(res.Dir, report.IndexFile))
 		}
-		mustPrint(report.Text(ginkgo.GinkgoWriter, res))
+		failOnPrintError(report.Text(ginkgo.GinkgoWriter, res))
 	}
 	if err != nil { // the message alone: Gomega would print the structure of the error
 		ginkgo.Fail("the harness failed, so the run has no verdict: " + err.Error())
@@ -183,12 +184,13 @@ func headline(res harness.Result, weak bool) string {
 	return res.Reasons[0]
 }
 
-// cells returns the table cells for a third-party store: version, settings, faults and model.
-func cells(p harness.Plan, settings string) string {
+// thirdPartyCells returns the table cells for a third-party store: version, settings, faults and
+// model.
+func thirdPartyCells(p harness.Plan, settings string) string {
 	return strings.Join([]string{
 		strings.TrimSpace(p.Target + " " + p.Terms.Version), cmp.Or(settings, "-"), p.Nemesis,
 		string(p.Terms.Promise),
-	}, between)
+	}, cellSeparator)
 }
 
 // Suite returns a name for a run that is also a valid folder name.
@@ -199,8 +201,8 @@ func Suite(workload, nemesis string) string {
 	return workload + "-" + strings.NewReplacer(",", "-", "=", "-").Replace(nemesis)
 }
 
-// between separates the cells of a row.
-const between = " " + mark.Row + " "
+// cellSeparator separates the cells of a row.
+const cellSeparator = " " + mark.Row + " "
 
 // Expects names the kind of anomaly that a control must find, for the table.
 func Expects(kind string) {
@@ -219,6 +221,7 @@ func formatRuns(r ginkgo.Report) string {
 		for _, e := range s.ReportEntries {
 			entries[e.Name] = e.StringRepresentation()
 		}
+
 		actual := entries["verdict"]
 		if s.Failed() {
 			actual = strings.TrimSpace("FAILED " + actual)
@@ -231,26 +234,30 @@ func formatRuns(r ginkgo.Report) string {
 		if actual == "" {
 			continue
 		}
+
 		expected := "valid"
 		if _, control := entries["control"]; control {
 			expected = cmp.Or(entries["expects"], "failure")
 		}
+
 		run := cmp.Or(entries["run"], s.LeafNodeText)
 		if store := entries["store"]; store != "" {
-			head, run = mark.HeadOfStores, run+between+store
+			head, run = mark.HeadOfStores, run+cellSeparator+store
 		}
+
 		fmt.Fprintln(&rows, mark.Row, strings.Join([]string{
 			run, expected, actual, cmp.Or(entries["report"], "-"),
-		}, between), mark.Row)
+		}, cellSeparator), mark.Row)
 	}
+
 	if rows.Len() == 0 {
 		return ""
 	}
 	return "\n" + head + "\n" + rows.String() + failures.String()
 }
 
-// mustPrint fails the spec if err is not nil.
-func mustPrint(err error) {
+// failOnPrintError fails the spec if err is not nil.
+func failOnPrintError(err error) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 }
@@ -262,6 +269,5 @@ func Where(res harness.Result) string {
 	if res.Dir != "" {
 		see = "see " + filepath.Join(res.Dir, report.IndexFile) + "\n"
 	}
-	return fmt.Sprintf("%s: %s\n%srepeat: %s", res.Verdict, strings.Join(res.Reasons, "\n"), see,
-		res.Plan.Repeat)
+	return fmt.Sprintf("%s: %s\n%srepeat: %s", res.Verdict, strings.Join(res.Reasons, "\n"), see, res.Plan.Repeat)
 }

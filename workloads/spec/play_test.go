@@ -32,6 +32,7 @@ func TestTableListsRunsWithTheirReports(t *testing.T) {
 		},
 		{LeafNodeText: "pauses", State: types.SpecStateSkipped},
 	}}
+
 	const want = `
 | run | had to be | was | report |
 | cart-lww | failure | expected failure | results/a/index.html |
@@ -44,17 +45,20 @@ func TestTableListsRunsWithTheirReports(t *testing.T) {
 	if got := formatRuns(r); got != want {
 		t.Errorf("got %q\nwant %q", got, want)
 	}
+
 	other := harness.Plan{
 		Target: "etcd", Nemesis: "kill",
 		Terms: harness.Terms{Promise: harness.Linearizable, Version: "3.4"},
 	}
+
 	r.SpecReports = r.SpecReports[:1]
 	r.SpecReports[0].ReportEntries = append(r.SpecReports[0].ReportEntries,
-		entry("store", cells(other, "reads=any")), entry("expects", "lost-write"))
+		entry("store", thirdPartyCells(other, "reads=any")), entry("expects", "lost-write"))
 	const stores = `
 | run | store | settings | faults | promised | had to be | was | report |
 | cart-lww | etcd 3.4 | reads=any | kill | linearizable | lost-write | expected failure | results/a/index.html |
 `
+
 	if got := formatRuns(r); got != stores {
 		t.Errorf("got %q\nwant %q", got, stores)
 	}

@@ -17,18 +17,18 @@ type runLog struct {
 	run string
 }
 
-func (s runLog) eventf(format string, args ...any) { s.line(mark.Event, format, args...) }
+func (s runLog) eventf(format string, args ...any) { s.printLine(mark.Event, format, args...) }
 
-func (s runLog) line(marker, format string, args ...any) {
+func (s runLog) printLine(marker, format string, args ...any) {
 	_, _ = fmt.Fprintf(s.w, "%-18s %s %s\n", s.run, marker, fmt.Sprintf(format, args...))
 }
 
-// follow returns a callback that prints the progress of a run. Only the injection of a fault is
-// marked as an event; other notes are marked as progress, which logs mostly omit.
-func (s runLog) follow() func(runner.Progress) {
+// progressPrinter returns a callback that prints the progress of a run. Only the injection of a
+// fault is marked as an event; other notes are marked as progress, which logs mostly omit.
+func (s runLog) progressPrinter() func(runner.Progress) {
 	status := func(line string, _ ...string) {
 		if line != "" {
-			s.line(mark.Progress, "%s", line)
+			s.printLine(mark.Progress, "%s", line)
 		}
 	}
 	return progress.Follow(report.Fault, func(note string) {

@@ -20,7 +20,7 @@ func TestOnlyInconclusiveRunsAreRetriedWithTheNextSeed(t *testing.T) {
 		{thin, thin, thin},
 	} {
 		count := 0
-		got := untilConclusive(suite.Knobs{}, seedsMax, runLog{w: io.Discard},
+		got := runUntilConclusive(suite.Knobs{}, seedsMax, runLog{w: io.Discard},
 			func(k suite.Knobs) harness.Result { count++; return runs[k.Seed] })
 		if want := runs[len(runs)-1].Verdict; got.Verdict != want || count != len(runs) {
 			t.Errorf("%s after %d runs, want %s after %d", got.Verdict, count, want, len(runs))
@@ -38,7 +38,7 @@ func TestControlIsInconclusiveOnlyIfNothingElseIsWrong(t *testing.T) {
 			})
 		}
 		if got := missedAnomalies(res, []string{"a", "b"}); got != want {
-			t.Errorf("with %q: %t", shown, got)
+			t.Errorf("missedAnomalies with %q = %t, want %t", shown, got, want)
 		}
 		if got := missedAnomalies(res, nil); got != (shown == "") {
 			t.Errorf("with %q, and any kind wanted: %t", shown, got)
@@ -63,7 +63,7 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 		"without its required event": {found("a", "an event"), false},
 	} {
 		c.res.Plan.Control = true
-		_, final := tryShort(suite.Knobs{Time: time.Minute}, runLog{w: io.Discard},
+		_, final := tryShortControl(suite.Knobs{Time: time.Minute}, runLog{w: io.Discard},
 			func(k suite.Knobs) harness.Result {
 				if k.Time != shortLoad {
 					t.Errorf("got %v of load", k.Time)

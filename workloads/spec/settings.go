@@ -25,6 +25,7 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 		Cluster: "docker", Seed: uint64(random), Time: 30 * time.Second,
 		Results: filepath.Join("..", "..", "results"),
 	}
+
 	var errs []error
 	set := func(name string, parse func(string) error) {
 		if v, ok := lookup(name); ok && v != "" {
@@ -33,19 +34,23 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 			}
 		}
 	}
+
 	chosen := labels != ""
 	set("CLUSTER", func(v string) error {
 		s.Cluster, s.Insists, chosen = v, true, true
 		return nil
 	})
+
 	set("RESULTS", func(v string) error { s.Results = v; return nil })
 	if !chosen { // a plain "go test" must be short, need no Docker and write no files
 		s.Cluster, s.Seed, s.Results, s.Time = "sim", 1, "", 10*time.Second
 	}
+
 	set("SEED", func(v string) (err error) {
 		s.Seed, err = strconv.ParseUint(v, 10, 64)
 		return err
 	})
+
 	set("TIME", func(v string) (err error) {
 		if s.Time, err = time.ParseDuration(v); err == nil && s.Time <= 0 {
 			err = errors.New("must be positive")

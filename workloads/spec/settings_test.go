@@ -23,10 +23,7 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 		},
 		{
 			name: "chosen by cluster", env: map[string]string{"CLUSTER": "sim"},
-			want: Settings{
-				Cluster: "sim", Insists: true, Seed: 9, Time: 30 * time.Second,
-				Results: results,
-			},
+			want: Settings{Cluster: "sim", Insists: true, Seed: 9, Time: 30 * time.Second, Results: results},
 		},
 		{name: "chosen by label", labels: "pause", want: Settings{
 			Cluster: "docker", Seed: 9,
@@ -35,10 +32,7 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 		{name: "empty means unset", env: map[string]string{
 			"CLUSTER": "", "SEED": "", "TIME": "",
 			"RESULTS": "",
-		}, labels: "pause", want: Settings{
-			Cluster: "docker", Seed: 9,
-			Time: 30 * time.Second, Results: results,
-		}},
+		}, labels: "pause", want: Settings{Cluster: "docker", Seed: 9, Time: 30 * time.Second, Results: results}},
 		{name: "all", env: map[string]string{
 			"CLUSTER": "sim", "SEED": "7", "TIME": "2m",
 			"RESULTS": "/r",
@@ -63,9 +57,7 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 }
 
 func TestWithoutDockerRunsAreSimulatedUnlessCLUSTERIsSet(t *testing.T) {
-	none, some := func(string) error {
-		return errors.New("no engine")
-	}, func(string) error { return nil }
+	none, some := func(string) error { return errors.New("no engine") }, func(string) error { return nil }
 	for _, c := range []struct {
 		name  string
 		s     Settings
@@ -84,8 +76,7 @@ func TestWithoutDockerRunsAreSimulatedUnlessCLUSTERIsSet(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			got, warning := c.s.Settle(c.reach)
 			if got.Cluster != c.want || strings.Contains(warning, "SIMULATED") != c.warns {
-				t.Errorf("got %s and warning %q, want %s and warning %t", got.Cluster, warning,
-					c.want, c.warns)
+				t.Errorf("got %s and warning %q, want %s and warning %t", got.Cluster, warning, c.want, c.warns)
 			}
 		})
 	}
