@@ -19,11 +19,11 @@ import (
 	"cartwheel/workloads/spec/mark"
 )
 
-// A driver builds suites and runs their specs.
-type driver struct {
+// A suiteRunner builds suites and runs their specs.
+type suiteRunner struct {
 	label string
 	seed  int64 // the default of SEED, the same for all specs
-	out   *merger
+	out   *outputMerger
 }
 
 // A spec is one Ginkgo spec in a test binary.
@@ -35,25 +35,26 @@ type spec struct {
 
 // runSuites runs the specs of the suites in dirs. It links a suite while the specs of the earlier
 // ones run, so that the first verdict does not wait for it. Once ctx ends, it starts no more.
-func (d driver) runSuites(ctx context.Context, dirs []string, parallel int) error {
+func (sr suiteRunner) runSuites(ctx context.Context, dirs []string, parallel int) error {
 	var running errgroup.Group
 	start := func(s spec) {
 		running.Go(func() error {
 			if ctx.Err() == nil {
-				d.runSpec(s)
+				sr.runSpec(s)
 			}
 			return nil
 		})
 	}
+
 	running.SetLimit(parallel)
 	var controls []spec
 	var errs []error
 	for _, dir := range dirs {
-		specs, err := d.build(ctx, dir)
+		specs, err := sr.buildSuite(ctx, dir)
 		if err != nil && ctx.Err() == nil {
 			errs = append(errs, fmt.Errorf("build the suite in %s: %w", dir, err))
 		}
-		d.out.expect(len(specs))
+		sr.out.addExpectedSpecs(len(specs))
 		for _, s := range specs {
 			if s.control {
 				controls = append(controls, s)
@@ -62,18 +63,20 @@ func (d driver) runSuites(ctx context.Context, dirs []string, parallel int) erro
 			}
 		}
 	}
+
 	_ = running.Wait()             // the merger counts the failures
 	running.SetLimit(2 * parallel) // controls are short
 	for _, s := range controls {
 		start(s)
 	}
+
 	_ = running.Wait()
 	return errors.Join(append(errs, context.Cause(ctx))...)
 }
 
-// build links a suite and lists its specs. It names only the suite's files: with the package's own
-// unit tests, Go would recompile every package that imports the workload.
-func (d driver) build(ctx context.Context, dir string) ([]spec, error) {
+// buildSuite links a suite and lists its specs. It names only the suite's files: with the package's
+// own unit tests, Go would recompile every package that imports the workload.
+func (sr suiteRunner) buildSuite(ctx context.Context, dir string) ([]spec, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*_suite_test.go"))
 	if err != nil || len(files) == 0 {
 		return nil, cmp.Or(err, errors.New("no file is named *_suite_test.go"))
@@ -86,27 +89,31 @@ func (d driver) build(ctx context.Context, dir string) ([]spec, error) {
 	if output, err := exec.CommandContext(ctx, "go", link...).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("%w\n%s", err, output)
 	}
-	return d.list(spec{dir: dir, binary: binary})
+	return sr.listSpecs(spec{dir: dir, binary: binary})
 }
 
-// list returns the specs with the label, in the order of their source lines. It reads the JSON
+// listSpecs returns the specs with the label, in the order of their source lines. It reads the JSON
 // report of a dry run; see Report in Ginkgo's package types.
-func (d driver) list(suite spec) (specs []spec, err error) {
+func (sr suiteRunner) listSpecs(suite spec) (specs []spec, err error) {
 	file := fmt.Sprintf("%s.%d.json", suite.binary, os.Getpid())
 	defer func() { _ = os.Remove(file) }()
-	output, err := d.command(suite, "-ginkgo.dry-run", "-ginkgo.json-report="+file).CombinedOutput()
+
+	output, err := sr.suiteCommand(suite, "-ginkgo.dry-run", "-ginkgo.json-report="+file).CombinedOutput()
 	if err != nil {
 		return nil, fmt.Errorf("list its specs: %w\n%s", err, output)
 	}
+
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
+
 	type specReport struct {
 		ContainerHierarchyTexts, LeafNodeLabels []string
 		LeafNodeText, LeafNodeType, State       string
 		LeafNodeLocation                        struct{ LineNumber int }
 	}
+
 	var reports []struct {
 		SuiteDescription string
 		SpecReports      []specReport
@@ -114,6 +121,7 @@ func (d driver) list(suite spec) (specs []spec, err error) {
 	if err := json.Unmarshal(data, &reports); err != nil {
 		return nil, fmt.Errorf("list its specs: %w", err)
 	}
+
 	for _, r := range reports {
 		slices.SortStableFunc(r.SpecReports, func(a, b specReport) int {
 			return cmp.Compare(a.LeafNodeLocation.LineNumber, b.LeafNodeLocation.LineNumber)
@@ -131,32 +139,32 @@ func (d driver) list(suite spec) (specs []spec, err error) {
 	return specs, nil
 }
 
-// command returns a command that runs a suite. TIME has no upper limit, so Ginkgo's timeout is off.
-// Each spec has its own, which follows from TIME.
-func (d driver) command(s spec, flags ...string) *exec.Cmd {
-	c := exec.Command(s.binary, append(flags, "-ginkgo.label-filter="+d.label,
-		fmt.Sprint("-ginkgo.seed=", d.seed), "-ginkgo.timeout=0", "-ginkgo.fail-on-empty",
-		"-ginkgo.no-color")...)
+// suiteCommand returns a command that runs a suite. TIME has no upper limit, so Ginkgo's timeout is
+// off. Each spec has its own, which follows from TIME.
+func (sr suiteRunner) suiteCommand(s spec, flags ...string) *exec.Cmd {
+	c := exec.Command(s.binary, append(flags, "-ginkgo.label-filter="+sr.label, fmt.Sprint("-ginkgo.seed=", sr.seed),
+		"-ginkgo.timeout=0", "-ginkgo.fail-on-empty", "-ginkgo.no-color")...)
 	c.Dir = s.dir
 	return c
 }
 
 // runSpec runs one spec, and passes its output and its outcome to the merger.
-func (d driver) runSpec(s spec) {
-	c := d.command(s, "-ginkgo.v", "-ginkgo.focus=^"+regexp.QuoteMeta(s.title)+"$")
-	p := &process{title: s.title}
+func (sr suiteRunner) runSpec(s spec) {
+	c := sr.suiteCommand(s, "-ginkgo.v", "-ginkgo.focus=^"+regexp.QuoteMeta(s.title)+"$")
+	o := &specOutput{title: s.title}
 	pipe, err := c.StdoutPipe()
 	if c.Stderr = c.Stdout; err == nil {
 		err = c.Start()
 	}
+
 	if err == nil {
 		for lines := bufio.NewReader(pipe); err == nil; { // a line may be too long for a Scanner
 			var line string
 			if line, err = lines.ReadString('\n'); line != "" {
-				d.out.line(p, strings.TrimSuffix(line, "\n"))
+				sr.out.handleLine(o, strings.TrimSuffix(line, "\n"))
 			}
 		}
 		err = c.Wait()
 	}
-	d.out.exited(p, err)
+	sr.out.recordExit(o, err)
 }

@@ -24,17 +24,17 @@ func main() {
 }
 
 func run(ctx context.Context, args []string, s *screen.Screen) error {
-	usage := errors.New("usage: tell LABEL PARALLEL FOLDER")
+	errUsage := errors.New("usage: tell LABEL PARALLEL FOLDER")
 	if len(args) < 3 {
-		return usage
+		return errUsage
 	}
 	parallel, err := strconv.Atoi(args[1])
 	if err != nil || parallel < 1 {
-		return usage
+		return errUsage
 	}
-	d := driver{label: args[0], seed: time.Now().Unix(), out: newMerger(s, time.Now)}
-	stop := d.out.reportSilence()
-	err = d.runSuites(ctx, args[2:], parallel)
+	r := suiteRunner{label: args[0], seed: time.Now().Unix(), out: newOutputMerger(s, time.Now)}
+	stop := r.out.startStatusTicker()
+	err = r.runSuites(ctx, args[2:], parallel)
 	stop()
-	return errors.Join(err, d.out.end())
+	return errors.Join(err, r.out.printSummary())
 }

@@ -42,14 +42,15 @@ case $2 in *focus*) echo "  %[1]s ~ load 1s"; echo "  %[1]s | ran ${2#*=}" ;; es
 exit $status
 `
 
-// tell runs the command on the fake suites "one", which passes, and "two", whose normal spec runs
-// the commands. It returns the output.
-func tell(ctx context.Context, t *testing.T, commands string) (string, error) {
+// runCommand runs the command on the fake suites "one", which passes, and "two", whose normal spec
+// runs the commands. It returns the output.
+func runCommand(ctx context.Context, t *testing.T, commands string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
 	t.Chdir(dir)
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	t.Setenv("RESULTS", filepath.Join(dir, "results"))
+
 	for name, text := range map[string]string{
 		"go":                  fakeGo,
 		"one/a_suite_test.go": fmt.Sprintf(fakeSuite, "one", "row one valid valid"),
@@ -62,16 +63,18 @@ func tell(ctx context.Context, t *testing.T, commands string) (string, error) {
 			t.Fatal(err)
 		}
 	}
+
 	var out bytes.Buffer
 	err := run(ctx, []string{"partition", "1", "one", "two"}, screen.New(&out))
 	return regexp.MustCompile(`specs in \w+`).ReplaceAllString(out.String(), "specs"), err
 }
 
 func TestControlsRunLastAndTheSummaryNamesTheFirstReport(t *testing.T) {
-	got, err := tell(t.Context(), t, "row two valid valid")
+	got, err := runCommand(t.Context(), t, "row two valid valid")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	order := regexp.MustCompile(`(?s)ran \^one a .*ran \^two a .*weak\$\n.*weak\$\n`)
 	const end = `
 run       expected  actual            report
@@ -100,7 +103,7 @@ func TestEveryKindOfFailureIsShownAndFailsTheCommand(t *testing.T) {
 		`kill -9 $$`:                                                   "FAILED: two a (b): signal: killed",
 		"\n#broken source\n":                                           "#broken source",
 	} {
-		got, err := tell(t.Context(), t, commands)
+		got, err := runCommand(t.Context(), t, commands)
 		if err == nil || !strings.Contains(got+err.Error(), want) {
 			t.Errorf("%s: got %v, want an error and %q in:\n%s", commands, err, want, got)
 		}
@@ -108,7 +111,7 @@ func TestEveryKindOfFailureIsShownAndFailsTheCommand(t *testing.T) {
 }
 
 func TestSkippedSpecDoesNotCountAsPassed(t *testing.T) {
-	got, err := tell(t.Context(), t, "echo Ran 0 of 3 Specs")
+	got, err := runCommand(t.Context(), t, "echo Ran 0 of 3 Specs")
 	if want := "Ran 3 of 4 specs: 3 passed, 0 failed."; err != nil || !strings.Contains(got, want) {
 		t.Errorf("got %v, want %q in:\n%s", err, want, got)
 	}
@@ -117,7 +120,7 @@ func TestSkippedSpecDoesNotCountAsPassed(t *testing.T) {
 func TestInterruptedCommandFails(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got, err := tell(ctx, t, "true"); err == nil || !strings.Contains(got, "Ran 0 of") {
+	if got, err := runCommand(ctx, t, "true"); err == nil || !strings.Contains(got, "Ran 0 of") {
 		t.Errorf("got %v, want an error and no runs:\n%s", err, got)
 	}
 }
@@ -125,33 +128,33 @@ func TestInterruptedCommandFails(t *testing.T) {
 func TestLogGetsProgressOnlyAfterSilence(t *testing.T) {
 	var out bytes.Buffer
 	now := time.Unix(0, 0)
-	m := newMerger(screen.New(&out), func() time.Time { return now })
+	m := newOutputMerger(screen.New(&out), func() time.Time { return now })
 	for second := 1; second <= 25; second++ {
 		now = now.Add(time.Second)
-		m.line(new(process), fmt.Sprintf("cart ~ load %ds", second))
-		m.tick()
+		m.handleLine(new(specOutput), fmt.Sprintf("cart ~ load %ds", second))
+		m.printStatusIfSilent()
 	}
 	if got := strings.Join(strings.Fields(out.String()), " "); got != "cart load 10s cart load 20s" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want the progress at 10s and 20s", got)
 	}
 }
 
 func TestTableListsFailedRunsFirst(t *testing.T) {
-	rows := []row{
+	rows := []tableRow{
 		{"a", "valid", "valid", ""},
 		{"b", "found", "expected failure", ""},
 		{"c", "found", "FAILED valid", ""},
 	}
-	table(headOf(mark.Head), rows)
-	if got := rows[0].run() + rows[1].run() + rows[2].run(); got != "cab" {
+	formatTable(parseHeader(mark.Head), rows)
+	if got := rows[0].runName() + rows[1].runName() + rows[2].runName(); got != "cab" {
 		t.Errorf("got the order %s, want cab", got)
 	}
 }
 
 func TestTableHasMoreColumnsForThirdPartyStores(t *testing.T) {
-	got := table(headOf(mark.HeadOfStores), []row{
-		rowOf("| etcd | etcd 3.4 | - | kill | linearizable | valid | valid | - |"),
-		rowOf("| cart | valid | valid | - |"),
+	got := formatTable(parseHeader(mark.HeadOfStores), []tableRow{
+		parseRow("| etcd | etcd 3.4 | - | kill | linearizable | valid | valid | - |"),
+		parseRow("| cart | valid | valid | - |"),
 	})
 	const want = `run   store     settings  faults  model         expected  actual  report
 cart                                            valid     valid   -
