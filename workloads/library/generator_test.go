@@ -38,34 +38,37 @@ func TestElementsAreAddedOnceAndRemovedLater(t *testing.T) {
 				if op.Kind != harness.Invoke {
 					continue
 				}
-				kind, e := kindOf(op.Key), element{op.Key, op.Element + op.Value}
+
+				kind, e := keyKind(op.Key), element{op.Key, op.Element + op.Value}
 				seen[kind+" "+op.F]++
-				if kind == sums || kind == counters || op.F == harness.Get {
+				if kind == kindSums || kind == kindCounters || op.F == harness.Get {
 					continue
 				}
 				if op.F == harness.Remove && op.Element == "" {
 					seen[kind+" clear"]++
 					continue
 				}
+
 				if op.F == harness.Remove {
 					if !added[e] || removed[e] {
-						t.Errorf("%v is removed, added %t, removed before %t", e, added[e],
-							removed[e])
+						t.Errorf("%v is removed, added %t, removed before %t", e, added[e], removed[e])
 					}
 					removed[e] = true
 					continue
 				}
+
 				if added[e] {
 					t.Errorf("%v is added twice", e)
 				}
 				added[e] = true
 			}
+
 			for _, does := range []string{
 				"carts add", "carts remove", "carts get", "sets add", "sets remove", "sets get",
 				"sums add", "counters add", "registers put", "registers get",
 			} {
 				if seen[does] < 50 {
-					t.Errorf("%s: %d times", does, seen[does])
+					t.Errorf("%s: %d times, want at least 50", does, seen[does])
 				}
 			}
 		})

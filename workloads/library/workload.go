@@ -29,16 +29,14 @@ func Presets() []harness.Workload {
 			Name:      "listed",
 			Doc:       "keys are written, deleted and listed by prefix: a successful listing shows every acknowledged key",
 			Store:     harness.StoreOptions{Partitions: listedPartitions},
-			Generator: only(listed),
+			Generator: singleKindGenerator(kindListed),
 			Checkers:  listingCheckers(checker.Contents(true)),
 		},
 		{
-			Name: "expiring",
-			Doc:  "the same with keys that live for 5 s: none expires early or outlives its TTL",
-			Store: harness.StoreOptions{
-				Partitions: listedPartitions, TombstoneInterval: 2 * time.Second,
-			},
-			Generator: only(expiring),
+			Name:      "expiring",
+			Doc:       "the same with keys that live for 5 s: none expires early or outlives its TTL",
+			Store:     harness.StoreOptions{Partitions: listedPartitions, TombstoneInterval: 2 * time.Second},
+			Generator: singleKindGenerator(kindExpiring),
 			Checkers:  listingCheckers(checker.ExpiringContents(5 * time.Second)),
 		},
 	})
@@ -47,24 +45,24 @@ func Presets() []harness.Workload {
 // listingCheckers returns the checkers of the workloads that list keys.
 func listingCheckers(contents harness.Checker) []harness.Checker {
 	return append(checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
-		checker.Convergence(), checker.Audits())...),
-		checker.Surviving(checker.WithFinalReads(contents)))
+		checker.Convergence(), checker.Audits())...), checker.Surviving(checker.WithFinalReads(contents)))
 }
 
 func checkers() []harness.Checker {
-	all := checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
-		checker.Convergence(), checker.Audits())...)
+	all := checker.ShareIndex(
+		checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Convergence(), checker.Audits())...)
 	add := func(name string, strict bool, c harness.Checker, kinds ...string) {
 		keys := func(key string) bool {
-			return strings.HasPrefix(key, owners) == strict && slices.Contains(kinds, kindOf(key))
+			return strings.HasPrefix(key, ownersBucket) == strict && slices.Contains(kinds, keyKind(key))
 		}
 		all = append(all, checker.Among(name, keys, checker.Surviving(c)))
 	}
-	add("contents", false, checker.OnlyFinalReads(checker.Contents(false)), carts, sets)
-	add("contents-owners", true, checker.WithFinalReads(checker.Contents(true)), carts, sets)
-	add("tally", false, checker.OnlyFinalReads(checker.StoreCounter()), sums, counters)
-	add("tally-owners", true, checker.WithFinalReads(checker.StoreCounter()), sums, counters)
-	add("register-owners", true, checker.WithFinalReads(checker.Register()), registers)
+
+	add("contents", false, checker.OnlyFinalReads(checker.Contents(false)), kindCarts, kindSets)
+	add("contents-owners", true, checker.WithFinalReads(checker.Contents(true)), kindCarts, kindSets)
+	add("tally", false, checker.OnlyFinalReads(checker.StoreCounter()), kindSums, kindCounters)
+	add("tally-owners", true, checker.WithFinalReads(checker.StoreCounter()), kindSums, kindCounters)
+	add("register-owners", true, checker.WithFinalReads(checker.Register()), kindRegisters)
 	return all
 }
 
