@@ -13,22 +13,20 @@ import (
 
 // partRates has the default numbers of operations a second. Together they make about 200 writes.
 // Most go to registers, because each new key costs a final read on every node.
-var partRates = map[string]float64{
-	"register": 260, "unique": 40, "delete": 50, "scan": 60, "ttl": 40, "set": 12,
-}
+var partRates = map[string]float64{"register": 260, "unique": 40, "delete": 50, "scan": 60, "ttl": 40, "set": 12}
 
 const partRate = 30 // that of other workloads
 
-func thirdParty(w harness.Workload) bool { return w.Terms.Promise != "" }
+func isThirdParty(w harness.Workload) bool { return w.Terms.Promise != "" }
 
 // Mixable reports whether a built-in workload of a third-party store can run beside others.
 // Transactions cannot, because their keys are in their arguments.
-func Mixable(w harness.Workload) bool { return thirdParty(w) && w.FinalRead == nil }
+func Mixable(w harness.Workload) bool { return isThirdParty(w) && w.FinalRead == nil }
 
-// forThirdParty adds to w what the run of a third-party store needs. The parts share the rate.
-func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Workload, error) {
+// adaptForThirdParty adds to w what the run of a third-party store needs. The parts share the rate.
+func adaptForThirdParty(w harness.Workload, parts []harness.Workload) (harness.Workload, error) {
 	w.Terms, w.Adjustable = parts[0].Terms, slices.Clone(parts[0].Adjustable)
-	w.Terms.Says = says(parts)
+	w.Terms.Says = describeChecks(parts)
 	w.KeepsRate = true
 	for _, p := range parts {
 		if !Mixable(p) {
@@ -40,13 +38,14 @@ func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Worklo
 		w.Adjustable = slices.DeleteFunc(w.Adjustable, func(flag string) bool {
 			return !slices.Contains(p.Adjustable, flag)
 		})
-		w.Events = append(w.Events, events(p)...)
+		w.Events = append(w.Events, requiredEvents(p)...)
 		if p.Unsettled != nil {
-			w.Unsettled = unsettled(parts)
+			w.Unsettled = unsettledKeysFunc(parts)
 		}
 	}
+
 	w.Generator = func(s harness.Setup) harness.Generator {
-		return each(parts, func(p harness.Workload) harness.Generator {
+		return combineGenerators(parts, func(p harness.Workload) harness.Generator {
 			own := s
 			own.Rate = cmp.Or(s.Rate/float64(len(parts)), partRates[p.Name], partRate)
 			return p.Generator(own)
@@ -55,9 +54,9 @@ func forThirdParty(w harness.Workload, parts []harness.Workload) (harness.Worklo
 	return w, nil
 }
 
-// says names what the parts check: the store's model, and the invariants of those that check no
-// more than that.
-func says(parts []harness.Workload) string {
+// describeChecks names what the parts check: the store's model, and the invariants of those that
+// check no more than that.
+func describeChecks(parts []harness.Workload) string {
 	model := parts[0].Terms.Promise
 	var invariants []string
 	var checking []harness.Workload
@@ -68,6 +67,7 @@ func says(parts []harness.Workload) string {
 			invariants = append(invariants, p.Terms.Says)
 		}
 	}
+
 	switch len(checking) {
 	case 0:
 	case 1:
@@ -79,39 +79,37 @@ func says(parts []harness.Workload) string {
 	return strings.Join(invariants, " and ")
 }
 
-// events returns the required events of a part. One is that it has written at all, because
+// requiredEvents returns the required events of a part. One is that it has written at all, because
 // liveness is checked only for all parts together.
-func events(p harness.Workload) (all []harness.Event) {
+func requiredEvents(p harness.Workload) (all []harness.Event) {
 	wrote := harness.Event{
-		Name: "a write was acknowledged",
-		Count: workload.CountLines(func(op harness.Op) bool {
-			return op.Kind == harness.OK && op.Changes()
-		}),
+		Name:  "a write was acknowledged",
+		Count: workload.CountLines(func(op harness.Op) bool { return op.Kind == harness.OK && op.Changes() }),
 	}
 	for _, e := range append(slices.Clip(p.Events), wrote) {
 		all = append(all, harness.Event{
 			Name: e.Name + " in " + p.Name, Needs: e.Needs,
-			Count: func(h []harness.Op) int { return e.Count(markerOf(p).lines(h)) },
+			Count: func(h []harness.Op) int { return e.Count(namespaceFor(p).filterHistory(h)) },
 		})
 	}
 	return all
 }
 
-func unsettled(parts []harness.Workload) func(context.Context, []harness.Op) []string {
+func unsettledKeysFunc(parts []harness.Workload) func(context.Context, []harness.Op) []string {
 	return func(ctx context.Context, h []harness.Op) (keys []string) {
 		for _, p := range parts {
-			of := p.Unsettled
-			if of == nil {
-				of = differing
+			unsettled := p.Unsettled
+			if unsettled == nil {
+				unsettled = divergentKeys
 			}
-			keys = append(keys, of(ctx, markerOf(p).lines(h))...)
+			keys = append(keys, unsettled(ctx, namespaceFor(p).filterHistory(h))...)
 		}
 		return keys
 	}
 }
 
-// differing is the default of [harness.Workload.Unsettled].
-func differing(_ context.Context, h []harness.Op) (keys []string) {
+// divergentKeys is the default of [harness.Workload.Unsettled].
+func divergentKeys(_ context.Context, h []harness.Op) (keys []string) {
 	states := map[string]string{}
 	for _, op := range h {
 		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {

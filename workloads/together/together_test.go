@@ -15,7 +15,7 @@ import (
 	"cartwheel/workloads/session"
 )
 
-func both(t *testing.T) harness.Workload {
+func cartAndRegister(t *testing.T) harness.Workload {
 	t.Helper()
 	w, err := Workload(cart.Workload(), register.Workload())
 	if err != nil {
@@ -41,7 +41,7 @@ func simulate(t *testing.T, g harness.Generator) []harness.Op {
 }
 
 func TestEachWorkloadHasItsOwnKeys(t *testing.T) {
-	w, setup := both(t), harness.Setup{Concurrency: 6, Seed: 1, Time: time.Minute}
+	w, setup := cartAndRegister(t), harness.Setup{Concurrency: 6, Seed: 1, Time: time.Minute}
 	load := simulate(t, w.Generator(setup))
 	for name, h := range map[string][]harness.Op{
 		"new": load, "replayed": simulate(t, w.Replay(setup, harness.StepsOf(load, 6))),
@@ -49,15 +49,15 @@ func TestEachWorkloadHasItsOwnKeys(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			seen := map[string]int{}
 			for _, op := range h {
-				key, of, _ := strings.Cut(op.Key, "@")
-				if strings.HasPrefix(key, "cart") != (of == "cart") {
-					t.Fatalf("key %q of workload %q", key, of)
+				key, unsettled, _ := strings.Cut(op.Key, "@")
+				if strings.HasPrefix(key, "cart") != (unsettled == "cart") {
+					t.Fatalf("key %q of workload %q", key, unsettled)
 				}
-				seen[of+" "+op.F]++
+				seen[unsettled+" "+op.F]++
 			}
 			for _, does := range []string{"cart get", "cart put", "register get", "register put"} {
 				if seen[does] < 50 {
-					t.Errorf("%s: %d times", does, seen[does])
+					t.Errorf("%s: %d times, want at least 50", does, seen[does])
 				}
 			}
 		})
@@ -66,10 +66,8 @@ func TestEachWorkloadHasItsOwnKeys(t *testing.T) {
 
 // A stale read is allowed for a cart, but is a violation for a register.
 func TestEachWorkloadUsesItsOwnCheckers(t *testing.T) {
-	w := both(t)
-	for key, want := range map[string]harness.Verdict{
-		"k@cart": harness.Valid, "k@register": harness.Invalid,
-	} {
+	w := cartAndRegister(t)
+	for key, want := range map[string]harness.Verdict{"k@cart": harness.Valid, "k@register": harness.Invalid} {
 		h := []harness.Op{
 			{Kind: harness.Invoke, F: harness.Put, Key: key, Value: "a"},
 			{Kind: harness.OK, F: harness.Put, Key: key, Value: "a", Token: []byte("A")},
@@ -79,14 +77,16 @@ func TestEachWorkloadUsesItsOwnCheckers(t *testing.T) {
 		for i := range h {
 			h[i].Index, h[i].Time, h[i].Node = i, time.Duration(i), "n1"
 		}
+
 		got := harness.Valid
 		for _, c := range w.Checkers {
 			if f := c.Check(t.Context(), h); f.Verdict == harness.Invalid {
 				if got = f.Verdict; !strings.HasPrefix(f.Checker, "register ") {
-					t.Errorf("key %s: %s: %s", key, f.Checker, f.Summary)
+					t.Errorf("key %s: %s: %s, want a checker of the register workload", key, f.Checker, f.Summary)
 				}
 			}
 		}
+
 		if got != want {
 			t.Errorf("key %s: %s, want %s", key, got, want)
 		}
@@ -101,7 +101,7 @@ func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 		"different hint limits": {cart.LittleRoom(), register.Workload(), cart.DeletedUnhinted()},
 	} {
 		if _, err := Workload(parts...); !errors.Is(err, ErrApart) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want ErrApart", name, err)
 		}
 	}
 }
@@ -127,6 +127,7 @@ func TestCheckersFollowTheCollectionOfTombstones(t *testing.T) {
 			Siblings: []harness.Sibling{{Tombstone: true}},
 		},
 	}
+
 	for _, n := range []harness.NodeID{"n1", "n2", "n3"} {
 		for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
 			h = append(h, harness.Op{
@@ -135,9 +136,11 @@ func TestCheckersFollowTheCollectionOfTombstones(t *testing.T) {
 			})
 		}
 	}
+
 	for i := range h {
 		h[i].Index, h[i].Time, h[i].Key = i, time.Duration(i), key
 	}
+
 	for want, other := range map[harness.Verdict]harness.Workload{
 		harness.Invalid: register.Workload(), harness.Valid: cart.Deleted(),
 	} {

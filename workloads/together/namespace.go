@@ -6,8 +6,8 @@ import (
 	"cartwheel/harness"
 )
 
-// A marker tells the keys of one workload from those of the others.
-type marker struct{ prefix, suffix string }
+// A keyNamespace tells the keys of one workload from those of the others.
+type keyNamespace struct{ prefix, suffix string }
 
 // prefixEnd stands between the name of a workload and a key of a third-party store. Only letters,
 // digits and hyphens are safe there, and listings need the name to come first.
@@ -24,37 +24,38 @@ func Owner(key string) string {
 	return ""
 }
 
-func markerOf(w harness.Workload) marker {
-	if thirdParty(w) {
-		return marker{prefix: Prefix(w.Name)}
+func namespaceFor(w harness.Workload) keyNamespace {
+	if isThirdParty(w) {
+		return keyNamespace{prefix: Prefix(w.Name)}
 	}
-	return marker{suffix: "@" + w.Name}
+	return keyNamespace{suffix: "@" + w.Name}
 }
 
-func (m marker) add(key string) string { return m.prefix + key + m.suffix }
+func (n keyNamespace) qualify(key string) string { return n.prefix + key + n.suffix }
 
-func (m marker) remove(key string) string {
-	return strings.TrimSuffix(strings.TrimPrefix(key, m.prefix), m.suffix)
+func (n keyNamespace) unqualify(key string) string {
+	return strings.TrimSuffix(strings.TrimPrefix(key, n.prefix), n.suffix)
 }
 
-func (m marker) owns(key string) bool {
-	return strings.HasPrefix(key, m.prefix) && strings.HasSuffix(key, m.suffix)
+func (n keyNamespace) owns(key string) bool {
+	return strings.HasPrefix(key, n.prefix) && strings.HasSuffix(key, n.suffix)
 }
 
-// lines returns a history without the operations of other workloads.
-func (m marker) lines(h []harness.Op) []harness.Op {
+// filterHistory returns a history without the operations of other workloads.
+func (n keyNamespace) filterHistory(h []harness.Op) []harness.Op {
 	return harness.Select(h, func(op *harness.Op) bool {
 		key := op.KeyOrPrefix()
-		return key == "" || m.owns(key)
+		return key == "" || n.owns(key)
 	})
 }
 
-// renamed returns a copy of an operation with other keys.
-func renamed(op harness.Op, rename func(string) string) harness.Op {
+// renameKeys returns a copy of an operation with other keys.
+func renameKeys(op harness.Op, rename func(string) string) harness.Op {
 	if op.Page == nil {
 		op.Key = rename(op.Key)
 		return op
 	}
+
 	page := *op.Page
 	page.Prefix = rename(page.Prefix)
 	op.Page = &page
