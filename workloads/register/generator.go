@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	perKey      = 5   // most clients of a key; checking takes time exponential in this number
-	opsMax      = 100 // operations on a key before its writer begins a new one
-	opsFew      = 4   // replaces opsMax in workloads that need many keys
-	defaultRate = 150 // operations per second, of all clients together
-	ownReads    = 5   // one in this many operations of a writer is a get
-	lookBack    = 8   // one in this many gets reads the group's previous key
+	clientsPerKey = 5   // most clients of a key; checking takes time exponential in this number
+	opsMax        = 100 // operations on a key before its writer begins a new one
+	opsFew        = 4   // replaces opsMax in workloads that need many keys
+	defaultRate   = 150 // operations per second, of all clients together
+	ownReads      = 5   // one in this many operations of a writer is a get
+	lookBack      = 8   // one in this many gets reads the group's previous key
 	// for this many operations after a put of unknown outcome, half of the gets read the previous
 	// key
 	doubtOps = 40
@@ -23,67 +23,71 @@ const (
 
 // Generator divides the threads into groups of up to five: one writer and its readers. Each group
 // uses one key at a time.
-func Generator(s harness.Setup) harness.Generator { return staggered(s, genState{}) }
+func Generator(s harness.Setup) harness.Generator { return withRateLimit(s, generatorState{}) }
 
 // ownersGenerator is the generator of [Owners]. Its keys are in the bucket "owners".
 func ownersGenerator(s harness.Setup) harness.Generator {
-	return staggered(s, genState{prefix: "owners/"})
+	return withRateLimit(s, generatorState{prefix: "owners/"})
 }
 
-// lastGenerator is the generator of [LastWrite]. Its keys are in the bucket "lww".
-func lastGenerator(s harness.Setup) harness.Generator { return staggered(s, genState{prefix: "lww/"}) }
+// lastWriteGenerator is the generator of [LastWrite]. Its keys are in the bucket "lww".
+func lastWriteGenerator(s harness.Setup) harness.Generator {
+	return withRateLimit(s, generatorState{prefix: "lww/"})
+}
 
 // oneGenerator is the generator of [One]: half of the readers' gets read any earlier key.
-func oneGenerator(s harness.Setup) harness.Generator { return staggered(s, genState{keeps: true}) }
+func oneGenerator(s harness.Setup) harness.Generator {
+	return withRateLimit(s, generatorState{readsPastKeys: true})
+}
 
 // manyGenerator is the generator of [Mended]. It uses many keys, so that most are not read for a
 // while after a fault.
 func manyGenerator(s harness.Setup) harness.Generator {
-	return staggered(s, genState{keeps: true, most: opsFew})
+	return withRateLimit(s, generatorState{readsPastKeys: true, opsPerKey: opsFew})
 }
 
 // weakGenerator is the generator of [Weak]. Its writers continue only from their own puts. A weak
 // read may return less than its writer has written, and a put with its context would create
 // siblings.
 func weakGenerator(s harness.Setup) harness.Generator {
-	return staggered(s, genState{putsOnly: true})
+	return withRateLimit(s, generatorState{putsOnly: true})
 }
 
-func staggered(s harness.Setup, g genState) harness.Generator {
+func withRateLimit(s harness.Setup, g generatorState) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, g)
 }
 
-// A genState is the state of all groups. It is immutable: the slice is copied before it changes.
-// Thread t belongs to group t mod len(groups). The first thread of each group writes. So the
-// clients of a group use different nodes.
-type genState struct {
-	groups []group
+// A generatorState is the state of all groups. It is immutable: the slice is copied before it
+// changes. Thread t belongs to group t mod len(groups). The first thread of each group writes. So
+// the clients of a group use different nodes.
+type generatorState struct {
+	groups []clientGroup
 	keys   int // keys so far; the number of the next one
 	values int // puts so far
 
-	prefix   string // of all keys
-	putsOnly bool   // writers do not use contexts of their gets
-	most     int    // operations on a key before its writer begins a new one; default opsMax
+	prefix    string // of all keys
+	putsOnly  bool   // writers do not use contexts of their gets
+	opsPerKey int    // operations on a key before its writer begins a new one; default opsMax
 	// some gets read any earlier key of the group, see pastKeyOdds
-	keeps bool
+	readsPastKeys bool
 }
 
-// A group is the clients that share a key.
-type group struct {
-	key    string
-	before string // the previous key, which is not written any more
+// A clientGroup is the clients that share a key.
+type clientGroup struct {
+	key         string
+	previousKey string // the previous key, which is not written any more
 	// the previous key ended with a put of unknown outcome, so its replicas may differ
-	doubt bool
-	past  []string // all earlier keys
-	ops   int      // operations on key
-	left  bool     // a put had an unknown outcome: the writer must begin a new key
-	token []byte   // from the writer's last successful operation on key
+	previousInDoubt bool
+	pastKeys        []string
+	ops             int    // operations on key
+	abandoned       bool   // a put had an unknown outcome: the writer must begin a new key
+	token           []byte // from the writer's last successful operation on key
 }
 
 // previousKeyOdds returns n such that one in n gets reads the previous key. After an indeterminate
 // put more gets read it, because its replicas are then most likely to differ.
-func (g group) previousKeyOdds() int {
-	if g.doubt && g.ops < doubtOps {
+func (g clientGroup) previousKeyOdds() int {
+	if g.previousInDoubt && g.ops < doubtOps {
 		return 2
 	}
 	return lookBack
@@ -91,49 +95,51 @@ func (g group) previousKeyOdds() int {
 
 // pastKeyOdds returns n such that one in n gets reads any earlier key, if keeps is set. With many
 // keys such gets are rarer: a read repairs replicas, and some should stay stale for a while.
-func (g genState) pastKeyOdds() int {
-	if g.most > 0 {
+func (g generatorState) pastKeyOdds() int {
+	if g.opsPerKey > 0 {
 		return lookBack
 	}
 	return 2
 }
 
-// withGroups returns the genState with enough groups for all threads.
-func (g genState) withGroups(c harness.GenContext) genState {
+// withGroups returns the generatorState with enough groups for all threads.
+func (g generatorState) withGroups(c harness.GenContext) generatorState {
 	g.groups = slices.Clone(g.groups)
-	for len(g.groups) < (len(c.All)+perKey-1)/perKey {
+	for len(g.groups) < (len(c.All)+clientsPerKey-1)/clientsPerKey {
 		g.keys++
-		g.groups = append(g.groups, group{key: g.key(g.keys)})
+		g.groups = append(g.groups, clientGroup{key: g.keyName(g.keys)})
 	}
 	return g
 }
 
-func (g genState) key(n int) string { return fmt.Sprintf("%sreg%d", g.prefix, n) }
+func (g generatorState) keyName(n int) string { return fmt.Sprintf("%sreg%d", g.prefix, n) }
 
-func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	g = g.withGroups(c)
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
 	at := thread % len(g.groups)
 	own := g.groups[at]
 	writer := thread < len(g.groups)
-	if writer && (own.left || own.ops >= cmp.Or(g.most, opsMax)) {
+	if writer && (own.abandoned || own.ops >= cmp.Or(g.opsPerKey, opsMax)) {
 		g.keys++
-		own = group{
-			key: g.key(g.keys), before: own.key, doubt: own.left,
-			past: append(slices.Clip(own.past), own.key),
+		own = clientGroup{
+			key: g.keyName(g.keys), previousKey: own.key, previousInDoubt: own.abandoned,
+			pastKeys: append(slices.Clip(own.pastKeys), own.key),
 		}
 	}
+
 	op := harness.Op{Process: process, F: harness.Get, Key: own.key}
 	switch {
 	case writer && c.Rand.IntN(ownReads) > 0:
 		g.values++
 		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.values), own.token
-	case g.keeps && len(own.past) > 0 && c.Rand.IntN(g.pastKeyOdds()) == 0:
-		op.Key = own.past[c.Rand.IntN(len(own.past))]
-	case own.before != "" && c.Rand.IntN(own.previousKeyOdds()) == 0:
-		op.Key = own.before
+	case g.readsPastKeys && len(own.pastKeys) > 0 && c.Rand.IntN(g.pastKeyOdds()) == 0:
+		op.Key = own.pastKeys[c.Rand.IntN(len(own.pastKeys))]
+	case own.previousKey != "" && c.Rand.IntN(own.previousKeyOdds()) == 0:
+		op.Key = own.previousKey
 	}
+
 	if op.Key == own.key {
 		own.ops++
 	}
@@ -142,20 +148,22 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 }
 
 // Update remembers the writers' tokens, and puts of unknown outcome.
-func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g generatorState) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
 	}
+
 	g = g.withGroups(c)
 	at := c.Thread(op.Process)
 	if at >= len(g.groups) || g.groups[at].key != op.Key {
 		return g
 	}
+
 	switch {
 	case op.Kind == harness.OK && (op.IsWrite() || !g.putsOnly):
 		g.groups[at].token = op.Token
 	case op.Kind == harness.Info && op.IsWrite():
-		g.groups[at].left = true
+		g.groups[at].abandoned = true
 	}
 	return g
 }

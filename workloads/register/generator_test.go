@@ -11,8 +11,9 @@ import (
 	"cartwheel/harness/history"
 )
 
-// tokens completes each operation with a unique token, and makes a few fail or time out.
-func tokens(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
+// completeWithTokens completes each operation with a unique token, and makes a few fail or time
+// out.
+func completeWithTokens(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	op.Kind, op.Token = harness.OK, fmt.Append(nil, op.Index)
 	switch n := r.IntN(50); {
 	case n == 0 && op.IsWrite():
@@ -28,7 +29,7 @@ func simulate(t *testing.T, make func(harness.Setup) harness.Generator, threads 
 	g := make(harness.Setup{Concurrency: threads, Seed: 1})
 	h, err := gentest.Simulate(g, gentest.Options{
 		Seed: 1, Threads: threads, OpsMax: 4000,
-		Execute: tokens,
+		Execute: completeWithTokens,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -48,16 +49,18 @@ func TestEveryKeyHasOneWriterAndFewClients(t *testing.T) {
 			}
 			m[key][thread] = true
 		}
+
 		for _, op := range gentest.Invocations(simulate(t, Generator, threads)) {
 			note(clients, op.Key, op.Process%threads)
 			if op.IsWrite() {
 				note(writers, op.Key, op.Process%threads)
 			}
 		}
+
 		for k := range clients {
-			if len(writers[k]) > 1 || len(clients[k]) > perKey {
+			if len(writers[k]) > 1 || len(clients[k]) > clientsPerKey {
 				t.Errorf("%d threads: %s has %d writers and %d clients, want 1 and at most %d",
-					threads, k, len(writers[k]), len(clients[k]), perKey)
+					threads, k, len(writers[k]), len(clients[k]), clientsPerKey)
 			}
 		}
 		if len(clients) < 20 {
@@ -94,6 +97,7 @@ func TestWritersContinueTheirOwnLastVersion(t *testing.T) {
 					last[op.Key] = string(op.Token)
 				}
 			}
+
 			if puts < 500 {
 				t.Errorf("only %d puts", puts)
 			}
@@ -117,9 +121,11 @@ func TestKeyIsNotWrittenAfterAnIndeterminatePut(t *testing.T) {
 			}
 		}
 	}
+
 	if len(left) < 5 || rotated < 3 {
 		t.Errorf("%d keys left, %d full; want some of both", len(left), rotated)
 	}
+
 	for key, n := range begun {
 		if n > 2*opsMax { // includes gets after the key was replaced
 			t.Errorf("%s has %d operations", key, n)
@@ -140,6 +146,7 @@ func TestReadersAlsoReadThePreviousKey(t *testing.T) {
 			n++
 		}
 	}
+
 	if n < 50 {
 		t.Errorf("%d reads of replaced keys, want some", n)
 	}
@@ -169,6 +176,7 @@ func TestKeysAreReplacedEarlyAndReadAgainLater(t *testing.T) {
 			puts++
 			continue
 		}
+
 		gets++
 		if _, written := writer[op.Key]; written && op.Key != current[group] {
 			back++
@@ -177,6 +185,7 @@ func TestKeysAreReplacedEarlyAndReadAgainLater(t *testing.T) {
 			}
 		}
 	}
+
 	if len(keys) < 10*len(h)/(threads*opsMax) || older < len(keys)/4 {
 		t.Errorf("%d keys of %d operations, %d gets of replaced keys, %d of them of older ones",
 			len(keys), len(h), back, older)

@@ -27,8 +27,7 @@ var _ = ReportAfterSuite("runs", spec.Tell)
 var _ = Describe("a single-writer register", func() {
 	// R = W = 1 allows stale reads. No checker but that of linearizability may fail.
 	It("is not linearizable with R = W = 1, and the checkers detect it (control)",
-		Label("partition", "fault", mark.Control), limit,
-		func(ctx SpecContext) {
+		Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
 			res := spec.Find(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    "register-weak",
 				Workload: "register-weak", Nemesis: "partition",
@@ -36,16 +35,15 @@ var _ = Describe("a single-writer register", func() {
 			Expect(res.Verdict).To(Equal(harness.Invalid), spec.Where(res))
 			for _, f := range res.Findings {
 				if f.Checker == "linearizable" {
-					Expect(f.Counts).To(HaveKeyWithValue(checker.NotLinearizable,
-						BeNumerically(">", 0)), spec.Where(res))
+					Expect(f.Counts).To(HaveKeyWithValue(checker.NotLinearizable, BeNumerically(">", 0)),
+						spec.Where(res))
 					continue
 				}
 				if f.Checker == "recency" {
-					Expect(f.Figures).To(HaveKeyWithValue("measured/"+checker.Stale,
-						BeNumerically(">", 0)), spec.Where(res))
+					Expect(f.Figures).To(HaveKeyWithValue("measured/"+checker.Stale, BeNumerically(">", 0)),
+						spec.Where(res))
 				}
-				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary,
-					spec.Where(res))
+				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary, spec.Where(res))
 			}
 		})
 
@@ -60,8 +58,7 @@ var _ = Describe("a single-writer register", func() {
 		Entry("under partitions", Label("partition", "fault"), limit, "partition"),
 		Entry("under pauses", Label("pause", "fault"), limit, "pause"),
 		Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
-		Entry("under packet loss, delay and reordering", Label("packet", "fault"), limit,
-			"packet"),
+		Entry("under packet loss, delay and reordering", Label("packet", "fault"), limit, "packet"),
 		Entry("under clock skew", Label("clock", "fault"), limit, "clock"),
 		Entry("while disks are slow, full or failing", Label("disk", "fault"), limit, "disk"),
 		Entry("while a node leaves and others can send but not receive",

@@ -19,8 +19,8 @@ var replays = []struct {
 	{"weak", weakGenerator, weakReplay},
 }
 
-func replayed(t *testing.T, replay func(harness.Setup, []harness.Step) harness.Generator,
-	steps []harness.Step,
+func replayed(
+	t *testing.T, replay func(harness.Setup, []harness.Step) harness.Generator, steps []harness.Step,
 ) []harness.Op {
 	t.Helper()
 	return simulate(t, func(s harness.Setup) harness.Generator {
@@ -54,18 +54,16 @@ func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			all := harness.StepsOf(simulate(t, c.make, 10), 10)
 			r := rand.New(rand.NewPCG(1, 0))
-			steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool {
-				return r.IntN(3) == 0
-			})
-			tokens, left := map[place]string{}, map[string]bool{}
+			steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool { return r.IntN(3) == 0 })
+			tokens, left := map[threadKey]string{}, map[string]bool{}
 			puts := 0
 			for _, op := range replayed(t, c.replay, steps) {
-				at := place{op.Process % 10, op.Key}
+				at := threadKey{op.Process % 10, op.Key}
 				switch {
 				case op.Kind == harness.Invoke && op.IsWrite():
 					if puts++; left[op.Key] || string(op.Context) != tokens[at] {
-						t.Fatalf("op %d puts to %s with context %q, want %q; left: %t", op.Index,
-							op.Key, op.Context, tokens[at], left[op.Key])
+						t.Fatalf("op %d puts to %s with context %q, want %q; left: %t",
+							op.Index, op.Key, op.Context, tokens[at], left[op.Key])
 					}
 				case op.Kind == harness.Info && op.IsWrite():
 					left[op.Key] = true
@@ -73,6 +71,7 @@ func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 					tokens[at] = string(op.Token)
 				}
 			}
+
 			if puts < 100 || len(left) == 0 {
 				t.Errorf("%d puts, %d keys left; want more", puts, len(left))
 			}

@@ -20,7 +20,7 @@ func Presets() []harness.Workload {
 			Read:      read,
 			Write:     write,
 			Generator: Generator,
-			Events:    []harness.Event{checker.Repaired(), noQuorum(), checker.CutOff()},
+			Events:    []harness.Event{checker.Repaired(), missedQuorumEvent(), checker.CutOff()},
 		},
 		// Fallback nodes may store writes, but do not count towards PR and PW. So any two quorums
 		// share an owner, as strict ones do.
@@ -28,7 +28,7 @@ func Presets() []harness.Workload {
 			Name:      "register-owners",
 			Doc:       "one writer per key, in a bucket whose defaults are PR = PW = 2 and blocking read repair: linearizable",
 			Generator: ownersGenerator,
-			Events:    []harness.Event{noQuorum()},
+			Events:    []harness.Event{missedQuorumEvent()},
 		},
 		// The paper's read engine (section 6). One stale owner is enough to fail. Clients also
 		// read earlier keys until the end, when other nodes may own them.
@@ -38,7 +38,7 @@ func Presets() []harness.Workload {
 			Read:      harness.ReadOptions{R: 1, Strict: true, Repair: "blocking"},
 			Write:     harness.WriteOptions{W: 3, Strict: true},
 			Generator: oneGenerator,
-			Events:    []harness.Event{readLater()},
+			Events:    []harness.Event{idleKeyReadEvent()},
 		},
 		// An owner that has missed a write lacks it until somebody reads the key, and the two
 		// others must have it. Keys that nobody reads stay different, so replicas are not compared
@@ -55,7 +55,7 @@ func Presets() []harness.Workload {
 				checker.Linearizable(checker.Budget{}), checker.Sanity(), checker.Audits(),
 				checker.Recency(), checker.Availability(),
 			)...),
-			Events: []harness.Event{checker.Repaired(), readLater()},
+			Events: []harness.Event{checker.Repaired(), idleKeyReadEvent()},
 		},
 		// Each put carries the context of the previous one and therefore supersedes it, whatever
 		// their timestamps are.
@@ -64,8 +64,8 @@ func Presets() []harness.Workload {
 			Doc:       "one writer per key with last-write-wins: linearizable under any clock skew",
 			Read:      read,
 			Write:     write,
-			Generator: lastGenerator,
-			Events:    []harness.Event{checker.Repaired(), noQuorum()},
+			Generator: lastWriteGenerator,
+			Events:    []harness.Event{checker.Repaired(), missedQuorumEvent()},
 		},
 		// No write is lost and replicas converge, but a partition causes stale reads.
 		{
@@ -91,9 +91,9 @@ func checkers(mode checker.Mode) []harness.Checker {
 	)...)
 }
 
-// noQuorum counts operations that did not find a strict quorum. That is the price of
+// missedQuorumEvent counts operations that did not find a strict quorum. That is the price of
 // linearizability, under any fault that separates nodes.
-func noQuorum() harness.Event {
+func missedQuorumEvent() harness.Event {
 	return harness.Event{
 		Name: "an operation found no quorum",
 		Count: workload.CountLines(func(op harness.Op) bool {
@@ -103,9 +103,9 @@ func noQuorum() harness.Event {
 	}
 }
 
-// readLater counts reads of keys that nobody had written for a while. In the meantime their data
-// may have moved.
-func readLater() harness.Event {
+// idleKeyReadEvent counts reads of keys that nobody had written for a while. In the meantime their
+// data may have moved.
+func idleKeyReadEvent() harness.Event {
 	const while = 5 * time.Second
 	return harness.Event{
 		Name:  "a key was read 5 s after its last put",
