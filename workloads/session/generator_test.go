@@ -11,8 +11,9 @@ import (
 	"cartwheel/harness/history"
 )
 
-// completed completes each operation with a unique token, and makes a few fail or time out.
-func completed(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
+// completeWithTokens completes each operation with a unique token, and makes a few fail or time
+// out.
+func completeWithTokens(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	op.Kind, op.Token = harness.OK, fmt.Append(nil, op.Index)
 	switch n := r.IntN(50); {
 	case n == 0 && op.IsWrite():
@@ -25,10 +26,7 @@ func completed(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 
 func simulate(t *testing.T, g harness.Generator) []harness.Op {
 	t.Helper()
-	h, err := gentest.Simulate(g, gentest.Options{
-		Seed: 1, Threads: 5, OpsMax: 4000,
-		Execute: completed,
-	})
+	h, err := gentest.Simulate(g, gentest.Options{Seed: 1, Threads: 5, OpsMax: 4000, Execute: completeWithTokens})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,10 +52,10 @@ func TestOperationsCarryWhatTheirSessionHasSeen(t *testing.T) {
 		{"replayed, weak", weakReplay(setup, steps), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			last, values := map[place]string{}, map[string]bool{}
+			last, values := map[sessionKey]string{}, map[string]bool{}
 			gets, puts, carried := 0, 0, 0
 			for _, op := range simulate(t, c.g) {
-				at := place{op.Process, op.Key}
+				at := sessionKey{op.Process, op.Key}
 				switch {
 				case op.Kind == harness.OK:
 					last[at] = string(op.Token)
@@ -78,17 +76,17 @@ func TestOperationsCarryWhatTheirSessionHasSeen(t *testing.T) {
 						gets++
 					}
 					if string(op.Context) != last[at] {
-						t.Fatalf("op %d of process %d on %s carries %q, want %q", op.Index,
-							op.Process, op.Key, op.Context, last[at])
+						t.Fatalf("op %d of process %d on %s carries %q, want %q",
+							op.Index, op.Process, op.Key, op.Context, last[at])
 					}
 					if len(op.Context) > 0 {
 						carried++
 					}
 				}
 			}
+
 			if puts < 100 || gets < 2*puts*2/3 || carried < 100 {
-				t.Errorf("%d puts, %d gets, %d with a context: too few to mean anything", puts,
-					gets, carried)
+				t.Errorf("%d puts, %d gets, %d with a context: too few to mean anything", puts, gets, carried)
 			}
 		})
 	}
@@ -101,11 +99,12 @@ func TestSweepReadsEveryKeyAndWritesNone(t *testing.T) {
 	setup := harness.Setup{Concurrency: 5, Seed: 1, Time: span}
 	h, err := gentest.Simulate(sweepingGenerator(setup), gentest.Options{
 		Seed: 1, Threads: 5,
-		Time: span, Execute: completed,
+		Time: span, Execute: completeWithTokens,
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	used, read, failed := map[string]bool{}, map[string]bool{}, 0
 	for _, op := range h {
 		switch {
@@ -119,13 +118,13 @@ func TestSweepReadsEveryKeyAndWritesNone(t *testing.T) {
 			failed++
 		}
 	}
+
 	for key := range used {
 		if !read[key] {
 			t.Errorf("%s was not read in the sweep", key)
 		}
 	}
 	if len(used) < 5 || failed == 0 {
-		t.Errorf("%d keys, %d reads of the sweep failed: too few to mean anything", len(used),
-			failed)
+		t.Errorf("%d keys, %d reads of the sweep failed: too few to mean anything", len(used), failed)
 	}
 }

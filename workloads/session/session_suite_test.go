@@ -28,8 +28,7 @@ var _ = ReportAfterSuite("runs", spec.Tell)
 var _ = Describe("a session", func() {
 	// No checker but that of the session guarantees may fail.
 	It("goes back in time if reads carry no context, and the checkers detect it (control)",
-		Label("partition", "fault", mark.Control), limit,
-		func(ctx SpecContext) {
+		Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
 			res := spec.Find(ctx, os.LookupEnv, suite.Knobs{
 				Suite:    "session-weak",
 				Workload: "session-weak", Nemesis: "partition",
@@ -37,14 +36,12 @@ var _ = Describe("a session", func() {
 			Expect(res.Verdict).To(Equal(harness.Invalid), spec.Where(res))
 			for _, f := range res.Findings {
 				if f.Checker == "sessions" {
-					Expect(f.Counts).To(HaveKeyWithValue(checker.OwnWriteUnread,
-						BeNumerically(">", 0)), spec.Where(res))
-					Expect(f.Counts).To(HaveKeyWithValue(checker.ReadWentBack,
-						BeNumerically(">", 0)), spec.Where(res))
+					Expect(f.Counts).To(HaveKeyWithValue(checker.OwnWriteUnread, BeNumerically(">", 0)),
+						spec.Where(res))
+					Expect(f.Counts).To(HaveKeyWithValue(checker.ReadWentBack, BeNumerically(">", 0)), spec.Where(res))
 					continue
 				}
-				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary,
-					spec.Where(res))
+				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary, spec.Where(res))
 			}
 		})
 
@@ -58,8 +55,7 @@ var _ = Describe("a session", func() {
 			})
 			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 		},
-		Entry("under partitions", Label("partition", "fault"), limit, "session",
-			"partition"),
+		Entry("under partitions", Label("partition", "fault"), limit, "session", "partition"),
 		Entry("under pauses", Label("pause", "fault"), limit, "session", "pause"),
 		Entry("with sampled read repair, under packet loss, delay and reordering",
 			Label("packet", "fault"), limit, "session-spared", "packet"),

@@ -17,7 +17,7 @@ func Presets() []harness.Workload {
 		Generator: Generator,
 		Replay:    Replay,
 		Checkers:  checkers(checker.Claims{Mode: checker.Sloppy, Sessions: true}),
-		Events:    []harness.Event{floorNeeded(), checker.CutOff()},
+		Events:    []harness.Event{floorNeededEvent(), checker.CutOff()},
 	}
 	return workload.Presets(session, []harness.Workload{
 		{
@@ -33,9 +33,9 @@ func Presets() []harness.Workload {
 			Name: "session-mixed",
 			Doc: "sessions that sometimes put with the context of another key: " +
 				"such a put is refused and supersedes nothing",
-			Generator: mixedGenerator,
+			Generator: wrongContextGenerator,
 			Checkers:  append(slices.Clone(session.Checkers), checker.Contexts()),
-			Events:    []harness.Event{floorNeeded(), checker.CutOff(), mixedUp()},
+			Events:    []harness.Event{floorNeededEvent(), checker.CutOff(), wrongContextEvent()},
 		},
 		{
 			Name:      "session-repeated",
@@ -45,7 +45,7 @@ func Presets() []harness.Workload {
 			Generator: weakGenerator,
 			Replay:    weakReplay,
 			Checkers:  checkers(checker.Claims{Mode: checker.Strict, Repeats: true}),
-			Events:    []harness.Event{repeated()},
+			Events:    []harness.Event{retriedPutEvent()},
 		},
 		{
 			Name: "session-spared",
@@ -73,7 +73,7 @@ func Presets() []harness.Workload {
 			Generator: sweepingGenerator,
 			Replay:    weakReplay,
 			Checkers:  checkers(checker.Claims{Mode: checker.Strict, Uncompared: true}),
-			Events:    []harness.Event{staleReplica()},
+			Events:    []harness.Event{staleReplicaEvent()},
 		},
 	})
 }
@@ -85,8 +85,9 @@ func checkers(claims checker.Claims) []harness.Checker {
 	)...)
 }
 
-// staleReplica counts reads that found a replica without the latest write, and so could repair it.
-func staleReplica() harness.Event {
+// staleReplicaEvent counts reads that found a replica without the latest write, and so could repair
+// it.
+func staleReplicaEvent() harness.Event {
 	return harness.Event{
 		Name: "a read found a stale replica",
 		Count: workload.CountLines(func(op harness.Op) bool {
@@ -99,8 +100,8 @@ func staleReplica() harness.Event {
 	}
 }
 
-// mixedUp counts puts with the context of another key.
-func mixedUp() harness.Event {
+// wrongContextEvent counts puts with the context of another key.
+func wrongContextEvent() harness.Event {
 	return harness.Event{
 		Name: "a put had the context of another key",
 		Count: func(h []harness.Op) int {
@@ -109,8 +110,8 @@ func mixedUp() harness.Event {
 				if op.Kind == harness.OK && len(op.Token) > 0 {
 					issued[string(op.Token)] = op.Key
 				}
-				if of := issued[string(op.Context)]; op.F == harness.Put &&
-					op.Kind == harness.Invoke && of != "" && of != op.Key {
+				if issuedFor := issued[string(op.Context)]; op.F == harness.Put &&
+					op.Kind == harness.Invoke && issuedFor != "" && issuedFor != op.Key {
 					n++
 				}
 			}
@@ -119,29 +120,26 @@ func mixedUp() harness.Event {
 	}
 }
 
-// repeated counts puts that were acknowledged at the second attempt or later.
-func repeated() harness.Event {
+// retriedPutEvent counts puts that were acknowledged at the second attempt or later.
+func retriedPutEvent() harness.Event {
 	return harness.Event{
 		Name: "a retried put was acknowledged",
 		Count: workload.CountLines(func(op harness.Op) bool {
-			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil &&
-				op.Meta.Attempts > 1
+			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil && op.Meta.Attempts > 1
 		}),
 		// a shorter run may not have any
-		Needs: func(p harness.Plan) bool {
-			return checker.KeepsApart(p) && p.Time >= 30*time.Second
-		},
+		Needs: func(p harness.Plan) bool { return checker.KeepsApart(p) && p.Time >= 30*time.Second },
 	}
 }
 
-// floorNeeded counts reads whose first replica was older than the floor, so that they had to ask
-// other replicas. A run without such reads has not tested floors.
-func floorNeeded() harness.Event {
+// floorNeededEvent counts reads whose first replica was older than the floor, so that they had to
+// ask other replicas. A run without such reads has not tested floors.
+func floorNeededEvent() harness.Event {
 	return harness.Event{
 		Name: "a read asked more replicas to catch up with its session",
 		Count: workload.CountLines(func(op harness.Op) bool {
 			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
-				len(op.Context) > 0 && answers(op.Meta) > 1
+				len(op.Context) > 0 && countReplies(op.Meta) > 1
 		}),
 		// Only partitions require it: a paused node may miss no write that a session needs.
 		Needs: func(p harness.Plan) bool {
@@ -150,8 +148,8 @@ func floorNeeded() harness.Event {
 	}
 }
 
-// answers returns how many replicas had answered when the read was complete.
-func answers(m *harness.Meta) (n int) {
+// countReplies returns how many replicas had answered when the read was complete.
+func countReplies(m *harness.Meta) (n int) {
 	for _, r := range m.Replies {
 		if r.State == "ok" || r.State == "stale" || r.State == "notfound" {
 			n++
