@@ -35,6 +35,5 @@ var _ = DescribeTable(
 		Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
 	},
 	Entry("under partitions", Label("soak", "fault"), limit, "partition", 2*time.Minute),
-	Entry("under membership changes", Label("soak", "fault"), limit,
-		"membership", time.Minute),
+	Entry("under membership changes", Label("soak", "fault"), limit, "membership", time.Minute),
 )
