@@ -37,13 +37,11 @@ var _ = It("a cart loses items with last-write-wins, and the checkers detect it 
 		for _, f := range res.Findings {
 			switch f.Checker {
 			case "lost-writes":
-				Expect(f.Counts).To(HaveKeyWithValue(checker.LostWrite, BeNumerically(">", 0)),
-					spec.Where(res))
+				Expect(f.Counts).To(HaveKeyWithValue(checker.LostWrite, BeNumerically(">", 0)), spec.Where(res))
 			case "elements":
 				Expect(f.Verdict).To(Equal(harness.Invalid), spec.Where(res))
 			default:
-				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary,
-					spec.Where(res))
+				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary, spec.Where(res))
 			}
 		}
 	})
@@ -62,10 +60,8 @@ var _ = DescribeTable("a cart keeps every acknowledged add, and its replicas con
 	Entry("under packet loss, delay and reordering", Label("packet", "fault"), limit, "packet"),
 	Entry("under clock skew", Label("clock", "fault"), limit, "clock"),
 	Entry("while disks are slow, full or failing", Label("disk", "fault"), limit, "disk"),
-	Entry("under membership changes", Label("membership", "fault"), limit,
-		"membership"),
-	Entry("under membership changes and partitions", Label("membership", "fault"), limit,
-		"membership,partition"),
+	Entry("under membership changes", Label("membership", "fault"), limit, "membership"),
+	Entry("under membership changes and partitions", Label("membership", "fault"), limit, "membership,partition"),
 	Entry("under all faults at once", Label("chaos", "fault"), limit, "all"),
 )
 

@@ -15,8 +15,8 @@ const (
 	// longest time for which a cart is left alone after a check-out
 	restMax = 15 * time.Second
 	// most check-outs of a cart before another replaces it
-	livesMax       = 3
-	emptyCartsInto = 6 // one in this many writes deletes the cart
+	checkOutsMax    = 3
+	emptyCartsOneIn = 6 // one in this many writes deletes the cart
 	// fraction of the load after which no cart is deleted, so that final reads see the new items
 	keepAfter = 0.75
 	// operations per second; few, because collecting tombstones takes time
@@ -28,72 +28,74 @@ const (
 	collectEvery = 2 * time.Second
 )
 
-// deleting returns a generator that deletes whole carts until that fraction of the load has
-// passed. With 0, it deletes until the end.
-func deleting(until float64) func(harness.Setup) harness.Generator {
+// deletingGenerator returns a generator that deletes whole carts until that fraction of the load
+// has passed. With 0, it deletes until the end.
+func deletingGenerator(until float64) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		return shopping(s, shop{rests: true, keeps: time.Duration(until * float64(s.Time))})
+		return newGenerator(s, generatorState{
+			idlesAfterCheckOut: true, deletesUntil: time.Duration(until * float64(s.Time)),
+		})
 	}
 }
 
-// checksOut reports whether the next write is a check-out.
-func (g shop) checksOut(c harness.GenContext) bool {
+// shouldCheckOut reports whether the next write is a check-out.
+func (g generatorState) shouldCheckOut(c harness.GenContext) bool {
 	switch {
-	case !g.rests:
-		return c.Rand.IntN(checkOutInto) == 0
-	case g.keeps > 0 && c.Time > g.keeps:
+	case !g.idlesAfterCheckOut:
+		return c.Rand.IntN(checkOutOneIn) == 0
+	case g.deletesUntil > 0 && c.Time > g.deletesUntil:
 		return false
 	default:
-		return c.Rand.IntN(emptyCartsInto) == 0
+		return c.Rand.IntN(emptyCartsOneIn) == 0
 	}
 }
 
-// resting reports whether a cart rests or was replaced. A client that has read such a cart only
+// isCartIdle reports whether a cart rests or was replaced. A client that has read such a cart only
 // deletes it.
-func (g shop) resting(c harness.GenContext, key string) bool {
-	if !g.rests {
+func (g generatorState) isCartIdle(c harness.GenContext, key string) bool {
+	if !g.idlesAfterCheckOut {
 		return false
 	}
-	i := slices.IndexFunc(g.carts, func(b basket) bool { return b.key == key })
-	return i < 0 || g.carts[i].until > c.Time
+	i := slices.IndexFunc(g.carts, func(a activeCart) bool { return a.key == key })
+	return i < 0 || g.carts[i].idleUntil > c.Time
 }
 
-// nothingToDelete reports whether the shopper has read a resting cart and found it empty.
-func (g shop) nothingToDelete(c harness.GenContext, s shopper) bool {
-	return len(s.items) == 0 && g.resting(c, s.key)
+// hasNothingToDelete reports whether the shopper has read a resting cart and found it empty.
+func (g generatorState) hasNothingToDelete(c harness.GenContext, s shopperState) bool {
+	return len(s.items) == 0 && g.isCartIdle(c, s.key)
 }
 
-// rested lets a cart rest for a while after a check-out, or replaces it.
-func (g shop) rested(c harness.GenContext, key string) shop {
-	i := slices.IndexFunc(g.carts, func(b basket) bool { return b.key == key })
-	if !g.rests || i < 0 || g.carts[i].until > c.Time {
+// afterCheckOut lets a cart rest for a while after a check-out, or replaces it.
+func (g generatorState) afterCheckOut(c harness.GenContext, key string) generatorState {
+	i := slices.IndexFunc(g.carts, func(a activeCart) bool { return a.key == key })
+	if !g.idlesAfterCheckOut || i < 0 || g.carts[i].idleUntil > c.Time {
 		return g
 	}
 	g.carts = slices.Clone(g.carts)
-	b := &g.carts[i]
-	b.lives++
-	b.until = c.Time + time.Duration(c.Rand.Int64N(int64(restMax)))
-	if b.lives <= c.Rand.IntN(livesMax+1) {
+	a := &g.carts[i]
+	a.checkOuts++
+	a.idleUntil = c.Time + time.Duration(c.Rand.Int64N(int64(restMax)))
+	if a.checkOuts <= c.Rand.IntN(checkOutsMax+1) {
 		return g
 	}
 	g.carts = slices.Delete(g.carts, i, i+1)
-	return g.opened()
+	return g.withNewCart()
 }
 
-// awake returns the carts that are not resting, and the current time. If all are resting, it
-// returns the one whose rest ends first, and that time.
-func (g shop) awake(c harness.GenContext) (carts []basket, from time.Duration) {
+// availableCarts returns the carts that are not resting, and the current time. If all are resting,
+// it returns the one whose rest ends first, and that time.
+func (g generatorState) availableCarts(c harness.GenContext) (carts []activeCart, from time.Duration) {
 	first := g.carts[0]
-	for _, b := range g.carts {
-		if b.until <= c.Time {
-			carts = append(carts, b)
+	for _, a := range g.carts {
+		if a.idleUntil <= c.Time {
+			carts = append(carts, a)
 		}
-		if b.until < first.until {
-			first = b
+		if a.idleUntil < first.idleUntil {
+			first = a
 		}
 	}
 	if len(carts) == 0 {
-		return []basket{first}, first.until
+		return []activeCart{first}, first.idleUntil
 	}
 	return carts, c.Time
 }

@@ -19,6 +19,7 @@ func TestCartsRestAfterACheckOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	last, deletes, rests, again := map[string]time.Duration{}, map[string]int{}, 0, 0
 	for _, op := range h {
 		if op.Kind != harness.Invoke {
@@ -35,11 +36,11 @@ func TestCartsRestAfterACheckOut(t *testing.T) {
 		}
 		last[op.Key] = op.Time
 	}
+
 	if len(deletes) < 20 || rests < 5 || again < 20 || !slices.ContainsFunc(h,
-		func(op harness.Op) bool {
-			return op.F == harness.Delete && op.Action == "check out"
-		}) {
-		t.Errorf("%d carts were deleted, %d were read again after a rest, %d writes followed a delete", len(deletes), rests, again)
+		func(op harness.Op) bool { return op.F == harness.Delete && op.Action == "check out" }) {
+		t.Errorf("%d carts were deleted, %d were read again after a rest, %d writes followed a delete",
+			len(deletes), rests, again)
 	}
 }
 
@@ -51,6 +52,7 @@ func TestCartsAreKeptAtTheEnd(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	deletes, late, writes := 0, 0, 0
 	for _, op := range h {
 		switch {
@@ -65,6 +67,7 @@ func TestCartsAreKeptAtTheEnd(t *testing.T) {
 			writes++
 		}
 	}
+
 	if deletes < 50 || late > 5 || writes < 100 {
 		t.Errorf("%d deletes, later %d among %d writes", deletes, late, writes)
 	}

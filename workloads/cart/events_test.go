@@ -27,11 +27,9 @@ func TestMinorityAckIsRequiredOnlyIfPossible(t *testing.T) {
 		}
 		return f
 	}
+
 	overlapping := func(kind string, from time.Duration, nodes ...harness.NodeID) []harness.Fault {
-		return []harness.Fault{{
-			ID: "f2", Kind: kind, Nodes: nodes, Start: from,
-			Stop: from + 3*time.Second,
-		}}
+		return []harness.Fault{{ID: "f2", Kind: kind, Nodes: nodes, Start: from, Stop: from + 3*time.Second}}
 	}
 	for _, c := range []struct {
 		name   string
@@ -57,24 +55,22 @@ func TestMinorityAckIsRequiredOnlyIfPossible(t *testing.T) {
 			"one of them is paused soon afterwards", 0, cut("minority", "n1", "n2"),
 			overlapping("pause", 6*time.Second, "n2"), false,
 		},
-		{"another partition follows", 0, cut("minority", "n1", "n2"), overlapping("partition", 6*time.Second,
-			"n2"), true},
+		{
+			"another partition follows",
+			0,
+			cut("minority", "n1", "n2"),
+			overlapping("partition", 6*time.Second, "n2"),
+			true,
+		},
 		{
 			"one of the others is paused", 0, cut("minority", "n1", "n2"),
 			overlapping("pause", 2*time.Second, "n4"), true,
 		},
-		{
-			"members change meanwhile", 0, cut("minority", "n1", "n2"), overlapping("membership", 0,
-				"n4"),
-			false,
-		},
+		{"members change meanwhile", 0, cut("minority", "n1", "n2"), overlapping("membership", 0, "n4"), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := harness.Plan{
-				Nodes: all, Write: harness.WriteOptions{W: c.w},
-				Schedule: append(c.others, c.fault),
-			}
-			for _, e := range events() {
+			p := harness.Plan{Nodes: all, Write: harness.WriteOptions{W: c.w}, Schedule: append(c.others, c.fault)}
+			for _, e := range requiredEvents() {
 				if e.Name == "a cut-off minority acknowledged a write" && e.Needs(p) != c.want {
 					t.Errorf("needed: %v, want %v", !c.want, c.want)
 				}

@@ -16,33 +16,36 @@ const (
 	elementsMax   = 30
 	smallMax      = 5   // the same for small carts
 	defaultRate   = 100 // operations per second, of all clients together
-	removeOneInto = 5   // one in this many writes removes an item, if there is one
-	checkOutInto  = 25  // one in this many writes deletes the cart, if it has items
+	removeOneIn   = 5   // one in this many writes removes an item, if there is one
+	checkOutOneIn = 25  // one in this many writes deletes the cart, if it has items
 	setRate       = 40  // operations per second on a set; fewer, because its values only grow
 )
 
 // Generator makes every thread alternate between reading a cart and writing it.
-func Generator(s harness.Setup) harness.Generator { return inBucket("")(s) }
+func Generator(s harness.Setup) harness.Generator { return bucketGenerator("")(s) }
 
-// inBucket returns a [Generator] for carts in a bucket. prefix is the bucket's name with a slash.
-func inBucket(prefix string) func(harness.Setup) harness.Generator {
-	return func(s harness.Setup) harness.Generator { return shopping(s, shop{prefix: prefix}) }
+// bucketGenerator returns a [Generator] for carts in a bucket. prefix is the bucket's name with a
+// slash.
+func bucketGenerator(prefix string) func(harness.Setup) harness.Generator {
+	return func(s harness.Setup) harness.Generator { return newGenerator(s, generatorState{prefix: prefix}) }
 }
 
-// smallGenerator replaces each cart after a few items. No client uses a replaced cart, so only
+// smallCartGenerator replaces each cart after a few items. No client uses a replaced cart, so only
 // hinted handoff, not read repair, can bring missed writes to its owners.
-func smallGenerator(s harness.Setup) harness.Generator { return shopping(s, shop{full: smallMax}) }
+func smallCartGenerator(s harness.Setup) harness.Generator {
+	return newGenerator(s, generatorState{itemsPerCart: smallMax})
+}
 
-func shopping(s harness.Setup, g shop) harness.Generator {
+func newGenerator(s harness.Setup, g generatorState) harness.Generator {
 	open, rate := cartsAtATime, float64(defaultRate)
-	if g.rests {
+	if g.idlesAfterCheckOut {
 		open, rate = cartsAtRest, deletedRate
 	}
-	if g.keeps > 0 {
+	if g.deletesUntil > 0 {
 		open = cartsKept
 	}
 	for range open {
-		g = g.opened()
+		g = g.withNewCart()
 	}
 	return generator.Stagger(cmp.Or(s.Rate, rate), s.Seed, g)
 }
@@ -56,10 +59,10 @@ const readElementsMax = 30_000
 // reads and writes the set, as if under a perfect lock.
 func setGenerator(prefix string, locked bool) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		return generator.Stagger(cmp.Or(s.Rate, setRate), s.Seed, shop{
-			prefix: prefix, set: true, locked: locked,
-			full: max(elementsMax, readElementsMax/max(s.Concurrency, 1)),
-		}.opened())
+		return generator.Stagger(cmp.Or(s.Rate, setRate), s.Seed, generatorState{
+			prefix: prefix, growOnly: true, locked: locked,
+			itemsPerCart: max(elementsMax, readElementsMax/max(s.Concurrency, 1)),
+		}.withNewCart())
 	}
 }
 
@@ -70,113 +73,117 @@ const smallSetMax = 100
 // a long run small, and reaches the replicas of many keys.
 func SmallSets(s harness.Setup) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, setRate), s.Seed,
-		shop{set: true, full: smallSetMax}.opened())
+		generatorState{growOnly: true, itemsPerCart: smallSetMax}.withNewCart())
 }
 
-// A shop is the state of all carts and clients. It is immutable: slices are copied before they
-// change.
-type shop struct {
+// A generatorState is the state of all carts and clients. It is immutable: slices are copied before
+// they change.
+type generatorState struct {
 	prefix   string // of all keys
-	carts    []basket
-	shoppers []shopper // by thread
-	keys     int       // carts so far; the number of the next one
-	elements int       // items added so far
-	values   int       // puts so far
+	carts    []activeCart
+	shoppers []shopperState // by thread
+	keys     int            // carts so far; the number of the next one
+	elements int            // items added so far
+	values   int            // puts so far
 
-	full   int           // items added to a cart before another replaces it; default elementsMax
-	set    bool          // one cart at a time, from which nothing is removed
-	locked bool          // one client at a time
-	rests  bool          // a cart is not used for a while after its check-out, see deleted.go
-	keeps  time.Duration // if carts rest, none is deleted after this time; 0: no such time
+	itemsPerCart       int           // items added to a cart before another replaces it; default elementsMax
+	growOnly           bool          // one cart at a time, from which nothing is removed
+	locked             bool          // one client at a time
+	idlesAfterCheckOut bool          // a cart is not used for a while after its check-out, see deleted.go
+	deletesUntil       time.Duration // if carts rest, none is deleted after this time; 0: no such time
 }
 
-// A basket is a cart in use.
-type basket struct {
-	key   string
-	added int           // items added so far
-	lives int           // how often it was checked out; only if carts rest
-	until time.Duration // nobody uses it before this time
+// An activeCart is a cart in use.
+type activeCart struct {
+	key       string
+	added     int           // items added so far
+	checkOuts int           // how often it was checked out; only if carts rest
+	idleUntil time.Duration // nobody uses it before this time
 }
 
-// A shopper is the state of one thread. It alternates between reads and writes.
-type shopper struct {
-	looking bool // its get is in flight
-	looked  bool // its get is complete, and it writes next
+// A shopperState is the state of one thread. It alternates between reads and writes.
+type shopperState struct {
+	reading bool // its get is in flight
+	hasRead bool // its get is complete, and it writes next
 	writing bool // its put or delete is in flight
 	key     string
 	items   []string
 	token   []byte // empty if the get failed: then it adds an item without a context
 }
 
-// busy reports whether the shopper is between the start of its get and the end of its write.
-func (s shopper) busy() bool { return s.looking || s.looked || s.writing }
+// isBusy reports whether the shopper is between the start of its get and the end of its write.
+func (s shopperState) isBusy() bool { return s.reading || s.hasRead || s.writing }
 
-// opened returns the shop with one more cart.
-func (g shop) opened() shop {
+// withNewCart returns the shop with one more cart.
+func (g generatorState) withNewCart() generatorState {
 	g.keys++
-	g.carts = append(slices.Clone(g.carts), basket{key: fmt.Sprintf("%scart%d", g.prefix, g.keys)})
+	g.carts = append(slices.Clone(g.carts), activeCart{key: fmt.Sprintf("%scart%d", g.prefix, g.keys)})
 	return g
 }
 
-// with returns the shop with a new state for a thread.
-func (g shop) with(c harness.GenContext, thread int, s shopper) shop {
-	shoppers := make([]shopper, len(c.All))
+// withShopper returns the shop with a new state for a thread.
+func (g generatorState) withShopper(c harness.GenContext, thread int, s shopperState) generatorState {
+	shoppers := make([]shopperState, len(c.All))
 	copy(shoppers, g.shoppers)
 	shoppers[thread] = s
 	g.shoppers = shoppers
 	return g
 }
 
-func (g shop) shopper(thread int) shopper {
+func (g generatorState) shopper(thread int) shopperState {
 	if thread >= len(g.shoppers) {
-		return shopper{}
+		return shopperState{}
 	}
 	return g.shoppers[thread]
 }
 
-func (g shop) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	if g.locked {
-		holder := slices.IndexFunc(g.shoppers, func(s shopper) bool { return s.busy() })
+		holder := slices.IndexFunc(g.shoppers, func(s shopperState) bool { return s.isBusy() })
 		if holder >= 0 {
 			if process = c.All[holder]; !slices.Contains(c.Free, process) {
 				return harness.Draw{State: harness.Pending}, g
 			}
 		}
 	}
+
 	thread := c.Thread(process)
 	var op harness.Op
 	s := g.shopper(thread)
-	if s.looked && g.rests && g.nothingToDelete(c, s) {
-		s.looked = false // it reads another cart instead
+	if s.hasRead && g.idlesAfterCheckOut && g.hasNothingToDelete(c, s) {
+		s.hasRead = false // it reads another cart instead
 	}
+
 	at := c.Time
-	if s.looked {
-		op, g = g.write(c, s)
-		g = g.with(c, thread, shopper{writing: true})
+	if s.hasRead {
+		op, g = g.nextWrite(c, s)
+		g = g.withShopper(c, thread, shopperState{writing: true})
 	} else {
 		awake := g.carts
-		if g.rests {
-			awake, at = g.awake(c)
+		if g.idlesAfterCheckOut {
+			awake, at = g.availableCarts(c)
 		}
 		op = harness.Op{F: harness.Get, Key: awake[c.Rand.IntN(len(awake))].key}
-		g = g.with(c, thread, shopper{looking: true, key: op.Key})
+		g = g.withShopper(c, thread, shopperState{reading: true, key: op.Key})
 	}
+
 	op.Process = process
 	return harness.Draw{State: harness.Ready, Op: op, At: at}, g
 }
 
-// write returns the write of a shopper that has read a cart. It deletes the cart, removes an item
-// that it saw, or adds a new one.
-func (g shop) write(c harness.GenContext, s shopper) (harness.Op, shop) {
-	if len(s.items) > 0 && !g.set && (g.resting(c, s.key) || g.checksOut(c)) {
-		return harness.Op{F: harness.Delete, Key: s.key, Context: s.token, Action: "check out"},
-			g.rested(c, s.key)
+// nextWrite returns the write of a shopper that has read a cart. It deletes the cart, removes an
+// item that it saw, or adds a new one.
+func (g generatorState) nextWrite(c harness.GenContext, s shopperState) (harness.Op, generatorState) {
+	if len(s.items) > 0 && !g.growOnly && (g.isCartIdle(c, s.key) || g.shouldCheckOut(c)) {
+		return harness.Op{F: harness.Delete, Key: s.key, Context: s.token, Action: "check out"}, g.afterCheckOut(c,
+			s.key)
 	}
+
 	g.values++
 	op := harness.Op{F: harness.Put, Key: s.key, Context: s.token}
 	items := slices.Clone(s.items)
-	if len(items) > 0 && !g.set && c.Rand.IntN(removeOneInto) == 0 {
+	if len(items) > 0 && !g.growOnly && c.Rand.IntN(removeOneIn) == 0 {
 		i := c.Rand.IntN(len(items))
 		op.Action, op.Element = "remove", items[i]
 		items = slices.Delete(items, i, i+1)
@@ -184,42 +191,45 @@ func (g shop) write(c harness.GenContext, s shopper) (harness.Op, shop) {
 		g.elements++
 		op.Action, op.Element = "add", fmt.Sprintf("e%d", g.elements)
 		items = append(items, op.Element)
-		g = g.filled(s.key)
+		g = g.withItemAdded(s.key)
 	}
+
 	op.Value = Value{ID: fmt.Sprintf("v%d", g.values), Items: items}.Encode()
 	return op, g
 }
 
-// filled counts an item that was added, and replaces a cart that is full. Clients that have read
-// the old cart may still write to it.
-func (g shop) filled(key string) shop {
-	i := slices.IndexFunc(g.carts, func(b basket) bool { return b.key == key })
+// withItemAdded counts an item that was added, and replaces a cart that is full. Clients that have
+// read the old cart may still write to it.
+func (g generatorState) withItemAdded(key string) generatorState {
+	i := slices.IndexFunc(g.carts, func(c activeCart) bool { return c.key == key })
 	if i < 0 {
 		return g
 	}
 	g.carts = slices.Clone(g.carts)
-	if g.carts[i].added++; g.carts[i].added < cmp.Or(g.full, elementsMax) {
+	if g.carts[i].added++; g.carts[i].added < cmp.Or(g.itemsPerCart, elementsMax) {
 		return g
 	}
 	g.carts = slices.Delete(g.carts, i, i+1)
-	return g.opened()
+	return g.withNewCart()
 }
 
-func (g shop) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g generatorState) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
 	}
+
 	thread := c.Thread(op.Process)
 	s := g.shopper(thread)
 	switch {
 	case s.writing:
-		return g.with(c, thread, shopper{})
-	case !s.looking:
+		return g.withShopper(c, thread, shopperState{})
+	case !s.reading:
 		return g
 	}
-	s.looking, s.looked = false, true
+
+	s.reading, s.hasRead = false, true
 	if op.Kind == harness.OK {
 		s.items, s.token = Merge(op.Siblings), op.Token
 	}
-	return g.with(c, thread, s)
+	return g.withShopper(c, thread, s)
 }

@@ -16,9 +16,7 @@ func simulate(t *testing.T, seed uint64, faults bool) []harness.Op {
 	return generate(t, Generator, seed, faults)
 }
 
-func generate(t *testing.T, generator func(harness.Setup) harness.Generator, seed uint64,
-	faults bool,
-) []harness.Op {
+func generate(t *testing.T, generator func(harness.Setup) harness.Generator, seed uint64, faults bool) []harness.Op {
 	t.Helper()
 	const threads = 10
 	g := generator(harness.Setup{Concurrency: threads, Seed: seed})
@@ -29,6 +27,7 @@ func generate(t *testing.T, generator func(harness.Setup) harness.Generator, see
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := history.Validate(h); err != nil {
 		t.Fatal(err)
 	}
@@ -59,39 +58,40 @@ func TestEveryPutContinuesItsThreadsLastRead(t *testing.T) {
 			if op.F != harness.Put || op.Kind != harness.Invoke {
 				continue
 			}
+
 			read := last[thread]
 			delete(last, thread)
 			if read.Key != op.Key {
 				t.Fatalf("op %d writes %s, its thread last read %q", op.Index, op.Key, read.Key)
 			}
+
 			want := Merge(read.Siblings)
 			switch {
 			case read.Kind != harness.OK && (len(op.Context) > 0 || op.Action != "add"):
-				t.Fatalf("op %d: %s with context %q after a failed read", op.Index, op.Action,
-					op.Context)
+				t.Fatalf("op %d: %s with context %q after a failed read", op.Index, op.Action, op.Context)
 			case string(op.Context) != string(read.Token):
-				t.Fatalf("op %d sends context %q, its read gave %q", op.Index, op.Context,
-					read.Token)
-			case op.Action == "add" && slices.Contains(want, op.Element), op.Action == "remove" &&
-				!slices.Contains(want, op.Element):
-				t.Fatalf("op %d: %s of %s with %v in the cart", op.Index, op.Action, op.Element,
-					want)
+				t.Fatalf("op %d sends context %q, its read gave %q", op.Index, op.Context, read.Token)
+			case op.Action == "add" && slices.Contains(want, op.Element),
+				op.Action == "remove" && !slices.Contains(want, op.Element):
+				t.Fatalf("op %d: %s of %s with %v in the cart", op.Index, op.Action, op.Element, want)
 			case op.Action == "add":
 				want = append(want, op.Element)
 			default:
 				want = slices.DeleteFunc(want, func(e string) bool { return e == op.Element })
 			}
+
 			slices.Sort(want)
 			if got := decode(t, op.Value).Items; !slices.Equal(got, want) {
 				t.Fatalf("op %d writes %v, want %v", op.Index, got, want)
 			}
+
 			count[op.Action]++
 			if read.Kind != harness.OK {
 				count["blind"]++
 			}
 		}
-		if count["blind"] == 0 || count["remove"] < count["add"]/8 ||
-			count["remove"] > count["add"]/3 {
+
+		if count["blind"] == 0 || count["remove"] < count["add"]/8 || count["remove"] > count["add"]/3 {
 			t.Errorf("seed %d: %v; want some blind adds, and about a fifth of removes", seed, count)
 		}
 	}
@@ -123,6 +123,7 @@ func TestElementsAreAddedOnce(t *testing.T) {
 	if len(added) < 500 {
 		t.Fatalf("only %d elements", len(added))
 	}
+
 	for e, n := range added {
 		if n != 1 {
 			t.Errorf("%s was added %d times", e, n)
@@ -141,6 +142,7 @@ func TestCartsAreRetiredSoThatValuesStaySmall(t *testing.T) {
 			t.Fatalf("op %d writes %d items", op.Index, n)
 		}
 	}
+
 	full := 0
 	for key, n := range adds {
 		if n > elementsMax+10 { // each thread may add one more to a full cart
@@ -150,9 +152,9 @@ func TestCartsAreRetiredSoThatValuesStaySmall(t *testing.T) {
 			full++
 		}
 	}
+
 	if full < 10 || len(adds)-full > cartsAtATime {
-		t.Errorf("%d carts, %d of them full; want many, and all but %d full", len(adds), full,
-			cartsAtATime)
+		t.Errorf("%d carts, %d of them full; want many, and all but %d full", len(adds), full, cartsAtATime)
 	}
 }
 
@@ -166,6 +168,7 @@ func TestSmallCartsAreReplacedEarly(t *testing.T) {
 		}
 		last[op.Key] = i
 	}
+
 	full, alone := 0, 0
 	for key, n := range adds {
 		if n > smallMax+10 { // each thread may add one more to a full cart
@@ -178,13 +181,13 @@ func TestSmallCartsAreReplacedEarly(t *testing.T) {
 			}
 		}
 	}
+
 	usual := map[string]bool{}
 	for _, op := range gentest.Invocations(simulate(t, 1, false)) {
 		usual[op.Key] = true
 	}
 	if len(adds) < 3*len(usual) || len(adds)-full > cartsAtATime || alone < full*8/10 {
-		t.Errorf("%d small carts, %d usual ones; %d full, %d of them left alone", len(adds),
-			len(usual), full, alone)
+		t.Errorf("%d small carts, %d usual ones; %d full, %d of them left alone", len(adds), len(usual), full, alone)
 	}
 }
 
@@ -197,8 +200,7 @@ func itemsOfPut(op harness.Op) []string {
 }
 
 func TestGeneratorIsAFunctionOfItsSeed(t *testing.T) {
-	a, b, other := fmt.Sprint(simulate(t, 3, true)), fmt.Sprint(simulate(t, 3, true)),
-		fmt.Sprint(simulate(t, 4, true))
+	a, b, other := fmt.Sprint(simulate(t, 3, true)), fmt.Sprint(simulate(t, 3, true)), fmt.Sprint(simulate(t, 4, true))
 	if a != b {
 		t.Error("one seed gave two histories")
 	}
@@ -216,6 +218,7 @@ func TestMergeIsTheUnionOfLiveSiblings(t *testing.T) {
 		{Value: "not ours"},
 		{Value: value()},
 	})
+
 	if want := []string{"eggs", "flour", "milk"}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
@@ -236,24 +239,22 @@ func TestLockedSetHasOneClientAtATime(t *testing.T) {
 		switch {
 		case op.Kind == harness.Invoke && op.F == harness.Get:
 			if holder != -1 {
-				t.Fatalf("op %d: thread %d reads while thread %d holds the lock", op.Index, thread,
-					holder)
+				t.Fatalf("op %d: thread %d reads while thread %d holds the lock", op.Index, thread, holder)
 			}
 			holder = thread
 		case holder != thread:
-			t.Fatalf("op %d: thread %d does a %s while thread %d holds the lock", op.Index, thread,
-				op.F, holder)
+			t.Fatalf("op %d: thread %d does a %s while thread %d holds the lock", op.Index, thread, op.F, holder)
 		case op.F == harness.Put && op.Kind != harness.Invoke:
 			holder = -1
 		}
 	}
 }
 
-func TestASetIsOneKeyThatOnlyGrows(t *testing.T) {
+func TestSetIsOneKeyThatOnlyGrows(t *testing.T) {
 	adds := 0
 	for _, op := range generate(t, setGenerator("", false), 3, true) {
 		if op.Key != "cart1" || op.Action == "remove" {
-			t.Fatalf("op %d: %s %s of %s", op.Index, op.F, op.Action, op.Key)
+			t.Fatalf("op %d: %s %s of %s, want only cart1, and no removal", op.Index, op.F, op.Action, op.Key)
 		}
 		if op.Kind == harness.Invoke && op.Action == "add" {
 			adds++
@@ -281,7 +282,7 @@ func TestSetIsReplacedSoonerWithManyClients(t *testing.T) {
 }
 
 // A check-out uses the context of its thread's last get, and never deletes an empty cart.
-func TestACheckOutDeletesWhatItsThreadSaw(t *testing.T) {
+func TestCheckOutDeletesWhatItsThreadSaw(t *testing.T) {
 	checkOuts := 0
 	for seed := range uint64(5) {
 		seen := map[int]harness.Op{} // the last get that ended, by thread
@@ -294,12 +295,12 @@ func TestACheckOutDeletesWhatItsThreadSaw(t *testing.T) {
 				checkOuts++
 				if got := seen[thread]; got.Kind != harness.OK || got.Key != op.Key ||
 					string(got.Token) != string(op.Context) || len(Merge(got.Siblings)) == 0 {
-					t.Errorf("op %d deletes %s with %q after %+v", op.Index, op.Key, op.Context,
-						got)
+					t.Errorf("op %d deletes %s with %q after %+v", op.Index, op.Key, op.Context, got)
 				}
 			}
 		}
 	}
+
 	if checkOuts < 20 {
 		t.Errorf("only %d check-outs", checkOuts)
 	}

@@ -12,11 +12,11 @@ import (
 // Replay repeats the steps of an earlier run. As in [Generator], a put continues from what its
 // thread has read of the cart since its last write there. Without such a read it has no context.
 func Replay(s harness.Setup, steps []harness.Step) harness.Generator {
-	return generator.Replay(steps, s.Time, memory{})
+	return generator.Replay(steps, s.Time, lastReads{})
 }
 
-// A place is a cart and the thread that uses it.
-type place struct {
+// A threadKey is a cart and the thread that uses it.
+type threadKey struct {
 	thread int
 	key    string
 }
@@ -27,22 +27,24 @@ type readResult struct {
 	token []byte
 }
 
-// memory has the reads after which the thread has not written yet. It is immutable: the map is
+// lastReads has the reads after which the thread has not written yet. It is immutable: the map is
 // copied before it changes.
-type memory map[place]readResult
+type lastReads map[threadKey]readResult
 
 // Fill skips steps that are impossible in the new run: removing an item that the thread does not
 // see, and deleting an empty cart.
-func (m memory) Fill(thread int, s harness.Step) (harness.Op, bool) {
+func (r lastReads) Fill(thread int, s harness.Step) (harness.Op, bool) {
 	op := harness.Op{F: s.F, Key: s.Key, Action: s.Action, Element: s.Element}
 	if s.F == harness.Get {
 		return op, true
 	}
-	seen := m[place{thread, s.Key}]
+
+	seen := r[threadKey{thread, s.Key}]
 	if s.F == harness.Delete {
 		op.Context = seen.token
 		return op, len(seen.items) > 0
 	}
+
 	items := slices.Clone(seen.items)
 	if s.Action == "remove" {
 		i := slices.Index(items, s.Element)
@@ -53,21 +55,22 @@ func (m memory) Fill(thread int, s harness.Step) (harness.Op, bool) {
 	} else {
 		items = append(items, s.Element)
 	}
+
 	op.Context = seen.token
 	op.Value = Value{ID: fmt.Sprintf("v%d", s.Put), Items: items}.Encode()
 	return op, true
 }
 
 // Saw remembers the result of a get, and forgets it after the thread's next operation on the cart.
-func (m memory) Saw(thread int, op harness.Op) generator.Memory {
+func (r lastReads) Saw(thread int, op harness.Op) generator.Memory {
 	if op.Kind == harness.Invoke {
-		return m
+		return r
 	}
-	m = maps.Clone(m)
-	at := place{thread, op.Key}
-	delete(m, at)
+	r = maps.Clone(r)
+	at := threadKey{thread, op.Key}
+	delete(r, at)
 	if op.F == harness.Get && op.Kind == harness.OK {
-		m[at] = readResult{Merge(op.Siblings), op.Token}
+		r[at] = readResult{Merge(op.Siblings), op.Token}
 	}
-	return m
+	return r
 }

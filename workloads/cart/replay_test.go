@@ -51,14 +51,12 @@ func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 	all := harness.StepsOf(simulate(t, 1, true), 10)
 	for seed := range uint64(5) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool {
-			return r.IntN(3) == 0
-		})
-		last := map[place]harness.Op{}
+		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool { return r.IntN(3) == 0 })
+		last := map[threadKey]harness.Op{}
 		blind, values := 0, map[string]bool{}
 		h := replay(t, steps, seed)
 		for _, op := range h {
-			at := place{op.Process % 10, op.Key}
+			at := threadKey{op.Process % 10, op.Key}
 			switch {
 			case op.Kind != harness.Invoke:
 				delete(last, at)
@@ -81,17 +79,17 @@ func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 				values[v.ID] = true
 				if want := (Value{ID: v.ID, Items: items}).Encode(); op.Value != want ||
 					string(op.Context) != string(last[at].Token) {
-					t.Fatalf("op %d writes %s with context %q, want %s with %q", op.Index, op.Value,
-						op.Context, want, last[at].Token)
+					t.Fatalf("op %d writes %s with context %q, want %s with %q",
+						op.Index, op.Value, op.Context, want, last[at].Token)
 				}
 				if len(op.Context) == 0 {
 					blind++
 				}
 			}
 		}
+
 		if len(values) < 300 || blind < len(values)/20 {
-			t.Errorf("seed %d: %d puts, %d of them blind; want many and some", seed, len(values),
-				blind)
+			t.Errorf("seed %d: %d puts, %d of them blind; want many and some", seed, len(values), blind)
 		}
 	}
 }

@@ -29,8 +29,9 @@ func Presets() []harness.Workload {
 		Replay:      Replay,
 		Checkers:    checkers(checker.Claims{Mode: checker.Sloppy}),
 		IfCollected: checkers(checker.Claims{Mode: checker.Sloppy, Collects: true}),
-		Events:      events(),
+		Events:      requiredEvents(),
 	}
+
 	uncompared := checkers(checker.Claims{Mode: checker.Sloppy, Uncompared: true})
 	hinted, collected := checker.Hinted(), checker.TombstoneCollected()
 	return workload.Presets(cart, []harness.Workload{
@@ -77,7 +78,7 @@ func Presets() []harness.Workload {
 			Read:      harness.ReadOptions{R: 1},
 			Write:     harness.WriteOptions{W: 1},
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintRate: lateRate},
-			Generator: smallGenerator,
+			Generator: smallCartGenerator,
 			Checkers:  uncompared,
 		},
 		// Routing in the client should save a hop (section 6.4 of the paper).
@@ -109,18 +110,16 @@ func Presets() []harness.Workload {
 			Name:      "cart-deleted",
 			Doc:       "carts deleted as a whole and written again while tombstones are collected: deleted data stays deleted",
 			Store:     harness.StoreOptions{TombstoneInterval: collectEvery},
-			Generator: deleting(keepAfter),
+			Generator: deletingGenerator(keepAfter),
 			Checkers:  cart.IfCollected,
-			Events: []harness.Event{
-				hinted, collected, checker.SiblingsMerged(), checker.WrittenAfterCollection(),
-			},
+			Events:    []harness.Event{hinted, collected, checker.SiblingsMerged(), checker.WrittenAfterCollection()},
 		},
 		// An owner that was unreachable learns of a delete only by anti-entropy.
 		{
 			Name:      "cart-deleted-full",
 			Doc:       "the same without hints: a tombstone is kept until every owner has it",
 			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintBytes: 1},
-			Generator: deleting(0),
+			Generator: deletingGenerator(0),
 			Checkers:  cart.IfCollected,
 			Events:    []harness.Event{collected},
 		},
@@ -129,7 +128,7 @@ func Presets() []harness.Workload {
 			Name:      "cart-deleted-late",
 			Doc:       "the same with slow hinted handoff: a tombstone is kept until older hints are delivered",
 			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintRate: lateRate},
-			Generator: deleting(0),
+			Generator: deletingGenerator(0),
 			Checkers:  cart.IfCollected,
 			Events:    []harness.Event{hinted, collected},
 		},
@@ -137,13 +136,13 @@ func Presets() []harness.Workload {
 			Name:      "cart-lww",
 			Doc:       "the cart with last-write-wins: expected to lose acknowledged adds",
 			Control:   true,
-			Generator: inBucket("lww/"),
+			Generator: bucketGenerator("lww/"),
 			Events:    []harness.Event{hinted},
 		},
 		{
 			Name:        "cart-lww-held",
 			Doc:         "the cart with last-write-wins, checked only for convergence: replicas agree on a winner",
-			Generator:   inBucket("lww/"),
+			Generator:   bucketGenerator("lww/"),
 			Checkers:    lastWriteCheckers(false),
 			IfCollected: lastWriteCheckers(true),
 			Events:      []harness.Event{hinted},
@@ -169,23 +168,23 @@ func lastWriteCheckers(collects bool) []harness.Checker {
 	)...)
 }
 
-// events returns the required events. A run without them is unknown.
-func events() []harness.Event {
+// requiredEvents returns the required events. A run without them is unknown.
+func requiredEvents() []harness.Event {
 	minority := checker.MinorityAck()
 	possible := minority.Needs
-	minority.Needs = func(p harness.Plan) bool { return possible(p) && splits(p) }
+	minority.Needs = func(p harness.Plan) bool { return possible(p) && hasWritableMinority(p) }
 	return []harness.Event{checker.Hinted(), checker.SiblingsMerged(), minority, checker.CutOff()}
 }
 
-// usualW is the write quorum to assume if the plan does not set W. The plan does not know the
+// defaultW is the write quorum to assume if the plan does not set W. The plan does not know the
 // store's default; Dynamo's usual W is 2 (section 6 of the paper).
-const usualW = 2
+const defaultW = 2
 
-// splits reports whether a partition in the plan leaves enough nodes on its smaller side to
-// acknowledge a write.
-func splits(p harness.Plan) bool {
+// hasWritableMinority reports whether a partition in the plan leaves enough nodes on its smaller
+// side to acknowledge a write.
+func hasWritableMinority(p harness.Plan) bool {
 	return slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
 		return f.Kind == "partition" && (f.Name == "halves" || f.Name == "minority") &&
-			len(f.Nodes) >= cmp.Or(p.Write.W, usualW)
+			len(f.Nodes) >= cmp.Or(p.Write.W, defaultW)
 	})
 }
