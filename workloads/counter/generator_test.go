@@ -59,37 +59,42 @@ func checkPuts(t *testing.T, h []harness.Op) (counts map[string]int) {
 		process int
 		key     string
 	}
+
 	counts = map[string]int{}
-	last, acked, values := map[place]harness.Op{}, map[own]account{}, map[string]bool{}
+	last, acked, values := map[threadKey]harness.Op{}, map[own]sessionCounts{}, map[string]bool{}
 	names := map[string]int{} // the process behind a session's name
 	for _, op := range h {
-		at := place{op.Process % threads, op.Key}
+		at := threadKey{op.Process % threads, op.Key}
 		mine := own{op.Process, op.Key}
 		if op.Kind != harness.Invoke {
 			delete(last, at)
 			if op.F == harness.Get && op.Kind == harness.OK {
 				last[at] = op
 			} else if op.F == harness.Put && op.Kind == harness.OK {
-				acked[mine] = acked[mine].after(op.Action)
+				acked[mine] = acked[mine].withAction(op.Action)
 			}
 			continue
 		}
+
 		if op.F != harness.Put {
 			continue
 		}
+
 		read, v := last[at], decode(t, op.Value)
-		want, account := Merge(read.Siblings), acked[mine].after(op.Action)
+		want, account := Merge(read.Siblings), acked[mine].withAction(op.Action)
 		name := ""
-		for who := range greater(v.Up, v.Down) {
+		for who := range maxByKey(v.Up, v.Down) {
 			if v.Up[who] == account.up && v.Down[who] == account.down &&
 				(want.Up[who] < account.up || want.Down[who] < account.down) {
 				name = who
 			}
 		}
+
 		if p, known := names[name]; name == "" || known && p != op.Process {
 			t.Fatalf("op %d of process %d writes %s after reading %+v; its session has counted %+v",
 				op.Index, op.Process, op.Value, want, account)
 		}
+
 		names[name] = op.Process
 		for _, side := range []struct {
 			of map[string]int
@@ -99,17 +104,20 @@ func checkPuts(t *testing.T, h []harness.Op) (counts map[string]int) {
 				side.of[name] = side.n
 			}
 		}
+
 		if (Value{ID: v.ID, Sums: want}).Encode() != op.Value ||
 			string(op.Context) != string(read.Token) || values[v.ID] {
-			t.Fatalf("op %d writes %s with context %q after reading %+v with %q", op.Index,
-				op.Value, op.Context, want, read.Token)
+			t.Fatalf("op %d writes %s with context %q after reading %+v with %q",
+				op.Index, op.Value, op.Context, want, read.Token)
 		}
+
 		values[v.ID] = true
 		counts[op.Action]++
 		if len(op.Context) == 0 && read.Kind != harness.OK {
 			counts["blind"]++
 		}
 	}
+
 	counts["sessions"] = len(names)
 	return counts
 }
@@ -118,8 +126,7 @@ func TestEveryPutAddsOneToWhatItsSessionKnows(t *testing.T) {
 	for seed := range uint64(5) {
 		n := checkPuts(t, simulate(t, seed, true))
 		if n["blind"] == 0 || n["sessions"] <= threads ||
-			n[checker.Decrement] < n[checker.Increment]/6 ||
-			n[checker.Decrement] > n[checker.Increment]/2 {
+			n[checker.Decrement] < n[checker.Increment]/6 || n[checker.Decrement] > n[checker.Increment]/2 {
 			t.Errorf("seed %d: %v; want blind puts, ended sessions, and about a quarter that counts down", seed, n)
 		}
 	}
@@ -130,12 +137,11 @@ func TestCountersOnACorrectStoreAreRight(t *testing.T) {
 	for seed := range uint64(10) {
 		h := simulate(t, seed, true)
 		for _, mode := range []checker.Mode{checker.Strict, checker.Sloppy} {
-			f := checker.Under(checker.Claims{Mode: mode}, checker.Counter())[0].Check(t.Context(),
-				h)
+			f := checker.Under(checker.Claims{Mode: mode}, checker.Counter())[0].Check(t.Context(), h)
 			// The history has no final reads, so the checker cannot rule out lost increments.
-			if f.Verdict != harness.Unknown || f.Figures["reads"] < 500 ||
-				f.Figures["unjudged"] > 0 {
-				t.Errorf("seed %d, %s: %s: %s, %v", seed, mode, f.Verdict, f.Summary, f.Figures)
+			if f.Verdict != harness.Unknown || f.Figures["reads"] < 500 || f.Figures["unjudged"] > 0 {
+				t.Errorf("seed %d, %s: %s: %s, %v; want unknown, with at least 500 reads and none unchecked",
+					seed, mode, f.Verdict, f.Summary, f.Figures)
 			}
 		}
 	}
@@ -157,8 +163,7 @@ func TestCountersAreRetired(t *testing.T) {
 }
 
 func TestGeneratorIsAFunctionOfItsSeed(t *testing.T) {
-	a, b, other := fmt.Sprint(simulate(t, 3, true)), fmt.Sprint(simulate(t, 3, true)),
-		fmt.Sprint(simulate(t, 4, true))
+	a, b, other := fmt.Sprint(simulate(t, 3, true)), fmt.Sprint(simulate(t, 3, true)), fmt.Sprint(simulate(t, 4, true))
 	if a != b {
 		t.Error("one seed gave two histories")
 	}
@@ -182,11 +187,8 @@ func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 	all := harness.StepsOf(simulate(t, 1, true), threads)
 	for seed := range uint64(5) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool {
-			return r.IntN(3) == 0
-		})
-		if n := checkPuts(t, replay(t, steps, seed)); n["blind"] < 50 ||
-			n[checker.Increment] < 300 {
+		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool { return r.IntN(3) == 0 })
+		if n := checkPuts(t, replay(t, steps, seed)); n["blind"] < 50 || n[checker.Increment] < 300 {
 			t.Errorf("seed %d: %v; want many puts, some of them blind", seed, n)
 		}
 	}
@@ -202,6 +204,7 @@ func TestMergeTakesTheGreatestSumOfEachSession(t *testing.T) {
 		{Tombstone: true},
 		{Value: "not ours"},
 	})
+
 	if want := (Sums{
 		Up:   map[string]int{"s1": 3, "s2": 1, "s3": 4},
 		Down: map[string]int{"s2": 2},

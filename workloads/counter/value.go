@@ -38,17 +38,17 @@ func Merge(siblings []harness.Sibling) Sums {
 		if sib.Tombstone || json.Unmarshal([]byte(sib.Value), &v) != nil {
 			continue
 		}
-		s = s.join(v.Sums)
+		s = s.mergeMax(v.Sums)
 	}
 	return s
 }
 
-// join returns the greater sum of each session. It does not change its arguments.
-func (s Sums) join(o Sums) Sums {
-	return Sums{Up: greater(s.Up, o.Up), Down: greater(s.Down, o.Down)}
+// mergeMax returns the greater sum of each session. It does not change its arguments.
+func (s Sums) mergeMax(o Sums) Sums {
+	return Sums{Up: maxByKey(s.Up, o.Up), Down: maxByKey(s.Down, o.Down)}
 }
 
-func greater(a, b map[string]int) map[string]int {
+func maxByKey(a, b map[string]int) map[string]int {
 	out := maps.Clone(a)
 	if out == nil {
 		out = map[string]int{}

@@ -31,7 +31,7 @@ func Presets() []harness.Workload {
 			Name:      "counter-lww",
 			Doc:       "the counter with last-write-wins: expected to lose acknowledged increments",
 			Control:   true,
-			Generator: inBucket("lww/"),
+			Generator: bucketGenerator("lww/"),
 			Events:    []harness.Event{checker.Hinted()},
 		},
 	})
