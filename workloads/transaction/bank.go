@@ -22,11 +22,13 @@ import (
 // Bank is the workload whose transactions move money between accounts. A missing account holds 0
 // and accounts may be overdrawn, so a store needs no preparation.
 var Bank = workload.Definition{
-	Name: "bank", Things: "bank accounts",
+	Name:         "bank",
+	Things:       "bank accounts",
 	Doc:          "transfers between accounts must keep the total constant",
-	Transactions: true, Clients: defaultClients,
+	Transactions: true,
+	Clients:      defaultClients,
 	For: func(t harness.Terms) (p workload.Parts, err error) {
-		p.Generator = staggered(generator.Func(drawBankOp))
+		p.Generator = withRateLimit(generator.Func(drawBankOp))
 		p.FinalRead = func(string) harness.Op { return readAccounts }
 		p.Invariant = "the bank invariants"
 		p.Checkers = []harness.Checker{
@@ -35,11 +37,11 @@ var Bank = workload.Definition{
 		}
 		if t.Promise != harness.StrictSerializable {
 			p.Unsettled = func(_ context.Context, h []harness.Op) []string {
-				l := ledgerOf(h)
-				return slices.DeleteFunc(slices.Clone(accounts), l.settled)
+				b := computeBalanceBounds(h)
+				return slices.DeleteFunc(slices.Clone(accounts), b.isSettled)
 			}
 		}
-		return p, needs(t, isolation.BankModels(), txn.Transfer, txn.Balances)
+		return p, checkRequirements(t, isolation.BankModels(), txn.Transfer, txn.Balances)
 	},
 }
 
@@ -57,64 +59,64 @@ func drawBankOp(c harness.GenContext, _ int) harness.Op {
 	order := c.Rand.Perm(len(accounts))
 	return harness.Op{
 		F: txn.Transfer, Keys: []string{accounts[order[0]], accounts[order[1]]},
-		Args: encode(txn.Amount{Amount: 1 + c.Rand.Int64N(amountMax)}),
+		Args: mustMarshal(txn.Amount{Amount: 1 + c.Rand.Int64N(amountMax)}),
 	}
 }
 
-// A ledger has the range of each account's possible final balance, and the final reads.
-type ledger struct {
+// A balanceBounds has the range of each account's possible final balance, and the final reads.
+type balanceBounds struct {
 	low, high map[string]int64 // indeterminate transfers make the bounds differ
 	transfers int              // the number of acknowledged transfers
 	// the last final read of each account through each node
 	finals map[string]map[harness.NodeID]harness.Op
 }
 
-func ledgerOf(h []harness.Op) ledger {
-	l := ledger{
+func computeBalanceBounds(h []harness.Op) balanceBounds {
+	b := balanceBounds{
 		low: make(map[string]int64), high: make(map[string]int64),
 		finals: make(map[string]map[harness.NodeID]harness.Op),
 	}
+
 	for _, p := range history.Pairs(h) {
 		op := h[max(p.Invoke, p.Completion)]
 		var args txn.Amount
 		switch {
 		case op.F == harness.ReplicaRead:
-			if l.finals[op.Key] == nil {
-				l.finals[op.Key] = make(map[harness.NodeID]harness.Op)
+			if b.finals[op.Key] == nil {
+				b.finals[op.Key] = make(map[harness.NodeID]harness.Op)
 			}
-			l.finals[op.Key][op.Node] = op
-		case op.F != txn.Transfer, op.Kind == harness.Fail, len(op.Keys) != 2,
-			json.Unmarshal(op.Args, &args) != nil:
+			b.finals[op.Key][op.Node] = op
+		case op.F != txn.Transfer, op.Kind == harness.Fail, len(op.Keys) != 2, json.Unmarshal(op.Args, &args) != nil:
 		case op.Kind == harness.OK:
-			l.transfers++
-			l.high[op.Keys[0]] -= args.Amount
-			l.low[op.Keys[1]] += args.Amount
+			b.transfers++
+			b.high[op.Keys[0]] -= args.Amount
+			b.low[op.Keys[1]] += args.Amount
 			fallthrough
 		default:
-			l.low[op.Keys[0]] -= args.Amount
-			l.high[op.Keys[1]] += args.Amount
+			b.low[op.Keys[0]] -= args.Amount
+			b.high[op.Keys[1]] += args.Amount
 		}
 	}
-	return l
+	return b
 }
 
-// balance returns the balance of a final read's own account.
-func balance(read harness.Op) (held int64, ok bool) {
+// parseBalance returns the balance of a final read's own account.
+func parseBalance(read harness.Op) (held int64, ok bool) {
 	var all []int64
 	i := slices.Index(read.Keys, read.Key)
-	if read.Kind != harness.OK || json.Unmarshal(read.Result, &all) != nil || i < 0 ||
-		i >= len(all) {
+	if read.Kind != harness.OK || json.Unmarshal(read.Result, &all) != nil || i < 0 || i >= len(all) {
 		return 0, false
 	}
 	return all[i], true
 }
 
-// shown returns the balances that the nodes show of an account, and how many of them are wrong.
-func (l ledger) shown(account string) (held map[harness.NodeID]int64, wrong int) {
+// finalBalances returns the balances that the nodes show of an account, and how many of them are
+// wrong.
+func (bb balanceBounds) finalBalances(account string) (held map[harness.NodeID]int64, wrong int) {
 	held = make(map[harness.NodeID]int64)
-	for n, read := range l.finals[account] {
-		if b, ok := balance(read); ok {
-			if held[n] = b; b < l.low[account] || b > l.high[account] {
+	for n, read := range bb.finals[account] {
+		if b, ok := parseBalance(read); ok {
+			if held[n] = b; b < bb.low[account] || b > bb.high[account] {
 				wrong++
 			}
 		}
@@ -122,45 +124,46 @@ func (l ledger) shown(account string) (held map[harness.NodeID]int64, wrong int)
 	return held, wrong
 }
 
-func (l ledger) settled(account string) bool {
-	held, wrong := l.shown(account)
-	return wrong == 0 && len(held) == len(l.finals[account])
+func (bb balanceBounds) isSettled(account string) bool {
+	held, wrong := bb.finalBalances(account)
+	return wrong == 0 && len(held) == len(bb.finals[account])
 }
 
 // checkFinalBalances finds whole transfers that were lost or applied twice. These leave the total
 // unchanged, so the bank's checker cannot see them.
 func checkFinalBalances(_ context.Context, h []harness.Op) harness.Finding {
-	l := ledgerOf(h)
+	b := computeBalanceBounds(h)
 	found := finding.Collect(finding.Terms{}, isolation.WrongBalance, replica.StaleReplica)
 	for _, account := range accounts {
-		held, wrong := l.shown(account)
+		held, wrong := b.finalBalances(account)
 		if wrong == 0 {
 			continue
 		}
+
 		kind := isolation.WrongBalance
 		if wrong < len(held) {
 			kind = replica.StaleReplica
 		}
+
 		found.Add(kind, 0, func() harness.Anomaly {
-			want := fmt.Sprint(l.low[account])
-			if l.high[account] != l.low[account] {
-				want = fmt.Sprintf("between %d and %d", l.low[account], l.high[account])
+			want := fmt.Sprint(b.low[account])
+			if b.high[account] != b.low[account] {
+				want = fmt.Sprintf("between %d and %d", b.low[account], b.high[account])
 			}
 			a := harness.Anomaly{Key: account, Story: []string{fmt.Sprintf(
 				"By its transfers, account %s must hold %s in the end.", account, want)}}
 			for _, n := range slices.Sorted(maps.Keys(held)) {
-				a.Ops = append(a.Ops, l.finals[account][n].Index)
+				a.Ops = append(a.Ops, b.finals[account][n].Index)
 				a.Story = append(a.Story, fmt.Sprintf("%s shows %d.", n, held[n]))
 			}
 			return a
 		})
 	}
+
 	var doubts []string
-	if l.transfers == 0 {
+	if b.transfers == 0 {
 		doubts = append(doubts, "no transfer was acknowledged")
 	}
-	checked := fmt.Sprintf("%d accounts after %s", len(accounts),
-		story.Count(l.transfers, "transfer", "transfers"))
-	return found.Among(l.transfers).Finding(checked, doubts,
-		map[string]float64{"transfers": float64(l.transfers)})
+	checked := fmt.Sprintf("%d accounts after %s", len(accounts), story.Count(b.transfers, "transfer", "transfers"))
+	return found.Among(b.transfers).Finding(checked, doubts, map[string]float64{"transfers": float64(b.transfers)})
 }

@@ -12,50 +12,50 @@ import (
 	"cartwheel/internal/workload/txn"
 )
 
-// finalState checks the final reads of a history of transactions with the checkers for single keys.
-type finalState struct{ property.FinalState }
+// finalStateChecker checks the final reads of a history of transactions with the checkers for
+// single keys.
+type finalStateChecker struct{ property.FinalState }
 
-func newFinalState(registers bool) finalState {
+func newFinalStateChecker(registers bool) finalStateChecker {
 	if registers {
-		return finalState{property.FinalState{Type: property.Register}}
+		return finalStateChecker{property.FinalState{Type: property.Register}}
 	}
-	return finalState{property.FinalState{Type: property.List}}
+	return finalStateChecker{property.FinalState{Type: property.List}}
 }
 
-func (f finalState) checkers() []harness.Checker {
+func (f finalStateChecker) checkers() []harness.Checker {
 	onKeys := func(name string, c harness.Checker) harness.Checker {
-		return property.Verifies(finding.NewChecker(name,
-			func(ctx context.Context, h []harness.Op) harness.Finding {
-				return c.Check(ctx, f.singleKeys(h))
-			}))
+		return property.Verifies(finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
+			return c.Check(ctx, f.toSingleKeyOps(h))
+		}))
 	}
 	return []harness.Checker{onKeys("lasting", f.Lost()), onKeys("convergence", f.Convergence())}
 }
 
-func (f finalState) unsettled(ctx context.Context, h []harness.Op) []string {
-	return f.Unsettled(ctx, f.singleKeys(h))
+func (f finalStateChecker) unsettledKeys(ctx context.Context, h []harness.Op) []string {
+	return f.Unsettled(ctx, f.toSingleKeyOps(h))
 }
 
-// singleKeys turns each write of a transaction into an operation of its own, and converts the
+// toSingleKeyOps turns each write of a transaction into an operation of its own, and converts the
 // result of each final read to the form of a get.
-func (f finalState) singleKeys(h []harness.Op) (ops []harness.Op) {
+func (f finalStateChecker) toSingleKeyOps(h []harness.Op) (ops []harness.Op) {
 	for _, p := range history.Pairs(h) {
 		inv, done := h[p.Invoke], h[max(p.Invoke, p.Completion)]
 		if p.Completion < 0 {
 			done.Kind = harness.Info
 		}
+
 		var steps []txn.MicroOp // the isolation checker reports malformed steps
 		switch {
 		case inv.F == harness.ReplicaRead:
-			if json.Unmarshal(done.Result, &steps) == nil && len(steps) == 1 &&
-				steps[0].Value != nil {
-				done.Siblings = []harness.Sibling{{Value: f.text(steps[0].Value)}}
+			if json.Unmarshal(done.Result, &steps) == nil && len(steps) == 1 && steps[0].Value != nil {
+				done.Siblings = []harness.Sibling{{Value: f.toGetValue(steps[0].Value)}}
 			}
 			ops = append(ops, inv, done)
 		case inv.F == txn.Txn && json.Unmarshal(inv.Args, &steps) == nil:
 			for _, s := range steps {
 				if s.F != txn.Read {
-					ops = append(ops, write(inv, s), write(done, s))
+					ops = append(ops, toWriteOp(inv, s), toWriteOp(done, s))
 				}
 			}
 		}
@@ -63,30 +63,30 @@ func (f finalState) singleKeys(h []harness.Op) (ops []harness.Op) {
 	return ops
 }
 
-func write(line harness.Op, s txn.MicroOp) harness.Op {
+func toWriteOp(line harness.Op, s txn.MicroOp) harness.Op {
 	line.Key, line.Keys, line.Args, line.Result = s.Key, nil, nil, nil
 	if s.F == txn.Append {
-		line.F, line.Element = harness.Append, scalar(s.Value)
+		line.F, line.Element = harness.Append, normalizeScalar(s.Value)
 	} else {
-		line.F, line.Value = harness.Put, scalar(s.Value)
+		line.F, line.Value = harness.Put, normalizeScalar(s.Value)
 	}
 	return line
 }
 
-// text converts the JSON value of a read to the value that a get would return.
-func (f finalState) text(value json.RawMessage) string {
+// toGetValue converts the JSON value of a read to the value that a get would return.
+func (f finalStateChecker) toGetValue(value json.RawMessage) string {
 	var elements []json.RawMessage
 	if f.Type == property.Register || json.Unmarshal(value, &elements) != nil {
-		return scalar(value)
+		return normalizeScalar(value)
 	}
 	items := make([]string, len(elements))
 	for i, e := range elements {
-		items[i] = scalar(e)
+		items[i] = normalizeScalar(e)
 	}
-	return string(encode(map[string][]string{"items": items}))
+	return string(mustMarshal(map[string][]string{"items": items}))
 }
 
-// scalar returns 5 for all of 5, "5" and 5.0.
-func scalar(value json.RawMessage) string {
+// normalizeScalar returns 5 for all of 5, "5" and 5.0.
+func normalizeScalar(value json.RawMessage) string {
 	return strings.TrimSuffix(strings.Trim(string(value), `"`), ".0")
 }

@@ -40,11 +40,12 @@ func (g txnGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generato
 			continue
 		}
 		k.writes++
-		if steps[i].F, steps[i].Value = txn.Append, encode(k.writes); g.registers {
+		if steps[i].F, steps[i].Value = txn.Append, mustMarshal(k.writes); g.registers {
 			steps[i].F = txn.Write
 		}
 	}
-	op := operation(steps)
+
+	op := newTxnOp(steps)
 	op.Process = c.Free[c.Rand.IntN(len(c.Free))]
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
@@ -66,8 +67,8 @@ func (g txnGenerator) Update(_ harness.GenContext, op harness.Op) harness.Genera
 	return g
 }
 
-func operation(steps []txn.MicroOp) harness.Op {
-	op := harness.Op{F: txn.Txn, Args: encode(steps), ReadOnly: true}
+func newTxnOp(steps []txn.MicroOp) harness.Op {
+	op := harness.Op{F: txn.Txn, Args: mustMarshal(steps), ReadOnly: true}
 	for _, s := range steps {
 		op.ReadOnly = op.ReadOnly && s.F == txn.Read
 		if !slices.Contains(op.Keys, s.Key) {

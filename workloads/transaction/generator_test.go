@@ -29,6 +29,7 @@ func TestWritesAreUniqueAndOnlyCommittedOnesUseUpKeys(t *testing.T) {
 			draw.Op.Kind = outcome
 			g = next.Update(c, draw.Op)
 		}
+
 		if keys := g.(txnGenerator).keys; (keys == activeKeys) != (outcome == harness.Fail) {
 			t.Errorf("%d keys after transactions that were all %s", keys, outcome)
 		}

@@ -9,36 +9,41 @@ import (
 	"cartwheel/internal/workload/txn"
 )
 
-// A prefixer is the prefix that the keys of a run have in the store. Targets add it to Op.Keys, but
-// not to the keys within Op.Args.
-type prefixer string
+// A keyPrefix is the prefix that the keys of a run have in the store. Targets add it to Op.Keys,
+// but not to the keys within Op.Args.
+type keyPrefix string
 
 // invoke performs a transaction. If the result does not repeat its steps, the outcome is unknown.
-func (p prefixer) invoke(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
+func (p keyPrefix) invoke(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 	var steps []txn.MicroOp
 	if err := json.Unmarshal(op.Args, &steps); err != nil {
 		return harness.Complete(op, harness.NotDone(err))
 	}
+
 	sent := slices.Clone(steps)
 	for i := range sent {
 		sent[i].Key = string(p) + sent[i].Key
 	}
+
 	request := op
-	request.Args = encode(sent)
+	request.Args = mustMarshal(sent)
 	done := harness.Perform(ctx, c, request, harness.ReadOptions{}, harness.WriteOptions{})
 	result := done.Result
 	if done.Args, done.Result = op.Args, nil; done.Kind != harness.OK {
 		return done
 	}
+
 	got, err := txn.ParseResult(sent, result)
 	if err != nil {
 		return harness.Complete(done, err)
 	}
+
 	for i := range steps {
 		if steps[i].F == txn.Read {
 			steps[i].Value = got[i].Value
 		}
 	}
-	done.Result = encode(steps)
+
+	done.Result = mustMarshal(steps)
 	return done
 }

@@ -22,41 +22,43 @@ const (
 
 // ListAppend is the workload whose transactions read lists and append to them.
 var ListAppend = workload.Definition{
-	Name: "txn-list-append", Things: "transactions on lists",
+	Name:         "txn-list-append",
+	Things:       "transactions on lists",
 	Doc:          "transactions read and append to several lists; finds the most anomalies",
-	Transactions: true, Clients: defaultClients,
-	For: func(t harness.Terms) (workload.Parts, error) { return microOps(t, false) },
+	Transactions: true,
+	Clients:      defaultClients,
+	For:          func(t harness.Terms) (workload.Parts, error) { return microOpParts(t, false) },
 }
 
 // Register is the workload whose transactions read and write registers.
 var Register = workload.Definition{
-	Name: "txn-rw-register", Things: "transactions on registers",
+	Name:         "txn-rw-register",
+	Things:       "transactions on registers",
 	Doc:          "transactions read and write several registers",
-	Transactions: true, Clients: defaultClients,
-	For: func(t harness.Terms) (workload.Parts, error) { return microOps(t, true) },
+	Transactions: true,
+	Clients:      defaultClients,
+	For:          func(t harness.Terms) (workload.Parts, error) { return microOpParts(t, true) },
 }
 
-func microOps(t harness.Terms, registers bool) (p workload.Parts, err error) {
-	if err := needs(t, isolation.Models(), txn.Txn); err != nil {
+func microOpParts(t harness.Terms, registers bool) (p workload.Parts, err error) {
+	if err := checkRequirements(t, isolation.Models(), txn.Txn); err != nil {
 		return p, err
 	}
-	p.Generator = staggered(txnGenerator{registers: registers})
-	p.Invoke = prefixer(t.Prefix).invoke
-	p.FinalRead = func(key string) harness.Op {
-		return operation([]txn.MicroOp{{F: txn.Read, Key: key}})
-	}
+	p.Generator = withRateLimit(txnGenerator{registers: registers})
+	p.Invoke = keyPrefix(t.Prefix).invoke
+	p.FinalRead = func(key string) harness.Op { return newTxnOp([]txn.MicroOp{{F: txn.Read, Key: key}}) }
 	checker := isolation.Checker(isolation.Options{Model: t.Promise, Registers: registers})
 	p.Checks = []property.Check{property.Verifies(checker, property.Of(t.Promise)...)}
 	if t.Promise != harness.StrictSerializable {
-		final := newFinalState(registers)
-		p.Checkers, p.Unsettled = final.checkers(), final.unsettled
+		final := newFinalStateChecker(registers)
+		p.Checkers, p.Unsettled = final.checkers(), final.unsettledKeys
 	}
 	return p, nil
 }
 
-// needs returns an error unless the store claims one of the models and its clients have the
-// functions.
-func needs(t harness.Terms, models []harness.Promise, functions ...string) error {
+// checkRequirements returns an error unless the store claims one of the models and its clients have
+// the functions.
+func checkRequirements(t harness.Terms, models []harness.Promise, functions ...string) error {
 	if err := workload.Needs(t, functions); err != nil || slices.Contains(models, t.Promise) {
 		return err
 	}
@@ -64,14 +66,14 @@ func needs(t harness.Terms, models []harness.Promise, functions ...string) error
 		"(name one with --promises)", models[0], t.Promise)
 }
 
-func staggered(g harness.Generator) func(harness.Setup) harness.Generator {
+func withRateLimit(g harness.Generator) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, g)
 	}
 }
 
-// encode marshals a value that this package has built, which cannot fail.
-func encode(value any) json.RawMessage {
+// mustMarshal marshals a value that this package has built, which cannot fail.
+func mustMarshal(value any) json.RawMessage {
 	text, _ := json.Marshal(value)
 	return text
 }
