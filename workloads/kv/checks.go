@@ -15,43 +15,48 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// withoutSiblings returns a workload for a data type without causal contexts, where only real time
-// orders writes. Clients must support get and the given functions.
-func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...string,
+// partsWithoutSiblings returns a workload for a data type without causal contexts, where only real
+// time orders writes. Clients must support get and the given functions.
+func partsWithoutSiblings(
+	t harness.Terms, k keyKind, data property.Type, functions ...string,
 ) (c workload.Parts, err error) {
 	if err := workload.Needs(t, append([]string{harness.Get}, functions...)); err != nil {
 		return c, err
 	}
-	c.Generator, c.Adjustable = operations(m, t), adjustable(m)
+
+	c.Generator, c.Adjustable = groupGeneratorFor(k, t), adjustableTraffic(k)
 	final := property.FinalState{
 		Type: data, AnyWinner: property.AnyWinner(t, data), Doubles: t.Doubles,
 		Tombstones: t.Pace.Tombstones,
 	}
+
 	kept, lost := property.NoLostWrites, final.Lost()
 	if t.Promise.Base() == harness.LastWriteWins {
 		kept = property.NoLostKeys
 		if !final.AnyWinner {
-			lost = withSentence(lost, func(harness.Anomaly) string { return rewritesNote })
+			lost = withAnomalyNote(lost, func(harness.Anomaly) string { return rewritesNote })
 		}
 	}
+
 	c.Checks = []property.Check{
-		property.Verifies(linearizable(data), property.Linearizability),
+		property.Verifies(linearizabilityChecker(data), property.Linearizability),
 		property.Verifies(property.Phantoms(data, t.Doubles), property.NoPhantoms),
 		property.Verifies(lost, kept),
 		property.Verifies(final.Convergence(), property.Convergence),
-		property.Verifies(property.Sessions(data), property.ReadYourWrites,
-			property.MonotonicReads),
+		property.Verifies(property.Sessions(data), property.ReadYourWrites, property.MonotonicReads),
 	}
+
 	c.CrashReads = t.Has(harness.GetLocal)
 	if t.Promise == harness.Linearizable {
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
+
 	c.Unsettled = final.Unsettled
 	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, Doubles: t.Doubles}
-	addRecency(&c, t, quorum.Recency())
+	addRecencyChecker(&c, t, quorum.Recency())
+
 	// The zone test needs writes that are unique and unconditional.
-	onlyPuts := !slices.Contains(functions, harness.Delete) &&
-		!slices.Contains(functions, harness.CAS)
+	onlyPuts := !slices.Contains(functions, harness.Delete) && !slices.Contains(functions, harness.CAS)
 	if data == property.Register && !final.AnyWinner && onlyPuts {
 		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
@@ -62,8 +67,9 @@ func withoutSiblings(t harness.Terms, m model, data property.Type, functions ...
 const rewritesNote = "Note: last-write-wins does not explain a lost add, unless an add reads the " +
 	`whole value and writes it back. If it does, have the client greet with "rewrites": true.`
 
-// withSentence ends the story of each anomaly of a checker with a sentence, unless that is empty.
-func withSentence(c harness.Checker, sentence func(harness.Anomaly) string) harness.Checker {
+// withAnomalyNote ends the story of each anomaly of a checker with a sentence, unless that is
+// empty.
+func withAnomalyNote(c harness.Checker, sentence func(harness.Anomaly) string) harness.Checker {
 	return finding.NewChecker(c.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
 		f := c.Check(ctx, h)
 		for i, a := range f.Anomalies {
@@ -75,12 +81,12 @@ func withSentence(c harness.Checker, sentence func(harness.Anomaly) string) harn
 	})
 }
 
-// addRecency adds a checker of stale reads. Under a model that allows them, it only measures them.
-func addRecency(c *workload.Parts, t harness.Terms, recency harness.Checker) {
+// addRecencyChecker adds a checker of stale reads. Under a model that allows them, it only measures
+// them.
+func addRecencyChecker(c *workload.Parts, t harness.Terms, recency harness.Checker) {
 	if t.LocalQuorum && len(t.Zones) > 0 && t.Promise.Base() != harness.SiblingsKept {
 		c.Rereads = true
-		c.Checkers = append(c.Checkers,
-			property.Verifies(property.InEachZone(t, recency), property.NoStaleReadsInZone))
+		c.Checkers = append(c.Checkers, property.Verifies(property.InEachZone(t, recency), property.NoStaleReadsInZone))
 	}
 	if t.Promise.HasQuorum() {
 		c.Rereads = true
@@ -90,11 +96,10 @@ func addRecency(c *workload.Parts, t harness.Terms, recency harness.Checker) {
 	stronger := cmp.Or(map[harness.Promise]harness.Promise{
 		harness.SiblingsKept: harness.QuorumSiblings, harness.LastWriteWins: harness.QuorumLWW,
 	}[t.Promise], harness.Quorum)
-	c.Checkers = append(c.Checkers,
-		checker.Measured("quorum consistency", property.Staleness(recency, stronger)))
+	c.Checkers = append(c.Checkers, checker.Measured("quorum consistency", property.Staleness(recency, stronger)))
 }
 
-func linearizable(data property.Type) harness.Checker {
+func linearizabilityChecker(data property.Type) harness.Checker {
 	quick := checker.WithFinalReads(map[property.Type]harness.Checker{
 		property.Register: checker.Register(), property.Set: checker.FreshSet(),
 		property.List: checker.List(), property.Counter: checker.StoreCounter(),
@@ -105,10 +110,9 @@ func linearizable(data property.Type) harness.Checker {
 	return property.Linearizable(data, quick)
 }
 
-// withSiblings returns a workload with the operations of w, in which clients merge siblings and
-// pass contexts. The checkers in merged verify that merged values lack no write.
-func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker,
-) (workload.Parts, error) {
+// partsWithSiblings returns a workload with the operations of w, in which clients merge siblings
+// and pass contexts. The checkers in merged verify that merged values lack no write.
+func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker) (workload.Parts, error) {
 	if !t.Contexts {
 		return workload.Parts{}, errors.New(
 			"with siblings needs clients whose answers carry contexts, and these have none")
@@ -116,6 +120,7 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 	if t.LocalQuorum && !t.Promise.HasQuorum() { // a context may come from a read in another zone
 		return workload.Parts{}, errors.New("cannot check local-quorum with siblings: remove it")
 	}
+
 	verifying := []property.Check{
 		property.Verifies(checker.LostWrites(), property.NoLostWrites),
 		property.Verifies(checker.Convergence(), property.Convergence),
@@ -125,18 +130,19 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 	for _, c := range merged {
 		verifying = append(verifying, property.Verifies(c, property.NoLostWrites))
 	}
+
 	all := []harness.Checker{checker.Sessions(), checker.Causal(), checker.MVR()}
 	measured := len(all)
 	for _, c := range verifying {
 		all = append(all, c.Checker)
 	}
-	claims := checker.Claims{
-		Mode: checker.Sloppy, Doubles: t.Doubles, Collects: t.Collects, ThroughNodes: true,
-	}
+
+	claims := checker.Claims{Mode: checker.Sloppy, Doubles: t.Doubles, Collects: t.Collects, ThroughNodes: true}
 	all = checker.ShareIndex(checker.Under(claims, all...)...)
 	for i := range verifying {
 		verifying[i].Checker = all[measured+i]
 	}
+
 	unsettled := func(ctx context.Context, h []harness.Op) (keys []string) {
 		list := index.NewChecker("", func(_ context.Context, x *index.Index) harness.Finding {
 			keys = replica.Unsettled(x)
@@ -145,13 +151,15 @@ func withSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker
 		checker.Under(claims, list)[0].Check(ctx, h)
 		return keys
 	}
+
 	parts := workload.Parts{Checks: verifying, Workload: harness.Workload{
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
 		Unsettled: unsettled, Adjustable: w.Adjustable,
 	}}
+
 	strict := claims
 	strict.Mode = checker.Strict
-	addRecency(&parts, t, property.OnIntactDisks(checker.Under(strict, checker.Recency())[0]))
+	addRecencyChecker(&parts, t, property.OnIntactDisks(checker.Under(strict, checker.Recency())[0]))
 	parts.CrashReads = t.Has(harness.GetLocal)
 	return parts, nil
 }

@@ -10,9 +10,10 @@ import (
 )
 
 var casRegisterWorkload = workload.Definition{
-	Name: "cas-register", Things: "registers with compare-and-set",
-	Doc: "registers with conditional writes, some of whose conditions cannot hold",
-	For: conditionalParts,
+	Name:   "cas-register",
+	Things: "registers with compare-and-set",
+	Doc:    "registers with conditional writes, some of whose conditions cannot hold",
+	For:    conditionalParts,
 }
 
 const (
@@ -30,68 +31,72 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 	if err := workload.Needs(t, []string{function}); err != nil {
 		return p, err
 	}
+
 	if t.Promise.Base() == harness.SiblingsKept {
-		p, err = registers(t, register)
+		p, err = registerParts(t, kindRegister)
 		// The checkers of siblings know only puts and deletes.
 		phantoms := finding.NewChecker("conditions", property.Phantoms(property.Register, t.Doubles).Check)
 		p.Checks = append(p.Checks, property.Verifies(phantoms, property.NoPhantoms))
 	} else {
-		p, err = withoutSiblings(t, register, property.Register, harness.Put, function)
+		p, err = partsWithoutSiblings(t, kindRegister, property.Register, harness.Put, function)
 		if atomic || t.Promise != harness.Linearizable {
 			p.Checkers = append(p.Checkers, property.AtomicConditions(atomic))
 		}
 	}
+
 	plain := p.Generator
 	p.Generator = func(s harness.Setup) harness.Generator {
-		return conditioner{plain: plain(s), model: t.Promise, able: t.Abilities, atomic: atomic}
+		return conditionalWriteGenerator{plain: plain(s), model: t.Promise, abilities: t.Abilities, atomic: atomic}
 	}
+
 	if t.Promise != harness.Linearizable && t.Has(harness.CAS) { // weaker models constrain no other condition
 		p.Events = append(p.Events, harness.Event{
 			Name: "the store evaluated a cas whose condition cannot hold",
 			Count: workload.CountLines(func(op harness.Op) bool {
-				return op.Kind != harness.Invoke && op.Error == "" &&
-					strings.HasPrefix(op.Element, neverWritten)
+				return op.Kind != harness.Invoke && op.Error == "" && strings.HasPrefix(op.Element, neverWritten)
 			}),
 		})
 	}
 	return p, err
 }
 
-// A conditioner adds conditions to the puts of another generator. It is immutable.
-type conditioner struct {
-	plain harness.Generator
-	model harness.Promise
-	able  harness.Abilities
-	seen  map[string]string // the value that was last read or written, by key
-	rival *harness.Op       // a conditional write to send at once, so that it races with the last one
+// A conditionalWriteGenerator adds conditions to the puts of another generator. It is immutable.
+type conditionalWriteGenerator struct {
+	plain     harness.Generator
+	model     harness.Promise
+	abilities harness.Abilities
+	seen      map[string]string // the value that was last read or written, by key
+	racingPut *harness.Op       // a conditional write to send at once, so that it races with the last one
 
 	atomic bool // the store claims atomic conditions, so some compare-and-sets get a rival too
 }
 
-func (g conditioner) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
-	if g.rival != nil {
-		op := *g.rival
-		op.Process, g.rival = c.Free[c.Rand.IntN(len(c.Free))], nil
+func (g conditionalWriteGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	if g.racingPut != nil {
+		op := *g.racingPut
+		op.Process, g.racingPut = c.Free[c.Rand.IntN(len(c.Free))], nil
 		return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 	}
+
 	draw, plain := g.plain.Next(c)
 	g.plain = plain
 	if draw.State != harness.Ready || draw.Op.F != harness.Put {
 		return draw, g
 	}
+
 	draw.Op = g.withCondition(c, draw.Op)
 	mayHold := draw.Op.F == harness.CAS && draw.Op.Element == g.seen[draw.Op.Key]
 	if mayHold && (draw.Op.Action == harness.PutIfAbsent || g.atomic && c.Rand.IntN(2) == 0) {
-		g.rival = new(draw.Op)
-		g.rival.Value += "b"
+		g.racingPut = new(draw.Op)
+		g.racingPut.Value += "b"
 	}
 	return draw, g
 }
 
 // withCondition returns a conditional write in place of a put, or the put itself.
-func (g conditioner) withCondition(c harness.GenContext, put harness.Op) harness.Op {
+func (g conditionalWriteGenerator) withCondition(c harness.GenContext, put harness.Op) harness.Op {
 	op := harness.Op{Process: put.Process, F: harness.CAS, Key: put.Key, Value: put.Value}
-	seen, compares := g.seen[put.Key], g.able.Has(harness.CAS)
+	seen, compares := g.seen[put.Key], g.abilities.Has(harness.CAS)
 	switch choice := c.Rand.IntN(16); {
 	case compares && choice == 0:
 		op.Key, op.Element = absentKey+op.Key, neverWritten+op.Value
@@ -99,7 +104,7 @@ func (g conditioner) withCondition(c harness.GenContext, put harness.Op) harness
 		op.Element = neverWritten + op.Value
 	case g.model.Base() == harness.SiblingsKept:
 		return put // no model says which siblings a successful conditional write replaces
-	case g.able.Has(harness.PutIfAbsent) && (seen == "" || choice == 4):
+	case g.abilities.Has(harness.PutIfAbsent) && (seen == "" || choice == 4):
 		op.Action = harness.PutIfAbsent
 	case !compares || seen == "":
 		return put
@@ -112,7 +117,7 @@ func (g conditioner) withCondition(c harness.GenContext, put harness.Op) harness
 	return op
 }
 
-func (g conditioner) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g conditionalWriteGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	g.plain = g.plain.Update(c, op)
 	value := op.Value
 	if op.F == harness.Get && len(op.Siblings) > 0 {

@@ -19,10 +19,12 @@ func (s *conditionalStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Dur
 	if op.F != harness.CAS {
 		return s.siblingStore.do(op, r)
 	}
+
 	current := ""
 	if siblings := s.keys[op.Key]; len(siblings) > 0 {
 		current = siblings[0].Value
 	}
+
 	creates := op.Action == harness.PutIfAbsent
 	applies := true
 	switch {
@@ -38,6 +40,7 @@ func (s *conditionalStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Dur
 	default:
 		op.Kind, applies = harness.Fail, s.defect == "applies after a refusal"
 	}
+
 	if applies {
 		s.siblingStore.do(op, r)
 	}
@@ -55,13 +58,14 @@ func runConditions(t *testing.T, model harness.Promise, defect string) (harness.
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	s := &conditionalStore{siblingStore{drops: !siblings, keys: map[string][]harness.Sibling{}}, defect}
 	h, err := gentest.Simulate(w.Generator(harness.Setup{Concurrency: 10, Seed: 3}),
 		gentest.Options{Seed: 3, Threads: 10, OpsMax: 500, Execute: s.do})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return w, finally(h, s.shown)
+	return w, finalReads(h, s.visibleSiblings)
 }
 
 func TestConditionsAreCheckedUnderEveryModel(t *testing.T) {

@@ -12,79 +12,87 @@ import (
 )
 
 var registerWorkload = workload.Definition{
-	Name: "register", Things: "registers",
-	Doc: "every key is one value, which several clients write and read",
-	For: func(t harness.Terms) (workload.Parts, error) { return registers(t, register) },
+	Name:   "register",
+	Things: "registers",
+	Doc:    "every key is one value, which several clients write and read",
+	For:    func(t harness.Terms) (workload.Parts, error) { return registerParts(t, kindRegister) },
 }
 
 var uniqueWorkload = workload.Definition{
-	Name: Unique, Things: "keys that are written once",
-	Doc: "every write has a new key, so that each lost write shows",
+	Name:   Unique,
+	Things: "keys that are written once",
+	Doc:    "every write has a new key, so that each lost write shows",
 	For: func(t harness.Terms) (workload.Parts, error) {
-		p, err := registers(t, unique)
+		p, err := registerParts(t, kindUnique)
 		p.WriteOnce = true
 		return p, err
 	},
 }
 
-// registers returns a workload of puts and gets.
-func registers(t harness.Terms, m model) (workload.Parts, error) {
+// registerParts returns a workload of puts and gets.
+func registerParts(t harness.Terms, k keyKind) (workload.Parts, error) {
 	if t.Promise.Base() != harness.SiblingsKept {
-		return withoutSiblings(t, m, property.Register, harness.Put)
+		return partsWithoutSiblings(t, k, property.Register, harness.Put)
 	}
 	// Without --keys: only the clients of a group pass contexts, and blind puts pile up siblings.
-	return withSiblings(t, harness.Workload{
-		Generator: operations(m, t), Adjustable: adjustable(unique),
+	return partsWithSiblings(t, harness.Workload{
+		Generator: groupGeneratorFor(k, t), Adjustable: adjustableTraffic(kindUnique),
 	})
 }
 
 var setWorkload = workload.Definition{
-	Name: "set", Things: "sets", Doc: "all clients add; no acknowledged add may be lost",
+	Name:   "set",
+	Things: "sets",
+	Doc:    "all clients add; no acknowledged add may be lost",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
 			sets := cart.Set()
 			sets.Generator = cart.SmallSets
-			return withSiblings(t, sets, checker.Elements())
+			return partsWithSiblings(t, sets, checker.Elements())
 		}
 		adds, puts := []string{harness.Get, harness.Add}, []string{harness.Get, harness.Put}
 		if err := workload.Needs(t, adds, puts); err != nil {
 			return workload.Parts{}, err
 		}
 		if workload.Needs(t, adds) == nil {
-			return withoutSiblings(t, set, property.Set)
+			return partsWithoutSiblings(t, kindSet, property.Set)
 		}
-		return withoutSiblings(t, keySet, property.Register)
+		return partsWithoutSiblings(t, kindKeySet, property.Register)
 	},
 }
 
 var counterWorkload = workload.Definition{
-	Name: "counter", Things: "counters",
-	Doc: "all clients increment; every acknowledged increment must be counted",
+	Name:   "counter",
+	Things: "counters",
+	Doc:    "all clients increment; every acknowledged increment must be counted",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
-			return withSiblings(t, counter.Workload(), checker.Counter())
+			return partsWithSiblings(t, counter.Workload(), checker.Counter())
 		}
-		return withoutSiblings(t, count, property.Counter, harness.Add)
+		return partsWithoutSiblings(t, kindCounter, property.Counter, harness.Add)
 	},
 }
 
 var listWorkload = workload.Definition{
-	Name: "list-append", Things: "lists", Doc: "all clients append in one total order",
+	Name:   "list-append",
+	Things: "lists",
+	Doc:    "all clients append in one total order",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
 			return workload.Parts{}, errors.New("is for stores without siblings")
 		}
-		return withoutSiblings(t, list, property.List, harness.Append)
+		return partsWithoutSiblings(t, kindList, property.List, harness.Append)
 	},
 }
 
 var cartWorkload = workload.Definition{
-	Name: "cart", Things: "carts",
-	Doc: "carts filled by read, merge and write; only for stores with siblings",
+	Name:   "cart",
+	Things: "carts",
+	Doc:    "carts filled by read, merge and write; only for stores with siblings",
 	For: func(t harness.Terms) (workload.Parts, error) {
 		if t.Promise.Base() != harness.SiblingsKept {
 			return workload.Parts{}, errors.New("needs a store that keeps siblings")
 		}
-		return withSiblings(t, cart.Workload(), checker.Elements())
+		return partsWithSiblings(t, cart.Workload(), checker.Elements())
 	},
 }

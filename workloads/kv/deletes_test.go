@@ -14,10 +14,10 @@ import (
 
 var deleting = harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete}}
 
-func TestAClientThatCannotDeleteIsRefused(t *testing.T) {
+func TestClientThatCannotDeleteIsRefused(t *testing.T) {
 	_, err := New("delete", harness.Terms{Promise: harness.EventuallyOne, Abilities: everything})
 	if err == nil || !strings.Contains(err.Error(), "delete needs clients that do delete") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error that the clients cannot delete", err)
 	}
 }
 
@@ -29,11 +29,13 @@ func TestDeletedKeysStayIdlePastTombstoneLifetime(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	h, err := gentest.Simulate(w.Generator(harness.Setup{Time: 2 * w.Rest}),
 		gentest.Options{Time: 2 * w.Rest, Execute: gentest.Siblings(false)})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	last, written, rested := make(map[string]time.Duration), make(map[string]string), 0
 	for _, op := range h {
 		if written[op.Key] == harness.Delete && op.Time-last[op.Key] > lifetime {
@@ -43,6 +45,7 @@ func TestDeletedKeysStayIdlePastTombstoneLifetime(t *testing.T) {
 			written[op.Key] = op.F
 		}
 	}
+
 	deleted := 0
 	for _, f := range written {
 		if f == harness.Delete {
@@ -54,23 +57,24 @@ func TestDeletedKeysStayIdlePastTombstoneLifetime(t *testing.T) {
 	}
 }
 
-// An unreliable store is correct, but some requests fail, and a write that times out takes effect
+// An unreliableStore is correct, but some requests fail, and a write that times out takes effect
 // at once, later or never.
-type unreliable struct {
+type unreliableStore struct {
 	siblingStore // with drops set it is a register
 	delayed      []harness.Op
 	marks        bool // reads show tombstones, without write IDs
 }
 
-func (s *unreliable) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
+func (s *unreliableStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	if len(s.delayed) > 0 && r.IntN(30) == 0 {
 		s.siblingStore.do(s.delayed[0], r)
 		s.delayed = s.delayed[1:]
 	}
+
 	switch fate := r.IntN(20); {
 	case fate > 3:
 		op, took := s.siblingStore.do(op, r)
-		op.Siblings, op.Token = s.shown(op.Key)
+		op.Siblings, op.Token = s.visibleSiblings(op.Key)
 		if op.IsWrite() {
 			op.Siblings, op.Token, op.Write = nil, nil, ""
 		}
@@ -83,12 +87,13 @@ func (s *unreliable) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration)
 	case fate == 2:
 		s.delayed = append(s.delayed, op)
 	}
+
 	op.Kind, op.Error = harness.Info, "timeout"
 	return op, 100 * time.Millisecond
 }
 
-func (s *unreliable) shown(key string) ([]harness.Sibling, []byte) {
-	siblings, token := s.siblingStore.shown(key)
+func (s *unreliableStore) visibleSiblings(key string) ([]harness.Sibling, []byte) {
+	siblings, token := s.siblingStore.visibleSiblings(key)
 	if s.drops {
 		token = nil
 	}
@@ -99,7 +104,7 @@ func (s *unreliable) shown(key string) ([]harness.Sibling, []byte) {
 	return slices.DeleteFunc(siblings, hidden), token
 }
 
-func TestACorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
+func TestCorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 	for _, model := range []harness.Promise{
 		harness.Linearizable, harness.SessionOrder, harness.SiblingsKept, harness.EventuallyOne,
 		harness.LastWriteWins,
@@ -110,8 +115,9 @@ func TestACorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for seed := range uint64(6) {
-			s := &unreliable{siblingStore: siblingStore{
+			s := &unreliableStore{siblingStore: siblingStore{
 				drops: !able.Contexts, keys: map[string][]harness.Sibling{},
 			}}
 			s.marks = seed%2 == 1
@@ -123,7 +129,7 @@ func TestACorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 			for i := range h {
 				h[i].Node = harness.NodeID(fmt.Sprint("n", 1+h[i].Process%4))
 			}
-			if got, told := checkAll(t, w, finally(h, s.shown)); got != harness.Valid {
+			if got, told := checkAll(t, w, finalReads(h, s.visibleSiblings)); got != harness.Valid {
 				t.Errorf("%s, seed %d: got %s:\n%s", model, seed, got, told)
 			}
 		}

@@ -15,17 +15,18 @@ import (
 )
 
 var ttlWorkload = workload.Definition{
-	Name: "ttl", Things: "values that expire",
-	Doc: "values have a TTL; none may vanish early, outlive it, or uncover an older value",
-	For: ttlParts,
+	Name:   "ttl",
+	Things: "values that expire",
+	Doc:    "values have a TTL; none may vanish early, outlive it, or uncover an older value",
+	For:    ttlParts,
 }
 
 const (
 	opsPerKey    = 12 // operations between two new keys; most of them are reads
 	listTTLOneIn = 30 // so that about a fifth of the operations are scans
 
-	// deleted stands for a delete among the TTLs of a key's writes.
-	deleted time.Duration = -1
+	// deleteMarker stands for a delete among the TTLs of a key's writes.
+	deleteMarker time.Duration = -1
 )
 
 func ttlParts(t harness.Terms) (p workload.Parts, err error) {
@@ -35,10 +36,12 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 	if err := workload.Needs(t, []string{harness.Get, harness.Put, harness.PutTTL}); err != nil {
 		return p, err
 	}
-	expiry, g := property.ExpiryOf(t), newExpirer(t)
+
+	expiry, g := property.ExpiryOf(t), newTTLGenerator(t)
 	p.Invariant = "the expiry of values"
 	p.Unsettled = expiry.Unsettled
-	p.Rest = 2 * g.brief
+	p.Rest = 2 * g.shortestTTL
+
 	p.Checkers = []harness.Checker{
 		expiry.Checker(),
 		property.Verifies(property.Phantoms(property.Register, t.Doubles), property.NoPhantoms),
@@ -48,12 +51,14 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 		p.Checkers = append(p.Checkers,
 			property.Verifies(expiry.Sessions(), property.ReadYourWrites, property.MonotonicReads))
 	}
+
 	var operations harness.Generator = g
 	// The scan workload reports a claim about listings that cannot be checked.
 	if listings, err := property.ExpiringListings(t); err == nil && t.Has(harness.Scan) {
-		operations = newLister(g, "t", listTTLOneIn)
+		operations = newScanGenerator(g, "t", listTTLOneIn)
 		p.Checkers = append(p.Checkers, listings)
 	}
+
 	p.Generator = func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, operations)
 	}
@@ -62,106 +67,110 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 	return p, nil
 }
 
-// An expirer generates the ttl workload. It writes each key up to three times, and reads it at
+// A ttlGenerator generates the ttl workload. It writes each key up to three times, and reads it at
 // random times through random nodes. It is immutable: slices are copied before they change.
-type expirer struct {
-	plans [][]time.Duration // the TTLs of a key's writes, 0 for none; assigned in rotation
-	brief time.Duration     // the shortest TTL
-	watch time.Duration     // most reads are of keys that are younger
+type ttlGenerator struct {
+	plans       [][]time.Duration // the TTLs of a key's writes, 0 for none; assigned in rotation
+	shortestTTL time.Duration
+	readWindow  time.Duration // most reads are of keys that are younger
 	// readsBack makes clients read what they have just written, which tests sessions.
 	readsBack bool
 
 	written   harness.Op // the write to read back, if it has a key
-	rewrites  []rewrite
+	rewrites  []plannedRewrite
 	ops, keys int
 }
 
-func newExpirer(t harness.Terms) expirer {
+func newTTLGenerator(t harness.Terms) ttlGenerator {
 	brief := property.ShortestTTL(t.TTLGranularity)
 	longer := 2 * brief
+
 	// A lasting value outlives most runs, but not if the store takes seconds for milliseconds.
 	lasting := max(time.Hour, 10*brief)
 	plans := [][]time.Duration{
 		{brief},
-		{brief, deleted, 0},
+		{brief, deleteMarker, 0},
 		{lasting},
 		{0, brief},
 		{brief, 0},
 		{longer},
-		{longer, deleted, lasting},
+		{longer, deleteMarker, lasting},
 		{brief, lasting},
 		{lasting, longer},
 		{longer, 0},
-		{lasting, deleted},
+		{lasting, deleteMarker},
 	}
 	if !t.Has(harness.Delete) {
 		plans = slices.DeleteFunc(plans, func(p []time.Duration) bool {
-			return slices.Contains(p, deleted)
+			return slices.Contains(p, deleteMarker)
 		})
 	}
-	return expirer{plans: plans, brief: brief, watch: longer + brief}
+	return ttlGenerator{plans: plans, shortestTTL: brief, readWindow: longer + brief}
 }
 
-// A rewrite is a later write of a key. It follows a read, whose context it carries.
-type rewrite struct {
+// A plannedRewrite is a later write of a key. It follows a read, whose context it carries.
+type plannedRewrite struct {
 	key, step   int // numbers of the key, and of the write in the key's plan
 	due         time.Duration
 	asked, read bool
 	context     []byte
 }
 
-func (g expirer) keyCount() int { return g.keys }
+func (g ttlGenerator) keyCount() int { return g.keys }
 
-func (g expirer) planOf(key int) []time.Duration { return g.plans[key%len(g.plans)] }
+func (g ttlGenerator) ttlPlan(key int) []time.Duration { return g.plans[key%len(g.plans)] }
 
 func expiringKey(n int) string { return listedKey("t", n) }
 
-func (g expirer) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g ttlGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	op := harness.Op{F: harness.Get, Process: g.written.Process, Key: g.written.Key}
 	g.written = harness.Op{}
 	if op.Key != "" && slices.Contains(c.Free, op.Process) {
 		return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 	}
-	g.rewrites = slices.DeleteFunc(slices.Clone(g.rewrites), func(r rewrite) bool {
-		return r.due+g.watch < c.Time
+
+	g.rewrites = slices.DeleteFunc(slices.Clone(g.rewrites), func(r plannedRewrite) bool {
+		return r.due+g.readWindow < c.Time
 	})
-	i := slices.IndexFunc(g.rewrites, func(r rewrite) bool {
+	i := slices.IndexFunc(g.rewrites, func(r plannedRewrite) bool {
 		return r.read || !r.asked && r.due <= c.Time
 	})
 	switch {
 	case g.ops%opsPerKey == 0:
-		op = g.write(c, rewrite{key: g.keys})
+		op = g.nextWrite(c, plannedRewrite{key: g.keys})
 		g.keys++
 	case i < 0:
-		young := float64(g.keys) * g.watch.Seconds() / max(g.watch, c.Time).Seconds()
-		op.Key = expiringKey(recent(c, g.keys, int(young)+1))
+		young := float64(g.keys) * g.readWindow.Seconds() / max(g.readWindow, c.Time).Seconds()
+		op.Key = expiringKey(drawRecentIndex(c, g.keys, int(young)+1))
 	case g.rewrites[i].read:
-		op = g.write(c, g.rewrites[i])
+		op = g.nextWrite(c, g.rewrites[i])
 		g.rewrites = slices.Delete(g.rewrites, i, i+1)
 	default:
 		op.Key = expiringKey(g.rewrites[i].key)
 		g.rewrites[i].asked = true
 	}
+
 	g.ops++
 	op.Process = c.Free[c.Rand.IntN(len(c.Free))]
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-// write returns a write of a key, and plans the next. That may come around the time at which the
-// value expires, or on the other side of a fault's start. A delete and the put after it come
+// nextWrite returns a write of a key, and plans the next. That may come around the time at which
+// the value expires, or on the other side of a fault's start. A delete and the put after it come
 // sooner, so that both precede the time at which the deleted value would have expired.
-func (g *expirer) write(c harness.GenContext, r rewrite) harness.Op {
-	plan := g.planOf(r.key)
+func (g *ttlGenerator) nextWrite(c harness.GenContext, r plannedRewrite) harness.Op {
+	plan := g.ttlPlan(r.key)
 	if r.step+1 < len(plan) {
-		within := g.watch / 2
-		if slices.Contains(plan, deleted) {
-			within = g.brief / 2
+		within := g.readWindow / 2
+		if slices.Contains(plan, deleteMarker) {
+			within = g.shortestTTL / 2
 		}
 		due := c.Time + time.Duration(c.Rand.Int64N(int64(within)))
-		g.rewrites = append(g.rewrites, rewrite{key: r.key, step: r.step + 1, due: due})
+		g.rewrites = append(g.rewrites, plannedRewrite{key: r.key, step: r.step + 1, due: due})
 	}
+
 	op := harness.Op{F: harness.Delete, Key: expiringKey(r.key), Context: r.context}
-	if plan[r.step] != deleted {
+	if plan[r.step] != deleteMarker {
 		op.F = harness.Put
 		op.Value = fmt.Sprintf("%c%d", 'v'+r.step, r.key)
 		op.TTL = plan[r.step]
@@ -169,7 +178,7 @@ func (g *expirer) write(c harness.GenContext, r rewrite) harness.Op {
 	return op
 }
 
-func (g expirer) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g ttlGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind != harness.OK {
 		return g
 	}
@@ -179,16 +188,18 @@ func (g expirer) Update(c harness.GenContext, op harness.Op) harness.Generator {
 		}
 		return g
 	}
-	i := slices.IndexFunc(g.rewrites, func(r rewrite) bool {
+
+	i := slices.IndexFunc(g.rewrites, func(r plannedRewrite) bool {
 		return r.asked && expiringKey(r.key) == op.Key
 	})
 	if i < 0 {
 		return g
 	}
+
 	// Unless its context covers the first value, a delete or a put that expires leaves that value
 	// as its sibling.
 	r := g.rewrites[i]
-	if r.step > 1 || g.planOf(r.key)[r.step] == 0 || len(index.Live(op.Siblings)) > 0 {
+	if r.step > 1 || g.ttlPlan(r.key)[r.step] == 0 || len(index.Live(op.Siblings)) > 0 {
 		r.read = true
 		r.context = op.Token
 		g.rewrites = slices.Clone(g.rewrites)

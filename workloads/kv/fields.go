@@ -17,9 +17,10 @@ import (
 )
 
 var fieldsWorkload = workload.Definition{
-	Name: field.Workload, Things: "fields of rows",
-	Doc: "single fields of rows are written and removed without a read; the others must stay",
-	For: fieldsParts,
+	Name:   field.Workload,
+	Things: "fields of rows",
+	Doc:    "single fields of rows are written and removed without a read; the others must stay",
+	For:    fieldsParts,
 }
 
 const (
@@ -40,14 +41,16 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 	if t.Contexts || t.Promise.Base() == harness.SiblingsKept {
 		return p, errors.New("is for stores without siblings, because a context covers a whole row")
 	}
+
 	t.Can = append(slices.Clip(t.Can), harness.Delete) // put-fields also removes
 	if p, err = deleteParts(t); err != nil {
 		return p, err
 	}
 	p.Rest = 0
+
 	// Where the latest version of a whole row wins, a write of one field may undo that of another.
 	// With only one field that changes, the order of the rows is that of the field.
-	g := rowWriter{changing: field.Changing()[:1], pauseMax: shortMax + t.Pace.Notice}
+	g := fieldsGenerator{changing: field.Changing()[:1], pauseMax: shortPauseMax + t.Pace.Notice}
 	g.bareRows = field.RepeatsCreated(t)
 	why := "Only one field of the row changed after it had been created, so keeping the latest " +
 		"version of a whole row does not explain this, unless that version was incomplete."
@@ -56,45 +59,48 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 		why = "The store claims that replicas merge rows field by field. If they keep the latest " +
 			"version of a whole row by design, remove merges-fields from the target file."
 	}
+
 	for i, c := range p.Checks {
-		p.Checks[i].Checker = withRows(c.Checker, why)
+		p.Checks[i].Checker = withRowExplanation(c.Checker, why)
 	}
+
 	var operations harness.Generator = g
 	if t.Listings.Rows && t.Has(harness.Scan) {
 		listings, err := property.Listings(t)
 		if err != nil {
 			return p, err
 		}
-		operations = newLister(g, field.Key(field.Created, rowStem), listRowsOneIn)
+		operations = newScanGenerator(g, field.Key(field.Created, rowStem), listRowsOneIn)
 		p.Checkers = append(p.Checkers, listings)
 	}
+
 	p.Generator = func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed, operations)
 	}
 	return p, nil
 }
 
-// withRows adds to each anomaly of a checker what its key stands for, and why the store is blamed.
-func withRows(c harness.Checker, why string) harness.Checker {
-	return withSentence(c, func(a harness.Anomaly) string {
+// withRowExplanation adds to each anomaly of a checker what its key stands for, and why the store
+// is blamed.
+func withRowExplanation(c harness.Checker, why string) harness.Checker {
+	return withAnomalyNote(c, func(a harness.Anomaly) string {
 		name, row := field.Split(a.Key)
 		switch {
 		case name == "":
 			return ""
 		case field.MayBeDropped(a.Key):
 			return fmt.Sprintf("The key is field %s of %s, whose updates do not repeat that field. A "+
-				"replica may make a row from an update alone, but all replicas must agree in the end.",
-				name, row)
+				"replica may make a row from an update alone, but all replicas must agree in the end.", name, row)
 		}
 		return fmt.Sprintf("The key is field %s of %s. %s", name, row, why)
 	})
 }
 
-// A rowWriter generates the fields workload. It changes a row only once its creation has been
+// A fieldsGenerator generates the fields workload. It changes a row only once its creation has been
 // acknowledged, because that may replace the whole row. Reads repair, so no write waits for one,
 // and every second row is left to hints and anti-entropy. It is immutable: slices are copied before
 // they change.
-type rowWriter struct {
+type fieldsGenerator struct {
 	changing []string      // the fields that are overwritten and removed
 	pauseMax time.Duration // between two writes of a field
 	bareRows bool          // some rows have the name [field.BareRow]
@@ -109,9 +115,9 @@ type plannedOp struct {
 	by     int // of a read: the process whose write it follows
 }
 
-func (g rowWriter) keyCount() int { return g.rows }
+func (g fieldsGenerator) keyCount() int { return g.rows }
 
-func (g rowWriter) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	op := harness.Op{Process: c.Free[c.Rand.IntN(len(c.Free))]}
 	switch {
 	case g.ops%opsPerRow == 0:
@@ -135,10 +141,11 @@ func (g rowWriter) Next(c harness.GenContext) (harness.Draw, harness.Generator) 
 		if c.Rand.IntN(emptyOneIn) == 0 {
 			names = []string{field.Empty}
 		}
-		even := recent(c, g.rows, recentRows) &^ 1
+		even := drawRecentIndex(c, g.rows, recentRows) &^ 1
 		op.F = harness.Get
 		op.Key = field.Key(names[c.Rand.IntN(len(names))], listedKey(rowStem, even))
 	}
+
 	g.ops++
 	if op.F == harness.Put {
 		op.Value = "v" + strconv.Itoa(g.ops)
@@ -146,17 +153,19 @@ func (g rowWriter) Next(c harness.GenContext) (harness.Draw, harness.Generator) 
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-func (g rowWriter) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g fieldsGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke || !op.IsWrite() {
 		return g
 	}
+
 	name, row := field.Split(op.Key)
-	if op.Kind == harness.OK && isRead(row) && c.Rand.IntN(2) == 0 { // this tests sessions
-		g.plan(plannedOp{f: harness.Get, key: op.Key, by: op.Process})
+	if op.Kind == harness.OK && isReadRow(row) && c.Rand.IntN(2) == 0 { // this tests sessions
+		g.schedule(plannedOp{f: harness.Get, key: op.Key, by: op.Process})
 	}
+
 	switch {
 	case field.MayBeDropped(op.Key) && op.Kind == harness.OK: // the update races with the creation
-		g.plan(plannedOp{f: harness.Put, key: field.Key(g.changing[0], row), due: c.Time})
+		g.schedule(plannedOp{f: harness.Put, key: field.Key(g.changing[0], row), due: c.Time})
 	case name == field.Created && op.Kind == harness.OK:
 		for _, name := range g.changing {
 			g.planWrite(c, harness.Put, field.Key(name, row))
@@ -170,20 +179,20 @@ func (g rowWriter) Update(c harness.GenContext, op harness.Op) harness.Generator
 	return g
 }
 
-// isRead reports whether a row has an even number. [listedKey] preserves that in the last digit.
-func isRead(row string) bool { return hasEvenNumber(row) }
+// isReadRow reports whether a row has an even number. [listedKey] preserves that in the last digit.
+func isReadRow(row string) bool { return hasEvenNumber(row) }
 
 // planWrite plans a write that either races with replication, or may fall on the other side of a
 // fault's start or end.
-func (g *rowWriter) planWrite(c harness.GenContext, f, key string) {
+func (g *fieldsGenerator) planWrite(c harness.GenContext, f, key string) {
 	due := c.Time
 	if c.Rand.IntN(2) == 0 {
 		due += time.Duration(c.Rand.Int64N(int64(g.pauseMax)))
 	}
-	g.plan(plannedOp{f: f, key: key, due: due})
+	g.schedule(plannedOp{f: f, key: key, due: due})
 }
 
-func (g *rowWriter) plan(op plannedOp) {
+func (g *fieldsGenerator) schedule(op plannedOp) {
 	at := sort.Search(len(g.waiting), func(i int) bool { return g.waiting[i].due > op.due })
 	g.waiting = slices.Insert(slices.Clip(g.waiting), at, op)
 }

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	perKey     = 5   // maximum clients per key; the linearizability search is exponential in this
-	opsMax     = 100 // maximum operations per key
-	opsSession = 40  // opsMax for registers with session or quorum guarantees
+	clientsPerKey = 5   // maximum clients per key; the linearizability search is exponential in this
+	opsMax        = 100 // maximum operations per key
+	opsSession    = 40  // opsMax for registers with session or quorum guarantees
 	// opsFew is opsMax if only the final value is checked. It is small, because only a key's last
 	// write can be found lost, so more keys test more.
 	opsFew           = 12
@@ -29,87 +29,88 @@ const (
 	amountMax   = 5    // largest number that is added to a counter at once
 )
 
-// A model says what a key is used for.
-type model int
+// A keyKind says what a key is used for.
+type keyKind int
 
 const (
-	register model = iota
-	set            // a set with an operation to add an element
-	keySet         // a set with a key for each element, written once
-	count          // a counter with an operation to add a number
-	list
-	unique // every write has a new key
+	kindRegister keyKind = iota
+	kindSet              // a set with an operation to add an element
+	kindKeySet           // a set with a key for each element, written once
+	kindCounter          // a counter with an operation to add a number
+	kindList
+	kindUnique // every write has a new key
 )
 
-var prefixes = map[model]string{
-	register: "r", set: "s", keySet: "s", count: "c",
-	list: "l", unique: "u",
+var keyPrefixes = map[keyKind]string{
+	kindRegister: "r", kindSet: "s", kindKeySet: "s", kindCounter: "c",
+	kindList: "l", kindUnique: "u",
 }
 
-// operations returns a generator that divides the threads into groups of up to five. Each group
-// uses one key at a time.
-func operations(m model, t harness.Terms) func(harness.Setup) harness.Generator {
+// groupGeneratorFor returns a generator that divides the threads into groups of up to five. Each
+// group uses one key at a time.
+func groupGeneratorFor(k keyKind, t harness.Terms) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		rate := cmp.Or(map[model]int{keySet: keysRate, unique: uniqueRate}[m], defaultRate)
+		rate := cmp.Or(map[keyKind]int{kindKeySet: keysRate, kindUnique: uniqueRate}[k], defaultRate)
 		most := opsMax
 		switch p := t.Promise; {
-		case m != register:
+		case k != kindRegister:
 		case p == harness.SessionOrder, p == harness.Quorum, p == harness.QuorumLWW, t.LocalQuorum:
 			most = opsSession
 		case p == harness.EventuallyOne || p == harness.LastWriteWins:
 			most = opsFew
 		}
-		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, genState{
-			model: m, most: most, traffic: t.Traffic, zoned: len(t.Zones) > 1,
+		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, groupGenerator{
+			kind: k, maxOpsPerKey: most, traffic: t.Traffic, zoned: len(t.Zones) > 1,
 			decrements: t.Decrements && !property.AnyWinner(t, property.Counter),
 		})
 	}
 }
 
-// adjustable returns the parts of [harness.Traffic] that the operations of a model follow.
-func adjustable(m model) []string {
-	switch m {
-	case register:
+// adjustableTraffic returns the parts of [harness.Traffic] that the operations of a model follow.
+func adjustableTraffic(k keyKind) []string {
+	switch k {
+	case kindRegister:
 		return []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
-	case unique, keySet:
+	case kindUnique, kindKeySet:
 		return []string{harness.AdjustWrites, harness.AdjustValueSize}
 	}
 	return []string{harness.AdjustWrites, harness.AdjustKeys}
 }
 
-// A genState is the state of all groups. It is immutable: shared data is copied before it changes.
-type genState struct {
-	model      model
-	most       int // maximum operations per key
-	traffic    harness.Traffic
-	decrements bool // some counters also get negative adds
-	zoned      bool // the nodes are in several zones
-	groups     []group
-	ops        int // operations so far
-	keys       int // keys so far; the number of the next one
-	values     int // values written or added so far
+// A groupGenerator is the state of all groups. It is immutable: shared data is copied before it
+// changes.
+type groupGenerator struct {
+	kind         keyKind
+	maxOpsPerKey int
+	traffic      harness.Traffic
+	decrements   bool // some counters also get negative adds
+	zoned        bool // the nodes are in several zones
+	groups       []clientGroup
+	ops          int // operations so far
+	keys         int // keys so far; the number of the next one
+	values       int // values written or added so far
 }
 
-// A group is the clients that share a key.
-type group struct {
+// A clientGroup is the clients that share a key.
+type clientGroup struct {
 	key           string
 	ops           int
 	indeterminate int            // writes of unknown outcome
-	added         []string       // keySet: the keys of the elements
+	added         []string       // kindKeySet: the keys of the elements
 	tokens        map[int][]byte // each thread's last context, if the store has contexts
 }
 
-func (g genState) fresh() (genState, group) {
+func (g groupGenerator) newGroup() (groupGenerator, clientGroup) {
 	g.keys++
-	return g, group{key: prefixes[g.model] + strconv.Itoa(g.keys)}
+	return g, clientGroup{key: keyPrefixes[g.kind] + strconv.Itoa(g.keys)}
 }
 
-// ready returns the genState with enough groups for all threads.
-func (g genState) ready(c harness.GenContext) genState {
+// withGroups returns the groupGenerator with enough groups for all threads.
+func (g groupGenerator) withGroups(c harness.GenContext) groupGenerator {
 	g.groups = slices.Clone(g.groups)
-	for len(g.groups) < (len(c.All)+perKey-1)/perKey {
-		var own group
-		g, own = g.fresh()
+	for len(g.groups) < (len(c.All)+clientsPerKey-1)/clientsPerKey {
+		var own clientGroup
+		g, own = g.newGroup()
 		g.groups = append(g.groups, own)
 	}
 	return g
@@ -117,49 +118,49 @@ func (g genState) ready(c harness.GenContext) genState {
 
 // groupOf returns the group of a thread. Threads take the zones in rotation, so with zones a group
 // has neighbouring threads. Otherwise each key might be used in only one zone.
-func (g genState) groupOf(c harness.GenContext, thread int) *group {
+func (g groupGenerator) groupOf(c harness.GenContext, thread int) *clientGroup {
 	if g.zoned {
 		return &g.groups[thread*len(g.groups)/len(c.All)]
 	}
 	return &g.groups[thread%len(g.groups)]
 }
 
-// choose returns the group whose key a thread uses next, and counts the operation.
+// chooseGroup returns the group whose key a thread uses next, and counts the operation.
 //
 // With more keys than groups, it draws a key from all of them instead. They are replaced together,
 // when each has had a few operations on average.
-func (g genState) choose(c harness.GenContext, thread int) (genState, *group) {
+func (g groupGenerator) chooseGroup(c harness.GenContext, thread int) (groupGenerator, *clientGroup) {
 	g.ops++
 	if n := g.traffic.Keys; n > len(g.groups) {
 		first := g.ops / (n * opsFew) * n
-		return g, &group{key: fmt.Sprintf("%s-%d", prefixes[g.model], first+c.Rand.IntN(n))}
+		return g, &clientGroup{key: fmt.Sprintf("%s-%d", keyPrefixes[g.kind], first+c.Rand.IntN(n))}
 	}
 	own := g.groupOf(c, thread)
-	if own.ops >= g.most || own.indeterminate >= indeterminateMax {
-		g, *own = g.fresh()
+	if own.ops >= g.maxOpsPerKey || own.indeterminate >= indeterminateMax {
+		g, *own = g.newGroup()
 	}
 	own.ops++
 	return g, own
 }
 
-// reads draws whether the next operation is a read.
-func (g genState) reads(c harness.GenContext) bool {
+// shouldRead draws whether the next operation is a read.
+func (g groupGenerator) shouldRead(c harness.GenContext) bool {
 	if g.traffic.Writes == 0 {
 		return c.Rand.IntN(2) == 0
 	}
 	return c.Rand.IntN(100) >= g.traffic.Writes
 }
 
-func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
-	g = g.ready(c)
+func (g groupGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	g = g.withGroups(c)
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	thread := c.Thread(process)
-	var own *group
-	g, own = g.choose(c, thread)
+	var own *clientGroup
+	g, own = g.chooseGroup(c, thread)
 	op := harness.Op{Process: process, Key: own.key}
-	reads := g.reads(c)
-	switch g.model {
-	case unique:
+	reads := g.shouldRead(c)
+	switch g.kind {
+	case kindUnique:
 		op.F = harness.Get
 		n := g.values
 		if reads && n > 0 {
@@ -168,15 +169,15 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 			g.values, n = n+1, n+1
 			op.F, op.Value = harness.Put, fmt.Sprintf("v%d", n)
 		}
-		op.Key = prefixes[unique] + strconv.Itoa(n)
-	case register:
+		op.Key = keyPrefixes[kindUnique] + strconv.Itoa(n)
+	case kindRegister:
 		if reads {
 			op.F = harness.Get
 			break
 		}
 		g.values++
 		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.values), own.tokens[thread]
-	case keySet:
+	case kindKeySet:
 		if reads && len(own.added) > 0 {
 			op.F, op.Key = harness.Get, own.added[c.Rand.IntN(len(own.added))]
 			break
@@ -192,19 +193,19 @@ func (g genState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 		}
 		g.values++
 		op.F, op.Element = harness.Add, strconv.Itoa(g.values)
-		if g.model == count {
-			op.Element = strconv.Itoa(g.amount(c, op.Key))
+		if g.kind == kindCounter {
+			op.Element = strconv.Itoa(g.drawAmount(c, op.Key))
 		}
-		if g.model == list {
+		if g.kind == kindList {
 			op.F = harness.Append
 		}
 	}
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-// amount draws the number to add to a counter. Only every second counter is also decremented,
+// drawAmount draws the number to add to a counter. Only every second counter is also decremented,
 // because sessions and local copies can be checked only for a count that never falls.
-func (g genState) amount(c harness.GenContext, key string) int {
+func (g groupGenerator) drawAmount(c harness.GenContext, key string) int {
 	n := 1 + c.Rand.IntN(amountMax)
 	if g.decrements && hasEvenNumber(key) && c.Rand.IntN(2) == 0 {
 		return -n
@@ -215,14 +216,15 @@ func (g genState) amount(c harness.GenContext, key string) int {
 func hasEvenNumber(key string) bool { return (key[len(key)-1]-'0')%2 == 0 }
 
 // Update remembers tokens, and counts writes of unknown outcome.
-func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g groupGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 || op.Kind == harness.Invoke {
 		return g
 	}
-	if g.model == unique {
+	if g.kind == kindUnique {
 		return g
 	}
-	g = g.ready(c)
+
+	g = g.withGroups(c)
 	thread := c.Thread(op.Process)
 	own := g.groupOf(c, thread)
 	if own.key != op.Key {
@@ -231,6 +233,7 @@ func (g genState) Update(c harness.GenContext, op harness.Op) harness.Generator 
 	if op.Kind == harness.Info {
 		own.indeterminate++
 	}
+
 	// If a put's token comes without siblings, it may cover values that the client has never seen.
 	// A write with that token would excuse their loss.
 	if op.Kind == harness.OK && len(op.Token) > 0 && (op.F == harness.Get || len(op.Siblings) > 0) {

@@ -42,8 +42,7 @@ type trial struct {
 // allTrials returns this package's trials, plus one for each finding in the built-in target files.
 // It writes the findings' schedules into dir.
 func allTrials(dir string) ([]trial, error) {
-	all := slices.Concat(basicTrials, deleteTrials, clockTrials, diskTrials, operationTrials,
-		transactionTrials)
+	all := slices.Concat(basicTrials, deleteTrials, clockTrials, diskTrials, operationTrials, transactionTrials)
 	known, err := findings.Select(nil)
 	for _, f := range known {
 		if slices.Contains(raceFindings, f.Name()) || f.Manual {
@@ -60,9 +59,7 @@ func allTrials(dir string) ([]trial, error) {
 
 // raceFindings do not reproduce in every run, so they are left to "cartwheel findings", which
 // retries.
-var raceFindings = []string{
-	"weaviate/lost-write", "weaviate/divergence", "weaviate/not-found", "nats/old-leader",
-}
+var raceFindings = []string{"weaviate/lost-write", "weaviate/divergence", "weaviate/not-found", "nats/old-leader"}
 
 // quickTrials names the runs of STORES=quick, which are short enough for every CI run.
 var quickTrials = []string{
@@ -104,13 +101,14 @@ var basicTrials = []trial{
 	}},
 }
 
-// chosen returns the trials that the comma-separated names in STORES select. If STORES is empty,
-// it returns all trials except those of Cassandra, whose images come from a registry.
-func chosen(names string) (some []trial, err error) {
+// selectedTrials returns the trials that the comma-separated names in STORES select. If STORES is
+// empty, it returns all trials except those of Cassandra, whose images come from a registry.
+func selectedTrials(names string) (some []trial, err error) {
 	trials, err := allTrials(schedules)
 	if err != nil || names == "" {
 		return slices.DeleteFunc(trials, func(t trial) bool { return t.selectedBy("cassandra") }), err
 	}
+
 	for name := range strings.SplitSeq(names, ",") {
 		of := slices.DeleteFunc(slices.Clone(trials), func(t trial) bool {
 			return !t.selectedBy(strings.TrimSpace(name))
@@ -130,12 +128,11 @@ func (t trial) selectedBy(word string) bool {
 	if store == ownEtcd {
 		store = "etcd"
 	}
-	return word == store || word == t.knobs.Suite ||
-		word == "quick" && slices.Contains(quickTrials, t.knobs.Suite)
+	return word == store || word == t.knobs.Suite || word == "quick" && slices.Contains(quickTrials, t.knobs.Suite)
 }
 
 var _ = Describe("third-party stores", Label("stores"), func() {
-	some, err := chosen(os.Getenv("STORES"))
+	some, err := selectedTrials(os.Getenv("STORES"))
 	if err != nil {
 		It("has a valid STORES setting", func() { Fail(err.Error()) })
 	}
@@ -149,13 +146,13 @@ var _ = Describe("third-party stores", Label("stores"), func() {
 			t.knobs.Control = true
 			spec.Expects(t.finds)
 			res := spec.Play(ctx, os.LookupEnv, t.knobs)
-			Expect(broken(res)).To(ContainElement(t.finds), spec.Where(res))
+			Expect(anomalyKinds(res)).To(ContainElement(t.finds), spec.Where(res))
 		})
 	}
 })
 
-// broken lists the kinds of anomalies of an invalid run.
-func broken(res harness.Result) (kinds []string) {
+// anomalyKinds lists the kinds of anomalies of an invalid run.
+func anomalyKinds(res harness.Result) (kinds []string) {
 	for _, f := range res.Findings {
 		for kind := range f.Counts {
 			kinds = append(kinds, kind)

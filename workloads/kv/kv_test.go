@@ -25,7 +25,7 @@ type memStore struct {
 	values map[string][]string // every value that each key has held
 }
 
-func (s *memStore) now(key string) string {
+func (s *memStore) current(key string) string {
 	if all := s.values[key]; len(all) > 0 {
 		return all[len(all)-1]
 	}
@@ -36,7 +36,7 @@ func (s *memStore) set(key, value string) { s.values[key] = append(s.values[key]
 
 func (s *memStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 	op.Kind = harness.OK
-	now := s.now(op.Key)
+	now := s.current(op.Key)
 	lost := s.loses > 0 && r.IntN(s.loses) == 0
 	switch op.F {
 	case harness.Get:
@@ -58,16 +58,17 @@ func (s *memStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 		}
 	default:
 		if !lost {
-			s.set(op.Key, s.grown(now, op.Element))
+			s.set(op.Key, s.withElement(now, op.Element))
 		}
 	}
+
 	if r.IntN(60) == 0 && op.F != harness.Get {
 		op.Kind, op.Error = harness.Info, "time-out"
 	}
 	return op, time.Duration(1 + r.IntN(int(8*time.Millisecond)))
 }
 
-func (s *memStore) grown(now, element string) string {
+func (s *memStore) withElement(now, element string) string {
 	if s.kind == "counter" {
 		n, _ := strconv.Atoi(now)
 		by, _ := strconv.Atoi(element)
@@ -82,24 +83,24 @@ func (s *memStore) grown(now, element string) string {
 	return string(text)
 }
 
-// play generates the history of a run: the load, and a final read of every key on every node.
-func play(t *testing.T, w harness.Workload, s *memStore) []harness.Op {
+// generateHistory generates the history of a run: the load, and a final read of every key on every
+// node.
+func generateHistory(t *testing.T, w harness.Workload, s *memStore) []harness.Op {
 	t.Helper()
 	s.values, s.kind = make(map[string][]string), w.Name
 	g := w.Generator(harness.Setup{Concurrency: 10, Seed: 3})
-	h, err := gentest.Simulate(g, gentest.Options{
-		Seed: 3, Threads: 10, OpsMax: 3000,
-		Execute: s.do,
-	})
+	h, err := gentest.Simulate(g, gentest.Options{Seed: 3, Threads: 10, OpsMax: 3000, Execute: s.do})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range h {
 		h[i].Node, h[i].Phase = harness.NodeID(fmt.Sprintf("n%d", 1+h[i].Process%3)), harness.Load
 	}
+
 	turn := 0
-	h = finally(h, func(key string) ([]harness.Sibling, []byte) {
-		value := s.now(key)
+	h = finalReads(h, func(key string) ([]harness.Sibling, []byte) {
+		value := s.current(key)
 		all := s.values[key]
 		if turn++; s.differs && turn/3%3 == 0 && turn%3 == 2 && len(all) > 1 {
 			value = all[len(all)-2]
@@ -109,27 +110,29 @@ func play(t *testing.T, w harness.Workload, s *memStore) []harness.Op {
 		}
 		return []harness.Sibling{{Value: value}}, nil
 	})
+
 	if err := history.Validate(h); err != nil {
 		t.Fatal(err)
 	}
 	return h
 }
 
-// finally reads every key on each of three nodes.
-func finally(h []harness.Op, show func(key string) ([]harness.Sibling, []byte)) []harness.Op {
+// finalReads reads every key on each of three nodes.
+func finalReads(h []harness.Op, show func(key string) ([]harness.Sibling, []byte)) []harness.Op {
 	at := h[len(h)-1]
 	line := func(op harness.Op) {
 		at.Index, at.Time = at.Index+1, at.Time+time.Millisecond
-		op.Index, op.Time, op.Process, op.Phase = at.Index, at.Time, harness.FinalProcess,
-			harness.Final
+		op.Index, op.Time, op.Process, op.Phase = at.Index, at.Time, harness.FinalProcess, harness.Final
 		h = append(h, op)
 	}
+
 	var keys []string
 	for _, op := range h {
 		if !slices.Contains(keys, op.Key) {
 			keys = append(keys, op.Key)
 		}
 	}
+
 	for _, key := range keys {
 		for _, n := range []harness.NodeID{"n1", "n2", "n3"} {
 			op := harness.Op{F: harness.ReplicaRead, Key: key, Node: n, Kind: harness.Invoke}
@@ -201,7 +204,7 @@ func TestConsistencyModelDecidesWhichDefectsAreViolations(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					h := play(t, w, &s.memStore)
+					h := generateHistory(t, w, &s.memStore)
 					if got, told := checkAll(t, w, h); got != s.want {
 						t.Errorf("got %s, want %s:\n%s", got, s.want, told)
 					}
@@ -225,10 +228,7 @@ func TestUnsupportedWorkloadIsRefused(t *testing.T) {
 			"counter", harness.EventuallyOne, "get put", false,
 			"counter needs clients that do add; it can have register, unique, set",
 		},
-		{
-			"set", harness.EventuallyOne, "get", false,
-			"set needs clients that do add, or put; no workload fits",
-		},
+		{"set", harness.EventuallyOne, "get", false, "set needs clients that do add, or put; no workload fits"},
 		{"cas-register", harness.EventuallyOne, "get put cas", false, ""},
 		{"cas-register", harness.EventuallyOne, "get put", false, "needs clients that do cas"},
 		{"cart", harness.EventuallyOne, "get put", false, "needs a store that keeps siblings"},
@@ -273,11 +273,12 @@ func (f *siblingStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Duratio
 			op.Write = next.Write
 		}
 	}
-	op.Siblings, op.Token = f.shown(op.Key)
+
+	op.Siblings, op.Token = f.visibleSiblings(op.Key)
 	return op, time.Duration(1 + r.IntN(int(8*time.Millisecond)))
 }
 
-func (f *siblingStore) shown(key string) (siblings []harness.Sibling, token []byte) {
+func (f *siblingStore) visibleSiblings(key string) (siblings []harness.Sibling, token []byte) {
 	for _, s := range f.keys[key] {
 		token = fmt.Appendf(token, "%s ", s.Write)
 	}
@@ -297,18 +298,14 @@ func TestSiblingsThatAreDroppedAreFound(t *testing.T) {
 			}
 			f := &siblingStore{drops: drops, keys: map[string][]harness.Sibling{}}
 			g := w.Generator(harness.Setup{Concurrency: 10, Seed: 3})
-			h, err := gentest.Simulate(g, gentest.Options{
-				Seed: 3, Threads: 10, OpsMax: 1000,
-				Execute: f.do,
-			})
+			h, err := gentest.Simulate(g, gentest.Options{Seed: 3, Threads: 10, OpsMax: 1000, Execute: f.do})
 			if err != nil {
 				t.Fatal(err)
 			}
-			h = finally(h, f.shown)
+			h = finalReads(h, f.visibleSiblings)
 			want := map[bool]harness.Verdict{false: harness.Valid, true: harness.Invalid}[drops]
 			if got, told := checkAll(t, w, h); got != want {
-				t.Errorf("%s, drops siblings %t: got %s, want %s:\n%s", name, drops, got, want,
-					told)
+				t.Errorf("%s, drops siblings %t: got %s, want %s:\n%s", name, drops, got, want, told)
 			}
 		}
 	}

@@ -12,9 +12,10 @@ import (
 )
 
 var scanWorkload = workload.Definition{
-	Name: "scan", Things: deleteWorkload.Things,
-	Doc: "keys are written and deleted, and meanwhile listed by prefix, page by page",
-	For: scanParts,
+	Name:   "scan",
+	Things: deleteWorkload.Things,
+	Doc:    "keys are written and deleted, and meanwhile listed by prefix, page by page",
+	For:    scanParts,
 }
 
 const (
@@ -33,8 +34,8 @@ func scanParts(t harness.Terms) (p workload.Parts, err error) {
 	listings, err := property.Listings(t)
 	p.Checkers = append(p.Checkers, listings)
 	p.Generator = func(s harness.Setup) harness.Generator {
-		writes := newDeleter(t, s, func(n int) string { return listedKey("p", n) })
-		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed, newLister(writes, "p", listOneIn))
+		writes := newDeleteGenerator(t, s, func(n int) string { return listedKey("p", n) })
+		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed, newScanGenerator(writes, "p", listOneIn))
 	}
 	return p, err
 }
@@ -47,38 +48,40 @@ func listedKey(stem string, n int) string {
 
 func listedPrefix(stem string, n int) string { return stem + strconv.Itoa(n) + "-" }
 
-// A keyWriter is a generator whose keys are named by [listedKey].
-type keyWriter interface {
+// A listedKeyGenerator is a generator whose keys are named by [listedKey].
+type listedKeyGenerator interface {
 	harness.Generator
 	keyCount() int
 }
 
-// A lister adds listings to the operations of another generator. It is immutable.
-type lister struct {
-	writes keyWriter
+// A scanGenerator adds listings to the operations of another generator. It is immutable.
+type scanGenerator struct {
+	writes listedKeyGenerator
 	stem   string                 // of the keys
 	oneIn  int                    // a listing begins in place of one in so many operations
 	pagers map[int]property.Pager // the listings in progress, by thread
 }
 
-func newLister(writes keyWriter, stem string, oneIn int) lister {
-	return lister{writes, stem, oneIn, map[int]property.Pager{}}
+func newScanGenerator(writes listedKeyGenerator, stem string, oneIn int) scanGenerator {
+	return scanGenerator{writes, stem, oneIn, map[int]property.Pager{}}
 }
 
-func (g lister) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g scanGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	process := c.Free[c.Rand.IntN(len(c.Free))]
 	pager, listing := g.pagers[c.Thread(process)]
+
 	// Long listings must leave threads for the writes.
 	crowded := 2*len(g.pagers) >= len(c.All)
 	if !listing && (crowded || c.Rand.IntN(g.oneIn) > 0) {
 		draw, writes := g.writes.Next(c)
-		g.writes = writes.(keyWriter)
+		g.writes = writes.(listedKeyGenerator)
 		return draw, g
 	}
+
 	if !listing {
 		prefixes := g.writes.keyCount()/keysPerPrefix + 1
 		pager.Page = harness.Page{
-			Prefix: listedPrefix(g.stem, recent(c, prefixes, recentPrefixes)),
+			Prefix: listedPrefix(g.stem, drawRecentIndex(c, prefixes, recentPrefixes)),
 			Limit:  property.PageLimits[c.Rand.IntN(len(property.PageLimits))],
 		}
 		if c.Rand.IntN(5) == 0 { // a prefix that is a key itself
@@ -86,22 +89,23 @@ func (g lister) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 		}
 		g.pagers = workload.With(g.pagers, c.Thread(process), pager)
 	}
+
 	op := harness.Op{Process: process, F: harness.Scan, Page: &pager.Page}
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-// recent draws a number below n, and mostly one of the last few.
-func recent(c harness.GenContext, n, few int) int {
+// drawRecentIndex draws a number below n, and mostly one of the last few.
+func drawRecentIndex(c harness.GenContext, n, few int) int {
 	if c.Rand.IntN(5) == 0 {
 		few = n
 	}
 	return n - 1 - c.Rand.IntN(min(n, few))
 }
 
-func (g lister) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g scanGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	switch {
 	case op.Page == nil:
-		g.writes = g.writes.Update(c, op).(keyWriter)
+		g.writes = g.writes.Update(c, op).(listedKeyGenerator)
 	case op.Process >= 0 && op.Kind != harness.Invoke:
 		thread := c.Thread(op.Process)
 		pager := g.pagers[thread]

@@ -9,8 +9,9 @@ import (
 	"cartwheel/workloads/transaction"
 )
 
-// callers names, for each function, the workload that calls it and requires the least of a store.
-var callers = map[string]workload.Definition{
+// workloadByFunction names, for each function, the workload that calls it and requires the least of
+// a store.
+var workloadByFunction = map[string]workload.Definition{
 	harness.Put: registerWorkload, harness.Delete: deleteWorkload,
 	harness.CAS: casRegisterWorkload, harness.PutIfAbsent: casRegisterWorkload,
 	harness.Add: setWorkload, harness.Append: listWorkload,
@@ -22,7 +23,7 @@ var callers = map[string]workload.Definition{
 // WhyUnused returns why no built-in workload calls a function of a store's client, or "" if the
 // function is used.
 func WhyUnused(function string, t harness.Terms) string {
-	caller, known := callers[function]
+	caller, known := workloadByFunction[function]
 	siblings := t.Promise.Base() == harness.SiblingsKept
 	switch {
 	case function == harness.Get, function == harness.GetLocal, function == harness.Owners:
@@ -34,6 +35,7 @@ func WhyUnused(function string, t harness.Terms) string {
 	case siblings && function == harness.PutIfAbsent:
 		return "in a store with siblings, several clients may create the same key"
 	}
+
 	if _, err := caller.New(t); err != nil {
 		return fmt.Sprintf("the workload %v", err)
 	}

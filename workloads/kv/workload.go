@@ -9,8 +9,8 @@ import (
 	"cartwheel/workloads/transaction"
 )
 
-// all lists the workloads for third-party stores. A new one needs only a line here.
-var all = []workload.Definition{
+// definitions lists the workloads for third-party stores. A new one needs only a line here.
+var definitions = []workload.Definition{
 	registerWorkload,
 	casRegisterWorkload,
 	uniqueWorkload,
@@ -43,7 +43,7 @@ func ForClients(name string) string {
 // Names lists the names of all workloads.
 func Names() []string {
 	var names []string
-	for _, d := range all {
+	for _, d := range definitions {
 		names = append(names, d.Name)
 	}
 	return names
@@ -51,7 +51,7 @@ func Names() []string {
 
 // Docs describes a workload in one sentence.
 func Docs(name string) string {
-	for _, d := range all {
+	for _, d := range definitions {
 		if d.Name == name {
 			return d.Doc
 		}
@@ -61,7 +61,7 @@ func Docs(name string) string {
 
 // Clients returns a workload's minimum for the default number of clients.
 func Clients(name string) int {
-	for _, d := range all {
+	for _, d := range definitions {
 		if d.Name == name {
 			return d.Clients
 		}
@@ -72,20 +72,21 @@ func Clients(name string) int {
 // New returns a workload for a store. If the store's clients lack an operation, or its consistency
 // model is too weak, the error says so and lists the supported workloads.
 func New(name string, t harness.Terms) (harness.Workload, error) {
-	why := fmt.Errorf("there is no workload %q for this store", name)
+	unsupportedErr := fmt.Errorf("there is no workload %q for this store", name)
 	var fit []string
-	for _, d := range all {
+	for _, d := range definitions {
 		switch w, err := d.New(t); {
 		case d.Name == name && err == nil:
 			return w, nil
 		case d.Name == name:
-			why = err
+			unsupportedErr = err
 		case err == nil:
 			fit = append(fit, d.Name)
 		}
 	}
+
 	if len(fit) == 0 {
-		return harness.Workload{}, fmt.Errorf("%w; no workload fits", why)
+		return harness.Workload{}, fmt.Errorf("%w; no workload fits", unsupportedErr)
 	}
-	return harness.Workload{}, fmt.Errorf("%w; it can have %s", why, strings.Join(fit, ", "))
+	return harness.Workload{}, fmt.Errorf("%w; it can have %s", unsupportedErr, strings.Join(fit, ", "))
 }
