@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// many adds up experiments that differ by their seed.
-func many(o ancestor.Options, seeds uint64) (sum ancestor.Outcome) {
+// sumOverSeeds adds up experiments that differ by their seed.
+func sumOverSeeds(o ancestor.Options, seeds uint64) (sum ancestor.Outcome) {
 	for seed := range seeds {
 		o.Rand = rand.New(rand.NewPCG(seed, 1))
 		sum = sum.Add(ancestor.Play(o))
@@ -35,19 +35,18 @@ func TestLossRateOfEachClock(t *testing.T) {
 		{ancestor.Dotted, [4]float64{}, [4]int{2, 2, 8, 8}, true},
 	} {
 		for i, s := range settings {
-			got := many(ancestor.Options{
+			got := sumOverSeeds(ancestor.Options{
 				Rule: c.rule, Clients: s.clients,
 				Coordinators: s.coordinators, Adds: 20,
 			}, 30)
-			if rate := 100 * got.LossRate(); math.Abs(rate-c.lost[i]) > 5 || c.lost[i] == 0 &&
-				got.Lost > 0 {
+			if rate := 100 * got.LossRate(); math.Abs(rate-c.lost[i]) > 5 || c.lost[i] == 0 && got.Lost > 0 {
 				t.Errorf("%v, %d clients, %d coordinators: lost %.1f %%, want about %.1f %%",
 					c.rule, s.clients, s.coordinators, rate, c.lost[i])
 			}
-			if want := c.siblings[i]; got.Siblings > want*3/2 || got.Siblings < want/2 || c.exact &&
-				max(got.Siblings, want)-min(got.Siblings, want) > 1 {
-				t.Errorf("%v, %d clients, %d coordinators: %d siblings, want about %d", c.rule,
-					s.clients, s.coordinators, got.Siblings, want)
+			if want := c.siblings[i]; got.Siblings > want*3/2 || got.Siblings < want/2 ||
+				c.exact && max(got.Siblings, want)-min(got.Siblings, want) > 1 {
+				t.Errorf("%v, %d clients, %d coordinators: %d siblings, want about %d",
+					c.rule, s.clients, s.coordinators, got.Siblings, want)
 			}
 		}
 	}
@@ -56,14 +55,16 @@ func TestLossRateOfEachClock(t *testing.T) {
 func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := ancestor.Options{
-			Clients: rapid.IntRange(1, 6).Draw(t, "clients"), Coordinators: rapid.IntRange(1,
-				12).Draw(t, "coordinators"), Adds: rapid.IntRange(1, 12).Draw(t, "adds"),
+			Clients: rapid.IntRange(1, 6).Draw(t, "clients"), Coordinators: rapid.IntRange(1, 12).Draw(t,
+				"coordinators"), Adds: rapid.IntRange(1, 12).Draw(t, "adds"),
 		}
 		seed := rapid.Uint64().Draw(t, "seed")
 		o.Rule, o.Rand = ancestor.Dotted, rand.New(rand.NewPCG(seed, 1))
 		if got := ancestor.Play(o); got.Lost > 0 || got.False > 0 || got.Siblings > o.Clients ||
 			got.Added != o.Clients*o.Adds {
-			t.Fatalf("dotted: %+v", got)
+			t.Fatalf(
+				"dotted: %+v, want every item added, none lost, no false siblings, and at most one sibling a client",
+				got)
 		}
 		// Use only owners: a fallback node restarts its counter, which loses writes under this
 		// rule.
@@ -80,31 +81,30 @@ func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 func TestTruncationMakesFalseSiblings(t *testing.T) {
 	for _, rule := range []ancestor.Rule{ancestor.Literal, ancestor.Raised} {
 		o := ancestor.Options{Rule: rule, Clients: 1, Coordinators: 12, Adds: 60}
-		if got := many(o, 10); got.False > 0 || got.Siblings != 1 || got.Entries != 12 {
-			t.Errorf("%v, whole: %+v", rule, got)
+		if got := sumOverSeeds(o, 10); got.False > 0 || got.Siblings != 1 || got.Entries != 12 {
+			t.Errorf("%v, whole: %+v; want no false siblings, 1 sibling and 12 entries", rule, got)
 		}
 		o.Limit = 10
-		cut := many(o, 10)
+		cut := sumOverSeeds(o, 10)
 		if cut.FalseRate() < 0.3 || cut.Siblings < 5 || cut.Entries != 10 {
 			t.Errorf("%v, ten pairs: %+v", rule, cut)
 		}
 		o.Limit = 5
-		if shorter := many(o, 10); shorter.FalseRate() <= cut.FalseRate() {
-			t.Errorf("%v: five pairs show %.2f false siblings, ten %.2f", rule, shorter.FalseRate(),
-				cut.FalseRate())
+		if shorter := sumOverSeeds(o, 10); shorter.FalseRate() <= cut.FalseRate() {
+			t.Errorf("%v: five pairs show %.2f false siblings, ten %.2f", rule, shorter.FalseRate(), cut.FalseRate())
 		}
 		o.Coordinators, o.Limit = 8, 10
-		if got := many(o, 10); got.False > 0 {
+		if got := sumOverSeeds(o, 10); got.False > 0 {
 			t.Errorf("%v: eight nodes never need more than ten pairs: %+v", rule, got)
 		}
 	}
 }
 
-func TestASeedRepeatsAnExperiment(t *testing.T) {
+func TestSeedRepeatsAnExperiment(t *testing.T) {
 	for _, rule := range ancestor.Rules {
 		o := ancestor.Options{Rule: rule, Clients: 4, Coordinators: 6, Adds: 20, Limit: 3}
-		if a, b := many(o, 3), many(o, 3); a != b {
-			t.Errorf("%v: %+v and %+v", rule, a, b)
+		if a, b := sumOverSeeds(o, 3), sumOverSeeds(o, 3); a != b {
+			t.Errorf("%v: got %+v and %+v from the same seeds, want equal outcomes", rule, a, b)
 		}
 	}
 }

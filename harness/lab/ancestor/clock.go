@@ -5,45 +5,45 @@ import (
 	"slices"
 )
 
-// A clock is a vector clock of the paper, sorted by node. Each entry has a counter, and the time
-// when it was last raised, so that the oldest one can be dropped (section 4.4).
-type clock []pair
+// A vectorClock is a vector clock of the paper, sorted by node. Each entry has a counter, and the
+// time when it was last raised, so that the oldest one can be dropped (section 4.4).
+type vectorClock []clockEntry
 
-type pair struct {
-	node    int
-	counter uint64
-	raised  uint64 // the step of the experiment
+type clockEntry struct {
+	node      int
+	counter   uint64
+	updatedAt uint64 // the step of the experiment
 }
 
-func (c clock) find(node int) (int, bool) {
-	return slices.BinarySearchFunc(c, node, func(p pair, node int) int {
-		return cmp.Compare(p.node, node)
+func (c vectorClock) find(node int) (int, bool) {
+	return slices.BinarySearchFunc(c, node, func(e clockEntry, node int) int {
+		return cmp.Compare(e.node, node)
 	})
 }
 
-// at returns the counter of a node, or 0.
-func (c clock) at(node int) uint64 {
+// counterFor returns the counter of a node, or 0.
+func (c vectorClock) counterFor(node int) uint64 {
 	if i, ok := c.find(node); ok {
 		return c[i].counter
 	}
 	return 0
 }
 
-// with returns the clock with a new entry for a node.
-func (c clock) with(p pair) clock {
+// withEntry returns the clock with a new entry for a node.
+func (c vectorClock) withEntry(e clockEntry) vectorClock {
 	out := slices.Clone(c)
-	i, ok := out.find(p.node)
+	i, ok := out.find(e.node)
 	if ok {
-		out[i] = p
+		out[i] = e
 		return out
 	}
-	return slices.Insert(out, i, p)
+	return slices.Insert(out, i, e)
 }
 
 // covers reports whether no counter in d is higher than in c.
-func (c clock) covers(d clock) bool {
-	for _, p := range d {
-		if c.at(p.node) < p.counter {
+func (c vectorClock) covers(d vectorClock) bool {
+	for _, e := range d {
+		if c.counterFor(e.node) < e.counter {
 			return false
 		}
 	}
@@ -51,22 +51,22 @@ func (c clock) covers(d clock) bool {
 }
 
 // join returns the higher counter of each node.
-func (c clock) join(d clock) clock {
+func (c vectorClock) join(d vectorClock) vectorClock {
 	out := c
-	for _, p := range d {
-		if out.at(p.node) < p.counter {
-			out = out.with(p)
+	for _, e := range d {
+		if out.counterFor(e.node) < e.counter {
+			out = out.withEntry(e)
 		}
 	}
 	return out
 }
 
 // truncated drops the oldest entries until at most limit are left. 0 means no limit.
-func (c clock) truncated(limit int) clock {
+func (c vectorClock) truncated(limit int) vectorClock {
 	for limit > 0 && len(c) > limit {
 		oldest := 0
-		for i, p := range c {
-			if p.raised < c[oldest].raised {
+		for i, e := range c {
+			if e.updatedAt < c[oldest].updatedAt {
 				oldest = i
 			}
 		}

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// copies is the number of nodes that hold the key (N). A read asks two of them, and a write is
-// acknowledged when two have it.
-const copies = 3
+// replicaCount is the number of nodes that hold the key (N). A read asks two of them, and a write
+// is acknowledged when two have it.
+const replicaCount = 3
 
 // A Rule is a kind of clock.
 type Rule int
@@ -28,20 +28,17 @@ var Rules = []Rule{Literal, Raised, Shared, Dotted}
 
 // String returns a short name.
 func (r Rule) String() string {
-	return [...]string{
-		"paper's vector clock", "counters always rise", "one vector a key",
-		"dotted",
-	}[r]
+	return [...]string{"paper's vector clock", "counters always rise", "one vector a key", "dotted"}[r]
 }
 
-func (r Rule) empty() replicated {
+func (r Rule) emptyState() replicaState {
 	switch r {
 	case Shared:
-		return shared{}
+		return sharedClockState{}
 	case Dotted:
-		return dotted{}
+		return dottedVectorState{}
 	}
-	return versions{raised: r == Raised}
+	return perSiblingClockState{uniqueCounters: r == Raised}
 }
 
 // Options say how to run the experiment. All except Limit are required.
@@ -74,9 +71,12 @@ func (o Outcome) FalseRate() float64 { return float64(o.False) / float64(o.Reads
 // Add returns the sum of two experiments.
 func (o Outcome) Add(p Outcome) Outcome {
 	return Outcome{
-		Added: o.Added + p.Added, Lost: o.Lost + p.Lost, Reads: o.Reads + p.Reads,
+		Added:    o.Added + p.Added,
+		Lost:     o.Lost + p.Lost,
+		Reads:    o.Reads + p.Reads,
 		False:    o.False + p.False,
-		Siblings: max(o.Siblings, p.Siblings), Entries: max(o.Entries, p.Entries),
+		Siblings: max(o.Siblings, p.Siblings),
+		Entries:  max(o.Entries, p.Entries),
 	}
 }
 
@@ -84,40 +84,40 @@ func (o Outcome) Add(p Outcome) Outcome {
 // added it.
 type experiment struct {
 	Options
-	copies  []replicated
-	pending []message
-	clients []client
-	items   []items // by write: the items in its value, including its own
-	outcome Outcome
-	step    uint64
+	replicas []replicaState
+	pending  []message
+	clients  []client
+	items    []itemSet // by write: the items in its value, including its own
+	outcome  Outcome
+	step     uint64
 }
 
 // A message is a version on its way to a copy.
 type message struct {
 	to    int
-	state replicated
+	state replicaState
 }
 
 // A client reads and then writes. Other clients act in between.
 type client struct {
 	left  int
 	read  bool
-	past  past
-	holds items // the items that it has read
+	past  causalContext
+	holds itemSet // the items that it has read
 }
 
-// items is a set of items, with one bit for each.
-type items []uint64
+// itemSet is a set of items, with one bit for each.
+type itemSet []uint64
 
-func (s items) has(w write) bool { return int(w)/64 < len(s) && s[w/64]>>(w%64)&1 == 1 }
+func (s itemSet) has(w writeID) bool { return int(w)/64 < len(s) && s[w/64]>>(w%64)&1 == 1 }
 
-func (s items) with(w write) items {
-	out := append(slices.Clone(s), make(items, max(0, int(w)/64+1-len(s)))...)
+func (s itemSet) with(w writeID) itemSet {
+	out := append(slices.Clone(s), make(itemSet, max(0, int(w)/64+1-len(s)))...)
 	out[w/64] |= 1 << (w % 64)
 	return out
 }
 
-func (s items) union(t items) items {
+func (s itemSet) union(t itemSet) itemSet {
 	if len(s) < len(t) {
 		s, t = t, s
 	}
@@ -128,7 +128,7 @@ func (s items) union(t items) items {
 	return out
 }
 
-func (s items) len() (n int) {
+func (s itemSet) len() (n int) {
 	for _, word := range s {
 		n += bits.OnesCount64(word)
 	}
@@ -138,14 +138,15 @@ func (s items) len() (n int) {
 // Play runs the experiment once. The third copy gets each write a little later than the other two.
 // A fallback node does not store the writes that it accepts. It passes them on and forgets them.
 func Play(o Options) Outcome {
-	w := &experiment{Options: o, copies: make([]replicated, copies), clients: make([]client,
-		o.Clients)}
-	for i := range w.copies {
-		w.copies[i] = o.Rule.empty()
+	w := &experiment{Options: o, replicas: make([]replicaState, replicaCount), clients: make([]client, o.Clients)}
+	for i := range w.replicas {
+		w.replicas[i] = o.Rule.emptyState()
 	}
+
 	for i := range w.clients {
 		w.clients[i].left = o.Adds
 	}
+
 	for {
 		var able []int
 		for i, c := range w.clients {
@@ -154,70 +155,74 @@ func Play(o Options) Outcome {
 			}
 		}
 		if len(able) == 0 {
-			return w.end()
+			return w.finalOutcome()
 		}
 		w.step++
-		w.act(&w.clients[able[o.Rand.IntN(len(able))]])
-		w.deliver()
+		w.stepClient(&w.clients[able[o.Rand.IntN(len(able))]])
+		w.deliverRandomMessage()
 	}
 }
 
-// act lets a client read, or write what it has read with one more item.
-func (w *experiment) act(c *client) {
+// stepClient lets a client read, or write what it has read with one more item.
+func (w *experiment) stepClient(c *client) {
 	if !c.read {
 		c.past, c.holds = w.read()
 		c.read = true
 		return
 	}
-	id := write(len(w.items))
+
+	id := writeID(len(w.items))
 	w.items = append(w.items, c.holds.with(id))
 	at := w.Rand.IntN(w.Coordinators)
-	e := event{node: at, epoch: 1, step: w.step, past: c.past, write: id, limit: w.Limit}
-	order := w.Rand.Perm(copies)
-	var state replicated
-	if at < copies {
-		state = w.copies[at].put(e)
+	e := putEvent{node: at, epoch: 1, step: w.step, past: c.past, write: id, limit: w.Limit}
+	order := w.Rand.Perm(replicaCount)
+	var state replicaState
+	if at < replicaCount {
+		state = w.replicas[at].put(e)
 		order = append([]int{at}, slices.DeleteFunc(order, func(i int) bool { return i == at })...)
 	} else {
 		e.epoch = w.step // a fallback node starts a new epoch with each write
-		state = w.Rule.empty().put(e)
+		state = w.Rule.emptyState().put(e)
 	}
-	w.outcome.Entries = max(w.outcome.Entries, state.entries())
+
+	w.outcome.Entries = max(w.outcome.Entries, state.clockSize())
 	for i, to := range order {
-		if i < copies-1 {
-			w.copies[to] = w.copies[to].merge(state)
+		if i < replicaCount-1 {
+			w.replicas[to] = w.replicas[to].merge(state)
 		} else {
 			w.pending = append(w.pending, message{to, state})
 		}
 	}
+
 	w.outcome.Added++
 	c.read, c.left = false, c.left-1
 }
 
 // read merges two copies and counts the read as false if it returns a superseded version.
-func (w *experiment) read() (past, items) {
-	a := w.Rand.IntN(copies)
-	b := (a + 1 + w.Rand.IntN(copies-1)) % copies
-	state := w.copies[a].merge(w.copies[b])
-	shown := state.writes()
-	var holds items
+func (w *experiment) read() (causalContext, itemSet) {
+	a := w.Rand.IntN(replicaCount)
+	b := (a + 1 + w.Rand.IntN(replicaCount-1)) % replicaCount
+	state := w.replicas[a].merge(w.replicas[b])
+	shown := state.siblingIDs()
+	var holds itemSet
 	superseded := false
 	for _, s := range shown {
 		holds = holds.union(w.items[s])
-		superseded = superseded || slices.ContainsFunc(shown, func(other write) bool {
+		superseded = superseded || slices.ContainsFunc(shown, func(other writeID) bool {
 			return other != s && w.items[other].has(s)
 		})
 	}
+
 	w.outcome.Reads++
 	w.outcome.Siblings = max(w.outcome.Siblings, len(shown))
 	if superseded {
 		w.outcome.False++
 	}
-	return state.past(), holds
+	return state.context(), holds
 }
 
-// deliver delivers a random message, if one waits.
-func (w *experiment) deliver() {
+// deliverRandomMessage delivers a random message, if one waits.
+func (w *experiment) deliverRandomMessage() {
 	if len(w.pending) == 0 {
 		return
 	}
@@ -225,20 +230,20 @@ func (w *experiment) deliver() {
 	m := w.pending[i]
 	w.pending[i] = w.pending[len(w.pending)-1]
 	w.pending = w.pending[:len(w.pending)-1]
-	w.copies[m.to] = w.copies[m.to].merge(m.state)
+	w.replicas[m.to] = w.replicas[m.to].merge(m.state)
 }
 
-// end merges all copies and counts the items that are left.
-func (w *experiment) end() Outcome {
+// finalOutcome merges all copies and counts the items that are left.
+func (w *experiment) finalOutcome() Outcome {
 	for len(w.pending) > 0 {
-		w.deliver()
+		w.deliverRandomMessage()
 	}
-	all := w.copies[0]
-	for _, c := range w.copies[1:] {
+	all := w.replicas[0]
+	for _, c := range w.replicas[1:] {
 		all = all.merge(c)
 	}
-	var kept items
-	for _, s := range all.writes() {
+	var kept itemSet
+	for _, s := range all.siblingIDs() {
 		kept = kept.union(w.items[s])
 	}
 	w.outcome.Lost = w.outcome.Added - kept.len()
