@@ -84,37 +84,39 @@ func (f Figures) LossRate() float64 { return float64(f.Lost) / float64(max(f.Ack
 // Judge compares a result with the published one.
 func (s Scenario) Judge(res harness.Result) Outcome {
 	o := Outcome{Seed: res.Plan.Seed}
-	get := func(checker, figure string) (float64, bool) {
-		i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool {
-			return f.Checker == checker
-		})
+	findFigure := func(checker, figure string) (float64, bool) {
+		i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool { return f.Checker == checker })
 		if i < 0 {
 			return 0, false
 		}
 		x, ok := res.Findings[i].Figures[figure]
 		return x, ok
 	}
-	whole := func(checker, figure string) int {
-		x, _ := get(checker, figure)
+
+	intFigure := func(checker, figure string) int {
+		x, _ := findFigure(checker, figure)
 		return int(x)
 	}
+
 	o.Figures = Figures{
-		Attempted: whole("elements", "attempted"), Acknowledged: whole("elements", "acknowledged"),
-		Survivors: whole("elements", "survivors"),
-		Lost:      whole("elements", "lost"), Recovered: whole("elements", "recovered"),
-		Siblings: whole("siblings", "siblings_max"),
+		Attempted:    intFigure("elements", "attempted"),
+		Acknowledged: intFigure("elements", "acknowledged"),
+		Survivors:    intFigure("elements", "survivors"),
+		Lost:         intFigure("elements", "lost"),
+		Recovered:    intFigure("elements", "recovered"),
+		Siblings:     intFigure("siblings", "siblings_max"),
 	}
+
 	if s.Verdict != "" && res.Verdict != s.Verdict {
-		o.Misses = append(o.Misses, fmt.Sprintf("the verdict is %s, want %s", res.Verdict,
-			s.Verdict))
+		o.Misses = append(o.Misses, fmt.Sprintf("the verdict is %s, want %s", res.Verdict, s.Verdict))
 	}
 	if o.Figures.LossRate() < s.Loss {
-		o.Misses = append(o.Misses,
-			fmt.Sprintf("%.1f %% of acknowledged writes were lost, want at least %.1f %%",
-				100*o.Figures.LossRate(), 100*s.Loss))
+		o.Misses = append(o.Misses, fmt.Sprintf("%.1f %% of acknowledged writes were lost, want at least %.1f %%",
+			100*o.Figures.LossRate(), 100*s.Loss))
 	}
+
 	for _, b := range s.Want {
-		x, ok := get(b.Checker, b.Figure)
+		x, ok := findFigure(b.Checker, b.Figure)
 		switch {
 		case !ok:
 			o.Misses = append(o.Misses, fmt.Sprintf("%s has no figure %s", b.Checker, b.Figure))
@@ -122,6 +124,7 @@ func (s Scenario) Judge(res harness.Result) Outcome {
 			o.Misses = append(o.Misses, fmt.Sprintf("%s is %g, want %v", b.Figure, x, b))
 		}
 	}
+
 	for _, f := range res.Faults {
 		if !f.Evidence.Proven() {
 			o.Misses = append(o.Misses, "fault "+f.Fault.ID+" was not verified")
@@ -143,6 +146,7 @@ func (s Scenario) Schedule(nodes []harness.NodeID, load time.Duration) []harness
 	if !s.Split {
 		return nil
 	}
+
 	small, large := nodes[:2], nodes[2:]
 	var links []harness.Link
 	for _, a := range small {
@@ -150,10 +154,12 @@ func (s Scenario) Schedule(nodes []harness.NodeID, load time.Duration) []harness
 			links = append(links, harness.Link{From: a, To: b}, harness.Link{From: b, To: a})
 		}
 	}
+
 	start, stop, every := min(10*time.Second, load/4), load/2, load
 	if s.Often {
 		start, stop, every = time.Second, 3*time.Second, 3500*time.Millisecond
 	}
+
 	var faults []harness.Fault
 	for ; len(faults) == 0 || stop < load-2*time.Second; start, stop = start+every, stop+every {
 		faults = append(faults, harness.Fault{

@@ -23,10 +23,7 @@ func result(v harness.Verdict, lost float64) harness.Result {
 			{Checker: "siblings", Figures: map[string]float64{"siblings_max": 3}},
 		},
 		Faults: []harness.FaultRecord{{Fault: harness.Fault{ID: "f1"}, Evidence: harness.Evidence{
-			Injected: 1, Healed: 2, Probes: []harness.Probe{{
-				When: "during", Want: true,
-				Got: true,
-			}},
+			Injected: 1, Healed: 2, Probes: []harness.Probe{{When: "during", Want: true, Got: true}},
 		}}},
 	}
 }
@@ -42,10 +39,7 @@ func TestJudgeComparesWithThePublishedResult(t *testing.T) {
 		want string
 	}{
 		{name: "as published", s: losing, res: result(harness.Invalid, 4)},
-		{
-			name: "loses too little", s: losing, res: result(harness.Invalid, 1),
-			want: "lost is 1, want lost 2 to 6",
-		},
+		{name: "loses too little", s: losing, res: result(harness.Invalid, 1), want: "lost is 1, want lost 2 to 6"},
 		{name: "loses too much", s: losing, res: result(harness.Invalid, 7), want: "lost is 7"},
 		{
 			name: "nobody noticed", s: losing, res: result(harness.Valid, 4),
@@ -64,18 +58,18 @@ func TestJudgeComparesWithThePublishedResult(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := c.s.Judge(c.res)
-			if got := strings.Join(o.Misses, "; "); (got == "") != (c.want == "") ||
-				!strings.Contains(got, c.want) {
+			if got := strings.Join(o.Misses, "; "); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if f := o.Figures; f.Attempted != 10 || f.Acknowledged != 8 || f.Recovered != 1 ||
 				f.Siblings != 3 || o.Seed != 7 {
-				t.Errorf("got %+v", o)
+				t.Errorf("got %+v, want seed 7 with 10 attempted, 8 acknowledged, 1 recovered and 3 siblings", o)
 			}
 		})
 	}
+
 	if got := (Figures{Acknowledged: 8, Lost: 2}).LossRate(); got != 0.25 {
-		t.Errorf("2 of 8 are %g", got)
+		t.Errorf("2 of 8 are %g, want 0.25", got)
 	}
 	if got := (Figures{}).LossRate(); got != 0 {
 		t.Errorf("none of none are %g", got)
@@ -95,20 +89,20 @@ func TestBandString(t *testing.T) {
 }
 
 // The reference experiment partitions two nodes from three, in both directions, during the load.
-func TestTheReferencePartition(t *testing.T) {
+func TestReferencePartition(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	faults := Scenario{Split: true}.Schedule(nodes, time.Minute)
 	if err := schedule.Validate(faults, nodes, time.Minute); err != nil {
 		t.Fatal(err)
 	}
+
 	f := faults[0]
 	if len(f.Links) != 12 || f.Start != 10*time.Second || f.Stop != 30*time.Second ||
 		!slices.Equal(f.Nodes, nodes[:2]) {
-		t.Errorf("got %+v", f)
+		t.Errorf("got %+v, want the first two nodes cut off by 12 links from 10s to 30s", f)
 	}
-	if often := (Scenario{Split: true, Often: true}).Schedule(nodes,
-		time.Minute); len(often) < 10 || often[1].Start <= often[0].Stop ||
-		often[len(often)-1].Stop >= time.Minute {
+	if often := (Scenario{Split: true, Often: true}).Schedule(nodes, time.Minute); len(often) < 10 ||
+		often[1].Start <= often[0].Stop || often[len(often)-1].Stop >= time.Minute {
 		t.Errorf("often: got %+v", often)
 	}
 	if got := (Scenario{}).Schedule(nodes, time.Minute); got != nil {
@@ -126,6 +120,7 @@ func TestScenariosReferToExistingNames(t *testing.T) {
 			if _, err := suite.Nemesis(s.Nemesis); err != nil {
 				t.Error(err)
 			}
+
 			for _, b := range s.Want {
 				if !slices.ContainsFunc(w.Checkers, func(c harness.Checker) bool {
 					return c.Name() == b.Checker
@@ -133,6 +128,7 @@ func TestScenariosReferToExistingNames(t *testing.T) {
 					t.Errorf("workload %s has no checker %q", s.Workload, b.Checker)
 				}
 			}
+
 			if s.Verdict == "" && len(s.Want) == 0 {
 				t.Error("it wants nothing, so it cannot fail")
 			}
