@@ -19,8 +19,8 @@ const (
 	chartHeight = 9 * vg.Centimeter
 )
 
-// inks are the colours of lines. People who cannot tell red from green can distinguish them.
-var inks = []color.RGBA{
+// lineColors are the colours of lines. People who cannot tell red from green can distinguish them.
+var lineColors = []color.RGBA{
 	{10, 110, 200, 255},
 	{220, 90, 20, 255},
 	{10, 130, 110, 255},
@@ -33,9 +33,10 @@ func (c Chart) Draw(w io.Writer) error {
 	p.Title.Text, p.X.Label.Text, p.Y.Label.Text = c.Title, c.X, c.Y
 	p.Y.Min = 0
 	if c.Logarithmic {
-		p.X.Scale, p.X.Tick.Marker = plot.LogScale{}, doubles{}
+		p.X.Scale, p.X.Tick.Marker = plot.LogScale{}, powerOfTwoTicks{}
 	}
 	p.Add(plotter.NewGrid())
+
 	// text grows to the right, because the viewer's font may be wider than the one used here
 	p.Legend.Top, p.Legend.Left = false, true
 	for i, s := range c.Series {
@@ -47,12 +48,13 @@ func (c Chart) Draw(w io.Writer) error {
 		if err != nil {
 			return fmt.Errorf("draw %s, %s: %w", c.Name, s.Name, err)
 		}
-		ink := inks[i%len(inks)]
+		ink := lineColors[i%len(lineColors)]
 		line.Color, line.Width = ink, vg.Points(1.5)
 		dots.Color, dots.Shape = ink, draw.CircleGlyph{}
 		p.Add(line, dots)
 		p.Legend.Add(s.Name, line, dots)
 	}
+
 	canvas := vgsvg.New(chartWidth, chartHeight)
 	p.Draw(draw.New(canvas))
 	if _, err := canvas.WriteTo(w); err != nil {
@@ -61,11 +63,11 @@ func (c Chart) Draw(w io.Writer) error {
 	return nil
 }
 
-// doubles puts ticks at powers of two.
-type doubles struct{}
+// powerOfTwoTicks puts ticks at powers of two.
+type powerOfTwoTicks struct{}
 
 // Ticks implements plot.Ticker.
-func (doubles) Ticks(low, high float64) (out []plot.Tick) {
+func (powerOfTwoTicks) Ticks(low, high float64) (out []plot.Tick) {
 	for e := math.Ceil(math.Log2(low)); math.Pow(2, e) <= high; e++ {
 		label := fmt.Sprintf("%.0f", math.Pow(2, e))
 		if e >= 10 {

@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness/target/cartwheel"
 )
 
-// A trial is a load on a simulated cluster of five nodes.
-type trial struct {
+// A simulatedLoad is a load on a simulated cluster of five nodes.
+type simulatedLoad struct {
 	clients int
 	nemesis string
 	read    harness.ReadOptions
@@ -26,8 +26,8 @@ type trial struct {
 	time    time.Duration // length of the load
 }
 
-// A sample is the result of one operation.
-type sample struct {
+// An opSample is the result of one operation.
+type opSample struct {
 	put      bool
 	ok       bool
 	latency  time.Duration // in virtual time, as the client measured it
@@ -35,45 +35,50 @@ type sample struct {
 }
 
 // run lets clients fill carts and returns the results of all operations.
-func (t trial) run(ctx context.Context, seed uint64) (out []sample, err error) {
+func (l simulatedLoad) run(ctx context.Context, seed uint64) (out []opSample, err error) {
 	w, err := suite.Workload("cart")
 	if err != nil {
 		return nil, err
 	}
-	faults, err := suite.Nemesis(t.nemesis)
+
+	faults, err := suite.Nemesis(l.nemesis)
 	if err != nil {
 		return nil, err
 	}
-	w.Read, w.Write, w.Checkers, w.Events = t.read, t.write, nil, nil
+
+	w.Read, w.Write, w.Checkers, w.Events = l.read, l.write, nil, nil
 	w.Invoke = w.Perform
 	target := cartwheel.Seeded(sim.Names(seed))
-	if t.routed {
+	if l.routed {
 		target = target.Routed()
 	}
-	fresh := func() (*sim.Cluster, error) {
+
+	newCluster := func() (*sim.Cluster, error) {
 		return sim.NewStore(sim.Options{Seed: seed}, cartwheel.Configure(w.Store))
 	}
-	rec, err := sim.Play(ctx, fresh, runner.Options{
-		Seed: seed, Workload: w, Nemesis: faults, Target: target, Concurrency: t.clients,
-		Time: t.time, Rate: t.rate * float64(t.clients),
+	rec, err := sim.Play(ctx, newCluster, runner.Options{
+		Seed: seed, Workload: w, Nemesis: faults, Target: target, Concurrency: l.clients,
+		Time: l.time, Rate: l.rate * float64(l.clients),
 	})
+
 	switch {
 	case err != nil:
 		return nil, err
 	case rec.Trouble != nil:
 		return nil, rec.Trouble
 	}
-	return samples(rec.History), nil
+	return samplesFromHistory(rec.History), nil
 }
 
-// samples returns the results in a history. An operation without a completion did not succeed.
-func samples(h []harness.Op) (out []sample) {
+// samplesFromHistory returns the results in a history. An operation without a completion did not
+// succeed.
+func samplesFromHistory(h []harness.Op) (out []opSample) {
 	for _, p := range history.Pairs(h) {
 		inv := h[p.Invoke]
 		if inv.Process < 0 || inv.Phase != harness.Load {
 			continue
 		}
-		s := sample{put: inv.F != harness.Get}
+		s := opSample{put: inv.F != harness.Get}
 		if p.Completion >= 0 {
 			end := h[p.Completion]
 			s.ok, s.latency = end.Kind == harness.OK, end.Time-inv.Time
@@ -88,10 +93,10 @@ func samples(h []harness.Op) (out []sample) {
 	return out
 }
 
-// all runs a trial with several seeds.
-func (t trial) all(ctx context.Context, o Options) (out []sample, err error) {
-	for run := range o.runs(3) {
-		more, err := t.run(ctx, o.Seed+uint64(run))
+// runSeeds runs a trial with several seeds.
+func (l simulatedLoad) runSeeds(ctx context.Context, o Options) (out []opSample, err error) {
+	for run := range o.runsOr(3) {
+		more, err := l.run(ctx, o.Seed+uint64(run))
 		if err != nil {
 			return nil, err
 		}
@@ -100,44 +105,45 @@ func (t trial) all(ctx context.Context, o Options) (out []sample, err error) {
 	return out, nil
 }
 
-// succeeded returns the successful gets or puts, the fastest first.
-func succeeded(all []sample, put bool) (out []sample) {
+// successesByLatency returns the successful gets or puts, the fastest first.
+func successesByLatency(all []opSample, put bool) (out []opSample) {
 	for _, s := range all {
 		if s.ok && s.put == put {
 			out = append(out, s)
 		}
 	}
-	slices.SortFunc(out, func(a, b sample) int { return cmp.Compare(a.latency, b.latency) })
+	slices.SortFunc(out, func(a, b opSample) int { return cmp.Compare(a.latency, b.latency) })
 	return out
 }
 
-// mean and quantile return latencies in milliseconds.
-func mean(sorted []sample) (ms float64) {
+// meanLatency and latencyQuantile return latencies in milliseconds.
+func meanLatency(sorted []opSample) (ms float64) {
 	for _, s := range sorted {
 		ms += s.latency.Seconds() * 1000 / float64(len(sorted))
 	}
 	return ms
 }
 
-func quantile(sorted []sample, q float64) (ms float64) {
+func latencyQuantile(sorted []opSample, q float64) (ms float64) {
 	if len(sorted) == 0 {
 		return 0
 	}
 	return sorted[min(int(q*float64(len(sorted))), len(sorted)-1)].latency.Seconds() * 1000
 }
 
-// usual returns the paper's usual quorums: (N, R, W) = (3, 2, 2).
-func usual(strict bool) (harness.ReadOptions, harness.WriteOptions) {
+// defaultQuorums returns the paper's usual quorums: (N, R, W) = (3, 2, 2).
+func defaultQuorums(strict bool) (harness.ReadOptions, harness.WriteOptions) {
 	return harness.ReadOptions{R: 2, Strict: strict}, harness.WriteOptions{W: 2, Strict: strict}
 }
 
-// versions counts the versions that reads return: by the number of clients, and then under faults
-// with a single client.
-func versions(ctx context.Context, o Options) (r Result, err error) {
+// measureDivergence counts the versions that reads return: by the number of clients, and then under
+// faults with a single client.
+func measureDivergence(ctx context.Context, o Options) (r Result, err error) {
 	t := Table{Title: "gets by the number of versions returned", Head: []string{
 		"clients", "faults",
 		"gets", "1 or none", "2", "3", "4 and more",
 	}}
+
 	line := Series{Name: "no faults"}
 	for _, c := range []struct {
 		clients int
@@ -151,23 +157,26 @@ func versions(ctx context.Context, o Options) (r Result, err error) {
 		{32, "none"},
 		{1, "partition,pause,kill"},
 	} {
-		read, write := usual(false)
-		all, err := trial{
+		read, write := defaultQuorums(false)
+		all, err := simulatedLoad{
 			clients: c.clients, nemesis: c.nemesis, read: read, write: write,
 			routed: true, rate: 5, time: 40 * time.Second,
-		}.all(ctx, o)
+		}.runSeeds(ctx, o)
 		if err != nil {
 			return r, err
 		}
-		gets := succeeded(all, false)
+
+		gets := successesByLatency(all, false)
 		var shown [4]float64
 		for _, g := range gets {
 			shown[min(max(g.siblings, 1), 4)-1] += 1 / float64(len(gets))
 		}
+
 		row := []string{fmt.Sprint(c.clients), c.nemesis, fmt.Sprint(len(gets))}
 		for _, s := range shown {
 			row = append(row, fmt.Sprintf("%.2f %%", 100*s))
 		}
+
 		t.Rows = append(t.Rows, row)
 		name := fmt.Sprintf("versions_one_%d", c.clients)
 		if c.nemesis != "none" {
@@ -177,6 +186,7 @@ func versions(ctx context.Context, o Options) (r Result, err error) {
 		}
 		r.Numbers = append(r.Numbers, Number{name, 100 * shown[0], "%"})
 	}
+
 	r.Tables = []Table{t}
 	r.Charts = []Chart{{
 		Name: "versions", Title: "Gets that showed more than one version",
@@ -186,31 +196,33 @@ func versions(ctx context.Context, o Options) (r Result, err error) {
 	return r, nil
 }
 
-// routing compares requests that servers route with requests that clients route.
-func routing(ctx context.Context, o Options) (r Result, err error) {
+// measureRouting compares requests that servers route with requests that clients route.
+func measureRouting(ctx context.Context, o Options) (r Result, err error) {
 	t := Table{
 		Title: "latency in virtual milliseconds; a packet takes 0.5 to 5",
-		Head: []string{
-			"coordination", "99.9th read", "99.9th write", "average read",
-			"average write",
-		},
+		Head:  []string{"coordination", "99.9th read", "99.9th write", "average read", "average write"},
 	}
-	read, write := usual(false)
+
+	read, write := defaultQuorums(false)
 	var values [2][4]float64
 	for i, routed := range []bool{false, true} {
-		all, err := trial{
+		all, err := simulatedLoad{
 			clients: 10, nemesis: "none", read: read, write: write, routed: routed,
 			rate: 10, time: time.Minute,
-		}.all(ctx, o)
+		}.runSeeds(ctx, o)
 		if err != nil {
 			return r, err
 		}
-		gets, puts := succeeded(all, false), succeeded(all, true)
-		values[i] = [4]float64{quantile(gets, 0.999), quantile(puts, 0.999), mean(gets), mean(puts)}
+
+		gets, puts := successesByLatency(all, false), successesByLatency(all, true)
+		values[i] = [4]float64{
+			latencyQuantile(gets, 0.999), latencyQuantile(puts, 0.999), meanLatency(gets), meanLatency(puts),
+		}
 		name := "servers"
 		if routed {
 			name = "clients"
 		}
+
 		row := []string{"by " + name}
 		for j, v := range values[i] {
 			row = append(row, fmt.Sprintf("%.2f", v))
@@ -221,10 +233,12 @@ func routing(ctx context.Context, o Options) (r Result, err error) {
 		}
 		t.Rows = append(t.Rows, row)
 	}
+
 	ratio := []string{"servers / clients"}
 	for j := range values[0] {
 		ratio = append(ratio, fmt.Sprintf("%.2f", values[0][j]/values[1][j]))
 	}
+
 	t.Rows = append(t.Rows, ratio, []string{"the paper's ratio", "2.27", "2.25", "2.52", "2.12"})
 	r.Tables = []Table{t}
 	r.Remarks = []string{"With routing by servers, a request goes to any node, which forwards a put if it does not own the key. The paper also has a load balancer, which adds a hop."}
@@ -235,15 +249,13 @@ func routing(ctx context.Context, o Options) (r Result, err error) {
 // overlap.
 const availabilityFaults = "partition=isolate,pause=one,kill=minority"
 
-// availability counts the requests that succeed under these faults.
-func availability(ctx context.Context, o Options) (r Result, err error) {
+// measureAvailability counts the requests that succeed under these faults.
+func measureAvailability(ctx context.Context, o Options) (r Result, err error) {
 	t := Table{
 		Title: "requests that succeeded within 3 s, while nodes are cut off, hang and die",
-		Head: []string{
-			"quorums", "clients", "requests", "succeeded", "reads", "writes",
-			"99.9th percentile",
-		},
+		Head:  []string{"quorums", "clients", "requests", "succeeded", "reads", "writes", "99.9th percentile"},
 	}
+
 	for _, c := range []struct {
 		name, quorums, clients string
 		strict, routed         bool
@@ -254,31 +266,34 @@ func availability(ctx context.Context, o Options) (r Result, err error) {
 		{"strict", "strict", "route", true, true, availabilityFaults},
 		{"bound", "sloppy", "know one node", false, false, availabilityFaults},
 	} {
-		read, write := usual(c.strict)
-		all, err := trial{
+		read, write := defaultQuorums(c.strict)
+		all, err := simulatedLoad{
 			clients: 10, nemesis: c.nemesis, read: read, write: write,
 			routed: c.routed, rate: 5, time: 90 * time.Second,
-		}.all(ctx, o)
+		}.runSeeds(ctx, o)
 		if err != nil {
 			return r, err
 		}
-		gets, puts, writes := succeeded(all, false), succeeded(all, true), 0
+
+		gets, puts, writes := successesByLatency(all, false), successesByLatency(all, true), 0
 		for _, s := range all {
 			if s.put {
 				writes++
 			}
 		}
+
 		both := slices.Concat(gets, puts)
-		slices.SortFunc(both, func(a, b sample) int { return cmp.Compare(a.latency, b.latency) })
+		slices.SortFunc(both, func(a, b opSample) int { return cmp.Compare(a.latency, b.latency) })
 		share := float64(len(both)) / float64(len(all))
 		t.Rows = append(t.Rows, []string{
 			c.quorums, c.clients, fmt.Sprint(len(all)), fmt.Sprintf("%.3f %%", 100*share),
 			fmt.Sprintf("%.3f %%", 100*float64(len(gets))/float64(len(all)-writes)),
 			fmt.Sprintf("%.3f %%", 100*float64(len(puts))/float64(writes)), fmt.Sprintf("%.0f ms",
-				quantile(both, 0.999)),
+				latencyQuantile(both, 0.999)),
 		})
 		r.Numbers = append(r.Numbers, Number{"available_" + c.name, 100 * share, "%"})
 	}
+
 	r.Tables = []Table{t}
 	r.Remarks = []string{"Here a fault is active most of the time, unlike in the paper's two years. Compare how many requests sloppy quorums and client failover save."}
 	return r, nil

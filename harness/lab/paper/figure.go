@@ -23,7 +23,7 @@ type Options struct {
 	Runs int
 }
 
-func (o Options) runs(otherwise int) int {
+func (o Options) runsOr(otherwise int) int {
 	if o.Runs > 0 {
 		return o.Runs
 	}
@@ -73,27 +73,27 @@ func Figures() []Figure {
 	return []Figure{
 		{
 			"clocks", "4.4", "what do vector clocks lose, and what does truncation cost?",
-			"clocks are truncated at ten pairs, say; the problem this leads to \"has not surfaced in production\"", clocks,
+			"clocks are truncated at ten pairs, say; the problem this leads to \"has not surfaced in production\"", measureClockLosses,
 		},
 		{
 			"imbalance", "6.2, figure 6",
 			"how many nodes are off the mean load by more than 15 %, by load?",
 			"20 % at low load, close to 10 % at high load, which is eight times as much",
-			imbalance,
+			measureImbalance,
 		},
 		{
 			"strategies", "6.2, figures 7 and 8",
-			"how evenly do the strategies of partitioning load 30 nodes, by the size of the membership information?", "strategy 3 is best, strategy 2 worst; strategy 3 needs a thousandth of the membership information of strategy 1", strategies,
+			"how evenly do the strategies of partitioning load 30 nodes, by the size of the membership information?", "strategy 3 is best, strategy 2 worst; strategy 3 needs a thousandth of the membership information of strategy 1", compareStrategies,
 		},
-		{"versions", "6.3", "how many versions does a read show, by the number of concurrent writers?", "1: 99.94 %, 2: 0.00057 %, 3: 0.00047 %, 4: 0.00009 % (as printed; they do not add up); caused by concurrent writers, not by failures", versions},
+		{"versions", "6.3", "how many versions does a read show, by the number of concurrent writers?", "1: 99.94 %, 2: 0.00057 %, 3: 0.00047 %, 4: 0.00009 % (as printed; they do not add up); caused by concurrent writers, not by failures", measureDivergence},
 		{
 			"routing", "6.4, table 2", "how much faster is client-driven coordination?",
-			"99.9th percentile 68.9 and 68.5 ms (reads, writes) by servers, 30.4 and 30.4 by clients; average 3.9 and 4.02, against 1.55 and 1.9", routing,
+			"99.9th percentile 68.9 and 68.5 ms (reads, writes) by servers, 30.4 and 30.4 by clients; average 3.9 and 4.02, against 1.55 and 1.9", measureRouting,
 		},
 		{
 			"availability", "6.6",
 			"how many requests succeed while nodes die, hang and are cut off?",
-			"99.9995 % over two years", availability,
+			"99.9995 % over two years", measureAvailability,
 		},
 	}
 }
@@ -107,4 +107,4 @@ func (f Figure) Play(ctx context.Context, o Options) (Result, error) {
 	return r, nil
 }
 
-func percent(x float64) string { return fmt.Sprintf("%.1f %%", 100*x) }
+func formatPercent(x float64) string { return fmt.Sprintf("%.1f %%", 100*x) }
