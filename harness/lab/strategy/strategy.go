@@ -17,8 +17,8 @@ const (
 	nodeSizeBytes     = 2
 )
 
-// whole is the length of the ring, in the units of Range.End.
-const whole = float64(1<<63) * 2
+// ringLength is the length of the ring, in the units of Range.End.
+const ringLength = float64(1<<63) * 2
 
 // A Range is a part of the ring. It begins after the end of the range before it, and includes End.
 type Range struct {
@@ -39,9 +39,9 @@ type token struct {
 	node int
 }
 
-// tokens returns perNode random positions for each node, in the order of the ring. With the same
-// random numbers and more nodes, the first nodes get the same positions.
-func tokens(rnd *rand.Rand, nodes, perNode int) (out []token) {
+// drawTokens returns perNode random positions for each node, in the order of the ring. With the
+// same random numbers and more nodes, the first nodes get the same positions.
+func drawTokens(rnd *rand.Rand, nodes, perNode int) (out []token) {
 	for n := range nodes {
 		for range perNode {
 			out = append(out, token{rnd.Uint64(), n})
@@ -53,9 +53,9 @@ func tokens(rnd *rand.Rand, nodes, perNode int) (out []token) {
 	return out
 }
 
-// walk returns the owners of a range: the first distinct nodes clockwise, beginning with the token
-// from.
-func walk(ring []token, from, replicas int) (owners []int) {
+// ownersClockwise returns the owners of a range: the first distinct nodes clockwise, beginning with
+// the token from.
+func ownersClockwise(ring []token, from, replicas int) (owners []int) {
 	for i := 0; len(owners) < replicas && i < len(ring); i++ {
 		if n := ring[(from+i)%len(ring)].node; !slices.Contains(owners, n) {
 			owners = append(owners, n)
@@ -67,10 +67,10 @@ func walk(ring []token, from, replicas int) (owners []int) {
 // RandomTokens is strategy 1. Each node has perNode random tokens, and the ranges end at the
 // tokens. Every node must know all tokens and their nodes.
 func RandomTokens(rnd *rand.Rand, nodes, replicas, perNode int) Placement {
-	drawn := tokens(rnd, nodes, perNode)
+	drawn := drawTokens(rnd, nodes, perNode)
 	p := Placement{Nodes: nodes, SizeBytes: len(drawn) * (positionSizeBytes + nodeSizeBytes)}
 	for i, t := range drawn {
-		p.Ranges = append(p.Ranges, Range{t.at, walk(drawn, i, replicas)})
+		p.Ranges = append(p.Ranges, Range{t.at, ownersClockwise(drawn, i, replicas)})
 	}
 	return p
 }
@@ -79,15 +79,15 @@ func RandomTokens(rnd *rand.Rand, nodes, replicas, perNode int) Placement {
 // the first nodes whose random tokens follow its end. Every node must know all tokens, their
 // nodes, and the owners of each partition.
 func TokensAndPartitions(rnd *rand.Rand, nodes, replicas, perNode, partitions int) Placement {
-	drawn := tokens(rnd, nodes, perNode)
+	drawn := drawTokens(rnd, nodes, perNode)
 	p := Placement{Nodes: nodes, SizeBytes: len(drawn)*(positionSizeBytes+nodeSizeBytes) +
 		partitions*replicas*nodeSizeBytes}
 	for q := range partitions {
-		end := endOf(q, partitions)
+		end := partitionEnd(q, partitions)
 		at, _ := slices.BinarySearchFunc(drawn, end, func(t token, end uint64) int {
 			return cmp.Compare(t.at, end)
 		})
-		p.Ranges = append(p.Ranges, Range{end, walk(drawn, at%len(drawn), replicas)})
+		p.Ranges = append(p.Ranges, Range{end, ownersClockwise(drawn, at%len(drawn), replicas)})
 	}
 	return p
 }
@@ -98,16 +98,16 @@ func TokensAndPartitions(rnd *rand.Rand, nodes, replicas, perNode, partitions in
 func EqualTokens(rnd *rand.Rand, nodes, replicas, partitions int) Placement {
 	drawn := make([]token, partitions)
 	for i, q := range rnd.Perm(partitions) {
-		drawn[q] = token{endOf(q, partitions), i % nodes}
+		drawn[q] = token{partitionEnd(q, partitions), i % nodes}
 	}
-	return placed(drawn, nodes, replicas)
+	return placementFromTokens(drawn, nodes, replicas)
 }
 
-// placed returns a placement in which partitions belong to the next nodes on the ring.
-func placed(drawn []token, nodes, replicas int) Placement {
+// placementFromTokens returns a placement in which partitions belong to the next nodes on the ring.
+func placementFromTokens(drawn []token, nodes, replicas int) Placement {
 	p := Placement{Nodes: nodes, SizeBytes: len(drawn) * nodeSizeBytes}
 	for q := range drawn {
-		p.Ranges = append(p.Ranges, Range{drawn[q].at, walk(drawn, q, replicas)})
+		p.Ranges = append(p.Ranges, Range{drawn[q].at, ownersClockwise(drawn, q, replicas)})
 	}
 	return p
 }
@@ -120,6 +120,7 @@ func Joined(rnd *rand.Rand, p Placement, replicas int) Placement {
 		drawn[q] = token{r.End, r.Owners[0]}
 		held[r.Owners[0]]++
 	}
+
 	for range len(drawn) / (p.Nodes + 1) {
 		most := slices.Max(held)
 		for _, q := range rnd.Perm(len(drawn)) {
@@ -130,46 +131,40 @@ func Joined(rnd *rand.Rand, p Placement, replicas int) Placement {
 			}
 		}
 	}
-	return placed(drawn, p.Nodes+1, replicas)
+	return placementFromTokens(drawn, p.Nodes+1, replicas)
 }
 
 // OwnerSets is the method of package ring: equal partitions, each with its own set of owners.
 // Every node must know all sets.
 func OwnerSets(nodes, replicas, partitions int) (Placement, error) {
-	l, err := ring.New(ring.Options{
-		Members: members(nodes), Partitions: partitions,
-		Replicas: replicas,
-	})
+	l, err := ring.New(ring.Options{Members: numberedMembers(nodes), Partitions: partitions, Replicas: replicas})
 	if err != nil {
 		return Placement{}, err
 	}
-	return ofLayout(l), nil
+	return placementFromLayout(l), nil
 }
 
 // OwnerSetsJoined returns the placement of OwnerSets, and the one after another node has joined.
 func OwnerSetsJoined(nodes, replicas, partitions int) (before, after Placement, err error) {
-	l, err := ring.New(ring.Options{
-		Members: members(nodes), Partitions: partitions,
-		Replicas: replicas,
-	})
+	l, err := ring.New(ring.Options{Members: numberedMembers(nodes), Partitions: partitions, Replicas: replicas})
 	if err != nil {
 		return before, after, err
 	}
-	grown, err := l.Change(ring.Plain(members(nodes + 1)))
+	grown, err := l.Change(ring.Plain(numberedMembers(nodes + 1)))
 	if err != nil {
 		return before, after, err
 	}
-	return ofLayout(l), ofLayout(grown), nil
+	return placementFromLayout(l), placementFromLayout(grown), nil
 }
 
-func ofLayout(l *ring.Layout) Placement {
+func placementFromLayout(l *ring.Layout) Placement {
 	number := map[store.NodeID]int{}
-	for i, m := range members(len(l.Members())) {
+	for i, m := range numberedMembers(len(l.Members())) {
 		number[m.ID] = i
 	}
 	p := Placement{Nodes: len(number), SizeBytes: l.Partitions() * l.Replicas() * nodeSizeBytes}
 	for q := range l.Partitions() {
-		r := Range{End: endOf(q, l.Partitions())}
+		r := Range{End: partitionEnd(q, l.Partitions())}
 		for _, n := range l.Owners(ring.Partition(q)) {
 			r.Owners = append(r.Owners, number[n])
 		}
@@ -178,7 +173,7 @@ func ofLayout(l *ring.Layout) Placement {
 	return p
 }
 
-func members(n int) (out []store.Member) {
+func numberedMembers(n int) (out []store.Member) {
 	for i := range n {
 		out = append(out, store.Member{
 			ID:      store.NodeID(fmt.Sprintf("n%d", i)),
@@ -188,22 +183,22 @@ func members(n int) (out []store.Member) {
 	return out
 }
 
-// endOf returns where a partition ends. Partitions are counted from 0.
-func endOf(q, partitions int) uint64 {
+// partitionEnd returns where a partition ends. Partitions are counted from 0.
+func partitionEnd(q, partitions int) uint64 {
 	if q == partitions-1 {
 		return math.MaxUint64
 	}
-	return uint64(float64(q+1) / float64(partitions) * whole)
+	return uint64(float64(q+1) / float64(partitions) * ringLength)
 }
 
-// share returns the fraction of the ring that range i covers, 0 to 1.
-func (p Placement) share(i int) float64 {
+// rangeFraction returns the fraction of the ring that range i covers, 0 to 1.
+func (p Placement) rangeFraction(i int) float64 {
 	before := p.Ranges[(i+len(p.Ranges)-1)%len(p.Ranges)].End
 	if len(p.Ranges) == 1 {
 		return 1
 	}
 	// unsigned arithmetic wraps around as the ring does
-	return float64(p.Ranges[i].End-before) / whole
+	return float64(p.Ranges[i].End-before) / ringLength
 }
 
 // Loads returns the fraction of all replicas that each node holds. The sum is 1. With many keys
@@ -212,7 +207,7 @@ func (p Placement) Loads() []float64 {
 	loads := make([]float64, p.Nodes)
 	for i, r := range p.Ranges {
 		for _, n := range r.Owners {
-			loads[n] += p.share(i) / float64(len(r.Owners))
+			loads[n] += p.rangeFraction(i) / float64(len(r.Owners))
 		}
 	}
 	return loads
@@ -231,16 +226,16 @@ func Efficiency(loads []float64) float64 {
 // Imbalance returns the fraction of the nodes whose load differs from the mean by more than
 // tolerance. In the paper's figure 6 the tolerance is 0.15.
 func Imbalance(loads []float64, tolerance float64) float64 {
-	mean, off := 0.0, 0
+	mean, outOfBalance := 0.0, 0
 	for _, l := range loads {
 		mean += l / float64(len(loads))
 	}
 	for _, l := range loads {
 		if math.Abs(l-mean) > tolerance*mean {
-			off++
+			outOfBalance++
 		}
 	}
-	return float64(off) / float64(len(loads))
+	return float64(outOfBalance) / float64(len(loads))
 }
 
 // Owners returns the nodes that own a position on the ring.
@@ -265,6 +260,7 @@ func Between(before, after Placement) (s Step) {
 	for i, r := range before.Ranges {
 		known[extent{before.Ranges[(i+len(before.Ranges)-1)%len(before.Ranges)].End, r.End}] = true
 	}
+
 	var ends []uint64
 	for i, r := range after.Ranges {
 		if !known[extent{after.Ranges[(i+len(after.Ranges)-1)%len(after.Ranges)].End, r.End}] {
@@ -272,13 +268,15 @@ func Between(before, after Placement) (s Step) {
 		}
 		ends = append(ends, r.End)
 	}
+
 	for _, r := range before.Ranges {
 		ends = append(ends, r.End)
 	}
+
 	slices.Sort(ends)
 	ends = slices.Compact(ends)
 	for i, end := range ends {
-		share := float64(end-ends[(i+len(ends)-1)%len(ends)]) / whole
+		share := float64(end-ends[(i+len(ends)-1)%len(ends)]) / ringLength
 		owners, had := after.Owners(end), before.Owners(end)
 		for _, n := range owners {
 			if !slices.Contains(had, n) {

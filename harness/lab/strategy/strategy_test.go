@@ -13,12 +13,11 @@ import (
 
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
 
-// draw returns a placement of any strategy, with no more replicas than nodes.
-func draw(t *rapid.T) (p strategy.Placement, replicas int) {
+// drawPlacement returns a placement of any strategy, with no more replicas than nodes.
+func drawPlacement(t *rapid.T) (p strategy.Placement, replicas int) {
 	replicas = rapid.IntRange(1, 3).Draw(t, "replicas")
 	nodes := rapid.IntRange(replicas, 8).Draw(t, "nodes")
-	perNode, partitions := rapid.IntRange(1, 20).Draw(t, "tokens"), 1<<rapid.IntRange(4, 6).Draw(t,
-		"log partitions")
+	perNode, partitions := rapid.IntRange(1, 20).Draw(t, "tokens"), 1<<rapid.IntRange(4, 6).Draw(t, "log partitions")
 	rnd := seeded(rapid.Uint64().Draw(t, "seed"))
 	switch rapid.IntRange(1, 4).Draw(t, "strategy") {
 	case 1:
@@ -28,6 +27,7 @@ func draw(t *rapid.T) (p strategy.Placement, replicas int) {
 	case 3:
 		return strategy.EqualTokens(rnd, nodes, replicas, partitions), replicas
 	}
+
 	p, err := strategy.OwnerSets(nodes, replicas, partitions)
 	if err != nil {
 		t.Fatal(err)
@@ -37,23 +37,24 @@ func draw(t *rapid.T) (p strategy.Placement, replicas int) {
 
 func TestEveryPositionHasItsOwners(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		p, replicas := draw(t)
+		p, replicas := drawPlacement(t)
 		for range 20 {
 			owners := p.Owners(rapid.Uint64().Draw(t, "position"))
-			if len(owners) != replicas ||
-				len(slices.Compact(slices.Sorted(slices.Values(owners)))) != replicas {
+			if len(owners) != replicas || len(slices.Compact(slices.Sorted(slices.Values(owners)))) != replicas {
 				t.Fatalf("owners %v, want %d distinct ones", owners, replicas)
 			}
 		}
+
 		sum := 0.0
 		for _, l := range p.Loads() {
 			sum += l
 		}
+
 		if math.Abs(sum-1) > 1e-9 {
 			t.Fatalf("the loads add up to %v", sum)
 		}
 		if e := strategy.Efficiency(p.Loads()); e <= 0 || e > 1+1e-9 {
-			t.Fatalf("efficiency %v", e)
+			t.Fatalf("efficiency %v, want above 0 and at most 1", e)
 		}
 		if s := strategy.Between(p, p); s.Moved != 0 || s.Cut != 0 {
 			t.Fatalf("staying moves %+v", s)
@@ -88,6 +89,7 @@ func TestEvennessOfTheStrategies(t *testing.T) {
 		}
 		return sum
 	}
+
 	for _, c := range []struct {
 		name string
 		make func(seed uint64) strategy.Placement
@@ -116,10 +118,12 @@ func TestEvennessOfTheStrategies(t *testing.T) {
 			t.Errorf("%s: efficiency %.3f, want %.2f", c.name, got, c.want)
 		}
 	}
+
 	p, err := strategy.OwnerSets(30, 3, 256)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// 768 replicas on 30 nodes: 26 at most.
 	if got, want := strategy.Efficiency(p.Loads()), 25.6/26; math.Abs(got-want) > 1e-9 {
 		t.Errorf("owner sets: efficiency %.4f, want %.4f", got, want)
@@ -144,6 +148,7 @@ func TestDataMovedByAJoin(t *testing.T) {
 			t.Errorf("strategy 3, seed %d: %+v", seed, s3)
 		}
 	}
+
 	before, after, err := strategy.OwnerSetsJoined(nodes, replicas, partitions)
 	if err != nil {
 		t.Fatal(err)
