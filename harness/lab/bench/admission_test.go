@@ -24,72 +24,72 @@ func TestBenchAdmission(t *testing.T) {
 	if binary == "" {
 		t.Skip("'make bench-admission' runs it")
 	}
-	each := timeOf(t, 10*time.Second)
+
+	each := loadDuration(t, 10*time.Second)
 	rate := 0.0 // measured once and used for both settings
 	for _, setting := range []string{"off", admissionTarget} {
 		name := map[bool]string{true: "off", false: "on"}[setting == "off"]
-		quiet, busy := admitted(t, binary, setting, name, each, &rate)
+		quiet, busy := measureWithAdmission(t, binary, setting, name, each, &rate)
 		for _, q := range percentiles {
 			calm, loaded := quiet.Quantile(q.percent), busy.Quantile(q.percent)
-			figure("admission_"+name+"_quiet_"+q.name, calm.Seconds()*1000, "ms")
-			figure("admission_"+name+"_busy_"+q.name, loaded.Seconds()*1000, "ms")
-			figure("admission_"+name+"_ratio_"+q.name, loaded.Seconds()/calm.Seconds(), "1")
+			printFigure("admission_"+name+"_quiet_"+q.name, calm.Seconds()*1000, "ms")
+			printFigure("admission_"+name+"_busy_"+q.name, loaded.Seconds()*1000, "ms")
+			printFigure("admission_"+name+"_ratio_"+q.name, loaded.Seconds()/calm.Seconds(), "1")
 		}
-		figure("admission_"+name+"_quiet_second_p999", quiet.median.Seconds()*1000, "ms")
-		figure("admission_"+name+"_busy_second_p999", busy.median.Seconds()*1000, "ms")
-		figure("admission_"+name+"_ratio_second_p999", busy.median.Seconds()/quiet.median.Seconds(),
-			"1")
+		printFigure("admission_"+name+"_quiet_second_p999", quiet.median.Seconds()*1000, "ms")
+		printFigure("admission_"+name+"_busy_second_p999", busy.median.Seconds()*1000, "ms")
+		printFigure("admission_"+name+"_ratio_second_p999", busy.median.Seconds()/quiet.median.Seconds(), "1")
 	}
 }
 
-// A measured is a load together with the median of its per-second 99.9th percentiles.
-type measured struct {
+// A measuredLoad is a load together with the median of its per-second 99.9th percentiles.
+type measuredLoad struct {
 	Load
 	median time.Duration
 }
 
-// puts measures puts at a fixed rate.
-func (b bench) puts(ctx context.Context, rate float64, put Op) (m measured) {
+// measurePuts measures puts at a fixed rate.
+func (b bench) measurePuts(ctx context.Context, rate float64, put Op) (m measuredLoad) {
 	m.Load, m.median = OpenEachSecond(ctx, admissionClients, b.each, rate, put)
-	b.check(m.Load, nil)
+	b.checkFailureRate(m.Load, nil)
 	return m
 }
 
-// admitted measures puts in a cluster with one setting of admission control.
-func admitted(t *testing.T, binary, setting, name string, each time.Duration, rate *float64) (quiet,
-	busy measured,
-) {
+// measureWithAdmission measures puts in a cluster with one setting of admission control.
+func measureWithAdmission(
+	t *testing.T, binary, setting, name string, each time.Duration, rate *float64,
+) (quiet, busy measuredLoad) {
 	ctx := t.Context()
-	b, r, end := begin(t, StartCluster, binary, admissionClients, admissionSize, each, "--admission", setting)
+	b, r, end := startBench(t, StartCluster, binary, admissionClients, admissionSize, each, "--admission", setting)
 	defer end()
 	if *rate == 0 {
 		closed := Closed(ctx, admissionClients, each/2, r.Put)
-		b.check(closed, nil)
+		b.checkFailureRate(closed, nil)
 		*rate = closed.Rate() / 5
-		figure("admission_puts_per_second", *rate, "1/s")
+		printFigure("admission_puts_per_second", *rate, "1/s")
 	}
-	quiet = b.puts(ctx, *rate, r.Put)
+	quiet = b.measurePuts(ctx, *rate, r.Put)
 
 	if err := b.cluster.Stop(2); err != nil {
 		t.Fatal(err)
 	}
-	b.check(Closed(ctx, admissionClients, 2*each, r.Add), nil)
+	b.checkFailureRate(Closed(ctx, admissionClients, 2*each, r.Add), nil)
 	if err := b.cluster.Start(ctx, 2); err != nil {
 		t.Fatal(err)
 	}
 	// Warm up, so that the measurement excludes the node's startup and the controller's first
 	// reaction.
-	b.check(Open(ctx, admissionClients, 3*time.Second, *rate, r.Put), nil)
-	before := hints(t, b.cluster)
-	busy = b.puts(ctx, *rate, r.Put)
-	after := hints(t, b.cluster)
-	figure("admission_"+name+"_hints_before", float64(before), "hints")
-	figure("admission_"+name+"_hints_after", float64(after), "hints")
+	b.checkFailureRate(Open(ctx, admissionClients, 3*time.Second, *rate, r.Put), nil)
+	before := countHints(t, b.cluster)
+	busy = b.measurePuts(ctx, *rate, r.Put)
+	after := countHints(t, b.cluster)
+	printFigure("admission_"+name+"_hints_before", float64(before), "hints")
+	printFigure("admission_"+name+"_hints_after", float64(after), "hints")
 	return quiet, busy
 }
 
-// hints counts the hints that the first two nodes hold for the third.
-func hints(t *testing.T, c *Cluster) (sum uint64) {
+// countHints counts the hints that the first two nodes hold for the third.
+func countHints(t *testing.T, c *Cluster) (sum uint64) {
 	t.Helper()
 	for _, address := range c.Addresses[:2] {
 		a, err := client.DialAdmin(address, client.Options{})

@@ -20,7 +20,8 @@ func TestBench(t *testing.T) {
 	if binary == "" {
 		t.Skip("'make bench-store' runs it")
 	}
-	each := timeOf(t, 5*time.Second)
+
+	each := loadDuration(t, 5*time.Second)
 	c, err := StartCluster(context.WithoutCancel(t.Context()), binary, t.TempDir(), 3, busy...)
 	if err != nil {
 		t.Fatal(err)
@@ -30,6 +31,7 @@ func TestBench(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	empty, err := startEmpty(context.WithoutCancel(t.Context()), t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -39,23 +41,26 @@ func TestBench(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	figure("processors_per_daemon", float64(len(c.cpusOf(0))), "1")
+
+	printFigure("processors_per_daemon", float64(len(c.cpusOf(0))), "1")
 	b := bench{t: t, cluster: c, empty: empty, each: each}
+
 	// Warm up: freshly started daemons are 10% slower while their heaps grow.
-	b.check(Closed(t.Context(), 16, 2*each, b.dial(Dial, 16, 100).Put), nil)
+	b.checkFailureRate(Closed(t.Context(), 16, 2*each, b.dial(Dial, 16, 100).Put), nil)
 	for _, clients := range []int{16, 64} {
 		for _, size := range []int{100, 1024} {
 			b.run(clients, size)
 		}
 	}
+
 	apart := b.dial(DialApart, 16, 100)
-	b.closed("put", "_apart", 16, apart.Put)
-	b.closed("get", "_apart", 16, apart.Get)
-	b.closed("get", "_all_owners", 16, b.dial(Dial, 16, 100).GetFromAll) // as in the paper
+	b.measureClosedLoop("put", "_apart", 16, apart.Put)
+	b.measureClosedLoop("get", "_apart", 16, apart.Get)
+	b.measureClosedLoop("get", "_all_owners", 16, b.dial(Dial, 16, 100).GetFromAll) // as in the paper
 }
 
-// timeOf returns the duration of each load: CARTWHEEL_BENCH_TIME, or the given default.
-func timeOf(t *testing.T, each time.Duration) time.Duration {
+// loadDuration returns the duration of each load: CARTWHEEL_BENCH_TIME, or the given default.
+func loadDuration(t *testing.T, each time.Duration) time.Duration {
 	t.Helper()
 	if v := os.Getenv("CARTWHEEL_BENCH_TIME"); v != "" {
 		var err error
@@ -76,9 +81,9 @@ type bench struct {
 // A starter is StartCluster or StartUntuned.
 type starter func(context.Context, string, string, int, ...string) (*Cluster, error)
 
-// begin starts three daemons with the given flags and writes all keys. end stops them.
-func begin(t *testing.T, start starter, binary string, clients, size int, each time.Duration,
-	flags ...string,
+// startBench starts three daemons with the given flags and writes all keys. end stops them.
+func startBench(
+	t *testing.T, start starter, binary string, clients, size int, each time.Duration, flags ...string,
 ) (b bench, r *Requests, end func()) {
 	t.Helper()
 	c, err := start(context.WithoutCancel(t.Context()), binary, t.TempDir(), 3, flags...)
@@ -88,6 +93,7 @@ func begin(t *testing.T, start starter, binary string, clients, size int, each t
 	if r, err = Dial(c, clients, size); err != nil {
 		t.Fatal(errors.Join(err, c.Close()))
 	}
+
 	end = func() {
 		if err := errors.Join(r.Close(), c.Close()); err != nil {
 			t.Error(err)
@@ -106,34 +112,32 @@ func (b bench) run(clients, size int) {
 	ctx := b.t.Context()
 	r := b.dial(Dial, clients, size)
 	calls, err := EmptyCalls(ctx, b.cluster, clients, b.each/2)
-	b.check(calls, err)
-	quorums, err := healthChecks(ctx, b.empty, clients, b.each/2, quorumOf)
-	b.check(quorums, err)
+	b.checkFailureRate(calls, err)
+	quorums, err := measureHealthChecks(ctx, b.empty, clients, b.each/2, quorumOf)
+	b.checkFailureRate(quorums, err)
 	commits, err := SyncedCommits(ctx, b.t.TempDir(), clients, size, b.each/2)
-	b.check(commits, err)
+	b.checkFailureRate(commits, err)
 
-	suffix := suffixOf(size, clients)
+	suffix := figureSuffix(size, clients)
 	put := b.measure("put", suffix, clients, r.Put)
 	get := b.measure("get", suffix, clients, r.Get)
-	figure("empty_calls_per_second"+suffix, calls.Rate(), "1/s")
-	figure("empty_quorums_per_second"+suffix, quorums.Rate(), "1/s")
-	figure("synced_commits_per_second"+suffix, commits.Rate(), "1/s")
+	printFigure("empty_calls_per_second"+suffix, calls.Rate(), "1/s")
+	printFigure("empty_quorums_per_second"+suffix, quorums.Rate(), "1/s")
+	printFigure("synced_commits_per_second"+suffix, commits.Rate(), "1/s")
 	// The cost of an operation relative to its lower bound. A put needs at least one call and one
 	// commit, and a get at least one call.
-	figure("put_over_floor"+suffix, (1/put)/(1/calls.Rate()+1/commits.Rate()), "1")
-	figure("get_over_floor"+suffix, calls.Rate()/get, "1")
-	figure("put_over_commit"+suffix, commits.Rate()/put, "1")
-	figure("put_over_call"+suffix, calls.Rate()/put, "1")
+	printFigure("put_over_floor"+suffix, (1/put)/(1/calls.Rate()+1/commits.Rate()), "1")
+	printFigure("get_over_floor"+suffix, calls.Rate()/get, "1")
+	printFigure("put_over_commit"+suffix, commits.Rate()/put, "1")
+	printFigure("put_over_call"+suffix, calls.Rate()/put, "1")
 	// The cost relative to a quorum of empty, ordinary gRPC calls. Below 1 the store is faster
 	// than those calls.
-	figure("put_over_quorum"+suffix, quorums.Rate()/put, "1")
-	figure("get_over_quorum"+suffix, quorums.Rate()/get, "1")
+	printFigure("put_over_quorum"+suffix, quorums.Rate()/put, "1")
+	printFigure("get_over_quorum"+suffix, quorums.Rate()/get, "1")
 }
 
 // dial returns clients that have written all their keys. They are closed when the test ends.
-func (b bench) dial(by func(c *Cluster, clients, valueSizeBytes int) (*Requests, error), clients,
-	size int,
-) *Requests {
+func (b bench) dial(by func(c *Cluster, clients, valueSizeBytes int) (*Requests, error), clients, size int) *Requests {
 	r, err := by(b.cluster, clients, size)
 	if err != nil {
 		b.t.Fatal(err)
@@ -149,9 +153,9 @@ func (b bench) dial(by func(c *Cluster, clients, valueSizeBytes int) (*Requests,
 	return r
 }
 
-// suffixOf returns the suffix of figure names for a size and client count. It is empty for the
+// figureSuffix returns the suffix of figure names for a size and client count. It is empty for the
 // standard case.
-func suffixOf(size, clients int) string {
+func figureSuffix(size, clients int) string {
 	if size == 100 && clients == 16 {
 		return ""
 	}
@@ -161,31 +165,31 @@ func suffixOf(size, clients int) string {
 // measure measures the maximum throughput, and the latencies at half of it. It returns operations
 // a second.
 func (b bench) measure(name, suffix string, clients int, op Op) float64 {
-	rate := b.closed(name, suffix, clients, op)
+	rate := b.measureClosedLoop(name, suffix, clients, op)
 	open := Open(b.t.Context(), clients, b.each, rate/2, op)
-	b.check(open, nil)
+	b.checkFailureRate(open, nil)
 	open.print(name+"_", suffix)
 	return rate
 }
 
-// closed measures the maximum throughput and the CPU time per operation. It returns operations a
-// second.
-func (b bench) closed(name, suffix string, clients int, op Op) float64 {
+// measureClosedLoop measures the maximum throughput and the CPU time per operation. It returns
+// operations a second.
+func (b bench) measureClosedLoop(name, suffix string, clients int, op Op) float64 {
 	before, err := b.cluster.CPU()
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	l := Closed(b.t.Context(), clients, b.each, op)
 	after, err := b.cluster.CPU()
-	b.check(l, err)
-	figure(name+"_ops_per_second"+suffix, l.Rate(), "1/s")
-	figure(name+"_cpu_per_op"+suffix, float64((after-before).Microseconds())/float64(l.Done), "us")
+	b.checkFailureRate(l, err)
+	printFigure(name+"_ops_per_second"+suffix, l.Rate(), "1/s")
+	printFigure(name+"_cpu_per_op"+suffix, float64((after-before).Microseconds())/float64(l.Done), "us")
 	return l.Rate()
 }
 
-// check fails the test if more than 0.1% of the requests failed, because refused requests would
-// distort the figures.
-func (b bench) check(l Load, err error) {
+// checkFailureRate fails the test if more than 0.1% of the requests failed, because refused
+// requests would distort the figures.
+func (b bench) checkFailureRate(l Load, err error) {
 	b.t.Helper()
 	if err != nil {
 		b.t.Fatal(err)
@@ -204,10 +208,10 @@ var percentiles = []struct {
 // print prints the latency percentiles of a load, each named prefix + percentile + suffix.
 func (l Load) print(prefix, suffix string) {
 	for _, q := range percentiles {
-		figure(prefix+q.name+suffix, l.Quantile(q.percent).Seconds()*1000, "ms")
+		printFigure(prefix+q.name+suffix, l.Quantile(q.percent).Seconds()*1000, "ms")
 	}
 }
 
-func figure(name string, value float64, unit string) {
+func printFigure(name string, value float64, unit string) {
 	fmt.Printf("figure %s %.4g %s\n", name, value, unit)
 }

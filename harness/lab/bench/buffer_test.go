@@ -21,32 +21,34 @@ func TestBenchBuffer(t *testing.T) {
 	if binary == "" {
 		t.Skip("'make bench-buffer' runs it")
 	}
-	each := timeOf(t, 10*time.Second)
+
+	each := loadDuration(t, 10*time.Second)
 	rate := 0.0 // measured once and used for all durabilities
 	late := map[string]time.Duration{}
 	for _, durability := range []string{"all", "one", "none"} {
-		load := buffered(t, binary, durability, each, &rate)
+		load := measureWithDurability(t, binary, durability, each, &rate)
 		late[durability] = load.Quantile(99.9)
-		figure("buffer_"+durability+"_mean", load.Latencies.Mean()/1000, "ms")
+		printFigure("buffer_"+durability+"_mean", load.Latencies.Mean()/1000, "ms")
 		load.print("buffer_"+durability+"_", "")
 	}
-	figure("buffer_p999_all_over_none", late["all"].Seconds()/late["none"].Seconds(), "1")
-	figure("buffer_p999_one_over_none", late["one"].Seconds()/late["none"].Seconds(), "1")
+
+	printFigure("buffer_p999_all_over_none", late["all"].Seconds()/late["none"].Seconds(), "1")
+	printFigure("buffer_p999_one_over_none", late["one"].Seconds()/late["none"].Seconds(), "1")
 }
 
-// buffered measures puts in a cluster of one durability.
-func buffered(t *testing.T, binary, durability string, each time.Duration, rate *float64) Load {
+// measureWithDurability measures puts in a cluster of one durability.
+func measureWithDurability(t *testing.T, binary, durability string, each time.Duration, rate *float64) Load {
 	ctx := t.Context()
-	b, r, end := begin(t, StartCluster, binary, bufferClients, bufferSize, each, "--durability", durability,
-		"--object-buffer")
+	b, r, end := startBench(t, StartCluster, binary, bufferClients, bufferSize, each,
+		"--durability", durability, "--object-buffer")
 	defer end()
 	if *rate == 0 {
 		closed := Closed(ctx, bufferClients, each/2, r.Put)
-		b.check(closed, nil)
+		b.checkFailureRate(closed, nil)
 		*rate = closed.Rate() / 3
-		figure("buffer_puts_per_second", *rate, "1/s")
+		printFigure("buffer_puts_per_second", *rate, "1/s")
 	}
 	load := Open(ctx, bufferClients, each, *rate, r.Put)
-	b.check(load, nil)
+	b.checkFailureRate(load, nil)
 	return load
 }

@@ -17,33 +17,35 @@ func TestBenchBuilds(t *testing.T) {
 	if commands == "" {
 		t.Skip("'make bench-builds' runs it")
 	}
+
 	t.Chdir("../../..") // the paths in the commands are relative to the module's root
-	each := timeOf(t, 10*time.Second) / rounds
-	var puts, gets []*turn
+	each := loadDuration(t, 10*time.Second) / rounds
+	var puts, gets []*measurement
 	for command := range strings.SplitSeq(commands, ",") {
 		words := strings.Fields(command)
 		if len(words) == 0 {
-			t.Fatalf("BUILDS is %q, want command lines of daemons with commas between them",
-				commands)
+			t.Fatalf("BUILDS is %q, want command lines of daemons with commas between them", commands)
 		}
-		b, r, end := begin(t, StartUntuned, words[0], peerClients, 100, each, words[1:]...)
+		b, r, end := startBench(t, StartUntuned, words[0], peerClients, 100, each, words[1:]...)
 		defer end()
-		puts, gets = append(puts, newTurn(b.cluster.CPU, r.Put)),
-			append(gets, newTurn(b.cluster.CPU, r.Get))
+		puts, gets = append(puts, newMeasurement(b.cluster.CPU, r.Put)),
+			append(gets, newMeasurement(b.cluster.CPU, r.Get))
 	}
+
 	b := bench{t: t, each: each}
 	for round := range rounds {
 		for i := range puts { // rotate which build goes first
 			i = (i + round) % len(puts)
-			b.take(puts[i])
-			b.take(gets[i])
+			b.runRound(puts[i])
+			b.runRound(gets[i])
 		}
 	}
+
 	for i := range puts {
 		suffix := fmt.Sprintf("_build%d", i+1)
 		puts[i].print("put", suffix)
-		figure("put_over_build1"+suffix, puts[i].load.Rate()/puts[0].load.Rate(), "1")
+		printFigure("put_over_build1"+suffix, puts[i].load.Rate()/puts[0].load.Rate(), "1")
 		gets[i].print("get", suffix)
-		figure("get_over_build1"+suffix, gets[i].load.Rate()/gets[0].load.Rate(), "1")
+		printFigure("get_over_build1"+suffix, gets[i].load.Rate()/gets[0].load.Rate(), "1")
 	}
 }

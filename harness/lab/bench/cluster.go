@@ -21,8 +21,8 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// tick is the unit in which Linux counts the CPU time of processes (USER_HZ).
-const tick = 10 * time.Millisecond
+// clockTick is the unit in which Linux counts the CPU time of processes (USER_HZ).
+const clockTick = 10 * time.Millisecond
 
 // A Cluster is several nodes on this machine, each a process.
 type Cluster struct {
@@ -37,9 +37,7 @@ type Cluster struct {
 // StartCluster starts the nodes with their data and logs below dir, and with additional flags. It
 // returns when all serve requests. From then on this process, which runs the clients, uses only
 // the processors that the nodes do not use. The caller must close the cluster.
-func StartCluster(ctx context.Context, binary, dir string, nodes int, flags ...string) (*Cluster,
-	error,
-) {
+func StartCluster(ctx context.Context, binary, dir string, nodes int, flags ...string) (*Cluster, error) {
 	c, err := newCluster(binary, dir, nodes, append([]string{"--durability", "one"}, flags...))
 	if err != nil {
 		return nil, err
@@ -53,9 +51,7 @@ func StartCluster(ctx context.Context, binary, dir string, nodes int, flags ...s
 
 // StartUntuned is like StartCluster but adds no flags and pins no CPUs, as in a default
 // installation.
-func StartUntuned(ctx context.Context, binary, dir string, nodes int, flags ...string) (*Cluster,
-	error,
-) {
+func StartUntuned(ctx context.Context, binary, dir string, nodes int, flags ...string) (*Cluster, error) {
 	c, err := newCluster(binary, dir, nodes, flags)
 	if err != nil {
 		return nil, err
@@ -75,6 +71,7 @@ func newCluster(binary, dir string, nodes int, flags []string) (*Cluster, error)
 		c.Addresses = append(c.Addresses, address)
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, address))
 	}
+
 	for i, address := range c.Addresses {
 		own := filepath.Join(dir, fmt.Sprintf("n%d", i+1))
 		c.dirs = append(c.dirs, own)
@@ -89,35 +86,37 @@ func newCluster(binary, dir string, nodes int, flags []string) (*Cluster, error)
 // startAll starts all nodes and returns when they serve requests. After an error none is running.
 func (c *Cluster) startAll(ctx context.Context) error {
 	for i := range c.daemons {
-		if err := c.start(ctx, i); err != nil {
+		if err := c.startNode(ctx, i); err != nil {
 			return errors.Join(err, c.Close())
 		}
 	}
 	for _, address := range c.Addresses {
-		if err := serving(ctx, address); err != nil {
+		if err := waitUntilServing(ctx, address); err != nil {
 			return errors.Join(err, c.Close())
 		}
 	}
 	return nil
 }
 
-// start starts a node on its existing data. Nodes are counted from 0.
-func (c *Cluster) start(ctx context.Context, node int) (err error) {
+// startNode starts a node on its existing data. Nodes are counted from 0.
+func (c *Cluster) startNode(ctx context.Context, node int) (err error) {
 	if err := os.MkdirAll(c.dirs[node], 0o700); err != nil {
 		return err
 	}
-	log, err := os.OpenFile(filepath.Join(c.dirs[node], "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY,
-		0o600)
+
+	log, err := os.OpenFile(filepath.Join(c.dirs[node], "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }() // the daemon has its own handle
+
 	args, env := c.args[node], c.env
 	if c.pinned {
 		own := c.cpusOf(node)
 		args = pinnedCommand(args, own)
 		env = append(slices.Clone(env), "GOMAXPROCS="+strconv.Itoa(len(own)))
 	}
+
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Stdout, cmd.Stderr, cmd.Env = log, log, env
 	if err := cmd.Start(); err != nil {
@@ -128,7 +127,7 @@ func (c *Cluster) start(ctx context.Context, node int) (err error) {
 }
 
 // cpusOf returns the CPUs of a node. The index after the last node stands for the clients.
-func (c *Cluster) cpusOf(node int) []int { return assignCPUs(processors(), node, len(c.daemons)) }
+func (c *Cluster) cpusOf(node int) []int { return assignCPUs(allowedCPUs(), node, len(c.daemons)) }
 
 // Stop ends a node. Nodes are counted from 0.
 func (c *Cluster) Stop(node int) error {
@@ -139,24 +138,25 @@ func (c *Cluster) Stop(node int) error {
 
 // Start starts a stopped node again and returns when it serves requests.
 func (c *Cluster) Start(ctx context.Context, node int) error {
-	if err := c.start(ctx, node); err != nil {
+	if err := c.startNode(ctx, node); err != nil {
 		return err
 	}
-	return serving(ctx, c.Addresses[node])
+	return waitUntilServing(ctx, c.Addresses[node])
 }
 
-// serving waits until a node serves requests, at most a minute.
-func serving(ctx context.Context, address string) (err error) {
+// waitUntilServing waits until a node serves requests, at most a minute.
+func waitUntilServing(ctx context.Context, address string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	conn, err := rpc.Dial(address)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, conn.Close()) }()
+
 	for {
-		reply, err := grpc_health_v1.NewHealthClient(conn).Check(ctx,
-			&grpc_health_v1.HealthCheckRequest{})
+		reply, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 		if err == nil && reply.GetStatus() == grpc_health_v1.HealthCheckResponse_SERVING {
 			return nil
 		}
@@ -173,7 +173,7 @@ func (c *Cluster) CPU() (sum time.Duration, err error) {
 		if err != nil {
 			return 0, fmt.Errorf("processor time of a daemon: %w", err)
 		}
-		used, err := processorTime(stat)
+		used, err := parseCPUTime(stat)
 		if err != nil {
 			return 0, err
 		}
@@ -182,29 +182,26 @@ func (c *Cluster) CPU() (sum time.Duration, err error) {
 	return sum, nil
 }
 
-// processorTime returns the sum of utime and stime, see proc_pid_stat(5). The second field, the
+// parseCPUTime returns the sum of utime and stime, see proc_pid_stat(5). The second field, the
 // program's name, may contain anything. So fields are counted from the bracket that ends it.
-func processorTime(stat []byte) (sum time.Duration, err error) {
+func parseCPUTime(stat []byte) (sum time.Duration, err error) {
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	if len(fields) < 13 {
-		return 0, fmt.Errorf("a process's stat has %d fields after its name, want 13 or more",
-			len(fields))
+		return 0, fmt.Errorf("a process's stat has %d fields after its name, want 13 or more", len(fields))
 	}
 	for _, f := range fields[11:13] {
 		ticks, err := strconv.ParseInt(string(f), 10, 64)
 		if err != nil {
 			return 0, fmt.Errorf("processor time: %w", err)
 		}
-		sum += time.Duration(ticks) * tick
+		sum += time.Duration(ticks) * clockTick
 	}
 	return sum, nil
 }
 
 // Close ends all nodes and waits for them.
 func (c *Cluster) Close() (err error) {
-	running := slices.DeleteFunc(slices.Clone(c.daemons), func(d *exec.Cmd) bool {
-		return d == nil
-	})
+	running := slices.DeleteFunc(slices.Clone(c.daemons), func(d *exec.Cmd) bool { return d == nil })
 	for _, d := range running {
 		err = errors.Join(err, d.Process.Signal(syscall.SIGTERM))
 	}

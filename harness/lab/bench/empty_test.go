@@ -32,13 +32,14 @@ type emptyNode struct {
 	others []grpc_health_v1.HealthClient
 }
 
-func (n emptyNode) Check(_ context.Context,
-	r *grpc_health_v1.HealthCheckRequest,
+func (n emptyNode) Check(
+	_ context.Context, r *grpc_health_v1.HealthCheckRequest,
 ) (*grpc_health_v1.HealthCheckResponse, error) {
 	reply := &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_SERVING}
 	if r.GetService() != quorumOf {
 		return reply, nil
 	}
+
 	answers := make(chan error, len(n.others))
 	for _, other := range n.others {
 		go func() {
@@ -60,10 +61,12 @@ func TestEmptyNode(t *testing.T) {
 	}
 	ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGTERM)
 	defer stop()
+
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", flag.Arg(0))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var n emptyNode
 	for _, address := range flag.Args()[1:] {
 		conn, err := rpc.Dial(address)
@@ -72,9 +75,11 @@ func TestEmptyNode(t *testing.T) {
 		}
 		n.others = append(n.others, grpc_health_v1.NewHealthClient(conn))
 	}
+
 	server := grpc.NewServer(rpc.ServerOptions()...)
 	grpc_health_v1.RegisterHealthServer(server, n)
 	defer context.AfterFunc(ctx, server.Stop)()
+
 	if err := server.Serve(listener); err != nil {
 		t.Error(err)
 	}
@@ -92,6 +97,7 @@ func startEmpty(ctx context.Context, dir string) (*Cluster, error) {
 		c.Addresses = append(c.Addresses, address)
 		c.dirs = append(c.dirs, filepath.Join(dir, fmt.Sprintf("empty%d", i+1)))
 	}
+
 	for i, own := range c.Addresses {
 		c.args = append(c.args, []string{
 			os.Args[0], "-test.run=^TestEmptyNode$", "-test.timeout=0",
@@ -106,14 +112,16 @@ func TestEmptyQuorumNeedsAnotherNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, err := healthChecks(t.Context(), c, 2, 50*time.Millisecond, quorumOf)
+
+	l, err := measureHealthChecks(t.Context(), c, 2, 50*time.Millisecond, quorumOf)
 	if err := errors.Join(err, l.Err); err != nil || l.Done == 0 {
 		t.Errorf("with three nodes: got %d quorums, %v", l.Done, err)
 	}
+
 	if err := errors.Join(c.Stop(1), c.Stop(2)); err != nil {
 		t.Error(err)
 	}
-	if l, err = healthChecks(t.Context(), c, 1, 50*time.Millisecond, quorumOf); err != nil ||
+	if l, err = measureHealthChecks(t.Context(), c, 1, 50*time.Millisecond, quorumOf); err != nil ||
 		l.Err == nil || l.Done > 0 {
 		t.Errorf("with one node of three: got %d quorums, %v, %v; want none", l.Done, l.Err, err)
 	}

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	etcdStart   = 30 * time.Second // limit until a new cluster accepts its first write
-	etcdTimeout = 5 * time.Second  // of a request, as in our own client
+	etcdStartTimeout = 30 * time.Second // limit until a new cluster accepts its first write
+	etcdTimeout      = 5 * time.Second  // of a request, as in our own client
 	// size limit of etcd's database, which also keeps old values; etcd's default is 2 GiB
 	etcdQuota = 8 << 30
 	logTail   = 2048 // bytes of each member's log in an error
@@ -35,14 +35,15 @@ type Etcd struct {
 }
 
 // StartEtcd starts members of etcd with data and logs below dir. It returns when each has accepted
-// a write, or after etcdStart with an error that has the end of their logs. The caller must close
-// the cluster.
+// a write, or after etcdStartTimeout with an error that has the end of their logs. The caller must
+// close the cluster.
 func StartEtcd(ctx context.Context, binary, dir string, nodes int) (*Etcd, error) {
 	ctx, kill := context.WithCancel(ctx)
 	e := &Etcd{
 		members: Cluster{daemons: make([]*exec.Cmd, nodes), env: etcdEnvironment()},
 		kill:    kill,
 	}
+
 	var peers, cluster []string
 	for i := range nodes {
 		own, err := freeAddress()
@@ -57,6 +58,7 @@ func StartEtcd(ctx context.Context, binary, dir string, nodes int) (*Etcd, error
 		peers = append(peers, "http://"+peer)
 		cluster = append(cluster, fmt.Sprintf("e%d=http://%s", i+1, peer))
 	}
+
 	for i, address := range e.members.Addresses {
 		name := fmt.Sprintf("e%d", i+1)
 		own := filepath.Join(dir, name)
@@ -70,12 +72,13 @@ func StartEtcd(ctx context.Context, binary, dir string, nodes int) (*Etcd, error
 			"--logger", "zap", "--log-level", "warn", "--quota-backend-bytes",
 			fmt.Sprint(etcdQuota),
 		})
-		if err := e.members.start(ctx, i); err != nil {
+		if err := e.members.startNode(ctx, i); err != nil {
 			return nil, errors.Join(err, e.Close())
 		}
 	}
-	if err := e.ready(ctx); err != nil {
-		return nil, errors.Join(err, e.Close(), e.logs())
+
+	if err := e.waitUntilReady(ctx); err != nil {
+		return nil, errors.Join(err, e.Close(), e.logTailsError())
 	}
 	return e, nil
 }
@@ -84,22 +87,22 @@ func StartEtcd(ctx context.Context, binary, dir string, nodes int) (*Etcd, error
 // rejects them in combination with flags. On some processors, such as ARM, etcd starts only with
 // ETCD_UNSUPPORTED_ARCH.
 func etcdEnvironment() []string {
-	env := slices.DeleteFunc(os.Environ(), func(v string) bool {
-		return strings.HasPrefix(v, "ETCD_")
-	})
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "ETCD_") })
 	return append(env, "ETCD_UNSUPPORTED_ARCH="+runtime.GOARCH)
 }
 
-// ready waits until a write through each member succeeds. The member has then joined and knows the
-// leader.
-func (e *Etcd) ready(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, etcdStart)
+// waitUntilReady waits until a write through each member succeeds. The member has then joined and
+// knows the leader.
+func (e *Etcd) waitUntilReady(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, etcdStartTimeout)
 	defer cancel()
+
 	r, err := DialEtcd(e, 1, 1)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
+
 	for i, address := range e.members.Addresses {
 		for {
 			err := r.put(ctx, 0, i, "ready", []byte("x"))
@@ -107,16 +110,15 @@ func (e *Etcd) ready(ctx context.Context) (err error) {
 				break
 			}
 			if !ctxtime.Sleep(ctx, 50*time.Millisecond) {
-				return fmt.Errorf("etcd on %s takes no write within %v: %w", address, etcdStart,
-					err)
+				return fmt.Errorf("etcd on %s takes no write within %v: %w", address, etcdStartTimeout, err)
 			}
 		}
 	}
 	return nil
 }
 
-// logs returns an error with the end of each member's log.
-func (e *Etcd) logs() (err error) {
+// logTailsError returns an error with the end of each member's log.
+func (e *Etcd) logTailsError() (err error) {
 	for _, dir := range e.members.dirs {
 		name := filepath.Join(dir, "log")
 		text, readErr := os.ReadFile(name)
@@ -144,8 +146,7 @@ func (e *Etcd) Close() (err error) {
 		e.members.daemons[i] = nil
 		// Ignore exit errors: the member was just killed, or exited earlier and logged the reason.
 		var exit *exec.ExitError
-		if waitErr := d.Wait(); waitErr != nil && !errors.As(waitErr, &exit) && !errors.Is(waitErr,
-			context.Canceled) {
+		if waitErr := d.Wait(); waitErr != nil && !errors.As(waitErr, &exit) && !errors.Is(waitErr, context.Canceled) {
 			err = errors.Join(err, waitErr)
 		}
 	}
@@ -184,7 +185,7 @@ func (r *EtcdRequests) Put(ctx context.Context, client, n int) error {
 }
 
 func (r *EtcdRequests) put(ctx context.Context, client, n int, key string, value []byte) error {
-	_, err := r.call(ctx, client, n, "/etcdserverpb.KV/Put", etcdPut(key, value))
+	_, err := r.call(ctx, client, n, "/etcdserverpb.KV/Put", encodeEtcdPut(key, value))
 	return err
 }
 
@@ -192,11 +193,11 @@ func (r *EtcdRequests) put(ctx context.Context, client, n int, key string, value
 // error.
 func (r *EtcdRequests) Get(ctx context.Context, client, n int) error {
 	key := benchKey(len(r.value), (client+n)%r.clients, n)
-	reply, err := r.call(ctx, client, n, "/etcdserverpb.KV/Range", etcdRange(key))
+	reply, err := r.call(ctx, client, n, "/etcdserverpb.KV/Range", encodeEtcdRange(key))
 	if err != nil {
 		return err
 	}
-	values, err := etcdValues(reply)
+	values, err := decodeEtcdValues(reply)
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}
@@ -207,8 +208,8 @@ func (r *EtcdRequests) Get(ctx context.Context, client, n int) error {
 }
 
 // call sends the n-th request of a client.
-func (r *EtcdRequests) call(ctx context.Context, client, n int, method string,
-	request []byte,
+func (r *EtcdRequests) call(
+	ctx context.Context, client, n int, method string, request []byte,
 ) (reply []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdTimeout)
 	defer cancel()
@@ -217,7 +218,7 @@ func (r *EtcdRequests) call(ctx context.Context, client, n int, method string,
 }
 
 // Fill writes every key once.
-func (r *EtcdRequests) Fill(ctx context.Context) error { return fill(ctx, r.clients, r.Put) }
+func (r *EtcdRequests) Fill(ctx context.Context) error { return writeAllKeys(ctx, r.clients, r.Put) }
 
 // Close closes the connections.
 func (r *EtcdRequests) Close() (err error) {

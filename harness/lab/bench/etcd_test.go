@@ -16,12 +16,12 @@ func TestEtcdRequestsMatchItsProtoFiles(t *testing.T) {
 		got  []byte
 		want string
 	}{
-		{"put", etcdPut("ab", []byte{7, 8, 9}), "0a026162" + "1203070809"},
+		{"put", encodeEtcdPut("ab", []byte{7, 8, 9}), "0a026162" + "1203070809"},
 		{
-			"put, a length of two bytes", etcdPut("a", bytes.Repeat([]byte{1}, 300)),
+			"put, a length of two bytes", encodeEtcdPut("a", bytes.Repeat([]byte{1}, 300)),
 			"0a0161" + "12ac02" + strings.Repeat("01", 300),
 		},
-		{"range", etcdRange("ab"), "0a026162"},
+		{"range", encodeEtcdRange("ab"), "0a026162"},
 	} {
 		if got := hex.EncodeToString(c.got); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
@@ -35,6 +35,7 @@ func TestEtcdRequestsMatchItsProtoFiles(t *testing.T) {
 			t.Errorf("%s: the codec made %x of it, %v", c.name, back, err)
 		}
 	}
+
 	if _, err := (rawCodec{}).Marshal("text"); err == nil {
 		t.Error("the codec took what is not bytes")
 	}
@@ -55,6 +56,7 @@ func TestValuesAreFoundInRepliesOfEtcd(t *testing.T) {
 		count = "2001"
 		other = "120f" + "0a026162" + "1004" + "1805" + "2001" + "2a03" + "0a0b0c" // another value
 	)
+
 	for _, c := range []struct {
 		name, reply string
 		want        []string
@@ -69,7 +71,7 @@ func TestValuesAreFoundInRepliesOfEtcd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		values, err := etcdValues(reply)
+		values, err := decodeEtcdValues(reply)
 		var got []string
 		for _, v := range values {
 			got = append(got, hex.EncodeToString(v))
@@ -78,12 +80,13 @@ func TestValuesAreFoundInRepliesOfEtcd(t *testing.T) {
 			t.Errorf("%s: got %q, %v, want %q", c.name, got, err, c.want)
 		}
 	}
+
 	for _, damaged := range []string{"12", "1210", header + kv[:len(kv)-2], "1203" + "2a0507"} {
 		reply, err := hex.DecodeString(damaged)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if values, err := etcdValues(reply); err == nil {
+		if values, err := decodeEtcdValues(reply); err == nil {
 			t.Errorf("%s: got %x, want an error", damaged, values)
 		}
 	}

@@ -17,23 +17,23 @@ const (
 	keyValueValue protowire.Number = 5
 )
 
-// etcdPut encodes a PutRequest.
-func etcdPut(key string, value []byte) []byte {
+// encodeEtcdPut encodes a PutRequest.
+func encodeEtcdPut(key string, value []byte) []byte {
 	b := make([]byte, 0, len(key)+len(value)+12)
 	b = protowire.AppendString(protowire.AppendTag(b, putKey, protowire.BytesType), key)
 	return protowire.AppendBytes(protowire.AppendTag(b, putValue, protowire.BytesType), value)
 }
 
-// etcdRange encodes a RangeRequest for one key. It is linearizable, which is the default.
-func etcdRange(key string) []byte {
+// encodeEtcdRange encodes a RangeRequest for one key. It is linearizable, which is the default.
+func encodeEtcdRange(key string) []byte {
 	return protowire.AppendString(protowire.AppendTag(nil, rangeKey, protowire.BytesType), key)
 }
 
-// etcdValues decodes the values of a RangeResponse. They share memory with reply.
-func etcdValues(reply []byte) (values [][]byte, err error) {
-	err = eachBytes(reply, rangeKVs, func(kv []byte) error {
+// decodeEtcdValues decodes the values of a RangeResponse. They share memory with reply.
+func decodeEtcdValues(reply []byte) (values [][]byte, err error) {
+	err = eachBytesField(reply, rangeKVs, func(kv []byte) error {
 		var value []byte // an empty one is not sent
-		if err := eachBytes(kv, keyValueValue, func(v []byte) error {
+		if err := eachBytesField(kv, keyValueValue, func(v []byte) error {
 			value = v
 			return nil
 		}); err != nil {
@@ -45,8 +45,8 @@ func etcdValues(reply []byte) (values [][]byte, err error) {
 	return values, err
 }
 
-// eachBytes calls visit for each field that has this number and contains bytes.
-func eachBytes(message []byte, number protowire.Number, visit func([]byte) error) error {
+// eachBytesField calls visit for each field that has this number and contains bytes.
+func eachBytesField(message []byte, number protowire.Number, visit func([]byte) error) error {
 	for len(message) > 0 {
 		num, typ, n := protowire.ConsumeTag(message)
 		if n < 0 {

@@ -38,7 +38,7 @@ func (l Load) Quantile(q float64) time.Duration {
 // Closed lets each client send requests one after the other for the time d.
 func Closed(ctx context.Context, clients int, d time.Duration, op Op) Load {
 	begin := time.Now()
-	return drive(ctx, clients, begin, op, func(_, _ int) (time.Time, bool) {
+	return runClients(ctx, clients, begin, op, func(_, _ int) (time.Time, bool) {
 		now := time.Now()
 		return now, now.Sub(begin) < d
 	})
@@ -50,7 +50,7 @@ func Closed(ctx context.Context, clients int, d time.Duration, op Op) Load {
 // as coordinated omission.
 func Open(ctx context.Context, clients int, d time.Duration, rate float64, op Op) Load {
 	begin := time.Now()
-	return drive(ctx, clients, begin, op, func(client, n int) (time.Time, bool) {
+	return runClients(ctx, clients, begin, op, func(client, n int) (time.Time, bool) {
 		due := time.Duration(float64(n*clients+client) / rate * float64(time.Second))
 		return begin.Add(due), due < d
 	})
@@ -59,8 +59,8 @@ func Open(ctx context.Context, clients int, d time.Duration, rate float64, op Op
 // OpenEachSecond is [Open] with a more robust percentile. It measures each second separately, and
 // also returns the median of their 99.9th percentiles. A single stall of a disk spoils the
 // percentile of the whole load, but only that of one second here.
-func OpenEachSecond(ctx context.Context, clients int, d time.Duration, rate float64,
-	op Op,
+func OpenEachSecond(
+	ctx context.Context, clients int, d time.Duration, rate float64, op Op,
 ) (all Load, median time.Duration) {
 	all = newLoad()
 	var worst []time.Duration
@@ -86,10 +86,10 @@ func (l *Load) add(other Load) {
 	}
 }
 
-// drive runs the clients. next returns when the n-th request of a client is due, and false after
-// the last one.
-func drive(ctx context.Context, clients int, begin time.Time, op Op,
-	next func(client, n int) (time.Time, bool),
+// runClients runs the clients. next returns when the n-th request of a client is due, and false
+// after the last one.
+func runClients(
+	ctx context.Context, clients int, begin time.Time, op Op, next func(client, n int) (time.Time, bool),
 ) Load {
 	loads := make([]Load, clients)
 	var wg sync.WaitGroup
@@ -110,16 +110,17 @@ func drive(ctx context.Context, clients int, begin time.Time, op Op,
 				}
 				l.Done++
 				// It cannot fail, because the value is in the histogram's range.
-				_ = l.Latencies.RecordValue(min(max(time.Since(due), time.Microsecond),
-					latencyMax).Microseconds())
+				_ = l.Latencies.RecordValue(min(max(time.Since(due), time.Microsecond), latencyMax).Microseconds())
 			}
 		})
 	}
+
 	wg.Wait()
 	sum := newLoad()
 	for _, l := range loads { // they ran at the same time, so Elapsed is set below
 		sum.add(l)
 	}
+
 	sum.Elapsed = time.Since(begin)
 	return sum
 }

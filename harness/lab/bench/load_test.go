@@ -20,9 +20,9 @@ func TestOpenLoopAvoidsCoordinatedOmission(t *testing.T) {
 			return nil
 		}
 		if l := Closed(t.Context(), 1, 10*time.Second, stall); l.Quantile(99) > 2*time.Millisecond {
-			t.Errorf("closed loop: p99 is %v, want about 1ms: it does not see waiting",
-				l.Quantile(99))
+			t.Errorf("closed loop: p99 is %v, want about 1ms: it does not see waiting", l.Quantile(99))
 		}
+
 		l := Open(t.Context(), 1, 10*time.Second, 100, stall)
 		if l.Done != 1000 {
 			t.Errorf("%d requests were made, want 1000", l.Done)
@@ -36,7 +36,7 @@ func TestOpenLoopAvoidsCoordinatedOmission(t *testing.T) {
 	})
 }
 
-func TestAClosedLoopCountsWhatSucceeded(t *testing.T) {
+func TestClosedLoopCountsWhatSucceeded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		odd := errors.New("odd")
 		l := Closed(t.Context(), 4, time.Second, func(_ context.Context, _, n int) error {
@@ -59,9 +59,7 @@ func TestAClosedLoopCountsWhatSucceeded(t *testing.T) {
 func TestMedianSecondIgnoresASingleStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		calls := 0
-		all, median := OpenEachSecond(t.Context(), 1, 9*time.Second, 100, func(context.Context, int,
-			int,
-		) error {
+		all, median := OpenEachSecond(t.Context(), 1, 9*time.Second, 100, func(context.Context, int, int) error {
 			time.Sleep(time.Millisecond)
 			if calls++; calls == 350 {
 				time.Sleep(300 * time.Millisecond)
@@ -69,12 +67,10 @@ func TestMedianSecondIgnoresASingleStall(t *testing.T) {
 			return nil
 		})
 		if all.Done != 900 || calls != 900 || all.Failed > 0 {
-			t.Errorf("%d of %d requests were made, %d failed, want 900", all.Done, calls,
-				all.Failed)
+			t.Errorf("%d of %d requests were made, %d failed, want 900", all.Done, calls, all.Failed)
 		}
 		if all.Quantile(99.9) < 250*time.Millisecond || median > 2*time.Millisecond {
-			t.Errorf("p99.9 is %v, of the median second %v, want about 300ms and 1ms",
-				all.Quantile(99.9), median)
+			t.Errorf("p99.9 is %v, of the median second %v, want about 300ms and 1ms", all.Quantile(99.9), median)
 		}
 	})
 }

@@ -23,7 +23,7 @@ func TestBenchPeer(t *testing.T) {
 	if binary == "" {
 		t.Skip("'make bench-peer' runs it")
 	}
-	each := timeOf(t, 5*time.Second)
+	each := loadDuration(t, 5*time.Second)
 	etcd, err := exec.LookPath("etcd")
 	if err != nil {
 		t.Fatalf("etcd is missing: %v", err)
@@ -54,20 +54,21 @@ func TestBenchPeer(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	figure("processors", float64(len(processors())), "1")
+	printFigure("processors", float64(len(allowedCPUs())), "1")
 	b := bench{t: t, cluster: c, each: each / peerRounds}
 	for _, size := range []int{100, 1024} {
-		b.compare(e, size)
+		b.compareWithEtcd(e, size)
 	}
 }
 
-// compare measures both stores with values of the given size.
-func (b bench) compare(e *Etcd, size int) {
+// compareWithEtcd measures both stores with values of the given size.
+func (b bench) compareWithEtcd(e *Etcd, size int) {
 	ctx := b.t.Context()
 	ours, err := Dial(b.cluster, peerClients, size)
 	if err != nil {
 		b.t.Fatal(err)
 	}
+
 	theirs, err := DialEtcd(e, peerClients, size)
 	if err != nil {
 		b.t.Fatal(errors.Join(err, ours.Close()))
@@ -77,62 +78,67 @@ func (b bench) compare(e *Etcd, size int) {
 			b.t.Error(err)
 		}
 	}()
+
 	if err := errors.Join(ours.Fill(ctx), theirs.Fill(ctx)); err != nil {
 		b.t.Fatal(err)
 	}
-	suffix := suffixOf(size, peerClients)
-	puts := [2]*turn{newTurn(b.cluster.CPU, ours.Put), newTurn(e.CPU, theirs.Put)}
-	gets := [2]*turn{newTurn(b.cluster.CPU, ours.Get), newTurn(e.CPU, theirs.Get)}
+
+	suffix := figureSuffix(size, peerClients)
+	puts := [2]*measurement{newMeasurement(b.cluster.CPU, ours.Put), newMeasurement(e.CPU, theirs.Put)}
+	gets := [2]*measurement{newMeasurement(b.cluster.CPU, ours.Get), newMeasurement(e.CPU, theirs.Get)}
 	for round := range peerRounds {
-		for _, both := range [][2]*turn{puts, gets} {
+		for _, both := range [][2]*measurement{puts, gets} {
 			for i := range both { // alternate which store goes first
-				b.take(both[(round+i)%2])
+				b.runRound(both[(round+i)%2])
 			}
 		}
 	}
+
 	printComparison("put", suffix, puts)
 	printComparison("get", suffix, gets)
 }
 
-// A turn is one kind of request to one store, with its results summed over all rounds.
-type turn struct {
+// A measurement is one kind of request to one store, with its results summed over all rounds.
+type measurement struct {
 	op   Op
 	cpu  func() (time.Duration, error)
 	load Load
 	used time.Duration // CPU time of the servers
 }
 
-func newTurn(cpu func() (time.Duration, error), op Op) *turn {
-	return &turn{op: op, cpu: cpu, load: newLoad()}
+func newMeasurement(cpu func() (time.Duration, error), op Op) *measurement {
+	return &measurement{op: op, cpu: cpu, load: newLoad()}
 }
 
-// take runs one more round of s and adds its results.
-func (b bench) take(s *turn) {
+// runRound runs one more round of s and adds its results.
+func (b bench) runRound(s *measurement) {
 	before, err := s.cpu()
 	if err != nil {
 		b.t.Fatal(err)
 	}
 	l := Closed(b.t.Context(), peerClients, b.each, s.op)
 	after, err := s.cpu()
-	b.check(l, err)
+	b.checkFailureRate(l, err)
 	s.load.add(l)
 	s.used += after - before
 }
 
-func (s *turn) cpuPerOp() float64 { return float64(s.used.Microseconds()) / float64(s.load.Done) }
+func (s *measurement) cpuPerOp() float64 {
+	return float64(s.used.Microseconds()) / float64(s.load.Done)
+}
 
-func (s *turn) print(name, suffix string) {
-	figure(name+"_ops_per_second"+suffix, s.load.Rate(), "1/s")
+func (s *measurement) print(name, suffix string) {
+	printFigure(name+"_ops_per_second"+suffix, s.load.Rate(), "1/s")
 	s.load.print(name+"_", suffix)
-	figure(name+"_cpu_per_op"+suffix, s.cpuPerOp(), "us")
+	printFigure(name+"_cpu_per_op"+suffix, s.cpuPerOp(), "us")
 }
 
 // printComparison prints the figures of the reference store and of etcd, and their ratios.
-func printComparison(name, suffix string, both [2]*turn) {
+func printComparison(name, suffix string, both [2]*measurement) {
 	for i, who := range []string{"own_", "peer_"} {
 		both[i].print(who+name, suffix)
 	}
 	own, peer := both[0], both[1]
-	figure(name+"_over_peer"+suffix, own.load.Rate()/peer.load.Rate(), "1")
-	figure(name+"_cpu_over_peer"+suffix, own.cpuPerOp()/peer.cpuPerOp(), "1")
+	printFigure(name+"_over_peer"+suffix, own.load.Rate()/peer.load.Rate(), "1")
+	printFigure(name+"_cpu_over_peer"+suffix, own.cpuPerOp()/peer.cpuPerOp(), "1")
 }

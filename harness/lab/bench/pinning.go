@@ -26,10 +26,10 @@ func assignCPUs(all []int, number, processes int) (own []int) {
 	return own
 }
 
-// processors returns the processors that this process may use when it starts.
-var processors = sync.OnceValue(func() []int {
+// allowedCPUs returns the processors that this process may use when it starts.
+var allowedCPUs = sync.OnceValue(func() []int {
 	status, _ := os.ReadFile("/proc/self/status") // this file exists only on Linux
-	if all := listOf(string(status)); len(all) > 0 {
+	if all := parseAllowedCPUs(string(status)); len(all) > 0 {
 		return all
 	}
 	all := make([]int, runtime.NumCPU())
@@ -39,9 +39,9 @@ var processors = sync.OnceValue(func() []int {
 	return all
 })
 
-// listOf returns the processors in a process's status file, see proc_pid_status(5). It returns
-// none if the file does not list them.
-func listOf(status string) (all []int) {
+// parseAllowedCPUs returns the processors in a process's status file, see proc_pid_status(5). It
+// returns none if the file does not list them.
+func parseAllowedCPUs(status string) (all []int) {
 	_, rest, _ := strings.Cut(status, "\nCpus_allowed_list:")
 	line, _, _ := strings.Cut(rest, "\n")
 	for part := range strings.SplitSeq(strings.TrimSpace(line), ",") {
@@ -63,29 +63,29 @@ func listOf(status string) (all []int) {
 
 // pinnedCommand returns the command line that runs args on the given CPUs. Without taskset(1) it
 // returns args.
-func pinnedCommand(args []string, on []int) []string {
+func pinnedCommand(args []string, cpus []int) []string {
 	taskset, err := exec.LookPath("taskset")
 	if err != nil {
 		return args
 	}
-	return slices.Concat([]string{taskset, "--cpu-list", joined(on)}, args)
+	return slices.Concat([]string{taskset, "--cpu-list", joinInts(cpus)}, args)
 }
 
 // pinSelf pins this process, which runs the clients, to the given CPUs. Without taskset(1) it does
 // nothing.
-func pinSelf(ctx context.Context, on []int) error {
+func pinSelf(ctx context.Context, cpus []int) error {
 	taskset, err := exec.LookPath("taskset")
 	if err != nil {
 		return nil
 	}
-	if out, err := exec.CommandContext(ctx, taskset, "--all-tasks", "--cpu-list", "--pid",
-		joined(on), strconv.Itoa(os.Getpid())).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, taskset, "--all-tasks", "--cpu-list", "--pid", joinInts(cpus),
+		strconv.Itoa(os.Getpid())).CombinedOutput(); err != nil {
 		return fmt.Errorf("pin the clients to their CPUs: %w: %s", err, out)
 	}
 	return nil
 }
 
-func joined(numbers []int) string {
+func joinInts(numbers []int) string {
 	var text []string
 	for _, n := range numbers {
 		text = append(text, strconv.Itoa(n))

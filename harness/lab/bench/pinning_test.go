@@ -17,13 +17,13 @@ func TestProcessesGetSeparateCPUsIfThereAreEnough(t *testing.T) {
 	} {
 		var got [][]int
 		for i := range 4 {
-			got = append(got, assignCPUs(listOf(c.status), i, 3))
+			got = append(got, assignCPUs(parseAllowedCPUs(c.status), i, 3))
 		}
 		if fmt.Sprint(got) != c.want {
 			t.Errorf("%q: got %v, want %s", c.status, got, c.want)
 		}
 	}
-	if got := listOf("Name:\tbench\n"); got != nil {
+	if got := parseAllowedCPUs("Name:\tbench\n"); got != nil {
 		t.Errorf("without a list: got %v", got)
 	}
 }

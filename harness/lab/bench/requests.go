@@ -56,7 +56,9 @@ func dial(c *Cluster, clients, applications, valueSizeBytes int) (*Requests, err
 	return r, nil
 }
 
-func (r *Requests) of(client int) *client.Client { return r.connected[client%len(r.connected)] }
+func (r *Requests) connectionFor(client int) *client.Client {
+	return r.connected[client%len(r.connected)]
+}
 
 func (r *Requests) key(client, n int) store.Key {
 	return store.Key(benchKey(r.size, client, n))
@@ -70,7 +72,7 @@ func benchKey(size, client, n int) string {
 // Put replaces the client's last value of the key.
 func (r *Requests) Put(ctx context.Context, c, n int) error {
 	past := &r.contexts[c][n%keysPerClient]
-	res, err := r.of(c).Put(ctx, r.key(c, n), r.value, *past, store.WriteOptions{})
+	res, err := r.connectionFor(c).Put(ctx, r.key(c, n), r.value, *past, store.WriteOptions{})
 	if err == nil {
 		*past = res.Context
 	}
@@ -79,8 +81,8 @@ func (r *Requests) Put(ctx context.Context, c, n int) error {
 
 // Add writes a new key.
 func (r *Requests) Add(ctx context.Context, c, n int) error {
-	_, err := r.of(c).Put(ctx, store.Key(fmt.Sprintf("more-%d-%d-%d", r.size, c, n)), r.value, nil,
-		store.WriteOptions{})
+	_, err := r.connectionFor(c).Put(ctx, store.Key(fmt.Sprintf("more-%d-%d-%d", r.size, c, n)),
+		r.value, nil, store.WriteOptions{})
 	return err
 }
 
@@ -96,19 +98,18 @@ func (r *Requests) GetFromAll(ctx context.Context, c, n int) error {
 
 func (r *Requests) get(ctx context.Context, c, n int, o store.ReadOptions) error {
 	key := r.key((c+n)%len(r.contexts), n)
-	res, err := r.of(c).Get(ctx, key, o)
+	res, err := r.connectionFor(c).Get(ctx, key, o)
 	if err == nil && (len(res.Siblings) == 0 || len(res.Siblings[0].Value) != r.size) {
-		return fmt.Errorf("%s: got %d siblings, want a value of %d bytes", key, len(res.Siblings),
-			r.size)
+		return fmt.Errorf("%s: got %d siblings, want a value of %d bytes", key, len(res.Siblings), r.size)
 	}
 	return err
 }
 
 // Fill writes every key once.
-func (r *Requests) Fill(ctx context.Context) error { return fill(ctx, len(r.contexts), r.Put) }
+func (r *Requests) Fill(ctx context.Context) error { return writeAllKeys(ctx, len(r.contexts), r.Put) }
 
-// fill lets each client write all of its keys.
-func fill(ctx context.Context, clients int, put Op) error {
+// writeAllKeys lets each client write all of its keys.
+func writeAllKeys(ctx context.Context, clients int, put Op) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for c := range clients {
 		g.Go(func() error {
@@ -134,13 +135,13 @@ func (r *Requests) Close() (err error) {
 // EmptyCalls measures health checks, which cost the nodes almost nothing. It shows the speed of
 // the network code alone.
 func EmptyCalls(ctx context.Context, c *Cluster, clients int, d time.Duration) (Load, error) {
-	return healthChecks(ctx, c, clients, d, "")
+	return measureHealthChecks(ctx, c, clients, d, "")
 }
 
-// healthChecks measures health checks of a service. Each client uses one node, and shares its
-// connection with the other clients of this node.
-func healthChecks(ctx context.Context, c *Cluster, clients int, d time.Duration,
-	service string,
+// measureHealthChecks measures health checks of a service. Each client uses one node, and shares
+// its connection with the other clients of this node.
+func measureHealthChecks(
+	ctx context.Context, c *Cluster, clients int, d time.Duration, service string,
 ) (_ Load, err error) {
 	var conns []*grpc.ClientConn
 	defer func() {
@@ -148,6 +149,7 @@ func healthChecks(ctx context.Context, c *Cluster, clients int, d time.Duration,
 			err = errors.Join(err, conn.Close())
 		}
 	}()
+
 	for _, address := range c.Addresses {
 		conn, err := rpc.Dial(address)
 		if err != nil {
@@ -155,6 +157,7 @@ func healthChecks(ctx context.Context, c *Cluster, clients int, d time.Duration,
 		}
 		conns = append(conns, conn)
 	}
+
 	return Closed(ctx, clients, d, func(ctx context.Context, client, _ int) error {
 		_, err := grpc_health_v1.NewHealthClient(conns[client%len(conns)]).Check(ctx,
 			&grpc_health_v1.HealthCheckRequest{Service: service})
@@ -164,9 +167,7 @@ func healthChecks(ctx context.Context, c *Cluster, clients int, d time.Duration,
 
 // SyncedCommits measures commits to a new Pebble database below dir. Each client waits until a
 // commit is on disk before it begins the next one.
-func SyncedCommits(ctx context.Context, dir string, clients, valueSizeBytes int,
-	d time.Duration,
-) (_ Load, err error) {
+func SyncedCommits(ctx context.Context, dir string, clients, valueSizeBytes int, d time.Duration) (_ Load, err error) {
 	db, err := pebble.Open(dir, &pebble.Options{})
 	if err != nil {
 		return Load{}, fmt.Errorf("open %s: %w", dir, err)
