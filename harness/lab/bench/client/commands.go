@@ -16,26 +16,31 @@ import (
 	"cartwheel/store/client"
 )
 
-// command runs one of the commands of reference.yaml on the node of this container.
-func command(name string, args []string) (err error) {
+// runCommand runs one of the commands of reference.yaml on the node of this container.
+func runCommand(name string, args []string) (err error) {
 	if name == "start" {
-		return start(args)
+		return execStore(args)
 	}
+
 	address := "127.0.0.1:7070"
 	if name == "join" && len(args) == 3 { // only a member can change the members
 		address = args[1]
 	}
+
 	admin, err := client.DialAdmin(address, client.Options{})
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, admin.Close()) }()
+
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
+
 	view, err := admin.Members(ctx)
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case name == "members":
 		for _, m := range view.Nodes {
@@ -57,28 +62,26 @@ func command(name string, args []string) (err error) {
 		fmt.Println("checked the hash trees")
 		return nil
 	case name == "settled":
-		return settled(ctx, admin, view)
+		return checkSettled(ctx, admin, view)
 	case name == "zones" && len(args) == 1:
 		return setZones(ctx, admin, view, args[0])
 	case name == "join" && len(args) == 3:
-		id, err := idOf(args[0])
+		id, err := joiningNodeID(args[0])
 		if err != nil {
 			return err
 		}
-		return commit(ctx, admin, client.Wish{
-			Kind: client.WishJoin, Node: store.NodeID(id), Zone: &args[2],
-		})
+		return commitChanges(ctx, admin, client.Wish{Kind: client.WishJoin, Node: store.NodeID(id), Zone: &args[2]})
 	case name == "leave":
 		for _, m := range view.Nodes {
 			if m.ID == view.Node && m.State != "leaving" {
-				return commit(ctx, admin, client.Wish{Kind: client.WishLeave, Node: m.ID})
+				return commitChanges(ctx, admin, client.Wish{Kind: client.WishLeave, Node: m.ID})
 			}
 		}
 		return nil
 	case name == "remove" && len(args) == 1:
 		for _, m := range view.Nodes {
 			if strings.HasPrefix(string(m.ID)+".", args[0]+".") && m.State != "removed by force" {
-				return commit(ctx, admin, client.Wish{Kind: client.WishForceRemove, Node: m.ID})
+				return commitChanges(ctx, admin, client.Wish{Kind: client.WishForceRemove, Node: m.ID})
 			}
 		}
 		return nil
@@ -86,8 +89,8 @@ func command(name string, args []string) (err error) {
 	return fmt.Errorf("unknown command %s %q", name, args)
 }
 
-// settled returns an error while data moves.
-func settled(ctx context.Context, admin *client.Admin, view client.Members) error {
+// checkSettled returns an error while data moves.
+func checkSettled(ctx context.Context, admin *client.Admin, view client.Members) error {
 	moves, err := admin.Transfers(ctx)
 	// A sweep collects tombstones and moves nothing. Under deletes one is nearly always live.
 	changing := len(view.Live) == 0
@@ -106,6 +109,7 @@ func setZones(ctx context.Context, admin *client.Admin, view client.Members, lis
 	if list == "" {
 		return nil
 	}
+
 	var changes []client.Wish
 	for pair := range strings.SplitSeq(list, ",") {
 		node, zone, _ := strings.Cut(pair, "=")
@@ -116,22 +120,24 @@ func setZones(ctx context.Context, admin *client.Admin, view client.Members, lis
 			}
 		}
 	}
+
 	if changes != nil {
-		if err := commit(ctx, admin, changes...); err != nil {
+		if err := commitChanges(ctx, admin, changes...); err != nil {
 			return err
 		}
 	}
+
 	ctx = context.WithoutCancel(ctx)
 	for tick := time.Tick(time.Second); ; <-tick {
 		view, err := admin.Members(ctx)
-		if err != nil || settled(ctx, admin, view) == nil {
+		if err != nil || checkSettled(ctx, admin, view) == nil {
 			return err
 		}
 	}
 }
 
-// commit makes changes of members, in place of any that an earlier attempt has staged.
-func commit(ctx context.Context, admin *client.Admin, changes ...client.Wish) error {
+// commitChanges makes changes of members, in place of any that an earlier attempt has staged.
+func commitChanges(ctx context.Context, admin *client.Admin, changes ...client.Wish) error {
 	plan, err := admin.Plan(ctx)
 	if err == nil && len(plan.Wishes) > 0 || errors.Is(err, store.ErrInvalid) {
 		_, err = admin.Abort(ctx, plan.Number)
@@ -145,24 +151,23 @@ func commit(ctx context.Context, admin *client.Admin, changes ...client.Wish) er
 	return err
 }
 
-// start becomes the store. The arguments are the node's name and the store's flags.
-func start(args []string) (err error) {
+// execStore becomes the store. The arguments are the node's name and the store's flags.
+func execStore(args []string) (err error) {
 	if len(args) == 0 {
 		return errors.New("start needs the name of the node")
 	}
 	id := args[0]
 	if slices.ContainsFunc(args, func(a string) bool { return strings.HasPrefix(a, "--join=") }) {
-		if id, err = idOf(id); err != nil {
+		if id, err = joiningNodeID(id); err != nil {
 			return err
 		}
 	}
-	return syscall.Exec("/cartwheeld", append([]string{"cartwheeld", "--id=" + id}, args[1:]...),
-		os.Environ())
+	return syscall.Exec("/cartwheeld", append([]string{"cartwheeld", "--id=" + id}, args[1:]...), os.Environ())
 }
 
-// idOf returns the ID of a node that joins. The store never accepts an ID twice, so each new disk
-// gets another. It is kept as the name of a directory, which disk faults do not damage.
-func idOf(name string) (string, error) {
+// joiningNodeID returns the ID of a node that joins. The store never accepts an ID twice, so each
+// new disk gets another. It is kept as the name of a directory, which disk faults do not damage.
+func joiningNodeID(name string) (string, error) {
 	if found, _ := filepath.Glob("/data/" + name + ".*"); len(found) > 0 {
 		return filepath.Base(found[0]), nil
 	}

@@ -25,7 +25,7 @@ type sibling struct {
 	Tombstone bool    `json:"tombstone,omitempty"`
 }
 
-type answer struct {
+type response struct {
 	Kind     string         `json:"kind"`
 	Error    string         `json:"error,omitempty"`
 	Siblings []sibling      `json:"siblings,omitempty"`
@@ -38,7 +38,7 @@ type answer struct {
 func main() {
 	var err error
 	if len(os.Args) > 1 {
-		err = command(os.Args[1], os.Args[2:])
+		err = runCommand(os.Args[1], os.Args[2:])
 	} else {
 		err = serve(json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout))
 	}
@@ -56,40 +56,45 @@ func serve(in *json.Decoder, out *json.Encoder) error {
 	if err := in.Decode(&hello); err != nil {
 		return err
 	}
+
 	c, err := client.Dial(client.Options{Addresses: []string{hello.Address}})
 	if err != nil {
 		return err
 	}
+
 	admin, err := client.DialAdmin(hello.Address, client.Options{})
 	if err != nil {
 		return errors.Join(err, c.Close())
 	}
-	n := node{c, admin, store.Sloppy}
+
+	n := nodeClient{c, admin, store.Sloppy}
 	if hello.Settings.Quorum == "strict" {
 		n.mode = store.Strict
 	}
+
 	err = out.Encode(map[string]any{
 		"protocol": 1, "contexts": true, "collects": true,
 		"can": []string{"get", "put", "delete", "get-local", "owners", "scan", "put-ttl"},
 	})
+
 	for err == nil {
 		var op operation
 		if err = in.Decode(&op); err == nil {
-			err = out.Encode(n.do(context.Background(), op))
+			err = out.Encode(n.execute(context.Background(), op))
 		}
 	}
 	return errors.Join(err, c.Close(), admin.Close())
 }
 
-// A node holds the connections to one node.
-type node struct {
+// A nodeClient holds the connections to one node.
+type nodeClient struct {
 	keys  *client.Client
 	admin *client.Admin
 	mode  store.Mode
 }
 
-func (n node) do(ctx context.Context, op operation) answer {
-	a := answer{Kind: "ok"}
+func (n nodeClient) execute(ctx context.Context, op operation) response {
+	r := response{Kind: "ok"}
 	write := store.WriteOptions{Mode: n.mode, TTL: time.Duration(op.TTL) * time.Second}
 	var own client.Copy
 	var res store.ReadResult
@@ -106,26 +111,27 @@ func (n node) do(ctx context.Context, op operation) answer {
 		res.Siblings = own.Siblings
 	case "owners":
 		own, err = n.admin.ReadReplica(ctx, key)
-		a.Owners = own.Owners
+		r.Owners = own.Owners
 	case "scan":
 		var page store.KeyPage
 		page, err = n.keys.List(ctx, key, op.After, op.Limit)
-		a.Keys, a.Next = page.Keys, page.Next
+		r.Keys, r.Next = page.Keys, page.Next
 	default:
-		return answer{Kind: "fail", Error: "this client does no " + op.F}
+		return response{Kind: "fail", Error: "this client does no " + op.F}
 	}
 	if err != nil && client.Definite(err) {
-		return answer{Kind: "fail", Error: err.Error()}
+		return response{Kind: "fail", Error: err.Error()}
 	} else if err != nil {
-		return answer{Kind: "info", Error: err.Error()}
+		return response{Kind: "info", Error: err.Error()}
 	}
-	a.Token = res.Context
+
+	r.Token = res.Context
 	for _, s := range res.Siblings {
 		if value := string(s.Value); s.Tombstone {
-			a.Siblings = append(a.Siblings, sibling{Tombstone: true})
+			r.Siblings = append(r.Siblings, sibling{Tombstone: true})
 		} else {
-			a.Siblings = append(a.Siblings, sibling{Value: &value})
+			r.Siblings = append(r.Siblings, sibling{Value: &value})
 		}
 	}
-	return a
+	return r
 }
