@@ -22,34 +22,38 @@ func Apply(root string, m Mutant, dir string) (overlay string, err error) {
 	if dir, err = filepath.Abs(filepath.Join(dir, m.ID)); err != nil {
 		return "", fmt.Errorf("mutant %s: %w", m.ID, err)
 	}
-	files, err := edited(root, m)
+
+	files, err := mutatedFiles(root, m)
 	if err != nil {
 		return "", err
 	}
+
 	replace := make(map[string]string, len(files))
 	for name, text := range files {
 		to := filepath.Join(dir, filepath.FromSlash(name))
 		replace[filepath.Join(root, filepath.FromSlash(name))] = to
-		if err := write(to, []byte(text)); err != nil {
+		if err := writeFile(to, []byte(text)); err != nil {
 			return "", fmt.Errorf("mutant %s: %w", m.ID, err)
 		}
 	}
+
 	b, err := json.MarshalIndent(map[string]any{"Replace": replace}, "", "\t")
 	if err != nil {
 		return "", fmt.Errorf("mutant %s: %w", m.ID, err)
 	}
+
 	overlay = filepath.Join(dir, "overlay.json")
-	if err := write(overlay, b); err != nil {
+	if err := writeFile(overlay, b); err != nil {
 		return "", fmt.Errorf("mutant %s: %w", m.ID, err)
 	}
 	return overlay, nil
 }
 
-// edited returns the mutant's changed files, by name.
-func edited(root string, m Mutant) (map[string]string, error) {
+// mutatedFiles returns the mutant's changed files, by name.
+func mutatedFiles(root string, m Mutant) (map[string]string, error) {
 	changed := make(map[string]string)
 	for _, e := range m.Edits {
-		files, err := sources(root, e.File)
+		files, err := readSources(root, e.File)
 		if err != nil {
 			return nil, fmt.Errorf("mutant %s: %w: %w", m.ID, ErrStale, err)
 		}
@@ -58,18 +62,18 @@ func edited(root string, m Mutant) (map[string]string, error) {
 				files[name] = text
 			}
 		}
-		places := e.find(files)
-		if len(places) != 1 {
+		matches := e.findMatches(files)
+		if len(matches) != 1 {
 			return nil, fmt.Errorf("mutant %s: %w: its code is in %d places of %s, want one:\n%s",
-				m.ID, ErrStale, len(places), e.File, e.From)
+				m.ID, ErrStale, len(matches), e.File, e.From)
 		}
-		at := places[0]
-		changed[at.file] = e.replace(files[at.file], at)
+		at := matches[0]
+		changed[at.file] = e.applyAt(files[at.file], at)
 	}
 	return changed, nil
 }
 
-func write(name string, b []byte) error {
+func writeFile(name string, b []byte) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}

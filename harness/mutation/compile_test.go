@@ -22,20 +22,20 @@ import (
 // repeatedly with a few files changed.
 type program struct {
 	root     string
-	packages []listed // in dependency order
+	packages []listedPackage // in dependency order
 	files    *token.FileSet
 	parsed   map[string]*ast.File // unchanged files, by path
 	built    types.Importer       // imports the unchanged packages
 }
 
-// A listed package is one of those that "go list" prints.
-type listed struct {
+// A listedPackage is one of those that "go list" prints.
+type listedPackage struct {
 	ImportPath, Dir, Export string
 	GoFiles, Imports        []string
 	Module                  *struct{ Main bool }
 }
 
-func load(t *testing.T, root string, patterns ...string) *program {
+func loadProgram(t *testing.T, root string, patterns ...string) *program {
 	list := exec.Command("go", append([]string{
 		"list", "-export", "-deps",
 		"-json=ImportPath,Dir,Export,GoFiles,Imports,Module",
@@ -45,10 +45,11 @@ func load(t *testing.T, root string, patterns ...string) *program {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := &program{root: root, files: token.NewFileSet(), parsed: map[string]*ast.File{}}
 	exports := map[string]string{}
 	for d := json.NewDecoder(bytes.NewReader(out)); ; {
-		var l listed
+		var l listedPackage
 		if err := d.Decode(&l); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
@@ -59,6 +60,7 @@ func load(t *testing.T, root string, patterns ...string) *program {
 			p.packages = append(p.packages, l)
 		}
 	}
+
 	p.built = importer.ForCompiler(p.files, "gc", func(path string) (io.ReadCloser, error) {
 		return os.Open(exports[path])
 	})
@@ -68,7 +70,7 @@ func load(t *testing.T, root string, patterns ...string) *program {
 // check type-checks the program with the changed files, which are keyed by name. It checks only
 // the packages that the change can affect.
 func (p *program) check(changed map[string]string) error {
-	again := imports{p.built, map[string]*types.Package{}}
+	again := overlayImporter{p.built, map[string]*types.Package{}}
 	for _, l := range p.packages {
 		reached := slices.ContainsFunc(l.Imports, func(path string) bool {
 			return again.changed[path] != nil
@@ -82,15 +84,18 @@ func (p *program) check(changed map[string]string) error {
 			}
 			files = append(files, f)
 		}
+
 		if !reached {
 			continue
 		}
+
 		checked, err := (&types.Config{Importer: again}).Check(l.ImportPath, p.files, files, nil)
 		if err != nil {
 			return err
 		}
 		again.changed[l.ImportPath] = checked
 	}
+
 	if len(again.changed) == 0 {
 		return fmt.Errorf("no package has any of the changed files")
 	}
@@ -102,26 +107,26 @@ func (p *program) parse(name string, changed map[string]string, reached *bool) (
 	if err != nil {
 		return nil, err
 	}
+
 	if text, ok := changed[filepath.ToSlash(short)]; ok {
 		*reached = true
 		return parser.ParseFile(p.files, name, text, parser.SkipObjectResolution)
 	}
 	if p.parsed[name] == nil {
-		if p.parsed[name], err = parser.ParseFile(p.files, name, nil,
-			parser.SkipObjectResolution); err != nil {
+		if p.parsed[name], err = parser.ParseFile(p.files, name, nil, parser.SkipObjectResolution); err != nil {
 			return nil, err
 		}
 	}
 	return p.parsed[name], nil
 }
 
-// imports is an importer that prefers re-checked packages to the unchanged ones.
-type imports struct {
+// overlayImporter is an importer that prefers re-checked packages to the unchanged ones.
+type overlayImporter struct {
 	types.Importer
 	changed map[string]*types.Package
 }
 
-func (i imports) Import(path string) (*types.Package, error) {
+func (i overlayImporter) Import(path string) (*types.Package, error) {
 	if p := i.changed[path]; p != nil {
 		return p, nil
 	}
@@ -134,11 +139,12 @@ func TestEveryBugCompiles(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
 	}
-	root, all := everyBug(t)
-	p := load(t, root, "./store/...")
+
+	root, all := loadCatalogue(t)
+	p := loadProgram(t, root, "./store/...")
 	for _, m := range all {
 		t.Run(m.ID, func(t *testing.T) {
-			files, err := edited(root, m)
+			files, err := mutatedFiles(root, m)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,12 +8,13 @@ import (
 
 // Code may be moved within its package, wrapped, commented and partly renamed; the edit still finds
 // it.
-func TestAnEditFindsCodeThatMoved(t *testing.T) {
+func TestEditFindsCodeThatMoved(t *testing.T) {
 	e := Edit{
 		File: "a",
 		From: "	if err := s.send(ctx, owner, key); err != nil {\n		s.failed(owner, err)",
 		To:   "import \"math\"\n	if err := ctx.Err(); err != nil {\n		s.failed(owner, math.MaxInt)",
 	}
+
 	const code = `package a
 
 func f() error {
@@ -23,6 +24,7 @@ func f() error {
 	return nil
 }
 `
+
 	for _, c := range []struct{ name, old, new, want string }{
 		{"as it was", "", "", "s.failed(owner, math.MaxInt)"},
 		{
@@ -44,19 +46,21 @@ func f() error {
 			if c.old == "" {
 				text = code
 			}
-			places := e.find(map[string]string{"a/one.go": "package a\n", "a/two.go": text})
+
+			matches := e.findMatches(map[string]string{"a/one.go": "package a\n", "a/two.go": text})
 			if c.want == "" {
-				if len(places) == 1 {
-					t.Errorf("found at %+v", places[0])
+				if len(matches) == 1 {
+					t.Errorf("found at %+v, want no unique match", matches[0])
 				}
 				return
 			}
-			if len(places) != 1 || places[0].file != "a/two.go" {
-				t.Fatalf("found at %+v", places)
+			if len(matches) != 1 || matches[0].file != "a/two.go" {
+				t.Fatalf("found at %+v, want one match in a/two.go", matches)
 			}
-			got, err := format.Source([]byte(e.replace(text, places[0])))
-			if err != nil || !strings.Contains(string(got), c.want) || strings.Count(string(got),
-				`import "math"`) != 1 {
+
+			got, err := format.Source([]byte(e.applyAt(text, matches[0])))
+			if err != nil || !strings.Contains(string(got), c.want) ||
+				strings.Count(string(got), `import "math"`) != 1 {
 				t.Errorf("got %s, %v; want %s", got, err, c.want)
 			}
 		})

@@ -70,8 +70,8 @@ type Report struct {
 	Count   int    `json:"count"`
 }
 
-// reported counts the anomalies in invalid findings, in a fixed order.
-func reported(findings []harness.Finding) []Report {
+// countAnomalies counts the anomalies in invalid findings, in a fixed order.
+func countAnomalies(findings []harness.Finding) []Report {
 	var out []Report
 	for _, f := range findings {
 		if f.Verdict != harness.Invalid {
@@ -128,9 +128,9 @@ func (x Matrix) KilledRatio() float64 {
 }
 
 // FalseAlarms counts the runs of the correct store that were found invalid.
-func (x Matrix) FalseAlarms() int { return x.controls(harness.Invalid) }
+func (x Matrix) FalseAlarms() int { return x.countControls(harness.Invalid) }
 
-func (x Matrix) controls(v harness.Verdict) (n int) {
+func (x Matrix) countControls(v harness.Verdict) (n int) {
 	for _, c := range x.Control {
 		if c.Attempt.Verdict == v {
 			n++
@@ -150,6 +150,7 @@ func (x Matrix) Verdict() harness.Verdict {
 	if x.KilledRatio() < 1 || x.FalseAlarms() > 0 || slices.ContainsFunc(x.Mutants, Row.Elsewhere) {
 		return harness.Invalid
 	}
+
 	for _, r := range x.Mutants {
 		if !slices.ContainsFunc(x.Control, func(c ControlRun) bool {
 			return c.Workload == r.Mutant.Workload && c.Nemesis == r.Mutant.Nemesis &&
@@ -183,54 +184,54 @@ func (x Matrix) WriteText(w io.Writer) error {
 			killed = "yes"
 		}
 		length, took := r.Spent()
-		fmt.Fprintf(t, "%s\t%s\t%d\t%v\t%v\t%s: %s\t%s\t%s\n", r.Mutant.ID, killed, len(r.Attempts),
-			length.Round(time.Second), took.Round(100*time.Millisecond), r.Mutant.Checker,
-			r.Mutant.Kind, sentence(r.First()), r.Mutant.Title)
+		fmt.Fprintf(t, "%s\t%s\t%d\t%v\t%v\t%s: %s\t%s\t%s\n",
+			r.Mutant.ID, killed, len(r.Attempts), length.Round(time.Second), took.Round(100*time.Millisecond),
+			r.Mutant.Checker, r.Mutant.Kind, formatReports(r.First()), r.Mutant.Title)
 	}
+
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("write matrix: %w", err)
 	}
-	x.explain(&b)
-	fmt.Fprintf(&b, "control: %s, %d valid, %d unknown, %d invalid\n",
-		story.Count(len(x.Control), "run", "runs"), x.controls(harness.Valid),
-		x.controls(harness.Unknown), x.FalseAlarms())
+
+	x.writeFailureDetails(&b)
+	fmt.Fprintf(&b, "control: %s, %d valid, %d unknown, %d invalid\n", story.Count(len(x.Control), "run", "runs"),
+		x.countControls(harness.Valid), x.countControls(harness.Unknown), x.FalseAlarms())
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("write matrix: %w", err)
 	}
 	return nil
 }
 
-// explain writes what happened in the runs of mutants that survived, and in runs of the correct
-// store that were not valid.
-func (x Matrix) explain(b *strings.Builder) {
+// writeFailureDetails writes what happened in the runs of mutants that survived, and in runs of the
+// correct store that were not valid.
+func (x Matrix) writeFailureDetails(b *strings.Builder) {
 	for _, r := range x.Mutants {
 		if r.Mutant.Unseen != "" && r.Killed {
-			fmt.Fprintf(b, "\n%s shows under %s alone; under %s:\n", r.Mutant.ID, r.Mutant.Nemesis,
-				r.Mutant.Unseen)
+			fmt.Fprintf(b, "\n%s shows under %s alone; under %s:\n", r.Mutant.ID, r.Mutant.Nemesis, r.Mutant.Unseen)
 			for _, a := range r.Unseen {
-				fmt.Fprintf(b, "  %s\n", a.sentence())
+				fmt.Fprintf(b, "  %s\n", a.describe())
 			}
 		}
 		if r.Killed {
 			continue
 		}
-		fmt.Fprintf(b, "\n%s survived: %s\n  %s had to report %q.\n", r.Mutant.ID,
-			r.Mutant.Mechanism, r.Mutant.Checker, r.Mutant.Kind)
+		fmt.Fprintf(b, "\n%s survived: %s\n  %s had to report %q.\n",
+			r.Mutant.ID, r.Mutant.Mechanism, r.Mutant.Checker, r.Mutant.Kind)
 		for _, a := range r.Attempts {
-			fmt.Fprintf(b, "  %s\n", a.sentence())
+			fmt.Fprintf(b, "  %s\n", a.describe())
 		}
 	}
+
 	for _, c := range x.Control {
 		if c.Attempt.Verdict != harness.Valid {
-			fmt.Fprintf(b, "\ncontrol, %s under %s: %s\n", c.Workload, c.Nemesis,
-				c.Attempt.sentence())
+			fmt.Fprintf(b, "\ncontrol, %s under %s: %s\n", c.Workload, c.Nemesis, c.Attempt.describe())
 		}
 	}
 	fmt.Fprintln(b)
 }
 
-// sentence describes one attempt.
-func (a Attempt) sentence() string {
+// describe describes one attempt.
+func (a Attempt) describe() string {
 	why := a.Reason
 	if a.Error != "" {
 		why = a.Error
@@ -246,10 +247,10 @@ func (a Attempt) sentence() string {
 }
 
 // FoundBy returns which checkers reported what, for a cell of a table.
-func FoundBy(findings []harness.Finding) string { return sentence(reported(findings)) }
+func FoundBy(findings []harness.Finding) string { return formatReports(countAnomalies(findings)) }
 
-// sentence joins reports, for a cell of a table.
-func sentence(reports []Report) string {
+// formatReports joins reports, for a cell of a table.
+func formatReports(reports []Report) string {
 	var parts []string
 	for _, r := range reports {
 		parts = append(parts, fmt.Sprintf("%s: %d %s", r.Checker, r.Count, r.Kind))

@@ -28,14 +28,14 @@ type Mutant struct {
 	Edits  []Edit `json:"edits"`
 }
 
-// same reports whether both mutants seed the same bug with the same edits and test it in the same
+// equal reports whether both mutants seed the same bug with the same edits and test it in the same
 // way, so that they can share results. Gate and Docker may differ.
-func (m Mutant) same(o Mutant) bool {
-	return m.sameBug(o) && slices.Equal(m.Edits, o.Edits)
+func (m Mutant) equal(o Mutant) bool {
+	return m.isSameBug(o) && slices.Equal(m.Edits, o.Edits)
 }
 
-// sameBug is like same but ignores the edits, which change when the store's code is refactored.
-func (m Mutant) sameBug(o Mutant) bool {
+// isSameBug is like equal but ignores the edits, which change when the store's code is refactored.
+func (m Mutant) isSameBug(o Mutant) bool {
 	m.Gate, m.Docker, m.Edits = o.Gate, o.Docker, o.Edits
 	return reflect.DeepEqual(m, o)
 }
@@ -59,6 +59,7 @@ func Catalogue() ([]Mutant, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list mutants: %w", err)
 	}
+
 	var all []Mutant
 	for _, name := range names {
 		text, err := catalogue.ReadFile(name)
@@ -74,6 +75,7 @@ func Catalogue() ([]Mutant, error) {
 		}
 		all = append(all, m)
 	}
+
 	slices.SortFunc(all, func(a, b Mutant) int { return strings.Compare(a.ID, b.ID) })
 	return all, nil
 }
@@ -91,11 +93,12 @@ func Parse(text string) (Mutant, error) {
 	var m Mutant
 	head, edits, _ := strings.Cut("\n"+text, "\n-- from ")
 	var errs []error
-	for name, value := range fields(head) {
-		if err := m.set(name, value); err != nil {
+	for name, value := range headerFields(head) {
+		if err := m.setField(name, value); err != nil {
 			errs = append(errs, err)
 		}
 	}
+
 	if edits = strings.TrimSuffix(edits, "\n"); edits != "" {
 		for part := range strings.SplitSeq(edits, "\n-- from ") {
 			e, err := parseEdit(part)
@@ -108,8 +111,9 @@ func Parse(text string) (Mutant, error) {
 	return m, errors.Join(append(errs, m.validate())...)
 }
 
-// fields returns the names and values of the header. For a line of another form the name is empty.
-func fields(head string) func(yield func(string, string) bool) {
+// headerFields returns the names and values of the header. For a line of another form the name is
+// empty.
+func headerFields(head string) func(yield func(string, string) bool) {
 	return func(yield func(string, string) bool) {
 		var name, value string
 		for line := range strings.Lines(head) {
@@ -130,17 +134,19 @@ func fields(head string) func(yield func(string, string) bool) {
 				value = strings.TrimSpace(value)
 			}
 		}
+
 		if name != "" || value != "" {
 			yield(name, value)
 		}
 	}
 }
 
-func (m *Mutant) set(name, value string) error {
+func (m *Mutant) setField(name, value string) error {
 	texts := map[string]*string{
 		"id": &m.ID, "title": &m.Title, "mechanism": &m.Mechanism, "checker": &m.Checker,
 		"kind": &m.Kind, "workload": &m.Workload, "nemesis": &m.Nemesis, "unseen": &m.Unseen,
 	}
+
 	if flag := map[string]*bool{"gate": &m.Gate, "docker": &m.Docker}[name]; flag != nil {
 		if value != "yes" {
 			return fmt.Errorf("%s is %q, want yes or nothing at all", name, value)
@@ -148,6 +154,7 @@ func (m *Mutant) set(name, value string) error {
 		*flag = true
 		return nil
 	}
+
 	field, ok := texts[name]
 	switch {
 	case name == "":
@@ -157,6 +164,7 @@ func (m *Mutant) set(name, value string) error {
 	case *field != "":
 		return fmt.Errorf("%s is there twice", name)
 	}
+
 	*field = value
 	return nil
 }
@@ -172,8 +180,7 @@ func parseEdit(part string) (Edit, error) {
 	if !ok {
 		return Edit{}, fmt.Errorf("edit of %s has no -- to --", file)
 	}
-	return Edit{File: file, From: strings.TrimPrefix(from, "\n"), To: strings.TrimSuffix(to, "\n")},
-		nil
+	return Edit{File: file, From: strings.TrimPrefix(from, "\n"), To: strings.TrimSuffix(to, "\n")}, nil
 }
 
 func (m Mutant) validate() error {
@@ -191,9 +198,11 @@ func (m Mutant) validate() error {
 			errs = append(errs, fmt.Errorf("no %s", f.name))
 		}
 	}
+
 	if len(m.Edits) == 0 {
 		errs = append(errs, errors.New("no edit"))
 	}
+
 	for _, e := range m.Edits {
 		if e.From == "" || e.From == e.To || !fs.ValidPath(e.File) {
 			errs = append(errs, fmt.Errorf("edit of %q changes nothing", e.File))

@@ -86,7 +86,7 @@ func TestApplyWritesAnOverlayAndLeavesTheSourceAlone(t *testing.T) {
 	root, dir := t.TempDir(), t.TempDir()
 	put := func(name, text string) {
 		t.Helper()
-		if err := write(filepath.Join(root, name), []byte(text)); err != nil {
+		if err := writeFile(filepath.Join(root, name), []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -133,8 +133,8 @@ func TestApplyWritesAnOverlayAndLeavesTheSourceAlone(t *testing.T) {
 	}
 }
 
-// everyBug returns the module's root and the catalogue.
-func everyBug(t *testing.T) (root string, all []Mutant) {
+// loadCatalogue returns the module's root and the catalogue.
+func loadCatalogue(t *testing.T) (root string, all []Mutant) {
 	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -148,7 +148,7 @@ func everyBug(t *testing.T) (root string, all []Mutant) {
 
 // Every mutant applies to the current source, and names an existing workload, nemesis and checker.
 func TestCatalogueFitsTheStore(t *testing.T) {
-	root, all := everyBug(t)
+	root, all := loadCatalogue(t)
 	for _, m := range all {
 		t.Run(m.ID, func(t *testing.T) {
 			w, err := suite.Workload(m.Workload)
@@ -163,7 +163,7 @@ func TestCatalogueFitsTheStore(t *testing.T) {
 			}) {
 				t.Fatalf("workload %s has no checker %q", m.Workload, m.Checker)
 			}
-			if _, err := edited(root, m); err != nil {
+			if _, err := mutatedFiles(root, m); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -176,17 +176,21 @@ func TestEveryBugIsSeededOrLeftOut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	left, err := LeftOuts()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	seen := map[string]int{}
 	for _, m := range all {
 		seen[m.ID]++
 	}
+
 	for _, l := range left {
 		seen[l.ID]++
 	}
+
 	for i := 1; i <= 108; i++ {
 		id := fmt.Sprintf("M%02d", i)
 		if seen[id] != 1 {
@@ -197,8 +201,7 @@ func TestEveryBugIsSeededOrLeftOut(t *testing.T) {
 
 func TestLeftOutEntriesNeedAReason(t *testing.T) {
 	got, err := parseLeftOut("# why\nM1\ta bug\tabsent\tthere is none\n\n")
-	if want := []LeftOut{{"M1", "a bug", Absent, "there is none"}}; err != nil || !slices.Equal(got,
-		want) {
+	if want := []LeftOut{{"M1", "a bug", Absent, "there is none"}}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
 	for _, c := range []struct{ name, text, want string }{
@@ -216,7 +219,7 @@ func TestSourceDigestCoversOnlyNonTestCode(t *testing.T) {
 	root := t.TempDir()
 	put := func(name, text string) string {
 		t.Helper()
-		if err := write(filepath.Join(root, name), []byte(text)); err != nil {
+		if err := writeFile(filepath.Join(root, name), []byte(text)); err != nil {
 			t.Fatal(err)
 		}
 		sum, err := SourceOf(root)
@@ -225,15 +228,17 @@ func TestSourceDigestCoversOnlyNonTestCode(t *testing.T) {
 		}
 		return sum
 	}
+
 	first := put("a/a.go", "package a")
 	for _, name := range []string{
 		"a/a_test.go", "a/readme.md", "bin/x.go", ".git/x.go",
 		"a/testdata/x.go", "results/x.go",
 	} {
 		if put(name, "package x") != first {
-			t.Errorf("%s counts", name)
+			t.Errorf("%s changed the digest, want it ignored", name)
 		}
 	}
+
 	second := put("go.mod", "module a")
 	if third := put("a/a.go", "package b"); second == first || third == second {
 		t.Error("a change of the code goes unnoticed")

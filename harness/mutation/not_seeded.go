@@ -50,9 +50,9 @@ func parseLeftOut(text string) ([]LeftOut, error) {
 		f := strings.Split(line, "\t")
 		if len(f) != 4 || !slices.Contains([]Why{Absent, Equivalent, Unseen, Open}, Why(f[2])) ||
 			f[1] == "" || f[3] == "" {
-			errs = append(errs, fmt.Errorf(
-				"line %d: want id, title, why (%s, %s, %s or %s) and a reason between tabs, got %q",
-				n, Absent, Equivalent, Unseen, Open, line))
+			errs = append(errs,
+				fmt.Errorf("line %d: want id, title, why (%s, %s, %s or %s) and a reason between tabs, got %q",
+					n, Absent, Equivalent, Unseen, Open, line))
 			continue
 		}
 		if slices.ContainsFunc(all, func(l LeftOut) bool { return l.ID == f[0] }) {

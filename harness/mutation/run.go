@@ -56,6 +56,7 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 	if o.Limit == 0 {
 		o.Limit = 10 * time.Minute
 	}
+
 	o.Runs, o.Workers = max(o.Runs, 1), max(o.Workers, 1)
 	overlays := make([]string, len(o.Mutants))
 	for i, m := range o.Mutants { // before any run, so that errors show early
@@ -64,38 +65,41 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 			return Matrix{}, err
 		}
 	}
+
 	var x Matrix
 	for _, m := range o.Mutants {
-		x.Mutants = append(x.Mutants, o.Before.row(m))
+		x.Mutants = append(x.Mutants, o.Before.previousRow(m))
 	}
-	tally := func(r tested) bool {
+
+	tally := func(r trialResult) bool {
 		r.add(&x)
 		if progress != nil {
 			progress(x, r.trial, r.attempt)
 		}
 		return true
 	}
+
 	before := slices.Clone(x.Mutants) // a copy, because the tally changes x while the workers run
-	mutants := campaign.Series(o.Workers,
-		func(ctx context.Context, i int, report func(tested)) error {
-			return o.testMutant(ctx, before[i], overlays[i], func(t Trial, a Attempt, row Row) {
-				report(tested{t, a, func(x *Matrix) { x.Mutants[i] = row }})
-			})
+	mutants := campaign.Series(o.Workers, func(ctx context.Context, i int, report func(trialResult)) error {
+		return o.testMutant(ctx, before[i], overlays[i], func(t Trial, a Attempt, row Row) {
+			report(trialResult{t, a, func(x *Matrix) { x.Mutants[i] = row }})
 		})
-	err := campaign.Campaign[int, tested]{
+	})
+
+	err := campaign.Campaign[int, trialResult]{
 		Tests: campaign.Range(0, len(before)), Pool: mutants, Tally: tally,
 	}.Run(ctx)
 	if err == nil {
-		err = campaign.Campaign[Trial, tested]{
-			Tests: slices.Values(o.controls(&x)), Pool: campaign.Workers(o.Workers, o.testControl),
+		err = campaign.Campaign[Trial, trialResult]{
+			Tests: slices.Values(o.controlTrials(&x)), Pool: campaign.Workers(o.Workers, o.testControl),
 			Tally: tally,
 		}.Run(ctx)
 	}
 	return x, err
 }
 
-// A tested is a trial that has ended.
-type tested struct {
+// A trialResult is a trial that has ended.
+type trialResult struct {
 	trial   Trial
 	attempt Attempt
 	add     func(*Matrix) // records the trial in the matrix
@@ -103,9 +107,7 @@ type tested struct {
 
 // testMutant tests a mutant until it is killed. It then repeats the same seeds under the faults
 // that must not trigger the bug. It reports each trial with the updated row.
-func (o Options) testMutant(ctx context.Context, row Row, overlay string,
-	report func(Trial, Attempt, Row),
-) error {
+func (o Options) testMutant(ctx context.Context, row Row, overlay string, report func(Trial, Attempt, Row)) error {
 	m := row.Mutant
 	for broken := false; !broken; {
 		t := Trial{m.ID, overlay, m.Workload, m.Nemesis, o.Seed + uint64(len(row.Attempts))}
@@ -116,14 +118,16 @@ func (o Options) testMutant(ctx context.Context, row Row, overlay string,
 		default:
 			return nil
 		}
+
 		var a Attempt
-		if a, broken = o.attempt(ctx, t); ctx.Err() != nil {
+		if a, broken = o.runTrial(ctx, t); ctx.Err() != nil {
 			return ctx.Err()
 		}
+
 		if row.Killed {
 			row.Unseen = append(row.Unseen, a)
 		} else {
-			a.Killed = a.Error == "" && kills(a.Findings, m)
+			a.Killed = a.Error == "" && killsMutant(a.Findings, m)
 			row.Attempts, row.Killed = append(row.Attempts, a), a.Killed
 		}
 		report(t, a, row)
@@ -132,17 +136,17 @@ func (o Options) testMutant(ctx context.Context, row Row, overlay string,
 }
 
 // testControl tests the correct store.
-func (o Options) testControl(ctx context.Context, t Trial) (tested, error) {
-	a, _ := o.attempt(ctx, t)
-	return tested{t, a, func(x *Matrix) {
+func (o Options) testControl(ctx context.Context, t Trial) (trialResult, error) {
+	a, _ := o.runTrial(ctx, t)
+	return trialResult{t, a, func(x *Matrix) {
 		x.Control = append(x.Control, ControlRun{t.Workload, t.Nemesis, a})
 		slices.SortFunc(x.Control, ControlRun.compare)
 	}}, ctx.Err()
 }
 
-// controls returns the runs for the correct store: each run of a mutant once, and more if
+// controlTrials returns the runs for the correct store: each run of a mutant once, and more if
 // Options.Control asks for more. It copies those of an earlier campaign into x instead.
-func (o Options) controls(x *Matrix) []Trial {
+func (o Options) controlTrials(x *Matrix) []Trial {
 	var trials []Trial
 	known := map[Trial]bool{}
 	add := func(t Trial) {
@@ -151,19 +155,20 @@ func (o Options) controls(x *Matrix) []Trial {
 		}
 		known[t] = true
 		for _, c := range o.Before.Control {
-			if c.Workload == t.Workload && c.Nemesis == t.Nemesis && c.Attempt.Seed == t.Seed &&
-				c.Attempt.Error == "" {
+			if c.Workload == t.Workload && c.Nemesis == t.Nemesis && c.Attempt.Seed == t.Seed && c.Attempt.Error == "" {
 				x.Control = append(x.Control, c)
 				return
 			}
 		}
 		trials = append(trials, t)
 	}
+
 	for _, row := range x.Mutants {
 		for _, a := range row.Attempts {
 			add(Trial{Control, "", row.Mutant.Workload, row.Mutant.Nemesis, a.Seed})
 		}
 	}
+
 	for n := uint64(0); len(known) > 0 && len(known) < o.Control; n++ {
 		for _, row := range x.Mutants {
 			if len(known) < o.Control {
@@ -174,14 +179,13 @@ func (o Options) controls(x *Matrix) []Trial {
 	return trials
 }
 
-// row returns the earlier results of the same mutant, up to the first trial without a verdict.
-func (x Matrix) row(m Mutant) Row {
+// previousRow returns the earlier results of the same mutant, up to the first trial without a
+// verdict.
+func (x Matrix) previousRow(m Mutant) Row {
 	for _, r := range x.Mutants {
-		if r.Mutant.same(m) {
+		if r.Mutant.equal(m) {
 			r.Mutant = m
-			if i := slices.IndexFunc(r.Attempts, func(a Attempt) bool {
-				return a.Error != ""
-			}); i >= 0 {
+			if i := slices.IndexFunc(r.Attempts, func(a Attempt) bool { return a.Error != "" }); i >= 0 {
 				r.Attempts = r.Attempts[:i]
 			}
 			r.Attempts, r.Unseen = slices.Clone(r.Attempts), slices.Clone(r.Unseen)
@@ -191,22 +195,24 @@ func (x Matrix) row(m Mutant) Row {
 	return Row{Mutant: m}
 }
 
-func (o Options) attempt(ctx context.Context, t Trial) (a Attempt, broken bool) {
-	ctx, cancel := context.WithTimeoutCause(ctx, o.Limit, fmt.Errorf("no verdict within %v",
-		o.Limit))
+func (o Options) runTrial(ctx context.Context, t Trial) (a Attempt, broken bool) {
+	ctx, cancel := context.WithTimeoutCause(ctx, o.Limit, fmt.Errorf("no verdict within %v", o.Limit))
 	defer cancel()
+
 	began := time.Now()
 	res, err := o.Try(ctx, t)
 	a = Attempt{
-		Seed: t.Seed, Verdict: res.Verdict, Findings: reported(res.Findings),
+		Seed: t.Seed, Verdict: res.Verdict, Findings: countAnomalies(res.Findings),
 		Dir: res.Dir, Took: time.Since(began).Round(time.Millisecond),
 	}
+
 	if n := len(res.Phases); n > 0 {
 		a.Length = res.Phases[n-1].End.Round(time.Millisecond)
 	}
 	if len(res.Reasons) > 0 {
 		a.Reason = res.Reasons[0]
 	}
+
 	if err == nil && ctx.Err() != nil {
 		err = context.Cause(ctx) // an interrupted run has no usable verdict
 	}
@@ -219,8 +225,8 @@ func (o Options) attempt(ctx context.Context, t Trial) (a Attempt, broken bool) 
 	return a, errors.Is(err, ErrBuild)
 }
 
-// kills reports whether the mutant's checker has reported the mutant's kind of anomaly.
-func kills(reports []Report, m Mutant) bool {
+// killsMutant reports whether the mutant's checker has reported the mutant's kind of anomaly.
+func killsMutant(reports []Report, m Mutant) bool {
 	for _, r := range reports {
 		if r.Checker == m.Checker && r.Kind == m.Kind && r.Count > 0 {
 			return true

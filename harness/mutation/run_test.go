@@ -18,8 +18,8 @@ import (
 	"cartwheel/harness"
 )
 
-// planted returns a mutant of the file x.go, which run creates.
-func planted(id string) Mutant {
+// fakeMutant returns a mutant of the file x.go, which run creates.
+func fakeMutant(id string) Mutant {
 	return Mutant{
 		ID: id, Title: "title " + id, Mechanism: "Mechanism of " + id + ".", Checker: "lost-writes",
 		Kind:     "lost-write",
@@ -39,12 +39,12 @@ func result(v harness.Verdict, checker, kind string) harness.Result {
 }
 
 // run calls Run with try as the trial function, and also returns the trials that it made.
-func run(t *testing.T, ctx context.Context, o Options, try func(context.Context,
-	Trial) (harness.Result, error),
+func run(
+	t *testing.T, ctx context.Context, o Options, try func(context.Context, Trial) (harness.Result, error),
 ) (Matrix, []Trial, error) {
 	t.Helper()
 	root := t.TempDir()
-	if err := write(root+"/x.go", []byte("x")); err != nil {
+	if err := writeFile(root+"/x.go", []byte("x")); err != nil {
 		t.Fatal(err)
 	}
 	var tried []Trial
@@ -62,10 +62,7 @@ func TestKillNeedsTheExpectedCheckerAndKind(t *testing.T) {
 		err    error
 		killed bool
 	}{
-		{
-			name: "as promised", res: result(harness.Invalid, "lost-writes", "lost-write"),
-			killed: true,
-		},
+		{name: "as promised", res: result(harness.Invalid, "lost-writes", "lost-write"), killed: true},
 		{name: "another kind", res: result(harness.Invalid, "lost-writes", "resurrected")},
 		{name: "another checker", res: result(harness.Invalid, "elements", "lost-write")},
 		{name: "survived", res: result(harness.Valid, "lost-writes", "lost-write")},
@@ -77,7 +74,7 @@ func TestKillNeedsTheExpectedCheckerAndKind(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			x, _, err := run(t, t.Context(), Options{Mutants: []Mutant{planted("M1")}},
+			x, _, err := run(t, t.Context(), Options{Mutants: []Mutant{fakeMutant("M1")}},
 				func(_ context.Context, tr Trial) (harness.Result, error) {
 					if tr.Mutant == Control {
 						return valid()
@@ -87,6 +84,7 @@ func TestKillNeedsTheExpectedCheckerAndKind(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			if got := x.Mutants[0].Killed; got != c.killed {
 				t.Errorf("killed: got %v, want %v", got, c.killed)
 			}
@@ -101,11 +99,11 @@ func TestKillNeedsTheExpectedCheckerAndKind(t *testing.T) {
 }
 
 // A mutant is tried until it is killed. The control then repeats each distinct run once.
-func TestTheControlGoesThroughEveryRunOfAMutant(t *testing.T) {
-	other := planted("M3")
+func TestControlGoesThroughEveryRunOfAMutant(t *testing.T) {
+	other := fakeMutant("M3")
 	other.Workload = "register"
 	_, tried, err := run(t, t.Context(), Options{Mutants: []Mutant{
-		planted("M1"), planted("M2"),
+		fakeMutant("M1"), fakeMutant("M2"),
 		other,
 	}, Runs: 3}, func(_ context.Context, tr Trial) (harness.Result, error) {
 		switch {
@@ -119,10 +117,12 @@ func TestTheControlGoesThroughEveryRunOfAMutant(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got []string
 	for _, tr := range tried {
 		got = append(got, tr.Mutant+" "+tr.Workload+" "+string(rune('0'+tr.Seed)))
 	}
+
 	want := []string{
 		"M1 cart 7", "M1 cart 8", "M2 cart 7", "M2 cart 8", "M2 cart 9", "M3 register 7",
 		"M3 register 8", "M3 register 9",
@@ -146,7 +146,7 @@ func TestBugUnderUnseenFaultsFailsTheMatrix(t *testing.T) {
 		{result(harness.Invalid, "convergence", "divergent"), harness.Invalid},
 		{result(harness.Unknown, "", ""), harness.Invalid},
 	} {
-		m := planted("M1")
+		m := fakeMutant("M1")
 		m.Unseen = "pause"
 		var under []string
 		x, _, err := run(t, t.Context(), Options{Mutants: []Mutant{m}, Runs: 5},
@@ -160,6 +160,7 @@ func TestBugUnderUnseenFaultsFailsTheMatrix(t *testing.T) {
 				}
 				return valid()
 			})
+
 		want := []string{
 			"M1 partition 7", "M1 partition 8", "M1 pause 7", "M1 pause 8",
 			"control partition 7", "control partition 8",
@@ -169,8 +170,8 @@ func TestBugUnderUnseenFaultsFailsTheMatrix(t *testing.T) {
 		}
 		if x.Verdict() != c.want || len(x.Mutants[0].Unseen) != 2 ||
 			x.Mutants[0].Elsewhere() != (c.want != harness.Valid) {
-			t.Errorf("%s elsewhere: got %s, want %s; %+v", c.elsewhere.Verdict, x.Verdict(), c.want,
-				x.Mutants[0].Unseen)
+			t.Errorf("%s elsewhere: got %s, want %s; %+v",
+				c.elsewhere.Verdict, x.Verdict(), c.want, x.Mutants[0].Unseen)
 		}
 	}
 }
@@ -184,7 +185,7 @@ func TestMatrixNeedsAValidControl(t *testing.T) {
 		{harness.Invalid, harness.Invalid, 1},
 		{harness.Unknown, harness.Unknown, 0},
 	} {
-		x, _, err := run(t, t.Context(), Options{Mutants: []Mutant{planted("M1")}},
+		x, _, err := run(t, t.Context(), Options{Mutants: []Mutant{fakeMutant("M1")}},
 			func(_ context.Context, tr Trial) (harness.Result, error) {
 				if tr.Mutant == Control {
 					return result(c.control, "convergence", "divergent"), nil
@@ -192,27 +193,25 @@ func TestMatrixNeedsAValidControl(t *testing.T) {
 				return result(harness.Invalid, "lost-writes", "lost-write"), nil
 			})
 		if err != nil || x.Verdict() != c.want || x.FalseAlarms() != c.alarms {
-			t.Errorf("control %s: got %s with %d false alarms, %v; want %s, %d", c.control,
-				x.Verdict(), x.FalseAlarms(), err, c.want, c.alarms)
+			t.Errorf("control %s: got %s with %d false alarms, %v; want %s, %d",
+				c.control, x.Verdict(), x.FalseAlarms(), err, c.want, c.alarms)
 		}
 	}
 }
 
-func TestAStaleMutantStopsEverythingBeforeTheFirstRun(t *testing.T) {
-	stale := planted("M2")
+func TestStaleMutantStopsEverythingBeforeTheFirstRun(t *testing.T) {
+	stale := fakeMutant("M2")
 	stale.Edits[0].From = "z"
-	_, tried, err := run(t, t.Context(), Options{Mutants: []Mutant{planted("M1"), stale}},
-		func(context.Context, Trial) (harness.Result, error) {
-			return valid()
-		})
+	_, tried, err := run(t, t.Context(), Options{Mutants: []Mutant{fakeMutant("M1"), stale}},
+		func(context.Context, Trial) (harness.Result, error) { return valid() })
 	if !errors.Is(err, ErrStale) || len(tried) > 0 {
 		t.Errorf("got %v after %d trials, want a stale mutant after none", err, len(tried))
 	}
 }
 
-func TestATrialThatNeverEndsKillsNothing(t *testing.T) {
+func TestTrialThatNeverEndsKillsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		x, _, err := run(t, t.Context(), Options{Mutants: []Mutant{planted("M1")}},
+		x, _, err := run(t, t.Context(), Options{Mutants: []Mutant{fakeMutant("M1")}},
 			func(ctx context.Context, tr Trial) (harness.Result, error) {
 				if tr.Mutant == Control {
 					return valid()
@@ -220,15 +219,14 @@ func TestATrialThatNeverEndsKillsNothing(t *testing.T) {
 				<-ctx.Done()
 				return result(harness.Invalid, "lost-writes", "lost-write"), nil
 			})
-		if err != nil || x.Mutants[0].Killed || !strings.Contains(x.Mutants[0].Attempts[0].Error,
-			"within 1h") {
-			t.Errorf("got %+v, %v", x.Mutants, err)
+		if err != nil || x.Mutants[0].Killed || !strings.Contains(x.Mutants[0].Attempts[0].Error, "within 1h") {
+			t.Errorf("got %+v, %v; want a surviving mutant whose trial timed out", x.Mutants, err)
 		}
 	})
 }
 
-func TestAMutantThatDoesNotCompileIsTriedOnce(t *testing.T) {
-	x, tried, err := run(t, t.Context(), Options{Mutants: []Mutant{planted("M1")}, Runs: 5},
+func TestMutantThatDoesNotCompileIsTriedOnce(t *testing.T) {
+	x, tried, err := run(t, t.Context(), Options{Mutants: []Mutant{fakeMutant("M1")}, Runs: 5},
 		func(_ context.Context, tr Trial) (harness.Result, error) {
 			if tr.Mutant == Control {
 				return valid()
@@ -236,29 +234,28 @@ func TestAMutantThatDoesNotCompileIsTriedOnce(t *testing.T) {
 			return harness.Result{}, fmt.Errorf("x.go:1: %w", ErrBuild)
 		})
 	if err != nil || len(tried) != 2 || x.Verdict() != harness.Invalid {
-		t.Errorf("got %s after %v, %v", x.Verdict(), tried, err)
+		t.Errorf("got %s after %v, %v; want invalid after 2 trials", x.Verdict(), tried, err)
 	}
 }
 
 func TestCancelledRunReturnsPartialResults(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	x, tried, err := run(t, ctx, Options{Mutants: []Mutant{planted("M1"), planted("M2")}},
+	x, tried, err := run(t, ctx, Options{Mutants: []Mutant{fakeMutant("M1"), fakeMutant("M2")}},
 		func(_ context.Context, tr Trial) (harness.Result, error) {
 			if tr.Mutant == "M2" {
 				cancel()
 			}
 			return result(harness.Invalid, "lost-writes", "lost-write"), nil
 		})
-	if !errors.Is(err, context.Canceled) || len(tried) != 1 || !x.Mutants[0].Killed ||
-		x.Mutants[1].Killed {
-		t.Errorf("got %v after %v, %+v", err, tried, x)
+	if !errors.Is(err, context.Canceled) || len(tried) != 1 || !x.Mutants[0].Killed || x.Mutants[1].Killed {
+		t.Errorf("got %v after %v, %+v; want Canceled after 1 trial, with only the first mutant killed", err, tried, x)
 	}
 }
 
 func TestMatrixIsWrittenAsTextAndJSON(t *testing.T) {
 	x := Matrix{
 		Mutants: []Row{
-			{Mutant: planted("M1"), Killed: true, Attempts: []Attempt{
+			{Mutant: fakeMutant("M1"), Killed: true, Attempts: []Attempt{
 				{Seed: 1, Verdict: harness.Valid, Length: 40 * time.Second, Took: time.Second},
 				{
 					Seed: 2, Verdict: harness.Invalid, Killed: true, Length: 40 * time.Second,
@@ -268,17 +265,19 @@ func TestMatrixIsWrittenAsTextAndJSON(t *testing.T) {
 					},
 				},
 			}},
-			{Mutant: planted("M2"), Attempts: []Attempt{{
+			{Mutant: fakeMutant("M2"), Attempts: []Attempt{{
 				Seed: 1, Verdict: harness.Unknown,
 				Error: "it crashed", Dir: "results/x",
 			}}},
 		},
 		Control: []ControlRun{{"cart", "partition", Attempt{Seed: 1, Verdict: harness.Valid}}},
 	}
+
 	var text, data bytes.Buffer
 	if err := errors.Join(x.WriteText(&text), x.WriteJSON(&data)); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{
 		"MUTANT  KILLED  RUNS  LENGTH  TOOK  EXPECTED                 FIRST NOTICED                                        WHAT\n",
 		"M1      yes     2     1m20s   3s    lost-writes: lost-write  elements: 2 lost-element, lost-writes: 3 lost-write  title M1\n",
@@ -290,6 +289,7 @@ func TestMatrixIsWrittenAsTextAndJSON(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, text.String())
 		}
 	}
+
 	var back Matrix
 	if err := json.Unmarshal(data.Bytes(), &back); err != nil || !reflect.DeepEqual(back, x) {
 		t.Errorf("got %+v, %v\nwant %+v", back, err, x)
@@ -303,15 +303,16 @@ func TestInterruptedCampaignResumes(t *testing.T) {
 		}
 		return result(harness.Invalid, "lost-writes", "lost-write"), nil
 	}
-	other := planted("M3")
+
+	other := fakeMutant("M3")
 	other.Title = "as it was before"
 	before := Matrix{
 		Mutants: []Row{
 			{
-				Mutant: planted("M1"), Killed: true,
+				Mutant: fakeMutant("M1"), Killed: true,
 				Attempts: []Attempt{{Seed: 7, Verdict: harness.Invalid, Killed: true}},
 			},
-			{Mutant: planted("M2"), Attempts: []Attempt{
+			{Mutant: fakeMutant("M2"), Attempts: []Attempt{
 				{Seed: 7, Verdict: harness.Valid},
 				{Seed: 8, Error: "it crashed"},
 			}},
@@ -319,17 +320,20 @@ func TestInterruptedCampaignResumes(t *testing.T) {
 		},
 		Control: []ControlRun{{"cart", "partition", Attempt{Seed: 7, Verdict: harness.Valid}}},
 	}
+
 	x, tried, err := run(t, t.Context(), Options{Mutants: []Mutant{
-		planted("M1"), planted("M2"),
-		planted("M3"),
+		fakeMutant("M1"), fakeMutant("M2"),
+		fakeMutant("M3"),
 	}, Runs: 5, Before: before}, killer)
 	if err != nil || x.Verdict() != harness.Valid {
-		t.Fatalf("got %s, %v", x.Verdict(), err)
+		t.Fatalf("got %s, %v; want valid", x.Verdict(), err)
 	}
+
 	var got []string
 	for _, tr := range tried {
 		got = append(got, fmt.Sprint(tr.Mutant, " ", tr.Seed))
 	}
+
 	if want := []string{"M2 8", "M3 7", "control 8"}; !slices.Equal(got, want) {
 		t.Errorf("tried %q, want %q", got, want)
 	}
@@ -338,11 +342,11 @@ func TestInterruptedCampaignResumes(t *testing.T) {
 	}
 }
 
-func TestTheControlMayRunMoreThanTheMutants(t *testing.T) {
-	other := planted("M2")
+func TestControlMayRunMoreThanTheMutants(t *testing.T) {
+	other := fakeMutant("M2")
 	other.Workload = "register"
 	x, _, err := run(t, t.Context(), Options{
-		Mutants: []Mutant{planted("M1"), other}, Control: 5,
+		Mutants: []Mutant{fakeMutant("M1"), other}, Control: 5,
 		Workers: 3,
 	}, func(_ context.Context, tr Trial) (harness.Result, error) {
 		if tr.Mutant == Control {
@@ -350,10 +354,12 @@ func TestTheControlMayRunMoreThanTheMutants(t *testing.T) {
 		}
 		return result(harness.Invalid, "lost-writes", "lost-write"), nil
 	})
+
 	var got []string
 	for _, c := range x.Control {
 		got = append(got, fmt.Sprint(c.Workload, " ", c.Attempt.Seed))
 	}
+
 	if want := []string{"cart 7", "cart 8", "cart 9", "register 7", "register 8"}; err != nil ||
 		!slices.Equal(got, want) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
@@ -368,16 +374,19 @@ func TestGoldenDetection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	want, err := p.Document()
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const name = "catalogue/README.md"
 	if *rewrite {
 		if err := os.WriteFile(name, want, 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	got, err := os.ReadFile(name)
 	if err != nil || !bytes.Equal(got, want) {
 		t.Errorf("harness/mutation/catalogue/README.md is not what %s gives (%v): 'make mutants-all' measures anew, 'make golden' writes it from what was measured", PublishedFile, err)
@@ -386,12 +395,13 @@ func TestGoldenDetection(t *testing.T) {
 
 // Results for a few mutants are merged with the earlier results for the others. A mutant that
 // changed since its measurement is shown as not measured.
-func TestAPartOfTheCatalogueIsPublished(t *testing.T) {
+func TestPartOfTheCatalogueIsPublished(t *testing.T) {
 	all, err := Catalogue()
 	if err != nil {
 		t.Fatal(err)
 	}
-	changed, gone := all[2], planted("M0")
+
+	changed, gone := all[2], fakeMutant("M0")
 	changed.Title += ", as it was once"
 	before := Published{
 		Mutants: []Row{
@@ -405,10 +415,12 @@ func TestAPartOfTheCatalogueIsPublished(t *testing.T) {
 			Nemesis:  "none", Invalid: 1,
 		}},
 	}
+
 	later := Published{
 		World: "sim", Mutants: []Row{{Mutant: all[1], Killed: true}},
 		Control: []Tally{{Workload: "cart", Nemesis: "none", Valid: 3}},
 	}
+
 	got, err := before.With(later)
 	want := Published{World: "sim", Mutants: []Row{
 		{Mutant: all[0], Killed: true},
@@ -417,10 +429,11 @@ func TestAPartOfTheCatalogueIsPublished(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
 	}
+
 	page, err := got.Document()
 	if err != nil || !bytes.Contains(page, []byte("**2 of 2 seeded bugs were detected.**")) ||
-		!bytes.Contains(page, fmt.Appendf(nil, "| %s | %s | %s; %s | not measured", all[2].ID,
-			all[2].Title, all[2].Workload, all[2].Nemesis)) {
-		t.Errorf("%v\n%s", err, page)
+		!bytes.Contains(page, fmt.Appendf(nil, "| %s | %s | %s; %s | not measured",
+			all[2].ID, all[2].Title, all[2].Workload, all[2].Nemesis)) {
+		t.Errorf("got error %v, want a page with 2 of 2 bugs detected and the third not measured:\n%s", err, page)
 	}
 }

@@ -13,6 +13,7 @@ import (
 // same digest, they tested the same store with the same harness.
 func SourceOf(root string) (string, error) {
 	sum := sha256.New()
+
 	// WalkDir visits files in lexical order, so the digest does not vary.
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		name := d.Name()
@@ -20,19 +21,20 @@ func SourceOf(root string) (string, error) {
 		case err != nil:
 			return err
 		case d.IsDir():
-			if path != root && (strings.HasPrefix(name, ".") || name == "testdata" ||
-				name == "bin" || name == "results") {
+			if path != root &&
+				(strings.HasPrefix(name, ".") || name == "testdata" || name == "bin" || name == "results") {
 				return fs.SkipDir
 			}
 			return nil
-		case name != "go.mod" && (!strings.HasSuffix(name, ".go") || strings.HasSuffix(name,
-			"_test.go")):
+		case name != "go.mod" && (!strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go")):
 			return nil
 		}
+
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return err
 		}
+
 		rel, err := filepath.Rel(root, path)
 		fmt.Fprintf(sum, "%s %d\n%s", filepath.ToSlash(rel), len(text), text) // a hash never fails
 		return err
