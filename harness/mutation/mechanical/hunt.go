@@ -56,27 +56,29 @@ func (t *Tally) add(h Hunted) {
 // Hunt runs the trials without a mutant to record their coverage, and then tests the mutants one
 // by one.
 func Hunt(ctx context.Context, o Options) (t Tally, err error) {
-	search, tests, err := o.survey(ctx)
+	search, tests, err := o.measureCoverage(ctx)
 	if err != nil {
 		return t, err
 	}
+
 	reached := slices.DeleteFunc(slices.Clone(o.Sites), func(s Site) bool {
-		return !slices.ContainsFunc(search, func(t Trial) bool { return t.reaches[s.ID] })
+		return !slices.ContainsFunc(search, func(t Trial) bool { return t.covered[s.ID] })
 	})
 	t = Tally{Trials: len(search), Sites: len(o.Sites), Reached: len(reached)}
 	for _, test := range tests {
-		if test.reaches == nil {
+		if test.covered == nil {
 			t.LeftOut = append(t.LeftOut, test.Name)
 		}
 	}
+
 	r := rand.New(rand.NewPCG(o.Seed, 0))
 	r.Shuffle(len(reached), func(i, j int) { reached[i], reached[j] = reached[j], reached[i] })
 	err = campaign.Campaign[Site, Hunted]{
 		Tests: slices.Values(reached[:min(o.Bugs, len(reached))]),
 		Pool: campaign.Workers(o.Workers, func(ctx context.Context, s Site) (h Hunted, err error) {
 			h.Site = s
-			if h.ByHunt, h.Effect, err = o.find(ctx, s, search); err == nil {
-				h.ByTests, _, err = o.find(ctx, s, tests)
+			if h.ByHunt, h.Effect, err = o.testMutant(ctx, s, search); err == nil {
+				h.ByTests, _, err = o.testMutant(ctx, s, tests)
 			}
 			return h, err
 		}),
@@ -89,19 +91,20 @@ func Hunt(ctx context.Context, o Options) (t Tally, err error) {
 	return t, err
 }
 
-// survey runs the trials without a bug. It returns the tests with the fastest first.
-func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) {
+// measureCoverage runs the trials without a bug. It returns the tests with the fastest first.
+func (o Options) measureCoverage(ctx context.Context) (search, tests []Trial, err error) {
 	for spent := time.Duration(0); spent < o.Time; {
 		t := o.Search(len(search))
-		if err := t.survey(ctx); err != nil {
+		if err := t.measureCoverage(ctx); err != nil {
 			return nil, nil, err
 		}
-		search, spent = append(search, t), spent+max(t.clean.cost, time.Millisecond)
+		search, spent = append(search, t), spent+max(t.baseline.cpuTime, time.Millisecond)
 	}
+
 	err = campaign.Campaign[Trial, Trial]{
 		Tests: slices.Values(o.Tests),
 		Pool: campaign.Workers(o.Workers, func(ctx context.Context, t Trial) (Trial, error) {
-			err := t.survey(ctx)
+			err := t.measureCoverage(ctx)
 			if errors.Is(err, errFalseAlarm) {
 				err = nil // the test needs files that the copy lacks, so it is left out
 			}
@@ -112,27 +115,26 @@ func (o Options) survey(ctx context.Context) (search, tests []Trial, err error) 
 			return true
 		},
 	}.Run(ctx)
-	slices.SortFunc(tests, func(a, b Trial) int { return cmp.Compare(a.clean.took, b.clean.took) })
+
+	slices.SortFunc(tests, func(a, b Trial) int { return cmp.Compare(a.baseline.wallTime, b.baseline.wallTime) })
 	return search, tests, err
 }
 
-// find runs the trials that cover the site with its mutant enabled. It returns how the first
+// testMutant runs the trials that cover the site with its mutant enabled. It returns how the first
 // failing trial failed, or "" if all pass.
-func (o Options) find(ctx context.Context, s Site, trials []Trial) (how string, effect bool,
-	err error,
-) {
+func (o Options) testMutant(ctx context.Context, s Site, trials []Trial) (failure string, effect bool, err error) {
 	for _, t := range trials {
-		if !t.reaches[s.ID] {
+		if !t.covered[s.ID] {
 			continue
 		}
-		e, err := t.run(ctx, Variable+"="+strconv.Itoa(s.ID), o.Grace+5*t.clean.took)
+		r, err := t.run(ctx, Variable+"="+strconv.Itoa(s.ID), o.Grace+5*t.baseline.wallTime)
 		if err != nil {
 			return "", false, fmt.Errorf("bug %d: %s: %w", s.ID, t.Name, err)
 		}
-		if e.how != "" {
-			return e.how, true, nil
+		if r.failure != "" {
+			return r.failure, true, nil
 		}
-		effect = effect || e.said != t.clean.said
+		effect = effect || r.output != t.baseline.output
 	}
 	return "", effect, nil
 }

@@ -17,9 +17,9 @@ func script(name, reaches, cases string) Trial {
 }
 
 func options(seed Trial) Options {
-	seed.Failure = func(said string) string {
-		_, how, _ := strings.Cut(strings.TrimSpace(said), "failed: ")
-		return how
+	seed.Failure = func(output string) string {
+		_, failure, _ := strings.Cut(strings.TrimSpace(output), "failed: ")
+		return failure
 	}
 	return Options{
 		Sites: []Site{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}, Bugs: 10, Workers: 2,
@@ -28,8 +28,7 @@ func options(seed Trial) Options {
 }
 
 func TestMutantRunsOnlyTheTrialsThatCoverIt(t *testing.T) {
-	o := options(script("seed 5", "1 2 3 2",
-		`2) echo failed: seed 5 INVALID: lost;; 3) echo slower;;`))
+	o := options(script("seed 5", "1 2 3 2", `2) echo failed: seed 5 INVALID: lost;; 3) echo slower;;`))
 	o.Tests = []Trial{script("TestA", "3 4", `1|3|4) exit 2;;`), script("TestB", "1", `*) exit 1;;`)}
 	told := map[int]string{}
 	o.Tell = func(h Hunted) { told[h.ID] = h.ByHunt + "|" + h.ByTests }
@@ -46,16 +45,16 @@ func TestMutantRunsOnlyTheTrialsThatCoverIt(t *testing.T) {
 	}
 }
 
-func TestAFalseAlarmEndsTheHunt(t *testing.T) {
+func TestFalseAlarmEndsTheHunt(t *testing.T) {
 	_, err := Hunt(t.Context(), options(script("seed 5", "1", `*) exit 1;;`)))
 	if err == nil || !strings.Contains(err.Error(), "without a bug: seed 5 fails") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error that seed 5 fails without a bug", err)
 	}
 }
 
-func TestATrialThatHangsHasFailed(t *testing.T) {
-	e, err := script("seed 5", "1", `1) sleep 600;;`).run(t.Context(), Variable+"=1", time.Second)
-	if err != nil || e.how != "seed 5 hangs" {
-		t.Errorf("got %+v, %v", e, err)
+func TestTrialThatHangsHasFailed(t *testing.T) {
+	r, err := script("seed 5", "1", `1) sleep 600;;`).run(t.Context(), Variable+"=1", time.Second)
+	if err != nil || r.failure != "seed 5 hangs" {
+		t.Errorf("got %+v, %v; want the failure that seed 5 hangs", r, err)
 	}
 }

@@ -35,14 +35,13 @@ type Site struct {
 	Text string // the source code, on one line
 }
 
-// skipped are parts of the store that no run of the harness executes, or whose bugs it cannot see.
-var skipped = []string{
-	"build", "cmd", "credentials", "machine", "manual", "metrics", "spelling", "storepb",
-}
+// skippedFolders are parts of the store that no run of the harness executes, or whose bugs it
+// cannot see.
+var skippedFolders = []string{"build", "cmd", "credentials", "machine", "manual", "metrics", "spelling", "storepb"}
 
-func skips(importPath string) bool {
+func isSkippedPackage(importPath string) bool {
 	return slices.ContainsFunc(strings.Split(importPath, "/"), func(folder string) bool {
-		return slices.Contains(skipped, folder)
+		return slices.Contains(skippedFolders, folder)
 	})
 }
 
@@ -52,28 +51,34 @@ func Write(ctx context.Context, root, dir string) (overlay string, sites []Site,
 	if root, err = filepath.Abs(root); err != nil {
 		return "", nil, fmt.Errorf("plant bugs: %w", err)
 	}
+
 	replace := map[string]string{}
 	add := func(name string, text []byte) error {
 		to := filepath.Join(dir, name)
 		replace[filepath.Join(root, name)] = to
 		return errors.Join(os.MkdirAll(filepath.Dir(to), 0o755), os.WriteFile(to, text, 0o644))
 	}
+
 	all, err := packages.Load(&packages.Config{
-		Context: ctx, Dir: root, Mode: packages.LoadSyntax,
+		Context:    ctx,
+		Dir:        root,
+		Mode:       packages.LoadSyntax,
 		Env:        append(os.Environ(), "CGO_ENABLED=0"),
 		BuildFlags: []string{"-trimpath", "-gcflags=all=-dwarf=false"},
 	}, "./store/...")
 	if err != nil {
 		return "", nil, fmt.Errorf("plant bugs: %w", err)
 	}
+
 	slices.SortFunc(all, func(a, b *packages.Package) int { return strings.Compare(a.ID, b.ID) })
 	for _, p := range all {
 		if len(p.Errors) > 0 {
 			return "", nil, fmt.Errorf("plant bugs: %w", p.Errors[0])
 		}
-		if skips(p.PkgPath) {
+		if isSkippedPackage(p.PkgPath) {
 			continue
 		}
+
 		_, folder, _ := strings.Cut(p.PkgPath, "/")
 		for _, f := range p.Syntax {
 			file := p.Fset.File(f.Pos())
@@ -81,19 +86,21 @@ func Write(ctx context.Context, root, dir string) (overlay string, sites []Site,
 			if err != nil {
 				return "", nil, fmt.Errorf("plant bugs: %w", err)
 			}
-			one := planter{
+			one := instrumenter{
 				name: path.Join(folder, filepath.Base(file.Name())),
 				text: text, file: file, types: p.TypesInfo, next: len(sites) + 1,
 			}
-			if err := add(one.name, one.plant(f)); err != nil {
+			if err := add(one.name, one.instrumentFile(f)); err != nil {
 				return "", nil, fmt.Errorf("plant bugs: %w", err)
 			}
 			sites = append(sites, one.sites...)
 		}
 	}
+
 	if err := add("store/mutants/switch.go", switchSource); err != nil {
 		return "", nil, fmt.Errorf("plant bugs: %w", err)
 	}
+
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	overlay = filepath.Join(dir, "overlay.json")
 	if err = errors.Join(err, os.WriteFile(overlay, text, 0o644)); err != nil {

@@ -31,6 +31,7 @@ func f(a, b int, ok bool) (err error) {
 
 func (o Options) validate() bool { return o.Max < 1 }
 `
+
 	const want = `package p; import "cartwheel/store/mutants"
 
 func f(a, b int, ok bool) (err error) {
@@ -52,27 +53,29 @@ func f(a, b int, ok bool) (err error) {
 
 func (o Options) validate() bool { return o.Max < 1 }
 `
+
 	files := token.NewFileSet()
 	f, err := parser.ParseFile(files, "p.go", source, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := planter{text: []byte(source), file: files.File(f.Pos()), next: 1, types: &types.Info{
+
+	p := instrumenter{text: []byte(source), file: files.File(f.Pos()), next: 1, types: &types.Info{
 		Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{},
 	}}
 	lenient := types.Config{Error: func(error) {}} // some names are not declared
 	_, _ = lenient.Check("p", files, []*ast.File{f}, p.types)
-	got := p.plant(f)
+	got := p.instrumentFile(f)
 	sites := p.sites
 	if string(got) != want {
-		t.Errorf("got\n%s", got)
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 	if len(sites) != 8 {
-		t.Errorf("%d sites: %v", len(sites), sites)
+		t.Errorf("%d sites: %v, want 8", len(sites), sites)
 	}
 }
 
-func TestTheStoreHasManySites(t *testing.T) {
+func TestStoreHasManySites(t *testing.T) {
 	_, sites, err := Write(t.Context(), "../../..", t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -80,10 +83,10 @@ func TestTheStoreHasManySites(t *testing.T) {
 	kinds := map[string]int{}
 	for i, s := range sites {
 		if kinds[s.What]++; s.ID != i+1 || !strings.HasPrefix(s.File, "store/") || s.Line < 1 {
-			t.Fatalf("site %d: %+v", i+1, s)
+			t.Fatalf("site %d: %+v, want that ID and a line in the store", i+1, s)
 		}
 	}
 	if len(sites) < 1000 || len(kinds) != 5 {
-		t.Errorf("%d sites: %v", len(sites), kinds)
+		t.Errorf("%d sites: %v, want at least 1000 of 5 kinds", len(sites), kinds)
 	}
 }

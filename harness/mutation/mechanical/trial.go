@@ -22,73 +22,77 @@ type Trial struct {
 	Input   string
 	// Failure extracts a failure from the output, or returns ""; default: only the exit code
 	// counts
-	Failure func(said string) string
+	Failure func(output string) string
 
-	reaches map[int]bool // the covered sites, by ID
-	clean   ending       // the result without a mutant
+	covered  map[int]bool // the covered sites, by ID
+	baseline trialResult  // the result without a mutant
 }
 
-// An ending is the result of one run of a trial.
-type ending struct {
-	said, how  string        // its output, and a description of its failure, if any
-	took, cost time.Duration // wall time and CPU time
+// A trialResult is the result of one run of a trial.
+type trialResult struct {
+	output, failure   string        // its output, and a description of its failure, if any
+	wallTime, cpuTime time.Duration // wall time and CPU time
 }
 
 // run runs the trial with an extra environment variable. Exceeding the limit is a failure.
-func (t Trial) run(ctx context.Context, variable string, limit time.Duration,
-) (e ending, err error) {
+func (t Trial) run(ctx context.Context, variable string, limit time.Duration) (r trialResult, err error) {
 	scratch, err := os.MkdirTemp("", "trial-") // a killed process cannot remove its files
 	if err != nil {
-		return e, err
+		return r, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	cmd := exec.CommandContext(limited, t.Command[0], t.Command[1:]...)
 	cmd.Dir, cmd.Env = t.Dir, append(os.Environ(), variable, "TMPDIR="+scratch)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.Stdin, cmd.WaitDelay = strings.NewReader(t.Input), time.Second
 	begin := time.Now()
-	said, err := cmd.CombinedOutput()
+	output, err := cmd.CombinedOutput()
 	state := cmd.ProcessState
 	if state == nil || ctx.Err() != nil {
-		return e, errors.Join(err, context.Cause(ctx))
+		return r, errors.Join(err, context.Cause(ctx))
 	}
+
 	_ = cmd.Cancel() // fails if the trial left no process behind
-	e.said, e.took, e.cost = string(said), time.Since(begin), state.UserTime()+state.SystemTime()
+	r.output, r.wallTime, r.cpuTime = string(output), time.Since(begin), state.UserTime()+state.SystemTime()
 	switch {
 	case limited.Err() != nil:
-		e.how = t.Name + " hangs"
+		r.failure = t.Name + " hangs"
 	case !state.Success():
-		e.how = t.Name + " fails"
+		r.failure = t.Name + " fails"
 	case t.Failure != nil:
-		e.how = t.Failure(e.said)
+		r.failure = t.Failure(r.output)
 	}
-	return e, nil
+	return r, nil
 }
 
 var errFalseAlarm = errors.New("without a bug")
 
-// survey runs the trial without a bug, and notes which sites it reaches.
-func (t *Trial) survey(ctx context.Context) (err error) {
+// measureCoverage runs the trial without a bug, and notes which sites it reaches.
+func (t *Trial) measureCoverage(ctx context.Context) (err error) {
 	list, err := os.CreateTemp("", "cartwheel-reached-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, list.Close(), os.Remove(list.Name())) }()
-	e, err := t.run(ctx, Reached+"="+list.Name(), 5*time.Minute)
+
+	r, err := t.run(ctx, Reached+"="+list.Name(), 5*time.Minute)
 	if err != nil {
 		return err
 	}
-	if e.how != "" {
-		return fmt.Errorf("%w: %s", errFalseAlarm, e.how)
+	if r.failure != "" {
+		return fmt.Errorf("%w: %s", errFalseAlarm, r.failure)
 	}
+
 	text, err := os.ReadFile(list.Name())
-	t.reaches, t.clean = map[int]bool{}, e
+	t.covered, t.baseline = map[int]bool{}, r
 	for word := range strings.FieldsSeq(string(text)) {
 		id, _ := strconv.Atoi(word) // no site has the number 0
-		t.reaches[id] = true
+		t.covered[id] = true
 	}
 	return err
 }
@@ -101,30 +105,34 @@ func UnitTests(ctx context.Context, root, overlay, dir string) (trials []Trial, 
 		cmd.Dir, cmd.Env = in, append(os.Environ(), "CGO_ENABLED=0")
 		var complaint strings.Builder
 		cmd.Stderr = &complaint
-		said, err := cmd.Output()
+		output, err := cmd.Output()
 		if err != nil {
 			return nil, fmt.Errorf("build the store's tests: %w\n%s", err, &complaint)
 		}
-		return strings.Fields(string(said)), nil
+		return strings.Fields(string(output)), nil
 	}
+
 	for _, folder := range []string{"store", "internal", "docs"} {
 		from := os.DirFS(filepath.Join(root, folder))
 		if err := os.CopyFS(filepath.Join(dir, folder), from); err != nil {
 			return nil, err
 		}
 	}
-	tested, err := output(root, "go", "list", "-f",
-		"{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}", "./store/...")
+
+	tested, err := output(root, "go", "list",
+		"-f", "{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}", "./store/...")
 	if err != nil {
 		return nil, err
 	}
-	tested = slices.DeleteFunc(tested, skips)
+
+	tested = slices.DeleteFunc(tested, isSkippedPackage)
 	if _, err := output(root, append([]string{
 		"go", "test", "-c", "-trimpath", "-gcflags=all=-dwarf=false", "-vet=off", "-ldflags=-s",
 		"-overlay", overlay, "-o", dir,
 	}, tested...)...); err != nil {
 		return nil, err
 	}
+
 	for _, p := range tested {
 		_, folder, _ := strings.Cut(p, "/")
 		program, in := filepath.Join(dir, filepath.Base(p)+".test"), filepath.Join(dir, folder)
