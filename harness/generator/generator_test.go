@@ -43,17 +43,17 @@ func keys(ops []harness.Op) map[string]int {
 	return n
 }
 
-// waits is a generator that is always pending.
-type waits struct{}
+// alwaysPending is a generator that is always pending.
+type alwaysPending struct{}
 
-func (waits) Next(harness.GenContext) (harness.Draw, harness.Generator) {
-	return harness.Draw{State: harness.Pending}, waits{}
+func (alwaysPending) Next(harness.GenContext) (harness.Draw, harness.Generator) {
+	return harness.Draw{State: harness.Pending}, alwaysPending{}
 }
-func (waits) Update(harness.GenContext, harness.Op) harness.Generator { return waits{} }
+
+func (alwaysPending) Update(harness.GenContext, harness.Op) harness.Generator { return alwaysPending{} }
 
 func TestMixIsFairAndAPendingChildDoesNotBlockIt(t *testing.T) {
-	g := generator.Limit(3000, generator.Mix(read("a"), waits{}, read("b"), generator.Limit(5,
-		read("c"))))
+	g := generator.Limit(3000, generator.Mix(read("a"), alwaysPending{}, read("b"), generator.Limit(5, read("c"))))
 	n := keys(simulate(t, g, gentest.Options{Threads: 5}))
 	if n["a"]+n["b"] != 2995 || n["c"] != 5 {
 		t.Fatalf("got %v, want 5 of c and the rest of a and b", n)
@@ -69,7 +69,7 @@ func TestMixIsDoneWhenAllChildrenAre(t *testing.T) {
 		"a": 1,
 		"b": 2,
 	}) {
-		t.Fatalf("got %v", n)
+		t.Fatalf("got %v, want a once and b twice", n)
 	}
 	if h := simulate(t, generator.Mix(), gentest.Options{}); len(h) != 0 {
 		t.Fatalf("an empty mix offered %d operations", len(h))
@@ -109,8 +109,8 @@ func TestStaggerKeepsItsRate(t *testing.T) {
 }
 
 func TestStaggerIsExponential(t *testing.T) {
-	ops := gentest.Invocations(simulate(t, generator.Stagger(10, 3, read("a")),
-		gentest.Options{Threads: 50, Execute: gentest.Instant}))
+	ops := gentest.Invocations(
+		simulate(t, generator.Stagger(10, 3, read("a")), gentest.Options{Threads: 50, Execute: gentest.Instant}))
 	var short int // gaps below a tenth of the mean; expected share 1-exp(-0.1)
 	for i := 1; i < len(ops); i++ {
 		if ops[i].Time-ops[i-1].Time < 10*time.Millisecond {
@@ -131,6 +131,7 @@ func TestStaggerDoesNotBurstAfterAStall(t *testing.T) {
 		}
 		return op, 0
 	}
+
 	ops := gentest.Invocations(simulate(t, generator.Stagger(100, 3, read("a")),
 		gentest.Options{Threads: 1, Execute: stall, Time: 12 * time.Second}))
 	var burst int
@@ -140,6 +141,7 @@ func TestStaggerDoesNotBurstAfterAStall(t *testing.T) {
 			burst++
 		}
 	}
+
 	if burst > 50 {
 		t.Fatalf("%d operations in the 50 ms after a stall, at a rate of 100/s", burst)
 	}
@@ -151,16 +153,14 @@ func TestTimeLimitExpiresWhileChildIsPending(t *testing.T) {
 		child harness.Generator
 	}{
 		{name: "busy", child: read("a")},
-		{name: "waiting", child: waits{}},
+		{name: "waiting", child: alwaysPending{}},
 		{name: "too late", child: generator.Stagger(0.001, 1, read("a"))},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			g := generator.Concat(generator.TimeLimit(time.Second, tt.child),
-				generator.Once(read("after")))
+			g := generator.Concat(generator.TimeLimit(time.Second, tt.child), generator.Once(read("after")))
 			ops := gentest.Invocations(simulate(t, g, gentest.Options{}))
 			last := ops[len(ops)-1]
-			if last.Key != "after" || last.Time < time.Second ||
-				last.Time > time.Second+10*time.Millisecond {
+			if last.Key != "after" || last.Time < time.Second || last.Time > time.Second+10*time.Millisecond {
 				t.Fatalf("last operation %s at %v, want after at 1s", last.Key, last.Time)
 			}
 			for _, op := range ops[:len(ops)-1] {
@@ -173,8 +173,7 @@ func TestTimeLimitExpiresWhileChildIsPending(t *testing.T) {
 }
 
 func TestPhasesWaitForOperationsUnderWay(t *testing.T) {
-	g := generator.Phases(generator.Limit(7, read("a")), generator.Seq(), generator.Limit(7,
-		read("b")))
+	g := generator.Phases(generator.Limit(7, read("a")), generator.Seq(), generator.Limit(7, read("b")))
 	h := simulate(t, g, gentest.Options{Threads: 4, Execute: gentest.Imperfect, Seed: 3})
 	var open int
 	for _, op := range h {
@@ -185,6 +184,7 @@ func TestPhasesWaitForOperationsUnderWay(t *testing.T) {
 			open++
 		}
 	}
+
 	if open != 14 {
 		t.Fatalf("%d operations, want 14", open)
 	}
@@ -206,12 +206,11 @@ func keysOpen(h []harness.Op, key string) int {
 func TestPhasesInsideASharedPoolWaitOnlyForTheirOwn(t *testing.T) {
 	// The other pool is always busy, which must not hold up the barrier.
 	g := generator.TimeLimit(10*time.Second, generator.Reserve(read("busy"), generator.Share{
-		Threads: 2, Generator: generator.Phases(generator.Limit(4, read("a")), generator.Limit(4,
-			read("b"))),
+		Threads: 2, Generator: generator.Phases(generator.Limit(4, read("a")), generator.Limit(4, read("b"))),
 	}))
 	n := keys(simulate(t, g, gentest.Options{Threads: 4}))
 	if n["a"] != 4 || n["b"] != 4 || n["busy"] < 1000 {
-		t.Fatalf("got %v", n)
+		t.Fatalf("got %v, want a and b 4 times each, and busy at least 1000 times", n)
 	}
 }
 
@@ -220,6 +219,7 @@ func TestReserveConfinesOperationsToTheirThreads(t *testing.T) {
 		generator.Share{Threads: 2, Generator: read("two")},
 		generator.Share{Threads: 0, Generator: read("none")},
 		generator.Share{Threads: 1, Generator: read("one")}))
+
 	const threads = 5
 	want := []string{"two", "two", "one", "rest", "rest"}
 	h := simulate(t, g, gentest.Options{Threads: threads, Execute: gentest.Imperfect})
@@ -230,6 +230,7 @@ func TestReserveConfinesOperationsToTheirThreads(t *testing.T) {
 		}
 		seen[op.Key] = true
 	}
+
 	if len(seen) != 3 {
 		t.Fatalf("only %v ran", seen)
 	}
@@ -246,7 +247,7 @@ func TestEachThreadRunsItsOwnCopy(t *testing.T) {
 		}
 	}
 	if n := keys(h); !reflect.DeepEqual(n, map[string]int{"0": 3, "1": 3, "2": 3, "3": 3}) {
-		t.Fatalf("got %v", n)
+		t.Fatalf("got %v, want the keys 0 to 3, each 3 times", n)
 	}
 }
 
@@ -263,6 +264,7 @@ func TestEachThreadUpdatesOnlyThatThreadsChild(t *testing.T) {
 		}
 		return op, time.Millisecond
 	}
+
 	h := simulate(t, g, gentest.Options{Threads: 3, Execute: execute})
 	if n := keys(h); !reflect.DeepEqual(n, map[string]int{"0": 3, "1": 3, "2": 3}) {
 		t.Fatalf("got %v, want three tries each", n)
@@ -273,8 +275,7 @@ func TestUntilOKContinuesAfterFailAndInfo(t *testing.T) {
 	tries := 0
 	execute := func(op harness.Op, _ *rand.Rand) (harness.Op, time.Duration) {
 		tries++
-		op.Kind = []harness.Kind{harness.Fail, harness.Info, harness.OK, harness.OK}[min(tries,
-			4)-1]
+		op.Kind = []harness.Kind{harness.Fail, harness.Info, harness.OK, harness.OK}[min(tries, 4)-1]
 		return op, time.Millisecond
 	}
 	h := simulate(t, generator.UntilOK(read("a")), gentest.Options{Threads: 1, Execute: execute})
@@ -291,7 +292,7 @@ func TestSeqAndMapKeepOrder(t *testing.T) {
 		}))
 	ops := gentest.Invocations(simulate(t, g, gentest.Options{}))
 	if len(ops) != 2 || ops[0].Value != "1" || ops[1].Value != "2" || ops[1].Action != "mapped" {
-		t.Fatalf("got %+v", ops)
+		t.Fatalf("got %+v, want the values 1 and 2, the second with the action mapped", ops)
 	}
 }
 
@@ -315,14 +316,15 @@ func TestCheckReportsContractViolations(t *testing.T) {
 		{name: "strange state", draw: harness.Draw{State: 9}},
 	} {
 		if err := generator.Check(c, tt.draw); (err == nil) != tt.ok {
-			t.Errorf("%s: got %v", tt.name, err)
+			t.Errorf("%s: got %v, want success = %t", tt.name, err, tt.ok)
 		}
 	}
+
 	bad := generator.Map(func(op harness.Op) harness.Op { op.Process = 99; return op }, read("a"))
 	if _, err := gentest.Simulate(bad, gentest.Options{}); err == nil {
 		t.Error("simulate accepted an operation of a process that does not exist")
 	}
-	if _, err := gentest.Simulate(waits{}, gentest.Options{}); err == nil {
+	if _, err := gentest.Simulate(alwaysPending{}, gentest.Options{}); err == nil {
 		t.Error("simulate accepted a generator that waits for nothing")
 	}
 }
@@ -332,6 +334,7 @@ func randomGenerator(t *rapid.T, depth int) harness.Generator {
 	if depth == 0 {
 		return generator.Limit(rapid.IntRange(0, 5).Draw(t, "n"), read("leaf"))
 	}
+
 	child := func() harness.Generator { return randomGenerator(t, depth-1) }
 	switch rapid.IntRange(0, 7).Draw(t, "kind") {
 	case 0:
@@ -367,6 +370,7 @@ func TestGeneratorsAreValues(t *testing.T) {
 		if err := history.Validate(first); err != nil {
 			t.Fatal(err)
 		}
+
 		second, err := gentest.Simulate(g, o)
 		if err != nil || !reflect.DeepEqual(first, second) {
 			t.Fatalf("the second run differs: %v\n%v\n%v", err, first, second)
@@ -374,7 +378,8 @@ func TestGeneratorsAreValues(t *testing.T) {
 		if len(gentest.Invocations(first)) >= 10000 {
 			t.Fatal("a bounded generator did not end")
 		}
-		asked := asksTwice{g}
+
+		asked := doubleNextGenerator{g}
 		third, err := gentest.Simulate(asked, o)
 		if err != nil || !slices.EqualFunc(first, third, func(a, b harness.Op) bool {
 			return reflect.DeepEqual(a, b)
@@ -384,17 +389,17 @@ func TestGeneratorsAreValues(t *testing.T) {
 	})
 }
 
-// asksTwice calls its child's Next twice, and discards the first result.
-type asksTwice struct{ child harness.Generator }
+// doubleNextGenerator calls its child's Next twice, and discards the first result.
+type doubleNextGenerator struct{ child harness.Generator }
 
-func (g asksTwice) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g doubleNextGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	other := c
 	other.Rand = rand.New(rand.NewPCG(1, 2))
 	g.child.Next(other)
 	d, next := g.child.Next(c)
-	return d, asksTwice{next}
+	return d, doubleNextGenerator{next}
 }
 
-func (g asksTwice) Update(c harness.GenContext, op harness.Op) harness.Generator {
-	return asksTwice{g.child.Update(c, op)}
+func (g doubleNextGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
+	return doubleNextGenerator{g.child.Update(c, op)}
 }

@@ -9,21 +9,21 @@ import (
 // Phases runs generators one after the other. Each begins when all operations of the one before
 // have completed.
 func Phases(gs ...harness.Generator) harness.Generator {
-	return phases{left: gs, barrier: true}
+	return phasesGenerator{left: gs, barrier: true}
 }
 
 // Concat runs generators one after the other without waiting for completions.
 func Concat(gs ...harness.Generator) harness.Generator {
-	return phases{left: gs}
+	return phasesGenerator{left: gs}
 }
 
-type phases struct {
+type phasesGenerator struct {
 	left    []harness.Generator // the first is the current phase; never modified in place
-	own     processes           // those that are executing an operation of the current phase
+	own     processSet          // those that are executing an operation of the current phase
 	barrier bool
 }
 
-func (g phases) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g phasesGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	for len(g.left) > 0 {
 		d, next := g.left[0].Next(c)
 		if d.State != harness.Done {
@@ -41,7 +41,7 @@ func (g phases) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	return harness.Draw{State: harness.Done}, g
 }
 
-func (g phases) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g phasesGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if len(g.left) > 0 {
 		g.left = append([]harness.Generator{g.left[0].Update(c, op)}, g.left[1:]...)
 	}
@@ -51,19 +51,19 @@ func (g phases) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	return g
 }
 
-// processes is a small set of processes. It is immutable: its methods return new sets.
-type processes []int
+// processSet is a small set of processes. It is immutable: its methods return new sets.
+type processSet []int
 
-func (s processes) has(p int) bool { return slices.Contains(s, p) }
+func (s processSet) has(p int) bool { return slices.Contains(s, p) }
 
-func (s processes) with(p int) processes {
+func (s processSet) with(p int) processSet {
 	if s.has(p) {
 		return s
 	}
 	return append(slices.Clone(s), p)
 }
 
-func (s processes) without(p int) processes {
+func (s processSet) without(p int) processSet {
 	i := slices.Index(s, p)
 	if i < 0 {
 		return s

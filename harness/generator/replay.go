@@ -25,16 +25,16 @@ type Memory interface {
 func Replay(steps []harness.Step, until time.Duration, m Memory) harness.Generator {
 	steps = slices.Clone(steps)
 	slices.SortStableFunc(steps, func(a, b harness.Step) int { return cmp.Compare(a.At, b.At) })
-	return replay{steps, until, m}
+	return replayGenerator{steps, until, m}
 }
 
-type replay struct {
+type replayGenerator struct {
 	left   []harness.Step // by time; never changed, only copied
 	until  time.Duration
 	memory Memory
 }
 
-func (g replay) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g replayGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	for {
 		i := slices.IndexFunc(g.left, func(s harness.Step) bool {
 			return s.Thread >= len(c.All) || slices.Contains(c.Free, c.All[s.Thread])
@@ -47,10 +47,12 @@ func (g replay) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 		case i < 0: // the threads of all remaining steps are busy
 			return harness.Draw{State: harness.Pending}, g
 		}
+
 		all, s := g.left, g.left[i]
 		if s.Thread < len(c.All) && s.At > c.Time {
 			return harness.Draw{State: harness.Pending, At: s.At}, g
 		}
+
 		if g.left = g.left[1:]; i > 0 { // earlier steps wait for their busy threads
 			g.left = slices.Insert(slices.Clone(g.left[i:]), 0, all[:i]...)
 		}
@@ -64,7 +66,7 @@ func (g replay) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	}
 }
 
-func (g replay) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g replayGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process >= 0 {
 		g.memory = g.memory.Saw(c.Thread(op.Process), op)
 	}

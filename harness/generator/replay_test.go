@@ -10,17 +10,16 @@ import (
 	"cartwheel/harness/generator/gentest"
 )
 
-// counting is a Memory that puts each thread's number of completions into its next operation. It
-// skips steps with the action "skip".
-type counting map[int]int
+// countingMemory is a Memory that puts each thread's number of completions into its next operation.
+// It skips steps with the action "skip".
+type countingMemory map[int]int
 
-func (m counting) Fill(thread int, s harness.Step) (harness.Op, bool) {
-	return harness.Op{F: s.F, Key: s.Key, Value: fmt.Sprintf("%d:%d", thread, m[thread])},
-		s.Action != "skip"
+func (m countingMemory) Fill(thread int, s harness.Step) (harness.Op, bool) {
+	return harness.Op{F: s.F, Key: s.Key, Value: fmt.Sprintf("%d:%d", thread, m[thread])}, s.Action != "skip"
 }
 
-func (m counting) Saw(thread int, op harness.Op) generator.Memory {
-	next := counting{}
+func (m countingMemory) Saw(thread int, op harness.Op) generator.Memory {
+	next := countingMemory{}
 	for t, n := range m {
 		next[t] = n
 	}
@@ -44,15 +43,18 @@ func TestReplayKeepsThreadsAndTimes(t *testing.T) {
 		step(8, 1, "does not wait"),
 		step(9, 7, "of nobody"),
 		skipped,
-	}, time.Second, counting{})
+	}, time.Second, countingMemory{})
+
 	h, err := gentest.Simulate(g, gentest.Options{Threads: 2, Time: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got []string
 	for _, op := range gentest.Invocations(h) {
 		got = append(got, fmt.Sprintf("%v %d %s %s", op.Time, op.Process, op.Value, op.Key))
 	}
+
 	want := []string{
 		"5ms 0 0:0 first",
 		"8ms 1 1:0 does not wait",
@@ -66,7 +68,7 @@ func TestReplayKeepsThreadsAndTimes(t *testing.T) {
 
 // The load must last until its end time, so that faults after the last step are still injected.
 func TestReplayLastsUntilEndTime(t *testing.T) {
-	g := generator.Replay(nil, time.Second, counting{})
+	g := generator.Replay(nil, time.Second, countingMemory{})
 	c := harness.GenContext{Free: []int{0}, All: []int{0}}
 	if d, _ := g.Next(c); d.State != harness.Pending || d.At != time.Second {
 		t.Errorf("at the start: %+v", d)

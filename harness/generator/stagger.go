@@ -18,42 +18,43 @@ func Stagger(rate float64, seed uint64, g harness.Generator) harness.Generator {
 	if rate <= 0 {
 		return g
 	}
-	return stagger{mean: float64(time.Second) / rate, seed: seed, child: g}
+	return staggerGenerator{meanGap: float64(time.Second) / rate, seed: seed, child: g}
 }
 
-type stagger struct {
-	mean  float64 // nanoseconds
-	seed  uint64
-	taken uint64        // operations so far; selects the next gap
-	next  time.Duration // earliest time of the next operation, since the load began
-	child harness.Generator
+type staggerGenerator struct {
+	meanGap float64 // nanoseconds
+	seed    uint64
+	taken   uint64        // operations so far; selects the next gap
+	next    time.Duration // earliest time of the next operation, since the load began
+	child   harness.Generator
 }
 
-// gap returns the time to the next operation, at least a nanosecond. It returns the same value
+// nextGap returns the time to the next operation, at least a nanosecond. It returns the same value
 // until an operation is taken.
-func (g stagger) gap() time.Duration {
+func (g staggerGenerator) nextGap() time.Duration {
 	r := rand.New(rand.NewPCG(g.seed, g.taken))
-	return 1 + time.Duration(g.mean*r.ExpFloat64())
+	return 1 + time.Duration(g.meanGap*r.ExpFloat64())
 }
 
-func (g stagger) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g staggerGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	if c.Time < g.next {
 		return harness.Draw{State: harness.Pending, At: g.next}, g
 	}
+
 	d, next := g.child.Next(c)
 	g.child = next
 	if d.State == harness.Ready {
-		from := due(c, d)
+		from := dueTime(c, d)
 		if g.taken > 0 {
 			from = max(g.next, from-catchUp)
 		}
-		g.next = from + g.gap()
+		g.next = from + g.nextGap()
 		g.taken++
 	}
 	return d, g
 }
 
-func (g stagger) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g staggerGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	g.child = g.child.Update(c, op)
 	return g
 }

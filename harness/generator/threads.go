@@ -10,7 +10,7 @@ import (
 // thread, so f must depend only on its argument. A thread's generator sees only the operations of
 // that thread. EachThread is done when all of them are.
 func EachThread(f func(thread int) harness.Generator) harness.Generator {
-	return lanes{make: f}
+	return threadGroups{newChild: f}
 }
 
 // A Share is a number of threads and the generator that they use.
@@ -31,7 +31,8 @@ func Reserve(rest harness.Generator, shares ...Share) harness.Generator {
 		bounds = append(bounds, end)
 		pools = append(pools, s.Generator)
 	}
-	return lanes{
+
+	return threadGroups{
 		children: append(pools, rest),
 		pool: func(thread int) int {
 			i := 0
@@ -43,14 +44,14 @@ func Reserve(rest harness.Generator, shares ...Share) harness.Generator {
 	}
 }
 
-// lanes gives each child its own threads. Without pool, every thread is a lane.
-type lanes struct {
+// threadGroups gives each child its own threads. Without pool, every thread is a lane.
+type threadGroups struct {
 	children []harness.Generator // nil entries are done
-	make     func(thread int) harness.Generator
+	newChild func(thread int) harness.Generator
 	pool     func(thread int) int
 }
 
-func (g lanes) lane(c harness.GenContext, process int) int {
+func (g threadGroups) groupIndex(c harness.GenContext, process int) int {
 	t := c.Thread(process)
 	if g.pool == nil {
 		return t
@@ -58,38 +59,39 @@ func (g lanes) lane(c harness.GenContext, process int) int {
 	return g.pool(t)
 }
 
-// grown returns a copy that the caller may change. It has a child for every thread.
-func (g lanes) grown(c harness.GenContext) lanes {
+// mutableCopy returns a copy that the caller may change. It has a child for every thread.
+func (g threadGroups) mutableCopy(c harness.GenContext) threadGroups {
 	g.children = slices.Clone(g.children)
 	if g.pool == nil {
 		for t := len(g.children); t < len(c.All); t++ {
-			g.children = append(g.children, g.make(t))
+			g.children = append(g.children, g.newChild(t))
 		}
 	}
 	return g
 }
 
-func (g lanes) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
-	next := g.grown(c)
+func (g threadGroups) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+	next := g.mutableCopy(c)
 	free := make(map[int][]int, len(c.Free))
 	var order []int // lanes with a free process, in order of first appearance
 	for _, p := range c.Free {
-		l := next.lane(c, p)
+		l := next.groupIndex(c, p)
 		if free[l] == nil {
 			order = append(order, l)
 		}
 		free[l] = append(free[l], p)
 	}
-	// A random start prevents one lane from starving the others.
+
+	// A random start prevents one group from starving the others.
 	turn := c.Rand.IntN(len(order))
-	var best answer
+	var best earliestDraw
 	for i := range order {
 		l := order[(i+turn)%len(order)]
 		if next.children[l] == nil {
 			continue
 		}
 		own := c
-		own.Free, own.Only = free[l], next.threads(c, l)
+		own.Free, own.Only = free[l], next.groupThreads(c, l)
 		d, child := next.children[l].Next(own)
 		if d.State == harness.Done {
 			next.children[l] = nil
@@ -98,25 +100,26 @@ func (g lanes) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 		if d.State == harness.Pending {
 			next.children[l] = child
 		}
-		if best.offer(c, l, d, child); best.now(c) {
+		if best.consider(c, l, d, child); best.isDueNow(c) {
 			break
 		}
 	}
+
 	switch {
-	case best.any && best.draw.State == harness.Ready:
+	case best.found && best.draw.State == harness.Ready:
 		next.children[best.child] = best.next
 		return best.draw, next
-	case best.any:
+	case best.found:
 		return best.draw, next
-	case next.idle(c):
+	case next.allDone(c):
 		return harness.Draw{State: harness.Done}, next
-	default: // all lanes with a free process are done, others are busy
+	default: // all groups with a free process are done, others are busy
 		return harness.Draw{State: harness.Pending}, next
 	}
 }
 
-// only lists the threads that this generator may use.
-func (g lanes) only(c harness.GenContext) []int {
+// allowedThreads lists the threads that this generator may use.
+func (g threadGroups) allowedThreads(c harness.GenContext) []int {
 	if c.Only != nil {
 		return c.Only
 	}
@@ -127,36 +130,36 @@ func (g lanes) only(c harness.GenContext) []int {
 	return threads
 }
 
-// threads lists the threads of one lane.
-func (g lanes) threads(c harness.GenContext, lane int) []int {
+// groupThreads lists the threads of one group.
+func (g threadGroups) groupThreads(c harness.GenContext, group int) []int {
 	if g.pool == nil {
-		return []int{lane}
+		return []int{group}
 	}
 	var threads []int
-	for _, t := range g.only(c) {
-		if g.pool(t) == lane {
+	for _, t := range g.allowedThreads(c) {
+		if g.pool(t) == group {
 			threads = append(threads, t)
 		}
 	}
 	return threads
 }
 
-// idle reports whether the children of all lanes are done.
-func (g lanes) idle(c harness.GenContext) bool {
-	for _, t := range g.only(c) {
-		if g.children[g.lane(c, t)] != nil {
+// allDone reports whether the children of all groups are done.
+func (g threadGroups) allDone(c harness.GenContext) bool {
+	for _, t := range g.allowedThreads(c) {
+		if g.children[g.groupIndex(c, t)] != nil {
 			return false
 		}
 	}
 	return true
 }
 
-func (g lanes) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g threadGroups) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 {
 		return g
 	}
-	next := g.grown(c)
-	l := next.lane(c, op.Process)
+	next := g.mutableCopy(c)
+	l := next.groupIndex(c, op.Process)
 	if next.children[l] != nil {
 		next.children[l] = next.children[l].Update(c, op)
 	}
