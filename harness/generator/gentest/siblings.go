@@ -28,6 +28,7 @@ func Siblings(faults bool) Executor {
 				Write: fmt.Sprint(op.Index), Tombstone: op.F == harness.Delete,
 			})
 		}
+
 		if lost {
 			op.Error = "lost"
 			if op.Kind = harness.Info; op.F == harness.Get {
@@ -35,6 +36,7 @@ func Siblings(faults bool) Executor {
 			}
 			return op, took
 		}
+
 		op.Siblings = slices.Clone(store[op.Key])
 		for _, b := range op.Siblings {
 			op.Token = fmt.Appendf(op.Token, "[%s]", b.Write)

@@ -65,14 +65,16 @@ func Imperfect(op harness.Op, r *rand.Rand) (harness.Op, time.Duration) {
 func Simulate(g harness.Generator, o Options) ([]harness.Op, error) {
 	o = o.withDefaults()
 	s := &simulation{
-		o: o, gen: g,
-		draws: rand.New(rand.NewPCG(o.Seed, 1)),
-		exec:  rand.New(rand.NewPCG(o.Seed, 2)),
-		all:   make([]int, o.Threads),
-		busy:  make([]bool, o.Threads),
+		o:         o,
+		gen:       g,
+		draws:     rand.New(rand.NewPCG(o.Seed, 1)),
+		exec:      rand.New(rand.NewPCG(o.Seed, 2)),
+		processes: make([]int, o.Threads),
+		busy:      make([]bool, o.Threads),
 	}
-	for t := range s.all {
-		s.all[t] = t
+
+	for t := range s.processes {
+		s.processes[t] = t
 	}
 	err := s.run()
 	return s.history, err
@@ -82,7 +84,7 @@ type simulation struct {
 	o           Options
 	gen         harness.Generator
 	draws, exec *rand.Rand
-	all         []int // each thread's process
+	processes   []int // each thread's process
 	busy        []bool
 	now         time.Duration
 	pending     []harness.Op // future completions with their times, earliest first
@@ -92,48 +94,51 @@ type simulation struct {
 
 func (s *simulation) run() error {
 	for s.now < s.o.Time && s.ops < s.o.OpsMax {
-		c := s.context()
+		c := s.genContext()
 		if len(c.Free) == 0 {
-			s.complete()
+			s.completeNext()
 			continue
 		}
+
 		d, next := s.gen.Next(c)
 		if err := generator.Check(c, d); err != nil {
 			return err
 		}
+
 		switch {
 		case d.State == harness.Done:
-			s.drain()
+			s.completeAll()
 			return nil
 		case d.State == harness.Pending:
 			s.gen = next
 			if len(s.pending) == 0 && d.At <= s.now {
 				return fmt.Errorf("gentest: pending at %v, but nothing is under way and no time is named", s.now)
 			}
-			s.wait(d.At)
+			s.advanceTime(d.At)
 		case d.At > s.now:
-			s.wait(d.At)
+			s.advanceTime(d.At)
 		default:
 			s.gen = next
 			s.invoke(d.Op)
 		}
 	}
-	s.drain()
+
+	s.completeAll()
 	return nil
 }
 
-// wait advances the time to until, or to the next completion if that is earlier.
-func (s *simulation) wait(until time.Duration) {
+// advanceTime advances the time to until, or to the next completion if that is earlier.
+func (s *simulation) advanceTime(until time.Duration) {
 	if len(s.pending) > 0 && (until <= s.now || s.pending[0].Time <= until) {
-		s.complete()
+		s.completeNext()
 		return
 	}
 	s.now = until
 }
 
-func (s *simulation) context() harness.GenContext {
-	c := harness.GenContext{Time: s.now, All: slices.Clone(s.all), Rand: s.draws}
-	for t, p := range s.all {
+func (s *simulation) genContext() harness.GenContext {
+	c := harness.GenContext{Time: s.now, All: slices.Clone(s.processes), Rand: s.draws}
+	for t, p := range s.processes {
 		if !s.busy[t] {
 			c.Free = append(c.Free, p)
 		}
@@ -146,8 +151,8 @@ func (s *simulation) invoke(op harness.Op) {
 	s.ops++
 	op.Kind, op.Phase = harness.Invoke, harness.Load
 	op = s.record(op)
-	s.busy[op.Process%len(s.all)] = true
-	s.gen = s.gen.Update(s.context(), op)
+	s.busy[op.Process%len(s.processes)] = true
+	s.gen = s.gen.Update(s.genContext(), op)
 	done, took := s.o.Execute(op, s.exec)
 	done.Time = s.now + took
 	at, _ := slices.BinarySearchFunc(s.pending, done, func(a, b harness.Op) int {
@@ -160,22 +165,22 @@ func (s *simulation) invoke(op harness.Op) {
 	s.pending = slices.Insert(s.pending, at, done)
 }
 
-func (s *simulation) complete() {
+func (s *simulation) completeNext() {
 	op := s.pending[0]
 	s.pending = s.pending[1:]
 	s.now = max(s.now, op.Time)
 	op = s.record(op)
-	t := op.Process % len(s.all)
+	t := op.Process % len(s.processes)
 	s.busy[t] = false
 	if op.Kind == harness.Info {
-		s.all[t] += len(s.all)
+		s.processes[t] += len(s.processes)
 	}
-	s.gen = s.gen.Update(s.context(), op)
+	s.gen = s.gen.Update(s.genContext(), op)
 }
 
-func (s *simulation) drain() {
+func (s *simulation) completeAll() {
 	for len(s.pending) > 0 {
-		s.complete()
+		s.completeNext()
 	}
 }
 
