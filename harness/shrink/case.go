@@ -46,8 +46,8 @@ func (s Size) String() string {
 		s.Time.Round(time.Millisecond))
 }
 
-// id returns a string that is equal for equal cases.
-func (c Case) id() string {
+// fingerprint returns a string that is equal for equal cases.
+func (c Case) fingerprint() string {
 	b, err := json.Marshal(c)
 	if err != nil {
 		panic(fmt.Sprintf("shrink: encode case: %v", err)) // strings and numbers always marshal
@@ -75,26 +75,25 @@ func (c Case) Validate() error {
 			return fmt.Errorf("case: client %d talks to %q, which is not a node", i, n)
 		}
 	}
+
 	for i, s := range c.Steps {
 		switch {
 		case s.Thread < 0 || s.Thread >= len(c.Threads):
-			return fmt.Errorf("case: step %d belongs to client %d, but there are only %d clients", i, s.Thread,
-				len(c.Threads))
+			return fmt.Errorf("case: step %d belongs to client %d, but there are only %d clients",
+				i, s.Thread, len(c.Threads))
 		case s.Node != c.Threads[s.Thread]:
-			return fmt.Errorf("case: step %d is sent to %q, but its client uses %q", i, s.Node,
-				c.Threads[s.Thread])
+			return fmt.Errorf("case: step %d is sent to %q, but its client uses %q", i, s.Node, c.Threads[s.Thread])
 		}
 	}
-	if !slices.IsSortedFunc(c.Steps, func(a, b harness.Step) int {
-		return cmp.Compare(a.At, b.At)
-	}) {
+
+	if !slices.IsSortedFunc(c.Steps, func(a, b harness.Step) int { return cmp.Compare(a.At, b.At) }) {
 		return fmt.Errorf("case: the steps are not sorted by time")
 	}
 	return nil
 }
 
-// without returns a copy of s without the entries from..to-1.
-func without[T any](s []T, from, to int) []T {
+// withoutRange returns a copy of s without the entries from..to-1.
+func withoutRange[T any](s []T, from, to int) []T {
 	return append(slices.Clone(s[:from]), s[to:]...)
 }
 
@@ -108,12 +107,12 @@ func (c Case) withoutKeys(from, to int) Case {
 }
 
 func (c Case) withoutFaults(from, to int) Case {
-	c.Schedule = without(c.Schedule, from, to)
+	c.Schedule = withoutRange(c.Schedule, from, to)
 	return c
 }
 
 func (c Case) withoutSteps(from, to int) Case {
-	c.Steps = without(c.Steps, from, to)
+	c.Steps = withoutRange(c.Steps, from, to)
 	return c
 }
 
@@ -130,12 +129,12 @@ func (c Case) withoutThreads(from, to int) Case {
 		}
 		c.Steps = append(c.Steps, s)
 	}
-	c.Threads = without(c.Threads, from, to)
+	c.Threads = withoutRange(c.Threads, from, to)
 	return c
 }
 
-// merged reassigns the steps of client from to client into, and removes client from.
-func (c Case) merged(from, into int) Case {
+// withClientsMerged reassigns the steps of client from to client into, and removes client from.
+func (c Case) withClientsMerged(from, into int) Case {
 	c.Steps = slices.Clone(c.Steps)
 	for i := range c.Steps {
 		if s := &c.Steps[i]; s.Thread == from {
@@ -151,11 +150,12 @@ func (c Case) merged(from, into int) Case {
 // positions. Key ownership depends only on node names, so some rotations still show the anomaly
 // and others do not.
 func (c Case) withoutNode(at, turn int) Case {
-	left := without(c.Nodes, at, at+1)
+	left := withoutRange(c.Nodes, at, at+1)
 	names := make(map[harness.NodeID]harness.NodeID)
 	for i, n := range left {
 		names[n] = c.Nodes[(i+turn)%len(left)]
 	}
+
 	heir := names[left[at%len(left)]]
 	gone := c.Nodes[at]
 	home := func(n harness.NodeID) harness.NodeID {
@@ -164,26 +164,29 @@ func (c Case) withoutNode(at, turn int) Case {
 		}
 		return names[n]
 	}
+
 	c.Nodes = slices.Clone(c.Nodes[:len(left)])
 	c.Threads, c.Steps = slices.Clone(c.Threads), slices.Clone(c.Steps)
 	for i, n := range c.Threads {
 		c.Threads[i] = home(n)
 	}
+
 	for i := range c.Steps {
 		c.Steps[i].Node = c.Threads[c.Steps[i].Thread]
 	}
+
 	schedule := c.Schedule
 	c.Schedule = nil
 	for _, f := range schedule {
-		if f, ok := renamed(f, names); ok {
+		if f, ok := renameNodes(f, names); ok {
 			c.Schedule = append(c.Schedule, f)
 		}
 	}
 	return c
 }
 
-// renamed returns the fault with its nodes renamed, or false if none of its nodes remains.
-func renamed(f harness.Fault, names map[harness.NodeID]harness.NodeID) (harness.Fault, bool) {
+// renameNodes returns the fault with its nodes renamed, or false if none of its nodes remains.
+func renameNodes(f harness.Fault, names map[harness.NodeID]harness.NodeID) (harness.Fault, bool) {
 	cuts := len(f.Links) > 0
 	end := func(n harness.NodeID) harness.NodeID {
 		if n == harness.Clients {
@@ -191,6 +194,7 @@ func renamed(f harness.Fault, names map[harness.NodeID]harness.NodeID) (harness.
 		}
 		return names[n]
 	}
+
 	var links []harness.Link
 	for _, l := range f.Links {
 		from, to := end(l.From), end(l.To)
@@ -198,12 +202,14 @@ func renamed(f harness.Fault, names map[harness.NodeID]harness.NodeID) (harness.
 			links = append(links, harness.Link{From: from, To: to})
 		}
 	}
+
 	var nodes []harness.NodeID
 	for _, n := range f.Nodes {
 		if names[n] != "" {
 			nodes = append(nodes, names[n])
 		}
 	}
+
 	slices.Sort(nodes)
 	f.Links, f.Nodes = links, nodes
 	return f, len(links) > 0 || !cuts && len(nodes) > 0

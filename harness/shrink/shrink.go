@@ -53,44 +53,48 @@ func Shrink(ctx context.Context, c Case, o Options) (Outcome, error) {
 	if o.GapMin == 0 {
 		o.GapMin = gapMin
 	}
-	s := &search{o: o, best: c, known: make(map[string]bool)}
+
+	s := &shrinker{o: o, best: c, rejected: make(map[string]bool)}
 	if err := c.Validate(); err != nil {
 		return s.outcome(false), err
 	}
-	s.doing = "nothing"
-	if !s.judge(ctx, c) {
-		if err := s.problem(ctx); err != nil {
+
+	s.activity = "nothing"
+	if !s.runAndKeepIfFailing(ctx, c) {
+		if err := s.initialRunError(ctx); err != nil {
 			return s.outcome(false), err
 		}
 		return s.outcome(false), ErrNotShown
 	}
-	for s.round(ctx) {
+
+	for s.shrinkOnce(ctx) {
 	}
+
 	// Rounding once is enough: later passes change times only by multiples of the rounding unit.
-	if s.doing = "rounding times"; s.grid(ctx) {
-		for s.round(ctx) {
+	if s.activity = "rounding times"; s.roundTimes(ctx) {
+		for s.shrinkOnce(ctx) {
 		}
 	}
-	return s.outcome(s.over(ctx) == nil), s.err
+	return s.outcome(s.stopReason(ctx) == nil), s.err
 }
 
-// search is the state of a search.
-type search struct {
-	o     Options
-	best  Case
-	known map[string]bool // cases that do not show the anomaly
-	doing string
+// shrinker is the state of a search.
+type shrinker struct {
+	o        Options
+	best     Case
+	rejected map[string]bool // cases that do not show the anomaly
+	activity string
 
 	tries, cached int
 	err           error // returned by Judge
 }
 
-func (s *search) outcome(minimal bool) Outcome {
+func (s *shrinker) outcome(minimal bool) Outcome {
 	return Outcome{Case: s.best, Tries: s.tries, Cached: s.cached, Minimal: minimal}
 }
 
-// problem returns why the first call of Judge had no result, or nil.
-func (s *search) problem(ctx context.Context) error {
+// initialRunError returns why the first call of Judge had no result, or nil.
+func (s *shrinker) initialRunError(ctx context.Context) error {
 	if s.err != nil {
 		return s.err
 	}
@@ -100,34 +104,36 @@ func (s *search) problem(ctx context.Context) error {
 	return nil
 }
 
-var errTries = errors.New("no tries left")
+var errTriesExhausted = errors.New("no tries left")
 
-// over returns why the search must end, or nil.
-func (s *search) over(ctx context.Context) error {
+// stopReason returns why the search must end, or nil.
+func (s *shrinker) stopReason(ctx context.Context) error {
 	switch {
 	case s.err != nil:
 		return s.err
 	case s.tries >= s.o.TriesMax:
-		return errTries
+		return errTriesExhausted
 	}
 	return ctx.Err()
 }
 
-// try runs a candidate, unless it has no clients or equals the best case.
-func (s *search) try(ctx context.Context, c Case) bool {
-	return len(c.Threads) > 0 && c.id() != s.best.id() && s.judge(ctx, c)
+// tryCandidate runs a candidate, unless it has no clients or equals the best case.
+func (s *shrinker) tryCandidate(ctx context.Context, c Case) bool {
+	return len(c.Threads) > 0 && c.fingerprint() != s.best.fingerprint() && s.runAndKeepIfFailing(ctx, c)
 }
 
-// judge runs a case, and keeps it as the best one if it shows the anomaly.
-func (s *search) judge(ctx context.Context, c Case) bool {
-	if s.over(ctx) != nil {
+// runAndKeepIfFailing runs a case, and keeps it as the best one if it shows the anomaly.
+func (s *shrinker) runAndKeepIfFailing(ctx context.Context, c Case) bool {
+	if s.stopReason(ctx) != nil {
 		return false
 	}
-	id := c.id()
-	if s.known[id] {
+
+	id := c.fingerprint()
+	if s.rejected[id] {
 		s.cached++
 		return false
 	}
+
 	shows, err := s.o.Judge(ctx, c)
 	switch {
 	case err != nil && ctx.Err() != nil: // it was interrupted, so there is no result
@@ -136,153 +142,156 @@ func (s *search) judge(ctx context.Context, c Case) bool {
 		s.err = fmt.Errorf("check a case: %w", err)
 		return false
 	}
+
 	s.tries++
 	if shows {
 		s.best = c
 	} else {
-		s.known[id] = true
+		s.rejected[id] = true
 	}
 	if s.o.Progress != nil {
-		s.o.Progress(Progress{Tries: s.tries, Doing: s.doing, Size: s.best.Size(), Shown: shows})
+		s.o.Progress(Progress{Tries: s.tries, Doing: s.activity, Size: s.best.Size(), Shown: shows})
 	}
 	return shows
 }
 
-// round tries every way to make the case smaller once. It reports whether one succeeded.
-func (s *search) round(ctx context.Context) bool {
-	some := false
-	for _, d := range dimensions {
-		s.doing = d.name
-		some = s.remove(ctx, d) || some
+// shrinkOnce tries every way to make the case smaller once. It reports whether one succeeded.
+func (s *shrinker) shrinkOnce(ctx context.Context) bool {
+	shrank := false
+	for _, p := range removableParts {
+		s.activity = p.name
+		shrank = s.removeChunks(ctx, p) || shrank
 	}
+
 	for _, pass := range []struct {
 		name string
 		run  func(context.Context) bool
 	}{
-		{"merging clients", s.merge},
-		{"nodes", s.nodes},
-		{"closing gaps", s.gaps},
+		{"merging clients", s.mergeClients},
+		{"nodes", s.removeNodes},
+		{"closing gaps", s.shortenGaps},
 	} {
-		s.doing = pass.name
-		some = pass.run(ctx) || some
+		s.activity = pass.name
+		shrank = pass.run(ctx) || shrank
 	}
-	return some
+	return shrank
 }
 
-// A dimension is a kind of part that can be removed from a case, one or several at once.
-type dimension struct {
+// A removablePart is a kind of part that can be removed from a case, one or several at once.
+type removablePart struct {
 	name  string
 	units func(Case) int
 	drop  func(c Case, from, to int) Case
 }
 
-// dimensions lists the kinds of parts, coarsest first.
-var dimensions = []dimension{
+// removableParts lists the kinds of parts, coarsest first.
+var removableParts = []removablePart{
 	{"keys", func(c Case) int { return len(c.keys()) }, Case.withoutKeys},
 	{"faults", func(c Case) int { return len(c.Schedule) }, Case.withoutFaults},
 	{"clients", func(c Case) int { return len(c.Threads) }, Case.withoutThreads},
 	{"operations", func(c Case) int { return len(c.Steps) }, Case.withoutSteps},
-	{"targets of faults", Case.targets, Case.withoutTargets},
+	{"targets of faults", Case.countTargets, Case.withoutTargets},
 }
 
-// remove tries to remove chunks of parts, halving the chunk size until no single part can be
+// removeChunks tries to remove chunks of parts, halving the chunk size until no single part can be
 // removed. It starts with the latest parts, because operations after the anomaly did not cause it.
-func (s *search) remove(ctx context.Context, d dimension) bool {
-	some := false
-	for size := d.units(s.best); size >= 1; {
+func (s *shrinker) removeChunks(ctx context.Context, p removablePart) bool {
+	shrank := false
+	for size := p.units(s.best); size >= 1; {
 		removed := false
-		for to := d.units(s.best); to > 0; to -= size {
+		for to := p.units(s.best); to > 0; to -= size {
 			// parts before the removed ones keep their index
-			if to = min(to, d.units(s.best)); to <= 0 {
+			if to = min(to, p.units(s.best)); to <= 0 {
 				break
 			}
-			if s.try(ctx, d.drop(s.best, max(0, to-size), to)) {
+			if s.tryCandidate(ctx, p.drop(s.best, max(0, to-size), to)) {
 				removed = true
 			}
 		}
-		some = some || removed
+
+		shrank = shrank || removed
 		switch {
-		case s.over(ctx) != nil:
-			return some
+		case s.stopReason(ctx) != nil:
+			return shrank
 		case size > 1:
-			size = min(size/2, max(1, d.units(s.best)))
+			size = min(size/2, max(1, p.units(s.best)))
 		case !removed:
-			return some
+			return shrank
 		}
 	}
-	return some
+	return shrank
 }
 
-// merge gives the steps of one client to another where possible.
-func (s *search) merge(ctx context.Context) bool {
-	some := false
+// mergeClients gives the steps of one client to another where possible.
+func (s *shrinker) mergeClients(ctx context.Context) bool {
+	shrank := false
 	for from := len(s.best.Threads) - 1; from > 0; from-- {
 		for into := range len(s.best.Threads) {
-			if from < len(s.best.Threads) && into != from && s.try(ctx, s.best.merged(from, into)) {
-				some = true
+			if from < len(s.best.Threads) && into != from && s.tryCandidate(ctx, s.best.withClientsMerged(from, into)) {
+				shrank = true
 				break
 			}
 		}
 	}
-	return some
+	return shrank
 }
 
-// nodes removes nodes one at a time, and tries every rotation of the names.
-func (s *search) nodes(ctx context.Context) bool {
-	some := false
+// removeNodes removes nodes one at a time, and tries every rotation of the names.
+func (s *shrinker) removeNodes(ctx context.Context) bool {
+	shrank := false
 	for again := true; again && len(s.best.Nodes) > s.o.NodesMin; {
 		again = false
 	search:
 		for at := len(s.best.Nodes) - 1; at >= 0; at-- {
 			for turn := range len(s.best.Nodes) - 1 {
-				if s.try(ctx, s.best.withoutNode(at, turn)) {
-					some, again = true, true
+				if s.tryCandidate(ctx, s.best.withoutNode(at, turn)) {
+					shrank, again = true, true
 					break search
 				}
 			}
 		}
 	}
-	return some
+	return shrank
 }
 
 // gapMin is the default of [Options.GapMin]. Shorter pauses would not be easier to read.
 const gapMin = 10 * time.Millisecond
 
-// gaps shortens pauses, the last ones first.
-func (s *search) gaps(ctx context.Context) bool {
-	some := false
-	for i := len(s.best.moments()) - 1; i > 0; i-- {
+// shortenGaps shortens pauses, the last ones first.
+func (s *shrinker) shortenGaps(ctx context.Context) bool {
+	shrank := false
+	for i := len(s.best.eventTimes()) - 1; i > 0; i-- {
 		for range 8 { // limits the attempts per pause
-			if !s.narrow(ctx, i) {
+			if !s.shortenGap(ctx, i) {
 				break
 			}
-			some = true
+			shrank = true
 		}
 	}
-	return some
+	return shrank
 }
 
-// narrow shortens the pause before the i-th event time as much as possible: to [Options.GapMin],
-// or else by a half, a quarter or an eighth.
-func (s *search) narrow(ctx context.Context, i int) bool {
-	m, least := s.best.moments(), s.o.GapMin
+// shortenGap shortens the pause before the i-th event time as much as possible: to
+// [Options.GapMin], or else by a half, a quarter or an eighth.
+func (s *shrinker) shortenGap(ctx context.Context, i int) bool {
+	m, least := s.best.eventTimes(), s.o.GapMin
 	most := m[i] - m[i-1] - least
 	for share := time.Duration(1); share <= 8; share *= 2 {
 		by := most / share
 		if share > 1 {
 			by = by / least * least
 		}
-		if by > 0 && (share == 1 || by >= 5*least) && s.try(ctx, s.best.closed(m[i], by)) {
+		if by > 0 && (share == 1 || by >= 5*least) && s.tryCandidate(ctx, s.best.shiftEarlier(m[i], by)) {
 			return true
 		}
 	}
 	return false
 }
 
-// grid rounds times up, as coarsely as possible.
-func (s *search) grid(ctx context.Context) bool {
+// roundTimes rounds times up, as coarsely as possible.
+func (s *shrinker) roundTimes(ctx context.Context) bool {
 	for to := s.o.GapMin; to >= time.Microsecond; to /= 10 {
-		if s.try(ctx, s.best.Rounded(to)) {
+		if s.tryCandidate(ctx, s.best.Rounded(to)) {
 			return true
 		}
 	}

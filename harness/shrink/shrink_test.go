@@ -13,12 +13,13 @@ import (
 	"cartwheel/harness"
 )
 
-// aCase generates a random case.
-func aCase(t *rapid.T) Case {
+// caseGenerator generates a random case.
+func caseGenerator(t *rapid.T) Case {
 	c := Case{Seed: 1, Time: time.Minute, Nodes: names(rapid.IntRange(3, 6).Draw(t, "nodes"))}
 	for i := range rapid.IntRange(1, 8).Draw(t, "threads") {
 		c.Threads = append(c.Threads, c.Nodes[i%len(c.Nodes)])
 	}
+
 	at := time.Duration(0)
 	for i := range rapid.IntRange(1, 60).Draw(t, "steps") {
 		at += time.Duration(rapid.IntRange(1, 999_999_999).Draw(t, "gap"))
@@ -28,6 +29,7 @@ func aCase(t *rapid.T) Case {
 			Key: fmt.Sprintf("k%d", rapid.IntRange(1, 6).Draw(t, "key")),
 		})
 	}
+
 	c.Time = max(c.Time, at)
 	for i := range rapid.IntRange(0, 6).Draw(t, "faults") {
 		start := time.Duration(rapid.Int64Range(0, int64(c.Time)-2).Draw(t, "start"))
@@ -54,8 +56,8 @@ func names(n int) []harness.NodeID {
 	return out
 }
 
-// has reports whether a case contains all the given puts and faults.
-func has(c Case, puts []int, faults []string) bool {
+// containsAll reports whether a case contains all the given puts and faults.
+func containsAll(c Case, puts []int, faults []string) bool {
 	for _, p := range puts {
 		if !slices.ContainsFunc(c.Steps, func(s harness.Step) bool { return s.Put == p }) {
 			return false
@@ -69,8 +71,8 @@ func has(c Case, puts []int, faults []string) bool {
 	return true
 }
 
-// needs picks random puts and faults of the case, on which a fake anomaly depends.
-func needs(t *rapid.T, c Case) (puts []int, faults []string) {
+// drawRequiredParts picks random puts and faults of the case, on which a fake anomaly depends.
+func drawRequiredParts(t *rapid.T, c Case) (puts []int, faults []string) {
 	for range rapid.IntRange(0, 4).Draw(t, "needs") {
 		puts = append(puts, rapid.IntRange(1, len(c.Steps)).Draw(t, "put"))
 	}
@@ -84,37 +86,37 @@ func needs(t *rapid.T, c Case) (puts []int, faults []string) {
 // Only the steps and faults that the anomaly depends on remain.
 func TestShrinkRemovesUnneededParts(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := aCase(t)
-		before := c.id()
-		puts, faults := needs(t, c)
-		out, err := Shrink(t.Context(), c, Options{Judge: func(_ context.Context, c Case) (bool,
-			error,
-		) {
+		c := caseGenerator(t)
+		before := c.fingerprint()
+		puts, faults := drawRequiredParts(t, c)
+		out, err := Shrink(t.Context(), c, Options{Judge: func(_ context.Context, c Case) (bool, error) {
 			if err := c.Validate(); err != nil {
 				t.Fatalf("a candidate that cannot be played: %v", err)
 			}
-			return has(c, puts, faults), nil
+			return containsAll(c, puts, faults), nil
 		}})
 		if err != nil || !out.Minimal {
-			t.Fatalf("got %+v, %v", out, err)
+			t.Fatalf("got %+v, %v; want a minimal case", out, err)
 		}
-		if c.id() != before {
+		if c.fingerprint() != before {
 			t.Error("the case given was changed")
 		}
+
 		got := out.Case.Size()
-		if len(out.Case.Steps) != len(puts) || !has(out.Case, puts, faults) || got.Threads != 1 ||
+		if len(out.Case.Steps) != len(puts) || !containsAll(out.Case, puts, faults) || got.Threads != 1 ||
 			got.Nodes != 3 || got.Faults != len(faults) {
 			t.Errorf("needed puts %v and faults %v, got %+v", puts, faults, out.Case)
 		}
-		m := out.Case.moments()
+
+		m := out.Case.eventTimes()
 		for i := 1; i < len(m); i++ {
 			if gap := m[i] - m[i-1]; gap > gapMin {
 				t.Errorf("a gap of %v stayed: %v", gap, m)
 			}
 		}
+
 		for _, f := range out.Case.Schedule {
-			if f.Stop <= f.Start || f.Stop > out.Case.Time || len(f.Links) == 0 &&
-				len(f.Nodes) != 1 {
+			if f.Stop <= f.Start || f.Stop > out.Case.Time || len(f.Links) == 0 && len(f.Nodes) != 1 {
 				t.Errorf("fault %+v in a load of %v", f, out.Case.Time)
 			}
 		}
@@ -124,7 +126,7 @@ func TestShrinkRemovesUnneededParts(t *testing.T) {
 // For any Judge function, the result shows the anomaly and no single part can be removed.
 func TestOutcomeShowsTheAnomalyAndIsMinimal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := aCase(t)
+		c := caseGenerator(t)
 		salt := rapid.IntRange(1, 1000).Draw(t, "salt")
 		fickle := func(_ context.Context, c Case) (bool, error) { // not monotonic
 			sum := salt
@@ -133,27 +135,30 @@ func TestOutcomeShowsTheAnomalyAndIsMinimal(t *testing.T) {
 			}
 			return sum%3 != 0 || len(c.Steps) > 50, nil
 		}
+
 		first, err := Shrink(t.Context(), c, Options{Judge: fickle})
 		if errors.Is(err, ErrNotShown) {
 			return
 		}
 		if err != nil || !first.Minimal {
-			t.Fatalf("got %+v, %v", first, err)
+			t.Fatalf("got %+v, %v; want a minimal case", first, err)
 		}
 		if shows, _ := fickle(t.Context(), first.Case); !shows {
 			t.Error("the outcome does not show it")
 		}
-		for _, d := range dimensions {
-			for i := range d.units(first.Case) {
-				smaller := d.drop(first.Case, i, i+1)
+
+		for _, p := range removableParts {
+			for i := range p.units(first.Case) {
+				smaller := p.drop(first.Case, i, i+1)
 				shows, _ := fickle(t.Context(), smaller)
-				if shows && len(smaller.Threads) > 0 && smaller.id() != first.Case.id() {
-					t.Errorf("one of the %s can still go: %+v", d.name, smaller)
+				if shows && len(smaller.Threads) > 0 && smaller.fingerprint() != first.Case.fingerprint() {
+					t.Errorf("one of the %s can still go: %+v", p.name, smaller)
 				}
 			}
 		}
+
 		again, err := Shrink(t.Context(), c, Options{Judge: fickle})
-		if err != nil || again.Case.id() != first.Case.id() || again.Tries != first.Tries {
+		if err != nil || again.Case.fingerprint() != first.Case.fingerprint() || again.Tries != first.Tries {
 			t.Errorf("another search gave another outcome: %+v and %+v", first, again)
 		}
 	})
@@ -161,17 +166,15 @@ func TestOutcomeShowsTheAnomalyAndIsMinimal(t *testing.T) {
 
 func TestNoCaseRunsTwice(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		c := aCase(t)
-		puts, faults := needs(t, c)
+		c := caseGenerator(t)
+		puts, faults := drawRequiredParts(t, c)
 		seen := make(map[string]bool)
-		out, err := Shrink(t.Context(), c, Options{Judge: func(_ context.Context, c Case) (bool,
-			error,
-		) {
-			if seen[c.id()] {
+		out, err := Shrink(t.Context(), c, Options{Judge: func(_ context.Context, c Case) (bool, error) {
+			if seen[c.fingerprint()] {
 				t.Errorf("judged twice: %+v", c)
 			}
-			seen[c.id()] = true
-			return has(c, puts, faults), nil
+			seen[c.fingerprint()] = true
+			return containsAll(c, puts, faults), nil
 		}})
 		if err != nil || out.Tries != len(seen) {
 			t.Errorf("%d tries of %d cases, %v", out.Tries, len(seen), err)
@@ -179,8 +182,8 @@ func TestNoCaseRunsTwice(t *testing.T) {
 	})
 }
 
-// sixty is a case of sixty steps by six clients.
-func sixty() Case {
+// sixtyStepCase is a case of sixty steps by six clients.
+func sixtyStepCase() Case {
 	c := Case{Nodes: names(5), Time: time.Minute}
 	for i := range 6 {
 		c.Threads = append(c.Threads, c.Nodes[i%5])
@@ -194,7 +197,7 @@ func sixty() Case {
 	return c
 }
 
-func TestTheSearchEndsWithItsBudget(t *testing.T) {
+func TestSearchEndsWithItsBudget(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		tries  int // after which the budget is used up
@@ -212,14 +215,14 @@ func TestTheSearchEndsWithItsBudget(t *testing.T) {
 				if judged++; c.byCtx && judged == c.tries {
 					cancel()
 				}
-				return has(c2, []int{10, 50}, nil), nil
+				return containsAll(c2, []int{10, 50}, nil), nil
 			}}
 			if !c.byCtx {
 				o.TriesMax = c.tries
 			}
-			out, err := Shrink(ctx, sixty(), o)
-			if err != nil || out.Minimal || judged != c.judged || !has(out.Case, []int{10, 50},
-				nil) || len(out.Case.Steps) == 60 {
+			out, err := Shrink(ctx, sixtyStepCase(), o)
+			if err != nil || out.Minimal || judged != c.judged ||
+				!containsAll(out.Case, []int{10, 50}, nil) || len(out.Case.Steps) == 60 {
 				t.Errorf("got %+v after %d judgements, %v", out, judged, err)
 			}
 		})
@@ -229,9 +232,7 @@ func TestTheSearchEndsWithItsBudget(t *testing.T) {
 func TestInterruptedTryIsIgnored(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	judged := 0
-	out, err := Shrink(ctx, sixty(), Options{Judge: func(ctx context.Context, _ Case) (bool,
-		error,
-	) {
+	out, err := Shrink(ctx, sixtyStepCase(), Options{Judge: func(ctx context.Context, _ Case) (bool, error) {
 		if judged++; judged == 3 {
 			cancel()
 			return true, ctx.Err()
@@ -239,16 +240,14 @@ func TestInterruptedTryIsIgnored(t *testing.T) {
 		return judged == 1, nil
 	}})
 	if err != nil || out.Tries != 2 || len(out.Case.Steps) != 60 {
-		t.Errorf("got %+v, %v", out, err)
+		t.Errorf("got %+v, %v; want 2 tries and all 60 steps", out, err)
 	}
 }
 
 func TestJudgeErrorEndsTheSearch(t *testing.T) {
 	broken := errors.New("broken")
 	judged := 0
-	out, err := Shrink(t.Context(), sixty(), Options{Judge: func(context.Context, Case) (bool,
-		error,
-	) {
+	out, err := Shrink(t.Context(), sixtyStepCase(), Options{Judge: func(context.Context, Case) (bool, error) {
 		if judged++; judged == 4 {
 			return false, broken
 		}
@@ -260,28 +259,23 @@ func TestJudgeErrorEndsTheSearch(t *testing.T) {
 }
 
 func TestErrNotShownIsDistinctFromInvalidCase(t *testing.T) {
-	_, err := Shrink(t.Context(), sixty(), Options{Judge: func(context.Context, Case) (bool,
-		error,
-	) {
+	_, err := Shrink(t.Context(), sixtyStepCase(), Options{Judge: func(context.Context, Case) (bool, error) {
 		return false, nil
 	}})
 	if !errors.Is(err, ErrNotShown) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrNotShown", err)
 	}
-	c := sixty()
+	c := sixtyStepCase()
 	c.Steps[3].Thread = 9
 	judge := func(context.Context, Case) (bool, error) { return true, nil }
-	if _, err := Shrink(t.Context(), c, Options{Judge: judge}); err == nil ||
-		errors.Is(err, ErrNotShown) {
+	if _, err := Shrink(t.Context(), c, Options{Judge: judge}); err == nil || errors.Is(err, ErrNotShown) {
 		t.Errorf("a step of nobody: got %v", err)
 	}
 }
 
 // Two clients are not merged if the anomaly needs both.
 func TestClientsThatAreNeededStay(t *testing.T) {
-	out, err := Shrink(t.Context(), sixty(), Options{Judge: func(_ context.Context, c Case) (bool,
-		error,
-	) {
+	out, err := Shrink(t.Context(), sixtyStepCase(), Options{Judge: func(_ context.Context, c Case) (bool, error) {
 		asked := make(map[int]bool)
 		for _, s := range c.Steps {
 			asked[s.Thread] = true
@@ -289,7 +283,7 @@ func TestClientsThatAreNeededStay(t *testing.T) {
 		return len(asked) >= 2 && len(c.Nodes) >= 4, nil
 	}})
 	if got := out.Case.Size(); err != nil || got.Threads != 2 || got.Steps != 2 || got.Nodes != 4 {
-		t.Errorf("got %v, %v", got, err)
+		t.Errorf("got %v, %v; want 2 threads, 2 steps and 4 nodes", got, err)
 	}
 }
 
@@ -303,12 +297,10 @@ func TestRemovingANodeRenamesFaultTargets(t *testing.T) {
 				Nodes: []harness.NodeID{"n1", "n2"},
 			},
 			{ID: "f2", Nodes: []harness.NodeID{"n2"}},
-			{
-				ID: "f3", Links: []harness.Link{{From: "n2", To: "n3"}},
-				Nodes: []harness.NodeID{"n3"},
-			},
+			{ID: "f3", Links: []harness.Link{{From: "n2", To: "n3"}}, Nodes: []harness.NodeID{"n3"}},
 		},
 	}
+
 	want := func(turn int, threads, step, links string) {
 		t.Helper()
 		got := c.withoutNode(1, turn)
@@ -317,10 +309,10 @@ func TestRemovingANodeRenamesFaultTargets(t *testing.T) {
 		}
 		if fmt.Sprint(got.Nodes) != "[n1 n2 n3]" || fmt.Sprint(got.Threads) != threads ||
 			string(got.Steps[0].Node) != step {
-			t.Errorf("turn %d: %+v", turn, got)
+			t.Errorf("turn %d: %+v, want the nodes n1 to n3, the threads %s and a first step at %s",
+				turn, got, threads, step)
 		}
-		if len(got.Schedule) != 1 || fmt.Sprint(got.Schedule[0].Links,
-			got.Schedule[0].Nodes) != links {
+		if len(got.Schedule) != 1 || fmt.Sprint(got.Schedule[0].Links, got.Schedule[0].Nodes) != links {
 			t.Errorf("turn %d: faults %+v, want only the first with %s", turn, got.Schedule, links)
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"cartwheel/harness"
 )
 
-// moments returns all times at which something happens, ascending, from the beginning of the load
-// to its end.
-func (c Case) moments() []time.Duration {
+// eventTimes returns all times at which something happens, ascending, from the beginning of the
+// load to its end.
+func (c Case) eventTimes() []time.Duration {
 	all := []time.Duration{0, c.Time}
 	for _, s := range c.Steps {
 		all = append(all, s.At)
@@ -21,8 +21,8 @@ func (c Case) moments() []time.Duration {
 	return slices.Compact(all)
 }
 
-// moved returns the case with f applied to every time. f must keep their order.
-func (c Case) moved(f func(time.Duration) time.Duration) Case {
+// mapTimes returns the case with f applied to every time. f must keep their order.
+func (c Case) mapTimes(f func(time.Duration) time.Duration) Case {
 	c.Time = f(c.Time)
 	c.Steps = slices.Clone(c.Steps)
 	for i := range c.Steps {
@@ -35,9 +35,10 @@ func (c Case) moved(f func(time.Duration) time.Duration) Case {
 	return c
 }
 
-// closed returns the case with all times from before onwards moved earlier by the given amount.
-func (c Case) closed(before, by time.Duration) Case {
-	return c.moved(func(t time.Duration) time.Duration {
+// shiftEarlier returns the case with all times from before onwards moved earlier by the given
+// amount.
+func (c Case) shiftEarlier(before, by time.Duration) Case {
+	return c.mapTimes(func(t time.Duration) time.Duration {
 		if t >= before {
 			return t - by
 		}
@@ -48,7 +49,7 @@ func (c Case) closed(before, by time.Duration) Case {
 // Rounded returns the case with all times rounded up, so that people can read them. Each fault
 // still has a duration.
 func (c Case) Rounded(to time.Duration) Case {
-	c = c.moved(func(t time.Duration) time.Duration { return (t + to - 1) / to * to })
+	c = c.mapTimes(func(t time.Duration) time.Duration { return (t + to - 1) / to * to })
 	for i, f := range c.Schedule {
 		if f.Stop <= f.Start {
 			c.Schedule[i].Stop = f.Start + to
@@ -58,8 +59,8 @@ func (c Case) Rounded(to time.Duration) Case {
 	return c
 }
 
-// targets counts the nodes of all faults that affect several nodes independently.
-func (c Case) targets() int {
+// countTargets counts the nodes of all faults that affect several nodes independently.
+func (c Case) countTargets() int {
 	n := 0
 	for _, f := range c.Schedule {
 		if hasIndependentTargets(f) {
@@ -71,8 +72,8 @@ func (c Case) targets() int {
 
 func hasIndependentTargets(f harness.Fault) bool { return len(f.Links) == 0 && len(f.Nodes) > 1 }
 
-// withoutTargets removes a range of the nodes that targets counts. Each fault keeps at least one
-// node.
+// withoutTargets removes a range of the nodes that countTargets counts. Each fault keeps at least
+// one node.
 func (c Case) withoutTargets(from, to int) Case {
 	c.Schedule = slices.Clone(c.Schedule)
 	at := 0
