@@ -21,6 +21,7 @@ func From(p harness.Plan, h []harness.Op) (shrink.Case, error) {
 		return shrink.Case{}, fmt.Errorf("make a case: the plan has %d nodes and %d clients",
 			len(p.Nodes), p.Concurrency)
 	}
+
 	c := shrink.Case{
 		Seed: p.Seed, Nodes: p.Nodes, Time: p.Time, Schedule: p.Schedule,
 		Threads: make([]harness.NodeID, p.Concurrency), Steps: harness.StepsOf(h, p.Concurrency),
@@ -28,6 +29,7 @@ func From(p harness.Plan, h []harness.Op) (shrink.Case, error) {
 	for i := range c.Threads {
 		c.Threads[i] = p.Nodes[i%len(p.Nodes)]
 	}
+
 	for _, s := range c.Steps { // the history says which nodes clients really used
 		c.Threads[s.Thread] = s.Node
 	}
@@ -55,7 +57,7 @@ func Load(dir string) (c shrink.Case, ok bool, err error) {
 	return c, true, nil
 }
 
-func save(dir string, c shrink.Case) error {
+func saveCase(dir string, c shrink.Case) error {
 	data, err := json.MarshalIndent(c, "", "  ")
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, File), append(data, '\n'), 0o644)

@@ -38,7 +38,7 @@ type Options struct {
 type Trial struct {
 	o       Options
 	checked harness.Workload // the workload with only Options.Checker
-	last    error            // why the last case did not run to its end
+	lastErr error            // why the last case did not run to its end
 }
 
 // New returns a Trial.
@@ -52,6 +52,7 @@ func New(o Options) (*Trial, error) {
 	if o.Nemesis == nil {
 		o.Nemesis = func() harness.Nemesis { return nil }
 	}
+
 	if o.Store.Name == "" && o.Store.Simulate == nil {
 		o.Store = target.Own()
 	}
@@ -61,11 +62,10 @@ func New(o Options) (*Trial, error) {
 	if o.Workload.Replay == nil {
 		return nil, fmt.Errorf("workload %q cannot replay steps", o.Workload.Name)
 	}
+
 	checked := o.Workload
 	checked.Checkers = slices.DeleteFunc(slices.Clone(checked.Checkers),
-		func(c harness.Checker) bool {
-			return c.Name() != o.Checker
-		})
+		func(c harness.Checker) bool { return c.Name() != o.Checker })
 	if len(checked.Checkers) == 0 {
 		return nil, fmt.Errorf("workload %q has no checker %q", o.Workload.Name, o.Checker)
 	}
@@ -76,9 +76,10 @@ func New(o Options) (*Trial, error) {
 func (t *Trial) Judge(ctx context.Context, c shrink.Case) (bool, error) {
 	limited, cancel := context.WithTimeout(ctx, t.o.Limit)
 	defer cancel()
-	o := t.options(c, t.checked)
-	rec, err := t.play(limited, c, o)
-	t.last = err
+
+	o := t.runnerOptions(c, t.checked)
+	rec, err := t.simulate(limited, c, o)
+	t.lastErr = err
 	switch {
 	case errors.Is(err, ErrHang):
 		return false, err
@@ -87,64 +88,77 @@ func (t *Trial) Judge(ctx context.Context, c shrink.Case) (bool, error) {
 	case err != nil:
 		return false, nil
 	}
+
 	res := runner.Judge(limited, rec.Plan, o.Workload, rec.History, t.o.Limit)
 	return Shows(res, t.o.Checker, t.o.Kind), nil
 }
 
 // Last returns why the last case did not run to its end, or nil.
-func (t *Trial) Last() error { return t.last }
+func (t *Trial) Last() error { return t.lastErr }
 
 // Record runs a case once more with all checkers, and writes the run's folder, including the case,
 // below dir. report is runner.Options.Report. repeat returns the command that repeats the run from
 // its folder.
-func (t *Trial) Record(ctx context.Context, c shrink.Case, dir string, report func(string,
-	harness.Result, []harness.Op) error, repeat func(dir string) string,
+func (t *Trial) Record(
+	ctx context.Context,
+	c shrink.Case,
+	dir string,
+	report func(string, harness.Result, []harness.Op) error,
+	repeat func(dir string) string,
 ) (harness.Result, error) {
-	o := t.options(c, t.o.Workload)
+	o := t.runnerOptions(c, t.o.Workload)
 	o.Dir, o.Report, o.RepeatIn = dir, report, repeat
 	limited, cancel := context.WithTimeout(ctx, 2*t.o.Limit)
 	defer cancel()
-	rec, err := t.play(limited, c, o)
+	rec, err := t.simulate(limited, c, o)
 	if rec == nil {
 		return harness.Result{Verdict: harness.Unknown}, err
 	}
 	res, cerr := runner.Conclude(ctx, o, rec)
 	if rec.Dir != "" {
-		cerr = errors.Join(cerr, save(rec.Dir, c))
+		cerr = errors.Join(cerr, saveCase(rec.Dir, c))
 	}
 	return res, errors.Join(err, cerr)
 }
 
-func (t *Trial) options(c shrink.Case, w harness.Workload) runner.Options {
+func (t *Trial) runnerOptions(c shrink.Case, w harness.Workload) runner.Options {
 	replay := w.Replay
 	w.Generator = func(s harness.Setup) harness.Generator { return replay(s, c.Steps) }
 	schedule := c.Schedule
 	if schedule == nil {
 		schedule = []harness.Fault{} // no faults; nil would let the nemesis plan some
 	}
+
 	suite := t.o.Suite
 	if suite == "" {
 		suite = w.Name
 	}
+
 	return runner.Options{
-		Suite: suite, Control: t.o.Control, Seed: c.Seed, Workload: w,
-		Nemesis: t.o.Nemesis(), Schedule: schedule,
-		Concurrency: len(c.Threads), Homes: c.Threads, Time: c.Time,
-		StartLimit: w.Terms.Pace.Startup, OpTimeout: w.Terms.Pace.Timeout,
-		ConvergeLimit: w.Terms.Pace.Settle, Recovery: runner.Reported,
-		Started: time.Now(), // real time, which the simulation does not see
+		Suite:         suite,
+		Control:       t.o.Control,
+		Seed:          c.Seed,
+		Workload:      w,
+		Nemesis:       t.o.Nemesis(),
+		Schedule:      schedule,
+		Concurrency:   len(c.Threads),
+		Homes:         c.Threads,
+		Time:          c.Time,
+		StartLimit:    w.Terms.Pace.Startup,
+		OpTimeout:     w.Terms.Pace.Timeout,
+		ConvergeLimit: w.Terms.Pace.Settle,
+		Recovery:      runner.Reported,
+		Started:       time.Now(), // real time, which the simulation does not see
 	}
 }
 
-// play runs a case in a simulation, and cancels the run when ctx ends. If the run then hangs, play
-// abandons its goroutines.
-func (t *Trial) play(ctx context.Context, c shrink.Case, o runner.Options) (*runner.Recording,
-	error,
-) {
+// simulate runs a case in a simulation, and cancels the run when ctx ends. If the run then hangs,
+// simulate abandons its goroutines.
+func (t *Trial) simulate(ctx context.Context, c shrink.Case, o runner.Options) (*runner.Recording, error) {
 	tier := sim.Options{Nodes: len(c.Nodes), Seed: c.Seed, GRPC: t.o.GRPC}
 	simulated, reached := t.o.Store.Simulate(tier, o.Workload.Store)
 	o.Target = reached
-	fresh := func() (*sim.Cluster, error) {
+	newCluster := func() (*sim.Cluster, error) {
 		cluster, err := simulated()
 		if err == nil && !slices.Equal(cluster.Nodes(), c.Nodes) {
 			err = fmt.Errorf("%w: the simulation's nodes are %v, the case's are %v",
@@ -152,30 +166,35 @@ func (t *Trial) play(ctx context.Context, c shrink.Case, o runner.Options) (*run
 		}
 		return cluster, err
 	}
-	type played struct {
+
+	type runResult struct {
 		rec *runner.Recording
 		err error
 	}
-	done := make(chan played, 1)
+
+	done := make(chan runResult, 1)
 	var run sync.WaitGroup // not waited for, because the simulation may hang
 	run.Go(func() {
-		var p played
-		rec, err := sim.Play(ctx, fresh, o)
-		if p.err = err; rec != nil {
-			p.rec = rec.Recording
+		var r runResult
+		rec, err := sim.Play(ctx, newCluster, o)
+		if r.err = err; rec != nil {
+			r.rec = rec.Recording
 		}
-		done <- p
+		done <- r
 	})
+
 	select {
-	case p := <-done:
-		return p.rec, p.err
+	case r := <-done:
+		return r.rec, r.err
 	case <-ctx.Done():
 	}
+
 	hangTimer := time.NewTimer(t.o.HangWait)
 	defer hangTimer.Stop()
+
 	select {
-	case p := <-done:
-		return p.rec, p.err
+	case r := <-done:
+		return r.rec, r.err
 	case <-hangTimer.C:
 		return nil, fmt.Errorf("seed %d, %s: %w", c.Seed, c.Size(), ErrHang)
 	}

@@ -19,9 +19,9 @@ import (
 	"cartwheel/workloads/register"
 )
 
-// weak is a register workload with R=1 and W=1 that is checked for linearizability, which it
-// violates.
-func weak() harness.Workload {
+// weakRegister is a register workload with R=1 and W=1 that is checked for linearizability, which
+// it violates.
+func weakRegister() harness.Workload {
 	r, w := harness.ReadOptions{R: 1, Repair: "none"}, harness.WriteOptions{W: 1}
 	return harness.Workload{
 		Name: "weak", Read: r, Write: w, Generator: register.Generator, Replay: register.Replay,
@@ -36,8 +36,8 @@ func partition() harness.Nemesis { return new(nemesis.Partition) }
 
 func record(t *testing.T, w harness.Workload, seed uint64) *sim.Recording {
 	t.Helper()
-	fresh, reached := target.Own().Simulate(sim.Options{Seed: seed}, w.Store)
-	rec, err := sim.Play(t.Context(), fresh, runner.Options{
+	newCluster, reached := target.Own().Simulate(sim.Options{Seed: seed}, w.Store)
+	rec, err := sim.Play(t.Context(), newCluster, runner.Options{
 		Seed: seed, Workload: w, Nemesis: partition(), Target: reached, Time: 8 * time.Second,
 		Rate: 20,
 	})
@@ -48,11 +48,12 @@ func record(t *testing.T, w harness.Workload, seed uint64) *sim.Recording {
 }
 
 func TestCaseReproducesTheRecordedHistory(t *testing.T) {
-	r := weak()
+	r := weakRegister()
 	c := harness.Workload{
 		Name: "cart", Generator: cart.Generator, Replay: cart.Replay,
 		Invoke: r.Invoke, Checkers: r.Checkers,
 	}
+
 	d := cart.Deleted() // waits for a tombstone scan after the load
 	d.Checkers = r.Checkers
 	for _, w := range []harness.Workload{r, c, d} {
@@ -61,14 +62,17 @@ func TestCaseReproducesTheRecordedHistory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		trial, err := New(Options{Workload: w, Nemesis: partition, Checker: "zones"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		again, err := trial.play(t.Context(), c, trial.options(c, w))
+
+		again, err := trial.simulate(t.Context(), c, trial.runnerOptions(c, w))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for i := range min(len(rec.History), len(again.History)) {
 			if a, b := text(rec.History[i]), text(again.History[i]); a != b {
 				t.Fatalf("%s: line %d was\n%s\nand became\n%s", w.Name, i, a, b)
@@ -83,12 +87,13 @@ func TestCaseReproducesTheRecordedHistory(t *testing.T) {
 // staleRead returns a trial and a case that shows a stale read.
 func staleRead(t *testing.T, change func(*Options)) (*Trial, shrink.Case) {
 	t.Helper()
-	w := weak()
+	w := weakRegister()
 	rec := record(t, w, 3)
 	c, err := From(rec.Plan, rec.History)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o := Options{Workload: w, Nemesis: partition, Checker: "zones", Kind: checker.NotLinearizable}
 	change(&o)
 	trial, err := New(o)
@@ -98,7 +103,7 @@ func staleRead(t *testing.T, change func(*Options)) (*Trial, shrink.Case) {
 	return trial, c
 }
 
-func TestAStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
+func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 	trial, c := staleRead(t, func(*Options) {})
 	out, err := shrink.Shrink(t.Context(), c, shrink.Options{Judge: trial.Judge})
 	got := out.Case.Size()
@@ -106,18 +111,19 @@ func TestAStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 		got.Faults > 1 || got.Time > 10*time.Second {
 		t.Fatalf("got %s after %d tries, %v: %+v", got, out.Tries, err, out)
 	}
+
 	root := t.TempDir()
 	res, err := trial.Record(t.Context(), out.Case, root, nil, func(dir string) string {
 		return "play " + dir
 	})
-	if err != nil || res.Verdict != harness.Invalid || !Shows(res, "zones",
-		checker.NotLinearizable) {
-		t.Fatalf("recorded: %s, %v: %v", res.Verdict, err, res.Reasons)
+	if err != nil || res.Verdict != harness.Invalid || !Shows(res, "zones", checker.NotLinearizable) {
+		t.Fatalf("recorded: %s, %v: %v; want a violation of linearizability", res.Verdict, err, res.Reasons)
 	}
 	if len(res.Findings) != 2 || res.Plan.Repeat != "play "+res.Dir ||
 		len(res.Plan.Schedule) != got.Faults || res.Plan.Concurrency != got.Threads {
 		t.Errorf("recorded: %d findings, plan %+v", len(res.Findings), res.Plan)
 	}
+
 	stored, ok, err := Load(res.Dir)
 	if err != nil || !ok {
 		t.Fatalf("the recorded folder has a case: %t, %v", ok, err)
@@ -142,7 +148,7 @@ func TestInterruptedTrialReturnsTheContextError(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if shown, err := trial.Judge(ctx, c); shown || !errors.Is(err, context.Canceled) {
-		t.Errorf("got %t, %v", shown, err)
+		t.Errorf("got %t, %v; want false, Canceled", shown, err)
 	}
 }
 
@@ -161,22 +167,20 @@ func TestHungSimulationIsReportedAndAbandoned(t *testing.T) {
 			return perform(ctx, cl, op)
 		}
 	})
+
 	if shown, err := trial.Judge(t.Context(), c); shown || !errors.Is(err, ErrHang) {
-		t.Errorf("got %t, %v", shown, err)
+		t.Errorf("got %t, %v; want false, ErrHang", shown, err)
 	}
 	close(release)
 	<-ended
 }
 
-func TestATrialNeedsAReplayAndItsChecker(t *testing.T) {
-	w := weak()
+func TestTrialNeedsAReplayAndItsChecker(t *testing.T) {
+	w := weakRegister()
 	if _, err := New(Options{Workload: w, Checker: "convergence"}); err == nil {
 		t.Error("a checker that the workload lacks was accepted")
 	}
-	if _, err := New(Options{
-		Workload: w, Checker: "zones",
-		Store: target.Store{Name: "etcd"},
-	}); err == nil {
+	if _, err := New(Options{Workload: w, Checker: "zones", Store: target.Store{Name: "etcd"}}); err == nil {
 		t.Error("a store that cannot be simulated was accepted")
 	}
 	w.Replay = nil
@@ -194,19 +198,18 @@ func TestCaseFromPlanAndHistory(t *testing.T) {
 		{Process: 2, Kind: harness.Info, F: harness.Put, Key: "k", Node: "n2"},
 		{Process: 5, Kind: harness.Invoke, F: harness.Put, Key: "k", Node: "n2", Time: 7},
 	}
+
 	c, err := From(p, h)
-	if err != nil || len(c.Steps) != 2 || !slices.Equal(c.Threads, []harness.NodeID{
-		"n1", "n2",
-		"n2",
-	}) {
-		t.Fatalf("got %+v, %v", c, err)
+	if err != nil || len(c.Steps) != 2 || !slices.Equal(c.Threads, []harness.NodeID{"n1", "n2", "n2"}) {
+		t.Fatalf("got %+v, %v; want 2 steps, and threads at n1, n2 and n2", c, err)
 	}
 	if s := c.Steps[1]; s.Thread != 2 || s.At != 7 || s.Put != 2 {
-		t.Errorf("got %+v", s)
+		t.Errorf("got %+v, want put 2 by thread 2 at time 7", s)
 	}
 	if _, err := From(harness.Plan{}, h); err == nil {
 		t.Error("a plan that says nothing was accepted")
 	}
+
 	h[3].Node = "n1"
 	if _, err := From(p, h); err == nil {
 		t.Error("a thread with two nodes was accepted")
