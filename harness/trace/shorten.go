@@ -23,59 +23,59 @@ func FocusOf(res harness.Result, h []harness.Op, lines []Line) (Focus, bool) {
 			continue
 		}
 		for _, an := range f.Anomalies {
-			if w, ok := span(an, h); ok {
+			if w, ok := anomalyFocus(an, h); ok {
 				w.Why = fmt.Sprintf("%s on key %s", an.Kind, an.Key)
 				return w, true
 			}
 		}
 	}
-	return hintLife(lines)
+	return fastestHandoffFocus(lines)
 }
 
-// span returns the time from the first invocation to the last completion of the operations that
-// prove an anomaly. A proof may name only one of the two lines of an operation.
-func span(an harness.Anomaly, h []harness.Op) (Focus, bool) {
+// anomalyFocus returns the time from the first invocation to the last completion of the operations
+// that prove an anomaly. A proof may name only one of the two lines of an operation.
+func anomalyFocus(an harness.Anomaly, h []harness.Op) (Focus, bool) {
 	w, found := Focus{Key: an.Key, Start: 1<<63 - 1}, false
 	for _, i := range an.Ops {
 		if i < 0 || i >= len(h) || h[i].Process < 0 || h[i].Key != an.Key {
 			continue
 		}
+
 		found = true
 		other := h[i]
-		mate := func(op harness.Op) bool {
-			return op.Process == h[i].Process && op.Kind != h[i].Kind
-		}
+		isCounterpart := func(op harness.Op) bool { return op.Process == h[i].Process && op.Kind != h[i].Kind }
 		if h[i].Kind == harness.Invoke {
-			if j := slices.IndexFunc(h[i:], mate); j >= 0 {
+			if j := slices.IndexFunc(h[i:], isCounterpart); j >= 0 {
 				other = h[i+j]
 			}
 		} else {
 			for j := i - 1; j >= 0; j-- {
-				if mate(h[j]) {
+				if isCounterpart(h[j]) {
 					other = h[j]
 					break
 				}
 			}
 		}
+
 		w.Start = min(w.Start, h[i].Time, other.Time)
 		w.Stop = max(w.Stop, h[i].Time, other.Time)
 	}
 	return w, found
 }
 
-// hintLife finds the hint with the shortest time from the put that caused it to its handoff. That
-// one is the easiest to follow.
-func hintLife(lines []Line) (best Focus, ok bool) {
+// fastestHandoffFocus finds the hint with the shortest time from the put that caused it to its
+// handoff. That one is the easiest to follow.
+func fastestHandoffFocus(lines []Line) (best Focus, ok bool) {
 	for i, l := range lines {
 		if l.What != Hint || l.Kind != Request || l.Fate != Delivered || l.Time < 0 {
 			continue
 		}
-		start := putOf(lines[:i], l)
+		start := hintedPutTime(lines[:i], l)
 		for _, m := range lines[i+1:] {
 			if ok && m.Time-start >= best.Stop-best.Start {
 				break
 			}
-			if m.delivers(l) {
+			if m.isHandoffOf(l) {
 				best, ok = Focus{
 					Key: l.Key, Start: start, Stop: m.Ended,
 					Why: fmt.Sprintf("the life of a hint for %s on key %s", l.For, l.Key),
@@ -87,21 +87,18 @@ func hintLife(lines []Line) (best Focus, ok bool) {
 	return best, ok
 }
 
-// delivers reports whether message l is the handoff of a hint: it goes from the node that holds
+// isHandoffOf reports whether message l is the handoff of a hint: it goes from the node that holds
 // the hint to the owner, after the hint arrived, and has a version in common with it.
-func (l Line) delivers(hint Line) bool {
-	return l.What == HandOff && l.Kind == Request && l.Fate == Delivered && l.Key == hint.Key &&
-		l.From == hint.To && l.To == hint.For && l.Time >= hint.Ended &&
-		slices.ContainsFunc(l.Versions, func(v harness.Sibling) bool {
-			return slices.ContainsFunc(hint.Versions, func(w harness.Sibling) bool {
-				return v.Write == w.Write
-			})
-		})
+func (l Line) isHandoffOf(hint Line) bool {
+	return l.What == HandOff && l.Kind == Request && l.Fate == Delivered && l.Key == hint.Key && l.From == hint.To &&
+		l.To == hint.For && l.Time >= hint.Ended && slices.ContainsFunc(l.Versions, func(v harness.Sibling) bool {
+		return slices.ContainsFunc(hint.Versions, func(w harness.Sibling) bool { return v.Write == w.Write })
+	})
 }
 
-// putOf returns when a client sent the latest write that the hint contains. If the trace does not
-// show that, it returns when the hint was sent.
-func putOf(before []Line, hint Line) time.Duration {
+// hintedPutTime returns when a client sent the latest write that the hint contains. If the trace
+// does not show that, it returns when the hint was sent.
+func hintedPutTime(before []Line, hint Line) time.Duration {
 	for _, l := range slices.Backward(before) {
 		if l.What == Client && l.Kind == Request && l.Key == hint.Key && len(l.Versions) == 1 &&
 			slices.ContainsFunc(hint.Versions, func(v harness.Sibling) bool {
@@ -113,8 +110,8 @@ func putOf(before []Line, hint Line) time.Duration {
 	return hint.Time
 }
 
-// margin is added before and after the focus. It is longer than a put waits for its replicas.
-const margin = 2 * time.Second
+// focusMargin is added before and after the focus. It is longer than a put waits for its replicas.
+const focusMargin = 2 * time.Second
 
 // Shorten keeps at most linesMax lines. It prefers events, then messages about the key during the
 // focus, then others during the focus, then others about the key. If it removes lines, the first
@@ -123,8 +120,9 @@ func Shorten(lines []Line, f Focus, linesMax int) []Line {
 	if len(lines) <= linesMax {
 		return lines
 	}
+
 	rank := func(l Line) int {
-		inside := l.Ended >= f.Start-margin && l.Time <= f.Stop+margin
+		inside := l.Ended >= f.Start-focusMargin && l.Time <= f.Stop+focusMargin
 		quiet := l.What == Ping || l.What == Look
 		switch {
 		case l.Event != Message:
@@ -142,28 +140,29 @@ func Shorten(lines []Line, f Focus, linesMax int) []Line {
 		}
 		return 6
 	}
+
 	count := [7]int{}
 	for _, l := range lines {
 		count[rank(l)]++
 	}
+
 	room := linesMax - 1 // one line says how many were left out
 	kept := make([]Line, 0, linesMax)
 	for i, n := range count { // turn the counts into quotas, best rank first
 		count[i] = min(n, room)
 		room -= count[i]
 	}
+
 	for _, l := range lines {
 		if r := rank(l); count[r] > 0 {
 			count[r]--
 			kept = append(kept, l)
 		}
 	}
+
 	detail := fmt.Sprintf("%d of %d lines were left out", len(lines)-len(kept), len(lines))
 	if f.Why != "" {
 		detail += ": those kept are nearest to " + f.Why
 	}
-	return slices.Insert(kept, 0, Line{
-		Event: Left, Time: kept[0].Time, Ended: kept[0].Time,
-		Detail: detail,
-	})
+	return slices.Insert(kept, 0, Line{Event: Left, Time: kept[0].Time, Ended: kept[0].Time, Detail: detail})
 }

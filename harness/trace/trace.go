@@ -112,8 +112,7 @@ func Sort(lines []Line) {
 		return cmp.Or(
 			cmp.Compare(a.Time, b.Time), cmp.Compare(a.Ended, b.Ended),
 			strings.Compare(a.Event, b.Event), strings.Compare(string(a.Node), string(b.Node)),
-			strings.Compare(string(a.From), string(b.From)), strings.Compare(string(a.To),
-				string(b.To)),
+			strings.Compare(string(a.From), string(b.From)), strings.Compare(string(a.To), string(b.To)),
 			strings.Compare(a.Call, b.Call), strings.Compare(a.Kind, b.Kind),
 			strings.Compare(a.Fault, b.Fault), strings.Compare(a.Detail, b.Detail),
 		)
@@ -148,6 +147,7 @@ func Load(dir string) (lines []Line, err error) {
 		return nil, fmt.Errorf("open trace: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	dec := json.NewDecoder(bufio.NewReader(f))
 	for dec.More() {
 		var l Line

@@ -26,10 +26,7 @@ func TestWriteAndLoadRoundTrip(t *testing.T) {
 	dir := t.TempDir()
 	want := []Line{
 		{Event: Start, Node: "n1", Time: -ms, Ended: -ms},
-		{
-			Event: Cut, Fault: "f1", Links: []harness.Link{{From: "n1", To: "n2"}}, Time: ms,
-			Ended: ms,
-		},
+		{Event: Cut, Fault: "f1", Links: []harness.Link{{From: "n1", To: "n2"}}, Time: ms, Ended: ms},
 		{
 			Event: Message, Kind: Reply, What: Hint, Method: "ReplicaMerge", Key: "k<1>", For: "n3",
 			From: "n2", To: "n1", Time: 2 * ms, Ended: 900 * ms,
@@ -37,9 +34,11 @@ func TestWriteAndLoadRoundTrip(t *testing.T) {
 			Error:    "unavailable", Fate: Lost, Tries: 4, Call: "1f",
 		},
 	}
+
 	if err := Write(dir, want); err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := Load(dir)
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
@@ -47,8 +46,7 @@ func TestWriteAndLoadRoundTrip(t *testing.T) {
 	if got, err := Load(t.TempDir()); got != nil || err != nil {
 		t.Errorf("a folder without a trace: got %v, %v", got, err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, File), []byte("{\"event\":\"start\"}\n{\"event"),
-		0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, File), []byte("{\"event\":\"start\"}\n{\"event"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Load(dir); err == nil || !strings.Contains(err.Error(), "line 2") {
@@ -60,10 +58,10 @@ func TestSortIsDeterministic(t *testing.T) {
 	var want []Line
 	for i := range 40 {
 		at := time.Duration(i/4) * ms
-		l := message(Read, "k", harness.NodeID(rune('a'+i%2)), harness.NodeID(rune('c'+i/2%2)), at,
-			at+ms)
+		l := message(Read, "k", harness.NodeID(rune('a'+i%2)), harness.NodeID(rune('c'+i/2%2)), at, at+ms)
 		want = append(want, l)
 	}
+
 	Sort(want)
 	got := slices.Clone(want)
 	rnd := rand.New(rand.NewPCG(1, 2))
@@ -76,7 +74,7 @@ func TestSortIsDeterministic(t *testing.T) {
 	}
 }
 
-func TestTheFocusIsTheFirstAnomaly(t *testing.T) {
+func TestFocusIsTheFirstAnomaly(t *testing.T) {
 	h := []harness.Op{
 		{Index: 0, Time: 1 * ms, Process: 0, Kind: harness.Invoke, Key: "k"},
 		{Index: 1, Time: 2 * ms, Process: 0, Kind: harness.OK, Key: "k"},
@@ -85,6 +83,7 @@ func TestTheFocusIsTheFirstAnomaly(t *testing.T) {
 		{Index: 4, Time: 9 * ms, Process: 1, Kind: harness.OK, Key: "k"},
 		{Index: 5, Time: 99 * ms, Process: harness.FinalProcess, Kind: harness.Invoke, Key: "k"},
 	}
+
 	res := harness.Result{Findings: []harness.Finding{
 		{Verdict: harness.Valid, Anomalies: []harness.Anomaly{{Key: "other", Ops: []int{3}}}},
 		{Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{
@@ -92,6 +91,7 @@ func TestTheFocusIsTheFirstAnomaly(t *testing.T) {
 			Ops: []int{1, 2, 5},
 		}, {Key: "other", Ops: []int{3}}}},
 	}}
+
 	f, ok := FocusOf(res, h, nil)
 	if want := (Focus{Key: "k", Start: ms, Stop: 9 * ms, Why: "stale on key k"}); !ok || f != want {
 		t.Errorf("got %+v, %t, want %+v: from the first invocation to the last completion of clients", f, ok, want)
@@ -107,12 +107,14 @@ func TestWithoutAnomalyTheFocusIsAHintThatWasHandedOff(t *testing.T) {
 		l.For = owner
 		return l
 	}
+
 	with := func(l Line, writes ...string) Line {
 		for _, w := range writes {
 			l.Versions = append(l.Versions, harness.Sibling{Write: w})
 		}
 		return l
 	}
+
 	lines := []Line{
 		with(hint("never", "n3", "n4", 10*ms), "a"),
 		with(message(Client, "k", "c1", "n1", 18*ms, 19*ms), "b"),
@@ -123,10 +125,12 @@ func TestWithoutAnomalyTheFocusIsAHintThatWasHandedOff(t *testing.T) {
 		with(hint("long", "n3", "n4", 50*ms), "d"),
 		with(message(HandOff, "long", "n4", "n3", 90*ms, 91*ms), "d"),
 	}
+
 	f, ok := FocusOf(harness.Result{}, nil, lines)
 	if !ok || f.Key != "k" || f.Start != 18*ms || f.Stop != 41*ms {
 		t.Errorf("got %+v, %t, want k's, from the put to the hand-off", f, ok)
 	}
+
 	lines = lines[:6]
 	lines[5].Fate = Lost
 	if f, ok := FocusOf(harness.Result{}, nil, lines); ok {
@@ -143,16 +147,15 @@ func TestShortenKeepsLinesNearFocus(t *testing.T) {
 			message(Read, "k", "n1", "n3", at, at+ms),
 			message(Read, "other", "n1", "n3", at, at+ms))
 	}
-	lines = append(lines, Line{
-		Event: Kill, Node: "n1", Time: 20 * time.Second,
-		Ended: 20 * time.Second,
-	})
+
+	lines = append(lines, Line{Event: Kill, Node: "n1", Time: 20 * time.Second, Ended: 20 * time.Second})
 	f := Focus{Key: "k", Start: 5 * time.Second, Stop: 5 * time.Second, Why: "a stale read"}
 	got := Shorten(lines, f, 500)
-	if len(got) != 500 || got[0].Event != Left || !strings.Contains(got[0].Detail,
-		"2502 of 3001") || !strings.Contains(got[0].Detail, "a stale read") {
+	if len(got) != 500 || got[0].Event != Left || !strings.Contains(got[0].Detail, "2502 of 3001") ||
+		!strings.Contains(got[0].Detail, "a stale read") {
 		t.Fatalf("got %d lines, the first %+v", len(got), got[0])
 	}
+
 	near, kills := 0, 0
 	for i, l := range got[1:] {
 		if l.Key == "k" && l.Time >= 3*time.Second && l.Time <= 7*time.Second {
@@ -168,6 +171,7 @@ func TestShortenKeepsLinesNearFocus(t *testing.T) {
 			t.Fatalf("line %d is out of order", i)
 		}
 	}
+
 	if near != 401 || kills != 1 {
 		t.Errorf("got %d of 401 messages about the key in its time, %d of 1 events", near, kills)
 	}
