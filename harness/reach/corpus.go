@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	mutateEvery = 3  // every third seed is a mutation
-	youngest    = 16 // only this many of the newest seeds are mutated; they reach the rarest code
+	mutateEvery    = 3  // every third seed is a mutation
+	newestSeedsMax = 16 // only this many of the newest seeds are mutated; they reach the rarest code
 )
 
 // A Corpus holds the seeds that reached new code. The zero value is empty. It is safe for
 // concurrent use.
 type Corpus struct {
-	mu    sync.Mutex
-	seeds []uint64
-	given []uint64 // read from the corpus of an earlier search
+	mu     sync.Mutex
+	seeds  []uint64
+	loaded []uint64 // read from the corpus of an earlier search
 }
 
 var seedFlag = regexp.MustCompile(`--seed[ =]+(\S+)`)
@@ -46,7 +46,7 @@ func (c *Corpus) Read(r io.Reader) error {
 		if err != nil {
 			return fmt.Errorf("line %d: %.40q is not a seed", n, found[1])
 		}
-		c.given = append(c.given, seed)
+		c.loaded = append(c.loaded, seed)
 	}
 	return lines.Err()
 }
@@ -58,23 +58,22 @@ func (c *Corpus) Keep(seed uint64) {
 	c.seeds = append(c.seeds, seed)
 }
 
-func (c *Corpus) young() []uint64 {
+func (c *Corpus) newestSeeds() []uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.seeds[max(0, len(c.seeds)-youngest):]
+	return c.seeds[max(0, len(c.seeds)-newestSeedsMax):]
 }
 
 // Seeds yields count distinct seeds. The seeds loaded by Read come first. Then come consecutive
 // seeds starting at first, interleaved with mutations of the seeds kept so far.
-func (c *Corpus) Seeds(first uint64, count int, mutate func(uint64, *rand.Rand) uint64,
-) iter.Seq[uint64] {
+func (c *Corpus) Seeds(first uint64, count int, mutate func(uint64, *rand.Rand) uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		r, next, tried := rand.New(rand.NewPCG(first, 0)), first, map[uint64]bool{}
 		for i := 0; len(tried) < count; i++ {
 			seed := next
-			switch young := c.young(); {
-			case i < len(c.given):
-				seed = c.given[i]
+			switch young := c.newestSeeds(); {
+			case i < len(c.loaded):
+				seed = c.loaded[i]
 			case i%mutateEvery == 0 && len(young) > 0:
 				seed = mutate(young[r.IntN(len(young))], r)
 			default:

@@ -27,12 +27,13 @@ func TestLoadedCorpusSeedsComeFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := slices.Collect(c.Seeds(0, 4, nil)); !slices.Equal(got, []uint64{99, 1, 0, 2}) {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want [99 1 0 2]", got)
 	}
+
 	for _, wrong := range []string{"\nstore/a.go:1-2: never", "\n--seed -1", "\n--seeds 7"} {
 		err := c.Read(strings.NewReader(wrong))
 		if err == nil || !strings.HasPrefix(err.Error(), "line 2") {
-			t.Errorf("%q: %v", wrong, err)
+			t.Errorf("%q: got %v, want an error about line 2", wrong, err)
 		}
 	}
 }

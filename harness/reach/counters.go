@@ -19,13 +19,13 @@ func BuildFlags(main string) []string {
 	return []string{"-cover", "-covermode=atomic", "-coverpkg=./store/...," + main}
 }
 
-func folder(dir string, seed uint64) string {
+func seedDir(dir string, seed uint64) string {
 	return filepath.Join(dir, strconv.FormatUint(seed, 10))
 }
 
 // Save writes this process's coverage counters, as of the end of a seed, below dir.
 func Save(dir string, seed uint64) error {
-	dir = folder(dir, seed)
+	dir = seedDir(dir, seed)
 	if err := errors.Join(os.MkdirAll(dir, 0o700), coverage.WriteMetaDir(dir),
 		coverage.WriteCountersDir(dir)); err != nil {
 		return fmt.Errorf("save coverage: %w", err)
@@ -35,10 +35,10 @@ func Save(dir string, seed uint64) error {
 
 // Take reads and removes what [Save] wrote. It needs the go command.
 func Take(ctx context.Context, dir string, seed uint64) ([]*cover.Profile, error) {
-	dir = folder(dir, seed)
+	dir = seedDir(dir, seed)
 	text := filepath.Join(dir, "profile")
-	if output, err := exec.CommandContext(ctx, "go", "tool", "covdata", "textfmt", "-i", dir, "-o",
-		text).CombinedOutput(); err != nil {
+	if output, err := exec.CommandContext(ctx, "go", "tool",
+		"covdata", "textfmt", "-i", dir, "-o", text).CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("read coverage of seed %d: %w: %s", seed, err, output)
 	}
 	profiles, err := cover.ParseProfiles(text)
@@ -49,8 +49,7 @@ func Take(ctx context.Context, dir string, seed uint64) ([]*cover.Profile, error
 // a profile in dir.
 func UnitTests(ctx context.Context, root, dir string) ([]*cover.Profile, error) {
 	text := filepath.Join(dir, "tests")
-	cmd := exec.CommandContext(ctx, "go", "test", "-short", "-vet=off",
-		"-trimpath", "-gcflags=all=-dwarf=false",
+	cmd := exec.CommandContext(ctx, "go", "test", "-short", "-vet=off", "-trimpath", "-gcflags=all=-dwarf=false",
 		"-covermode=atomic", "-coverpkg=./store/...", "-coverprofile", text, "./store/...")
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if output, err := cmd.CombinedOutput(); err != nil {

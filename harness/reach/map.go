@@ -14,25 +14,25 @@ import (
 	"golang.org/x/tools/cover"
 )
 
-const module = "cartwheel/"
+const modulePrefix = "cartwheel/"
 
 // A Map records which seed first reached each of the store's statements. The zero value is empty.
 type Map struct {
-	blocks []block // by file and line
+	blocks []coverageBlock // by file and line
 	corpus bytes.Buffer
 }
 
-// A block is a basic block in a coverage profile.
-type block struct {
+// A coverageBlock is a basic block in a coverage profile.
+type coverageBlock struct {
 	cover.ProfileBlock
-	file  string
-	first uint64 // the first seed that reached it; valid if Count > 0
+	file      string
+	firstSeed uint64 // the first seed that reached it; valid if Count > 0
 }
 
-// ofStore returns a profile's file relative to the module root, and whether it is non-generated
-// code of the store.
-func ofStore(p *cover.Profile) (file string, is bool) {
-	file = strings.TrimPrefix(p.FileName, module)
+// storeSourceFile returns a profile's file relative to the module root, and whether it is
+// non-generated code of the store.
+func storeSourceFile(p *cover.Profile) (file string, ok bool) {
+	file = strings.TrimPrefix(p.FileName, modulePrefix)
 	return file, strings.HasPrefix(file, "store/") && !strings.HasSuffix(file, ".pb.go")
 }
 
@@ -41,22 +41,23 @@ func ofStore(p *cover.Profile) (file string, is bool) {
 func (m *Map) Add(seed uint64, command string, profiles []*cover.Profile) bool {
 	i, fresh := 0, 0
 	for _, p := range profiles {
-		file, counts := ofStore(p)
+		file, counts := storeSourceFile(p)
 		if !counts {
 			continue
 		}
 		for _, b := range p.Blocks {
 			ran := b.Count > 0
 			if b.Count = 0; i == len(m.blocks) {
-				m.blocks = append(m.blocks, block{ProfileBlock: b, file: file})
+				m.blocks = append(m.blocks, coverageBlock{ProfileBlock: b, file: file})
 			}
 			if known := &m.blocks[i]; ran && known.Count == 0 {
-				known.Count, known.first = 1, seed
+				known.Count, known.firstSeed = 1, seed
 				fresh += b.NumStmt
 			}
 			i++
 		}
 	}
+
 	if fresh > 0 {
 		fmt.Fprintf(&m.corpus, "%s # new statements: %d\n", command, fresh)
 	}
@@ -69,6 +70,7 @@ func (m *Map) Table() string {
 		name         string
 		reached, all int
 	}
+
 	var rows []*row
 	total, named := &row{name: "all"}, map[string]*row{}
 	for _, b := range m.blocks {
@@ -82,14 +84,16 @@ func (m *Map) Table() string {
 			r.all += b.NumStmt
 		}
 	}
-	share := func(r *row) int { return 100 * r.reached / max(r.all, 1) }
-	slices.SortStableFunc(rows, func(x, y *row) int { return share(x) - share(y) })
+
+	percentReached := func(r *row) int { return 100 * r.reached / max(r.all, 1) }
+	slices.SortStableFunc(rows, func(x, y *row) int { return percentReached(x) - percentReached(y) })
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, "PACKAGE\tSTATEMENTS\tREACHED") // a Builder never fails
 	for _, r := range append(rows, total) {
-		_, _ = fmt.Fprintf(w, "%s\t%d\t%d %%\n", r.name, r.all, share(r))
+		_, _ = fmt.Fprintf(w, "%s\t%d\t%d %%\n", r.name, r.all, percentReached(r))
 	}
+
 	_ = w.Flush()
 	return text.String()
 }
@@ -101,17 +105,19 @@ func (m *Map) Write(dir string) error {
 	var lines []byte
 	profile := []byte("mode: set\n")
 	for _, b := range m.blocks {
-		by := "never"
+		reachedBy := "never"
 		if b.Count > 0 {
-			by = fmt.Sprint("seed ", b.first)
+			reachedBy = fmt.Sprint("seed ", b.firstSeed)
 		}
-		lines = fmt.Appendf(lines, "%s:%d-%d: %s\n", b.file, b.StartLine, b.EndLine, by)
-		profile = fmt.Appendf(profile, "%s%s:%d.%d,%d.%d %d %d\n", module, b.file, b.StartLine,
-			b.StartCol, b.EndLine, b.EndCol, b.NumStmt, b.Count)
+		lines = fmt.Appendf(lines, "%s:%d-%d: %s\n", b.file, b.StartLine, b.EndLine, reachedBy)
+		profile = fmt.Appendf(profile, "%s%s:%d.%d,%d.%d %d %d\n",
+			modulePrefix, b.file, b.StartLine, b.StartCol, b.EndLine, b.EndCol, b.NumStmt, b.Count)
 	}
+
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("write coverage: %w", err)
 	}
+
 	return errors.Join(
 		os.WriteFile(filepath.Join(dir, "lines.txt"), lines, 0o644),
 		os.WriteFile(filepath.Join(dir, "corpus.txt"), m.corpus.Bytes(), 0o644),

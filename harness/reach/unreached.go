@@ -17,19 +17,19 @@ import (
 	"golang.org/x/tools/cover"
 )
 
-// ofPrograms is the reason for code that only the commands contain, and the simulation never
-// links.
-const ofPrograms = "is part of the commands, which run only in containers"
+// reasonOnlyInPrograms is the reason for code that only the commands contain, and the simulation
+// never links.
+const reasonOnlyInPrograms = "is part of the commands, which run only in containers"
 
-// reasons explain why a randomized search does not reach some code. Each pattern is matched
-// against "FILE FUNCTION: the block's source", and the first match wins.
-var reasons = []struct {
+// unreachedReasons explain why a randomized search does not reach some code. Each pattern is
+// matched against "FILE FUNCTION: the block's source", and the first match wins.
+var unreachedReasons = []struct {
 	pattern *regexp.Regexp
 	why     string
 }{
 	{
 		regexp.MustCompile(`^store/(cmd|build|machine|manual|metrics|spelling|credentials/certtest)/`),
-		ofPrograms,
+		reasonOnlyInPrograms,
 	},
 	{
 		regexp.MustCompile(`^store/(clock/followed|storage/(group|pace|release))\.go|^\S+ ` +
@@ -45,14 +45,11 @@ var reasons = []struct {
 		regexp.MustCompile(`^store/storage/(damage|halt|leaves|mend|quarantine|rot|tables|tree\w*)\.go`),
 		"needs a disk that fails at one specific point",
 	},
-	{
-		regexp.MustCompile(`(?s): .*\breturn\b.*(\berr\b|Err)`),
-		"returns an error that no run has caused there",
-	},
+	{regexp.MustCompile(`(?s): .*\breturn\b.*(\berr\b|Err)`), "returns an error that no run has caused there"},
 }
 
-func reason(text string) string {
-	for _, r := range reasons {
+func unreachedReason(text string) string {
+	for _, r := range unreachedReasons {
 		if r.pattern.MatchString(text) {
 			return r.why
 		}
@@ -63,31 +60,35 @@ func reason(text string) string {
 // Rest compares the search's coverage with that of the unit tests in the checkout at root. It
 // returns a summary, and a list of the blocks that only the tests reach, each with its reason.
 func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []byte, err error) {
-	type place struct {
+	type blockPosition struct {
 		file      string
 		line, col int
 	}
-	hunted := map[place]bool{}
+
+	hunted := map[blockPosition]bool{}
 	for _, b := range m.blocks {
-		hunted[place{b.file, b.StartLine, b.StartCol}] = b.Count > 0
+		hunted[blockPosition{b.file, b.StartLine, b.StartCol}] = b.Count > 0
 	}
+
 	all, both, left := 0, 0, map[string]int{}
 	for _, p := range tests {
-		file, counts := ofStore(p)
+		file, counts := storeSourceFile(p)
 		if !counts {
 			continue
 		}
-		describe, err := describer(root, file)
+
+		describe, err := newBlockFormatter(root, file)
 		if err != nil {
 			return "", nil, fmt.Errorf("compare with unit tests: %w", err)
 		}
+
 		for _, b := range p.Blocks {
 			if b.Count == 0 {
 				continue
 			}
 			all += b.NumStmt
-			why := reason(describe(b))
-			if why != ofPrograms && hunted[place{file, b.StartLine, b.StartCol}] {
+			why := unreachedReason(describe(b))
+			if why != reasonOnlyInPrograms && hunted[blockPosition{file, b.StartLine, b.StartCol}] {
 				both += b.NumStmt
 				continue
 			}
@@ -95,9 +96,10 @@ func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []
 			list = fmt.Appendf(list, "%s:%d-%d: %s\n", file, b.StartLine, b.EndLine, why)
 		}
 	}
+
 	lines := []string{fmt.Sprintf(
 		"unit tests reach %d statements, and the hunt %d of them: %d %%, or %d %% without the commands",
-		all, both, 100*both/max(all, 1), 100*both/max(all-left[ofPrograms], 1))}
+		all, both, 100*both/max(all, 1), 100*both/max(all-left[reasonOnlyInPrograms], 1))}
 	for _, why := range slices.SortedFunc(maps.Keys(left), func(a, b string) int {
 		return cmp.Or(left[b]-left[a], cmp.Compare(a, b))
 	}) {
@@ -106,12 +108,14 @@ func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []
 	return strings.Join(lines, "\n"), list, nil
 }
 
-// describer returns a function that formats a block of the file for matching against reasons.
-func describer(root, file string) (func(cover.ProfileBlock) string, error) {
+// newBlockFormatter returns a function that formats a block of the file for matching against
+// reasons.
+func newBlockFormatter(root, file string) (func(cover.ProfileBlock) string, error) {
 	text, err := os.ReadFile(filepath.Join(root, file))
 	if err != nil {
 		return nil, err
 	}
+
 	files, lines := token.NewFileSet(), bytes.SplitAfter(text, []byte("\n"))
 	parsed, err := parser.ParseFile(files, file, text, parser.SkipObjectResolution)
 	return func(b cover.ProfileBlock) string {
@@ -122,7 +126,6 @@ func describer(root, file string) (func(cover.ProfileBlock) string, error) {
 			}
 		}
 		end := min(b.EndLine, len(lines)) // the file may have been edited meanwhile
-		return fmt.Sprintf("%s %s: %s", file, function,
-			slices.Concat(lines[min(b.StartLine-1, end):end]...))
+		return fmt.Sprintf("%s %s: %s", file, function, slices.Concat(lines[min(b.StartLine-1, end):end]...))
 	}, err
 }
