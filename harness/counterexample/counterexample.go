@@ -18,17 +18,16 @@ const triesMax = 400
 //
 // The set is minimal unless ctx or the number of tries ended the search: without any one of its
 // operations, the anomaly would change or disappear. h must be valid, and is not changed.
-func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Finding,
-	a harness.Anomaly,
-) []int {
-	s := newSearch(h, a)
-	s.found = f.Counts
+func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Finding, a harness.Anomaly) []int {
+	m := newMinimizer(h, a)
+	m.found = f.Counts
 	shows := func(chosen []int) bool {
-		s.tries++
-		return s.reproduces(c.Check(ctx, s.history(chosen)))
+		m.tries++
+		return m.reproduces(c.Check(ctx, m.subHistory(chosen)))
 	}
+
 	var left []int
-	for _, first := range [][]int{s.proof, s.near, s.all} {
+	for _, first := range [][]int{m.evidence, m.sameKey, m.all} {
 		if len(first) > 0 && ctx.Err() == nil && shows(first) {
 			left = first
 			break
@@ -37,9 +36,10 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 	if left == nil {
 		return nil
 	}
+
 	for size := (len(left) + 1) / 2; size > 0 && len(left) > 1; {
 		smaller := false
-		for from := 0; from < len(left) && s.tries < triesMax && ctx.Err() == nil; {
+		for from := 0; from < len(left) && m.tries < triesMax && ctx.Err() == nil; {
 			rest := slices.Concat(left[:from], left[min(from+size, len(left)):])
 			if len(rest) > 0 && shows(rest) {
 				left, smaller = rest, true
@@ -47,7 +47,7 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 				from += size
 			}
 		}
-		if s.tries >= triesMax || ctx.Err() != nil {
+		if m.tries >= triesMax || ctx.Err() != nil {
 			break
 		}
 		if size == 1 && !smaller {
@@ -55,202 +55,213 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 		}
 		size = max(size/2, 1)
 	}
+
 	var out []int
-	for _, op := range s.history(left) {
-		if !s.frame(op) {
+	for _, op := range m.subHistory(left) {
+		if !m.isRunMarker(op) {
 			out = append(out, op.Index)
 		}
 	}
 	return out
 }
 
-// A value is a value or a context, together with its key.
-type value struct{ key, text string }
+// A keyedValue is a value or a context, together with its key.
+type keyedValue struct{ key, text string }
 
-// A search holds the history as pairs of invocation and completion.
-type search struct {
-	h       []harness.Op
-	anomaly harness.Anomaly
-	found   map[string]int // anomalies in the whole history, by kind
-	pairs   []history.Pair
-	at      map[int]int     // maps an operation's index to its pair
-	proof   []int           // pairs that the anomaly names
-	near    []int           // pairs on the anomaly's key
-	all     []int           // pairs of clients and of the final phase
-	opaque  []int           // pairs of writes that no response names, such as custom functions
-	wrote   map[value][]int // pairs that wrote a value
-	gave    map[value]int   // the first pair that received a context
-	tries   int
+// A minimizer holds the history as pairs of invocation and completion.
+type minimizer struct {
+	h              []harness.Op
+	anomaly        harness.Anomaly
+	found          map[string]int // anomalies in the whole history, by kind
+	pairs          []history.Pair
+	pairByOp       map[int]int          // maps an operation's index to its pair
+	evidence       []int                // pairs that the anomaly names
+	sameKey        []int                // pairs on the anomaly's key
+	all            []int                // pairs of clients and of the final phase
+	opaque         []int                // pairs of writes that no response names, such as custom functions
+	writersByValue map[keyedValue][]int // pairs that wrote a value
+	pairByContext  map[keyedValue]int   // the first pair that received a context
+	tries          int
 }
 
-func newSearch(h []harness.Op, a harness.Anomaly) *search {
-	s := &search{
-		h: h, anomaly: a, pairs: history.Pairs(h), at: make(map[int]int),
-		wrote: make(map[value][]int), gave: make(map[value]int),
+func newMinimizer(h []harness.Op, a harness.Anomaly) *minimizer {
+	m := &minimizer{
+		h: h, anomaly: a, pairs: history.Pairs(h), pairByOp: make(map[int]int),
+		writersByValue: make(map[keyedValue][]int), pairByContext: make(map[keyedValue]int),
 	}
-	for i, p := range s.pairs {
-		s.at[h[p.Invoke].Index] = i
+	for i, p := range m.pairs {
+		m.pairByOp[h[p.Invoke].Index] = i
 		if p.Completion >= 0 {
-			s.at[h[p.Completion].Index] = i
+			m.pairByOp[h[p.Completion].Index] = i
 		}
 	}
-	for i, p := range s.pairs {
+
+	for i, p := range m.pairs {
 		inv := h[p.Invoke]
-		if inv.Process == harness.NemesisProcess || s.frame(inv) {
+		if inv.Process == harness.NemesisProcess || m.isRunMarker(inv) {
 			continue
 		}
-		s.note(i)
-		s.all = append(s.all, i)
+		m.indexPair(i)
+		m.all = append(m.all, i)
 		lists := inv.Page != nil && strings.HasPrefix(a.Key, inv.Page.Prefix)
 		if inv.Key == a.Key || lists || slices.Contains(inv.Keys, a.Key) {
-			s.near = append(s.near, i)
+			m.sameKey = append(m.sameKey, i)
 		}
 	}
+
 	// Without any one of its adds, a counter that is also decremented would be wrong anyway.
-	adds := slices.DeleteFunc(slices.Clone(s.near), func(i int) bool {
-		return h[s.pairs[i].Invoke].F != harness.Add
+	adds := slices.DeleteFunc(slices.Clone(m.sameKey), func(i int) bool {
+		return h[m.pairs[i].Invoke].F != harness.Add
 	})
 	if slices.ContainsFunc(adds, func(i int) bool {
-		return strings.HasPrefix(h[s.pairs[i].Invoke].Element, "-")
+		return strings.HasPrefix(h[m.pairs[i].Invoke].Element, "-")
 	}) {
-		s.opaque = append(s.opaque, adds...)
+		m.opaque = append(m.opaque, adds...)
 	}
+
 	for _, index := range a.Ops {
-		if i, ok := s.at[index]; ok && slices.Contains(s.all, i) && !slices.Contains(s.proof, i) {
-			s.proof = append(s.proof, i)
+		if i, ok := m.pairByOp[index]; ok && slices.Contains(m.all, i) && !slices.Contains(m.evidence, i) {
+			m.evidence = append(m.evidence, i)
 		}
 	}
-	slices.Sort(s.proof)
-	return s
+
+	slices.Sort(m.evidence)
+	return m
 }
 
-// note records what a pair wrote and which context it received.
-func (s *search) note(i int) {
-	p := s.pairs[i]
-	inv := s.h[p.Invoke]
+// indexPair records what a pair wrote and which context it received.
+func (m *minimizer) indexPair(i int) {
+	p := m.pairs[i]
+	inv := m.h[p.Invoke]
 	written := inv.Value
 	switch {
 	case inv.IsOfElement():
 		written = inv.Element
 	case inv.F == harness.Delete:
-		written = tombstone(inv.Write)
+		written = tombstoneValue(inv.Write)
 	}
+
 	if inv.IsCustom() && inv.Changes() {
-		s.opaque = append(s.opaque, i)
+		m.opaque = append(m.opaque, i)
 	} else if inv.Changes() {
-		s.wrote[value{inv.Key, written}] = append(s.wrote[value{inv.Key, written}], i)
+		m.writersByValue[keyedValue{inv.Key, written}] = append(m.writersByValue[keyedValue{inv.Key, written}], i)
 	}
 	if p.Completion < 0 {
 		return
 	}
-	if token := string(s.h[p.Completion].Token); token != "" {
-		if _, known := s.gave[value{inv.Key, token}]; !known {
-			s.gave[value{inv.Key, token}] = i
+	if token := string(m.h[p.Completion].Token); token != "" {
+		if _, known := m.pairByContext[keyedValue{inv.Key, token}]; !known {
+			m.pairByContext[keyedValue{inv.Key, token}] = i
 		}
 	}
 }
 
-func tombstone(write string) string { return "\x00" + write }
+func tombstoneValue(write string) string { return "\x00" + write }
 
-// frame reports whether a line belongs to the end of the run, for example "settle". Such lines are
-// passed to the checker in every attempt, but are not part of the result.
-func (s *search) frame(op harness.Op) bool {
+// isRunMarker reports whether a line belongs to the end of the run, for example "settle". Such
+// lines are passed to the checker in every attempt, but are not part of the result.
+func (m *minimizer) isRunMarker(op harness.Op) bool {
 	return op.Process == harness.FinalProcess && op.F != harness.ReplicaRead &&
 		op.F != harness.Audit && op.F != harness.GetLocal
 }
 
 // reproduces reports whether the finding contains the anomaly, and no kind of anomaly that the
 // whole history lacks. A new kind would be an artifact of the removed operations.
-func (s *search) reproduces(f harness.Finding) bool {
+func (m *minimizer) reproduces(f harness.Finding) bool {
 	for kind, n := range f.Counts {
-		if n > 0 && s.found[kind] == 0 {
+		if n > 0 && m.found[kind] == 0 {
 			return false
 		}
 	}
-	return f.Verdict == harness.Invalid && slices.ContainsFunc(f.Anomalies,
-		func(b harness.Anomaly) bool {
-			a := s.anomaly
-			return a.Kind == b.Kind && a.Key == b.Key && a.Element == b.Element &&
-				(len(a.Ops) == 0 ||
-					slices.Contains(b.Ops, a.Ops[0]))
-		})
+	return f.Verdict == harness.Invalid && slices.ContainsFunc(f.Anomalies, func(b harness.Anomaly) bool {
+		a := m.anomaly
+		return a.Kind == b.Kind && a.Key == b.Key && a.Element == b.Element &&
+			(len(a.Ops) == 0 || slices.Contains(b.Ops, a.Ops[0]))
+	})
 }
 
-// history returns the chosen pairs, the pairs that explain them, and the frame.
-func (s *search) history(chosen []int) []harness.Op {
+// subHistory returns the chosen pairs, the pairs that explain them, and the frame.
+func (m *minimizer) subHistory(chosen []int) []harness.Op {
 	keep := make(map[int]bool, 2*len(chosen))
 	for open := slices.Clone(chosen); len(open) > 0; open = open[1:] {
 		if i := open[0]; !keep[i] {
 			keep[i] = true
-			open = append(open, s.shown(i)...)
+			open = append(open, m.writesSeenBy(i)...)
 		}
 	}
+
 	// Only the workload knows what a custom function wrote, so any such write may explain a later
 	// response.
 	end := -1
 	for i := range keep {
-		end = max(end, s.pairs[i].Completion)
+		end = max(end, m.pairs[i].Completion)
 	}
-	for _, w := range s.opaque {
-		if s.pairs[w].Invoke < end {
-			keep[w], end = true, max(end, s.pairs[w].Completion)
+
+	for _, w := range m.opaque {
+		if m.pairs[w].Invoke < end {
+			keep[w], end = true, max(end, m.pairs[w].Completion)
 		}
 	}
-	for i := range s.pairs {
+
+	for i := range m.pairs {
 		if !keep[i] {
 			continue
 		}
-		if inv := s.h[s.pairs[i].Invoke]; inv.IsWrite() {
-			if from, ok := s.gave[value{inv.Key, string(inv.Context)}]; ok && len(inv.Context) > 0 {
+		if inv := m.h[m.pairs[i].Invoke]; inv.IsWrite() {
+			if from, ok := m.pairByContext[keyedValue{inv.Key, string(inv.Context)}]; ok && len(inv.Context) > 0 {
 				keep[from] = true
 			}
 		}
 	}
+
 	var positions []int
-	for i, p := range s.pairs {
-		if keep[i] || s.frame(s.h[p.Invoke]) {
+	for i, p := range m.pairs {
+		if keep[i] || m.isRunMarker(m.h[p.Invoke]) {
 			positions = append(positions, p.Invoke)
 			if p.Completion >= 0 {
 				positions = append(positions, p.Completion)
 			}
 		}
 	}
+
 	slices.Sort(positions)
 	out := make([]harness.Op, 0, len(positions))
 	for _, p := range positions {
-		out = append(out, s.h[p])
+		out = append(out, m.h[p])
 	}
 	return out
 }
 
-// shown returns the writes of the values that a read returned. If several wrote the same value, it
-// picks the last one that began before the read ended.
-func (s *search) shown(i int) (out []int) {
-	p := s.pairs[i]
-	if s.h[p.Invoke].F == harness.CAS {
-		return s.compared(p)
+// writesSeenBy returns the writes of the values that a read returned. If several wrote the same
+// value, it picks the last one that began before the read ended.
+func (m *minimizer) writesSeenBy(i int) (out []int) {
+	p := m.pairs[i]
+	if m.h[p.Invoke].F == harness.CAS {
+		return m.writesExplainingCAS(p)
 	}
-	if p.Completion < 0 || s.h[p.Invoke].IsWrite() {
+	if p.Completion < 0 || m.h[p.Invoke].IsWrite() {
 		return nil
 	}
-	key := s.h[p.Invoke].Key
-	if w := s.last(value{key, tombstone("")}, p.Completion); w >= 0 &&
-		len(s.h[p.Completion].Siblings) == 0 {
+
+	key := m.h[p.Invoke].Key
+	if w := m.lastWriteBefore(keyedValue{key, tombstoneValue("")}, p.Completion); w >= 0 &&
+		len(m.h[p.Completion].Siblings) == 0 {
 		return []int{w} // a delete may explain why the read shows nothing
 	}
-	for _, sibling := range s.h[p.Completion].Siblings {
+
+	for _, sibling := range m.h[p.Completion].Siblings {
 		name := sibling.Value
 		if sibling.Tombstone {
-			name = tombstone(sibling.Write)
+			name = tombstoneValue(sibling.Write)
 		}
 		names := []string{name}
-		if len(s.wrote[value{key, name}]) == 0 { // a list of added elements
+		if len(m.writersByValue[keyedValue{key, name}]) == 0 { // a list of added elements
 			names = strings.FieldsFunc(name, func(r rune) bool {
 				return strings.ContainsRune("[]{}(),\" ", r)
 			})
 		}
 		for _, n := range names {
-			if w := s.last(value{key, n}, p.Completion); w >= 0 {
+			if w := m.lastWriteBefore(keyedValue{key, n}, p.Completion); w >= 0 {
 				out = append(out, w)
 			}
 		}
@@ -258,36 +269,37 @@ func (s *search) shown(i int) (out []int) {
 	return out
 }
 
-// compared returns the writes that explain the outcome of a compare-and-set: the write of the
-// expected value and, if the comparison failed, all writes that may have replaced it.
-func (s *search) compared(p history.Pair) (out []int) {
-	inv, end := s.h[p.Invoke], len(s.h)
-	if p.Completion >= 0 && s.h[p.Completion].Kind != harness.Info {
+// writesExplainingCAS returns the writes that explain the outcome of a compare-and-set: the write
+// of the expected value and, if the comparison failed, all writes that may have replaced it.
+func (m *minimizer) writesExplainingCAS(p history.Pair) (out []int) {
+	inv, end := m.h[p.Invoke], len(m.h)
+	if p.Completion >= 0 && m.h[p.Completion].Kind != harness.Info {
 		end = p.Completion
 	}
-	expected, since := s.last(value{inv.Key, inv.Element}, end), 0
+
+	expected, since := m.lastWriteBefore(keyedValue{inv.Key, inv.Element}, end), 0
 	if expected >= 0 {
-		out, since = []int{expected}, s.pairs[expected].Invoke
+		out, since = []int{expected}, m.pairs[expected].Invoke
 	}
-	if end == len(s.h) || s.h[end].Kind == harness.OK {
+	if end == len(m.h) || m.h[end].Kind == harness.OK {
 		return out
 	}
-	for _, w := range s.near {
-		q := s.pairs[w]
-		if s.h[q.Invoke].Changes() && q.Invoke < end && (q.Completion < 0 ||
-			s.h[q.Completion].Kind == harness.Info ||
-			s.h[q.Completion].Kind == harness.OK && q.Completion > since) {
+
+	for _, w := range m.sameKey {
+		q := m.pairs[w]
+		if m.h[q.Invoke].Changes() && q.Invoke < end && (q.Completion < 0 || m.h[q.Completion].Kind == harness.Info ||
+			m.h[q.Completion].Kind == harness.OK && q.Completion > since) {
 			out = append(out, w)
 		}
 	}
 	return out
 }
 
-// last returns the last write of a value that began before a position, or -1.
-func (s *search) last(v value, before int) int {
+// lastWriteBefore returns the last write of a value that began before a position, or -1.
+func (m *minimizer) lastWriteBefore(v keyedValue, before int) int {
 	last := -1
-	for _, w := range s.wrote[v] {
-		if s.pairs[w].Invoke < before {
+	for _, w := range m.writersByValue[v] {
+		if m.pairs[w].Invoke < before {
 			last = w
 		}
 	}
