@@ -22,6 +22,7 @@ func TestBench(t *testing.T) {
 	if err != nil {
 		t.Skip("make bench-client runs it")
 	}
+
 	python := bridgetest.Python(t)
 	program := func(source string) []string { return []string{bridgetest.Build(t, source)} }
 	script := []string{"../../docs/examples/client.py"}
@@ -36,18 +37,18 @@ func TestBench(t *testing.T) {
 		for _, clients := range []int{1, 10} {
 			_, address := bridgetest.Serve(t)
 			before := cpuTime(t)
-			times := load(t, b.o, bridge.Hello{Node: "n1", Address: address}, clients, duration)
+			times := runLoad(t, b.o, bridge.Hello{Node: "n1", Address: address}, clients, duration)
 			each := (cpuTime(t) - before) / time.Duration(len(times))
 			slices.Sort(times)
 			name := fmt.Sprintf("%s_%d", b.name, clients)
-			figure(name, float64(len(times))/duration.Seconds(), "op/s")
-			figure(name+"_p50", times[len(times)/2].Seconds()*1e3, "ms")
-			figure(name+"_cpu", each.Seconds()*1e6, "us/op")
+			printFigure(name, float64(len(times))/duration.Seconds(), "op/s")
+			printFigure(name+"_p50", times[len(times)/2].Seconds()*1e3, "ms")
+			printFigure(name+"_cpu", each.Seconds()*1e6, "us/op")
 		}
 	}
 }
 
-func figure(name string, value float64, unit string) {
+func printFigure(name string, value float64, unit string) {
 	fmt.Printf("figure %s %.3g %s\n", name, value, unit)
 }
 
@@ -65,18 +66,15 @@ func cpuTime(t *testing.T) (sum time.Duration) {
 	return sum
 }
 
-// load runs clients that alternate puts and gets for a duration, and returns the latencies.
-func load(
-	t *testing.T,
-	o bridge.Options,
-	h bridge.Hello,
-	clients int,
-	duration time.Duration,
+// runLoad runs clients that alternate puts and gets for a duration, and returns the latencies.
+func runLoad(
+	t *testing.T, o bridge.Options, h bridge.Hello, clients int, duration time.Duration,
 ) (all []time.Duration) {
 	t.Helper()
 	var mu sync.Mutex
 	var work sync.WaitGroup
 	defer work.Wait()
+
 	var opened []*bridge.Client
 	for range clients {
 		c, err := o.Open(t.Context(), h)
@@ -86,6 +84,7 @@ func load(
 		defer func() { _ = c.Close() }()
 		opened = append(opened, c)
 	}
+
 	end := time.Now().Add(duration)
 	for n, c := range opened {
 		work.Go(func() {
@@ -97,18 +96,20 @@ func load(
 					op.F, op.Value = harness.Put, "v"+strconv.Itoa(len(times))
 				}
 				if got := perform(t.Context(), c, op); got.Kind != harness.OK {
-					t.Errorf("%s: %s %s", op.F, got.Kind, got.Error)
+					t.Errorf("%s: got %s (%s), want ok", op.F, got.Kind, got.Error)
 					return
 				}
 				now := time.Now()
 				times = append(times, now.Sub(began))
 				began = now
 			}
+
 			mu.Lock()
 			defer mu.Unlock()
 			all = append(all, times...)
 		})
 	}
+
 	work.Wait()
 	return all
 }

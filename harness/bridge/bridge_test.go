@@ -28,8 +28,8 @@ var hello = bridge.Hello{
 	Nodes:   map[harness.NodeID]string{"n1": "127.0.0.1:1"},
 }
 
-// shell returns the options for a client that is a shell script.
-func shell(script string) bridge.Options {
+// shellClient returns the options for a client that is a shell script.
+func shellClient(script string) bridge.Options {
 	return bridge.Options{Command: []string{"sh", "-c", script}}
 }
 
@@ -51,7 +51,7 @@ var put = harness.Op{F: harness.Put, Key: "k", Value: "v"}
 
 // A timeout ends the process, so what is known of a program must outlast it.
 func TestOnlyAProgramThatHasNeverAnsweredIsToldToFlush(t *testing.T) {
-	o := shell(greet + `while read -r op; do case $op in *put*) echo '{"kind":"ok"}';; esac; done`)
+	o := shellClient(greet + `while read -r op; do case $op in *put*) echo '{"kind":"ok"}';; esac; done`)
 	o.Answered = new(atomic.Bool)
 	timeOut := func() string {
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
@@ -61,6 +61,7 @@ func TestOnlyAProgramThatHasNeverAnsweredIsToldToFlush(t *testing.T) {
 	if said := timeOut(); !strings.Contains(said, "flushed") || strings.Contains(said, "Python") {
 		t.Errorf("before its first answer: %s", said)
 	}
+
 	perform(t.Context(), open(t, o), put)
 	if said := timeOut(); strings.Contains(said, "flush") || !strings.Contains(said, "may hang") {
 		t.Errorf("after its first answer: %s", said)
@@ -85,26 +86,14 @@ func TestOutcomes(t *testing.T) {
 		},
 		{name: "Windows", first: `printf '\357\273\277{"kind":"ok"}\r\n'`, kind: harness.OK},
 		{name: "blank lines", first: `printf '\n\r\n  \n{"kind":"ok"}\n\n'`, kind: harness.OK},
-		{
-			name: "fail", first: `echo '{"kind":"fail","error":"full"}'`, kind: harness.Fail,
-			says: "full",
-		},
-		{
-			name: "fail without a reason", first: `echo '{"kind":"fail"}'`, kind: harness.Fail,
-			says: "no reason",
-		},
-		{
-			name: "info", first: `echo '{"kind":"info","error":"lost"}'`, kind: harness.Info,
-			says: "lost",
-		},
+		{name: "fail", first: `echo '{"kind":"fail","error":"full"}'`, kind: harness.Fail, says: "full"},
+		{name: "fail without a reason", first: `echo '{"kind":"fail"}'`, kind: harness.Fail, says: "no reason"},
+		{name: "info", first: `echo '{"kind":"info","error":"lost"}'`, kind: harness.Info, says: "lost"},
 		{
 			name: "get that fails", f: harness.Get, first: `echo '{"kind":"info","error":"lost"}'`,
 			kind: harness.Fail, says: "lost",
 		},
-		{
-			name: "another value", f: harness.CAS, first: `echo '{"kind":"fail"}'`,
-			kind: harness.Fail,
-		},
+		{name: "another value", f: harness.CAS, first: `echo '{"kind":"fail"}'`, kind: harness.Fail},
 		{
 			name: "swap refused", f: harness.CAS, first: `echo '{"kind":"fail","error":"full"}'`,
 			kind: harness.Fail, says: "full",
@@ -132,9 +121,8 @@ func TestOutcomes(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			mark := filepath.Join(t.TempDir(), "mark") // only the first process misbehaves
-			o := shell(
-				greet + `if mkdir "$MARK" 2>/dev/null; then read -r op; ` + c.first + `; fi` +
-					again,
+			o := shellClient(
+				greet + `if mkdir "$MARK" 2>/dev/null; then read -r op; ` + c.first + `; fi` + again,
 			)
 			o.Env = []string{"MARK=" + mark}
 			client := open(t, o)
@@ -142,15 +130,16 @@ func TestOutcomes(t *testing.T) {
 			if c.f != "" {
 				op.F = c.f
 			}
+
 			ctx := t.Context()
 			if strings.Contains(c.first, "sleep") {
 				short, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 				defer cancel()
 				ctx = short
 			}
+
 			got := perform(ctx, client, op)
-			if got.Kind != c.kind || !strings.Contains(got.Error, c.says) ||
-				c.says == "" && got.Error != "" {
+			if got.Kind != c.kind || !strings.Contains(got.Error, c.says) || c.says == "" && got.Error != "" {
 				t.Errorf("got %s %q, want %s with %q", got.Kind, got.Error, c.kind, c.says)
 			}
 			if got := perform(t.Context(), client, put); got.Kind != harness.OK {
@@ -171,22 +160,19 @@ func TestNoOperationIsSentAfterUnexpectedOutput(t *testing.T) {
 			"one answer too many", `echo '{"kind":"ok"}'; touch gone; read -r op && touch told`,
 			"answers each operation once",
 		},
-		{
-			"output closed", `exec >&-; touch gone; read -r op && touch told`,
-			"ended before it answered",
-		},
+		{"output closed", `exec >&-; touch gone; read -r op && touch told`, "ended before it answered"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			o := shell(greet + first + c.then)
+			o := shellClient(greet + first + c.then)
 			o.Dir = dir
 			client := open(t, o)
 			if got := perform(t.Context(), client, put); got.Kind != harness.OK {
-				t.Fatalf("got %s %q", got.Kind, got.Error)
+				t.Fatalf("got %s %q, want ok", got.Kind, got.Error)
 			}
 			touch(t, filepath.Join(dir, "go"))
-			await(t, filepath.Join(dir, "gone"))
+			awaitFile(t, filepath.Join(dir, "gone"))
 			got := perform(t.Context(), client, put)
 			if got.Kind != harness.Fail || !strings.Contains(got.Error, c.says) {
 				t.Errorf("got %s %q, want fail with %q", got.Kind, got.Error, c.says)
@@ -205,8 +191,8 @@ func touch(t *testing.T, path string) {
 	}
 }
 
-// await waits for a file that another process makes.
-func await(t *testing.T, path string) {
+// awaitFile waits for a file that another process makes.
+func awaitFile(t *testing.T, path string) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(time.Millisecond) {
 		if _, err := os.Stat(path); err == nil {
@@ -231,6 +217,7 @@ func TestCommandsThatCannotBeStarted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	touch(t, filepath.Join(dir, "plain.py"))
 	touch(t, filepath.Join(dir, "plain"))
 	for _, c := range []struct{ name, says string }{
@@ -284,8 +271,7 @@ func TestSplit(t *testing.T) {
 		{"  ", nil},
 	} {
 		got, err := bridge.Split(c.command)
-		if strings.Join(got, "\x00") != strings.Join(c.want, "\x00") ||
-			(err == nil) != (c.want != nil) {
+		if strings.Join(got, "\x00") != strings.Join(c.want, "\x00") || (err == nil) != (c.want != nil) {
 			t.Errorf("%q: got %q, %v, want %q", c.command, got, err, c.want)
 		}
 	}
@@ -294,10 +280,7 @@ func TestSplit(t *testing.T) {
 func TestGreetings(t *testing.T) {
 	for _, c := range []struct{ name, script, rule, says string }{
 		{"nothing", "cat >/dev/null", bridge.Greets, "no answer in"},
-		{
-			"end", "echo 'no route' >&2; exit 1", bridge.Greets,
-			"exit status 1; it had printed: no route",
-		},
+		{"end", "echo 'no route' >&2; exit 1", bridge.Greets, "exit status 1; it had printed: no route"},
 		{"words", "echo ready; cat >/dev/null", bridge.Prints, `printed "ready"`},
 		{
 			"another version", `echo '{"protocol":2,"can":["get"]}'; cat >/dev/null`, bridge.Speaks,
@@ -320,7 +303,7 @@ func TestGreetings(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			o := shell(c.script)
+			o := shellClient(c.script)
 			o.Greeting = 20 * time.Second
 			if c.name == "nothing" {
 				o.Greeting = 200 * time.Millisecond
@@ -333,7 +316,8 @@ func TestGreetings(t *testing.T) {
 			}
 		})
 	}
-	o := shell(
+
+	o := shellClient(
 		`read -r hello; test "$hello" = "$WANT" && ` +
 			`echo '{"protocol":1,"can":["get"],"contexts":true,"doubles":true,"collects":true,` +
 			`"decrements":true,"rewrites":true}'; cat >/dev/null`,
@@ -343,27 +327,29 @@ func TestGreetings(t *testing.T) {
 		`WANT={"protocol":1,"node":"n1","address":"127.0.0.1:1","nodes":{"n1":"127.0.0.1:1"},` +
 			`"settings":{"reads":"serializable","\u00e4":"\n"}}`,
 	}
+
 	if able, err := o.Ask(t.Context(), hello); err != nil || len(able.Can) != 1 || !able.Contexts ||
 		!able.Doubles || !able.Collects || !able.Decrements || !able.Rewrites {
-		t.Errorf("got %v, %v", able, err)
+		t.Errorf("got %v, %v; want one function and all abilities", able, err)
 	}
 }
 
 // Close kills a client that does not exit in time, together with its child processes.
-func TestAClientIsKilledWithItsChildren(t *testing.T) {
+func TestClientIsKilledWithItsChildren(t *testing.T) {
 	dir := t.TempDir()
-	o := shell(
-		greet +
-			`trap '' TERM INT HUP; sh -c 'echo $$ >child.new; mv child.new child; sleep 60' & ` +
+	o := shellClient(
+		greet + `trap '' TERM INT HUP; sh -c 'echo $$ >child.new; mv child.new child; sleep 60' & ` +
 			`wait; sleep 60`,
 	)
+
 	o.Dir = dir
 	client := open(t, o)
-	await(t, filepath.Join(dir, "child"))
+	awaitFile(t, filepath.Join(dir, "child"))
 	text, err := os.ReadFile(filepath.Join(dir, "child"))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var b *bridge.Broken
 	if err := client.Close(); !errors.As(err, &b) || b.Rule != bridge.Ends {
 		t.Errorf("got %v, want the rule %q", err, bridge.Ends)
@@ -371,8 +357,9 @@ func TestAClientIsKilledWithItsChildren(t *testing.T) {
 	if err := client.Close(); err != nil {
 		t.Errorf("closed twice: %v", err)
 	}
+
 	child := strings.TrimSpace(string(text))
-	for deadline := time.Now().Add(20 * time.Second); alive(child); time.Sleep(time.Millisecond) {
+	for deadline := time.Now().Add(20 * time.Second); isAlive(child); time.Sleep(time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatal("its child is still there")
 		}
@@ -382,8 +369,8 @@ func TestAClientIsKilledWithItsChildren(t *testing.T) {
 	}
 }
 
-// alive reports whether a process exists and is not a zombie.
-func alive(pid string) bool {
+// isAlive reports whether a process exists and is not a zombie.
+func isAlive(pid string) bool {
 	state, err := exec.Command("ps", "-o", "stat=", "-p", pid).Output()
 	var exit *exec.ExitError
 	return !errors.As(err, &exit) && !bytes.HasPrefix(bytes.TrimSpace(state), []byte("Z"))
@@ -405,7 +392,7 @@ func (w *strictWriter) Write(b []byte) (int, error) {
 
 func TestStandardErrorCannotControlTheTerminal(t *testing.T) {
 	var w strictWriter
-	o := shell(greet + `printf 'a\033[2J\rb ##[error]\n' >&2; cat >/dev/null`)
+	o := shellClient(greet + `printf 'a\033[2J\rb ##[error]\n' >&2; cat >/dev/null`)
 	o.Stderr = &w
 	c, err := o.Open(t.Context(), hello)
 	if err != nil {
@@ -413,7 +400,7 @@ func TestStandardErrorCannotControlTheTerminal(t *testing.T) {
 	}
 	_ = c.Close()
 	if got := w.text.String(); !strings.Contains(got, `a\u001b[2J\rb #\u0023[error]`) {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want control characters and CI commands escaped", got)
 	}
 }
 
@@ -423,7 +410,7 @@ func TestStandardErrorIsRateLimited(t *testing.T) {
 	var clients sync.WaitGroup
 	for range 4 {
 		clients.Go(func() {
-			o := shell(greet + `yes "one of many" | head -n 100000 >&2; cat >/dev/null`)
+			o := shellClient(greet + `yes "one of many" | head -n 100000 >&2; cat >/dev/null`)
 			o.Stderr, o.Farewell = &w, time.Minute // it must not be killed while it prints
 			c, err := o.Open(context.Background(), hello)
 			if err != nil {
@@ -433,16 +420,15 @@ func TestStandardErrorIsRateLimited(t *testing.T) {
 			_ = c.Close()
 		})
 	}
+
 	clients.Wait()
 	got := w.text.String()
-	for _, want := range []string{
-		"n1 ", ": one of many\n",
-		"lines left out: more than 16 KiB a second",
-	} {
+	for _, want := range []string{"n1 ", ": one of many\n", "lines left out: more than 16 KiB a second"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("want %q in what was printed", want)
 		}
 	}
+
 	// Each client has a burst of 64 KiB, then 16 KiB a second, and 1 KiB for its last lines.
 	most := 4 * int(65<<10+16<<10*time.Since(began).Seconds())
 	if len(got) < 4*63<<10 || len(got) > most {
@@ -458,17 +444,20 @@ func TestExamplesWork(t *testing.T) {
 		Dir:     "../../docs/examples",
 		Env:     []string{python},
 	}
+
 	c, err := o.Open(t.Context(), bridge.Hello{Node: "n1", Address: address})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
+
 	if got := perform(t.Context(), c, put); got.Kind != harness.OK {
-		t.Errorf("got %s %q", got.Kind, got.Error)
+		t.Errorf("got %s %q, want ok", got.Kind, got.Error)
 	}
+
 	got := perform(t.Context(), c, harness.Op{F: harness.Get, Key: "k"})
 	if got.Kind != harness.OK ||
 		harness.SiblingSet(got.Siblings) != harness.SiblingSet([]harness.Sibling{{Value: "v"}}) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want ok with the value v", got)
 	}
 }

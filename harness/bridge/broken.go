@@ -29,7 +29,7 @@ type Broken struct {
 // Unwrap returns [context.DeadlineExceeded] if an answer was late.
 func (b *Broken) Unwrap() error { return b.cause }
 
-func broken(rule, problem, remedy string) *Broken {
+func newViolation(rule, problem, remedy string) *Broken {
 	return &Broken{Rule: rule, Problem: problem, Remedy: remedy}
 }
 
@@ -50,8 +50,8 @@ type clientError struct {
 func (s clientError) Error() string  { return s.text }
 func (s clientError) Definite() bool { return s.fail }
 
-// quote quotes a client's output for an error message, shortened to 120 bytes.
-func quote(text string) string {
+// quoteOutput quotes a client's output for an error message, shortened to 120 bytes.
+func quoteOutput(text string) string {
 	const most = 120
 	if len(text) <= most {
 		return fmt.Sprintf("%q", text)

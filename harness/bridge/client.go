@@ -37,11 +37,7 @@ func (c *Client) Able() Able { return c.able }
 func (c *Client) Ended() bool { return c.process == nil }
 
 // Get reads a key.
-func (c *Client) Get(
-	ctx context.Context,
-	key string,
-	o harness.ReadOptions,
-) (harness.Reading, error) {
+func (c *Client) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
 	if o.Floor != "" {
 		return harness.Reading{}, harness.NotDone(errFloor)
 	}
@@ -50,20 +46,14 @@ func (c *Client) Get(
 
 // Put writes a value.
 func (c *Client) Put(
-	ctx context.Context,
-	key, value string,
-	token []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value, Context: token})
 }
 
 // Delete removes a key.
 func (c *Client) Delete(
-	ctx context.Context,
-	key string,
-	token []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
 }
@@ -72,41 +62,45 @@ func (c *Client) Delete(
 // program receives the operation but does not answer correctly, the outcome is indeterminate, and
 // the next operation starts a new process.
 func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
-	if err := c.ready(ctx, op); err != nil {
+	if err := c.prepareToSend(ctx, op); err != nil {
 		return harness.Reading{}, harness.NotDone(err)
 	}
-	request, err := line(requestOf(op))
+
+	request, err := encodeLine(newClientRequest(op))
 	if err != nil {
 		return harness.Reading{}, harness.NotDone(err)
 	}
+
 	began := time.Now()
-	text, err := c.process.ask(ctx, request)
+	text, err := c.process.sendOperation(ctx, request)
 	if trace := c.options.Trace; trace != nil {
 		trace(c.options.mask(string(request)), c.options.mask(text))
 	}
-	var a answer
+
+	var r clientResponse
 	if err == nil {
-		a, err = parseAnswer(text, c.options.mask)
+		r, err = parseResponse(text, c.options.mask)
 	}
 	if err == nil {
-		if wrong := a.fits(op); wrong != nil {
-			err = asViolation(wrong, c.options.mask(text), Words)
+		if violationErr := r.checkFieldsFor(op); violationErr != nil {
+			err = asViolation(violationErr, c.options.mask(text), Words)
 		}
 	}
 	if err == nil {
-		return a.reading, a.outcome(op.F)
+		return r.reading, r.asError(op.F)
 	}
-	explained := c.process.explain(err, Answers, time.Since(began))
-	c.process.end(0)
+
+	explainedErr := c.process.stopAndExplain(err, Answers, time.Since(began))
+	c.process.stop(0)
 	c.process = nil
 	if harness.Definite(err) {
-		explained = harness.NotDone(explained)
+		explainedErr = harness.NotDone(explainedErr)
 	}
-	return harness.Reading{}, explained
+	return harness.Reading{}, explainedErr
 }
 
-// ready starts the program if necessary, and checks that the operation can be sent.
-func (c *Client) ready(ctx context.Context, op harness.Op) error {
+// prepareToSend starts the program if necessary, and checks that the operation can be sent.
+func (c *Client) prepareToSend(ctx context.Context, op harness.Op) error {
 	switch {
 	case c.closed:
 		return errClosed
@@ -118,7 +112,8 @@ func (c *Client) ready(ctx context.Context, op harness.Op) error {
 	case c.process != nil:
 		return nil
 	}
-	p, _, err := c.options.greet(ctx, c.hello)
+
+	p, _, err := c.options.startAndGreet(ctx, c.hello)
 	c.process = p
 	return err
 }
@@ -129,10 +124,9 @@ func (c *Client) Close() error {
 	c.closed = true
 	p := c.process
 	c.process = nil
-	if p == nil || !p.end(p.farewell) {
+	if p == nil || !p.stop(p.farewell) {
 		return nil
 	}
-	return broken(Ends, fmt.Sprintf("the client was still running %v after the end of its input",
-		p.farewell),
+	return newViolation(Ends, fmt.Sprintf("the client was still running %v after the end of its input", p.farewell),
 		"leave the loop that reads operations when there is no further line")
 }

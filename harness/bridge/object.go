@@ -12,75 +12,79 @@ import (
 	"unicode/utf8"
 )
 
-// A mistake describes what is wrong with a line of output. Its text completes the sentence "the
+// A formatError describes what is wrong with a line of output. Its text completes the sentence "the
 // client printed LINE, which ...".
-type mistake struct {
-	what   string
-	remedy string // optional; replaces the rule's general advice
-	syntax bool   // the line is not JSON
+type formatError struct {
+	problem       string
+	remedy        string // optional; replaces the rule's general advice
+	isSyntaxError bool   // the line is not JSON
 }
 
-func (m *mistake) Error() string { return m.what }
+func (e *formatError) Error() string { return e.problem }
 
 const asBytes = `write such a value as {"bytes":"<base64>"} instead of {"value":...}`
 
-// An object is a parsed JSON object, such as a line of output or a sibling in it.
-type object map[string]json.RawMessage
+// A jsonObject is a parsed JSON object, such as a line of output or a sibling in it.
+type jsonObject map[string]json.RawMessage
 
-// objectOf parses an object that may have only the given fields. A null counts as a missing field.
-func objectOf(text []byte, names []string) (o object, err error) {
+// parseObject parses an object that may have only the given fields. A null counts as a missing
+// field.
+func parseObject(text []byte, names []string) (o jsonObject, err error) {
 	if !utf8.Valid(text) {
-		return nil, &mistake{what: "is not UTF-8", remedy: asBytes}
+		return nil, &formatError{problem: "is not UTF-8", remedy: asBytes}
 	}
+
 	err = json.Unmarshal(text, &o)
 	var syntax *json.SyntaxError
 	if errors.As(err, &syntax) {
-		m := &mistake{what: "is not JSON: " + syntax.Error(), syntax: true}
-		if strings.Contains(m.what, "after top-level value") {
-			m.remedy = "write one line per answer"
+		e := &formatError{problem: "is not JSON: " + syntax.Error(), isSyntaxError: true}
+		if strings.Contains(e.problem, "after top-level value") {
+			e.remedy = "write one line per answer"
 		}
-		return nil, m
+		return nil, e
 	}
 	if err != nil || o == nil {
-		return nil, &mistake{what: "is not an object: want {...}", syntax: true}
+		return nil, &formatError{problem: "is not an object: want {...}", isSyntaxError: true}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if !slices.Contains(names, name) {
-			return nil, &mistake{
-				what:   fmt.Sprintf("has an unknown field %q", name),
-				remedy: cmp.Or(fieldAdvice[name], "its fields are "+strings.Join(names, ", ")),
+			return nil, &formatError{
+				problem: fmt.Sprintf("has an unknown field %q", name),
+				remedy:  cmp.Or(fieldAdvice[name], "its fields are "+strings.Join(names, ", ")),
 			}
 		}
 	}
+
 	maps.DeleteFunc(o, func(_ string, raw json.RawMessage) bool { return string(raw) == "null" })
 	return o, nil
 }
 
-// read parses a field into to, if the field exists.
-func (o object) read(name, want string, to any) error {
+// readField parses a field into to, if the field exists.
+func (o jsonObject) readField(name, want string, to any) error {
 	raw, ok := o[name]
 	if !ok || json.Unmarshal(raw, to) == nil {
 		return nil
 	}
-	m := &mistake{what: fmt.Sprintf("does not have %s in %q", want, name)}
+	e := &formatError{problem: fmt.Sprintf("does not have %s in %q", want, name)}
 	if want == "text" {
-		m.remedy = `put text in quotes: "5", and a set or list as "{\"items\":[\"1\",\"2\"]}"`
+		e.remedy = `put text in quotes: "5", and a set or list as "{\"items\":[\"1\",\"2\"]}"`
 	}
-	return m
+	return e
 }
 
-// text is [object.read] for strings. It refuses half of a surrogate pair, which JSON can express
-// but text cannot contain. Programs write it when they treat binary data as text.
-func (o object) text(name string, to *string) error {
-	if err := o.read(name, "text", to); err != nil {
+// readString is [jsonObject.readField] for strings. It refuses half of a surrogate pair, which JSON
+// can express but text cannot contain. Programs write it when they treat binary data as text.
+func (o jsonObject) readString(name string, to *string) error {
+	if err := o.readField(name, "text", to); err != nil {
 		return err
 	}
 	raw := o[name]
 	if strings.ContainsRune(*to, utf8.RuneError) && !bytes.ContainsRune(raw, utf8.RuneError) &&
 		!bytes.Contains(bytes.ToLower(raw), []byte(`\ufffd`)) {
-		return &mistake{
-			what:   "has an unpaired surrogate, as from bytes that are not UTF-8",
-			remedy: asBytes,
+		return &formatError{
+			problem: "has an unpaired surrogate, as from bytes that are not UTF-8",
+			remedy:  asBytes,
 		}
 	}
 	return nil

@@ -62,46 +62,49 @@ func Functions() []string { return harness.Functions() }
 
 // Ask starts a client, reads its greeting and ends the client.
 func (o Options) Ask(ctx context.Context, h Hello) (Able, error) {
-	p, able, err := o.greet(ctx, h)
+	p, able, err := o.startAndGreet(ctx, h)
 	if err != nil {
 		return Able{}, err
 	}
-	p.end(p.farewell)
+	p.stop(p.farewell)
 	return able, nil
 }
 
 // Open starts a client and reads its greeting. It does not wait for the node to be up.
 func (o Options) Open(ctx context.Context, h Hello) (*Client, error) {
-	p, able, err := o.greet(ctx, h)
+	p, able, err := o.startAndGreet(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 	return &Client{options: o, hello: h, able: able, process: p}, nil
 }
 
-// greet starts a process and reads its greeting. All errors are definite, because no operation was
-// sent.
-func (o Options) greet(ctx context.Context, h Hello) (*process, Able, error) {
+// startAndGreet starts a process and reads its greeting. All errors are definite, because no
+// operation was sent.
+func (o Options) startAndGreet(ctx context.Context, h Hello) (*process, Able, error) {
 	limit := cmp.Or(o.Greeting, greetingDefault)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	hello, err := o.hello(h)
+
+	hello, err := o.encodeHello(h)
 	if err != nil {
 		return nil, Able{}, harness.NotDone(err)
 	}
-	p, err := o.start(h.Node)
+
+	p, err := o.startProcess(h.Node)
 	if err != nil {
 		return nil, Able{}, err
 	}
+
 	began := time.Now()
-	text, err := p.exchange(ctx, hello) // the process may have greeted already
+	text, err := p.exchangeLines(ctx, hello) // the process may have greeted already
 	var able Able
 	if err == nil {
 		able, err = parseGreeting(text, o.mask)
 	}
 	if err != nil {
-		p.end(0)
-		return nil, Able{}, harness.NotDone(p.explain(err, Greets, time.Since(began)))
+		p.stop(0)
+		return nil, Able{}, harness.NotDone(p.stopAndExplain(err, Greets, time.Since(began)))
 	}
 	return p, able, nil
 }
@@ -113,9 +116,9 @@ func (o Options) mask(text string) string {
 	return o.Mask(text)
 }
 
-// hello returns the first line for a client.
-func (o Options) hello(h Hello) ([]byte, error) {
-	return line(struct {
+// encodeHello returns the first line for a client.
+func (o Options) encodeHello(h Hello) ([]byte, error) {
+	return encodeLine(struct {
 		Protocol int                       `json:"protocol"`
 		Node     harness.NodeID            `json:"node"`
 		Address  string                    `json:"address"`

@@ -25,9 +25,9 @@ const stderrGrace = 100 * time.Millisecond
 type process struct {
 	cmd    *exec.Cmd
 	in     *os.File
-	out    *output
+	out    *stdoutReader
 	stderr *stderrReader
-	gone   chan struct{} // closed when the process has ended and its children were killed
+	exited chan struct{} // closed when the process has ended and its children were killed
 	tasks  sync.WaitGroup
 	once   sync.Once
 
@@ -43,13 +43,14 @@ var defaultEnv = []string{
 	"GOMAXPROCS=1",
 }
 
-// start starts the program in its own process group.
-func (o Options) start(node harness.NodeID) (*process, error) {
-	path, err := o.program()
+// startProcess starts the program in its own process group.
+func (o Options) startProcess(node harness.NodeID) (*process, error) {
+	path, err := o.findProgram()
 	if err != nil {
 		return nil, harness.NotDone(err)
 	}
-	p := &process{gone: make(chan struct{}), farewell: cmp.Or(o.Farewell, farewellDefault)}
+
+	p := &process{exited: make(chan struct{}), farewell: cmp.Or(o.Farewell, farewellDefault)}
 	p.answered = cmp.Or(o.Answered, new(atomic.Bool))
 	p.cmd = &exec.Cmd{
 		Path:        path,
@@ -57,6 +58,7 @@ func (o Options) start(node harness.NodeID) (*process, error) {
 		Dir:         o.Dir,
 		SysProcAttr: &syscall.SysProcAttr{Setpgid: true},
 	}
+
 	p.cmd.Env = append(append(slices.Clone(defaultEnv), os.Environ()...), o.Env...)
 	var pipes [3][2]*os.File
 	for i := range pipes {
@@ -65,28 +67,31 @@ func (o Options) start(node harness.NodeID) (*process, error) {
 			return nil, harness.NotDone(fmt.Errorf("start client %s: %w", o.Command[0], err))
 		}
 	}
+
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = pipes[0][0], pipes[1][1], pipes[2][1]
 	if err := p.cmd.Start(); err != nil {
 		closeAll(pipes[:]...)
 		if errors.Is(err, syscall.ENOEXEC) {
-			err = broken(Starts, o.Command[0]+" is not an executable for this machine",
+			err = newViolation(Starts, o.Command[0]+" is not an executable for this machine",
 				"build it for this operating system and CPU")
 		}
 		return nil, harness.NotDone(fmt.Errorf("start client %s: %w", o.Command[0], err))
 	}
+
 	closeAll([2]*os.File{pipes[0][0]}, [2]*os.File{pipes[1][1]}, [2]*os.File{pipes[2][1]})
-	p.in, p.out = pipes[0][1], newOutput(pipes[1][0], o.mask)
+	p.in, p.out = pipes[0][1], newStdoutReader(pipes[1][0], o.mask)
 	p.stderr = &stderrReader{
 		from:   pipes[2][0],
 		to:     o.Stderr,
 		mask:   o.mask,
 		prefix: fmt.Sprintf("%s %d: ", node, p.cmd.Process.Pid),
 	}
-	p.tasks.Go(p.stderr.read)
+
+	p.tasks.Go(p.stderr.readLoop)
 	p.tasks.Go(func() {
 		_ = p.cmd.Wait() // the result is in ProcessState
 		p.killGroup()    // kills children that are left
-		close(p.gone)
+		close(p.exited)
 	})
 	return p, nil
 }
@@ -101,92 +106,94 @@ func closeAll(pipes ...[2]*os.File) {
 	}
 }
 
-// errLate means that the context ended before an answer came.
-var errLate = errors.New("no answer in time")
+// errTimedOut means that the context ended before an answer came.
+var errTimedOut = errors.New("no answer in time")
 
-// errEnded means that the client has closed its output.
-var errEnded = errors.New("the client has ended")
+// errExited means that the client has closed its output.
+var errExited = errors.New("the client has ended")
 
-// ask sends an operation and returns the answer's line. A definite error means that the operation
-// was not sent. After an error the process cannot be used any more.
-func (p *process) ask(ctx context.Context, request []byte) (string, error) {
+// sendOperation sends an operation and returns the answer's line. A definite error means that the
+// operation was not sent. After an error the process cannot be used any more.
+func (p *process) sendOperation(ctx context.Context, request []byte) (string, error) {
 	if err := p.out.checkIdle(); err != nil {
 		return "", harness.NotDone(err)
 	}
-	text, err := p.exchange(ctx, request)
+	text, err := p.exchangeLines(ctx, request)
 	if err == nil {
 		p.answered.Store(true)
 	}
 	return text, err
 }
 
-// exchange writes a line and reads one.
-func (p *process) exchange(ctx context.Context, request []byte) (string, error) {
+// exchangeLines writes a line and reads one.
+func (p *process) exchangeLines(ctx context.Context, request []byte) (string, error) {
 	stop := context.AfterFunc(ctx, func() {
 		past := time.Unix(1, 0)
 		_, _ = p.in.SetDeadline(past), p.out.from.SetDeadline(past) // pipes have deadlines
 	})
+
 	_, err := p.in.Write(request)
 	text := ""
 	// EPIPE: the client may have printed why it ended
 	if err == nil || errors.Is(err, syscall.EPIPE) {
-		text, err = p.out.line()
+		text, err = p.out.readLine()
 	}
 	if !stop() {
-		return "", fmt.Errorf("%w: %w", errLate, ctx.Err())
+		return "", fmt.Errorf("%w: %w", errTimedOut, ctx.Err())
 	}
 	return text, err
 }
 
-// explain stops a process that timed out or exited, and returns an error that says what happened.
-// The rule is [Greets] or [Answers].
-func (p *process) explain(err error, rule string, after time.Duration) error {
+// stopAndExplain stops a process that timed out or exited, and returns an error that says what
+// happened. The rule is [Greets] or [Answers].
+func (p *process) stopAndExplain(err error, rule string, after time.Duration) error {
 	b := &Broken{Rule: rule, Remedy: answerAdvice, cause: err}
 	if rule == Greets {
 		b.Remedy = greetingAdvice
 	}
+
 	switch {
-	case errors.Is(err, errLate):
-		p.end(0)
+	case errors.Is(err, errTimedOut):
+		p.stop(0)
 		b.Problem = fmt.Sprintf("the client gave no answer in %v", after.Round(time.Millisecond))
-		if p.out.rest != "" {
-			b.Problem += fmt.Sprintf(", only %s without the end of its line", quote(p.out.rest))
+		if p.out.partialLine != "" {
+			b.Problem += fmt.Sprintf(", only %s without the end of its line", quoteOutput(p.out.partialLine))
 		} else if rule == Answers && p.answered.Load() {
 			b.Remedy = hangAdvice
 		}
-	case errors.Is(err, errEnded):
-		p.end(p.farewell)
+	case errors.Is(err, errExited):
+		p.stop(p.farewell)
 		b.Problem = fmt.Sprintf("the client ended before it answered, with %v", p.cmd.ProcessState)
 		if rule == Answers {
-			b.Rule, b.Remedy = Stays,
-				"handle the errors of the store, and keep reading until standard input ends"
+			b.Rule, b.Remedy = Stays, "handle the errors of the store, and keep reading until standard input ends"
 		}
 	default:
 		return err
 	}
+
 	if last := p.stderr.last; len(last) > 0 {
 		b.Problem += "; it had printed: " + strings.Join(last, " | ")
 	}
 	return b
 }
 
-// end closes the client's input, waits for the grace period and then kills the client and its
+// stop closes the client's input, waits for the grace period and then kills the client and its
 // children. It returns when all have ended, and reports whether the client had to be killed after
 // a grace period.
-func (p *process) end(grace time.Duration) (killed bool) {
+func (p *process) stop(grace time.Duration) (killed bool) {
 	p.once.Do(func() {
 		_ = p.in.Close() // nothing is buffered
 		if grace > 0 {
 			late := time.NewTimer(grace)
 			defer late.Stop()
 			select {
-			case <-p.gone:
+			case <-p.exited:
 			case <-late.C:
 				killed = true
 			}
 		}
 		p.killGroup()
-		<-p.gone
+		<-p.exited
 		_ = p.stderr.from.SetReadDeadline(time.Now().Add(stderrGrace)) // pipes have deadlines
 		p.tasks.Wait()
 		closeAll([2]*os.File{p.out.from, p.stderr.from})
@@ -197,7 +204,7 @@ func (p *process) end(grace time.Duration) (killed bool) {
 // killGroup kills the client and all processes that it started.
 func (p *process) killGroup() {
 	select {
-	case <-p.gone: // the process id may have been reused
+	case <-p.exited: // the process id may have been reused
 	default:
 		// an error means that no process is left
 		_ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL)

@@ -41,20 +41,21 @@ var interpreters = map[string]string{
 // Check returns nil if the command could be started, or an error that says what to do. It does not
 // start the command.
 func (o Options) Check() error {
-	_, err := o.program()
+	_, err := o.findProgram()
 	return err
 }
 
-// program returns the path of the program. It searches like a shell, but also finds a file in the
-// working directory without "./" if PATH has no such program.
-func (o Options) program() (string, error) {
+// findProgram returns the path of the program. It searches like a shell, but also finds a file in
+// the working directory without "./" if PATH has no such program.
+func (o Options) findProgram() (string, error) {
 	if len(o.Command) == 0 || o.Command[0] == "" {
-		return "", broken(
+		return "", newViolation(
 			Starts,
 			"there is no client command",
 			"name a program, such as ./client.py",
 		)
 	}
+
 	name := o.Command[0]
 	path := name
 	if !strings.Contains(name, "/") {
@@ -65,24 +66,24 @@ func (o Options) program() (string, error) {
 	if !filepath.IsAbs(path) {
 		path = filepath.Join(o.Dir, path)
 	}
+
 	path, err := filepath.Abs(path) // before the working directory changes
 	if err != nil {
 		return "", fmt.Errorf("find client program %s: %w", name, err)
 	}
-	if problem, remedy := examine(path, name); problem != "" {
-		return "", broken(Starts, name+" "+problem, remedy)
+	if problem, remedy := diagnoseProgram(path, name); problem != "" {
+		return "", newViolation(Starts, name+" "+problem, remedy)
 	}
 	return path, nil
 }
 
-// examine returns why a file cannot be started, and what to do.
-func examine(path, name string) (problem, remedy string) {
-	by, script := interpreters[filepath.Ext(name)]
+// diagnoseProgram returns why a file cannot be started, and what to do.
+func diagnoseProgram(path, name string) (problem, remedy string) {
+	interpreter, script := interpreters[filepath.Ext(name)]
 	info, err := os.Stat(path)
 	switch {
 	case err != nil && !strings.Contains(name, "/"):
-		return "is neither in PATH nor a file in the working directory",
-			"say where it is, such as ./" + name
+		return "is neither in PATH nor a file in the working directory", "say where it is, such as ./" + name
 	case err != nil:
 		return "does not exist", "put the file at " + path
 	case info.IsDir():
@@ -91,65 +92,66 @@ func examine(path, name string) (problem, remedy string) {
 		return "is not executable", fmt.Sprintf(
 			"run chmod +x %s, or give the command '%s %s'",
 			name,
-			by,
+			interpreter,
 			name,
 		)
 	case info.Mode()&0o111 == 0:
 		return "is not executable", "run chmod +x " + name
 	}
+
 	f, err := os.Open(path)
 	if err != nil {
 		return "", "" // a program may be executable but not readable
 	}
 	defer func() { _ = f.Close() }() // it was only read
+
 	head := make([]byte, 512)
 	n, err := io.ReadFull(f, head)
 	if n == 0 && errors.Is(err, io.EOF) {
 		return "is empty", "write a client, beginning with one of docs/examples"
 	}
-	return firstLine(head[:n], name, by)
+	return diagnoseShebang(head[:n], name, interpreter)
 }
 
-// firstLine returns why the kernel would not start a script with this beginning.
-func firstLine(head []byte, name, by string) (problem, remedy string) {
-	if rest, marked := bytes.CutPrefix(head, []byte(byteOrderMark)); marked &&
-		bytes.HasPrefix(rest, []byte("#!")) {
-		return "begins with a byte order mark, which no editor shows",
-			"save it as UTF-8 without one"
+// diagnoseShebang returns why the kernel would not start a script with this beginning.
+func diagnoseShebang(head []byte, name, interpreter string) (problem, remedy string) {
+	if rest, marked := bytes.CutPrefix(head, []byte(byteOrderMark)); marked && bytes.HasPrefix(rest, []byte("#!")) {
+		return "begins with a byte order mark, which no editor shows", "save it as UTF-8 without one"
 	}
+
 	line, _, _ := strings.Cut(string(head), "\n")
 	line, names := strings.CutPrefix(line, "#!")
 	if !names {
 		if bytes.IndexByte(head, 0) >= 0 {
 			return "", "" // a native program
 		}
-		by, _, _ = strings.Cut(by, " ")
-		if by == "" {
-			by = "sh"
+		interpreter, _, _ = strings.Cut(interpreter, " ")
+		if interpreter == "" {
+			interpreter = "sh"
 		}
-		return "names no interpreter", "begin it with the line #!/usr/bin/env " + by
+		return "names no interpreter", "begin it with the line #!/usr/bin/env " + interpreter
 	}
+
 	if strings.HasSuffix(line, "\r") {
 		return "has Windows line ends, and so names an interpreter that does not exist",
 			fmt.Sprintf(`save it with Unix line ends: sed -i 's/\r$//' %s`, name)
 	}
+
 	words := strings.Fields(line)
 	if len(words) == 0 {
-		return "has a first line that names no interpreter",
-			"write #!/usr/bin/env python3, or the script's interpreter"
+		return "has a first line that names no interpreter", "write #!/usr/bin/env python3, or the script's interpreter"
 	}
 	if _, err := os.Stat(words[0]); err != nil {
-		return "needs the interpreter " + words[0] + ", which does not exist",
-			"install it, or change the first line"
+		return "needs the interpreter " + words[0] + ", which does not exist", "install it, or change the first line"
 	}
+
 	if filepath.Base(words[0]) == "env" {
 		for _, w := range words[1:] {
 			if strings.HasPrefix(w, "-") || strings.Contains(w, "=") {
 				continue
 			}
 			if _, err := exec.LookPath(w); err != nil {
-				return "needs the interpreter " + w + ", which is not in PATH",
-					"install it, or change the first line"
+				return "needs the interpreter " + w + ", which is not in PATH", "install it, or change the first line"
 			}
 			break
 		}

@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness"
 )
 
-// A request is an operation in the form that clients read.
-type request struct {
+// A clientRequest is an operation in the form that clients read.
+type clientRequest struct {
 	F       string  `json:"f"`
 	Key     string  `json:"key"`
 	Value   *string `json:"value,omitempty"`
@@ -29,14 +29,15 @@ type request struct {
 	Args json.RawMessage `json:"args,omitempty"`
 }
 
-// requestOf converts an operation. Fields that the function needs are present even if they are
-// empty.
-func requestOf(op harness.Op) request {
-	r := request{F: op.F, Key: op.Key, Context: op.Context, Keys: op.Keys, Args: op.Args}
+// newClientRequest converts an operation. Fields that the function needs are present even if they
+// are empty.
+func newClientRequest(op harness.Op) clientRequest {
+	r := clientRequest{F: op.F, Key: op.Key, Context: op.Context, Keys: op.Keys, Args: op.Args}
 	r.TTL = op.TTL.Seconds()
 	if p := op.Page; p != nil {
 		r.Key, r.Limit, r.After = p.Prefix, p.Limit, &p.After
 	}
+
 	if f := op.Fields; f != nil {
 		r.Names = f.Names
 		r.Fields = f.Values
@@ -51,13 +52,14 @@ func requestOf(op harness.Op) request {
 	return r
 }
 
-// line encodes a value as a line of JSON. It uses only ASCII, so a client reads it correctly with
-// any encoding of standard input.
-func line(value any) ([]byte, error) {
+// encodeLine encodes a value as a line of JSON. It uses only ASCII, so a client reads it correctly
+// with any encoding of standard input.
+func encodeLine(value any) ([]byte, error) {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return nil, fmt.Errorf("write a line for the client: %w", err)
 	}
+
 	out := make([]byte, 0, len(text)+1)
 	for _, r := range string(text) {
 		if r < utf8.RuneSelf {

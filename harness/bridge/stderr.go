@@ -42,8 +42,8 @@ type stderrReader struct {
 // It is a channel because the write may wait for a disk.
 var stderrLock = make(chan struct{}, 1)
 
-// read reads until the output ends.
-func (p *stderrReader) read() {
+// readLoop reads until the output ends.
+func (p *stderrReader) readLoop() {
 	p.budget, p.at = printedBurst, time.Now()
 	in := bufio.NewReaderSize(p.from, 4*printedLine) // a secret may cross the limit of a line
 	for cut := false; ; {
@@ -51,7 +51,7 @@ func (p *stderrReader) read() {
 		if !cut {
 			line := p.mask(string(text))
 			line = strings.TrimSpace(line[:min(len(line), printedLine)])
-			p.line(plaintext.Lines(strings.ToValidUTF8(line, "\uFFFD")))
+			p.handleLine(plaintext.Lines(strings.ToValidUTF8(line, "\uFFFD")))
 		}
 		cut = errors.Is(err, bufio.ErrBufferFull)
 		if err != nil && !cut {
@@ -61,13 +61,14 @@ func (p *stderrReader) read() {
 	}
 }
 
-func (p *stderrReader) line(text string) {
+func (p *stderrReader) handleLine(text string) {
 	if text == "" {
 		return
 	}
 	if len(p.last) == lastLines {
 		p.last = append(p.last[:0], p.last[1:]...)
 	}
+
 	p.last = append(p.last, strings.ToValidUTF8(text[:min(len(text), lastLineMax)], ""))
 	now := time.Now()
 	p.budget = min(printedBurst, p.budget+now.Sub(p.at).Seconds()*printedRate)

@@ -51,18 +51,22 @@ const (
 func (o Options) Workload(ctx context.Context, h WorkloadHello) (*Workload, error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(o.Greeting, greetingDefault))
 	defer cancel()
-	p, err := o.start("workload")
+
+	p, err := o.startProcess("workload")
 	if err != nil {
 		return nil, err
 	}
+
 	w := &Workload{process: p}
 	if h.Nodes == nil {
 		h.Nodes = []harness.NodeID{}
 	}
+
 	hello := struct {
 		Protocol int `json:"protocol"`
 		WorkloadHello
 	}{Version, h}
+
 	err = w.call(ctx, Greets, hello, greetingExample, func(text []byte) (err error) {
 		w.WorkloadGreeting, err = parseWorkloadGreeting(text)
 		return err
@@ -75,8 +79,8 @@ func (o Options) Workload(ctx context.Context, h WorkloadHello) (*Workload, erro
 
 // Generate asks the program for the next operation of a client process. completed lists the
 // operations that completed since the last call. The caller sets the time of the result.
-func (w *Workload) Generate(ctx context.Context, process int, at time.Duration,
-	completed []harness.Op,
+func (w *Workload) Generate(
+	ctx context.Context, process int, at time.Duration, completed []harness.Op,
 ) (d harness.Draw, err error) {
 	request := struct {
 		Do        string        `json:"do"`
@@ -112,64 +116,64 @@ func (w *Workload) Close() error {
 	if p == nil {
 		return nil
 	}
+
 	_ = p.in.Close() // nothing is buffered
 	_ = p.out.from.SetReadDeadline(time.Now().Add(p.farewell))
-	text, err := p.out.line()
+	text, err := p.out.readLine()
 	if err == nil || errors.As(err, new(*Broken)) {
-		return w.failed("printed more lines than it was asked for, such as " +
-			quote(p.out.mask(text)))
+		return w.stopWithError("printed more lines than it was asked for, such as " + quoteOutput(p.out.mask(text)))
 	}
-	if killed := p.end(p.farewell); !killed && !p.cmd.ProcessState.Success() {
-		return w.failed(fmt.Sprintf("ended with %v", p.cmd.ProcessState))
+	if killed := p.stop(p.farewell); !killed && !p.cmd.ProcessState.Success() {
+		return w.stopWithError(fmt.Sprintf("ended with %v", p.cmd.ProcessState))
 	}
+
 	w.process = nil
 	return nil
 }
 
 // call sends one line and parses the answer. After an error the process has ended.
-func (w *Workload) call(ctx context.Context, rule string, request any, example string,
-	parse func([]byte) error,
-) error {
-	data, err := line(request)
+func (w *Workload) call(ctx context.Context, rule string, request any, example string, parse func([]byte) error) error {
+	data, err := encodeLine(request)
 	if err != nil {
-		return w.failed("was not asked: " + err.Error())
+		return w.stopWithError("was not asked: " + err.Error())
 	}
-	send := w.process.ask
+
+	send := w.process.sendOperation
 	if rule == Greets { // it may have greeted already
-		send = w.process.exchange
+		send = w.process.exchangeLines
 	}
+
 	began := time.Now()
 	text, err := send(ctx, data)
 	if err == nil {
 		err = parse([]byte(text))
 	}
-	var m *mistake
+
+	var e *formatError
 	var b *Broken
 	switch {
 	case err == nil:
 		return nil
-	case errors.As(err, &m):
-		return w.failed(fmt.Sprintf("printed %s, which %s (write a line such as %s, and log to "+
-			"standard error)", quote(w.process.out.mask(text)), m.what, example))
-	case errors.Is(err, errLate):
-		return w.failed(fmt.Sprintf("gave no answer in %v",
-			time.Since(began).Round(time.Second/10)))
-	case errors.Is(err, errEnded):
-		w.process.end(w.process.farewell)
-		return w.failed(fmt.Sprintf("ended before it answered, with %v",
-			w.process.cmd.ProcessState))
+	case errors.As(err, &e):
+		return w.stopWithError(fmt.Sprintf("printed %s, which %s (write a line such as %s, and log to "+
+			"standard error)", quoteOutput(w.process.out.mask(text)), e.problem, example))
+	case errors.Is(err, errTimedOut):
+		return w.stopWithError(fmt.Sprintf("gave no answer in %v", time.Since(began).Round(time.Second/10)))
+	case errors.Is(err, errExited):
+		w.process.stop(w.process.farewell)
+		return w.stopWithError(fmt.Sprintf("ended before it answered, with %v", w.process.cmd.ProcessState))
 	case errors.As(err, &b):
-		return w.failed(strings.TrimPrefix(b.Problem, "the client ") + " (log to standard error)")
+		return w.stopWithError(strings.TrimPrefix(b.Problem, "the client ") + " (log to standard error)")
 	}
-	return w.failed("could not be asked: " + err.Error())
+	return w.stopWithError("could not be asked: " + err.Error())
 }
 
-// failed stops the process, and returns an error that describes the failure and quotes the end of
-// its standard error.
-func (w *Workload) failed(what string) error {
+// stopWithError stops the process, and returns an error that describes the failure and quotes the
+// end of its standard error.
+func (w *Workload) stopWithError(what string) error {
 	p := w.process
 	w.process = nil
-	p.end(0)
+	p.stop(0)
 	if last := p.stderr.last; len(last) > 0 {
 		what += ", and its standard error ends with: " + strings.Join(last, " | ")
 	}
@@ -177,26 +181,27 @@ func (w *Workload) failed(what string) error {
 }
 
 func parseWorkloadGreeting(text []byte) (g WorkloadGreeting, err error) {
-	o, err := objectOf(text, []string{"protocol", "name", "guarantee", "needs", "rate", "final"})
-	err = cmp.Or(err, o.text("name", &g.Name), o.text("guarantee", &g.Guarantee),
-		o.read("needs", "a list of functions", &g.Needs), o.read("rate", "a number", &g.Rate))
+	o, err := parseObject(text, []string{"protocol", "name", "guarantee", "needs", "rate", "final"})
+	err = cmp.Or(err, o.readString("name", &g.Name), o.readString("guarantee", &g.Guarantee),
+		o.readField("needs", "a list of functions", &g.Needs), o.readField("rate", "a number", &g.Rate))
 	switch {
 	case err != nil:
 		return g, err
 	case string(o["protocol"]) != fmt.Sprint(Version):
-		return g, &mistake{what: `lacks "protocol":1`}
+		return g, &formatError{problem: `lacks "protocol":1`}
 	case len(g.Needs) == 0:
-		return g, &mistake{what: `lists no function in "needs"`}
-	case slices.ContainsFunc(g.Needs, reserved):
-		return g, &mistake{what: "needs a function whose name is empty or reserved"}
+		return g, &formatError{problem: `lists no function in "needs"`}
+	case slices.ContainsFunc(g.Needs, isReservedFunction):
+		return g, &formatError{problem: "needs a function whose name is empty or reserved"}
 	case g.Rate < 0:
-		return g, &mistake{what: `has a negative "rate"`}
+		return g, &formatError{problem: `has a negative "rate"`}
 	case o["final"] == nil:
 		return g, nil
 	}
+
 	final, err := parseOperation(o["final"], g.Needs)
 	if err == nil && final.Key != "" {
-		err = &mistake{what: `has a "final" with a "key"`}
+		err = &formatError{problem: `has a "final" with a "key"`}
 	}
 	g.Final = &final
 	return g, err
@@ -204,7 +209,7 @@ func parseWorkloadGreeting(text []byte) (g WorkloadGreeting, err error) {
 
 // parseDraw reads an operation, {"wait":true} or {"done":true}.
 func parseDraw(text []byte, functions []string) (d harness.Draw, err error) {
-	switch o, _ := objectOf(text, []string{"wait", "done"}); { // otherwise it is an operation
+	switch o, _ := parseObject(text, []string{"wait", "done"}); { // otherwise it is an operation
 	case len(o) == 1 && string(o["wait"]) == "true":
 		d.State = harness.Pending
 	case len(o) == 1 && string(o["done"]) == "true":
@@ -218,35 +223,33 @@ func parseDraw(text []byte, functions []string) (d harness.Draw, err error) {
 
 // parseOperation reads an operation with one of the given functions.
 func parseOperation(text []byte, functions []string) (op harness.Op, err error) {
-	o, err := objectOf(text, []string{
-		"f", "key", "keys", "args", "read_only", "value", "element", "context",
-	})
-	err = cmp.Or(err, o.text("f", &op.F), o.text("key", &op.Key),
-		o.read("keys", "a list of texts", &op.Keys), o.text("value", &op.Value),
-		o.text("element", &op.Element), o.bytes("context", &op.Context),
-		o.read("read_only", "true or false", &op.ReadOnly))
+	o, err := parseObject(text, []string{"f", "key", "keys", "args", "read_only", "value", "element", "context"})
+	err = cmp.Or(err, o.readString("f", &op.F), o.readString("key", &op.Key), o.readField("keys",
+		"a list of texts", &op.Keys), o.readString("value", &op.Value), o.readString("element", &op.Element),
+		o.readBase64("context", &op.Context), o.readField("read_only", "true or false", &op.ReadOnly))
 	op.Args = o["args"]
 	if err == nil && !slices.Contains(functions, op.F) {
-		err = &mistake{what: `has no "f" that the greeting lists in "needs"`}
+		err = &formatError{problem: `has no "f" that the greeting lists in "needs"`}
 	}
 	return op, err
 }
 
 func parseVerdict(text []byte) (f harness.Finding, err error) {
-	o, err := objectOf(text, []string{"verdict", "summary", "anomalies"})
+	o, err := parseObject(text, []string{"verdict", "summary", "anomalies"})
 	var anomalies []json.RawMessage
-	err = cmp.Or(err, o.text("verdict", (*string)(&f.Verdict)), o.text("summary", &f.Summary),
-		o.read("anomalies", "a list", &anomalies))
+	err = cmp.Or(err, o.readString("verdict", (*string)(&f.Verdict)), o.readString("summary", &f.Summary),
+		o.readField("anomalies", "a list", &anomalies))
 	verdicts := []harness.Verdict{harness.Valid, harness.Invalid, harness.Unknown}
 	if err == nil && !slices.Contains(verdicts, f.Verdict) {
-		err = &mistake{what: `has no "verdict" that is "valid", "invalid" or "unknown"`}
+		err = &formatError{problem: `has no "verdict" that is "valid", "invalid" or "unknown"`}
 	}
+
 	for _, raw := range anomalies {
 		var a harness.Anomaly
 		var story string
-		o, bad := objectOf(raw, []string{"kind", "story", "ops", "key"})
-		err = cmp.Or(err, bad, o.text("kind", &a.Kind), o.text("story", &story),
-			o.text("key", &a.Key), o.read("ops", "a list of indices", &a.Ops))
+		o, parseErr := parseObject(raw, []string{"kind", "story", "ops", "key"})
+		err = cmp.Or(err, parseErr, o.readString("kind", &a.Kind), o.readString("story", &story),
+			o.readString("key", &a.Key), o.readField("ops", "a list of indices", &a.Ops))
 		if story = strings.TrimSpace(story); story != "" {
 			a.Story = strings.Split(story, "\n")
 		}

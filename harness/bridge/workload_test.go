@@ -46,19 +46,19 @@ func TestMalformedWorkloadOutputIsRejected(t *testing.T) {
 func TestGeneratedOperationsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.String()
-		args, _ := line(rapid.MapOf(text, rapid.SliceOf(rapid.Int())).Draw(t, "args"))
+		args, _ := encodeLine(rapid.MapOf(text, rapid.SliceOf(rapid.Int())).Draw(t, "args"))
 		want := harness.Op{
 			F: "a", Key: text.Draw(t, "key"), Keys: rapid.SliceOfN(text, 1, 3).Draw(t, "keys"),
 			Value: text.Draw(t, "value"), ReadOnly: rapid.Bool().Draw(t, "read only"),
 			Args: args[:len(args)-1],
 		}
-		written, _ := line(map[string]any{
+		written, _ := encodeLine(map[string]any{
 			"f": want.F, "key": want.Key, "keys": want.Keys, "value": want.Value,
 			"read_only": want.ReadOnly, "args": want.Args, "context": nil,
 		})
 		want.Context = []byte{}
 		if got, err := parseOperation(written, []string{"a"}); !reflect.DeepEqual(got, want) {
-			t.Fatalf("%s: got %+v, %v", written, got, err)
+			t.Fatalf("%s: got %+v, %v; want %+v", written, got, err, want)
 		}
 	})
 }
@@ -68,12 +68,10 @@ func FuzzLinesOfWorkloads(f *testing.F) {
 		f.Add([]byte(text))
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if g, err := parseWorkloadGreeting(text); err == nil && g.Final != nil &&
-			!slices.Contains(g.Needs, g.Final.F) {
+		if g, err := parseWorkloadGreeting(text); err == nil && g.Final != nil && !slices.Contains(g.Needs, g.Final.F) {
 			t.Errorf("the final read %q is not among %q", g.Final.F, g.Needs)
 		}
-		if d, err := parseDraw(text, []string{"enqueue"}); err == nil && d.Op.Args != nil &&
-			!json.Valid(d.Op.Args) {
+		if d, err := parseDraw(text, []string{"enqueue"}); err == nil && d.Op.Args != nil && !json.Valid(d.Op.Args) {
 			t.Errorf("the arguments %q are not JSON", d.Op.Args)
 		}
 		if got, err := parseVerdict(text); err == nil && harness.Worst(got.Verdict) != got.Verdict {

@@ -16,54 +16,56 @@ const LineMax = 16 << 20
 
 const byteOrderMark = "\uFEFF"
 
-// An output reads what a client prints to standard output.
-type output struct {
-	from *os.File
-	in   *bufio.Reader
-	mask func(string) string
-	rest string // the beginning of a line that was not finished
+// A stdoutReader reads what a client prints to standard output.
+type stdoutReader struct {
+	from        *os.File
+	in          *bufio.Reader
+	mask        func(string) string
+	partialLine string // the beginning of a line that was not finished
 }
 
-func newOutput(from *os.File, mask func(string) string) *output {
-	return &output{from: from, in: bufio.NewReaderSize(from, 32<<10), mask: mask}
+func newStdoutReader(from *os.File, mask func(string) string) *stdoutReader {
+	return &stdoutReader{from: from, in: bufio.NewReaderSize(from, 32<<10), mask: mask}
 }
 
-// line returns the next line that is not blank. Further output after it is an error, because one
-// cannot know which line is the answer.
-func (o *output) line() (string, error) {
+// readLine returns the next line that is not blank. Further output after it is an error, because
+// one cannot know which line is the answer.
+func (r *stdoutReader) readLine() (string, error) {
 	for {
-		part, err := o.in.ReadSlice('\n')
+		part, err := r.in.ReadSlice('\n')
 		if errors.Is(err, bufio.ErrBufferFull) {
-			part, err = o.readLongLine(part)
+			part, err = r.readLongLine(part)
 		}
+
 		text := strings.TrimSpace(strings.TrimPrefix(string(part), byteOrderMark))
 		switch {
 		case errors.Is(err, io.EOF) && text == "":
-			return "", errEnded
+			return "", errExited
 		case err != nil && !errors.Is(err, io.EOF):
-			o.rest = o.mask(text)
+			r.partialLine = r.mask(text)
 			return "", err
 		case text == "":
 			continue
 		}
-		if extra, _ := o.in.Peek(o.in.Buffered()); len(bytes.TrimSpace(extra)) > 0 {
-			return "", extraOutput(o.mask(text))
+
+		if extra, _ := r.in.Peek(r.in.Buffered()); len(bytes.TrimSpace(extra)) > 0 {
+			return "", extraOutputError(r.mask(text))
 		}
 		return text, nil
 	}
 }
 
 // readLongLine reads the rest of a line that is longer than the buffer.
-func (o *output) readLongLine(part []byte) ([]byte, error) {
+func (r *stdoutReader) readLongLine(part []byte) ([]byte, error) {
 	whole := bytes.Clone(part)
 	for {
-		part, err := o.in.ReadSlice('\n')
+		part, err := r.in.ReadSlice('\n')
 		whole = append(whole, part...)
 		if !errors.Is(err, bufio.ErrBufferFull) {
 			return whole, err
 		}
 		if len(whole) > LineMax {
-			return nil, broken(
+			return nil, newViolation(
 				Prints,
 				fmt.Sprintf("the client printed a line longer than %d MiB", LineMax>>20),
 				printAdvice,
@@ -74,11 +76,12 @@ func (o *output) readLongLine(part []byte) ([]byte, error) {
 
 // checkIdle returns an error if the client has printed something since its last answer, or has
 // exited. It does not block.
-func (o *output) checkIdle() error {
-	raw, err := o.from.SyscallConn()
+func (r *stdoutReader) checkIdle() error {
+	raw, err := r.from.SyscallConn()
 	if err != nil {
 		return fmt.Errorf("look for output: %w", err)
 	}
+
 	var buf [1 << 10]byte // much more than an error quotes, so that no secret is cut in two
 	for {
 		n, readErr := 0, error(nil)
@@ -93,16 +96,16 @@ func (o *output) checkIdle() error {
 		case err != nil || readErr != nil:
 			return fmt.Errorf("look for output: %w", errors.Join(err, readErr))
 		case n == 0:
-			return errEnded
+			return errExited
 		case len(bytes.TrimSpace(buf[:n])) > 0:
-			return extraOutput(o.mask(string(buf[:n])))
+			return extraOutputError(r.mask(string(buf[:n])))
 		}
 	}
 }
 
-func extraOutput(text string) error {
-	return broken(
-		Answers, "the client printed "+quote(text)+" and more than one line for an operation",
+func extraOutputError(text string) error {
+	return newViolation(
+		Answers, "the client printed "+quoteOutput(text)+" and more than one line for an operation",
 		"write one line per operation; "+printAdvice,
 	)
 }

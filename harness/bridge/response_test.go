@@ -25,10 +25,7 @@ func TestMalformedAnswersAreRejected(t *testing.T) {
 		{`{"kind":"ok","siblings":[{"value":"\udcff"}]}`, Words, `{"bytes":"<base64>"}`},
 		{`{"kind":"ok","siblings":[{"value":"\x"}]}`, Prints, "in string escape code"},
 		{`{"kind":"ok","siblings":[{"value":5}]}`, Words, "put text in quotes"},
-		{
-			`{"kind":"ok","siblings":[{"value":{"items":["1"]}}]}`, Words,
-			`"{\"items\":[\"1\",\"2\"]}"`,
-		},
+		{`{"kind":"ok","siblings":[{"value":{"items":["1"]}}]}`, Words, `"{\"items\":[\"1\",\"2\"]}"`},
 		{`{"kind":"ok","siblings":[{}]}`, Words, "without exactly one value"},
 		{`{"kind":"ok","siblings":[{"value":"a","bytes":"YQ=="}]}`, Words, "without exactly one value"},
 		{`{"kind":"ok","siblings":"a"}`, Words, `a list in "siblings"`},
@@ -40,14 +37,14 @@ func TestMalformedAnswersAreRejected(t *testing.T) {
 		{`{"kind":null}`, Words, `no "kind"`},
 		{`{"kind":"ok","error":"lost"}`, Words, "info"},
 	} {
-		_, err := parseAnswer(c.text, Options{}.mask)
+		_, err := parseResponse(c.text, Options{}.mask)
 		var b *Broken
 		if !errors.As(err, &b) || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want the rule %q with %q", c.text, err, c.rule, c.says)
 		}
 	}
-	if _, err := parseAnswer(strings.Repeat("é", 5000), Options{}.mask); err == nil || len(err.Error()) > 600 ||
-		!utf8.ValidString(err.Error()) {
+	if _, err := parseResponse(strings.Repeat("é", 5000), Options{}.mask); err == nil ||
+		len(err.Error()) > 600 || !utf8.ValidString(err.Error()) {
 		t.Errorf("a long line is not shortened in the error: %v", err)
 	}
 }
@@ -69,6 +66,7 @@ func TestAnswersRoundTrip(t *testing.T) {
 			Error: text.Draw(t, "error"),
 			Write: text.Draw(t, "write"),
 		}
+
 		want.Token = rapid.SliceOf(rapid.Byte()).Draw(t, "token")
 		for _, v := range rapid.SliceOf(text).Draw(t, "values") {
 			want.Siblings = append(
@@ -76,16 +74,17 @@ func TestAnswersRoundTrip(t *testing.T) {
 				harness.Sibling{Value: v + "."},
 			) // an empty one would be left out
 		}
+
 		line, err := json.Marshal(want)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := parseAnswer(string(line), Options{}.mask)
+
+		got, err := parseResponse(string(line), Options{}.mask)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got.error != want.Error || got.reading.Write != want.Write ||
-			!bytes.Equal(got.reading.Token, want.Token) ||
+		if got.error != want.Error || got.reading.Write != want.Write || !bytes.Equal(got.reading.Token, want.Token) ||
 			harness.SiblingSet(got.reading.Siblings) != harness.SiblingSet(want.Siblings) {
 			t.Fatalf("got %+v from %s", got, line)
 		}
@@ -101,20 +100,22 @@ func TestRequestsRoundTrip(t *testing.T) {
 			Value:   text.Draw(t, "value"),
 			Element: text.Draw(t, "element"),
 		}
+
 		want.Context = rapid.SliceOfN(rapid.Byte(), 0, 9).Draw(t, "context")
-		line, err := line(requestOf(want))
+		line, err := encodeLine(newClientRequest(want))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var got harness.Op
 		if err := json.Unmarshal(line, &got); err != nil {
 			t.Fatalf("%s: %v", line, err)
 		}
 		if got.F != want.F || got.Key != want.Key || got.Value != want.Value ||
-			got.Element != want.Element ||
-			!bytes.Equal(got.Context, want.Context) {
+			got.Element != want.Element || !bytes.Equal(got.Context, want.Context) {
 			t.Fatalf("got %+v from %s", got, line)
 		}
+
 		for i, c := range line {
 			if (c < ' ') != (i == len(line)-1) || c >= utf8.RuneSelf {
 				t.Fatalf("%q is more than one line of ASCII", line)
@@ -129,6 +130,7 @@ func TestTextKeepsDistinctValuesDistinct(t *testing.T) {
 		rapid.Map(rapid.String(), func(s string) []byte { return []byte(s) }),
 		rapid.Map(rapid.SliceOf(rapid.Byte()), func(b []byte) []byte { return []byte(Text(b)) }),
 	)
+
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := value.Draw(t, "a"), value.Draw(t, "b")
 		if x, y := Text(a), Text(b); (x == y) != bytes.Equal(a, b) || !utf8.ValidString(x) {
@@ -138,8 +140,9 @@ func TestTextKeepsDistinctValuesDistinct(t *testing.T) {
 			t.Fatalf("%q and its text are both %q", a, twice)
 		}
 	})
+
 	if got := Text([]byte("ä")); got != "ä" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want the text unchanged", got)
 	}
 }
 
@@ -156,24 +159,26 @@ func FuzzAnswer(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		got, err := parseAnswer(text, Options{}.mask)
+		got, err := parseResponse(text, Options{}.mask)
 		if err != nil {
 			var b *Broken
 			if !errors.As(err, &b) || b.Rule == "" || b.Problem == "" || b.Remedy == "" ||
 				!utf8.ValidString(err.Error()) {
-				t.Fatalf("%q: got %#v", text, err)
+				t.Fatalf("%q: got %#v, want a Broken error with a rule, a problem and a remedy, in valid UTF-8",
+					text, err)
 			}
 			return
 		}
+
 		var want jsonAnswer
 		if err := json.Unmarshal([]byte(text), &want); err != nil {
 			t.Fatalf("%q is not JSON: %v", text, err)
 		}
 		if got.kind != want.Kind || got.error != want.Error ||
-			!bytes.Equal(got.reading.Token, want.Token) ||
-			len(got.reading.Siblings) != len(want.Siblings) {
+			!bytes.Equal(got.reading.Token, want.Token) || len(got.reading.Siblings) != len(want.Siblings) {
 			t.Fatalf("%q: got %+v, want %+v", text, got, want)
 		}
+
 		for i, s := range got.reading.Siblings {
 			if w := want.Siblings[i]; s != w && w.Value != "" {
 				t.Fatalf("%q: got %+v, want %+v", text, s, w)
@@ -182,11 +187,11 @@ func FuzzAnswer(f *testing.F) {
 	})
 }
 
-func TestAnErrorLosesItsLineBreak(t *testing.T) {
+func TestErrorLosesItsLineBreak(t *testing.T) {
 	for text, want := range map[string]string{
 		"busy\r\n": "busy", "\n": "the client answered fail and gave no reason",
 	} {
-		if err := (answer{kind: harness.Fail, error: text}).outcome(harness.CAS); err.Error() != want {
+		if err := (clientResponse{kind: harness.Fail, error: text}).asError(harness.CAS); err.Error() != want {
 			t.Errorf("%q: got %q, want %q", text, err, want)
 		}
 	}
