@@ -12,28 +12,29 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-func checkUnknownFunction(ctx context.Context, t *trial) error {
+func checkUnknownFunction(ctx context.Context, t *clientTester) error {
 	const remedy = `answer {"kind":"fail","error":"..."} to unknown functions`
-	op := harness.Op{F: "juggle", Key: t.key()}
-	if _, err := t.do(ctx, op); err == nil {
-		return broken(remedy, "the unknown function %q was answered ok", op.F)
-	} else if r := (refusal{}); !errors.As(err, &r) || !r.definite {
-		return broken(remedy, "the unknown function %q: %v", op.F, err)
+	op := harness.Op{F: "juggle", Key: t.newKey()}
+	if _, err := t.expectSuccess(ctx, op); err == nil {
+		return violationf(remedy, "the unknown function %q was answered ok", op.F)
+	} else if e := (failedOpError{}); !errors.As(err, &e) || !e.definite {
+		return violationf(remedy, "the unknown function %q: %v", op.F, err)
 	}
 	return nil
 }
 
 // checkManyOperations runs 200 operations in one process, or fewer if the client is slow. It
 // pauses after the first, so that any extra output has time to arrive.
-func checkManyOperations(ctx context.Context, t *trial) error {
+func checkManyOperations(ctx context.Context, t *clientTester) error {
 	c, err := t.open(ctx, t.hello)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = c.Close() }() // checkExit tests Close
-	key, began := t.key(), time.Now()
+
+	key, began := t.newKey(), time.Now()
 	for i := 0; i < 200 && time.Since(began) < t.limits.many; i++ {
-		if _, err := t.doBy(ctx, c, harness.Op{F: harness.Get, Key: key}); err != nil {
+		if _, err := t.expectSuccessWith(ctx, c, harness.Op{F: harness.Get, Key: key}); err != nil {
 			return err
 		}
 		if i == 0 {
@@ -43,65 +44,73 @@ func checkManyOperations(ctx context.Context, t *trial) error {
 	return nil
 }
 
-func checkTwoClients(ctx context.Context, t *trial) error {
+func checkTwoClients(ctx context.Context, t *clientTester) error {
 	other, err := t.open(ctx, t.hello)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = other.Close() }() // checkExit tests Close
-	key := t.key()
+
+	key := t.newKey()
 	if err := t.put(ctx, key, "a", nil); err != nil {
 		return err
 	}
-	token, err := t.until(ctx, t.by(other), key, []string{"a"})
+
+	token, err := t.pollForValues(ctx, t.executorFor(other), key, []string{"a"})
 	if err != nil {
 		return err
 	}
+
 	// The first client must also see later writes of other clients.
 	if _, err := t.awaitValues(ctx, key, "a"); err != nil {
 		return err
 	}
-	if _, err := t.doBy(ctx, other, harness.Op{
+	if _, err := t.expectSuccessWith(ctx, other, harness.Op{
 		F: harness.Put, Key: key, Value: "b",
 		Context: token,
 	}); err != nil {
 		return err
 	}
+
 	_, err = t.awaitValues(ctx, key, "b")
 	return err
 }
 
 // checkConnectionRefused tries every standard function at an address where nothing listens.
-func checkConnectionRefused(ctx context.Context, t *trial) error {
+func checkConnectionRefused(ctx context.Context, t *clientTester) error {
 	nowhere, err := closedPort()
 	if err != nil {
 		return err
 	}
-	c, err := t.open(ctx, t.at(nowhere))
+
+	c, err := t.open(ctx, t.helloWithAddress(nowhere))
 	if err != nil {
 		return err
 	}
-	defer func() { _ = c.Close() }()       // checkExit tests Close
+	defer func() { _ = c.Close() }() // checkExit tests Close
+
 	for _, f := range bridge.Functions() { // only its workload knows a custom function's arguments
-		if !t.can(f) {
+		if !t.supports(f) {
 			continue
 		}
-		_, err := t.attempt(
+
+		_, err := t.doWithTimeout(
 			ctx,
 			c,
 			harness.Op{F: f, Key: t.prefix, Value: "a", Element: "a"},
 			t.limits.silent,
 		)
+
 		var b *bridge.Broken
 		switch {
 		case err == nil:
-			return broken(
+			return violationf(
 				"answer fail if nothing was sent, and ok only if the store acknowledged it",
 				"a %s was answered ok without a connection",
 				f,
 			)
 		case errors.Is(err, harness.ErrOtherValue):
-			return broken(
+			return violationf(
 				`say with "error" why it failed`,
 				"a cas was answered as a mismatch without a connection",
 			)
@@ -114,44 +123,43 @@ func checkConnectionRefused(ctx context.Context, t *trial) error {
 
 // checkLostResponse tries each kind of write on a connection that is closed as soon as the store
 // has received the write.
-func checkLostResponse(ctx context.Context, t *trial) error {
-	tried, why := false, error(skipped("the client lists no write function"))
-	for _, f := range []string{
-		harness.Put, harness.CAS, harness.PutIfAbsent, harness.Add, harness.Append,
-	} {
-		if !t.can(f) {
+func checkLostResponse(ctx context.Context, t *clientTester) error {
+	tried, cause := false, error(skipError("the client lists no write function"))
+	for _, f := range []string{harness.Put, harness.CAS, harness.PutIfAbsent, harness.Add, harness.Append} {
+		if !t.supports(f) {
 			continue
 		}
 		err := t.writeWithoutResponse(ctx, f, false)
-		if s := skipped(""); errors.As(err, &s) {
-			why = err
+		if s := skipError(""); errors.As(err, &s) {
+			cause = err
 			continue
 		} else if err != nil {
 			return err
 		}
 		tried = true
 	}
+
 	if tried {
 		return nil
 	}
-	return why
+	return cause
 }
 
 // checkLateResponse tries a put on a connection that stays open, but never returns a response.
-func checkLateResponse(ctx context.Context, t *trial) error {
+func checkLateResponse(ctx context.Context, t *clientTester) error {
 	return t.writeWithoutResponse(ctx, harness.Put, true)
 }
 
 // writeWithoutResponse sends a write whose response the proxy withholds. The client must answer
 // info, or time out.
-func (t *trial) writeWithoutResponse(ctx context.Context, f string, mute bool) error {
-	op := harness.Op{F: f, Key: t.key(), Value: strings.ToLower(rand.Text())}
+func (t *clientTester) writeWithoutResponse(ctx context.Context, f string, mute bool) error {
+	op := harness.Op{F: f, Key: t.newKey(), Value: strings.ToLower(rand.Text())}
 	word := op.Value
 	switch f {
 	case harness.CAS:
 		op.Element = "a"
-		if !t.can(harness.Put) {
-			return skipped("a cas needs a put before it")
+		if !t.supports(harness.Put) {
+			return skipError("a cas needs a put before it")
 		}
 		if err := t.put(ctx, op.Key, op.Element, nil); err != nil {
 			return err
@@ -159,33 +167,37 @@ func (t *trial) writeWithoutResponse(ctx context.Context, f string, mute bool) e
 	case harness.Add, harness.Append:
 		op.Value, op.Element = "", op.Value
 	}
+
 	proxy, err := startDropper(ctx, t.hello.Address, word, mute)
 	if err != nil {
 		return err
 	}
 	defer proxy.close()
-	c, err := t.open(ctx, t.at(proxy.address()))
+
+	c, err := t.open(ctx, t.helloWithAddress(proxy.address()))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = c.Close() }() // checkExit tests Close
-	_, err = t.attempt(ctx, c, op, t.limits.silent)
+
+	_, err = t.doWithTimeout(ctx, c, op, t.limits.silent)
 	if !proxy.triggered.Load() {
-		return skipped(
+		return skipError(
 			"the write was not seen on its way to the store: it is encrypted, or goes elsewhere",
 		)
 	}
+
 	const happened = "the store got a %s, its answer was lost, and the client answered %s"
 	var b *bridge.Broken
 	switch {
 	case err == nil:
-		return broken("answer ok only if the store acknowledged it", happened, f, harness.OK)
+		return violationf("answer ok only if the store acknowledged it", happened, f, harness.OK)
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil
 	case errors.As(err, &b):
 		return err
 	case harness.Definite(err), errors.Is(err, harness.ErrOtherValue):
-		return broken(
+		return violationf(
 			"answer info: the store may have applied it; fail means unsent or refused",
 			happened,
 			f,
@@ -195,7 +207,7 @@ func (t *trial) writeWithoutResponse(ctx context.Context, f string, mute bool) e
 	return nil
 }
 
-func checkExit(ctx context.Context, t *trial) error {
+func checkExit(ctx context.Context, t *clientTester) error {
 	c, err := t.open(ctx, t.hello)
 	if err != nil {
 		return err

@@ -25,7 +25,7 @@ type client interface {
 }
 
 // open starts a client.
-func (t *trial) open(ctx context.Context, h bridge.Hello) (client, error) {
+func (t *clientTester) open(ctx context.Context, h bridge.Hello) (client, error) {
 	if t.claims.BuiltIn == nil {
 		return t.options.Open(ctx, h)
 	}
@@ -39,11 +39,11 @@ func (t *trial) open(ctx context.Context, h bridge.Hello) (client, error) {
 func isAboutPrograms(r rule) bool { return len(r.needs) == 0 || r.name == lateResponseRule }
 
 // applicable returns the rules that are checked for the trial's kind of client.
-func (t *trial) applicable(all []rule) []rule {
+func (t *clientTester) applicable(all []rule) []rule {
 	if t.claims.BuiltIn == nil {
 		return all
 	}
-	return slices.DeleteFunc(all, func(r rule) bool { return isAboutPrograms(r) || len(t.lacks(r)) > 0 })
+	return slices.DeleteFunc(all, func(r rule) bool { return isAboutPrograms(r) || len(t.missingFunctions(r)) > 0 })
 }
 
 // A builtInClient has a connection for each workload, because the workload tells a built-in client

@@ -21,7 +21,9 @@ func (c mapClient) Get(_ context.Context, key string, _ harness.ReadOptions) (ha
 	return harness.Reading{Siblings: c.values[key]}, nil
 }
 
-func (c mapClient) Put(_ context.Context, key, value string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
+func (c mapClient) Put(
+	_ context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
 	c.values[key] = []harness.Sibling{{Value: value}}
 	return harness.Reading{}, nil
 }

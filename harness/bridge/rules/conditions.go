@@ -8,14 +8,14 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-func checkCASMatch(ctx context.Context, t *trial) error {
-	key, _, err := t.begin(ctx)
+func checkCASMatch(ctx context.Context, t *clientTester) error {
+	key, _, err := t.putFreshKey(ctx)
 	if err != nil {
 		return err
 	}
-	_, err = t.do(ctx, harness.Op{F: harness.CAS, Key: key, Element: "a", Value: "b"})
+	_, err = t.expectSuccess(ctx, harness.Op{F: harness.CAS, Key: key, Element: "a", Value: "b"})
 	if errors.Is(err, harness.ErrOtherValue) {
-		return broken(`"element" is the value that is expected, "value" the one to set`,
+		return violationf(`"element" is the value that is expected, "value" the one to set`,
 			"a cas that expected the right value was answered fail")
 	}
 	if err == nil {
@@ -24,8 +24,8 @@ func checkCASMatch(ctx context.Context, t *trial) error {
 	return err
 }
 
-func checkCASMismatch(ctx context.Context, t *trial) error {
-	key, _, err := t.begin(ctx)
+func checkCASMismatch(ctx context.Context, t *clientTester) error {
+	key, _, err := t.putFreshKey(ctx)
 	if err != nil {
 		return err
 	}
@@ -33,17 +33,16 @@ func checkCASMismatch(ctx context.Context, t *trial) error {
 	return t.expectRefusal(ctx, op, "a cas that expected another value", "a")
 }
 
-func checkCASOfMissingKey(ctx context.Context, t *trial) error {
-	op := harness.Op{F: harness.CAS, Key: t.key(), Element: "x", Value: "b"}
+func checkCASOfMissingKey(ctx context.Context, t *clientTester) error {
+	op := harness.Op{F: harness.CAS, Key: t.newKey(), Element: "x", Value: "b"}
 	return t.expectRefusal(ctx, op, "a cas of a key that never existed")
 }
 
-func checkPutIfAbsent(ctx context.Context, t *trial) error {
-	op := putIfAbsent(t.key(), "a")
-	_, err := t.first(ctx, op)
+func checkPutIfAbsent(ctx context.Context, t *clientTester) error {
+	op := putIfAbsentOp(t.newKey(), "a")
+	_, err := t.tryOptionalFunction(ctx, op)
 	if errors.Is(err, harness.ErrOtherValue) {
-		return broken("write the value if the key does not exist",
-			"a put-if-absent of a new key was answered fail")
+		return violationf("write the value if the key does not exist", "a put-if-absent of a new key was answered fail")
 	}
 	if err == nil {
 		_, err = t.awaitValues(ctx, op.Key, "a")
@@ -51,29 +50,29 @@ func checkPutIfAbsent(ctx context.Context, t *trial) error {
 	if err != nil {
 		return err
 	}
-	return t.expectRefusal(ctx, putIfAbsent(op.Key, "b"), "a put-if-absent of an existing key", "a")
+	return t.expectRefusal(ctx, putIfAbsentOp(op.Key, "b"), "a put-if-absent of an existing key", "a")
 }
 
-func putIfAbsent(key, value string) harness.Op {
+func putIfAbsentOp(key, value string) harness.Op {
 	return harness.Op{F: harness.PutIfAbsent, Action: harness.PutIfAbsent, Key: key, Value: value}
 }
 
 // expectRefusal sends a write whose condition does not hold. The key must keep its values.
-func (t *trial) expectRefusal(ctx context.Context, op harness.Op, what string, values ...string,
-) error {
-	switch _, err := t.do(ctx, op); {
+func (t *clientTester) expectRefusal(ctx context.Context, op harness.Op, what string, values ...string) error {
+	switch _, err := t.expectSuccess(ctx, op); {
 	case err == nil:
-		return t.unlessKnown(property.IgnoredCondition, broken(
-			`send the condition to the store, and answer {"kind":"fail"} if the condition does not hold`,
-			"%s was answered ok", what))
+		return t.excuseIfKnown(property.IgnoredCondition,
+			violationf(`send the condition to the store, and answer {"kind":"fail"} if the condition does not hold`,
+				"%s was answered ok", what))
 	case !errors.Is(err, harness.ErrOtherValue):
-		return broken(`answer {"kind":"fail"} without an "error" if the condition does not hold; `+
-			`an "error" means that the condition was not evaluated`, "%s: %s", what, problemOf(err))
+		return violationf(`answer {"kind":"fail"} without an "error" if the condition does not hold; `+
+			`an "error" means that the condition was not evaluated`, "%s: %s", what, problemText(err))
 	}
+
 	_, err := t.awaitValues(ctx, op.Key, values...)
-	if errors.As(err, &wrongValues{}) {
-		return t.unlessKnown("failed-visible", broken("answer fail only if the write has no effect",
-			"%s was answered fail, but then %s", what, problemOf(err)))
+	if errors.As(err, &wrongValuesError{}) {
+		return t.excuseIfKnown("failed-visible", violationf("answer fail only if the write has no effect",
+			"%s was answered fail, but then %s", what, problemText(err)))
 	}
 	return err
 }

@@ -11,20 +11,21 @@ import (
 )
 
 // checkFields creates a row, and then sets and removes single fields, as runs do.
-func checkFields(ctx context.Context, t *trial) error {
-	key, want := t.key(), map[string]string{}
+func checkFields(ctx context.Context, t *clientTester) error {
+	key, want := t.newKey(), map[string]string{}
 	t.row = key
-	if _, err := t.first(ctx, readOf(harness.GetFields, key, field.Names()...)); err != nil {
+	if _, err := t.tryOptionalFunction(ctx, fieldReadOp(harness.GetFields, key, field.Names()...)); err != nil {
 		return err
 	}
 	if err := t.awaitFields(ctx, key, field.Names(), want); err != nil {
 		return err
 	}
+
 	for _, step := range []struct {
 		name  string
 		value *string
 	}{{field.Created, new("1")}, {"c", new("2")}, {"d", new("3")}, {"c", nil}, {"d", new("4")}} {
-		if _, err := t.do(ctx, harness.Op{F: harness.PutFields, Key: key, Fields: &harness.Fields{
+		if _, err := t.expectSuccess(ctx, harness.Op{F: harness.PutFields, Key: key, Fields: &harness.Fields{
 			Values: map[string]*string{step.name: step.value}, Create: step.name == field.Created,
 		}}); err != nil {
 			return err
@@ -37,28 +38,27 @@ func checkFields(ctx context.Context, t *trial) error {
 			return err
 		}
 	}
+
 	if err := t.awaitFields(ctx, key, []string{"d"}, map[string]string{"d": "4"}); err != nil {
 		return err
 	}
-	if !t.can(harness.GetLocal) {
+	if !t.supports(harness.GetLocal) {
 		return nil
 	}
-	return t.findCopy(ctx, readOf(harness.GetLocal, key, field.Created), "1",
+	return t.findCopy(ctx, fieldReadOp(harness.GetLocal, key, field.Created), "1",
 		`answer a get-local with "names" as you answer get-fields`)
 }
 
-func readOf(f, key string, names ...string) harness.Op {
+func fieldReadOp(f, key string, names ...string) harness.Op {
 	return harness.Op{F: f, Key: key, Fields: &harness.Fields{Names: names}}
 }
 
 // awaitFields waits until the named fields of a row are as wanted. A client may answer with more.
-func (t *trial) awaitFields(ctx context.Context, key string, names []string,
-	want map[string]string,
-) error {
+func (t *clientTester) awaitFields(ctx context.Context, key string, names []string, want map[string]string) error {
 	const remedy = `put-fields changes only its "fields", and null removes one; ` +
 		`answer get-fields with "fields":{"a":"1"}, without those that are empty`
 	for began := time.Now(); ; ctxtime.Sleep(ctx, 20*time.Millisecond) {
-		got, err := t.do(ctx, readOf(harness.GetFields, key, names...))
+		got, err := t.expectSuccess(ctx, fieldReadOp(harness.GetFields, key, names...))
 		if err != nil {
 			return err
 		}
@@ -72,7 +72,7 @@ func (t *trial) awaitFields(ctx context.Context, key string, names []string,
 			return nil
 		}
 		if ctx.Err() != nil || time.Since(began) > t.limits.show {
-			return broken(remedy, "row %q had the fields %q, want %q", key, shown, want)
+			return violationf(remedy, "row %q had the fields %q, want %q", key, shown, want)
 		}
 	}
 }

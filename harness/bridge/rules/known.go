@@ -13,27 +13,27 @@ const (
 	changedValue = "changed-value"
 )
 
-// A deviation is a broken rule whose cause may be the store, and not the client.
-type deviation struct {
+// A storeDeviation is a broken rule whose cause may be the store, and not the client.
+type storeDeviation struct {
 	error
 	failure string // its name in a list of known failures
 }
 
-func (d deviation) Unwrap() error { return d.error }
+func (d storeDeviation) Unwrap() error { return d.error }
 
-// unlessKnown marks an error as a deviation with this kind of anomaly. If the anomaly is a known
+// excuseIfKnown marks an error as a deviation with this kind of anomaly. If the anomaly is a known
 // failure of the store, it notes the deviation and returns nil, so that the check goes on.
-func (t *trial) unlessKnown(anomaly string, err error) error {
+func (t *clientTester) excuseIfKnown(anomaly string, err error) error {
 	name := failure.Name(anomaly, nil)
 	known := cmp.Or(t.claims.Known, &failure.Known{})
 	for _, entry := range known.Names() {
 		if s := failure.Parse(entry); s.Symptom == anomaly && len(s.Kinds) == 0 {
 			t.accepted = cmp.Or(t.accepted, &Result{
-				OK: true, Problem: problemOf(err), Failure: entry,
+				OK: true, Problem: problemText(err), Failure: entry,
 				Accepted: known.Failures[known.EntryOf(entry)],
 			})
 			return nil
 		}
 	}
-	return deviation{err, name}
+	return storeDeviation{err, name}
 }

@@ -13,7 +13,7 @@ import (
 func TestDeviationsOfTheStore(t *testing.T) {
 	t.Parallel()
 	const truncated, ignored = "truncated-listing without faults", "ignored-condition without faults"
-	tried := slices.DeleteFunc(rules(), func(r rule) bool {
+	tried := slices.DeleteFunc(allRules(), func(r rule) bool {
 		return !strings.Contains(r.name, " cas ") && !strings.Contains(r.name, "special")
 	})
 	for _, c := range []struct{ deviations, known, want string }{

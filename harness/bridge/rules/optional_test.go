@@ -21,12 +21,14 @@ func exampleWith(t *testing.T, name string, functions []string, edits ...string)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	source := regexp.MustCompile(`"put", ?"delete"([]}])`).ReplaceAllString(string(text),
 		`"put","delete","`+strings.Join(functions, `","`)+`"$1`)
 	path := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(path, []byte(strings.NewReplacer(edits...).Replace(source)), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	switch filepath.Ext(name) {
 	case ".go":
 		return bridge.Options{Command: []string{bridgetest.Build(t, path)}}
@@ -37,7 +39,7 @@ func exampleWith(t *testing.T, name string, functions []string, edits ...string)
 	return bridge.Options{Command: []string{"env", "python3", path}, Env: []string{bridgetest.Python(t)}}
 }
 
-var immediate = limits{answer: time.Minute} // the store shows each write at once
+var immediate = timeLimits{answer: time.Minute} // the store shows each write at once
 
 func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 	t.Parallel()
@@ -53,7 +55,7 @@ func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 			all, left := results(t, immediate, nil, exampleWith(t, name, functions))
 			for _, r := range all {
 				if !r.OK {
-					t.Errorf("%+v", r)
+					t.Errorf("got %+v, want a rule that passed", r)
 				}
 			}
 			if len(all) != 4+len(optionalRules())-1 || left != 0 {
@@ -92,7 +94,7 @@ func TestMistakesInOptionalFunctions(t *testing.T) {
 			all, _ := results(t, immediate, nil, exampleWith(t, "client.py", []string{c.f}, c.old, c.new))
 			r := all[len(all)-1]
 			if r.OK || r.Skipped != (c.says == custom) || !strings.Contains(r.Problem, c.says) {
-				t.Errorf("got %+v", r)
+				t.Errorf("got %+v, want the problem %q", r, c.says)
 			}
 		})
 	}
@@ -132,7 +134,8 @@ func TestOddStores(t *testing.T) {
 		t.Run(c.oddity+" "+c.outcome, func(t *testing.T) {
 			t.Parallel()
 			o := bridge.Options{Command: []string{"testdata/odd.py", c.oddity}, Env: []string{bridgetest.Python(t)}}
-			overwrites := slices.DeleteFunc(rules(), func(r rule) bool { return !strings.HasPrefix(r.name, "overwrites") })
+			overwrites := slices.DeleteFunc(allRules(),
+				func(r rule) bool { return !strings.HasPrefix(r.name, "overwrites") })
 			all, _ := resultsWith(t, c.claims, immediate, overwrites, o)
 			var r Result
 			outcome := ""
@@ -141,7 +144,7 @@ func TestOddStores(t *testing.T) {
 			}
 			if outcome != c.outcome || !strings.Contains(r.Rule, c.rule) ||
 				!strings.Contains(r.Problem+r.Remedy+r.Transcript, c.says) {
-				t.Errorf("got %+v", r)
+				t.Errorf("got %+v, want %v of the rule %q with %q", r, c.outcome, c.rule, c.says)
 			}
 		})
 	}
@@ -158,7 +161,7 @@ func TestDecrementsAreTriedIfTheClientOffersThem(t *testing.T) {
 		})
 		r := all[len(all)-1]
 		if r.Rule != decrementRule || r.OK != (says == "") || !strings.Contains(r.Problem, says) {
-			t.Errorf("%s: got %+v", deviation, r)
+			t.Errorf("%s: got %+v, want the rule for decrements with the problem %q", deviation, r, says)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 type responseDropper struct {
 	listener  net.Listener
 	node      string
-	words     [][]byte // the marker, as text and in base64
+	markers   [][]byte // the marker, as text and in base64
 	mute      bool
 	triggered atomic.Bool
 	stop      context.CancelFunc
@@ -31,8 +31,9 @@ func startDropper(ctx context.Context, node, word string, mute bool) (*responseD
 	if err != nil {
 		return nil, fmt.Errorf("listen for a client: %w", err)
 	}
+
 	ctx, stop := context.WithCancel(ctx)
-	t := &responseDropper{listener: l, node: node, words: forms(word), mute: mute, stop: stop}
+	t := &responseDropper{listener: l, node: node, markers: markerEncodings(word), mute: mute, stop: stop}
 	context.AfterFunc(ctx, func() { _ = l.Close() }) // unblocks Accept
 	t.tasks.Go(func() {
 		for {
@@ -56,20 +57,24 @@ func (t *responseDropper) close() {
 
 func (t *responseDropper) serve(ctx context.Context, client net.Conn) {
 	defer func() { _ = client.Close() }() // withheld responses are discarded
+
 	if t.triggered.Load() {
 		if t.mute {
 			<-ctx.Done()
 		}
 		return
 	}
+
 	node, err := (&net.Dialer{Timeout: time.Second}).DialContext(ctx, "tcp", t.node)
 	if err != nil {
 		return
 	}
+
 	over, cancel := context.WithCancel(ctx)
 	var answers sync.WaitGroup
 	defer answers.Wait()
 	defer cancel()
+
 	// stops both directions
 	context.AfterFunc(over, func() { _, _ = client.Close(), node.Close() })
 	answers.Go(func() {
@@ -88,6 +93,7 @@ func (t *responseDropper) serve(ctx context.Context, client net.Conn) {
 			}
 		}
 	})
+
 	t.forwardRequests(client, node)
 	if t.triggered.Load() {
 		if !t.mute {
@@ -104,21 +110,20 @@ func (t *responseDropper) forwardRequests(client, node net.Conn) {
 	for {
 		n, err := client.Read(buf)
 		recent = append(recent, buf[:n]...)
-		for _, w := range t.words {
+		for _, w := range t.markers {
 			if bytes.Contains(recent, w) {
 				t.triggered.Store(true)
 			}
 		}
-		recent = recent[max(0, len(recent)-len(t.words[0])*2):] // the marker may span two reads
-		if _, gone := node.Write(buf[:n]); err != nil || gone != nil ||
-			t.triggered.Load() && !t.mute {
+		recent = recent[max(0, len(recent)-len(t.markers[0])*2):] // the marker may span two reads
+		if _, writeErr := node.Write(buf[:n]); err != nil || writeErr != nil || t.triggered.Load() && !t.mute {
 			return
 		}
 	}
 }
 
-// forms returns a marker as text, and in base64 at each of the three possible alignments.
-func forms(word string) [][]byte {
+// markerEncodings returns a marker as text, and in base64 at each of the three possible alignments.
+func markerEncodings(word string) [][]byte {
 	all := [][]byte{[]byte(word)}
 	for before := range 3 {
 		text := base64.RawStdEncoding.EncodeToString([]byte("..."[:before] + word))

@@ -48,8 +48,8 @@ type Claims struct {
 // ErrNoStore means that nothing listens at the node's address.
 var ErrNoStore = errors.New("nothing listens there")
 
-// limits has the time limits of the checks.
-type limits struct {
+// timeLimits has the time limits of the checks.
+type timeLimits struct {
 	answer time.Duration // for an operation on a healthy store
 	show   time.Duration // until a get shows what was written
 	// for an operation whose response is withheld; longer than the timeout of a run
@@ -57,7 +57,7 @@ type limits struct {
 	many   time.Duration // for checkManyOperations
 }
 
-var defaultLimits = limits{
+var defaultLimits = timeLimits{
 	answer: 5 * time.Second, show: 3 * time.Second, silent: 6 * time.Second, many: 5 * time.Second,
 }
 
@@ -65,16 +65,16 @@ var defaultLimits = limits{
 type rule struct {
 	name  string
 	needs []string // functions that the client must support
-	try   func(context.Context, *trial) error
+	check func(context.Context, *clientTester) error
 }
 
 // lateResponseRule names the rule whose check mostly waits, and so runs in parallel with the
 // others.
 const lateResponseRule = "answers info if a write's response is late"
 
-// rules returns the rules in the order of their checks. Simple rules come first, because others
+// allRules returns the rules in the order of their checks. Simple rules come first, because others
 // rely on them.
-func rules() []rule {
+func allRules() []rule {
 	get, put, cas, add, list := harness.Get, harness.Put, harness.CAS, harness.Add, harness.Append
 	return []rule{
 		{bridge.Ends, nil, checkExit},
@@ -98,33 +98,34 @@ func rules() []rule {
 	}
 }
 
-// Try checks all rules and calls tell with each result. It returns an error if it cannot continue:
-// [ErrNoStore] if nothing listens at the node's address, or the error of the context.
-func Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result)) error {
-	return Claims{}.Try(ctx, o, h, tell)
+// Try checks all rules and calls report with each result. It returns an error if it cannot
+// continue: [ErrNoStore] if nothing listens at the node's address, or the error of the context.
+func Try(ctx context.Context, o bridge.Options, h bridge.Hello, report func(Result)) error {
+	return Claims{}.Try(ctx, o, h, report)
 }
 
 // Try is like the function [Try], for a store with these claims.
-func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, tell func(Result),
-) error {
-	return newTrial(o, h, c, defaultLimits).try(ctx, rules(), tell)
+func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, report func(Result)) error {
+	return newClientTester(o, h, c, defaultLimits).checkRules(ctx, allRules(), report)
 }
 
-func (t *trial) try(ctx context.Context, all []rule, tell func(Result)) error {
+func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(Result)) error {
 	h := t.hello
 	if t.claims.BuiltIn != nil {
 		t.able = t.claims.BuiltIn.Abilities
-	} else if !t.greeting(ctx, tell) {
+	} else if !t.checkGreeting(ctx, report) {
 		return ctx.Err()
 	}
+
 	conn, err := (&net.Dialer{Timeout: t.limits.answer}).DialContext(ctx, "tcp", h.Address)
 	if err != nil {
 		return fmt.Errorf("%w: node %s, %s: %w", ErrNoStore, h.Node, h.Address, err)
 	}
 	_ = conn.Close() // nothing was sent
-	defer t.clean(ctx)
+	defer t.deleteKeys(ctx)
+
 	all = slices.Concat(all, slices.DeleteFunc(optionalRules(), func(r rule) bool {
-		return len(t.lacks(r)) > 0
+		return len(t.missingFunctions(r)) > 0
 	}))
 	if t.able.Contexts {
 		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPut})
@@ -132,59 +133,64 @@ func (t *trial) try(ctx context.Context, all []rule, tell func(Result)) error {
 	if t.able.Decrements {
 		all = append(all, rule{decrementRule, []string{harness.Get, harness.Add}, checkDecrements})
 	}
-	if t.can(txn.Txn) {
+	if t.supports(txn.Txn) {
 		all = slices.Concat(all, txnRules())
 	}
+
 	all = t.applicable(all)
 	for i, r := range all {
-		if r.name == lateResponseRule && len(t.lacks(r)) == 0 {
-			all[i].try = t.inBackground(ctx, r.try)
+		if r.name == lateResponseRule && len(t.missingFunctions(r)) == 0 {
+			all[i].check = t.startInBackground(ctx, r.check)
 		}
 	}
+
 	for _, r := range all {
 		if ctx.Err() != nil {
 			break
 		}
+
 		res := Result{Rule: r.name, OK: true}
-		if lacks := t.lacks(r); len(lacks) > 0 {
+		if lacks := t.missingFunctions(r); len(lacks) > 0 {
 			res = Result{
 				Rule:    r.name,
 				Skipped: true,
 				Problem: "this rule does not apply, because the client does not list " +
 					strings.Join(lacks, " and ") + ` in "can"`,
 			}
-		} else if err := r.try(ctx, t); err != nil {
-			res = resultOf(r.name, err)
+		} else if err := r.check(ctx, t); err != nil {
+			res = resultFromError(r.name, err)
 		}
+
 		if t.accepted != nil && (res.OK || res.Skipped) {
 			res = *t.accepted
 			res.Rule = r.name
 		}
+
 		t.accepted = nil
-		if text := t.transcript.take(); !res.OK {
+		if text := t.transcript.drain(); !res.OK {
 			res.Transcript = text
 		}
 		if ctx.Err() == nil {
-			tell(res)
+			report(res)
 		}
 	}
 	return ctx.Err()
 }
 
-// lacks returns the functions that a rule needs and the client does not support.
-func (t *trial) lacks(r rule) []string {
-	return slices.DeleteFunc(slices.Clone(r.needs), t.can)
+// missingFunctions returns the functions that a rule needs and the client does not support.
+func (t *clientTester) missingFunctions(r rule) []string {
+	return slices.DeleteFunc(slices.Clone(r.needs), t.supports)
 }
 
-// resultOf converts the error of a check into a result.
-func resultOf(name string, err error) Result {
+// resultFromError converts the error of a check into a result.
+func resultFromError(name string, err error) Result {
 	var broken *bridge.Broken
-	var s skipped
+	var s skipError
 	switch {
 	case errors.As(err, &s):
 		return Result{Rule: name, Skipped: true, Problem: string(s)}
 	case errors.As(err, &broken):
-		d, _ := errors.AsType[deviation](err)
+		d, _ := errors.AsType[storeDeviation](err)
 		return Result{
 			Failure: d.failure,
 			Rule:    cmp.Or(broken.Rule, name),
@@ -195,30 +201,32 @@ func resultOf(name string, err error) Result {
 	return Result{Rule: name, Problem: err.Error(), Remedy: "look for the cause in the store's log"}
 }
 
-// greeting checks the rules about starting and greeting. They need no store, so the client gets an
-// address where nothing listens.
-func (t *trial) greeting(ctx context.Context, tell func(Result)) bool {
+// checkGreeting checks the rules about starting and greeting. They need no store, so the client
+// gets an address where nothing listens.
+func (t *clientTester) checkGreeting(ctx context.Context, report func(Result)) bool {
 	err := t.options.Check()
 	var broken *bridge.Broken
 	if err == nil {
-		nowhere, failed := closedPort()
-		if err = failed; err == nil {
-			t.able, err = t.options.Ask(ctx, t.at(nowhere))
+		nowhere, greetErr := closedPort()
+		if err = greetErr; err == nil {
+			t.able, err = t.options.Ask(ctx, t.helloWithAddress(nowhere))
 		}
 	}
 	if ctx.Err() != nil {
 		return false
 	}
+
 	first, at := []string{bridge.Starts, bridge.Greets, bridge.Speaks, bridge.Names}, bridge.Greets
 	if errors.As(err, &broken) && slices.Contains(first, broken.Rule) {
 		at = broken.Rule
 	}
+
 	for _, name := range first {
 		if err != nil && name == at {
-			tell(resultOf(name, err))
+			report(resultFromError(name, err))
 			return false
 		}
-		tell(Result{Rule: name, OK: true})
+		report(Result{Rule: name, OK: true})
 	}
 	return true
 }

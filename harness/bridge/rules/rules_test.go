@@ -28,39 +28,39 @@ func TestMain(m *testing.M) {
 
 // results checks a client against a new store, up to the first violated rule. It also returns the
 // number of keys that are left in the store.
-func results(t *testing.T, l limits, tried []rule, o bridge.Options) (all []Result, left int) {
+func results(t *testing.T, l timeLimits, tried []rule, o bridge.Options) (all []Result, left int) {
 	t.Helper()
 	return resultsWith(t, Claims{}, l, tried, o)
 }
 
-func resultsWith(t *testing.T, c Claims, l limits, tried []rule, o bridge.Options,
-) (all []Result, left int) {
+func resultsWith(t *testing.T, c Claims, l timeLimits, tried []rule, o bridge.Options) (all []Result, left int) {
 	t.Helper()
 	store, address := bridgetest.Serve(t)
 	o.Farewell = 5 * time.Second // the machine may be busy
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
+
 	h := bridge.Hello{Node: "n1", Address: address, Nodes: map[harness.NodeID]string{"n1": address}}
-	err := newTrial(o, h, c, l).try(ctx, tried, func(r Result) {
+	err := newClientTester(o, h, c, l).checkRules(ctx, tried, func(r Result) {
 		all = append(all, r)
 		if !r.OK && !r.Skipped {
 			stop()
 		}
 	})
 	if err != nil && ctx.Err() == nil {
-		t.Fatal(err)
+		t.Fatalf("got error %v before the check was canceled, want none", err)
 	}
 	return all, store.Keys()
 }
 
 func expectPass(t *testing.T, o bridge.Options, skipped int) {
 	t.Helper()
-	expectRulesPass(t, rules(), o, skipped)
+	expectRulesPass(t, allRules(), o, skipped)
 }
 
 func expectRulesPass(t *testing.T, tried []rule, o bridge.Options, skipped int) {
 	t.Helper()
-	patient := limits{
+	patient := timeLimits{
 		answer: 10 * time.Second, show: 5 * time.Second, silent: 7 * time.Second, many: time.Second,
 	}
 	all, left := results(t, patient, tried, o)
@@ -74,6 +74,7 @@ func expectRulesPass(t *testing.T, tried []rule, o bridge.Options, skipped int) 
 			t.Errorf("BROKEN: %s: %s: %s", r.Rule, r.Problem, r.Remedy)
 		}
 	}
+
 	if len(all) != len(tried)+4 || skipped != 0 || left != 0 {
 		t.Errorf(
 			"got %d rules, %d more skipped than wanted, %d keys left",
@@ -90,6 +91,7 @@ func TestExampleClientsFollowAllRules(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const skipped = 5 // cas, add, append
 	for _, name := range []string{"client.py", "siblings_client.py"} {
 		t.Run(name, func(t *testing.T) {
@@ -99,23 +101,22 @@ func TestExampleClientsFollowAllRules(t *testing.T) {
 			}, skipped)
 		})
 	}
+
 	t.Run("client.sh", func(t *testing.T) {
 		t.Parallel()
 		bridgetest.Need(t, "curl", "jq")
 		o := bridge.Options{Command: []string{filepath.Join(dir, "client.sh")}}
-		simple := slices.IndexFunc(rules(), func(r rule) bool {
+		simple := slices.IndexFunc(allRules(), func(r rule) bool {
 			return r.name == "preserves special characters in values"
 		})
-		for i, part := range [][]rule{
-			rules()[:simple], rules()[simple : simple+2],
-			rules()[simple+2:],
-		} {
+		for i, part := range [][]rule{allRules()[:simple], allRules()[simple : simple+2], allRules()[simple+2:]} {
 			t.Run(fmt.Sprint("part ", i+1), func(t *testing.T) { // in parallel, as it is slow
 				t.Parallel()
 				expectRulesPass(t, part, o, []int{skipped, 0, 0}[i])
 			})
 		}
 	})
+
 	t.Run("client.go", func(t *testing.T) {
 		t.Parallel()
 		expectPass(
@@ -140,44 +141,46 @@ func TestClientsWithAllFunctionsFollowAllRules(t *testing.T) {
 	})
 }
 
-// A mistake is a seeded bug from testdata/mistakes.txt.
-type mistake struct {
+// A seededBug is a seeded bug from testdata/mistakes.txt.
+type seededBug struct {
 	name, argument, rule, says string
 	edits                      [][2]string // lines of full.py, and their replacements
 }
 
-func mistakes(t *testing.T) (all []mistake) {
+func loadSeededBugs(t *testing.T) (all []seededBug) {
 	t.Helper()
 	text, err := os.ReadFile("testdata/mistakes.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, rest, _ := strings.Cut(string(text), "\n== ")
 	for part := range strings.SplitSeq(rest, "\n== ") {
 		name, lines, _ := strings.Cut(part, "\n")
-		m, last := mistake{name: name}, byte(' ')
+		b, last := seededBug{name: name}, byte(' ')
 		for line := range strings.Lines(strings.TrimSpace(lines) + "\n") {
 			if line[0] == '-' && last != '-' {
-				m.edits = append(m.edits, [2]string{})
+				b.edits = append(b.edits, [2]string{})
 			}
+
 			last = line[0]
 			word, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 			switch {
 			case last == '-':
-				m.edits[len(m.edits)-1][0] += line[1:]
+				b.edits[len(b.edits)-1][0] += line[1:]
 			case last == '+':
-				m.edits[len(m.edits)-1][1] += line[1:]
+				b.edits[len(b.edits)-1][1] += line[1:]
 			case word == "argument":
-				m.argument = value
+				b.argument = value
 			case word == "rule":
-				m.rule = value
+				b.rule = value
 			case word == "says":
-				m.says = value
+				b.says = value
 			default:
 				t.Fatalf("mistakes.txt: %s: %s", name, line)
 			}
 		}
-		all = append(all, m)
+		all = append(all, b)
 	}
 	return all
 }
@@ -189,34 +192,38 @@ func TestSeededClientBugsAreDetected(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	short := limits{
+
+	short := timeLimits{
 		answer: 10 * time.Second, show: 200 * time.Millisecond, silent: 5 * time.Second,
 		many: 10 * time.Second,
 	}
-	for _, m := range mistakes(t) {
-		t.Run(m.name, func(t *testing.T) {
+
+	for _, b := range loadSeededBugs(t) {
+		t.Run(b.name, func(t *testing.T) {
 			t.Parallel()
 			wrong := string(right)
-			for _, e := range m.edits {
+			for _, e := range b.edits {
 				if !strings.Contains(wrong, "\n"+e[0]) {
 					t.Fatalf("not in full.py: %s", e[0])
 				}
 				wrong = strings.Replace(wrong, "\n"+e[0], "\n"+e[1], 1)
 			}
+
 			program := filepath.Join(t.TempDir(), "client.py")
 			bridgetest.WriteScript(t, program, wrong)
 			o := bridge.Options{Command: []string{program}, Env: []string{python}}
-			if m.name == "greets late" {
+			if b.name == "greets late" {
 				o.Greeting = 2 * time.Second
 			}
-			if m.argument != "" {
-				o.Command = append(o.Command, m.argument)
+			if b.argument != "" {
+				o.Command = append(o.Command, b.argument)
 			}
-			all, _ := results(t, short, rules(), o)
+
+			all, _ := results(t, short, allRules(), o)
 			got := all[len(all)-1]
 			text := got.Problem + ": " + got.Remedy
-			if got.OK || got.Rule != m.rule || !strings.Contains(text, m.says) {
-				t.Errorf("got %q, %s; want the rule %q, with %q", got.Rule, text, m.rule, m.says)
+			if got.OK || got.Rule != b.rule || !strings.Contains(text, b.says) {
+				t.Errorf("got %q, %s; want the rule %q, with %q", got.Rule, text, b.rule, b.says)
 			}
 		})
 	}

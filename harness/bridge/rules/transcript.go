@@ -16,25 +16,25 @@ type transcript struct{ exchanges []string }
 
 // add notes a request and its answer. A read that is repeated until it shows a write counts once.
 func (t *transcript) add(request, answer string) {
-	sent := "> " + shortened(request) + "\n< "
+	sent := "> " + truncateLine(request) + "\n< "
 	if last := len(t.exchanges) - 1; last >= 0 && strings.HasPrefix(t.exchanges[last], sent) {
 		t.exchanges = t.exchanges[:last]
 	}
 	if answer == "" {
 		answer = "(no answer)"
 	}
-	t.exchanges = append(t.exchanges, sent+shortened(answer))
+	t.exchanges = append(t.exchanges, sent+truncateLine(answer))
 	t.exchanges = slices.Delete(t.exchanges, 0, max(0, len(t.exchanges)-exchangesMax))
 }
 
-// take returns the transcript, and empties it.
-func (t *transcript) take() string {
+// drain returns the transcript, and empties it.
+func (t *transcript) drain() string {
 	text := strings.Join(t.exchanges, "\n")
 	t.exchanges = nil
 	return text
 }
 
-func shortened(line string) string {
+func truncateLine(line string) string {
 	line = strings.TrimSpace(line)
 	if len(line) <= lineMax {
 		return line

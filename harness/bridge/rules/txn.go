@@ -22,9 +22,9 @@ func txnRules() []rule {
 
 // checkTransaction returns a check that reads a key, writes 1 and 2, and reads it again, all in
 // one transaction.
-func checkTransaction(write, want string) func(context.Context, *trial) error {
-	return func(ctx context.Context, t *trial) error {
-		key := t.key()
+func checkTransaction(write, want string) func(context.Context, *clientTester) error {
+	return func(ctx context.Context, t *clientTester) error {
+		key := t.newKey()
 		read := txn.MicroOp{F: txn.Read, Key: key}
 		sent := []txn.MicroOp{
 			read,
@@ -32,26 +32,28 @@ func checkTransaction(write, want string) func(context.Context, *trial) error {
 			{F: write, Key: key, Value: []byte("2")},
 			read,
 		}
+
 		args, err := json.Marshal(sent)
 		if err != nil {
 			return err
 		}
+
 		op := harness.Op{F: txn.Txn, Key: t.prefix, Keys: []string{key}, Args: args}
-		answer, err := t.do(ctx, op)
-		if r := (refusal{}); errors.As(err, &r) && r.definite {
-			return skipped(problemOf(r))
+		answer, err := t.expectSuccess(ctx, op)
+		if e := (failedOpError{}); errors.As(err, &e) && e.definite {
+			return skipError(problemText(e))
 		} else if err != nil {
 			return err
 		}
+
 		got, err := txn.ParseResult(sent, answer.Result)
 		if err != nil {
-			return broken(`answer with "result", a copy of "args" whose reads have values`, "%v",
-				err)
+			return violationf(`answer with "result", a copy of "args" whose reads have values`, "%v", err)
 		}
+
 		bare := strings.NewReplacer(" ", "", `"`, "").Replace
-		if !slices.Contains([]string{"", "[]"}, bare(string(got[0].Value))) ||
-			bare(string(got[3].Value)) != want {
-			return broken("a read of a missing key is null, and a later read shows the "+
+		if !slices.Contains([]string{"", "[]"}, bare(string(got[0].Value))) || bare(string(got[3].Value)) != want {
+			return violationf("a read of a missing key is null, and a later read shows the "+
 				"transaction's own writes: here "+want, "the result was %s", answer.Result)
 		}
 		return nil

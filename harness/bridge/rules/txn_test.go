@@ -17,11 +17,10 @@ func TestTransactionRulesAreChecked(t *testing.T) {
 		"only reads": "must repeat its args",
 	} {
 		o := bridge.Options{Command: []string{"testdata/txn.py", mistake}, Env: []string{python}}
-		all, _ := results(t, limits{answer: time.Minute}, nil, o)
+		all, _ := results(t, timeLimits{answer: time.Minute}, nil, o)
 		last := all[len(all)-1]
-		if last.Skipped != (mistake == "none") ||
-			!strings.Contains(last.Problem+last.Remedy, want) {
-			t.Errorf("%s: got %+v", mistake, last)
+		if last.Skipped != (mistake == "none") || !strings.Contains(last.Problem+last.Remedy, want) {
+			t.Errorf("%s: got %+v, want %q", mistake, last, want)
 		}
 	}
 }
