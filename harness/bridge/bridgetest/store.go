@@ -70,6 +70,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "want one part of the path as the key", http.StatusBadRequest)
 		return
 	}
+
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -77,19 +78,21 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	for key, at := range s.expires {
 		if time.Now().After(at) {
 			delete(s.values, key)
 		}
 	}
+
 	switch query := r.URL.Query(); what {
 	case "keys":
-		_, _ = w.Write(encode(s.page(query)))
+		_, _ = w.Write(mustMarshal(s.listPage(query)))
 	case "owners":
 		_, _ = io.WriteString(w, `{"owners":["n1"]}`)
 	case "rows":
 		if row := s.rows[key]; r.Method != http.MethodPatch {
-			serve(w, r.Method, s.rows, key, nil, encode)
+			serveKey(w, r.Method, s.rows, key, nil, mustMarshal)
 		} else if err := json.Unmarshal(body, &row); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 		} else {
@@ -104,7 +107,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		} else if r.Method == http.MethodPut {
 			delete(s.expires, key)
 		}
-		serve(
+		serveKey(
 			w,
 			r.Method,
 			s.values,
@@ -116,7 +119,7 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		var swap struct{ Old, New string }
 		if err := json.Unmarshal(body, &swap); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
-		} else if v, there := s.values[key]; !there || v != swap.Old {
+		} else if v, exists := s.values[key]; !exists || v != swap.Old {
 			w.WriteHeader(http.StatusConflict)
 		} else {
 			s.values[key] = swap.New
@@ -126,22 +129,22 @@ func (s *Store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			s.items[key] = append(s.items[key], string(body))
 		}
 	case "items":
-		serve(w, r.Method, s.items, key, nil, encode)
+		serveKey(w, r.Method, s.items, key, nil, mustMarshal)
 	case "siblings":
 		now := s.siblings[key]
 		replaced, _ := strconv.Atoi(r.URL.Query().Get("version"))
 		if replaced == now.Version {
 			now.Values = nil
 		}
-		serve(w, r.Method, s.siblings, key, func() siblings {
+		serveKey(w, r.Method, s.siblings, key, func() siblings {
 			return siblings{append(slices.Clone(now.Values), string(body)), now.Version + 1}
-		}, encode)
+		}, mustMarshal)
 	default:
 		http.NotFound(w, r)
 	}
 }
 
-func (s *Store) page(query url.Values) map[string]any {
+func (s *Store) listPage(query url.Values) map[string]any {
 	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.values)), func(key string) bool {
 		return !strings.HasPrefix(key, query.Get("prefix")) || key <= query.Get("after")
 	})
@@ -151,25 +154,20 @@ func (s *Store) page(query url.Values) map[string]any {
 	return map[string]any{"keys": keys}
 }
 
-func encode[V any](v V) []byte {
+func mustMarshal[V any](v V) []byte {
 	text, _ := json.Marshal(v) // strings and numbers always encode
 	return text
 }
 
-// serve handles GET, PUT and DELETE.
-func serve[V any](
-	w http.ResponseWriter,
-	method string,
-	all map[string]V,
-	key string,
-	put func() V,
-	show func(V) []byte,
+// serveKey handles GET, PUT and DELETE.
+func serveKey[V any](
+	w http.ResponseWriter, method string, all map[string]V, key string, put func() V, show func(V) []byte,
 ) {
-	v, there := all[key]
+	v, exists := all[key]
 	switch {
 	case method == http.MethodPut && put != nil:
 		all[key] = put()
-	case !there:
+	case !exists:
 		w.WriteHeader(http.StatusNotFound)
 	case method == http.MethodDelete:
 		delete(all, key)
