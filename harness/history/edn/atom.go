@@ -12,46 +12,47 @@ import (
 
 // The number formats of EDN, and the additional ones that Clojure's reader accepts.
 var (
-	wholeNumber = regexp.MustCompile(`^([+-]?)(0[xX][0-9A-Fa-f]+|0[0-7]*|[1-9][0-9]*)N?$`)
-	ratio       = regexp.MustCompile(`^[+-]?[0-9]+/[0-9]+$`)
-	fraction    = regexp.MustCompile(`^[+-]?[0-9]+(\.[0-9]*)?([eE][+-]?[0-9]+)?$`)
-	decimal     = regexp.MustCompile(`^[+-]?[0-9]+(\.[0-9]*)?M$`)
+	integerPattern  = regexp.MustCompile(`^([+-]?)(0[xX][0-9A-Fa-f]+|0[0-7]*|[1-9][0-9]*)N?$`)
+	ratioPattern    = regexp.MustCompile(`^[+-]?[0-9]+/[0-9]+$`)
+	fractionPattern = regexp.MustCompile(`^[+-]?[0-9]+(\.[0-9]*)?([eE][+-]?[0-9]+)?$`)
+	decimalPattern  = regexp.MustCompile(`^[+-]?[0-9]+(\.[0-9]*)?M$`)
 )
 
 // numberMax is the longest number that is rewritten, in characters. Longer ones stay as they are.
 const numberMax = 1000
 
-// number returns the canonical form of a number, so that equal numbers are equal strings. In
-// Clojure 16, 0x10 and 16N are equal, and 16.0 differs from them. ok is false if word is not a
+// canonicalNumber returns the canonical form of a number, so that equal numbers are equal strings.
+// In Clojure 16, 0x10 and 16N are equal, and 16.0 differs from them. ok is false if word is not a
 // number.
-func number(word string) (s string, ok bool) {
+func canonicalNumber(word string) (s string, ok bool) {
 	if len(word) > numberMax || word == "" || !strings.ContainsAny(word[:1], "+-0123456789") {
 		return word, false
 	}
 	if word[0] != '0' && strings.Trim(word, "0123456789") == "" { // the common case: only digits
 		return word, true
 	}
+
 	switch {
-	case wholeNumber.MatchString(word):
+	case integerPattern.MatchString(word):
 		n, ok := new(big.Int).SetString(strings.TrimSuffix(word, "N"), 0)
 		if !ok {
 			return word, false
 		}
 		return n.String(), true
-	case ratio.MatchString(word):
+	case ratioPattern.MatchString(word):
 		n, ok := new(big.Rat).SetString(word)
 		if !ok { // the denominator is 0
 			return word, false
 		}
 		return n.RatString(), true
-	case decimal.MatchString(word):
+	case decimalPattern.MatchString(word):
 		n, ok := new(big.Rat).SetString(strings.TrimSuffix(word, "M"))
 		if !ok {
 			return word, false
 		}
 		digits, _ := n.FloatPrec()
 		return n.FloatString(digits) + "M", true
-	case fraction.MatchString(word):
+	case fractionPattern.MatchString(word):
 		f, err := strconv.ParseFloat(word, 64)
 		if err != nil {
 			return word, false
@@ -65,21 +66,21 @@ func number(word string) (s string, ok bool) {
 	return word, false
 }
 
-var keyword = regexp.MustCompile(`^:[A-Za-z][\w.*+!?/-]*$`)
+var keywordPattern = regexp.MustCompile(`^:[A-Za-z][\w.*+!?/-]*$`)
 
 // isAtom reports whether s is the converted form of a number, a keyword, true, false, or of a
 // string that keeps its quotes. Such a value is written back to EDN unchanged.
 func isAtom(s string) bool {
 	if len(s) > 1 && s[0] == '"' {
-		inner, err := unquoted(s)
-		return err == nil && quoted(inner) == s && (inner == "" || isAtom(inner))
+		inner, err := unquoteString(s)
+		return err == nil && quoteString(inner) == s && (inner == "" || isAtom(inner))
 	}
-	same, isNumber := number(s)
-	return isNumber && same == s || s == "true" || s == "false" || keyword.MatchString(s)
+	canonical, isNumber := canonicalNumber(s)
+	return isNumber && canonical == s || s == "true" || s == "false" || keywordPattern.MatchString(s)
 }
 
-// unquoted returns the content of an EDN string literal.
-func unquoted(form string) (s string, err error) {
+// unquoteString returns the content of an EDN string literal.
+func unquoteString(form string) (s string, err error) {
 	if n := len(form) - 1; n > 0 && form[0] == '"' && strings.IndexAny(form[1:], `"\`) == n-1 &&
 		form[n] == '"' && utf8.ValidString(form) {
 		return form[1:n], nil // most strings have no escape, and a decoder is slow to set up

@@ -27,13 +27,11 @@ func TestFunctionsAndValues(t *testing.T) {
 		want harness.Op // the completion, without its kind, index, line and time
 	}{
 		{
-			name: "read nothing", in: line(0, "invoke", "txn", "[[:r 5 nil]]") + line(0, "ok", "txn",
-				"[[:r 5 nil]]"),
+			name: "read nothing", in: line(0, "invoke", "txn", "[[:r 5 nil]]") + line(0, "ok", "txn", "[[:r 5 nil]]"),
 			want: harness.Op{F: "get", Key: "5"},
 		},
 		{
-			name: "read a number", in: line(0, "invoke", "read", "nil") + line(0, "ok", "read",
-				"3"),
+			name: "read a number", in: line(0, "invoke", "read", "nil") + line(0, "ok", "read", "3"),
 			want: harness.Op{F: "get", Siblings: one("3")},
 		},
 		{
@@ -41,23 +39,21 @@ func TestFunctionsAndValues(t *testing.T) {
 			want: harness.Op{F: "get", Siblings: one("a b")},
 		},
 		{
-			name: "read a list", in: line(0, "invoke", "read", "nil") + line(0, "ok", "read",
-				"[2 1]"),
+			name: "read a list", in: line(0, "invoke", "read", "nil") + line(0, "ok", "read", "[2 1]"),
 			want: harness.Op{F: "get", Siblings: one(`{"items":["2","1"]}`)},
 		},
 		{
-			name: "read a set", in: line(0, "invoke", "read", "nil") + line(0, "ok", "read",
-				"#{2 1}"),
+			name: "read a set", in: line(0, "invoke", "read", "nil") + line(0, "ok", "read", "#{2 1}"),
 			want: harness.Op{F: "get", Siblings: one(`{"items":["1","2"]}`)},
 		},
 		{
 			name: "write", in: line(0, "invoke", "write", "3") + line(0, "ok", "write", "3"),
 			want: harness.Op{F: "put", Value: "3"},
 		},
-		{name: "write whose completion has no value", in: line(0, "invoke", "w", "3") + line(0, "ok",
-			"w", "nil"), want: harness.Op{F: "put", Value: "3"}},
-		{name: "compare and set", in: line(0, "invoke", "cas", "[1 2]") + line(0, "ok", "cas",
-			"[1 2]"), want: harness.Op{F: "cas", Element: "1", Value: "2"}},
+		{name: "write whose completion has no value", in: line(0, "invoke", "w", "3") +
+			line(0, "ok", "w", "nil"), want: harness.Op{F: "put", Value: "3"}},
+		{name: "compare and set", in: line(0, "invoke", "cas", "[1 2]") +
+			line(0, "ok", "cas", "[1 2]"), want: harness.Op{F: "cas", Element: "1", Value: "2"}},
 		{
 			name: "add", in: line(0, "invoke", "add", "7") + line(0, "ok", "add", "7"),
 			want: harness.Op{F: "add", Element: "7"},
@@ -68,30 +64,30 @@ func TestFunctionsAndValues(t *testing.T) {
 			want: harness.Op{F: "append", Key: "5", Element: "7"},
 		},
 		{
-			name: "read in a transaction", in: line(0, "invoke", "txn", "[[:r 5 nil]]") + line(0,
-				"ok", "txn", "[[:r 5 [1 2]]]"),
+			name: "read in a transaction", in: line(0, "invoke", "txn", "[[:r 5 nil]]") +
+				line(0, "ok", "txn", "[[:r 5 [1 2]]]"),
 			want: harness.Op{F: "get", Key: "5", Siblings: one(`{"items":["1","2"]}`)},
 		},
 		{
-			name: "independent keys", o: Options{Independent: true}, in: line(0, "invoke", "cas",
-				"[4 [1 2]]") + line(0, "ok", "cas", "[4 [1 2]]"),
+			name: "independent keys", o: Options{Independent: true}, in: line(0, "invoke", "cas", "[4 [1 2]]") +
+				line(0, "ok", "cas", "[4 [1 2]]"),
 			want: harness.Op{F: "cas", Key: "4", Element: "1", Value: "2"},
 		},
 		{
-			name: "independent transactions", in: line(0, "invoke",
-				"txn", "[4 [[:append 1 2]]]") + line(0, "ok", "txn", "[4 [[:append 1 2]]]"),
+			name: "independent transactions", in: line(0, "invoke", "txn", "[4 [[:append 1 2]]]") +
+				line(0, "ok", "txn", "[4 [[:append 1 2]]]"),
 			want: harness.Op{F: "append", Key: "4/1", Element: "2"},
 		},
 		{
-			name: "independent read", o: Options{Independent: true}, in: line(0, "invoke", "read",
-				"[4 nil]") + line(0, "ok", "read", "[4 1]"),
+			name: "independent read", o: Options{Independent: true}, in: line(0, "invoke", "read", "[4 nil]") +
+				line(0, "ok", "read", "[4 1]"),
 			want: harness.Op{F: "get", Key: "4", Siblings: one("1")},
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ops, _, err := Read(strings.NewReader(c.in), c.o)
 			if err != nil || len(ops) != 2 {
-				t.Fatalf("got %v, %v", ops, err)
+				t.Fatalf("got %v, %v; want 2 operations", ops, err)
 			}
 			got := ops[1]
 			c.want.Kind, c.want.Index, c.want.Line, c.want.Time = harness.OK, 1, 2, got.Time
@@ -110,17 +106,14 @@ func TestErrorsNameTheirLine(t *testing.T) {
 		{"function", line(0, "invoke", "increment", "1") + good, "function :increment"},
 		{"cas", line(0, "invoke", "cas", "3") + good, ":cas wants [old new]"},
 		{"negative process", "{:process -7, :type :invoke, :f :read}\n" + good, "process -7"},
-		{
-			"two micro-operations", line(0, "invoke", "txn", "[[:r 1 nil] [:r 2 nil]]") + good,
-			"one micro-operation",
-		},
+		{"two micro-operations", line(0, "invoke", "txn", "[[:r 1 nil] [:r 2 nil]]") + good, "one micro-operation"},
 		{"no process", "{:type :invoke, :f :read}\n" + good, "process is missing"},
 	} {
-		if _, _, err := Read(strings.NewReader(c.in), Options{}); err == nil ||
-			!strings.Contains(err.Error(), c.want) {
+		if _, _, err := Read(strings.NewReader(c.in), Options{}); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: got %v, want %q", c.name, err, c.want)
 		}
 	}
+
 	if _, _, err := Read(strings.NewReader(good), Options{Independent: true}); err == nil ||
 		!strings.Contains(err.Error(), "[key value]") {
 		t.Errorf("a value without a key: %v", err)
@@ -133,11 +126,11 @@ func TestCommentsAndNemesisLinesAreSkipped(t *testing.T) {
 		"#jepsen.history.Op{:process 0, :type :ok, :f :read, :value 1, :time 77, :error nil, :more {:x 1}}]\n{:process 0, :ty"
 	ops, notes, err := Read(strings.NewReader(in), Options{})
 	if err != nil || len(ops) != 2 || ops[1].Time != 77 || ops[1].Error != "" {
-		t.Fatalf("got %+v, %v", ops, err)
+		t.Fatalf("got %+v, %v; want 2 operations, the second at time 77 and without an error", ops, err)
 	}
 	if all := strings.Join(notes, "\n"); !strings.Contains(all, "cut short") ||
 		!strings.Contains(all, "1 lines of the nemesis") {
-		t.Errorf("notes: %q", notes)
+		t.Errorf("notes: %q, want one on the truncated line and one on the nemesis", notes)
 	}
 }
 
@@ -165,6 +158,7 @@ func TestReadInvertsWrite(t *testing.T) {
 				Index: len(ops), Process: p, Kind: harness.Invoke,
 				Time: time.Duration(len(ops)), Key: "k",
 			}
+
 			switch inv.F = rapid.SampledFrom(functions).Draw(t, "f"); inv.F {
 			case harness.Put:
 				inv.Value = word.Draw(t, "value")
@@ -173,12 +167,10 @@ func TestReadInvertsWrite(t *testing.T) {
 			case harness.Add, harness.Append:
 				inv.Element = word.Draw(t, "element")
 			}
+
 			done := inv
 			done.Index, done.Time = inv.Index+1, inv.Time+1
-			done.Kind = rapid.SampledFrom([]harness.Kind{
-				harness.OK, harness.Fail,
-				harness.Info,
-			}).Draw(t, "kind")
+			done.Kind = rapid.SampledFrom([]harness.Kind{harness.OK, harness.Fail, harness.Info}).Draw(t, "kind")
 			if inv.F == harness.Get && done.Kind == harness.OK {
 				shown := `{"items":["1","a b"]}`
 				if rapid.Bool().Draw(t, "one") {
@@ -188,6 +180,7 @@ func TestReadInvertsWrite(t *testing.T) {
 			}
 			ops = append(ops, inv, done)
 		}
+
 		if rapid.Bool().Draw(t, "keys") {
 			extra := harness.Op{
 				Index: len(ops), Process: 9, Kind: harness.Invoke, F: harness.Get,
@@ -195,16 +188,19 @@ func TestReadInvertsWrite(t *testing.T) {
 			}
 			ops = append(ops, extra)
 		}
+
 		keys := slices.ContainsFunc(ops, func(op harness.Op) bool { return op.Key == "other" })
 		var b bytes.Buffer
 		if err := Write(&b, ops); err != nil {
 			t.Fatal(err)
 		}
+
 		lists := slices.ContainsFunc(ops, func(op harness.Op) bool { return op.F == harness.Append })
 		got, notes, err := Read(&b, Options{Independent: keys && !lists})
 		if err != nil || len(notes) > 0 {
-			t.Fatalf("%v, %v\n%s", notes, err, b.String())
+			t.Fatalf("got notes %v and error %v, want neither, for\n%s", notes, err, b.String())
 		}
+
 		for i := range ops {
 			ops[i].Line = i + 1
 			if !keys && !lists {

@@ -9,69 +9,69 @@ import (
 	"cartwheel/harness/history"
 )
 
-// errOpen means that the text ends in the middle of a form.
-var errOpen = errors.New("it ends too early")
+// errUnclosedForm means that the text ends in the middle of a form.
+var errUnclosedForm = errors.New("it ends too early")
 
-// forms splits text into forms, the expressions of EDN, without parsing them. Clojure prints more
-// than EDN allows, and histories have exceptions and objects in fields that no checker needs.
-type forms struct {
+// formScanner splits text into forms, the expressions of EDN, without parsing them. Clojure prints
+// more than EDN allows, and histories have exceptions and objects in fields that no checker needs.
+type formScanner struct {
 	text []byte
-	at   int
+	pos  int
 
 	discards int  // the nesting depth of forms that #_ discards
-	deep     bool // scanning has stopped, because the text is nested too deep
+	tooDeep  bool // scanning has stopped, because the text is nested too deep
 }
 
 // Classes of the bytes that end a name or a number. All others have class 0.
 const (
-	space = iota + 1
-	opening
-	closing
-	other
+	classSpace = iota + 1
+	classOpening
+	classClosing
+	classOther
 )
 
-var class = [256]byte{
-	' ': space, '\t': space, '\r': space, '\n': space, ',': space, '\f': space, '\v': space,
-	'(': opening, '[': opening, '{': opening, ')': closing, ']': closing, '}': closing,
-	';': other, '"': other,
+var byteClasses = [256]byte{
+	' ': classSpace, '\t': classSpace, '\r': classSpace, '\n': classSpace, ',': classSpace, '\f': classSpace, '\v': classSpace,
+	'(': classOpening, '[': classOpening, '{': classOpening, ')': classClosing, ']': classClosing, '}': classClosing,
+	';': classOther, '"': classOther,
 }
 
 // next returns the next form, with its tag if it has one. It returns io.EOF at the end of the
 // text, and at a closing bracket.
-func (s *forms) next() ([]byte, error) {
-	if s.skip(); s.deep {
+func (s *formScanner) next() ([]byte, error) {
+	if s.skipIgnored(); s.tooDeep {
 		return nil, history.ErrTooDeep
 	}
-	if s.at == len(s.text) || class[s.text[s.at]] == closing {
+	if s.pos == len(s.text) || byteClasses[s.text[s.pos]] == classClosing {
 		return nil, io.EOF
 	}
-	start := s.at
-	err := s.form()
-	if s.deep {
+	start := s.pos
+	err := s.scanForm()
+	if s.tooDeep {
 		err = history.ErrTooDeep
 	}
-	return s.text[start:s.at], err
+	return s.text[start:s.pos], err
 }
 
-// skip advances past spaces, commas, comments and discarded forms.
-func (s *forms) skip() {
-	for s.at < len(s.text) {
-		switch rest := s.text[s.at:]; {
-		case class[rest[0]] == space:
-			s.at++
+// skipIgnored advances past spaces, commas, comments and discarded forms.
+func (s *formScanner) skipIgnored() {
+	for s.pos < len(s.text) {
+		switch rest := s.text[s.pos:]; {
+		case byteClasses[rest[0]] == classSpace:
+			s.pos++
 		case rest[0] == ';':
 			if n := bytes.IndexByte(rest, '\n'); n >= 0 {
-				s.at += n
+				s.pos += n
 			} else {
-				s.at = len(s.text)
+				s.pos = len(s.text)
 			}
 		case rest[0] == '#' && len(rest) > 1 && rest[1] == '_':
-			s.at += 2
+			s.pos += 2
 			if s.discards++; s.discards > history.DepthMax {
-				s.at, s.deep = len(s.text), true
+				s.pos, s.tooDeep = len(s.text), true
 			}
-			if s.skip(); s.at < len(s.text) {
-				_ = s.form() // if the text ends here, the caller will notice
+			if s.skipIgnored(); s.pos < len(s.text) {
+				_ = s.scanForm() // if the text ends here, the caller will notice
 			}
 			s.discards--
 		default:
@@ -80,81 +80,84 @@ func (s *forms) skip() {
 	}
 }
 
-// form advances past one form. An unmatched closing bracket counts as a form.
-func (s *forms) form() error {
+// scanForm advances past one form. An unmatched closing bracket counts as a form.
+func (s *formScanner) scanForm() error {
 	depth := 0
-	for s.at < len(s.text) {
-		switch c := s.text[s.at]; {
+	for s.pos < len(s.text) {
+		switch c := s.text[s.pos]; {
 		case c == '"':
-			if err := s.quoted(); err != nil {
+			if err := s.scanString(); err != nil {
 				return err
 			}
-		case class[c] == opening:
+		case byteClasses[c] == classOpening:
 			if depth++; depth > history.DepthMax {
-				s.at, s.deep = len(s.text), true
+				s.pos, s.tooDeep = len(s.text), true
 				return history.ErrTooDeep
 			}
-			s.at++
-		case class[c] == closing:
+			s.pos++
+		case byteClasses[c] == classClosing:
 			depth--
-			s.at++
+			s.pos++
 		default:
-			if tagged := s.atom(); tagged && depth == 0 { // the tagged value follows
-				if s.skip(); s.at == len(s.text) {
-					return errOpen
+			if tagged := s.scanAtom(); tagged && depth == 0 { // the tagged value follows
+				if s.skipIgnored(); s.pos == len(s.text) {
+					return errUnclosedForm
 				}
 				continue
 			}
 		}
+
 		if depth <= 0 {
 			return nil
 		}
-		s.skip()
+		s.skipIgnored()
 	}
-	return errOpen
+	return errUnclosedForm
 }
 
-// quoted advances past a string.
-func (s *forms) quoted() error {
-	for s.at++; s.at < len(s.text); s.at++ {
-		switch s.text[s.at] {
+// scanString advances past a string.
+func (s *formScanner) scanString() error {
+	for s.pos++; s.pos < len(s.text); s.pos++ {
+		switch s.text[s.pos] {
 		case '\\':
-			s.at++
+			s.pos++
 		case '"':
-			s.at++
+			s.pos++
 			return nil
 		}
 	}
-	s.at = len(s.text)
-	return errOpen
+	s.pos = len(s.text)
+	return errUnclosedForm
 }
 
-// atom advances past a name, a number, a character or a tag, and reports whether it was a tag.
-func (s *forms) atom() (tagged bool) {
-	start := s.at
-	if s.text[s.at] == '\\' { // the character may be a bracket
-		s.at = min(s.at+2, len(s.text))
+// scanAtom advances past a name, a number, a character or a tag, and reports whether it was a tag.
+func (s *formScanner) scanAtom() (tagged bool) {
+	start := s.pos
+	if s.text[s.pos] == '\\' { // the character may be a bracket
+		s.pos = min(s.pos+2, len(s.text))
 	}
-	text, at := s.text, s.at
-	for at < len(text) && class[text[at]] == 0 {
+	text, at := s.text, s.pos
+	for at < len(text) && byteClasses[text[at]] == 0 {
 		at++
 	}
-	s.at = at
+	s.pos = at
 	word := text[start:at]
 	return word[0] == '#' && !bytes.HasPrefix(word, []byte("##"))
 }
 
-// inside returns the forms of a list, vector, set or map, without its brackets and its tag; ok is
-// false for anything else.
-func inside(form []byte) (items [][]byte, ok bool) { return atMost(math.MaxInt, form) }
+// collectionItems returns the forms of a list, vector, set or map, without its brackets and its
+// tag; ok is false for anything else.
+func collectionItems(form []byte) (items [][]byte, ok bool) {
+	return collectionItemsUpTo(math.MaxInt, form)
+}
 
-// atMost is like inside, but fails for a form with more than n items.
-func atMost(n int, form []byte) (items [][]byte, ok bool) {
-	form = bytes.TrimPrefix(untagged(form), []byte("#"))
-	if len(form) < 2 || class[form[0]] != opening {
+// collectionItemsUpTo is like collectionItems, but fails for a form with more than n items.
+func collectionItemsUpTo(n int, form []byte) (items [][]byte, ok bool) {
+	form = bytes.TrimPrefix(stripTag(form), []byte("#"))
+	if len(form) < 2 || byteClasses[form[0]] != classOpening {
 		return nil, false
 	}
-	s := forms{text: form[1 : len(form)-1]}
+	s := formScanner{text: form[1 : len(form)-1]}
 	for {
 		item, err := s.next()
 		if err != nil || len(items) == n {
@@ -164,12 +167,12 @@ func atMost(n int, form []byte) (items [][]byte, ok bool) {
 	}
 }
 
-// untagged returns a form without its tag.
-func untagged(form []byte) []byte {
-	s := forms{text: form}
-	if len(form) == 0 || form[0] != '#' || !s.atom() || s.at == 1 {
+// stripTag returns a form without its tag.
+func stripTag(form []byte) []byte {
+	s := formScanner{text: form}
+	if len(form) == 0 || form[0] != '#' || !s.scanAtom() || s.pos == 1 {
 		return form
 	}
-	s.skip()
-	return form[s.at:]
+	s.skipIgnored()
+	return form[s.pos:]
 }

@@ -19,6 +19,7 @@ func drawForm(t *rapid.T, depth int) string {
 	if depth == 0 {
 		kinds = 4
 	}
+
 	several := func(open, shut string, even bool) string {
 		n := rapid.IntRange(0, 3).Draw(t, "length")
 		if even {
@@ -31,11 +32,12 @@ func drawForm(t *rapid.T, depth int) string {
 		between := rapid.SampledFrom([]string{" ", ", ", "\n  ", " ; a } comment\n", " #_ [gone] "})
 		return open + strings.Join(items, between.Draw(t, "space")) + shut
 	}
+
 	switch rapid.IntRange(0, kinds-1).Draw(t, "kind") {
 	case 0:
 		return fmt.Sprint(rapid.Int64().Draw(t, "number"))
 	case 1:
-		return quoted(rapid.String().Draw(t, "string"))
+		return quoteString(rapid.String().Draw(t, "string"))
 	case 2:
 		return rapid.SampledFrom([]string{
 			":key", "sym/bol", `\}`, `\newline`, "1/2", "##NaN", "1.5M", `#inst "2020-01-01"`,
@@ -59,11 +61,11 @@ func TestTextIsSplitIntoItsForms(t *testing.T) {
 		for range rapid.IntRange(0, 4).Draw(t, "forms") {
 			want = append(want, drawForm(t, 2))
 		}
-		got, ok := inside([]byte("(" + strings.Join(want, rapid.SampledFrom([]string{
+		got, ok := collectionItems([]byte("(" + strings.Join(want, rapid.SampledFrom([]string{
 			" ", ",\n", " ;\n",
 		}).Draw(t, "space")) + ")"))
 		if !ok || len(got) != len(want) {
-			t.Fatalf("%d forms of %q, %v", len(got), want, ok)
+			t.Fatalf("%d forms of %q, %v; want %d", len(got), want, ok, len(want))
 		}
 		for i := range want {
 			if string(got[i]) != want[i] {
@@ -74,7 +76,7 @@ func TestTextIsSplitIntoItsForms(t *testing.T) {
 }
 
 func TestEqualValuesGiveEqualStrings(t *testing.T) {
-	for _, same := range [][]string{
+	for _, canonical := range [][]string{
 		{`{"items":["1","2"]}`, "[1 2]", "(1, 2)", "[ 1\n2 ]", "[0x1 2N]"},
 		{`{"items":["1","2"]}`, "#{2 1}", "#{1 2}"},
 		{"{:a 1 :b #{1 2}}", "{:b #{2 1}, :a 1}", "{:a 1 :b #{1 2}}"},
@@ -92,14 +94,11 @@ func TestEqualValuesGiveEqualStrings(t *testing.T) {
 		{"é\b", `"é\b"`, `"\u00e9\b"`, "\"é\b\""},
 		{`{:a "é"}`, `{:a "é"}`, `{:a "\u00e9"}`},
 		{`""`, `""`},
-		{
-			`#inst"2020-01-01T00:00:00Z"`, `#inst "2020-01-01T00:00:00Z"`,
-			`#inst "2020-01-01T00:00:00.000-00:00"`,
-		},
+		{`#inst"2020-01-01T00:00:00Z"`, `#inst "2020-01-01T00:00:00Z"`, `#inst "2020-01-01T00:00:00.000-00:00"`},
 	} {
-		for _, written := range same[1:] {
-			if got, err := text([]byte(written)); err != nil || got != same[0] {
-				t.Errorf("%s gives %q, %v; want %q", written, got, err, same[0])
+		for _, written := range canonical[1:] {
+			if got, err := valueToString([]byte(written)); err != nil || got != canonical[0] {
+				t.Errorf("%s gives %q, %v; want %q", written, got, err, canonical[0])
 			}
 		}
 	}
@@ -112,9 +111,9 @@ func TestDifferentValuesGiveDifferentStrings(t *testing.T) {
 		"nil", `""`, `"\"\""`, "1", `"1"`, `"\"1\""`, "1.0", "1M", `"1.0"`, ":a", `":a"`, `"a"`, `\a`,
 		"true", `"true"`, "1/2", "0.5", "[1]", `["1"]`, "{:a 1}", `{:a "1"}`, "007", `"007"`, "[[1]]",
 	} {
-		s, err := text([]byte(form))
+		s, err := valueToString([]byte(form))
 		if other, ok := seen[s]; ok || err != nil {
-			t.Errorf("%s and %s give %q, %v", form, other, s, err)
+			t.Errorf("%s and %s give %q, %v; want different strings", form, other, s, err)
 		}
 		seen[s] = form
 	}
@@ -125,12 +124,12 @@ func TestNestedValuesStaySmall(t *testing.T) {
 	nested := func(depth int) []byte {
 		return []byte(strings.Repeat("[", depth) + `"x"` + strings.Repeat("]", depth))
 	}
-	if s, err := text(nested(history.DepthMax)); err != nil || len(s) > 4*history.DepthMax {
+	if s, err := valueToString(nested(history.DepthMax)); err != nil || len(s) > 4*history.DepthMax {
 		t.Errorf("%d brackets became %d bytes, %v", history.DepthMax, len(s), err)
 	}
 	all := slices.Concat([]byte("{:process 0, :type :invoke, :f :write, :value "), nested(1<<20))
 	if _, _, err := Read(bytes.NewReader(all), Options{}); !errors.Is(err, history.ErrTooDeep) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrTooDeep", err)
 	}
 }
 
@@ -139,16 +138,16 @@ func FuzzForms(f *testing.F) {
 	f.Add([]byte(`[{:process 0, :type :ok, :value #{1 [2 "a\"]"]}} #_ x ; y`))
 	f.Add([]byte(`)}#`))
 	f.Fuzz(func(t *testing.T, in []byte) {
-		s := forms{text: in}
+		s := formScanner{text: in}
 		for range len(in) + 1 {
 			form, err := s.next()
 			if err != nil {
 				return
 			}
 			if len(form) == 0 || !bytes.Contains(in, form) {
-				t.Fatalf("form %q of %q", form, in)
+				t.Fatalf("form %q of %q, want a non-empty part of the input", form, in)
 			}
-			_, _ = text(form)
+			_, _ = valueToString(form)
 		}
 		t.Fatalf("%q does not end", in)
 	})

@@ -26,20 +26,21 @@ func IsJSON(head []byte) bool {
 
 // ReadJSON is [Read] for a history with Jepsen's fields in JSON, on lines or in an array.
 func ReadJSON(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) {
-	all := new(packed)
+	all := new(packedRecords)
 	err = history.Values(r, func(line int, object jsontext.Value) error {
-		rec := record{line: line}
+		rec := opRecord{line: line}
 		in := jsontext.NewDecoder(bytes.NewReader(object))
 		if t, err := in.ReadToken(); err != nil || t.Kind() != '{' {
 			return errors.New("not an operation: want a JSON object")
 		}
+
 		for in.PeekKind() == '"' {
 			name, err := in.ReadToken()
 			if err != nil {
 				return err
 			}
 			key := ":" + strings.TrimPrefix(name.String(), ":")
-			value, err := fromJSON(in)
+			value, err := jsonToEDN(in)
 			if err != nil {
 				return err
 			}
@@ -47,27 +48,30 @@ func ReadJSON(r io.Reader, o Options) (ops []harness.Op, notes []string, err err
 				*at = []byte(value)
 			}
 		}
+
 		all.add(&rec)
-		return rec.check()
+		return rec.validate()
 	})
+
 	notes, err = history.CutShort(err, all.count)
 	if err != nil {
 		return nil, nil, err
 	}
-	return convert(all, notes, o)
+	return recordsToOps(all, notes, o)
 }
 
-// fromJSON reads the next value and writes it as EDN.
-func fromJSON(in *jsontext.Decoder) (string, error) {
+// jsonToEDN reads the next value and writes it as EDN.
+func jsonToEDN(in *jsontext.Decoder) (string, error) {
 	t, err := in.ReadToken()
 	if err != nil {
 		return "", err
 	}
+
 	switch t.Kind() {
 	case 'n':
 		return "nil", nil
 	case '"':
-		return fromString(t.String()), nil
+		return jsonStringToEDN(t.String()), nil
 	case '0':
 		return trimFraction(t.String()), nil
 	case '[', '{':
@@ -77,7 +81,7 @@ func fromJSON(in *jsontext.Decoder) (string, error) {
 		}
 		var items []string
 		for in.PeekKind() != ']' && in.PeekKind() != '}' {
-			item, err := fromJSON(in)
+			item, err := jsonToEDN(in)
 			if err != nil {
 				return "", err
 			}
@@ -90,20 +94,19 @@ func fromJSON(in *jsontext.Decoder) (string, error) {
 	}
 }
 
-// fromString converts a JSON string to EDN. Programs without types sometimes write the number 1 as
-// "1", so in JSON the two count as equal.
-func fromString(s string) string {
-	if same, ok := number(s); ok && same == s {
+// jsonStringToEDN converts a JSON string to EDN. Programs without types sometimes write the number
+// 1 as "1", so in JSON the two count as equal.
+func jsonStringToEDN(s string) string {
+	if canonical, ok := canonicalNumber(s); ok && canonical == s {
 		return trimFraction(s)
 	}
-	return quoted(s)
+	return quoteString(s)
 }
 
 // trimFraction converts 1.0 to 1. JSON has only one number type, and programs format it
 // differently.
 func trimFraction(number string) string {
-	if f, err := strconv.ParseFloat(number, 64); err == nil && f == math.Trunc(f) &&
-		math.Abs(f) < 1<<53 {
+	if f, err := strconv.ParseFloat(number, 64); err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53 {
 		return strconv.FormatInt(int64(f), 10)
 	}
 	return number

@@ -7,17 +7,17 @@ import (
 	"cartwheel/harness"
 )
 
-// A none is the EDN that [Write] uses for a missing value.
-type none string
+// A missingValue is the EDN that [Write] uses for a missing value.
+type missingValue string
 
 const (
-	plainNil none = "nil"     // correct for Elle's lists, but Knossos ignores a read of nil
-	absent   none = ":absent" // for registers, which then begin with a write of it
+	plainNil missingValue = "nil"     // correct for Elle's lists, but Knossos ignores a read of nil
+	absent   missingValue = ":absent" // for registers, which then begin with a write of it
 )
 
-// noneOf returns the value of a read that finds no key: [] for a set, 0 for a counter, and :absent
-// for a register.
-func noneOf(ops []harness.Op) none {
+// missingValueFor returns the value of a read that finds no key: [] for a set, 0 for a counter, and
+// :absent for a register.
+func missingValueFor(ops []harness.Op) missingValue {
 	adds, numbers := false, false
 	for _, op := range ops {
 		adds = adds || op.F == harness.Add || op.Action == harness.Add
@@ -26,6 +26,7 @@ func noneOf(ops []harness.Op) none {
 			numbers = numbers || err == nil
 		}
 	}
+
 	switch {
 	case adds && numbers:
 		return "0"
@@ -35,15 +36,15 @@ func noneOf(ops []harness.Op) none {
 	return absent
 }
 
-func (n none) scalar(s string) string {
+func (v missingValue) formatScalar(s string) string {
 	if s == "" {
-		return string(n)
+		return string(v)
 	}
-	return scalar(s)
+	return stringToEDN(s)
 }
 
-// foundNothing reports whether an operation shows that a register had no value.
-func foundNothing(op harness.Op) bool {
+// showsEmptyRegister reports whether an operation shows that a register had no value.
+func showsEmptyRegister(op harness.Op) bool {
 	live := func(s harness.Sibling) bool { return !s.Tombstone }
 	return op.Process >= 0 && (op.F == harness.CAS && op.Element == "" ||
 		op.F == harness.Get && op.Kind == harness.OK && !slices.ContainsFunc(op.Siblings, live))

@@ -11,70 +11,79 @@ import (
 	"cartwheel/harness/history"
 )
 
-// printed matches the process, type and function of an operation in Jepsen's history.txt, or after
-// the logger's name in its log. The value and perhaps an error follow (jepsen.print/op->str).
-// Jepsen separates the fields with tabs, but copies of logs often have spaces.
-var printed = regexp.MustCompile(
+// printedOpPattern matches the process, type and function of an operation in Jepsen's history.txt,
+// or after the logger's name in its log. The value and perhaps an error follow
+// (jepsen.print/op->str). Jepsen separates the fields with tabs, but copies of logs often have
+// spaces.
+var printedOpPattern = regexp.MustCompile(
 	`^(?:.*?(?: -|\w:)\s+(?:jepsen\.\S+\s+)?)?(\d+|:[\w-]+)\s+(:(?:invoke|ok|fail|info))\s+(:\S+)`)
 
-// data matches the beginning of maps in EDN or JSON: the brackets around them and any comments,
-// then a map or a tag. A log may begin with a bracket too, as in "[main] INFO".
-var data = regexp.MustCompile(`^(?:[\s,\[(]|[;#].*\n)*(?:[{\])]|#_|#\S+\s*[{\[(]|;.*$|$)`)
+// mapStartPattern matches the beginning of maps in EDN or JSON: the brackets around them and any
+// comments, then a map or a tag. A log may begin with a bracket too, as in "[main] INFO".
+var mapStartPattern = regexp.MustCompile(`^(?:[\s,\[(]|[;#].*\n)*(?:[{\])]|#_|#\S+\s*[{\[(]|;.*$|$)`)
 
-// logged matches an invocation after the name of one of Jepsen's loggers.
-var logged = regexp.MustCompile(`jepsen\.\S+[ -]+\d+\s+:invoke\s`)
+// loggedOpPattern matches an invocation after the name of one of Jepsen's loggers.
+var loggedOpPattern = regexp.MustCompile(`jepsen\.\S+[ -]+\d+\s+:invoke\s`)
 
-// isPrinted reports whether a file is a history.txt or a log, if it is a history at all. A log's
-// first operation follows the test's map and the set-up, so it may be far from the beginning.
-func isPrinted(head []byte) bool { return !data.Match(head) || logged.Match(head) }
+// isPrintedHistory reports whether a file is a history.txt or a log, if it is a history at all. A
+// log's first operation follows the test's map and the set-up, so it may be far from the beginning.
+func isPrintedHistory(head []byte) bool {
+	return !mapStartPattern.Match(head) || loggedOpPattern.Match(head)
+}
 
 // testBegins is what Jepsen logs before the map of each test.
 var testBegins = regexp.MustCompile(`jepsen\.core\W+Running test:`)
 
-// printedRecords returns a record for each line that matches printed, and skips all others. It
-// fails if there is none, or if a log has several tests, each of which began with an empty store.
-func printedRecords(r io.Reader) (all *packed, notes []string, err error) {
-	all = new(packed)
+// readPrintedRecords returns a record for each line that matches printedOpPattern, and skips all
+// others. It fails if there is none, or if a log has several tests, each of which began with an
+// empty store.
+func readPrintedRecords(r io.Reader) (all *packedRecords, notes []string, err error) {
+	all = new(packedRecords)
 	in := history.NewLines(r)
-	var noHistory error
+	var errNoHistory error
 	for last := false; !last; {
 		line, err := in.Next()
 		if last = errors.Is(err, io.EOF); err != nil && !last {
 			return nil, nil, fmt.Errorf("line %d: %w", in.Number(), err)
 		}
+
 		line = bytes.TrimSpace(line)
-		if noHistory == nil && len(line) > 0 {
-			noHistory = fmt.Errorf("line %d: neither JSON nor EDN nor a log with Jepsen's operations, "+
+		if errNoHistory == nil && len(line) > 0 {
+			errNoHistory = fmt.Errorf("line %d: neither JSON nor EDN nor a log with Jepsen's operations, "+
 				"which docs/reference/HISTORY.md describes, but %.40q; a table has to be converted first",
 				in.Number(), line)
 		}
-		m := printed.FindSubmatch(line[:min(len(line), HeadBytes)])
+
+		m := printedOpPattern.FindSubmatch(line[:min(len(line), HeadBytes)])
 		if m == nil && all.count > 0 && testBegins.Match(line) {
 			return nil, nil, fmt.Errorf("line %d: another test begins; split the log there", in.Number())
 		}
 		if m == nil || string(m[1]) == ":type" { // a line of a map that the log shows
 			continue
 		}
-		rec := record{line: in.Number(), process: m[1], kind: m[2], f: m[3]}
-		rest := forms{text: line[len(m[0]):]}
+
+		rec := opRecord{line: in.Number(), process: m[1], kind: m[2], f: m[3]}
+		rest := formScanner{text: line[len(m[0]):]}
 		switch rec.value, err = rest.next(); {
 		case err == nil:
 		case errors.Is(err, history.ErrTooDeep):
 			return nil, nil, fmt.Errorf("line %d: %w", rec.line, err)
 		case last && all.count > 0:
-			return all, cutShort(rec.line), nil
-		case errors.Is(err, errOpen) && harness.Kind(word(rec.kind)) == harness.OK:
+			return all, truncatedLineNotes(rec.line), nil
+		case errors.Is(err, errUnclosedForm) && harness.Kind(keywordText(rec.kind)) == harness.OK:
 			return nil, nil, fmt.Errorf("line %d: a bracket or a quote is not closed", rec.line)
 		default:
 			rec.value = []byte("nil")
 		}
-		if rest.skip(); rest.at < len(rest.text) {
-			rec.reason = []byte(quoted(string(rest.text[rest.at:])))
+
+		if rest.skipIgnored(); rest.pos < len(rest.text) {
+			rec.reason = []byte(quoteString(string(rest.text[rest.pos:])))
 		}
 		all.add(&rec)
 	}
+
 	if all.count == 0 {
-		return nil, nil, noHistory
+		return nil, nil, errNoHistory
 	}
 	return all, nil, nil
 }

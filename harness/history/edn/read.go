@@ -37,15 +37,14 @@ const HeadBytes = 64 << 10
 // lines. [Read] also reads a log whose first operation comes later.
 func Is(head []byte) bool {
 	head = bytes.TrimPrefix(head, []byte(history.ByteOrderMark))
-	if isPrinted(head) {
+	if isPrintedHistory(head) {
 		return slices.ContainsFunc(bytes.Split(head, []byte("\n")), func(line []byte) bool {
-			return printed.Match(bytes.TrimSpace(line))
+			return printedOpPattern.Match(bytes.TrimSpace(line))
 		})
 	}
 	head = bytes.TrimLeft(head, " \t\r\n,[(")
 	return bytes.HasPrefix(head, []byte("#")) || bytes.HasPrefix(head, []byte(";")) ||
-		bytes.HasPrefix(head, []byte("{")) &&
-			bytes.HasPrefix(bytes.TrimLeft(head[1:], " \t\r\n,"), []byte(":"))
+		bytes.HasPrefix(head, []byte("{")) && bytes.HasPrefix(bytes.TrimLeft(head[1:], " \t\r\n,"), []byte(":"))
 }
 
 // Read returns the client operations of a history. An error names the line. Operations of the
@@ -61,35 +60,39 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, nil, err
 	}
-	text, find := bytes.TrimPrefix(head, []byte(history.ByteOrderMark)), records
-	if isPrinted(text) {
-		find = printedRecords
+
+	text, find := bytes.TrimPrefix(head, []byte(history.ByteOrderMark)), readRecords
+	if isPrintedHistory(text) {
+		find = readPrintedRecords
 	}
+
 	_, _ = in.Discard(len(head) - len(text)) // discarding buffered bytes cannot fail
 	all, notes, err := find(in)
 	if err != nil {
 		return nil, notes, err
 	}
-	return convert(all, notes, o)
+	return recordsToOps(all, notes, o)
 }
 
-// convert turns records into operations.
-func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, error) {
+// recordsToOps turns records into operations.
+func recordsToOps(all *packedRecords, notes []string, o Options) ([]harness.Op, []string, error) {
 	p := parser{
-		options: o, ops: make([]harness.Op, 0, all.count), open: map[int]begun{},
+		options: o, ops: make([]harness.Op, 0, all.count), open: map[int]openInvocation{},
 		names: map[string]int{},
 	}
+
 	for _, rec := range all.all() {
-		f := functions[word(rec.f)]
+		f := jepsenFunctions[keywordText(rec.f)]
 		if p.options.Shape == AnyShape && needsTransactions(rec.f, rec.value) {
 			p.options.Shape = Transactions
 		}
-		p.grows = p.grows || f == harness.Add || f == harness.Append
-		p.written = p.written || f == harness.Put || f == harness.CAS
+		p.hasAdds = p.hasAdds || f == harness.Add || f == harness.Append
+		p.hasWrites = p.hasWrites || f == harness.Put || f == harness.CAS
 		if n, err := strconv.Atoi(string(rec.process)); err == nil {
 			p.firstNamed = max(p.firstNamed, n+1)
 		}
 	}
+
 	if p.options.Shape == Transactions && !hasInvocations(all) {
 		all = withInvocations(all, o.Sessions)
 		note := "all transactions count as concurrent"
@@ -98,55 +101,57 @@ func convert(all *packed, notes []string, o Options) ([]harness.Op, []string, er
 		}
 		notes = append(notes, "there are no invocations: "+note)
 	}
-	if !o.Independent && independent(all) {
+
+	if !o.Independent && hasIndependentKeys(all) {
 		p.options.Independent = true
 		notes = append(notes, "values are [key value] pairs: each key is checked independently")
 	}
+
 	for i, rec := range all.all() {
-		if err := p.record(i, *rec); err != nil {
+		if err := p.addRecord(i, *rec); err != nil {
 			return nil, notes, fmt.Errorf("line %d: %w", rec.line, err)
 		}
 	}
+
 	if p.skipped > 0 {
-		notes = append(notes, fmt.Sprintf("%d lines of the nemesis or without an operation were left out",
-			p.skipped))
+		notes = append(notes, fmt.Sprintf("%d lines of the nemesis or without an operation were left out", p.skipped))
 	}
 	if p.nilReads > 0 {
-		notes = append(notes, fmt.Sprintf(
-			"%d reads are :ok with nil, which says nothing about the value", p.nilReads))
+		notes = append(notes, fmt.Sprintf("%d reads are :ok with nil, which says nothing about the value", p.nilReads))
 	}
 	if len(p.names) > 0 {
 		notes = append(notes, fmt.Sprintf("processes with names have numbers from %d on", p.firstNamed))
 	}
-	p.number()
+
+	p.applyFileIndices()
 	if slices.ContainsFunc(p.ops, func(op harness.Op) bool { return op.F == harness.Append }) {
-		p.emptyIsNone()
+		p.treatEmptyAsMissing()
 	}
 	return p.ops, notes, nil
 }
 
-// emptyIsNone treats empty strings as missing values. In a history that appends text, the empty
-// string is the initial state of a key.
-func (p *parser) emptyIsNone() {
+// treatEmptyAsMissing treats empty strings as missing values. In a history that appends text, the
+// empty string is the initial state of a key.
+func (p *parser) treatEmptyAsMissing() {
 	for i := range p.ops {
 		op := &p.ops[i]
-		if op.Value == empty {
+		if op.Value == emptyString {
 			op.Value = ""
 		}
 		op.Siblings = slices.DeleteFunc(op.Siblings, func(s harness.Sibling) bool {
-			return s.Value == empty
+			return s.Value == emptyString
 		})
 	}
 }
 
-// independent reports whether all values are [key value] pairs. That needs evidence: a read that
-// is invoked with [key nil] instead of nil, or a transaction whose first item is a key instead of a
-// micro-operation.
-func independent(all *packed) (found bool) {
+// hasIndependentKeys reports whether all values are [key value] pairs. That needs evidence: a read
+// that is invoked with [key nil] instead of nil, or a transaction whose first item is a key instead
+// of a micro-operation.
+func hasIndependentKeys(all *packedRecords) (found bool) {
 	for _, r := range all.all() {
-		kind, f := harness.Kind(word(r.kind)), functions[word(r.f)]
-		if word(r.f) == "txn" { // [key [[:r 1 nil]]]
-			pair, ok := atMost(2, r.value)
+		kind, f := harness.Kind(keywordText(r.kind)), jepsenFunctions[keywordText(r.f)]
+		if keywordText(r.f) == "txn" { // [key [[:r 1 nil]]]
+			pair, ok := collectionItemsUpTo(2, r.value)
 			if !ok || len(pair) != 2 || pair[0][0] == '[' {
 				return false
 			}
@@ -156,7 +161,7 @@ func independent(all *packed) (found bool) {
 		if f == "" || kind != harness.Invoke && (kind != harness.OK || isNil(r.value)) {
 			continue
 		}
-		pair, ok := atMost(2, r.value)
+		pair, ok := collectionItemsUpTo(2, r.value)
 		if !ok || len(pair) != 2 {
 			return false
 		}
@@ -165,8 +170,8 @@ func independent(all *packed) (found bool) {
 	return found
 }
 
-// functions maps Jepsen's names of client operations to ours.
-var functions = map[string]string{
+// jepsenFunctions maps Jepsen's names of client operations to ours.
+var jepsenFunctions = map[string]string{
 	"read": harness.Get, "r": harness.Get, "get": harness.Get,
 	"write": harness.Put, "w": harness.Put, "put": harness.Put,
 	"cas": harness.CAS, "compare-and-set": harness.CAS, "compare-and-swap": harness.CAS,
@@ -174,8 +179,8 @@ var functions = map[string]string{
 	"broadcast": harness.Add, // Maelstrom checks its broadcast workload as a set
 }
 
-// word returns the name of a keyword without its colon. In JSON the keyword is a string.
-func word(form []byte) string {
+// keywordText returns the name of a keyword without its colon. In JSON the keyword is a string.
+func keywordText(form []byte) string {
 	form = bytes.Trim(form, `":`)
 	for _, common := range [...]string{"invoke", "ok", "read", "write", "add"} {
 		if string(form) == common {
@@ -188,8 +193,8 @@ func word(form []byte) string {
 // isNil reports whether a field is nil or missing, which is the same in Clojure.
 func isNil(form []byte) bool { return len(form) == 0 || string(form) == "nil" }
 
-// begun is an invocation without a completion.
-type begun struct {
+// openInvocation is an invocation without a completion.
+type openInvocation struct {
 	at int    // its position in parser.ops
 	f  []byte // its :f in the file
 }
@@ -197,20 +202,20 @@ type begun struct {
 type parser struct {
 	options    Options
 	ops        []harness.Op
-	open       map[int]begun  // invocations without a completion, by process
-	indices    []int          // the :index of each operation, until one is missing or out of order
-	names      map[string]int // the numbers given to processes that have names in the file
-	firstNamed int            // the first number for a named process
-	written    bool           // the history has a write or a cas
-	grows      bool           // the history has an add or an append
+	open       map[int]openInvocation // invocations without a completion, by process
+	indices    []int                  // the :index of each operation, until one is missing or out of order
+	names      map[string]int         // the numbers given to processes that have names in the file
+	firstNamed int                    // the first number for a named process
+	hasWrites  bool                   // the history has a write or a cas
+	hasAdds    bool                   // the history has an add or an append
 	skipped    int
 	nilReads   int // reads that were answered with nil
 	clock      int64
 }
 
-// record adds the operation of a record. place is the record's position, and its default index.
-func (p *parser) record(place int, r record) error {
-	process, err := p.process(r)
+// addRecord adds the operation of a record. place is the record's position, and its default index.
+func (p *parser) addRecord(place int, r opRecord) error {
+	process, err := p.processNumber(r)
 	if err != nil {
 		return err
 	}
@@ -218,19 +223,21 @@ func (p *parser) record(place int, r record) error {
 		p.skipped++
 		return nil
 	}
-	kind := harness.Kind(word(r.kind))
-	if !slices.Contains([]harness.Kind{harness.Invoke, harness.OK, harness.Fail, harness.Info},
-		kind) {
+
+	kind := harness.Kind(keywordText(r.kind))
+	if !slices.Contains([]harness.Kind{harness.Invoke, harness.OK, harness.Fail, harness.Info}, kind) {
 		if len(r.kind) == 0 {
 			return errors.New("type is missing: want :invoke, :ok, :fail or :info")
 		}
 		return fmt.Errorf("type %.60s is none of :invoke, :ok, :fail, :info", r.kind)
 	}
+
 	inv, completes := p.open[process]
 	if kind == harness.Info && !completes {
 		p.skipped++ // it belongs to no operation; knossos.history/complete skips it too
 		return nil
 	}
+
 	p.clock++ // without times, the order of operations is the time
 	if t, err := strconv.ParseInt(string(r.time), 10, 64); err == nil {
 		p.clock = t
@@ -239,42 +246,44 @@ func (p *parser) record(place int, r record) error {
 		i >= 0 && (len(p.indices) == 0 || i > p.indices[len(p.indices)-1]) {
 		p.indices = append(p.indices, i)
 	}
-	op := harness.Op{
-		Index: place, Line: r.line, Process: process, Kind: kind, Time: time.Duration(p.clock),
-	}
+
+	op := harness.Op{Index: place, Line: r.line, Process: process, Kind: kind, Time: time.Duration(p.clock)}
 	if kind == harness.Invoke && string(r.final) == "true" {
 		op.Phase = harness.Final
 	}
+
 	switch custom := p.options.Shape == Transactions || p.options.Shape == Bank; {
 	case custom && (kind == harness.Invoke || !completes):
-		if err = p.customInvocation(&op, r); kind == harness.Invoke {
-			p.open[process] = begun{len(p.ops), r.f}
+		if err = p.parseCustomInvocation(&op, r); kind == harness.Invoke {
+			p.open[process] = openInvocation{len(p.ops), r.f}
 		}
 	case custom:
 		delete(p.open, process)
-		err = p.customCompletion(&op, r, inv)
+		err = p.parseCustomCompletion(&op, r, inv)
 	case kind == harness.Invoke:
-		p.open[process] = begun{len(p.ops), r.f}
-		err = p.invocation(&op, r)
+		p.open[process] = openInvocation{len(p.ops), r.f}
+		err = p.parseInvocation(&op, r)
 	case completes:
 		delete(p.open, process)
-		err = p.completion(&op, r, inv)
+		err = p.parseCompletion(&op, r, inv)
 	default: // a completion without an invocation, which a history.Validator reports
-		err = p.invocation(&op, r)
+		err = p.parseInvocation(&op, r)
 	}
+
 	p.ops = append(p.ops, op)
 	return err
 }
 
-// process returns the number of a client's process, or -1 for the nemesis. Jepsen's clients have
-// numbers. A process with a name counts as a client if its function is a client operation.
-func (p *parser) process(r record) (int, error) {
-	name := word(r.process)
+// processNumber returns the number of a client's process, or -1 for the nemesis. Jepsen's clients
+// have numbers. A process with a name counts as a client if its function is a client operation.
+func (p *parser) processNumber(r opRecord) (int, error) {
+	name := keywordText(r.process)
 	if n, err := strconv.Atoi(name); err == nil && n >= 0 {
 		return n, nil
 	}
-	client := len(r.f) == 0 || word(r.f) == "txn" || functions[word(r.f)] != "" ||
-		p.options.Shape == Bank && word(r.f) == "transfer"
+
+	client := len(r.f) == 0 || keywordText(r.f) == "txn" || jepsenFunctions[keywordText(r.f)] != "" ||
+		p.options.Shape == Bank && keywordText(r.f) == "transfer"
 	switch {
 	case r.process == nil && p.options.Shape == Transactions:
 		return 0, nil // one client, as in elle-cli's example of a long fork
@@ -285,14 +294,15 @@ func (p *parser) process(r record) (int, error) {
 	case name == "", name == "nil", !strings.ContainsAny(string(r.process[:1]), `:"`):
 		return 0, fmt.Errorf("process %.60s: want a number from 0 or a name", r.process)
 	}
+
 	if _, ok := p.names[name]; !ok {
 		p.names[name] = p.firstNamed + len(p.names)
 	}
 	return p.names[name], nil
 }
 
-// number sets the indices to the file's own, if all operations have one.
-func (p *parser) number() {
+// applyFileIndices sets the indices to the file's own, if all operations have one.
+func (p *parser) applyFileIndices() {
 	if len(p.indices) != len(p.ops) {
 		return
 	}
@@ -304,68 +314,72 @@ func (p *parser) number() {
 	}
 }
 
-// invocation sets the operation's function and arguments.
-func (p *parser) invocation(op *harness.Op, r record) error {
-	f, value, err := p.call(op, r)
+// parseInvocation sets the operation's function and arguments.
+func (p *parser) parseInvocation(op *harness.Op, r opRecord) error {
+	f, value, err := p.parseFunctionAndValue(op, r)
 	if err != nil {
 		return err
 	}
-	switch op.F = functions[f]; op.F {
+
+	switch op.F = jepsenFunctions[f]; op.F {
 	case harness.Get:
 	case harness.Put:
-		op.Value, err = p.text(value)
+		op.Value, err = p.parseValue(value)
 	case harness.CAS:
-		pair, ok := atMost(2, value)
+		pair, ok := collectionItemsUpTo(2, value)
 		if !ok || len(pair) != 2 {
 			return fmt.Errorf(":%s wants [old new], got %.60s", f, value)
 		}
-		if op.Element, err = p.text(pair[0]); err == nil {
-			op.Value, err = p.text(pair[1])
+		if op.Element, err = p.parseValue(pair[0]); err == nil {
+			op.Value, err = p.parseValue(pair[1])
 		}
 	case harness.Add, harness.Append:
-		op.Element, err = element(value)
+		op.Element, err = elementToString(value)
 	default:
 		return fmt.Errorf("function :%.60s is none of :read, :write, :cas, :add, :append", f)
 	}
 	return err
 }
 
-// call returns an operation's function and value, and sets the key. It unpacks the [key value]
-// pairs of independent keys, and transactions with one micro-operation.
-func (p *parser) call(op *harness.Op, r record) (f string, value []byte, err error) {
-	f, value = word(r.f), r.value
+// parseFunctionAndValue returns an operation's function and value, and sets the key. It unpacks the
+// [key value] pairs of independent keys, and transactions with one micro-operation.
+func (p *parser) parseFunctionAndValue(op *harness.Op, r opRecord) (f string, value []byte, err error) {
+	f, value = keywordText(r.f), r.value
 	if r.key != nil {
-		if op.Key, err = element(r.key); err != nil {
+		if op.Key, err = elementToString(r.key); err != nil {
 			return "", nil, err
 		}
 	}
+
 	if p.options.Independent {
-		pair, ok := atMost(2, value)
+		pair, ok := collectionItemsUpTo(2, value)
 		if !ok || len(pair) != 2 {
 			return "", nil, fmt.Errorf("independent keys want a value [key value], got %.60s", value)
 		}
-		if op.Key, err = element(pair[0]); err != nil {
+		if op.Key, err = elementToString(pair[0]); err != nil {
 			return "", nil, err
 		}
 		value = pair[1]
 	}
+
 	switch {
 	case f == "" && !bytes.HasPrefix(value, []byte("[")):
 		return "", nil, errors.New("function is missing")
 	case f != "" && f != "txn": // Elle's histories may leave :f out
 		return f, value, nil
 	}
+
 	var micro [][]byte
-	ops, ok := atMost(1, value)
+	ops, ok := collectionItemsUpTo(1, value)
 	if ok && len(ops) == 1 {
-		micro, ok = inside(ops[0])
+		micro, ok = collectionItems(ops[0])
 	}
 	if !ok || len(micro) != 3 {
-		return "", nil, fmt.Errorf(
-			"this model takes a transaction of one micro-operation [f key value], got %.60s; "+
-				"txn-list-append and txn-rw-register take more", value)
+		return "", nil, fmt.Errorf("this model takes a transaction of one micro-operation [f key value], got %.60s; "+
+			"txn-list-append and txn-rw-register take more", value)
 	}
-	key, err := element(micro[1])
+
+	key, err := elementToString(micro[1])
 	if err != nil {
 		return "", nil, err
 	}
@@ -373,17 +387,19 @@ func (p *parser) call(op *harness.Op, r record) (f string, value []byte, err err
 		key = op.Key + "/" + key
 	}
 	op.Key = key
-	return word(micro[0]), micro[2], nil
+	return keywordText(micro[0]), micro[2], nil
 }
 
-// completion sets the fields of a completion, and takes those that it omits from the invocation. If
-// it contradicts the invocation, it keeps its own values, and a [history.Validator] reports that.
-func (p *parser) completion(op *harness.Op, r record, b begun) error {
-	inv := &p.ops[b.at]
+// parseCompletion sets the fields of a completion, and takes those that it omits from the
+// invocation. If it contradicts the invocation, it keeps its own values, and a [history.Validator]
+// reports that.
+func (p *parser) parseCompletion(op *harness.Op, r opRecord, o openInvocation) error {
+	inv := &p.ops[o.at]
 	op.F, op.Value, op.Element, op.Key = inv.F, inv.Value, inv.Element, inv.Key
 	if s := strings.TrimSpace(string(r.reason)); s != "" && s != "nil" {
 		op.Error = s
 	}
+
 	if inv.F == harness.CAS && op.Kind == harness.Fail {
 		// In Jepsen :fail means that nothing was changed. In our histories a failed cas without a
 		// reason has seen another value.
@@ -394,17 +410,19 @@ func (p *parser) completion(op *harness.Op, r record, b begun) error {
 			op.Error = ""
 		}
 	}
+
 	if r.f == nil {
-		r.f = b.f
+		r.f = o.f
 	}
+
 	stated := harness.Op{Key: inv.Key}
-	err := p.invocation(&stated, r)
+	err := p.parseInvocation(&stated, r)
 	if err != nil || isNil(r.value) { // only the fields :f and :key can be compared
-		if f := word(r.f); f != word(b.f) && f != txn.Txn {
-			op.F = cmp.Or(functions[f], f)
+		if f := keywordText(r.f); f != keywordText(o.f) && f != txn.Txn {
+			op.F = cmp.Or(jepsenFunctions[f], f)
 		}
-		keyInValue := p.options.Independent || word(b.f) == txn.Txn
-		if key, err := element(r.key); err == nil && !keyInValue {
+		keyInValue := p.options.Independent || keywordText(o.f) == txn.Txn
+		if key, err := elementToString(r.key); err == nil && !keyInValue {
 			op.Key = key
 		}
 		switch {
@@ -413,15 +431,16 @@ func (p *parser) completion(op *harness.Op, r record, b begun) error {
 		case !isNil(r.value):
 			return err
 		case op.F == harness.Get:
-			p.nilAnswer(op, word(r.f), r)
+			p.interpretNilRead(op, keywordText(r.f), r)
 		}
 		return nil
 	}
+
 	op.F, op.Key = stated.F, stated.Key
-	_, isNumber := number(stated.Value + stated.Element)
+	_, isNumber := canonicalNumber(stated.Value + stated.Element)
 	switch {
 	case op.F == harness.Get && op.Kind == harness.OK:
-		return p.answer(op, r)
+		return p.parseReadResult(op, r)
 	case stated.Value == "" && stated.Element == "":
 	case inv.Value == "" && inv.Element == "":
 		if op.Kind == harness.OK { // the client chose the value, as knossos.history/complete allows
@@ -435,37 +454,37 @@ func (p *parser) completion(op *harness.Op, r record, b begun) error {
 	return nil
 }
 
-// text converts the value of a key. In a history of writes, a set differs from a vector of the same
-// elements. In a history of adds, both are just ways to list the elements of the key.
-func (p *parser) text(value []byte) (string, error) {
-	if p.written && bytes.HasPrefix(value, []byte("#{")) {
-		return plain(value)
+// parseValue converts the value of a key. In a history of writes, a set differs from a vector of
+// the same elements. In a history of adds, both are just ways to list the elements of the key.
+func (p *parser) parseValue(value []byte) (string, error) {
+	if p.hasWrites && bytes.HasPrefix(value, []byte("#{")) {
+		return canonicalForm(value)
 	}
-	return text(value)
+	return valueToString(value)
 }
 
-// answer sets the result of a read.
-func (p *parser) answer(op *harness.Op, r record) error {
-	f, value, err := p.call(op, r)
+// parseReadResult sets the result of a read.
+func (p *parser) parseReadResult(op *harness.Op, r opRecord) error {
+	f, value, err := p.parseFunctionAndValue(op, r)
 	if err != nil {
 		return err
 	}
-	switch shown, err := p.text(value); {
+	switch shown, err := p.parseValue(value); {
 	case err != nil && len(value) > 0:
 		return err
 	case shown != "":
 		op.Siblings = []harness.Sibling{{Value: shown}}
 	default:
-		p.nilAnswer(op, f, r)
+		p.interpretNilRead(op, f, r)
 	}
 	return nil
 }
 
-// nilAnswer interprets a read that returned nil. For sets, lists and counters nil means empty, as
-// in Jepsen's set-full. So it does in Elle's transactions, whose reads are :r. For a register, nil
-// means that the result is unknown, as in Knossos, so the read counts as failed.
-func (p *parser) nilAnswer(op *harness.Op, f string, r record) {
-	if p.grows && !p.written || f == "r" || r.absent != nil {
+// interpretNilRead interprets a read that returned nil. For sets, lists and counters nil means
+// empty, as in Jepsen's set-full. So it does in Elle's transactions, whose reads are :r. For a
+// register, nil means that the result is unknown, as in Knossos, so the read counts as failed.
+func (p *parser) interpretNilRead(op *harness.Op, f string, r opRecord) {
+	if p.hasAdds && !p.hasWrites || f == "r" || r.absent != nil {
 		return
 	}
 	p.nilReads++

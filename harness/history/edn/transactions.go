@@ -32,19 +32,19 @@ const (
 // needsTransactions reports whether a value is a transaction with several micro-operations or none,
 // perhaps after an independent key.
 func needsTransactions(f, value []byte) bool {
-	if len(f) > 0 && word(f) != txn.Txn {
+	if len(f) > 0 && keywordText(f) != txn.Txn {
 		return false
 	}
-	steps, isList := inside(value)
+	steps, isList := collectionItems(value)
 	if len(steps) == 2 && steps[0][0] != '[' {
-		steps, _ = inside(steps[1])
+		steps, _ = collectionItems(steps[1])
 	}
 	return len(steps) > 1 || len(steps) == 0 && isList && len(f) > 0
 }
 
-func hasInvocations(all *packed) bool {
+func hasInvocations(all *packedRecords) bool {
 	for _, r := range all.all() {
-		if harness.Kind(word(r.kind)) == harness.Invoke {
+		if harness.Kind(keywordText(r.kind)) == harness.Invoke {
 			return true
 		}
 	}
@@ -54,33 +54,35 @@ func hasInvocations(all *packed) bool {
 // withInvocations adds invocations to a history that has only completions, as many of Elle's
 // examples do. Each transaction begins as early as possible: at the start of the history, or with
 // sessions, after the previous one of its process.
-func withInvocations(all *packed, sessions bool) *packed {
-	var completions []record
+func withInvocations(all *packedRecords, sessions bool) *packedRecords {
+	var completions []opRecord
 	var first []int              // the first completion of each process
 	next := make(map[int]int)    // the next completion of the same process
 	last := make(map[string]int) // the latest completion of each process
 	for place, r := range all.all() {
-		if word(r.process) == "nemesis" {
+		if keywordText(r.process) == "nemesis" {
 			continue
 		}
 		if r.time, r.index = nil, nil; !sessions {
 			r.process = []byte(strconv.Itoa(place))
 		}
-		if before, ok := last[word(r.process)]; ok {
+		if before, ok := last[keywordText(r.process)]; ok {
 			next[before] = len(completions)
 		} else {
 			first = append(first, len(completions))
 		}
-		last[word(r.process)], completions = len(completions), append(completions, *r)
+		last[keywordText(r.process)], completions = len(completions), append(completions, *r)
 	}
-	whole := new(packed)
-	invoke := func(r record) {
+
+	whole := new(packedRecords)
+	invoke := func(r opRecord) {
 		r.kind = []byte(harness.Invoke)
 		whole.add(&r)
 	}
 	for _, i := range first {
 		invoke(completions[i])
 	}
+
 	for i := range completions {
 		whole.add(&completions[i])
 		if j, ok := next[i]; ok {
@@ -90,40 +92,41 @@ func withInvocations(all *packed, sessions bool) *packed {
 	return whole
 }
 
-// customInvocation sets the function and arguments in a history of Transactions or of a Bank.
-func (p *parser) customInvocation(op *harness.Op, r record) (err error) {
-	switch f := word(r.f); {
+// parseCustomInvocation sets the function and arguments in a history of Transactions or of a Bank.
+func (p *parser) parseCustomInvocation(op *harness.Op, r opRecord) (err error) {
+	switch f := keywordText(r.f); {
 	case p.options.Shape == Transactions:
 		op.F = txn.Txn
-		op.Args, err = p.microOps(op, r.value)
+		op.Args, err = p.microOpsToJSON(op, r.value)
 	case f == "read":
 		op.F, op.ReadOnly = txn.Balances, true
 	case f == txn.Transfer:
 		op.F = f
-		op.Keys, op.Args, err = transfer(r.value)
+		op.Keys, op.Args, err = parseTransfer(r.value)
 	default:
 		err = fmt.Errorf("function :%.60s is neither :read nor :transfer", f)
 	}
 	return err
 }
 
-// customCompletion is [parser.completion] for a history of Transactions or of a Bank. The checker
-// compares the steps of a transaction's result with those of its invocation.
-func (p *parser) customCompletion(op *harness.Op, r record, b begun) (err error) {
-	inv := &p.ops[b.at]
+// parseCustomCompletion is [parser.parseCompletion] for a history of Transactions or of a Bank. The
+// checker compares the steps of a transaction's result with those of its invocation.
+func (p *parser) parseCustomCompletion(op *harness.Op, r opRecord, o openInvocation) (err error) {
+	inv := &p.ops[o.at]
 	op.F, op.Keys, op.Args, op.ReadOnly = inv.F, inv.Keys, inv.Args, inv.ReadOnly
 	if !isNil(r.reason) {
 		op.Error = string(r.reason)
 	}
+
 	switch ok := op.Kind == harness.OK; {
-	case r.f != nil && b.f != nil && word(r.f) != word(b.f):
-		op.F = ":" + word(r.f)
+	case r.f != nil && o.f != nil && keywordText(r.f) != keywordText(o.f):
+		op.F = ":" + keywordText(r.f)
 	case op.F == txn.Balances && ok:
-		op.Keys, op.Result, err = balances(r.value)
+		op.Keys, op.Result, err = parseBalances(r.value)
 		inv.Keys = op.Keys
 	case op.F == txn.Transfer:
 		// A client may leave out fields, or put its own result or an error in place of the map.
-		if accounts, args, err := transfer(r.value); err == nil {
+		if accounts, args, err := parseTransfer(r.value); err == nil {
 			op.Keys = []string{cmp.Or(accounts[0], inv.Keys[0]), cmp.Or(accounts[1], inv.Keys[1])}
 			if args != nil {
 				op.Args = args
@@ -135,7 +138,7 @@ func (p *parser) customCompletion(op *harness.Op, r record, b begun) (err error)
 			op.Result = []byte("[]")
 		}
 	case op.F == txn.Txn:
-		if op.Result, err = p.microOps(new(harness.Op), r.value); !ok {
+		if op.Result, err = p.microOpsToJSON(new(harness.Op), r.value); !ok {
 			err = nil // the value may be an error, such as :timed-out
 		}
 	}
@@ -149,42 +152,47 @@ func hasRead(args []byte) bool {
 		slices.ContainsFunc(steps, func(s txn.MicroOp) bool { return s.F == txn.Read })
 }
 
-// microOps converts a transaction to JSON, and sets the Keys and ReadOnly of op.
-func (p *parser) microOps(op *harness.Op, value []byte) (text []byte, err error) {
+// microOpsToJSON converts a transaction to JSON, and sets the Keys and ReadOnly of op.
+func (p *parser) microOpsToJSON(op *harness.Op, value []byte) (text []byte, err error) {
 	var prefix string
-	if pair, ok := atMost(2, value); p.options.Independent && ok && len(pair) == 2 {
-		if prefix, err = element(pair[0]); err != nil {
+	if pair, ok := collectionItemsUpTo(2, value); p.options.Independent && ok && len(pair) == 2 {
+		if prefix, err = elementToString(pair[0]); err != nil {
 			return nil, err
 		}
 		prefix, value = prefix+"/", pair[1]
 	}
-	wrong := func() error {
+
+	malformedError := func() error {
 		return fmt.Errorf("want a transaction such as [[:r 1 nil] [:append 2 5]], got %.60s", value)
 	}
-	steps, ok := inside(value)
+	steps, ok := collectionItems(value)
 	if !ok {
-		return nil, wrong()
+		return nil, malformedError()
 	}
+
 	text, op.ReadOnly = append(text, '['), true
 	for i, step := range steps {
-		parts, ok := atMost(3, step)
-		if len(parts) == 2 && word(parts[0]) == txn.Read {
+		parts, ok := collectionItemsUpTo(3, step)
+		if len(parts) == 2 && keywordText(parts[0]) == txn.Read {
 			parts = append(parts, nil) // Clojure destructures [:r k] like [:r k nil]
 		}
 		if !ok || len(parts) != 3 {
-			return nil, wrong()
+			return nil, malformedError()
 		}
-		key, err := element(parts[1])
+
+		key, err := elementToString(parts[1])
 		if err != nil {
 			return nil, err
 		}
 		if key = prefix + key; !slices.Contains(op.Keys, key) {
 			op.Keys = append(op.Keys, key)
 		}
-		f := word(parts[0])
+
+		f := keywordText(parts[0])
 		if op.ReadOnly = op.ReadOnly && f == txn.Read; i > 0 {
 			text = append(text, ',')
 		}
+
 		text = append(appendString(append(text, '['), f), ',')
 		if text, err = appendJSON(append(appendString(text, key), ','), parts[2]); err != nil {
 			return nil, err
@@ -203,10 +211,10 @@ func writeMicroOps(steps []txn.MicroOp) (string, error) {
 		}
 		var value strings.Builder
 		in := jsontext.NewDecoder(strings.NewReader(cmp.Or(string(s.Value), "null")))
-		if err := writeJSON(&value, in); err != nil {
+		if err := writeJSONAsEDN(&value, in); err != nil {
 			return "", err
 		}
-		all[i] = fmt.Sprintf("[:%s %s %s]", s.F, quoted(s.Key), &value)
+		all[i] = fmt.Sprintf("[:%s %s %s]", s.F, quoteString(s.Key), &value)
 	}
 	return "[" + strings.Join(all, " ") + "]", nil
 }
@@ -224,14 +232,16 @@ func appendJSON(text, value []byte) ([]byte, error) {
 	if isNil(value) {
 		return append(text, "null"...), nil
 	}
-	items, ok := inside(value)
+
+	items, ok := collectionItems(value)
 	if !ok || value[0] != '[' && value[0] != '(' {
-		s, err := element(value)
-		if n, wrong := strconv.ParseInt(s, 10, 64); wrong == nil { // a big integer such as 5N
+		s, err := elementToString(value)
+		if n, convertErr := strconv.ParseInt(s, 10, 64); convertErr == nil { // a big integer such as 5N
 			return strconv.AppendInt(text, n, 10), err
 		}
 		return appendString(text, s), err
 	}
+
 	text = append(text, '[')
 	for i, item := range items {
 		if i > 0 {
@@ -245,23 +255,24 @@ func appendJSON(text, value []byte) ([]byte, error) {
 	return append(text, ']'), nil
 }
 
-// entries returns the keys and values of a map, alternating.
-func entries(value []byte, example string) ([][]byte, error) {
-	all, ok := inside(value)
+// mapEntries returns the keys and values of a map, alternating.
+func mapEntries(value []byte, example string) ([][]byte, error) {
+	all, ok := collectionItems(value)
 	if !ok || value[0] != '{' || len(all)%2 != 0 {
 		return nil, fmt.Errorf("want a value such as %s, got %.60q", example, value)
 	}
 	return all, nil
 }
 
-func balances(value []byte) (accounts []string, result []byte, err error) {
-	all, err := entries(value, "{0 95, 1 5}")
+func parseBalances(value []byte) (accounts []string, result []byte, err error) {
+	all, err := mapEntries(value, "{0 95, 1 5}")
 	if err != nil {
 		return nil, nil, err
 	}
+
 	result = append(result, '[')
 	for entry := range slices.Chunk(all, 2) {
-		account, err := element(entry[0])
+		account, err := elementToString(entry[0])
 		if err != nil {
 			return nil, nil, err
 		}
@@ -275,15 +286,15 @@ func balances(value []byte) (accounts []string, result []byte, err error) {
 	return accounts, append(result, ']'), nil
 }
 
-func transfer(value []byte) (accounts []string, args []byte, err error) {
-	all, err := entries(value, "{:from 0, :to 1, :amount 5}")
+func parseTransfer(value []byte) (accounts []string, args []byte, err error) {
+	all, err := mapEntries(value, "{:from 0, :to 1, :amount 5}")
 	accounts = make([]string, 2)
 	for i := 0; i < len(all) && err == nil; i += 2 {
-		switch word(all[i]) {
+		switch keywordText(all[i]) {
 		case "from":
-			accounts[0], err = element(all[i+1])
+			accounts[0], err = elementToString(all[i+1])
 		case "to":
-			accounts[1], err = element(all[i+1])
+			accounts[1], err = elementToString(all[i+1])
 		case "amount":
 			args, err = appendJSON([]byte(`{"amount":`), all[i+1])
 			args = append(args, '}')

@@ -13,10 +13,7 @@ import (
 )
 
 func TestTransactionsSurviveWritingAndReading(t *testing.T) {
-	keys, values := []string{"x", "a b", `q"`, "ä]"}, []string{
-		"null", "-7", `"v"`, "[]",
-		`[1,"a b"]`,
-	}
+	keys, values := []string{"x", "a b", `q"`, "ä]"}, []string{"null", "-7", `"v"`, "[]", `[1,"a b"]`}
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		steps := make([]txn.MicroOp, r.IntN(5))
@@ -27,10 +24,12 @@ func TestTransactionsSurviveWritingAndReading(t *testing.T) {
 				Value: []byte(values[r.IntN(len(values))]),
 			}
 		}
+
 		args, err := json.Marshal(steps)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var text bytes.Buffer
 		if err := Write(&text, []harness.Op{
 			{Kind: harness.Invoke, F: txn.Txn, Args: args},
@@ -38,11 +37,11 @@ func TestTransactionsSurviveWritingAndReading(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
+
 		written := text.String()
 		h, _, err := Read(&text, Options{Shape: Transactions})
 		if err != nil || len(h) != 2 || !bytes.Equal(h[0].Args, args) ||
-			!bytes.Equal(h[1].Result, args) ||
-			strings.Contains(written, `["r" `) {
+			!bytes.Equal(h[1].Result, args) || strings.Contains(written, `["r" `) {
 			t.Fatalf("seed %d: %s became %s and then %+v, %v", seed, args, written, h, err)
 		}
 	}
@@ -57,7 +56,7 @@ func TestOnlySeveralStepsMakeAHistoryTransactional(t *testing.T) {
 		text := "{:type :invoke :process 0 :f :txn :value " + value + "}"
 		h, _, err := Read(strings.NewReader(text), Options{Shape: AnyShape})
 		if err != nil || fmt.Sprint(h[0].F, " ", h[0].AllKeys()) != want {
-			t.Errorf("%s: got %+v, %v", value, h, err)
+			t.Errorf("%s: got %+v, %v; want %s", value, h, err, want)
 		}
 	}
 }
@@ -72,9 +71,8 @@ func FuzzTransactions(f *testing.F) {
 		for _, shape := range []Shape{Transactions, AnyShape, Bank} {
 			h, _, _ := Read(strings.NewReader(text), Options{Shape: shape})
 			for _, op := range h {
-				if op.Args != nil && !json.Valid(op.Args) || op.Result != nil &&
-					!json.Valid(op.Result) {
-					t.Errorf("got %s and %s", op.Args, op.Result)
+				if op.Args != nil && !json.Valid(op.Args) || op.Result != nil && !json.Valid(op.Result) {
+					t.Errorf("got %s and %s, want valid JSON", op.Args, op.Result)
 				}
 			}
 		}

@@ -10,28 +10,32 @@ import (
 	"time"
 )
 
-// empty is the empty string. It keeps its quotes, because without them it would be nil.
-const empty = `""`
+// emptyString is the empty string. It keeps its quotes, because without them it would be nil.
+const emptyString = `""`
 
-// text converts the value of a key to a string, in the same way for writes and reads. Lists,
-// vectors and sets of elements become {"items":[...]}, which is how our workloads write them.
-func text(value []byte) (string, error) {
+// valueToString converts the value of a key to a string, in the same way for writes and reads.
+// Lists, vectors and sets of elements become {"items":[...]}, which is how our workloads write
+// them.
+func valueToString(value []byte) (string, error) {
 	value = bytes.TrimSpace(value)
 	if !bytes.HasPrefix(value, []byte("[")) && !bytes.HasPrefix(value, []byte("(")) &&
 		!bytes.HasPrefix(value, []byte("#{")) {
-		return element(value)
+		return elementToString(value)
 	}
-	all, ok := inside(value)
+
+	all, ok := collectionItems(value)
 	if !ok {
 		return "", fmt.Errorf("value %.60s: brackets do not match", value)
 	}
+
 	items := make([]string, len(all))
 	for i, item := range all {
 		var err error
-		if items[i], err = element(item); err != nil {
+		if items[i], err = elementToString(item); err != nil {
 			return "", err
 		}
 	}
+
 	if value[0] == '#' {
 		slices.Sort(items)
 	}
@@ -39,9 +43,9 @@ func text(value []byte) (string, error) {
 	return string(b), err
 }
 
-// element converts a value to a string: only equal values give equal strings. Strings
+// elementToString converts a value to a string: only equal values give equal strings. Strings
 // lose their quotes unless they look like a number or a keyword.
-func element(value []byte) (string, error) {
+func elementToString(value []byte) (string, error) {
 	value = bytes.TrimSpace(value)
 	switch {
 	case len(value) == 0:
@@ -49,42 +53,45 @@ func element(value []byte) (string, error) {
 	case string(value) == "nil":
 		return "", nil
 	}
-	s, err := plain(value)
+	s, err := canonicalForm(value)
 	if err != nil || s[0] != '"' || isAtom(s) {
 		return s, err
 	}
-	return unquoted(s)
+	return unquoteString(s)
 }
 
-// plain returns the canonical text of a form: single spaces, lists as vectors, and the entries of
-// sets and maps sorted.
-func plain(form []byte) (string, error) {
-	value := untagged(form)
+// canonicalForm returns the canonical text of a form: single spaces, lists as vectors, and the
+// entries of sets and maps sorted.
+func canonicalForm(form []byte) (string, error) {
+	value := stripTag(form)
 	tag := strings.TrimSpace(string(form[:len(form)-len(value)]))
 	switch {
 	case len(value) > 0 && value[0] == '"':
-		s, err := unquoted(string(value))
-		if t, wrong := time.Parse(time.RFC3339Nano, s); wrong == nil && tag == "#inst" {
+		s, err := unquoteString(string(value))
+		if t, convertErr := time.Parse(time.RFC3339Nano, s); convertErr == nil && tag == "#inst" {
 			s = t.UTC().Format(time.RFC3339Nano)
 		}
-		return tag + quoted(s), err
+		return tag + quoteString(s), err
 	case len(value) == 0 || bytes.IndexByte([]byte("([{#"), value[0]) < 0,
 		bytes.HasPrefix(value, []byte("##")): // ##NaN, ##Inf
-		same, _ := number(string(value))
-		return tag + same, nil
+		canonical, _ := canonicalNumber(string(value))
+		return tag + canonical, nil
 	}
-	all, ok := inside(value)
+
+	all, ok := collectionItems(value)
 	if !ok {
 		return "", fmt.Errorf("value %.60s: brackets do not match", form)
 	}
+
 	words := make([]string, 0, len(all))
 	for _, item := range all {
-		word, err := plain(item)
+		word, err := canonicalForm(item)
 		if err != nil {
 			return "", err
 		}
 		words = append(words, word)
 	}
+
 	open, shut := string(value[:1]), string(value[len(value)-1:])
 	switch {
 	case value[0] == '(': // equal to a vector
@@ -103,13 +110,13 @@ func plain(form []byte) (string, error) {
 	return tag + open + strings.Join(words, " ") + shut, nil
 }
 
-// scalar is the inverse of text for values that are not collections.
-func scalar(s string) string {
+// stringToEDN is the inverse of valueToString for values that are not collections.
+func stringToEDN(s string) string {
 	switch {
 	case s == "":
 		return "nil"
 	case isAtom(s):
 		return s
 	}
-	return quoted(s)
+	return quoteString(s)
 }

@@ -34,47 +34,54 @@ func Write(w io.Writer, ops []harness.Op) error {
 			keys[op.Key] = true
 		}
 	}
+
 	lists := slices.ContainsFunc(ops, func(op harness.Op) bool { return op.F == harness.Append })
-	none := plainNil
+	missing := plainNil
 	if !lists && len(keys) == 1 {
-		none = noneOf(ops)
+		missing = missingValueFor(ops)
 	}
-	if none == absent && slices.ContainsFunc(ops, foundNothing) {
+	if missing == absent && slices.ContainsFunc(ops, showsEmptyRegister) {
 		ops = slices.Concat(initialWrite(ops), ops)
 	}
+
 	index := 0
 	for _, op := range ops {
 		if op.Process < 0 {
 			continue
 		}
-		f, value, err := none.format(op)
+
+		f, value, err := missing.formatOp(op)
 		if err != nil {
 			return fmt.Errorf("op %d: %w", op.Index, err)
 		}
+
 		if op.IsCustom() {
-			value += keyFields(op)
+			value += formatKeyFields(op)
 		} else if lists {
 			micro := map[string]string{"append": ":append", "read": ":r"}[f]
 			if micro == "" {
 				return fmt.Errorf("op %d: a %s cannot be written in a history of appends to lists", op.Index, op.F)
 			}
-			f, value = "txn", fmt.Sprintf("[[%s %s %s]]", micro, scalar(op.Key), value)
+			f, value = "txn", fmt.Sprintf("[[%s %s %s]]", micro, stringToEDN(op.Key), value)
 		} else if len(keys) > 1 {
-			value = fmt.Sprintf("[%s %s]", scalar(op.Key), value)
+			value = fmt.Sprintf("[%s %s]", stringToEDN(op.Key), value)
 		}
+
 		fmt.Fprintf(out, "{:process %d, :type :%s, :f :%s, :value %s, :time %d, :index %d",
 			op.Process, op.Kind, f, value, op.Time.Nanoseconds(), index)
 		switch {
 		case op.Error != "":
-			fmt.Fprintf(out, ", :error %s", quoted(op.Error))
+			fmt.Fprintf(out, ", :error %s", quoteString(op.Error))
 		case op.F == harness.CAS && op.Kind == harness.Fail:
 			fmt.Fprint(out, ", :error ", otherValue)
-		case !lists && none == plainNil && op.F == harness.Get && foundNothing(op):
+		case !lists && missing == plainNil && op.F == harness.Get && showsEmptyRegister(op):
 			fmt.Fprint(out, ", :absent true")
 		}
+
 		fmt.Fprintln(out, "}")
 		index++
 	}
+
 	if err := out.Flush(); err != nil {
 		return fmt.Errorf("write EDN: %w", err)
 	}
@@ -85,40 +92,41 @@ func Write(w io.Writer, ops []harness.Op) error {
 // understands it.
 const otherValue = ":other-value"
 
-// format returns the :f and :value of an operation.
-func (n none) format(op harness.Op) (f, value string, err error) {
+// formatOp returns the :f and :value of an operation.
+func (v missingValue) formatOp(op harness.Op) (f, value string, err error) {
 	switch {
 	case op.IsCustom():
-		return custom(op)
+		return formatCustomOp(op)
 	case op.F == harness.Get:
 		if op.Kind != harness.OK {
 			return "read", "nil", nil
 		}
-		if value, err = seen(op.Siblings); value == "nil" {
-			value = string(n)
+		if value, err = formatReadResult(op.Siblings); value == "nil" {
+			value = string(v)
 		}
 		return "read", value, err
 	case op.F == harness.Put:
 		if op.Action == "add" {
-			return "add", n.scalar(op.Element), nil
+			return "add", v.formatScalar(op.Element), nil
 		}
-		return "write", n.scalar(op.Value), nil
+		return "write", v.formatScalar(op.Value), nil
 	case op.F == harness.CAS:
-		return "cas", fmt.Sprintf("[%s %s]", n.scalar(op.Element), n.scalar(op.Value)), nil
+		return "cas", fmt.Sprintf("[%s %s]", v.formatScalar(op.Element), v.formatScalar(op.Value)), nil
 	case op.IsOfElement():
-		return op.F, n.scalar(op.Element), nil
+		return op.F, v.formatScalar(op.Element), nil
 	}
 	return "", "", fmt.Errorf("the Jepsen format has no function for a %s", op.F)
 }
 
-// seen converts the result of a read: nil, a scalar, or a vector of items.
-func seen(siblings []harness.Sibling) (string, error) {
+// formatReadResult converts the result of a read: nil, a scalar, or a vector of items.
+func formatReadResult(siblings []harness.Sibling) (string, error) {
 	var live []harness.Sibling
 	for _, s := range siblings {
 		if !s.Tombstone {
 			live = append(live, s)
 		}
 	}
+
 	var items struct {
 		Items []string `json:"items"`
 	}
@@ -128,16 +136,17 @@ func seen(siblings []harness.Sibling) (string, error) {
 	case len(live) > 1:
 		return "", fmt.Errorf("%d siblings: a register has one value", len(live))
 	case json.Unmarshal([]byte(live[0].Value), &items) != nil || items.Items == nil:
-		return scalar(live[0].Value), nil
+		return stringToEDN(live[0].Value), nil
 	}
+
 	words := make([]string, len(items.Items))
 	for i, e := range items.Items {
-		words[i] = scalar(e)
+		words[i] = stringToEDN(e)
 	}
 	return "[" + strings.Join(words, " ") + "]", nil
 }
 
-func quoted(s string) string {
+func quoteString(s string) string {
 	return `"` + escapes.Replace(s) + `"`
 }
 
