@@ -46,30 +46,30 @@ var ErrStopped = errors.New("fake: cluster is not running")
 type Cluster struct {
 	nodes []harness.NodeID
 
-	mu      sync.Mutex
-	defects Defects
-	running bool
-	starts  int
-	cuts    map[string]map[harness.Link]*uint64 // dropped packets, by fault and link
-	paused  map[harness.NodeID]bool
-	dead    map[harness.NodeID]bool
-	spares  []harness.NodeID
-	wiped   map[harness.NodeID]bool
-	kept    map[harness.NodeID]bool // nodes that have a disk snapshot
-	rewound []harness.NodeID        // nodes whose snapshot was restored
-	disturbed
+	mu        sync.Mutex
+	defects   Defects
+	running   bool
+	starts    int
+	cuts      map[string]map[harness.Link]*uint64 // dropped packets, by fault and link
+	paused    map[harness.NodeID]bool
+	dead      map[harness.NodeID]bool
+	spares    []harness.NodeID
+	wiped     map[harness.NodeID]bool
+	snapshots map[harness.NodeID]bool // nodes that have a disk snapshot
+	rewound   []harness.NodeID        // nodes whose snapshot was restored
+	activeFaults
 }
 
 // New returns a stopped cluster of n nodes, named n1, n2 and so on.
 func New(n int) *Cluster {
 	c := &Cluster{
-		cuts:   make(map[string]map[harness.Link]*uint64),
-		paused: make(map[harness.NodeID]bool),
-		dead:   make(map[harness.NodeID]bool),
-		wiped:  make(map[harness.NodeID]bool),
-		kept:   make(map[harness.NodeID]bool),
+		cuts:      make(map[string]map[harness.Link]*uint64),
+		paused:    make(map[harness.NodeID]bool),
+		dead:      make(map[harness.NodeID]bool),
+		wiped:     make(map[harness.NodeID]bool),
+		snapshots: make(map[harness.NodeID]bool),
 
-		disturbed: newDisturbed(),
+		activeFaults: newActiveFaults(),
 	}
 	for i := range n {
 		c.nodes = append(c.nodes, harness.NodeID(fmt.Sprintf("n%d", i+1)))
@@ -133,30 +133,33 @@ func (c *Cluster) Healthy() bool {
 			return false
 		}
 	}
-	return len(c.cuts) == 0 && len(c.dead) == 0 && len(c.spares) == 0 && c.well()
+	return len(c.cuts) == 0 && len(c.dead) == 0 && len(c.spares) == 0 && c.isEmpty()
 }
 
 // Send simulates a packet, and reports whether it arrives. The faults on its link count it.
 func (c *Cluster) Send(from, to harness.NodeID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if !c.running || c.paused[from] || c.paused[to] || c.dead[from] || c.dead[to] {
 		return false
 	}
+
 	for _, hit := range c.shaped {
 		if _, ok := hit[harness.Link{From: from, To: to}]; ok {
 			hit[harness.Link{From: from, To: to}]++
 		}
 	}
-	for _, dropped := range c.blocking(harness.Link{From: from, To: to}) {
+
+	for _, dropped := range c.dropCounters(harness.Link{From: from, To: to}) {
 		*dropped++
 		return false // only the first matching rule counts it
 	}
 	return true
 }
 
-// blocking returns the counters of the rules that match a link, in order of fault.
-func (c *Cluster) blocking(l harness.Link) []*uint64 {
+// dropCounters returns the counters of the rules that match a link, in order of fault.
+func (c *Cluster) dropCounters(l harness.Link) []*uint64 {
 	var faults []string
 	for fault, links := range c.cuts {
 		if links[l] != nil {
@@ -175,9 +178,11 @@ func (c *Cluster) blocking(l harness.Link) []*uint64 {
 func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.linked(links); err != nil {
+
+	if err := c.checkLinksExist(links); err != nil {
 		return fmt.Errorf("fake: cut for %s: %w", fault, err)
 	}
+
 	switch d := c.defects; {
 	case !c.running:
 		return ErrStopped
@@ -199,9 +204,11 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 			}
 		}
 	}
+
 	if c.cuts[fault] == nil {
 		c.cuts[fault] = make(map[harness.Link]*uint64)
 	}
+
 	for _, l := range links {
 		if c.cuts[fault][l] == nil {
 			c.cuts[fault][l] = new(uint64)
@@ -210,18 +217,18 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 	return c.defects.Cut
 }
 
-// linked returns an error if a link does not exist. Added machines have links too.
-func (c *Cluster) linked(links []harness.Link) error {
+// checkLinksExist returns an error if a link does not exist. Added machines have links too.
+func (c *Cluster) checkLinksExist(links []harness.Link) error {
 	for _, l := range links {
-		if l.From == l.To || !c.known(l.From) && l.From != harness.Clients || !c.known(l.To) &&
-			l.To != harness.Clients {
+		if l.From == l.To || !c.hasNode(l.From) && l.From != harness.Clients ||
+			!c.hasNode(l.To) && l.To != harness.Clients {
 			return fmt.Errorf("there is no link %s->%s", l.From, l.To)
 		}
 	}
 	return nil
 }
 
-func (c *Cluster) known(n harness.NodeID) bool {
+func (c *Cluster) hasNode(n harness.NodeID) bool {
 	return slices.Contains(c.nodes, n) || slices.Contains(c.spares, n)
 }
 
@@ -260,18 +267,20 @@ func (c *Cluster) Dropped(_ context.Context, fault string) (map[harness.Link]uin
 func (c *Cluster) Probe(_ context.Context, links []harness.Link) (map[harness.Link]bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if !c.running {
 		return nil, ErrStopped
 	}
 	if c.defects.Probe != nil {
 		return nil, c.defects.Probe
 	}
+
 	arrived := make(map[harness.Link]bool)
 	for _, l := range links {
 		if c.defects.Homeless && (c.dead[l.From] || c.dead[l.To]) {
 			continue
 		}
-		arrived[l] = len(c.blocking(l)) == 0
+		arrived[l] = len(c.dropCounters(l)) == 0
 	}
 	return arrived, nil
 }
@@ -280,10 +289,11 @@ func (c *Cluster) Probe(_ context.Context, links []harness.Link) (map[harness.Li
 func (c *Cluster) Pause(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	switch {
 	case !c.running:
 		return ErrStopped
-	case !c.known(n):
+	case !c.hasNode(n):
 		return fmt.Errorf("fake: pause %s: there is no such node", n)
 	case c.dead[n]:
 		return fmt.Errorf("fake: pause %s: it is dead", n)
@@ -319,10 +329,11 @@ func (c *Cluster) Paused(_ context.Context, n harness.NodeID) (bool, error) {
 func (c *Cluster) Kill(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	switch {
 	case !c.running:
 		return ErrStopped
-	case !c.known(n):
+	case !c.hasNode(n):
 		return fmt.Errorf("fake: kill %s: there is no such node", n)
 	case c.defects.KillIdle:
 		return nil
@@ -331,6 +342,7 @@ func (c *Cluster) Kill(_ context.Context, n harness.NodeID) error {
 			c.dead[n] = true
 		}
 	}
+
 	c.dead[n] = true
 	delete(c.paused, n)
 	return nil

@@ -11,28 +11,28 @@ import (
 	"cartwheel/harness"
 )
 
-// disturbed holds the active link, clock and disk faults.
-type disturbed struct {
+// activeFaults holds the active link, clock and disk faults.
+type activeFaults struct {
 	shaped map[string]map[harness.Link]uint64 // affected packets, by fault and link
-	skews  map[harness.NodeID]skew
+	skews  map[harness.NodeID]activeSkew
 	disks  map[harness.NodeID]*uint64 // affected operations of each faulty disk
 }
 
-type skew struct {
+type activeSkew struct {
 	harness.Skew
 	since time.Time
 }
 
-func newDisturbed() disturbed {
-	return disturbed{
+func newActiveFaults() activeFaults {
+	return activeFaults{
 		map[string]map[harness.Link]uint64{},
-		map[harness.NodeID]skew{},
+		map[harness.NodeID]activeSkew{},
 		map[harness.NodeID]*uint64{},
 	}
 }
 
-func (d disturbed) well() bool {
-	return len(d.shaped) == 0 && len(d.skews) == 0 && len(d.disks) == 0
+func (f activeFaults) isEmpty() bool {
+	return len(f.shaped) == 0 && len(f.skews) == 0 && len(f.disks) == 0
 }
 
 // Use simulates one write to a node's disk. An active disk fault counts it.
@@ -48,15 +48,14 @@ func (c *Cluster) Use(n harness.NodeID) {
 func (c *Cluster) Shapes() []string { return []string{harness.ShapeDelay, harness.ShapeLoss} }
 
 // Shape implements [harness.Shaper].
-func (c *Cluster) Shape(_ context.Context, fault string, links []harness.Link,
-	s harness.Shape,
-) error {
+func (c *Cluster) Shape(_ context.Context, fault string, links []harness.Link, s harness.Shape) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if !c.running {
 		return ErrStopped
 	}
-	if err := errors.Join(c.linked(links), s.Valid()); err != nil {
+	if err := errors.Join(c.checkLinksExist(links), s.Valid()); err != nil {
 		return fmt.Errorf("fake: shape for %s: %w", fault, err)
 	}
 	if c.defects.ShapeIdle {
@@ -65,6 +64,7 @@ func (c *Cluster) Shape(_ context.Context, fault string, links []harness.Link,
 	if c.defects.ShapeLeaks {
 		links = links[1:]
 	}
+
 	c.shaped[fault] = map[harness.Link]uint64{}
 	for _, l := range links {
 		c.shaped[fault][l] = 0
@@ -96,6 +96,7 @@ func (c *Cluster) Shaped(_ context.Context, fault string) (map[harness.Link]uint
 func (c *Cluster) Skew(_ context.Context, n harness.NodeID, s harness.Skew) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	switch {
 	case !c.running || !slices.Contains(c.nodes, n):
 		return ErrStopped
@@ -105,7 +106,7 @@ func (c *Cluster) Skew(_ context.Context, n harness.NodeID, s harness.Skew) erro
 	case s == harness.Skew{}:
 		delete(c.skews, n)
 	default:
-		c.skews[n] = skew{s, time.Now()}
+		c.skews[n] = activeSkew{s, time.Now()}
 	}
 	return nil
 }
@@ -134,6 +135,7 @@ func (c *Cluster) DiskFaults() []string {
 func (c *Cluster) Disturb(_ context.Context, n harness.NodeID, f harness.DiskFault) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if !c.running || !slices.Contains(c.nodes, n) {
 		return ErrStopped
 	}
@@ -143,6 +145,7 @@ func (c *Cluster) Disturb(_ context.Context, n harness.NodeID, f harness.DiskFau
 	if f.AtRest() && !c.dead[n] {
 		return errors.New("fake: damage to files of a living node")
 	}
+
 	c.disks[n] = new(uint64)
 	if f.HarmsFile() {
 		*c.disks[n] = 1

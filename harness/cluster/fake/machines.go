@@ -45,7 +45,7 @@ func (c *Cluster) Spares() []harness.NodeID {
 func (c *Cluster) Wipe(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.known(n) {
+	if !c.hasNode(n) {
 		return fmt.Errorf("fake: wipe %s: there is no such node", n)
 	}
 	if !c.dead[n] {
@@ -55,8 +55,8 @@ func (c *Cluster) Wipe(_ context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// wipedSince reports whether a node's disk was wiped since the last call.
-func (c *Cluster) wipedSince(n harness.NodeID) bool {
+// takeWiped reports whether a node's disk was wiped since the last call.
+func (c *Cluster) takeWiped(n harness.NodeID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	was := c.wiped[n]
@@ -68,7 +68,7 @@ func (c *Cluster) wipedSince(n harness.NodeID) bool {
 func (c *Cluster) Keep(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.kept[n] = true
+	c.snapshots[n] = true
 	return nil
 }
 
@@ -76,7 +76,7 @@ func (c *Cluster) Keep(_ context.Context, n harness.NodeID) error {
 func (c *Cluster) Rewind(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.dead[n] || !c.kept[n] {
+	if !c.dead[n] || !c.snapshots[n] {
 		return fmt.Errorf("fake: rewind %s: it lives, or no image was kept", n)
 	}
 	c.rewound = append(c.rewound, n)

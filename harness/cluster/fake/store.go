@@ -20,13 +20,13 @@ type Store struct {
 	Refuse  int              // this many changes are rejected first
 	Moves   time.Duration    // how long the data transfer after a change takes
 
-	mu      sync.Mutex
-	members []harness.NodeID                    // sorted; nil means the cluster's initial nodes
-	before  map[harness.NodeID][]harness.NodeID // the stale views of the Deaf nodes
+	mu         sync.Mutex
+	members    []harness.NodeID                    // sorted; nil means the cluster's initial nodes
+	staleViews map[harness.NodeID][]harness.NodeID // the stale views of the Deaf nodes
 	// For each machine, how often its node was replaced in place.
-	lives    map[harness.NodeID]int
-	replaced []harness.NodeID
-	changed  time.Time
+	replacements map[harness.NodeID]int
+	replaced     []harness.NodeID
+	changed      time.Time
 }
 
 // Name is "fake".
@@ -43,53 +43,55 @@ func (s *Store) Ready(context.Context, harness.Cluster, harness.NodeID) error { 
 // Join implements [harness.MemberChanger]. A node that was replaced can rejoin only after its disk
 // has been wiped.
 func (s *Store) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	if f, ok := c.(*Cluster); ok && s.former(n) {
-		if f.wipedSince(n) {
-			s.forget(n)
-			return s.change(ctx, c, "", n)
+	if f, ok := c.(*Cluster); ok && s.wasReplaced(n) {
+		if f.takeWiped(n) {
+			s.clearReplaced(n)
+			return s.changeMembers(ctx, c, "", n)
 		}
 		return fmt.Errorf("fake: join %s: it was replaced, and has not lost its disk", n)
 	}
-	return s.change(ctx, c, "", n)
+	return s.changeMembers(ctx, c, "", n)
 }
 
 // Leave implements [harness.MemberChanger].
 func (s *Store) Leave(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	return s.change(ctx, c, n, "")
+	return s.changeMembers(ctx, c, n, "")
 }
 
 // Replace implements [harness.MemberChanger]. The node to be replaced must be dead or have been
 // wiped, as in a real replacement.
 func (s *Store) Replace(ctx context.Context, c harness.Cluster, gone, by harness.NodeID) error {
 	keeps := false // the replaced node still has its disk
-	if f, ok := c.(*Cluster); ok && !f.wipedSince(gone) {
+	if f, ok := c.(*Cluster); ok && !f.takeWiped(gone) {
 		keeps = true
 		if alive, err := f.Alive(ctx, gone); err != nil || alive {
 			return fmt.Errorf("fake: replace %s: it lives, and has not lost its disk", gone)
 		}
 	}
-	err := s.change(ctx, c, gone, by)
+
+	err := s.changeMembers(ctx, c, gone, by)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if err == nil && keeps {
 		s.replaced = append(s.replaced, gone)
 	}
 	return err
 }
 
-func (s *Store) forget(n harness.NodeID) {
+func (s *Store) clearReplaced(n harness.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.replaced = slices.DeleteFunc(s.replaced, func(m harness.NodeID) bool { return m == n })
 }
 
-func (s *Store) former(n harness.NodeID) bool {
+func (s *Store) wasReplaced(n harness.NodeID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Contains(s.replaced, n)
 }
 
-func (s *Store) change(ctx context.Context, c harness.Cluster, out, in harness.NodeID) error {
+func (s *Store) changeMembers(ctx context.Context, c harness.Cluster, out, in harness.NodeID) error {
 	if in != "" {
 		if k, ok := c.(harness.Killer); ok {
 			if alive, err := k.Alive(ctx, in); err != nil || !alive {
@@ -97,61 +99,66 @@ func (s *Store) change(ctx context.Context, c harness.Cluster, out, in harness.N
 			}
 		}
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.init(c)
 	if s.Refuse > 0 {
 		s.Refuse--
 		return errors.New("fake: no node that could be asked")
 	}
 	if out == in && !s.Idle {
-		s.lives[in]++
+		s.replacements[in]++
 		s.changed = time.Now()
 	}
+
 	next := slices.DeleteFunc(slices.Clone(s.members), func(m harness.NodeID) bool {
 		return m == out || m == in
 	})
 	if in != "" {
 		next = append(next, in)
 	}
+
 	slices.Sort(next)
 	if s.Idle || slices.Equal(next, s.members) {
 		return nil
 	}
+
 	for _, n := range s.Deaf {
-		if s.before[n] == nil {
-			s.before[n] = s.members
+		if s.staleViews[n] == nil {
+			s.staleViews[n] = s.members
 		}
 	}
+
 	s.members, s.changed = next, time.Now()
 	return nil
 }
 
 func (s *Store) init(c harness.Cluster) {
 	if s.members == nil {
-		s.members, s.before = slices.Sorted(slices.Values(c.Nodes())),
-			map[harness.NodeID][]harness.NodeID{}
-		s.lives = map[harness.NodeID]int{}
+		s.members, s.staleViews = slices.Sorted(slices.Values(c.Nodes())), map[harness.NodeID][]harness.NodeID{}
+		s.replacements = map[harness.NodeID]int{}
 	}
 }
 
 // View implements [harness.MemberChanger].
-func (s *Store) View(ctx context.Context, c harness.Cluster, n harness.NodeID) (harness.MemberView,
-	error,
-) {
+func (s *Store) View(ctx context.Context, c harness.Cluster, n harness.NodeID) (harness.MemberView, error) {
 	if p, ok := c.(*Cluster); ok && !p.Send(n, n) {
 		return harness.MemberView{}, fmt.Errorf("fake: %s does not answer", n)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.init(c)
-	v := harness.MemberView{Members: s.members, Settled: !s.Endless && (s.changed.IsZero() ||
-		time.Since(s.changed) >= s.Moves)}
-	if old := s.before[n]; old != nil {
+	v := harness.MemberView{Members: s.members, Settled: !s.Endless &&
+		(s.changed.IsZero() || time.Since(s.changed) >= s.Moves)}
+	if old := s.staleViews[n]; old != nil {
 		v.Members = old
 	}
+
 	for _, m := range v.Members {
-		v.Nodes = append(v.Nodes, harness.Life(m, s.lives[m]))
+		v.Nodes = append(v.Nodes, harness.Life(m, s.replacements[m]))
 	}
 	return v, ctx.Err()
 }
