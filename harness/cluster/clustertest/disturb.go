@@ -8,8 +8,8 @@ import (
 	"cartwheel/harness"
 )
 
-// shapesOf has an example of each kind of shaping, mild enough that nodes keep communicating.
-var shapesOf = map[string]harness.Shape{
+// shapeByName has an example of each kind of shaping, mild enough that nodes keep communicating.
+var shapeByName = map[string]harness.Shape{
 	harness.ShapeDelay:     {Delay: 20 * time.Millisecond},
 	harness.ShapeJitter:    {Jitter: 20 * time.Millisecond},
 	harness.ShapeLoss:      {Loss: 0.3},
@@ -20,28 +20,29 @@ var shapesOf = map[string]harness.Shape{
 	harness.ShapeNth:       {Nth: 3},
 }
 
-// shapings wraps a Shaper with test helpers.
-type shapings struct {
-	step
+// shaperTester wraps a Shaper with test helpers.
+type shaperTester struct {
+	testStep
 	harness.Shaper
 }
 
-func (s shapings) shape(fault string, links []harness.Link, how harness.Shape) {
+func (s shaperTester) shape(fault string, links []harness.Link, shape harness.Shape) {
 	s.Helper()
-	if err := s.Shape(s.Context(), fault, links, how); err != nil {
+	if err := s.Shape(s.Context(), fault, links, shape); err != nil {
 		s.Fatalf("shape links: %v", err)
 	}
 }
 
-func (s shapings) unshape(fault string) {
+func (s shaperTester) unshape(fault string) {
 	s.Helper()
 	if err := s.Unshape(s.Context(), fault); err != nil {
 		s.Fatalf("undo a shaping: %v", err)
 	}
 }
 
-// shaped returns the total of a fault's counts, and checks that they cover exactly its links.
-func (s shapings) shaped(fault string, links []harness.Link) uint64 {
+// affectedPackets returns the total of a fault's counts, and checks that they cover exactly its
+// links.
+func (s shaperTester) affectedPackets(fault string, links []harness.Link) uint64 {
 	s.Helper()
 	got, err := s.Shaped(s.Context(), fault)
 	if err != nil {
@@ -53,71 +54,73 @@ func (s shapings) shaped(fault string, links []harness.Link) uint64 {
 	}) {
 		s.Errorf("%s counts %v, but shapes %v", fault, slices.Collect(maps.Keys(got)), links)
 	}
-	return total(got)
+	return sumCounts(got)
 }
 
-func testShaping(t step, c harness.Cluster, s harness.Shaper) {
+func testShaping(t testStep, c harness.Cluster, s harness.Shaper) {
 	ids := c.Nodes()
-	links := both(ids[:1], ids[1:])
+	links := linksBothWays(ids[:1], ids[1:])
 	for _, name := range s.Shapes() {
 		if name == harness.ShapeReset {
 			continue // the nodes of this suite need not use TCP
 		}
-		how, known := shapesOf[name]
-		if !known || !slices.Contains(how.Does(), name) {
+
+		shape, known := shapeByName[name]
+		if !known || !slices.Contains(shape.Does(), name) {
 			t.Errorf("there is no shape %q", name)
 			continue
 		}
-		if slices.ContainsFunc(how.Does(), func(d string) bool {
-			return !slices.Contains(s.Shapes(), d)
-		}) {
+		if slices.ContainsFunc(shape.Does(), func(d string) bool { return !slices.Contains(s.Shapes(), d) }) {
 			continue // the example needs a kind of shaping that this cluster lacks
 		}
-		t.run(name, func(t step) {
-			s := shapings{t, s}
-			s.shape("f1", links, how)
-			await(t, "packets are hit", func() bool { return s.shaped("f1", links) > 0 })
+
+		t.run(name, func(t testStep) {
+			s := shaperTester{t, s}
+			s.shape("f1", links, shape)
+			await(t, "packets are hit", func() bool { return s.affectedPackets("f1", links) > 0 })
 			s.unshape("f1")
 			if _, err := s.Shaped(t.Context(), "f1"); err == nil {
 				t.Errorf("a healed fault still has counts")
 			}
 		})
 	}
+
 	if len(s.Shapes()) == 0 {
 		return
 	}
-	how := shapesOf[s.Shapes()[0]]
-	t.run("overlapping", func(t step) { testShapingsTogether(shapings{t, s}, links, how) })
-	t.run("invalid shapings are refused", func(t step) {
-		testShapingsRefused(shapings{t, s}, links, how)
+
+	shape := shapeByName[s.Shapes()[0]]
+	t.run("overlapping", func(t testStep) { testShapingsTogether(shaperTester{t, s}, links, shape) })
+	t.run("invalid shapings are refused", func(t testStep) {
+		testShapingsRefused(shaperTester{t, s}, links, shape)
 	})
 	if p, ok := c.(harness.Partitioner); ok {
-		expectCut(t, c, p, "after all shapings", nil)
+		expectBlocked(t, c, p, "after all shapings", nil)
 	}
 }
 
-func testShapingsTogether(s shapings, links []harness.Link, how harness.Shape) {
+func testShapingsTogether(s shaperTester, links []harness.Link, shape harness.Shape) {
 	one := links[:1]
-	s.shape("f1", links, how)
-	s.shape("f2", one, how)
-	await(s.step, "both faults hit packets", func() bool {
-		return s.shaped("f1", links) > 0 && s.shaped("f2", one) > 0
+	s.shape("f1", links, shape)
+	s.shape("f2", one, shape)
+	await(s.testStep, "both faults hit packets", func() bool {
+		return s.affectedPackets("f1", links) > 0 && s.affectedPackets("f2", one) > 0
 	})
 	s.unshape("f1")
-	before := s.shaped("f2", one)
-	await(s.step, "the other still acts", func() bool { return s.shaped("f2", one) > before })
-	s.shape("f2", links[1:2], how) // replaces f2's earlier shaping
-	s.shaped("f2", links[1:2])
+	before := s.affectedPackets("f2", one)
+	await(s.testStep, "the other still acts", func() bool { return s.affectedPackets("f2", one) > before })
+	s.shape("f2", links[1:2], shape) // replaces f2's earlier shaping
+	s.affectedPackets("f2", links[1:2])
 	s.unshape("f2")
 }
 
-func testShapingsRefused(s shapings, links []harness.Link, how harness.Shape) {
+func testShapingsRefused(s shaperTester, links []harness.Link, shape harness.Shape) {
 	ctx := s.Context()
 	for what, err := range map[string]error{
 		"an unknown node": s.Shape(ctx, "wrong", []harness.Link{{
 			From: links[0].From,
 			To:   "nobody",
-		}}, how),
+		}}, shape),
 		"no shape":    s.Shape(ctx, "wrong", links, harness.Shape{}),
 		"a loss of 2": s.Shape(ctx, "wrong", links, harness.Shape{Loss: 2}),
 	} {
@@ -125,6 +128,7 @@ func testShapingsRefused(s shapings, links []harness.Link, how harness.Shape) {
 			s.Errorf("%s: got no error, want one", what)
 		}
 	}
+
 	s.unshape("unknown")
 	if _, err := s.Shaped(ctx, "unknown"); err == nil {
 		s.Errorf("an unknown fault has counts")
@@ -134,28 +138,32 @@ func testShapingsRefused(s shapings, links []harness.Link, how harness.Shape) {
 // clockSlack is the tolerance for the time that reading a node's clock takes.
 const clockSlack = 2 * time.Second
 
-func testClocks(t step, c harness.Cluster, k harness.ClockSkewer) {
+func testClocks(t testStep, c harness.Cluster, k harness.ClockSkewer) {
 	ctx, ids := t.Context(), c.Nodes()
-	off := func(when string, n harness.NodeID, want time.Duration) {
+	expectOffset := func(when string, n harness.NodeID, want time.Duration) {
 		t.Helper()
 		if got, err := k.Offset(ctx, n); err != nil || (got-want).Abs() > clockSlack {
 			t.Errorf("%s: the clock of %s is off by %v, %v; want %v", when, n, got, err, want)
 		}
 	}
+
 	skew := func(n harness.NodeID, s harness.Skew) {
 		t.Helper()
 		if err := k.Skew(ctx, n, s); err != nil {
 			t.Fatalf("skew the clock of %s: %v", n, err)
 		}
 	}
+
 	for _, n := range ids {
-		off("at first", n, 0)
+		expectOffset("at first", n, 0)
 	}
+
 	skew(ids[0], harness.Skew{Offset: time.Hour})
-	off("ahead", ids[0], time.Hour)
-	off("beside one that is ahead", ids[1], 0)
+	expectOffset("ahead", ids[0], time.Hour)
+	expectOffset("beside one that is ahead", ids[1], 0)
 	skew(ids[0], harness.Skew{Offset: -time.Hour}) // replaces the earlier skew
-	off("behind", ids[0], -time.Hour)
+	expectOffset("behind", ids[0], -time.Hour)
+
 	if killer, ok := c.(harness.Killer); ok {
 		if err := killer.Kill(ctx, ids[0]); err != nil {
 			t.Fatalf("kill %s: %v", ids[0], err)
@@ -168,15 +176,18 @@ func testClocks(t step, c harness.Cluster, k harness.ClockSkewer) {
 			return err == nil && (got+time.Hour).Abs() <= clockSlack
 		})
 	}
+
 	skew(ids[1], harness.Skew{Drift: -1})
 	await(t, "a frozen clock falls behind", func() bool {
 		got, err := k.Offset(ctx, ids[1])
 		return err == nil && got < -clockSlack
 	})
+
 	for _, n := range ids[:2] {
 		skew(n, harness.Skew{})
-		off("set right", n, 0)
+		expectOffset("set right", n, 0)
 	}
+
 	for what, err := range map[string]error{
 		"an unknown node":   k.Skew(ctx, "nobody", harness.Skew{Offset: time.Hour}),
 		"a clock backwards": k.Skew(ctx, ids[0], harness.Skew{Drift: -2}),
@@ -187,7 +198,7 @@ func testClocks(t step, c harness.Cluster, k harness.ClockSkewer) {
 	}
 }
 
-var diskFaultsOf = map[string]harness.DiskFault{
+var diskFaultByName = map[string]harness.DiskFault{
 	harness.DiskSlow:        {Slow: 20 * time.Millisecond},
 	harness.DiskReadErrors:  {ReadErrors: 0.5},
 	harness.DiskWriteErrors: {WriteErrors: 0.5},
@@ -203,7 +214,7 @@ var diskFaultsOf = map[string]harness.DiskFault{
 
 // testDisks tests only the disk fault API, not the faults' effects, because the nodes need not use
 // their disks.
-func testDisks(t step, c harness.Cluster, d harness.DiskFaulter) {
+func testDisks(t testStep, c harness.Cluster, d harness.DiskFaulter) {
 	ctx, n := t.Context(), c.Nodes()[0]
 	undisturb := func() {
 		t.Helper()
@@ -214,19 +225,22 @@ func testDisks(t step, c harness.Cluster, d harness.DiskFaulter) {
 			t.Errorf("a healed disk has hit %d operations, %v", hit, err)
 		}
 	}
+
 	undisturb()
 	for _, name := range d.DiskFaults() {
-		fault, known := diskFaultsOf[name]
+		fault, known := diskFaultByName[name]
 		if !known {
 			t.Errorf("there is no disk fault %q", name)
 			continue
 		}
+
 		if fault.AtRest() {
 			if err := d.Disturb(ctx, n, fault); err == nil {
 				t.Errorf("%s: files of a living node were damaged", name)
 			}
 			continue
 		}
+
 		if fault.HarmsFile() {
 			continue // the suite's nodes need not have files
 		}
@@ -238,14 +252,16 @@ func testDisks(t step, c harness.Cluster, d harness.DiskFaulter) {
 		}
 		undisturb()
 	}
+
 	for what, err := range map[string]error{
-		"an unknown node": d.Disturb(ctx, "nobody", diskFaultsOf[harness.DiskSlow]),
+		"an unknown node": d.Disturb(ctx, "nobody", diskFaultByName[harness.DiskSlow]),
 		"no fault":        d.Disturb(ctx, n, harness.DiskFault{}),
 	} {
 		if err == nil {
 			t.Errorf("%s: got no error, want one", what)
 		}
 	}
+
 	if k, ok := c.(harness.Killer); ok { // restart the node, which may have given up on its disk
 		if err := k.Kill(ctx, n); err != nil {
 			t.Fatalf("kill %s: %v", n, err)

@@ -6,12 +6,12 @@ import (
 	"cartwheel/harness"
 )
 
-// spare is a node name that no cluster under test has initially.
-const spare = harness.NodeID("n99")
+// spareNode is a node name that no cluster under test has initially.
+const spareNode = harness.NodeID("n99")
 
-func testMachines(t step, c harness.Cluster, r harness.Resizer) {
+func testMachines(t testStep, c harness.Cluster, r harness.Resizer) {
 	ctx, first := t.Context(), c.Nodes()
-	spares := func(when string, want ...harness.NodeID) {
+	expectSpares := func(when string, want ...harness.NodeID) {
 		t.Helper()
 		if got := r.Spares(); !slices.Equal(got, want) {
 			t.Errorf("%s: spare machines are %v, want %v", when, got, want)
@@ -20,7 +20,8 @@ func testMachines(t step, c harness.Cluster, r harness.Resizer) {
 			t.Errorf("%s: the cluster's nodes are %v, and were %v", when, got, first)
 		}
 	}
-	alive := func(when string, n harness.NodeID, want bool) {
+
+	expectAlive := func(when string, n harness.NodeID, want bool) {
 		t.Helper()
 		if k, ok := c.(harness.Killer); ok {
 			if got, err := k.Alive(ctx, n); err != nil || got != want {
@@ -28,46 +29,48 @@ func testMachines(t step, c harness.Cluster, r harness.Resizer) {
 			}
 		}
 	}
-	spares("at first")
+
+	expectSpares("at first")
 	if err := r.Add(ctx, first[0]); err == nil {
 		t.Errorf("a machine was added under the name of another")
 	}
+
 	for range 2 { // a name can be reused after its machine is removed
-		if err := r.Add(ctx, spare); err != nil {
+		if err := r.Add(ctx, spareNode); err != nil {
 			t.Fatalf("add a machine: %v", err)
 		}
-		spares("with one more", spare)
-		alive("with one more", spare, true)
-		if a := c.Address(spare); a == "" || slices.ContainsFunc(first,
-			func(n harness.NodeID) bool {
-				return c.Address(n) == a
-			}) {
+
+		expectSpares("with one more", spareNode)
+		expectAlive("with one more", spareNode, true)
+		if a := c.Address(spareNode); a == "" ||
+			slices.ContainsFunc(first, func(n harness.NodeID) bool { return c.Address(n) == a }) {
 			t.Errorf("the address of the added machine is %q", a)
 		}
-		if err := r.Add(ctx, spare); err == nil {
+		if err := r.Add(ctx, spareNode); err == nil {
 			t.Errorf("a machine was added twice")
 		}
+
 		for range 2 {
-			if err := r.Remove(ctx, spare); err != nil {
+			if err := r.Remove(ctx, spareNode); err != nil {
 				t.Fatalf("remove a machine: %v", err)
 			}
-			spares("with that gone")
+			expectSpares("with that gone")
 		}
 	}
+
 	if err := r.Remove(ctx, first[0]); err == nil {
 		t.Errorf("a machine that the cluster began with was removed")
 	}
-	testWipes(t, c, r, alive)
+	testWipes(t, c, r, expectAlive)
 }
 
 // testWipes checks that a node's disk can be wiped, but only while the node is dead.
-func testWipes(t step, c harness.Cluster, r harness.Resizer, alive func(string, harness.NodeID,
-	bool),
-) {
+func testWipes(t testStep, c harness.Cluster, r harness.Resizer, expectAlive func(string, harness.NodeID, bool)) {
 	ctx, n := t.Context(), c.Nodes()[0]
 	if err := r.Wipe(ctx, n); err == nil {
 		t.Errorf("the disk of a living node was emptied")
 	}
+
 	k, ok := c.(harness.Killer)
 	if !ok {
 		return
@@ -81,7 +84,8 @@ func testWipes(t step, c harness.Cluster, r harness.Resizer, alive func(string, 
 	if err := k.Restart(ctx, n); err != nil {
 		t.Fatalf("restart %s: %v", n, err)
 	}
-	alive("with an empty disk", n, true)
+
+	expectAlive("with an empty disk", n, true)
 	if err := r.Wipe(ctx, "nobody"); err == nil {
 		t.Errorf("an unknown node was wiped without an error")
 	}

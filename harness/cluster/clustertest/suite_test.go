@@ -17,9 +17,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A fake is an in-memory cluster that is correct except for one given bug. Each query of a fault's
-// counts increments them, to simulate traffic.
-type fake struct {
+// A buggyCluster is an in-memory cluster that is correct except for one given bug. Each query of a
+// fault's counts increments them, to simulate traffic.
+type buggyCluster struct {
 	bug string
 
 	mu      sync.Mutex
@@ -100,8 +100,8 @@ var bugs = map[string]string{
 	"nothing needs a running one":      "a stopped cluster's link",
 }
 
-func newFake(bug string) *fake {
-	return &fake{
+func newBuggyCluster(bug string) *buggyCluster {
+	return &buggyCluster{
 		bug: bug, faults: map[string]map[harness.Link]uint64{}, paused: map[harness.NodeID]bool{},
 		dead:   map[harness.NodeID]bool{},
 		shapes: map[string]map[harness.Link]uint64{}, skews: map[harness.NodeID]skewed{},
@@ -109,351 +109,366 @@ func newFake(bug string) *fake {
 	}
 }
 
-func (f *fake) World() string { return "fake" }
+func (c *buggyCluster) World() string { return "fake" }
 
-func (f *fake) Nodes() []harness.NodeID {
+func (c *buggyCluster) Nodes() []harness.NodeID {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
-	if f.bug == "an added machine counts as begun" {
-		return append(nodes, f.spares...)
+	if c.bug == "an added machine counts as begun" {
+		return append(nodes, c.spares...)
 	}
 	return nodes
 }
 
-func (f *fake) Address(n harness.NodeID) string {
-	if f.bug == "addresses are shared" {
+func (c *buggyCluster) Address(n harness.NodeID) string {
+	if c.bug == "addresses are shared" {
 		return "here"
 	}
-	if f.bug == "a restart moves the node" && n == "n1" {
-		return fmt.Sprint(n, f.lives)
+	if c.bug == "a restart moves the node" && n == "n1" {
+		return fmt.Sprint(n, c.lives)
 	}
 	return string(n)
 }
 
-func (f *fake) Start(context.Context) error {
-	if f.running && f.bug != "starting twice is no error" {
+func (c *buggyCluster) Start(context.Context) error {
+	if c.running && c.bug != "starting twice is no error" {
 		return errors.New("is running")
 	}
-	f.running = true
+	c.running = true
 	return nil
 }
 
-func (f *fake) Stop(context.Context) error {
-	if !f.running && f.bug == "stopping twice is an error" {
+func (c *buggyCluster) Stop(context.Context) error {
+	if !c.running && c.bug == "stopping twice is an error" {
 		return errors.New("is stopped")
 	}
-	f.running = false
+	c.running = false
 	return nil
 }
 
-func (f *fake) check(ctx context.Context, links []harness.Link) error {
-	if !f.running && f.bug != "nothing needs a running one" {
+func (c *buggyCluster) check(ctx context.Context, links []harness.Link) error {
+	if !c.running && c.bug != "nothing needs a running one" {
 		return errors.New("is stopped")
 	}
 	for _, l := range links {
-		if f.bug != "unknown nodes can be cut" && (l.From == l.To || !f.reachable(l.From) ||
-			!f.reachable(l.To)) {
+		if c.bug != "unknown nodes can be cut" && (l.From == l.To || !c.reachable(l.From) || !c.reachable(l.To)) {
 			return fmt.Errorf("no link %v", l)
 		}
 	}
 	return ctx.Err()
 }
 
-func (f *fake) reachable(n harness.NodeID) bool {
-	return n == harness.Clients || slices.Contains(f.Nodes(), n)
+func (c *buggyCluster) reachable(n harness.NodeID) bool {
+	return n == harness.Clients || slices.Contains(c.Nodes(), n)
 }
 
-func (f *fake) Cut(ctx context.Context, fault string, links []harness.Link) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if err := f.check(ctx, links); err != nil || f.bug == "a cut does nothing" {
+func (c *buggyCluster) Cut(ctx context.Context, fault string, links []harness.Link) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	if err := c.check(ctx, links); err != nil || c.bug == "a cut does nothing" {
 		return err
 	}
-	if f.bug == "a later fault replaces earlier" {
-		clear(f.faults)
+	if c.bug == "a later fault replaces earlier" {
+		clear(c.faults)
 	}
-	if f.faults[fault] == nil || f.bug == "a second cut replaces the first" {
-		f.faults[fault] = map[harness.Link]uint64{}
+	if c.faults[fault] == nil || c.bug == "a second cut replaces the first" {
+		c.faults[fault] = map[harness.Link]uint64{}
 	}
+
 	for _, l := range links {
-		if f.bug == "clients are not cut off" && l.OfClients() {
+		if c.bug == "clients are not cut off" && l.OfClients() {
 			continue
 		}
-		f.faults[fault][l] = 0
-		if f.bug == "a cut works both ways" {
-			f.faults[fault][harness.Link{From: l.To, To: l.From}] = 0
+		c.faults[fault][l] = 0
+		if c.bug == "a cut works both ways" {
+			c.faults[fault][harness.Link{From: l.To, To: l.From}] = 0
 		}
 	}
 	return nil
 }
 
-func (f *fake) Mend(ctx context.Context, fault string) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	switch f.bug {
+func (c *buggyCluster) Mend(ctx context.Context, fault string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	switch c.bug {
 	case "a heal heals everything":
-		for _, links := range f.faults {
+		for _, links := range c.faults {
 			clear(links)
 		}
 	case "a heal does nothing":
 		return nil
 	case "counts outlive the heal":
-		clear(f.faults[fault])
+		clear(c.faults[fault])
 		return nil
 	case "counts restart at a heal":
-		for _, links := range f.faults {
+		for _, links := range c.faults {
 			for l := range links {
 				links[l] = 0
 			}
 		}
 	}
-	delete(f.faults, fault)
-	return f.check(ctx, nil)
+
+	delete(c.faults, fault)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Dropped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	links, ok := f.faults[fault]
+func (c *buggyCluster) Dropped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
+	links, ok := c.faults[fault]
 	if !ok {
 		return nil, errors.New("no such fault")
 	}
+
 	counts := map[harness.Link]uint64{}
-	if f.bug == "counts are of all links" {
-		for _, l := range AllLinks(f.Nodes()) {
+	if c.bug == "counts are of all links" {
+		for _, l := range AllLinks(c.Nodes()) {
 			counts[l] = 1
 		}
 	}
+
 	for l := range links {
-		mute := f.bug == "the new process is mute" && f.lives > 0 && fault == "outlives"
-		if f.bug != "counts stay at zero" && !mute {
+		mute := c.bug == "the new process is mute" && c.lives > 0 && fault == "outlives"
+		if c.bug != "counts stay at zero" && !mute {
 			links[l]++
 		}
 		counts[l] = links[l]
 	}
-	return counts, f.check(ctx, nil)
+	return counts, c.check(ctx, nil)
 }
 
-func (f *fake) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (c *buggyCluster) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+
 	open := map[harness.Link]bool{}
 	for i, l := range links {
-		if i == 1 && f.bug == "probes leave links out" {
+		if i == 1 && c.bug == "probes leave links out" {
 			continue
 		}
 		open[l] = true
-		for _, cut := range f.faults {
+		for _, cut := range c.faults {
 			if _, ok := cut[l]; ok {
 				open[l] = false
 			}
 		}
 	}
-	return open, f.check(ctx, links)
+	return open, c.check(ctx, links)
 }
 
-func (f *fake) Pause(ctx context.Context, n harness.NodeID) error {
-	if f.dead[n] && f.bug != "the dead can be paused" {
+func (c *buggyCluster) Pause(ctx context.Context, n harness.NodeID) error {
+	if c.dead[n] && c.bug != "the dead can be paused" {
 		return errors.New("is dead")
 	}
-	if f.paused[n] && f.bug == "pausing twice is an error" {
+	if c.paused[n] && c.bug == "pausing twice is an error" {
 		return errors.New("is paused")
 	}
-	if f.bug == "pausing resumes others" {
-		clear(f.paused)
+	if c.bug == "pausing resumes others" {
+		clear(c.paused)
 	}
-	if !slices.Contains(f.Nodes(), n) {
+	if !slices.Contains(c.Nodes(), n) {
 		return errors.New("no such node")
 	}
-	f.paused[n] = true
-	return f.check(ctx, nil)
+
+	c.paused[n] = true
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Resume(ctx context.Context, n harness.NodeID) error {
-	if f.bug == "a resumption wakes the dead" {
-		delete(f.dead, n)
+func (c *buggyCluster) Resume(ctx context.Context, n harness.NodeID) error {
+	if c.bug == "a resumption wakes the dead" {
+		delete(c.dead, n)
 	}
-	if f.bug != "resuming does nothing" {
-		delete(f.paused, n)
+	if c.bug != "resuming does nothing" {
+		delete(c.paused, n)
 	}
-	return f.check(ctx, nil)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Paused(_ context.Context, n harness.NodeID) (bool, error) { return f.paused[n], nil }
+func (c *buggyCluster) Paused(_ context.Context, n harness.NodeID) (bool, error) {
+	return c.paused[n], nil
+}
 
-func (f *fake) Kill(ctx context.Context, n harness.NodeID) error {
+func (c *buggyCluster) Kill(ctx context.Context, n harness.NodeID) error {
 	switch {
-	case f.bug == "killing twice is an error" && f.dead[n]:
+	case c.bug == "killing twice is an error" && c.dead[n]:
 		return errors.New("is dead")
-	case !slices.Contains(f.Nodes(), n) && f.bug != "unknown nodes can be killed":
+	case !slices.Contains(c.Nodes(), n) && c.bug != "unknown nodes can be killed":
 		return errors.New("no such node")
-	case f.bug == "killing does nothing":
-		return f.check(ctx, nil)
-	case f.bug == "killing kills others":
-		f.dead["n2"] = true
-	case f.bug == "a kill heals cuts":
-		clear(f.faults)
+	case c.bug == "killing does nothing":
+		return c.check(ctx, nil)
+	case c.bug == "killing kills others":
+		c.dead["n2"] = true
+	case c.bug == "a kill heals cuts":
+		clear(c.faults)
 	}
-	f.dead[n] = true
-	if f.bug != "a pause outlives a kill" {
-		delete(f.paused, n)
+
+	c.dead[n] = true
+	if c.bug != "a pause outlives a kill" {
+		delete(c.paused, n)
 	}
-	return f.check(ctx, nil)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Terminate(ctx context.Context, n harness.NodeID) error {
+func (c *buggyCluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	switch {
-	case f.bug == "terminating does nothing":
-		return f.check(ctx, nil)
-	case f.paused[n] && f.bug != "paused nodes can be terminated":
+	case c.bug == "terminating does nothing":
+		return c.check(ctx, nil)
+	case c.paused[n] && c.bug != "paused nodes can be terminated":
 		return errors.New("is paused")
 	}
-	return f.Kill(ctx, n)
+	return c.Kill(ctx, n)
 }
 
-func (f *fake) Restart(ctx context.Context, n harness.NodeID) error {
+func (c *buggyCluster) Restart(ctx context.Context, n harness.NodeID) error {
 	switch {
-	case f.bug == "restarting does nothing":
-		return f.check(ctx, nil)
-	case f.bug == "restarting twice is an error" && !f.dead[n]:
+	case c.bug == "restarting does nothing":
+		return c.check(ctx, nil)
+	case c.bug == "restarting twice is an error" && !c.dead[n]:
 		return errors.New("runs")
-	case f.bug == "a restart heals cuts":
-		clear(f.faults)
+	case c.bug == "a restart heals cuts":
+		clear(c.faults)
 	}
-	if f.dead[n] {
-		f.lives++
+
+	if c.dead[n] {
+		c.lives++
 	}
-	if f.bug == "a new process has the right time" {
-		delete(f.skews, n)
+	if c.bug == "a new process has the right time" {
+		delete(c.skews, n)
 	}
-	if f.wiped && f.bug == "the wiped stay dead" {
-		return f.check(ctx, nil)
+	if c.wiped && c.bug == "the wiped stay dead" {
+		return c.check(ctx, nil)
 	}
-	delete(f.dead, n)
-	return f.check(ctx, nil)
+
+	delete(c.dead, n)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Alive(_ context.Context, n harness.NodeID) (bool, error) { return !f.dead[n], nil }
+func (c *buggyCluster) Alive(_ context.Context, n harness.NodeID) (bool, error) {
+	return !c.dead[n], nil
+}
 
-func (f *fake) Shapes() []string { return []string{harness.ShapeLoss, harness.ShapeDelay} }
+func (c *buggyCluster) Shapes() []string { return []string{harness.ShapeLoss, harness.ShapeDelay} }
 
-func (f *fake) Shape(ctx context.Context, fault string, links []harness.Link,
-	s harness.Shape,
-) error {
-	if err := errors.Join(f.check(ctx, links), s.Valid()); err != nil &&
-		f.bug != "any shape will do" {
+func (c *buggyCluster) Shape(ctx context.Context, fault string, links []harness.Link, s harness.Shape) error {
+	if err := errors.Join(c.check(ctx, links), s.Valid()); err != nil && c.bug != "any shape will do" {
 		return err
 	}
-	if f.bug == "shapings are counted everywhere" {
-		links = AllLinks(f.Nodes())
+	if c.bug == "shapings are counted everywhere" {
+		links = AllLinks(c.Nodes())
 	}
-	f.shapes[fault] = map[harness.Link]uint64{}
+	c.shapes[fault] = map[harness.Link]uint64{}
 	for _, l := range links {
-		f.shapes[fault][l] = 0
+		c.shapes[fault][l] = 0
 	}
 	return nil
 }
 
-func (f *fake) Unshape(ctx context.Context, fault string) error {
-	switch f.bug {
+func (c *buggyCluster) Unshape(ctx context.Context, fault string) error {
+	switch c.bug {
 	case "a shaping heals all":
-		clear(f.shapes)
+		clear(c.shapes)
 	case "shapings stay":
 	default:
-		delete(f.shapes, fault)
+		delete(c.shapes, fault)
 	}
-	return f.check(ctx, nil)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Shaped(_ context.Context, fault string) (map[harness.Link]uint64, error) {
-	hit := f.shapes[fault]
+func (c *buggyCluster) Shaped(_ context.Context, fault string) (map[harness.Link]uint64, error) {
+	hit := c.shapes[fault]
 	if hit == nil {
 		return nil, errors.New("no such fault")
 	}
 	for l := range hit {
-		if f.bug != "shapings are not counted" {
+		if c.bug != "shapings are not counted" {
 			hit[l]++
 		}
 	}
 	return maps.Clone(hit), nil
 }
 
-func (f *fake) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
+func (c *buggyCluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
 	switch {
-	case !slices.Contains(f.Nodes(), n):
+	case !slices.Contains(c.Nodes(), n):
 		return errors.New("no such node")
-	case s == harness.Skew{} && f.bug == "a clock stays wrong", f.bug == "a skew does nothing",
-		s.Drift == -1 && f.bug == "a clock is not frozen":
+	case s == harness.Skew{} && c.bug == "a clock stays wrong", c.bug == "a skew does nothing",
+		s.Drift == -1 && c.bug == "a clock is not frozen":
 		return nil
-	case s != harness.Skew{} && s.Valid() != nil && f.bug != "any skew will do":
+	case s != harness.Skew{} && s.Valid() != nil && c.bug != "any skew will do":
 		return s.Valid()
 	}
-	f.skews[n] = skewed{s, time.Now()}
-	if f.bug == "a skew hits all" {
-		f.skews["n2"] = f.skews[n]
+
+	c.skews[n] = skewed{s, time.Now()}
+	if c.bug == "a skew hits all" {
+		c.skews["n2"] = c.skews[n]
 	}
-	return f.check(ctx, nil)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Offset(_ context.Context, n harness.NodeID) (time.Duration, error) {
-	return f.skews[n].At(time.Since(f.skews[n].since)), nil
+func (c *buggyCluster) Offset(_ context.Context, n harness.NodeID) (time.Duration, error) {
+	return c.skews[n].At(time.Since(c.skews[n].since)), nil
 }
 
-func (f *fake) DiskFaults() []string { return []string{harness.DiskFull} }
+func (c *buggyCluster) DiskFaults() []string { return []string{harness.DiskFull} }
 
-func (f *fake) Disturb(ctx context.Context, n harness.NodeID, d harness.DiskFault) error {
-	if !slices.Contains(f.Nodes(), n) {
+func (c *buggyCluster) Disturb(ctx context.Context, n harness.NodeID, d harness.DiskFault) error {
+	if !slices.Contains(c.Nodes(), n) {
 		return errors.New("no such node")
 	}
-	if f.bug == "any disk fault will do" {
+	if c.bug == "any disk fault will do" {
 		return nil
 	}
-	return errors.Join(f.check(ctx, nil), d.Valid())
+	return errors.Join(c.check(ctx, nil), d.Valid())
 }
 
-func (f *fake) Undisturb(ctx context.Context, _ harness.NodeID) error { return f.check(ctx, nil) }
+func (c *buggyCluster) Undisturb(ctx context.Context, _ harness.NodeID) error {
+	return c.check(ctx, nil)
+}
 
-func (f *fake) Disturbed(context.Context, harness.NodeID) (uint64, error) {
-	if f.bug == "healed disks count" {
+func (c *buggyCluster) Disturbed(context.Context, harness.NodeID) (uint64, error) {
+	if c.bug == "healed disks count" {
 		return 1, nil
 	}
 	return 0, nil
 }
 
-func (f *fake) Add(ctx context.Context, n harness.NodeID) error {
-	if slices.Contains(f.Nodes(), n) || slices.Contains(f.spares, n) ||
-		f.bug == "a name is taken for ever" && f.taken[n] {
+func (c *buggyCluster) Add(ctx context.Context, n harness.NodeID) error {
+	if slices.Contains(c.Nodes(), n) || slices.Contains(c.spares, n) ||
+		c.bug == "a name is taken for ever" && c.taken[n] {
 		return errors.New("taken")
 	}
-	f.taken[n] = true
-	if f.bug != "adding does nothing" {
-		f.spares = append(f.spares, n)
+	c.taken[n] = true
+	if c.bug != "adding does nothing" {
+		c.spares = append(c.spares, n)
 	}
-	return f.check(ctx, nil)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Remove(ctx context.Context, n harness.NodeID) error {
-	if slices.Contains(f.Nodes(), n) && f.bug != "any machine can be removed" &&
-		f.bug != "an added machine counts as begun" {
+func (c *buggyCluster) Remove(ctx context.Context, n harness.NodeID) error {
+	if slices.Contains(c.Nodes(), n) && c.bug != "any machine can be removed" &&
+		c.bug != "an added machine counts as begun" {
 		return errors.New("it was there at the start")
 	}
-	if f.bug != "removing does nothing" {
-		f.spares = nil
+	if c.bug != "removing does nothing" {
+		c.spares = nil
 	}
-	return f.check(ctx, nil)
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Spares() []harness.NodeID { return slices.Clone(f.spares) }
+func (c *buggyCluster) Spares() []harness.NodeID { return slices.Clone(c.spares) }
 
-func (f *fake) Wipe(ctx context.Context, n harness.NodeID) error {
-	if !f.dead[n] && f.bug != "the living can be wiped" {
+func (c *buggyCluster) Wipe(ctx context.Context, n harness.NodeID) error {
+	if !c.dead[n] && c.bug != "the living can be wiped" {
 		return errors.New("it lives")
 	}
-	f.wiped = true
-	return f.check(ctx, nil)
+	c.wiped = true
+	return c.check(ctx, nil)
 }
 
-func (f *fake) Logs(_ context.Context, n harness.NodeID, w io.Writer) error {
-	if f.bug == "there are no logs" {
+func (c *buggyCluster) Logs(_ context.Context, n harness.NodeID, w io.Writer) error {
+	if c.bug == "there are no logs" {
 		return nil
 	}
 	_, err := fmt.Fprintln(w, n, "was here")
@@ -461,20 +476,20 @@ func (f *fake) Logs(_ context.Context, n harness.NodeID, w io.Writer) error {
 }
 
 func TestSuitePassesAClusterWithoutBugs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { Run(t, func() harness.Cluster { return newFake("") }) })
+	synctest.Test(t, func(t *testing.T) { Run(t, func() harness.Cluster { return newBuggyCluster("") }) })
 }
 
-// A recorder collects the suite's failures instead of failing the test.
-type recorder struct {
+// A failureRecorder collects the suite's failures instead of failing the test.
+type failureRecorder struct {
 	testing.TB
 	complaints []string
 }
 
-func (r *recorder) Errorf(format string, args ...any) {
+func (r *failureRecorder) Errorf(format string, args ...any) {
 	r.complaints = append(r.complaints, fmt.Sprintf(format, args...))
 }
 
-func (r *recorder) Fatalf(format string, args ...any) {
+func (r *failureRecorder) Fatalf(format string, args ...any) {
 	r.Errorf(format, args...)
 	runtime.Goexit()
 }
@@ -483,9 +498,9 @@ func TestSuiteCatchesSeededBugs(t *testing.T) {
 	for bug, words := range bugs {
 		t.Run(bug, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				r := &recorder{TB: t}
+				r := &failureRecorder{TB: t}
 				var wg sync.WaitGroup
-				wg.Go(func() { Run(r, func() harness.Cluster { return newFake(bug) }) })
+				wg.Go(func() { Run(r, func() harness.Cluster { return newBuggyCluster(bug) }) })
 				wg.Wait()
 				if all := strings.Join(r.complaints, "\n"); !strings.Contains(all, words) {
 					t.Errorf("got %q, want a complaint with %q", all, words)
