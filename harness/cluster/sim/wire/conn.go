@@ -38,9 +38,7 @@ func (p *Proc) Dial(to harness.NodeID) *Conn {
 }
 
 // NewStream always fails, because only unary calls are simulated.
-func (c *Conn) NewStream(context.Context, *grpc.StreamDesc, string,
-	...grpc.CallOption,
-) (grpc.ClientStream, error) {
+func (c *Conn) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.CallOption) (grpc.ClientStream, error) {
 	return nil, status.Error(codes.Unimplemented, "the simulated network carries unary calls only")
 }
 
@@ -48,32 +46,32 @@ func (c *Conn) NewStream(context.Context, *grpc.StreamDesc, string,
 // before it returns after a cancellation or the process's death.
 const pauseMax = 20 * time.Microsecond
 
-// pause returns a short deterministic delay for a call inside its own process.
-func (n *Net) pause(why uint64, k *call) time.Duration {
-	return fate.Between(1, pauseMax, fate.Hash(n.opts.Seed, why, k.name))
+// localDelay returns a short deterministic delay for a call inside its own process.
+func (n *Net) localDelay(why uint64, call *rpcCall) time.Duration {
+	return fate.Between(1, pauseMax, fate.Hash(n.opts.Seed, why, call.hash))
 }
 
-// A call is the state of one RPC, shared by the caller and the server.
-type call struct {
+// An rpcCall is the state of one RPC, shared by the caller and the server.
+type rpcCall struct {
 	conn    *Conn
-	name    uint64
+	hash    uint64
 	method  string
 	meta    metadata.MD   // the request's metadata
 	body    []byte        // the request
 	timeout time.Duration // time remaining when the request was sent; 0 for none
 	target  *Proc         // the process that was listening when it was sent, or nil
 
-	answer chan answer // capacity one: only the first answer counts
+	response chan rpcResponse // capacity one: only the first answer counts
 
-	mu        sync.Mutex
-	cancelled bool                 // the caller's cancellation arrived, or its process died
-	admitted  bool                 // a process has received the request
-	refused   bool                 // the caller was told that no process will receive it
-	stops     []context.CancelFunc // cancel the running handlers
+	mu             sync.Mutex
+	cancelled      bool                 // the caller's cancellation arrived, or its process died
+	admitted       bool                 // a process has received the request
+	refused        bool                 // the caller was told that no process will receive it
+	cancelHandlers []context.CancelFunc // cancel the running handlers
 }
 
-// An answer is the result of a call, as the caller receives it.
-type answer struct {
+// An rpcResponse is the result of a call, as the caller receives it.
+type rpcResponse struct {
 	body            []byte
 	status          *status.Status
 	unsent          bool // no process has received the request, or ever will
@@ -82,131 +80,134 @@ type answer struct {
 
 // Invoke makes one call. It returns when the answer arrives or shortly after ctx is done,
 // whichever is first.
-func (c *Conn) Invoke(ctx context.Context, method string, args, reply any,
-	opts ...grpc.CallOption,
-) error {
+func (c *Conn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
 	req, ok := args.(proto.Message)
 	if !ok {
-		return status.Errorf(codes.Internal, "%s: request is a %T, not a protobuf message", method,
-			args)
+		return status.Errorf(codes.Internal, "%s: request is a %T, not a protobuf message", method, args)
 	}
-	_ = deepen(len(method))
+
+	_ = growStack(len(method))
 	body, err := marshal(req)
 	if err != nil {
 		return status.Errorf(codes.Internal, "%s: marshal request: %v", method, err)
 	}
-	k := &call{conn: c, method: method, body: body, answer: make(chan answer, 1)}
-	k.meta, _ = metadata.FromOutgoingContext(ctx) // a copy, keys in lower case
-	k.target = c.net.listener(c.link.To)
-	k.name = fate.Hash(linkName(c.link), uint64(c.net.now()), fate.String(method), metaName(k.meta),
-		fate.Bytes(body))
-	if err := c.begin(ctx, k); err != nil {
+
+	call := &rpcCall{conn: c, method: method, body: body, response: make(chan rpcResponse, 1)}
+	call.meta, _ = metadata.FromOutgoingContext(ctx) // a copy, keys in lower case
+	call.target = c.net.listeningProc(c.link.To)
+	call.hash = fate.Hash(hashLink(c.link), uint64(c.net.now()),
+		fate.String(method), hashMetadata(call.meta), fate.Bytes(body))
+	if err := c.registerCall(ctx, call); err != nil {
 		// One kill or cancellation can fail many calls at the same instant. Make each return at a
 		// different time.
-		time.Sleep(c.net.pause('g', k))
+		time.Sleep(c.net.localDelay('g', call))
 		return err
 	}
-	defer c.end(k)
+	defer c.unregisterCall(call)
+
 	if deadline, ok := ctx.Deadline(); ok {
 		// Subtract a small delay. Otherwise timeouts that both ends derive from the same constant
 		// would expire at the same instant.
-		k.timeout = max(time.Until(deadline)-c.net.pause('o', k), 1)
+		call.timeout = max(time.Until(deadline)-c.net.localDelay('o', call), 1)
 	}
-	c.net.say(k, c.link, Request, body, nil)
-	c.net.sendRequest(k)
+
+	c.net.reportMessage(call, c.link, Request, body, nil)
+	c.net.sendRequest(call)
 	select {
-	case a := <-k.answer:
-		return k.accept(a, reply, opts)
+	case r := <-call.response:
+		return call.decodeResponse(r, reply, opts)
 	case <-ctx.Done():
 		// A running handler has its own deadline, and needs no cancellation when that expires.
-		if ctx.Err() != context.DeadlineExceeded || !k.beingServed() {
-			c.net.sendCancel(k, c.from)
+		if ctx.Err() != context.DeadlineExceeded || !call.isBeingServed() {
+			c.net.sendCancel(call, c.from)
 		}
 		// One context can end many calls. Make each return at a different time, so that their
 		// order does not depend on the scheduler.
-		time.Sleep(c.net.pause('g', k))
+		time.Sleep(c.net.localDelay('g', call))
 		return status.FromContextError(ctx.Err()).Err()
 	}
 }
 
-// accept converts an answer into the reply and error that the generated client returns.
-func (k *call) accept(a answer, reply any, opts []grpc.CallOption) error {
+// decodeResponse converts an answer into the reply and error that the generated client returns.
+func (call *rpcCall) decodeResponse(r rpcResponse, reply any, opts []grpc.CallOption) error {
 	for _, o := range opts {
 		switch o := o.(type) {
 		case grpc.HeaderCallOption:
-			*o.HeaderAddr = a.header
+			*o.HeaderAddr = r.header
 		case grpc.TrailerCallOption:
-			*o.TrailerAddr = a.trailer
+			*o.TrailerAddr = r.trailer
 		case grpc.PeerCallOption:
-			o.PeerAddr.Addr = address(k.conn.link.To)
+			o.PeerAddr.Addr = nodeAddr(call.conn.link.To)
 		}
 	}
-	if unsent := k.conn.net.opts.Unsent; a.unsent && unsent != nil {
-		return unsent(a.status.Err())
+
+	if unsent := call.conn.net.opts.Unsent; r.unsent && unsent != nil {
+		return unsent(r.status.Err())
 	}
-	if a.status.Code() != codes.OK {
-		return a.status.Err()
+	if r.status.Code() != codes.OK {
+		return r.status.Err()
 	}
-	if limit := k.conn.net.opts.MessageBytesMax; len(a.body) > limit {
-		return status.Errorf(codes.ResourceExhausted,
-			"received message larger than max (%d vs. %d)", len(a.body), limit)
+	if limit := call.conn.net.opts.MessageBytesMax; len(r.body) > limit {
+		return status.Errorf(codes.ResourceExhausted, "received message larger than max (%d vs. %d)",
+			len(r.body), limit)
 	}
+
 	msg, ok := reply.(proto.Message)
 	if !ok {
-		return status.Errorf(codes.Internal, "%s: reply is a %T, not a protobuf message", k.method,
-			reply)
+		return status.Errorf(codes.Internal, "%s: reply is a %T, not a protobuf message", call.method, reply)
 	}
-	if err := proto.Unmarshal(a.body, msg); err != nil {
-		return status.Errorf(codes.Internal, "%s: unmarshal reply: %v", k.method, err)
+	if err := proto.Unmarshal(r.body, msg); err != nil {
+		return status.Errorf(codes.Internal, "%s: unmarshal reply: %v", call.method, err)
 	}
 	return nil
 }
 
-// begin registers the call with the calling process. It fails if the process is dead or ctx is
-// done. Death is checked first, because a closing node cancels its contexts at the same instant,
+// registerCall registers the call with the calling process. It fails if the process is dead or ctx
+// is done. Death is checked first, because a closing node cancels its contexts at the same instant,
 // which would be a race.
-func (c *Conn) begin(ctx context.Context, k *call) error {
+func (c *Conn) registerCall(ctx context.Context, call *rpcCall) error {
 	if c.from != nil {
 		c.from.mu.Lock()
 		defer c.from.mu.Unlock()
-		if c.from.over {
+		if c.from.stopped {
 			return status.Error(codes.Unavailable, "this process is dead")
 		}
 	}
+
 	if err := ctx.Err(); err != nil {
 		return status.FromContextError(err).Err()
 	}
 	if c.from != nil {
-		c.from.calling[k] = struct{}{}
+		c.from.calling[call] = struct{}{}
 	}
 	return nil
 }
 
-func (c *Conn) end(k *call) {
+func (c *Conn) unregisterCall(call *rpcCall) {
 	if c.from != nil {
 		c.from.mu.Lock()
-		delete(c.from.calling, k)
+		delete(c.from.calling, call)
 		c.from.mu.Unlock()
 	}
 }
 
-func (k *call) beingServed() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return len(k.stops) > 0
+func (call *rpcCall) isBeingServed() bool {
+	call.mu.Lock()
+	defer call.mu.Unlock()
+	return len(call.cancelHandlers) > 0
 }
 
-// back returns the link in the direction of the reply.
-func (k *call) back() harness.Link {
-	return harness.Link{From: k.conn.link.To, To: k.conn.link.From}
+// replyLink returns the link in the direction of the reply.
+func (call *rpcCall) replyLink() harness.Link {
+	return harness.Link{From: call.conn.link.To, To: call.conn.link.From}
 }
 
 func marshal(m proto.Message) ([]byte, error) {
 	return proto.MarshalOptions{Deterministic: true}.Marshal(m)
 }
 
-// metaName hashes metadata. Empty metadata hashes to 0.
-func metaName(md metadata.MD) uint64 {
+// hashMetadata hashes metadata. Empty metadata hashes to 0.
+func hashMetadata(md metadata.MD) uint64 {
 	var sum uint64
 	for key, values := range md {
 		for i, v := range values {
@@ -217,36 +218,36 @@ func metaName(md metadata.MD) uint64 {
 	return sum
 }
 
-// An address is a process's ID as a net.Addr.
-type address harness.NodeID
+// A nodeAddr is a process's ID as a net.Addr.
+type nodeAddr harness.NodeID
 
-func (a address) Network() string { return "sim" }
-func (a address) String() string  { return fmt.Sprintf("sim://%s", string(a)) }
+func (a nodeAddr) Network() string { return "sim" }
+func (a nodeAddr) String() string  { return fmt.Sprintf("sim://%s", string(a)) }
 
 var _ grpc.ClientConnInterface = (*Conn)(nil)
 
 // sendRequest sends a call's request to the process that listens at the other end.
-func (n *Net) sendRequest(k *call) {
-	f := k.flight(Request, k.conn.link, k.conn.from, fate.Bytes(k.body), len(k.body))
+func (n *Net) sendRequest(call *rpcCall) {
+	f := call.newPacket(Request, call.conn.link, call.conn.from, fate.Bytes(call.body), len(call.body))
 	f.deliver = func() (Fate, func()) {
-		p := n.listener(k.conn.link.To)
-		if p == nil || k.target != nil && p != k.target {
-			n.sendReset(k, "connection refused: nobody listens", k.refuse())
+		p := n.listeningProc(call.conn.link.To)
+		if p == nil || call.target != nil && p != call.target {
+			n.sendReset(call, "connection refused: nobody listens", call.tryRefuse())
 			return Refused, nil
 		}
-		return p.admit(k)
+		return p.acceptRequest(call)
 	}
 	n.send(f)
 }
 
 // sendCancel notifies the server that the caller has given up.
-func (n *Net) sendCancel(k *call, owner *Proc) {
-	f := k.flight(Cancel, k.conn.link, owner, 0, 0)
-	f.deliver = func() (Fate, func()) {
-		k.mu.Lock()
-		k.cancelled = true
-		stops := slices.Clone(k.stops)
-		k.mu.Unlock()
+func (n *Net) sendCancel(call *rpcCall, owner *Proc) {
+	p := call.newPacket(Cancel, call.conn.link, owner, 0, 0)
+	p.deliver = func() (Fate, func()) {
+		call.mu.Lock()
+		call.cancelled = true
+		stops := slices.Clone(call.cancelHandlers)
+		call.mu.Unlock()
 		for _, stop := range stops {
 			stop()
 		}
@@ -255,46 +256,45 @@ func (n *Net) sendCancel(k *call, owner *Proc) {
 		}
 		return Delivered, nil
 	}
-	n.send(f)
+	n.send(p)
 }
 
-// refuse reports whether the request definitely never reached a process. If so, it also ensures
+// tryRefuse reports whether the request definitely never reached a process. If so, it also ensures
 // that no duplicate will be served later.
-func (k *call) refuse() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.refused = k.refused || k.target == nil && !k.admitted
-	return k.refused
+func (call *rpcCall) tryRefuse() bool {
+	call.mu.Lock()
+	defer call.mu.Unlock()
+	call.refused = call.refused || call.target == nil && !call.admitted
+	return call.refused
 }
 
 // sendReset fails the call with Unavailable. The reset comes from the kernel, so it is sent even
 // if the process is dead.
-func (n *Net) sendReset(k *call, why string, unsent bool) {
-	n.sendAnswer(k, Reset, nil, answer{status: status.New(codes.Unavailable, why), unsent: unsent},
-		0)
+func (n *Net) sendReset(call *rpcCall, why string, unsent bool) {
+	n.sendResponse(call, Reset, nil, rpcResponse{status: status.New(codes.Unavailable, why), unsent: unsent}, 0)
 }
 
-// sendAnswer sends an answer to the caller. Only the first to arrive counts.
-func (n *Net) sendAnswer(k *call, kind Kind, owner *Proc, a answer, name uint64) {
-	n.say(k, k.back(), kind, a.body, a.status)
-	f := k.flight(kind, k.back(), owner, name, len(a.body))
-	f.deliver = func() (Fate, func()) {
-		if from := k.conn.from; from != nil && from.dead() {
+// sendResponse sends an answer to the caller. Only the first to arrive counts.
+func (n *Net) sendResponse(call *rpcCall, kind Kind, owner *Proc, r rpcResponse, name uint64) {
+	n.reportMessage(call, call.replyLink(), kind, r.body, r.status)
+	p := call.newPacket(kind, call.replyLink(), owner, name, len(r.body))
+	p.deliver = func() (Fate, func()) {
+		if from := call.conn.from; from != nil && from.isDead() {
 			return Refused, nil
 		}
 		select {
-		case k.answer <- a:
+		case call.response <- r:
 			return Delivered, nil
 		default:
 			return Ignored, nil
 		}
 	}
-	n.send(f)
+	n.send(p)
 }
 
-func (k *call) flight(kind Kind, l harness.Link, owner *Proc, bytes uint64, size int) *flight {
-	return &flight{
-		link: l, kind: kind, method: k.method, call: k.name, size: size, owner: owner,
-		name: fate.Hash(uint64(kind), k.name, bytes),
+func (call *rpcCall) newPacket(kind Kind, l harness.Link, owner *Proc, bytes uint64, size int) *packet {
+	return &packet{
+		link: l, kind: kind, method: call.method, callHash: call.hash, size: size, owner: owner,
+		hash: fate.Hash(uint64(kind), call.hash, bytes),
 	}
 }

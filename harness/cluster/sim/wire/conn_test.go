@@ -21,13 +21,13 @@ import (
 	"cartwheel/store/storepb"
 )
 
-func TestACallTakesOneLatencyEachWay(t *testing.T) {
+func TestCallTakesOneLatencyEachWay(t *testing.T) {
 	inBubble(t, Options{Seed: 1}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		defer s.proc.Close()
 		got, took, err := fetch(n.Dial("c0", "n1"), "cart", time.Second)
 		if err != nil || got != "cart" {
-			t.Fatalf("got %q, %v", got, err)
+			t.Fatalf("got %q, %v; want cart", got, err)
 		}
 		there := s.called()[0]
 		for _, leg := range []time.Duration{there, took - there} {
@@ -40,14 +40,13 @@ func TestACallTakesOneLatencyEachWay(t *testing.T) {
 
 func TestMetadataAndAddressesArePropagated(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
-		s := serve(t, n, "n1", func(ctx context.Context,
-			_ *storepb.ReplicaGetRequest,
+		s := serve(t, n, "n1", func(
+			ctx context.Context, _ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			md, _ := metadata.FromIncomingContext(ctx)
 			from, _ := peer.FromContext(ctx)
 			method, _ := grpc.Method(ctx)
-			if err := grpc.SetHeader(ctx, metadata.Pairs("method", method, "from",
-				from.Addr.String())); err != nil {
+			if err := grpc.SetHeader(ctx, metadata.Pairs("method", method, "from", from.Addr.String())); err != nil {
 				return nil, err
 			}
 			if err := grpc.SendHeader(ctx, nil); err != nil {
@@ -56,22 +55,23 @@ func TestMetadataAndAddressesArePropagated(t *testing.T) {
 			if grpc.SetHeader(ctx, metadata.Pairs("late", "1")) == nil {
 				return nil, errors.New("a header after the header was taken")
 			}
-			return &storepb.ReplicaGetReply{}, grpc.SetTrailer(ctx, metadata.Pairs("echo",
-				strings.Join(md.Get("token"), "+")))
+			return &storepb.ReplicaGetReply{}, grpc.SetTrailer(ctx,
+				metadata.Pairs("echo", strings.Join(md.Get("token"), "+")))
 		})
 		defer s.proc.Close()
+
 		var header, trailer metadata.MD
 		var at peer.Peer
 		ctx := metadata.AppendToOutgoingContext(context.Background(), "Token", "a", "token", "b")
 		_, err := storepb.NewPeerClient(n.Dial("c7", "n1")).ReplicaGet(ctx,
-			&storepb.ReplicaGetRequest{},
-			grpc.Header(&header), grpc.Trailer(&trailer), grpc.Peer(&at))
+			&storepb.ReplicaGetRequest{}, grpc.Header(&header), grpc.Trailer(&trailer), grpc.Peer(&at))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		want := metadata.Pairs("method", "/cartwheel.store.v1.Peer/ReplicaGet", "from", "sim://c7")
-		if !reflect.DeepEqual(header, want) || !reflect.DeepEqual(trailer, metadata.Pairs("echo",
-			"a+b")) || at.Addr.String() != "sim://n1" {
+		if !reflect.DeepEqual(header, want) ||
+			!reflect.DeepEqual(trailer, metadata.Pairs("echo", "a+b")) || at.Addr.String() != "sim://n1" {
 			t.Errorf("got header %v, trailer %v, peer %v", header, trailer, at.Addr)
 		}
 	})
@@ -83,6 +83,7 @@ func TestErrorsKeepCodeTextAndDetails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		name string
 		err  error
@@ -90,13 +91,16 @@ func TestErrorsKeepCodeTextAndDetails(t *testing.T) {
 	}{
 		{"status with details", full.Err(), full},
 		{"plain error", errors.New("ouch"), status.New(codes.Unknown, "ouch")},
-		{"handler's deadline", context.DeadlineExceeded, status.New(codes.DeadlineExceeded,
-			"context deadline exceeded")},
+		{
+			"handler's deadline",
+			context.DeadlineExceeded,
+			status.New(codes.DeadlineExceeded, "context deadline exceeded"),
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inBubble(t, Options{}, func(t *testing.T, n *Net) {
-				s := serve(t, n, "n1", func(context.Context,
-					*storepb.ReplicaGetRequest,
+				s := serve(t, n, "n1", func(
+					context.Context, *storepb.ReplicaGetRequest,
 				) (*storepb.ReplicaGetReply, error) {
 					return nil, c.err
 				})
@@ -112,9 +116,7 @@ func TestErrorsKeepCodeTextAndDetails(t *testing.T) {
 
 func TestUnknownMethodsStreamsAndOversizedMessagesFail(t *testing.T) {
 	inBubble(t, Options{MessageBytesMax: 100}, func(t *testing.T, n *Net) {
-		s := serve(t, n, "n1", func(_ context.Context,
-			r *storepb.ReplicaGetRequest,
-		) (*storepb.ReplicaGetReply, error) {
+		s := serve(t, n, "n1", func(_ context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error) {
 			return &storepb.ReplicaGetReply{State: make([]byte, 10*len(r.Key))}, nil
 		})
 		defer s.proc.Close()
@@ -139,8 +141,8 @@ func TestDeadlineIsSentAsRemainingTime(t *testing.T) {
 		const timeout = 100 * time.Millisecond
 		var left time.Duration
 		ended := make(chan error, 1)
-		s := serve(t, n, "n1", func(ctx context.Context,
-			_ *storepb.ReplicaGetRequest,
+		s := serve(t, n, "n1", func(
+			ctx context.Context, _ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			deadline, _ := ctx.Deadline()
 			left = time.Until(deadline)
@@ -149,14 +151,14 @@ func TestDeadlineIsSentAsRemainingTime(t *testing.T) {
 			return nil, ctx.Err()
 		})
 		defer s.proc.Close()
+
 		_, took, err := fetch(n.Dial("c0", "n1"), "k", timeout)
 		wantCode(t, err, codes.DeadlineExceeded)
 		if err := <-ended; !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("the handler ended with %v", err)
 		}
 		if took < timeout || took > timeout+pauseMax || left > timeout || left < timeout-pauseMax {
-			t.Errorf("the caller waited %v and the handler had %v, want %v each", took, left,
-				timeout)
+			t.Errorf("the caller waited %v and the handler had %v, want %v each", took, left, timeout)
 		}
 	})
 }
@@ -164,25 +166,24 @@ func TestDeadlineIsSentAsRemainingTime(t *testing.T) {
 func TestCancellationReachesTheHandler(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		ended := make(chan time.Duration, 1)
-		s := serve(t, n, "n1", func(ctx context.Context,
-			_ *storepb.ReplicaGetRequest,
+		s := serve(t, n, "n1", func(
+			ctx context.Context, _ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			<-ctx.Done()
 			ended <- n.now()
 			return nil, ctx.Err()
 		})
 		defer s.proc.Close()
+
 		ctx, cancel := context.WithCancel(context.Background())
 		time.AfterFunc(50*time.Millisecond, cancel)
-		_, err := storepb.NewPeerClient(n.Dial("c0", "n1")).ReplicaGet(ctx,
-			&storepb.ReplicaGetRequest{})
+		_, err := storepb.NewPeerClient(n.Dial("c0", "n1")).ReplicaGet(ctx, &storepb.ReplicaGetRequest{})
 		wantCode(t, err, codes.Canceled)
-		if late := <-ended - 50*time.Millisecond; late < 500*time.Microsecond ||
-			late >= 5*time.Millisecond {
+		if late := <-ended - 50*time.Millisecond; late < 500*time.Microsecond || late >= 5*time.Millisecond {
 			t.Errorf("the handler heard of it after %v, want one latency", late)
 		}
-		_, err = storepb.NewPeerClient(n.Dial("c0", "n1")).ReplicaGet(ctx,
-			&storepb.ReplicaGetRequest{})
+
+		_, err = storepb.NewPeerClient(n.Dial("c0", "n1")).ReplicaGet(ctx, &storepb.ReplicaGetRequest{})
 		wantCode(t, err, codes.Canceled)
 		if n := len(s.called()); n != 1 {
 			t.Errorf("%d requests served, want 1: a cancelled call sends nothing", n)
@@ -211,6 +212,7 @@ func TestImmediateFailuresReturnAtDistinctTimes(t *testing.T) {
 				defer p.Close()
 				ctx, cancel := context.WithCancel(context.Background())
 				defer cancel()
+
 				end.over(p, cancel)
 				began := n.now()
 				took, errs := make([]time.Duration, calls), make([]error, calls)
@@ -222,15 +224,15 @@ func TestImmediateFailuresReturnAtDistinctTimes(t *testing.T) {
 						took[i] = n.now() - began
 					})
 				}
+
 				work.Wait()
 				for _, err := range errs {
 					wantCode(t, err, end.code)
 				}
+
 				slices.Sort(took)
-				if took[0] == 0 || took[calls-1] > pauseMax ||
-					len(slices.Compact(slices.Clone(took))) != calls {
-					t.Errorf("they failed after %v, want %d different times of at most %v", took,
-						calls, pauseMax)
+				if took[0] == 0 || took[calls-1] > pauseMax || len(slices.Compact(slices.Clone(took))) != calls {
+					t.Errorf("they failed after %v, want %d different times of at most %v", took, calls, pauseMax)
 				}
 			})
 		})

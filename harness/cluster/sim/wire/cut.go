@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// A cut holds the links that one fault blocks, and their counts of dropped packets.
-type cut struct {
+// A partition holds the links that one fault blocks, and their counts of dropped packets.
+type partition struct {
 	links   map[harness.Link]bool
 	dropped map[harness.Link]uint64
 }
@@ -20,13 +20,13 @@ type cut struct {
 func (n *Net) Cut(fault string, links []harness.Link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c := n.cuts[fault]
-	if c == nil {
-		c = &cut{links: map[harness.Link]bool{}, dropped: map[harness.Link]uint64{}}
-		n.cuts[fault] = c
+	p := n.cuts[fault]
+	if p == nil {
+		p = &partition{links: map[harness.Link]bool{}, dropped: map[harness.Link]uint64{}}
+		n.cuts[fault] = p
 	}
 	for _, l := range links {
-		c.links[l] = true
+		p.links[l] = true
 	}
 }
 
@@ -42,42 +42,41 @@ func (n *Net) Mend(fault string) {
 func (n *Net) Dropped(fault string) map[harness.Link]uint64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	c := n.cuts[fault]
-	if c == nil {
+	p := n.cuts[fault]
+	if p == nil {
 		return nil
 	}
-	out := make(map[harness.Link]uint64, len(c.links))
-	for l := range c.links {
-		out[l] = c.dropped[l]
+	out := make(map[harness.Link]uint64, len(p.links))
+	for l := range p.links {
+		out[l] = p.dropped[l]
 	}
 	return out
 }
 
-// lose reports whether the link is blocked. If count is set, every fault that blocks it counts the
-// packet. The caller holds n.mu.
-func (n *Net) lose(l harness.Link, count bool) (lost bool) {
+// dropIfBlocked reports whether the link is blocked. If count is set, every fault that blocks it
+// counts the packet. The caller holds n.mu.
+func (n *Net) dropIfBlocked(l harness.Link, count bool) (lost bool) {
 	if len(n.cuts) == 0 {
 		return false
 	}
-	l = n.crowded(l)
-	for _, c := range n.cuts {
-		if c.links[l] {
+	l = n.groupLink(l)
+	for _, p := range n.cuts {
+		if p.links[l] {
 			lost = true
 			if count {
-				c.dropped[l]++
+				p.dropped[l]++
 			}
 		}
 	}
 	return lost
 }
 
-// crowded replaces each end of a link by its group, if it has one; see Options.Crowd.
-func (n *Net) crowded(l harness.Link) harness.Link {
+// groupLink replaces each end of a link by its group, if it has one; see Options.Crowd.
+func (n *Net) groupLink(l harness.Link) harness.Link {
 	if n.opts.Crowd == nil {
 		return l
 	}
-	return harness.Link{From: cmp.Or(n.opts.Crowd(l.From), l.From), To: cmp.Or(n.opts.Crowd(l.To),
-		l.To)}
+	return harness.Link{From: cmp.Or(n.opts.Crowd(l.From), l.From), To: cmp.Or(n.opts.Crowd(l.To), l.To)}
 }
 
 // probesMax is the number of echoes per probe, so that a lossy link is not mistaken for a blocked
@@ -90,19 +89,22 @@ func (n *Net) Probe(ctx context.Context, l harness.Link) (bool, error) {
 	for i := range uint64(probesMax) {
 		n.mu.Lock()
 		name := fate.Hash('p', i)
-		effects, lost := n.disturb(l, name, 0, false), n.lose(l, false)
+		effects, lost := n.applyShaping(l, name, 0, false), n.dropIfBlocked(l, false)
 		n.mu.Unlock()
+
 		lost = lost || effects.lost
-		timer := time.NewTimer(n.latency(l, name, effects.late))
+		timer := time.NewTimer(n.latency(l, name, effects.delay))
 		select {
 		case <-ctx.Done():
 			timer.Stop()
 			return false, ctx.Err()
 		case <-timer.C:
 		}
+
 		n.mu.Lock()
-		lost = lost || n.lose(l, false)
+		lost = lost || n.dropIfBlocked(l, false)
 		n.mu.Unlock()
+
 		if !lost {
 			return true, nil
 		}

@@ -31,16 +31,17 @@ func TestCallsOverBlockedLinkTimeOut(t *testing.T) {
 				a, b := serve(t, n, "n1", nil), serve(t, n, "n2", nil)
 				defer a.proc.Close()
 				defer b.proc.Close()
+
 				n.Cut("f1", c.cut)
 				_, took, err := fetch(a.proc.Dial("n2"), "k", 300*time.Millisecond)
 				wantCode(t, err, c.code)
-				if c.code != codes.OK && (took < 300*time.Millisecond ||
-					took > 300*time.Millisecond+pauseMax) {
+				if c.code != codes.OK && (took < 300*time.Millisecond || took > 300*time.Millisecond+pauseMax) {
 					t.Errorf("the caller waited %v, want its whole timeout", took)
 				}
 				if got := len(b.called()); got != c.served {
 					t.Errorf("%d requests were served, want %d", got, c.served)
 				}
+
 				var dropped uint64
 				for l, d := range n.Dropped("f1") {
 					if !slices.Contains(c.cut, l) {
@@ -51,6 +52,7 @@ func TestCallsOverBlockedLinkTimeOut(t *testing.T) {
 				if (dropped > 0) != (c.code != codes.OK) {
 					t.Errorf("%d packets dropped", dropped)
 				}
+
 				n.Mend("f1")
 				n.Mend("f1")
 				if _, _, err = fetch(a.proc.Dial("n2"), "k2", time.Second); err != nil {
@@ -87,15 +89,16 @@ func TestDroppedPacketsAreRetransmittedAfterHeal(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		defer s.proc.Close()
+
 		n.Cut("f1", links("c0", "n1"))
 		var wg sync.WaitGroup
 		for i := range 50 {
 			wg.Go(func() {
-				_, _, err := fetch(n.Dial("c0", "n1"), key(i),
-					time.Duration(100+15*i)*time.Millisecond)
+				_, _, err := fetch(n.Dial("c0", "n1"), key(i), time.Duration(100+15*i)*time.Millisecond)
 				wantCode(t, err, codes.DeadlineExceeded)
 			})
 		}
+
 		wg.Wait()
 		time.Sleep(time.Second - n.now())
 		n.Mend("f1")
@@ -104,6 +107,7 @@ func TestDroppedPacketsAreRetransmittedAfterHeal(t *testing.T) {
 		if len(at) == 0 || len(at) == 50 {
 			t.Errorf("%d of 50 requests arrived late, want some: others are overtaken by their cancellation", len(at))
 		}
+
 		slices.Sort(at)
 		if at[0] < time.Second {
 			t.Errorf("one arrived at %v, during the cut", at[0])
@@ -139,11 +143,12 @@ func TestLongPartitionLosesPackets(t *testing.T) {
 	})
 }
 
-func TestAFrozenProcessNeitherSendsNorReceives(t *testing.T) {
+func TestFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		a, b := serve(t, n, "n1", nil), serve(t, n, "n2", nil)
 		defer a.proc.Close()
 		defer b.proc.Close()
+
 		n.Freeze("n1")
 		n.Freeze("n1")
 		var wg sync.WaitGroup
@@ -159,13 +164,16 @@ func TestAFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 				wantCode(t, err, codes.DeadlineExceeded)
 			})
 		}
+
 		if open, err := n.Probe(t.Context(), links("n2", "n1")[0]); !open || err != nil {
 			t.Errorf("the kernel of a frozen process does not answer: %v, %v", open, err)
 		}
+
 		wg.Wait()
 		if got := len(a.called()) + len(b.called()); got != 0 || !n.Frozen("n1") {
 			t.Errorf("%d calls came through a freeze, frozen: %v", got, n.Frozen("n1"))
 		}
+
 		thaw := n.now()
 		n.Thaw("n1")
 		n.Thaw("n1")
@@ -175,6 +183,7 @@ func TestAFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 		if len(at) == 0 || at[0] <= thaw || at[len(at)-1] > thaw+50*time.Millisecond {
 			t.Errorf("after the thaw at %v came %v", thaw, at)
 		}
+
 		if distinct := slices.Compact(slices.Clone(at)); len(distinct) != len(at) {
 			t.Errorf("%d arrivals share %d instants", len(at), len(distinct))
 		}
@@ -204,39 +213,29 @@ func TestShapesDisturbALink(t *testing.T) {
 		shape harness.Shape
 		check func(t *testing.T, took []time.Duration, served int)
 	}{
-		{"delay", harness.Shape{Delay: 100 * time.Millisecond}, func(t *testing.T,
-			took []time.Duration, served int,
-		) {
+		{"delay", harness.Shape{Delay: 100 * time.Millisecond}, func(t *testing.T, took []time.Duration, served int) {
 			if slices.Min(took) < 100*time.Millisecond || slices.Max(took) > 110*time.Millisecond {
 				t.Errorf("took %v to %v", slices.Min(took), slices.Max(took))
 			}
 		}},
-		{"jitter", harness.Shape{Jitter: 100 * time.Millisecond}, func(t *testing.T,
-			took []time.Duration, served int,
-		) {
+		{"jitter", harness.Shape{Jitter: 100 * time.Millisecond}, func(t *testing.T, took []time.Duration, served int) {
 			if slices.Min(took) > 20*time.Millisecond || slices.Max(took) < 90*time.Millisecond {
 				t.Errorf("took %v to %v", slices.Min(took), slices.Max(took))
 			}
 		}},
 		{"loss", harness.Shape{Loss: 0.2}, func(t *testing.T, took []time.Duration, served int) {
-			late := over(took, 200*time.Millisecond)
+			late := countAbove(took, 200*time.Millisecond)
 			if served != calls || late < calls/8 || late > calls*2/7 {
-				t.Errorf("%d of %d served, %d late, want about a fifth sent again", served, calls,
-					late)
+				t.Errorf("%d of %d served, %d late, want about a fifth sent again", served, calls, late)
 			}
 		}},
-		{"corrupt", harness.Shape{Corrupt: 0.2}, func(t *testing.T, took []time.Duration,
-			served int,
-		) {
-			if late := over(took, 200*time.Millisecond); served != calls || late < calls/8 ||
+		{"corrupt", harness.Shape{Corrupt: 0.2}, func(t *testing.T, took []time.Duration, served int) {
+			if late := countAbove(took, 200*time.Millisecond); served != calls || late < calls/8 ||
 				late > calls*2/7 {
-				t.Errorf("%d of %d served, %d late, want about a fifth sent again", served, calls,
-					late)
+				t.Errorf("%d of %d served, %d late, want about a fifth sent again", served, calls, late)
 			}
 		}},
-		{"duplicate", harness.Shape{Duplicate: 1}, func(t *testing.T, took []time.Duration,
-			served int,
-		) {
+		{"duplicate", harness.Shape{Duplicate: 1}, func(t *testing.T, took []time.Duration, served int) {
 			if served != calls { // TCP drops the duplicate
 				t.Errorf("%d calls were served %d times", calls, served)
 			}
@@ -246,7 +245,7 @@ func TestShapesDisturbALink(t *testing.T) {
 			}
 		}},
 		{"reorder", harness.Shape{Reorder: 0.5}, func(t *testing.T, took []time.Duration, _ int) {
-			if late := over(took, 10*time.Millisecond); late < calls/3 || late > calls*2/3 {
+			if late := countAbove(took, 10*time.Millisecond); late < calls/3 || late > calls*2/3 {
 				t.Errorf("%d of %d were overtaken, want half", late, calls)
 			}
 		}},
@@ -262,30 +261,31 @@ func TestShapesDisturbALink(t *testing.T) {
 			inBubble(t, Options{Seed: 4}, func(t *testing.T, n *Net) {
 				s := serve(t, n, "n1", nil)
 				defer s.proc.Close()
+
 				n.Shape("f1", c.shape, links("c0", "n1"))
 				took := make([]time.Duration, calls)
 				var wg sync.WaitGroup
 				for i := range calls {
 					wg.Go(func() {
 						var err error
-						if _, took[i], err = fetch(n.Dial("c0", "n1"), key(i),
-							time.Minute); err != nil {
+						if _, took[i], err = fetch(n.Dial("c0", "n1"), key(i), time.Minute); err != nil {
 							t.Error(err)
 						}
 					})
 				}
+
 				wg.Wait()
 				time.Sleep(time.Second)
 				c.check(t, took, len(s.called()))
 				if hit := n.Shaped("f1")[links("c0", "n1")[0]]; hit < calls/8 {
 					t.Errorf("%d packets were hit", hit)
 				}
+
 				n.Unshape("f1")
 				if n.Shaped("f1") != nil {
 					t.Error("a healed fault still has counts")
 				}
-				if _, d, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err != nil ||
-					d >= 10*time.Millisecond {
+				if _, d, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err != nil || d >= 10*time.Millisecond {
 					t.Errorf("after the heal: %v, %v", d, err)
 				}
 			})
@@ -309,14 +309,13 @@ func TestEveryThirdPacketIsLost(t *testing.T) {
 				late = append(late, i)
 			}
 		}
-		if hit := n.Shaped("f1")[links("c0", "n1")[0]]; !slices.Equal(late, []int{2, 4, 6, 8}) ||
-			hit != 4 {
+		if hit := n.Shaped("f1")[links("c0", "n1")[0]]; !slices.Equal(late, []int{2, 4, 6, 8}) || hit != 4 {
 			t.Errorf("%v were sent again, %d packets were hit", late, hit)
 		}
 	})
 }
 
-func over(took []time.Duration, limit time.Duration) (n int) {
+func countAbove(took []time.Duration, limit time.Duration) (n int) {
 	for _, d := range took {
 		if d > limit {
 			n++
@@ -334,7 +333,7 @@ func mean(took []time.Duration) (sum time.Duration) {
 
 func TestRateLimitQueuesPackets(t *testing.T) {
 	const each = 100 * time.Millisecond
-	var q line
+	var q rateLimitQueue
 	for i, c := range []struct {
 		now, late time.Duration
 		lost      bool
@@ -351,14 +350,15 @@ func TestRateLimitQueuesPackets(t *testing.T) {
 	} {
 		var late time.Duration
 		var lost bool
-		if q, late, lost = q.take(c.now, each); late != c.late || lost != c.lost {
+		if q, late, lost = q.enqueue(c.now, each); late != c.late || lost != c.lost {
 			t.Errorf("packet %d: late by %v, lost %v; want %v, %v", i, late, lost, c.late, c.lost)
 		}
 	}
+
 	for range 20 { // overfill the queue, at distinct instants
-		q, _, _ = q.take(q.at+1, each)
+		q, _, _ = q.enqueue(q.at+1, each)
 	}
-	if _, _, lost := q.take(q.at+1, each); !lost {
+	if _, _, lost := q.enqueue(q.at+1, each); !lost {
 		t.Error("a packet waits for ever")
 	}
 }
@@ -367,6 +367,7 @@ func TestShapingsAddUpAndHealOneByOne(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		defer s.proc.Close()
+
 		slow := func(want time.Duration) {
 			t.Helper()
 			if _, took, err := fetch(n.Dial("c0", "n1"), "k", 10*time.Second); err != nil ||
@@ -374,9 +375,11 @@ func TestShapingsAddUpAndHealOneByOne(t *testing.T) {
 				t.Errorf("took %v, %v; want %v", took, err, want)
 			}
 		}
+
 		n.Shape("f2", harness.Shape{Delay: 2 * time.Second}, links("c0", "n1"))
 		n.Shape("f1", harness.Shape{Delay: time.Second}, links("c0", "n1"))
 		slow(3 * time.Second)
+
 		// Replaces f1's earlier shape.
 		n.Shape("f1", harness.Shape{Delay: 4 * time.Second}, links("c0", "n1"))
 		slow(6 * time.Second)
@@ -395,17 +398,16 @@ func TestProbeDistinguishesBlockedFromOpenLinks(t *testing.T) {
 		for _, c := range []struct {
 			link harness.Link
 			want bool
-		}{{links("n1", "n2")[0], false}, {links("n2", "n1")[0], true}, {
-			links("n1", "n3")[0],
-			true,
-		}} {
+		}{{links("n1", "n2")[0], false}, {links("n2", "n1")[0], true}, {links("n1", "n3")[0], true}} {
 			if got, err := n.Probe(t.Context(), c.link); got != c.want || err != nil {
 				t.Errorf("%v: got %v, %v, want %v", c.link, got, err, c.want)
 			}
 		}
+
 		if d := n.Dropped("f1"); d[links("n1", "n2")[0]] != 0 {
 			t.Errorf("probes were counted: %v", d)
 		}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		if _, err := n.Probe(ctx, links("n1", "n2")[0]); err == nil {
@@ -418,7 +420,7 @@ func TestRequestIsServedIfListenPrecedesArrival(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := New(Options{LatencyMin: 10 * time.Millisecond})
 		p := n.Start("n1")
-		s := &toy{proc: p}
+		s := &fakePeer{proc: p}
 		storepb.RegisterPeerServer(p, s)
 		time.AfterFunc(time.Millisecond, func() {
 			if err := p.Listen(); err != nil {

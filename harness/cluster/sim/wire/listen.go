@@ -46,7 +46,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	return nil, &net.OpError{Op: "accept", Net: "sim", Addr: l.Addr(), Err: net.ErrClosed}
 }
 
-func (l *listener) Addr() net.Addr { return address(l.proc.id) }
+func (l *listener) Addr() net.Addr { return nodeAddr(l.proc.id) }
 
 // Close refuses new connections, and resets those in the backlog.
 func (l *listener) Close() error {
@@ -81,65 +81,73 @@ func (p *Proc) Connect(ctx context.Context, to harness.NodeID) (net.Conn, error)
 // after a round trip. If there is no response, the request is retransmitted until the sender gives
 // up or ctx is done.
 func (n *Net) connect(ctx context.Context, link harness.Link, owner *Proc) (net.Conn, error) {
-	name := fate.Hash(uint64(Connect), linkName(link), uint64(n.now()))
+	name := fate.Hash(uint64(Connect), hashLink(link), uint64(n.now()))
 	near, ok := n.newSocket(link, owner, fate.Hash(name, 1))
 	if !ok {
-		return nil, &net.OpError{
-			Op: "dial", Net: "sim", Addr: address(link.To),
-			Err: syscall.ENETDOWN,
-		}
+		return nil, &net.OpError{Op: "dial", Net: "sim", Addr: nodeAddr(link.To), Err: syscall.ENETDOWN}
 	}
-	n.send(&flight{
-		link: link, kind: Connect, call: name, name: name, owner: owner, kernel: true,
-		deliver: func() (Fate, func()) { return n.accept(near, fate.Hash(name, 2)) },
-		gone:    near.broken,
-		lost:    func() { near.die(syscall.ETIMEDOUT) },
+
+	n.send(&packet{
+		link:        link,
+		kind:        Connect,
+		callHash:    name,
+		hash:        name,
+		owner:       owner,
+		forKernel:   true,
+		deliver:     func() (Fate, func()) { return n.accept(near, fate.Hash(name, 2)) },
+		isAbandoned: near.isBroken,
+		onLost:      func() { near.breakSilently(syscall.ETIMEDOUT) },
 	})
+
 	select {
 	case <-near.opened:
 	case <-ctx.Done():
-		near.die(syscall.ECONNABORTED) // a late response will get a reset
-		return nil, near.fault("dial", ctx.Err())
+		near.breakSilently(syscall.ECONNABORTED) // a late response will get a reset
+		return nil, near.opError("dial", ctx.Err())
 	}
+
 	near.mu.Lock()
-	err := near.over
+	err := near.closeErr
 	near.mu.Unlock()
 	if err != nil {
-		return nil, near.fault("dial", err)
+		return nil, near.opError("dial", err)
 	}
 	return near, nil
 }
 
 // accept handles a connection request, and creates the server's end of the connection.
 func (n *Net) accept(near *Socket, name uint64) (Fate, func()) {
-	back := harness.Link{From: near.link.To, To: near.link.From}
-	p := n.listener(back.From)
+	replyLink := harness.Link{From: near.link.To, To: near.link.From}
+	p := n.listeningProc(replyLink.From)
 	var far *Socket
 	ok := p != nil
 	if ok {
-		far, ok = n.newSocket(back, p, name)
+		far, ok = n.newSocket(replyLink, p, name)
 	}
 	if !ok {
-		return Refused, func() { n.refuse(near, back, name) }
+		return Refused, func() { n.refuseConnection(near, replyLink, name) }
 	}
+
 	near.mu.Lock()
 	near.peer = far
 	near.mu.Unlock()
+
 	far.mu.Lock()
 	far.peer, far.established = near, true
 	close(far.opened)
 	f := far.enqueue(nil, false)
 	f.owner = nil // the kernel responds, even if the process is frozen
 	far.mu.Unlock()
-	if !p.queue(far) {
-		far.die(syscall.ECONNREFUSED)
-		return Refused, func() { n.refuse(near, back, name) }
+
+	if !p.addToBacklog(far) {
+		far.breakSilently(syscall.ECONNREFUSED)
+		return Refused, func() { n.refuseConnection(near, replyLink, name) }
 	}
 	return Delivered, func() { n.send(f) }
 }
 
-// queue puts a connection into the backlog and reports whether there was room in it.
-func (p *Proc) queue(s *Socket) bool {
+// addToBacklog puts a connection into the backlog and reports whether there was room in it.
+func (p *Proc) addToBacklog(s *Socket) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	select {
@@ -150,12 +158,16 @@ func (p *Proc) queue(s *Socket) bool {
 	}
 }
 
-// refuse sends the reset with which a kernel refuses a connection.
-func (n *Net) refuse(near *Socket, back harness.Link, name uint64) {
-	n.send(&flight{
-		link: back, kind: Reset, call: name, once: true, name: fate.Hash(uint64(Reset), name),
+// refuseConnection sends the reset with which a kernel refuses a connection.
+func (n *Net) refuseConnection(near *Socket, replyLink harness.Link, name uint64) {
+	n.send(&packet{
+		link:         replyLink,
+		kind:         Reset,
+		callHash:     name,
+		noRetransmit: true,
+		hash:         fate.Hash(uint64(Reset), name),
 		deliver: func() (Fate, func()) {
-			if !near.die(syscall.ECONNREFUSED) {
+			if !near.breakSilently(syscall.ECONNREFUSED) {
 				return Ignored, nil
 			}
 			return Delivered, nil

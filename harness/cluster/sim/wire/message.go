@@ -17,12 +17,9 @@ type Message struct {
 	Status *status.Status // for a reply or a reset; nil on success
 }
 
-// say reports a message to Options.Message before it is sent.
-func (n *Net) say(k *call, l harness.Link, kind Kind, body []byte, s *status.Status) {
+// reportMessage reports a message to Options.Message before it is sent.
+func (n *Net) reportMessage(call *rpcCall, l harness.Link, kind Kind, body []byte, s *status.Status) {
 	if n.opts.Message != nil {
-		n.opts.Message(Message{
-			Link: l, Kind: kind, Method: k.method, Call: k.name, Body: body,
-			Status: s,
-		})
+		n.opts.Message(Message{Link: l, Kind: kind, Method: call.method, Call: call.hash, Body: body, Status: s})
 	}
 }

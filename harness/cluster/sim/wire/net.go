@@ -51,6 +51,7 @@ func (o Options) withDefaults() Options {
 	if o.MessageBytesMax == 0 {
 		o.MessageBytesMax = 4 << 20
 	}
+
 	if o.RetransmitsMax == 0 {
 		// The store closes a connection if nothing is acknowledged for a second.
 		o.RetransmitsMax = 3
@@ -64,14 +65,14 @@ func (o Options) withDefaults() Options {
 // A Net connects processes. It is safe for concurrent use.
 type Net struct {
 	opts  Options
-	begin time.Time // the times in hashes are relative to this
+	epoch time.Time // the times in hashes are relative to this
 
 	mu     sync.Mutex // never held while waiting
 	procs  map[harness.NodeID]*Proc
-	cuts   map[string]*cut
+	cuts   map[string]*partition
 	shapes map[string]*shaping
 	shaped map[harness.Link][]*shaping  // shapes by link, sorted by fault
-	frozen map[harness.NodeID][]*flight // the queued packets of each frozen process
+	frozen map[harness.NodeID][]*packet // the queued packets of each frozen process
 	tally  Tally
 }
 
@@ -79,23 +80,23 @@ type Net struct {
 func New(o Options) *Net {
 	return &Net{
 		opts:   o.withDefaults(),
-		begin:  time.Now(),
+		epoch:  time.Now(),
 		procs:  map[harness.NodeID]*Proc{},
-		cuts:   map[string]*cut{},
+		cuts:   map[string]*partition{},
 		shapes: map[string]*shaping{},
 		shaped: map[harness.Link][]*shaping{},
-		frozen: map[harness.NodeID][]*flight{},
+		frozen: map[harness.NodeID][]*packet{},
 	}
 }
 
 // now returns the time since the network was created.
-func (n *Net) now() time.Duration { return time.Since(n.begin) }
+func (n *Net) now() time.Duration { return time.Since(n.epoch) }
 
 // latency returns the transit time of the packet with this hash if it is sent now, including the
 // extra delay late.
 func (n *Net) latency(l harness.Link, name uint64, late time.Duration) time.Duration {
 	now := n.now()
-	h := fate.Hash(n.opts.Seed, 'l', linkName(l), uint64(now), name)
+	h := fate.Hash(n.opts.Seed, 'l', hashLink(l), uint64(now), name)
 	d := fate.Between(n.opts.LatencyMin, n.opts.LatencyMax, h) + late
 	if r := n.opts.Round; r > 0 {
 		d = (now+d+r-1)/r*r - now
@@ -103,6 +104,6 @@ func (n *Net) latency(l harness.Link, name uint64, late time.Duration) time.Dura
 	return d
 }
 
-func linkName(l harness.Link) uint64 {
+func hashLink(l harness.Link) uint64 {
 	return fate.Hash(fate.String(string(l.From)), fate.String(string(l.To)))
 }

@@ -21,22 +21,22 @@ import (
 type Proc struct {
 	net     *Net
 	id      harness.NodeID
-	methods map[string]method // by full name; fixed after Listen
+	methods map[string]methodImpl // by full name; fixed after Listen
 
 	ctx  context.Context // parent of every handler's context
 	stop context.CancelFunc
 	work sync.WaitGroup // running handlers
 
 	mu      sync.Mutex // never held while waiting
-	over    bool       // closed or killed
-	calling map[*call]struct{}
-	serving map[*call]int        // number of running handlers per call
+	stopped bool       // closed or killed
+	calling map[*rpcCall]struct{}
+	serving map[*rpcCall]int     // number of running handlers per call
 	sockets map[*Socket]struct{} // its open sockets
 	// Connections that wait for Accept; nil unless the process listens for sockets.
 	backlog chan *Socket
 }
 
-type method struct {
+type methodImpl struct {
 	impl    any
 	handler grpc.MethodHandler
 }
@@ -45,8 +45,8 @@ type method struct {
 // after Listen. The previous incarnation must have ended.
 func (n *Net) Start(id harness.NodeID) *Proc {
 	p := &Proc{
-		net: n, id: id, methods: map[string]method{},
-		calling: map[*call]struct{}{}, serving: map[*call]int{}, sockets: map[*Socket]struct{}{},
+		net: n, id: id, methods: map[string]methodImpl{},
+		calling: map[*rpcCall]struct{}{}, serving: map[*rpcCall]int{}, sockets: map[*Socket]struct{}{},
 	}
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	return p
@@ -60,7 +60,7 @@ func (p *Proc) RegisterService(d *grpc.ServiceDesc, impl any) {
 		if _, ok := p.methods[name]; ok {
 			panic(fmt.Sprintf("wire: %s is registered twice", name))
 		}
-		p.methods[name] = method{impl: impl, handler: m.Handler}
+		p.methods[name] = methodImpl{impl: impl, handler: m.Handler}
 	}
 }
 
@@ -75,8 +75,8 @@ func (p *Proc) Listen() error {
 	return nil
 }
 
-// listener returns the process that listens at the node, or nil.
-func (n *Net) listener(id harness.NodeID) *Proc {
+// listeningProc returns the process that listens at the node, or nil.
+func (n *Net) listeningProc(id harness.NodeID) *Proc {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.procs[id]
@@ -88,12 +88,12 @@ func (n *Net) listener(id harness.NodeID) *Proc {
 // does.
 func (p *Proc) Kill() {
 	p.mu.Lock()
-	if p.over {
+	if p.stopped {
 		p.mu.Unlock()
 		return
 	}
-	p.over = true
-	serving, calling, sockets := keys(p.serving), keys(p.calling), keys(p.sockets)
+	p.stopped = true
+	serving, calling, sockets := mapKeys(p.serving), mapKeys(p.calling), mapKeys(p.sockets)
 	p.mu.Unlock()
 
 	p.net.mu.Lock()
@@ -103,11 +103,11 @@ func (p *Proc) Kill() {
 	p.net.mu.Unlock()
 	p.net.Thaw(p.id)
 	p.stop()
-	for _, k := range serving { // the order does not matter: each packet has its own hash
-		p.net.sendReset(k, "connection reset: the process died", false)
+	for _, call := range serving { // the order does not matter: each packet has its own hash
+		p.net.sendReset(call, "connection reset: the process died", false)
 	}
-	for _, k := range calling {
-		p.net.sendCancel(k, nil)
+	for _, call := range calling {
+		p.net.sendCancel(call, nil)
 	}
 	for _, s := range sockets {
 		s.abort()
@@ -120,143 +120,146 @@ func (p *Proc) Close() {
 	p.work.Wait()
 }
 
-func (p *Proc) dead() bool {
+func (p *Proc) isDead() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.over
+	return p.stopped
 }
 
-// admit accepts an incoming request, and returns the function that serves it.
-func (p *Proc) admit(k *call) (Fate, func()) {
-	m, known := p.methods[k.method]
-	if limit := p.net.opts.MessageBytesMax; len(k.body) > limit {
-		p.respond(k, answer{status: status.Newf(codes.ResourceExhausted,
-			"received message larger than max (%d vs. %d)", len(k.body), limit)})
+// acceptRequest accepts an incoming request, and returns the function that serves it.
+func (p *Proc) acceptRequest(call *rpcCall) (Fate, func()) {
+	m, known := p.methods[call.method]
+	if limit := p.net.opts.MessageBytesMax; len(call.body) > limit {
+		p.respond(call, rpcResponse{status: status.Newf(codes.ResourceExhausted,
+			"received message larger than max (%d vs. %d)", len(call.body), limit)})
 		return Delivered, nil
 	}
 	if !known {
-		p.respond(k, answer{status: status.Newf(codes.Unimplemented, "unknown method %s",
-			k.method)})
+		p.respond(call, rpcResponse{status: status.Newf(codes.Unimplemented, "unknown method %s", call.method)})
 		return Delivered, nil
 	}
-	ctx, stop := k.context(p)
-	k.mu.Lock()
-	if k.cancelled || k.refused {
-		k.mu.Unlock()
+
+	ctx, stop := call.handlerContext(p)
+	call.mu.Lock()
+	if call.cancelled || call.refused {
+		call.mu.Unlock()
 		stop()
 		return Ignored, nil // the call was already canceled or refused
 	}
-	k.admitted = true
-	k.stops = append(k.stops, stop)
-	k.mu.Unlock()
+
+	call.admitted = true
+	call.cancelHandlers = append(call.cancelHandlers, stop)
+	call.mu.Unlock()
+
 	p.mu.Lock()
-	if p.over {
+	if p.stopped {
 		p.mu.Unlock()
 		stop()
-		p.net.sendReset(k, "connection reset: the process died", false)
+		p.net.sendReset(call, "connection reset: the process died", false)
 		return Refused, nil
 	}
-	p.serving[k]++
+
+	p.serving[call]++
 	p.work.Add(1)
 	p.mu.Unlock()
 	return Delivered, func() {
 		defer p.work.Done()
 		defer stop()
-		_ = deepen(len(k.body))
-		p.serve(ctx, k, m)
+		_ = growStack(len(call.body))
+		p.serve(ctx, call, m)
 	}
 }
 
-// deepen grows the caller's stack early, while there is little to copy. Handlers call deep into
+// growStack grows the caller's stack early, while there is little to copy. Handlers call deep into
 // the engine, and growing the stack step by step cost a tenth of a run's time.
 //
 //go:noinline
-func deepen(i int) byte {
+func growStack(i int) byte {
 	var room [10 << 10]byte
 	return room[i%len(room)]
 }
 
-// context returns a handler's context. It inherits only the caller's deadline and metadata.
-func (k *call) context(p *Proc) (context.Context, context.CancelFunc) {
+// handlerContext returns a handler's context. It inherits only the caller's deadline and metadata.
+func (call *rpcCall) handlerContext(p *Proc) (context.Context, context.CancelFunc) {
 	ctx := peer.NewContext(p.ctx, &peer.Peer{
-		Addr:      address(k.conn.link.From),
-		LocalAddr: address(p.id),
+		Addr:      nodeAddr(call.conn.link.From),
+		LocalAddr: nodeAddr(p.id),
 	})
-	ctx = metadata.NewIncomingContext(ctx, k.meta.Copy())
-	ctx = grpc.NewContextWithServerTransportStream(ctx, &stream{method: k.method})
-	if k.timeout > 0 {
-		return context.WithTimeout(ctx, k.timeout)
+	ctx = metadata.NewIncomingContext(ctx, call.meta.Copy())
+	ctx = grpc.NewContextWithServerTransportStream(ctx, &handlerStream{method: call.method})
+	if call.timeout > 0 {
+		return context.WithTimeout(ctx, call.timeout)
 	}
 	return context.WithCancel(ctx)
 }
 
 // serve runs the handler and answers, unless the process died meanwhile.
-func (p *Proc) serve(ctx context.Context, k *call, m method) {
+func (p *Proc) serve(ctx context.Context, call *rpcCall, m methodImpl) {
 	out, err := m.handler(m.impl, ctx, func(v any) error {
 		msg, ok := v.(proto.Message)
 		if !ok {
-			return status.Errorf(codes.Internal, "%s: request is a %T, not a protobuf message",
-				k.method, v)
+			return status.Errorf(codes.Internal, "%s: request is a %T, not a protobuf message", call.method, v)
 		}
-		if err := proto.Unmarshal(k.body, msg); err != nil {
-			return status.Errorf(codes.Internal, "%s: unmarshal request: %v", k.method, err)
+		if err := proto.Unmarshal(call.body, msg); err != nil {
+			return status.Errorf(codes.Internal, "%s: unmarshal request: %v", call.method, err)
 		}
 		return nil
 	}, nil)
-	a := outcome(k.method, out, err)
-	s := grpc.ServerTransportStreamFromContext(ctx).(*stream)
-	a.header, a.trailer = s.metadata()
+	r := encodeResponse(call.method, out, err)
+	s := grpc.ServerTransportStreamFromContext(ctx).(*handlerStream)
+	r.header, r.trailer = s.metadata()
 
 	p.mu.Lock()
-	over := p.over
-	if p.serving[k]--; p.serving[k] == 0 {
-		delete(p.serving, k)
+	over := p.stopped
+	if p.serving[call]--; p.serving[call] == 0 {
+		delete(p.serving, call)
 	}
 	p.mu.Unlock()
 	if !over {
-		p.respond(k, a)
+		p.respond(call, r)
 	}
 }
 
-// outcome converts a handler's results to their wire format.
-func outcome(name string, out any, err error) answer {
+// encodeResponse converts a handler's results to their wire format.
+func encodeResponse(name string, out any, err error) rpcResponse {
 	if err != nil {
 		s, ok := status.FromError(err)
 		if !ok {
 			s = status.FromContextError(err)
 		}
-		return answer{status: s}
+		return rpcResponse{status: s}
 	}
+
 	msg, ok := out.(proto.Message)
 	if !ok {
-		return answer{status: status.Newf(codes.Internal,
-			"%s: reply is a %T, not a protobuf message", name, out)}
+		return rpcResponse{status: status.Newf(codes.Internal, "%s: reply is a %T, not a protobuf message", name, out)}
 	}
+
 	body, err := marshal(msg)
 	if err != nil {
-		return answer{status: status.Newf(codes.Internal, "%s: marshal reply: %v", name, err)}
+		return rpcResponse{status: status.Newf(codes.Internal, "%s: marshal reply: %v", name, err)}
 	}
-	return answer{body: body}
+	return rpcResponse{body: body}
 }
 
-func (p *Proc) respond(k *call, a answer) {
-	name := fate.Bytes(a.body)
-	if a.status != nil {
+func (p *Proc) respond(call *rpcCall, r rpcResponse) {
+	name := fate.Bytes(r.body)
+	if r.status != nil {
 		var wire []byte
-		a.status, wire = canonical(a.status)
+		r.status, wire = canonicalStatus(r.status)
 		name = fate.Hash(name, fate.Bytes(wire))
 	}
-	if k.method == p.net.opts.Unsteady {
+	if call.method == p.net.opts.Unsteady {
 		name = 0
 	}
-	name += metaName(a.header) + metaName(a.trailer)
-	p.net.sendAnswer(k, Reply, p, a, name)
+	name += hashMetadata(r.header) + hashMetadata(r.trailer)
+	p.net.sendResponse(call, Reply, p, r, name)
 }
 
-// canonical returns a deep copy of a status and its deterministic encoding. The copy shares no
-// memory with the server. The details are marshaled again, because their maps were encoded in
+// canonicalStatus returns a deep copy of a status and its deterministic encoding. The copy shares
+// no memory with the server. The details are marshaled again, because their maps were encoded in
 // random order, which must not affect the packet's hash.
-func canonical(s *status.Status) (*status.Status, []byte) {
+func canonicalStatus(s *status.Status) (*status.Status, []byte) {
 	p := s.Proto() // a copy
 	for _, detail := range p.GetDetails() {
 		if m, err := detail.UnmarshalNew(); err == nil { // unknown types stay as they are
@@ -272,10 +275,10 @@ func canonical(s *status.Status) (*status.Status, []byte) {
 	return status.FromProto(p), wire
 }
 
-func keys[K comparable, V any](m map[K]V) []K {
+func mapKeys[K comparable, V any](m map[K]V) []K {
 	out := make([]K, 0, len(m))
-	for k := range m {
-		out = append(out, k)
+	for call := range m {
+		out = append(out, call)
 	}
 	return out
 }

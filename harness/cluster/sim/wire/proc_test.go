@@ -26,8 +26,8 @@ func TestCallWithoutListenerIsRefusedAfterRoundTrip(t *testing.T) {
 
 func TestKillResetsIncomingCalls(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
-		s := serve(t, n, "n1", func(ctx context.Context,
-			_ *storepb.ReplicaGetRequest,
+		s := serve(t, n, "n1", func(
+			ctx context.Context, _ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			<-ctx.Done()
 			return &storepb.ReplicaGetReply{}, nil // a dead process's reply is never sent
@@ -48,8 +48,8 @@ func TestKillResetsIncomingCalls(t *testing.T) {
 func TestKillCancelsOutgoingCalls(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		ended := make(chan time.Duration, 1)
-		s := serve(t, n, "n1", func(ctx context.Context,
-			_ *storepb.ReplicaGetRequest,
+		s := serve(t, n, "n1", func(
+			ctx context.Context, _ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			<-ctx.Done()
 			ended <- n.now()
@@ -67,10 +67,10 @@ func TestKillCancelsOutgoingCalls(t *testing.T) {
 	})
 }
 
-func TestANewIncarnationDoesNotServeItsPredecessorsRequests(t *testing.T) {
+func TestNewIncarnationDoesNotServeItsPredecessorsRequests(t *testing.T) {
 	inBubble(t, Options{LatencyMin: 10 * time.Millisecond}, func(t *testing.T, n *Net) {
 		old := serve(t, n, "n1", nil)
-		var fresh *toy
+		var fresh *fakePeer
 		time.AfterFunc(5*time.Millisecond, func() { // the request is in flight
 			old.proc.Close()
 			fresh = serve(t, n, "n1", nil)
@@ -96,24 +96,23 @@ func TestUnsentMarksOnlyRefusedConnections(t *testing.T) {
 		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); !errors.Is(err, errUnsent) {
 			t.Errorf("nobody listened: got %v", err)
 		}
-		s := serve(t, n, "n1", func(ctx context.Context,
-			_ *storepb.ReplicaGetRequest,
+		s := serve(t, n, "n1", func(
+			ctx context.Context, _ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			<-ctx.Done()
 			return nil, ctx.Err()
 		})
 		time.AfterFunc(100*time.Millisecond, s.proc.Close)
-		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err == nil ||
-			errors.Is(err, errUnsent) {
+		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err == nil || errors.Is(err, errUnsent) {
 			t.Errorf("the process died while it served: got %v", err)
 		}
 	})
+
 	o.LatencyMin = 10 * time.Millisecond
 	inBubble(t, o, func(t *testing.T, n *Net) {
 		s := serve(t, n, "n1", nil)
 		time.AfterFunc(5*time.Millisecond, s.proc.Close)
-		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err == nil ||
-			errors.Is(err, errUnsent) {
+		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err == nil || errors.Is(err, errUnsent) {
 			t.Errorf("the connection was there and broke: got %v", err)
 		}
 	})
@@ -135,8 +134,8 @@ func TestOnlyOneIncarnationListens(t *testing.T) {
 func TestCloseWaitsForHandlers(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, n *Net) {
 		returned := false
-		s := serve(t, n, "n1", func(ctx context.Context,
-			_ *storepb.ReplicaGetRequest,
+		s := serve(t, n, "n1", func(
+			ctx context.Context, _ *storepb.ReplicaGetRequest,
 		) (*storepb.ReplicaGetReply, error) {
 			<-ctx.Done()
 			time.Sleep(time.Minute) // a handler that is slow to stop

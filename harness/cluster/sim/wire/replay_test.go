@@ -27,13 +27,14 @@ func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []stri
 			defer mu.Unlock()
 			trace = append(trace, fmt.Sprintf("%+v", p))
 		}})
+
 		ids := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
-		toys := map[harness.NodeID]*toy{}
+		toys := map[harness.NodeID]*fakePeer{}
 		start := func(i int) {
 			id := ids[i]
-			var s *toy
-			s = serve(t, n, id, func(ctx context.Context,
-				r *storepb.ReplicaGetRequest,
+			var s *fakePeer
+			s = serve(t, n, id, func(
+				ctx context.Context, r *storepb.ReplicaGetRequest,
 			) (*storepb.ReplicaGetReply, error) {
 				if strings.HasPrefix(string(r.Key), "leaf") {
 					return &storepb.ReplicaGetReply{State: []byte(id)}, nil
@@ -49,13 +50,16 @@ func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []stri
 				wg.Wait()
 				return &storepb.ReplicaGetReply{State: []byte(strings.Join(parts, "+"))}, nil
 			})
+
 			mu.Lock()
 			toys[id] = s
 			mu.Unlock()
 		}
+
 		for i := range ids {
 			start(i)
 		}
+
 		time.AfterFunc(300*time.Millisecond, func() {
 			n.Cut("f1", links("n1", "n2", "n2", "n1", "n1", "n3"))
 		})
@@ -69,20 +73,21 @@ func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []stri
 		for c := range out {
 			clients.Go(func() {
 				for i := range 25 {
-					time.Sleep(fate.Between(0, 100*time.Millisecond, fate.Hash(seed, uint64(c),
-						uint64(i))))
-					got, took, err := fetch(n.Dial(harness.NodeID(fmt.Sprintf("c%d", c)),
-						ids[(c+i)%5]), key(i), 200*time.Millisecond)
+					time.Sleep(fate.Between(0, 100*time.Millisecond, fate.Hash(seed, uint64(c), uint64(i))))
+					got, took, err := fetch(n.Dial(harness.NodeID(fmt.Sprintf("c%d", c)), ids[(c+i)%5]),
+						key(i), 200*time.Millisecond)
 					out[c] += fmt.Sprintln(i, n.now(), took, got, err)
 				}
 			})
 		}
+
 		clients.Wait()
 		time.Sleep(20 * time.Second) // wait for the last retransmissions
 		synctest.Wait()
 		for _, s := range toys {
 			s.proc.Close()
 		}
+
 		time.Sleep(time.Second)
 		synctest.Wait()
 		seen, tally = strings.Join(out, "\n"), n.Tally()
@@ -93,23 +98,24 @@ func scenario(t *testing.T, seed uint64) (seen string, tally Tally, trace []stri
 
 func TestSameSeedGivesSameRunUnderAnyScheduler(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+
 	seeds := map[uint64]bool{}
 	for seed := range uint64(6) {
 		seen, tally, trace := scenario(t, seed)
 		if tally.Packets < 500 || int(tally.Packets) != len(trace) {
-			t.Fatalf("seed %d: %d packets and %d lines of trace: too little happened", seed,
-				tally.Packets, len(trace))
+			t.Fatalf("seed %d: %d packets and %d lines of trace: too little happened", seed, tally.Packets, len(trace))
 		}
 		for _, procs := range []int{1, 2, 8} {
 			runtime.GOMAXPROCS(procs)
 			again, sum, lines := scenario(t, seed)
 			if again != seen || sum != tally {
-				t.Fatalf("seed %d at GOMAXPROCS %d differs: %+v, then %+v\n%s", seed, procs, tally,
-					sum, firstDifference(trace, lines))
+				t.Fatalf("seed %d at GOMAXPROCS %d differs: %+v, then %+v\n%s",
+					seed, procs, tally, sum, firstDifference(trace, lines))
 			}
 		}
 		seeds[tally.Sum] = true
 	}
+
 	if len(seeds) != 6 {
 		t.Errorf("6 seeds gave %d traces", len(seeds))
 	}

@@ -22,7 +22,7 @@ const unreadBytesMax = 64 << 20
 // deadlines have no effect. A Socket is safe for concurrent use.
 type Socket struct {
 	net   *Net
-	name  uint64       // hash of the connection and this end
+	hash  uint64       // hash of the connection and this end
 	link  harness.Link // from this end to the other
 	owner *Proc        // nil: a client outside the cluster
 
@@ -32,7 +32,7 @@ type Socket struct {
 	peer        *Socket    // the other end; nil until the connection request has arrived
 	wake        sync.Cond  // wakes readers
 	established bool
-	over        error // why the socket is closed or broken; nil while it works
+	closeErr    error // why the socket is closed or broken; nil while it works
 	deadline    time.Time
 	alarm       *time.Timer // wakes readers at the deadline
 
@@ -42,11 +42,11 @@ type Socket struct {
 	unread int      // bytes that the other end has not read
 
 	// Receiving state.
-	early    map[uint64]*segment // out-of-order segments, by number
-	next     uint64              // number of the segment that is to be read next
-	spacing  bool                // the next segment has arrived, and a timer will release it
-	readable []byte
-	ended    bool // the other end has closed, and all its data has arrived
+	outOfOrder map[uint64]*segment // out-of-order segments, by number
+	next       uint64              // number of the segment that is to be read next
+	spacing    bool                // the next segment has arrived, and a timer will release it
+	readable   []byte
+	ended      bool // the other end has closed, and all its data has arrived
 }
 
 // A segment holds the bytes that a process writes to a socket at one instant. The accepting end's
@@ -62,8 +62,8 @@ type segment struct {
 // owner is dead.
 func (n *Net) newSocket(link harness.Link, owner *Proc, name uint64) (*Socket, bool) {
 	s := &Socket{
-		net: n, name: name, link: link, owner: owner, opened: make(chan struct{}),
-		early: map[uint64]*segment{},
+		net: n, hash: name, link: link, owner: owner, opened: make(chan struct{}),
+		outOfOrder: map[uint64]*segment{},
 	}
 	s.wake.L = &s.mu
 	if owner == nil {
@@ -71,7 +71,8 @@ func (n *Net) newSocket(link harness.Link, owner *Proc, name uint64) (*Socket, b
 	}
 	owner.mu.Lock()
 	defer owner.mu.Unlock()
-	if owner.over {
+
+	if owner.stopped {
 		return nil, false
 	}
 	owner.sockets[s] = struct{}{}
@@ -81,105 +82,114 @@ func (n *Net) newSocket(link harness.Link, owner *Proc, name uint64) (*Socket, b
 // Write sends b. Writes at the same instant are combined into one segment.
 func (s *Socket) Write(b []byte) (int, error) {
 	s.mu.Lock()
-	if s.over != nil {
+	if s.closeErr != nil {
 		s.mu.Unlock()
-		return 0, s.fault("write", s.over)
+		return 0, s.opError("write", s.closeErr)
 	}
 	if s.unread += len(b); s.unread > unreadBytesMax {
 		s.mu.Unlock()
 		s.abort()
-		return 0, s.fault("write", syscall.ENOBUFS)
+		return 0, s.opError("write", syscall.ENOBUFS)
 	}
-	f := s.enqueue(b, false)
+
+	p := s.enqueue(b, false)
 	s.mu.Unlock()
-	if f != nil {
-		s.net.send(f)
+
+	if p != nil {
+		s.net.send(p)
 	}
 	return len(b), nil
 }
 
 // enqueue adds bytes, or the end of the stream, to the outgoing data. It returns the packet to
 // send, or nil if the data joined an earlier segment of this instant. The caller holds s.mu.
-func (s *Socket) enqueue(b []byte, end bool) *flight {
+func (s *Socket) enqueue(b []byte, end bool) *packet {
 	now := s.net.now()
 	if g := s.last; g != nil && g.at == now && len(g.bytes) > 0 {
 		g.bytes, g.end = append(g.bytes, b...), g.end || end
 		return nil
 	}
+
 	g := &segment{number: s.sent, at: now, bytes: append([]byte(nil), b...), end: end}
 	s.last = g
 	s.sent++
-	f := &flight{
-		link: s.link, kind: Segment, call: s.name, owner: s.owner,
-		name: fate.Hash(uint64(Segment), s.name, g.number),
-		gone: s.broken,
-		lost: func() { s.die(syscall.ETIMEDOUT) },
+	p := &packet{
+		link:        s.link,
+		kind:        Segment,
+		callHash:    s.hash,
+		owner:       s.owner,
+		hash:        fate.Hash(uint64(Segment), s.hash, g.number),
+		isAbandoned: s.isBroken,
+		onLost:      func() { s.breakSilently(syscall.ETIMEDOUT) },
 	}
-	f.deliver = func() (Fate, func()) {
+
+	p.deliver = func() (Fate, func()) {
 		s.mu.Lock() // another goroutine may have appended to the segment
 		arrived, to := *g, s.peer
 		s.mu.Unlock()
-		f.size = len(arrived.bytes)
-		return to.take(&arrived)
+		p.size = len(arrived.bytes)
+		return to.receiveSegment(&arrived)
 	}
-	return f
+	return p
 }
 
-// broken reports whether this end's pending data must be discarded. Data written before a Close is
-// still sent.
-func (s *Socket) broken() bool {
+// isBroken reports whether this end's pending data must be discarded. Data written before a Close
+// is still sent.
+func (s *Socket) isBroken() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.over != nil && s.over != net.ErrClosed
+	return s.closeErr != nil && s.closeErr != net.ErrClosed
 }
 
-// take receives a segment. Segments may arrive in any order.
-func (s *Socket) take(g *segment) (Fate, func()) {
+// receiveSegment receives a segment. Segments may arrive in any order.
+func (s *Socket) receiveSegment(g *segment) (Fate, func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.over == net.ErrClosed && g.end:
+	case s.closeErr == net.ErrClosed && g.end:
 		// Both ends have closed. Whether gRPC sent anything before closing is a race inside gRPC,
 		// which must not show in the trace.
 		return Ignored, nil
-	case s.over != nil:
+	case s.closeErr != nil:
 		return Refused, s.sendReset
 	}
-	s.early[g.number] = g
-	s.advance()
+	s.outOfOrder[g.number] = g
+	s.releaseNextSegment()
 	return Delivered, nil
 }
 
 // gapTime is the longest delay between two queued segments becoming readable.
 const gapTime = 200 * time.Microsecond
 
-// advance makes the next segment readable if it has arrived, and schedules the following one for a
-// distinct later instant. The caller holds s.mu.
-func (s *Socket) advance() {
-	g := s.early[s.next]
+// releaseNextSegment makes the next segment readable if it has arrived, and schedules the following
+// one for a distinct later instant. The caller holds s.mu.
+func (s *Socket) releaseNextSegment() {
+	g := s.outOfOrder[s.next]
 	if g == nil || s.spacing {
 		return
 	}
-	delete(s.early, s.next)
+
+	delete(s.outOfOrder, s.next)
 	s.next++
 	if !s.established {
 		s.established = true
 		close(s.opened)
 	}
+
 	s.readable = append(s.readable, g.bytes...)
 	s.ended = s.ended || g.end
 	s.wake.Broadcast()
-	if s.early[s.next] == nil {
+	if s.outOfOrder[s.next] == nil {
 		return
 	}
+
 	s.spacing = true
-	gap := fate.Between(1, gapTime, fate.Hash(s.net.opts.Seed, 'g', s.name, s.next,
-		uint64(s.net.now())))
+	gap := fate.Between(1, gapTime, fate.Hash(s.net.opts.Seed, 'g', s.hash, s.next, uint64(s.net.now())))
 	time.AfterFunc(gap, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.spacing = false
-		s.advance()
+		s.releaseNextSegment()
 	})
 }
 
@@ -189,35 +199,37 @@ func (s *Socket) Read(b []byte) (int, error) {
 	s.mu.Lock()
 	for {
 		switch {
-		case s.over == net.ErrClosed:
+		case s.closeErr == net.ErrClosed:
 		case len(s.readable) > 0 && len(b) > 0:
 			n := copy(b, s.readable)
 			if s.readable = s.readable[n:]; len(s.readable) == 0 {
 				s.readable = nil // release the buffer
 			}
 			s.mu.Unlock()
-			s.peer.hasRead(n)
+			s.peer.acknowledgeRead(n)
 			return n, nil
-		case s.over == nil && s.ended:
+		case s.closeErr == nil && s.ended:
 			s.mu.Unlock()
 			return 0, io.EOF
-		case s.over == nil && !s.deadline.IsZero() && !time.Now().Before(s.deadline):
+		case s.closeErr == nil && !s.deadline.IsZero() && !time.Now().Before(s.deadline):
 			s.mu.Unlock()
-			return 0, s.fault("read", os.ErrDeadlineExceeded)
-		case s.over == nil && len(b) > 0:
+			return 0, s.opError("read", os.ErrDeadlineExceeded)
+		case s.closeErr == nil && len(b) > 0:
 			s.wake.Wait()
 			continue
 		}
-		err := s.over
+
+		err := s.closeErr
 		s.mu.Unlock()
+
 		if err == nil {
 			return 0, nil // b is empty
 		}
-		return 0, s.fault("read", err)
+		return 0, s.opError("read", err)
 	}
 }
 
-func (s *Socket) hasRead(bytes int) {
+func (s *Socket) acknowledgeRead(bytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.unread -= bytes
@@ -227,49 +239,51 @@ func (s *Socket) hasRead(bytes int) {
 // again, the connection is reset.
 func (s *Socket) Close() error {
 	s.mu.Lock()
-	if s.over != nil {
-		closed := s.over == net.ErrClosed
-		s.over = net.ErrClosed
+	if s.closeErr != nil {
+		closed := s.closeErr == net.ErrClosed
+		s.closeErr = net.ErrClosed
 		s.mu.Unlock()
 		if closed {
-			return s.fault("close", net.ErrClosed)
+			return s.opError("close", net.ErrClosed)
 		}
 		return nil
 	}
-	f := s.enqueue(nil, true)
-	s.finish(net.ErrClosed)
+
+	p := s.enqueue(nil, true)
+	s.markClosed(net.ErrClosed)
 	s.mu.Unlock()
-	s.forget()
-	if f != nil {
-		s.net.send(f)
+
+	s.unregister()
+	if p != nil {
+		s.net.send(p)
 	}
 	return nil
 }
 
 // abort breaks the socket and sends a reset, as the kernel does when a process dies.
 func (s *Socket) abort() {
-	if s.die(syscall.ECONNABORTED) {
+	if s.breakSilently(syscall.ECONNABORTED) {
 		s.sendReset()
 	}
 }
 
-// die breaks this end without notifying the other, and reports whether it was still open.
-func (s *Socket) die(why error) bool {
+// breakSilently breaks this end without notifying the other, and reports whether it was still open.
+func (s *Socket) breakSilently(cause error) bool {
 	s.mu.Lock()
-	if s.over != nil {
+	if s.closeErr != nil {
 		s.mu.Unlock()
 		return false
 	}
-	s.finish(why)
+	s.markClosed(cause)
 	s.mu.Unlock()
-	s.forget()
+	s.unregister()
 	return true
 }
 
-// finish marks the socket as closed or broken, and wakes all waiters. The caller holds s.mu.
-func (s *Socket) finish(why error) {
-	s.over = why
-	s.early = nil
+// markClosed marks the socket as closed or broken, and wakes all waiters. The caller holds s.mu.
+func (s *Socket) markClosed(cause error) {
+	s.closeErr = cause
+	s.outOfOrder = nil
 	if !s.established {
 		s.established = true
 		close(s.opened)
@@ -280,7 +294,7 @@ func (s *Socket) finish(why error) {
 	s.wake.Broadcast()
 }
 
-func (s *Socket) forget() {
+func (s *Socket) unregister() {
 	if p := s.owner; p != nil {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -294,14 +308,19 @@ func (s *Socket) sendReset() {
 	s.mu.Lock()
 	to := s.peer
 	s.mu.Unlock()
+
 	if to == nil {
 		return // the peer gets a reset when it answers the connection request
 	}
-	s.net.send(&flight{
-		link: s.link, kind: Reset, call: s.name, once: true,
-		name: fate.Hash(uint64(Reset), s.name),
+
+	s.net.send(&packet{
+		link:         s.link,
+		kind:         Reset,
+		callHash:     s.hash,
+		noRetransmit: true,
+		hash:         fate.Hash(uint64(Reset), s.hash),
 		deliver: func() (Fate, func()) {
-			if !to.die(syscall.ECONNRESET) {
+			if !to.breakSilently(syscall.ECONNRESET) {
 				return Ignored, nil
 			}
 			return Delivered, nil
@@ -313,13 +332,15 @@ func (s *Socket) sendReset() {
 func (s *Socket) SetReadDeadline(t time.Time) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.over != nil {
-		return s.fault("set", s.over)
+
+	if s.closeErr != nil {
+		return s.opError("set", s.closeErr)
 	}
 	if s.alarm != nil {
 		s.alarm.Stop()
 		s.alarm = nil
 	}
+
 	if s.deadline = t; !t.IsZero() {
 		s.alarm = time.AfterFunc(time.Until(t), func() {
 			s.mu.Lock()
@@ -327,6 +348,7 @@ func (s *Socket) SetReadDeadline(t time.Time) error {
 			s.wake.Broadcast()
 		})
 	}
+
 	s.wake.Broadcast()
 	return nil
 }
@@ -338,12 +360,12 @@ func (s *Socket) SetDeadline(t time.Time) error { return s.SetReadDeadline(t) }
 func (s *Socket) SetWriteDeadline(time.Time) error { return nil }
 
 // LocalAddr returns the address of this end's process.
-func (s *Socket) LocalAddr() net.Addr { return address(s.link.From) }
+func (s *Socket) LocalAddr() net.Addr { return nodeAddr(s.link.From) }
 
 // RemoteAddr returns the address of the other end's process.
-func (s *Socket) RemoteAddr() net.Addr { return address(s.link.To) }
+func (s *Socket) RemoteAddr() net.Addr { return nodeAddr(s.link.To) }
 
-func (s *Socket) fault(op string, err error) error {
+func (s *Socket) opError(op string, err error) error {
 	return &net.OpError{Op: op, Net: "sim", Source: s.LocalAddr(), Addr: s.RemoteAddr(), Err: err}
 }
 

@@ -16,8 +16,8 @@ import (
 	"cartwheel/harness/cluster/sim/fate"
 )
 
-// dialled returns both ends of a connection from one process to another.
-func dialled(t *testing.T, from, to *Proc, l net.Listener) (near, far net.Conn) {
+// connectPair returns both ends of a connection from one process to another.
+func connectPair(t *testing.T, from, to *Proc, l net.Listener) (near, far net.Conn) {
 	t.Helper()
 	near, err := from.Connect(t.Context(), to.id)
 	if err == nil {
@@ -70,18 +70,16 @@ func wantError(t *testing.T, c net.Conn, want error) {
 
 // Data must arrive complete and in order despite loss, delay, reordering, a short partition and a
 // freeze.
-func TestASocketCarriesBytesInOrder(t *testing.T) {
+func TestSocketCarriesBytesInOrder(t *testing.T) {
 	for seed := range uint64(30) {
-		inPair(t, Options{Seed: seed, RetransmitsMax: 8}, func(t *testing.T, n *Net, n1, n2 *Proc,
-			l net.Listener,
-		) {
-			near, far := dialled(t, n1, n2, l)
-			n.Shape("f1", harness.Shape{Jitter: 50 * time.Millisecond, Loss: 0.05, Duplicate: 0.5},
-				links("n1", "n2"))
+		inPair(t, Options{Seed: seed, RetransmitsMax: 8}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
+			near, far := connectPair(t, n1, n2, l)
+			n.Shape("f1", harness.Shape{Jitter: 50 * time.Millisecond, Loss: 0.05, Duplicate: 0.5}, links("n1", "n2"))
 			time.AfterFunc(300*time.Millisecond, func() { n.Cut("f", links("n1", "n2")) })
 			time.AfterFunc(700*time.Millisecond, func() { n.Mend("f") })
 			time.AfterFunc(900*time.Millisecond, func() { n.Freeze("n2") })
 			time.AfterFunc(1400*time.Millisecond, func() { n.Thaw("n2") })
+
 			var sent []byte
 			for i := range uint64(200) {
 				chunk := bytes.Repeat([]byte{byte(i)}, int(fate.Hash(seed, i)%50))
@@ -91,9 +89,11 @@ func TestASocketCarriesBytesInOrder(t *testing.T) {
 					time.Sleep(fate.Between(0, 20*time.Millisecond, fate.Hash(seed, i, 1)))
 				}
 			}
+
 			if err := near.Close(); err != nil {
 				t.Fatal(err)
 			}
+
 			got, err := io.ReadAll(far)
 			if err != nil || !bytes.Equal(got, sent) {
 				t.Fatalf("seed %d: %d bytes of %d arrived, %v", seed, len(got), len(sent), err)
@@ -107,7 +107,7 @@ func TestASocketCarriesBytesInOrder(t *testing.T) {
 
 func TestPartitionBreaksOnlySendingEnd(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
-		near, far := dialled(t, n1, n2, l)
+		near, far := connectPair(t, n1, n2, l)
 		n.Cut("f", links("n1", "n2", "n2", "n1"))
 		begin := n.now()
 		mustWrite(t, near, "lost")
@@ -115,12 +115,14 @@ func TestPartitionBreaksOnlySendingEnd(t *testing.T) {
 		if took := n.now() - begin; took < time.Second || took > 2*time.Second {
 			t.Errorf("given up after %v, want one to two seconds", took)
 		}
+
 		if _, err := near.Write([]byte("more")); !errors.Is(err, syscall.ETIMEDOUT) {
 			t.Errorf("write to a broken connection: got %v", err)
 		}
 		if err := far.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 			t.Fatal(err)
 		}
+
 		wantError(t, far, os.ErrDeadlineExceeded) // the other end was not notified
 		n.Mend("f")
 		if err := far.SetReadDeadline(time.Time{}); err != nil {
@@ -131,9 +133,9 @@ func TestPartitionBreaksOnlySendingEnd(t *testing.T) {
 	})
 }
 
-func TestADeadProcessResetsItsConnections(t *testing.T) {
+func TestDeadProcessResetsItsConnections(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
-		near, far := dialled(t, n1, n2, l)
+		near, far := connectPair(t, n1, n2, l)
 		mustWrite(t, far, "last words")
 		time.Sleep(10 * time.Millisecond)
 		n2.Kill()
@@ -142,6 +144,7 @@ func TestADeadProcessResetsItsConnections(t *testing.T) {
 		if _, err := far.Write([]byte("x")); err == nil {
 			t.Error("a dead process could write")
 		}
+
 		if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("Accept in a dead process: %v", err)
 		}
@@ -156,7 +159,7 @@ func TestADeadProcessResetsItsConnections(t *testing.T) {
 
 func TestKillDuringPartitionIsDetectedOnNextWrite(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
-		near, _ := dialled(t, n1, n2, l)
+		near, _ := connectPair(t, n1, n2, l)
 		n.Cut("f", links("n2", "n1"))
 		n2.Kill()
 		time.Sleep(time.Minute)
@@ -184,17 +187,20 @@ func TestConnectTimesOutDuringPartition(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 				defer cancel()
+
 				begin := n.now()
 				if _, err := n1.Connect(ctx, "n2"); !errors.Is(err, context.DeadlineExceeded) ||
 					n.now()-begin != 500*time.Millisecond {
-					t.Errorf("got %v after %v", err, n.now()-begin)
+					t.Errorf("got %v after %v, want DeadlineExceeded after 500ms", err, n.now()-begin)
 				}
+
 				n.Mend("f")
 				near, err := n1.Connect(t.Context(), "n2")
 				if err != nil {
 					t.Fatalf("after the heal: %v", err)
 				}
 				mustWrite(t, near, "hello")
+
 				// The abandoned attempt may have left a dead connection in the backlog, so skip
 				// that.
 				for {
@@ -205,9 +211,8 @@ func TestConnectTimesOutDuringPartition(t *testing.T) {
 					b := make([]byte, 5)
 					if _, err = io.ReadFull(far, b); err == nil && string(b) == "hello" {
 						return
-					} else if !errors.Is(err, syscall.ECONNRESET) &&
-						!errors.Is(err, syscall.ETIMEDOUT) {
-						t.Fatalf("read %q, %v", b, err)
+					} else if !errors.Is(err, syscall.ECONNRESET) && !errors.Is(err, syscall.ETIMEDOUT) {
+						t.Fatalf("read %q, %v; want ECONNRESET or ETIMEDOUT", b, err)
 					}
 				}
 			})
@@ -219,7 +224,7 @@ func TestFrozenProcessAcceptsConnectionsAndQueuesData(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		n.Freeze("n2")
 		begin := n.now()
-		near, far := dialled(t, n1, n2, l)
+		near, far := connectPair(t, n1, n2, l)
 		if n.now()-begin > 10*time.Millisecond {
 			t.Errorf("the connection stood after %v", n.now()-begin)
 		}
@@ -236,7 +241,7 @@ func TestFrozenProcessAcceptsConnectionsAndQueuesData(t *testing.T) {
 
 func TestDataWrittenBeforeCloseArrives(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
-		near, far := dialled(t, n1, n2, l)
+		near, far := connectPair(t, n1, n2, l)
 		mustWrite(t, near, "bye")
 		if err := near.Close(); err != nil {
 			t.Fatal(err)
@@ -254,9 +259,9 @@ func TestDataWrittenBeforeCloseArrives(t *testing.T) {
 	})
 }
 
-func TestAReadEndsAtItsDeadlineAndAtTheClose(t *testing.T) {
+func TestReadEndsAtItsDeadlineAndAtTheClose(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
-		near, far := dialled(t, n1, n2, l)
+		near, far := connectPair(t, n1, n2, l)
 		time.AfterFunc(time.Second, func() { _ = near.SetDeadline(time.Now().Add(time.Second)) })
 		begin := n.now()
 		wantError(t, near, os.ErrDeadlineExceeded)
@@ -270,7 +275,7 @@ func TestAReadEndsAtItsDeadlineAndAtTheClose(t *testing.T) {
 
 func TestWriteFailsWhenUnreadDataExceedsLimit(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
-		near, _ := dialled(t, n1, n2, l)
+		near, _ := connectPair(t, n1, n2, l)
 		chunk := make([]byte, 8<<20)
 		for range 8 {
 			mustWrite(t, near, string(chunk))
@@ -281,7 +286,7 @@ func TestWriteFailsWhenUnreadDataExceedsLimit(t *testing.T) {
 	})
 }
 
-func TestAClosedListenerRefuses(t *testing.T) {
+func TestClosedListenerRefuses(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		waiting, err := n1.Connect(t.Context(), "n2")
 		if err != nil {
@@ -292,7 +297,7 @@ func TestAClosedListenerRefuses(t *testing.T) {
 		}
 		wantError(t, waiting, syscall.ECONNRESET)
 		if _, err := n1.Connect(t.Context(), "n2"); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want ECONNREFUSED", err)
 		}
 		if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("accept: got %v", err)

@@ -7,9 +7,9 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// A stream collects the metadata that a handler returns through grpc.SetHeader and similar
+// A handlerStream collects the metadata that a handler returns through grpc.SetHeader and similar
 // functions.
-type stream struct {
+type handlerStream struct {
 	method string
 
 	mu              sync.Mutex
@@ -19,9 +19,9 @@ type stream struct {
 
 var errHeaderSent = errors.New("the header was sent already")
 
-func (s *stream) Method() string { return s.method }
+func (s *handlerStream) Method() string { return s.method }
 
-func (s *stream) SetHeader(md metadata.MD) error {
+func (s *handlerStream) SetHeader(md metadata.MD) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.sent {
@@ -32,7 +32,7 @@ func (s *stream) SetHeader(md metadata.MD) error {
 }
 
 // SendHeader only makes the header final, because a unary call's header travels with its reply.
-func (s *stream) SendHeader(md metadata.MD) error {
+func (s *handlerStream) SendHeader(md metadata.MD) error {
 	err := s.SetHeader(md)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -40,14 +40,14 @@ func (s *stream) SendHeader(md metadata.MD) error {
 	return err
 }
 
-func (s *stream) SetTrailer(md metadata.MD) error {
+func (s *handlerStream) SetTrailer(md metadata.MD) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.trailer = metadata.Join(s.trailer, md)
 	return nil
 }
 
-func (s *stream) metadata() (header, trailer metadata.MD) {
+func (s *handlerStream) metadata() (header, trailer metadata.MD) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.header, s.trailer

@@ -21,8 +21,8 @@ const (
 )
 
 // String returns the kind's name in lower case.
-func (k Kind) String() string {
-	return [...]string{"request", "reply", "cancel", "reset", "connect", "segment"}[k]
+func (call Kind) String() string {
+	return [...]string{"request", "reply", "cancel", "reset", "connect", "segment"}[call]
 }
 
 // A Fate is how a packet ended.
@@ -69,24 +69,32 @@ func (n *Net) Tally() Tally {
 	return n.tally
 }
 
-// seal counts and traces a packet with its final fate. It skips a segment that a dying process
-// never sent, because whether gRPC closes a connection before the kernel does is a race.
-func (n *Net) seal(f *flight, end Fate) {
-	if end == Orphaned && f.kind == Segment && f.tries == 0 {
+// recordFate counts and traces a packet with its final fate. It skips a segment that a dying
+// process never sent, because whether gRPC closes a connection before the kernel does is a race.
+func (n *Net) recordFate(p *packet, end Fate) {
+	if end == Orphaned && p.kind == Segment && p.tries == 0 {
 		return
 	}
 	now := n.now()
-	h := fate.Hash(f.name, linkName(f.link), uint64(f.sent), uint64(now), uint64(f.tries),
-		uint64(end))
+	h := fate.Hash(p.hash, hashLink(p.link), uint64(p.sentAt), uint64(now), uint64(p.tries), uint64(end))
+
 	n.mu.Lock()
 	n.tally.Packets++
 	n.tally.Sum += h
 	n.mu.Unlock()
+
 	if n.opts.Trace != nil {
 		n.opts.Trace(Packet{
-			Link: f.link, Kind: f.kind, Method: f.method, Call: f.call, Name: f.name,
-			SizeBytes: f.size,
-			Sent:      f.sent, Ended: now, Tries: f.tries, Fate: end,
+			Link:      p.link,
+			Kind:      p.kind,
+			Method:    p.method,
+			Call:      p.callHash,
+			Name:      p.hash,
+			SizeBytes: p.size,
+			Sent:      p.sentAt,
+			Ended:     now,
+			Tries:     p.tries,
+			Fate:      end,
 		})
 	}
 }

@@ -16,8 +16,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A toy implements one node's peer service with a function, and records when it was called.
-type toy struct {
+// A fakePeer implements one node's peer service with a function, and records when it was called.
+type fakePeer struct {
 	storepb.UnimplementedPeerServer
 	proc *Proc
 	get  func(context.Context, *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error)
@@ -26,13 +26,11 @@ type toy struct {
 	calls []time.Duration // times of the ReplicaGet calls
 }
 
-func (s *toy) Ping(context.Context, *storepb.PingRequest) (*storepb.PingReply, error) {
+func (s *fakePeer) Ping(context.Context, *storepb.PingRequest) (*storepb.PingReply, error) {
 	return &storepb.PingReply{Id: string(s.proc.id)}, nil
 }
 
-func (s *toy) ReplicaGet(ctx context.Context,
-	r *storepb.ReplicaGetRequest,
-) (*storepb.ReplicaGetReply, error) {
+func (s *fakePeer) ReplicaGet(ctx context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error) {
 	s.mu.Lock()
 	s.calls = append(s.calls, s.proc.net.now())
 	s.mu.Unlock()
@@ -42,7 +40,7 @@ func (s *toy) ReplicaGet(ctx context.Context,
 	return s.get(ctx, r)
 }
 
-func (s *toy) called() []time.Duration {
+func (s *fakePeer) called() []time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.calls)
@@ -51,9 +49,9 @@ func (s *toy) called() []time.Duration {
 type getFunc = func(context.Context, *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error)
 
 // serve starts a toy. The caller must close its process.
-func serve(t testing.TB, n *Net, id harness.NodeID, get getFunc) *toy {
+func serve(t testing.TB, n *Net, id harness.NodeID, get getFunc) *fakePeer {
 	t.Helper()
-	s := &toy{proc: n.Start(id), get: get}
+	s := &fakePeer{proc: n.Start(id), get: get}
 	storepb.RegisterPeerServer(s.proc, s)
 	if err := s.proc.Listen(); err != nil {
 		t.Fatal(err)
