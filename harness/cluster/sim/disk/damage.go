@@ -14,14 +14,14 @@ import (
 	"cartwheel/harness"
 )
 
-// A damage records a file's contents before and after it was corrupted.
-type damage struct {
+// A fileCorruption records a file's contents before and after it was corrupted.
+type fileCorruption struct {
 	file          string
 	before, after []byte
 }
 
-// harm truncates one file, or flips a bit in it.
-func harm(fs vfs.FS, f harness.DiskFault) (*damage, error) {
+// corruptFile truncates one file, or flips a bit in it.
+func corruptFile(fs vfs.FS, f harness.DiskFault) (*fileCorruption, error) {
 	files, err := nonEmptyFiles(fs, "")
 	if err != nil {
 		return nil, err
@@ -29,47 +29,52 @@ func harm(fs vfs.FS, f harness.DiskFault) (*damage, error) {
 	if len(files) == 0 {
 		return nil, errors.New("there is no file to damage")
 	}
+
 	x := files[min(int(f.File*float64(len(files))), len(files)-1)]
 	size := len(x.before)
 	if x.after = bytes.Clone(x.before); f.Truncated > 0 {
 		x.after = x.after[:size-max(1, int(f.Truncated*float64(size)))]
-		return x, put(fs, x.file, x.after)
+		return x, writeFileDurably(fs, x.file, x.after)
 	}
+
 	at := min(int(max(f.Rotten, f.Rotting)*float64(size)), size-1)
 	x.after[at] ^= 1 << (at % 8)
-	return x, putByte(fs, x.file, x.after[at], at)
+	return x, writeByteDurably(fs, x.file, x.after[at], at)
 }
 
 // undo restores the file, unless it has changed since it was corrupted.
-func (x *damage) undo(fs vfs.FS) error {
+func (x *fileCorruption) undo(fs vfs.FS) error {
 	if x == nil {
 		return nil
 	}
-	now, err := content(fs, x.file)
+	now, err := readFile(fs, x.file)
 	if err != nil || !bytes.Equal(now, x.after) {
 		return nil // the store has replaced or removed the file
 	}
-	return put(fs, x.file, x.before)
+	return writeFileDurably(fs, x.file, x.before)
 }
 
 // nonEmptyFiles reads all non-empty files, sorted by name but with logs first. Names alone would
 // not be deterministic: at startup the scheduler decides whether the log or a table gets the next
 // file number.
-func nonEmptyFiles(fs vfs.FS, dir string) (all []*damage, err error) {
+func nonEmptyFiles(fs vfs.FS, dir string) (all []*fileCorruption, err error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, fmt.Errorf("list %q: %w", dir, err)
 	}
+
 	slices.Sort(names)
 	slices.SortStableFunc(names, func(a, b string) int {
 		return strings.Count(b, ".log") - strings.Count(a, ".log")
 	})
+
 	for _, name := range names {
 		at := path.Join(dir, name)
 		info, err := fs.Stat(at)
 		if err != nil {
 			return nil, fmt.Errorf("look at %q: %w", at, err)
 		}
+
 		switch {
 		case name == "backups", strings.Contains(name, ".damaged"): // the node does not use these
 		case info.IsDir():
@@ -79,17 +84,17 @@ func nonEmptyFiles(fs vfs.FS, dir string) (all []*damage, err error) {
 			}
 			all = append(all, below...)
 		case info.Size() > 0:
-			b, err := content(fs, at)
+			b, err := readFile(fs, at)
 			if err != nil {
 				return nil, err
 			}
-			all = append(all, &damage{file: at, before: b})
+			all = append(all, &fileCorruption{file: at, before: b})
 		}
 	}
 	return all, nil
 }
 
-func content(fs vfs.FS, file string) ([]byte, error) {
+func readFile(fs vfs.FS, file string) ([]byte, error) {
 	f, err := fs.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("open %q: %w", file, err)
@@ -101,17 +106,20 @@ func content(fs vfs.FS, file string) ([]byte, error) {
 	return b, nil
 }
 
-// put durably replaces a file's contents, so that a power loss does not undo the change.
-func put(fs vfs.FS, file string, b []byte) error {
+// writeFileDurably durably replaces a file's contents, so that a power loss does not undo the
+// change.
+func writeFileDurably(fs vfs.FS, file string, b []byte) error {
 	f, err := fs.Create(file, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return fmt.Errorf("write %q: %w", file, err)
 	}
+
 	// Under the race detector, this file system overwrites the buffer that it is given.
 	_, err = f.Write(bytes.Clone(b))
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return fmt.Errorf("write %q: %w", file, err)
 	}
+
 	dir, err := fs.OpenDir(path.Dir(file))
 	if err != nil {
 		return fmt.Errorf("open the folder of %q: %w", file, err)
@@ -122,8 +130,8 @@ func put(fs vfs.FS, file string, b []byte) error {
 	return nil
 }
 
-// putByte durably replaces one byte in place, so that open handles see the change too.
-func putByte(fs vfs.FS, file string, b byte, at int) error {
+// writeByteDurably durably replaces one byte in place, so that open handles see the change too.
+func writeByteDurably(fs vfs.FS, file string, b byte, at int) error {
 	f, err := fs.OpenReadWrite(file, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return fmt.Errorf("open %q: %w", file, err)

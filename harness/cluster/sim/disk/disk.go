@@ -53,13 +53,13 @@ func (o Options) withDefaults() Options {
 type Disk struct {
 	opts Options
 
-	mu    sync.Mutex // never held while waiting
-	fs    *vfs.MemFS
-	mount *Mount // that of the current process
-	fault harness.DiskFault
-	hit   uint64 // number of operations that the fault has affected
-	rot   *damage
-	harm  Harm // the worst permanent harm so far
+	mu          sync.Mutex // never held while waiting
+	fs          *vfs.MemFS
+	mount       *Mount // that of the current process
+	fault       harness.DiskFault
+	affectedOps uint64 // number of operations that the fault has affected
+	corruption  *fileCorruption
+	harm        Harm // the worst permanent harm so far
 
 	crashes int
 }
@@ -74,34 +74,37 @@ func New(o Options) *Disk { return &Disk{opts: o.withDefaults(), fs: vfs.NewCras
 func (d *Disk) Disturb(f harness.DiskFault) (damaged string, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.rot.undo(d.fs); err != nil {
+
+	if err := d.corruption.undo(d.fs); err != nil {
 		return "", err
 	}
-	d.fault, d.hit, d.rot = f, 0, nil
-	d.recordHarm(harmOf(f))
+
+	d.fault, d.affectedOps, d.corruption = f, 0, nil
+	d.recordHarm(harmCausedBy(f))
 	if !f.HarmsFile() {
 		return "", nil
 	}
-	if d.rot, err = harm(d.fs, f); err != nil {
+	if d.corruption, err = corruptFile(d.fs, f); err != nil {
 		d.fault = harness.DiskFault{}
 		return "", err
 	}
-	d.hit = 1
-	return d.rot.file, nil
+
+	d.affectedOps = 1
+	return d.corruption.file, nil
 }
 
 // Damaged reports whether a file is damaged.
 func (d *Disk) Damaged() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.rot != nil
+	return d.corruption != nil
 }
 
 // Disturbed counts the operations that the current fault has slowed down, failed or corrupted.
 func (d *Disk) Disturbed() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.hit
+	return d.affectedOps
 }
 
 // countHit counts an operation if the fault affects it. It is called when the operation begins,
@@ -114,7 +117,7 @@ func (m *Mount) countHit(affected bool) {
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	if m.disk.mount == m {
-		m.disk.hit++
+		m.disk.affectedOps++
 	}
 }
 
@@ -123,7 +126,7 @@ func (m *Mount) countHit(affected bool) {
 func (d *Disk) Mount() *Mount {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mount = &Mount{disk: d, fs: d.fs, dead: make(chan struct{}), harm: harmOf(d.fault)}
+	d.mount = &Mount{disk: d, fs: d.fs, dead: make(chan struct{}), harm: harmCausedBy(d.fault)}
 	return d.mount
 }
 
@@ -178,15 +181,15 @@ type Mount struct {
 }
 
 // FS returns the file system for the engine.
-func (m *Mount) FS() vfs.FS { return files{m.fs} }
+func (m *Mount) FS() vfs.FS { return durableDeleteFS{m.fs} }
 
-// files is a file system whose deletions are durable immediately. The engine deletes old files in
-// the background, and syncs the directory at unrelated times. Without this wrapper, scheduling
-// would decide which deleted files reappear after a power loss.
-type files struct{ *vfs.MemFS }
+// durableDeleteFS is a file system whose deletions are durable immediately. The engine deletes old
+// files in the background, and syncs the directory at unrelated times. Without this wrapper,
+// scheduling would decide which deleted files reappear after a power loss.
+type durableDeleteFS struct{ *vfs.MemFS }
 
 // Remove deletes a file and syncs its directory.
-func (f files) Remove(name string) error {
+func (f durableDeleteFS) Remove(name string) error {
 	if err := f.MemFS.Remove(name); err != nil {
 		return err
 	}
@@ -202,39 +205,39 @@ func (m *Mount) Wrap(kv storage.KV) storage.KV {
 	m.disk.mu.Lock()
 	defer m.disk.mu.Unlock()
 	m.engine = kv
-	return &wrapped{kv: kv, mount: m}
+	return &faultyKV{kv: kv, mount: m}
 }
 
 // Kinds of operation, as inputs to an operation's hash.
 const (
-	get uint64 = iota + 1
-	scan
-	apply
+	opGet uint64 = iota + 1
+	opScan
+	opApply
 )
 
-// A wrapped is a KV with latency and faults. Close always reaches the engine, because its
+// A faultyKV is a KV with latency and faults. Close always reaches the engine, because its
 // goroutines must end even after a crash.
-type wrapped struct {
+type faultyKV struct {
 	kv    storage.KV
 	mount *Mount
 }
 
-func (w *wrapped) Get(key []byte) ([]byte, bool, error) {
-	name, err := w.mount.read(fate.Hash(get, fate.Bytes(key)))
+func (v *faultyKV) Get(key []byte) ([]byte, bool, error) {
+	name, err := v.mount.simulateRead(fate.Hash(opGet, fate.Bytes(key)))
 	if err != nil {
 		return nil, false, err
 	}
-	value, found, err := w.kv.Get(key)
-	return w.mount.flip(name, value), found, err
+	value, found, err := v.kv.Get(key)
+	return v.mount.maybeFlipBit(name, value), found, err
 }
 
-func (w *wrapped) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
-	name, err := w.mount.read(fate.Hash(scan, fate.Bytes(lo), fate.Bytes(hi)))
+func (v *faultyKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+	name, err := v.mount.simulateRead(fate.Hash(opScan, fate.Bytes(lo), fate.Bytes(hi)))
 	if err != nil {
 		return err
 	}
-	return w.kv.Scan(lo, hi, func(key, value []byte) bool {
-		return fn(key, w.mount.flip(fate.Hash(name, fate.Bytes(key)), value))
+	return v.kv.Scan(lo, hi, func(key, value []byte) bool {
+		return fn(key, v.mount.maybeFlipBit(fate.Hash(name, fate.Bytes(key)), value))
 	})
 }
 
@@ -244,35 +247,37 @@ const earlyMax = 20 * time.Microsecond
 
 // Apply waits either before or after the engine's write, at random. So a write that is in progress
 // during a crash may or may not be on disk.
-func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
-	what := fate.Hash(apply)
+func (v *faultyKV) Apply(b *storage.Batch, sync bool) error {
+	what := fate.Hash(opApply)
 	b.Changes(func(key, value []byte, deleted bool) {
 		what = fate.Hash(what, fate.Bytes(key), fate.Bytes(value))
 	})
-	d, fault, name := w.mount.delay(what, w.mount.disk.opts.WriteMin, w.mount.disk.opts.WriteMax)
+	d, fault, name := v.mount.planOperation(what, v.mount.disk.opts.WriteMin, v.mount.disk.opts.WriteMax)
 	fails := fate.Chance(fault.WriteErrors, fate.Hash(name, 'f'))
-	refused := refusal(fault)
-	early := fate.Chance(0.5, fate.Hash(name, 'e')) && refused == nil
-	b, spoilt := spoil(b, fault, name)
-	w.mount.countHit(fails || refused != nil || fault.Slow > 0 || spoilt)
+	refusalErr := writeRefusalError(fault)
+	early := fate.Chance(0.5, fate.Hash(name, 'e')) && refusalErr == nil
+	b, spoilt := corruptBatch(b, fault, name)
+	v.mount.countHit(fails || refusalErr != nil || fault.Slow > 0 || spoilt)
+
 	before := d
 	if early { // still wait a little: simultaneous writes would reach the files in random order
 		before = min(d, fate.Between(1, earlyMax, fate.Hash(name, 'b')))
 	}
-	if err := w.mount.wait(before); err != nil {
+	if err := v.mount.sleep(before); err != nil {
 		return err
 	}
-	if refused != nil {
-		return refused
+	if refusalErr != nil {
+		return refusalErr
 	}
 	if fails && !early {
 		return ErrIO
 	}
-	if err := w.kv.Apply(b, sync); err != nil {
+
+	if err := v.kv.Apply(b, sync); err != nil {
 		return err
 	}
 	if early {
-		if err := w.mount.wait(d - before); err != nil {
+		if err := v.mount.sleep(d - before); err != nil {
 			return err
 		}
 	}
@@ -282,12 +287,13 @@ func (w *wrapped) Apply(b *storage.Batch, sync bool) error {
 	return nil
 }
 
-// spoil returns a copy of the batch in which some hints or records have a flipped bit. The write's
-// hash decides which.
-func spoil(b *storage.Batch, f harness.DiskFault, name uint64) (out *storage.Batch, spoilt bool) {
+// corruptBatch returns a copy of the batch in which some hints or records have a flipped bit. The
+// write's hash decides which.
+func corruptBatch(b *storage.Batch, f harness.DiskFault, name uint64) (out *storage.Batch, spoilt bool) {
 	if f.BadHints == 0 && f.BadRecords == 0 {
 		return b, false
 	}
+
 	chance := func(key []byte) float64 {
 		switch {
 		case storage.IsHint(key):
@@ -297,15 +303,16 @@ func spoil(b *storage.Batch, f harness.DiskFault, name uint64) (out *storage.Bat
 		}
 		return 0
 	}
+
 	out = new(storage.Batch)
 	b.Changes(func(key, value []byte, deleted bool) {
-		of := fate.Hash(name, fate.Bytes(key))
+		keyHash := fate.Hash(name, fate.Bytes(key))
 		switch {
 		case deleted:
 			out.Delete(key)
-		case len(value) > 0 && fate.Chance(chance(key), fate.Hash(of, 'b')):
+		case len(value) > 0 && fate.Chance(chance(key), fate.Hash(keyHash, 'b')):
 			spoilt = true
-			out.Set(key, wrongBit(value, of))
+			out.Set(key, withFlippedBit(value, keyHash))
 		default:
 			out.Set(key, value)
 		}
@@ -313,16 +320,16 @@ func spoil(b *storage.Batch, f harness.DiskFault, name uint64) (out *storage.Bat
 	return out, spoilt
 }
 
-// wrongBit returns a copy of the value with one bit flipped, chosen by the hash name.
-func wrongBit(value []byte, name uint64) []byte {
-	wrong := bytes.Clone(value)
-	at := fate.Hash(name, 'p') % uint64(8*len(wrong))
-	wrong[at/8] ^= 1 << (at % 8)
-	return wrong
+// withFlippedBit returns a copy of the value with one bit flipped, chosen by the hash name.
+func withFlippedBit(value []byte, name uint64) []byte {
+	flipped := bytes.Clone(value)
+	at := fate.Hash(name, 'p') % uint64(8*len(flipped))
+	flipped[at/8] ^= 1 << (at % 8)
+	return flipped
 }
 
-// refusal returns the error of every write to a full or read-only disk, or nil.
-func refusal(f harness.DiskFault) error {
+// writeRefusalError returns the error of every write to a full or read-only disk, or nil.
+func writeRefusalError(f harness.DiskFault) error {
 	switch {
 	case f.ReadOnly:
 		return ErrRO
@@ -332,16 +339,16 @@ func refusal(f harness.DiskFault) error {
 	return nil
 }
 
-func (w *wrapped) Close() error {
-	w.mount.disk.mu.Lock()
-	w.mount.engine = nil
-	w.mount.disk.mu.Unlock()
-	return w.kv.Close()
+func (v *faultyKV) Close() error {
+	v.mount.disk.mu.Lock()
+	v.mount.engine = nil
+	v.mount.disk.mu.Unlock()
+	return v.kv.Close()
 }
 
-// flip returns the value that a read yields. Under a bit-flip fault, the read's hash decides
-// whether one bit is flipped. The data on disk does not change.
-func (m *Mount) flip(name uint64, value []byte) []byte {
+// maybeFlipBit returns the value that a read yields. Under a bit-flip fault, the read's hash
+// decides whether one bit is flipped. The data on disk does not change.
+func (m *Mount) maybeFlipBit(name uint64, value []byte) []byte {
 	m.disk.mu.Lock()
 	chance := m.disk.fault.BitFlips
 	m.disk.mu.Unlock()
@@ -349,15 +356,15 @@ func (m *Mount) flip(name uint64, value []byte) []byte {
 		return value
 	}
 	m.countHit(true)
-	return wrongBit(value, name)
+	return withFlippedBit(value, name)
 }
 
-// read simulates a read's latency and errors, and returns the read's hash.
-func (m *Mount) read(what uint64) (uint64, error) {
-	d, fault, name := m.delay(what, m.disk.opts.ReadMin, m.disk.opts.ReadMax)
+// simulateRead simulates a read's latency and errors, and returns the read's hash.
+func (m *Mount) simulateRead(what uint64) (uint64, error) {
+	d, fault, name := m.planOperation(what, m.disk.opts.ReadMin, m.disk.opts.ReadMax)
 	fails := fate.Chance(fault.ReadErrors, fate.Hash(name, 'f'))
 	m.countHit(fails || fault.Slow > 0)
-	if err := m.wait(d); err != nil {
+	if err := m.sleep(d); err != nil {
 		return 0, err
 	}
 	if fails {
@@ -366,10 +373,8 @@ func (m *Mount) read(what uint64) (uint64, error) {
 	return name, nil
 }
 
-// delay returns the latency, the active fault and the hash of an operation that begins now.
-func (m *Mount) delay(what uint64, lo, hi time.Duration) (time.Duration, harness.DiskFault,
-	uint64,
-) {
+// planOperation returns the latency, the active fault and the hash of an operation that begins now.
+func (m *Mount) planOperation(what uint64, lo, hi time.Duration) (time.Duration, harness.DiskFault, uint64) {
 	d := m.disk
 	d.mu.Lock()
 	fault := d.fault
@@ -378,8 +383,8 @@ func (m *Mount) delay(what uint64, lo, hi time.Duration) (time.Duration, harness
 	return fate.Between(lo, hi, name) + fault.Slow, fault, name
 }
 
-// wait sleeps for d. It returns ErrDead as soon as the disk crashes.
-func (m *Mount) wait(d time.Duration) error {
+// sleep sleeps for d. It returns ErrDead as soon as the disk crashes.
+func (m *Mount) sleep(d time.Duration) error {
 	select {
 	case <-m.dead:
 		return ErrDead

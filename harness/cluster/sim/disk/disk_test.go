@@ -50,7 +50,7 @@ func closeKV(t *testing.T, kv storage.KV) {
 	}
 }
 
-func TestACrashLosesWhatWasNotSyncedAndNothingElse(t *testing.T) {
+func TestCrashLosesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := New(Options{Name: "n1"})
 		kv := open(t, d.Mount())
@@ -62,6 +62,7 @@ func TestACrashLosesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		d.Crash()
 		if err := set(kv, "e", "1", true); !errors.Is(err, ErrDead) {
 			t.Errorf("a write after the crash gave: %v", err)
@@ -69,9 +70,11 @@ func TestACrashLosesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrDead) {
 			t.Errorf("a read after the crash gave: %v", err)
 		}
+
 		closeKV(t, kv)
 		again := open(t, d.Mount())
 		defer closeKV(t, again)
+
 		if got, want := contents(t, again), []string{"a=1", "b=1"}; !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}
@@ -89,7 +92,7 @@ func TestCleanStopKeepsUnsyncedData(t *testing.T) {
 		again := open(t, d.Mount())
 		defer closeKV(t, again)
 		if got := contents(t, again); !slices.Equal(got, []string{"a=1"}) {
-			t.Errorf("got %v", got)
+			t.Errorf("got %v, want [a=1]", got)
 		}
 	})
 }
@@ -101,12 +104,12 @@ func TestCrashKeepsSomeWritesInProgress(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range 40 {
 			wg.Go(func() {
-				if err := set(kv, fmt.Sprintf("k%02d", i), "1", true); err != nil &&
-					!errors.Is(err, ErrDead) {
-					t.Error(err)
+				if err := set(kv, fmt.Sprintf("k%02d", i), "1", true); err != nil && !errors.Is(err, ErrDead) {
+					t.Errorf("got error %v, want none or ErrDead", err)
 				}
 			})
 		}
+
 		time.Sleep(20 * time.Microsecond) // none is acknowledged yet
 		d.Crash()
 		begin := time.Now()
@@ -114,9 +117,11 @@ func TestCrashKeepsSomeWritesInProgress(t *testing.T) {
 		if !time.Now().Equal(begin) {
 			t.Error("writes did not fail immediately after the crash")
 		}
+
 		closeKV(t, kv)
 		again := open(t, d.Mount())
 		defer closeKV(t, again)
+
 		if n := len(contents(t, again)); n < 10 || n > 30 {
 			t.Errorf("%d of 40 unacknowledged writes survived, want about half", n)
 		}
@@ -128,22 +133,26 @@ func TestOperationsTakeVirtualTime(t *testing.T) {
 		d := New(Options{})
 		kv := open(t, d.Mount())
 		defer closeKV(t, kv)
+
 		took := func(f func()) time.Duration {
 			begin := time.Now()
 			f()
 			return time.Since(begin)
 		}
+
 		write := took(func() { _ = set(kv, "a", "1", true) })
 		read := took(func() { _, _, _ = kv.Get([]byte("a")) })
 		look := took(func() { contents(t, kv) })
 		if write < 50*time.Microsecond || write >= 3*time.Millisecond {
 			t.Errorf("a write took %v", write)
 		}
+
 		for _, d := range []time.Duration{read, look} {
 			if d < 10*time.Microsecond || d >= 200*time.Microsecond {
 				t.Errorf("a read took %v", d)
 			}
 		}
+
 		disturb(t, d, harness.DiskFault{Slow: time.Second})
 		if slow := took(func() { _, _, _ = kv.Get([]byte("a")) }); slow < time.Second {
 			t.Errorf("a slow disk's read took %v", slow)
@@ -157,15 +166,17 @@ func TestBitFlipsAffectOnlyReads(t *testing.T) {
 		d := New(Options{Seed: 5})
 		kv := open(t, d.Mount())
 		defer closeKV(t, kv)
+
 		if err := set(kv, "a", "value", true); err != nil {
 			t.Fatal(err)
 		}
+
 		wrong := func(reads int) (n int) {
 			t.Helper()
 			for range reads {
 				got, found, err := kv.Get([]byte("a"))
 				if err != nil || !found || len(got) != len("value") {
-					t.Fatalf("got %q, %v, %v", got, found, err)
+					t.Fatalf("got %q, %v, %v; want a value of 5 bytes", got, found, err)
 				}
 				flipped := 0
 				for i, b := range got {
@@ -178,10 +189,12 @@ func TestBitFlipsAffectOnlyReads(t *testing.T) {
 			}
 			return n
 		}
+
 		disturb(t, d, harness.DiskFault{BitFlips: 0.5})
 		if n := wrong(100); n < 30 || n > 70 || d.Disturbed() != uint64(n) {
 			t.Errorf("%d of 100 reads were wrong, %d counted, want about half", n, d.Disturbed())
 		}
+
 		scans := map[string]bool{}
 		for range 20 {
 			scans[contents(t, kv)[0]] = true
@@ -189,6 +202,7 @@ func TestBitFlipsAffectOnlyReads(t *testing.T) {
 		if len(scans) < 5 {
 			t.Errorf("scans brought %v", scans)
 		}
+
 		disturb(t, d, harness.DiskFault{})
 		if n := wrong(20); n > 0 {
 			t.Errorf("%d reads of a healed disk were wrong", n)
@@ -203,6 +217,7 @@ func TestHintCorruptionPersists(t *testing.T) {
 		d := New(Options{Seed: 5})
 		kv := open(t, d.Mount())
 		defer closeKV(t, kv)
+
 		disturb(t, d, harness.DiskFault{BadHints: 0.5})
 		const each = 100
 		for i := range each {
@@ -212,6 +227,7 @@ func TestHintCorruptionPersists(t *testing.T) {
 				}
 			}
 		}
+
 		hit := d.Disturbed()
 		disturb(t, d, harness.DiskFault{})
 		wrong := map[string]uint64{}
@@ -220,8 +236,10 @@ func TestHintCorruptionPersists(t *testing.T) {
 				wrong[at[:2]]++
 			}
 		}
+
 		if n := wrong["h/"]; n < each/4 || n > 3*each/4 || wrong["d/"] != 0 || hit != n {
-			t.Errorf("wrong are %v, %d operations were hit: want about half of %d hints and no record", wrong, hit, each)
+			t.Errorf("wrong are %v, %d operations were hit: want about half of %d hints and no record",
+				wrong, hit, each)
 		}
 	})
 }
@@ -237,8 +255,7 @@ func TestOperationsAfterCrashAreNotCounted(t *testing.T) {
 		}
 		d.Crash()
 		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrDead) || d.Disturbed() != 1 {
-			t.Errorf("a read gave %v and %d operations were hit, want only the write", err,
-				d.Disturbed())
+			t.Errorf("a read gave %v and %d operations were hit, want only the write", err, d.Disturbed())
 		}
 	})
 }
@@ -248,10 +265,12 @@ func TestFailedWritesMayTakeEffect(t *testing.T) {
 		d := New(Options{Seed: 5})
 		kv := open(t, d.Mount())
 		defer closeKV(t, kv)
+
 		disturb(t, d, harness.DiskFault{WriteErrors: 1, ReadErrors: 1})
 		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrIO) {
 			t.Errorf("a read gave %v", err)
 		}
+
 		for i := range 40 {
 			if err := set(kv, fmt.Sprintf("k%02d", i), "1", true); !errors.Is(err, ErrIO) {
 				t.Errorf("a write gave %v", err)
@@ -260,6 +279,7 @@ func TestFailedWritesMayTakeEffect(t *testing.T) {
 		if hit := d.Disturbed(); hit != 41 {
 			t.Errorf("%d operations were hit, want 41", hit)
 		}
+
 		disturb(t, d, harness.DiskFault{})
 		if n := len(contents(t, kv)); n < 10 || n > 30 {
 			t.Errorf("%d of 40 failed writes took effect, want about half", n)
@@ -276,9 +296,11 @@ func TestFullOrReadOnlyDiskKeepsData(t *testing.T) {
 			d := New(Options{})
 			kv := open(t, d.Mount())
 			defer closeKV(t, kv)
+
 			if err := set(kv, "a", "1", true); err != nil {
 				t.Fatal(err)
 			}
+
 			disturb(t, d, fault)
 			for i := range 20 {
 				if err := set(kv, fmt.Sprintf("k%02d", i), "1", true); !errors.Is(err, want) {
@@ -288,6 +310,7 @@ func TestFullOrReadOnlyDiskKeepsData(t *testing.T) {
 			if got := contents(t, kv); !slices.Equal(got, []string{"a=1"}) || d.Disturbed() != 20 {
 				t.Errorf("%+v: %v, %d operations hit", fault, got, d.Disturbed())
 			}
+
 			disturb(t, d, harness.DiskFault{})
 			if err := set(kv, "a", "2", true); err != nil {
 				t.Errorf("%+v, healed: %v", fault, err)
@@ -320,6 +343,7 @@ func TestLatencyDoesNotDependOnScheduling(t *testing.T) {
 		})
 		return fmt.Append(nil, ends)
 	}
+
 	a, b, c := life("n1", []int{0, 1, 2, 3, 4, 5}), life("n1", []int{5, 3, 1, 4, 2, 0}),
 		life("n2", []int{0, 1, 2, 3, 4, 5})
 	if !bytes.Equal(a, b) {
@@ -342,7 +366,7 @@ func disturb(t *testing.T, d *Disk, f harness.DiskFault) {
 func TestFileCorruptionAndRestore(t *testing.T) {
 	write := func(fs vfs.FS, name, text string) {
 		t.Helper()
-		if err := errors.Join(fs.MkdirAll("a/b", 0o755), put(fs, name, []byte(text))); err != nil {
+		if err := errors.Join(fs.MkdirAll("a/b", 0o755), writeFileDurably(fs, name, []byte(text))); err != nil {
 			t.Fatal(err)
 		}
 		for _, dir := range []string{"a", ""} { // sync them, so that they survive a power loss
@@ -352,11 +376,12 @@ func TestFileCorruptionAndRestore(t *testing.T) {
 			}
 		}
 	}
+
 	d := New(Options{Name: "n1"})
-	if _, err := d.Disturb(harness.DiskFault{Rotten: 1}); err == nil || d.Disturbed() != 0 ||
-		d.Damaged() {
+	if _, err := d.Disturb(harness.DiskFault{Rotten: 1}); err == nil || d.Disturbed() != 0 || d.Damaged() {
 		t.Errorf("an empty disk was damaged: %v", err)
 	}
+
 	write(d.fs, "a/1.log", "0123456789")
 	write(d.fs, "a/b/2.sst", "0123456789")
 	for _, tt := range []struct {
@@ -371,23 +396,22 @@ func TestFileCorruptionAndRestore(t *testing.T) {
 	} {
 		file, err := d.Disturb(tt.fault)
 		d.Crash()
-		got, cerr := content(d.fs, tt.file)
+		got, cerr := readFile(d.fs, tt.file)
 		if file != tt.file || string(got) != tt.want || errors.Join(err, cerr) != nil ||
 			d.Disturbed() != 1 || !d.Damaged() {
-			t.Errorf("%+v: %q is %q, %v, %v; want %q to be %q", tt.fault, file, got, err, cerr,
-				tt.file, tt.want)
+			t.Errorf("%+v: %q is %q, %v, %v; want %q to be %q", tt.fault, file, got, err, cerr, tt.file, tt.want)
 		}
 		disturb(t, d, harness.DiskFault{})
 		d.Crash()
-		if got, err := content(d.fs, tt.file); string(got) != "0123456789" || err != nil ||
-			d.Damaged() {
+		if got, err := readFile(d.fs, tt.file); string(got) != "0123456789" || err != nil || d.Damaged() {
 			t.Errorf("%+v: made whole it is %q, %v", tt.fault, got, err)
 		}
 	}
+
 	disturb(t, d, harness.DiskFault{Rotten: 1, File: 1})
 	write(d.fs, "a/b/2.sst", "new")
 	disturb(t, d, harness.DiskFault{})
-	if got, err := content(d.fs, "a/b/2.sst"); string(got) != "new" || err != nil {
+	if got, err := readFile(d.fs, "a/b/2.sst"); string(got) != "new" || err != nil {
 		t.Errorf("what the store has written since is %q, %v", got, err)
 	}
 }

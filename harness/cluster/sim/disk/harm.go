@@ -15,7 +15,7 @@ const (
 	Off          // the process has lost power, and can no longer write
 )
 
-func harmOf(f harness.DiskFault) Harm {
+func harmCausedBy(f harness.DiskFault) Harm {
 	switch {
 	case f.Truncated > 0:
 		return Rewound

@@ -23,22 +23,23 @@ func tearLog(engine storage.KV, before, after vfs.FS, name uint64) error {
 	if err := engine.Apply(&last, true); err != nil {
 		return err
 	}
+
 	return eachLog(after, "", func(file string) error {
-		synced, err := content(after, file)
+		synced, err := readFile(after, file)
 		if err != nil {
 			return err
 		}
-		written, err := content(before, file)
+		written, err := readFile(before, file)
 		if err != nil || bytes.Equal(synced, written) {
 			return nil // it may be gone: the engine deletes old logs in the background
 		}
-		return put(after, file, torn(synced, written, name))
+		return writeFileDurably(after, file, tornContents(synced, written, name))
 	})
 }
 
-// torn returns a file whose change from synced to written stopped before its last byte. The change
-// may overwrite data, because the engine reuses old logs.
-func torn(synced, written []byte, name uint64) []byte {
+// tornContents returns a file whose change from synced to written stopped before its last byte. The
+// change may overwrite data, because the engine reuses old logs.
+func tornContents(synced, written []byte, name uint64) []byte {
 	from, to := 0, len(written)
 	for from < min(len(synced), to) && synced[from] == written[from] {
 		from++
@@ -63,7 +64,7 @@ func eachLog(fs vfs.FS, dir string, fn func(file string) error) error {
 		at := path.Join(dir, name)
 		if strings.HasSuffix(name, ".log") {
 			err = errors.Join(err, fn(at))
-		} else if info, missing := fs.Stat(at); missing == nil && info.IsDir() {
+		} else if info, statErr := fs.Stat(at); statErr == nil && info.IsDir() {
 			err = errors.Join(err, eachLog(fs, at, fn))
 		}
 	}

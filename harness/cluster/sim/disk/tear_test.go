@@ -40,12 +40,13 @@ func TestLaterCrashesKeepAPrefixOfTheLog(t *testing.T) {
 		}
 		seen[len(got)] = true
 	}
+
 	if len(seen) != len(all) {
 		t.Errorf("the numbers of surviving writes were %v, want 1 to 4", seen)
 	}
 }
 
-func TestATornChangeIsNeverComplete(t *testing.T) {
+func TestTornChangeIsNeverComplete(t *testing.T) {
 	for _, c := range []struct {
 		synced, written string
 		want            []string
@@ -57,7 +58,7 @@ func TestATornChangeIsNeverComplete(t *testing.T) {
 	} {
 		for name := range uint64(6) {
 			want := c.want[name%uint64(len(c.want))]
-			if got := string(torn([]byte(c.synced), []byte(c.written), name)); got != want {
+			if got := string(tornContents([]byte(c.synced), []byte(c.written), name)); got != want {
 				t.Errorf("%q to %q, hash %d: got %q, want %q", c.synced, c.written, name, got, want)
 			}
 		}
