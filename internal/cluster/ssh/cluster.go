@@ -54,10 +54,10 @@ type Cluster struct {
 	harness.Shaper
 	links *inject.Links
 
-	opts     Options
-	services Services
-	survey   func() Survey // examines the hosts on the first call
-	now      atomic.Pointer[fleet]
+	opts        Options
+	services    Services
+	survey      func() Survey // examines the hosts on the first call
+	connections atomic.Pointer[hostConnections]
 }
 
 var _ interface {
@@ -74,7 +74,7 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	given := o.Addresses
 	o.Addresses = map[harness.NodeID]string{}
 	for _, d := range o.Hosts {
-		name, err := hostName(ctx, o.Config, d)
+		name, err := resolveHostName(ctx, o.Config, d)
 		if err != nil {
 			return nil, fmt.Errorf("ssh %s: %w", d, err)
 		}
@@ -86,17 +86,20 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 		}
 		o.Addresses[d.Node] = cmp.Or(given[d.Node], net.JoinHostPort(name, strconv.Itoa(o.Port)))
 	}
+
 	if o.Port < 1 || o.Port > 65535 {
 		return nil, fmt.Errorf("port %d: use --port or a target file to say where the store serves "+
 			"clients, 1 to 65535", o.Port)
 	}
+
 	c := &Cluster{opts: o}
 	c.Use(nil)
-	c.survey = sync.OnceValue(c.examine)
+	c.survey = sync.OnceValue(c.surveyHosts)
 	c.links = inject.NewLinks(inject.Options{
-		Members: c.Nodes(), Logger: o.Logger,
-		Shapes: func() []string { return c.survey().kernel.Shapes() },
-		Spared: func() []int { return c.survey().SSHPorts },
+		Members: c.Nodes(),
+		Logger:  o.Logger,
+		Shapes:  func() []string { return c.survey().kernel.Shapes() },
+		Spared:  func() []int { return c.survey().SSHPorts },
 	})
 	c.Partitioner, c.Shaper = c.links, c.links
 	return c, nil
@@ -126,24 +129,24 @@ func (c *Cluster) Address(n harness.NodeID) string { return c.opts.Addresses[n] 
 
 // Inside is where other nodes reach the node, host:port. It is valid after Start.
 func (c *Cluster) Inside(n harness.NodeID) string {
-	if f := c.now.Load(); f != nil {
-		return f.members[n]
+	if h := c.connections.Load(); h != nil {
+		return h.members[n]
 	}
 	return ""
 }
 
-// A fleet is the connections to all hosts.
-type fleet struct {
-	hosts   []*host
-	members map[harness.NodeID]string
-	sockets string // temporary directory for ssh's control sockets
+// A hostConnections is the connections to all hosts.
+type hostConnections struct {
+	hosts     []*host
+	members   map[harness.NodeID]string
+	socketDir string // temporary directory for ssh's control sockets
 }
 
-// each calls do for all hosts concurrently.
-func (f *fleet) each(do func(*host) error) error {
-	errs := make([]error, len(f.hosts))
+// forEachHost calls do for all hosts concurrently.
+func (c *hostConnections) forEachHost(do func(*host) error) error {
+	errs := make([]error, len(c.hosts))
 	var calls sync.WaitGroup
-	for i, h := range f.hosts {
+	for i, h := range c.hosts {
 		calls.Go(func() {
 			if err := do(h); err != nil {
 				errs[i] = fmt.Errorf("%s (%s): %w", h.Node, h.Destination, err)
@@ -154,105 +157,116 @@ func (f *fleet) each(do func(*host) error) error {
 	return errors.Join(errs...)
 }
 
-func (f *fleet) disconnect() error {
-	return errors.Join(f.each((*host).disconnect), os.RemoveAll(f.sockets))
+func (c *hostConnections) disconnect() error {
+	return errors.Join(c.forEachHost((*host).disconnect), os.RemoveAll(c.socketDir))
 }
 
 // connect logs in to all hosts, and checks that the store runs on each.
-func (c *Cluster) connect(ctx context.Context) (*fleet, error) {
+func (c *Cluster) connect(ctx context.Context) (*hostConnections, error) {
 	sockets, err := os.MkdirTemp("/tmp", "cartwheel-ssh-") // TMPDIR may be too long for a socket
 	if err != nil {
 		return nil, err
 	}
-	f := &fleet{sockets: sockets, members: map[harness.NodeID]string{}}
+
+	hc := &hostConnections{socketDir: sockets, members: map[harness.NodeID]string{}}
 	for i, d := range c.opts.Hosts {
-		f.hosts = append(f.hosts, &host{
+		hc.hosts = append(hc.hosts, &host{
 			Destination: d, config: c.opts.Config, socket: filepath.Join(sockets, strconv.Itoa(i)),
 		})
 	}
-	if err = f.each(func(h *host) error { return h.connect(ctx) }); err == nil {
-		err = locate(f.hosts, c.Address, c.opts.Port)
+
+	if err = hc.forEachHost(func(h *host) error { return h.connect(ctx) }); err == nil {
+		err = setHostLocations(hc.hosts, c.Address, c.opts.Port)
 	}
 	if err != nil {
-		return nil, errors.Join(err, f.disconnect())
+		return nil, errors.Join(err, hc.disconnect())
 	}
-	for _, h := range f.hosts {
-		f.members[h.Node] = net.JoinHostPort(h.network.IP().String(), strconv.Itoa(c.opts.Port))
+
+	for _, h := range hc.hosts {
+		hc.members[h.Node] = net.JoinHostPort(h.network.IP().String(), strconv.Itoa(c.opts.Port))
 	}
-	if err = f.each(func(h *host) error {
-		s := c.services(h.Node, f.members)
+
+	if err = hc.forEachHost(func(h *host) error {
+		s := c.services(h.Node, hc.members)
 		if len(s.Find) == 0 {
 			return nil
 		}
-		err := h.use(ctx, s)
+		err := h.installService(ctx, s)
 		if err == nil {
-			_, err = h.pids(ctx)
+			_, err = h.storePIDs(ctx)
 		}
 		if errors.Is(err, inject.ErrNoProcess) {
 			return errors.New("the command ssh.find prints no process: start the store first")
 		}
 		return err
 	}); err != nil {
-		return nil, errors.Join(err, f.disconnect())
+		return nil, errors.Join(err, hc.disconnect())
 	}
-	return f, nil
+	return hc, nil
 }
 
 // Start connects to the hosts, and installs the rules that count probes.
 func (c *Cluster) Start(ctx context.Context) error {
-	if c.now.Load() != nil {
+	if c.connections.Load() != nil {
 		return errors.New("start: the cluster is running already")
 	}
+
 	found := c.survey()
 	if found.Err != nil {
 		return fmt.Errorf("start: %w", found.Err)
 	}
-	f, err := c.connect(ctx)
+
+	hc, err := c.connect(ctx)
 	if err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
+
 	nodes := map[harness.NodeID]*inject.Node{}
-	for _, h := range f.hosts {
+	for _, h := range hc.hosts {
 		nodes[h.Node] = &h.network
 	}
-	where := func(n harness.NodeID) *inject.Location { return nodes[n].Location.Load() }
-	if err := f.each(func(h *host) (err error) {
-		if found.noShaper == nil {
-			err = h.upload(ctx, found.shapers[h.arch])
+
+	locate := func(n harness.NodeID) *inject.Location { return nodes[n].Location.Load() }
+	if err := hc.forEachHost(func(h *host) (err error) {
+		if found.shaperErr == nil {
+			err = h.uploadShaper(ctx, found.shapers[h.arch])
 		}
-		if err == nil && found.noRules == nil {
-			_, err = c.links.Install(ctx, h.Node, &h.network, where)
+		if err == nil && found.rulesErr == nil {
+			_, err = c.links.Install(ctx, h.Node, &h.network, locate)
 		}
-		if err == nil && len(c.services(h.Node, f.members).Find) > 0 {
+		if err == nil && len(c.services(h.Node, hc.members).Find) > 0 {
 			// From now on the guard leaves the store running. After a survey it does not touch it.
 			_, err = h.store.Script(ctx, `touch "$CARTWHEEL_DIR/run"`)
 		}
 		return err
 	}); err != nil {
-		return fmt.Errorf("start: %w", errors.Join(err, f.disconnect()))
+		return fmt.Errorf("start: %w", errors.Join(err, hc.disconnect()))
 	}
+
 	c.links.Start(found.kernel.Backend, nodes)
-	c.now.Store(f)
+	c.connections.Store(hc)
 	return nil
 }
 
 // Stop has each host undo all faults, even if ctx has ended. It fails unless our rules are gone and
 // the store runs on every host.
 func (c *Cluster) Stop(ctx context.Context) error {
-	f := c.now.Swap(nil)
-	if f == nil {
+	hc := c.connections.Swap(nil)
+	if hc == nil {
 		return nil
 	}
+
 	ctx = context.WithoutCancel(ctx)
-	err := f.disconnect()
+	err := hc.disconnect()
 	if err != nil {
 		err = fmt.Errorf("%w\nto try again, run: %s", err, c.doctorCommand())
 	}
-	return errors.Join(err, c.links.Stop(ctx), f.each(func(h *host) error {
-		if len(c.services(h.Node, f.members).Find) > 0 {
+
+	return errors.Join(err, c.links.Stop(ctx), hc.forEachHost(func(h *host) error {
+		if len(c.services(h.Node, hc.members).Find) > 0 {
 			return nil // the guard has checked the processes
 		}
-		conn, err := (&net.Dialer{Timeout: dialLimit}).DialContext(ctx, "tcp", c.Address(h.Node))
+		conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", c.Address(h.Node))
 		if err != nil {
 			return fmt.Errorf("the store is down: %w; start it on the host", err)
 		}
@@ -266,25 +280,23 @@ func (c *Cluster) doctorCommand() string {
 	for _, d := range c.opts.Hosts {
 		hosts = append(hosts, fmt.Sprintf("%s=%s", d.Node, d))
 	}
-	words := []string{
-		"cartwheel", "doctor", "--ssh", strings.Join(hosts, ","), "--port", strconv.Itoa(c.opts.Port),
-	}
+	words := []string{"cartwheel", "doctor", "--ssh", strings.Join(hosts, ","), "--port", strconv.Itoa(c.opts.Port)}
 	if c.opts.Config != "" {
 		words = append(words, "--ssh-config", c.opts.Config)
 	}
 	return commandLine(words)
 }
 
-// on calls do for a node's host.
-func (c *Cluster) on(what string, n harness.NodeID, do func(*host) error) (err error) {
-	f, i := c.now.Load(), slices.Index(c.Nodes(), n)
+// withHost calls do for a node's host.
+func (c *Cluster) withHost(what string, n harness.NodeID, do func(*host) error) (err error) {
+	h, i := c.connections.Load(), slices.Index(c.Nodes(), n)
 	switch {
-	case f == nil:
+	case h == nil:
 		err = inject.ErrNotRunning
 	case i < 0:
 		err = errors.New("no such node")
 	default:
-		err = do(f.hosts[i])
+		err = do(h.hosts[i])
 	}
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", what, n, err)
@@ -294,9 +306,9 @@ func (c *Cluster) on(what string, n harness.NodeID, do func(*host) error) (err e
 
 // Cut blocks links. It refuses to block client links if the rules cannot identify client traffic.
 func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) error {
-	for _, n := range inject.NodesOf(slices.DeleteFunc(slices.Clone(links),
-		func(l harness.Link) bool { return !l.OfClients() })) {
-		if err := c.on("cut clients off", n, func(h *host) error {
+	for _, n := range inject.NodesOf(
+		slices.DeleteFunc(slices.Clone(links), func(l harness.Link) bool { return !l.OfClients() })) {
+		if err := c.withHost("cut clients off", n, func(h *host) error {
 			if len(h.network.Location.Load().Clients.Gateways) == 0 {
 				return errors.New("the SSH connection comes from a node, or not over IPv4")
 			}
@@ -309,10 +321,9 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 }
 
 // Exec runs a command on a node's host, and returns its output and its exit status.
-func (c *Cluster) Exec(ctx context.Context, n harness.NodeID, command []string,
-) (output string, status int, err error) {
-	err = c.on("run a command on", n, func(h *host) error {
-		shell := inject.NewShell(h.open, nil)
+func (c *Cluster) Exec(ctx context.Context, n harness.NodeID, command []string) (output string, status int, err error) {
+	err = c.withHost("run a command on", n, func(h *host) error {
+		shell := inject.NewShell(h.openCommand, nil)
 		defer shell.Close()
 		output, err = shell.Run(ctx, "", append([]string{
 			"bash", "-c", `exec "$@" 2>&1 8<&-`, "command",
@@ -328,7 +339,7 @@ func (c *Cluster) Exec(ctx context.Context, n harness.NodeID, command []string,
 // Logs writes the output of the target's ssh.logs command.
 func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	output := "no log: the target file has no command ssh.logs\n"
-	err := c.on("logs of", n, func(*host) (err error) {
+	err := c.withHost("logs of", n, func(*host) (err error) {
 		members := map[harness.NodeID]string{}
 		for _, m := range c.Nodes() {
 			members[m] = c.Inside(m)

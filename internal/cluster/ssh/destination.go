@@ -30,14 +30,14 @@ func (d Destination) String() string {
 // ssh substitutes user and host names into the shell commands of ProxyCommand and Match, so they
 // must not contain shell syntax.
 var (
-	userOK = regexp.MustCompile(`^([\w][\w.@+-]*@)?$`)
-	hostOK = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
+	userPattern = regexp.MustCompile(`^([\w][\w.@+-]*@)?$`)
+	hostPattern = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
 )
 
 // Parse reads "n1=[USER@]HOST[:PORT],n2=...". An IPv6 address is written in brackets.
 func Parse(list string) (all []Destination, err error) {
 	for part := range strings.SplitSeq(list, ",") {
-		d, err := parseOne(strings.TrimSpace(part))
+		d, err := parseDestination(strings.TrimSpace(part))
 		if err != nil {
 			return nil, fmt.Errorf("ssh %q: %w", part, err)
 		}
@@ -48,17 +48,18 @@ func Parse(list string) (all []Destination, err error) {
 		}
 		all = append(all, d)
 	}
+
 	if len(all) > hostsMax {
 		return nil, fmt.Errorf("ssh: %d hosts: %d at most", len(all), hostsMax)
 	}
 	return all, nil
 }
 
-func parseOne(text string) (d Destination, err error) {
-	malformed := fmt.Errorf("write NAME=[USER@]HOST[:PORT], separated by commas")
+func parseDestination(text string) (d Destination, err error) {
+	errMalformed := fmt.Errorf("write NAME=[USER@]HOST[:PORT], separated by commas")
 	name, login, ok := strings.Cut(text, "=")
 	if !ok {
-		return d, malformed
+		return d, errMalformed
 	}
 	if err := inject.CheckName("node", name); err != nil {
 		return d, err
@@ -66,6 +67,7 @@ func parseOne(text string) (d Destination, err error) {
 	if d.Node = harness.NodeID(name); d.Node == harness.Clients {
 		return d, fmt.Errorf("the name %q is reserved", name)
 	}
+
 	at := strings.LastIndex(login, "@") + 1
 	user, host := login[:at], login[at:]
 	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
@@ -73,14 +75,15 @@ func parseOne(text string) (d Destination, err error) {
 	} else if strings.Contains(host, ":") {
 		var port string
 		if host, port, err = net.SplitHostPort(host); err != nil {
-			return d, malformed
+			return d, errMalformed
 		}
 		if d.Port, err = strconv.Atoi(port); err != nil || d.Port < 1 || d.Port > 65535 {
 			return d, fmt.Errorf("port %q: want 1 to 65535", port)
 		}
 	}
-	if !userOK.MatchString(user) || !hostOK.MatchString(host) {
-		return d, malformed
+
+	if !userPattern.MatchString(user) || !hostPattern.MatchString(host) {
+		return d, errMalformed
 	}
 	d.Host = user + host
 	return d, nil

@@ -22,6 +22,7 @@ func TestParse(t *testing.T) {
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
+
 	for list, want := range map[string]string{
 		"":                 "write NAME=",
 		"db1":              "write NAME=",
@@ -80,15 +81,17 @@ func TestLocate(t *testing.T) {
 		"x86_64 192.0.2.9 50000 192.0.2.1 22 172.17.0.1 198.51.100.1 192.0.2.1",
 		"aarch64 192.0.2.1 50000 192.0.2.2 2222 2001:db8::2 172.17.0.1 192.0.2.2 ::1",
 	} {
-		f, err := parseFacts(line)
+		h, err := parseHostInfo(line)
 		if err != nil {
 			t.Fatal(err)
 		}
-		hosts = append(hosts, &host{facts: f})
+		hosts = append(hosts, &host{hostInfo: h})
 	}
-	if err := locate(hosts, func(harness.NodeID) string { return "" }, 1); err != nil {
+
+	if err := setHostLocations(hosts, func(harness.NodeID) string { return "" }, 1); err != nil {
 		t.Fatal(err)
 	}
+
 	// Both hosts have the same container bridge address, and the first is the jump host of the
 	// second.
 	for i, want := range []string{
@@ -96,17 +99,17 @@ func TestLocate(t *testing.T) {
 		"arm64 2222 [{ 192.0.2.2} { 2001:db8::2}] []",
 	} {
 		at := hosts[i].network.Location.Load()
-		got := fmt.Sprintf("%s %d %v %v", hosts[i].arch, hosts[i].sshPort, at.Addresses,
-			at.Clients.Gateways)
+		got := fmt.Sprintf("%s %d %v %v", hosts[i].arch, hosts[i].sshPort, at.Addresses, at.Clients.Gateways)
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+
 	hosts[1].addresses = []netip.Addr{netip.MustParseAddr("172.17.0.1"), hosts[1].addresses[2]}
-	if err := locate(hosts, func(harness.NodeID) string { return "" }, 1); err == nil {
+	if err := setHostLocations(hosts, func(harness.NodeID) string { return "" }, 1); err == nil {
 		t.Error("a host without an IPv4 address of its own was accepted")
 	}
-	if _, err := parseFacts("x86_64 - - - - 192.0.2.1"); err == nil {
+	if _, err := parseHostInfo("x86_64 - - - - 192.0.2.1"); err == nil {
 		t.Error("a host whose SSH port is unknown was accepted")
 	}
 }

@@ -22,10 +22,10 @@ import (
 var hostScript string
 
 const (
-	heartbeat    = 2 * time.Second // the guard times out after ten missed heartbeats
-	connectLimit = time.Minute
-	dialLimit    = 10 * time.Second
-	undoLimit    = 90 * time.Second
+	heartbeatInterval = 2 * time.Second // the guard times out after ten missed heartbeats
+	connectTimeout    = time.Minute
+	dialTimeout       = 10 * time.Second
+	undoTimeout       = 90 * time.Second
 )
 
 // A host is a connection to one node's machine.
@@ -34,14 +34,14 @@ type host struct {
 	config, socket string // ssh's configuration file and control socket
 
 	guard *session
-	facts
+	hostInfo
 	network inject.Node
 	store   inject.Shell // a separate shell, because store commands can be slow
 	clock   *inject.Clock
 }
 
-// facts describe a host, as reported by its guard.
-type facts struct {
+// hostInfo describe a host, as reported by its guard.
+type hostInfo struct {
 	arch      string       // a GOARCH value
 	peer      netip.Addr   // source address of the SSH connection
 	self      netip.Addr   // destination address of the SSH connection
@@ -49,40 +49,44 @@ type facts struct {
 	addresses []netip.Addr // IPv4 first, without loopback
 }
 
-// parseFacts reads the guard's first line: the machine, $SSH_CONNECTION, and addresses.
-func parseFacts(line string) (f facts, err error) {
+// parseHostInfo reads the guard's first line: the machine, $SSH_CONNECTION, and addresses.
+func parseHostInfo(line string) (h hostInfo, err error) {
 	words := strings.Fields(line)
 	if len(words) < 5 {
-		return f, fmt.Errorf("unexpected answer %q", line)
+		return h, fmt.Errorf("unexpected answer %q", line)
 	}
-	if f.sshPort, err = strconv.Atoi(words[4]); err != nil {
-		return f, errors.New("its SSH server does not set SSH_CONNECTION, so faults could cut " +
+	if h.sshPort, err = strconv.Atoi(words[4]); err != nil {
+		return h, errors.New("its SSH server does not set SSH_CONNECTION, so faults could cut " +
 			"the connection")
 	}
-	f.arch = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(words[0])
-	f.peer, _ = netip.ParseAddr(words[1])
-	f.self, _ = netip.ParseAddr(words[3])
+
+	h.arch = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(words[0])
+	h.peer, _ = netip.ParseAddr(words[1])
+	h.self, _ = netip.ParseAddr(words[3])
 	for _, word := range words[5:] {
 		if a, err := netip.ParseAddr(word); err == nil && !a.IsLoopback() {
-			f.addresses = append(f.addresses, a)
+			h.addresses = append(h.addresses, a)
 		}
 	}
-	slices.SortFunc(f.addresses, netip.Addr.Compare)
-	f.addresses = slices.Compact(f.addresses) // interfaces may share a link-local address
-	return f, nil
+
+	slices.SortFunc(h.addresses, netip.Addr.Compare)
+	h.addresses = slices.Compact(h.addresses) // interfaces may share a link-local address
+	return h, nil
 }
 
 // connect starts the guard.
 func (h *host) connect(ctx context.Context) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, connectLimit)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	guard, line, err := h.start(ctx, true, "guard", inject.RemoveRulesScript())
+
+	guard, line, err := h.startScript(ctx, true, "guard", inject.RemoveRulesScript())
 	if err != nil {
 		return err
 	}
+
 	h.guard = guard
 	guard.running.Go(func() {
-		for beat := time.Tick(heartbeat); ; {
+		for beat := time.Tick(heartbeatInterval); ; {
 			select {
 			case <-beat:
 				_, _ = io.WriteString(guard, "\n")
@@ -91,9 +95,10 @@ func (h *host) connect(ctx context.Context) (err error) {
 			}
 		}
 	})
-	h.network.Shell, h.store = inject.NewShell(h.open, nil), inject.NewShell(h.open, nil)
-	h.clock = inject.NewClock(h.openShaper, h.pids)
-	h.facts, err = parseFacts(line)
+
+	h.network.Shell, h.store = inject.NewShell(h.openCommand, nil), inject.NewShell(h.openCommand, nil)
+	h.clock = inject.NewClock(h.openShaper, h.storePIDs)
+	h.hostInfo, err = parseHostInfo(line)
 	return err
 }
 
@@ -104,34 +109,35 @@ func (h *host) disconnect() error {
 		return nil
 	}
 	_ = h.guard.in.Close()
-	defer time.AfterFunc(undoLimit, func() { _ = h.guard.Close() }).Stop()
+	defer time.AfterFunc(undoTimeout, func() { _ = h.guard.Close() }).Stop()
+
 	h.clock.Close()
-	line, _ := h.guard.line()
+	line, _ := h.guard.readLine()
 	_ = h.guard.Close() // this closes the connection, which unblocks busy shells
 	h.network.Shell.Close()
 	h.store.Close()
 	if line != "undone" {
-		return fmt.Errorf("the host was not restored: %w", h.guard.failure())
+		return fmt.Errorf("the host was not restored: %w", h.guard.exitError())
 	}
 	return nil
 }
 
-// lost returns the reason if the guard has exited, and otherwise nil.
-func (h *host) lost() error {
+// guardExitError returns the reason if the guard has exited, and otherwise nil.
+func (h *host) guardExitError() error {
 	select {
 	case <-h.guard.ended:
-		return fmt.Errorf("the SSH connection was lost: %w", h.guard.failure())
+		return fmt.Errorf("the SSH connection was lost: %w", h.guard.exitError())
 	default:
 		return nil
 	}
 }
 
-// open is the host's [inject.Opener].
-func (h *host) open(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
-	if err := h.lost(); err != nil {
+// openCommand is the host's [inject.Opener].
+func (h *host) openCommand(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
+	if err := h.guardExitError(); err != nil {
 		return nil, err
 	}
-	s, _, err := h.start(ctx, false, append([]string{"enter"}, command...)...)
+	s, _, err := h.startScript(ctx, false, append([]string{"enter"}, command...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -140,27 +146,28 @@ func (h *host) open(ctx context.Context, command ...string) (io.ReadWriteCloser,
 
 func (h *host) openShaper(ctx context.Context, args ...string) (io.ReadWriteCloser, error) {
 	const script = `touch "$CARTWHEEL_DIR/clock"; exec "$CARTWHEEL_SHAPER" "$@" 2>&1`
-	return h.open(ctx, append([]string{"bash", "-c", script, "shaper"}, args...)...)
+	return h.openCommand(ctx, append([]string{"bash", "-c", script, "shaper"}, args...)...)
 }
 
-// upload copies the shaper to the host, and tries to run it.
-func (h *host) upload(ctx context.Context, shaper []byte) error {
-	s, _, err := h.start(ctx, false, "enter", "bash", "-c", hostScript, "host.sh", "receive",
-		strconv.Itoa(len(shaper)))
+// uploadShaper copies the shaper to the host, and tries to run it.
+func (h *host) uploadShaper(ctx context.Context, shaper []byte) error {
+	s, _, err := h.startScript(ctx, false, "enter",
+		"bash", "-c", hostScript, "host.sh", "receive", strconv.Itoa(len(shaper)))
 	if err != nil {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = s.Close() })()
 	_, _ = s.Write(shaper) // a failed write shows as a missing version line
-	version, _ := s.line()
+	version, _ := s.readLine()
 	if _ = s.Close(); version == "" {
-		return fmt.Errorf("the shaper does not run in /var/tmp: %w", s.failure())
+		return fmt.Errorf("the shaper does not run in /var/tmp: %w", s.exitError())
 	}
 	return nil
 }
 
-// do runs a command of host.sh. [host.use] must have stored the script on the host.
-func (h *host) do(ctx context.Context, args ...string) (string, error) {
+// runScript runs a command of host.sh. [host.installService] must have stored the script on the
+// host.
+func (h *host) runScript(ctx context.Context, args ...string) (string, error) {
 	out, err := h.store.Script(ctx, `. "$CARTWHEEL_DIR/host.sh"`, args...)
 	if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
 		return "", errors.New(strings.TrimSpace(exit.Stderr))
@@ -168,8 +175,8 @@ func (h *host) do(ctx context.Context, args ...string) (string, error) {
 	return out, err
 }
 
-// use stores host.sh and the store's commands on the host.
-func (h *host) use(ctx context.Context, s Service) error {
+// installService stores host.sh and the store's commands on the host.
+func (h *host) installService(ctx context.Context, s Service) error {
 	text := fmt.Sprintf("store_find() { command %s; }\n", plaintext.ShellQuote(s.Find...))
 	if len(s.Stop) > 0 {
 		text += fmt.Sprintf("store_stop() { command %s; }\n", plaintext.ShellQuote(s.Stop...))
@@ -181,8 +188,7 @@ func (h *host) use(ctx context.Context, s Service) error {
 	if units := systemdUnits(s.Start); len(units) > 0 {
 		text += fmt.Sprintf("store_reset() { systemctl reset-failed %s; }\n", plaintext.ShellQuote(units...))
 	}
-	_, err := h.store.Script(ctx,
-		`cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
+	_, err := h.store.Script(ctx, `cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
 	return err
 }
 
@@ -198,9 +204,9 @@ func systemdUnits(command []string) (units []string) {
 	return slices.DeleteFunc(units, func(word string) bool { return word[0] == '-' })
 }
 
-// pids lists the store's processes.
-func (h *host) pids(ctx context.Context) (pids []int, err error) {
-	out, err := h.do(ctx, "pids")
+// storePIDs lists the store's processes.
+func (h *host) storePIDs(ctx context.Context) (pids []int, err error) {
+	out, err := h.runScript(ctx, "pids")
 	for _, word := range strings.Fields(out) {
 		if pid, err := strconv.Atoi(word); err == nil {
 			pids = append(pids, pid)
@@ -212,24 +218,26 @@ func (h *host) pids(ctx context.Context) (pids []int, err error) {
 	return pids, err
 }
 
-// tryClock checks that clock skew works on the host. It skews only a child process of the shaper.
-func (h *host) tryClock(ctx context.Context) error {
+// probeClockSkew checks that clock skew works on the host. It skews only a child process of the
+// shaper.
+func (h *host) probeClockSkew(ctx context.Context) error {
 	clock := inject.NewClock(func(ctx context.Context, args ...string) (io.ReadWriteCloser, error) {
-		return h.open(ctx, "bash", "-c", `exec "$CARTWHEEL_SHAPER" "$0" 2>&1`, args[0])
+		return h.openCommand(ctx, "bash", "-c", `exec "$CARTWHEEL_SHAPER" "$0" 2>&1`, args[0])
 	}, nil)
 	defer clock.Close()
 	return clock.Try(ctx)
 }
 
-// locate sets each host's location. It omits addresses that several hosts have, such as that of a
-// container bridge. The first address is IPv4: the one that SSH connects to, if possible.
-func locate(hosts []*host, endpoint func(harness.NodeID) string, port int) error {
+// setHostLocations sets each host's location. It omits addresses that several hosts have, such as
+// that of a container bridge. The first address is IPv4: the one that SSH connects to, if possible.
+func setHostLocations(hosts []*host, endpoint func(harness.NodeID) string, port int) error {
 	owners := map[netip.Addr]int{}
 	for _, h := range hosts {
 		for _, a := range h.addresses {
 			owners[a]++
 		}
 	}
+
 	for _, h := range hosts {
 		at := &inject.Location{Endpoint: endpoint(h.Node), Clients: inject.ClientPath{Port: port}}
 		for _, a := range h.addresses {
@@ -241,10 +249,12 @@ func locate(hosts []*host, endpoint func(harness.NodeID) string, port int) error
 				at.Addresses[0], at.Addresses[last] = at.Addresses[last], at.Addresses[0]
 			}
 		}
+
 		if len(at.Addresses) == 0 || !at.Addresses[0].IP.Is4() {
 			return fmt.Errorf("%s (%s) has no unique IPv4 address, or lacks both ip and hostname",
 				h.Node, h.Destination)
 		}
+
 		// If the connection comes from a node (a jump host), rules cannot identify client traffic.
 		if h.peer.Is4() && !h.peer.IsLoopback() && owners[h.peer] == 0 {
 			at.Clients.Gateways = []netip.Addr{h.peer}

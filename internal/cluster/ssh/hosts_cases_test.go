@@ -33,9 +33,9 @@ func (l lab) test(k suite.Knobs) harness.Result {
 	return res
 }
 
-// started returns a running cluster. Its start command is the prefix followed by the arguments of
-// run-etcd.
-func (l lab) started(prefix ...string) *ssh.Cluster {
+// startCluster returns a running cluster. Its start command is the prefix followed by the arguments
+// of run-etcd.
+func (l lab) startCluster(prefix ...string) *ssh.Cluster {
 	c := l.reused
 	c.Use(func(n harness.NodeID, members map[harness.NodeID]string) ssh.Service {
 		ip, _, _ := net.SplitHostPort(members[n])
@@ -51,14 +51,12 @@ func (l lab) started(prefix ...string) *ssh.Cluster {
 
 // install writes a shell script to the first host.
 func (l lab) install(name, script string) {
-	l.on(0, fmt.Sprintf("cd /usr/local/bin; cat >%s <<'END'\n#!/bin/sh\n%s\nEND\nchmod +x %[1]s",
-		name, script))
+	l.on(0, fmt.Sprintf("cd /usr/local/bin; cat >%s <<'END'\n#!/bin/sh\n%s\nEND\nchmod +x %[1]s", name, script))
 }
 
-// connects reports whether the first host can open a TCP connection.
-func (l lab) connects(ip string, port int) bool {
-	return l.on(0, fmt.Sprintf("timeout 3 bash -c ': </dev/tcp/%s/%d' 2>/dev/null; echo $?", ip,
-		port)) == "0"
+// canConnect reports whether the first host can open a TCP connection.
+func (l lab) canConnect(ip string, port int) bool {
+	return l.on(0, fmt.Sprintf("timeout 3 bash -c ': </dev/tcp/%s/%d' 2>/dev/null; echo $?", ip, port)) == "0"
 }
 
 func testIPv6(t *testing.T, l lab) {
@@ -66,21 +64,25 @@ func testIPv6(t *testing.T, l lab) {
 	for i := range l.names {
 		peers = append(peers, "["+ipv6(i)+"]")
 	}
+
 	l.startEtcd(peers, true)
 	defer l.startEtcd(l.ips, true)
+
 	res := l.test(suite.Knobs{Nemesis: "partition=isolate", Time: 10 * time.Second})
 	if res.Verdict != harness.Valid || res.Faults[0].Evidence.Dropped == 0 {
-		t.Errorf("got %s with %+v: %s", res.Verdict, res.Faults, res.Reasons)
+		t.Errorf("got %s with %+v: %s, want valid with dropped packets", res.Verdict, res.Faults, res.Reasons)
 	}
-	ctx, c := t.Context(), l.started("run-etcd")
+
+	ctx, c := t.Context(), l.startCluster("run-etcd")
 	link := []harness.Link{{From: "n1", To: "n2"}}
 	linkLocal := l.on(1, `ip -o -6 address show scope link | grep -o 'fe80[^/]*'`) + "%eth0"
 	must(t, c.Cut(ctx, "f1", link))
 	for _, ip := range []string{ipv6(1), linkLocal} {
-		if l.connects(ip, 2379) || !l.connects(ip, 2222) {
+		if l.canConnect(ip, 2379) || !l.canConnect(ip, 2222) {
 			t.Errorf("%s: want the store's port blocked and that of SSH open", ip)
 		}
 	}
+
 	must(t, c.Mend(ctx, "f1"))
 	for _, shape := range []harness.Shape{{Nth: 3}, {Duplicate: 1}, {Corrupt: 0.3}} {
 		must(t, c.Shape(ctx, shape.Does()[0], link, shape))
@@ -103,7 +105,7 @@ func testUntouched(t *testing.T, l lab) {
 		NodesAt: fmt.Sprintf("n1=%[1]s,n2=%[1]s,n3=%[1]s,n4=%[1]s", l.ips[0]+":2379"),
 	})
 	if res.Verdict != harness.Unknown || !strings.HasPrefix(res.Reasons[0], "no partition dropped") {
-		t.Errorf("got %s: %s", res.Verdict, res.Reasons)
+		t.Errorf("got %s: %s, want unknown because no partition dropped a packet", res.Verdict, res.Reasons)
 	}
 }
 
@@ -114,15 +116,17 @@ func testFirewall(t *testing.T, l lab) {
 			iif lo accept; ct state established accept; tcp dport { 2379, 2381 } drop; }; }'`)
 		defer l.on(1, "nft delete table "+family+" filter")
 	}
-	ctx, c := t.Context(), l.started("run-etcd")
+
+	ctx, c := t.Context(), l.startCluster("run-etcd")
 	link := []harness.Link{{From: "n1", To: "n2"}}
 	must(t, c.Shape(ctx, "f1", link, harness.Shape{Delay: time.Millisecond, Duplicate: 1}))
-	if l.connects(l.ips[1], 2379) || l.connects(ipv6(1), 2379) || !l.connects(l.ips[1], 2380) {
+	if l.canConnect(l.ips[1], 2379) || l.canConnect(ipv6(1), 2379) || !l.canConnect(l.ips[1], 2380) {
 		t.Error("want the firewall to block port 2379, and only that")
 	}
 	if hit, err := c.Shaped(ctx, "f1"); err != nil || hit[link[0]] == 0 {
 		t.Errorf("got %v, %v, want shaped packets", hit, err)
 	}
+
 	must(t, c.Cut(ctx, "f2", link))
 	if open, err := c.Probe(ctx, link); err != nil || open[link[0]] {
 		t.Errorf("got %v, %v, want a blocked link", open, err)
@@ -131,7 +135,7 @@ func testFirewall(t *testing.T, l lab) {
 }
 
 func testNativeMangle(t *testing.T, l lab) {
-	ctx, c := t.Context(), l.started("run-etcd")
+	ctx, c := t.Context(), l.startCluster("run-etcd")
 	must(t, c.Cut(ctx, "f1", clustertest.AllLinks(c.Nodes())))
 	l.on(0, "nft insert rule ip6 mangle INPUT ct state new tcp dport '{ 1, 2 }' drop")
 	defer l.on(0, "nft flush chain ip6 mangle INPUT")
@@ -151,7 +155,7 @@ func testPlainNames(t *testing.T, l lab) {
 	l.on(0, `cd /usr/sbin; mkdir /hidden; mv ip*tables-{nft,legacy}* /hidden
 		for f in ip{,6}tables{,-save,-restore}; do ln -sf xtables-nft-multi $f; done`)
 	defer l.on(0, "mv /hidden/* /usr/sbin")
-	ctx, c := t.Context(), l.started("run-etcd")
+	ctx, c := t.Context(), l.startCluster("run-etcd")
 	link := []harness.Link{{From: "n2", To: "n1"}}
 	must(t, c.Refuses("partition"), c.Cut(ctx, "f1", link))
 	if open, err := c.Probe(ctx, link); err != nil || open[link[0]] {
@@ -168,7 +172,7 @@ func testWrappers(t *testing.T, l lab) {
 		{"runuser", "-u", "root", "--", "with-pid-file"},
 		{"sudo", "su", "-s", "/usr/local/bin/with-pid-file", "root"},
 	} {
-		ctx, c := t.Context(), l.started(wrapper...)
+		ctx, c := t.Context(), l.startCluster(wrapper...)
 		must(t, c.Kill(ctx, "n1"), c.Restart(ctx, "n1"), c.Pause(ctx, "n1"), c.Resume(ctx, "n1"))
 		if got := l.faults(0); strings.Contains(got, "paused") {
 			t.Errorf("%s: after Resume the host has: %s", wrapper[0], got)
@@ -184,7 +188,7 @@ func testStartLimit(t *testing.T, l lab) {
 		"reset-failed etcd") rm -f /run/started ;;
 		"start etcd") [ ! -e /run/started ] && touch /run/started && shift 2 && setsid -f run-etcd "$@" ;;
 		esac`)
-	ctx, c := t.Context(), l.started("systemctl", "start", "etcd")
+	ctx, c := t.Context(), l.startCluster("systemctl", "start", "etcd")
 	must(t, c.Kill(ctx, "n1"), c.Restart(ctx, "n1"), c.Kill(ctx, "n1"), c.Restart(ctx, "n1"))
 	must(t, c.Kill(ctx, "n1"), c.Stop(ctx))
 }
@@ -192,16 +196,16 @@ func testStartLimit(t *testing.T, l lab) {
 func testStoreExits(t *testing.T, l lab) {
 	l.install("flaky", `[ -e /run/repaired ] && exec run-etcd "$@"
 		cp /bin/sleep /tmp/etcd; exec /tmp/etcd 0.5`)
-	ctx, c := t.Context(), l.started("flaky")
+	ctx, c := t.Context(), l.startCluster("flaky")
 	must(t, c.Kill(ctx, "n1"))
 	if c.Restart(ctx, "n1") == nil {
 		t.Error("a start counted although the store exited")
 	}
+
 	l.on(1, "pkill -9 -x etcd") // the guard also restarts a store that has crashed
 	l.on(1, "ln -s run-etcd /usr/local/bin/flaky")
 	err := c.Stop(ctx)
-	wantError(t, err, "n1 (", "the store is down", "on the host: flaky n1 ",
-		"cartwheel doctor --ssh "+hostList)
+	wantError(t, err, "n1 (", "the store is down", "on the host: flaky n1 ", "cartwheel doctor --ssh "+hostList)
 	if strings.Contains(fmt.Sprint(err), "n2 (") {
 		t.Errorf("n2 was not restarted: %v", err)
 	}
@@ -211,11 +215,11 @@ func testStoreExits(t *testing.T, l lab) {
 
 // A chain cannot be deleted while another rule jumps to it.
 func testRulesLeft(t *testing.T, l lab) {
-	ctx, c := t.Context(), l.started("run-etcd")
+	ctx, c := t.Context(), l.startCluster("run-etcd")
 	must(t, c.Cut(ctx, "f1", []harness.Link{{From: "n2", To: "n1"}}))
 	l.on(0, "iptables -t mangle -A MINE -j CARTWHEEL-IN")
 	wantError(t, c.Stop(ctx), "n1 (", "rules are left", "cartwheel doctor --ssh")
-	if !l.connects(l.ips[1], 2379) {
+	if !l.canConnect(l.ips[1], 2379) {
 		t.Error("the partition has outlived the run")
 	}
 	l.on(0, "iptables -t mangle -F MINE")

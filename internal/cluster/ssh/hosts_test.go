@@ -76,6 +76,7 @@ func newLab(t *testing.T) lab {
 	if os.Getenv("CARTWHEEL_SSH") != "1" {
 		t.Skip("SKIPPED: needs a Docker Engine on this machine; 'make test-ssh' runs it")
 	}
+
 	image, err := docker.PackagesImage(t.Context(), docker.Build{}, "openssh-server", "sudo",
 		"iptables", "nftables", "iproute2", "procps", "etcd-server", "etcd-client")
 	must(t, err)
@@ -83,18 +84,22 @@ func newLab(t *testing.T) lab {
 	labels, release, err := docker.Claim(t.Context(), name)
 	must(t, err)
 	t.Cleanup(release)
+
 	var labeled []string
 	for key, value := range labels {
 		labeled = append(labeled, "--label", key+"="+value)
 	}
+
 	l, keys := lab{T: t, config: filepath.Join(dir, "config")}, map[string]string{}
 	for _, key := range []string{"host", "user"} {
 		l.run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(dir, key))
 		keys[key] = l.run("cat", filepath.Join(dir, key))
 		keys[key+".pub"] = l.run("cat", filepath.Join(dir, key+".pub"))
 	}
+
 	l.run(slices.Concat([]string{"docker", "network", "create"}, labeled, []string{name})...)
 	t.Cleanup(func() { l.run("docker", "network", "rm", name) })
+
 	for i, port := range []string{"22", "2222", "22", "22"} {
 		node := fmt.Sprintf("%s-%d", name, i+1)
 		l.run(slices.Concat([]string{"docker", "run"}, labeled, []string{
@@ -108,11 +113,13 @@ func newLab(t *testing.T) lab {
 		l.ips = append(l.ips, l.on(i, "hostname -I"))
 		l.on(i, "ip address add "+ipv6(i)+"/64 dev eth0 nodad")
 	}
+
 	for i := range l.names {
 		l.await("the SSH server listens", func() bool {
 			return l.on(i, "ss -Hlt '( sport = 22 or sport = 2222 )'") != ""
 		})
 	}
+
 	l.startEtcd(l.ips, true)
 	must(t, os.WriteFile(filepath.Join(dir, "known"), []byte("lab "+keys["host.pub"]+"\n"), 0o600))
 	must(t, os.WriteFile(l.config, fmt.Appendf(nil, `
@@ -135,9 +142,9 @@ Host *
 	StrictHostKeyChecking yes
 	KexAlgorithms curve25519-sha256
 `, l.ips[0], l.ips[1], l.ips[2], l.ips[3], dir), 0o600))
+
 	l.jump = l.config + ".jump"
-	must(t, os.WriteFile(l.jump,
-		[]byte("Include "+l.config+"\nHost third\n\tProxyJump first\n"), 0o600))
+	must(t, os.WriteFile(l.jump, []byte("Include "+l.config+"\nHost third\n\tProxyJump first\n"), 0o600))
 	l.reused = cluster(t, l.config)
 	l.awaitPristine()
 	return l
@@ -153,6 +160,7 @@ func (l lab) startEtcd(peers []string, joined bool) {
 		l.on(i, "while pkill -9 -x etcd; do sleep 0.1; done; rm -rf /var/tmp/etcd")
 		members = append(members, fmt.Sprintf("n%d=http://%s:2380", i+1, peer))
 	}
+
 	for i, node := range l.names {
 		cluster := members[i]
 		if joined {
@@ -160,6 +168,7 @@ func (l lab) startEtcd(peers []string, joined bool) {
 		}
 		l.run("docker", "exec", "-d", node, "run-etcd", fmt.Sprint("n", i+1), peers[i], cluster)
 	}
+
 	for i := range l.names {
 		l.await("etcd serves", func() bool {
 			return l.on(i, "etcdctl endpoint health &>/dev/null; echo $?") == "0"
@@ -218,9 +227,7 @@ func (l lab) awaitPristine() {
 func cluster(t *testing.T, config string) *ssh.Cluster { return clusterOf(t, config, targetFile) }
 
 func clusterOf(t *testing.T, config, file string) *ssh.Cluster {
-	c, _, err := suite.Hosts(t.Context(), suite.Knobs{
-		SSH: hostList, SSHConfig: config, Target: file,
-	})
+	c, _, err := suite.Hosts(t.Context(), suite.Knobs{SSH: hostList, SSHConfig: config, Target: file})
 	must(t, err)
 	return c.(*ssh.Cluster)
 }
@@ -240,9 +247,8 @@ func TestHelperInjectsAndWaits(t *testing.T) {
 func inject(t *testing.T, c *ssh.Cluster) {
 	ctx, all := t.Context(), clustertest.AllLinks(c.Nodes())
 	must(t, c.Start(ctx))
-	must(t, c.Cut(ctx, "f1", all), c.Shape(ctx, "f2", all, harness.Shape{Delay: time.Second}),
-		c.Cut(ctx, "f3", []harness.Link{{From: "n1", To: harness.Clients}}),
-		c.Skew(ctx, "n1", harness.Skew{Offset: time.Hour}),
+	must(t, c.Cut(ctx, "f1", all), c.Shape(ctx, "f2", all, harness.Shape{Delay: time.Second}), c.Cut(ctx, "f3",
+		[]harness.Link{{From: "n1", To: harness.Clients}}), c.Skew(ctx, "n1", harness.Skew{Offset: time.Hour}),
 		c.Pause(ctx, "n2"), c.Skew(ctx, "n2", harness.Skew{Drift: 1}), c.Kill(ctx, "n3"))
 }
 
@@ -267,6 +273,7 @@ func TestHosts(t *testing.T) {
 			test(t, l)
 		})
 	}
+
 	step("etcd is valid under all faults", func(t *testing.T, l lab) {
 		res, err := suite.Run(t.Context(), suite.Knobs{
 			SSH: hostList, SSHConfig: l.jump, Target: targetFile, Results: t.TempDir(),
@@ -274,7 +281,7 @@ func TestHosts(t *testing.T) {
 			Seed: 1,
 		}, suite.Hooks{})
 		if err != nil || res.Verdict != harness.Valid {
-			t.Errorf("got %s, %v: %s", res.Verdict, err, res.Reasons)
+			t.Errorf("got %s, %v: %s; want valid", res.Verdict, err, res.Reasons)
 		}
 		if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 			return strings.HasSuffix(f.Summary, " expected") && len(f.Warnings) == 0
@@ -282,6 +289,7 @@ func TestHosts(t *testing.T) {
 			t.Errorf("the exits of killed nodes were not seen: %+v", res.Findings)
 		}
 	})
+
 	step("only what happens during a run is a crash", func(t *testing.T, l lab) {
 		const crashes = "echo 'Segmentation fault' >>/var/log/cartwheel-start.log"
 		l.on(0, crashes)
@@ -295,9 +303,10 @@ func TestHosts(t *testing.T) {
 			}
 		}})
 		if err != nil || !strings.Contains(res.Reasons[0], "crash freedom: n2 crashed by") {
-			t.Errorf("got %s, %v: %s", res.Verdict, err, res.Reasons)
+			t.Errorf("got %s, %v: %s; want a crash of n2", res.Verdict, err, res.Reasons)
 		}
 	})
+
 	step("the harness is killed", func(t *testing.T, l lab) {
 		child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperInjectsAndWaits$")
 		child.Env = append(os.Environ(), "CARTWHEEL_TEST_SSH_CONFIG="+l.jump)
@@ -308,17 +317,19 @@ func TestHosts(t *testing.T) {
 		printed := bufio.NewReader(out)
 		if line, _ := printed.ReadString('\n'); line != "injected\n" {
 			rest, _ := io.ReadAll(printed)
-			t.Fatal(line, string(rest))
+			t.Fatalf("the helper printed %q and then %q, want the line \"injected\"", line, string(rest))
 		}
+
 		l.expectInjected()
-		if err := cluster(t, l.config).Survey().Err; err == nil ||
-			!strings.Contains(err.Error(), "another run") {
+		if err := cluster(t, l.config).Survey().Err; err == nil || !strings.Contains(err.Error(), "another run") {
 			t.Errorf("a second run: got %v, want a refusal", err)
 		}
+
 		l.expectInjected()
 		must(t, child.Process.Kill())
 		_ = child.Wait()
 	})
+
 	step("the connections fall silent", func(t *testing.T, l lab) {
 		c := cluster(t, l.config)
 		inject(t, c)
@@ -335,6 +346,7 @@ func TestHosts(t *testing.T) {
 		}
 		_ = c.Stop(context.Background()) // fails, because the connections are lost
 	})
+
 	step("the guards are killed", func(t *testing.T, l lab) {
 		c := cluster(t, l.config)
 		inject(t, c)
@@ -346,6 +358,7 @@ func TestHosts(t *testing.T) {
 		}
 		must(t, cluster(t, l.config).Survey().Err)
 	})
+
 	step("mistakes are refused", func(t *testing.T, l lab) {
 		for want, find := range map[string]string{
 			"the SSH connection itself": "pgrep -x sshd", "start the store first": "true",
@@ -359,6 +372,7 @@ func TestHosts(t *testing.T) {
 				t.Errorf("find %q: got %v, want %q", find, err, want)
 			}
 		}
+
 		strict := l.config + ".strict"
 		must(t, os.WriteFile(strict, []byte("HostKeyAlias unknown\nInclude "+l.config+"\n"), 0o600))
 		if err := cluster(t, strict).Survey().Err; err == nil ||
@@ -366,6 +380,7 @@ func TestHosts(t *testing.T) {
 			t.Errorf("an unknown host key: got %v", err)
 		}
 	})
+
 	step("faults affect IPv6", testIPv6)
 	step("partitions that miss the traffic prove nothing", testUntouched)
 	step("a native firewall stays closed", testFirewall)
@@ -375,6 +390,7 @@ func TestHosts(t *testing.T) {
 	step("systemd limits starts", testStartLimit)
 	step("a store that exits is reported", testStoreExits)
 	step("leftover rules are reported", testRulesLeft)
+
 	// This comes last, because it leaves nodes running under the supervisor script.
 	step("the cluster conforms", func(t *testing.T, l lab) {
 		clustertest.Run(t, func() harness.Cluster {

@@ -22,25 +22,28 @@ for pid in "${pids[@]}"; do ! fields "$pid" || echo "$pid@${f[19]}"; done`
 
 // Monitor returns how to observe the nodes for crashes, with the commands of the store.
 func (c *Cluster) Monitor() (s monitor.Sources) {
-	f := c.now.Load()
-	if f == nil {
+	hc := c.connections.Load()
+	if hc == nil {
 		return s
 	}
+
 	shells := map[harness.NodeID]inject.Shell{} // of their own, so that faults never wait for them
-	for _, h := range f.hosts {
-		shells[h.Node] = inject.NewShell(h.open, nil)
+	for _, h := range hc.hosts {
+		shells[h.Node] = inject.NewShell(h.openCommand, nil)
 	}
+
 	s.Close = func() {
 		for _, shell := range shells {
 			shell.Close()
 		}
 	}
-	tail := func(ctx context.Context, n harness.NodeID, script string, args ...string,
-	) (string, error) {
+
+	tail := func(ctx context.Context, n harness.NodeID, script string, args ...string) (string, error) {
 		return shells[n].Run(ctx, "", append([]string{
 			"bash", "-c", script, "log", strconv.Itoa(monitor.WindowMax),
 		}, args...)...)
 	}
+
 	s.File = func(ctx context.Context, n harness.NodeID, path string, w io.Writer) error {
 		out, err := tail(ctx, n, fileScript, path)
 		if text, exists := strings.CutPrefix(out, "+"); exists {
@@ -50,16 +53,18 @@ func (c *Cluster) Monitor() (s monitor.Sources) {
 		}
 		return err
 	}
-	service := c.services(f.hosts[0].Node, f.members)
+
+	service := c.services(hc.hosts[0].Node, hc.members)
 	if len(service.Logs) > 0 {
 		s.Log = func(ctx context.Context, n harness.NodeID, w io.Writer) error {
-			out, err := tail(ctx, n, logScript, c.services(n, f.members).Logs...)
+			out, err := tail(ctx, n, logScript, c.services(n, hc.members).Logs...)
 			if err == nil {
 				_, err = io.WriteString(w, out)
 			}
 			return err
 		}
 	}
+
 	if s.SeesRestarts = len(service.Find) > 0; s.SeesRestarts {
 		s.Process = func(ctx context.Context, n harness.NodeID) (monitor.Process, error) {
 			out, err := shells[n].Script(ctx, processesScript)

@@ -13,8 +13,8 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// surveyLimit includes building the shaper and copying it to the hosts.
-const surveyLimit = 5 * time.Minute
+// surveyTimeout includes building the shaper and copying it to the hosts.
+const surveyTimeout = 5 * time.Minute
 
 // A Survey describes the hosts and the faults that they support. Making one does not disturb the
 // store, and leaves nothing on the hosts.
@@ -23,9 +23,9 @@ type Survey struct {
 	Hosts    []Host
 	SSHPorts []int // TCP ports that no fault affects
 
-	kernel                     inject.Kernel     // what all hosts support
-	shapers                    map[string][]byte // by architecture
-	noRules, noShaper, noClock error
+	kernel                        inject.Kernel     // what all hosts support
+	shapers                       map[string][]byte // by architecture
+	rulesErr, shaperErr, clockErr error
 }
 
 // A Host is one machine of a [Survey].
@@ -44,12 +44,13 @@ func (c *Cluster) Refuses(kind string) error {
 	if !slices.Contains([]string{"partition", "packet", "pause", "kill", "clock"}, kind) {
 		return nil
 	}
+
 	s := c.survey()
 	switch {
 	case s.Err != nil:
 		return s.Err
 	case kind == "partition" || kind == "packet":
-		return s.noRules
+		return s.rulesErr
 	case len(s.Hosts[0].Service.Find) == 0:
 		return errors.New("the harness cannot find the store's processes: add the command " +
 			"ssh.find to a target file, see docs/reference/TARGET-FILES.md#ssh")
@@ -57,42 +58,46 @@ func (c *Cluster) Refuses(kind string) error {
 		return errors.New("the harness could not restart the store: add the command ssh.start " +
 			"to its target file, see docs/reference/TARGET-FILES.md#ssh")
 	case kind == "clock":
-		return s.noClock
+		return s.clockErr
 	}
 	return nil
 }
 
-func (c *Cluster) examine() (s Survey) {
-	ctx, cancel := context.WithTimeout(context.Background(), surveyLimit)
+func (c *Cluster) surveyHosts() (s Survey) {
+	ctx, cancel := context.WithTimeout(context.Background(), surveyTimeout)
 	defer cancel()
-	f, err := c.connect(ctx)
+
+	hc, err := c.connect(ctx)
 	if err != nil {
 		return Survey{Err: err}
 	}
 	// Report a lost connection, since it would make a supported fault look unsupported.
-	defer func() { s.Err = errors.Join(f.each((*host).lost), f.disconnect()) }()
+	defer func() { s.Err = errors.Join(hc.forEachHost((*host).guardExitError), hc.disconnect()) }()
+
 	s.SSHPorts, s.shapers = []int{22}, map[string][]byte{}
-	for _, h := range f.hosts {
-		s.Hosts = append(s.Hosts, h.describe(ctx, c.services(h.Node, f.members)))
+	for _, h := range hc.hosts {
+		s.Hosts = append(s.Hosts, h.describe(ctx, c.services(h.Node, hc.members)))
 		if !slices.Contains(s.SSHPorts, h.sshPort) {
 			s.SSHPorts = append(s.SSHPorts, h.sshPort)
 		}
-		if s.shapers[h.arch] == nil && s.noShaper == nil {
-			s.shapers[h.arch], s.noShaper = c.opts.Shaper(ctx, h.arch)
+		if s.shapers[h.arch] == nil && s.shaperErr == nil {
+			s.shapers[h.arch], s.shaperErr = c.opts.Shaper(ctx, h.arch)
 		}
 	}
-	if s.noShaper == nil {
-		s.noShaper = f.each(func(h *host) error { return h.upload(ctx, s.shapers[h.arch]) })
+
+	if s.shaperErr == nil {
+		s.shaperErr = hc.forEachHost(func(h *host) error { return h.uploadShaper(ctx, s.shapers[h.arch]) })
 	}
-	if s.noClock = s.noShaper; s.noClock == nil {
-		s.noClock = f.each(func(h *host) error { return h.tryClock(ctx) })
+	if s.clockErr = s.shaperErr; s.clockErr == nil {
+		s.clockErr = hc.forEachHost(func(h *host) error { return h.probeClockSkew(ctx) })
 	}
-	if s.noClock != nil {
-		s.noClock = fmt.Errorf("clocks cannot be skewed: %w; see docs/reference/FAULTS.md#clock-skew "+
-			"for what that needs, or choose other faults", s.noClock)
+	if s.clockErr != nil {
+		s.clockErr = fmt.Errorf("clocks cannot be skewed: %w; see docs/reference/FAULTS.md#clock-skew "+
+			"for what that needs, or choose other faults", s.clockErr)
 	}
-	if s.kernel, err = f.tryKernels(ctx, s.noShaper); err != nil {
-		s.noRules = fmt.Errorf("the packet filter cannot be used: %w; or choose other faults", err)
+
+	if s.kernel, err = hc.probeKernels(ctx, s.shaperErr); err != nil {
+		s.rulesErr = fmt.Errorf("the packet filter cannot be used: %w; or choose other faults", err)
 	}
 	return s
 }
@@ -105,7 +110,8 @@ func (h *host) describe(ctx context.Context, s Service) Host {
 	if len(s.Find) == 0 {
 		return d
 	}
-	pids, _ := h.pids(ctx) // connect has already reported any error
+
+	pids, _ := h.storePIDs(ctx) // connect has already reported any error
 	for _, pid := range pids {
 		if name, err := h.store.Script(ctx, `cat "/proc/$1/comm"`, fmt.Sprint(pid)); err == nil {
 			d.Processes = append(d.Processes, fmt.Sprintf("%d %s", pid, name))
@@ -114,15 +120,15 @@ func (h *host) describe(ctx context.Context, s Service) Host {
 	return d
 }
 
-// tryKernels returns the packet faults that all hosts support. The rules that it tries match an
+// probeKernels returns the packet faults that all hosts support. The rules that it tries match an
 // address that is reserved for documentation.
-func (f *fleet) tryKernels(ctx context.Context, noShaper error) (all inject.Kernel, err error) {
+func (c *hostConnections) probeKernels(ctx context.Context, shaperErr error) (all inject.Kernel, err error) {
 	var mu sync.Mutex
 	all = inject.Kernel{Loss: true, Queue: true}
-	err = f.each(func(h *host) error {
+	err = c.forEachHost(func(h *host) error {
 		k, err := inject.DetectKernel(ctx, h.network.Shell.Run, func() error {
 			_, err := h.network.Shell.Script(ctx, `"$CARTWHEEL_SHAPER" probe`)
-			return cmp.Or(noShaper, err)
+			return cmp.Or(shaperErr, err)
 		})
 		mu.Lock()
 		defer mu.Unlock()
