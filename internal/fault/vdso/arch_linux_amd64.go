@@ -12,23 +12,23 @@ const jumpIsAtomic = true
 // stubs returns the machine code in stubs_linux_amd64.s.
 func stubs() (clockGettime, gettimeofday, time *[stubMax]byte)
 
-// replacements returns the stub for each vDSO function that reads the wall clock.
-func replacements() []replacement {
+// clockReplacements returns the stub for each vDSO function that reads the wall clock.
+func clockReplacements() []functionReplacement {
 	clockGettime, gettimeofday, time := stubs()
-	return []replacement{
-		{symbol: "__vdso_clock_gettime", code: trim(clockGettime)},
-		{symbol: "__vdso_gettimeofday", code: trim(gettimeofday)},
-		{symbol: "__vdso_time", code: trim(time)},
+	return []functionReplacement{
+		{symbol: "__vdso_clock_gettime", code: trimStub(clockGettime)},
+		{symbol: "__vdso_gettimeofday", code: trimStub(gettimeofday)},
+		{symbol: "__vdso_time", code: trimStub(time)},
 	}
 }
 
-// jump returns the instruction that jumps from one offset in the vDSO to another.
-func jump(_ []byte, from, to int) []byte {
+// encodeJump returns the instruction that jumps from one offset in the vDSO to another.
+func encodeJump(_ []byte, from, to int) []byte {
 	return binary.LittleEndian.AppendUint32([]byte{0xe9}, uint32(to-from-5))
 }
 
-// finish makes a stopped thread return from a wait, instead of restarting it.
-func (w wait) finish(tid int) error {
+// forceReturn makes a stopped thread return from a wait, instead of restarting it.
+func (w timedWait) forceReturn(tid int) error {
 	var regs unix.PtraceRegs
 	if err := unix.PtraceGetRegs(tid, &regs); err != nil {
 		return err

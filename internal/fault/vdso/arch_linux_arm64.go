@@ -13,19 +13,19 @@ const jumpIsAtomic = false
 // stubs returns the machine code in stubs_linux_arm64.s.
 func stubs() (clockGettime, gettimeofday *[stubMax]byte)
 
-// replacements returns the stub for each vDSO function that reads the wall clock.
-func replacements() []replacement {
+// clockReplacements returns the stub for each vDSO function that reads the wall clock.
+func clockReplacements() []functionReplacement {
 	clockGettime, gettimeofday := stubs()
-	return []replacement{
-		{symbol: "__kernel_clock_gettime", code: trim(clockGettime)},
-		{symbol: "__kernel_gettimeofday", code: trim(gettimeofday)},
+	return []functionReplacement{
+		{symbol: "__kernel_clock_gettime", code: trimStub(clockGettime)},
+		{symbol: "__kernel_gettimeofday", code: trimStub(gettimeofday)},
 	}
 }
 
-// jump returns the instructions that jump from one offset in the vDSO to another. Branch target
-// identification requires a landing pad at the start of a function, so an existing pad is
+// encodeJump returns the instructions that jump from one offset in the vDSO to another. Branch
+// target identification requires a landing pad at the start of a function, so an existing pad is
 // preserved.
-func jump(vdso []byte, from, to int) (code []byte) {
+func encodeJump(vdso []byte, from, to int) (code []byte) {
 	const btiC, btiJC, paciasp, pacibsp, branch = 0xd503245f, 0xd50324df, 0xd503233f, 0xd503237f, 5
 	order := binary.LittleEndian
 	if slices.Contains([]uint32{btiC, btiJC, paciasp, pacibsp}, order.Uint32(vdso[from:])) {
@@ -34,9 +34,9 @@ func jump(vdso []byte, from, to int) (code []byte) {
 	return order.AppendUint32(code, branch<<26|uint32(to-from)/4&(1<<26-1))
 }
 
-// finish makes a stopped thread return from a wait, instead of restarting it. The kernel has
+// forceReturn makes a stopped thread return from a wait, instead of restarting it. The kernel has
 // already rewound the program counter to the system call instruction.
-func (w wait) finish(tid int) error {
+func (w timedWait) forceReturn(tid int) error {
 	var regs unix.PtraceRegs
 	if err := unix.PtraceGetRegs(tid, &regs); err != nil {
 		return err

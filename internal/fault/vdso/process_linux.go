@@ -15,8 +15,9 @@ import (
 	"cartwheel/internal/fault/procfs"
 )
 
-// A process gives access to the memory of a running program. It becomes invalid after an exec.
-type process struct {
+// A processMemory gives access to the memory of a running program. It becomes invalid after an
+// exec.
+type processMemory struct {
 	mem  *os.File
 	base uint64 // address of the vDSO
 	vdso []byte // as it was when the process was opened
@@ -24,8 +25,8 @@ type process struct {
 
 var errNoVDSO = errors.New("it has no 64-bit vDSO")
 
-// open reads a process's vDSO, which has the given size.
-func open(pid, size int) (*process, error) {
+// openProcess reads a process's vDSO, which has the given size.
+func openProcess(pid, size int) (*processMemory, error) {
 	p, err := openThread(pid, size)
 	if procfs.Gone(err) { // the first thread may exit before the others
 		if threads := procfs.Numbered(procfs.File(pid, "task")); len(threads) > 1 {
@@ -35,12 +36,12 @@ func open(pid, size int) (*process, error) {
 	return p, err
 }
 
-func openThread(tid, size int) (*process, error) {
+func openThread(tid, size int) (*processMemory, error) {
 	mem, err := os.OpenFile(procfs.File(tid, "mem"), os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
-	p := &process{mem: mem, vdso: make([]byte, size)}
+	p := &processMemory{mem: mem, vdso: make([]byte, size)}
 	if p.base, err = vdsoAddress(tid); err == nil {
 		_, err = mem.ReadAt(p.vdso, int64(p.base))
 	}
@@ -60,10 +61,10 @@ func vdsoAddress(tid int) (uint64, error) {
 	return address, err
 }
 
-func (p *process) close() { _ = p.mem.Close() }
+func (p *processMemory) close() { _ = p.mem.Close() }
 
-// write changes the vDSO, and reads the bytes back.
-func (p *process) write(offset int, data []byte) error {
+// writeVDSO changes the vDSO, and reads the bytes back.
+func (p *processMemory) writeVDSO(offset int, data []byte) error {
 	at, got := int64(p.base)+int64(offset), make([]byte, len(data))
 	// Use Pwrite, because it shows the zero-length write that means the program has exited.
 	if n, err := unix.Pwrite(int(p.mem.Fd()), data, at); err != nil {
@@ -71,6 +72,7 @@ func (p *process) write(offset int, data []byte) error {
 	} else if n == 0 {
 		return unix.ESRCH
 	}
+
 	if _, err := p.mem.ReadAt(got, at); err != nil {
 		return err
 	}
@@ -84,12 +86,12 @@ func (p *process) write(offset int, data []byte) error {
 // signal handler.
 const stackScan = 4096
 
-// executes reports whether a stopped thread is in a part of the vDSO, or may return there from a
-// signal handler.
-func (p *process) executes(threads []thread, from, to int) bool {
+// isExecutingRange reports whether a stopped thread is in a part of the vDSO, or may return there
+// from a signal handler.
+func (p *processMemory) isExecutingRange(threads []threadState, from, to int) bool {
 	inside := func(pc uint64) bool { return p.base+uint64(from) <= pc && pc < p.base+uint64(to) }
 	stack := make([]byte, stackScan)
-	return slices.ContainsFunc(threads, func(t thread) bool {
+	return slices.ContainsFunc(threads, func(t threadState) bool {
 		n, _ := p.mem.ReadAt(stack, int64(t.sp&^7)) // the stack may end sooner
 		for i := 0; i+8 <= n; i += 8 {
 			if inside(binary.LittleEndian.Uint64(stack[i:])) {

@@ -18,12 +18,13 @@ import (
 )
 
 const (
-	tick = 25 * time.Millisecond // interval between scans for new processes and overdue waits
-	// attempts limits the scans, one tick apart, that converge makes until all processes have the
-	// wanted bytes.
-	attempts = 20
-	// erasures limits the attempts to erase a process's stubs. Stubs that remain are unreachable.
-	erasures = 10
+	scanInterval = 25 * time.Millisecond // interval between scans for new processes and overdue waits
+	// scanAttemptsMax limits the scans, one tick apart, that patchUntilStable makes until all
+	// processes have the wanted bytes.
+	scanAttemptsMax = 20
+	// eraseAttemptsMax limits the attempts to erase a process's stubs. Stubs that remain are
+	// unreachable.
+	eraseAttemptsMax = 10
 	// lateWaitWindow is how long after a skew ends a thread may still begin a wait whose deadline
 	// it computed during the skew.
 	lateWaitWindow = time.Second
@@ -38,80 +39,82 @@ const (
 //
 // It restores the clocks and returns when in is closed, when ctx ends, or after [Silence]. It also
 // restores clocks that an earlier server left skewed.
-func Serve(ctx context.Context, container string, witness []string, in io.Reader, out io.Writer,
-) error {
-	im, err := ownImage()
+func Serve(ctx context.Context, container string, witness []string, in io.Reader, out io.Writer) error {
+	im, err := readOwnImage()
 	if err != nil {
 		return err
 	}
+
 	w, err := startWitness(witness)
 	if err != nil {
 		return fmt.Errorf("witness: %w", err)
 	}
 	defer w.close()
-	s := newServer(im, container, w)
+
+	s := newSkewServer(im, container, w)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	asked := requests.Read[Request](ctx, in, cancel)
-	for heard := time.Now(); !s.skewed() || time.Since(heard) < Silence; {
+	for lastRequest := time.Now(); !s.isSkewed() || time.Since(lastRequest) < Silence; {
 		var ticks <-chan time.Time
-		if s.skewed() || len(s.waits) > 0 || time.Since(s.corrected) < lateWaitWindow {
-			ticks = time.After(tick)
+		if s.isSkewed() || len(s.waits) > 0 || time.Since(s.skewEndedAt) < lateWaitWindow {
+			ticks = time.After(scanInterval)
 		}
 		select {
 		case q := <-asked:
-			if err := json.NewEncoder(out).Encode(s.answer(q)); err != nil {
+			if err := json.NewEncoder(out).Encode(s.handleRequest(q)); err != nil {
 				cancel()
 			}
-			heard = time.Now()
+			lastRequest = time.Now()
 		case <-ticks:
-			s.watch(time.Now())
+			s.patchNewAndExpireWaits(time.Now())
 		case <-ctx.Done():
-			return s.end()
+			return s.restoreClocks()
 		}
 	}
-	return s.end()
+	return s.restoreClocks()
 }
 
-type server struct {
-	image     image
+type skewServer struct {
+	image     vdsoImage
 	container string
-	witness   *witness
+	witness   *witnessProcess
 
 	request Request   // the latest request
 	since   time.Time // when its skew began
 	want    []byte    // the vDSO with that skew
 
-	unrelated []int       // unrelated processes that existed when the last skew began
-	stubs     []byte      // the stub bytes of the last skew
-	erased    map[int]int // attempts to erase them, by process
+	unrelated     []int       // unrelated processes that existed when the last skew began
+	stubs         []byte      // the stub bytes of the last skew
+	eraseAttempts map[int]int // attempts to erase them, by process
 
-	waits     overlong
-	corrected time.Time     // when the last skew ended
-	wasAhead  time.Duration // the offset of that skew when it ended
+	waits       lateWaits
+	skewEndedAt time.Time     // when the last skew ended
+	wasAhead    time.Duration // the offset of that skew when it ended
 }
 
-func newServer(im image, container string, w *witness) *server {
-	return &server{
+func newSkewServer(im vdsoImage, container string, w *witnessProcess) *skewServer {
+	return &skewServer{
 		image: im, container: container, witness: w, want: im.original,
-		erased: map[int]int{}, waits: overlong{},
+		eraseAttempts: map[int]int{}, waits: lateWaits{},
 	}
 }
 
-func (s *server) skewed() bool { return s.request.Skew != harness.Skew{} }
+func (s *skewServer) isSkewed() bool { return s.request.Skew != harness.Skew{} }
 
-// adopt makes a request the current one.
-func (s *server) adopt(q Request) {
+// setRequest makes a request the current one.
+func (s *skewServer) setRequest(q Request) {
 	if q.ID != s.request.ID || q.Skew != s.request.Skew {
-		if last := s.request.Skew; s.skewed() {
+		if last := s.request.Skew; s.isSkewed() {
 			last.Strobe = 0 // a wait may have begun in either phase
-			s.corrected, s.wasAhead = time.Now(), last.At(time.Since(s.since))
+			s.skewEndedAt, s.wasAhead = time.Now(), last.At(time.Since(s.since))
 		}
 		s.since = time.Now().Add(-q.Age)
-		s.want = s.image.patched(q.Skew, s.since)
-		if clear(s.erased); q.Skew != (harness.Skew{}) {
+		s.want = s.image.patchedBytes(q.Skew, s.since)
+		if clear(s.eraseAttempts); q.Skew != (harness.Skew{}) {
 			own := procfs.Descendants(q.Roots)
-			s.stubs = s.want[s.image.tail:]
+			s.stubs = s.want[s.image.stubsOffset:]
 			s.unrelated = slices.DeleteFunc(procfs.Numbered("/proc"), func(pid int) bool {
 				return slices.Contains(own, pid)
 			})
@@ -120,15 +123,15 @@ func (s *server) adopt(q Request) {
 	s.request = q
 }
 
-func (s *server) answer(q Request) Reply {
-	s.adopt(q)
-	err := s.converge()
-	if err == nil && s.container != "" && len(s.members()) == 0 {
+func (s *skewServer) handleRequest(q Request) Reply {
+	s.setRequest(q)
+	err := s.patchUntilStable()
+	if err == nil && s.container != "" && len(s.nodePIDs()) == 0 {
 		err = errors.New("no process is in a cgroup that has the container's id")
 	}
 	var offset time.Duration
 	if err == nil {
-		offset, err = s.witness.offset()
+		offset, err = s.witness.measureOffset()
 	}
 	if err != nil {
 		return Reply{Error: err.Error()}
@@ -136,20 +139,21 @@ func (s *server) answer(q Request) Reply {
 	return Reply{Offset: offset}
 }
 
-// members lists the node's processes.
-func (s *server) members() []int {
+// nodePIDs lists the node's processes.
+func (s *skewServer) nodePIDs() []int {
 	if s.container != "" {
 		return procfs.InContainer(procfs.Numbered("/proc"), s.container)
 	}
-	if s.skewed() || s.stubs == nil {
+	if s.isSkewed() || s.stubs == nil {
 		return procfs.Descendants(s.request.Roots)
 	}
+
 	// A daemonized child is no longer a descendant of the roots, but may have inherited the patch.
 	daemons := slices.DeleteFunc(procfs.Numbered("/proc"), func(pid int) bool {
 		if slices.Contains(s.unrelated, pid) {
 			return true
 		}
-		p, err := open(pid, len(s.want))
+		p, err := openProcess(pid, len(s.want))
 		if err != nil {
 			return true
 		}
@@ -159,42 +163,43 @@ func (s *server) members() []int {
 	return procfs.Descendants(slices.Concat(s.request.Roots, daemons))
 }
 
-// watch patches new processes, and ends the waits that are due by the given time. It reports
-// whether any due wait could not be ended.
-func (s *server) watch(by time.Time) bool {
-	pids := s.members()
-	if s.skewed() {
-		_, _ = s.sweep(pids) // the next request reports an error that persists
+// patchNewAndExpireWaits patches new processes, and ends the waits that are due by the given time.
+// It reports whether any due wait could not be ended.
+func (s *skewServer) patchNewAndExpireWaits(dueBy time.Time) bool {
+	pids := s.nodePIDs()
+	if s.isSkewed() {
+		_, _ = s.patchProcesses(pids) // the next request reports an error that persists
 		if ahead := s.request.Skew.At(time.Since(s.since)); ahead > 0 {
-			s.waits.note(pids, ahead, time.Time{})
+			s.waits.recordWaits(pids, ahead, time.Time{})
 		}
 	}
-	if s.wasAhead > 0 && time.Since(s.corrected) < lateWaitWindow {
-		s.waits.note(pids, s.wasAhead, s.corrected.Add(-lateWaitWindow))
+	if s.wasAhead > 0 && time.Since(s.skewEndedAt) < lateWaitWindow {
+		s.waits.recordWaits(pids, s.wasAhead, s.skewEndedAt.Add(-lateWaitWindow))
 	}
-	return s.waits.expire(by)
+	return s.waits.endDueWaits(dueBy)
 }
 
-// converge sweeps until it finds nothing to change, because a process may fork during a sweep.
-func (s *server) converge() (err error) {
-	if !s.skewed() && s.wasAhead > 0 && time.Since(s.corrected) < lateWaitWindow {
-		defer func() { s.waits.note(s.members(), s.wasAhead, s.corrected.Add(-lateWaitWindow)) }()
+// patchUntilStable sweeps until it finds nothing to change, because a process may fork during a
+// sweep.
+func (s *skewServer) patchUntilStable() (err error) {
+	if !s.isSkewed() && s.wasAhead > 0 && time.Since(s.skewEndedAt) < lateWaitWindow {
+		defer func() { s.waits.recordWaits(s.nodePIDs(), s.wasAhead, s.skewEndedAt.Add(-lateWaitWindow)) }()
 	}
-	for range attempts {
+	for range scanAttemptsMax {
 		var changed bool
-		if changed, err = s.sweep(s.members()); err == nil && (!changed || s.skewed()) {
+		if changed, err = s.patchProcesses(s.nodePIDs()); err == nil && (!changed || s.isSkewed()) {
 			return nil
 		}
-		time.Sleep(tick)
+		time.Sleep(scanInterval)
 	}
 	return err
 }
 
-// sweep writes the wanted vDSO to the processes and to the witness.
-func (s *server) sweep(pids []int) (changed bool, err error) {
+// patchProcesses writes the wanted vDSO to the processes and to the witness.
+func (s *skewServer) patchProcesses(pids []int) (changed bool, err error) {
 	var errs []error
 	for _, pid := range slices.Concat(pids, []int{s.witness.cmd.Process.Pid}) {
-		did, err := s.update(pid)
+		did, err := s.patchProcess(pid)
 		if changed = changed || did; err != nil && !procfs.Gone(err) {
 			errs = append(errs, fmt.Errorf("process %d (%s): %w", pid, procfs.Status(pid, "Name"), err))
 		}
@@ -202,44 +207,46 @@ func (s *server) sweep(pids []int) (changed bool, err error) {
 	return changed, errors.Join(errs...)
 }
 
-// update writes the wanted vDSO to one process. Removing a patch takes two calls: the first
+// patchProcess writes the wanted vDSO to one process. Removing a patch takes two calls: the first
 // removes the jumps, and the second erases the stubs once no thread is executing them.
-func (s *server) update(pid int) (changed bool, err error) {
-	p, err := open(pid, len(s.want))
-	if errors.Is(err, errNoVDSO) && !s.skewed() {
+func (s *skewServer) patchProcess(pid int) (changed bool, err error) {
+	p, err := openProcess(pid, len(s.want))
+	if errors.Is(err, errNoVDSO) && !s.isSkewed() {
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
 	defer p.close()
-	threads, tail := func() []int { return procfs.Numbered(procfs.File(pid, "task")) }, s.image.tail
+
+	threads, tail := func() []int { return procfs.Numbered(procfs.File(pid, "task")) }, s.image.stubsOffset
 	switch {
 	case bytes.Equal(p.vdso, s.want):
 		return false, nil
-	case !s.image.recognizes(p.vdso):
-		if !s.skewed() {
+	case !s.image.matches(p.vdso):
+		if !s.isSkewed() {
 			return false, nil
 		}
 		return false, errors.New("another tool has changed its vDSO")
-	case !s.skewed() && bytes.Equal(p.vdso[:tail], s.want[:tail]):
-		if s.erased[pid]++; s.erased[pid] > erasures {
+	case !s.isSkewed() && bytes.Equal(p.vdso[:tail], s.want[:tail]):
+		if s.eraseAttempts[pid]++; s.eraseAttempts[pid] > eraseAttemptsMax {
 			return false, nil
 		}
-		_ = whileStopped(threads, func(t []thread) error { return s.image.erase(p, t) })
+		_ = whileStopped(threads, func(t []threadState) error { return s.image.eraseStubs(p, t) })
 		return true, nil
 	}
-	return true, whileStopped(threads, func(t []thread) error {
-		return s.image.write(p, t, s.want)
+
+	return true, whileStopped(threads, func(t []threadState) error {
+		return s.image.writePatch(p, t, s.want)
 	})
 }
 
-// end restores the clocks. It also ends overdue waits early, because no server will be running
-// when they are due.
-func (s *server) end() error {
-	s.adopt(Request{Roots: s.request.Roots})
-	err := s.converge()
-	for limit := time.Now().Add(exitLimit); time.Now().Before(limit); time.Sleep(tick) {
-		if !s.watch(limit) && (s.wasAhead <= 0 || time.Since(s.corrected) >= lateWaitWindow) {
+// restoreClocks restores the clocks. It also ends overdue waits early, because no server will be
+// running when they are due.
+func (s *skewServer) restoreClocks() error {
+	s.setRequest(Request{Roots: s.request.Roots})
+	err := s.patchUntilStable()
+	for limit := time.Now().Add(exitLimit); time.Now().Before(limit); time.Sleep(scanInterval) {
+		if !s.patchNewAndExpireWaits(limit) && (s.wasAhead <= 0 || time.Since(s.skewEndedAt) >= lateWaitWindow) {
 			break
 		}
 	}

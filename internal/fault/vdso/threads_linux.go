@@ -15,8 +15,8 @@ import (
 	"cartwheel/internal/fault/procfs"
 )
 
-// A thread is the state of a stopped or blocked thread, as /proc/TID/syscall shows it.
-type thread struct {
+// A threadState is the state of a stopped or blocked thread, as /proc/TID/syscall shows it.
+type threadState struct {
 	call   int64 // system call number; -1 outside of a system call
 	args   [6]uint64
 	sp, pc uint64
@@ -24,20 +24,23 @@ type thread struct {
 
 var errRunning = errors.New("a thread does not stop")
 
-func readThread(tid int) (t thread, err error) {
+func readThreadState(tid int) (t threadState, err error) {
 	text, err := os.ReadFile(procfs.File(tid, "syscall"))
 	if err != nil {
 		return t, err
 	}
+
 	words := strings.Fields(string(text))
 	if len(words) < 3 {
 		return t, errRunning
 	}
+
 	numbers := make([]uint64, len(words)-1)
 	t.call, err = strconv.ParseInt(words[0], 10, 64)
 	for i := 0; i < len(numbers) && err == nil; i++ {
 		numbers[i], err = strconv.ParseUint(words[i+1], 0, 64)
 	}
+
 	copy(t.args[:], numbers[:len(numbers)-2])
 	t.sp, t.pc = numbers[len(numbers)-2], numbers[len(numbers)-1]
 	return t, err
@@ -53,9 +56,9 @@ const stopLimit = 3 * time.Second
 // It is enough that an interrupted thread cannot return from the kernel. Such a thread cannot be
 // detached either, so the tracer runs on a temporary thread whose exit detaches all tracees and
 // delivers their pending signals.
-func whileStopped(list func() []int, do func([]thread) error) error {
+func whileStopped(list func() []int, do func([]threadState) error) error {
 	return procfs.OnOwnThread(func() error {
-		var threads []thread
+		var threads []threadState
 		seen, deadline := map[int]bool{}, time.Now().Add(stopLimit)
 		for {
 			var seized []int
@@ -64,20 +67,22 @@ func whileStopped(list func() []int, do func([]thread) error) error {
 					continue
 				}
 				seen[tid] = true
-				if err := seize(tid); err == nil {
+				if err := seizeThread(tid); err == nil {
 					seized = append(seized, tid)
 				} else if !procfs.Gone(err) {
 					return err
 				}
 			}
+
 			if len(seized) == 0 {
 				return do(threads)
 			}
+
 			for _, tid := range seized {
-				t, err := readThread(tid)
+				t, err := readThreadState(tid)
 				for errors.Is(err, errRunning) && time.Now().Before(deadline) {
 					time.Sleep(100 * time.Microsecond)
-					t, err = readThread(tid)
+					t, err = readThreadState(tid)
 				}
 				if err == nil {
 					procfs.RestartCall(tid)
@@ -90,7 +95,7 @@ func whileStopped(list func() []int, do func([]thread) error) error {
 	})
 }
 
-func seize(tid int) error {
+func seizeThread(tid int) error {
 	err := unix.PtraceSeize(tid)
 	if err == nil {
 		return unix.PtraceInterrupt(tid)

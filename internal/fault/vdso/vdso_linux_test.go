@@ -48,6 +48,7 @@ func (w waiter) Read(p []byte) (n int, err error) {
 	if n, err = os.Stdin.Read(p); err != nil {
 		return n, err
 	}
+
 	deadline := unix.NsecToTimespec(time.Now().Add(200 * time.Millisecond).UnixNano())
 	for word := new(uint32); ; {
 		var errno error
@@ -63,7 +64,7 @@ func (w waiter) Read(p []byte) (n int, err error) {
 	}
 }
 
-func child(t *testing.T, role string) *witness {
+func child(t *testing.T, role string) *witnessProcess {
 	t.Helper()
 	w, err := startWitness([]string{os.Args[0], role})
 	if err != nil {
@@ -76,50 +77,50 @@ func child(t *testing.T, role string) *witness {
 	return w
 }
 
-// A bench skews children of the test, and no other process.
-type bench struct {
+// A fixture skews children of the test, and no other process.
+type fixture struct {
 	*testing.T
-	*server
+	*skewServer
 }
 
-func newBench(t *testing.T) bench {
-	im, err := ownImage()
+func newFixture(t *testing.T) fixture {
+	im, err := readOwnImage()
 	if err != nil {
 		t.Skip("SKIPPED:", err)
 	}
-	b := bench{t, newServer(im, "", child(t, "witness"))}
-	if err := procfs.OnOwnThread(func() error { return seize(b.witness.cmd.Process.Pid) }); err != nil {
+	f := fixture{t, newSkewServer(im, "", child(t, "witness"))}
+	if err := procfs.OnOwnThread(func() error { return seizeThread(f.witness.cmd.Process.Pid) }); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatal(err)
 		}
 		t.Skip("SKIPPED: a process may not trace its child here:", err)
 	}
-	return b
+	return f
 }
 
 // set applies a skew to a process, and returns the offset that the server's witness measures.
-func (b bench) set(pid int, s harness.Skew, age time.Duration) time.Duration {
-	b.Helper()
-	b.adopt(Request{Skew: s, ID: b.request.ID + 1, Age: age, Roots: []int{pid}})
-	b.unrelated = procfs.Numbered("/proc")
-	reply := b.answer(b.request)
+func (f fixture) set(pid int, s harness.Skew, age time.Duration) time.Duration {
+	f.Helper()
+	f.setRequest(Request{Skew: s, ID: f.request.ID + 1, Age: age, Roots: []int{pid}})
+	f.unrelated = procfs.Numbered("/proc")
+	reply := f.handleRequest(f.request)
 	if reply.Error != "" {
-		b.Fatal(reply.Error)
+		f.Fatalf("the server replied with the error %q, want none", reply.Error)
 	}
 	return reply.Offset
 }
 
-func (b bench) pristine(pid int) bool {
-	p, err := open(pid, len(b.want))
+func (f fixture) pristine(pid int) bool {
+	p, err := openProcess(pid, len(f.want))
 	if err != nil {
-		b.Fatal(err)
+		f.Fatal(err)
 	}
 	defer p.close()
-	return bytes.Equal(p.vdso, b.image.original)
+	return bytes.Equal(p.vdso, f.image.original)
 }
 
 func TestStubsComputeTheSkew(t *testing.T) {
-	b, node, other := newBench(t), child(t, "busy"), child(t, "witness")
+	f, node, other := newFixture(t), child(t, "busy"), child(t, "witness")
 	const year = 365 * 24 * time.Hour
 	for _, c := range []struct {
 		skew harness.Skew
@@ -134,35 +135,38 @@ func TestStubsComputeTheSkew(t *testing.T) {
 		{harness.Skew{Offset: time.Minute, Strobe: time.Hour}, 3 * time.Hour},
 		{harness.Skew{}, 0},
 	} {
-		measured := b.set(node.cmd.Process.Pid, c.skew, c.age)
-		got, err := node.offset()
-		first, last := c.skew.At(c.age), c.skew.At(time.Since(b.since))
+		measured := f.set(node.cmd.Process.Pid, c.skew, c.age)
+		got, err := node.measureOffset()
+		first, last := c.skew.At(c.age), c.skew.At(time.Since(f.since))
 		for _, got := range []time.Duration{measured, got} {
 			if err != nil || got < min(first, last)-2*time.Millisecond ||
 				got > max(first, last)+2*time.Millisecond {
 				t.Errorf("%+v: off by %v, %v; want %v to %v", c.skew, got, err, first, last)
 			}
 		}
-		if !b.pristine(other.cmd.Process.Pid) {
+		if !f.pristine(other.cmd.Process.Pid) {
 			t.Errorf("%+v: an unrelated process was patched", c.skew)
 		}
 	}
-	if !b.pristine(b.witness.cmd.Process.Pid) {
+
+	if !f.pristine(f.witness.cmd.Process.Pid) {
 		t.Error("a healed process does not have its original vDSO")
 	}
 }
 
 func TestLibcTimeFunctionsAreSkewed(t *testing.T) {
-	b, start := newBench(t), time.Now().Unix()
+	f, start := newFixture(t), time.Now().Unix()
 	bash := func(read string) []string {
-		return []string{"/bin/bash", "-c", fmt.Sprintf(
-			"while read; do %s; echo $(((${t%%[.,]*} - %d) * 10**9)); done", read, start)}
+		return []string{"/bin/bash", "-c", fmt.Sprintf("while read; do %s; echo $(((${t%%[.,]*} - %d) * 10**9)); done",
+			read, start)}
 	}
+
 	python := func(call string) []string {
 		return []string{"/usr/bin/python3", "-Iuc", fmt.Sprintf("import ctypes,sys\n"+
 			"c,t=ctypes.CDLL(None),(ctypes.c_long*2)()\n"+
 			"for _ in sys.stdin: print((%s-%d)*10**9)", call, start)}
 	}
+
 	for _, command := range [][]string{
 		bash("printf -v t '%(%s)T' -1"), bash("t=$EPOCHREALTIME"), // time, gettimeofday
 		python("c.time(t)*0+t[0]"), python("c.gettimeofday(None,t)+c.clock_gettime(5,t)+t[0]"),
@@ -175,16 +179,16 @@ func TestLibcTimeFunctionsAreSkewed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b.set(node.cmd.Process.Pid, harness.Skew{Offset: -24 * time.Hour}, 0)
-		if got, err := node.offset(); err != nil || got.Round(time.Hour) != -24*time.Hour {
+		f.set(node.cmd.Process.Pid, harness.Skew{Offset: -24 * time.Hour}, 0)
+		if got, err := node.measureOffset(); err != nil || got.Round(time.Hour) != -24*time.Hour {
 			t.Errorf("%s: off by %v, %v", command, got, err)
 		}
 		node.close()
 	}
 }
 
-func TestAStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
-	b, node := newBench(t), child(t, "witness")
+func TestStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
+	f, node := newFixture(t), child(t, "witness")
 	pid := node.cmd.Process.Pid
 	_ = node.cmd.Process.Signal(unix.SIGSTOP)
 	stopped := func() {
@@ -194,11 +198,12 @@ func TestAStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 			}
 		}
 	}
+
 	stopped()
-	b.set(pid, harness.Skew{Offset: time.Hour}, 0)
+	f.set(pid, harness.Skew{Offset: time.Hour}, 0)
 	stopped()
 	_ = node.cmd.Process.Signal(unix.SIGCONT)
-	if got, err := node.offset(); err != nil || got.Round(time.Minute) != time.Hour {
+	if got, err := node.measureOffset(); err != nil || got.Round(time.Minute) != time.Hour {
 		t.Errorf("off by %v, %v", got, err)
 	}
 }
@@ -207,25 +212,27 @@ func TestAStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 func TestWaitsForAbsoluteDeadlinesEnd(t *testing.T) {
 	for _, call := range []string{"futex", "sleep"} {
 		for _, healed := range []bool{false, true} {
-			b, node := newBench(t), child(t, call)
+			f, node := newFixture(t), child(t, call)
 			pid := node.cmd.Process.Pid
-			b.set(pid, harness.Skew{Offset: 24 * time.Hour}, 0)
+			f.set(pid, harness.Skew{Offset: 24 * time.Hour}, 0)
 			ended := make(chan error, 1)
 			go func() {
-				_, err := node.offset()
+				_, err := node.measureOffset()
 				ended <- err
 			}()
+
 			limit := time.Now().Add(time.Minute)
-			for len(b.waits) == 0 && time.Now().Before(limit) {
+			for len(f.waits) == 0 && time.Now().Before(limit) {
 				time.Sleep(time.Millisecond)
-				b.waits.note([]int{pid}, 24*time.Hour, time.Time{})
+				f.waits.recordWaits([]int{pid}, 24*time.Hour, time.Time{})
 			}
-			if clear(b.waits); healed {
-				b.set(pid, harness.Skew{}, 0)
+			if clear(f.waits); healed {
+				f.set(pid, harness.Skew{}, 0)
 			}
+
 			for len(ended) == 0 && time.Now().Before(limit) {
-				b.watch(time.Now())
-				time.Sleep(tick)
+				f.patchNewAndExpireWaits(time.Now())
+				time.Sleep(scanInterval)
 			}
 			if len(ended) == 0 || <-ended != nil {
 				t.Errorf("%s, healed %v: the wait did not end", call, healed)
@@ -234,9 +241,9 @@ func TestWaitsForAbsoluteDeadlinesEnd(t *testing.T) {
 	}
 }
 
-func TestAnUnknownVDSOIsRefused(t *testing.T) {
-	im := newBench(t).image
-	if im.recognizes(bytes.Repeat([]byte{1}, len(im.original))) {
+func TestUnknownVDSOIsRefused(t *testing.T) {
+	im := newFixture(t).image
+	if im.matches(bytes.Repeat([]byte{1}, len(im.original))) {
 		t.Error("other bytes were taken for the vDSO")
 	}
 	if _, err := parseImage(im.original[:100]); err == nil {

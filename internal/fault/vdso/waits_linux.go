@@ -12,26 +12,28 @@ import (
 	"cartwheel/internal/fault/procfs"
 )
 
-// A wait is a system call that blocks until a time on the wall clock, as pthread_cond_timedwait and
-// sem_timedwait do. The program has computed that time from its skewed clock, but the kernel uses
-// the true one. With a clock that is ahead, the thread would hang for the whole offset, even after
-// the fault. No real clock does that, and the store would be blamed for it.
-type wait struct {
+// A timedWait is a system call that blocks until a time on the wall clock, as
+// pthread_cond_timedwait and sem_timedwait do. The program has computed that time from its skewed
+// clock, but the kernel uses the true one. With a clock that is ahead, the thread would hang for
+// the whole offset, even after the fault. No real clock does that, and the store would be blamed
+// for it.
+type timedWait struct {
 	deadline time.Time
 	timespec uint64     // address of the deadline
 	timeout  unix.Errno // the call's result on a timeout
 	pc       uint64     // the call's return address
 }
 
-// waitOf returns the wait that a thread is in, or the zero value.
-func waitOf(tid int) wait {
+// currentWait returns the wait that a thread is in, or the zero value.
+func currentWait(tid int) timedWait {
 	const (
 		futexPrivate      = 128
 		futexWaitRealtime = 9 | 256 // FUTEX_WAIT_BITSET | FUTEX_CLOCK_REALTIME
 		futexMatchAny     = 0xffffffff
 	)
-	t, err := readThread(tid)
-	w := wait{pc: t.pc}
+
+	t, err := readThreadState(tid)
+	w := timedWait{pc: t.pc}
 	switch {
 	case err != nil:
 	// An interrupted futex call continues as restart_syscall, with the same registers.
@@ -42,17 +44,19 @@ func waitOf(tid int) wait {
 		uint32(t.args[1]) == unix.TIMER_ABSTIME:
 		w.timespec = t.args[2]
 	}
+
 	if w.timespec != 0 {
-		w.deadline = timeAt(tid, w.timespec)
+		w.deadline = readTimespec(tid, w.timespec)
 	}
 	if w.deadline.IsZero() {
-		return wait{}
+		return timedWait{}
 	}
 	return w
 }
 
-// timeAt reads a struct timespec from a thread's memory. It returns the zero value if it cannot.
-func timeAt(tid int, address uint64) time.Time {
+// readTimespec reads a struct timespec from a thread's memory. It returns the zero value if it
+// cannot.
+func readTimespec(tid int, address uint64) time.Time {
 	mem, err := os.Open(procfs.File(tid, "mem"))
 	if err != nil {
 		return time.Time{}
@@ -67,47 +71,49 @@ func timeAt(tid int, address uint64) time.Time {
 	return time.Unix(int64(min(seconds, never)), int64(nanos))
 }
 
-// overlong holds, by thread, the waits that the kernel would end too late.
-type overlong map[int]dueWait
+// lateWaits holds, by thread, the waits that the kernel would end too late.
+type lateWaits map[int]dueWait
 
 type dueWait struct {
-	wait
+	timedWait
 	due time.Time // the true time at which it has to end
 }
 
-// note records the waits of processes whose clock is ahead, unless they are due before earliest.
-func (o overlong) note(pids []int, ahead time.Duration, earliest time.Time) {
+// recordWaits records the waits of processes whose clock is ahead, unless they are due before
+// earliest.
+func (l lateWaits) recordWaits(pids []int, ahead time.Duration, earliest time.Time) {
 	for _, pid := range pids {
 		for _, tid := range procfs.Numbered(procfs.File(pid, "task")) {
-			w := waitOf(tid)
+			w := currentWait(tid)
 			due := w.deadline.Add(-ahead)
-			sooner := o[tid].wait != w || due.Before(o[tid].due)
-			if w != (wait{}) && due.After(earliest) && sooner {
-				o[tid] = dueWait{w, due}
+			sooner := l[tid].timedWait != w || due.Before(l[tid].due)
+			if w != (timedWait{}) && due.After(earliest) && sooner {
+				l[tid] = dueWait{w, due}
 			}
 		}
 	}
 }
 
-// expire ends the waits that are due by the given time. It reports whether any could not be ended,
-// because its thread is frozen or has another tracer.
-func (o overlong) expire(by time.Time) (left bool) {
-	for tid, w := range o {
-		if w.due.After(by) {
+// endDueWaits ends the waits that are due by the given time. It reports whether any could not be
+// ended, because its thread is frozen or has another tracer.
+func (l lateWaits) endDueWaits(dueBy time.Time) (left bool) {
+	for tid, w := range l {
+		if w.due.After(dueBy) {
 			continue
 		}
-		if t, err := readThread(tid); err == nil && t.call >= 0 && waitOf(tid) != w.wait {
-			delete(o, tid) // it is in another call
+		if t, err := readThreadState(tid); err == nil && t.call >= 0 && currentWait(tid) != w.timedWait {
+			delete(l, tid) // it is in another call
 			continue
 		}
-		err := whileStopped(func() []int { return []int{tid} }, func([]thread) error {
-			if !timeAt(tid, w.timespec).Equal(w.deadline) {
+
+		err := whileStopped(func() []int { return []int{tid} }, func([]threadState) error {
+			if !readTimespec(tid, w.timespec).Equal(w.deadline) {
 				return nil
 			}
-			return w.finish(tid)
+			return w.forceReturn(tid)
 		})
 		if err == nil {
-			delete(o, tid)
+			delete(l, tid)
 		} else {
 			left = true
 		}

@@ -15,16 +15,17 @@ import (
 // Witness answers each input line with the offset, in nanoseconds, of its vDSO clock from the
 // kernel's clock. It runs in a child process of [Serve].
 func Witness(in io.Reader, out io.Writer) error {
-	kernel := func() int64 {
+	kernelTime := func() int64 {
 		var ts unix.Timespec
 		_ = unix.ClockGettime(unix.CLOCK_REALTIME, &ts) // a real system call, which cannot fail
 		return ts.Nano()
 	}
+
 	lines := bufio.NewScanner(in)
 	for lines.Scan() {
-		before, wall := kernel(), time.Now().UnixNano()
-		for time.Duration(kernel()-before) > time.Millisecond { // it was preempted
-			before, wall = kernel(), time.Now().UnixNano()
+		before, wall := kernelTime(), time.Now().UnixNano()
+		for time.Duration(kernelTime()-before) > time.Millisecond { // it was preempted
+			before, wall = kernelTime(), time.Now().UnixNano()
 		}
 		if _, err := fmt.Fprintln(out, wall-before); err != nil {
 			return err
@@ -33,19 +34,20 @@ func Witness(in io.Reader, out io.Writer) error {
 	return lines.Err()
 }
 
-// A witness is a process that runs [Witness].
-type witness struct {
+// A witnessProcess is a process that runs [Witness].
+type witnessProcess struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser
 	out *bufio.Reader
 }
 
-func startWitness(command []string) (*witness, error) {
+func startWitness(command []string) (*witnessProcess, error) {
 	cmd := exec.Command(command[0], command[1:]...)
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return nil, err
 	}
+
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
@@ -53,12 +55,13 @@ func startWitness(command []string) (*witness, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	w := &witness{cmd, in, bufio.NewReader(out)}
-	_, err = w.offset() // a reply proves that the exec has finished
+
+	w := &witnessProcess{cmd, in, bufio.NewReader(out)}
+	_, err = w.measureOffset() // a reply proves that the exec has finished
 	return w, err
 }
 
-func (w *witness) offset() (ahead time.Duration, err error) {
+func (w *witnessProcess) measureOffset() (ahead time.Duration, err error) {
 	if _, err = fmt.Fprintln(w.in); err == nil {
 		_, err = fmt.Fscanln(w.out, &ahead)
 	}
@@ -68,7 +71,7 @@ func (w *witness) offset() (ahead time.Duration, err error) {
 	return ahead, nil
 }
 
-func (w *witness) close() {
+func (w *witnessProcess) close() {
 	_ = w.in.Close()
 	_ = w.cmd.Wait()
 }
