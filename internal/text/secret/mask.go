@@ -23,24 +23,24 @@ const (
 	base64Min = 5 // a secret in base64
 )
 
-// compiled caches the result of [formsOf] for each secret: every line of a log is masked.
-var compiled sync.Map
+// formCache caches the result of [encodedForms] for each secret: every line of a log is masked.
+var formCache sync.Map
 
-// Mask replaces the secrets in a text by "***", in every form that [formsOf] lists.
+// Mask replaces the secrets in a text by "***", in every form that [encodedForms] lists.
 func (s Set) Mask(text string) string {
-	var all []form
+	var all []encodedForm
 	for _, value := range s {
-		forms, ok := compiled.Load(value)
+		forms, ok := formCache.Load(value)
 		if !ok {
-			forms, _ = compiled.LoadOrStore(value, formsOf(value))
+			forms, _ = formCache.LoadOrStore(value, encodedForms(value))
 		}
-		all = append(all, forms.([]form)...)
+		all = append(all, forms.([]encodedForm)...)
 	}
-	return mask(text, all)
+	return maskForms(text, all)
 }
 
-// A form is a way in which a secret may appear in a text.
-type form struct {
+// An encodedForm is a way in which a secret may appear in a text.
+type encodedForm struct {
 	pattern *regexp.Regexp
 	literal string // is part of every match, and much faster to look for
 	base64  bool   // the characters next to a match also hold bits of the secret
@@ -48,8 +48,8 @@ type form struct {
 
 const base64Digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/"
 
-func mask(text string, forms []form) string {
-	var spans []span
+func maskForms(text string, forms []encodedForm) string {
+	var spans []secretSpan
 	for _, f := range forms {
 		if !strings.Contains(text, f.literal) {
 			continue
@@ -59,17 +59,17 @@ func mask(text string, forms []form) string {
 				m[0] = len(strings.TrimRight(text[:m[0]], base64Digits))
 				m[1] = len(text) - len(strings.TrimLeft(text[m[1]:], base64Digits+"="))
 			}
-			spans = append(spans, span{from: m[0], to: m[1]})
+			spans = append(spans, secretSpan{from: m[0], to: m[1]})
 		}
 	}
-	return substitute(text, spans, func(string, string) string { return stars })
+	return replaceSpans(text, spans, func(string, string) string { return stars })
 }
 
-// formsOf returns the forms of a secret: as it was given, as a driver decodes it, in base64, and
-// the parts that a parser quotes in its error if it took a character for a delimiter.
-func formsOf(value string) (all []form) {
+// encodedForms returns the forms of a secret: as it was given, as a driver decodes it, in base64,
+// and the parts that a parser quotes in its error if it took a character for a delimiter.
+func encodedForms(value string) (all []encodedForm) {
 	var texts []string
-	for _, reading := range readings(value) {
+	for _, reading := range decodedVariants(value) {
 		if len(reading) < maskedMin {
 			continue
 		}
@@ -82,25 +82,26 @@ func formsOf(value string) (all []form) {
 			for _, e := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
 				text := e.EncodeToString(append(make([]byte, offset), reading...))
 				if text = text[(offset*8+5)/6 : (offset+len(reading))*8/6]; len(text) >= base64Min {
-					all = append(all, escaped(text, true)...)
+					all = append(all, escapedForms(text, true)...)
 				}
 			}
 		}
 	}
+
 	slices.Sort(texts)
 	for _, text := range slices.Compact(texts) {
-		all = append(all, escaped(text, false)...)
+		all = append(all, escapedForms(text, false)...)
 	}
 	return all
 }
 
 var (
-	shellQuoting = strings.NewReplacer(`'\''`, `'`, `'"'"'`, `'`, `\\`, `\`, `\`, ``)
-	doubled      = strings.NewReplacer(`''`, `'`, `""`, `"`, `}}`, `}`)
+	shellQuoting   = strings.NewReplacer(`'\''`, `'`, `'"'"'`, `'`, `\\`, `\`, `\`, ``)
+	undoubleQuotes = strings.NewReplacer(`''`, `'`, `""`, `"`, `}}`, `}`)
 )
 
-// readings returns a secret, and what it may mean in the syntax in which it was given.
-func readings(value string) []string {
+// decodedVariants returns a secret, and what it may mean in the syntax in which it was given.
+func decodedVariants(value string) []string {
 	path, _ := url.PathUnescape(value) // these are empty if it is not in that syntax
 	query, _ := url.QueryUnescape(value)
 	var fromJSON, basicAuth string
@@ -110,68 +111,75 @@ func readings(value string) []string {
 	}
 	return slices.Compact(slices.Sorted(slices.Values([]string{
 		value, path, query, fromJSON, basicAuth, html.UnescapeString(value),
-		shellQuoting.Replace(value), doubled.Replace(value),
+		shellQuoting.Replace(value), undoubleQuotes.Replace(value),
 	})))
 }
 
-// quoting has the characters that are added, doubled or removed when a text is quoted or unquoted.
-const quoting = `\'"}`
+// quotingChars has the characters that are added, doubled or removed when a text is quoted or
+// unquoted.
+const quotingChars = `\'"}`
 
 var alphanumeric = regexp.MustCompile(`[A-Za-z0-9]+`)
 
 // patternMax is the length in characters up to which one pattern matches a text.
 const patternMax = 1024
 
-// escaped returns forms that match a text in which any character other than a letter or digit of
-// ASCII may be escaped. Encoders differ in which characters they escape.
-func escaped(text string, base64 bool) []form {
+// escapedForms returns forms that match a text in which any character other than a letter or digit
+// of ASCII may be escaped. Encoders differ in which characters they escape.
+func escapedForms(text string, base64 bool) []encodedForm {
 	if runes := []rune(text); len(runes) > patternMax {
 		half := len(runes) / 2
 		head, tail := string(runes[:half]), string(runes[half:])
-		return append(escaped(head, base64), escaped(tail, base64)...)
+		return append(escapedForms(head, base64), escapedForms(tail, base64)...)
 	}
-	f := form{base64: base64}
+
+	f := encodedForm{base64: base64}
 	for _, run := range alphanumeric.FindAllString(text, -1) {
 		if len(run) > len(f.literal) {
 			f.literal = run
 		}
 	}
+
 	var anyQuoting []string
 	others := len(text)
-	for _, r := range quoting {
-		anyQuoting = append(anyQuoting, spellings(r))
+	for _, r := range quotingChars {
+		anyQuoting = append(anyQuoting, runeEscapePattern(r))
 		others -= strings.Count(text, string(r))
 	}
+
 	var b strings.Builder
 	inQuoting := false
 	for _, r := range text {
 		wasInQuoting := inQuoting
-		switch inQuoting = strings.ContainsRune(quoting, r) && others >= maskedMin; {
+		switch inQuoting = strings.ContainsRune(quotingChars, r) && others >= maskedMin; {
 		case alphanumeric.MatchString(string(r)):
 			b.WriteRune(r)
 		case !inQuoting:
-			b.WriteString(spellings(r))
+			b.WriteString(runeEscapePattern(r))
 		case !wasInQuoting:
 			b.WriteString(`(?:` + strings.Join(anyQuoting, "|") + `)*`)
 		}
 	}
+
 	f.pattern = regexp.MustCompile(b.String())
 	f.pattern.Longest()
-	return []form{f}
+	return []encodedForm{f}
 }
 
-// spellings returns a pattern for a character and its escapes in Go, JSON, Python, shells, URLs,
-// HTML and XML. A text may be escaped more than once, which repeats \, %25 or &amp;.
-func spellings(r rune) string {
+// runeEscapePattern returns a pattern for a character and its escapes in Go, JSON, Python, shells,
+// URLs, HTML and XML. A text may be escaped more than once, which repeats \, %25 or &amp;.
+func runeEscapePattern(r rune) string {
 	ways := []string{
 		fmt.Sprintf(`\\*\x{%x}`, r),
 		fmt.Sprintf(`\\+(?i:[ux]0*%x|u\{%[1]x\})`, r),
 		fmt.Sprintf(`(?:&|\\+u0026)(?:amp;)*(?:#0*%d|(?i:#x0*%[1]x)|[A-Za-z]{2,8});`, r),
 	}
+
 	var bytes string
 	for _, c := range []byte(string(r)) {
 		bytes += fmt.Sprintf(`(?i:(?:%%(?:25)*|\\+x)%02x|\\+%03[1]o)`, c)
 	}
+
 	ways = append(ways, bytes)
 	switch {
 	case r > 0xffff:
@@ -191,15 +199,15 @@ func Error(err error, mask func(string) string) error {
 		return err
 	}
 	if text := mask(err.Error()); text != err.Error() {
-		return &masked{text, err}
+		return &maskedError{text, err}
 	}
 	return err
 }
 
-type masked struct {
+type maskedError struct {
 	text string
 	err  error
 }
 
-func (m *masked) Error() string { return m.text }
-func (m *masked) Unwrap() error { return m.err }
+func (m *maskedError) Error() string { return m.text }
+func (m *maskedError) Unwrap() error { return m.err }

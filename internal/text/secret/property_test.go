@@ -40,7 +40,7 @@ func onlyStars(text string) bool { return !alphanumeric.MatchString(text) }
 func TestPartsThatAParserQuotesAreMasked(t *testing.T) {
 	s := Set{"A": "grün Zebra", "B": "first line\nsecond"}
 	if got := s.Mask(`missing "=" after "Zebra"; second`); got != `missing "=" after "***"; ***` {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want both words masked", got)
 	}
 }
 
@@ -51,7 +51,7 @@ func FuzzMask(f *testing.F) {
 		if len(value) < maskedMin || strings.Contains(value, "*") {
 			t.Skip()
 		}
-		got := mask(around+" "+value+" "+around, formsOf(value))
+		got := maskForms(around+" "+value+" "+around, encodedForms(value))
 		if strings.Contains(got, value) {
 			t.Errorf("%q is still in %q", value, got)
 		}

@@ -60,7 +60,7 @@ func TestSecretsOfCommandsAreReplaced(t *testing.T) {
 			want = line
 		}
 		words := Set{}.Command("client", strings.Split(line, "|"))
-		if got := reference.ReplaceAllString(strings.Join(words, "|"), "#"); got != want {
+		if got := referencePattern.ReplaceAllString(strings.Join(words, "|"), "#"); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
@@ -97,6 +97,7 @@ func roundTrip(words []string) error {
 	if strings.Contains(strings.Join(words, ""), Prefix) {
 		return nil
 	}
+
 	first, again := Set{}, Set{}
 	stored := first.Command("client", words)
 	if err := again.Load(func(name string) (string, bool) {
@@ -105,10 +106,12 @@ func roundTrip(words []string) error {
 	}, stored...); err != nil {
 		return err
 	}
+
 	got := slices.Clone(stored)
 	for i := range got {
 		got[i] = again.Reveal(got[i])
 	}
+
 	if !slices.Equal(got, words) {
 		return fmt.Errorf("%q was stored as %q, and came back as %q", words, stored, got)
 	}

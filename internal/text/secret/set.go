@@ -14,8 +14,8 @@ import (
 const Prefix = "CARTWHEEL_SECRET_"
 
 var (
-	reference  = regexp.MustCompile(`\$\{(` + Prefix + `\w+)\}`)
-	notAllowed = regexp.MustCompile(`[^A-Za-z0-9]+`)
+	referencePattern = regexp.MustCompile(`\$\{(` + Prefix + `\w+)\}`)
+	notAllowed       = regexp.MustCompile(`[^A-Za-z0-9]+`)
 )
 
 // A Set holds the secrets of one run, by the names of their variables.
@@ -24,7 +24,7 @@ type Set map[string]string
 // Load adds the variables to which texts refer. The error names those that are not set.
 func (s Set) Load(lookup func(name string) (string, bool), texts ...string) error {
 	var missing []string
-	for _, match := range reference.FindAllStringSubmatch(strings.Join(texts, " "), -1) {
+	for _, match := range referencePattern.FindAllStringSubmatch(strings.Join(texts, " "), -1) {
 		if value, ok := lookup(match[1]); ok {
 			s[match[1]] = value
 		} else if !slices.Contains(missing, match[1]) {
@@ -45,6 +45,7 @@ func (s Set) add(name, value string) string {
 			return "${" + variable + "}"
 		}
 	}
+
 	base := Prefix + strings.ToUpper(notAllowed.ReplaceAllString(name, "_"))
 	variable := base
 	for i := 2; ; i++ {
@@ -53,6 +54,7 @@ func (s Set) add(name, value string) string {
 		}
 		variable = base + "_" + strconv.Itoa(i)
 	}
+
 	s[variable] = value
 	return "${" + variable + "}"
 }
@@ -64,31 +66,31 @@ func (s Set) Include(values ...string) {
 	}
 }
 
-// conceal replaces the secrets at the spans of a text by references. The label names the variables
-// of those that have no name.
-func (s Set) conceal(label, text string, spans []span) string {
-	return replace(text, spans, func(name, value string) string {
+// replaceWithReferences replaces the secrets at the spans of a text by references. The label names
+// the variables of those that have no name.
+func (s Set) replaceWithReferences(label, text string, spans []secretSpan) string {
+	return replaceSecrets(text, spans, func(name, value string) string {
 		return s.add(cmp.Or(name, label+"_password"), value)
 	})
 }
 
-// inSetting returns the secrets in the value of a setting.
-func inSetting(name, value string) []span {
+// findInSetting returns the secrets in the value of a setting.
+func findInSetting(name, value string) []secretSpan {
 	if isSecretName(name) {
-		return []span{{0, len(value), name}}
+		return []secretSpan{{0, len(value), name}}
 	}
-	return inCommand([]string{blanked(value)}, 0)[0]
+	return findInCommand([]string{blankPlaceholders(value)}, 0)[0]
 }
 
 // Setting adds the secrets of a setting, and returns its value with references in their place.
 func (s Set) Setting(name, value string) string {
-	return s.conceal(name, value, inSetting(name, value))
+	return s.replaceWithReferences(name, value, findInSetting(name, value))
 }
 
 // Script adds the secrets of a shell script or command line, and returns it with references in
 // their place.
 func (s Set) Script(label, script string) string {
-	return s.conceal(label, script, inScript(blanked(script), 0))
+	return s.replaceWithReferences(label, script, findInScript(blankPlaceholders(script), 0))
 }
 
 // Command adds the secrets of a command, and returns its words with references in their place. An
@@ -96,11 +98,13 @@ func (s Set) Script(label, script string) string {
 func (s Set) Command(label string, words []string) []string {
 	out := make([]string, len(words))
 	for i, word := range words {
-		out[i] = blanked(word)
+		out[i] = blankPlaceholders(word)
 	}
-	for i, spans := range inCommand(out, 0) {
-		out[i] = s.conceal(label, words[i], spans)
+
+	for i, spans := range findInCommand(out, 0) {
+		out[i] = s.replaceWithReferences(label, words[i], spans)
 	}
+
 	known := slices.Collect(maps.Values(s))
 	for i, word := range out {
 		if i > 0 && len(word) >= maskedMin && slices.Contains(known, word) {
@@ -118,8 +122,8 @@ func InArguments(args []string) Set {
 		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "--") {
 			arg = value
 		}
-		if name, value, ok := strings.Cut(arg, "="); ok && named.MatchString(name) {
-			if value, _, _ = strings.Cut(value, ","); strong.MatchString(name) {
+		if name, value, ok := strings.Cut(arg, "="); ok && secretNamePattern.MatchString(name) {
+			if value, _, _ = strings.Cut(value, ","); strongNamePattern.MatchString(name) {
 				s.Setting(name, value)
 			}
 		} else if strings.Contains(arg, " ") {
@@ -133,27 +137,27 @@ func InArguments(args []string) Set {
 
 // Reveal replaces references by their values.
 func (s Set) Reveal(text string) string {
-	return reference.ReplaceAllStringFunc(text, func(ref string) string {
+	return referencePattern.ReplaceAllStringFunc(text, func(ref string) string {
 		return s[ref[len("${"):len(ref)-len("}")]]
 	})
 }
 
 // Hide returns the value of a setting with "***" in place of its secrets and references.
 func Hide(name, value string) string {
-	return reference.ReplaceAllString(Set{}.Setting(name, value), stars)
+	return referencePattern.ReplaceAllString(Set{}.Setting(name, value), stars)
 }
 
 // HideScript returns a shell script or command line with "***" in place of its secrets. References
 // stay, because a shell can resolve them.
 func HideScript(script string) string {
-	spans := inScript(blanked(script), 0)
-	return replace(script, spans, func(string, string) string { return stars })
+	spans := findInScript(blankPlaceholders(script), 0)
+	return replaceSecrets(script, spans, func(string, string) string { return stars })
 }
 
 // IsChoice reports whether a setting with these values chooses among options, such as
 // auth: [plain, digest], and so has no secret. A value "..." allows any other.
 func IsChoice(name string, values []string) bool {
-	return len(values) > 1 && !slices.Contains(values, "...") && !strong.MatchString(name) &&
+	return len(values) > 1 && !slices.Contains(values, "...") && !strongNamePattern.MatchString(name) &&
 		!slices.ContainsFunc(values, func(value string) bool { return Hide("", value) != value })
 }
 

@@ -7,21 +7,21 @@ import (
 
 // This file finds secrets in URLs, connection strings, headers and configuration files.
 
-// inText returns the secrets in a text that no shell reads.
-func inText(text string) []span {
-	all := append(inURLs(text), inPairs(text)...)
-	for _, p := range delimited {
+// findInText returns the secrets in a text that no shell reads.
+func findInText(text string) []secretSpan {
+	all := append(findInURLs(text), findInPairs(text)...)
+	for _, p := range delimitedPatterns {
 		for _, m := range p.FindAllStringSubmatchIndex(text, -1) {
 			if value := text[m[4]:m[5]]; !nestedScheme.MatchString(value) {
-				all = append(all, span{m[4], m[5], text[m[2]:m[3]]})
+				all = append(all, secretSpan{m[4], m[5], text[m[2]:m[3]]})
 			}
 		}
 	}
 	return all
 }
 
-// delimited has the syntaxes that one pattern describes. Its groups are a name and a value.
-var delimited = []*regexp.Regexp{
+// delimitedPatterns has the syntaxes that one pattern describes. Its groups are a name and a value.
+var delimitedPatterns = []*regexp.Regexp{
 	// a token in place of the user of a URL
 	regexp.MustCompile(`\b(?:https?|nats)://()([^\s:/@]+)@[^\s@]*(?:[\s,]|$)`),
 	regexp.MustCompile(`(?i)\bbearer +()([^\s'"]+)`),
@@ -45,21 +45,21 @@ var (
 	urlPort      = regexp.MustCompile(`^\d{1,5}[/,?;\s"']`)
 )
 
-// inURLs returns the passwords of URLs. People forget to escape them, so each extends to the last @
-// before the next URL.
-func inURLs(text string) (all []span) {
+// findInURLs returns the passwords of URLs. People forget to escape them, so each extends to the
+// last @ before the next URL.
+func findInURLs(text string) (all []secretSpan) {
 	for _, m := range urlUser.FindAllStringIndex(text, -1) {
 		rest, _, _ := strings.Cut(text[m[1]:], "://")
 		rest, _, _ = strings.Cut(rest, "\n")
 		if at := strings.LastIndex(rest, "@"); at > 0 && !urlPort.MatchString(rest) {
-			all = append(all, span{from: m[1], to: m[1] + at})
+			all = append(all, secretSpan{from: m[1], to: m[1] + at})
 		}
 	}
 	return all
 }
 
-// pair matches the name of a secret, and what is between it and its value.
-var pair = regexp.MustCompile(`(?:^|[^\w.-])(` + anyName + `)` +
+// pairPattern matches the name of a secret, and what is between it and its value.
+var pairPattern = regexp.MustCompile(`(?:^|[^\w.-])(` + anyName + `)` +
 	`(=|[ \t]*=[ \t]+|[ \t]+=|["']\s*:\s*|:[ \t]*(?i:(?:bearer|basic|token|apikey) +)?)`)
 
 // What ends a value without quotes. A separator counts only if another pair follows it.
@@ -76,22 +76,22 @@ var (
 
 // Quoted values. ADO.NET and ODBC double the closing character, and the others use a backslash.
 var (
-	doubling = regexp.MustCompile(`^(?:'(?:''|[^'])*'|"(?:""|[^"])*"|\{(?:\}\}|[^}])*\})`)
-	escaping = regexp.MustCompile(`(?s)^(?:'(?:''|\\.|[^'\\])*'|"(?:\\.|[^"\\])*")`)
+	quotedByDoubling = regexp.MustCompile(`^(?:'(?:''|[^'])*'|"(?:""|[^"])*"|\{(?:\}\}|[^}])*\})`)
+	quotedByEscaping = regexp.MustCompile(`(?s)^(?:'(?:''|\\.|[^'\\])*'|"(?:\\.|[^"\\])*")`)
 )
 
-// inPairs returns the values of NAME=VALUE and NAME: VALUE that have the name of a secret.
-func inPairs(text string) (all []span) {
+// findInPairs returns the values of NAME=VALUE and NAME: VALUE that have the name of a secret.
+func findInPairs(text string) (all []secretSpan) {
 	end := 0
-	for _, m := range pair.FindAllStringSubmatchIndex(text, -1) {
+	for _, m := range pairPattern.FindAllStringSubmatchIndex(text, -1) {
 		name, operator, rest := text[m[2]:m[3]], text[m[4]:m[5]], text[m[1]:]
-		if m[2] < end || harmless.MatchString(name) {
+		if m[2] < end || harmlessNamePattern.MatchString(name) {
 			continue
 		}
-		if ends := valueEnds(text[:m[2]], name, operator, rest); ends != nil {
-			from, to := value(rest, ends)
-			all = append(all, span{m[1] + from, m[1] + to, strings.TrimLeft(name, "-")})
-			if !strings.Contains(rest[:to], blank) {
+		if ends := valueEndPatterns(text[:m[2]], name, operator, rest); ends != nil {
+			from, to := valueBounds(rest, ends)
+			all = append(all, secretSpan{m[1] + from, m[1] + to, strings.TrimLeft(name, "-")})
+			if !strings.Contains(rest[:to], placeholderFiller) {
 				end = m[1] + to
 			}
 		}
@@ -99,14 +99,15 @@ func inPairs(text string) (all []span) {
 	return all
 }
 
-// valueEnds infers the syntax of a pair from its surroundings, and returns what may end its value.
-// It returns nil if the pair has no secret.
-func valueEnds(before, name, operator, rest string) []*regexp.Regexp {
+// valueEndPatterns infers the syntax of a pair from its surroundings, and returns what may end its
+// value. It returns nil if the pair has no secret.
+func valueEndPatterns(before, name, operator, rest string) []*regexp.Regexp {
 	one := func(end *regexp.Regexp) []*regexp.Regexp { return []*regexp.Regexp{end} }
 	trimmed, previous := strings.TrimRight(before, " \t"), byte('\n')
 	if trimmed != "" {
 		previous = trimmed[len(trimmed)-1]
 	}
+
 	header := strings.Contains(name, "-") || strings.EqualFold(name, "authorization")
 	switch {
 	case !strings.Contains(operator, "="):
@@ -121,7 +122,7 @@ func valueEnds(before, name, operator, rest string) []*regexp.Regexp {
 			return one(lineEnd)
 		}
 		return one(wordEnd)
-	case operator != "=" && !strong.MatchString(name): // an assignment in a program
+	case operator != "=" && !strongNamePattern.MatchString(name): // an assignment in a program
 		return nil
 	case previous == ';':
 		return one(semicolonEnd)
@@ -141,12 +142,13 @@ func valueEnds(before, name, operator, rest string) []*regexp.Regexp {
 	return []*regexp.Regexp{semicolonEnd, spaceEnd}
 }
 
-// value returns the position of the value with which a text begins, without its quotes.
-func value(text string, ends []*regexp.Regexp) (from, to int) {
-	quoted := len(escaping.FindString(text))
-	if n := len(doubling.FindString(text)); quoted == 0 || ends[0] == semicolonEnd && n > quoted {
+// valueBounds returns the position of the value with which a text begins, without its quotes.
+func valueBounds(text string, ends []*regexp.Regexp) (from, to int) {
+	quoted := len(quotedByEscaping.FindString(text))
+	if n := len(quotedByDoubling.FindString(text)); quoted == 0 || ends[0] == semicolonEnd && n > quoted {
 		quoted = n
 	}
+
 	// Of several possible ends the last one is taken. The end of the text is only the fallback.
 	to = -1
 	for _, end := range ends {
@@ -161,6 +163,7 @@ func value(text string, ends []*regexp.Regexp) (from, to int) {
 			to = max(to, at)
 		}
 	}
+
 	if to < 0 {
 		return 0, len(text)
 	}
