@@ -24,6 +24,7 @@ func New(r *rand.Rand, except string) string {
 		}
 		return c
 	}, " ;&,@/:#?'\"\\{}()<>%+$!*|ü世🛒"))
+
 	var b strings.Builder
 	for i := range 1 + r.IntN(3) {
 		for range min(i, 1) * (1 + r.IntN(2)) {
@@ -34,13 +35,13 @@ func New(r *rand.Rand, except string) string {
 	return b.String()
 }
 
-func quoted(open, end, escapedEnd string) func(string) string {
+func quoteWith(open, end, escapedEnd string) func(string) string {
 	return func(s string) string { return open + strings.ReplaceAll(s, end, escapedEnd) + end }
 }
 
-func plain(s string) string { return s }
+func unchanged(s string) string { return s }
 
-func backslashed(special string) func(string) string {
+func backslashEscaper(special string) func(string) string {
 	return func(s string) (out string) {
 		for _, c := range s {
 			if strings.ContainsRune(special, c) {
@@ -52,19 +53,19 @@ func backslashed(special string) func(string) string {
 	}
 }
 
-func libpq(s string) string { return "'" + backslashed(`\'`)(s) + "'" }
+func quoteLibpq(s string) string { return "'" + backslashEscaper(`\'`)(s) + "'" }
 
-func inJSON(s string) string {
+func quoteJSON(s string) string {
 	text, _ := json.Marshal(s) // a string always has an encoding
 	return string(text)
 }
 
-func inURL(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
+func escapeURL(s string) string { return strings.ReplaceAll(url.QueryEscape(s), "+", "%20") }
 
-func basic(s string) string { return base64.StdEncoding.EncodeToString([]byte("app:" + s)) }
+func encodeBasicAuth(s string) string { return base64.StdEncoding.EncodeToString([]byte("app:" + s)) }
 
 // Shell quotes a word for a shell.
-func Shell(s string) string { return quoted("'", "'", `'\''`)(s) }
+func Shell(s string) string { return quoteWith("'", "'", `'\''`)(s) }
 
 // A Syntax is a way to pass a secret.
 type Syntax struct {
@@ -78,46 +79,46 @@ func (s Syntax) With(secret string) string { return fmt.Sprintf(s.Format, s.quot
 
 // Values are the syntaxes of a setting's value, or of one argument.
 var Values = []Syntax{
-	{"postgres://app:%s@db:5432/x", "", inURL},
-	{"mongodb://app:%s@a:1,b:2/x?w=1", "/", plain},
-	{"jdbc:postgresql://db/x?user=app&password=%s&ssl=true", "&", plain},
+	{"postgres://app:%s@db:5432/x", "", escapeURL},
+	{"mongodb://app:%s@a:1,b:2/x?w=1", "/", unchanged},
+	{"jdbc:postgresql://db/x?user=app&password=%s&ssl=true", "&", unchanged},
 	{"https://db/x?api_key=%s", "", url.QueryEscape},
-	{"jdbc:sqlserver://db:1433;password=%s;user=app", "", quoted("{", "}", "}}")},
-	{"Server=db;Password=%s;Uid=app", ";", plain},
-	{"Password=%s;Data Source=db", ";", plain},
-	{"Server=db; Password=%s; User Id=app", "", quoted(`"`, `"`, `""`)},
-	{"Server=db;Password=%s", "", quoted("'", "'", "''")},
-	{"DSN=db;PWD=%s;UID=app", "", quoted("{", "}", "}}")},
-	{"host=db password=%s user=app", "", backslashed(`\' `)},
-	{"password = %s host=db", "", libpq},
-	{"app:%s@tcp(db:3306)/x", "", plain},
-	{"app:%s@/x", "", plain},
-	{"X-Api-Key: %s", "", plain},
-	{"Authorization: Basic %s", "", basic},
-	{`{"password": %s}`, "", inJSON},
-	{"user: app\npassword: %s\nport: 1", "#", plain},
-	{"db:\n  password: %s\n", "", quoted("'", "'", "''")},
-	{"[client]\npassword=%s\nport=1", "", plain},
+	{"jdbc:sqlserver://db:1433;password=%s;user=app", "", quoteWith("{", "}", "}}")},
+	{"Server=db;Password=%s;Uid=app", ";", unchanged},
+	{"Password=%s;Data Source=db", ";", unchanged},
+	{"Server=db; Password=%s; User Id=app", "", quoteWith(`"`, `"`, `""`)},
+	{"Server=db;Password=%s", "", quoteWith("'", "'", "''")},
+	{"DSN=db;PWD=%s;UID=app", "", quoteWith("{", "}", "}}")},
+	{"host=db password=%s user=app", "", backslashEscaper(`\' `)},
+	{"password = %s host=db", "", quoteLibpq},
+	{"app:%s@tcp(db:3306)/x", "", unchanged},
+	{"app:%s@/x", "", unchanged},
+	{"X-Api-Key: %s", "", unchanged},
+	{"Authorization: Basic %s", "", encodeBasicAuth},
+	{`{"password": %s}`, "", quoteJSON},
+	{"user: app\npassword: %s\nport: 1", "#", unchanged},
+	{"db:\n  password: %s\n", "", quoteWith("'", "'", "''")},
+	{"[client]\npassword=%s\nport=1", "", unchanged},
 	{"<password>%s</password>", "", html.EscapeString},
 }
 
 // Commands are the syntaxes of commands.
 var Commands = []Syntax{
-	{"c¦--password¦%s¦-v", "", plain},
-	{"c¦--api-token=%s", "", plain},
-	{"env¦PGPASSWORD=%s¦psql¦-p¦5432", "", plain},
-	{"mysqladmin¦-uapp¦-p%s¦ping", "", plain},
-	{"/usr/bin/redis-cli¦-a¦%s¦ping", "", plain},
-	{"mongosh¦-u¦app¦-p¦%s", "", plain},
-	{"sqlcmd¦-Usa¦-P%s", "", plain},
-	{"curl¦-su¦app:%s¦db", "", plain},
+	{"c¦--password¦%s¦-v", "", unchanged},
+	{"c¦--api-token=%s", "", unchanged},
+	{"env¦PGPASSWORD=%s¦psql¦-p¦5432", "", unchanged},
+	{"mysqladmin¦-uapp¦-p%s¦ping", "", unchanged},
+	{"/usr/bin/redis-cli¦-a¦%s¦ping", "", unchanged},
+	{"mongosh¦-u¦app¦-p¦%s", "", unchanged},
+	{"sqlcmd¦-Usa¦-P%s", "", unchanged},
+	{"curl¦-su¦app:%s¦db", "", unchanged},
 	{"sh¦-c¦MYSQL_PWD=%s mysql && mkdir -p /a", "", Shell},
-	{"bash¦-ec¦mariadb -p\"%s\" | grep a", "", backslashed(`\"$`)},
-	{"ssh¦db¦cqlsh -p %s", "", backslashed(` ;&#?'"\{}()<>$!*|`)},
-	{"sh¦-c¦psql %s", "", func(s string) string { return Shell("host=db password=" + libpq(s)) }},
+	{"bash¦-ec¦mariadb -p\"%s\" | grep a", "", backslashEscaper(`\"$`)},
+	{"ssh¦db¦cqlsh -p %s", "", backslashEscaper(` ;&#?'"\{}()<>$!*|`)},
+	{"sh¦-c¦psql %s", "", func(s string) string { return Shell("host=db password=" + quoteLibpq(s)) }},
 }
 
-func ascii(escape func(c rune) string) func(string) string {
+func nonASCIIEscaper(escape func(c rune) string) func(string) string {
 	return func(s string) (out string) {
 		for _, c := range s {
 			if c < 0x80 {
@@ -130,7 +131,7 @@ func ascii(escape func(c rune) string) func(string) string {
 	}
 }
 
-var asciiJSON = ascii(func(c rune) (out string) {
+var asciiJSON = nonASCIIEscaper(func(c rune) (out string) {
 	for _, unit := range utf16.Encode([]rune{c}) {
 		out += fmt.Sprintf(`\u%04X`, unit)
 	}
@@ -139,18 +140,20 @@ var asciiJSON = ascii(func(c rune) (out string) {
 
 // Encodings are the ways in which programs print a secret.
 var Encodings = map[string]func(string) string{
-	"plain": plain, "Go": strconv.Quote, "Go in ASCII": strconv.QuoteToASCII, "JSON": inJSON,
-	"JSON in ASCII": func(s string) string { return asciiJSON(inJSON(s)) },
-	"JSON in Go":    func(s string) string { return strconv.Quote(asciiJSON(inJSON(s))) },
-	"Python":        libpq,
+	"plain": unchanged, "Go": strconv.Quote, "Go in ASCII": strconv.QuoteToASCII, "JSON": quoteJSON,
+	"JSON in ASCII": func(s string) string { return asciiJSON(quoteJSON(s)) },
+	"JSON in Go":    func(s string) string { return strconv.Quote(asciiJSON(quoteJSON(s))) },
+	"Python":        quoteLibpq,
 	"Python's bytes": func(s string) string {
-		return ascii(func(c rune) string { return `\x` + strings.ReplaceAll(fmt.Sprintf("% x", string(c)), " ", `\x`) })(libpq(s))
+		return nonASCIIEscaper(
+			func(c rune) string { return `\x` + strings.ReplaceAll(fmt.Sprintf("% x", string(c)), " ", `\x`) })(
+			quoteLibpq(s))
 	},
 	"URL query": url.QueryEscape, "URL path": url.PathEscape, "HTML": html.EscapeString,
-	"URL in URL": func(s string) string { return inURL(inURL(s)) },
+	"URL in URL": func(s string) string { return escapeURL(escapeURL(s)) },
 	"XML": func(s string) string {
 		named := strings.NewReplacer("&", "&amp;", "<", "&lt;", `"`, "&quot;", "'", "&apos;")
-		return ascii(func(c rune) string { return fmt.Sprintf("&#x%X;", c) })(named.Replace(s))
+		return nonASCIIEscaper(func(c rune) string { return fmt.Sprintf("&#x%X;", c) })(named.Replace(s))
 	},
-	"shell": Shell, "Python's shlex": quoted("'", "'", `'"'"'`), "basic auth": basic,
+	"shell": Shell, "Python's shlex": quoteWith("'", "'", `'"'"'`), "basic auth": encodeBasicAuth,
 }
