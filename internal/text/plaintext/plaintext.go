@@ -10,7 +10,7 @@ import (
 )
 
 // Line escapes s, including its line breaks and tabs.
-func Line(s string) string { return escape(s, "") }
+func Line(s string) string { return escapeLine(s, "") }
 
 // Clip shortens s to n runes, the last of them an ellipsis.
 func Clip(s string, n int) string {
@@ -27,7 +27,7 @@ func Clip(s string, n int) string {
 func Lines(s string) string {
 	var b strings.Builder
 	for line := range strings.Lines(strings.ReplaceAll(s, "\r\n", "\n")) {
-		b.WriteString(escape(line, "\n\t"))
+		b.WriteString(escapeLine(line, "\n\t"))
 	}
 	return b.String()
 }
@@ -73,7 +73,7 @@ func ShellQuote(words ...string) string {
 
 // Markdown escapes s for use within a line of GitHub Flavored Markdown.
 func Markdown(s string) string {
-	s = markdown.Replace(Line(s))
+	s = markdownEscaper.Replace(Line(s))
 	// Markdown reads a heading, list or quotation only at the start of a line, or after digits.
 	rest := strings.TrimLeft(s, " 0123456789")
 	if strings.IndexAny(rest, "#+-.)>") == 0 {
@@ -82,36 +82,36 @@ func Markdown(s string) string {
 	return strings.TrimLeft(s, " ")
 }
 
-var markdown = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "<", "&lt;",
-	"&", "&amp;", "[", `\[`, "|", `\|`, "~", `\~`, "$", `\$`,
-	"://", `\://`, "www.", `www\.`) // the last two begin a link without brackets
+var markdownEscaper = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "<", "&lt;", "&", "&amp;", "[",
+	`\[`, "|", `\|`, "~", `\~`, "$", `\$`, "://", `\://`, "www.", `www\.`) // the last two begin a link without brackets
 
 // Writer returns a writer that applies [Lines] to each write. Callers must not split a character
 // between two writes.
-func Writer(w io.Writer) io.Writer { return writer{w} }
+func Writer(w io.Writer) io.Writer { return escapingWriter{w} }
 
-type writer struct{ to io.Writer }
+type escapingWriter struct{ to io.Writer }
 
-func (w writer) Write(p []byte) (int, error) {
+func (w escapingWriter) Write(p []byte) (int, error) {
 	if _, err := io.WriteString(w.to, Lines(string(p))); err != nil {
 		return 0, err
 	}
 	return len(p), nil
 }
 
-// commands escapes the markers that GitHub Actions (Runner.Common/ActionCommand.cs of
+// ciCommandEscaper escapes the markers that GitHub Actions (Runner.Common/ActionCommand.cs of
 // actions/runner), Azure Pipelines and TeamCity recognize anywhere in a line.
-var commands = strings.NewReplacer("##[", `#\u0023[`, "##vso[", `#\u0023vso[`,
+var ciCommandEscaper = strings.NewReplacer("##[", `#\u0023[`, "##vso[", `#\u0023vso[`,
 	"##teamcity[", `#\u0023teamcity[`)
 
-// escape escapes one line, except for the characters in keep.
-func escape(s, keep string) string {
+// escapeLine escapes one line, except for the characters in keep.
+func escapeLine(s, keep string) string {
 	var b strings.Builder
+
 	// GitHub also recognizes ::name::data at the start of a line, after optional white space.
-	if rest, ok := strings.CutPrefix(strings.TrimSpace(s), "::"); ok &&
-		strings.Contains(rest, "::") {
+	if rest, ok := strings.CutPrefix(strings.TrimSpace(s), "::"); ok && strings.Contains(rest, "::") {
 		s = strings.Replace(s, ":", `\u003a`, 1)
 	}
+
 	for len(s) > 0 {
 		r, size := utf8.DecodeRuneInString(s)
 		switch {
@@ -130,7 +130,7 @@ func escape(s, keep string) string {
 		}
 		s = s[size:]
 	}
-	return commands.Replace(b.String())
+	return ciCommandEscaper.Replace(b.String())
 }
 
 // isControl reports whether a character controls the display instead of being visible.

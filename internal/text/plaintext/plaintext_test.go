@@ -47,6 +47,7 @@ func check(t interface{ Fatalf(string, ...any) }, s string) {
 		}) {
 		t.Fatalf("%q became %q", s, line)
 	}
+
 	s = strings.ToValidUTF8(s, "")
 	var out strings.Builder
 	var back string
