@@ -6,32 +6,32 @@ import (
 )
 
 var (
-	missing = regexp.MustCompile(`(?i)unconfigured table|ResourceNotFound|NoSuchBucket|` +
+	missingPattern = regexp.MustCompile(`(?i)unconfigured table|ResourceNotFound|NoSuchBucket|` +
 		`(unknown|no such) (keyspace|table|bucket|database|key:)|class \S+: .*\b404\b|` +
 		`(keyspace|table|relation|bucket|database|stream|collection)\b.*` +
 		`(does ?n.t exist|not found)`)
-	transient = regexp.MustCompile(`(?i)time.?out|timed out|deadline|cancel|connect|refused|reset|` +
+	transientPattern = regexp.MustCompile(`(?i)time.?out|timed out|deadline|cancel|connect|refused|reset|` +
 		`\bEOF\b|broken pipe|closed|unreachable|no route|exit|unavailable|not available|` +
 		`loading|starting|initiali[sz]|ready|not yet|recover|replay|restor|bootstrap|sync|leader|` +
 		`primary|master|quorum|majority|replicas|respon|clusterdown|read.?only|busy|overload|` +
 		`too many|try ?again|retry|temporar|\b50[234]\b`)
-	readOnly = regexp.MustCompile(`(?i)read.?only`)
-	refused  = regexp.MustCompile(`(?i)refused`)
+	readOnlyPattern = regexp.MustCompile(`(?i)read.?only`)
+	refusedPattern  = regexp.MustCompile(`(?i)refused`)
 	// what the harness and its clients put before the store's own words
-	context = regexp.MustCompile(`^(not sent after \d+ failures: |at \S+: |open client of \S+: )+`)
-	digits  = regexp.MustCompile(`\d+`)
+	harnessPrefixPattern = regexp.MustCompile(`^(not sent after \d+ failures: |at \S+: |open client of \S+: )+`)
+	digits               = regexp.MustCompile(`\d+`)
 )
 
 // Missing reports whether an error says that a keyspace, table, bucket or the like does not exist.
-func Missing(text string) bool { return missing.MatchString(text) }
+func Missing(text string) bool { return missingPattern.MatchString(text) }
 
 // Permanent returns the error that all texts have in common, if it is an answer of the store that
 // does not suggest trying again. Otherwise it returns "". Numbers may differ, as in addresses.
 func Permanent(texts ...string) (common string) {
 	for _, text := range texts {
-		text = strings.TrimSpace(context.ReplaceAllString(text, ""))
+		text = strings.TrimSpace(harnessPrefixPattern.ReplaceAllString(text, ""))
 		switch {
-		case text == "", !Missing(text) && transient.MatchString(text):
+		case text == "", !Missing(text) && transientPattern.MatchString(text):
 			return ""
 		case common == "":
 			common = text
@@ -45,8 +45,8 @@ func Permanent(texts ...string) (common string) {
 // ReadOnly reports whether an error says that a node is read-only, and names no passing cause such
 // as a lost quorum.
 func ReadOnly(text string) bool {
-	rest := refused.ReplaceAllString(readOnly.ReplaceAllString(text, ""), "")
-	return readOnly.MatchString(text) && !transient.MatchString(rest)
+	rest := refusedPattern.ReplaceAllString(readOnlyPattern.ReplaceAllString(text, ""), "")
+	return readOnlyPattern.MatchString(text) && !transientPattern.MatchString(rest)
 }
 
 // NoClient is in the error of a request that never reached the store, for lack of a client.

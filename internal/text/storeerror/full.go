@@ -2,8 +2,8 @@ package storeerror
 
 import "regexp"
 
-var full = regexp.MustCompile(`(?i)no space|space exceeded|quota|maxmemory|out of memory|` +
+var fullPattern = regexp.MustCompile(`(?i)no space|space exceeded|quota|maxmemory|out of memory|` +
 	`insufficient (storage|resources)|(disk|storage|table|database) ?(is )?full`)
 
 // Full reports whether an error says that the store has no room for more data.
-func Full(text string) bool { return full.MatchString(text) }
+func Full(text string) bool { return fullPattern.MatchString(text) }
