@@ -26,6 +26,7 @@ func (n *Node) decode(v reflect.Value, field string) error {
 		}
 		return nil
 	}
+
 	switch kind := v.Kind(); {
 	case kind == reflect.String && (n.Kind == Scalar || n.Kind == Null):
 		v.SetString(n.Text)
@@ -34,15 +35,15 @@ func (n *Node) decode(v reflect.Value, field string) error {
 		v.Set(reflect.New(v.Type().Elem()))
 		return n.decode(v.Elem(), field)
 	case kind == reflect.Int && n.Kind == Scalar:
-		i, ok := wholeNumber(n.Text)
+		i, ok := parseInteger(n.Text)
 		if !ok {
-			return n.mismatch(kind, field)
+			return n.typeMismatchError(kind, field)
 		}
 		v.SetInt(i)
 	case kind == reflect.Bool && n.Kind == Scalar:
 		b, err := strconv.ParseBool(cmp.Or(yaml11Bools[strings.ToLower(n.Text)], n.Text))
 		if err != nil {
-			return n.mismatch(kind, field)
+			return n.typeMismatchError(kind, field)
 		}
 		v.SetBool(b)
 	case kind == reflect.Slice && n.Kind == List:
@@ -64,7 +65,7 @@ func (n *Node) decode(v reflect.Value, field string) error {
 	case kind == reflect.Struct && n.Kind == Mapping:
 		return n.decodeStruct(v)
 	default:
-		return n.mismatch(kind, field)
+		return n.typeMismatchError(kind, field)
 	}
 	return nil
 }
@@ -76,6 +77,7 @@ func (n *Node) decodeStruct(v reflect.Value) error {
 			fields[name] = value
 		}
 	}
+
 	for _, name := range n.Names {
 		value := n.Values[name]
 		field, ok := fields[name]
@@ -97,8 +99,8 @@ var yaml11Bools = map[string]string{
 	"yes": "true", "y": "true", "on": "true", "no": "false", "n": "false", "off": "false",
 }
 
-// wholeNumber parses 8080, 8_080, 8080.0 and 0x1f90. A leading zero does not mean octal.
-func wholeNumber(text string) (int64, bool) {
+// parseInteger parses 8080, 8_080, 8080.0 and 0x1f90. A leading zero does not mean octal.
+func parseInteger(text string) (int64, bool) {
 	if f, err := strconv.ParseFloat(text, 64); err == nil {
 		return int64(f), f == math.Trunc(f) && math.Abs(f) < 1<<53
 	}
@@ -106,13 +108,14 @@ func wholeNumber(text string) (int64, bool) {
 	return i, err == nil
 }
 
-// mismatch says what a field needs instead of n, in words for users who do not know Go.
-func (n *Node) mismatch(kind reflect.Kind, field string) error {
+// typeMismatchError says what a field needs instead of n, in words for users who do not know Go.
+func (n *Node) typeMismatchError(kind reflect.Kind, field string) error {
 	const mapping = "names with values, such as name: value"
 	want := map[reflect.Kind]string{
 		reflect.Int: "a whole number", reflect.Bool: "true or false", reflect.String: "text",
 		reflect.Slice: "a list, such as [a, b]", reflect.Map: mapping, reflect.Struct: mapping,
 	}[kind]
+
 	got := "a list"
 	switch {
 	case n.Kind == Scalar && len(n.Text) > 40: // a secret that was cut short could not be masked

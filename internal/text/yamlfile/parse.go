@@ -59,16 +59,19 @@ func Parse(data []byte) (*Node, error) {
 	if len(data) > SizeBytesMax {
 		return nil, fmt.Errorf("it is longer than %d bytes", SizeBytesMax)
 	}
-	text, err := normalize(data)
+
+	text, err := normalizeEncoding(data)
 	if err != nil {
 		return nil, err
 	}
-	loader, err := yaml.NewLoader(strings.NewReader(forParser(text)),
+
+	loader, err := yaml.NewLoader(strings.NewReader(rewriteForParser(text)),
 		yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(depthMax))))
 	if err != nil {
 		return nil, err
 	}
-	var b builder
+
+	var b treeBuilder
 	root := &Node{Line: 1}
 	for {
 		var document yaml.Node
@@ -77,6 +80,7 @@ func Parse(data []byte) (*Node, error) {
 		} else if err != nil {
 			return nil, syntaxError(err, text)
 		}
+
 		for _, content := range document.Content {
 			n, err := b.build(content, 0)
 			switch {
@@ -103,6 +107,7 @@ func syntaxError(err error, text string) error {
 	if !errors.As(err, &e) {
 		return err
 	}
+
 	what := e.Message
 	if strings.HasPrefix(what, "unknown anchor") { // it is not quoted, since it may be a password
 		what = "unknown anchor: define it earlier, or put a value that begins with * in quotes"
@@ -112,6 +117,7 @@ func syntaxError(err error, text string) error {
 	}
 	lines := strings.Split(text, "\n")
 	at := min(max(e.Mark.Line, 1), len(lines))
+
 	// The parser may notice a no-break space only in a later line.
 	odd := slices.IndexFunc(lines[:at], oddSpace.MatchString)
 	switch line := strings.TrimLeft(lines[at-1], " "); {
@@ -133,17 +139,18 @@ var oddSpace = regexp.MustCompile(`^[ -]*(?:[\w-]+:)?[^\P{Zs} ]`)
 
 const quoteTemplates = "put a value that has {{ }} in quotes"
 
-// A builder converts the parser's nodes, and counts them against the limits.
-type builder struct{ values, textBytes int }
+// A treeBuilder converts the parser's nodes, and counts them against the limits.
+type treeBuilder struct{ values, textBytes int }
 
-// tags lists the standard YAML tags, which are accepted and ignored.
-var tags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!seq", "!!map", "!!merge"}
+// standardTags lists the standard YAML tags, which are accepted and ignored.
+var standardTags = []string{"!!str", "!!int", "!!float", "!!bool", "!!null", "!!seq", "!!map", "!!merge"}
 
-func (b *builder) build(y *yaml.Node, depth int) (*Node, error) {
+func (b *treeBuilder) build(y *yaml.Node, depth int) (*Node, error) {
 	n := &Node{Line: y.Line}
 	if y.Kind == yaml.AliasNode {
 		y = y.Alias
 	}
+
 	b.values++
 	b.textBytes += len(y.Value)
 	switch {
@@ -153,12 +160,13 @@ func (b *builder) build(y *yaml.Node, depth int) (*Node, error) {
 		return nil, errorAt(n.Line, "more than %d bytes, with aliases expanded", textBytesMax)
 	case y.Kind != yaml.ScalarNode && depth == depthMax:
 		return nil, errorAt(n.Line, "exceeded max depth of %d", depthMax)
-	case y.Tag == "!" || y.Style&yaml.TaggedStyle != 0 && !slices.Contains(tags, y.Tag):
+	case y.Tag == "!" || y.Style&yaml.TaggedStyle != 0 && !slices.Contains(standardTags, y.Tag):
 		return nil, errorAt(n.Line, "unknown tag: put a value that begins with ! in quotes")
 	}
+
 	switch y.Kind {
 	case yaml.MappingNode:
-		return n, b.mapping(n, y.Content, depth+1)
+		return n, b.buildMapping(n, y.Content, depth+1)
 	case yaml.SequenceNode:
 		n.Kind = List
 		for _, content := range y.Content {
@@ -169,7 +177,7 @@ func (b *builder) build(y *yaml.Node, depth int) (*Node, error) {
 			n.Items = append(n.Items, item)
 		}
 	default:
-		n.Text = strings.ReplaceAll(y.Value, dash, "-")
+		n.Text = strings.ReplaceAll(y.Value, dashPlaceholder, "-")
 		if y.ShortTag() != "!!null" {
 			n.Kind = Scalar
 		}
@@ -177,8 +185,8 @@ func (b *builder) build(y *yaml.Node, depth int) (*Node, error) {
 	return n, nil
 }
 
-// mapping fills n from names and values, which alternate in content.
-func (b *builder) mapping(n *Node, content []*yaml.Node, depth int) error {
+// buildMapping fills n from names and values, which alternate in content.
+func (b *treeBuilder) buildMapping(n *Node, content []*yaml.Node, depth int) error {
 	n.Kind, n.Values = Mapping, map[string]*Node{}
 	var merged []*Node
 	for pair := range slices.Chunk(content, 2) {
@@ -186,10 +194,12 @@ func (b *builder) mapping(n *Node, content []*yaml.Node, depth int) error {
 		if err != nil {
 			return err
 		}
+
 		value, err := b.build(pair[1], depth)
 		if err != nil {
 			return err
 		}
+
 		value.Line = name.Line
 		switch first := n.Values[name.Text]; {
 		case name.Kind == List || name.Kind == Mapping:
@@ -206,6 +216,7 @@ func (b *builder) mapping(n *Node, content []*yaml.Node, depth int) error {
 			merged = append(merged, value)
 		}
 	}
+
 	for _, from := range merged { // own names take precedence, then earlier merges
 		if from.Kind != Mapping {
 			return errorAt(from.Line, "<< merges names with values, and nothing else")
@@ -231,6 +242,7 @@ func (n *Node) Find(path string) *Node {
 		}
 		return nil
 	}
+
 	path = strings.TrimPrefix(path, ".")
 	end := strings.IndexAny(path, ".[")
 	if value := n.Values[path]; value != nil || end < 0 { // a name may contain dots

@@ -115,6 +115,7 @@ func TestPathsFindLines(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for path, want := range map[string]int{
 		"a": 1, "b": 2, "b[0]": 3, "b[1].c": 4, "d.e.f": 6, "b[2]": 0, "a.b": 0, "x.y": 0, "a[0]": 0,
 	} {
@@ -134,6 +135,7 @@ func TestLargeFilesTakeLimitedMemory(t *testing.T) {
 	for i := range 25 {
 		laughs += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d, *a%[2]d]\n", i+1, i)
 	}
+
 	r := strings.Repeat
 	for name, c := range map[string]struct{ text, want string }{
 		"brackets":     {"a: " + r("[", 400_000) + r("]", 400_000), "max depth of 32"},
@@ -151,12 +153,14 @@ func TestLargeFilesTakeLimitedMemory(t *testing.T) {
 		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		data, err := ReadFile(file)
 		if err != nil || len(data) > SizeBytesMax+1 {
 			t.Fatalf("%s: read %d bytes, %v", name, len(data), err)
 		}
+
 		_, err = Parse(data)
 		runtime.ReadMemStats(&after)
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
@@ -170,21 +174,21 @@ func TestLargeFilesTakeLimitedMemory(t *testing.T) {
 
 // A scalar is decoded to exactly its text, in any position, encoding and style of line ending.
 func TestScalarsKeepTheirText(t *testing.T) {
-	plain := rapid.OneOf(
-		rapid.StringMatching(`[-+]?(0[xob]?)?[0-9_]{1,22}(\.[0-9]{0,3})?(e[-+]?[0-9])?(:[0-5][0-9])?`),
+	plain := rapid.OneOf(rapid.StringMatching(`[-+]?(0[xob]?)?[0-9_]{1,22}(\.[0-9]{0,3})?(e[-+]?[0-9])?(:[0-5][0-9])?`),
 		rapid.SampledFrom(strings.Fields("true False yes NO on off .inf -.INF .NaN 2001-2-3 = ä")))
 	rapid.Check(t, func(t *rapid.T) {
 		value := plain.Draw(t, "plain")
 		written := value
 		if rapid.Bool().Draw(t, "quoted") {
 			value = rapid.StringN(0, 40, -1).Draw(t, "any")
-			value = strings.ReplaceAll(value, dash, "")
+			value = strings.ReplaceAll(value, dashPlaceholder, "")
 			written = strconv.Quote(value)
 		}
-		text := strings.ReplaceAll(
-			"text: $ # $\nlist: [$, $]\nmap:\n  $: &v $\nlists:\n  a:\n  - $\n  - *v\n", "$", written)
-		text = strings.ReplaceAll(text, "\n",
-			rapid.SampledFrom([]string{"\n", "\r\n", "\r", "  \n\n"}).Draw(t, "line end"))
+
+		text := strings.ReplaceAll("text: $ # $\nlist: [$, $]\nmap:\n  $: &v $\nlists:\n  a:\n  - $\n  - *v\n",
+			"$", written)
+		text = strings.ReplaceAll(text,
+			"\n", rapid.SampledFrom([]string{"\n", "\r\n", "\r", "  \n\n"}).Draw(t, "line end"))
 		var err error
 		switch rapid.IntRange(0, 3).Draw(t, "encoding") {
 		case 1:
@@ -197,12 +201,13 @@ func TestScalarsKeepTheirText(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		want := sample{
 			Text: value, List: []string{value, value}, Map: map[string]string{value: value},
 			Lists: map[string][]string{"a": {value, value}},
 		}
 		if got, err := load(text); err != nil || !reflect.DeepEqual(got, want) {
-			t.Fatalf("%q: got %+v, %v", text, got, err)
+			t.Fatalf("%q: got %+v, %v; want %+v", text, got, err, want)
 		}
 	})
 }
