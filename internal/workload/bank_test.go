@@ -63,6 +63,7 @@ func checkBank(_ context.Context, h []harness.Op) harness.Finding {
 			ops = append(ops, porcupine.Operation{Input: op, Call: int64(p.Invoke), Return: end})
 		}
 	}
+
 	model := porcupine.Model{Init: func() any { return [3]int{} }, Step: stepBank}
 	if porcupine.CheckOperations(model, ops) {
 		return harness.Finding{Verdict: harness.Valid, Summary: "the transfers were atomic", Checked: len(ops)}

@@ -42,12 +42,14 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	if t.Promise, err = harness.ParsePromise(string(t.Promise)); err != nil {
 		return harness.Workload{}, err
 	}
+
 	// These are the same model, under its names for single keys and for transactions.
 	if t.Promise == harness.Linearizable || t.Promise == harness.StrictSerializable {
 		if t.Promise = harness.Linearizable; d.Transactions {
 			t.Promise = harness.StrictSerializable
 		}
 	}
+
 	parts, err := d.For(t)
 	var selected []harness.Checker
 	if err == nil && parts.Invariant == "" {
@@ -56,11 +58,11 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	if err != nil {
 		return harness.Workload{}, fmt.Errorf("%s %w", d.Name, err)
 	}
+
 	w := parts.Workload
 	w.Name, w.Doc, w.Terms = d.Name, d.Doc, t
 	w.Terms.Says = cmp.Or(parts.Invariant, t.Promise.Says(d.Things))
-	w.Checkers = slices.Concat(selected,
-		[]harness.Checker{property.Liveness(), uptime.Checker()}, w.Checkers)
+	w.Checkers = slices.Concat(selected, []harness.Checker{property.Liveness(), uptime.Checker()}, w.Checkers)
 	if w.Invoke == nil {
 		w.Invoke = w.Perform
 	}

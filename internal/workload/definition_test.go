@@ -41,6 +41,7 @@ type fakeStore struct {
 func (s *fakeStore) do(op harness.Op) map[string]any {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.asked[op.F+" "+op.Key] = true
 	switch op.F {
 	case "get":
@@ -56,6 +57,7 @@ func (s *fakeStore) do(op harness.Op) map[string]any {
 		s.items = nil
 		return map[string]any{"kind": "ok", "result": items}
 	}
+
 	s.writes++
 	whole := !s.broken || s.writes%5 != 0
 	var args struct{ Amount int }
@@ -66,13 +68,14 @@ func (s *fakeStore) do(op harness.Op) map[string]any {
 	} else if whole {
 		s.items = append(s.items, op.Args)
 	}
+
 	if s.writes == 7 {
 		return map[string]any{"kind": "info", "error": "timed out"}
 	}
 	return map[string]any{"kind": "ok"}
 }
 
-func (s *fakeStore) converse(conn net.Conn) {
+func (s *fakeStore) serveConn(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
 	in, out := json.NewDecoder(conn), json.NewEncoder(conn)
 	_ = in.Decode(new(any))
@@ -83,9 +86,7 @@ func (s *fakeStore) converse(conn net.Conn) {
 }
 
 // run does 100 operations through a client program, and checks the stored history again.
-func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness.Result,
-	[]harness.Op,
-) {
+func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness.Result, []harness.Op) {
 	t.Helper()
 	s.balances, s.asked = map[string]int{}, map[string]bool{}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -93,11 +94,13 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 		t.Fatal(err)
 	}
 	defer func() { _ = listener.Close() }()
+
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
-			go s.converse(conn)
+			go s.serveConn(conn)
 		}
 	}()
+
 	endless, address := w.Generator, listener.Addr().String()
 	w.Generator = func(s harness.Setup) harness.Generator { return generator.Limit(100, endless(s)) }
 	store := target.Store{Name: "fake", Protocol: target.Program([]string{relay, address}, "")}
@@ -111,6 +114,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	again, h, err := runner.JudgeDir(t.Context(), res.Dir,
 		func(harness.Plan) (harness.Workload, error) { return w, nil }, time.Minute)
 	if err != nil || again.Verdict != res.Verdict {
@@ -121,9 +125,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 
 func define(t *testing.T, d workload.Definition, model harness.Promise) harness.Workload {
 	t.Helper()
-	w, err := d.New(harness.Terms{
-		Promise: model, Abilities: harness.Abilities{Can: functions}, Prefix: prefix,
-	})
+	w, err := d.New(harness.Terms{Promise: model, Abilities: harness.Abilities{Can: functions}, Prefix: prefix})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -134,8 +136,7 @@ func expect(t *testing.T, res harness.Result, want harness.Verdict, says string)
 	t.Helper()
 	if reasons := strings.Join(res.Reasons, "\n"); res.Verdict != want ||
 		!strings.Contains(reasons, says) || res.Stats.Info != 1 {
-		t.Fatalf("got %s with %+v, want %s with one info and %q:\n%s", res.Verdict, res.Stats, want,
-			says, reasons)
+		t.Fatalf("got %s with %+v, want %s with one info and %q:\n%s", res.Verdict, res.Stats, want, says, reasons)
 	}
 }
 
@@ -151,13 +152,15 @@ func TestWorkloadsWithCustomFunctions(t *testing.T) {
 		var exported strings.Builder
 		if err := edn.Write(&exported, h); err != nil ||
 			!strings.Contains(exported.String(), ":f :transfer, :value {:amount ") {
-			t.Errorf("exported %.300s: %v", exported.String(), err)
+			t.Errorf("exported %.300s: %v, want a transfer with its amount", exported.String(), err)
 		}
 	})
+
 	t.Run("a bank that loses money", func(t *testing.T) {
 		res, _ := (&fakeStore{broken: true}).run(t, relay, define(t, bank, harness.Linearizable))
 		expect(t, res, harness.Invalid, "no order explains the balances")
 	})
+
 	t.Run("a correct queue", func(t *testing.T) {
 		store := new(fakeStore)
 		res, _ := store.run(t, relay, define(t, queue, harness.EventuallyOne))
@@ -166,6 +169,7 @@ func TestWorkloadsWithCustomFunctions(t *testing.T) {
 			t.Errorf("%d items are left after %v", len(store.items), store.asked)
 		}
 	})
+
 	t.Run("a queue that loses items", func(t *testing.T) {
 		res, _ := (&fakeStore{broken: true}).run(t, relay, define(t, queue, harness.EventuallyOne))
 		expect(t, res, harness.Invalid, "lost-item")
@@ -179,6 +183,7 @@ func TestWorkloadsWithCustomFunctions(t *testing.T) {
 			t.Errorf("the counterexample %v lacks operation %d", lost.Core, lost.Ops[0])
 		}
 	})
+
 	t.Run("no keys and no final read", func(t *testing.T) {
 		w, store := define(t, queue, harness.EventuallyOne), new(fakeStore)
 		w.FinalRead = nil
@@ -190,7 +195,7 @@ func TestWorkloadsWithCustomFunctions(t *testing.T) {
 	})
 }
 
-func TestADefinitionIsRefusedUnlessItFitsTheStore(t *testing.T) {
+func TestDefinitionIsRefusedUnlessItFitsTheStore(t *testing.T) {
 	for want, terms := range map[string]harness.Terms{
 		"queue needs clients that do drain": {
 			Promise: harness.EventuallyOne, Abilities: harness.Abilities{Can: []string{"enqueue"}},

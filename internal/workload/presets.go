@@ -25,7 +25,5 @@ func Presets(base harness.Workload, rows []harness.Workload) []harness.Workload 
 
 // Named returns the preset with a name, which must exist.
 func Named(presets []harness.Workload, name string) harness.Workload {
-	return presets[slices.IndexFunc(presets, func(w harness.Workload) bool {
-		return w.Name == name
-	})]
+	return presets[slices.IndexFunc(presets, func(w harness.Workload) bool { return w.Name == name })]
 }

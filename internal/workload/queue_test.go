@@ -47,6 +47,7 @@ func checkQueue(_ context.Context, h []harness.Op) harness.Finding {
 			return harness.Anomaly{Element: item, Ops: []int{index}, Story: []string{kind + " " + item}}
 		})
 	}
+
 	queued, delivered, acknowledged := map[string]bool{}, map[string]bool{}, map[string]int{}
 	drained := false
 	for _, op := range h {
@@ -63,6 +64,7 @@ func checkQueue(_ context.Context, h []harness.Op) harness.Finding {
 		case json.Unmarshal(op.Result, &items) == nil:
 			drained = op.F == harness.ReplicaRead
 		}
+
 		for _, raw := range items {
 			if item := string(raw); !queued[item] || delivered[item] {
 				report("phantom", item, op.Index)
@@ -70,6 +72,7 @@ func checkQueue(_ context.Context, h []harness.Op) harness.Finding {
 			delivered[string(raw)] = true
 		}
 	}
+
 	for _, item := range slices.Sorted(maps.Keys(acknowledged)) {
 		if drained && !delivered[item] {
 			report("lost-item", item, acknowledged[item])
