@@ -25,11 +25,11 @@ type Cells interface {
 func Execute(ctx context.Context, c Cells, op harness.Op) (json.RawMessage, error) {
 	switch op.F {
 	case Txn:
-		return microOps(ctx, c, op.Args)
+		return executeMicroOps(ctx, c, op.Args)
 	case Transfer:
-		return nil, transfer(ctx, c, op)
+		return nil, executeTransfer(ctx, c, op)
 	case Balances:
-		all, err := balances(ctx, c, op.Keys)
+		all, err := readBalances(ctx, c, op.Keys)
 		if err != nil {
 			return nil, err
 		}
@@ -38,8 +38,9 @@ func Execute(ctx context.Context, c Cells, op harness.Op) (json.RawMessage, erro
 	return nil, fmt.Errorf("the client has no function %q", op.F)
 }
 
-// microOps stores a register as its JSON value, and a list as its elements, each after a comma.
-func microOps(ctx context.Context, c Cells, args json.RawMessage) (json.RawMessage, error) {
+// executeMicroOps stores a register as its JSON value, and a list as its elements, each after a
+// comma.
+func executeMicroOps(ctx context.Context, c Cells, args json.RawMessage) (json.RawMessage, error) {
 	var ops []MicroOp
 	err := json.Unmarshal(args, &ops)
 	for i := 0; i < len(ops) && err == nil; i++ {
@@ -65,13 +66,14 @@ func microOps(ctx context.Context, c Cells, args json.RawMessage) (json.RawMessa
 	return json.Marshal(ops)
 }
 
-// transfer computes the new balances in the client, so that only isolation keeps them correct.
-func transfer(ctx context.Context, c Cells, op harness.Op) error {
+// executeTransfer computes the new balances in the client, so that only isolation keeps them
+// correct.
+func executeTransfer(ctx context.Context, c Cells, op harness.Op) error {
 	var args Amount
 	if err := json.Unmarshal(op.Args, &args); err != nil || len(op.Keys) != 2 {
 		return fmt.Errorf("a transfer needs two keys and an amount, not %q and %s", op.Keys, op.Args)
 	}
-	held, err := balances(ctx, c, op.Keys)
+	held, err := readBalances(ctx, c, op.Keys)
 	if err == nil {
 		err = c.Put(ctx, op.Keys[0], strconv.FormatInt(held[0]-args.Amount, 10))
 	}
@@ -81,7 +83,7 @@ func transfer(ctx context.Context, c Cells, op harness.Op) error {
 	return err
 }
 
-func balances(ctx context.Context, c Cells, keys []string) ([]int64, error) {
+func readBalances(ctx context.Context, c Cells, keys []string) ([]int64, error) {
 	all := make([]int64, len(keys))
 	for i, key := range keys {
 		value, err := c.Get(ctx, key)
