@@ -24,13 +24,13 @@ const (
 	textMax  = 1000 // bytes of one such line, a key or a summary
 )
 
-// identifier matches the names of workloads and of kinds of anomalies.
-var identifier = regexp.MustCompile(`^[\pL\pN][\pL\pN_ .-]{0,59}$`)
+// namePattern matches the names of workloads and of kinds of anomalies.
+var namePattern = regexp.MustCompile(`^[\pL\pN][\pL\pN_ .-]{0,59}$`)
 
 // Checker wraps a user's checker for use in a run. guarantee names what it verifies; optional.
-func Checker(c harness.Checker, guarantee string) harness.Checker { return checker{c, guarantee} }
+func Checker(c harness.Checker, guarantee string) harness.Checker { return userChecker{c, guarantee} }
 
-type checker struct {
+type userChecker struct {
 	harness.Checker
 	guarantee string
 }
@@ -38,22 +38,24 @@ type checker struct {
 // Brief keeps the runner from searching for a minimal counterexample, which would pass partial
 // histories to a checker that was written for complete ones. The operations that the checker cites
 // serve as the evidence.
-func (c checker) Brief(harness.Plan) harness.Checker { return c }
+func (c userChecker) Brief(harness.Plan) harness.Checker { return c }
 
-func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	if why := unfinished(h); why != "" {
+func (c userChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if why := whyNoFinalReads(h); why != "" {
 		return finding.Unknown("not checked, because %s", why)
 	}
+
 	view := clientView(h)
-	f, err := validated(c.Checker.Check(ctx, view), h)
+	f, err := normalizeFinding(c.Checker.Check(ctx, view), h)
 	switch {
 	case err != nil:
 		return finding.Unknown("the checker %v", err)
-	case f.Verdict == harness.Invalid && slices.ContainsFunc(h, notQuiescent):
+	case f.Verdict == harness.Invalid && slices.ContainsFunc(h, isFailedSettle):
 		return finding.Unknown("%s, but the store had not finished", f.Summary)
 	case c.guarantee != "":
 		f.Properties = []string{c.guarantee}
 	}
+
 	f.Checker = c.Name()
 	if f.Checked == 0 { // a user's checker need not count, and may object to any operation
 		f.Checked = len(history.Pairs(view))
@@ -75,9 +77,9 @@ func clientView(h []harness.Op) (view []harness.Op) {
 	return view
 }
 
-// unfinished returns why a history lacks its final reads, or "" if it has them. A history without
-// phases was imported, and is accepted as it is.
-func unfinished(h []harness.Op) string {
+// whyNoFinalReads returns why a history lacks its final reads, or "" if it has them. A history
+// without phases was imported, and is accepted as it is.
+func whyNoFinalReads(h []harness.Op) string {
 	phased, ended, read := false, false, map[string]bool{}
 	for _, op := range h {
 		phased = phased || op.Phase == harness.Load
@@ -89,9 +91,11 @@ func unfinished(h []harness.Op) string {
 			read[op.Key] = read[op.Key] || op.Kind == harness.OK
 		}
 	}
+
 	if phased && !ended {
 		return "the run ended before its final reads"
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(read)) {
 		if !read[key] {
 			return "no node answered the final read" + story.With(" of key ", key)
@@ -100,13 +104,13 @@ func unfinished(h []harness.Op) string {
 	return ""
 }
 
-func notQuiescent(op harness.Op) bool {
+func isFailedSettle(op harness.Op) bool {
 	return op.Phase == harness.Settle && op.Kind == harness.Info
 }
 
-// validated normalizes a user's finding for reports: it adds counts and a summary, and keeps a few
-// examples of each kind. It returns an error if the finding is inconsistent.
-func validated(f harness.Finding, h []harness.Op) (harness.Finding, error) {
+// normalizeFinding normalizes a user's finding for reports: it adds counts and a summary, and keeps
+// a few examples of each kind. It returns an error if the finding is inconsistent.
+func normalizeFinding(f harness.Finding, h []harness.Op) (harness.Finding, error) {
 	switch {
 	case f.Verdict == harness.Unknown:
 		why := cmp.Or(plaintext.Clip(f.Summary, 3*textMax), "no reason was given")
@@ -122,10 +126,12 @@ func validated(f harness.Finding, h []harness.Op) (harness.Finding, error) {
 	case len(f.Anomalies) == 0: // shrinking and grouping need a kind
 		f.Anomalies = []harness.Anomaly{{}}
 	}
+
 	exists := make(map[int]bool, len(h))
 	for _, op := range h {
 		exists[op.Index] = true
 	}
+
 	var kinds []string
 	for _, a := range f.Anomalies {
 		kind := cmp.Or(a.Kind, "violation")
@@ -135,21 +141,23 @@ func validated(f harness.Finding, h []harness.Op) (harness.Finding, error) {
 		if !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
-		if !identifier.MatchString(kind) || len(kinds) > kindsMax {
+		if !namePattern.MatchString(kind) || len(kinds) > kindsMax {
 			return f, fmt.Errorf("reported an anomaly of the kind %.80q: use at most %d kinds, "+
 				"with short names such as lost-message", kind, kindsMax)
 		}
 	}
+
 	found := finding.Collect(finding.Terms{}, kinds...)
 	for _, a := range f.Anomalies {
-		found.Add(cmp.Or(a.Kind, "violation"), 0, func() harness.Anomaly { return shortened(a) })
+		found.Add(cmp.Or(a.Kind, "violation"), 0, func() harness.Anomaly { return truncateAnomaly(a) })
 	}
+
 	out := found.Finding("the history", nil, f.Figures)
 	out.Summary, out.Picture = cmp.Or(plaintext.Clip(f.Summary, textMax), out.Summary), f.Picture
 	return out, nil
 }
 
-func shortened(a harness.Anomaly) harness.Anomaly {
+func truncateAnomaly(a harness.Anomaly) harness.Anomaly {
 	short := harness.Anomaly{
 		Key: plaintext.Clip(a.Key, textMax), Element: plaintext.Clip(a.Element, textMax),
 		Ops: slices.Clone(a.Ops[:min(len(a.Ops), opsMax)]),

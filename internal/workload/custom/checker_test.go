@@ -11,16 +11,13 @@ import (
 	"cartwheel/harness/runner"
 )
 
-func says(f harness.Finding) harness.Checker {
+func fixedChecker(f harness.Finding) harness.Checker {
 	return finding.NewChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
 }
 
 func TestInconsistentFindingIsUnknown(t *testing.T) {
 	final := func(index int, f string, phase harness.Phase, kind harness.Kind) harness.Op {
-		return harness.Op{
-			Index: index, Process: harness.FinalProcess, F: f, Phase: phase,
-			Kind: kind,
-		}
+		return harness.Op{Index: index, Process: harness.FinalProcess, F: f, Phase: phase, Kind: kind}
 	}
 	whole := []harness.Op{
 		{F: "enqueue", Kind: harness.OK, Phase: harness.Load},
@@ -28,11 +25,13 @@ func TestInconsistentFindingIsUnknown(t *testing.T) {
 		final(2, harness.ReplicaRead, harness.Final, harness.OK),
 		final(3, runner.EndOp, harness.Final, harness.OK),
 	}
+
 	with := func(i int, kind harness.Kind) []harness.Op {
 		h := slices.Clone(whole)
 		h[i].Kind = kind
 		return h
 	}
+
 	type anomalies = []harness.Anomaly
 	lost := slices.Repeat(anomalies{{Kind: "lost", Ops: []int{0, 2}}}, 1000)
 	for _, c := range []struct {
@@ -54,12 +53,11 @@ func TestInconsistentFindingIsUnknown(t *testing.T) {
 		{with(2, harness.Fail), harness.Invalid, lost, harness.Unknown, "no node answered"},
 		{with(1, harness.Info), harness.Invalid, lost, harness.Unknown, "had not finished"},
 	} {
-		f := Checker(says(harness.Finding{Verdict: c.said, Anomalies: c.anomalies}), "").
+		f := Checker(fixedChecker(harness.Finding{Verdict: c.said, Anomalies: c.anomalies}), "").
 			Check(t.Context(), c.h)
-		if f.Verdict != c.want || !strings.Contains(f.Summary, c.summary) ||
-			len(f.Anomalies) > finding.ExamplesMax {
-			t.Errorf("got %s %q with %d anomalies, want %s %q", f.Verdict, f.Summary,
-				len(f.Anomalies), c.want, c.summary)
+		if f.Verdict != c.want || !strings.Contains(f.Summary, c.summary) || len(f.Anomalies) > finding.ExamplesMax {
+			t.Errorf("got %s %q with %d anomalies, want %s %q",
+				f.Verdict, f.Summary, len(f.Anomalies), c.want, c.summary)
 		}
 	}
 }
@@ -70,8 +68,8 @@ func TestFinalReadsRepeatUntilNodesAgreeAndCheckPasses(t *testing.T) {
 		verdict harness.Verdict
 		left    int
 	}{{"[1]", harness.Valid, 0}, {"[]", harness.Valid, 1}, {"[1]", harness.Invalid, 1}} {
-		s := settling{checker: says(harness.Finding{Verdict: c.verdict})}
-		left := s.unsettled(t.Context(), []harness.Op{
+		ct := convergenceTracker{checker: fixedChecker(harness.Finding{Verdict: c.verdict})}
+		left := ct.unsettledKeys(t.Context(), []harness.Op{
 			{F: harness.ReplicaRead, Kind: harness.OK, Result: []byte("[1]")},
 			{F: harness.ReplicaRead, Kind: harness.OK, Result: []byte(c.second)},
 		})
@@ -82,13 +80,13 @@ func TestFinalReadsRepeatUntilNodesAgreeAndCheckPasses(t *testing.T) {
 }
 
 func TestAvailabilityIsOnlyMeasured(t *testing.T) {
-	w, err := Workload{Name: "queue", Checker: says(harness.Finding{})}.New(harness.Terms{})
+	w, err := Workload{Name: "queue", Checker: fixedChecker(harness.Finding{})}.New(harness.Terms{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	h := []harness.Op{{F: "enqueue", Kind: harness.Invoke}, {Index: 1, F: "enqueue", Kind: harness.OK}}
 	f := w.Checkers[len(w.Checkers)-1].Check(t.Context(), h)
 	if f.Checker != "availability" || f.Verdict != harness.Valid || !f.Informational {
-		t.Errorf("got %+v", f)
+		t.Errorf("got %+v, want a valid, informational finding on availability", f)
 	}
 }

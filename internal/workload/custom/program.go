@@ -63,20 +63,22 @@ func Find(command, dir string) error {
 
 // Ask starts a program in a folder to read its greeting, and ends it. The command may refer to
 // secrets. The error is a [Failure] unless the command is wrong.
-func Ask(ctx context.Context, command, dir string, secrets secret.Set, model harness.Promise,
-) (*Program, error) {
+func Ask(ctx context.Context, command, dir string, secrets secret.Set, model harness.Promise) (*Program, error) {
 	if err := Find(command, dir); err != nil {
 		return nil, err
 	}
+
 	words, _ := bridge.Split(command) // Find has already checked the syntax
-	name := nameOf(words)
+	name := defaultProgramName(words)
 	for i, word := range words {
 		words[i] = secrets.Reveal(word)
 	}
+
 	p := &Program{
 		options: bridge.Options{Command: words, Dir: dir, Greeting: answerLimit},
 		secrets: secrets, model: model,
 	}
+
 	p.options.Mask = secrets.Mask
 	w, err := p.start(ctx, bridge.WorkloadHello{})
 	if err != nil && ctx.Err() != nil {
@@ -85,20 +87,21 @@ func Ask(ctx context.Context, command, dir string, secrets secret.Set, model har
 	if err != nil {
 		return nil, Failure{secret.Error(err, secrets.Mask)}
 	}
+
 	_ = w.Close() // any real failure will recur during the run
 	p.greeting = w.WorkloadGreeting
-	if p.greeting.Name = cmp.Or(w.Name, name); !identifier.MatchString(p.greeting.Name) {
-		return nil, Failure{fmt.Errorf(
-			"the workload program has the name %.80q: choose a short one, such as queue", w.Name)}
+	if p.greeting.Name = cmp.Or(w.Name, name); !namePattern.MatchString(p.greeting.Name) {
+		return nil, Failure{fmt.Errorf("the workload program has the name %.80q: choose a short one, such as queue",
+			w.Name)}
 	}
 	return p, nil
 }
 
-// nameOf returns the default name of a program: that of its script or executable.
-func nameOf(words []string) string {
+// defaultProgramName returns the default name of a program: that of its script or executable.
+func defaultProgramName(words []string) string {
 	i := max(0, slices.IndexFunc(words, func(w string) bool { return filepath.Ext(w) != "" }))
 	name := strings.TrimSuffix(filepath.Base(words[i]), filepath.Ext(words[i]))
-	if !identifier.MatchString(name) {
+	if !namePattern.MatchString(name) {
 		return "custom"
 	}
 	return name
@@ -114,9 +117,12 @@ func (p *Program) start(ctx context.Context, h bridge.WorkloadHello) (*bridge.Wo
 func (p *Program) Workload(ctx context.Context) Workload {
 	g := p.greeting
 	w := Workload{
-		Name: g.Name, Needs: g.Needs, Rate: g.Rate, Checker: programChecker{p},
+		Name:      g.Name,
+		Needs:     g.Needs,
+		Rate:      g.Rate,
+		Checker:   programChecker{p},
 		Guarantee: plaintext.Clip(p.secrets.Mask(g.Guarantee), textMax),
-		Generator: func(s harness.Setup) harness.Generator { return p.generate(ctx, s) },
+		Generator: func(s harness.Setup) harness.Generator { return p.startGenerator(ctx, s) },
 	}
 	if g.Final != nil {
 		w.Final = func(key string) harness.Op {
@@ -144,6 +150,7 @@ func (p programChecker) Check(ctx context.Context, h []harness.Op) (f harness.Fi
 	if err != nil {
 		return finding.Unknown("%s", p.secrets.Mask(err.Error()))
 	}
+
 	f.Summary = p.secrets.Mask(f.Summary)
 	for i, a := range f.Anomalies {
 		f.Anomalies[i].Key = p.secrets.Mask(a.Key)
@@ -154,9 +161,10 @@ func (p programChecker) Check(ctx context.Context, h []harness.Op) (f harness.Fi
 	return f
 }
 
-// A source is a generator backed by a program. Unlike other generators it is mutable. That is safe
-// because each operation that it returns is due immediately, so the runner never discards one.
-type source struct {
+// A programGenerator is a generator backed by a program. Unlike other generators it is mutable.
+// That is safe because each operation that it returns is due immediately, so the runner never
+// discards one.
+type programGenerator struct {
 	next      func(process int, at time.Duration, completed []harness.Op) (harness.Draw, error)
 	close     func() error
 	mask      func(string) string
@@ -164,15 +172,16 @@ type source struct {
 	err       error
 }
 
-func (p *Program) generate(ctx context.Context, s harness.Setup) *source {
+func (p *Program) startGenerator(ctx context.Context, s harness.Setup) *programGenerator {
 	w, err := p.start(ctx, bridge.WorkloadHello{
 		Nodes: s.Nodes, Concurrency: s.Concurrency,
 		Seed: s.Seed >> 33, // fits the integers of every language
 	})
-	g := &source{mask: p.secrets.Mask, err: err, close: func() error { return nil }}
+	g := &programGenerator{mask: p.secrets.Mask, err: err, close: func() error { return nil }}
 	if err != nil {
 		return g
 	}
+
 	g.close = w.Close
 	g.next = func(process int, at time.Duration, completed []harness.Op) (harness.Draw, error) {
 		limited, cancel := context.WithTimeout(ctx, answerLimit)
@@ -186,7 +195,7 @@ func (p *Program) generate(ctx context.Context, s harness.Setup) *source {
 	return g
 }
 
-func (g *source) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g *programGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	var d harness.Draw
 	if g.err == nil {
 		d, g.err = g.next(c.Free[c.Rand.IntN(len(c.Free))], c.Time, g.completed)
@@ -201,7 +210,7 @@ func (g *source) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	return d, g
 }
 
-func (g *source) Update(_ harness.GenContext, op harness.Op) harness.Generator {
+func (g *programGenerator) Update(_ harness.GenContext, op harness.Op) harness.Generator {
 	if op.Kind != harness.Invoke {
 		g.completed = append(g.completed, op)
 	}
@@ -209,4 +218,4 @@ func (g *source) Update(_ harness.GenContext, op harness.Op) harness.Generator {
 }
 
 // Close ends the program, and returns why it ended the load early, if it did.
-func (g *source) Close() error { return secret.Error(cmp.Or(g.err, g.close()), g.mask) }
+func (g *programGenerator) Close() error { return secret.Error(cmp.Or(g.err, g.close()), g.mask) }

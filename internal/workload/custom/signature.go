@@ -19,10 +19,10 @@ const signatureFile = "workload.sig"
 // Sign records in a run's folder that this user started its workload program on this machine. The
 // key is in the user's cache directory, and is made on first use.
 func Sign(dir string, p harness.Plan) error {
-	sum, err := signature(p)
+	sum, err := computeSignature(p)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = createKey(); err == nil {
-			sum, err = signature(p)
+			sum, err = computeSignature(p)
 		}
 	}
 	if err != nil {
@@ -34,16 +34,17 @@ func Sign(dir string, p harness.Plan) error {
 // Signed reports whether [Sign] has signed this plan. A folder from somebody else may name any
 // command, so an unsigned command runs only if the user asks for it explicitly.
 func Signed(dir string, p harness.Plan) bool {
-	want, err := signature(p)
-	got, unread := os.ReadFile(filepath.Join(dir, signatureFile))
-	return err == nil && unread == nil && hmac.Equal(got, want)
+	want, err := computeSignature(p)
+	got, readErr := os.ReadFile(filepath.Join(dir, signatureFile))
+	return err == nil && readErr == nil && hmac.Equal(got, want)
 }
 
-func signature(p harness.Plan) ([]byte, error) {
+func computeSignature(p harness.Plan) ([]byte, error) {
 	file, err := keyFile()
 	if err != nil {
 		return nil, err
 	}
+
 	key, err := os.ReadFile(file)
 	if err != nil {
 		return nil, err
@@ -52,6 +53,7 @@ func signature(p harness.Plan) ([]byte, error) {
 		return nil, fmt.Errorf("%s is empty: remove it", file)
 	}
 	mac := hmac.New(sha256.New, key)
+
 	// Writing to a hash never fails.
 	_, _ = fmt.Fprintf(mac, "%q %q %q", p.Workload, p.Terms.Where.Dir, p.Terms.Prefix)
 	return fmt.Appendf(nil, "%x\n", mac.Sum(nil)), nil
@@ -71,6 +73,7 @@ func createKey() error {
 	if err != nil {
 		return err
 	}
+
 	fresh := file + "." + rand.Text()
 	if err = os.WriteFile(fresh, []byte(rand.Text()), 0o600); err != nil {
 		return err

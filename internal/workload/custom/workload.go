@@ -35,61 +35,63 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 	if err := workload.Needs(t, c.Needs); err != nil {
 		return harness.Workload{}, fmt.Errorf("workload %s %w", c.Name, err)
 	}
+
 	t.Says = cmp.Or(c.Guarantee, "the guarantee of workload "+c.Name)
 	checker := Checker(c.Checker, t.Says)
 	w := harness.Workload{
-		Name: c.Name, Terms: t, FinalRead: c.Final,
-		Checkers: []harness.Checker{
-			checker, property.Liveness(), outcomes{availability.Outcomes()},
-		},
+		Name:      c.Name,
+		Terms:     t,
+		FinalRead: c.Final,
+		Checkers:  []harness.Checker{checker, property.Liveness(), informationalChecker{availability.Outcomes()}},
 		Generator: func(s harness.Setup) harness.Generator {
 			own := c.Generator(s)
-			return closing{generator.Stagger(cmp.Or(s.Rate, c.Rate, defaultRate), s.Seed, own), own}
+			return closableGenerator{generator.Stagger(cmp.Or(s.Rate, c.Rate, defaultRate), s.Seed, own), own}
 		},
 	}
 	if t.Promise != harness.Linearizable && t.Promise != harness.StrictSerializable {
-		w.Unsettled = (&settling{checker: c.Checker}).unsettled
+		w.Unsettled = (&convergenceTracker{checker: c.Checker}).unsettledKeys
 	}
+
 	w.Invoke = w.Perform
 	return w, nil
 }
 
-// outcomes marks the counts of requests as a measurement, because they check no claim.
-type outcomes struct{ harness.Checker }
+// informationalChecker marks the counts of requests as a measurement, because they check no claim.
+type informationalChecker struct{ harness.Checker }
 
-func (o outcomes) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	f := o.Checker.Check(ctx, h)
+func (c informationalChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	f := c.Checker.Check(ctx, h)
 	f.Claims, f.Informational = []harness.ClaimResult{}, true
 	return f
 }
 
-// closing forwards Close to the generator that the rate limiter wraps.
-type closing struct {
+// closableGenerator forwards Close to the generator that the rate limiter wraps.
+type closableGenerator struct {
 	harness.Generator
 	own harness.Generator
 }
 
-func (g closing) Close() error {
+func (g closableGenerator) Close() error {
 	if c, ok := g.own.(interface{ Close() error }); ok {
 		return c.Close()
 	}
 	return nil
 }
 
-// settling decides when the final reads can stop. Nodes may agree on an incomplete answer, which
-// only the user's checker can detect, so a violation counts only if it persists until the
-// deadline.
-type settling struct {
+// convergenceTracker decides when the final reads can stop. Nodes may agree on an incomplete
+// answer, which only the user's checker can detect, so a violation counts only if it persists until
+// the deadline.
+type convergenceTracker struct {
 	checker harness.Checker
 	history []harness.Op // the load, and all rounds of final reads so far
 }
 
-func (s *settling) unsettled(ctx context.Context, h []harness.Op) []string {
-	first := len(s.history) == 0
+func (t *convergenceTracker) unsettledKeys(ctx context.Context, h []harness.Op) []string {
+	first := len(t.history) == 0
 	state, left := map[string]string{}, map[string]bool{}
 	for _, op := range h {
 		if first || op.F == harness.ReplicaRead {
-			s.history = append(s.history, op)
+			t.history = append(t.history, op)
 		}
 		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {
 			continue
@@ -99,10 +101,11 @@ func (s *settling) unsettled(ctx context.Context, h []harness.Op) []string {
 		}
 		state[op.Key] = op.CopyState()
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
-	if len(left) < len(state) &&
-		s.checker.Check(ctx, clientView(s.history)).Verdict == harness.Invalid {
+
+	if len(left) < len(state) && t.checker.Check(ctx, clientView(t.history)).Verdict == harness.Invalid {
 		return slices.Collect(maps.Keys(state))
 	}
 	return slices.Collect(maps.Keys(left))
