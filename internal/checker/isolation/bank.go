@@ -33,24 +33,25 @@ type BankOptions struct {
 // Bank returns a checker of the invariant of Jepsen's bank test: transfers never change the total.
 // The [BankModels] preserve this invariant.
 func Bank(o BankOptions) harness.Checker {
-	return minimal{finding.NewChecker("bank", o.check)}
+	return minimalEvidenceChecker{finding.NewChecker("bank", o.check)}
 }
 
-// isBalances reports whether a line belongs to a read of all accounts, by a client or at the end.
-func isBalances(op harness.Op) bool {
+// isBalancesRead reports whether a line belongs to a read of all accounts, by a client or at the
+// end.
+func isBalancesRead(op harness.Op) bool {
 	return op.F == txn.Balances || op.F == harness.ReplicaRead && op.Action == txn.Balances
 }
 
-// transfers summarises the transfers of a history.
-type transfers struct {
+// transferSummary summarises the transfers of a history.
+type transferSummary struct {
 	accounts   map[string]bool // named by any transfer, whatever its outcome
 	succeeded  int
 	firstAcked int  // the position of the first acknowledgement of a transfer that moves money
 	possible   bool // some transfer may have moved money
 }
 
-func transfersOf(h []harness.Op, pairs []history.Pair) transfers {
-	all := transfers{accounts: make(map[string]bool), firstAcked: len(h)}
+func summarizeTransfers(h []harness.Op, pairs []history.Pair) transferSummary {
+	all := transferSummary{accounts: make(map[string]bool), firstAcked: len(h)}
 	for _, p := range pairs {
 		op := h[max(p.Invoke, p.Completion)]
 		if op.F != txn.Transfer {
@@ -78,21 +79,23 @@ func transfersOf(h []harness.Op, pairs []history.Pair) transfers {
 func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 	found := finding.Collect(finding.Terms{}, WrongTotal, NegativeBalance, WrongAccounts)
 	pairs := history.Pairs(h)
-	moved := transfersOf(h, pairs)
+	moved := summarizeTransfers(h, pairs)
 	accounts := maps.Clone(moved.accounts)
 	unknown := func(account string) bool { return !accounts[account] }
 	var first map[string]int64 // the nonzero balances of the first read
 	reads, tested, totalGiven := 0, false, o.Total != nil
 	for _, p := range pairs {
-		if p.Completion < 0 || h[p.Completion].Kind != harness.OK || !isBalances(h[p.Invoke]) {
+		if p.Completion < 0 || h[p.Completion].Kind != harness.OK || !isBalancesRead(h[p.Invoke]) {
 			continue
 		}
+
 		inv, done := h[p.Invoke], h[p.Completion]
 		var balances []*int64
 		if json.Unmarshal(done.Result, &balances) != nil || len(balances) != len(done.Keys) {
 			return finding.Unknown("%s: want an integer for each of the %d keys, got %.80s",
-				place(&done), len(done.Keys), done.Result)
+				describeLocation(&done), len(done.Keys), done.Result)
 		}
+
 		var total int64
 		held := make(map[string]int64)
 		for i, b := range balances {
@@ -101,12 +104,14 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 				held[done.Keys[i]] = *b
 			}
 		}
+
 		if reads++; reads == 1 {
 			first, o.Total = held, cmp.Or(o.Total, &total)
 			for _, account := range done.Keys {
 				accounts[account] = true
 			}
 		}
+
 		tested = tested || len(balances) > 0 && p.Invoke > moved.firstAcked ||
 			moved.possible && !maps.Equal(held, first)
 		var kind, why string
@@ -123,12 +128,13 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 		default:
 			continue
 		}
+
 		found.Add(kind, reads, func() harness.Anomaly {
 			return harness.Anomaly{Ops: []int{inv.Index, done.Index}, Story: []string{fmt.Sprintf(
-				"Operation %d read the balances %s, but %s.", inv.Index,
-				showBalances(done.Keys, balances), why)}}
+				"Operation %d read the balances %s, but %s.", inv.Index, formatBalances(done.Keys, balances), why)}}
 		})
 	}
+
 	var doubts []string
 	switch {
 	case found.Total() > 0:
@@ -140,6 +146,7 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 	case reads == 1 && !totalGiven:
 		doubts = append(doubts, "the only read has no total to be compared with: pass --total")
 	}
+
 	return found.Among(reads).Finding(story.Count(reads, "read", "reads")+" of all accounts, with "+
 		story.Count(moved.succeeded, "transfer", "transfers"), doubts,
 		map[string]float64{"reads": float64(reads), "transfers": float64(moved.succeeded)})
@@ -148,7 +155,7 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 // accountsMax is how many accounts an explanation lists.
 const accountsMax = 16
 
-func showBalances(accounts []string, balances []*int64) string {
+func formatBalances(accounts []string, balances []*int64) string {
 	var words []string
 	for i, b := range balances {
 		if i == accountsMax {

@@ -28,9 +28,9 @@ func TestLongHistoriesSatisfyExactlyTheModelOfTheirDatabase(t *testing.T) {
 			}
 			h := longHistory(registers, model, 1000)
 			f := Checker(Options{Model: model.name, Registers: registers}).Check(t.Context(), h)
-			if f.Verdict != harness.Valid ||
-				!strings.HasSuffix(f.Summary, " "+model.String()+")") {
-				t.Errorf("registers %t, %s: %s: %s", registers, model, f.Verdict, f.Summary)
+			if f.Verdict != harness.Valid || !strings.HasSuffix(f.Summary, " "+model.String()+")") {
+				t.Errorf("registers %t, %s: %s: %s; want valid under that model",
+					registers, model, f.Verdict, f.Summary)
 			}
 		}
 	}
@@ -40,18 +40,16 @@ func TestLongHistoriesSatisfyExactlyTheModelOfTheirDatabase(t *testing.T) {
 // and must not overlook a single stale read.
 func TestRegistersWithManyWritesAreDecided(t *testing.T) {
 	strict, _ := modelNamed(harness.StrictSerializable)
-	s := simulation{
-		registers: true, model: strict, txns: 6000, clients: 15, keys: 4, writesPerKey: 1 << 30,
-	}
+	s := simulation{registers: true, model: strict, txns: 6000, clients: 15, keys: 4, writesPerKey: 1 << 30}
 	txns := s.run(rand.New(rand.NewPCG(1, 2)))
 	check := func(want string) {
 		t.Helper()
-		f := Checker(Options{Model: harness.Serializable, Registers: true}).Check(t.Context(),
-			historyOf(txns, true))
+		f := Checker(Options{Model: harness.Serializable, Registers: true}).Check(t.Context(), historyOf(txns, true))
 		if f.Verdict != harness.Valid || !strings.HasSuffix(f.Summary, "satisfies is "+want+")") {
-			t.Errorf("got %s: %s", f.Verdict, f.Summary)
+			t.Errorf("got %s: %s, want valid under %s", f.Verdict, f.Summary, want)
 		}
 	}
+
 	check("strict serializability")
 	var reads []*testStep // committed transactions of one read, of key 0
 	for _, t := range txns {
@@ -59,6 +57,7 @@ func TestRegistersWithManyWritesAreDecided(t *testing.T) {
 			reads = append(reads, first)
 		}
 	}
+
 	reads[len(reads)/2].read = reads[len(reads)/2-10].read
 	check("serializability")
 }
@@ -68,16 +67,16 @@ func TestRegistersWithManyWritesAreDecided(t *testing.T) {
 func BenchmarkCheck(b *testing.B) {
 	for _, txns := range []int{25_000, 100_000, 400_000} {
 		for _, data := range []string{"lists", "registers"} {
-			for _, name := range landmarks {
+			for _, name := range referenceModels {
 				model, _ := modelNamed(name)
 				b.Run(fmt.Sprintf("%d/%s/%s", txns, data, name), func(b *testing.B) {
 					o := Options{Model: harness.StrictSerializable, Registers: data == "registers"}
 					h := longHistory(o.Registers, model, txns)
 					for b.Loop() {
 						f := Checker(o).Check(b.Context(), h)
-						if f.Verdict == harness.Unknown ||
-							(f.Verdict == harness.Valid) != (name == o.Model) {
-							b.Fatalf("%s: %s", f.Verdict, f.Summary)
+						if f.Verdict == harness.Unknown || (f.Verdict == harness.Valid) != (name == o.Model) {
+							b.Fatalf("got %s (%s), want valid for the database's own model and invalid for the other",
+								f.Verdict, f.Summary)
 						}
 					}
 					var memory runtime.MemStats

@@ -47,8 +47,8 @@ func satisfies(txns []*testTxn, registers bool, m model) bool {
 func (b bruteForce) fits(order []*testTxn, t *testTxn) bool {
 	required := 0 // the commits that t's snapshot must include
 	for _, other := range b.txns {
-		if other.outcome == harness.OK && other.end < t.begin && (b.model.ordering == realtimeOrder ||
-			b.model.ordering == processOrder && other.process == t.process) {
+		if other.outcome == harness.OK && other.end < t.begin &&
+			(b.model.ordering == realtimeOrder || b.model.ordering == processOrder && other.process == t.process) {
 			i := slices.Index(order, other)
 			if i < 0 {
 				return false
@@ -56,23 +56,26 @@ func (b bruteForce) fits(order []*testTxn, t *testTxn) bool {
 			required = max(required, i+1)
 		}
 	}
+
 	// explains reports whether the first n commits and t's first own steps explain step i.
 	explains := func(n, own, i int) bool {
 		s := t.steps[i]
 		return t.outcome != harness.OK || s.write > 0 ||
-			slices.Equal(s.read, shown(t.steps[:own], s.key, writesOf(order[:n], s.key), b.registers))
+			slices.Equal(s.read, expectedRead(t.steps[:own], s.key, writesOf(order[:n], s.key), b.registers))
 	}
+
 	// oldest returns the fewest commits that include all writes of the selected keys.
-	oldest := func(is func(key int) bool) int {
+	oldest := func(matches func(key int) bool) int {
 		n := len(order)
 		for n > 0 && !slices.ContainsFunc(order[n-1].steps, func(s testStep) bool {
-			return s.write > 0 && is(s.key)
+			return s.write > 0 && matches(s.key)
 		}) {
 			n--
 		}
 		return n
 	}
-	writes := func(steps []testStep, key int) bool { return len(shown(steps, key, nil, false)) > 0 }
+	writes := func(steps []testStep, key int) bool { return len(expectedRead(steps, key, nil, false)) > 0 }
+
 	// explainsAll reports whether each step is explained by a snapshot in the given range.
 	explainsAll := func(snapshots func(own, i int) (first, last int)) bool {
 		for i := range t.steps {
@@ -88,6 +91,7 @@ func (b bruteForce) fits(order []*testTxn, t *testTxn) bool {
 		}
 		return true
 	}
+
 	from := len(order)
 	switch b.model.level {
 	case readUncommitted:
@@ -101,6 +105,7 @@ func (b bruteForce) fits(order []*testTxn, t *testTxn) bool {
 	case snapshotIsolation:
 		from = max(required, oldest(func(key int) bool { return writes(t.steps, key) }))
 	}
+
 	for n := from; n <= len(order); n++ {
 		if explainsAll(func(int, int) (int, int) { return n, n }) {
 			return true
@@ -133,6 +138,7 @@ func TestJudgesOfTransactionsAgree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	seen := make(map[string]int)
 	for seed := range uint64(seeds) {
 		r := rand.New(rand.NewPCG(seed, 0))
@@ -144,6 +150,7 @@ func TestJudgesOfTransactionsAgree(t *testing.T) {
 		for range r.IntN(3) {
 			corrupt(r, txns, s.registers)
 		}
+
 		crashes := make([]int, s.clients)
 		for _, t := range txns { // any outcome may now be unknown, which ends a process
 			client := t.process % s.clients
@@ -151,6 +158,7 @@ func TestJudgesOfTransactionsAgree(t *testing.T) {
 				crashes[client]++
 			}
 		}
+
 		h := historyOf(txns, s.registers)
 		satisfied := modelsWhere(func(m model) bool { return satisfies(txns, s.registers, m) })
 		for _, m := range models {
@@ -168,9 +176,11 @@ func TestJudgesOfTransactionsAgree(t *testing.T) {
 			}
 		}
 	}
+
 	if seen["search"] == 0 {
 		t.Error("no verdict needed the search for an order of writes")
 	}
+
 	for _, m := range models {
 		for _, other := range models {
 			if separated := seen[fmt.Sprint(m, other)] > 0; separated == m.implies(other) {
@@ -185,6 +195,7 @@ func compare(f harness.Finding, m model, satisfied modelSet, registers bool) err
 	if f.Verdict == harness.Unknown && strings.Contains(f.Summary, "no committed transaction read") {
 		f.Verdict, f.Summary = harness.Valid, ""
 	}
+
 	// Read uncommitted allows reads of a list that contradict each other. Like Elle, the checker
 	// then takes the order from one read, while brute force wants to explain all of them.
 	oneRead := !registers && f.Verdict == harness.Valid &&
@@ -192,10 +203,12 @@ func compare(f harness.Finding, m model, satisfied modelSet, registers bool) err
 	if f.Verdict == harness.Unknown || (f.Verdict == harness.Valid) != satisfied.has(m) && !oneRead {
 		return fmt.Errorf("got %s, but brute force says %t", f.Verdict, satisfied.has(m))
 	}
-	want := standing{satisfied, ^satisfied}.describe(m)
+
+	want := modelVerdicts{satisfied, ^satisfied}.describe(m)
 	if f.Summary != "" && !oneRead && !strings.HasSuffix(f.Summary, "("+want+")") {
 		return fmt.Errorf("want %q", want)
 	}
+
 	for _, a := range f.Anomalies {
 		names := make(map[string]bool)
 		for i, d := range a.Cycle {
@@ -219,8 +232,7 @@ func compare(f harness.Finding, m model, satisfied modelSet, registers bool) err
 func dump(h []harness.Op) string {
 	var b strings.Builder
 	for _, op := range h {
-		fmt.Fprintf(&b, "%d p%d %s %s\n", op.Index, op.Process, op.Kind, cmp.Or(string(op.Result),
-			string(op.Args)))
+		fmt.Fprintf(&b, "%d p%d %s %s\n", op.Index, op.Process, op.Kind, cmp.Or(string(op.Result), string(op.Args)))
 	}
 	return b.String()
 }

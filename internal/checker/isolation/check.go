@@ -31,28 +31,29 @@ func Checker(o Options) harness.Checker {
 		if !ok {
 			return finding.Unknown("%q is not an isolation model", o.Model)
 		}
-		if err := a.load(h); err != nil {
+		if err := a.loadTransactions(h); err != nil {
 			return finding.Unknown("%v", err)
 		}
 		return a.check(ctx, wanted)
 	}
-	return minimal{finding.NewChecker(string(o.Model), check)}
+	return minimalEvidenceChecker{finding.NewChecker(string(o.Model), check)}
 }
 
-// minimal marks a checker whose anomalies already contain only the operations that prove them.
-type minimal struct{ harness.Checker }
+// minimalEvidenceChecker marks a checker whose anomalies already contain only the operations that
+// prove them.
+type minimalEvidenceChecker struct{ harness.Checker }
 
 // ExplainsMinimally tells the runner not to search for a small counterexample.
-func (minimal) ExplainsMinimally() {}
+func (minimalEvidenceChecker) ExplainsMinimally() {}
 
 func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 	found := finding.Collect(finding.Terms{Promised: wanted.forbids}, Kinds()...)
 	a.checkReads(found)
-	d := a.dependencies(wanted)
-	for _, c := range d.cycles(ctx, compared(wanted)) {
-		found.Add(c.kind(), len(c), func() harness.Anomaly { return a.explainCycle(c) })
+	d := a.buildGraph(wanted)
+	for _, c := range d.findCycles(ctx, modelsToDecide(wanted)) {
+		found.Add(c.anomalyKind(), len(c), func() harness.Anomaly { return a.explainCycle(c) })
 	}
-	standing := a.decide(ctx, d, wanted, found)
+	standing := a.decideModels(ctx, d, wanted, found)
 
 	committed := 0
 	for _, t := range a.txns {
@@ -61,7 +62,7 @@ func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 		}
 	}
 	// An allowed anomaly is evidence too: some read or write conflicted with another.
-	tested := len(found.Counts) > 0 || slices.ContainsFunc(a.keys, (*key).tested)
+	tested := len(found.Counts) > 0 || slices.ContainsFunc(a.keys, (*keyHistory).hasCrossTxnRead)
 	doubts := a.doubts
 	switch {
 	case found.Total() > 0:
@@ -71,8 +72,7 @@ func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 	case !tested && len(doubts) == 0:
 		doubts = append(doubts, "no committed transaction read what another one wrote")
 	}
-	f := found.Among(committed).Finding(
-		story.Count(committed, "committed transaction", "committed transactions"),
+	f := found.Among(committed).Finding(story.Count(committed, "committed transaction", "committed transactions"),
 		doubts, map[string]float64{
 			"transactions": float64(len(a.txns)), "committed": float64(committed),
 			"keys": float64(len(a.keys)),
@@ -102,7 +102,7 @@ func firstOfEachKindFirst(all []harness.Anomaly) []harness.Anomaly {
 	return append(first, rest...)
 }
 
-// tested reports whether a transaction read what another one wrote to the key. If the history omits
-// the write, the key also needs two readers, because only another read can contradict a read of
-// such a write.
-func (k *key) tested() bool { return k.readRecorded || k.readAssumed && k.readers > 1 }
+// hasCrossTxnRead reports whether a transaction read what another one wrote to the key. If the
+// history omits the write, the key also needs two readers, because only another read can contradict
+// a read of such a write.
+func (k *keyHistory) hasCrossTxnRead() bool { return k.readRecorded || k.readAssumed && k.readers > 1 }

@@ -24,11 +24,13 @@ func parse(t *testing.T, text string) (h []harness.Op) {
 		if _, err := fmt.Sscan(head, &kind, &begin, &end); err != nil {
 			t.Fatalf("%q: %v", line, err)
 		}
+
 		var all []string
 		for step := range strings.SplitSeq(steps, ";") {
 			f := strings.Fields(step)
 			all = append(all, fmt.Sprintf("[%q,%q,%s]", f[0], f[1], strings.Join(f[2:], ",")))
 		}
+
 		args := []byte("[" + strings.Join(all, ",") + "]")
 		inv := harness.Op{
 			Index: len(h), Process: len(h) / 2, Time: begin, Kind: harness.Invoke, F: txn.Txn,
@@ -39,6 +41,7 @@ func parse(t *testing.T, text string) (h []harness.Op) {
 				t.Fatalf("%q: %v", line, err)
 			}
 		}
+
 		done := inv
 		done.Index, done.Time, done.Kind, done.Result = inv.Index+1, end, kind, args
 		h = append(h, inv, done)
@@ -61,7 +64,7 @@ func TestScripts(t *testing.T) {
 }
 
 // Fifty transactions read from each other in a ring, and one more read closes a cycle of three.
-func TestTheShortestCycleOfAComponentIsReported(t *testing.T) {
+func TestShortestCycleOfAComponentIsReported(t *testing.T) {
 	const n = 50
 	var text strings.Builder
 	for i := range n {
@@ -73,35 +76,37 @@ func TestTheShortestCycleOfAComponentIsReported(t *testing.T) {
 	}
 	f := Checker(Options{Model: harness.ReadCommitted}).Check(t.Context(), parse(t, text.String()))
 	if len(f.Anomalies) != 1 || f.Anomalies[0].Kind != G1c || len(f.Anomalies[0].Cycle) != 3 {
-		t.Errorf("got %+v", f.Anomalies)
+		t.Errorf("got %+v, want one G1c cycle of 3 transactions", f.Anomalies)
 	}
 }
 
 // Every transaction misses the append of every other one.
-func TestTheGraphStaysLinearIfAllWritesAreLost(t *testing.T) {
+func TestGraphStaysLinearIfAllWritesAreLost(t *testing.T) {
 	const n = 2000
 	var text strings.Builder
 	for i := range n {
 		fmt.Fprintf(&text, "ok %d %d: r x null; append x %d\n", 2*i, 2*i+1, i)
 	}
+
 	a := &analysis{Options: Options{Model: harness.Serializable}}
-	if err := a.load(parse(t, text.String())); err != nil {
+	if err := a.loadTransactions(parse(t, text.String())); err != nil {
 		t.Fatal(err)
 	}
+
 	a.checkReads(finding.Collect(finding.Terms{}))
-	d := a.dependencies(models[0])
-	if cycles := d.cycles(t.Context(), compared(models[0])); len(d.edges) > 10*n || len(cycles[0]) != 2 {
+	d := a.buildGraph(models[0])
+	if cycles := d.findCycles(t.Context(), modelsToDecide(models[0])); len(d.edges) > 10*n || len(cycles[0]) != 2 {
 		t.Errorf("%d edges for %d transactions, with the cycles %v", len(d.edges), n, cycles)
 	}
 }
 
-func TestACancelledCheckIsUnknown(t *testing.T) {
+func TestCancelledCheckIsUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	h := parse(t, "ok 0 1: r x null; append y 1\nok 0 1: r y null; append x 1")
 	f := Checker(Options{Model: harness.Serializable}).Check(ctx, h)
 	if f.Verdict != harness.Unknown {
-		t.Errorf("got %s: %s", f.Verdict, f.Summary)
+		t.Errorf("got %s: %s, want unknown", f.Verdict, f.Summary)
 	}
 }
 

@@ -8,10 +8,10 @@ import (
 // A cycle is a closed path of edges between transactions, without junctions.
 type cycle []edge
 
-// cycleOf removes the junctions from a closed path that begins at a transaction. A path in a split
-// graph may pass a transaction twice, first its commit and then its snapshot. The part of the path
-// between those two visits is then the cycle.
-func (g *digraph) cycleOf(path []edge) (c cycle) {
+// pathToCycle removes the junctions from a closed path that begins at a transaction. A path in a
+// split graph may pass a transaction twice, first its commit and then its snapshot. The part of the
+// path between those two visits is then the cycle.
+func (g *digraph) pathToCycle(path []edge) (c cycle) {
 	left := make(map[int32]int) // where the cycle leaves each transaction
 	for _, e := range path {
 		if e.from < g.txns {
@@ -23,6 +23,7 @@ func (g *digraph) cycleOf(path []edge) (c cycle) {
 			break
 		}
 	}
+
 	for i, e := range c { // prefer a parallel ww or wr edge, which makes the anomaly a worse one
 		for _, a := range g.out[g.vertex(e.from, true)] {
 			if a.edge >= 0 && g.edges[a.edge].to == e.to && g.edges[a.edge].choice == 0 &&
@@ -34,14 +35,15 @@ func (g *digraph) cycleOf(path []edge) (c cycle) {
 	return c
 }
 
-// kind returns the kind of anomaly that a cycle is.
-func (c cycle) kind() (kind string) {
+// anomalyKind returns the kind of anomaly that a cycle is.
+func (c cycle) anomalyKind() (kind string) {
 	var count [realtime + 1]int
 	adjacent := false
 	for i, e := range c {
 		count[e.kind]++
 		adjacent = adjacent || e.kind == rw && c[(i+1)%len(c)].kind == rw
 	}
+
 	switch {
 	case adjacent:
 		kind = G2Item
@@ -54,6 +56,7 @@ func (c cycle) kind() (kind string) {
 	default:
 		kind = G0
 	}
+
 	switch {
 	case count[realtime] > 0:
 		kind += Realtime
@@ -72,26 +75,26 @@ type cycleSearch struct {
 	found    []cycle
 }
 
-// cycles returns some cycles of the graph. If the graph has a cycle that one of the compared models
-// forbids, so does the result.
-func (d *dependencies) cycles(ctx context.Context, compared modelSet) []cycle {
+// findCycles returns some cycles of the graph. If the graph has a cycle that one of the compared
+// models forbids, so does the result.
+func (d *dependencyGraph) findCycles(ctx context.Context, compared modelSet) []cycle {
 	s := cycleSearch{txns: d.txns, compared: compared, reported: make([]modelSet, d.txns)}
-	s.under(ctx, realtimeOrder, d.edges)
+	s.searchUnderOrdering(ctx, realtimeOrder, d.edges)
 	return s.found
 }
 
-// under finds the cycles among edges, which must be the edges that count under the ordering o. In
-// each component it first finds the cycles that also exist under a weaker ordering.
-func (s *cycleSearch) under(ctx context.Context, o ordering, edges []edge) {
+// searchUnderOrdering finds the cycles among edges, which must be the edges that count under the
+// ordering o. In each component it first finds the cycles that also exist under a weaker ordering.
+func (s *cycleSearch) searchUnderOrdering(ctx context.Context, o ordering, edges []edge) {
 	isProcess := func(e edge) bool { return e.kind == process }
 	if o == processOrder && !slices.ContainsFunc(edges, isProcess) {
 		o = anyOrder
 	}
 	for _, component := range s.components(edges, false) {
 		if o > anyOrder {
-			s.under(ctx, o-1, under(o-1, component))
+			s.searchUnderOrdering(ctx, o-1, edgesUnderOrdering(o-1, component))
 		}
-		s.inComponent(ctx, component, o.suffix())
+		s.searchComponent(ctx, component, o.suffix())
 	}
 }
 
@@ -99,22 +102,22 @@ func (s *cycleSearch) components(edges []edge, split bool) [][]edge {
 	return newDigraph(s.txns, edges, split).components()
 }
 
-// inComponent looks for the worst kinds of cycles first. The cycles of each kind lie within the
+// searchComponent looks for the worst kinds of cycles first. The cycles of each kind lie within the
 // components that have cycles of the next milder kind.
-func (s *cycleSearch) inComponent(ctx context.Context, edges []edge, suffix string) {
+func (s *cycleSearch) searchComponent(ctx context.Context, edges []edge, suffix string) {
 	if ctx.Err() != nil {
 		return
 	}
 	for _, nonadjacent := range s.components(edges, true) {
-		for _, g1 := range s.components(without(nonadjacent, rw), false) {
-			for _, g0 := range s.components(without(g1, wr), false) {
-				s.shortest(g0, false, G0+suffix)
+		for _, g1 := range s.components(withoutKinds(nonadjacent, rw), false) {
+			for _, g0 := range s.components(withoutKinds(g1, wr), false) {
+				s.keepShortestCycles(g0, false, G0+suffix)
 			}
-			s.shortest(g1, false, G1c+suffix)
+			s.keepShortestCycles(g1, false, G1c+suffix)
 		}
-		s.shortest(nonadjacent, true, GSingle+suffix, GNonadjacent+suffix)
+		s.keepShortestCycles(nonadjacent, true, GSingle+suffix, GNonadjacent+suffix)
 	}
-	s.shortest(edges, false, G2Item+suffix)
+	s.keepShortestCycles(edges, false, G2Item+suffix)
 }
 
 // The search in a component tries no further transaction once it has followed arcsPerComponent
@@ -125,16 +128,16 @@ const (
 	arcsPerEdge      = 8
 )
 
-// shortest finds the shortest cycle through each transaction of a component, and keeps the shortest
-// of each wanted kind. It drops a cycle that shares a transaction with reported cycles that already
-// violate the same models.
-func (s *cycleSearch) shortest(edges []edge, split bool, kinds ...string) {
+// keepShortestCycles finds the shortest cycle through each transaction of a component, and keeps
+// the shortest of each wanted kind. It drops a cycle that shares a transaction with reported cycles
+// that already violate the same models.
+func (s *cycleSearch) keepShortestCycles(edges []edge, split bool, kinds ...string) {
 	g := newDigraph(s.txns, edges, split)
 	best := make([]cycle, len(kinds))
-	violates := forbidding(kinds[0]) // the same models forbid all the given kinds
+	violates := modelsForbidding(kinds[0]) // the same models forbid all the given kinds
 	known := func(e edge) bool { return violates&s.compared&^s.reported[e.from] == 0 }
 	for v, node := range g.node {
-		if g.work > arcsPerComponent+arcsPerEdge*len(edges) || len(best[0]) == 2 {
+		if g.arcsFollowed > arcsPerComponent+arcsPerEdge*len(edges) || len(best[0]) == 2 {
 			break
 		}
 		if node >= s.txns || g.first[node] != int32(v) {
@@ -144,12 +147,13 @@ func (s *cycleSearch) shortest(edges []edge, split bool, kinds ...string) {
 		if path == nil {
 			continue // only the transaction's commit vertex is in the component
 		}
-		c := g.cycleOf(path)
-		i := slices.Index(kinds, c.kind())
+		c := g.pathToCycle(path)
+		i := slices.Index(kinds, c.anomalyKind())
 		if i >= 0 && (best[i] == nil || len(c) < len(best[i])) && !slices.ContainsFunc(c, known) {
 			best[i] = c
 		}
 	}
+
 	for _, c := range best {
 		for _, e := range c {
 			s.reported[e.from] |= violates

@@ -14,7 +14,7 @@ type dirtyRead struct {
 
 func (b bruteForce) writerOf(key, value int) *testTxn {
 	for _, t := range b.txns {
-		if slices.Contains(shown(t.steps, key, nil, false), value) {
+		if slices.Contains(expectedRead(t.steps, key, nil, false), value) {
 			return t
 		}
 	}
@@ -42,7 +42,7 @@ func (b bruteForce) dirtyReads() (all []dirtyRead) {
 
 func writesOf(order []*testTxn, key int) (values []int) {
 	for _, t := range order {
-		values = shown(t.steps, key, values, false)
+		values = expectedRead(t.steps, key, values, false)
 	}
 	return values
 }
@@ -51,11 +51,12 @@ func writesOf(order []*testTxn, key int) (values []int) {
 func (b bruteForce) fitsDirty(order []*testTxn, t *testTxn) bool {
 	if !b.registers {
 		return !slices.ContainsFunc(b.dirty, func(r dirtyRead) bool {
-			list := shown(t.steps, r.key, writesOf(order, r.key), false)
+			list := expectedRead(t.steps, r.key, writesOf(order, r.key), false)
 			n := min(len(list), len(r.values))
 			return !slices.Equal(list[:n], r.values[:n])
 		})
 	}
+
 	// A transaction that reads another's final value of a register and then writes it comes later.
 	replaced, written := make(map[int]*testTxn), make(map[int]bool)
 	for _, s := range t.steps {
@@ -72,7 +73,7 @@ func (b bruteForce) fitsDirty(order []*testTxn, t *testTxn) bool {
 			if w == nil || w == t || w.outcome == harness.Fail {
 				continue
 			}
-			if replaced[s.key] = w; !slices.Equal(shown(w.steps, s.key, nil, true), s.read) {
+			if replaced[s.key] = w; !slices.Equal(expectedRead(w.steps, s.key, nil, true), s.read) {
 				replaced[s.key] = nil
 			}
 		}

@@ -27,22 +27,24 @@ func (t *transaction) String() string {
 	return fmt.Sprintf("T%d", t.inv.Index)
 }
 
-func (k *key) String() string     { return story.Value(k.name) }
-func (v *version) String() string { return story.Value(v.value) }
+func (k *keyHistory) String() string { return story.Value(k.name) }
+func (v *version) String() string    { return story.Value(v.value) }
 
-// show formats the result of a read. Of a long list it shows the end.
-func (a *analysis) show(read []*version) string { return a.showFrom(read, len(read)) }
+// formatRead formats the result of a read. Of a long list it shows the end.
+func (a *analysis) formatRead(read []*version) string { return a.formatReadAround(read, len(read)) }
 
-// showFrom is like show, but shows the part of a long list around the given position.
-func (a *analysis) showFrom(read []*version, position int) string {
+// formatReadAround is like formatRead, but shows the part of a long list around the given position.
+func (a *analysis) formatReadAround(read []*version, position int) string {
 	if a.Registers && len(read) == 0 {
 		return story.Value(cmp.Or(a.Initial, "null"))
 	}
+
 	end := min(len(read), max(position+2, elementsMax))
 	var words []string
 	if end > elementsMax {
 		words = append(words, "…")
 	}
+
 	for _, v := range read[max(0, end-elementsMax):end] {
 		words = append(words, v.String())
 	}
@@ -55,42 +57,43 @@ func (a *analysis) showFrom(read []*version, position int) string {
 	return "[" + strings.Join(words, " ") + "]"
 }
 
-// verb returns the name of the micro-operation that writes, and its past tense.
-func (a *analysis) verb() (micro, past string) {
+// writeVerb returns the name of the micro-operation that writes, and its past tense.
+func (a *analysis) writeVerb() (micro, past string) {
 	if a.Registers {
 		return "w", "wrote"
 	}
 	return "append", "appended"
 }
 
-func (a *analysis) steps(t *transaction) []string {
-	write, _ := a.verb()
+func (a *analysis) formatSteps(t *transaction) []string {
+	write, _ := a.writeVerb()
 	all := make([]string, len(t.steps))
-	for i, s := range t.steps {
-		if s.wrote != nil {
-			all[i] = fmt.Sprintf("%s %s %s", write, s.key, s.wrote)
+	for i, o := range t.steps {
+		if o.wrote != nil {
+			all[i] = fmt.Sprintf("%s %s %s", write, o.key, o.wrote)
 		} else {
-			all[i] = fmt.Sprintf("r %s %s", s.key, a.show(s.read))
+			all[i] = fmt.Sprintf("r %s %s", o.key, a.formatRead(o.read))
 		}
 	}
 	return all
 }
 
-// introduce adds transactions to the evidence of an anomaly, with a sentence for each.
-func (a *analysis) introduce(an *harness.Anomaly, txns ...*transaction) {
+// addTransactionEvidence adds transactions to the evidence of an anomaly, with a sentence for each.
+func (a *analysis) addTransactionEvidence(an *harness.Anomaly, txns ...*transaction) {
 	for _, t := range txns {
 		if t != nil && t.inv == nil {
-			an.Story = append(an.Story, fmt.Sprintf("%s (not in the history): %s.", t,
-				a.steps(t)[0]))
+			an.Story = append(an.Story, fmt.Sprintf("%s (not in the history): %s.", t, a.formatSteps(t)[0]))
 		}
 		if t == nil || t.inv == nil || slices.Contains(an.Ops, t.inv.Index) {
 			continue
 		}
+
 		an.Ops = append(an.Ops, t.inv.Index, t.done.Index)
 		who := fmt.Sprintf("client %d", t.inv.Process)
 		if t.inv.Process < 0 {
 			who = "a final read"
 		}
+
 		who += story.With(" at ", string(t.inv.Node))
 		switch t.outcome {
 		case harness.Fail:
@@ -98,7 +101,8 @@ func (a *analysis) introduce(an *harness.Anomaly, txns ...*transaction) {
 		case harness.Info:
 			who += ", outcome unknown"
 		}
-		steps := a.steps(t)
+
+		steps := a.formatSteps(t)
 		if len(steps) > stepsMax {
 			steps = append(steps[:stepsMax], "…")
 		}
@@ -106,35 +110,38 @@ func (a *analysis) introduce(an *harness.Anomaly, txns ...*transaction) {
 	}
 }
 
-// addRead reports an anomalous read. why completes the sentence "T1 read [1] from key x, but ...".
-func (a *analysis) addRead(found *finding.Collector, kind string, t *transaction, s *step,
-	why string, others ...*transaction,
+// reportAnomalousRead reports an anomalous read. why completes the sentence "T1 read [1] from key
+// x, but ...".
+func (a *analysis) reportAnomalousRead(
+	found *finding.Collector, kind string, t *transaction, o *microOp, why string, others ...*transaction,
 ) {
-	position := len(s.read)
+	position := len(o.read)
 	if kind == IncompatibleOrder {
-		position = divergence(s.read, s.key.order)
+		position = firstDifference(o.read, o.key.order)
 	}
-	found.Add(kind, len(s.read), func() harness.Anomaly {
-		an := harness.Anomaly{Key: s.key.name, Story: []string{fmt.Sprintf(
-			"%s read %s from key %s, but %s.", t, a.showFrom(s.read, position), s.key, why)}}
-		a.introduce(&an, append([]*transaction{t}, others...)...)
+	found.Add(kind, len(o.read), func() harness.Anomaly {
+		an := harness.Anomaly{Key: o.key.name, Story: []string{fmt.Sprintf("%s read %s from key %s, but %s.",
+			t, a.formatReadAround(o.read, position), o.key, why)}}
+		a.addTransactionEvidence(&an, append([]*transaction{t}, others...)...)
 		return an
 	})
 }
 
-func (a *analysis) explainLostUpdate(k *key, v *version) harness.Anomaly {
+func (a *analysis) explainLostUpdate(k *keyHistory, v *version) harness.Anomaly {
 	first, second := v.updaters[0], v.updaters[1]
-	read := first.steps[first.find(func(s step) bool {
-		return s.key == k && s.wrote == nil && k.state(s.read) == v
+	read := first.steps[first.findStep(func(o microOp) bool {
+		return o.key == k && o.wrote == nil && k.lastVersionRead(o.read) == v
 	})].read
 	an := harness.Anomaly{Key: k.name, Story: []string{fmt.Sprintf(
 		"%s and %s both read %s from key %s and then wrote it, so neither saw the other's write.",
-		first, second, a.show(read), k)}}
-	a.introduce(&an, v.updaters[:min(len(v.updaters), transactionsMax)]...)
+		first, second, a.formatRead(read), k)}}
+	a.addTransactionEvidence(&an, v.updaters[:min(len(v.updaters), transactionsMax)]...)
 	return an
 }
 
-func (t *transaction) find(is func(step) bool) int { return slices.IndexFunc(t.steps, is) }
+func (t *transaction) findStep(matches func(microOp) bool) int {
+	return slices.IndexFunc(t.steps, matches)
+}
 
 // explainCycle lists the transactions of a cycle, and then its edges.
 func (a *analysis) explainCycle(c cycle) harness.Anomaly {
@@ -144,6 +151,7 @@ func (a *analysis) explainCycle(c cycle) harness.Anomaly {
 			first = i
 		}
 	}
+
 	c = slices.Concat(c[first:], c[:first])
 	an := harness.Anomaly{Story: []string{""}}
 	var path strings.Builder
@@ -151,8 +159,8 @@ func (a *analysis) explainCycle(c cycle) harness.Anomaly {
 	assumed := false
 	for _, e := range c {
 		from, to := a.txns[e.from], a.txns[e.to]
-		a.introduce(&an, from)
-		d := harness.Dependency{Name: from.String(), Steps: a.steps(from), Kind: e.kind.String()}
+		a.addTransactionEvidence(&an, from)
+		d := harness.Dependency{Name: from.String(), Steps: a.formatSteps(from), Kind: e.kind.String()}
 		var why string
 		d.From, d.To, why = a.explainEdge(e)
 		if e.key != nil {
@@ -164,8 +172,8 @@ func (a *analysis) explainCycle(c cycle) harness.Anomaly {
 		fmt.Fprintf(&path, "%s -%s-> ", from, e.kind)
 		reasons = append(reasons, fmt.Sprintf("%s -%s-> %s: %s.", from, e.kind, to, why))
 	}
-	an.Story[0] = fmt.Sprintf("Each of these transactions must precede the next: %s%s.",
-		&path, a.txns[c[0].from])
+
+	an.Story[0] = fmt.Sprintf("Each of these transactions must precede the next: %s%s.", &path, a.txns[c[0].from])
 	an.Story = append(an.Story, reasons...)
 	if assumed {
 		an.Story = append(an.Story, "No read shows the order of the writes that are marked as "+
@@ -177,43 +185,42 @@ func (a *analysis) explainCycle(c cycle) harness.Anomaly {
 // explainEdge returns the steps that an edge connects, or -1 for none, and why it exists.
 func (a *analysis) explainEdge(e edge) (fromStep, toStep int, why string) {
 	from, to, k := a.txns[e.from], a.txns[e.to], e.key
-	_, wrote := a.verb()
-	writes := func(after int) func(step) bool { // matches writes of k from that position on
-		return func(s step) bool {
-			return s.key == k && s.wrote != nil && s.wrote.position >= after &&
-				!(a.Registers && s.wrote.replaced)
+	_, wrote := a.writeVerb()
+	writes := func(after int) func(microOp) bool { // matches writes of k from that position on
+		return func(o microOp) bool {
+			return o.key == k && o.wrote != nil && o.wrote.position >= after && !(a.Registers && o.wrote.replaced)
 		}
 	}
+
 	switch e.kind {
 	case realtime:
-		return -1, -1, fmt.Sprintf("%s completed (op %d) before %s began", from, from.done.Index,
-			to)
+		return -1, -1, fmt.Sprintf("%s completed (op %d) before %s began", from, from.done.Index, to)
 	case process:
 		return -1, -1, fmt.Sprintf("client %d ran %s before %s", from.inv.Process, from, to)
 	case wr:
-		toStep = to.find(func(s step) bool {
-			return s.key == k && s.wrote == nil && k.state(s.read).writer == from
+		toStep = to.findStep(func(o microOp) bool {
+			return o.key == k && o.wrote == nil && k.lastVersionRead(o.read).writer == from
 		})
-		v := k.state(to.steps[toStep].read)
-		return from.find(func(s step) bool { return s.wrote == v }), toStep,
-			fmt.Sprintf("%s read %s from key %s, which %s %s", to, v, k, from, wrote)
+		v := k.lastVersionRead(to.steps[toStep].read)
+		return from.findStep(func(o microOp) bool { return o.wrote == v }), toStep, fmt.Sprintf(
+			"%s read %s from key %s, which %s %s", to, v, k, from, wrote)
 	case rw:
-		fromStep = from.find(func(s step) bool {
-			return s.key == k && s.wrote == nil && a.missed(s, e)
+		fromStep = from.findStep(func(o microOp) bool {
+			return o.key == k && o.wrote == nil && a.isAntiDependencySource(o, e)
 		})
 		read := from.steps[fromStep].read
-		toStep = to.find(writes(len(read)))
-		why = fmt.Sprintf("%s read %s from key %s, and missed the later %s that %s %s", from,
-			a.show(read), k, to.steps[toStep].wrote, to, wrote)
+		toStep = to.findStep(writes(len(read)))
+		why = fmt.Sprintf("%s read %s from key %s, and missed the later %s that %s %s",
+			from, a.formatRead(read), k, to.steps[toStep].wrote, to, wrote)
 	case ww:
-		fromStep = from.find(writes(0))
-		for i, s := range from.steps { // an anomalous read may omit a transaction's first append
-			if writes(0)(s) && s.wrote.position < from.steps[fromStep].wrote.position {
+		fromStep = from.findStep(writes(0))
+		for i, o := range from.steps { // an anomalous read may omit a transaction's first append
+			if writes(0)(o) && o.wrote.position < from.steps[fromStep].wrote.position {
 				fromStep = i
 			}
 		}
 		v := from.steps[fromStep].wrote
-		toStep = to.find(writes(v.position))
+		toStep = to.findStep(writes(v.position))
 		next := to.steps[toStep].wrote
 		why = fmt.Sprintf("%s %s %s to key %s after the %s of %s", to, wrote, next, k, v, from)
 		switch {
@@ -221,27 +228,28 @@ func (a *analysis) explainEdge(e edge) (fromStep, toStep int, why string) {
 		case a.Registers:
 			why += ", which it had read"
 		case next.position == unordered:
-			why += fmt.Sprintf(", since the read of %s has %s and lacks %s", k.witness, v, next)
+			why += fmt.Sprintf(", since the read of %s has %s and lacks %s", k.longestReader, v, next)
 		default:
-			why += fmt.Sprintf(", as the read of %s shows", k.witness)
+			why += fmt.Sprintf(", as the read of %s shows", k.longestReader)
 		}
 	}
+
 	if e.choice > 0 {
 		why += " (assumed)"
 	}
 	return fromStep, toStep, why
 }
 
-// missed reports whether a read can be the origin of an rw edge.
-func (a *analysis) missed(read step, e edge) bool {
-	v, to := read.key.state(read.read), a.txns[e.to]
+// isAntiDependencySource reports whether a read can be the origin of an rw edge.
+func (a *analysis) isAntiDependencySource(read microOp, e edge) bool {
+	v, to := read.key.lastVersionRead(read.read), a.txns[e.to]
 	if !slices.Contains(v.readers, a.txns[e.from]) {
 		return false
 	}
 	if a.Registers {
 		return v.writer == nil || slices.Contains(v.updaters, to) || e.choice > 0 && v.writer != to
 	}
-	return to.find(func(s step) bool {
-		return s.key == e.key && s.wrote != nil && s.wrote.position >= len(read.read)
+	return to.findStep(func(o microOp) bool {
+		return o.key == e.key && o.wrote != nil && o.wrote.position >= len(read.read)
 	}) >= 0
 }

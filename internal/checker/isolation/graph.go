@@ -24,9 +24,9 @@ type digraph struct {
 	first map[int32]int32 // the first vertex of each node
 
 	// State of shortestPath.
-	visits []visit
-	round  int32
-	work   int // arcs followed so far
+	visits       []vertexVisit
+	round        int32
+	arcsFollowed int // arcs followed so far
 }
 
 // An arc is an entry of an adjacency list: the adjacent vertex, and the index of the edge. The
@@ -36,7 +36,7 @@ type arc struct{ vertex, edge int32 }
 func newDigraph(txns int32, edges []edge, split bool) *digraph {
 	g := &digraph{txns: txns, split: split, edges: edges, first: make(map[int32]int32)}
 	for i, e := range edges {
-		from, to := g.ends(e)
+		from, to := g.edgeVertices(e)
 		g.out[from] = append(g.out[from], arc{to, int32(i)})
 	}
 	return g
@@ -44,23 +44,24 @@ func newDigraph(txns int32, edges []edge, split bool) *digraph {
 
 // vertex returns the snapshot or the commit of a node, and adds the node if it is new.
 func (g *digraph) vertex(node int32, commit bool) int32 {
-	twice := g.split && node < g.txns
+	isSplit := g.split && node < g.txns
 	v, known := g.first[node]
 	if !known {
 		v = int32(len(g.node))
 		g.first[node] = v
-		if twice {
+		if isSplit {
 			g.node, g.out = append(g.node, node), append(g.out, []arc{{v + 1, -1}})
 		}
 		g.node, g.out = append(g.node, node), append(g.out, nil)
 	}
-	if twice && commit {
+
+	if isSplit && commit {
 		return v + 1
 	}
 	return v
 }
 
-func (g *digraph) ends(e edge) (from, to int32) {
+func (g *digraph) edgeVertices(e edge) (from, to int32) {
 	return g.vertex(e.from, e.kind != rw), g.vertex(e.to, e.kind == rw)
 }
 
@@ -72,6 +73,7 @@ func (g *digraph) components() (all [][]edge) {
 			component[v.ID()] = i
 		}
 	}
+
 	numbers := make(map[int]int)
 	for v, arcs := range g.out {
 		for _, a := range arcs {
@@ -89,8 +91,8 @@ func (g *digraph) components() (all [][]edge) {
 	return all
 }
 
-// A visit says how shortestPath reached a vertex.
-type visit struct {
+// A vertexVisit says how shortestPath reached a vertex.
+type vertexVisit struct {
 	round, distance int32
 	by              arc // by.vertex is the previous vertex on the path
 }
@@ -99,8 +101,9 @@ type visit struct {
 // If from equals to, the path is a cycle. The path enters only vertices that are allowed.
 func (g *digraph) shortestPath(from, to int32, allowed func(vertex int32) bool) []edge {
 	if len(g.visits) < len(g.node) {
-		g.visits = make([]visit, len(g.node))
+		g.visits = make([]vertexVisit, len(g.node))
 	}
+
 	g.round++
 	reached := func(distance int32) bool {
 		return g.visits[to].round == g.round && g.visits[to].distance <= distance
@@ -109,7 +112,7 @@ func (g *digraph) shortestPath(from, to int32, allowed func(vertex int32) bool) 
 	for distance := int32(0); len(now) > 0 && !reached(distance); distance++ {
 		for i := 0; i < len(now) && !reached(distance); i++ {
 			v := now[i]
-			g.work += len(g.out[v])
+			g.arcsFollowed += len(g.out[v])
 			for _, a := range g.out[v] {
 				queue, d := &now, distance // only an edge that leaves a transaction counts
 				if a.edge >= 0 && g.node[v] < g.txns {
@@ -117,16 +120,18 @@ func (g *digraph) shortestPath(from, to int32, allowed func(vertex int32) bool) 
 				}
 				seen := &g.visits[a.vertex]
 				if (seen.round != g.round || d < seen.distance) && allowed(a.vertex) {
-					*seen = visit{g.round, d, arc{v, a.edge}}
+					*seen = vertexVisit{g.round, d, arc{v, a.edge}}
 					*queue = append(*queue, a.vertex)
 				}
 			}
 		}
 		now, next = next, now[:0]
 	}
+
 	if g.visits[to].round != g.round {
 		return nil
 	}
+
 	var path []edge
 	for by := g.visits[to].by; ; by = g.visits[by.vertex].by {
 		if by.edge >= 0 {
@@ -150,9 +155,7 @@ func (g *digraph) Node(id int64) graph.Node {
 }
 
 func (g *digraph) Nodes() graph.Nodes {
-	return iterator.NewImplicitNodes(0, len(g.node), func(id int) graph.Node {
-		return simple.Node(id)
-	})
+	return iterator.NewImplicitNodes(0, len(g.node), func(id int) graph.Node { return simple.Node(id) })
 }
 
 func (g *digraph) From(id int64) graph.Nodes {

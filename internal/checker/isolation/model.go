@@ -94,12 +94,12 @@ var models = []model{
 }
 
 // Models lists the isolation models. No model comes before a weaker one.
-func Models() []harness.Promise { return namesFrom(readUncommitted) }
+func Models() []harness.Promise { return modelNamesAtLeast(readUncommitted) }
 
 // BankModels lists the isolation models that preserve the invariant of [Bank].
-func BankModels() []harness.Promise { return namesFrom(snapshotIsolation) }
+func BankModels() []harness.Promise { return modelNamesAtLeast(snapshotIsolation) }
 
-func namesFrom(weakest level) (names []harness.Promise) {
+func modelNamesAtLeast(weakest level) (names []harness.Promise) {
 	for _, m := range models {
 		if m.level >= weakest {
 			names = append(names, m.name)
@@ -132,8 +132,7 @@ func (m model) String() string { return Title(m.name) }
 
 // implies reports whether every history that satisfies m also satisfies other.
 func (m model) implies(other model) bool {
-	return m.level >= other.level && m.ordering >= other.ordering &&
-		(m.ownWrites || !other.ownWrites)
+	return m.level >= other.level && m.ordering >= other.ordering && (m.ownWrites || !other.ownWrites)
 }
 
 // forbids reports whether a model forbids a kind of anomaly.
@@ -143,6 +142,7 @@ func (m model) forbids(kind string) bool {
 			return m.ordering >= o && m.forbids(plain)
 		}
 	}
+
 	switch kind {
 	case G0, GarbageRead, DuplicateElements:
 		return true
@@ -164,17 +164,17 @@ func (m model) mildestCycle() string {
 // A modelSet has one bit for each element of models.
 type modelSet uint16
 
-func modelsWhere(is func(model) bool) (set modelSet) {
+func modelsWhere(matches func(model) bool) (set modelSet) {
 	for i, m := range models {
-		if is(m) {
+		if matches(m) {
 			set |= 1 << i
 		}
 	}
 	return set
 }
 
-// forbidding returns the models that forbid a kind of anomaly.
-func forbidding(kind string) modelSet {
+// modelsForbidding returns the models that forbid a kind of anomaly.
+func modelsForbidding(kind string) modelSet {
 	return modelsWhere(func(m model) bool { return m.forbids(kind) })
 }
 

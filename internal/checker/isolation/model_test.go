@@ -19,6 +19,7 @@ func TestEachModelForbidsWhatElleForbids(t *testing.T) {
 		snapshot    = single + " internal"
 		serial      = snapshot + " G2-item"
 	)
+
 	process := func(kinds string) string { return " " + strings.ReplaceAll(kinds+" ", " ", "-process ") }
 	realtime := func(kinds string) string {
 		return process(kinds) + strings.ReplaceAll(kinds+" ", " ", "-realtime ")
@@ -38,11 +39,12 @@ func TestEachModelForbidsWhatElleForbids(t *testing.T) {
 		"strong-session-serializable":       serial + process("G0 G1c G-single G-nonadjacent G2-item"),
 		"strict-serializable":               serial + realtime("G0 G1c G-single G-nonadjacent G2-item"),
 	}
+
 	for _, m := range models {
 		got := slices.DeleteFunc(Kinds(), func(kind string) bool { return !m.forbids(kind) })
 		slices.Sort(got)
 		if !slices.Equal(got, slices.Sorted(strings.FieldsSeq(want[m.name]))) {
-			t.Errorf("%s forbids %v", m, got)
+			t.Errorf("%s forbids %v, want %s", m, got, want[m.name])
 		}
 	}
 }

@@ -42,6 +42,7 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 		*testTxn
 		next, snapshot int
 	}
+
 	type write struct{ value, commit int }
 	logs, writes := make(map[int][]write), make([]int, s.keys)
 	running, processes := make([]*open, s.clients), make([]int, s.clients)
@@ -75,7 +76,7 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 						step.read = append(step.read, w.value)
 					}
 				}
-				step.read = shown(t.steps[:t.next], step.key, step.read, s.registers)
+				step.read = expectedRead(t.steps[:t.next], step.key, step.read, s.registers)
 			}
 			t.next++
 		default:
@@ -83,9 +84,8 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 			conflict := slices.ContainsFunc(t.steps, func(step testStep) bool {
 				log := logs[step.key]
 				checked := s.model.level == serializable && writer && step.write == 0 ||
-					s.model.level == snapshotIsolation && step.write > 0 || !s.registers &&
-					step.write > 0 &&
-					slices.ContainsFunc(t.steps, func(o testStep) bool {
+					s.model.level == snapshotIsolation && step.write > 0 ||
+					!s.registers && step.write > 0 && slices.ContainsFunc(t.steps, func(o testStep) bool {
 						return o.key == step.key && o.write == 0 && s.model.level > readCommitted
 					})
 				return checked && len(log) > 0 && log[len(log)-1].commit > t.snapshot
@@ -108,9 +108,9 @@ func (s simulation) run(r *rand.Rand) (all []*testTxn) {
 	return all
 }
 
-// shown returns the result of a read of a key, given the committed writes and the earlier steps of
-// the read's transaction.
-func shown(before []testStep, key int, committed []int, register bool) []int {
+// expectedRead returns the result of a read of a key, given the committed writes and the earlier
+// steps of the read's transaction.
+func expectedRead(before []testStep, key int, committed []int, register bool) []int {
 	all := slices.Clone(committed)
 	for _, s := range before {
 		if s.key == key && s.write > 0 {
@@ -140,6 +140,7 @@ func historyOf(txns []*testTxn, registers bool) []harness.Op {
 				result[i].Value = encode(s.read)
 			}
 		}
+
 		op := harness.Op{Process: t.process, Kind: harness.Invoke, F: txn.Txn, Args: encode(args)}
 		op.Index, op.Time = t.begin, time.Duration(t.begin)
 		h[t.begin] = op
