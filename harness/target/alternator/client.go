@@ -53,22 +53,24 @@ type request struct {
 	ExpressionAttributeValues item   `json:",omitzero"`
 }
 
-// text returns the value in the form that histories use.
-func (a attribute) text() (string, error) {
+// historyValue returns the value in the form that histories use.
+func (a attribute) historyValue() (string, error) {
 	switch {
 	case a.S != nil:
 		return *a.S, nil
 	case a.N != nil:
 		return *a.N, nil
 	}
+
 	items := a.SS
 	for _, element := range a.L {
-		text, err := element.text()
+		text, err := element.historyValue()
 		if err != nil {
 			return "", err
 		}
 		items = append(items, text)
 	}
+
 	if items == nil {
 		return "", errors.New("the item's attribute v is missing or has an unexpected type")
 	}
@@ -76,31 +78,28 @@ func (a attribute) text() (string, error) {
 	return string(text), err
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading,
-	err error,
-) {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
 	var answer struct{ Item item }
-	err = c.call(ctx, "GetItem", request{Key: item{"k": {S: &key}}, ConsistentRead: !c.o.Eventual},
-		&answer)
+	err = c.call(ctx, "GetItem", request{Key: item{"k": {S: &key}}, ConsistentRead: !c.o.Eventual}, &answer)
 	if err != nil || answer.Item == nil {
 		return r, err
 	}
-	value, err := answer.Item["v"].text()
+	value, err := answer.Item["v"].historyValue()
 	if err != nil {
 		return r, err
 	}
 	return harness.Reading{Siblings: []harness.Sibling{{Value: value}}}, nil
 }
 
-func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions) (
-	r harness.Reading, err error,
-) {
+func (c *client) Put(
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (r harness.Reading, err error) {
 	return r, c.call(ctx, "PutItem", request{Item: item{"k": {S: &key}, "v": {S: &value}}}, nil)
 }
 
-func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
-	r harness.Reading, err error,
-) {
+func (c *client) Delete(
+	ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
+) (r harness.Reading, err error) {
 	return r, c.call(ctx, "DeleteItem", request{Key: item{"k": {S: &key}}}, nil)
 }
 
@@ -118,9 +117,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		r.ExpressionAttributeValues = item{":more": {SS: []string{op.Element}}}
 	case op.F == harness.Append:
 		r.UpdateExpression = "SET v = list_append(if_not_exists(v, :none), :more)"
-		r.ExpressionAttributeValues = item{
-			":none": {L: []attribute{}}, ":more": {L: []attribute{{S: &op.Element}}},
-		}
+		r.ExpressionAttributeValues = item{":none": {L: []attribute{}}, ":more": {L: []attribute{{S: &op.Element}}}}
 	default:
 		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
@@ -133,15 +130,20 @@ func (c *client) Close() error { return c.node.Close() }
 func (c *client) call(ctx context.Context, action string, r request, answer any) error {
 	r.TableName = "cartwheel"
 	err := c.node.Call(ctx, httpjson.Request{
-		Method: http.MethodPost, Path: "/", Body: r, Header: http.Header{
+		Method: http.MethodPost,
+		Path:   "/",
+		Body:   r,
+		Header: http.Header{
 			"Content-Type": {"application/x-amz-json-1.0"},
 			"X-Amz-Target": {"DynamoDB_20120810." + action},
 		},
 	}, answer)
+
 	var refused *httpjson.StatusError
 	if !errors.As(err, &refused) || refused.Status != http.StatusBadRequest {
 		return err
 	}
+
 	var problem struct {
 		Type string `json:"__type"`
 	}
@@ -149,7 +151,7 @@ func (c *client) call(ctx context.Context, action string, r request, answer any)
 		strings.HasSuffix(problem.Type, "#ConditionalCheckFailedException") {
 		return harness.ErrOtherValue
 	}
-	if refusals.MatchString(problem.Type) {
+	if authErrorPattern.MatchString(problem.Type) {
 		err = login.Refused(err)
 	}
 	return harness.NotDone(err)

@@ -13,9 +13,9 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
-// refusals matches the types of errors about credentials ("Common Errors" in DynamoDB's API
+// authErrorPattern matches the types of errors about credentials ("Common Errors" in DynamoDB's API
 // reference, and alternator/error.hh of ScyllaDB).
-var refusals = regexp.MustCompile(
+var authErrorPattern = regexp.MustCompile(
 	`#(UnrecognizedClient|InvalidSignature|IncompleteSignature|MissingAuthenticationToken|` +
 		`AccessDenied|ExpiredToken)`)
 
@@ -24,17 +24,18 @@ func (o Options) sign(r *http.Request, token string) error {
 	if o.Login.User == "" {
 		return nil
 	}
+
 	body, err := r.GetBody()
 	if err != nil {
 		return err
 	}
+
 	sum := sha256.New()
 	if _, err := io.Copy(sum, body); err != nil {
 		return err
 	}
-	key := aws.Credentials{
-		AccessKeyID: o.Login.User, SecretAccessKey: o.Login.Password, SessionToken: token,
-	}
-	return v4.NewSigner().SignHTTP(r.Context(), key, r, hex.EncodeToString(sum.Sum(nil)), "dynamodb",
-		cmp.Or(o.Region, "us-east-1"), time.Now())
+
+	key := aws.Credentials{AccessKeyID: o.Login.User, SecretAccessKey: o.Login.Password, SessionToken: token}
+	return v4.NewSigner().SignHTTP(r.Context(), key, r, hex.EncodeToString(sum.Sum(nil)),
+		"dynamodb", cmp.Or(o.Region, "us-east-1"), time.Now())
 }
