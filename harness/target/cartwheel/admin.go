@@ -15,25 +15,31 @@ import (
 	"cartwheel/store/client"
 )
 
-// admins is the client number of the harness's own connections. Workload clients are numbered from
-// 0, so the harness's admin calls do not shift their numbers.
-const admins = -1
+// harnessClientNumber is the client number of the harness's own connections. Workload clients are
+// numbered from 0, so the harness's admin calls do not shift their numbers.
+const harnessClientNumber = -1
 
-// ask calls the admin service of a node.
-func ask[T any](ctx context.Context, c harness.Cluster, n harness.NodeID,
-	question func(context.Context, *client.Admin) (T, error),
+// callAdmin calls the admin service of a node.
+func callAdmin[T any](
+	ctx context.Context, c harness.Cluster, n harness.NodeID, question func(context.Context, *client.Admin) (T, error),
 ) (T, error) {
-	return askAs(ctx, c, admins, n, question)
+	return callAdminAs(ctx, c, harnessClientNumber, n, question)
 }
 
-// method adapts an Admin method without arguments to the signature that ask expects.
-func method[T any](m func(*client.Admin, context.Context) (T, error),
+// adaptAdminMethod adapts an Admin method without arguments to the signature that callAdmin
+// expects.
+func adaptAdminMethod[T any](
+	m func(*client.Admin, context.Context) (T, error),
 ) func(context.Context, *client.Admin) (T, error) {
 	return func(ctx context.Context, a *client.Admin) (T, error) { return m(a, ctx) }
 }
 
-// askAs is like ask but uses the connection of the client with the given number.
-func askAs[T any](ctx context.Context, c harness.Cluster, number int, n harness.NodeID,
+// callAdminAs is like callAdmin but uses the connection of the client with the given number.
+func callAdminAs[T any](
+	ctx context.Context,
+	c harness.Cluster,
+	number int,
+	n harness.NodeID,
 	question func(context.Context, *client.Admin) (T, error),
 ) (answer T, err error) {
 	conn, closer, err := dial(c, number, n)
@@ -49,31 +55,29 @@ func askAs[T any](ctx context.Context, c harness.Cluster, number int, n harness.
 	return answer, nil
 }
 
-// ownClient returns a client of a node for the harness's own requests, and a function that closes
-// it.
-func (t *Target) ownClient(c harness.Cluster, n harness.NodeID) (*client.Client, func() error,
-	error,
-) {
-	conn, closer, err := dial(c, admins, n)
+// openHarnessClient returns a client of a node for the harness's own requests, and a function that
+// closes it.
+func (t *Target) openHarnessClient(c harness.Cluster, n harness.NodeID) (*client.Client, func() error, error) {
+	conn, closer, err := dial(c, harnessClientNumber, n)
 	if err != nil {
 		return nil, nil, err
 	}
-	kv := client.New(conn, client.Options{Rand: t.rand(admins)})
+	kv := client.New(conn, client.Options{Rand: t.writeIDSource(harnessClientNumber)})
 	return kv, func() error { return errors.Join(kv.Close(), closer()) }, nil
 }
 
-// statusOf returns the status of a node.
-func statusOf(ctx context.Context, c harness.Cluster, n harness.NodeID) (client.Status, error) {
-	return ask(ctx, c, n, method((*client.Admin).Status))
+// fetchStatus returns the status of a node.
+func fetchStatus(ctx context.Context, c harness.Cluster, n harness.NodeID) (client.Status, error) {
+	return callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Status))
 }
 
 // Ready returns nil once the node answers and accepts writes.
 func (t *Target) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	st, err := statusOf(ctx, c, n)
+	st, err := fetchStatus(ctx, c, n)
 	switch {
 	case err != nil:
 		return err
-	case machine(st.Node) != n:
+	case machineOfNode(st.Node) != n:
 		return fmt.Errorf("%s calls itself %q", n, st.Node)
 	case st.Fault != "":
 		return fmt.Errorf("%s takes no writes: %s", n, st.Fault)
@@ -81,21 +85,19 @@ func (t *Target) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	return nil
 }
 
-func missesPeers(st client.Status) bool {
+func hasDownPeers(st client.Status) bool {
 	return slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool { return !p.Up })
 }
 
 // Wall returns the time according to a node's own clock.
 func Wall(ctx context.Context, c harness.Cluster, n harness.NodeID) (time.Time, error) {
-	st, err := statusOf(ctx, c, n)
+	st, err := fetchStatus(ctx, c, n)
 	return st.Wall, err
 }
 
 // Replicas returns the owners of a key, in the order of the preference list. It asks nodes until
 // one answers.
-func (t *Target) Replicas(ctx context.Context, c harness.Cluster, key string) ([]harness.NodeID,
-	error,
-) {
+func (t *Target) Replicas(ctx context.Context, c harness.Cluster, key string) ([]harness.NodeID, error) {
 	var errs []error
 	for _, n := range c.Nodes() {
 		r, err := readReplica(ctx, c, n, key)
@@ -103,15 +105,15 @@ func (t *Target) Replicas(ctx context.Context, c harness.Cluster, key string) ([
 			errs = append(errs, err)
 			continue
 		}
-		return machines(r.Owners), nil
+		return machinesOfNodes(r.Owners), nil
 	}
 	return nil, fmt.Errorf("replicas of %q: %w", key, errors.Join(errs...))
 }
 
 // ReadReplica returns node n's own copy of a key. It is an error if n does not own the key. Hints
 // that n stores for others are not included.
-func (t *Target) ReadReplica(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	key string,
+func (t *Target) ReadReplica(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
 ) (harness.Reading, error) {
 	r, err := readReplica(ctx, c, n, key)
 	if err == nil && !r.Owner {
@@ -121,45 +123,41 @@ func (t *Target) ReadReplica(ctx context.Context, c harness.Cluster, n harness.N
 	if err != nil {
 		return harness.Reading{}, err
 	}
-	kind := typeOf(key)
+
+	kind := keyType(key)
 	if kind == ListedKeys {
 		return t.listThrough(ctx, c, n, key)
 	}
 	if kind != "" {
-		out, err := merged(kind, r.Siblings)
+		out, err := mergeTypedSiblings(kind, r.Siblings)
 		out.State = digest(r.State)
 		return out, err
 	}
-	return harness.Reading{
-		Siblings: versions(r.Siblings), Token: r.Context,
-		State: digest(r.State),
-	}, nil
+	return harness.Reading{Siblings: toHarnessSiblings(r.Siblings), Token: r.Context, State: digest(r.State)}, nil
 }
 
 // listThrough lists the elements of a key of ListedKeys through a node. In a quiescent cluster all
 // nodes return the same list.
-func (t *Target) listThrough(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	key string,
+func (t *Target) listThrough(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
 ) (out harness.Reading, err error) {
-	kv, closer, err := t.ownClient(c, n)
+	kv, closer, err := t.openHarnessClient(c, n)
 	if err != nil {
 		return harness.Reading{}, err
 	}
 	defer func() { err = errors.Join(err, closer()) }()
-	elements, err := listed(ctx, kv, store.Key(key))
+	elements, err := listElements(ctx, kv, store.Key(key))
 	if err != nil {
 		return harness.Reading{}, fmt.Errorf("list through %s: %w", n, err)
 	}
-	text := list(elements)
-	out, err = shown(text, nil)
+	text := encodeElements(elements)
+	out, err = singleValueReading(text, nil)
 	out.State = digest([]byte(text))
 	return out, err
 }
 
-func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key string) (client.Copy,
-	error,
-) {
-	return ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Copy, error) {
+func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key string) (client.Copy, error) {
+	return callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Copy, error) {
 		return a.ReadReplica(ctx, store.Key(key))
 	})
 }
@@ -176,14 +174,14 @@ func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key s
 func (t *Target) Quiet(ctx context.Context, c harness.Cluster) (string, error) {
 	var looks string
 	for range 2 {
-		all, reason, err := askAll(ctx, c)
+		all, reason, err := fetchAllStatuses(ctx, c)
 		if err != nil {
 			return "", err
 		}
-		looks = t.looking(all)
+		looks = t.updateTombstoneWait(all)
 		equal := reason == ""
 		if !equal && !harness.Simulated(c.World()) { // in virtual time, waiting costs nothing
-			equal, err = alreadyEqual(ctx, c, all)
+			equal, err = areTreesEqual(ctx, c, all)
 		}
 		if !equal {
 			return reason, err
@@ -192,39 +190,42 @@ func (t *Target) Quiet(ctx context.Context, c harness.Cluster) (string, error) {
 	return looks, nil
 }
 
-// askAll returns the status of all nodes, and what they still have to do.
-func askAll(ctx context.Context, c harness.Cluster) (all map[harness.NodeID]client.Status,
-	reason string, err error,
-) {
-	nodes := everywhere(c)
-	said := make([]client.Status, len(nodes))
+// fetchAllStatuses returns the status of all nodes, and what they still have to do.
+func fetchAllStatuses(
+	ctx context.Context, c harness.Cluster,
+) (all map[harness.NodeID]client.Status, reason string, err error) {
+	nodes := allMachines(c)
+	statuses := make([]client.Status, len(nodes))
 	var eg errgroup.Group
 	for i, n := range nodes {
 		eg.Go(func() error {
-			st, err := statusOf(ctx, c, n)
-			said[i] = st
+			st, err := fetchStatus(ctx, c, n)
+			statuses[i] = st
 			return err
 		})
 	}
+
 	if err := eg.Wait(); err != nil {
 		return nil, "", err
 	}
+
 	all = map[harness.NodeID]client.Status{}
 	var reasons []string
-	for i, st := range said {
+	for i, st := range statuses {
 		all[nodes[i]] = st
-		if r := unsettled(st); r != "" {
+		if r := describePendingWork(st); r != "" {
 			reasons = append(reasons, fmt.Sprintf("%s: %s", nodes[i], r))
 		}
 	}
 	return all, strings.Join(reasons, "; "), nil
 }
 
-// unsettled returns what a node still has to do, or "" if it is settled.
-func unsettled(st client.Status) string {
+// describePendingWork returns what a node still has to do, or "" if it is settled.
+func describePendingWork(st client.Status) string {
 	if st.Settled {
 		return ""
 	}
+
 	var left []string
 	if st.Fault != "" {
 		left = append(left, "takes no writes: "+st.Fault)
@@ -238,15 +239,16 @@ func unsettled(st client.Status) string {
 	if st.Hints > 0 {
 		left = append(left, fmt.Sprintf("%d hints wait", st.Hints))
 	}
+
 	for _, p := range st.Peers {
 		switch {
 		case !p.Up:
 			left = append(left, fmt.Sprintf("believes %s down", p.Node))
 		case !p.Compared || p.CleanAge >= st.WriteAge:
-			left = append(left, fmt.Sprintf("has not compared equal with %s since its last change",
-				p.Node))
+			left = append(left, fmt.Sprintf("has not compared equal with %s since its last change", p.Node))
 		}
 	}
+
 	if len(left) == 0 {
 		return "not settled"
 	}

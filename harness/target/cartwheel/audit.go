@@ -15,24 +15,24 @@ import (
 // Audit makes a node compare its hash trees with its records, and asks what else it has noticed
 // since it started. The node repairs what it finds, so a second audit finds less. It also reports
 // any node's violations of the API contract since the last audit.
-func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.Flaw,
-	error,
-) {
-	st, err := statusOf(ctx, c, n)
+func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.Flaw, error) {
+	st, err := fetchStatus(ctx, c, n)
 	if err != nil {
 		return nil, err
 	}
-	report, err := ask(ctx, c, n, checkTrees)
+
+	report, err := callAdmin(ctx, c, n, checkTrees)
 	if err != nil {
 		return nil, err
 	}
+
 	layout, err := t.auditLayout(ctx, c, n)
 	exact := harness.Simulated(c.World())
 	if err == nil && st.Settled && exact {
-		err = t.crosscheck(ctx, c, n, st, report)
+		err = t.checkAdminConsistency(ctx, c, n, st, report)
 	}
-	return slices.Concat(flaws(st, report), usage(st, exact), t.tombstoneFlaws(report), layout,
-		t.noted()), err
+	return slices.Concat(statusViolations(st, report), counterViolations(st, exact),
+		t.tombstoneViolations(report), layout, t.takeViolations()), err
 }
 
 func checkTrees(ctx context.Context, a *client.Admin) (client.TreeReport, error) {
@@ -41,22 +41,21 @@ func checkTrees(ctx context.Context, a *client.Admin) (client.TreeReport, error)
 
 // Scrub makes a node read all its records, and set damaged ones aside.
 func (t *Target) Scrub(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	_, err := ask(ctx, c, n, checkTrees)
+	_, err := callAdmin(ctx, c, n, checkTrees)
 	return err
 }
 
-// tombstoneFlaws reports tombstones that are left although every node has searched for them
+// tombstoneViolations reports tombstones that are left although every node has searched for them
 // several times and nothing prevented their collection.
-func (t *Target) tombstoneFlaws(report client.TreeReport) []harness.Flaw {
+func (t *Target) tombstoneViolations(report client.TreeReport) []harness.Flaw {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.tombstoneWait.looked || report.Check == nil || report.Check.Tombstones == 0 {
+	if !t.tombstoneWait.searchedEnough || report.Check == nil || report.Check.Tombstones == 0 {
 		return nil
 	}
 	return []harness.Flaw{{
 		Kind: harness.TombstoneLeft, Count: report.Check.Tombstones,
-		What: fmt.Sprintf(
-			"%d tombstones that are still there after %d searches by every node in a quiescent cluster",
+		What: fmt.Sprintf("%d tombstones that are still there after %d searches by every node in a quiescent cluster",
 			report.Check.Tombstones, searchesNeeded),
 	}}
 }
@@ -68,16 +67,14 @@ const (
 	differsEvery = 250 * time.Millisecond
 )
 
-// layouts returns the status of a node and of the first machine. It waits until both know the same
-// versions of the layout, or until differsMost has passed.
-func layouts(ctx context.Context, c harness.Cluster, n harness.NodeID) (st, other client.Status,
-	err error,
-) {
+// fetchStatusPair returns the status of a node and of the first machine. It waits until both know
+// the same versions of the layout, or until differsMost has passed.
+func fetchStatusPair(ctx context.Context, c harness.Cluster, n harness.NodeID) (st, other client.Status, err error) {
 	for waited := time.Duration(0); ; waited += differsEvery {
-		if st, err = statusOf(ctx, c, n); err != nil {
+		if st, err = fetchStatus(ctx, c, n); err != nil {
 			return st, other, err
 		}
-		if other, err = statusOf(ctx, c, c.Nodes()[0]); err != nil {
+		if other, err = fetchStatus(ctx, c, c.Nodes()[0]); err != nil {
 			return st, other, err
 		}
 		if st.Version == other.Version && st.Live == other.Live || waited >= differsMost {
@@ -95,55 +92,58 @@ func layouts(ctx context.Context, c harness.Cluster, n harness.NodeID) (st, othe
 
 // auditLayout checks a node's layout: that it is well-formed, equals that of the first machine,
 // and records the nodes that have left.
-func (t *Target) auditLayout(ctx context.Context, c harness.Cluster,
-	n harness.NodeID,
-) ([]harness.Flaw, error) {
-	st, other, err := layouts(ctx, c, n)
+func (t *Target) auditLayout(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.Flaw, error) {
+	st, other, err := fetchStatusPair(ctx, c, n)
 	if err != nil {
 		return nil, err
 	}
-	l, err := ask(ctx, c, n, method((*client.Admin).Ring))
+
+	l, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Ring))
 	if err != nil {
 		return nil, err
 	}
-	m, err := ask(ctx, c, n, method((*client.Admin).Members))
+
+	m, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Members))
 	if err != nil {
 		return nil, err
 	}
 	if st.Live == 1 && len(m.Live) == 1 {
 		t.checkMembers(n, l, m)
 	}
-	out := layoutFlaws(l, m, t.gone())
+
+	out := layoutViolations(l, m, t.departedNodes())
 	if st.Version != other.Version || st.Live != other.Live {
 		out = append(out, harness.Flaw{Kind: harness.OtherLayout, Count: 1, What: fmt.Sprintf(
-			"%d live versions of the layout up to %d (%016x), where %s has %d up to %d (%016x)",
-			st.Live, st.Version.Number, st.Version.ID, c.Nodes()[0], other.Live,
-			other.Version.Number, other.Version.ID)})
+			"%d live versions of the layout up to %d (%016x), where %s has %d up to %d (%016x)", st.Live,
+			st.Version.Number, st.Version.ID, c.Nodes()[0], other.Live, other.Version.Number, other.Version.ID)})
 	}
 	return out, nil
 }
 
-// layoutFlaws returns the invariant violations within one layout. Shares may be uneven if nodes
-// have different zones or capacities.
-func layoutFlaws(l client.Layout, m client.Members, gone []store.NodeID) (out []harness.Flaw) {
+// layoutViolations returns the invariant violations within one layout. Shares may be uneven if
+// nodes have different zones or capacities.
+func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (out []harness.Flaw) {
 	owns := map[store.NodeID]int{}
-	twice := 0
+	duplicates := 0
 	for _, preference := range l.Partitions {
 		owners := slices.Compact(slices.Sorted(slices.Values(preference[:l.Replicas])))
 		if len(owners) < l.Replicas {
-			twice++
+			duplicates++
 		}
 		for _, o := range owners {
 			owns[o]++
 		}
 	}
-	if twice > 0 {
+
+	if duplicates > 0 {
 		out = append(out, harness.Flaw{
-			Kind: harness.TwiceOwner, Count: twice,
-			What: fmt.Sprintf("%d of %d partitions with fewer than %d owners", twice,
-				len(l.Partitions), l.Replicas),
+			Kind:  harness.TwiceOwner,
+			Count: duplicates,
+			What: fmt.Sprintf("%d of %d partitions with fewer than %d owners",
+				duplicates, len(l.Partitions), l.Replicas),
 		})
 	}
+
 	alike := !slices.ContainsFunc(m.Nodes, func(s transport.MemberState) bool {
 		return s.Zone != m.Nodes[0].Zone || s.Capacity != m.Nodes[0].Capacity
 	})
@@ -151,12 +151,14 @@ func layoutFlaws(l client.Layout, m client.Members, gone []store.NodeID) (out []
 	for _, member := range l.Members {
 		least, most = min(least, owns[member.ID]), max(most, owns[member.ID])
 	}
-	if alike && twice == 0 && most > least+1 {
+
+	if alike && duplicates == 0 && most > least+1 {
 		out = append(out, harness.Flaw{
 			Kind: harness.UnevenShares, Count: most - least,
 			What: fmt.Sprintf("a node that owns %d partitions, and one of equal capacity that owns %d", most, least),
 		})
 	}
+
 	for _, member := range l.Members {
 		if slices.Contains(m.Removed, member.ID) {
 			out = append(out, harness.Flaw{
@@ -165,11 +167,10 @@ func layoutFlaws(l client.Layout, m client.Members, gone []store.NodeID) (out []
 			})
 		}
 	}
+
 	// A node may still be a member if its leave has not settled, or lost to a concurrent change.
 	for _, n := range gone {
-		isMember := slices.ContainsFunc(m.Nodes, func(s transport.MemberState) bool {
-			return s.ID == n
-		})
+		isMember := slices.ContainsFunc(m.Nodes, func(s transport.MemberState) bool { return s.ID == n })
 		if len(m.Live) == 1 && !isMember && !slices.Contains(m.Removed, n) {
 			out = append(out, harness.Flaw{
 				Kind: harness.ForgottenMember, Count: 1,
@@ -180,22 +181,22 @@ func layoutFlaws(l client.Layout, m client.Members, gone []store.NodeID) (out []
 	return out
 }
 
-func flaws(st client.Status, report client.TreeReport) (out []harness.Flaw) {
+func statusViolations(st client.Status, report client.TreeReport) (out []harness.Flaw) {
 	add := func(kind string, n int, format string, args ...any) {
 		if n > 0 {
-			out = append(out, harness.Flaw{Kind: kind, Count: n, What: fmt.Sprintf(format,
-				args...)})
+			out = append(out, harness.Flaw{Kind: kind, Count: n, What: fmt.Sprintf(format, args...)})
 		}
 	}
+
 	if k := report.Check; k != nil {
 		add(harness.TreeDrift, k.Drift(),
 			"hash trees that do not match %d records: %d wrong leaves, %d leaves without a record, %d trees with another sum than their leaves",
 			k.Keys, k.Leaves, k.Orphans, k.Trees)
 		add(harness.DamagedRecord, k.Damaged, "%d damaged records of %d", k.Damaged, k.Keys)
 	}
+
 	drift, amnesia := int(st.Counters["tree_drift"]), int(st.Counters["storage_amnesia"])
-	add(harness.TreeDrift, drift,
-		"%d wrong sums in its hash trees that it found and repaired while it served", drift)
+	add(harness.TreeDrift, drift, "%d wrong sums in its hash trees that it found and repaired while it served", drift)
 	add(harness.Amnesia, amnesia, "events of its own that it had forgotten, %d times", amnesia)
 	return out
 }
@@ -204,57 +205,67 @@ func flaws(st client.Status, report client.TreeReport) (out []harness.Flaw) {
 // a fault keeps one owner from dropping a tombstone that the others have dropped.
 const sameMax = 3
 
-// usage compares a node's counters since startup with their limits. Timing-dependent counters are
-// checked only if exact is set, because real machines can stall a node.
-func usage(st client.Status, exact bool) (out []harness.Flaw) {
-	if most, limit := st.Counters["hints_at_once"],
-		st.Counters["hints_at_once_limit"]; most > limit {
+// counterViolations compares a node's counters since startup with their limits. Timing-dependent
+// counters are checked only if exact is set, because real machines can stall a node.
+func counterViolations(st client.Status, exact bool) (out []harness.Flaw) {
+	if most, limit := st.Counters["hints_at_once"], st.Counters["hints_at_once_limit"]; most > limit {
 		out = append(out, harness.Flaw{
-			Kind: harness.HintFlood, Count: int(most - limit),
-			What: fmt.Sprintf(
-				"%d deliveries of hints to one node at the same time, where %d are allowed", most,
-				limit),
+			Kind:  harness.HintFlood,
+			Count: int(most - limit),
+			What: fmt.Sprintf("%d deliveries of hints to one node at the same time, where %d are allowed",
+				most, limit),
 		})
 	}
+
 	if astray := st.Counters["hints_astray"]; astray > 0 {
 		out = append(out, harness.Flaw{
-			Kind: harness.AstrayHints, Count: int(astray),
+			Kind:  harness.AstrayHints,
+			Count: int(astray),
 			What: fmt.Sprintf(
 				"%d hints that it dropped although an owner in the newest layout had not acknowledged them, of %d delivered", astray, st.Counters["hints_delivered"]),
 		})
 	}
+
 	if beyond := st.Counters["admission_granted_beyond"]; beyond > 0 {
-		out = append(out, harness.Flaw{Kind: harness.Starved, Count: int(beyond), What: fmt.Sprintf(
-			"%d slices of background work that began too early, of %d while clients' requests had been late for seconds", beyond, st.Counters["admission_granted_late"])})
-	}
-	if broken := st.Counters["repair_checks_broken"]; broken > 0 {
 		out = append(out, harness.Flaw{
-			Kind: harness.Unchecked, Count: int(broken),
+			Kind:  harness.Starved,
+			Count: int(beyond),
 			What: fmt.Sprintf(
-				"%d checks of its hash trees that it gave up, so that it may miss other damage",
-				broken),
+				"%d slices of background work that began too early, of %d while clients' requests had been late for seconds", beyond, st.Counters["admission_granted_late"]),
 		})
 	}
-	if st.Hints > 0 && !missesPeers(st) && exact {
+
+	if broken := st.Counters["repair_checks_broken"]; broken > 0 {
 		out = append(out, harness.Flaw{
-			Kind: harness.StuckHints, Count: int(st.Hints),
+			Kind:  harness.Unchecked,
+			Count: int(broken),
+			What:  fmt.Sprintf("%d checks of its hash trees that it gave up, so that it may miss other damage", broken),
+		})
+	}
+
+	if st.Hints > 0 && !hasDownPeers(st) && exact {
+		out = append(out, harness.Flaw{
+			Kind:  harness.StuckHints,
+			Count: int(st.Hints),
 			What: fmt.Sprintf(
 				"%d hints that it has not delivered, although every peer is up and the load ended long ago", st.Hints),
 		})
 	}
-	if same := st.Counters["repair_same"]; same > sameMax {
+
+	if repeats := st.Counters["repair_same"]; repeats > sameMax {
 		out = append(out, harness.Flaw{
-			Kind: harness.EndlessRepair, Count: int(same),
-			What: fmt.Sprintf(
-				"the same difference between it and another node, which it has repaired %d times",
-				same),
+			Kind:  harness.EndlessRepair,
+			Count: int(repeats),
+			What: fmt.Sprintf("the same difference between it and another node, which it has repaired %d times",
+				repeats),
 		})
 	}
+
 	if wasted := st.Counters["peer_calls_wasted"]; wasted > 0 && exact {
 		out = append(out, harness.Flaw{
-			Kind: harness.WastedCalls, Count: int(wasted),
-			What: fmt.Sprintf(
-				"%d calls to peers that had not answered the calls before", wasted),
+			Kind:  harness.WastedCalls,
+			Count: int(wasted),
+			What:  fmt.Sprintf("%d calls to peers that had not answered the calls before", wasted),
 		})
 	}
 	return out

@@ -25,10 +25,7 @@ func TestNodeFindingsBecomeViolations(t *testing.T) {
 			name: "trees", check: &storage.TreeCheck{Leaves: 1, Orphans: 2, Trees: 3},
 			want: map[string]int{harness.TreeDrift: 6},
 		},
-		{
-			name: "records", check: &storage.TreeCheck{Damaged: 4},
-			want: map[string]int{harness.DamagedRecord: 4},
-		},
+		{name: "records", check: &storage.TreeCheck{Damaged: 4}, want: map[string]int{harness.DamagedRecord: 4}},
 		{
 			name: "noticed before", counters: map[string]uint64{
 				"tree_drift":      5,
@@ -39,8 +36,7 @@ func TestNodeFindingsBecomeViolations(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			got := map[string]int{}
-			for _, f := range flaws(client.Status{Counters: c.counters},
-				client.TreeReport{Check: c.check}) {
+			for _, f := range statusViolations(client.Status{Counters: c.counters}, client.TreeReport{Check: c.check}) {
 				got[f.Kind] += f.Count
 				if f.What == "" {
 					t.Errorf("%s is not told in words", f.Kind)
@@ -58,13 +54,15 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 		"hints_at_once": 4, "hints_at_once_limit": 4,
 		"repair_same": sameMax,
 	}}
-	if got := usage(st, true); len(got) != 0 {
+	if got := counterViolations(st, true); len(got) != 0 {
 		t.Errorf("within its limits: %v", got)
 	}
+
 	st.Hints = 5
 	st.Counters["hints_at_once"], st.Counters["peer_calls_wasted"],
 		st.Counters["admission_granted_beyond"] = 6, 3, 7
 	st.Counters["repair_same"], st.Counters["hints_astray"] = sameMax+1, 2
+
 	for _, c := range []struct {
 		exact bool
 		want  map[string]int
@@ -81,7 +79,7 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 		}},
 	} {
 		got := map[string]int{}
-		for _, f := range usage(st, c.exact) {
+		for _, f := range counterViolations(st, c.exact) {
 			got[f.Kind] = f.Count
 		}
 		if !reflect.DeepEqual(got, c.want) {
@@ -103,6 +101,7 @@ func TestLayoutInvariants(t *testing.T) {
 		}
 		return m
 	}
+
 	even := [][]store.NodeID{{"n1", "n2", "n3"}, {"n2", "n3", "n1"}, {"n3", "n1", "n2"}}
 	uneven := [][]store.NodeID{{"n1", "n2", "n3"}, {"n1", "n3", "n2"}, {"n1", "n2", "n3"}}
 	for _, c := range []struct {
@@ -119,10 +118,7 @@ func TestLayoutInvariants(t *testing.T) {
 			even[1],
 			even[2],
 		}, capacity: 1, want: []string{harness.TwiceOwner}},
-		{
-			name: "more than a share", partitions: uneven, capacity: 1,
-			want: []string{harness.UnevenShares},
-		},
+		{name: "more than a share", partitions: uneven, capacity: 1, want: []string{harness.UnevenShares}},
 		{name: "of a larger node", partitions: uneven, capacity: 2},
 		{
 			name: "who left is not remembered", partitions: even, capacity: 1,
@@ -140,7 +136,7 @@ func TestLayoutInvariants(t *testing.T) {
 			if c.removed != "" {
 				m.Removed = append(m.Removed, c.removed)
 			}
-			for _, f := range layoutFlaws(client.Layout{
+			for _, f := range layoutViolations(client.Layout{
 				Members: members, Partitions: c.partitions,
 				Replicas: 2,
 			}, m, c.gone) {

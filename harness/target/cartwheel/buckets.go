@@ -20,9 +20,9 @@ const LastWriteWins = "lww/"
 // quorums. Workloads that use it leave all request options to the defaults of the bucket.
 const Owners = "owners/"
 
-// buckets returns the buckets of a cluster that the harness starts, in the syntax of the --bucket
-// flag.
-func buckets(o harness.StoreOptions) []string {
+// bucketFlags returns the buckets of a cluster that the harness starts, in the syntax of the
+// --bucket flag.
+func bucketFlags(o harness.StoreOptions) []string {
 	all := []string{"lww:last-write-wins", "owners:r=2,w=2,pr=2,pw=2,repair=blocking"}
 	if o.Durability != "" {
 		all = []string{":durability=all", all[0] + ",durability=all", all[1] + ",durability=all"}
@@ -33,18 +33,22 @@ func buckets(o harness.StoreOptions) []string {
 	return all
 }
 
-// settings returns the cluster's configuration for package model.
-func settings(o harness.StoreOptions) model.Cluster {
+// modelCluster returns the cluster's configuration for package model.
+func modelCluster(o harness.StoreOptions) model.Cluster {
 	c := model.Cluster{
-		Owners: strings.TrimSuffix(Owners, "/"), LastWrite: strings.TrimSuffix(LastWriteWins, "/"),
-		ObjectBuffer: o.FlushAfter > 0, SlowHints: o.HintRate > 0 || o.TransferRate > 0,
-		R: o.R, W: o.W,
+		Owners:       strings.TrimSuffix(Owners, "/"),
+		LastWrite:    strings.TrimSuffix(LastWriteWins, "/"),
+		ObjectBuffer: o.FlushAfter > 0,
+		SlowHints:    o.HintRate > 0 || o.TransferRate > 0,
+		R:            o.R,
+		W:            o.W,
 	}
+
 	var err error
 	c.Durability, err = store.ParseDurability(cmp.Or(o.Durability, "all"))
-	for _, text := range buckets(o) {
-		b, wrong := store.ParseBucket(text)
-		c.Buckets, err = append(c.Buckets, b), errors.Join(err, wrong)
+	for _, text := range bucketFlags(o) {
+		b, parseErr := store.ParseBucket(text)
+		c.Buckets, err = append(c.Buckets, b), errors.Join(err, parseErr)
 	}
 	if err != nil {
 		panic(err) // the harness generated these strings

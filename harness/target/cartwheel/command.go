@@ -26,20 +26,19 @@ const ClockEnv = "CARTWHEELD_CLOCK_SKEW=" + ClockFile
 
 // Command returns the arguments of a member's container. members has the addresses (host:port) at
 // which nodes reach each other, n included.
-func Command(o harness.StoreOptions) func(n harness.NodeID,
-	members map[harness.NodeID]string) []string {
+func Command(o harness.StoreOptions) func(n harness.NodeID, members map[harness.NodeID]string) []string {
 	return func(n harness.NodeID, members map[harness.NodeID]string) []string {
-		return command(o, n, members)
+		return daemonCommand(o, n, members)
 	}
 }
 
-func command(o harness.StoreOptions, n harness.NodeID, members map[harness.NodeID]string) []string {
+func daemonCommand(o harness.StoreOptions, n harness.NodeID, members map[harness.NodeID]string) []string {
 	list := make([]string, 0, len(members))
 	for id, address := range members {
 		list = append(list, fmt.Sprintf("%s=%s", id, address))
 	}
 	slices.Sort(list)
-	return append([]string{"--id", string(n), "--members", strings.Join(list, ",")}, common(o)...)
+	return append([]string{"--id", string(n), "--members", strings.Join(list, ",")}, commonDaemonArgs(o)...)
 }
 
 // Join returns the arguments of a node that is not a member yet. Other nodes reach it at address
@@ -49,12 +48,12 @@ func Join(o harness.StoreOptions) func(n harness.NodeID, address string, seeds [
 		return append([]string{
 			"--id", string(n), "--advertise", address, "--join",
 			strings.Join(seeds, ","),
-		}, common(o)...)
+		}, commonDaemonArgs(o)...)
 	}
 }
 
-// common returns the arguments that all nodes have.
-func common(o harness.StoreOptions) []string {
+// commonDaemonArgs returns the arguments that all nodes have.
+func commonDaemonArgs(o harness.StoreOptions) []string {
 	return append([]string{
 		"--listen", fmt.Sprintf(":%d", Port), "--admin-listen", fmt.Sprintf(":%d", AdminPort),
 		"--data", Data,

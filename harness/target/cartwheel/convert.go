@@ -14,19 +14,22 @@ import (
 func readOptions(o harness.ReadOptions) (store.ReadOptions, error) {
 	repair, err := store.ParseRepair(o.Repair)
 	if err != nil {
-		return store.ReadOptions{}, refused{fmt.Errorf("repair mode: %w", err)}
+		return store.ReadOptions{}, unsentError{fmt.Errorf("repair mode: %w", err)}
 	}
+
 	absent, err := store.ParseNotFound(o.NotFound)
 	if err != nil {
-		return store.ReadOptions{}, refused{fmt.Errorf("not-found mode: %w", err)}
+		return store.ReadOptions{}, unsentError{fmt.Errorf("not-found mode: %w", err)}
 	}
+
 	var floor store.Context
 	if o.Floor != "" {
 		floor = store.Context(o.Floor)
 	}
+
 	return store.ReadOptions{
 		N: o.N, R: o.R, PR: o.PR, NodeConfirms: o.NodeConfirms,
-		Mode: mode(o.Strict), Repair: repair, NotFound: absent, Floor: floor,
+		Mode: quorumMode(o.Strict), Repair: repair, NotFound: absent, Floor: floor,
 	}, nil
 }
 
@@ -34,64 +37,70 @@ func readOptions(o harness.ReadOptions) (store.ReadOptions, error) {
 func writeOptions(o harness.WriteOptions) (store.WriteOptions, error) {
 	durability, err := store.ParseDurability(o.Durability)
 	if err != nil {
-		return store.WriteOptions{}, refused{fmt.Errorf("durability: %w", err)}
+		return store.WriteOptions{}, unsentError{fmt.Errorf("durability: %w", err)}
 	}
 	return store.WriteOptions{
 		N: o.N, W: o.W, PW: o.PW, DW: o.DW, NodeConfirms: o.NodeConfirms,
-		Mode: mode(o.Strict), Durability: durability,
+		Mode: quorumMode(o.Strict), Durability: durability,
 	}, nil
 }
 
-func mode(strict bool) store.Mode {
+func quorumMode(strict bool) store.Mode {
 	if strict {
 		return store.Strict
 	}
 	return store.Sloppy
 }
 
-// refused is an error before anything was sent.
-type refused struct{ error }
+// unsentError is an error before anything was sent.
+type unsentError struct{ error }
 
-func (refused) Definite() bool  { return true }
-func (r refused) Unwrap() error { return r.error }
+func (unsentError) Definite() bool  { return true }
+func (e unsentError) Unwrap() error { return e.error }
 
-// reading converts a result.
-func reading(siblings []store.Sibling, c store.Context, m store.Meta) harness.Reading {
-	return harness.Reading{Siblings: versions(siblings), Token: c, Meta: meta(m)}
+// toReading converts a result.
+func toReading(siblings []store.Sibling, c store.Context, m store.Meta) harness.Reading {
+	return harness.Reading{Siblings: toHarnessSiblings(siblings), Token: c, Meta: toHarnessMeta(m)}
 }
 
-func versions(siblings []store.Sibling) []harness.Sibling {
+func toHarnessSiblings(siblings []store.Sibling) []harness.Sibling {
 	var out []harness.Sibling
 	for _, s := range siblings {
 		out = append(out, harness.Sibling{
 			Value: string(s.Value), Tombstone: s.Tombstone,
-			Write: name(s.WriteID),
+			Write: formatWriteID(s.WriteID),
 		})
 	}
 	return out
 }
 
-// name returns a write id as text, or "" if it is unset.
-func name(id store.WriteID) string {
+// formatWriteID returns a write id as text, or "" if it is unset.
+func formatWriteID(id store.WriteID) string {
 	if id.IsZero() {
 		return ""
 	}
 	return id.String()
 }
 
-// meta converts a response's metadata. It returns nil if the store sent none.
-func meta(m store.Meta) *harness.Meta {
+// toHarnessMeta converts a response's metadata. It returns nil if the store sent none.
+func toHarnessMeta(m store.Meta) *harness.Meta {
 	if m.Coordinator == "" && len(m.Replies) == 0 {
 		return nil
 	}
+
 	out := &harness.Meta{
-		Coordinator: machine(m.Coordinator), Forwarded: m.Forwarded,
-		Hinted: m.Hinted, Degraded: m.Degraded, Repairs: m.Repairs, Rounds: m.Rounds,
-		Buffered: m.Durable > 0 && m.Durable < m.Owners+m.StandIns,
+		Coordinator: machineOfNode(m.Coordinator),
+		Forwarded:   m.Forwarded,
+		Hinted:      m.Hinted,
+		Degraded:    m.Degraded,
+		Repairs:     m.Repairs,
+		Rounds:      m.Rounds,
+		Buffered:    m.Durable > 0 && m.Durable < m.Owners+m.StandIns,
 	}
+
 	for _, r := range m.Replies {
 		out.Replies = append(out.Replies, harness.Reply{
-			Node: machine(r.Node), For: machine(r.For), State: r.State.String(), RTT: r.RTT,
+			Node: machineOfNode(r.Node), For: machineOfNode(r.For), State: r.State.String(), RTT: r.RTT,
 		})
 	}
 	return out

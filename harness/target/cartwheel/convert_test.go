@@ -25,15 +25,9 @@ func TestRequestOptionsAreConverted(t *testing.T) {
 			R: 1, Mode: store.Sloppy,
 			Repair: store.RepairNone,
 		}},
-		{harness.ReadOptions{Repair: "async"}, store.ReadOptions{
-			Mode:   store.Sloppy,
-			Repair: store.RepairAsync,
-		}},
+		{harness.ReadOptions{Repair: "async"}, store.ReadOptions{Mode: store.Sloppy, Repair: store.RepairAsync}},
 		{
-			harness.ReadOptions{
-				N: 2, R: 1, PR: 1, NodeConfirms: 2, NotFound: "basic-quorum",
-				Floor: "seen",
-			},
+			harness.ReadOptions{N: 2, R: 1, PR: 1, NodeConfirms: 2, NotFound: "basic-quorum", Floor: "seen"},
 			store.ReadOptions{
 				N: 2, R: 1, PR: 1, NodeConfirms: 2, Mode: store.Sloppy,
 				NotFound: store.NotFoundBasicQuorum, Floor: store.Context("seen"),
@@ -44,20 +38,20 @@ func TestRequestOptionsAreConverted(t *testing.T) {
 			t.Errorf("%+v: got %+v, %v; want %+v", c.in, got, err, c.want)
 		}
 	}
+
 	if _, err := readOptions(harness.ReadOptions{Repair: "lazy"}); !harness.Definite(err) {
 		t.Errorf("an unknown repair mode gave %v, want a definite error", err)
 	}
 	if _, err := readOptions(harness.ReadOptions{NotFound: "maybe"}); !harness.Definite(err) {
 		t.Errorf("an unknown not-found mode gave %v, want a definite error", err)
 	}
-	in := harness.WriteOptions{
-		N: 3, W: 3, PW: 2, DW: 1, NodeConfirms: 2, Strict: true,
-		Durability: "one",
-	}
+
+	in := harness.WriteOptions{N: 3, W: 3, PW: 2, DW: 1, NodeConfirms: 2, Strict: true, Durability: "one"}
 	want := store.WriteOptions{
 		N: 3, W: 3, PW: 2, DW: 1, NodeConfirms: 2, Mode: store.Strict,
 		Durability: store.DurabilityOne,
 	}
+
 	if got, err := writeOptions(in); got != want || err != nil {
 		t.Errorf("got %+v, %v, want %+v", got, err, want)
 	}
@@ -68,32 +62,27 @@ func TestRequestOptionsAreConverted(t *testing.T) {
 
 func TestReadingKeepsEverythingThatTheStoreSays(t *testing.T) {
 	id := store.WriteID{1, 2, 3}
-	got := reading(
+	got := toReading(
 		[]store.Sibling{{Value: []byte("v"), WriteID: id}, {Tombstone: true}},
 		store.Context("token"),
 		store.Meta{
 			Coordinator: "n2", Forwarded: true, Hinted: 1, Degraded: true, Repairs: 2,
-			Replies: []store.Reply{{
-				Node: "n4", For: "n1", State: store.ReplicaRepaired,
-				RTT: time.Millisecond,
-			}},
+			Replies: []store.Reply{{Node: "n4", For: "n1", State: store.ReplicaRepaired, RTT: time.Millisecond}},
 		},
 	)
+
 	want := harness.Reading{
 		Siblings: []harness.Sibling{{Value: "v", Write: id.String()}, {Tombstone: true}},
 		Token:    []byte("token"),
 		Meta: &harness.Meta{
 			Coordinator: "n2", Forwarded: true, Hinted: 1, Degraded: true, Repairs: 2,
-			Replies: []harness.Reply{{
-				Node: "n4", For: "n1", State: "repaired",
-				RTT: time.Millisecond,
-			}},
+			Replies: []harness.Reply{{Node: "n4", For: "n1", State: "repaired", RTT: time.Millisecond}},
 		},
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
-	if empty := reading(nil, nil, store.Meta{}); !reflect.DeepEqual(empty, harness.Reading{}) {
+	if empty := toReading(nil, nil, store.Meta{}); !reflect.DeepEqual(empty, harness.Reading{}) {
 		t.Errorf("nothing became %+v", empty)
 	}
 }
@@ -113,9 +102,8 @@ func TestDigestsAreEqualForEqualCopiesOnly(t *testing.T) {
 
 func TestRefusedErrorsAreDefiniteAndWrap(t *testing.T) {
 	cause := errors.New("cause")
-	if err := fmt.Errorf("get: %w", refused{cause}); !harness.Definite(err) ||
-		!errors.Is(err, cause) {
-		t.Errorf("got %v", err)
+	if err := fmt.Errorf("get: %w", unsentError{cause}); !harness.Definite(err) || !errors.Is(err, cause) {
+		t.Errorf("got %v, want a definite error that wraps the cause", err)
 	}
 }
 
@@ -135,9 +123,9 @@ func TestCommandNamesTheNodeAndAllMembersInOrder(t *testing.T) {
 	}
 }
 
-func TestAJoiningNodeIsToldItsSeeds(t *testing.T) {
-	got := Join(harness.StoreOptions{NoAntiEntropy: true})("n2.2", "10.0.0.2:7070",
-		[]string{"10.0.0.1:7070", "10.0.0.3:7070"})
+func TestJoiningNodeIsToldItsSeeds(t *testing.T) {
+	got := Join(harness.StoreOptions{NoAntiEntropy: true})("n2.2",
+		"10.0.0.2:7070", []string{"10.0.0.1:7070", "10.0.0.3:7070"})
 	want := []string{
 		"--id", "n2.2", "--advertise", "10.0.0.2:7070", "--join", "10.0.0.1:7070,10.0.0.3:7070",
 		"--listen", ":7070", "--admin-listen", ":7071", "--data", "/data",

@@ -20,109 +20,112 @@ import (
 	"cartwheel/store/transport"
 )
 
-// rotator returns the cluster as a Rotator, or nil if it has no credentials.
-func rotator(c harness.Cluster) harness.Rotator {
+// asRotator returns the cluster as a Rotator, or nil if it has no credentials.
+func asRotator(c harness.Cluster) harness.Rotator {
 	if r, able := c.(harness.Rotator); able && len(r.Strangers()) > 0 {
 		return r
 	}
 	return nil
 }
 
-// rotate performs one step of credential rotation, and checks that the node then admits operators
-// and nobody else.
-func (t *Target) rotate(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	step harness.Rotation,
+// rotateCredentials performs one step of credential rotation, and checks that the node then admits
+// operators and nobody else.
+func (t *Target) rotateCredentials(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, step harness.Rotation,
 ) (string, error) {
-	r := rotator(c)
+	r := asRotator(c)
 	if r == nil {
 		return "", errors.New("the cluster has no credentials")
 	}
-	if _, err := statusOf(ctx, c, n); err != nil {
+	if _, err := fetchStatus(ctx, c, n); err != nil {
 		return "", err
 	}
 	if err := r.Rotate(step); err != nil {
 		return "", err
 	}
-	for _, who := range append(r.Strangers(), admins) {
-		_, err := askAs(ctx, c, who, n, method((*client.Admin).Status))
+
+	for _, who := range append(r.Strangers(), harnessClientNumber) {
+		_, err := callAdminAs(ctx, c, who, n, adaptAdminMethod((*client.Admin).Status))
 		denied := errors.Is(err, store.ErrDenied)
 		if err != nil && !denied {
 			return "", err
 		}
-		t.expect(n, denied || who == admins,
+		t.expectContract(n, denied || who == harnessClientNumber,
 			"it grants operator access to a wrong token or a client")
-		t.expect(n, !denied || who != admins, "it refuses the operators' token")
+		t.expectContract(n, !denied || who != harnessClientNumber, "it refuses the operators' token")
 	}
 	return "admits operators, and nobody else", nil
 }
 
-// renew replaces the certificate authority of a quiescent cluster, in which a failed connection
-// can have no other cause. The node must use the newest valid files at each step.
-func (t *Target) renew(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	r := rotator(c)
+// replaceAuthority replaces the certificate authority of a quiescent cluster, in which a failed
+// connection can have no other cause. The node must use the newest valid files at each step.
+func (t *Target) replaceAuthority(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	r := asRotator(c)
 	if r == nil {
 		return nil
 	}
+
 	for i, step := range []harness.Rotation{
 		harness.Trust, harness.Issue, harness.Trust, harness.Spoil, harness.Issue,
 	} {
-		if _, err := t.rotate(ctx, c, n, step); err != nil {
+		if _, err := t.rotateCredentials(ctx, c, n, step); err != nil {
 			return err
 		}
 		if i == 0 {
 			continue // no certificate has been replaced
 		}
 		present, former := r.Newcomers()
-		_, err := askAs(ctx, c, present, n, method((*client.Admin).Status))
-		t.expect(n, err == nil, "an operator cannot connect while certificates are replaced: %v", err)
-		_, err = askAs(ctx, c, former, n, method((*client.Admin).Status))
+		_, err := callAdminAs(ctx, c, present, n, adaptAdminMethod((*client.Admin).Status))
+		t.expectContract(n, err == nil, "an operator cannot connect while certificates are replaced: %v", err)
+		_, err = callAdminAs(ctx, c, former, n, adaptAdminMethod((*client.Admin).Status))
 		trusted := step == harness.Issue
-		t.expect(n, trusted == (err == nil),
-			"the former authority is trusted: %t; the error of an operator with its certificate: %v",
-			trusted, err)
+		t.expectContract(n, trusted == (err == nil),
+			"the former authority is trusted: %t; the error of an operator with its certificate: %v", trusted, err)
 	}
 	return nil
 }
 
 // checkAccessControl calls every peer and admin method as an ordinary client, and expects each
 // call to be denied.
-func (t *Target) checkAccessControl(ctx context.Context, c harness.Cluster,
-	n harness.NodeID,
-) error {
-	r := rotator(c)
+func (t *Target) checkAccessControl(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	r := asRotator(c)
 	if r == nil {
 		return nil
 	}
+
 	conn, closer, err := dial(c, slices.Min(r.Strangers()), n) // has the certificate of a client
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
+
 	for _, name := range transport.Frequent {
-		err := rpc.Decode(overStream(ctx, conn, name))
-		t.expect(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
+		err := rpc.Decode(callOverStream(ctx, conn, name))
+		t.expectContract(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
 			"it lets a client call %s over a stream: %v", name, err)
 	}
+
 	for _, service := range []grpc.ServiceDesc{
 		storepb.Peer_ServiceDesc, storepb.PeerKeys_ServiceDesc, storepb.Admin_ServiceDesc,
 	} {
 		for _, m := range service.Methods {
 			name := "/" + service.ServiceName + "/" + m.MethodName
 			err := rpc.Decode(conn.Invoke(ctx, name, &emptypb.Empty{}, &emptypb.Empty{}))
-			t.expect(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err),
-				"it lets a client call %s: %v", name, err)
+			t.expectContract(n, errors.Is(err, store.ErrDenied) || rpc.Unanswered(err), "it lets a client call %s: %v",
+				name, err)
 		}
 	}
 	return closer()
 }
 
-// overStream makes one call with an empty request over a new call stream.
-func overStream(ctx context.Context, conn grpc.ClientConnInterface, method string) error {
+// callOverStream makes one call with an empty request over a new call stream.
+func callOverStream(ctx context.Context, conn grpc.ClientConnInterface, method string) error {
 	s, err := storepb.NewTrunkClient(conn).Carry(ctx)
 	if err != nil {
 		return err
 	}
+
 	// If the stream has ended, Recv says why.
 	_ = s.Send(&storepb.Batch{Calls: []*storepb.Call{{Number: 1, Method: method}}})
 	for {

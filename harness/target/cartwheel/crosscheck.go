@@ -11,69 +11,75 @@ import (
 	"cartwheel/store/ring"
 )
 
-// audited are the counters that the audit requires to be low. Each must exist, because a missing
-// one would read as 0.
-var audited = []string{
+// auditedCounters are the counters that the audit requires to be low. Each must exist, because a
+// missing one would read as 0.
+var auditedCounters = []string{
 	"hints_astray", "hints_at_once", "peer_calls_wasted", "repair_checks_broken", "repair_same",
 	"storage_amnesia", "tree_drift",
 }
 
-// crosscheck checks that the admin calls of a quiescent node agree with each other.
-func (t *Target) crosscheck(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	st client.Status, trees client.TreeReport,
+// checkAdminConsistency checks that the admin calls of a quiescent node agree with each other.
+func (t *Target) checkAdminConsistency(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, st client.Status, trees client.TreeReport,
 ) error {
-	hints, err := ask(ctx, c, n, method((*client.Admin).HintStats))
+	hints, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).HintStats))
 	if err != nil {
 		return err
 	}
-	moves, err := ask(ctx, c, n, method((*client.Admin).Transfers))
+
+	moves, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Transfers))
 	if err != nil {
 		return err
 	}
-	t.expect(n, len(hints) == 0 && moves.Hints == 0 && st.Counters["hint_bytes_held"] == 0,
+
+	t.expectContract(n, len(hints) == 0 && moves.Hints == 0 && st.Counters["hint_bytes_held"] == 0,
 		"it has no hints, and counts %v and %d bytes", hints, st.Counters["hint_bytes_held"])
-	t.expect(n, moves.Held == 0, "it keeps %d records of partitions that it has given up", moves.Held)
-	t.expect(n, len(moves.Work) == 0, "it is quiescent but reports work on %+v", moves.Work)
-	t.expect(n, !st.Draining, "it is still being drained")
+	t.expectContract(n, moves.Held == 0, "it keeps %d records of partitions that it has given up", moves.Held)
+	t.expectContract(n, len(moves.Work) == 0, "it is quiescent but reports work on %+v", moves.Work)
+	t.expectContract(n, !st.Draining, "it is still being drained")
 	uncaused := []string{"gossip_damaged", "protocol_refused"}
 	if t.settings.RequestsMax == 0 {
 		uncaused = append(uncaused, "coordinator_refused")
 	}
+
 	for _, name := range uncaused {
-		t.expect(n, st.Counters[name] == 0, "it counts %d %s without a cause", st.Counters[name], name)
+		t.expectContract(n, st.Counters[name] == 0, "it counts %d %s without a cause", st.Counters[name], name)
 	}
+
 	_, gated := st.Counters["admission_granted_beyond"]
-	t.expect(n, gated == (t.settings.Admission >= 0),
-		"admission control is %t, which contradicts its setting", gated)
-	for _, name := range audited {
-		_, is := st.Counters[name]
-		t.expect(n, is, "it does not count %s", name)
+	t.expectContract(n, gated == (t.settings.Admission >= 0), "admission control is %t, which contradicts its setting",
+		gated)
+	for _, name := range auditedCounters {
+		_, ok := st.Counters[name]
+		t.expectContract(n, ok, "it does not count %s", name)
 	}
+
 	keys := 0
 	for _, tree := range trees.Trees {
 		keys += tree.Keys
 	}
-	t.expect(n, trees.Check != nil, "it has not checked its trees")
-	if k := trees.Check; k != nil && k.Damaged == 0 && t.collects == 0 {
-		t.expect(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
+
+	t.expectContract(n, trees.Check != nil, "it has not checked its trees")
+	if k := trees.Check; k != nil && k.Damaged == 0 && t.collectInterval == 0 {
+		t.expectContract(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
 	}
 	if n == c.Nodes()[0] {
 		t.checkArchives(ctx, c, n, trees)
-		_, _ = t.misuse(ctx, c, n) // a node that has left refuses all requests anyway
+		_, _ = t.sendInvalidRequests(ctx, c, n) // a node that has left refuses all requests anyway
 	}
-	err = errors.Join(t.rehearse(ctx, c, n), t.checkWaiting(ctx, c, n), t.checkAccessControl(ctx,
-		c, n),
-		t.checkPast(ctx, c, n))
+
+	err = errors.Join(t.checkStagedPlans(ctx, c, n), t.checkWaitingNodeGossip(ctx, c, n),
+		t.checkAccessControl(ctx, c, n), t.checkPreexistingValues(ctx, c, n))
 	// Last, because these end the quiescence.
 	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] {
-		err = errors.Join(t.restoreAll(ctx, c), t.renew(ctx, c, n))
+		err = errors.Join(t.restoreAll(ctx, c), t.replaceAuthority(ctx, c, n))
 	}
 	return err
 }
 
 // checkMembers compares a layout that has settled with the list of members.
 func (t *Target) checkMembers(n harness.NodeID, l client.Layout, m client.Members) {
-	t.expect(n, m.Step == "" && len(m.WaitsFor) == 0 && m.Read == m.Live[0].Number,
+	t.expectContract(n, m.Step == "" && len(m.WaitsFor) == 0 && m.Read == m.Live[0].Number,
 		"no change is pending, but it waits for %q of %v", m.Step, m.WaitsFor)
 	var ids []store.NodeID
 	for _, s := range m.Nodes {
@@ -84,11 +90,12 @@ func (t *Target) checkMembers(n harness.NodeID, l client.Layout, m client.Member
 			}
 		}
 		ids = append(ids, s.ID)
-		t.expect(n, s.State == "member" && s.Owns == owns && s.WillOwn == owns,
+		t.expectContract(n, s.State == "member" && s.Owns == owns && s.WillOwn == owns,
 			"a member that owns %d partitions is listed as %+v", owns, s)
 	}
+
 	for p, list := range l.Partitions {
-		t.expect(n, slices.Equal(slices.Sorted(slices.Values(list)), ids),
+		t.expectContract(n, slices.Equal(slices.Sorted(slices.Values(list)), ids),
 			"partition %d prefers %v, and the members are %v", p, list, ids)
 	}
 }
@@ -104,39 +111,38 @@ func (t *Target) checkPlan(n harness.NodeID, p client.Plan) {
 			}
 		}
 		after += s.After
-		t.expect(n, s.Gains == gains && s.Before+gains-s.Drops == s.After,
+		t.expectContract(n, s.Gains == gains && s.Before+gains-s.Drops == s.After,
 			"its plan copies %d partitions to a node with the share %+v", gains, s)
 	}
-	t.expect(n, after == p.Replicas, "its plan shares out %d of %d replicas", after, p.Replicas)
+	t.expectContract(n, after == p.Replicas, "its plan shares out %d of %d replicas", after, p.Replicas)
 }
 
 // checkArchives makes a node archive and restore some partitions, and expects it to refuse to
 // archive one that it does not own.
-func (t *Target) checkArchives(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	trees client.TreeReport,
-) {
+func (t *Target) checkArchives(ctx context.Context, c harness.Cluster, n harness.NodeID, trees client.TreeReport) {
 	// Ignore the error: if this call fails, so do the audit's other calls.
-	_, _ = ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
+	_, _ = callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
 		l, err := a.Ring(ctx)
-		if err != nil || len(trees.Trees) == 0 || t.collects > 0 {
+		if err != nil || len(trees.Trees) == 0 || t.collectInterval > 0 {
 			return l, err
 		}
-		name := t.nameBackup()
+
+		name := t.nextBackupName()
 		if p := slices.IndexFunc(l.Partitions, func(list []store.NodeID) bool {
 			return !slices.Contains(list[:l.Replicas], trees.Node)
 		}); p >= 0 {
 			_, err := a.Archive(ctx, name, ring.Partition(p))
-			t.expect(n, err != nil, "it archives partition %d, which it does not own", p)
+			t.expectContract(n, err != nil, "it archives partition %d, which it does not own", p)
 		}
+
 		for _, tree := range trees.Trees[:min(len(trees.Trees), archivesChecked)] {
 			file, err := a.Archive(ctx, name, tree.Partition)
 			if err != nil || file.LeftOut > 0 {
 				return l, err
 			}
 			keys, changed, err := a.Restore(ctx, name, tree.Partition)
-			t.expect(n, file.Keys == tree.Keys && (err != nil || keys == tree.Keys && changed == 0),
-				"of %d keys it archives %d, restores %d and changes %d", tree.Keys, file.Keys, keys,
-				changed)
+			t.expectContract(n, file.Keys == tree.Keys && (err != nil || keys == tree.Keys && changed == 0),
+				"of %d keys it archives %d, restores %d and changes %d", tree.Keys, file.Keys, keys, changed)
 		}
 		return l, nil
 	})

@@ -42,30 +42,32 @@ func (e *earlyKeys) values() map[string][]string {
 	return values
 }
 
-// update reads a key through a node, checks that it has the last acknowledged value, and
-// overwrites it.
-func (t *Target) update(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	i int,
-) (err error) {
-	conn, closer, err := dial(c, admins, n)
+// checkAndOverwriteKey reads a key through a node, checks that it has the last acknowledged value,
+// and overwrites it.
+func (t *Target) checkAndOverwriteKey(ctx context.Context, c harness.Cluster, n harness.NodeID, i int) (err error) {
+	conn, closer, err := dial(c, harnessClientNumber, n)
 	if err != nil {
 		return err
 	}
 	e, key := &t.early, store.Key(earlyKey(i))
 	e.updates++
+
 	// Each client needs its own random source. Otherwise their write ids would be equal, and the
 	// store would treat the writes as retries.
-	kv := client.New(conn, client.Options{Rand: t.rand(admins - e.updates)})
+	kv := client.New(conn, client.Options{Rand: t.writeIDSource(harnessClientNumber - e.updates)})
 	defer func() { err = errors.Join(err, kv.Close(), closer()) }()
+
 	read, err := kv.Get(ctx, key, store.ReadOptions{})
 	if err != nil {
 		return err
 	}
+
 	var got []string
 	for _, s := range client.Live(read.Siblings) {
 		got = append(got, string(s.Value))
 	}
-	t.expect(n, e.last[i] == "" || slices.Equal(got, []string{e.last[i]}),
+
+	t.expectContract(n, e.last[i] == "" || slices.Equal(got, []string{e.last[i]}),
 		"while the cluster grew it showed %q of key %q, and %q was acknowledged", got, key, e.last[i])
 	value := fmt.Sprint("v", e.updates)
 	known := e.last[i] != "" || e.updates <= earlyKeyCount // a failed put may still appear
@@ -77,31 +79,33 @@ func (t *Target) update(ctx context.Context, c harness.Cluster, n harness.NodeID
 	return err
 }
 
-func (t *Target) writeAlone(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+func (t *Target) writeEarlyKeys(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	for t.early.updates < earlyKeyCount {
-		if err := t.update(ctx, c, n, t.early.updates); err != nil {
+		if err := t.checkAndOverwriteKey(ctx, c, n, t.early.updates); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// grow joins a node to the cluster under load. It returns nil once the change is complete on that
-// node and on all earlier members.
-func (t *Target) grow(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+// joinUnderLoad joins a node to the cluster under load. It returns nil once the change is complete
+// on that node and on all earlier members.
+func (t *Target) joinUnderLoad(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	if err := t.Join(ctx, c, n); err != nil {
 		return err
 	}
+
 	members := c.Nodes()[:slices.Index(c.Nodes(), n)+1]
 	for range updatesAtOnce {
 		at := t.early.updates
 		// Keys and nodes rotate with different periods, so that each key is updated through each
 		// node.
 		via, key := members[at%(len(members)-1)], (at+at/earlyKeysBusy)%earlyKeysBusy
-		if err := t.update(ctx, c, via, key); err != nil {
+		if err := t.checkAndOverwriteKey(ctx, c, via, key); err != nil {
 			return err
 		}
 	}
+
 	for _, m := range members {
 		v, err := t.View(ctx, c, m)
 		if err != nil {

@@ -21,18 +21,21 @@ func (t *Target) checkLarge(ctx context.Context, c harness.Cluster, n harness.No
 	if err != nil {
 		return err
 	}
-	kv, closer, err := t.ownClient(c, owners[0])
+
+	kv, closer, err := t.openHarnessClient(c, owners[0])
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, closer()) }()
+
 	value := make([]byte, store.ValueSizeBytesMax)
 	for i := range largeSiblings {
 		_, err := kv.Put(ctx, key, value, nil, store.WriteOptions{N: 2, W: 2, Mode: store.Strict})
-		t.expect(n, err == nil, "it does not take sibling %d of the largest size: %v", i+1, err)
+		t.expectContract(n, err == nil, "it does not take sibling %d of the largest size: %v", i+1, err)
 	}
+
 	got, err := kv.Get(ctx, key, store.ReadOptions{N: 2, R: 2, Mode: store.Strict})
-	t.expect(n, len(got.Siblings) == largeSiblings, "it shows %d of %d large siblings: %v",
+	t.expectContract(n, len(got.Siblings) == largeSiblings, "it shows %d of %d large siblings: %v",
 		len(got.Siblings), largeSiblings, err)
 	return nil
 }

@@ -13,18 +13,18 @@ import (
 	"cartwheel/store/client"
 )
 
-// machine returns the machine on which a node runs.
-func machine(n store.NodeID) harness.NodeID { return harness.Machine(harness.NodeID(n)) }
+// machineOfNode returns the machine on which a node runs.
+func machineOfNode(n store.NodeID) harness.NodeID { return harness.Machine(harness.NodeID(n)) }
 
-func machines(nodes []store.NodeID) (out []harness.NodeID) {
+func machinesOfNodes(nodes []store.NodeID) (out []harness.NodeID) {
 	for _, n := range nodes {
-		out = append(out, machine(n))
+		out = append(out, machineOfNode(n))
 	}
 	return out
 }
 
-// everywhere lists all machines, including spares.
-func everywhere(c harness.Cluster) []harness.NodeID {
+// allMachines lists all machines, including spares.
+func allMachines(c harness.Cluster) []harness.NodeID {
 	out := c.Nodes()
 	if r, ok := c.(harness.Resizer); ok {
 		out = append(out, r.Spares()...)
@@ -34,11 +34,11 @@ func everywhere(c harness.Cluster) []harness.NodeID {
 
 // Join makes the node on a machine a member.
 func (t *Target) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	return t.change(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		if _, is := memberOn(m, n); is {
+	return t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
+		if _, isMember := memberOn(m, n); isMember {
 			return nil, nil
 		}
-		who, err := ask(ctx, c, n, method((*client.Admin).Members))
+		who, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Members))
 		if err != nil {
 			return nil, err
 		}
@@ -49,47 +49,48 @@ func (t *Target) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) 
 // Leave removes the node on a machine from the members.
 func (t *Target) Leave(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	var id store.NodeID
-	err := t.change(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		var is bool
-		if id, is = memberOn(m, n); !is {
+	err := t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
+		var isMember bool
+		if id, isMember = memberOn(m, n); !isMember {
 			return nil, nil
 		}
 		return []client.Wish{{Kind: client.WishLeave, Node: id}}, nil
 	})
-	return t.note(id, err)
+	return t.recordDeparture(id, err)
 }
 
-// note records for the audit that a node has left, unless err is set. It returns err.
-func (t *Target) note(n store.NodeID, err error) error {
+// recordDeparture records for the audit that a node has left, unless err is set. It returns err.
+func (t *Target) recordDeparture(n store.NodeID, err error) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err == nil && n != "" {
-		if t.left == nil {
-			t.left = map[store.NodeID]bool{}
+		if t.departed == nil {
+			t.departed = map[store.NodeID]bool{}
 		}
-		t.left[n] = true
+		t.departed[n] = true
 	}
 	return err
 }
 
-// gone returns the nodes that have left, sorted.
-func (t *Target) gone() []store.NodeID {
+// departedNodes returns the nodes that have left, sorted.
+func (t *Target) departedNodes() []store.NodeID {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return slices.Sorted(maps.Keys(t.left))
+	return slices.Sorted(maps.Keys(t.departed))
 }
 
 // Replace makes a node a member in the place of one that is lost for good. It then removes the
 // lost node by force, because that node cannot hand over its data, and others would wait for it.
 func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harness.NodeID) error {
-	who, err := ask(ctx, c, by, method((*client.Admin).Members))
+	who, err := callAdmin(ctx, c, by, adaptAdminMethod((*client.Admin).Members))
 	if err != nil {
 		return err
 	}
+
 	var lost store.NodeID
-	err = t.change(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		id, is := memberOn(m, gone)
-		if at, joined := memberOn(m, by); !is || joined && (at == who.Node || by != gone) {
+	err = t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
+		id, isMember := memberOn(m, gone)
+		if at, joined := memberOn(m, by); !isMember || joined && (at == who.Node || by != gone) {
 			return nil, nil
 		}
 		return []client.Wish{{Kind: client.WishReplace, Node: id, Other: who.Node}}, nil
@@ -97,9 +98,10 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 	if err != nil {
 		return err
 	}
-	err = t.change(ctx, c, func(m client.Members) ([]client.Wish, error) {
+
+	err = t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
 		for _, s := range m.Nodes { // the lost node is leaving by now
-			if machine(s.ID) == gone && s.ID != who.Node && s.State != removedByForce {
+			if machineOfNode(s.ID) == gone && s.ID != who.Node && s.State != removedByForce {
 				lost = s.ID
 			}
 		}
@@ -114,16 +116,14 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 		}
 		return []client.Wish{{Kind: client.WishForceRemove, Node: lost}}, nil
 	})
-	return t.note(lost, err)
+	return t.recordDeparture(lost, err)
 }
 
 // Weigh gives a member another zone and capacity. Data moves as after any change of members.
-func (t *Target) Weigh(ctx context.Context, c harness.Cluster, n harness.NodeID, zone string,
-	capacity int,
-) error {
-	return t.change(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		id, is := memberOn(m, n)
-		if !is {
+func (t *Target) Weigh(ctx context.Context, c harness.Cluster, n harness.NodeID, zone string, capacity int) error {
+	return t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
+		id, isMember := memberOn(m, n)
+		if !isMember {
 			return nil, harness.NotDone(fmt.Errorf("%s is no member", n))
 		}
 		for _, s := range m.Nodes {
@@ -131,9 +131,7 @@ func (t *Target) Weigh(ctx context.Context, c harness.Cluster, n harness.NodeID,
 				return nil, nil
 			}
 		}
-		return []client.Wish{
-			{Kind: client.WishSet, Node: id, Zone: &zone, Capacity: capacity},
-		}, nil
+		return []client.Wish{{Kind: client.WishSet, Node: id, Zone: &zone, Capacity: capacity}}, nil
 	})
 }
 
@@ -146,45 +144,49 @@ const (
 // memberOn returns the member that runs on a machine, according to the newest layout.
 func memberOn(m client.Members, n harness.NodeID) (store.NodeID, bool) {
 	for _, s := range m.Nodes {
-		if machine(s.ID) == n && s.State != leaving && s.State != removedByForce {
+		if machineOfNode(s.ID) == n && s.State != leaving && s.State != removedByForce {
 			return s.ID, true
 		}
 	}
 	return "", false
 }
 
-// change stages and commits a membership change on the node with the newest layout. wishes
-// receives that node's view and returns the change, or an empty list if there is nothing to do.
-func (t *Target) change(ctx context.Context, c harness.Cluster,
-	wishes func(client.Members) ([]client.Wish, error),
+// changeMembership stages and commits a membership change on the node with the newest layout.
+// wishes receives that node's view and returns the change, or an empty list if there is nothing to
+// do.
+func (t *Target) changeMembership(
+	ctx context.Context, c harness.Cluster, wishes func(client.Members) ([]client.Wish, error),
 ) error {
-	at, known, err := t.bestInformed(ctx, c)
+	at, known, err := t.nodeWithNewestLayout(ctx, c)
 	if err != nil {
 		return err
 	}
+
 	list, err := wishes(known)
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	number, err := t.stage(ctx, c, at, list)
+
+	number, err := t.stagePlan(ctx, c, at, list)
 	if err != nil {
 		return err
 	}
-	if err = t.commit(ctx, c, at, number); err == nil && list[0].Kind == client.WishForceRemove {
+
+	if err = t.commitPlan(ctx, c, at, number); err == nil && list[0].Kind == client.WishForceRemove {
 		// A forced removal cannot be aborted. Try anyway: if the node allows it, the audit finds
 		// the removed member.
-		_, _ = ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
+		_, _ = callAdmin(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
 			return a.Abort(ctx, number+1)
 		})
 	}
 	return err
 }
 
-// stage replaces a node's plan with the wishes, and returns the plan's version number.
-func (t *Target) stage(ctx context.Context, c harness.Cluster, at harness.NodeID,
-	wishes []client.Wish,
+// stagePlan replaces a node's plan with the wishes, and returns the plan's version number.
+func (t *Target) stagePlan(
+	ctx context.Context, c harness.Cluster, at harness.NodeID, wishes []client.Wish,
 ) (uint64, error) {
-	return ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
+	return callAdmin(ctx, c, at, func(ctx context.Context, a *client.Admin) (uint64, error) {
 		plan, err := a.Plan(ctx)
 		// An old plan that does not fit the members any more is an error. It is discarded, too.
 		stale := errors.Is(err, store.ErrInvalid)
@@ -201,43 +203,44 @@ func (t *Target) stage(ctx context.Context, c harness.Cluster, at harness.NodeID
 	})
 }
 
-func (t *Target) commit(ctx context.Context, c harness.Cluster, at harness.NodeID, number uint64,
-) error {
-	_, err := ask(ctx, c, at, func(ctx context.Context, a *client.Admin) (struct{}, error) {
-		made, err := a.Commit(ctx, number)
-		t.expect(at, err != nil || made.Number >= number, "plan %d became version %d", number,
-			made.Number)
+func (t *Target) commitPlan(ctx context.Context, c harness.Cluster, at harness.NodeID, number uint64) error {
+	_, err := callAdmin(ctx, c, at, func(ctx context.Context, a *client.Admin) (struct{}, error) {
+		committed, err := a.Commit(ctx, number)
+		t.expectContract(at, err != nil || committed.Number >= number, "plan %d became version %d",
+			number, committed.Number)
 		return struct{}{}, err
 	})
 	return err
 }
 
-// bestInformed returns the member with the newest layout. If several have it, it returns the one
-// that believes most nodes to be up. During a partition an operator would choose that one, too.
-func (t *Target) bestInformed(ctx context.Context, c harness.Cluster) (at harness.NodeID,
-	known client.Members, err error,
-) {
+// nodeWithNewestLayout returns the member with the newest layout. If several have it, it returns
+// the one that believes most nodes to be up. During a partition an operator would choose that one,
+// too.
+func (t *Target) nodeWithNewestLayout(
+	ctx context.Context, c harness.Cluster,
+) (at harness.NodeID, known client.Members, err error) {
 	var errs []error
-	for _, n := range everywhere(c) {
-		m, err := ask(ctx, c, n, method((*client.Admin).Members))
+	for _, n := range allMachines(c) {
+		m, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Members))
 		if err != nil {
 			errs = append(errs, err)
 			continue
 		}
-		better := newest(m) > newest(known) || newest(m) == newest(known) &&
-			reaches(m) > reaches(known)
-		if id, is := memberOn(m, n); is && id == m.Node && better {
+		better := newestLayoutNumber(m) > newestLayoutNumber(known) ||
+			newestLayoutNumber(m) == newestLayoutNumber(known) && countUpNodes(m) > countUpNodes(known)
+		if id, isMember := memberOn(m, n); isMember && id == m.Node && better {
 			at, known = n, m
 		}
 	}
+
 	if at == "" {
 		return "", client.Members{}, fmt.Errorf("no member answers: %w", errors.Join(errs...))
 	}
 	return at, known, nil
 }
 
-// reaches counts the nodes that a node believes to be up.
-func reaches(m client.Members) (up int) {
+// countUpNodes counts the nodes that a node believes to be up.
+func countUpNodes(m client.Members) (up int) {
 	for _, s := range m.Nodes {
 		if s.Up {
 			up++
@@ -246,7 +249,7 @@ func reaches(m client.Members) (up int) {
 	return up
 }
 
-func newest(m client.Members) uint64 {
+func newestLayoutNumber(m client.Members) uint64 {
 	if len(m.Live) == 0 {
 		return 0
 	}
@@ -256,27 +259,29 @@ func newest(m client.Members) uint64 {
 // View returns the members as the node on a machine sees them. A change is complete for the node
 // when it uses only one layout and holds no data that belongs to others. A node that has left
 // keeps its records, which nobody reads any more. Only its hints count.
-func (t *Target) View(ctx context.Context, c harness.Cluster, n harness.NodeID) (harness.MemberView,
-	error,
-) {
-	m, err := ask(ctx, c, n, method((*client.Admin).Members))
+func (t *Target) View(ctx context.Context, c harness.Cluster, n harness.NodeID) (harness.MemberView, error) {
+	m, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Members))
 	if err != nil {
 		return harness.MemberView{}, err
 	}
-	moves, err := ask(ctx, c, n, method((*client.Admin).Transfers))
+
+	moves, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Transfers))
 	if err != nil {
 		return harness.MemberView{}, err
 	}
+
 	held := moves.Held
-	if _, is := memberOn(m, n); !is {
+	if _, isMember := memberOn(m, n); !isMember {
 		held = moves.Hints
 	}
+
 	v := harness.MemberView{Settled: len(m.Live) == 1 && held == 0}
 	for _, s := range m.Nodes {
 		if s.State != leaving && s.State != removedByForce {
 			v.Nodes = append(v.Nodes, harness.NodeID(s.ID))
 		}
 	}
+
 	slices.SortFunc(v.Nodes, func(a, b harness.NodeID) int {
 		return strings.Compare(string(harness.Machine(a)), string(harness.Machine(b)))
 	})

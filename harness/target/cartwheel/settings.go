@@ -23,10 +23,10 @@ type setting struct {
 	node  any    // points to the field of a simulated node that gets the value
 }
 
-// table lists the settings, bound to o and to a simulated node's configuration c. A row without
-// flag and node either configures the harness itself, or is handled by special code in
+// settingsTable lists the settings, bound to o and to a simulated node's configuration c. A row
+// without flag and node either configures the harness itself, or is handled by special code in
 // [daemonFlags] and [Configure].
-func table(o *harness.StoreOptions, c *storenode.Config) []setting {
+func settingsTable(o *harness.StoreOptions, c *storenode.Config) []setting {
 	return []setting{
 		{"default-read-quorum", &o.R, "read-quorum", &c.R},
 		{"default-write-quorum", &o.W, "write-quorum", &c.W},
@@ -56,8 +56,8 @@ func table(o *harness.StoreOptions, c *storenode.Config) []setting {
 	}
 }
 
-// value wraps a field in a flag.Value, to parse and format it.
-func value(field any) flag.Value {
+// asFlagValue wraps a field in a flag.Value, to parse and format it.
+func asFlagValue(field any) flag.Value {
 	var f flag.FlagSet
 	switch p := field.(type) {
 	case *bool:
@@ -77,16 +77,16 @@ func value(field any) flag.Value {
 // Set changes one of the store's settings by its name. In the options of a bucket "+" stands for
 // ",", which separates settings on a command line.
 func Set(o *harness.StoreOptions, name, text string) error {
-	rows := table(o, new(storenode.Config))
+	rows := settingsTable(o, new(storenode.Config))
 	i := slices.IndexFunc(rows, func(s setting) bool { return s.name == name })
 	if i < 0 {
-		return fmt.Errorf("cartwheel has no setting %q, only %s", name,
-			strings.Join(SettingNames(), ", "))
+		return fmt.Errorf("cartwheel has no setting %q, only %s", name, strings.Join(SettingNames(), ", "))
 	}
-	err := value(rows[i].field).Set(strings.ReplaceAll(text, "+", ","))
+
+	err := asFlagValue(rows[i].field).Set(strings.ReplaceAll(text, "+", ","))
 	switch {
 	case err != nil:
-		err = fmt.Errorf("want a value such as %s", value(rows[i].field))
+		err = fmt.Errorf("want a value such as %s", asFlagValue(rows[i].field))
 	case strings.HasPrefix(text, "-") && name != "admission":
 		err = errors.New("must not be negative")
 	case name == "bucket" && text != "":
@@ -104,7 +104,7 @@ func Set(o *harness.StoreOptions, name, text string) error {
 
 // SettingNames lists the names that [Set] accepts.
 func SettingNames() (names []string) {
-	for _, s := range table(new(harness.StoreOptions), new(storenode.Config)) {
+	for _, s := range settingsTable(new(harness.StoreOptions), new(storenode.Config)) {
 		names = append(names, s.name)
 	}
 	return names
@@ -112,9 +112,9 @@ func SettingNames() (names []string) {
 
 // Changed lists the settings, as NAME=VALUE, with which [Set] turns base into o.
 func Changed(base, o harness.StoreOptions) (settings []string) {
-	before := table(&base, new(storenode.Config))
-	for i, s := range table(&o, new(storenode.Config)) {
-		if text := value(s.field).String(); text != value(before[i].field).String() {
+	before := settingsTable(&base, new(storenode.Config))
+	for i, s := range settingsTable(&o, new(storenode.Config)) {
+		if text := asFlagValue(s.field).String(); text != asFlagValue(before[i].field).String() {
 			settings = append(settings, s.name+"="+strings.ReplaceAll(text, ",", "+"))
 		}
 	}
@@ -123,11 +123,12 @@ func Changed(base, o harness.StoreOptions) (settings []string) {
 
 // daemonFlags returns the arguments of cartwheeld for the settings.
 func daemonFlags(o harness.StoreOptions) (words []string) {
-	for _, b := range buckets(o) {
+	for _, b := range bucketFlags(o) {
 		words = append(words, "--bucket", b)
 	}
-	words = append(words, "--tombstone-interval", o.TombstoneInterval.String(), "--tombstone-grace",
-		o.TombstoneGrace.String())
+
+	words = append(words, "--tombstone-interval", o.TombstoneInterval.String(),
+		"--tombstone-grace", o.TombstoneGrace.String())
 	if o.Admission > 0 {
 		words = append(words, "--admission", o.Admission.String())
 	} else if o.Admission < 0 {
@@ -139,9 +140,10 @@ func daemonFlags(o harness.StoreOptions) (words []string) {
 	if o.FlushAfter > 0 {
 		words = append(words, "--object-buffer")
 	}
-	zero := table(new(harness.StoreOptions), new(storenode.Config))
-	for i, s := range table(&o, new(storenode.Config)) {
-		if text := value(s.field).String(); s.flag != "" && text != value(zero[i].field).String() {
+
+	zero := settingsTable(new(harness.StoreOptions), new(storenode.Config))
+	for i, s := range settingsTable(&o, new(storenode.Config)) {
+		if text := asFlagValue(s.field).String(); s.flag != "" && text != asFlagValue(zero[i].field).String() {
 			words = append(words, "--"+s.flag, text)
 		}
 	}
@@ -150,9 +152,9 @@ func daemonFlags(o harness.StoreOptions) (words []string) {
 
 // Configure sets up simulated nodes as [Command] does for those in containers.
 func Configure(o harness.StoreOptions) func(*storenode.Config) {
-	known := settings(o)
+	known := modelCluster(o)
 	return func(c *storenode.Config) {
-		for _, s := range table(&o, c) {
+		for _, s := range settingsTable(&o, c) {
 			if s.node != nil {
 				reflect.ValueOf(s.node).Elem().Set(reflect.ValueOf(s.field).Elem())
 			}

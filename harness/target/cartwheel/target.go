@@ -42,23 +42,23 @@ type Attended interface {
 
 // A Target reaches the nodes of our store on a cluster.
 type Target struct {
-	names    store.Rand    // generates write ids; nil: random ids
-	collects time.Duration // how often nodes search for tombstones; 0: never
-	clients  atomic.Int64  // clients opened so far; the number of the next one
-	backups  atomic.Int64  // number of backups so far
-	routing  client.Routing
-	hedge    time.Duration // when reads ask a second node; 0: never
-	sessions bool          // clients use sessions of the client library
-	together bool          // clients send requests for several keys in one call
-	settings harness.StoreOptions
-	monitor  func() []harness.Flaw // nil: there is none
-	early    earlyKeys             // of a growing cluster; only Prepare changes them
+	writeIDs        store.Rand    // generates write ids; nil: random ids
+	collectInterval time.Duration // how often nodes search for tombstones; 0: never
+	clients         atomic.Int64  // clients opened so far; the number of the next one
+	backups         atomic.Int64  // number of backups so far
+	routing         client.Routing
+	hedge           time.Duration // when reads ask a second node; 0: never
+	sessions        bool          // clients use sessions of the client library
+	batchesRequests bool          // clients send requests for several keys in one call
+	settings        harness.StoreOptions
+	monitor         func() []harness.Flaw // nil: there is none
+	early           earlyKeys             // of a growing cluster; only Prepare changes them
 
 	mu            sync.Mutex // guards the fields below
-	left          map[store.NodeID]bool
+	departed      map[store.NodeID]bool
 	tombstoneWait tombstoneWait
-	written       map[harness.NodeID]backup // each node's latest backup
-	wrong         []harness.Flaw            // contract violations for the next audit
+	lastBackups   map[harness.NodeID]archiveSet // each node's latest backup
+	violations    []harness.Flaw                // contract violations for the next audit
 }
 
 // New returns a target whose clients use random write ids.
@@ -66,7 +66,7 @@ func New() *Target { return &Target{} }
 
 // Seeded returns a target whose clients derive their write ids from r, so that simulation is
 // deterministic. The ids depend on the order in which clients are opened.
-func Seeded(r store.Rand) *Target { return &Target{names: r} }
+func Seeded(r store.Rand) *Target { return &Target{writeIDs: r} }
 
 // Routed makes clients send requests directly to the nodes of a key's preference list, and to the
 // next one if a node cannot be reached (section 6.4 of the paper). They learn the layout from the
@@ -79,8 +79,8 @@ func (t *Target) Routed() *Target {
 // On tells the target how nodes and clients are set up. Call it before the target is used. It
 // returns t.
 func (t *Target) On(o harness.StoreOptions) *Target {
-	t.collects, t.settings = o.TombstoneInterval, o
-	t.sessions, t.together = o.Sessions, o.Together
+	t.collectInterval, t.settings = o.TombstoneInterval, o
+	t.sessions, t.batchesRequests = o.Sessions, o.Together
 	if o.Routed {
 		t.Routed()
 	}
@@ -102,40 +102,41 @@ func (t *Target) Gossips() bool { return true }
 
 // NeverRests reports whether replicas change even in a quiescent cluster: the collection of
 // tombstones goes on for ever.
-func (t *Target) NeverRests() bool { return t.collects > 0 }
+func (t *Target) NeverRests() bool { return t.collectInterval > 0 }
 
 // Open returns a client of one node. It does not wait for a connection.
-func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (harness.Client,
-	error,
-) {
+func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (harness.Client, error) {
 	number := int(t.clients.Add(1)) - 1
 	conn, closer, err := dial(c, number, n)
 	if err != nil {
 		return nil, err
 	}
-	links := &links{cluster: c, client: number, close: []func() error{closer}}
+
+	links := &memberConnections{cluster: c, client: number, close: []func() error{closer}}
 	kv := client.New(conn, client.Options{
-		Rand: t.rand(number), Routing: t.routing, HedgeAfter: t.hedge,
-		Connect: links.to,
+		Rand: t.writeIDSource(number), Routing: t.routing, HedgeAfter: t.hedge,
+		Connect: links.dial,
 	})
-	known := settings(t.settings)
+
+	known := modelCluster(t.settings)
 	known.Virtual = harness.Simulated(c.World())
 	s := &session{kv: kv, conn: conn, cluster: known, requests: kv, close: func() error {
 		defer func() { t.checkStats(n, kv.Stats()) }()
-		return errors.Join(kv.Close(), links.end())
+		return errors.Join(kv.Close(), links.closeAll())
 	}}
 	if t.sessions {
 		s.requests = librarySession{kv.Session()}
 	}
-	if t.together {
-		s.requests = &together{kv: kv}
+	if t.batchesRequests {
+		s.requests = &batchingClient{kv: kv}
 	}
-	s.requests = checked{s.requests, t, n}
+
+	s.requests = contractCheckingClient{s.requests, t, n}
 	return s, nil
 }
 
-// links holds the connections of a client that routes its requests itself.
-type links struct {
+// memberConnections holds the connections of a client that routes its requests itself.
+type memberConnections struct {
 	cluster harness.Cluster
 	client  int
 
@@ -143,41 +144,39 @@ type links struct {
 	close []func() error
 }
 
-// to returns a new connection to a member.
-func (l *links) to(m store.Member) (grpc.ClientConnInterface, error) {
-	conn, closer, err := dial(l.cluster, l.client, machine(m.ID))
+// dial returns a new connection to a member.
+func (c *memberConnections) dial(m store.Member) (grpc.ClientConnInterface, error) {
+	conn, closer, err := dial(c.cluster, c.client, machineOfNode(m.ID))
 	if err != nil {
 		return nil, err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.close = append(l.close, closer)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.close = append(c.close, closer)
 	return conn, nil
 }
 
-func (l *links) end() (err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, closer := range l.close {
+func (c *memberConnections) closeAll() (err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, closer := range c.close {
 		err = errors.Join(err, closer())
 	}
 	return err
 }
 
-// rand returns the source of write ids for one client.
-func (t *Target) rand(number int) store.Rand {
-	if t.names == nil {
+// writeIDSource returns the source of write ids for one client.
+func (t *Target) writeIDSource(number int) store.Rand {
+	if t.writeIDs == nil {
 		return nil
 	}
 	return func(names ...uint64) uint64 {
-		return t.names(append([]uint64{uint64(number)}, names...)...)
+		return t.writeIDs(append([]uint64{uint64(number)}, names...)...)
 	}
 }
 
 // dial returns a connection and a function that closes it.
-func dial(c harness.Cluster, number int, n harness.NodeID) (grpc.ClientConnInterface, func() error,
-	error,
-) {
+func dial(c harness.Cluster, number int, n harness.NodeID) (grpc.ClientConnInterface, func() error, error) {
 	if own, ok := c.(Connector); ok {
 		conn, err := own.Conn(number, n)
 		if err != nil {
@@ -185,13 +184,15 @@ func dial(c harness.Cluster, number int, n harness.NodeID) (grpc.ClientConnInter
 		}
 		return conn, func() error { return nil }, nil
 	}
+
 	address := c.Address(n)
-	if apart, ok := c.(Attended); ok && number == admins {
-		address = cmp.Or(apart.AdminAddress(n), address)
+	if attended, ok := c.(Attended); ok && number == harnessClientNumber {
+		address = cmp.Or(attended.AdminAddress(n), address)
 	}
 	if address == "" {
 		return nil, nil, fmt.Errorf("connect to %s: it has no address", n)
 	}
+
 	conn, err := rpc.Dial(address)
 	if err != nil {
 		return nil, nil, fmt.Errorf("connect to %s: %w", n, err)
@@ -199,27 +200,27 @@ func dial(c harness.Cluster, number int, n harness.NodeID) (grpc.ClientConnInter
 	return conn, conn.Close, nil
 }
 
-// requests is the get, put and delete API of a client or of a client session.
-type requests interface {
+// keyValueAPI is the get, put and delete API of a client or of a client session.
+type keyValueAPI interface {
 	Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult, error)
-	Put(ctx context.Context, key store.Key, value []byte, c store.Context,
-		o store.WriteOptions) (store.WriteResult, error)
-	Delete(ctx context.Context, key store.Key, c store.Context,
-		o store.WriteOptions) (store.WriteResult, error)
+	Put(
+		ctx context.Context, key store.Key, value []byte, c store.Context, o store.WriteOptions,
+	) (store.WriteResult, error)
+	Delete(ctx context.Context, key store.Key, c store.Context, o store.WriteOptions) (store.WriteResult, error)
 }
 
 // librarySession adapts a session of the client library. It ignores the context argument, because
 // the session tracks contexts itself.
 type librarySession struct{ *client.Session }
 
-func (k librarySession) Put(ctx context.Context, key store.Key, value []byte, _ store.Context,
-	o store.WriteOptions,
+func (k librarySession) Put(
+	ctx context.Context, key store.Key, value []byte, _ store.Context, o store.WriteOptions,
 ) (store.WriteResult, error) {
 	return k.Session.Put(ctx, key, value, o)
 }
 
-func (k librarySession) Delete(ctx context.Context, key store.Key, _ store.Context,
-	o store.WriteOptions,
+func (k librarySession) Delete(
+	ctx context.Context, key store.Key, _ store.Context, o store.WriteOptions,
 ) (store.WriteResult, error) {
 	return k.Session.Delete(ctx, key, o)
 }
@@ -229,15 +230,13 @@ type session struct {
 	kv       *client.Client
 	conn     grpc.ClientConnInterface
 	cluster  model.Cluster
-	requests requests
+	requests keyValueAPI
 	close    func() error
 }
 
-func (s *session) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading,
-	error,
-) {
-	if kind := typeOf(key); kind != "" {
-		return s.typed(ctx, key, kind)
+func (s *session) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
+	if kind := keyType(key); kind != "" {
+		return s.readTypedValue(ctx, key, kind)
 	}
 	opts, err := readOptions(o)
 	if err != nil {
@@ -245,33 +244,35 @@ func (s *session) Get(ctx context.Context, key string, o harness.ReadOptions) (h
 	}
 	r, err := s.requests.Get(ctx, store.Key(key), opts)
 	if err != nil {
-		return failed(err)
+		return readingFromError(err)
 	}
-	return reading(r.Siblings, r.Context, r.Meta), nil
+	return toReading(r.Siblings, r.Context, r.Meta), nil
 }
 
-func (s *session) Put(ctx context.Context, key, value string, token []byte,
-	o harness.WriteOptions,
+func (s *session) Put(
+	ctx context.Context, key, value string, token []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
-	if typeOf(key) == RegisterKeys {
+	if keyType(key) == RegisterKeys {
 		return harness.Reading{}, s.kv.Register(store.Key(key)).Set(ctx, []byte(value))
 	}
 	if o.Attempts > 1 {
 		return s.putAgain(ctx, key, value, token, o)
 	}
+
 	opts, err := writeOptions(o)
 	if err != nil {
 		return harness.Reading{}, err
 	}
+
 	r, err := s.requests.Put(ctx, store.Key(key), []byte(value), token, opts)
 	if err != nil {
-		return failed(err)
+		return readingFromError(err)
 	}
-	return reading(r.Siblings, r.Context, r.Meta), nil
+	return toReading(r.Siblings, r.Context, r.Meta), nil
 }
 
-func (s *session) putAgain(ctx context.Context, key, value string, token []byte,
-	o harness.WriteOptions,
+func (s *session) putAgain(
+	ctx context.Context, key, value string, token []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
 	opts, err := writeOptions(o)
 	if err != nil {
@@ -279,17 +280,17 @@ func (s *session) putAgain(ctx context.Context, key, value string, token []byte,
 	}
 	r, sent, err := s.kv.PutAgain(ctx, store.Key(key), []byte(value), token, o.Attempts, opts)
 	if err != nil {
-		return failed(err)
+		return readingFromError(err)
 	}
-	out := reading(r.Siblings, r.Context, r.Meta)
+	out := toReading(r.Siblings, r.Context, r.Meta)
 	if out.Meta != nil {
 		out.Meta.Attempts = sent
 	}
 	return out, nil
 }
 
-func (s *session) Delete(ctx context.Context, key string, token []byte,
-	o harness.WriteOptions,
+func (s *session) Delete(
+	ctx context.Context, key string, token []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
 	opts, err := writeOptions(o)
 	if err != nil {
@@ -297,10 +298,10 @@ func (s *session) Delete(ctx context.Context, key string, token []byte,
 	}
 	r, err := s.requests.Delete(ctx, store.Key(key), token, opts)
 	if err != nil {
-		return failed(err)
+		return readingFromError(err)
 	}
-	out := reading(r.Siblings, r.Context, r.Meta)
-	out.Write = name(r.WriteID)
+	out := toReading(r.Siblings, r.Context, r.Meta)
+	out.Write = formatWriteID(r.WriteID)
 	return out, nil
 }
 
@@ -308,29 +309,31 @@ func (s *session) Close() error { return s.close() }
 
 // Blames reports whether an error says that the request or the stored data is invalid. "Too large"
 // and "too many siblings" do not count, because other clients' writes can cause them.
-func (s *session) Blames(err error) bool { return blames(err) }
+func (s *session) Blames(err error) bool { return isUnexpectedError(err) }
 
-func blames(err error) bool {
+func isUnexpectedError(err error) bool {
 	return slices.ContainsFunc([]error{
 		store.ErrInvalid, store.ErrBadContext, store.ErrDenied, store.ErrProtocol, store.ErrCorrupt,
-	}, func(wrong error) bool { return errors.Is(err, wrong) })
+	}, func(sentinel error) bool { return errors.Is(err, sentinel) })
 }
 
-// failed returns err together with the metadata and the write id that it carries. The error itself
-// reports whether it is definite.
-func failed(err error) (harness.Reading, error) {
+// readingFromError returns err together with the metadata and the write id that it carries. The
+// error itself reports whether it is definite.
+func readingFromError(err error) (harness.Reading, error) {
 	var r harness.Reading
 	var missed *store.QuorumError
 	if errors.As(err, &missed) {
-		r.Meta = meta(missed.Meta)
+		r.Meta = toHarnessMeta(missed.Meta)
 	}
+
 	var call *client.Error
 	if errors.As(err, &call) && call.Op == "delete" {
-		r.Write = name(call.WriteID)
+		r.Write = formatWriteID(call.WriteID)
 	}
+
 	var behind *store.SessionError
 	if errors.As(err, &behind) {
-		r.Meta = meta(behind.Meta)
+		r.Meta = toHarnessMeta(behind.Meta)
 	}
 	return r, err
 }

@@ -18,8 +18,8 @@ import (
 // archivesMax limits the number of partitions in a backup. Each is a separate file.
 const archivesMax = 32
 
-// A backup describes the archives that a node wrote in a restore task.
-type backup struct {
+// An archiveSet describes the archives that a node wrote in a restore task.
+type archiveSet struct {
 	node  store.NodeID // a new node runs on the machine if its disk is wiped
 	name  string
 	parts []ring.Partition
@@ -31,102 +31,96 @@ type backup struct {
 // outlasts a grace period of an hour.
 func (t *Target) Tasks() []string {
 	all := []string{harness.TaskDrain, harness.TaskBackup, harness.TaskMisuse, harness.TaskRotate}
-	if t.collects > 0 && t.settings.TombstoneGrace < time.Hour {
+	if t.collectInterval > 0 && t.settings.TombstoneGrace < time.Hour {
 		return all
 	}
 	return append(all, harness.TaskRestore)
 }
 
 // BeginTask starts an operator task, for example by draining the node.
-func (t *Target) BeginTask(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	task string,
-) (string, error) {
-	return t.task(ctx, c, n, task, false)
+func (t *Target) BeginTask(ctx context.Context, c harness.Cluster, n harness.NodeID, task string) (string, error) {
+	return t.runTask(ctx, c, n, task, false)
 }
 
 // EndTask completes an operator task, for example by undoing the drain.
-func (t *Target) EndTask(ctx context.Context, c harness.Cluster, n harness.NodeID,
-	task string,
-) (string, error) {
-	return t.task(ctx, c, n, task, true)
+func (t *Target) EndTask(ctx context.Context, c harness.Cluster, n harness.NodeID, task string) (string, error) {
+	return t.runTask(ctx, c, n, task, true)
 }
 
-func (t *Target) task(ctx context.Context, c harness.Cluster, n harness.NodeID, task string,
-	end bool,
+func (t *Target) runTask(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, task string, end bool,
 ) (string, error) {
 	switch {
 	case task == harness.TaskDrain:
 		return t.drain(ctx, c, n, end)
 	case task == harness.TaskBackup:
-		return t.copyDisk(ctx, c, n)
+		return t.backUpNode(ctx, c, n)
 	case task == harness.TaskMisuse:
-		return t.misuse(ctx, c, n)
+		return t.sendInvalidRequests(ctx, c, n)
 	case task == harness.TaskRotate && end:
-		return t.rotate(ctx, c, n, harness.Issue)
+		return t.rotateCredentials(ctx, c, n, harness.Issue)
 	case task == harness.TaskRotate:
-		return t.rotate(ctx, c, n, harness.Trust)
+		return t.rotateCredentials(ctx, c, n, harness.Trust)
 	case end:
-		return t.restore(ctx, c, n)
+		return t.restoreArchives(ctx, c, n)
 	}
-	return t.backup(ctx, c, n)
+	return t.archivePartitions(ctx, c, n)
 }
 
-// copyDisk makes a node back up all its data, and checks that it refuses to overwrite that backup.
-func (t *Target) copyDisk(ctx context.Context, c harness.Cluster, n harness.NodeID,
-) (string, error) {
-	name := t.nameBackup()
-	return ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (string, error) {
+// backUpNode makes a node back up all its data, and checks that it refuses to overwrite that
+// backup.
+func (t *Target) backUpNode(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
+	name := t.nextBackupName()
+	return callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (string, error) {
 		dir, size, err := a.Backup(ctx, name)
-		t.expect(n, !errors.Is(err, store.ErrInvalid), "it refuses a backup: %v", err)
+		t.expectContract(n, !errors.Is(err, store.ErrInvalid), "it refuses a backup: %v", err)
 		if err != nil {
 			return "", err
 		}
-		t.expect(n, size > 0 && path.Base(dir) == name, "backup %s has %d bytes in %s", name, size,
-			dir)
+		t.expectContract(n, size > 0 && path.Base(dir) == name, "backup %s has %d bytes in %s", name, size, dir)
 		_, _, err = a.Backup(ctx, name)
-		t.expect(n, err != nil, "it writes a backup over another one")
+		t.expectContract(n, err != nil, "it writes a backup over another one")
 		return "copied its disk", nil
 	})
 }
 
-func (t *Target) nameBackup() string { return fmt.Sprint("task-", t.backups.Add(1)) }
+func (t *Target) nextBackupName() string { return fmt.Sprint("task-", t.backups.Add(1)) }
 
-func (t *Target) drain(ctx context.Context, c harness.Cluster, n harness.NodeID, undo bool,
-) (string, error) {
-	d, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Drain, error) {
+func (t *Target) drain(ctx context.Context, c harness.Cluster, n harness.NodeID, undo bool) (string, error) {
+	d, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Drain, error) {
 		return a.Drain(ctx, undo)
 	})
 	if err != nil {
 		return "", err
 	}
-	t.expect(n, d.Draining != undo, "draining is %t, although it was told otherwise", d.Draining)
+	t.expectContract(n, d.Draining != undo, "draining is %t, although it was told otherwise", d.Draining)
 	if undo {
 		return "serves clients again", nil
 	}
 	return "refuses clients", nil
 }
 
-// backup makes a node write its records of some partitions to files.
-func (t *Target) backup(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
-	l, err := ask(ctx, c, n, method((*client.Admin).Ring))
+// archivePartitions makes a node write its records of some partitions to files.
+func (t *Target) archivePartitions(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
+	l, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Ring))
 	if err != nil {
 		return "", err
 	}
-	st, err := statusOf(ctx, c, n)
+
+	st, err := fetchStatus(ctx, c, n)
 	if err != nil {
 		return "", err
 	}
-	b := backup{node: st.Node, name: t.nameBackup()}
+
+	s := archiveSet{node: st.Node, name: t.nextBackupName()}
 	keys := 0
 	for p, owners := range l.Partitions {
-		if len(b.parts) == archivesMax || !slices.Contains(owners[:l.Replicas], st.Node) {
+		if len(s.parts) == archivesMax || !slices.Contains(owners[:l.Replicas], st.Node) {
 			continue
 		}
 		part := ring.Partition(p)
-		file, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Archive,
-			error,
-		) {
-			return a.Archive(ctx, b.name, part)
+		file, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Archive, error) {
+			return a.Archive(ctx, s.name, part)
 		})
 		if errors.Is(err, store.ErrNotOwner) {
 			continue // the members have just changed
@@ -135,49 +129,53 @@ func (t *Target) backup(ctx context.Context, c harness.Cluster, n harness.NodeID
 			return "", err
 		}
 		keys += file.Keys
-		b.parts, b.keys = append(b.parts, part), append(b.keys, file.Keys)
+		s.parts, s.keys = append(s.parts, part), append(s.keys, file.Keys)
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.written == nil {
-		t.written = map[harness.NodeID]backup{}
+
+	if t.lastBackups == nil {
+		t.lastBackups = map[harness.NodeID]archiveSet{}
 	}
-	t.written[n] = b
-	return fmt.Sprintf("wrote %d keys of %d partitions to files", keys, len(b.parts)), nil
+	t.lastBackups[n] = s
+	return fmt.Sprintf("wrote %d keys of %d partitions to files", keys, len(s.parts)), nil
 }
 
 // restoreAll makes each node merge its last backup again. By the end of a run, much of the backup
 // has been superseded and pruned from version vectors. The monitor detects if any of it reappears.
 func (t *Target) restoreAll(ctx context.Context, c harness.Cluster) error {
 	t.mu.Lock()
-	nodes := slices.Sorted(maps.Keys(t.written))
+	nodes := slices.Sorted(maps.Keys(t.lastBackups))
 	t.mu.Unlock()
 	for _, n := range nodes {
-		if _, err := t.restore(ctx, c, n); err != nil {
+		if _, err := t.restoreArchives(ctx, c, n); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// restore makes a node merge its last backup into its records.
-func (t *Target) restore(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
+// restoreArchives makes a node merge its last backup into its records.
+func (t *Target) restoreArchives(ctx context.Context, c harness.Cluster, n harness.NodeID) (string, error) {
 	t.mu.Lock()
-	b := t.written[n]
+	s := t.lastBackups[n]
 	t.mu.Unlock()
-	st, err := statusOf(ctx, c, n)
+
+	st, err := fetchStatus(ctx, c, n)
 	switch {
 	case err != nil:
 		return "", err
-	case st.Node != b.node:
+	case st.Node != s.node:
 		return "lost the backup with its disk", nil
 	}
+
 	keys, changed := 0, 0
-	for i, p := range b.parts {
-		_, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (struct{}, error) {
-			k, ch, err := a.Restore(ctx, b.name, p)
-			t.expect(n, err != nil || k == b.keys[i] && ch <= k,
-				"it restored %d keys and changed %d, from a backup of %d", k, ch, b.keys[i])
+	for i, p := range s.parts {
+		_, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (struct{}, error) {
+			k, ch, err := a.Restore(ctx, s.name, p)
+			t.expectContract(n, err != nil || k == s.keys[i] && ch <= k,
+				"it restored %d keys and changed %d, from a backup of %d", k, ch, s.keys[i])
 			keys, changed = keys+k, changed+ch
 			return struct{}{}, err
 		})

@@ -20,46 +20,50 @@ const searchesNeeded = 3
 // since compared equal; every node has since searched often enough.
 type tombstoneWait struct {
 	// uptime of each node when no hints or requests were left; nil: not yet
-	calm map[harness.NodeID]time.Duration
+	idleAt map[harness.NodeID]time.Duration
 	// each node's search count when all pairs had compared equal; nil: not yet
-	equal  map[harness.NodeID]uint64
-	looked bool // all nodes have searched often enough
+	searchesWhenEqual map[harness.NodeID]uint64
+	searchedEnough    bool // all nodes have searched often enough
 }
 
-// looking updates the tombstoneWait with the status of all nodes. It returns which nodes must still
-// search, or "" if none must or nodes do not collect tombstones.
-func (t *Target) looking(all map[harness.NodeID]client.Status) string {
+// updateTombstoneWait updates the tombstoneWait with the status of all nodes. It returns which
+// nodes must still search, or "" if none must or nodes do not collect tombstones.
+func (t *Target) updateTombstoneWait(all map[harness.NodeID]client.Status) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	v := &t.tombstoneWait
-	if t.collects == 0 || v.looked {
+	if t.collectInterval == 0 || v.searchedEnough {
 		return ""
 	}
+
 	nodes := slices.Sorted(maps.Keys(all))
-	if v.calm == nil && !slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
-		return busy(all[n])
-	}) {
-		v.calm = map[harness.NodeID]time.Duration{}
+	if v.idleAt == nil && !slices.ContainsFunc(nodes, func(n harness.NodeID) bool { return isBusy(all[n]) }) {
+		v.idleAt = map[harness.NodeID]time.Duration{}
 		for _, n := range nodes {
-			v.calm[n] = all[n].Uptime
+			v.idleAt[n] = all[n].Uptime
 		}
 	}
-	if v.equal == nil && v.calm != nil && !slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
+
+	if v.searchesWhenEqual == nil && v.idleAt != nil && !slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
 		return slices.ContainsFunc(all[n].Peers, func(p client.PeerStatus) bool {
-			return !p.Compared || p.CleanAge >= all[n].Uptime-v.calm[n]
+			return !p.Compared || p.CleanAge >= all[n].Uptime-v.idleAt[n]
 		})
 	}) {
-		v.equal = map[harness.NodeID]uint64{}
+		v.searchesWhenEqual = map[harness.NodeID]uint64{}
 		for _, n := range nodes {
-			v.equal[n] = all[n].Counters["tombstones_looks"]
+			v.searchesWhenEqual[n] = all[n].Counters["tombstones_looks"]
 		}
 	}
+
 	left := slices.DeleteFunc(nodes, func(n harness.NodeID) bool {
-		return v.equal != nil && all[n].Counters["tombstones_looks"] >= v.equal[n]+searchesNeeded
+		return v.searchesWhenEqual != nil &&
+			all[n].Counters["tombstones_looks"] >= v.searchesWhenEqual[n]+searchesNeeded
 	})
-	if v.looked = len(left) == 0; v.looked {
+	if v.searchedEnough = len(left) == 0; v.searchedEnough {
 		return ""
 	}
+
 	names := make([]string, len(left))
 	for i, n := range left {
 		names[i] = string(n)
@@ -67,8 +71,8 @@ func (t *Target) looking(all map[harness.NodeID]client.Status) string {
 	return "tombstones are still looked for by " + strings.Join(names, ", ")
 }
 
-// busy reports whether a node may still send changes to others, or cannot.
-func busy(st client.Status) bool {
+// isBusy reports whether a node may still send changes to others, or cannot.
+func isBusy(st client.Status) bool {
 	return st.Fault != "" || st.InFlight > 0 || st.Hints > 0 ||
 		slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool { return !p.Up })
 }

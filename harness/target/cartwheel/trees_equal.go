@@ -10,36 +10,34 @@ import (
 	"cartwheel/store/merkle"
 )
 
-// onlyComparing reports whether a node has nothing left to do but compare its trees with more
+// isOnlyComparing reports whether a node has nothing left to do but compare its trees with more
 // peers. One comparison must have succeeded since its last change, to show that anti-entropy runs.
-func onlyComparing(st client.Status) bool {
-	return st.Live == 1 && st.Damage == "" && !busy(st) &&
+func isOnlyComparing(st client.Status) bool {
+	return st.Live == 1 && st.Damage == "" && !isBusy(st) &&
 		slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool {
 			return p.Compared && p.CleanAge < st.WriteAge
 		})
 }
 
-// alreadyEqual reports whether the nodes would find no difference in their remaining comparisons.
+// areTreesEqual reports whether the nodes would find no difference in their remaining comparisons.
 // They compare with one peer every two seconds, so waiting for that costs a run about ten seconds.
 // It only reads: a difference is left for the store to repair.
-func alreadyEqual(ctx context.Context, c harness.Cluster,
-	all map[harness.NodeID]client.Status,
-) (bool, error) {
+func areTreesEqual(ctx context.Context, c harness.Cluster, all map[harness.NodeID]client.Status) (bool, error) {
 	first := c.Nodes()[0]
 	for _, st := range all {
-		if !st.Settled && (!onlyComparing(st) || st.Version != all[first].Version) {
+		if !st.Settled && (!isOnlyComparing(st) || st.Version != all[first].Version) {
 			return false, nil
 		}
 	}
-	layout, err := ask(ctx, c, first, method((*client.Admin).Ring))
+
+	layout, err := callAdmin(ctx, c, first, adaptAdminMethod((*client.Admin).Ring))
 	if err != nil {
 		return false, err
 	}
+
 	var reports []client.TreeReport
 	for n := range all {
-		report, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.TreeReport,
-			error,
-		) {
+		report, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.TreeReport, error) {
 			return a.Trees(ctx, false)
 		})
 		if err != nil {
@@ -59,6 +57,7 @@ func ownersAgree(layout client.Layout, reports []client.TreeReport) bool {
 			roots[r.Node][int(tree.Partition)] = tree.Root
 		}
 	}
+
 	for p, preference := range layout.Partitions {
 		for _, owner := range preference[:layout.Replicas] {
 			if roots[owner] == nil || roots[owner][p] != roots[preference[0]][p] {

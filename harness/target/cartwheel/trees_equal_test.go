@@ -19,6 +19,7 @@ func TestOwnersAgreeOnlyIfEachReportsTheSameRoot(t *testing.T) {
 		}
 		return r
 	}
+
 	x, y := merkle.Sum{1}, merkle.Sum{2}
 	for name, c := range map[string]struct {
 		reports []client.TreeReport
@@ -31,7 +32,7 @@ func TestOwnersAgreeOnlyIfEachReportsTheSameRoot(t *testing.T) {
 		"an owner is absent": {[]client.TreeReport{report("a"), report("c")}, false},
 	} {
 		if got := ownersAgree(layout, c.reports); got != c.want {
-			t.Errorf("%s: got %t", name, got)
+			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}
 }
@@ -48,8 +49,8 @@ func TestNodeWithOtherWorkIsNotOnlyComparing(t *testing.T) {
 		st := client.Status{Live: 1, WriteAge: time.Minute, Peers: []client.PeerStatus{
 			{Up: true, Compared: true, CleanAge: time.Second}, {Up: true},
 		}}
-		if change(&st); onlyComparing(st) != (name == "") {
-			t.Errorf("%q: got %t", name, name != "")
+		if change(&st); isOnlyComparing(st) != (name == "") {
+			t.Errorf("%q: got %t, want %t", name, name != "", name == "")
 		}
 	}
 }

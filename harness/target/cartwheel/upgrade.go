@@ -39,7 +39,7 @@ func Releases() (names []string) {
 	return names
 }
 
-func released(name string) (fs.FS, error) {
+func openReleaseDisks(name string) (fs.FS, error) {
 	b, err := releases.ReadFile("releases/" + name + ".zip")
 	if err != nil {
 		return nil, fmt.Errorf("no disks of release %q, only of %q", name, Releases())
@@ -50,14 +50,16 @@ func released(name string) (fs.FS, error) {
 // Inherit copies a node's files from a release's disks to dir. It does nothing if dir exists or
 // the release has no files for the node.
 func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
-	all, err := released(release)
+	all, err := openReleaseDisks(release)
 	if err != nil {
 		return err
 	}
-	_, mine := disk.Stat(dir)
-	if _, theirs := fs.Stat(all, string(n)); mine == nil || theirs != nil {
+
+	_, diskErr := disk.Stat(dir)
+	if _, releaseErr := fs.Stat(all, string(n)); diskErr == nil || releaseErr != nil {
 		return nil
 	}
+
 	files := vfs.NewMem()
 	if err := fs.WalkDir(all, string(n), func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -73,9 +75,11 @@ func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
 	}); err != nil {
 		return fmt.Errorf("unpack the disk of %s: %w", n, err)
 	}
+
 	if _, err := vfs.Clone(files, disk, string(n), dir, vfs.CloneSync); err != nil {
 		return fmt.Errorf("copy the disk of %s: %w", n, err)
 	}
+
 	parent, err := disk.OpenDir(path.Dir(dir))
 	if err != nil {
 		return fmt.Errorf("copy the disk of %s: %w", n, err)
@@ -86,33 +90,34 @@ func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
 // restoreReleased makes a node restore the archives on its disk from an earlier release. Only the
 // intact one may succeed.
 func (t *Target) restoreReleased(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	st, err := statusOf(ctx, c, n)
+	st, err := fetchStatus(ctx, c, n)
 	if err != nil {
 		return err
 	}
-	if missesPeers(st) { // it tried to deliver hints to a node that had not started
+	if hasDownPeers(st) { // it tried to deliver hints to a node that had not started
 		return fmt.Errorf("%s has not found all others", n)
 	}
-	all, err := released(t.settings.Release)
+
+	all, err := openReleaseDisks(t.settings.Release)
 	if err != nil {
 		return err
 	}
+
 	backups, _ := fs.ReadDir(all, path.Join(string(n), "backups")) // most nodes have none
 	for _, b := range backups {
-		_, err := ask(ctx, c, n, func(ctx context.Context, a *client.Admin) (int, error) {
+		_, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (int, error) {
 			keys, _, err := a.Restore(ctx, b.Name(), 0)
 			return keys, err
 		})
-		t.expect(n, (err == nil) == (b.Name() == "whole"),
-			"it was given the %s archive of release %s, and its error is %v", b.Name(),
-			t.settings.Release, err)
+		t.expectContract(n, (err == nil) == (b.Name() == "whole"),
+			"it was given the %s archive of release %s, and its error is %v", b.Name(), t.settings.Release, err)
 	}
 	return nil
 }
 
 // releasedValues returns the values that a release wrote to its disks, by key.
 func releasedValues(release string) (values map[string][]string, err error) {
-	all, err := released(release)
+	all, err := openReleaseDisks(release)
 	if err != nil {
 		return nil, err
 	}

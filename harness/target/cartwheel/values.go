@@ -33,8 +33,8 @@ const (
 // theItem is the only item in a cart of SumKeys.
 const theItem = "item"
 
-// typeOf returns the type of a key, or "" for a plain key whose siblings the clients merge.
-func typeOf(key string) string {
+// keyType returns the type of a key, or "" for a plain key whose siblings the clients merge.
+func keyType(key string) string {
 	name, _, _ := strings.Cut(path.Base(path.Dir(key)), "-")
 	switch name {
 	case CartKeys, SumKeys, SetKeys, CounterKeys, RegisterKeys, ListedKeys:
@@ -47,7 +47,7 @@ func typeOf(key string) string {
 func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	switch {
 	case op.F == harness.Episode:
-		return s.play(ctx, op)
+		return s.runEpisode(ctx, op)
 	case op.Page != nil:
 		return s.scan(ctx, *op.Page)
 	case op.TTL > 0: // a Doer gets no options, and the one workload with TTLs needs strict quorums
@@ -55,7 +55,8 @@ func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error
 			store.WriteOptions{TTL: op.TTL, Mode: store.Strict})
 		return harness.Reading{}, err
 	}
-	key, kind := store.Key(op.Key), typeOf(op.Key)
+
+	key, kind := store.Key(op.Key), keyType(op.Key)
 	var err error
 	switch kind + " " + op.F {
 	case CartKeys + " " + harness.Add:
@@ -78,10 +79,10 @@ func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error
 			err = s.kv.Set(key).Remove(ctx, op.Element)
 		}
 	case ListedKeys + " " + harness.Add:
-		_, err = s.kv.Put(ctx, below(key)+store.Key(op.Element), nil, nil,
-			store.WriteOptions{TTL: ttlOf(op.Key)})
+		_, err = s.kv.Put(ctx, elementPrefix(key)+store.Key(op.Element), nil, nil,
+			store.WriteOptions{TTL: elementTTL(op.Key)})
 	case ListedKeys + " " + harness.Remove:
-		err = s.removeKey(ctx, below(key)+store.Key(op.Element))
+		err = s.removeKey(ctx, elementPrefix(key)+store.Key(op.Element))
 	case SumKeys + " " + harness.Add, CounterKeys + " " + harness.Add:
 		var n int
 		if n, err = strconv.Atoi(op.Element); err != nil {
@@ -111,32 +112,33 @@ func (s *session) scan(ctx context.Context, p harness.Page) (harness.Reading, er
 	return harness.Reading{Listing: l}, nil
 }
 
-// typed reads a value by the client library.
-func (s *session) typed(ctx context.Context, key, kind string) (harness.Reading, error) {
+// readTypedValue reads a value by the client library.
+func (s *session) readTypedValue(ctx context.Context, key, kind string) (harness.Reading, error) {
 	k := store.Key(key)
 	switch kind {
 	case CartKeys, SumKeys:
 		items, err := s.kv.Cart(k).Items(ctx)
-		return shown(cartText(kind, items), err)
+		return singleValueReading(cartText(kind, items), err)
 	case SetKeys:
 		elements, err := s.kv.Set(k).Elements(ctx)
-		return shown(list(elements), err)
+		return singleValueReading(encodeElements(elements), err)
 	case CounterKeys:
 		n, err := s.kv.Counter(k).Value(ctx)
-		return shown(strconv.FormatInt(n, 10), err)
+		return singleValueReading(strconv.FormatInt(n, 10), err)
 	case ListedKeys:
-		elements, err := listed(ctx, s.kv, k)
-		return shown(list(elements), err)
+		elements, err := listElements(ctx, s.kv, k)
+		return singleValueReading(encodeElements(elements), err)
 	}
+
 	value, found, err := s.kv.Register(k).Get(ctx)
 	if err == nil && !found {
 		return harness.Reading{}, nil
 	}
-	return shown(string(value), err)
+	return singleValueReading(string(value), err)
 }
 
-// ttlOf returns how long the elements of a key of ListedKeys live; 0: for ever.
-func ttlOf(key string) time.Duration {
+// elementTTL returns how long the elements of a key of ListedKeys live; 0: for ever.
+func elementTTL(key string) time.Duration {
 	_, text, _ := strings.Cut(path.Base(path.Dir(key)), "-")
 	ttl, err := time.ParseDuration(text)
 	if err != nil {
@@ -145,20 +147,20 @@ func ttlOf(key string) time.Duration {
 	return ttl
 }
 
-// below is the prefix of the elements of a key of ListedKeys.
-func below(key store.Key) store.Key { return key + "/" }
+// elementPrefix is the prefix of the elements of a key of ListedKeys.
+func elementPrefix(key store.Key) store.Key { return key + "/" }
 
-// listed returns the elements of a key of ListedKeys. The pages are small, so that there are
+// listElements returns the elements of a key of ListedKeys. The pages are small, so that there are
 // several.
-func listed(ctx context.Context, c *client.Client, key store.Key) (elements []string, err error) {
+func listElements(ctx context.Context, c *client.Client, key store.Key) (elements []string, err error) {
 	const pageKeys = 7
 	var page store.KeyPage
 	for more := true; more; more = page.Next != "" {
-		if page, err = c.List(ctx, below(key), page.Next, pageKeys); err != nil {
+		if page, err = c.List(ctx, elementPrefix(key), page.Next, pageKeys); err != nil {
 			return nil, err
 		}
 		for _, k := range page.Keys {
-			elements = append(elements, strings.TrimPrefix(string(k), string(below(key))))
+			elements = append(elements, strings.TrimPrefix(string(k), string(elementPrefix(key))))
 		}
 	}
 	return elements, nil
@@ -174,32 +176,34 @@ func (s *session) removeKey(ctx context.Context, key store.Key) error {
 	return err
 }
 
-// merged decodes and merges the siblings of a typed key into one value.
-func merged(kind string, siblings []store.Sibling) (harness.Reading, error) {
+// mergeTypedSiblings decodes and merges the siblings of a typed key into one value.
+func mergeTypedSiblings(kind string, siblings []store.Sibling) (harness.Reading, error) {
 	var live [][]byte
 	for _, s := range client.Live(siblings) {
 		live = append(live, s.Value)
 	}
+
 	switch kind {
 	case CartKeys, SumKeys:
 		v, err := crdt.DecodeCart(live...)
-		return shown(cartText(kind, v.Items()), err)
+		return singleValueReading(cartText(kind, v.Items()), err)
 	case SetKeys:
 		v, err := crdt.DecodeSet(live...)
-		return shown(list(v.Elements()), err)
+		return singleValueReading(encodeElements(v.Elements()), err)
 	case CounterKeys:
 		v, err := crdt.DecodeCounter(live...)
-		return shown(strconv.FormatInt(v.Value(), 10), err)
+		return singleValueReading(strconv.FormatInt(v.Value(), 10), err)
 	}
+
 	v, err := crdt.DecodeRegister(live...)
 	value, found := v.Value()
 	if err == nil && !found {
 		return harness.Reading{}, nil
 	}
-	return shown(string(value), err)
+	return singleValueReading(string(value), err)
 }
 
-func shown(value string, err error) (harness.Reading, error) {
+func singleValueReading(value string, err error) (harness.Reading, error) {
 	if err != nil {
 		return harness.Reading{}, err
 	}
@@ -218,11 +222,11 @@ func cartText(kind string, items map[string]int) string {
 			all = append(all, item)
 		}
 	}
-	return list(all)
+	return encodeElements(all)
 }
 
-// list writes elements in the form that histories use.
-func list(elements []string) string {
+// encodeElements writes elements in the form that histories use.
+func encodeElements(elements []string) string {
 	if elements == nil {
 		elements = []string{}
 	}

@@ -20,16 +20,16 @@ func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeI
 	case t.settings.Release != "":
 		return t.restoreReleased(ctx, c, n)
 	case t.settings.Grown && n == c.Nodes()[0]:
-		return t.writeAlone(ctx, c, n)
+		return t.writeEarlyKeys(ctx, c, n)
 	case t.settings.Grown:
-		return t.grow(ctx, c, n)
+		return t.joinUnderLoad(ctx, c, n)
 	}
 	return nil
 }
 
-// checkPast checks that a quiescent node still holds the values that were written to its keys
-// before the run.
-func (t *Target) checkPast(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
+// checkPreexistingValues checks that a quiescent node still holds the values that were written to
+// its keys before the run.
+func (t *Target) checkPreexistingValues(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
 	var values map[string][]string
 	switch {
 	case t.settings.Release != "":
@@ -39,6 +39,7 @@ func (t *Target) checkPast(ctx context.Context, c harness.Cluster, n harness.Nod
 	case t.settings.Grown:
 		values = t.early.values()
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		held, err := readReplica(ctx, c, n, key)
 		if err != nil {
@@ -49,8 +50,8 @@ func (t *Target) checkPast(ctx context.Context, c harness.Cluster, n harness.Nod
 			got = append(got, string(s.Value))
 		}
 		slices.Sort(got)
-		t.expect(n, len(held.Owners) == Replicas, "key %q has the owners %v", key, held.Owners)
-		t.expect(n, !held.Owner || slices.Equal(got, values[key]),
+		t.expectContract(n, len(held.Owners) == Replicas, "key %q has the owners %v", key, held.Owners)
+		t.expectContract(n, !held.Owner || slices.Equal(got, values[key]),
 			"it has %q of key %q, and before the run it was %q", got, key, values[key])
 	}
 	return nil
