@@ -7,15 +7,16 @@ import (
 	"cartwheel/store"
 )
 
-func unless(holds bool, wrong string) string {
+func messageUnless(holds bool, problem string) string {
 	if holds {
 		return ""
 	}
-	return wrong
+	return problem
 }
 
-// took counts the successful replies that satisfy which, and the distinct nodes that sent them.
-func took(m store.Meta, which func(store.Reply) bool) (replies, nodes int) {
+// countSuccessfulReplies counts the successful replies that satisfy which, and the distinct nodes
+// that sent them.
+func countSuccessfulReplies(m store.Meta, which func(store.Reply) bool) (replies, nodes int) {
 	var seen []store.NodeID
 	for _, r := range m.Replies {
 		if r.State < store.ReplicaFailed && which(r) {
@@ -26,29 +27,28 @@ func took(m store.Meta, which func(store.Reply) bool) (replies, nodes int) {
 	return len(seen), len(slices.Compact(seen))
 }
 
-// A quorum holds the quorum options of a request. 0 means the store's default.
-type quorum struct {
+// A quorumOptions holds the quorum options of a request. 0 means the store's default.
+type quorumOptions struct {
 	n, acks, owners, nodes int
 	mode                   store.Mode
 }
 
-// wrong returns the first way in which a response's metadata contradicts the quorum, or "".
-func (q quorum) wrong(m store.Meta, siblings int) string {
-	_, nodes := took(m, func(store.Reply) bool { return true })
-	_, owners := took(m, func(r store.Reply) bool { return r.For == "" })
-	_, others := took(m, func(r store.Reply) bool { return r.For != "" })
+// findContradiction returns the first way in which a response's metadata contradicts the quorum, or
+// "".
+func (q quorumOptions) findContradiction(m store.Meta, siblings int) string {
+	_, nodes := countSuccessfulReplies(m, func(store.Reply) bool { return true })
+	_, owners := countSuccessfulReplies(m, func(r store.Reply) bool { return r.For == "" })
+	_, others := countSuccessfulReplies(m, func(r store.Reply) bool { return r.For != "" })
 	return cmp.Or(
-		unless(m.N == cmp.Or(q.n, m.N) && m.Need >= max(q.acks, 1),
-			"it used a different N or quorum"),
-		unless(nodes >= max(m.Need, q.nodes), "too few nodes have answered"),
-		unless(owners >= q.owners && (q.mode != store.Strict || owners >= m.Need),
+		messageUnless(m.N == cmp.Or(q.n, m.N) && m.Need >= max(q.acks, 1), "it used a different N or quorum"),
+		messageUnless(nodes >= max(m.Need, q.nodes), "too few nodes have answered"),
+		messageUnless(owners >= q.owners && (q.mode != store.Strict || owners >= m.Need),
 			"too few owners have answered"),
-		unless(m.Owners <= owners && m.StandIns <= others && m.Owners+m.StandIns >= m.Need,
+		messageUnless(m.Owners <= owners && m.StandIns <= others && m.Owners+m.StandIns >= m.Need,
 			"owners and fallback nodes are counted wrong"),
-		unless(m.Degraded == (m.Owners < m.Need), "it is wrong about being degraded"),
-		unless(m.Siblings == siblings && (siblings == 0 || m.VectorEntries > 0),
-			"siblings are counted wrong"),
-		unless(!slices.ContainsFunc(m.Replies, func(r store.Reply) bool {
+		messageUnless(m.Degraded == (m.Owners < m.Need), "it is wrong about being degraded"),
+		messageUnless(m.Siblings == siblings && (siblings == 0 || m.VectorEntries > 0), "siblings are counted wrong"),
+		messageUnless(!slices.ContainsFunc(m.Replies, func(r store.Reply) bool {
 			return r.Node == r.For || r.RTT < 0 || r.RTT > m.Total
 		}), "a reply has an impossible node or round-trip time"))
 }
@@ -56,20 +56,20 @@ func (q quorum) wrong(m store.Meta, siblings int) string {
 // WrongRead returns the first way in which the response to a get contradicts its options, or "".
 func WrongRead(o store.ReadOptions, r store.ReadResult) string {
 	m := r.Meta
-	repaired, _ := took(m, func(r store.Reply) bool { return r.State == store.ReplicaRepaired })
-	knowing, _ := took(m, func(r store.Reply) bool { return r.State != store.ReplicaNotFound })
+	repaired, _ := countSuccessfulReplies(m, func(r store.Reply) bool { return r.State == store.ReplicaRepaired })
+	knowing, _ := countSuccessfulReplies(m, func(r store.Reply) bool { return r.State != store.ReplicaNotFound })
 	mayBlock := o.Repair == store.RepairBlocking || o.Repair == store.RepairDefault
 	return cmp.Or(
-		quorum{o.N, o.R, o.PR, o.NodeConfirms, o.Mode}.wrong(m, len(r.Siblings)),
-		unless(o.R == 0 || m.Need == o.R, "it used a different N or quorum"),
-		unless(m.Repairs == repaired && (repaired == 0 || mayBlock), "repairs are counted wrong"),
-		unless(len(r.Siblings) == 0 || knowing > 0, "it shows what no replica has"),
-		unless(knowing >= m.Need || searched(o, m), "it stopped looking for the key too early"))
+		quorumOptions{o.N, o.R, o.PR, o.NodeConfirms, o.Mode}.findContradiction(m, len(r.Siblings)),
+		messageUnless(o.R == 0 || m.Need == o.R, "it used a different N or quorum"),
+		messageUnless(m.Repairs == repaired && (repaired == 0 || mayBlock), "repairs are counted wrong"),
+		messageUnless(len(r.Siblings) == 0 || knowing > 0, "it shows what no replica has"),
+		messageUnless(knowing >= m.Need || waitedForEnoughReplies(o, m), "it stopped looking for the key too early"))
 }
 
-// searched reports whether a read that found the key on too few replicas waited for as many
-// answers as its not-found mode requires.
-func searched(o store.ReadOptions, m store.Meta) bool {
+// waitedForEnoughReplies reports whether a read that found the key on too few replicas waited for
+// as many answers as its not-found mode requires.
+func waitedForEnoughReplies(o store.ReadOptions, m store.Meta) bool {
 	enough := m.N
 	switch {
 	case o.NotFound <= store.NotFoundCounts:
@@ -83,16 +83,16 @@ func searched(o store.ReadOptions, m store.Meta) bool {
 // WrongFailure is [WrongRead] for the error of a get, put or delete that has missed its quorum.
 func WrongFailure(op string, missed *store.QuorumError) string {
 	return cmp.Or(
-		unless(missed.Op == op, "its error names another request"),
-		unless(missed.Acks < missed.Need, "its error counts enough answers"),
-		unless(missed.Acks <= missed.Sent, "its error counts more answers than requests"))
+		messageUnless(missed.Op == op, "its error names another request"),
+		messageUnless(missed.Acks < missed.Need, "its error counts enough answers"),
+		messageUnless(missed.Acks <= missed.Sent, "its error counts more answers than requests"))
 }
 
 // WrongWrite is [WrongRead] for a put or delete.
 func WrongWrite(o store.WriteOptions, past store.Context, r store.WriteResult) string {
 	m := r.Meta
-	hints, _ := took(m, func(r store.Reply) bool { return r.For != "" })
-	_, nodes := took(m, func(store.Reply) bool { return true })
+	hints, _ := countSuccessfulReplies(m, func(r store.Reply) bool { return r.For != "" })
+	_, nodes := countSuccessfulReplies(m, func(store.Reply) bool { return true })
 	durable := 0 // an existing cluster may have any default durability
 	switch o.Durability {
 	case store.DurabilityOne:
@@ -100,11 +100,12 @@ func WrongWrite(o store.WriteOptions, past store.Context, r store.WriteResult) s
 	case store.DurabilityAll:
 		durable = m.Need
 	}
+
 	return cmp.Or(
-		quorum{o.N, max(o.W, o.DW), o.PW, o.NodeConfirms, o.Mode}.wrong(m, len(r.Siblings)),
-		unless(o.W == 0 || m.Need == max(o.W, o.DW), "it used a different N or quorum"),
-		unless(max(durable, o.DW) <= m.Durable && m.Durable <= nodes, "too few disks have it"),
-		unless(m.Hinted == hints, "hints are counted wrong"),
-		unless(!r.WriteID.IsZero() && len(r.Context) > 0, "it has no write id or no context"),
-		unless(len(past) > 0 || len(r.Siblings) <= store.SiblingsMax, "the key was full"))
+		quorumOptions{o.N, max(o.W, o.DW), o.PW, o.NodeConfirms, o.Mode}.findContradiction(m, len(r.Siblings)),
+		messageUnless(o.W == 0 || m.Need == max(o.W, o.DW), "it used a different N or quorum"),
+		messageUnless(max(durable, o.DW) <= m.Durable && m.Durable <= nodes, "too few disks have it"),
+		messageUnless(m.Hinted == hints, "hints are counted wrong"),
+		messageUnless(!r.WriteID.IsZero() && len(r.Context) > 0, "it has no write id or no context"),
+		messageUnless(len(past) > 0 || len(r.Siblings) <= store.SiblingsMax, "the key was full"))
 }

@@ -46,52 +46,53 @@ func (w *Wrong) Sentence() string {
 	return strings.Join(w.Calls, "; ") + ". " + strings.TrimSuffix(w.Why, ".")
 }
 
-// lasts is the time limit of an episode.
-const lasts = 3 * time.Second
+// episodeTimeout is the time limit of an episode.
+const episodeTimeout = 3 * time.Second
 
 // Play runs the episode for a seed and one of [harness.Themes]. Each seed uses its own keys. The
 // error is a *[Wrong], or else the failure that ended the episode early.
-func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme string, seed uint64,
-) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, lasts)
+func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme string, seed uint64) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, episodeTimeout)
 	defer cancel()
-	e := &episode{Cluster: c, dice: dice{rand.New(rand.NewPCG(seed, 0))}, seed: seed}
-	e.link = &link{ClientConnInterface: conn}
+
+	e := &episode{Cluster: c, randomSource: randomSource{rand.New(rand.NewPCG(seed, 0))}, seed: seed}
+	e.link = &faultyLink{ClientConnInterface: conn}
 	defer func() {
 		for _, kv := range e.clients {
 			err = errors.Join(err, kv.Close())
 		}
 	}()
-	e.kv = e.client(clock.System)
+
+	e.kv = e.newClient(clock.System)
 	switch theme {
 	case harness.OfKeys, harness.OfTime:
-		return e.keys(ctx, theme == harness.OfTime)
+		return e.runKeysEpisode(ctx, theme == harness.OfTime)
 	case harness.OfValues:
-		return e.values(ctx)
+		return e.runCRDTEpisode(ctx)
 	case harness.OfOptions:
-		return e.options(ctx)
+		return e.runOptionsEpisode(ctx)
 	}
 	return fmt.Errorf("there are no episodes of %q", theme)
 }
 
 type episode struct {
 	Cluster
-	dice
+	randomSource
 	transcript
 	seed    uint64
-	link    *link
+	link    *faultyLink
 	kv      *client.Client // the first of the clients
 	clients []*client.Client
 }
 
-func (e *episode) client(wall clock.Clock) *client.Client {
-	kv := client.New(e.link, client.Options{Clock: wall, Rand: e.chance()})
+func (e *episode) newClient(wall clock.Clock) *client.Client {
+	kv := client.New(e.link, client.Options{Clock: wall, Rand: e.nextClientRand()})
 	e.clients = append(e.clients, kv)
 	return kv
 }
 
-// chance returns the deterministic random source for the next client.
-func (e *episode) chance() store.Rand {
+// nextClientRand returns the deterministic random source for the next client.
+func (e *episode) nextClientRand() store.Rand {
 	number := uint64(len(e.clients))
 	return func(names ...uint64) uint64 {
 		h := fnv.New64a()
@@ -101,28 +102,28 @@ func (e *episode) chance() store.Rand {
 	}
 }
 
-// prefix draws the common prefix of the episode's keys. It leaves room for 8 more bytes.
-func (e *episode) prefix(bucket string) store.Key {
+// drawPrefix draws the common prefix of the episode's keys. It leaves room for 8 more bytes.
+func (e *episode) drawPrefix(bucket string) store.Key {
 	p := fmt.Sprintf("m%x.", e.seed)
 	if bucket != "" {
 		p = bucket + "/" + p
 	}
 	long := strings.Repeat("~", store.KeySizeBytesMax-8-len(p))
-	return store.Key(p + pick(e.dice, "", "", "a/b/", "\x00", "\xff\xff", long[:70], long))
+	return store.Key(p + pick(e.randomSource, "", "", "a/b/", "\x00", "\xff\xff", long[:70], long))
 }
 
-// did logs a call. It returns nil if the call ended with the error want and no fault interfered.
-func (e *episode) did(ctx context.Context, err, want error, format string, args ...any) error {
-	e.note(err, format, args...)
-	if err := e.disturbed(ctx); err != nil {
+// logAndCheckCall logs a call. It returns nil if the call ended with the error want and no fault
+// interfered.
+func (e *episode) logAndCheckCall(ctx context.Context, err, want error, format string, args ...any) error {
+	e.logCall(err, format, args...)
+	if err := e.disturbanceError(ctx); err != nil {
 		return err
 	}
-	return cmp.Or(e.ended(err, want),
-		e.expect(!errors.As(err, new(*client.Error)) || client.Definite(err),
-			"It was refused, and may still take effect."))
+	return cmp.Or(e.expectError(err, want), e.expect(!errors.As(err, new(*client.Error)) || client.Definite(err),
+		"It was refused, and may still take effect."))
 }
 
-func (e *episode) disturbed(ctx context.Context) error {
+func (e *episode) disturbanceError(ctx context.Context) error {
 	if err := e.link.disturbance(); err != nil {
 		return err
 	}
@@ -132,15 +133,15 @@ func (e *episode) disturbed(ctx context.Context) error {
 // A transcript is the log of an episode's calls.
 type transcript struct{ calls []string }
 
-func (t *transcript) note(err error, format string, args ...any) {
+func (t *transcript) logCall(err error, format string, args ...any) {
 	call := fmt.Sprintf(format, args...)
 	if err != nil {
 		call += ": " + err.Error()
 	}
-	t.calls = append(t.calls, brief(call))
+	t.calls = append(t.calls, abbreviate(call))
 }
 
-func (t *transcript) ended(err, want error) error {
+func (t *transcript) expectError(err, want error) error {
 	if want == nil {
 		return t.expect(err == nil, "It failed: %v.", err)
 	}
@@ -152,28 +153,28 @@ func (t *transcript) expect(holds bool, format string, args ...any) error {
 	if holds {
 		return nil
 	}
-	return &Wrong{t.calls, brief(fmt.Sprintf(format, args...))}
+	return &Wrong{t.calls, abbreviate(fmt.Sprintf(format, args...))}
 }
 
-// brief shortens the padding of long keys and values, and joins the text into one line.
-func brief(text string) string {
+// abbreviate shortens the padding of long keys and values, and joins the text into one line.
+func abbreviate(text string) string {
 	for strings.Contains(text, "~~~~") {
 		text = strings.ReplaceAll(text, "~~~~", "~~~")
 	}
 	return strings.ReplaceAll(strings.ToValidUTF8(text, "?"), "\n", "; ")
 }
 
-type dice struct{ *rand.Rand }
+type randomSource struct{ *rand.Rand }
 
-func (d dice) oneIn(n int) bool { return d.IntN(n) == 0 }
+func (s randomSource) oneIn(n int) bool { return s.IntN(n) == 0 }
 
-func pick[T any](d dice, all ...T) T { return all[d.IntN(len(all))] }
+func pick[T any](s randomSource, all ...T) T { return all[s.IntN(len(all))] }
 
-// some draws one to three elements, possibly with repeats.
-func some[T any](d dice, all ...T) []T {
-	out := make([]T, 1+d.IntN(3))
+// pickSome draws one to three elements, possibly with repeats.
+func pickSome[T any](s randomSource, all ...T) []T {
+	out := make([]T, 1+s.IntN(3))
 	for i := range out {
-		out[i] = pick(d, all...)
+		out[i] = pick(s, all...)
 	}
 	return out
 }

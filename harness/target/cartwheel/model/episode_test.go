@@ -30,25 +30,24 @@ var settings = model.Cluster{
 // A bug modifies requests in transit, to simulate a bug in the store.
 type bug struct {
 	grpc.ClientConnInterface
-	change func(asks any)
+	change func(request any)
 }
 
-func (b bug) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
-) error {
-	b.change(asks)
-	return b.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+func (b bug) Invoke(ctx context.Context, method string, request, answer any, o ...grpc.CallOption) error {
+	b.change(request)
+	return b.ClientConnInterface.Invoke(ctx, method, request, answer, o...)
 }
 
 func on[Message any](change func(*Message)) func(any) {
-	return func(asks any) {
-		if m, is := asks.(*Message); is {
+	return func(request any) {
+		if m, ok := request.(*Message); ok {
 			change(m)
 		}
 	}
 }
 
-// first runs seeds on a fault-free cluster and returns the first error.
-func first(t *testing.T, theme string, seeds uint64, change func(any)) (err error) {
+// firstFailure runs seeds on a fault-free cluster and returns the first error.
+func firstFailure(t *testing.T, theme string, seeds uint64, change func(any)) (err error) {
 	synctest.Test(t, func(t *testing.T) {
 		must := func(err error) {
 			t.Helper()
@@ -56,12 +55,14 @@ func first(t *testing.T, theme string, seeds uint64, change func(any)) (err erro
 				t.Fatal(err)
 			}
 		}
+
 		c, failed := sim.NewStore(sim.Options{}, func(c *node.Config) {
 			c.Buckets, c.Partitions = settings.Buckets, 16
 		})
 		must(failed)
 		must(c.Start(t.Context()))
 		defer func() { must(c.Stop(t.Context())) }()
+
 		conn, failed := c.Conn(0, "n1")
 		must(failed)
 		admin := client.NewAdmin(bug{conn, change})
@@ -82,7 +83,7 @@ const plans = "plans"
 
 func TestCorrectStoreMatchesTheModel(t *testing.T) {
 	for _, theme := range append(harness.Themes(), plans) {
-		if err := first(t, theme, 40, func(any) {}); err != nil {
+		if err := firstFailure(t, theme, 40, func(any) {}); err != nil {
 			t.Errorf("%s:\n%v", theme, err)
 		}
 	}
@@ -113,9 +114,8 @@ func TestIgnoredRequestFieldsAreDetected(t *testing.T) {
 		})},
 	} {
 		t.Run(c.ignores, func(t *testing.T) {
-			err := first(t, c.theme, 100, c.change)
-			if wrong, is := errors.AsType[*model.Wrong](err); !is ||
-				!strings.HasPrefix(wrong.Why, c.says) {
+			err := firstFailure(t, c.theme, 100, c.change)
+			if problem, ok := errors.AsType[*model.Wrong](err); !ok || !strings.HasPrefix(problem.Why, c.says) {
 				t.Errorf("got %v, want a wrong answer with %q", err, c.says)
 			}
 		})

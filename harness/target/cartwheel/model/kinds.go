@@ -11,58 +11,61 @@ import (
 	"cartwheel/store/crdt"
 )
 
-// An add is one addition to a CRDT. A removal affects only the adds that its client has read.
-type add struct {
+// An addition is one addition to a CRDT. A removal affects only the adds that its client has read.
+type addition struct {
 	item string
 	n    int64
 }
 
-// An edit is a call that changes a value.
-type edit struct {
+// A crdtEdit is a call that changes a value.
+type crdtEdit struct {
 	name    string
 	do      func(context.Context) error
-	adds    []add
-	removes func(add) bool // nil: none
+	adds    []addition
+	removes func(addition) bool // nil: none
 }
 
-func everything(add) bool { return true }
+func anyAddition(addition) bool { return true }
 
-func among(items []string) func(add) bool {
-	return func(a add) bool { return slices.Contains(items, a.item) }
+func matchItems(items []string) func(addition) bool {
+	return func(a addition) bool { return slices.Contains(items, a.item) }
 }
 
-// A kind is one client's operations on one CRDT type.
-type kind struct {
+// A crdtOps is one client's operations on one CRDT type.
+type crdtOps struct {
 	name string
-	edit func() edit
+	edit func() crdtEdit
 	// Both remove siblings of other types. clear is nil for types that lack it.
 	mend, clear func(context.Context) error
 	// read returns the value's amount of each item. sum computes the expected amount after an add.
 	read func(context.Context) (map[string]int64, error)
-	sum  func(before int64, a add) int64
+	sum  func(before int64, a addition) int64
 }
 
 var items = []string{"a", "b", "c", "", "a\x00"}
 
-func plus(before int64, a add) int64 { return before + a.n }
-func once(int64, add) int64          { return 1 }
+func sumAmounts(before int64, a addition) int64 { return before + a.n }
+func countOnce(int64, addition) int64           { return 1 }
 
-func (e *episode) cart(kv *client.Client, key store.Key) kind {
+func (e *episode) cartOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Cart(key)
-	return kind{
-		name: "Cart", mend: v.Mend, clear: v.Clear, sum: plus,
-		edit: func() edit {
-			all, n := some(e.dice, items...), pick(e.dice, 1, 2, 128, crdt.QuantityMax)
-			adding := edit{fmt.Sprintf("Add(%q, %d)", all[0], n), func(ctx context.Context) error {
+	return crdtOps{
+		name:  "Cart",
+		mend:  v.Mend,
+		clear: v.Clear,
+		sum:   sumAmounts,
+		edit: func() crdtEdit {
+			all, n := pickSome(e.randomSource, items...), pick(e.randomSource, 1, 2, 128, crdt.QuantityMax)
+			adding := crdtEdit{fmt.Sprintf("Add(%q, %d)", all[0], n), func(ctx context.Context) error {
 				return v.Add(ctx, all[0], n)
-			}, []add{{all[0], int64(n)}}, nil}
-			return pick(e.dice, adding, adding, adding, edit{"Clear()", v.Clear, nil, everything},
-				edit{fmt.Sprintf("Remove(%q)", all[0]), func(ctx context.Context) error {
+			}, []addition{{all[0], int64(n)}}, nil}
+			return pick(e.randomSource, adding, adding, adding, crdtEdit{"Clear()", v.Clear, nil, anyAddition},
+				crdtEdit{fmt.Sprintf("Remove(%q)", all[0]), func(ctx context.Context) error {
 					return v.Remove(ctx, all[0])
-				}, nil, among(all[:1])},
-				edit{fmt.Sprintf("RemoveItems(%q)", all), func(ctx context.Context) error {
+				}, nil, matchItems(all[:1])}, crdtEdit{fmt.Sprintf("RemoveItems(%q)",
+					all), func(ctx context.Context) error {
 					return v.RemoveItems(ctx, all...)
-				}, nil, among(all)})
+				}, nil, matchItems(all)})
 		},
 		read: func(ctx context.Context) (map[string]int64, error) {
 			all, err := v.Items(ctx)
@@ -75,23 +78,26 @@ func (e *episode) cart(kv *client.Client, key store.Key) kind {
 	}
 }
 
-func (e *episode) set(kv *client.Client, key store.Key) kind {
+func (e *episode) setOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Set(key)
-	return kind{
-		name: "Set", mend: v.Mend, clear: v.Clear, sum: once,
-		edit: func() edit {
-			all := some(e.dice, items...)
-			adding := edit{name: fmt.Sprintf("Add(%q)", all), do: func(ctx context.Context) error {
+	return crdtOps{
+		name:  "Set",
+		mend:  v.Mend,
+		clear: v.Clear,
+		sum:   countOnce,
+		edit: func() crdtEdit {
+			all := pickSome(e.randomSource, items...)
+			adding := crdtEdit{name: fmt.Sprintf("Add(%q)", all), do: func(ctx context.Context) error {
 				return v.Add(ctx, all...)
 			}}
 			for _, item := range all {
-				adding.adds = append(adding.adds, add{item: item})
+				adding.adds = append(adding.adds, addition{item: item})
 			}
-			removing := edit{fmt.Sprintf("Remove(%q)", all), func(ctx context.Context) error {
+			removing := crdtEdit{fmt.Sprintf("Remove(%q)", all), func(ctx context.Context) error {
 				return v.Remove(ctx, all...)
-			}, nil, among(all)}
-			return pick(e.dice, adding, adding, adding, removing, removing,
-				edit{"Clear()", v.Clear, nil, everything})
+			}, nil, matchItems(all)}
+			return pick(e.randomSource, adding, adding, adding, removing, removing,
+				crdtEdit{"Clear()", v.Clear, nil, anyAddition})
 		},
 		read: func(ctx context.Context) (map[string]int64, error) {
 			all, err := v.Elements(ctx)
@@ -104,15 +110,17 @@ func (e *episode) set(kv *client.Client, key store.Key) kind {
 	}
 }
 
-func (e *episode) counter(kv *client.Client, key store.Key) kind {
+func (e *episode) counterOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Counter(key)
-	return kind{
-		name: "Counter", mend: v.Mend, sum: plus,
-		edit: func() edit {
-			n := pick[int64](e.dice, 0, 1, -1, 64, -1<<31, 1<<40, math.MaxInt64, math.MinInt64)
-			return edit{fmt.Sprintf("Add(%d)", n), func(ctx context.Context) error {
+	return crdtOps{
+		name: "Counter",
+		mend: v.Mend,
+		sum:  sumAmounts,
+		edit: func() crdtEdit {
+			n := pick[int64](e.randomSource, 0, 1, -1, 64, -1<<31, 1<<40, math.MaxInt64, math.MinInt64)
+			return crdtEdit{fmt.Sprintf("Add(%d)", n), func(ctx context.Context) error {
 				return v.Add(ctx, n)
-			}, []add{{"sum", n}}, nil}
+			}, []addition{{"sum", n}}, nil}
 		},
 		read: func(ctx context.Context) (map[string]int64, error) {
 			n, err := v.Value(ctx)
@@ -121,15 +129,17 @@ func (e *episode) counter(kv *client.Client, key store.Key) kind {
 	}
 }
 
-func (e *episode) register(kv *client.Client, key store.Key) kind {
+func (e *episode) registerOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Register(key)
-	return kind{
-		name: "Register", mend: v.Mend, sum: once,
-		edit: func() edit {
-			value := pick(e.dice, items...)
-			return edit{fmt.Sprintf("Set(%q)", value), func(ctx context.Context) error {
+	return crdtOps{
+		name: "Register",
+		mend: v.Mend,
+		sum:  countOnce,
+		edit: func() crdtEdit {
+			value := pick(e.randomSource, items...)
+			return crdtEdit{fmt.Sprintf("Set(%q)", value), func(ctx context.Context) error {
 				return v.Set(ctx, []byte(value))
-			}, []add{{item: value}}, everything}
+			}, []addition{{item: value}}, anyAddition}
 		},
 		read: func(ctx context.Context) (map[string]int64, error) {
 			value, found, err := v.Get(ctx)

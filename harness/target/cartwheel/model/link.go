@@ -28,26 +28,26 @@ const (
 	overloaded  linkFault = "node overloaded"
 )
 
-// A trip records one client write with all its attempts.
-type trip struct {
-	mishaps []linkFault // faults to inject into the first attempts
-	before  func()      // optional; called before the first attempt
+// A writeTrace records one client write with all its attempts.
+type writeTrace struct {
+	faults []linkFault // faults to inject into the first attempts
+	before func()      // optional; called before the first attempt
 	// optional stale response to the write's reads, as from lagging replicas
 	stale *storepb.GetReply
 
-	began   time.Time
-	idled   time.Duration // delay before its first call; negative until that call
-	sent    []store.Write
-	stored  []store.WriteID // distinct write ids that were stored
-	answers []view          // only the contexts are set
+	began        time.Time
+	initialDelay time.Duration // delay before its first call; negative until that call
+	sent         []store.Write
+	stored       []store.WriteID    // distinct write ids that were stored
+	answers      []observedResponse // only the contexts are set
 }
 
-// A link is an episode's connection. It records requests and injects faults.
-type link struct {
+// A faultyLink is an episode's connection. It records requests and injects faults.
+type faultyLink struct {
 	grpc.ClientConnInterface
 
 	mu       sync.Mutex // guards the fields below and all trips
-	trips    map[store.Key]*trip
+	traces   map[store.Key]*writeTrace
 	read     store.ReadOptions // options of the last get
 	got      *storepb.GetReply // response to the last get
 	pageKeys uint32            // caps the page size, as a node may; 0: no limit
@@ -55,34 +55,35 @@ type link struct {
 	failed   error
 }
 
-// await starts a new trip that records the next writes of a key.
-func (l *link) await(key store.Key, mishaps ...linkFault) *trip {
+// traceWrites starts a new trip that records the next writes of a key.
+func (l *faultyLink) traceWrites(key store.Key, faults ...linkFault) *writeTrace {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.trips == nil {
-		l.trips = map[store.Key]*trip{}
+	if l.traces == nil {
+		l.traces = map[store.Key]*writeTrace{}
 	}
-	l.trips[key] = &trip{mishaps: mishaps, began: time.Now(), idled: -1}
-	return l.trips[key]
+	l.traces[key] = &writeTrace{faults: faults, began: time.Now(), initialDelay: -1}
+	return l.traces[key]
 }
 
 // disturbance returns a call's error that was neither injected by the link nor the refusal of an
 // invalid request, or nil.
-func (l *link) disturbance() error {
+func (l *faultyLink) disturbance() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.failed
 }
 
-// fail records a disturbance. Of several, it keeps the same one regardless of their order.
-func (l *link) fail(err error) {
+// recordDisturbance records a disturbance. Of several, it keeps the same one regardless of their
+// order.
+func (l *faultyLink) recordDisturbance(err error) {
 	if l.failed == nil || err.Error() < l.failed.Error() {
 		l.failed = err
 	}
 }
 
-// calm clears the disturbance, for an episode whose calls are independent.
-func (l *link) calm() {
+// clearDisturbance clears the disturbance, for an episode whose calls are independent.
+func (l *faultyLink) clearDisturbance() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.failed = nil
@@ -94,73 +95,81 @@ var (
 	errTwice = errors.New("the coordinator of a repeated write did not have the first attempt")
 )
 
-func (l *link) Invoke(ctx context.Context, method string, asks, answer any, o ...grpc.CallOption,
-) error {
-	if stale := l.staleFor(asks); stale != nil {
+func (l *faultyLink) Invoke(ctx context.Context, method string, request, answer any, o ...grpc.CallOption) error {
+	if stale := l.staleReplyFor(request); stale != nil {
 		proto.Merge(answer.(proto.Message), stale)
 		return nil
 	}
-	t, m, before := l.sends(asks)
+
+	t, m, before := l.recordRequest(request)
 	if before != nil {
 		before()
 	}
+
 	switch m {
 	case lostRequest:
 		return errLost
 	case overloaded:
 		return rpc.Encode(store.ErrOverloaded, "")
 	}
-	err := l.ClientConnInterface.Invoke(ctx, method, asks, answer, o...)
+
+	err := l.ClientConnInterface.Invoke(ctx, method, request, answer, o...)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if cause := rpc.Decode(err); err != nil {
-		if !refusal(cause) {
-			l.fail(cause)
+		if !isInvalidRequestError(cause) {
+			l.recordDisturbance(cause)
 		}
 		return err
 	}
-	if got, is := answer.(*storepb.GetReply); is {
+	if got, ok := answer.(*storepb.GetReply); ok {
 		l.got = got
 	}
+
 	if t != nil {
 		w, got := t.sent[len(t.sent)-1], store.Context(answer.(*storepb.PutReply).GetContext())
 		if !slices.Contains(t.stored, w.WriteID) {
 			t.stored = append(t.stored, w.WriteID)
-		} else if !covers(w.Key, got, t.answers) {
-			l.fail(errTwice)
+		} else if !contextCoversAll(w.Key, got, t.answers) {
+			l.recordDisturbance(errTwice)
 		}
-		t.answers = append(t.answers, view{context: got})
+		t.answers = append(t.answers, observedResponse{context: got})
 	}
+
 	if m == lostAnswer {
 		return errLost
 	}
 	return nil
 }
 
-func (l *link) staleFor(asks any) *storepb.GetReply {
+func (l *faultyLink) staleReplyFor(request any) *storepb.GetReply {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	q, is := asks.(*storepb.GetRequest)
-	t := l.trips[store.Key(q.GetKey())]
-	if t != nil && t.idled < 0 {
-		t.idled = time.Since(t.began)
+
+	q, ok := request.(*storepb.GetRequest)
+	t := l.traces[store.Key(q.GetKey())]
+	if t != nil && t.initialDelay < 0 {
+		t.initialDelay = time.Since(t.began)
 	}
+
 	switch {
-	case is && l.empty:
+	case ok && l.empty:
 		return &storepb.GetReply{}
-	case is && t != nil:
+	case ok && t != nil:
 		return t.stale
 	}
 	return nil
 }
 
-// sends records a request. For a write it returns the trip, the fault to inject and the hook to
-// call first.
-func (l *link) sends(asks any) (t *trip, m linkFault, before func()) {
+// recordRequest records a request. For a write it returns the trip, the fault to inject and the
+// hook to call first.
+func (l *faultyLink) recordRequest(request any) (t *writeTrace, m linkFault, before func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	var w store.Write
-	switch q := asks.(type) { // ignore decoding errors, which the node reports
+	switch q := request.(type) { // ignore decoding errors, which the node reports
 	case *storepb.GetRequest:
 		l.read = rpc.ReadOptionsOf(q.GetOptions())
 	case *storepb.ListRequest:
@@ -172,14 +181,15 @@ func (l *link) sends(asks any) (t *trip, m linkFault, before func()) {
 	case *storepb.DeleteRequest:
 		w, _ = rpc.DeleteOf(q)
 	}
-	if t = l.trips[w.Key]; t == nil {
+
+	if t = l.traces[w.Key]; t == nil {
 		return nil, "", nil
 	}
-	if len(t.sent) < len(t.mishaps) {
-		m = t.mishaps[len(t.sent)]
+	if len(t.sent) < len(t.faults) {
+		m = t.faults[len(t.sent)]
 	}
-	if t.idled < 0 {
-		t.idled = 0
+	if t.initialDelay < 0 {
+		t.initialDelay = 0
 	}
 	if t.sent = append(t.sent, w); len(t.sent) == 1 {
 		before = t.before
@@ -187,62 +197,61 @@ func (l *link) sends(asks any) (t *trip, m linkFault, before func()) {
 	return t, m, before
 }
 
-// refusal reports whether an error says that the request is wrong.
-func refusal(err error) bool {
+// isInvalidRequestError reports whether an error says that the request is wrong.
+func isInvalidRequestError(err error) bool {
 	return slices.ContainsFunc([]error{
 		store.ErrInvalid, store.ErrBadContext, store.ErrTooLarge, store.ErrSiblings,
-	}, func(wrong error) bool { return errors.Is(err, wrong) })
+	}, func(sentinel error) bool { return errors.Is(err, sentinel) })
 }
 
-// mishaps draws the faults for a write with the given maximum number of attempts. They may affect
-// every attempt.
-func (e *episode) mishaps(attempts int) (all []linkFault) {
+// drawLinkFaults draws the faults for a write with the given maximum number of attempts. They may
+// affect every attempt.
+func (e *episode) drawLinkFaults(attempts int) (all []linkFault) {
 	if e.oneIn(8) {
 		return slices.Repeat([]linkFault{lostAnswer}, attempts)
 	}
 	if e.oneIn(4) {
 		for range 1 + e.IntN(attempts) {
-			all = append(all, pick(e.dice, lostRequest, lostAnswer, lostAnswer, overloaded))
+			all = append(all, pick(e.randomSource, lostRequest, lostAnswer, lostAnswer, overloaded))
 		}
 	}
 	return all
 }
 
-// arrived checks the outcome of a write against its trip. attempts is the number of tries that the
-// call makes unless a node refuses it.
-func (e *episode) arrived(ctx context.Context, t *trip, attempts int, err error) error {
+// checkWriteOutcome checks the outcome of a write against its trip. attempts is the number of tries
+// that the call makes unless a node refuses it.
+func (e *episode) checkWriteOutcome(ctx context.Context, t *writeTrace, attempts int, err error) error {
 	if err != nil && len(t.sent) == 0 && !client.Definite(err) {
 		return e.expect(false, "It was not sent, and may still take effect.")
 	}
-	if err := e.disturbed(ctx); err != nil {
+	if err := e.disturbanceError(ctx); err != nil {
 		return err
 	}
+
 	var failed *client.Error
 	switch {
-	case e.Virtual && t.idled > 0:
-		return e.expect(false, "It waited for %v before it read.", t.idled)
+	case e.Virtual && t.initialDelay > 0:
+		return e.expect(false, "It waited for %v before it read.", t.initialDelay)
 	case len(t.stored) > 1:
 		return e.expect(false, "It took effect %d times.", len(t.stored))
 	case len(t.sent) > attempts:
 		return e.expect(false, "It was sent %d times, and %d are allowed.", len(t.sent), attempts)
 	case err == nil:
-		return e.expect(len(t.sent) == 0 || len(t.sent) > len(t.mishaps),
-			"No node has acknowledged it.")
-	case len(t.sent) == 0, len(t.sent) > len(t.mishaps),
-		len(t.sent) < attempts && !slices.Contains(t.mishaps, overloaded):
-		return e.ended(err, nil)
+		return e.expect(len(t.sent) == 0 || len(t.sent) > len(t.faults), "No node has acknowledged it.")
+	case len(t.sent) == 0, len(t.sent) > len(t.faults),
+		len(t.sent) < attempts && !slices.Contains(t.faults, overloaded):
+		return e.expectError(err, nil)
 	case !errors.As(err, &failed) || failed.WriteID != t.sent[len(t.sent)-1].WriteID:
 		return e.expect(false, "Its error does not name the write.")
 	}
-	never := !slices.ContainsFunc(t.mishaps[:len(t.sent)], func(m linkFault) bool {
-		return m != overloaded
-	})
+
+	never := !slices.ContainsFunc(t.faults[:len(t.sent)], func(m linkFault) bool { return m != overloaded })
 	return e.expect(client.Definite(err) == never, "Its outcome is not %v.", client.Outcome(err))
 }
 
-func (t *trip) String() string {
-	if len(t.mishaps) == 0 {
+func (t *writeTrace) String() string {
+	if len(t.faults) == 0 {
 		return ""
 	}
-	return fmt.Sprintf(" with %q", t.mishaps[:min(len(t.mishaps), len(t.sent))])
+	return fmt.Sprintf(" with %q", t.faults[:min(len(t.faults), len(t.sent))])
 }

@@ -12,40 +12,41 @@ import (
 	"cartwheel/store/ring"
 )
 
-// quorumOf returns the default R or W for a request to n owners, given the node's setting.
-func quorumOf(setting, n int) int { return min(cmp.Or(setting, 2), n) }
+// defaultQuorum returns the default R or W for a request to n owners, given the node's setting.
+func defaultQuorum(setting, n int) int { return min(cmp.Or(setting, 2), n) }
 
-// options sends requests with random options to a random bucket. Each must be either refused or
-// served with its own options, falling back to the bucket's and then the node's.
-func (e *episode) options(ctx context.Context) error {
-	name := pick(e.dice, e.Buckets...).Name
+// runOptionsEpisode sends requests with random options to a random bucket. Each must be either
+// refused or served with its own options, falling back to the bucket's and then the node's.
+func (e *episode) runOptionsEpisode(ctx context.Context) error {
+	name := pick(e.randomSource, e.Buckets...).Name
 	if e.oneIn(2) {
 		name = e.Buckets[len(e.Buckets)-1].Name
 	}
-	key := e.prefix(pick(e.dice, name, name, name, name+"x"))
+
+	key := e.drawPrefix(pick(e.randomSource, name, name, name, name+"x"))
 	b := e.bucketOf(key)
-	e.note(nil, "The key is %q, and its bucket has %s.", key, set(b))
+	e.logCall(nil, "The key is %q, and its bucket has %s.", key, formatSetFields(b))
 	var past store.Context
-	var cut error
+	var disturbanceErr error
 	for i := range 6 {
 		var err error
 		switch {
 		case i == 0:
 			prefix := key[:e.IntN(len(name)+2)] // the monitor checks how many owners had to answer
 			_, err = e.kv.List(ctx, prefix, key, 1)
-			err = e.did(ctx, err, nil, "List(%q, after the key, 1)", prefix)
+			err = e.logAndCheckCall(ctx, err, nil, "List(%q, after the key, 1)", prefix)
 		case i < 3 || e.oneIn(3): // the first reads are of a missing key
-			err = e.read(ctx, key, b)
+			err = e.readWithRandomOptions(ctx, key, b)
 		default:
-			past, err = e.write(ctx, key, b, past)
+			past, err = e.writeWithRandomOptions(ctx, key, b, past)
 		}
-		if _, wrong := errors.AsType[*Wrong](err); wrong {
+		if _, isViolation := errors.AsType[*Wrong](err); isViolation {
 			return err
 		}
-		cut = cmp.Or(cut, err)
-		e.link.calm()
+		disturbanceErr = cmp.Or(disturbanceErr, err)
+		e.link.clearDisturbance()
 	}
-	return cut
+	return disturbanceErr
 }
 
 func (c Cluster) bucketOf(key store.Key) (found store.Bucket) {
@@ -60,13 +61,14 @@ func (c Cluster) bucketOf(key store.Key) (found store.Bucket) {
 	return found
 }
 
-// number draws a quorum option. Half of the draws are unset, and a few are out of range.
-func (e *episode) number() int {
-	return e.IntN(2) * pick(e.dice, 1, 1, 1, 1, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 4, -1)
+// drawQuorumOption draws a quorum option. Half of the draws are unset, and a few are out of range.
+func (e *episode) drawQuorumOption() int {
+	return e.IntN(2) * pick(e.randomSource, 1, 1, 1, 1, 2, 2, 2, 2, 2, 2, 3, 3, 3, 3, 4, -1)
 }
 
-// fits returns ErrInvalid if n or any of the quorums in needs is out of range for the bucket.
-func fits(b store.Bucket, n int, needs ...int) error {
+// validateQuorums returns ErrInvalid if n or any of the quorums in needs is out of range for the
+// bucket.
+func validateQuorums(b store.Bucket, n int, needs ...int) error {
 	for _, need := range needs {
 		if need < 0 || need > n || n > cmp.Or(b.N, ring.DefaultReplicas) {
 			return store.ErrInvalid
@@ -75,35 +77,47 @@ func fits(b store.Bucket, n int, needs ...int) error {
 	return nil
 }
 
-func (e *episode) read(ctx context.Context, key store.Key, b store.Bucket) error {
+func (e *episode) readWithRandomOptions(ctx context.Context, key store.Key, b store.Bucket) error {
 	o := store.ReadOptions{
-		N: e.number(), R: e.number(), PR: e.number(), NodeConfirms: e.number(),
-		Mode: store.Mode(e.IntN(3)), Repair: store.RepairMode(e.IntN(5)),
-		NotFound: store.NotFoundMode(e.IntN(4)),
+		N:            e.drawQuorumOption(),
+		R:            e.drawQuorumOption(),
+		PR:           e.drawQuorumOption(),
+		NodeConfirms: e.drawQuorumOption(),
+		Mode:         store.Mode(e.IntN(3)),
+		Repair:       store.RepairMode(e.IntN(5)),
+		NotFound:     store.NotFoundMode(e.IntN(4)),
 	}
+
 	res, err := e.kv.Get(ctx, key, o)
 	all := o
 	all.N = cmp.Or(o.N, b.N, ring.DefaultReplicas)
-	all.R, all.PR = cmp.Or(o.R, b.R, quorumOf(e.R, all.N)), cmp.Or(o.PR, b.PR)
+	all.R, all.PR = cmp.Or(o.R, b.R, defaultQuorum(e.R, all.N)), cmp.Or(o.PR, b.PR)
 	all.NodeConfirms, all.Mode = cmp.Or(o.NodeConfirms, b.NodeConfirms), cmp.Or(o.Mode, b.Mode)
 	all.Repair = cmp.Or(o.Repair, b.Repair, store.RepairAsync)
 	all.NotFound = cmp.Or(o.NotFound, b.NotFound)
-	want := fits(b, all.N, all.R, all.PR, all.NodeConfirms)
-	if err := e.did(ctx, err, want, "Get(%s)", set(o)); err != nil || want != nil {
+
+	want := validateQuorums(b, all.N, all.R, all.PR, all.NodeConfirms)
+	if err := e.logAndCheckCall(ctx, err, want, "Get(%s)", formatSetFields(o)); err != nil || want != nil {
 		return err
 	}
-	return e.served(WrongRead(all, res), res.Meta)
+	return e.expectNoContradiction(WrongRead(all, res), res.Meta)
 }
 
-// write makes a put or, if there is a context, possibly a delete. It returns the context for the
-// next write.
-func (e *episode) write(ctx context.Context, key store.Key, b store.Bucket, past store.Context,
+// writeWithRandomOptions makes a put or, if there is a context, possibly a delete. It returns the
+// context for the next write.
+func (e *episode) writeWithRandomOptions(
+	ctx context.Context, key store.Key, b store.Bucket, past store.Context,
 ) (store.Context, error) {
 	o := store.WriteOptions{
-		N: e.number(), W: e.number(), PW: e.number(), DW: e.number(), NodeConfirms: e.number(),
-		Mode:       store.Mode(e.IntN(3)),
-		Durability: store.Durability(e.IntN(4)),
+		N:            e.drawQuorumOption(),
+		W:            e.drawQuorumOption(),
+		PW:           e.drawQuorumOption(),
+		DW:           e.drawQuorumOption(),
+		NodeConfirms: e.drawQuorumOption(),
+		Mode:         store.Mode(e.IntN(3)),
+		Durability:   store.Durability(e.IntN(4)),
 	}
+
 	var res store.WriteResult
 	var err error
 	call := "Put"
@@ -113,30 +127,32 @@ func (e *episode) write(ctx context.Context, key store.Key, b store.Bucket, past
 	} else {
 		res, err = e.kv.Put(ctx, key, nil, past, o)
 	}
+
 	all := o
 	all.N = cmp.Or(o.N, b.N, ring.DefaultReplicas)
-	all.W, all.PW = cmp.Or(o.W, b.W, quorumOf(e.W, all.N)), cmp.Or(o.PW, b.PW)
+	all.W, all.PW = cmp.Or(o.W, b.W, defaultQuorum(e.W, all.N)), cmp.Or(o.PW, b.PW)
 	all.DW, all.NodeConfirms = cmp.Or(o.DW, b.DW), cmp.Or(o.NodeConfirms, b.NodeConfirms)
 	all.Mode = cmp.Or(o.Mode, b.Mode)
 	all.Durability = cmp.Or(o.Durability, b.Durability, e.Durability, store.DurabilityAll)
-	want := fits(b, all.N, all.W, all.PW, all.DW, all.NodeConfirms)
+	want := validateQuorums(b, all.N, all.W, all.PW, all.DW, all.NodeConfirms)
 	if all.Durability == store.DurabilityNone && !e.ObjectBuffer {
 		want = store.ErrInvalid
 	}
-	if err := e.did(ctx, err, want, "%s(%s)", call, set(o)); err != nil || want != nil {
+
+	if err := e.logAndCheckCall(ctx, err, want, "%s(%s)", call, formatSetFields(o)); err != nil || want != nil {
 		return past, err
 	}
-	return res.Context, e.served(WrongWrite(all, past, res), res.Meta)
+	return res.Context, e.expectNoContradiction(WrongWrite(all, past, res), res.Meta)
 }
 
-func (e *episode) served(wrong string, m store.Meta) error {
-	return e.expect(wrong == "", "The answer is wrong: %s. It says %s.", wrong, set(m))
+func (e *episode) expectNoContradiction(problem string, m store.Meta) error {
+	return e.expect(problem == "", "The answer is wrong: %s. It says %s.", problem, formatSetFields(m))
 }
 
-var unset = regexp.MustCompile(`\w+:(0|0s|\[\]|default|false|)( |$)`)
+var zeroFieldPattern = regexp.MustCompile(`\w+:(0|0s|\[\]|default|false|)( |$)`)
 
-// set prints the fields of a struct that are set.
-func set(options any) string {
+// formatSetFields prints the fields of a struct that are set.
+func formatSetFields(options any) string {
 	text := fmt.Sprintf("%+v", options)
-	return "{" + strings.TrimSpace(unset.ReplaceAllString(text[1:len(text)-1], "")) + "}"
+	return "{" + strings.TrimSpace(zeroFieldPattern.ReplaceAllString(text[1:len(text)-1], "")) + "}"
 }

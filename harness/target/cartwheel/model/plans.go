@@ -18,10 +18,8 @@ import (
 // either refused as a whole or added to the plan. No change may be pending, and nobody else may
 // use the node's plan. judge is called with each plan. The error is a *[Wrong], or that of a
 // failed call.
-func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64,
-	judge func(client.Plan),
-) (err error) {
-	p := &planner{dice: dice{rand.New(rand.NewPCG(seed, 1))}}
+func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, judge func(client.Plan)) (err error) {
+	p := &planEpisode{randomSource: randomSource{rand.New(rand.NewPCG(seed, 1))}}
 	p.now.roles = map[store.NodeID]ring.Role{}
 	for _, s := range m.Nodes {
 		p.now.roles[s.ID] = s.Role
@@ -29,18 +27,19 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64,
 	}
 	defer func() {
 		if len(p.now.wishes) > 0 {
-			_, aborted := a.Abort(ctx, 0)
-			err = cmp.Or(err, aborted)
+			_, abortErr := a.Abort(ctx, 0)
+			err = cmp.Or(err, abortErr)
 		}
 	}()
+
 	for range 4 {
 		wishes := make([]client.Wish, 1+p.IntN(4))
 		for i := range wishes {
-			wishes[i] = p.draw()
+			wishes[i] = p.drawWish()
 		}
-		next, want := p.with(wishes)
+		next, want := p.expectedPlanWith(wishes)
 		plan, err := a.Stage(ctx, wishes...)
-		p.note(err, "Stage(%q)", wishes)
+		p.logCall(err, "Stage(%q)", wishes)
 		if err != nil && !errors.Is(err, store.ErrInvalid) {
 			return err
 		}
@@ -48,47 +47,50 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64,
 			p.now = next
 			judge(plan)
 		}
-		if err := cmp.Or(p.ended(err, want), p.shown(plan, err)); err != nil {
+		if err := cmp.Or(p.expectError(err, want), p.checkPlan(plan, err)); err != nil {
 			return err
 		}
 	}
+
 	// A commit with a stale or wrong version number must be refused.
-	number := pick(p.dice, m.Live[0].Number, m.Live[0].Number-1, m.Live[0].Number+1000)
+	number := pick(p.randomSource, m.Live[0].Number, m.Live[0].Number-1, m.Live[0].Number+1000)
 	if _, err = a.Commit(ctx, number); err != nil && !errors.Is(err, store.ErrInvalid) {
 		return err
 	}
-	p.note(err, "Commit(%d) after version %d", number, m.Live[0].Number)
-	return p.ended(err, store.ErrInvalid)
+	p.logCall(err, "Commit(%d) after version %d", number, m.Live[0].Number)
+	return p.expectError(err, store.ErrInvalid)
 }
 
-type planner struct {
-	dice
+type planEpisode struct {
+	randomSource
 	transcript
 	members []store.NodeID
-	now     draft
+	now     planModel
 	joiners int
 }
 
-// A draft is the model of a plan: its wishes and the resulting roles.
-type draft struct {
+// A planModel is the model of a plan: its wishes and the resulting roles.
+type planModel struct {
 	wishes []client.Wish
 	roles  map[store.NodeID]ring.Role
 }
 
-func (p *planner) draw() client.Wish {
+func (p *planEpisode) drawWish() client.Wish {
 	w := client.Wish{
-		Kind: pick(p.dice, client.WishSet, client.WishSet, client.WishSet, client.WishSet,
+		Kind: pick(p.randomSource, client.WishSet, client.WishSet, client.WishSet, client.WishSet,
 			client.WishJoin, client.WishReplace, client.WishReplace, client.WishLeave),
-		Node: pick(p.dice, slices.Sorted(maps.Keys(p.now.roles))...),
+		Node: pick(p.randomSource, slices.Sorted(maps.Keys(p.now.roles))...),
 	}
 	if p.oneIn(12) {
 		return client.Wish{Kind: client.WishForceRemove, Node: w.Node}
 	}
+
 	p.joiners++
 	other := store.NodeID(fmt.Sprint("planned", p.joiners))
 	if p.oneIn(10) {
-		other = pick(p.dice, p.members...)
+		other = pick(p.randomSource, p.members...)
 	}
+
 	switch w.Kind {
 	case client.WishLeave:
 		return w
@@ -97,56 +99,60 @@ func (p *planner) draw() client.Wish {
 	case client.WishReplace:
 		w.Other, w.Address = other, fmt.Sprintf("planned%d:1", p.joiners)
 	}
+
 	if p.oneIn(12) {
-		w.Address = p.now.roles[pick(p.dice, slices.Sorted(maps.Keys(p.now.roles))...)].Address
+		w.Address = p.now.roles[pick(p.randomSource, slices.Sorted(maps.Keys(p.now.roles))...)].Address
 	}
-	if zone := pick(p.dice, "", "a", "b", "c", "d"); p.oneIn(2) {
+	if zone := pick(p.randomSource, "", "a", "b", "c", "d"); p.oneIn(2) {
 		w.Zone = &zone
 	}
-	w.Capacity = pick(p.dice, 0, 0, 1, 2, 3, 7)
+	w.Capacity = pick(p.randomSource, 0, 0, 1, 2, 3, 7)
 	return w
 }
 
-// with returns the model's plan with more wishes added, or the error that the node must return.
-func (p *planner) with(more []client.Wish) (draft, error) {
-	d, forced := draft{slices.Concat(p.now.wishes, more), maps.Clone(p.now.roles)}, 0
+// expectedPlanWith returns the model's plan with more wishes added, or the error that the node must
+// return.
+func (p *planEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
+	m, forced := planModel{slices.Concat(p.now.wishes, more), maps.Clone(p.now.roles)}, 0
 	for _, w := range more {
-		r, is := d.roles[w.Node]
-		_, taken := d.roles[w.Other]
+		r, ok := m.roles[w.Node]
+		_, taken := m.roles[w.Other]
 		if w.Kind == client.WishForceRemove { // a node may be force-removed twice
-			is = slices.Contains(p.members, w.Node)
+			ok = slices.Contains(p.members, w.Node)
 		}
-		if is == (w.Kind == client.WishJoin) || taken {
-			return d, store.ErrInvalid
+		if ok == (w.Kind == client.WishJoin) || taken {
+			return m, store.ErrInvalid
 		}
-		delete(d.roles, w.Node)
+		delete(m.roles, w.Node)
 		if w.Kind == client.WishLeave || w.Kind == client.WishForceRemove {
 			continue
 		}
 		r.ID, r.Address = cmp.Or(w.Other, w.Node), cmp.Or(w.Address, r.Address)
 		r.Zone, r.Capacity = *cmp.Or(w.Zone, &r.Zone), cmp.Or(w.Capacity, r.Capacity, 1)
-		d.roles[r.ID] = r
+		m.roles[r.ID] = r
 	}
-	for _, w := range d.wishes {
+
+	for _, w := range m.wishes {
 		if w.Kind == client.WishForceRemove {
 			forced++
 		}
 	}
+
 	addresses := map[string]bool{}
-	for _, r := range d.roles {
+	for _, r := range m.roles {
 		addresses[r.Address] = true
 	}
-	if 0 < forced && forced < len(d.wishes) || len(d.roles) < ring.DefaultReplicas ||
-		len(addresses) < len(d.roles) {
-		return d, store.ErrInvalid
+
+	if 0 < forced && forced < len(m.wishes) || len(m.roles) < ring.DefaultReplicas || len(addresses) < len(m.roles) {
+		return m, store.ErrInvalid
 	}
-	return d, nil
+	return m, nil
 }
 
-// shown checks that a plan has the model's wishes, a share for each role, and no partitions for
+// checkPlan checks that a plan has the model's wishes, a share for each role, and no partitions for
 // other nodes.
-func (p *planner) shown(plan client.Plan, refused error) error {
-	if refused != nil {
+func (p *planEpisode) checkPlan(plan client.Plan, stageErr error) error {
+	if stageErr != nil {
 		return nil
 	}
 	left := maps.Clone(p.now.roles)

@@ -13,187 +13,197 @@ import (
 	"cartwheel/store/client"
 )
 
-// A change is a write together with the views whose versions it supersedes.
-type change struct {
+// A plannedWrite is a write together with the views whose versions it supersedes.
+type plannedWrite struct {
 	store.Write
-	of   *key
-	past []view
+	model *keyModel
+	past  []observedResponse
 }
 
 // Times to live: one short enough for the episode to wait for, and two that outlast the episode.
-const briefly = 40 * time.Millisecond
+const shortTTL = 40 * time.Millisecond
 
-var lives = []time.Duration{briefly, 2 * lasts, store.TTLMax}
+var ttlChoices = []time.Duration{shortTTL, 2 * episodeTimeout, store.TTLMax}
 
-func (k *keyring) draw(of *key) change {
-	c := change{Write: store.Write{Key: of.name, Options: k.write}, of: of}
-	if n := len(of.views); n > 0 && !k.oneIn(4) && !k.alike {
-		c.past = []view{pick(k.dice, of.views[n-1], pick(k.dice, of.views...))}
-		c.Context, c.Tombstone = c.past[0].context, k.oneIn(2)
+func (k *keysEpisode) drawWrite(key *keyModel) plannedWrite {
+	w := plannedWrite{Write: store.Write{Key: key.name, Options: k.write}, model: key}
+	if n := len(key.views); n > 0 && !k.oneIn(4) && !k.equalValues {
+		w.past = []observedResponse{pick(k.randomSource, key.views[n-1], pick(k.randomSource, key.views...))}
+		w.Context, w.Tombstone = w.past[0].context, k.oneIn(2)
 	}
-	if c.Tombstone {
-		return c
+	if w.Tombstone {
+		return w
 	}
+
 	k.values++
-	c.Value = fmt.Appendf(nil, "v%d", k.values)
+	w.Value = fmt.Appendf(nil, "v%d", k.values)
 	switch {
-	case k.alike || k.oneIn(8):
-		c.Value = pick(k.dice, nil, []byte("same"), []byte("same"), []byte{0})
+	case k.equalValues || k.oneIn(8):
+		w.Value = pick(k.randomSource, nil, []byte("same"), []byte("same"), []byte{0})
 	case k.oneIn(60) && !k.SlowHints:
-		c.Value = append(c.Value, strings.Repeat("~", 70<<10)...)
+		w.Value = append(w.Value, strings.Repeat("~", 70<<10)...)
 	}
-	if k.timed && k.oneIn(2) {
-		c.Options.TTL = pick(k.dice, lives...)
+
+	if k.usesTTLs && k.oneIn(2) {
+		w.Options.TTL = pick(k.randomSource, ttlChoices...)
 	}
-	return c
+	return w
 }
 
-func (k *keyring) describe(c change) string {
+func (k *keysEpisode) describe(w plannedWrite) string {
 	var past []string
-	for _, v := range c.past {
-		for _, s := range client.Live(v.shows) {
+	for _, r := range w.past {
+		for _, s := range client.Live(r.siblings) {
 			past = append(past, string(s.Value))
 		}
 	}
-	text := fmt.Sprintf("%s, %q", k.name(c.Key), c.Value)
-	if c.Tombstone {
-		text = k.name(c.Key) + ", delete"
+
+	text := fmt.Sprintf("%s, %q", k.shortName(w.Key), w.Value)
+	if w.Tombstone {
+		text = k.shortName(w.Key) + ", delete"
 	}
-	if c.Options.TTL > 0 {
-		text += fmt.Sprint(" for ", c.Options.TTL)
+	if w.Options.TTL > 0 {
+		text += fmt.Sprint(" for ", w.Options.TTL)
 	}
 	return fmt.Sprintf("%s, after %q", text, past)
 }
 
 // put makes one write through a randomly chosen API call.
-func (k *keyring) put(ctx context.Context) error {
-	c := k.draw(pick(k.dice, k.keys...))
+func (k *keysEpisode) put(ctx context.Context) error {
+	w := k.drawWrite(pick(k.randomSource, k.keys...))
 	var res store.WriteResult
-	var err, wrong error
+	var err, checkErr error
 	call, attempts := "Put", 1
 	switch {
-	case k.oneIn(3) && (!c.Tombstone || slices.ContainsFunc(c.of.seen, view.any)):
-		call, c.past = "Session", c.of.seen
-	case c.Tombstone:
+	case k.oneIn(3) && (!w.Tombstone || slices.ContainsFunc(w.model.seen, observedResponse.hasSiblings)):
+		call, w.past = "Session", w.model.seen
+	case w.Tombstone:
 		call = "Delete"
 	case k.bucket == k.Owners && k.oneIn(3):
-		call, attempts, c.Options = "Update", updateAttempts, store.WriteOptions{}
+		call, attempts, w.Options = "Update", updateAttempts, store.WriteOptions{}
 	case k.oneIn(2):
 		call, attempts = "PutAgain", 1+k.IntN(3)
 	}
-	t := k.link.await(c.Key, k.mishaps(attempts)...)
+
+	t := k.link.traceWrites(w.Key, k.drawLinkFaults(attempts)...)
 	switch {
-	case call == "Session" && c.Tombstone:
-		res, err = k.session.Delete(ctx, c.Key, c.Options)
+	case call == "Session" && w.Tombstone:
+		res, err = k.session.Delete(ctx, w.Key, w.Options)
 	case call == "Session":
-		res, err = k.session.Put(ctx, c.Key, c.Value, c.Options)
+		res, err = k.session.Put(ctx, w.Key, w.Value, w.Options)
 	case call == "Delete":
-		res, err = k.kv.Delete(ctx, c.Key, c.Context, c.Options)
+		res, err = k.kv.Delete(ctx, w.Key, w.Context, w.Options)
 	case call == "PutAgain":
-		res, _, err = k.kv.PutAgain(ctx, c.Key, c.Value, c.Context, attempts, c.Options)
+		res, _, err = k.kv.PutAgain(ctx, w.Key, w.Value, w.Context, attempts, w.Options)
 	case call == "Update":
 		var given []store.Sibling
-		res, err = k.kv.Update(ctx, c.Key, func(live []store.Sibling) ([]byte, error) {
+		res, err = k.kv.Update(ctx, w.Key, func(live []store.Sibling) ([]byte, error) {
 			given = live
-			return c.Value, nil
+			return w.Value, nil
 		})
-		c.past = []view{{shows: given}}
+		w.past = []observedResponse{{siblings: given}}
 	default:
-		res, err = k.kv.Put(ctx, c.Key, c.Value, c.Context, c.Options)
+		res, err = k.kv.Put(ctx, w.Key, w.Value, w.Context, w.Options)
 	}
-	k.note(err, "%s(%s)%s", call, k.describe(c), t)
+
+	k.logCall(err, "%s(%s)%s", call, k.describe(w), t)
 	if call == "Update" {
-		wrong = k.holds(c.of, c.past[0].shows)
+		checkErr = k.checkLiveSiblings(w.model, w.past[0].siblings)
 	}
 	if call == "Session" && err == nil {
-		c.of.seen = append(c.of.seen, view{res.Context, res.Siblings})
+		w.model.seen = append(w.model.seen, observedResponse{res.Context, res.Siblings})
 	}
-	return cmp.Or(k.arrived(ctx, t, attempts, err), wrong, k.wrote(c, t, res, err), expire(ctx, c))
+	return cmp.Or(k.checkWriteOutcome(ctx, t, attempts, err),
+		checkErr, k.checkAndApplyWrite(w, t, res, err), waitForExpiry(ctx, w))
 }
 
 // updateAttempts is how often [client.Client.Update] tries.
 const updateAttempts = 5
 
-func (v view) any() bool { return len(v.shows) > 0 }
+func (r observedResponse) hasSiblings() bool { return len(r.siblings) > 0 }
 
-// wrote checks a write's request and response, and applies the write to the model if it was
-// stored.
-func (k *keyring) wrote(c change, t *trip, res store.WriteResult, err error) error {
+// checkAndApplyWrite checks a write's request and response, and applies the write to the model if
+// it was stored.
+func (k *keysEpisode) checkAndApplyWrite(p plannedWrite, t *writeTrace, res store.WriteResult, err error) error {
 	for _, w := range t.sent {
-		if w.Options != c.Options {
-			return k.expect(false, "It was sent with %s.", set(w.Options))
+		if w.Options != p.Options {
+			return k.expect(false, "It was sent with %s.", formatSetFields(w.Options))
 		}
 	}
 	if len(t.stored) == 0 {
 		return k.expect(err != nil, "It was not sent.")
 	}
+
 	id := t.stored[0]
 	if k.bucket == k.LastWrite {
-		clear(c.of.live)
+		clear(p.model.live)
 	}
-	for _, v := range c.past {
-		for _, s := range v.shows {
-			delete(c.of.live, s.WriteID)
+
+	for _, r := range p.past {
+		for _, s := range r.siblings {
+			delete(p.model.live, s.WriteID)
 		}
 	}
-	if !c.Tombstone && c.Options.TTL != briefly {
-		c.of.live[id], c.of.ever[id] = c.Value, c.Value
+
+	if !p.Tombstone && p.Options.TTL != shortTTL {
+		p.model.live[id], p.model.everWritten[id] = p.Value, p.Value
 	}
 	if err != nil {
 		return nil
 	}
+
 	// The coordinator may still hold superseded versions.
 	for _, s := range client.Live(res.Siblings) {
-		if was, is := c.of.ever[s.WriteID]; s.WriteID != id && (!is || !bytes.Equal(was, s.Value)) {
-			return k.expect(false, "Its answer shows %q, which was not written or has expired.",
-				s.Value)
+		if was, ok := p.model.everWritten[s.WriteID]; s.WriteID != id && (!ok || !bytes.Equal(was, s.Value)) {
+			return k.expect(false, "Its answer shows %q, which was not written or has expired.", s.Value)
 		}
 	}
-	c.of.views = append(c.of.views, view{res.Context, res.Siblings})
+
+	p.model.views = append(p.model.views, observedResponse{res.Context, res.Siblings})
 	shown := slices.ContainsFunc(res.Siblings, func(s store.Sibling) bool {
-		return s.WriteID == id && (c.Options.TTL == briefly ||
-			s.Tombstone == c.Tombstone && bytes.Equal(s.Value, c.Value))
+		return s.WriteID == id &&
+			(p.Options.TTL == shortTTL || s.Tombstone == p.Tombstone && bytes.Equal(s.Value, p.Value))
 	})
-	return k.expect(shown && res.WriteID == id, "Its answer does not show the write of %s.",
-		k.name(c.Key))
+	return k.expect(shown && res.WriteID == id, "Its answer does not show the write of %s.", k.shortName(p.Key))
 }
 
-// expire waits until values with the short TTL have expired on every correct clock.
-func expire(ctx context.Context, all ...change) error {
-	if !slices.ContainsFunc(all, func(c change) bool { return c.Options.TTL == briefly }) {
+// waitForExpiry waits until values with the short TTL have expired on every correct clock.
+func waitForExpiry(ctx context.Context, all ...plannedWrite) error {
+	if !slices.ContainsFunc(all, func(w plannedWrite) bool { return w.Options.TTL == shortTTL }) {
 		return nil
 	}
 	select {
-	case <-time.After(3 * briefly):
+	case <-time.After(3 * shortTTL):
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// many writes to all keys in one batch, and retries some failed writes with their write ids, as
-// the library recommends.
-func (k *keyring) many(ctx context.Context) error {
-	var all []change
+// writeMany writes to all keys in one batch, and retries some failed writes with their write ids,
+// as the library recommends.
+func (k *keysEpisode) writeMany(ctx context.Context) error {
+	var all []plannedWrite
 	var writes []store.Write
-	var trips []*trip
-	for _, of := range k.keys {
-		c := k.draw(of)
-		all, writes = append(all, c), append(writes, c.Write)
-		trips = append(trips, k.link.await(c.Key, k.mishaps(1)...))
+	var trips []*writeTrace
+	for _, key := range k.keys {
+		w := k.drawWrite(key)
+		all, writes = append(all, w), append(writes, w.Write)
+		trips = append(trips, k.link.traceWrites(w.Key, k.drawLinkFaults(1)...))
 	}
+
 	for i, got := range k.kv.WriteMany(ctx, writes) {
-		k.note(got.Err, "WriteMany(%s)%s", k.describe(all[i]), trips[i])
-		err := k.arrived(ctx, trips[i], 1, got.Err)
+		k.logCall(got.Err, "WriteMany(%s)%s", k.describe(all[i]), trips[i])
+		err := k.checkWriteOutcome(ctx, trips[i], 1, got.Err)
 		if err == nil && got.Err != nil && k.oneIn(2) && k.bucket != k.LastWrite {
 			writes[i].WriteID = got.WriteID
 			got = k.kv.WriteMany(ctx, writes[i:i+1])[0]
-			k.note(got.Err, "WriteMany(%s again, with the WriteID of its outcome)", k.name(all[i].Key))
-			err = k.arrived(ctx, trips[i], 2, got.Err)
+			k.logCall(got.Err, "WriteMany(%s again, with the WriteID of its outcome)", k.shortName(all[i].Key))
+			err = k.checkWriteOutcome(ctx, trips[i], 2, got.Err)
 		}
-		if err := cmp.Or(err, k.wrote(all[i], trips[i], got.WriteResult, got.Err)); err != nil {
+		if err := cmp.Or(err, k.checkAndApplyWrite(all[i], trips[i], got.WriteResult, got.Err)); err != nil {
 			return err
 		}
 	}
-	return expire(ctx, all...)
+	return waitForExpiry(ctx, all...)
 }
