@@ -119,7 +119,7 @@ func TestPossiblyAppliedWriteIsIndeterminateAndNotRetried(t *testing.T) {
 			bubble(t, w.String()+answer.Error(), func(t *testing.T) {
 				do := w.open(t, "counter", columntest.Options{Stored: func() error { return answer }})
 				if op, then := do(add("1")), shown(do(get)); op.Kind != harness.Info || then != "1" {
-					t.Errorf("got %s (%s), then %q", op.Kind, op.Error, then)
+					t.Errorf("got %s (%s), then %q; want info, then 1", op.Kind, op.Error, then)
 				}
 			})
 		}
@@ -147,11 +147,11 @@ func TestClientDoesNotFailOverFromAPartitionedNode(t *testing.T) {
 	}
 }
 
-func TestAWriteWithoutItsTableFails(t *testing.T) {
+func TestWriteWithoutItsTableFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		op := paxos.open(t, "register", columntest.Options{Schema: "none"})(put)
 		if op.Kind != harness.Fail || !strings.Contains(op.Error, "cartwheel.cells") {
-			t.Errorf("got %s (%s)", op.Kind, op.Error)
+			t.Errorf("got %s (%s), want a failure that names the table", op.Kind, op.Error)
 		}
 	})
 }
@@ -168,8 +168,7 @@ func TestUnresponsiveNodeDoesNotExceedTheDeadline(t *testing.T) {
 			silent.Store(want != harness.OK)
 			begun := time.Now()
 			if op := do(put); op.Kind != want || time.Since(begun) > limit {
-				t.Errorf("put %d: got %s (%s) after %v, want %s", i, op.Kind, op.Error,
-					time.Since(begun), want)
+				t.Errorf("put %d: got %s (%s) after %v, want %s", i, op.Kind, op.Error, time.Since(begun), want)
 			}
 		}
 	})

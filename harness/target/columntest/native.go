@@ -24,28 +24,30 @@ const (
 )
 
 const (
-	version    = 4
-	response   = 0x80 // in the version's byte
-	headerSize = 9
-	bodyMax    = 1 << 20
+	protocolVersion = 4
+	responseFlag    = 0x80 // in the version's byte
+	headerSize      = 9
+	bodyMax         = 1 << 20
 )
 
 // Dial opens a CQL connection. The first label of the host name selects the node.
 func (s *Store) Dial(_ context.Context, _, address string) (net.Conn, error) {
-	n, err := s.node(address)
+	n, err := s.nodeAtAddress(address)
 	if err != nil {
 		return nil, err
 	}
 	near, far := net.Pipe()
 	c := &connection{store: s, node: n, prepared: make(map[string]statement)}
 	s.serving.Go(func() { c.serve(far) })
-	return socket{near}, nil
+	return pipeWithTCPAddr{near}, nil
 }
 
-// A socket is a pipe with a TCP address, which gocql requires.
-type socket struct{ net.Conn }
+// A pipeWithTCPAddr is a pipe with a TCP address, which gocql requires.
+type pipeWithTCPAddr struct{ net.Conn }
 
-func (socket) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9042} }
+func (pipeWithTCPAddr) RemoteAddr() net.Addr {
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 9042}
+}
 
 // A connection holds the server-side state of one client connection.
 type connection struct {
@@ -59,49 +61,54 @@ type connection struct {
 func (c *connection) serve(conn net.Conn) {
 	defer func() { _ = conn.Close() }() // closing a pipe cannot fail
 	for {
-		header := reader{rest: make([]byte, headerSize)}
+		header := frameReader{rest: make([]byte, headerSize)}
 		if _, err := io.ReadFull(conn, header.rest); err != nil {
 			return
 		}
+
 		start, stream, op, size := header.take(2), header.short(), header.take(1)[0], header.int()
-		if start[0] != version || start[1] != 0 || size < 0 || size > bodyMax {
+		if start[0] != protocolVersion || start[1] != 0 || size < 0 || size > bodyMax {
 			return
 		}
-		request := reader{rest: make([]byte, size)}
+
+		request := frameReader{rest: make([]byte, size)}
 		if _, err := io.ReadFull(conn, request.rest); err != nil {
 			return
 		}
-		if c.store.starting(c.node) {
+		if c.store.isStarting(c.node) {
 			return // the node has restarted since the client connected
 		}
 		if !c.store.o.Send(harness.Clients, c.node) {
 			continue
 		}
-		op, answer, err := c.answer(op, &request)
+
+		op, answer, err := c.handleFrame(op, &request)
 		if code := Code(0); errors.As(err, &code) {
-			op, answer = opError, failure(code, err.Error())
+			op, answer = opError, errorBody(code, err.Error())
 		} else if err != nil {
 			return
 		}
 		if !c.store.o.Send(c.node, harness.Clients) {
 			continue
 		}
-		frame := append(body{version | response, 0}.short(stream), op).bytes(answer)
+
+		frame := append(frameBody{protocolVersion | responseFlag, 0}.short(stream), op).bytes(answer)
 		if _, err := conn.Write(frame); err != nil {
 			return
 		}
 	}
 }
 
-func (c *connection) answer(op byte, r *reader) (byte, body, error) {
+func (c *connection) handleFrame(op byte, r *frameReader) (byte, frameBody, error) {
 	if op == opOptions {
-		return opSupported, body{}.short(1).string("CQL_VERSION").short(1).string("3.4.7"), r.end()
+		return opSupported, frameBody{}.short(1).string("CQL_VERSION").short(1).string("3.4.7"), r.checkFullyRead()
 	}
 	if op == opStartup && !c.started {
-		return opReady, nil, c.start(r)
+		return opReady, nil, c.handleStartup(r)
 	}
-	do := map[byte]func(*reader) (body, error){
-		opQuery: c.query, opPrepare: c.prepare, opExecute: c.execute,
+
+	do := map[byte]func(*frameReader) (frameBody, error){
+		opQuery: c.handleQuery, opPrepare: c.handlePrepare, opExecute: c.handleExecute,
 	}[op]
 	if do == nil || !c.started {
 		return 0, nil, fmt.Errorf("%w: opcode %#x is not expected", Protocol, op)
@@ -110,7 +117,7 @@ func (c *connection) answer(op byte, r *reader) (byte, body, error) {
 	return opResult, result, err
 }
 
-func (c *connection) start(r *reader) error {
+func (c *connection) handleStartup(r *frameReader) error {
 	options := make(map[string]string)
 	for range r.short() {
 		name := r.string()
@@ -120,39 +127,40 @@ func (c *connection) start(r *reader) error {
 		return fmt.Errorf("%w: options %v", Protocol, options)
 	}
 	c.started = true
-	return r.end()
+	return r.checkFullyRead()
 }
 
-// query answers the queries that a driver sends when it connects. Like a node in a container, it
-// advertises an address that clients cannot reach.
-func (c *connection) query(r *reader) (body, error) {
+// handleQuery answers the queries that a driver sends when it connects. Like a node in a container,
+// it advertises an address that clients cannot reach.
+func (c *connection) handleQuery(r *frameReader) (frameBody, error) {
 	text := r.longString()
-	if _, err := parametersOf(r, nil); err != nil {
+	if _, err := readQueryParameters(r, nil); err != nil {
 		return nil, err
 	}
+
 	switch text {
 	case "SELECT * FROM system.local WHERE key='local'":
-		return rows(table{keyspace: "system", name: "local"}, []column{
+		return rowsResult(table{keyspace: "system", name: "local"}, []column{
 			{"host_id", "uuid"}, {"rpc_address", "inet"}, {"release_version", "text"}, {"rack", "text"},
 		}, false, row{
 			"host_id": fmt.Sprintf("%16s", c.node), "rpc_address": string([]byte{192, 0, 2, 1}),
 			"release_version": "5.0.0", "rack": "rack1",
 		}), nil
 	case "SELECT * FROM system_schema.keyspaces":
-		return rows(table{keyspace: "system_schema", name: "keyspaces"},
+		return rowsResult(table{keyspace: "system_schema", name: "keyspaces"},
 			[]column{{"keyspace_name", "text"}}, false, row{"keyspace_name": "system"}), nil
 	}
 	return nil, fmt.Errorf("%w: %s", Invalid, text)
 }
 
-func (c *connection) prepare(r *reader) (body, error) {
-	st, err := c.store.parse(r.longString())
-	if err = errors.Join(r.end(), err); err != nil {
+func (c *connection) handlePrepare(r *frameReader) (frameBody, error) {
+	st, err := c.store.parseStatement(r.longString())
+	if err = errors.Join(r.checkFullyRead(), err); err != nil {
 		return nil, err
 	}
 	id := fmt.Sprint("statement", len(c.prepared))
 	c.prepared[id] = st
-	b := body{}.int(resultPrepared).string(id).int(oneTable).int(len(st.bound))
+	b := frameBody{}.int(resultPrepared).string(id).int(oneTable).int(len(st.bound))
 	b = b.int(1).short(st.key).columns(st.table, st.bound)
 	if st.verb == "SELECT" {
 		return b.metadata(st.table, st.selected, false), nil
@@ -160,23 +168,23 @@ func (c *connection) prepare(r *reader) (body, error) {
 	return b.metadata(st.table, nil, true), nil
 }
 
-func (c *connection) execute(r *reader) (body, error) {
+func (c *connection) handleExecute(r *frameReader) (frameBody, error) {
 	st, ok := c.prepared[r.string()]
 	if !ok {
 		return nil, fmt.Errorf("%w: no such statement was prepared", Protocol)
 	}
-	p, err := parametersOf(r, st.bound)
+	p, err := readQueryParameters(r, st.bound)
 	if err != nil {
 		return nil, err
 	}
 	return c.store.execute(c.node, st, p)
 }
 
-// parameters holds the parameters of a query (section 4.1.4 of the protocol specification).
-type parameters struct {
-	level  int
-	values []any
-	skip   bool // omit the metadata from the result
+// queryParameters holds the parameters of a query (section 4.1.4 of the protocol specification).
+type queryParameters struct {
+	level        int
+	values       []any
+	omitMetadata bool // omit the metadata from the result
 }
 
 // Flags of a query. Timestamps of clients are refused, since they would hide the clocks of nodes.
@@ -187,7 +195,7 @@ const (
 	withSerial   = 0x10
 )
 
-func parametersOf(r *reader, bound []column) (p parameters, err error) {
+func readQueryParameters(r *frameReader, bound []column) (p queryParameters, err error) {
 	p.level = r.short()
 	flags, count := r.take(1)[0], 0
 	if flags&^(withValues|skipMetadata|withPageSize|withSerial) != 0 {
@@ -199,15 +207,17 @@ func parametersOf(r *reader, bound []column) (p parameters, err error) {
 	if count != len(bound) {
 		return p, fmt.Errorf("%w: %d values for %d markers", Invalid, count, len(bound))
 	}
+
 	for _, c := range bound {
 		p.values = append(p.values, r.value(c.kind))
 	}
+
 	if flags&withPageSize != 0 {
 		r.int() // one row fits every page
 	}
-	if flags&withSerial != 0 && !serial(r.short()) {
+	if flags&withSerial != 0 && !isSerialLevel(r.short()) {
 		return p, fmt.Errorf("%w: the level of Paxos is not a serial one", Invalid)
 	}
-	p.skip = flags&skipMetadata != 0
-	return p, r.end()
+	p.omitMetadata = flags&skipMetadata != 0
+	return p, r.checkFullyRead()
 }

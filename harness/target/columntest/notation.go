@@ -5,15 +5,15 @@ import (
 	"fmt"
 )
 
-// A reader decodes the body of a frame, as defined in section 3 of the protocol specification.
-type reader struct {
-	rest   []byte
-	broken bool // a read went past the end
+// A frameReader decodes the body of a frame, as defined in section 3 of the protocol specification.
+type frameReader struct {
+	rest    []byte
+	overrun bool // a read went past the end
 }
 
-func (r *reader) take(n int) []byte {
+func (r *frameReader) take(n int) []byte {
 	if n < 0 || n > len(r.rest) {
-		r.broken = true
+		r.overrun = true
 		return make([]byte, 8) // enough for any number
 	}
 	b := r.rest[:n]
@@ -21,26 +21,27 @@ func (r *reader) take(n int) []byte {
 	return b
 }
 
-func (r *reader) short() int         { return int(binary.BigEndian.Uint16(r.take(2))) }
-func (r *reader) int() int           { return int(int32(binary.BigEndian.Uint32(r.take(4)))) }
-func (r *reader) string() string     { return string(r.take(r.short())) }
-func (r *reader) longString() string { return string(r.take(r.int())) }
+func (r *frameReader) short() int         { return int(binary.BigEndian.Uint16(r.take(2))) }
+func (r *frameReader) int() int           { return int(int32(binary.BigEndian.Uint32(r.take(4)))) }
+func (r *frameReader) string() string     { return string(r.take(r.short())) }
+func (r *frameReader) longString() string { return string(r.take(r.int())) }
 
-// end returns an error unless exactly the whole body was read.
-func (r *reader) end() error {
-	if r.broken || len(r.rest) > 0 {
+// checkFullyRead returns an error unless exactly the whole body was read.
+func (r *frameReader) checkFullyRead() error {
+	if r.overrun || len(r.rest) > 0 {
 		return fmt.Errorf("%w: the body has the wrong length", Protocol)
 	}
 	return nil
 }
 
 // value reads a bound value of a type (section 6). Null is nil.
-func (r *reader) value(kind string) (v any) {
+func (r *frameReader) value(kind string) (v any) {
 	n := r.int()
 	if n == -1 {
 		return nil
 	}
-	inner := reader{rest: r.take(n)}
+
+	inner := frameReader{rest: r.take(n)}
 	switch kind {
 	case "text":
 		v = string(inner.take(n))
@@ -48,24 +49,25 @@ func (r *reader) value(kind string) (v any) {
 		v = int64(binary.BigEndian.Uint64(inner.take(8)))
 	default:
 		var all []string
-		for n := inner.int(); n > 0 && !inner.broken; n-- {
+		for n := inner.int(); n > 0 && !inner.overrun; n-- {
 			all = append(all, inner.longString())
 		}
 		v = all
 	}
-	r.broken = r.broken || inner.end() != nil
+
+	r.overrun = r.overrun || inner.checkFullyRead() != nil
 	return v
 }
 
-// A body is the body of a response frame. Its methods append to it.
-type body []byte
+// A frameBody is the body of a response frame. Its methods append to it.
+type frameBody []byte
 
-func (b body) short(n int) body     { return binary.BigEndian.AppendUint16(b, uint16(n)) }
-func (b body) int(n int) body       { return binary.BigEndian.AppendUint32(b, uint32(n)) }
-func (b body) string(s string) body { return append(b.short(len(s)), s...) }
-func (b body) bytes(v []byte) body  { return append(b.int(len(v)), v...) }
+func (b frameBody) short(n int) frameBody     { return binary.BigEndian.AppendUint16(b, uint16(n)) }
+func (b frameBody) int(n int) frameBody       { return binary.BigEndian.AppendUint32(b, uint32(n)) }
+func (b frameBody) string(s string) frameBody { return append(b.short(len(s)), s...) }
+func (b frameBody) bytes(v []byte) frameBody  { return append(b.int(len(v)), v...) }
 
-func (b body) value(v any) body {
+func (b frameBody) value(v any) frameBody {
 	switch v := v.(type) {
 	case string:
 		return b.bytes([]byte(v))
@@ -77,7 +79,7 @@ func (b body) value(v any) body {
 		}
 		return b.bytes([]byte{0})
 	case []string:
-		all := body{}.int(len(v))
+		all := frameBody{}.int(len(v))
 		for _, element := range v {
 			all = all.value(element)
 		}
@@ -99,7 +101,7 @@ const (
 )
 
 // columns appends the name of a table, and the names and types of columns.
-func (b body) columns(t table, all []column) body {
+func (b frameBody) columns(t table, all []column) frameBody {
 	b = b.string(t.keyspace).string(t.name)
 	for _, c := range all {
 		b = b.string(c.name)
@@ -111,7 +113,7 @@ func (b body) columns(t table, all []column) body {
 }
 
 // metadata appends the column metadata of a result, or only the column count if skip is set.
-func (b body) metadata(t table, all []column, skip bool) body {
+func (b frameBody) metadata(t table, all []column, skip bool) frameBody {
 	if skip {
 		return b.int(noMetadata).int(len(all))
 	}
@@ -125,9 +127,9 @@ const (
 	resultPrepared = 4
 )
 
-// rows returns a result with one row, or with none if r is empty.
-func rows(t table, all []column, skip bool, r row) body {
-	b := body{}.int(resultRows).metadata(t, all, skip)
+// rowsResult returns a result with one row, or with none if r is empty.
+func rowsResult(t table, all []column, skip bool, r row) frameBody {
+	b := frameBody{}.int(resultRows).metadata(t, all, skip)
 	if len(r) == 0 {
 		return b.int(0)
 	}
@@ -138,9 +140,9 @@ func rows(t table, all []column, skip bool, r row) body {
 	return b
 }
 
-// failure returns the body of an error (section 9). It reports that one of two replicas answered.
-func failure(code Code, message string) body {
-	b := body{}.int(int(code)).string(message)
+// errorBody returns the body of an error (section 9). It reports that one of two replicas answered.
+func errorBody(code Code, message string) frameBody {
+	b := frameBody{}.int(int(code)).string(message)
 	switch code {
 	case Unavailable:
 		return b.short(levelQuorum).int(2).int(1)

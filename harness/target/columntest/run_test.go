@@ -33,11 +33,13 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i, s := range store.Settings {
 		if s.Name == "local_reads" { // the fake server has none
 			store.Settings[i].Values = []string{"off"}
 		}
 	}
+
 	if claims := store.Claims; claims != nil {
 		store.Claims = func(settings map[string]string) (target.Claims, error) {
 			c, err := claims(settings)
@@ -45,15 +47,18 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 			return c, err
 		}
 	}
+
 	o.Nodes, o.Scylla = suite.Nodes(store.Nodes), name == "scylladb"
 	if o.Schema == "" {
 		o.Schema = strings.Join(store.Prepare, "\n")
 	}
+
 	server := columntest.New(o)
 	t.Cleanup(func() {
 		server.Close()
 		time.Sleep(time.Second) // virtual time; gocql sleeps after a failed reconnect
 	})
+
 	if store.Protocol = target.CQL(server.Dial); name == "alternator" {
 		store.Protocol = target.Alternator(server)
 	}
@@ -115,27 +120,29 @@ func TestRunsUnderPartitions(t *testing.T) {
 		if i == 5 && testing.Short() {
 			return
 		}
-		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.promises}, " "),
-			func(t *testing.T) {
-				res := runSuite(t, c.store, suite.Knobs{
-					Workload: c.workload, Settings: c.settings, Promises: c.promises,
-					Nemesis: "partition=isolate", Seed: 5, Time: 12 * time.Second,
-				})
-				want, found := harness.Valid, 0
-				if c.finds != "" {
-					want = harness.Invalid
-				}
-				for _, f := range res.Findings {
-					found += f.Counts[c.finds]
-				}
-				t.Logf("%d found in %+v", found, res.Stats)
-				if res.Verdict != want || c.finds != "" && found == 0 {
-					t.Errorf("got %s, want %s %s: %v", res.Verdict, want, c.finds, res.Reasons)
-				}
-				if res.Stats.Info == 0 || len(res.Faults) == 0 {
-					t.Errorf("the run was too easy: %d faults, %+v", len(res.Faults), res.Stats)
-				}
+		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.promises}, " "), func(t *testing.T) {
+			res := runSuite(t, c.store, suite.Knobs{
+				Workload: c.workload, Settings: c.settings, Promises: c.promises,
+				Nemesis: "partition=isolate", Seed: 5, Time: 12 * time.Second,
 			})
+
+			want, found := harness.Valid, 0
+			if c.finds != "" {
+				want = harness.Invalid
+			}
+
+			for _, f := range res.Findings {
+				found += f.Counts[c.finds]
+			}
+
+			t.Logf("%d found in %+v", found, res.Stats)
+			if res.Verdict != want || c.finds != "" && found == 0 {
+				t.Errorf("got %s, want %s %s: %v", res.Verdict, want, c.finds, res.Reasons)
+			}
+			if res.Stats.Info == 0 || len(res.Faults) == 0 {
+				t.Errorf("the run was too easy: %d faults, %+v", len(res.Faults), res.Stats)
+			}
+		})
 	}
 }
 
@@ -151,11 +158,13 @@ func TestSearchesAreOfferedFieldsAndZones(t *testing.T) {
 					return c, err
 				}
 			}
+
 			k := suite.Knobs{Store: &store, There: fake.New(3), Nemesis: "partition,kill"}
 			offer, err := suite.Survey(t.Context(), k, []string{"all"}, suite.Hooks{})
 			if err != nil || !offer.Traits["fields"].Mixable || len(offer.Faults) != 2 {
-				t.Fatalf("got %+v, %v", offer, err)
+				t.Fatalf("got %+v, %v; want a mixable fields workload and 2 faults", offer, err)
 			}
+
 			for _, c := range offer.Faults {
 				if slices.Contains(c.Names, "zone") != want {
 					t.Errorf("in the zones %q, %s offers %v", zones, c.Kind, c.Names)
@@ -191,8 +200,7 @@ func TestSlowButCorrectCassandraPasses(t *testing.T) {
 				k.Store, k.There, k.Seed, k.Rate = &store, slowNodes{cluster, server}, 5, 10
 				res, err := suite.Run(t.Context(), k, suite.Hooks{})
 				if err != nil || res.Verdict != harness.Valid || len(res.Faults) == 0 {
-					t.Errorf("got %s after %d faults: %v, %v", res.Verdict, len(res.Faults), res.Reasons,
-						err)
+					t.Errorf("got %s after %d faults: %v, %v", res.Verdict, len(res.Faults), res.Reasons, err)
 				}
 			})
 		})

@@ -20,7 +20,7 @@ const (
 	levelLocalSerial = 0x9
 )
 
-func serial(level int) bool { return level == levelSerial || level == levelLocalSerial }
+func isSerialLevel(level int) bool { return level == levelSerial || level == levelLocalSerial }
 
 type column struct{ name, kind string }
 
@@ -31,15 +31,15 @@ type table struct {
 }
 
 var (
-	creation = regexp.MustCompile(`CREATE TABLE (?:IF NOT EXISTS )?(\w+)\.(\w+)\s+\(([^)]*)\)`)
-	grammar  = regexp.MustCompile(`^(?:SELECT (\w+(?:, \w+)*) FROM|DELETE FROM|UPDATE) (\w+\.\w+)` +
+	createTablePattern = regexp.MustCompile(`CREATE TABLE (?:IF NOT EXISTS )?(\w+)\.(\w+)\s+\(([^)]*)\)`)
+	statementPattern   = regexp.MustCompile(`^(?:SELECT (\w+(?:, \w+)*) FROM|DELETE FROM|UPDATE) (\w+\.\w+)` +
 		`(?: SET (\w+) = (?:(\w+) \+ )?\?)? WHERE (\w+) = \?(?: IF (\w+) = (\?|null))?$`)
 )
 
-// tablesOf returns the tables of a schema, by their qualified names.
-func tablesOf(schema string) map[string]table {
+// parseSchema returns the tables of a schema, by their qualified names.
+func parseSchema(schema string) map[string]table {
 	all := make(map[string]table)
-	for _, m := range creation.FindAllStringSubmatch(schema, -1) {
+	for _, m := range createTablePattern.FindAllStringSubmatch(schema, -1) {
 		t := table{keyspace: m[1], name: m[2], columns: make(map[string]column)}
 		for definition := range strings.SplitSeq(m[3], ",") {
 			definition, key := strings.CutSuffix(strings.TrimSpace(definition), " PRIMARY KEY")
@@ -65,25 +65,29 @@ type statement struct {
 	key       int      // the index of the primary key in bound
 }
 
-func (s *Store) parse(text string) (st statement, err error) {
+func (s *Store) parseStatement(text string) (st statement, err error) {
 	st.verb, _, _ = strings.Cut(text, " ")
-	m := grammar.FindStringSubmatch(text)
+	m := statementPattern.FindStringSubmatch(text)
 	if m == nil {
 		return st, fmt.Errorf("%w: %s", Syntax, text)
 	}
+
 	read, from, set, summand, key, compared, with := m[1], m[2], m[3], m[4], m[5], m[6], m[7]
 	if (st.verb == "UPDATE") != (set != "") || read != "" && compared != "" {
 		return st, fmt.Errorf("%w: %s", Syntax, text)
 	}
+
 	st.table, st.adds = s.tables[from], summand != ""
 	for _, name := range append(strings.Split(read, ", "), key, set, compared) {
 		if name != "" && typeIDs[st.table.columns[name].kind] == nil {
 			return st, fmt.Errorf("%w: there is no column %s in a table %s", Invalid, name, from)
 		}
 	}
+
 	for name := range strings.SplitSeq(read, ", ") {
 		st.selected = append(st.selected, st.table.columns[name])
 	}
+
 	st.column, st.condition = st.table.columns[set], st.table.columns[compared]
 	switch {
 	case key != st.table.key || set == key || compared == key:
@@ -95,9 +99,11 @@ func (s *Store) parse(text string) (st statement, err error) {
 	case compared != "" && st.condition.kind != "text":
 		return st, fmt.Errorf("%w: only texts are compared", Invalid)
 	}
+
 	if set != "" {
 		st.bound = append(st.bound, st.column)
 	}
+
 	st.key = len(st.bound)
 	st.bound = append(st.bound, st.table.columns[key])
 	if with == "?" {
@@ -128,41 +134,46 @@ func (st statement) apply(r row, value any) {
 }
 
 // execute returns the result of a statement that a node coordinates.
-func (s *Store) execute(by harness.NodeID, st statement, p parameters) (body, error) {
+func (s *Store) execute(coordinator harness.NodeID, st statement, p queryParameters) (frameBody, error) {
 	var replicas int
 	switch {
 	case p.level == levelOne:
 		replicas = 1
 	case p.level == levelAll:
 		replicas = len(s.o.Nodes)
-	case p.level == levelQuorum, p.level == levelLocalQuorum, serial(p.level) && st.verb == "SELECT":
+	case p.level == levelQuorum, p.level == levelLocalQuorum, isSerialLevel(p.level) && st.verb == "SELECT":
 		replicas = s.quorum()
 	default:
 		return nil, fmt.Errorf("%w: level %#x is invalid for %s", Invalid, p.level, st.verb)
 	}
+
 	key := fmt.Sprint(st.table.name, "/", p.values[st.key])
 	if st.verb == "SELECT" {
-		r, err := s.access(by, key, replicas, nil, nil)
-		return rows(st.table, st.selected, p.skip, r), err
+		r, err := s.readAndUpdateRow(coordinator, key, replicas, nil, nil)
+		return rowsResult(st.table, st.selected, p.omitMetadata, r), err
 	}
+
 	change := func(r row) { st.apply(r, p.values[0]) }
 	if st.condition == (column{}) {
-		_, err := s.access(by, key, replicas, nil, change)
-		return body{}.int(resultVoid), err
+		_, err := s.readAndUpdateRow(coordinator, key, replicas, nil, change)
+		return frameBody{}.int(resultVoid), err
 	}
+
 	var expected any
 	if len(p.values) > st.key+1 {
 		expected = p.values[st.key+1]
 	}
-	old, err := s.access(by, key, max(replicas, s.quorum()),
+
+	old, err := s.readAndUpdateRow(coordinator, key, max(replicas, s.quorum()),
 		func(r row) bool { return r[st.condition.name] == expected }, change)
 	if err != nil && !errors.Is(err, errRefused) {
 		return nil, err
 	}
+
 	shown := []column{{"[applied]", "boolean"}}
 	if s.o.Scylla || err != nil && len(old) > 0 {
 		shown = append(shown, st.condition)
 	}
 	old["[applied]"] = err == nil
-	return rows(st.table, shown, p.skip, old), nil
+	return rowsResult(st.table, shown, p.omitMetadata, old), nil
 }

@@ -63,20 +63,20 @@ type Store struct {
 	tables  map[string]table
 	serving sync.WaitGroup
 
-	mu     sync.Mutex                   // guards the fields below; never held while waiting
-	writes map[string][]*write          // by table and key, in the order of their timestamps
-	begun  map[harness.NodeID]time.Time // when each node was last started
-	apart  map[harness.Link]time.Time   // when a node last failed to reach another
+	mu            sync.Mutex                    // guards the fields below; never held while waiting
+	writes        map[string][]*replicatedWrite // by table and key, in the order of their timestamps
+	startedAt     map[harness.NodeID]time.Time  // when each node was last started
+	unreachableAt map[harness.Link]time.Time    // when a node last failed to reach another
 }
 
 // A row maps column names to values. Null columns are omitted.
 type row map[string]any
 
-// A write is a change of a row, and the nodes that have it.
-type write struct {
-	change func(row)
-	by     harness.NodeID // the coordinator, which keeps hints
-	at     map[harness.NodeID]bool
+// A replicatedWrite is a change of a row, and the nodes that have it.
+type replicatedWrite struct {
+	change      func(row)
+	coordinator harness.NodeID // the coordinator, which keeps hints
+	holders     map[harness.NodeID]bool
 }
 
 // New returns a store without rows.
@@ -87,9 +87,10 @@ func New(o Options) *Store {
 	if o.Stored == nil {
 		o.Stored = func() error { return nil }
 	}
+
 	s := &Store{
-		o: o, tables: tablesOf(o.Schema), writes: make(map[string][]*write),
-		begun: make(map[harness.NodeID]time.Time), apart: make(map[harness.Link]time.Time),
+		o: o, tables: parseSchema(o.Schema), writes: make(map[string][]*replicatedWrite),
+		startedAt: make(map[harness.NodeID]time.Time), unreachableAt: make(map[harness.Link]time.Time),
 	}
 	for _, n := range o.Nodes {
 		s.Restart(n)
@@ -101,27 +102,28 @@ func New(o Options) *Store {
 func (s *Store) Restart(n harness.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.begun[n] = time.Now()
+	s.startedAt[n] = time.Now()
 }
 
-// starting reports whether a node's process runs without serving yet.
-func (s *Store) starting(n harness.NodeID) bool {
+// isStarting reports whether a node's process runs without serving yet.
+func (s *Store) isStarting(n harness.NodeID) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return time.Since(s.begun[n]) < s.o.Startup
+	return time.Since(s.startedAt[n]) < s.o.Startup
 }
 
 // Close waits until clients have closed all their connections.
 func (s *Store) Close() { s.serving.Wait() }
 
-// node returns the node that the first label of a host name selects, if it accepts connections.
-func (s *Store) node(address string) (harness.NodeID, error) {
+// nodeAtAddress returns the node that the first label of a host name selects, if it accepts
+// connections.
+func (s *Store) nodeAtAddress(address string) (harness.NodeID, error) {
 	host, _, err := net.SplitHostPort(address)
 	name, _, _ := strings.Cut(host, ".")
 	if err != nil || !slices.Contains(s.o.Nodes, harness.NodeID(name)) {
 		return "", fmt.Errorf("there is no node at %q", address)
 	}
-	if s.starting(harness.NodeID(name)) {
+	if s.isStarting(harness.NodeID(name)) {
 		return "", &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	return harness.NodeID(name), nil
@@ -129,68 +131,73 @@ func (s *Store) node(address string) (harness.NodeID, error) {
 
 func (s *Store) quorum() int { return len(s.o.Nodes)/2 + 1 }
 
-// reached lists the nodes that a node can reach, beginning with itself.
-func (s *Store) reached(by harness.NodeID) []harness.NodeID {
-	all := []harness.NodeID{by}
+// reachableFrom lists the nodes that a node can reach, beginning with itself.
+func (s *Store) reachableFrom(coordinator harness.NodeID) []harness.NodeID {
+	all := []harness.NodeID{coordinator}
 	for _, n := range s.o.Nodes {
 		switch {
-		case n == by:
-		case s.o.Send(by, n) && s.o.Send(n, by) && !s.starting(n) && !s.starting(by):
+		case n == coordinator:
+		case s.o.Send(coordinator, n) && s.o.Send(n, coordinator) && !s.isStarting(n) && !s.isStarting(coordinator):
 			all = append(all, n)
 		default:
 			s.mu.Lock()
-			s.apart[harness.Link{From: by, To: n}] = time.Now()
+			s.unreachableAt[harness.Link{From: coordinator, To: n}] = time.Now()
 			s.mu.Unlock()
 		}
 	}
 	return all
 }
 
-// hinted lists the reachable nodes to which a node has already delivered its hints. The caller
-// holds mu.
-func (s *Store) hinted(by harness.NodeID, reached []harness.NodeID) []harness.NodeID {
+// nodesWithHintsDelivered lists the reachable nodes to which a node has already delivered its
+// hints. The caller holds mu.
+func (s *Store) nodesWithHintsDelivered(coordinator harness.NodeID, reached []harness.NodeID) []harness.NodeID {
 	return slices.DeleteFunc(slices.Clone(reached), func(n harness.NodeID) bool {
-		return time.Since(s.apart[harness.Link{From: by, To: n}]) < s.o.Handoff
+		return time.Since(s.unreachableAt[harness.Link{From: coordinator, To: n}]) < s.o.Handoff
 	})
 }
 
 // errRefused means that the condition of a conditional write was not met.
 var errRefused = errors.New("the condition does not hold")
 
-// access reads a row from the given number of replicas, and returns it. It atomically applies
-// change if the row meets the condition. Both functions may be nil.
-func (s *Store) access(by harness.NodeID, key string, replicas int, condition func(row) bool,
-	change func(row),
+// readAndUpdateRow reads a row from the given number of replicas, and returns it. It atomically
+// applies change if the row meets the condition. Both functions may be nil.
+func (s *Store) readAndUpdateRow(
+	coordinator harness.NodeID, key string, replicas int, condition func(row) bool, change func(row),
 ) (row, error) {
 	travel, cancel := context.WithTimeout(context.Background(), latency)
 	defer cancel()
+
 	<-travel.Done()
 	reach := make(map[harness.NodeID][]harness.NodeID)
 	hinted := make(map[harness.NodeID][]harness.NodeID)
 	for _, n := range s.o.Nodes {
-		reach[n] = s.reached(n)
+		reach[n] = s.reachableFrom(n)
 	}
-	if len(reach[by]) < replicas {
+	if len(reach[coordinator]) < replicas {
 		return nil, Unavailable
 	}
+
 	s.mu.Lock()
-	old, asked := row{}, reach[by][:replicas]
+	old, asked := row{}, reach[coordinator][:replicas]
 	for n := range reach {
-		hinted[n] = s.hinted(n, reach[n])
+		hinted[n] = s.nodesWithHintsDelivered(n, reach[n])
 	}
+
 	for _, w := range s.writes[key] {
-		w.spread(hinted[w.by])
-		if slices.ContainsFunc(asked, func(n harness.NodeID) bool { return w.at[n] }) {
+		w.replicateTo(hinted[w.coordinator])
+		if slices.ContainsFunc(asked, func(n harness.NodeID) bool { return w.holders[n] }) {
 			w.change(old)
 		}
 	}
+
 	holds := condition == nil || condition(old)
 	if holds && change != nil {
-		w := &write{change, by, make(map[harness.NodeID]bool)}
-		w.spread(reach[by])
+		w := &replicatedWrite{change, coordinator, make(map[harness.NodeID]bool)}
+		w.replicateTo(reach[coordinator])
 		s.writes[key] = append(s.writes[key], w)
 	}
 	s.mu.Unlock()
+
 	switch {
 	case !holds:
 		return old, errRefused
@@ -200,9 +207,9 @@ func (s *Store) access(by harness.NodeID, key string, replicas int, condition fu
 	return old, nil
 }
 
-func (w *write) spread(to []harness.NodeID) {
+func (w *replicatedWrite) replicateTo(to []harness.NodeID) {
 	for _, n := range to {
-		w.at[n] = true
+		w.holders[n] = true
 	}
 }
 
