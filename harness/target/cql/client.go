@@ -35,10 +35,10 @@ type Options struct {
 type column struct{ table, name string }
 
 var (
-	texts    = column{"cartwheel.cells", "v"}
-	sets     = column{"cartwheel.cells", "s"}
-	lists    = column{"cartwheel.cells", "l"}
-	counters = column{"cartwheel.counts", "n"}
+	textColumn    = column{"cartwheel.cells", "v"}
+	setColumn     = column{"cartwheel.cells", "s"}
+	listColumn    = column{"cartwheel.cells", "l"}
+	counterColumn = column{"cartwheel.counts", "n"}
 )
 
 // New returns a client of a node. It connects with the first request.
@@ -50,15 +50,16 @@ func New(o Options) (harness.Client, error) {
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}
-	c := &client{o: o, level: level, column: texts}
+
+	c := &client{o: o, level: level, column: textColumn}
 	switch {
 	case o.Rewrite:
 	case o.Workload == "set":
-		c.column = sets
+		c.column = setColumn
 	case o.Workload == "list-append":
-		c.column = lists
-	case o.Workload == "counter" && !c.serial():
-		c.column = counters
+		c.column = listColumn
+	case o.Workload == "counter" && !c.isSerial():
+		c.column = counterColumn
 	}
 	return c, nil
 }
@@ -70,21 +71,19 @@ type client struct {
 	session *session // nil: not connected
 }
 
-func (c *client) serial() bool { return c.level == gocql.Serial || c.level == gocql.LocalSerial }
+func (c *client) isSerial() bool { return c.level == gocql.Serial || c.level == gocql.LocalSerial }
 
 // collection is a set or a list in the form that histories use.
 type collection struct {
 	Items []string `json:"items"`
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading,
-	err error,
-) {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
 	var value *string
 	switch c.column {
-	case texts:
+	case textColumn:
 		err = c.read(ctx, key, &value)
-	case counters:
+	case counterColumn:
 		var n *int64
 		if err = c.read(ctx, key, &n); n != nil {
 			value = new(strconv.FormatInt(*n, 10))
@@ -97,21 +96,20 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r 
 			value = new(string(text))
 		}
 	}
+
 	if err == nil && value != nil {
 		r.Siblings = []harness.Sibling{{Value: *value}}
 	}
 	return r, err
 }
 
-func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions) (
-	harness.Reading, error,
-) {
+func (c *client) Put(
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
 	return harness.Reading{}, c.write(ctx, setText, value, key)
 }
 
-func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
-	harness.Reading, error,
-) {
+func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
 	return harness.Reading{}, c.write(ctx, "DELETE FROM "+c.column.table+" WHERE k = ?", key)
 }
 
@@ -130,6 +128,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err 
 		defer func(usual gocql.Consistency) { c.level = usual }(c.level)
 		c.level = nodeLocal
 	}
+
 	switch {
 	case op.Fields != nil && op.F == harness.PutFields:
 		return r, c.putFields(ctx, op.Key, op.Fields.Values)
@@ -146,43 +145,46 @@ func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err 
 	case op.TTL > 0:
 		return r, c.write(ctx, setExpiring, int(op.TTL.Seconds()), op.Value, op.Key)
 	case op.F == harness.CAS:
-		return r, c.transact(ctx, swapText, op.Value, op.Key, op.Element)
+		return r, c.writeConditionally(ctx, swapText, op.Value, op.Key, op.Element)
 	case op.F == harness.PutIfAbsent:
-		return r, c.transact(ctx, swapText, op.Value, op.Key, (*string)(nil))
+		return r, c.writeConditionally(ctx, swapText, op.Value, op.Key, (*string)(nil))
 	case op.F != harness.Add && op.F != harness.Append:
 		return r, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
-	case c.column == texts:
-		return r, c.rewrite(ctx, op)
+	case c.column == textColumn:
+		return r, c.readModifyWrite(ctx, op)
 	}
+
 	var more any = []string{op.Element}
-	if c.column == counters {
+	if c.column == counterColumn {
 		if more, err = strconv.ParseInt(op.Element, 10, 64); err != nil {
 			return r, harness.NotDone(err)
 		}
 	}
-	return r, c.write(ctx, fmt.Sprintf("UPDATE %s SET %s = %[2]s + ? WHERE k = ?", c.column.table,
-		c.column.name), more, op.Key)
+	return r, c.write(ctx,
+		fmt.Sprintf("UPDATE %s SET %s = %[2]s + ? WHERE k = ?", c.column.table, c.column.name), more, op.Key)
 }
 
-// rewrite adds to a value by reading it and writing all of it back. Only a lightweight transaction
-// notices that another client wrote in between.
-func (c *client) rewrite(ctx context.Context, op harness.Op) error {
+// readModifyWrite adds to a value by reading it and writing all of it back. Only a lightweight
+// transaction notices that another client wrote in between.
+func (c *client) readModifyWrite(ctx context.Context, op harness.Op) error {
 	var old *string
 	if err := c.read(ctx, op.Key, &old); err != nil {
 		return harness.NotDone(err)
 	}
+
 	add := withElement
 	if c.o.Workload == "counter" {
 		add = withAmount
 	}
+
 	value, err := add(old, op.Element)
 	if err != nil {
 		return harness.NotDone(err)
 	}
-	if !c.serial() {
+	if !c.isSerial() {
 		return c.write(ctx, setText, value, op.Key)
 	}
-	if err = c.transact(ctx, swapText, value, op.Key, old); errors.Is(err, harness.ErrOtherValue) {
+	if err = c.writeConditionally(ctx, swapText, value, op.Key, old); errors.Is(err, harness.ErrOtherValue) {
 		return harness.NotDone(errors.New("another client wrote first"))
 	}
 	return err

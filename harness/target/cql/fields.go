@@ -10,17 +10,16 @@ import (
 )
 
 // getFields reads columns of a row. Their names come from the harness, never from the store.
-func (c *client) getFields(ctx context.Context, key string, names []string) (r harness.Reading,
-	err error,
-) {
+func (c *client) getFields(ctx context.Context, key string, names []string) (r harness.Reading, err error) {
 	values := make([]*string, len(names))
 	targets := make([]any, len(names))
 	for i := range values {
 		targets[i] = &values[i]
 	}
-	if err := c.readColumns(ctx, texts.table, key, names, targets); err != nil {
+	if err := c.readColumns(ctx, textColumn.table, key, names, targets); err != nil {
 		return r, err
 	}
+
 	r.Fields = make(map[string]string)
 	for i, value := range values {
 		if value != nil {
@@ -38,6 +37,6 @@ func (c *client) putFields(ctx context.Context, key string, fields map[string]*s
 		assignments = append(assignments, name+" = ?")
 		values = append(values, fields[name])
 	}
-	return c.write(ctx, "UPDATE "+texts.table+" SET "+strings.Join(assignments, ", ")+" WHERE k = ?",
-		append(values, key)...)
+	return c.write(ctx,
+		"UPDATE "+textColumn.table+" SET "+strings.Join(assignments, ", ")+" WHERE k = ?", append(values, key)...)
 }

@@ -26,14 +26,14 @@ func (o Options) authenticator() gocql.Authenticator {
 	return gocql.PasswordAuthenticator{Username: o.Login.User, Password: o.Login.Password}
 }
 
-// refusals matches the errors of a refused login. The driver keeps only their text. Their code
-// would not do either: a node also sends it if too few replicas of the roles are available.
-var refusals = regexp.MustCompile(`authentication required|and/or password are incorrect|` +
+// authErrorPattern matches the errors of a refused login. The driver keeps only their text. Their
+// code would not do either: a node also sends it if too few replicas of the roles are available.
+var authErrorPattern = regexp.MustCompile(`authentication required|and/or password are incorrect|` +
 	`is not permitted to log in|has no \w+ permission`)
 
-// explained marks the errors that refuse a login.
-func explained(err error) error {
-	if err != nil && refusals.MatchString(err.Error()) {
+// markAuthError marks the errors that refuse a login.
+func markAuthError(err error) error {
+	if err != nil && authErrorPattern.MatchString(err.Error()) {
 		return login.Refused(err)
 	}
 	return err

@@ -21,18 +21,19 @@ func TestTokensAreCassandras(t *testing.T) {
 		"0123456789012345": 0xa3293ad698ecb99a,
 		signed:             1<<64 - 9223371632693506265,
 	} {
-		if got := uint64(tokenOf(key)); got != want {
+		if got := uint64(murmur3Token(key)); got != want {
 			t.Errorf("%q: got %x, want %x", key, got, want)
 		}
 	}
 }
 
-func TestAListingNeedsFewPagesHoweverANodeCountsRows(t *testing.T) {
+func TestListingNeedsFewPagesHoweverANodeCountsRows(t *testing.T) {
 	var table []string
 	for i := range 3 * largePage {
 		table = append(table, fmt.Sprint(i%500, "-", i))
 	}
-	slices.SortFunc(table, func(a, b string) int { return cmp.Compare(tokenOf(a), tokenOf(b)) })
+
+	slices.SortFunc(table, func(a, b string) int { return cmp.Compare(murmur3Token(a), murmur3Token(b)) })
 	other := func(key string) bool { return !strings.HasPrefix(key, "7-") }
 	want := slices.DeleteFunc(slices.Clone(table), other)
 	for _, countsAll := range []bool{false, true} {
@@ -55,15 +56,17 @@ func TestAListingNeedsFewPagesHoweverANodeCountsRows(t *testing.T) {
 			}
 			return keys, next, nil
 		}
+
 		var got []string
 		for pages := 0; pages == 0 || p.After != ""; pages++ {
-			page, err := list(p, read)
+			page, err := listPage(p, read)
 			if err != nil || len(page.Keys) > p.Limit || pages > len(want) {
 				t.Fatalf("page %d: got %v, %v", pages, page, err)
 			}
 			got = append(got, page.Keys...)
 			p.After = page.Next
 		}
+
 		if !slices.Equal(got, want) {
 			t.Errorf("got %v, want %v", got, want)
 		}

@@ -39,7 +39,7 @@ func connect(ctx context.Context, o Options) (*session, error) {
 	config.ReconnectionPolicy = &gocql.ConstantReconnectionPolicy{MaxRetries: 1} // counts attempts
 
 	// CreateSession takes no context, but fails when its connections are closed.
-	stop := context.AfterFunc(ctx, s.hangUp)
+	stop := context.AfterFunc(ctx, s.closeConns)
 	driver, err := config.CreateSession()
 	if !stop() {
 		err = errors.Join(ctx.Err(), err)
@@ -47,9 +47,9 @@ func connect(ctx context.Context, o Options) (*session, error) {
 	s.driver = driver
 	if err != nil {
 		s.close()
-		return nil, fmt.Errorf("connect to %s: %w", o.Address, explained(err))
+		return nil, fmt.Errorf("connect to %s: %w", o.Address, markAuthError(err))
 	}
-	s.seal()
+	s.refuseNewConns()
 	return s, nil
 }
 
@@ -60,15 +60,18 @@ func (s *session) DialContext(context.Context, string, string) (net.Conn, error)
 	s.mu.Lock()
 	dial := s.dial
 	s.mu.Unlock()
+
 	if dial == nil {
 		return nil, errSealed
 	}
+
 	conn, err := dial()
 	if err != nil {
 		return nil, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.dial == nil {
 		return nil, errors.Join(errSealed, conn.Close())
 	}
@@ -76,17 +79,17 @@ func (s *session) DialContext(context.Context, string, string) (net.Conn, error)
 	return conn, nil
 }
 
-// seal refuses further connections, and returns the existing ones. When the driver reconnects it
-// also discovers other nodes, so the client opens a new session instead.
-func (s *session) seal() []net.Conn {
+// refuseNewConns refuses further connections, and returns the existing ones. When the driver
+// reconnects it also discovers other nodes, so the client opens a new session instead.
+func (s *session) refuseNewConns() []net.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dial = nil
 	return s.conns
 }
 
-func (s *session) hangUp() {
-	for _, conn := range s.seal() {
+func (s *session) closeConns() {
+	for _, conn := range s.refuseNewConns() {
 		_ = conn.Close() // the driver may have closed it already
 	}
 }
@@ -94,7 +97,7 @@ func (s *session) hangUp() {
 // close closes the connections first. Otherwise the driver would wait for an unresponsive node to
 // answer a heartbeat.
 func (s *session) close() {
-	s.hangUp()
+	s.closeConns()
 	if s.driver != nil {
 		s.driver.Close()
 	}

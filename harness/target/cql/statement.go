@@ -13,18 +13,16 @@ import (
 // read scans a key's value. It selects an empty column first, at which ScyllaDB's digest of a row
 // once ended (https://github.com/scylladb/scylladb/issues/4567).
 func (c *client) read(ctx context.Context, key string, value any) error {
-	if c.column == counters { // their table can have no other kind of column
-		return c.readColumns(ctx, counters.table, key, []string{counters.name}, []any{value})
+	if c.column == counterColumn { // their table can have no other kind of column
+		return c.readColumns(ctx, counterColumn.table, key, []string{counterColumn.name}, []any{value})
 	}
-	return c.readColumns(ctx, c.column.table, key, []string{"unused", c.column.name},
-		[]any{new(string), value})
+	return c.readColumns(ctx, c.column.table, key, []string{"unused", c.column.name}, []any{new(string), value})
 }
 
 // readColumns scans columns of a row. If there is none, it leaves the values alone.
-func (c *client) readColumns(ctx context.Context, table, key string, names []string, values []any,
-) error {
+func (c *client) readColumns(ctx context.Context, table, key string, names []string, values []any) error {
 	statement := "SELECT " + strings.Join(names, ", ") + " FROM " + table + " WHERE k = ?"
-	return c.attempt(ctx, func(s *gocql.Session) error {
+	return c.withSession(ctx, func(s *gocql.Session) error {
 		err := s.Query(statement, key).Consistency(c.level).ScanContext(ctx, values...)
 		if errors.Is(err, gocql.ErrNotFound) {
 			return nil
@@ -33,8 +31,8 @@ func (c *client) readColumns(ctx context.Context, table, key string, names []str
 	})
 }
 
-// levels returns the levels of the two phases of a lightweight transaction.
-func (c *client) levels() (paxos, commit gocql.Consistency) {
+// transactionLevels returns the levels of the two phases of a lightweight transaction.
+func (c *client) transactionLevels() (paxos, commit gocql.Consistency) {
 	switch c.level {
 	case gocql.Serial:
 		return gocql.Serial, gocql.Quorum
@@ -44,30 +42,30 @@ func (c *client) levels() (paxos, commit gocql.Consistency) {
 	return gocql.Serial, c.level
 }
 
-// always is a condition that holds for every row, also for one that does not exist. Plain writes
-// bypass Paxos, so they must not be mixed with lightweight transactions.
-const always = " IF unused = null"
+// alwaysTrueCondition is a condition that holds for every row, also for one that does not exist.
+// Plain writes bypass Paxos, so they must not be mixed with lightweight transactions.
+const alwaysTrueCondition = " IF unused = null"
 
 // write executes a statement that has no condition.
 func (c *client) write(ctx context.Context, statement string, values ...any) error {
-	if c.serial() {
-		return c.transact(ctx, statement+always, values...)
+	if c.isSerial() {
+		return c.writeConditionally(ctx, statement+alwaysTrueCondition, values...)
 	}
-	err := c.attempt(ctx, func(s *gocql.Session) error {
+	err := c.withSession(ctx, func(s *gocql.Session) error {
 		return s.Query(statement, values...).Consistency(c.level).ExecContext(ctx)
 	})
 	var unavailable *gocql.RequestErrUnavailable
-	if errors.As(err, &unavailable) && c.column != counters {
+	if errors.As(err, &unavailable) && c.column != counterColumn {
 		return harness.NotDone(err)
 	}
 	return err
 }
 
-// transact executes a statement that has a condition.
-func (c *client) transact(ctx context.Context, statement string, values ...any) error {
-	paxos, commit := c.levels()
+// writeConditionally executes a statement that has a condition.
+func (c *client) writeConditionally(ctx context.Context, statement string, values ...any) error {
+	paxos, commit := c.transactionLevels()
 	var applied bool
-	err := c.attempt(ctx, func(s *gocql.Session) (err error) {
+	err := c.withSession(ctx, func(s *gocql.Session) (err error) {
 		// The result is scanned by column name, because ScyllaDB always adds the old values, and
 		// Cassandra adds them only if the condition fails.
 		applied, err = s.Query(statement, values...).Consistency(commit).SerialConsistency(paxos).
@@ -80,9 +78,9 @@ func (c *client) transact(ctx context.Context, statement string, values ...any) 
 	return err
 }
 
-// attempt calls do once with an open session. It marks the errors that are definite for every kind
-// of statement, and closes the session if the node did not answer.
-func (c *client) attempt(ctx context.Context, do func(*gocql.Session) error) (err error) {
+// withSession calls do once with an open session. It marks the errors that are definite for every
+// kind of statement, and closes the session if the node did not answer.
+func (c *client) withSession(ctx context.Context, do func(*gocql.Session) error) (err error) {
 	if c.session == nil {
 		if c.session, err = connect(ctx, c.o); err != nil {
 			return harness.NotDone(err)
@@ -91,6 +89,7 @@ func (c *client) attempt(ctx context.Context, do func(*gocql.Session) error) (er
 	if err = do(c.session.driver); err == nil {
 		return nil
 	}
+
 	var answer gocql.RequestError
 	if !errors.As(err, &answer) {
 		if errors.Is(err, gocql.ErrNoConnections) {
@@ -98,9 +97,10 @@ func (c *client) attempt(ctx context.Context, do func(*gocql.Session) error) (er
 		}
 		return errors.Join(err, c.Close())
 	}
+
 	switch answer.Code() {
 	case gocql.ErrCodeSyntax, gocql.ErrCodeUnauthorized, gocql.ErrCodeInvalid:
-		return harness.NotDone(explained(err))
+		return harness.NotDone(markAuthError(err))
 	}
 	return err
 }
