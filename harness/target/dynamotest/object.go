@@ -15,16 +15,16 @@ type dot struct {
 	n     uint64
 }
 
-// A clock is a version vector: the number of each actor's writes that it covers.
-type clock map[string]uint64
+// A versionVector is a version vector: the number of each actor's writes that it covers.
+type versionVector map[string]uint64
 
-func (c clock) covers(d dot) bool { return c[d.actor] >= d.n }
+func (v versionVector) covers(d dot) bool { return v[d.actor] >= d.n }
 
-// with returns the pointwise maximum of two clocks.
-func (c clock) with(o clock) clock {
-	sum := maps.Clone(c)
+// merge returns the pointwise maximum of two clocks.
+func (v versionVector) merge(o versionVector) versionVector {
+	sum := maps.Clone(v)
 	if sum == nil {
-		sum = make(clock)
+		sum = make(versionVector)
 	}
 	for actor, n := range o {
 		sum[actor] = max(sum[actor], n)
@@ -33,60 +33,61 @@ func (c clock) with(o clock) clock {
 }
 
 // token encodes the clock as the opaque context that clients get.
-func (c clock) token() string {
-	text, _ := json.Marshal(c) // cannot fail; keys are sorted
+func (v versionVector) token() string {
+	text, _ := json.Marshal(v) // cannot fail; keys are sorted
 	return base64.StdEncoding.EncodeToString(text)
 }
 
-func parseClock(token string) (c clock, err error) {
+func parseVersionVector(token string) (v versionVector, err error) {
 	text, err := base64.StdEncoding.DecodeString(token)
 	if err == nil && len(text) > 0 {
-		err = json.Unmarshal(text, &c)
+		err = json.Unmarshal(text, &v)
 	}
-	return c, err
+	return v, err
 }
 
-// A value is one sibling.
-type value struct {
-	dot      dot
-	tag      string
-	kind     string // its Content-Type
-	body     []byte
-	deleted  bool
-	modified time.Time
+// A sibling is one sibling.
+type sibling struct {
+	dot         dot
+	tag         string
+	contentType string
+	body        []byte
+	deleted     bool
+	modified    time.Time
 }
 
 // An object is a node's immutable copy of a key.
 type object struct {
-	clock  clock
-	values []value
+	clock  versionVector
+	values []sibling
 }
 
-// merged merges two copies of a key. It drops a value that the other copy's clock covers but that
-// copy no longer has. With lastWins set, only the newest value remains.
-func merged(a, b object, lastWins bool) object {
-	has := func(o object, v value) bool {
-		return slices.ContainsFunc(o.values, func(w value) bool { return w.dot == v.dot })
+// mergeObjects merges two copies of a key. It drops a value that the other copy's clock covers but
+// that copy no longer has. With lastWins set, only the newest value remains.
+func mergeObjects(a, b object, lastWins bool) object {
+	has := func(o object, s sibling) bool {
+		return slices.ContainsFunc(o.values, func(w sibling) bool { return w.dot == s.dot })
 	}
-	out := object{clock: a.clock.with(b.clock)}
-	for _, v := range a.values {
-		if has(b, v) || !b.clock.covers(v.dot) {
-			out.values = append(out.values, v)
+	out := object{clock: a.clock.merge(b.clock)}
+	for _, s := range a.values {
+		if has(b, s) || !b.clock.covers(s.dot) {
+			out.values = append(out.values, s)
 		}
 	}
-	for _, v := range b.values {
-		if !has(a, v) && !a.clock.covers(v.dot) {
-			out.values = append(out.values, v)
+
+	for _, s := range b.values {
+		if !has(a, s) && !a.clock.covers(s.dot) {
+			out.values = append(out.values, s)
 		}
 	}
-	return out.resolved(lastWins)
+	return out.resolveSiblings(lastWins)
 }
 
-// resolved sorts the siblings. With lastWins set, it keeps only the newest.
-func (o object) resolved(lastWins bool) object {
-	slices.SortFunc(o.values, func(a, b value) int { return cmp.Compare(a.tag, b.tag) })
+// resolveSiblings sorts the siblings. With lastWins set, it keeps only the newest.
+func (o object) resolveSiblings(lastWins bool) object {
+	slices.SortFunc(o.values, func(a, b sibling) int { return cmp.Compare(a.tag, b.tag) })
 	if lastWins && len(o.values) > 1 {
-		o.values = []value{slices.MaxFunc(o.values, func(a, b value) int {
+		o.values = []sibling{slices.MaxFunc(o.values, func(a, b sibling) int {
 			return cmp.Or(a.modified.Compare(b.modified), cmp.Compare(a.tag, b.tag))
 		})}
 	}
@@ -94,18 +95,18 @@ func (o object) resolved(lastWins bool) object {
 }
 
 // put returns the object with a new value, which replaces those that its context covers.
-func (o object) put(v value, context clock, lastWins bool) object {
-	next := object{clock: o.clock.with(context).with(clock{v.dot.actor: v.dot.n})}
+func (o object) put(s sibling, context versionVector, lastWins bool) object {
+	next := object{clock: o.clock.merge(context).merge(versionVector{s.dot.actor: s.dot.n})}
 	for _, w := range o.values {
 		if !context.covers(w.dot) {
 			next.values = append(next.values, w)
 		}
 	}
-	next.values = append(next.values, v)
-	return next.resolved(lastWins)
+	next.values = append(next.values, s)
+	return next.resolveSiblings(lastWins)
 }
 
 // allDeleted reports whether all siblings are tombstones.
 func (o object) allDeleted() bool {
-	return !slices.ContainsFunc(o.values, func(v value) bool { return !v.deleted })
+	return !slices.ContainsFunc(o.values, func(s sibling) bool { return !s.deleted })
 }

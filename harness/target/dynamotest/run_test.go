@@ -23,17 +23,13 @@ var nodes = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 // open returns the protocol of a store, with clients that talk to the fake server.
 func open(name string, server *dynamotest.Store) target.Protocol {
 	if name == "garage" {
-		return target.Clients(k2v.Abilities(), func(_ context.Context, h target.Hello) (harness.Client,
-			error,
-		) {
+		return target.Clients(k2v.Abilities(), func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return k2v.New(k2v.Options{
 				Address: h.Address, Region: h.Settings["region"], Transport: server.Transport(server.K2V),
 			}), nil
 		})
 	}
-	return target.Clients(riak.Abilities(), func(_ context.Context, h target.Hello) (harness.Client,
-		error,
-	) {
+	return target.Clients(riak.Abilities(), func(_ context.Context, h target.Hello) (harness.Client, error) {
 		return riak.New(riak.Options{
 			Address: h.Address, Type: h.Settings["type"], Strict: h.Settings["quorum"] == "strict",
 			Transport: server.Transport(server.Riak),
@@ -75,7 +71,7 @@ func runSuite(t *testing.T, name string, k suite.Knobs, mistake string) (res har
 	return res
 }
 
-func found(res harness.Result) (kinds []string) {
+func anomalyKinds(res harness.Result) (kinds []string) {
 	for _, f := range res.Findings {
 		if f.Verdict == harness.Invalid {
 			for kind := range f.Counts {
@@ -110,21 +106,20 @@ func TestRunsUnderPartitions(t *testing.T) {
 		if i == 3 && testing.Short() {
 			return
 		}
-		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.mistake}, " "),
-			func(t *testing.T) {
-				res := runSuite(t, c.store, suite.Knobs{
-					Workload: c.workload, Settings: c.settings, Nemesis: "partition=isolate",
-					Seed: 5, Time: 30 * time.Second,
-					Pace: target.Pace{Notice: 3 * time.Second, Settle: 30 * time.Second},
-				}, c.mistake)
-				t.Logf("%s: %v", res.Verdict, res.Reasons)
-				for _, f := range res.Findings {
-					t.Logf("%s %s: %s", f.Verdict, f.Checker, f.Summary)
-				}
-				if c.finds == "" && res.Verdict != harness.Valid ||
-					c.finds != "" && !slices.Contains(found(res), c.finds) {
-					t.Errorf("got %s, want %q found", res.Verdict, c.finds)
-				}
-			})
+		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.mistake}, " "), func(t *testing.T) {
+			res := runSuite(t, c.store, suite.Knobs{
+				Workload: c.workload, Settings: c.settings, Nemesis: "partition=isolate",
+				Seed: 5, Time: 30 * time.Second,
+				Pace: target.Pace{Notice: 3 * time.Second, Settle: 30 * time.Second},
+			}, c.mistake)
+			t.Logf("%s: %v", res.Verdict, res.Reasons)
+			for _, f := range res.Findings {
+				t.Logf("%s %s: %s", f.Verdict, f.Checker, f.Summary)
+			}
+			if c.finds == "" && res.Verdict != harness.Valid ||
+				c.finds != "" && !slices.Contains(anomalyKinds(res), c.finds) {
+				t.Errorf("got %s, want %q found", res.Verdict, c.finds)
+			}
+		})
 	}
 }

@@ -12,21 +12,23 @@ import (
 	"strings"
 )
 
-// signed reports whether a request has a valid AWS Signature Version 4 for the service "k2v".
-// Unlike S3, Garage encodes the path a second time before signing.
-func signed(r *http.Request, secret string) bool {
+// hasValidSignature reports whether a request has a valid AWS Signature Version 4 for the service
+// "k2v". Unlike S3, Garage encodes the path a second time before signing.
+func hasValidSignature(r *http.Request, secret string) bool {
 	text, ok := strings.CutPrefix(r.Header.Get("Authorization"), "AWS4-HMAC-SHA256 ")
 	parts := make(map[string]string)
 	for part := range strings.SplitSeq(text, ",") {
 		name, value, _ := strings.Cut(strings.TrimSpace(part), "=")
 		parts[name] = value
 	}
+
 	_, scope, _ := strings.Cut(parts["Credential"], "/")
 	fields := strings.Split(scope, "/") // date, region, service, "aws4_request"
 	if !ok || len(fields) != 4 || fields[2] != "k2v" {
 		return false
 	}
-	lines := []string{r.Method, encoded(r.URL.EscapedPath(), "/"), canonicalQuery(r)}
+
+	lines := []string{r.Method, percentEncode(r.URL.EscapedPath(), "/"), canonicalQuery(r)}
 	for name := range strings.SplitSeq(parts["SignedHeaders"], ";") {
 		value := r.Header.Get(name)
 		switch name {
@@ -37,19 +39,21 @@ func signed(r *http.Request, secret string) bool {
 		}
 		lines = append(lines, name+":"+strings.TrimSpace(value))
 	}
+
 	lines = append(lines, "", parts["SignedHeaders"], r.Header.Get("X-Amz-Content-Sha256"))
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
 	key := []byte("AWS4" + secret)
 	for _, part := range fields {
-		key = mac(key, part)
+		key = hmacSHA256(key, part)
 	}
-	want := mac(key, strings.Join([]string{
+
+	want := hmacSHA256(key, strings.Join([]string{
 		"AWS4-HMAC-SHA256", r.Header.Get("X-Amz-Date"), scope, hex.EncodeToString(sum[:]),
 	}, "\n"))
 	return parts["Signature"] == hex.EncodeToString(want)
 }
 
-func mac(key []byte, text string) []byte {
+func hmacSHA256(key []byte, text string) []byte {
 	h := hmac.New(sha256.New, key)
 	_, _ = h.Write([]byte(text)) // never fails
 	return h.Sum(nil)
@@ -60,15 +64,15 @@ func canonicalQuery(r *http.Request) string {
 	var all []string
 	for name, values := range r.URL.Query() {
 		for _, value := range values {
-			all = append(all, encoded(name, "")+"="+encoded(value, ""))
+			all = append(all, percentEncode(name, "")+"="+percentEncode(value, ""))
 		}
 	}
 	slices.Sort(all)
 	return strings.Join(all, "&")
 }
 
-// encoded percent-encodes all bytes except letters, digits, "-_.~" and those in kept.
-func encoded(text, kept string) string {
+// percentEncode percent-encodes all bytes except letters, digits, "-_.~" and those in kept.
+func percentEncode(text, kept string) string {
 	var b strings.Builder
 	for _, c := range []byte(text) {
 		if c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' ||

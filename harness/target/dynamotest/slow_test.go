@@ -59,13 +59,13 @@ func TestSlowButCorrectRiakPasses(t *testing.T) {
 				if c.blind {
 					store.Quiescent = nil
 				}
+
 				res, err := suite.Run(t.Context(), suite.Knobs{
 					Store: &store, There: containers{cluster, riak}, Nemesis: c.nemesis,
 					Settings: c.settings, Seed: 5, Rate: 20,
 				}, suite.Hooks{})
 				if err != nil || (res.Verdict == harness.Valid) != c.valid || len(res.Faults) == 0 {
-					t.Errorf("got %s after %d faults: %v, %v", res.Verdict, len(res.Faults), res.Reasons,
-						err)
+					t.Errorf("got %s after %d faults: %v, %v", res.Verdict, len(res.Faults), res.Reasons, err)
 				}
 				if !c.valid && !strings.Contains(fmt.Sprint(res.Reasons), "--settle") {
 					t.Errorf("the flag for the deadline is not named: %v", res.Reasons)
@@ -91,9 +91,8 @@ func TestStartupResponsesMatchRealRiak(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		want := []string{
-			"connection refused", "404 <html>", "500 Error:\n{insufficient_vnodes", "404 not found",
-		}
+
+		want := []string{"connection refused", "404 <html>", "500 Error:\n{insufficient_vnodes", "404 not found"}
 		if !slices.EqualFunc(got, want, strings.Contains) {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -9,44 +9,44 @@ import (
 
 // The phases of a node that starts, as observed with OpenRiak 3.2. They are equally long here.
 const (
-	refusing = iota // the port is closed
-	unrouted        // the web server runs, but has no routes yet
-	alone           // the node sees no running vnode
-	serving
+	phaseRefusing = iota // the port is closed
+	phaseUnrouted        // the web server runs, but has no routes yet
+	phaseAlone           // the node sees no running vnode
+	phaseServing
 )
 
 // Restart makes a node start again, which takes [Options.Startup]. It keeps its data.
 func (s *Store) Restart(n harness.NodeID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.begun[n] = time.Now()
+	s.startedAt[n] = time.Now()
 }
 
-// phase returns the startup phase of a node. The caller holds mu.
-func (s *Store) phase(n harness.NodeID) int {
-	if up := time.Since(s.begun[n]); up < s.o.Startup {
-		return int(serving * up / s.o.Startup)
+// startupPhaseLocked returns the startup phase of a node. The caller holds mu.
+func (s *Store) startupPhaseLocked(n harness.NodeID) int {
+	if up := time.Since(s.startedAt[n]); up < s.o.Startup {
+		return int(phaseServing * up / s.o.Startup)
 	}
-	return serving
+	return phaseServing
 }
 
-func (s *Store) phaseNow(n harness.NodeID) int {
+func (s *Store) startupPhase(n harness.NodeID) int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.phase(n)
+	return s.startupPhaseLocked(n)
 }
 
-// starting wraps a node's handler, and responds like a starting Riak node until the node serves.
-func (s *Store) starting(n harness.NodeID, node http.Handler) http.Handler {
+// withStartupPhases wraps a node's handler, and responds like a starting Riak node until the node
+// serves.
+func (s *Store) withStartupPhases(n harness.NodeID, node http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch phase := s.phaseNow(n); {
-		case phase == serving:
+		switch phase := s.startupPhase(n); {
+		case phase == phaseServing:
 			node.ServeHTTP(w, r)
-		case phase <= unrouted:
+		case phase <= phaseUnrouted:
 			respond(w, http.StatusNotFound, "text/html", "<html>404 Not Found</html>")
 		case r.Method == http.MethodGet:
-			respond(w, http.StatusInternalServerError, "text/plain",
-				"Error:\n{insufficient_vnodes,0,need,2}\n")
+			respond(w, http.StatusInternalServerError, "text/plain", "Error:\n{insufficient_vnodes,0,need,2}\n")
 		default:
 			respond(w, http.StatusInternalServerError, "text/plain", "Error:\nall_nodes_down\n")
 		}

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	copies = 3
-	quorum = copies/2 + 1
+	replicaCount = 3
+	quorum       = replicaCount/2 + 1
 	// how long a node waits for the coordinator of a forwarded put before it tries another
 	forwardLimit = 3 * time.Second
 	// the age at which a tombstone that all owners have is collected
@@ -51,20 +51,20 @@ type Options struct {
 type Store struct {
 	o Options
 
-	mu     sync.Mutex // guards the fields below; never held while waiting
-	vnodes map[vnode]map[string]object
-	counts map[string]uint64 // writes so far, by actor
-	links  map[harness.Link]*link
-	late   []delayedPut
-	begun  map[harness.NodeID]time.Time // when each node was last started
+	mu          sync.Mutex // guards the fields below; never held while waiting
+	vnodes      map[vnode]map[string]object
+	counts      map[string]uint64 // writes so far, by actor
+	links       map[harness.Link]*linkState
+	delayedPuts []delayedPut
+	startedAt   map[harness.NodeID]time.Time // when each node was last started
 }
 
-// A vnode is the storage on node "at" for the keys of owner "of". If they differ, "at" is a
+// A vnode is the storage on a host for the keys of an owner. If they differ, the host is a
 // fallback node.
-type vnode struct{ at, of harness.NodeID }
+type vnode struct{ host, owner harness.NodeID }
 
-// A link is the state of the connection between two nodes.
-type link struct {
+// A linkState is the state of the connection between two nodes.
+type linkState struct {
 	open  bool
 	since time.Time
 }
@@ -83,7 +83,7 @@ func New(o Options) *Store {
 	}
 	s := &Store{
 		o: o, vnodes: make(map[vnode]map[string]object), counts: make(map[string]uint64),
-		links: make(map[harness.Link]*link), begun: make(map[harness.NodeID]time.Time),
+		links: make(map[harness.Link]*linkState), startedAt: make(map[harness.NodeID]time.Time),
 	}
 	for _, n := range o.Nodes {
 		s.Restart(n)
@@ -95,7 +95,7 @@ func New(o Options) *Store {
 func (s *Store) Waiting() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.catchUp()
+	s.runDueBackgroundWork()
 	return len(s.fallbacks())
 }
 
@@ -114,29 +114,33 @@ func (s *Store) Keys(bucket string) (keys []string) {
 	return slices.Compact(keys)
 }
 
-// link returns whether two nodes can reach each other now, and since when. The caller holds mu.
-func (s *Store) link(a, b harness.NodeID) link {
+// currentLinkState returns whether two nodes can reach each other now, and since when. The caller
+// holds mu.
+func (s *Store) currentLinkState(a, b harness.NodeID) linkState {
 	if a == b {
-		return link{open: true}
+		return linkState{open: true}
 	}
 	if a > b {
 		a, b = b, a
 	}
+
 	l := s.links[harness.Link{From: a, To: b}]
 	if l == nil {
-		l = &link{open: true}
+		l = &linkState{open: true}
 		s.links[harness.Link{From: a, To: b}] = l
 	}
-	there, back := s.o.Send(a, b), s.o.Send(b, a)
-	if open := there && back && s.phase(a) == serving && s.phase(b) == serving; open != l.open {
+
+	forth, back := s.o.Send(a, b), s.o.Send(b, a)
+	if open := forth && back && s.startupPhaseLocked(a) == phaseServing &&
+		s.startupPhaseLocked(b) == phaseServing; open != l.open {
 		l.open, l.since = open, time.Now()
 	}
 	return *l
 }
 
-// believedUp reports whether the failure detector of node "by" considers n to be up.
-func (s *Store) believedUp(by, n harness.NodeID) bool {
-	l := s.link(by, n)
+// isBelievedUp reports whether the failure detector of node via considers n to be up.
+func (s *Store) isBelievedUp(via, n harness.NodeID) bool {
+	l := s.currentLinkState(via, n)
 	return l.open || time.Since(l.since) < s.o.Notice
 }
 
@@ -145,26 +149,26 @@ func (s *Store) owners(key string) (all []harness.NodeID) {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(key)) // never fails
 	first := int(h.Sum32()) % len(s.o.Nodes)
-	for i := range min(copies, len(s.o.Nodes)) {
+	for i := range min(replicaCount, len(s.o.Nodes)) {
 		all = append(all, s.o.Nodes[(first+i)%len(s.o.Nodes)])
 	}
 	return all
 }
 
-// preference returns the preference list of a key as one node sees it: the owners, with fallback
-// nodes for those that it believes to be down. Without enough other nodes it is the fallback
-// itself.
-func (s *Store) preference(by harness.NodeID, key string) (list []vnode) {
+// preferenceList returns the preference list of a key as one node sees it: the owners, with
+// fallback nodes for those that it believes to be down. Without enough other nodes it is the
+// fallback itself.
+func (s *Store) preferenceList(via harness.NodeID, key string) (list []vnode) {
 	owners := s.owners(key)
 	others := slices.DeleteFunc(slices.Clone(s.o.Nodes), func(n harness.NodeID) bool {
-		return slices.Contains(owners, n) || !s.believedUp(by, n)
+		return slices.Contains(owners, n) || !s.isBelievedUp(via, n)
 	})
 	for _, n := range owners {
-		if s.believedUp(by, n) {
+		if s.isBelievedUp(via, n) {
 			list = append(list, vnode{n, n})
 			continue
 		}
-		at := by
+		at := via
 		if len(others) > 0 {
 			at, others = others[0], others[1:]
 		}
@@ -173,10 +177,10 @@ func (s *Store) preference(by harness.NodeID, key string) (list []vnode) {
 	return list
 }
 
-// primaries counts the entries of a preference list that are not fallbacks.
-func primaries(list []vnode) (n int) {
+// countPrimaries counts the entries of a preference list that are not fallbacks.
+func countPrimaries(list []vnode) (n int) {
 	for _, p := range list {
-		if p.at == p.of {
+		if p.host == p.owner {
 			n++
 		}
 	}
@@ -196,7 +200,7 @@ func (l quorumError) Error() string {
 	return fmt.Sprintf("%s-value unsatisfied: %d/%d", l.what, l.had, l.want)
 }
 
-var errNone = errors.New("not found")
+var errNotFound = errors.New("not found")
 
 // A request holds the key, quorums and timeout of a client's request.
 type request struct {
@@ -204,182 +208,193 @@ type request struct {
 	lastWins bool   // only the last write is kept
 	quorum   int
 	primary  int
-	limit    time.Duration
+	timeout  time.Duration
 }
 
 // get reads a key through a node, with read repair.
-func (s *Store) get(ctx context.Context, by harness.NodeID, d request) (object, error) {
-	o, err := s.read(by, d)
+func (s *Store) get(ctx context.Context, via harness.NodeID, d request) (object, error) {
+	o, err := s.read(via, d)
 	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
-		ctxtime.Sleep(ctx, d.limit)
+		ctxtime.Sleep(ctx, d.timeout)
 	}
 	return o, err
 }
 
-func (s *Store) read(by harness.NodeID, d request) (object, error) {
+func (s *Store) read(via harness.NodeID, d request) (object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.catchUp()
-	list := s.preference(by, d.key)
-	if n := primaries(list); n < d.primary {
+
+	s.runDueBackgroundWork()
+	list := s.preferenceList(via, d.key)
+	if n := countPrimaries(list); n < d.primary {
 		return object{}, quorumError{"PR", n, d.primary}
 	}
+
 	var shown, all object
 	answers := 0
 	var reached []vnode
 	for _, p := range list {
-		if !s.link(by, p.at).open {
+		if !s.currentLinkState(via, p.host).open {
 			continue
 		}
 		reached = append(reached, p)
-		all = merged(all, s.vnodes[p][d.key], d.lastWins)
+		all = mergeObjects(all, s.vnodes[p][d.key], d.lastWins)
 		if answers++; answers <= d.quorum {
 			shown = all
 		}
 	}
+
 	if answers < d.quorum {
 		return object{}, quorumError{}
 	}
+
 	for _, p := range reached {
 		if len(all.clock) > 0 {
-			s.store(p, d.key, all)
+			s.storeObject(p, d.key, all)
 		}
 	}
+
 	if len(shown.clock) == 0 {
-		return object{}, errNone
+		return object{}, errNotFound
 	}
 	return shown, nil
 }
 
 // put writes a value through a node, and returns the resulting object.
-func (s *Store) put(ctx context.Context, by harness.NodeID, d request, v value, c clock) (object,
-	error,
-) {
-	o, err := s.write(by, d, v, c)
+func (s *Store) put(ctx context.Context, via harness.NodeID, d request, v sibling, vv versionVector) (object, error) {
+	o, err := s.write(via, d, v, vv)
 	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
-		ctxtime.Sleep(ctx, d.limit)
+		ctxtime.Sleep(ctx, d.timeout)
 	}
 	return o, err
 }
 
-func (s *Store) write(by harness.NodeID, d request, v value, c clock) (object, error) {
+func (s *Store) write(via harness.NodeID, d request, v sibling, vv versionVector) (object, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.catchUp()
-	list := s.preference(by, d.key)
-	if n := primaries(list); n < d.primary {
+
+	s.runDueBackgroundWork()
+	list := s.preferenceList(via, d.key)
+	if n := countPrimaries(list); n < d.primary {
 		return object{}, quorumError{"PW", n, d.primary}
 	}
-	i := slices.IndexFunc(list, func(p vnode) bool { return p.at == by })
+
+	i := slices.IndexFunc(list, func(p vnode) bool { return p.host == via })
 	if i < 0 {
 		i = int(s.counts[""]) % len(list) // choose a coordinator round-robin
 		s.counts[""]++
 	}
-	if first := list[i]; !s.link(by, first.at).open {
+
+	if first := list[i]; !s.currentLinkState(via, first.host).open {
 		// The forwarded put arrives after the partition heals. Meanwhile the node retries with
 		// another coordinator, so the value is stored twice.
-		s.late = append(s.late, delayedPut{by, first.at, time.Time{}, func() {
-			s.coordinate(first, []vnode{first}, d, v, c)
-		}}, delayedPut{by, by, time.Now().Add(forwardLimit), func() {
-			rest := slices.DeleteFunc(s.preference(by, d.key), func(p vnode) bool {
-				return !s.link(by, p.at).open
+		s.delayedPuts = append(s.delayedPuts, delayedPut{via, first.host, time.Time{}, func() {
+			s.coordinateWrite(first, []vnode{first}, d, v, vv)
+		}}, delayedPut{via, via, time.Now().Add(forwardLimit), func() {
+			rest := slices.DeleteFunc(s.preferenceList(via, d.key), func(p vnode) bool {
+				return !s.currentLinkState(via, p.host).open
 			})
 			if len(rest) > 0 {
-				s.coordinate(rest[0], rest, d, v, c)
+				s.coordinateWrite(rest[0], rest, d, v, vv)
 			}
 		}})
 		return object{}, quorumError{}
 	}
-	o, stored := s.coordinate(list[i], list, d, v, c)
+
+	o, stored := s.coordinateWrite(list[i], list, d, v, vv)
 	if stored < d.quorum {
 		return object{}, quorumError{}
 	}
 	return o, nil
 }
 
-// coordinate assigns a dot to a write at the first vnode, and replicates it to all reachable ones.
-func (s *Store) coordinate(first vnode, list []vnode, d request, v value, c clock) (o object,
-	stored int,
-) {
-	actor := string(first.at + "/" + first.of)
+// coordinateWrite assigns a dot to a write at the first vnode, and replicates it to all reachable
+// ones.
+func (s *Store) coordinateWrite(
+	first vnode, list []vnode, d request, v sibling, vv versionVector,
+) (o object, stored int) {
+	actor := string(first.host + "/" + first.owner)
 	s.counts[actor]++
 	v.dot = dot{actor, s.counts[actor]}
 	v.tag = fmt.Sprintf("%x%s", v.dot.n, strings.ReplaceAll(actor, "/", "for"))
 	v.modified = time.Now()
 	had := s.vnodes[first][d.key]
 	if s.o.Mistake == Replaces {
-		c = c.with(had.clock)
+		vv = vv.merge(had.clock)
 	}
-	o = had.put(v, c, d.lastWins)
+
+	o = had.put(v, vv, d.lastWins)
 	for _, p := range list {
-		if !s.link(first.at, p.at).open {
+		if !s.currentLinkState(first.host, p.host).open {
 			continue
 		}
 		stored++
-		s.store(p, d.key, merged(s.vnodes[p][d.key], o, d.lastWins))
+		s.storeObject(p, d.key, mergeObjects(s.vnodes[p][d.key], o, d.lastWins))
 	}
 	return s.vnodes[first][d.key], stored
 }
 
-func (s *Store) store(p vnode, key string, o object) {
+func (s *Store) storeObject(p vnode, key string, o object) {
 	if s.vnodes[p] == nil {
 		s.vnodes[p] = make(map[string]object)
 	}
 	s.vnodes[p][key] = o
 }
 
-// catchUp performs the delayed puts, handoffs and tombstone collection that are due. The caller
-// holds mu.
-func (s *Store) catchUp() {
-	s.late = slices.DeleteFunc(s.late, func(l delayedPut) bool {
-		due := s.link(l.from, l.to).open && !time.Now().Before(l.after)
+// runDueBackgroundWork performs the delayed puts, handoffs and tombstone collection that are due.
+// The caller holds mu.
+func (s *Store) runDueBackgroundWork() {
+	s.delayedPuts = slices.DeleteFunc(s.delayedPuts, func(l delayedPut) bool {
+		due := s.currentLinkState(l.from, l.to).open && !time.Now().Before(l.after)
 		if due {
 			l.do()
 		}
 		return due
 	})
+
 	for _, p := range s.fallbacks() {
-		if l := s.link(p.at, p.of); !l.open || time.Since(l.since) < s.o.Handoff {
+		if l := s.currentLinkState(p.host, p.owner); !l.open || time.Since(l.since) < s.o.Handoff {
 			continue
 		}
-		own := vnode{p.of, p.of}
+		own := vnode{p.owner, p.owner}
 		for key, o := range s.vnodes[p] {
-			s.store(own, key, merged(s.vnodes[own][key], o, strings.HasPrefix(key, "default/")))
+			s.storeObject(own, key, mergeObjects(s.vnodes[own][key], o, strings.HasPrefix(key, "default/")))
 		}
 		delete(s.vnodes, p)
 	}
+
 	if len(s.fallbacks()) == 0 {
-		s.collect()
+		s.collectTombstones()
 	}
 }
 
 func (s *Store) fallbacks() (all []vnode) {
 	for p := range s.vnodes {
-		if p.at != p.of {
+		if p.host != p.owner {
 			all = append(all, p)
 		}
 	}
 	slices.SortFunc(all, func(a, b vnode) int {
-		return strings.Compare(string(a.at+"/"+a.of), string(b.at+"/"+b.of))
+		return strings.Compare(string(a.host+"/"+a.owner), string(b.host+"/"+b.owner))
 	})
 	return all
 }
 
-// collect removes old tombstones that all owners of a key have. It skips K2V, because Garage keeps
-// tombstones for a day.
-func (s *Store) collect() {
+// collectTombstones removes old tombstones that all owners of a key have. It skips K2V, because
+// Garage keeps tombstones for a day.
+func (s *Store) collectTombstones() {
 	for p, all := range s.vnodes {
 		for key, o := range all {
-			young := slices.ContainsFunc(o.values, func(v value) bool {
+			young := slices.ContainsFunc(o.values, func(v sibling) bool {
 				return time.Since(v.modified) < tombstoneAge
 			})
-			same := o.allDeleted() && !young && !strings.HasPrefix(key, k2vPrefix)
+			collectable := o.allDeleted() && !young && !strings.HasPrefix(key, k2vPrefix)
 			owners := s.owners(key)
 			for _, n := range owners {
-				same = same && s.link(p.at, n).open &&
+				collectable = collectable && s.currentLinkState(p.host, n).open &&
 					maps.Equal(s.vnodes[vnode{n, n}][key].clock, o.clock)
 			}
-			if !same {
+			if !collectable {
 				continue
 			}
 			for _, n := range owners {

@@ -36,12 +36,13 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !slices.Contains(t.store.o.Nodes, n) {
 		return nil, fmt.Errorf("there is no node %q", n)
 	}
-	if t.store.phaseNow(n) == refusing {
+	if t.store.startupPhase(n) == phaseRefusing {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	if hooks := httptrace.ContextClientTrace(r.Context()); hooks != nil && hooks.GotConn != nil {
 		hooks.GotConn(httptrace.GotConnInfo{})
 	}
+
 	ctxtime.Sleep(r.Context(), latency)
 	w := httptest.NewRecorder()
 	if t.store.o.Send(harness.Clients, n) {
@@ -50,6 +51,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 			return w.Result(), nil
 		}
 	}
+
 	<-r.Context().Done()
 	return nil, r.Context().Err()
 }
