@@ -39,8 +39,9 @@ type Options struct {
 // Open is [New] with a login.
 func Open(o Options) harness.Client {
 	return &client{
-		http: login.Client(transport(o.Login.Transport(), o.Address, o.Login)),
-		url:  "http://" + o.Address + "/v3/", counts: o.Workload == "counter",
+		http:         login.Client(authenticatingTransport(o.Login.Transport(), o.Address, o.Login)),
+		url:          "http://" + o.Address + "/v3/",
+		counts:       o.Workload == "counter",
 		serializable: o.Serializable,
 	}
 }
@@ -55,7 +56,7 @@ type client struct {
 // The field names are those of etcd's API. Keys and values are base64 in JSON, which is how Go
 // encodes []byte.
 type (
-	pair struct {
+	keyValue struct {
 		Key      []byte `json:"key"`
 		Value    []byte `json:"value,omitempty"`
 		Revision string `json:"mod_revision,omitempty"`
@@ -69,7 +70,7 @@ type (
 		Limit        int    `json:"limit,omitempty"`
 		KeysOnly     bool   `json:"keys_only,omitempty"`
 	}
-	compare struct {
+	comparison struct {
 		Key      []byte `json:"key"`
 		Target   string `json:"target"`
 		Result   string `json:"result"`
@@ -77,17 +78,17 @@ type (
 		Revision string `json:"mod_revision,omitempty"`
 	}
 	operation struct {
-		Put *pair `json:"requestPut"`
+		Put *keyValue `json:"requestPut"`
 	}
 	transaction struct {
-		Compare []compare   `json:"compare"`
-		Success []operation `json:"success"`
+		Compare []comparison `json:"compare"`
+		Success []operation  `json:"success"`
 	}
-	answer struct {
-		Pairs     []pair `json:"kvs"`
-		Succeeded bool   `json:"succeeded"`
-		More      bool   `json:"more"`
-		Lease     string `json:"ID"`
+	response struct {
+		Pairs     []keyValue `json:"kvs"`
+		Succeeded bool       `json:"succeeded"`
+		More      bool       `json:"more"`
+		Lease     string     `json:"ID"`
 
 		Leader string `json:"leader"` // only in the status of a member
 		Header struct {
@@ -97,41 +98,31 @@ type (
 	}
 )
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
-	p, err := c.read(ctx, key, c.serializable)
-	if err != nil || p == nil {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
+	v, err := c.read(ctx, key, c.serializable)
+	if err != nil || v == nil {
 		return harness.Reading{}, err
 	}
-	return harness.Reading{Siblings: []harness.Sibling{{Value: string(p.Value)}}}, nil
+	return harness.Reading{Siblings: []harness.Sibling{{Value: string(v.Value)}}}, nil
 }
 
 // read returns a key's value and revision, or nil if the key does not exist.
-func (c *client) read(ctx context.Context, key string, serializable bool) (*pair, error) {
-	a, err := c.call(ctx, "kv/range", rangeRequest{Key: []byte(key), Serializable: serializable})
-	if err != nil || len(a.Pairs) == 0 {
+func (c *client) read(ctx context.Context, key string, serializable bool) (*keyValue, error) {
+	r, err := c.call(ctx, "kv/range", rangeRequest{Key: []byte(key), Serializable: serializable})
+	if err != nil || len(r.Pairs) == 0 {
 		return nil, err
 	}
-	return &a.Pairs[0], nil
+	return &r.Pairs[0], nil
 }
 
 func (c *client) Put(
-	ctx context.Context,
-	key, value string,
-	_ []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
-	_, err := c.call(ctx, "kv/put", pair{Key: []byte(key), Value: []byte(value)})
+	_, err := c.call(ctx, "kv/put", keyValue{Key: []byte(key), Value: []byte(value)})
 	return harness.Reading{}, err
 }
 
-func (c *client) Delete(
-	ctx context.Context,
-	key string,
-	_ []byte,
-	_ harness.WriteOptions,
-) (harness.Reading, error) {
+func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
 	_, err := c.call(ctx, "kv/deleterange", rangeRequest{Key: []byte(key)})
 	return harness.Reading{}, err
 }
@@ -150,86 +141,90 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		if err != nil {
 			return harness.Reading{}, harness.NotDone(err)
 		}
-		_, err = c.call(ctx, "kv/put", pair{Key: key, Value: []byte(op.Value), Lease: granted.Lease})
+		_, err = c.call(ctx, "kv/put", keyValue{Key: key, Value: []byte(op.Value), Lease: granted.Lease})
 		return harness.Reading{}, err
 	case op.F == harness.CAS, op.F == harness.PutIfAbsent:
-		condition := compare{Key: key, Target: "VALUE", Result: "EQUAL", Value: []byte(op.Element)}
+		condition := comparison{Key: key, Target: "VALUE", Result: "EQUAL", Value: []byte(op.Element)}
 		if op.F == harness.PutIfAbsent {
-			condition = compare{Key: key, Target: "MOD", Result: "EQUAL", Revision: "0"}
+			condition = comparison{Key: key, Target: "MOD", Result: "EQUAL", Revision: "0"}
 		}
-		done, err := c.swap(ctx, key, condition, op.Value)
+		done, err := c.putIf(ctx, key, condition, op.Value)
 		if err == nil && !done {
 			err = harness.ErrOtherValue
 		}
 		return harness.Reading{}, err
 	case op.F == harness.Add && c.counts:
-		return harness.Reading{}, c.change(
+		return harness.Reading{}, c.readModifyWrite(
 			ctx,
 			op.Key,
-			func(old string) (string, error) { return incremented(old, op.Element) },
+			func(old string) (string, error) { return addToCounter(old, op.Element) },
 		)
 	case op.F == harness.Add || op.F == harness.Append:
-		return harness.Reading{}, c.change(
+		return harness.Reading{}, c.readModifyWrite(
 			ctx,
 			op.Key,
-			func(old string) (string, error) { return appended(old, op.Element) },
+			func(old string) (string, error) { return appendToList(old, op.Element) },
 		)
 	}
-	return c.transact(ctx, op)
+	return c.runTransaction(ctx, op)
 }
 
 // scan lists a page. Its token is its last key.
 func (c *client) scan(ctx context.Context, p harness.Page) (harness.Reading, error) {
-	a, err := c.call(ctx, "kv/range", rangeRequest{
-		Key:   []byte(max(p.Prefix, p.After+"\x00")),
-		End:   []byte(p.Prefix + "\xff"), // no text has this byte
-		Limit: p.Limit, KeysOnly: true, Serializable: c.serializable,
+	r, err := c.call(ctx, "kv/range", rangeRequest{
+		Key:          []byte(max(p.Prefix, p.After+"\x00")),
+		End:          []byte(p.Prefix + "\xff"), // no text has this byte
+		Limit:        p.Limit,
+		KeysOnly:     true,
+		Serializable: c.serializable,
 	})
 	if err != nil {
 		return harness.Reading{}, err
 	}
+
 	page := &harness.Listing{}
-	for _, found := range a.Pairs {
+	for _, found := range r.Pairs {
 		page.Keys = append(page.Keys, string(found.Key))
-		if a.More {
+		if r.More {
 			page.Next = string(found.Key)
 		}
 	}
 	return harness.Reading{Listing: page}, nil
 }
 
-// change replaces a key's value by next(value). It retries if the key has changed meanwhile.
-func (c *client) change(ctx context.Context, key string, next func(string) (string, error)) error {
+// readModifyWrite replaces a key's value by next(value). It retries if the key has changed
+// meanwhile.
+func (c *client) readModifyWrite(ctx context.Context, key string, next func(string) (string, error)) error {
 	for {
-		p, err := c.read(ctx, key, false)
+		v, err := c.read(ctx, key, false)
 		if err != nil {
 			return harness.NotDone(err)
 		}
-		old, is := "", compare{Key: []byte(key), Target: "MOD", Result: "EQUAL", Revision: "0"}
-		if p != nil {
-			old, is.Revision = string(p.Value), p.Revision
+		old, condition := "", comparison{Key: []byte(key), Target: "MOD", Result: "EQUAL", Revision: "0"}
+		if v != nil {
+			old, condition.Revision = string(v.Value), v.Revision
 		}
 		value, err := next(old)
 		if err != nil {
 			return harness.NotDone(err)
 		}
-		if done, err := c.swap(ctx, []byte(key), is, value); done || err != nil {
+		if done, err := c.putIf(ctx, []byte(key), condition, value); done || err != nil {
 			return err
 		}
 	}
 }
 
-func (c *client) swap(ctx context.Context, key []byte, is compare, value string) (bool, error) {
-	a, err := c.call(
+func (c *client) putIf(ctx context.Context, key []byte, condition comparison, value string) (bool, error) {
+	r, err := c.call(
 		ctx,
 		"kv/txn",
-		transaction{[]compare{is}, []operation{{&pair{Key: key, Value: []byte(value)}}}},
+		transaction{[]comparison{condition}, []operation{{&keyValue{Key: key, Value: []byte(value)}}}},
 	)
-	return a.Succeeded, err
+	return r.Succeeded, err
 }
 
-func incremented(old, by string) (string, error) {
-	n, err := strconv.Atoi(by)
+func addToCounter(old, amount string) (string, error) {
+	n, err := strconv.Atoi(amount)
 	if err != nil {
 		return "", err
 	}
@@ -243,7 +238,7 @@ func incremented(old, by string) (string, error) {
 	return strconv.Itoa(n), nil
 }
 
-func appended(old, element string) (string, error) {
+func appendToList(old, element string) (string, error) {
 	var value struct {
 		Items []string `json:"items"`
 	}
@@ -257,30 +252,33 @@ func appended(old, element string) (string, error) {
 	return string(text), err
 }
 
-// answerMax limits the size of an answer. No workload has values of this size.
-const answerMax = 64 << 20
+// responseBytesMax limits the size of an answer. No workload has values of this size.
+const responseBytesMax = 64 << 20
 
-func (c *client) call(ctx context.Context, what string, request any) (a answer, err error) {
+func (c *client) call(ctx context.Context, what string, request any) (a response, err error) {
 	body, err := json.Marshal(request)
 	if err != nil {
 		return a, harness.NotDone(err)
 	}
+
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, c.url+what, bytes.NewReader(body))
 	if err != nil {
 		return a, harness.NotDone(err)
 	}
+
 	response, err := c.http.Do(r)
 	if dial := (*net.OpError)(nil); errors.As(err, &dial) && dial.Op == "dial" {
 		return a, harness.NotDone(err)
 	} else if err != nil {
 		return a, err
 	}
-	text, err := io.ReadAll(io.LimitReader(response.Body, answerMax))
+
+	text, err := io.ReadAll(io.LimitReader(response.Body, responseBytesMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
 		return a, err
 	}
 	if response.StatusCode != http.StatusOK {
-		return a, failure(response, text)
+		return a, responseError(response, text)
 	}
 	if err := json.Unmarshal(text, &a); err != nil {
 		return a, fmt.Errorf("status %s: %w", response.Status, err)
@@ -296,8 +294,8 @@ func Leads(ctx context.Context, address string) (leads bool, err error) {
 }
 
 func (c *client) Leads(ctx context.Context) (bool, error) {
-	a, err := c.call(ctx, "maintenance/status", struct{}{})
-	return err == nil && a.Leader != "" && a.Leader == a.Header.Member, err
+	r, err := c.call(ctx, "maintenance/status", struct{}{})
+	return err == nil && r.Leader != "" && r.Leader == r.Header.Member, err
 }
 
 func (c *client) Close() error {
