@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	answerMax = 64 << 20 // bytes of an answer; no workload has values of this size
-	reasonMax = 300      // bytes of an answer that an error repeats
+	responseBytesMax = 64 << 20 // bytes of an answer; no workload has values of this size
+	reasonMax        = 300      // bytes of an answer that an error repeats
 )
 
 // A Node is a connection to one node. It is not safe for concurrent use.
@@ -68,15 +68,16 @@ func (n *Node) Call(ctx context.Context, r Request, answer any) (err error) {
 			return harness.NotDone(err)
 		}
 	}
+
 	connected := false
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected = true },
 	})
-	request, err := http.NewRequestWithContext(ctx, r.Method, "http://"+n.address+r.Path,
-		bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, r.Method, "http://"+n.address+r.Path, bytes.NewReader(body))
 	if err != nil {
 		return harness.NotDone(err)
 	}
+
 	request.Header.Set("Content-Type", "application/json")
 	maps.Copy(request.Header, r.Header)
 	response, err := n.http.Do(request)
@@ -85,7 +86,8 @@ func (n *Node) Call(ctx context.Context, r Request, answer any) (err error) {
 	} else if err != nil {
 		return err
 	}
-	body, err = io.ReadAll(io.LimitReader(response.Body, answerMax))
+
+	body, err = io.ReadAll(io.LimitReader(response.Body, responseBytesMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
 		return err
 	}
@@ -95,6 +97,7 @@ func (n *Node) Call(ctx context.Context, r Request, answer any) (err error) {
 	if answer == nil {
 		return nil
 	}
+
 	if err := json.Unmarshal(body, answer); err != nil {
 		return fmt.Errorf("read the answer: %w", err)
 	}
