@@ -43,9 +43,7 @@ type Options struct {
 // Abilities returns the functions that clients support. It declares duplicates, because the K2V
 // specification lets Garage store a write twice after a network error.
 func Abilities() harness.Abilities {
-	return harness.Abilities{
-		Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true, Doubles: true,
-	}
+	return harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete}, Contexts: true, Doubles: true}
 }
 
 // New returns a client of a node. It connects with the first request.
@@ -54,7 +52,7 @@ func New(o Options) harness.Client {
 	if o.Login.User != "" {
 		key = aws.Credentials{AccessKeyID: o.Login.User, SecretAccessKey: o.Login.Password}
 	}
-	signed := func(*http.Request, string) error { return nil } // see [client.request]
+	signed := func(*http.Request, string) error { return nil } // see [client.newSignedRequest]
 	o.Transport = o.Login.HTTP(o.Transport, login.Scheme{Add: signed})
 	return &client{
 		http: login.Client(o.Transport), bucket: "http://" + o.Address + "/" + Bucket,
@@ -70,17 +68,17 @@ type client struct {
 	key    aws.Credentials
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading,
-	err error,
-) {
-	a, err := c.call(ctx, http.MethodGet, key, "", nil)
-	if err != nil || a.status == http.StatusNotFound {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
+	h, err := c.call(ctx, http.MethodGet, key, "", nil)
+	if err != nil || h.status == http.StatusNotFound {
 		return r, err
 	}
+
 	var values []*[]byte // null for a tombstone
-	if err := json.Unmarshal(a.body, &values); err != nil {
+	if err := json.Unmarshal(h.body, &values); err != nil {
 		return r, fmt.Errorf("siblings: %w", err)
 	}
+
 	for _, v := range values {
 		if v == nil {
 			r.Siblings = append(r.Siblings, harness.Sibling{Tombstone: true})
@@ -88,25 +86,20 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r 
 			r.Siblings = append(r.Siblings, harness.Sibling{Value: string(*v)})
 		}
 	}
-	r.Token = []byte(a.header.Get(tokenHeader))
+
+	r.Token = []byte(h.header.Get(tokenHeader))
 	return r, nil
 }
 
 func (c *client) Put(
-	ctx context.Context,
-	key, value string,
-	token []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	_, err := c.call(ctx, http.MethodPut, key, value, token)
 	return harness.Reading{}, err
 }
 
 func (c *client) Delete(
-	ctx context.Context,
-	key string,
-	token []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	if len(token) == 0 {
 		return harness.Reading{}, harness.NotDone(errors.New("a delete needs a context"))
@@ -120,20 +113,17 @@ func (c *client) Close() error {
 	return nil
 }
 
-// answerMax limits the size of an answer. No workload has values of this size.
-const answerMax = 64 << 20
+// responseBytesMax limits the size of an answer. No workload has values of this size.
+const responseBytesMax = 64 << 20
 
-// An answer is an HTTP response.
-type answer struct {
+type httpResponse struct {
 	status int
 	header http.Header
 	body   []byte
 }
 
-// request makes a signed request. Each key is a partition with one item.
-func (c *client) request(ctx context.Context, method, key, value string, token []byte) (
-	*http.Request, error,
-) {
+// newSignedRequest makes a signed request. Each key is a partition with one item.
+func (c *client) newSignedRequest(ctx context.Context, method, key, value string, token []byte) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method,
 		c.bucket+"/"+url.PathEscape(key)+"?sort_key=value", strings.NewReader(value))
 	if err != nil {
@@ -142,6 +132,7 @@ func (c *client) request(ctx context.Context, method, key, value string, token [
 	if value == "" {
 		r.Body = http.NoBody
 	}
+
 	sum := sha256.Sum256([]byte(value))
 	digest := hex.EncodeToString(sum[:])
 	r.Header.Set("Accept", "application/json")
@@ -154,43 +145,46 @@ func (c *client) request(ctx context.Context, method, key, value string, token [
 
 // call sends a request, and returns an error unless it succeeded. For a get, a missing key counts
 // as success.
-func (c *client) call(ctx context.Context, method, key, value string, token []byte) (a answer,
-	err error,
-) {
+func (c *client) call(ctx context.Context, method, key, value string, token []byte) (h httpResponse, err error) {
 	connected := false
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected = true },
 	})
-	r, err := c.request(ctx, method, key, value, token)
+	r, err := c.newSignedRequest(ctx, method, key, value, token)
 	if err != nil {
-		return a, harness.NotDone(err)
+		return h, harness.NotDone(err)
 	}
+
 	response, err := c.http.Do(r)
 	if err != nil && !connected {
-		return a, harness.NotDone(err)
+		return h, harness.NotDone(err)
 	} else if err != nil {
-		return a, err
+		return h, err
 	}
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerMax))
+
+	body, err := io.ReadAll(io.LimitReader(response.Body, responseBytesMax))
 	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return a, err
+		return h, err
 	}
-	a = answer{response.StatusCode, response.Header, body}
-	if a.status == http.StatusOK || a.status == http.StatusNoContent {
-		return a, nil
+
+	h = httpResponse{response.StatusCode, response.Header, body}
+	if h.status == http.StatusOK || h.status == http.StatusNoContent {
+		return h, nil
 	}
+
 	var problem struct{ Code, Message string }
 	if json.Unmarshal(body, &problem) != nil {
 		problem.Message = string(body[:min(len(body), reasonMax)])
 	}
 	if method == http.MethodGet && problem.Code == "NoSuchKey" {
-		return a, nil
+		return h, nil
 	}
-	err = fmt.Errorf("status %d: %s %s", a.status, problem.Code, problem.Message)
-	if a.status >= 400 && a.status < 500 {
+
+	err = fmt.Errorf("status %d: %s %s", h.status, problem.Code, problem.Message)
+	if h.status >= 400 && h.status < 500 {
 		err = harness.NotDone(err)
 	}
-	return a, err
+	return h, err
 }
 
 // reasonMax limits how many bytes of a response that is not a K2V error are quoted.

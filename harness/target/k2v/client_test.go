@@ -22,9 +22,7 @@ func clientOf(t *testing.T, h http.Handler) harness.Client {
 }
 
 func fakeServer(secret string) http.Handler {
-	return dynamotest.New(dynamotest.Options{
-		Nodes: []harness.NodeID{"n1", "n2", "n3"}, Secret: secret,
-	}).K2V("n1")
+	return dynamotest.New(dynamotest.Options{Nodes: []harness.NodeID{"n1", "n2", "n3"}, Secret: secret}).K2V("n1")
 }
 
 func TestSiblingsAndContexts(t *testing.T) {
@@ -46,12 +44,14 @@ func TestSiblingsAndContexts(t *testing.T) {
 			}
 			return r.Token
 		}
+
 		put := func(value string, token []byte) {
 			t.Helper()
 			if _, err := c.Put(t.Context(), key, value, token, harness.WriteOptions{}); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		get()
 		put("a", nil)
 		first := get("a")
@@ -61,6 +61,7 @@ func TestSiblingsAndContexts(t *testing.T) {
 		if _, err := c.Delete(t.Context(), key, first, harness.WriteOptions{}); err != nil {
 			t.Fatal(err)
 		}
+
 		get("-", "b")
 		put("", both)
 		get("", "-")
@@ -94,6 +95,7 @@ func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 			t.Errorf("get: %d %s: no error", c.status, c.text)
 		}
 	}
+
 	_, err := clientOf(t, fakeServer("another")).Get(t.Context(), "k", harness.ReadOptions{})
 	if err == nil || !strings.Contains(err.Error(), "Invalid signature") {
 		t.Errorf("another secret: got %v", err)
