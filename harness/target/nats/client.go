@@ -14,11 +14,11 @@ import (
 	"cartwheel/internal/target/login"
 )
 
-// The stream and the subject prefix that NATS derives from the bucket name "cartwheel". Each run
-// prefixes its keys, so one bucket is enough.
+// The stream and the subjectPrefix prefix that NATS derives from the bucket name "cartwheel".
+// Each run prefixes its keys, so one bucket is enough.
 const (
-	stream  = "KV_cartwheel"
-	subject = "$KV.cartwheel."
+	streamName    = "KV_cartwheel"
+	subjectPrefix = "$KV.cartwheel."
 )
 
 // Abilities returns what clients can do.
@@ -53,8 +53,8 @@ type entry struct {
 	revision uint64
 }
 
-// An answer is JetStream's response to any request, with the field names of NATS.
-type answer struct {
+// An apiResponse is JetStream's response to any request, with the field names of NATS.
+type apiResponse struct {
 	Error *struct {
 		Code        jetstream.ErrorCode `json:"err_code"`
 		Description string              `json:"description"`
@@ -68,9 +68,7 @@ type answer struct {
 	} `json:"cluster"`
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	read := c.leaderGet
 	if c.o.Direct {
 		read = c.directGet
@@ -84,8 +82,8 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 
 // leaderGet reads a key from the stream's leader.
 func (c *client) leaderGet(ctx context.Context, key string) (entry, error) {
-	a, err := c.call(ctx, "$JS.API.STREAM.MSG.GET."+stream, map[string]string{
-		"last_by_subj": subject + key,
+	a, err := c.callAPI(ctx, "$JS.API.STREAM.MSG.GET."+streamName, map[string]string{
+		"last_by_subj": subjectPrefix + key,
 	})
 	if err != nil {
 		return entry{}, err
@@ -93,13 +91,13 @@ func (c *client) leaderGet(ctx context.Context, key string) (entry, error) {
 	if a.Error != nil && a.Error.Code == jetstream.JSErrCodeMessageNotFound {
 		return entry{}, nil
 	}
-	return entry{string(a.Message.Data), a.Message.Sequence}, a.failed()
+	return entry{string(a.Message.Data), a.Message.Sequence}, a.asError()
 }
 
 // directGet reads a key from any replica. The body of the response is the value, and its headers
 // have the metadata.
 func (c *client) directGet(ctx context.Context, key string) (entry, error) {
-	m, err := c.request(ctx, nats.NewMsg("$JS.API.DIRECT.GET."+stream+"."+subject+key))
+	m, err := c.request(ctx, nats.NewMsg("$JS.API.DIRECT.GET."+streamName+"."+subjectPrefix+key))
 	if err != nil {
 		return entry{}, err
 	}
@@ -115,27 +113,17 @@ func (c *client) directGet(ctx context.Context, key string) (entry, error) {
 }
 
 func (c *client) Put(
-	ctx context.Context,
-	key, value string,
-	_ []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
-	m := nats.NewMsg(subject + key)
+	m := nats.NewMsg(subjectPrefix + key)
 	m.Data = []byte(value)
 	return harness.Reading{}, c.publish(ctx, m)
 }
 
 // Delete purges the key's subject, which leaves no marker.
-func (c *client) Delete(
-	ctx context.Context,
-	key string,
-	_ []byte,
-	_ harness.WriteOptions,
-) (harness.Reading, error) {
-	a, err := c.call(ctx, "$JS.API.STREAM.PURGE."+stream, map[string]string{
-		"filter": subject + key,
-	})
-	return harness.Reading{}, errors.Join(err, a.failed())
+func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
+	a, err := c.callAPI(ctx, "$JS.API.STREAM.PURGE."+streamName, map[string]string{"filter": subjectPrefix + key})
+	return harness.Reading{}, errors.Join(err, a.asError())
 }
 
 // Do runs a compare-and-set. It reads the key, and publishes the new value on condition that the
@@ -144,24 +132,27 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	if op.F != harness.CAS {
 		return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
-	is, err := c.leaderGet(ctx, op.Key)
+
+	current, err := c.leaderGet(ctx, op.Key)
 	if err != nil {
 		return harness.Reading{}, harness.NotDone(err)
 	}
-	if is.revision == 0 || is.value != op.Element {
+	if current.revision == 0 || current.value != op.Element {
 		return harness.Reading{}, harness.ErrOtherValue
 	}
-	m := nats.NewMsg(subject + op.Key)
+
+	m := nats.NewMsg(subjectPrefix + op.Key)
 	m.Data = []byte(op.Value)
-	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(is.revision, 10))
+	m.Header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(current.revision, 10))
 	return harness.Reading{}, c.publish(ctx, m)
 }
 
 func (c *client) publish(ctx context.Context, m *nats.Msg) error {
-	a, err := c.answer(ctx, m)
+	a, err := c.requestAndDecode(ctx, m)
 	if err != nil {
 		return err
 	}
+
 	switch {
 	case a.Error == nil:
 	case a.Error.Code == jetstream.JSErrCodeStreamWrongLastSequence:
@@ -169,28 +160,28 @@ func (c *client) publish(ctx context.Context, m *nats.Msg) error {
 	case a.Error.Code == jetstream.JSErrCodeStreamWrongLastSequenceConstant:
 		// Another write of the key is not committed yet, so the value may still be the expected one
 		// (server/jetstream_batching.go of NATS 2.15.3).
-		return harness.NotDone(a.failed())
+		return harness.NotDone(a.asError())
 	}
-	return a.failed()
+	return a.asError()
 }
 
-func (a answer) failed() error {
+func (a apiResponse) asError() error {
 	if a.Error == nil {
 		return nil
 	}
 	return fmt.Errorf("error %d: %s", a.Error.Code, a.Error.Description)
 }
 
-// call sends a request of JetStream's API.
-func (c *client) call(ctx context.Context, to string, what any) (a answer, err error) {
+// callAPI sends a request of JetStream's API.
+func (c *client) callAPI(ctx context.Context, to string, what any) (a apiResponse, err error) {
 	m := nats.NewMsg(to)
 	if m.Data, err = json.Marshal(what); err != nil {
 		return a, harness.NotDone(err)
 	}
-	return c.answer(ctx, m)
+	return c.requestAndDecode(ctx, m)
 }
 
-func (c *client) answer(ctx context.Context, m *nats.Msg) (a answer, err error) {
+func (c *client) requestAndDecode(ctx context.Context, m *nats.Msg) (a apiResponse, err error) {
 	m, err = c.request(ctx, m)
 	if err != nil {
 		return a, err
@@ -207,6 +198,7 @@ func (c *client) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
 		}
 		c.conn = conn
 	}
+
 	reply, err := c.conn.RequestMsgWithContext(ctx, m)
 	if errors.Is(err, nats.ErrNoResponders) {
 		err = harness.NotDone(err)
@@ -226,8 +218,8 @@ func Leads(ctx context.Context, address string) (leads bool, err error) {
 }
 
 func (c *client) Leads(ctx context.Context) (bool, error) {
-	a, err := c.call(ctx, "$JS.API.STREAM.INFO."+stream, struct{}{})
-	if err = errors.Join(err, a.failed()); err != nil {
+	a, err := c.callAPI(ctx, "$JS.API.STREAM.INFO."+streamName, struct{}{})
+	if err = errors.Join(err, a.asError()); err != nil {
 		return false, err
 	}
 	return a.Cluster.Leader == c.conn.ConnectedServerName(), nil

@@ -15,9 +15,9 @@ import (
 	"cartwheel/harness"
 )
 
-// server starts a fake NATS server. It answers each request with the headers and body that reply
-// returns for its subject, and closes the connection if both are empty.
-func server(t *testing.T, reply func(subject string) (headers, text string)) string {
+// startFakeServer starts a fake NATS server. It answers each request with the headers and body that
+// reply returns for its subject, and closes the connection if both are empty.
+func startFakeServer(t *testing.T, reply func(subject string) (headers, text string)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -35,6 +35,7 @@ func server(t *testing.T, reply func(subject string) (headers, text string)) str
 // serve implements the part of the NATS protocol that request and reply need.
 func serve(c net.Conn, reply func(subject string) (headers, text string)) {
 	defer func() { _ = c.Close() }()
+
 	say := func(format string, args ...any) { _, _ = fmt.Fprintf(c, format+"\r\n", args...) }
 	say(`INFO {"server_name":"n1","headers":true,"max_payload":1048576}`)
 	var id string
@@ -43,6 +44,7 @@ func serve(c net.Conn, reply func(subject string) (headers, text string)) {
 		if err != nil {
 			return
 		}
+
 		words := strings.Fields(line)
 		switch words[0] {
 		case "PING":
@@ -62,8 +64,7 @@ func serve(c net.Conn, reply func(subject string) (headers, text string)) {
 				return
 			}
 			headers = "NATS/1.0" + headers + "\r\n\r\n"
-			say("HMSG %s %s %d %d\r\n%s%s", words[2], id, len(headers), len(headers)+len(text),
-				headers, text)
+			say("HMSG %s %s %d %d\r\n%s%s", words[2], id, len(headers), len(headers)+len(text), headers, text)
 		}
 	}
 }
@@ -80,6 +81,7 @@ func TestResponsesMapToOutcomes(t *testing.T) {
 		busy    = `{"error":{"code":400,"err_code":10164,"description":"wrong last sequence"}}`
 		nobody  = " 503"
 	)
+
 	type answers map[string][2]string
 	read := func(c harness.Client) (harness.Reading, error) {
 		return c.Get(t.Context(), "k", harness.ReadOptions{})
@@ -88,9 +90,7 @@ func TestResponsesMapToOutcomes(t *testing.T) {
 		return c.Put(t.Context(), "k", "w", nil, harness.WriteOptions{})
 	}
 	swap := func(c harness.Client) (harness.Reading, error) {
-		return c.(harness.Doer).Do(t.Context(), harness.Op{
-			F: harness.CAS, Key: "k", Element: "v", Value: "w",
-		})
+		return c.(harness.Doer).Do(t.Context(), harness.Op{F: harness.CAS, Key: "k", Element: "v", Value: "w"})
 	}
 	remove := func(c harness.Client) (harness.Reading, error) {
 		return c.Delete(t.Context(), "k", nil, harness.WriteOptions{})
@@ -123,10 +123,11 @@ func TestResponsesMapToOutcomes(t *testing.T) {
 		{"delete", answers{purge: {"", `{"success":true}`}}, false, remove, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			client := New(server(t, func(subject string) (string, string) {
+			client := New(startFakeServer(t, func(subject string) (string, string) {
 				return c.answers[subject][0], c.answers[subject][1]
 			}), c.direct)
 			defer func() { _ = client.Close() }()
+
 			r, err := c.do(client)
 			got := ""
 			switch {
@@ -139,6 +140,7 @@ func TestResponsesMapToOutcomes(t *testing.T) {
 			case len(r.Siblings) > 0:
 				got = r.Siblings[0].Value
 			}
+
 			if got != c.want {
 				t.Errorf("got %q (%v), want %q", got, err, c.want)
 			}
@@ -148,19 +150,21 @@ func TestResponsesMapToOutcomes(t *testing.T) {
 
 func TestClientReconnects(t *testing.T) {
 	var calls atomic.Int32 // each connection has a goroutine of its own
-	c := New(server(t, func(string) (string, string) {
+	c := New(startFakeServer(t, func(string) (string, string) {
 		if calls.Add(1) == 1 {
 			return "", ""
 		}
 		return "", `{"message":{"seq":1,"data":"dg=="}}`
 	}), false)
 	defer func() { _ = c.Close() }()
+
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
+
 	if _, err := c.Get(ctx, "k", harness.ReadOptions{}); err == nil {
 		t.Fatal("no error from a connection that broke")
 	}
 	if r, err := c.Get(ctx, "k", harness.ReadOptions{}); err != nil || len(r.Siblings) != 1 {
-		t.Errorf("got %v, %v", r, err)
+		t.Errorf("got %v, %v; want one value", r, err)
 	}
 }

@@ -16,18 +16,21 @@ func (o Options) connect(ctx context.Context) (*nats.Conn, error) {
 	if end, ok := ctx.Deadline(); ok {
 		limit = max(time.Millisecond, time.Until(end))
 	}
+
 	options := []nats.Option{
 		nats.NoReconnect(), nats.Timeout(limit),
 		nats.UserInfo(o.Login.User, o.Login.Password), nats.Token(o.Login.Token),
 		// The default prints errors, which are in the history.
 		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}),
 	}
+
 	if config := o.Login.Config(o.Address); config != nil {
 		options = append(options, nats.Secure(config))
 		if o.Login.TLSFirst {
 			options = append(options, nats.TLSHandshakeFirst())
 		}
 	}
+
 	if o.Login.CredsFile != "" {
 		options = append(options, nats.UserCredentials(o.Login.CredsFile))
 	}
@@ -38,6 +41,7 @@ func (o Options) connect(ctx context.Context) (*nats.Conn, error) {
 		}
 		options = append(options, key)
 	}
+
 	conn, err := nats.Connect("nats://"+o.Address, options...)
 	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthExpired) ||
 		errors.Is(err, nats.ErrAuthRevoked) || errors.Is(err, nats.ErrNkeysNotSupported) {

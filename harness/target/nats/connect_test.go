@@ -36,6 +36,7 @@ func TestKeysSignTheNonceOverTLSFirst(t *testing.T) {
 	certified.Close()
 	l := must(tls.Listen("tcp", "127.0.0.1:0", certified.TLS))
 	defer func() { _ = l.Close() }()
+
 	connects := make(chan string, 1)
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
@@ -46,10 +47,12 @@ func TestKeysSignTheNonceOverTLSFirst(t *testing.T) {
 			_ = c.Close()
 		}
 	}()
+
 	const creds = "-----BEGIN NATS USER JWT-----\na.b.c\n------END NATS USER JWT------\n\n" +
 		"-----BEGIN USER NKEY SEED-----\n%s\n------END USER NKEY SEED------\n"
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
+
 	for _, c := range []struct{ setting, text, want string }{
 		{login.NKeyFile, seed, must(user.PublicKey())},
 		{login.CredsFile, fmt.Sprintf(creds, seed), `"jwt":"a.b.c"`},
@@ -62,11 +65,11 @@ func TestKeysSignTheNonceOverTLSFirst(t *testing.T) {
 			c.setting: file, login.TLSFirst: "on", login.TLS: "unverified",
 		}))}
 		if _, err := o.connect(ctx); !errors.Is(err, harness.ErrLogin) || len(connects) == 0 {
-			t.Fatalf("%s: got %v", c.setting, err)
+			t.Fatalf("%s: got %v, want ErrLogin after a CONNECT", c.setting, err)
 		}
 		if got := <-connects; !strings.Contains(got, c.want) || !strings.Contains(got, signature) ||
 			strings.Contains(got, seed) {
-			t.Errorf("%s: sent %s", c.setting, got)
+			t.Errorf("%s: sent %s, want %s and the signature, without the seed", c.setting, got, c.want)
 		}
 	}
 }
