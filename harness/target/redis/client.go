@@ -37,18 +37,19 @@ func dial(ctx context.Context, address string, l login.Login) (redis.Conn, error
 	}
 	if _, err := redis.DoContext(conn, ctx, "AUTH", credentials...); err != nil {
 		_ = conn.Close() // it would repeat the error
-		return nil, explained(err)
+		return nil, markAuthError(err)
 	}
 	return conn, nil
 }
 
-// refusals matches the errors about credentials and permissions, and that of protected mode.
-var refusals = regexp.MustCompile(
+// authErrorPattern matches the errors about credentials and permissions, and that of protected
+// mode.
+var authErrorPattern = regexp.MustCompile(
 	`^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR (AUTH|Client sent AUTH|invalid password))`)
 
-// explained marks the errors that refuse a login.
-func explained(err error) error {
-	if e, ok := errors.AsType[redis.Error](err); ok && refusals.MatchString(string(e)) {
+// markAuthError marks the errors that refuse a login.
+func markAuthError(err error) error {
+	if e, ok := errors.AsType[redis.Error](err); ok && authErrorPattern.MatchString(string(e)) {
 		return login.Refused(err)
 	}
 	return err
@@ -68,24 +69,23 @@ func (c *client) call(ctx context.Context, command string, args ...any) (any, er
 	defer func() { _ = conn.Close() }() // it would repeat the command's error
 	reply, err := redis.DoContext(conn, ctx, command, args...)
 	if errors.As(err, new(redis.Error)) {
-		return nil, harness.NotDone(explained(err))
+		return nil, harness.NotDone(markAuthError(err))
 	}
 	return reply, err
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	var value string
 	var err error
 	switch c.workload {
 	case "set":
-		value, err = items(c.call(ctx, "SMEMBERS", key))
+		value, err = encodeItems(c.call(ctx, "SMEMBERS", key))
 	case "list-append":
-		value, err = items(c.call(ctx, "LRANGE", key, 0, -1))
+		value, err = encodeItems(c.call(ctx, "LRANGE", key, 0, -1))
 	default:
 		value, err = redis.String(c.call(ctx, "GET", key))
 	}
+
 	if errors.Is(err, redis.ErrNil) || err == nil && value == "" {
 		return harness.Reading{}, nil
 	}
@@ -95,9 +95,9 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 	return harness.Reading{Siblings: []harness.Sibling{{Value: value}}}, nil
 }
 
-// items encodes a set or list in the form that histories use. Redis deletes empty collections, so
-// an empty one becomes a missing key.
-func items(reply any, err error) (string, error) {
+// encodeItems encodes a set or list in the form that histories use. Redis deletes empty
+// collections, so an empty one becomes a missing key.
+func encodeItems(reply any, err error) (string, error) {
 	all, err := redis.Strings(reply, err)
 	if err != nil || len(all) == 0 {
 		return "", err
@@ -107,21 +107,13 @@ func items(reply any, err error) (string, error) {
 }
 
 func (c *client) Put(
-	ctx context.Context,
-	key, value string,
-	_ []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	_, err := c.call(ctx, "SET", key, value)
 	return harness.Reading{}, err
 }
 
-func (c *client) Delete(
-	ctx context.Context,
-	key string,
-	_ []byte,
-	_ harness.WriteOptions,
-) (harness.Reading, error) {
+func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
 	_, err := c.call(ctx, "DEL", key)
 	return harness.Reading{}, err
 }

@@ -17,15 +17,14 @@ func NewMember(n harness.NodeID, nodes map[harness.NodeID]string, workload strin
 }
 
 // OpenMember is [NewMember] with a login.
-func OpenMember(n harness.NodeID, nodes map[harness.NodeID]string, workload string, l login.Login,
-) harness.Client {
-	return &member{
+func OpenMember(n harness.NodeID, nodes map[harness.NodeID]string, workload string, l login.Login) harness.Client {
+	return &clusterClient{
 		node: n, nodes: nodes, workload: workload, login: l,
 		open: make(map[harness.NodeID]*client), ids: make(map[string]harness.NodeID),
 	}
 }
 
-type member struct {
+type clusterClient struct {
 	node     harness.NodeID
 	nodes    map[harness.NodeID]string
 	workload string
@@ -34,69 +33,64 @@ type member struct {
 	ids      map[string]harness.NodeID // by the IDs that Redis gives its nodes
 }
 
-func (m *member) client(n harness.NodeID) *client {
-	if m.open[n] == nil {
-		m.open[n] = Open(m.nodes[n], m.workload, m.login.For(n)).(*client)
+func (cc *clusterClient) clientFor(n harness.NodeID) *client {
+	if cc.open[n] == nil {
+		cc.open[n] = Open(cc.nodes[n], cc.workload, cc.login.For(n)).(*client)
 	}
-	return m.open[n]
+	return cc.open[n]
 }
 
-func (m *member) Leads(ctx context.Context) (bool, error) { return m.client(m.node).Leads(ctx) }
+func (cc *clusterClient) Leads(ctx context.Context) (bool, error) {
+	return cc.clientFor(cc.node).Leads(ctx)
+}
 
-func (m *member) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading,
-	error,
-) {
-	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
+func (cc *clusterClient) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
+	return cc.callFollowingRedirect(ctx, func(c harness.Client) (harness.Reading, error) {
 		return c.Get(ctx, key, o)
 	})
 }
 
-func (m *member) Put(
-	ctx context.Context,
-	key, value string,
-	token []byte,
-	o harness.WriteOptions,
+func (cc *clusterClient) Put(
+	ctx context.Context, key, value string, token []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
-	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
+	return cc.callFollowingRedirect(ctx, func(c harness.Client) (harness.Reading, error) {
 		return c.Put(ctx, key, value, token, o)
 	})
 }
 
-func (m *member) Delete(
-	ctx context.Context,
-	key string,
-	token []byte,
-	o harness.WriteOptions,
+func (cc *clusterClient) Delete(
+	ctx context.Context, key string, token []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
-	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
+	return cc.callFollowingRedirect(ctx, func(c harness.Client) (harness.Reading, error) {
 		return c.Delete(ctx, key, token, o)
 	})
 }
 
-func (m *member) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
-	return m.follow(ctx, func(c harness.Client) (harness.Reading, error) {
+func (cc *clusterClient) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
+	return cc.callFollowingRedirect(ctx, func(c harness.Client) (harness.Reading, error) {
 		return c.(harness.Doer).Do(ctx, op)
 	})
 }
 
-// follow calls the client's node, and follows at most one redirection.
-func (m *member) follow(ctx context.Context, call func(harness.Client) (harness.Reading, error),
+// callFollowingRedirect calls the client's node, and follows at most one redirection.
+func (cc *clusterClient) callFollowingRedirect(
+	ctx context.Context, call func(harness.Client) (harness.Reading, error),
 ) (harness.Reading, error) {
-	got, err := call(m.client(m.node))
-	slot, host, moved := movedTo(err)
+	got, err := call(cc.clientFor(cc.node))
+	slot, host, moved := parseMovedError(err)
 	if !moved {
 		return got, err
 	}
-	owner, unknown := m.owner(ctx, slot, host)
-	if unknown != nil {
-		return got, fmt.Errorf("%w, and finding that node failed: %w", err, unknown)
+	owner, ownerErr := cc.redirectTarget(ctx, slot, host)
+	if ownerErr != nil {
+		return got, fmt.Errorf("%w, and finding that node failed: %w", err, ownerErr)
 	}
-	return call(m.client(owner))
+	return call(cc.clientFor(owner))
 }
 
-func (m *member) Close() error {
+func (cc *clusterClient) Close() error {
 	var errs []error
-	for _, c := range m.open {
+	for _, c := range cc.open {
 		errs = append(errs, c.Close())
 	}
 	return errors.Join(errs...)

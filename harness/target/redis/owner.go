@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness"
 )
 
-// movedTo returns the slot and the host of a redirection: "MOVED SLOT HOST:PORT".
-func movedTo(err error) (slot int, host string, moved bool) {
+// parseMovedError returns the slot and the host of a redirection: "MOVED SLOT HOST:PORT".
+func parseMovedError(err error) (slot int, host string, moved bool) {
 	var refused redis.Error
 	if !errors.As(err, &refused) {
 		return 0, "", false
@@ -25,22 +25,22 @@ func movedTo(err error) (slot int, host string, moved bool) {
 	if len(words) != 3 || words[0] != "MOVED" {
 		return 0, "", false
 	}
-	host, _, _ = net.SplitHostPort(words[2]) // owner needs no host
+	host, _, _ = net.SplitHostPort(words[2]) // redirectTarget needs no host
 	slot, err = strconv.Atoi(words[1])
 	return slot, host, err == nil
 }
 
-// owner returns the node to which a redirection refers. Nodes usually announce addresses that only
-// their peers can reach, so it compares node IDs unless the host is the name of a node.
-func (m *member) owner(ctx context.Context, slot int, host string) (harness.NodeID, error) {
-	if _, named := m.nodes[harness.NodeID(host)]; named {
+// redirectTarget returns the node to which a redirection refers. Nodes usually announce addresses
+// that only their peers can reach, so it compares node IDs unless the host is the name of a node.
+func (cc *clusterClient) redirectTarget(ctx context.Context, slot int, host string) (harness.NodeID, error) {
+	if _, named := cc.nodes[harness.NodeID(host)]; named {
 		return harness.NodeID(host), nil
 	}
-	id, err := m.client(m.node).ownerID(ctx, slot)
-	if err == nil && m.ids[id] == "" {
-		err = m.identify(ctx, id)
+	id, err := cc.clientFor(cc.node).ownerID(ctx, slot)
+	if err == nil && cc.ids[id] == "" {
+		err = cc.discoverNodeIDs(ctx, id)
 	}
-	return m.ids[id], err
+	return cc.ids[id], err
 }
 
 // ownerID returns the ID of the primary of a slot, as this node knows it.
@@ -49,6 +49,7 @@ func (c *client) ownerID(ctx context.Context, slot int) (id string, err error) {
 	if err != nil {
 		return "", err
 	}
+
 	for _, r := range ranges {
 		var first, last int
 		var primary []any // endpoint, port, ID
@@ -64,30 +65,31 @@ func (c *client) ownerID(ctx context.Context, slot int) (id string, err error) {
 	return "", errors.New("the slot has no owner")
 }
 
-// identify asks all nodes for their IDs, until one has the wanted ID. It asks in parallel, because
-// a fault may have stopped some.
-func (m *member) identify(ctx context.Context, wanted string) error {
+// discoverNodeIDs asks all nodes for their IDs, until one has the wanted ID. It asks in parallel,
+// because a fault may have stopped some.
+func (cc *clusterClient) discoverNodeIDs(ctx context.Context, wanted string) error {
 	ctx, found := context.WithCancel(ctx)
 	defer found()
-	var mu sync.Mutex // guards m.ids and failed
-	var failed error
+
+	var mu sync.Mutex // guards m.ids and idErr
+	var idErr error
 	var asking sync.WaitGroup
-	for n := range m.nodes {
-		c := m.client(n)
+	for n := range cc.nodes {
+		c := cc.clientFor(n)
 		asking.Go(func() {
 			id, err := redis.String(c.call(ctx, "CLUSTER", "MYID"))
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
-				failed = cmp.Or(failed, fmt.Errorf("%s: %w", n, err))
-			} else if m.ids[id] = n; id == wanted {
+				idErr = cmp.Or(idErr, fmt.Errorf("%s: %w", n, err))
+			} else if cc.ids[id] = n; id == wanted {
 				found()
 			}
 		})
 	}
-	if asking.Wait(); m.ids[wanted] != "" {
+
+	if asking.Wait(); cc.ids[wanted] != "" {
 		return nil
 	}
-	return cmp.Or(failed, fmt.Errorf("node %s is not under test: name all nodes of the cluster",
-		wanted))
+	return cmp.Or(idErr, fmt.Errorf("node %s is not under test: name all nodes of the cluster", wanted))
 }
