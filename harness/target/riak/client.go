@@ -53,72 +53,65 @@ func New(o Options) harness.Client {
 	path := "/buckets/" + bucket + "/keys/"
 	kind := cmp.Or(o.Type, DefaultType)
 	if kind != DefaultType {
-		path = "/types/" + escaped(kind) + path
+		path = "/types/" + escapePathSegment(kind) + path
 	}
 	return &client{
-		http: login.Client(o.Transport), keys: "http://" + o.Address + path,
-		strict: o.Strict, node: httpjson.New(o.Address, o.Transport), kind: kind,
+		http: login.Client(o.Transport), keysURL: "http://" + o.Address + path,
+		strict: o.Strict, node: httpjson.New(o.Address, o.Transport), bucketType: kind,
 	}
 }
 
 type client struct {
-	http   *http.Client
-	keys   string // the URL prefix of keys
-	strict bool
-	node   *httpjson.Node // shares the connection of http
-	kind   string         // the bucket type
+	http       *http.Client
+	keysURL    string // the URL prefix of keys
+	strict     bool
+	node       *httpjson.Node // shares the connection of http
+	bucketType string
 }
 
-// escaped escapes a path segment. Riak decodes "+" as a space, and Go would remove "." and "..".
-func escaped(part string) string {
+// escapePathSegment escapes a path segment. Riak decodes "+" as a space, and Go would remove "."
+// and "..".
+func escapePathSegment(part string) string {
 	if strings.Trim(part, ".") == "" {
 		return strings.ReplaceAll(part, ".", "%2E")
 	}
 	return strings.ReplaceAll(url.PathEscape(part), "+", "%2B")
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
-	a, err := c.call(ctx, http.MethodGet, key, request{query: c.quorum("pr")})
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
+	r, err := c.call(ctx, http.MethodGet, key, request{query: c.quorumQuery("pr")})
 	if err != nil {
 		return harness.Reading{}, err
 	}
-	return a.reading()
+	return r.toReading()
 }
 
 func (c *client) Put(
-	ctx context.Context,
-	key, value string,
-	token []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
-	query := c.quorum("pw")
+	query := c.quorumQuery("pw")
 	query.Set("returnbody", "true") // without it the answer has no context
-	a, err := c.call(ctx, http.MethodPut, key, request{query, token, value})
+	r, err := c.call(ctx, http.MethodPut, key, request{query, token, value})
 	if err != nil {
 		return harness.Reading{}, err
 	}
-	if len(a.body) == 0 && value != "" {
+	if len(r.body) == 0 && value != "" {
 		// An empty value or a delete has already replaced the value. The response does not say
 		// which, so the result has no siblings.
 		return harness.Reading{}, nil
 	}
-	return a.reading()
+	return r.toReading()
 }
 
 // Delete requires a token. Without one, Riak would also delete siblings that the client has not
 // seen.
 func (c *client) Delete(
-	ctx context.Context,
-	key string,
-	token []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	if len(token) == 0 {
 		return harness.Reading{}, harness.NotDone(errors.New("a delete needs a context"))
 	}
-	_, err := c.call(ctx, http.MethodDelete, key, request{query: c.quorum("pr", "pw"), token: token})
+	_, err := c.call(ctx, http.MethodDelete, key, request{query: c.quorumQuery("pr", "pw"), token: token})
 	return harness.Reading{}, err
 }
 
@@ -127,9 +120,9 @@ func (c *client) Close() error {
 	return nil
 }
 
-// quorum returns the query of a request. For a strict client it sets the named parameters to
+// quorumQuery returns the query of a request. For a strict client it sets the named parameters to
 // "quorum".
-func (c *client) quorum(names ...string) url.Values {
+func (c *client) quorumQuery(names ...string) url.Values {
 	query := make(url.Values)
 	for _, name := range names {
 		if c.strict {
@@ -149,9 +142,9 @@ type request struct {
 // defaultTimeout is how long a node may take if the caller has no deadline.
 const defaultTimeout = 10 * time.Second
 
-// timeout returns how long the node may take, in milliseconds: a little less than the caller
-// waits, so that the node's own answer arrives in time.
-func timeout(ctx context.Context) string {
+// serverTimeoutMillis returns how long the node may take, in milliseconds: a little less than the
+// caller waits, so that the node's own answer arrives in time.
+func serverTimeoutMillis(ctx context.Context) string {
 	left := defaultTimeout
 	if end, ok := ctx.Deadline(); ok {
 		left = time.Until(end)
@@ -161,48 +154,52 @@ func timeout(ctx context.Context) string {
 
 // call sends a request, and returns an error unless it succeeded. For a get, a missing key counts
 // as success.
-func (c *client) call(ctx context.Context, method, key string, q request) (a answer, err error) {
+func (c *client) call(ctx context.Context, method, key string, q request) (h httpResponse, err error) {
 	if key == "" {
-		return a, harness.NotDone(errors.New("a key in Riak must not be empty"))
+		return h, harness.NotDone(errors.New("a key in Riak must not be empty"))
 	}
-	q.query.Set("timeout", timeout(ctx))
+
+	q.query.Set("timeout", serverTimeoutMillis(ctx))
 	connected := false
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { connected = true },
 	})
-	r, err := http.NewRequestWithContext(ctx, method, c.keys+escaped(key)+"?"+q.query.Encode(),
-		strings.NewReader(q.value))
+	r, err := http.NewRequestWithContext(ctx, method,
+		c.keysURL+escapePathSegment(key)+"?"+q.query.Encode(), strings.NewReader(q.value))
 	if err != nil {
-		return a, harness.NotDone(err)
+		return h, harness.NotDone(err)
 	}
 	if method != http.MethodPut {
 		r.Body, r.ContentLength = http.NoBody, 0
 	} else {
 		r.Header.Set("Content-Type", "application/octet-stream")
 	}
+
 	// With multipart/mixed alone Riak refuses to show a single value.
 	r.Header.Set("Accept", "multipart/mixed, */*;q=0.9")
 	if len(q.token) > 0 {
 		r.Header.Set(clockHeader, string(q.token))
 	}
+
 	response, err := c.http.Do(r)
 	if err != nil && !connected {
-		return a, harness.NotDone(err)
+		return h, harness.NotDone(err)
 	} else if err != nil {
-		return a, err
+		return h, err
 	}
-	if a, err = read(response); err != nil {
-		return a, err
+	if h, err = readResponse(response); err != nil {
+		return h, err
 	}
-	if a.ok() || method == http.MethodGet && a.missing() {
-		return a, nil
+	if h.isSuccess() || method == http.MethodGet && h.isNotFound() {
+		return h, nil
 	}
-	err = fmt.Errorf("status %d: %s", a.status, a.reason())
-	if a.status == http.StatusUpgradeRequired { // security is on, and the port is not for HTTPS
+
+	err = fmt.Errorf("status %d: %s", h.status, h.errorText())
+	if h.status == http.StatusUpgradeRequired { // security is on, and the port is not for HTTPS
 		err = login.Refused(err)
 	}
-	if a.status >= 400 && a.status < 500 {
+	if h.status >= 400 && h.status < 500 {
 		err = harness.NotDone(err)
 	}
-	return a, err
+	return h, err
 }

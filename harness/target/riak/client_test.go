@@ -72,8 +72,9 @@ func TestSiblingsAndContexts(t *testing.T) {
 		case "delete":
 			last, err = c.Delete(t.Context(), "k", token, harness.WriteOptions{})
 		}
+
 		if got := values(last); err != nil || !reflect.DeepEqual(got, step.want) {
-			t.Fatalf("%+v: got %q, %v", step, got, err)
+			t.Fatalf("%+v: got %q, %v; want %q", step, got, err, step.want)
 		}
 		if len(last.Siblings) > 0 && len(last.Token) == 0 {
 			t.Errorf("%+v: there is no context", step)
@@ -82,6 +83,7 @@ func TestSiblingsAndContexts(t *testing.T) {
 			tokens[step.save] = last.Token
 		}
 	}
+
 	if _, err := c.Delete(t.Context(), "k", nil, harness.WriteOptions{}); !harness.Definite(err) {
 		t.Errorf("a delete without a context: %v", err)
 	}
@@ -94,7 +96,7 @@ func TestImmediatelyOverwrittenPutReturnsNoSiblings(t *testing.T) {
 	}), "")
 	r, err := c.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
 	if err != nil || len(r.Siblings) > 0 || len(r.Token) > 0 {
-		t.Errorf("got %+v, %v", r, err)
+		t.Errorf("got %+v, %v; want no siblings and no token", r, err)
 	}
 	r, err = c.Put(t.Context(), "k", "", nil, harness.WriteOptions{})
 	if err != nil || len(r.Siblings) != 1 || string(r.Token) != "clock" {
@@ -102,7 +104,7 @@ func TestImmediatelyOverwrittenPutReturnsNoSiblings(t *testing.T) {
 	}
 }
 
-func TestTheLastWriteWinsInPlainBuckets(t *testing.T) {
+func TestLastWriteWinsInPlainBuckets(t *testing.T) {
 	c := clientOf(t, dynamotest.New(dynamotest.Options{Nodes: nodes}).Riak("n1"), "")
 	for _, value := range []string{"a", "b"} {
 		if _, err := c.Put(t.Context(), "k", value, nil, harness.WriteOptions{}); err != nil {
@@ -111,7 +113,7 @@ func TestTheLastWriteWinsInPlainBuckets(t *testing.T) {
 	}
 	r, err := c.Get(t.Context(), "k", harness.ReadOptions{})
 	if got := values(r); err != nil || !slices.Equal(got, []string{"b"}) {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("got %q, %v; want b", got, err)
 	}
 }
 
@@ -124,6 +126,7 @@ func TestKeysAreEscaped(t *testing.T) {
 		w.WriteHeader(http.StatusNotFound)
 		_, _ = io.WriteString(w, "not found\n")
 	}), "my type")
+
 	const prefix = "/types/my%20type/buckets/cartwheel/keys/"
 	for key, want := range map[string]string{
 		"schön /1": "sch%C3%B6n%20%2F1", "a+b%": "a%2Bb%25", "..": "%2E%2E", "a.b": "a.b", "?": "%3F",
@@ -131,7 +134,7 @@ func TestKeysAreEscaped(t *testing.T) {
 		paths = nil
 		_, err := c.Get(t.Context(), key, harness.ReadOptions{})
 		if err != nil || !slices.Equal(paths, []string{prefix + want}) {
-			t.Errorf("%q: got %q, %v", key, paths, err)
+			t.Errorf("%q: got %q, %v; want %q", key, paths, err, prefix+want)
 		}
 	}
 }
@@ -155,8 +158,8 @@ func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 			_, _ = io.WriteString(w, c.text)
 		}), "siblings")
 		_, err := client.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
-		if err == nil || harness.Definite(err) != c.failed || !strings.Contains(err.Error(),
-			strings.TrimSpace(c.text)) {
+		if err == nil || harness.Definite(err) != c.failed ||
+			!strings.Contains(err.Error(), strings.TrimSpace(c.text)) {
 			t.Errorf("put: %d %s: got %v", c.status, c.text, err)
 		}
 		_, err = client.Get(t.Context(), "k", harness.ReadOptions{})
@@ -206,8 +209,7 @@ func TestRequestCarriesTheCallersTimeout(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	_, _ = c.Get(ctx, "k", harness.ReadOptions{}) // the answer is an error
-	if ms, err := time.ParseDuration(query + "ms"); err != nil || ms > 54*time.Minute ||
-		ms < 53*time.Minute {
+	if ms, err := time.ParseDuration(query + "ms"); err != nil || ms > 54*time.Minute || ms < 53*time.Minute {
 		t.Errorf("got timeout=%s: %v", query, err)
 	}
 }

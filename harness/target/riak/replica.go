@@ -13,9 +13,11 @@ import (
 // Do calls get-local and owners. Only nodes of the built-in target have the routes for them.
 func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err error) {
 	ask := func(what string, answer any) error {
-		path := strings.Join([]string{"/replica", what, escaped(c.kind), bucket, escaped(op.Key)}, "/")
+		path := strings.Join(
+			[]string{"/replica", what, escapePathSegment(c.bucketType), bucket, escapePathSegment(op.Key)}, "/")
 		return c.node.Call(ctx, httpjson.Request{Method: http.MethodGet, Path: path}, answer)
 	}
+
 	switch op.F {
 	case harness.Owners:
 		var nodes []string
@@ -31,8 +33,7 @@ func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err 
 		}
 		err = ask("copy", &siblings)
 		for _, s := range siblings {
-			r.Siblings = append(r.Siblings,
-				harness.Sibling{Value: string(s.Value), Tombstone: s.Deleted})
+			r.Siblings = append(r.Siblings, harness.Sibling{Value: string(s.Value), Tombstone: s.Deleted})
 		}
 	default:
 		err = harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
