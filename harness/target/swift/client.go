@@ -40,31 +40,31 @@ type Options struct {
 // Open is [New] with a login.
 func Open(o Options) harness.Client {
 	c := &client{
-		node:      httpjson.New(o.Address, o.Login.HTTP(nil, o.scheme())),
+		node:      httpjson.New(o.Address, o.Login.HTTP(nil, o.loginScheme())),
 		container: "/" + url.PathEscape(cmp.Or(o.Account, "AUTH_cartwheel")) + "/cartwheel",
 	}
 	if o.Newest {
-		c.reads = http.Header{"X-Newest": {"true"}}
+		c.readHeaders = http.Header{"X-Newest": {"true"}}
 	}
 	return c
 }
 
 type client struct {
-	node      *httpjson.Node
-	container string // its path
-	reads     http.Header
-	checked   bool // the container is known to exist
+	node            *httpjson.Node
+	container       string // its path
+	readHeaders     http.Header
+	containerExists bool // the container is known to exist
 }
 
 // call sends a request for an object, after checking once that the container exists. Without the
 // container, every object would appear to be missing.
 func (c *client) call(ctx context.Context, root, key string, r httpjson.Request, answer any) error {
-	if !c.checked {
+	if !c.containerExists {
 		head := httpjson.Request{Method: http.MethodHead, Path: "/v1" + c.container}
 		if err := c.node.Call(ctx, head, nil); err != nil {
 			return harness.NotDone(fmt.Errorf("look for the container %s: %w", c.container, err))
 		}
-		c.checked = true
+		c.containerExists = true
 	}
 	r.Path = root + c.container + "/" + url.PathEscape(key)
 	return c.node.Call(ctx, r, answer)
@@ -72,32 +72,30 @@ func (c *client) call(ctx context.Context, root, key string, r httpjson.Request,
 
 func (c *client) read(ctx context.Context, root, key string) (r harness.Reading, err error) {
 	var value string
-	err = c.call(ctx, root, key, httpjson.Request{Method: http.MethodGet, Header: c.reads}, &value)
+	err = c.call(ctx, root, key, httpjson.Request{Method: http.MethodGet, Header: c.readHeaders}, &value)
 	var e *httpjson.StatusError
 	switch {
 	case err == nil:
 		r.Siblings = []harness.Sibling{{Value: value}}
-	case c.checked && errors.As(err, &e) && e.Status == http.StatusNotFound:
+	case c.containerExists && errors.As(err, &e) && e.Status == http.StatusNotFound:
 		err = nil
 	}
 	return r, err
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	return c.read(ctx, "/v1", key)
 }
 
-func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions) (
-	r harness.Reading, err error,
-) {
+func (c *client) Put(
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (r harness.Reading, err error) {
 	return r, c.call(ctx, "/v1", key, httpjson.Request{Method: http.MethodPut, Body: value}, nil)
 }
 
-func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
-	r harness.Reading, err error,
-) {
+func (c *client) Delete(
+	ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
+) (r harness.Reading, err error) {
 	return r, c.call(ctx, "/v1", key, httpjson.Request{Method: http.MethodDelete}, nil)
 }
 
@@ -139,10 +137,11 @@ func (c *client) scan(ctx context.Context, p harness.Page) (harness.Reading, err
 	}
 	var objects []struct{ Name string }
 	if err := c.node.Call(ctx, httpjson.Request{
-		Method: http.MethodGet, Path: "/v1" + c.container + "?" + query.Encode(), Header: c.reads,
+		Method: http.MethodGet, Path: "/v1" + c.container + "?" + query.Encode(), Header: c.readHeaders,
 	}, &objects); err != nil {
 		return harness.Reading{}, err
 	}
+
 	page := &harness.Listing{}
 	for _, o := range objects {
 		page.Keys = append(page.Keys, o.Name)

@@ -44,7 +44,8 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 			op = harness.Perform(t.Context(), New(node.Listener.Addr().String(), false), op,
 				harness.ReadOptions{}, harness.WriteOptions{})
 			if op.Kind != c.ends || len(op.Siblings) != c.shows {
-				t.Errorf("got %s (%s) with %v", op.Kind, op.Error, op.Siblings)
+				t.Errorf("got %s (%s) with %v, want %s with %d siblings",
+					op.Kind, op.Error, op.Siblings, c.ends, c.shows)
 			}
 		})
 	}

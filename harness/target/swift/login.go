@@ -8,14 +8,18 @@ import (
 	"cartwheel/internal/target/login"
 )
 
-// scheme sends a token, or gets one from TempAuth ("The Auth System" in Swift's documentation).
-func (o Options) scheme() login.Scheme {
-	return login.Scheme{Open: o.authenticate, Add: func(r *http.Request, token string) error {
-		if token != "" {
-			r.Header.Set("X-Auth-Token", token)
-		}
-		return nil
-	}}
+// loginScheme sends a token, or gets one from TempAuth ("The Auth System" in Swift's
+// documentation).
+func (o Options) loginScheme() login.Scheme {
+	return login.Scheme{
+		Open: o.authenticate,
+		Add: func(r *http.Request, token string) error {
+			if token != "" {
+				r.Header.Set("X-Auth-Token", token)
+			}
+			return nil
+		},
+	}
 }
 
 func (o Options) authenticate(ctx context.Context, c *http.Client) (string, error) {
@@ -23,6 +27,7 @@ func (o Options) authenticate(ctx context.Context, c *http.Client) (string, erro
 	if err != nil {
 		return "", err
 	}
+
 	r.Header.Set("X-Auth-User", o.Login.User)
 	r.Header.Set("X-Auth-Key", o.Login.Password)
 	response, err := c.Do(r)
@@ -32,6 +37,7 @@ func (o Options) authenticate(ctx context.Context, c *http.Client) (string, erro
 	if response.StatusCode/100 == 4 {
 		return "", login.Refusal(response)
 	}
+
 	_ = response.Body.Close() // the answer is in the header
 	token := response.Header.Get("X-Auth-Token")
 	if token == "" {
