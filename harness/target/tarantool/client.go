@@ -15,9 +15,9 @@ import (
 
 // The spaces that the target file creates. The first field of each is the key.
 const (
-	values   = "values"
-	counts   = "counts"
-	elements = "elements"
+	valuesSpace   = "values"
+	countsSpace   = "counts"
+	elementsSpace = "elements"
 )
 
 // Abilities returns what clients can do.
@@ -39,12 +39,12 @@ type Options struct {
 
 // Open is [New] with a login.
 func Open(o Options) harness.Client {
-	c := &client{o: o, space: values}
+	c := &client{o: o, space: valuesSpace}
 	switch o.Workload {
 	case "counter":
-		c.space = counts
+		c.space = countsSpace
 	case "set":
-		c.space = elements
+		c.space = elementsSpace
 	}
 	return c
 }
@@ -55,14 +55,13 @@ type client struct {
 	conn  *tarantool.Connection // nil until the first request
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	rows, err := c.do(ctx, tarantool.NewSelectRequest(c.space).Iterator(tarantool.IterEq).
 		Key([]any{key}).Context(ctx))
 	if err != nil || len(rows) == 0 {
 		return harness.Reading{}, err
 	}
+
 	items := make([]string, len(rows))
 	for i, row := range rows {
 		if len(row) < 2 {
@@ -70,8 +69,9 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 		}
 		items[i] = fmt.Sprint(row[1])
 	}
+
 	value := items[0]
-	if c.space == elements {
+	if c.space == elementsSpace {
 		text, err := json.Marshal(map[string][]string{"items": items})
 		if err != nil {
 			return harness.Reading{}, err
@@ -82,22 +82,14 @@ func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (ha
 }
 
 func (c *client) Put(
-	ctx context.Context,
-	key, value string,
-	_ []byte,
-	_ harness.WriteOptions,
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
-	_, err := c.do(ctx, tarantool.NewReplaceRequest(values).Tuple([]any{key, value}).Context(ctx))
+	_, err := c.do(ctx, tarantool.NewReplaceRequest(valuesSpace).Tuple([]any{key, value}).Context(ctx))
 	return harness.Reading{}, err
 }
 
-func (c *client) Delete(
-	ctx context.Context,
-	key string,
-	_ []byte,
-	_ harness.WriteOptions,
-) (harness.Reading, error) {
-	rows, err := c.do(ctx, tarantool.NewDeleteRequest(values).Key([]any{key}).Context(ctx))
+func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
+	rows, err := c.do(ctx, tarantool.NewDeleteRequest(valuesSpace).Key([]any{key}).Context(ctx))
 	if err == nil && len(rows) == 0 {
 		err = errors.New("the node has no such row")
 	}
@@ -107,15 +99,15 @@ func (c *client) Delete(
 func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	var err error
 	switch {
-	case op.F == harness.Add && c.space == counts:
-		by, bad := strconv.ParseInt(op.Element, 10, 64)
-		if bad != nil {
-			return harness.Reading{}, harness.NotDone(bad)
+	case op.F == harness.Add && c.space == countsSpace:
+		amount, parseErr := strconv.ParseInt(op.Element, 10, 64)
+		if parseErr != nil {
+			return harness.Reading{}, harness.NotDone(parseErr)
 		}
-		_, err = c.do(ctx, tarantool.NewUpsertRequest(counts).Tuple([]any{op.Key, by}).
-			Operations(tarantool.NewOperations().Add(1, by)).Context(ctx))
+		_, err = c.do(ctx, tarantool.NewUpsertRequest(countsSpace).Tuple([]any{op.Key, amount}).
+			Operations(tarantool.NewOperations().Add(1, amount)).Context(ctx))
 	case op.F == harness.Add:
-		_, err = c.do(ctx, tarantool.NewReplaceRequest(elements).Tuple([]any{op.Key, op.Element}).
+		_, err = c.do(ctx, tarantool.NewReplaceRequest(elementsSpace).Tuple([]any{op.Key, op.Element}).
 			Context(ctx))
 	default:
 		err = harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
@@ -129,13 +121,13 @@ func (c *client) do(ctx context.Context, r tarantool.Request) (rows [][]any, err
 	if c.conn == nil || c.conn.ClosedNow() {
 		conn, err := tarantool.Connect(ctx, c.o.dialer(), tarantool.Opts{})
 		if err != nil {
-			return nil, harness.NotDone(fmt.Errorf("connect: %w", explained(err)))
+			return nil, harness.NotDone(fmt.Errorf("connect: %w", markAuthError(err)))
 		}
 		c.conn = conn
 	}
 	err = c.conn.Do(r).GetTyped(&rows)
 	if refused := (tarantool.ServerError{}); errors.As(err, &refused) {
-		err = harness.NotDone(explained(err))
+		err = harness.NotDone(markAuthError(err))
 	}
 	return rows, err
 }

@@ -29,25 +29,25 @@ func (d socketDialer) Dial(ctx context.Context, _ tarantool.DialOpts) (tarantool
 	if err != nil {
 		return nil, err
 	}
-	return socket{conn}, nil
+	return rawConn{conn}, nil
 }
 
-// A socket is a connection before its greeting.
-type socket struct{ net.Conn }
+// A rawConn is a connection before its greeting.
+type rawConn struct{ net.Conn }
 
-func (socket) Flush() error                         { return nil }
-func (socket) Greeting() tarantool.Greeting         { return tarantool.Greeting{} }
-func (socket) ProtocolInfo() tarantool.ProtocolInfo { return tarantool.ProtocolInfo{} }
-func (s socket) Addr() net.Addr                     { return s.RemoteAddr() }
+func (rawConn) Flush() error                         { return nil }
+func (rawConn) Greeting() tarantool.Greeting         { return tarantool.Greeting{} }
+func (rawConn) ProtocolInfo() tarantool.ProtocolInfo { return tarantool.ProtocolInfo{} }
+func (c rawConn) Addr() net.Addr                     { return c.RemoteAddr() }
 
-// refusals matches ER_ACCESS_DENIED, ER_NO_SUCH_USER and ER_PASSWORD_MISMATCH, which later became
-// ER_CREDS_MISMATCH (src/box/errcode.h of Tarantool).
-var refusals = regexp.MustCompile(`is denied for user|User '.*' is not found|Incorrect password|` +
+// authErrorPattern matches ER_ACCESS_DENIED, ER_NO_SUCH_USER and ER_PASSWORD_MISMATCH, which later
+// became ER_CREDS_MISMATCH (src/box/errcode.h of Tarantool).
+var authErrorPattern = regexp.MustCompile(`is denied for user|User '.*' is not found|Incorrect password|` +
 	`supplied credentials are invalid`)
 
-// explained marks the errors that refuse a login.
-func explained(err error) error {
-	if errors.As(err, new(tarantool.ServerError)) && refusals.MatchString(err.Error()) {
+// markAuthError marks the errors that refuse a login.
+func markAuthError(err error) error {
+	if errors.As(err, new(tarantool.ServerError)) && authErrorPattern.MatchString(err.Error()) {
 		return login.Refused(err)
 	}
 	return err
