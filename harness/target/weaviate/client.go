@@ -18,13 +18,11 @@ import (
 	"cartwheel/internal/target/login"
 )
 
-const class = "Cartwheel"
+const className = "Cartwheel"
 
 // Abilities returns what clients can do.
 func Abilities() harness.Abilities {
-	return harness.Abilities{
-		Can: []string{harness.Get, harness.Put, harness.Delete, harness.GetLocal},
-	}
+	return harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete, harness.GetLocal}}
 }
 
 // New returns a client of the node at host:port. The level of its reads and writes is "one",
@@ -59,12 +57,12 @@ func Open(o Options) harness.Client {
 }
 
 type client struct {
-	node    *httpjson.Node
-	name    harness.NodeID
-	level   string
-	query   string
-	listed  bool
-	checked bool // the class is known to exist
+	node        *httpjson.Node
+	name        harness.NodeID
+	level       string
+	query       string
+	listed      bool
+	classExists bool // the class is known to exist
 }
 
 type object struct {
@@ -76,48 +74,46 @@ type object struct {
 // properties are "value", "key" and the fields of a row. Nil is null.
 type properties = map[string]*string
 
-func id(key string) string { return uuid.NewSHA1(uuid.Nil, []byte(key)).String() }
+func objectID(key string) string { return uuid.NewSHA1(uuid.Nil, []byte(key)).String() }
 
-func path(key string) string { return "/v1/objects/" + class + "/" + id(key) }
+func objectPath(key string) string { return "/v1/objects/" + className + "/" + objectID(key) }
 
 // call sends a request, after checking once that the node has the class. Without the class, a get
 // would find nothing, and a put would create an unreplicated class.
 func (c *client) call(ctx context.Context, r httpjson.Request, answer any) error {
-	if !c.checked {
+	if !c.classExists {
 		if err := c.node.Call(ctx, httpjson.Request{
-			Method: http.MethodGet, Path: "/v1/schema/" + class,
+			Method: http.MethodGet, Path: "/v1/schema/" + className,
 			Header: http.Header{"Consistency": {"false"}}, // the node answers, not the Raft leader
 		}, nil); err != nil {
-			return harness.NotDone(fmt.Errorf("look for the class %s: %w", class, err))
+			return harness.NotDone(fmt.Errorf("look for the class %s: %w", className, err))
 		}
-		c.checked = true
+		c.classExists = true
 	}
 	return c.node.Call(ctx, r, answer)
 }
 
-// absent reports whether an error says that there is no such object.
-func (c *client) absent(err error) bool {
+// isNotFound reports whether an error says that there is no such object.
+func (c *client) isNotFound(err error) bool {
 	var e *httpjson.StatusError
-	return c.checked && errors.As(err, &e) && e.Status == http.StatusNotFound
+	return c.classExists && errors.As(err, &e) && e.Status == http.StatusNotFound
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
-	return c.read(ctx, path(key)+c.query)
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
+	return c.read(ctx, objectPath(key)+c.query)
 }
 
 func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	switch {
 	case op.F == harness.GetLocal && c.name != "":
 		// This asks one replica and repairs nothing (NodeObject in usecases/replica/finder.go).
-		local := path(op.Key) + "?node_name=" + url.QueryEscape(string(c.name))
+		local := objectPath(op.Key) + "?node_name=" + url.QueryEscape(string(c.name))
 		if op.Fields != nil {
 			return c.getFields(ctx, local, op.Fields.Names)
 		}
 		return c.read(ctx, local)
 	case op.F == harness.GetFields && op.Fields != nil:
-		return c.getFields(ctx, path(op.Key)+c.query, op.Fields.Names)
+		return c.getFields(ctx, objectPath(op.Key)+c.query, op.Fields.Names)
 	case op.F == harness.PutFields && op.Fields != nil:
 		return harness.Reading{}, c.putFields(ctx, op.Key, *op.Fields)
 	case op.F == harness.Owners:
@@ -128,11 +124,11 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	return harness.Reading{}, harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 }
 
-// fetch returns an object, or nil if there is none.
-func (c *client) fetch(ctx context.Context, path string) (*object, error) {
+// fetchObject returns an object, or nil if there is none.
+func (c *client) fetchObject(ctx context.Context, path string) (*object, error) {
 	var o object
 	err := c.call(ctx, httpjson.Request{Method: http.MethodGet, Path: path}, &o)
-	if c.absent(err) {
+	if c.isNotFound(err) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -145,62 +141,66 @@ func (c *client) fetch(ctx context.Context, path string) (*object, error) {
 const missingValue = "(no value)"
 
 func (c *client) read(ctx context.Context, path string) (r harness.Reading, err error) {
-	o, err := c.fetch(ctx, path)
+	o, err := c.fetchObject(ctx, path)
 	if o != nil {
 		r.Siblings = []harness.Sibling{{Value: *cmp.Or(o.Properties["value"], new(missingValue))}}
 	}
 	return r, err
 }
 
-func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions) (
-	r harness.Reading, err error,
-) {
-	return r, c.replace(ctx, key, properties{"value": &value})
+func (c *client) Put(
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (r harness.Reading, err error) {
+	return r, c.upsertObject(ctx, key, properties{"value": &value})
 }
 
-// replace creates or replaces an object.
-func (c *client) replace(ctx context.Context, key string, p properties) (err error) {
-	o := object{Class: class, ID: id(key), Properties: maps.Clone(p)}
+// upsertObject creates or replaces an object.
+func (c *client) upsertObject(ctx context.Context, key string, p properties) (err error) {
+	o := object{Class: className, ID: objectID(key), Properties: maps.Clone(p)}
 	if c.listed {
 		o.Properties["key"] = new(hex.EncodeToString([]byte(key)))
 	}
+
 	var answers []struct {
 		Result struct {
 			Status string
 			Errors struct{ Error []struct{ Message string } }
 		}
 	}
+
 	if err := c.call(ctx, httpjson.Request{
 		Method: http.MethodPost, Path: "/v1/batch/objects" + c.query,
 		Body: map[string][]object{"objects": {o}},
 	}, &answers); err != nil {
-		return classify(err)
+		return markIfDefinite(err)
 	}
 	if len(answers) != 1 {
 		return fmt.Errorf("%d results for a batch of one object", len(answers))
 	}
+
 	result := answers[0].Result
 	for _, e := range result.Errors.Error {
 		err = errors.Join(err, errors.New(e.Message))
 	}
+
 	if err == nil && result.Status != "SUCCESS" {
 		err = fmt.Errorf("the object has the status %q", result.Status)
 	}
-	return classify(err)
+	return markIfDefinite(err)
 }
 
-func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
-	r harness.Reading, err error,
-) {
-	err = c.call(ctx, httpjson.Request{Method: http.MethodDelete, Path: path(key) + c.query}, nil)
-	return r, classify(err)
+func (c *client) Delete(
+	ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
+) (r harness.Reading, err error) {
+	err = c.call(ctx, httpjson.Request{Method: http.MethodDelete, Path: objectPath(key) + c.query}, nil)
+	return r, markIfDefinite(err)
 }
 
 func (c *client) Close() error { return c.node.Close() }
 
-// classify marks an error as definite if the write failed in its first phase. Only the message
-// reveals that.
-func classify(err error) error {
+// markIfDefinite marks an error as definite if the write failed in its first phase. Only the
+// message reveals that.
+func markIfDefinite(err error) error {
 	if err != nil && strings.Contains(err.Error(), "broadcast: cannot reach enough replicas") {
 		return harness.NotDone(err)
 	}

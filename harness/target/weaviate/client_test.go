@@ -16,6 +16,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 		return `[{"result":{"status":"FAILED","errors":{"error":[{"message":"` + phase +
 			`: cannot reach enough replicas"}]}}}]`
 	}
+
 	for _, c := range []struct {
 		name, f string
 		status  int
@@ -58,6 +59,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 				}
 			}))
 			defer node.Close()
+
 			op := harness.Perform(t.Context(), New(node.Listener.Addr().String(), "all"),
 				harness.Op{F: c.f, Key: "k"}, harness.ReadOptions{}, harness.WriteOptions{})
 			value := ""
@@ -65,7 +67,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 				value += s.Value
 			}
 			if op.Kind != c.ends || value != c.value {
-				t.Errorf("got %s (%s) with %q", op.Kind, op.Error, value)
+				t.Errorf("got %s (%s) with %q, want %s with %q", op.Kind, op.Error, value, c.ends, c.value)
 			}
 		})
 	}

@@ -12,20 +12,18 @@ import (
 // usecases/objects/merge.go). Its 404 is indeterminate, because it may come after the merge.
 func (c *client) putFields(ctx context.Context, key string, f harness.Fields) error {
 	if f.Create {
-		return c.replace(ctx, key, f.Values)
+		return c.upsertObject(ctx, key, f.Values)
 	}
-	return classify(c.call(ctx, httpjson.Request{
-		Method: http.MethodPatch, Path: path(key) + c.query,
-		Body: object{Class: class, ID: id(key), Properties: f.Values},
+	return markIfDefinite(c.call(ctx, httpjson.Request{
+		Method: http.MethodPatch, Path: objectPath(key) + c.query,
+		Body: object{Class: className, ID: objectID(key), Properties: f.Values},
 	}, nil))
 }
 
 // getFields reads the whole object, because only searches can select properties, and they ask one
 // replica.
-func (c *client) getFields(ctx context.Context, path string, names []string) (r harness.Reading,
-	err error,
-) {
-	o, err := c.fetch(ctx, path)
+func (c *client) getFields(ctx context.Context, path string, names []string) (r harness.Reading, err error) {
+	o, err := c.fetchObject(ctx, path)
 	if o == nil {
 		return r, err
 	}

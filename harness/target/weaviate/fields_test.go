@@ -29,10 +29,10 @@ func TestRequestsOfFields(t *testing.T) {
 		{
 			harness.PutFields,
 			harness.Fields{Values: properties{"c": nil}},
-			"PATCH " + path("k") + level, `"properties":{"c":null}`, "", nil,
+			"PATCH " + objectPath("k") + level, `"properties":{"c":null}`, "", nil,
 		},
-		{harness.GetFields, read, "GET " + path("k") + level, "", row, map[string]string{"a": "1"}},
-		{harness.GetLocal, read, "GET " + path("k") + "?node_name=n2", "", row, map[string]string{"a": "1"}},
+		{harness.GetFields, read, "GET " + objectPath("k") + level, "", row, map[string]string{"a": "1"}},
+		{harness.GetLocal, read, "GET " + objectPath("k") + "?node_name=n2", "", row, map[string]string{"a": "1"}},
 	} {
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
@@ -45,7 +45,7 @@ func TestRequestsOfFields(t *testing.T) {
 		client := Open(Options{Address: node.Listener.Addr().String(), Name: "n2", Listed: true})
 		got, err := client.(harness.Doer).Do(t.Context(), harness.Op{F: c.f, Key: "k", Fields: &c.fields})
 		if err != nil || !maps.Equal(got.Fields, c.want) {
-			t.Errorf("%s: got %v, %v", c.request, got.Fields, err)
+			t.Errorf("%s: got %v, %v; want %v", c.request, got.Fields, err, c.want)
 		}
 		node.Close()
 	}

@@ -19,13 +19,14 @@ func (c *client) owners(ctx context.Context) (r harness.Reading, err error) {
 		}
 	}
 	if err := c.call(ctx, httpjson.Request{
-		Method: http.MethodGet, Path: "/v1/replication/sharding-state?collection=" + class,
+		Method: http.MethodGet, Path: "/v1/replication/sharding-state?collection=" + className,
 	}, &answer); err != nil {
 		return r, err
 	}
+
 	shards := answer.ShardingState.Shards
 	if len(shards) != 1 {
-		return r, fmt.Errorf("the class %s has %d shards; owners needs one", class, len(shards))
+		return r, fmt.Errorf("the class %s has %d shards; owners needs one", className, len(shards))
 	}
 	return harness.Reading{Owners: shards[0].Replicas}, nil
 }
@@ -33,7 +34,7 @@ func (c *client) owners(ctx context.Context) (r harness.Reading, err error) {
 // scanQuery selects a range of keys. They are in hexadecimal, because the index trims spaces and
 // sorting ignores case. So "g" follows every digit. One replica chooses the objects, but above the
 // level ONE it compares them with the others and repairs them.
-const scanQuery = `{Get {page: ` + class + `(limit: %d, sort: {path: "key", order: asc},
+const scanQuery = `{Get {page: ` + className + `(limit: %d, sort: {path: "key", order: asc},
 	consistencyLevel: %s, where: {operator: And, operands: [
 		{path: "key", operator: GreaterThanEqual, valueText: %q},
 		{path: "key", operator: LessThan, valueText: "%xg"}]}) {key}}}`
@@ -46,6 +47,7 @@ func (c *client) scan(ctx context.Context, p harness.Page) (r harness.Reading, e
 		}
 		Errors []struct{ Message string }
 	}
+
 	from := max("0", hex.EncodeToString([]byte(p.Prefix)), p.After)
 	if err := c.call(ctx, httpjson.Request{
 		Method: http.MethodPost, Path: "/v1/graphql",
@@ -56,6 +58,7 @@ func (c *client) scan(ctx context.Context, p harness.Page) (r harness.Reading, e
 	if len(answer.Errors) > 0 {
 		return r, errors.New(answer.Errors[0].Message)
 	}
+
 	page := &harness.Listing{}
 	for _, o := range answer.Data.Get.Page {
 		key, err := hex.DecodeString(o.Key)

@@ -34,9 +34,7 @@ func TestOwnersAndListings(t *testing.T) {
 			scan(""), `\"6b\"`, `{"data":{"Get":{"page":[{"key":"6b"},{"key":"6b20"}]}}}`,
 			page("6b200", "k", "k "),
 		},
-		"last page": {
-			scan("6b200"), `\"6b200\"`, `{"data":{"Get":{"page":[{"key":"6b41"}]}}}`, page("", "kA"),
-		},
+		"last page":             {scan("6b200"), `\"6b200\"`, `{"data":{"Get":{"page":[{"key":"6b41"}]}}}`, page("", "kA")},
 		"level":                 {scan(""), "consistencyLevel: QUORUM", `{}`, page("")},
 		"error with status 200": {scan(""), `\"6bg\"`, `{"errors":[{"message":"down"}]}`, failure},
 	} {
@@ -51,7 +49,7 @@ func TestOwnersAndListings(t *testing.T) {
 			defer node.Close()
 			got, err := New(node.Listener.Addr().String(), "").(harness.Doer).Do(t.Context(), c.op)
 			if !reflect.DeepEqual(got, c.want) || (err != nil) != reflect.DeepEqual(c.want, failure) {
-				t.Errorf("got %+v, %v", got, err)
+				t.Errorf("got %+v, %v; want %+v", got, err, c.want)
 			}
 		})
 	}
