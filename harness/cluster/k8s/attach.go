@@ -19,24 +19,24 @@ import (
 // by us or by anyone else. Stop leaves the pods running, without our rules. It can be started only
 // once.
 type Attached struct {
-	*cluster
+	*baseCluster
 	workload Workload
 	since    time.Time
-	helpers  map[string]*helper // by machine; guarded by mu
+	helpers  map[string]*faultHelper // by machine; guarded by mu
 
-	following sync.WaitGroup
-	unfollow  func()
+	trackers     sync.WaitGroup
+	stopTracking func()
 }
 
-// A guest holds the state of a node in an attached cluster.
-type guest struct {
-	helper   *helper
-	network  string       // pid of a helper process in the pod's network namespace
-	host     string       // the pod's machine
-	held     bool         // the process's exit is hidden from Kubernetes
-	cordoned string       // the machine that was cordoned to drain this pod
-	log      bytes.Buffer // logs of earlier processes; grows until it exceeds logMax
-	logged   string       // the last container whose log is in log
+// An attachedNodeState holds the state of a node in an attached cluster.
+type attachedNodeState struct {
+	helper     *faultHelper
+	networkPID string       // pid of a helper process in the pod's network namespace
+	host       string       // the pod's machine
+	exitHidden bool         // the process's exit is hidden from Kubernetes
+	cordoned   string       // the machine that was cordoned to drain this pod
+	log        bytes.Buffer // logs of earlier processes; grows until it exceeds logMax
+	logged     string       // the last container whose log is in log
 
 	// the last container that ended by itself, and the last whose pod was deleted while it ran
 	exited, deleted string
@@ -48,8 +48,8 @@ const logMax = 32 << 20
 // Attach returns a cluster that is not started.
 func Attach(o Options, w Workload) *Attached {
 	return &Attached{
-		cluster: newCluster(o, w.Pods), workload: w, helpers: map[string]*helper{},
-		unfollow: func() {},
+		baseCluster: newBaseCluster(o, w.Pods), workload: w, helpers: map[string]*faultHelper{},
+		stopTracking: func() {},
 	}
 }
 
@@ -75,47 +75,49 @@ func (c *Attached) Start(ctx context.Context) error {
 	if c.clients != nil {
 		return errStarted
 	}
+
 	c.since = time.Now()
 	err := c.createClients(ctx, "cartwheel-clients-of-"+c.workload.Name)
 	if err == nil {
-		_, err = c.opts.await(ctx, c.clients.pod)
+		_, err = c.opts.awaitPodRunning(ctx, c.clients.pod)
 	}
 	if err == nil {
-		err = c.onAll(ctx, "attach to", func(n *node) error { return c.awaitProcess(ctx, n) })
+		err = c.forEachNode(ctx, "attach to", func(n *node) error { return c.awaitProcess(ctx, n) })
 	}
 	if err == nil {
-		err = c.connect(ctx, c.workload.Port, 0)
+		err = c.installFilterRules(ctx, c.workload.Port, 0)
 	}
 	if err != nil {
 		return errors.Join(err, c.Stop(ctx))
 	}
-	ctx, c.unfollow = context.WithCancel(context.WithoutCancel(ctx))
+
+	ctx, c.stopTracking = context.WithCancel(context.WithoutCancel(ctx))
 	for _, id := range c.ids {
-		c.following.Go(func() { c.keepFollowing(ctx, id) })
+		c.trackers.Go(func() { c.trackPod(ctx, id) })
 	}
 	return nil
 }
 
 // Stop undoes all faults and removes our pods, even if ctx has ended.
 func (c *Attached) Stop(ctx context.Context) error {
-	return errors.Join(c.Restore(ctx), c.cluster.Stop(ctx))
+	return errors.Join(c.Restore(ctx), c.baseCluster.Stop(ctx))
 }
 
 // Logs writes the node's output since Start. It omits that of pods which others have deleted.
 func (c *Attached) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.stampedLogs(ctx, id, monitor.Unstamped(w))
+	return c.copyTimestampedLogs(ctx, id, monitor.Unstamped(w))
 }
 
-func (c *Attached) stampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.on(ctx, "logs of", id, func(n *node) error {
+func (c *Attached) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
+	return c.withNode(ctx, "logs of", id, func(n *node) error {
 		if _, err := w.Write(n.log.Bytes()); err != nil {
 			return err
 		}
-		return c.currentLog(ctx, n, w)
+		return c.copyCurrentLog(ctx, n, w)
 	})
 }
 
-func (c *Attached) currentLog(ctx context.Context, n *node, w io.Writer) error {
+func (c *Attached) copyCurrentLog(ctx context.Context, n *node, w io.Writer) error {
 	return c.opts.copyLog(ctx, n.pod,
 		kube.LogOptions{Container: c.workload.Container, Since: c.since, Timestamps: true}, w)
 }

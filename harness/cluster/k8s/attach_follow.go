@@ -14,20 +14,21 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// followEvery is the interval between checks for a replaced pod or container.
-const followEvery = time.Second
+// refreshInterval is the interval between checks for a replaced pod or container.
+const refreshInterval = time.Second
 
-func (c *Attached) keepFollowing(ctx context.Context, id harness.NodeID) {
-	tick := time.NewTicker(followEvery)
+func (c *Attached) trackPod(ctx context.Context, id harness.NodeID) {
+	tick := time.NewTicker(refreshInterval)
 	defer tick.Stop()
+
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		err := c.on(ctx, "follow", id, func(n *node) error {
-			_, err := c.follow(ctx, n)
+		err := c.withNode(ctx, "follow", id, func(n *node) error {
+			_, err := c.refreshNode(ctx, n)
 			return err
 		})
 		if err != nil && ctx.Err() == nil {
@@ -36,46 +37,50 @@ func (c *Attached) keepFollowing(ctx context.Context, id harness.NodeID) {
 	}
 }
 
-// follow updates the node's current process and network namespace, and returns its pod.
-func (c *Attached) follow(ctx context.Context, n *node) (corev1.Pod, error) {
-	pod, err := c.opts.get(ctx, n.pod)
-	status := c.workload.status(pod)
+// refreshNode updates the node's current process and network namespace, and returns its pod.
+func (c *Attached) refreshNode(ctx context.Context, n *node) (corev1.Pod, error) {
+	pod, err := c.opts.getPod(ctx, n.pod)
+	status := c.workload.containerStatus(pod)
 	_, id, _ := strings.Cut(status.ContainerID, "://")
 	if err == nil {
-		n.noteEnd(pod, id == n.process.container && status.State.Running != nil)
+		n.recordContainerEnd(pod, id == n.process.container && status.State.Running != nil)
 	}
 	if err != nil || status.State.Running == nil || pod.Status.PodIP == "" || id == "" ||
-		id == n.process.container || n.held {
+		id == n.process.container || n.exitHidden {
 		return pod, err
 	}
+
 	h, err := c.helperOn(ctx, pod.Spec.NodeName)
 	if err != nil {
 		return pod, err
 	}
-	said, err := h.shell.Script(ctx, processScript, "find", id)
-	if err != nil || said == "" { // the process has exited, but its status is stale
+
+	output, err := h.shell.Script(ctx, processScript, "find", id)
+	if err != nil || output == "" { // the process has exited, but its status is stale
 		return pod, err
 	}
-	c.keepPreviousLog(ctx, n)
-	found := parseProcess(said, id)
+
+	c.savePreviousLog(ctx, n)
+	found := parseProcess(output, id)
 	network, err := h.shell.Script(ctx, helperScript, "enter", found.pid)
-	if err == nil && (h != n.helper || network != n.network) {
-		err = c.move(ctx, n, pod, c.opts.shell(h.pod, "nsenter", "-t", network, "-n"))
+	if err == nil && (h != n.helper || network != n.networkPID) {
+		err = c.switchNetwork(ctx, n, pod, c.opts.shell(h.pod, "nsenter", "-t", network, "-n"))
 	}
 	if err == nil {
-		n.process, n.helper, n.network, n.host = found, h, network, pod.Spec.NodeName
+		n.process, n.helper, n.networkPID, n.host = found, h, network, pod.Spec.NodeName
 	}
 	return pod, err
 }
 
-// noteEnd notes whether the node's container ends by itself or with its pod, whichever comes first.
-func (n *node) noteEnd(pod corev1.Pod, running bool) {
+// recordContainerEnd notes whether the node's container ends by itself or with its pod, whichever
+// comes first.
+func (n *node) recordContainerEnd(pod corev1.Pod, running bool) {
 	switch container := n.process.container; {
 	case container == "":
-	case n.site.Load().uid == string(pod.UID) && evictedByKubelet(pod):
+	case n.podNetwork.Load().uid == string(pod.UID) && evictedByKubelet(pod):
 		n.deleted = container // the kubelet says so only after it has ended the container
 	case container == n.exited:
-	case !n.site.Load().livesIn(pod):
+	case !n.podNetwork.Load().belongsTo(pod):
 		n.deleted = container
 	case !running:
 		n.exited = container
@@ -85,59 +90,59 @@ func (n *node) noteEnd(pod corev1.Pod, running bool) {
 // evictedByKubelet reports whether the kubelet has ended a pod, as it does when its machine runs
 // out of memory or disk space, or shuts down. The kubelet does not delete such a pod.
 func evictedByKubelet(pod corev1.Pod) bool {
-	c := condition(pod, corev1.DisruptionTarget)
+	c := podCondition(pod, corev1.DisruptionTarget)
 	failed := pod.Status.Phase == corev1.PodFailed && pod.DeletionTimestamp == nil
-	return pod.Status.Reason == "Evicted" || c.Status == corev1.ConditionTrue &&
-		(failed || c.Reason == corev1.PodReasonTerminationByKubelet)
+	return pod.Status.Reason == "Evicted" ||
+		c.Status == corev1.ConditionTrue && (failed || c.Reason == corev1.PodReasonTerminationByKubelet)
 }
 
-// livesIn reports whether a pod is that of the site, and is not terminating.
-func (s *site) livesIn(pod corev1.Pod) bool {
-	return s.uid == string(pod.UID) && pod.DeletionTimestamp == nil && !evictedByKubelet(pod)
+// belongsTo reports whether a pod is that of the site, and is not terminating.
+func (n *podNetwork) belongsTo(pod corev1.Pod) bool {
+	return n.uid == string(pod.UID) && pod.DeletionTimestamp == nil && !evictedByKubelet(pod)
 }
 
-// move updates the rules and the clients' hosts file for a node's new network namespace.
-func (c *Attached) move(ctx context.Context, n *node, pod corev1.Pod, in inject.Shell) error {
-	address, err := addressOf(pod)
+// switchNetwork updates the rules and the clients' hosts file for a node's new network namespace.
+func (c *Attached) switchNetwork(ctx context.Context, n *node, pod corev1.Pod, in inject.Shell) error {
+	address, err := podIPv4(pod)
 	if err != nil {
 		return err
 	}
-	to := &site{inject.Site{Address: address, Shell: in}, string(pod.UID)}
+	to := &podNetwork{inject.Site{Address: address, Shell: in}, string(pod.UID)}
 	if c.Network != nil {
 		if err := c.Move(ctx, n.id, to.Site); err != nil {
 			return err
 		}
 	}
-	n.site.Store(to)
-	return c.clients.name(ctx, n.pod, address)
+	n.podNetwork.Store(to)
+	return c.clients.setHostsEntry(ctx, n.pod, address)
 }
 
 // Probe leaves out the links of pods that are being replaced, since they have no network to test.
 func (c *Attached) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
-	before, err := c.sites(ctx)
+	before, err := c.currentNetworks(ctx)
 	for try := 0; err == nil && try < 5; try++ {
 		gone := func(id harness.NodeID) bool { return c.node(id) != nil && before[id] == nil }
-		arrived, failed := c.Network.Probe(ctx, slices.DeleteFunc(slices.Clone(links),
-			func(l harness.Link) bool { return gone(l.From) || gone(l.To) }))
-		var after map[harness.NodeID]*site
-		if after, err = c.sites(ctx); err == nil && maps.Equal(before, after) {
-			return arrived, failed
+		arrived, probeErr := c.Network.Probe(ctx,
+			slices.DeleteFunc(slices.Clone(links), func(l harness.Link) bool { return gone(l.From) || gone(l.To) }))
+		var after map[harness.NodeID]*podNetwork
+		if after, err = c.currentNetworks(ctx); err == nil && maps.Equal(before, after) {
+			return arrived, probeErr
 		}
 		before = after
 	}
 	return nil, errors.Join(errors.New("probe: the pods could not be located"), err)
 }
 
-// sites returns the sites of the nodes whose pods are neither replaced nor terminating.
-func (c *Attached) sites(ctx context.Context) (map[harness.NodeID]*site, error) {
-	all := map[harness.NodeID]*site{}
+// currentNetworks returns the sites of the nodes whose pods are neither replaced nor terminating.
+func (c *Attached) currentNetworks(ctx context.Context) (map[harness.NodeID]*podNetwork, error) {
+	all := map[harness.NodeID]*podNetwork{}
 	for _, id := range c.ids {
 		n := c.node(id)
-		pod, err := c.opts.get(ctx, n.pod)
+		pod, err := c.opts.getPod(ctx, n.pod)
 		if err != nil {
 			return nil, err
 		}
-		if at := n.site.Load(); at.livesIn(pod) {
+		if at := n.podNetwork.Load(); at.belongsTo(pod) {
 			all[id] = at
 		}
 	}

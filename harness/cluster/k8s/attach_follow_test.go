@@ -7,7 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func TestADeletionExplainsNoEarlierExit(t *testing.T) {
+func TestDeletionExplainsNoEarlierExit(t *testing.T) {
 	own := corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "a"}}
 	for name, next := range map[string]metav1.ObjectMeta{
 		"terminating": {UID: "a", DeletionTimestamp: new(metav1.Now())},
@@ -15,10 +15,10 @@ func TestADeletionExplainsNoEarlierExit(t *testing.T) {
 		"replaced":    {UID: "b"},
 	} {
 		for running, want := range map[bool]string{true: "c1", false: ""} {
-			n := &node{process: process{container: "c1"}}
-			n.site.Store(&site{uid: "a"})
-			n.noteEnd(own, running)
-			n.noteEnd(corev1.Pod{ObjectMeta: next}, false)
+			n := &node{process: processIdentity{container: "c1"}}
+			n.podNetwork.Store(&podNetwork{uid: "a"})
+			n.recordContainerEnd(own, running)
+			n.recordContainerEnd(corev1.Pod{ObjectMeta: next}, false)
 			if n.deleted != want {
 				t.Errorf("running %t, then %s: deleted %q, want %q", running, name, n.deleted, want)
 			}
@@ -31,13 +31,13 @@ func TestOnlyAnEvictionByTheKubeletExplainsAnEarlierExit(t *testing.T) {
 		corev1.PodReasonTerminationByKubelet: "c1", "EvictionByEvictionAPI": "",
 	} {
 		pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{UID: "a"}}
-		n := &node{process: process{container: "c1"}}
-		n.site.Store(&site{uid: "a"})
-		n.noteEnd(pod, false)
+		n := &node{process: processIdentity{container: "c1"}}
+		n.podNetwork.Store(&podNetwork{uid: "a"})
+		n.recordContainerEnd(pod, false)
 		pod.Status.Conditions = []corev1.PodCondition{
 			{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: reason},
 		}
-		if n.noteEnd(pod, false); n.deleted != want {
+		if n.recordContainerEnd(pod, false); n.deleted != want {
 			t.Errorf("%s: deleted %q, want %q", reason, n.deleted, want)
 		}
 	}

@@ -25,7 +25,7 @@ const orderedWaitLimit = 5 * time.Second
 
 // Kill sends SIGKILL to the store's container. The exit is hidden from Kubernetes until Restart.
 func (c *Attached) Kill(ctx context.Context, id harness.NodeID) error {
-	return c.end(ctx, "kill", id, func(n *node) error { return n.signal(ctx, "KILL", dead) })
+	return c.stopProcess(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
 }
 
 // Terminate sends SIGTERM, and SIGKILL after a timeout, because a graceful shutdown may wait for
@@ -34,18 +34,18 @@ func (c *Attached) Terminate(ctx context.Context, id harness.NodeID) error {
 	if frozen, _ := c.Paused(ctx, id); frozen { // c.end reports any error
 		return fmt.Errorf("terminate %s: %w", id, errFrozen)
 	}
-	return c.end(ctx, "terminate", id, func(n *node) error {
-		if err := n.signal(ctx, "TERM", dead); !errors.Is(err, context.DeadlineExceeded) {
+	return c.stopProcess(ctx, "terminate", id, func(n *node) error {
+		if err := n.signalAndWait(ctx, "TERM", stateDead); !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		return n.signal(ctx, "KILL", dead)
+		return n.signalAndWait(ctx, "KILL", stateDead)
 	})
 }
 
 // DeletePod deletes the node's pod, with its hooks and its grace period. The pod stays in the
 // terminating state until Restart.
 func (c *Attached) DeletePod(ctx context.Context, id harness.NodeID) error {
-	return c.end(ctx, "delete", id, func(n *node) error {
+	return c.stopProcess(ctx, "delete", id, func(n *node) error {
 		return c.opts.Client.Delete(ctx, kube.Pods, n.pod)
 	})
 }
@@ -56,7 +56,7 @@ var errBudget = errors.New("the disruption budget is exhausted")
 // evicts no other pod.
 func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, err error) {
 	// Start with a dry run, so that a refused attempt does not cordon and uncordon the machine.
-	err = c.on(ctx, "drain", id, func(n *node) (err error) {
+	err = c.withNode(ctx, "drain", id, func(n *node) (err error) {
 		if allowed, err = c.opts.Client.Evict(ctx, n.pod, true); apierrors.IsNotFound(err) {
 			return nil // the replacement pod does not exist yet
 		}
@@ -65,7 +65,8 @@ func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, 
 	if !allowed {
 		return false, err
 	}
-	err = c.end(ctx, "drain", id, func(n *node) error {
+
+	err = c.stopProcess(ctx, "drain", id, func(n *node) error {
 		if err := c.opts.Client.Cordon(ctx, c.opts.Run, n.host); err != nil {
 			return err
 		}
@@ -81,13 +82,11 @@ func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, 
 	return err == nil, err
 }
 
-// end hides the exit of a node's process from Kubernetes, calls how to stop the process, and waits
-// until it is dead.
-func (c *Attached) end(ctx context.Context, what string, id harness.NodeID,
-	how func(*node) error,
-) error {
-	return c.on(ctx, what, id, func(n *node) error {
-		if !n.held {
+// stopProcess hides the exit of a node's process from Kubernetes, calls stop to end the process,
+// and waits until it is dead.
+func (c *Attached) stopProcess(ctx context.Context, what string, id harness.NodeID, stop func(*node) error) error {
+	return c.withNode(ctx, what, id, func(n *node) error {
+		if !n.exitHidden {
 			// Wait for a live process first. Otherwise Kubernetes would restart the node during
 			// the fault.
 			if err := c.awaitProcess(ctx, n); err != nil {
@@ -96,29 +95,29 @@ func (c *Attached) end(ctx context.Context, what string, id harness.NodeID,
 			if _, err := n.shell().Script(ctx, helperScript, "hold", n.process.pid); err != nil {
 				return err
 			}
-			n.held = true
+			n.exitHidden = true
 		}
-		if err := how(n); err != nil {
+		if err := stop(n); err != nil {
 			return err
 		}
-		return n.await(ctx, dead)
+		return n.awaitState(ctx, stateDead)
 	})
 }
 
 // Restart reveals the store's exit to Kubernetes, and waits for the new process. A replacement pod
 // briefly lacks the active network faults, until Restart returns.
 func (c *Attached) Restart(ctx context.Context, id harness.NodeID) error {
-	return c.on(ctx, "restart", id, func(n *node) error {
-		if n.held {
+	return c.withNode(ctx, "restart", id, func(n *node) error {
+		if n.exitHidden {
 			if n.logged = n.process.container; n.log.Len() < logMax {
-				if err := c.currentLog(ctx, n, &n.log); err != nil {
+				if err := c.copyCurrentLog(ctx, n, &n.log); err != nil {
 					c.opts.Logger.Warn("log of a killed process was lost", "node", id, "err", err)
 				}
 			}
 			if _, err := n.shell().Script(ctx, helperScript, "release", n.process.pid); err != nil {
 				return err
 			}
-			n.held = false
+			n.exitHidden = false
 		}
 		return errors.Join(c.awaitProcess(ctx, n), c.uncordon(ctx, n))
 	})
@@ -129,22 +128,23 @@ func (c *Attached) Restart(ctx context.Context, id harness.NodeID) error {
 func (c *Attached) awaitProcess(ctx context.Context, n *node) error {
 	begun := time.Now()
 	return kube.Await(ctx, func() (bool, error) {
-		pod, err := c.follow(ctx, n)
+		pod, err := c.refreshNode(ctx, n)
 		if err != nil {
 			return false, err
 		}
-		if state, err := n.state(ctx); state != dead {
+		if state, err := n.processState(ctx); state != stateDead {
 			return true, err
 		}
-		switch why, _ := waiting(pod); {
+
+		switch why, _ := whyNotRunning(pod); {
 		case time.Since(begun) > processWaitLimit:
 			return false, fmt.Errorf("it has no process: %s",
 				cmp.Or(why, "no process of its container is visible on its machine"))
-		case pod.UID == "" && time.Since(begun) > orderedWaitLimit && c.queued(ctx, n):
+		case pod.UID == "" && time.Since(begun) > orderedWaitLimit && c.waitsForEarlierPods(ctx, n):
 			return false, errors.New("its StatefulSet waits for an earlier pod")
-		case condition(pod, corev1.PodScheduled).Status == corev1.ConditionFalse:
+		case podCondition(pod, corev1.PodScheduled).Status == corev1.ConditionFalse:
 			return false, c.uncordon(ctx, n) // no other machine can run the pod
-		case n.helper != nil && c.backsOff(pod) && c.workload.persistent && !c.queued(ctx, n):
+		case n.helper != nil && c.isInCrashBackoff(pod) && c.workload.persistent && !c.waitsForEarlierPods(ctx, n):
 			// A replacement pod starts without back-off, and keeps the node's volumes.
 			return false, c.opts.Client.Delete(ctx, kube.Pods, n.pod)
 		}
@@ -162,19 +162,20 @@ func (c *Attached) uncordon(ctx context.Context, n *node) (err error) {
 	return err
 }
 
-// backsOff reports whether the store has ended for at least the second time in its pod. The kubelet
-// then waits 10 s, and twice as long each time (doBackOff in pkg/kubelet/kuberuntime).
-func (c *Attached) backsOff(pod corev1.Pod) bool {
-	s := c.workload.status(pod)
+// isInCrashBackoff reports whether the store has ended for at least the second time in its pod. The
+// kubelet then waits 10 s, and twice as long each time (doBackOff in pkg/kubelet/kuberuntime).
+func (c *Attached) isInCrashBackoff(pod corev1.Pod) bool {
+	s := c.workload.containerStatus(pod)
 	return pod.DeletionTimestamp == nil && s.RestartCount > 0 && s.State.Running == nil
 }
 
-// queued reports whether a new pod of the node would wait until earlier ones are ready.
-func (c *Attached) queued(ctx context.Context, n *node) bool {
+// waitsForEarlierPods reports whether a new pod of the node would wait until earlier ones are
+// ready.
+func (c *Attached) waitsForEarlierPods(ctx context.Context, n *node) bool {
 	earlier := c.workload.Pods[:slices.Index(c.workload.Pods, n.pod)]
 	return !c.workload.parallel && slices.ContainsFunc(earlier, func(name string) bool {
-		pod, err := c.opts.get(ctx, name)
+		pod, err := c.opts.getPod(ctx, name)
 		return err != nil || pod.DeletionTimestamp != nil ||
-			condition(pod, corev1.PodReady).Status != corev1.ConditionTrue
+			podCondition(pod, corev1.PodReady).Status != corev1.ConditionTrue
 	})
 }

@@ -24,28 +24,32 @@ const (
 func (c *Attached) Restore(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), restoreLimit)
 	defer cancel()
-	c.unfollow()
-	c.following.Wait()
+
+	c.stopTracking()
+	c.trackers.Wait()
 	if len(c.helpers) == 0 {
 		return nil
 	}
+
 	for _, h := range c.helpers {
-		if failed := h.dismiss(ctx); failed != nil {
+		if restoreErr := h.stopAndUndoFaults(ctx); restoreErr != nil {
 			err = errors.Join(err, fmt.Errorf("%w; to end them, replace the pods one at a time: %s",
-				failed, c.kubectl("delete pod", c.podsOn(h)...)))
+				restoreErr, c.kubectlCommand("delete pod", c.podsOn(h)...)))
 		}
 	}
+
 	clear(c.helpers)
 	if c.Network == nil { // Start has failed, so there were no faults
 		return err
 	}
-	return errors.Join(err, c.onAll(ctx, "restore", func(n *node) error {
+
+	return errors.Join(err, c.forEachNode(ctx, "restore", func(n *node) error {
 		return errors.Join(c.uncordon(ctx, n), c.awaitRunning(ctx, n))
 	}))
 }
 
 // podsOn lists the store's pods on a helper's machine.
-func (c *Attached) podsOn(h *helper) (pods []string) {
+func (c *Attached) podsOn(h *faultHelper) (pods []string) {
 	for _, id := range c.ids {
 		if n := c.node(id); n.helper == h {
 			pods = append(pods, n.pod)
@@ -59,7 +63,7 @@ func (c *Attached) awaitRunning(ctx context.Context, n *node) error {
 	var container, why string
 	var since time.Time
 	err := kube.Await(ctx, func() (bool, error) {
-		pod, err := c.opts.get(ctx, n.pod)
+		pod, err := c.opts.getPod(ctx, n.pod)
 		if err != nil {
 			why = cmp.Or(why, err.Error())
 			return false, nil
@@ -71,27 +75,26 @@ func (c *Attached) awaitRunning(ctx context.Context, n *node) error {
 		return now != "" && time.Since(since) >= stayUp, nil
 	})
 	if err != nil {
-		return fmt.Errorf("the store is down: %s; see '%s', and replace the pod with '%s'",
-			cmp.Or(why, "it keeps restarting"), c.kubectl("describe pod", n.pod),
-			c.kubectl("delete pod", n.pod))
+		return fmt.Errorf("the store is down: %s; see '%s', and replace the pod with '%s'", cmp.Or(why,
+			"it keeps restarting"), c.kubectlCommand("describe pod", n.pod), c.kubectlCommand("delete pod", n.pod))
 	}
 	return nil
 }
 
 // runningContainer returns the id of the store's container, or why it is not running.
 func (c *Attached) runningContainer(n *node, pod corev1.Pod) (id, why string) {
-	status := c.workload.status(pod)
+	status := c.workload.containerStatus(pod)
 	_, id, _ = strings.Cut(status.ContainerID, "://")
 	// Kubernetes still reports a killed container as running just after it was released.
-	killed := n.held && id == n.process.container
+	killed := n.exitHidden && id == n.process.container
 	if status.State.Running != nil && pod.DeletionTimestamp == nil && !killed {
 		return id, ""
 	}
-	why, _ = waiting(pod)
+	why, _ = whyNotRunning(pod)
 	return "", cmp.Or(strings.TrimSpace(why), "its container has not been restarted")
 }
 
-// kubectl formats a command for the user.
-func (c *Attached) kubectl(verb string, pods ...string) string {
+// kubectlCommand formats a command for the user.
+func (c *Attached) kubectlCommand(verb string, pods ...string) string {
 	return fmt.Sprintf("kubectl -n %s %s %s", c.opts.Client.Namespace, verb, strings.Join(pods, " "))
 }

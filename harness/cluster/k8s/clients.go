@@ -13,9 +13,9 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// clients is the pod in which clients run. Their container may have any image, so our tools are in
-// a second one. Both have the same address and the same /etc/hosts.
-type clients struct {
+// clientPod is the pod in which clients run. Their container may have any image, so our tools are
+// in a second one. Both have the same address and the same /etc/hosts.
+type clientPod struct {
 	pod   string
 	shell inject.Shell
 }
@@ -24,17 +24,18 @@ const clientsContainer = "clients"
 
 // createClients creates the client pod. The pod's name serves as a lock: it is an error if a live
 // run has a pod of that name. Objects left by a dead run are removed first.
-func (c *cluster) createClients(ctx context.Context, name string) error {
+func (c *baseCluster) createClients(ctx context.Context, name string) error {
 	o := c.opts
-	pod := o.pod(name,
-		container(clientsContainer, o.Clients, []string{kube.Program, "pod", "idle"}),
-		container(tools, o.Tools, []string{"bash", "-c", idleScript}))
-	c.clients = &clients{pod: name, shell: o.shell(name)}
+	pod := o.podManifest(name,
+		containerSpec(clientsContainer, o.Clients, []string{kube.Program, "pod", "idle"}),
+		containerSpec(toolsContainer, o.Tools, []string{"bash", "-c", idleScript}))
+	c.clients = &clientPod{pod: name, shell: o.shell(name)}
 	err := o.Client.Create(ctx, kube.Pods, pod, nil)
 	if !apierrors.IsAlreadyExists(err) {
 		return err
 	}
-	other, _ := o.get(ctx, name) // if this fails, the first error is returned
+
+	other, _ := o.getPod(ctx, name) // if this fails, the first error is returned
 	run := kube.Run{Name: other.Labels[kube.LabelRun]}
 	if run.Name == "" {
 		return err
@@ -51,12 +52,13 @@ func (c *cluster) createClients(ctx context.Context, name string) error {
 
 // AsClient starts a process in the client pod, where it can reach the nodes and is subject to
 // client partitions. See [kube.Client.Exec].
-func (c *cluster) AsClient(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
+func (c *baseCluster) AsClient(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
 	return c.opts.Client.Exec(ctx, c.clients.pod, clientsContainer, command...)
 }
 
-// knock attempts a connection as a probe. The result is read from the node's packet counters.
-func (c *clients) knock(ctx context.Context, address string) {
+// probeAddress attempts a connection as a probe. The result is read from the node's packet
+// counters.
+func (c *clientPod) probeAddress(ctx context.Context, address string) {
 	_, _ = c.shell.Script(ctx, `timeout 0.2 bash -c ": >/dev/tcp/${1/://}"`, address)
 }
 
@@ -65,8 +67,8 @@ func (c *clients) knock(ctx context.Context, address string) {
 const nameScript = `{ grep -v " $2\$" /etc/hosts; printf '%-15s %s\n' "$1" "$2"; } >/tmp/hosts &&
 cat /tmp/hosts 1<>/etc/hosts`
 
-// name maps a pod's name to its current address in the client pod's hosts file.
-func (c *clients) name(ctx context.Context, pod string, at netip.Addr) error {
+// setHostsEntry maps a pod's name to its current address in the client pod's hosts file.
+func (c *clientPod) setHostsEntry(ctx context.Context, pod string, at netip.Addr) error {
 	_, err := c.shell.Script(ctx, nameScript, at.String(), pod)
 	return err
 }

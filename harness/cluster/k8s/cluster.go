@@ -24,12 +24,12 @@ type Options struct {
 	Logger  *slog.Logger
 }
 
-// A cluster is what [Own] and [Attached] have in common.
-type cluster struct {
+// A baseCluster is what [Own] and [Attached] have in common.
+type baseCluster struct {
 	*inject.Network // nil before Start
 	opts            Options
 	ids             []harness.NodeID
-	clients         *clients // nil unless started
+	clients         *clientPod // nil unless started
 
 	mu    sync.Mutex // guards nodes; never held while waiting
 	nodes map[harness.NodeID]*node
@@ -37,29 +37,29 @@ type cluster struct {
 
 // A node is one member of the store's cluster.
 type node struct {
-	id   harness.NodeID
-	pod  string
-	busy chan struct{} // lock for inspecting or changing the node's process
-	site atomic.Pointer[site]
+	id         harness.NodeID
+	pod        string
+	lock       chan struct{} // lock for inspecting or changing the node's process
+	podNetwork atomic.Pointer[podNetwork]
 
-	// Guarded by busy.
-	process process
-	machine // used by Own
-	guest   // used by Attached
+	// Guarded by lock.
+	process           processIdentity
+	ownNodeState      // used by Own
+	attachedNodeState // used by Attached
 }
 
-// A site is the network of a node's pod.
-type site struct {
+// A podNetwork is the network of a node's pod.
+type podNetwork struct {
 	inject.Site
 	uid string // of the pod
 }
 
-func (n *node) shell() inject.Shell { return n.site.Load().Shell }
+func (n *node) shell() inject.Shell { return n.podNetwork.Load().Shell }
 
 var errStarted = errors.New("the cluster is running already")
 
-func newCluster(o Options, pods []string) *cluster {
-	c := &cluster{opts: o, nodes: map[harness.NodeID]*node{}}
+func newBaseCluster(o Options, pods []string) *baseCluster {
+	c := &baseCluster{opts: o, nodes: map[harness.NodeID]*node{}}
 	for i, pod := range pods {
 		id := harness.NodeID(fmt.Sprintf("n%d", i+1))
 		c.ids, c.nodes[id] = append(c.ids, id), newNode(id, pod)
@@ -68,11 +68,11 @@ func newCluster(o Options, pods []string) *cluster {
 }
 
 func newNode(id harness.NodeID, pod string) *node {
-	return &node{id: id, pod: pod, busy: make(chan struct{}, 1)}
+	return &node{id: id, pod: pod, lock: make(chan struct{}, 1)}
 }
 
-// podsOf names the pods of a StatefulSet.
-func podsOf(set string, first, count int) (pods []string) {
+// statefulSetPodNames names the pods of a StatefulSet.
+func statefulSetPodNames(set string, first, count int) (pods []string) {
 	for i := range count {
 		pods = append(pods, fmt.Sprintf("%s-%d", set, first+i))
 	}
@@ -80,31 +80,30 @@ func podsOf(set string, first, count int) (pods []string) {
 }
 
 // World is "k8s".
-func (c *cluster) World() string { return "k8s" }
+func (c *baseCluster) World() string { return "k8s" }
 
 // Nodes are n1, n2 and so on, in the order of the StatefulSet's pods.
-func (c *cluster) Nodes() []harness.NodeID { return slices.Clone(c.ids) }
+func (c *baseCluster) Nodes() []harness.NodeID { return slices.Clone(c.ids) }
 
 // node returns nil if there is none of that name.
-func (c *cluster) node(id harness.NodeID) *node {
+func (c *baseCluster) node(id harness.NodeID) *node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.nodes[id]
 }
 
-// on calls do with the node's lock held.
-func (c *cluster) on(ctx context.Context, what string, id harness.NodeID,
-	do func(*node) error,
-) error {
+// withNode calls do with the node's lock held.
+func (c *baseCluster) withNode(ctx context.Context, what string, id harness.NodeID, do func(*node) error) error {
 	n := c.node(id)
 	if n == nil {
 		return fmt.Errorf("%s %s: there is no such node", what, id)
 	}
+
 	var err error
 	select {
-	case n.busy <- struct{}{}:
+	case n.lock <- struct{}{}:
 		err = do(n)
-		<-n.busy
+		<-n.lock
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
@@ -114,42 +113,42 @@ func (c *cluster) on(ctx context.Context, what string, id harness.NodeID,
 	return nil
 }
 
-// onAll calls [cluster.on] for all nodes concurrently.
-func (c *cluster) onAll(ctx context.Context, what string, do func(*node) error) error {
+// forEachNode calls [baseCluster.withNode] for all nodes concurrently.
+func (c *baseCluster) forEachNode(ctx context.Context, what string, do func(*node) error) error {
 	errs := make([]error, len(c.ids))
 	var all sync.WaitGroup
 	for i, id := range c.ids {
-		all.Go(func() { errs[i] = c.on(ctx, what, id, do) })
+		all.Go(func() { errs[i] = c.withNode(ctx, what, id, do) })
 	}
 	all.Wait()
 	return errors.Join(errs...)
 }
 
-// connect installs the packet filter rules on all nodes.
-func (c *cluster) connect(ctx context.Context, port, adminPort int) (err error) {
+// installFilterRules installs the packet filter rules on all nodes.
+func (c *baseCluster) installFilterRules(ctx context.Context, port, adminPort int) (err error) {
 	o := inject.NetworkOptions{
-		Port: port, AdminPort: adminPort, Knock: c.clients.knock, Logger: c.opts.Logger,
+		Port: port, AdminPort: adminPort, Knock: c.clients.probeAddress, Logger: c.opts.Logger,
 	}
-	if o.Clients, err = c.opts.await(ctx, c.clients.pod); err != nil {
+	if o.Clients, err = c.opts.awaitPodRunning(ctx, c.clients.pod); err != nil {
 		return err
 	}
 	for _, id := range c.ids {
-		o.Sites = append(o.Sites, c.node(id).site.Load().Site)
+		o.Sites = append(o.Sites, c.node(id).podNetwork.Load().Site)
 	}
 	c.Network, err = inject.NewNetwork(ctx, o)
 	return err
 }
 
 // address returns the IP address of a node's pod, or the zero value if it has none.
-func (c *cluster) address(id harness.NodeID) netip.Addr {
-	if n := c.node(id); n != nil && n.site.Load() != nil {
-		return n.site.Load().Address
+func (c *baseCluster) address(id harness.NodeID) netip.Addr {
+	if n := c.node(id); n != nil && n.podNetwork.Load() != nil {
+		return n.podNetwork.Load().Address
 	}
 	return netip.Addr{}
 }
 
 // Stop removes everything that the run has created, even if ctx has ended.
-func (c *cluster) Stop(ctx context.Context) error {
+func (c *baseCluster) Stop(ctx context.Context) error {
 	if c.Network != nil {
 		c.Close()
 	}
@@ -157,7 +156,7 @@ func (c *cluster) Stop(ctx context.Context) error {
 		c.clients.shell.Close()
 	}
 	for _, n := range c.nodes {
-		if n.site.Load() != nil {
+		if n.podNetwork.Load() != nil {
 			n.shell().Close()
 		}
 	}

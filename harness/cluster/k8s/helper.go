@@ -17,10 +17,10 @@ import (
 //go:embed helper.sh
 var helperScript string
 
-// A helper is the pod that injects faults on one machine. An ephemeral container in the store's
-// pod would not work: it cannot be removed, and a container's first process ignores SIGSTOP and
-// SIGKILL from its own namespace (pid_namespaces(7)).
-type helper struct {
+// A faultHelper is the pod that injects faults on one machine. An ephemeral container in the
+// store's pod would not work: it cannot be removed, and a container's first process ignores SIGSTOP
+// and SIGKILL from its own namespace (pid_namespaces(7)).
+type faultHelper struct {
 	pod   string
 	shell inject.Shell
 
@@ -30,22 +30,23 @@ type helper struct {
 }
 
 // helperOn returns the helper of a machine, and starts it if there is none.
-func (c *Attached) helperOn(ctx context.Context, machine string) (*helper, error) {
+func (c *Attached) helperOn(ctx context.Context, machine string) (*faultHelper, error) {
 	c.mu.Lock()
 	h := c.helpers[machine]
 	if h == nil {
 		name := fmt.Sprintf("%s-helper-%d", c.opts.Run.Name, len(c.helpers)+1)
-		h = &helper{pod: name, shell: c.opts.shell(name)}
+		h = &faultHelper{pod: name, shell: c.opts.shell(name)}
 		c.helpers[machine] = h
 	}
 	c.mu.Unlock()
+
 	h.start.Do(func() {
 		h.err = c.opts.Client.Create(ctx, kube.Pods, c.opts.helperPod(h.pod, machine), nil)
 		if h.err == nil {
-			_, h.err = c.opts.await(ctx, h.pod)
+			_, h.err = c.opts.awaitPodRunning(ctx, h.pod)
 		}
 		if h.err == nil {
-			h.lifeline, h.err = c.opts.Client.Exec(ctx, h.pod, tools,
+			h.lifeline, h.err = c.opts.Client.Exec(ctx, h.pod, toolsContainer,
 				"bash", "-c", helperScript, "helper.sh", "watch")
 		}
 	})
@@ -55,27 +56,25 @@ func (c *Attached) helperOn(ctx context.Context, machine string) (*helper, error
 func (o Options) helperPod(name, machine string) corev1.Pod {
 	// Kubernetes expands $(NAME) in commands and variables, and turns $$ into $.
 	literal := strings.NewReplacer("$", "$$").Replace
-	box := container(tools, o.Tools,
-		[]string{"bash", "-c", literal(helperScript), "helper.sh", "serve"},
+	box := containerSpec(toolsContainer, o.Tools, []string{"bash", "-c", literal(helperScript), "helper.sh", "serve"},
 		"SYS_ADMIN", "SYS_PTRACE", "KILL", "NET_ADMIN", "NET_RAW")
 	box.Env = []corev1.EnvVar{
 		{Name: "PROCESS", Value: literal(processScript)},
 		{Name: "REMOVE_RULES", Value: literal(inject.RemoveRulesScript())},
 	}
+
 	// The default SELinux and AppArmor profiles deny access to the processes of other containers.
 	box.SecurityContext.SELinuxOptions = &corev1.SELinuxOptions{Type: "spc_t"}
-	box.SecurityContext.AppArmorProfile = &corev1.AppArmorProfile{
-		Type: corev1.AppArmorProfileTypeUnconfined,
-	}
-	pod := o.pod(name, box)
+	box.SecurityContext.AppArmorProfile = &corev1.AppArmorProfile{Type: corev1.AppArmorProfileTypeUnconfined}
+	pod := o.podManifest(name, box)
 	pod.Spec.NodeName, pod.Spec.HostPID = machine, true
 	pod.Spec.Tolerations = []corev1.Toleration{{Operator: corev1.TolerationOpExists}}
 	return pod
 }
 
-// dismiss tells the helper to undo its faults. It would also do so on exit, but could not report
-// errors then.
-func (h *helper) dismiss(ctx context.Context) error {
+// stopAndUndoFaults tells the helper to undo its faults. It would also do so on exit, but could not
+// report errors then.
+func (h *faultHelper) stopAndUndoFaults(ctx context.Context) error {
 	if h.lifeline == nil {
 		return nil
 	}

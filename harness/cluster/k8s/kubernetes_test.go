@@ -31,35 +31,36 @@ func TestAttachedPodsConform(t *testing.T) {
 	w, err := Find(t.Context(), n.Client, "cartwheel", 7070)
 	n.must(err)
 	clustertest.Run(t, func() harness.Cluster { return Attach(n.options(), w) })
-	n.untouched()
+	n.checkUntouched()
 }
 
-// latest reads the result of the latest run.
-func (n *namespace) latest() harness.Result {
+// latestResult reads the result of the latest run.
+func (n *namespace) latestResult() harness.Result {
 	res, err := runner.Stored(filepath.Join(n.results, "latest"))
 	n.must(err)
 	n.Logf("%s: %v; %+v", res.Verdict, res.Reasons, res.Stats)
 	return res
 }
 
-// begin starts "cartwheel test", and returns once it has printed the given words. wait blocks
+// startTest starts "cartwheel test", and returns once it has printed the given words. wait blocks
 // until it exits.
-func (n *namespace) begin(flags, words string) (p *os.Process, wait func()) {
+func (n *namespace) startTest(flags, words string) (p *os.Process, wait func()) {
 	c := n.cartwheel("test --seed 7 " + flags)
 	out, err := c.StderrPipe()
 	n.must(errors.Join(err, c.Start()))
-	var said strings.Builder
-	for lines := bufio.NewScanner(io.TeeReader(out, &said)); !strings.Contains(lines.Text(), words); {
+	var output strings.Builder
+	for lines := bufio.NewScanner(io.TeeReader(out, &output)); !strings.Contains(lines.Text(), words); {
 		if !lines.Scan() {
-			n.Fatalf("%v without %q:\n%s", c.Wait(), words, &said)
+			n.Fatalf("%v without %q:\n%s", c.Wait(), words, &output)
 		}
 	}
+
 	var reading sync.WaitGroup
-	reading.Go(func() { io.Copy(&said, out) })
+	reading.Go(func() { io.Copy(&output, out) })
 	return c.Process, func() {
 		reading.Wait()
 		if err := c.Wait(); c.ProcessState.ExitCode() > 2 {
-			n.Fatalf("%v:\n%s", err, &said)
+			n.Fatalf("got %v, want an exit code of at most 2:\n%s", err, &output)
 		}
 	}
 }
@@ -67,8 +68,8 @@ func (n *namespace) begin(flags, words string) (p *os.Process, wait func()) {
 func TestLostWritesAreFoundWithThePrintedRole(t *testing.T) {
 	n := newNamespace(t)
 	n.restrict("")
-	_, wait := n.begin("--cluster k8s --workload cart-lww --time 15s", "")
-	if wait(); !n.latest().Found() {
+	_, wait := n.startTest("--cluster k8s --workload cart-lww --time 15s", "")
+	if wait(); !n.latestResult().Found() {
 		t.Error("nothing was found")
 	}
 	if left := n.kubectl("", "get", "pods,sts", "-o=name"); left != "" {
@@ -80,55 +81,58 @@ func TestFaultsInAttachedPodsAreVerifiedWithThePrintedRole(t *testing.T) {
 	n := newNamespace(t)
 	attach := n.deploy("base")
 	n.restrict(attach)
-	_, wait := n.begin(attach+" --target cartwheel --time 70s --schedule testdata/each.json", "")
+	_, wait := n.startTest(attach+" --target cartwheel --time 70s --schedule testdata/each.json", "")
 	wait()
 	// Whether all required events happen is a matter of chance.
-	if res := n.latest(); res.Verdict != harness.Valid && !res.Thin || len(res.Faults) != 6 {
+	if res := n.latestResult(); res.Verdict != harness.Valid && !res.Thin || len(res.Faults) != 6 {
 		t.Errorf("the run is %s, with %d faults", res.Verdict, len(res.Faults))
 	}
-	n.untouched()
+	n.checkUntouched()
 }
 
 func TestCleanAfterAKilledRunLeavesNothing(t *testing.T) {
 	n := newNamespace(t)
 	flags := n.deploy("base") + " --target cartwheel --time 10m --schedule testdata/lasting.json"
-	run, wait := n.begin(flags, "f1 injected")
-	if said, _ := n.cartwheel("test " + flags).CombinedOutput(); !strings.Contains(string(said),
+	run, wait := n.startTest(flags, "f1 injected")
+	if output, _ := n.cartwheel("test " + flags).CombinedOutput(); !strings.Contains(string(output),
 		"attached already") {
-		t.Errorf("a second run was not refused:\n%s", said)
+		t.Errorf("a second run was not refused:\n%s", output)
 	}
-	if said := n.output(n.cartwheel("clean --k8s")); !strings.Contains(said, ": 0 objects") {
-		t.Errorf("a live run was cleaned: %s", said)
+	if output := n.output(n.cartwheel("clean --k8s")); !strings.Contains(output, ": 0 objects") {
+		t.Errorf("a live run was cleaned: %s", output)
 	}
+
 	n.must(run.Kill())
 	wait()
 	t.Log(n.output(n.cartwheel("clean")))
-	n.untouched()
+	n.checkUntouched()
 }
 
-func TestARollingUpdateUnderLoadLosesNothing(t *testing.T) {
+func TestRollingUpdateUnderLoadLosesNothing(t *testing.T) {
 	n := newNamespace(t)
 	attach := n.deploy("base")
+
 	// Pods that are not available yet would all be replaced at once.
-	n.kubectl("", "wait", "sts/cartwheel", "--for=jsonpath={.status.availableReplicas}=5",
-		"--timeout=3m")
-	_, wait := n.begin(attach+
-		" --target cartwheel --workload cart-routed --nemesis none --time 4m --rate 30", "load began")
+	n.kubectl("", "wait", "sts/cartwheel", "--for=jsonpath={.status.availableReplicas}=5", "--timeout=3m")
+	_, wait := n.startTest(attach+" --target cartwheel --workload cart-routed --nemesis none --time 4m --rate 30",
+		"load began")
 	n.kubectl("", "rollout", "restart", "statefulset/cartwheel")
-	n.rolledOut()
+	n.awaitRollout()
 	updated := time.Now()
 	wait()
-	res := n.latest()
+
+	res := n.latestResult()
 	for _, f := range res.Findings {
 		// The update is not a recorded fault, so the availability checker would report it.
 		if f.Verdict != harness.Valid && f.Checker != "availability" {
-			t.Errorf("%s is %s: %s", f.Checker, f.Verdict, f.Summary)
+			t.Errorf("%s is %s: %s, want valid", f.Checker, f.Verdict, f.Summary)
 		}
 		warnings := strings.Join(f.Warnings, "\n")
 		if f.Checker == "crashes" && !strings.Contains(warnings, "its pod was deleted") {
 			t.Errorf("the deleted pods are not among the warnings:\n%s", warnings)
 		}
 	}
+
 	t.Logf("the update ended %v into the run", updated.Sub(res.Started))
 	if s := res.Stats; s.Fail+s.Info > s.OK/50 {
 		t.Errorf("too many requests were not served: %+v", s)
@@ -137,8 +141,7 @@ func TestARollingUpdateUnderLoadLosesNothing(t *testing.T) {
 
 func TestNodesWithTLSServeOnlyClientsWithCertificates(t *testing.T) {
 	n, dir := newNamespace(t), t.TempDir()
-	n.output(exec.Command(root+"/bin/cartwheelctl", "certs", dir,
-		"node=*.cartwheel-nodes,cartwheel-kv", "ops"))
+	n.output(exec.Command(root+"/bin/cartwheelctl", "certs", dir, "node=*.cartwheel-nodes,cartwheel-kv", "ops"))
 	n.kubectl("", "create", "secret", "generic", "cartwheel-tls", "--from-file=ca.crt="+dir+"/ca.pem",
 		"--from-file=tls.crt="+dir+"/node.pem", "--from-file=tls.key="+dir+"/node.key")
 	n.deploy("tls")
@@ -148,6 +151,7 @@ func TestNodesWithTLSServeOnlyClientsWithCertificates(t *testing.T) {
 	n.kubectl("", "wait", "--for=condition=Ready", "pod/ops", "--timeout=3m")
 	n.kubectl("", "cp", dir, "ops:/tls")
 	const put = "/cartwheelctl --server cartwheel-1.cartwheel-nodes:7070 put key value"
+
 	// Nodes find each other as soon as DNS knows them.
 	n.kubectl("", "exec", "ops", "--", "timeout", "90", "bash", "-c", "until "+put+
 		" --tls-ca /tls/ca.pem --tls-cert /tls/ops.pem --tls-key /tls/ops.key; do sleep 1; done; ! "+put)

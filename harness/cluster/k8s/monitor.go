@@ -21,9 +21,12 @@ import (
 // Monitor is for the runner. It returns how to observe the nodes for crashes.
 func (c *Own) Monitor() monitor.Sources {
 	return monitor.Sources{
-		Stamped: c.stampedLogs, File: c.readFile, Data: c.data, SeesRestarts: true,
+		Stamped:      c.copyTimestampedLogs,
+		File:         c.readFile,
+		Data:         c.copyData,
+		SeesRestarts: true,
 		Process: func(ctx context.Context, id harness.NodeID) (p monitor.Process, err error) {
-			err = c.on(ctx, "look at", id, func(n *node) (err error) {
+			err = c.withNode(ctx, "look at", id, func(n *node) (err error) {
 				p.IDs, err = n.processIDs(ctx)
 				return err
 			})
@@ -34,25 +37,24 @@ func (c *Own) Monitor() monitor.Sources {
 
 // Monitor is for the runner. It returns how to observe the nodes for crashes.
 func (c *Attached) Monitor() monitor.Sources {
-	return monitor.Sources{Stamped: c.stampedLogs, File: c.readFile, Process: c.lookAtProcess}
+	return monitor.Sources{Stamped: c.copyTimestampedLogs, File: c.readFile, Process: c.inspectProcess}
 }
 
 // processIDs names the node's process if it lives: by its container, if it has one to itself.
 func (n *node) processIDs(ctx context.Context) ([]string, error) {
-	if state, err := n.state(ctx); err != nil || state == dead {
+	if state, err := n.processState(ctx); err != nil || state == stateDead {
 		return nil, err
 	}
-	return []string{cmp.Or(n.process.container, n.process.pid+"@"+n.process.tick)}, nil
+	return []string{cmp.Or(n.process.container, n.process.pid+"@"+n.process.startTime)}, nil
 }
 
-func (c *Attached) lookAtProcess(ctx context.Context, id harness.NodeID,
-) (p monitor.Process, err error) {
-	err = c.on(ctx, "look at", id, func(n *node) error {
-		pod, err := c.follow(ctx, n)
+func (c *Attached) inspectProcess(ctx context.Context, id harness.NodeID) (p monitor.Process, err error) {
+	err = c.withNode(ctx, "look at", id, func(n *node) error {
+		pod, err := c.refreshNode(ctx, n)
 		if err != nil {
 			return err
 		}
-		p = ending(pod, c.workload.status(pod))
+		p = lastTermination(pod, c.workload.containerStatus(pod))
 		p.Deleted = n.deleted
 		p.IDs, err = n.processIDs(ctx)
 		return err
@@ -60,8 +62,8 @@ func (c *Attached) lookAtProcess(ctx context.Context, id harness.NodeID,
 	return p, err
 }
 
-// ending returns what Kubernetes knows of the last end of a container.
-func ending(pod corev1.Pod, s corev1.ContainerStatus) (p monitor.Process) {
+// lastTermination returns what Kubernetes knows of the last end of a container.
+func lastTermination(pod corev1.Pod, s corev1.ContainerStatus) (p monitor.Process) {
 	p.Probed = slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
 		return c.Name == s.Name && (c.LivenessProbe != nil || c.StartupProbe != nil)
 	})
@@ -72,8 +74,8 @@ func ending(pod corev1.Pod, s corev1.ContainerStatus) (p monitor.Process) {
 	return p
 }
 
-// keepPreviousLog saves the log of a container that has ended without us, when the next one runs.
-func (c *Attached) keepPreviousLog(ctx context.Context, n *node) {
+// savePreviousLog saves the log of a container that has ended without us, when the next one runs.
+func (c *Attached) savePreviousLog(ctx context.Context, n *node) {
 	if n.process.container == "" || n.process.container == n.logged || n.log.Len() >= logMax {
 		return
 	}
@@ -89,10 +91,10 @@ func (c *Attached) keepPreviousLog(ctx context.Context, n *node) {
 const fileScript = `[ -d "/proc/$1/root/" ] || { echo "the store is down" >&2 && exit 1; }
 if [ -e "/proc/$1/root$2" ]; then echo -n + && tail -c "$3" "/proc/$1/root$2"; fi`
 
-func (c *cluster) readFile(ctx context.Context, id harness.NodeID, path string, w io.Writer) error {
-	return c.on(ctx, "read "+path+" of", id, func(n *node) error {
-		out, err := n.shell().Run(ctx, "", "bash", "-c", fileScript, "file", n.process.pid, path,
-			strconv.Itoa(monitor.WindowMax))
+func (c *baseCluster) readFile(ctx context.Context, id harness.NodeID, path string, w io.Writer) error {
+	return c.withNode(ctx, "read "+path+" of", id, func(n *node) error {
+		out, err := n.shell().Run(ctx, "", "bash", "-c", fileScript,
+			"file", n.process.pid, path, strconv.Itoa(monitor.WindowMax))
 		if text, exists := strings.CutPrefix(out, "+"); exists {
 			_, err = io.WriteString(w, text)
 		} else if err == nil {
@@ -102,12 +104,12 @@ func (c *cluster) readFile(ctx context.Context, id harness.NodeID, path string, 
 	})
 }
 
-func (c *Own) data(ctx context.Context, id harness.NodeID, w io.Writer) (err error) {
+func (c *Own) copyData(ctx context.Context, id harness.NodeID, w io.Writer) (err error) {
 	if c.Pause(ctx, id) == nil { // so that its files fit together; it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), id)) }()
 	}
-	return c.on(ctx, "read the data of", id, func(n *node) error {
-		archive, err := c.opts.Client.Exec(ctx, n.pod, tools, "tar", "-C", "/", "-c", dataDir[1:])
+	return c.withNode(ctx, "read the data of", id, func(n *node) error {
+		archive, err := c.opts.Client.Exec(ctx, n.pod, toolsContainer, "tar", "-C", "/", "-c", dataDir[1:])
 		if err != nil {
 			return err
 		}

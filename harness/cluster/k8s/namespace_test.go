@@ -35,10 +35,12 @@ func newNamespace(t *testing.T) *namespace {
 	if os.Getenv("CARTWHEEL_KUBERNETES") == "" {
 		t.Skip("needs Kubernetes: make test-kubernetes")
 	}
+
 	n := &namespace{T: t, results: os.Getenv("RESULTS")}
 	if n.results == "" {
 		n.results = t.TempDir()
 	}
+
 	var err error
 	n.Client, err = kube.Connect(kube.Options{
 		Namespace: newName(),
@@ -47,9 +49,9 @@ func newNamespace(t *testing.T) *namespace {
 	n.must(err)
 	n.kubectl("", "create", "namespace", n.Namespace)
 	t.Cleanup(func() { n.kubectl("", "delete", "namespace", n.Namespace, "--wait=false") })
-	n.until("pods can be made", func() bool { return n.kubectl("", "get", "sa", "-o=name") != "" })
-	n.env = append(os.Environ(), "CARTWHEEL_K8S_NAMESPACE="+n.Namespace,
-		"CARTWHEEL_RESULTS="+n.results)
+
+	n.waitUntil("pods can be made", func() bool { return n.kubectl("", "get", "sa", "-o=name") != "" })
+	n.env = append(os.Environ(), "CARTWHEEL_K8S_NAMESPACE="+n.Namespace, "CARTWHEEL_RESULTS="+n.results)
 	return n
 }
 
@@ -60,7 +62,7 @@ func (n *namespace) must(err error) {
 	}
 }
 
-func (n *namespace) until(what string, done func() bool) {
+func (n *namespace) waitUntil(what string, done func() bool) {
 	n.Helper()
 	ctx, cancel := context.WithTimeout(n.T.Context(), 3*time.Minute)
 	defer cancel()
@@ -99,6 +101,7 @@ func (n *namespace) cartwheel(line string) *exec.Cmd {
 func (n *namespace) restrict(flags string) {
 	user := n.Namespace
 	role := n.output(n.cartwheel("doctor --k8s " + flags))
+
 	// Rename the roles, because a ClusterRole with the default name may already exist.
 	role = strings.ReplaceAll(role, "{name: cartwheel", "{name: "+user)
 	for made := range strings.FieldsSeq(n.kubectl(role, "create", "-f-", "-o=name")) {
@@ -106,6 +109,7 @@ func (n *namespace) restrict(flags string) {
 		n.kubectl("", "create", kind+"binding", user, "--user", user, "--"+kind, filepath.Base(made))
 		n.Cleanup(func() { n.kubectl("", "delete", made, kind+"binding/"+user) })
 	}
+
 	config, err := clientcmd.NewDefaultClientConfigLoadingRules().Load()
 	n.must(err)
 	config.AuthInfos[config.Contexts[config.CurrentContext].AuthInfo].Impersonate = user
@@ -145,16 +149,17 @@ func (n *namespace) deploy(variant string) string {
 	text := n.kubectl("", "kustomize", root+"/docker/kubernetes/"+variant)
 	ours := strings.NewReplacer("cartwheel-store:dev", image.Name, "IfNotPresent", string(image.Pull))
 	n.kubectl(ours.Replace(text), "apply", "-f-")
-	n.rolledOut()
+	n.awaitRollout()
 	return "--attach k8s:" + n.Namespace + "/statefulset/cartwheel --port 7070"
 }
 
-func (n *namespace) rolledOut() {
+func (n *namespace) awaitRollout() {
 	n.kubectl("", "rollout", "status", "statefulset/cartwheel", "--timeout=6m")
 }
 
-// untouched checks that the store is as it was deployed, and that the run has left nothing behind.
-func (n *namespace) untouched() {
+// checkUntouched checks that the store is as it was deployed, and that the run has left nothing
+// behind.
+func (n *namespace) checkUntouched() {
 	n.Helper()
 	if left := n.kubectl("", "get", "pods,sts,nodes", "-l", kube.LabelRun, "-o=name"); left != "" {
 		n.Errorf("left behind: %s", left)
@@ -162,18 +167,20 @@ func (n *namespace) untouched() {
 	if n.kubectl("", "get", "sts/cartwheel", "-o=jsonpath={.metadata.generation}") != "1" {
 		n.Error("the StatefulSet was changed")
 	}
+
 	ctx, o := n.T.Context(), n.options()
-	c := Attach(o, Workload{Pods: podsOf("cartwheel", 1, 5), Container: "store"})
+	c := Attach(o, Workload{Pods: statefulSetPodNames("cartwheel", 1, 5), Container: "store"})
 	defer c.Stop(ctx)
+
 	n.must(c.createClients(ctx, "inspector"))
-	_, err := o.await(ctx, "inspector")
+	_, err := o.awaitPodRunning(ctx, "inspector")
 	n.must(err)
-	n.must(c.onAll(ctx, "inspect", func(pod *node) error {
+	n.must(c.forEachNode(ctx, "inspect", func(pod *node) error {
 		if err := c.awaitProcess(ctx, pod); err != nil {
 			return err
 		}
 		rules, err := pod.shell().Script(ctx, "iptables-nft-save; iptables-legacy-save; true")
-		if state, _ := pod.state(ctx); state != running || strings.Contains(rules, "CARTWHEEL") {
+		if state, _ := pod.processState(ctx); state != stateRunning || strings.Contains(rules, "CARTWHEEL") {
 			n.Errorf("%s is %s, with the rules\n%s", pod.pod, state, rules)
 		}
 		return err

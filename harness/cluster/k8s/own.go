@@ -21,7 +21,7 @@ import (
 // An Own cluster runs the reference store as a StatefulSet. Its data lasts as long as its pods. It
 // needs neither DNS nor persistent volumes. It can be started only once.
 type Own struct {
-	*cluster
+	*baseCluster
 	store      docker.Options
 	image      kube.Image
 	diskFaults []string         // written only by Start
@@ -29,8 +29,8 @@ type Own struct {
 	added      int              // spare pods created so far; guarded by mu
 }
 
-// A machine holds the state of a node in an [Own] cluster.
-type machine struct {
+// An ownNodeState holds the state of a node in an [Own] cluster.
+type ownNodeState struct {
 	args  []string // arguments for the next start
 	wiped int
 	disk  harness.DiskFault // the active disk fault
@@ -47,17 +47,17 @@ const (
 // cartwheeld. Only these fields of store are used: Nodes, Command, Join, the ports, Env and
 // ClockFile.
 func New(o Options, store docker.Options, image kube.Image) *Own {
-	pods := podsOf(o.Run.Name, 0, store.Nodes)
-	return &Own{cluster: newCluster(o, pods), store: store, image: image}
+	pods := statefulSetPodNames(o.Run.Name, 0, store.Nodes)
+	return &Own{baseCluster: newBaseCluster(o, pods), store: store, image: image}
 }
 
 // Address returns the client address of the node's pod. It is reachable only inside the cluster.
-func (c *Own) Address(id harness.NodeID) string { return c.at(id, c.store.Port) }
+func (c *Own) Address(id harness.NodeID) string { return c.addressWithPort(id, c.store.Port) }
 
 // AdminAddress returns the address for the harness's own requests, which no fault blocks.
-func (c *Own) AdminAddress(id harness.NodeID) string { return c.at(id, c.store.AdminPort) }
+func (c *Own) AdminAddress(id harness.NodeID) string { return c.addressWithPort(id, c.store.AdminPort) }
 
-func (c *Own) at(id harness.NodeID, port int) string {
+func (c *Own) addressWithPort(id harness.NodeID, port int) string {
 	if a := c.address(id); a.IsValid() {
 		return netip.AddrPortFrom(a, uint16(port)).String()
 	}
@@ -84,44 +84,49 @@ func (c *Own) Start(ctx context.Context) error {
 }
 
 func (c *Own) start(ctx context.Context) error {
-	run, pod := c.opts.Run, c.pod("")
+	run, pod := c.opts.Run, c.podManifest("")
 	if err := c.createClients(ctx, run.Name+"-clients"); err != nil {
 		return err
 	}
+
 	pod.Labels[labelRole], pod.Spec.RestartPolicy = "store", corev1.RestartPolicyAlways
 	err := c.opts.Client.Create(ctx, kube.StatefulSets, kube.Object{
 		"metadata": run.Meta(run.Name),
 		"spec": kube.Object{
-			"replicas": len(c.ids), "podManagementPolicy": parallel, "serviceName": run.Name,
-			"selector": kube.Object{"matchLabels": pod.Labels},
-			"template": corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec},
+			"replicas":            len(c.ids),
+			"podManagementPolicy": parallelPolicy,
+			"serviceName":         run.Name,
+			"selector":            kube.Object{"matchLabels": pod.Labels},
+			"template":            corev1.PodTemplateSpec{ObjectMeta: pod.ObjectMeta, Spec: pod.Spec},
 		},
 	}, nil)
 	if err != nil {
 		return err
 	}
-	if err := c.onAll(ctx, "create", func(n *node) error { return c.locate(ctx, n) }); err != nil {
+
+	if err := c.forEachNode(ctx, "create", func(n *node) error { return c.awaitPod(ctx, n) }); err != nil {
 		return err
 	}
-	if err := c.connect(ctx, c.store.Port, c.store.AdminPort); err != nil {
+	if err := c.installFilterRules(ctx, c.store.Port, c.store.AdminPort); err != nil {
 		return err
 	}
+
 	c.diskFaults = c.node(c.ids[0]).shell().DiskFaults(ctx)
-	return c.onAll(ctx, "start", func(n *node) error {
+	return c.forEachNode(ctx, "start", func(n *node) error {
 		n.args = c.store.Command(n.id, c.members())
-		return c.launch(ctx, n)
+		return c.startStore(ctx, n)
 	})
 }
 
-// pod returns the manifest of a node's pod. Only fault injection uses its capabilities; the store
-// runs as an unprivileged user.
-func (c *Own) pod(name string) corev1.Pod {
-	box := container(tools, c.image, []string{"bash", "-c", idleScript},
+// podManifest returns the manifest of a node's pod. Only fault injection uses its capabilities; the
+// store runs as an unprivileged user.
+func (c *Own) podManifest(name string) corev1.Pod {
+	box := containerSpec(toolsContainer, c.image, []string{"bash", "-c", idleScript},
 		"NET_ADMIN", "NET_RAW", "SETUID", "SETGID", "KILL", "SYS_PTRACE", "DAC_OVERRIDE")
 	box.VolumeMounts = []corev1.VolumeMount{
 		{Name: "data", MountPath: dataDir}, {Name: "clock", MountPath: path.Dir(c.store.ClockFile)},
 	}
-	pod := c.opts.pod(name, box)
+	pod := c.opts.podManifest(name, box)
 	for _, m := range box.VolumeMounts {
 		pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{
 			Name:         m.Name,
@@ -131,66 +136,67 @@ func (c *Own) pod(name string) corev1.Pod {
 	return pod
 }
 
-// locate waits for a node's pod.
-func (c *Own) locate(ctx context.Context, n *node) error {
-	address, err := c.opts.await(ctx, n.pod)
-	n.site.Store(&site{Site: inject.Site{Address: address, Shell: c.opts.shell(n.pod)}})
+// awaitPod waits for a node's pod.
+func (c *Own) awaitPod(ctx context.Context, n *node) error {
+	address, err := c.opts.awaitPodRunning(ctx, n.pod)
+	n.podNetwork.Store(&podNetwork{Site: inject.Site{Address: address, Shell: c.opts.shell(n.pod)}})
 	return err
 }
 
-// launch starts the store unless it is running.
-func (c *Own) launch(ctx context.Context, n *node) error {
-	if state, err := n.state(ctx); state != dead {
+// startStore starts the store unless it is running.
+func (c *Own) startStore(ctx context.Context, n *node) error {
+	if state, err := n.processState(ctx); state != stateDead {
 		return err
 	}
+
 	// Ignore cancellation, which could leave a process running whose id we never learn.
-	alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), podLimit)
+	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), podLimit)
 	defer cancel()
-	said, err := n.shell().Script(alone, processScript, slices.Concat(
-		[]string{"start", strconv.Itoa(c.store.Port), "env"}, c.store.Env,
-		[]string{"CARTWHEELD_CLOCK_SKEW=" + c.store.ClockFile},
-		[]string{storeProgram}, n.args)...)
+
+	output, err := n.shell().Script(detached, processScript,
+		slices.Concat([]string{"start", strconv.Itoa(c.store.Port), "env"}, c.store.Env,
+			[]string{"CARTWHEELD_CLOCK_SKEW=" + c.store.ClockFile}, []string{storeProgram}, n.args)...)
 	if err != nil {
 		return err
 	}
-	n.process = parseProcess(said, "")
-	return n.trace(ctx)
+	n.process = parseProcess(output, "")
+	return n.applyDiskFault(ctx)
 }
 
 // Kill ends the store by SIGKILL. Its pod stays.
 func (c *Own) Kill(ctx context.Context, id harness.NodeID) error {
-	return c.on(ctx, "kill", id, func(n *node) error { return n.signal(ctx, "KILL", dead) })
+	return c.withNode(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
 }
 
 // Terminate ends the store by SIGTERM.
 func (c *Own) Terminate(ctx context.Context, id harness.NodeID) error {
-	return c.on(ctx, "terminate", id, func(n *node) error {
-		if err := n.refuseIf(ctx, errFrozen, paused); err != nil {
+	return c.withNode(ctx, "terminate", id, func(n *node) error {
+		if err := n.failIfInState(ctx, errFrozen, statePaused); err != nil {
 			return err
 		}
-		return n.signal(ctx, "TERM", dead)
+		return n.signalAndWait(ctx, "TERM", stateDead)
 	})
 }
 
 // Restart starts the store again in its pod.
 func (c *Own) Restart(ctx context.Context, id harness.NodeID) error {
-	return c.on(ctx, "restart", id, func(n *node) error { return c.launch(ctx, n) })
+	return c.withNode(ctx, "restart", id, func(n *node) error { return c.startStore(ctx, n) })
 }
 
 // Skew writes the node's clock file. Only a client can measure the offset.
 func (c *Own) Skew(ctx context.Context, id harness.NodeID, s harness.Skew) error {
-	return c.on(ctx, "skew the clock of", id, func(n *node) error {
+	return c.withNode(ctx, "skew the clock of", id, func(n *node) error {
 		return n.shell().Skew(ctx, c.store.ClockFile, s)
 	})
 }
 
 // Logs writes what all processes of the node have printed.
 func (c *Own) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.stampedLogs(ctx, id, monitor.Unstamped(w))
+	return c.copyTimestampedLogs(ctx, id, monitor.Unstamped(w))
 }
 
-func (c *Own) stampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.on(ctx, "logs of", id, func(n *node) error {
-		return c.opts.copyLog(ctx, n.pod, kube.LogOptions{Container: tools, Timestamps: true}, w)
+func (c *Own) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
+	return c.withNode(ctx, "logs of", id, func(n *node) error {
+		return c.opts.copyLog(ctx, n.pod, kube.LogOptions{Container: toolsContainer, Timestamps: true}, w)
 	})
 }

@@ -17,18 +17,19 @@ func (c *Own) DiskFaults() []string { return slices.Clone(c.diskFaults) }
 // Disturb damages a file, or makes system calls slow or fail. The fault persists across restarts
 // of the store.
 func (c *Own) Disturb(ctx context.Context, id harness.NodeID, f harness.DiskFault) error {
-	return c.on(ctx, "disturb the disk of", id, func(n *node) error {
+	return c.withNode(ctx, "disturb the disk of", id, func(n *node) error {
 		err := f.Valid()
 		for _, what := range f.Does() {
 			if !slices.Contains(c.diskFaults, what) {
 				err = fmt.Errorf("no %s here, only %v", what, c.diskFaults)
 			}
 		}
+
 		if err == nil && f.AtRest() {
-			err = n.refuseIf(ctx, errInUse, running, paused)
+			err = n.failIfInState(ctx, errInUse, stateRunning, statePaused)
 		}
 		if err == nil {
-			err = n.undisturb(ctx)
+			err = n.healDiskFault(ctx)
 		}
 		if err == nil && f.HarmsFile() {
 			err = n.shell().Damage(ctx, dataDir, f)
@@ -36,17 +37,18 @@ func (c *Own) Disturb(ctx context.Context, id harness.NodeID, f harness.DiskFaul
 		if err != nil {
 			return err
 		}
+
 		n.disk = f
-		return n.trace(ctx)
+		return n.applyDiskFault(ctx)
 	})
 }
 
-// trace applies the active disk fault to the store's current process.
-func (n *node) trace(ctx context.Context) error {
+// applyDiskFault applies the active disk fault to the store's current process.
+func (n *node) applyDiskFault(ctx context.Context) error {
 	if n.disk == (harness.DiskFault{}) || n.disk.HarmsFile() {
 		return nil
 	}
-	if state, err := n.state(ctx); state == dead || err != nil {
+	if state, err := n.processState(ctx); state == stateDead || err != nil {
 		return err
 	}
 	return n.shell().Trace(ctx, n.id, n.process.pid, n.disk)
@@ -54,12 +56,12 @@ func (n *node) trace(ctx context.Context) error {
 
 // Undisturb heals a node's disk fault.
 func (c *Own) Undisturb(ctx context.Context, id harness.NodeID) error {
-	return c.on(ctx, "heal the disk of", id, func(n *node) error { return n.undisturb(ctx) })
+	return c.withNode(ctx, "heal the disk of", id, func(n *node) error { return n.healDiskFault(ctx) })
 }
 
-func (n *node) undisturb(ctx context.Context) error {
+func (n *node) healDiskFault(ctx context.Context) error {
 	if n.disk.HarmsFile() {
-		if err := n.refuseIf(ctx, errInUse, running, paused); err != nil {
+		if err := n.failIfInState(ctx, errInUse, stateRunning, statePaused); err != nil {
 			return err
 		}
 		if err := n.shell().Mend(ctx, dataDir); err != nil {
@@ -72,7 +74,7 @@ func (n *node) undisturb(ctx context.Context) error {
 
 // Disturbed counts the system calls or files that the active fault has affected.
 func (c *Own) Disturbed(ctx context.Context, id harness.NodeID) (hit uint64, err error) {
-	err = c.on(ctx, "check the disk of", id, func(n *node) (err error) {
+	err = c.withNode(ctx, "check the disk of", id, func(n *node) (err error) {
 		if hit = 1; !n.disk.HarmsFile() {
 			hit, err = n.shell().Traced(ctx)
 		}

@@ -21,34 +21,36 @@ func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
 		c.nodes[id] = newNode(id, fmt.Sprintf("%s-spare-%d", c.opts.Run.Name, c.added))
 	}
 	c.mu.Unlock()
+
 	if taken {
 		return fmt.Errorf("add %s: a node of that name exists", id)
 	}
-	err := c.on(ctx, "add", id, func(n *node) error {
-		if err := c.opts.Client.Create(ctx, kube.Pods, c.pod(n.pod), nil); err != nil {
+
+	err := c.withNode(ctx, "add", id, func(n *node) error {
+		if err := c.opts.Client.Create(ctx, kube.Pods, c.podManifest(n.pod), nil); err != nil {
 			return err
 		}
-		if err := c.locate(ctx, n); err != nil {
+		if err := c.awaitPod(ctx, n); err != nil {
 			return err
 		}
-		n.args = c.join(n)
-		return c.launch(ctx, n)
+		n.args = c.joinArgs(n)
+		return c.startStore(ctx, n)
 	})
 	if err != nil {
 		return errors.Join(err, c.Remove(context.WithoutCancel(ctx), id))
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.spares = append(c.spares, id)
 	return nil
 }
 
-// join returns the command-line arguments for a node that joins the cluster.
-func (c *Own) join(n *node) []string {
+// joinArgs returns the command-line arguments for a node that joins the cluster.
+func (c *Own) joinArgs(n *node) []string {
 	seeds := c.members()
 	delete(seeds, n.id)
-	return c.store.Join(harness.Life(n.id, n.wiped), c.Address(n.id),
-		slices.Sorted(maps.Values(seeds)))
+	return c.store.Join(harness.Life(n.id, n.wiped), c.Address(n.id), slices.Sorted(maps.Values(seeds)))
 }
 
 // Remove ends an added node and deletes its pod.
@@ -59,12 +61,13 @@ func (c *Own) Remove(ctx context.Context, id harness.NodeID) error {
 	if c.node(id) == nil {
 		return nil
 	}
-	return c.on(ctx, "remove", id, func(n *node) error {
-		if n.site.Load() != nil {
+
+	return c.withNode(ctx, "remove", id, func(n *node) error {
+		if n.podNetwork.Load() != nil {
 			defer n.shell().Close()
 		}
 		if n.process.pid != "" {
-			if err := n.signal(ctx, "KILL", dead); err != nil {
+			if err := n.signalAndWait(ctx, "KILL", stateDead); err != nil {
 				return err
 			}
 		}
@@ -88,8 +91,8 @@ func (c *Own) Spares() []harness.NodeID {
 
 // Wipe empties the disk of a dead node. After its next start the node joins as a new member.
 func (c *Own) Wipe(ctx context.Context, id harness.NodeID) error {
-	return c.on(ctx, "wipe", id, func(n *node) error {
-		if err := n.refuseIf(ctx, errInUse, running, paused); err != nil {
+	return c.withNode(ctx, "wipe", id, func(n *node) error {
+		if err := n.failIfInState(ctx, errInUse, stateRunning, statePaused); err != nil {
 			return err
 		}
 		if _, err := n.shell().Script(ctx, `find "$1" -mindepth 1 -delete`, dataDir); err != nil {
@@ -99,7 +102,7 @@ func (c *Own) Wipe(ctx context.Context, id harness.NodeID) error {
 			n.disk = harness.DiskFault{}
 		}
 		n.wiped++
-		n.args = c.join(n)
+		n.args = c.joinArgs(n)
 		return nil
 	})
 }

@@ -44,6 +44,7 @@ func Role(name, namespace string, rights []Right) string {
 		rules[r.Global] += fmt.Sprintf("  - {apiGroups: [%q], resources: [%s], verbs: [%s]}\n",
 			r.Group, r.Name, strings.Join(r.Verbs, ", "))
 	}
+
 	const form = "apiVersion: rbac.authorization.k8s.io/v1\nkind: %s\nmetadata: {name: %s}\nrules:\n%s"
 	text := fmt.Sprintf(form, "Role", fmt.Sprintf("%s, namespace: %q", name, namespace), rules[false])
 	if rules[true] != "" {
@@ -54,9 +55,7 @@ func Role(name, namespace string, rights []Right) string {
 
 // Lacks returns the verbs of the right that the client's user does not have.
 func (r Right) Lacks(ctx context.Context, c *kube.Client) (verbs []string, err error) {
-	reviews := kube.Resource{
-		Group: "authorization.k8s.io", Name: "selfsubjectaccessreviews", Global: true,
-	}
+	reviews := kube.Resource{Group: "authorization.k8s.io", Name: "selfsubjectaccessreviews", Global: true}
 	resource, sub, _ := strings.Cut(r.Name, "/")
 	for _, verb := range r.Verbs {
 		asked := kube.Object{"group": r.Group, "resource": resource, "subresource": sub, "verb": verb}
@@ -79,7 +78,7 @@ func (r Right) Lacks(ctx context.Context, c *kube.Client) (verbs []string, err e
 func Admits(ctx context.Context, c *kube.Client, attached bool) error {
 	const name = "cartwheel-dry-run"
 	o := Options{Run: kube.Run{Name: name}, Tools: kube.Image{Name: name}}
-	pod := New(o, docker.Options{ClockFile: "/clock/skew"}, o.Tools).pod(name)
+	pod := New(o, docker.Options{ClockFile: "/clock/skew"}, o.Tools).podManifest(name)
 	if attached {
 		pod = o.helperPod(name, "")
 	}

@@ -24,8 +24,8 @@ type Workload struct {
 	dualStack  bool
 }
 
-// parallel is the policy of a StatefulSet whose pods do not wait for each other.
-const parallel = "Parallel"
+// parallelPolicy is the policy of a StatefulSet whose pods do not wait for each other.
+const parallelPolicy = "Parallel"
 
 // statefulSet has the fields of apps/v1 that matter here.
 type statefulSet struct {
@@ -38,11 +38,11 @@ type statefulSet struct {
 	}
 }
 
-var reference = regexp.MustCompile(`^k8s:([a-z0-9-]+)/(?:statefulsets?|sts)/([a-z0-9.-]+)$`)
+var referencePattern = regexp.MustCompile(`^k8s:([a-z0-9-]+)/(?:statefulsets?|sts)/([a-z0-9.-]+)$`)
 
 // ParseReference reads k8s:NAMESPACE/statefulset/NAME.
 func ParseReference(text string) (namespace, name string, err error) {
-	m := reference.FindStringSubmatch(text)
+	m := referencePattern.FindStringSubmatch(text)
 	if m == nil {
 		return "", "", fmt.Errorf("attach to %q: write k8s:NAMESPACE/statefulset/NAME", text)
 	}
@@ -56,16 +56,18 @@ func Find(ctx context.Context, c *kube.Client, name string, port int) (Workload,
 	if err := c.Get(ctx, kube.StatefulSets, name, &set); err != nil {
 		return Workload{}, err
 	}
-	w, err := set.workload(name, port)
+
+	w, err := set.toWorkload(name, port)
 	if err != nil {
 		return w, fmt.Errorf("attach to %s: %w", name, err)
 	}
+
 	for _, name := range w.Pods {
-		pod, err := Options{Client: c}.get(ctx, name)
+		pod, err := Options{Client: c}.getPod(ctx, name)
 		if err != nil {
 			return w, err
 		}
-		if why, _ := waiting(pod); why != "" {
+		if why, _ := whyNotRunning(pod); why != "" {
 			return w, fmt.Errorf("pod %s does not run: %s", name, why)
 		}
 		w.dualStack = w.dualStack || len(pod.Status.PodIPs) > 1
@@ -73,15 +75,16 @@ func Find(ctx context.Context, c *kube.Client, name string, port int) (Workload,
 	return w, nil
 }
 
-// workload describes the StatefulSet. The store's container is the one that declares the port, or
+// toWorkload describes the StatefulSet. The store's container is the one that declares the port, or
 // else the only container.
-func (s statefulSet) workload(name string, port int) (Workload, error) {
+func (s statefulSet) toWorkload(name string, port int) (Workload, error) {
 	pod := s.Spec.Template.Spec
 	var ports []int
 	var store corev1.Container
 	if len(pod.Containers) == 1 {
 		store = pod.Containers[0]
 	}
+
 	for _, c := range pod.Containers {
 		for _, p := range c.Ports {
 			ports = append(ports, int(p.ContainerPort))
@@ -90,32 +93,37 @@ func (s statefulSet) workload(name string, port int) (Workload, error) {
 			}
 		}
 	}
+
 	switch {
 	case s.Spec.Replicas == 0:
 		return Workload{}, errors.New("it has no pods")
 	case pod.HostNetwork:
 		return Workload{}, errors.New("its pods use hostNetwork, so faults would hit whole machines")
 	case port == 0 && len(ports) != 1 || store.Name == "" || port < 0 || port > 65535:
-		return Workload{}, fmt.Errorf(
-			"which port serves clients? Its containers declare %v: name one with --port", ports)
+		return Workload{}, fmt.Errorf("which port serves clients? Its containers declare %v: name one with --port",
+			ports)
 	case port == 0:
 		port = ports[0]
 	}
+
 	mounted := func(claim corev1.PersistentVolumeClaim) bool {
 		return slices.ContainsFunc(store.VolumeMounts, func(m corev1.VolumeMount) bool {
 			return m.Name == claim.Name
 		})
 	}
+
 	return Workload{
-		Name: name, Pods: podsOf(name, s.Spec.Ordinals.Start, s.Spec.Replicas),
-		Container: store.Name, Port: port,
+		Name:       name,
+		Pods:       statefulSetPodNames(name, s.Spec.Ordinals.Start, s.Spec.Replicas),
+		Container:  store.Name,
+		Port:       port,
 		persistent: slices.ContainsFunc(s.Spec.VolumeClaimTemplates, mounted),
-		parallel:   s.Spec.PodManagementPolicy == parallel,
+		parallel:   s.Spec.PodManagementPolicy == parallelPolicy,
 	}, nil
 }
 
-// status returns the status of the store's container.
-func (w Workload) status(pod corev1.Pod) corev1.ContainerStatus {
+// containerStatus returns the status of the store's container.
+func (w Workload) containerStatus(pod corev1.Pod) corev1.ContainerStatus {
 	for _, s := range pod.Status.ContainerStatuses {
 		if s.Name == w.Container {
 			return s

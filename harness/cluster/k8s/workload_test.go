@@ -30,7 +30,7 @@ func TestWorkloadSelectsContainerAndPort(t *testing.T) {
 			"template":{"spec":{`+c.pod+`}}}}`), &set); err != nil {
 			t.Fatal(err)
 		}
-		w, err := set.workload("s", c.port)
+		w, err := set.toWorkload("s", c.port)
 		got := fmt.Sprintln(w.Pods, w.Container, w.Port, w.persistent, err)
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s, port %d: got %s, want %s", c.pod, c.port, got, c.want)
@@ -40,7 +40,7 @@ func TestWorkloadSelectsContainerAndPort(t *testing.T) {
 
 func TestParseReference(t *testing.T) {
 	if space, name, err := ParseReference("k8s:shop/sts/db"); space != "shop" || name != "db" {
-		t.Errorf("got %q, %q, %v", space, name, err)
+		t.Errorf("got %q, %q, %v; want shop and db", space, name, err)
 	}
 	for _, bad := range []string{"k8s:", "k8s:/sts/db", "k8s:a/deployment/db", "k8s:a/sts/b,c"} {
 		if _, _, err := ParseReference(bad); err == nil {
