@@ -24,6 +24,7 @@ func inNamespace(t *testing.T) func(line string) string {
 	if _, err := kube.Connect(kube.Options{}); err != nil { // refuses production
 		t.Fatal(err)
 	}
+
 	name := fmt.Sprintf("cartwheel-hunt-%x", rand.Text()[:4])
 	t.Setenv("CARTWHEEL_K8S_NAMESPACE", name)
 	kubectl := func(line string) string {
@@ -38,6 +39,7 @@ func inNamespace(t *testing.T) func(line string) string {
 	}
 	kubectl("create namespace " + name)
 	t.Cleanup(func() { kubectl("delete --wait=false namespace " + name) })
+
 	kubectl("label namespace " + name + " pod-security.kubernetes.io/enforce=restricted")
 	return kubectl
 }
@@ -47,8 +49,8 @@ func TestHuntResumesAfterCommandAndPodAreKilled(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	hunt := func(args ...string) *exec.Cmd {
-		return exec.CommandContext(ctx, "../../../../bin/cartwheel", slices.Concat(strings.Fields(
-			"hunt --workload=cart-lww --nemesis=none --time=1s --rate=100 --seeds=3"), args)...)
+		return exec.CommandContext(ctx, "../../../../bin/cartwheel", slices.Concat(
+			strings.Fields("hunt --workload=cart-lww --nemesis=none --time=1s --rate=100 --seeds=3"), args)...)
 	}
 	finish := func(says string, args ...string) string {
 		t.Helper()

@@ -17,37 +17,42 @@ const (
 )
 
 const (
-	retries      = 3  // for each index; evictions do not count
-	failedMax    = 10 // failed indexes after which the whole Job fails
-	bytesPerCore = 512 << 20
-	nobody       = 65534
-	container    = "cartwheel"
+	retriesPerIndex = 3  // for each index; evictions do not count
+	failedMax       = 10 // failed indexes after which the whole Job fails
+	bytesPerCore    = 512 << 20
+	nobodyUID       = 65534
+	containerName   = "cartwheel"
 )
 
 type object = map[string]any
 
 func (o Options) manifest(run kube.Run) object {
 	return object{
-		"apiVersion": "batch/v1", "kind": "Job", "metadata": run.Meta(o.Name),
+		"apiVersion": "batch/v1",
+		"kind":       "Job",
+		"metadata":   run.Meta(o.Name),
 		"spec": object{
-			"completionMode": "Indexed", "completions": o.Count,
+			"completionMode":       "Indexed",
+			"completions":          o.Count,
 			"parallelism":          min(o.AtOnce, o.Count),
-			"backoffLimitPerIndex": retries, "maxFailedIndexes": min(failedMax, o.Count),
+			"backoffLimitPerIndex": retriesPerIndex,
+			"maxFailedIndexes":     min(failedMax, o.Count),
 			"podFailurePolicy": object{"rules": []object{{
 				"action":          "Ignore",
 				"onPodConditions": []object{{"type": corev1.DisruptionTarget, "status": "True"}},
 			}}},
-			"template": corev1.PodTemplateSpec{ObjectMeta: run.Meta(""), Spec: o.pod()},
+			"template": corev1.PodTemplateSpec{ObjectMeta: run.Meta(""), Spec: o.podSpec()},
 		},
 	}
 }
 
-// pod meets the Pod Security Standard "restricted".
-func (o Options) pod() corev1.PodSpec {
+// podSpec meets the Pod Security Standard "restricted".
+func (o Options) podSpec() corev1.PodSpec {
 	command := []string{kube.Program}
 	for _, arg := range o.Args {
 		command = append(command, strings.ReplaceAll(arg, "$", "$$")) // or $(NAME) is expanded
 	}
+
 	cores := int64(o.Cores)
 	return corev1.PodSpec{
 		RestartPolicy:                corev1.RestartPolicyNever,
@@ -60,7 +65,7 @@ func (o Options) pod() corev1.PodSpec {
 			VolumeSource: corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}},
 		}},
 		Containers: []corev1.Container{{
-			Name: container, Image: o.Image.Name, ImagePullPolicy: o.Image.Pull, Command: command,
+			Name: containerName, Image: o.Image.Name, ImagePullPolicy: o.Image.Pull, Command: command,
 			VolumeMounts: []corev1.VolumeMount{{Name: "scratch", MountPath: Scratch}},
 			Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{
 				corev1.ResourceCPU:    *resource.NewQuantity(cores, resource.DecimalSI),
@@ -68,12 +73,12 @@ func (o Options) pod() corev1.PodSpec {
 			}},
 			TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 			SecurityContext: &corev1.SecurityContext{
-				RunAsNonRoot: new(true), RunAsUser: new(int64(nobody)),
-				AllowPrivilegeEscalation: new(false), ReadOnlyRootFilesystem: new(true),
-				Capabilities: &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-				SeccompProfile: &corev1.SeccompProfile{
-					Type: corev1.SeccompProfileTypeRuntimeDefault,
-				},
+				RunAsNonRoot:             new(true),
+				RunAsUser:                new(int64(nobodyUID)),
+				AllowPrivilegeEscalation: new(false),
+				ReadOnlyRootFilesystem:   new(true),
+				Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
+				SeccompProfile:           &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 			},
 		}},
 	}

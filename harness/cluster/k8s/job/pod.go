@@ -20,33 +20,34 @@ const (
 	logLimit    = 30 * time.Second
 )
 
-// collect reads the result of a pod that has succeeded. It then deletes the pod to keep pod lists
-// short; the Job still records its index as complete.
-func (f *follower) collect(ctx context.Context, p corev1.Pod) error {
-	if reason, message := trouble(p.Status); reason != "" {
-		f.once(reason, fmt.Sprintf("pod %s: %s: %s", p.Name, reason, lastLine([]byte(message))))
+// collectResult reads the result of a pod that has succeeded. It then deletes the pod to keep pod
+// lists short; the Job still records its index as complete.
+func (w *jobWatcher) collectResult(ctx context.Context, p corev1.Pod) error {
+	if reason, message := podProblem(p.Status); reason != "" {
+		w.reportOnce(reason, fmt.Sprintf("pod %s: %s: %s", p.Name, reason, lastLine([]byte(message))))
 	}
 	if p.Status.Phase != corev1.PodSucceeded || p.DeletionTimestamp != nil {
 		return nil
 	}
-	log, err := f.log(ctx, p.Name)
+
+	log, err := w.readLog(ctx, p.Name)
 	if apierrors.IsForbidden(err) || ctx.Err() != nil {
 		return err
 	}
 	if err != nil { // its machine may be gone; do not block the other pods
-		f.once("no log", err.Error())
+		w.reportOnce("no log", err.Error())
 		return nil
 	}
-	if err := f.Keep(lastLine(log)); err != nil {
+	if err := w.Keep(lastLine(log)); err != nil {
 		return fmt.Errorf("pod %s: %w", p.Name, err)
 	}
-	return asOutage(f.client.Delete(ctx, kube.Pods, p.Name))
+	return asOutage(w.client.Delete(ctx, kube.Pods, p.Name))
 }
 
-func (f *follower) log(ctx context.Context, pod string) ([]byte, error) {
+func (w *jobWatcher) readLog(ctx context.Context, pod string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, logLimit)
 	defer cancel()
-	stream, err := f.client.Logs(ctx, pod, kube.LogOptions{Container: container})
+	stream, err := w.client.Logs(ctx, pod, kube.LogOptions{Container: containerName})
 	if err != nil {
 		return nil, err
 	}
@@ -59,8 +60,8 @@ func lastLine(log []byte) []byte {
 	return log[bytes.LastIndexByte(log, '\n')+1:]
 }
 
-// trouble returns why a pod does not start or has failed. The reason is empty for a healthy pod.
-func trouble(s corev1.PodStatus) (reason, message string) {
+// podProblem returns why a pod does not start or has failed. The reason is empty for a healthy pod.
+func podProblem(s corev1.PodStatus) (reason, message string) {
 	for _, c := range s.ContainerStatuses {
 		if w := c.State.Waiting; w != nil && w.Message != "" {
 			return w.Reason, w.Message
@@ -69,6 +70,7 @@ func trouble(s corev1.PodStatus) (reason, message string) {
 			return fmt.Sprintf("%s, exit code %d", t.Reason, t.ExitCode), t.Message
 		}
 	}
+
 	for _, c := range s.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
 			return c.Reason, c.Message

@@ -46,6 +46,7 @@ func Run(ctx context.Context, c *kube.Client, o Options) error {
 		return err
 	}
 	defer end()
+
 	// Ignore cancellation here, so that we always know whether the Job was created.
 	switch err := c.Create(context.WithoutCancel(ctx), kube.Jobs, o.manifest(run), nil); {
 	case apierrors.IsAlreadyExists(err):
@@ -55,37 +56,38 @@ func Run(ctx context.Context, c *kube.Client, o Options) error {
 	default:
 		o.Say("  created job/%s in the namespace %s", o.Name, c.Namespace)
 	}
-	f := follower{Options: o, client: c, selector: run.Selector(), said: map[string]bool{}}
-	if err = f.follow(ctx); errors.Is(err, errOutage) {
+
+	w := jobWatcher{Options: o, client: c, selector: run.Selector(), reported: map[string]bool{}}
+	if err = w.watch(ctx); errors.Is(err, errOutage) {
 		return fmt.Errorf("job/%s is left running: %w", o.Name, err)
 	}
 	return errors.Join(err, c.Remove(ctx, run))
 }
 
-// A follower watches one Job.
-type follower struct {
+// A jobWatcher watches one Job.
+type jobWatcher struct {
 	Options
 	client   *kube.Client
 	selector string
-	said     map[string]bool // reasons that were already reported
+	reported map[string]bool // reasons that were already reported
 }
 
-func (f *follower) follow(ctx context.Context) error {
+func (w *jobWatcher) watch(ctx context.Context) error {
 	answered, busy := time.Now(), time.Now()
 	for {
-		ended, pods, err := f.poll(ctx)
+		ended, pods, err := w.poll(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
 		case errors.Is(err, errOutage) && time.Since(answered) < outageLimit:
-			f.once("outage", fmt.Sprintf("%v; trying again for %v", err, outageLimit))
+			w.reportOnce("outage", fmt.Sprintf("%v; trying again for %v", err, outageLimit))
 		case err != nil || ended:
 			return err
 		default:
 			if answered = time.Now(); pods > 0 {
 				busy = answered
 			} else if time.Since(busy) > time.Minute { // a quota or a policy may refuse them
-				f.once("no pods", "there are no pods: see kubectl describe job/"+f.Name)
+				w.reportOnce("no pods", "there are no pods: see kubectl describe job/"+w.Name)
 			}
 		}
 		ctxtime.Sleep(ctx, pollEvery+time.Duration(pods)*restPerPod)
@@ -94,22 +96,25 @@ func (f *follower) follow(ctx context.Context) error {
 
 // poll collects the pods that have finished, and counts all pods. It reads the Job's status first:
 // if the Job has ended by then, the pod list is final.
-func (f *follower) poll(ctx context.Context) (ended bool, count int, err error) {
+func (w *jobWatcher) poll(ctx context.Context) (ended bool, count int, err error) {
 	var job struct {
 		Status struct{ Conditions []metav1.Condition }
 	}
-	if err := f.client.Get(ctx, kube.Jobs, f.Name, &job); err != nil {
+	if err := w.client.Get(ctx, kube.Jobs, w.Name, &job); err != nil {
 		return false, 0, asOutage(err)
 	}
+
 	var pods []corev1.Pod
-	if err := f.client.List(ctx, kube.Pods, f.selector, &pods); err != nil {
+	if err := w.client.List(ctx, kube.Pods, w.selector, &pods); err != nil {
 		return false, 0, asOutage(err)
 	}
+
 	for _, p := range pods {
-		if err := f.collect(ctx, p); err != nil {
+		if err := w.collectResult(ctx, p); err != nil {
 			return false, len(pods), err
 		}
 	}
+
 	return slices.ContainsFunc(job.Status.Conditions, func(c metav1.Condition) bool {
 		return c.Status == metav1.ConditionTrue && (c.Type == "Complete" || c.Type == "Failed")
 	}), len(pods), nil
@@ -123,10 +128,10 @@ func asOutage(err error) error {
 	return fmt.Errorf("%w: %w", errOutage, err)
 }
 
-// once prints only the first problem for each reason, since many pods may have the same one.
-func (f *follower) once(reason, text string) {
-	if !f.said[reason] {
-		f.said[reason] = true
-		f.Say("  %s", text)
+// reportOnce prints only the first problem for each reason, since many pods may have the same one.
+func (w *jobWatcher) reportOnce(reason, text string) {
+	if !w.reported[reason] {
+		w.reported[reason] = true
+		w.Say("  %s", text)
 	}
 }

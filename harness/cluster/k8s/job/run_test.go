@@ -17,8 +17,8 @@ import (
 	"cartwheel/harness/cluster/k8s/kube"
 )
 
-// An api is a fake API server with a finished Job and three pods.
-type api struct {
+// A fakeAPIServer is a fake API server with a finished Job and three pods.
+type fakeAPIServer struct {
 	mu      sync.Mutex
 	refuse  map[string]int // status of the next response, by method and last path element
 	deleted []string
@@ -30,9 +30,10 @@ const threePods = `{"items": [
 {"metadata": {"name": "dead"}, "status": {"phase": "Failed", "containerStatuses":
   [{"state": {"terminated": {"exitCode": 137, "reason": "OOMKilled"}}}]}}]}`
 
-func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (a *fakeAPIServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	request, answer := r.Method+" "+path.Base(r.URL.Path), "{}"
 	switch {
 	case a.refuse[request] != 0:
@@ -55,9 +56,10 @@ func (a *api) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprint(w, answer)
 }
 
-func (a *api) client(t *testing.T) *kube.Client {
+func (a *fakeAPIServer) client(t *testing.T) *kube.Client {
 	server, dir := httptest.NewServer(a), t.TempDir()
 	t.Cleanup(server.Close)
+
 	t.Setenv("TMPDIR", dir)
 	t.Setenv("KUBECONFIG", filepath.Join(dir, "config"))
 	config := `{current-context: a, contexts: [{name: a, context: {cluster: a}}],
@@ -65,6 +67,7 @@ func (a *api) client(t *testing.T) *kube.Client {
 	if err := os.WriteFile(os.Getenv("KUBECONFIG"), []byte("---\n"+config), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	c, err := kube.Connect(kube.Options{Namespace: "default"})
 	if err != nil {
 		t.Fatal(err)
@@ -72,7 +75,7 @@ func (a *api) client(t *testing.T) *kube.Client {
 	return c
 }
 
-func TestAJobIsCollectedAndRemoved(t *testing.T) {
+func TestJobIsCollectedAndRemoved(t *testing.T) {
 	for _, c := range []struct {
 		refuse        map[string]int
 		keep          error
@@ -87,7 +90,7 @@ func TestAJobIsCollectedAndRemoved(t *testing.T) {
 		{nil, errors.New("disk full"), "error: pod good: disk full", "hunt"},
 	} {
 		t.Run(c.says, func(t *testing.T) {
-			a, said := &api{refuse: c.refuse}, ""
+			a, said := &fakeAPIServer{refuse: c.refuse}, ""
 			err := Run(t.Context(), a.client(t), Options{
 				Name: "hunt",
 				Say:  func(format string, args ...any) { said += fmt.Sprintf(format, args...) },
@@ -108,10 +111,10 @@ func TestAJobIsCollectedAndRemoved(t *testing.T) {
 	}
 }
 
-func TestAnInterruptRemovesTheJob(t *testing.T) {
+func TestInterruptRemovesTheJob(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	a := &api{}
+	a := &fakeAPIServer{}
 	err := Run(ctx, a.client(t), Options{Name: "hunt", Say: func(string, ...any) { cancel() }})
 	if !errors.Is(err, context.Canceled) || !slices.Equal(a.deleted, []string{"hunt"}) {
 		t.Errorf("got %v, and deleted %q", err, a.deleted)
@@ -119,8 +122,8 @@ func TestAnInterruptRemovesTheJob(t *testing.T) {
 }
 
 func TestArgumentsAreNotExpanded(t *testing.T) {
-	got := Options{Args: []string{"$(HOME)"}}.pod().Containers[0].Command
+	got := Options{Args: []string{"$(HOME)"}}.podSpec().Containers[0].Command
 	if !slices.Equal(got, []string{kube.Program, "$$(HOME)"}) {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want the program and $$(HOME)", got)
 	}
 }
