@@ -39,8 +39,8 @@ func (o *Options) Flags(f *pflag.FlagSet) {
 		"Kubernetes: files and folders that the client needs, beside those in its command")
 }
 
-// A cluster can start processes in its client pod.
-type cluster interface {
+// A clusterWithClientPod can start processes in its client pod.
+type clusterWithClientPod interface {
 	remote.Cluster
 	AsClient(ctx context.Context, command ...string) (io.ReadWriteCloser, error)
 }
@@ -51,30 +51,34 @@ var (
 )
 
 // Run is a [suite.Kubernetes].
-func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks,
-) (res harness.Result, err error) {
+func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks) (res harness.Result, err error) {
 	h.Logger = cmp.Or(h.Logger, slog.New(slog.DiscardHandler))
 	if h.Note == nil {
 		h.Note = func(string) {}
 	}
-	files, err := remote.ReadFiles(append(slices.DeleteFunc(order.Files, noFile), o.Copy...))
+
+	files, err := remote.ReadFiles(append(slices.DeleteFunc(order.Files, isNotRegularFile), o.Copy...))
 	if err != nil {
 		return res, fmt.Errorf("%w: %w", suite.ErrKnobs, err)
 	}
+
 	run, end, err := kube.Begin(ctx, "cartwheel-"+strings.ToLower(rand.Text()[:8]))
 	if err != nil {
 		return res, err
 	}
 	defer end()
-	c, err := o.cluster(ctx, run, order, h)
+
+	c, err := o.prepareCluster(ctx, run, order, h)
 	if err != nil {
 		return res, err
 	}
+
 	h.Note("starting pods with the label " + run.Selector())
 	if err := c.Start(ctx); err != nil {
 		return res, err
 	}
 	defer func() { err = errors.Join(c.Stop(ctx), err) }()
+
 	pod, err := c.AsClient(ctx, kube.Program, "pod", "play")
 	if err != nil {
 		return res, err
@@ -82,7 +86,7 @@ func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks,
 	return remote.Serve(ctx, pod, c, order.Knobs, files, h)
 }
 
-func noFile(word string) bool {
+func isNotRegularFile(word string) bool {
 	info, err := os.Stat(word)
 	return err != nil || !info.Mode().IsRegular()
 }
@@ -103,10 +107,11 @@ func (o *Options) Connect(attach string) (c *kube.Client, set string, err error)
 	return c, set, nil
 }
 
-// cluster loads the images and returns a cluster that is not started. Quick checks come before the
-// slow image builds.
-func (o *Options) cluster(ctx context.Context, run kube.Run, order suite.Order, h suite.Hooks,
-) (cluster, error) {
+// prepareCluster loads the images and returns a cluster that is not started. Quick checks come
+// before the slow image builds.
+func (o *Options) prepareCluster(
+	ctx context.Context, run kube.Run, order suite.Order, h suite.Hooks,
+) (clusterWithClientPod, error) {
 	client, set, err := o.Connect(order.Knobs.Attach)
 	if err != nil {
 		return nil, err
@@ -114,6 +119,7 @@ func (o *Options) cluster(ctx context.Context, run kube.Run, order suite.Order, 
 	if err := k8s.Admits(ctx, client, set != ""); err != nil {
 		return nil, fmt.Errorf("%w; see 'cartwheel doctor --k8s'", err)
 	}
+
 	var workload k8s.Workload
 	if _, err = client.Way(); err == nil && set != "" {
 		workload, err = k8s.Find(ctx, client, set, order.Store.Port)
@@ -121,12 +127,13 @@ func (o *Options) cluster(ctx context.Context, run kube.Run, order suite.Order, 
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", suite.ErrKnobs, err)
 	}
-	h.Note(fmt.Sprintf("loading images into the context %q, for the namespace %q", client.Context,
-		client.Namespace))
+
+	h.Note(fmt.Sprintf("loading images into the context %q, for the namespace %q", client.Context, client.Namespace))
 	tools, err := docker.ToolsImage(ctx, h.Logger)
 	if err != nil {
 		return nil, err
 	}
+
 	pods := k8s.Options{Client: client, Run: run, Logger: h.Logger}
 	if pods.Tools, err = client.ProgramImage(ctx, tools); err != nil {
 		return nil, err
@@ -139,6 +146,7 @@ func (o *Options) cluster(ctx context.Context, run kube.Run, order suite.Order, 
 	if set != "" {
 		return k8s.Attach(pods, workload), nil
 	}
+
 	ref, err := docker.ProgramImage(ctx, tools, docker.Build{Overlay: order.Knobs.Overlay})
 	if err != nil {
 		return nil, err
