@@ -28,16 +28,17 @@ type Own interface {
 	Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error
 }
 
-// describe collects the results of the cluster's methods that cannot fail, so that the pod needs
-// no call for them.
-func describe(c Cluster) Job {
+// describeCluster collects the results of the cluster's methods that cannot fail, so that the pod
+// needs no call for them.
+func describeCluster(c Cluster) Job {
 	j := Job{
-		World: c.World(), Nodes: c.Nodes(), Layout: layoutOf(c), Shapes: c.Shapes(),
+		World: c.World(), Nodes: c.Nodes(), Layout: clusterLayout(c), Shapes: c.Shapes(),
 		Refused: map[string]string{},
 	}
 	if own, ok := c.(Own); ok {
 		j.Own, j.DiskFaults = true, own.DiskFaults()
 	}
+
 	if r, ok := c.(harness.Refuser); ok {
 		for _, kind := range nemesis.Kinds() {
 			if err := r.Refuses(kind.Name); err != nil {
@@ -48,7 +49,7 @@ func describe(c Cluster) Job {
 	return j
 }
 
-func layoutOf(c Cluster) Layout {
+func clusterLayout(c Cluster) Layout {
 	l := Layout{Address: map[harness.NodeID]string{}, Admin: map[harness.NodeID]string{}}
 	own, ok := c.(Own)
 	if ok {
@@ -62,10 +63,11 @@ func layoutOf(c Cluster) Layout {
 	return l
 }
 
-// dispatch calls the method that a pod has asked for.
-func dispatch(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
+// dispatchCall calls the method that a pod has asked for.
+func dispatchCall(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Limit)
 	defer cancel()
+
 	methods := map[string]func(){
 		"Cut":       func() { err = c.Cut(ctx, q.Fault, q.Links) },
 		"Mend":      func() { err = c.Mend(ctx, q.Fault) },
@@ -92,10 +94,12 @@ func dispatch(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
 			a.Log = log.Bytes()
 		},
 	}
+
 	if c, ok := c.(nemesis.Evictor); ok {
 		methods["DeletePod"] = func() { err = c.DeletePod(ctx, q.Node) }
 		methods["Drain"] = func() { a.Yes, err = c.Drain(ctx, q.Node) }
 	}
+
 	if c, ok := c.(Own); ok {
 		methods["Skew"] = func() { err = c.Skew(ctx, q.Node, q.Skew) }
 		methods["Disturb"] = func() { err = c.Disturb(ctx, q.Node, q.Disk) }
@@ -105,8 +109,9 @@ func dispatch(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
 		methods["Remove"] = func() { err = c.Remove(ctx, q.Node) }
 		methods["Wipe"] = func() { err = c.Wipe(ctx, q.Node) }
 	}
+
 	if methods[q.Method] == nil {
-		return observe(ctx, c, q)
+		return handleMonitorCall(ctx, c, q)
 	}
 	methods[q.Method]()
 	return a, err

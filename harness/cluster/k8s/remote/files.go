@@ -37,6 +37,7 @@ func ReadFiles(paths []string) (files []File, err error) {
 		files = append(files, f)
 		return err
 	}
+
 	for _, path := range paths {
 		if err := filepath.WalkDir(path, read); err != nil {
 			return nil, fmt.Errorf("read files for the clients: %w", err)

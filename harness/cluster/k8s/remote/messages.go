@@ -65,36 +65,36 @@ type Answer struct {
 	Process monitor.Process
 }
 
-// An event is a notification from the pod. It is encoded as JSON, like a stored run.
-type event struct {
+// A podEvent is a notification from the pod. It is encoded as JSON, like a stored run.
+type podEvent struct {
 	Note     string           `json:",omitempty"`
 	Log      map[string]any   `json:",omitempty"`
 	Plan     *harness.Plan    `json:",omitempty"`
 	Dir      string           `json:",omitempty"` // with Plan
 	Progress *runner.Progress `json:",omitempty"`
 	Result   *harness.Result  `json:",omitempty"`
-	Failure  *failure         `json:",omitempty"` // with Result
+	Failure  *runError        `json:",omitempty"` // with Result
 }
 
 // sentinels are the errors that callers of a run test for.
 var sentinels = []error{suite.ErrKnobs, runner.ErrRefused, runner.ErrStalled}
 
-// A failure is the error of a run.
-type failure struct {
+// A runError is the error of a run.
+type runError struct {
 	Text     string
 	Sentinel int // index in sentinels, or -1
 }
 
-func failureOf(err error) *failure {
+func newRunError(err error) *runError {
 	if err == nil {
 		return nil
 	}
-	is := func(sentinel error) bool { return errors.Is(err, sentinel) }
-	return &failure{err.Error(), slices.IndexFunc(sentinels, is)}
+	matches := func(sentinel error) bool { return errors.Is(err, sentinel) }
+	return &runError{err.Error(), slices.IndexFunc(sentinels, matches)}
 }
 
-func (f *failure) Error() string { return f.Text }
+func (e *runError) Error() string { return e.Text }
 
-func (f *failure) Is(err error) bool {
-	return f.Sentinel >= 0 && slices.Index(sentinels, err) == f.Sentinel
+func (e *runError) Is(err error) bool {
+	return e.Sentinel >= 0 && slices.Index(sentinels, err) == e.Sentinel
 }

@@ -13,9 +13,9 @@ import (
 )
 
 // Monitor returns the sources of the cluster at home.
-func (p *proxy) Monitor() monitor.Sources {
+func (p *clusterProxy) Monitor() monitor.Sources {
 	fetch := func(ctx context.Context, q Call, w io.Writer) error {
-		a, err := p.ask(ctx, q)
+		a, err := p.call(ctx, q)
 		switch {
 		case err != nil:
 			return err
@@ -25,18 +25,21 @@ func (p *proxy) Monitor() monitor.Sources {
 		_, err = w.Write(a.Log)
 		return err
 	}
+
 	method := func(name string) monitor.Fetch {
 		return func(ctx context.Context, n harness.NodeID, w io.Writer) error {
 			return fetch(ctx, Call{Method: name, Node: n}, w)
 		}
 	}
+
 	s := monitor.Sources{
-		Stamped: method("Stamped"), SeesRestarts: p.job.Own,
+		Stamped:      method("Stamped"),
+		SeesRestarts: p.job.Own,
 		File: func(ctx context.Context, n harness.NodeID, path string, w io.Writer) error {
 			return fetch(ctx, Call{Method: "File", Node: n, Path: path}, w)
 		},
 		Process: func(ctx context.Context, n harness.NodeID) (monitor.Process, error) {
-			a, err := p.ask(ctx, Call{Method: "Process", Node: n})
+			a, err := p.call(ctx, Call{Method: "Process", Node: n})
 			return a.Process, err
 		},
 	}
@@ -49,9 +52,10 @@ func (p *proxy) Monitor() monitor.Sources {
 // answerMax is how many bytes of a log or an archive one answer may have.
 const answerMax = 256 << 20
 
-// observe answers the calls of [proxy.Monitor]. Yes says that a file does not exist.
-func observe(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
-	s, out := monitor.SourcesOf(c), new(limited)
+// handleMonitorCall answers the calls of [clusterProxy.Monitor]. Yes says that a file does not
+// exist.
+func handleMonitorCall(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
+	s, out := monitor.SourcesOf(c), new(limitedBuffer)
 	switch {
 	case q.Method == "Process" && s.Process != nil:
 		a.Process, err = s.Process(ctx, q.Node)
@@ -66,13 +70,14 @@ func observe(ctx context.Context, c Cluster, q Call) (a Answer, err error) {
 	default:
 		err = fmt.Errorf("the cluster has no method %s", q.Method)
 	}
+
 	a.Log = out.kept.Bytes()
 	return a, err
 }
 
-type limited struct{ kept bytes.Buffer }
+type limitedBuffer struct{ kept bytes.Buffer }
 
-func (l *limited) Write(p []byte) (int, error) {
+func (l *limitedBuffer) Write(p []byte) (int, error) {
 	if l.kept.Len()+len(p) > answerMax {
 		return 0, fmt.Errorf("it is larger than %d MiB", answerMax>>20)
 	}

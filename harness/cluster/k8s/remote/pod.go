@@ -24,11 +24,13 @@ import (
 func Play(ctx context.Context, conn io.ReadWriteCloser) error {
 	var waiting sync.WaitGroup
 	defer waiting.Wait()
-	home := homeClient{rpc.NewClient(conn)}
-	defer func() { _ = home.Close() }()
+
+	controller := controllerClient{rpc.NewClient(conn)}
+	defer func() { _ = controller.Close() }()
 	ctx, interrupt := context.WithCancel(ctx)
 	defer interrupt()
-	asked := home.Go("Home.Interrupted", true, new(bool), nil)
+
+	asked := controller.Go("Home.Interrupted", true, new(bool), nil)
 	waiting.Go(func() {
 		select {
 		case <-asked.Done:
@@ -36,18 +38,19 @@ func Play(ctx context.Context, conn io.ReadWriteCloser) error {
 		case <-ctx.Done():
 		}
 	})
-	res, err := home.play(ctx)
-	return home.tell(event{Result: &res, Failure: failureOf(err)})
+	res, err := controller.runJob(ctx)
+	return controller.sendEvent(podEvent{Result: &res, Failure: newRunError(err)})
 }
 
-// A homeClient is the pod's RPC connection to [Serve].
-type homeClient struct{ *rpc.Client }
+// A controllerClient is the pod's RPC connection to [Serve].
+type controllerClient struct{ *rpc.Client }
 
-func (home homeClient) play(ctx context.Context) (res harness.Result, err error) {
+func (controller controllerClient) runJob(ctx context.Context) (res harness.Result, err error) {
 	var job Job
-	if err := home.Call("Home.Job", true, &job); err != nil {
+	if err := controller.Call("Home.Job", true, &job); err != nil {
 		return res, err
 	}
+
 	var k suite.Knobs
 	err = errors.Join(json.Unmarshal(job.Knobs, &k), os.MkdirAll(job.Dir, 0o755), os.Chdir(job.Dir))
 	for _, f := range job.Files {
@@ -56,44 +59,48 @@ func (home homeClient) play(ctx context.Context) (res harness.Result, err error)
 	if err != nil {
 		return res, fmt.Errorf("prepare the pod: %w", err)
 	}
+
 	// Hooks cannot return errors. If the connection is lost, the run is interrupted instead.
 	hooks := suite.Hooks{
-		Note:     func(text string) { _ = home.tell(event{Note: text}) },
-		Planned:  func(p harness.Plan, dir string) { _ = home.tell(event{Plan: &p, Dir: dir}) },
-		Progress: func(p runner.Progress) { _ = home.tell(event{Progress: &p}) },
-		Logger:   slog.New(slog.NewJSONHandler(logLines{home}, nil)),
+		Note:     func(text string) { _ = controller.sendEvent(podEvent{Note: text}) },
+		Planned:  func(p harness.Plan, dir string) { _ = controller.sendEvent(podEvent{Plan: &p, Dir: dir}) },
+		Progress: func(p runner.Progress) { _ = controller.sendEvent(podEvent{Progress: &p}) },
+		Logger:   slog.New(slog.NewJSONHandler(logForwarder{controller}, nil)),
 	}
+
 	var journal bytes.Buffer // sent at the end, so that clients never wait for the connection
 	if job.Journal {
 		hooks.Journal = &journal
 	}
-	res, err = suite.RunInPod(ctx, k, newProxy(home, job), hooks)
+
+	res, err = suite.RunInPod(ctx, k, newClusterProxy(controller, job), hooks)
 	for part := range slices.Chunk(journal.Bytes(), partMax) {
-		err = errors.Join(err, home.Call("Home.Journal", part, new(bool)))
+		err = errors.Join(err, controller.Call("Home.Journal", part, new(bool)))
 	}
+
 	if res.Dir != "" {
 		err = errors.Join(err, sendFolder(os.DirFS(res.Dir), func(part File) error {
-			return home.Call("Home.Store", part, new(bool))
+			return controller.Call("Home.Store", part, new(bool))
 		}))
 	}
 	return res, err
 }
 
-func (home homeClient) tell(e event) error {
+func (controller controllerClient) sendEvent(e podEvent) error {
 	text, err := json.Marshal(e)
 	if err != nil {
 		return err
 	}
-	return home.Call("Home.Tell", text, new(bool))
+	return controller.Call("Home.Tell", text, new(bool))
 }
 
-// logLines forwards the output of slog's JSON handler to [Serve]. Each write is one line.
-type logLines struct{ home homeClient }
+// logForwarder forwards the output of slog's JSON handler to [Serve]. Each write is one line.
+type logForwarder struct{ controller controllerClient }
 
-func (l logLines) Write(text []byte) (int, error) {
-	var e event
+func (l logForwarder) Write(text []byte) (int, error) {
+	var e podEvent
 	if err := json.Unmarshal(text, &e.Log); err != nil {
 		return 0, err
 	}
-	return len(text), l.home.tell(e)
+	return len(text), l.controller.sendEvent(e)
 }

@@ -14,20 +14,20 @@ import (
 	"cartwheel/nemesis"
 )
 
-// A proxy forwards the pod's calls to the real cluster, which the caller of [Serve] starts and
-// stops.
-type proxy struct {
-	home     homeClient
-	job      Job
-	layout   atomic.Pointer[Layout]
-	resizing chan struct{} // holds a token while the layout is fetched
+// A clusterProxy forwards the pod's calls to the real cluster, which the caller of [Serve] starts
+// and stops.
+type clusterProxy struct {
+	controller controllerClient
+	job        Job
+	layout     atomic.Pointer[Layout]
+	resizing   chan struct{} // holds a token while the layout is fetched
 }
 
 // Nemeses detect what a cluster supports by type assertions, so each kind of cluster has its own
 // proxy type.
 type (
-	attachedProxy struct{ *proxy }
-	ownProxy      struct{ *proxy }
+	attachedProxy struct{ *clusterProxy }
+	ownProxy      struct{ *clusterProxy }
 )
 
 var (
@@ -36,8 +36,8 @@ var (
 	_ harness.ClockSkewer = ownProxy{}
 )
 
-func newProxy(home homeClient, job Job) Cluster {
-	p := &proxy{home: home, job: job, resizing: make(chan struct{}, 1)}
+func newClusterProxy(controller controllerClient, job Job) Cluster {
+	p := &clusterProxy{controller: controller, job: job, resizing: make(chan struct{}, 1)}
 	p.layout.Store(&job.Layout)
 	if job.Own {
 		return ownProxy{p}
@@ -48,9 +48,9 @@ func newProxy(home homeClient, job Job) Cluster {
 // callLimit bounds a call whose context has no deadline.
 const callLimit = 10 * time.Minute
 
-// ask waits for the answer even if ctx is cancelled meanwhile. Otherwise the healing of a fault
+// call waits for the answer even if ctx is cancelled meanwhile. Otherwise the healing of a fault
 // could overtake its injection.
-func (p *proxy) ask(ctx context.Context, q Call) (a Answer, err error) {
+func (p *clusterProxy) call(ctx context.Context, q Call) (a Answer, err error) {
 	if err := ctx.Err(); err != nil {
 		return a, err
 	}
@@ -58,98 +58,97 @@ func (p *proxy) ask(ctx context.Context, q Call) (a Answer, err error) {
 	if deadline, ok := ctx.Deadline(); ok {
 		q.Limit = time.Until(deadline)
 	}
-	err = p.home.Call("Home.Do", q, &a)
+	err = p.controller.Call("Home.Do", q, &a)
 	return a, err
 }
 
-func (p *proxy) do(ctx context.Context, q Call) error {
-	_, err := p.ask(ctx, q)
+func (p *clusterProxy) callWithoutResult(ctx context.Context, q Call) error {
+	_, err := p.call(ctx, q)
 	return err
 }
 
-func (p *proxy) World() string                   { return p.job.World }
-func (p *proxy) Nodes() []harness.NodeID         { return slices.Clone(p.job.Nodes) }
-func (p *proxy) Address(n harness.NodeID) string { return p.layout.Load().Address[n] }
-func (p *proxy) Shapes() []string                { return slices.Clone(p.job.Shapes) }
-func (p *proxy) Start(context.Context) error     { return nil }
+func (p *clusterProxy) World() string                   { return p.job.World }
+func (p *clusterProxy) Nodes() []harness.NodeID         { return slices.Clone(p.job.Nodes) }
+func (p *clusterProxy) Address(n harness.NodeID) string { return p.layout.Load().Address[n] }
+func (p *clusterProxy) Shapes() []string                { return slices.Clone(p.job.Shapes) }
+func (p *clusterProxy) Start(context.Context) error     { return nil }
 
 // Stop restores attached pods while a failure can still become part of the verdict. The caller of
 // [Serve] stops the cluster afterwards.
-func (p *proxy) Stop(ctx context.Context) error {
-	return p.do(context.WithoutCancel(ctx), Call{Method: "Restore"})
+func (p *clusterProxy) Stop(ctx context.Context) error {
+	return p.callWithoutResult(context.WithoutCancel(ctx), Call{Method: "Restore"})
 }
 
-func (p *proxy) Refuses(kind string) error {
+func (p *clusterProxy) Refuses(kind string) error {
 	if why := p.job.Refused[kind]; why != "" {
 		return errors.New(why)
 	}
 	return nil
 }
 
-func (p *proxy) Cut(ctx context.Context, fault string, links []harness.Link) error {
-	return p.do(ctx, Call{Method: "Cut", Fault: fault, Links: links})
+func (p *clusterProxy) Cut(ctx context.Context, fault string, links []harness.Link) error {
+	return p.callWithoutResult(ctx, Call{Method: "Cut", Fault: fault, Links: links})
 }
 
-func (p *proxy) Mend(ctx context.Context, fault string) error {
-	return p.do(ctx, Call{Method: "Mend", Fault: fault})
+func (p *clusterProxy) Mend(ctx context.Context, fault string) error {
+	return p.callWithoutResult(ctx, Call{Method: "Mend", Fault: fault})
 }
 
-func (p *proxy) Dropped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
-	a, err := p.ask(ctx, Call{Method: "Dropped", Fault: fault})
+func (p *clusterProxy) Dropped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
+	a, err := p.call(ctx, Call{Method: "Dropped", Fault: fault})
 	return a.Counts, err
 }
 
-func (p *proxy) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
-	a, err := p.ask(ctx, Call{Method: "Probe", Links: links})
+func (p *clusterProxy) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
+	a, err := p.call(ctx, Call{Method: "Probe", Links: links})
 	return a.Arrived, err
 }
 
-func (p *proxy) Shape(ctx context.Context, fault string, links []harness.Link, s harness.Shape,
-) error {
-	return p.do(ctx, Call{Method: "Shape", Fault: fault, Links: links, Shape: s})
+func (p *clusterProxy) Shape(ctx context.Context, fault string, links []harness.Link, s harness.Shape) error {
+	return p.callWithoutResult(ctx, Call{Method: "Shape", Fault: fault, Links: links, Shape: s})
 }
 
-func (p *proxy) Unshape(ctx context.Context, fault string) error {
-	return p.do(ctx, Call{Method: "Unshape", Fault: fault})
+func (p *clusterProxy) Unshape(ctx context.Context, fault string) error {
+	return p.callWithoutResult(ctx, Call{Method: "Unshape", Fault: fault})
 }
 
-func (p *proxy) Shaped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
-	a, err := p.ask(ctx, Call{Method: "Shaped", Fault: fault})
+func (p *clusterProxy) Shaped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
+	a, err := p.call(ctx, Call{Method: "Shaped", Fault: fault})
 	return a.Counts, err
 }
 
-func (p *proxy) Pause(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "Pause", Node: n})
+func (p *clusterProxy) Pause(ctx context.Context, n harness.NodeID) error {
+	return p.callWithoutResult(ctx, Call{Method: "Pause", Node: n})
 }
 
-func (p *proxy) Resume(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "Resume", Node: n})
+func (p *clusterProxy) Resume(ctx context.Context, n harness.NodeID) error {
+	return p.callWithoutResult(ctx, Call{Method: "Resume", Node: n})
 }
 
-func (p *proxy) Paused(ctx context.Context, n harness.NodeID) (bool, error) {
-	a, err := p.ask(ctx, Call{Method: "Paused", Node: n})
+func (p *clusterProxy) Paused(ctx context.Context, n harness.NodeID) (bool, error) {
+	a, err := p.call(ctx, Call{Method: "Paused", Node: n})
 	return a.Yes, err
 }
 
-func (p *proxy) Kill(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "Kill", Node: n})
+func (p *clusterProxy) Kill(ctx context.Context, n harness.NodeID) error {
+	return p.callWithoutResult(ctx, Call{Method: "Kill", Node: n})
 }
 
-func (p *proxy) Terminate(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "Terminate", Node: n})
+func (p *clusterProxy) Terminate(ctx context.Context, n harness.NodeID) error {
+	return p.callWithoutResult(ctx, Call{Method: "Terminate", Node: n})
 }
 
-func (p *proxy) Restart(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "Restart", Node: n})
+func (p *clusterProxy) Restart(ctx context.Context, n harness.NodeID) error {
+	return p.callWithoutResult(ctx, Call{Method: "Restart", Node: n})
 }
 
-func (p *proxy) Alive(ctx context.Context, n harness.NodeID) (bool, error) {
-	a, err := p.ask(ctx, Call{Method: "Alive", Node: n})
+func (p *clusterProxy) Alive(ctx context.Context, n harness.NodeID) (bool, error) {
+	a, err := p.call(ctx, Call{Method: "Alive", Node: n})
 	return a.Yes, err
 }
 
-func (p *proxy) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
-	a, err := p.ask(ctx, Call{Method: "Logs", Node: n})
+func (p *clusterProxy) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	a, err := p.call(ctx, Call{Method: "Logs", Node: n})
 	if err == nil {
 		_, err = w.Write(a.Log)
 	}
@@ -157,11 +156,11 @@ func (p *proxy) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 }
 
 func (p attachedProxy) DeletePod(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "DeletePod", Node: n})
+	return p.callWithoutResult(ctx, Call{Method: "DeletePod", Node: n})
 }
 
 func (p attachedProxy) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
-	a, err := p.ask(ctx, Call{Method: "Drain", Node: n})
+	a, err := p.call(ctx, Call{Method: "Drain", Node: n})
 	return a.Yes, err
 }
 
@@ -176,24 +175,24 @@ func (p ownProxy) Offset(ctx context.Context, n harness.NodeID) (time.Duration, 
 }
 
 func (p ownProxy) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
-	return p.do(ctx, Call{Method: "Skew", Node: n, Skew: s})
+	return p.callWithoutResult(ctx, Call{Method: "Skew", Node: n, Skew: s})
 }
 
 func (p ownProxy) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
-	return p.do(ctx, Call{Method: "Disturb", Node: n, Disk: f})
+	return p.callWithoutResult(ctx, Call{Method: "Disturb", Node: n, Disk: f})
 }
 
 func (p ownProxy) Undisturb(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "Undisturb", Node: n})
+	return p.callWithoutResult(ctx, Call{Method: "Undisturb", Node: n})
 }
 
 func (p ownProxy) Disturbed(ctx context.Context, n harness.NodeID) (uint64, error) {
-	a, err := p.ask(ctx, Call{Method: "Disturbed", Node: n})
+	a, err := p.call(ctx, Call{Method: "Disturbed", Node: n})
 	return a.Count, err
 }
 
 func (p ownProxy) Wipe(ctx context.Context, n harness.NodeID) error {
-	return p.do(ctx, Call{Method: "Wipe", Node: n})
+	return p.callWithoutResult(ctx, Call{Method: "Wipe", Node: n})
 }
 
 func (p ownProxy) Add(ctx context.Context, n harness.NodeID) error {
@@ -206,13 +205,13 @@ func (p ownProxy) Remove(ctx context.Context, n harness.NodeID) error {
 
 // resize makes a call that changes the layout, and fetches the new one.
 func (p ownProxy) resize(ctx context.Context, q Call) error {
-	if err := p.do(ctx, q); err != nil {
+	if err := p.callWithoutResult(ctx, q); err != nil {
 		return err
 	}
 	p.resizing <- struct{}{}
 	defer func() { <-p.resizing }()
 	var now Layout
-	if err := p.home.Call("Home.Layout", true, &now); err != nil {
+	if err := p.controller.Call("Home.Layout", true, &now); err != nil {
 		return err
 	}
 	p.layout.Store(&now)

@@ -19,8 +19,7 @@ import (
 )
 
 // serve runs [Serve] against a function that acts as the pod.
-func serve(ctx context.Context, c Cluster, k suite.Knobs, h suite.Hooks, pod func(net.Conn),
-) (harness.Result, error) {
+func serve(ctx context.Context, c Cluster, k suite.Knobs, h suite.Hooks, pod func(net.Conn)) (harness.Result, error) {
 	here, there := net.Pipe()
 	done := make(chan struct{})
 	go func() {
@@ -36,13 +35,13 @@ func TestProxyForwardsFaults(t *testing.T) {
 	ctx, c := t.Context(), fake.New(3)
 	c.Start(ctx)
 	_, err := serve(ctx, c, suite.Knobs{}, suite.Hooks{}, func(conn net.Conn) {
-		p := newProxy(homeClient{rpc.NewClient(conn)}, describe(c))
+		p := newClusterProxy(controllerClient{rpc.NewClient(conn)}, describeCluster(c))
 		links := []harness.Link{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
 		if err := errors.Join(p.Cut(ctx, "f1", links[:1]), p.Pause(ctx, "n3")); err != nil {
 			t.Error(err)
 		}
 		if got, err := p.Probe(ctx, links); len(got) != 2 || got[links[0]] || !got[links[1]] {
-			t.Errorf("probes: %v, %v", got, err)
+			t.Errorf("probes: %v, %v; want the first link blocked and the second open", got, err)
 		}
 		if paused, err := p.Paused(ctx, "n3"); !paused {
 			t.Errorf("n3 is not paused: %v", err)
@@ -64,7 +63,7 @@ func (unrestorable) Restore(context.Context) error { return errors.New("db-1 is 
 func TestStopReportsAFailedRestore(t *testing.T) {
 	c := unrestorable{fake.New(3)}
 	_, _ = serve(t.Context(), c, suite.Knobs{}, suite.Hooks{}, func(conn net.Conn) {
-		err := newProxy(homeClient{rpc.NewClient(conn)}, describe(c)).Stop(t.Context())
+		err := newClusterProxy(controllerClient{rpc.NewClient(conn)}, describeCluster(c)).Stop(t.Context())
 		if err == nil || err.Error() != "db-1 is down" {
 			t.Errorf("got %v, want the error of Restore", err)
 		}
@@ -82,21 +81,22 @@ func TestSentinelErrorsSurviveRPC(t *testing.T) {
 }
 
 func TestResultsAreCopiedOnlyIntoTheRunFolder(t *testing.T) {
-	h := &home{dir: t.TempDir()}
+	s := &controllerService{dir: t.TempDir()}
 	files := fstest.MapFS{
 		"empty": {}, "logs/exact": {Data: make([]byte, partMax)},
 		"large": {Data: bytes.Repeat([]byte("odd"), partMax-1)},
 	}
-	if err := sendFolder(files, func(f File) error { return h.Store(f, nil) }); err != nil {
+	if err := sendFolder(files, func(f File) error { return s.Store(f, nil) }); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, want := range files {
-		got, err := os.ReadFile(filepath.Join(h.dir, name))
+		got, err := os.ReadFile(filepath.Join(s.dir, name))
 		if err != nil || !bytes.Equal(got, want.Data) {
 			t.Errorf("%s: got %d bytes, %v; want %d", name, len(got), err, len(want.Data))
 		}
 	}
-	if h.Store(File{Path: "../beside"}, nil) == nil {
+	if s.Store(File{Path: "../beside"}, nil) == nil {
 		t.Error("a file outside of the run's folder was written")
 	}
 }
