@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// trapped is CLD_TRAPPED, the code of a traced process that has stopped.
-const trapped = 4
+// cldTrapped is CLD_TRAPPED, the code of a traced process that has stopped.
+const cldTrapped = 4
 
 // Process traces a process, prints "holding PID" to out, and forwards the process's signals. It
 // returns when the process has exited and ctx has ended. The hold lasts as long as the calling
@@ -25,6 +25,7 @@ func Process(ctx context.Context, pid int, out io.Writer) error {
 	if _, err := fmt.Fprintln(out, "holding", pid); err != nil {
 		return err
 	}
+
 	for {
 		var info unix.Siginfo
 		err := unix.Waitid(unix.P_PID, pid, &info, unix.WEXITED|unix.WNOWAIT|unix.WALL, nil)
@@ -32,8 +33,8 @@ func Process(ctx context.Context, pid int, out io.Writer) error {
 		case errors.Is(err, unix.EINTR):
 		case err != nil:
 			return fmt.Errorf("wait for process %d: %w", pid, err)
-		case info.Code == trapped:
-			resume(pid)
+		case info.Code == cldTrapped:
+			resumeWithSignal(pid)
 		default:
 			<-ctx.Done()
 			return nil
@@ -41,9 +42,9 @@ func Process(ctx context.Context, pid int, out io.Writer) error {
 	}
 }
 
-// resume makes a traced process handle its signal as it would without a tracer. The ptrace calls
-// fail only if the process was killed meanwhile, which the next wait reports.
-func resume(pid int) {
+// resumeWithSignal makes a traced process handle its signal as it would without a tracer. The
+// ptrace calls fail only if the process was killed meanwhile, which the next wait reports.
+func resumeWithSignal(pid int) {
 	var info unix.Siginfo
 	_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GETSIGINFO, uintptr(pid), 0,
 		uintptr(unsafe.Pointer(&info)), 0, 0)

@@ -16,23 +16,25 @@ import (
 func TestHoldHidesExitFromParent(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
 		// Only the child keeps the output open. The parent exits with the child's status.
-		parent := exec.CommandContext(t.Context(), "sh", "-c",
-			`sh -c 'echo $$; exec sleep 60' & exec >&-; wait $!`)
+		parent := exec.CommandContext(t.Context(), "sh", "-c", `sh -c 'echo $$; exec sleep 60' & exec >&-; wait $!`)
 		out, _ := parent.StdoutPipe()
 		if err := parent.Start(); err != nil {
 			t.Fatal(err)
 		}
+
 		var pid int
 		if _, err := fmt.Fscan(out, &pid); err != nil {
 			t.Fatal(err)
 		}
 		ctx, release := context.WithCancel(t.Context())
 		defer release()
+
 		said, says := io.Pipe()
 		go func() { says.CloseWithError(Process(ctx, pid, says)) }()
 		if _, err := bufio.NewReader(said).ReadString('\n'); err != nil {
 			t.Fatal(err)
 		}
+
 		syscall.Kill(pid, signal)
 		io.ReadAll(out)
 		for stat := ""; !strings.Contains(stat, ") Z "); {
@@ -41,6 +43,7 @@ func TestHoldHidesExitFromParent(t *testing.T) {
 				t.Fatalf("%v: the parent has reaped a held process: %v", signal, err)
 			}
 		}
+
 		release()
 		if err := parent.Wait(); parent.ProcessState.ExitCode() != 128+int(signal) {
 			t.Errorf("%v: the parent saw %v", signal, err)
