@@ -46,16 +46,16 @@ func (r Run) Meta(name string) metav1.ObjectMeta {
 // Selector selects the objects of the run.
 func (r Run) Selector() string { return LabelRun + "=" + r.Name }
 
-// created lists the resources that runs create. Controllers come before pods, so that deleted pods
-// are not recreated.
-var created = []Resource{Jobs, StatefulSets, Pods, ConfigMaps}
+// createdResources lists the resources that runs create. Controllers come before pods, so that
+// deleted pods are not recreated.
+var createdResources = []Resource{Jobs, StatefulSets, Pods, ConfigMaps}
 
 // removeLimit is how long the deletion of objects may take.
 const removeLimit = 2 * time.Minute
 
 // Remove deletes the objects of a run and waits until they are gone, even if ctx has ended.
 func (c *Client) Remove(ctx context.Context, r Run) error {
-	_, err := c.sweep(context.WithoutCancel(ctx), r.Selector(), true)
+	_, err := c.deleteUntilGone(context.WithoutCancel(ctx), r.Selector(), true)
 	return err
 }
 
@@ -67,19 +67,21 @@ func (c *Client) Clean(ctx context.Context, all bool) (int, error) {
 	if c.opts.Namespace != "" || apierrors.IsForbidden(everywhere.List(ctx, Pods, LabelRun, nil)) {
 		everywhere = c
 	}
-	return everywhere.sweep(ctx, LabelRun, all)
+	return everywhere.deleteUntilGone(ctx, LabelRun, all)
 }
 
-// sweep deletes until it finds nothing, because a controller may still create a pod.
-func (c *Client) sweep(ctx context.Context, selector string, live bool) (int, error) {
+// deleteUntilGone deletes until it finds nothing, because a controller may still create a pod.
+func (c *Client) deleteUntilGone(ctx context.Context, selector string, live bool) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, removeLimit)
 	defer cancel()
+
 	seen := map[string]bool{}
 	cordoned, err := c.uncordonAll(ctx, selector, live)
 	if err != nil {
 		return 0, err
 	}
-	for _, r := range created {
+
+	for _, r := range createdResources {
 		err := Await(ctx, func() (bool, error) {
 			var found []metav1.PartialObjectMetadata
 			err := c.List(ctx, r, selector, &found)

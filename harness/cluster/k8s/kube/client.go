@@ -34,8 +34,7 @@ func (o *Options) Flags(f *pflag.FlagSet) {
 
 var (
 	// ErrNoContext means that no Kubernetes is configured.
-	ErrNoContext = errors.New(
-		"no Kubernetes context: set KUBECONFIG, or choose one with 'kubectl config use-context'")
+	ErrNoContext = errors.New("no Kubernetes context: set KUBECONFIG, or choose one with 'kubectl config use-context'")
 	// ErrProduction means that the name of the context, cluster, server or namespace suggests
 	// production.
 	ErrProduction = errors.New("looks like production")
@@ -54,31 +53,31 @@ type Client struct {
 // Connect reads the current context as kubectl does. In a pod without one it uses the pod's service
 // account. It sends no request.
 func Connect(o Options) (*Client, error) {
-	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(
-		clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{})
+	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(clientcmd.NewDefaultClientConfigLoadingRules(),
+		&clientcmd.ConfigOverrides{})
 	config, err := loader.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
 		return nil, ErrNoContext
 	}
+
 	raw, rerr := loader.RawConfig()
 	namespace, _, nerr := loader.Namespace()
 	if err := cmp.Or(err, rerr, nerr); err != nil {
 		return nil, fmt.Errorf("read the Kubernetes context: %w", err)
 	}
-	c := &Client{
-		Context: raw.CurrentContext, Namespace: cmp.Or(o.Namespace, namespace),
-		opts: o, config: config,
-	}
+
+	c := &Client{Context: raw.CurrentContext, Namespace: cmp.Or(o.Namespace, namespace), opts: o, config: config}
 	names := []string{c.Context, c.Namespace, config.Host}
 	if current := raw.Contexts[c.Context]; current != nil {
 		names = append(names, current.Cluster)
 	}
+
 	for _, name := range names {
-		if production.MatchString(name) && !o.Production {
-			return nil, fmt.Errorf("%q %w: add --k8s-production if you mean to test there", name,
-				ErrProduction)
+		if productionNamePattern.MatchString(name) && !o.Production {
+			return nil, fmt.Errorf("%q %w: add --k8s-production if you mean to test there", name, ErrProduction)
 		}
 	}
+
 	// The default of five requests a second would make faults late.
 	config.QPS, config.Burst, config.UserAgent = 100, 200, "cartwheel"
 	config.WarningHandler = rest.NoWarnings{}
@@ -88,8 +87,8 @@ func Connect(o Options) (*Client, error) {
 	return c, nil
 }
 
-// production matches whole words only, so "product" and "delivery" pass.
-var production = regexp.MustCompile(`(?i)(^|[^a-z])(production|prod|prd|live)([^a-z]|$)`)
+// productionNamePattern matches whole words only, so "product" and "delivery" pass.
+var productionNamePattern = regexp.MustCompile(`(?i)(^|[^a-z])(production|prod|prd|live)([^a-z]|$)`)
 
 // In returns a client for another namespace. With an empty one it lists all namespaces.
 func (c *Client) In(namespace string) *Client {

@@ -23,8 +23,7 @@ func (c *Client) Cordon(ctx context.Context, r Run, machine string) error {
 	if err := c.Get(ctx, Nodes, machine, &n); err != nil || n.Spec.Unschedulable {
 		return err
 	}
-	return c.Patch(ctx, Nodes, machine,
-		Object{"metadata": r.Meta(""), "spec": Object{"unschedulable": true}})
+	return c.Patch(ctx, Nodes, machine, Object{"metadata": r.Meta(""), "spec": Object{"unschedulable": true}})
 }
 
 // Uncordon makes a machine schedulable again if this run cordoned it.
@@ -37,14 +36,14 @@ func (c *Client) Uncordon(ctx context.Context, r Run, machine string) error {
 }
 
 func (c *Client) uncordon(ctx context.Context, n corev1.Node) error {
-	ours := Object{}
+	annotations := Object{}
 	for key := range n.Annotations {
 		if strings.HasPrefix(key+".", "cartwheel.") && !strings.Contains(key, "/") {
-			ours[key] = nil
+			annotations[key] = nil
 		}
 	}
 	return c.Patch(ctx, Nodes, n.Name, Object{
-		"metadata": Object{"labels": Object{LabelRun: nil}, "annotations": ours},
+		"metadata": Object{"labels": Object{LabelRun: nil}, "annotations": annotations},
 		"spec":     Object{"unschedulable": nil},
 	})
 }
@@ -68,11 +67,11 @@ func (c *Client) uncordonAll(ctx context.Context, selector string, live bool) (n
 // answers 429 (pkg/registry/core/pod/storage/eviction.go of Kubernetes). A dry run deletes
 // nothing.
 func (c *Client) Evict(ctx context.Context, pod string, dryRun bool) (allowed bool, err error) {
-	q := c.request(http.MethodPost, Pods).Name(pod).SubResource("eviction").MaxRetries(0)
+	q := c.newRequest(http.MethodPost, Pods).Name(pod).SubResource("eviction").MaxRetries(0)
 	if dryRun {
 		q = q.Param("dryRun", metav1.DryRunAll)
 	}
-	err = send(ctx, q, "evict "+pod, Object{
+	err = sendJSON(ctx, q, "evict "+pod, Object{
 		"apiVersion": "policy/v1", "kind": "Eviction", "metadata": Object{"name": pod},
 	}, nil)
 	if apierrors.IsTooManyRequests(err) {

@@ -15,23 +15,25 @@ import (
 
 // Exec starts a process in a container, and returns its standard input and output. If the process
 // fails, Read returns why. It outlives ctx; Close ends its input and stops listening.
-func (c *Client) Exec(ctx context.Context, pod, container string, command ...string,
-) (io.ReadWriteCloser, error) {
-	q := c.request(http.MethodPost, Pods).Name(pod).SubResource("exec").
+func (c *Client) Exec(ctx context.Context, pod, container string, command ...string) (io.ReadWriteCloser, error) {
+	q := c.newRequest(http.MethodPost, Pods).Name(pod).SubResource("exec").
 		Param("container", container).
 		Param("stdin", "true").Param("stdout", "true").Param("stderr", "true")
 	for _, word := range command {
 		q = q.Param("command", word)
 	}
+
 	// WebSocket first and SPDY for older servers, as in pkg/cmd/exec of kubectl.
 	first, err := remotecommand.NewWebSocketExecutor(c.config, http.MethodGet, q.URL().String())
 	if err != nil {
 		return nil, err
 	}
+
 	second, err := remotecommand.NewSPDYExecutor(c.config, http.MethodPost, q.URL())
 	if err != nil {
 		return nil, err
 	}
+
 	either, err := remotecommand.NewFallbackExecutor(first, second, func(err error) bool {
 		return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
 	})
@@ -40,24 +42,25 @@ func (c *Client) Exec(ctx context.Context, pod, container string, command ...str
 	}
 	stdin, w := io.Pipe()
 	r, stdout := io.Pipe()
+
 	// client-go would log each stream that we close as an error.
 	ctx, cancel := context.WithCancel(klog.NewContext(context.WithoutCancel(ctx), klog.Logger{}))
-	p := &process{PipeReader: r, PipeWriter: w, cancel: cancel}
-	p.streams.Go(func() {
-		var stderr head
+	s := &execStream{PipeReader: r, PipeWriter: w, cancel: cancel}
+	s.streams.Go(func() {
+		var stderr prefixBuffer
 		err := either.StreamWithContext(ctx,
-			remotecommand.StreamOptions{Stdin: stdin, Stdout: lenient{stdout}, Stderr: &stderr})
+			remotecommand.StreamOptions{Stdin: stdin, Stdout: errorIgnoringWriter{stdout}, Stderr: &stderr})
 		if err != nil {
 			err = fmt.Errorf("%s in pod %s: %w %s", command[0], pod, err, stderr.text())
 		}
 		_ = stdout.CloseWithError(err)
 		_ = w.Close()
 	})
-	return p, nil
+	return s, nil
 }
 
-// A process is the local end of an exec stream.
-type process struct {
+// An execStream is the local end of an exec stream.
+type execStream struct {
 	*io.PipeReader
 	*io.PipeWriter
 	cancel  func()
@@ -65,38 +68,38 @@ type process struct {
 }
 
 // Write never fails: when the process has ended, Read tells why.
-func (p *process) Write(b []byte) (int, error) { return lenient{p.PipeWriter}.Write(b) }
+func (s *execStream) Write(b []byte) (int, error) { return errorIgnoringWriter{s.PipeWriter}.Write(b) }
 
-func (p *process) Close() error {
-	_, _ = p.PipeWriter.Close(), p.PipeReader.Close()
-	p.cancel()
-	p.streams.Wait()
+func (s *execStream) Close() error {
+	_, _ = s.PipeWriter.Close(), s.PipeReader.Close()
+	s.cancel()
+	s.streams.Wait()
 	return nil
 }
 
-// lenient is a writer that ignores errors, such as that of a closed reader.
-type lenient struct{ to io.Writer }
+// errorIgnoringWriter is a writer that ignores errors, such as that of a closed reader.
+type errorIgnoringWriter struct{ to io.Writer }
 
-func (l lenient) Write(b []byte) (int, error) {
-	_, _ = l.to.Write(b)
+func (w errorIgnoringWriter) Write(b []byte) (int, error) {
+	_, _ = w.to.Write(b)
 	return len(b), nil
 }
 
-// head keeps the first 4 KiB that are written to it.
-type head struct {
+// prefixBuffer keeps the first 4 KiB that are written to it.
+type prefixBuffer struct {
 	mu   sync.Mutex
 	kept []byte
 }
 
-func (h *head) Write(b []byte) (int, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.kept = append(h.kept, b[:min(len(b), 4<<10-len(h.kept))]...)
+func (p *prefixBuffer) Write(b []byte) (int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.kept = append(p.kept, b[:min(len(b), 4<<10-len(p.kept))]...)
 	return len(b), nil
 }
 
-func (h *head) text() string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return string(bytes.TrimSpace(h.kept))
+func (p *prefixBuffer) text() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return string(bytes.TrimSpace(p.kept))
 }

@@ -63,6 +63,7 @@ func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
 	if err != nil {
 		return Image{}, err
 	}
+
 	image := Image{Name: ref, Pull: corev1.PullNever}
 	if image.Arch, err = docker.Arch(ctx); err != nil {
 		return Image{}, err
@@ -70,27 +71,28 @@ func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
 	if c.opts.Registry != "" {
 		image.Name = strings.TrimSuffix(c.opts.Registry, "/") + "/" + ref
 		image.Pull = corev1.PullIfNotPresent
-	} else if c.loaded(ctx, ref) {
+	} else if c.isImageLoaded(ctx, ref) {
 		return image, nil
 	}
+
 	bring := exec.CommandContext(ctx, "sh", "-c", way, "sh", ref, image.Name, c.Context)
-	if said, err := bring.CombinedOutput(); err != nil {
-		return Image{}, fmt.Errorf("load %s into the cluster: %w\n%s", ref, err, said)
+	if output, err := bring.CombinedOutput(); err != nil {
+		return Image{}, fmt.Errorf("load %s into the cluster: %w\n%s", ref, err, output)
 	}
 	return image, nil
 }
 
-// loaded reports whether all machines are known to have an image.
-func (c *Client) loaded(ctx context.Context, ref string) bool {
-	named := func(name string) bool {
+// isImageLoaded reports whether all machines are known to have an image.
+func (c *Client) isImageLoaded(ctx context.Context, ref string) bool {
+	isImage := func(name string) bool {
 		full, err := reference.ParseNormalizedNamed(name)
 		return err == nil && reference.FamiliarString(full) == ref
 	}
-	lacks := func(n corev1.Node) bool {
+	lacksImage := func(n corev1.Node) bool {
 		return !slices.ContainsFunc(n.Status.Images, func(i corev1.ContainerImage) bool {
-			return slices.ContainsFunc(i.Names, named)
+			return slices.ContainsFunc(i.Names, isImage)
 		})
 	}
 	var nodes []corev1.Node
-	return c.List(ctx, Nodes, "", &nodes) == nil && !slices.ContainsFunc(nodes, lacks)
+	return c.List(ctx, Nodes, "", &nodes) == nil && !slices.ContainsFunc(nodes, lacksImage)
 }

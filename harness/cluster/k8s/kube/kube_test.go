@@ -17,8 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// use sets the current context to one with the given name, served by handler.
-func use(t *testing.T, name string, handler http.Handler) {
+// useContext sets the current context to one with the given name, served by handler.
+func useContext(t *testing.T, name string, handler http.Handler) {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
 	file := filepath.Join(t.TempDir(), "config")
@@ -43,7 +43,7 @@ func TestProductionIsRefusedWithoutTheFlag(t *testing.T) {
 		{"test", Options{Namespace: "shop-live"}, ErrProduction},
 		{"production", Options{Production: true}, nil},
 	} {
-		use(t, c.context, http.NotFoundHandler())
+		useContext(t, c.context, http.NotFoundHandler())
 		if _, err := Connect(c.options); !errors.Is(err, c.want) {
 			t.Errorf("%s, %+v: got %v, want %v", c.context, c.options, err, c.want)
 		}
@@ -67,6 +67,7 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 		meta.Namespace, meta.UID = "shop", types.UID(name)
 		jobs[name] = metav1.PartialObjectMetadata{ObjectMeta: meta}
 	}
+
 	api := http.NewServeMux()
 	api.HandleFunc("GET /", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "{}") })
 	api.HandleFunc("GET /apis/batch/v1/jobs", func(w http.ResponseWriter, _ *http.Request) {
@@ -74,13 +75,14 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 		defer mu.Unlock()
 		json.NewEncoder(w).Encode(map[string]any{"items": slices.Collect(maps.Values(jobs))})
 	})
-	api.HandleFunc("DELETE /apis/batch/v1/namespaces/shop/jobs/{name}",
-		func(_ http.ResponseWriter, r *http.Request) {
-			mu.Lock()
-			defer mu.Unlock()
-			delete(jobs, r.PathValue("name"))
-		})
-	use(t, "test", api)
+
+	api.HandleFunc("DELETE /apis/batch/v1/namespaces/shop/jobs/{name}", func(_ http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		delete(jobs, r.PathValue("name"))
+	})
+
+	useContext(t, "test", api)
 	c, err := Connect(Options{})
 	if err != nil {
 		t.Fatal(err)

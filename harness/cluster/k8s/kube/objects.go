@@ -33,7 +33,7 @@ var (
 // requestLimit is the timeout of non-streaming requests.
 const requestLimit = 30 * time.Second
 
-func (c *Client) request(verb string, r Resource) *rest.Request {
+func (c *Client) newRequest(verb string, r Resource) *rest.Request {
 	path := "/api/v1"
 	if r.Group != "" {
 		path = "/apis/" + r.Group + "/v1"
@@ -42,8 +42,8 @@ func (c *Client) request(verb string, r Resource) *rest.Request {
 		NamespaceIfScoped(c.Namespace, !r.Global && c.Namespace != "").Resource(r.Name)
 }
 
-// send sends body as JSON, and decodes the response into the last argument. Either may be nil.
-func send(ctx context.Context, q *rest.Request, what string, body, into any) error {
+// sendJSON sends body as JSON, and decodes the response into the last argument. Either may be nil.
+func sendJSON(ctx context.Context, q *rest.Request, what string, body, into any) error {
 	if body != nil {
 		data, err := json.Marshal(body)
 		if err != nil {
@@ -51,6 +51,7 @@ func send(ctx context.Context, q *rest.Request, what string, body, into any) err
 		}
 		q = q.Body(data)
 	}
+
 	result := q.Timeout(requestLimit).Do(ctx)
 	data, err := result.Raw()
 	if err != nil {
@@ -67,39 +68,39 @@ func send(ctx context.Context, q *rest.Request, what string, body, into any) err
 // Create creates an object, and decodes the response into the last argument unless that is nil.
 // Errors of all requests can be tested with package k8s.io/apimachinery/pkg/api/errors.
 func (c *Client) Create(ctx context.Context, r Resource, object, into any) error {
-	return send(ctx, c.request(http.MethodPost, r), "create "+r.Name, object, into)
+	return sendJSON(ctx, c.newRequest(http.MethodPost, r), "create "+r.Name, object, into)
 }
 
 // Try returns the error that Create would return, and creates nothing.
 func (c *Client) Try(ctx context.Context, r Resource, object any) error {
-	q := c.request(http.MethodPost, r).Param("dryRun", metav1.DryRunAll)
-	return send(ctx, q, "create "+r.Name, object, nil)
+	q := c.newRequest(http.MethodPost, r).Param("dryRun", metav1.DryRunAll)
+	return sendJSON(ctx, q, "create "+r.Name, object, nil)
 }
 
 // Get reads one object.
 func (c *Client) Get(ctx context.Context, r Resource, name string, into any) error {
-	return send(ctx, c.request(http.MethodGet, r).Name(name), "get "+r.Name+"/"+name, nil, into)
+	return sendJSON(ctx, c.newRequest(http.MethodGet, r).Name(name), "get "+r.Name+"/"+name, nil, into)
 }
 
 // List reads the objects that a label selector matches. Into points to a slice.
 func (c *Client) List(ctx context.Context, r Resource, selector string, into any) error {
-	return send(ctx, c.request(http.MethodGet, r).Param("labelSelector", selector),
+	return sendJSON(ctx, c.newRequest(http.MethodGet, r).Param("labelSelector", selector),
 		"list "+r.Name, nil, &struct{ Items any }{into})
 }
 
 // Patch changes an object by a JSON merge patch (RFC 7386).
 func (c *Client) Patch(ctx context.Context, r Resource, name string, patch any) error {
-	q := c.request(http.MethodPatch, r).Name(name).
+	q := c.newRequest(http.MethodPatch, r).Name(name).
 		SetHeader("Content-Type", string(types.MergePatchType))
-	return send(ctx, q, "patch "+r.Name+"/"+name, patch, nil)
+	return sendJSON(ctx, q, "patch "+r.Name+"/"+name, patch, nil)
 }
 
 // Delete starts the deletion of an object and its dependents. A missing object is not an error.
 func (c *Client) Delete(ctx context.Context, r Resource, name string) error {
 	// Without a policy a Job would leave its pods behind.
-	q := c.request(http.MethodDelete, r).Name(name).
+	q := c.newRequest(http.MethodDelete, r).Name(name).
 		Param("propagationPolicy", string(metav1.DeletePropagationBackground))
-	if err := send(ctx, q, "delete "+r.Name+"/"+name, nil, nil); !apierrors.IsNotFound(err) {
+	if err := sendJSON(ctx, q, "delete "+r.Name+"/"+name, nil, nil); !apierrors.IsNotFound(err) {
 		return err
 	}
 	return nil
@@ -116,7 +117,7 @@ type LogOptions struct {
 
 // Logs opens what a pod has printed. The caller closes it.
 func (c *Client) Logs(ctx context.Context, pod string, o LogOptions) (io.ReadCloser, error) {
-	q := c.request(http.MethodGet, Pods).Name(pod).SubResource("log").
+	q := c.newRequest(http.MethodGet, Pods).Name(pod).SubResource("log").
 		Param("container", o.Container).Param("follow", fmt.Sprint(o.Follow))
 	if o.Timestamps {
 		q = q.Param("timestamps", "true")
@@ -127,6 +128,7 @@ func (c *Client) Logs(ctx context.Context, pod string, o LogOptions) (io.ReadClo
 	if !o.Since.IsZero() {
 		q = q.Param("sinceTime", o.Since.UTC().Format(time.RFC3339))
 	}
+
 	log, err := q.Stream(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("log of %s: %w", pod, err)
