@@ -224,9 +224,17 @@ func parseDraw(text []byte, functions []string) (d harness.Draw, err error) {
 // parseOperation reads an operation with one of the given functions.
 func parseOperation(text []byte, functions []string) (op harness.Op, err error) {
 	o, err := parseObject(text, []string{"f", "key", "keys", "args", "read_only", "value", "element", "context"})
-	err = cmp.Or(err, o.readString("f", &op.F), o.readString("key", &op.Key), o.readField("keys",
-		"a list of texts", &op.Keys), o.readString("value", &op.Value), o.readString("element", &op.Element),
-		o.readBase64("context", &op.Context), o.readField("read_only", "true or false", &op.ReadOnly))
+	err = cmp.Or(
+		err,
+		o.readString("f", &op.F),
+		o.readString("key", &op.Key),
+		o.readField("keys", "a list of texts", &op.Keys),
+		o.readString("value", &op.Value),
+		o.readString("element", &op.Element),
+		o.readBase64("context", &op.Context),
+		o.readField("read_only", "true or false", &op.ReadOnly),
+	)
+
 	op.Args = o["args"]
 	if err == nil && !slices.Contains(functions, op.F) {
 		err = &formatError{problem: `has no "f" that the greeting lists in "needs"`}

@@ -68,8 +68,12 @@ func (c *Client) Cart(key store.Key) *Cart { return &Cart{c, key} }
 // Add adds quantity of an item, 1 to crdt.QuantityMax.
 func (k *Cart) Add(ctx context.Context, item string, quantity int) error {
 	if quantity < 1 || quantity > crdt.QuantityMax {
-		return &Error{Op: "add", Key: k.key, Err: fmt.Errorf("quantity %d: %w",
-			quantity, store.ErrInvalid), definite: true}
+		return &Error{
+			Op:       "add",
+			Key:      k.key,
+			Err:      fmt.Errorf("quantity %d: %w", quantity, store.ErrInvalid),
+			definite: true,
+		}
 	}
 	return updateCRDT(ctx, k.c, k.key, crdt.DecodeCart, func(v crdt.Cart, author *crdt.Author) (crdt.Cart, error) {
 		return v.Add(author, item, quantity), nil

@@ -64,8 +64,8 @@ func drawMeta(t *rapid.T) store.Meta {
 		Coordinator: store.NodeID(rapid.SampledFrom([]string{"", "n1"}).Draw(t, "node")),
 		Forwarded:   rapid.Bool().Draw(t, "forwarded"),
 		Partition:   rapid.Uint32().Draw(t, "partition"), Hinted: rapid.IntRange(0, 9).Draw(t, "hinted"),
-		Siblings: rapid.IntRange(0, 9).Draw(t, "siblings"), Degraded: rapid.Bool().Draw(t,
-			"degraded"), Repairs: rapid.IntRange(0, 9).Draw(t, "repairs"),
+		Siblings: rapid.IntRange(0, 9).Draw(t, "siblings"),
+		Degraded: rapid.Bool().Draw(t, "degraded"), Repairs: rapid.IntRange(0, 9).Draw(t, "repairs"),
 		N: rapid.IntRange(0, 3).Draw(t, "n"), Need: rapid.IntRange(0, 3).Draw(t, "need"),
 		Owners:   rapid.IntRange(0, 3).Draw(t, "owners"),
 		StandIns: rapid.IntRange(0, 3).Draw(t, "stand-ins"), VectorEntries: rapid.IntRange(0, 3).Draw(t, "entries"),
@@ -97,8 +97,12 @@ func roundTrip[M proto.Message](t *rapid.T, m, into M) M {
 // value that the client has just sent.
 func TestWriteResultsCrossTheWire(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		want := store.WriteResult{Siblings: drawSiblings(t), Context: rapid.SliceOfN(rapid.Byte(), 1, 4).Draw(t,
-			"context"), Meta: drawMeta(t)}
+		want := store.WriteResult{
+			Siblings: drawSiblings(t),
+			Context:  rapid.SliceOfN(rapid.Byte(), 1, 4).Draw(t, "context"),
+			Meta:     drawMeta(t),
+		}
+
 		sent := store.Write{Value: rapid.SliceOfN(rapid.Byte(), 0, 3).Draw(t, "sent")}
 		sent.WriteID[0] = rapid.ByteRange(0, 2).Draw(t, "write")
 		msg := roundTrip(t, PutReply(want, sent), &storepb.PutReply{})
@@ -106,6 +110,7 @@ func TestWriteResultsCrossTheWire(t *testing.T) {
 		if err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("got %+v, %v, want %+v", got, err, want)
 		}
+
 		for i, v := range msg.Versions {
 			if elided := len(sent.Value) > 0 && want.Siblings[i].WriteID == sent.WriteID &&
 				!v.Tombstone && bytes.Equal(want.Siblings[i].Value, sent.Value); v.ValueElided != elided {
@@ -117,8 +122,11 @@ func TestWriteResultsCrossTheWire(t *testing.T) {
 
 func TestReadResultsCrossTheWire(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		want := store.ReadResult{Siblings: drawSiblings(t), Context: rapid.SliceOfN(rapid.Byte(), 1, 4).Draw(t,
-			"context"), Meta: drawMeta(t)}
+		want := store.ReadResult{
+			Siblings: drawSiblings(t),
+			Context:  rapid.SliceOfN(rapid.Byte(), 1, 4).Draw(t, "context"),
+			Meta:     drawMeta(t),
+		}
 		msg := GetReply(want)
 		got, err := ReadResult(roundTrip(t, msg, &storepb.GetReply{}))
 		if err != nil || !reflect.DeepEqual(got, want) {

@@ -99,8 +99,11 @@ func TestHintsWithArbitraryNamesAreListedOnce(t *testing.T) {
 
 		want := map[place]bool{}
 		for n := range rapid.IntRange(0, 20).Draw(t, "hints") {
-			at := place{ring.Partition(rapid.SampledFrom([]int{0, 1, 255, 256, 1023}).Draw(t, "partition")), store.Key(
-				name.Draw(t, "key")), store.NodeID(name.Draw(t, "target"))}
+			at := place{
+				ring.Partition(rapid.SampledFrom([]int{0, 1, 255, 256, 1023}).Draw(t, "partition")),
+				store.Key(name.Draw(t, "key")),
+				store.NodeID(name.Draw(t, "target")),
+			}
 			if _, err := r.Put(context.Background(), at.p, at.key, at.target,
 				Write{WriteID: writeID(n + 1)}); err != nil {
 				t.Fatalf("put: %v", err)

@@ -149,8 +149,12 @@ func (t *clientTester) listAllPages(ctx context.Context, first harness.Page) (ke
 			return keys, err
 		}
 		if n := len(got.Listing.Keys); n > pager.Page.Limit && !t.claims.Listings.ExceedsLimit {
-			if err := t.excuseIfKnown(property.OverfullPage, violationf(`pass "limit" to the store. `+listingAdvice(
-				"exceeds-limit"), "a page has %d keys, and its limit was %d", n, pager.Page.Limit)); err != nil {
+			if err := t.excuseIfKnown(property.OverfullPage, violationf(
+				`pass "limit" to the store. `+listingAdvice("exceeds-limit"),
+				"a page has %d keys, and its limit was %d",
+				n,
+				pager.Page.Limit,
+			)); err != nil {
 				return nil, err
 			}
 		}

@@ -112,8 +112,11 @@ func (t *clientTester) expectSuccessWith(ctx context.Context, c client, op harne
 		return got, err
 	}
 	kind := harness.Complete(op, err).Kind
-	return got, failedOpError{violationf("answer ok if the store applied it; otherwise read the store's log",
-		"the %s on a healthy store was answered %s: %v", op.F, kind, err), harness.Definite(err)}
+	return got, failedOpError{
+		violationf("answer ok if the store applied it; otherwise read the store's log",
+			"the %s on a healthy store was answered %s: %v", op.F, kind, err),
+		harness.Definite(err),
+	}
 }
 
 // A failedOpError is an operation that the client answered with fail or info. A store may refuse

@@ -75,8 +75,9 @@ func (c *Attached) awaitRunning(ctx context.Context, n *node) error {
 		return now != "" && time.Since(since) >= stayUp, nil
 	})
 	if err != nil {
-		return fmt.Errorf("the store is down: %s; see '%s', and replace the pod with '%s'", cmp.Or(why,
-			"it keeps restarting"), c.kubectlCommand("describe pod", n.pod), c.kubectlCommand("delete pod", n.pod))
+		return fmt.Errorf("the store is down: %s; see '%s', and replace the pod with '%s'",
+			cmp.Or(why, "it keeps restarting"), c.kubectlCommand("describe pod", n.pod),
+			c.kubectlCommand("delete pod", n.pod))
 	}
 	return nil
 }

@@ -55,9 +55,10 @@ func TestLossRateOfEachClock(t *testing.T) {
 func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := ancestor.Options{
-			Clients: rapid.IntRange(1, 6).Draw(t, "clients"), Coordinators: rapid.IntRange(1, 12).Draw(t,
-				"coordinators"), Adds: rapid.IntRange(1, 12).Draw(t, "adds"),
+			Clients:      rapid.IntRange(1, 6).Draw(t, "clients"),
+			Coordinators: rapid.IntRange(1, 12).Draw(t, "coordinators"), Adds: rapid.IntRange(1, 12).Draw(t, "adds"),
 		}
+
 		seed := rapid.Uint64().Draw(t, "seed")
 		o.Rule, o.Rand = ancestor.Dotted, rand.New(rand.NewPCG(seed, 1))
 		if got := ancestor.Play(o); got.Lost > 0 || got.False > 0 || got.Siblings > o.Clients ||
@@ -66,6 +67,7 @@ func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 				"dotted: %+v, want every item added, none lost, no false siblings, and at most one sibling a client",
 				got)
 		}
+
 		// Use only owners: a fallback node restarts its counter, which loses writes under this
 		// rule.
 		o.Coordinators = min(o.Coordinators, 3)

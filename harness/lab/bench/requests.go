@@ -41,8 +41,12 @@ func DialApart(c *Cluster, clients, valueSizeBytes int) (*Requests, error) {
 
 // dial returns clients that learn the layout and send requests directly to owners.
 func dial(c *Cluster, clients, applications, valueSizeBytes int) (*Requests, error) {
-	r := &Requests{contexts: make([][keysPerClient]store.Context, clients), value: make([]byte,
-		valueSizeBytes), size: valueSizeBytes}
+	r := &Requests{
+		contexts: make([][keysPerClient]store.Context, clients),
+		value:    make([]byte, valueSizeBytes),
+		size:     valueSizeBytes,
+	}
+
 	for range applications {
 		conn, err := client.Dial(client.Options{
 			Addresses: c.Addresses,

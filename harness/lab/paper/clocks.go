@@ -85,8 +85,11 @@ func measureClockLosses(ctx context.Context, o Options) (r Result, err error) {
 			row = append(row, formatPercent(got.FalseRate()))
 			if limit == 10 {
 				most = got.Siblings
-				r.Numbers = append(r.Numbers, Number{fmt.Sprintf("clocks_truncated_false_%d",
-					nodes), 100 * got.FalseRate(), "%"})
+				r.Numbers = append(r.Numbers, Number{
+					fmt.Sprintf("clocks_truncated_false_%d", nodes),
+					100 * got.FalseRate(),
+					"%",
+				})
 			}
 			if err := ctx.Err(); err != nil {
 				return r, err

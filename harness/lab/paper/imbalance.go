@@ -19,8 +19,11 @@ const (
 
 // measureImbalance counts, for each window, the nodes whose load is far from the mean.
 func measureImbalance(ctx context.Context, o Options) (r Result, err error) {
-	t := Table{Title: fmt.Sprintf("nodes off the mean by more than 15 %%: mean of %d windows, %d nodes, N = %d",
-		windowsPerDay, ringNodes, ringReplicas), Head: []string{"load", "of the nodes"}}
+	t := Table{
+		Title: fmt.Sprintf("nodes off the mean by more than 15 %%: mean of %d windows, %d nodes, N = %d",
+			windowsPerDay, ringNodes, ringReplicas),
+		Head: []string{"load", "of the nodes"},
+	}
 	line := Series{Name: "owner sets, 1,024 partitions"}
 	p, err := strategy.OwnerSets(ringNodes, ringReplicas, 1024)
 	if err != nil {

@@ -77,8 +77,11 @@ func finestPlacementWithin(sizeBytes int, make func(tokens int) strategy.Placeme
 // compareStrategies compares how evenly the strategies spread the load for a given size of
 // membership information, and what a join costs with each.
 func compareStrategies(ctx context.Context, o Options) (r Result, err error) {
-	even := Table{Title: fmt.Sprintf("mean load / highest load, %d nodes, N = %d, by size of membership information",
-		ringNodes, ringReplicas), Head: []string{"strategy"}}
+	even := Table{
+		Title: fmt.Sprintf("mean load / highest load, %d nodes, N = %d, by size of membership information",
+			ringNodes, ringReplicas),
+		Head: []string{"strategy"},
+	}
 	chart := Chart{
 		Name: "strategies", Title: "Efficiency of load balancing",
 		X: "membership information, bytes", Y: "mean load / highest load", Logarithmic: true,

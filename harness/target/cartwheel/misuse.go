@@ -51,8 +51,9 @@ func (t *Target) sendInvalidRequests(ctx context.Context, c harness.Cluster, n h
 			refused++
 			continue
 		}
-		t.expectContract(n, got != nil && !isUnexpectedError(got) && !errors.Is(got, store.ErrTooLarge) && !errors.Is(
-			got, store.ErrNotOwner), "%s must be refused as %q, but the error is: %v", r.what, r.want, got)
+		acceptable := got != nil && !isUnexpectedError(got) &&
+			!errors.Is(got, store.ErrTooLarge) && !errors.Is(got, store.ErrNotOwner)
+		t.expectContract(n, acceptable, "%s must be refused as %q, but the error is: %v", r.what, r.want, got)
 	}
 
 	if refused == 0 {

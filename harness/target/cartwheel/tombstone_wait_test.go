@@ -40,14 +40,18 @@ func TestTombstoneSearchesCountOnlyAfterConvergence(t *testing.T) {
 			func(st *client.Status) {
 				st.Hints = 1
 			})}, both},
-		{"a request is under way", statusByNode{"n1": statusAt(20,
-			1, 60), "n2": with(statusAt(20, 1, 60), func(st *client.Status) {
-			st.InFlight = 1
-		})}, both},
-		{"a disk takes no writes", statusByNode{"n1": statusAt(30,
-			1, 70), "n2": with(statusAt(30, 1, 70), func(st *client.Status) {
-			st.Fault = "full"
-		})}, both},
+		{"a request is under way", statusByNode{
+			"n1": statusAt(20, 1, 60),
+			"n2": with(statusAt(20, 1, 60), func(st *client.Status) {
+				st.InFlight = 1
+			}),
+		}, both},
+		{"a disk takes no writes", statusByNode{
+			"n1": statusAt(30, 1, 70),
+			"n2": with(statusAt(30, 1, 70), func(st *client.Status) {
+				st.Fault = "full"
+			}),
+		}, both},
 		{"a peer is down", statusByNode{"n1": statusAt(40, 1, 80), "n2": with(statusAt(40, 1, 80),
 			func(st *client.Status) {
 				st.Peers[0].Up = false
@@ -58,10 +62,12 @@ func TestTombstoneSearchesCountOnlyAfterConvergence(t *testing.T) {
 		}, both},
 		// n2's comparison began at the instant when the last delivery ended, which is too early.
 		{"one has compared since", statusByNode{"n1": statusAt(60, 9, 91), "n2": statusAt(65, 10, 91)}, both},
-		{"a node has compared nothing", statusByNode{"n1": statusAt(70, 9,
-			92), "n2": with(statusAt(75, 1, 92), func(st *client.Status) {
-			st.Peers[0].Compared = false
-		})}, both},
+		{"a node has compared nothing", statusByNode{
+			"n1": statusAt(70, 9, 92),
+			"n2": with(statusAt(75, 1, 92), func(st *client.Status) {
+				st.Peers[0].Compared = false
+			}),
+		}, both},
 		{"all have compared: looks count from here", statusByNode{
 			"n1": statusAt(80, 9, 100),
 			"n2": statusAt(85, 9, 200),

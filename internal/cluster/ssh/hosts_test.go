@@ -247,9 +247,16 @@ func TestHelperInjectsAndWaits(t *testing.T) {
 func inject(t *testing.T, c *ssh.Cluster) {
 	ctx, all := t.Context(), clustertest.AllLinks(c.Nodes())
 	must(t, c.Start(ctx))
-	must(t, c.Cut(ctx, "f1", all), c.Shape(ctx, "f2", all, harness.Shape{Delay: time.Second}), c.Cut(ctx, "f3",
-		[]harness.Link{{From: "n1", To: harness.Clients}}), c.Skew(ctx, "n1", harness.Skew{Offset: time.Hour}),
-		c.Pause(ctx, "n2"), c.Skew(ctx, "n2", harness.Skew{Drift: 1}), c.Kill(ctx, "n3"))
+	must(
+		t,
+		c.Cut(ctx, "f1", all),
+		c.Shape(ctx, "f2", all, harness.Shape{Delay: time.Second}),
+		c.Cut(ctx, "f3", []harness.Link{{From: "n1", To: harness.Clients}}),
+		c.Skew(ctx, "n1", harness.Skew{Offset: time.Hour}),
+		c.Pause(ctx, "n2"),
+		c.Skew(ctx, "n2", harness.Skew{Drift: 1}),
+		c.Kill(ctx, "n3"),
+	)
 }
 
 func (l lab) expectInjected() {

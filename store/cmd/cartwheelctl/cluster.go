@@ -102,11 +102,15 @@ func joinMemberErrors[T any](answers []memberResponse[T]) error {
 			causes = append(causes, a.err)
 		}
 	}
+
 	if len(missing) == 0 {
 		return nil
 	}
-	return &missingMembersError{fmt.Sprintf("%d of %d members did not answer: %s",
-		len(missing), len(answers), strings.Join(missing, ", ")), causes}
+
+	return &missingMembersError{
+		fmt.Sprintf("%d of %d members did not answer: %s", len(missing), len(answers), strings.Join(missing, ", ")),
+		causes,
+	}
 }
 
 // printNothingFound prints that nothing was found. If some members did not answer, it adds how many

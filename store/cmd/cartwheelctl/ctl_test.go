@@ -375,8 +375,8 @@ func TestTreesOfOwnersAreCompared(t *testing.T) {
 		return storage.TreeStat{Partition: p, Root: merkle.Sum{root}, Keys: int(root)}
 	}
 	got := compareTrees([]memberResponse[client.TreeReport]{
-		answer("a", nil, tree(1, 1), tree(2, 1), tree(4, 1)), answer("b", nil, tree(1, 1),
-			tree(2, 2), tree(5, 7)), answer("c", store.ErrDown),
+		answer("a", nil, tree(1, 1), tree(2, 1), tree(4, 1)),
+		answer("b", nil, tree(1, 1), tree(2, 2), tree(5, 7)), answer("c", store.ErrDown),
 	}, client.Layout{Replicas: 2, Partitions: [][]store.NodeID{
 		{"a", "b", "c"}, // no keys
 		{"a", "b", "c"}, // equal

@@ -180,8 +180,8 @@ func TestStreamedCallsBehaveLikeOrdinaryCalls(t *testing.T) {
 		if f.ordinary.Load() != 0 {
 			t.Error("the call bypassed the stream")
 		}
-		if got, want := strings.Join(f.intercept,
-			", "), "outer /cartwheel.store.v1.Peer/ReplicaGet, inner /cartwheel.store.v1.Peer/ReplicaGet"; got != want {
+		const want = "outer /cartwheel.store.v1.Peer/ReplicaGet, inner /cartwheel.store.v1.Peer/ReplicaGet"
+		if got := strings.Join(f.intercept, ", "); got != want {
 			t.Errorf("interceptors: %s, want %s", got, want)
 		}
 	})
