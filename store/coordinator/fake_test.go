@@ -65,7 +65,7 @@ type behaviour struct {
 
 const key = store.Key("cart:1")
 
-// withCluster runs f in a new world. self is the coordinator's position in the preference list.
+// withCluster runs f in a new cluster. self is the coordinator's position in the preference list.
 func withCluster(t *testing.T, self int, f func(t *testing.T, c *testCluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {

@@ -23,7 +23,7 @@ func newRateLimiter(bytesPerSecond, windowMax int) *rateLimiter {
 	return limiter
 }
 
-// reset resets the pace to its start.
+// reset returns to the initial rate and window.
 func (l *rateLimiter) reset() { l.rate, l.window = max(l.rateMax/slowStartDivisor, 1), 1 }
 
 // speedUp notes that a complete page was delivered.

@@ -160,8 +160,8 @@ func (p fakePeers) Prune(
 // entries holds one retired vector entry.
 var entries = version.Vector{{Actor: version.Actor{Node: 7, Epoch: 1}, Counter: 3}}
 
-// newTestReaper returns the world and the reaper of the first owner of partition 0, whose loop does
-// not run.
+// newTestReaper returns the cluster and the reaper of the first owner of partition 0, whose loop
+// does not run.
 func newTestReaper(t *testing.T) (*fakeCluster, *Reaper, []store.NodeID) {
 	t.Helper()
 	nodes := []store.NodeID{"n1", "n2", "n3", "n4"}

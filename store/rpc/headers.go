@@ -31,7 +31,7 @@ func WithHeaders(conn grpc.ClientConnInterface, headers ...string) grpc.ClientCo
 }
 
 type connWithHeaders struct {
-	grpc.ClientConnInterface          // may be a carrier
+	grpc.ClientConnInterface          // may be a streamingConn
 	headers                  []string // of every call
 }
 

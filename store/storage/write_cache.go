@@ -29,7 +29,7 @@ type cacheEntry struct {
 	stale   bool // a write of the key is under way
 }
 
-// A cacheStripe covers all keys with the same hash. If two writes in a lane overlap, only the
+// A cacheStripe covers all keys with the same hash. If two writes in a stripe overlap, only the
 // engine knows which was last, so neither is cached.
 type cacheStripe struct {
 	writes     int32 // writes under way

@@ -114,14 +114,14 @@ type shopperState struct {
 // isBusy reports whether the shopper is between the start of its get and the end of its write.
 func (s shopperState) isBusy() bool { return s.reading || s.hasRead || s.writing }
 
-// withNewCart returns the shop with one more cart.
+// withNewCart returns the state with one more cart.
 func (g generatorState) withNewCart() generatorState {
 	g.keys++
 	g.carts = append(slices.Clone(g.carts), activeCart{key: fmt.Sprintf("%scart%d", g.prefix, g.keys)})
 	return g
 }
 
-// withShopper returns the shop with a new state for a thread.
+// withShopper returns a copy with a new state for a thread.
 func (g generatorState) withShopper(c harness.GenContext, thread int, s shopperState) generatorState {
 	shoppers := make([]shopperState, len(c.All))
 	copy(shoppers, g.shoppers)

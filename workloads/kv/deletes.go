@@ -96,7 +96,7 @@ const (
 
 // A deleteGenerator generates the delete workload. A thread visits one key at a time: it reads the
 // key, writes it and reads it again. No other thread writes the key meanwhile, so its writes have a
-// clear order. A deleter is immutable: slices are copied before they change.
+// clear order. The generator is immutable: slices are copied before they change.
 type deleteGenerator struct {
 	keyName      func(n int) string // of the keys, from 0
 	plans        [][]pauseKind
@@ -156,8 +156,8 @@ func newDeleteGenerator(t harness.Terms, s harness.Setup, name func(int) string)
 
 func (g deleteGenerator) keyCount() int { return g.keys }
 
-// withThreads returns a copy of the deleter with a visit for each thread. The caller may modify the
-// visits.
+// withThreads returns a copy of the generator with a state for each thread. The caller may modify
+// those states.
 func (g deleteGenerator) withThreads(c harness.GenContext) deleteGenerator {
 	visits := make([]threadState, len(c.All))
 	copy(visits, g.threads)

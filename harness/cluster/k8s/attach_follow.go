@@ -96,7 +96,7 @@ func evictedByKubelet(pod corev1.Pod) bool {
 		c.Status == corev1.ConditionTrue && (failed || c.Reason == corev1.PodReasonTerminationByKubelet)
 }
 
-// belongsTo reports whether a pod is that of the site, and is not terminating.
+// belongsTo reports whether a pod owns this network, and is not terminating.
 func (n *podNetwork) belongsTo(pod corev1.Pod) bool {
 	return n.uid == string(pod.UID) && pod.DeletionTimestamp == nil && !evictedByKubelet(pod)
 }
@@ -133,7 +133,8 @@ func (c *Attached) Probe(ctx context.Context, links []harness.Link) (map[harness
 	return nil, errors.Join(errors.New("probe: the pods could not be located"), err)
 }
 
-// currentNetworks returns the sites of the nodes whose pods are neither replaced nor terminating.
+// currentNetworks returns the networks of the nodes whose pods are neither replaced nor
+// terminating.
 func (c *Attached) currentNetworks(ctx context.Context) (map[harness.NodeID]*podNetwork, error) {
 	all := map[harness.NodeID]*podNetwork{}
 	for _, id := range c.ids {

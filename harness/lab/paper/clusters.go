@@ -93,7 +93,7 @@ func samplesFromHistory(h []harness.Op) (out []opSample) {
 	return out
 }
 
-// runSeeds runs a trial with several seeds.
+// runSeeds runs the load with several seeds.
 func (l simulatedLoad) runSeeds(ctx context.Context, o Options) (out []opSample, err error) {
 	for run := range o.runsOr(3) {
 		more, err := l.run(ctx, o.Seed+uint64(run))

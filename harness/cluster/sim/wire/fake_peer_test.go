@@ -48,7 +48,7 @@ func (s *fakePeer) called() []time.Duration {
 
 type getFunc = func(context.Context, *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error)
 
-// serve starts a toy. The caller must close its process.
+// serve starts a fake peer. The caller must close its process.
 func serve(t testing.TB, n *Net, id harness.NodeID, get getFunc) *fakePeer {
 	t.Helper()
 	s := &fakePeer{proc: n.Start(id), get: get}

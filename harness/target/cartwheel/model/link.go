@@ -55,7 +55,7 @@ type faultyLink struct {
 	failed   error
 }
 
-// traceWrites starts a new trip that records the next writes of a key.
+// traceWrites starts a new trace that records the next writes of a key.
 func (l *faultyLink) traceWrites(key store.Key, faults ...linkFault) *writeTrace {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -162,7 +162,7 @@ func (l *faultyLink) staleReplyFor(request any) *storepb.GetReply {
 	return nil
 }
 
-// recordRequest records a request. For a write it returns the trip, the fault to inject and the
+// recordRequest records a request. For a write it returns the trace, the fault to inject and the
 // hook to call first.
 func (l *faultyLink) recordRequest(request any) (t *writeTrace, m linkFault, before func()) {
 	l.mu.Lock()
@@ -218,8 +218,8 @@ func (e *episode) drawLinkFaults(attempts int) (all []linkFault) {
 	return all
 }
 
-// checkWriteOutcome checks the outcome of a write against its trip. attempts is the number of tries
-// that the call makes unless a node refuses it.
+// checkWriteOutcome checks the outcome of a write against its trace. attempts is the number of
+// tries that the call makes unless a node refuses it.
 func (e *episode) checkWriteOutcome(ctx context.Context, t *writeTrace, attempts int, err error) error {
 	if err != nil && len(t.sent) == 0 && !client.Definite(err) {
 		return e.expect(false, "It was not sent, and may still take effect.")
