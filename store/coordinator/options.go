@@ -82,7 +82,9 @@ type Options struct {
 	Peers     Peers        // required
 	Detector  Detector     // required
 	// lists the keys of a node's own records, local or remote; required by List
-	Keys func(ctx context.Context, at transition.Stamp, node store.NodeID, want storage.KeyRange) (storage.KeyPage, error)
+	Keys func(
+		ctx context.Context, at transition.Stamp, node store.NodeID, want storage.KeyRange,
+	) (storage.KeyPage, error)
 
 	// default read quorum; default 2, or N if that is less
 	R int

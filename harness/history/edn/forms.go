@@ -31,7 +31,8 @@ const (
 )
 
 var byteClasses = [256]byte{
-	' ': classSpace, '\t': classSpace, '\r': classSpace, '\n': classSpace, ',': classSpace, '\f': classSpace, '\v': classSpace,
+	' ': classSpace, '\t': classSpace, '\r': classSpace, '\n': classSpace,
+	',': classSpace, '\f': classSpace, '\v': classSpace,
 	'(': classOpening, '[': classOpening, '{': classOpening, ')': classClosing, ']': classClosing, '}': classClosing,
 	';': classOther, '"': classOther,
 }
