@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// HedgeP95, as Options.HedgeAfter, hedges reads that exceed the 95th percentile of recent read
-// latencies.
+// HedgeP95 is the value of Options.HedgeAfter that hedges reads which exceed the 95th percentile of
+// recent read latencies.
 const HedgeP95 time.Duration = -1
 
 const (

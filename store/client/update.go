@@ -17,7 +17,7 @@ const (
 	updatePause    = 20 * time.Millisecond
 )
 
-// ErrKeep, returned by the function of an Update, ends the update without a write.
+// ErrKeep ends an Update without a write, if the function of the Update returns it.
 var ErrKeep = errors.New("keep the current value")
 
 // Update changes the value of a key without losing concurrent writes (paper, section 4.4). It

@@ -71,7 +71,11 @@ func TestIdleNodeDetectsPeerFailureAndRecovery(t *testing.T) {
 		d := startDetector(t, &f, func(o *Options) {
 			o.OnUp = func(n store.NodeID) { cameUp = append(cameUp, n) }
 		})
-		defer d.Close()
+		defer func() {
+			if err := d.Close(); err != nil {
+				t.Error(err)
+			}
+		}()
 
 		if !d.Up("n1") || !d.Up("n2") || d.Up("n9") {
 			t.Errorf("at first: up n1 %v, n2 %v, stranger n9 %v, want true, true, false",
@@ -99,7 +103,11 @@ func TestPeerInUseIsNotProbed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var n fakeNetwork
 		d := startDetector(t, &n, nil)
-		defer d.Close()
+		defer func() {
+			if err := d.Close(); err != nil {
+				t.Error(err)
+			}
+		}()
 		for range 20 {
 			time.Sleep(time.Second)
 			d.Succeeded("n2")
@@ -121,7 +129,11 @@ func TestPausedNodeDoesNotMarkPeersDown(t *testing.T) {
 			now := o.Now
 			o.Now = func() time.Duration { return now() + time.Duration(stop.Load()) }
 		})
-		defer d.Close()
+		defer func() {
+			if err := d.Close(); err != nil {
+				t.Error(err)
+			}
+		}()
 
 		time.Sleep(time.Second + time.Millisecond)
 		stop.Add(int64(4 * time.Second))

@@ -41,7 +41,7 @@ func TestSocketIsAConnection(t *testing.T) {
 func TestWriteLargerThanAllBuffersArrivesWhole(t *testing.T) {
 	near, far := connPair(t)
 	sent := make([]byte, 16<<20)
-	rand.NewChaCha8([32]byte{}).Read(sent)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(sent) // it never fails
 	written := make(chan int)
 	go func() {
 		n, _ := Socket(near).Write(sent)

@@ -47,7 +47,11 @@ func TestSharedSyncSurvivesALossOfPowerRightAfterIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer kv.Close()
+	defer func() {
+		if err := kv.Close(); err != nil {
+			t.Error(err)
+		}
+	}()
 
 	disks := make([]vfs.FS, 16)
 	var writers sync.WaitGroup

@@ -531,8 +531,8 @@ func TestCloseJoinsHandlersAndRefusesLaterCalls(t *testing.T) {
 		synctest.Wait()
 
 		select {
-		case <-closed:
-			t.Error("close did not wait for the handler")
+		case err := <-closed:
+			t.Errorf("Close returned %v, want it to wait for the handler", err)
 		default:
 		}
 

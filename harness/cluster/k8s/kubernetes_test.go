@@ -56,7 +56,11 @@ func (n *namespace) startTest(flags, words string) (p *os.Process, wait func()) 
 	}
 
 	var reading sync.WaitGroup
-	reading.Go(func() { io.Copy(&output, out) })
+	reading.Go(func() {
+		if _, err := io.Copy(&output, out); err != nil {
+			n.Error(err)
+		}
+	})
 	return c.Process, func() {
 		reading.Wait()
 		if err := c.Wait(); c.ProcessState.ExitCode() > 2 {

@@ -170,7 +170,7 @@ func (n *namespace) checkUntouched() {
 
 	ctx, o := n.T.Context(), n.options()
 	c := Attach(o, Workload{Pods: statefulSetPodNames("cartwheel", 1, 5), Container: "store"})
-	defer c.Stop(ctx)
+	defer func() { n.must(c.Stop(ctx)) }()
 
 	n.must(c.createClients(ctx, "inspector"))
 	_, err := o.awaitPodRunning(ctx, "inspector")

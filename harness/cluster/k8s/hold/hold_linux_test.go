@@ -35,8 +35,12 @@ func TestHoldHidesExitFromParent(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		syscall.Kill(pid, signal)
-		io.ReadAll(out)
+		if err := syscall.Kill(pid, signal); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadAll(out); err != nil {
+			t.Fatal(err)
+		}
 		for stat := ""; !strings.Contains(stat, ") Z "); {
 			text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 			if stat = string(text); err != nil {

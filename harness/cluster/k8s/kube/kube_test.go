@@ -73,7 +73,9 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 	api.HandleFunc("GET /apis/batch/v1/jobs", func(w http.ResponseWriter, _ *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
-		json.NewEncoder(w).Encode(map[string]any{"items": slices.Collect(maps.Values(jobs))})
+		if err := json.NewEncoder(w).Encode(map[string]any{"items": slices.Collect(maps.Values(jobs))}); err != nil {
+			t.Error(err)
+		}
 	})
 
 	api.HandleFunc("DELETE /apis/batch/v1/namespaces/shop/jobs/{name}", func(_ http.ResponseWriter, r *http.Request) {

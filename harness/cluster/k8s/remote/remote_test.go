@@ -33,7 +33,9 @@ func serve(ctx context.Context, c Cluster, k suite.Knobs, h suite.Hooks, pod fun
 
 func TestProxyForwardsFaults(t *testing.T) {
 	ctx, c := t.Context(), fake.New(3)
-	c.Start(ctx)
+	if err := c.Start(ctx); err != nil {
+		t.Fatal(err)
+	}
 	_, err := serve(ctx, c, suite.Knobs{}, suite.Hooks{}, func(conn net.Conn) {
 		p := newClusterProxy(controllerClient{rpc.NewClient(conn)}, describeCluster(c))
 		links := []harness.Link{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
@@ -73,7 +75,7 @@ func TestStopReportsAFailedRestore(t *testing.T) {
 func TestSentinelErrorsSurviveRPC(t *testing.T) {
 	for nemesis, want := range map[string]error{"typo": suite.ErrKnobs, "disk": runner.ErrRefused} {
 		_, err := serve(t.Context(), fake.New(5), suite.Knobs{Nemesis: nemesis}, suite.Hooks{},
-			func(conn net.Conn) { Play(t.Context(), conn) })
+			func(conn net.Conn) { _ = Play(t.Context(), conn) }) // the other end gets the error
 		if !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", nemesis, err, want)
 		}
