@@ -16,8 +16,9 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version: 1.26.x
-      # "make lint" generates code again, and can install protoc only as root
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends protobuf-compiler
+      # "make lint" can install its tools only as root
+      - run: sudo apt-get update
+      - run: sudo apt-get install -y --no-install-recommends protobuf-compiler shellcheck flake8 mypy
       - run: .ci/run
       - uses: actions/upload-artifact@v7
         if: always()

@@ -83,7 +83,8 @@ jobs:
       - uses: actions/setup-go@v7
         with:
           go-version: 1.26.x
-      - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends protobuf-compiler
+      - run: sudo apt-get update
+      - run: sudo apt-get install -y --no-install-recommends protobuf-compiler shellcheck flake8 mypy
       - run: .ci/run full
       - uses: actions/upload-artifact@v7
         if: always()

@@ -23,7 +23,7 @@ var oldestActions = map[string]int{
 	"actions/cache/restore": 5, "actions/cache/save": 5,
 }
 
-func TestWorkflowsUseSupportedActionsAndInstallProtoc(t *testing.T) {
+func TestWorkflowsUseSupportedActionsAndInstallLintTools(t *testing.T) {
 	files, err := filepath.Glob(".github/workflows/*.yml")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no workflows: %v", err)
@@ -42,15 +42,15 @@ func TestWorkflowsUseSupportedActionsAndInstallProtoc(t *testing.T) {
 			t.Fatalf("%s: %v", file, err)
 		}
 		for name, job := range workflow.Jobs {
-			protoc := false
+			hasTools := false
 			for _, step := range job.Steps {
 				if step.Uses != "" {
 					checkUses(t, file+", job "+name, step.Uses)
 				}
-				protoc = protoc || strings.Contains(step.Run, "protobuf-compiler")
+				hasTools = hasTools || strings.Contains(step.Run, "protobuf-compiler shellcheck flake8 mypy")
 				lints := strings.Contains(step.Run, ".ci/run") || strings.Contains(step.Run, "make lint")
-				if lints && !protoc {
-					t.Errorf("%s, job %s: %q needs protoc, which nothing has installed", file, name,
+				if lints && !hasTools {
+					t.Errorf("%s, job %s: %q needs protoc and the linters, which nothing has installed", file, name,
 						step.Run)
 				}
 			}
