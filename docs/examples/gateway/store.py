@@ -20,11 +20,11 @@ MISSING = [0, "", None]  # a record is a version, a tie-breaker and a value
 disk_lock = threading.Lock()
 
 
-def digest(data):
+def digest(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
-def sync(path):
+def sync(path: str) -> None:
     if os.environ.get("SYNC") != "no":
         descriptor = os.open(path, os.O_RDONLY)
         try:
@@ -33,7 +33,7 @@ def sync(path):
             os.close(descriptor)
 
 
-def load(path):
+def load(path: str) -> list:
     try:
         with open(path, "rb") as file:
             checksum, _, text = file.read().partition(b" ")
@@ -46,7 +46,7 @@ def load(path):
     return json.loads(text)
 
 
-def save(path, record):
+def save(path: str, record: list) -> None:
     text = json.dumps(record).encode()
     with open("/data/new", "wb") as file:
         file.write(digest(text).encode() + b" " + text)
@@ -57,7 +57,7 @@ def save(path, record):
 class Storage(socketserver.StreamRequestHandler):
     """Keeps the offered record if it is newer, and answers with the key's newest record."""
 
-    def handle(self):
+    def handle(self) -> None:
         key, offered = json.loads(self.rfile.readline())
         path = "/data/" + digest(key.encode())
         with disk_lock:
@@ -70,17 +70,19 @@ class Storage(socketserver.StreamRequestHandler):
         self.wfile.write(json.dumps(record).encode() + b"\n")
 
 
-def offer(address, key, record, answers):
+def offer(address: str, key: str, record: list, answers: queue.Queue) -> None:
+    host, port = address.split(":")
     try:
-        with socket.create_connection(address.split(":"), timeout=1) as connection:
+        with socket.create_connection((host, int(port)), timeout=1) as connection:
             connection.sendall(json.dumps([key, record]).encode() + b"\n")
             answers.put(json.loads(connection.makefile().readline()))
     except (OSError, ValueError):
         answers.put(None)
 
 
-def offer_to_majority(key, record):
-    addresses, answers, records = sys.argv[2:], queue.Queue(), []
+def offer_to_majority(key: str, record: list) -> list:
+    addresses, records = sys.argv[2:], []
+    answers: queue.Queue = queue.Queue()
     for address in addresses:
         threading.Thread(target=offer, args=(address, key, record, answers)).start()
     for _ in addresses:
@@ -94,7 +96,7 @@ def offer_to_majority(key, record):
 class Gateway(http.server.BaseHTTPRequestHandler):
     protocol_version, wbufsize = "HTTP/1.1", -1
 
-    def serve(self):
+    def serve(self) -> None:
         value = self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()
         try:
             record = offer_to_majority(self.path, MISSING)
@@ -105,7 +107,7 @@ class Gateway(http.server.BaseHTTPRequestHandler):
         except ConnectionError:
             status, body = 503, b""
         self.send_response_only(status)
-        self.send_header("Content-Length", len(body))
+        self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
 
@@ -115,7 +117,7 @@ class Gateway(http.server.BaseHTTPRequestHandler):
 class Server(socketserver.ThreadingTCPServer):
     allow_reuse_address, daemon_threads, request_queue_size = True, True, 128
 
-    def handle_error(self, *_):
+    def handle_error(self, *_: object) -> None:
         print("request failed:", sys.exc_info()[1], flush=True)
 
 
