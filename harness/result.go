@@ -25,8 +25,8 @@ type Result struct {
 	Started time.Time     `json:"started"`
 	Phases  []PhaseRecord `json:"phases"`
 	Dir     string        `json:"-"` // results folder
-	// of an invalid run: what would make it unknown without its violations, apart from undecided
-	// checkers and from what Thin stands for
+	// of a run with an invalid or undecided checker: what else would make it unknown, apart from
+	// what Thin stands for
 	Doubts []string `json:"doubts,omitempty"`
 	// functions, such as cas, that clients called without any success; the verdict does not cover them
 	NeverSucceeded []string `json:"never_succeeded,omitempty"`

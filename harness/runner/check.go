@@ -212,7 +212,7 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)+
 		len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
-	if res.Verdict == harness.Invalid && !thin {
+	if ofCheckers != harness.Valid && !thin {
 		res.Doubts = doubts
 	}
 	return res

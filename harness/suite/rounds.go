@@ -23,8 +23,9 @@ type Rounds struct {
 	// Points counts earlier faults by crash point. A new cluster prefers the least tried.
 	Points map[string]int
 
-	series  runner.Series
-	version string // of the store in the running cluster
+	series       runner.Series
+	version      string // of the store in the running cluster
+	reportsValid bool   // see Round.AlwaysReport
 }
 
 // A Round limits one run of [Rounds], see [runner.Options].
@@ -33,6 +34,8 @@ type Round struct {
 	OpsUntil    int
 	// NoLoad keeps the clients of a third-party store idle during the faults, except on Kubernetes.
 	NoLoad bool
+	// AlwaysReport writes a report even if the round is valid.
+	AlwaysReport bool
 }
 
 // idle is a generator that never has an operation. One that is done would end the faults too.
@@ -59,6 +62,7 @@ func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harne
 	if limits.NoLoad {
 		p.Options.Workload.Generator = func(harness.Setup) harness.Generator { return idle{} }
 	}
+	r.reportsValid = limits.AlwaysReport
 	return r.run(ctx, p)
 }
 
@@ -74,7 +78,7 @@ func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {
 	r.series.Keep, p.rounds, o.Series = !p.job.external(), r, &r.series
 	r.series.WriteOnce = together.Prefix(kv.Unique)
 	o.Report = func(dir string, res harness.Result, h []harness.Op) error {
-		if res.Verdict == harness.Valid {
+		if res.Verdict == harness.Valid && !r.reportsValid {
 			return nil
 		}
 		return report(dir, res, h)

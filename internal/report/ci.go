@@ -120,7 +120,11 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 	}
 	var reasons []string
 	for _, f := range append(p.Failures(), p.Unseen()...) {
-		reasons = append(reasons, f.Message())
+		if f.isOld() {
+			reasons = append(reasons, f.line())
+		} else {
+			reasons = append(reasons, f.Message())
+		}
 	}
 	for _, g := range p.Unnamed() {
 		line := fmt.Sprintf("%s in %s", g.Kind, p.Often(g))

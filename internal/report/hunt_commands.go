@@ -22,20 +22,30 @@ func (p huntPage) Command(words, path string) string {
 
 func (p huntPage) commands(f namedFailure) []huntCommand {
 	run := cmp.Or(f.Shrunk, f.Run)
+	if f.Status == statusRegression { // no smaller run has been compared with the baseline
+		run = f.Run
+	}
 	if run == "" {
 		return nil
 	}
 	commands := []huntCommand{{"repeat", p.Command("replay", run)}}
-	if f.group.Checker == "" { // no checker has reported the failure, so the run is not invalid
+	if f.group.Checker == "" && !failure.IsDegradation(f.Name) { // only a control run has shown the failure
 		return commands
 	}
 	anomaly := f.Name // the same symptom in another workload may be another bug
-	if s := failure.Parse(f.Name); s.Workload == "" {
+	if s := failure.Parse(f.Name); s.Workload == "" && !failure.IsDegradation(f.Name) {
 		anomaly = s.Symptom
 	}
-	save := p.Command("regress --anomaly "+plaintext.ShellWord(anomaly)+" --save", run)
-	commands = append(commands, huntCommand{"keep as a test", save},
-		huntCommand{"bug report", p.Command("export --issue", run)})
+	regress := "regress --anomaly " + plaintext.ShellWord(anomaly)
+	if least := f.group.Comparison.AtLeast; least > 1 {
+		regress += fmt.Sprint(" --at-least ", least)
+	}
+
+	save := p.Command(regress+" --save", run)
+	commands = append(commands, huntCommand{"keep as a test", save})
+	if !failure.IsDegradation(f.Name) {
+		commands = append(commands, huntCommand{"bug report", p.Command("export --issue", run)})
+	}
 	if f.Status != statusRegression || p.Plan.Baseline.Commit == "" {
 		return commands
 	}

@@ -50,6 +50,9 @@ func (p huntPage) Remarks() (remarks []string) {
 		remarks = p.omitted()
 	}
 	remarks = append(remarks, p.uncheckedClaims(false)...)
+	for _, warning := range p.Tally.Warnings {
+		remarks = append(remarks, "warning: "+warning)
+	}
 	for _, limit := range p.Tally.Limits {
 		remarks = append(remarks, "limit: "+limit)
 	}

@@ -15,12 +15,13 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// The statuses of the failures that a hunt has found. With a baseline, one of the last three takes
+// The statuses of the failures that a hunt has found. With a baseline, one of the last four takes
 // the place of statusNew.
 const (
 	statusNew        = "new"
 	statusKnown      = "known"
 	statusRegression = string(hunt.Regression)
+	statusSuspected  = string(hunt.Suspected)
 	statusUndecided  = string(hunt.Undecided)
 	statusInBaseline = string(hunt.InBaseline)
 )
@@ -60,6 +61,24 @@ type namedFailure struct {
 // FailsHunt reports whether the failure makes the hunt invalid.
 func (f namedFailure) FailsHunt() bool { return failsHunt(f.Status) }
 
+// needsAction reports whether the failure keeps the hunt from passing.
+func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == statusSuspected }
+
+// isOld reports whether the failure needs only one line outside of the page.
+func (f namedFailure) isOld() bool { return f.Status == statusInBaseline }
+
+// line returns the one line of an old failure.
+func (f namedFailure) line() string {
+	line := f.Title()
+	if len(f.Related) > 0 {
+		line += ", and " + count(len(f.Related), "similar name", "similar names")
+	}
+	if failure.IsDegradation(f.Name) { // its name does not say what went wrong
+		line += ": " + strings.Join(f.Example, " ")
+	}
+	return line
+}
+
 // Title returns the status and the name.
 func (f namedFailure) Title() string {
 	title := f.Status + ": " + f.Name
@@ -89,6 +108,9 @@ func (f namedFailure) Class() string {
 	if f.FailsHunt() {
 		return "invalid"
 	}
+	if f.Status == statusSuspected {
+		return "unknown"
+	}
 	return "accepted"
 }
 
@@ -103,7 +125,7 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		f.Shrunk = cmp.Or(f.Shrunk, s.Shrunk)
 	}
 	if f.Status != statusKnown {
-		f.FirstTime = !seen && !f.FailsHunt() && g.Count > 0
+		f.FirstTime = f.Status == statusUndecided && g.Count > 0 && !seen && !p.wasSymptomSeenBefore(g)
 		f.Commands = p.commands(f)
 	}
 	// A known failure needs no example, unless it may be another bug. The name of an unexplained
@@ -115,8 +137,26 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 	return f
 }
 
+// wasSymptomSeenBefore reports whether an earlier hunt had a failure's symptom under any name. Which
+// fault and which workload a name mentions is often chance.
+func (p huntPage) wasSymptomSeenBefore(g hunt.Group) bool {
+	for name := range p.Plan.Earlier {
+		if haveSameSymptom(name, g.Name) {
+			return true
+		}
+	}
+	return false
+}
+
+func haveSameSymptom(name, other string) bool {
+	return failure.Parse(name).Symptom == failure.Parse(other).Symptom
+}
+
 // frequency says how often, where and since when a failure has occurred.
 func (p huntPage) frequency(g hunt.Group, before hunt.Seen) string {
+	if g.Count == 0 && g.First.Run != "" { // a degradation, which only its replays count
+		return ""
+	}
 	if g.Count == 0 {
 		return "Carried over from an earlier hunt" + story.With(", and last seen on ", before.Last) + "."
 	}
@@ -151,8 +191,10 @@ func (p huntPage) Unseen() (all []namedFailure) {
 		for _, name := range p.Plan.EarlierNames(g) {
 			delete(earlier, name)
 		}
+		maps.DeleteFunc(earlier, func(name string, _ hunt.Seen) bool { return haveSameSymptom(name, g.Name) })
 	}
-	for _, name := range p.known().Names() { // an entry stands for all its names
+	maps.DeleteFunc(known, func(name, _ string) bool { return failure.IsDegradation(name) }) // no hunt lists those
+	for _, name := range p.known().Names() {                                                 // an entry stands for all its names
 		delete(earlier, name)
 		delete(earlier, failure.InWorkload(name, ""))
 	}

@@ -80,7 +80,7 @@ func otherCauses(g hunt.Group) string {
 	case len(failure.Parse(g.Name).Kinds) == 0:
 		return "The run had faults, but nothing shows that the failure needs them."
 	}
-	return "Several kinds of fault came before the failure. The name has the likeliest cause."
+	return "Several kinds of fault came before the failure. The name has the closest one."
 }
 
 // needOfFault says if the hunt has not shown that a failure needs the fault in its name.
@@ -98,6 +98,10 @@ func (p huntPage) needOfFault(g hunt.Group) string {
 			return "The same anomaly also occurred without faults, so the fault may not be needed."
 		}
 		passes = max(passes, control.Passed)
+	}
+	if passes > 0 && (g.Unsure || g.Caveat != "") {
+		return fmt.Sprintf("It probably needs a fault, since %s without faults passed, but no run has shown which.",
+			count(passes, "run", "runs"))
 	}
 	if passes > 0 {
 		return fmt.Sprintf("The %s fault is the likely cause, since %s without faults passed.",

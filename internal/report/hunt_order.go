@@ -18,7 +18,7 @@ func (p huntPage) Failures() (all []namedFailure) {
 		}
 	}
 	slices.SortStableFunc(rest, func(a, b namedFailure) int {
-		return cmp.Or(a.urgency()-b.urgency(), a.severity()-b.severity())
+		return cmp.Or(a.urgency()-b.urgency(), a.severity()-b.severity(), b.group.Size-a.group.Size)
 	})
 	for len(rest) > 0 {
 		f := rest[0]
@@ -41,14 +41,19 @@ func (p huntPage) Failures() (all []namedFailure) {
 }
 
 // relation says why another name is shown as a part of this failure, or returns "". A name never
-// hides below one with another status. Known failures stay as the user's list has grouped them.
+// hides below one with another status, except below the regression that explains it. Known failures
+// stay as the user's list has grouped them.
 func (f namedFailure) relation(other namedFailure) string {
 	tied := func(member namedFailure) bool {
 		return member.group.Beside == other.Name || other.group.Beside == member.Name
 	}
+	explains := func(member namedFailure) bool { return member.Name == other.group.Comparison.SameAs }
+
 	switch {
+	case other.group.Comparison.SameAs != "" && slices.ContainsFunc(append([]namedFailure{f}, f.Related...), explains):
+		return "probably the same bug"
 	case f.Status != other.Status, f.urgency() != other.urgency(), f.Status == statusKnown:
-	case failure.Parse(f.Name).Symptom == failure.Parse(other.Name).Symptom:
+	case haveSameSymptom(f.Name, other.Name):
 		return "the same anomaly"
 	case !tied(f) && !slices.ContainsFunc(f.Related, tied):
 	case other.anomaly() == "unrecovered":
@@ -64,10 +69,12 @@ func (f namedFailure) urgency() int {
 	switch {
 	case f.FailsHunt():
 		return 0
-	case f.FirstTime:
+	case f.Status == statusSuspected:
 		return 1
+	case f.FirstTime:
+		return 2
 	}
-	return 2 + slices.Index([]string{statusUndecided, statusInBaseline, statusKnown}, f.Status)
+	return 3 + slices.Index([]string{statusUndecided, statusInBaseline, statusKnown}, f.Status)
 }
 
 // otherAnomalies stands for all anomalies that severities does not list, such as wrong values.
@@ -81,6 +88,7 @@ var severities = strings.Fields(`
 	forgotten-write copy-went-back lost-copy missing-replica
 	crash oom-kill unexplained-exit sanitizer-report ` + otherAnomalies + `
 	hang unrecovered permanent-error stuck-membership-change outage
+	frequent-errors refused-keys undecided-check
 	stale-replica stale-read stale-set stale-list count-behind own-write-unread read-went-back
 	not-2-atomic slow-request`)
 
@@ -97,7 +105,4 @@ func (f namedFailure) severity() int {
 	return slices.Index(severities, anomaly)
 }
 
-func (f namedFailure) anomaly() string {
-	anomaly, _, _ := strings.Cut(f.Name, " ")
-	return anomaly
-}
+func (f namedFailure) anomaly() string { return failure.AnomalyKind(f.Name) }

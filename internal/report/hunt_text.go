@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -26,14 +27,18 @@ func HuntText(r hunt.Result) string {
 	if grid := p.Grid(); grid != nil {
 		blocks = append(blocks, grid.text())
 	}
+	old, unseen := "", ""
 	for _, f := range p.Failures() {
-		blocks = append(blocks, f.Title()+"\n"+p.text(f))
+		if f.isOld() {
+			old += f.line() + "\n"
+		} else {
+			blocks = append(blocks, f.Title()+"\n"+p.text(f))
+		}
 	}
-	unseen := ""
 	for _, f := range p.Unseen() {
 		unseen += f.Message() + "\n"
 	}
-	blocks = append(blocks, p.Paste(), p.unnamedText(), unseen,
+	blocks = append(blocks, old, p.Paste(), p.unnamedText(), unseen,
 		prefixed("", p.Tried())+prefixed("  ", p.Remarks()...)+prefixed("", logged),
 		verdict+prefixed("", next))
 	return strings.TrimRight(prefixed("", blocks...), "\n")
@@ -64,10 +69,13 @@ func (p huntPage) text(f namedFailure) string {
 		story.With("report: ", p.reportOf(f.Run)), story.With("smallest run: ", p.reportOf(f.Shrunk)),
 	})
 	for _, r := range f.Related {
+		if r.group.Size > f.group.Size && !failure.IsDegradation(r.Name) {
+			r.Relation += ", with up to " + thousands(r.group.Size) + " violations"
+		}
 		lines = append(lines, fmt.Sprintf("also %s: %s (%s)%s", r.Status, r.Name, r.Relation,
 			story.With(": ", p.reportOf(r.Run))))
 	}
-	if f.FailsHunt() || f.FirstTime {
+	if f.needsAction() || f.FirstTime {
 		for _, c := range f.Commands {
 			lines = append(lines, c.Purpose+": "+c.Line)
 		}

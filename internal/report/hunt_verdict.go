@@ -104,7 +104,11 @@ func (p huntPage) whyUnknown() (cause, next string) {
 		return g.End == string(harness.Unknown)
 	})
 	missed := slices.IndexFunc(p.Claims(), harness.ClaimResult.Missed)
+	failures := p.Failures()
+
 	switch {
+	case len(failures) > 0 && failures[0].Status == statusSuspected:
+		return failures[0].group.Suspicion(), "read that failure's report, or hunt again with a longer --overtime"
 	case ofBaseline >= 0:
 		return p.Problems[ofBaseline], "give --baseline a version of the store that builds and starts"
 	case p.Done < p.Plan.Parts:
@@ -159,17 +163,40 @@ func (p huntPage) Scope() (lines []string) {
 	lines = append(lines, p.runCounts())
 	switch b := p.Plan.Baseline; {
 	case b.First:
-		lines = append(lines, "There was no baseline yet. Later hunts are compared with this build.")
+		lines = append(lines, "There was no baseline yet, so no failure counts as a regression.")
 	case b.Identical:
 		lines = append(lines, "This build is identical to the baseline, "+b.Name+
 			", so no failure had to be replayed.")
 	case p.hasBaseline():
 		lines = append(lines, "The baseline is "+b.Name+". Only a regression fails the hunt.")
 	}
+	lines = append(lines, p.lastGoodLines()...)
 	if p.Verdict == harness.Valid { // a pass is worth only as much as was tried
 		lines = append(lines, p.omitted()...)
 	}
 	return lines
+}
+
+// lastGoodLines says which commit is the last good one after the hunt, and why.
+func (p huntPage) lastGoodLines() (lines []string) {
+	status, baseline := p.Plan.LastGood, p.Plan.Baseline
+	if status == nil || baseline.Commit == "" && !baseline.First {
+		return nil
+	}
+
+	if status.Lost != "" {
+		lines = append(lines, fmt.Sprintf("The last good commit %.7s no longer exists, so the older %s took its place.",
+			status.Lost, baseline.Name))
+	}
+
+	switch why := p.WhyLastGoodStays(); {
+	case why == "":
+		return append(lines, fmt.Sprintf("last-good is now commit %.7s.", status.Head))
+	case baseline.First:
+		return append(lines, "There is still no last-good, because "+why+".")
+	default:
+		return append(lines, "last-good stays at "+baseline.Name+", because "+why+".")
+	}
 }
 
 func (p huntPage) runCounts() string {

@@ -27,6 +27,7 @@ import (
 type huntOptions struct {
 	search.Hunt
 	budget       time.Duration // on real nodes
+	overtime     time.Duration // likewise
 	failFast     bool          // likewise
 	known, state string        // likewise
 	baseline     string        // likewise
@@ -58,8 +59,9 @@ runs share a cluster. A flag that you give, such as --workload or --rate, limits
 and --nemesis all,-power leaves a kind out. Known failures do not fail it: see docs/guides/HUNTS.md.
 
 With --baseline it replays each failure on this build and on an older one, and fails only for a
-regression. "--baseline last-good" compares with the last commit that had no regression and nothing
-undecided, which --state remembers.
+regression. Far more errors are a regression too. The replays of a possible regression go on after
+the budget, for --overtime; if they do not decide, the result is unknown. "--baseline last-good"
+compares with the last commit that passed, which --state remembers.
 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
@@ -121,7 +123,9 @@ leaves these files in a new folder of the results:
 		"on real nodes: file that keeps what was tried and what failed, for the next hunt")
 	f.StringVar(&h.baseline, "baseline", "", "on real nodes: fail only for what this older build does "+
 		"not have: a Git revision, an image, a version, settings as NAME=VALUE, or last-good")
-	for _, name := range []string{"known", "state", "baseline"} {
+	f.DurationVar(&h.overtime, "overtime", 15*time.Minute,
+		"with --baseline: time after the budget for the replays of a possible regression")
+	for _, name := range []string{"known", "state", "baseline", "overtime"} {
 		f.Lookup(name).Annotations = map[string][]string{runflags.TypedOnly: nil}
 	}
 	a.ci.flags(f)

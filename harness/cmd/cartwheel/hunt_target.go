@@ -28,7 +28,7 @@ var searchFlagsOfHunts = []string{
 
 // realNodeFlags are those that only a hunt on real nodes has.
 var realNodeFlags = []string{
-	"budget", "fail-fast", "known", "state", "baseline", "k8s-client-image", "k8s-copy",
+	"budget", "fail-fast", "known", "state", "baseline", "overtime", "k8s-client-image", "k8s-copy",
 }
 
 // storeFlags are the flags that make a hunt one on real nodes.
@@ -80,6 +80,13 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 	if f.Changed("baseline") && h.baseline == "" { // as from a variable that the job has not set
 		return fmt.Errorf("%w: --baseline is empty", errUsage)
 	}
+	if h.overtime < 0 {
+		return fmt.Errorf("%w: --overtime %v: must not be negative", errUsage, h.overtime)
+	}
+	if f.Changed("overtime") && h.baseline == "" {
+		return fmt.Errorf("%w: --overtime needs --baseline", errUsage)
+	}
+
 	for _, o := range option.Table {
 		if knob := o.InKnobs(&h.Knobs); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
 			knob.SetZero()
@@ -97,7 +104,7 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 	}
 	real := realnodes.Hunt{
 		Hunt: h.Hunt, Budget: h.budget, FailFast: h.failFast,
-		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline,
+		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline, Overtime: h.overtime,
 	}
 	p, err := real.RunPart(ctx)
 	h.Folder = real.Folder

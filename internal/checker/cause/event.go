@@ -45,6 +45,8 @@ func effect(f harness.Fault) string {
 		return were(f.Nodes) + " killed"
 	case f.Does(harness.FreezesNodes):
 		return were(f.Nodes) + " paused"
+	case f.Disk != nil && f.Disk.Fails():
+		return fmt.Sprintf("%s=%s was injected on %s, followed by a restart", f.Kind, f.Name, story.Nodes(f.Nodes))
 	}
 	return f.Kind + story.With("=", f.Name) + " was injected" +
 		story.With(" on ", story.Nodes(f.Nodes))

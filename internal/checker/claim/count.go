@@ -92,3 +92,9 @@ func Unexercised(name, why string) harness.ClaimResult {
 	r.Unexercised = true
 	return r
 }
+
+// Why a run has not exercised a form of unusual keys. The error of the probe follows FormRefused.
+const (
+	FormRefused = "the store or its client refuses or changes them: "
+	FormUnused  = "the run had too few keys: raise --keys or --time"
+)

@@ -62,6 +62,18 @@ func Head(ctx context.Context) string {
 	return commit
 }
 
+// Ancestors returns up to n ancestors of the commit in the working directory, the newest first.
+func Ancestors(ctx context.Context, n int) (commits []string) {
+	for len(commits) < n {
+		commit, err := git.Repository{Root: "."}.Commit(ctx, fmt.Sprint("HEAD~", len(commits)+1))
+		if err != nil { // the history ends here, or the clone is shallow
+			break
+		}
+		commits = append(commits, commit)
+	}
+	return commits
+}
+
 // Prepare builds the store that k describes, and the baseline that old names. old is a Git
 // revision, an image with its tag, a version, or settings as NAME=VALUE,NAME=VALUE. If old is
 // empty, the store is its own baseline. The error for a bad argument is [engine.ErrInvalid]. The

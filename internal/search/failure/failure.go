@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/cause"
 )
 
 const unrecovered = "unrecovered"
@@ -25,21 +26,46 @@ type Failure struct {
 // Instances returns all instances of the failure, beginning with its example.
 func (f Failure) Instances() []Instance { return append([]Instance{f.Instance}, f.others...) }
 
-// Caveat explains in a sentence why the failure's example does not show a fault that the name
-// mentions. It returns "" if the example does show the fault.
+// Caveat explains in a sentence why the failure's example may have another cause than the fault
+// that the name mentions, or returns "".
 func (f Failure) Caveat() string {
 	for _, kind := range Parse(f.Name).Kinds {
 		injected := func(fault harness.Fault) bool {
 			return Kind(fault) == kind && fault.Name != harness.OwnCrash
 		}
+		endsWithRestart := func(fault harness.Fault) bool {
+			return Kind(fault) == kind && fault.Disk != nil && fault.Disk.Fails()
+		}
+
 		switch {
+		case IsDegradation(f.Name):
 		case !f.Is(f.Name): // the example matched a further name of a known entry, not f.Name
 		case !slices.Contains(Kinds(f.faults), kind):
 			return "The " + kind + " fault was injected in an earlier run on the same nodes."
 		case !slices.ContainsFunc(f.faults, injected):
 			return "No kill was injected: a node crashed by itself and was restarted."
+		case slices.ContainsFunc(f.faults, endsWithRestart):
+			return "The " + kind + " fault ended with a restart of its nodes, which alone may be the cause."
 		case len(f.Ops) > 0 && suspicionOf(kind, []Instance{f.Instance}).near == 0:
 			return "No " + kind + " fault was active at the time of this example."
+		}
+	}
+	return ""
+}
+
+// ClosestFault returns the ID of the fault that has most likely caused the failure's example: the
+// last fault of the named kind before a wrong read, or the first after a lost write. It may be "".
+func (f Failure) ClosestFault() string {
+	faults := slices.Clone(f.faults)
+	if cause.Certain(f.Kind) {
+		slices.Reverse(faults)
+	}
+
+	for _, candidates := range [][]string{f.Faults, f.Near} {
+		for _, fault := range faults {
+			if slices.Contains(candidates, fault.ID) && slices.Contains(Parse(f.Name).Kinds, Kind(fault)) {
+				return fault.ID
+			}
 		}
 	}
 	return ""

@@ -116,10 +116,9 @@ func Name(symptom string, kinds []string) string {
 	return Signature{Symptom: symptom, Kinds: kinds}.String()
 }
 
-// StopsNodes reports whether the failure with a name keeps nodes from serving.
+// StopsNodes reports whether the failure with a name or a symptom keeps nodes from serving.
 func StopsNodes(name string) bool {
-	kind, _, _ := strings.Cut(Parse(name).Symptom, " ")
-	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, kind)
+	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, AnomalyKind(name))
 }
 
 // Kind returns the kind of a fault as it appears in names. Each script is a kind of its own. A

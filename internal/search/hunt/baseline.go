@@ -1,6 +1,11 @@
 package hunt
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+)
 
 // A Baseline is the older build with which a hunt compares its failures.
 type Baseline struct {
@@ -17,12 +22,37 @@ type Baseline struct {
 	First bool `json:"first,omitempty"`
 }
 
+// LastGood describes a hunt whose baseline is the last good commit.
+type LastGood struct {
+	Head string `json:"head,omitempty"` // the commit under test; empty if tracked files are modified
+	Lost string `json:"lost,omitempty"` // the last good commit, if it no longer exists
+}
+
+// WhyLastGoodStays returns why the commit under test does not become the last good one, or "" if it
+// does. The plan must have LastGood.
+func (r Result) WhyLastGoodStays() string {
+	switch {
+	case r.Verdict != harness.Valid:
+		return "this hunt has not passed"
+	case r.Plan.LastGood.Head == "":
+		return "the checkout has uncommitted changes"
+	}
+
+	for _, g := range r.Groups {
+		if g.Comparison.KeepsLastGood {
+			return g.Name + " is undecided, and the baseline has never shown it"
+		}
+	}
+	return ""
+}
+
 // An Answer says whether a failure is new in the build under test.
 type Answer string
 
-// The answers. Only a regression fails a hunt.
+// The answers. A regression makes a hunt invalid, and a suspected regression makes it unknown.
 const (
 	Regression Answer = "regression"
+	Suspected  Answer = "suspected regression"
 	Undecided  Answer = "undecided"
 	InBaseline Answer = "already in the baseline"
 )
@@ -32,11 +62,17 @@ type Comparison struct {
 	Answer Answer `json:"answer"`
 	// As in "it recurred in 4 of 4 replays of this build, and in 0 of 4 of the baseline".
 	Evidence string `json:"evidence"`
+	// Of a regression: the size from which one run shows it, if the baseline has smaller ones.
+	AtLeast int `json:"at_least,omitempty"`
+	// Of an undecided failure: the regression that is probably the same bug.
+	SameAs string `json:"same_as,omitempty"`
+	// Of an undecided failure: the next hunt must compare it with the same baseline.
+	KeepsLastGood bool `json:"keeps_last_good,omitempty"`
 }
 
 // Outranks reports whether an answer needs more attention than another.
 func Outranks(a, b Answer) bool {
-	order := []Answer{InBaseline, Undecided, Regression}
+	order := []Answer{InBaseline, Undecided, Suspected, Regression}
 	return slices.Index(order, a) > slices.Index(order, b)
 }
 
@@ -55,6 +91,7 @@ func (g *Group) takeComparison(from Group) {
 	g.Comparison = from.Comparison
 	if from.First.Run != "" {
 		g.First, g.Says, g.Caveat = from.First, from.Says, from.Caveat
+		g.Unsure = g.Unsure && from.Unsure
 	}
 }
 
@@ -64,17 +101,30 @@ func (g *Group) takeComparison(from Group) {
 func (r *Result) againstBaseline() Tally {
 	t := r.Tally
 	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.Cut, 0
+	if t.Grid.hasPassedWorkload() { // a check that no build can decide leaves the other checks valid
+		t.Known += t.Thin
+	}
+
 	// An old bug can keep every run from checking a claim. The report warns of such a claim.
 	t.Claims = slices.DeleteFunc(slices.Clone(t.Claims), func(c ClaimRow) bool {
 		return slices.Contains(r.BaselineMissed, c.Name)
 	})
+
+	isRegression := func(g Group) bool { return g.Comparison.Answer == Regression }
 	for i, g := range r.Groups {
 		switch {
 		case g.Comparison.Answer == Regression:
 			t.Found++
+		case g.Comparison.Answer == Suspected && !slices.ContainsFunc(r.Groups, isRegression):
+			r.problem("%s", g.Suspicion())
 		case g.Comparison.Answer == "" && g.Name != "" && r.Plan.Known[g.Name] == "":
-			r.Groups[i].Comparison = Comparison{Undecided, "its run did not finish"}
+			r.Groups[i].Comparison = Comparison{Answer: Undecided, Evidence: "its run did not finish"}
 		}
 	}
 	return t
+}
+
+// Suspicion names a suspected regression and its evidence, in one sentence.
+func (g Group) Suspicion() string {
+	return fmt.Sprintf("%s may be a regression: %s", g.Name, g.Comparison.Evidence)
 }

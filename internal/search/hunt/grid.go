@@ -72,6 +72,9 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 		for _, in := range f.Instances() {
 			row := cmp.Or(in.Workload, rowOf(res.Plan, in.Checker))
 			kind := cmp.Or(in.Cause(f.Name), NoFaults)
+			if len(failure.Parse(f.Name).Kinds) == 0 && !failure.StopsNodes(f.Name) && !slices.Contains(columnsOf(res), kind) {
+				kind = NoFaults // the failure needs no fault, and this one had no effect
+			}
 			names := append(run[row][kind].Failures, f.Name)
 			run.set(row, kind, Cell{Runs: 1, Failed: 1, Failures: names})
 		}
@@ -139,12 +142,37 @@ func columnsOf(res harness.Result) []string {
 	return failure.Union(verified)
 }
 
-// passed reports whether a run was conclusive, all checkers of a row are valid, and at least one of
-// those checkers had something to check.
+func (g Grid) hasPassedWorkload() bool {
+	for workload, row := range g {
+		for _, cell := range row {
+			if workload != WholeCluster && cell.Passed > 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// passed reports whether a run was complete and had the required events of a row, all checkers of
+// the row are valid, and at least one of those checkers had something to check.
 func passed(res harness.Result, row string) bool {
-	if res.Verdict == harness.Unknown && !res.Thin || res.Trouble != "" || len(res.Doubts) > 0 {
+	isUndecided := func(f harness.Finding) bool { return f.Verdict == harness.Unknown }
+	if res.Trouble != "" || len(res.Doubts) > 0 ||
+		res.Verdict == harness.Unknown && !res.Thin && !slices.ContainsFunc(res.Findings, isUndecided) {
 		return false
 	}
+
+	for _, event := range res.Missing {
+		if row == res.Plan.Workload || strings.HasSuffix(event, " in "+row) {
+			return false
+		}
+	}
+	for _, claim := range res.Claims {
+		if claim.Missed() && cmp.Or(claim.Workload, rowOf(res.Plan, claim.Checker)) == row {
+			return false
+		}
+	}
+
 	checked := false
 	for _, f := range res.Findings {
 		if rowOf(res.Plan, f.Checker) != row {

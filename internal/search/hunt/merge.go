@@ -147,7 +147,7 @@ func (r *Result) judge(rules Rules) {
 		t = r.againstBaseline()
 	}
 	if why := r.untested(t); why != "" {
-		r.problem("known failures have left the store untested: %s", why)
+		r.problem("the store was not tested: %s", why)
 	}
 	if r.Tally.Diverged > 0 {
 		r.problem("seeds that ran twice with different results: %d", r.Tally.Diverged)
@@ -168,7 +168,6 @@ func (r *Result) untested(t Tally) string {
 	case t.Known == 0 || t.Valid+t.Found > 0:
 	case t.Operations == 0:
 		return "no operation succeeded"
-	case r.Plan.Baseline.Name != "": // replays and old crashes may have left no time for faults
 	case t.Faults == 0 && slices.ContainsFunc(r.Plan.Offered, isFault):
 		return "no fault was verified"
 	}

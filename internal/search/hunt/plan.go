@@ -50,6 +50,8 @@ type Plan struct {
 	EarlierImage string `json:"earlier_image,omitempty"`
 	// The build that failures are compared with. Its Name is empty if there is none.
 	Baseline Baseline `json:"baseline,omitzero"`
+	// Set if the baseline is the last good commit.
+	LastGood *LastGood `json:"last_good,omitempty"`
 }
 
 // Seen has the days on which a failure first and last occurred, as in "2026-01-31".

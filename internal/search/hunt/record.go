@@ -17,9 +17,14 @@ type Record struct {
 	// Real time by activity, as in "load". Runs overlap, so the sum may exceed the hunt's time.
 	Spent map[string]time.Duration `json:"spent,omitempty"`
 
+	// The first warnings of runs, without those that differ from another only in their numbers.
+	Warnings []string `json:"warnings,omitempty"`
+
 	Leads    []Lead   `json:"leads,omitempty"`
 	Followed []string `json:"followed,omitempty"` // the leads whose follow-up run was conclusive
 }
+
+const warningsMax = 10
 
 // Load is the activity in [Record.Spent] during which clients and faults run.
 const Load = "load"
@@ -48,4 +53,11 @@ func (r *Record) Add(more Record) {
 	}
 	r.Leads = append(r.Leads, more.Leads...)
 	r.Followed = append(r.Followed, more.Followed...)
+
+	for _, warning := range more.Warnings {
+		isAlike := func(other string) bool { return gist(other) == gist(warning) }
+		if len(r.Warnings) < warningsMax && !slices.ContainsFunc(r.Warnings, isAlike) {
+			r.Warnings = append(r.Warnings, warning)
+		}
+	}
 }

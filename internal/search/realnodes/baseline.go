@@ -19,10 +19,6 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-// LastGood is the baseline that stands for the last commit whose hunt had no regression and nothing
-// undecided.
-const LastGood = "last-good"
-
 const (
 	recordedMax = 300 // runs of one build that the state keeps
 	huntsMax    = 5   // hunts that go on with one undecided failure
@@ -32,6 +28,8 @@ const (
 type baselineState struct {
 	Good   string `json:"good,omitempty"`    // the commit for [LastGood]
 	GoodID string `json:"good_id,omitempty"` // its build
+	// The commits that take the place of Good if it is lost, the best first.
+	Fallbacks []string `json:"fallbacks,omitempty"`
 	// The runs of some builds, by their IDs. Tonight's build may be tomorrow's baseline.
 	Runs map[string][]observation `json:"runs,omitempty"`
 	// The regressions and the undecided failures, by comparison.key.
@@ -40,22 +38,29 @@ type baselineState struct {
 
 // prepareBaseline builds the baseline, if the hunt has one, and adds it to the plan. A baseline
 // that does not build is no error, but a problem that makes the hunt unknown.
-func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, good string) (err error) {
-	old := h.Baseline
-	switch old {
-	case "":
+func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baselineState) (err error) {
+	if h.Baseline == "" {
 		return nil
-	case LastGood:
-		old, h.head = good, baseline.Head(ctx)
 	}
+
 	k := h.Knobs
 	k.Results = cmp.Or(h.Folder, h.Results) // which is no part of the build
-	h.baseline, err = baseline.Prepare(ctx, old, k, h.sayOnce)
-	if h.Baseline == LastGood && errors.Is(err, baseline.ErrNoRevision) {
-		h.Say("  the last good commit %s no longer exists", old)
-		old = ""
+	prepare := func(old string) (err error) {
 		h.baseline, err = baseline.Prepare(ctx, old, k, h.sayOnce)
+		return err
 	}
+
+	old := h.Baseline
+	var lastGood *hunt.LastGood
+	if old == LastGood {
+		lastGood = &hunt.LastGood{Head: baseline.Head(ctx)}
+		h.ancestors = baseline.Ancestors(ctx, fallbacksMax/2)
+		old, err = prepareLastGood(earlier, lastGood, prepare)
+	} else {
+		err = prepare(old)
+	}
+	p.Plan.LastGood = lastGood
+
 	switch {
 	case errors.Is(err, engine.ErrInvalid), err != nil && ctx.Err() != nil:
 		return err
@@ -63,7 +68,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, good string) (
 		h.baseline, p.Plan.Baseline.Name = nil, secret.HideScript(cmp.Or(old, h.Baseline))
 		p.Problem = fmt.Sprintf("there is no baseline to compare with: %v", err)
 		return nil
-	case old == "" && h.head == "": // every hunt would be the first, and pass
+	case old == "" && lastGood.Head == "": // every hunt would be the first, and pass
 		return errors.Join(h.baseline.Close(), engine.Invalidf("--baseline %s: the first hunt becomes "+
 			"the baseline, so it needs a Git checkout without uncommitted changes", LastGood))
 	}
@@ -87,82 +92,57 @@ func (h *Hunt) newComparison() *comparison {
 	return c
 }
 
-// baselineChecks is the source of two kinds of run on the baseline: a trial start, and the replay
-// of a run that would make the hunt unknown.
-type baselineChecks struct{}
+// trialStarts is the source of a short run that shows whether the baseline serves at all. If nodes
+// of the current build crash or hang, which hides other errors, that build gets the same run.
+type trialStarts struct{}
 
-func (baselineChecks) next(p *planner) (round, bool) {
+func (trialStarts) next(p *planner) (round, bool) {
 	if p.comparison == nil || p.comparison.identical || p.failedFast() {
 		return round{}, false
 	}
-	if len(p.rounds(forBaselineStart)) == 0 {
-		r := p.withoutFaults(forBaselineStart, largeTime)
-		r.OnBaseline = true
-		if slices.Contains(p.offer.Workloads, kv.Unique) { // the simplest, so it meets fewest bugs
-			r.Workload = kv.Unique
-		}
-		return r, true
-	}
-	done := p.answered(forUnknownRun)
-	for _, r := range p.running {
-		done[r.Answers] = true
-	}
-	for i, e := range slices.Backward(p.log) {
-		for _, replaced := range e.Replaces {
-			done[replaced] = true
-		}
-		if e.isUnknown() && !done[i] {
-			r := round{Test: e.Round.Test, Faults: e.Round.Faults, Purpose: forUnknownRun}
-			r.OnBaseline, r.Answers = true, i
-			return r, true
-		}
-	}
-	return round{}, false
-}
 
-// isUnknown reports whether the entry's run would make the hunt unknown.
-func (e *entry) isUnknown() bool {
-	return e.Finding != nil && !e.Extra && e.Finding.Verdict == harness.Unknown && !e.Finding.Thin
+	r, done := p.withoutFaults(forTrialStart, largeTime), len(p.rounds(forTrialStart))
+	r.OnBaseline = done == 0
+	if slices.Contains(p.offer.Workloads, kv.Unique) { // the simplest, so it meets fewest bugs
+		r.Workload = kv.Unique
+	}
+	return r, done == 0 || done == 1 && p.nodesStillFail()
 }
 
 // judgeForBaseline adds to an entry what its run means for the comparison.
-func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Instance,
-	failures []failure.Failure,
-) {
+func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Instance, failures []failure.Failure) {
+	r := e.Round
 	e.Observed = observe(a, instances)
-	p.judgeFunctions(e, a)
-	if p.comparison.identical || e.Round.OnBaseline && e.Round.Purpose != forBaselineStart {
+
+	if p.comparison.identical || r.OnBaseline && r.Purpose != forTrialStart {
 		for _, c := range filter(a.Claims, harness.ClaimResult.Missed) {
 			e.BaselineMissed = append(e.BaselineMissed, c.Name)
 		}
 	}
+	if r.OnBaseline {
+		if r.Purpose == forTrialStart && a.progress() == 0 {
+			e.Problem = "the baseline does not start or serve: " + strings.Join(a.Reasons, "; ")
+		}
+		return
+	}
+
 	for i, g := range e.failures() {
 		if p.isNew(g) {
-			run := repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}
-			e.Suspects = append(e.Suspects,
-				suspect{Group: g, Sighting: sightingOf(failures[i].Instance), Run: run})
+			e.Suspects = append(e.Suspects, suspect{
+				Group: g, Sighting: newSighting(failures[i].Instance),
+				Run: repro.Run{Test: r.Test, Faults: r.Faults}, ClosestFault: failures[i].ClosestFault(),
+			})
 		}
 	}
-	excuse := func(unknown *hunt.Finding, why string) {
-		e.Finding.Limits = append(e.Finding.Limits, fmt.Sprintf("seed %d had no verdict, %s: %s (%s)",
-			e.Seed, why, strings.Join(unknown.Reasons, "; "), unknown.Run))
-	}
-	switch r := e.Round; {
-	case r.Purpose == forBaselineStart && a.progress() == 0:
-		e.Problem = "the baseline does not start or serve: " + strings.Join(a.Reasons, "; ")
-	case r.Purpose == forUnknownRun && a.Stats.OK > 0 &&
-		(len(a.doubts()) > 0 || nodesFailed(a.Result)):
-		e.Excuses = r.Answers
-		excuse(p.log[r.Answers].Finding, "and the baseline also failed the same test, or had no verdict")
-	case p.comparison.identical && e.isUnknown():
-		e.Excuses = len(p.log)
-		excuse(e.Finding, "but this build is the baseline")
+	if !refused(a.err) {
+		p.suspectDegradations(e, a.measurements, hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relative(a.Dir)})
 	}
 }
 
-// saveComparison adds an entry to the state, and at the end of a clean hunt moves [LastGood].
+// saveComparison adds an entry to the state.
 func (h *Hunt) saveComparison(s *baselineState, e entry) {
 	c, b := h.planner.comparison, h.baseline
+
 	runs := map[string][]observation{}
 	for _, id := range []string{b.ID, b.CurrentID, s.GoodID} {
 		runs[id] = s.Runs[id]
@@ -174,20 +154,18 @@ func (h *Hunt) saveComparison(s *baselineState, e entry) {
 		runs[id] = append(runs[id][max(0, len(runs[id])+1-recordedMax):], *e.Observed)
 	}
 	maps.DeleteFunc(runs, func(id string, all []observation) bool { return id == "" || all == nil })
+	s.Runs = runs
+
 	var open []suspect
-	clean := true
 	for _, f := range c.suspects {
-		undecided := f.answer() == hunt.Undecided
-		clean = clean && !undecided && f.answer() != hunt.Regression
-		if f.answer() == hunt.Regression || undecided && !f.isTooRare() && f.Hunts < huntsMax {
+		if listed := c.group(f).Comparison; f.staysOpen() && listed.Answer != "" && listed.SameAs == "" {
 			open = append(open, *f)
 		}
 	}
-	s.Runs, s.Open = runs, map[string][]suspect{LastGood: s.Open[LastGood]}
+	s.Open = map[string][]suspect{LastGood: s.Open[LastGood]}
 	s.Open[c.key] = open
-	if e.End && clean && h.head != "" {
-		if r, err := hunt.Merge(h.Folder, h.UnknownOK); err == nil && r.Verdict == harness.Valid {
-			s.Good, s.GoodID = h.head, b.CurrentID
-		}
+
+	if e.End {
+		h.moveLastGood(s)
 	}
 }

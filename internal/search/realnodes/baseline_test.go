@@ -1,10 +1,6 @@
 package realnodes
 
 import (
-	"cmp"
-	"fmt"
-	"math"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,104 +10,33 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
-	"cartwheel/internal/search/repro"
 )
 
-// A simulatedBug shows in a run of its workload with some probability.
-type simulatedBug struct {
-	sighting
-	current, baseline float64
-}
-
-// isRed simulates a hunt with so many runs, and reports whether it finds a regression.
-func isRed(random *rand.Rand, bugs []simulatedBug, runs int) bool {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
-	c := new(comparison)
-	p.comparison = c
-	for n := range runs {
-		r, isReplay := replays{onlyLikely: 3*n < 2*runs}.next(p)
-		o := &observation{Checks: []string{""}, Test: r.testID()}
-		if !isReplay {
-			r.Seed, r.Workload = uint64(n), "w0+w1+w2+w3+w4"
-		}
-		e := entry{Round: r, Observed: o}
-		for _, bug := range bugs {
-			rate := bug.current
-			if r.OnBaseline {
-				rate = bug.baseline
-			}
-			if !strings.Contains(r.Workload, bug.Workload) || random.Float64() >= rate {
-				continue
-			}
-			bug.Size = int(math.Pow(30, random.Float64())) // violations come in bursts
-			o.Sightings = append(o.Sightings, bug.sighting)
-			if g := (hunt.Group{Kind: hunt.Kind{Name: bug.Symptom}}); !r.OnBaseline {
-				e.Suspects = append(e.Suspects, suspect{Group: g, Sighting: bug.sighting, Run: repro.Run{Test: r.Test}})
-			}
-		}
-		c.learn(p, e)
-	}
-	return slices.ContainsFunc(c.groups(), func(g hunt.Group) bool { return c.isRegression(g.Name) })
-}
-
-func TestOnlyANewBugMakesSimulatedHuntsRed(t *testing.T) {
-	const hunts = 200
+func TestTrialDecidesFromReplays(t *testing.T) {
 	for _, c := range []struct {
-		runs        int
-		old, new    float64 // the rates of ten old bugs, where 0 is random, and of a new bug
-		least, most int     // percent of the hunts
-	}{
-		{12, 0, 0, 0, 4},
-		{12, 0.5, 0, 0, 4},
-		{70, 0, 0, 0, 4},
-		{70, 0.1, 0, 0, 4},
-		{70, 0.3, 0, 0, 4},
-		{70, 0.5, 0, 0, 4},
-		{70, 0.9, 0, 0, 4},
-		{12, 0, 1, 70, 100},
-		{30, 0, 0.9, 90, 100},
-		{70, 0, 0.7, 90, 100},
-		{70, 0, 0.9, 98, 100},
-	} {
-		random, red := rand.New(rand.NewPCG(1, 2)), 0
-		for range hunts {
-			bugs := []simulatedBug{{sighting{Symptom: "new", Workload: "w0"}, c.new, 0}}
-			for i := range 10 {
-				rate := cmp.Or(c.old, random.Float64())
-				old := sighting{Symptom: fmt.Sprint(i), Workload: fmt.Sprint("w", i%5)}
-				bugs = append(bugs, simulatedBug{old, rate, rate})
-			}
-			if isRed(random, shuffled(random, bugs), c.runs) {
-				red++
-			}
-		}
-		t.Logf("%+v: %d of %d hunts are red", c, red, hunts)
-		if 100*red < c.least*hunts || 100*red > c.most*hunts {
-			t.Fail()
-		}
-	}
-}
-
-func TestTheAnswerFollowsFromTheReplays(t *testing.T) {
-	for _, c := range []struct {
-		size int
 		trial
 		want hunt.Answer
 	}{
-		{5, trial{}, hunt.Undecided},
-		{5, trial{nil, []int{1}, 1}, hunt.InBaseline},
-		{5, trial{[]int{4, 9}, []int{0, 0}, 0}, hunt.Undecided},
-		{5, trial{[]int{4, 9, 1}, []int{0, 0, 0, 0}, 0}, hunt.Regression},
-		{5, trial{[]int{4, 9, 1}, []int{0, 0, 0, 0}, 3}, hunt.Undecided},
-		{5, trial{[]int{900, 0, 0}, []int{0, 0, 0}, 0}, hunt.Undecided}, // one burst is one run
-		{941, trial{nil, []int{2}, 2}, hunt.Undecided},
-		{941, trial{[]int{3}, []int{2}, 2}, hunt.InBaseline},
-		{941, trial{[]int{800, 950, 700}, []int{2, 1, 3, 1}, 3}, hunt.Regression},
+		{trial{nil, nil, 5, 0, violationScale}, hunt.Undecided},
+		{trial{nil, []int{1}, 5, 1, violationScale}, hunt.InBaseline},
+		{trial{[]int{4, 9}, []int{0, 0}, 5, 0, violationScale}, hunt.Undecided},
+		{trial{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 0, violationScale}, hunt.Regression},
+		{trial{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 3, violationScale}, hunt.Undecided},
+		{trial{[]int{900, 0, 0}, []int{0, 0, 0}, 5, 0, violationScale}, hunt.Undecided}, // one burst is one run
+		{trial{nil, []int{2}, 941, 2, violationScale}, hunt.Undecided},
+		{trial{[]int{3}, []int{2}, 941, 2, violationScale}, hunt.InBaseline},
+		{trial{[]int{800, 950, 700}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression},
+		{trial{[]int{80, 90, 70}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression}, // of a shorter test
+		{trial{[]int{150, 140, 160}, []int{0, 0, 0, 0, 0}, 150, 0, errorScale}, hunt.Regression},
+		{trial{[]int{150, 140, 160}, []int{11, 14, 9, 12, 10}, 150, 14, errorScale}, hunt.Regression},
+		{trial{[]int{12, 13, 12}, []int{8, 9, 8, 7}, 12, 9, errorScale}, hunt.InBaseline},
+		{trial{[]int{2, 1, 2}, []int{0, 0, 0, 0, 0}, 12, 0, errorScale}, hunt.Undecided},
 	} {
-		if got := c.decide(c.size, 0); got.Answer != c.want {
-			t.Errorf("%+v: got %+v", c, got)
+		if got := c.decide(0); got.Answer != c.want {
+			t.Errorf("%+v: got %+v, want %s", c.trial, got, c.want)
 		}
 	}
 }
@@ -119,12 +44,14 @@ func TestTheAnswerFollowsFromTheReplays(t *testing.T) {
 func TestABaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
 	s := &suspect{Sighting: sighting{Check: "set recency"}, Operations: map[string]int{"t": 100}}
 	s.Group.Name, s.Run.Faults = "a under kill", []harness.Fault{{Kind: "kill"}}
+	s.tests = []*replayTest{{id: "t"}}
 	checks, kinds := []string{"set recency"}, []string{"kill"}
 	c := comparison{baseline: []observation{
 		{Test: "t", Checks: checks, Kinds: kinds, Operations: 90},
 		{Test: "t", Checks: checks, Kinds: kinds, Operations: 9},
 		{Test: "t", Checks: checks, Operations: 90},
 		{Test: "t", Kinds: kinds, Operations: 90},
+		{Test: "t", Checks: checks, Kinds: kinds, Operations: 90, MissedPoint: "kv::flush"},
 	}}
 	if o := observe(ended(round{}, harness.Unknown), nil); len(o.Checks) > 0 {
 		t.Errorf("an unknown run has checked %q", o.Checks)
@@ -173,7 +100,7 @@ func TestARegressionStaysUntilItIsFixed(t *testing.T) {
 		for night, c := range []struct {
 			faulty  string
 			replays int
-		}{{"new", 7}, {"new", 2}, {"", 5}, {"", 0}} {
+		}{{"new", 8}, {"new", 2}, {"", 5}, {"", 0}} {
 			r, out := against(t, "old", file, c.faulty)
 			if (r.Verdict == harness.Valid) != (c.faulty == "") || strings.Count(out, ", replay of") != c.replays {
 				t.Errorf("night %d: %s\n%s", night, r.Verdict, out)
@@ -182,24 +109,42 @@ func TestARegressionStaysUntilItIsFixed(t *testing.T) {
 	})
 }
 
-func TestAnUnknownRunIsExcusedIfTheBaselineIsUnknownToo(t *testing.T) {
-	for old, thin := range map[harness.Verdict]int{harness.Unknown: 1, harness.Valid: 0} {
+func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
+	for _, c := range []struct {
+		current, baseline harness.Verdict // of the replays
+		want              hunt.Answer
+	}{
+		{harness.Unknown, harness.Unknown, hunt.InBaseline},
+		{harness.Unknown, harness.Valid, hunt.Regression},
+		{harness.Valid, harness.Valid, hunt.Undecided},
+	} {
 		h := judging(t, engine.Test{})
 		h.planner.comparison = new(comparison)
-		h.conclude(t.Context(), ended(drawnUnder("kill"), harness.Unknown))
-		for _, v := range []harness.Verdict{harness.Valid, old} { // the trial start, and the replay
-			r, _ := h.planner.next(0, nil)
-			h.conclude(t.Context(), ended(r, v))
+
+		r := drawnUnder("none")
+		for ok := true; ok; r, ok = (replays{}).next(h.planner) {
+			a := ended(r, harness.Unknown)
+			if r.OnBaseline {
+				a.Verdict = c.baseline
+			} else if r.Purpose == forComparison {
+				a.Verdict = c.current
+			}
+			a.measurements, a.err = a.measureDegradations()
+			h.conclude(t.Context(), a)
 		}
-		if n := h.log.Part.Tally; n.Unknown != 1 || n.Thin != thin {
-			t.Errorf("with a baseline that is %s: %+v", old, n)
+
+		if got := h.planner.comparison.suspects[0].answer(); got != c.want {
+			t.Errorf("with replays that are %s, and %s on the baseline: got %s, want %s", c.current, c.baseline, got, c.want)
+		}
+		if got := h.log.Part.Tally.Thin; got != 1 {
+			t.Errorf("%d runs are left to the comparison, want 1", got)
 		}
 	}
 }
 
 func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
 	lost := failure.Symptom{Checker: "earlier", Anomaly: harness.Anomaly{Kind: "lost-write"}}
-	s := &suspect{Sighting: sightingOf(failure.Instance{Symptom: lost})}
+	s := &suspect{Sighting: newSighting(failure.Instance{Symptom: lost}), tests: []*replayTest{{}}}
 	c := comparison{baseline: []observation{
 		{Checks: []string{anyCheck}},
 		{Sightings: []sighting{{Symptom: "lost-write", Workload: "unique", Size: 4}}},
@@ -207,4 +152,49 @@ func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
 	if got := c.trial(s, "").baseline; !slices.Equal(got, []int{0, 4}) {
 		t.Errorf("got %v", got)
 	}
+}
+
+func TestBudgetDoesNotEndProof(t *testing.T) {
+	for overtime, want := range map[time.Duration]string{
+		0:                "UNKNOWN: lost-write without faults in unique may be a regression: no replay has checked it yet",
+		time.Minute:      "UNKNOWN: lost-write without faults in unique may be a regression: it occurred in ",
+		15 * time.Minute: "REGRESSION: lost-write without faults in unique is new",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h := newFakeStore(), &Hunt{Baseline: "build=old", Budget: 10 * time.Second, Overtime: overtime}
+			h.Workloads, h.Knobs.Time = []string{"unique"}, 10*time.Second
+			s.dropsIn = map[string]func(string) bool{"new": func(key string) bool { return isInShard(key, 4) }}
+
+			r, out := s.hunt(t, h, "none", 1)
+
+			if got := report.HuntText(r); !strings.HasPrefix(got, want) {
+				t.Errorf("with an overtime of %v: got the result below, want %q\n%s\n%s", overtime, want, out, got)
+			}
+		})
+	}
+}
+
+func TestRegressionIsProvenOnceAndShownByItsReplay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
+		h.Workloads, h.Knobs.Time = []string{"register+unique"}, 5*time.Second
+		s.dropsIn = map[string]func(string) bool{"new": func(key string) bool { return isInShard(key, 2) }}
+
+		r, out := s.hunt(t, h, "none", 1)
+
+		proofs := map[string]int{}
+		for _, g := range filter(r.Groups, func(g hunt.Group) bool { return g.Comparison.Answer == hunt.Regression }) {
+			if proofs[g.What]++; proofs[g.What] > 1 {
+				t.Errorf("%s was proven in several workloads, want one proof\n%s", g.What, out)
+			}
+
+			test, err := engine.Load(filepath.Join(h.Folder, g.First.Run))
+			if want := failure.Parse(g.Name).Workload; err != nil || test.Workload != want {
+				t.Errorf("the example of %s runs %q (%v), want only %s", g.Name, test.Workload, err, want)
+			}
+		}
+		if len(proofs) == 0 {
+			t.Errorf("got no regression, want one\n%s", out)
+		}
+	})
 }

@@ -18,6 +18,8 @@ const (
 	// lastFault is about how much longer than the store's notice a fault takes.
 	lastFault    = 10 * time.Second
 	servingEvery = 20 * time.Millisecond
+	// seedsMin is the number of seeds that a hunt runs however long its replays take.
+	seedsMin = 2
 	// usualSettle is the runner's limit for a store that states none.
 	usualSettle = 30 * time.Second
 )
@@ -61,10 +63,28 @@ func (p *planner) maySearch(reserve time.Duration) bool {
 		(p.lacksResult() || p.loadLeft(reserve) > shortestLoad+p.offer.Notice+lastFault)
 }
 
-// lacksResult reports whether no seed has a result or is running. The next one then runs to its
-// end, whatever the budget.
+// lacksResult reports whether no seed is running, and the seeds so far are too few for a verdict.
+// The next one then runs to its end, whatever the budget.
 func (p *planner) lacksResult() bool {
-	return p.part.Tally.Seeds == p.part.Tally.Cut && len(p.running) == 0
+	return len(p.running) == 0 && (p.part.Tally.Seeds == p.part.Tally.Cut || p.replaysDisplacedSearch())
+}
+
+// replaysDisplacedSearch reports whether replays have taken the time of the first few seeds. Those
+// seeds may then use a third of the overtime, or old failures could keep new ones from being found.
+func (p *planner) replaysDisplacedSearch() bool {
+	if p.usableOvertime() == 0 || p.timeLeft()+p.overtime/3 <= 0 {
+		return false
+	}
+
+	var searched time.Duration
+	for _, e := range p.log {
+		if e.Round.Purpose != forComparison {
+			searched += e.Took
+		}
+	}
+
+	tooFew := p.part.Tally.Seeds-p.part.Tally.Cut < seedsMin || p.part.Tally.Faults == 0
+	return tooFew && searched < p.part.Plan.Budget/2
 }
 
 // mayCutOff reports whether a round that begins now ends with the budget. A round that decides
@@ -84,7 +104,18 @@ func (p *planner) timeLimit(r round) time.Duration {
 	if mayBeStuck || !p.mayCutOff(r) {
 		return forever
 	}
+	if r.UsesOvertime {
+		return p.timeLeft() + p.usableOvertime()
+	}
 	return p.timeLeft()
+}
+
+// usableOvertime returns the time after the budget that may still change the verdict.
+func (p *planner) usableOvertime() time.Duration {
+	if p.comparison == nil || len(p.comparison.regressions()) > 0 {
+		return 0
+	}
+	return p.overtime
 }
 
 // usualTimes returns the median length of the seeds' runs, and the same without their loads.
@@ -110,6 +141,10 @@ func median(all []time.Duration) time.Duration {
 // more than the median time, because a round that is cut off has checked little.
 func (p *planner) faultsUntil(r round) time.Duration {
 	left := p.timeLeft()
+	if p.replaysDisplacedSearch() {
+		left = max(left, p.part.Plan.Budget/2)
+	}
+
 	length, overhead := p.usualTimes()
 	if length == 0 {
 		left -= left / 3

@@ -32,7 +32,8 @@ const (
 // A cluster is the nodes of consecutive rounds.
 type cluster struct {
 	suite.Rounds
-	shape string      // its size, settings and first version
+	name  string // that of its first run; empty for nodes that the hunt cannot replace
+	shape clusterShape
 	seeds []uint64    // of its rounds so far
 	runs  []repro.Run // the same, for replays
 	kinds []string    // of the faults that its nodes have had
@@ -41,7 +42,25 @@ type cluster struct {
 	seen  *observer // of the running round
 }
 
-func shapeOf(r round) string { return fmt.Sprint(r.Nodes, " ", r.Settings, " ", r.UpgradeFrom) }
+// A clusterShape is what all rounds on one cluster have in common.
+type clusterShape struct {
+	nodes                 int
+	settings, upgradeFrom string
+	forSearch, onBaseline bool
+}
+
+func (r round) clusterShape() clusterShape {
+	return clusterShape{r.Nodes, fmt.Sprint(r.Settings), r.UpgradeFrom, r.isPartOfSearch(), r.OnBaseline}
+}
+
+// suits reports whether a round may run on an idle cluster. The failure of a control run or a replay
+// must not be the effect of other faults than its own.
+func (c *cluster) suits(r round) bool {
+	if c.shape != r.clusterShape() || r.NeedsNewCluster || r.Purpose == forStuckChange {
+		return false
+	}
+	return r.usesSeed() || containsAll(failure.Kinds(r.Faults), c.kinds)
+}
 
 // clusters keeps track of the clusters of a hunt, and decides how many may run.
 type clusters struct {
@@ -110,7 +129,7 @@ func (all *clusters) replaysAtOnce() int {
 // take returns the oldest cluster that suits a round, or one that has not been started. The caller
 // must stop the surplus clusters, which are idle and no longer needed.
 func (all *clusters) take(r round, seen *observer) (c *cluster, surplus []*cluster) {
-	c = &cluster{shape: shapeOf(r)}
+	c = &cluster{shape: r.clusterShape()}
 	for _, f := range all.offer.Faults {
 		c.Nemeses = append(c.Nemeses, f.Kind)
 		if len(f.Names) > 0 {
@@ -120,24 +139,41 @@ func (all *clusters) take(r round, seen *observer) (c *cluster, surplus []*clust
 	c.Points = maps.Clone(all.points)
 	c.kinds = slices.Clone(all.kinds)
 	slices.SortStableFunc(all.idle, func(a, b *cluster) int { return len(b.seeds) - len(a.seeds) })
-	suits := func(o *cluster) bool {
-		// A failure of a control run must not be blamed on the faults of an earlier round.
-		return o.shape == c.shape && (r.usesSeed() || r.sharesCluster() && len(o.kinds) == 0)
-	}
+	suits := func(idle *cluster) bool { return idle.suits(r) }
 	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
 		c = all.idle[i]
 		all.idle = slices.Delete(all.idle, i, i+1)
 	}
 	c.seen, c.stuck = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
 	all.busy = append(all.busy, c)
-	keep := max(0, all.limit()-len(all.busy))
-	if all.offer.Smallest > 0 && r.sharesCluster() { // the two sizes take turns
-		keep++
+	return c, all.removeSurplus(r)
+}
+
+// removeSurplus removes the idle clusters that are not worth keeping once a round has begun, and
+// returns them. A replay keeps only a cluster for the other build's replays.
+func (all *clusters) removeSurplus(r round) (surplus []*cluster) {
+	room := max(0, all.limit()-len(all.busy))
+	if r.Purpose == forComparison {
+		room = all.replaysAtOnce() - len(all.busy)
+	} else if all.offer.Smallest > 0 && r.isPartOfSearch() { // the two sizes take turns
+		room++
 	}
-	keep = min(keep, len(all.idle))
-	surplus = slices.Clone(all.idle[keep:])
-	all.idle = all.idle[:keep]
-	return c, surplus
+
+	var kept []*cluster
+	for _, c := range all.idle {
+		isUseful := c.shape.forSearch
+		if r.Purpose == forComparison {
+			isUseful = !c.shape.forSearch && c.shape.onBaseline != r.OnBaseline
+		}
+
+		if isUseful && len(kept) < room {
+			kept = append(kept, c)
+		} else {
+			surplus = append(surplus, c)
+		}
+	}
+	all.idle = kept
+	return surplus
 }
 
 // note adds a run to the cluster's past, while the run's folder still exists. If the run has
@@ -145,6 +181,13 @@ func (all *clusters) take(r round, seen *observer) (c *cluster, surplus []*clust
 func (c *cluster) note(r round, res harness.Result, own bool) error {
 	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
 	c.kinds = failure.Union(c.kinds, failure.Under(res))
+	if own {
+		setDefault(&c.name, relative(res.Dir))
+	}
+
+	if !r.isPartOfSearch() { // a replay stands for itself
+		return nil
+	}
 	if res.Verdict == harness.Invalid && own {
 		return repro.SaveEarlier(res.Dir, c.runs)
 	}
@@ -154,17 +197,24 @@ func (c *cluster) note(r round, res harness.Result, own bool) error {
 	return nil
 }
 
-// outlives reports whether nothing of a run can affect a later run on the same cluster.
-func (c *cluster) outlives(r round, res harness.Result) bool {
-	// A control run is too short for some checks, which says nothing against its nodes.
-	undecided := r.Purpose == forControl && res.Verdict == harness.Unknown && res.Trouble == "" &&
-		res.Stats.OK > 0 && c.seen.serving()
-	return (res.Verdict == harness.Valid || res.Thin || undecided) &&
-		c.Reusable() && r.sharesCluster() && r.UpgradeFrom == "" &&
-		len(c.seeds) < clusterRounds && c.bytes < clusterBytes &&
-		!slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
-			return f.Fault.Does(lasting)
-		})
+// isReusableAfter reports whether nothing of a run can affect a later run on the same cluster.
+func (c *cluster) isReusableAfter(r round, res harness.Result) bool {
+	passed := res.Verdict == harness.Valid || res.Thin
+	isHealthy := res.Trouble == "" && res.Stats.OK > 0 && c.seen.serving()
+
+	switch r.Purpose {
+	case forControl: // it is too short for some checks, which says nothing against its nodes
+		passed = passed || res.Verdict == harness.Unknown && isHealthy
+	case forComparison: // the next replay has new keys, but the same schedule with the same members
+		passed = (passed || res.Verdict == harness.Invalid && len(res.Doubts) == 0) &&
+			isHealthy && !nodesFailed(res) && !r.Does(harness.ChangesMembers)
+	case forStuckChange, forTrialStart:
+		return false
+	}
+
+	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) })
+	return passed && !hadLastingFault && c.Reusable() && r.UpgradeFrom == "" &&
+		len(c.seeds) < clusterRounds && c.bytes < clusterBytes
 }
 
 // release takes back a cluster after a run. Unless keep is set, the caller has stopped it.

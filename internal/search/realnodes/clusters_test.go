@@ -111,14 +111,14 @@ func TestARoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
 func TestAnUndecidedControlRunKeepsItsCluster(t *testing.T) {
 	res := harness.Result{Verdict: harness.Unknown, Stats: harness.Stats{OK: 1}}
 	c := &cluster{seen: new(observer)}
-	if !c.outlives(round{Purpose: forControl}, res) || c.outlives(round{Purpose: forSearch}, res) {
+	if !c.isReusableAfter(round{Purpose: forControl}, res) || c.isReusableAfter(round{Purpose: forSearch}, res) {
 		t.Error("want only the cluster of the control run to be kept")
 	}
 }
 
 func TestControlRunsAndReplaysGetNodesThatHadNoFault(t *testing.T) {
 	for why, reuses := range map[purpose]bool{forSearch: true, forControl: false, forComparison: false} {
-		used := &cluster{shape: shapeOf(round{}), kinds: []string{"kill"}}
+		used := &cluster{shape: round{Purpose: why}.clusterShape(), kinds: []string{"kill"}}
 		all := clusters{offer: offer(true), workers: 1, idle: []*cluster{used}}
 		if c, _ := all.take(round{Purpose: why}, new(observer)); (c == used) != reuses {
 			t.Errorf("%s: its nodes had %v", why, c.kinds)

@@ -13,27 +13,6 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// A suspect is a failure of the current build that may be a regression. Its exported fields reach
-// the next hunt.
-type suspect struct {
-	Group    hunt.Group `json:"group"` // with the answer so far
-	Sighting sighting   `json:"sighting"`
-	Run      repro.Run  `json:"run"` // that discovered the failure; it is no evidence itself
-	// By test: the violations in each replay of the current build, and the fewest successful
-	// operations of a replay that had the failure.
-	Replays    map[string][]int `json:"replays,omitempty"`
-	Operations map[string]int   `json:"operations,omitempty"`
-	Hunts      int              `json:"hunts,omitempty"` // that have passed it on
-
-	// The tests to replay: only the failing workload and kind of fault, and the whole run.
-	narrow, whole replay
-	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
-	recurred  bool
-	rechecked bool // a replay of this hunt has tested the baseline
-	unchecked int  // replays that could not have shown the failure, since it last recurred
-	settled   bool
-}
-
 // A comparison decides for each failure whether the baseline has it too. It is derived from the
 // log.
 type comparison struct {
@@ -44,31 +23,35 @@ type comparison struct {
 	suspects []*suspect
 	baseline []observation // of earlier hunts, and then of this one
 	hits     int           // see [trial.decide]
-	reported []hunt.Group  // see [comparison.changes]
+	ended    bool          // the hunt has no further replay
+	reported []hunt.Group  // see [comparison.changedGroups]
 }
 
 // learn takes the next entry of the log.
 func (c *comparison) learn(p *planner, e entry) {
 	if e.Earlier != nil && !c.identical {
-		c.baseline = slices.Clone(e.Earlier.Runs[c.buildID])
-		for _, s := range e.Earlier.Open[c.key] {
-			s.Hunts++
-			s.Group.First.Run = "" // this hunt does not have that folder
-			if _, err := p.adopt(s.Run); err == nil && !s.isAccepted(p.known) {
-				c.add(p, s)
-			}
-		}
+		c.learnEarlierHunts(p, e.Earlier.baselineState)
 	}
+
+	// A gentler repeat replaces a run that the hunt or the machine has spoiled.
+	c.suspects = slices.DeleteFunc(c.suspects, func(s *suspect) bool {
+		return s.Sighting.anomalyKind() == failure.UndecidedCheck && slices.Contains(e.Replaces, s.entryIndex)
+	})
+
+	replayID := ""
 	if e.Observed != nil {
-		c.addEvidence(*e.Observed, e.Round.OnBaseline)
+		replayID = e.Observed.Test
+		c.addEvidence(e)
 	}
 	for _, s := range e.Suspects {
-		if !slices.ContainsFunc(c.suspects, func(old *suspect) bool {
-			return old.covers(s, e.Round.Purpose == forComparison)
-		}) {
-			c.add(p, s)
+		covers := func(old *suspect) bool { return old.covers(s, replayID) }
+		if e.Round.canDiscover(s.Sighting) && !slices.ContainsFunc(c.suspects, covers) {
+			s.foundByReplay = replayID != ""
+			c.addSuspect(p, s)
 		}
 	}
+
+	c.ended = e.End
 	for _, s := range c.suspects {
 		if !s.settled {
 			c.decide(s)
@@ -76,164 +59,122 @@ func (c *comparison) learn(p *planner, e entry) {
 	}
 }
 
-// covers reports whether a later sighting is of the same failure, and offers no better test for it.
-func (s *suspect) covers(later suspect, inReplay bool) bool {
-	switch {
-	case s.Group.Name != later.Group.Name || !s.Sighting.resembles(later.Sighting):
-		return false
-	case s.answer() == hunt.Regression:
-		return true
-	case s.followsCrash() && !later.followsCrash():
-		return false
+func (c *comparison) learnEarlierHunts(p *planner, earlier baselineState) {
+	c.baseline = slices.Clone(earlier.Runs[c.buildID])
+
+	for _, s := range earlier.Open[c.key] {
+		s.Hunts++
+		s.Group.First.Run = "" // this hunt does not have that folder
+		if _, err := p.adopt(s.Run); err == nil && !s.isAccepted(p.known) {
+			c.addSuspect(p, s)
+		}
 	}
-	return inReplay || s.Hunts == 0 && s.Sighting.Size >= comparableTo(later.Sighting.Size)
 }
 
-func (c *comparison) add(p *planner, s suspect) {
+func (c *comparison) addSuspect(p *planner, s suspect) {
 	replays, operations := map[string][]int{}, map[string]int{}
 	maps.Copy(replays, s.Replays)
 	maps.Copy(operations, s.Operations)
 	s.Replays, s.Operations = replays, operations
-	s.narrow, s.whole = p.replaysOf(s)
+
+	s.tests, s.entryIndex = p.replayTests(s), len(p.log)-1
 	c.suspects = append(c.suspects, &s)
 }
 
-func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
-
-// kinds returns the kinds of fault that the failure probably needs.
-func (s *suspect) kinds() []string { return failure.Parse(s.Group.Name).Kinds }
-
-// followsCrash reports whether the failure needs a fault that was not injected, because a node has
-// crashed by itself.
-func (s *suspect) followsCrash() bool {
-	return !containsAll(failure.Kinds(s.Run.Faults), s.kinds())
-}
-
-func (s *suspect) isAccepted(known failure.Known) bool {
-	in := failure.Instance{Workload: s.Sighting.Workload, Possible: s.Sighting.Possible}
-	in.Symptom = s.Group.Symptom()
-	return in.Among(known.Names()) != ""
-}
-
-// testedBy reports whether a run has shown the failure, or could have.
-func (s *suspect) testedBy(o observation) bool {
-	injected := without(s.kinds(), without(s.kinds(), failure.Kinds(s.Run.Faults)))
-	return o.size(s.Sighting) > 0 || slices.Contains(o.Checks, s.Sighting.Check) &&
-		containsAll(o.Kinds, injected) && 2*o.Operations >= s.Operations[o.Test]
-}
-
-func (c *comparison) addEvidence(o observation, onBaseline bool) {
+// addEvidence counts the run of an entry for each suspect whose test it has replayed.
+func (c *comparison) addEvidence(e entry) {
+	o, onBaseline := *e.Observed, e.Round.OnBaseline
 	if onBaseline {
 		c.baseline = append(c.baseline, o)
 	}
-	recurred := map[string]bool{} // anomalies of one write or key count as one failure
+
+	recurred := map[string]bool{} // by kind of anomaly; those of one write or key count as one
 	for _, s := range c.suspects {
-		switch size := o.size(s.Sighting); {
-		case s.settled || o.Test != s.narrow.id && o.Test != s.whole.id:
-		case !s.testedBy(o):
-			s.unchecked++
-		case onBaseline:
+		switch test := s.testWithID(o.Test); {
+		case s.settled || test == nil:
+		case s.isTestedBy(o) && onBaseline:
 			s.rechecked = true
-		default:
-			s.Replays[o.Test] = append(slices.Clip(s.Replays[o.Test]), size)
-			if size >= c.least(s, o.Test) {
-				if s.Sighting.Workload != failure.EarlierKeys { // a workload's failure stands in
-					recurred[cmp.Or(s.Group.Beside, s.Group.Name)] = true
-				}
-				s.recurred, s.unchecked = true, 0
-				s.Operations[o.Test] = min(o.Operations, cmp.Or(s.Operations[o.Test], o.Operations))
+		case s.isTestedBy(o):
+			if c.addReplay(s, test, e) {
+				recurred[failure.AnomalyKind(cmp.Or(s.Group.Beside, s.Group.Name))] = true
 			}
+		case o.Cut:
+		case onBaseline:
+			s.unchecked++
+			s.baselineObstacle = story.With("no node of the baseline reached the crash point ", o.MissedPoint)
+		default:
+			s.unchecked++
+			test.unchecked++
 		}
 	}
 	c.hits += len(recurred)
 }
 
-// baselineFor returns the runs of the baseline that say something about a failure. The same anomaly
-// on a cluster of another size may have another cause, such as the fallback nodes that only a large
-// cluster has. A crash is identified by its place instead.
-func (c *comparison) baselineFor(s *suspect) []observation {
-	if failure.StopsNodes(s.Sighting.Symptom) {
-		return c.baseline
+// addReplay counts a replay of the current build, and reports whether it has shown the failure.
+func (c *comparison) addReplay(s *suspect, test *replayTest, e entry) (recurred bool) {
+	o := e.Observed
+	size := o.size(s.Sighting)
+	s.Replays[test.id] = append(slices.Clip(s.Replays[test.id]), size)
+	if size < c.trial(s, test.id).occurrenceSize() {
+		return false
 	}
-	return filter(c.baseline, func(o observation) bool { return o.Nodes == s.whole.Nodes })
-}
 
-// trial returns the evidence of one test.
-func (c *comparison) trial(s *suspect, test string) trial {
-	t := trial{current: s.Replays[test]}
-	for _, o := range c.baselineFor(s) {
-		t.largestOld = max(t.largestOld, o.size(s.Sighting))
-		if o.Test == test && s.testedBy(o) {
-			t.baseline = append(t.baseline, o.size(s.Sighting))
+	s.recurred, s.unchecked = true, 0
+	s.Operations[test.id] = min(o.Operations, cmp.Or(s.Operations[test.id], o.Operations))
+	test.failingClusters = append(test.failingClusters, o.Cluster)
+	for _, shown := range e.Suspects {
+		if shown.Sighting.resembles(s.Sighting) && (test.example == nil || shown.Group.Size > test.example.Size) {
+			test.example = &shown.Group
 		}
 	}
-	return t
-}
-
-// least returns the violations with which a replay counts as showing the failure. If the baseline
-// has a few of them too, only a run with about as many as were discovered counts.
-func (c *comparison) least(s *suspect, test string) int {
-	if hits(c.trial(s, test).baseline, 1) > 0 {
-		return comparableTo(s.Sighting.Size)
-	}
-	return 1
-}
-
-// recorded returns the violations in each run of the baseline that had the same faults as the
-// failure, or that has shown it with fewer. If a failure names no workload, as a crash does, any
-// workload of its run may be the cause. A run that passed then counts only if it had them all.
-func (c *comparison) recorded(s *suspect) (runs []int) {
-	had := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible)
-	for _, o := range c.baselineFor(s) {
-		o.Sightings = filter(o.Sightings, func(old sighting) bool {
-			return containsAll(had, old.Possible)
-		})
-		alike := containsAll(had, o.Kinds) && containsAll(o.Kinds, s.kinds()) &&
-			(s.Sighting.Workload != "" || containsAll(o.Workloads, s.whole.workloads()))
-		if size := o.size(s.Sighting); size > 0 || alike && s.testedBy(o) {
-			runs = append(runs, size)
-		}
-	}
-	return runs
+	return true
 }
 
 // decide updates the answer for a suspect.
 func (c *comparison) decide(s *suspect) {
-	test := c.testFor(s).id
-	t, large := c.trial(s, test), comparableTo(s.Sighting.Size)
-	now, recorded := t.decide(s.Sighting.Size, c.hits), c.recorded(s)
+	test := c.bestTest(s)
+	t, comparable := c.trial(s, test.id), s.Sighting.comparableSize()
+	now := t.decide(c.hits)
+	recorded := trial{current: t.current, baseline: c.recordedSizes(s)}
+
 	switch {
 	case c.identical:
 		now = hunt.Comparison{Answer: hunt.InBaseline, Evidence: "this build is the baseline"}
-	case s.answer() == hunt.Regression && s.rechecked && hits(t.baseline, large) > 0:
+	case s.answer() == hunt.Regression && s.rechecked && hits(t.baseline, comparable) > 0:
 		// An earlier hunt may have been misled by chance, so the evidence decides again.
-	case s.answer() == hunt.Regression: // of an earlier hunt
-		c.confirm(s, t, c.least(s, test))
+	case s.answer() == hunt.Regression:
+		s.recheckRegression(t)
 		return
-	case now.Answer == hunt.Regression && !s.recurred:
+	case now.Answer == hunt.Regression && (!s.recurred || c.needsNewCluster(s, test, false) || c.needsNewCluster(s, test, true)):
 		now.Answer = hunt.Undecided
-	case now.Answer == hunt.Undecided && hits(t.current, large) < 2 &&
-		(trial{current: t.current, baseline: recorded}).asOften(large):
+	case now.Answer == hunt.Undecided && hits(t.current, comparable) < 2 && recorded.baselineFailsAsOften(comparable):
 		now.Answer = hunt.InBaseline
 		now.Evidence = fmt.Sprintf("it occurred in %d of %s of the baseline with the same faults",
-			hits(recorded, large), story.Count(len(recorded), "run", "runs"))
+			hits(recorded.baseline, comparable), story.Count(len(recorded.baseline), "run", "runs"))
+	case now.Answer == hunt.Undecided && hits(t.baseline, comparable) == 0 && c.baselineHasShown(s):
+		now.Evidence += "; another run of the baseline has shown it"
+	case now.Answer == hunt.Undecided:
+		now.Evidence += story.With("; ", s.baselineObstacle)
 	}
+
 	if s.Hunts > 0 && len(t.current) > 0 {
 		now.Evidence += "; this includes earlier hunts, and the builds that they tested"
 	}
 	s.Group.Comparison, s.settled = now, now.Answer != hunt.Undecided
 }
 
-// confirm decides on the regression of an earlier hunt. It stays one until enough replays in a row
-// have passed. It then has no answer any more, and is not listed.
-func (c *comparison) confirm(s *suspect, t trial, least int) {
-	before := t.current
+// recheckRegression decides on the regression of an earlier hunt. It stays one until enough replays
+// in a row have passed. It then has no answer any more, and is not listed.
+func (s *suspect) recheckRegression(t trial) {
+	least, before := t.occurrenceSize(), t.current
 	for len(before) > 0 && before[len(before)-1] < least {
 		before = before[:len(before)-1]
 	}
+
 	passed := len(t.current) - len(before)
 	needed := min(repro.Case{Shown: hits(before, least), Tries: len(before)}.Runs(), missesMax)
 	s.settled = s.recurred && s.rechecked || passed >= needed
+
 	switch {
 	case s.recurred:
 		s.Group.Comparison.Evidence = "it has recurred since an earlier hunt: " + t.describe(least)
@@ -245,32 +186,73 @@ func (c *comparison) confirm(s *suspect, t trial, least int) {
 	}
 }
 
+// group returns a suspect as the result of the hunt shows it. The answer is empty if the result
+// leaves the suspect out.
+func (c *comparison) group(s *suspect) hunt.Group {
+	g := s.Group
+	switch {
+	case s.answer() != hunt.Undecided:
+	case c.explainingRegression(s) != nil:
+		g.Comparison.SameAs = c.explainingRegression(s).Group.Name
+	case c.isSuspected(s):
+		g.Comparison.Answer = hunt.Suspected
+	case s.Sighting.isDegradation(): // correct stores have those now and then
+		g.Comparison = hunt.Comparison{}
+	default:
+		g.Comparison.KeepsLastGood = !c.baselineHasShown(s) && s.staysOpen()
+	}
+
+	if s.answer() == hunt.InBaseline && s.Sighting.isUsualInCorrectStores() {
+		g.Comparison = hunt.Comparison{}
+	}
+	if example := c.bestTest(s).example; example != nil && hunt.Outranks(g.Comparison.Answer, hunt.Undecided) {
+		g.First, g.Says, g.Caveat, g.Unsure = example.First, example.Says, example.Caveat, example.Unsure
+	}
+	return g
+}
+
 // groups returns each failure once, with the answer that needs most attention.
 func (c *comparison) groups() []hunt.Group {
 	all := []hunt.Group{}
 	for _, s := range c.suspects {
-		i := slices.IndexFunc(all, func(g hunt.Group) bool { return g.Name == s.Group.Name })
-		if i < 0 && s.answer() != "" {
-			all = append(all, s.Group)
-		} else if i >= 0 && hunt.Outranks(s.answer(), all[i].Comparison.Answer) {
-			all[i] = s.Group
+		g := c.group(s)
+		i := slices.IndexFunc(all, func(other hunt.Group) bool { return other.Name == g.Name })
+		if i < 0 && g.Comparison.Answer != "" {
+			all = append(all, g)
+		} else if i >= 0 && hunt.Outranks(g.Comparison.Answer, all[i].Comparison.Answer) {
+			all[i] = g
 		}
 	}
 	return all
 }
 
-// changes returns the groups, or nil if they are the same as at the last call.
-func (c *comparison) changes() []hunt.Group {
+// changedGroups returns the groups, or nil if they are the same as at the last call.
+func (c *comparison) changedGroups() []hunt.Group {
 	groups := c.groups()
 	if reflect.DeepEqual(groups, c.reported) {
 		return nil
 	}
+
 	c.reported = groups
 	return groups
 }
 
+// regressions returns the regressions that this hunt has confirmed.
+func (c *comparison) regressions() []*suspect {
+	return filter(c.suspects, func(s *suspect) bool { return s.answer() == hunt.Regression && s.settled })
+}
+
 func (c *comparison) isRegression(name string) bool {
-	return slices.ContainsFunc(c.suspects, func(s *suspect) bool {
-		return s.Group.Name == name && s.answer() == hunt.Regression && s.settled
-	})
+	return slices.ContainsFunc(c.regressions(), func(s *suspect) bool { return s.Group.Name == name })
+}
+
+// explainingRegression returns a confirmed regression that is probably the same bug as an undecided
+// suspect, or nil. Such a suspect needs no proof of its own.
+func (c *comparison) explainingRegression(s *suspect) *suspect {
+	for _, regression := range c.regressions() {
+		if s.answer() == hunt.Undecided && s.isProbablySameBug(regression) && !c.baselineHasShown(s) {
+			return regression
+		}
+	}
+	return nil
 }

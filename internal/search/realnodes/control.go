@@ -35,7 +35,7 @@ func (c controls) next(p *planner) (round, bool) {
 	if r.Nodes > 0 && r.Nodes == p.offer.Smallest {
 		r.useSmallest(p.offer)
 	}
-	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHas(isHang)
+	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHasSymptom(isHang)
 	due, large := coming.workloads(), true
 	if !p.offer.Own { // there will be no other nodes that have never had a fault
 		due = p.offer.Workloads
@@ -143,7 +143,7 @@ func countNodeFailures(counts map[string]int, a *attempt) {
 // nodesStillFail reports whether a crash or a hang is known, new, or in the baseline.
 func (p *planner) nodesStillFail() bool {
 	return slices.ContainsFunc(p.failureNames(), failure.StopsNodes) ||
-		p.comparison != nil && p.comparison.baselineHas(failure.StopsNodes)
+		p.comparison != nil && p.comparison.baselineHasSymptom(failure.StopsNodes)
 }
 
 // withoutSuspects returns the workloads for the next draw. A crash or a hang names no workload, and

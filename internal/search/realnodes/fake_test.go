@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -30,9 +29,10 @@ type fakeStore struct {
 	// drops decides whether it acknowledges a put and forgets it
 	drops func(key string) bool
 	// dropsIn is the same for one value of the setting "build"
-	dropsIn         map[string]func(key string) bool
-	refusesDeletes  []string // in these builds
-	beforeInterrupt func()   // see [fakeStore.huntUntil]
+	dropsIn map[string]func(key string) bool
+	// refuses decides whether a put or a delete fails
+	refuses         func(c fakeClient, function, key string) bool
+	beforeInterrupt func() // see [fakeStore.huntUntil]
 	restarts        atomic.Int32
 	pauses          atomic.Int32
 	servesAt        atomic.Int64
@@ -94,7 +94,7 @@ func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
 
 func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
-	if c.build == "read-only" {
+	if c.build == "read-only" || c.refuses != nil && c.refuses(c, harness.Put, key) {
 		return harness.Reading{}, harness.NotDone(errors.New("read only"))
 	}
 	return harness.Reading{}, c.serve(ctx, func() {
@@ -108,7 +108,7 @@ func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harn
 
 func (c fakeClient) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
-	if slices.Contains(c.refusesDeletes, c.build) {
+	if c.refuses != nil && c.refuses(c, harness.Delete, key) {
 		return harness.Reading{}, harness.NotDone(errors.New("bad request"))
 	}
 	return harness.Reading{}, c.serve(ctx, func() {

@@ -37,13 +37,15 @@ type Hunt struct {
 	KnownFile string // see failure.ReadKnown
 	StateFile string // optional
 	Baseline  string // optional: [LastGood], or see [baseline.Prepare]
+	// Overtime is how long after the budget the replays of a possible regression may go on.
+	Overtime time.Duration
 
 	offer        suite.Offer
 	user         engine.Test       // what the flags say
 	commands     map[string]string // the workloads that have secrets, by their names in the offer
 	known        failure.Known
 	baseline     *baseline.Build
-	head         string   // the commit that may become [LastGood]
+	ancestors    []string // of the commit that may become [LastGood]
 	combinations []string // see [planner.combinations]
 	noted        sync.Map // see [Hunt.sayOnce]
 
@@ -82,7 +84,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		l.Text += " (from the hunt of " + l.Day + ")"
 		p.Tally.Leads = append(p.Tally.Leads, l.Lead)
 	}
-	if err := h.prepareBaseline(ctx, &p, earlier.Good); err != nil {
+	if err := h.prepareBaseline(ctx, &p, earlier.baselineState); err != nil {
 		return p, err
 	}
 	if h.baseline != nil {

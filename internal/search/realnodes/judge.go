@@ -21,7 +21,7 @@ func (h *Hunt) judge(a *attempt) (e entry, message string) {
 	e = entry{Round: r, Took: a.took}
 	e.Seed, e.Replaces = r.Seed, a.announced
 	e.Extra = !r.usesSeed() && !(r.Purpose == forControl && a.aborted())
-	if r.sharesCluster() {
+	if r.isPartOfSearch() {
 		h.noteSupport(&e, a)
 	}
 	if a.seen.timedOut.Load() && a.err == nil {
@@ -33,12 +33,12 @@ func (h *Hunt) judge(a *attempt) (e entry, message string) {
 		failures = p.triage().Sort(instances)
 	}
 	e.Finding = new(h.finding(e, a, failures))
-	if a.Verdict != harness.Valid { // a replay needs the faults that the run has had
+	if a.Verdict != harness.Valid || p.comparison != nil { // a replay needs the faults that the run has had
 		e.Round.Time = cmp.Or(a.Plan.Time, r.Time)
 		e.Round.Faults = append([]harness.Fault{}, a.Plan.Schedule...)
 	}
 	e.Round.Choices = nil
-	if r.sharesCluster() && !a.cut {
+	if r.isPartOfSearch() && !a.cut {
 		e.Round.Choices = choicesMade(r, a.Result)
 		countNodeFailures(e.Round.Choices, a)
 	}
@@ -46,7 +46,7 @@ func (h *Hunt) judge(a *attempt) (e entry, message string) {
 		p.noteLeads(&e, a.Result)
 	}
 	switch {
-	case !r.sharesCluster(), p.planStuckControl(&e, a):
+	case !r.isPartOfSearch(), p.planStuckControl(&e, a):
 	case slices.ContainsFunc(e.Finding.Failures, p.isNew):
 		e.Finding.Limits = append(e.Finding.Limits, a.unfinishedFaults()...)
 	default:
@@ -61,7 +61,7 @@ func (h *Hunt) judge(a *attempt) (e entry, message string) {
 	if e.Extra {
 		e.Finding = new(hunt.OnlyFailures(*e.Finding, "control runs and replays"))
 	}
-	if r.sharesCluster() && !a.cut && !e.Finding.Cut {
+	if r.isPartOfSearch() && !a.cut && !e.Finding.Cut {
 		e.Finding.Record.AddGrid(a.Result, failures)
 	}
 	if r.Purpose == forStuckChange {
@@ -83,6 +83,11 @@ func (h *Hunt) finding(e entry, a *attempt, failures []failure.Failure) hunt.Fin
 	if n := len(a.earlierSeeds); n > 0 && a.Verdict != harness.Valid {
 		f.Reasons = append(slices.Clone(f.Reasons), fmt.Sprintf("its nodes had run %s before: %v",
 			story.Count(n, "seed", "seeds"), a.earlierSeeds))
+	}
+	for _, finding := range a.Findings {
+		for _, warning := range finding.Warnings {
+			f.Record.Warnings = append(f.Record.Warnings, fmt.Sprintf("seed %d: %s", r.Seed, warning))
+		}
 	}
 	if r.Limit != "" {
 		f.Limits = []string{r.Limit}

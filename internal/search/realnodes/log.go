@@ -14,7 +14,7 @@ type entry struct {
 	hunt.Entry
 	Earlier *state `json:"earlier,omitempty"` // in the first entry: the state of earlier hunts
 
-	// Round has the faults that the run has had, unless the run was valid.
+	// Round has the faults that the run has had, unless the run was valid and the hunt has no baseline.
 	Round round         `json:"round,omitzero"`
 	Took  time.Duration `json:"took,omitempty"`
 
@@ -29,9 +29,8 @@ type entry struct {
 	Unsupported []string `json:"unsupported,omitempty"`
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
-	Calls    map[string]callCount `json:"calls,omitempty"` // see [planner.judgeFunctions]
-	Observed *observation         `json:"observed,omitempty"`
-	Suspects []suspect            `json:"suspects,omitempty"`
+	Observed *observation `json:"observed,omitempty"`
+	Suspects []suspect    `json:"suspects,omitempty"`
 }
 
 // failures returns the named failures of the entry's run.
@@ -50,7 +49,7 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier state) (err e
 	}
 	p := newPlanner(h.offer, h.user, &h.log.Part)
 	p.known, p.plainKeys = h.known, strings.Contains(h.Knobs.Flags, "unusual-keys=false")
-	p.comparison = h.newComparison()
+	p.comparison, p.overtime = h.newComparison(), h.Overtime
 	for _, e := range h.log.Entries {
 		p.learn(e)
 	}
@@ -74,7 +73,7 @@ func (h *Hunt) record(e entry) int {
 	e.After = h.elapsed()
 	h.planner.learn(e)
 	if c := h.planner.comparison; c != nil {
-		e.Compared = c.changes()
+		e.Compared = c.changedGroups()
 	}
 	if err := h.log.Append(e); err != nil {
 		h.abort(err)

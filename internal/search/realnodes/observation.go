@@ -17,25 +17,54 @@ type sighting struct {
 	Workload string   `json:"workload,omitempty"`
 	Check    string   `json:"check,omitempty"`    // that has found it, see [checkName]
 	Possible []string `json:"possible,omitempty"` // see [failure.Instance]
-	Size     int      `json:"size"`               // the number of violations
+	Causes   []string `json:"causes,omitempty"`   // the kinds of fault that its examples point to
+	Size     int      `json:"size"`               // the number of violations, or the size of a degradation
 }
 
 // anyCheck stands for the check of a failure that no particular checker of a replay can find.
 const anyCheck = ""
 
-func sightingOf(in failure.Instance) sighting {
-	check := checkName(in.Workload, in.Checker)
-	if in.Scope() == failure.EarlierKeys {
-		check = anyCheck
+func newSighting(in failure.Instance) sighting {
+	s := sighting{Symptom: in.String(), Workload: in.Scope(), Possible: in.Possible, Size: in.Size}
+	switch {
+	case s.isDegradation():
+		s.Check = checkName(in.Workload, s.Symptom)
+	case in.Scope() != failure.EarlierKeys:
+		s.Check = checkName(in.Workload, in.Checker)
 	}
-	return sighting{in.String(), in.Scope(), check, in.Possible, in.Size}
+
+	if cause := in.Cause(""); cause != "" && !s.isDegradation() {
+		s.Causes = []string{cause}
+	}
+	return s
 }
 
-// resembles reports whether a sighting shows the failure of another. Replays run on new clusters,
-// so any of their workloads stands in for the keys of earlier runs.
+func (s sighting) anomalyKind() string { return failure.AnomalyKind(s.Symptom) }
+
+func (s sighting) isDegradation() bool { return failure.IsDegradation(s.Symptom) }
+
+// isUsualInCorrectStores reports whether the sighting is a degradation that is of interest only as
+// a regression. Faults cause errors, and no store must accept every key.
+func (s sighting) isUsualInCorrectStores() bool {
+	return s.anomalyKind() == failure.RefusedKeys || s.isDegradation() && len(s.Possible) > 0
+}
+
+func (s sighting) scale() scale {
+	if s.anomalyKind() == failure.FrequentErrors {
+		return errorScale
+	}
+	return violationScale
+}
+
+func (s sighting) comparableSize() int { return s.scale().comparableTo(s.Size) }
+
+// resembles reports whether a sighting shows the failure of another. Replays lack the keys of
+// earlier runs, so any of their workloads stands in for those. Errors are counted for each kind of
+// fault.
 func (s sighting) resembles(other sighting) bool {
 	return s.Symptom == other.Symptom &&
-		(s.Workload == other.Workload || other.Workload == failure.EarlierKeys)
+		(s.Workload == other.Workload || other.Workload == failure.EarlierKeys) &&
+		(s.scale() != errorScale || slices.Equal(s.Possible, other.Possible))
 }
 
 // checkName names a checker in the same way whether its workload runs alone or in a mix.
@@ -53,6 +82,11 @@ type observation struct {
 	Checks     []string `json:"checks,omitempty"`
 	Kinds      []string `json:"kinds,omitempty"`
 	Operations int      `json:"operations"` // see [attempt.progress]
+
+	// Only replays have the fields below.
+	Cluster     string `json:"cluster,omitempty"`      // empty for nodes that the hunt cannot replace
+	MissedPoint string `json:"missed_point,omitempty"` // a crash point, if the run reached none of its own
+	Cut         bool   `json:"cut,omitempty"`          // the hunt had no time to finish the run
 }
 
 // testID identifies the test and the schedule of a round.
@@ -73,49 +107,77 @@ func (a *attempt) progress() int {
 
 func observe(a *attempt, instances []failure.Instance) *observation {
 	o := &observation{
-		Nodes: a.round.Nodes, Workloads: a.round.workloads(), Operations: a.progress(),
+		Nodes: a.round.Nodes, Workloads: a.round.workloads(), Operations: a.progress(), Checks: a.decidedChecks(),
 	}
 	if a.round.Purpose == forComparison {
-		o.Test = a.round.testID()
+		o.Test, o.Cluster = a.round.testID(), a.clusterName
+		o.MissedPoint = missedPoint(a.round.Faults, a.Result)
+		o.Cut = a.interrupted && !a.endedAtHang.Load() && !a.seen.stuck.Load()
+	}
+
+	for _, in := range instances {
+		o.addSighting(newSighting(in))
 	}
 	if stuck := stuckIn(a.Result); stuck != nil {
-		instances = append(slices.Clip(instances), stuck.instance())
+		o.addSighting(newSighting(stuck.instance()))
 	}
-	for _, in := range instances {
-		s := sightingOf(in)
-		if !slices.ContainsFunc(o.Sightings, func(other sighting) bool {
-			return other.resembles(s) && containsAll(s.Possible, other.Possible)
-		}) {
+	for _, m := range a.measurements {
+		if s := newSighting(m.Instance); s.Size > 0 {
 			o.Sightings = append(o.Sightings, s)
+		} else if o.Test != "" { // for all runs, they would fill the state
+			o.Checks = append(o.Checks, s.Check)
 		}
 	}
+
 	for _, f := range a.Faults {
 		if f.Evidence.Proven() {
 			o.Kinds = failure.Union(o.Kinds, []string{failure.Kind(f.Fault)})
 		}
 	}
-	switch {
-	case o.Operations == 0:
-		return o
-	case a.endedAtHang.Load(): // its load is complete, so the checks that need no final reads count
-	case a.interrupted, a.Trouble != "", a.Verdict == harness.Unknown && !a.Thin:
-		return o
-	default:
-		o.Checks = []string{anyCheck}
+	return o
+}
+
+func missedPoint(faults []harness.Fault, res harness.Result) string { return "" }
+
+func (o *observation) addSighting(s sighting) {
+	for i, other := range o.Sightings {
+		if other.resembles(s) && containsAll(s.Possible, other.Possible) && len(s.Causes) <= len(other.Causes) {
+			if len(other.Causes) > 0 { // or else the anomaly needs no fault
+				o.Sightings[i].Causes = failure.Union(other.Causes, s.Causes)
+			}
+			return
+		}
 	}
+	o.Sightings = append(o.Sightings, s)
+}
+
+// decidedChecks returns the checks of a finished run that have come to a decision, even if other
+// checks have not.
+func (a *attempt) decidedChecks() (checks []string) {
+	switch {
+	case a.progress() == 0:
+		return nil
+	case a.endedAtHang.Load(): // its load is complete, so the checks that need no final reads count
+	case a.interrupted, a.Trouble != "":
+		return nil
+	case a.Verdict != harness.Unknown || a.Thin:
+		checks = []string{anyCheck}
+	}
+
+	workloads := a.round.workloads()
 	for _, f := range a.Findings {
 		if f.Verdict == harness.Unknown || f.Unchecked || f.Informational {
 			continue
 		}
-		o.Checks = append(o.Checks, f.Checker)
-		if prefix, _, _ := strings.Cut(f.Checker, " "); prefix == f.Checker ||
-			!slices.Contains(a.round.workloads(), prefix) {
-			for _, workload := range a.round.workloads() {
-				o.Checks = append(o.Checks, checkName(workload, f.Checker))
+
+		checks = append(checks, f.Checker)
+		if prefix, _, _ := strings.Cut(f.Checker, " "); prefix == f.Checker || !slices.Contains(workloads, prefix) {
+			for _, workload := range workloads {
+				checks = append(checks, checkName(workload, f.Checker))
 			}
 		}
 	}
-	return o
+	return checks
 }
 
 // size returns how many violations like those of a sighting the run has had.

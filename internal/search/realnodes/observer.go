@@ -30,7 +30,6 @@ type observer struct {
 	crashedIn   map[string]int // by workload: the crashes before which such a request was its own
 	events      keyEvents
 	writes      int
-	functions   map[string]callCount // of the load, by name
 	marks       []mark
 	loadEnded   atomic.Bool // the load has ended
 	waiting     atomic.Bool // little but a long wait is left
@@ -151,9 +150,6 @@ func (o *observer) read(line []byte) {
 	if op.Process >= 0 && changeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
 		o.triedWrite.Store(true)
 	}
-	if op.Process >= 0 && op.Kind != harness.Invoke && !o.loadEnded.Load() {
-		o.countCall(op.F, op.Kind)
-	}
 	if strings.HasSuffix(op.Error, nodestate.FrequentTimeouts) {
 		o.timedOut.Store(true)
 	}
@@ -211,24 +207,6 @@ func (o *observer) read(line []byte) {
 	default:
 		o.failing[op.Node] = true
 	}
-}
-
-func (o *observer) countCall(function string, outcome harness.Kind) {
-	if o.functions == nil {
-		o.functions = map[string]callCount{}
-	}
-	n := o.functions[function]
-	n.Calls++
-	if outcome == harness.OK {
-		n.OK++
-	}
-	o.functions[function] = n
-}
-
-func (o *observer) callCounts() map[string]callCount {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return maps.Clone(o.functions)
 }
 
 func failedAfterHeal(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }

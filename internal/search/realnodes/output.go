@@ -45,14 +45,13 @@ func (h *Hunt) printRun(a *attempt, e entry, before []hunt.Group) {
 		switch {
 		case !h.planner.isNew(g):
 			h.Say("  seed %d: %s, known", e.Seed, g.Name)
+		case e.Round.Purpose == forComparison && g.Name != e.Round.About && earlier[g.Name].Checker != "":
 		case earlier[g.Name].Checker != "":
 			h.Say("  seed %d: %s, again", e.Seed, g.Name)
+		case h.baseline != nil: // the comparison will tell whether its details matter
+			h.Say("  seed %d: %s", e.Seed, g.Name)
 		default:
-			status := ", new"
-			if h.baseline != nil { // only the comparison can tell
-				status = ""
-			}
-			h.Say("  seed %d: %s%s\n    %s\n    report: %s", e.Seed, g.Name, status,
+			h.Say("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,
 				strings.ReplaceAll(g.Says, "\n", "\n    "),
 				filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 		}
@@ -65,6 +64,9 @@ func (h *Hunt) printRun(a *attempt, e entry, before []hunt.Group) {
 		c := g.Comparison
 		if c.Answer != earlier[g.Name].Comparison.Answer && c.Answer != hunt.Undecided {
 			h.Say("  %s: %s: %s", g.Name, c.Answer, c.Evidence)
+			if c.Answer != hunt.InBaseline && g.First.Run != "" {
+				h.Say("    report: %s", filepath.Join(h.Folder, g.First.Run, report.IndexFile))
+			}
 		}
 	}
 	for _, l := range h.log.Part.Tally.Leads {

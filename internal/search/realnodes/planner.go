@@ -19,6 +19,7 @@ type planner struct {
 	given     engine.Test // the choices that the user has made, which hold for all rounds
 	plainKeys bool        // the user has turned unusual keys off
 	known     failure.Known
+	overtime  time.Duration // see Hunt.Overtime
 
 	// What is derived from the log.
 	log        []*entry
@@ -201,5 +202,7 @@ func filter[T any](list []T, keep func(T) bool) []T {
 func without(list, unwanted []string) []string {
 	return filter(list, func(item string) bool { return !slices.Contains(unwanted, item) })
 }
+
+func intersection(a, b []string) []string { return without(a, without(a, b)) }
 
 func containsAll(list, wanted []string) bool { return len(without(wanted, list)) == 0 }

@@ -118,7 +118,7 @@ func TestTheFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 		for range 20 {
 			r := p.passSeed()
 			all += r.Nemesis + " "
-			seen[r.Form], seen[r.Pattern], seen[shapeOf(r)] = true, true, true
+			seen[r.Form], seen[r.Pattern] = true, true
 			for _, f := range faultsIn(r.Nemesis) {
 				seen[f.String()] = true
 			}

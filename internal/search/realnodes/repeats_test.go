@@ -140,7 +140,7 @@ func TestAStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 		h := judging(t, engine.Test{})
 		h.conclude(t.Context(), ended(drawnUnder("membership,kill"), harness.Unknown, join(time.Minute, false)))
 		r, _ := h.planner.next(time.Hour, nil)
-		if len(r.Faults) != 1 || r.Purpose != forStuckChange || r.sharesCluster() {
+		if len(r.Faults) != 1 || r.Purpose != forStuckChange || r.isPartOfSearch() {
 			t.Fatalf("the control run is %+v", r)
 		}
 		h.conclude(t.Context(), ended(r, harness.Unknown, c.control))

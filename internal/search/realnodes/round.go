@@ -19,13 +19,11 @@ const (
 	forOldFailure purpose = "old failure"
 	forLead       purpose = "lead"
 
-	forControl        purpose = "control run without faults"
-	forStuckChange    purpose = "the same membership change without data or other faults"
-	forBaselineStart  purpose = "trial start"
-	forUnknownRun     purpose = "replay of an unknown run"
-	forBrokenFunction purpose = "replay of a run in which a function always failed"
-	forComparison     purpose = "replay"
-	forShrinking      purpose = "shrinking"
+	forControl     purpose = "control run without faults"
+	forStuckChange purpose = "the same membership change without data or other faults"
+	forTrialStart  purpose = "trial start"
+	forComparison  purpose = "replay"
+	forShrinking   purpose = "shrinking"
 )
 
 // A round is one test of a hunt, with the reason for running it.
@@ -39,9 +37,12 @@ type round struct {
 	// EndsAtHang ends the run if a node does not answer its final reads. The store is known to
 	// hang, and proving that again would take most of the run's time.
 	EndsAtHang bool `json:"ends_at_hang,omitempty"`
+	// Of a replay: see [comparison.needsDecision] and [comparison.needsNewCluster].
+	UsesOvertime    bool `json:"uses_overtime,omitempty"`
+	NeedsNewCluster bool `json:"needs_new_cluster,omitempty"`
 
 	Purpose purpose `json:"purpose,omitempty"`
-	About   string  `json:"about,omitempty"`   // the name of its failure, lead or function
+	About   string  `json:"about,omitempty"`   // the name of its failure or lead
 	Answers int     `json:"answers,omitempty"` // the index of the entry that has called for it
 	// Of a gentler repeat: why the first run had no verdict, as a sentence.
 	Limit string `json:"limit,omitempty"`
@@ -78,8 +79,9 @@ func (r round) usesSeed() bool {
 	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead
 }
 
-// sharesCluster reports whether other rounds may run on the same nodes, before or after it.
-func (r round) sharesCluster() bool { return r.usesSeed() || r.Purpose == forControl }
+// isPartOfSearch reports whether the round counts for the hunt's coverage. Such rounds share their
+// clusters.
+func (r round) isPartOfSearch() bool { return r.usesSeed() || r.Purpose == forControl }
 
 // workloads returns the workloads that run at once.
 func (r round) workloads() []string {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/engine/option"
+	"cartwheel/internal/search/failure"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -28,11 +30,13 @@ type attempt struct {
 
 	earlierSeeds []uint64      // that its cluster had run
 	earlierKinds []string      // of the faults that its cluster had
+	clusterName  string        // see [cluster.name]
 	crowded      bool          // another cluster of the hunt was running beside it
 	announced    []int         // the indices of its provisional entries
 	failedAfter  time.Duration // the hunt's time at its first violation, if it announced one
 
 	harness.Result
+	measurements  []failure.Measurement // only in a hunt with a baseline
 	err           error
 	took          time.Duration
 	interrupted   bool // the hunt has ended the run
@@ -48,8 +52,11 @@ func (a *attempt) aborted() bool { return a.err != nil && !a.interrupted && !ref
 // begin starts the goroutine of a round.
 func (h *Hunt) begin(ctx context.Context, r round) {
 	p := h.planner
-	if !p.mayCutOff(r) && r.usesSeed() && r.Answers == 0 {
+	if !p.mayCutOff(r) && r.usesSeed() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
 		h.warnOfOverrun(r)
+	}
+	if r.UsesOvertime && p.timeLeft() < r.Time {
+		h.sayOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: replays go on for at most %v (--overtime)", p.overtime))
 	}
 	if p.mayCutOff(r) || r.Limit == "" {
 		r.FaultsUntil = p.faultsUntil(r)
@@ -70,7 +77,7 @@ func (h *Hunt) begin(ctx context.Context, r round) {
 		h.run(running, a, c, surplus)
 		h.inLoop(func() { h.conclude(ctx, a) }) // first, because stopping nodes takes a while
 		var err error
-		keep := c.outlives(r, a.Result)
+		keep := c.isReusableAfter(r, a.Result)
 		if !keep {
 			err = c.Stop(running)
 		}
@@ -94,6 +101,10 @@ func (h *Hunt) run(ctx context.Context, a *attempt, c *cluster, surplus []*clust
 	}
 	limits := suite.Round{
 		FaultsUntil: r.FaultsUntil, OpsUntil: r.OpsUntil, NoLoad: r.Purpose == forStuckChange,
+		AlwaysReport: failure.IsDegradation(r.About) && !r.OnBaseline,
+	}
+	if r.Purpose == forComparison && len(r.Faults) == 0 { // it may be about the probe, so repeat that
+		ctx = engine.WithMemo(ctx, new(sync.Map))
 	}
 	a.Result, err = c.Run(ctx, k, limits, suite.Hooks{
 		Journal:  a.seen,
@@ -104,6 +115,12 @@ func (h *Hunt) run(ctx context.Context, a *attempt, c *cluster, surplus []*clust
 	a.took, a.interrupted = time.Since(began), ctx.Err() != nil
 	a.cut = a.interrupted && a.Verdict == harness.Unknown && !a.Thin && !a.seen.stuck.Load() &&
 		!errors.Is(a.err, runner.ErrNotCleanedUp)
+
+	if h.baseline != nil {
+		a.clusterName = c.name
+		a.measurements, err = a.measureDegradations()
+		a.err = errors.Join(a.err, err)
+	}
 }
 
 // knobs returns the flags of a round's run. If the round has a schedule, it writes that to a file.
@@ -194,6 +211,6 @@ func (h *Hunt) conclude(ctx context.Context, a *attempt) {
 // needsFolder reports whether the result of the hunt refers to the folder of the entry's run.
 func (e *entry) needsFolder() bool {
 	f := e.Finding
-	return len(f.Failures)+len(f.Record.Leads) > 0 || e.Problem != "" ||
+	return len(f.Failures)+len(f.Record.Leads)+len(e.Suspects) > 0 || e.Problem != "" ||
 		!f.Cut && f.Verdict != harness.Valid && (e.Round.Purpose != forControl || !e.Extra)
 }

@@ -61,6 +61,9 @@ func (p *planner) unshrunk() []round {
 		}
 		var wanted []hunt.Group
 		for _, g := range filter(e.failures(), func(g hunt.Group) bool { return g.Checker != "" }) {
+			if p.comparison != nil && !p.isExample(g) { // other runs may show an old bug under that name
+				continue
+			}
 			if runs[g.Name]++; runs[g.Name] <= p.part.Plan.Shrink && !done[i] {
 				wanted = append(wanted, g)
 			}
@@ -75,6 +78,13 @@ func (p *planner) unshrunk() []round {
 		}
 	}
 	return append(fresh, old...)
+}
+
+// isExample reports whether the result shows a failure by the run that a group comes from.
+func (p *planner) isExample(g hunt.Group) bool {
+	return slices.ContainsFunc(p.part.Groups, func(shown hunt.Group) bool {
+		return shown.Name == g.Name && shown.First.Run == g.First.Run
+	})
 }
 
 // shrinkingTime returns what is left of the time for shrinking: a third of the budget, or a sixth

@@ -11,8 +11,7 @@ type source interface {
 // sources is the order of a hunt: a source gets its turn only if all before it have no round.
 var sources = firstOf{
 	repeats{},
-	baselineChecks{},
-	brokenFunctions{},
+	trialStarts{},
 	replays{onlyLikely: true},
 	controls{before: searches},
 	searches,

@@ -93,11 +93,15 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 	} else if doubt != "" {
 		e.Finding.Limits = []string{fmt.Sprintf("in seed %d the %s%s", e.Seed, what, doubt)}
 	}
+	example := hunt.Example{Seed: e.Seed, Repeat: f.Repeat, Run: f.Run}
 	if doubt != "" {
+		if p.comparison != nil {
+			p.suspectDegradations(e, nil, example)
+		}
 		return
 	}
 	named := p.triage().Sort([]failure.Instance{s.instance()})[0]
-	g := hunt.GroupOf(named, hunt.Example{Seed: e.Seed, Repeat: f.Repeat, Run: f.Run})
+	g := hunt.GroupOf(named, example)
 	g.Says = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
 	g.Caveat = "If the store only needs longer to move its data, raise --startup."
 	if len(s.Others) > 0 {
@@ -109,6 +113,6 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 	e.Finding.Record.AddGrid(harness.Result{}, []failure.Failure{named})
 	if p.comparison != nil && !named.Known {
 		run := repro.Run{Test: first.Round.Test, Faults: first.Round.Faults}
-		e.Suspects = []suspect{{Group: g, Sighting: sightingOf(named.Instance), Run: run}}
+		e.Suspects = []suspect{{Group: g, Sighting: newSighting(named.Instance), Run: run}}
 	}
 }

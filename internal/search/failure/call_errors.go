@@ -1,0 +1,288 @@
+package failure
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/history"
+	"cartwheel/internal/text/plaintext"
+)
+
+const (
+	// ErrorsMin is the smallest size of [FrequentErrors] that counts: about a tenth of the calls.
+	ErrorsMin = 10
+	// ErrorsFactor is how many times larger a size of [FrequentErrors] must be than another to be
+	// far larger. Sizes are odds, so 31 % of the calls are far more than 10 %, and 80 % than 50 %.
+	ErrorsFactor = 4
+	// errorsMax limits the size, because 95 % of the calls are as bad as all of them.
+	errorsMax = 2000
+
+	callsMin     = 8               // for a measurement, and as many errors for a severe one
+	recoveryTime = 3 * time.Second // after a fault, in which no call is counted
+	hungCallTime = time.Second     // after which a failed call may be the effect of a hang
+	messageMax   = 200             // characters that are quoted of an error
+)
+
+// A period is a part of the load whose calls are counted together.
+type period struct {
+	suffix     string // of the site
+	severeSize int    // larger where correct stores have errors too
+}
+
+var (
+	beforeFaults = period{"", ErrorsMin}
+	duringFault  = period{" during a fault", 60}
+	afterFault   = period{" after a fault", 20}
+)
+
+// A callGroup identifies the calls that are counted together.
+type callGroup struct {
+	workload, function string
+	period             period
+	faultKind          string // of the latest fault
+}
+
+type callCount struct {
+	succeeded, failed int
+	mismatched        int    // conditional writes that found another value
+	firstError        string // of a failed call
+}
+
+func (c *callCount) add(completion harness.Op) {
+	switch {
+	case completion.Kind == harness.OK:
+		c.succeeded++
+	case completion.Error == "":
+		c.mismatched++
+	default:
+		c.failed++
+		c.firstError = cmp.Or(c.firstError, completion.Error)
+	}
+}
+
+func (c callCount) calls() int { return c.succeeded + c.failed + c.mismatched }
+
+// errors counts the failed calls. A mismatch is a proper answer, unless no condition ever matches.
+func (c callCount) errors() int {
+	if c.succeeded == 0 {
+		return c.calls()
+	}
+	return c.failed
+}
+
+// size returns the errors for every 100 other calls. It assumes one more success, so that a few
+// calls cannot give a large size.
+func (c callCount) size() int {
+	return min(errorsMax, 100*c.errors()/(c.calls()-c.errors()+1))
+}
+
+// ErrorPercent converts a size of [FrequentErrors] to a percentage of all calls.
+func ErrorPercent(size int) int { return 100 * size / (100 + size) }
+
+// allNodes takes the place of a node for the sum over all nodes.
+const allNodes harness.NodeID = ""
+
+// A callCounter counts the outcomes of the calls of a history that should have succeeded.
+type callCounter struct {
+	res        harness.Result
+	nodesHang  bool
+	counts     map[callGroup]map[harness.NodeID]callCount
+	groups     []callGroup           // in the order of their first calls
+	invokedAt  map[int]time.Duration // by process
+	active     map[string]harness.Fault
+	removed    []harness.NodeID // nodes that need not serve again
+	lastFault  *harness.Fault
+	lastChange time.Duration // when a fault last began or ended
+}
+
+// measureErrors returns the measurements of [FrequentErrors].
+func measureErrors(res harness.Result) (all []Measurement, err error) {
+	if res.Dir == "" {
+		return nil, nil
+	}
+	file, err := os.Open(filepath.Join(res.Dir, "history.jsonl"))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+
+	counter, reader := newCallCounter(res), history.NewReader(file)
+	for {
+		op, err := reader.Next()
+		if errors.Is(err, io.EOF) || op.Phase == harness.Settle {
+			return counter.measurements(), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		counter.add(op)
+	}
+}
+
+func newCallCounter(res harness.Result) *callCounter {
+	return &callCounter{
+		res: res,
+		nodesHang: slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+			return f.Checker == "liveness" && f.Verdict != harness.Valid
+		}),
+		counts:    map[callGroup]map[harness.NodeID]callCount{},
+		invokedAt: map[int]time.Duration{},
+		active:    map[string]harness.Fault{},
+	}
+}
+
+func (c *callCounter) add(op harness.Op) {
+	switch {
+	case op.Fault != nil:
+		c.addFaultLine(op)
+	case op.Process < 0, op.GivenUp:
+	case op.Kind == harness.Invoke:
+		c.invokedAt[op.Process] = op.Time
+	default:
+		c.addCompletion(op)
+		delete(c.invokedAt, op.Process)
+	}
+}
+
+func (c *callCounter) addFaultLine(op harness.Op) {
+	c.lastChange, c.lastFault = op.Time, op.Fault
+	c.active[op.Fault.ID] = *op.Fault
+	if op.Action == "heal" && op.Kind == harness.OK {
+		delete(c.active, op.Fault.ID)
+	}
+
+	if op.Fault.Does(harness.ChangesMembers) || op.Fault.LeavesDamage() {
+		c.removed = append(c.removed, op.Fault.Nodes...)
+	}
+}
+
+func (c *callCounter) addCompletion(op harness.Op) {
+	invoked := c.invokedAt[op.Process]
+	hung := c.nodesHang && op.Kind != harness.OK && op.Time-invoked >= hungCallTime
+	if hung || invoked < c.lastChange || !c.shouldServe(op.Node) {
+		return
+	}
+
+	workload := workloadOf(c.res.Plan, Symptom{Anomaly: harness.Anomaly{Key: op.KeyOrPrefix()}})
+	group := callGroup{workload: workload, function: clientFunction(op), period: beforeFaults}
+	switch {
+	case c.lastFault == nil:
+	case !Injected(*c.lastFault): // the crash is a failure of its own
+		return
+	case len(c.active) > 0:
+		group.period, group.faultKind = duringFault, Kinds(slices.Collect(maps.Values(c.active)))[0]
+	case invoked < c.lastChange+recoveryTime:
+		return
+	default:
+		group.period, group.faultKind = afterFault, Kind(*c.lastFault)
+	}
+
+	if c.counts[group] == nil {
+		c.counts[group] = map[harness.NodeID]callCount{}
+		c.groups = append(c.groups, group)
+	}
+	for _, node := range slices.Compact([]harness.NodeID{allNodes, op.Node}) {
+		count := c.counts[group][node]
+		count.add(op)
+		c.counts[group][node] = count
+	}
+}
+
+// shouldServe reports whether the active faults spare a node, and a majority of all nodes.
+func (c *callCounter) shouldServe(node harness.NodeID) bool {
+	spared := c.res.Plan.Nodes
+	for _, f := range c.active {
+		hit := c.nodesHitBy(f)
+		spared = slices.DeleteFunc(slices.Clone(spared), func(n harness.NodeID) bool { return slices.Contains(hit, n) })
+	}
+	return 2*len(spared) > len(c.res.Plan.Nodes) && slices.Contains(spared, node) && !slices.Contains(c.removed, node)
+}
+
+// nodesHitBy returns the nodes that a fault may keep from serving.
+func (c *callCounter) nodesHitBy(f harness.Fault) []harness.NodeID {
+	all := c.res.Plan.Nodes
+	switch {
+	case f.Does(harness.SkewsClocks | harness.RunsTask):
+		return nil
+	case len(f.Nodes) == 0 && !f.Does(harness.ChangesMembers):
+		return all
+	case f.Does(harness.BlocksLinks) && len(f.Nodes) < len(all) && 2*len(f.Nodes) > len(all): // the larger side
+		return slices.DeleteFunc(slices.Clone(all), func(n harness.NodeID) bool { return slices.Contains(f.Nodes, n) })
+	}
+	return f.Nodes
+}
+
+// clientFunction returns the function of the client that has performed an operation.
+func clientFunction(op harness.Op) string {
+	switch {
+	case op.Action == harness.PutIfAbsent:
+		return harness.PutIfAbsent
+	case op.TTL > 0:
+		return harness.PutTTL
+	}
+	return op.F
+}
+
+// measurements returns two measurements for each group of calls: of all nodes together, and of the
+// node with most errors. Which node that is may be chance, so the site does not name it.
+func (c *callCounter) measurements() (all []Measurement) {
+	for _, group := range c.groups {
+		byNode := c.counts[group]
+		if byNode[allNodes].calls() < callsMin {
+			continue
+		}
+
+		total := group.measure(allNodes, byNode[allNodes])
+		if group.period != beforeFaults { // errors that were there before need no second comparison
+			before := c.counts[callGroup{group.workload, group.function, beforeFaults, ""}][allNodes]
+			total.Severe = total.Severe && (before.errors() < callsMin || total.Size >= ErrorsFactor*before.size())
+		}
+		all = append(all, total)
+
+		if node := worstNode(byNode); node != allNodes && group.period != duringFault {
+			worst := group.measure(node, byNode[node])
+			worst.Severe = worst.Severe && worst.Size >= ErrorsFactor*max(total.Size, group.period.severeSize)
+			all = append(all, worst)
+		}
+	}
+	return all
+}
+
+// worstNode returns the node with most errors, or allNodes if no node had enough calls.
+func worstNode(byNode map[harness.NodeID]callCount) (worst harness.NodeID) {
+	for _, node := range slices.Sorted(maps.Keys(byNode)) {
+		if count := byNode[node]; count.calls() >= callsMin && (worst == allNodes || count.size() > byNode[worst].size()) {
+			worst = node
+		}
+	}
+	return worst
+}
+
+func (g callGroup) measure(node harness.NodeID, count callCount) Measurement {
+	site, calls := g.function, g.function
+	if node != allNodes {
+		site, calls = site+" on one node", calls+" on "+string(node)
+	}
+
+	explanation := fmt.Sprintf("%d of %d calls of %s failed%s", count.errors(), count.calls(), calls, g.period.suffix)
+	if g.period == duringFault {
+		explanation += " on other nodes"
+	}
+	explanation += ": " + plaintext.Clip(plaintext.Line(cmp.Or(count.firstError, "no condition matched")), messageMax)
+
+	severe := count.errors() >= callsMin && count.size() >= g.period.severeSize
+	m := newMeasurement(FrequentErrors, site+g.period.suffix, severe, explanation)
+	m.Workload, m.Size = g.workload, count.size()
+	if g.faultKind != "" {
+		m.Possible = []string{g.faultKind}
+	}
+	return m
+}

@@ -1,0 +1,138 @@
+package failure
+
+import (
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/report/label"
+)
+
+// The kinds of degradation. A degradation is something that a run could not do. It violates no
+// guarantee, so it is a failure only if an older build does far better in the same test.
+const (
+	// FrequentErrors means that calls of a function fail. Its size is the number of errors for
+	// every 100 successful calls.
+	FrequentErrors = "frequent-errors"
+	// UndecidedCheck means that a checker, or the run as a whole, has reached no verdict.
+	UndecidedCheck = "undecided-check"
+	// RefusedKeys means that a form of unusual keys cannot be written and read back.
+	RefusedKeys = "refused-keys"
+)
+
+// AnomalyKind returns the first word of a symptom or of a failure's name, such as "lost-write".
+func AnomalyKind(name string) string {
+	kind, _, _ := strings.Cut(name, " ")
+	return kind
+}
+
+// IsDegradation reports whether a symptom or a failure's name is that of a degradation.
+func IsDegradation(name string) bool {
+	return slices.Contains([]string{FrequentErrors, UndecidedCheck, RefusedKeys}, AnomalyKind(name))
+}
+
+// A Measurement says how much of one degradation a run had. Its Size is 0 if the run could have
+// shown the degradation, and has not.
+type Measurement struct {
+	Instance
+	// Severe is set if the degradation is worth a comparison with another build.
+	Severe bool
+}
+
+// Name returns the name that the degradation has as a failure.
+func (m Measurement) Name() string {
+	name := Signature{Symptom: m.String(), Workload: m.Workload, Kinds: m.Possible}
+	if len(m.Possible) > 1 { // nothing says which of them is the cause
+		name.Kinds, name.AnyFault = nil, true
+	}
+	return name.String()
+}
+
+// Measure returns a measurement for each degradation that a run could have shown. It reads the
+// history in the run's folder. After an error, the result lacks only the errors of calls.
+func Measure(res harness.Result) ([]Measurement, error) {
+	callErrors, err := measureErrors(res)
+	return slices.Concat(callErrors, measureChecks(res), measureKeyForms(res)), err
+}
+
+// newMeasurement returns the measurement of a degradation that a run either has or does not have.
+func newMeasurement(kind, site string, occurred bool, explanation string) Measurement {
+	m := Measurement{Severe: occurred}
+	m.Anomaly = harness.Anomaly{Kind: kind, Site: site, Story: []string{explanation}}
+	if occurred {
+		m.Size = 1
+	}
+	return m
+}
+
+// Undecided returns the measurement of one check of a run. The check has decided if there is no
+// reason.
+func Undecided(res harness.Result, check string, reasons ...string) Measurement {
+	explanation := "There was no verdict: " + strings.Join(reasons, "; ") + "."
+	m := newMeasurement(UndecidedCheck, check, len(reasons) > 0, explanation)
+	m.Possible = Under(res)
+	return m
+}
+
+// WholeRun is the check that stands for all conditions on a run, such as that it has finished.
+const WholeRun = "the whole run"
+
+// measureChecks returns a measurement for each checker, for the verification of each kind of fault,
+// and for [WholeRun].
+func measureChecks(res harness.Result) (all []Measurement) {
+	for _, f := range res.Findings {
+		var reasons []string
+		if f.Verdict == harness.Unknown {
+			reasons = []string{f.Summary}
+		}
+
+		workload := workloadOf(res.Plan, Symptom{Checker: f.Checker})
+		m := Undecided(res, label.Checker(strings.TrimPrefix(f.Checker, workload+" ")), reasons...)
+		m.Workload = workload
+		all = append(all, m)
+	}
+
+	hasUnverifiedFault := false
+	for _, kind := range Under(res) {
+		var problems []string
+		for _, record := range res.Faults {
+			if Kind(record.Fault) == kind && Injected(record.Fault) && !record.Evidence.Missed {
+				problems = append(problems, record.Evidence.Problems...)
+			}
+		}
+
+		m := Undecided(res, "verification of "+kind, problems[:min(1, len(problems))]...)
+		m.Possible = []string{kind}
+		all = append(all, m)
+		hasUnverifiedFault = hasUnverifiedFault || m.Severe
+	}
+
+	var doubts []string
+	isSevere := func(m Measurement) bool { return m.Severe }
+	switch {
+	case res.Trouble != "":
+		doubts = []string{res.Trouble}
+	case res.Verdict == harness.Unknown && !res.Thin && !slices.ContainsFunc(all, isSevere):
+		doubts = res.Reasons
+	case !hasUnverifiedFault:
+		doubts = res.Doubts
+	}
+	return append(all, Undecided(res, WholeRun, doubts...))
+}
+
+// measureKeyForms returns a measurement for each form of unusual keys that a run has tried.
+func measureKeyForms(res harness.Result) (all []Measurement) {
+	if !res.Plan.Terms.Traffic.UnusualKeys {
+		return nil
+	}
+
+	for _, c := range res.Claims {
+		refused := strings.HasPrefix(c.Detail, claim.FormRefused)
+		accepted := c.Checker == "" && (c.Outcome == harness.ClaimHeld || c.Detail == claim.FormUnused)
+		if refused || accepted {
+			all = append(all, newMeasurement(RefusedKeys, c.Name, refused, "The run left out "+c.Name+", because "+c.Detail+"."))
+		}
+	}
+	return all
+}

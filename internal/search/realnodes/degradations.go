@@ -1,0 +1,79 @@
+package realnodes
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
+	"cartwheel/internal/search/repro"
+)
+
+// measureDegradations returns what a run could and could not do, see [failure.Measure].
+func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
+	all, err := failure.Measure(a.Result)
+
+	// A node that hangs leaves any checks undecided, and so does the hunt if it ends the run.
+	hung := a.seen.timedOut.Load() || a.endedAtHang.Load()
+	if hung || a.interrupted {
+		all = filter(all, func(m failure.Measurement) bool { return m.Kind != failure.UndecidedCheck })
+	}
+
+	const finalReads = "final reads"
+	switch {
+	case hung:
+		m := failure.Undecided(a.Result, finalReads, "a node's requests still timed out at the end")
+		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
+		all = append(all, m)
+	case a.seen.stuck.Load():
+		all = append(all, failure.Undecided(a.Result, failure.WholeRun, "a membership change did not end"))
+	case !a.interrupted:
+		all = append(all, failure.Undecided(a.Result, finalReads))
+	}
+	return all, err
+}
+
+// suspectDegradations adds the severe degradations of a run of the current build to its entry. From
+// then on the comparison decides whether an unknown run keeps the hunt from passing.
+func (p *planner) suspectDegradations(e *entry, measurements []failure.Measurement, example hunt.Example) {
+	severe := filter(measurements, func(m failure.Measurement) bool { return m.Severe })
+
+	if e.isUnknown() {
+		if !slices.ContainsFunc(severe, func(m failure.Measurement) bool { return m.Kind == failure.UndecidedCheck }) {
+			m := failure.Undecided(harness.Result{}, failure.WholeRun, e.Finding.Reasons...)
+			m.Possible = failure.Kinds(e.Round.Faults)
+			severe = append(severe, m)
+		}
+
+		e.Excuses = len(p.log)
+		e.Finding.Limits = append(e.Finding.Limits,
+			fmt.Sprintf("seed %d had no verdict: %s (%s)", e.Seed, strings.Join(e.Finding.Reasons, "; "), example.Run))
+	}
+
+	for _, m := range severe {
+		s := suspect{
+			Group:    hunt.GroupOf(failure.Failure{Instance: m.Instance, Name: m.Name()}, example),
+			Sighting: newSighting(m.Instance),
+			Run:      repro.Run{Test: e.Round.Test, Faults: e.Round.Faults},
+		}
+		if !s.isAccepted(p.known) {
+			e.Suspects = append(e.Suspects, s)
+		}
+	}
+}
+
+// isUnknown reports whether the entry's run would make a hunt without a baseline unknown.
+func (e *entry) isUnknown() bool {
+	return e.Round.Purpose != forControl && !e.Extra && e.Finding.Verdict == harness.Unknown && !e.Finding.Thin
+}
+
+// canDiscover reports whether a sighting in the round's run begins a comparison. Control runs and
+// replays are too short for some checks, and a replay repeats faults whose errors are known.
+func (r round) canDiscover(s sighting) bool {
+	if r.usesSeed() || r.Purpose == forStuckChange || !s.isDegradation() {
+		return true
+	}
+	return s.anomalyKind() != failure.UndecidedCheck && len(s.Possible) == 0
+}

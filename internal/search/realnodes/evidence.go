@@ -1,0 +1,207 @@
+package realnodes
+
+import (
+	"slices"
+
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
+)
+
+// This file says what the runs so far show about a suspect that has not been decided.
+
+// baselineRuns returns the runs of the baseline that say something about a failure. The same anomaly
+// on a cluster of another size may have another cause, such as the fallback nodes that only a large
+// cluster has. A crash is identified by its place instead.
+func (c *comparison) baselineRuns(s *suspect) []observation {
+	hasOtherSize := func(o observation) bool { return o.Nodes != s.wholeRun().Nodes }
+	if failure.StopsNodes(s.Group.Name) || !slices.ContainsFunc(c.baseline, hasOtherSize) {
+		return c.baseline
+	}
+	return slices.DeleteFunc(slices.Clone(c.baseline), hasOtherSize)
+}
+
+// trial returns the evidence of one test.
+func (c *comparison) trial(s *suspect, testID string) trial {
+	t := trial{current: s.Replays[testID], discovered: s.Sighting.Size, scale: s.Sighting.scale()}
+	for _, o := range c.baselineRuns(s) {
+		t.largestOld = max(t.largestOld, o.size(s.Sighting))
+		if o.Test == testID && s.isTestedBy(o) {
+			t.baseline = append(t.baseline, o.size(s.Sighting))
+		}
+	}
+	return t
+}
+
+// recordedSizes returns the size of a failure in each run of the baseline that had the same faults,
+// or that has shown the failure. If a failure names no workload, as a crash does, any workload of
+// its run may be the cause. A run that passed then counts only if it had them all.
+func (c *comparison) recordedSizes(s *suspect) (sizes []int) {
+	had, needed := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible), s.kinds()
+	mayHaveSameCause := func(old sighting) bool {
+		if len(intersection(old.Causes, needed)) > 0 {
+			return true
+		}
+		// The blame for a few violations often goes to the wrong fault.
+		blamesOtherFault := len(old.Causes) > 0 && len(needed) > 0 && s.Sighting.Size >= farMore && !s.followsCrash()
+		return containsAll(had, old.Possible) && !blamesOtherFault
+	}
+
+	for _, o := range c.baselineRuns(s) {
+		if o.size(s.Sighting) > 0 {
+			o.Sightings = filter(o.Sightings, mayHaveSameCause)
+		}
+
+		alike := containsAll(had, o.Kinds) && containsAll(o.Kinds, needed) &&
+			(s.Sighting.Workload != "" || containsAll(o.Workloads, s.wholeRun().workloads()))
+		if size := o.size(s.Sighting); size > 0 || alike && s.isTestedBy(o) {
+			sizes = append(sizes, size)
+		}
+	}
+	return sizes
+}
+
+// baselineHasShown reports whether any run of the baseline had the failure, in a comparable size.
+func (c *comparison) baselineHasShown(s *suspect) bool {
+	return hits(c.recordedSizes(s), s.Sighting.comparableSize()) > 0
+}
+
+// baselineHasSymptom reports whether any run of the baseline has shown a matching symptom.
+func (c *comparison) baselineHasSymptom(matches func(symptom string) bool) bool {
+	return slices.ContainsFunc(c.baseline, func(o observation) bool {
+		return slices.ContainsFunc(o.Sightings, func(s sighting) bool { return matches(s.Symptom) })
+	})
+}
+
+// recurrences counts the replays of the current build that have shown a failure, and the others.
+func (c *comparison) recurrences(s *suspect, test *replayTest) (shown, missed int) {
+	runs := s.Replays[test.id]
+	if len(runs) > 0 {
+		shown = hits(runs, c.trial(s, test.id).occurrenceSize())
+	}
+	return shown, len(runs) - shown + test.unchecked
+}
+
+// bestTest returns the test that is most likely to show the failure, or the narrowest of several.
+func (c *comparison) bestTest(s *suspect) (best *replayTest) {
+	bestScore := -1.0
+	for _, test := range s.tests {
+		shown, missed := c.recurrences(s, test)
+		score := float64(shown+1) / float64(shown+missed+2) // Laplace's rule of succession
+		if s.answer() == hunt.Regression {                  // it is fixed when the test that has shown it passes
+			score = float64(shown)
+		}
+
+		if score > bestScore {
+			best, bestScore = test, score
+		}
+	}
+	return best
+}
+
+// isMostlyMissed reports whether a failure has had its first replays, including one of its whole
+// run, and the replays of each test have missed it more often than not.
+func (c *comparison) isMostlyMissed(s *suspect) bool {
+	misses := 0
+	for _, test := range s.tests {
+		shown, missed := c.recurrences(s, test)
+		if shown >= missed && (shown > 0 || test == s.wholeRun()) {
+			return false
+		}
+		misses += missed
+	}
+	return misses >= 2
+}
+
+// keepsRecurring reports whether most replays of the current build have shown a failure, at least
+// so many times, and no replay of the baseline has.
+func (c *comparison) keepsRecurring(s *suspect, times int) bool {
+	return slices.ContainsFunc(s.tests, func(test *replayTest) bool {
+		t := c.trial(s, test.id)
+		shown := hits(t.current, t.threshold())
+		return shown >= times && 2*shown > len(t.current)
+	})
+}
+
+// needsDecision reports whether a failure is replayed even after the end of the budget.
+func (c *comparison) needsDecision(s *suspect) bool {
+	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) || !c.baselineHasShown(s) && !c.isMostlyMissed(s)
+}
+
+// isSuspected reports whether an undecided failure keeps the hunt from passing. That is so if it
+// keeps recurring, or if the search has found it and the hunt has ended before a replay missed it.
+func (c *comparison) isSuspected(s *suspect) bool {
+	if c.baselineHasShown(s) {
+		return c.keepsRecurring(s, hitsMin+1)
+	}
+
+	wasMissed := slices.ContainsFunc(s.tests, func(test *replayTest) bool {
+		_, missed := c.recurrences(s, test)
+		return missed > 0
+	})
+	return c.keepsRecurring(s, 2) || c.ended && !s.foundByReplay && !wasMissed
+}
+
+// suspicion grows with each replay of the current build that shows a failure. It falls with each
+// replay that does not, and if the baseline has ever shown the failure. It falls less if the
+// baseline has shown the same anomaly only in another workload, if the failure followed a crash, if
+// only a replay has found it, or if correct stores have it too.
+func (c *comparison) suspicion(s *suspect) (n int) {
+	if s.answer() == hunt.Regression {
+		return replaysMax
+	}
+
+	for _, test := range s.tests {
+		shown, missed := c.recurrences(s, test)
+		n += shown - missed
+	}
+
+	switch {
+	case c.baselineHasShown(s):
+		n -= 2
+	case s.followsCrash(), s.foundByReplay, s.Sighting.isUsualInCorrectStores(),
+		slices.ContainsFunc(c.baselineRuns(s), s.hasSymptomIn):
+		n--
+	}
+	return n
+}
+
+// hasSymptomIn reports whether any workload of a run has shown the failure's anomaly, in a
+// comparable size and possibly for the same reason.
+func (s *suspect) hasSymptomIn(o observation) bool {
+	return slices.ContainsFunc(o.Sightings, func(old sighting) bool {
+		return old.Symptom == s.Sighting.Symptom && old.Size >= s.Sighting.comparableSize() &&
+			(len(old.Possible) == 0 || len(intersection(old.Possible, s.Sighting.Possible)) > 0)
+	})
+}
+
+// isLikely reports whether a failure is worth replaying before any further search. A failure with
+// many violations gets a second chance, because a narrow test may lack a fault that it needs.
+func (c *comparison) isLikely(s *suspect) bool {
+	suspicion := c.suspicion(s)
+	return suspicion >= 0 || suspicion == -1 && s.Sighting.Size >= farMore && !s.Sighting.isDegradation()
+}
+
+// needsNewCluster reports whether the replays of one build have shared too few clusters to prove a
+// regression. One cluster may be broken by chance. And an old bug may need new nodes, so the
+// baseline must have had as many clusters as have failed.
+func (c *comparison) needsNewCluster(s *suspect, test *replayTest, onBaseline bool) bool {
+	failing := countClusters(test.failingClusters)
+	if !onBaseline {
+		return len(test.failingClusters) >= clustersMin && failing < clustersMin
+	}
+
+	var clusters []string
+	for _, o := range c.baseline {
+		if o.Test == test.id && s.isTestedBy(o) {
+			clusters = append(clusters, o.Cluster)
+		}
+	}
+	return countClusters(clusters) < min(len(clusters), max(failing, clustersMin))
+}
+
+// countClusters returns the number of different clusters. A run without the name of its cluster
+// counts as having had its own.
+func countClusters(names []string) int {
+	named := without(names, []string{""})
+	return len(failure.Union(named)) + len(names) - len(named)
+}

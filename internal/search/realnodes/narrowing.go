@@ -1,0 +1,97 @@
+package realnodes
+
+import (
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
+	"cartwheel/nemesis"
+)
+
+// margin is the load before the first fault of a narrow test, and after the last.
+const margin = 3 * time.Second
+
+// replayTests returns the distinct tests of a suspect, the cheapest first: its workload with the
+// faults around the violation, its workload with all faults of its kind, and the whole run.
+func (p *planner) replayTests(s suspect) (tests []*replayTest) {
+	whole := round{Test: s.Run.Test, Faults: append([]harness.Fault{}, s.Run.Faults...)}
+	if s.Hunts > 0 {
+		whole, _ = p.adopt(s.Run) // [comparison.learnEarlierHunts] has checked it
+	}
+	whole.Purpose, whole.Nemesis = forComparison, nemesisOf(whole.Faults)
+
+	rounds := []round{whole}
+	switch {
+	case s.Sighting.anomalyKind() == failure.RefusedKeys: // keys are probed before the load
+		rounds = []round{whole.withFaults([]harness.Fault{}, margin)}
+	case !s.followsCrash(): // or else another workload may have caused the crash
+		rounds = append(p.narrowRounds(s, whole), whole)
+	}
+
+	for _, r := range rounds {
+		tests = append(tests, &replayTest{round: r, id: r.testID()})
+	}
+	return slices.CompactFunc(tests, func(a, b *replayTest) bool { return a.id == b.id })
+}
+
+func (p *planner) narrowRounds(s suspect, r round) []round {
+	if slices.Contains(r.workloads(), s.Sighting.Workload) {
+		r.Workload = s.Sighting.Workload
+	}
+
+	isAimed := func(f harness.Fault) bool { return f.On != nil || f.Upgrade }
+	namesNoCause := len(s.kinds()) == 0 && len(s.Sighting.Possible) > 0 // as for a crash
+	if namesNoCause || len(s.kinds()) > 0 && slices.ContainsFunc(r.Faults, isAimed) {
+		return []round{r}
+	}
+
+	faults := s.Run.Only(s.kinds()).Faults
+	if s.Sighting.isDegradation() && len(faults) > 0 { // it may show only between the faults
+		r.Faults, r.Nemesis = faults, nemesisOf(faults)
+		return []round{r}
+	}
+
+	var rounds []round
+	if around := faultsAround(s.ClosestFault, faults); len(around) > 0 {
+		rounds = append(rounds, r.withFaults(around, p.rest(r)))
+	}
+	if len(faults) < len(r.Faults) {
+		r = r.withFaults(faults, max(shortestLoad, p.rest(r)))
+	}
+	if len(rounds) > 0 && 3*rounds[0].Time > 2*r.Time { // it would save too little
+		rounds = nil
+	}
+	return append(rounds, r)
+}
+
+// faultsAround returns the fault with an ID, and those that overlap it or form a sequence with it.
+func faultsAround(id string, faults []harness.Fault) []harness.Fault {
+	i := slices.IndexFunc(faults, func(f harness.Fault) bool { return f.ID == id })
+	if i < 0 {
+		return nil
+	}
+
+	closest := faults[i]
+	return filter(faults, func(f harness.Fault) bool {
+		return f.Start <= closest.Stop && closest.Start <= f.Stop ||
+			f.Name == closest.Name && nemesis.IsSequence(f.Kind, f.Name)
+	})
+}
+
+// withFaults returns the round with only some of its faults, and without the time that the other
+// faults took. It does not shorten the load below loadMin.
+func (r round) withFaults(faults []harness.Fault, loadMin time.Duration) round {
+	r.Faults, r.Nemesis = append([]harness.Fault{}, faults...), nemesisOf(faults)
+
+	var end, skipped time.Duration
+	for i := range r.Faults {
+		f := &r.Faults[i]
+		skipped += max(0, f.Start-skipped-end-margin)
+		f.Start, f.Stop = f.Start-skipped, f.Stop-skipped
+		end = max(end, f.Stop)
+	}
+
+	r.Time = min(r.Time, max(end+margin, loadMin))
+	return r
+}

@@ -1,0 +1,134 @@
+package realnodes
+
+import (
+	"slices"
+
+	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
+	"cartwheel/internal/search/repro"
+)
+
+// A suspect is a failure of the current build that may be a regression. Its exported fields reach
+// the next hunt.
+type suspect struct {
+	Group    hunt.Group `json:"group"` // with the answer so far
+	Sighting sighting   `json:"sighting"`
+	Run      repro.Run  `json:"run"` // that discovered the failure; it is no evidence itself
+	// The ID of the fault of that run that has most likely caused the example, if any.
+	ClosestFault string `json:"closest_fault,omitempty"`
+	// By test: the violations in each replay of the current build, and the fewest successful
+	// operations of a replay that had the failure.
+	Replays    map[string][]int `json:"replays,omitempty"`
+	Operations map[string]int   `json:"operations,omitempty"`
+	Hunts      int              `json:"hunts,omitempty"` // that have passed it on
+
+	tests         []*replayTest // from the narrowest to the whole run
+	entryIndex    int           // of the run that discovered the failure
+	foundByReplay bool          // that run was the replay of another failure
+	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
+	recurred  bool
+	rechecked bool // a replay of this hunt has tested the baseline
+	unchecked int  // replays that could not have shown the failure, since it last recurred
+	// Why the last such replay of the baseline could not, if that is known.
+	baselineObstacle string
+	settled          bool
+}
+
+// A replayTest is a test that runs on both builds, with what this hunt's replays of the current
+// build have shown about one suspect.
+type replayTest struct {
+	round
+	id string // see [round.testID]
+
+	unchecked       int         // replays that could not have shown the failure
+	failingClusters []string    // of each replay that has shown it
+	example         *hunt.Group // from the worst of those replays
+}
+
+func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
+
+func (s *suspect) wholeRun() *replayTest { return s.tests[len(s.tests)-1] }
+
+// testWithID returns nil if the suspect has no such test.
+func (s *suspect) testWithID(id string) *replayTest {
+	for _, test := range s.tests {
+		if test.id == id {
+			return test
+		}
+	}
+	return nil
+}
+
+// kinds returns the kinds of fault that the failure probably needs.
+func (s *suspect) kinds() []string { return failure.Parse(s.Group.Name).Kinds }
+
+// followsCrash reports whether the failure needs a fault that was not injected, because a node has
+// crashed by itself.
+func (s *suspect) followsCrash() bool {
+	return !containsAll(failure.Kinds(s.Run.Faults), s.kinds())
+}
+
+func (s *suspect) isAccepted(known failure.Known) bool {
+	in := failure.Instance{Workload: s.Sighting.Workload, Possible: s.Sighting.Possible}
+	in.Symptom = s.Group.Symptom()
+	return in.Among(known.Names()) != ""
+}
+
+// covers reports whether a later sighting is of the same failure, and offers no better test for it.
+// replayID identifies the test of the later run, if that run was a replay.
+func (s *suspect) covers(later suspect, replayID string) bool {
+	switch {
+	case !s.Sighting.resembles(later.Sighting):
+		return false
+	case s.Group.Name != later.Group.Name: // in its own replay, another fault may get the blame
+		return s.testWithID(replayID) != nil
+	case s.answer() == hunt.Regression:
+		return true
+	case s.followsCrash() && !later.followsCrash():
+		return false
+	}
+	return replayID != "" || s.Hunts == 0 && s.Sighting.Size >= later.Sighting.comparableSize()
+}
+
+// isProbablySameBug reports whether a suspect is another symptom of a regression, or the same
+// symptom in another workload.
+func (s *suspect) isProbablySameBug(regression *suspect) bool {
+	own, other := s.Sighting, regression.Sighting
+	switch {
+	case s.Group.Beside == regression.Group.Name, regression.Group.Beside == s.Group.Name:
+		return true
+	case !containsAll(own.Possible, regression.kinds()):
+		return false
+	case own.isDegradation():
+		return own.anomalyKind() == other.anomalyKind()
+	}
+	return own.Symptom == other.Symptom
+}
+
+// isTestedBy reports whether a run has shown the failure, or could have.
+func (s *suspect) isTestedBy(o observation) bool {
+	switch {
+	case o.size(s.Sighting) > 0:
+		return true
+	case !slices.Contains(o.Checks, s.Sighting.Check), o.MissedPoint != "":
+		return false
+	}
+
+	injected := intersection(s.kinds(), failure.Kinds(s.Run.Faults))
+	return containsAll(o.Kinds, injected) && 2*o.Operations >= s.Operations[o.Test]
+}
+
+// isTooRare reports whether further replays are unlikely to decide on the failure.
+func (s *suspect) isTooRare() bool {
+	all, missed := 0, 0
+	for _, runs := range s.Replays {
+		all += len(runs)
+		missed += len(runs) - hits(runs, s.Sighting.scale().smallest)
+	}
+	return s.answer() != hunt.Regression && (missed >= missesMax || all >= replaysMax)
+}
+
+// staysOpen reports whether the state passes the suspect on to the next hunt.
+func (s *suspect) staysOpen() bool {
+	return s.answer() == hunt.Regression || s.answer() == hunt.Undecided && !s.isTooRare() && s.Hunts < huntsMax
+}
