@@ -125,7 +125,7 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		f.Shrunk = cmp.Or(f.Shrunk, s.Shrunk)
 	}
 	if f.Status != statusKnown {
-		f.FirstTime = f.Status == statusUndecided && g.Count > 0 && !seen && !p.wasSymptomSeenBefore(g)
+		f.FirstTime = !f.needsAction() && g.Count > 0 && !seen && !p.wasSymptomSeenBefore(g)
 		f.Commands = p.commands(f)
 	}
 	// A known failure needs no example, unless it may be another bug. The name of an unexplained

@@ -36,6 +36,7 @@ const saveBudget = 4 * time.Minute
 type Regress struct {
 	suite.Replaying
 	Count      int // runs of each test; 0: as many as the test's failure rate requires
+	AtLeast    int // for Save, see [repro.Case]
 	Known      failure.Known
 	Say, Print func(format string, args ...any) // progress, and results
 }
@@ -65,7 +66,10 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 		return "", engine.Invalidf("%w", err)
 	}
 	defer relist(r.Results)()
-	if !c.Irreducible() && r.Count == 0 {
+
+	c.AtLeast = r.AtLeast
+	needsThisTest := c.AtLeast > 1 || failure.IsDegradation(c.Failure) // sizes depend on the test
+	if !c.Irreducible() && r.Count == 0 && !needsThisTest {
 		r.Say("removing the workloads and faults that %s does not need", c.Failure)
 		m := repro.Minimizer{Run: r.run, Budget: saveBudget, Coarse: true, Note: r.Say}
 		// After an error the case stays as it is, and the replays below report the problem.
@@ -103,11 +107,17 @@ func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Resu
 		return c, res, errors.New("only a run of the command on real nodes can be saved; " +
 			"other runs are repeated by their seed")
 	}
-	symptom, err := failure.Choose(res, anomaly)
+
+	t, err := engine.Load(dir)
 	if err != nil {
 		return c, res, err
 	}
-	t, err := engine.Load(dir)
+	if failure.IsDegradation(anomaly) {
+		c, err = repro.DegradationCase(res, t, anomaly)
+		return c.Portable(), res, err
+	}
+
+	symptom, err := failure.Choose(res, anomaly)
 	if err != nil {
 		return c, res, err
 	}

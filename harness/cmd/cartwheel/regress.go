@@ -47,6 +47,8 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 				return fmt.Errorf("%w: --count %d: must be positive", errUsage, r.Count)
 			case !saves && anomaly != "":
 				return fmt.Errorf("%w: --anomaly needs --save", errUsage)
+			case c.Flags().Changed("at-least") && (!saves || r.AtLeast < 1):
+				return fmt.Errorf("%w: --at-least needs --save, and must be positive", errUsage)
 			case saves && (bisect || known != "" || len(paths) > 1):
 				return fmt.Errorf("%w: --save writes into one folder, and takes neither --bisect "+
 					"nor --known", errUsage)
@@ -74,6 +76,8 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 	f := c.Flags()
 	f.StringVar(&save, "save", "", "write a test for the failed run in this folder")
 	f.StringVar(&anomaly, "anomaly", "", "with --save: the kind of anomaly (default: the first)")
+	f.IntVar(&r.AtLeast, "at-least", 0,
+		"with --save: a run fails only with so many violations, or errors for every 100 successful calls")
 	f.BoolVar(&bisect, "bisect", false,
 		`for "git bisect run": exit with 125 if the store does not build or the result is unknown`)
 	f.IntVar(&r.Count, "count", 0, "most runs of each test (default: by how rare its failure is)")

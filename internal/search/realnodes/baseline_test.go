@@ -156,9 +156,9 @@ func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
 
 func TestBudgetDoesNotEndProof(t *testing.T) {
 	for overtime, want := range map[time.Duration]string{
-		0:                "UNKNOWN: lost-write without faults in unique may be a regression: no replay has checked it yet",
-		time.Minute:      "UNKNOWN: lost-write without faults in unique may be a regression: it occurred in ",
-		15 * time.Minute: "REGRESSION: lost-write without faults in unique is new",
+		0:                "UNKNOWN: not-linearizable without faults in unique may be a regression: no replay has checked it yet",
+		time.Minute:      "UNKNOWN: not-linearizable without faults in unique may be a regression: it occurred in ",
+		15 * time.Minute: "REGRESSION: not-linearizable without faults in unique is new",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{Baseline: "build=old", Budget: 10 * time.Second, Overtime: overtime}

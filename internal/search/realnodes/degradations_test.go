@@ -61,9 +61,9 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 			t.Run(name+"/"+builds, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
-					h.Workloads, h.Knobs.Time, h.Knobs.Availability = []string{c.workload}, 10*time.Second, "none"
+					h.Workloads, h.Knobs.Time, h.Knobs.Flags = []string{c.workload}, 10*time.Second, "availability=none"
 					if name == "keys with spaces" {
-						h.Knobs.Flags = "--unusual-keys"
+						h.Knobs.Flags += "&unusual-keys=true"
 					}
 					s.drops = func(key string) bool { return strings.HasSuffix(key, "3") } // an old bug must hide nothing
 					s.refuses = func(client fakeClient, function, key string) bool {

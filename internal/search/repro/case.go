@@ -32,6 +32,8 @@ const earlierFile = "earlier.json"
 type Case struct {
 	Format  int    `json:"cartwheel_regression"`
 	Failure string `json:"failure"` // its name
+	// A run shows the failure only from this size on, because an older bug causes smaller ones.
+	AtLeast int `json:"at_least,omitempty"`
 	// While the store had the bug, the case was replayed Tries times and failed Shown times.
 	Shown int `json:"shown"`
 	Tries int `json:"tries"`
@@ -84,10 +86,42 @@ func Instances(res harness.Result, symptom string) ([]failure.Instance, error) {
 
 // instances returns the anomalies of a run that have the case's symptom, in the case's workload.
 func (c Case) instances(res harness.Result) []failure.Instance {
-	all, workload := failure.Instances(res, c.earlierKinds()), c.workload()
+	all, least := failure.Instances(res, c.earlierKinds()), max(c.AtLeast, 1)
+	if failure.IsDegradation(c.Failure) {
+		all = c.measurements(res)
+	}
+	if failure.AnomalyKind(c.Failure) == failure.FrequentErrors {
+		least = max(least, failure.ErrorsMin)
+	}
+
+	workload := c.workload()
 	return slices.DeleteFunc(all, func(in failure.Instance) bool {
-		return !in.HasName(c.symptom()) || workload != "" && in.Workload != workload
+		return !in.HasName(c.symptom()) || workload != "" && in.Workload != workload || in.Size < least
 	})
+}
+
+// measurements returns what a run has measured of the case's degradation, in any size.
+func (c Case) measurements(res harness.Result) (found []failure.Instance) {
+	all, _ := failure.Measure(res) // without its measurement, the run counts as inconclusive
+	for _, m := range all {
+		if m.Is(c.Failure) {
+			found = append(found, m.Instance)
+		}
+	}
+	return found
+}
+
+// withRun returns a case for the same failure, without counts and without earlier runs.
+func (c Case) withRun(r Run) Case { return Case{Failure: c.Failure, AtLeast: c.AtLeast, Run: r} }
+
+// DegradationCase returns the case that reproduces the named degradation of a stored run. t is the
+// run's test.
+func DegradationCase(res harness.Result, t engine.Test, name string) (Case, error) {
+	c := Case{Failure: name, Run: Run{t, res.Plan.Schedule}}
+	if len(c.instances(res)) == 0 {
+		return c, fmt.Errorf("the run does not show %q: give the whole name that the hunt has printed", name)
+	}
+	return c, nil
 }
 
 // workload returns the workload in which the failure must occur, or "" if any workload counts. The

@@ -81,7 +81,7 @@ func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) 
 // guesses: the failing workload without faults, and that workload with only the kinds of fault in
 // the failure's name. If neither guess fails, reproduce replays the whole case.
 func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Result) error {
-	s.best.Case = Case{Failure: c.Failure, Run: c.Run}
+	s.best.Case = c.withRun(c.Run)
 	s.best.Chances = 1
 	tries := triesMax
 	if s.Budget > 0 {

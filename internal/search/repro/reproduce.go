@@ -87,6 +87,10 @@ func (c Case) lacksOperations(res harness.Result) bool {
 
 // unchecked says why a run lacks the check that found the case's failure, or returns "".
 func (c Case) unchecked(res harness.Result) string {
+	if failure.IsDegradation(c.Failure) && len(c.measurements(res)) == 0 {
+		return "the run could not have shown " + c.Failure
+	}
+
 	for _, name := range c.Claims {
 		if !slices.ContainsFunc(res.Claims, func(claim harness.ClaimResult) bool {
 			return claim.Name == name && claim.Checker == c.Checker &&
@@ -142,12 +146,13 @@ func UntilShown(ctx context.Context, wanted func(harness.Anomaly) bool,
 	return res, err
 }
 
-// Is reports whether an anomaly has the case's symptom, in the case's workload.
+// Is reports whether an anomaly has the case's symptom, in the case's workload. One anomaly is not
+// enough for a case with AtLeast.
 func (c Case) Is(a harness.Anomaly) bool {
 	if w := c.workload(); w != "" && len(c.workloads()) > 1 && together.Owner(a.Key) != w {
 		return false
 	}
-	return failure.Symptom{Anomaly: a}.HasName(c.symptom())
+	return c.AtLeast <= 1 && failure.Symptom{Anomaly: a}.HasName(c.symptom())
 }
 
 // Discard removes the folder of a run. It ignores errors, because a leftover folder does no harm.
@@ -200,9 +205,9 @@ func (r Reproduction) String() string {
 // has failed, only that variant is replayed. The result can be used even if there is an error.
 func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Reproduction, error) {
 	c.Shown, c.Tries = 0, 0
-	alone := &Reproduction{Case: Case{Failure: c.Failure, Run: c.Run}}
+	alone := &Reproduction{Case: c.withRun(c.Run)}
 	turns := []*Reproduction{alone, alone, {
-		Case: Case{Failure: c.Failure, Run: c.doubled()}, how: " of twice the length",
+		Case: c.withRun(c.doubled()), how: " of twice the length",
 	}}
 	if len(c.Earlier) > 0 {
 		turns = append(turns, &Reproduction{Case: c, how: " after the earlier runs of its nodes"})
