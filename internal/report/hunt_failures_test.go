@@ -163,8 +163,8 @@ func TestAGreenHuntHidesNothing(t *testing.T) {
 	}
 	expectInOrder(t, r, "NO REGRESSION", "4 failures (1 undecided, 3 already in the baseline); 1 was found",
 		"not tried: fault power",
-		"whole cluster", "stale-set under kill in set", "found for the first time", "crash in f",
-		"Carried over from an earlier hunt", "lost-write under kill in register")
+		"whole cluster", "crash in f", "Carried over from an earlier hunt",
+		"stale-set under kill in set", "found for the first time", "lost-write under kill in register")
 	expectNowhere(t, r, "VALID", "<failure", "<error", "git bisect", "To accept", "out/index.html", ".//")
 }
 
@@ -244,4 +244,32 @@ func TestAnUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 		c.change(&r)
 		expectInOrder(t, r, "UNKNOWN", c.cause, c.next)
 	}
+}
+
+func TestOtherBlameMakesFailureNeitherNewNorFixed(t *testing.T) {
+	r := huntOf("abc", runsWithOldBugs()...)
+	r.Plan.Earlier = map[string]hunt.Seen{}
+	for _, g := range r.Groups {
+		r.Plan.Earlier[g.What+" under clock in ttl"] = hunt.Seen{Last: "2026-01-02"}
+	}
+
+	expectNowhere(t, r, "for the first time", "not seen since")
+}
+
+func TestReportSaysWhichCommitIsLastGood(t *testing.T) {
+	r := huntOf("abc", runsWithOldBugs()...)
+	r.Plan.LastGood = &hunt.LastGood{Head: "1234567890", Lost: "fedcba9876"}
+	expectInOrder(t, r, "fedcba9 no longer exists", "last-good is now commit 1234567")
+
+	r.Groups[0].Comparison = hunt.Comparison{Answer: hunt.Undecided, KeepsLastGood: true}
+	expectInOrder(t, r, "last-good stays at commit abc, because stale-set under kill in set is undecided")
+}
+
+func TestRunWithoutFaultsDoesNotNameCause(t *testing.T) {
+	r := huntOf("", runsWithOldBugs()...)
+	for i := range r.Groups {
+		r.Groups[i].Unsure = true
+	}
+
+	expectNowhere(t, r, "is the likely cause")
 }

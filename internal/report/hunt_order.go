@@ -66,15 +66,12 @@ func (f namedFailure) relation(other namedFailure) string {
 
 // urgency ranks a failure by what the reader has to do about it. Lower comes first.
 func (f namedFailure) urgency() int {
-	switch {
-	case f.FailsHunt():
-		return 0
-	case f.Status == statusSuspected:
-		return 1
-	case f.FirstTime:
-		return 2
+	order := []string{statusRegression, statusNew, statusSuspected, statusUndecided, statusInBaseline, statusKnown}
+	rank := 2 * slices.Index(order, f.Status)
+	if f.FirstTime {
+		rank--
 	}
-	return 3 + slices.Index([]string{statusUndecided, statusInBaseline, statusKnown}, f.Status)
+	return rank
 }
 
 // otherAnomalies stands for all anomalies that severities does not list, such as wrong values.

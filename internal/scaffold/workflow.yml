@@ -24,14 +24,14 @@ permissions:
 jobs:
   hunt:
     if: github.event_name != 'pull_request'
-    timeout-minutes: 90
+    timeout-minutes: 105
 [[- template "steps" .]]
           budget: 1h
 [[- if .Compares]]
           baseline: last-good # the last commit without a regression or an undecided failure
   pull-request:
     if: github.event_name == 'pull_request'
-    timeout-minutes: 40
+    timeout-minutes: 55
     concurrency: # a new push cancels the search of the previous push
       group: ${{ github.workflow }}-${{ github.ref }}
       cancel-in-progress: true

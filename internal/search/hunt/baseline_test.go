@@ -8,19 +8,20 @@ import (
 
 func TestOldFailuresMayPreventChecksIfThereIsABaseline(t *testing.T) {
 	for _, c := range []struct {
-		baseline, missed string
-		operations       int
-		want             harness.Verdict
+		baseline, missed   string
+		operations, faults int
+		want               harness.Verdict
 	}{
-		{"old", "convergence", 100, harness.Valid},
-		{"old", "convergence", 0, harness.Unknown},
-		{"old", "listings", 100, harness.Unknown},
-		{"", "", 100, harness.Unknown},
+		{"old", "convergence", 100, 1, harness.Valid},
+		{"old", "convergence", 0, 1, harness.Unknown},
+		{"old", "convergence", 100, 0, harness.Unknown},
+		{"old", "listings", 100, 1, harness.Unknown},
+		{"", "", 100, 1, harness.Unknown},
 	} {
 		var r Result
 		r.Plan.Baseline.Name, r.Plan.Offered = c.baseline, []string{FaultRow("kill")}
 		r.Tally.Seeds, r.Tally.Known, r.BaselineMissed = 2, 2, []string{c.missed}
-		r.Tally.Operations = c.operations
+		r.Tally.Operations, r.Tally.Faults = c.operations, c.faults
 		r.Tally.Claims = []ClaimRow{{Name: "convergence", Missed: 2}}
 		if r.judge(Rules{}); r.Verdict != c.want {
 			t.Errorf("%+v: got %s, %q", c, r.Verdict, r.Problems)

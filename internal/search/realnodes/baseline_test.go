@@ -43,7 +43,7 @@ func TestTrialDecidesFromReplays(t *testing.T) {
 
 func TestABaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
 	s := &suspect{Sighting: sighting{Check: "set recency"}, Operations: map[string]int{"t": 100}}
-	s.Group.Name, s.Run.Faults = "a under kill", []harness.Fault{{Kind: "kill"}}
+	s.Group.Name, s.Run.Faults = "a under kill", []harness.Fault{{Kind: "kill", Point: &harness.Point{Function: "kv::flush"}}}
 	s.tests = []*replayTest{{id: "t"}}
 	checks, kinds := []string{"set recency"}, []string{"kill"}
 	c := comparison{baseline: []observation{

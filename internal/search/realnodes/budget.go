@@ -70,9 +70,9 @@ func (p *planner) lacksResult() bool {
 }
 
 // replaysDisplacedSearch reports whether replays have taken the time of the first few seeds. Those
-// seeds may then use a third of the overtime, or old failures could keep new ones from being found.
+// seeds may then use a fifth of the overtime, or old failures could keep new ones from being found.
 func (p *planner) replaysDisplacedSearch() bool {
-	if p.usableOvertime() == 0 || p.timeLeft()+p.overtime/3 <= 0 {
+	if p.usableOvertime() == 0 || p.timeLeft()+p.overtime/5 <= 0 {
 		return false
 	}
 

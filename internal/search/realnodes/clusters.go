@@ -153,8 +153,8 @@ func (all *clusters) take(r round, seen *observer) (c *cluster, surplus []*clust
 // returns them. A replay keeps only a cluster for the other build's replays.
 func (all *clusters) removeSurplus(r round) (surplus []*cluster) {
 	room := max(0, all.limit()-len(all.busy))
-	if r.Purpose == forComparison {
-		room = all.replaysAtOnce() - len(all.busy)
+	if r.Purpose == forComparison && all.workers == 0 && all.capacity.hasMemory() {
+		room = 1
 	} else if all.offer.Smallest > 0 && r.isPartOfSearch() { // the two sizes take turns
 		room++
 	}

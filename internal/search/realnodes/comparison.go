@@ -101,7 +101,7 @@ func (c *comparison) addEvidence(e entry) {
 		case o.Cut:
 		case onBaseline:
 			s.unchecked++
-			s.baselineObstacle = story.With("no node of the baseline reached the crash point ", o.MissedPoint)
+			s.baselineObstacle = story.With("on the baseline, ", o.MissedPoint)
 		default:
 			s.unchecked++
 			test.unchecked++

@@ -17,8 +17,7 @@
 // The sources are, from the most urgent:
 //
 //	repeats         a run that the hunt itself may have spoiled, more gently     repeats.go
-//	baselineChecks  on the baseline: a trial start, and runs that were unknown   baseline.go
-//	brokenFunctions on the baseline: a function whose calls have all failed      functions.go
+//	trialStarts     a short run that shows whether the baseline serves           baseline.go
 //	replays         a likely regression, on this build and on the baseline       replays.go
 //	controls        workloads that have not run without faults yet               control.go
 //	oldFailures     the smallest runs of earlier hunts' failures                 old_failures.go
@@ -27,6 +26,10 @@
 //	draws           the pattern and the faults that were tried least             draws.go
 //	replays         the failures that are still undecided                        replays.go
 //	shrinking       a smaller run for each new failure                           shrink.go
+//
+// With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
+// degradations.go). Its tests (narrowing.go) are replayed on both builds, until the comparison has
+// an answer (comparison.go, evidence.go, decision.go).
 //
 // To add a source, write a type with the method of [source] in a file of its own, give its rounds a
 // [purpose], and insert it into the list in sources.go. A source keeps no state. It reads the log

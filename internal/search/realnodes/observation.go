@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/repro"
 )
 
 // A sighting is an anomaly of one run. Builds are compared by its symptom and its workload.
@@ -85,7 +86,7 @@ type observation struct {
 
 	// Only replays have the fields below.
 	Cluster     string `json:"cluster,omitempty"`      // empty for nodes that the hunt cannot replace
-	MissedPoint string `json:"missed_point,omitempty"` // a crash point, if the run reached none of its own
+	MissedPoint string `json:"missed_point,omitempty"` // see [repro.MissedPoints]
 	Cut         bool   `json:"cut,omitempty"`          // the hunt had no time to finish the run
 }
 
@@ -111,7 +112,7 @@ func observe(a *attempt, instances []failure.Instance) *observation {
 	}
 	if a.round.Purpose == forComparison {
 		o.Test, o.Cluster = a.round.testID(), a.clusterName
-		o.MissedPoint = missedPoint(a.round.Faults, a.Result)
+		o.MissedPoint = repro.MissedPoints(a.Result)
 		o.Cut = a.interrupted && !a.endedAtHang.Load() && !a.seen.stuck.Load()
 	}
 
@@ -136,8 +137,6 @@ func observe(a *attempt, instances []failure.Instance) *observation {
 	}
 	return o
 }
-
-func missedPoint(faults []harness.Fault, res harness.Result) string { return "" }
 
 func (o *observation) addSighting(s sighting) {
 	for i, other := range o.Sightings {

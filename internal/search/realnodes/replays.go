@@ -14,6 +14,9 @@ const (
 	missesMax, replaysMax = 8, 24
 	// uncheckedMax is the most replays for one failure that could not have shown it.
 	uncheckedMax = 5
+	// The baseline's replays of a recurring failure are so many ahead of the current build's. Most
+	// failures are old, and one replay of the baseline can show that.
+	baselineLead = 3
 )
 
 // replays is the source of the rounds that compare a failure with the baseline.
@@ -68,7 +71,7 @@ func (c *comparison) openSuspects() []*suspect {
 }
 
 // nextReplay chooses the test and the build. One replay of a whole run on the baseline can clear
-// many failures, so it comes first if there are many. Then the builds alternate, but the baseline
+// many failures, so it comes first if there are several. Then the builds alternate, but the baseline
 // needs further replays only as long as the failure recurs on the current build. A replay that
 // is running counts for its build.
 func (c *comparison) nextReplay(s *suspect, open []*suspect, running []round) round {
@@ -97,13 +100,13 @@ func (c *comparison) nextReplay(s *suspect, open []*suspect, running []round) ro
 	switch {
 	case s.answer() == hunt.Regression:
 		r.OnBaseline = s.recurred
-	case len(narrowTests) > 2 && !screened:
+	case len(narrowTests) > 1 && !screened:
 		r = whole.round
 		r.OnBaseline = true
 	case len(t.current) == 0:
 		r.OnBaseline = baseline == 0 && s.unchecked == 0 && (current > 0 || !screened && test == s.tests[0])
 	default:
-		r.OnBaseline = hits(t.current, t.scale.smallest) > 0 && baseline <= current && s.recurred
+		r.OnBaseline = hits(t.current, t.scale.smallest) > 0 && baseline < current+baselineLead && s.recurred
 	}
 
 	r.NeedsNewCluster = c.needsNewCluster(s, test, r.OnBaseline)

@@ -3,6 +3,7 @@ package realnodes
 import (
 	"slices"
 
+	"cartwheel/harness"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
@@ -110,12 +111,23 @@ func (s *suspect) isTestedBy(o observation) bool {
 	switch {
 	case o.size(s.Sighting) > 0:
 		return true
-	case !slices.Contains(o.Checks, s.Sighting.Check), o.MissedPoint != "":
+	case !slices.Contains(o.Checks, s.Sighting.Check):
+		return false
+	case o.MissedPoint != "" && s.mayNeedCrashPoint():
 		return false
 	}
 
 	injected := intersection(s.kinds(), failure.Kinds(s.Run.Faults))
 	return containsAll(o.Kinds, injected) && 2*o.Operations >= s.Operations[o.Test]
+}
+
+// mayNeedCrashPoint reports whether a fault that may have caused the failure was aimed at a point.
+func (s *suspect) mayNeedCrashPoint() bool {
+	kinds := s.kinds()
+	if len(kinds) == 0 {
+		kinds = s.Sighting.Possible
+	}
+	return slices.ContainsFunc(s.Run.Only(kinds).Faults, func(f harness.Fault) bool { return f.Point != nil })
 }
 
 // isTooRare reports whether further replays are unlikely to decide on the failure.

@@ -315,3 +315,20 @@ func TestVerifyCountsNoReplayThatMissedItsCrashPoint(t *testing.T) {
 		}
 	}
 }
+
+func TestCaseWithAtLeastIgnoresSmallerOldFailure(t *testing.T) {
+	c := caseUnder("kill")
+	c.AtLeast = 10
+
+	for violations, want := range map[int]harness.Verdict{2: harness.Valid, 10: harness.Invalid} {
+		run := Runner(func(context.Context, Case) (harness.Result, error) {
+			res := result(c.Run, "lost")
+			res.Findings[0].Counts["lost"] = violations
+			return res, nil
+		})
+
+		if got, err := run.Verify(t.Context(), c, 3, failure.Known{}); got.Verdict != want || err != nil {
+			t.Errorf("with %d violations: got %+v and %v, want %s", violations, got, err, want)
+		}
+	}
+}
