@@ -125,7 +125,7 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		f.Shrunk = cmp.Or(f.Shrunk, s.Shrunk)
 	}
 	if f.Status != statusKnown {
-		f.FirstTime = !f.needsAction() && g.Count > 0 && !seen && !p.wasSymptomSeenBefore(g)
+		f.FirstTime = !f.needsAction() && g.Count > 0 && len(p.Plan.Earlier) > 0 && !seen && !p.wasSymptomSeenBefore(g)
 		f.Commands = p.commands(f)
 	}
 	// A known failure needs no example, unless it may be another bug. The name of an unexplained
@@ -194,7 +194,8 @@ func (p huntPage) Unseen() (all []namedFailure) {
 		maps.DeleteFunc(earlier, func(name string, _ hunt.Seen) bool { return haveSameSymptom(name, g.Name) })
 	}
 	maps.DeleteFunc(known, func(name, _ string) bool { return failure.IsDegradation(name) }) // no hunt lists those
-	for _, name := range p.known().Names() {                                                 // an entry stands for all its names
+
+	for _, name := range p.known().Names() { // an entry stands for all its names
 		delete(earlier, name)
 		delete(earlier, failure.InWorkload(name, ""))
 	}

@@ -55,6 +55,8 @@ func (f namedFailure) relation(other namedFailure) string {
 	case f.Status != other.Status, f.urgency() != other.urgency(), f.Status == statusKnown:
 	case haveSameSymptom(f.Name, other.Name):
 		return "the same anomaly"
+	case f.needsAction() && failure.IsDegradation(other.Name) && f.hasSameConditions(other):
+		return "probably the same bug"
 	case !tied(f) && !slices.ContainsFunc(f.Related, tied):
 	case other.anomaly() == "unrecovered":
 		return "after that exit"
@@ -62,6 +64,12 @@ func (f namedFailure) relation(other namedFailure) string {
 		return "on the same key"
 	}
 	return ""
+}
+
+// hasSameConditions reports whether another failure needs the same faults, in the same workload.
+func (f namedFailure) hasSameConditions(other namedFailure) bool {
+	a, b := failure.Parse(f.Name), failure.Parse(other.Name)
+	return slices.Equal(a.Kinds, b.Kinds) && (a.Workload == "" || a.Workload == b.Workload)
 }
 
 // urgency ranks a failure by what the reader has to do about it. Lower comes first.

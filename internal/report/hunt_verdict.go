@@ -131,6 +131,9 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	case len(p.Tally.Never(hunt.Rules{Least: p.Plan.Least})) > 0:
 		return p.Problems[0], longer
 	}
+	if strings.HasSuffix(p.Problems[0], hunt.NoFaultVerified) {
+		return p.Problems[0], "read in a run's report why its faults were not verified, or choose other faults"
+	}
 	return p.Problems[0], "fix that problem, and run the hunt again"
 }
 

@@ -259,7 +259,8 @@ func (c *callCounter) measurements() (all []Measurement) {
 // worstNode returns the node with most errors, or allNodes if no node had enough calls.
 func worstNode(byNode map[harness.NodeID]callCount) (worst harness.NodeID) {
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
-		if count := byNode[node]; count.calls() >= callsMin && (worst == allNodes || count.size() > byNode[worst].size()) {
+		count := byNode[node]
+		if count.calls() >= callsMin && (worst == allNodes || count.size() > byNode[worst].size()) {
 			worst = node
 		}
 	}

@@ -131,7 +131,8 @@ func measureKeyForms(res harness.Result) (all []Measurement) {
 		refused := strings.HasPrefix(c.Detail, claim.FormRefused)
 		accepted := c.Checker == "" && (c.Outcome == harness.ClaimHeld || c.Detail == claim.FormUnused)
 		if refused || accepted {
-			all = append(all, newMeasurement(RefusedKeys, c.Name, refused, "The run left out "+c.Name+", because "+c.Detail+"."))
+			explanation := "The run left out " + c.Name + ", because " + c.Detail + "."
+			all = append(all, newMeasurement(RefusedKeys, c.Name, refused, explanation))
 		}
 	}
 	return all

@@ -33,7 +33,8 @@ func TestCallCounterCountsOnlyCallsThatShouldSucceed(t *testing.T) {
 		"a killed majority": {2, "down", isDuring, nil},
 		"the other nodes":   {1, "down", isDuring, []string{"frequent-errors (cas during a fault) under kill in w"}},
 		"a short recovery": {
-			1, "down", func(op harness.Op) bool { return faultStop <= op.Time && op.Time < faultStop+2*time.Second }, nil,
+			1, "down", func(op harness.Op) bool { return faultStop <= op.Time && op.Time < faultStop+2*time.Second },
+			nil,
 		},
 		"no recovery": {
 			1, "down", func(op harness.Op) bool { return faultStop <= op.Time },
@@ -41,7 +42,9 @@ func TestCallCounterCountsOnlyCallsThatShouldSucceed(t *testing.T) {
 		},
 		"a few errors":    {1, "down", func(op harness.Op) bool { return op.Index%50 == 0 }, nil},
 		"many mismatches": {1, "", func(op harness.Op) bool { return op.Index%5 != 0 }, nil},
-		"only mismatches": {1, "", func(harness.Op) bool { return true }, []string{"frequent-errors in cas without faults in w"}},
+		"only mismatches": {
+			1, "", func(harness.Op) bool { return true }, []string{"frequent-errors in cas without faults in w"},
+		},
 	} {
 		counter := newCallCounter(harness.Result{Plan: harness.Plan{Nodes: nodes, Workload: "w"}})
 		fault := &harness.Fault{ID: "f1", Kind: "kill", Nodes: nodes[:c.killed]}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/search/failure"
 )
 
 // A Baseline is the older build with which a hunt compares its failures.
@@ -112,6 +113,10 @@ func (r *Result) againstBaseline() Tally {
 
 	isRegression := func(g Group) bool { return g.Comparison.Answer == Regression }
 	for i, g := range r.Groups {
+		if failure.IsDegradation(g.Name) && (Outranks(g.Comparison.Answer, Undecided) || g.Comparison.SameAs != "") {
+			r.Tally.Grid.addDegradation(g.Name)
+		}
+
 		switch {
 		case g.Comparison.Answer == Regression:
 			t.Found++

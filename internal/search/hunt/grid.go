@@ -72,8 +72,9 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 		for _, in := range f.Instances() {
 			row := cmp.Or(in.Workload, rowOf(res.Plan, in.Checker))
 			kind := cmp.Or(in.Cause(f.Name), NoFaults)
-			if len(failure.Parse(f.Name).Kinds) == 0 && !failure.StopsNodes(f.Name) && !slices.Contains(columnsOf(res), kind) {
-				kind = NoFaults // the failure needs no fault, and this one had no effect
+			needsNoFault := len(failure.Parse(f.Name).Kinds) == 0 && !failure.StopsNodes(f.Name)
+			if needsNoFault && !slices.Contains(columnsOf(res), kind) {
+				kind = NoFaults // the fault had no effect
 			}
 			names := append(run[row][kind].Failures, f.Name)
 			run.set(row, kind, Cell{Runs: 1, Failed: 1, Failures: names})
@@ -91,6 +92,22 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 		}
 	}
 	r.Grid.merge(run)
+}
+
+// addDegradation marks the cell of a degradation, which has become a failure only after its run.
+func (g *Grid) addDegradation(name string) {
+	signature := failure.Parse(name)
+	if signature.AnyFault { // the cells of its run already show that a check was undecided
+		return
+	}
+
+	row, kind := cmp.Or(signature.Workload, WholeCluster), append(signature.Kinds, NoFaults)[0]
+	cell := (*g)[row][kind]
+	if cell.Failed == 0 {
+		cell = Cell{Runs: max(cell.Runs, 1), Passed: max(cell.Passed-1, 0), Failed: 1}
+	}
+	cell.Failures = failure.Union(cell.Failures, []string{name})
+	g.set(row, kind, cell)
 }
 
 func workloadsOf(p harness.Plan) (names []string) {

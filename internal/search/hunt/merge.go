@@ -159,6 +159,9 @@ func (r *Result) judge(rules Rules) {
 	})
 }
 
+// NoFaultVerified ends the problem of a hunt whose faults had no effect.
+const NoFaultVerified = "no fault was verified"
+
 // untested returns why a hunt has not tested the store, or "". It applies only if all conclusive
 // runs had known failures. Without this check, a store that no longer works at all could pass, as
 // long as its failures are known.
@@ -169,7 +172,7 @@ func (r *Result) untested(t Tally) string {
 	case t.Operations == 0:
 		return "no operation succeeded"
 	case t.Faults == 0 && slices.ContainsFunc(r.Plan.Offered, isFault):
-		return "no fault was verified"
+		return NoFaultVerified
 	}
 	return ""
 }

@@ -91,7 +91,11 @@ func (t *Tally) mergeTried(u Tally) {
 	t.Logged = addLogged(t.Logged, u.Logged)
 	t.Points.merge(u.Points)
 	t.Record.Add(u.Record)
-	t.Limits = append(t.Limits, u.Limits...)
+	for _, limit := range u.Limits {
+		if !slices.Contains(t.Limits, limit) {
+			t.Limits = append(t.Limits, limit)
+		}
+	}
 	for _, row := range u.Claims {
 		t.addClaim(row)
 	}

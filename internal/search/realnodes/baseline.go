@@ -114,7 +114,7 @@ func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Ins
 	r := e.Round
 	e.Observed = observe(a, instances)
 
-	if p.comparison.identical || r.OnBaseline && r.Purpose != forTrialStart {
+	if p.comparison.identical || r.OnBaseline && r.Purpose != forTrialStart && !e.Observed.Cut {
 		for _, c := range filter(a.Claims, harness.ClaimResult.Missed) {
 			e.BaselineMissed = append(e.BaselineMissed, c.Name)
 		}
@@ -135,7 +135,8 @@ func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Ins
 		}
 	}
 	if !refused(a.err) {
-		p.suspectDegradations(e, a.measurements, hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relative(a.Dir)})
+		example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relative(a.Dir)}
+		p.suspectDegradations(e, a.measurements, example)
 	}
 }
 

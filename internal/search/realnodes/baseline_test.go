@@ -43,7 +43,8 @@ func TestTrialDecidesFromReplays(t *testing.T) {
 
 func TestABaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
 	s := &suspect{Sighting: sighting{Check: "set recency"}, Operations: map[string]int{"t": 100}}
-	s.Group.Name, s.Run.Faults = "a under kill", []harness.Fault{{Kind: "kill", Point: &harness.Point{Function: "kv::flush"}}}
+	s.Group.Name = "a under kill"
+	s.Run.Faults = []harness.Fault{{Kind: "kill", Point: &harness.Point{Function: "kv::flush"}}}
 	s.tests = []*replayTest{{id: "t"}}
 	checks, kinds := []string{"set recency"}, []string{"kill"}
 	c := comparison{baseline: []observation{
@@ -134,7 +135,8 @@ func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
 		}
 
 		if got := h.planner.comparison.suspects[0].answer(); got != c.want {
-			t.Errorf("with replays that are %s, and %s on the baseline: got %s, want %s", c.current, c.baseline, got, c.want)
+			t.Errorf("with replays that are %s, and %s on the baseline: got %s, want %s",
+				c.current, c.baseline, got, c.want)
 		}
 		if got := h.log.Part.Tally.Thin; got != 1 {
 			t.Errorf("%d runs are left to the comparison, want 1", got)
@@ -155,10 +157,11 @@ func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
 }
 
 func TestBudgetDoesNotEndProof(t *testing.T) {
+	const name = "not-linearizable without faults in unique"
 	for overtime, want := range map[time.Duration]string{
-		0:                "UNKNOWN: not-linearizable without faults in unique may be a regression: no replay has checked it yet",
-		time.Minute:      "UNKNOWN: not-linearizable without faults in unique may be a regression: it occurred in ",
-		15 * time.Minute: "REGRESSION: not-linearizable without faults in unique is new",
+		0:                "UNKNOWN: " + name + " may be a regression: no replay has checked it yet",
+		time.Minute:      "UNKNOWN: " + name + " may be a regression: it occurred in ",
+		15 * time.Minute: "REGRESSION: " + name + " is new",
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{Baseline: "build=old", Budget: 10 * time.Second, Overtime: overtime}

@@ -212,7 +212,9 @@ func (c *cluster) isReusableAfter(r round, res harness.Result) bool {
 		return false
 	}
 
-	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool { return f.Fault.Does(lasting) })
+	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
+		return f.Fault.Does(lasting)
+	})
 	return passed && !hadLastingFault && c.Reusable() && r.UpgradeFrom == "" &&
 		len(c.seeds) < clusterRounds && c.bytes < clusterBytes
 }

@@ -133,25 +133,27 @@ func (c *comparison) addReplay(s *suspect, test *replayTest, e entry) (recurred 
 // decide updates the answer for a suspect.
 func (c *comparison) decide(s *suspect) {
 	test := c.bestTest(s)
-	t, comparable := c.trial(s, test.id), s.Sighting.comparableSize()
+	t, similarSize := c.trial(s, test.id), s.Sighting.comparableSize()
 	now := t.decide(c.hits)
 	recorded := trial{current: t.current, baseline: c.recordedSizes(s)}
+	lacksClusters := c.needsNewCluster(s, test, false) || c.needsNewCluster(s, test, true)
 
 	switch {
 	case c.identical:
 		now = hunt.Comparison{Answer: hunt.InBaseline, Evidence: "this build is the baseline"}
-	case s.answer() == hunt.Regression && s.rechecked && hits(t.baseline, comparable) > 0:
+	case s.answer() == hunt.Regression && s.rechecked && hits(t.baseline, similarSize) > 0:
 		// An earlier hunt may have been misled by chance, so the evidence decides again.
 	case s.answer() == hunt.Regression:
 		s.recheckRegression(t)
 		return
-	case now.Answer == hunt.Regression && (!s.recurred || c.needsNewCluster(s, test, false) || c.needsNewCluster(s, test, true)):
+	case now.Answer == hunt.Regression && (!s.recurred || lacksClusters):
 		now.Answer = hunt.Undecided
-	case now.Answer == hunt.Undecided && hits(t.current, comparable) < 2 && recorded.baselineFailsAsOften(comparable):
+	case now.Answer == hunt.Undecided && hits(t.current, similarSize) < 2 &&
+		recorded.baselineFailsAsOften(similarSize):
 		now.Answer = hunt.InBaseline
 		now.Evidence = fmt.Sprintf("it occurred in %d of %s of the baseline with the same faults",
-			hits(recorded.baseline, comparable), story.Count(len(recorded.baseline), "run", "runs"))
-	case now.Answer == hunt.Undecided && hits(t.baseline, comparable) == 0 && c.baselineHasShown(s):
+			hits(recorded.baseline, similarSize), story.Count(len(recorded.baseline), "run", "runs"))
+	case now.Answer == hunt.Undecided && hits(t.baseline, similarSize) == 0 && c.baselineHasShown(s):
 		now.Evidence += "; another run of the baseline has shown it"
 	case now.Answer == hunt.Undecided:
 		now.Evidence += story.With("; ", s.baselineObstacle)

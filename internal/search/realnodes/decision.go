@@ -81,12 +81,15 @@ func (t trial) decide(allHits int) hunt.Comparison {
 	}
 	for _, least := range sizes {
 		if t.isWorse(least, allHits) {
-			return hunt.Comparison{Answer: hunt.Regression, Evidence: t.describe(least), AtLeast: t.separatingSize(least)}
+			return hunt.Comparison{
+				Answer: hunt.Regression, Evidence: t.describe(least), AtLeast: t.separatingSize(least),
+			}
 		}
 	}
 
 	wasBurst := len(t.current) > 0 && hits(t.current, t.occurrenceSize()) == 0
-	if t.baselineFailsAsOften(t.scale.comparableTo(t.discovered)) || wasBurst && t.baselineFailsAsOften(t.scale.smallest) {
+	if t.baselineFailsAsOften(t.scale.comparableTo(t.discovered)) ||
+		wasBurst && t.baselineFailsAsOften(t.scale.smallest) {
 		return hunt.Comparison{Answer: hunt.InBaseline, Evidence: t.describe(1)}
 	}
 	return hunt.Comparison{Answer: hunt.Undecided, Evidence: t.describe(t.occurrenceSize())}

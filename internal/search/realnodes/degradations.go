@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,9 +48,12 @@ func (p *planner) suspectDegradations(e *entry, measurements []failure.Measureme
 			severe = append(severe, m)
 		}
 
-		e.Excuses = len(p.log)
-		e.Finding.Limits = append(e.Finding.Limits,
-			fmt.Sprintf("seed %d had no verdict: %s (%s)", e.Seed, strings.Join(e.Finding.Reasons, "; "), example.Run))
+		reasons := strings.Join(e.Finding.Reasons, "; ")
+		limit := fmt.Sprintf("seed %d had no verdict: %s (%s)", e.Seed, reasons, example.Run)
+		if e.Repeat != nil {
+			limit = cmp.Or(e.Repeat.Limit, limit)
+		}
+		e.Excuses, e.Finding.Limits = len(p.log), append(e.Finding.Limits, limit)
 	}
 
 	for _, m := range severe {

@@ -65,7 +65,7 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 					if name == "keys with spaces" {
 						h.Knobs.Flags += "&unusual-keys=true"
 					}
-					s.drops = func(key string) bool { return strings.HasSuffix(key, "3") } // an old bug must hide nothing
+					s.drops = func(key string) bool { return strings.HasSuffix(key, "3") } // an old bug
 					s.refuses = func(client fakeClient, function, key string) bool {
 						return strings.Contains(builds, client.build) && c.refuses(client, function, key)
 					}
@@ -73,8 +73,9 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 					r, out := s.hunt(t, h, c.nemesis, 1)
 
 					text := report.HuntText(r)
-					if r.Verdict != want || want == harness.Invalid && !strings.HasPrefix(text, "REGRESSION: "+c.want) {
-						t.Errorf("got the result below, want %s, and %q only if invalid\n%s\n%s", want, c.want, out, text)
+					isShown := strings.HasPrefix(text, "REGRESSION: "+c.want) && strings.Contains(text, " NEW")
+					if r.Verdict != want || want == harness.Invalid && !isShown {
+						t.Errorf("got the result below, want %s, or %q if invalid\n%s\n%s", want, c.want, out, text)
 					}
 				})
 			})

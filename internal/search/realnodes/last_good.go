@@ -18,7 +18,9 @@ const fallbacksMax = 20
 
 // prepareLastGood calls prepare with the last good commit, which is empty in the first hunt. If a
 // force push has removed that commit, an older one takes its place.
-func prepareLastGood(earlier baselineState, status *hunt.LastGood, prepare func(commit string) error) (commit string, err error) {
+func prepareLastGood(
+	earlier baselineState, status *hunt.LastGood, prepare func(commit string) error,
+) (commit string, err error) {
 	for _, commit := range append([]string{earlier.Good}, earlier.Fallbacks...) {
 		if err := prepare(commit); !errors.Is(err, baseline.ErrNoRevision) {
 			return commit, err

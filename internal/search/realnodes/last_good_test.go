@@ -27,7 +27,8 @@ func TestLostLastGoodCommitIsReplaced(t *testing.T) {
 			return nil
 		})
 		if got != c.want || status.Lost != c.wantLost || err != nil {
-			t.Errorf("with %v: got %q for the lost %q (%v), want %q for %q", c.existing, got, status.Lost, err, c.want, c.wantLost)
+			t.Errorf("with %v: got %q for the lost %q (%v), want %q for %q",
+				c.existing, got, status.Lost, err, c.want, c.wantLost)
 		}
 	}
 

@@ -109,7 +109,8 @@ func TestRegressionNeedsTwoClusters(t *testing.T) {
 			}
 
 			o := observation{
-				Test: r.testID(), Cluster: fmt.Sprint(started[r.OnBaseline]), Checks: []string{anyCheck}, Kinds: []string{"kill"},
+				Test: r.testID(), Cluster: fmt.Sprint(started[r.OnBaseline]),
+				Checks: []string{anyCheck}, Kinds: []string{"kill"},
 			}
 			if !r.OnBaseline && started[false] < failingClusters {
 				o.Sightings = []sighting{staleSet}
@@ -128,15 +129,18 @@ func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
 	s.Group.Name, s.Run.Test = "stale-read under kill", engine.Test{Workload: "set+unique", Time: time.Minute}
 	for i, kind := range []string{"kill", "pause", "kill", "kill"} {
 		start := time.Duration(i+1) * 10 * time.Second
-		s.Run.Faults = append(s.Run.Faults, harness.Fault{ID: fmt.Sprint("f", i+1), Kind: kind, Start: start, Stop: start + time.Second})
+		s.Run.Faults = append(s.Run.Faults,
+			harness.Fault{ID: fmt.Sprint("f", i+1), Kind: kind, Start: start, Stop: start + time.Second})
 	}
 
 	var got []string
 	for _, test := range plannerOf(offer(true), engine.Test{}, 0, state{}).replayTests(s) {
-		got = append(got, fmt.Sprintf("%s, %d from %s, %v", test.Workload, len(test.Faults), test.Faults[0].ID, test.Time))
+		got = append(got,
+			fmt.Sprintf("%s, %d from %s, %v", test.Workload, len(test.Faults), test.Faults[0].ID, test.Time))
 	}
 
-	if want := []string{"set, 1 from f3, 7s", "set, 3 from f1, 15s", "set+unique, 4 from f1, 1m0s"}; !slices.Equal(got, want) {
+	want := []string{"set, 1 from f3, 7s", "set, 3 from f1, 15s", "set+unique, 4 from f1, 1m0s"}
+	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -159,7 +163,8 @@ func TestOldBugUnderOtherFaultDoesNotClearLargeFailure(t *testing.T) {
 		old := seen
 		old.Causes = []string{cause}
 
-		if _, s := suspecting("lost-write under power", seen, "power", observation{Sightings: []sighting{old}}); s.answer() != want {
+		_, s := suspecting("lost-write under power", seen, "power", observation{Sightings: []sighting{old}})
+		if s.answer() != want {
 			t.Errorf("with an old loss under %s: got %s, want %s", cause, s.answer(), want)
 		}
 	}

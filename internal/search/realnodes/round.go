@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
 	"cartwheel/workloads/together"
 )
 
@@ -146,6 +147,9 @@ func (r round) describe(workload string) string {
 		text += ", which repeats " + r.About
 	case forComparison:
 		text = "replay of " + text
+		if failure.IsDegradation(r.About) { // no earlier line has named it
+			text += ", for " + failure.Parse(r.About).Symptom
+		}
 	default:
 		text = string(r.Purpose)
 	}

@@ -56,7 +56,8 @@ func (h *Hunt) begin(ctx context.Context, r round) {
 		h.warnOfOverrun(r)
 	}
 	if r.UsesOvertime && p.timeLeft() < r.Time {
-		h.sayOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: replays go on for at most %v (--overtime)", p.overtime))
+		h.sayOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
+			"replays go on for at most %v (--overtime)", p.overtime))
 	}
 	if p.mayCutOff(r) || r.Limit == "" {
 		r.FaultsUntil = p.faultsUntil(r)

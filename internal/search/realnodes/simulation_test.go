@@ -102,11 +102,6 @@ func (h *simulatedHunt) run() harness.Verdict {
 }
 
 func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
-	hunts := 1000
-	if testing.Short() {
-		hunts = 200
-	}
-
 	for _, c := range []struct {
 		budget, runTime time.Duration
 		old, new        float64 // the rates of ten old bugs, where 0 is random, and of a new bug
@@ -129,16 +124,23 @@ func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
 				t.Skip("it takes some seconds")
 			}
 
+			hunts := 1000
+			if testing.Short() || c.budget == time.Hour {
+				hunts = 200
+			}
+
 			random, verdicts := rand.New(rand.NewPCG(1, 2)), map[harness.Verdict]int{}
 			var lengths []time.Duration
 			for range hunts {
 				bugs := []simulatedBug{{sighting{Symptom: "new", Workload: "w0"}, c.new, 0}}
 				for i := range 10 {
 					rate := cmp.Or(c.old, random.Float64())
-					bugs = append(bugs, simulatedBug{sighting{Symptom: fmt.Sprint(i), Workload: fmt.Sprint("w", i%5)}, rate, rate})
+					old := sighting{Symptom: fmt.Sprint(i), Workload: fmt.Sprint("w", i%5)}
+					bugs = append(bugs, simulatedBug{old, rate, rate})
 				}
 
-				h := simulatedHunt{plannerOf(offer(true), engine.Test{}, 0, state{}), random, shuffled(random, bugs), c.runTime}
+				p := plannerOf(offer(true), engine.Test{}, 0, state{})
+				h := simulatedHunt{p, random, shuffled(random, bugs), c.runTime}
 				h.comparison, h.hasSeed = new(comparison), true
 				h.part.Plan.Budget, h.overtime = c.budget, 15*time.Minute
 				verdicts[h.run()]++

@@ -101,7 +101,7 @@ func (s *suspect) isProbablySameBug(regression *suspect) bool {
 	case !containsAll(own.Possible, regression.kinds()):
 		return false
 	case own.isDegradation():
-		return own.anomalyKind() == other.anomalyKind()
+		return own.anomalyKind() == other.anomalyKind() || other.Workload == "" || own.Workload == other.Workload
 	}
 	return own.Symptom == other.Symptom
 }
