@@ -91,6 +91,8 @@ func (c *comparison) addEvidence(e entry) {
 	recurred := map[string]bool{} // by kind of anomaly; those of one write or key count as one
 	for _, s := range c.suspects {
 		switch test := s.testWithID(o.Test); {
+		case e.Round.usesSeed() && o.size(s.Sighting) >= s.Sighting.comparableSize():
+			s.foundAgain++
 		case s.settled || test == nil:
 		case s.isTestedBy(o) && onBaseline:
 			s.rechecked = true

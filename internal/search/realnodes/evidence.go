@@ -141,7 +141,7 @@ func (c *comparison) isSuspected(s *suspect) bool {
 	return c.keepsRecurring(s, 2) || c.ended && !s.foundByReplay && !wasMissed
 }
 
-// suspicion grows with each replay of the current build that shows a failure. It falls with each
+// suspicion grows with each run of the current build that shows a failure. It falls with each
 // replay that does not, and if the baseline has ever shown the failure. It falls less if the
 // baseline has shown the same anomaly only in another workload, if the failure followed a crash, if
 // only a replay has found it, or if correct stores have it too.
@@ -157,12 +157,12 @@ func (c *comparison) suspicion(s *suspect) (n int) {
 
 	switch {
 	case c.baselineHasShown(s):
-		n -= 2
+		return n - 2
 	case s.followsCrash(), s.foundByReplay, s.Sighting.isUsualInCorrectStores(),
 		slices.ContainsFunc(c.baselineRuns(s), s.hasSymptomIn):
 		n--
 	}
-	return n
+	return n + s.foundAgain
 }
 
 // hasSymptomIn reports whether any workload of a run has shown the failure's anomaly, in a

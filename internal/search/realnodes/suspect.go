@@ -26,6 +26,7 @@ type suspect struct {
 	tests         []*replayTest // from the narrowest to the whole run
 	entryIndex    int           // of the run that discovered the failure
 	foundByReplay bool          // that run was the replay of another failure
+	foundAgain    int           // later runs of the search that have shown the failure
 	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
 	recurred  bool
 	rechecked bool // a replay of this hunt has tested the baseline
