@@ -34,6 +34,14 @@ var unset = harness.Op{
 
 // parse reads one line.
 func (w *words) parse(line []byte) (harness.Op, error) {
+	if w.scan(line, &w.parsed) {
+		return w.parsed, nil
+	}
+	return w.parseStrictly(line)
+}
+
+// parseStrictly reads any line, and defines what a line means.
+func (w *words) parseStrictly(line []byte) (harness.Op, error) {
 	op := &w.parsed
 	*op = unset
 	if err := json.Unmarshal(line, op, strict); err != nil {
@@ -118,15 +126,16 @@ func readableJSON(err error) error {
 
 // wordsMax limits the number of strings in the table, and wordMax the length of each in bytes.
 const (
-	wordsMax = 16 << 10
+	wordsMax = 4 << 10
 	wordMax  = 64
 )
 
 // words saves memory: it keeps one copy of strings that occur often, such as names of functions,
-// keys and nodes. When the table is full, it starts empty again.
+// keys and nodes. A string replaces the one that has the same hash.
 type words struct {
-	table  map[string]string
-	parsed harness.Op // the last line; a local variable would be allocated for each line
+	table     [wordsMax]string
+	parsed    harness.Op // the last line; a local variable would be allocated for each line
+	unescaped []byte     // reused by the scanner
 }
 
 // share replaces strings of an operation by equal ones from the table.
@@ -149,20 +158,23 @@ func (w *words) share(op *harness.Op) {
 }
 
 // intern returns the table's copy of a string, and adds the string if it is new.
-func intern[S ~string](w *words, s S) S {
-	if len(s) > wordMax || s == "" {
-		return s
+func intern[S ~string](w *words, s S) S { return S(lookUp(w, string(s))) }
+
+func lookUp[T string | []byte](w *words, text T) string {
+	if len(text) > wordMax || len(text) == 0 {
+		return string(text)
 	}
-	if same, ok := w.table[string(s)]; ok {
-		return S(same)
+
+	var hash uint
+	for i := range len(text) {
+		hash = 31*hash + uint(text[i])
 	}
-	if w.table == nil {
-		w.table = make(map[string]string)
-	} else if len(w.table) >= wordsMax {
-		clear(w.table)
+
+	entry := &w.table[hash%wordsMax]
+	if *entry != string(text) {
+		*entry = string(text)
 	}
-	w.table[string(s)] = string(s)
-	return s
+	return *entry
 }
 
 // jsonType describes the JSON value that a field of a Go type needs.

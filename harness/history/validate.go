@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -54,22 +55,23 @@ type begun struct {
 // operations under way, and a few bytes for each process that ended with an Info. It is not safe
 // for concurrent use.
 type Validator struct {
-	unique   bool            // no two puts of a key may write the same value
-	line     int             // the current line of the file, or a count if operations have no Line
-	before   harness.Op      // the previous line
-	open     map[lane]*begun // invocations without completion
-	spare    []*begun        // entries of completed operations, for reuse
-	gone     map[int]int     // client processes that ended with an Info, with its line number
-	values   map[put]int     // the line number of each put
-	phase    int
-	problems []error
+	unique    bool // no two puts of a key may write the same value
+	line      int  // the current line of the file, or a count if operations have no Line
+	lastIndex int  // of the previous line
+	lastTime  time.Duration
+	open      map[lane]*begun // invocations without completion
+	spare     []*begun        // entries of completed operations, for reuse
+	gone      map[int]int     // client processes that ended with an Info, with its line number
+	values    map[put]int     // the line number of each put
+	phase     int
+	problems  []error
 }
 
 // NewValidator returns a Validator for a new history.
 func NewValidator() *Validator {
 	return &Validator{
 		open: make(map[lane]*begun), gone: make(map[int]int),
-		values: make(map[put]int), before: harness.Op{Index: math.MinInt},
+		values: make(map[put]int), lastIndex: math.MinInt,
 	}
 }
 
@@ -84,7 +86,7 @@ func (v *Validator) Add(op harness.Op) bool {
 	if err := v.check(&op); err != nil {
 		v.problems = append(v.problems, fmt.Errorf("line %d: %w", v.line, err))
 	}
-	v.before = op
+	v.lastIndex, v.lastTime = op.Index, op.Time
 	if len(v.problems) == problemsMax {
 		v.problems = append(v.problems, errors.New("and perhaps more"))
 		return false
@@ -140,10 +142,10 @@ func (v *Validator) order(op *harness.Op) error {
 	}
 	v.phase = rank
 	switch {
-	case op.Index <= v.before.Index:
-		return fmt.Errorf("index %d does not follow %d", op.Index, v.before.Index)
-	case op.Time < v.before.Time:
-		return fmt.Errorf("time %d is before %d of the line above", op.Time, v.before.Time)
+	case op.Index <= v.lastIndex:
+		return fmt.Errorf("index %d does not follow %d", op.Index, v.lastIndex)
+	case op.Time < v.lastTime:
+		return fmt.Errorf("time %d is before %d of the line above", op.Time, v.lastTime)
 	}
 	return nil
 }
@@ -186,7 +188,7 @@ func (v *Validator) complete(op *harness.Op) error {
 	if op.Kind == harness.Info && op.Process >= 0 {
 		v.gone[op.Process] = v.line
 	}
-	if diff := Differences(b.op, *op); len(diff) > 0 {
+	if diff := differences(&b.op, op); len(diff) > 0 {
 		return fmt.Errorf("completion does not repeat its invocation of line %d: %s", b.line,
 			strings.Join(diff, ", "))
 	}
@@ -196,7 +198,9 @@ func (v *Validator) complete(op *harness.Op) error {
 // Differences lists the fields in which a completion differs from its invocation, although it
 // should repeat them. Fields that only a completion has, such as siblings and tokens, are not
 // compared.
-func Differences(invoke, completion harness.Op) []string {
+func Differences(invoke, completion harness.Op) []string { return differences(&invoke, &completion) }
+
+func differences(invoke, completion *harness.Op) []string {
 	var diff []string
 	field := func(name, was, is string) {
 		if was != is {

@@ -1,0 +1,136 @@
+package history
+
+import (
+	"encoding/base64"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// scan reads a line several times as fast as parseStrictly, if the line is as a [Writer] writes it
+// and has only the common fields and ASCII text. Otherwise scan returns false, and the strict parser
+// decides. It never accepts a line that the strict parser would refuse or read differently.
+func (w *words) scan(line []byte, op *harness.Op) bool {
+	s := scanner{line: line, words: w}
+	*op = harness.Op{}
+
+	op.Index = s.expect(`{"index":`).int()
+	op.Time = time.Duration(s.expect(`,"time":`).int())
+	op.Process = s.expect(`,"process":`).int()
+	op.Kind = harness.Kind(s.expect(`,"kind":"`).text())
+	op.F = s.expect(`,"f":"`).text()
+	if s.failed {
+		return false
+	}
+
+	op.Key = s.optionalText(`,"key":"`)
+	op.Node = harness.NodeID(s.optionalText(`,"node":"`))
+	op.Phase = harness.Phase(s.optionalText(`,"phase":"`))
+	op.Value = s.optionalText(`,"value":"`)
+	if s.skip(`,"context":"`) {
+		op.Context = s.base64()
+	}
+	op.Action = s.optionalText(`,"action":"`)
+	op.Element = s.optionalText(`,"element":"`)
+
+	if s.skip(`,"siblings":[`) {
+		for more := true; more && !s.failed; more = s.skip(",") {
+			value := s.expect(`{"value":"`).text()
+			op.Siblings = append(op.Siblings, harness.Sibling{Value: value, Write: s.optionalText(`,"write":"`)})
+			s.expect("}")
+		}
+		s.expect("]")
+	}
+	if s.skip(`,"token":"`) {
+		op.Token = s.base64()
+	}
+	op.State = s.optionalText(`,"state":"`)
+	op.Error = s.optionalText(`,"error":"`)
+
+	return !s.expect("}").failed && s.offset == len(line)
+}
+
+type scanner struct {
+	line   []byte
+	offset int
+	failed bool
+	words  *words
+}
+
+// skip consumes a literal if the line continues with it.
+func (s *scanner) skip(literal string) bool {
+	end := s.offset + len(literal)
+	if end > len(s.line) || string(s.line[s.offset:end]) != literal {
+		return false
+	}
+	s.offset = end
+	return true
+}
+
+func (s *scanner) expect(literal string) *scanner {
+	s.failed = s.failed || !s.skip(literal)
+	return s
+}
+
+func (s *scanner) int() int {
+	const digitsMax = 18 // more could overflow
+	negative := s.skip("-")
+	rest := s.line[s.offset:]
+
+	var n int64
+	digits := 0
+	for ; digits < len(rest) && '0' <= rest[digits] && rest[digits] <= '9'; digits++ {
+		n = 10*n + int64(rest[digits]-'0')
+	}
+	s.offset += digits
+	s.failed = s.failed || digits == 0 || digits > digitsMax || digits > 1 && rest[0] == '0' || int64(int(n)) != n
+
+	if negative {
+		return int(-n)
+	}
+	return int(n)
+}
+
+func (s *scanner) optionalText(prefix string) string {
+	if !s.skip(prefix) {
+		return ""
+	}
+	return s.text()
+}
+
+func (s *scanner) text() string { return lookUp(s.words, s.unquote()) }
+
+func (s *scanner) base64() []byte {
+	data, err := base64.StdEncoding.AppendDecode(nil, s.unquote())
+	s.failed = s.failed || err != nil || len(data) == 0
+	return data
+}
+
+// unquote consumes the rest of a string and its closing quote. The only escapes that it accepts
+// are those of quotes and backslashes.
+func (s *scanner) unquote() []byte {
+	rest := s.line[s.offset:]
+	unescaped, from := s.words.unescaped[:0], 0
+	for i := 0; i < len(rest) && ' ' <= rest[i] && rest[i] <= '~'; i++ {
+		if rest[i] == '"' {
+			s.offset += i + 1
+			if from == 0 {
+				return rest[:i]
+			}
+			s.words.unescaped = append(unescaped, rest[from:i]...)
+			return s.words.unescaped
+		}
+
+		if rest[i] == '\\' {
+			unescaped = append(unescaped, rest[from:i]...)
+			i++
+			from = i
+			if i == len(rest) || rest[i] != '"' && rest[i] != '\\' {
+				break
+			}
+		}
+	}
+
+	s.failed = true
+	return nil
+}
