@@ -1,0 +1,73 @@
+package resource
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"runtime/metrics"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// MemoryLimit returns the most bytes that this process can hold, including those that it holds now.
+// That is the least of the machine's available memory, the container's limit and "ulimit -d".
+func MemoryLimit() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	held := int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
+	limit := memoryLimitIn(os.DirFS("/"), held)
+
+	var data syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil {
+		limit = int64(min(uint64(limit), data.Cur))
+	}
+	return limit
+}
+
+// memoryLimitIn reads the files that proc_meminfo(5) and cgroups(7) describe.
+func memoryLimitIn(root fs.FS, heldBytes int64) int64 {
+	limit := Unlimited
+	if kibibytes, ok := readNumber(root, "proc/meminfo", "MemAvailable:"); ok {
+		limit = kibibytes<<10 + heldBytes
+	}
+
+	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
+	for line := range strings.Lines(string(groups)) {
+		_, line, _ = strings.Cut(strings.TrimSpace(line), ":")
+		controllers, group, _ := strings.Cut(line, ":")
+
+		mount, file := "sys/fs/cgroup", "memory.max"
+		if slices.Contains(strings.Split(controllers, ","), "memory") { // version 1
+			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+		} else if controllers != "" {
+			continue
+		}
+
+		// The limits of all ancestors apply. A container has its own group at the mount point.
+		for dir := path.Join(mount, group); strings.HasPrefix(dir, mount); dir = path.Dir(dir) {
+			if bytes, ok := readNumber(root, path.Join(dir, file), ""); ok {
+				limit = min(limit, bytes)
+			}
+		}
+	}
+	return limit
+}
+
+// readNumber returns the number that follows a label in a file.
+func readNumber(root fs.FS, name, label string) (n int64, ok bool) {
+	text, _ := fs.ReadFile(root, name)
+	_, rest, _ := strings.Cut(string(text), label)
+	_, err := fmt.Sscan(rest, &n)
+	return n, err == nil
+}
+
+// FreeDisk returns how many more bytes can be written to the file system of a folder.
+func FreeDisk(dir string) int64 {
+	var stats syscall.Statfs_t
+	if syscall.Statfs(dir, &stats) != nil || stats.Blocks == 0 { // some file systems report no size
+		return Unlimited
+	}
+	return int64(stats.Bavail * uint64(stats.Bsize))
+}

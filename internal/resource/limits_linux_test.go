@@ -1,0 +1,28 @@
+package resource
+
+import (
+	"testing"
+	"testing/fstest"
+)
+
+func TestMemoryLimitIsTheLeastOfMachineAndCgroups(t *testing.T) {
+	for name, c := range map[string]struct {
+		groups, file, limit string
+		want                int64
+	}{
+		"no limit":               {"0::/\n", "memory.max", "max\n", 1000<<10 + 7},
+		"version 2, in a parent": {"0::/jobs/one\n", "jobs/memory.max", "4096\n", 4096},
+		"version 1":              {"5:cpu:/\n4:memory:/one\n", "memory/one/memory.limit_in_bytes", "4096\n", 4096},
+		"version 1, container":   {"4:memory:/docker/ab\n", "memory/memory.limit_in_bytes", "4096\n", 4096},
+		"another group":          {"0::/one\n", "two/memory.max", "4096\n", 1000<<10 + 7},
+	} {
+		root := fstest.MapFS{
+			"proc/meminfo":            {Data: []byte("MemTotal: 9000 kB\nMemAvailable:    1000 kB\n")},
+			"proc/self/cgroup":        {Data: []byte(c.groups)},
+			"sys/fs/cgroup/" + c.file: {Data: []byte(c.limit)},
+		}
+		if got := memoryLimitIn(root, 7); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
