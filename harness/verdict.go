@@ -1,8 +1,6 @@
 package harness
 
-import (
-	"context"
-)
+import "context"
 
 // A Verdict is the result of a run or a check. Unknown never counts as a pass.
 type Verdict string
@@ -107,4 +105,7 @@ type Event struct {
 	Name  string            // "a write was hinted"
 	Count func(h []Op) int  // how often it happened
 	Needs func(n Plan) bool // whether it can happen in this plan; nil: always
+	// PerKey allows Count to get a long history in batches of keys, each with the lines of the
+	// faults. The results are then added up.
+	PerKey bool
 }

@@ -48,7 +48,10 @@ type Workload struct {
 	// The runner reads these again until its deadline. Optional: the default is the keys on which
 	// the replicas disagree.
 	Unsettled func(ctx context.Context, h []Op) (keys []string)
-	Terms     Terms // for third-party stores
+	// UnsettledPerKey allows Unsettled to get a long history in batches of keys.
+	UnsettledPerKey bool
+
+	Terms Terms // for third-party stores
 	// Adjustable names the fields of Terms.Traffic that the workload follows, such as [AdjustKeys].
 	Adjustable []string
 	// WriteOnce is set if every key is a register that is written at most once. No late write can

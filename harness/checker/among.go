@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 // Among restricts a checker to some of the keys, and renames it.
@@ -48,12 +49,14 @@ func (s *section) of(h []harness.Op) []harness.Op {
 	defer s.mu.Unlock()
 	if s.first != &h[0] || s.lines != len(h) {
 		s.first, s.lines = &h[0], len(h)
-		s.cut = harness.Select(h, func(op *harness.Op) bool {
-			key := op.KeyOrPrefix()
-			return key == "" || s.keys(key)
-		})
+		s.cut = harness.Select(h, s.contains)
 	}
 	return s.cut
+}
+
+func (s *section) contains(op *harness.Op) bool {
+	key := op.KeyOrPrefix()
+	return key == "" || s.keys(key)
 }
 
 type among struct {
@@ -65,7 +68,17 @@ type among struct {
 func (a among) Name() string { return a.name }
 
 func (a among) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	f := a.Checker.Check(ctx, a.section.of(h))
+	return a.CheckBatches(ctx, batch.Of(h))
+}
+
+func (a among) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	if h.InMemory() {
+		h = h.Map(a.section.of)
+	} else {
+		h = h.Select(a.section.contains)
+	}
+
+	f := batch.Check(ctx, a.Checker, h)
 	f.Checker = a.name
 	return f
 }

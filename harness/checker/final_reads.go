@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 // WithFinalReads makes a checker include the final phase. A store that does not expose its replicas
@@ -24,16 +25,26 @@ type finalReads struct {
 }
 
 func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	return s.CheckBatches(ctx, batch.Of(h))
+}
+
+func (s finalReads) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	return batch.Check(ctx, s.Checker, h.Map(s.asGets))
+}
+
+// asGets returns a history in which the final reads are gets of clients.
+func (s finalReads) asGets(h []harness.Op) []harness.Op {
 	client := 0
 	last := make(map[string]int) // position of each node's last read of each key
-	for i, op := range h {
+	for i := range h {
+		op := &h[i]
 		client = max(client, op.Process+1)
 		if op.F == harness.ReplicaRead {
-			last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(op)] = i
+			last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(*op)] = i
 		}
 	}
 	if len(last) == 0 && !s.only {
-		return s.Checker.Check(ctx, h)
+		return h
 	}
 	out := make([]harness.Op, 0, len(h))
 	open := make(map[string]int) // the process of each node's latest read of each key
@@ -62,7 +73,7 @@ func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		}
 		out = append(out, op)
 	}
-	return s.Checker.Check(ctx, out)
+	return out
 }
 
 // stage distinguishes invocations from completions, for use in map keys.

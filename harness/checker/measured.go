@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 // Measured runs a checker for a property, named by what, that the store does not guarantee. Its
@@ -16,7 +17,11 @@ type measured struct {
 }
 
 func (m measured) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	f := m.Checker.Check(ctx, h)
+	return m.CheckBatches(ctx, batch.Of(h))
+}
+
+func (m measured) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	f := batch.Check(ctx, m.Checker, h)
 	prefix := m.what + " is not guaranteed, but was satisfied: "
 	switch f.Verdict {
 	case harness.Invalid:

@@ -11,14 +11,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"cartwheel/harness"
-	"cartwheel/harness/counterexample"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/crash"
 )
 
@@ -30,23 +26,26 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if ctx.Err() != nil {
 		budget = min(budget, 10*time.Second)
 	}
-	if o.Progress != nil {
-		s := statsOf(rec.History)
-		o.Progress(Progress{
-			Phase: Judging, Remaining: budget, Note: fmt.Sprintf("checking %d history lines",
-				len(rec.History)),
-			OK: s.OK, Fail: s.Fail, Info: s.Info,
-		})
-	}
 	checking, release := withGrace(ctx)
 	defer release()
-	res := Judge(checking, rec.Plan, o.Workload, rec.History, budget)
+
+	h := cmp.Or(rec.batches, batch.Of(rec.History))
+	if o.Progress != nil {
+		s := statsOf(h)
+		show := func(note string) {
+			o.Progress(Progress{Phase: Judging, Remaining: budget, Note: note, OK: s.OK, Fail: s.Fail, Info: s.Info})
+		}
+		show(fmt.Sprintf("checking %d history lines", h.Len()))
+		checking = batch.ShowProgress(checking, show)
+	}
+
+	res := JudgeBatches(checking, rec.Plan, o.Workload, h, budget)
 	res.Started, res.Dir = rec.Started, rec.Dir
 	if rec.Trouble != nil {
 		res = troubled(res, rec.Trouble.Error())
 	}
 	if o.Series != nil && (res.Verdict == harness.Valid || res.Thin) {
-		o.Series.remember(rec, o.Workload)
+		o.Series.remember(rec.Plan, o.Workload, h)
 	}
 	var stopped error
 	if rec.release != nil {
@@ -67,12 +66,27 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.Attach != nil {
 		errs = append(errs, guarded(func() error { return rec.Attach(res, rec.History) }))
 	}
-	if o.Report != nil {
-		if err := guarded(func() error { return o.Report(rec.Dir, res, rec.History) }); err != nil {
-			errs = append(errs, fmt.Errorf("write report: %w", err))
-		}
+	if err := guarded(func() error { return writeReports(o, res, h) }); err != nil {
+		errs = append(errs, fmt.Errorf("write report: %w", err))
 	}
 	return res, errors.Join(errs...)
+}
+
+func writeReports(o Options, res harness.Result, h *batch.History) error {
+	if o.ReportBatches != nil {
+		if err := o.ReportBatches(res.Dir, res, h); err != nil {
+			return err
+		}
+	}
+	if o.Report == nil {
+		return nil
+	}
+
+	lines, err := h.All()
+	if err != nil {
+		return err
+	}
+	return o.Report(res.Dir, res, lines)
 }
 
 // Judge returns the verdict for a history and its plan. The same input gives the same verdict,
@@ -84,7 +98,13 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 func Judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op,
 	budget time.Duration,
 ) harness.Result {
-	return judge(ctx, p, w, h, history.Validate, budget, true)
+	return JudgeBatches(ctx, p, w, batch.Of(h), budget)
+}
+
+// JudgeBatches is [Judge] for a history that need not be in memory.
+func JudgeBatches(ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History, budget time.Duration,
+) harness.Result {
+	return judge(ctx, p, w, h, h.Validate(true), budget, true)
 }
 
 // JudgeModel checks a history from any source with the given checkers. It needs no plan: the only
@@ -93,15 +113,18 @@ func Judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 func JudgeModel(ctx context.Context, name string, checkers []harness.Checker, unique bool,
 	h []harness.Op, budget time.Duration,
 ) harness.Result {
+	return JudgeModelBatches(ctx, name, checkers, unique, batch.Of(h), budget)
+}
+
+// JudgeModelBatches is [JudgeModel] for a history that need not be in memory.
+func JudgeModelBatches(ctx context.Context, name string, checkers []harness.Checker, unique bool,
+	h *batch.History, budget time.Duration,
+) harness.Result {
 	p := planOf(h)
 	p.Suite, p.Workload = name, name
 	// faults are shown in the report, but need no verification
 	p.Nemesis, p.Schedule = "none", []harness.Fault{}
-	formed := history.WellFormed
-	if unique {
-		formed = history.Validate
-	}
-	return judge(ctx, p, harness.Workload{Checkers: checkers}, h, formed, budget, false)
+	return judge(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false)
 }
 
 // JudgeDir checks a stored run again, given its folder or a history file. find returns the workload
@@ -110,13 +133,25 @@ func JudgeModel(ctx context.Context, name string, checkers []harness.Checker, un
 func JudgeDir(ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error),
 	budget time.Duration,
 ) (harness.Result, []harness.Op, error) {
+	res, h, err := JudgeDirBatches(ctx, path, find, budget)
+	defer h.Close()
+
+	lines, loadErr := h.All()
+	return res, lines, cmp.Or(err, loadErr)
+}
+
+// JudgeDirBatches is [JudgeDir] for a history that need not fit into memory. The caller closes the
+// history, also after an error.
+func JudgeDirBatches(ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error),
+	budget time.Duration,
+) (harness.Result, *batch.History, error) {
 	file := path
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		file = filepath.Join(path, historyFile)
 	}
-	h, notes, err := history.ReadFile(file)
+	h, notes, err := batch.ReadFile(ctx, file)
 	if err != nil {
-		return harness.Result{}, nil, fmt.Errorf("%w: %w", ErrStored, err)
+		return harness.Result{}, batch.Of(nil), fmt.Errorf("%w: %w", ErrStored, err)
 	}
 	dir := filepath.Dir(file)
 	var stored harness.Result
@@ -136,7 +171,7 @@ func JudgeDir(ctx context.Context, path string, find func(harness.Plan) (harness
 	if err != nil {
 		return harness.Result{}, h, fmt.Errorf("find workload: %w", err)
 	}
-	res := judge(ctx, stored.Plan, w, h, history.Validate, budget, whole)
+	res := judge(ctx, stored.Plan, w, h, h.Validate(true), budget, whole)
 	res.Started, res.Dir = stored.Started, dir
 	if stored.Trouble != "" { // the history does not record this
 		res = troubled(res, stored.Trouble)
@@ -163,32 +198,33 @@ func Stored(dir string) (harness.Result, error) {
 	return res, nil
 }
 
-func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op,
-	formed func([]harness.Op) error, budget time.Duration, whole bool,
+func judge(ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History,
+	malformed error, budget time.Duration, whole bool,
 ) harness.Result {
 	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have older wording
+	outline := h.Outline()
 	res := harness.Result{
-		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(h),
+		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(outline),
 		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},
-		Logged: crash.Events(h), NeverSucceeded: functionSuccessesOf(h).neverSucceeded(),
+		Logged: crash.Events(outline), NeverSucceeded: functionSuccessesOf(outline).neverSucceeded(),
 	}
 	if whole && len(w.Checkers) > 0 {
-		w.Checkers = withEarlier(withCrashes(withReplicas(w, p, h), h), h)
+		w.Checkers = withEarlier(withCrashes(withReplicas(w, p, outline), outline), outline)
 	}
 	var doubts []string
-	if err := formed(h); err != nil {
+	if malformed != nil {
 		// Checkers would report nonsense for a malformed history.
-		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", err))
+		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", malformed))
 	} else {
 		res.Findings = findings(ctx, briefed(w.Checkers, p), h, budget)
-		explainAnomalies(res, h)
+		explainAnomalies(res, h.Excerpt(res.Findings...))
 		res.Claims = claimsOf(res, h)
 	}
 	if len(w.Checkers) == 0 {
 		doubts = append(doubts, "nothing was checked")
 	}
 	if whole {
-		doubts = append(doubts, incomplete(h)...)
+		doubts = append(doubts, incomplete(outline)...)
 	}
 	doubts = append(doubts, idle(res.Stats)...)
 	doubts = append(doubts, unverified(p, res.Faults)...)
@@ -204,11 +240,17 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 	res.Events, res.Missing, eventDoubts = eventsOf(p, w.Events, h)
 	unchecked := missedClaims(res)
 	doubts = slices.Concat(doubts, eventDoubts, unchecked)
+	if err := h.Err(); err != nil { // checkers may have seen only a part of the history
+		res.Findings, res.Claims, res.Missing = []harness.Finding{}, nil, nil
+		res.Verdict, res.Reasons = harness.Unknown, []string{"the history was not checked: " + err.Error()}
+		return res
+	}
+
 	ofCheckers, _ := decide(res, nil)
 	res.Verdict, res.Reasons = decide(res, doubts)
 	noteRoleCoverage(&res)
-	nameRefusing(&res, h)
-	res.Reasons = slices.Concat(refusedWrites(res, h), res.Reasons, mixed, untested)
+	nameRefusing(&res, outline)
+	res.Reasons = slices.Concat(refusedWrites(res, h), res.Reasons, mixed, untested, lowRate(res))
 	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)+
 		len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
@@ -216,100 +258,4 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.
 		res.Doubts = doubts
 	}
 	return res
-}
-
-// briefed passes the plan to the checkers that implement [harness.Briefed].
-func briefed(checkers []harness.Checker, p harness.Plan) []harness.Checker {
-	out := slices.Clone(checkers)
-	for i, c := range out {
-		if b, ok := c.(harness.Briefed); ok {
-			out[i] = b.Brief(p)
-		}
-	}
-	return out
-}
-
-// findings runs the checkers, two at a time. Each has its own time limit.
-func findings(ctx context.Context, checkers []harness.Checker, h []harness.Op,
-	budget time.Duration,
-) []harness.Finding {
-	out := make([]harness.Finding, len(checkers))
-	var some errgroup.Group
-	some.SetLimit(2) // checkers use several cores themselves
-	for i, c := range checkers {
-		some.Go(func() error {
-			out[i] = finding(ctx, c, h, budget)
-			return nil
-		})
-	}
-	_ = some.Wait() // errors are in the findings
-	return out
-}
-
-// Limits of the search for small counterexamples. Only the first few anomalies of each kind get a
-// counterexample, because people read only those.
-const (
-	coresMax   = 2
-	coreBudget = 3 * time.Second
-)
-
-// cores minimizes the counterexamples of the first anomalies of each kind. It skips checkers that
-// need the plan, because they also depend on faults, which a minimized history lacks.
-func cores(ctx context.Context, c harness.Checker, h []harness.Op, f *harness.Finding) {
-	if _, ok := c.(harness.Briefed); ok {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, coreBudget)
-	defer cancel()
-	if member, ok := c.(interface{ Alone() harness.Checker }); ok {
-		c = member.Alone()
-	}
-	if _, ok := c.(interface{ ExplainsMinimally() }); ok {
-		return
-	}
-	looked := make(map[string]int)
-	for i := range f.Anomalies {
-		a := &f.Anomalies[i]
-		if looked[a.Kind]++; looked[a.Kind] <= coresMax && f.Verdict == harness.Invalid {
-			a.Core = counterexample.Of(ctx, c, h, *f, *a)
-		}
-	}
-}
-
-// finding runs one checker. If the checker panics or exceeds its time limit, the result is
-// Unknown, and other checkers are not affected.
-func finding(ctx context.Context, c harness.Checker, h []harness.Op,
-	budget time.Duration,
-) harness.Finding {
-	ctx, cancel := context.WithTimeoutCause(ctx, budget, fmt.Errorf(
-		"its time of %v is over; 'cartwheel check --budget' gives it more", budget))
-	defer cancel()
-	unknown := func(summary string) harness.Finding {
-		return harness.Finding{Checker: c.Name(), Verdict: harness.Unknown, Summary: summary}
-	}
-	result := make(chan harness.Finding, 1)
-	// Nothing waits for wg: a checker that ignores its time limit must not delay the verdict.
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		var f harness.Finding
-		if err := guarded(func() error {
-			f = c.Check(ctx, h)
-			cores(ctx, c, h, &f)
-			return nil
-		}); err != nil {
-			f = unknown(fmt.Sprintf("the checker failed: %v", err))
-		}
-		result <- f
-	})
-	late := time.NewTimer(budget + budget/4 + time.Second)
-	defer late.Stop()
-	select {
-	case f := <-result:
-		if f.Checker == "" {
-			f.Checker = c.Name()
-		}
-		return f
-	case <-late.C:
-		return unknown(fmt.Sprintf("the checker did not return within its budget of %v", budget))
-	}
 }

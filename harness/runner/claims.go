@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
@@ -36,9 +37,9 @@ func targetClaims(t harness.Target) json.RawMessage {
 
 // claimsOf returns the claims of a run: those of its findings, and those that its target recorded.
 // No claim holds without a count of the cases that could have violated it.
-func claimsOf(res harness.Result, h []harness.Op) []harness.ClaimResult {
+func claimsOf(res harness.Result, h *batch.History) []harness.ClaimResult {
 	var recorded []harness.ClaimResult
-	for _, op := range h {
+	for _, op := range h.Shared() {
 		if op.Process == harness.FinalProcess && op.F == EndOp && len(op.Result) > 0 {
 			_ = json.Unmarshal(op.Result, &recorded) // other tools may put anything there
 		}
@@ -58,7 +59,7 @@ func claimsOf(res harness.Result, h []harness.Op) []harness.ClaimResult {
 
 // decideRecorded returns the result of a claim that the target has recorded. The target knows only
 // that the run has used a feature, which it records as held. The findings decide the outcome.
-func decideRecorded(c harness.ClaimResult, res harness.Result, h []harness.Op,
+func decideRecorded(c harness.ClaimResult, res harness.Result, h *batch.History,
 ) []harness.ClaimResult {
 	findings := func(keep func(harness.Finding) bool) []harness.Finding {
 		return slices.DeleteFunc(slices.Clone(res.Findings), func(f harness.Finding) bool {
@@ -68,7 +69,11 @@ func decideRecorded(c harness.ClaimResult, res harness.Result, h []harness.Op,
 	switch {
 	case c.Outcome != harness.ClaimHeld:
 	case c.Name == property.MergesFields:
-		c = property.MergeClaim(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
+		lines, err := h.All()
+		if err != nil {
+			return []harness.ClaimResult{claim.NotChecked(c.Name, err.Error())}
+		}
+		c = property.MergeClaim(res.Plan.Terms, lines, findings(func(f harness.Finding) bool {
 			return !slices.Contains(wholeRun, f.Checker) &&
 				cmp.Or(partOf(f), res.Plan.Workload) == field.Workload
 		}))

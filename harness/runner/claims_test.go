@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 func TestNoClaimHoldsWithoutACount(t *testing.T) {
@@ -13,7 +14,7 @@ func TestNoClaimHoldsWithoutACount(t *testing.T) {
 			{Verdict: harness.Valid, Properties: []string{"derived"}, Checked: cases},
 			{Verdict: harness.Valid, Claims: []harness.ClaimResult{listed}},
 		}}
-		got := claimsOf(res, nil)
+		got := claimsOf(res, batch.Of(nil))
 		if len(got) != 2 || got[0].Missed() != (cases == 0) || got[1].Missed() != (cases == 0) {
 			t.Errorf("with %d cases: got %+v", cases, got)
 		}

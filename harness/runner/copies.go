@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -109,13 +108,13 @@ const unclaimedKeys = 1000
 func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (left int,
 	progressing bool, err error,
 ) {
-	w, keys := f.o.Workload, slices.Sorted(maps.Keys(f.keys))
+	w, keys := f.o.Workload, slices.Clone(f.keys)
 	if _, direct := f.o.Target.(copySource); direct || !w.CrashReads && !w.LocalReads {
 		return 0, false, nil // the final reads of a copySource are local, too
 	}
 	round := func(ctx context.Context, keys []string) ([]string, error) {
 		f.failed = f.readCopies(ctx, keys)
-		h, err := f.linesOf(keys, true)
+		h, err := f.linesOf(keys)
 		if err != nil {
 			return nil, err
 		}

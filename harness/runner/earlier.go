@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/ctxtime"
 )
@@ -27,26 +28,27 @@ type earlierRun struct {
 }
 
 // remember keeps a sample of a valid run's acknowledged writes.
-func (s *Series) remember(rec *Recording, w harness.Workload) {
-	var acked []int
-	for i, op := range rec.History {
-		once := w.WriteOnce || s.WriteOnce != "" && strings.HasPrefix(op.Key, s.WriteOnce)
-		if once && op.Process >= 0 && op.F == harness.Put && op.Kind == harness.OK {
-			acked = append(acked, i)
-		}
-	}
+func (s *Series) remember(p harness.Plan, w harness.Workload, h *batch.History) {
+	acked := h.Requests().Where(func(r batch.Request) bool {
+		once := w.WriteOnce || s.WriteOnce != "" && strings.HasPrefix(r.Inv.Key, s.WriteOnce)
+		return once && r.Inv.F == harness.Put && r.Done.Kind == harness.OK
+	})
+	total := acked.Count()
 	// Unusual keys are not remembered: each run determines their encoding again, so a later run
 	// might not find them.
-	if len(acked) == 0 || w.Terms.Traffic.UnusualKeys {
+	if total == 0 || w.Terms.Traffic.UnusualKeys {
 		return
 	}
-	e, n := &earlierRun{plan: rec.Plan}, min(len(acked), earlierKeys)
-	for i := range n {
-		op := rec.History[acked[i*len(acked)/n]]
-		e.puts = append(e.puts, harness.Op{
-			Key: op.Key, Value: op.Value, Element: fmt.Sprint(rec.Plan.Seed),
-		})
+
+	e, position := &earlierRun{plan: p}, 0
+	for r := range acked.ByCompletion() {
+		if position == len(e.puts)*total/min(total, earlierKeys) {
+			op := h.Invocation(r)
+			e.puts = append(e.puts, harness.Op{Key: op.Key, Value: op.Value, Element: fmt.Sprint(p.Seed)})
+		}
+		position++
 	}
+
 	s.earlier = append(s.earlier, e)
 	if len(s.earlier) > earlierRuns {
 		s.earlier = slices.Delete(s.earlier, 1, 2)

@@ -8,28 +8,28 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/history"
+	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 )
 
 // statsOf counts completions of client operations.
-func statsOf(h []harness.Op) harness.Stats {
+func statsOf(h *batch.History) harness.Stats {
 	var s harness.Stats
-	for _, op := range h {
-		if op.Process >= 0 {
-			count(&s, op.Kind)
+	for r := range h.Requests().All() {
+		if r.Completed() {
+			count(&s, r.Done.Kind)
 		}
 	}
 	return s
 }
 
 // latencyOf returns nearest-rank percentiles of the latency of acknowledged operations.
-func latencyOf(h []harness.Op) harness.Latency {
-	took := make([]time.Duration, 0, len(h)/2)
-	for _, p := range history.Pairs(h) {
-		if p.Completion >= 0 && h[p.Invoke].Process >= 0 && h[p.Completion].Kind == harness.OK {
-			took = append(took, h[p.Completion].Time-h[p.Invoke].Time)
-		}
+func latencyOf(h *batch.History) harness.Latency {
+	acknowledged := h.Requests().Where(func(r batch.Request) bool { return r.Done.Kind == harness.OK })
+	took := make([]time.Duration, 0, acknowledged.Count())
+	for r := range acknowledged.All() {
+		took = append(took, r.Latency())
 	}
 	if len(took) == 0 {
 		return harness.Latency{}
@@ -59,9 +59,9 @@ func phasesOf(h []harness.Op) []harness.PhaseRecord {
 }
 
 // faultsOf returns the faults that were begun, in order, with their latest evidence.
-func faultsOf(h []harness.Op) []harness.FaultRecord {
+func faultsOf(h *batch.History) []harness.FaultRecord {
 	records := []harness.FaultRecord{}
-	for _, op := range h {
+	for _, op := range h.Shared() {
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
 			continue
 		}
@@ -76,44 +76,32 @@ func faultsOf(h []harness.Op) []harness.FaultRecord {
 			records[i].Evidence, records[i].Fault.Point = *op.Evidence, op.Fault.Point
 		}
 	}
-	if len(records) == 0 {
-		return records
-	}
+
 	slices.SortStableFunc(records, func(a, b harness.FaultRecord) int {
 		return cmp.Compare(a.Fault.Start, b.Fault.Start)
 	})
-	for _, p := range history.Pairs(h) {
-		if h[p.Invoke].Process < 0 {
-			continue
-		}
-		from, to := h[p.Invoke].Time, time.Duration(1<<63-1)
-		if p.Completion >= 0 {
-			to = h[p.Completion].Time
-		}
-		for i := range records {
-			if e := &records[i].Evidence; e.Injected > 0 && e.Began() <= to &&
-				(e.Healed == 0 || from <= e.Healed) {
-				records[i].Ops++
-			}
+	for i := range records {
+		if e := &records[i].Evidence; e.Injected > 0 {
+			records[i].Ops = h.Requests().Overlapping(e.Began(), cmp.Or(e.Healed, timeline.Forever)).Count()
 		}
 	}
 	return records
 }
 
 // planOf derives a plan from a history whose plan is missing.
-func planOf(h []harness.Op) harness.Plan {
+func planOf(h *batch.History) harness.Plan {
 	p := harness.Plan{Nemesis: "none", Schedule: []harness.Fault{}}
 	for _, f := range faultsOf(h) {
 		p.Schedule = append(p.Schedule, f.Fault)
 		p.Nemesis = "stored"
 	}
 	threads := make(map[int]bool)
-	for _, op := range h {
+	for r := range h.Requests().All() {
+		threads[r.Inv.Process] = true
+	}
+	for _, op := range h.Outline() {
 		if op.Node != "" && !slices.Contains(p.Nodes, op.Node) {
 			p.Nodes = append(p.Nodes, op.Node)
-		}
-		if op.Process >= 0 {
-			threads[op.Process] = true
 		}
 		if op.Phase == "" || op.Phase == harness.Load {
 			p.Time = op.Time
@@ -163,6 +151,23 @@ func idle(s harness.Stats) []string {
 	default:
 		return nil
 	}
+}
+
+// lowRate returns a remark if the load has reached less than half of the requested rate.
+func lowRate(res harness.Result) []string {
+	const requestedMin = 1000 // fewer operations say little about a rate
+	i := slices.IndexFunc(res.Phases, func(p harness.PhaseRecord) bool { return p.Phase == harness.Load })
+	if i < 0 {
+		return nil
+	}
+
+	seconds := res.Phases[i].End.Seconds()
+	requested, done := res.Plan.Rate*seconds, float64(res.Stats.OK+res.Stats.Fail+res.Stats.Info)
+	if requested < requestedMin || done == 0 || 2*done >= requested {
+		return nil
+	}
+	return []string{fmt.Sprintf("the load reached only %.0f of the requested %.0f operations a second: unless the "+
+		"store or the machine is at its limit, raise --concurrency", done/seconds, res.Plan.Rate)}
 }
 
 // unverified returns a reason for each planned fault that was not injected, verified and healed.
@@ -226,8 +231,7 @@ func missed(records []harness.FaultRecord) (n int) {
 }
 
 // eventsOf counts the required events, and returns those that are missing.
-func eventsOf(p harness.Plan, events []harness.Event,
-	h []harness.Op,
+func eventsOf(p harness.Plan, events []harness.Event, h *batch.History,
 ) (records []harness.EventRecord, missing, doubts []string) {
 	records = []harness.EventRecord{}
 	for _, e := range events {
@@ -235,8 +239,18 @@ func eventsOf(p harness.Plan, events []harness.Event,
 		needed := true
 		err := guarded(func() error {
 			needed = e.Needs == nil || e.Needs(p)
-			n = e.Count(h)
-			return nil
+			if e.PerKey {
+				for lines := range h.Batches() {
+					n += e.Count(lines)
+				}
+				return nil
+			}
+
+			lines, err := h.All()
+			if err == nil {
+				n = e.Count(lines)
+			}
+			return err
 		})
 		switch {
 		case err != nil:

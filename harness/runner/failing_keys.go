@@ -80,12 +80,7 @@ func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harn
 	}
 	workers := slices.Concat(writers, others)
 
-	var refused []harness.Op
-	for _, write := range f.load.Refused() {
-		if len(refused) < repeatedWrites {
-			refused = append(refused, *write.Inv)
-		}
-	}
+	refused := f.load.FirstRefused(repeatedWrites)
 	for i, write := range refused {
 		refusal := f.repeatWrite(workers, write)
 		for refusal != "" && f.now() < f.endOfRecovery() && ctxtime.Sleep(ctx, rereadPause) {

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/ctxtime"
@@ -21,8 +22,9 @@ const repeatedWrites = 8
 // history, so all reads of the run must be over.
 type finalWrites struct {
 	*endingRun
-	load  nodestate.Writers
-	plain harness.Op // the model for writes of new keys; zero if the workload has none
+	history *batch.History
+	load    nodestate.Writers
+	plain   harness.Op // the model for writes of new keys; zero if the workload has none
 }
 
 // awaitWrites returns a report for each of the nodes that must take writes and does not, or on
@@ -33,9 +35,12 @@ func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 	if r.o.Recovery != Observed || r.restarts.givenUp.Load() {
 		return nil
 	}
-	h, _ := r.readBack() // the run reads the history again at its end, and reports the error
-	f := finalWrites{endingRun: r, load: nodestate.WritersOf(h)}
-	f.plain, _ = nodestate.WriteForNewKeys(h)
+	h, err := r.readBack()
+	if err != nil {
+		return nil // the run reads the history again at its end, and reports the error
+	}
+	f := finalWrites{endingRun: r, history: h, load: nodestate.WritersOf(h)}
+	f.plain, _ = nodestate.WriteForNewKeys(h.Outline())
 	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.damaged)
 
 	var unreadable map[harness.NodeID]nodestate.Report
@@ -127,11 +132,11 @@ func (f finalWrites) writeFor(n, other harness.NodeID, try int) harness.Op {
 		op.Key += fmt.Sprintf("-%dw%d", slices.Index(f.members(), n), try)
 		return op
 	}
-	sent := f.load.Through(n)
+	sent := f.load.Through(n).Tail(repeatedWrites)
 	if len(sent) == 0 {
-		sent = f.load.Through(other)
+		sent = f.load.Through(other).Tail(repeatedWrites)
 	}
-	return *sent[len(sent)-1-try%min(len(sent), repeatedWrites)].Inv
+	return f.history.Invocation(sent[try%len(sent)])
 }
 
 // tryWrite sends one write with a new client. The report is empty if the node has served the write.
@@ -156,7 +161,7 @@ func (f finalWrites) awaitKeys(ctx context.Context, n harness.NodeID) nodestate.
 	suspects := f.load.Unanswered(n)
 	for _, timeouts := range suspects[:min(len(suspects), repeatedWrites)] {
 		report := f.awaitAnswer(w, nodestate.Writes, 0, func(try int) harness.Op {
-			return *timeouts[try%len(timeouts)].Inv
+			return f.history.Invocation(timeouts[try%len(timeouts)])
 		})
 		if report.TimesOut != "" {
 			report.Key = timeouts[0].Inv.Key

@@ -64,7 +64,7 @@ func (r *endingRun) pastSettle() bool {
 func (f *finalReads) awaitReads(ctx context.Context, except string,
 	failures func(harness.NodeID) int,
 ) {
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(f.keys)), func(key string) bool {
+	keys := slices.DeleteFunc(slices.Clone(f.keys), func(key string) bool {
 		return key == except && len(f.keys) > 1
 	})
 	maps.Copy(f.silent, f.awaitAnyOf(ctx, keys, failures))

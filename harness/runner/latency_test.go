@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 func TestLatencyCoversOnlyAcknowledgedOperations(t *testing.T) {
@@ -18,10 +19,10 @@ func TestLatencyCoversOnlyAcknowledgedOperations(t *testing.T) {
 	}
 	took(1, harness.Fail, time.Hour)
 	took(harness.FinalProcess, harness.OK, time.Hour)
-	if got, want := latencyOf(h), (harness.Latency{P50: 500, P99: 990, P999: 999}); got != want {
+	if got, want := latencyOf(batch.Of(h)), (harness.Latency{P50: 500, P99: 990, P999: 999}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := latencyOf(h[:1]); got != (harness.Latency{}) {
+	if got := latencyOf(batch.Of(h[:1])); got != (harness.Latency{}) {
 		t.Errorf("got %+v of nothing", got)
 	}
 }

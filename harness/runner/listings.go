@@ -13,7 +13,7 @@ import (
 func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left int,
 	progressing bool, err error,
 ) {
-	h, err := f.readBack()
+	h, err := f.readAll()
 	if err != nil {
 		return 0, false, err
 	}
@@ -32,7 +32,7 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 				failures[scan.Node]++
 			}
 		}
-		h, err := f.readBack()
+		h, err := f.readAll()
 		if err != nil {
 			return nil, err
 		}

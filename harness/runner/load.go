@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -25,7 +27,7 @@ type loadingRun struct {
 
 // A loadSummary is what the end of a run needs to know of its load. Only one goroutine writes it.
 type loadSummary struct {
-	keys         map[string]bool        // the keys that clients used
+	keys         []string               // the keys that clients used, sorted
 	listed       bool                   // the load had scans
 	readTimeouts map[harness.NodeID]int // 1 if the last read through the node has timed out
 	overload     overload
@@ -34,12 +36,13 @@ type loadSummary struct {
 // applyLoad runs the load, and meanwhile checks the history and restarts crashed nodes.
 func applyLoad(ctx context.Context, shared *run) (loadSummary, error) {
 	r := &loadingRun{run: shared}
-	r.keys = make(map[string]bool)
 	r.readTimeouts = make(map[harness.NodeID]int)
 	r.begin()
 	stopChecking := r.preview(ctx)
 	stopSupervising := r.supervise(ctx)
+	stopWatching := r.watchResources(ctx)
 	err := r.load(ctx)
+	stopWatching()
 	stopSupervising()
 	stopChecking()
 	if err == nil && ctx.Err() != nil {
@@ -63,6 +66,7 @@ func (r *loadingRun) load(ctx context.Context) error {
 		gen:        gen,
 		rand:       Stream(r.o.Seed, "generator"),
 		results:    make(chan outcome),
+		usedKeys:   make(map[string]bool),
 		begun:      -1,
 		homes:      r.clientNodes(),
 		roster:     r.roster(),
@@ -89,7 +93,8 @@ func (r *loadingRun) load(ctx context.Context) error {
 	faults.Wait()
 	stopSampling()
 	s.join()
-	r.keyCount.Store(int64(len(r.keys)))
+	r.keys = slices.AppendSeq(make([]string, 0, len(s.usedKeys)), maps.Keys(s.usedKeys))
+	slices.Sort(r.keys)
 	err = errors.Join(err, r.amendSchedule())
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := guarded(c.Close); err != nil {

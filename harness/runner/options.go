@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/cluster/monitor"
 )
 
@@ -66,7 +67,7 @@ type Options struct {
 	Recovery Recovery
 	// StopLimit is the timeout for stopping the cluster, and for stuck clients. Default: 30s.
 	StopLimit   time.Duration
-	CheckBudget time.Duration // time limit of each checker; default 60s
+	CheckBudget time.Duration // time limit of each checker, per million operations; default 60s
 	// StallAfter aborts a run with [ErrStalled] if the time without a new history line, or the
 	// run's total duration, is this much longer than the other limits allow. Default: never, which
 	// suits virtual time.
@@ -107,6 +108,10 @@ type Options struct {
 	Progress func(Progress)
 	// Report writes the human-readable report into the run's folder; optional.
 	Report func(dir string, res harness.Result, h []harness.Op) error
+	// ReportBatches is like Report, but does not need the history to fit into memory; optional.
+	ReportBatches func(dir string, res harness.Result, h *batch.History) error
+	// Batches says when [Run] moves the history from memory to a temporary file; optional.
+	Batches batch.Options
 	// Mask removes secrets from errors of the cluster, which may quote a node's log; optional.
 	Mask   func(text string) string
 	Logger *slog.Logger // default: no log

@@ -3,6 +3,7 @@ package runner
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,7 +11,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/cluster/monitor"
@@ -22,10 +25,16 @@ const (
 	// previewPause is the pause after a preview, as a multiple of its duration. It leaves the CPU
 	// to the load.
 	previewPause = 30
-	// previewLinesMax is the longest history that gets previews. Longer ones would compete with
-	// the nodes for memory.
-	previewLinesMax = 200_000
+	// Once pauses have reached longPreviewPause, they are only busyPreviewPause times the duration.
+	longPreviewPause = 30 * time.Second
+	busyPreviewPause = 5
 )
+
+// previewState is what earlier previews have found.
+type previewState struct {
+	lines   int             // how many lines have been checked
+	certain map[string]bool // the kinds of violations that were announced
+}
 
 // preview checks the history now and then while it grows, until stop is called.
 func (r *loadingRun) preview(ctx context.Context) (stop func()) {
@@ -35,13 +44,14 @@ func (r *loadingRun) preview(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var looking sync.WaitGroup
 	looking.Go(func() {
-		announced := map[string]bool{}
-		for pause := r.o.PreviewEvery; ctxtime.Sleep(ctx, pause) && r.journal.Len() <= previewLinesMax; {
+		state := &previewState{certain: map[string]bool{}}
+		for pause := r.o.PreviewEvery; ctxtime.Sleep(ctx, pause); {
 			began := time.Now()
-			if err := r.previewOnce(ctx, announced); err != nil {
+			if err := r.previewOnce(ctx, state); err != nil {
 				r.o.Logger.Warn("the history so far was not checked", "err", err)
 			}
-			pause = max(r.o.PreviewEvery, previewPause*time.Since(began))
+			took := time.Since(began)
+			pause = max(r.o.PreviewEvery, min(previewPause*took, longPreviewPause), busyPreviewPause*took)
 		}
 	})
 	return func() { cancel(); looking.Wait() }
@@ -49,7 +59,7 @@ func (r *loadingRun) preview(ctx context.Context) (stop func()) {
 
 // previewOnce checks the history so far, and writes the result to the progress and the run's
 // folder. It announces the kinds of violations that are certain, each only once.
-func (r *loadingRun) previewOnce(ctx context.Context, announced map[string]bool) error {
+func (r *loadingRun) previewOnce(ctx context.Context, state *previewState) error {
 	until := r.now().Round(time.Second).String()
 	// Fetch the exits before the history, so that the history has every fault that may explain an
 	// exit.
@@ -58,12 +68,18 @@ func (r *loadingRun) previewOnce(ctx context.Context, announced map[string]bool)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.o.PreviewEvery)
+
+	checkers, skipped := r.previewCheckers(ctx)
+	limit := r.o.PreviewEvery
+	if !h.InMemory() {
+		limit = r.o.CheckBudget
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	res := r.unfinished()
 	var certain []harness.Anomaly
-	var kinds []string
-	for _, f := range violated(ctx, briefed(r.o.Workload.Checkers, r.rec.Plan), h) {
+	kinds := slices.Collect(maps.Keys(state.certain))
+	for _, f := range violated(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
 		for _, a := range f.Anomalies {
 			kinds = append(kinds, a.Kind)
 			if cause.Certain(a.Kind) {
@@ -71,12 +87,19 @@ func (r *loadingRun) previewOnce(ctx context.Context, announced map[string]bool)
 			}
 		}
 	}
+	if err := h.Err(); err != nil {
+		return err
+	}
+	if ctx.Err() == nil {
+		state.lines = h.Len()
+	}
+
 	if watched {
-		r.noteCrashes(ctx, exits, h)
+		r.noteCrashes(ctx, exits, h.Outline())
 	}
 	slices.Sort(kinds)
 	switch {
-	case len(certain) > 0:
+	case len(certain)+len(state.certain) > 0:
 		res.SoFar = "violated up to " + until + ": " + strings.Join(slices.Compact(kinds), ", ")
 	case len(kinds) > 0:
 		res.SoFar = "suspected up to " + until + ": " + strings.Join(slices.Compact(kinds), ", ")
@@ -85,15 +108,32 @@ func (r *loadingRun) previewOnce(ctx context.Context, announced map[string]bool)
 	default:
 		return nil // not all checkers have finished
 	}
+	res.SoFar += story.With("; checked only after the load, to save memory: ", listed(skipped))
+
 	r.board.change(func() { r.board.soFar = res.SoFar })
 	err = saveJSON(filepath.Join(r.rec.Dir, verdictFile), res)
 	for _, a := range certain {
-		if !announced[a.Kind] && !r.rec.Plan.MustFind() {
-			announced[a.Kind] = true
+		if !state.certain[a.Kind] && !r.rec.Plan.MustFind() {
 			r.announce(a)
 		}
+		state.certain[a.Kind] = true
 	}
 	return err
+}
+
+// previewCheckers returns the checkers for a preview, and the names of the others. Checkers that need
+// the whole history are skipped once they would compete with the nodes for memory.
+func (r *loadingRun) previewCheckers(ctx context.Context) (checkers []harness.Checker, skipped []string) {
+	size, inMemory := r.historySize()
+	fits := inMemory || size.Memory() <= min(r.o.Batches.MemoryLimit()/4, 2<<30)
+	for _, c := range briefed(r.o.Workload.Checkers, r.rec.Plan) {
+		if fits || !needsAll(ctx)(c) {
+			checkers = append(checkers, c)
+		} else {
+			skipped = append(skipped, label.Checker(c.Name()))
+		}
+	}
+	return checkers, skipped
 }
 
 func (r *loadingRun) exitsSoFar() (monitor.Snapshot, bool) {
@@ -158,12 +198,12 @@ func (r *loadingRun) announce(a harness.Anomaly) {
 
 // violated returns the invalid findings for a partial history. They are not a verdict: a missing
 // element may still reappear, and lost writes show only in the final reads.
-func violated(ctx context.Context, checkers []harness.Checker, h []harness.Op,
+func violated(ctx context.Context, checkers []harness.Checker, h *batch.History,
 ) (invalid []harness.Finding) {
 	for _, c := range checkers {
 		var f harness.Finding
 		// A checker that panics does so again at the end, where it is reported.
-		_ = guarded(func() error { f = c.Check(ctx, h); return nil })
+		_ = guarded(func() error { f = batch.Check(ctx, c, h); return nil })
 		if f.Verdict == harness.Invalid {
 			invalid = append(invalid, f)
 		}

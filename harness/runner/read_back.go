@@ -1,36 +1,67 @@
 package runner
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"sync"
+	"sync/atomic"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 )
 
 // A journalReader parses each line of the journal once.
 type journalReader struct {
 	mu    sync.Mutex
 	from  *history.Reader
-	lines []harness.Op
+	lines *batch.Builder
 	close func() error // nil if there is no file
+
+	// steps counts the lines and batches that were read. The run is not stalled while it grows.
+	steps atomic.Int64
 }
 
 // readBack returns the history so far. It reads the journal, so that later checks of the stored run
-// see the same data. Callers share the lines, and must not change them.
-func (r *run) readBack() ([]harness.Op, error) {
+// see the same data. After an error it returns the lines before that.
+func (r *run) readBack() (*batch.History, error) {
 	j := &r.parsed
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	written := r.journal.Len() // later lines may be incomplete
-	j.lines = slices.Grow(j.lines, written-len(j.lines))
-	for len(j.lines) < written {
-		op, err := j.from.Next()
-		if err != nil {
-			return slices.Clip(j.lines), fmt.Errorf("read the history back: %w", err)
-		}
-		j.lines = append(j.lines, op)
+
+	err := j.readUpTo(r.journal.Len())
+	h := j.lines.History().WithProgress(func(float64) { j.steps.Add(1) })
+	return h, cmp.Or(err, h.Err())
+}
+
+// readAll is readBack for callers that need every line at once.
+func (r *run) readAll() ([]harness.Op, error) {
+	h, err := r.readBack()
+	if err != nil {
+		return nil, err
 	}
-	return slices.Clip(j.lines), nil
+	return h.All()
+}
+
+// historySize returns the size of the history so far, and whether it is still kept in memory.
+func (r *run) historySize() (size batch.Size, inMemory bool) {
+	j := &r.parsed
+	j.mu.Lock()
+	defer j.mu.Unlock()
+
+	_ = j.readUpTo(r.journal.Len()) // readBack gets the same error
+	return j.lines.Size(), j.lines.InMemory()
+}
+
+// readUpTo parses the first n lines, because later ones may be incomplete.
+func (j *journalReader) readUpTo(n int) (err error) {
+	var op harness.Op
+	for j.lines.Size().Lines < n {
+		if op, err = j.from.Next(); err != nil {
+			return fmt.Errorf("read the history back: %w", err)
+		}
+		j.lines.Add(&op)
+		j.steps.Add(1)
+	}
+	return nil
 }

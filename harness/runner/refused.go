@@ -7,13 +7,14 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/workloads/together"
 )
 
 // refusedWrites returns a reason for each workload of an unknown run in which the store has
 // accepted almost no write. The run's other reasons, such as missing events, then follow from that.
-func refusedWrites(res harness.Result, h []harness.Op) (reasons []string) {
+func refusedWrites(res harness.Result, h *batch.History) (reasons []string) {
 	if res.Verdict != harness.Unknown || res.Stats.OK == 0 {
 		return nil
 	}
@@ -23,21 +24,20 @@ func refusedWrites(res harness.Result, h []harness.Op) (reasons []string) {
 		commonest   string
 	}
 	byWorkload := map[string]*outcomes{}
-	for _, op := range h {
+	for r := range h.Requests().Where(batch.Request.Completed).ByCompletion() {
 		// A delete has no value to refuse, and a compare-and-set often fails for a good reason.
-		if op.Process < 0 || op.Kind == harness.Invoke || !op.Changes() || op.F == harness.Delete ||
-			op.F == harness.CAS {
+		if !r.Inv.Changes || r.Inv.F == harness.Delete || r.Inv.F == harness.CAS {
 			continue
 		}
-		name := together.Owner(op.Key)
+		name := together.Owner(r.Inv.Key)
 		if byWorkload[name] == nil {
 			byWorkload[name] = &outcomes{errors: map[string]int{}}
 		}
 		o := byWorkload[name]
-		if o.all++; op.Kind != harness.OK {
+		if o.all++; r.Done.Kind != harness.OK {
 			o.failed++
-			if o.errors[op.Error]++; o.errors[op.Error] > o.errors[o.commonest] {
-				o.commonest = op.Error
+			if o.errors[r.Done.Error]++; o.errors[r.Done.Error] > o.errors[o.commonest] {
+				o.commonest = r.Done.Error
 			}
 		}
 	}

@@ -5,12 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/ctxtime"
@@ -141,7 +142,7 @@ func (f *finalReads) mayRegress() bool {
 func (f *finalReads) converge(ctx context.Context, deadline time.Duration,
 	read func(ctx context.Context, keys []string) (left []string, err error),
 ) (left int, progressing bool, err error) {
-	keys := slices.Sorted(maps.Keys(f.keys))
+	keys := slices.Clone(f.keys)
 	// first is when the first round ended. progress is the end of the last round in which a key
 	// converged.
 	var first, progress time.Duration
@@ -240,7 +241,10 @@ func (f *finalReads) withoutLost(ctx context.Context, keys []string) ([]string, 
 	if !checksRecency || len(keys) == 0 || f.now() < f.leftSince+trendMin || f.pastSettle() {
 		return keys, nil
 	}
-	h, err := f.linesOf(keys, true)
+	h, err := f.linesOf(keys)
+	if errors.Is(err, batch.ErrTooLarge) {
+		return keys, nil // the run only waits longer
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -260,41 +264,70 @@ func (f *finalReads) withoutLost(ctx context.Context, keys []string) ([]string, 
 	return slices.DeleteFunc(keys, func(key string) bool { return lost[key] }), nil
 }
 
-// linesOf returns the history lines about the keys, and the lines of faults if faults is set. It
-// omits the final reads of earlier rounds.
-func (f *finalReads) linesOf(keys []string, faults bool) ([]harness.Op, error) {
-	wanted := make(map[string]bool, len(keys))
-	for _, key := range keys {
-		wanted[key] = true
-	}
-	isWanted := func(key string) bool { return wanted[key] }
+// batchesOf yields the history lines about the keys, and the lines of faults if faults is set. It
+// omits the final reads of earlier rounds. Unless perKey is set, there is only one batch.
+func (f *finalReads) batchesOf(keys []string, faults, perKey bool, yield func([]harness.Op)) error {
 	h, err := f.readBack()
-	return harness.Select(h, func(op *harness.Op) bool {
+	if err != nil {
+		return err
+	}
+
+	hasEmptyKey := slices.Contains(keys, "")
+	isWanted := func(key string) bool { return key != "" || hasEmptyKey }
+	if len(keys) < len(f.keys) {
+		wanted := make(map[string]bool, len(keys))
+		for _, key := range keys {
+			wanted[key] = true
+		}
+		isWanted = func(key string) bool { return wanted[key] }
+		if perKey {
+			h = h.OfKeys(wanted)
+		}
+	}
+
+	keep := func(op *harness.Op) bool {
 		if op.F == harness.ReplicaRead {
 			return op.Index >= f.roundFrom
 		}
-		about := wanted[op.Key] || slices.ContainsFunc(op.Keys, isWanted)
+		about := isWanted(op.Key) || slices.ContainsFunc(op.Keys, isWanted)
 		return about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "") ||
 			faults && op.Process == harness.NemesisProcess
-	}), err
+	}
+	if !perKey && !h.InMemory() {
+		lines, err := h.Select(keep).All()
+		if err != nil {
+			return err
+		}
+		h = batch.Of(lines)
+	}
+
+	for lines := range h.Batches() {
+		yield(harness.Select(lines, keep))
+	}
+	return h.Err()
+}
+
+// linesOf is batchesOf with the lines of faults, in one batch.
+func (f *finalReads) linesOf(keys []string) (all []harness.Op, err error) {
+	err = f.batchesOf(keys, true, false, func(lines []harness.Op) { all = lines })
+	return all, err
 }
 
 // unsettled returns the keys that have not converged according to the workload.
 func (f *finalReads) unsettled(ctx context.Context, keys []string) ([]string, error) {
-	h, err := f.linesOf(keys, f.o.Workload.Terms.Has(harness.PutTTL))
-	if err != nil {
-		return nil, err
-	}
+	w := f.o.Workload
 	wanted := make(map[string]bool)
-	if err := guarded(func() error {
-		for _, key := range f.o.Workload.Unsettled(ctx, h) {
-			wanted[key] = true
+	err := f.batchesOf(keys, w.Terms.Has(harness.PutTTL), w.UnsettledPerKey, func(lines []harness.Op) {
+		if err := guarded(func() error {
+			for _, key := range w.Unsettled(ctx, lines) {
+				wanted[strings.Clone(key)] = true
+			}
+			return nil
+		}); err != nil {
+			f.problem("workload %s: %v", w.Name, err)
 		}
-		return nil
-	}); err != nil {
-		f.problem("workload %s: %v", f.o.Workload.Name, err)
-	}
-	return slices.DeleteFunc(keys, func(key string) bool { return !wanted[key] }), nil
+	})
+	return slices.DeleteFunc(keys, func(key string) bool { return !wanted[key] }), err
 }
 
 // readKey reads a key on all its replicas. It reports whether no reread is needed: the replicas

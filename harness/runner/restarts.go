@@ -24,9 +24,10 @@ type restarts struct {
 	givenUp atomic.Bool  // a node will not run again, see [run.endEarly]
 	long    atomic.Int32 // recoveries for which clients slow down
 
-	underway atomic.Int32 // faults that are active, or whose nodes are restarting
-	deserted atomic.Bool  // nodes do not serve, see [loadingRun.watchOutage] and [supervisor]
-	failed   atomic.Int64 // time of the last operation that did not succeed
+	underway  atomic.Int32 // faults that are active, or whose nodes are restarting
+	deserted  atomic.Bool  // nodes do not serve, see [loadingRun.watchOutage] and [supervisor]
+	exhausted atomic.Bool  // memory or disk space is short, see [loadingRun.watchResources]
+	failed    atomic.Int64 // time of the last operation that did not succeed
 
 	read, wrote atomic.Int64 // time of the last successful read and write
 	answered    sync.Map     // by node: the time of its last successful operation
@@ -58,7 +59,9 @@ func (s *restarts) expect(p harness.Plan, all bool) {
 }
 
 // endsLoad reports whether further load and faults would be wasted.
-func (s *restarts) endsLoad() bool { return s.givenUp.Load() || s.deserted.Load() }
+func (s *restarts) endsLoad() bool {
+	return s.givenUp.Load() || s.deserted.Load() || s.exhausted.Load()
+}
 
 // restartsNodes reports whether a fault or its heal may start processes, which then need time to
 // serve.

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/resource"
 	"cartwheel/internal/text/secret"
 )
 
@@ -47,6 +50,8 @@ type Recording struct {
 	// Attach adds further files to the run's folder before the report is made; optional.
 	Attach func(res harness.Result, h []harness.Op) error
 
+	// batches replaces History within [Run], where a long history need not be in memory.
+	batches *batch.History
 	// release saves the data of a failed run and stops the cluster. It is set only if the cluster
 	// has been left running until the verdict is known.
 	release func(context.Context, harness.Result) error
@@ -63,6 +68,8 @@ func Run(ctx context.Context, o Options) (harness.Result, error) {
 	if rec == nil {
 		return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 	}
+	defer rec.batches.Close()
+
 	res, cerr := Conclude(ctx, o, rec)
 	return res, errors.Join(err, cerr)
 }
@@ -100,6 +107,11 @@ func record(ctx context.Context, o Options, concludes bool) (*Recording, error) 
 	if err := r.open(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
+	o.Batches.Dir = cmp.Or(o.Batches.Dir, r.rec.Dir)
+	if !concludes { // the caller gets all lines
+		o.Batches.SpillBytes = resource.Unlimited
+	}
+	r.parsed.lines = batch.NewBuilder(o.Batches)
 	if o.Planned != nil {
 		o.Planned(r.rec.Plan, r.rec.Dir)
 	}
@@ -107,7 +119,12 @@ func record(ctx context.Context, o Options, concludes bool) (*Recording, error) 
 	r.rec.Trouble = secret.Error(watchedRun{r}.watched(ctx), o.Mask)
 	r.rec.Epoch = *r.epoch.Load()
 	r.board.stop()
-	r.rec.History, err = r.readBack()
+	h, err := r.readBack()
+	if concludes {
+		r.rec.batches = h
+	} else {
+		r.rec.History, _ = h.All() // it is in memory
+	}
 	if r.parsed.close != nil {
 		err = errors.Join(err, r.parsed.close())
 	}
@@ -165,7 +182,7 @@ type run struct {
 	journal *history.Writer // all lines of the history
 	parsed  journalReader
 
-	keyCount atomic.Int64 // how many keys clients used; set when the load ends
+	keyCount atomic.Int64 // how many keys clients have used
 
 	mu       sync.Mutex
 	problems []string // what went wrong with the run itself; makes the verdict unknown
@@ -242,6 +259,7 @@ func (r *run) unfinished() harness.Result {
 func (r *run) play(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
 	r.board.enter(Starting, r.o.StartLimit, "starting "+r.rec.Plan.World)
+	r.warnOfShortage(ctx)
 	started := startingRun{r}.start(ctx)
 	r.created.Store(true)
 	defer func() { err = errors.Join(r.stop(ctx, started == nil), err) }()

@@ -18,13 +18,14 @@ import (
 // one goroutine uses it.
 type scheduler struct {
 	*loadingRun
-	gen     harness.Generator
-	rand    *rand.Rand
-	threads []thread
-	results chan outcome
-	begun   time.Duration // when the last operation began
-	workers sync.WaitGroup
-	err     error // the first error, which ends the load
+	gen      harness.Generator
+	rand     *rand.Rand
+	usedKeys map[string]bool
+	threads  []thread
+	results  chan outcome
+	begun    time.Duration // when the last operation began
+	workers  sync.WaitGroup
+	err      error // the first error, which ends the load
 
 	relief
 	homes  []harness.NodeID // the nodes that clients use
@@ -193,13 +194,14 @@ func (s *scheduler) begin(op harness.Op) {
 	s.listed = s.listed || op.Page != nil
 	keys := op.AllKeys()
 	if len(keys) == 0 && s.o.Workload.FinalRead != nil {
-		s.keys[""] = true
+		s.usedKeys[""] = true
 	}
 	s.mu.Lock()
 	for _, key := range keys {
-		s.keys[key], s.latest = true, key
+		s.usedKeys[key], s.latest = true, key
 	}
 	s.mu.Unlock()
+	s.keyCount.Store(int64(len(s.usedKeys)))
 	th.op, th.giveUp = &op, s.begun+s.o.OpTimeout+s.o.Grace
 	s.update(th, op)
 	th.worker.jobs <- op // never blocks: the worker is idle, and the channel is buffered

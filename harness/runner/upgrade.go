@@ -6,13 +6,13 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 )
 
 // mixedVersions reports how many operations succeeded while nodes ran two versions. It counts only
 // the stages of an upgrade in which nodes of both versions served, since otherwise one version may
 // have worked alone. If there is no such stage, it returns a doubt.
-func mixedVersions(p harness.Plan, faults []harness.FaultRecord, h []harness.Op,
+func mixedVersions(p harness.Plan, faults []harness.FaultRecord, h *batch.History,
 ) (remark, doubt []string) {
 	upgrades := make(map[harness.NodeID]harness.Evidence)
 	var restarts []time.Duration // each restart begins a new stage
@@ -29,18 +29,17 @@ func mixedVersions(p harness.Plan, faults []harness.FaultRecord, h []harness.Op,
 	}
 	slices.Sort(restarts)
 	stages := make([]struct{ old, upgraded int }, len(restarts)+1)
-	for _, pair := range history.Pairs(h) {
-		if pair.Completion < 0 || h[pair.Invoke].Process < 0 ||
-			h[pair.Completion].Kind != harness.OK {
+	for r := range h.Requests().All() {
+		if r.Done.Kind != harness.OK {
 			continue
 		}
-		op := h[pair.Invoke]
+		op := r.Inv
 		stage, _ := slices.BinarySearch(restarts, op.Time)
 		switch e, ever := upgrades[op.Node]; {
 		case !slices.Contains(p.Nodes, op.Node): // an added node may run either version
 		case ever && op.Time > e.Healed:
 			stages[stage].upgraded++
-		case !ever || h[pair.Completion].Time < e.Injected:
+		case !ever || r.Done.Time < e.Injected:
 			stages[stage].old++
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 func TestAnUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
@@ -34,7 +35,7 @@ func TestAnUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
 			done.Index, done.Kind = len(h)+1, harness.OK
 			h = append(h, op, done)
 		}
-		remark, doubt := mixedVersions(p, faults, h)
+		remark, doubt := mixedVersions(p, faults, batch.Of(h))
 		if got := append(remark, doubt...); len(got) != 1 || !strings.Contains(got[0], tt.want) ||
 			(len(doubt) > 0) != strings.Contains(tt.want, "never") {
 			t.Errorf("%v: got %q and the doubts %q", tt.served, remark, doubt)

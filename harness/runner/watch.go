@@ -82,6 +82,7 @@ func (r watchedRun) watch(done chan error) error {
 	began := time.Now()
 	lines, phase, since := 0, Starting, began
 	creating := true
+	var steps int64
 	for {
 		select {
 		case err := <-done:
@@ -92,6 +93,9 @@ func (r watchedRun) watch(done chan error) error {
 		now, n, p := time.Now(), r.journal.Len(), r.board.snapshot().Phase
 		if n != lines || p != phase {
 			lines, phase, since = n, p, now
+		}
+		if read := r.parsed.steps.Load(); phase == harness.Final && read != steps {
+			steps, since = read, now
 		}
 		slack := r.monitorTime() + r.evictions.Load().extraTime() + r.o.StallAfter
 		if creating && r.created.Load() {

@@ -2,6 +2,7 @@ package suite
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"io"
 	"os"
@@ -10,8 +11,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/history"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/report"
 	"cartwheel/internal/text/secret"
@@ -28,14 +29,16 @@ func WriteIssue(w io.Writer, dir, program string) error {
 	if res.Verdict != harness.Invalid {
 		return engine.Invalidf("the run is %s, so it has no violation to report", res.Verdict)
 	}
-	h, _, err := history.ReadFile(filepath.Join(dir, historyName))
+	h, _, err := batch.ReadFile(context.Background(), filepath.Join(dir, historyName))
 	if err != nil {
 		return engine.Invalidf("%w", err)
 	}
+	defer h.Close()
+
 	p := res.Plan
 	secrets := storedSecrets(p)
 	issue := report.Issue{
-		Result: res, History: h, Program: program, Mask: secrets.Mask,
+		Result: res, History: h.Excerpt(res.Findings...), Program: program, Mask: secrets.Mask,
 		MaskError: func(text string) string { return secret.Hide("", text) },
 	}
 	for name, value := range p.Terms.Settings {

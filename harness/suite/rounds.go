@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/engine"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/kv"
@@ -74,10 +75,10 @@ func memoFor(ctx context.Context, t engine.Test) *sync.Map {
 }
 
 func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {
-	o, report := &p.Options, p.Options.Report
+	o, report := &p.Options, p.Options.ReportBatches
 	r.series.Keep, p.rounds, o.Series = !p.job.external(), r, &r.series
 	r.series.WriteOnce = together.Prefix(kv.Unique)
-	o.Report = func(dir string, res harness.Result, h []harness.Op) error {
+	o.ReportBatches = func(dir string, res harness.Result, h *batch.History) error {
 		if res.Verdict == harness.Valid && !r.reportsValid {
 			return nil
 		}

@@ -149,7 +149,12 @@ func (p prepared) writeStorePage(dir string, res harness.Result) error {
 func Judge(ctx context.Context, path, workload string, budget time.Duration) (harness.Result,
 	[]harness.Op, error,
 ) {
-	find := func(p harness.Plan) (harness.Workload, error) {
+	return runner.JudgeDir(ctx, path, StoredWorkload(ctx, path, workload), budget)
+}
+
+// StoredWorkload returns the function with which [Judge] finds the workload of a stored run.
+func StoredWorkload(ctx context.Context, path, workload string) func(harness.Plan) (harness.Workload, error) {
+	return func(p harness.Plan) (harness.Workload, error) {
 		if !p.ThirdParty() { // an excerpt has no plan of its own
 			whole, err := runner.Stored(filepath.Dir(path))
 			if err == nil && whole.Plan.ThirdParty() {
@@ -166,5 +171,4 @@ func Judge(ctx context.Context, path, workload string, budget time.Duration) (ha
 		}
 		return store.Stored(name, p)
 	}
-	return runner.JudgeDir(ctx, path, find, budget)
 }

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/report"
 	"cartwheel/internal/text/secret"
@@ -138,7 +139,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		StartLimit: pace.Startup, ReadyLimit: pace.Startup, OpTimeout: pace.Timeout,
 		ConvergeLimit: pace.Settle, Recovery: info.Recovery,
 		Dir: env.Results, Keep: env.Keep, Mask: env.Secrets.Mask,
-		Planned: log.in(r.planned), Report: r.report,
+		Planned: log.in(r.planned), ReportBatches: r.report,
 		Progress: env.Progress, Journal: env.Journal, Logger: env.Logger,
 	}
 	if t.Does(harness.RunsTask | harness.ChangesMembers) {
@@ -178,16 +179,20 @@ func (r *Run) planned(p harness.Plan, dir string) {
 	}
 }
 
-func (r *Run) report(dir string, res harness.Result, h []harness.Op) (err error) {
+func (r *Run) report(dir string, res harness.Result, h *batch.History) (err error) {
 	if r.Env.Pages != nil {
 		err = r.Env.Pages(dir, res)
 	}
-	return errors.Join(err, maskLogs(dir, r.Env.Secrets), WriteReport(dir, res, h))
+	return errors.Join(err, maskLogs(dir, r.Env.Secrets), writeReport(dir, res, h))
 }
 
 // WriteReport writes a run's page, and the list of all runs beside its folder.
 func WriteReport(dir string, res harness.Result, h []harness.Op) error {
-	return errors.Join(report.Write(dir, res, h), report.WriteIndex(filepath.Dir(dir)))
+	return writeReport(dir, res, batch.Of(h))
+}
+
+func writeReport(dir string, res harness.Result, h *batch.History) error {
+	return errors.Join(report.WriteBatches(dir, res, h), report.WriteIndex(filepath.Dir(dir)))
 }
 
 // Limits of runs in real time, see [runner.Options].

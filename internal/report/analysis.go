@@ -6,12 +6,13 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 )
 
 // A call is an operation of a client or a final read: an invocation with its completion.
 type call struct {
-	inv  harness.Op
-	done harness.Op // the zero Op with Kind Info if it never completed
+	inv  *harness.Op
+	done *harness.Op // the zero Op with Kind Info if it never completed
 	end  time.Duration
 }
 
@@ -35,29 +36,61 @@ type window struct {
 // An analysis indexes a result and its history for drawing.
 type analysis struct {
 	res     harness.Result
-	ops     []harness.Op
-	calls   []call // client operations, in invocation order
-	finals  []call // replica reads of the final phase
-	samples []call // reads of local copies and owners; shown only as part of anomalies
-	at      map[int]*call
-	windows []window
-	load    [2]time.Duration // start and end of the load
-	end     time.Duration    // time of the history's last line
+	history *batch.History
+	// Statistics and plots cover all requests.
+	requests       batch.Requests
+	requestCount   int
+	finalReadCount int // set by [analysis.matrix]
+	faultTimes     batch.Intervals
+
+	// In a long history, the lines and calls are only those of the keys with anomalies.
+	ops      []harness.Op
+	calls    []call // client operations, in invocation order
+	finals   []call // replica reads of the final phase
+	samples  []call // reads of local copies and owners; shown only as part of anomalies
+	at       map[int]*call
+	windows  []window
+	load     [2]time.Duration // start and end of the load
+	lastLine time.Duration    // time of the history's last line
+	end      time.Duration    // of the history and all phases
 	// The store has siblings or contexts. Otherwise a report mentions neither.
 	versioned bool
 }
 
-func analyse(res harness.Result, ops []harness.Op) *analysis {
-	a := &analysis{res: res, ops: ops, at: make(map[int]*call)}
-	if len(ops) > 0 {
-		a.end = ops[len(ops)-1].Time
-	}
+// callsOf joins invocations with their completions.
+func (a *analysis) callsOf(ops []harness.Op) (all []call) {
 	for _, p := range history.Pairs(ops) {
-		c := call{inv: ops[p.Invoke], done: harness.Op{Kind: harness.Info}, end: a.end}
+		c := call{inv: &ops[p.Invoke], done: neverCompleted, end: a.lastLine}
 		if p.Completion >= 0 {
-			c.done = ops[p.Completion]
-			c.end = c.done.Time
+			c.done, c.end = &ops[p.Completion], ops[p.Completion].Time
 		}
+		all = append(all, c)
+	}
+	return all
+}
+
+var neverCompleted = &harness.Op{Kind: harness.Info}
+
+// endOf returns when a request ended. One that never completed lasts until the end of the history.
+func (a *analysis) endOf(r batch.Request) time.Duration {
+	if !r.Completed() {
+		return a.lastLine
+	}
+	return r.Done.Time
+}
+
+func analyse(res harness.Result, h *batch.History) *analysis {
+	a := &analysis{
+		res: res, history: h, requests: h.Requests(), requestCount: h.Requests().Count(),
+		ops: h.Excerpt(res.Findings...), at: make(map[int]*call),
+	}
+	outline := h.Outline()
+	if len(outline) > 0 {
+		a.lastLine = outline[len(outline)-1].Time
+	}
+	a.end = a.lastLine
+
+	for _, c := range a.callsOf(a.ops) {
 		switch {
 		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.ReplicaRead:
 			a.finals = append(a.finals, c)
@@ -71,11 +104,16 @@ func analyse(res harness.Result, ops []harness.Op) *analysis {
 	a.index(a.finals)
 	a.index(a.samples)
 	a.bounds()
-	a.versioned = res.Plan.Terms.Contexts || slices.ContainsFunc(ops, func(op harness.Op) bool {
+	a.versioned = res.Plan.Terms.Contexts || slices.ContainsFunc(outline, func(op harness.Op) bool {
 		return len(op.Siblings) > 1 || len(op.Context) > 0 && !res.Plan.ThirdParty()
-	})
+	}) || a.requests.Contains(func(r batch.Request) bool { return r.Done.Siblings > 1 })
+
 	for _, f := range res.Faults {
-		a.windows = append(a.windows, a.window(f))
+		w := a.window(f)
+		a.windows = append(a.windows, w)
+		if w.Injected {
+			a.faultTimes.Add(w.Start, w.Stop)
+		}
 	}
 	slices.SortStableFunc(a.windows, func(x, y window) int { return int(x.Start - y.Start) })
 	return a
@@ -98,12 +136,13 @@ func (a *analysis) bounds() {
 		}
 		a.end = max(a.end, p.End)
 	}
-	if a.load[1] > a.load[0] || len(a.calls) == 0 {
+	first, found := a.requests.First()
+	if a.load[1] > a.load[0] || !found {
 		return
 	}
-	a.load[0] = a.calls[0].inv.Time
-	for _, c := range a.calls {
-		a.load[1] = max(a.load[1], c.end)
+	a.load[0] = first.Inv.Time
+	for r := range a.requests.All() {
+		a.load[1] = max(a.load[1], a.endOf(r))
 	}
 }
 
@@ -154,11 +193,4 @@ func (a *analysis) window(f harness.FaultRecord) window {
 		w.Stop = a.load[1]
 	}
 	return w
-}
-
-// within reports whether a call overlapped any fault that was active.
-func (a *analysis) within(c call) bool {
-	return slices.ContainsFunc(a.windows, func(w window) bool {
-		return w.Injected && c.overlaps(w.Start, w.Stop)
-	})
 }

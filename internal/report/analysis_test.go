@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -36,7 +37,7 @@ func TestCallsAreCountedInsideAndOutsideFaults(t *testing.T) {
 			Nodes: []harness.NodeID{"n1"},
 		},
 		Evidence: harness.Evidence{Injected: ms(100), Healed: ms(200)},
-	}}}, h)
+	}}}, batch.Of(h))
 	rows := a.availability()
 	if len(rows) != 3 {
 		t.Fatalf("got %d rows, want outside, during and f1", len(rows))
@@ -75,10 +76,10 @@ func TestFaultThatNeverInjectedHasNoWindow(t *testing.T) {
 		ID:    "f1",
 		Start: 0, Stop: time.Hour,
 	}}}},
-		[]harness.Op{{Kind: harness.Invoke, F: harness.Get}, {
+		batch.Of([]harness.Op{{Kind: harness.Invoke, F: harness.Get}, {
 			Index: 1, Kind: harness.OK,
 			F: harness.Get, Time: time.Second,
-		}})
+		}}))
 	if got := a.availability(); len(got) != 2 || got[0].All.OK != 1 {
 		t.Errorf("got %+v, want the call outside faults and no row for f1", got)
 	}
@@ -144,7 +145,7 @@ func TestFaultsThatNeverInjectedAreShown(t *testing.T) {
 		ID: "f1", Kind: "pause", Name: "one", Start: time.Second, Stop: 2 * time.Second,
 		Nodes: []harness.NodeID{"n1"},
 	}}}}
-	p, err := newPage(res, nil, nil)
+	p, err := newPage(analyse(res, batch.Of(nil)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -188,7 +189,7 @@ func TestGraphConnectsWritesAcrossOmittedOnes(t *testing.T) {
 			inv.Time+time.Millisecond, []byte("t"+value), []harness.Sibling{{Value: value}}
 		h, last = append(h, inv, done), "t"+value
 	}
-	a := analyse(harness.Result{}, h)
+	a := analyse(harness.Result{}, batch.Of(h))
 	g := &graph{a: a, an: harness.Anomaly{Kind: "divergent", Key: "k", Ops: []int{0, 58}}}
 	g.pick(g.build())
 	g.layout()
@@ -214,7 +215,7 @@ func TestLanesCountOmittedOperations(t *testing.T) {
 		done.Index, done.Kind, done.Time = inv.Index+1, harness.OK, inv.Time+time.Millisecond
 		h, proof = append(h, inv, done), append(proof, inv.Index)
 	}
-	a := analyse(harness.Result{}, h)
+	a := analyse(harness.Result{}, batch.Of(h))
 	for left, want := range map[int]bool{0: false, 3: true} {
 		got := string(a.lanes(harness.Anomaly{
 			Kind: "stale-read", Key: "k",
@@ -250,12 +251,12 @@ func TestGraphEdgesAvoidOtherWrites(t *testing.T) {
 // throughput.
 func TestPartialLastSecondJoinsLastBucket(t *testing.T) {
 	a := &analysis{load: [2]time.Duration{0, seconds(10.5)}}
+	var h []harness.Op
 	for i := range 105 {
-		a.calls = append(a.calls, call{
-			done: harness.Op{Kind: harness.OK},
-			end:  seconds(float64(i)/10 + 0.05),
-		})
+		h = append(h, harness.Op{Kind: harness.Invoke},
+			harness.Op{Kind: harness.OK, Time: seconds(float64(i)/10 + 0.05)})
 	}
+	a.requests = batch.Of(h).Requests()
 	rates, most := a.rates(a.buckets())
 	if got := rates[harness.OK]; len(got) != 10 || got[0] != 10 || got[9] != 10 || most != 10 {
 		t.Errorf("got rates %v, %v at most; want ten times ten a second", got, most)
@@ -284,7 +285,7 @@ func TestPlotsAreBoundedWhateverTheTimes(t *testing.T) {
 					Index: 2 * i, Time: at, Kind: harness.Invoke, F: harness.Get,
 				}, harness.Op{Index: 2*i + 1, Time: at, Kind: harness.OK, F: harness.Get})
 			}
-			a := analyse(harness.Result{}, h)
+			a := analyse(harness.Result{}, batch.Of(h))
 			if b := a.buckets(); b.count > bucketsMax {
 				t.Fatalf("%d buckets", b.count)
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 func TestPictureOfCopiesKeepsTheEvidenceAndTheEnd(t *testing.T) {
@@ -19,7 +20,7 @@ func TestPictureOfCopiesKeepsTheEvidenceAndTheEnd(t *testing.T) {
 			Siblings: []harness.Sibling{{Value: fmt.Sprint("<v", i/4)}},
 		})
 	}
-	a := analyse(harness.Result{}, h)
+	a := analyse(harness.Result{}, batch.Of(h))
 	got := string(a.copies(harness.Anomaly{Key: "k", Ops: []int{82}}))
 	for _, want := range []string{"&lt;v19", "&lt;v49", `evidence"><title>#82: n2`, "8 of 50 samples"} {
 		if !strings.Contains(got, want) || strings.Contains(got, "<v") {

@@ -46,7 +46,7 @@ type coreView struct {
 }
 
 func (a *analysis) core(an harness.Anomaly, number int) *coreView {
-	v := &coreView{File: coreFile(number), Of: len(a.calls) + len(a.finals), Long: longCore(an)}
+	v := &coreView{File: coreFile(number), Of: a.requestCount + a.finalReadCount, Long: longCore(an)}
 	if v.Long {
 		an.Core = slices.Sorted(slices.Values(a.proof(an)))
 	}

@@ -127,7 +127,7 @@ func (g *graph) collectFinalStates(byValue map[string]*node) {
 	var order []string
 	for _, n := range slices.Sorted(maps.Keys(last)) {
 		c := last[n]
-		id := cmp.Or(c.done.State, answered(c.done))
+		id := cmp.Or(c.done.State, answered(*c.done))
 		if groups[id] == nil {
 			groups[id] = &copyState{sibs: c.done.Siblings}
 			order = append(order, id)
@@ -354,7 +354,7 @@ func (g *graph) drawNode(n *node) {
 	}
 	g.d.open(strings.Join(class, " "), callTip(*n.c), fmt.Sprintf("#op-%d", n.c.inv.Index))
 	g.d.rect(x, y, nodeWidth, nodeHeight, 5, `class="box"`)
-	g.d.text(x+9, y+16, `class="small bold"`, plaintext.Clip(nodeTitle(n.c.inv), 19))
+	g.d.text(x+9, y+16, `class="small bold"`, plaintext.Clip(nodeTitle(*n.c.inv), 19))
 	by := fmt.Sprintf("#%d client %d, %s", n.c.inv.Index, n.c.inv.Process, n.c.inv.Node)
 	g.d.text(x+9, y+31, `class="small soft"`, plaintext.Clip(by, 20))
 	g.d.close(true)

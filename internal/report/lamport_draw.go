@@ -173,7 +173,7 @@ func (l *lamport) drawOpText(c call) {
 	x, room := l.clientX(l.thread(c.inv.Process))-11, opTextRunes
 	l.d.open("optext"+l.opClass(c), callTip(c), l.href(c))
 	l.d.text(x, l.y(c.inv.Time)+10, `class="small end halo bold"`,
-		plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index, opLabel(c.inv)), room))
+		plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index, opLabel(*c.inv)), room))
 	result := string(c.outcome())
 	if c.inv.F == harness.Get && c.outcome() == harness.OK {
 		result = "→ " + seen(c.done.Siblings)

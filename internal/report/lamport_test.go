@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/trace"
+	"cartwheel/internal/checker/batch"
 )
 
 // A staleRead is a run of three nodes. Client 0 writes v1 at n1, whose message to n3 is lost, and
@@ -212,7 +213,7 @@ func TestTimeRunsDown(t *testing.T) {
 
 func lamportOf(t *testing.T, s *staleRead) *lamport {
 	t.Helper()
-	a := analyse(s.res, s.h)
+	a := analyse(s.res, batch.Of(s.h))
 	focus, ok := trace.FocusOf(s.res, s.h, s.lines)
 	if !ok {
 		t.Fatal("nothing to look at")

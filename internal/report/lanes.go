@@ -310,9 +310,9 @@ func (l *lanes) drawCall(c call) {
 	l.drawReplies(c, x2, y, strings.Contains(class, "lost"))
 	l.d.open(class, callTip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 	l.d.rect(x1, y-7, x2-x1, 14, 4, `class="bar"`)
-	label := fmt.Sprintf("#%d %s %s", c.inv.Index, c.inv.Node, opLabel(c.inv))
+	label := fmt.Sprintf("#%d %s %s", c.inv.Index, c.inv.Node, opLabel(*c.inv))
 	if (c.inv.F == harness.Get || len(c.done.Result) > 0) && c.outcome() == harness.OK {
-		label += " → " + answered(c.done)
+		label += " → " + answered(*c.done)
 	}
 	if c.outcome() != harness.OK {
 		label += " (" + string(c.outcome()) + ")"
@@ -386,7 +386,7 @@ func (l *lanes) drawFinals() {
 		l.d.open("call final "+string(c.outcome()), callTip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 		l.d.rect(x, l.nodeY(i)-11, laneFinal-16, 22, 4, `class="bar"`)
 		l.d.text(x+8, l.nodeY(i)+4, `class="small"`, plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index,
-			answered(c.done)), laneFinalRunes))
+			answered(*c.done)), laneFinalRunes))
 		l.d.close(true)
 	}
 }
@@ -406,10 +406,10 @@ func (l *lanes) drawTicks() {
 }
 
 func callTip(c call) string {
-	s := fmt.Sprintf("#%d %s %s at %s by client %d: %s after %s", c.inv.Index, opLabel(c.inv),
-		keysLabel(c.inv), c.inv.Node, c.inv.Process, c.outcome(), short(c.latency()))
+	s := fmt.Sprintf("#%d %s %s at %s by client %d: %s after %s", c.inv.Index, opLabel(*c.inv),
+		keysLabel(*c.inv), c.inv.Node, c.inv.Process, c.outcome(), short(c.latency()))
 	if c.outcome() == harness.OK && len(c.done.Siblings)+len(c.done.Result) > 0 {
-		s += ", saw " + answered(c.done)
+		s += ", saw " + answered(*c.done)
 	}
 	if c.done.Error != "" {
 		s += ", " + c.done.Error

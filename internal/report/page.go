@@ -115,8 +115,8 @@ type phaseRow struct{ Name, Window, Length string }
 // live reports whether the run is under way.
 func (p *page) live() bool { return p.Playback != nil && p.Playback.Live }
 
-func newPage(res harness.Result, h []harness.Op, lines []trace.Line) (*page, error) {
-	a := analyse(res, h)
+func newPage(a *analysis, lines []trace.Line) (*page, error) {
+	res := a.res
 	p := &page{
 		Res: res, Verdict: res.Word(), Class: class(res, res.Verdict), Started: "an unknown time",
 		Stats: tally(res.Stats),
@@ -163,8 +163,8 @@ func newPage(res harness.Result, h []harness.Op, lines []trace.Line) (*page, err
 		})
 	}
 	if p.live() { // a running test has no statistics yet
-		for _, c := range a.calls {
-			p.Stats.add(c.outcome())
+		for r := range a.requests.All() {
+			p.Stats.add(r.Done.Kind)
 		}
 	}
 	p.Tiles = a.tiles(p)

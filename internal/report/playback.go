@@ -51,7 +51,7 @@ func (a *analysis) playback() *playback {
 		Live:   len(a.res.Phases) == 0 && a.res.Plan.World != "",
 		SoFar:  a.res.SoFar,
 		Nodes:  slices.Clone(a.res.Plan.Nodes),
-		Every:  1 + len(a.calls)/playedMax,
+		Every:  1 + a.requestCount/playedMax,
 		Faults: []playbackFault{}, Calls: [][4]int64{}, Anomalies: []playbackMark{},
 	}
 	number := func(n harness.NodeID) int {
@@ -63,11 +63,13 @@ func (a *analysis) playback() *playback {
 	}
 	began := a.began()
 	at := func(t time.Duration) int64 { return (t - began).Milliseconds() }
-	for i, c := range a.calls {
-		if n := number(c.inv.Node); n >= 0 && i%p.Every == 0 {
+	i := -1
+	for r := range a.requests.All() {
+		i++
+		if n := number(r.Inv.Node); n >= 0 && i%p.Every == 0 {
 			p.Calls = append(p.Calls, [4]int64{
-				at(c.inv.Time), at(c.end), int64(n),
-				int64(slices.Index(outcomesPlayed, c.outcome())),
+				at(r.Inv.Time), at(a.endOf(r)), int64(n),
+				int64(slices.Index(outcomesPlayed, r.Done.Kind)),
 			})
 		}
 	}

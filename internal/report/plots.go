@@ -15,7 +15,6 @@ import (
 	"gonum.org/v1/plot/vg/vgsvg"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/index"
 )
 
 // plotWidth and plotHeight are the intrinsic size of a plot; the page scales it.
@@ -44,7 +43,7 @@ type sketch struct {
 
 // figures draws the plots. It returns none for a history without client operations.
 func (a *analysis) figures() ([]figure, error) {
-	if len(a.calls) == 0 {
+	if a.requestCount == 0 {
 		return nil, nil
 	}
 	sketches := []sketch{a.latencyPlot(), a.ratePlot()}
@@ -87,13 +86,25 @@ func (a *analysis) latencyPlot() sketch {
 	clouds := map[harness.Kind]*cloud{}
 	low, high := math.Inf(1), math.Inf(-1)
 	for _, kind := range outcomes() {
-		clouds[kind] = &cloud{kind: kind, ink: outcomeRole(kind)}
+		clouds[kind] = &cloud{kind: kind, ink: outcomeRole(kind), occupied: make(map[[2]int32]bool)}
 	}
-	for _, c := range a.calls {
-		s := max(c.latency(), time.Microsecond).Seconds()
+
+	// Of a long history, keep one point in each cell of about a pixel.
+	const exactPointsMax, cellsPerDecade = 50_000, 60
+	cellTime := max(1, (a.load[1]-a.load[0])/time.Duration(plotWidth))
+	for r := range a.requests.All() {
+		s := max(a.endOf(r)-r.Inv.Time, time.Microsecond).Seconds()
 		low, high = min(low, s), max(high, s)
-		cl := clouds[c.outcome()]
-		cl.points = append(cl.points, plotter.XY{X: c.inv.Time.Seconds(), Y: s})
+		cl := clouds[r.Done.Kind]
+		cl.count++
+		if a.requestCount > exactPointsMax {
+			cell := [2]int32{int32((r.Inv.Time - a.load[0]) / cellTime), int32(cellsPerDecade * math.Log10(s))}
+			if cl.occupied[cell] {
+				continue
+			}
+			cl.occupied[cell] = true
+		}
+		cl.points = append(cl.points, plotter.XY{X: r.Inv.Time.Seconds(), Y: s})
 	}
 	// Whole decades, with room above for the names of the faults.
 	p.Y.Min = math.Pow(10, math.Floor(math.Log10(low)))
@@ -107,7 +118,7 @@ func (a *analysis) latencyPlot() sketch {
 	marks := map[harness.Kind]string{harness.OK: "◆", harness.Info: "▲", harness.Fail: "✕"}
 	for _, kind := range outcomes() {
 		p.Add(clouds[kind])
-		label := fmt.Sprintf("%s %s", kind, thousands(len(clouds[kind].points)))
+		label := fmt.Sprintf("%s %s", kind, thousands(clouds[kind].count))
 		s.legend = append(s.legend, legendEntry{marks[kind], outcomeRole(kind).name, label})
 	}
 	return s
@@ -141,8 +152,8 @@ func (a *analysis) rates(b buckets) (rates map[harness.Kind][]float64, most floa
 	for _, kind := range outcomes() {
 		rates[kind] = make([]float64, b.count)
 	}
-	for _, c := range a.calls {
-		rates[c.outcome()][b.of(c.end)]++
+	for r := range a.requests.All() {
+		rates[r.Done.Kind][b.of(a.endOf(r))]++
 	}
 	last := a.load[1].Seconds() - b.start(b.count-1)
 	for _, r := range rates {
@@ -196,11 +207,11 @@ func (a *analysis) siblingPlot() sketch {
 	most, mean, reads := make([]float64, b.count), make([]float64, b.count),
 		make([]float64, b.count)
 	top := 1.0
-	for _, c := range a.calls {
-		if c.inv.F != harness.Get || c.outcome() != harness.OK {
+	for r := range a.requests.All() {
+		if r.Inv.F != harness.Get || r.Done.Kind != harness.OK {
 			continue
 		}
-		i, n := b.of(c.end), float64(len(index.Live(c.done.Siblings)))
+		i, n := b.of(a.endOf(r)), float64(r.Done.LiveSiblings)
 		most[i], mean[i], reads[i] = max(most[i], n), mean[i]+n, reads[i]+1
 		top = max(top, n)
 	}

@@ -107,9 +107,11 @@ const marksMax = 12_000
 // has its own shape, so that color is not needed. Points in the same grid cell are drawn once, and
 // the grid is coarsened until at most marksMax remain.
 type cloud struct {
-	kind   harness.Kind
-	ink    role
-	points plotter.XYs
+	kind     harness.Kind
+	ink      role
+	points   plotter.XYs
+	count    int               // of operations, several of which may share a point
+	occupied map[[2]int32]bool // the cells that have a point
 }
 
 func (cl *cloud) Plot(c draw.Canvas, p *plot.Plot) {

@@ -3,6 +3,7 @@ package report
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -10,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/trace"
+	"cartwheel/internal/checker/batch"
 )
 
 // IndexFile is the page that Write makes in a run's folder.
@@ -23,11 +25,17 @@ const historyFile = "history.jsonl"
 // history may be empty. If the folder has a trace, the page shows the messages around the first
 // anomaly.
 func Write(dir string, res harness.Result, h []harness.Op) error {
+	return WriteBatches(dir, res, batch.Of(h))
+}
+
+// WriteBatches is [Write] for a history that need not be in memory.
+func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 	lines, err := trace.Load(dir)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
-	p, err := newPage(res, h, lines)
+	a := analyse(res, h)
+	p, err := newPage(a, lines)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
@@ -50,14 +58,14 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 		}
 	}
 	var logsErr error
-	p.Logs, logsErr = writeLogs(dir, res, h)
-	logsErr = errors.Join(logsErr, p.addExcerpts(dir, res, h))
+	p.Logs, logsErr = writeLogs(dir, res, a.ops)
+	logsErr = errors.Join(logsErr, p.addExcerpts(dir, res, a.ops))
 	p.Data = archives(dir)
 	page, err := fill("page.html", p)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
-	errs := []error{replace(filepath.Join(dir, IndexFile), page), writeCores(dir, res, h), logsErr}
+	errs := []error{replace(filepath.Join(dir, IndexFile), page), writeCores(dir, res, a.ops), logsErr}
 	for _, pic := range p.Pictures {
 		errs = append(errs, replace(filepath.Join(dir, pic.File), pic.data))
 	}
@@ -67,6 +75,13 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 // WriteFor writes the report of an imported history into dir, which it creates if needed. It also
 // saves the history in our format.
 func WriteFor(dir string, res harness.Result, h []harness.Op) error {
+	if err := saveHistory(dir, h); err != nil {
+		return err
+	}
+	return Write(dir, res, h)
+}
+
+func saveHistory(dir string, h []harness.Op) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("save report: %w", err)
 	}
@@ -74,10 +89,7 @@ func WriteFor(dir string, res harness.Result, h []harness.Op) error {
 	if err != nil {
 		return err
 	}
-	if err := replace(filepath.Join(dir, historyFile), b); err != nil {
-		return err
-	}
-	return Write(dir, res, h)
+	return replace(filepath.Join(dir, historyFile), b)
 }
 
 // replace writes a file atomically.
@@ -86,4 +98,37 @@ func replace(path string, data []byte) error {
 		return fmt.Errorf("save report: %w", err)
 	}
 	return nil
+}
+
+// CopyHistory copies a history file, or the one in a run's folder, into dir, which it creates if
+// needed. h is what has been read from the file.
+func CopyHistory(dir, path string, h *batch.History) error {
+	if h.InMemory() { // path may be a pipe
+		lines, _ := h.All()
+		return saveHistory(dir, lines)
+	}
+
+	if info, err := os.Stat(path); err == nil && info.IsDir() {
+		path = filepath.Join(path, historyFile)
+	}
+	from, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("save report: %w", err)
+	}
+	defer func() { _ = from.Close() }() // the file was only read
+
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("save report: %w", err)
+	}
+	to, err := renameio.NewPendingFile(filepath.Join(dir, historyFile), renameio.WithTempDir(dir),
+		renameio.WithPermissions(0o644))
+	if err != nil {
+		return fmt.Errorf("save report: %w", err)
+	}
+	defer func() { _ = to.Cleanup() }() // an earlier error matters more
+
+	if _, err := io.Copy(to, from); err != nil {
+		return fmt.Errorf("save report: %w", err)
+	}
+	return to.CloseAtomicallyReplace()
 }

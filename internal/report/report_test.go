@@ -14,7 +14,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch/batchtest"
 )
 
 var keep = flag.String("keep", "", "folder to leave the fixture's report in, for looking at it")
@@ -31,6 +34,20 @@ func write(t *testing.T, res harness.Result, h []harness.Op) (dir, html string) 
 		t.Fatal(err)
 	}
 	return dir, string(data)
+}
+
+func TestWriteBatchesWritesTheSamePageAsWrite(t *testing.T) {
+	f := newFixture()
+	_, want := write(t, f.result(), f.lines)
+
+	dir := t.TempDir()
+	if err := WriteBatches(dir, f.result(), batchtest.Spill(t, f.lines, 1)); err != nil {
+		t.Fatal(err)
+	}
+	got, err := os.ReadFile(filepath.Join(dir, IndexFile))
+	if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {
+		t.Errorf("got the error %v, and these differences (-want +got):\n%s", err, diff)
+	}
 }
 
 func TestPageContainsAllSections(t *testing.T) {

@@ -1,9 +1,9 @@
 package report
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -118,31 +118,67 @@ type matrixCell struct{ Letter, Tip, Class string }
 
 // matrix compares the last final read of each copy. It is nil if none was read.
 func (a *analysis) matrix() *matrix {
+	m := new(matrix)
+	for _, op := range a.history.Outline() {
+		if isFinalRead(&op) && !slices.Contains(m.Nodes, op.Node) {
+			m.Nodes = append(m.Nodes, op.Node)
+		}
+	}
+	if len(m.Nodes) == 0 {
+		return nil
+	}
+	slices.Sort(m.Nodes)
+
+	for lines := range a.history.Select(isFinalRead).Batches() {
+		reads := slices.DeleteFunc(a.callsOf(lines), func(c call) bool { return !isFinalRead(c.inv) })
+		a.finalReadCount += len(reads)
+		m.add(reads)
+	}
+	return m
+}
+
+func isFinalRead(op *harness.Op) bool {
+	return op.Process == harness.FinalProcess && op.F == harness.ReplicaRead
+}
+
+// add adds the final reads of further keys.
+func (m *matrix) add(reads []call) {
 	last := make(map[string]map[harness.NodeID]call)
-	nodes := make(map[harness.NodeID]bool)
-	for _, c := range a.finals {
+	for _, c := range reads {
 		if last[c.inv.Key] == nil {
 			last[c.inv.Key] = make(map[harness.NodeID]call)
 		}
 		last[c.inv.Key][c.inv.Node] = c
-		nodes[c.inv.Node] = true
 	}
-	if len(last) == 0 {
-		return nil
-	}
-	m := &matrix{Nodes: slices.Sorted(maps.Keys(nodes)), Keys: len(last)}
+
+	m.Keys += len(last)
 	for key, copies := range last {
-		row, differs := matrixRowOf(key, m.Nodes, copies)
-		if differs {
+		if haveEqualAnswers(copies) {
+			continue
+		}
+		if row, differs := matrixRowOf(key, m.Nodes, copies); differs {
 			m.Rows = append(m.Rows, row)
 		}
 	}
+
 	slices.SortFunc(m.Rows, func(x, y matrixRow) int { return cmp.Compare(x.Key, y.Key) })
 	if len(m.Rows) > keyMatrixMax {
-		m.More = len(m.Rows) - keyMatrixMax
+		m.More += len(m.Rows) - keyMatrixMax
 		m.Rows = m.Rows[:keyMatrixMax]
 	}
-	return m
+}
+
+// haveEqualAnswers is a quick test for the usual key, which needs no row.
+func haveEqualAnswers(copies map[harness.NodeID]call) bool {
+	var first *harness.Op
+	for _, c := range copies {
+		first = cmp.Or(first, c.done)
+		if c.outcome() != harness.OK || c.done.State != first.State ||
+			!slices.Equal(c.done.Siblings, first.Siblings) || !bytes.Equal(c.done.Result, first.Result) {
+			return false
+		}
+	}
+	return true
 }
 
 func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]call) (row matrixRow,
@@ -164,14 +200,14 @@ func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]c
 			differs = true
 			continue
 		}
-		id := cmp.Or(c.done.State, answered(c.done))
+		id := cmp.Or(c.done.State, answered(*c.done))
 		if _, ok := letters[id]; !ok {
 			letters[id] = len(letters)
 		}
 		i := letters[id]
 		row.Cells = append(row.Cells, matrixCell{
 			Letter: string(rune('A' + i%26)), Class: fmt.Sprintf("s%d", i%4),
-			Tip: fmt.Sprintf("%s: %s", n, answered(c.done)),
+			Tip: fmt.Sprintf("%s: %s", n, answered(*c.done)),
 		})
 	}
 	return row, differs || len(letters) > 1
@@ -231,7 +267,7 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 func opRowOf(c call, proof bool) opRow {
 	row := opRow{
 		Index: c.inv.Index, Done: c.done.Index, Time: instant(c.inv.Time), Took: short(c.latency()),
-		Process: fmt.Sprint(c.inv.Process), What: opLabel(c.inv), Key: keysLabel(c.inv),
+		Process: fmt.Sprint(c.inv.Process), What: opLabel(*c.inv), Key: keysLabel(*c.inv),
 		Node: c.inv.Node, Kind: c.outcome(), Saw: c.done.Error, Proof: proof,
 	}
 	if c.inv.IsSample() {
@@ -246,7 +282,7 @@ func opRowOf(c call, proof bool) opRow {
 		row.Sent = valueText(c.inv.Value)
 	}
 	if c.outcome() == harness.OK && (!c.inv.IsWrite() || len(c.done.Siblings) > 0) {
-		row.Saw = answered(c.done)
+		row.Saw = answered(*c.done)
 	}
 	var parts []string
 	for _, r := range replies(c) {

@@ -1,8 +1,9 @@
 package report
 
 import (
-	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io/fs"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 )
 
 // staleTime is the Cache-Control value that makes a browser revalidate on every request.
@@ -45,7 +47,8 @@ func Handler(results string) (http.Handler, error) {
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", staleTime)
 		if dir, is := strings.CutSuffix(r.URL.Path, "/"); is {
-			if res, ops, ok := underWay(root.FS(), strings.TrimPrefix(dir, "/")); ok {
+			if res, ops, ok := underWay(r.Context(), root.FS(), strings.TrimPrefix(dir, "/")); ok {
+				defer ops.Close()
 				if err := follow(w, res, ops, r.URL.Query().Has("playback")); err != nil {
 					http.Error(w, err.Error(), http.StatusInternalServerError)
 				}
@@ -62,7 +65,7 @@ func Handler(results string) (http.Handler, error) {
 }
 
 // underWay reads the result and the history so far of a run that has no report yet.
-func underWay(results fs.FS, dir string) (res harness.Result, ops []harness.Op, ok bool) {
+func underWay(ctx context.Context, results fs.FS, dir string) (res harness.Result, ops *batch.History, ok bool) {
 	if _, err := fs.Stat(results, path.Join(dir, IndexFile)); dir == "" || err == nil {
 		return res, nil, false
 	}
@@ -70,23 +73,27 @@ func underWay(results fs.FS, dir string) (res harness.Result, ops []harness.Op, 
 	if err != nil || json.Unmarshal(text, &res) != nil {
 		return res, nil, false
 	}
-	lines, err := fs.ReadFile(results, path.Join(dir, historyFile))
+	file, err := results.Open(path.Join(dir, historyFile))
 	if err != nil {
 		return res, nil, false
 	}
-	lines = lines[:bytes.LastIndexByte(lines, '\n')+1] // the last one may be half written
-	ops, _, err = history.Read(bytes.NewReader(lines))
+	defer func() { _ = file.Close() }() // the file was only read
+
+	ops, err = batch.Read(ctx, history.NewReader(file), batch.Options{})
+	if errors.Is(err, history.ErrCut) { // the first line is half written
+		return res, batch.Of(nil), true
+	}
 	return res, ops, err == nil
 }
 
 // follow serves the page of a run in progress or, if playback is set, only the JSON that the page
 // polls every second.
-func follow(w http.ResponseWriter, res harness.Result, ops []harness.Op, playback bool) error {
+func follow(w http.ResponseWriter, res harness.Result, ops *batch.History, playback bool) error {
 	if playback {
 		w.Header().Set("Content-Type", "application/json")
 		return json.NewEncoder(w).Encode(analyse(res, ops).playback())
 	}
-	p, err := newPage(res, ops, nil)
+	p, err := newPage(analyse(res, ops), nil)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/index"
 )
 
 // A tally counts outcomes.
@@ -53,11 +52,11 @@ func (a *analysis) latencyRows() []latencyRow {
 		inside bool
 	}
 	rows := make(map[slot]*latencyRow)
-	for _, c := range a.calls {
-		if c.outcome() != harness.OK {
+	for r := range a.requests.All() {
+		if r.Done.Kind != harness.OK {
 			continue
 		}
-		s := slot{c.inv.F, a.within(c)}
+		s := slot{r.Inv.F, a.faultTimes.Overlap(r)}
 		if rows[s] == nil {
 			rows[s] = &latencyRow{
 				F: s.f, Where: "outside faults",
@@ -67,7 +66,7 @@ func (a *analysis) latencyRows() []latencyRow {
 				rows[s].Where = "during faults"
 			}
 		}
-		us := min(max(c.latency().Microseconds(), 1), time.Hour.Microseconds())
+		us := min(max(r.Latency().Microseconds(), 1), time.Hour.Microseconds())
 		_ = rows[s].histogram.RecordValue(us) // us was clamped to the valid range
 	}
 	out := make([]latencyRow, 0, len(rows))
@@ -102,11 +101,11 @@ type availabilityRow struct {
 func (a *analysis) availability() []availabilityRow {
 	outside := availabilityRow{Name: "outside faults", Sum: true}
 	inside := availabilityRow{Name: "during faults", Sum: true}
-	for _, c := range a.calls {
-		if a.within(c) {
-			inside.All.add(c.outcome())
+	for r := range a.requests.All() {
+		if a.faultTimes.Overlap(r) {
+			inside.All.add(r.Done.Kind)
 		} else {
-			outside.All.add(c.outcome())
+			outside.All.add(r.Done.Kind)
 		}
 	}
 	rows := []availabilityRow{outside, inside}
@@ -118,15 +117,12 @@ func (a *analysis) availability() []availabilityRow {
 			Name: w.Fault.ID, Title: faultTitle(w.Fault), Split: len(w.Fault.Nodes) > 0,
 			Window: span(w.Start, w.Stop), Recovery: a.recovery(w),
 		}
-		for _, c := range a.calls {
-			if !c.overlaps(w.Start, w.Stop) {
-				continue
-			}
-			row.All.add(c.outcome())
-			if slices.Contains(w.Fault.Nodes, c.inv.Node) {
-				row.Named.add(c.outcome())
+		for r := range a.requests.Overlapping(w.Start, w.Stop).All() {
+			row.All.add(r.Done.Kind)
+			if slices.Contains(w.Fault.Nodes, r.Inv.Node) {
+				row.Named.add(r.Done.Kind)
 			} else {
-				row.Elsewhere.add(c.outcome())
+				row.Elsewhere.add(r.Done.Kind)
 			}
 		}
 		rows = append(rows, row)
@@ -138,14 +134,17 @@ func (a *analysis) availability() []availabilityRow {
 // at a node that the fault names, or at any node if it names none.
 func (a *analysis) recovery(w window) string {
 	best := time.Duration(-1)
-	for _, c := range a.calls {
-		if c.outcome() != harness.OK || c.inv.Time < w.Stop {
+	for r := range a.requests.Since(w.Stop).All() {
+		if best >= 0 && r.Inv.Time > w.Stop+best {
+			break
+		}
+		if r.Done.Kind != harness.OK {
 			continue
 		}
-		if len(w.Fault.Nodes) > 0 && !slices.Contains(w.Fault.Nodes, c.inv.Node) {
+		if len(w.Fault.Nodes) > 0 && !slices.Contains(w.Fault.Nodes, r.Inv.Node) {
 			continue
 		}
-		if d := c.end - w.Stop; best < 0 || d < best {
+		if d := a.endOf(r) - w.Stop; best < 0 || d < best {
 			best = d
 		}
 	}
@@ -166,9 +165,9 @@ type siblingRow struct {
 func (a *analysis) siblingRows() []siblingRow {
 	counts := make(map[int]int)
 	total, most := 0, 0
-	for _, c := range a.calls {
-		if c.inv.F == harness.Get && c.outcome() == harness.OK {
-			n := len(index.Live(c.done.Siblings))
+	for r := range a.requests.All() {
+		if r.Inv.F == harness.Get && r.Done.Kind == harness.OK {
+			n := int(r.Done.LiveSiblings)
 			counts[n]++
 			total++
 			most = max(most, counts[n])

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 // The axis spans only the measured points, and a step without gets is a gap.
@@ -16,7 +17,7 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 			"visible_within/4ms": 0.5, "visible_within_reads/4ms": 10,
 			"visible_within/16ms": 1, "visible_within_reads/16ms": 1000,
 		},
-	}}}, nil)
+	}}}, batch.Of(nil))
 	s, ok := a.visibilityPlot()
 	if !ok || s.plot.X.Max != 3 || s.legend[0].Label != "measured on "+thousands(1010)+" gets" {
 		t.Fatalf("drawn %t, %+v to %v", ok, s.legend, s.plot.X.Max)
@@ -30,7 +31,7 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 	if v := a.figureNamed("visible_within/8ms"); !math.IsNaN(v) {
 		t.Errorf("a step without gets is %v", v)
 	}
-	if _, ok := analyse(harness.Result{}, nil).visibilityPlot(); ok {
+	if _, ok := analyse(harness.Result{}, batch.Of(nil)).visibilityPlot(); ok {
 		t.Error("a curve without a measurement")
 	}
 }
@@ -43,7 +44,7 @@ func TestVisibilityPlotIncludesPrediction(t *testing.T) {
 			"visible_within/4ms": 0.5, "visible_within_reads/4ms": 10, "visible_predicted/4ms": 0.9,
 			"predicted_n": 3, "predicted_r": 1, "predicted_w": 2,
 		},
-	}}}, nil).visibilityPlot()
+	}}}, batch.Of(nil)).visibilityPlot()
 	if len(s.legend) != 2 || !strings.HasSuffix(s.legend[1].Label, "N=3 R=1 W=2") ||
 		s.legend[1].Role == s.legend[0].Role {
 		t.Errorf("told: %+v", s.legend)

@@ -8,9 +8,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 )
@@ -51,7 +51,7 @@ func partsWithoutSiblings(
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
 
-	c.Unsettled = final.Unsettled
+	c.Unsettled, c.UnsettledPerKey = final.Unsettled, true
 	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, Doubles: t.Doubles}
 	addRecencyChecker(&c, t, quorum.Recency())
 
@@ -70,8 +70,8 @@ const rewritesNote = "Note: last-write-wins does not explain a lost add, unless 
 // withAnomalyNote ends the story of each anomaly of a checker with a sentence, unless that is
 // empty.
 func withAnomalyNote(c harness.Checker, sentence func(harness.Anomaly) string) harness.Checker {
-	return finding.NewChecker(c.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
-		f := c.Check(ctx, h)
+	return batch.NewChecker(c.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
+		f := batch.Check(ctx, c, h)
 		for i, a := range f.Anomalies {
 			if text := sentence(a); text != "" {
 				f.Anomalies[i].Story = append(a.Story, text)
@@ -154,7 +154,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 
 	parts := workload.Parts{Checks: verifying, Workload: harness.Workload{
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
-		Unsettled: unsettled, Adjustable: w.Adjustable,
+		Unsettled: unsettled, UnsettledPerKey: true, Adjustable: w.Adjustable,
 	}}
 
 	strict := claims

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 )
@@ -35,7 +35,7 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 	if t.Promise.Base() == harness.SiblingsKept {
 		p, err = registerParts(t, kindRegister)
 		// The checkers of siblings know only puts and deletes.
-		phantoms := finding.NewChecker("conditions", property.Phantoms(property.Register, t.Doubles).Check)
+		phantoms := batch.Renamed("conditions", property.Phantoms(property.Register, t.Doubles))
 		p.Checks = append(p.Checks, property.Verifies(phantoms, property.NoPhantoms))
 	} else {
 		p, err = partsWithoutSiblings(t, kindRegister, property.Register, harness.Put, function)
@@ -51,7 +51,8 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 
 	if t.Promise != harness.Linearizable && t.Has(harness.CAS) { // weaker models constrain no other condition
 		p.Events = append(p.Events, harness.Event{
-			Name: "the store evaluated a cas whose condition cannot hold",
+			Name:   "the store evaluated a cas whose condition cannot hold",
+			PerKey: true,
 			Count: workload.CountLines(func(op harness.Op) bool {
 				return op.Kind != harness.Invoke && op.Error == "" && strings.HasPrefix(op.Element, neverWritten)
 			}),

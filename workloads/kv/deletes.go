@@ -51,6 +51,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 		p.LocalReads = true
 		p.Checks = append(p.Checks, property.Verifies(property.LocalCopies(t), property.Convergence))
 		unsettled := p.Unsettled
+		p.UnsettledPerKey = false
 		p.Unsettled = func(ctx context.Context, h []harness.Op) []string {
 			return append(unsettled(ctx, h), property.UnsettledCopies(t, h)...)
 		}

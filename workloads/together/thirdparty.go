@@ -27,7 +27,7 @@ func Mixable(w harness.Workload) bool { return isThirdParty(w) && w.FinalRead ==
 func adaptForThirdParty(w harness.Workload, parts []harness.Workload) (harness.Workload, error) {
 	w.Terms, w.Adjustable = parts[0].Terms, slices.Clone(parts[0].Adjustable)
 	w.Terms.Says = describeChecks(parts)
-	w.KeepsRate = true
+	w.KeepsRate, w.UnsettledPerKey = true, true
 	for _, p := range parts {
 		if !Mixable(p) {
 			return w, fmt.Errorf("%s %w with other workloads", p.Name, ErrApart)
@@ -41,6 +41,7 @@ func adaptForThirdParty(w harness.Workload, parts []harness.Workload) (harness.W
 		w.Events = append(w.Events, requiredEvents(p)...)
 		if p.Unsettled != nil {
 			w.Unsettled = unsettledKeysFunc(parts)
+			w.UnsettledPerKey = w.UnsettledPerKey && p.UnsettledPerKey
 		}
 	}
 
@@ -83,12 +84,13 @@ func describeChecks(parts []harness.Workload) string {
 // liveness is checked only for all parts together.
 func requiredEvents(p harness.Workload) (all []harness.Event) {
 	wrote := harness.Event{
-		Name:  "a write was acknowledged",
-		Count: workload.CountLines(func(op harness.Op) bool { return op.Kind == harness.OK && op.Changes() }),
+		Name:   "a write was acknowledged",
+		PerKey: true,
+		Count:  workload.CountLines(func(op harness.Op) bool { return op.Kind == harness.OK && op.Changes() }),
 	}
 	for _, e := range append(slices.Clip(p.Events), wrote) {
 		all = append(all, harness.Event{
-			Name: e.Name + " in " + p.Name, Needs: e.Needs,
+			Name: e.Name + " in " + p.Name, Needs: e.Needs, PerKey: e.PerKey,
 			Count: func(h []harness.Op) int { return e.Count(namespaceFor(p).filterHistory(h)) },
 		})
 	}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 )
 
@@ -73,7 +73,7 @@ func (c checker) Under(t finding.Terms) harness.Checker {
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
-		counted := count(ctx, h)
+		counted := count(ctx, batch.Of(h))
 		if c.plan == nil || counted.Verdict != harness.Valid {
 			return counted
 		}
@@ -87,10 +87,10 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 
 // Outcomes only counts outcomes, like [Availability] without a plan. Use it for third-party
 // stores, since the harness does not know which requests they must serve.
-func Outcomes() harness.Checker { return finding.NewChecker(name, count) }
+func Outcomes() harness.Checker { return batch.NewChecker(name, count) }
 
-func count(ctx context.Context, h []harness.Op) harness.Finding {
-	figures, summary := countOutcomes(ctx, h)
+func count(_ context.Context, h *batch.History) harness.Finding {
+	figures, summary := countOutcomes(h)
 	if summary == "" {
 		return finding.Unknown("no client ran an operation")
 	}
@@ -125,8 +125,8 @@ func (c checker) checkRequests(ctx context.Context, h []harness.Op,
 type outcomes struct{ ok, fail, info int }
 
 // outcomeOf counts one request.
-func outcomeOf(r calls.Call) outcomes {
-	switch r.Done.Kind {
+func outcomeOf(kind harness.Kind) outcomes {
+	switch kind {
 	case harness.OK:
 		return outcomes{ok: 1}
 	case harness.Fail:
@@ -154,46 +154,38 @@ func (o outcomes) into(figures map[string]float64, name string) {
 
 // countOutcomes counts ok, failed and indeterminate operations, by fault and by side of a
 // partition.
-func countOutcomes(
-	ctx context.Context,
-	h []harness.Op,
-) (figures map[string]float64, summary string) {
-	faults, all := timeline.Windows(h), timeline.NodesOf(h)
-	sides := make([][]harness.NodeID, len(faults))
-	began := make([]time.Duration, len(faults)) // as in reports: when the injection began
+func countOutcomes(h *batch.History) (figures map[string]float64, summary string) {
+	faults, all, requests := timeline.Windows(h.Shared()), timeline.NodesOf(h.Outline()), h.Requests()
+	by, smaller, larger := make([]outcomes, len(faults)), make([]outcomes, len(faults)), make([]outcomes, len(faults))
+	var faultTimes batch.Intervals
 	for i, w := range faults {
-		began[i] = w.Evidence.Began()
-		sides[i] = timeline.Minority(w.Fault, all)
-	}
-	var outside, inside outcomes
-	by, smaller, larger := make([]outcomes, len(faults)), make([]outcomes, len(faults)),
-		make([]outcomes, len(faults))
-	for i, r := range calls.OfClients(h) {
-		if i%1024 == 0 && ctx.Err() != nil {
-			break
-		}
-		one, hit := outcomeOf(r), false
-		for i, w := range faults {
-			if r.Done.Time < began[i] || w.To < r.Inv.Time {
-				continue
-			}
-			hit = true
+		began := w.Evidence.Began() // as in reports: when the injection began
+		faultTimes.Add(began, w.To)
+
+		minority := timeline.Minority(w.Fault, all)
+		for r := range requests.Overlapping(began, w.To).All() {
+			one := outcomeOf(r.Done.Kind)
 			by[i] = by[i].plus(one)
-			if r.Done.Time < w.From { // the sides were not fully separated yet
-				continue
-			}
-			if sides[i] != nil && slices.Contains(sides[i], r.Inv.Node) {
+			switch {
+			case minority == nil:
+			case r.Done.Time < w.From: // the sides were not fully separated yet
+			case slices.Contains(minority, r.Inv.Node):
 				smaller[i] = smaller[i].plus(one)
-			} else if sides[i] != nil {
+			default:
 				larger[i] = larger[i].plus(one)
 			}
 		}
-		if hit {
-			inside = inside.plus(one)
+	}
+
+	var outside, inside outcomes
+	for r := range requests.All() {
+		if faultTimes.Overlap(r) {
+			inside = inside.plus(outcomeOf(r.Done.Kind))
 		} else {
-			outside = outside.plus(one)
+			outside = outside.plus(outcomeOf(r.Done.Kind))
 		}
 	}
+
 	figures = make(map[string]float64)
 	if inside.total()+outside.total() == 0 {
 		return figures, ""

@@ -161,7 +161,7 @@ func (m *model) check(r calls.Call, c *finding.Collector) {
 		return
 	}
 	if at == m.timeline.Healthy {
-		m.whileHealthy[r.Inv.Node] = m.whileHealthy[r.Inv.Node].plus(outcomeOf(r))
+		m.whileHealthy[r.Inv.Node] = m.whileHealthy[r.Inv.Node].plus(outcomeOf(r.Done.Kind))
 	} else if !m.mustServe(*r.Inv, at) {
 		return
 	}

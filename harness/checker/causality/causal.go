@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sort"
 
 	"cartwheel/harness"
@@ -28,30 +29,34 @@ var errTooManySessions = errors.New(
 // another client counts as a read. An indeterminate write becomes a dependency only once some
 // client has read it. The property holds if all four guarantees of [Sessions] hold and clients
 // communicate only through the store. Dynamo does not guarantee it.
-func Causal() harness.Checker { return index.NewChecker("causal", causal) }
+func Causal() harness.Checker { return index.NewKeyChecker("causal", causal, CausalityBroken) }
 
 func causal(ctx context.Context, x *index.Index) harness.Finding {
-	s := newSweep(x)
 	c := x.Collect(CausalityBroken)
-	err := s.run(ctx, func(m missingWrite) {
-		c.Add(CausalityBroken, 0, func() harness.Anomaly { return m.explain(x) })
-	})
-	if err != nil {
-		return finding.Unknown("%v", err)
+	var judged, open, batches int
+	sessions := make(map[int32]int32)
+	for part := range x.Batches() {
+		s := newSweep(part)
+		err := s.run(ctx, func(m missingWrite) {
+			c.Add(CausalityBroken, 0, func() harness.Anomaly { return m.explain(x) })
+		})
+		if err != nil {
+			return finding.Unknown("%v", err)
+		}
+		judged, open, batches = judged+s.judged, open+s.open, batches+1
+		maps.Copy(sessions, s.sessions)
 	}
-	if s.judged == 0 {
+	if judged == 0 {
 		return unchecked(x.Terms, CausalityBroken, "no get with a known causal past")
 	}
-	figures := map[string]float64{
-		"reads": float64(s.judged), "unjudged": float64(s.open),
-		"sessions": float64(len(s.sessions)),
+
+	checked := story.Count(judged, "get", "gets") + " of " + story.Count(len(sessions), "session", "sessions")
+	if batches > 1 {
+		checked += ", without the dependencies between batches of keys"
 	}
-	return c.Among(s.judged).Finding(
-		story.Count(s.judged, "get", "gets")+" of "+story.Count(len(s.sessions), "session",
-			"sessions"),
-		nil,
-		figures,
-	)
+	return c.Among(judged).Finding(checked, nil, map[string]float64{
+		"reads": float64(judged), "unjudged": float64(open), "sessions": float64(len(sessions)),
+	})
 }
 
 // A sweep processes a history in line order and tracks vector clocks. A clock holds, for each

@@ -28,12 +28,12 @@ const (
 // In such an order, exactly the writes that a get covers come before it. So the covered sets of
 // all gets must be totally ordered by inclusion. That fixes the order, and it remains to find a
 // pair of operations that contradicts real time.
-func MVR() harness.Checker { return index.NewChecker("mvr", mvr) }
+func MVR() harness.Checker { return index.NewKeyChecker("mvr", mvr) }
 
 func mvr(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(IncomparableReads, Inversion)
 	keys, skipped := 0, 0
-	for _, k := range x.Keys {
+	for k := range x.AllKeys() {
 		if ctx.Err() != nil {
 			break
 		}

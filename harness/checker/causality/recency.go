@@ -27,7 +27,7 @@ const Stale = "stale-read"
 // acknowledgement: the t-visibility of Bailis and others (PBS, VLDB 2012). If the store reports
 // replica latencies, they also include the predicted share. The lag of a write is the time from
 // its acknowledgement to the start of the last get that misses it.
-func Recency() harness.Checker { return index.NewChecker("recency", recency) }
+func Recency() harness.Checker { return index.NewKeyChecker("recency", recency) }
 
 // A staleness describes the acknowledged writes that one get missed.
 type staleness struct {
@@ -42,11 +42,13 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 	var reads, open, afterWrite, staleKeys int
 	var ages []time.Duration
 	var versions []int
-	curve := pbs.Curve{Predicted: pbs.Predict(x.Latencies, copiesPerKey(x))}
+	curve := pbs.Curve{Predicted: pbs.Predict(replicasOf(x))}
 	lagging := make(map[string]time.Duration) // the longest lag of a key
 	// lags has one entry for every acknowledged write.
 	var lags []time.Duration
-	for _, k := range x.Keys {
+	keys := 0
+	for k := range x.AllKeys() {
+		keys++
 		if ctx.Err() != nil {
 			break
 		}
@@ -79,7 +81,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 			}
 		}
 		if longest > 0 {
-			lagging[k.Name] = longest
+			finding.KeepGreatest(lagging, k.Name, longest)
 		}
 	}
 	if reads+afterWrite == 0 {
@@ -101,7 +103,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 		figures["lag_seconds_max/"+key] = lagging[key].Seconds()
 	}
 	curve.Into(figures)
-	checked := story.Count(reads, "get", "gets") + " of " + story.Count(len(x.Keys), "key", "keys")
+	checked := story.Count(reads, "get", "gets") + " of " + story.Count(keys, "key", "keys")
 	if len(ages) > 0 {
 		checked += fmt.Sprintf(", up to %.3f s behind", slices.Max(ages).Seconds())
 	}
@@ -234,20 +236,24 @@ func StaleReads(x *index.Index) int {
 	return n
 }
 
-// copiesPerKey returns the most common number of replicas per key in the final reads, or 0 if
-// there are none.
-func copiesPerKey(x *index.Index) int {
+// replicasOf returns the response times of replicas, and the most common number of replicas per key
+// in the final reads, or 0 if there are none.
+func replicasOf(x *index.Index) (latencies *pbs.Latencies, copies int) {
+	latencies = new(pbs.Latencies)
 	var keys [bits.UintSize]int
-	for _, k := range x.Keys {
-		if n := len(k.FinalReads()); n < len(keys) {
-			keys[n]++
+	for part := range x.Batches() {
+		latencies.Merge(part.Latencies)
+		for _, k := range part.Keys {
+			if n := len(k.FinalReads()); n < len(keys) {
+				keys[n]++
+			}
 		}
 	}
-	most := 0
+
 	for n := 1; n < len(keys); n++ {
-		if keys[n] > keys[most] || most == 0 && keys[n] > 0 {
-			most = n
+		if keys[n] > keys[copies] || copies == 0 && keys[n] > 0 {
+			copies = n
 		}
 	}
-	return most
+	return latencies, copies
 }

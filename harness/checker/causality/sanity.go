@@ -27,13 +27,15 @@ const (
 // Sanity checks each response in isolation. A response may contain only writes that began before
 // it ended and did not definitely fail. It may contain each only once, and never together with its
 // successor (section 4.4 of the paper). Responses with equal contexts must have equal siblings.
-func Sanity() harness.Checker { return index.NewChecker("sanity", sanity) }
+func Sanity() harness.Checker { return index.NewKeyChecker("sanity", sanity) }
 
 func sanity(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Phantom, FailedVisible, Future, FalseSibling, UnequalSiblings, DuplicateSibling,
 		OwnWriteMissing)
 	answers, unknownContexts := 0, 0
-	for _, k := range x.Keys {
+	keys := 0
+	for k := range x.AllKeys() {
+		keys++
 		unknownContexts += k.UnknownContexts
 		first := make(map[int32]int32) // maps a context to the first answer that had it
 		for i := range k.Answers {
@@ -56,7 +58,7 @@ func sanity(ctx context.Context, x *index.Index) harness.Finding {
 		"answer",
 		"answers",
 	) + " of " + story.Count(
-		len(x.Keys),
+		keys,
 		"key",
 		"keys",
 	)

@@ -25,7 +25,7 @@ const (
 // your writes, monotonic reads, monotonic writes, and writes follow reads. A session is the
 // sequence of operations of one process, whichever nodes it contacts. An indeterminate operation
 // ends the process, and so its session.
-func Sessions() harness.Checker { return index.NewChecker("sessions", sessions) }
+func Sessions() harness.Checker { return index.NewKeyChecker("sessions", sessions) }
 
 // A session holds the writes to one key that a process has made (own) and read (seen). The vectors
 // are shared, and must not be modified.
@@ -47,7 +47,9 @@ type breach struct {
 func sessions(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(OwnWriteUnread, ReadWentBack, ReadOvertaken, WriteOvertaken)
 	reads, open := 0, 0
-	for _, k := range x.Keys {
+	keys := 0
+	for k := range x.AllKeys() {
+		keys++
 		if ctx.Err() != nil {
 			break
 		}
@@ -61,7 +63,7 @@ func sessions(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	figures := map[string]float64{"reads": float64(reads), "unjudged": float64(open)}
 	return c.Among(reads).Finding(
-		story.Count(reads, "get", "gets")+" of "+story.Count(len(x.Keys), "key", "keys"),
+		story.Count(reads, "get", "gets")+" of "+story.Count(keys, "key", "keys"),
 		nil,
 		figures,
 	)

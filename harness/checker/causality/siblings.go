@@ -21,16 +21,17 @@ const TooManySiblings = "too-many-siblings"
 // Anything more is a sibling explosion, which clients cannot stop by merging. The checker also
 // measures the number of live siblings: a high number within the bound means that clients write
 // without reading.
-func Siblings() harness.Checker { return index.NewChecker("siblings", siblings) }
+func Siblings() harness.Checker { return index.NewKeyChecker("siblings", siblings) }
 
 func siblings(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(TooManySiblings)
-	reads, shown, branched, most := 0, 0, 0, 0
+	var keys, reads, shown, branched, most int
 	byKey := make(map[string]int)
-	for _, k := range x.Keys {
+	for k := range x.AllKeys() {
 		if ctx.Err() != nil {
 			break
 		}
+		readsBefore, mostOfKey := reads, 0
 		for i := range k.Answers {
 			a := &k.Answers[i]
 			if !a.IsGet() {
@@ -43,19 +44,25 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 				branched++
 			}
 			most = max(most, n)
-			byKey[k.Name] = max(byKey[k.Name], n)
+			mostOfKey = max(mostOfKey, n)
 			if shown, bound := siblingBound(k, a, x.Terms.Doubles); shown > bound {
 				c.Add(TooManySiblings, shown, func() harness.Anomaly {
 					return explainTooMany(k, a, shown, bound)
 				})
 			}
 		}
+		if reads > readsBefore {
+			keys++
+		}
+		if mostOfKey > 1 {
+			finding.KeepGreatest(byKey, k.Name, mostOfKey)
+		}
 	}
 	if reads == 0 {
 		return finding.Unknown("no get succeeded")
 	}
 	mean := float64(shown) / float64(reads)
-	checked := story.Count(reads, "get", "gets") + " of " + story.Count(len(byKey), "key", "keys")
+	checked := story.Count(reads, "get", "gets") + " of " + story.Count(keys, "key", "keys")
 	f := c.Among(reads).Finding(checked, nil, map[string]float64{
 		"reads": float64(reads), "siblings_mean": mean, "siblings_max": float64(most),
 		"branched_reads": float64(branched),
@@ -67,9 +74,7 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 			mean, most, branched, rest)
 	}
 	for _, key := range finding.Greatest(byKey) {
-		if byKey[key] > 1 {
-			f.Figures["siblings_max/"+key] = float64(byKey[key])
-		}
+		f.Figures["siblings_max/"+key] = float64(byKey[key])
 	}
 	return f
 }

@@ -31,7 +31,7 @@ const (
 // seen it took effect. A concurrent version may bring a removed element back. The Dynamo paper
 // accepts that (section 4.4), so it is only counted. The figures are the usual ones of partition
 // tests: attempted, acknowledged, survivors, lost, recovered.
-func Elements() harness.Checker { return index.NewChecker("elements", checkCarts) }
+func Elements() harness.Checker { return index.NewKeyChecker("elements", checkCarts) }
 
 // cartCounts accumulates the figures over all carts.
 type cartCounts struct {
@@ -42,7 +42,7 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostElement, UnexplainedElement)
 	var t cartCounts
 	moving := 0
-	for _, k := range x.Keys {
+	for k := range x.AllKeys() {
 		if ctx.Err() != nil {
 			break
 		}

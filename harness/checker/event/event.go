@@ -3,6 +3,7 @@ package event
 import (
 	"context"
 	"slices"
+	"sort"
 	"strings"
 	"time"
 
@@ -103,16 +104,22 @@ func MinorityAck() harness.Event {
 	return harness.Event{
 		Name: "a cut-off minority acknowledged a write",
 		Count: func(h []harness.Op) int {
-			faults, all := timeline.Windows(h), timeline.InitialNodes(h)
-			return countPairs(h, func(inv, done harness.Op) bool {
-				return inv.IsWrite() && done.Kind == harness.OK && slices.ContainsFunc(faults,
-					func(w timeline.Window) bool {
-						side := timeline.Minority(w.Fault, all)
-						return w.From <= inv.Time && done.Time <= w.HeldTill &&
-							slices.Contains(side,
-								inv.Node) && storedBy(done, side)
-					})
-			})
+			all, requests := timeline.InitialNodes(h), calls.OfClients(h)
+			counted := make(map[calls.Call]bool) // partitions may overlap
+			for _, w := range timeline.Windows(h) {
+				side := timeline.Minority(w.Fault, all)
+				first := sort.Search(len(requests), func(i int) bool { return requests[i].Inv.Time >= w.From })
+				for _, c := range requests[first:] {
+					if c.Inv.Time > w.HeldTill {
+						break
+					}
+					if c.Inv.IsWrite() && c.Done.Kind == harness.OK && c.Done.Time <= w.HeldTill &&
+						slices.Contains(side, c.Inv.Node) && storedBy(*c.Done, side) {
+						counted[c] = true
+					}
+				}
+			}
+			return len(counted)
 		},
 		Needs: func(p harness.Plan) bool {
 			tours := slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {

@@ -50,7 +50,7 @@ func (c *Collector) Add(kind string, rank int, tell func() harness.Anomaly) {
 // always an example, because it rules out the most faults as its cause.
 func (c *Collector) AddAt(kind string, rank, line int, tell func() harness.Anomaly) {
 	c.Counts[kind]++
-	if c.Mute {
+	if c.Mute || !c.terms.breaks(kind) { // an example keeps its lines in memory
 		return
 	}
 	e := example{rank, line, tell}

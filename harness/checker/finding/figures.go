@@ -16,6 +16,16 @@ func Greatest[T cmp.Ordered](by map[string]T) []string {
 	return keys[:min(len(keys), greatestMax)]
 }
 
+// KeepGreatest sets the value of a key. To keep the map small, it may remove keys that are not among
+// the [Greatest].
+func KeepGreatest[T cmp.Ordered](by map[string]T, key string, value T) {
+	by[key] = value
+	if len(by) > 4*greatestMax {
+		greatest := Greatest(by)
+		maps.DeleteFunc(by, func(key string, _ T) bool { return !slices.Contains(greatest, key) })
+	}
+}
+
 // Percentiles adds the figures NAME_p50, NAME_p99 and NAME_max, unless measured is empty. It sorts
 // measured in place.
 func Percentiles[T cmp.Ordered](figures map[string]float64, name string, measured []T,

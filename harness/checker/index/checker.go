@@ -2,15 +2,17 @@ package index
 
 import (
 	"context"
+	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
+	"cartwheel/internal/checker/batch"
 )
 
 // Collect returns a new collector that uses the terms of the current checker.
 func (x *Index) Collect(kinds ...string) *finding.Collector {
 	c := finding.Collect(x.Terms, kinds...)
-	c.Mute = x.Lines == nil
+	c.Mute = x.Lines == nil && x.batches == nil
 	return c
 }
 
@@ -20,6 +22,9 @@ type Checker struct {
 	terms  finding.Terms
 	source func(context.Context, []harness.Op) (*Index, error)
 	judge  func(context.Context, *Index) harness.Finding
+
+	takesBatches bool // see [NewKeyChecker]
+	acrossKeys   []string
 }
 
 // Name returns the name under which the checker is registered.
@@ -45,6 +50,38 @@ func (c *Checker) check(ctx context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
+// CheckBatches checks a history that may not fit into memory.
+func (c *Checker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	forbidden := func(kind string) bool { return c.terms.Promised == nil || c.terms.Promised(kind) }
+	if h.InMemory() || !c.takesBatches || slices.ContainsFunc(c.acrossKeys, forbidden) {
+		return batch.Check(ctx, finding.NewChecker(c.name, c.check), h)
+	}
+	return batch.NewChecker(c.name, c.checkEachBatch).CheckBatches(ctx, h)
+}
+
+func (c *Checker) checkEachBatch(ctx context.Context, h *batch.History) harness.Finding {
+	x, err := Build(ctx, h.Shared())
+	if err != nil {
+		return finding.Unknown("the history was not checked: %v", err)
+	}
+
+	x.Terms = c.terms
+	x.batches = func(yield func(*Index) bool) {
+		for lines := range h.Batches() {
+			var part *Index
+			if part, err = Build(ctx, lines); err != nil || !yield(new(part.under(c.terms))) {
+				return
+			}
+		}
+	}
+
+	f := c.judge(ctx, x)
+	if err != nil && ctx.Err() == nil {
+		return finding.Unknown("the history was not checked: %v", err)
+	}
+	return f
+}
+
 // Under returns a copy of the checker that enforces the given terms.
 func (c *Checker) Under(t finding.Terms) harness.Checker {
 	held := *c
@@ -55,4 +92,15 @@ func (c *Checker) Under(t finding.Terms) harness.Checker {
 // NewChecker turns a function that checks an index into a checker.
 func NewChecker(name string, judge func(context.Context, *Index) harness.Finding) harness.Checker {
 	return &Checker{name: name, source: Build, judge: judge}
+}
+
+// NewKeyChecker is [NewChecker] for a function that needs only one key at a time, and so little
+// memory. It must get keys from [Index.AllKeys] or [Index.Batches], because the index of a long
+// history has only its faults.
+//
+// acrossKeys names the kinds of anomalies that may involve several keys. If one of them is
+// forbidden, the checker needs the whole history. Otherwise they are measured within each batch.
+func NewKeyChecker(name string, judge func(context.Context, *Index) harness.Finding, acrossKeys ...string,
+) harness.Checker {
+	return &Checker{name: name, source: Build, judge: judge, takesBatches: true, acrossKeys: acrossKeys}
 }

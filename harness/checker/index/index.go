@@ -2,6 +2,7 @@ package index
 
 import (
 	"errors"
+	"iter"
 	"slices"
 	"time"
 
@@ -29,7 +30,7 @@ const Doubtful = -2
 type Index struct {
 	Lines     []harness.Op    // for explanations; nil if the history was streamed
 	Times     []time.Duration // time of each line
-	Keys      []*Key          // sorted by key
+	Keys      []*Key          // sorted by key; see also [Index.AllKeys]
 	Faults    []timeline.Window
 	lostDisks []lostDisk
 	Audits    []harness.Op   // completions of the nodes' audits
@@ -38,6 +39,30 @@ type Index struct {
 	Terms     finding.Terms  // the guarantees that the current checker enforces
 	// Built on first use, for checkers that allow for garbage-collected tombstones.
 	collected *collectedKeys
+	// batches yields the index of each batch, if the history is not in memory.
+	batches iter.Seq[*Index]
+}
+
+// Batches yields the index of each batch of keys, for a checker from [NewKeyChecker]. A history in
+// memory has one batch, whose index is x.
+func (x *Index) Batches() iter.Seq[*Index] {
+	if x.batches == nil {
+		return slices.Values([]*Index{x})
+	}
+	return x.batches
+}
+
+// AllKeys yields the keys of all [Index.Batches].
+func (x *Index) AllKeys() iter.Seq[*Key] {
+	return func(yield func(*Key) bool) {
+		for part := range x.Batches() {
+			for _, k := range part.Keys {
+				if !yield(k) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // A Key holds all operations on one key. Writes and answers are referred to by their int32

@@ -3,6 +3,7 @@ package register
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 )
 
@@ -34,26 +36,58 @@ type casRegister struct{ linearizable }
 func (casRegister) Name() string { return "register" }
 
 func (c casRegister) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+func (c casRegister) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	c.budget = c.budget.in(ctx)
 	f := c.checkRegisters(ctx, h)
 	f.Checker = c.Name()
 	return f
 }
 
-func (c casRegister) checkRegisters(ctx context.Context, h []harness.Op) harness.Finding {
-	var keys []*casKey
-	plain := onlyUniquePuts(h) // a quick test that avoids grouping a long history twice
-	if !plain {
-		keys, plain = casOps(h)
+// checkRegisters begins with the zone check, and starts over with a search if a batch needs one.
+func (c casRegister) checkRegisters(ctx context.Context, h *batch.History) harness.Finding {
+	plain := true
+	plainBatches := func(yield func([]harness.Op) bool) {
+		for lines := range h.Batches() {
+			if !onlyUniquePuts(lines) { // a quick test that avoids grouping a long history twice
+				_, plain = casOps(lines)
+			}
+			if !plain || !yield(lines) {
+				return
+			}
+		}
 	}
-	if plain {
-		return c.checkWith(ctx, h, byZones, shortPictureTime)
+	if f := c.checkWith(ctx, plainBatches, byZones, shortPictureTime); plain {
+		return f
 	}
-	c.checkKeys(ctx, keys)
+
+	showsSiblings := func(r batch.Request) bool {
+		return r.Inv.F == harness.Get && r.Done.Kind == harness.OK && r.Done.LiveSiblings > 1
+	}
+	for lines := range h.Batches() {
+		if batch.Of(lines).Requests().Contains(showsSiblings) { // that violation needs no search
+			return c.checkWith(ctx, h.Batches(), byZones, shortPictureTime)
+		}
+	}
+	return c.searchRegisters(ctx, h)
+}
+
+func (c casRegister) searchRegisters(ctx context.Context, h *batch.History) harness.Finding {
+	batches := func(yield func([]*casKey) bool) {
+		for lines := range h.Batches() {
+			if keys, _ := casOps(lines); !yield(keys) {
+				return
+			}
+		}
+	}
+
 	found := finding.Collect(finding.Terms{}, NotLinearizable)
 	var doubts []string
-	total := 0
-	for _, k := range keys {
+	var keys, total int
+	c.checkKeys(ctx, batches, func(k *casKey) {
+		keys++
 		total += len(k.ops)
 		switch {
 		case k.doubt != "":
@@ -66,14 +100,15 @@ func (c casRegister) checkRegisters(ctx context.Context, h []harness.Op) harness
 		case !k.legal:
 			found.Add(NotLinearizable, len(k.ops), func() harness.Anomaly { return k.explain(ctx) })
 		}
-	}
+	})
+
 	if total == 0 {
 		doubts = append(doubts, "no operation to check")
 	}
 	return found.Among(total).Finding(
 		fmt.Sprintf("%s on %s", story.Count(total, "operation", "operations"),
-			story.Count(len(keys), "key", "keys")), doubtsShown(doubts),
-		map[string]float64{"operations": float64(total), "keys": float64(len(keys))})
+			story.Count(keys, "key", "keys")), doubtsShown(doubts),
+		map[string]float64{"operations": float64(total), "keys": float64(keys)})
 }
 
 // onlyUniquePuts reports whether the history has no compare-and-sets or appends, and no two puts
@@ -103,44 +138,69 @@ const firstTime = 100 * time.Millisecond
 
 // checkKeys searches all keys in up to three rounds. The first round is brief. In the second, each
 // undecided key gets an equal share of the time, and the third divides what is left. A violation
-// on any key decides the verdict and ends the search.
-func (c casRegister) checkKeys(ctx context.Context, keys []*casKey) {
+// on any key decides the verdict and ends the search. Each key is passed to report once.
+func (c casRegister) checkKeys(ctx context.Context, batches iter.Seq[[]*casKey], report func(*casKey)) {
 	end := time.Now().Add(c.budget.Time)
 	if deadline, ok := ctx.Deadline(); ok {
 		// Reserve a tenth of the time for explaining violations.
 		end = deadline.Add(-time.Until(deadline) / 10)
 	}
-	var failed atomic.Bool
-	for round := range 3 {
-		within, stop := context.WithCancel(ctx)
-		var left atomic.Int64
-		left.Store(int64(len(keys)))
-		forAll(len(keys), func(i int) {
-			turns := (left.Add(-1) + searchesMax) / searchesMax
-			share := time.Until(end) / time.Duration(turns)
-			if round == 0 {
-				share = min(share, firstTime)
+
+	var undecided []*casKey
+	failed := false
+	search := func(keys []*casKey, isFirstRound bool) {
+		failed = c.searchRound(ctx, keys, end, isFirstRound) || failed
+		for _, k := range keys {
+			if k.late && ctx.Err() == nil && time.Until(end) > 0 {
+				undecided = append(undecided, k)
+			} else {
+				report(k)
 			}
-			k := keys[i]
-			k.check(within, limit{until: time.Now().Add(share), memory: c.budget.Memory})
-			if k.doubt == "" && !k.legal {
-				if failed.Store(true); round > 0 {
-					stop()
-				}
-			}
-		})
-		stop()
-		keys = slices.DeleteFunc(slices.Clone(keys), func(k *casKey) bool { return !k.late })
-		if failed.Load() {
-			for _, k := range keys {
-				k.doubt = "not searched to the end, since another key decides the verdict"
-			}
-			return
-		}
-		if len(keys) == 0 || time.Until(end) <= 0 {
-			return
 		}
 	}
+
+	for keys := range batches {
+		search(keys, true)
+	}
+	for round := 2; round <= 3 && !failed && time.Until(end) > 0; round++ {
+		keys := undecided
+		undecided = nil
+		search(keys, false)
+	}
+
+	for _, k := range undecided {
+		if failed {
+			k.doubt = "not searched to the end, since another key decides the verdict"
+		}
+		report(k)
+	}
+}
+
+// searchRound divides the time until end among keys, and reports whether one is not linearizable.
+func (c casRegister) searchRound(ctx context.Context, keys []*casKey, end time.Time, isFirstRound bool) bool {
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+
+	var failed atomic.Bool
+	var left atomic.Int64
+	left.Store(int64(len(keys)))
+	forAll(len(keys), func(i int) {
+		turns := (left.Add(-1) + searchesMax) / searchesMax
+		share := time.Until(end) / time.Duration(turns)
+		if isFirstRound {
+			share = min(share, firstTime)
+		}
+
+		k := keys[i]
+		k.check(ctx, limit{until: time.Now().Add(share), memory: c.budget.Memory})
+		if k.doubt == "" && !k.legal {
+			failed.Store(true)
+			if !isFirstRound {
+				stop()
+			}
+		}
+	})
+	return failed.Load()
 }
 
 // A casKey is a key with its operations, in invocation order.

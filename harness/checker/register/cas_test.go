@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -141,7 +142,7 @@ func TestHardKeyDoesNotStarveOthers(t *testing.T) {
 	easy, _ := casOps(numbered(lines("x", repeated(10)...)))
 	keys = append(keys, easy...)
 	c := casRegister{linearizable{Budget{Time: 200 * time.Millisecond}.withDefaults()}}
-	c.checkKeys(context.WithoutCancel(t.Context()), keys)
+	c.checkKeys(context.WithoutCancel(t.Context()), slices.Values([][]*casKey{keys}), func(*casKey) {})
 	if last := keys[3]; !last.legal || last.doubt != "" || !keys[0].late {
 		t.Errorf("the easy key: legal %t %s; the hard one late %t", last.legal, last.doubt,
 			keys[0].late)

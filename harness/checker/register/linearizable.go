@@ -3,13 +3,14 @@ package register
 import (
 	"context"
 	"fmt"
-	"slices"
+	"iter"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // A Budget limits searches, which take exponential time in the worst case. [Linearizable] reaches
@@ -65,6 +66,10 @@ type linearizable struct{ budget Budget }
 func (linearizable) Name() string { return "linearizable" }
 
 func (l linearizable) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	return l.CheckBatches(ctx, batch.Of(h))
+}
+
+func (l linearizable) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	l.budget = l.budget.in(ctx)
 	f := l.check(ctx, h)
 	f.Checker = l.Name()
@@ -78,55 +83,63 @@ type ruling struct {
 	doubt    string
 }
 
-func (l linearizable) check(ctx context.Context, h []harness.Op) harness.Finding {
-	return l.checkWith(ctx, h, func(r *register) ruling { return l.ruleOne(ctx, r) }, pictureTime)
+func (l linearizable) check(ctx context.Context, h *batch.History) harness.Finding {
+	return l.checkWith(ctx, h.Batches(), func(r *register) ruling { return l.ruleOne(ctx, r) }, pictureTime)
 }
 
 // checkWith applies rule to every register. If picture is positive, it spends up to that long on
 // visualizing the first register that failed.
-func (l linearizable) checkWith(ctx context.Context, h []harness.Op, rule func(*register) ruling,
+func (l linearizable) checkWith(ctx context.Context, batches iter.Seq[[]harness.Op], rule func(*register) ruling,
 	picture time.Duration,
 ) harness.Finding {
-	rs, err := registers(ctx, h)
-	if err != nil {
-		return finding.Unknown("the history was not checked: %v", err)
-	}
-	rulings := make([]ruling, len(rs))
-	forAll(len(rs), func(i int) {
-		switch err := rs[i].validate(); {
-		case rs[i].doubt != "":
-			rulings[i].doubt = rs[i].doubt
-		case err != nil:
-			rulings[i].doubt = err.Error()
-		case ctx.Err() != nil:
-			rulings[i].doubt = fmt.Sprintf("the check was cut short: %v", context.Cause(ctx))
-		default:
-			rulings[i] = rule(rs[i])
+	results := newRegisterResults()
+	var page []byte
+	for lines := range batches {
+		rs, err := registers(ctx, lines)
+		if err != nil {
+			results.doubts = append(results.doubts, fmt.Sprintf("the check was cut short: %v", err))
+			break
 		}
-	})
-	f := registersFinding(rs, rulings)
-	i := slices.IndexFunc(rulings, func(r ruling) bool { return r.conflict != nil })
-	if i >= 0 && picture > 0 {
-		f.Picture = l.picture(ctx, rs[i], timeline.Windows(h), picture)
+
+		rulings := make([]ruling, len(rs))
+		forAll(len(rs), func(i int) {
+			switch err := rs[i].validate(); {
+			case rs[i].doubt != "":
+				rulings[i].doubt = rs[i].doubt
+			case err != nil:
+				rulings[i].doubt = err.Error()
+			case ctx.Err() != nil:
+				rulings[i].doubt = fmt.Sprintf("the check was cut short: %v", context.Cause(ctx))
+			default:
+				rulings[i] = rule(rs[i])
+			}
+		})
+
+		for i, r := range rs {
+			results.add(r, rulings[i])
+			if rulings[i].conflict != nil && picture > 0 {
+				page = l.picture(ctx, r, timeline.Windows(lines), picture)
+				picture = 0
+			}
+		}
 	}
+
+	f := results.finding()
+	f.Picture = page
 	return f
 }
 
 // forAll calls a function with 0 to n-1, on searchesMax goroutines.
 func forAll(n int, call func(int)) {
-	next := make(chan int)
+	var begun atomic.Int64
 	var wg sync.WaitGroup
 	for range min(searchesMax, n) {
 		wg.Go(func() {
-			for i := range next {
-				call(i)
+			for i := int(begun.Add(1)); i <= n; i = int(begun.Add(1)) {
+				call(i - 1)
 			}
 		})
 	}
-	for i := range n {
-		next <- i
-	}
-	close(next)
 	wg.Wait()
 }
 

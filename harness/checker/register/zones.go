@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // Kinds of anomalies that [Linearizable] and [Zones] find.
@@ -32,41 +33,53 @@ type zoneChecker struct{}
 
 func (zoneChecker) Name() string { return "zones" }
 
-func (zoneChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	f := linearizable{}.checkWith(ctx, h, byZones, 0)
+func (z zoneChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	return z.CheckBatches(ctx, batch.Of(h))
+}
+
+func (z zoneChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	f := linearizable{}.checkWith(ctx, h.Batches(), byZones, 0)
 	f.Checker = "zones"
 	return f
 }
 
-// registersFinding combines the results of all registers. The figure gamma_seconds_max is the
-// Gamma of Golab and others (ICDCS 2014): the time by which the worst pair of values is out of
-// order. It is 0 for linearizable histories.
-func registersFinding(rs []*register, rulings []ruling) harness.Finding {
-	c := finding.Collect(finding.Terms{}, SiblingsInRegister, NotLinearizable)
-	ops, doubts, gamma := 0, []string{}, time.Duration(0)
-	for i, r := range rs {
-		ops += len(r.ops)
-		r.addBroken(c)
-		if rulings[i].doubt != "" {
-			doubts = append(doubts, fmt.Sprintf("key %s: %s", r.key, rulings[i].doubt))
-		}
-		if con := rulings[i].conflict; con != nil {
-			gamma = max(gamma, con.gap)
-			c.Add(NotLinearizable, len(con.ops()), func() harness.Anomaly {
-				return con.anomaly(r.key)
-			})
-		}
+// registerResults combines the results of all registers.
+type registerResults struct {
+	found     *finding.Collector
+	keys, ops int
+	doubts    []string
+	// gamma is the Gamma of Golab and others (ICDCS 2014): the time by which the worst pair of
+	// values is out of order. It is 0 for linearizable histories.
+	gamma time.Duration
+}
+
+func newRegisterResults() *registerResults {
+	return &registerResults{found: finding.Collect(finding.Terms{}, SiblingsInRegister, NotLinearizable)}
+}
+
+func (all *registerResults) add(r *register, result ruling) {
+	all.keys++
+	all.ops += len(r.ops)
+	r.addBroken(all.found)
+
+	if result.doubt != "" {
+		all.doubts = append(all.doubts, fmt.Sprintf("key %s: %s", r.key, result.doubt))
 	}
-	if ops == 0 && c.Total() == 0 {
-		doubts = append(doubts, "no operation to check")
+	if con := result.conflict; con != nil {
+		all.gamma = max(all.gamma, con.gap)
+		all.found.Add(NotLinearizable, len(con.ops()), func() harness.Anomaly { return con.anomaly(r.key) })
 	}
-	return c.Among(ops).Finding(
-		fmt.Sprintf("%s on %s", story.Count(ops, "operation", "operations"),
-			story.Count(len(rs), "key", "keys")), doubtsShown(doubts),
-		map[string]float64{
-			"operations": float64(ops), "keys": float64(len(rs)),
-			"gamma_seconds_max": gamma.Seconds(),
-		})
+}
+
+func (all *registerResults) finding() harness.Finding {
+	if all.ops == 0 && all.found.Total() == 0 && len(all.doubts) == 0 {
+		all.doubts = []string{"no operation to check"}
+	}
+
+	checked := story.Count(all.ops, "operation", "operations") + " on " + story.Count(all.keys, "key", "keys")
+	return all.found.Among(all.ops).Finding(checked, doubtsShown(all.doubts), map[string]float64{
+		"operations": float64(all.ops), "keys": float64(all.keys), "gamma_seconds_max": all.gamma.Seconds(),
+	})
 }
 
 // doubtsShown keeps the first three doubts, and replaces the rest by a count.

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -27,13 +26,16 @@ const (
 // all faults are healed and the cluster is quiescent (section 4.7 of the paper). If the cluster
 // was not quiescent and the replicas still changed between rounds, a difference may only be a
 // delay, and the verdict is unknown. The figures report how long keys took to converge.
-func Convergence() harness.Checker { return index.NewChecker("convergence", convergence) }
+func Convergence() harness.Checker { return index.NewKeyChecker("convergence", convergence) }
 
 func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Divergent, MissingReplica, StaleReplica)
 	copies, compared, unread, partial, moving, half, late := 0, 0, 0, 0, 0, 0, 0
-	agreed := make(map[string]time.Duration)
-	for _, k := range x.Keys {
+	var agreed []time.Duration // how long each key took to converge
+	slowest := make(map[string]time.Duration)
+	keys := 0
+	for k := range x.AllKeys() {
+		keys++
 		if ctx.Err() != nil {
 			break
 		}
@@ -53,7 +55,9 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 		odd := firstDifferent(read)
 		switch {
 		case odd == index.None && len(read) == len(last):
-			agreed[k.Name] = convergedAfter(k, x)
+			took := convergedAfter(k, x)
+			agreed = append(agreed, took)
+			finding.KeepGreatest(slowest, k.Name, took)
 		case odd == index.None:
 		case x.Unrest != "" && !k.Stuck():
 			moving++
@@ -84,10 +88,10 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	if compared == 0 {
 		doubts = append(doubts, "no key was read "+words.onSeveral+" at the end")
 	}
-	figures := convergenceFigures(agreed, copies, len(x.Keys))
+	figures := convergenceFigures(agreed, slowest, copies, keys)
 	checked := fmt.Sprintf("%s of %s", story.Count(copies, words.final, words.finals),
-		story.Count(len(x.Keys), "key", "keys"))
-	if x.Terms.ThroughNodes && len(agreed) == len(x.Keys) {
+		story.Count(keys, "key", "keys"))
+	if x.Terms.ThroughNodes && len(agreed) == keys {
 		checked += story.Converged(settledLate(x))
 	}
 	if half > 0 {
@@ -185,19 +189,23 @@ func convergedAfter(k *index.Key, x *index.Index) time.Duration {
 // returns the time from the end of the load until the last of them did.
 func settledLate(x *index.Index) (late int, until time.Duration) {
 	var loadEnd, at time.Duration
-	for _, op := range x.Lines {
-		if op.Process != harness.FinalProcess {
-			loadEnd = op.Time
-		}
-	}
 	same := func(a, b index.CopyRead) bool { return a.Answer != index.None && a.State == b.State }
-	for _, k := range x.Keys {
-		first := len(k.Rounds) - 1
-		for first > 0 && slices.EqualFunc(k.Rounds[first-1], k.FinalReads(), same) {
-			first--
+	for part := range x.Batches() {
+		for i := range part.Lines {
+			if op := &part.Lines[i]; op.Process != harness.FinalProcess {
+				loadEnd = max(loadEnd, op.Time)
+			}
 		}
-		if round := k.Rounds[first]; first > 0 {
-			late, at = late+1, max(at, k.Times[round[len(round)-1].Done])
+
+		for _, k := range part.Keys {
+			first := len(k.Rounds) - 1
+			for first > 0 && slices.EqualFunc(k.Rounds[first-1], k.FinalReads(), same) {
+				first--
+			}
+			if first > 0 {
+				round := k.Rounds[first]
+				late, at = late+1, max(at, k.Times[round[len(round)-1].Done])
+			}
 		}
 	}
 	return late, at - loadEnd
@@ -205,13 +213,12 @@ func settledLate(x *index.Index) (late int, until time.Duration) {
 
 // convergenceFigures returns percentiles of the time to converge, and the times of the slowest
 // keys.
-func convergenceFigures(agreed map[string]time.Duration, copies, keys int) map[string]float64 {
+func convergenceFigures(agreed []time.Duration, slowest map[string]time.Duration, copies, keys int) map[string]float64 {
 	figures := map[string]float64{"copies": float64(copies), "keys": float64(keys)}
-	for _, key := range finding.Greatest(agreed) {
-		figures["agreed_within_seconds/"+key] = agreed[key].Seconds()
+	for _, key := range finding.Greatest(slowest) {
+		figures["agreed_within_seconds/"+key] = slowest[key].Seconds()
 	}
-	finding.Percentiles(figures, "agreed_within_seconds", slices.Collect(maps.Values(agreed)),
-		time.Duration.Seconds)
+	finding.Percentiles(figures, "agreed_within_seconds", agreed, time.Duration.Seconds)
 	return figures
 }
 

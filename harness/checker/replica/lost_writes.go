@@ -29,7 +29,7 @@ const (
 // If a delete's tombstone cannot be identified, the checker only verifies that the deleted values
 // did not reappear. If the store never returns tombstones, any delete that may have taken effect
 // excuses the absence of the values that it supersedes.
-func LostWrites() harness.Checker { return index.NewChecker("lost-writes", lostWrites) }
+func LostWrites() harness.Checker { return index.NewKeyChecker("lost-writes", lostWrites) }
 
 // A Loss is an acknowledged write that some final copies lack.
 type Loss struct {
@@ -69,7 +69,9 @@ func Unsettled(x *index.Index) (keys []string) {
 func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostWrite, Resurrected, BuriedWrite)
 	t := lossCounts{}
-	for _, k := range x.Keys {
+	keys := 0
+	for k := range x.AllKeys() {
+		keys++
 		if ctx.Err() != nil {
 			break
 		}
@@ -103,7 +105,7 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 	checked := fmt.Sprintf(
 		"%s of %s",
 		story.Count(t.acked, "acknowledged write", "acknowledged writes"),
-		story.Count(len(x.Keys), "key", "keys"),
+		story.Count(keys, "key", "keys"),
 	)
 	figures := map[string]float64{
 		"acknowledged": float64(t.acked),

@@ -48,7 +48,8 @@ func Windows(h []harness.Op) []Window {
 // Attempts lists the faults that were begun, in order. From is 0 if one was not injected.
 func Attempts(h []harness.Op) (out []Window) {
 	at := make(map[string]int)
-	for _, op := range h {
+	for i := range h {
+		op := &h[i]
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
 			continue
 		}
@@ -164,18 +165,15 @@ func Minority(f harness.Fault, all []harness.NodeID) []harness.NodeID {
 
 // InitialNodes returns the sorted nodes that clients contacted or that faults name. These are the
 // nodes that the cluster started with.
-func InitialNodes(h []harness.Op) []harness.NodeID {
-	bare := make([]harness.Op, len(h))
-	for i, op := range h {
-		bare[i] = harness.Op{Node: op.Node, Fault: op.Fault}
-	}
-	return NodesOf(bare)
-}
+func InitialNodes(h []harness.Op) []harness.NodeID { return namedNodes(h, false) }
 
 // NodesOf lists every node that a history names, sorted.
-func NodesOf(h []harness.Op) []harness.NodeID {
+func NodesOf(h []harness.Op) []harness.NodeID { return namedNodes(h, true) }
+
+func namedNodes(h []harness.Op, inReplies bool) []harness.NodeID {
 	seen := make(map[harness.NodeID]bool)
-	for _, op := range h {
+	for i := range h {
+		op := &h[i]
 		seen[op.Node] = true
 		if op.Fault != nil {
 			for _, n := range op.Fault.Nodes {
@@ -185,7 +183,7 @@ func NodesOf(h []harness.Op) []harness.NodeID {
 				seen[l.From], seen[l.To] = true, true
 			}
 		}
-		if op.Meta != nil {
+		if op.Meta != nil && inReplies {
 			for _, r := range op.Meta.Replies {
 				seen[r.Node] = true
 			}

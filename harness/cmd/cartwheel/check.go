@@ -14,10 +14,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/imported"
+	"cartwheel/internal/report"
 	"cartwheel/internal/target/thirdparty"
 )
 
@@ -63,6 +64,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 				return fmt.Errorf("%w: --memory %d: want 1 MiB or more", errUsage, memory)
 			}
 			ctx := checker.WithMemory(withChildSearch(c.Context()), memory<<20)
+			ctx = batch.ShowProgress(ctx, func(message string) { _, _ = fmt.Fprintln(a.err, message) })
 			if c.Flags().Changed("total") {
 				m.Total = &total
 			}
@@ -77,6 +79,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 				return a.checkModel(ctx, m, args)
 			}
 			res, h, err := checkStored(ctx, args[0], workload, promise, budget)
+			defer h.Close()
 			if errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
@@ -88,11 +91,12 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			if res.Dir = page; page == "" { // a page in the folder would show the old verdict
 				return a.printResult(res)
 			}
-			write := report.WriteFor
-			if same, err := sameFolder(own, page); err != nil || same {
-				write = report.Write
+			if same, err := sameFolder(own, page); err == nil && !same {
+				if err := report.CopyHistory(page, args[0], h); err != nil {
+					return err
+				}
 			}
-			if err := write(page, res, h); err != nil {
+			if err := report.WriteBatches(page, res, h); err != nil {
 				return err
 			}
 			return a.printResult(res)
@@ -101,7 +105,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 	c.Flags().StringVar(&workload, "workload", "", "use the checkers of this workload: "+
 		strings.Join(suite.Workloads(), ", ")+
 		", or a workload program, which is then executed (default: that of the run)")
-	c.Flags().DurationVar(&budget, "budget", time.Minute, "time limit for each checker")
+	c.Flags().DurationVar(&budget, "budget", time.Minute, "time limit for each checker, per million operations")
 	c.Flags().Int64Var(&memory, "memory", 1024,
 		"memory limit for the search on each register, in MiB")
 	c.Flags().StringVar(&page, "report", "",
@@ -132,11 +136,11 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 // checkStored checks a stored run against its own model, or against a quorum model if one is given.
 func checkStored(ctx context.Context, path, workload string, quorum harness.Promise,
 	budget time.Duration,
-) (harness.Result, []harness.Op, error) {
+) (harness.Result, *batch.History, error) {
 	if quorum == "" {
-		return suite.Judge(ctx, path, workload, budget)
+		return runner.JudgeDirBatches(ctx, path, suite.StoredWorkload(ctx, path, workload), budget)
 	}
-	return runner.JudgeDir(ctx, path, func(p harness.Plan) (harness.Workload, error) {
+	return runner.JudgeDirBatches(ctx, path, func(p harness.Plan) (harness.Workload, error) {
 		siblings := p.Terms.Promise.Base() == harness.SiblingsKept
 		if siblings && quorum == harness.Quorum {
 			quorum = harness.QuorumSiblings

@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+
+	"cartwheel/internal/resource"
 )
 
 func main() {
@@ -14,5 +16,6 @@ func main() {
 	// The first signal ends the load and still heals all faults. It also restores default
 	// handling, so a second signal ends the process.
 	context.AfterFunc(ctx, stop)
+	resource.LimitHeap()
 	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, os.Stdout, os.Stderr))
 }

@@ -37,12 +37,6 @@ func OfClients(h []harness.Op) []Call {
 	return slices.DeleteFunc(Of(h), func(c Call) bool { return c.Inv.Process < 0 })
 }
 
-// Requests returns the calls of clients that ended without being given up. Only these calls show
-// whether the store was available.
-func Requests(h []harness.Op) []Call {
-	return slices.DeleteFunc(OfClients(h), func(c Call) bool { return c.Done.GivenUp })
-}
-
 // ByKey groups calls by key. The keys are sorted, and the calls of each keep their order.
 func ByKey(all []Call) iter.Seq2[string, []Call] {
 	groups := make(map[string][]Call)

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 )
 
@@ -40,6 +41,10 @@ func (checker) Name() string { return Name }
 
 // ExplainsMinimally says that no operations of clients are needed to show a crash.
 func (checker) ExplainsMinimally() {}
+
+func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	return c.Check(ctx, h.Outline())
+}
 
 func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	f := harness.Finding{Checker: Name, Verdict: harness.Valid}

@@ -61,8 +61,7 @@ var errNoOperations = errors.New(
 // operations as the checkers saw them, unless it checked the file as a stream. An error means that
 // the file cannot be read as a history of the model.
 func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []harness.Op, error) {
-	if s := c.stream(name); s != nil {
-		res, err := c.checkStream(ctx, s, name)
+	if res, err := c.checkLong(ctx, name); !errors.Is(err, errMustLoad) {
 		return res, nil, err
 	}
 	f, err := c.read(name, shapeOf(c.model))

@@ -1,6 +1,7 @@
 package imported
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -48,6 +49,13 @@ func checkFile(t *testing.T, name, args string) (harness.Verdict, string) {
 	if err != nil {
 		return refused, err.Error()
 	}
+
+	c.streamFrom = 1
+	long, err := c.checkLong(t.Context(), name)
+	if !errors.Is(err, errMustLoad) && (err != nil || long.Verdict != res.Verdict || long.Stats != res.Stats) {
+		t.Errorf("line by line: got %s with %q and %v, want %s", long.Verdict, long.Reasons, err, res.Verdict)
+	}
+
 	var out strings.Builder
 	if err := report.Text(&out, res); err != nil {
 		t.Fatal(err)

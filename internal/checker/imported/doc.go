@@ -10,5 +10,5 @@
 //  4. It turns a valid verdict into unknown if no read could have missed a write (readback.go).
 //  5. It adds hints to an invalid verdict that a missing flag may have caused (hints.go).
 //
-// A long file is checked line by line if the model allows it (stream.go).
+// A long file is checked in batches of keys or line by line, if the model allows it (stream.go).
 package imported

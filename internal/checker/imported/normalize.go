@@ -31,7 +31,7 @@ func (o Options) normalize(m checker.Model, f file, back *readBack,
 		if err := translate(m, &h[i]); err != nil {
 			return nil, nil, err
 		}
-		back.add(h[i])
+		back.add(&h[i])
 	}
 	first := 0
 	if o.Initial != "" && !isTransactional(m) {

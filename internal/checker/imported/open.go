@@ -19,7 +19,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/isolation"
+	"cartwheel/internal/resource"
 )
 
 // A file is a history as it was read.
@@ -96,7 +98,8 @@ func openHistory(name string) (text *bufio.Reader, closeFile func() error, err e
 	if err != nil {
 		return nil, nil, errors.Join(err, closeFile())
 	}
-	return bufio.NewReaderSize(&capped{unpacked, historyMax}, edn.HeadBytes), closeFile, nil
+	limited := &capped{in: unpacked, left: historyMax, memoryBytes: resource.MemoryLimit()}
+	return bufio.NewReaderSize(limited, edn.HeadBytes), closeFile, nil
 }
 
 // historyMax is the size in bytes of the largest history that is held in memory, after unpacking.
@@ -105,16 +108,27 @@ const historyMax int64 = 4 << 30
 var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key",
 	historyMax>>30)
 
-// capped is a reader that fails with errTooLarge after a number of bytes.
+// capped is a reader that fails with errTooLarge after a number of bytes, and with
+// [batch.ErrTooLarge] once the history would not fit into memory.
 type capped struct {
 	in   io.Reader
 	left int64
+
+	size        batch.Size // an estimate
+	memoryBytes int64
 }
 
 func (c *capped) Read(p []byte) (int, error) {
 	n, err := c.in.Read(p)
 	if c.left -= int64(n); c.left < 0 {
 		return 0, errTooLarge
+	}
+
+	// Operations need not have lines of their own, but each names its process. Most bytes are syntax.
+	c.size.Lines += bytes.Count(p[:n], []byte("process"))
+	c.size.Bytes += int64(n / 4)
+	if err := c.size.CheckFits(c.memoryBytes); err != nil {
+		return 0, err
 	}
 	return n, err
 }

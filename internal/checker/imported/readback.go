@@ -43,7 +43,7 @@ func (o Options) newReadBack(m checker.Model) *readBack {
 }
 
 // add records the next line of the history.
-func (b *readBack) add(op harness.Op) {
+func (b *readBack) add(op *harness.Op) {
 	reads := op.F == harness.Get || op.F == harness.CAS
 	if op.Process < 0 {
 		if reads = op.F == harness.ReplicaRead && b.model.Name != "2-atomic-register"; !reads {
@@ -75,7 +75,7 @@ func (b *readBack) add(op harness.Op) {
 }
 
 // changesNothing reports whether a write leaves its key as it is, so that no read can miss it.
-func (b *readBack) changesNothing(op harness.Op, k *keyWrites) bool {
+func (b *readBack) changesNothing(op *harness.Op, k *keyWrites) bool {
 	switch {
 	case op.F == harness.Add:
 		return strings.HasSuffix(b.model.Name, "counter") && op.Element == "0"
@@ -88,7 +88,7 @@ func (b *readBack) changesNothing(op harness.Op, k *keyWrites) bool {
 }
 
 // showsWrite reports whether a read returned something other than the state before all writes.
-func (b *readBack) showsWrite(op harness.Op) bool {
+func (b *readBack) showsWrite(op *harness.Op) bool {
 	if op.F == harness.CAS {
 		return op.Kind == harness.OK && op.Element != b.initial
 	}

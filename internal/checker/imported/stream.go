@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"cartwheel/harness"
@@ -14,82 +15,99 @@ import (
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/resource"
 )
 
-// streamBytes is the file size from which a history is checked line by line. Loading such a file
-// would take several times its size in memory.
-const streamBytes int64 = 256 << 20
+// streamBytes is the file size from which a history is not loaded as a whole. That would take more
+// than ten times its size in memory.
+const streamBytes int64 = 8 << 20
 
-// stream returns a checker that reads a long history line by line. It returns nil if the history
-// must be loaded as a whole: the file is short, is not a regular file or is not JSON lines, or the
-// options or the model need the whole history.
-func (c *Checker) stream(name string) *checker.Stream {
+// indexStreamFactor raises that size for [Checker.checkStream], which finds no counterexamples.
+const indexStreamFactor = 32
+
+// errMustLoad means that a history has to be loaded as a whole.
+var errMustLoad = errors.New("the history cannot be checked line by line")
+
+// checkLong checks a long file without loading it. It returns errMustLoad if the file is short, is
+// not a regular file or is not JSON lines, or if the options or the model need the whole history.
+func (c *Checker) checkLong(ctx context.Context, name string) (harness.Result, error) {
+	name, _ = historyIn(name) // loading reports the errors
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() || info.Size() < c.streamFrom ||
 		c.KeepHistory || c.Independent || c.Initial != "" || c.Order == OrderTime {
-		return nil
+		return harness.Result{}, errMustLoad
 	}
-	head := make([]byte, edn.HeadBytes)
-	f, err := os.Open(name)
+
+	file, err := os.Open(name)
 	if err != nil {
-		return nil
+		return harness.Result{}, err
 	}
-	n, _ := io.ReadFull(f, head)
-	head = bytes.TrimPrefix(head[:n], []byte(history.ByteOrderMark))
-	if f.Close() != nil || !bytes.HasPrefix(head, []byte("{")) || edn.Is(head) ||
-		edn.IsJSON(head) || !history.OnLines(head) {
-		return nil
+	defer func() { _ = file.Close() }() // the file was only read
+
+	stream, notIndexed := checker.NewStream(c.model.Checkers()...)
+	needsAll := func(each harness.Checker) bool { return batch.NeedsAll(ctx, each) }
+	switch {
+	case !hasJSONLines(file):
+	case notIndexed == nil && info.Size() >= min(indexStreamFactor*c.streamFrom, resource.MemoryLimit()/16):
+		return c.checkStream(ctx, stream, file)
+	case notIndexed != nil && !slices.ContainsFunc(c.model.Checkers(), needsAll):
+		return c.checkBatches(ctx, file)
 	}
-	s, err := checker.NewStream(c.model.Checkers()...)
-	if err != nil {
-		return nil
-	}
-	return s
+	return harness.Result{}, errMustLoad
 }
 
-func (c *Checker) checkStream(ctx context.Context, s *checker.Stream, name string,
-) (harness.Result, error) {
-	var notes []string
-	var lines int
-	var back *readBack
+func hasJSONLines(file io.ReaderAt) bool {
+	head := make([]byte, edn.HeadBytes)
+	n, _ := file.ReadAt(head, 0) // a short head is enough
+	head = bytes.TrimPrefix(head[:n], []byte(history.ByteOrderMark))
+	endsLinesWithCR := bytes.Contains(head, []byte("\r")) && !bytes.Contains(head, []byte("\n"))
+	return bytes.HasPrefix(head, []byte("{")) && !edn.Is(head) && !edn.IsJSON(head) && history.OnLines(head) &&
+		!endsLinesWithCR
+}
+
+// checkBatches checks a file in batches of keys.
+func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Result, error) {
+	options := batch.Options{Dir: filepath.Dir(file.Name()), SpillBytes: 1}
+	in := c.newLineReader(file, make(map[reader]int))
+	h, err := batch.Read(ctx, in, options)
+	if err == nil && in.hasRereads {
+		h.Close()
+		in = c.newLineReader(file, in.lastReads)
+		h, err = batch.Read(ctx, in, options)
+	}
+	if err != nil {
+		return harness.Result{}, err
+	}
+	defer h.Close()
+
+	if by, _ := in.clock.StepBack(); by > 0 && c.Order != OrderLines { // the lines may have to be sorted
+		return harness.Result{}, errMustLoad
+	}
+
+	res := runner.JudgeModelBatches(ctx, c.model.Name, c.model.Checkers(), c.model.Unique, h, c.Budget)
+	in.finish(c.Options, &res)
+	res.Reasons = append(res.Reasons, c.hints(c.model, res, h.Excerpt(res.Findings...))...)
+	return res, nil
+}
+
+// checkStream builds the index of a file line by line. Unlike batches, that also works if one key
+// has millions of operations.
+func (c *Checker) checkStream(ctx context.Context, s *checker.Stream, file *os.File) (harness.Result, error) {
+	var in *lineReader
 	res, err := runner.JudgeStream(ctx, c.model.Name, s, func() iter.Seq2[harness.Op, error] {
-		lines, back = 0, c.newReadBack(c.model)
-		var clock history.Clock
-		// New process numbers start high, because the file's highest one is not yet known.
-		processes := history.Processes{Next: 1 << 30}
+		in = c.newLineReader(file, make(map[reader]int))
 		return func(yield func(harness.Op, error) bool) {
-			f, err := os.Open(name)
-			if err != nil {
-				yield(harness.Op{}, err)
-				return
-			}
-			defer func() { _ = f.Close() }() // the file was only read
-			in := history.NewReader(f)
 			for {
 				op, err := in.Next()
-				if errors.Is(err, io.EOF) {
-					notes = slices.Concat(in.Notes(), c.clockNotes(&clock), processes.Notes())
-					return
-				}
-				if err == nil {
-					err = translate(c.model, &op)
-					back.add(op)
-					clock.Set(&op)
-					processes.Set(&op)
-				}
-				if lines++; !yield(op, err) || err != nil {
+				if errors.Is(err, io.EOF) || !yield(op, err) || err != nil {
 					return
 				}
 			}
 		}
 	}, c.Budget)
-	if err == nil && lines == 0 {
-		err = errNoOperations
+	if err == nil {
+		in.finish(c.Options, &res)
 	}
-	if err != nil {
-		return res, err
-	}
-	back.apply(&res)
-	res.Reasons = append(res.Reasons, notes...)
-	return res, nil
+	return res, err
 }

@@ -36,10 +36,10 @@ func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.streamFrom = streamFrom
-		if s := c.stream(name); (s != nil) != (streamFrom == 1) {
-			t.Fatalf("from %d bytes on: got stream %v", streamFrom, s != nil)
+		res, loaded, err := c.Check(t.Context(), name)
+		if got, want := loaded == nil, streamFrom == 1; got != want {
+			t.Fatalf("from %d bytes on: got streamed %t, want %t", streamFrom, got, want)
 		}
-		res, _, err := c.Check(t.Context(), name)
 		if err != nil {
 			t.Fatal(err)
 		}

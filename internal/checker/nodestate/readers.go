@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 )
 
 // FinalReads describes which keys the nodes could read at the end of a run.
@@ -28,26 +29,31 @@ type FailedKey struct {
 	LastFailure *harness.Op
 }
 
-// FinalReadsOf summarizes the final reads of a history.
-func FinalReadsOf(h []harness.Op) (reads FinalReads) {
+// FinalReadsOf summarizes the final reads of a history. The result is empty if all have succeeded.
+func FinalReadsOf(h *batch.History) (reads FinalReads) {
+	if !HasFailedFinalRead(h) {
+		return reads
+	}
+
 	failures := make(map[string]map[harness.NodeID]*harness.Op) // that no success has followed
-	for i := range h {
-		switch op := &h[i]; {
+	for op := range h.Lines() {
+		switch {
 		case !isFinalResponse(op), strings.HasPrefix(op.Error, NotSent):
 		case op.Kind != harness.OK:
 			if failures[op.Key] == nil {
 				failures[op.Key] = make(map[harness.NodeID]*harness.Op)
 			}
-			failures[op.Key][op.Node] = op
+			failures[op.Key][op.Node] = new(*op) // op would keep its batch in memory
 		case failures[op.Key][op.Node] != nil:
 			delete(failures[op.Key], op.Node)
-			reads.LastRecovery = op.Time
+			reads.LastRecovery = max(reads.LastRecovery, op.Time)
 		}
 	}
 
+	lastRead := 0 // the index of the read of ReadableKey
 	written, mayBeReadable := make(map[string]bool), make(map[string]bool)
-	for i := range h {
-		switch op := &h[i]; {
+	for op := range h.Lines() {
+		switch {
 		case op.Process >= 0 && op.Kind == harness.OK && op.Changes():
 			for _, key := range op.AllKeys() {
 				if len(failures[key]) > 0 {
@@ -57,8 +63,8 @@ func FinalReadsOf(h []harness.Op) (reads FinalReads) {
 		case !isFinalResponse(op):
 		case len(failures[op.Key]) > 0 && failures[op.Key][op.Node] == nil:
 			mayBeReadable[op.Key] = true
-		case len(failures[op.Key]) == 0 && op.Kind == harness.OK:
-			reads.ReadableKey = op.Key
+		case len(failures[op.Key]) == 0 && op.Kind == harness.OK && op.Index >= lastRead:
+			reads.ReadableKey, lastRead = op.Key, op.Index
 		}
 	}
 
@@ -71,6 +77,13 @@ func FinalReadsOf(h []harness.Op) (reads FinalReads) {
 	}
 	slices.SortFunc(reads.Failed, func(a, b FailedKey) int { return byIndex(b.LastFailure, a.LastFailure) })
 	return reads
+}
+
+// HasFailedFinalRead reports whether any final read has not succeeded. It does not read the history.
+func HasFailedFinalRead(h *batch.History) bool {
+	return slices.ContainsFunc(h.Outline(), func(op harness.Op) bool {
+		return isFinalResponse(&op) && op.Kind != harness.OK
+	})
 }
 
 func isFinalResponse(op *harness.Op) bool {

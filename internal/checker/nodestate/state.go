@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // ReportOp is the function of the history lines whose result is a [Report].
@@ -76,6 +77,11 @@ const timeoutMin = 400 * time.Millisecond
 // completion and its duration.
 func TimedOut(done harness.Op, took time.Duration) bool {
 	return done.Kind != harness.OK && done.Error != "" && took >= timeoutMin
+}
+
+// RequestTimedOut is [TimedOut] for a request of a history.
+func RequestTimedOut(r batch.Request) bool {
+	return r.Done.Kind != harness.OK && TimedOut(harness.Op{Kind: r.Done.Kind, Error: r.Done.Error}, r.Latency())
 }
 
 // A State is what a history says about a node.

@@ -8,55 +8,74 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 )
 
 // Writers describes how each node answered the writes of the load.
 type Writers struct {
-	writes map[harness.NodeID][]calls.Call // in the order of their invocations
-	faults []timeline.Window
+	history         *batch.History
+	writes          batch.Requests
+	last, lastAcked map[harness.NodeID]batch.Request // in the order of invocations
+	faults          []timeline.Window
+	faultTimes      batch.Intervals
 }
 
 // WritersOf returns the writers of a history. It ignores conditional writes whose condition was
 // false, because even a read-only node can give that answer.
-func WritersOf(h []harness.Op) Writers {
-	w := Writers{make(map[harness.NodeID][]calls.Call), timeline.Attempts(h)}
-	for _, c := range calls.Requests(h) {
-		if c.Inv.Changes() && (acknowledged(c) || !c.Served()) {
-			w.writes[c.Inv.Node] = append(w.writes[c.Inv.Node], c)
+func WritersOf(h *batch.History) Writers {
+	w := Writers{
+		history: h, writes: writesOf(h), faults: timeline.Attempts(h.Shared()),
+		last: make(map[harness.NodeID]batch.Request), lastAcked: make(map[harness.NodeID]batch.Request),
+	}
+	for _, f := range w.faults {
+		w.faultTimes.Add(f.Begun, f.Healed)
+	}
+
+	for r := range w.writes.All() {
+		w.last[r.Inv.Node] = r
+		if acknowledged(r) {
+			w.lastAcked[r.Inv.Node] = r
 		}
 	}
 	return w
 }
 
-func acknowledged(c calls.Call) bool { return c.Done.Kind == harness.OK }
+func writesOf(h *batch.History) batch.Requests {
+	return h.Requests().Ended().Where(func(r batch.Request) bool {
+		return r.Inv.Changes && (acknowledged(r) || !r.Served())
+	})
+}
+
+func acknowledged(r batch.Request) bool { return r.Done.Kind == harness.OK }
 
 // Nodes returns the nodes that were sent a write, sorted.
-func (w Writers) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(w.writes)) }
+func (w Writers) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(w.last)) }
 
-// Through returns the writes that were sent to a node. The caller must not change them.
-func (w Writers) Through(n harness.NodeID) []calls.Call { return w.writes[n] }
+// Through returns the writes that were sent to a node.
+func (w Writers) Through(n harness.NodeID) batch.Requests {
+	return w.writes.Where(func(r batch.Request) bool { return r.Inv.Node == n })
+}
 
 // Wrote reports whether a node has acknowledged any write.
 func (w Writers) Wrote(n harness.NodeID) bool {
-	return slices.ContainsFunc(w.writes[n], acknowledged)
+	_, wrote := w.lastAcked[n]
+	return wrote
 }
 
 // Failed returns the writes of a node after the last one that it acknowledged.
-func (w Writers) Failed(n harness.NodeID) []calls.Call {
-	for i, c := range slices.Backward(w.writes[n]) {
-		if acknowledged(c) {
-			return w.writes[n][i+1:]
-		}
+func (w Writers) Failed(n harness.NodeID) batch.Requests {
+	if !w.Wrote(n) {
+		return w.Through(n)
 	}
-	return w.writes[n]
+	last := w.lastAcked[n].Inv
+	return w.Through(n).Since(last.Time).Where(func(r batch.Request) bool { return r.Inv.Index > last.Index })
 }
 
 // LastAcknowledged returns the invocation of each node's last acknowledged write.
 func (w Writers) LastAcknowledged() (writes []harness.Op) {
 	for _, n := range w.Nodes() {
-		if i := len(w.writes[n]) - len(w.Failed(n)) - 1; i >= 0 {
-			writes = append(writes, *w.writes[n][i].Inv)
+		if w.Wrote(n) {
+			writes = append(writes, w.history.Invocation(w.lastAcked[n]))
 		}
 	}
 	return writes
@@ -65,7 +84,7 @@ func (w Writers) LastAcknowledged() (writes []harness.Op) {
 // WritingSince returns the nodes whose last write was sent at or after a time, and acknowledged.
 func (w Writers) WritingSince(at time.Duration) []harness.NodeID {
 	return slices.DeleteFunc(w.Nodes(), func(n harness.NodeID) bool {
-		last := w.writes[n][len(w.writes[n])-1]
+		last := w.last[n]
 		return !acknowledged(last) || last.Inv.Time < at
 	})
 }
@@ -79,11 +98,7 @@ func (w Writers) Healed() (at time.Duration) {
 }
 
 // Undisturbed reports whether no fault was active during a write.
-func (w Writers) Undisturbed(c calls.Call) bool {
-	return !slices.ContainsFunc(w.faults, func(f timeline.Window) bool {
-		return f.Begun <= c.Done.Time && c.Inv.Time <= f.Healed
-	})
-}
+func (w Writers) Undisturbed(r batch.Request) bool { return !w.faultTimes.Overlap(r) }
 
 // firstWrites is how many writes a node must fail from the start to be taken for a follower.
 const firstWrites = 3
@@ -100,8 +115,8 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 		return w.Wrote(n)
 	}
 	until := timeline.Forever
-	if failed := w.Failed(n); len(failed) > 0 {
-		until = failed[0].Inv.Time
+	if failed, found := w.Failed(n).First(); found {
+		until = failed.Inv.Time
 	}
 	if len(w.faults) > 0 {
 		until = min(until, w.faults[0].Begun)
@@ -109,8 +124,7 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 	earlyWriters := 0
 	for _, m := range append(slices.Clip(writing), n) {
 		took, failed := w.outcomes(m, until)
-		refusedAtFirst := failed >= firstWrites &&
-			!slices.ContainsFunc(w.writes[m][:firstWrites], acknowledged)
+		refusedAtFirst := failed >= firstWrites && w.failedFirstWrites(m)
 		if refusedAtFirst || failed > 0 && failed >= took { // m was a follower
 			return false
 		}
@@ -121,14 +135,23 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 	return earlyWriters > 1 || len(writing) > 1
 }
 
+func (w Writers) failedFirstWrites(n harness.NodeID) bool {
+	failed := 0
+	for r := range w.Through(n).All() {
+		if acknowledged(r) || failed == firstWrites {
+			break
+		}
+		failed++
+	}
+	return failed == firstWrites
+}
+
 // outcomes counts the writes of a node that had ended by a time.
 func (w Writers) outcomes(n harness.NodeID, until time.Duration) (took, failed int) {
-	for _, c := range w.writes[n] {
-		switch {
-		case c.Done.Time > until:
-		case acknowledged(c):
+	for r := range w.Through(n).Between(0, until).All() {
+		if acknowledged(r) {
 			took++
-		default:
+		} else {
 			failed++
 		}
 	}
@@ -139,63 +162,90 @@ func (w Writers) outcomes(n harness.NodeID, until time.Duration) (took, failed i
 // writes, grouped by key. Keys whose last timeout no fault explains come first; otherwise keys with
 // more timeouts come first. A key is left out if only other nodes accept its writes, because each
 // key may have its own leader.
-func (w Writers) Unanswered(n harness.NodeID) (byKey [][]calls.Call) {
-	lastAcked := make(map[string]time.Duration)
-	for _, writes := range w.writes {
-		for _, c := range writes {
-			if acknowledged(c) {
-				lastAcked[c.Inv.Key] = max(lastAcked[c.Inv.Key], c.Inv.Time)
-			}
+func (w Writers) Unanswered(n harness.NodeID) (byKey [][]batch.Request) {
+	timeouts, sent := make(map[string][]batch.Request), 0
+	for r := range w.Through(n).All() {
+		sent++
+		if r.Inv.Key != "" && RequestTimedOut(r) {
+			timeouts[r.Inv.Key] = append(timeouts[r.Inv.Key], r)
+		} else {
+			delete(timeouts, r.Inv.Key)
 		}
 	}
-	for key, writes := range calls.ByKey(w.writes[n]) {
-		from := len(writes)
-		for from > 0 && TimedOut(*writes[from-1].Done, writes[from-1].Latency()) {
-			from--
-		}
-		if key != "" && from < len(writes) &&
-			(slices.ContainsFunc(writes, acknowledged) || lastAcked[key] < writes[from].Done.Time) {
-			byKey = append(byKey, writes[from:])
+	if len(timeouts) == 0 {
+		return nil
+	}
+
+	ackedHere, ackedLater := make(map[string]bool), make(map[string]bool)
+	for r := range w.writes.Where(acknowledged).All() {
+		if key := r.Inv.Key; timeouts[key] != nil {
+			ackedHere[key] = ackedHere[key] || r.Inv.Node == n
+			ackedLater[key] = ackedLater[key] || r.Inv.Time >= timeouts[key][0].Done.Time
 		}
 	}
-	suspicion := func(timeouts []calls.Call) int {
-		if w.Undisturbed(timeouts[len(timeouts)-1]) {
-			return len(w.writes[n]) + len(timeouts)
+	for _, key := range slices.Sorted(maps.Keys(timeouts)) {
+		if ackedHere[key] || !ackedLater[key] {
+			byKey = append(byKey, timeouts[key])
 		}
-		return len(timeouts)
 	}
-	slices.SortStableFunc(byKey, func(a, b []calls.Call) int {
-		return cmp.Compare(suspicion(b), suspicion(a))
-	})
+
+	suspicion := func(ofKey []batch.Request) int {
+		if w.Undisturbed(ofKey[len(ofKey)-1]) {
+			return sent + len(ofKey)
+		}
+		return len(ofKey)
+	}
+	slices.SortStableFunc(byKey, func(a, b []batch.Request) int { return cmp.Compare(suspicion(b), suspicion(a)) })
 	return byKey
 }
 
-// Refused returns the last write of each key, if that write failed without a timeout. Writes that
-// no fault explains come first. Custom functions are left out, because a store may rightly refuse
-// to repeat them. Kinds of write that never succeeded for any key are left out too.
-func (w Writers) Refused() []calls.Call {
-	var all, undisturbed, disturbed []calls.Call
-	for _, n := range w.Nodes() {
-		all = append(all, w.writes[n]...)
+// Refused returns the last write of each key, if that write failed without a timeout. Custom
+// functions are left out, because a store may rightly refuse to repeat them. Kinds of write that
+// never succeeded for any key are left out too.
+func (w Writers) Refused() batch.Requests {
+	works, hasRefusals := make(map[string]bool), false
+	isRefusal := func(r batch.Request) bool { return !acknowledged(r) && !RequestTimedOut(r) && !r.Inv.IsCustom }
+	for r := range w.writes.All() {
+		works[r.Inv.Function] = works[r.Inv.Function] || acknowledged(r)
+		hasRefusals = hasRefusals || isRefusal(r)
 	}
-	works := make(map[string]bool)
-	for _, c := range all {
-		works[c.Function()] = works[c.Function()] || acknowledged(c)
+	if !hasRefusals {
+		return batch.Requests{}
 	}
-	for _, writes := range calls.ByKey(all) {
-		last := slices.MaxFunc(writes, func(a, b calls.Call) int {
-			return cmp.Compare(a.Inv.Index, b.Inv.Index)
-		})
-		switch {
-		case acknowledged(last), TimedOut(*last.Done, last.Latency()):
-		case last.Inv.IsCustom(), !works[last.Function()]:
-		case w.Undisturbed(last):
-			undisturbed = append(undisturbed, last)
-		default:
-			disturbed = append(disturbed, last)
+
+	var indexes []int // of invocations; a store with followers may refuse millions of keys
+	for lines := range w.history.Batches() {
+		seen := make(map[string]bool)
+		for r := range writesOf(batch.Of(lines)).Backward() {
+			if !seen[r.Inv.Key] && isRefusal(r) && works[r.Inv.Function] {
+				indexes = append(indexes, r.Inv.Index)
+			}
+			seen[r.Inv.Key] = true
 		}
 	}
-	return append(undisturbed, disturbed...)
+
+	slices.Sort(indexes)
+	return w.writes.Where(func(r batch.Request) bool {
+		_, found := slices.BinarySearch(indexes, r.Inv.Index)
+		return found
+	})
+}
+
+// FirstRefused returns the invocations of up to n of the [Writers.Refused] writes. Writes that no
+// fault explains come first; otherwise they are sorted by key.
+func (w Writers) FirstRefused(n int) (writes []harness.Op) {
+	first := make(map[bool][]batch.Request) // by whether they are undisturbed
+	for r := range w.Refused().All() {
+		list := append(first[w.Undisturbed(r)], r)
+		slices.SortFunc(list, func(a, b batch.Request) int { return cmp.Compare(a.Inv.Key, b.Inv.Key) })
+		first[w.Undisturbed(r)] = list[:min(len(list), n)]
+	}
+
+	both := slices.Concat(first[true], first[false])
+	for _, r := range both[:min(len(both), n)] {
+		writes = append(writes, w.history.Invocation(r))
+	}
+	return writes
 }
 
 // WriteForNewKeys returns an acknowledged write of a history that would also be valid for a new

@@ -3,11 +3,13 @@ package property
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -22,7 +24,7 @@ const (
 // AtomicConditions checks that at most one write succeeds on each condition. That needs no recent
 // reads. Unless the store has claimed it, the checker only warns of such writes.
 func AtomicConditions(claimed bool) harness.Checker {
-	return newChecker("atomic-conditions", Register, func(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
+	check := func(_ context.Context, keys iter.Seq[*key], _ *batch.History) harness.Finding {
 		f := checkAtomicConditions(keys)
 		if claimed {
 			return f
@@ -37,14 +39,15 @@ func AtomicConditions(claimed bool) harness.Checker {
 				`state "atomic-conditions: true" in the target file, or pass --atomic-conditions`}
 		}
 		return measured
-	})
+	}
+	return newKeyChecker("atomic-conditions", Register, check)
 }
 
-func checkAtomicConditions(keys []*key) harness.Finding {
+func checkAtomicConditions(keys iter.Seq[*key]) harness.Finding {
 	found := finding.Collect(finding.Terms{}, NonAtomicCondition)
 	count := claim.Count{Name: AtomicConditionsClaim, One: "contested condition", Many: "contested conditions"}
 
-	for _, k := range keys {
+	for k := range keys {
 		for _, writes := range k.contestedConditions() {
 			winners := slices.DeleteFunc(slices.Clone(writes), func(w *operation) bool { return k.proofOfEffect(w) == nil })
 			refused := slices.ContainsFunc(writes, func(w *operation) bool {

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/workloads/kv"
 )
 
@@ -157,7 +158,7 @@ func runReplicated(t *testing.T, row []string, defect string) harness.Result {
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return replicatedClient{directClient{store: store, node: h.Node}, log}, nil
 		})}
-	res, err := runner.Run(t.Context(), runner.Options{
+	res, err := batchtest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Rate: 40, Time: replicaLoad, ConvergeLimit: 10 * s, Cluster: fake.New(4),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 	})

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/workloads/kv"
 )
 
@@ -97,7 +98,7 @@ func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 						client.directClient = directClient{store: store, node: h.Node}
 						return client, nil
 					})}
-				res, err := runner.Run(t.Context(), runner.Options{
+				res, err := batchtest.Run(t, runner.Options{
 					Seed: 7, Workload: w, Time: 5 * s, ConvergeLimit: 5 * s, Cluster: fake.New(3),
 					Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 				})

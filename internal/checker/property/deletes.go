@@ -6,15 +6,15 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // DeleteEvents returns the events that must occur for a run to have tested deletes.
 func DeleteEvents() []harness.Event {
 	count := func(name string, is func(k *key, w *operation) bool) harness.Event {
-		return harness.Event{Name: name, Count: func(h []harness.Op) (n int) {
+		return harness.Event{Name: name, PerKey: true, Count: func(h []harness.Op) (n int) {
 			keys, _ := keysOf(Register, h) // no error: any response is a valid register value
 			for _, k := range keys {
 				for _, w := range k.acked {
@@ -38,8 +38,8 @@ func DeleteEvents() []harness.Event {
 // state first, because that distinguishes resurrected values from buried writes.
 func LinearizableDeletes(tombstones time.Duration) harness.Checker {
 	stages := FirstViolation(FinalState{Type: Register, Tombstones: tombstones}.Lost(),
-		Phantoms(Register, false), newChecker("", Register, searchOrders))
-	return finding.NewChecker("register", stages.Check)
+		Phantoms(Register, false), newKeyChecker("", Register, searchOrders))
+	return batch.Renamed("register", stages)
 }
 
 func (o *operation) isDelete() bool { return o.inv.F == harness.Delete }
@@ -115,28 +115,40 @@ func (k *key) explainBuried(w, del *operation, s state) harness.Anomaly {
 	return a
 }
 
-// deleteSummary returns a summary clause that counts deletes, puts after a delete, and puts after
-// the tombstone had expired.
-func (f FinalState) deleteSummary(keys []*key) string {
-	deletes, again, late := 0, 0, 0
-	for _, k := range keys {
-		for _, w := range k.acked {
-			if w.isDelete() {
-				deletes++
-			} else if d := k.deleteBefore(w); d != nil {
-				if again++; w.inv.Time-d.end > f.Tombstones {
-					late++
-				}
+// deleteCounts counts acknowledged deletes, and the puts that followed them.
+type deleteCounts struct {
+	tombstones time.Duration // their lifetime, or 0 if it is not known
+
+	deletes, putsAfterDelete, putsAfterLifetime int
+}
+
+func (c *deleteCounts) add(k *key) {
+	if k.byValue[""] == nil { // the key was never deleted
+		return
+	}
+
+	for _, w := range k.acked {
+		if w.isDelete() {
+			c.deletes++
+		} else if d := k.deleteBefore(w); d != nil {
+			c.putsAfterDelete++
+			if w.inv.Time-d.end > c.tombstones {
+				c.putsAfterLifetime++
 			}
 		}
 	}
-	if deletes == 0 {
+}
+
+// summary returns a clause for the summary of a finding, or "" if there was no delete.
+func (c *deleteCounts) summary() string {
+	if c.deletes == 0 {
 		return ""
 	}
+
 	text := fmt.Sprintf(", with %s and %s after a delete",
-		story.Count(deletes, "delete", "deletes"), story.Count(again, "put", "puts"))
-	if f.Tombstones > 0 {
-		text += fmt.Sprintf(", %d of them after the tombstone lifetime of %v", late, f.Tombstones)
+		story.Count(c.deletes, "delete", "deletes"), story.Count(c.putsAfterDelete, "put", "puts"))
+	if c.tombstones > 0 {
+		text += fmt.Sprintf(", %d of them after the tombstone lifetime of %v", c.putsAfterLifetime, c.tombstones)
 	}
 	return text
 }

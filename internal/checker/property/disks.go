@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/claim"
 )
@@ -44,30 +45,23 @@ type intactDisks struct {
 }
 
 func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	losses := diskLossesOf(h)
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+func (c intactDisks) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	losses := diskLossesOf(h.Shared())
 	if len(losses) == 0 {
-		return c.Checker.Check(ctx, h)
+		return batch.Check(ctx, c.Checker, h)
 	}
-	h = slices.Clone(h)
+
 	reads := claim.Count{Name: string(NoStaleReads), One: "read", Many: "reads"}
-	writes, skipped := make(map[string][]operation), 0
-	for _, call := range calls.Of(h) {
-		o := operationOf(call)
-		earlier := writes[o.inv.Key]
-		switch {
-		case o.inv.Changes():
-			writes[o.inv.Key] = append(earlier, o)
-		case len(earlier) == 0 || o.outcome != harness.OK:
-		case o.inv.F != harness.Get && o.inv.F != harness.ReplicaRead:
-		case losses.between(c.oldestNeeded(earlier, o), o.end):
-			o.done.Kind = harness.Fail
-			reads.Exempt("after the loss of a disk")
-			skipped++
-		case slices.ContainsFunc(earlier, func(w operation) bool { return w.mustShowIn(o) }):
-			reads.Pass()
-		}
+	for lines := range h.Batches() {
+		c.hideReads(lines, losses, &reads)
 	}
-	f := c.Checker.Check(ctx, h)
+	skipped := reads.Result("").Exempt[afterDiskLoss]
+
+	h = h.Map(func(lines []harness.Op) []harness.Op { return c.hideReads(lines, losses, new(claim.Count)) })
+	f := batch.Check(ctx, c.Checker, h)
 	if skipped == 0 {
 		return f
 	}
@@ -78,6 +72,31 @@ func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding 
 		f.Claims = []harness.ClaimResult{result}
 	}
 	return f
+}
+
+const afterDiskLoss = "after the loss of a disk"
+
+// hideReads returns a copy of a history in which the reads that a lost disk may explain have failed.
+// It counts these reads as exempt, and the other reads that must show a write as checked.
+func (c intactDisks) hideReads(h []harness.Op, losses periods, reads *claim.Count) []harness.Op {
+	h = slices.Clone(h)
+	writes := make(map[string][]operation)
+	for _, call := range calls.Of(h) {
+		o := operationOf(call)
+		earlier := writes[o.inv.Key]
+		switch {
+		case o.inv.Changes():
+			writes[o.inv.Key] = append(earlier, o)
+		case len(earlier) == 0 || o.outcome != harness.OK:
+		case o.inv.F != harness.Get && o.inv.F != harness.ReplicaRead:
+		case losses.between(c.oldestNeeded(earlier, o), o.end):
+			o.done.Kind = harness.Fail
+			reads.Exempt(afterDiskLoss)
+		case slices.ContainsFunc(earlier, func(w operation) bool { return w.mustShowIn(o) }):
+			reads.Pass()
+		}
+	}
+	return h
 }
 
 // mustShowIn reports whether a read is stale unless it shows this write or a later one.

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/text/storeerror"
 )
@@ -45,6 +46,16 @@ func ShowsEarlier(read harness.Op) bool {
 	}
 	return read.Kind == harness.OK && slices.ContainsFunc(index.Live(read.Siblings),
 		func(s harness.Sibling) bool { return s.Value == read.Value })
+}
+
+// CheckBatches loads only the reads of earlier keys, which are few, and the outline of the run.
+func (e earlier) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	isEarlierRead := func(op *harness.Op) bool { return op.F == harness.EarlierRead }
+	lines := harness.Select(h.Outline(), func(op *harness.Op) bool { return !isEarlierRead(op) })
+	for op := range h.Select(isEarlierRead).Lines() {
+		lines = append(lines, *op)
+	}
+	return e.Check(ctx, lines)
 }
 
 func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/text/plaintext"
@@ -24,8 +24,9 @@ const errorMax = 120
 // An ending is the state of the part of [Liveness] that checks whether the nodes serve after the
 // last fault.
 type ending struct {
-	h        []harness.Op
-	requests []calls.Call
+	history  *batch.History
+	h        []harness.Op // only the outline, see [batch.History.Outline]
+	requests batch.Requests
 	faults   []fault
 	nodes    nodestate.States
 	writers  nodestate.Writers
@@ -36,25 +37,32 @@ type ending struct {
 	downBefore    bool // the store was down before the first fault
 	spare         bool // the store claims to serve without the damaged nodes that are down
 
-	served map[harness.NodeID]bool // the node has served since the last heal
-	reads  map[harness.NodeID]bool // the node has answered a final read
-	// unread has, for each node, the keys whose last final read failed. The value is true if a
-	// failed read was really sent, and false if the runner only skipped the key.
-	unread  map[harness.NodeID]map[string]bool
+	served  map[harness.NodeID]bool       // the node has served since the last heal
+	reads   map[harness.NodeID]bool       // the node has answered a final read
+	unread  map[harness.NodeID]unreadKeys // has each node that was read at the end
 	failure map[harness.NodeID]harness.Op // each node's last failed final read
 
 	found            *finding.Collector
 	doubts, warnings []string
 }
 
-func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault) *ending {
+// unreadKeys are the keys whose last final read through a node has failed.
+type unreadKeys struct {
+	asked      int      // a failed read was really sent
+	skipped    int      // the runner only skipped the key
+	firstAsked []string // sorted, and at most unreadKeysNamed
+}
+
+const unreadKeysNamed = 3
+
+func (l liveness) endingOf(h *batch.History, requests batch.Requests, faults []fault) *ending {
 	e := &ending{
-		h: h, requests: requests, faults: faults, nodes: nodestate.Of(h),
+		history: h, h: h.Outline(), requests: requests, faults: faults, nodes: nodestate.Of(h.Outline()),
 		writers:  nodestate.WritersOf(h),
 		recovery: uptime.RecoveryTime(l.pace),
 		served:   make(map[harness.NodeID]bool),
 		reads:    make(map[harness.NodeID]bool),
-		unread:   make(map[harness.NodeID]map[string]bool),
+		unread:   make(map[harness.NodeID]unreadKeys),
 		failure:  make(map[harness.NodeID]harness.Op),
 		found:    finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
@@ -65,28 +73,57 @@ func (l liveness) endingOf(h []harness.Op, requests []calls.Call, faults []fault
 	for _, f := range faults {
 		e.healed = max(e.healed, f.Healed)
 	}
-	for _, r := range requests {
-		e.served[r.Inv.Node] = e.served[r.Inv.Node] || r.Served() && r.Inv.Time >= e.healed
+	for r := range requests.Since(e.healed).Where(batch.Request.Served).All() {
+		e.served[r.Inv.Node] = true
 	}
-	for _, op := range h {
+
+	batches := slices.Values([][]harness.Op{e.h})
+	if nodestate.HasFailedFinalRead(h) {
+		batches = h.Batches()
+	}
+	for lines := range batches {
+		e.addFinalReads(lines)
+	}
+	return e
+}
+
+// addFinalReads notes the outcomes of the final reads in a batch.
+func (e *ending) addFinalReads(lines []harness.Op) {
+	wasSent := make(map[harness.NodeID]map[string]bool) // has the keys whose last read has failed
+	for i := range lines {
+		op := &lines[i]
 		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {
 			continue
 		}
-		if e.unread[op.Node] == nil {
-			e.unread[op.Node] = make(map[string]bool)
+		if wasSent[op.Node] == nil {
+			wasSent[op.Node] = make(map[string]bool)
 		}
 		if op.Kind == harness.OK {
-			e.served[op.Node] = true
-			e.reads[op.Node] = true
-			delete(e.unread[op.Node], op.Key)
-		} else {
-			sent := !strings.HasPrefix(op.Error, nodestate.NotSent) ||
-				op.Key == e.nodes[op.Node].Key
-			e.unread[op.Node][op.Key] = e.unread[op.Node][op.Key] || sent
-			e.failure[op.Node] = op
+			e.served[op.Node], e.reads[op.Node] = true, true
+			delete(wasSent[op.Node], op.Key)
+			continue
+		}
+
+		sent := !strings.HasPrefix(op.Error, nodestate.NotSent) || op.Key == e.nodes[op.Node].Key
+		wasSent[op.Node][op.Key] = wasSent[op.Node][op.Key] || sent
+		if op.Index >= e.failure[op.Node].Index {
+			e.failure[op.Node] = *op
 		}
 	}
-	return e
+
+	for n, keys := range wasSent {
+		unread := e.unread[n]
+		for key, sent := range keys {
+			if sent {
+				unread.asked, unread.firstAsked = unread.asked+1, append(unread.firstAsked, key)
+			} else {
+				unread.skipped++
+			}
+		}
+		slices.Sort(unread.firstAsked)
+		unread.firstAsked = unread.firstAsked[:min(unread.asked, unreadKeysNamed)]
+		e.unread[n] = unread
+	}
 }
 
 // check records the anomalies and the doubts. It returns the headline, if there is an anomaly.
@@ -114,7 +151,7 @@ func (e *ending) check() (summary string) {
 // failing returns the nodes that must serve, and through which a key could not be read.
 func (e *ending) failing() []harness.NodeID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.unread)), func(n harness.NodeID) bool {
-		return len(e.unread[n]) == 0 || e.nodes.MayBeDown(n)
+		return e.unread[n].asked+e.unread[n].skipped == 0 || e.nodes.MayBeDown(n)
 	})
 }
 
@@ -198,18 +235,15 @@ func (e *ending) allRunning() bool {
 // describeUnread says which final reads a node has failed, and how many keys the node was never
 // asked for.
 func (e *ending) describeUnread(n harness.NodeID) string {
-	const namedMax = 3
-	asked := slices.DeleteFunc(slices.Sorted(maps.Keys(e.unread[n])), func(key string) bool {
-		return !e.unread[n][key]
-	})
+	unread := e.unread[n]
 	text := "did not answer the final reads"
-	if len(asked) > namedMax {
-		text += fmt.Sprintf(" of %d keys, such as %s", len(asked), asked[0])
+	if unread.asked > unreadKeysNamed {
+		text += fmt.Sprintf(" of %d keys, such as %s", unread.asked, unread.firstAsked[0])
 	} else {
-		text += story.With(" of key ", strings.Join(asked, ", key "))
+		text += story.With(" of key ", strings.Join(unread.firstAsked, ", key "))
 	}
-	if skipped := len(e.unread[n]) - len(asked); skipped > 0 {
-		text += ", and was then not asked for " + story.Count(skipped, "key", "keys")
+	if unread.skipped > 0 {
+		text += ", and was then not asked for " + story.Count(unread.skipped, "key", "keys")
 	}
 	return text
 }

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -67,7 +68,7 @@ func (e Expiry) Sessions() harness.Checker {
 			for _, k := range keys {
 				k.ops = t.withoutExpiredReads(k)
 			}
-			return checkSessions(ctx, keys, h)
+			return checkSessions(ctx, slices.Values(keys), batch.Of(h))
 		})
 }
 

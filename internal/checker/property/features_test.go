@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/internal/checker/property"
 	"cartwheel/workloads/kv"
 )
@@ -108,7 +109,7 @@ func runFeature(t *testing.T, workload string, store *featureStore, model harnes
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return featureClient{featureStore: store, node: h.Node}, nil
 		})}
-	res, err := runner.Run(t.Context(), runner.Options{
+	res, err := batchtest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Time: 15 * s, ConvergeLimit: 8 * s, Cluster: fake.New(3),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 	})

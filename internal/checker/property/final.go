@@ -3,8 +3,10 @@ package property
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -12,6 +14,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -131,20 +134,21 @@ func (f FinalState) Unsettled(_ context.Context, h []harness.Op) (names []string
 // stale if some nodes show all its acknowledged writes and others do not, and divergent if nodes
 // differ in another way.
 func (f FinalState) Convergence() harness.Checker {
-	return newChecker("convergence", f.Type, f.checkConvergence)
+	return newKeyChecker("convergence", f.Type, f.checkConvergence)
 }
 
 // oneNode is why a claim that nodes agree is not checked in a run with a single node.
 const oneNode = "there was no second node to compare with"
 
-func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness.Op,
+func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*key], h *batch.History,
 ) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
 	stale := make(map[harness.NodeID]bool)
 	var took []time.Duration // convergence times of the keys that were not converged at first
-	var compared, onSeveral, converged, changing int
-	loadEnd := endOfLoad(h)
-	for _, k := range keys {
+	var total, compared, onSeveral, converged, changing int
+	loadEnd := sync.OnceValue(func() time.Duration { return endOfLoad(h.Outline()) })
+	for k := range keys {
+		total++
 		s := f.last(k)
 		if s.whole {
 			compared++
@@ -157,7 +161,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 		case s.converged():
 			converged++
 			if at, late := f.convergedAt(k); late {
-				took = append(took, at-loadEnd)
+				took = append(took, at-loadEnd())
 			}
 		case len(s.lost) > 0 || !s.differ || back != nil:
 		case len(s.behind) > 0 && len(s.behind) < len(s.reads):
@@ -168,7 +172,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
 				w := f.missing(k, s.behind[0])[0]
 				a := k.explainFinal(w, s, "it is missing on "+story.Nodes(nodes))
-				f.addFaults(&a, k, w, timeline.Windows(h))
+				f.addFaults(&a, k, w, timeline.Windows(h.Shared()))
 				return a
 			})
 		case k.changedByLateWrites():
@@ -187,12 +191,12 @@ func (f FinalState) checkConvergence(_ context.Context, keys []*key, h []harness
 		doubts = append(doubts, story.Count(changing, "key", "keys")+
 			" changed between the last final reads, perhaps by an indeterminate write")
 	}
-	all := story.Count(len(keys), "key", "keys")
+	all := story.Count(total, "key", "keys")
 	checked := all
-	if converged == len(keys) && converged > 0 {
+	if converged == total && converged > 0 {
 		checked += story.Converged(len(took), slices.Max(append(took, 0)))
 	}
-	figures := map[string]float64{"keys": float64(len(keys))}
+	figures := map[string]float64{"keys": float64(total)}
 	finding.Percentiles(figures, "agreed_within_seconds", took, time.Duration.Seconds)
 	result := conclude(found.Among(onSeveral), checked, doubts, figures,
 		clause{replica.StaleReplica, fmt.Sprintf("of %s stayed stale on %s", all,

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -195,7 +196,7 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 				{ID: "f1", Kind: "script", Name: "./idle.sh", Nodes: ringNodes[:1], Start: s, Stop: 5 * s},
 			}
 		}
-		if res, err = runner.Run(t.Context(), o); err != nil {
+		if res, err = batchtest.Run(t, o); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/text/storeerror"
@@ -19,9 +19,9 @@ import (
 type hang struct {
 	node harness.NodeID
 	nodestate.State
-	writes   bool
-	timeouts []calls.Call  // the unbroken series of timeouts at the end of the load
-	since    time.Duration // when the first timed-out request began, or else the end of the load
+	writes       bool
+	firstFailure *batch.Request // of the unbroken series at the end of the load, or nil
+	since        time.Duration  // when the first timed-out request began, or else the end of the load
 }
 
 // requests names the requests that time out, as in "reads of key k1".
@@ -35,18 +35,18 @@ func (e *ending) hangs() (all []hang) {
 			continue
 		}
 		g.writes = g.TimesOut == nodestate.Writes
-		for _, r := range e.requests {
+		for r := range e.requests.ByCompletion() {
 			switch {
-			case r.Inv.Node != n || r.Inv.Changes() != g.writes:
+			case r.Inv.Node != n || r.Inv.Changes != g.writes:
 			case g.Key != "" && r.Inv.Key != g.Key:
-			case nodestate.TimedOut(*r.Done, r.Latency()):
-				g.timeouts = append(g.timeouts, r)
-			default:
-				g.timeouts = nil
+			case !nodestate.RequestTimedOut(r):
+				g.firstFailure = nil
+			case g.firstFailure == nil:
+				g.firstFailure = new(r)
 			}
 		}
-		if len(g.timeouts) > 0 {
-			g.since = g.timeouts[0].Inv.Time
+		if g.firstFailure != nil {
+			g.since = g.firstFailure.Inv.Time
 		}
 		if !g.writes || g.Key != "" || e.mustWrite(n, g.since) {
 			all = append(all, g)
@@ -57,7 +57,7 @@ func (e *ending) hangs() (all []hang) {
 
 // doubtOf returns a reason why the node's failing requests may not be a bug of the store, or "".
 func (e *ending) doubtOf(g hang) string {
-	worked := slices.ContainsFunc(e.requests, func(r calls.Call) bool {
+	worked := e.requests.Contains(func(r batch.Request) bool {
 		return r.Inv.Node == g.node && r.Served()
 	})
 	othersDown := slices.ContainsFunc(e.failing(), func(n harness.NodeID) bool {
@@ -107,7 +107,7 @@ func (e *ending) mayBeSlowness(g hang) bool {
 	}
 	const answersMin = 20
 	answers := 0
-	for _, op := range e.h {
+	for op := range e.history.Lines() {
 		if op.Node != g.node || op.Key == "" || op.Key == g.Key ||
 			op.Time < max(g.since, e.healed) {
 			continue
@@ -152,7 +152,7 @@ func (e *ending) checkHangs() (hung []hang) {
 			story.Time(g.since))
 		// An excuse reduces hanging writes to a warning. That does not apply if the writes of all
 		// keys already hung during the load, because the run has then tested too little.
-		tested := g.Key != "" || len(g.timeouts) == 0
+		tested := g.Key != "" || g.firstFailure == nil
 		if why := e.excuseForWrites(g); g.writes && tested && why != "" {
 			e.warnings = append(e.warnings, what+", but "+why)
 			continue
@@ -168,7 +168,7 @@ func (e *ending) checkHangs() (hung []hang) {
 }
 
 func (e *ending) explainHang(g hang) harness.Anomaly {
-	a := e.explainFailures(g, g.timeouts, fmt.Sprintf(
+	a := e.explainFailures(g, fmt.Sprintf(
 		"All %s through %s have timed out since %s, although its process runs.", g.requests(), g.node,
 		story.Time(g.since)))
 	a.Story = append(a.Story, threadsOf(g.State)...)
@@ -178,15 +178,15 @@ func (e *ending) explainHang(g hang) harness.Anomaly {
 
 // explainFailures describes requests that fail for good, and relates the first failure to the
 // faults.
-func (e *ending) explainFailures(g hang, failed []calls.Call, opening string) harness.Anomaly {
+func (e *ending) explainFailures(g hang, opening string) harness.Anomaly {
 	active := e.faultsAround(g.since)
 	a := harness.Anomaly{Key: g.Key, Ops: []int{g.Line}, Story: []string{
 		opening,
 		fmt.Sprintf("%s after the load and all faults had ended, one still failed with %q.",
 			seconds(e.h[len(e.h)-1].Time-endOfLoad(e.h)), g.Error),
 	}}
-	if len(failed) > 0 {
-		first := failed[0].Done
+	if g.firstFailure != nil {
+		first := g.firstFailure.Done
 		a.Ops = append(a.Ops, first.Index)
 		for _, f := range e.faults {
 			if f.Begun > first.Time {

@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/workload/field"
 )
@@ -72,7 +73,7 @@ func lines(ops ...*operation) (indices []int) {
 type key struct {
 	name    string
 	typ     Type
-	history []harness.Op          // the whole history, for explanations
+	history []harness.Op          // the key's batch, for explanations
 	ops     []*operation          // writes, and reads that succeeded
 	acked   []*operation          // writes that succeeded
 	byValue map[string]*operation // writes by value; "" maps to the delete that may have been last
@@ -288,7 +289,7 @@ func (k *key) describe(read *operation) string {
 	return "[" + strings.Join(values, ", ") + "]"
 }
 
-// newChecker returns a checker that passes the history, grouped by key, to check.
+// newChecker returns a checker that passes the whole history, grouped by key, to check.
 func newChecker(name string, t Type,
 	check func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding,
 ) harness.Checker {
@@ -298,6 +299,41 @@ func newChecker(name string, t Type,
 			return finding.Unknown("%v", err)
 		}
 		return check(ctx, keys, h)
+	})
+}
+
+// newKeyChecker returns a checker that looks at one key at a time, and so needs little memory. The
+// keys of a long history are not sorted, and check should keep only those of its examples.
+func newKeyChecker(name string, t Type,
+	check func(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding,
+) harness.Checker {
+	return batch.NewChecker(name, func(ctx context.Context, h *batch.History) harness.Finding {
+		var err error
+		allKeys := func(yield func(*key) bool) {
+			for lines := range h.Batches() {
+				var keys []*key
+				if keys, err = keysOf(t, lines); err != nil {
+					return
+				}
+				for _, k := range keys {
+					if !yield(k) {
+						return
+					}
+				}
+				if ctx.Err() != nil {
+					return
+				}
+			}
+		}
+		if h.InMemory() { // group the history only once, however often check iterates
+			allKeys = slices.Values(slices.Collect(allKeys))
+		}
+
+		f := check(ctx, allKeys, h)
+		if err != nil {
+			return finding.Unknown("%v", err)
+		}
+		return f
 	})
 }
 

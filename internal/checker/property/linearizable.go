@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 )
 
 // notLinearizable repeats register.NotLinearizable, to avoid an import cycle.
@@ -25,17 +27,19 @@ func Linearizable(t Type, quick harness.Checker) harness.Checker {
 	final := FinalState{Type: t}
 	stages := []harness.Checker{final.Lost(), final.Convergence(), quick, Phantoms(t, false)}
 	if t != List { // for lists, quick finds every violation
-		stages = append(stages, newChecker("", t, searchOrders))
+		stages = append(stages, newKeyChecker("", t, searchOrders))
 	}
 	return FirstViolation(stages...)
 }
 
 // searchOrders asks Porcupine for a linearization of each key. Workloads keep keys small enough for
 // this search.
-func searchOrders(ctx context.Context, keys []*key, _ []harness.Op) harness.Finding {
+func searchOrders(ctx context.Context, keys iter.Seq[*key], _ *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, notLinearizable)
 	var doubts []string
-	for _, k := range keys {
+	total := 0
+	for k := range keys {
+		total++
 		var limit time.Duration // 0: none
 		if deadline, ok := ctx.Deadline(); ok {
 			limit = max(time.Until(deadline), time.Millisecond)
@@ -60,8 +64,8 @@ func searchOrders(ctx context.Context, keys []*key, _ []harness.Op) harness.Find
 			})
 		}
 	}
-	all := story.Count(len(keys), "key", "keys")
-	return conclude(found.Among(len(keys)), all, doubts, map[string]float64{},
+	all := story.Count(total, "key", "keys")
+	return conclude(found.Among(total), all, doubts, map[string]float64{},
 		clause{notLinearizable, "of " + all + " had reads that no order of the writes explains"})
 }
 

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/uptime"
 )
 
@@ -65,7 +64,11 @@ func (liveness) Brief(p harness.Plan) harness.Checker {
 }
 
 func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	return finding.NewChecker(l.Name(), l.check).Check(ctx, h)
+	return l.CheckBatches(ctx, batch.Of(h))
+}
+
+func (l liveness) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	return batch.NewChecker(l.Name(), l.check).CheckBatches(ctx, h)
 }
 
 // A class is reads or writes.
@@ -78,7 +81,7 @@ type class struct {
 	least float64
 }
 
-func (c class) has(r calls.Call) bool { return r.Inv.Changes() == c.writes }
+func (c class) has(r batch.Request) bool { return r.Inv.Changes == c.writes }
 
 var classes = []class{{"read", false, 0.5}, {"write", true, 0.25}}
 
@@ -89,18 +92,23 @@ const (
 	downMin = time.Second
 )
 
-func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
-	requests, faults := requestsOf(h), faultsOf(h)
-	if len(requests) == 0 {
+func (l liveness) check(_ context.Context, h *batch.History) harness.Finding {
+	requests, faults := h.Requests().Ended(), faultsOf(h.Shared())
+	var count int
+	var end time.Duration
+	for r := range requests.All() {
+		count, end = count+1, max(end, r.Done.Time)
+	}
+	if count == 0 {
 		return finding.Unknown("no client ran an operation")
 	}
-	end := requests[len(requests)-1].Done.Time
+
 	free := faultFree(faults, uptime.RecoveryTime(l.pace), end)
 	var doubts []string
 	var longest time.Duration
 	wasted := make(map[string]span) // the outage that covered each fault, by fault ID
 	for _, c := range classes {
-		if !slices.ContainsFunc(requests, c.has) {
+		if !requests.Contains(c.has) {
 			continue // for example, a queue has no reads: all its operations are writes
 		}
 		down := outages(requests, c.writes)
@@ -125,7 +133,7 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 	if l.model != harness.Linearizable && l.model != harness.StrictSerializable {
 		e.warnOfIdleWriters()
 	}
-	f := e.found.Among(len(requests)).Finding(
+	f := e.found.Among(count).Finding(
 		"that the store made progress; its longest outage took "+seconds(longest),
 		append(doubts, e.doubts...),
 		map[string]float64{"longest_outage_seconds": longest.Seconds()})
@@ -135,9 +143,11 @@ func (l liveness) check(_ context.Context, h []harness.Op) harness.Finding {
 
 // rejected describes how the store failed to serve this class of requests while no fault was
 // active, or returns "".
-func (c class) rejected(requests []calls.Call, down, free []span) string {
+func (c class) rejected(requests batch.Requests, down, free []span) string {
 	var total, lost time.Duration
+	var freeTimes batch.Intervals
 	for _, s := range free {
+		freeTimes.Add(s.from, s.to)
 		total += s.to - s.from
 		for _, d := range down {
 			if d.to-d.from >= downMin { // ignore the short gaps that aborted transactions cause
@@ -146,19 +156,21 @@ func (c class) rejected(requests []calls.Call, down, free []span) string {
 		}
 	}
 	asked, served := make(map[harness.NodeID]int), make(map[harness.NodeID]int)
-	all, ok, lastError := 0, 0, ""
-	for _, r := range requests {
-		within := func(s span) bool { return s.from <= r.Inv.Time && r.Done.Time <= s.to }
-		if !c.has(r) || !slices.ContainsFunc(free, within) {
-			continue
-		}
+	var all, ok int
+	var lastFailure batch.Completion
+	for r := range requests.Where(c.has).Where(freeTimes.Contain).All() {
 		all++
 		if asked[r.Inv.Node]++; r.Served() {
 			ok++
 			served[r.Inv.Node]++
-		} else {
-			lastError = fmt.Sprintf(" (last error: %q)", r.Done.Error)
+		} else if r.Done.Index >= lastFailure.Index {
+			lastFailure = r.Done
 		}
+	}
+
+	lastError := ""
+	if ok < all {
+		lastError = fmt.Sprintf(" (last error: %q)", lastFailure.Error)
 	}
 	enough := all < sampleMin
 	for n := range asked {

@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"fmt"
+	"iter"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/datatype"
@@ -10,13 +11,14 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // Lost checks [NoLostWrites] or [NoLostKeys]. A put is lost only if no node shows it. A deleted
 // value is resurrected if any node shows it.
 func (f FinalState) Lost() harness.Checker {
 	name := map[Type]string{Register: "lasting", Set: "set", List: "list-append", Counter: "tally"}
-	return newChecker(name[f.Type], f.Type, f.checkLost)
+	return newKeyChecker(name[f.Type], f.Type, f.checkLost)
 }
 
 // losses collects what the keys of a history have lost.
@@ -73,14 +75,15 @@ func (l *losses) addKey(k *key, s state) {
 	}
 }
 
-func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
-	l := losses{FinalState: f, faults: timeline.Windows(h), kind: map[Type]string{
+func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding {
+	l := losses{FinalState: f, faults: timeline.Windows(h.Shared()), kind: map[Type]string{
 		Register: replica.LostWrite, Set: datatype.LostElement, List: datatype.LostElement,
 		Counter: datatype.LostCount,
 	}[f.Type]}
 	l.Collector = finding.Collect(finding.Terms{}, replica.Resurrected, replica.BuriedWrite, l.kind)
 	var written, acked, unread, losable int
-	for _, k := range keys {
+	deletes := deleteCounts{tombstones: f.Tombstones}
+	for k := range keys {
 		if len(k.acked) == 0 {
 			continue
 		}
@@ -93,6 +96,7 @@ func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) 
 			losable++
 		}
 		l.addKey(k, s)
+		deletes.add(k)
 	}
 	var doubts []string
 	if written == 0 {
@@ -113,7 +117,7 @@ func (f FinalState) checkLost(ctx context.Context, keys []*key, h []harness.Op) 
 		loss = "of " + all + " lost acknowledged adds on all nodes"
 	}
 	l.Among(losable)
-	result := conclude(l.Collector, writes+" of "+all+f.deleteSummary(keys), doubts, map[string]float64{
+	result := conclude(l.Collector, writes+" of "+all+deletes.summary(), doubts, map[string]float64{
 		"keys": float64(written), "acknowledged": float64(acked), "lost": float64(l.Total()),
 	},
 		clause{replica.Resurrected, "of " + all + " had a deleted value resurrected"},

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
@@ -170,7 +171,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 				Start: at, Stop: at + s/2,
 			})
 		}
-		if res, err = runner.Run(t.Context(), o); err != nil {
+		if res, err = batchtest.Run(t, o); err != nil {
 			t.Fatal(err)
 		}
 	})

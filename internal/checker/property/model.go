@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/isolation"
 )
 
@@ -98,12 +99,17 @@ func Select(model harness.Promise, offered []Check) ([]harness.Checker, error) {
 
 // Check runs the checker.
 func (c Check) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	f := c.Checker.Check(ctx, h)
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+// CheckBatches implements [batch.Checker].
+func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	f := batch.Check(ctx, c.Checker, h)
 	for _, p := range c.Properties {
 		f.Properties = append(f.Properties, string(p))
 	}
 	if f.Verdict == harness.Invalid && !slices.Contains(c.Properties, Linearizability) {
-		return allowForDelay(f, h)
+		return allowForDelay(f, h.Outline())
 	}
 	return f
 }

@@ -1,12 +1,11 @@
 package property
 
 import (
-	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 )
 
 // A span is a stretch of time.
@@ -14,19 +13,14 @@ type span struct{ from, to time.Duration }
 
 func (s span) overlap(o span) time.Duration { return max(0, min(s.to, o.to)-max(s.from, o.from)) }
 
-// requestsOf returns the requests of a history in the order of their completions.
-func requestsOf(h []harness.Op) []calls.Call {
-	all := calls.Requests(h)
-	slices.SortStableFunc(all, func(a, b calls.Call) int { return a.Done.Index - b.Done.Index })
-	return all
-}
-
 // outages returns the spans in which the store served no write, or no read. A span counts only if
 // requests failed on every node: a store with one primary rejects writes on all other nodes.
-func outages(requests []calls.Call, writes bool) (all []span) {
+func outages(requests batch.Requests, writes bool) (all []span) {
 	nodes := make(map[harness.NodeID]bool)
-	for _, r := range requests {
+	lastIndex := 0
+	for r := range requests.All() {
 		nodes[r.Inv.Node] = true
+		lastIndex = max(lastIndex, r.Done.Index)
 	}
 	var lastServed time.Duration
 	asked := make(map[harness.NodeID]time.Duration) // when each node's last request ended
@@ -35,15 +29,15 @@ func outages(requests []calls.Call, writes bool) (all []span) {
 	// the gap does not count as part of an outage.
 	idle := make(map[harness.NodeID]time.Duration)
 	from, failed := timeline.Forever, make(map[harness.NodeID]bool)
-	for i, r := range requests {
-		ends := r.Served() && r.Inv.Changes() == writes
+	for r := range requests.ByCompletion() {
+		ends := r.Served() && r.Inv.Changes == writes
 		if !r.Served() {
 			from, failed[r.Inv.Node] = min(from, max(r.Inv.Time, lastServed)), true
 			delete(idle, r.Inv.Node)
 		} else if _, was := idle[r.Inv.Node]; !was && r.Inv.Time-asked[r.Inv.Node] >= downMin {
 			idle[r.Inv.Node] = asked[r.Inv.Node]
 		}
-		if (ends || i == len(requests)-1) && len(failed) == len(nodes) {
+		if (ends || r.Done.Index == lastIndex) && len(failed) == len(nodes) {
 			to := r.Done.Time
 			if since, was := idle[r.Inv.Node]; was && ends {
 				to = max(from, since)

@@ -6,25 +6,26 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/text/storeerror"
 )
 
 func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 	const s = time.Second
-	request := func(f string, outcome harness.Kind, from, to time.Duration) calls.Call {
-		return calls.Call{
-			Inv: &harness.Op{F: f, Time: from}, Done: &harness.Op{Kind: outcome, Time: to},
-		}
+	request := func(f string, outcome harness.Kind, from, to time.Duration) []harness.Op {
+		return []harness.Op{{F: f, Kind: harness.Invoke, Time: from}, {F: f, Kind: outcome, Time: to}}
 	}
 	for next, want := range map[time.Duration]span{4 * s: {s, 5 * s}, 15 * s: {s, 4 * s}} {
-		all := []calls.Call{
+		all := slices.Concat(
 			request(harness.Get, harness.Info, s, 4*s),
 			request(harness.Get, harness.OK, next, next+s),
 			request(harness.Put, harness.OK, next, next+s),
+		)
+		for i := range all {
+			all[i].Index = i
 		}
 		for _, writes := range []bool{false, true} {
-			if got := outages(all, writes); !slices.Equal(got, []span{want}) {
+			if got := outages(batch.Of(all).Requests(), writes); !slices.Equal(got, []span{want}) {
 				t.Errorf("next request at %v, writes %t: got %v, want %v", next, writes, got, want)
 			}
 		}
@@ -34,7 +35,7 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
 	for text, want := range map[string]int{"connection refused": 1, storeerror.NoClient: 0} {
 		h := []harness.Op{{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Error: text}}
-		e := liveness{}.endingOf(h, nil, []fault{{undone: true}})
+		e := liveness{}.endingOf(batch.Of(h), batch.Requests{}, []fault{{undone: true}})
 		if summary := e.check(); e.found.Total() != want || len(e.doubts) != 1-want {
 			t.Errorf("%s: found %q, with the doubts %q", text, summary, e.doubts)
 		}

@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"sort"
 
@@ -11,12 +12,13 @@ import (
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 )
 
 // Phantoms checks [NoPhantoms] for every read, including the final ones. If doubles is set, a
 // write of unknown outcome may have been applied twice.
 func Phantoms(t Type, doubles bool) harness.Checker {
-	return newChecker("sanity", t, phantomsOf(t, doubles).check)
+	return newKeyChecker("sanity", t, phantomsOf(t, doubles).check)
 }
 
 // WithPhantoms wraps a checker of registers. If that checker finds a violation, the wrapper also
@@ -25,13 +27,13 @@ func Phantoms(t Type, doubles bool) harness.Checker {
 func WithPhantoms(c harness.Checker) harness.Checker {
 	p := phantomsOf(Register, false)
 	p.onlyUnwritten = true
-	phantoms := newChecker("", Register, p.check)
-	return finding.NewChecker(c.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
-		f := c.Check(ctx, h)
+	phantoms := newKeyChecker("", Register, p.check)
+	return batch.NewChecker(c.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
+		f := batch.Check(ctx, c, h)
 		if f.Verdict != harness.Invalid {
 			return f
 		}
-		return withViolations(f, phantoms.Check(ctx, h))
+		return withViolations(f, batch.Check(ctx, phantoms, h))
 	})
 }
 
@@ -52,11 +54,11 @@ type phantomCheck struct {
 	unwritten, failed, future, twice string // kinds of anomalies
 }
 
-func (p phantomCheck) check(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
+func (p phantomCheck) check(_ context.Context, keys iter.Seq[*key], _ *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, p.unwritten, causality.FailedVisible, p.future,
 		p.twice, datatype.ImpossibleCount, IgnoredCondition)
 	reads := 0
-	for _, k := range keys {
+	for k := range keys {
 		if !p.onlyUnwritten {
 			k.findIgnoredConditions(found)
 		}

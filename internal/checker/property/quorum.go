@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"sort"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/cause"
 )
 
@@ -32,13 +34,13 @@ type Quorum struct {
 
 // Recency returns the checker of stale reads.
 func (q Quorum) Recency() harness.Checker {
-	return intactDisks{newChecker("recency", q.Type, q.check), q.Type == Register}
+	return intactDisks{newKeyChecker("recency", q.Type, q.check), q.Type == Register}
 }
 
-// Regular checks [NoPhantoms] and [NoStaleReads], and groups the history only once.
+// Regular checks [NoPhantoms] and [NoStaleReads].
 func (q Quorum) Regular() harness.Checker {
-	return OnIntactDisks(newChecker("quorum", q.Type,
-		func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
+	return OnIntactDisks(newKeyChecker("quorum", q.Type,
+		func(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding {
 			phantoms := phantomsOf(q.Type, false).check(ctx, keys, h)
 			if phantoms.Verdict == harness.Valid {
 				return q.check(ctx, keys, h)
@@ -135,11 +137,11 @@ func (a *acknowledged) missedBy(r *operation) *operation {
 	return nil
 }
 
-func (q Quorum) check(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
-	found, faults := finding.Collect(finding.Terms{}, causality.Stale), timeline.Windows(h)
+func (q Quorum) check(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding {
+	found, faults := finding.Collect(finding.Terms{}, causality.Stale), timeline.Windows(h.Shared())
 	var ages []time.Duration
 	var reads, afterWrite, finalKeys, staleKeys int
-	for _, k := range keys {
+	for k := range keys {
 		if ctx.Err() != nil {
 			break
 		}
@@ -248,9 +250,9 @@ func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to tim
 // Staleness adapts the summary of a checker of stale reads for a store that allows stale reads. The
 // summary says how stale the reads were, and names the model that would forbid them.
 func Staleness(recency harness.Checker, forbiddenBy harness.Promise) harness.Checker {
-	return finding.NewChecker(recency.Name(), func(ctx context.Context, h []harness.Op,
+	return batch.NewChecker(recency.Name(), func(ctx context.Context, h *batch.History,
 	) harness.Finding {
-		f := recency.Check(ctx, h)
+		f := batch.Check(ctx, recency, h)
 		if f.Verdict == harness.Invalid {
 			f.Summary = staleSummary(f.Figures)
 		}

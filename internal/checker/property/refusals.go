@@ -1,7 +1,6 @@
 package property
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/storeerror"
@@ -52,8 +51,8 @@ func (e *ending) checkRefusals() (summary string) {
 		if !g.RefusesWrites || !e.reads[n] {
 			continue
 		}
-		if failed := e.writers.Failed(n); len(failed) > 0 {
-			g.since = failed[0].Done.Time
+		if failed, found := e.writers.Failed(n).First(); found {
+			g.firstFailure, g.since = &failed, failed.Done.Time
 		}
 		what := fmt.Sprintf("%s has taken no write since %s (%q), but ", n, story.Time(g.since),
 			plaintext.Clip(g.Error, errorMax))
@@ -67,7 +66,7 @@ func (e *ending) checkRefusals() (summary string) {
 		default:
 			refusing = append(refusing, n)
 			e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
-				return e.explainRefusal(g, e.writers.Failed(n), fmt.Sprintf(
+				return e.explainRefusal(g, fmt.Sprintf(
 					"%s took writes at first and still answers reads, but all its writes have failed since %s.",
 					n, story.Time(g.since)))
 			})
@@ -99,17 +98,21 @@ func (e *ending) checkRefusedKeys() (summary string) {
 		return ""
 	}
 
-	refused := e.writers.Refused()
-	slices.SortFunc(refused, func(a, b calls.Call) int { return cmp.Compare(a.Done.Time, b.Done.Time) })
-	first := slices.IndexFunc(refused, func(c calls.Call) bool {
-		return c.Done.Error == g.Error || c.Inv.Key == g.RefusedKey
-	})
-	if first >= 0 {
-		refused, g.since = refused[first:], refused[first].Done.Time
+	// Count the refusals from the first one that resembles the reported one, or else all of them.
+	refused, matched := 0, false
+	for r := range e.writers.Refused().ByCompletion() {
+		if !matched && (r.Done.Error == g.Error || r.Inv.Key == g.RefusedKey) {
+			refused, matched, g.since = 0, true, r.Done.Time
+		}
+		if refused == 0 {
+			g.firstFailure = new(r)
+		}
+		refused++
 	}
+
 	afterFault := len(e.faults) > 0 && e.faults[0].Begun <= g.since
 	summary = fmt.Sprintf("no node takes writes of some keys, such as %s (%q), and %s ended the load with a "+
-		"refused write", g.RefusedKey, plaintext.Clip(g.Error, errorMax), story.Count(len(refused), "key", "keys"))
+		"refused write", g.RefusedKey, plaintext.Clip(g.Error, errorMax), story.Count(refused, "key", "keys"))
 
 	const unusual = ", but the store may refuse large values or unusual keys"
 	switch excuse, doubt := e.excuseForWrites(g), e.doubtOfKeys(g.Error, g.since); {
@@ -126,7 +129,7 @@ func (e *ending) checkRefusedKeys() (summary string) {
 	default:
 		g.Key = g.RefusedKey
 		e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
-			return e.explainRefusal(g, refused, fmt.Sprintf("Since %s, all nodes refuse the writes of key %s "+
+			return e.explainRefusal(g, fmt.Sprintf("Since %s, all nodes refuse the writes of key %s "+
 				"and of further keys, although other keys take writes.", story.Time(g.since), g.Key))
 		})
 		return summary
@@ -137,17 +140,15 @@ func (e *ending) checkRefusedKeys() (summary string) {
 // readOnlyAlone reports whether a node says at once that it is read-only, while another node takes
 // writes.
 func (e *ending) readOnlyAlone(g hang) bool {
-	timedOut := func(c calls.Call) bool {
-		return e.writers.Undisturbed(c) && nodestate.TimedOut(*c.Done, c.Latency())
-	}
+	timedOut := func(r batch.Request) bool { return e.writers.Undisturbed(r) && nodestate.RequestTimedOut(r) }
 	writes := func(n harness.NodeID) bool { return e.nodes[n].Line == 0 }
 	return storeerror.ReadOnly(g.Error) &&
-		!slices.ContainsFunc(e.writers.Failed(g.node), timedOut) &&
+		!e.writers.Failed(g.node).Contains(timedOut) &&
 		slices.ContainsFunc(e.writers.WritingSince(g.since), writes)
 }
 
-func (e *ending) explainRefusal(g hang, refused []calls.Call, opening string) harness.Anomaly {
-	a := e.explainFailures(g, refused, opening)
+func (e *ending) explainRefusal(g hang, opening string) harness.Anomaly {
+	a := e.explainFailures(g, opening)
 	a.AllRunning = e.allRunning()
 	a.Story = append(a.Story, "Note: if the store needs longer to take writes again, raise --settle.")
 	return a
@@ -160,15 +161,15 @@ func (e *ending) warnOfIdleWriters() {
 	for _, n := range e.writers.Nodes() {
 		failed := e.writers.Failed(n)
 		if e.writers.Wrote(n) || len(writing) == 0 || e.nodes.MayBeDown(n) ||
-			!slices.ContainsFunc(failed, e.writers.Undisturbed) {
+			!failed.Contains(e.writers.Undisturbed) {
 			continue
 		}
-		last := failed[len(failed)-1]
-		hangs := e.writers.Undisturbed(last) && nodestate.TimedOut(*last.Done, last.Latency())
+		last, _ := failed.Last()
+		hangs := e.writers.Undisturbed(last) && nodestate.RequestTimedOut(last)
 		if hangs || len(writing) > 1 {
 			e.warnings = append(e.warnings, fmt.Sprintf("%s took none of its %s (%q), although %s took "+
 				"writes: unless %[1]s is a read-only replica, look at its log", n,
-				story.Count(len(failed), "write", "writes"), plaintext.Clip(last.Done.Error, errorMax),
+				story.Count(failed.Count(), "write", "writes"), plaintext.Clip(last.Done.Error, errorMax),
 				story.Nodes(writing)))
 		}
 	}
@@ -181,30 +182,50 @@ const failedCallsMin = 3
 // store need not offer every function, but the user should know that the run has not tested this
 // one. Scans and TTLs have their own warnings.
 func (e *ending) warnOfFailingFunctions() {
-	type keyValue struct{ key, value string }
-	written, works := make(map[keyValue]bool), make(map[string]bool)
-	failed := make(map[string][]calls.Call)
-	for _, r := range e.requests {
-		switch op := r.Inv; {
-		case !op.Changes() && !op.IsCustom(), op.TTL > 0:
-		case r.Done.Kind == harness.OK:
-			works[r.Function()], written[keyValue{op.Key, op.Value}] = true, true
-		case r.Function() == harness.CAS && r.Served() && !written[keyValue{op.Key, op.Element}]:
-			// The expected value had not been written, so this compare-and-set was meant to fail.
-		case e.writers.Undisturbed(r):
-			failed[r.Function()] = append(failed[r.Function()], r)
+	works := make(map[string]bool)
+	for r := range e.requests.All() {
+		if (r.Inv.Changes || r.Inv.IsCustom) && !r.Inv.HasTTL {
+			works[r.Inv.Function] = works[r.Inv.Function] || r.Done.Kind == harness.OK
 		}
 	}
-	for _, function := range slices.Sorted(maps.Keys(failed)) {
-		n := len(failed[function])
-		if works[function] || n < failedCallsMin {
+
+	for _, function := range slices.Sorted(maps.Keys(works)) {
+		if works[function] {
 			continue
 		}
+		n, last := e.unexpectedFailures(function)
+		if n < failedCallsMin {
+			continue
+		}
+
 		why := "because the store found its condition false"
-		if text := failed[function][n-1].Done.Error; text != "" {
+		if text := last.Error; text != "" {
 			why = fmt.Sprintf("with %q", plaintext.Clip(text, errorMax))
 		}
 		e.warnings = append(e.warnings, fmt.Sprintf("no %s ever succeeded, so its effect was not "+
 			"tested: %d failed while no fault was active, the last %s", function, n, why))
 	}
+}
+
+// unexpectedFailures counts the calls of a function that have failed while no fault was active.
+func (e *ending) unexpectedFailures(function string) (n int, last batch.Completion) {
+	type keyValue struct{ key, value string }
+	for lines := range e.history.Batches() {
+		part, written := batch.Of(lines), make(map[keyValue]bool)
+		for r := range part.Requests().Ended().ByCompletion() {
+			switch op := part.Invocation(r); {
+			case !r.Inv.Changes && !r.Inv.IsCustom, r.Inv.HasTTL:
+			case r.Done.Kind == harness.OK:
+				written[keyValue{op.Key, op.Value}] = true
+			case function == harness.CAS && r.Served() && !written[keyValue{op.Key, op.Element}]:
+			// The expected value had not been written, so this compare-and-set was meant to fail.
+			case r.Inv.Function == function && e.writers.Undisturbed(r):
+				n++
+				if r.Done.Index > last.Index {
+					last = r.Done
+				}
+			}
+		}
+	}
+	return n, last
 }

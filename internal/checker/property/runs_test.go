@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -100,7 +101,7 @@ func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
 			Start: at, Stop: at + 4*s,
 		})
 	}
-	res, err := runner.Run(t.Context(), o)
+	res, err := batchtest.Run(t, o)
 	if err != nil {
 		t.Fatal(err)
 	}

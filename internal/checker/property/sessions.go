@@ -3,17 +3,19 @@ package property
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 )
 
 // Sessions checks [ReadYourWrites] and [MonotonicReads] (Terry and others, "Session guarantees for
 // weakly consistent replicated data", 1994). A session is one process on one key.
-func Sessions(t Type) harness.Checker { return newChecker("steady", t, checkSessions) }
+func Sessions(t Type) harness.Checker { return newKeyChecker("steady", t, checkSessions) }
 
 // A session is what one client knows of a key.
 type session struct {
@@ -28,10 +30,10 @@ type session struct {
 	floor    int                   // counter: the client's highest read, plus its own adds since
 }
 
-func checkSessions(_ context.Context, keys []*key, _ []harness.Op) harness.Finding {
+func checkSessions(_ context.Context, keys iter.Seq[*key], _ *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, causality.OwnWriteUnread, causality.ReadWentBack)
 	reads, afterWrite, afterRead := 0, 0, 0
-	for _, k := range keys {
+	for k := range keys {
 		if k.decremented { // a counter with decrements may rightly go down as well as up
 			continue
 		}

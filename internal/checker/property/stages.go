@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/replica"
+	"cartwheel/internal/checker/batch"
 )
 
 // FirstViolation runs checkers in order. For each key, it reports only the violations of the first
@@ -16,21 +16,21 @@ import (
 // a violation on another. The combined checker has the first checker's name, and returns that
 // checker's finding if all findings are valid.
 func FirstViolation(stages ...harness.Checker) harness.Checker {
-	return finding.NewChecker(stages[0].Name(), func(ctx context.Context, h []harness.Op,
+	return batch.NewChecker(stages[0].Name(), func(ctx context.Context, h *batch.History,
 	) (worst harness.Finding) {
 		for i, stage := range stages {
-			f := stage.Check(ctx, h)
+			f := batch.Check(ctx, stage, h)
 			if i == 0 || worst.Verdict == harness.Valid && f.Verdict != harness.Valid {
 				worst = f
 			} else {
 				worst = withViolations(worst, f)
 			}
 			if f.Verdict == harness.Invalid && i < len(stages)-1 {
-				h = withoutViolatedKeys(ctx, stage, h)
+				h = h.Map(func(lines []harness.Op) []harness.Op { return withoutViolatedKeys(ctx, stage, lines) })
 			}
 			n := f.Counts
 			if n[replica.LostWrite]+n[replica.Resurrected]+n[replica.BuriedWrite] > 0 {
-				h = withoutCoveredLosses(h)
+				h = h.Map(withoutCoveredLosses)
 			}
 		}
 		return worst
@@ -61,6 +61,10 @@ func withViolations(f, more harness.Finding) harness.Finding {
 // few anomalies, so it may not name all such keys. Each key is therefore checked alone, together
 // with the lines that have no key.
 func withoutViolatedKeys(ctx context.Context, c harness.Checker, h []harness.Op) []harness.Op {
+	if c.Check(ctx, h).Verdict == harness.Valid { // as most batches are
+		return h
+	}
+
 	byKey := map[string][]harness.Op{}
 	for _, op := range h {
 		byKey[op.Key] = append(byKey[op.Key], op)

@@ -1,12 +1,14 @@
 package property
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/text/plaintext"
@@ -18,7 +20,7 @@ func (e *ending) checkUnreadableKeys() (summary string) {
 	if len(e.failing()) == 0 {
 		return ""
 	}
-	reads := nodestate.FinalReadsOf(e.h)
+	reads := nodestate.FinalReadsOf(e.history)
 	if len(reads.Failed) == 0 {
 		return ""
 	}
@@ -60,9 +62,16 @@ func (e *ending) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
 	var write *harness.Op
 	var loss cause.Loss
 	firstFailure := key.LastFailure
-	for _, r := range e.requests {
+	ofKey := e.history.Select(func(op *harness.Op) bool { return slices.Contains(op.AllKeys(), key.Key) })
+	var requests []calls.Call
+	for lines := range ofKey.Batches() {
+		requests = append(requests, calls.OfClients(lines)...)
+	}
+	slices.SortFunc(requests, func(a, b calls.Call) int { return cmp.Compare(a.Done.Index, b.Done.Index) })
+
+	for _, r := range requests {
 		switch {
-		case !slices.Contains(r.Inv.AllKeys(), key.Key):
+		case r.Done.GivenUp:
 		case r.Done.Kind == harness.OK && r.Inv.Changes():
 			write, loss, firstFailure = r.Inv, cause.Loss{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
 		case r.Done.Kind == harness.OK:

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/claim"
 )
@@ -19,13 +19,14 @@ const NoZones = "the nodes have no zones: pass --zones"
 // InEachZone applies a checker of stale reads to what each zone has acknowledged and read, which is
 // [NoStaleReadsInZone]. The claim holds only if it was checked in every zone.
 func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
-	return finding.NewChecker("zone-recency", func(ctx context.Context, h []harness.Op,
+	return batch.NewChecker("zone-recency", func(ctx context.Context, h *batch.History,
 	) harness.Finding {
 		all := harness.Finding{Verdict: harness.Valid}
 		var summaries, unchecked []string
 		exempt := false // reads were skipped after the loss of a disk
-		for _, zone := range terms.Zones.Among(timeline.NodesOf(h)) {
-			f := recency.Check(ctx, seenFrom(zone, terms, h))
+		for _, zone := range terms.Zones.Among(timeline.NodesOf(h.Outline())) {
+			ofZone := h.Map(func(lines []harness.Op) []harness.Op { return seenFrom(zone, terms, lines) })
+			f := batch.Check(ctx, recency, ofZone)
 			f.Summary = fmt.Sprintf("in zone %s, %s", zone, f.Summary)
 			for i, a := range f.Anomalies {
 				f.Anomalies[i].Story = append(a.Story,

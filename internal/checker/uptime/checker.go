@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -13,7 +12,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -36,7 +35,11 @@ type checker struct {
 func (c checker) Brief(p harness.Plan) harness.Checker { return checker{c.Checker, p} }
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	counted, requests := c.Checker.Check(ctx, h), requestsOf(h)
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	counted, requests := batch.Check(ctx, c.Checker, h), requestsOf(h)
 	claimed, err := Parse(c.plan.Terms.Availability)
 	switch {
 	case err != nil:
@@ -46,7 +49,7 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 		return counted
 	}
 	counted.Claims, counted.Informational = []harness.ClaimResult{}, true
-	if claimed.none || len(requests) == 0 {
+	if claimed.none || requests.IsEmpty() {
 		return counted
 	}
 	run := newCheck(c.plan, claimed, h, requests)
@@ -70,35 +73,39 @@ func RecoveryTime(p harness.Pace) time.Duration {
 
 // A check holds what is known of one run.
 type check struct {
-	plan      harness.Plan
-	claim     Claim
-	requests  []calls.Call
-	faults    []timeline.Window
-	periods   []period
-	overloads overloads
-	reliable  map[string]bool            // by class: whether requests rarely fail without faults
-	servedAt  map[stream][]time.Duration // when the requests that succeeded began
+	plan        harness.Plan
+	claim       Claim
+	history     *batch.History
+	requests    batch.Requests
+	faults      []timeline.Window
+	periods     []period
+	overloads   overloads
+	reliable    map[string]bool          // by class: whether requests rarely fail without faults
+	firstServed map[stream]time.Duration // when the first request that succeeded began
 }
 
-func newCheck(p harness.Plan, claimed Claim, h []harness.Op, requests []calls.Call) *check {
+func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Requests) *check {
 	c := &check{
-		plan: p, claim: claimed, requests: requests, faults: timeline.Windows(h),
-		periods: periodsOf(p, h, requests, RecoveryTime(p.Terms.Pace)), overloads: overloadsOf(h),
-		reliable: map[string]bool{}, servedAt: map[stream][]time.Duration{},
+		plan: p, claim: claimed, history: h, requests: requests, faults: timeline.Windows(h.Shared()),
+		periods: periodsOf(p, h.Shared(), requests, RecoveryTime(p.Terms.Pace)), overloads: overloadsOf(h.Shared()),
+		reliable: map[string]bool{}, firstServed: map[stream]time.Duration{},
 	}
-	for _, r := range requests {
-		if r.Served() {
-			c.servedAt[streamOf(r)] = append(c.servedAt[streamOf(r)], r.Inv.Time)
-		}
+	if !claimed.Claims() { // warnings need nothing else
+		return c
 	}
+
+	for r := range requests.Where(batch.Request.Served).Backward() {
+		c.firstServed[streamOf(r)] = r.Inv.Time
+	}
+
 	// The time before the first fault shows how often requests fail anyway.
 	calm := timeline.Forever
 	for _, w := range c.faults {
 		calm = min(calm, w.Begun)
 	}
 	asked, failed := map[string]float64{}, map[string]float64{}
-	for _, r := range between(requests, 0, calm) {
-		if asked[streamOf(r).class]++; !r.Served() || r.Inv.IsCustom() { // a transaction may abort
+	for r := range requests.Between(0, calm).All() {
+		if asked[streamOf(r).class]++; !r.Served() || r.Inv.IsCustom { // a transaction may abort
 			failed[streamOf(r).class]++
 		}
 	}
@@ -128,7 +135,8 @@ func (c *check) warnings() []string {
 // verify checks the claim.
 func (c *check) verify() harness.Finding {
 	var outages, violations []outage
-	var owed, timed []calls.Call
+	var owed int
+	var timed []batch.Requests
 	var leads []harness.Lead
 	// underFaults counts the periods in which nodes had to serve under a fault. clean counts those
 	// periods that follow no fault with lasting effects, and brief counts the clean periods that
@@ -137,7 +145,8 @@ func (c *check) verify() harness.Finding {
 	checked := make(map[string]bool) // the faults under which nodes had to serve
 	for _, s := range c.periods {
 		own := s.owed(c.requests, c.claim, c.plan)
-		if owed = append(owed, own...); len(own) > 0 && len(s.faults) > 0 {
+		owed += own.Count()
+		if !own.IsEmpty() && len(s.faults) > 0 {
 			underFaults++
 			if s.after == nil {
 				clean++
@@ -147,7 +156,7 @@ func (c *check) verify() harness.Finding {
 			}
 		}
 		if s.after == nil {
-			timed = append(timed, own...)
+			timed = append(timed, own)
 		}
 		if o, found := c.outageIn(s, own); found {
 			if outages = append(outages, o); len(s.faults) > 0 && s.after == nil {
@@ -182,7 +191,7 @@ func (c *check) verify() harness.Finding {
 			doubts = append(doubts[:0], o.summary()+", but the machine that ran the test was overloaded")
 		default:
 			violations = append(violations, o)
-			found.Add(Outage, -len(o.failed), func() harness.Anomaly { return o.explain(c.claim) })
+			found.Add(Outage, -o.failures, func() harness.Anomaly { return o.explain(c.claim, c.history) })
 			if summary == "" {
 				summary = o.summary()
 			}
@@ -195,8 +204,8 @@ func (c *check) verify() harness.Finding {
 		summary, doubts = slow, append(doubts, doubt...)
 	}
 	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults", c.claim,
-		story.Count(len(owed), "request", "requests"), story.Count(underFaults, "period", "periods")),
-		doubts, map[string]float64{"owed": float64(len(owed))})
+		story.Count(owed, "request", "requests"), story.Count(underFaults, "period", "periods")),
+		doubts, map[string]float64{"owed": float64(owed)})
 	f.Warnings = warnings[:min(len(warnings), 1)]
 	f.Leads = leads[:min(len(leads), 3)]
 	result := c.coverage(checked)
@@ -246,36 +255,44 @@ func (c *check) coverage(checked map[string]bool) harness.ClaimResult {
 
 // checkLatency collects the slow requests if there are more than the percentile allows. Chance
 // alone may make a sample exceed that share, so the limit is three standard deviations above it.
-func (c *check) checkLatency(owed []calls.Call, found *finding.Collector) (summary string,
-	doubts []string,
-) {
+func (c *check) checkLatency(periods []batch.Requests, found *finding.Collector) (summary string, doubts []string) {
 	if c.claim.percentile == 0 {
 		return "", nil
 	}
-	slow := slices.DeleteFunc(slices.Clone(owed), func(r calls.Call) bool {
-		return r.Latency() <= c.claim.latency
-	})
-	expected := float64(len(owed)) * (1 - c.claim.percentile/100)
+
+	isSlow := func(r batch.Request) bool { return r.Latency() > c.claim.latency }
+	isUnexcused := func(r batch.Request) bool {
+		return isSlow(r) && !c.overloads.during(r.Inv.Time, r.Done.Time, false)
+	}
+	var owed, slow, unexcused int
+	for _, requests := range periods {
+		owed += requests.Count()
+		slow += requests.Where(isSlow).Count()
+		unexcused += requests.Where(isUnexcused).Count()
+	}
+
+	expected := float64(owed) * (1 - c.claim.percentile/100)
 	limit := int(expected + 3*math.Sqrt(expected) + 1)
-	if len(slow) <= limit {
+	if slow <= limit {
 		return "", nil
 	}
-	summary = fmt.Sprintf("%d of %d requests took longer than %v", len(slow), len(owed),
-		c.claim.latency)
-	if slow = slices.DeleteFunc(slow, func(r calls.Call) bool {
-		return c.overloads.during(r.Inv.Time, r.Done.Time, false)
-	}); len(slow) <= limit {
+	summary = fmt.Sprintf("%d of %d requests took longer than %v", slow, owed, c.claim.latency)
+	if unexcused <= limit {
 		return "", []string{summary + ", but the machine that ran the test was overloaded"}
 	}
-	for _, r := range slow {
-		took := r.Latency()
-		found.Add(SlowRequest, -int(took.Microseconds()), func() harness.Anomaly {
-			return harness.Anomaly{
-				Key: r.Inv.Key, Ops: []int{r.Inv.Index, r.Done.Index},
-				Story: []string{fmt.Sprintf("%s, called at %s, took %v on a node that had to serve.",
-					story.Subject(*r.Inv), story.Time(r.Inv.Time), took.Round(time.Millisecond))},
-			}
-		})
+
+	for _, requests := range periods {
+		for r := range requests.Where(isUnexcused).All() {
+			found.Add(SlowRequest, -int(r.Latency().Microseconds()), func() harness.Anomaly { return c.explainSlow(r) })
+		}
 	}
 	return summary, nil
+}
+
+func (c *check) explainSlow(r batch.Request) harness.Anomaly {
+	return harness.Anomaly{
+		Key: r.Inv.Key, Ops: []int{r.Inv.Index, r.Done.Index},
+		Story: []string{fmt.Sprintf("%s, called at %s, took %v on a node that had to serve.",
+			story.Subject(c.history.Invocation(r)), story.Time(r.Inv.Time), r.Latency().Round(time.Millisecond))},
+	}
 }

@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 )
 
 const (
@@ -32,10 +32,10 @@ const (
 // An outage is a period in which some nodes kept failing requests that they had to serve.
 type outage struct {
 	period
-	class  string // "read", "write", or "request" for both
-	nodes  []harness.NodeID
-	failed []calls.Call
-	asked  int
+	class           string // "read", "write", or "request" for both
+	nodes           []harness.NodeID
+	failed          batch.Requests
+	failures, asked int
 }
 
 // A stream is the reads or the writes of one node.
@@ -44,25 +44,31 @@ type stream struct {
 	class string
 }
 
-func streamOf(r calls.Call) stream {
-	if r.Inv.Changes() {
+func streamOf(r batch.Request) stream {
+	if r.Inv.Changes {
 		return stream{r.Inv.Node, "write"}
 	}
 	return stream{r.Inv.Node, "read"}
 }
 
 // outageIn returns the outage of a period, if it has one.
-func (c *check) outageIn(s period, owed []calls.Call) (o outage, found bool) {
-	streams := make(map[stream][]calls.Call)
-	for _, r := range owed {
-		streams[streamOf(r)] = append(streams[streamOf(r)], r)
+func (c *check) outageIn(s period, owed batch.Requests) (o outage, found bool) {
+	asked, failures := make(map[stream]int), make(map[stream]int)
+	for r := range owed.All() {
+		asked[streamOf(r)]++
+		if !r.Served() {
+			failures[streamOf(r)]++
+		}
 	}
+
+	down := make(map[stream]bool)
+	o.failed = owed.Where(func(r batch.Request) bool { return !r.Served() && down[streamOf(r)] })
 	o.period = s
 	for _, n := range c.plan.Nodes {
 		for _, class := range []string{"write", "read"} {
-			own := streams[stream{n, class}]
-			failed := failures(own)
-			if len(failed) == 0 || !c.wasUp(stream{n, class}, s) {
+			current := stream{n, class}
+			own := owed.Where(current.has)
+			if failures[current] == 0 || !c.wasUp(current, s) {
 				continue
 			}
 			if !c.stillFails(own, class) && (len(s.faults) > 0 || !c.stopsServing(own)) {
@@ -72,43 +78,56 @@ func (c *check) outageIn(s period, owed []calls.Call) (o outage, found bool) {
 				class = "request"
 			}
 			o.class, o.nodes = class, slices.Compact(append(o.nodes, n))
-			o.failed, o.asked = append(o.failed, failed...), o.asked+len(own)
+			o.failures, o.asked = o.failures+failures[current], o.asked+asked[current]
+			down[current] = true
 		}
 	}
-	return o, len(o.failed) >= failuresMin
+	return o, o.failures >= failuresMin
 }
 
-func failures(requests []calls.Call) []calls.Call {
-	return slices.DeleteFunc(slices.Clone(requests), func(r calls.Call) bool { return r.Served() })
-}
+func (s stream) has(r batch.Request) bool { return streamOf(r) == s }
+
+func hasFailed(r batch.Request) bool { return !r.Served() }
 
 // stillFails reports whether the requests of a stream show no recovery by the end of their period.
-func (c *check) stillFails(own []calls.Call, class string) bool {
-	last := len(own)
-	for last > 0 && !own[last-1].Served() {
-		last--
-	}
-	run := own[last:] // the failures at the end
-	hung := slices.ContainsFunc(run, func(r calls.Call) bool { return r.Latency() >= hangMin })
+func (c *check) stillFails(own batch.Requests, class string) bool {
+	firstServed, hasServed := own.Where(batch.Request.Served).First()
 	if !c.reliable[class] {
-		return len(run) >= refusalsMin || hung && last == 0
+		hung := !hasServed && own.Contains(func(r batch.Request) bool { return r.Latency() >= hangMin })
+		return hung || failuresAmongLast(refusalsMin, own) == refusalsMin
 	}
+
 	// Failures that only precede the first success are a late recovery, not a partial outage.
-	first := slices.IndexFunc(own, func(r calls.Call) bool { return r.Served() })
-	return first < 0 || len(failures(own[max(first, len(own)-partTail):])) >= partFailures
+	later := own.Where(func(r batch.Request) bool { return r.Inv.Index >= firstServed.Inv.Index })
+	return !hasServed || failuresAmongLast(partTail, later) >= partFailures
+}
+
+func failuresAmongLast(n int, requests batch.Requests) (failures int) {
+	for _, r := range requests.Tail(n) {
+		if !r.Served() {
+			failures++
+		}
+	}
+	return failures
 }
 
 // stopsServing reports whether a stream that had served then failed for longer than a store may
 // take to recover. No failover explains that in a period without faults, even if the stream serves
 // again later.
-func (c *check) stopsServing(own []calls.Call) bool {
-	lastServed := -1
-	for i, r := range own {
-		switch {
-		case r.Served():
-			lastServed = i
-		case lastServed < 0 || i-lastServed < refusalsMin:
-		case r.Inv.Time-own[lastServed+1].Inv.Time >= RecoveryTime(c.plan.Terms.Pace):
+func (c *check) stopsServing(own batch.Requests) bool {
+	hasServed, failures := false, 0
+	var firstFailure time.Duration
+	for r := range own.All() {
+		if r.Served() {
+			hasServed, failures = true, 0
+			continue
+		}
+
+		failures++
+		if failures == 1 {
+			firstFailure = r.Inv.Time
+		}
+		if hasServed && failures >= refusalsMin && r.Inv.Time-firstFailure >= RecoveryTime(c.plan.Terms.Pace) {
 			return true
 		}
 	}
@@ -125,30 +144,32 @@ func (c *check) wasUp(own stream, s period) bool {
 			restarted = max(restarted, w.From)
 		}
 	}
-	served := c.servedAt[own]
-	i, _ := slices.BinarySearch(served, restarted)
-	return i < len(served) && served[i] <= s.to
+
+	firstServed, hasServed := c.firstServed[own]
+	from := max(restarted, firstServed)
+	return hasServed && c.requests.Overlapping(from, s.to).Since(from).Where(own.has).Contains(batch.Request.Served)
 }
 
 // sustained reports whether an outage lasted too long to be one slow failover.
 func (o outage) sustained(notice time.Duration) bool {
-	return slices.ContainsFunc(o.failed, func(r calls.Call) bool {
+	return o.failed.Contains(func(r batch.Request) bool {
 		return r.Inv.Time >= o.from+max(sustainedMin, notice)
 	})
 }
 
 // lateFailures returns a lead if requests failed far into a period without an outage. Clients whose
 // requests hang send so few requests that one late success can pass for a recovery.
-func (c *check) lateFailures(s period, owed []calls.Call) []harness.Lead {
-	late := since(owed, s.from+max(sustainedMin, c.plan.Terms.Pace.Notice))
-	o := outage{period: s, class: "request", asked: len(late)}
-	for _, r := range failures(late) {
-		if c.reliable[streamOf(r).class] {
-			o.failed = append(o.failed, r)
+func (c *check) lateFailures(s period, owed batch.Requests) []harness.Lead {
+	late := owed.Since(s.from + max(sustainedMin, c.plan.Terms.Pace.Notice))
+	o := outage{period: s, class: "request"}
+	for r := range late.All() {
+		o.asked++
+		if !r.Served() && c.reliable[streamOf(r).class] {
+			o.failures++
 			o.nodes = append(o.nodes, r.Inv.Node)
 		}
 	}
-	if len(o.failed) < failuresMin || len(s.faults) == 0 {
+	if o.failures < failuresMin || len(s.faults) == 0 {
 		return nil
 	}
 	o.nodes = slices.Compact(slices.Sorted(slices.Values(o.nodes)))
@@ -168,7 +189,7 @@ func OutageTime(p harness.Pace) time.Duration {
 
 // summary says in one clause who failed, and under which faults.
 func (o outage) summary() string {
-	return fmt.Sprintf("%s failed %d of %s %s", story.Nodes(o.nodes), len(o.failed),
+	return fmt.Sprintf("%s failed %d of %s %s", story.Nodes(o.nodes), o.failures,
 		story.Count(o.asked, o.class, o.class+"s"), o.under())
 }
 
@@ -183,15 +204,15 @@ func (s period) under() string {
 	return "under " + strings.Join(names, " and ")
 }
 
-func (o outage) explain(claim Claim) harness.Anomaly {
-	last := slices.MaxFunc(o.failed, func(a, b calls.Call) int { return a.Inv.Index - b.Inv.Index })
+func (o outage) explain(claim Claim, h *batch.History) harness.Anomaly {
+	last, _ := o.failed.Last()
 	a := harness.Anomaly{
 		Key: last.Inv.Key, Ops: []int{last.Inv.Index, last.Done.Index},
 		Story: []string{
 			fmt.Sprintf("From %s to %s, %s.", story.Time(o.from), story.Time(o.to), o.summary()),
 			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.", last.Inv.Node,
 				story.Nodes(o.reach.HeardBy(last.Inv.Node)), claim),
-			fmt.Sprintf("%s, called at %s, still failed: %s.", story.Subject(*last.Inv),
+			fmt.Sprintf("%s, called at %s, still failed: %s.", story.Subject(h.Invocation(last)),
 				story.Time(last.Inv.Time), last.Done.Error),
 		},
 	}
@@ -203,13 +224,13 @@ func (o outage) explain(claim Claim) harness.Anomaly {
 
 // totalOutage returns the class of requests that no node served in a period, although they were
 // tried on all nodes that reach a majority. It returns "" if there is none.
-func (c *check) totalOutage(s period, owed []calls.Call) string {
+func (c *check) totalOutage(s period, owed batch.Requests) string {
 	served, failed := make(map[string]bool), make(map[string]int)
-	for _, r := range between(c.requests, s.from, s.to) {
+	for r := range c.requests.Between(s.from, s.to).All() {
 		served[streamOf(r).class] = served[streamOf(r).class] || r.Served()
 	}
 	nodes := make(map[harness.NodeID]bool)
-	for _, r := range failures(owed) {
+	for r := range owed.Where(hasFailed).All() {
 		failed[streamOf(r).class]++
 		nodes[r.Inv.Node] = true
 	}

@@ -6,22 +6,22 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 )
 
 func TestFailuresFarIntoAFaultAreALeadEvenIfTheLastRequestSucceeds(t *testing.T) {
 	c := check{reliable: map[string]bool{"write": true}}
 	paused := period{to: 10 * time.Second, faults: make([]timeline.Window, 1)}
 	for recovered, want := range map[time.Duration]int{3 * time.Second: 0, 9 * time.Second: 1} {
-		var puts []calls.Call
+		var puts []harness.Op
 		for at := time.Duration(0); at < paused.to; at += time.Second {
 			put := harness.Op{F: harness.Put, Node: "n1", Time: at, Kind: harness.OK}
 			if at < recovered {
 				put.Kind, put.Error = harness.Info, "timeout"
 			}
-			puts = append(puts, calls.Call{Inv: &put, Done: &put})
+			puts = append(puts, harness.Op{F: harness.Put, Node: "n1", Time: at, Kind: harness.Invoke}, put)
 		}
-		if got := c.lateFailures(paused, puts); len(got) != want {
+		if got := c.lateFailures(paused, batch.Of(puts).Requests()); len(got) != want {
 			t.Errorf("recovered after %v: got %v", recovered, got)
 		}
 	}

@@ -46,8 +46,8 @@ func (c *check) overloadExplains(o outage) bool {
 		return false
 	}
 	if len(o.faults) == 1 {
-		earlier := between(c.requests, from, o.faults[0].Begun)
-		if len(earlier) >= usualSample && len(failures(earlier)) == 0 {
+		earlier := c.requests.Between(from, o.faults[0].Begun)
+		if earlier.Count() >= usualSample && !earlier.Contains(hasFailed) {
 			from = max(from, min(o.from, o.faults[0].From+sampling))
 		}
 	}

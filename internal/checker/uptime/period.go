@@ -1,41 +1,19 @@
 package uptime
 
 import (
+	"maps"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 )
 
 // requestsOf returns the requests of a history, in the order of their invocations. It omits scans,
 // which may need every node: the claim is about keys.
-func requestsOf(h []harness.Op) []calls.Call {
-	return slices.DeleteFunc(calls.Requests(h), func(r calls.Call) bool {
-		return r.Inv.Page != nil
-	})
-}
-
-// since returns the requests that began at a time or later.
-func since(all []calls.Call, from time.Duration) []calls.Call {
-	first, _ := slices.BinarySearchFunc(all, from, func(r calls.Call, t time.Duration) int {
-		return int(r.Inv.Time - t)
-	})
-	return all[first:]
-}
-
-// between returns the requests that began and ended in an interval.
-func between(all []calls.Call, from, to time.Duration) (within []calls.Call) {
-	for _, r := range since(all, from) {
-		if r.Inv.Time > to {
-			break
-		}
-		if r.Done.Time <= to {
-			within = append(within, r)
-		}
-	}
-	return within
+func requestsOf(h *batch.History) batch.Requests {
+	return h.Requests().Ended().Where(func(r batch.Request) bool { return !r.Inv.IsScan })
 }
 
 // A period is a time in which the same faults were active, and the store had time to notice them.
@@ -68,10 +46,11 @@ func (s *period) noteEarlier(f harness.Fault) {
 const warmUp = time.Second
 
 // periodsOf returns the steady periods of a run in which it is clear who reaches whom.
-func periodsOf(p harness.Plan, h []harness.Op, requests []calls.Call, recovery time.Duration,
+func periodsOf(p harness.Plan, h []harness.Op, requests batch.Requests, recovery time.Duration,
 ) (all []period) {
 	t := timeline.New(p.Nodes, h)
-	end := requests[len(requests)-1].Inv.Time
+	last, _ := requests.Last()
+	end := last.Inv.Time
 	changes := []time.Duration{0}
 	for _, w := range t.Windows {
 		changes = append(changes, w.From, w.To)
@@ -88,8 +67,8 @@ func periodsOf(p harness.Plan, h []harness.Op, requests []calls.Call, recovery t
 			switch {
 			case w.To <= change:
 				s.noteEarlier(w.Fault)
-				if !allServed(requests, p.Nodes, w.To, change) {
-					s.from = max(s.from, w.To+recovery)
+				if w.To+recovery > s.from && !allServed(requests, p.Nodes, w.To, change) {
+					s.from = w.To + recovery
 				}
 			case w.From > change:
 				s.to = min(s.to, w.Begun)
@@ -124,13 +103,13 @@ func hasClearReach(f harness.Fault) bool {
 
 // allServed reports whether every node served a request in an interval, which shows that the
 // cluster had recovered.
-func allServed(requests []calls.Call, nodes []harness.NodeID, from, to time.Duration) bool {
+func allServed(requests batch.Requests, nodes []harness.NodeID, from, to time.Duration) bool {
 	served := make(map[harness.NodeID]bool)
-	for _, r := range since(requests, from) {
-		if r.Inv.Time > to || len(served) == len(nodes) {
+	for r := range requests.Between(from, to).All() {
+		if len(served) == len(nodes) {
 			break
 		}
-		if r.Served() && r.Done.Time <= to {
+		if r.Served() {
 			served[r.Inv.Node] = true
 		}
 	}
@@ -138,15 +117,20 @@ func allServed(requests []calls.Call, nodes []harness.NodeID, from, to time.Dura
 }
 
 // owed returns the period's requests to nodes that must serve under a claim.
-func (s period) owed(requests []calls.Call, c Claim, p harness.Plan) []calls.Call {
+func (s period) owed(requests batch.Requests, c Claim, p harness.Plan) batch.Requests {
 	must := make(map[harness.NodeID]bool)
-	all := append(s.hung(requests), between(requests, s.from, s.to)...)
-	return slices.DeleteFunc(all, func(r calls.Call) bool {
+	during := requests.Overlapping(s.from, s.to)
+	hung := s.hungNodes(during)
+	ended := during.Where(func(r batch.Request) bool {
+		return r.Done.Time <= s.to && (r.Inv.Time >= s.from || hung[r.Inv.Node] && !r.Served())
+	})
+
+	return ended.Where(func(r batch.Request) bool {
 		n := r.Inv.Node
 		if _, known := must[n]; !known {
 			must[n] = s.mustServe(n, c, p)
 		}
-		return !must[n]
+		return must[n]
 	})
 }
 
@@ -175,23 +159,20 @@ func (s period) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool {
 	return s.reach.MustServe(n, 1, false)
 }
 
-// hung returns requests that began before the period and failed in it. These count only for a node
-// that served nothing in the period, and at its end had left a later request unanswered for
-// [hangMin]. A period may be too short for a request to begin and time out within it.
-func (s period) hung(requests []calls.Call) (failed []calls.Call) {
+// hungNodes returns the nodes that served nothing in the period, and at its end had left a request
+// unanswered for [hangMin]. For these nodes, the requests that began before the period and failed in
+// it count too, because a period may be too short for a request to begin and time out within it.
+func (s period) hungNodes(requests batch.Requests) map[harness.NodeID]bool {
 	served, stalled := make(map[harness.NodeID]bool), make(map[harness.NodeID]bool)
-	for _, r := range requests {
+	for r := range requests.Since(s.from).All() {
 		switch n := r.Inv.Node; {
-		case r.Inv.Time > s.to || r.Done.Time < s.from:
 		case r.Done.Time > s.to:
-			stalled[n] = stalled[n] || s.from <= r.Inv.Time && r.Inv.Time <= s.to-hangMin
+			stalled[n] = stalled[n] || r.Inv.Time <= s.to-hangMin
 		case r.Served():
-			served[n] = served[n] || r.Inv.Time >= s.from
-		case r.Inv.Time < s.from:
-			failed = append(failed, r)
+			served[n] = true
 		}
 	}
-	return slices.DeleteFunc(failed, func(r calls.Call) bool {
-		return served[r.Inv.Node] || !stalled[r.Inv.Node]
-	})
+
+	maps.DeleteFunc(stalled, func(n harness.NodeID, _ bool) bool { return served[n] })
+	return stalled
 }

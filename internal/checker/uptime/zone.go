@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -22,12 +22,12 @@ func (s period) lacksOneZone(p harness.Plan, n harness.NodeID) bool {
 }
 
 // lacksWholeZone reports whether one of the requests went to a node that lacked exactly one zone.
-func (s period) lacksWholeZone(p harness.Plan, requests []calls.Call) bool {
+func (s period) lacksWholeZone(p harness.Plan, requests batch.Requests) bool {
 	return slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool {
 		gone := s.unreached(p.Nodes, n)
 		return s.lacksOneZone(p, n) &&
 			len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
-			slices.ContainsFunc(requests, func(r calls.Call) bool { return r.Inv.Node == n })
+			requests.Contains(func(r batch.Request) bool { return r.Inv.Node == n })
 	})
 }
 

@@ -1,0 +1,72 @@
+package batch
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+)
+
+const (
+	bucketCount = 512
+	extentBytes = 32 << 10 // a bucket writes this much at a time
+)
+
+// A bucket has the records of all keys with the same hash, in their original order. It only
+// appends to its slices, so a copy of a bucket is a snapshot.
+type bucket struct {
+	written  []extent
+	buffered []byte
+}
+
+// hashKey is FNV-1a with its halves folded. It has no seed, so that a history always has the same
+// batches, and its findings the same examples.
+func hashKey(key string) uint64 {
+	hash := uint64(14695981039346656037)
+	for i := range len(key) {
+		hash = (hash ^ uint64(key[i])) * 1099511628211
+	}
+	return hash ^ hash>>32
+}
+
+func (b *bucket) add(file *tempFile, record []byte) {
+	if len(b.buffered) > 0 && len(b.buffered)+binary.MaxVarintLen64+len(record) > extentBytes {
+		b.written = append(b.written, file.write(b.buffered))
+		b.buffered = make([]byte, 0, extentBytes)
+	}
+	b.buffered = appendText(b.buffered, record)
+}
+
+func (b *bucket) records(file *tempFile) iter.Seq[record] {
+	return func(yield func(record) bool) {
+		yieldAll := func(data []byte) bool {
+			for in := (decoder{data: string(data)}); !in.atEnd(); {
+				if !yield(record(in.text())) {
+					return false
+				}
+			}
+			return true
+		}
+
+		var buffer []byte
+		for _, e := range b.written {
+			if buffer = file.read(e, buffer); buffer == nil || !yieldAll(buffer) {
+				return
+			}
+		}
+		yieldAll(b.buffered)
+	}
+}
+
+// splitByKey divides the records of buckets into at most n parts, without dividing a key.
+func splitByKey(records []record, n int) [][]record {
+	if n <= 1 {
+		return [][]record{records}
+	}
+
+	parts := make([][]record, n)
+	for _, r := range records {
+		i := hashKey(r.key()) / bucketCount % uint64(n)
+		parts[i] = append(parts[i], r)
+	}
+	return slices.DeleteFunc(parts, func(part []record) bool { return len(part) == 0 })
+}

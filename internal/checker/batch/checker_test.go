@@ -1,0 +1,95 @@
+package batch_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/checkertest"
+	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/batch/batchtest"
+	"cartwheel/workloads/kv"
+)
+
+func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
+	bugs := []checkertest.Bug{
+		checkertest.Correct, checkertest.NoPruning, checkertest.NoContext, checkertest.LastWins,
+		checkertest.Forgets, checkertest.BlindReplace, checkertest.NoAntiEntropy, checkertest.Reaps,
+	}
+	verdicts := make(map[harness.Verdict]int)
+	for seed := range 64 {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(uint64(seed), 0))
+			lines := checkertest.Simulate(uint64(seed), bugs[seed%len(bugs)])
+			if random.IntN(4) == 0 { // the run was killed
+				lines = lines[:1+random.IntN(len(lines))]
+			}
+			claims := checker.Claims{
+				Mode: checker.Modes[random.IntN(len(checker.Modes))], Sessions: random.IntN(2) == 0,
+				Collects: random.IntN(2) == 0, ThroughNodes: random.IntN(2) == 0,
+			}
+
+			spilled := batchtest.Spill(t, lines, 1)
+			for _, name := range checker.Names() {
+				c, _ := checker.Named(name)
+				verdicts[batchtest.Compare(t, checker.Under(claims, c)[0], lines, spilled)]++
+			}
+		})
+	}
+
+	if len(verdicts) != 3 {
+		t.Errorf("got the verdicts %v, want all three", verdicts)
+	}
+}
+
+// lineCounter is a checker that knows nothing of batches.
+type lineCounter struct{ harness.Checker }
+
+func (lineCounter) Check(_ context.Context, h []harness.Op) harness.Finding {
+	return harness.Finding{Verdict: harness.Valid, Checked: len(h)}
+}
+
+func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
+	lines := randomLines(1, 500)
+	c := checker.Among("own", func(string) bool { return true }, lineCounter{checker.Register()})
+	if !batch.NeedsAll(t.Context(), c) {
+		t.Error("NeedsAll: got false, want true")
+	}
+	if got := batch.Check(t.Context(), c, batchtest.Spill(t, lines, 1)); got.Checked != len(lines) {
+		t.Errorf("got %d lines, want %d", got.Checked, len(lines))
+	}
+
+	got := batch.Check(t.Context(), c, build(t, lines, batch.Options{SpillBytes: 1, MemoryBytes: 100_000}))
+	if got.Verdict != harness.Unknown || !strings.Contains(got.Summary, "not enough memory") {
+		t.Errorf("got %s with %q, want unknown for lack of memory", got.Verdict, got.Summary)
+	}
+}
+
+func TestNeedsAllIsFalseForTheWorkloadsOfSoakTests(t *testing.T) {
+	plain := []harness.Promise{harness.Linearizable, harness.SessionOrder, harness.Quorum, harness.LastWriteWins}
+	siblings := []harness.Promise{harness.SiblingsKept, harness.QuorumSiblings}
+	all := slices.Concat(plain, siblings)
+	for name, models := range map[string][]harness.Promise{
+		"register": all, "cas-register": all, "unique": all, "delete": all, "cart": siblings,
+	} {
+		for _, model := range models {
+			terms := harness.Terms{Promise: model}
+			terms.Can, terms.Contexts = []string{harness.Get, harness.Put, harness.Delete, harness.CAS}, true
+			w, err := kv.New(name, terms)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			for _, c := range w.Checkers {
+				if batch.NeedsAll(t.Context(), c) {
+					t.Errorf("%s under %s: got true for %s, want false", name, model, c.Name())
+				}
+			}
+		}
+	}
+}

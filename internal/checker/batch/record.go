@@ -1,0 +1,128 @@
+package batch
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"cartwheel/harness"
+)
+
+// A record is a line in the temporary file. Only the process that wrote it reads it, so the format
+// may change freely. It begins with the line's position in the history and its key.
+type record string
+
+// rareFields are stored as JSON, which is several times slower.
+type rareFields struct {
+	Request  *harness.Request  `json:",omitzero"`
+	Page     *harness.Page     `json:",omitzero"`
+	Listing  *harness.Listing  `json:",omitzero"`
+	Meta     *harness.Meta     `json:",omitzero"`
+	Fault    *harness.Fault    `json:",omitzero"`
+	Evidence *harness.Evidence `json:",omitzero"`
+	Keys     []string          `json:",omitzero"`
+	Owners   []harness.NodeID  `json:",omitzero"`
+	Flaws    []harness.Flaw    `json:",omitzero"`
+}
+
+func hasRareFields(op *harness.Op) bool {
+	return op.Request != nil || op.Page != nil || op.Listing != nil || op.Meta != nil || op.Fault != nil ||
+		op.Evidence != nil || op.Keys != nil || op.Owners != nil || op.Flaws != nil
+}
+
+func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte, error) {
+	out = appendText(appendNumbers(out, int64(position)), op.Key)
+	out = appendNumbers(out, int64(t.id), int64(op.Index-position), int64(op.Line-position),
+		int64(op.Time), int64(op.Process), int64(len(op.Siblings)))
+	for _, s := range op.Siblings {
+		out = appendBool(appendText(appendText(out, s.Value), s.Write), s.Tombstone)
+	}
+	out = appendText(out, op.Value)
+
+	// Most lines have none of the remaining fields, and end here.
+	end := len(out)
+	for _, text := range [...]string{op.Element, op.Error, op.State, op.Write, op.StoredKey} {
+		out = appendText(out, text)
+	}
+	for _, data := range [...][]byte{op.Context, op.Token, op.Args, op.Result} {
+		out = appendText(out, data)
+	}
+	out = appendNumbers(appendBool(appendBool(out, op.Blamed), op.GivenUp), int64(op.TTL))
+
+	if !hasRareFields(op) {
+		if isAllZero(out[end:]) {
+			return out[:end], nil
+		}
+		return out, nil
+	}
+
+	rare, err := json.Marshal(rareFields{
+		op.Request, op.Page, op.Listing, op.Meta, op.Fault, op.Evidence, op.Keys, op.Owners, op.Flaws,
+	})
+	if err != nil {
+		return out, fmt.Errorf("encode history line %d: %w", position+1, err)
+	}
+	return appendText(out, rare), nil
+}
+
+func isAllZero(data []byte) bool {
+	for _, b := range data {
+		if b != 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (r record) position() int {
+	in := decoder{data: string(r)}
+	return int(in.number())
+}
+
+func (r record) key() string {
+	in := decoder{data: string(r)}
+	in.number()
+	return in.text()
+}
+
+// dataBytes estimates the record's contribution to [Size.Bytes].
+func (r record) dataBytes() int64 {
+	const fixedBytes = 32 // the numbers and lengths
+	return int64(max(0, len(r)-fixedBytes))
+}
+
+// decode fills in a zero Op, whose strings then share their memory with the record.
+func (r record) decode(op *harness.Op, types []*lineType) error {
+	in := decoder{data: string(r)}
+	position := in.number()
+	op.Key = in.text()
+
+	t := types[in.number()]
+	op.Kind, op.F, op.Action, op.Node, op.Phase, op.ReadOnly = t.kind, t.f, t.action, t.node, t.phase, t.readOnly
+	op.Index, op.Line = int(position+in.number()), int(position+in.number())
+	op.Time, op.Process = time.Duration(in.number()), int(in.number())
+
+	for range in.number() {
+		op.Siblings = append(op.Siblings, harness.Sibling{Value: in.text(), Write: in.text(), Tombstone: in.bool()})
+	}
+	op.Value = in.text()
+	if in.atEnd() {
+		return nil
+	}
+
+	op.Element, op.Error, op.State, op.Write, op.StoredKey = in.text(), in.text(), in.text(), in.text(), in.text()
+	op.Context, op.Token, op.Args, op.Result = in.bytes(), in.bytes(), in.bytes(), in.bytes()
+	op.Blamed, op.GivenUp, op.TTL = in.bool(), in.bool(), time.Duration(in.number())
+	if in.atEnd() {
+		return nil
+	}
+
+	var rare rareFields
+	if err := json.Unmarshal(in.bytes(), &rare); err != nil {
+		return fmt.Errorf("decode history line %d: %w", position+1, err)
+	}
+	op.Request, op.Page, op.Listing, op.Meta = rare.Request, rare.Page, rare.Listing, rare.Meta
+	op.Fault, op.Evidence = rare.Fault, rare.Evidence
+	op.Keys, op.Owners, op.Flaws = rare.Keys, rare.Owners, rare.Flaws
+	return nil
+}

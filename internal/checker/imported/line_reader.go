@@ -1,0 +1,77 @@
+package imported
+
+import (
+	"errors"
+	"io"
+	"math"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/harness/history"
+)
+
+// A lineReader is [Options.normalize] for a file of JSON lines that is read one line at a time.
+type lineReader struct {
+	in        *history.Reader
+	model     checker.Model
+	back      *readBack
+	clock     history.Clock
+	processes history.Processes
+	lines     int
+
+	// lastReads has the line of each node's last replica-read of a key, as far as it is known. If
+	// hasRereads is set at the end, the file must be read again to skip the earlier ones.
+	lastReads  map[reader]int
+	hasRereads bool
+}
+
+func (c *Checker) newLineReader(file io.ReaderAt, lastReads map[reader]int) *lineReader {
+	return &lineReader{
+		in:    history.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)),
+		model: c.model, back: c.newReadBack(c.model), lastReads: lastReads,
+		// New process numbers start high, because the file's highest one is not yet known.
+		processes: history.Processes{Next: 1 << 30},
+	}
+}
+
+// Next returns the next line, or io.EOF.
+func (r *lineReader) Next() (op harness.Op, err error) {
+	op, err = r.in.Next()
+	for err == nil && r.isEarlierRead(&op) {
+		op, err = r.in.Next()
+	}
+	if errors.Is(err, io.EOF) && r.lines == 0 {
+		err = errNoOperations
+	}
+	if err != nil {
+		return op, err
+	}
+
+	r.lines++
+	err = translate(r.model, &op)
+	r.back.add(&op)
+	r.clock.Set(&op)
+	r.processes.Set(&op)
+	return op, err
+}
+
+// isEarlierRead reports whether [withoutEarlierReplicaReads] is known to remove a line.
+func (r *lineReader) isEarlierRead(op *harness.Op) bool {
+	if op.F != harness.ReplicaRead || r.model.Unique {
+		return false
+	}
+
+	id := reader{op.Process, op.Key, op.Node}
+	last := r.lastReads[id]
+	if op.Kind == harness.Invoke && op.Line > last {
+		r.lastReads[id], r.hasRereads = op.Line, r.hasRereads || last > 0
+	}
+	return op.Line < last
+}
+
+// finish adds what the reader has noticed to the result of the check.
+func (r *lineReader) finish(o Options, res *harness.Result) {
+	r.back.apply(res)
+	res.Reasons = slices.Concat(res.Reasons, r.in.Notes(), o.clockNotes(&r.clock), r.processes.Notes())
+}
