@@ -274,7 +274,8 @@ bench-client: go ## measure the throughput of client programs in Go and Python
 bench_check = GOMEMLIMIT=3500MiB $(scripts)/bench.sh ./harness/checker TestBench -timeout 30m
 
 .PHONY: bench-check
-bench-check: go ## measure the checkers on large histories, and compare with Porcupine
+bench-check: build ## measure the checkers on large histories, and compare with Porcupine and RELEASE
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),8836202) $(or $(ROUNDS),1) long
 	@CARTWHEEL_BENCH_CHECK=large $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=hot $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=causal $(bench_check)

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
-# Usage: release.sh CARTWHEEL REVISION [ROUNDS]
+# Usage: release.sh CARTWHEEL REVISION [ROUNDS [long]]
 # Measures the harness against that of a revision, and against itself on ten times the input, and
 # prints Markdown tables. The two sides of a row alternate, and each figure is the median of ROUNDS
-# (default 3). It fails only if a command does.
+# (default 3). It fails only if a command does. With "long" it measures long histories instead, also
+# against Porcupine.
 . internal/make/common.sh
 need /usr/bin/time time
 export LC_ALL=C
@@ -14,18 +15,23 @@ mkdir "$dir/src"
 git archive "$revision" | tar -x -C "$dir/src"
 (cd "$dir/src" && CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=false \
 	-o "$dir/old" ./harness/cmd/cartwheel) || exit
+if [ "${4:-}" = long ]; then
+	go build -o "$dir/porcupine" ./harness/lab/bench/testdata/porcupine
+	go test -c -o "$dir/soak" ./internal/checker/batch
+fi
 cd "$dir"
 ln -s "$new" new
 
-# history FORMAT OPERATIONS writes a valid history of one key, with five clients at a time.
+# history FORMAT OPERATIONS writes a valid history of one key, with five clients at a time. The
+# format "keys" is "json" with a new key after every 1,000 operations.
 history() {
 	awk -v format="$1" -v n="$2" '
 	function line(p, kind, f, value) {
-		if (format == "json") {
+		if (format == "json" || format == "keys") {
 			if (f == "write") value = ",\"value\":\"" value "\""
 			else value = value == "nil" ? "" : ",\"siblings\":[{\"value\":\"" value "\"}]"
 			printf "{\"index\":%d,\"time\":%d000,\"process\":%d,\"kind\":\"%s\",", i, i + 1, p, kind
-			printf "\"f\":\"%s\",\"key\":\"k\"%s}\n", f == "write" ? "put" : "get", value
+			printf "\"f\":\"%s\",\"key\":\"k%s\"%s}\n", f == "write" ? "put" : "get", key, value
 		} else
 			printf "{:type :%s, :f :%s, :value %s, :process %d, :time %d000, :index %d}\n",
 				kind, f, value, p, i + 1, i
@@ -33,6 +39,7 @@ history() {
 	}
 	BEGIN {
 		for (op = 0; op < n; op += 5) {
+			if (format == "keys") key = int(op / 1000)
 			for (p = 0; p < 5; p++) {
 				if (format == "list") { # one read, at the end
 					f[p] = "append"; asked[p] = op + p; all = all " " op + p
@@ -99,11 +106,28 @@ against() { compare "$1" "./old $2" "./new $2"; }
 # tenfold TITLE ARGUMENTS N compares the new program on N and on ten times N, which replace the %.
 tenfold() { compare "$1" "./new ${2/\%/$3}" "./new ${2/\%/${3}0}"; }
 
+sim='sim --workers 1 --nemesis partition --rate 15 --workload cart,register --keep-going'
+sim+=' --allow-unknown'
+
+if [ "${4:-}" = long ]; then
+	for format in json keys; do history $format 1000000; done
+	check='check --model register'
+	echo "| benchmark | CPU time, baseline | now | ratio | peak memory, baseline | now | ratio |"
+	echo "| --- | --- | --- | --- | --- | --- | --- |"
+	compare 'check, 1M operations on 1,000 keys, against Porcupine' './porcupine keys.1000000' "./new $check keys.1000000"
+	against "the same, against $revision" "$check keys.1000000"
+	against "check, 1M operations on one key, against $revision" "$check json.1000000"
+	against "sim, 30 seeds, against $revision" "$sim --time 20s --seeds 30"
+	for workload in register unique cart; do
+		soak="./soak -test.run TestSoak/$workload -soak-ops"
+		compare "a whole run of $workload, 1M operations against 100,000" "$soak 100000" "$soak 1000000"
+	done
+	exit
+fi
+
 for format in json edn counter; do history $format 1000000; done
 history json 100000
 for n in 10000 40000 100000; do history list $n; done
-sim='sim --workers 1 --nemesis partition --rate 15 --workload cart,register --keep-going'
-sim+=' --allow-unknown'
 
 echo "| benchmark | CPU time, $revision | now | ratio | peak memory, $revision | now | ratio |"
 echo "| --- | --- | --- | --- | --- | --- | --- |"
