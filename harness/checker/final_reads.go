@@ -29,7 +29,10 @@ func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
 }
 
 func (s finalReads) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	return batch.Check(ctx, s.Checker, h.Map(s.asGets))
+	if s.only || h.MayHave(harness.ReplicaRead) {
+		h = h.Map(s.asGets)
+	}
+	return batch.Check(ctx, s.Checker, h)
 }
 
 // asGets returns a history in which the final reads are gets of clients.

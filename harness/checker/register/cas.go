@@ -48,28 +48,23 @@ func (c casRegister) CheckBatches(ctx context.Context, h *batch.History) harness
 
 // checkRegisters begins with the zone check, and starts over with a search if a batch needs one.
 func (c casRegister) checkRegisters(ctx context.Context, h *batch.History) harness.Finding {
-	plain := true
-	plainBatches := func(yield func([]harness.Op) bool) {
-		for lines := range h.Batches() {
-			if !onlyUniquePuts(lines) { // a quick test that avoids grouping a long history twice
-				_, plain = casOps(lines)
-			}
-			if !plain || !yield(lines) {
+	var needsSearch, hasSiblings bool
+	untilSearchIsNeeded := func(yield func([]*register, bool) bool) {
+		for rs, batchNeedsSearch := range registers(h) {
+			needsSearch = needsSearch || batchNeedsSearch
+			hasSiblings = hasSiblings || slices.ContainsFunc(rs, func(r *register) bool { return r.broken != nil })
+			if !needsSearch && !yield(rs, false) {
 				return
 			}
 		}
 	}
-	if f := c.checkWith(ctx, plainBatches, byZones, shortPictureTime); plain {
-		return f
-	}
 
-	showsSiblings := func(r batch.Request) bool {
-		return r.Inv.F == harness.Get && r.Done.Kind == harness.OK && r.Done.LiveSiblings > 1
-	}
-	for lines := range h.Batches() {
-		if batch.Of(lines).Requests().Contains(showsSiblings) { // that violation needs no search
-			return c.checkWith(ctx, h.Batches(), byZones, shortPictureTime)
-		}
+	f := c.checkWith(ctx, h, untilSearchIsNeeded, byZones, shortPictureTime)
+	switch {
+	case !needsSearch:
+		return f
+	case hasSiblings: // that violation needs no search
+		return c.checkWith(ctx, h, registers(h), byZones, shortPictureTime)
 	}
 	return c.searchRegisters(ctx, h)
 }
@@ -77,7 +72,7 @@ func (c casRegister) checkRegisters(ctx context.Context, h *batch.History) harne
 func (c casRegister) searchRegisters(ctx context.Context, h *batch.History) harness.Finding {
 	batches := func(yield func([]*casKey) bool) {
 		for lines := range h.Batches() {
-			if keys, _ := casOps(lines); !yield(keys) {
+			if !yield(casOps(lines)) {
 				return
 			}
 		}
@@ -109,28 +104,6 @@ func (c casRegister) searchRegisters(ctx context.Context, h *batch.History) harn
 		fmt.Sprintf("%s on %s", story.Count(total, "operation", "operations"),
 			story.Count(keys, "key", "keys")), doubtsShown(doubts),
 		map[string]float64{"operations": float64(total), "keys": float64(keys)})
-}
-
-// onlyUniquePuts reports whether the history has no compare-and-sets or appends, and no two puts
-// to a key have the same value, whatever their outcome.
-func onlyUniquePuts(h []harness.Op) bool {
-	written := make(map[string]map[string]struct{})
-	for i := range h {
-		switch op := &h[i]; {
-		case op.F == harness.CAS, op.F == harness.Append:
-			return false
-		case op.F == harness.Put && op.Kind == harness.Invoke:
-			if written[op.Key] == nil {
-				written[op.Key] = map[string]struct{}{"": {}} // the initial value
-			}
-			values := written[op.Key]
-			if _, twice := values[op.Value]; twice {
-				return false
-			}
-			values[op.Value] = struct{}{}
-		}
-	}
-	return true
 }
 
 // firstTime is each key's time limit in the first round of searches. Nearly all keys need less.
@@ -312,25 +285,19 @@ type casOp struct {
 	done int // index of its completion, or index.None
 }
 
-// casOps groups the operations by key, and sorts the keys by name. plain is true if the zone check
-// can decide: all keys have unique values, or some read returned siblings.
-func casOps(h []harness.Op) (sorted []*casKey, plain bool) {
-	plain = true
+// casOps groups the operations by key, and sorts the keys by name. No read may have siblings.
+func casOps(h []harness.Op) (sorted []*casKey) {
 	for name, own := range calls.ByKey(calls.OfClients(h)) {
 		k := &casKey{name: name}
 		for _, c := range own {
-			if c.Inv.F == harness.Get && c.Done.Kind == harness.OK &&
-				len(index.Live(c.Done.Siblings)) > 1 {
-				return nil, true
-			}
 			k.add(c)
 		}
 		if len(k.ops) > 0 {
 			k.plain = unique(k.ops)
-			sorted, plain = append(sorted, k), plain && k.plain
+			sorted = append(sorted, k)
 		}
 	}
-	return sorted, plain
+	return sorted
 }
 
 // add appends a call to the key's operations, unless it had no effect or its result is unknown.

@@ -139,7 +139,7 @@ func TestSearchReportsExceededLimit(t *testing.T) {
 func TestHardKeyDoesNotStarveOthers(t *testing.T) {
 	steps := hardSteps()
 	keys := []*casKey{keyOf(steps), keyOf(steps), keyOf(steps)}
-	easy, _ := casOps(numbered(lines("x", repeated(10)...)))
+	easy := casOps(numbered(lines("x", repeated(10)...)))
 	keys = append(keys, easy...)
 	c := casRegister{linearizable{Budget{Time: 200 * time.Millisecond}.withDefaults()}}
 	c.checkKeys(context.WithoutCancel(t.Context()), slices.Values([][]*casKey{keys}), func(*casKey) {})

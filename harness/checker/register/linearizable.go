@@ -84,19 +84,18 @@ type ruling struct {
 }
 
 func (l linearizable) check(ctx context.Context, h *batch.History) harness.Finding {
-	return l.checkWith(ctx, h.Batches(), func(r *register) ruling { return l.ruleOne(ctx, r) }, pictureTime)
+	return l.checkWith(ctx, h, registers(h), func(r *register) ruling { return l.ruleOne(ctx, r) }, pictureTime)
 }
 
 // checkWith applies rule to every register. If picture is positive, it spends up to that long on
 // visualizing the first register that failed.
-func (l linearizable) checkWith(ctx context.Context, batches iter.Seq[[]harness.Op], rule func(*register) ruling,
-	picture time.Duration,
+func (l linearizable) checkWith(ctx context.Context, h *batch.History, batches iter.Seq2[[]*register, bool],
+	rule func(*register) ruling, picture time.Duration,
 ) harness.Finding {
 	results := newRegisterResults()
 	var page []byte
-	for lines := range batches {
-		rs, err := registers(ctx, lines)
-		if err != nil {
+	for rs := range batches {
+		if err := context.Cause(ctx); err != nil {
 			results.doubts = append(results.doubts, fmt.Sprintf("the check was cut short: %v", err))
 			break
 		}
@@ -118,7 +117,7 @@ func (l linearizable) checkWith(ctx context.Context, batches iter.Seq[[]harness.
 		for i, r := range rs {
 			results.add(r, rulings[i])
 			if rulings[i].conflict != nil && picture > 0 {
-				page = l.picture(ctx, r, timeline.Windows(lines), picture)
+				page = l.picture(ctx, r, timeline.Windows(h.Shared()), picture)
 				picture = 0
 			}
 		}

@@ -193,7 +193,7 @@ func BenchmarkAgainstPorcupine(b *testing.B) {
 	}
 	b.Run("logs of etcd", func(b *testing.B) {
 		compare(b, func(i int) []SearchStep {
-			keys, _ := casOps(etcdLog(b, logs[i%len(logs)]))
+			keys := casOps(etcdLog(b, logs[i%len(logs)]))
 			if len(keys) == 0 {
 				return nil // the run failed to start
 			}

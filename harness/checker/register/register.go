@@ -1,16 +1,13 @@
 package register
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
 )
 
 // A register is a key with a single value, which is initially empty.
@@ -23,68 +20,14 @@ type register struct {
 
 // A registerOp is a write or a read of a register. Its interval is closed.
 type registerOp struct {
-	process   int
-	write     bool
-	value     string // the value written or read; empty for the initial value
-	call      time.Duration
-	ret       time.Duration // timeline.Forever for a write that may take effect at any later time
-	inv, done int           // indexes of its history lines; done may be index.None
-	line      *harness.Op   // its invocation
-}
-
-// registers converts a history to one register per key, sorted by key.
-func registers(ctx context.Context, h []harness.Op) (all []*register, err error) {
-	supported := slices.DeleteFunc(calls.OfClients(h), func(c calls.Call) bool {
-		return c.Inv.F != harness.Get && !c.Inv.IsWrite()
-	})
-	for key, own := range calls.ByKey(supported) {
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		all = append(all, newRegister(key, own))
-	}
-	return all, nil
-}
-
-// newRegister omits writes that definitely failed and reads that did not succeed.
-func newRegister(key string, own []calls.Call) *register {
-	r := &register{key: key, ops: make([]registerOp, 0, len(own))}
-	written := make(map[string]int) // by value: the index of its write
-	for _, c := range own {
-		inv, done := c.Inv, c.Done
-		o := registerOp{
-			process: inv.Process, call: inv.Time, ret: c.Acked(), inv: inv.Index,
-			done: done.Index, line: inv,
-		}
-		switch {
-		case done.Kind == harness.Fail, inv.F == harness.Get && done.Kind != harness.OK:
-			continue
-		case inv.F == harness.Delete:
-			r.doubt = fmt.Sprintf("op %d is a delete, whose value is not unique", inv.Index)
-			continue
-		case inv.F == harness.Put:
-			if other, ok := written[inv.Value]; ok {
-				r.doubt = fmt.Sprintf("ops %d and %d both wrote %s", other, inv.Index,
-					story.Value(inv.Value))
-			} else if inv.Value == "" {
-				r.doubt = fmt.Sprintf(
-					"op %d wrote the empty value, which means that nothing was written", inv.Index)
-			}
-			written[inv.Value] = inv.Index
-			o.write, o.value = true, inv.Value
-		default:
-			shown := index.Live(done.Siblings)
-			if len(shown) > 1 {
-				r.broken = append(r.broken, siblingsIn(*inv, *done))
-				continue
-			}
-			if len(shown) == 1 {
-				o.value = shown[0].Value
-			}
-		}
-		r.ops = append(r.ops, o)
-	}
-	return r
+	process             int
+	write               bool
+	isDelete, isOmitted bool   // only while the register is built
+	value               string // the value written or read; empty for the initial value
+	call                time.Duration
+	ret                 time.Duration // timeline.Forever for a write that may take effect at any later time
+	inv, done           int           // indexes of its history lines; done may be index.None
+	line                *harness.Op   // its invocation, or nil if the value says enough about it
 }
 
 func siblingsIn(inv, done harness.Op) harness.Anomaly {

@@ -1,6 +1,7 @@
 package register
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -38,7 +39,7 @@ func (z zoneChecker) Check(ctx context.Context, h []harness.Op) harness.Finding 
 }
 
 func (z zoneChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	f := linearizable{}.checkWith(ctx, h.Batches(), byZones, 0)
+	f := linearizable{}.checkWith(ctx, h, registers(h), byZones, 0)
 	f.Checker = "zones"
 	return f
 }
@@ -169,7 +170,8 @@ func collisions(f, s []time.Duration, found func(i, j int) bool) {
 // clustered groups operations by value. It returns a conflict instead if a read returned a value
 // that was not written before the read ended.
 func clustered(ops []registerOp) ([]*cluster, *conflict) {
-	by := map[string]*cluster{"": {f: beginning, s: beginning}}
+	by := make(map[string]*cluster, len(ops)/2)
+	by[""] = &cluster{f: beginning, s: beginning}
 	order := []*cluster{by[""]}
 	for i := range ops {
 		if o := &ops[i]; o.write {
@@ -284,7 +286,8 @@ func (c *cluster) before(d *cluster) string {
 // describe formats an operation with its value.
 func (o *registerOp) describe() string {
 	if o.write {
-		return fmt.Sprintf("%s (op %d)", story.Title(*o.line), o.inv)
+		line := cmp.Or(o.line, &harness.Op{F: harness.Put, Value: o.value})
+		return fmt.Sprintf("%s (op %d)", story.Title(*line), o.inv)
 	}
 	value := "nothing"
 	if o.value != "" {

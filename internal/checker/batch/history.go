@@ -134,17 +134,54 @@ func (h *History) Batches() iter.Seq[[]harness.Op] {
 	}
 }
 
-// Lines yields the lines of all batches that are not shared. Only those of one key are in order.
+// Streams yields each batch as a sequence of its lines, without the shared ones. A line is valid
+// only until the next one. That is faster than Batches, and needs far less memory for a large key.
+func (h *History) Streams() iter.Seq[iter.Seq[*harness.Op]] {
+	return func(yield func(iter.Seq[*harness.Op]) bool) {
+		if h.InMemory() || h.transform != nil {
+			for lines := range h.Batches() {
+				if !yield(unsharedLines(lines)) {
+					return
+				}
+			}
+			return
+		}
+
+		for records := range h.spilled.batches(h.filter, h.progress) {
+			if !yield(h.spilled.stream(records)) {
+				return
+			}
+		}
+	}
+}
+
+func unsharedLines(lines []harness.Op) iter.Seq[*harness.Op] {
+	return func(yield func(*harness.Op) bool) {
+		for i := range lines {
+			if !isShared(&lines[i]) && !yield(&lines[i]) {
+				return
+			}
+		}
+	}
+}
+
+// Lines yields the lines of all [History.Streams]. Only those of one key are in order.
 func (h *History) Lines() iter.Seq[*harness.Op] {
 	return func(yield func(*harness.Op) bool) {
-		for lines := range h.Batches() {
-			for i := range lines {
-				if !isShared(&lines[i]) && !yield(&lines[i]) {
+		for stream := range h.Streams() {
+			for op := range stream {
+				if !yield(op) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// MayHave returns false only if no batch has a line with a function. It does not read the history.
+func (h *History) MayHave(function string) bool {
+	return h.InMemory() || h.transform != nil ||
+		slices.ContainsFunc(h.spilled.outline, func(op harness.Op) bool { return op.F == function })
 }
 
 func (h *History) transformed(lines []harness.Op) []harness.Op {

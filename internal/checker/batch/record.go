@@ -9,8 +9,11 @@ import (
 )
 
 // A record is a line in the temporary file. Only the process that wrote it reads it, so the format
-// may change freely. It begins with the line's position in the history and its key.
+// may change freely. It begins with the line's position in the history, in big-endian order so that
+// records sort as strings, and with its key.
 type record string
+
+const positionBytes = 5
 
 // rareFields are stored as JSON, which is several times slower.
 type rareFields struct {
@@ -31,7 +34,10 @@ func hasRareFields(op *harness.Op) bool {
 }
 
 func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte, error) {
-	out = appendText(appendNumbers(out, int64(position)), op.Key)
+	for i := range positionBytes {
+		out = append(out, byte(position>>(8*(positionBytes-1-i))))
+	}
+	out = appendText(out, op.Key)
 	out = appendNumbers(out, int64(t.id), int64(op.Index-position), int64(op.Line-position),
 		int64(op.Time), int64(op.Process), int64(len(op.Siblings)))
 	for _, s := range op.Siblings {
@@ -40,7 +46,12 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 	out = appendText(out, op.Value)
 
 	// Most lines have none of the remaining fields, and end here.
-	end := len(out)
+	length := len(op.Element) + len(op.Error) + len(op.State) + len(op.Write) + len(op.StoredKey) +
+		len(op.Context) + len(op.Token) + len(op.Args) + len(op.Result)
+	if length == 0 && !op.Blamed && !op.GivenUp && op.TTL == 0 && !hasRareFields(op) {
+		return out, nil
+	}
+
 	for _, text := range [...]string{op.Element, op.Error, op.State, op.Write, op.StoredKey} {
 		out = appendText(out, text)
 	}
@@ -50,9 +61,6 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 	out = appendNumbers(appendBool(appendBool(out, op.Blamed), op.GivenUp), int64(op.TTL))
 
 	if !hasRareFields(op) {
-		if isAllZero(out[end:]) {
-			return out[:end], nil
-		}
 		return out, nil
 	}
 
@@ -65,23 +73,15 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 	return appendText(out, rare), nil
 }
 
-func isAllZero(data []byte) bool {
-	for _, b := range data {
-		if b != 0 {
-			return false
-		}
+func (r record) position() (position int) {
+	for i := range positionBytes {
+		position = position<<8 | int(r[i])
 	}
-	return true
-}
-
-func (r record) position() int {
-	in := decoder{data: string(r)}
-	return int(in.number())
+	return position
 }
 
 func (r record) key() string {
-	in := decoder{data: string(r)}
-	in.number()
+	in := decoder{data: string(r), offset: positionBytes}
 	return in.text()
 }
 
@@ -93,8 +93,8 @@ func (r record) dataBytes() int64 {
 
 // decode fills in a zero Op, whose strings then share their memory with the record.
 func (r record) decode(op *harness.Op, types []*lineType) error {
-	in := decoder{data: string(r)}
-	position := in.number()
+	in := decoder{data: string(r), offset: positionBytes}
+	position := int64(r.position())
 	op.Key = in.text()
 
 	t := types[in.number()]

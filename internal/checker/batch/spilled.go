@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -142,7 +141,7 @@ func (s *spilled) decode(records []record) ([]harness.Op, error) {
 	if err := size.CheckFits(s.memoryBytes); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(records, func(a, b record) int { return cmp.Compare(a.position(), b.position()) })
+	slices.Sort(records)
 
 	lines := make([]harness.Op, len(records)+len(s.shared))
 	shared := 0 // how many shared lines have been placed
@@ -156,4 +155,22 @@ func (s *spilled) decode(records []record) ([]harness.Op, error) {
 	}
 	copy(lines[len(records)+shared:], s.shared[shared:])
 	return lines, nil
+}
+
+// stream yields the lines of some records in their original order, all in the same variable.
+func (s *spilled) stream(records []record) iter.Seq[*harness.Op] {
+	const savings = 6 // how many times less memory a checker needs if it does not keep the lines
+	slices.Sort(records)
+
+	return func(yield func(*harness.Op) bool) {
+		err := Size{Lines: len(records) / savings}.CheckFits(s.memoryBytes)
+		var op harness.Op
+		for i := 0; i < len(records) && err == nil; i++ {
+			op = harness.Op{}
+			if err = records[i].decode(&op, s.types); err == nil && !yield(&op) {
+				return
+			}
+		}
+		s.file.fail(err)
+	}
 }

@@ -98,7 +98,7 @@ func openHistory(name string) (text *bufio.Reader, closeFile func() error, err e
 	if err != nil {
 		return nil, nil, errors.Join(err, closeFile())
 	}
-	limited := &capped{in: unpacked, left: historyMax, memoryBytes: resource.MemoryLimit()}
+	limited := &capped{in: unpacked, left: historyMax, memoryBytes: memoryLimit()}
 	return bufio.NewReaderSize(limited, edn.HeadBytes), closeFile, nil
 }
 
@@ -107,6 +107,10 @@ const historyMax int64 = 4 << 30
 
 var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key",
 	historyMax>>30)
+
+// memoryLimit returns the limit for [batch.Size.Memory]. That estimate is for the checkers of a run,
+// and those of a model need about two thirds of it.
+func memoryLimit() int64 { return min(resource.MemoryLimit(), resource.Unlimited/2) / 2 * 3 }
 
 // capped is a reader that fails with errTooLarge after a number of bytes, and with
 // [batch.ErrTooLarge] once the history would not fit into memory.

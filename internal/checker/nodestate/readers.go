@@ -43,7 +43,7 @@ func FinalReadsOf(h *batch.History) (reads FinalReads) {
 			if failures[op.Key] == nil {
 				failures[op.Key] = make(map[harness.NodeID]*harness.Op)
 			}
-			failures[op.Key][op.Node] = new(*op) // op would keep its batch in memory
+			failures[op.Key][op.Node] = new(*op)
 		case failures[op.Key][op.Node] != nil:
 			delete(failures[op.Key], op.Node)
 			reads.LastRecovery = max(reads.LastRecovery, op.Time)
