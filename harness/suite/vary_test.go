@@ -116,6 +116,19 @@ func TestCorruptedRecordsAreEventuallyRepaired(t *testing.T) {
 	}
 }
 
+// In a very short run some nodes get no write. Their last change is then from before the load, such
+// as the restore of an archive, which longer runs hide.
+func TestVeryShortRunsAreNotInvalid(t *testing.T) {
+	for seed, load := range map[uint64]time.Duration{5: time.Second, 7: time.Second, 25: time.Second / 10} {
+		res, err := Run(t.Context(), Knobs{
+			Workload: "register", Nemesis: "none", Cluster: "sim", Seed: seed, Time: load, Rate: 15, Vary: true,
+		}, Hooks{})
+		if err != nil || res.Verdict == harness.Invalid {
+			t.Errorf("seed %d: got %s with %q and the error %v, want no violation", seed, res.Verdict, res.Reasons, err)
+		}
+	}
+}
+
 func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 	for list, want := range map[string]string{
 		"partition,membership=leave,kill=one": "partition,kill=one",

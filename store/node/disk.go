@@ -84,6 +84,26 @@ func (d *trackedDisk) Prune(ctx context.Context, p ring.Partition, known []stora
 	return pruned, err
 }
 
+// RestoreArchive merges an archive (see [storage.Replica.RestoreArchive]).
+func (d *trackedDisk) RestoreArchive(
+	ctx context.Context, name string, p ring.Partition, partitions int,
+) (keys, changed int, err error) {
+	keys, changed, err = d.Replica.RestoreArchive(ctx, name, p, partitions)
+	if changed > 0 || err != nil {
+		d.noteChange()
+	}
+	return keys, changed, err
+}
+
+// Release ends quarantines, which may delete records (see [storage.Replica.Release]).
+func (d *trackedDisk) Release(ctx context.Context, p ring.Partition) (int, error) {
+	released, err := d.Replica.Release(ctx, p)
+	if released > 0 || err != nil {
+		d.noteChange()
+	}
+	return released, err
+}
+
 // noteChange records the time of a completed change. If calls overlap, the later time is kept.
 func (d *trackedDisk) noteChange() {
 	d.changes.Add(1)
