@@ -94,7 +94,7 @@ func TestMakeFailsIfAnyStepFails(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	targets := regexp.MustCompile(`(?m)^((?:test|bench|lint|fuzz|mutants)[a-z-]*):.*## `).
+	targets := regexp.MustCompile(`(?m)^((?:test|bench|lint|fuzz|mutants|nightly)[a-z-]*):.*## `).
 		FindAllStringSubmatch(string(text), -1)
 	if len(targets) == 0 {
 		t.Fatal("found no targets")

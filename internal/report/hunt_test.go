@@ -110,3 +110,9 @@ func TestAKnownFailureSaysIfItHadNoControl(t *testing.T) {
 		}
 	}
 }
+
+func TestHuntWarnsFirstIfBothBuildsRunTheSamePrograms(t *testing.T) {
+	r := huntOf("abc")
+	r.Verdict, r.Plan.Baseline.SamePrograms = harness.Valid, true
+	expectInOrder(t, r, "NO REGRESSION", "both builds run the same programs", "The baseline is")
+}

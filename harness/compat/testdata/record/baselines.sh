@@ -6,6 +6,7 @@
 #
 # BASELINES/codes.txt has the exit code of "hunt merge" for each hunt.
 # shellcheck disable=SC2086 # $flags and $repaired have several arguments
+# shellcheck disable=SC2086 # $flags and $repaired have several arguments
 set -eu
 PATH=$(cd "$1" && pwd):$PATH # stored commands then have no directory
 cp -r "$(dirname "$0")/claims" "$2"
