@@ -34,6 +34,7 @@ func TestRestartPolicyOfATargetFileCoversTheFirstStart(t *testing.T) {
 image: ${STAND_IN}
 nodes: 1
 port: 8000
+client: ./client.py
 command: [sh, -c, '[ -f /data/tried ] && exec store; true >/data/tried; python3 -c "raise OSError(111)"']
 `
 	p := newProject(t, map[string]string{"once.yaml": file, "again.yaml": file + "restart: on-failure\n"})
