@@ -88,7 +88,7 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
 		"quiescent", "ready", "crash-exit", "crash-ignore", "crash-pattern", "keep-data", "log-file",
 		"fault-time", "gap-time", "writes", "keys", "value-size", "faults-until", "ops-until",
-		"unusual-keys", "overlap", "zones",
+		"unusual-keys", "overlap", "zones", "atomic-conditions",
 	}
 	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {
 		for _, command := range []string{"sim", "hunt"} {
