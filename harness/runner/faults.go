@@ -30,13 +30,13 @@ func (r *loadingRun) fault(ctx context.Context, i int, f harness.Fault, over <-c
 	delay, restart := r.delayOf(i), r.restarts.of(f)
 	if restart != nil && i > 0 && r.enough(f.Start+delay) {
 		restart.delay, restart.skipped = delay, true
-		close(restart.done)
+		r.restarts.finish(restart)
 		return
 	}
 	if restart != nil {
 		defer func() {
 			restart.delay = max(delay, r.now()-f.Stop)
-			close(restart.done)
+			r.restarts.finish(restart)
 			r.board.extend(r.o.Time + restart.delay)
 		}()
 	}

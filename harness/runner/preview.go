@@ -28,6 +28,8 @@ const (
 	// Once pauses have reached longPreviewPause, they are only busyPreviewPause times the duration.
 	longPreviewPause = 30 * time.Second
 	busyPreviewPause = 5
+	// A preview may take Options.PreviewEvery, and as long again for each linesPerPreviewLimit.
+	linesPerPreviewLimit = 20_000
 )
 
 // previewState is what earlier previews have found.
@@ -70,10 +72,7 @@ func (r *loadingRun) previewOnce(ctx context.Context, state *previewState) error
 	}
 
 	checkers, skipped := r.previewCheckers(ctx)
-	limit := r.o.PreviewEvery
-	if !h.InMemory() {
-		limit = r.o.CheckBudget
-	}
+	limit := r.o.PreviewEvery * time.Duration(1+h.Len()/linesPerPreviewLimit)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	res := r.unfinished()

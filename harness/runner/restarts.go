@@ -32,6 +32,10 @@ type restarts struct {
 	read, wrote atomic.Int64 // time of the last successful read and write
 	answered    sync.Map     // by node: the time of its last successful operation
 	missed      atomic.Int64 // when the store last failed to recover in time
+
+	mu           sync.Mutex    // guards the next two
+	finished     int           // restarts that are done
+	longestDelay time.Duration // of those
 }
 
 // A restart is the recovery from one fault.
@@ -143,16 +147,18 @@ func (s *restarts) awaitHealed() {
 
 // delay returns how far the schedule is behind. final is true once it cannot fall further behind.
 func (s *restarts) delay() (delay time.Duration, final bool) {
-	final = true
-	for _, g := range s.all {
-		select {
-		case <-g.done:
-			delay = max(delay, g.delay)
-		default:
-			final = false
-		}
-	}
-	return delay, final
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.longestDelay, s.finished == len(s.all)
+}
+
+// finish marks a restart as done. Its delay must be set.
+func (s *restarts) finish(g *restart) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.finished++
+	s.longestDelay = max(s.longestDelay, g.delay)
+	close(g.done)
 }
 
 // cutTail is how long the load goes on after the last recovery, if faults were skipped.
