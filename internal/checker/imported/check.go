@@ -26,6 +26,8 @@ type Options struct {
 	Isolation  string // an isolation model or a quorum model; empty: the default of Model
 	Total      *int64 // the sum of a bank's balances; nil: the sum in the first read
 	Overdrafts bool   // a bank's balances may be negative
+
+	memoryBytes int64 // 0: what the process may use
 }
 
 // A Checker checks history files against one model.

@@ -3,6 +3,7 @@ package imported
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/bzip2"
 	"compress/gzip"
 	"errors"
@@ -35,7 +36,12 @@ type file struct {
 
 // read reads a history. It recognises the format by the content, not by the name.
 func (o Options) read(name string, shape edn.Shape) (f file, err error) {
-	in, closeFile, err := openHistory(name)
+	memoryBytes := o.memoryLimit(shape)
+	if err := checkFits(name, memoryBytes); err != nil {
+		return f, err
+	}
+
+	in, closeFile, err := openHistory(name, memoryBytes)
 	if err != nil {
 		return f, err
 	}
@@ -79,7 +85,7 @@ var historyNames = []string{
 
 // openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
 // and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.
-func openHistory(name string) (text *bufio.Reader, closeFile func() error, err error) {
+func openHistory(name string, memoryBytes int64) (text *bufio.Reader, closeFile func() error, err error) {
 	in := os.Stdin
 	closeFile = func() error { return nil }
 	if name != "-" {
@@ -98,7 +104,7 @@ func openHistory(name string) (text *bufio.Reader, closeFile func() error, err e
 	if err != nil {
 		return nil, nil, errors.Join(err, closeFile())
 	}
-	limited := &capped{in: unpacked, left: historyMax, memoryBytes: memoryLimit()}
+	limited := &capped{in: unpacked, left: historyMax, memoryBytes: memoryBytes}
 	return bufio.NewReaderSize(limited, edn.HeadBytes), closeFile, nil
 }
 
@@ -108,9 +114,32 @@ const historyMax int64 = 4 << 30
 var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key",
 	historyMax>>30)
 
-// memoryLimit returns the limit for [batch.Size.Memory]. That estimate is for the checkers of a run,
-// and those of a model need about two thirds of it.
-func memoryLimit() int64 { return min(resource.MemoryLimit(), resource.Unlimited/2) / 2 * 3 }
+// memoryLimit returns the limit for [batch.Size.Memory]. The check of single keys needs about two
+// thirds of that estimate, unless it has to copy the history for its initial values.
+func (o Options) memoryLimit(shape edn.Shape) int64 {
+	limit := min(cmp.Or(o.memoryBytes, resource.MemoryLimit()), resource.Unlimited/2)
+	if shape == edn.SingleKeys && o.Initial == "" {
+		return limit / 2 * 3
+	}
+	return limit
+}
+
+// checkFits reads through a large file, and returns [batch.ErrTooLarge] if it cannot be loaded. A
+// parser would find that out too late, because it reserves memory for the whole file.
+func checkFits(name string, memoryBytes int64) error {
+	const memoryPerByteMax = 32
+	info, _ := os.Stat(name) // loading reports the error
+	if info == nil || !info.Mode().IsRegular() || info.Size() < memoryBytes/memoryPerByteMax {
+		return nil
+	}
+
+	in, closeFile, err := openHistory(name, memoryBytes)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, in)
+	return errors.Join(err, closeFile())
+}
 
 // capped is a reader that fails with errTooLarge after a number of bytes, and with
 // [batch.ErrTooLarge] once the history would not fit into memory.

@@ -1,6 +1,8 @@
 package imported
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +13,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 )
 
 func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
@@ -59,5 +63,37 @@ func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 	if res := check(malformed, 1); res.Verdict != harness.Unknown || !strings.Contains(res.Reasons[0],
 		"line 7: index 0 does not follow 5") {
 		t.Errorf("a malformed one: %s: %q", res.Verdict, res.Reasons)
+	}
+}
+
+func TestCheckRefusesOnlyWhatMustBeLoadedAndCannotFit(t *testing.T) {
+	var text bytes.Buffer
+	journal := history.NewWriter(&text, func() time.Duration { return 0 })
+	for i := range 8000 {
+		op := harness.Op{Kind: []harness.Kind{harness.Invoke, harness.OK}[i%2], F: harness.Get, Key: fmt.Sprint(i / 4)}
+		if i%4 < 2 {
+			op.F, op.Value = harness.Put, "lost"
+		}
+		if _, err := journal.Append(op); err != nil {
+			t.Fatal(err)
+		}
+	}
+	name := filepath.Join(t.TempDir(), "h.jsonl")
+	if err := os.WriteFile(name, text.Bytes(), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	for initial, want := range map[string]error{"": nil, "0": batch.ErrTooLarge} {
+		c, err := New(Options{Model: "register", Initial: initial, Budget: time.Hour, memoryBytes: 1 << 20})
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.streamFrom = 1
+
+		res, _, err := c.Check(t.Context(), name)
+		if !errors.Is(err, want) || err == nil && res.Verdict != harness.Invalid {
+			t.Errorf("--initial %q: got %q and %v, want the error %v or else a violation",
+				initial, res.Reasons, err, want)
+		}
 	}
 }
