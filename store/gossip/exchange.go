@@ -12,13 +12,14 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// exchange synchronizes this node's history with another node's. With tell it sends the full
-// history in the first message, instead of only the digest.
-func (g *Gossip) exchange(ctx context.Context, to store.Member, tell bool) error {
+// exchange synchronizes this node's history with another node's. If withHistory is set, it sends
+// the full history in the first message, instead of only the digest.
+func (g *Gossip) exchange(ctx context.Context, to store.Member, withHistory bool) error {
 	ctx, cancel := context.WithTimeout(ctx, g.opts.Timeout)
 	defer cancel()
+
 	for range 2 { // a second pass sends the history if the other node is behind
-		m := g.message(tell)
+		m := g.newMessage(withHistory)
 		reply, err := g.opts.Peers.Gossip(ctx, to, m)
 		if err != nil {
 			return err
@@ -27,14 +28,14 @@ func (g *Gossip) exchange(ctx context.Context, to store.Member, tell bool) error
 			return fmt.Errorf("%q answers at %s, where %s should be, check the addresses: %w",
 				reply.From.ID, to.Address, to.ID, store.ErrInvalid)
 		}
-		if err := g.learn(ctx, reply); err != nil {
+		if err := g.mergeHistory(ctx, reply); err != nil {
 			return err
 		}
-		if _, digest := g.opts.Keeper.Encoded(); digest == reply.Digest || tell ||
+		if _, digest := g.opts.Keeper.Encoded(); digest == reply.Digest || withHistory ||
 			!g.opts.Keeper.Now().Joined() {
 			return nil
 		}
-		tell = true
+		withHistory = true
 	}
 	return nil
 }
@@ -45,30 +46,31 @@ func (g *Gossip) Receive(ctx context.Context, m Message) (Message, error) {
 	if m.From.ID == "" {
 		return Message{}, fmt.Errorf("gossip of a node without a name: %w", store.ErrInvalid)
 	}
-	if err := g.learn(ctx, m); err != nil {
+	if err := g.mergeHistory(ctx, m); err != nil {
 		return Message{}, err
 	}
-	g.noteWaiting(m.From)
+	g.recordWaitingNode(m.From)
 	_, digest := g.opts.Keeper.Encoded()
-	return g.message(digest != m.Digest), nil
+	return g.newMessage(digest != m.Digest), nil
 }
 
-// message returns a message from this node. With tell it includes the history.
-func (g *Gossip) message(tell bool) Message {
+// newMessage returns a message from this node. If withHistory is set, it includes the history.
+func (g *Gossip) newMessage(withHistory bool) Message {
 	m := Message{From: g.opts.Self}
 	b, digest := g.opts.Keeper.Encoded()
-	if m.Digest = digest; tell && g.opts.Keeper.Now().Joined() {
+	if m.Digest = digest; withHistory && g.opts.Keeper.Now().Joined() {
 		m.History = b
 		g.told.Add(1)
 	}
 	return m
 }
 
-// learn merges the history in a message, unless the sender was removed.
-func (g *Gossip) learn(ctx context.Context, m Message) error {
+// mergeHistory merges the history in a message, unless the sender was removed.
+func (g *Gossip) mergeHistory(ctx context.Context, m Message) error {
 	if len(m.History) == 0 || g.opts.Keeper.Now().Fenced(m.From.ID) {
 		return nil
 	}
+
 	g.heard.Add(1)
 	theirs, err := transition.DecodeNear(m.History, g.opts.Keeper.Now())
 	if err != nil {
@@ -76,16 +78,18 @@ func (g *Gossip) learn(ctx context.Context, m Message) error {
 		// Use ErrInvalid and not ErrCorrupt, because this node's data is intact.
 		return fmt.Errorf("gossip of %s: %w: %w", m.From.ID, store.ErrInvalid, err)
 	}
+
 	_, err = g.opts.Keeper.Merge(ctx, theirs)
-	g.noteFork(m.From.ID, err)
+	g.logForeignCluster(m.From.ID, err)
 	if err != nil {
 		return fmt.Errorf("gossip of %s: %w", m.From.ID, err)
 	}
 	return nil
 }
 
-// noteFork logs when a node is found to belong to another cluster, and when it no longer does.
-func (g *Gossip) noteFork(n store.NodeID, err error) {
+// logForeignCluster logs when a node is found to belong to another cluster, and when it no longer
+// does.
+func (g *Gossip) logForeignCluster(n store.NodeID, err error) {
 	isForked := errors.Is(err, transition.ErrForked)
 	g.mu.Lock()
 	_, was := g.forked[n]
@@ -96,9 +100,11 @@ func (g *Gossip) noteFork(n store.NodeID, err error) {
 		delete(g.forked, n)
 	}
 	g.mu.Unlock()
+
 	switch {
 	case isForked && !was:
-		g.log.Error("met a node of another cluster: check seeds and addresses, or wipe the one that should join", "peer", n, "err", err)
+		g.log.Error("met a node of another cluster: check seeds and addresses, or wipe the one that should join",
+			"peer", n, "err", err)
 	case err == nil && was:
 		g.log.Info("a node belongs to this cluster again", "peer", n)
 	}
@@ -114,10 +120,10 @@ func (g *Gossip) Forked() map[store.NodeID]error {
 // waitingMax limits how many nodes Waiting and Forked can return.
 const waitingMax = 256
 
-// noteWaiting records a non-member that sent a message, so that an operator can add it.
-func (g *Gossip) noteWaiting(m store.Member) {
+// recordWaitingNode records a non-member that sent a message, so that an operator can add it.
+func (g *Gossip) recordWaitingNode(m store.Member) {
 	h := g.opts.Keeper.Now()
-	_, isMember := member(h, m.ID)
+	_, isMember := findMember(h, m.ID)
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if isMember || h.Fenced(m.ID) || m.Address == "" {
@@ -133,7 +139,7 @@ func (g *Gossip) Waiting() (out []store.Member) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for id, m := range g.waiting {
-		if _, isMember := member(h, id); isMember || h.Fenced(id) {
+		if _, isMember := findMember(h, id); isMember || h.Fenced(id) {
 			continue
 		}
 		out = append(out, m)

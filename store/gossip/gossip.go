@@ -61,6 +61,7 @@ func (o Options) withDefaults() Options {
 	if o.Timeout == 0 {
 		o.Timeout = time.Second
 	}
+
 	if o.Fanout == 0 {
 		o.Fanout = 3
 	}
@@ -75,17 +76,17 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var errs []error
-	complain := func(bad bool, text string) {
+	rejectIf := func(bad bool, text string) {
 		if bad {
 			errs = append(errs, fmt.Errorf("gossip: %s: %w", text, store.ErrInvalid))
 		}
 	}
-	complain(o.Self.ID == "", "no Self")
-	complain(o.Keeper == nil, "no Keeper")
-	complain(o.Peers == nil, "no Peers")
-	complain(o.Rand == nil, "no Rand")
-	complain(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
-	complain(o.Fanout < 0 || o.SeedEvery < 0, "want no negative Fanout or SeedEvery")
+	rejectIf(o.Self.ID == "", "no Self")
+	rejectIf(o.Keeper == nil, "no Keeper")
+	rejectIf(o.Peers == nil, "no Peers")
+	rejectIf(o.Rand == nil, "no Rand")
+	rejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
+	rejectIf(o.Fanout < 0 || o.SeedEvery < 0, "want no negative Fanout or SeedEvery")
 	return errors.Join(errs...)
 }
 
@@ -114,11 +115,16 @@ func Start(o Options) (*Gossip, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
+
 	g := &Gossip{
-		opts: o, log: o.Logger.With("component", "gossip"), changed: make(chan struct{}, 1),
+		opts:    o,
+		log:     o.Logger.With("component", "gossip"),
+		changed: make(chan struct{}, 1),
 		kicks:   make(chan store.NodeID, kicksMax),
-		waiting: map[store.NodeID]store.Member{}, forked: map[store.NodeID]error{},
+		waiting: map[store.NodeID]store.Member{},
+		forked:  map[store.NodeID]error{},
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
 	g.wg.Go(func() { g.loop(ctx) })
@@ -163,80 +169,85 @@ type Stats struct {
 func (g *Gossip) Stats() Stats {
 	waiting, forked := len(g.Waiting()), len(g.Forked())
 	return Stats{
-		Rounds: g.rounds.Load(), Failed: g.failed.Load(), Told: g.told.Load(),
-		Heard: g.heard.Load(), Damaged: g.damaged.Load(),
-		Forked: uint64(forked), Waiting: uint64(waiting),
+		Rounds:  g.rounds.Load(),
+		Failed:  g.failed.Load(),
+		Told:    g.told.Load(),
+		Heard:   g.heard.Load(),
+		Damaged: g.damaged.Load(),
+		Forked:  uint64(forked),
+		Waiting: uint64(waiting),
 	}
 }
 
 func (g *Gossip) loop(ctx context.Context) {
 	round := uint64(0)
-	wait := time.NewTimer(g.pause(round))
+	wait := time.NewTimer(g.roundDelay(round))
 	defer wait.Stop()
+
 	for ctx.Err() == nil {
 		// select chooses at random if several channels are ready. A fixed order makes simulated
 		// runs repeatable.
 		select {
 		case <-g.changed:
-			g.push(ctx)
+			g.pushHistory(ctx)
 			continue
 		default:
 		}
+
 		select {
 		case n := <-g.kicks:
-			g.ask(ctx, n)
+			g.exchangeWithMember(ctx, n)
 			continue
 		default:
 		}
+
 		select {
 		case <-ctx.Done():
 			return
 		case <-wait.C:
 			round++
-			g.round(ctx, round)
-			wait.Reset(g.pause(round))
+			g.runRound(ctx, round)
+			wait.Reset(g.roundDelay(round))
 		case <-g.changed:
-			g.push(ctx)
+			g.pushHistory(ctx)
 		case n := <-g.kicks:
-			g.ask(ctx, n)
+			g.exchangeWithMember(ctx, n)
 		}
 	}
 }
 
-// ask starts an exchange with a member.
-func (g *Gossip) ask(ctx context.Context, n store.NodeID) {
-	if m, ok := member(g.opts.Keeper.Now(), n); ok {
-		g.report(ctx, m, g.exchange(ctx, m, false))
+// exchangeWithMember starts an exchange with a member.
+func (g *Gossip) exchangeWithMember(ctx context.Context, n store.NodeID) {
+	if m, ok := findMember(g.opts.Keeper.Now(), n); ok {
+		g.recordExchange(ctx, m, g.exchange(ctx, m, false))
 	}
 }
 
-func (g *Gossip) pause(round uint64) time.Duration {
+func (g *Gossip) roundDelay(round uint64) time.Duration {
 	return g.opts.Rand.Jitter(g.opts.Interval, "gossip: pause", round)
 }
 
-// round asks one member, and every few rounds a seed. A node that waits for a role asks all
+// runRound asks one member, and every few rounds a seed. A node that waits for a role asks all
 // members in turn: an operator may add it on any of them, and a restarted member has forgotten who
 // waits.
-func (g *Gossip) round(ctx context.Context, number uint64) {
+func (g *Gossip) runRound(ctx context.Context, number uint64) {
 	peers := g.peers()
 	if len(peers) > 0 {
 		turn := number
-		if _, is := member(g.opts.Keeper.Now(), g.opts.Self.ID); is {
+		if _, isMember := findMember(g.opts.Keeper.Now(), g.opts.Self.ID); isMember {
 			turn = g.opts.Rand.Named("gossip: peer", number)
 		}
 		to := peers[turn%uint64(len(peers))]
-		g.report(ctx, to, g.exchange(ctx, to, false))
+		g.recordExchange(ctx, to, g.exchange(ctx, to, false))
 	}
-	if seeds := g.seeds(); len(seeds) > 0 && (len(peers) == 0 ||
-		number%uint64(g.opts.SeedEvery) == 0) {
-		to := store.Member{Address: seeds[g.opts.Rand.Named("gossip: seed",
-			number)%uint64(len(seeds))]}
-		g.report(ctx, to, g.exchange(ctx, to, false))
+	if seeds := g.seeds(); len(seeds) > 0 && (len(peers) == 0 || number%uint64(g.opts.SeedEvery) == 0) {
+		to := store.Member{Address: seeds[g.opts.Rand.Named("gossip: seed", number)%uint64(len(seeds))]}
+		g.recordExchange(ctx, to, g.exchange(ctx, to, false))
 	}
 }
 
-// push sends the history to a few members.
-func (g *Gossip) push(ctx context.Context) {
+// pushHistory sends the history to a few members.
+func (g *Gossip) pushHistory(ctx context.Context) {
 	peers := g.peers()
 	_, digest := g.opts.Keeper.Encoded()
 	var work sync.WaitGroup
@@ -244,7 +255,7 @@ func (g *Gossip) push(ctx context.Context) {
 		at := g.opts.Rand.Named("gossip: told", digest+uint64(i)) % uint64(len(peers))
 		to := peers[at]
 		peers = append(peers[:at], peers[at+1:]...)
-		work.Go(func() { g.report(ctx, to, g.exchange(ctx, to, true)) })
+		work.Go(func() { g.recordExchange(ctx, to, g.exchange(ctx, to, true)) })
 	}
 	work.Wait()
 }
@@ -272,7 +283,7 @@ func (g *Gossip) seeds() (out []string) {
 	return out
 }
 
-func member(h transition.History, n store.NodeID) (store.Member, bool) {
+func findMember(h transition.History, n store.NodeID) (store.Member, bool) {
 	if h.Joined() {
 		for _, m := range h.Members() {
 			if m.ID == n {
@@ -283,8 +294,8 @@ func member(h transition.History, n store.NodeID) (store.Member, bool) {
 	return store.Member{}, false
 }
 
-// report counts an exchange and logs its failure.
-func (g *Gossip) report(ctx context.Context, to store.Member, err error) {
+// recordExchange counts an exchange and logs its failure.
+func (g *Gossip) recordExchange(ctx context.Context, to store.Member, err error) {
 	switch {
 	case err == nil:
 		g.rounds.Add(1)

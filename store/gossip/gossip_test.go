@@ -19,34 +19,32 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// A keeper is a history in memory.
-type keeper struct {
+// A fakeKeeper is a history in memory.
+type fakeKeeper struct {
 	mu sync.Mutex
 	h  transition.History
 	g  *Gossip // notified of changes
 }
 
-func (k *keeper) Now() transition.History {
+func (k *fakeKeeper) Now() transition.History {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.h
 }
 
-func (k *keeper) Encoded() ([]byte, uint64) {
+func (k *fakeKeeper) Encoded() ([]byte, uint64) {
 	b := k.Now().Encode()
 	sum := sha256.Sum256(b)
 	return b, binary.BigEndian.Uint64(sum[:])
 }
 
-func (k *keeper) Merge(_ context.Context, other transition.History) (transition.History, error) {
+func (k *fakeKeeper) Merge(_ context.Context, other transition.History) (transition.History, error) {
 	return k.change(func(h transition.History) (transition.History, error) {
 		return transition.Merge(h, other)
 	})
 }
 
-func (k *keeper) change(f func(transition.History) (transition.History, error)) (transition.History,
-	error,
-) {
+func (k *fakeKeeper) change(f func(transition.History) (transition.History, error)) (transition.History, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	h, err := f(k.h)
@@ -57,37 +55,37 @@ func (k *keeper) change(f func(transition.History) (transition.History, error)) 
 	return k.h, err
 }
 
-// A world is some nodes that gossip, by address.
-type world struct {
+// A testNetwork is some nodes that gossip, by address.
+type testNetwork struct {
 	t     *testing.T
 	mu    sync.Mutex
-	nodes map[string]*keeper
+	nodes map[string]*fakeKeeper
 	cut   map[string]bool // isolated addresses
 }
 
-// A line is one node's fake network connection to the others.
-type line struct {
-	w    *world
+// A fakePeers is one node's fake network connection to the others.
+type fakePeers struct {
+	w    *testNetwork
 	from string
 }
 
-func (l line) Gossip(ctx context.Context, to store.Member, m Message) (Message, error) {
+func (p fakePeers) Gossip(ctx context.Context, to store.Member, m Message) (Message, error) {
 	time.Sleep(time.Millisecond)
-	l.w.mu.Lock()
-	k, cut := l.w.nodes[to.Address], l.w.cut[to.Address] || l.w.cut[l.from]
-	l.w.mu.Unlock()
+	p.w.mu.Lock()
+	k, cut := p.w.nodes[to.Address], p.w.cut[to.Address] || p.w.cut[p.from]
+	p.w.mu.Unlock()
 	if k == nil || cut {
 		return Message{}, store.ErrDown
 	}
 	return k.g.Receive(ctx, m)
 }
 
-func (w *world) start(id store.NodeID, h transition.History, seeds ...string) *keeper {
-	w.t.Helper()
-	k := &keeper{h: h}
+func (n *testNetwork) start(id store.NodeID, h transition.History, seeds ...string) *fakeKeeper {
+	n.t.Helper()
+	k := &fakeKeeper{h: h}
 	var err error
 	k.g, err = Start(Options{
-		Self: store.Member{ID: id, Address: address(id)}, Keeper: k, Peers: line{w, address(id)},
+		Self: store.Member{ID: id, Address: address(id)}, Keeper: k, Peers: fakePeers{n, address(id)},
 		Seeds: seeds,
 		Rand: func(names ...uint64) uint64 {
 			f := fnv.New64a()
@@ -96,21 +94,22 @@ func (w *world) start(id store.NodeID, h transition.History, seeds ...string) *k
 		},
 	})
 	if err != nil {
-		w.t.Fatal(err)
+		n.t.Fatal(err)
 	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.nodes[address(id)] = k
+
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.nodes[address(id)] = k
 	return k
 }
 
 func address(id store.NodeID) string { return string(id) + ":7070" }
 
-func inWorld(t *testing.T, f func(t *testing.T, w *world)) {
+func withNetwork(t *testing.T, f func(t *testing.T, n *testNetwork)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, nodes: map[string]*keeper{}, cut: map[string]bool{}}
-		f(t, w)
-		for _, k := range w.nodes {
+		n := &testNetwork{t: t, nodes: map[string]*fakeKeeper{}, cut: map[string]bool{}}
+		f(t, n)
+		for _, k := range n.nodes {
 			if err := k.g.Close(); err != nil {
 				t.Error(err)
 			}
@@ -125,7 +124,7 @@ func members(ids ...store.NodeID) (out []store.Member) {
 	return out
 }
 
-func begin(t *testing.T, ids ...store.NodeID) transition.History {
+func initialHistory(t *testing.T, ids ...store.NodeID) transition.History {
 	t.Helper()
 	l, err := ring.New(ring.Options{Members: members(ids...), Partitions: 4})
 	if err != nil {
@@ -140,50 +139,57 @@ func commit(ids ...store.NodeID) func(h transition.History) (transition.History,
 	}
 }
 
-// knows reports whether two nodes have the same history.
-func (k *keeper) knows(other *keeper) bool {
+// hasSameHistory reports whether two nodes have the same history.
+func (k *fakeKeeper) hasSameHistory(other *fakeKeeper) bool {
 	_, a := k.Encoded()
 	_, b := other.Encoded()
 	return a == b
 }
 
 func TestJoinSpreadsToAllNodes(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		var nodes []*keeper
+	withNetwork(t, func(t *testing.T, n *testNetwork) {
+		var nodes []*fakeKeeper
 		for _, id := range []store.NodeID{"n1", "n2", "n3", "n4"} {
-			nodes = append(nodes, w.start(id, begin(t, "n1", "n2", "n3", "n4")))
+			nodes = append(nodes, n.start(id, initialHistory(t, "n1", "n2", "n3", "n4")))
 		}
-		joiner := w.start("n5", transition.History{}, address("n2"), address("n9"))
+
+		joiner := n.start("n5", transition.History{}, address("n2"), address("n9"))
 		time.Sleep(30 * time.Second)
-		if !joiner.knows(nodes[0]) {
+		if !joiner.hasSameHistory(nodes[0]) {
 			t.Fatal("the new node has not heard of the cluster")
 		}
 		if got := nodes[1].g.Waiting(); !slices.Equal(got, members("n5")) {
 			t.Errorf("its seed has seen %v waiting", got)
 		}
-		w.mu.Lock()
-		w.cut[address("n3")] = true
-		w.mu.Unlock()
+
+		n.mu.Lock()
+		n.cut[address("n3")] = true
+		n.mu.Unlock()
+
 		if _, err := nodes[0].change(commit("n1", "n2", "n3", "n4", "n5")); err != nil {
 			t.Fatal(err)
 		}
+
 		time.Sleep(500 * time.Millisecond)
-		for i, k := range []*keeper{nodes[1], nodes[3], joiner} {
-			if !k.knows(nodes[0]) {
+		for i, k := range []*fakeKeeper{nodes[1], nodes[3], joiner} {
+			if !k.hasSameHistory(nodes[0]) {
 				t.Errorf("%d has not heard in half a second: it was not pushed", i)
 			}
 		}
 		if len(nodes[1].g.Waiting()) > 0 {
 			t.Error("the new node has a role and is still shown waiting")
 		}
+
 		time.Sleep(10 * time.Minute) // unreachable members are never dropped
-		w.mu.Lock()
-		clear(w.cut)
-		w.mu.Unlock()
+		n.mu.Lock()
+		clear(n.cut)
+		n.mu.Unlock()
+
 		time.Sleep(30 * time.Second)
-		if !nodes[2].knows(nodes[0]) {
+		if !nodes[2].hasSameHistory(nodes[0]) {
 			t.Error("the node that was cut off has not heard after the heal")
 		}
+
 		told := nodes[0].g.Stats().Told
 		time.Sleep(time.Hour)
 		if s := nodes[0].g.Stats(); s.Told != told || s.Rounds < 1000 {
@@ -195,15 +201,14 @@ func TestJoinSpreadsToAllNodes(t *testing.T) {
 // A node that waits to join contacts every member in turn. An operator can then add it on any
 // member, even on one that has restarted.
 func TestWaitingNodeContactsEveryMember(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		var nodes []*keeper
+	withNetwork(t, func(t *testing.T, n *testNetwork) {
+		var nodes []*fakeKeeper
 		for _, id := range []store.NodeID{"n1", "n2", "n3", "n4", "n6", "n7", "n8", "n9"} {
-			nodes = append(nodes, w.start(id, begin(t, "n1", "n2", "n3", "n4", "n6", "n7", "n8",
-				"n9")))
+			nodes = append(nodes, n.start(id, initialHistory(t, "n1", "n2", "n3", "n4", "n6", "n7", "n8", "n9")))
 		}
-		joiner := w.start("n5", transition.History{}, address("n2"))
+		joiner := n.start("n5", transition.History{}, address("n2"))
 		for range 60 {
-			if time.Sleep(100 * time.Millisecond); joiner.knows(nodes[0]) {
+			if time.Sleep(100 * time.Millisecond); joiner.hasSameHistory(nodes[0]) {
 				break
 			}
 		}
@@ -218,34 +223,36 @@ func TestWaitingNodeContactsEveryMember(t *testing.T) {
 }
 
 func TestOneExchangeMergesInBothDirections(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		h, err := commit("n1", "n2", "n3")(begin(t, "n1", "n2", "n4"))
+	withNetwork(t, func(t *testing.T, n *testNetwork) {
+		h, err := commit("n1", "n2", "n3")(initialHistory(t, "n1", "n2", "n4"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		a := w.start("n1", h.Acked("n1", h.Newest()))
-		b := w.start("n2", h.Acked("n2", h.Newest()))
+		a := n.start("n1", h.Acked("n1", h.Newest()))
+		b := n.start("n2", h.Acked("n2", h.Newest()))
 		if err := a.g.exchange(t.Context(), members("n2")[0], false); err != nil {
 			t.Fatal(err)
 		}
-		if !a.knows(b) || a.Now().Next("n1").Ack.Number+b.Now().Next("n2").Ack.Number > 0 {
+		if !a.hasSameHistory(b) || a.Now().Next("n1").Ack.Number+b.Now().Next("n2").Ack.Number > 0 {
 			t.Error("the notes of one have not reached the other")
 		}
 	})
 }
 
 func TestRemovedNodeGetsTheHistoryButIsIgnored(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		h := begin(t, "n1", "n2", "n3", "n4")
+	withNetwork(t, func(t *testing.T, n *testNetwork) {
+		h := initialHistory(t, "n1", "n2", "n3", "n4")
 		removed, err := h.ForceRemove("n1", 2, "n4")
 		if err != nil {
 			t.Fatal(err)
 		}
-		n1, n4 := w.start("n1", removed), w.start("n4", h)
+
+		n1, n4 := n.start("n1", removed), n.start("n4", h)
 		// The removed node commits a conflicting change.
 		if _, err := n4.change(commit("n4", "n2", "n3")); err != nil {
 			t.Fatal(err)
 		}
+
 		_, before := n1.Encoded()
 		time.Sleep(20 * time.Second)
 		if _, now := n1.Encoded(); now != before {
@@ -258,20 +265,19 @@ func TestRemovedNodeGetsTheHistoryButIsIgnored(t *testing.T) {
 }
 
 func TestForeignClusterIsReportedAndNeverMerged(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		a := w.start("n1", begin(t, "n1", "n2", "n3"))
-		b := w.start("m1", begin(t, "m1", "m2", "m3"), address("n1"))
+	withNetwork(t, func(t *testing.T, n *testNetwork) {
+		a := n.start("n1", initialHistory(t, "n1", "n2", "n3"))
+		b := n.start("m1", initialHistory(t, "m1", "m2", "m3"), address("n1"))
 		_, before := a.Encoded()
 		time.Sleep(time.Minute)
 		if _, now := a.Encoded(); now != before {
 			t.Error("histories of two clusters were joined")
 		}
-		if err := b.g.Forked()["n1"]; !errors.Is(err, transition.ErrForked) ||
-			b.g.Stats().Forked != 1 {
-			t.Errorf("got %v", err)
+		if err := b.g.Forked()["n1"]; !errors.Is(err, transition.ErrForked) || b.g.Stats().Forked != 1 {
+			t.Errorf("got %v, want ErrForked, counted once", err)
 		}
-		a.g.noteFork("m1", transition.ErrForked)
-		a.g.noteFork("m1", nil)
+		a.g.logForeignCluster("m1", transition.ErrForked)
+		a.g.logForeignCluster("m1", nil)
 		if len(a.g.Forked()) > 0 {
 			t.Error("a node that is no longer forked is still listed")
 		}
@@ -279,19 +285,16 @@ func TestForeignClusterIsReportedAndNeverMerged(t *testing.T) {
 }
 
 func TestGarbageAndWrongAddressesAreErrors(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		a := w.start("n1", begin(t, "n1", "n2", "n3"))
-		w.start("n2", begin(t, "n1", "n2", "n3"))
-		if err := a.g.exchange(t.Context(), store.Member{ID: "n3", Address: address("n2")},
-			false); !errors.Is(err, store.ErrInvalid) {
+	withNetwork(t, func(t *testing.T, n *testNetwork) {
+		a := n.start("n1", initialHistory(t, "n1", "n2", "n3"))
+		n.start("n2", initialHistory(t, "n1", "n2", "n3"))
+		if err := a.g.exchange(t.Context(), store.Member{ID: "n3", Address: address("n2")}, false); !errors.Is(err,
+			store.ErrInvalid) {
 			t.Errorf("n2 answered for n3: %v", err)
 		}
-		for _, m := range []Message{{}, {
-			From:    store.Member{ID: "n2"},
-			History: []byte("no history"),
-		}} {
+		for _, m := range []Message{{}, {From: store.Member{ID: "n2"}, History: []byte("no history")}} {
 			if _, err := a.g.Receive(t.Context(), m); !errors.Is(err, store.ErrInvalid) {
-				t.Errorf("%+v: %v", m, err)
+				t.Errorf("Receive(%+v) = %v, want ErrInvalid", m, err)
 			}
 		}
 	})
