@@ -40,9 +40,9 @@ func (o DriverOptions) withDefaults() DriverOptions {
 }
 
 func (o DriverOptions) validate() error {
-	if o.Self == "" || o.Keeper == nil || o.Sync == nil || o.HandOver == nil || o.Rand == nil ||
-		o.Retry < 0 {
-		return fmt.Errorf("membership: want Self, Keeper, Sync, HandOver and Rand, and no negative Retry: %w", store.ErrInvalid)
+	if o.Self == "" || o.Keeper == nil || o.Sync == nil || o.HandOver == nil || o.Rand == nil || o.Retry < 0 {
+		return fmt.Errorf("membership: want Self, Keeper, Sync, HandOver and Rand, and no negative Retry: %w",
+			store.ErrInvalid)
 	}
 	return nil
 }
@@ -65,16 +65,15 @@ func StartDriver(o DriverOptions) (*Driver, error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	d := &Driver{
-		opts: o, log: o.Logger.With("component", "membership"),
-		changed: make(chan struct{}, 1),
-	}
+
+	d := &Driver{opts: o, log: o.Logger.With("component", "membership"), changed: make(chan struct{}, 1)}
 	o.Keeper.Placement().Subscribe(func(transition.History) {
 		select {
 		case d.changed <- struct{}{}:
 		default:
 		}
 	})
+
 	ctx, cancel := context.WithCancel(context.Background())
 	d.cancel = cancel
 	d.wg.Go(func() { d.loop(ctx) })
@@ -100,15 +99,16 @@ func (d *Driver) Stats() Stats { return Stats{Steps: d.steps.Load(), Failed: d.f
 func (d *Driver) loop(ctx context.Context) {
 	for ctx.Err() == nil {
 		h := d.opts.Keeper.Now()
-		s := first(h.Next(d.opts.Self))
-		if s.note == nil {
+		s := chooseStep(h.Next(d.opts.Self))
+		if s.record == nil {
 			select {
 			case <-d.changed:
 			case <-ctx.Done():
 			}
 			continue
 		}
-		err := d.do(ctx, h, s)
+
+		err := d.runStep(ctx, h, s)
 		switch {
 		case ctx.Err() != nil:
 			return
@@ -117,13 +117,12 @@ func (d *Driver) loop(ctx context.Context) {
 			// Seed the pause with the number of failures and not of loop passes. Two history
 			// changes can cause one pass or two, which would make simulation nondeterministic.
 			failures := d.failed.Add(1)
-			d.log.Warn("could not complete a step of a layout change, trying again", "step",
-				s.name, "version", s.version.Number, "err", err)
-			d.pause(ctx, failures)
+			d.log.Warn("could not complete a step of a layout change, trying again",
+				"step", s.name, "version", s.version.Number, "err", err)
+			d.waitBeforeRetry(ctx, failures)
 		default:
 			d.steps.Add(1)
-			d.log.Info("completed a step of a layout change", "step", s.name, "version",
-				s.version.Number)
+			d.log.Info("completed a step of a layout change", "step", s.name, "version", s.version.Number)
 		}
 	}
 }
@@ -131,39 +130,39 @@ func (d *Driver) loop(ctx context.Context) {
 // errOvertaken ends a step that is no longer needed.
 var errOvertaken = errors.New("overtaken by another change")
 
-// A step is this node's next action in a layout change.
-type step struct {
+// A changeStep is this node's next action in a layout change.
+type changeStep struct {
 	name    string
 	version transition.Version
 	// records the completed step in the history; nil if there is no step
-	note func(h transition.History, self store.NodeID, v transition.Version) transition.History
+	record func(h transition.History, self store.NodeID, v transition.Version) transition.History
 }
 
-// first chooses among the possible steps. ack has priority, because an unacknowledged newer
+// chooseStep chooses among the possible steps. ack has priority, because an unacknowledged newer
 // version delays all other steps.
-func first(s transition.Step) step {
+func chooseStep(s transition.Step) changeStep {
 	switch {
 	case s.Ack.Number > 0:
-		return step{"ack", s.Ack, transition.History.Acked}
+		return changeStep{"ack", s.Ack, transition.History.Acked}
 	case s.SyncAck.Number > 0:
-		return step{"sync-ack", s.SyncAck, transition.History.SyncAcked}
+		return changeStep{"sync-ack", s.SyncAck, transition.History.SyncAcked}
 	case s.Sync.Number > 0:
-		return step{"sync", s.Sync, transition.History.Synced}
+		return changeStep{"sync", s.Sync, transition.History.Synced}
 	}
-	return step{}
+	return changeStep{}
 }
 
-// do carries out a step and notes it in the history.
-func (d *Driver) do(ctx context.Context, h transition.History, s step) (err error) {
+// runStep carries out a step and notes it in the history.
+func (d *Driver) runStep(ctx context.Context, h transition.History, s changeStep) (err error) {
 	switch s.name {
 	case "ack":
 		err = d.opts.Keeper.Placement().WritesEnded(ctx, s.version)
 	case "sync-ack":
 		if err = d.opts.Keeper.Placement().ReadsEnded(ctx, s.version); err == nil {
-			err = d.work(ctx, h, s, d.opts.HandOver)
+			err = d.runLongStep(ctx, h, s, d.opts.HandOver)
 		}
 	case "sync":
-		err = d.work(ctx, h, s, d.opts.Sync)
+		err = d.runLongStep(ctx, h, s, d.opts.Sync)
 	}
 	if err != nil {
 		if !d.opts.Keeper.Now().Knows(s.version) {
@@ -171,21 +170,28 @@ func (d *Driver) do(ctx context.Context, h transition.History, s step) (err erro
 		}
 		return err
 	}
+
 	_, err = d.opts.Keeper.Change(ctx, func(h transition.History) (transition.History, error) {
-		return s.note(h, d.opts.Self, s.version), nil
+		return s.record(h, d.opts.Self, s.version), nil
 	})
 	return err
 }
 
-// work runs a step that may take long. It cancels the step when the history asks for another one.
-func (d *Driver) work(ctx context.Context, h transition.History, s step, f func(context.Context,
-	transition.History, transition.Version) error,
+// runLongStep runs a step that may take long. It cancels the step when the history asks for another
+// one.
+func (d *Driver) runLongStep(
+	ctx context.Context,
+	h transition.History,
+	s changeStep,
+	f func(context.Context, transition.History, transition.Version) error,
 ) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	done := make(chan error, 1)
 	var work sync.WaitGroup
 	defer work.Wait()
+
 	work.Go(func() { done <- f(ctx, h, s.version) })
 	for {
 		select {
@@ -199,7 +205,7 @@ func (d *Driver) work(ctx context.Context, h transition.History, s step, f func(
 				return err
 			default:
 			}
-			now := first(d.opts.Keeper.Now().Next(d.opts.Self))
+			now := chooseStep(d.opts.Keeper.Now().Next(d.opts.Self))
 			if now.name != s.name || now.version.ID != s.version.ID {
 				cancel()
 				return errOvertaken
@@ -208,8 +214,8 @@ func (d *Driver) work(ctx context.Context, h transition.History, s step, f func(
 	}
 }
 
-// pause waits before a retry, for a different time on each node and each time.
-func (d *Driver) pause(ctx context.Context, failures uint64) {
+// waitBeforeRetry waits before a retry, for a different time on each node and each time.
+func (d *Driver) waitBeforeRetry(ctx context.Context, failures uint64) {
 	wait := time.NewTimer(d.opts.Rand.Jitter(d.opts.Retry, "membership: pause", failures))
 	defer wait.Stop()
 	select {

@@ -33,21 +33,22 @@ type Keeper struct {
 	// lock for changes; a semaphore, because no mutex may be held during a disk write
 	changing *semaphore.Weighted
 
-	mu     sync.Mutex // guards the fields below; never held during a wait
-	bytes  []byte     // encoded history, as on disk
-	digest uint64     // of bytes
+	mu      sync.Mutex // guards the fields below; never held during a wait
+	encoded []byte     // encoded history, as on disk
+	digest  uint64     // of bytes
 }
 
 // Open reads the history from disk. If there is none, it stores the result of first, which may be
 // the zero History of a node that has not joined a cluster. found reports whether the disk had a
 // history.
-func Open(ctx context.Context, d Disk, first func() (transition.History, error),
-	log *slog.Logger,
+func Open(
+	ctx context.Context, d Disk, first func() (transition.History, error), log *slog.Logger,
 ) (k *Keeper, found bool, err error) {
 	b, err := d.History(ctx)
 	if err != nil {
 		return nil, false, fmt.Errorf("open membership: %w", err)
 	}
+
 	var h transition.History
 	if found = b != nil; found {
 		if h, err = transition.Decode(b); err != nil {
@@ -63,11 +64,12 @@ func Open(ctx context.Context, d Disk, first func() (transition.History, error),
 			}
 		}
 	}
+
 	k = &Keeper{
 		disk: d, placement: placement.New(h), log: log.With("component", "membership"),
 		changing: semaphore.NewWeighted(1),
 	}
-	k.note(b)
+	k.setEncoded(b)
 	return k, found, nil
 }
 
@@ -81,31 +83,33 @@ func (k *Keeper) Now() transition.History { return k.placement.Now() }
 func (k *Keeper) Encoded() (b []byte, digest uint64) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.bytes, k.digest
+	return k.encoded, k.digest
 }
 
-func (k *Keeper) note(b []byte) {
+func (k *Keeper) setEncoded(b []byte) {
 	sum := sha256.Sum256(b)
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.bytes, k.digest = b, binary.BigEndian.Uint64(sum[:])
+	k.encoded, k.digest = b, binary.BigEndian.Uint64(sum[:])
 }
 
 // Change replaces the history by the result of f and returns it once it is on disk. It calls f
 // once, with the current history. If f fails, Change returns its error and changes nothing. ctx
 // limits the wait for other changes and for the disk.
-func (k *Keeper) Change(ctx context.Context, f func(transition.History) (transition.History,
-	error),
+func (k *Keeper) Change(
+	ctx context.Context, f func(transition.History) (transition.History, error),
 ) (transition.History, error) {
 	if err := k.changing.Acquire(ctx, 1); err != nil {
 		return transition.History{}, context.Cause(ctx)
 	}
 	defer k.changing.Release(1)
+
 	was := k.placement.Now()
 	h, err := f(was)
 	if err != nil {
 		return was, err
 	}
+
 	b := h.Encode()
 	if old, _ := k.Encoded(); bytes.Equal(b, old) {
 		return was, nil
@@ -113,11 +117,10 @@ func (k *Keeper) Change(ctx context.Context, f func(transition.History) (transit
 	if err := k.disk.KeepHistory(ctx, b); err != nil {
 		return was, err
 	}
-	k.note(b)
+
+	k.setEncoded(b)
 	k.logChange(was, h)
-	return h, k.placement.Update(func(transition.History) (transition.History, error) {
-		return h, nil
-	})
+	return h, k.placement.Update(func(transition.History) (transition.History, error) { return h, nil })
 }
 
 // A Guard detects that this node's disk was rolled back to a state from before a collection of
@@ -157,8 +160,7 @@ func (k *Keeper) logChange(was, h transition.History) {
 	}
 	switch v := h.Newest(); {
 	case !was.Joined():
-		k.log.Info("heard of the cluster", "cluster", fmt.Sprintf("%016x", h.Cluster()), "version",
-			v.String())
+		k.log.Info("heard of the cluster", "cluster", fmt.Sprintf("%016x", h.Cluster()), "version", v.String())
 	case !was.Knows(v) && was.Newest().Number <= v.Number:
 		k.log.Info("layout changes", "version", v.String(), "live", len(h.Live()))
 	}

@@ -53,7 +53,7 @@ func members(ids ...store.NodeID) (out []store.Member) {
 	return out
 }
 
-func begin(t *testing.T) transition.History {
+func initialHistory(t *testing.T) transition.History {
 	t.Helper()
 	l, err := ring.New(ring.Options{Members: members("n1", "n2", "n3"), Partitions: 4})
 	if err != nil {
@@ -81,32 +81,35 @@ func commit(ids ...store.NodeID) func(transition.History) (transition.History, e
 
 func TestChangeIsPublishedOnlyAfterItIsOnDisk(t *testing.T) {
 	d := &fakeDisk{}
-	k := open(t, d, begin(t))
+	k := open(t, d, initialHistory(t))
 	d.before = func() {
 		if b, _ := k.Encoded(); k.Now().Newest().Number != 1 || !slices.Equal(b, d.b) {
 			t.Error("the change was told before it was kept")
 		}
 	}
+
 	if _, err := k.Change(t.Context(), commit("n1", "n2", "n4")); err != nil {
 		t.Fatal(err)
 	}
 	if b, _ := k.Encoded(); !slices.Equal(b, d.b) || k.Now().Newest().Number != 2 {
 		t.Error("what is told is not what is on disk")
 	}
+
 	d.fail = errors.New("disk full")
 	if _, err := k.Change(t.Context(), func(h transition.History) (transition.History, error) {
 		return h.Acked("n1", h.Newest()), nil
 	}); !errors.Is(err, d.fail) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want %v", err, d.fail)
 	}
 	if k.Now().Notes("n1").Acked != 0 {
 		t.Error("a note that the disk refused counts")
 	}
-	if again := open(t, d, begin(t)); again.Now().Newest().Number != 2 {
+	if again := open(t, d, initialHistory(t)); again.Now().Newest().Number != 2 {
 		t.Error("the disk does not win over the first layout")
 	}
+
 	writes := d.writes
-	if _, err := k.Merge(t.Context(), begin(t)); err != nil || d.writes != writes {
+	if _, err := k.Merge(t.Context(), initialHistory(t)); err != nil || d.writes != writes {
 		t.Errorf("nothing is new and it was written, %v", err)
 	}
 }
@@ -114,9 +117,9 @@ func TestChangeIsPublishedOnlyAfterItIsOnDisk(t *testing.T) {
 func TestDamagedHistoryFailsOpen(t *testing.T) {
 	d := &fakeDisk{b: []byte("no history")}
 	if _, _, err := Open(t.Context(), d, func() (transition.History, error) {
-		return begin(t), nil
+		return initialHistory(t), nil
 	}, slog.New(slog.DiscardHandler)); !errors.Is(err, store.ErrCorrupt) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrCorrupt", err)
 	}
 }
 
@@ -124,7 +127,7 @@ func TestDamagedHistoryFailsOpen(t *testing.T) {
 // step that a newer change has superseded.
 func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := open(t, &fakeDisk{}, begin(t))
+		k := open(t, &fakeDisk{}, initialHistory(t))
 		var did []string
 		failures := 2
 		stuck := false
@@ -154,11 +157,10 @@ func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 				t.Error(err)
 			}
 		}()
+
 		others := func(note func(h transition.History, n store.NodeID) transition.History) {
 			t.Helper()
-			if _, err := k.Change(t.Context(), func(h transition.History) (transition.History,
-				error,
-			) {
+			if _, err := k.Change(t.Context(), func(h transition.History) (transition.History, error) {
 				for _, n := range h.Waits() {
 					if n != "n1" {
 						h = note(h, n)
@@ -170,14 +172,17 @@ func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 		}
+
 		_, end := k.Placement().Write()
 		if _, err := k.Change(t.Context(), commit("n1", "n2", "n4")); err != nil {
 			t.Fatal(err)
 		}
+
 		time.Sleep(time.Minute)
 		if k.Now().Notes("n1").Acked != 0 {
 			t.Error("acked while a write runs that began without the version")
 		}
+
 		end()
 		others(func(h transition.History, n store.NodeID) transition.History {
 			return h.Acked(n, h.Newest())
@@ -185,6 +190,7 @@ func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 		if n := k.Now().Notes("n1"); n.Synced != 2 || d.Stats().Failed != 2 {
 			t.Errorf("noted %+v after two failures, %+v", n, d.Stats())
 		}
+
 		others(func(h transition.History, n store.NodeID) transition.History {
 			return h.Synced(n, h.Newest())
 		})
@@ -195,10 +201,12 @@ func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 			!slices.Equal(did, want) {
 			t.Errorf("did %q, want %q, settled %v", did, want, k.Now().Settled())
 		}
+
 		stuck, did = true, nil
 		if _, err := k.Change(t.Context(), commit("n1", "n2", "n5")); err != nil {
 			t.Fatal(err)
 		}
+
 		others(func(h transition.History, n store.NodeID) transition.History {
 			return h.Acked(n, h.Newest())
 		})
@@ -219,7 +227,7 @@ func TestDriverRunsRetriesAndAbandonsSteps(t *testing.T) {
 func TestRetryPauseDependsOnlyOnFailureCount(t *testing.T) {
 	for range 20 {
 		synctest.Test(t, func(t *testing.T) {
-			k := open(t, &fakeDisk{}, begin(t))
+			k := open(t, &fakeDisk{}, initialHistory(t))
 			var drawn []uint64
 			d, err := StartDriver(DriverOptions{
 				Self: "n1", Keeper: k,
@@ -230,9 +238,7 @@ func TestRetryPauseDependsOnlyOnFailureCount(t *testing.T) {
 				Sync: func(context.Context, transition.History, transition.Version) error {
 					return errors.New("out of reach")
 				},
-				HandOver: func(context.Context, transition.History, transition.Version) error {
-					return nil
-				},
+				HandOver: func(context.Context, transition.History, transition.Version) error { return nil },
 			})
 			if err != nil {
 				t.Fatal(err)
@@ -242,20 +248,21 @@ func TestRetryPauseDependsOnlyOnFailureCount(t *testing.T) {
 					t.Error(err)
 				}
 			}()
+
 			if _, err := k.Change(t.Context(), commit("n1", "n2", "n4")); err != nil {
 				t.Fatal(err)
 			}
+
 			// The last ack starts the sync, which fails at the same instant as the history
 			// changes.
 			for _, n := range k.Now().Waits() {
-				if _, err := k.Change(t.Context(), func(h transition.History) (transition.History,
-					error,
-				) {
+				if _, err := k.Change(t.Context(), func(h transition.History) (transition.History, error) {
 					return h.Acked(n, h.Newest()), nil
 				}); err != nil {
 					t.Fatal(err)
 				}
 			}
+
 			time.Sleep(2500 * time.Millisecond)
 			synctest.Wait()
 			if want := []uint64{1, 2, 3}; !slices.Equal(drawn, want) {
@@ -267,7 +274,7 @@ func TestRetryPauseDependsOnlyOnFailureCount(t *testing.T) {
 
 func TestStagedChangesProduceRoles(t *testing.T) {
 	zone := "b"
-	k := open(t, &fakeDisk{}, begin(t))
+	k := open(t, &fakeDisk{}, initialHistory(t))
 	for _, c := range []struct {
 		name   string
 		wishes []Wish
@@ -307,15 +314,14 @@ func TestStagedChangesProduceRoles(t *testing.T) {
 				got = append(got, fmt.Sprint(r.ID, " ", z, " ", r.Capacity))
 			}
 		}
-		if text := strings.Join(got, ", "); text != c.want &&
-			(err == nil || !strings.Contains(err.Error(), c.want)) {
+		if text := strings.Join(got, ", "); text != c.want && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: got %s, %v, want %s", c.name, text, err, c.want)
 		}
 	}
 }
 
-func TestAPlanIsCommittedOnceAndForOneVersion(t *testing.T) {
-	k := open(t, &fakeDisk{}, begin(t))
+func TestPlanIsCommittedOnceAndForOneVersion(t *testing.T) {
+	k := open(t, &fakeDisk{}, initialHistory(t))
 	p := NewPlanner("n1", k, func() []store.Member { return nil })
 	if _, err := p.Commit(t.Context(), 2); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("nothing is planned: %v", err)
@@ -327,22 +333,22 @@ func TestAPlanIsCommittedOnceAndForOneVersion(t *testing.T) {
 		!strings.Contains(err.Error(), "'plan'") {
 		t.Errorf("for another version: %v", err)
 	}
+
 	v, err := p.Commit(t.Context(), 2)
 	if err != nil || v.Number != 2 {
-		t.Fatalf("%v, %v", v, err)
+		t.Fatalf("got %v, %v; want version 2", v, err)
 	}
 	if _, err := p.Commit(t.Context(), 3); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("again: %v", err)
+		t.Errorf("again: %v, want ErrInvalid", err)
 	}
-	if n, err := p.Abort(t.Context(), 3); n != 3 || err != nil ||
-		k.Now().Newest().Kind != transition.Abort {
-		t.Errorf("abort: %d, %v", n, err)
+	if n, err := p.Abort(t.Context(), 3); n != 3 || err != nil || k.Now().Newest().Kind != transition.Abort {
+		t.Errorf("abort: %d, %v; want an abort as version 3", n, err)
 	}
 }
 
 // A plan that an operator stages while the previous commit is being written must be kept.
-func TestACommitLeavesANewerPlanAlone(t *testing.T) {
-	k := open(t, &fakeDisk{}, begin(t))
+func TestCommitLeavesANewerPlanAlone(t *testing.T) {
+	k := open(t, &fakeDisk{}, initialHistory(t))
 	var meanwhile func()
 	p := NewPlanner("n1", k, func() []store.Member {
 		if act := meanwhile; act != nil {
@@ -354,6 +360,7 @@ func TestACommitLeavesANewerPlanAlone(t *testing.T) {
 	if _, err := p.Stage([]Wish{{Kind: Join, Node: "n5", Address: "a:5"}}); err != nil {
 		t.Fatal(err)
 	}
+
 	meanwhile = func() {
 		if _, err := p.Abort(t.Context(), 2); err != nil {
 			t.Error(err)
@@ -362,9 +369,11 @@ func TestACommitLeavesANewerPlanAlone(t *testing.T) {
 			t.Error(err)
 		}
 	}
+
 	if _, err := p.Commit(t.Context(), 2); err != nil {
 		t.Fatal(err)
 	}
+
 	v, err := p.Preview()
 	if err != nil || len(v.Wishes) != 1 || v.Wishes[0].Node != "n4" {
 		t.Errorf("the newer plan is %+v, %v", v.Wishes, err)
@@ -375,11 +384,12 @@ func TestACommitLeavesANewerPlanAlone(t *testing.T) {
 // and knows the plan must not be fenced as rolled back by peers that lack the plan. A node that
 // lacks its note of a sweep after the winning plan must still be fenced.
 func TestSupersededSweepFencesNoNode(t *testing.T) {
-	first := begin(t)
+	first := initialHistory(t)
 	sweep, err := first.Sweep("n2", 2)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sweep = sweep.Acked("n1", sweep.Newest())
 	plans := map[string]transition.History{}
 	for zone := range 8 {
@@ -389,11 +399,13 @@ func TestSupersededSweepFencesNoNode(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	guarded := func(h transition.History) *Keeper {
 		k := open(t, &fakeDisk{}, h)
 		k.Watch(Guard{Self: "n1", Holds: func() bool { return true }, Fence: func(error) {}})
 		return k
 	}
+
 	for _, known := range plans {
 		both, err := transition.Merge(sweep, known)
 		if err != nil {
@@ -403,6 +415,7 @@ func TestSupersededSweepFencesNoNode(t *testing.T) {
 			t.Errorf("a plan stands: %v", err)
 		}
 	}
+
 	behind := plans["z0"]
 	for range 3 {
 		for _, n := range behind.Waits() {
@@ -413,9 +426,10 @@ func TestSupersededSweepFencesNoNode(t *testing.T) {
 	if behind, err = behind.Sweep("n2", 3); err != nil {
 		t.Fatal(err)
 	}
+
 	for zone, known := range plans { // z0 won over all the other plans
-		if _, err := guarded(known).Merge(t.Context(), behind.Acked("n1",
-			behind.Newest())); !errors.Is(err, transition.ErrOutdated) {
+		if _, err := guarded(known).Merge(t.Context(), behind.Acked("n1", behind.Newest())); !errors.Is(err,
+			transition.ErrOutdated) {
 			t.Errorf("a disk that knows of the plan %s, behind which a sweep was noted, is let in: %v", zone, err)
 		}
 	}
@@ -424,11 +438,12 @@ func TestSupersededSweepFencesNoNode(t *testing.T) {
 // A node with a rolled-back disk must not merge a history that would make others trust it again,
 // unless the disk is empty.
 func TestRolledBackDiskIsFenced(t *testing.T) {
-	past := begin(t)
+	past := initialHistory(t)
 	swept, err := past.Sweep("n2", 2)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	noted := swept.Acked("n1", swept.Newest()) // this node's note from before the rollback
 	for range 3 {
 		for _, n := range swept.Waits() {
@@ -436,6 +451,7 @@ func TestRolledBackDiskIsFenced(t *testing.T) {
 			swept = swept.Acked(n, s.Ack).Synced(n, s.Sync).SyncAcked(n, s.SyncAck)
 		}
 	}
+
 	for _, tt := range []struct {
 		name   string
 		other  transition.History
@@ -454,8 +470,7 @@ func TestRolledBackDiskIsFenced(t *testing.T) {
 				return tt.holds
 			}, Fence: func(err error) { fence = err }})
 			_, err := k.Merge(t.Context(), tt.other)
-			if got := errors.Is(err, transition.ErrOutdated); got != tt.fenced ||
-				(fence != nil) != tt.fenced {
+			if got := errors.Is(err, transition.ErrOutdated); got != tt.fenced || (fence != nil) != tt.fenced {
 				t.Errorf("got %v, fence %v, want fenced %t", err, fence, tt.fenced)
 			}
 			if tt.fenced && k.Now().Newest().Number != 1 {

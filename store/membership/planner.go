@@ -78,37 +78,42 @@ func (p *Planner) Preview() (Preview, error) {
 func (p *Planner) preview(wishes []Wish) (Preview, error) {
 	h := p.keeper.Now()
 	if !h.Joined() {
-		return Preview{}, fmt.Errorf("%s has not joined a cluster, ask a member: %w", p.self,
-			store.ErrNotMember)
+		return Preview{}, fmt.Errorf("%s has not joined a cluster, ask a member: %w", p.self, store.ErrNotMember)
 	}
+
 	from := h.Newest().Layout
 	v := Preview{Number: h.Newest().Number + 1, Wishes: slices.Clone(wishes), From: from, To: from}
 	if len(wishes) == 0 {
 		return v, nil
 	}
-	made, err := apply(from.Roles(), wishes, p.waiting())
+
+	planned, err := applyWishes(from.Roles(), wishes, p.waiting())
 	if err != nil {
 		return Preview{}, err
 	}
-	for _, n := range made.forced {
+
+	for _, n := range planned.forced {
 		if !slices.Contains(h.Waits(), n) {
 			return Preview{}, fmt.Errorf("%s is no member: %w", n, store.ErrInvalid)
 		}
 	}
-	for _, r := range made.roles {
+
+	for _, r := range planned.roles {
 		if h.Fenced(r.ID) {
 			return Preview{}, fmt.Errorf(
-				"%s was removed, and its name never comes back: wipe it and join it under a new one: %w", r.ID, transition.ErrRemoved)
+				"%s was removed, and its name never comes back: wipe it and join it under a new one: %w",
+				r.ID, transition.ErrRemoved)
 		}
 	}
-	if v.To, err = from.Grow(made.roles, max(from.Replicas(), p.replicas(made.roles))); err != nil {
+
+	if v.To, err = from.Grow(planned.roles, max(from.Replicas(), p.replicaCount(planned.roles))); err != nil {
 		return Preview{}, fmt.Errorf("%w: %w", store.ErrInvalid, err)
 	}
 	return v, nil
 }
 
-// replicas returns the configured N, capped at the number of roles.
-func (p *Planner) replicas(roles []ring.Role) int { return min(p.Replicas, len(roles)) }
+// replicaCount returns the configured N, capped at the number of roles.
+func (p *Planner) replicaCount(roles []ring.Role) int { return min(p.Replicas, len(roles)) }
 
 // Commit turns the plan into the layout version with the given number, and clears the plan. It
 // returns once the version is on this node's disk. Gossip spreads it to the other nodes.
@@ -116,33 +121,38 @@ func (p *Planner) Commit(ctx context.Context, number uint64) (transition.Version
 	p.mu.Lock()
 	wishes, aborted := p.wishes, p.aborted
 	p.mu.Unlock()
+
 	if len(wishes) == 0 {
-		return transition.Version{},
-			fmt.Errorf("commit: nothing is planned on %s: stage join, leave, replace, set or force-remove on it first: %w", p.self, store.ErrInvalid)
+		return transition.Version{}, fmt.Errorf(
+			"commit: nothing is planned on %s: stage join, leave, replace, set or force-remove on it first: %w",
+			p.self, store.ErrInvalid)
 	}
+
 	h, err := p.keeper.Change(ctx, func(h transition.History) (transition.History, error) {
 		if !h.Joined() {
-			return h, fmt.Errorf("commit: %s has not joined a cluster: %w", p.self,
-				store.ErrNotMember)
+			return h, fmt.Errorf("commit: %s has not joined a cluster: %w", p.self, store.ErrNotMember)
 		}
-		made, err := apply(h.Newest().Layout.Roles(), wishes, p.waiting())
+		planned, err := applyWishes(h.Newest().Layout.Roles(), wishes, p.waiting())
 		switch {
 		case err != nil:
 			return h, err
-		case len(made.forced) > 0:
-			return h.ForceRemove(p.self, number, made.forced...)
+		case len(planned.forced) > 0:
+			return h.ForceRemove(p.self, number, planned.forced...)
 		}
-		return h.Grow(p.self, number, made.roles, p.replicas(made.roles))
+		return h.Grow(p.self, number, planned.roles, p.replicaCount(planned.roles))
 	})
 	if err != nil {
-		return transition.Version{}, advise(err)
+		return transition.Version{}, withOperatorAdvice(err)
 	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if p.aborted == aborted { // otherwise p.wishes belongs to a newer plan
 		// Keep the wishes that were staged during the commit.
 		p.wishes = slices.Clone(p.wishes[len(wishes):])
 	}
+
 	for _, v := range h.Live() {
 		if v.Number == number {
 			return v, nil
@@ -159,29 +169,30 @@ func (p *Planner) Abort(ctx context.Context, number uint64) (uint64, error) {
 	p.wishes = nil
 	p.aborted++
 	p.mu.Unlock()
+
 	if had {
 		return 0, nil
 	}
 	if _, err := p.keeper.Change(ctx, func(h transition.History) (transition.History, error) {
 		return h.Abort(p.self, number)
 	}); err != nil {
-		return 0, advise(err)
+		return 0, withOperatorAdvice(err)
 	}
 	return number, nil
 }
 
-// advise adds to an error what an operator can do about it.
-func advise(err error) error {
+// withOperatorAdvice adds to an error what an operator can do about it.
+func withOperatorAdvice(err error) error {
 	for _, a := range []struct {
-		is   error
-		hint string
+		sentinel error
+		hint     string
 	}{
 		{transition.ErrPending, "wait until 'members' shows that it has settled, or abort it"},
 		{transition.ErrVersion, "look at 'plan' again: the layout has changed since"},
 		{transition.ErrRemoved, "wipe it and join it under a new name"},
 		{transition.ErrNothing, "undo a settled change by a new plan"},
 	} {
-		if errors.Is(err, a.is) {
+		if errors.Is(err, a.sentinel) {
 			return fmt.Errorf("%w; %s: %w", err, a.hint, store.ErrInvalid)
 		}
 	}

@@ -62,40 +62,41 @@ func (w Wish) String() string {
 	return s
 }
 
-// A plan is the result of applying wishes to the current roles.
-type plan struct {
+// A plannedRoles is the result of applying wishes to the current roles.
+type plannedRoles struct {
 	roles  []ring.Role
 	forced []store.NodeID
 }
 
-// apply applies wishes to roles. waiting has the addresses of nodes that wait for a role. The
+// applyWishes applies wishes to roles. waiting has the addresses of nodes that wait for a role. The
 // error reports all mistakes.
-func apply(roles []ring.Role, wishes []Wish, waiting []store.Member) (plan, error) {
-	p := plan{roles: slices.Clone(roles)}
+func applyWishes(roles []ring.Role, wishes []Wish, waiting []store.Member) (plannedRoles, error) {
+	p := plannedRoles{roles: slices.Clone(roles)}
 	var errs []error
 	for _, w := range wishes {
-		if err := p.add(w, waiting); err != nil {
+		if err := p.applyWish(w, waiting); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", w, err))
 		}
 	}
 	if len(p.forced) > 0 && len(p.forced) < len(wishes) {
-		errs = append(errs, fmt.Errorf(
-			"a removal by force is a change of its own: commit it by itself: %w", store.ErrInvalid))
+		errs = append(errs,
+			fmt.Errorf("a removal by force is a change of its own: commit it by itself: %w", store.ErrInvalid))
 	}
 	return p, errors.Join(errs...)
 }
 
-func (p *plan) add(w Wish, waiting []store.Member) error {
+func (p *plannedRoles) applyWish(w Wish, waiting []store.Member) error {
 	i := slices.IndexFunc(p.roles, func(r ring.Role) bool { return r.ID == w.Node })
 	if i < 0 && w.Kind != Join && w.Kind != ForceRemove {
 		return fmt.Errorf("%s is no member: %w", w.Node, store.ErrInvalid)
 	}
+
 	switch w.Kind {
 	case Join:
 		if i >= 0 {
 			return fmt.Errorf("%s is a member already: %w", w.Node, store.ErrInvalid)
 		}
-		return p.join(w, ring.Role{Member: store.Member{ID: w.Node}}, waiting)
+		return p.addJoiningNode(w, ring.Role{Member: store.Member{ID: w.Node}}, waiting)
 	case Leave:
 		p.roles = slices.Delete(p.roles, i, i+1)
 	case Replace:
@@ -105,9 +106,9 @@ func (p *plan) add(w Wish, waiting []store.Member) error {
 		r := p.roles[i]
 		r.Member = store.Member{ID: w.Other}
 		p.roles = slices.Delete(p.roles, i, i+1)
-		return p.join(w, r, waiting)
+		return p.addJoiningNode(w, r, waiting)
 	case Set:
-		w.set(&p.roles[i])
+		w.applyToRole(&p.roles[i])
 	case ForceRemove:
 		// a node that is about to leave has no role any more
 		if p.forced = append(p.forced, w.Node); i >= 0 {
@@ -119,7 +120,7 @@ func (p *plan) add(w Wish, waiting []store.Member) error {
 	return nil
 }
 
-func (w Wish) set(r *ring.Role) {
+func (w Wish) applyToRole(r *ring.Role) {
 	r.Address = cmp.Or(w.Address, r.Address)
 	r.Capacity = cmp.Or(w.Capacity, r.Capacity)
 	if w.Zone != nil {
@@ -127,17 +128,20 @@ func (w Wish) set(r *ring.Role) {
 	}
 }
 
-func (p *plan) join(w Wish, r ring.Role, waiting []store.Member) error {
+func (p *plannedRoles) addJoiningNode(w Wish, r ring.Role, waiting []store.Member) error {
 	if r.ID == "" {
 		return fmt.Errorf("want the name of the node that joins: %w", store.ErrInvalid)
 	}
+
 	for _, m := range waiting {
 		if m.ID == r.ID {
 			r.Address = m.Address
 		}
 	}
-	if w.set(&r); r.Address == "" {
-		return fmt.Errorf("%s has not asked this node for a role: start it with --join, or say %s=host:port: %w", r.ID, r.ID, store.ErrInvalid)
+
+	if w.applyToRole(&r); r.Address == "" {
+		return fmt.Errorf("%s has not asked this node for a role: start it with --join, or say %s=host:port: %w",
+			r.ID, r.ID, store.ErrInvalid)
 	}
 	p.roles = append(p.roles, r)
 	return nil
