@@ -17,8 +17,7 @@ func drawRoles(t *rapid.T, atLeast int, label string) []Role {
 	all := members(10)
 	count := rapid.IntRange(atLeast, len(all)).Draw(t, label)
 	roles := Plain(rapid.Permutation(all).Draw(t, label+" who")[:count])
-	zones, equal := rapid.IntRange(1, 5).Draw(t, label+" zones"), rapid.Bool().Draw(t,
-		label+" equal")
+	zones, equal := rapid.IntRange(1, 5).Draw(t, label+" zones"), rapid.Bool().Draw(t, label+" equal")
 	for i := range roles {
 		roles[i].Zone = string('a' + byte(rapid.IntRange(0, zones-1).Draw(t, "zone")))
 		if !equal {
@@ -35,6 +34,7 @@ func drawChange(t *rapid.T) (from, to *Layout) {
 		Members: members(10)[:rapid.IntRange(n, 10).Draw(t, "members")], Replicas: n,
 		Partitions: 1 << rapid.IntRange(0, 5).Draw(t, "log2 partitions"),
 	}
+
 	from, err := New(o)
 	if err != nil {
 		t.Fatal(err)
@@ -44,6 +44,7 @@ func drawChange(t *rapid.T) (from, to *Layout) {
 			t.Fatal(err)
 		}
 	}
+
 	more := rapid.IntRange(n, 5).Draw(t, "replicas then")
 	if to, err = from.Grow(drawRoles(t, more, "then"), more); err != nil {
 		t.Fatal(err)
@@ -58,14 +59,14 @@ func TestReplicasAreOnDistinctNodesAndZones(t *testing.T) {
 		for _, r := range to.Roles() {
 			zoneOf[r.ID], zones[r.Zone] = r.Zone, true
 		}
+
 		for p := range Partition(to.Partitions()) {
 			in, nodes := map[string]bool{}, map[store.NodeID]bool{}
 			for _, n := range to.Owners(p) {
 				in[zoneOf[n]], nodes[n] = true, true
 			}
 			if len(nodes) != to.Replicas() || len(in) != min(to.Replicas(), len(zones)) {
-				t.Fatalf("partition %d: owners %v lie in %d zones of %d", p, to.Owners(p), len(in),
-					len(zones))
+				t.Fatalf("partition %d: owners %v lie in %d zones of %d", p, to.Owners(p), len(in), len(zones))
 			}
 			list := slices.Sorted(slices.Values(to.PreferenceList(p)))
 			if len(slices.Compact(list)) != len(to.Members()) {
@@ -86,23 +87,23 @@ func TestSharesFollowCapacity(t *testing.T) {
 			roles[i].Zone = ""
 			capacities += roles[i].Capacity
 		}
+
 		to, err := from.Change(roles)
 		if err != nil {
 			t.Fatal(err)
 		}
-		full := slices.ContainsFunc(roles, func(r Role) bool {
-			return to.Replicas()*r.Capacity > capacities
-		})
+
+		full := slices.ContainsFunc(roles, func(r Role) bool { return to.Replicas()*r.Capacity > capacities })
 		sum := 0
 		for _, s := range Shares(from, to) {
 			sum += s.After
 			share := float64(to.Partitions()*to.Replicas()*s.Capacity) / float64(capacities)
-			if _, member := to.Member(s.ID); member && !full && (float64(s.After) <= share-1 ||
-				float64(s.After) >= share+1) {
-				t.Fatalf("%s holds %d partitions, its capacity's share is %.2f", s.ID, s.After,
-					share)
+			if _, member := to.Member(s.ID); member && !full &&
+				(float64(s.After) <= share-1 || float64(s.After) >= share+1) {
+				t.Fatalf("%s holds %d partitions, its capacity's share is %.2f", s.ID, s.After, share)
 			}
 		}
+
 		if sum != to.Partitions()*to.Replicas() {
 			t.Fatalf("nodes hold %d replicas of %d partitions", sum, to.Partitions())
 		}
@@ -117,26 +118,29 @@ func TestChangeMovesTheFewestReplicas(t *testing.T) {
 		for i := range roles {
 			roles[i].Zone = ""
 		}
+
 		to, err := from.Change(roles)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		must, moves := 0, len(Moves(from, to))
 		for _, s := range Shares(from, to) {
 			must += max(0, s.After-s.Before)
 		}
+
 		if moves < must {
 			t.Fatalf("%d replicas move, %d must", moves, must)
 		}
-		if improvable(from, to) {
+		if isImprovable(from, to) {
 			t.Fatalf("%d replicas move, and fewer would do for the same shares", moves)
 		}
 	})
 }
 
-// improvable reports whether a layout with the same shares would move fewer replicas. That is the
+// isImprovable reports whether a layout with the same shares would move fewer replicas. That is the
 // case exactly if the residual graph has a cycle of negative cost (Klein 1967). It ignores zones.
-func improvable(from, to *Layout) bool {
+func isImprovable(from, to *Layout) bool {
 	type arc struct{ tail, head, cost int }
 	var arcs []arc
 	nodes := to.Members()
@@ -146,6 +150,7 @@ func improvable(from, to *Layout) bool {
 		}
 		return 1
 	}
+
 	for p := range Partition(to.Partitions()) {
 		at := len(nodes) + int(p)
 		for i, n := range nodes {
@@ -156,6 +161,7 @@ func improvable(from, to *Layout) bool {
 			}
 		}
 	}
+
 	distance := make([]int, len(nodes)+to.Partitions())
 	for range distance {
 		shorter := false
@@ -171,7 +177,7 @@ func improvable(from, to *Layout) bool {
 	return true // the distances never converged, so there is a negative cycle
 }
 
-func TestTheFirstOwnersAreSpread(t *testing.T) {
+func TestFirstOwnersAreSpread(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		from, _ := drawChange(t)
 		roles := Plain(members(10)[:rapid.IntRange(from.Replicas(), 10).Draw(t, "members now")])
@@ -179,6 +185,7 @@ func TestTheFirstOwnersAreSpread(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		led := map[store.NodeID]int{}
 		for p := range Partition(to.Partitions()) {
 			led[to.Owners(p)[0]]++
@@ -186,6 +193,7 @@ func TestTheFirstOwnersAreSpread(t *testing.T) {
 		if len(Moves(from, to)) == 0 {
 			return // the layout is unchanged
 		}
+
 		fair := float64(to.Partitions()) / float64(len(roles))
 		for _, n := range slices.Sorted(maps.Keys(led)) {
 			if float64(led[n]) > fair*1.1+2 {
@@ -203,8 +211,7 @@ func TestChangeIsDeterministic(t *testing.T) {
 			t.Fatalf("another order of roles gives another layout: %v", err)
 		}
 		if still, err := to.Change(to.Roles()); err != nil || still.Digest() != to.Digest() {
-			t.Fatalf("the same roles change the layout: %d replicas move, %v",
-				len(Moves(to, still)), err)
+			t.Fatalf("the same roles change the layout: %d replicas move, %v", len(Moves(to, still)), err)
 		}
 		var owners [][]store.NodeID
 		for p := range Partition(to.Partitions()) {
@@ -222,14 +229,14 @@ func TestGrowAndShrinkFigures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct{ members, moves int }{{6, 128}, {7, 109}, {4, 328}} {
 		to, err := from.Change(Plain(members(c.members)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := len(Moves(from, to)); got != c.moves {
-			t.Errorf("%d to %d nodes: %d replicas of 768 move, want %d", len(from.Members()),
-				c.members, got, c.moves)
+			t.Errorf("%d to %d nodes: %d replicas of 768 move, want %d", len(from.Members()), c.members, got, c.moves)
 		}
 		from = to
 	}
@@ -240,6 +247,7 @@ func TestMovesComeFromAllOldOwners(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	to, err := Restore(Plain(members(3)), [][]store.NodeID{{"n1", "n3"}, {"n2", "n3"}})
 	if err != nil {
 		t.Fatal(err)
@@ -247,10 +255,10 @@ func TestMovesComeFromAllOldOwners(t *testing.T) {
 	if got := fmt.Sprint(Moves(from, to)); got != "[{0 n3 [n1 n2]}]" {
 		t.Errorf("got moves %s", got)
 	}
+
 	var got []string
 	for _, s := range Shares(from, to) {
-		got = append(got, fmt.Sprintf("%s %d->%d +%d -%d", s.ID, s.Before, s.After, s.Gains,
-			s.Drops))
+		got = append(got, fmt.Sprintf("%s %d->%d +%d -%d", s.ID, s.Before, s.After, s.Gains, s.Drops))
 	}
 	if want := "n1 1->1 +0 -0, n2 2->1 +0 -1, n3 1->2 +1 -0"; strings.Join(got, ", ") != want {
 		t.Errorf("got shares %q, want %q", strings.Join(got, ", "), want)
@@ -262,6 +270,7 @@ func TestBadRolesAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	big := Plain(members(3))
 	big[0].Capacity = CapacityMax + 1
 	for _, c := range []struct {
@@ -277,6 +286,7 @@ func TestBadRolesAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want it to say %q", c.name, err, c.want)
 		}
 	}
+
 	for _, owners := range [][][]store.NodeID{
 		nil,
 		{{"n1"}, {"n1"}, {"n1"}},
@@ -294,23 +304,15 @@ func TestSharesAreDividedByLargestRemainders(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		total  int
-		claims []claim
+		claims []shareClaim
 		want   string
 	}{
-		{"even", 10, []claim{{"a", 1, 0, 10, 0}, {"b", 1, 0, 10, 0}}, "map[a:5 b:5]"},
-		{"remainder", 10, []claim{{"a", 1, 0, 10, 0}, {"b", 2, 0, 10, 0}}, "map[a:3 b:7]"},
-		{
-			"tie goes to who has more", 5,
-			[]claim{{"a", 1, 0, 9, 2}, {"b", 1, 0, 9, 3}},
-			"map[a:2 b:3]",
-		},
-		{
-			"at most", 12,
-			[]claim{{"a", 8, 0, 4, 0}, {"b", 1, 0, 4, 0}, {"c", 1, 0, 4, 0}},
-			"map[a:4 b:4 c:4]",
-		},
-		{"at least", 12, []claim{{"a", 10, 4, 8, 0}, {"b", 1, 4, 8, 0}}, "map[a:8 b:4]"},
-		{"at least nothing", 4, []claim{{"a", 1, 0, 9, 0}, {"b", 3, 0, 2, 0}}, "map[a:2 b:2]"},
+		{"even", 10, []shareClaim{{"a", 1, 0, 10, 0}, {"b", 1, 0, 10, 0}}, "map[a:5 b:5]"},
+		{"remainder", 10, []shareClaim{{"a", 1, 0, 10, 0}, {"b", 2, 0, 10, 0}}, "map[a:3 b:7]"},
+		{"tie goes to who has more", 5, []shareClaim{{"a", 1, 0, 9, 2}, {"b", 1, 0, 9, 3}}, "map[a:2 b:3]"},
+		{"at most", 12, []shareClaim{{"a", 8, 0, 4, 0}, {"b", 1, 0, 4, 0}, {"c", 1, 0, 4, 0}}, "map[a:4 b:4 c:4]"},
+		{"at least", 12, []shareClaim{{"a", 10, 4, 8, 0}, {"b", 1, 4, 8, 0}}, "map[a:8 b:4]"},
+		{"at least nothing", 4, []shareClaim{{"a", 1, 0, 9, 0}, {"b", 3, 0, 2, 0}}, "map[a:2 b:2]"},
 	} {
 		if got := fmt.Sprint(apportion(c.total, c.claims)); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)

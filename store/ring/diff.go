@@ -42,22 +42,23 @@ func Shares(from, to *Layout) (out []Share) {
 			roles = append(roles, r)
 		}
 	}
+
 	sortRoles(roles)
 	for _, r := range roles {
 		s := Share{Role: r}
 		for p := range Partition(to.Partitions()) {
 			before, after := from.Owns(r.ID, p), to.Owns(r.ID, p)
-			s.Before += count(before)
-			s.After += count(after)
-			s.Gains += count(after && !before)
-			s.Drops += count(before && !after)
+			s.Before += boolToInt(before)
+			s.After += boolToInt(after)
+			s.Gains += boolToInt(after && !before)
+			s.Drops += boolToInt(before && !after)
 		}
 		out = append(out, s)
 	}
 	return out
 }
 
-func count(yes bool) int {
+func boolToInt(yes bool) int {
 	if yes {
 		return 1
 	}

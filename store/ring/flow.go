@@ -1,52 +1,53 @@
 package ring
 
-// A network is a directed graph with capacities and costs. It computes the cheapest flow from
+// A flowNetwork is a directed graph with capacities and costs. It computes the cheapest flow from
 // source to sink by shortest augmenting paths with potentials (Edmonds and Karp 1972). Costs must
 // not be negative.
-type network struct {
+type flowNetwork struct {
 	out       [][]int // by vertex: its arcs
 	arcs      []arc   // an arc i has its reverse at i^1
 	potential []int
 
 	// State of the last search, reused because one layout takes thousands of searches.
-	distance, came []int
-	line           queue
+	distance, cameFrom []int
+	queue              vertexHeap
 }
 
 const source, sink = 0, 1
 
-type arc struct{ to, room, cost int }
+type arc struct{ to, residual, cost int }
 
-func newNetwork(vertices int) *network {
-	return &network{
+func newFlowNetwork(vertices int) *flowNetwork {
+	return &flowNetwork{
 		out: make([][]int, vertices), potential: make([]int, vertices),
-		distance: make([]int, vertices), came: make([]int, vertices),
+		distance: make([]int, vertices), cameFrom: make([]int, vertices),
 	}
 }
 
-// add adds an arc and returns its index.
-func (n *network) add(from, to, room, cost int) int {
+// addArc adds an arc and returns its index.
+func (n *flowNetwork) addArc(from, to, room, cost int) int {
 	at := len(n.arcs)
 	n.arcs = append(n.arcs, arc{to, room, cost}, arc{from, 0, -cost})
 	n.out[from], n.out[to] = append(n.out[from], at), append(n.out[to], at+1)
 	return at
 }
 
-// push sends one unit along an arc. Before the first augment only arcs of cost 0 may be used: the
-// flow must be the cheapest of its size.
-func (n *network) push(at int) { n.arcs[at].room--; n.arcs[at^1].room++ }
+// pushUnit sends one unit along an arc. Before the first augment only arcs of cost 0 may be used:
+// the flow must be the cheapest of its size.
+func (n *flowNetwork) pushUnit(at int) { n.arcs[at].residual--; n.arcs[at^1].residual++ }
 
-func (n *network) flows(at int) bool { return n.arcs[at^1].room > 0 }
+func (n *flowNetwork) hasFlow(at int) bool { return n.arcs[at^1].residual > 0 }
 
 // augment sends one more unit along the cheapest path, and reports whether there was one.
-func (n *network) augment() bool {
+func (n *flowNetwork) augment() bool {
 	const far = 1 << 62
-	distance, came, line := n.distance, n.came, &n.line
+	distance, came, line := n.distance, n.cameFrom, &n.queue
 	for v := range distance {
 		distance[v] = far
 	}
+
 	distance[source] = 0
-	*line = append((*line)[:0], stop{0, source})
+	*line = append((*line)[:0], vertexDistance{0, source})
 	for len(*line) > 0 {
 		here := line.pop()
 		if here.distance > distance[here.vertex] {
@@ -55,62 +56,67 @@ func (n *network) augment() bool {
 		if here.vertex == sink {
 			break
 		}
+
 		for _, at := range n.out[here.vertex] {
 			a := n.arcs[at]
-			if a.room == 0 {
+			if a.residual == 0 {
 				continue
 			}
 			d := here.distance + a.cost + n.potential[here.vertex] - n.potential[a.to]
 			if d < distance[a.to] {
 				distance[a.to], came[a.to] = d, at
-				line.push(stop{d, a.to})
+				line.push(vertexDistance{d, a.to})
 			}
 		}
 	}
+
 	if distance[sink] == far {
 		return false
 	}
+
 	for v := range n.potential { // vertices behind the sink are at least as far away
 		n.potential[v] += min(distance[v], distance[sink])
 	}
+
 	for v := sink; v != source; v = n.arcs[came[v]^1].to {
-		n.push(came[v])
+		n.pushUnit(came[v])
 	}
 	return true
 }
 
-type stop struct{ distance, vertex int }
+type vertexDistance struct{ distance, vertex int }
 
-// before breaks ties by vertex number, so that every node computes the same layout.
-func (s stop) before(o stop) bool {
-	return s.distance < o.distance || s.distance == o.distance && s.vertex < o.vertex
+// less breaks ties by vertex number, so that every node computes the same layout.
+func (d vertexDistance) less(o vertexDistance) bool {
+	return d.distance < o.distance || d.distance == o.distance && d.vertex < o.vertex
 }
 
-// A queue is a binary heap. It avoids container/heap, which would allocate for each stop.
-type queue []stop
+// A vertexHeap is a binary heap. It avoids container/heap, which would allocate for each entry.
+type vertexHeap []vertexDistance
 
-func (q *queue) push(s stop) {
-	h := append(*q, s)
-	for i := len(h) - 1; i > 0 && s.before(h[(i-1)/2]); i = (i - 1) / 2 {
-		h[i], h[(i-1)/2] = h[(i-1)/2], s
+func (v *vertexHeap) push(d vertexDistance) {
+	h := append(*v, d)
+	for i := len(h) - 1; i > 0 && d.less(h[(i-1)/2]); i = (i - 1) / 2 {
+		h[i], h[(i-1)/2] = h[(i-1)/2], d
 	}
-	*q = h
+	*v = h
 }
 
-func (q *queue) pop() stop {
-	h := *q
+func (v *vertexHeap) pop() vertexDistance {
+	h := *v
 	first, last := h[0], len(h)-1
 	h[0] = h[last]
 	h = h[:last]
 	for i, child := 0, 1; child < last; i, child = child, 2*child+1 {
-		if child+1 < last && h[child+1].before(h[child]) {
+		if child+1 < last && h[child+1].less(h[child]) {
 			child++
 		}
-		if !h[child].before(h[i]) {
+		if !h[child].less(h[i]) {
 			break
 		}
 		h[i], h[child] = h[child], h[i]
 	}
-	*q = h
+
+	*v = h
 	return first
 }

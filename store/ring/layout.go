@@ -48,42 +48,35 @@ func New(o Options) (*Layout, error) {
 	l := &Layout{roles: Plain(o.Members), replicas: o.Replicas}
 	sortRoles(l.roles)
 	l.members = membersOf(l.roles)
-	l.assign(o.Partitions)
-	l.digest = l.sum()
+	l.assignInitialOwners(o.Partitions)
+	l.digest = l.computeDigest()
 	return l, nil
 }
 
 func (o Options) validate() error {
 	var errs []error
 	if q := o.Partitions; q < 1 || q > PartitionsMax || q&(q-1) != 0 {
-		errs = append(errs, fmt.Errorf("%d partitions: want a power of two from 1 to %d", q,
-			PartitionsMax))
+		errs = append(errs, fmt.Errorf("%d partitions: want a power of two from 1 to %d", q, PartitionsMax))
 	}
 	errs = append(errs, checkMembers(o.Members, o.Replicas))
 	return errors.Join(errs...)
 }
 
-// assign gives each partition the N nodes that hold the fewest replicas so far. The first owner is
-// the one that was first least often. Ties follow the partition's own order of nodes, so that a
-// node shares partitions with all others.
-func (l *Layout) assign(partitions int) {
+// assignInitialOwners gives each partition the N nodes that hold the fewest replicas so far. The
+// first owner is the one that was first least often. Ties follow the partition's own order of
+// nodes, so that a node shares partitions with all others.
+func (l *Layout) assignInitialOwners(partitions int) {
 	held, led := map[store.NodeID]int{}, map[store.NodeID]int{}
 	for p := range Partition(partitions) {
-		list := l.rendezvous(p)
+		list := l.rendezvousOrder(p)
 		rank := map[store.NodeID]int{}
 		for i, n := range list {
 			rank[n] = i
 		}
-		slices.SortStableFunc(list, func(a, b store.NodeID) int {
-			return cmp.Compare(held[a], held[b])
-		})
+		slices.SortStableFunc(list, func(a, b store.NodeID) int { return cmp.Compare(held[a], held[b]) })
 		owners, fallbacks := list[:l.replicas], list[l.replicas:]
-		slices.SortStableFunc(owners, func(a, b store.NodeID) int {
-			return cmp.Compare(led[a], led[b])
-		})
-		slices.SortFunc(fallbacks, func(a, b store.NodeID) int {
-			return cmp.Compare(rank[a], rank[b])
-		})
+		slices.SortStableFunc(owners, func(a, b store.NodeID) int { return cmp.Compare(led[a], led[b]) })
+		slices.SortFunc(fallbacks, func(a, b store.NodeID) int { return cmp.Compare(rank[a], rank[b]) })
 		for _, n := range owners {
 			held[n]++
 		}
@@ -92,12 +85,12 @@ func (l *Layout) assign(partitions int) {
 	}
 }
 
-// rendezvous returns all nodes in the partition's own order (highest random weight).
-func (l *Layout) rendezvous(p Partition) []store.NodeID {
+// rendezvousOrder returns all nodes in the partition's own order (highest random weight).
+func (l *Layout) rendezvousOrder(p Partition) []store.NodeID {
 	weight := func(n store.NodeID) uint64 {
 		h := fnv.New64a()
 		h.Write(binary.BigEndian.AppendUint32([]byte(n), uint32(p))) // never fails
-		return mix(h.Sum64())
+		return mixBits(h.Sum64())
 	}
 	list := make([]store.NodeID, len(l.members))
 	for i, m := range l.members {
@@ -109,8 +102,8 @@ func (l *Layout) rendezvous(p Partition) []store.NodeID {
 	return list
 }
 
-// mix spreads the low bits of a hash over all bits (the finalizer of SplitMix64).
-func mix(x uint64) uint64 {
+// mixBits spreads the low bits of a hash over all bits (the finalizer of SplitMix64).
+func mixBits(x uint64) uint64 {
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb
 	return x ^ x>>31
@@ -162,7 +155,7 @@ func (l *Layout) Owns(n store.NodeID, p Partition) bool { return slices.Contains
 // Digest identifies the placement of keys: layouts with equal digests place every key alike.
 func (l *Layout) Digest() uint64 { return l.digest }
 
-func (l *Layout) sum() uint64 {
+func (l *Layout) computeDigest() uint64 {
 	h := fnv.New64a()
 	for p, list := range l.preference {
 		fmt.Fprintln(h, p, l.replicas, list)

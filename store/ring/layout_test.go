@@ -40,8 +40,7 @@ func TestPreferenceListsNameEveryNodeOnce(t *testing.T) {
 			list := slices.Clone(l.PreferenceList(p))
 			slices.Sort(list)
 			if len(slices.Compact(list)) != len(o.Members) {
-				t.Fatalf("partition %d: %v does not name each of %d nodes once", p,
-					l.PreferenceList(p), len(o.Members))
+				t.Fatalf("partition %d: %v does not name each of %d nodes once", p, l.PreferenceList(p), len(o.Members))
 			}
 			if len(l.Owners(p)) != o.Replicas || !l.Owns(l.Owners(p)[0], p) {
 				t.Fatalf("partition %d: owners %v, want %d", p, l.Owners(p), o.Replicas)
@@ -60,17 +59,16 @@ func TestLoadIsEven(t *testing.T) {
 			}
 			led[l.Owners(p)[0]]++
 		}
+
 		for _, m := range o.Members {
-			if fair := float64(l.Partitions()*o.Replicas) / float64(len(o.Members)); float64(
-				held[m.ID]) < fair-1 || float64(held[m.ID]) > fair+1 {
+			if fair := float64(l.Partitions()*o.Replicas) / float64(len(o.Members)); float64(held[m.ID]) < fair-1 ||
+				float64(held[m.ID]) > fair+1 {
 				t.Fatalf("%s holds %d replicas, want %.1f +- 1", m.ID, held[m.ID], fair)
 			}
 			// The first owner is chosen among the owners, so its balance is looser: within 10%
 			// plus two.
-			if fair := float64(l.Partitions()) / float64(len(o.Members)); float64(
-				led[m.ID]) > fair*1.1+2 {
-				t.Fatalf("%s is first owner of %d partitions, want about %.1f", m.ID, led[m.ID],
-					fair)
+			if fair := float64(l.Partitions()) / float64(len(o.Members)); float64(led[m.ID]) > fair*1.1+2 {
+				t.Fatalf("%s is first owner of %d partitions, want about %.1f", m.ID, led[m.ID], fair)
 			}
 		}
 	})
@@ -92,6 +90,7 @@ func TestKeysSpreadOverAllPartitions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	seen := map[Partition]int{}
 	for i := range 10_000 {
 		seen[l.Partition(store.Key(fmt.Sprintf("cart:%d", i)))]++
@@ -99,6 +98,7 @@ func TestKeysSpreadOverAllPartitions(t *testing.T) {
 	if len(seen) != DefaultPartitions {
 		t.Errorf("10,000 keys fall into %d partitions, want all %d", len(seen), DefaultPartitions)
 	}
+
 	// All nodes and releases must map keys to the same partitions, so these values must never
 	// change.
 	for key, want := range map[store.Key]Partition{"": 212, "cart:1": 217, "\x00\xff": 208} {
@@ -133,7 +133,7 @@ func TestMembersAreFoundById(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m, ok := l.Member("n3"); !ok || m.Address != "10.0.0.3:7070" {
-		t.Errorf("got %v, %v", m, ok)
+		t.Errorf("got %v, %v; want n3 at 10.0.0.3:7070", m, ok)
 	}
 	if _, ok := l.Member("n9"); ok {
 		t.Error("found a node that is no member")

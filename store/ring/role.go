@@ -32,15 +32,15 @@ func Plain(members []store.Member) []Role {
 	return roles
 }
 
-// normal returns the roles sorted by id with defaults filled in. The error reports all mistakes.
-func normal(roles []Role, replicas int) ([]Role, error) {
+// normalizeRoles returns the roles sorted by id with defaults filled in. The error reports all
+// mistakes.
+func normalizeRoles(roles []Role, replicas int) ([]Role, error) {
 	roles = slices.Clone(roles)
 	var errs []error
 	for i := range roles {
 		roles[i].Capacity = cmp.Or(roles[i].Capacity, 1)
 		if c := roles[i].Capacity; c < 1 || c > CapacityMax {
-			errs = append(errs, fmt.Errorf("member %q: capacity %d, want 1 to %d", roles[i].ID, c,
-				CapacityMax))
+			errs = append(errs, fmt.Errorf("member %q: capacity %d, want 1 to %d", roles[i].ID, c, CapacityMax))
 		}
 	}
 	errs = append(errs, checkMembers(membersOf(roles), replicas))
@@ -64,23 +64,20 @@ func membersOf(roles []Role) []store.Member {
 func checkMembers(members []store.Member, replicas int) error {
 	var errs []error
 	if replicas < 1 || replicas > len(members) {
-		errs = append(errs, fmt.Errorf(
-			"%d replicas on %d members: want at least as many members as replicas", replicas,
-			len(members)))
+		errs = append(errs,
+			fmt.Errorf("%d replicas on %d members: want at least as many members as replicas", replicas, len(members)))
 	}
 	if len(members) > MembersMax {
-		return errors.Join(append(errs, fmt.Errorf("%d members, %d at most", len(members),
-			MembersMax))...)
+		return errors.Join(append(errs, fmt.Errorf("%d members, %d at most", len(members), MembersMax))...)
 	}
+
 	ids, addresses := map[store.NodeID]bool{}, map[string]bool{}
 	for _, m := range members {
 		if m.ID == "" || ids[m.ID] {
-			errs = append(errs, fmt.Errorf("member %q: want ids that are unique and not empty",
-				m.ID))
+			errs = append(errs, fmt.Errorf("member %q: want ids that are unique and not empty", m.ID))
 		}
 		if m.Address != "" && addresses[m.Address] {
-			errs = append(errs, fmt.Errorf("member %q: address %s is another member's", m.ID,
-				m.Address))
+			errs = append(errs, fmt.Errorf("member %q: address %s is another member's", m.ID, m.Address))
 		}
 		ids[m.ID], addresses[m.Address] = true, true
 	}
