@@ -13,15 +13,16 @@ import (
 	"cartwheel/store/ring"
 )
 
-// format is the first byte of every encoded history. A change of the encoding needs a new number.
-const format = 2
+// historyFormat is the first byte of every encoded history. A change of the encoding needs a new
+// number.
+const historyFormat = 2
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Encode returns the canonical encoding: two histories have equal bytes exactly if they are equal.
 // It ends with a CRC32C. Each live version takes about 1 KiB with 256 partitions.
 func (h History) Encode() []byte {
-	b := binary.BigEndian.AppendUint64([]byte{format}, h.cluster)
+	b := binary.BigEndian.AppendUint64([]byte{historyFormat}, h.cluster)
 	b = binary.AppendUvarint(b, uint64(len(h.live)))
 	for i, v := range h.live {
 		if i == 0 { // the numbers and ids of later versions follow from the first
@@ -30,12 +31,14 @@ func (h History) Encode() []byte {
 		}
 		b = v.encode(b)
 	}
+
 	for _, notes := range []map[store.NodeID]uint64{h.ack, h.syncAck} {
 		b = binary.AppendUvarint(b, uint64(len(notes)))
 		for _, n := range slices.Sorted(maps.Keys(notes)) {
 			b = binary.AppendUvarint(appendName(b, n), notes[n])
 		}
 	}
+
 	b = binary.AppendUvarint(appendNames(b, h.Removed()), h.swept)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
@@ -53,6 +56,7 @@ func encodeLayout(b []byte, l *ring.Layout) []byte {
 		b = appendName(appendName(appendName(b, r.ID), r.Address), r.Zone)
 		b = binary.AppendUvarint(b, uint64(r.Capacity))
 	}
+
 	b = binary.AppendUvarint(b, uint64(l.Partitions()))
 	b = binary.AppendUvarint(b, uint64(l.Replicas()))
 	for p := range ring.Partition(l.Partitions()) {
@@ -83,16 +87,15 @@ func Decode(b []byte) (History, error) { return DecodeNear(b, History{}) }
 // DecodeNear is a faster Decode for a history that is similar to near, as in gossip. It reuses the
 // layouts of near, which are the most expensive part to build.
 func DecodeNear(b []byte, near History) (History, error) {
-	if len(b) < 5 || crc32.Checksum(b[:len(b)-4],
-		castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
-		return History{}, fmt.Errorf("history of %d bytes: wrong checksum: %w", len(b),
-			store.ErrCorrupt)
+	if len(b) < 5 || crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
+		return History{}, fmt.Errorf("history of %d bytes: wrong checksum: %w", len(b), store.ErrCorrupt)
 	}
-	if b[0] != format {
-		return History{}, fmt.Errorf("history of format %d, this node knows %d: %w", b[0], format,
-			store.ErrCorrupt)
+	if b[0] != historyFormat {
+		return History{}, fmt.Errorf("history of format %d, this node knows %d: %w",
+			b[0], historyFormat, store.ErrCorrupt)
 	}
-	d := &decoder{left: b[1 : len(b)-4], near: near.live}
+
+	d := &decoder{left: b[1 : len(b)-4], reusable: near.live}
 	h := d.history()
 	if d.err == nil && !bytes.Equal(h.Encode(), b) {
 		d.fail("not in canonical form")
@@ -105,9 +108,9 @@ func DecodeNear(b []byte, near History) (History, error) {
 
 // A decoder reads fields in order. After the first error all fields are zero.
 type decoder struct {
-	left []byte
-	err  error
-	near []Version // versions whose layouts can be reused
+	left     []byte
+	err      error
+	reusable []Version // versions whose layouts can be reused
 }
 
 func (d *decoder) fail(format string, args ...any) {
@@ -132,14 +135,14 @@ func (d *decoder) byte() byte {
 	return 0
 }
 
-func (d *decoder) fixed() uint64 {
+func (d *decoder) fixed64() uint64 {
 	if b := d.take(8); b != nil {
 		return binary.BigEndian.Uint64(b)
 	}
 	return 0
 }
 
-func (d *decoder) number() uint64 {
+func (d *decoder) uvarint() uint64 {
 	x, n := binary.Uvarint(d.left)
 	if n <= 0 {
 		d.fail("a number is missing")
@@ -149,10 +152,10 @@ func (d *decoder) number() uint64 {
 	return x
 }
 
-// count reads the number of elements that follow. Each takes at least one byte, so damaged input
+// length reads the number of elements that follow. Each takes at least one byte, so damaged input
 // cannot make us allocate much memory.
-func (d *decoder) count(most uint64) int {
-	n := d.number()
+func (d *decoder) length(most uint64) int {
+	n := d.uvarint()
 	if n > most || n > uint64(len(d.left)) {
 		d.fail("%d fields in %d bytes", n, len(d.left))
 		return 0
@@ -160,32 +163,32 @@ func (d *decoder) count(most uint64) int {
 	return int(n)
 }
 
-func (d *decoder) name() string { return string(d.take(d.number())) }
+func (d *decoder) name() string { return string(d.take(d.uvarint())) }
 
 func (d *decoder) names() []store.NodeID {
 	var out []store.NodeID
-	for range d.count(1 << 32) {
+	for range d.length(1 << 32) {
 		out = append(out, store.NodeID(d.name()))
 	}
 	return out
 }
 
-func (d *decoder) notes() map[store.NodeID]uint64 {
+func (d *decoder) versionsByNode() map[store.NodeID]uint64 {
 	out := map[store.NodeID]uint64{}
-	for range d.count(1 << 32) {
+	for range d.length(1 << 32) {
 		n := store.NodeID(d.name())
-		out[n] = d.number()
+		out[n] = d.uvarint()
 	}
 	return out
 }
 
 func (d *decoder) history() (h History) {
-	h.cluster = d.fixed()
-	live := d.count(LiveMax)
+	h.cluster = d.fixed64()
+	live := d.length(LiveMax)
 	for i := range live {
 		number, id := uint64(0), uint64(0)
 		if i == 0 {
-			number, id = d.number(), d.fixed()
+			number, id = d.uvarint(), d.fixed64()
 		} else {
 			number, id = h.Newest().Number+1, h.Newest().ID
 		}
@@ -195,12 +198,14 @@ func (d *decoder) history() (h History) {
 		}
 		h.live = append(h.live, v)
 	}
-	h.ack, h.syncAck = d.notes(), d.notes()
+
+	h.ack, h.syncAck = d.versionsByNode(), d.versionsByNode()
 	h.removed = map[store.NodeID]struct{}{}
 	for _, n := range d.names() {
 		h.removed[n] = struct{}{}
 	}
-	h.swept = d.number()
+
+	h.swept = d.uvarint()
 	if len(d.left) > 0 {
 		d.fail("%d bytes too many", len(d.left))
 	}
@@ -214,17 +219,18 @@ func (d *decoder) version(number, id uint64, oldest bool) Version {
 	if kind > Sweep || number == 0 || number > 1<<62 {
 		d.fail("version %d of kind %d", number, kind)
 	}
+
 	l := d.layout()
 	forced, synced := d.names(), d.names()
 	if d.err != nil {
 		return Version{}
 	}
-	v := Version{
-		ID: id, Number: number, Kind: kind, Layout: l, Forced: slices.Sorted(slices.Values(forced)),
-	}
+
+	v := Version{ID: id, Number: number, Kind: kind, Layout: l, Forced: slices.Sorted(slices.Values(forced))}
 	if !oldest {
-		v = d.made(id, number, kind, l, forced)
+		v = d.reuseOrNewVersion(id, number, kind, l, forced)
 	}
+
 	v.synced = nil
 	for _, n := range synced {
 		v.synced = union(v.synced, map[store.NodeID]bool{n: true})
@@ -232,12 +238,11 @@ func (d *decoder) version(number, id uint64, oldest bool) Version {
 	return v
 }
 
-// made returns the result of newVersion, reusing an equal version from near if there is one.
-func (d *decoder) made(parent, number uint64, kind Kind, l *ring.Layout,
-	forced []store.NodeID,
-) Version {
-	for i, v := range d.near {
-		if i > 0 && d.near[i-1].ID == parent && v.Number == number && v.Kind == kind &&
+// reuseOrNewVersion returns the result of newVersion, reusing an equal version from d.reusable if
+// there is one.
+func (d *decoder) reuseOrNewVersion(parent, number uint64, kind Kind, l *ring.Layout, forced []store.NodeID) Version {
+	for i, v := range d.reusable {
+		if i > 0 && d.reusable[i-1].ID == parent && v.Number == number && v.Kind == kind &&
 			v.Layout == l && slices.Equal(v.Forced, forced) {
 			return v
 		}
@@ -245,27 +250,29 @@ func (d *decoder) made(parent, number uint64, kind Kind, l *ring.Layout,
 	return newVersion(parent, number, kind, l, forced)
 }
 
-// layout reads a layout, or returns one from near that has the same encoding.
+// layout reads a layout, or returns one from d.reusable that has the same encoding.
 func (d *decoder) layout() *ring.Layout {
-	for _, v := range d.near {
+	for _, v := range d.reusable {
 		// No layout's encoding is a prefix of another's, so a prefix match identifies the layout.
 		if b := encodeLayout(nil, v.Layout); bytes.HasPrefix(d.left, b) {
 			d.take(uint64(len(b)))
 			return v.Layout
 		}
 	}
-	roles := make([]ring.Role, d.count(ring.MembersMax))
+
+	roles := make([]ring.Role, d.length(ring.MembersMax))
 	for i := range roles {
 		roles[i] = ring.Role{
 			Member: store.Member{ID: store.NodeID(d.name()), Address: d.name()},
 			Zone:   d.name(), Capacity: d.capacity(),
 		}
 	}
-	owners := make([][]store.NodeID, d.count(ring.PartitionsMax))
-	replicas := d.number()
+
+	owners := make([][]store.NodeID, d.length(ring.PartitionsMax))
+	replicas := d.uvarint()
 	for p := range owners {
 		for range min(replicas, uint64(len(roles))) {
-			i := d.number()
+			i := d.uvarint()
 			if i >= uint64(len(roles)) {
 				d.fail("partition %d: owner %d of %d members", p, i, len(roles))
 				return nil
@@ -273,9 +280,11 @@ func (d *decoder) layout() *ring.Layout {
 			owners[p] = append(owners[p], roles[i].ID)
 		}
 	}
+
 	if d.err != nil {
 		return nil
 	}
+
 	l, err := ring.Restore(roles, owners)
 	if err != nil {
 		d.fail("layout: %v", err)
@@ -284,7 +293,7 @@ func (d *decoder) layout() *ring.Layout {
 }
 
 func (d *decoder) capacity() int {
-	c := d.number()
+	c := d.uvarint()
 	if c < 1 || c > ring.CapacityMax {
 		d.fail("capacity %d", c)
 	}

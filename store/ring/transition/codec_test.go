@@ -17,7 +17,7 @@ import (
 func histories(t *testing.T, seed uint64) (out []History) {
 	m := newModel(t, seed)
 	for i := range 3000 {
-		m.act(seed%2 == 1)
+		m.randomStep(seed%2 == 1)
 		if i%50 == 0 {
 			out = append(out, m.nodes[modelIDs[i/50%len(modelIDs)]].known)
 		}
@@ -40,10 +40,10 @@ func TestHistoryEncodingRoundTrips(t *testing.T) {
 			if len(h.live) == 0 {
 				continue
 			}
-			if got, want := describe(back), describe(h); got != want || !bytes.Equal(back.Encode(),
-				b) {
+			if got, want := describe(back), describe(h); got != want || !bytes.Equal(back.Encode(), b) {
 				t.Fatalf("seed %d: got %s, want %s", seed, got, want)
 			}
+
 			for j, v := range back.Live() {
 				if v.ID != h.live[j].ID || v.Layout.Digest() != h.live[j].Layout.Digest() ||
 					!slices.Equal(v.Layout.Roles(), h.live[j].Layout.Roles()) {
@@ -53,15 +53,16 @@ func TestHistoryEncodingRoundTrips(t *testing.T) {
 			if !h.Settled() {
 				pending++
 			}
+
 			other := all[(i+7)%len(all)]
 			a, errA := Merge(h, other)
 			c, errB := Merge(back, other)
-			if (errA == nil) != (errB == nil) || errA == nil && !bytes.Equal(a.Encode(),
-				c.Encode()) {
+			if (errA == nil) != (errB == nil) || errA == nil && !bytes.Equal(a.Encode(), c.Encode()) {
 				t.Fatalf("seed %d: merged with %v: %v, %v", seed, describe(other), errA, errB)
 			}
 		}
 	}
+
 	if pending < 100 {
 		t.Errorf("%d histories with a change pending prove too little", pending)
 	}
@@ -85,8 +86,8 @@ func TestDamagedHistoriesNeverDecode(t *testing.T) {
 	}
 }
 
-// sign appends a valid checksum to arbitrary bytes.
-func sign(b []byte) []byte {
+// appendChecksum appends a valid checksum to arbitrary bytes.
+func appendChecksum(b []byte) []byte {
 	return binary.BigEndian.AppendUint32(slices.Clone(b), crc32.Checksum(b, castagnoli))
 }
 
@@ -97,23 +98,26 @@ func FuzzDecode(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	h, err := New(l).Commit("n1", 2, ring.Plain(members("n1", "n2", "n4")))
 	if err != nil {
 		f.Fatal(err)
 	}
+
 	for _, h := range []History{{}, New(l), h, h.Acked("n1", h.Newest()).Synced("n2", h.Newest())} {
 		b := h.Encode()
 		f.Add(b[:len(b)-4])
 	}
+
 	f.Fuzz(func(t *testing.T, b []byte) {
-		h, err := Decode(sign(b))
+		h, err := Decode(appendChecksum(b))
 		if err != nil {
 			if !errors.Is(err, store.ErrCorrupt) {
 				t.Fatalf("got %v, want ErrCorrupt", err)
 			}
 			return
 		}
-		if !bytes.Equal(h.Encode(), sign(b)) {
+		if !bytes.Equal(h.Encode(), appendChecksum(b)) {
 			t.Fatal("two encodings of one history")
 		}
 		if len(h.live) > 0 {
@@ -127,16 +131,17 @@ func TestMalformedHistoryWithValidChecksumIsRefused(t *testing.T) {
 	zero = zero[:len(zero)-4]
 	many := binary.AppendUvarint(slices.Clone(zero[:9]), 1<<40)
 	for name, b := range map[string][]byte{
-		"another format": append([]byte{format + 1}, zero[1:]...),
+		"another format": append([]byte{historyFormat + 1}, zero[1:]...),
 		"many versions":  many,
 		"too long":       append(slices.Clone(zero), 1),
 		"long number":    append(slices.Clone(zero[:9]), 0x80, 0, 0, 0, 0),
 	} {
-		if _, err := Decode(sign(b)); !errors.Is(err, store.ErrCorrupt) {
+		if _, err := Decode(appendChecksum(b)); !errors.Is(err, store.ErrCorrupt) {
 			t.Errorf("%s: got %v, want ErrCorrupt", name, err)
 		}
 	}
-	if _, err := Decode(sign(zero)); err != nil {
+
+	if _, err := Decode(appendChecksum(zero)); err != nil {
 		t.Errorf("the history of a node that knows no cluster: %v", err)
 	}
 }

@@ -46,7 +46,7 @@ func (h History) Joined() bool { return len(h.live) > 0 }
 // Read returns the version whose owners answer reads: the newest that all nodes have synced.
 func (h History) Read() Version {
 	for _, v := range slices.Backward(h.live[1:]) {
-		if h.all(func(n store.NodeID) bool { return v.synced[n] }) {
+		if h.allAwaitedNodes(func(n store.NodeID) bool { return v.synced[n] }) {
 			return v
 		}
 	}
@@ -97,8 +97,7 @@ func (h History) TookPart(n store.NodeID) bool { return h.ack[n] >= h.swept }
 // A sweep settles only after every member has noted it on disk. So a member without the note has
 // an old disk. It may hold values that were deleted and whose tombstones are gone.
 func (h History) Outdated(self store.NodeID, swept uint64) bool {
-	return swept > h.swept && h.ack[self] < swept && len(h.live) > 0 && slices.Contains(h.Waits(),
-		self)
+	return swept > h.swept && h.ack[self] < swept && len(h.live) > 0 && slices.Contains(h.Waits(), self)
 }
 
 // SweptBy returns the number of the newest sweep that has settled, or that n has noted. known is
@@ -134,13 +133,13 @@ func (h History) Serves(number, id uint64) bool {
 	return live && v.ID == id
 }
 
-func (h History) all(done func(store.NodeID) bool) bool {
+func (h History) allAwaitedNodes(done func(store.NodeID) bool) bool {
 	return !slices.ContainsFunc(h.Waits(), func(n store.NodeID) bool { return !done(n) })
 }
 
-// acked reports whether all new writes, on any node, go to the owners in the version.
-func (h History) acked(number uint64) bool {
-	return h.all(func(n store.NodeID) bool { return h.ack[n] >= number })
+// isAckedByAll reports whether all new writes, on any node, go to the owners in the version.
+func (h History) isAckedByAll(number uint64) bool {
+	return h.allAwaitedNodes(func(n store.NodeID) bool { return h.ack[n] >= number })
 }
 
 // A Step lists what a node can do now to advance a change. A version with Number 0 means that
@@ -160,14 +159,16 @@ func (h History) Next(self store.NodeID) (s Step) {
 	if newest := h.Newest(); h.ack[self] < newest.Number {
 		s.Ack = newest
 	}
+
 	for _, v := range slices.Backward(h.live[1:]) {
-		if h.acked(v.Number) {
+		if h.isAckedByAll(v.Number) {
 			if !v.synced[self] {
 				s.Sync = v
 			}
 			break // copying for an older version is pointless
 		}
 	}
+
 	if read := h.Read(); read.Number > h.live[0].Number && h.syncAck[self] < read.Number {
 		s.SyncAck = read
 	}
@@ -177,36 +178,36 @@ func (h History) Next(self store.NodeID) (s Step) {
 // Acked notes that all writes that the node began without v have ended. Acked, Synced and
 // SyncAcked do nothing if v was dropped or replaced since the call of Next.
 func (h History) Acked(self store.NodeID, v Version) History {
-	if h.knows(v) {
-		h.ack = raised(h.ack, self, v.Number)
+	if h.hasVersion(v) {
+		h.ack = withRaisedEntry(h.ack, self, v.Number)
 	}
-	return h.settle()
+	return h.dropUnusedVersions()
 }
 
 // Synced notes that the node has the data of all partitions that it owns in v.
 func (h History) Synced(self store.NodeID, v Version) History {
-	if h.knows(v) {
+	if h.hasVersion(v) {
 		i := v.Number - h.live[0].Number
 		h.live = slices.Clone(h.live)
 		h.live[i].synced = union(h.live[i].synced, map[store.NodeID]bool{self: true})
 	}
-	return h.settle()
+	return h.dropUnusedVersions()
 }
 
 // SyncAcked notes that all reads that the node began before v have ended.
 func (h History) SyncAcked(self store.NodeID, v Version) History {
-	if h.knows(v) {
-		h.syncAck = raised(h.syncAck, self, v.Number)
+	if h.hasVersion(v) {
+		h.syncAck = withRaisedEntry(h.syncAck, self, v.Number)
 	}
-	return h.settle()
+	return h.dropUnusedVersions()
 }
 
-func (h History) knows(v Version) bool {
+func (h History) hasVersion(v Version) bool {
 	known, ok := h.version(v.Number)
 	return ok && known.ID == v.ID
 }
 
-func raised(m map[store.NodeID]uint64, n store.NodeID, to uint64) map[store.NodeID]uint64 {
+func withRaisedEntry(m map[store.NodeID]uint64, n store.NodeID, to uint64) map[store.NodeID]uint64 {
 	if m[n] >= to {
 		return m
 	}
@@ -218,25 +219,26 @@ func raised(m map[store.NodeID]uint64, n store.NodeID, to uint64) map[store.Node
 	return m
 }
 
-// settle drops the versions that nobody reads any more.
-func (h History) settle() History {
+// dropUnusedVersions drops the versions that nobody reads any more.
+func (h History) dropUnusedVersions() History {
 	for i := len(h.live) - 1; i > 0; i-- {
 		number := h.live[i].Number
-		if h.all(func(n store.NodeID) bool { return h.syncAck[n] >= number }) {
-			return h.drop(i)
+		if h.allAwaitedNodes(func(n store.NodeID) bool { return h.syncAck[n] >= number }) {
+			return h.dropOldest(i)
 		}
 	}
 	return h
 }
 
-// drop removes the first versions. It records as removed: nodes that were removed by force, and
-// members that no remaining version has. A node that was about to join when a plan was aborted may
-// try again.
-func (h History) drop(count int) History {
+// dropOldest removes the first versions. It records as removed: nodes that were removed by force,
+// and members that no remaining version has. A node that was about to join when a plan was aborted
+// may try again.
+func (h History) dropOldest(count int) History {
 	h.removed = maps.Clone(h.removed)
 	if h.removed == nil {
 		h.removed = map[store.NodeID]struct{}{}
 	}
+
 	for _, v := range h.live[:count+1] {
 		for _, n := range v.Forced {
 			h.removed[n] = struct{}{}
@@ -245,6 +247,7 @@ func (h History) drop(count int) History {
 			h.swept = max(h.swept, v.Number)
 		}
 	}
+
 	for _, m := range h.live[0].Layout.Members() {
 		if !slices.ContainsFunc(h.live[count:], func(v Version) bool {
 			_, ok := v.Layout.Member(m.ID)
@@ -253,6 +256,7 @@ func (h History) drop(count int) History {
 			h.removed[m.ID] = struct{}{}
 		}
 	}
+
 	h.live = slices.Clone(h.live[count:])
 	return h
 }

@@ -11,7 +11,7 @@ import (
 	"cartwheel/store/ring"
 )
 
-func begin(t *testing.T, ids ...store.NodeID) History {
+func initialHistory(t *testing.T, ids ...store.NodeID) History {
 	t.Helper()
 	l, err := ring.New(ring.Options{Members: members(ids...), Partitions: 4})
 	if err != nil {
@@ -36,6 +36,7 @@ func describe(h History) string {
 	for _, v := range h.Live() {
 		out += fmt.Sprintf(" %d", v.Number)
 	}
+
 	out += fmt.Sprintf(", read %d", h.Read().Number)
 	for _, n := range h.Waits() {
 		for _, step := range []struct {
@@ -51,8 +52,8 @@ func describe(h History) string {
 }
 
 // The test follows a change in which one node joins and another leaves, step by step.
-func TestTheLifeOfAChange(t *testing.T) {
-	h := begin(t, "n1", "n2", "n3")
+func TestLifeOfAChange(t *testing.T) {
+	h := initialHistory(t, "n1", "n2", "n3")
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
 	two := h.Newest()
 	all := []store.NodeID{"n1", "n2", "n3", "n4"}
@@ -62,48 +63,53 @@ func TestTheLifeOfAChange(t *testing.T) {
 			t.Fatalf("got  %s\nwant %s", got, want)
 		}
 	}
+
 	expect("write 1 2, read 1, n1 ack 2, n2 ack 2, n3 ack 2, n4 ack 2")
 	for _, n := range all[:3] {
 		h = h.Acked(n, two)
 	}
+
 	expect("write 1 2, read 1, n4 ack 2") // copying starts only after all have acked
 	h = h.Acked("n4", two)
 	expect("write 1 2, read 1, n1 sync 2, n2 sync 2, n3 sync 2, n4 sync 2")
 	for _, n := range all[1:] {
 		h = h.Synced(n, two)
 	}
+
 	expect("write 1 2, read 1, n1 sync 2") // reads move only after all have synced
 	h = h.Synced("n1", two)
 	expect("write 1 2, read 2, n1 sync-ack 2, n2 sync-ack 2, n3 sync-ack 2, n4 sync-ack 2")
 	for _, n := range all[:3] {
 		h = h.SyncAcked(n, two)
 	}
+
 	expect("write 1 2, read 2, n4 sync-ack 2") // version 1 stays until all have sync-acked
 	h = h.SyncAcked("n4", two)
 	expect("write 2, read 2")
 	if !h.Settled() || !h.Fenced("n3") || h.Coordinates("n3") || h.Serves(1, 0) {
 		t.Errorf("n3 has left: settled %v, removed %v", h.Settled(), h.Removed())
 	}
-	if _, err := h.Commit("n1", 3, ring.Plain(members("n1", "n2", "n3", "n4"))); !errors.Is(err,
-		ErrRemoved) {
+	if _, err := h.Commit("n1", 3, ring.Plain(members("n1", "n2", "n3", "n4"))); !errors.Is(err, ErrRemoved) {
 		t.Errorf("n3 came back under its old id: %v", err)
 	}
 }
 
 func TestAbortRestoresTheOldOwnersAndFencesNobody(t *testing.T) {
-	h := begin(t, "n1", "n2", "n3")
+	h := initialHistory(t, "n1", "n2", "n3")
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
 	h = must(t)(h.Abort("n2", 3))
-	if got, want := describe(h),
-		"write 1 2 3, read 1, n1 ack 3, n2 ack 3, n3 ack 3, n4 ack 3"; got != want {
+	if got, want := describe(h), "write 1 2 3, read 1, n1 ack 3, n2 ack 3, n3 ack 3, n4 ack 3"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+
 	for _, n := range h.Waits() {
 		h = h.Acked(n, h.Newest())
 	}
+
 	for _, n := range h.Waits() {
 		h = h.Synced(n, h.Newest())
 	}
+
 	for _, n := range h.Waits() {
 		h = h.SyncAcked(n, h.Newest())
 	}
@@ -115,8 +121,8 @@ func TestAbortRestoresTheOldOwnersAndFencesNobody(t *testing.T) {
 	}
 }
 
-func TestADeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
-	h := begin(t, "n1", "n2", "n3", "n4")
+func TestDeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
+	h := initialHistory(t, "n1", "n2", "n3", "n4")
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3", "n4", "n5"))))
 	alive := []store.NodeID{"n1", "n2", "n3", "n5"}
 	for _, n := range alive {
@@ -125,6 +131,7 @@ func TestADeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
 	if got, want := describe(h), "write 1 2, read 1, n4 ack 2"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
+
 	h = must(t)(h.ForceRemove("n1", 3, "n4"))
 	for range 4 {
 		for _, n := range alive {
@@ -138,15 +145,12 @@ func TestADeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
 }
 
 // A node that dies while it is leaving blocks the change until it is removed by force.
-func TestANodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
-	h := begin(t, "n1", "n2", "n3")
+func TestNodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
+	h := initialHistory(t, "n1", "n2", "n3")
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n4"))))
 	h = must(t)(h.ForceRemove("n2", 3, "n3"))
 	for step, want := range []string{"ack", "sync", "sync-ack"} {
-		if got, nodes := h.Pending(); got != want || !slices.Equal(nodes, []store.NodeID{
-			"n1", "n2",
-			"n4",
-		}) {
+		if got, nodes := h.Pending(); got != want || !slices.Equal(nodes, []store.NodeID{"n1", "n2", "n4"}) {
 			t.Fatalf("step %d: %s of %v, want %s", step, got, nodes, want)
 		}
 		for _, n := range h.Waits() {
@@ -161,6 +165,7 @@ func TestANodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
 			}
 		}
 	}
+
 	if step, _ := h.Pending(); !h.Settled() || !h.Fenced("n3") || step != "" {
 		t.Errorf("got %s, removed %v", describe(h), h.Removed())
 	}
@@ -169,7 +174,7 @@ func TestANodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
 // A sweep moves no data. Once it has settled, messages of earlier versions are refused, and
 // TookPart is true for its members and false for former members.
 func TestSettledSweepRejectsEarlierVersions(t *testing.T) {
-	h := begin(t, "n1", "n2", "n3", "n4")
+	h := initialHistory(t, "n1", "n2", "n3", "n4")
 	through := func() {
 		t.Helper()
 		for range 3 {
@@ -182,22 +187,26 @@ func TestSettledSweepRejectsEarlierVersions(t *testing.T) {
 			t.Fatalf("not settled: %s", describe(h))
 		}
 	}
+
 	h = must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3"))))
 	through()
 	before := h
 	if !h.TookPart("n4") || h.Swept() != 0 {
 		t.Errorf("no sweep was made: n4 %t, swept %d", h.TookPart("n4"), h.Swept())
 	}
+
 	h = must(t)(h.Sweep("n2", 3))
 	if h.Swept() != 0 || len(ring.Moves(h.Oldest().Layout, h.Newest().Layout)) > 0 {
 		t.Errorf("swept %d before it has settled, or data would move", h.Swept())
 	}
+
 	pending := h
 	through()
 	if h.Swept() != 3 || h.TookPart("n4") || !h.TookPart("n1") || h.Serves(2, before.Oldest().ID) {
-		t.Errorf("swept %d; n4 took part %t, n1 %t; the version before is served %t", h.Swept(),
-			h.TookPart("n4"), h.TookPart("n1"), h.Serves(2, before.Oldest().ID))
+		t.Errorf("swept %d; n4 took part %t, n1 %t; the version before is served %t",
+			h.Swept(), h.TookPart("n4"), h.TookPart("n1"), h.Serves(2, before.Oldest().ID))
 	}
+
 	for _, other := range []History{before, pending} {
 		for _, both := range [][2]History{{h, other}, {other, h}} {
 			if got := must(t)(Merge(both[0], both[1])); got.Swept() != 3 {
@@ -213,13 +222,11 @@ func TestSettledSweepRejectsEarlierVersions(t *testing.T) {
 // An operator's plan wins over a concurrent sweep whatever their ids, and a stuck sweep can be
 // aborted.
 func TestPlanWinsOverConcurrentSweep(t *testing.T) {
-	h := begin(t, "n1", "n2", "n3", "n4")
+	h := initialHistory(t, "n1", "n2", "n3", "n4")
 	sweep := must(t)(h.Sweep("n1", 2))
 	for _, leaver := range []store.NodeID{"n1", "n2", "n3", "n4"} {
 		stay := slices.DeleteFunc([]store.NodeID{"n1", "n2", "n3", "n4"},
-			func(n store.NodeID) bool {
-				return n == leaver
-			})
+			func(n store.NodeID) bool { return n == leaver })
 		plan := must(t)(h.Commit(stay[0], 2, ring.Plain(members(stay...))))
 		for _, both := range [][2]History{{sweep, plan}, {plan, sweep}} {
 			if got := must(t)(Merge(both[0], both[1])); got.Newest().ID != plan.Newest().ID {
@@ -227,13 +234,14 @@ func TestPlanWinsOverConcurrentSweep(t *testing.T) {
 			}
 		}
 	}
+
 	if _, err := sweep.Abort("n2", 3); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestProposalsAreRefused(t *testing.T) {
-	settled := begin(t, "n1", "n2", "n3", "n4")
+	settled := initialHistory(t, "n1", "n2", "n3", "n4")
 	pending := must(t)(settled.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3"))))
 	three := ring.Plain(members("n1", "n2", "n3"))
 	refusal := func(_ History, err error) error { return err }
@@ -246,17 +254,11 @@ func TestProposalsAreRefused(t *testing.T) {
 		{"a second plan", refusal(pending.Commit("n1", 3, three)), ErrPending},
 		{"on a stranger", refusal(settled.Commit("n9", 2, three)), store.ErrInvalid},
 		{"on one that leaves", refusal(pending.Abort("n4", 3)), store.ErrInvalid},
-		{
-			"on a node without a cluster", refusal(History{}.Commit("n1", 1, three)),
-			store.ErrInvalid,
-		},
+		{"on a node without a cluster", refusal(History{}.Commit("n1", 1, three)), store.ErrInvalid},
 		{"a sweep beside a plan", refusal(pending.Sweep("n1", 3)), ErrPending},
 		{"a sweep of another version", refusal(settled.Sweep("n1", 3)), ErrVersion},
 		{"an abort of nothing", refusal(settled.Abort("n1", 2)), ErrNothing},
-		{
-			"an abort of an abort", refusal(must(t)(pending.Abort("n1", 3)).Abort("n1", 4)),
-			ErrNothing,
-		},
+		{"an abort of an abort", refusal(must(t)(pending.Abort("n1", 3)).Abort("n1", 4)), ErrNothing},
 		{"by force, itself", refusal(settled.ForceRemove("n1", 2, "n1")), store.ErrInvalid},
 		{"by force, a stranger", refusal(settled.ForceRemove("n1", 2, "n9")), store.ErrInvalid},
 	} {
@@ -264,6 +266,7 @@ func TestProposalsAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", c.name, c.got, c.want)
 		}
 	}
+
 	if err := refusal(settled.Commit("n1", 2, three[:2])); err == nil {
 		t.Error("two members for three replicas were taken")
 	}
@@ -271,15 +274,17 @@ func TestProposalsAreRefused(t *testing.T) {
 
 // If two members propose concurrently, one version wins and the acks of the other are discarded.
 func TestCompetingVersions(t *testing.T) {
-	h := begin(t, "n1", "n2", "n3", "n4")
+	h := initialHistory(t, "n1", "n2", "n3", "n4")
 	a := must(t)(h.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3"))))
 	b := must(t)(h.Commit("n2", 2, ring.Plain(members("n2", "n3", "n4"))))
 	if a.Newest().ID < b.Newest().ID {
 		a, b = b, a // a is the winner
 	}
+
 	for _, n := range []store.NodeID{"n3", "n4"} {
 		b = b.Acked(n, b.Newest())
 	}
+
 	for _, both := range [][2]History{{a, b}, {b, a}} {
 		got := must(t)(Merge(both[0], both[1]))
 		if got.Newest().ID != a.Newest().ID || len(got.Live()) != 2 {
@@ -297,7 +302,7 @@ func TestCompetingVersions(t *testing.T) {
 }
 
 func TestTwoClustersAreNotMerged(t *testing.T) {
-	ours, theirs := begin(t, "n1", "n2", "n3"), begin(t, "m1", "m2", "m3")
+	ours, theirs := initialHistory(t, "n1", "n2", "n3"), initialHistory(t, "m1", "m2", "m3")
 	further := must(t)(ours.Commit("n1", 2, ring.Plain(members("n1", "n2", "n3", "n4"))))
 	for range 3 {
 		for _, n := range further.Waits() {
@@ -305,9 +310,11 @@ func TestTwoClustersAreNotMerged(t *testing.T) {
 			further = further.Acked(n, next.Ack).Synced(n, next.Sync).SyncAcked(n, next.SyncAck)
 		}
 	}
+
 	if !further.Settled() || further.Oldest().Number != 2 {
 		t.Fatalf("the change has not settled: %v", further.Live())
 	}
+
 	for _, h := range []History{ours, further} {
 		if _, err := Merge(h, theirs); !errors.Is(err, ErrForked) {
 			t.Errorf("%v and %v: got %v, want %v", h.Live(), theirs.Live(), err, ErrForked)
@@ -322,11 +329,12 @@ func TestMergeIsIndependentOfOrder(t *testing.T) {
 		m := newModel(t, seed)
 		var seen []History
 		for i := range 1500 {
-			m.act(false)
+			m.randomStep(false)
 			if n := m.node(); i%100 == 0 && len(n.known.live) > 0 {
 				seen = append(seen, n.known)
 			}
 		}
+
 		key := func(h History) string {
 			out := fmt.Sprint(h.Live(), h.ack, h.syncAck, h.Removed())
 			for _, v := range h.Live() {
@@ -334,9 +342,9 @@ func TestMergeIsIndependentOfOrder(t *testing.T) {
 			}
 			return out
 		}
+
 		for range 60 {
-			a, b, c := seen[m.r.IntN(len(seen))], seen[m.r.IntN(len(seen))],
-				seen[m.r.IntN(len(seen))]
+			a, b, c := seen[m.r.IntN(len(seen))], seen[m.r.IntN(len(seen))], seen[m.r.IntN(len(seen))]
 			ab := must(t)(Merge(a, b))
 			want := key(must(t)(Merge(ab, c)))
 			for _, got := range []History{
@@ -352,6 +360,7 @@ func TestMergeIsIndependentOfOrder(t *testing.T) {
 			}
 		}
 	}
+
 	if joined < 100 {
 		t.Errorf("%d times were three different histories joined", joined)
 	}
@@ -364,37 +373,38 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 	swept := settleAll(must(t)(before.Sweep("n1", before.Newest().Number+1)))
 	if !before.Outdated("n2", swept.Swept()) || before.Outdated("n4", swept.Swept()) ||
 		swept.Outdated("n2", swept.Swept()) || before.Outdated("n2", before.Swept()) {
-		t.Errorf("n2 %t, n4 %t, with the note %t, without a sweep %t", before.Outdated("n2",
-			swept.Swept()), before.Outdated("n4", swept.Swept()),
+		t.Errorf("n2 %t, n4 %t, with the note %t, without a sweep %t",
+			before.Outdated("n2", swept.Swept()), before.Outdated("n4", swept.Swept()),
 			swept.Outdated("n2", swept.Swept()), before.Outdated("n2", before.Swept()))
 	}
-	joining := must(t)(swept.Commit("n1", swept.Newest().Number+1,
-		ring.Plain(members("n1", "n2", "n3", "n4"))))
+
+	joining := must(t)(swept.Commit("n1", swept.Newest().Number+1, ring.Plain(members("n1", "n2", "n3", "n4"))))
 	if joining.Outdated("n4", swept.Swept()) {
 		t.Error("a node that joins after a sweep is taken for one of the past")
 	}
+
 	pending := must(t)(swept.Sweep("n1", swept.Newest().Number+1))
-	if got := pending.Acked("n2", pending.Newest()); got.SweptBy("n2",
-		swept) != pending.Newest().Number || got.SweptBy("n3", swept) != swept.Swept() {
-		t.Errorf("noted: n2 %d, n3 %d", got.SweptBy("n2", swept), got.SweptBy("n3", swept))
+	if got := pending.Acked("n2", pending.Newest()); got.SweptBy("n2", swept) != pending.Newest().Number ||
+		got.SweptBy("n3", swept) != swept.Swept() {
+		t.Errorf("noted: n2 %d, n3 %d; want %d and %d",
+			got.SweptBy("n2", swept), got.SweptBy("n3", swept), pending.Newest().Number, swept.Swept())
 	}
 }
 
 // A sweep waits even for a permanently lost member. It must still be possible to replace that
 // member.
-func TestAChangeMayOvertakeASweep(t *testing.T) {
+func TestChangeMayOvertakeASweep(t *testing.T) {
 	h := settledOn(t, "n1", "n2", "n3")
 	h = must(t)(h.Sweep("n1", h.Newest().Number+1))
 	h = must(t)(h.Commit("n1", h.Newest().Number+1, ring.Plain(members("n1", "n2", "n4"))))
-	if _, err := h.Commit("n1", h.Newest().Number+1, ring.Plain(members("n1", "n2"))); !errors.Is(
-		err, ErrPending) {
+	if _, err := h.Commit("n1", h.Newest().Number+1, ring.Plain(members("n1", "n2"))); !errors.Is(err, ErrPending) {
 		t.Errorf("a second change: got %v, want ErrPending", err)
 	}
 	h = must(t)(h.ForceRemove("n1", h.Newest().Number+1, "n3"))
 	h = settleAll(h)
 	if !h.Settled() || h.Swept() == 0 || !h.Fenced("n3") || h.TookPart("n3") {
-		t.Errorf("settled %t, swept %d, n3 fenced %t, took part %t", h.Settled(), h.Swept(),
-			h.Fenced("n3"), h.TookPart("n3"))
+		t.Errorf("settled %t, swept %d, n3 fenced %t, took part %t",
+			h.Settled(), h.Swept(), h.Fenced("n3"), h.TookPart("n3"))
 	}
 }
 
@@ -428,9 +438,8 @@ func TestDecodeNearRoundTrips(t *testing.T) {
 	for i, near := range all {
 		for j, other := range all {
 			got, err := DecodeNear(other.Encode(), near)
-			if err != nil || !bytes.Equal(got.Encode(), other.Encode()) ||
-				len(got.live) != len(other.live) {
-				t.Fatalf("%d near %d: %v", j, i, err)
+			if err != nil || !bytes.Equal(got.Encode(), other.Encode()) || len(got.live) != len(other.live) {
+				t.Fatalf("%d near %d: %v, want the same history", j, i, err)
 			}
 			for k, v := range got.live {
 				if w := other.live[k]; v.ID != w.ID || v.Layout.Digest() != w.Layout.Digest() {
@@ -446,6 +455,7 @@ func TestStaysFollowsTheNewestVersion(t *testing.T) {
 	if (History{}).Stays("n1") {
 		t.Error("n1 stays, in no cluster")
 	}
+
 	h := settledOn(t, "n1", "n2", "n3", "n4")
 	check := func(when, want string) {
 		t.Helper()
@@ -459,6 +469,7 @@ func TestStaysFollowsTheNewestVersion(t *testing.T) {
 			t.Errorf("%s: %s stay, want %s", when, got, want)
 		}
 	}
+
 	check("at rest", "n1n2n3n4")
 	h = must(t)(h.Commit("n1", h.Newest().Number+1, ring.Plain(members("n1", "n2", "n4", "n5"))))
 	check("n5 is to take the place of n3", "n1n2n4n5")

@@ -26,13 +26,15 @@ func Merge(a, b History) (History, error) {
 	if a.Oldest().Number < b.Oldest().Number {
 		a, b = b, a
 	}
+
 	// a has settled further. Versions that only b has come after those that both have.
 	old := a.Oldest()
 	if at, ok := b.version(old.Number); ok && at.ID != old.ID || a.cluster != b.cluster {
 		return History{}, fmt.Errorf("version %d of cluster %016x, version %d of %016x: %w",
 			old.Number, a.cluster, b.Newest().Number, b.cluster, ErrForked)
 	}
-	common, winner := fork(a, b)
+
+	common, winner := resolveFork(a, b)
 	out := History{cluster: a.cluster, removed: union(a.removed, b.removed)}
 	out.swept = max(a.swept, b.swept)
 	for _, v := range winner.live {
@@ -46,28 +48,30 @@ func Merge(a, b History) (History, error) {
 		}
 		out.live = append(out.live, v)
 	}
+
 	for _, h := range []History{a, b} {
 		most := h.Newest().Number
-		if !winner.knows(h.Newest()) { // discard acks of versions that lost
+		if !winner.hasVersion(h.Newest()) { // discard acks of versions that lost
 			most = min(most, common)
 		}
 		for n, number := range h.ack {
-			out.ack = raised(out.ack, n, min(number, most))
+			out.ack = withRaisedEntry(out.ack, n, min(number, most))
 		}
 		for n, number := range h.syncAck {
-			out.syncAck = raised(out.syncAck, n, min(number, most))
+			out.syncAck = withRaisedEntry(out.syncAck, n, min(number, most))
 		}
 	}
-	return out.settle(), nil
+	return out.dropUnusedVersions(), nil
 }
 
-// fork returns the number of the newest version that both know, and the history whose later
+// resolveFork returns the number of the newest version that both know, and the history whose later
 // versions stay. a has settled at least as far as b.
-func fork(a, b History) (common uint64, winner History) {
+func resolveFork(a, b History) (common uint64, winner History) {
 	common = a.Oldest().Number
 	if b.Newest().Number < common {
 		return b.Newest().Number, a
 	}
+
 	for number := common; ; number++ {
 		x, inA := a.version(number)
 		y, inB := b.version(number)

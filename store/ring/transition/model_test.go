@@ -38,7 +38,7 @@ type modelNode struct {
 	dead   bool
 	data   map[ring.Partition]map[int]bool
 	writes []*modelWrite
-	look   []*modelRead
+	reads  []*modelRead
 	copy   *modelCopy
 }
 
@@ -80,10 +80,12 @@ func newModel(t *testing.T, seed uint64) *model {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	m := &model{
 		t: t, seed: seed, r: rand.New(rand.NewPCG(seed, 0)),
 		nodes: map[store.NodeID]*modelNode{}, acked: map[ring.Partition][]int{},
 	}
+
 	for i, id := range modelIDs {
 		n := &modelNode{id: id, data: map[ring.Partition]map[int]bool{0: {}, 1: {}}}
 		if i < 4 {
@@ -107,8 +109,8 @@ func (m *model) partition() ring.Partition {
 	return ring.Partition(m.r.IntN(2))
 }
 
-// take removes a random element from a list and returns it.
-func take[T any](r *rand.Rand, list *[]T) (out T) {
+// takeRandom removes a random element from a list and returns it.
+func takeRandom[T any](r *rand.Rand, list *[]T) (out T) {
 	i := r.IntN(len(*list))
 	out = (*list)[i]
 	*list = slices.Delete(slices.Clone(*list), i, i+1)
@@ -117,8 +119,7 @@ func take[T any](r *rand.Rand, list *[]T) (out T) {
 
 // serves reports whether n accepts a request made under version v, and from accepts its answer.
 func (n *modelNode) serves(from *modelNode, v Version) bool {
-	return !n.dead && !n.known.Fenced(from.id) && !from.known.Fenced(n.id) &&
-		n.known.Serves(v.Number, v.ID)
+	return !n.dead && !n.known.Fenced(from.id) && !from.known.Fenced(n.id) && n.known.Serves(v.Number, v.ID)
 }
 
 // coordinates says whether a node takes requests of clients.
@@ -156,10 +157,7 @@ func (m *model) beginWrite(n *modelNode) {
 		return
 	}
 	m.written++
-	w := &modelWrite{
-		value: m.written, partition: m.partition(), to: n.known.Live(),
-		slow: m.r.IntN(3) == 0,
-	}
+	w := &modelWrite{value: m.written, partition: m.partition(), to: n.known.Live(), slow: m.r.IntN(3) == 0}
 	for _, v := range w.to {
 		for _, o := range v.Layout.Owners(w.partition) {
 			if !slices.Contains(w.left, o) {
@@ -170,12 +168,13 @@ func (m *model) beginWrite(n *modelNode) {
 	n.writes = append(n.writes, w)
 }
 
-// goOn delivers one message of a write, or ends the write.
-func (m *model) goOn(n *modelNode) {
+// continueWrite delivers one message of a write, or ends the write.
+func (m *model) continueWrite(n *modelNode) {
 	if n.dead || len(n.writes) == 0 {
 		return
 	}
-	w := take(m.r, &n.writes)
+
+	w := takeRandom(m.r, &n.writes)
 	if w.slow && m.r.IntN(50) > 0 {
 		n.writes = append(n.writes, w)
 		return
@@ -183,15 +182,16 @@ func (m *model) goOn(n *modelNode) {
 	if len(w.left) == 0 || m.r.IntN(10) == 0 {
 		return // ended
 	}
+
 	n.writes = append(n.writes, w)
-	to := m.nodes[take(m.r, &w.left)]
+	to := m.nodes[takeRandom(m.r, &w.left)]
 	if !to.serves(n, w.to[len(w.to)-1]) {
 		return
 	}
 	if by := w.to[len(w.to)-1].Number; by < to.known.Swept() {
-		m.fail("%s takes a write of %s by version %d, after the sweep %d", to.id, n.id, by,
-			to.known.Swept())
+		m.fail("%s takes a write of %s by version %d, after the sweep %d", to.id, n.id, by, to.known.Swept())
 	}
+
 	to.data[w.partition][w.value] = true
 	w.acks = append(w.acks, to.id)
 	for _, v := range w.to {
@@ -205,49 +205,52 @@ func (m *model) goOn(n *modelNode) {
 			return
 		}
 	}
+
 	if !slices.Contains(m.acked[w.partition], w.value) {
 		m.acked[w.partition] = append(m.acked[w.partition], w.value)
 	}
 }
 
 func (m *model) beginRead(n *modelNode) {
-	if !n.coordinates() || len(n.look) > 1 {
+	if !n.coordinates() || len(n.reads) > 1 {
 		return
 	}
 	p, v := m.partition(), n.known.Read()
-	n.look = append(n.look, &modelRead{
+	n.reads = append(n.reads, &modelRead{
 		partition: p, of: v, must: slices.Clone(m.acked[p]), left: slices.Clone(v.Layout.Owners(p)),
 		got: map[int]bool{}, slow: m.r.IntN(3) == 0,
 	})
 }
 
-func (m *model) readOn(n *modelNode) {
-	if n.dead || len(n.look) == 0 {
+func (m *model) continueRead(n *modelNode) {
+	if n.dead || len(n.reads) == 0 {
 		return
 	}
-	r := take(m.r, &n.look)
+
+	r := takeRandom(m.r, &n.reads)
 	if r.slow && m.r.IntN(50) > 0 {
-		n.look = append(n.look, r)
+		n.reads = append(n.reads, r)
 		return
 	}
 	if len(r.left) == 0 {
 		return
 	}
-	if from := m.nodes[take(m.r, &r.left)]; from.serves(n, r.of) {
+
+	if from := m.nodes[takeRandom(m.r, &r.left)]; from.serves(n, r.of) {
 		maps.Copy(r.got, from.data[r.partition])
 		r.answers++
 	}
 	if r.answers < modelR {
-		n.look = append(n.look, r)
+		n.reads = append(n.reads, r)
 		return
 	}
 	if !n.known.Settled() {
 		m.reads++
 	}
+
 	for _, value := range r.must {
 		if !r.got[value] {
-			m.fail("%s read version %v and missed write %d, which was acknowledged before it began",
-				n.id, r.of, value)
+			m.fail("%s read version %v and missed write %d, which was acknowledged before it began", n.id, r.of, value)
 		}
 	}
 }
@@ -257,17 +260,19 @@ func (m *model) step(n *modelNode) {
 	if n.dead || len(n.known.live) == 0 {
 		return
 	}
+
 	next := n.known.Next(n.id)
 	if v := next.Ack; v.Number > 0 && !slices.ContainsFunc(n.writes, func(w *modelWrite) bool {
 		return w.to[len(w.to)-1].ID != v.ID
 	}) {
 		m.learn(n, n.known.Acked(n.id, v))
 	}
-	if v := next.SyncAck; v.Number > 0 && !slices.ContainsFunc(n.look, func(r *modelRead) bool {
+	if v := next.SyncAck; v.Number > 0 && !slices.ContainsFunc(n.reads, func(r *modelRead) bool {
 		return r.of.Number < v.Number
 	}) {
 		m.learn(n, n.known.SyncAcked(n.id, v))
 	}
+
 	switch v := next.Sync; {
 	case v.Number == 0:
 		n.copy = nil
@@ -287,7 +292,7 @@ func (m *model) step(n *modelNode) {
 		m.learn(n, n.known.Synced(n.id, v))
 		n.copy = nil
 	default:
-		move := take(m.r, &n.copy.left)
+		move := takeRandom(m.r, &n.copy.left)
 		from := m.nodes[move.From[0]]
 		if !from.serves(n, v) { // retry later
 			n.copy.left = append(n.copy.left, move)
@@ -297,15 +302,13 @@ func (m *model) step(n *modelNode) {
 	}
 }
 
-// clear deletes what the node owns in no live version.
-func (m *model) clear(n *modelNode) {
+// dropUnowned deletes what the node owns in no live version.
+func (m *model) dropUnowned(n *modelNode) {
 	if n.dead || len(n.known.live) == 0 {
 		return
 	}
 	for p := range n.data {
-		if !slices.ContainsFunc(n.known.Live(), func(v Version) bool {
-			return v.Layout.Owns(n.id, p)
-		}) {
+		if !slices.ContainsFunc(n.known.Live(), func(v Version) bool { return v.Layout.Owns(n.id, p) }) {
 			n.data[p] = map[int]bool{}
 		}
 	}
@@ -315,6 +318,7 @@ func (m *model) propose(n *modelNode, mayKill bool) {
 	if !n.coordinates() {
 		return
 	}
+
 	number := n.known.Newest().Number + 1
 	switch m.r.IntN(5) {
 	case 4:
@@ -362,7 +366,7 @@ func (m *model) kill(n *modelNode) {
 	}
 }
 
-func (m *model) act(mayKill bool) {
+func (m *model) randomStep(mayKill bool) {
 	switch x := m.r.IntN(200); {
 	case x < 50:
 		if a, b := m.r.IntN(6), m.r.IntN(6); (a < m.cut) == (b < m.cut) {
@@ -374,15 +378,15 @@ func (m *model) act(mayKill bool) {
 	case x < 60:
 		m.beginWrite(m.node())
 	case x < 100:
-		m.goOn(m.node())
+		m.continueWrite(m.node())
 	case x < 110:
 		m.beginRead(m.node())
 	case x < 130:
-		m.readOn(m.node())
+		m.continueRead(m.node())
 	case x < 190:
 		m.step(m.node())
 	case x < 196:
-		m.clear(m.node())
+		m.dropUnowned(m.node())
 	case x < 197 && mayKill:
 		m.kill(m.node())
 	default:
@@ -390,8 +394,8 @@ func (m *model) act(mayKill bool) {
 	}
 }
 
-// calm ends all requests and lets what is pending settle, if no dead node is waited for.
-func (m *model) calm() {
+// quiesce ends all requests and lets what is pending settle, if no dead node is waited for.
+func (m *model) quiesce() {
 	for range 60 {
 		for _, a := range modelIDs {
 			for _, b := range modelIDs {
@@ -399,9 +403,9 @@ func (m *model) calm() {
 			}
 		}
 		for _, id := range modelIDs {
-			m.nodes[id].writes, m.nodes[id].look = nil, nil
+			m.nodes[id].writes, m.nodes[id].reads = nil, nil
 			m.step(m.nodes[id])
-			m.clear(m.nodes[id])
+			m.dropUnowned(m.nodes[id])
 		}
 	}
 }
@@ -409,9 +413,10 @@ func (m *model) calm() {
 func runModel(t *testing.T, seed uint64, mayKill bool) *model {
 	m := newModel(t, seed)
 	for range 3000 {
-		m.act(mayKill)
+		m.randomStep(mayKill)
 	}
-	m.calm()
+
+	m.quiesce()
 	var any History
 	for _, id := range modelIDs {
 		n := m.nodes[id]
@@ -425,6 +430,7 @@ func runModel(t *testing.T, seed uint64, mayKill bool) *model {
 			m.fail("%s knows %v, another %v", id, n.known.Live(), any.Live())
 		}
 	}
+
 	for _, id := range any.Waits() {
 		if m.nodes[id].dead {
 			return m // until an operator removes it by force
@@ -433,6 +439,7 @@ func runModel(t *testing.T, seed uint64, mayKill bool) *model {
 	if !any.Settled() {
 		m.fail("pending for ever: %v", any.Live())
 	}
+
 	for p, values := range m.acked {
 		for _, value := range values {
 			holders := 0

@@ -26,6 +26,7 @@ func (h History) Pending() (step string, nodes []store.NodeID) {
 	if len(h.live) < 2 {
 		return "", nil
 	}
+
 	newest := h.Newest()
 	for _, s := range []struct {
 		name string

@@ -26,7 +26,7 @@ func (h History) Cluster() uint64 { return h.cluster }
 
 // Knows reports whether v is live. It compares the id, because two versions can have the same
 // number.
-func (h History) Knows(v Version) bool { return h.knows(v) }
+func (h History) Knows(v Version) bool { return h.hasVersion(v) }
 
 // Members returns the members of all live versions, sorted by id, except nodes removed by force.
 // Each has the address from the newest version that lists it.
@@ -34,6 +34,7 @@ func (h History) Members() []store.Member {
 	if h.Settled() {
 		return h.Oldest().Layout.Members()
 	}
+
 	var out []store.Member
 	for _, v := range slices.Backward(h.live) {
 		for _, m := range v.Layout.Members() {
@@ -44,6 +45,7 @@ func (h History) Members() []store.Member {
 			}
 		}
 	}
+
 	slices.SortFunc(out, func(a, b store.Member) int { return cmp.Compare(a.ID, b.ID) })
 	return out
 }
@@ -65,8 +67,8 @@ func (h History) Stays(n store.NodeID) bool {
 	if len(h.live) == 0 || h.Fenced(n) {
 		return false
 	}
-	_, is := h.Newest().Layout.Member(n)
-	return is
+	_, isMember := h.Newest().Layout.Member(n)
+	return isMember
 }
 
 // Owns reports whether the node owns the partition in any live version, and so gets its writes.

@@ -41,26 +41,25 @@ func (h History) Commit(self store.NodeID, number uint64, roles []ring.Role) (Hi
 
 // Grow is like Commit but also raises the number of owners per partition to replicas, if that is
 // higher than the current number.
-func (h History) Grow(self store.NodeID, number uint64, roles []ring.Role, replicas int) (History,
-	error,
-) {
-	if err := h.mayPropose(self, number); err != nil {
+func (h History) Grow(self store.NodeID, number uint64, roles []ring.Role, replicas int) (History, error) {
+	if err := h.checkMayPropose(self, number); err != nil {
 		return h, fmt.Errorf("commit version %d: %w", number, err)
 	}
 	if !h.Settled() && (len(h.live) > 2 || h.Newest().Kind != Sweep) {
-		return h, fmt.Errorf("commit version %d: %w: %d of %d live", number, ErrPending,
-			h.Newest().Number, len(h.live))
+		return h, fmt.Errorf("commit version %d: %w: %d of %d live", number, ErrPending, h.Newest().Number, len(h.live))
 	}
+
 	for _, r := range roles {
 		if h.Fenced(r.ID) {
 			return h, fmt.Errorf("commit version %d: %s: %w", number, r.ID, ErrRemoved)
 		}
 	}
+
 	l, err := h.Newest().Layout.Grow(roles, max(replicas, h.Newest().Layout.Replicas()))
 	if err != nil {
 		return h, fmt.Errorf("commit version %d: %w", number, err)
 	}
-	return h.appended(number, Planned, l, nil), nil
+	return h.withNewVersion(number, Planned, l, nil), nil
 }
 
 // Sweep appends a version with the same owners. Once it has settled, every write that began before
@@ -68,46 +67,44 @@ func (h History) Grow(self store.NodeID, number uint64, roles []ring.Role, repli
 // (package reap). self must be a member, no change may be pending, and number must be the next
 // version number.
 func (h History) Sweep(self store.NodeID, number uint64) (History, error) {
-	if err := h.mayPropose(self, number); err != nil {
+	if err := h.checkMayPropose(self, number); err != nil {
 		return h, fmt.Errorf("sweep as version %d: %w", number, err)
 	}
 	if !h.Settled() {
-		return h, fmt.Errorf("sweep as version %d: %w: %d of %d live", number, ErrPending,
-			h.Newest().Number, len(h.live))
+		return h, fmt.Errorf("sweep as version %d: %w: %d of %d live",
+			number, ErrPending, h.Newest().Number, len(h.live))
 	}
-	return h.appended(number, Sweep, h.Newest().Layout, nil), nil
+	return h.withNewVersion(number, Sweep, h.Newest().Layout, nil), nil
 }
 
 // Abort appends a version with the owners of the oldest live one. Writes still go to the owners of
 // the aborted version until all nodes know of the abort.
 func (h History) Abort(self store.NodeID, number uint64) (History, error) {
-	if err := h.mayPropose(self, number); err != nil {
+	if err := h.checkMayPropose(self, number); err != nil {
 		return h, fmt.Errorf("abort as version %d: %w", number, err)
 	}
 	// Once this node has sync-acked, others may already have settled the change.
-	if h.Settled() || h.Newest().Kind != Planned && h.Newest().Kind != Sweep ||
-		h.syncAck[self] >= h.Newest().Number {
+	if h.Settled() || h.Newest().Kind != Planned && h.Newest().Kind != Sweep || h.syncAck[self] >= h.Newest().Number {
 		return h, fmt.Errorf("abort as version %d: %w", number, ErrNothing)
 	}
-	return h.appended(number, Abort, h.Oldest().Layout, nil), nil
+	return h.withNewVersion(number, Abort, h.Oldest().Layout, nil), nil
 }
 
 // ForceRemove appends a version without nodes that will not come back. It is allowed while a
 // change is pending, because the change may be waiting for these nodes. Writes that only they hold
 // are lost.
-func (h History) ForceRemove(self store.NodeID, number uint64, nodes ...store.NodeID) (History,
-	error,
-) {
-	if err := h.mayPropose(self, number); err != nil {
+func (h History) ForceRemove(self store.NodeID, number uint64, nodes ...store.NodeID) (History, error) {
+	if err := h.checkMayPropose(self, number); err != nil {
 		return h, fmt.Errorf("remove by force as version %d: %w", number, err)
 	}
+
 	base, waits := h.Newest().Layout, h.Waits()
 	for _, n := range nodes {
 		if !slices.Contains(waits, n) || n == self {
-			return h, fmt.Errorf("remove %s by force, on %s: want another member: %w", n, self,
-				store.ErrInvalid)
+			return h, fmt.Errorf("remove %s by force, on %s: want another member: %w", n, self, store.ErrInvalid)
 		}
 	}
+
 	roles := slices.DeleteFunc(slices.Clone(base.Roles()), func(r ring.Role) bool {
 		return slices.Contains(nodes, r.ID)
 	})
@@ -115,10 +112,10 @@ func (h History) ForceRemove(self store.NodeID, number uint64, nodes ...store.No
 	if err != nil {
 		return h, fmt.Errorf("remove by force as version %d: %w", number, err)
 	}
-	return h.appended(number, Forced, l, nodes), nil
+	return h.withNewVersion(number, Forced, l, nodes), nil
 }
 
-func (h History) mayPropose(self store.NodeID, number uint64) error {
+func (h History) checkMayPropose(self store.NodeID, number uint64) error {
 	if len(h.live) == 0 {
 		return fmt.Errorf("%s has not joined a cluster: %w", self, store.ErrInvalid)
 	}
@@ -134,7 +131,7 @@ func (h History) mayPropose(self store.NodeID, number uint64) error {
 	return nil
 }
 
-func (h History) appended(number uint64, kind Kind, l *ring.Layout, forced []store.NodeID) History {
+func (h History) withNewVersion(number uint64, kind Kind, l *ring.Layout, forced []store.NodeID) History {
 	h.live = append(slices.Clone(h.live), newVersion(h.Newest().ID, number, kind, l, forced))
 	return h
 }

@@ -39,13 +39,8 @@ type Version struct {
 	synced map[store.NodeID]bool // nodes that have the data of this version
 }
 
-func newVersion(parent uint64, number uint64, kind Kind, l *ring.Layout,
-	forced []store.NodeID,
-) Version {
-	v := Version{
-		Number: number, Kind: kind, Layout: l,
-		Forced: slices.Sorted(slices.Values(forced)),
-	}
+func newVersion(parent uint64, number uint64, kind Kind, l *ring.Layout, forced []store.NodeID) Version {
+	v := Version{Number: number, Kind: kind, Layout: l, Forced: slices.Sorted(slices.Values(forced))}
 	h := fnv.New64a()
 	h.Write(binary.BigEndian.AppendUint64(nil, parent)) // a hash never fails
 	fmt.Fprintf(h, "%d %d %q", number, kind, v.Forced)
