@@ -46,12 +46,16 @@ func noteRoleCoverage(res *harness.Result) {
 	}
 }
 
-// roleCoverage counts the verified faults on the nodes of a role, or on their links.
+// roleCoverage counts the verified faults on the nodes of a role. Links count only for a fault that
+// names no nodes, because the isolation of any node cuts a link of every role.
 func roleCoverage(role harness.ServiceRole, faults []harness.FaultRecord) harness.ClaimResult {
 	name, hits := "faults on the role "+role.Name, 0
 	for _, record := range faults {
-		injected := record.Evidence.Proven() && record.Fault.Name != harness.OwnCrash
-		if injected && slices.ContainsFunc(role.Nodes, record.Fault.Affects) {
+		f := record.Fault
+		if len(f.Nodes) > 0 {
+			f.Links = nil
+		}
+		if record.Evidence.Proven() && f.Name != harness.OwnCrash && slices.ContainsFunc(role.Nodes, f.Affects) {
 			hits++
 		}
 	}
@@ -61,6 +65,6 @@ func roleCoverage(role harness.ServiceRole, faults []harness.FaultRecord) harnes
 	}
 	return harness.ClaimResult{
 		Name: name, Outcome: harness.ClaimHeld, Checked: hits,
-		Detail: story.Count(hits, "verified fault", "verified faults") + " hit its nodes or their links",
+		Detail: story.Count(hits, "verified fault", "verified faults") + " hit its nodes",
 	}
 }

@@ -14,26 +14,26 @@ func TestHeadlineSaysIfNoFaultReachedData(t *testing.T) {
 	}}
 
 	for _, c := range []struct {
-		layout harness.Layout
-		killed harness.NodeID
-		want   bool
+		layout   harness.Layout
+		isolated harness.NodeID
+		want     bool
 	}{
 		{harness.Layout{}, "n1", false},
 		{harness.Layout{DataOutside: []string{"storage"}}, "n1", true},
 		{withRoles, "gateway", true},
 		{withRoles, "storage", false},
 	} {
-		kill := harness.Fault{Kind: "kill", Nodes: []harness.NodeID{c.killed}}
+		fault := harness.Fault{Kind: "partition", Nodes: []harness.NodeID{c.isolated}, Links: bothWays("gateway", "storage")}
 		verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
 		res := harness.Result{
-			Plan:    harness.Plan{Layout: c.layout, Schedule: []harness.Fault{kill}},
-			Faults:  []harness.FaultRecord{{Fault: kill, Evidence: verified}},
+			Plan:    harness.Plan{Layout: c.layout, Schedule: []harness.Fault{fault}},
+			Faults:  []harness.FaultRecord{{Fault: fault, Evidence: verified}},
 			Verdict: harness.Valid, Reasons: []string{"all held"},
 		}
 
 		noteRoleCoverage(&res)
 		if got := strings.Contains(res.Reasons[0], "no fault reached"); got != c.want {
-			t.Errorf("a kill of %s in %v: got %q, want a remark: %v", c.killed, c.layout, res.Reasons, c.want)
+			t.Errorf("the isolation of %s in %v: got %q, want a remark: %v", c.isolated, c.layout, res.Reasons, c.want)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -211,11 +212,12 @@ func (a *app) checkClientOf(ctx context.Context, k suite.Knobs, known knownList)
 			o.Stderr = a.err
 			return a.checkClient(ctx, o, h, claims, known)
 		})
-	if dir != "" && (err != nil || a.verdict == harness.Invalid) {
+	_, logsErr := os.Stat(filepath.Join(dir, "logs")) // nodes that are known only by address have none
+	if dir != "" && logsErr == nil && (err != nil || a.verdict == harness.Invalid) {
 		note("the logs are in " + dir)
 		return err
 	}
-	if err == nil {
+	if err == nil && a.verdict != harness.Invalid {
 		next := `"cartwheel test" with the same flags for the store, its nodes and its client`
 		if k == (suite.Knobs{Target: k.Target, Results: k.Results, Pace: k.Pace}) {
 			next = "cartwheel test --target " + suite.Quoted(k.Target)
