@@ -81,7 +81,9 @@ func roleSupports(layout harness.Layout, role harness.ServiceRole, f harness.Fau
 // of those that the partition singles out.
 func extendPartition(r *rand.Rand, f harness.Fault, members, nodes []harness.NodeID, anySide bool) harness.Fault {
 	places := slices.DeleteFunc(slices.Clone(members), func(n harness.NodeID) bool { return !f.Affects(n) })
-	others := slices.DeleteFunc(slices.Clone(places), func(n harness.NodeID) bool { return slices.Contains(f.Nodes, n) })
+	others := slices.DeleteFunc(slices.Clone(places), func(n harness.NodeID) bool {
+		return slices.Contains(f.Nodes, n)
+	})
 	if !anySide && len(others) > 0 {
 		places = others
 	}
@@ -107,7 +109,9 @@ func extendPartition(r *rand.Rand, f harness.Fault, members, nodes []harness.Nod
 // damageCandidates returns the nodes among which a run damages the files of count nodes. With
 // roles, they are those of one role that holds data and keeps an intact majority.
 func damageCandidates(r *rand.Rand, layout harness.Layout, nodes []harness.NodeID, count int) []harness.NodeID {
-	large := slices.DeleteFunc(layout.DataRoles(), func(role harness.ServiceRole) bool { return len(role.Nodes) <= 2*count })
+	large := slices.DeleteFunc(layout.DataRoles(), func(role harness.ServiceRole) bool {
+		return len(role.Nodes) <= 2*count
+	})
 	if len(large) == 0 {
 		return nodes // there are no roles, or the cluster refuses all damage
 	}
@@ -118,5 +122,7 @@ func damageCandidates(r *rand.Rand, layout harness.Layout, nodes []harness.NodeI
 // to serve without such a node.
 func sparingSoleNodes(faults []harness.Fault, layout harness.Layout) []harness.Fault {
 	isSole := func(n harness.NodeID) bool { return len(layout.RoleOf(n).Nodes) == 1 }
-	return slices.DeleteFunc(slices.Clone(faults), func(f harness.Fault) bool { return slices.ContainsFunc(f.Nodes, isSole) })
+	return slices.DeleteFunc(slices.Clone(faults), func(f harness.Fault) bool {
+		return slices.ContainsFunc(f.Nodes, isSole)
+	})
 }

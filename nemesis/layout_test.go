@@ -40,7 +40,8 @@ func rolesHit(plan []harness.Fault) string {
 
 func drawWithRoles(k Kind, name string) []harness.Fault {
 	r := rand.New(rand.NewPCG(1, 2))
-	return k.within(gatewayLayout).draw(r, gatewayLayout.NodesOr(nil), 20*time.Minute, schedule.Timing{}, []string{name})
+	nodes := gatewayLayout.NodesOr(nil)
+	return k.within(gatewayLayout).draw(r, nodes, 20*time.Minute, schedule.Timing{}, []string{name})
 }
 
 func TestFaultsCountWithinTheRolesThatSupportThem(t *testing.T) {

@@ -23,7 +23,9 @@ func TestHeadlineSaysIfNoFaultReachedData(t *testing.T) {
 		{withRoles, "gateway", true},
 		{withRoles, "storage", false},
 	} {
-		fault := harness.Fault{Kind: "partition", Nodes: []harness.NodeID{c.isolated}, Links: bothWays("gateway", "storage")}
+		fault := harness.Fault{
+			Kind: "partition", Nodes: []harness.NodeID{c.isolated}, Links: bothWays("gateway", "storage"),
+		}
 		verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
 		res := harness.Result{
 			Plan:    harness.Plan{Layout: c.layout, Schedule: []harness.Fault{fault}},

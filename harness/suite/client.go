@@ -25,7 +25,8 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 		return err
 	}
 	if p.store.Protocol == nil {
-		return engine.Invalidf(`%s has no client that these rules apply to, so go on with "cartwheel test"`, p.store.Name)
+		return engine.Invalidf(`%s has no client that these rules apply to, so go on with "cartwheel test"`,
+			p.store.Name)
 	}
 	var known target.Known
 	if p.store.Known != nil {

@@ -100,10 +100,12 @@ func (f *file) checkLocal(all *problems) {
 	err := f.Roles.Validate()
 	all.need(err == nil, "roles", "%v", err)
 	all.need(len(f.Roles) == 0 || !f.startable(), "roles",
-		"they name the services of a compose file or of attached containers, but this file starts nodes that are all alike")
+		"they name the services of a compose file or of attached containers, "+
+			"but this file starts nodes that are all alike")
 
 	if f.Compose != nil {
-		all.need(len(f.Roles) == 0 || len(f.Compose.Services) == 0, "roles", "they name the nodes: leave out compose.services")
+		all.need(len(f.Roles) == 0 || len(f.Compose.Services) == 0, "roles",
+			"they name the nodes: leave out compose.services")
 		all.need(len(f.Compose.Files) > 0, "compose", "name the compose file in its field files")
 		all.need(!f.startable() && f.Nodes == 0 && f.Vary[varyNodes] == nil &&
 			len(f.Membership.Members) == 0, "compose", "the compose file describes the nodes: leave "+

@@ -211,7 +211,8 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 	}
 	running, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, prepare: prepare, logins: r.Env.Store.Info().LoginSettings}
+	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, prepare: prepare}
+	waiter.logins = r.Env.Store.Info().LoginSettings
 	waiter.started = r.Env.Running == nil
 	if r.CreateSchema != nil {
 		waiter.create = func() error {

@@ -43,7 +43,8 @@ var (
 // roles gives even a gateway an anonymous volume, so the caller says whether those count.
 func (g guest) hasVolume(countAnonymous bool) bool {
 	return slices.ContainsFunc(g.mounts, func(m container.MountPoint) bool {
-		return m.RW && !notDataMount.MatchString(m.Destination) && (countAnonymous || !anonymousVolume.MatchString(m.Name))
+		return m.RW && !notDataMount.MatchString(m.Destination) &&
+			(countAnonymous || !anonymousVolume.MatchString(m.Name))
 	})
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 func TestAttachedContainersGetRolesOnlyIfSomeLackThePort(t *testing.T) {
-	all := someGuests("p/db p-db-1 db 9", "p/db p-db-2 db 9", "p/gw p-gw-1 gw 80", "p/ui p-ui-1 ui 3", "p/spare p-spare gw")
+	all := someGuests("p/db p-db-1 db 9", "p/db p-db-2 db 9", "p/gw p-gw-1 gw 80", "p/ui p-ui-1 ui 3",
+		"p/spare p-spare gw")
 	all[0].mounts = []container.MountPoint{{Type: "volume", Destination: "/data", RW: true}}
 	all[1].mounts = all[0].mounts
 	const withRoles = "[gw db db] [{gw [gw] true false} {db [db-1 db-2] false true}] []"

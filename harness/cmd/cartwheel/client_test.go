@@ -69,8 +69,16 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 		},
 		{"no client", nil, exitUsage, "check takes COMMAND"},
 		{"the reference store", []string{"--target", "cartwheel"}, exitUsage, "no client that these rules apply to"},
-		{"two stores", []string{right, "--nodes-at", "n1=" + address, "--at", "n1=" + address}, exitUsage, "only one of"},
-		{"the flags of test", []string{"--client", "python3 " + right, "--nodes-at", "n1=" + address}, exitValid, "17 passed"},
+		{
+			"two stores",
+			[]string{right, "--nodes-at", "n1=" + address, "--at", "n1=" + address},
+			exitUsage, "only one of",
+		},
+		{
+			"the flags of test",
+			[]string{"--client", "python3 " + right, "--nodes-at", "n1=" + address},
+			exitValid, "17 passed",
+		},
 		{"a pipe", []string{"a | b", "--at", "n1=" + address}, exitUsage, "sh -c"},
 		{
 			"no setting",

@@ -49,7 +49,9 @@ func checkAtomicConditions(keys iter.Seq[*key]) harness.Finding {
 
 	for k := range keys {
 		for _, writes := range k.contestedConditions() {
-			winners := slices.DeleteFunc(slices.Clone(writes), func(w *operation) bool { return k.proofOfEffect(w) == nil })
+			winners := slices.DeleteFunc(slices.Clone(writes), func(w *operation) bool {
+				return k.proofOfEffect(w) == nil
+			})
 			refused := slices.ContainsFunc(writes, func(w *operation) bool {
 				return w.outcome == harness.Fail && w.done.Error == ""
 			})

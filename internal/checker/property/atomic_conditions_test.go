@@ -34,7 +34,8 @@ func TestAtomicConditionsAllowOneWinner(t *testing.T) {
 		}
 
 		claimed := property.AtomicConditions(true).Check(t.Context(), h)
-		if got := claimed.Claims[0].Outcome; got != c.want || (claimed.Verdict == harness.Invalid) != (c.want == violated) {
+		got := claimed.Claims[0].Outcome
+		if got != c.want || (claimed.Verdict == harness.Invalid) != (c.want == violated) {
 			t.Errorf("%s: got the claim %s and the verdict %s, want the claim %s", name, got, claimed.Verdict, c.want)
 		}
 

@@ -47,7 +47,8 @@ func (f *File) copy(images map[string]container.Config, trial bool) (*docker.Pro
 				c.Port, err = f.nodePort(s, image)
 				c.Data, noData = f.nodeData(s, image)
 				p.NoData, emptied = cmp.Or(p.NoData, noData), append(f.withinRole(s).emptied(s, trial), c.Data)
-				note = fmt.Sprintf("%s: port %d, %s%s", nodeRole(c), c.Port, f.dataNote(s, c.Data), f.contentsNote(s, emptied))
+				note = fmt.Sprintf("%s: port %d, %s%s",
+					nodeRole(c), c.Port, f.dataNote(s, c.Data), f.contentsNote(s, emptied))
 				if trial {
 					err = f.onTrial(&c, s, err)
 				}

@@ -72,15 +72,23 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		dbPort   int
 		want     string
 	}{
-		"one image":         {gateway + storage, port, 9, twoRoles + "] []}"},
-		"no flags":          {gateway + storage, Options{}, 9, twoRoles},
-		"exposed ports":     {gateway + "db: {image: s, scale: 2, expose: [9], volumes: [/data]}", port, 9, twoRoles},
-		"one data flag":     {gateway + storage, Options{Port: 80, Data: "/data"}, 9, twoRoles},
-		"named services":    {proxy + storage, Options{Port: 80, Services: []string{"db", "gw"}}, 9, twoRoles},
-		"a job and a UI":    {proxy + storage + "job: {image: s}, ui: {image: u, ports: [3]}", port, 9, twoRoles + "] []}"},
-		"a named host":      {proxy + storage + "meta: {image: m, expose: [7]}", port, 9, twoRoles + " {meta [meta] false false}]"},
-		"equal groups":      {proxy + storage + "meta: {image: m, scale: 2}", port, 9, twoRoles + " {meta [meta-1 meta-2]"},
-		"the image's data":  {oneImage + "meta: {image: all, ports: [7, 8]}", port, 9, twoRoles + " {meta [meta] false false}]"},
+		"one image":      {gateway + storage, port, 9, twoRoles + "] []}"},
+		"no flags":       {gateway + storage, Options{}, 9, twoRoles},
+		"exposed ports":  {gateway + "db: {image: s, scale: 2, expose: [9], volumes: [/data]}", port, 9, twoRoles},
+		"one data flag":  {gateway + storage, Options{Port: 80, Data: "/data"}, 9, twoRoles},
+		"named services": {proxy + storage, Options{Port: 80, Services: []string{"db", "gw"}}, 9, twoRoles},
+		"a job and a UI": {
+			proxy + storage + "job: {image: s}, ui: {image: u, ports: [3]}", port, 9, twoRoles + "] []}",
+		},
+		"a named host": {
+			proxy + storage + "meta: {image: m, expose: [7]}", port, 9, twoRoles + " {meta [meta] false false}]",
+		},
+		"equal groups": {
+			proxy + storage + "meta: {image: m, scale: 2}", port, 9, twoRoles + " {meta [meta-1 meta-2]",
+		},
+		"the image's data": {
+			oneImage + "meta: {image: all, ports: [7, 8]}", port, 9, twoRoles + " {meta [meta] false false}]",
+		},
 		"only the gateway":  {oneImage, Options{Services: []string{"gw"}}, 9, "{[] [db]}"},
 		"a load balancer":   {proxy + storage, port, 80, noRoles},
 		"an unused proxy":   {proxy + storage, Options{}, 9, noRoles},
@@ -88,12 +96,16 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		"ports by position": {gateway + "replica: {image: s, ports: [81]}", port, 0, noRoles},
 		"a slow node":       {"seed: {image: s, ports: [80], volumes: [/data]}, " + storage, port, 9, noRoles},
 
-		"stated":              {gateway + storage, stated(layout.Role{}), 80, twoRoles},
-		"stated without data": {gateway + storage, stated(layout.Role{Data: layout.NoData}), 9, "[db-1 db-2] false false}"},
-		"an unknown service":  {gateway + storage, stated(layout.Role{Services: []string{"x"}}), 9, `no service "x"`},
-		"an empty role":       {gateway, stated(layout.Role{}), 9, "no service is named after it"},
-		"two roles":           {gateway, stated(layout.Role{Services: []string{"gw"}}), 9, "already has the role gw"},
-		"a job with a role":   {gateway + "job: {image: s}", stated(layout.Role{Services: []string{"job"}}), 9, "cannot have a role"},
+		"stated": {gateway + storage, stated(layout.Role{}), 80, twoRoles},
+		"stated without data": {
+			gateway + storage, stated(layout.Role{Data: layout.NoData}), 9, "[db-1 db-2] false false}",
+		},
+		"an unknown service": {gateway + storage, stated(layout.Role{Services: []string{"x"}}), 9, `no service "x"`},
+		"an empty role":      {gateway, stated(layout.Role{}), 9, "no service is named after it"},
+		"two roles":          {gateway, stated(layout.Role{Services: []string{"gw"}}), 9, "already has the role gw"},
+		"a job with a role": {
+			gateway + "job: {image: s}", stated(layout.Role{Services: []string{"job"}}), 9, "cannot have a role",
+		},
 		"a relative path":     {gateway + storage, stated(layout.Role{Data: "data"}), 9, "want the absolute path"},
 		"no role for clients": {storage, Options{Roles: layout.Roles{"db": {}}}, 9, "no role serves clients"},
 	} {

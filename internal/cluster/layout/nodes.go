@@ -34,7 +34,7 @@ func (roles Roles) Layout(describe func(service string) (containers int, hasData
 					return result, err
 				}
 				if taken[node] {
-					return result, fmt.Errorf("service %s cannot be a node, because the name %s is taken", service, node)
+					return result, fmt.Errorf("service %s cannot be a node: the name %s is taken", service, node)
 				}
 				taken[node] = true
 				role.Nodes = append(role.Nodes, node)
@@ -55,7 +55,8 @@ func Describe(l harness.Layout) (lines []string) {
 		if role.HasData {
 			data = "holds data"
 		}
-		lines = append(lines, fmt.Sprintf("role %s serves %s, and %s: %s", role.Name, callers, data, story.Nodes(role.Nodes)))
+		lines = append(lines, fmt.Sprintf("role %s serves %s, and %s: %s",
+			role.Name, callers, data, story.Nodes(role.Nodes)))
 	}
 	return lines
 }

@@ -90,7 +90,8 @@ func (roles Roles) Resolve(services []string) (Roles, error) {
 			})
 		}
 		if len(role.Services) == 0 {
-			return nil, fmt.Errorf("role %s: no service is named after it: list its services, out of %s", name, existing)
+			return nil, fmt.Errorf("role %s: no service is named after it: list its services, out of %s",
+				name, existing)
 		}
 
 		for _, service := range role.Services {
