@@ -155,7 +155,8 @@ linters:
       - linters: [errcheck]
         path: _test\.go$
         text: '\((io\.(Read)?Closer|\*?net\.\w+|\*google\.golang\.org/grpc\.ClientConn|\*cartwheel/store/client\.\w+)\)\.Close`'
-      # These files hold only the aliases of released names.
+      # An alias is documented where its type is defined.
+      - {linters: [revive], path: ^gotest\.go$, text: comment on exported type}
       - {linters: [revive], path: /(doc|deprecated)\.go$}
       - {linters: [forbidigo, gochecknoinits], path: _test\.go$}
       - {linters: [forbidigo], text: '`time\.', path: ^(harness|internal|nemesis|workloads|store/clock|store/cmd)/}

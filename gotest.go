@@ -27,7 +27,7 @@ import (
 	"cartwheel/nemesis"
 )
 
-// Client and the types that a client uses.
+// The types that a client uses.
 type (
 	Client       = harness.Client
 	Doer         = harness.Doer
@@ -208,7 +208,7 @@ func Regress(t TB, dir string, args ...string) {
 	t.Logf("%s", out)
 }
 
-// Op and the other types of a test's own workload and faults.
+// The types of a test's own workload and faults.
 type (
 	Op        = harness.Op
 	Generator = harness.Generator
