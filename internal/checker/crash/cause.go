@@ -34,24 +34,23 @@ const (
 	earlierMax = 16
 )
 
-// sign gives a report its signature, which is that of its cause if the report is a consequence.
-func (s *Scanner) sign(o *report) {
-	text := s.textOf(o)
+// assignSignature gives a report its signature, which is that of its cause if the report is a
+// consequence.
+func (s *Scanner) assignSignature(o *logReport) {
+	text := s.maskedText(o)
 	o.Signature = signatureOf(text)
-	i := slices.IndexFunc(consequences, func(c consequence) bool {
-		return c.effect.MatchString(text)
-	})
+	i := slices.IndexFunc(consequences, func(c consequence) bool { return c.effect.MatchString(text) })
 	if i < 0 {
 		return
 	}
+
 	c := consequences[i]
-	for _, earlier := range slices.Backward(s.earlier) {
-		if !earlier.precedes(o.Incident, consequenceWithin) ||
-			s.exitBetween(earlier.Incident, o.Incident) {
+	for _, earlier := range slices.Backward(s.earlierReports) {
+		if !earlier.precedes(o.Incident, consequenceWithin) || s.hasExitBetween(earlier.Incident, o.Incident) {
 			return
 		}
-		isCause, text := c.cause.MatchString(earlier.lines[0]), s.textOf(earlier)
-		hasPlace := stackOf(text).own || rustPanic.MatchString(text)
+		isCause, text := c.cause.MatchString(earlier.lines[0]), s.maskedText(earlier)
+		hasPlace := parseStack(text).inStoreCode || rustPanic.MatchString(text)
 		switch {
 		case earlier.Type == Fatal && isCause:
 			o.Signature, o.Consequence = earlier.Signature, true
@@ -65,15 +64,14 @@ func (s *Scanner) sign(o *report) {
 	}
 }
 
-// textOf returns the whole text of a report, without secrets.
-func (s *Scanner) textOf(o *report) string {
-	return strings.Join(s.masked(o.whole()), "\n")
+// maskedText returns the whole text of a report, without secrets.
+func (s *Scanner) maskedText(o *logReport) string {
+	return strings.Join(s.maskLines(o.allLines()), "\n")
 }
 
-// exitBetween reports whether the node's process has exited between two lines of its log.
-func (s *Scanner) exitBetween(first, second Incident) bool {
-	return slices.ContainsFunc(s.ends, func(end Incident) bool {
-		return end.Type == Exit && first.At <= end.At-end.Lag &&
-			end.At+reordered < second.At-second.Lag
+// hasExitBetween reports whether the node's process has exited between two lines of its log.
+func (s *Scanner) hasExitBetween(first, second Incident) bool {
+	return slices.ContainsFunc(s.processExits, func(end Incident) bool {
+		return end.Type == Exit && first.At <= end.At-end.Lag && end.At+outputLagMax < second.At-second.Lag
 	})
 }

@@ -25,7 +25,7 @@ const (
 	UnexplainedExit = "unexplained-exit"
 )
 
-var kinds = []string{Crash, SanitizerReport, OOMKill, UnexplainedExit}
+var anomalyKinds = []string{Crash, SanitizerReport, OOMKill, UnexplainedExit}
 
 // Quote is the prefix of the lines in an anomaly's explanation that quote a log.
 const Quote = "| "
@@ -50,15 +50,16 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	f := harness.Finding{Checker: Name, Verdict: harness.Valid}
 	incidents, err := Incidents(h)
 	if err == nil {
-		err = coverage(&f, h)
+		err = recordCoverage(&f, h)
 	}
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
-	t := record{timeline.Attempts(h), incidents, nodestate.Of(h)}
-	var violations, warnings []event
+
+	t := incidentContext{timeline.Attempts(h), incidents, nodestate.Of(h)}
+	var violations, warnings []crashEvent
 	explained := 0
-	for _, e := range t.events() {
+	for _, e := range t.crashEvents() {
 		switch {
 		case e.kind != "" && e.excuse.why == "":
 			violations = append(violations, e)
@@ -68,7 +69,8 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 			explained++
 		}
 	}
-	groups := grouped(warnings)
+
+	groups := groupEvents(warnings)
 	for _, g := range groups[:min(len(groups), warningsMax)] {
 		f.Warnings = append(f.Warnings, g.warning())
 		if e := g[0]; e.Type == Exception && e.At > 0 {
@@ -77,33 +79,35 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 			})
 		}
 	}
+
 	if more := len(groups) - warningsMax; more > 0 {
 		f.Warnings = append(f.Warnings, fmt.Sprintf("%d more such warnings are left out", more))
 	}
 	if explained > 0 {
 		f.Summary += "; " + story.Count(explained, "exit was", "exits were") + " expected"
 	}
-	isUnread := func(e event) bool { return e.excuse.why == unread }
+
+	isUnread := func(e crashEvent) bool { return e.excuse.why == unreadLogDoubt }
 	if i := slices.IndexFunc(warnings, isUnread); i >= 0 {
-		f.Verdict, f.Summary = harness.Unknown, group{warnings[i]}.sentence()
+		f.Verdict, f.Summary = harness.Unknown, eventGroup{warnings[i]}.describe()
 	}
 	if len(violations) > 0 {
-		t.report(&f, grouped(violations))
+		t.addAnomalies(&f, groupEvents(violations))
 	}
 	return f
 }
 
-// coverage records in f how many log lines and processes were observed, and adds a warning for
-// everything that could not be observed.
-func coverage(f *harness.Finding, h []harness.Op) error {
+// recordCoverage records in f how many log lines and processes were observed, and adds a warning
+// for everything that could not be observed.
+func recordCoverage(f *harness.Finding, h []harness.Op) error {
 	lines, processes := 0, 0
 	for _, op := range h {
-		if !is(op, WatchOp) {
+		if !isFinalResult(op, WatchOp) {
 			continue
 		}
 		var w Watch
 		if err := json.Unmarshal(op.Result, &w); err != nil {
-			return unreadable(op, err)
+			return decodeError(op, err)
 		}
 		lines += w.Lines
 		if w.Processes {
@@ -111,10 +115,10 @@ func coverage(f *harness.Finding, h []harness.Op) error {
 		}
 		f.Warnings = append(f.Warnings, w.Warnings...)
 		for _, p := range w.Problems {
-			f.Warnings = append(f.Warnings,
-				fmt.Sprintf("crashes of %s may be missed: %s", op.Node, p))
+			f.Warnings = append(f.Warnings, fmt.Sprintf("crashes of %s may be missed: %s", op.Node, p))
 		}
 	}
+
 	f.Checked = lines + processes
 	f.Unchecked = f.Checked == 0
 	f.Summary = "checked " + story.Count(lines, "line", "lines") + " of logs"

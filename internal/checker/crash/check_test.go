@@ -22,6 +22,7 @@ func historyOf(f harness.Fault, incidents ...Incident) (h []harness.Op) {
 			h[i].Evidence = &harness.Evidence{Injected: 11 * time.Second}
 		}
 	}
+
 	h = append(h, Lines("n1", Watch{Lines: 9, Processes: true}, incidents)...)
 	for i := range h {
 		h[i].Index = i
@@ -29,9 +30,9 @@ func historyOf(f harness.Fault, incidents ...Incident) (h []harness.Op) {
 	return h
 }
 
-func at(seconds float64, is Type) Incident {
-	in := Incident{Type: is, At: time.Duration(seconds * float64(time.Second))}
-	switch is {
+func incidentAt(seconds float64, typ Type) Incident {
+	in := Incident{Type: typ, At: time.Duration(seconds * float64(time.Second))}
+	switch typ {
 	case Exit:
 		in.Status = "status 2"
 	case Fatal, Sanitizer, Exception:
@@ -40,101 +41,92 @@ func at(seconds float64, is Type) Incident {
 	return in
 }
 
-func TestWhatFaultsExplain(t *testing.T) {
+func TestFaultsExcuseOnlyTheirOwnExits(t *testing.T) {
 	n1, both := []harness.NodeID{"n1"}, []harness.NodeID{"n1", "n2"}
 	kill, pause := harness.Fault{Kind: "kill", Nodes: n1}, harness.Fault{Kind: "pause", Nodes: n1}
 	disk := func(d harness.DiskFault) harness.Fault {
 		return harness.Fault{Kind: "disk", Nodes: n1, Disk: &d}
 	}
-	polled, probed := at(20.5, Fatal), at(18, Exit)
+	polled, probed := incidentAt(20.5, Fatal), incidentAt(18, Exit)
 	polled.Lag, probed.Probed = time.Second, true
-	evicted := at(18, Exit)
+	evicted := incidentAt(18, Exit)
 	evicted.Deleted = true
-	watched, custom := at(0, ChildrenWatched), at(3, Fatal)
-	killed, segfault := at(10.5, Exit), at(10.5, Exit)
+	watched, custom := incidentAt(0, ChildrenWatched), incidentAt(3, Fatal)
+	killed, segfault := incidentAt(10.5, Exit), incidentAt(10.5, Exit)
 	custom.Custom, killed.Status, segfault.Status = true, killedStatus, "status 139"
 	child := func(seconds float64, wait int) Incident {
-		in := at(seconds, ChildExit)
+		in := incidentAt(seconds, ChildExit)
 		in.Status = ChildStatus(wait, time.Minute)
 		return in
 	}
+
 	type all = []Incident
 	for name, c := range map[string]struct {
 		fault     harness.Fault
 		incidents all
 		want      string // kind of anomaly, "warning", or nothing
 	}{
-		"killed":              {kill, all{at(10.5, Exit), at(21, Start)}, ""},
-		"news of a kill late": {kill, all{at(20.1, Exit), at(21, Start)}, ""},
-		"noise at shutdown":   {kill, all{at(10.2, Exception), at(10.5, Exit)}, ""},
-		"panic at shutdown":   {kill, all{at(10.2, Fatal), at(10.5, Exit)}, "warning"},
-		"the same, seen late": {kill, all{at(10.5, Exit), polled}, "warning"},
-		"panic before a kill": {kill, all{at(9, Fatal), at(10.5, Exit)}, Crash},
-		"noise before a kill": {kill, all{at(9.9, Exception), at(10.5, Exit)}, "warning"},
+		"killed":              {kill, all{incidentAt(10.5, Exit), incidentAt(21, Start)}, ""},
+		"news of a kill late": {kill, all{incidentAt(20.1, Exit), incidentAt(21, Start)}, ""},
+		"noise at shutdown":   {kill, all{incidentAt(10.2, Exception), incidentAt(10.5, Exit)}, ""},
+		"panic at shutdown":   {kill, all{incidentAt(10.2, Fatal), incidentAt(10.5, Exit)}, "warning"},
+		"the same, seen late": {kill, all{incidentAt(10.5, Exit), polled}, "warning"},
+		"panic before a kill": {kill, all{incidentAt(9, Fatal), incidentAt(10.5, Exit)}, Crash},
+		"noise before a kill": {kill, all{incidentAt(9.9, Exception), incidentAt(10.5, Exit)}, "warning"},
 		"panic in recovery": {
-			kill, all{at(10.5, Exit), at(21, Start), at(22, Fatal), at(22, Exit)}, Crash,
+			kill, all{incidentAt(10.5, Exit), incidentAt(21, Start), incidentAt(22, Fatal), incidentAt(22, Exit)}, Crash,
 		},
 		"exit in recovery": {
-			kill, all{at(10.5, Exit), at(21, Start), at(22, Exit), at(23, Start)}, UnexplainedExit,
+			kill, all{incidentAt(10.5, Exit), incidentAt(21, Start), incidentAt(22, Exit), incidentAt(23, Start)}, UnexplainedExit,
 		},
 		"exit without peers": {
 			harness.Fault{Kind: "kill", Nodes: both},
-			all{at(10.5, Exit), at(21, Start), at(22, Exit), at(23, Start)},
+			all{incidentAt(10.5, Exit), incidentAt(21, Start), incidentAt(22, Exit), incidentAt(23, Start)},
 			"warning",
 		},
 		"another node killed": {
-			harness.Fault{Kind: "kill", Nodes: both[1:]}, all{at(15, Exit)}, UnexplainedExit,
+			harness.Fault{Kind: "kill", Nodes: both[1:]}, all{incidentAt(15, Exit)}, UnexplainedExit,
 		},
-		"exit after a pause":   {pause, all{at(21, Exit)}, UnexplainedExit},
+		"exit after a pause":   {pause, all{incidentAt(21, Exit)}, UnexplainedExit},
 		"liveness probe":       {pause, all{probed}, "warning"},
 		"evicted":              {pause, all{evicted}, "warning"},
-		"panic, then evicted":  {pause, all{at(17, Fatal), evicted}, Crash},
-		"exit before the load": {pause, all{at(-3, Exit)}, "warning"},
-		"announced":            {pause, all{at(20, Announcement), at(21, Exit)}, ""},
-		"survived":             {pause, all{at(3, Exception)}, "warning"},
-		"not survived":         {pause, all{at(3, Exception), at(3.1, Exit)}, Crash},
-		"out of memory":        {pause, all{at(3, Exit), at(3.1, OOM)}, OOMKill},
-		"failed disk": {
-			disk(harness.DiskFault{Full: true}), all{at(15, Fatal), at(15, Exit)}, "",
-		},
-		"long after it": {disk(harness.DiskFault{Full: true}), all{at(50, Fatal)}, Crash},
+		"panic, then evicted":  {pause, all{incidentAt(17, Fatal), evicted}, Crash},
+		"exit before the load": {pause, all{incidentAt(-3, Exit)}, "warning"},
+		"announced":            {pause, all{incidentAt(20, Announcement), incidentAt(21, Exit)}, ""},
+		"survived":             {pause, all{incidentAt(3, Exception)}, "warning"},
+		"not survived":         {pause, all{incidentAt(3, Exception), incidentAt(3.1, Exit)}, Crash},
+		"out of memory":        {pause, all{incidentAt(3, Exit), incidentAt(3.1, OOM)}, OOMKill},
+		"failed disk":          {disk(harness.DiskFault{Full: true}), all{incidentAt(15, Fatal), incidentAt(15, Exit)}, ""},
+		"long after it":        {disk(harness.DiskFault{Full: true}), all{incidentAt(50, Fatal)}, Crash},
 		"race on a bad disk": {
-			disk(harness.DiskFault{Full: true}), all{at(15, Sanitizer)}, SanitizerReport,
+			disk(harness.DiskFault{Full: true}), all{incidentAt(15, Sanitizer)}, SanitizerReport,
 		},
-		"slow disk": {disk(harness.DiskFault{Slow: 1}), all{at(15, Fatal)}, Crash},
+		"slow disk": {disk(harness.DiskFault{Slow: 1}), all{incidentAt(15, Fatal)}, Crash},
 		"damaged files": {
-			disk(harness.DiskFault{Rotten: 1, Stays: true}), all{at(50, Fatal), at(50, Exit)}, "",
+			disk(harness.DiskFault{Rotten: 1, Stays: true}), all{incidentAt(50, Fatal), incidentAt(50, Exit)}, "",
 		},
-		"removed": {
-			harness.Fault{Kind: "membership", Name: "leave", Nodes: n1}, all{at(15, Exit)}, "",
-		},
+		"removed": {harness.Fault{Kind: "membership", Name: "leave", Nodes: n1}, all{incidentAt(15, Exit)}, ""},
 		"another one removed": {
-			harness.Fault{Kind: "membership", Nodes: both[1:]}, all{at(15, Fatal)}, Crash,
+			harness.Fault{Kind: "membership", Nodes: both[1:]}, all{incidentAt(15, Fatal)}, Crash,
 		},
-		"script":               {harness.Fault{Kind: "script"}, all{at(15, Exit)}, ""},
-		"no process died":      {pause, all{watched, at(3, Fatal)}, "warning"},
-		"only a kill followed": {kill, all{watched, at(9, Fatal), killed}, "warning"},
-		"not watched again":    {kill, all{watched, killed, at(21, Start), at(22, Fatal)}, Crash},
-		"survived before": {
-			kill, all{watched, at(3, Fatal), killed, at(22, Fatal)}, "warning",
-		},
-		"the user's pattern":  {pause, all{watched, custom}, Crash},
-		"a worker panics":     {pause, all{watched, at(3, Fatal), child(3.1, 2<<8)}, Crash},
-		"a silent death":      {pause, all{watched, child(3, 11)}, Crash},
-		"a reported death":    {pause, all{watched, child(3, 0x86), at(3.5, Fatal)}, Crash},
-		"an ignored death":    {pause, all{watched, child(3, 6), at(3.5, Announcement)}, ""},
-		"the wrapper follows": {pause, all{watched, child(3, 11), at(3.1, Exit)}, Crash},
-		"a helper fails":      {pause, all{watched, child(3, 1<<8)}, "warning"},
-		"abort on a bad disk": {
-			disk(harness.DiskFault{Full: true}), all{watched, child(15, 6)}, "",
-		},
-		"signal at shutdown": {kill, all{segfault}, "warning"},
+		"script":               {harness.Fault{Kind: "script"}, all{incidentAt(15, Exit)}, ""},
+		"no process died":      {pause, all{watched, incidentAt(3, Fatal)}, "warning"},
+		"only a kill followed": {kill, all{watched, incidentAt(9, Fatal), killed}, "warning"},
+		"not watched again":    {kill, all{watched, killed, incidentAt(21, Start), incidentAt(22, Fatal)}, Crash},
+		"survived before":      {kill, all{watched, incidentAt(3, Fatal), killed, incidentAt(22, Fatal)}, "warning"},
+		"the user's pattern":   {pause, all{watched, custom}, Crash},
+		"a worker panics":      {pause, all{watched, incidentAt(3, Fatal), child(3.1, 2<<8)}, Crash},
+		"a silent death":       {pause, all{watched, child(3, 11)}, Crash},
+		"a reported death":     {pause, all{watched, child(3, 0x86), incidentAt(3.5, Fatal)}, Crash},
+		"an ignored death":     {pause, all{watched, child(3, 6), incidentAt(3.5, Announcement)}, ""},
+		"the wrapper follows":  {pause, all{watched, child(3, 11), incidentAt(3.1, Exit)}, Crash},
+		"a helper fails":       {pause, all{watched, child(3, 1<<8)}, "warning"},
+		"abort on a bad disk":  {disk(harness.DiskFault{Full: true}), all{watched, child(15, 6)}, ""},
+		"signal at shutdown":   {kill, all{segfault}, "warning"},
 		"before a crash point": {
 			harness.Fault{Kind: "crash", Nodes: n1, Point: &harness.Point{}}, all{segfault}, UnexplainedExit,
 		},
-		"panic in a hook": {
-			harness.Fault{Kind: "operator", Nodes: n1}, all{at(15, Fatal)}, Crash,
-		},
+		"panic in a hook": {harness.Fault{Kind: "operator", Nodes: n1}, all{incidentAt(15, Fatal)}, Crash},
 	} {
 		f := Checker().Check(t.Context(), historyOf(c.fault, c.incidents...))
 		got := strings.Repeat("warning", len(f.Warnings))
@@ -148,11 +140,11 @@ func TestWhatFaultsExplain(t *testing.T) {
 }
 
 func TestCrashesAreGroupedByStack(t *testing.T) {
-	first, other := at(1, Fatal), at(5, Fatal)
+	first, other := incidentAt(1, Fatal), incidentAt(5, Fatal)
 	first.Text, first.Log, first.Line = []string{"panic: it broke"}, "n1.log", 7
 	other.Stack, other.Site = "b", "ring.go:3"
-	f := Checker().Check(t.Context(), historyOf(harness.Fault{Kind: "pause"},
-		first, at(1.1, Exit), at(3, Fatal), other))
+	f := Checker().Check(t.Context(),
+		historyOf(harness.Fault{Kind: "pause"}, first, incidentAt(1.1, Exit), incidentAt(3, Fatal), other))
 	const want = `n1 crashed 2 times, first at +1.000 s: "it broke".
 The process of n1 exited with status 2 by +1.100 s.
 The first report is at logs/n1.log:7:
@@ -165,7 +157,7 @@ The first report is at logs/n1.log:7:
 
 func TestOnlyTheSecondKillOfARecoveryIsExpected(t *testing.T) {
 	killed := func(seconds float64) Incident {
-		in := at(seconds, Exit)
+		in := incidentAt(seconds, Exit)
 		in.Status = killedStatus
 		return in
 	}
@@ -176,23 +168,22 @@ func TestOnlyTheSecondKillOfARecoveryIsExpected(t *testing.T) {
 	}{
 		{"recovery", []Incident{killed(22)}, harness.Valid},
 		{"one", []Incident{killed(22)}, harness.Invalid},
-		{"recovery", []Incident{at(22, Exit)}, harness.Invalid},
+		{"recovery", []Incident{incidentAt(22, Exit)}, harness.Invalid},
 		{"recovery", []Incident{killed(22), killed(24)}, harness.Invalid},
 	} {
 		f := harness.Fault{Kind: "kill", Name: c.name, Nodes: []harness.NodeID{"n1"}}
-		h := historyOf(f, append([]Incident{killed(10.5), at(21, Start)}, c.exits...)...)
+		h := historyOf(f, append([]Incident{killed(10.5), incidentAt(21, Start)}, c.exits...)...)
 		if got := Checker().Check(t.Context(), h); got.Verdict != c.want {
 			t.Errorf("kill=%s, %v: got %s: %s", c.name, c.exits, got.Verdict, got.Summary)
 		}
 	}
 }
 
-func TestAFailedRestartNamesItsFault(t *testing.T) {
-	exit := at(22, Exit)
+func TestFailedRestartNamesItsFault(t *testing.T) {
+	exit := incidentAt(22, Exit)
 	exit.Text = []string{"starting", "bad lock"}
-	f := Checker().Check(t.Context(), historyOf(
-		harness.Fault{Kind: "power", Nodes: []harness.NodeID{"n1"}},
-		at(10.5, Exit), at(21, Start), exit))
+	f := Checker().Check(t.Context(), historyOf(harness.Fault{Kind: "power", Nodes: []harness.NodeID{"n1"}},
+		incidentAt(10.5, Exit), incidentAt(21, Start), exit))
 	const want = `That was within 2.0 s of its restart after f1, in which n1 lost power.
 The last line of its log was "bad lock".`
 	if len(f.Anomalies) != 1 || strings.Join(f.Anomalies[0].Story[1:3], "\n") != want {

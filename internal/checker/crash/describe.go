@@ -22,8 +22,8 @@ func describeExit(exit Incident) string {
 // Time formats the time of an incident, which may be before the load.
 func Time(at time.Duration) string { return fmt.Sprintf("%+.3f s", at.Seconds()) }
 
-// sentence says what happened, how often and when, without a full stop.
-func (g group) sentence() string {
+// describe says what happened, how often and when, without a full stop.
+func (g eventGroup) describe() string {
 	e, when := g[0], " at "
 	if e.Lag > 0 {
 		when = " by "
@@ -31,6 +31,7 @@ func (g group) sentence() string {
 	if n := g.count(); n > 1 {
 		when = fmt.Sprintf(" %d times, first%s", n, when)
 	}
+
 	what := map[string]string{
 		Crash: "crashed", SanitizerReport: "logged a sanitizer report", UnexplainedExit: e.Site,
 		OOMKill: "had a process killed for lack of memory", "": "logged an exception and went on",
@@ -42,7 +43,8 @@ func (g group) sentence() string {
 		// The text may end with an exit status, and the count of exits comes next.
 		what += ","
 	}
-	text := g.nodes() + " " + what + when + Time(e.At)
+
+	text := g.formatNodes() + " " + what + when + Time(e.At)
 	if e.excuse.why != "" {
 		text += ", " + e.excuse.why
 	}
@@ -52,79 +54,84 @@ func (g group) sentence() string {
 	return text
 }
 
-func (g group) warning() string {
+func (g eventGroup) warning() string {
 	if g[0].Log == "" {
-		return g.sentence()
+		return g.describe()
 	}
-	return fmt.Sprintf("%s, see logs/%s:%d", g.sentence(), g[0].Log, g[0].Line)
+	return fmt.Sprintf("%s, see logs/%s:%d", g.describe(), g[0].Log, g[0].Line)
 }
 
-// report makes a finding invalid, and adds an anomaly for each group.
-func (t record) report(f *harness.Finding, groups []group) {
-	slices.SortStableFunc(groups, func(a, b group) int {
-		return slices.Index(kinds, a[0].kind) - slices.Index(kinds, b[0].kind)
+// addAnomalies makes a finding invalid, and adds an anomaly for each group.
+func (t incidentContext) addAnomalies(f *harness.Finding, groups []eventGroup) {
+	slices.SortStableFunc(groups, func(a, b eventGroup) int {
+		return slices.Index(anomalyKinds, a[0].kind) - slices.Index(anomalyKinds, b[0].kind)
 	})
-	f.Verdict, f.Counts, f.Summary = harness.Invalid, map[string]int{}, groups[0].sentence()
+	f.Verdict, f.Counts, f.Summary = harness.Invalid, map[string]int{}, groups[0].describe()
 	if len(groups) > 1 {
 		f.Summary += ", and " + story.Count(len(groups)-1, "other failure", "other failures")
 	}
 	for _, g := range groups {
 		f.Counts[g[0].kind] += g.count()
-		f.Anomalies = append(f.Anomalies, t.anomaly(g))
+		f.Anomalies = append(f.Anomalies, t.newAnomaly(g))
 	}
 }
 
-func (t record) anomaly(g group) harness.Anomaly {
+func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 	e := g[0]
-	a := harness.Anomaly{Kind: e.kind, Ops: []int{e.Index}, Story: []string{g.sentence() + "."}}
-	a.Site, a.Aliases = g.names()
-	say := func(format string, args ...any) {
+	a := harness.Anomaly{Kind: e.kind, Ops: []int{e.Index}, Story: []string{g.describe() + "."}}
+	a.Site, a.Aliases = g.nameAndAliases()
+	addSentence := func(format string, args ...any) {
 		a.Story = append(a.Story, fmt.Sprintf(format, args...))
 	}
+
 	restarted := ""
 	for _, w := range t.faults {
 		f := w.Fault
 		restarts := f.Does(harness.KillsNodes) || f.FailsDiskIO()
-		if restarts && slices.Contains(f.Nodes, e.Node) &&
-			e.within(healing(w), healed(w)+aftermath) {
+		if restarts && slices.Contains(f.Nodes, e.Node) && e.isWithin(healStart(w), healEnd(w)+graceAfterHeal) {
 			restarted = fmt.Sprintf("That was within %.1f s of its restart after %s, in which %s.",
-				max(0.1, (e.At-healing(w)).Seconds()), f.ID, cause.Event(w))
-		} else if !e.within(w.Begun, healed(w)) {
+				max(0.1, (e.At-healStart(w)).Seconds()), f.ID, cause.Event(w))
+		} else if !e.isWithin(w.Begun, healEnd(w)) {
 			continue
 		}
 		a.Faults = append(a.Faults, f.ID)
 	}
+
 	switch {
 	case restarted != "":
-		say("%s", restarted)
+		addSentence("%s", restarted)
 	case e.Type == Exit:
-		say("No fault was stopping %s, damaging its disk or removing it from the cluster.", e.Node)
+		addSentence("No fault was stopping %s, damaging its disk or removing it from the cluster.", e.Node)
 	}
+
 	if e.exit != nil {
-		say("The process of %s %s by %s.", e.Node, describeExit(*e.exit), Time(e.exit.At))
+		addSentence("The process of %s %s by %s.", e.Node, describeExit(*e.exit), Time(e.exit.At))
 	}
 	if e.Type == Exit && len(e.Text) > 0 {
-		say("The last line of its log was %q.", plaintext.Clip(e.Text[len(e.Text)-1], 160))
+		addSentence("The last line of its log was %q.", plaintext.Clip(e.Text[len(e.Text)-1], 160))
 	}
 	if e.Type == Exit || e.Type == ChildExit || e.Signature.Kind != "" && e.Signature.Functions == nil {
-		say("The log has no stack trace for this failure, so its name matches every such crash.")
+		addSentence("The log has no stack trace for this failure, so its name matches every such crash.")
 	}
 	if e.Type == Exit {
-		say("%sif it exits by design, name the line that announces this with --crash-exit.", label.Note)
+		addSentence("%sif it exits by design, name the line that announces this with --crash-exit.", label.Note)
 	}
+
 	text := e.Text
 	for _, in := range t.incidents {
-		if text == nil && e.Stack != "" && in.identity() == e.identity() {
+		if text == nil && e.Stack != "" && in.deduplicationKey() == e.deduplicationKey() {
 			text = in.Text
 		}
 	}
+
 	switch {
 	case e.Log == "":
 	case e.Type == Exit || e.Type == ChildExit:
-		say("Its last lines, up to logs/%s:%d:", e.Log, e.Line)
+		addSentence("Its last lines, up to logs/%s:%d:", e.Log, e.Line)
 	default:
-		say("The first report is at logs/%s:%d:", e.Log, e.Line)
+		addSentence("The first report is at logs/%s:%d:", e.Log, e.Line)
 	}
+
 	for _, line := range text {
 		a.Story = append(a.Story, Quote+line)
 	}

@@ -36,16 +36,16 @@ func CheckEvents(events map[string]string, report func(name string, err error)) 
 }
 
 // countEvents counts a line of the log for each event whose pattern matches the line.
-func (s *Scanner) countEvents(here Incident, line string) {
+func (s *Scanner) countEvents(atLine Incident, line string) {
 	for name, pattern := range s.events {
 		if !pattern.match(line) {
 			continue
 		}
 		all := s.bursts[name]
-		if n := len(all); n > 0 && here.At-all[n-1].At < time.Duration(n)*burstSpan {
+		if n := len(all); n > 0 && atLine.At-all[n-1].At < time.Duration(n)*burstSpan {
 			all[n-1].Count++
 		} else {
-			s.bursts[name] = append(all, Burst{here.At, 1, here.Log, here.Line})
+			s.bursts[name] = append(all, Burst{atLine.At, 1, atLine.Log, atLine.Line})
 		}
 	}
 }
@@ -66,15 +66,17 @@ func Events(h []harness.Op) (events []harness.LoggedEvent) {
 	bursts := map[string][]Burst{}
 	for _, op := range h {
 		var w Watch
-		if is(op, WatchOp) && json.Unmarshal(op.Result, &w) == nil { // the checker reports errors
+		if isFinalResult(op, WatchOp) && json.Unmarshal(op.Result, &w) == nil { // the checker reports errors
 			for name, more := range w.Events {
 				bursts[name] = append(bursts[name], more...)
 			}
 		}
 	}
+
 	if len(bursts) == 0 {
 		return nil
 	}
+
 	faults := timeline.Attempts(h)
 	for _, name := range slices.Sorted(maps.Keys(bursts)) {
 		e, first := harness.LoggedEvent{Name: name, Under: map[string]int{}}, forever
@@ -83,7 +85,7 @@ func Events(h []harness.Op) (events []harness.LoggedEvent) {
 			if b.At < first {
 				first, e.Log, e.Line = b.At, b.Log, b.Line
 			}
-			for _, cause := range causes(faults, b.At) {
+			for _, cause := range faultKindsAt(faults, b.At) {
 				e.Under[cause] += b.Count
 			}
 		}
@@ -92,14 +94,16 @@ func Events(h []harness.Op) (events []harness.LoggedEvent) {
 	return events
 }
 
-// causes returns the kinds of the faults that are active at a time, or else have just been healed.
-func causes(faults []timeline.Window, at time.Duration) (kinds []string) {
+// faultKindsAt returns the kinds of the faults that are active at a time, or else have just been
+// healed.
+func faultKindsAt(faults []timeline.Window, at time.Duration) (kinds []string) {
 	if at < 0 {
 		return []string{harness.AtStartup}
 	}
+
 	for _, grace := range []time.Duration{0, catchUp} {
 		for _, f := range faults {
-			if f.Begun <= at && at <= healed(f)+grace && !slices.Contains(kinds, f.Fault.Kind) {
+			if f.Begun <= at && at <= healEnd(f)+grace && !slices.Contains(kinds, f.Fault.Kind) {
 				kinds = append(kinds, f.Fault.Kind)
 			}
 		}

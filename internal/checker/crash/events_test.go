@@ -22,6 +22,7 @@ func TestEventsAreCountedByTheFaultsAroundThem(t *testing.T) {
 		w.AddEvents(s)
 		h = append(h, Lines(n, w, s.Finish())...)
 	}
+
 	want := []harness.LoggedEvent{
 		{Name: "election", Count: 6, Log: "n2.log", Line: 2, Under: map[string]int{
 			harness.AtStartup: 1, harness.UnderNoFault: 2, "partition": 3,
@@ -33,7 +34,7 @@ func TestEventsAreCountedByTheFaultsAroundThem(t *testing.T) {
 	}
 }
 
-func TestAFloodOfEventsKeepsTheHistorySmall(t *testing.T) {
+func TestFloodOfEventsKeepsTheHistorySmall(t *testing.T) {
 	const lines = 36_000
 	s := someEvents.Scanner("n1.log", nil, false)
 	for i := range lines {

@@ -8,12 +8,12 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// A group is the occurrences of one crash or warning, in the order of time.
-type group []event
+// An eventGroup is the occurrences of one crash or warning, in the order of time.
+type eventGroup []crashEvent
 
-func grouped(events []event) (groups []group) {
+func groupEvents(events []crashEvent) (groups []eventGroup) {
 	for _, e := range events {
-		i := slices.IndexFunc(groups, func(g group) bool {
+		i := slices.IndexFunc(groups, func(g eventGroup) bool {
 			if name := e.Signature.String(); name != "" && e.kind != "" {
 				return g[0].kind == e.kind && g[0].Signature.String() == name
 			}
@@ -27,7 +27,7 @@ func grouped(events []event) (groups []group) {
 	return groups
 }
 
-func (g group) count() (n int) {
+func (g eventGroup) count() (n int) {
 	for i, e := range g {
 		if e.Consequence && i > 0 {
 			continue
@@ -40,8 +40,9 @@ func (g group) count() (n int) {
 	return n
 }
 
-// names returns the name of the group's crash, and the less exact names that also refer to it.
-func (g group) names() (name string, aliases []string) {
+// nameAndAliases returns the name of the group's crash, and the less exact names that also refer to
+// it.
+func (g eventGroup) nameAndAliases() (name string, aliases []string) {
 	for _, e := range g {
 		aliases = append(aliases, cmp.Or(e.Function, e.Site))
 		if e.Function != "" && javaThrowable.MatchString(e.Message) {
@@ -57,7 +58,7 @@ func (g group) names() (name string, aliases []string) {
 	return name, slices.Compact(slices.Sorted(slices.Values(aliases)))
 }
 
-func (g group) nodes() string {
+func (g eventGroup) formatNodes() string {
 	var nodes []harness.NodeID
 	for _, e := range g {
 		nodes = append(nodes, e.Node)

@@ -107,25 +107,25 @@ func Lines(n harness.NodeID, w Watch, incidents []Incident) (lines []harness.Op)
 	return lines
 }
 
-func is(op harness.Op, f string) bool {
+func isFinalResult(op harness.Op, f string) bool {
 	return op.Process == harness.FinalProcess && op.Kind == harness.OK && op.F == f
 }
 
 // Watched reports whether a history says anything about crashes.
 func Watched(h []harness.Op) bool {
-	return slices.ContainsFunc(h, func(op harness.Op) bool { return is(op, WatchOp) })
+	return slices.ContainsFunc(h, func(op harness.Op) bool { return isFinalResult(op, WatchOp) })
 }
 
 // Incidents returns the incidents of a history in the order of time. The error is that of the first
 // line that cannot be read.
 func Incidents(h []harness.Op) (all []Incident, err error) {
 	for _, op := range h {
-		if !is(op, IncidentOp) {
+		if !isFinalResult(op, IncidentOp) {
 			continue
 		}
 		in := Incident{Node: op.Node, Index: op.Index}
 		if err := json.Unmarshal(op.Result, &in); err != nil {
-			return nil, unreadable(op, err)
+			return nil, decodeError(op, err)
 		}
 		all = append(all, in)
 	}
@@ -133,17 +133,17 @@ func Incidents(h []harness.Op) (all []Incident, err error) {
 	return all, nil
 }
 
-func unreadable(op harness.Op, err error) error {
+func decodeError(op harness.Op, err error) error {
 	return fmt.Errorf("the result of operation %d is no %s: %w", op.Index, op.F, err)
 }
 
-// identity returns a key that is the same for reports with the same stack and signature.
-func (in Incident) identity() string { return in.Stack + in.Signature.String() }
+// deduplicationKey returns a key that is the same for reports with the same stack and signature.
+func (in Incident) deduplicationKey() string { return in.Stack + in.Signature.String() }
 
 // precedes reports whether the incident may have happened at most d before another one.
 func (in Incident) precedes(later Incident, d time.Duration) bool {
-	return in.At-in.Lag <= later.At+reordered && later.At-later.Lag-d <= in.At
+	return in.At-in.Lag <= later.At+outputLagMax && later.At-later.Lag-d <= in.At
 }
 
-// reordered is how long after an exit the last output of the process may get its time stamp.
-const reordered = 100 * time.Millisecond
+// outputLagMax is how long after an exit the last output of the process may get its time stamp.
+const outputLagMax = 100 * time.Millisecond

@@ -13,8 +13,9 @@ type kindRule struct {
 	kind    string
 }
 
-// assertions match failed assertions. The condition is source code, so it is the same in each run.
-var assertions = []kindRule{
+// assertionRules match failed assertions. The condition is source code, so it is the same in each
+// run.
+var assertionRules = []kindRule{
 	{re(`==> \S+:\d+ '(.+)' is not true`), "failed assertion '$1'"},
 	{re("Assertion [`'](.+)' failed"), "failed assertion '$1'"},
 	{re(`Assertion failed: (.+) \(.+: .+: \d+\)`), "failed assertion '$1'"},
@@ -57,7 +58,7 @@ var kindRules = map[*traceFormat][]kindRule{
 	},
 }
 
-func firstKind(rules []kindRule, text string) string {
+func firstMatchingKind(rules []kindRule, text string) string {
 	for _, r := range rules {
 		if at := r.pattern.FindStringSubmatchIndex(text); at != nil {
 			return strings.Trim(string(r.pattern.ExpandString(nil, r.kind, text, at)), " :")
@@ -66,13 +67,13 @@ func firstKind(rules []kindRule, text string) string {
 	return ""
 }
 
-// kindOf says what has gone wrong, such as "nil dereference", or returns "".
-func kindOf(report string, s stack) string {
+// crashKind says what has gone wrong, such as "nil dereference", or returns "".
+func crashKind(report string, s callStack) string {
 	if s.format == &javaTrace || isTraceback(s.cause) {
-		return firstKind(kindRules[s.format], s.cause)
+		return firstMatchingKind(kindRules[s.format], s.cause)
 	}
-	return cmp.Or(firstKind(assertions, report), firstKind(kindRules[s.format], report),
-		signalIn(report))
+	return cmp.Or(firstMatchingKind(assertionRules, report),
+		firstMatchingKind(kindRules[s.format], report), signalIn(report))
 }
 
 var (

@@ -12,21 +12,21 @@ const dateWord = `(?:(?:Mon|Tues?|Wed(?:nes)?|Thu(?:rs)?|Fri|Sat(?:ur)?|Sun)(?:d
 	`Oct(?:ober)?|(?:Nov|Dec)(?:ember)?|[AP]M|UTC|GMT|BST|[CEW]ES?T|[CEMP][SD]T)`
 
 var (
-	// variable matches words and quotations with a digit: keys, nodes, times and addresses.
-	variable = re(`\B"[^"\s]*\d[^"]*"|[^\s(),=\[\]{}]*\d[^\s(),=\[\]{}]*`)
-	// variables matches a date or a list, once its numbers have been replaced by #.
-	variables = re(`(?i)(?:\b` + dateWord + `[ ,.]+)*#(?:[ ,]+(?:#|` + dateWord + `\b))*`)
+	// variableWord matches words and quotations with a digit: keys, nodes, times and addresses.
+	variableWord = re(`\B"[^"\s]*\d[^"]*"|[^\s(),=\[\]{}]*\d[^\s(),=\[\]{}]*`)
+	// variableSequence matches a date or a list, once its numbers have been replaced by #.
+	variableSequence = re(`(?i)(?:\b` + dateWord + `[ ,.]+)*#(?:[ ,]+(?:#|` + dateWord + `\b))*`)
 	// linePrefix matches what loggers put before a message, such as the thread and the level.
 	linePrefix = re(`^(?:[\s#:|,\]-]|\[[^\]]*\]|(?:ERROR|FATAL|WARN(?:ING)?|INFO|CRITICAL)\b)+`)
 
-	structured = re(`\{\s*"[^"]+"\s*:|\b(msg|message)="`)
-	textField  = re(`([\w@.-]+)(?:"\s*:\s*|=)"((?:[^"\\]|\\.)*)"`)
+	structuredLine = re(`\{\s*"[^"]+"\s*:|\b(msg|message)="`)
+	textField      = re(`([\w@.-]+)(?:"\s*:\s*|=)"((?:[^"\\]|\\.)*)"`)
 	// contextField matches the fields of a structured line that do not say what has happened.
 	contextField = re(`(?i)time|date|level|severity|logger|thread|host|version|stack|trace|caller|` +
 		`^(ts?|ctx|node|peer|key|value)$|(^|[_.-])id$`)
 
-	// heading matches first lines that are the same for all crashes of a store.
-	heading = re(`BUG REPORT START|A fatal error has been detected by the Java`)
+	// genericHeading matches first lines that are the same for all crashes of a store.
+	genericHeading = re(`BUG REPORT START|A fatal error has been detected by the Java`)
 	// belowHeading matches the line that says what has happened.
 	belowHeading = re(`==> .*|Guru Meditation: .*|crashed by signal.*|\bSIG[A-Z]+ \(.*|` +
 		`(fatal error:|guarantee\(|assert\().*`)
@@ -43,24 +43,26 @@ func messageOf(report string) string {
 	if m := whatLine.FindStringSubmatch(report); m != nil {
 		return m[1] + ": " + m[2]
 	}
+
 	if m := rustPanic.FindStringSubmatch(report); m != nil {
 		return m[1]
 	}
 	if m := pythonError.FindStringSubmatch(report); m != nil && isTraceback(first) {
 		return m[1]
 	}
-	if heading.MatchString(first) {
+	if genericHeading.MatchString(first) {
 		return cmp.Or(belowHeading.FindString(report), first)
 	}
 	return javaThread.ReplaceAllString(first, "")
 }
 
-// stable returns a message without the parts that differ from one occurrence to the next.
-func stable(message string) string {
-	if at := structured.FindStringIndex(message); at != nil {
+// stripVariableParts returns a message without the parts that differ from one occurrence to the
+// next.
+func stripVariableParts(message string) string {
+	if at := structuredLine.FindStringIndex(message); at != nil {
 		message = cmp.Or(textOfFields(message, at[0]), message)
 	}
-	message = variables.ReplaceAllString(variable.ReplaceAllString(message, "#"), "#")
+	message = variableSequence.ReplaceAllString(variableWord.ReplaceAllString(message, "#"), "#")
 	message = cmp.Or(linePrefix.ReplaceAllString(message, ""), message)
 	return strings.Join(strings.Fields(message), " ")
 }
@@ -72,28 +74,32 @@ func textOfFields(line string, start int) string {
 	if start > 0 && line[start] == '{' {
 		messages = []string{strings.TrimSpace(line[:start])}
 	}
+
 	for _, m := range textField.FindAllStringSubmatch(line, -1) {
 		text := strings.ReplaceAll(m[2], `\"`, `"`)
 		if m[1] == "msg" || m[1] == "message" {
 			messages = append(messages, text)
 		} else if !contextField.MatchString(m[1]) {
-			others = append(others, variable.ReplaceAllString(text, "#"))
+			others = append(others, variableWord.ReplaceAllString(text, "#"))
 		}
 	}
+
 	slices.Sort(others) // some loggers print fields in a random order
 	return strings.Join(append(messages, others...), ", ")
 }
 
-// fileIn returns the source file that a text names, without the folder in which it was built.
-func fileIn(text string) string {
-	m := position.FindStringSubmatch(text)
+// sourceFileIn returns the source file that a text names, without the folder in which it was built.
+func sourceFileIn(text string) string {
+	m := sourcePosition.FindStringSubmatch(text)
 	if m == nil {
 		return ""
 	}
+
 	file := path.Clean(m[1] + m[3])
 	if crate := crateVersion.FindStringSubmatch(file); crate != nil {
 		return crate[1] + crate[2]
 	}
+
 	switch {
 	case !path.IsAbs(file):
 		return file

@@ -47,14 +47,14 @@ func (r Rules) Check(report func(field string, err error)) {
 	}
 	for at, file := range r.Logs {
 		if !path.IsAbs(file) || strings.HasSuffix(file, "/") || strings.ContainsAny(file, "*?{") {
-			report(fmt.Sprintf("logs[%d]", at), fmt.Errorf(
-				"log file %q: write a file's whole path on the node, without wildcards", file))
+			report(fmt.Sprintf("logs[%d]", at),
+				fmt.Errorf("log file %q: write a file's whole path on the node, without wildcards", file))
 		}
 	}
 }
 
 // Ignores reports whether a pattern of Ignore matches a line.
-func (r Rules) Ignores(line string) bool { return compile(r.Ignore).match(line) }
+func (r Rules) Ignores(line string) bool { return compilePatterns(r.Ignore).match(line) }
 
 func checkPattern(pattern string) error {
 	re, err := regexp.Compile(pattern)
@@ -70,7 +70,7 @@ func checkPattern(pattern string) error {
 // patterns are compiled expressions. Invalid ones are left out, see [Rules.Check].
 type patterns []*regexp.Regexp
 
-func compile(texts []string) (all patterns) {
+func compilePatterns(texts []string) (all patterns) {
 	for _, text := range texts {
 		if re, err := regexp.Compile(text); err == nil {
 			all = append(all, re)

@@ -49,8 +49,9 @@ func summary(found []Incident) string {
 var reports = map[string]string{
 	goPanic:           "fatal store.go:20",
 	goPanic + goPanic: "fatal store.go:20; fatal store.go:20",
-	"\x1b[31m" + strings.ReplaceAll(goPanic, "\n", "\r\n"):                                           "fatal store.go:20",
-	"May  1 10:00:00 db1 s[7]: " + strings.ReplaceAll(goPanic, "\n", "\nMay  1 10:00:00 db1 s[7]: "): "fatal store.go:20",
+	"\x1b[31m" + strings.ReplaceAll(goPanic, "\n", "\r\n"): "fatal store.go:20",
+	"May  1 10:00:00 db1 s[7]: " +
+		strings.ReplaceAll(goPanic, "\n", "\nMay  1 10:00:00 db1 s[7]: "): "fatal store.go:20",
 
 	"fatal error: concurrent map writes\n\ngoroutine 3 [running]:\nruntime.throw()\n\t/go/src/runtime/panic.go:9\nmain.f()\n\t/a/b.go:3\n": "fatal b.go:3",
 	"panic: x\ngoroutine 3 [running]:\nruntime/debug.Stack()\n\t/go/src/runtime/debug/stack.go:9\nmain.f()\n\t/a/b.go:3\n":                 "exception b.go:3",
@@ -86,7 +87,7 @@ var reports = map[string]string{
 		"FATAL:  the database system is starting up\nfound a corrupted record\nError: timeout\n": "",
 }
 
-func TestReports(t *testing.T) {
+func TestScannerRecognizesReports(t *testing.T) {
 	for log, want := range reports {
 		if got := summary(scan(Rules{}, true, nil, "before\n"+log)); got != want {
 			t.Errorf("%s\ngot %q, want %q", log, got, want)
@@ -94,7 +95,7 @@ func TestReports(t *testing.T) {
 	}
 }
 
-func TestAReportEndsWithItsTrace(t *testing.T) {
+func TestReportEndsWithItsTrace(t *testing.T) {
 	in := scan(Rules{}, false, nil, "a\n"+pythonMain+"starting\nlistening\n")[0]
 	if in.Type != Fatal || in.Line != 2 || in.Message != "AssertionError: no ring" ||
 		strings.Join(in.Text, "\n")+"\n" != pythonMain {
@@ -107,11 +108,13 @@ func TestRulesAddAndIgnore(t *testing.T) {
 	if got := summary(scan(r, true, nil, goPanic+"BROKEN at 12\nfenced\n")); got != "fatal BROKEN at #" {
 		t.Errorf("got %q", got)
 	}
+
 	ends := []Incident{{Type: Exit, At: 2 * time.Millisecond}}
 	if got := summary(scan(r, true, ends, "a\nfenced\nb\n")); got != "announcement " ||
 		!slices.Equal(ends[0].Text, []string{"a", "fenced"}) {
 		t.Errorf("got %q, and the exit %+v", got, ends[0])
 	}
+
 	var fields []string
 	Rules{Patterns: []string{"ok", "("}, Ignore: []string{""}, Logs: []string{"a.log", "/*.log"}}.Check(
 		func(field string, _ error) { fields = append(fields, field) })
@@ -127,11 +130,12 @@ func TestRepeatedExceptionsAreCounted(t *testing.T) {
 	}
 }
 
-func TestAPanicIsFoundAfterAnyOutput(t *testing.T) {
+func TestPanicIsFoundAfterAnyOutput(t *testing.T) {
 	var lines []string
 	for log := range reports {
 		lines = slices.AppendSeq(lines, strings.Lines(log+"\n"))
 	}
+
 	slices.Sort(lines)
 	for seed := range uint64(200) {
 		r, log := rand.New(rand.NewPCG(seed, 0)), ""
@@ -150,10 +154,10 @@ func FuzzScanner(f *testing.F) {
 		f.Add(log)
 	}
 	for file := range recordedNames {
-		f.Add(recorded(f, file))
+		f.Add(readRecordedReport(f, file))
 	}
 	f.Fuzz(func(t *testing.T, log string) {
-		for _, in := range scan(Rules{}, false, []Incident{at(1, Exit)}, log) {
+		for _, in := range scan(Rules{}, false, []Incident{incidentAt(1, Exit)}, log) {
 			if in.Site == "" || len(in.Text) > textMax || in.Line > strings.Count(log, "\n")+1 {
 				t.Errorf("got %+v", in)
 			}

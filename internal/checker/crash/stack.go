@@ -20,8 +20,8 @@ type traceFormat struct {
 	sections func(report string) []string
 	// simplify, if set, rewrites a function before [perBuild] is applied.
 	simplify func(function string) string
-	// tidy, if set, returns a short name for a function, given the text of its frame.
-	tidy func(function, frame string) string
+	// shorten, if set, returns a short name for a function, given the text of its frame.
+	shorten func(function, frame string) string
 }
 
 const erlangAtom = `(?:[a-z]\w*|'[^'\n]+')`
@@ -33,7 +33,7 @@ var (
 			`(bufio|bytes|compress|container|context|crypto|database|encoding|fmt|hash|internal|io|` +
 			`log|maps|math|net|os|reflect|regexp|runtime|slices|sort|strconv|strings|sync|time)[./])`),
 		sections: failedGoroutine,
-		tidy:     func(function, _ string) string { return path.Base(function) },
+		shorten:  func(function, _ string) string { return path.Base(function) },
 	}
 	javaTrace = traceFormat{
 		frame: re(`(?m)^[ \t]*at (?:\S+/)?([\w.$<>-]+)\(`),
@@ -42,13 +42,13 @@ var (
 			`io\.(netty|grpc|vertx|micrometer)|org\.(rocksdb|iq80|mapdb|h2|sqlite|xerial|slf4j|yaml|` +
 			`eclipse|springframework|apache\.(commons|logging|log4j|lucene|thrift|http|pekko)))\.`),
 		sections: javaCauses,
-		tidy:     func(function, _ string) string { return outerPackages.ReplaceAllString(function, "$1") },
+		shorten:  func(function, _ string) string { return outerPackages.ReplaceAllString(function, "$1") },
 	}
 	pythonTrace = traceFormat{
 		frame:    re(`File ".+", line \d+,? in (\S+)`),
 		foreign:  re(`/lib(64)?/python|-packages/|"<frozen `),
 		sections: pythonCauses,
-		tidy:     withPythonModule,
+		shorten:  withPythonModule,
 	}
 	rustTrace = traceFormat{
 		frame: releasedRustTrace.frame,
@@ -64,7 +64,7 @@ var (
 		foreign: re(`/rustc/|/rustlib/|/registry/src/|/git/checkouts/|/vendor/|^ *\d+: +(0x\w+ - )?` +
 			`(<\S{1,5} as |[<&]*(dyn )?)(std|core|alloc|__rustc|tokio|futures\w*|hyper|anyhow|backtrace)\b`),
 		sections: func(report string) []string { return []string{report} },
-		tidy:     func(function, _ string) string { return rustTrait.ReplaceAllString(function, "$1") },
+		shorten:  func(function, _ string) string { return rustTrait.ReplaceAllString(function, "$1") },
 	}
 	erlangTrace = traceFormat{
 		frame: re(`\b(?:in|in function|in call from|matching)\s+(` + erlangAtom + `:` + erlangAtom +
@@ -76,7 +76,7 @@ var (
 		sections: func(report string) []string {
 			return []string{afterLast(report, "Reason for termination")}
 		},
-		tidy: func(function, _ string) string {
+		shorten: func(function, _ string) string {
 			return strings.NewReplacer(",", ":", "'", "", " ", "", "\n", "").Replace(function)
 		},
 	}
@@ -104,23 +104,23 @@ var (
 )
 
 var (
-	// reporter matches functions that only report the failure of their caller, and those that every
-	// stack begins with.
-	reporter = re(`^(\w+(\.|::?))?_*(?i:(check|must|fail|die|abort|raise|` +
+	// reporterFunction matches functions that only report the failure of their caller, and those
+	// that every stack begins with.
+	reporterFunction = re(`^(\w+(\.|::?))?_*(?i:(check|must|fail|die|abort|raise|` +
 		`(server|redis)?(panic|fatal|assert))(f|ln|_?(on|if|no)?_?err(or)?|true|withinfo)?)$` +
 		`|Logger\)?\.(?i:panic|fatal)\w*$|^(__|(std|google|absl|boost)::)` +
 		`|(?i:(sig(nal|segv|abrt)?|crash|fault)_?handler|(log|print|dump)_?(stack_?|back)trace)` +
 		`|^(gsignal|printCrashReport|ExceptionalCondition|_start|start_thread|clone3?)$|\.<module>$`)
 	// perBuild matches the parts of a function's name that may change with each build: the numbers
 	// of closures, hashes, and the arguments of generic functions.
-	perBuild = re(generated.String() + `|::h[0-9a-f]{16}$|\[[0-9a-f]{8,16}\]|::\{+closure[^:]*|::<.*>$`)
+	perBuild = re(closureSuffix.String() + `|::h[0-9a-f]{16}$|\[[0-9a-f]{8,16}\]|::\{+closure[^:]*|::<.*>$`)
 
-	outerPackages  = re(`^(?:\w+\.)+(\w+\.[^.]+\.[^.]+)$`)
-	rustTrait      = re(`^<(\S+).* as .*>`)
-	goroutineStart = re(`(?m)^[ \t]*goroutine [1-9]\d* .*:\n`)
-	goPanicFrame   = re(`(?m)^[ \t]*(panic|runtime\.gopanic)\(`)
-	blankLine      = re(`\n[ \t]*\n`)
-	suppressed     = re(`(?s)\n\s+Suppressed: .*`)
+	outerPackages        = re(`^(?:\w+\.)+(\w+\.[^.]+\.[^.]+)$`)
+	rustTrait            = re(`^<(\S+).* as .*>`)
+	goroutineStart       = re(`(?m)^[ \t]*goroutine [1-9]\d* .*:\n`)
+	goPanicFrame         = re(`(?m)^[ \t]*(panic|runtime\.gopanic)\(`)
+	blankLine            = re(`\n[ \t]*\n`)
+	suppressedExceptions = re(`(?s)\n\s+Suppressed: .*`)
 	// signalReturn matches the frame that the C library puts below a signal handler.
 	signalReturn = re(`__restore_rt|__kernel_rt_sigreturn|<signal handler called>|` +
 		`lib(c|pthread)\.so[.\d]*\(\+0x`)
@@ -129,25 +129,25 @@ var (
 	firstStack   = re(`(?m)^ +#0 (.+\n?)+`)
 )
 
-// A stack is the functions that were running at a crash, the innermost first.
-type stack struct {
-	functions []string
-	own       bool   // the functions are in the store's code, and not in a dependency
-	cause     string // the section of the report that describes the root cause
-	format    *traceFormat
+// A callStack is the functions that were running at a crash, the innermost first.
+type callStack struct {
+	functions   []string
+	inStoreCode bool   // the functions are in the store's code, and not in a dependency
+	cause       string // the section of the report that describes the root cause
+	format      *traceFormat
 }
 
-// stackOf returns the store's own functions in a report, or else those of its dependencies.
-func stackOf(report string) (fallback stack) {
+// parseStack returns the store's own functions in a report, or else those of its dependencies.
+func parseStack(report string) (fallback callStack) {
 	for _, format := range traceFormats {
 		sections := format.sections(report)
 		for _, section := range sections {
 			own, foreign := format.functions(section)
 			if len(own) > 0 {
-				return stack{own, true, sections[0], format}
+				return callStack{own, true, sections[0], format}
 			}
 			if fallback.format == nil && len(foreign) > 0 {
-				fallback = stack{foreign, false, sections[0], format}
+				fallback = callStack{foreign, false, sections[0], format}
 			}
 		}
 	}
@@ -160,19 +160,20 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 	if isTraceback(section) {
 		slices.Reverse(frames)
 	}
+
 	for _, m := range frames {
 		function := cmp.Or(m[1:]...)
 		if f.simplify != nil {
 			function = f.simplify(function)
 		}
 		function = perBuild.ReplaceAllString(function, "")
-		if f.tidy != nil {
-			function = f.tidy(function, m[0])
+		if f.shorten != nil {
+			function = f.shorten(function, m[0])
 		}
 		switch {
 		case strings.HasPrefix(m[0], "# C"): // the JVM prints no other frame
 			own = append(own, function)
-		case reporter.MatchString(function), standard.MatchString(m[0]):
+		case reporterFunction.MatchString(function), standardFrame.MatchString(m[0]):
 		case f.foreign.MatchString(m[0]):
 			foreign = append(foreign, function)
 		default:
@@ -182,11 +183,11 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 	return own, foreign
 }
 
-// standard matches the frames of runtimes, standard libraries and loggers. Unlike the frames of
-// other dependencies, they are left out even if a stack has no function of the store. The other
+// standardFrame matches the frames of runtimes, standard libraries and loggers. Unlike the frames
+// of other dependencies, they are left out even if a stack has no function of the store. The other
 // dependencies must stay, because a whole store looks like a dependency if it was installed with
 // "go install" or pip.
-var standard = re(`^\s*(panic\(|runtime[./]|log\.|go\.uber\.org/zap|github\.com/(sirupsen|rs/zerolog))` +
+var standardFrame = re(`^\s*(panic\(|runtime[./]|log\.|go\.uber\.org/zap|github\.com/(sirupsen|rs/zerolog))` +
 	`|/rustc/|\d: +(std|core)::|/lib(64)?/python[\d.]+/[\w/]+\.py"|"<frozen `)
 
 // failedGoroutine returns the stack of the first goroutine. If a deferred function has panicked
@@ -202,7 +203,7 @@ func failedGoroutine(report string) []string {
 // javaCauses returns the exceptions of a chain, the root cause first.
 func javaCauses(report string) (causes []string) {
 	for _, cause := range slices.Backward(strings.Split(report, "\nCaused by: ")) {
-		causes = append(causes, suppressed.ReplaceAllString(cause, ""))
+		causes = append(causes, suppressedExceptions.ReplaceAllString(cause, ""))
 	}
 	return causes
 }
@@ -213,8 +214,8 @@ func pythonCauses(report string) (causes []string) {
 	if !isTraceback(report) {
 		return blankLine.Split(afterLast(report, "\nCurrent thread "), 2)[:1]
 	}
-	for _, cause := range strings.Split(report, traceback)[1:] {
-		causes = append(causes, traceback+cause)
+	for _, cause := range strings.Split(report, tracebackHeader)[1:] {
+		causes = append(causes, tracebackHeader+cause)
 	}
 	return causes
 }

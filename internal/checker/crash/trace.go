@@ -15,12 +15,12 @@ var (
 	partOfTrace = re(`^(\s|$|#|goroutine \d+ |created by |\[signal |\S+\(.*\)$|Caused by: |` +
 		`stack backtrace:|note: |SUMMARY: |==|(Previous )?([Ww]rite|[Rr]ead) (at|of) |Goroutine |` +
 		`During handling of |The above exception |Current thread )`)
-	position = re(`([\w./@+-]+\.(?:go|rs|c|cc|cpp|cxx|h|hh|hpp|zig|java|kt|scala|clj|erl|ex))` +
+	sourcePosition = re(`([\w./@+-]+\.(?:go|rs|c|cc|cpp|cxx|h|hh|hpp|zig|java|kt|scala|clj|erl|ex))` +
 		`(?::|, line |"\},\s*\{line,)(\d+)|File "(.+)", line (\d+)`)
-	function  = re(`^\s*#\d+ +(?:0x\w+ in )?([\w:]+)`)
-	runtimes  = re(`(^|/)runtime/|^/rustc/|/libsanitizer/|/compiler-rt/`)
-	goroutine = re(`^goroutine \d+ .*:$`)
-	number    = re(`0x[0-9a-fA-F]+|[0-9a-fA-F-]*\d[0-9a-fA-F.-]*`)
+	nativeFunction  = re(`^\s*#\d+ +(?:0x\w+ in )?([\w:]+)`)
+	runtimePath     = re(`(^|/)runtime/|^/rustc/|/libsanitizer/|/compiler-rt/`)
+	goroutineHeader = re(`^goroutine \d+ .*:$`)
+	numberPattern   = re(`0x[0-9a-fA-F]+|[0-9a-fA-F-]*\d[0-9a-fA-F.-]*`)
 )
 
 // Limits of what an incident keeps of a report.
@@ -30,26 +30,28 @@ const (
 	widthMax  = 300 // characters of each line
 )
 
-const traceback = "Traceback (most recent call last):"
+const tracebackHeader = "Traceback (most recent call last):"
 
-// describe fills in an incident from the lines of its report.
-func (in *Incident) describe(lines []string) {
+// fillFromReport fills in an incident from the lines of its report.
+func (in *Incident) fillFromReport(lines []string) {
 	message, python := lines[0], false
 	for i, line := range lines {
-		if strings.Contains(line, traceback) {
+		if strings.Contains(line, tracebackHeader) {
 			python = true
-		} else if python && strings.HasPrefix(lines[i-1], " ") && unindented(line) {
+		} else if python && strings.HasPrefix(lines[i-1], " ") && isUnindented(line) {
 			message = line
 			if !slices.ContainsFunc(lines[i:], isTraceback) {
 				break
 			}
 		}
 	}
+
 	if strings.HasSuffix(message, ":") && !python && len(lines) > 1 { // Rust
 		message += " " + strings.TrimSpace(lines[1])
 	}
+
 	in.Message = plaintext.Clip(strings.TrimSpace(message), widthMax)
-	in.Function = functionOf(lines, in.Message)
+	in.Function = legacyCrashName(lines, in.Message)
 	frames := framesOf(lines)
 	if python { // Python prints the innermost frame last
 		slices.Reverse(frames)
@@ -57,32 +59,33 @@ func (in *Incident) describe(lines []string) {
 	if frames = frames[:min(len(frames), framesMax)]; len(frames) == 0 {
 		frames = []string{withoutNumbers(in.Message)}
 	}
+
 	sum := sha256.Sum256([]byte(strings.Join(frames, "\n")))
 	in.Site, in.Stack, in.Text = frames[0], fmt.Sprintf("%x", sum[:4]), excerpt(lines)
 }
 
 func withoutNumbers(message string) string {
-	return plaintext.Clip(number.ReplaceAllString(message, "#"), 80)
+	return plaintext.Clip(numberPattern.ReplaceAllString(message, "#"), 80)
 }
 
-func isTraceback(line string) bool { return strings.Contains(line, traceback) }
+func isTraceback(line string) bool { return strings.Contains(line, tracebackHeader) }
 
-func unindented(line string) bool { return line != "" && line[0] != ' ' && line[0] != '\t' }
+func isUnindented(line string) bool { return line != "" && line[0] != ' ' && line[0] != '\t' }
 
 // framesOf returns the places in the code that a report names, without those of runtimes.
 func framesOf(lines []string) (frames []string) {
 	goroutines := 0
 	for _, line := range lines {
-		if goroutine.MatchString(line) {
+		if goroutineHeader.MatchString(line) {
 			if goroutines++; goroutines > 1 { // only the first goroutine has failed
 				break
 			}
 		}
-		if m := position.FindStringSubmatch(line); m != nil {
-			if file := m[1] + m[3]; !runtimes.MatchString(file) {
+		if m := sourcePosition.FindStringSubmatch(line); m != nil {
+			if file := m[1] + m[3]; !runtimePath.MatchString(file) {
 				frames = append(frames, path.Base(file)+":"+m[2]+m[4])
 			}
-		} else if m := function.FindStringSubmatch(line); m != nil && m[1][0] != '0' {
+		} else if m := nativeFunction.FindStringSubmatch(line); m != nil && m[1][0] != '0' {
 			frames = append(frames, m[1])
 		}
 	}
@@ -101,19 +104,18 @@ func excerpt(lines []string) (text []string) {
 	return text
 }
 
-// recovered reports whether a Go panic was printed by the program rather than by the runtime, which
-// means that the program has survived the panic.
-func recovered(lines []string) bool {
+// isRecoveredPanic reports whether a Go panic was printed by the program rather than by the
+// runtime, which means that the program has survived the panic.
+func isRecoveredPanic(lines []string) bool {
 	if !strings.HasPrefix(lines[0], "panic: ") && !strings.HasPrefix(lines[0], "fatal error: ") {
 		return false
 	}
-	at := slices.IndexFunc(lines, goroutine.MatchString)
+	at := slices.IndexFunc(lines, goroutineHeader.MatchString)
 	return at < 0 || at+1 < len(lines) && strings.HasPrefix(lines[at+1], "runtime/debug.Stack(")
 }
 
-// ofMainThread reports whether an exception has reached the top of the main thread.
-func ofMainThread(lines []string) bool {
-	return strings.HasPrefix(lines[0], `Exception in thread "main"`) || lines[0] == traceback &&
-		len(lines) > 1 && (strings.HasSuffix(lines[1], "in <module>") ||
-		strings.HasSuffix(lines[1], "in _run_module_as_main"))
+// isMainThreadException reports whether an exception has reached the top of the main thread.
+func isMainThreadException(lines []string) bool {
+	return strings.HasPrefix(lines[0], `Exception in thread "main"`) || lines[0] == tracebackHeader && len(lines) > 1 &&
+		(strings.HasSuffix(lines[1], "in <module>") || strings.HasSuffix(lines[1], "in _run_module_as_main"))
 }

@@ -66,7 +66,7 @@ var recordedNames = map[string]string{
 	"rust-trace-unwrap":     "failed Result::unwrap in ring::replay, called from ring::main",
 }
 
-func recorded(t testing.TB, name string) string {
+func readRecordedReport(t testing.TB, name string) string {
 	t.Helper()
 	text, err := os.ReadFile("testdata/reports/" + name + ".txt")
 	if err != nil {
@@ -75,12 +75,13 @@ func recorded(t testing.TB, name string) string {
 	return string(text)
 }
 
-// checkLives checks a node that prints each log and exits, and is restarted half a second later.
-func checkLives(t *testing.T, logs ...string) harness.Finding {
+// checkRestartedNode checks a node that prints each log and exits, and is restarted half a second
+// later.
+func checkRestartedNode(t *testing.T, logs ...string) harness.Finding {
 	var exits, starts []Incident
 	for i := range logs {
-		starts = append(starts, at(float64(i), Start))
-		exits = append(exits, at(float64(i)+0.5, Exit))
+		starts = append(starts, incidentAt(float64(i), Start))
+		exits = append(exits, incidentAt(float64(i)+0.5, Exit))
 	}
 	s := Rules{Patterns: []string{"BROKEN"}, Exits: []string{"fenced"}}.Scanner("n1.log", exits, true)
 	for i, log := range logs {
@@ -102,8 +103,8 @@ func namesIn(f harness.Finding) string {
 
 func TestEachRecordedCrashHasOneName(t *testing.T) {
 	for file, want := range recordedNames {
-		log := "listening on :7000\n" + recorded(t, file)
-		f := checkLives(t, log, log)
+		log := "listening on :7000\n" + readRecordedReport(t, file)
+		f := checkRestartedNode(t, log, log)
 		if got := namesIn(f); got != want || f.Counts[Crash]+f.Counts[SanitizerReport] != 2 {
 			t.Errorf("%s: got %q, %v; want %q twice", file, got, f.Counts, want)
 			continue
@@ -117,30 +118,31 @@ func TestEachRecordedCrashHasOneName(t *testing.T) {
 
 // The file has the names that the releases dff0f37 and 8836202 give to the recorded crashes.
 func TestReleasedNamesStillReferToTheirCrashes(t *testing.T) {
-	for line := range strings.Lines(recorded(t, "../released-names")) {
+	for line := range strings.Lines(readRecordedReport(t, "../released-names")) {
 		file, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "\t")
-		if got := checkLives(t, recorded(t, file)).Anomalies[0].Aliases; !slices.Contains(got, name) {
+		if got := checkRestartedNode(t, readRecordedReport(t, file)).Anomalies[0].Aliases; !slices.Contains(got, name) {
 			t.Errorf("%s: got the aliases %q, want %q", file, got, name)
 		}
 	}
 }
 
-func TestAReportBelongsToOneLifeOfTheProcess(t *testing.T) {
+func TestReportBelongsToOneProcessLifetime(t *testing.T) {
 	const silent = "exited with status 2"
 	for first, name := range recordedNames {
 		for second, next := range map[string]string{
 			pythonMain: "AssertionError in node.main", "Aborted\n": "SIGABRT, at any place", "": silent,
 		} {
-			got := namesIn(checkLives(t, recorded(t, first), second))
+			got := namesIn(checkRestartedNode(t, readRecordedReport(t, first), second))
 			if got != name+"; "+next && got != next+"; "+name {
 				t.Errorf("%s, then %q: got %s", first, second, got)
 			}
 		}
 	}
-	if f := checkLives(t, "fenced", "fenced", ""); namesIn(f) != silent || f.Counts[UnexplainedExit] != 1 {
+
+	if f := checkRestartedNode(t, "fenced", "fenced", ""); namesIn(f) != silent || f.Counts[UnexplainedExit] != 1 {
 		t.Errorf("two announced exits and a silent one: got %v", f.Counts)
 	}
-	if f := checkLives(t, recorded(t, "erlang-server")); f.Warnings != nil {
+	if f := checkRestartedNode(t, readRecordedReport(t, "erlang-server")); f.Warnings != nil {
 		t.Errorf("the cause of a crash is reported as survived: %q", f.Warnings)
 	}
 }
@@ -153,6 +155,7 @@ func TestNamesOfOtherReports(t *testing.T) {
 		read   = "ead at 0x1 by goroutine 8:\n  main.get()\n      /a/b.go:3 +0x1\n\n"
 		write  = "rite at 0x1 by goroutine 9:\n  main.put()\n      /a/b.go:7 +0x1\n\n"
 	)
+
 	for _, c := range [][2]string{
 		{worker, inWal},
 		{worker + "Aborted (core dumped)\n", inWal},
@@ -164,8 +167,8 @@ func TestNamesOfOtherReports(t *testing.T) {
 			"SIGSEGV in put",
 		},
 		{
-			"db got signal 11 ;\n" + strings.Repeat("Please report this.\n", 20) +
-				"db(on_death+0x1)[0x1]\n/lib/libc.so.6(+0x3c050)[0x2]\ndb(put+0x1)[0x3]\n",
+			"db got signal 11 ;\n" + strings.Repeat("Please report this.\n",
+				20) + "db(on_death+0x1)[0x1]\n/lib/libc.so.6(+0x3c050)[0x2]\ndb(put+0x1)[0x3]\n",
 			"SIGSEGV in put",
 		},
 		{
@@ -181,7 +184,7 @@ func TestNamesOfOtherReports(t *testing.T) {
 		},
 		{
 			pythonMain + "\nDuring handling of the above exception, another exception occurred:\n\n" +
-				traceback + "\n  File \"/db/wal/__init__.py\", line 3, in close\nKeyError: 1\n",
+				tracebackHeader + "\n  File \"/db/wal/__init__.py\", line 3, in close\nKeyError: 1\n",
 			"KeyError in wal.close after AssertionError in node.main",
 		},
 		{
@@ -194,17 +197,18 @@ func TestNamesOfOtherReports(t *testing.T) {
 		{"WARNING: DATA RACE\nW" + write + "Previous r" + read, "data race in main.get and main.put"},
 		{`{"level":"error","error":"no owner","msg":"BROKEN"}`, "BROKEN, no owner, at any place"},
 	} {
-		if got := namesIn(checkLives(t, c[0])); got != c[1] {
+		if got := namesIn(checkRestartedNode(t, c[0])); got != c[1] {
 			t.Errorf("%s\ngot %q, want %q", c[0], got, c[1])
 		}
 	}
+
 	long := "BROKEN " + strings.Repeat("word ", 40)
-	if f := checkLives(t, long+"one", long+"two"); len(f.Anomalies) != 2 {
+	if f := checkRestartedNode(t, long+"one", long+"two"); len(f.Anomalies) != 2 {
 		t.Errorf("long messages with different ends: got %s", namesIn(f))
 	}
 }
 
-func TestANameHasNoDateThreadOrKey(t *testing.T) {
+func TestNameHasNoDateThreadOrKey(t *testing.T) {
 	layouts := []string{
 		time.ANSIC, time.UnixDate, time.RFC850, time.RFC1123Z, time.RFC3339Nano, time.StampMilli,
 		"02/Jan/2006:15:04:05", "January 2, 2006 3:04:05 PM", "2006-01-02 15:04:05,000",

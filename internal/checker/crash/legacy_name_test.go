@@ -2,7 +2,7 @@ package crash
 
 import "testing"
 
-func TestACrashIsNamedAfterTheStoresOwnFunction(t *testing.T) {
+func TestCrashIsNamedAfterTheStoresOwnFunction(t *testing.T) {
 	const (
 		head   = "panic: x\n\ngoroutine 3 [running]:\n"
 		logged = "log.Panicf({0x4b, 0x1}, {0x0})\n\t/usr/local/go/src/log/log.go:439 +0x65\n"
@@ -19,7 +19,7 @@ func TestACrashIsNamedAfterTheStoresOwnFunction(t *testing.T) {
 		{head + zap + raft, "raft.(*raftLog).commitTo"},
 		{head + "main.must(...)\n\t/a/b.go:3\n" + own, "wal.(*Log).cut"},
 		{pythonMain, "node.main"},
-		{traceback + "\n  File \"/a/db.py\", line 3, in load\n    json.loads(x)\n" +
+		{tracebackHeader + "\n  File \"/a/db.py\", line 3, in load\n    json.loads(x)\n" +
 			"  File \"/usr/lib/python3.11/json/decoder.py\", line 9, in decode\nValueError: x\n", "db.load"},
 		{"Exception in thread \"io\" java.lang.IllegalStateException: x\n" +
 			"\tat java.base/java.util.ArrayList.get(ArrayList.java:4)\n" +

@@ -56,45 +56,45 @@ func (s Signature) aliases() (names []string) {
 	return names
 }
 
-var overflow = re(`(?i)stack.?overflow|RecursionError`)
+var stackOverflow = re(`(?i)stack.?overflow|RecursionError`)
 
 // signatureOf returns the signature of a report.
 func signatureOf(report string) Signature {
-	s := stackOf(report)
+	s := parseStack(report)
 	if len(s.functions) == 0 {
 		return signatureWithoutStack(report)
 	}
-	kind := cmp.Or(kindOf(report, s), stable(messageOf(report)))
+	kind := cmp.Or(crashKind(report, s), stripVariableParts(messageOf(report)))
 	switch {
 	case strings.Contains(report, "WARNING: DATA RACE"):
 		kind, s.functions = "data race", []string{racingFunctions(report)}
-	case overflow.MatchString(kind):
-		s.functions = recursive(s.functions)
+	case stackOverflow.MatchString(kind):
+		s.functions = recursingFunction(s.functions)
 	case strings.Contains(report, "\nDuring handling of the above"):
 		// Either exception may be the bug: the first one, or the one that its handler has raised.
-		last := traceback + afterLast(report, traceback)
-		if handler := stackOf(last); handler.own {
-			kind = kindOf(last, handler) + " in " + handler.functions[0] + " after " + kind
+		last := tracebackHeader + afterLast(report, tracebackHeader)
+		if handler := parseStack(last); handler.inStoreCode {
+			kind = crashKind(last, handler) + " in " + handler.functions[0] + " after " + kind
 		}
 	}
-	signature := Signature{Kind: shortened(kind), Functions: firstFunctions(s.functions)}
+	signature := Signature{Kind: clipWithHash(kind), Functions: signatureFunctions(s.functions)}
 
 	if s.format == &rustTrace {
 		released, foreign := releasedRustTrace.functions(report)
 		if len(released) == 0 {
 			released = foreign
 		}
-		if released = firstFunctions(released); !slices.Equal(released, signature.Functions) {
+		if released = signatureFunctions(released); !slices.Equal(released, signature.Functions) {
 			signature.ReleasedFunctions = released
 		}
 	}
 	return signature
 }
 
-// firstFunctions returns the functions of a stack that a signature has.
-func firstFunctions(stack []string) (first []string) {
+// signatureFunctions returns the functions of a stack that a signature has.
+func signatureFunctions(stack []string) (first []string) {
 	for _, function := range stack {
-		function = shortened(function)
+		function = clipWithHash(function)
 		if len(first) < functionsMax && !slices.Contains(first, function) {
 			first = append(first, function)
 		}
@@ -104,18 +104,21 @@ func firstFunctions(stack []string) (first []string) {
 
 func signatureWithoutStack(report string) Signature {
 	first, _, _ := strings.Cut(report, "\n")
-	message, kind := messageOf(report), firstKind(assertions, report)
-	if r := ruleFor(first); kind == "" && r != nil && (r.joins == sequel || heading.MatchString(first)) {
+	message, kind := messageOf(report), firstMatchingKind(assertionRules, report)
+	if r := ruleFor(first); kind == "" && r != nil &&
+		(r.joins == joinsFatalReport || genericHeading.MatchString(first)) {
 		kind = signalIn(message)
 	}
-	return Signature{Kind: shortened(cmp.Or(kind, stable(message))), File: fileIn(first + " " + message)}
+	return Signature{
+		Kind: clipWithHash(cmp.Or(kind, stripVariableParts(message))), File: sourceFileIn(first + " " + message),
+	}
 }
 
 // racingFunctions names the two accesses of a data race, which may be reported in either order.
 func racingFunctions(report string) string {
 	var functions []string
 	for _, access := range blankLine.Split(report, -1) {
-		if s := stackOf(access); len(s.functions) > 0 && len(functions) < 2 {
+		if s := parseStack(access); len(s.functions) > 0 && len(functions) < 2 {
 			functions = append(functions, s.functions[0])
 		}
 	}
@@ -123,9 +126,9 @@ func racingFunctions(report string) string {
 	return strings.Join(slices.Compact(functions), " and ")
 }
 
-// recursive returns one function of an endless recursion, because the function in which the stack
-// runs out is a matter of chance. If no function repeats, recursive returns all functions.
-func recursive(functions []string) []string {
+// recursingFunction returns one function of an endless recursion, because the function in which the
+// stack runs out is a matter of chance. If no function repeats, recursive returns all functions.
+func recursingFunction(functions []string) []string {
 	sorted := slices.Sorted(slices.Values(functions))
 	for i := 2; i < len(sorted); i++ {
 		if sorted[i] == sorted[i-2] {
@@ -135,8 +138,8 @@ func recursive(functions []string) []string {
 	return functions
 }
 
-// shortened clips a long text, and adds a hash so that texts with different ends stay different.
-func shortened(text string) string {
+// clipWithHash clips a long text, and adds a hash so that texts with different ends stay different.
+func clipWithHash(text string) string {
 	clipped := plaintext.Clip(text, partMax)
 	if clipped == text {
 		return text
