@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// certain lists the kinds of anomalies that a few completed operations prove. Most other kinds are
-// about data that is still missing at the end of the run.
-var certain = strings.Fields(`
+// certainKinds lists the kinds of anomalies that a few completed operations prove. Most other kinds
+// are about data that is still missing at the end of the run.
+var certainKinds = strings.Fields(`
 	phantom failed-visible future stale-read own-write-unread read-went-back
 	false-sibling duplicate-sibling unequal-siblings siblings-in-register not-linearizable
 	phantom-element future-element twice-element stale-set stale-list two-orders
@@ -19,11 +19,11 @@ var certain = strings.Fields(`
 // Certain reports whether an anomaly of this kind is a violation as soon as its last operation has
 // ended. No later event can excuse the anomaly or have caused it. The anomaly may still get a more
 // exact kind, as when a stale read turns out to be a lost write.
-func Certain(kind string) bool { return slices.Contains(certain, kind) }
+func Certain(kind string) bool { return slices.Contains(certainKinds, kind) }
 
-// responses lists further kinds of anomalies that consist of wrong responses. Only the whole
-// history tells whether they are violations, since a checker may have to exempt them.
-var responses = strings.Fields(`
+// wrongResponseKinds lists further kinds of anomalies that consist of wrong responses. Only the
+// whole history tells whether they are violations, since a checker may have to exempt them.
+var wrongResponseKinds = strings.Fields(`
 	too-many-siblings own-write-missing incomparable-reads inversion foreign-context
 	write-overtaken read-overtaken causality-broken not-2-atomic
 	under-replicated-write forgotten-write copy-went-back slow-request outage
@@ -35,5 +35,5 @@ var responses = strings.Fields(`
 // so that no later fault can have caused it.
 func Complete(kind string) bool {
 	cycle := strings.HasSuffix(kind, "-process") || strings.HasSuffix(kind, "-realtime")
-	return cycle || Certain(kind) || slices.Contains(responses, kind)
+	return cycle || Certain(kind) || slices.Contains(wrongResponseKinds, kind)
 }

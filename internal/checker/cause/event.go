@@ -18,51 +18,50 @@ const linksMax = 100
 // Event says what a fault did, as a clause: "n1, n2 lost power".
 func Event(w timeline.Window) string {
 	f := w.Fault
-	held, _ := holds(w)
+	held, _ := nodesHeldAtPoint(w)
 	switch {
 	case held == nil:
-		return effect(f)
+		return describeEffect(f)
 	case !f.Does(harness.KillsNodes):
 		return fmt.Sprintf("a thread of %s was held %s", story.Nodes(held), w.Evidence.Reached)
 	}
-	return fmt.Sprintf("%s held %s; then %s", were(held), w.Evidence.Reached, effect(f))
+	return fmt.Sprintf("%s held %s; then %s", nodesWithVerb(held), w.Evidence.Reached, describeEffect(f))
 }
 
-func effect(f harness.Fault) string {
+func describeEffect(f harness.Fault) string {
 	switch {
 	case f.Does(harness.BlocksLinks) && len(f.Links) > 0:
 		return "a partition cut " + plaintext.Clip(story.Links(f.Links), linksMax)
 	case len(f.Nodes) == 0:
 	case f.Does(harness.BlocksLinks):
-		return were(f.Nodes) + " cut off"
+		return nodesWithVerb(f.Nodes) + " cut off"
 	case f.Does(harness.DropsUnsynced):
 		return story.Nodes(f.Nodes) + " lost power"
 	case f.Upgrade:
-		return were(f.Nodes) + " stopped for an upgrade"
+		return nodesWithVerb(f.Nodes) + " stopped for an upgrade"
 	case f.Signal == "TERM":
-		return were(f.Nodes) + " stopped with SIGTERM"
+		return nodesWithVerb(f.Nodes) + " stopped with SIGTERM"
 	case f.Does(harness.KillsNodes):
-		return were(f.Nodes) + " killed"
+		return nodesWithVerb(f.Nodes) + " killed"
 	case f.Does(harness.FreezesNodes):
-		return were(f.Nodes) + " paused"
+		return nodesWithVerb(f.Nodes) + " paused"
 	case f.Disk != nil && f.Disk.Fails():
 		return fmt.Sprintf("%s=%s was injected on %s, followed by a restart", f.Kind, f.Name, story.Nodes(f.Nodes))
 	}
-	return f.Kind + story.With("=", f.Name) + " was injected" +
-		story.With(" on ", story.Nodes(f.Nodes))
+	return f.Kind + story.With("=", f.Name) + " was injected" + story.With(" on ", story.Nodes(f.Nodes))
 }
 
-func were(nodes []harness.NodeID) string {
+func nodesWithVerb(nodes []harness.NodeID) string {
 	if len(nodes) == 1 {
 		return string(nodes[0]) + " was"
 	}
 	return story.Nodes(nodes) + " were"
 }
 
-// holds returns the nodes that were held at a fault's point (see [harness.Fault.Point]), and the
-// time by which all of these nodes had reached the point. It searches the text of the probes of
-// package nemesis, because nothing else records this for each node.
-func holds(w timeline.Window) (nodes []harness.NodeID, since time.Duration) {
+// nodesHeldAtPoint returns the nodes that were held at a fault's point (see [harness.Fault.Point]),
+// and the time by which all of these nodes had reached the point. It searches the text of the
+// probes of package nemesis, because nothing else records this for each node.
+func nodesHeldAtPoint(w timeline.Window) (nodes []harness.NodeID, since time.Duration) {
 	if w.Evidence.Reached == nil {
 		return nil, 0
 	}

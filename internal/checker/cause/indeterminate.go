@@ -10,10 +10,10 @@ import (
 	"cartwheel/internal/checker/calls"
 )
 
-// ofFinalState lists the kinds of anomalies for which [AddIndeterminate] may put its sentence third
-// in the explanation instead of at the end. Reports lead with the first sentences, and for these
-// kinds there is room among them for a likely trigger.
-var ofFinalState = strings.Fields("lost-write lost-element lost-count resurrected buried-write")
+// finalStateKinds lists the kinds of anomalies for which [AddIndeterminate] may put its sentence
+// third in the explanation instead of at the end. Reports lead with the first sentences, and for
+// these kinds there is room among them for a likely trigger.
+var finalStateKinds = strings.Fields("lost-write lost-element lost-count resurrected buried-write")
 
 // AddIndeterminate adds the indeterminate writes of an anomaly's key to the anomaly's Story and
 // Ops. Such writes prove nothing, but a write that was interrupted halfway is often the trigger.
@@ -21,21 +21,23 @@ func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
 	if a.Key == "" || len(a.Ops) == 0 || len(a.Story) == 0 {
 		return
 	}
+
 	first, last := slices.Min(a.Ops), slices.Max(a.Ops)
 	var writes []calls.Call
 	earlier := 0 // how many of the writes had ended before the anomaly's first operation
 	for _, c := range all {
-		if c.Inv.Key == a.Key && c.Inv.Changes() && c.Done.Kind == harness.Info &&
-			c.Inv.Index < last {
+		if c.Inv.Key == a.Key && c.Inv.Changes() && c.Done.Kind == harness.Info && c.Inv.Index < last {
 			writes = append(writes, c)
 			if c.Completed() && c.Done.Index < first {
 				earlier++
 			}
 		}
 	}
+
 	if len(writes) == 0 {
 		return
 	}
+
 	from := max(0, min(earlier, len(writes)-namedMax))
 	var named []string
 	for _, c := range writes[from:min(from+namedMax, len(writes))] {
@@ -44,19 +46,21 @@ func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
 			a.Ops = append(a.Ops, c.Inv.Index)
 		}
 	}
+
 	if more := len(writes) - len(named); more > 0 {
 		named = append(named, fmt.Sprintf("and %d more", more))
 	}
+
 	at := len(a.Story)
 	for at > 1 && strings.HasPrefix(a.Story[at-1], "Note: ") {
 		at--
 	}
-	if slices.Contains(ofFinalState, a.Kind) && at > 2 && !strings.HasPrefix(a.Story[2], Probable) {
+
+	if slices.Contains(finalStateKinds, a.Kind) && at > 2 && !strings.HasPrefix(a.Story[2], Probable) {
 		at = 2
 	}
-	a.Story = slices.Insert(slices.Clip(a.Story), at, fmt.Sprintf(
-		"The key had %s with an unknown outcome: %s.", story.Count(len(writes), "write", "writes"),
-		strings.Join(named, ", ")))
+	a.Story = slices.Insert(slices.Clip(a.Story), at, fmt.Sprintf("The key had %s with an unknown outcome: %s.",
+		story.Count(len(writes), "write", "writes"), strings.Join(named, ", ")))
 }
 
 // Probable is the prefix of a sentence that states an inference rather than an observed fact.

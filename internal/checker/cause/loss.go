@@ -27,27 +27,31 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 	if len(faults) == 0 {
 		return
 	}
+
 	a.Faults = []string{}
 	where := ""
 	if touching := l.Replicas.Touching(faults); len(touching) < len(faults) {
 		faults, where = touching, " on the key's replicas"
 	}
+
 	var during, after []timeline.Window
 	var before *timeline.Window
 	unnamed := 0
 	for i, w := range faults {
 		repeats := func(o timeline.Window) bool {
-			further := func(n harness.NodeID) bool { return !slices.Contains(o.Fault.Nodes, n) }
+			isOtherNode := func(n harness.NodeID) bool { return !slices.Contains(o.Fault.Nodes, n) }
 			return o.From > l.Acked && o.To >= l.Seen && o.Fault.Kind == w.Fault.Kind &&
-				!slices.ContainsFunc(w.Fault.Nodes, further)
+				!slices.ContainsFunc(w.Fault.Nodes, isOtherNode)
 		}
+
 		destroys := w.Fault.Does(harness.DropsUnsynced) || w.Fault.LeavesDamage()
-		if destroys && onset(w) <= l.Missed && w.To >= max(l.Sent, l.Seen) {
+		if destroys && earliestEffect(w) <= l.Missed && w.To >= max(l.Sent, l.Seen) {
 			a.Near = append(a.Near, w.Fault.ID) // even if the explanation does not name this fault
 		}
-		held, since := holds(w)
+
+		held, since := nodesHeldAtPoint(w)
 		switch {
-		case onset(w) > l.Missed:
+		case earliestEffect(w) > l.Missed:
 		case w.To < l.Sent:
 			if before == nil || w.To > before.To {
 				before = &faults[i]
@@ -61,10 +65,12 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 			unnamed++
 		}
 	}
+
 	text := ""
 	for _, w := range slices.Concat(during, after) {
-		a.Faults, text = append(a.Faults, w.Fault.ID), text+" "+l.relate(w)
+		a.Faults, text = append(a.Faults, w.Fault.ID), text+" "+l.describeTiming(w)
 	}
+
 	switch {
 	case unnamed > 0 && text == "":
 		text = " A read still showed it after " + story.Count(unnamed, "fault", "faults") +
@@ -76,35 +82,34 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 		text = " No fault was active" + where + " from the write until a read missed it."
 		if before != nil {
 			text += fmt.Sprintf(" It was sent %s after the end of %s, in which %s.",
-				seconds(l.Sent-before.To), before.Fault.ID, Event(*before))
+				formatSeconds(l.Sent-before.To), before.Fault.ID, Event(*before))
 		}
 	}
 	a.Story = slices.Insert(a.Story, 1, text[1:])
 }
 
-// onset returns the earliest time at which a fault can have destroyed anything. A kill that waits
-// for a running process to reach a point does no harm while it waits.
-func onset(w timeline.Window) time.Duration {
+// earliestEffect returns the earliest time at which a fault can have destroyed anything. A kill
+// that waits for a running process to reach a point does no harm while it waits.
+func earliestEffect(w timeline.Window) time.Duration {
 	if p := w.Fault.Point; p != nil && !p.Starting && w.Fault.Does(harness.KillsNodes) {
 		return w.From
 	}
 	return w.Evidence.Began()
 }
 
-// relate returns a sentence that says when a fault happened, relative to the write.
-func (l Loss) relate(w timeline.Window) string {
-	held, since := holds(w)
+// describeTiming returns a sentence that says when a fault happened, relative to the write.
+func (l Loss) describeTiming(w timeline.Window) string {
+	held, since := nodesHeldAtPoint(w)
 	switch {
 	case held != nil && since <= l.Acked && l.Acked < w.From:
 		return fmt.Sprintf("It was acknowledged while %s (%s).", Event(w), w.Fault.ID)
 	case l.Acked < w.From:
-		return fmt.Sprintf("Within %s of the acknowledgement, %s (%s).", seconds(w.From-l.Acked),
-			Event(w), w.Fault.ID)
+		return fmt.Sprintf("Within %s of the acknowledgement, %s (%s).",
+			formatSeconds(w.From-l.Acked), Event(w), w.Fault.ID)
 	case l.Sent > w.HeldTill:
-		return fmt.Sprintf("It was written during the recovery from %s, in which %s.", w.Fault.ID,
-			Event(w))
+		return fmt.Sprintf("It was written during the recovery from %s, in which %s.", w.Fault.ID, Event(w))
 	}
 	return fmt.Sprintf("It was written during %s, in which %s.", w.Fault.ID, Event(w))
 }
 
-func seconds(d time.Duration) string { return fmt.Sprintf("%.3f s", max(d.Seconds(), 0.001)) }
+func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.3f s", max(d.Seconds(), 0.001)) }

@@ -11,17 +11,17 @@ import (
 
 const s = time.Second
 
-// window returns a fault of n1 and n2 that lasts two seconds.
-func window(id, kind string, from time.Duration) timeline.Window {
+// faultWindow returns a fault of n1 and n2 that lasts two seconds.
+func faultWindow(id, kind string, from time.Duration) timeline.Window {
 	return timeline.Window{
 		Fault: harness.Fault{ID: id, Kind: kind, Nodes: []harness.NodeID{"n1", "n2"}},
 		From:  from, HeldTill: from + 2*s, To: from + 2*s, Evidence: harness.Evidence{Injected: from},
 	}
 }
 
-// crash returns a crash that waits from the start, and in which only n1 comes to the point.
-func crash(held, killed time.Duration) timeline.Window {
-	w := window("f1", "crash", killed)
+// crashWindow returns a crash that waits from the start, and in which only n1 comes to the point.
+func crashWindow(held, killed time.Duration) timeline.Window {
+	w := faultWindow("f1", "crash", killed)
 	w.Fault.Point = &harness.Point{Call: harness.CallWrite, File: "wal"}
 	w.Evidence.Reached, w.Evidence.Probes = w.Fault.Point, []harness.Probe{
 		{When: "before", Time: 1},
@@ -38,19 +38,18 @@ func TestOnlyFaultsBeforeTheLossAreNamed(t *testing.T) {
 		seen      time.Duration
 		ids, says string
 	}{
-		{all{crash(9*s, 11*s)}, 0, "f1", "while n1 was held before writing wal; then n1, n2 were killed"},
-		{all{crash(11*s, 12*s)}, 0, "f1", "Within 2.000 s of the acknowledgement, n1 was held"},
-		{all{crash(21*s, 22*s)}, 0, "", "No fault was active"},
-		{all{window("f1", "pause", 9*s)}, 0, "f1", "during f1, in which n1, n2 were paused"},
-		{all{window("f1", "pause", s), window("f2", "power", 21*s)}, 0, "", "6.000 s after the end of f1"},
-		{all{window("f1", "power", 11*s), window("f2", "power", 16*s)}, 0, "f1", "1 other fault came"},
-		{all{window("f1", "power", 11*s), window("f2", "power", 16*s)}, 15 * s, "f2", "lost power (f2)"},
-		{all{window("f1", "power", 11*s)}, 15 * s, "", "still showed it after 1 fault"},
+		{all{crashWindow(9*s, 11*s)}, 0, "f1", "while n1 was held before writing wal; then n1, n2 were killed"},
+		{all{crashWindow(11*s, 12*s)}, 0, "f1", "Within 2.000 s of the acknowledgement, n1 was held"},
+		{all{crashWindow(21*s, 22*s)}, 0, "", "No fault was active"},
+		{all{faultWindow("f1", "pause", 9*s)}, 0, "f1", "during f1, in which n1, n2 were paused"},
+		{all{faultWindow("f1", "pause", s), faultWindow("f2", "power", 21*s)}, 0, "", "6.000 s after the end of f1"},
+		{all{faultWindow("f1", "power", 11*s), faultWindow("f2", "power", 16*s)}, 0, "f1", "1 other fault came"},
+		{all{faultWindow("f1", "power", 11*s), faultWindow("f2", "power", 16*s)}, 15 * s, "f2", "lost power (f2)"},
+		{all{faultWindow("f1", "power", 11*s)}, 15 * s, "", "still showed it after 1 fault"},
 	} {
 		a := harness.Anomaly{Story: []string{"first", "last"}}
 		Loss{Sent: 9 * s, Acked: 10 * s, Seen: c.seen, Missed: 20 * s}.Explain(&a, c.faults)
-		if a.Faults == nil || strings.Join(a.Faults, ",") != c.ids ||
-			!strings.Contains(a.Story[1], c.says) {
+		if a.Faults == nil || strings.Join(a.Faults, ",") != c.ids || !strings.Contains(a.Story[1], c.says) {
 			t.Errorf("got %v and %q, want %s and %q", a.Faults, a.Story, c.ids, c.says)
 		}
 	}

@@ -18,26 +18,23 @@ type Span struct {
 // [harness.Anomaly.Later]. recovery is how long the store may still be affected after a fault has
 // ended. proved says that the anomaly was a violation by the end of its last span, so that faults
 // which began later cannot have caused it.
-func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Window,
-	recovery time.Duration,
-) {
+func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Window, recovery time.Duration) {
 	if len(spans) == 0 {
 		return
 	}
+
 	first, last := spans[0].From, spans[0].To
 	for _, s := range spans {
 		first = min(first, s.From)
 		last = max(last, s.To)
 	}
+
 	var near, before []string
 	for _, w := range faults {
 		id := w.Fault.ID
-		affects := func(s Span) bool {
-			return !s.Final && w.Begun <= s.To && s.From-recovery <= w.To
-		}
+		affects := func(s Span) bool { return !s.Final && w.Begun <= s.To && s.From-recovery <= w.To }
 		switch {
-		case slices.Contains(a.Faults, id), slices.Contains(a.Near, id),
-			slices.ContainsFunc(spans, affects):
+		case slices.Contains(a.Faults, id), slices.Contains(a.Near, id), slices.ContainsFunc(spans, affects):
 			near = append(near, id)
 		case proved && w.Begun > last:
 			a.Later = append(a.Later, id)
@@ -45,6 +42,7 @@ func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Wind
 			before = []string{id}
 		}
 	}
+
 	a.Near = near
 	if near == nil {
 		// Fall back on the last fault before the anomaly, because effects such as a second primary

@@ -17,6 +17,7 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 			Fault: harness.Fault{ID: id}, Begun: from, To: from + 2*time.Second,
 		})
 	}
+
 	for _, c := range []struct {
 		at     time.Duration
 		proved bool
@@ -41,7 +42,7 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 	}
 }
 
-func TestAWrongResponseIsCompleteAndALossIsNot(t *testing.T) {
+func TestWrongResponseIsCompleteAndALossIsNot(t *testing.T) {
 	for kind, want := range map[string]bool{
 		"stale-read": true, "too-many-siblings": true, "expired-early": true, "G0-realtime": true,
 		"lost-write": false, "divergent": false, "unrecovered": false, "a user's own": false,

@@ -26,6 +26,7 @@ func ReplicasOf(h []harness.Op, key string, coordinators ...harness.NodeID) Repl
 			nodes = append(nodes, op.Node)
 		}
 	}
+
 	if !known {
 		return nil
 	}
@@ -34,16 +35,16 @@ func ReplicasOf(h []harness.Op, key string, coordinators ...harness.NodeID) Repl
 
 // TouchedBy reports whether a fault affected one of the replicas, or a link between them.
 func (r Replicas) TouchedBy(f harness.Fault) bool {
-	has := func(n harness.NodeID) bool { return n == harness.Clients || slices.Contains(r, n) }
+	isInvolved := func(n harness.NodeID) bool { return n == harness.Clients || slices.Contains(r, n) }
 	switch {
 	case r == nil, f.Does(harness.RunsUserCode | harness.RunsTask | harness.SkewsClocks):
 		return true // such effects spread to other nodes
 	case len(f.Links) > 0:
 		return slices.ContainsFunc(f.Links, func(l harness.Link) bool {
-			return has(l.From) && has(l.To)
+			return isInvolved(l.From) && isInvolved(l.To)
 		})
 	}
-	return len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, has)
+	return len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, isInvolved)
 }
 
 // Touching returns the faults that touched the replicas.

@@ -10,7 +10,7 @@ import (
 	"cartwheel/internal/checker/calls"
 )
 
-func TestALossNamesOnlyFaultsThatTouchedItsReplicas(t *testing.T) {
+func TestLossNamesOnlyFaultsThatTouchedItsReplicas(t *testing.T) {
 	h := []harness.Op{{
 		Process: harness.FinalProcess, F: harness.Owners, Key: "k", Owners: []harness.NodeID{"n1", "n2"},
 	}}
@@ -35,7 +35,7 @@ func TestALossNamesOnlyFaultsThatTouchedItsReplicas(t *testing.T) {
 	}
 }
 
-func TestTheNearestIndeterminateWritesAreAdded(t *testing.T) {
+func TestNearestIndeterminateWritesAreAdded(t *testing.T) {
 	var all []calls.Call
 	for i, key := range strings.Fields("k k other k k k k k") {
 		all = append(all, calls.Call{
