@@ -50,8 +50,9 @@ func (c *Count) Result(advice string) harness.ClaimResult {
 	for _, n := range c.exempt {
 		total += n
 	}
+
 	checked := story.Count(c.checked, c.One, c.Many)
-	exempt := story.With("; exempt: ", reasons(c.exempt))
+	exempt := story.With("; exempt: ", formatExemptions(c.exempt))
 	switch {
 	case c.violated > 0:
 		r.Outcome = harness.ClaimViolated
@@ -61,8 +62,8 @@ func (c *Count) Result(advice string) harness.ClaimResult {
 		r.Detail = "there were no " + c.Many + story.With("; ", advice)
 	case c.checked*checkedOneIn < total:
 		r.Outcome = harness.ClaimNotChecked
-		r.Detail = fmt.Sprintf("%d of %s could be checked%s%s", c.checked,
-			story.Count(total, c.One, c.Many), exempt, story.With("; ", advice))
+		r.Detail = fmt.Sprintf("%d of %s could be checked%s%s",
+			c.checked, story.Count(total, c.One, c.Many), exempt, story.With("; ", advice))
 	default:
 		r.Outcome = harness.ClaimHeld
 		r.Detail = "checked " + checked + exempt
@@ -70,8 +71,8 @@ func (c *Count) Result(advice string) harness.ClaimResult {
 	return r
 }
 
-// reasons lists exemptions, the most frequent first.
-func reasons(exempt map[string]int) string {
+// formatExemptions lists exemptions, the most frequent first.
+func formatExemptions(exempt map[string]int) string {
 	list := slices.Sorted(maps.Keys(exempt))
 	slices.SortStableFunc(list, func(a, b string) int { return cmp.Compare(exempt[b], exempt[a]) })
 	for i, reason := range list {
