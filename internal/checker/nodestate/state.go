@@ -107,6 +107,7 @@ func Of(h []harness.Op) States {
 			}
 		}
 	}
+
 	read, finished := map[harness.NodeID]bool{}, false
 	called := map[harness.NodeID]bool{} // a node behind a gateway gets no requests, and no final reads
 	for i := range h {
@@ -127,6 +128,7 @@ func Of(h []harness.Op) States {
 			all[op.Node] = s
 		}
 	}
+
 	for n, s := range all {
 		s.Refuses = all.MayBeDown(n) && (s.Line > 0 || finished && called[n] && !read[n])
 		all[n] = s
@@ -158,17 +160,17 @@ func (all States) Remark() string {
 	return story.Nodes(down) + " refused to serve on damaged files"
 }
 
-type key struct{}
+type statesKey struct{}
 
 // With returns a context that carries the states. A target reads them with [From], to learn which
 // nodes may be down during a call that concerns all nodes.
 func With(ctx context.Context, all States) context.Context {
-	return context.WithValue(ctx, key{}, all)
+	return context.WithValue(ctx, statesKey{}, all)
 }
 
 // From returns the states that [With] has stored in a context. If the context has none, the result
 // is nil, which means that all nodes must serve.
 func From(ctx context.Context) States {
-	all, _ := ctx.Value(key{}).(States)
+	all, _ := ctx.Value(statesKey{}).(States)
 	return all
 }

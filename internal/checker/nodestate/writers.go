@@ -33,7 +33,7 @@ func WritersOf(h *batch.History) Writers {
 
 	for r := range w.writes.All() {
 		w.last[r.Inv.Node] = r
-		if acknowledged(r) {
+		if isAcknowledged(r) {
 			w.lastAcked[r.Inv.Node] = r
 		}
 	}
@@ -42,11 +42,11 @@ func WritersOf(h *batch.History) Writers {
 
 func writesOf(h *batch.History) batch.Requests {
 	return h.Requests().Ended().Where(func(r batch.Request) bool {
-		return r.Inv.Changes && (acknowledged(r) || !r.Served())
+		return r.Inv.Changes && (isAcknowledged(r) || !r.Served())
 	})
 }
 
-func acknowledged(r batch.Request) bool { return r.Done.Kind == harness.OK }
+func isAcknowledged(r batch.Request) bool { return r.Done.Kind == harness.OK }
 
 // Nodes returns the nodes that were sent a write, sorted.
 func (w Writers) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(w.last)) }
@@ -85,7 +85,7 @@ func (w Writers) LastAcknowledged() (writes []harness.Op) {
 func (w Writers) WritingSince(at time.Duration) []harness.NodeID {
 	return slices.DeleteFunc(w.Nodes(), func(n harness.NodeID) bool {
 		last := w.last[n]
-		return !acknowledged(last) || last.Inv.Time < at
+		return !isAcknowledged(last) || last.Inv.Time < at
 	})
 }
 
@@ -114,6 +114,7 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 	if !w.Wrote(n) || len(writing) == 0 {
 		return w.Wrote(n)
 	}
+
 	until := timeline.Forever
 	if failed, found := w.Failed(n).First(); found {
 		until = failed.Inv.Time
@@ -121,9 +122,10 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 	if len(w.faults) > 0 {
 		until = min(until, w.faults[0].Begun)
 	}
+
 	earlyWriters := 0
 	for _, m := range append(slices.Clip(writing), n) {
-		took, failed := w.outcomes(m, until)
+		took, failed := w.countOutcomes(m, until)
 		refusedAtFirst := failed >= firstWrites && w.failedFirstWrites(m)
 		if refusedAtFirst || failed > 0 && failed >= took { // m was a follower
 			return false
@@ -138,7 +140,7 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 func (w Writers) failedFirstWrites(n harness.NodeID) bool {
 	failed := 0
 	for r := range w.Through(n).All() {
-		if acknowledged(r) || failed == firstWrites {
+		if isAcknowledged(r) || failed == firstWrites {
 			break
 		}
 		failed++
@@ -146,16 +148,16 @@ func (w Writers) failedFirstWrites(n harness.NodeID) bool {
 	return failed == firstWrites
 }
 
-// outcomes counts the writes of a node that had ended by a time.
-func (w Writers) outcomes(n harness.NodeID, until time.Duration) (took, failed int) {
+// countOutcomes counts the writes of a node that had ended by a time.
+func (w Writers) countOutcomes(n harness.NodeID, until time.Duration) (accepted, failed int) {
 	for r := range w.Through(n).Between(0, until).All() {
-		if acknowledged(r) {
-			took++
+		if isAcknowledged(r) {
+			accepted++
 		} else {
 			failed++
 		}
 	}
-	return took, failed
+	return accepted, failed
 }
 
 // Unanswered finds the keys whose last writes through a node have timed out, and returns these
@@ -177,7 +179,7 @@ func (w Writers) Unanswered(n harness.NodeID) (byKey [][]batch.Request) {
 	}
 
 	ackedHere, ackedLater := make(map[string]bool), make(map[string]bool)
-	for r := range w.writes.Where(acknowledged).All() {
+	for r := range w.writes.Where(isAcknowledged).All() {
 		if key := r.Inv.Key; timeouts[key] != nil {
 			ackedHere[key] = ackedHere[key] || r.Inv.Node == n
 			ackedLater[key] = ackedLater[key] || r.Inv.Time >= timeouts[key][0].Done.Time
@@ -204,9 +206,9 @@ func (w Writers) Unanswered(n harness.NodeID) (byKey [][]batch.Request) {
 // never succeeded for any key are left out too.
 func (w Writers) Refused() batch.Requests {
 	works, hasRefusals := make(map[string]bool), false
-	isRefusal := func(r batch.Request) bool { return !acknowledged(r) && !RequestTimedOut(r) && !r.Inv.IsCustom }
+	isRefusal := func(r batch.Request) bool { return !isAcknowledged(r) && !RequestTimedOut(r) && !r.Inv.IsCustom }
 	for r := range w.writes.All() {
-		works[r.Inv.Function] = works[r.Inv.Function] || acknowledged(r)
+		works[r.Inv.Function] = works[r.Inv.Function] || isAcknowledged(r)
 		hasRefusals = hasRefusals || isRefusal(r)
 	}
 	if !hasRefusals {
