@@ -16,13 +16,14 @@ func (m *Monitor) followChildren(ctx context.Context, n harness.NodeID, begun fu
 	const attempts = 3 // one fails if the node dies meanwhile
 	defer begun()
 	defer time.AfterFunc(pollLimit, begun).Stop()
+
 	var failures []error
 	for reported := 0; ; {
 		err := m.Children(ctx, n, func(e Event) {
 			if reported++; reported <= childEventsMax {
-				e.Node, e.Time = n, e.Time.Add(m.ahead)
+				e.Node, e.Time = n, e.Time.Add(m.clockOffset)
 				m.mu.Lock()
-				m.children = append(m.children, e)
+				m.childEvents = append(m.childEvents, e)
 				m.mu.Unlock()
 			}
 			begun()
@@ -30,6 +31,7 @@ func (m *Monitor) followChildren(ctx context.Context, n harness.NodeID, begun fu
 		if begun(); err != nil && reported == 0 {
 			failures = append(failures, err)
 		}
+
 		ctxtime.Sleep(ctx, pollEvery/2)
 		switch {
 		case ctx.Err() == nil && len(failures) < attempts:

@@ -30,16 +30,18 @@ func (m *Monitor) SaveData(ctx context.Context, n harness.NodeID, dir string, li
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
+
 	path := filepath.Join(dir, strings.TrimSuffix(logName(n, ""), ".log")+".tar.gz")
 	f, err := os.Create(path)
 	if err != nil {
 		return err
 	}
+
 	from, to := io.Pipe()
 	var fetching sync.WaitGroup
 	fetching.Go(func() { _ = to.CloseWithError(m.Data(ctx, n, to)) }) // the reader gets the error
-	a := &archive{file: f, limit: limit, mask: m.mask}
-	err = errors.Join(a.copy(tar.NewReader(from)), f.Close(), from.Close())
+	a := &archiveWriter{file: f, limit: limit, mask: m.mask}
+	err = errors.Join(a.copyEntries(tar.NewReader(from)), f.Close(), from.Close())
 	fetching.Wait()
 	if err != nil {
 		_ = os.Remove(path) // an incomplete file would look complete
@@ -47,16 +49,16 @@ func (m *Monitor) SaveData(ctx context.Context, n harness.NodeID, dir string, li
 	return err
 }
 
-// An archive compresses each entry by itself, so that it can take the last one back. Readers of
-// gzip join such members (RFC 1952, section 2.2).
-type archive struct {
+// An archiveWriter compresses each entry by itself, so that it can take the last one back. Readers
+// of gzip join such members (RFC 1952, section 2.2).
+type archiveWriter struct {
 	file        *os.File
 	size, limit int64
 	mask        func(string) string
 	zip         *gzip.Writer
 }
 
-func (a *archive) copy(from *tar.Reader) error {
+func (a *archiveWriter) copyEntries(from *tar.Reader) error {
 	a.zip, _ = gzip.NewWriterLevel(a, gzip.BestSpeed) // the level is valid
 	var leftOut strings.Builder
 	for {
@@ -67,7 +69,7 @@ func (a *archive) copy(from *tar.Reader) error {
 		if err == nil && a.mask(h.Name+" "+h.Linkname) != h.Name+" "+h.Linkname {
 			err = errSecret
 		} else if err == nil {
-			err = a.add(h, &secretGuard{from: from, mask: a.mask})
+			err = a.addEntry(h, &secretGuard{from: from, mask: a.mask})
 		}
 		if !errors.Is(err, errTooBig) && !errors.Is(err, errSecret) {
 			if err != nil {
@@ -77,19 +79,21 @@ func (a *archive) copy(from *tar.Reader) error {
 			fmt.Fprintf(&leftOut, "%s (%d bytes): %v\n", a.mask(h.Name), h.Size, err)
 		}
 	}
+
 	a.limit += 2 * blockMax
 	if leftOut.Len() > 0 {
 		h := &tar.Header{Name: leftOutFile, Mode: 0o644, Size: int64(leftOut.Len())}
-		if err := a.add(h, strings.NewReader(leftOut.String())); err != nil {
+		if err := a.addEntry(h, strings.NewReader(leftOut.String())); err != nil {
 			return err
 		}
 	}
+
 	a.zip.Reset(a)
 	return errors.Join(tar.NewWriter(a.zip).Close(), a.zip.Close())
 }
 
-// add appends an entry, or nothing.
-func (a *archive) add(h *tar.Header, contents io.Reader) error {
+// addEntry appends an entry, or nothing.
+func (a *archiveWriter) addEntry(h *tar.Header, contents io.Reader) error {
 	before := a.size
 	a.zip.Reset(a)
 	w := tar.NewWriter(a.zip)
@@ -100,6 +104,7 @@ func (a *archive) add(h *tar.Header, contents io.Reader) error {
 	if err == nil {
 		err = w.Flush()
 	}
+
 	if err == nil {
 		err = a.zip.Close()
 	}
@@ -110,7 +115,7 @@ func (a *archive) add(h *tar.Header, contents io.Reader) error {
 	return nil
 }
 
-func (a *archive) Write(p []byte) (int, error) {
+func (a *archiveWriter) Write(p []byte) (int, error) {
 	if a.size+int64(len(p)) > a.limit {
 		return 0, errTooBig
 	}

@@ -32,7 +32,8 @@ func (m *Monitor) Evictions(n harness.NodeID) []Eviction {
 func (w *processWatch) noteEviction(p Process, now time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	e := Eviction{After: w.seen, Seen: now, process: p.Deleted}
+
+	e := Eviction{After: w.lastPoll, Seen: now, process: p.Deleted}
 	watched := slices.Contains(w.ids, p.Deleted) // false for an eviction before the run
 	if exit := w.exitOf(p.Deleted); exit != nil {
 		exit.Deleted, watched = true, true
@@ -41,6 +42,7 @@ func (w *processWatch) noteEviction(p Process, now time.Time) {
 	if n := len(w.evictions); watched && (n == 0 || w.evictions[n-1].process != p.Deleted) {
 		w.evictions = append(w.evictions, e)
 	}
+
 	for i, e := range w.evictions {
 		w.evictions[i].Replaced = e.Replaced || len(p.IDs) > 0 && !slices.Contains(p.IDs, e.process)
 	}

@@ -38,38 +38,46 @@ func logName(n harness.NodeID, file string) string {
 	return unsafeInName.ReplaceAllString(name, "-") + ".log"
 }
 
-// A stampReader reads the first word of a line: when it was printed, at most lag earlier.
-type stampReader func(word string) (at time.Time, lag time.Duration, ok bool)
+// A timestampParser reads the first word of a line: when it was printed, at most lag earlier.
+type timestampParser func(word string) (at time.Time, lag time.Duration, ok bool)
 
-func engineStamps(ahead time.Duration) stampReader {
+func engineTimestampParser(ahead time.Duration) timestampParser {
 	return func(word string) (time.Time, time.Duration, bool) {
 		at, err := time.Parse(time.RFC3339Nano, word)
 		return at.Add(-ahead), 0, err == nil
 	}
 }
 
-func polledStamps(word string) (time.Time, time.Duration, bool) {
+func parsePolledTimestamp(word string) (time.Time, time.Duration, bool) {
 	first, second, _ := strings.Cut(word, "+")
 	at, err := strconv.ParseInt(first, 10, 64)
 	lag, lerr := strconv.ParseInt(second, 10, 64)
 	return time.Unix(0, at), time.Duration(lag), err == nil && lerr == nil
 }
 
-// process scans a stamped log, and saves it masked, with its times. It returns how many lines it
-// has scanned. It stops reading when ctx ends.
-func (m *Monitor) process(ctx context.Context, saved *savedLog, stamps stampReader, epoch time.Time,
-	s *crash.Scanner, fetch func(io.Writer) error,
+// scanAndSaveLog scans a stamped log, and saves it masked, with its times. It returns how many
+// lines it has scanned. It stops reading when ctx ends.
+func (m *Monitor) scanAndSaveLog(
+	ctx context.Context,
+	saved *savedLog,
+	stamps timestampParser,
+	epoch time.Time,
+	s *crash.Scanner,
+	fetch func(io.Writer) error,
 ) (scanned int, err error) {
 	from, to := io.Pipe()
 	defer context.AfterFunc(ctx, func() { _ = to.CloseWithError(context.Cause(ctx)) })()
+
 	var fetching sync.WaitGroup
 	fetching.Go(func() { _ = to.CloseWithError(fetch(to)) }) // the reader gets the error
 	defer fetching.Wait()
 	defer func() { _ = from.Close() }()
+
 	r := bufio.NewReaderSize(from, lineMax)
 	if _, err := r.Peek(1); err != nil && !errors.Is(err, io.EOF) {
 		return 0, err
 	}
+
 	saved.open()
 	type stamp struct{ at, lag time.Duration }
 	var block []byte
@@ -80,6 +88,7 @@ func (m *Monitor) process(ctx context.Context, saved *savedLog, stamps stampRead
 		if line, err = r.ReadSlice('\n'); errors.Is(err, bufio.ErrBufferFull) {
 			err = nil
 		}
+
 		if len(line) > 0 {
 			word, text, _ := bytes.Cut(line, []byte(" "))
 			if at, lag, ok := stamps(string(word)); ok {
@@ -92,9 +101,11 @@ func (m *Monitor) process(ctx context.Context, saved *savedLog, stamps stampRead
 			block = append(append(block, bytes.TrimSuffix(line, []byte("\n"))...), '\n')
 			stampsOfBlock = append(stampsOfBlock, last)
 		}
+
 		if len(block) < blockMax && err == nil {
 			continue
 		}
+
 		raw := string(block) // a secret may be any word of a crash report
 		rest := m.mask(raw)
 		for _, st := range stampsOfBlock {
@@ -109,6 +120,7 @@ func (m *Monitor) process(ctx context.Context, saved *savedLog, stamps stampRead
 		}
 		block, stampsOfBlock = block[:0], stampsOfBlock[:0]
 	}
+
 	if errors.Is(err, io.EOF) {
 		err = nil
 	}
@@ -122,6 +134,7 @@ func WriteSimulatedTimes(path string, epoch time.Time) error {
 	if err != nil {
 		return err
 	}
+
 	var times []byte
 	at, untimed := epoch, 0
 	flush := func() {
@@ -129,6 +142,7 @@ func WriteSimulatedTimes(path string, epoch time.Time) error {
 			times = append(strconv.AppendInt(times, at.Sub(epoch).Milliseconds(), 10), '\n')
 		}
 	}
+
 	for line := range bytes.Lines(log) {
 		untimed++
 		word, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte("time=")), []byte(" "))
@@ -137,13 +151,14 @@ func WriteSimulatedTimes(path string, epoch time.Time) error {
 			flush()
 		}
 	}
+
 	flush()
 	return os.WriteFile(path+TimesExt, times, 0o644)
 }
 
-// create returns a writer to a new file, and what closes it. Without a folder, or if the file
-// cannot be made, the writer discards everything.
-func create(dir, name string) (w *bufio.Writer, done func() error) {
+// createBuffered returns a writer to a new file, and what closes it. Without a folder, or if the
+// file cannot be made, the writer discards everything.
+func createBuffered(dir, name string) (w *bufio.Writer, done func() error) {
 	if dir == "" {
 		return bufio.NewWriter(io.Discard), func() error { return nil }
 	}

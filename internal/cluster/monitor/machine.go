@@ -20,8 +20,8 @@ func MeasureMachine() (m Machine) {
 	stat, _ := os.ReadFile("/proc/stat")
 	m.Cores = bytes.Count(stat, []byte("\ncpu"))
 	var user, nice, system, wait, irq, soft, steal uint64
-	_, _ = fmt.Sscan(strings.TrimPrefix(string(stat), "cpu"), &user, &nice, &system, &m.Idle, &wait,
-		&irq, &soft, &steal)
+	_, _ = fmt.Sscan(strings.TrimPrefix(string(stat), "cpu"),
+		&user, &nice, &system, &m.Idle, &wait, &irq, &soft, &steal)
 	m.Total = user + nice + system + m.Idle + wait + irq + soft + steal
 	memory, _ := os.ReadFile("/proc/meminfo")
 	_, available, _ := strings.Cut(string(memory), "MemAvailable:")

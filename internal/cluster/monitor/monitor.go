@@ -34,24 +34,24 @@ const (
 // A Monitor observes a cluster from Start until Finish.
 type Monitor struct {
 	Sources
-	rules     crash.Rules
-	mask      func(string) string
-	began     time.Time
-	continued bool // see [Since]
-	ahead     time.Duration
-	nodes     []harness.NodeID
-	spool     string // a temporary folder
-	stop      func()
-	polling   sync.WaitGroup
-	polled    map[harness.NodeID][]*polledLog
-	watches   map[harness.NodeID]*processWatch
+	rules       crash.Rules
+	mask        func(string) string
+	began       time.Time
+	continued   bool // see [Since]
+	clockOffset time.Duration
+	nodes       []harness.NodeID
+	spoolDir    string // a temporary folder
+	stop        func()
+	polling     sync.WaitGroup
+	polledLogs  map[harness.NodeID][]*polledLog
+	watches     map[harness.NodeID]*processWatch
 
-	mu     sync.Mutex // guards what follows, never a wait
-	events []Event
-	broken error // why Events has ended early
+	mu        sync.Mutex // guards what follows, never a wait
+	events    []Event
+	eventsErr error // why Events has ended early
 
-	children  []Event
-	unwatched sync.Map // by node: the error of followChildren
+	childEvents    []Event
+	childWatchErrs sync.Map // by node: the error of followChildren
 }
 
 // Since says from when on logs and exits count.
@@ -62,52 +62,61 @@ type Since struct {
 
 // Start begins to observe a cluster that has been started. Only what is logged since then counts.
 // mask removes secrets from a text. It returns nil if the cluster has nothing to observe.
-func Start(ctx context.Context, c harness.Cluster, rules crash.Rules, since Since,
-	mask func(string) string,
+func Start(
+	ctx context.Context, c harness.Cluster, rules crash.Rules, since Since, mask func(string) string,
 ) (*Monitor, error) {
 	m := &Monitor{
-		Sources: SourcesOf(c), rules: rules, mask: mask, began: since.Time, nodes: c.Nodes(),
-		continued: since.Continued,
-		polled:    map[harness.NodeID][]*polledLog{}, watches: map[harness.NodeID]*processWatch{},
+		Sources:    SourcesOf(c),
+		rules:      rules,
+		mask:       mask,
+		began:      since.Time,
+		nodes:      c.Nodes(),
+		continued:  since.Continued,
+		polledLogs: map[harness.NodeID][]*polledLog{},
+		watches:    map[harness.NodeID]*processWatch{},
 	}
 	if m.Stamped == nil && m.Log == nil && m.Process == nil && len(rules.Logs) == 0 {
 		return nil, nil
 	}
+
 	var err error
-	if m.spool, err = os.MkdirTemp("", "cartwheel-logs-"); err != nil {
+	if m.spoolDir, err = os.MkdirTemp("", "cartwheel-logs-"); err != nil {
 		return nil, fmt.Errorf("monitor the nodes: %w", err)
 	}
 	if m.Ahead != nil {
-		m.ahead = m.Ahead(ctx)
+		m.clockOffset = m.Ahead(ctx)
 	}
+
 	// A poll that was cut short could leave a shell without its connection, so they run to their
 	// end.
 	calls := context.WithoutCancel(ctx)
 	caller := ctx
 	ctx, m.stop = context.WithCancel(calls)
 	if m.Events != nil {
-		m.polling.Go(func() { m.follow(ctx) })
+		m.polling.Go(func() { m.followEvents(ctx) })
 	}
+
 	var first sync.WaitGroup
 	for _, n := range m.nodes {
 		if m.Children != nil {
 			first.Add(1)
 			m.polling.Go(func() {
-				m.unwatched.Store(n, m.followChildren(ctx, n, sync.OnceFunc(first.Done)))
+				m.childWatchErrs.Store(n, m.followChildren(ctx, n, sync.OnceFunc(first.Done)))
 			})
 		}
-		for _, poll := range m.pollsOf(n) {
+		for _, poll := range m.pollFuncs(n) {
 			first.Add(1)
-			m.polling.Go(func() { repeat(ctx, calls, poll, sync.OnceFunc(first.Done)) })
+			m.polling.Go(func() { pollRepeatedly(ctx, calls, poll, sync.OnceFunc(first.Done)) })
 		}
 	}
-	awaited(caller, &first)
+
+	awaitPolls(caller, &first)
 	return m, nil
 }
 
-// awaited waits for polls, and returns false if ctx ends first. The polls then go on by themselves,
-// each for at most [pollLimit].
-func awaited(ctx context.Context, polls *sync.WaitGroup) bool {
+// awaitPolls waits for polls, and returns false if ctx ends first. The polls then go on by
+// themselves, each for at most [pollLimit].
+func awaitPolls(ctx context.Context, polls *sync.WaitGroup) bool {
 	done := make(chan struct{})
 	var waiting sync.WaitGroup // it ends with the polls
 	waiting.Go(func() {
@@ -122,19 +131,24 @@ func awaited(ctx context.Context, polls *sync.WaitGroup) bool {
 	}
 }
 
-// pollsOf returns what has to be polled of a node.
-func (m *Monitor) pollsOf(n harness.NodeID) (polls []func(context.Context)) {
+// pollFuncs returns what has to be polled of a node.
+func (m *Monitor) pollFuncs(n harness.NodeID) (polls []func(context.Context)) {
 	add := func(name, what string, fetch Fetch) {
 		l := &polledLog{
-			name: name, what: what, node: n, fetch: fetch, since: m.began,
-			fresh: m.Data != nil && !m.continued,
-			spool: fmt.Sprintf("%s/%d-%d", m.spool, slices.Index(m.nodes, n), len(m.polled[n])),
+			name:        name,
+			description: what,
+			node:        n,
+			fetch:       fetch,
+			since:       m.began,
+			fresh:       m.Data != nil && !m.continued,
+			spoolPath:   fmt.Sprintf("%s/%d-%d", m.spoolDir, slices.Index(m.nodes, n), len(m.polledLogs[n])),
 		}
-		m.polled[n], polls = append(m.polled[n], l), append(polls, l.poll)
+		m.polledLogs[n], polls = append(m.polledLogs[n], l), append(polls, l.poll)
 	}
 	if m.Stamped == nil && m.Log != nil {
 		add(logName(n, ""), "its log", m.Log)
 	}
+
 	for _, path := range m.rules.Logs {
 		add(logName(n, path), path, func(ctx context.Context, n harness.NodeID, w io.Writer) error {
 			if m.File == nil {
@@ -143,15 +157,16 @@ func (m *Monitor) pollsOf(n harness.NodeID) (polls []func(context.Context)) {
 			return m.File(ctx, n, path, w)
 		})
 	}
+
 	if m.Process != nil {
-		m.watches[n] = &processWatch{node: n, look: m.Process}
+		m.watches[n] = &processWatch{node: n, inspect: m.Process}
 		polls = append(polls, m.watches[n].poll)
 	}
 	return polls
 }
 
-// repeat polls until ctx ends, and once more. It calls done after each poll.
-func repeat(ctx, calls context.Context, poll func(context.Context), done func()) {
+// pollRepeatedly polls until ctx ends, and once more. It calls done after each poll.
+func pollRepeatedly(ctx, calls context.Context, poll func(context.Context), done func()) {
 	for last := false; !last; {
 		last = ctx.Err() != nil
 		began := time.Now()
@@ -163,7 +178,7 @@ func repeat(ctx, calls context.Context, poll func(context.Context), done func())
 	}
 }
 
-func (m *Monitor) follow(ctx context.Context) {
+func (m *Monitor) followEvents(ctx context.Context) {
 	err := m.Events(ctx, func(e Event) {
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -174,7 +189,7 @@ func (m *Monitor) follow(ctx context.Context) {
 	if ctx.Err() == nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.broken = err
+		m.eventsErr = err
 	}
 }
 
@@ -182,49 +197,52 @@ func (m *Monitor) follow(ctx context.Context) {
 // It writes the logs into the folder dir, unless that is empty. epoch is the zero of the run's
 // clock. spares are machines that may have been added. If ctx ends, Finish returns what it has
 // read by then, which may be nothing.
-func (m *Monitor) Finish(ctx context.Context, dir string, epoch time.Time, spares []harness.NodeID,
-) []harness.Op {
+func (m *Monitor) Finish(ctx context.Context, dir string, epoch time.Time, spares []harness.NodeID) []harness.Op {
 	m.stop()
 	defer func() {
 		if m.Close != nil {
 			m.Close()
 		}
-		_ = os.RemoveAll(m.spool) // the system removes temporary files, too
+		_ = os.RemoveAll(m.spoolDir) // the system removes temporary files, too
 	}()
-	if !awaited(ctx, &m.polling) {
+
+	if !awaitPolls(ctx, &m.polling) {
 		return nil
 	}
+
 	nodes := slices.Concat(m.nodes, spares)
 	lines := make([][]harness.Op, len(nodes))
 	var finishing sync.WaitGroup
 	for i, n := range nodes {
-		finishing.Go(func() { lines[i] = m.finish(ctx, n, dir, epoch) })
+		finishing.Go(func() { lines[i] = m.finishNode(ctx, n, dir, epoch) })
 	}
+
 	finishing.Wait()
 	return slices.Concat(lines...)
 }
 
-func (m *Monitor) finish(ctx context.Context, n harness.NodeID, dir string, epoch time.Time,
-) []harness.Op {
+func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, epoch time.Time) []harness.Op {
 	w := crash.Watch{Processes: m.Events != nil || m.Process != nil}
-	problem := func(what string, err error) {
+	addProblem := func(what string, err error) {
 		if err != nil {
 			w.Problems = append(w.Problems, m.mask(fmt.Sprintf("%s: %v", what, err)))
 		}
 	}
+
 	exits, others := m.processIncidents(n, epoch)
-	problem("its process was not watched to the end", m.broken)
-	if p := m.watches[n]; p != nil && p.seen.IsZero() && m.Events == nil {
-		problem("its process was not seen", p.err)
+	addProblem("its process was not watched to the end", m.eventsErr)
+	if p := m.watches[n]; p != nil && p.lastPoll.IsZero() && m.Events == nil {
+		addProblem("its process was not seen", p.err)
 	}
-	if err, _ := m.unwatched.Load(n); err != nil {
-		problem("the processes below its first one were not watched", err.(error))
+	if err, _ := m.childWatchErrs.Load(n); err != nil {
+		addProblem("the processes below its first one were not watched", err.(error))
 	}
-	read := func(name string, stamps stampReader, fetch func(io.Writer) error) error {
+
+	read := func(name string, stamps timestampParser, fetch func(io.Writer) error) error {
 		s := m.rules.Scanner(name, exits, m.SeesRestarts)
 		s.Mask = m.mask
 		saved := &savedLog{dir: dir, name: name, limit: keptMax}
-		lines, err := m.process(ctx, saved, stamps, epoch, s, fetch)
+		lines, err := m.scanAndSaveLog(ctx, saved, stamps, epoch, s, fetch)
 		if err != nil && ctx.Err() != nil {
 			s.CutShort()
 		}
@@ -238,33 +256,33 @@ func (m *Monitor) finish(ctx context.Context, n harness.NodeID, dir string, epoc
 		return err
 	}
 	if m.Stamped != nil {
-		err := read(logName(n, ""), engineStamps(m.ahead), func(to io.Writer) error {
+		err := read(logName(n, ""), engineTimestampParser(m.clockOffset), func(to io.Writer) error {
 			return m.Stamped(ctx, n, to)
 		})
 		if err != nil && !slices.Contains(m.nodes, n) {
 			return nil // it was never added
 		}
-		problem("its log was not read", err)
+		addProblem("its log was not read", err)
 	}
-	for _, l := range m.polled[n] {
+
+	for _, l := range m.polledLogs[n] {
 		err := l.err
-		if l.read {
+		if l.wasRead {
 			if errors.Is(err, fs.ErrNotExist) {
 				err = nil // it went with the node's disk
 			}
-			err = cmp.Or(read(l.name, polledStamps, l.replay), err)
+			err = cmp.Or(read(l.name, parsePolledTimestamp, l.copySpoolTo), err)
 		}
-		problem(l.what+" was not read", err)
+		addProblem(l.description+" was not read", err)
 	}
 	return crash.Lines(n, w, append(exits, others...))
 }
 
 // processIncidents returns the exits of a node in the order of time, and its other incidents.
-func (m *Monitor) processIncidents(n harness.NodeID, epoch time.Time,
-) (exits, others []crash.Incident) {
+func (m *Monitor) processIncidents(n harness.NodeID, epoch time.Time) (exits, others []crash.Incident) {
 	var all []crash.Incident
-	for _, e := range slices.Concat(m.events, m.children) {
-		at := e.Time.Add(-m.ahead)
+	for _, e := range slices.Concat(m.events, m.childEvents) {
+		at := e.Time.Add(-m.clockOffset)
 		if e.Node != n || at.Before(m.began) {
 			continue
 		}
@@ -278,12 +296,14 @@ func (m *Monitor) processIncidents(n harness.NodeID, epoch time.Time,
 		}
 		all = append(all, in)
 	}
+
 	if p := m.watches[n]; p != nil {
 		for _, c := range p.changes {
 			c.At = c.time.Sub(epoch)
 			all = append(all, c.Incident)
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b crash.Incident) int { return cmp.Compare(a.At, b.At) })
 	for _, in := range all {
 		if in.Type == crash.Exit || in.Type == crash.ChildExit {

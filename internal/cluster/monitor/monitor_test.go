@@ -20,28 +20,30 @@ import (
 	"cartwheel/internal/checker/crash"
 )
 
-type observed struct {
+type fakeCluster struct {
 	harness.Cluster
 	sources Sources
 }
 
-func (o observed) Monitor() Sources { return o.sources }
+func (c fakeCluster) Monitor() Sources { return c.sources }
 
 var mask = strings.NewReplacer("hunter2", "***").Replace
 
 // observe watches a node for ten seconds. It returns the run's folder for logs, and the incidents.
 func observe(t *testing.T, s Sources) (dir, incidents string) {
 	dir, began := t.TempDir(), time.Now()
-	c := observed{fixed.New(map[harness.NodeID]string{"n1": ""}), s}
+	c := fakeCluster{fixed.New(map[harness.NodeID]string{"n1": ""}), s}
 	m, err := Start(t.Context(), c, crash.Rules{}, Since{Time: began}, mask)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	time.Sleep(10 * time.Second)
 	all, err := crash.Incidents(m.Finish(t.Context(), dir, began, nil))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, in := range all {
 		incidents += fmt.Sprintf("%s %v-%v line %d; ", in.Type, in.At-in.Lag, in.At, in.Line)
 	}
@@ -91,6 +93,7 @@ func TestPollingFindsWhatIsNew(t *testing.T) {
 				return Process{IDs: [][]string{{"1"}, {"1", "2"}, {"2"}, {"3"}, {"3"}}[second()]}, nil
 			},
 		})
+
 		if want := "exit 2s-3s line 5; start 2s-3s line 0; fatal 2s-3s line 5; "; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
@@ -120,7 +123,7 @@ func TestUnstampedTakesWritesOfAnySize(t *testing.T) {
 	}
 }
 
-func TestAnArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
+func TestArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 	noise := make([]byte, 200_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
 	zeros := strings.Repeat("\x00", 1<<20)
@@ -135,15 +138,18 @@ func TestAnArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 		}
 		return w.Close()
 	}
+
 	dir := t.TempDir()
 	if err := m.SaveData(t.Context(), "n1", dir, 100_000); err != nil {
 		t.Fatal(err)
 	}
+
 	data, _ := os.ReadFile(filepath.Join(dir, "n1.tar.gz"))
 	zip, err := gzip.NewReader(strings.NewReader(string(data)))
 	if err != nil || len(data) > 100_000 {
 		t.Fatalf("%d bytes, %v", len(data), err)
 	}
+
 	var names []string
 	var last []byte
 	for r := tar.NewReader(zip); ; {
@@ -154,6 +160,7 @@ func TestAnArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 		names = append(names, h.Name)
 		last, _ = io.ReadAll(r)
 	}
+
 	want := fmt.Sprintf("table (200000 bytes): %v\nconf (1048583 bytes): %v\n", errTooBig, errSecret)
 	if fmt.Sprint(names) != "[wal meta LEFT-OUT.txt]" || string(last) != want {
 		t.Errorf("got %v, the last with %q", names, last)
@@ -163,7 +170,7 @@ func TestAnArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 func TestLogsAreSearchedBeforeTheyAreMasked(t *testing.T) {
 	began := time.Now()
 	stamp := began.Add(time.Millisecond).Format(time.RFC3339Nano) + " "
-	c := observed{fixed.New(map[harness.NodeID]string{"n1": ""}), Sources{
+	c := fakeCluster{fixed.New(map[harness.NodeID]string{"n1": ""}), Sources{
 		Stamped: func(_ context.Context, _ harness.NodeID, w io.Writer) error {
 			_, err := io.WriteString(w, stamp+"org.hunter2.TableError: 7\n"+stamp+"hunter2 broke\n")
 			return err
@@ -176,14 +183,15 @@ func TestLogsAreSearchedBeforeTheyAreMasked(t *testing.T) {
 			return nil
 		},
 	}}
+
 	rules := crash.Rules{Patterns: []string{"^hunter2"}, Ignore: []string{"^probe ended"}}
 	m, err := Start(t.Context(), c, rules, Since{Time: began}, mask)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	all, err := crash.Incidents(m.Finish(t.Context(), "", began, nil))
-	if err != nil || len(all) != 3 || all[1].Message != "*** broke" ||
-		strings.Contains(fmt.Sprint(all), "hunter") {
+	if err != nil || len(all) != 3 || all[1].Message != "*** broke" || strings.Contains(fmt.Sprint(all), "hunter") {
 		t.Errorf("got %+v, %v", all, err)
 	}
 }

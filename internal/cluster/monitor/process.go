@@ -12,19 +12,19 @@ import (
 
 // A processWatch finds exits and starts by polling.
 type processWatch struct {
-	node harness.NodeID
-	look func(context.Context, harness.NodeID) (Process, error)
+	node    harness.NodeID
+	inspect func(context.Context, harness.NodeID) (Process, error)
 
-	ids     []string
-	seen    time.Time // when the last successful poll began
-	err     error     // of the last poll
-	changes []change
+	ids      []string
+	lastPoll time.Time // when the last successful poll began
+	err      error     // of the last poll
+	changes  []processChange
 
 	mu        sync.Mutex // guards evictions, which are read during the run
 	evictions []Eviction
 }
 
-type change struct {
+type processChange struct {
 	crash.Incident
 	time time.Time
 	ids  []string // of the processes that an exit has ended
@@ -33,37 +33,39 @@ type change struct {
 func (w *processWatch) poll(ctx context.Context) {
 	began := time.Now()
 	var p Process
-	if p, w.err = w.look(ctx, w.node); w.err != nil {
+	if p, w.err = w.inspect(ctx, w.node); w.err != nil {
 		return
 	}
+
 	now := time.Now()
-	same := slices.ContainsFunc(p.IDs, func(id string) bool { return slices.Contains(w.ids, id) })
-	if !w.seen.IsZero() && !same && len(w.changes) < eventsMax {
-		lag := now.Sub(w.seen)
+	sameProcess := slices.ContainsFunc(p.IDs, func(id string) bool { return slices.Contains(w.ids, id) })
+	if !w.lastPoll.IsZero() && !sameProcess && len(w.changes) < eventsMax {
+		lag := now.Sub(w.lastPoll)
 		if len(w.ids) > 0 {
 			exit := crash.Incident{Type: crash.Exit, Lag: lag, Probed: p.Probed}
-			w.changes = append(w.changes, change{exit, now, w.ids})
+			w.changes = append(w.changes, processChange{exit, now, w.ids})
 		}
 		if len(p.IDs) > 0 {
 			start := crash.Incident{Type: crash.Start, Lag: lag}
-			w.changes = append(w.changes, change{start, now, nil})
+			w.changes = append(w.changes, processChange{start, now, nil})
 		}
 	}
+
 	w.noteEviction(p, now)
-	w.ids, w.seen = p.IDs, began
+	w.ids, w.lastPoll = p.IDs, began
 	exit := w.exitOf(p.Ended)
 	if exit == nil || exit.Status != "" {
 		return
 	}
 	if exit.Status = p.Status; p.OOM {
 		oom := crash.Incident{Type: crash.OOM, Lag: exit.Lag}
-		w.changes = append(w.changes, change{oom, exit.time, nil})
+		w.changes = append(w.changes, processChange{oom, exit.time, nil})
 	}
 }
 
 // exitOf returns the recorded exit of a process, or nil.
-func (w *processWatch) exitOf(id string) *change {
-	i := slices.IndexFunc(w.changes, func(c change) bool { return slices.Contains(c.ids, id) })
+func (w *processWatch) exitOf(id string) *processChange {
+	i := slices.IndexFunc(w.changes, func(c processChange) bool { return slices.Contains(c.ids, id) })
 	if i < 0 {
 		return nil
 	}

@@ -34,8 +34,8 @@ type timedLine struct {
 // open creates the files, unless dir is empty.
 func (l *savedLog) open() {
 	var closeText, closeTimes func() error
-	l.text, closeText = create(l.dir, l.name)
-	l.times, closeTimes = create(l.dir, l.name+TimesExt)
+	l.text, closeText = createBuffered(l.dir, l.name)
+	l.times, closeTimes = createBuffered(l.dir, l.name+TimesExt)
 	l.closeFiles = func() error { return errors.Join(closeText(), closeTimes()) }
 }
 

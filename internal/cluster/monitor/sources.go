@@ -87,6 +87,7 @@ func SourcesOf(c harness.Cluster) (s Sources) {
 	if l, ok := c.(harness.LogFetcher); ok {
 		s.Log = l.Logs
 	}
+
 	if k, ok := c.(harness.Killer); ok {
 		s.Process = func(ctx context.Context, n harness.NodeID) (p Process, err error) {
 			alive, err := k.Alive(ctx, n)
@@ -100,24 +101,24 @@ func SourcesOf(c harness.Cluster) (s Sources) {
 }
 
 // Unstamped returns a writer that takes the output of [Sources.Stamped], and drops the times.
-func Unstamped(w io.Writer) io.Writer { return &unstamped{to: w} }
+func Unstamped(w io.Writer) io.Writer { return &timestampStripper{to: w} }
 
-type unstamped struct {
+type timestampStripper struct {
 	to     io.Writer
 	inText bool
 }
 
-func (u *unstamped) Write(p []byte) (int, error) {
+func (s *timestampStripper) Write(p []byte) (int, error) {
 	for rest := p; len(rest) > 0; {
-		if !u.inText {
-			_, rest, u.inText = bytes.Cut(rest, []byte(" "))
+		if !s.inText {
+			_, rest, s.inText = bytes.Cut(rest, []byte(" "))
 			continue
 		}
 		end := len(rest)
 		if i := bytes.IndexByte(rest, '\n'); i >= 0 {
-			end, u.inText = i+1, false
+			end, s.inText = i+1, false
 		}
-		if _, err := u.to.Write(rest[:end]); err != nil {
+		if _, err := s.to.Write(rest[:end]); err != nil {
 			return 0, err
 		}
 		rest = rest[end:]

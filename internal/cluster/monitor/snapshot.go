@@ -14,8 +14,8 @@ const logLag = time.Second
 
 // A Snapshot has the exits and starts that a monitor has seen so far.
 type Snapshot struct {
-	seen  *Monitor
-	epoch time.Time
+	monitor *Monitor
+	epoch   time.Time
 }
 
 // SoFar returns a snapshot, or false if only [Monitor.Finish] can tell exits and read the logs.
@@ -24,44 +24,51 @@ func (m *Monitor) SoFar(epoch time.Time) (Snapshot, bool) {
 	if m.Events == nil || m.Stamped == nil || len(m.rules.Logs) > 0 {
 		return Snapshot{}, false
 	}
+
 	recent := func(e Event) bool {
-		return e.Type != crash.Start && time.Since(e.Time.Add(-m.ahead)) < logLag
+		return e.Type != crash.Start && time.Since(e.Time.Add(-m.clockOffset)) < logLag
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return Snapshot{epoch: epoch, seen: &Monitor{
-		Sources: m.Sources, rules: m.rules, mask: m.mask, began: m.began, ahead: m.ahead,
-		nodes:  m.nodes,
-		events: slices.DeleteFunc(slices.Concat(m.events, m.children), recent),
-	}}, true
+	return Snapshot{
+		epoch: epoch,
+		monitor: &Monitor{
+			Sources:     m.Sources,
+			rules:       m.rules,
+			mask:        m.mask,
+			began:       m.began,
+			clockOffset: m.clockOffset,
+			nodes:       m.nodes,
+			events:      slices.DeleteFunc(slices.Concat(m.events, m.childEvents), recent),
+		},
+	}, true
 }
 
 // Count returns the number of exits and starts.
-func (s Snapshot) Count() int { return len(s.seen.events) }
+func (s Snapshot) Count() int { return len(s.monitor.events) }
 
 // Down returns the nodes that have exited, and have not been started since.
 func (s Snapshot) Down() []harness.NodeID {
 	exited := map[harness.NodeID]bool{}
-	for _, e := range s.seen.events {
+	for _, e := range s.monitor.events {
 		if e.Type == crash.Exit || e.Type == crash.Start {
 			exited[e.Node] = e.Type == crash.Exit
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(s.seen.nodes), func(n harness.NodeID) bool {
-		return !exited[n]
-	})
+	return slices.DeleteFunc(slices.Clone(s.monitor.nodes), func(n harness.NodeID) bool { return !exited[n] })
 }
 
 // Lines returns the lines for the history, as [Monitor.Finish] does. Without logs it costs nothing,
 // but all exits lack the reports and announcements that explain them.
 func (s Snapshot) Lines(ctx context.Context, logs bool) (lines []harness.Op) {
-	stamped := s.seen.Stamped
+	stamped := s.monitor.Stamped
 	if !logs {
-		s.seen.Stamped = nil
-		defer func() { s.seen.Stamped = stamped }()
+		s.monitor.Stamped = nil
+		defer func() { s.monitor.Stamped = stamped }()
 	}
-	for _, n := range s.seen.nodes {
-		lines = append(lines, s.seen.finish(ctx, n, "", s.epoch)...)
+	for _, n := range s.monitor.nodes {
+		lines = append(lines, s.monitor.finishNode(ctx, n, "", s.epoch)...)
 	}
 	return lines
 }
