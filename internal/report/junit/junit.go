@@ -45,9 +45,7 @@ func ForRun(name string, res harness.Result) *Suite {
 // further results of [label.Outcome].
 func (s *Suite) Add(name, verdict, message, details string) {
 	c := junit.Testcase{Classname: s.Class, Name: plaintext.Line(name)}
-	why := &junit.Result{
-		Message: plaintext.Line(message), Type: verdict, Data: plaintext.Lines(details),
-	}
+	why := &junit.Result{Message: plaintext.Line(message), Type: verdict, Data: plaintext.Lines(details)}
 	switch harness.Verdict(verdict) {
 	case harness.Invalid:
 		c.Failure = why
@@ -76,7 +74,7 @@ func (s *Suite) AddClaims(claims []harness.ClaimResult) {
 }
 
 // Write writes a document whose root is the suite.
-func (s *Suite) Write(w io.Writer) error { return write(w, "testsuite", s.Testsuite) }
+func (s *Suite) Write(w io.Writer) error { return writeXML(w, "testsuite", s.Testsuite) }
 
 // WriteAll writes a document whose root is a list of suites.
 func WriteAll(w io.Writer, suites ...*Suite) error {
@@ -85,10 +83,10 @@ func WriteAll(w io.Writer, suites ...*Suite) error {
 		s.ID = i
 		all.AddSuite(s.Testsuite)
 	}
-	return write(w, "testsuites", all)
+	return writeXML(w, "testsuites", all)
 }
 
-func write(w io.Writer, root string, v any) error {
+func writeXML(w io.Writer, root string, v any) error {
 	enc := xml.NewEncoder(w)
 	enc.Indent("", "\t")
 	_, err := io.WriteString(w, xml.Header)
