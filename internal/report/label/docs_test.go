@@ -12,14 +12,14 @@ func TestManualListsEveryAnomaly(t *testing.T) {
 	listed := map[string]string{}
 	row := regexp.MustCompile("(?m)^\\| `(.+?)` \\| (.+?) \\|")
 	for _, m := range row.FindAllStringSubmatch(readPage(t, page), -1) {
-		if _, twice := listed[m[1]]; twice || kinds[m[1]] == "" {
+		if _, twice := listed[m[1]]; twice || kindNames[m[1]] == "" {
 			t.Errorf("%s lists %s twice, or no such kind exists", page, m[1])
 		}
 		listed[m[1]] = m[2]
 	}
 
 	referenceStorePage := readPage(t, "docs/store/GUARANTEES.md")
-	for id := range kinds {
+	for id := range kindNames {
 		// One sentence explains these variants of all cycles.
 		id = strings.TrimSuffix(strings.TrimSuffix(id, "-process"), "-realtime")
 		if listed[id] == "" && strings.Contains(referenceStorePage, "`"+id+"` ("+Kind(id)+")") {

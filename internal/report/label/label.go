@@ -15,8 +15,8 @@ const IntervalMin = 10
 // Checker returns the display name of a checker. The id may begin with a workload, as in
 // "cart lost-writes", if a run has several.
 func Checker(id string) string {
-	workload, own := split(id)
-	name, known := checkers[own]
+	workload, own := splitCheckerID(id)
+	name, known := checkerNames[own]
 	switch name = strings.TrimPrefix(name, "the "); {
 	case !known:
 		return id
@@ -28,37 +28,39 @@ func Checker(id string) string {
 
 // Guarantee returns what a store violates if this checker finds an anomaly.
 func Guarantee(checker string) string {
-	_, own := split(checker)
-	name, _, _ := strings.Cut(checkers[own], " (")
+	_, own := splitCheckerID(checker)
+	name, _, _ := strings.Cut(checkerNames[own], " (")
 	return cmp.Or(name, checker)
 }
 
-func split(id string) (workload, checker string) {
+func splitCheckerID(id string) (workload, checker string) {
 	i := strings.LastIndexByte(id, ' ')
 	return id[:max(i, 0)], id[i+1:]
 }
 
-var ending = regexp.MustCompile(`\((?:(\w+)\|)?(\w+)\)`)
+var pluralEnding = regexp.MustCompile(`\((?:(\w+)\|)?(\w+)\)`)
 
 // Kind returns the display name for one anomaly of a kind: "lost write".
-func Kind(id string) string { return noun(id, "$1") }
+func Kind(id string) string { return inflectKind(id, "$1") }
 
 // Kinds returns the plural of [Kind].
-func Kinds(id string) string { return noun(id, "$2") }
+func Kinds(id string) string { return inflectKind(id, "$2") }
 
-func noun(id, form string) string { return cmp.Or(ending.ReplaceAllString(kinds[id], form), id) }
+func inflectKind(id, form string) string {
+	return cmp.Or(pluralEnding.ReplaceAllString(kindNames[id], form), id)
+}
 
-// counted matches a count as checkers write it in a summary: "2 lost-write".
-var counted = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
+// countedKind matches a count as checkers write it in a summary: "2 lost-write".
+var countedKind = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
 
 // Summary returns the summary of a finding with display names. It leaves out the first example,
 // which reports show in full.
 func Summary(f harness.Finding) string {
 	text := WithoutExample(f.Summary, f)
 	ofUser := strings.HasSuffix(text, " in the history") // a user's checker names its own kinds
-	return counted.ReplaceAllStringFunc(text, func(count string) string {
-		m := counted.FindStringSubmatch(count)
-		if n := f.Counts[m[2]]; ofUser && n > 1 && kinds[m[2]] == "" {
+	return countedKind.ReplaceAllStringFunc(text, func(count string) string {
+		m := countedKind.FindStringSubmatch(count)
+		if n := f.Counts[m[2]]; ofUser && n > 1 && kindNames[m[2]] == "" {
 			return m[1] + " cases of " + m[2] + m[3]
 		}
 		if m[1] == "1" {

@@ -9,13 +9,13 @@ import (
 
 func TestEveryCheckerHasADisplayName(t *testing.T) {
 	for _, id := range append(checker.Names(), "lasting", "steady", "liveness") {
-		if checkers[id] == "" {
+		if checkerNames[id] == "" {
 			t.Errorf("%s has no display name", id)
 		}
 	}
 }
 
-func TestNames(t *testing.T) {
+func TestDisplayNames(t *testing.T) {
 	for _, c := range [][2]string{
 		{Checker("steady"), "session guarantees"},
 		{Checker("siblings"), "bound on siblings"},
@@ -55,7 +55,7 @@ func TestViolation(t *testing.T) {
 	}
 }
 
-func TestAUsersKindOfAnomalyIsCountedInCases(t *testing.T) {
+func TestUsersKindOfAnomalyIsCountedInCases(t *testing.T) {
 	f := harness.Finding{
 		Summary: "159 missing-value, 2 lost-write in the history",
 		Counts:  map[string]int{"missing-value": 159, "lost-write": 2},

@@ -1,8 +1,8 @@
 package label
 
-// checkers names each checker after the guarantee that it checks, so that a store can be said to
-// violate it. A remark in parentheses tells checkers of the same guarantee apart.
-var checkers = map[string]string{
+// checkerNames names each checker after the guarantee that it checks, so that a store can be said
+// to violate it. A remark in parentheses tells checkers of the same guarantee apart.
+var checkerNames = map[string]string{
 	"audits":            "internal invariants",
 	"availability":      "availability",
 	"atomic-conditions": "the atomicity of conditional writes",
@@ -60,9 +60,9 @@ var checkers = map[string]string{
 	"strong-snapshot-isolation":         "strong snapshot isolation",
 }
 
-// kinds names each kind of anomaly with a countable noun. "(s)" marks where its plural differs;
+// kindNames names each kind of anomaly with a countable noun. "(s)" marks where its plural differs;
 // "(y|ies)" gives both endings.
-var kinds = map[string]string{
+var kindNames = map[string]string{
 	// Reads and their contexts.
 	"causality-broken":     "causality violation(s)",
 	"duplicate-sibling":    "duplicate sibling(s)",
