@@ -32,14 +32,14 @@ type Excerpt struct {
 
 // Collect fills excerpts from the logs in a run's folder, which it reads once.
 func Collect(dir string, excerpts []*Excerpt) error {
-	sources, err := open(filepath.Join(dir, logsDir))
+	sources, err := openSources(filepath.Join(dir, logsDir))
 	for _, s := range sources {
 		defer s.close()
 	}
 	for _, s := range sources {
 		for err == nil && !s.ended {
 			for _, e := range excerpts {
-				e.offer(s)
+				e.addIfRelevant(s)
 			}
 			err = s.advance()
 		}
@@ -47,8 +47,8 @@ func Collect(dir string, excerpts []*Excerpt) error {
 	return err
 }
 
-// offer adds the current line of a log if it belongs to the excerpt.
-func (e *Excerpt) offer(s *source) {
+// addIfRelevant adds the current line of a log if it belongs to the excerpt.
+func (e *Excerpt) addIfRelevant(s *logSource) {
 	at := time.Duration(s.at) * time.Millisecond
 	if at < e.From || at > e.To {
 		return
@@ -56,8 +56,9 @@ func (e *Excerpt) offer(s *source) {
 	if e.seen == nil {
 		e.seen = map[string]bool{}
 	}
+
 	line := Mark{At: at, Text: s.name + ": " + plaintext.Clip(s.text, excerptWidth)}
-	if e.keyLines < keyLinesMax && mentions(s.text, e.Key) {
+	if e.keyLines < keyLinesMax && mentionsKey(s.text, e.Key) {
 		e.keyLines++
 		e.lines = append(e.lines, line)
 	} else if e.errors < errorsMax && errorWord.MatchString(s.text) {
@@ -70,8 +71,8 @@ func (e *Excerpt) offer(s *source) {
 	}
 }
 
-// mentions reports whether a text has a key, and not only a longer one that begins with it.
-func mentions(text, key string) bool {
+// mentionsKey reports whether a text has a key, and not only a longer one that begins with it.
+func mentionsKey(text, key string) bool {
 	for {
 		_, rest, found := strings.Cut(text, key)
 		if !found || key == "" {

@@ -27,7 +27,7 @@ const (
 
 var (
 	//go:embed logs.html
-	layout string
+	pageTemplate string
 	//go:embed logs.js
 	script string
 )
@@ -46,13 +46,13 @@ type Mark struct {
 	Text  string
 }
 
-// An index lets the page find the part that contains a time or a line.
-type index struct {
-	Logs  []string `json:"logs"`
-	Parts []part   `json:"parts"`
+// A partIndex lets the page find the part that contains a time or a line.
+type partIndex struct {
+	Logs  []string   `json:"logs"`
+	Parts []partInfo `json:"parts"`
 }
 
-type part struct {
+type partInfo struct {
 	End   int64 `json:"end"`   // the time of its last row
 	Lines []int `json:"lines"` // each log's line count up to the end of this part
 }
@@ -60,15 +60,16 @@ type part struct {
 // Write builds the page from the timestamped logs in a run's folder. It reports whether there are
 // any.
 func Write(dir string, p Page) (written bool, err error) {
-	sources, err := open(filepath.Join(dir, logsDir))
+	sources, err := openSources(filepath.Join(dir, logsDir))
 	defer func() {
 		for _, s := range sources {
 			s.close()
 		}
 	}()
+
 	if err == nil && len(sources) > 0 {
-		var x index
-		if x, err = merge(filepath.Join(dir, partsDir), sources, p.Marks); err == nil {
+		var x partIndex
+		if x, err = mergeIntoParts(filepath.Join(dir, partsDir), sources, p.Marks); err == nil {
 			err = p.write(filepath.Join(dir, File), x)
 		}
 	}
@@ -78,8 +79,8 @@ func Write(dir string, p Page) (written bool, err error) {
 	return len(sources) > 0, nil
 }
 
-func (p Page) write(path string, x index) error {
-	t, err := template.New(File).Parse(layout)
+func (p Page) write(path string, x partIndex) error {
+	t, err := template.New(File).Parse(pageTemplate)
 	if err != nil {
 		return err
 	}
@@ -93,28 +94,31 @@ func (p Page) write(path string, x index) error {
 	return os.WriteFile(path, page.Bytes(), 0o644)
 }
 
-// merge writes the parts. A row is [milliseconds, log, line, text]; a mark has its class in place
-// of the log's number.
-func merge(dir string, sources []*source, marks []Mark) (x index, err error) {
+// mergeIntoParts writes the parts. A row is [milliseconds, log, line, text]; a mark has its class
+// in place of the log's number.
+func mergeIntoParts(dir string, sources []*logSource, marks []Mark) (x partIndex, err error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return x, err
 	}
+
 	for _, s := range sources {
 		x.Logs = append(x.Logs, s.name)
 	}
+
 	marks = slices.SortedStableFunc(slices.Values(marks), func(a, b Mark) int {
 		return cmp.Compare(a.At, b.At)
 	})
 	var rows bytes.Buffer
-	enc, now := json.NewEncoder(&rows), part{Lines: make([]int, len(sources))}
+	enc, now := json.NewEncoder(&rows), partInfo{Lines: make([]int, len(sources))}
 	add := func(at int64, of any, line int, text string) {
 		// writing to a buffer cannot fail
 		_ = enc.Encode([]any{at, of, line, plaintext.Lines(text)})
 		rows.WriteByte(',')
 		now.End = at
 	}
+
 	for done := false; !done; {
-		next := earliest(sources)
+		next := earliestSource(sources)
 		switch {
 		case len(marks) > 0 && (next < 0 || marks[0].At.Milliseconds() < sources[next].at):
 			add(marks[0].At.Milliseconds(), marks[0].Class, 0, marks[0].Text)
@@ -128,21 +132,22 @@ func merge(dir string, sources []*source, marks []Mark) (x index, err error) {
 		default:
 			done = true
 		}
+
 		if rows.Len() >= partSize || done {
 			text := fmt.Appendf(nil, "part(%d,[%s]);\n", len(x.Parts), rows.Bytes())
 			name := filepath.Join(dir, fmt.Sprintf("%d.js", len(x.Parts)))
 			if err := os.WriteFile(name, text, 0o644); err != nil {
 				return x, err
 			}
-			x.Parts = append(x.Parts, part{now.End, slices.Clone(now.Lines)})
+			x.Parts = append(x.Parts, partInfo{now.End, slices.Clone(now.Lines)})
 			rows.Reset()
 		}
 	}
 	return x, nil
 }
 
-// earliest returns the source whose line comes next, or -1 if all have ended.
-func earliest(sources []*source) int {
+// earliestSource returns the source whose line comes next, or -1 if all have ended.
+func earliestSource(sources []*logSource) int {
 	first := -1
 	for i, s := range sources {
 		if !s.ended && (first < 0 || s.at < sources[first].at) {

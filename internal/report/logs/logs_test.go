@@ -8,16 +8,18 @@ import (
 	"time"
 )
 
-func write(t *testing.T, files map[string]string, marks ...Mark) (dir string, written bool) {
+func writePage(t *testing.T, files map[string]string, marks ...Mark) (dir string, written bool) {
 	dir = t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, logsDir), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range files {
 		if err := os.WriteFile(filepath.Join(dir, logsDir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	written, err := Write(dir, Page{Title: "<b>", Marks: marks})
 	if err != nil {
 		t.Fatal(err)
@@ -26,7 +28,7 @@ func write(t *testing.T, files map[string]string, marks ...Mark) (dir string, wr
 }
 
 func TestLogsAndMarksAreMergedAndEscaped(t *testing.T) {
-	dir, _ := write(t, map[string]string{
+	dir, _ := writePage(t, map[string]string{
 		"n1.log": "a\n</script>\n", "n1.log.times": "-5\n30\n",
 		"n2.log": "\x1b[1mb\r\nc", "n2.log.times": "10\n", "clients.log": "no times\n",
 	}, Mark{20 * time.Millisecond, "fault", "f1"})
@@ -41,8 +43,8 @@ func TestLogsAndMarksAreMergedAndEscaped(t *testing.T) {
 	}
 }
 
-func TestALongLogIsSplitAndStaysOutOfThePage(t *testing.T) {
-	dir, _ := write(t, map[string]string{
+func TestLongLogIsSplitAndStaysOutOfThePage(t *testing.T) {
+	dir, _ := writePage(t, map[string]string{
 		"n1.log":       strings.Repeat(strings.Repeat("x", 2*lineMax)+"\n", 100),
 		"n1.log.times": strings.Repeat("1\n", 100),
 	})
@@ -54,7 +56,7 @@ func TestALongLogIsSplitAndStaysOutOfThePage(t *testing.T) {
 }
 
 func TestThereIsNoPageWithoutTimes(t *testing.T) {
-	if _, written := write(t, map[string]string{"n1.log": "a\n"}); written {
+	if _, written := writePage(t, map[string]string{"n1.log": "a\n"}); written {
 		t.Error("a page was written")
 	}
 }
