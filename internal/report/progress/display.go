@@ -18,17 +18,15 @@ const LineEvery = 5 * time.Second
 type Display struct {
 	now func() time.Time
 
-	mu     sync.Mutex
-	screen *screen.Screen
-	blocks map[string][]string  // by run; nil after Close
-	logged map[string]time.Time // by run: when its last line was printed
+	mu          sync.Mutex
+	screen      *screen.Screen
+	blocks      map[string][]string  // by run; nil after Close
+	lastPrinted map[string]time.Time // by run: when its last line was printed
 }
 
 // NewDisplay returns an empty display.
 func NewDisplay(s *screen.Screen, now func() time.Time) *Display {
-	return &Display{
-		now: now, screen: s, blocks: map[string][]string{}, logged: map[string]time.Time{},
-	}
+	return &Display{now: now, screen: s, blocks: map[string][]string{}, lastPrinted: map[string]time.Time{}}
 }
 
 // Status shows the state of a run. On a terminal it replaces the run's block. In a log it prints
@@ -36,6 +34,7 @@ func NewDisplay(s *screen.Screen, now func() time.Time) *Display {
 func (d *Display) Status(run, line string, block ...string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	switch {
 	case d.blocks == nil:
 		return false
@@ -48,10 +47,10 @@ func (d *Display) Status(run, line string, block ...string) bool {
 			}
 		}
 		d.screen.Draw(lines)
-	case line == "" || d.now().Sub(d.logged[run]) < LineEvery:
+	case line == "" || d.now().Sub(d.lastPrinted[run]) < LineEvery:
 		return false
 	default:
-		d.logged[run] = d.now()
+		d.lastPrinted[run] = d.now()
 		d.screen.Print(plaintext.Line(line) + "\n")
 	}
 	return true

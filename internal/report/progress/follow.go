@@ -13,8 +13,8 @@ import (
 // state of the run to status: as one line for a log, and as a block for a terminal. status is
 // called once a second of the run's time, and after each note with an empty line. describe returns
 // the name of a fault with its targets.
-func Follow(describe func(harness.Fault) string, event func(string),
-	status func(line string, block ...string),
+func Follow(
+	describe func(harness.Fault) string, event func(string), status func(line string, block ...string),
 ) func(runner.Progress) {
 	var phase harness.Phase
 	var next time.Duration
@@ -23,16 +23,17 @@ func Follow(describe func(harness.Fault) string, event func(string),
 		if p.Phase != phase {
 			phase, next = p.Phase, time.Second
 		}
+
 		note := p.Note
 		var faults []string
 		for _, f := range p.Active {
 			faults = append(faults, describe(f))
-			if start, ok := strings.CutSuffix(note, f.Kind+" "+f.Name); ok &&
-				strings.HasPrefix(note, f.ID+" ") {
+			if start, ok := strings.CutSuffix(note, f.Kind+" "+f.Name); ok && strings.HasPrefix(note, f.ID+" ") {
 				note = start + describe(f)
 			}
 		}
-		line, block := format(p, faults)
+
+		line, block := formatProgress(p, faults)
 		switch {
 		case note != "" && note != noted:
 			noted = note
@@ -45,17 +46,17 @@ func Follow(describe func(harness.Fault) string, event func(string),
 	}
 }
 
-func format(p runner.Progress, faults []string) (line string, block []string) {
+func formatProgress(p runner.Progress, faults []string) (line string, block []string) {
 	const cells = 30
-	total, of := p.Elapsed+p.Remaining, "of at most"
+	total, totalLabel := p.Elapsed+p.Remaining, "of at most"
 	if p.Phase == harness.Load {
-		of = "of"
+		totalLabel = "of"
 	}
+
 	full := min(cells, int(cells*p.Elapsed/max(total, 1)))
 	bar := strings.Repeat("█", full) + strings.Repeat("░", cells-full)
-	clock := fmt.Sprintf("%v %s %v", p.Elapsed.Round(time.Second), of, total.Round(time.Second))
-	ops := fmt.Sprintf("%.0f operations/s, %d ok, %d failed, %d unknown", p.OpsPerSecond, p.OK,
-		p.Fail, p.Info)
+	clock := fmt.Sprintf("%v %s %v", p.Elapsed.Round(time.Second), totalLabel, total.Round(time.Second))
+	ops := fmt.Sprintf("%.0f operations/s, %d ok, %d failed, %d unknown", p.OpsPerSecond, p.OK, p.Fail, p.Info)
 	line = fmt.Sprintf("%s %s, %s", p.Phase, clock, ops)
 	block = []string{fmt.Sprintf(" %-7s %s %s", p.Phase, bar, clock), " ops     " + ops}
 	active := "none"
@@ -63,6 +64,7 @@ func format(p runner.Progress, faults []string) (line string, block []string) {
 		active = strings.Join(faults, "; ")
 		line += "; " + active
 	}
+
 	block = append(block, " faults  "+active)
 	if p.SoFar != "" {
 		line, block = line+"; "+p.SoFar, append(block, " checks  "+p.SoFar)

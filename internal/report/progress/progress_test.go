@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/screen"
 )
 
-func snapshot() runner.Progress {
+func exampleProgress() runner.Progress {
 	return runner.Progress{
 		Phase: harness.Load, Elapsed: 10 * time.Second, Remaining: 20 * time.Second,
 		OpsPerSecond: 114,
@@ -34,19 +34,19 @@ func follow(d *Display) func(runner.Progress) {
 
 func TestLogGetsALineEveryFiveSeconds(t *testing.T) {
 	var buf bytes.Buffer
-	p := snapshot()
-	show := follow(NewDisplay(screen.New(&buf), func() time.Time {
-		return time.Unix(0, 0).Add(p.Elapsed)
-	}))
+	p := exampleProgress()
+	show := follow(NewDisplay(screen.New(&buf), func() time.Time { return time.Unix(0, 0).Add(p.Elapsed) }))
 	for range 20 {
 		show(p)
 		p.Elapsed, p.Remaining = p.Elapsed+time.Second/2, p.Remaining-time.Second/2
 	}
+
 	p.Note = "f2 injected: pause one"
 	show(p)
 	show(p)
 	p.Phase, p.Active, p.Note, p.SoFar = harness.Settle, nil, "", "key \x1b[2J"
 	show(p)
+
 	const want = `load 10s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 f2 injected: pause one [n4]
@@ -57,9 +57,9 @@ settle 20s of at most 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; key \u0
 	}
 }
 
-// render emulates a terminal for the escape sequences that a screen uses, and returns the visible
-// rows.
-func render(t *testing.T, text string) []string {
+// emulateTerminal emulates a terminal for the escape sequences that a screen uses, and returns the
+// visible rows.
+func emulateTerminal(t *testing.T, text string) []string {
 	t.Helper()
 	var rows []string
 	for text != "" {
@@ -69,8 +69,7 @@ func render(t *testing.T, text string) []string {
 				n, rest = 10*n+int(rest[0]-'0'), rest[1:]
 			}
 			if !strings.HasPrefix(rest, "A\r\x1b[J") || n > len(rows) {
-				t.Fatalf("unexpected sequence %q with %d rows", text[:min(12, len(text))],
-					len(rows))
+				t.Fatalf("unexpected sequence %q with %d rows", text[:min(12, len(text))], len(rows))
 			}
 			rows, text = rows[:len(rows)-n], rest[len("A\r\x1b[J"):]
 			continue
@@ -89,9 +88,10 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	s := NewDisplay(&screen.Screen{W: &buf, Width: func() int { return 60 }}, time.Now)
 	show := follow(s)
 	for range 3 {
-		show(snapshot())
+		show(exampleProgress())
 	}
-	noted := snapshot()
+
+	noted := exampleProgress()
 	noted.Note = "f1 injected: partition halves"
 	show(noted)
 	if n, err := s.Write([]byte("level=WARN msg=slow\n")); n == 0 || err != nil {
@@ -100,26 +100,27 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	if err := s.Above(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
 		t.Fatal(err)
 	}
-	rows := render(t, buf.String())
-	want := []string{
-		"f1 injected: partition halves [n1 n2]", "level=WARN msg=slow", "the plan",
-	}
-	if len(rows) != len(want)+3 || strings.Join(rows[:len(want)], "\n") != strings.Join(want,
-		"\n") {
+
+	rows := emulateTerminal(t, buf.String())
+	want := []string{"f1 injected: partition halves [n1 n2]", "level=WARN msg=slow", "the plan"}
+	if len(rows) != len(want)+3 || strings.Join(rows[:len(want)], "\n") != strings.Join(want, "\n") {
 		t.Fatalf("got rows %q, want %q and a block of three", rows, want)
 	}
+
 	for _, r := range rows {
 		if n := len([]rune(r)); n >= 60 {
 			t.Errorf("got a row of %d characters on a terminal of 60: it would wrap", n)
 		}
 	}
+
 	if block := rows[len(want):]; !strings.Contains(block[0], "██████████░") ||
 		!strings.Contains(block[1], "90 ok") || !strings.Contains(block[2], "partition halves") {
 		t.Errorf("got block %q", block)
 	}
+
 	s.Close()
 	s.Status("", "late", "late")
-	if rows := render(t, buf.String()); len(rows) != len(want) {
+	if rows := emulateTerminal(t, buf.String()); len(rows) != len(want) {
 		t.Errorf("got %q after close, want only the notes", rows)
 	}
 }
