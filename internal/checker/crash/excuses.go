@@ -53,7 +53,7 @@ type incidentContext struct {
 }
 
 // hasIncidentOnNode reports whether the node of the given incident has another incident that is of
-// the given type and satisfies ok.
+// the given type and satisfies match.
 func (t incidentContext) hasIncidentOnNode(incident Incident, typ Type, match func(Incident) bool) bool {
 	return slices.ContainsFunc(t.incidents, func(in Incident) bool {
 		return in.Node == incident.Node && in.Type == typ && in.Index != incident.Index && match(in)

@@ -79,7 +79,7 @@ func (o *logReport) headLines() []string {
 	return lines
 }
 
-// allLines returns the head of the report. If the head lacks a stack trace, whole adds the later
+// allLines returns the head of the report. If the head lacks a stack trace, allLines adds the later
 // lines up to the last one that describes the crash.
 func (o *logReport) allLines() []string {
 	head := o.headLines()

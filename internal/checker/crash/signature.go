@@ -127,7 +127,8 @@ func racingFunctions(report string) string {
 }
 
 // recursingFunction returns one function of an endless recursion, because the function in which the
-// stack runs out is a matter of chance. If no function repeats, recursive returns all functions.
+// stack runs out is a matter of chance. If no function repeats, recursingFunction returns all
+// functions.
 func recursingFunction(functions []string) []string {
 	sorted := slices.Sorted(slices.Values(functions))
 	for i := 2; i < len(sorted); i++ {
