@@ -23,38 +23,35 @@ type ClientPath struct {
 	AdminPort int // for the harness's own requests, which are never blocked; 0: none
 }
 
-// renderClients writes the rules for packets from and to clients; in and out are the faults that
-// block each direction. The rules follow those of [render]. An inbound probe is a TCP SYN, the only
-// packet that the harness can send through a published port, so SYNs do not count as dropped. An
-// outbound probe is a datagram to the gateway, which is counted before and after the blocking rule
-// and then dropped. Replies from the admin port leave before the blocking rule.
-func renderClients(c ClientPath, in, out []string) string {
+// renderClientRules writes the rules for packets from and to clients; in and out are the faults
+// that block each direction. The rules follow those of [render]. An inbound probe is a TCP SYN, the
+// only packet that the harness can send through a published port, so SYNs do not count as dropped.
+// An outbound probe is a datagram to the gateway, which is counted before and after the blocking
+// rule and then dropped. Replies from the admin port leave before the blocking rule.
+func renderClientRules(c ClientPath, in, out []string) string {
 	var b strings.Builder
 	for i, g := range c.Gateways {
-		c.render(&b, g.String()+"/32", nth(harness.Clients, i), nth(clientsOut, i), in, out)
+		c.render(&b, g.String()+"/32", indexedName(harness.Clients, i), indexedName(clientsOut, i), in, out)
 	}
 	return b.String()
 }
 
 // render writes the rules for one gateway. who and whoOut name its inbound and outbound traffic in
 // rule marks.
-func (c ClientPath) render(b *strings.Builder, gateway string, who, whoOut harness.NodeID, in,
-	out []string,
-) {
+func (c ClientPath) render(b *strings.Builder, gateway string, who, whoOut harness.NodeID, in, out []string) {
 	rule := func(chain, mark, match, target string) {
 		fmt.Fprintf(b, "-A %s %s -m comment --comment %s%s\n", chain, match, mark, target)
 	}
 	from := fmt.Sprintf("-s %s -p tcp -m tcp --dport %d", gateway, c.Port)
-	attempt, others := from+" --tcp-flags FIN,SYN,RST,ACK SYN",
-		from+" ! --tcp-flags FIN,SYN,RST,ACK SYN"
-	rule(chain, seenMark(who), attempt, "")
+	attempt, others := from+" --tcp-flags FIN,SYN,RST,ACK SYN", from+" ! --tcp-flags FIN,SYN,RST,ACK SYN"
+	rule(chainIn, seenMark(who), attempt, "")
 	for _, f := range in {
-		rule(chain, cutMark(who, f, cutParts[0]), others, "")
+		rule(chainIn, cutMark(who, f, cutParts[0]), others, "")
 	}
 	if len(in) > 0 {
-		rule(chain, dropMark(who), from, " -j DROP")
+		rule(chainIn, dropMark(who), from, " -j DROP")
 	}
-	rule(chain, arrivedMark(who), attempt, "")
+	rule(chainIn, arrivedMark(who), attempt, "")
 
 	probe := fmt.Sprintf("-d %s -p udp -m udp --dport %d", gateway, probePort)
 	rule(chainOut, seenMark(whoOut), probe, "")
@@ -63,8 +60,7 @@ func (c ClientPath) render(b *strings.Builder, gateway string, who, whoOut harne
 			fmt.Sprintf("-d %s -p tcp -m tcp --sport %d", gateway, c.Port), "")
 	}
 	if len(out) > 0 && c.AdminPort != 0 {
-		rule(chainOut, adminMark, fmt.Sprintf("-d %s -p tcp -m tcp --sport %d", gateway, c.AdminPort),
-			" -j RETURN")
+		rule(chainOut, adminMark, fmt.Sprintf("-d %s -p tcp -m tcp --sport %d", gateway, c.AdminPort), " -j RETURN")
 	}
 	if len(out) > 0 {
 		rule(chainOut, dropMark(whoOut), "-d "+gateway, " -j DROP")
@@ -72,24 +68,24 @@ func (c ClientPath) render(b *strings.Builder, gateway string, who, whoOut harne
 	rule(chainOut, arrivedMark(whoOut), probe, " -j DROP")
 }
 
-// filterNode is the node whose rules apply to a link: the receiver, unless clients receive.
-func filterNode(l harness.Link) harness.NodeID {
+// filteringNode is the node whose rules apply to a link: the receiver, unless clients receive.
+func filteringNode(l harness.Link) harness.NodeID {
 	if l.To == harness.Clients {
 		return l.From
 	}
 	return l.To
 }
 
-// filterNodes lists the nodes whose rules apply to the links, sorted and each once.
-func filterNodes(links iter.Seq[harness.Link]) []harness.NodeID {
+// filteringNodes lists the nodes whose rules apply to the links, sorted and each once.
+func filteringNodes(links iter.Seq[harness.Link]) []harness.NodeID {
 	set := map[harness.NodeID]bool{}
 	for l := range links {
-		set[filterNode(l)] = true
+		set[filteringNode(l)] = true
 	}
 	return slices.Sorted(maps.Keys(set))
 }
 
-// remoteEnd returns the name that the rules of [filterNode] use for the link's other end.
+// remoteEnd returns the name that the rules of [filteringNode] use for the link's other end.
 func remoteEnd(l harness.Link) harness.NodeID {
 	if l.To == harness.Clients {
 		return clientsOut

@@ -16,28 +16,28 @@ import (
 var ErrNoProcess = errors.New("the node has no process")
 
 const (
-	// clockCheck is the interval between checks of a skewed clock. The checks act as heartbeats,
-	// and reapply the skew if the node has restarted by itself.
-	clockCheck = 250 * time.Millisecond
-	clockLimit = time.Minute // timeout of one request, including the shaper's start
+	// clockCheckInterval is the interval between checks of a skewed clock. The checks act as
+	// heartbeats, and reapply the skew if the node has restarted by itself.
+	clockCheckInterval = 250 * time.Millisecond
+	clockTimeout       = time.Minute // timeout of one request, including the shaper's start
 )
 
 // A Clock is the wall clock of one node's processes. The shaper skews it (see package vdso), and
 // restores it when its connection closes.
 type Clock struct {
-	agent   *dialogue
-	roots   func(context.Context) ([]int, error)
-	wake    chan chan<- reading // asks for a request now
-	stop    context.CancelFunc
-	stopped <-chan struct{}
-	keeper  sync.WaitGroup
+	agent       *agentProcess
+	roots       func(context.Context) ([]int, error)
+	wake        chan chan<- clockReading // asks for a request now
+	stop        context.CancelFunc
+	stopped     <-chan struct{}
+	requestLoop sync.WaitGroup
 
 	mu      sync.Mutex // guards what follows
 	request vdso.Request
 	since   time.Time
 }
 
-type reading struct {
+type clockReading struct {
 	offset time.Duration
 	err    error
 }
@@ -48,17 +48,17 @@ type reading struct {
 func NewClock(open Opener, roots func(context.Context) ([]int, error)) *Clock {
 	ctx, stop := context.WithCancel(context.Background())
 	k := &Clock{
-		agent: newDialogue(open, "clock"), roots: roots,
-		wake: make(chan chan<- reading), stop: stop, stopped: ctx.Done(),
+		agent: newAgentProcess(open, "clock"), roots: roots,
+		wake: make(chan chan<- clockReading), stop: stop, stopped: ctx.Done(),
 	}
-	k.keeper.Go(func() { k.keep(ctx) })
+	k.requestLoop.Go(func() { k.runRequestLoop(ctx) })
 	return k
 }
 
 // Close disconnects from the shaper, which then removes any skew.
 func (k *Clock) Close() {
 	k.stop()
-	k.keeper.Wait()
+	k.requestLoop.Wait()
 	k.agent.close()
 }
 
@@ -85,7 +85,7 @@ func (k *Clock) Skew(ctx context.Context, s harness.Skew) error {
 
 // Offset checks that every process has the skew, and measures it.
 func (k *Clock) Offset(ctx context.Context) (time.Duration, error) {
-	answer := make(chan reading, 1)
+	answer := make(chan clockReading, 1)
 	select {
 	case k.wake <- answer:
 	case <-k.stopped:
@@ -93,6 +93,7 @@ func (k *Clock) Offset(ctx context.Context) (time.Duration, error) {
 	case <-ctx.Done():
 		return 0, ctx.Err()
 	}
+
 	select {
 	case r := <-answer:
 		return r.offset, r.err
@@ -113,61 +114,64 @@ func (k *Clock) Try(ctx context.Context) error {
 	return errors.Join(err, k.Skew(ctx, harness.Skew{}))
 }
 
-// keep sends all requests to the shaper. It does not use the callers' contexts, because canceling
-// a request would close the connection and so heal the fault.
-func (k *Clock) keep(ctx context.Context) {
-	for rest := clockCheck; ; {
+// runRequestLoop sends all requests to the shaper. It does not use the callers' contexts, because
+// canceling a request would close the connection and so heal the fault.
+func (k *Clock) runRequestLoop(ctx context.Context) {
+	for rest := clockCheckInterval; ; {
 		var check <-chan time.Time
 		if k.Skewed() {
 			check = time.After(rest)
 		}
 		select {
 		case answer := <-k.wake:
-			answer <- k.read(ctx)
+			answer <- k.readOffset(ctx)
 		case <-check:
 			begun := time.Now()
-			k.read(ctx) // an error that persists is found by the next call of Offset
+			k.readOffset(ctx) // an error that persists is found by the next call of Offset
 			// On a slow machine or link, leave time for other requests.
-			rest = min(max(clockCheck, 2*time.Since(begun)), vdso.Silence/10)
+			rest = min(max(clockCheckInterval, 2*time.Since(begun)), vdso.Silence/10)
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (k *Clock) read(ctx context.Context) reading {
-	ctx, cancel := context.WithTimeout(ctx, clockLimit)
+func (k *Clock) readOffset(ctx context.Context) clockReading {
+	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
 	defer cancel()
-	reply, err := k.send(ctx)
+	reply, err := k.sendRequest(ctx)
 	if err != nil && !errors.Is(err, ErrNoProcess) { // the shaper may have exited with the node
-		reply, err = k.send(ctx)
+		reply, err = k.sendRequest(ctx)
 	}
 	if err == nil && reply.Error != "" {
 		err = errors.New(reply.Error)
 	}
-	return reading{reply.Offset, err}
+	return clockReading{reply.Offset, err}
 }
 
-func (k *Clock) send(ctx context.Context) (reply vdso.Reply, err error) {
+func (k *Clock) sendRequest(ctx context.Context) (reply vdso.Reply, err error) {
 	var roots []int
-	var dead error
+	var rootsErr error
 	if k.roots != nil { // a dead node's shaper must still learn that the fault is healed
-		if roots, dead = k.roots(ctx); dead != nil && !errors.Is(dead, ErrNoProcess) {
-			return reply, dead
+		if roots, rootsErr = k.roots(ctx); rootsErr != nil && !errors.Is(rootsErr, ErrNoProcess) {
+			return reply, rootsErr
 		}
 	}
+
 	// Start the shaper first, so that its start-up time does not make the skew's age stale.
 	if err := k.agent.call(ctx, "", func(*bufio.Reader) error { return nil }); err != nil {
 		return reply, err
 	}
+
 	k.mu.Lock()
 	q := k.request
 	if q.Roots = roots; q.ID > 0 {
 		q.Age = time.Since(k.since)
 	}
 	k.mu.Unlock()
+
 	if err := k.agent.exchangeJSON(ctx, q, &reply); err != nil {
 		return reply, err
 	}
-	return reply, dead
+	return reply, rootsErr
 }

@@ -31,12 +31,12 @@ func DiskFaults(canTrace bool) []string {
 // backup in /tmp.
 func DamageCommand(dir string, f harness.DiskFault, patterns ...string) []string {
 	millionths := func(part float64) string { return strconv.Itoa(int(part * 1e6)) }
-	return append(bash(damageScript, "damage.sh", strings.Join(f.Does(), ""), dir,
+	return append(bashCommand(damageScript, "damage.sh", strings.Join(f.Does(), ""), dir,
 		millionths(f.File), millionths(max(f.Rotten, f.Rotting, f.Truncated))), patterns...)
 }
 
 // RepairCommand returns the command that undoes the last damage, unless the file has changed.
-func RepairCommand(dir string) []string { return bash(damageScript, "damage.sh", "mend", dir) }
+func RepairCommand(dir string) []string { return bashCommand(damageScript, "damage.sh", "mend", dir) }
 
 // DiskFaults lists what [Shell.Damage] and [Shell.Trace] can do.
 func (sh Shell) DiskFaults(ctx context.Context) []string {
@@ -61,9 +61,7 @@ func (sh Shell) Mend(ctx context.Context, dir string) error {
 
 // Trace delays or fails the system calls of a node's process until that ends, or until Untrace.
 // The shell must find the shaper at /shaper.
-func (sh Shell) Trace(ctx context.Context, _ harness.NodeID, pid string,
-	f harness.DiskFault,
-) error {
+func (sh Shell) Trace(ctx context.Context, _ harness.NodeID, pid string, f harness.DiskFault) error {
 	root, err := strconv.Atoi(pid)
 	if err == nil {
 		sh.bash.traces.Store(true)

@@ -28,8 +28,7 @@ func newDataDir(t *testing.T) dataDir {
 func (d dataDir) write(name, text string) {
 	d.Helper()
 	at := filepath.Join(d.path, name)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(at), 0o755), os.WriteFile(at, []byte(text),
-		0o644)); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(at), 0o755), os.WriteFile(at, []byte(text), 0o644)); err != nil {
 		d.Fatal(err)
 	}
 }
@@ -63,13 +62,13 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 	if said, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1})); err == nil {
 		t.Errorf("no file can be damaged, but the script succeeded: %q", said)
 	}
+
 	padding := strings.Repeat("\x00", 100_000)
-	files := map[string]string{
-		"data/1.log": digits, "data/3.sst": digits, "data/2 $(x).wal": digits + padding,
-	}
+	files := map[string]string{"data/1.log": digits, "data/3.sst": digits, "data/2 $(x).wal": digits + padding}
 	for name, text := range files {
 		d.write(name, text)
 	}
+
 	for _, tt := range []struct {
 		fault      harness.DiskFault
 		patterns   []string
@@ -92,6 +91,7 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 			t.Errorf("%+v: repaired: %.20q, %q, %v", tt.fault, d.read(tt.name), said, err)
 		}
 	}
+
 	said, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1}, "*.blk"))
 	if err == nil || !strings.HasSuffix(said, "no file to damage that matches *.blk") {
 		t.Errorf("got %q, %v, want the pattern", said, err)
@@ -99,6 +99,7 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 	if _, err := d.run(DamageCommand(d.path, harness.DiskFault{Truncated: 1})); err != nil {
 		t.Fatal(err)
 	}
+
 	d.write("data/1.log", "new")
 	if said, err := d.run(RepairCommand(d.path)); err != nil || d.read("data/1.log") != "new" {
 		t.Errorf("the rewritten file is %q, %q, %v", d.read("data/1.log"), said, err)
@@ -114,9 +115,11 @@ func TestScriptRollsBackOrEmptiesADisk(t *testing.T) {
 			t.Errorf("%v: got %q, want %q; %q, %v", command[4:], got, want, said, err)
 		}
 	}
+
 	empty := DamageCommand(d.path, harness.DiskFault{Empty: true})
 	d.write("a/log", "old")
 	step(DamageCommand(d.path, harness.DiskFault{Old: true}), false, "old (none)")
+
 	// fails: the data has not changed since the copy
 	step(RepairCommand(d.path), true, "old (none)")
 	d.write("a/log", "new")
@@ -133,6 +136,7 @@ func TestPointsThatWereTriedMostAreSkippedMost(t *testing.T) {
 	for _, p := range []harness.Point{rare, frequent, frequent, frequent} {
 		tries.Note(p)
 	}
+
 	skipped := map[string]int{}
 	for seed := range uint32(100) {
 		for _, name := range tries.Skip(seed) {

@@ -23,9 +23,10 @@ type Kernel struct {
 // test that with a shaper.
 func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k Kernel, err error) {
 	rules := func(f linkFaults) string {
-		return render([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},
+		return renderInputRules([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},
 			map[harness.NodeID]linkFaults{"n2": f})
 	}
+
 	accepts := func(f linkFaults) (bool, error) {
 		_, err := run(ctx, rules(f), rulesCommand("apply", k.Backend)...)
 		if refused := (*ExitError)(nil); errors.As(err, &refused) {
@@ -33,16 +34,19 @@ func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k K
 		}
 		return err == nil, err
 	}
+
 	if k.Backend, err = installRules(ctx, run, rules(linkFaults{cuts: []string{"f1"}})); err != nil {
 		return k, err
 	}
-	half := loss{"f1", losses(harness.Shape{Loss: 0.5})[0]}
-	if k.Loss, err = accepts(linkFaults{losses: []loss{half}}); err != nil {
+
+	half := lossRule{"f1", lossMatches(harness.Shape{Loss: 0.5})[0]}
+	if k.Loss, err = accepts(linkFaults{losses: []lossRule{half}}); err != nil {
 		return k, err
 	}
 	if k.Queue, err = accepts(linkFaults{queued: true}); !k.Queue {
 		return k, err
 	}
+
 	k.QueueErr = bindQueue()
 	k.Queue = k.QueueErr == nil
 	return k, nil
@@ -52,7 +56,7 @@ func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k K
 func (k Kernel) Shapes() (supported []string) {
 	for _, name := range harness.ShapeNames() {
 		can := k.Queue
-		if slices.Contains(lossy, name) {
+		if slices.Contains(lossShapes, name) {
 			can = k.Loss
 		} else if name == harness.ShapeReset {
 			can = k.Reset

@@ -48,9 +48,9 @@ type Links struct {
 
 	lock     *semaphore.Weighted     // held while rules change; guards what follows
 	cuts     map[string]linkCounts   // blocked links, by fault
-	shapings map[string]shaping      // by fault
+	shapings map[string]packetFault  // by fault
 	dirty    map[harness.NodeID]bool // nodes whose rules may be out of date
-	resets   sync.WaitGroup          // see [Links.keepResetting]
+	resets   sync.WaitGroup          // see [Links.repeatResets]
 }
 
 // linkCounts has a count for each link of a fault. [Links] stores only the part that no rule or
@@ -84,42 +84,45 @@ func (s *nodeSet) locate(id harness.NodeID) *Location { return s.node(id).Locati
 // NewLinks returns links that are not started.
 func NewLinks(o Options) *Links {
 	if o.Dial == nil {
-		o.Dial = dial
+		o.Dial = dialAsClient
 	}
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	return &Links{
-		opts: o, lock: semaphore.NewWeighted(1), probing: semaphore.NewWeighted(probesMax),
-		cuts: map[string]linkCounts{}, shapings: map[string]shaping{},
-		dirty: map[harness.NodeID]bool{},
+		opts:     o,
+		lock:     semaphore.NewWeighted(1),
+		probing:  semaphore.NewWeighted(probesMax),
+		cuts:     map[string]linkCounts{},
+		shapings: map[string]packetFault{},
+		dirty:    map[harness.NodeID]bool{},
 	}
 }
 
 // Install creates a node's chains without any fault, and returns the iptables backend that works
 // there. It is called before Start or Add, so locate must supply the locations of the other
 // members.
-func (l *Links) Install(ctx context.Context, id harness.NodeID, n *Node,
-	locate func(harness.NodeID) *Location,
+func (l *Links) Install(
+	ctx context.Context, id harness.NodeID, n *Node, locate func(harness.NodeID) *Location,
 ) (backend string, err error) {
-	rules := l.spared() +
-		renderNode(peersOf(id, l.opts.Members, locate), n.Location.Load().Clients, nil)
+	rules := l.sparedPortRules() + renderNodeRules(peersOf(id, l.opts.Members, locate), n.Location.Load().Clients, nil)
 	return installRules(ctx, n.Shell.Run, rules)
 }
 
-// spared renders the rules that exempt [Options.Spared] from faults. They come before all others.
-func (l *Links) spared() string {
+// sparedPortRules renders the rules that exempt [Options.Spared] from faults. They come before all
+// others.
+func (l *Links) sparedPortRules() string {
 	if l.opts.Spared == nil {
 		return ""
 	}
-	return renderSpared(l.opts.Spared())
+	return renderSparedPorts(l.opts.Spared())
 }
 
 // peersOf lists the addresses of all nodes but one.
-func peersOf(of harness.NodeID, nodes []harness.NodeID, locate func(harness.NodeID) *Location,
-) (all []peer) {
+func peersOf(self harness.NodeID, nodes []harness.NodeID, locate func(harness.NodeID) *Location) (all []peer) {
 	for _, id := range nodes {
-		if id != of {
+		if id != self {
 			all = append(all, locate(id).peers(id)...)
 		}
 	}
@@ -143,12 +146,15 @@ func (l *Links) Stop(ctx context.Context) error {
 		return err
 	}
 	defer l.lock.Release(1)
+
 	for _, n := range s.nodes {
 		n.close()
 	}
+
 	for _, sh := range l.shapings {
-		sh.end()
+		sh.stopResets()
 	}
+
 	l.resets.Wait()
 	clear(l.cuts)
 	clear(l.shapings)
@@ -156,8 +162,8 @@ func (l *Links) Stop(ctx context.Context) error {
 	return nil
 }
 
-// locked calls do with the lock held, or returns [ErrNotRunning].
-func (l *Links) locked(ctx context.Context, do func(*nodeSet) error) error {
+// withLock calls do with the lock held, or returns [ErrNotRunning].
+func (l *Links) withLock(ctx context.Context, do func(*nodeSet) error) error {
 	s := l.running.Load()
 	if s == nil {
 		return ErrNotRunning
@@ -174,7 +180,7 @@ func (l *Links) locked(ctx context.Context, do func(*nodeSet) error) error {
 
 // Active reports whether any fault is active.
 func (l *Links) Active(ctx context.Context) (active bool, err error) {
-	err = l.locked(ctx, func(*nodeSet) error {
+	err = l.withLock(ctx, func(*nodeSet) error {
 		active = len(l.cuts)+len(l.shapings) > 0
 		return nil
 	})
@@ -187,19 +193,18 @@ func (l *Links) Restore(ctx context.Context, id harness.NodeID) error {
 	if s == nil {
 		return ErrNotRunning
 	}
-	if _, err := s.counters(ctx, []harness.NodeID{id}); !errors.Is(err, ErrRulesGone) {
+	if _, err := s.readCounters(ctx, []harness.NodeID{id}); !errors.Is(err, ErrRulesGone) {
 		return err
 	}
 	l.opts.Logger.Warn("node had lost its packet filter rules", "node", id)
-	return l.locked(ctx, func(s *nodeSet) error { return l.install(ctx, s, id, "") })
+	return l.withLock(ctx, func(s *nodeSet) error { return l.installNodeRules(ctx, s, id, "") })
 }
 
-// install creates a node's chains with the active faults. saved is earlier output of "rules.sh
-// save", whose counters are carried over. The caller holds the lock.
-func (l *Links) install(ctx context.Context, s *nodeSet, id harness.NodeID, saved string,
-) (err error) {
-	defer annotate(&err, "rules of %s", id)
-	backend, err := installRules(ctx, s.node(id).Shell.Run, saved+"\n"+l.rulesOf(s, id))
+// installNodeRules creates a node's chains with the active faults. saved is earlier output of
+// "rules.sh save", whose counters are carried over. The caller holds the lock.
+func (l *Links) installNodeRules(ctx context.Context, s *nodeSet, id harness.NodeID, saved string) (err error) {
+	defer annotateError(&err, "rules of %s", id)
+	backend, err := installRules(ctx, s.node(id).Shell.Run, saved+"\n"+l.renderRules(s, id))
 	if err == nil && backend != s.backend {
 		err = fmt.Errorf("its iptables backend is %s, but others use %s", backend, s.backend)
 	}
@@ -208,7 +213,7 @@ func (l *Links) install(ctx context.Context, s *nodeSet, id harness.NodeID, save
 
 // Disconnect notes that a node has lost its network namespace.
 func (l *Links) Disconnect(ctx context.Context, id harness.NodeID) error {
-	return l.locked(ctx, func(s *nodeSet) error {
+	return l.withLock(ctx, func(s *nodeSet) error {
 		s.node(id).disconnect()
 		return nil
 	})
@@ -217,23 +222,24 @@ func (l *Links) Disconnect(ctx context.Context, id harness.NodeID) error {
 // Move follows a node into a new network namespace, in which it has the given address. It saves the
 // node's counters, closes its shell and calls enter, which returns the node as it is afterwards.
 // Then it brings the rules and shapers of all members up to date. It may be retried after an error.
-func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr,
-	enter func() (*Node, error),
-) error {
-	return l.locked(ctx, func(s *nodeSet) error {
+func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr, enter func() (*Node, error)) error {
+	return l.withLock(ctx, func(s *nodeSet) error {
 		old := s.node(id)
 		if old == nil {
 			return fmt.Errorf("no node %s", id)
 		}
+
 		for _, other := range l.opts.Members {
 			if n := s.node(other); other != id && n.IP() == to {
 				n.disconnect() // it has exited, and its address was reused
 			}
 		}
+
 		saved, err := old.Shell.Run(ctx, "", rulesCommand("save", s.backend)...)
 		if err != nil {
 			l.opts.Logger.Warn("packet counters of a node were lost", "node", id, "err", err)
 		}
+
 		old.Shell.Close()
 		old.stopShaper(ctx) // the shaper runs in the old namespace
 		moved, err := enter()
@@ -241,8 +247,7 @@ func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr,
 			return err
 		}
 		s.put(id, moved)
-		return errors.Join(l.install(ctx, s, id, saved),
-			l.reshape(ctx, s, slices.Clone(l.opts.Members)))
+		return errors.Join(l.installNodeRules(ctx, s, id, saved), l.applyShapings(ctx, s, slices.Clone(l.opts.Members)))
 	})
 }
 
@@ -252,13 +257,13 @@ func (l *Links) Check(links []harness.Link) error {
 	if s == nil {
 		return ErrNotRunning
 	}
-	return s.check(links)
+	return s.validateLinks(links)
 }
 
-func (s *nodeSet) check(links []harness.Link) error {
+func (s *nodeSet) validateLinks(links []harness.Link) error {
 	known := func(id harness.NodeID) bool {
 		_, expected := s.expected.Load(id)
-		return expected || !s.absent(id)
+		return expected || !s.isAbsent(id)
 	}
 	for _, link := range links {
 		if !known(link.From) || !known(link.To) || link.From == link.To {
@@ -268,9 +273,9 @@ func (s *nodeSet) check(links []harness.Link) error {
 	return nil
 }
 
-// forEach calls do for several nodes concurrently and waits for all calls. One failure does not
+// forEachNode calls do for several nodes concurrently and waits for all calls. One failure does not
 // cancel the others: half a partition is worse than a slow error.
-func forEach(ids []harness.NodeID, do func(i int, id harness.NodeID) error) error {
+func forEachNode(ids []harness.NodeID, do func(i int, id harness.NodeID) error) error {
 	var calls errgroup.Group
 	calls.SetLimit(32)
 	errs := make([]error, len(ids))
@@ -283,8 +288,8 @@ func forEach(ids []harness.NodeID, do func(i int, id harness.NodeID) error) erro
 	return errors.Join(calls.Wait(), errors.Join(errs...))
 }
 
-// annotate prefixes *err, if there is one, with what was being done.
-func annotate(err *error, format string, args ...any) {
+// annotateError prefixes *err, if there is one, with what was being done.
+func annotateError(err *error, format string, args ...any) {
 	if *err != nil {
 		*err = fmt.Errorf(format+": %w", append(args, *err)...)
 	}

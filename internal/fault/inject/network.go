@@ -44,6 +44,7 @@ func NewNetwork(ctx context.Context, o NetworkOptions) (*Network, error) {
 	if err != nil {
 		return nil, fmt.Errorf("try the packet filter: %w", err)
 	}
+
 	w := &Network{clients: ClientPath{[]netip.Addr{o.Clients}, o.Port, o.AdminPort}}
 	var ids []harness.NodeID
 	nodes := map[harness.NodeID]*Node{}
@@ -51,12 +52,13 @@ func NewNetwork(ctx context.Context, o NetworkOptions) (*Network, error) {
 		ids = append(ids, harness.NodeID(fmt.Sprintf("n%d", i+1)))
 		nodes[ids[i]] = w.nodeAt(site)
 	}
+
 	l := NewLinks(Options{Members: ids, Shapes: k.Shapes, Dial: o.Knock, Logger: o.Logger})
 	l.Start(k.Backend, nodes)
 	w.Partitioner, w.Shaper, w.links = l, l, l
-	return w, forEach(ids, func(_ int, id harness.NodeID) error {
+	return w, forEachNode(ids, func(_ int, id harness.NodeID) error {
 		// l is not shared yet, so no lock is needed
-		return l.install(ctx, l.running.Load(), id, "")
+		return l.installNodeRules(ctx, l.running.Load(), id, "")
 	})
 }
 

@@ -15,7 +15,7 @@ type Node struct {
 	Location atomic.Pointer[Location]
 
 	// Guarded by the lock of Links.
-	shaper       *dialogue             // nil until a fault needs one
+	shaper       *agentProcess         // nil until a fault needs one
 	removeShaper func(context.Context) // nil if closing the dialogue ends the shaper
 }
 
@@ -67,9 +67,9 @@ func (at *Location) peers(id harness.NodeID) (all []peer) {
 	return all
 }
 
-// reachable lists the addresses of another node that are on a network of this one. It omits
-// link-local IPv6 addresses, which cannot be probed without naming an interface.
-func (at *Location) reachable(other *Location) (all []string) {
+// reachableAddresses lists the addresses of another node that are on a network of this one. It
+// omits link-local IPv6 addresses, which cannot be probed without naming an interface.
+func (at *Location) reachableAddresses(other *Location) (all []string) {
 	for _, to := range other.Addresses {
 		shared := func(a Address) bool { return a.Network == to.Network }
 		needsZone := to.IP.Is6() && to.IP.IsLinkLocalUnicast()

@@ -18,7 +18,7 @@ var writesScript string
 
 // PowerCommand returns a command of power.sh, which manages a disk on a loop device and simulates
 // power loss. The script's header lists the commands.
-func PowerCommand(args ...string) []string { return bash(powerScript, "power.sh", args...) }
+func PowerCommand(args ...string) []string { return bashCommand(powerScript, "power.sh", args...) }
 
 // CutArgs returns the arguments of [PowerCommand] for a power loss. Unless tear is 0, it is the
 // seed that chooses the unsynced data that is kept. Writes count from since, on the node's clock.
@@ -31,7 +31,7 @@ func CutArgs(since time.Time, tear uint32) []string {
 
 // WritesCommand returns the command of writes.sh, which lists what a power loss cannot drop.
 func WritesCommand(since time.Time, device string) []string {
-	return bash(writesScript, "writes.sh", unixSeconds(since), device)
+	return bashCommand(writesScript, "writes.sh", unixSeconds(since), device)
 }
 
 func unixSeconds(t time.Time) string { return fmt.Sprintf("%d.%09d", max(0, t.Unix()), t.Nanosecond()) }

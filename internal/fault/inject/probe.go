@@ -31,42 +31,47 @@ const sendScript = `for a in "${@:2}"; do echo probe >"/dev/udp/$a/$1" || true; 
 // Probe sends a datagram over each link, and reads from the receiver's counters whether it passed.
 // It does not involve the store, and tests each direction separately. If the receiver never sees a
 // datagram that the sender's rules counted, the link is reported as blocked. If the sender did not
-// count it either, Probe returns an error. For client links see [renderClients].
-func (l *Links) Probe(ctx context.Context, links []harness.Link,
-) (_ map[harness.Link]bool, err error) {
-	defer annotate(&err, "probe")
+// count it either, Probe returns an error. For client links see [renderClientRules].
+func (l *Links) Probe(ctx context.Context, links []harness.Link) (_ map[harness.Link]bool, err error) {
+	defer annotateError(&err, "probe")
+
 	s := l.running.Load()
 	if s == nil {
 		return nil, ErrNotRunning
 	}
-	if err := s.check(links); err != nil {
+	if err := s.validateLinks(links); err != nil {
 		return nil, err
 	}
 	if err := l.probing.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
 	defer l.probing.Release(1)
+
 	arrived := make(map[harness.Link]bool, len(links))
 	for _, link := range links {
-		if s.has(link) {
+		if s.hasBothEnds(link) {
 			arrived[link] = false
 		}
 	}
+
 	unseen := slices.Collect(maps.Keys(arrived))
-	before, err := s.counters(ctx, NodesOf(unseen))
+	before, err := s.readCounters(ctx, NodesOf(unseen))
 	if err != nil {
 		return nil, err
 	}
+
 	for round := range probeRounds {
-		if err := l.send(ctx, s, unseen); err != nil {
+		if err := l.sendProbes(ctx, s, unseen); err != nil {
 			return nil, err
 		}
-		after, err := s.counters(ctx, filterNodes(slices.Values(unseen)))
+
+		after, err := s.readCounters(ctx, filteringNodes(slices.Values(unseen)))
 		if err != nil {
 			return nil, err
 		}
+
 		unseen = slices.DeleteFunc(unseen, func(link harness.Link) bool {
-			at, from := filterNode(link), remoteEnd(link)
+			at, from := filteringNode(link), remoteEnd(link)
 			rose := func(mark string) bool { return after[at][mark] > before[at][mark] }
 			arrived[link] = rose(arrivedMark(from))
 			return arrived[link] || rose(seenMark(from))
@@ -78,25 +83,26 @@ func (l *Links) Probe(ctx context.Context, links []harness.Link,
 			return nil, ctx.Err()
 		}
 	}
-	if err := s.checkSent(ctx, unseen, before); err != nil {
+
+	if err := s.checkProbesSent(ctx, unseen, before); err != nil {
 		return nil, err
 	}
 	return arrived, nil
 }
 
-// checkSent returns an error unless the sender of each link has sent a probe since the counters in
-// before were read.
-func (s *nodeSet) checkSent(ctx context.Context, links []harness.Link, before counters) error {
-	now, err := s.counters(ctx, NodesOf(links))
+// checkProbesSent returns an error unless the sender of each link has sent a probe since the
+// counters in before were read.
+func (s *nodeSet) checkProbesSent(ctx context.Context, links []harness.Link, before ruleCounters) error {
+	now, err := s.readCounters(ctx, NodesOf(links))
 	if err != nil {
 		return err
 	}
+
 	var errs []error
 	for _, l := range links {
 		switch {
 		case l.From == harness.Clients:
-			errs = append(errs, fmt.Errorf(
-				"no attempt to connect to %s has reached it: do clients connect from %v?",
+			errs = append(errs, fmt.Errorf("no attempt to connect to %s has reached it: do clients connect from %v?",
 				l.To, s.locate(l.To).Clients.Gateways))
 		case l.To == harness.Clients:
 			errs = append(errs, fmt.Errorf("%s did not send its datagram to clients", l.From))
@@ -117,11 +123,12 @@ func NodesOf(links []harness.Link) []harness.NodeID {
 	return slices.Sorted(maps.Keys(set))
 }
 
-// send sends one probe over each link, from all senders concurrently.
-func (l *Links) send(ctx context.Context, s *nodeSet, links []harness.Link) error {
+// sendProbes sends one probe over each link, from all senders concurrently.
+func (l *Links) sendProbes(ctx context.Context, s *nodeSet, links []harness.Link) error {
 	targets := map[harness.NodeID][]string{}
 	var dials sync.WaitGroup
 	defer dials.Wait()
+
 	for _, link := range links {
 		from, to := link.From, link.To
 		switch harness.Clients {
@@ -132,20 +139,21 @@ func (l *Links) send(ctx context.Context, s *nodeSet, links []harness.Link) erro
 				targets[from] = append(targets[from], g.String())
 			}
 		default:
-			targets[from] = append(targets[from], s.locate(from).reachable(s.locate(to))...)
+			targets[from] = append(targets[from], s.locate(from).reachableAddresses(s.locate(to))...)
 		}
 	}
-	return forEach(slices.Sorted(maps.Keys(targets)), func(_ int, from harness.NodeID) (err error) {
-		defer annotate(&err, "send from %s", from)
+
+	return forEachNode(slices.Sorted(maps.Keys(targets)), func(_ int, from harness.NodeID) (err error) {
+		defer annotateError(&err, "send from %s", from)
 		args := append([]string{strconv.Itoa(probePort)}, targets[from]...)
-		_, err = s.node(from).Shell.Run(ctx, "", bash(sendScript, "send", args...)...)
+		_, err = s.node(from).Shell.Run(ctx, "", bashCommand(sendScript, "send", args...)...)
 		return err
 	})
 }
 
-// dial connects to a node as clients do. Success means nothing, since a proxy may have answered:
-// only the node's counters show whether the attempt arrived.
-func dial(ctx context.Context, address string) {
+// dialAsClient connects to a node as clients do. Success means nothing, since a proxy may have
+// answered: only the node's counters show whether the attempt arrived.
+func dialAsClient(ctx context.Context, address string) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if conn, err := new(net.Dialer).DialContext(ctx, "tcp", address); err == nil {

@@ -20,15 +20,15 @@ import (
 func CanReset(ctx context.Context, run RunFunc) bool {
 	const script = `exec 3<>/dev/udp/127.0.0.1/9 && ss -KHnu dst 127.0.0.1:9 &&
 		[ -z "$(ss -Hnu dst 127.0.0.1:9)" ]`
-	out, err := run(ctx, "", bash(script, "reset")...)
+	out, err := run(ctx, "", bashCommand(script, "reset")...)
 	return err == nil && strings.Contains(out, "127.0.0.1:9")
 }
 
-// keepResetting repeats a fault's resets until ctx ends.
-func (l *Links) keepResetting(ctx context.Context, sh shaping) {
+// repeatResets repeats a fault's resets until ctx ends.
+func (l *Links) repeatResets(ctx context.Context, sh packetFault) {
 	for ctxtime.Sleep(ctx, sh.shape.Reset) {
 		limited, cancel := context.WithTimeout(ctx, time.Minute)
-		err := l.locked(limited, func(s *nodeSet) error { return s.reset(limited, sh) })
+		err := l.withLock(limited, func(s *nodeSet) error { return s.resetConnections(limited, sh) })
 		cancel()
 		if err != nil && ctx.Err() == nil {
 			l.opts.Logger.Warn("connections were not reset", "err", err)
@@ -36,24 +36,24 @@ func (l *Links) keepResetting(ctx context.Context, sh shaping) {
 	}
 }
 
-// end stops the fault's resets, if it has any.
-func (sh shaping) end() {
+func (sh packetFault) stopResets() {
 	if sh.stop != nil {
 		sh.stop()
 	}
 }
 
-// reset closes the established TCP connections of each link at its receiver, and counts them. The
-// caller holds the lock of Links.
-func (s *nodeSet) reset(ctx context.Context, sh shaping) error {
+// resetConnections closes the established TCP connections of each link at its receiver, and counts
+// them. The caller holds the lock of Links.
+func (s *nodeSet) resetConnections(ctx context.Context, sh packetFault) error {
 	ids := sh.nodes()
 	closed := make([][]harness.Link, len(ids))
-	err := forEach(ids, func(i int, id harness.NodeID) (err error) {
-		defer annotate(&err, "reset connections of %s", id)
+	err := forEachNode(ids, func(i int, id harness.NodeID) (err error) {
+		defer annotateError(&err, "reset connections of %s", id)
+
 		var filter []string
 		links := map[netip.Addr]harness.Link{}
 		for link := range sh.links {
-			if link.To != id || link.OfClients() || !s.has(link) {
+			if link.To != id || link.OfClients() || !s.hasBothEnds(link) {
 				continue
 			}
 			for _, a := range s.locate(link.From).Addresses {
@@ -62,9 +62,11 @@ func (s *nodeSet) reset(ctx context.Context, sh shaping) error {
 				}
 			}
 		}
+
 		if len(filter) == 0 { // it would match every socket
 			return nil
 		}
+
 		out, err := s.node(id).Shell.Run(ctx, "", "ss", "-KHnt", "state", "established",
 			"( "+strings.Join(filter, " or ")+" )")
 		for word := range strings.FieldsSeq(out) {
@@ -75,6 +77,7 @@ func (s *nodeSet) reset(ctx context.Context, sh shaping) error {
 		}
 		return err
 	})
+
 	for _, link := range slices.Concat(closed...) {
 		sh.links[link]++
 	}

@@ -7,10 +7,11 @@ import (
 	"testing"
 )
 
-func TestResetsNeedASocketThatIsGone(t *testing.T) {
+func TestCanResetRequiresClosedSocket(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		t.Skip("the script is for Linux")
 	}
+
 	const socket = "echo ESTAB 0 0 127.0.0.1:4000 127.0.0.1:9"
 	for ss, want := range map[string]bool{
 		`[ "$1" != -KHnu ] || ` + socket: true,

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	chain      = "CARTWHEEL-IN"
+	chainIn    = "CARTWHEEL-IN"
 	chainOut   = "CARTWHEEL-OUT"
 	chainQueue = "CARTWHEEL-QUEUE" // rules.sh says where each chain is hooked in
 	probePort  = 9                 // the discard port; our rules drop probes after counting them
@@ -30,7 +30,7 @@ var rulesScript string
 // script fails if any are left.
 func RemoveRulesScript() string { return "set -- remove\n" + rulesScript }
 
-func rulesCommand(args ...string) []string { return bash(rulesScript, "rules.sh", args...) }
+func rulesCommand(args ...string) []string { return bashCommand(rulesScript, "rules.sh", args...) }
 
 // installRules creates our chains with rules in them, and returns the iptables backend that works.
 func installRules(ctx context.Context, run RunFunc, rules string) (backend string, err error) {
@@ -46,13 +46,14 @@ type peer struct {
 }
 
 // mark names the peer in marks of rules.
-func (p peer) mark() harness.NodeID { return nth(p.node, p.index) }
+func (p peer) mark() harness.NodeID { return indexedName(p.node, p.index) }
 
 // prefix matches the peer's address. rules.sh tells the address family from its length.
 func (p peer) prefix() netip.Prefix { return netip.PrefixFrom(p.address, p.address.BitLen()) }
 
-// nth returns the name that marks use for a node's i-th address. The first address has no suffix.
-func nth(name harness.NodeID, i int) harness.NodeID {
+// indexedName returns the name that marks use for a node's i-th address. The first address has no
+// suffix.
+func indexedName(name harness.NodeID, i int) harness.NodeID {
 	if i == 0 {
 		return name
 	}
@@ -89,8 +90,8 @@ func cutMark(from harness.NodeID, fault, part string) string {
 // separately.
 var cutParts = []string{"rest", "udp"}
 
-// A loss is a fault that drops some packets of a link.
-type loss struct {
+// A lossRule is a fault that drops some packets of a link.
+type lossRule struct {
 	fault string
 	match string // iptables options that select the packets, see losses
 }
@@ -98,17 +99,17 @@ type loss struct {
 // linkFaults are the faults on the link from one peer.
 type linkFaults struct {
 	cuts   []string // faults that drop everything
-	losses []loss
+	losses []lossRule
 	queued bool // the remaining packets go to the shaper
 }
 
-// renderNode writes all rules of a node. Faults are keyed by [remoteEnd].
-func renderNode(peers []peer, clients ClientPath, faults map[harness.NodeID]linkFaults) string {
-	return render(peers, faults) + renderOut(peers) +
-		renderClients(clients, faults[harness.Clients].cuts, faults[clientsOut].cuts)
+// renderNodeRules writes all rules of a node. Faults are keyed by [remoteEnd].
+func renderNodeRules(peers []peer, clients ClientPath, faults map[harness.NodeID]linkFaults) string {
+	return renderInputRules(peers, faults) + renderOutputRules(peers) +
+		renderClientRules(clients, faults[harness.Clients].cuts, faults[clientsOut].cuts)
 }
 
-// render writes the rules for incoming packets. For every peer, in this order:
+// renderInputRules writes the rules for incoming packets. For every peer, in this order:
 //
 //   - seen counts probes that reached the node, blocked or not;
 //   - each fault that blocks the link counts what it discards, probes left out. The
@@ -122,28 +123,29 @@ func renderNode(peers []peer, clients ClientPath, faults map[harness.NodeID]link
 //     shaper. If no shaper runs, it accepts them.
 //
 // So a probe is dropped by the same rule as the store's packets.
-func render(peers []peer, links map[harness.NodeID]linkFaults) string {
+func renderInputRules(peers []peer, links map[harness.NodeID]linkFaults) string {
 	var b strings.Builder
 	for _, p := range peers {
 		from := p.prefix()
 		rule := func(format string, args ...any) {
-			fmt.Fprintf(&b, "-A %s -s %s %s\n", chain, from, fmt.Sprintf(format, args...))
+			fmt.Fprintf(&b, "-A %s -s %s %s\n", chainIn, from, fmt.Sprintf(format, args...))
 		}
 		rule("-p udp -m udp --dport %d -m comment --comment %s", probePort, seenMark(p.mark()))
 		faults := slices.Sorted(slices.Values(links[p.node].cuts))
 		for _, f := range faults {
 			rule("! -p udp -m comment --comment %s", cutMark(p.mark(), f, cutParts[0]))
-			rule("-p udp -m udp ! --dport %d -m comment --comment %s", probePort,
-				cutMark(p.mark(), f, cutParts[1]))
+			rule("-p udp -m udp ! --dport %d -m comment --comment %s", probePort, cutMark(p.mark(), f, cutParts[1]))
 		}
+
 		if len(faults) > 0 {
 			rule("-m comment --comment %s -j DROP", dropMark(p.mark()))
 		}
-		rule("-p udp -m udp --dport %d -m comment --comment %s -j DROP", probePort,
-			arrivedMark(p.mark()))
+
+		rule("-p udp -m udp --dport %d -m comment --comment %s -j DROP", probePort, arrivedMark(p.mark()))
 		if links[p.node].queued {
 			rule("-i lo -m comment --comment %s -j RETURN", loopMark(p.mark()))
 		}
+
 		for _, l := range links[p.node].losses {
 			rule("%s -m comment --comment %s -j DROP", l.match, lossMark(p.mark(), l.fault))
 		}
@@ -155,11 +157,12 @@ func render(peers []peer, links map[harness.NodeID]linkFaults) string {
 	return b.String()
 }
 
-// renderSpared writes rules that exempt TCP packets from and to the given ports from all faults.
-func renderSpared(ports []int) string {
+// renderSparedPorts writes rules that exempt TCP packets from and to the given ports from all
+// faults.
+func renderSparedPorts(ports []int) string {
 	var b strings.Builder
 	for _, port := range ports {
-		for _, c := range []string{chain, chainOut, chainQueue} {
+		for _, c := range []string{chainIn, chainOut, chainQueue} {
 			for _, end := range []string{"sport", "dport"} {
 				fmt.Fprintf(&b, "-A %s -p tcp -m tcp --%s %d -m comment "+
 					"--comment cartwheel/spared/%[1]s/%s/%d -j RETURN\n", c, end, port)
@@ -169,9 +172,9 @@ func renderSpared(ports []int) string {
 	return b.String()
 }
 
-// renderOut writes the rules that count the probes which a node sends: a missing probe is
+// renderOutputRules writes the rules that count the probes which a node sends: a missing probe is
 // evidence only if it was sent.
-func renderOut(peers []peer) string {
+func renderOutputRules(peers []peer) string {
 	var b strings.Builder
 	for _, p := range peers {
 		fmt.Fprintf(&b, "-A %s -d %s -p udp -m udp --dport %d -m comment --comment %s\n",
@@ -206,10 +209,11 @@ func parseCounters(saved string) (map[string]uint64, error) {
 		}
 		counts[withoutIndex(mark)] += n
 	}
+
 	if err := lines.Err(); err != nil {
 		return nil, fmt.Errorf("saved rules: %w", err)
 	}
-	if strings.Count(saved, "-j "+chain) < max(1, strings.Count(saved, "*mangle")) {
+	if strings.Count(saved, "-j "+chainIn) < max(1, strings.Count(saved, "*mangle")) {
 		return nil, ErrRulesGone
 	}
 	return counts, nil
@@ -221,8 +225,7 @@ func CheckName(what, name string) error {
 		return fmt.Errorf("%s %q: must have 1 to 48 characters", what, name)
 	}
 	for _, r := range name {
-		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' ||
-			r == '_' || r == '.') {
+		if !(r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '_' || r == '.') {
 			return fmt.Errorf("%s %q: only letters, digits, '-', '_' and '.'", what, name)
 		}
 	}

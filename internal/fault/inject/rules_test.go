@@ -32,20 +32,20 @@ type packet struct {
 	unlucky bool // every random rule matches it
 }
 
-// filter is a minimal model of iptables. It applies rendered rules to one packet at a time, and
-// supports only the options that they use.
-type filter struct {
+// fakeIptables is a minimal model of iptables. It applies rendered rules to one packet at a time,
+// and supports only the options that they use.
+type fakeIptables struct {
 	queued bool // the last packet was queued
 	rules  []string
 	counts map[string]uint64
 }
 
-func newFilter(text string) *filter {
-	return &filter{rules: strings.Split(strings.TrimSpace(text), "\n"), counts: map[string]uint64{}}
+func newFakeIptables(text string) *fakeIptables {
+	return &fakeIptables{rules: strings.Split(strings.TrimSpace(text), "\n"), counts: map[string]uint64{}}
 }
 
-// pass reports whether the packet gets through.
-func (f *filter) pass(p packet) bool {
+// accepts reports whether the packet gets through.
+func (f *fakeIptables) accepts(p packet) bool {
 	f.queued = false
 	for _, rule := range f.rules {
 		words, matches, mark, target := strings.Fields(rule), true, "", ""
@@ -54,6 +54,7 @@ func (f *filter) pass(p packet) bool {
 			if not {
 				i++
 			}
+
 			i++ // every word here takes an argument
 			switch words[i-1] {
 			case "-A", "-m", "--mode", "--queue-num":
@@ -77,6 +78,7 @@ func (f *filter) pass(p packet) bool {
 				panic("unsupported iptables option: " + words[i-1])
 			}
 		}
+
 		if matches {
 			f.counts[mark]++
 			switch target {
@@ -101,7 +103,7 @@ func TestScriptRules(t *testing.T) {
 				from := harness.NodeID(v)
 				l := links[from]
 				if fault, lossy := strings.CutSuffix(a.Key, "-loses"); lossy {
-					l.losses = append(l.losses, loss{fault, losses(harness.Shape{Loss: 0.25})[0]})
+					l.losses = append(l.losses, lossRule{fault, lossMatches(harness.Shape{Loss: 0.25})[0]})
 				} else if a.Key == "queue" {
 					l.queued = true
 				} else {
@@ -110,17 +112,20 @@ func TestScriptRules(t *testing.T) {
 				links[from] = l
 			}
 		}
+
 		if d.Cmd == "clients" {
 			admin := 0
 			d.MaybeScanArgs(t, "admin", &admin)
-			return renderClients(ClientPath{[]netip.Addr{netip.MustParseAddr("10.213.0.1")}, 7000, admin},
+			return renderClientRules(ClientPath{[]netip.Addr{netip.MustParseAddr("10.213.0.1")}, 7000, admin},
 				links["requests"].cuts, links["answers"].cuts)
 		}
-		text := render(somePeers, links)
+
+		text := renderInputRules(somePeers, links)
 		if d.Cmd == "rules" {
 			return text
 		}
-		f := newFilter(text)
+
+		f := newFakeIptables(text)
 		var out strings.Builder
 		for line := range strings.Lines(d.Input) {
 			words := strings.Fields(line)
@@ -133,21 +138,24 @@ func TestScriptRules(t *testing.T) {
 			if i >= 0 {
 				p.from = somePeers[i].address
 			}
+
 			switch kind {
 			case "probe":
 				p.udp, p.dport = true, probePort
 			case "udp":
 				p.udp, p.dport = true, 53
 			}
+
 			clear(f.counts)
 			verdict := "is discarded"
-			if f.pass(p) {
+			if f.accepts(p) {
 				verdict = map[bool]string{true: "is queued", false: "passes"}[f.queued]
 			}
+
 			fmt.Fprintf(&out, "%-6s %-5s %s", from, strings.Join(words[1:], " "), verdict)
 			for i, m := range slices.Sorted(maps.Keys(f.counts)) {
-				fmt.Fprintf(&out, "%s %s", map[bool]string{true: ":", false: ","}[i == 0],
-					strings.TrimPrefix(m, "cartwheel/"))
+				fmt.Fprintf(&out, "%s %s",
+					map[bool]string{true: ":", false: ","}[i == 0], strings.TrimPrefix(m, "cartwheel/"))
 			}
 			out.WriteByte('\n')
 		}
@@ -165,12 +173,13 @@ func TestRulesImplementTheFaults(t *testing.T) {
 					d.cuts = append(d.cuts, f)
 				}
 				if rapid.Bool().Draw(t, string(p.node)+" loses by "+f) {
-					d.losses = append(d.losses, loss{f, losses(harness.Shape{Loss: 0.5})[0]})
+					d.losses = append(d.losses, lossRule{f, lossMatches(harness.Shape{Loss: 0.5})[0]})
 				}
 			}
 			links[p.node] = d
 		}
-		f := newFilter(render(somePeers, links))
+
+		f := newFakeIptables(renderInputRules(somePeers, links))
 		want := map[string]uint64{}
 		for range rapid.IntRange(0, 30).Draw(t, "packets") {
 			p := rapid.SampledFrom(somePeers).Draw(t, "from")
@@ -178,14 +187,16 @@ func TestRulesImplementTheFaults(t *testing.T) {
 				from: p.address, udp: rapid.Bool().Draw(t, "udp"),
 				dport: rapid.SampledFrom([]int{probePort, 7000}).Draw(t, "port"),
 			}
+
 			sent.loop, sent.unlucky = rapid.Bool().Draw(t, "copy"), rapid.Bool().Draw(t, "unlucky")
 			l := links[p.node]
 			probe, cut := sent.udp && sent.dport == probePort, len(l.cuts) > 0
 			copied := l.queued && sent.loop
 			lost := sent.unlucky && len(l.losses) > 0 && !copied
-			if got, want := f.pass(sent), !probe && !cut && !lost; got != want {
+			if got, want := f.accepts(sent), !probe && !cut && !lost; got != want {
 				t.Fatalf("%+v under %+v passes: got %v, want %v", sent, l, got, want)
 			}
+
 			if want := !probe && !cut && !lost && l.queued && !copied; f.queued != want {
 				t.Fatalf("%+v under %+v is queued: got %v, want %v", sent, l, f.queued, want)
 			}
@@ -195,6 +206,7 @@ func TestRulesImplementTheFaults(t *testing.T) {
 			if probe {
 				want[seenMark(p.node)]++
 			}
+
 			if probe && !cut {
 				want[arrivedMark(p.node)]++
 			}
@@ -204,6 +216,7 @@ func TestRulesImplementTheFaults(t *testing.T) {
 				}
 			}
 		}
+
 		got := map[string]uint64{}
 		for mark, n := range f.counts {
 			switch parts := strings.Split(mark, "/"); parts[1] {
@@ -213,6 +226,7 @@ func TestRulesImplementTheFaults(t *testing.T) {
 				got[mark] = n
 			}
 		}
+
 		if !maps.Equal(got, want) {
 			t.Fatalf("counts under %+v: got %v, want %v", links, got, want)
 		}
@@ -228,16 +242,20 @@ func TestParseCounters(t *testing.T) {
 		err         error
 	}{
 		{
-			name: "quoted, as iptables prints it", saved: head + jump +
+			name: "quoted, as iptables prints it",
+			saved: head + jump +
 				"[3:90] -A CARTWHEEL-IN -s 10.213.0.11/32 -p udp -m udp --dport 9 -m comment --comment \"cartwheel/seen/n1\"\nCOMMIT\n",
 			want: map[string]uint64{"cartwheel/jump": 7, "cartwheel/seen/n1": 3},
 		},
-		{name: "bare", saved: "[1:2] -A INPUT -m comment --comment cartwheel/jump -j CARTWHEEL-IN\n", want: map[string]uint64{"cartwheel/jump": 1}},
 		{
-			name: "other people's rules",
-			saved: head + jump +
-				"[9:9] -A INPUT -m comment --comment \"theirs\" -j DROP\n[8:8] -A INPUT -j DROP\n",
-			want: map[string]uint64{"cartwheel/jump": 7},
+			name:  "bare",
+			saved: "[1:2] -A INPUT -m comment --comment cartwheel/jump -j CARTWHEEL-IN\n",
+			want:  map[string]uint64{"cartwheel/jump": 1},
+		},
+		{
+			name:  "other people's rules",
+			saved: head + jump + "[9:9] -A INPUT -m comment --comment \"theirs\" -j DROP\n[8:8] -A INPUT -j DROP\n",
+			want:  map[string]uint64{"cartwheel/jump": 7},
 		},
 		{name: "chain not hooked in", saved: head + "COMMIT\n", err: ErrRulesGone},
 		{name: "chain of IPv6 not hooked in", saved: head + jump + head, err: ErrRulesGone},
@@ -250,8 +268,7 @@ func TestParseCounters(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			got, err := parseCounters(test.saved)
-			if (err != nil) != (test.err != nil) || errors.Is(test.err, ErrRulesGone) &&
-				!errors.Is(err, ErrRulesGone) {
+			if (err != nil) != (test.err != nil) || errors.Is(test.err, ErrRulesGone) && !errors.Is(err, ErrRulesGone) {
 				t.Fatalf("got error %v, want %v", err, test.err)
 			}
 			if err == nil && !maps.Equal(got, test.want) {
@@ -277,8 +294,7 @@ func TestCheckName(t *testing.T) {
 // one shows whether they work.
 func TestQueueSupportIsDetectedByBinding(t *testing.T) {
 	for _, binds := range []bool{true, false} {
-		k, err := DetectKernel(t.Context(), func(_ context.Context, _ string, command ...string,
-		) (string, error) {
+		k, err := DetectKernel(t.Context(), func(_ context.Context, _ string, command ...string) (string, error) {
 			if command[0] != "bash" { // AppArmor may confine tools by their path, tcpdump for one
 				return "", &ExitError{Command: command[0], Status: 1}
 			}
@@ -300,10 +316,11 @@ func TestCountersOfSeveralAddressesAreSummed(t *testing.T) {
 	on := func(network, ip string) Address { return Address{network, netip.MustParseAddr(ip)} }
 	p := &Location{Addresses: []Address{on("a", "10.1.0.2"), on("b", "10.2.0.2")}}
 	other := &Location{Addresses: []Address{on("b", "10.2.0.3"), on("c", "10.3.0.3")}}
-	if got := fmt.Sprint(p.reachable(other), other.reachable(p)); got != "[10.2.0.3] [10.2.0.2]" {
+	if got := fmt.Sprint(p.reachableAddresses(other), other.reachableAddresses(p)); got != "[10.2.0.3] [10.2.0.2]" {
 		t.Errorf("they reach each other at %s", got)
 	}
-	text := render(p.peers("n1"), map[harness.NodeID]linkFaults{"n1": {cuts: []string{"f1"}}})
+
+	text := renderInputRules(p.peers("n1"), map[harness.NodeID]linkFaults{"n1": {cuts: []string{"f1"}}})
 	saved := "[1:1] -A INPUT -m comment --comment \"cartwheel/jump\" -j CARTWHEEL-IN\n"
 	marks := map[string]int{}
 	for line := range strings.Lines(text) {
@@ -311,11 +328,13 @@ func TestCountersOfSeveralAddressesAreSummed(t *testing.T) {
 		_, mark, _ := strings.Cut(strings.TrimSpace(line), "--comment ")
 		marks[strings.Fields(mark)[0]]++
 	}
+
 	for mark, n := range marks {
 		if n > 1 {
 			t.Errorf("%d rules have the mark %s", n, mark)
 		}
 	}
+
 	counts, err := parseCounters(saved)
 	all := []string{seenMark("n1"), cutMark("n1", "f1", "rest"), arrivedMark("n1"), dropMark("n1")}
 	for _, mark := range all {

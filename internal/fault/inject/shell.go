@@ -32,10 +32,10 @@ func (e *ExitError) Error() string {
 // A Shell runs commands on a node or in its sidecar, one at a time, in a long-lived bash process.
 // The first command starts that process, or restarts it if it has exited. Copies of a Shell share
 // it.
-type Shell struct{ bash *session }
+type Shell struct{ bash *shellSession }
 
-type session struct {
-	*dialogue
+type shellSession struct {
+	*agentProcess
 	token string  // random marker for the end of a command's output
 	retry RunFunc // may be nil
 
@@ -46,8 +46,8 @@ type session struct {
 // NewShell returns a shell. If its bash is lost, the current command fails, unless there is a retry
 // function to run it again. Commands must then be idempotent.
 func NewShell(open Opener, retry RunFunc) Shell {
-	return Shell{&session{
-		dialogue: newDialogue(open, "bash", "-s"), token: "end-" + rand.Text(), retry: retry,
+	return Shell{&shellSession{
+		agentProcess: newAgentProcess(open, "bash", "-s"), token: "end-" + rand.Text(), retry: retry,
 		tracer: NewTracer(open, "/shaper"),
 	}}
 }
@@ -65,13 +65,14 @@ func (sh Shell) Run(ctx context.Context, stdin string, command ...string) (out s
 		out, status, err = readResult(output, s.token)
 		return err
 	})
+
 	switch {
 	case err != nil && (ctx.Err() != nil || s.retry == nil):
 		return "", fmt.Errorf("shell: %w", err)
 	case err != nil:
-		out, second := s.retry(ctx, stdin, command...)
-		if second != nil {
-			return "", errors.Join(second, fmt.Errorf("shell: %w", err))
+		out, retryErr := s.retry(ctx, stdin, command...)
+		if retryErr != nil {
+			return "", errors.Join(retryErr, fmt.Errorf("shell: %w", err))
 		}
 		return out, nil
 	case status != 0:
@@ -82,12 +83,12 @@ func (sh Shell) Run(ctx context.Context, stdin string, command ...string) (out s
 
 // Script runs a bash script and returns its output, without surrounding white space.
 func (sh Shell) Script(ctx context.Context, script string, args ...string) (string, error) {
-	out, err := sh.Run(ctx, "", bash(script, "script", args...)...)
+	out, err := sh.Run(ctx, "", bashCommand(script, "script", args...)...)
 	return strings.TrimSpace(out), err
 }
 
-// bash returns the command that runs a script, with name as its $0.
-func bash(script, name string, args ...string) []string {
+// bashCommand returns the command that runs a script, with name as its $0.
+func bashCommand(script, name string, args ...string) []string {
 	return append([]string{"bash", "-c", script, name}, args...)
 }
 
@@ -114,15 +115,16 @@ func encodeCommand(token, stdin string, command []string) string {
 	line := plaintext.ShellQuote(command...)
 	if len(command) > 3 && command[0] == "bash" && command[1] == "-c" {
 		// Bash reads commands from a pipe with one system call for each byte, but not this data.
-		line = fmt.Sprintf("LC_ALL=C IFS= read -rN %d cartwheel_script\n%s\n", len(command[2])+1,
-			command[2])
+		line = fmt.Sprintf("LC_ALL=C IFS= read -rN %d cartwheel_script\n%s\n", len(command[2])+1, command[2])
 		line += fmt.Sprintf(`(BASH_ARGV0=%s; set -- %s; eval "$cartwheel_script")`,
 			plaintext.ShellQuote(command[3]), plaintext.ShellQuote(command[4:]...))
 	}
+
 	from := "</dev/null\n"
 	if stdin != "" {
 		from = "<<'" + token + "'\n" + strings.TrimSuffix(stdin, "\n") + "\n" + token + "\n"
 	}
+
 	const stderr = "${CARTWHEEL_DIR:-/tmp}/stderr.$$" // others can write to a real host's /tmp
 	return line + " 2>" + stderr + " " + from +
 		"s=$?; [ $s = 0 ] || cat " + stderr + "; printf '\\n%s %d\\n' " + token + " $s\n"

@@ -16,16 +16,16 @@ import (
 	"cartwheel/internal/fault/tracer"
 )
 
-// traceLimit is the timeout of one request, including the shaper's start.
-const traceLimit = time.Minute
+// traceTimeout is the timeout of one request, including the shaper's start.
+const traceTimeout = time.Minute
 
 // A Tracer injects faults into the processes of one node through the shaper, see package tracer.
 // The shaper starts with the first request, and ends all faults when its connection closes.
-type Tracer struct{ agent *dialogue }
+type Tracer struct{ agent *agentProcess }
 
 // NewTracer returns a tracer. open starts the shaper with the given command.
 func NewTracer(open Opener, command ...string) *Tracer {
-	return &Tracer{newDialogue(open, append(command, "trace")...)}
+	return &Tracer{newAgentProcess(open, append(command, "trace")...)}
 }
 
 // Close disconnects from the shaper.
@@ -33,7 +33,7 @@ func (t *Tracer) Close() { t.agent.close() }
 
 // Ask sends a request. It ignores the end of ctx, which would close the connection.
 func (t *Tracer) Ask(ctx context.Context, q tracer.Request) (reply tracer.Reply, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), traceLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), traceTimeout)
 	defer cancel()
 	if err = t.agent.exchangeJSON(ctx, q, &reply); err == nil && reply.Error != "" {
 		err = errors.New(reply.Error)
@@ -42,12 +42,12 @@ func (t *Tracer) Ask(ctx context.Context, q tracer.Request) (reply tracer.Reply,
 }
 
 // exchangeJSON sends a request to the shaper and reads its reply, each as a line of JSON.
-func (d *dialogue) exchangeJSON(ctx context.Context, q, reply any) error {
+func (p *agentProcess) exchangeJSON(ctx context.Context, q, reply any) error {
 	request, err := json.Marshal(q)
 	if err != nil {
 		return err
 	}
-	return d.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
+	return p.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
 		line, err := output.ReadString('\n')
 		if err == nil && json.Unmarshal([]byte(line), reply) != nil {
 			return errors.New(strings.TrimSpace(line)) // not JSON, so the shaper's fatal error
@@ -88,21 +88,25 @@ func (t *Tries) Note(p harness.Point) {
 func (t *Tries) Skip(seed uint32) (names []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	levels := []int{0}
 	for _, n := range t.counts {
 		levels = append(levels, n)
 	}
+
 	slices.Sort(levels)
 	r := rand.New(rand.NewPCG(uint64(seed), 1))
 	level := levels[min(r.IntN(len(levels)), r.IntN(len(levels)))]
 	if r.IntN(2) == 0 {
 		level = 0
 	}
+
 	for name, n := range t.counts {
 		if n > level {
 			names = append(names, name)
 		}
 	}
+
 	slices.Sort(names)
 	return names
 }

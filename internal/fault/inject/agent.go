@@ -15,12 +15,12 @@ import (
 // time.
 type Opener func(ctx context.Context, command ...string) (io.ReadWriteCloser, error)
 
-// A dialogue is a long-lived process that answers requests one at a time. Starting a process in a
-// container takes a tenth of a second, and several on a busy machine, which would be most of the
-// time of a fault or a probe.
+// An agentProcess is a long-lived process that answers requests one at a time. Starting a process
+// in a container takes a tenth of a second, and several on a busy machine, which would be most of
+// the time of a fault or a probe.
 //
 // The process is started by the first request, and restarted by the next request after an error.
-type dialogue struct {
+type agentProcess struct {
 	open    Opener
 	command []string
 
@@ -29,53 +29,52 @@ type dialogue struct {
 	output *bufio.Reader
 }
 
-func newDialogue(open Opener, command ...string) *dialogue {
-	return &dialogue{open: open, command: command, lock: semaphore.NewWeighted(1)}
+func newAgentProcess(open Opener, command ...string) *agentProcess {
+	return &agentProcess{open: open, command: command, lock: semaphore.NewWeighted(1)}
 }
 
 // call sends a request and parses the reply with read. Any error, including one from read, ends
 // the process.
-func (d *dialogue) call(ctx context.Context, request string, read func(*bufio.Reader) error) error {
-	if err := d.lock.Acquire(ctx, 1); err != nil {
+func (p *agentProcess) call(ctx context.Context, request string, read func(*bufio.Reader) error) error {
+	if err := p.lock.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer d.lock.Release(1)
-	err := d.exchange(ctx, request, read)
+	defer p.lock.Release(1)
+	err := p.exchange(ctx, request, read)
 	if err != nil {
-		d.disconnect()
+		p.disconnect()
 		err = errors.Join(err, ctx.Err())
 	}
 	return err
 }
 
-func (d *dialogue) exchange(ctx context.Context, request string, read func(*bufio.Reader) error,
-) error {
-	if d.conn == nil {
-		conn, err := d.open(ctx, d.command...)
+func (p *agentProcess) exchange(ctx context.Context, request string, read func(*bufio.Reader) error) error {
+	if p.conn == nil {
+		conn, err := p.open(ctx, p.command...)
 		if err != nil {
 			return fmt.Errorf("exec: %w", err)
 		}
-		d.conn, d.output = conn, bufio.NewReader(conn)
+		p.conn, p.output = conn, bufio.NewReader(conn)
 	}
-	conn := d.conn
+	conn := p.conn
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the stream ignores contexts
 	if _, err := io.WriteString(conn, request); err != nil {
 		return fmt.Errorf("write: %w", err)
 	}
-	return read(d.output)
+	return read(p.output)
 }
 
 // disconnect ends the process by closing its input. The caller holds the lock.
-func (d *dialogue) disconnect() {
-	if d.conn != nil {
-		_ = d.conn.Close()
-		d.conn = nil
+func (p *agentProcess) disconnect() {
+	if p.conn != nil {
+		_ = p.conn.Close()
+		p.conn = nil
 	}
 }
 
 // close ends the process once it has answered the current request.
-func (d *dialogue) close() {
-	_ = d.lock.Acquire(context.Background(), 1) // cannot fail without a deadline
-	defer d.lock.Release(1)
-	d.disconnect()
+func (p *agentProcess) close() {
+	_ = p.lock.Acquire(context.Background(), 1) // cannot fail without a deadline
+	defer p.lock.Release(1)
+	p.disconnect()
 }

@@ -23,18 +23,18 @@ func (l *Links) Expect(id harness.NodeID) {
 // Add takes ownership of a node that is not an initial member, even if it fails. It applies the
 // active faults that name the node.
 func (l *Links) Add(ctx context.Context, id harness.NodeID, n *Node) error {
-	return l.resizing(context.WithoutCancel(ctx), func(s *nodeSet) error {
+	return l.withProbesPaused(context.WithoutCancel(ctx), func(s *nodeSet) error {
 		s.put(id, n)
-		return l.reshape(ctx, s, s.ids())
+		return l.applyShapings(ctx, s, s.ids())
 	})
 }
 
 // Remove closes and forgets a node that was added. Active faults keep the counts of its links, so
 // its namespace should still exist. It may be retried after an error.
 func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
-	return l.resizing(ctx, func(s *nodeSet) error {
+	return l.withProbesPaused(ctx, func(s *nodeSet) error {
 		if n := s.node(id); n != nil {
-			if err := l.keepCounts(ctx, s, id); err != nil {
+			if err := l.saveCounts(ctx, s, id); err != nil {
 				l.opts.Logger.Warn("packet counters of a node were lost", "node", id, "err", err)
 			}
 			n.close()
@@ -42,38 +42,40 @@ func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
 			delete(s.nodes, id)
 			s.mu.Unlock()
 		}
-		return l.reshape(ctx, s, s.ids()) // the next node may get the same address
+		return l.applyShapings(ctx, s, s.ids()) // the next node may get the same address
 	})
 }
 
-// resizing is like locked, and also keeps probes from running.
-func (l *Links) resizing(ctx context.Context, do func(*nodeSet) error) error {
+// withProbesPaused is like locked, and also keeps probes from running.
+func (l *Links) withProbesPaused(ctx context.Context, do func(*nodeSet) error) error {
 	if err := l.probing.Acquire(ctx, probesMax); err != nil {
 		return err
 	}
 	defer l.probing.Release(probesMax)
-	return l.locked(ctx, do)
+	return l.withLock(ctx, do)
 }
 
-// keepCounts saves what the active faults have counted on a node's links.
-func (l *Links) keepCounts(ctx context.Context, s *nodeSet, id harness.NodeID) (failures error) {
+// saveCounts saves what the active faults have counted on a node's links.
+func (l *Links) saveCounts(ctx context.Context, s *nodeSet, id harness.NodeID) (errs error) {
 	keep := func(kept, counts linkCounts, err error) {
-		failures = errors.Join(failures, err)
+		errs = errors.Join(errs, err)
 		for link, n := range counts {
 			if link.From == id || link.To == id {
 				kept[link] = n
 			}
 		}
 	}
+
 	for fault, links := range l.cuts {
-		counts, err := l.dropped(ctx, s, fault)
+		counts, err := l.droppedLocked(ctx, s, fault)
 		keep(links, counts, err)
 	}
+
 	for fault, sh := range l.shapings {
-		counts, err := l.shaped(ctx, s, fault)
+		counts, err := l.shapedLocked(ctx, s, fault)
 		keep(sh.links, counts, err)
 	}
-	return failures
+	return errs
 }
 
 // ids lists the nodes that are present, sorted.
@@ -83,9 +85,9 @@ func (s *nodeSet) ids() []harness.NodeID {
 	return slices.Sorted(maps.Keys(s.nodes))
 }
 
-func (s *nodeSet) absent(id harness.NodeID) bool {
+func (s *nodeSet) isAbsent(id harness.NodeID) bool {
 	return id != harness.Clients && s.node(id) == nil
 }
 
-// has reports whether both ends of a link are present.
-func (s *nodeSet) has(l harness.Link) bool { return !s.absent(l.From) && !s.absent(l.To) }
+// hasBothEnds reports whether both ends of a link are present.
+func (s *nodeSet) hasBothEnds(l harness.Link) bool { return !s.isAbsent(l.From) && !s.isAbsent(l.To) }
