@@ -83,6 +83,7 @@ func OnOwnThread(do func() error) (err error) {
 		}
 		tid, err = unix.Gettid(), do()
 	})
+
 	running.Wait()
 	for tid != 0 && unix.Tgkill(os.Getpid(), tid, 0) == nil {
 		time.Sleep(100 * time.Microsecond)
