@@ -11,8 +11,8 @@ import (
 var ErrGivenUp = errors.New("gave up")
 
 const (
-	triesMin             = 3
-	pauseFirst, pauseMax = 100 * time.Millisecond, 5 * time.Second
+	minAttempts              = 3
+	initialBackoff, pauseMax = 100 * time.Millisecond, 5 * time.Second
 )
 
 // A Policy says when to give up. A node always gets three tries.
@@ -34,14 +34,16 @@ func (p Policy) Interrupted() bool {
 	}
 }
 
-type key struct{}
+type policyKey struct{}
 
 // With returns a context that carries a policy.
-func With(ctx context.Context, p Policy) context.Context { return context.WithValue(ctx, key{}, p) }
+func With(ctx context.Context, p Policy) context.Context {
+	return context.WithValue(ctx, policyKey{}, p)
+}
 
 // From returns the policy of a context, if it has one.
 func From(ctx context.Context) (p Policy, ok bool) {
-	p, ok = ctx.Value(key{}).(Policy)
+	p, ok = ctx.Value(policyKey{}).(Policy)
 	return p, ok
 }
 
@@ -50,12 +52,12 @@ func From(ctx context.Context) (p Policy, ok bool) {
 func (p Policy) Retry(start func() error, wait func(time.Duration) bool) error {
 	err := start()
 	deadline := time.Now().Add(p.Limit)
-	for tries, pause := 1, pauseFirst; err != nil; tries, pause = tries+1, min(2*pause, pauseMax) {
+	for tries, pause := 1, initialBackoff; err != nil; tries, pause = tries+1, min(2*pause, pauseMax) {
 		left := time.Until(deadline)
-		if p.Interrupted() || tries >= triesMin && p.Useless != nil && p.Useless() {
+		if p.Interrupted() || tries >= minAttempts && p.Useless != nil && p.Useless() {
 			left = 0
 		}
-		if left <= 0 && tries >= triesMin || !wait(max(pauseFirst, min(pause, left))) {
+		if left <= 0 && tries >= minAttempts || !wait(max(initialBackoff, min(pause, left))) {
 			if p.GivenUp != nil {
 				p.GivenUp()
 			}
