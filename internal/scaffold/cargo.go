@@ -31,7 +31,7 @@ const (
 // writeCargoDockerfile writes the Dockerfile of [cargoBuild], and keeps Cargo's output out of its context.
 func (p *project) writeCargoDockerfile(dir string, done func(path string, kept bool)) error {
 	workspace, program, _ := strings.Cut(p.cargoPrograms()[0], cargoOutput)
-	text, err := fill(cargoDockerfile, map[string]string{
+	text, err := renderTemplate(cargoDockerfile, map[string]string{
 		"Manifest": plaintext.ShellWord(path.Join(workspace, "Cargo.toml")),
 		"Program":  plaintext.ShellWord(program),
 	})
@@ -39,20 +39,21 @@ func (p *project) writeCargoDockerfile(dir string, done func(path string, kept b
 		return err
 	}
 
-	if err := create(filepath.Join(dir, cargoDockerfileName), text, 0o666, done); err != nil {
+	if err := createIfAbsent(filepath.Join(dir, cargoDockerfileName), text, 0o666, done); err != nil {
 		return err
 	}
-	return create(filepath.Join(dir, ".dockerignore"), path.Join(workspace, "target")+"\nresults\n", 0o666, done)
+	return createIfAbsent(filepath.Join(dir, ".dockerignore"),
+		path.Join(workspace, "target")+"\nresults\n", 0o666, done)
 }
 
 // cargoPrograms returns the paths at which Cargo builds the project's Rust programs, the likeliest
 // server first.
 func (p *project) cargoPrograms() (programs []string) {
-	for _, manifest := range p.named(cargoManifest) {
+	for _, manifest := range p.filesMatching(cargoManifest) {
 		workspace := path.Dir(manifest)
 		for dir := workspace; dir != "."; {
 			dir = path.Dir(dir)
-			if strings.Contains(p.read(path.Join(dir, "Cargo.toml")), "[workspace") {
+			if strings.Contains(p.readFile(path.Join(dir, "Cargo.toml")), "[workspace") {
 				workspace = dir
 				break
 			}
@@ -61,7 +62,8 @@ func (p *project) cargoPrograms() (programs []string) {
 			programs = append(programs, "./"+path.Join(workspace, cargoOutput, name))
 		}
 	}
-	sortLikeliest(programs)
+
+	sortServersFirst(programs)
 	return programs
 }
 
@@ -70,7 +72,7 @@ func (p *project) cargoPrograms() (programs []string) {
 func (p *project) programsOfCrate(manifest string) (names []string) {
 	var crate map[string]string
 	var declaredFiles []string
-	for _, table := range tomlTable.Split(p.read(manifest), -1) {
+	for _, table := range tomlTable.Split(p.readFile(manifest), -1) {
 		entries := map[string]string{}
 		for _, m := range tomlEntry.FindAllStringSubmatch(table, -1) {
 			entries[m[1]] = m[2]
@@ -83,9 +85,11 @@ func (p *project) programsOfCrate(manifest string) (names []string) {
 			declaredFiles = append(declaredFiles, path.Clean(entries["path"]))
 		}
 	}
+
 	if crate == nil || crate["autobins"] == "false" {
 		return names
 	}
+
 	for _, file := range p.files {
 		file, inCrate := strings.CutPrefix(file, strings.TrimSuffix(manifest, "Cargo.toml"))
 		name := crate["name"]

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// An image is what a Dockerfile states about its last stage.
-type image struct {
+// A dockerfileStage is what a Dockerfile states about its last stage.
+type dockerfileStage struct {
 	ports      []int // TCP
 	volumes    []string
 	entrypoint []string
@@ -24,31 +24,31 @@ type image struct {
 }
 
 var (
-	dockerfileName = regexp.MustCompile(`(?i)^(.*\.)?(docker|container)file([-_.].*)?$`)
-	fromLine       = regexp.MustCompile(`(?im)^\s*FROM +(--\S+ +)*\S+( +AS +\S+)?\s*$`)
-	commentLine    = regexp.MustCompile(`(?m)^[ \t]*#.*\n?`)
-	continuation   = regexp.MustCompile(`\\[ \t]*\r?\n`)
-	instruction    = regexp.MustCompile(`^\s*(\w+)\s+(.*\S)`)
-	hereDocument   = regexp.MustCompile(`(?:^|\s)<<-?["']?([A-Za-z_]\w*)`)
-	assignment     = regexp.MustCompile(`(\w+)=("[^"]*"|'[^']*'|\S*)`)
+	dockerfileName     = regexp.MustCompile(`(?i)^(.*\.)?(docker|container)file([-_.].*)?$`)
+	fromLine           = regexp.MustCompile(`(?im)^\s*FROM +(--\S+ +)*\S+( +AS +\S+)?\s*$`)
+	commentLine        = regexp.MustCompile(`(?m)^[ \t]*#.*\n?`)
+	lineContinuation   = regexp.MustCompile(`\\[ \t]*\r?\n`)
+	instructionPattern = regexp.MustCompile(`^\s*(\w+)\s+(.*\S)`)
+	hereDocument       = regexp.MustCompile(`(?:^|\s)<<-?["']?([A-Za-z_]\w*)`)
+	assignmentPattern  = regexp.MustCompile(`(\w+)=("[^"]*"|'[^']*'|\S*)`)
 )
 
 // dockerfiles returns the project's Dockerfiles, and what the likeliest one states.
-func (p *project) dockerfiles() ([]string, image) {
-	names := slices.DeleteFunc(p.named(dockerfileName), func(name string) bool {
-		return !fromLine.MatchString(p.read(name)) // such as dockerfile.py
+func (p *project) dockerfiles() ([]string, dockerfileStage) {
+	names := slices.DeleteFunc(p.filesMatching(dockerfileName), func(name string) bool {
+		return !fromLine.MatchString(p.readFile(name)) // such as dockerfile.py
 	})
 	if len(names) == 0 {
-		return nil, image{}
+		return nil, dockerfileStage{}
 	}
-	return names, parseDockerfile(p.read(names[0]))
+	return names, parseDockerfile(p.readFile(names[0]))
 }
 
 // parseDockerfile skips what it does not understand: "docker build" reports errors.
-func parseDockerfile(text string) image {
-	text = continuation.ReplaceAllString(commentLine.ReplaceAllString(text, ""), "")
-	im := image{variables: map[string]string{}}
-	stages := map[string]image{}
+func parseDockerfile(text string) dockerfileStage {
+	text = lineContinuation.ReplaceAllString(commentLine.ReplaceAllString(text, ""), "")
+	im := dockerfileStage{variables: map[string]string{}}
+	stages := map[string]dockerfileStage{}
 	var stage, endOfDocument string
 	var sources []string
 	for line := range strings.Lines(text) {
@@ -58,16 +58,19 @@ func parseDockerfile(text string) image {
 			}
 			continue
 		}
-		m := instruction.FindStringSubmatch(line)
+
+		m := instructionPattern.FindStringSubmatch(line)
 		if m == nil {
 			continue
 		}
+
 		name, rest := strings.ToUpper(m[1]), m[2]
 		if here := hereDocument.FindStringSubmatch(rest); here != nil {
 			endOfDocument = here[1]
 			continue
 		}
-		words := slices.DeleteFunc(im.words(rest), func(word string) bool {
+
+		words := slices.DeleteFunc(im.expandArguments(rest), func(word string) bool {
 			return strings.HasPrefix(word, "--")
 		})
 		switch {
@@ -83,24 +86,25 @@ func parseDockerfile(text string) image {
 				sources = append(sources, words[:len(words)-1]...)
 			}
 		default:
-			im.apply(name, rest)
+			im.applyInstruction(name, rest)
 		}
 	}
+
 	im.sources = sources
 	return im
 }
 
-func (im *image) apply(name, rest string) {
+func (im *dockerfileStage) applyInstruction(name, rest string) {
 	switch name {
 	case "ARG", "ENV":
 		if words := strings.Fields(rest); len(words) > 1 && !strings.Contains(words[0], "=") {
 			rest = words[0] + "=" + words[1]
 		}
-		for _, m := range assignment.FindAllStringSubmatch(rest, -1) {
-			im.variables[m[1]] = im.expand(strings.Trim(m[2], `"'`))
+		for _, m := range assignmentPattern.FindAllStringSubmatch(rest, -1) {
+			im.variables[m[1]] = im.expandVariables(strings.Trim(m[2], `"'`))
 		}
 	case "EXPOSE":
-		for _, word := range im.words(rest) {
+		for _, word := range im.expandArguments(rest) {
 			// Docker accepts [[IP:]HOST_PORT:]PORT[-PORT][/PROTOCOL], and ignores the host's part.
 			ports, protocol, _ := strings.Cut(word[strings.LastIndex(word, ":")+1:], "/")
 			first, _, _ := strings.Cut(ports, "-")
@@ -111,22 +115,22 @@ func (im *image) apply(name, rest string) {
 			}
 		}
 	case "VOLUME":
-		im.volumes = slices.Concat(im.volumes, im.words(rest))
+		im.volumes = slices.Concat(im.volumes, im.expandArguments(rest))
 	case "SHELL":
-		im.shell = im.commandOf(rest)
+		im.shell = im.parseCommand(rest)
 	case "ENTRYPOINT":
-		im.entrypoint = im.commandOf(rest)
+		im.entrypoint = im.parseCommand(rest)
 		if !im.ownCommand { // as in BuildKit's dispatchEntrypoint
 			im.command = nil
 		}
 	case "CMD":
-		im.command, im.ownCommand = im.commandOf(rest), true
+		im.command, im.ownCommand = im.parseCommand(rest), true
 	}
 }
 
-// words returns the arguments of an instruction, with the values of variables.
-func (im *image) words(text string) []string {
-	text = im.expand(text)
+// expandArguments returns the arguments of an instruction, with the values of variables.
+func (im *dockerfileStage) expandArguments(text string) []string {
+	text = im.expandVariables(text)
 	var words []string
 	if json.Unmarshal([]byte(text), &words) == nil {
 		return words
@@ -134,7 +138,7 @@ func (im *image) words(text string) []string {
 	return strings.Fields(strings.ReplaceAll(text, `"`, ""))
 }
 
-func (im *image) expand(text string) string {
+func (im *dockerfileStage) expandVariables(text string) string {
 	return os.Expand(text, func(name string) string {
 		name, fallback, _ := strings.Cut(name, ":-")
 		if value := im.variables[name]; value != "" {
@@ -144,8 +148,8 @@ func (im *image) expand(text string) string {
 	})
 }
 
-// commandOf reads the exec form or the shell form.
-func (im *image) commandOf(text string) []string {
+// parseCommand reads the exec form or the shell form.
+func (im *dockerfileStage) parseCommand(text string) []string {
 	var words []string
 	if json.Unmarshal([]byte(text), &words) == nil {
 		return words
@@ -167,7 +171,7 @@ func portNumber(text string) int {
 
 // buildContext returns the directory, from that of a Dockerfile up to the repository's root, that
 // has most of the files which it copies. If they are equal, as for "COPY . .", it is the project's.
-func (p *project) buildContext(dockerfile string, im image) string {
+func (p *project) buildContext(dockerfile string, im dockerfileStage) string {
 	found := func(dir string) (n int) {
 		for _, source := range im.sources {
 			if matches, _ := filepath.Glob(filepath.Join(dir, source)); len(matches) > 0 {
@@ -176,6 +180,7 @@ func (p *project) buildContext(dockerfile string, im image) string {
 		}
 		return n
 	}
+
 	best := p.dir
 	for dir := filepath.Dir(filepath.Join(p.dir, dockerfile)); ; dir = filepath.Dir(dir) {
 		if found(dir) > found(best) {

@@ -4,6 +4,6 @@ package scaffold
 
 import "cartwheel/internal/cluster/compose"
 
-type outline = compose.Outline
+type composeOutline = compose.Outline
 
 var readOutline = compose.ReadOutline

@@ -7,7 +7,7 @@ import (
 	"errors"
 )
 
-type outline struct {
+type composeOutline struct {
 	Nodes int
 	Ports []int
 	Image string
@@ -17,6 +17,6 @@ type outline struct {
 }
 
 // readOutline fails: this build has no reader of compose files.
-func readOutline(context.Context, string) (outline, error) {
-	return outline{}, errors.ErrUnsupported
+func readOutline(context.Context, string) (composeOutline, error) {
+	return composeOutline{}, errors.ErrUnsupported
 }

@@ -17,8 +17,8 @@ var (
 
 // mainPackages returns the directories of the project's Go programs, the likeliest server first.
 func (p *project) mainPackages() (dirs []string) {
-	for _, name := range p.named(goFile) {
-		text := p.read(name)
+	for _, name := range p.filesMatching(goFile) {
+		text := p.readFile(name)
 		if packageMain.MatchString(text) && funcMain.MatchString(text) &&
 			!notBuilt.MatchString(text) && !slices.Contains(dirs, path.Dir(name)) {
 			dirs = append(dirs, path.Dir(name))
@@ -27,42 +27,41 @@ func (p *project) mainPackages() (dirs []string) {
 	return dirs
 }
 
-// A flag is one that a Go program defines with package flag or pflag.
-type flag struct {
-	name    string
-	numeric bool
-	preset  string // its default
+// A programFlag is one that a Go program defines with package flag or pflag.
+type programFlag struct {
+	name         string
+	numeric      bool
+	defaultValue string
 }
 
 var (
 	flagDefinition = regexp.MustCompile(`\.(String|Int|Uint)(?:Slice|\d+)?(?:Var)?(?:P\(` +
 		`(?:&[\w.]+,\s*)?"([\w-]+)",\s*"\w?"|\((?:&[\w.]+,\s*)?"([\w-]+)"),\s*"?([^",]*)"?,\s*"`)
 	idFlag     = regexp.MustCompile(`(?i)^(node|(node|server)?[-_]?(id|name))$`)
-	listenFlag = regexp.MustCompile(
-		`(?i)^(http|api|client|grpc|listen|bind)?[-_]?(port|addr|address|listen|http)$`)
-	peersFlag = regexp.MustCompile(`(?i)^(peers|seeds|join)$`)
-	dataFlag  = regexp.MustCompile(`(?i)^(dir|data|(data|db|storage)[-_]?(dir|path))$`)
+	listenFlag = regexp.MustCompile(`(?i)^(http|api|client|grpc|listen|bind)?[-_]?(port|addr|address|listen|http)$`)
+	peersFlag  = regexp.MustCompile(`(?i)^(peers|seeds|join)$`)
+	dataFlag   = regexp.MustCompile(`(?i)^(dir|data|(data|db|storage)[-_]?(dir|path))$`)
 )
 
-type flags []flag
+type programFlags []programFlag
 
 // flagsOf returns the flags that the files of a Go package define.
-func (p *project) flagsOf(dir string) (all flags) {
-	for _, name := range p.named(goFile) {
+func (p *project) flagsOf(dir string) (all programFlags) {
+	for _, name := range p.filesMatching(goFile) {
 		if path.Dir(name) != dir || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
-		for _, m := range flagDefinition.FindAllStringSubmatch(p.read(name), -1) {
-			all = append(all, flag{name: m[2] + m[3], numeric: m[1] != "String", preset: m[4]})
+		for _, m := range flagDefinition.FindAllStringSubmatch(p.readFile(name), -1) {
+			all = append(all, programFlag{name: m[2] + m[3], numeric: m[1] != "String", defaultValue: m[4]})
 		}
 	}
 	return all
 }
 
-// ports returns the default ports of the flags that say where to listen.
-func (all flags) ports() (ports []int) {
+// defaultPorts returns the default ports of the flags that say where to listen.
+func (all programFlags) defaultPorts() (ports []int) {
 	for _, f := range all {
-		port := portNumber(f.preset[strings.LastIndex(f.preset, ":")+1:])
+		port := portNumber(f.defaultValue[strings.LastIndex(f.defaultValue, ":")+1:])
 		if listenFlag.MatchString(f.name) && port != 0 && !slices.Contains(ports, port) {
 			ports = append(ports, port)
 		}
@@ -70,11 +69,11 @@ func (all flags) ports() (ports []int) {
 	return ports
 }
 
-// arguments returns a node's values for the flags whose names have a usual meaning.
-func (all flags) arguments(port int, data string) (words []string) {
+// nodeArguments returns a node's values for the flags whose names have a usual meaning.
+func (all programFlags) nodeArguments(port int, data string) (words []string) {
 	listens := false
 	for _, f := range all {
-		own := flags{f}.ports()
+		own := programFlags{f}.defaultPorts()
 		var value any
 		switch {
 		case idFlag.MatchString(f.name) && f.numeric:
@@ -87,7 +86,7 @@ func (all flags) arguments(port int, data string) (words []string) {
 			value = data
 		case !listenFlag.MatchString(f.name), listens, len(own) > 0 && own[0] != port:
 			continue
-		case strings.HasSuffix(strings.ToLower(f.name), "port") && !strings.Contains(f.preset, ":"):
+		case strings.HasSuffix(strings.ToLower(f.name), "port") && !strings.Contains(f.defaultValue, ":"):
 			value = port
 			listens = true
 		default:

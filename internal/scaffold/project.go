@@ -26,8 +26,8 @@ const maxDepth = 5 // of directories, as in crates/server/src/bin/node
 
 var (
 	notInName = regexp.MustCompile(`[^A-Za-z0-9]+`)
-	// foreign matches directories with the code of others, or with the output of tools.
-	foreign = regexp.MustCompile(
+	// ignoredDirectory matches directories with the code of others, or with the output of tools.
+	ignoredDirectory = regexp.MustCompile(
 		`^(\..*|_.*|vendor|node_modules|third[-_]?party|deps|venv|testdata|target|results)$`)
 	serverWord = regexp.MustCompile(`(?i)server|node\b|daemon|cluster`)
 	toolWord   = regexp.MustCompile(`(?i)client|cli\b|ctl\b|bench|example|demo|test|tool|` +
@@ -42,6 +42,7 @@ func readProject(dir string) (*project, error) {
 	if dir, err = filepath.EvalSymlinks(dir); err != nil {
 		return nil, err
 	}
+
 	name := strings.Trim(notInName.ReplaceAllString(filepath.Base(dir), "-"), "-")
 	p := &project{name: fmt.Sprintf("%.48s", cmp.Or(name, "my-store")), dir: dir, root: dir}
 	for d := dir; d != filepath.Dir(d); d = filepath.Dir(d) {
@@ -50,24 +51,26 @@ func readProject(dir string) (*project, error) {
 			break
 		}
 	}
+
 	// What cannot be read, such as the data of a container, says nothing about the project.
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil, name == ".", d.Name() == ".docker":
 		case !d.IsDir():
 			p.files = append(p.files, name)
-		case foreign.MatchString(d.Name()), strings.Count(name, "/") >= maxDepth:
+		case ignoredDirectory.MatchString(d.Name()), strings.Count(name, "/") >= maxDepth:
 			return fs.SkipDir
 		}
 		return nil
 	})
-	sortLikeliest(p.files)
+
+	sortServersFirst(p.files)
 	return p, err
 }
 
-// sortLikeliest puts first the names that suggest a server, and last those that suggest a tool.
+// sortServersFirst puts first the names that suggest a server, and last those that suggest a tool.
 // Among equals, the one nearest to the top comes first, and then the shortest.
-func sortLikeliest(names []string) {
+func sortServersFirst(names []string) {
 	rank := map[string]int{}
 	for _, name := range names {
 		if toolWord.MatchString(name) {
@@ -82,22 +85,22 @@ func sortLikeliest(names []string) {
 	})
 }
 
-// named returns the files whose names, without their directories, match a pattern.
-func (p *project) named(pattern *regexp.Regexp) []string {
+// filesMatching returns the files whose names, without their directories, match a pattern.
+func (p *project) filesMatching(pattern *regexp.Regexp) []string {
 	return slices.DeleteFunc(slices.Clone(p.files), func(name string) bool {
 		return !pattern.MatchString(path.Base(name))
 	})
 }
 
-// isCalled reports whether an image has the project's name in its own.
-func (p *project) isCalled(image string) bool {
+// matchesImageName reports whether an image has the project's name in its own.
+func (p *project) matchesImageName(image string) bool {
 	return strings.Contains(notInName.ReplaceAllString(image, "-"), strings.ToLower(p.name))
 }
 
-func (p *project) read(name string) string { return contents(filepath.Join(p.dir, name)) }
+func (p *project) readFile(name string) string { return readFileOrEmpty(filepath.Join(p.dir, name)) }
 
-// contents returns "" for anything but a readable regular file.
-func contents(path string) string {
+// readFileOrEmpty returns "" for anything but a readable regular file.
+func readFileOrEmpty(path string) string {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return ""
 	}

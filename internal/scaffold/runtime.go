@@ -21,12 +21,12 @@ var runtimes = []struct {
 	{"Node.js", regexp.MustCompile(`\.(m?js|ts)$|^package\.json$`)},
 }
 
-// runtime returns the runtime that most of the project's files need, such as Java, or "" if they
-// need none. The files of tools and tests do not count.
-func (p *project) runtime() (name string) {
+// requiredRuntime returns the runtime that most of the project's files need, such as Java, or "" if
+// they need none. The files of tools and tests do not count.
+func (p *project) requiredRuntime() (name string) {
 	most := 0
 	for _, r := range runtimes {
-		if n := len(slices.DeleteFunc(p.named(r.files), toolWord.MatchString)); n > most {
+		if n := len(slices.DeleteFunc(p.filesMatching(r.files), toolWord.MatchString)); n > most {
 			name, most = r.name, n
 		}
 	}

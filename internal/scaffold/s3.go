@@ -23,57 +23,60 @@ var (
 
 const introductionMax = 3000 // characters at the top of a README that say what the project is
 
-// s3Client returns the fields for the built-in S3 client, or nil unless the project plainly serves
-// S3. Many other stores mention S3, or start one MinIO container for their backups.
-func (p *project) s3Client(ctx context.Context) []field {
+// s3ClientFields returns the fields for the built-in S3 client, or nil unless the project plainly
+// serves S3. Many other stores mention S3, or start one MinIO container for their backups.
+func (p *project) s3ClientFields(ctx context.Context) []targetField {
 	var evidence, compose string
 	var environment map[string]string
-	claims := s3Claim.FindAllString(fmt.Sprintf("%.*s", introductionMax, p.read("README.md")), -1)
+	claims := s3Claim.FindAllString(fmt.Sprintf("%.*s", introductionMax, p.readFile("README.md")), -1)
 	if len(slices.DeleteFunc(claims, s3Use.MatchString)) > 0 {
 		evidence = "README.md says that the store is S3-compatible"
 	}
-	for _, name := range p.named(composeName) {
+
+	for _, name := range p.filesMatching(composeName) {
 		o, err := readOutline(ctx, filepath.Join(p.dir, name))
 		if err != nil || o.Nodes < 2 || toolWord.MatchString(name) {
 			continue
 		}
-		compose, environment = p.read(name), o.Environment
+		compose, environment = p.readFile(name), o.Environment
 		if s3Image.MatchString(o.Image) {
 			evidence = "the nodes in " + name + " serve S3"
 		}
 		break
 	}
+
 	if evidence == "" {
 		return nil
 	}
-	return []field{
-		stated("protocol", "s3", "the built-in client, because "+evidence),
-		stated("settings", "", "of that client; it also takes bucket, region and tls"),
+
+	return []targetField{
+		statedField("protocol", "s3", "the built-in client, because "+evidence),
+		statedField("settings", "", "of that client; it also takes bucket, region and tls"),
 		s3Credential("user", "the access key ID", `ROOT_USER|ACCESS_KEY(?:_ID)?`, environment, compose),
 		s3Credential("password", "the secret key", `ROOT_PASSWORD|SECRET(?:_ACCESS)?_KEY`, environment, compose),
-		stated("  if-match", `["on", "off"]`, `put "off" first if puts do not support If-Match`),
-		stated("  if-none-match", `["on", "off"]`, "likewise for If-None-Match"),
+		statedField("  if-match", `["on", "off"]`, `put "off" first if puts do not support If-Match`),
+		statedField("  if-none-match", `["on", "off"]`, "likewise for If-None-Match"),
 	}
 }
 
 // s3Credential returns a setting whose value is that of a variable in the nodes' environment. A value
 // that is not in the text of the compose file may be a real secret, and is not copied. The default is
 // MinIO's.
-func s3Credential(setting, meaning, suffixes string, environment map[string]string, compose string) field {
+func s3Credential(setting, meaning, suffixes string, environment map[string]string, compose string) targetField {
 	wanted := regexp.MustCompile(`^[A-Z0-9]+_(` + suffixes + `)$`)
 
 	for _, variable := range slices.Sorted(maps.Keys(environment)) {
 		switch value := environment[variable]; {
 		case value == "" || !wanted.MatchString(variable):
 		case strings.Contains(compose, value):
-			return stated("  "+setting, "["+scalar(value)+", ...]", meaning+", from the compose file")
+			return statedField("  "+setting, "["+yamlScalar(value)+", ...]", meaning+", from the compose file")
 		default:
 			reference := "CARTWHEEL_SECRET_" + strings.ToUpper(setting)
-			return guessed("  "+setting, "['${"+reference+"}', ...]",
+			return guessedField("  "+setting, "['${"+reference+"}', ...]",
 				meaning+": export "+reference+" with the value of the nodes' "+variable)
 		}
 	}
-	return guessed("  "+setting, "[minioadmin, ...]", meaning)
+	return guessedField("  "+setting, "[minioadmin, ...]", meaning)
 }
 
 // usualS3Ports has the port of the S3 API for those stores of [s3Image] that listen on several.
@@ -83,19 +86,19 @@ var s3Service = regexp.MustCompile(`(?i)(^|[-_.])(s3|gateway)`)
 
 // s3Port returns the field for the port of the S3 API, if a compose file suggests one. That port may
 // belong to another service than the first node.
-func (p *project) s3Port(o outline) (port field, found bool) {
+func (p *project) s3Port(o composeOutline) (port targetField, found bool) {
 	services := slices.Sorted(maps.Keys(o.ServicePorts))
 	if store := s3Image.FindStringSubmatch(o.Image); store != nil {
 		usual := usualS3Ports[store[2]]
 		hasUsualPort := func(service string) bool { return slices.Contains(o.ServicePorts[service], usual) }
 		if slices.ContainsFunc(services, hasUsualPort) {
-			return stated("port", strconv.Itoa(usual), "the port on which "+store[2]+" serves S3"), true
+			return statedField("port", strconv.Itoa(usual), "the port on which "+store[2]+" serves S3"), true
 		}
 	}
 
 	for _, name := range services {
 		if s3Service.MatchString(name) && len(o.ServicePorts[name]) > 0 {
-			port, _ = p.port(o.ServicePorts[name], "the service "+name)
+			port, _ = p.chooseClientPort(o.ServicePorts[name], "the service "+name)
 			return port, true
 		}
 	}

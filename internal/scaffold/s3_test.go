@@ -17,6 +17,7 @@ func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
       - MINIO_ROOT_USER=tester
       - MINIO_ROOT_PASSWORD=not-a-secret
 `
+
 	const backups = "services: {db: {image: kv, scale: 3, expose: [80]}, s3: {image: minio/minio}}"
 	for _, c := range []struct{ file, text, user string }{
 		{"compose.yaml", cluster, "tester"},
@@ -29,7 +30,7 @@ func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
 		{"README.md", "Backups go to an S3-compatible store.", ""},
 		{"README.md", "Requirements:\n\n* An S3-compatible store", ""},
 	} {
-		r, _ := write(t, repository(t, files{c.file: c.text}), "")
+		r, _ := writeScaffold(t, newRepository(t, files{c.file: c.text}), "")
 		if (r.Client == "") != (c.user != "") {
 			t.Errorf("%q: got the client %q", c.text, r.Client)
 		}
@@ -51,11 +52,12 @@ func TestS3CredentialFollowsTheVariablesOfCompose(t *testing.T) {
 		"${PAIL_KEY:-made-up}":                "['${CARTWHEEL_SECRET_PASSWORD}', ...]",
 		"${PAIL_UNSET}":                       "[minioadmin, ...]",
 	} {
-		r, _ := write(t, repository(t, files{
-			"compose.yaml": "services: {db: {image: rustfs, scale: 4, environment: {RUSTFS_SECRET_KEY: '" + value + "'}}}",
-			".env":         "PAIL_KEY=private",
+		r, _ := writeScaffold(t, newRepository(t, files{
+			"compose.yaml": "services: {db: {image: rustfs, scale: 4, environment: {RUSTFS_SECRET_KEY: '" +
+				value + "'}}}",
+			".env": "PAIL_KEY=private",
 		}), "")
-		if got := contents(r.Target); !strings.Contains(got, "password: "+want) {
+		if got := readFileOrEmpty(r.Target); !strings.Contains(got, "password: "+want) {
 			t.Errorf("%s: want the password %s, got:\n%s", value, want, got)
 		}
 	}
@@ -67,10 +69,10 @@ func TestS3PortMayBelongToAnyService(t *testing.T) {
 		"front: {image: seaweedfs, expose: [8333]}":    "8333",
 		"s3-api: {image: seaweedfs, expose: [7000]}":   "7000",
 	} {
-		r, _ := write(t, repository(t, files{
+		r, _ := writeScaffold(t, newRepository(t, files{
 			"compose.yaml": "services: {filer: {image: seaweedfs, expose: [8888, 18888]}, " + service + "}",
 		}), "")
-		if got := contents(r.Target); !strings.Contains(got, "\nport: "+want+" ") {
+		if got := readFileOrEmpty(r.Target); !strings.Contains(got, "\nport: "+want+" ") {
 			t.Errorf("%s: want the port %s, got:\n%s", service, want, got)
 		}
 	}

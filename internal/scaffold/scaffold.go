@@ -16,9 +16,9 @@ import (
 
 var (
 	//go:embed cartwheel.yaml
-	target string
+	targetTemplate string
 	//go:embed workflow.yml
-	workflow string
+	workflowTemplate string
 	//go:embed cargo.Dockerfile
 	cargoDockerfile string
 )
@@ -37,29 +37,32 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return Result{}, err
 	}
+
 	p, err := readProject(dir)
 	if err != nil {
 		return Result{}, err
 	}
+
 	r := Result{Target: filepath.Join(dir, "cartwheel.yaml")}
-	client := p.language()
-	r.Client = client.path(dir)
+	client := p.chooseLanguage()
+	r.Client = client.clientPath(dir)
 	name := filepath.Base(r.Client)
 	var text string
 	if exists(r.Target) {
-		if !hasWord(contents(r.Target), name) && !hasWord(contents(r.Target), "./"+name) {
+		if !hasWord(readFileOrEmpty(r.Target), name) && !hasWord(readFileOrEmpty(r.Target), "./"+name) {
 			r.Client = ""
 		}
 	} else {
 		fields := client.fields(name)
-		if builtIn := p.s3Client(ctx); builtIn != nil && !exists(r.Client) {
+		if builtIn := p.s3ClientFields(ctx); builtIn != nil && !exists(r.Client) {
 			fields, r.Client, p.servesS3 = builtIn, "", true
 		}
-		if text, r.Guesses, err = p.targetFile(ctx, fields); err != nil {
+		if text, r.Guesses, err = p.renderTargetFile(ctx, fields); err != nil {
 			return r, err
 		}
 	}
-	if err := create(r.Target, text, 0o666, done); err != nil {
+
+	if err := createIfAbsent(r.Target, text, 0o666, done); err != nil {
 		return r, err
 	}
 	if strings.Contains(text, "\nbuild: "+cargoBuild) {
@@ -68,18 +71,18 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 		}
 	}
 	if r.Client != "" {
-		if err := create(r.Client, client.text, client.mode, done); err != nil {
+		if err := createIfAbsent(r.Client, client.text, client.mode, done); err != nil {
 			return r, err
 		}
 	}
 	return r, writeWorkflow(ctx, p, dir, done)
 }
 
-// freeName returns the usual path, unless a file that is not ours has it. It then tries another
-// name with the same directory and extension, and that name with numbers.
-func freeName(usual, other string, ours func(text string) bool) string {
+// chooseFileName returns the usual path, unless a file that is not ours has it. It then tries
+// another name with the same directory and extension, and that name with numbers.
+func chooseFileName(usual, other string, ours func(text string) bool) string {
 	path := usual
-	for n := 1; exists(path) && !ours(contents(path)); n++ {
+	for n := 1; exists(path) && !ours(readFileOrEmpty(path)); n++ {
 		name := other
 		if n > 1 {
 			name = fmt.Sprint(other, n)
@@ -93,10 +96,11 @@ func hasWord(text, word string) bool {
 	return regexp.MustCompile(`[\s"'=,\[]` + regexp.QuoteMeta(word) + `\b`).MatchString(text)
 }
 
-func create(path, text string, mode fs.FileMode, done func(path string, kept bool)) error {
+func createIfAbsent(path, text string, mode fs.FileMode, done func(path string, kept bool)) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 		return err
 	}
+
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
 		done(path, true)
@@ -104,6 +108,7 @@ func create(path, text string, mode fs.FileMode, done func(path string, kept boo
 	} else if err != nil {
 		return err
 	}
+
 	_, err = file.WriteString(text)
 	if err := errors.Join(err, file.Close()); err != nil {
 		return errors.Join(err, os.Remove(path))
@@ -112,7 +117,7 @@ func create(path, text string, mode fs.FileMode, done func(path string, kept boo
 	return nil
 }
 
-func fill(text string, data any) (string, error) {
+func renderTemplate(text string, data any) (string, error) {
 	t, err := template.New("").Delims("[[", "]]").Parse(text)
 	if err != nil {
 		return "", err

@@ -12,27 +12,29 @@ import (
 
 type files = map[string]string
 
-// repository returns the root of a new repository, called kv, with the files.
-func repository(t *testing.T, has files) string {
+// newRepository returns the root of a new repository, called kv, with the files.
+func newRepository(t *testing.T, has files) string {
 	t.Helper()
 	root, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	root = filepath.Join(root, "kv")
 	if err := os.MkdirAll(filepath.Join(root, ".git"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range has {
-		if err := create(filepath.Join(root, name), text, 0o700, func(string, bool) {}); err != nil {
+		if err := createIfAbsent(filepath.Join(root, name), text, 0o700, func(string, bool) {}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return root
 }
 
-// write calls Write for a directory of a repository, and returns the files that it created.
-func write(t *testing.T, root, dir string) (r Result, created []string) {
+// writeScaffold calls Write for a directory of a repository, and returns the files that it created.
+func writeScaffold(t *testing.T, root, dir string) (r Result, created []string) {
 	t.Helper()
 	r, err := Write(t.Context(), filepath.Join(root, dir), func(path string, kept bool) {
 		if !kept {
@@ -80,19 +82,19 @@ func TestOnlyFilesOfAnEarlierCallStandForNewOnes(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			root := repository(t, c.has)
-			r, created := write(t, root, ".")
+			root := newRepository(t, c.has)
+			r, created := writeScaffold(t, root, ".")
 			if !slices.Equal(created, c.created) {
 				t.Errorf("created %q, want %q", created, c.created)
 			}
-			if text := contents(r.Target); !strings.Contains(text, "client: "+c.client) {
+			if text := readFileOrEmpty(r.Target); !strings.Contains(text, "client: "+c.client) {
 				t.Errorf("the client is not %s:\n%s", c.client, text)
 			}
-			if _, again := write(t, root, "."); again != nil {
+			if _, again := writeScaffold(t, root, "."); again != nil {
 				t.Errorf("a second call created %q", again)
 			}
 			for name, text := range c.has {
-				if contents(filepath.Join(root, name)) != text {
+				if readFileOrEmpty(filepath.Join(root, name)) != text {
 					t.Errorf("%s has changed", name)
 				}
 			}
@@ -101,26 +103,26 @@ func TestOnlyFilesOfAnEarlierCallStandForNewOnes(t *testing.T) {
 }
 
 func TestEachTargetHasAWorkflowAtTheRoot(t *testing.T) {
-	root := repository(t, nil)
+	root := newRepository(t, nil)
 	for _, c := range []struct{ dir, workflow, arguments string }{
 		{"docker", "cartwheel", "--target docker/cartwheel.yaml"},
 		{".", "cartwheel-kv", "--target cartwheel.yaml"},
 		{"a #b", "cartwheel-a-b", `"--target 'a #b/cartwheel.yaml'"`},
 	} {
-		write(t, root, c.dir)
-		text := contents(filepath.Join(root, ".github/workflows", c.workflow+".yml"))
+		writeScaffold(t, root, c.dir)
+		text := readFileOrEmpty(filepath.Join(root, ".github/workflows", c.workflow+".yml"))
 		if !strings.Contains(text, "arguments: "+c.arguments+"\n") ||
 			!strings.Contains(text, "artifact: "+c.workflow+"\n") {
 			t.Errorf("%s has the workflow:\n%s", c.dir, text)
 		}
-		if _, again := write(t, root, c.dir); again != nil {
+		if _, again := writeScaffold(t, root, c.dir); again != nil {
 			t.Errorf("a second call created %q", again)
 		}
 	}
 }
 
 func TestTargetFileIncludesTheOverrideFile(t *testing.T) {
-	r, _ := write(t, repository(t, files{
+	r, _ := writeScaffold(t, newRepository(t, files{
 		"compose.yaml":          "services: {db: {image: store}}",
 		"compose.override.yaml": "services: {db: {scale: 4}}",
 	}), ".")
@@ -129,9 +131,9 @@ func TestTargetFileIncludesTheOverrideFile(t *testing.T) {
 	}
 }
 
-func TestTheClientsAreThoseOfTheManual(t *testing.T) {
-	for _, l := range []language{python, golang} {
-		if l.text != contents("../../docs/examples/"+l.file) {
+func TestClientsAreThoseOfTheManual(t *testing.T) {
+	for _, l := range []clientLanguage{python, golang} {
+		if l.text != readFileOrEmpty("../../docs/examples/"+l.file) {
 			t.Errorf("copy docs/examples/%s to this package", l.file)
 		}
 	}

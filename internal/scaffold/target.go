@@ -12,24 +12,26 @@ import (
 	"strings"
 )
 
-// targetFile returns a target file that suits the project, and its lines that are guesses.
-func (p *project) targetFile(ctx context.Context, client []field) (string, []string, error) {
-	fields, cluster := p.fromCompose(ctx)
+// renderTargetFile returns a target file that suits the project, and its lines that are guesses.
+func (p *project) renderTargetFile(ctx context.Context, client []targetField) (string, []string, error) {
+	fields, cluster := p.fieldsFromCompose(ctx)
 	composed := true
-	if source, found := p.fromSource(); fields == nil || found && !cluster {
+	if source, found := p.fieldsFromSource(); fields == nil || found && !cluster {
 		if fields != nil {
-			source = append(source, stated("# compose", fields[0].value, "it has no cluster of the store"))
+			source = append(source, statedField("# compose", fields[0].value, "it has no cluster of the store"))
 		}
 		fields = source
 		composed = false
 	}
+
 	var guesses []string
 	for _, f := range slices.Concat(client, fields) {
 		if f.guess {
 			guesses = append(guesses, f.String())
 		}
 	}
-	text, err := fill(target, map[string]any{
+
+	text, err := renderTemplate(targetTemplate, map[string]any{
 		"Name":     p.name,
 		"Client":   client,
 		"Composed": composed,
@@ -43,11 +45,11 @@ var (
 	usualCompose = regexp.MustCompile(`^(docker-)?compose\.ya?ml$`)
 )
 
-// fromCompose returns the fields for the likeliest compose file, if there is any, and whether that
-// may have several nodes. Other files start one node, or only tools such as a tracer.
-func (p *project) fromCompose(ctx context.Context) (fields []field, cluster bool) {
+// fieldsFromCompose returns the fields for the likeliest compose file, if there is any, and whether
+// that may have several nodes. Other files start one node, or only tools such as a tracer.
+func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, cluster bool) {
 	var clusters, unreadable, others []string
-	for _, name := range p.named(composeName) {
+	for _, name := range p.filesMatching(composeName) {
 		if strings.Contains(path.Base(name), ".override.") {
 			continue
 		}
@@ -59,111 +61,122 @@ func (p *project) fromCompose(ctx context.Context) (fields []field, cluster bool
 		switch o, err := readOutline(ctx, filepath.Join(p.dir, name)); {
 		case err != nil && usual && !tool: // it may only lack a file such as .env
 			unreadable = append(unreadable, name)
-		case o.Nodes > 1 && (!tool || o.Image == "" || p.isCalled(o.Image)): // not a rival's benchmark
+		case o.Nodes > 1 && (!tool || o.Image == "" || p.matchesImageName(o.Image)): // not a rival's benchmark
 			clusters = append(clusters, name)
 		default:
 			others = append(others, name)
 		}
 	}
+
 	all := slices.Concat(clusters, unreadable, others)
 	if len(all) == 0 {
 		return nil, false
 	}
+
 	o, err := readOutline(ctx, filepath.Join(p.dir, all[0]))
-	file := guessed("compose", scalar(all[0]), "check that it has several nodes of the store")
+	file := guessedField("compose", yamlScalar(all[0]), "check that it has several nodes of the store")
 	if err != nil {
 		file.comment = `this compose file cannot be loaded; "cartwheel test" says why`
 	} else if len(clusters) > 0 {
-		file = chosen("compose", file.value, "it has several nodes", clusters)
+		file = fieldFromCandidates("compose", file.value, "it has several nodes", clusters)
 	}
 	if o.Image != "" {
 		file.comment += "; runs do not build its image " + o.Image
 	}
+
 	// A run finds the only port and the data directory by itself.
-	port := stated("# port", "8001", "the port for clients, if the nodes have several")
+	port := statedField("# port", "8001", "the port for clients, if the nodes have several")
 	if s3Port, found := p.s3Port(o); found && p.servesS3 {
 		port = s3Port
 	} else if len(o.Ports) > 1 {
-		port, _ = p.port(o.Ports, "the compose file")
+		port, _ = p.chooseClientPort(o.Ports, "the compose file")
 	} else if names, im := p.dockerfiles(); len(o.Ports) == 0 && len(im.ports) > 1 {
-		port, _ = p.port(im.ports, "EXPOSE in "+names[0])
+		port, _ = p.chooseClientPort(im.ports, "EXPOSE in "+names[0])
 	}
-	data := stated("# data", "/data", "the data directory, if the nodes have no volume or several")
-	return []field{file, port, data}, len(all) > len(others)
+
+	data := statedField("# data", "/data", "the data directory, if the nodes have no volume or several")
+	return []targetField{file, port, data}, len(all) > len(others)
 }
 
-// fromSource returns the fields that build and start a node, and whether it found a program.
-func (p *project) fromSource() (fields []field, found bool) {
+// fieldsFromSource returns the fields that build and start a node, and whether it found a program.
+func (p *project) fieldsFromSource() (fields []targetField, found bool) {
 	mains := p.mainPackages()
-	var known flags
+	var known programFlags
 	if len(mains) > 0 {
 		known = p.flagsOf(mains[0])
 	}
-	program, found := p.program(mains)
+
+	program, found := p.programField(mains)
 	names, im := p.dockerfiles()
 	name := append(names, "")[0]
 	if toolWord.MatchString(name) && (found || path.Dir(name) != ".") {
-		fields = []field{stated("# build", p.build(name, im), "not used: its name suggests a tool")}
-		name, im = "", image{}
+		fields = []targetField{statedField("# build", p.buildFieldValue(name, im), "not used: its name suggests a tool")}
+		name, im = "", dockerfileStage{}
 	}
-	port, number := p.port(im.ports, "EXPOSE in "+name)
+
+	port, number := p.chooseClientPort(im.ports, "EXPOSE in "+name)
 	if len(im.ports) == 0 {
-		port, number = p.port(known.ports(), "the default of a flag")
+		port, number = p.chooseClientPort(known.defaultPorts(), "the default of a flag")
 	}
+
 	data, dir := dataDirectory(name, im)
-	arguments := known.arguments(number, dir)
+	arguments := known.nodeArguments(number, dir)
 	if name != "" {
-		build := chosen("build", p.build(name, im), "a Dockerfile", names)
+		build := fieldFromCandidates("build", p.buildFieldValue(name, im), "a Dockerfile", names)
 		if !build.guess && !usualDockerfile.MatchString(name) {
-			build = guessed("build", build.value, "check that this Dockerfile builds the store")
+			build = guessedField("build", build.value, "check that this Dockerfile builds the store")
 		}
-		fields = append([]field{build}, commands(name, im, arguments)...)
+		fields = append([]targetField{build}, commandFields(name, im, arguments)...)
 		return append(fields, port, data), true
 	}
-	command := guessed("command", list([]string{p.name}, arguments...), usualFlags)
+
+	command := guessedField("command", yamlCommand([]string{p.name}, arguments...), usualFlags)
 	if program.value == cargoBuild {
-		command = guessed("command", list([]string{path.Base(p.cargoPrograms()[0])}), "add the arguments that a node needs")
+		command = guessedField("command", yamlCommand([]string{path.Base(p.cargoPrograms()[0])}),
+			"add the arguments that a node needs")
 	} else if program.name == "build" {
-		command = stated("# command", "[]", "what a node runs, if not the image's CMD")
+		command = statedField("# command", "[]", "what a node runs, if not the image's CMD")
 	} else if len(arguments) == 0 {
 		command.comment = "add the arguments that a node needs"
 	}
+
 	if fields = append(fields, program); program.name == "binary" {
-		fields = append(fields, stated("# rebuild", "make", "builds the binary of an older commit, with which a hunt compares"))
+		fields = append(fields,
+			statedField("# rebuild", "make", "builds the binary of an older commit, with which a hunt compares"))
 	}
 	return append(fields, command, port, data), found
 }
 
 var usualDockerfile = regexp.MustCompile(`(?i)^((\.?docker|build|deploy)/)*(docker|container)file$`)
 
-// program returns the field that says what nodes run if there is no Dockerfile, and whether the
-// project has such a program. mains are the project's main packages in Go.
-func (p *project) program(mains []string) (f field, found bool) {
+// programField returns the field that says what nodes run if there is no Dockerfile, and whether
+// the project has such a program. mains are the project's main packages in Go.
+func (p *project) programField(mains []string) (f targetField, found bool) {
 	const static = `build it first; if it is linked dynamically, add an "image" with its libraries`
-	crates, runtime := p.cargoPrograms(), p.runtime()
+	crates, runtime := p.cargoPrograms(), p.requiredRuntime()
 	hasServer := len(slices.DeleteFunc(slices.Concat(mains, crates), toolWord.MatchString)) > 0
 	switch {
 	case runtime != "" && !hasServer:
-		return guessed("build", ".", "the store needs an image with "+runtime+
+		return guessedField("build", ".", "the store needs an image with "+runtime+
 			`: write a Dockerfile in this folder, or replace this line by "image: NAME"`), false
 	case len(mains) > 0:
 		local := strings.TrimSuffix("./"+mains[0], "/.")
-		return chosen("module", scalar(local), "a main package", mains), true
+		return fieldFromCandidates("module", yamlScalar(local), "a main package", mains), true
 	case len(crates) > 0:
 		for i := range crates {
 			crates[i] = path.Base(crates[i])
 		}
-		return chosen("build", cargoBuild, "builds the program "+crates[0], crates), true
+		return fieldFromCandidates("build", cargoBuild, "builds the program "+crates[0], crates), true
 	case exists(filepath.Join(p.dir, "go.mod")):
-		return guessed("module", ".", "no main package was found: name or write one"), false
+		return guessedField("module", ".", "no main package was found: name or write one"), false
 	}
-	return guessed("binary", "./"+p.name, "an executable for Linux: "+static), false
+	return guessedField("binary", "./"+p.name, "an executable for Linux: "+static), false
 }
 
 const usualFlags = "the program's flags, with values that suit their names"
 
-// build returns the value of the field build for a Dockerfile.
-func (p *project) build(name string, im image) string {
+// buildFieldValue returns the value of the field build for a Dockerfile.
+func (p *project) buildFieldValue(name string, im dockerfileStage) string {
 	dir := p.buildContext(name, im)
 	if dir == p.dir && name == "Dockerfile" {
 		return "."
@@ -171,36 +184,38 @@ func (p *project) build(name string, im image) string {
 	// Neither call can fail, as all paths are absolute.
 	file, _ := filepath.Rel(dir, filepath.Join(p.dir, name))
 	dir, _ = filepath.Rel(p.dir, dir)
-	return "{context: " + scalar(dir) + ", dockerfile: " + scalar(file) + "}"
+	return "{context: " + yamlScalar(dir) + ", dockerfile: " + yamlScalar(file) + "}"
 }
 
-// commands returns what an image runs. If the image runs a bare program, commands adds the
+// commandFields returns what an image runs. If the image runs a bare program, commands adds the
 // arguments that were guessed.
-func commands(dockerfile string, im image, arguments []string) (fields []field) {
+func commandFields(dockerfile string, im dockerfileStage, arguments []string) (fields []targetField) {
 	if len(im.entrypoint) > 0 {
-		fields = append(fields, stated("entrypoint", list(im.entrypoint), "ENTRYPOINT in "+dockerfile))
+		fields = append(fields, statedField("entrypoint", yamlCommand(im.entrypoint), "ENTRYPOINT in "+dockerfile))
 	}
-	command := stated("# command", "[]", "further arguments")
+	command := statedField("# command", "[]", "further arguments")
 	switch words := len(im.entrypoint) + len(im.command); {
 	case words == 0:
 		command.comment = dockerfile + " has no CMD, so the CMD of its base image runs"
 	case words == 1 && len(arguments) > 0:
-		command = guessed("command", list(im.command, arguments...), usualFlags)
+		command = guessedField("command", yamlCommand(im.command, arguments...), usualFlags)
 	case len(im.command) > 0:
-		command = stated("command", list(im.command), "CMD in "+dockerfile)
+		command = statedField("command", yamlCommand(im.command), "CMD in "+dockerfile)
 	}
 	return append(fields, command)
 }
 
 var localAddress = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|0\.0\.0\.0):(\d+)`)
 
-// port chooses the port for clients among those that a place states, or else among those of the
-// README. It prefers the one that the README uses most, and then one that is usual for HTTP.
-func (p *project) port(ports []int, place string) (field, int) {
+// chooseClientPort chooses the port for clients among those that a place states, or else among
+// those of the README. It prefers the one that the README uses most, and then one that is usual for
+// HTTP.
+func (p *project) chooseClientPort(ports []int, place string) (targetField, int) {
 	uses := map[int]int{}
-	for _, m := range localAddress.FindAllStringSubmatch(p.read("README.md"), -1) {
+	for _, m := range localAddress.FindAllStringSubmatch(p.readFile("README.md"), -1) {
 		uses[portNumber(m[1])]++
 	}
+
 	delete(uses, 0)
 	unusual := func(port int) int {
 		if port == 80 || port/1000 == 8 {
@@ -208,22 +223,23 @@ func (p *project) port(ports []int, place string) (field, int) {
 		}
 		return 1
 	}
+
 	likelier := func(a, b int) int { return cmp.Or(uses[b]-uses[a], unusual(a)-unusual(b)) }
 	switch {
 	case len(ports) > 0:
 		ports = slices.SortedStableFunc(slices.Values(ports), likelier)
-		return chosen("port", strconv.Itoa(ports[0]), "the port for clients, from "+place, ports), ports[0]
+		return fieldFromCandidates("port", strconv.Itoa(ports[0]), "the port for clients, from "+place, ports), ports[0]
 	case len(uses) > 0:
 		port := slices.MinFunc(slices.Sorted(maps.Keys(uses)), likelier)
-		return guessed("port", strconv.Itoa(port), "the port for clients, from README.md"), port
+		return guessedField("port", strconv.Itoa(port), "the port for clients, from README.md"), port
 	}
-	return guessed("port", "8001", "the port for clients; the project names no port"), 8001
+	return guessedField("port", "8001", "the port for clients; the project names no port"), 8001
 }
 
 var dataWord = regexp.MustCompile(`(?i)data|storage|db|/var/lib/`)
 
 // dataDirectory returns a volume of the image, or else a directory that a variable names.
-func dataDirectory(dockerfile string, im image) (field, string) {
+func dataDirectory(dockerfile string, im dockerfileStage) (targetField, string) {
 	var likely, others []string
 	for _, dir := range im.volumes {
 		if dataWord.MatchString(dir) {
@@ -232,14 +248,16 @@ func dataDirectory(dockerfile string, im image) (field, string) {
 			others = append(others, path.Join("/", dir))
 		}
 	}
+
 	if all := append(likely, others...); len(all) > 0 {
-		return chosen("data", scalar(all[0]), "VOLUME in "+dockerfile, all), all[0]
+		return fieldFromCandidates("data", yamlScalar(all[0]), "VOLUME in "+dockerfile, all), all[0]
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(im.variables)) {
 		dir := im.variables[name]
 		if dataWord.MatchString(name) && path.IsAbs(dir) && path.Ext(dir) == "" {
-			return guessed("data", scalar(dir), name+" in "+dockerfile), dir
+			return guessedField("data", yamlScalar(dir), name+" in "+dockerfile), dir
 		}
 	}
-	return guessed("data", "/data", "where a node keeps its data; disk faults act only here"), "/data"
+	return guessedField("data", "/data", "where a node keeps its data; disk faults act only here"), "/data"
 }

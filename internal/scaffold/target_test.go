@@ -152,9 +152,9 @@ ENTRYPOINT kv`},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r, _ := write(t, repository(t, c.has), c.dir)
+			r, _ := writeScaffold(t, newRepository(t, c.has), c.dir)
 			var got []string
-			for _, m := range nodeField.FindAllStringSubmatch(contents(r.Target), -1) {
+			for _, m := range nodeField.FindAllStringSubmatch(readFileOrEmpty(r.Target), -1) {
 				got = append(got, m[1]+strings.Replace(m[2], "guess", "?", 1))
 			}
 			if !slices.Equal(got, c.want) {
@@ -171,7 +171,7 @@ ENTRYPOINT kv`},
 }
 
 func TestComposeFileThatLacksAVariableIsAGuess(t *testing.T) {
-	r, _ := write(t, repository(t, files{
+	r, _ := writeScaffold(t, newRepository(t, files{
 		"compose.yaml": "services: {db: {image: '${KV_TEST_IMAGE:?}', scale: 3}}",
 		"Dockerfile":   "FROM scratch",
 	}), ".")
@@ -184,7 +184,7 @@ func TestInitNamesTheRuntimeThatAnImageNeeds(t *testing.T) {
 	for file, want := range map[string]string{
 		"build.gradle.kts": "Java", "pyproject.toml": "Python", "mix.exs": "Elixir",
 	} {
-		r, _ := write(t, repository(t, files{file: ""}), ".")
+		r, _ := writeScaffold(t, newRepository(t, files{file: ""}), ".")
 		if !strings.Contains(r.Guesses[0], "an image with "+want+": write a Dockerfile") {
 			t.Errorf("%s: got %q", file, r.Guesses)
 		}
@@ -199,7 +199,7 @@ func TestCargoProgramsAreDeclaredOrDiscovered(t *testing.T) {
 		crate + "autobins = false\n" + client: "cli",
 		crate + "[[bin]]\npath = './src/main.rs'\nname = 'ringd'\n": "ringd repair",
 	} {
-		p, err := readProject(repository(t, files{
+		p, err := readProject(newRepository(t, files{
 			"Cargo.toml": "[workspace]", "crates/a/Cargo.toml": manifest, "crates/a/src/main.rs": "",
 			"crates/a/src/bin/repair/main.rs": "", "crates/a/src/bin/repair/tree.rs": "",
 		}))
@@ -214,19 +214,21 @@ func TestCargoProgramsAreDeclaredOrDiscovered(t *testing.T) {
 }
 
 func TestCargoDockerfileBuildsTheLikeliestProgram(t *testing.T) {
-	root := repository(t, files{"db/Cargo.toml": "[package]\nname = 'ring'", "db/src/main.rs": "", "db/src/bin/cli.rs": ""})
-	write(t, root, "")
+	root := newRepository(t, files{
+		"db/Cargo.toml": "[package]\nname = 'ring'", "db/src/main.rs": "", "db/src/bin/cli.rs": "",
+	})
+	writeScaffold(t, root, "")
 
 	for file, want := range map[string]string{
 		cargoDockerfileName: "--manifest-path db/Cargo.toml --bin ring ", ".dockerignore": "db/target\n",
 	} {
-		if got := contents(root + "/" + file); !strings.Contains(got, want) {
+		if got := readFileOrEmpty(root + "/" + file); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q in it", file, got, want)
 		}
 	}
 }
 
-func TestTheWorkflowBuildsOnlyABinary(t *testing.T) {
+func TestWorkflowBuildsOnlyABinary(t *testing.T) {
 	for want, has := range map[string]files{
 		"cargo build --release --workspace --manifest-path db/Cargo.toml": {
 			"db/cartwheel.yaml": "binary: ./target/release/ring",
@@ -234,9 +236,9 @@ func TestTheWorkflowBuildsOnlyABinary(t *testing.T) {
 		"make -C db": {"db/kv.c": ""},
 		"":           {"db/Dockerfile": "FROM scratch"},
 	} {
-		root := repository(t, has)
-		write(t, root, "db")
-		text := contents(root + "/.github/workflows/cartwheel.yml")
+		root := newRepository(t, has)
+		writeScaffold(t, root, "db")
+		text := readFileOrEmpty(root + "/.github/workflows/cartwheel.yml")
 		_, got, _ := strings.Cut(text, "build the store\n        run: '")
 		if got, _, _ = strings.Cut(got, "'"); got != want {
 			t.Errorf("want the command %q in\n%s", want, text)

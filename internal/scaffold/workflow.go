@@ -12,8 +12,7 @@ import (
 )
 
 // writeWorkflow writes to the root of the repository, the only place where GitHub looks.
-func writeWorkflow(ctx context.Context, p *project, dir string, done func(path string, kept bool),
-) error {
+func writeWorkflow(ctx context.Context, p *project, dir string, done func(path string, kept bool)) error {
 	below, err := filepath.Rel(p.root, p.dir)
 	if err != nil {
 		return err
@@ -21,18 +20,21 @@ func writeWorkflow(ctx context.Context, p *project, dir string, done func(path s
 	if below != "." {
 		dir = p.root
 	}
+
 	file := filepath.ToSlash(filepath.Join(below, "cartwheel.yaml"))
 	arguments := "--target " + plaintext.ShellWord(file)
 	if arguments != "--target "+file {
-		arguments = scalar(arguments)
+		arguments = yamlScalar(arguments)
 	}
-	path := freeName(filepath.Join(dir, ".github/workflows/cartwheel.yml"), "cartwheel-"+p.name,
+
+	path := chooseFileName(filepath.Join(dir, ".github/workflows/cartwheel.yml"), "cartwheel-"+p.name,
 		func(text string) bool {
 			return hasWord(text, file) || hasWord(text, "./"+file) || strings.Contains(text, arguments)
 		})
-	text, err := fill(workflow, map[string]any{
+
+	text, err := renderTemplate(workflowTemplate, map[string]any{
 		"Arguments":  arguments,
-		"Build":      buildCommand(p.read("cartwheel.yaml"), below),
+		"Build":      buildCommand(p.readFile("cartwheel.yaml"), below),
 		"Compares":   p.buildsOldCommits(ctx),
 		"Submodules": exists(filepath.Join(p.root, ".gitmodules")),
 		"Name":       strings.TrimSuffix(filepath.Base(path), ".yml"),
@@ -40,7 +42,7 @@ func writeWorkflow(ctx context.Context, p *project, dir string, done func(path s
 	if err != nil {
 		return err
 	}
-	return create(path, text, 0o666, done)
+	return createIfAbsent(path, text, 0o666, done)
 }
 
 var binaryField = regexp.MustCompile(`(?m)^binary: *['"]?([^#\n]*)`)
@@ -56,19 +58,19 @@ func buildCommand(target, dir string) string {
 		return plaintext.ShellWord(filepath.ToSlash(filepath.Join(dir, filepath.Join(parts...))))
 	}
 	if workspace, _, ok := strings.Cut(binary[1], cargoOutput); ok {
-		return scalar("cargo build --release --workspace --manifest-path " +
-			inRepository(workspace, "Cargo.toml"))
+		return yamlScalar("cargo build --release --workspace --manifest-path " + inRepository(workspace, "Cargo.toml"))
 	}
-	return scalar("make -C "+inRepository()) + " # change this to the command that builds the binary"
+	return yamlScalar("make -C "+inRepository()) + " # change this to the command that builds the binary"
 }
 
 // buildsOldCommits reports whether the project's target file says how to build the store from the
 // repository. Only then can a hunt have a commit as its baseline.
 func (p *project) buildsOldCommits(ctx context.Context) bool {
-	root, err := yamlfile.Parse([]byte(p.read("cartwheel.yaml")))
+	root, err := yamlfile.Parse([]byte(p.readFile("cartwheel.yaml")))
 	if err != nil {
 		return false
 	}
+
 	if compose := root.Values["compose"]; compose != nil {
 		if files := compose.Values["files"]; files != nil && len(files.Items) > 0 {
 			compose = files.Items[0]
@@ -76,6 +78,7 @@ func (p *project) buildsOldCommits(ctx context.Context) bool {
 		outline, err := readOutline(ctx, filepath.Join(p.dir, compose.Text))
 		return err != nil || outline.Image == "" // the file may only lack its .env
 	}
+
 	if root.Values["binary"] != nil {
 		return root.Values["rebuild"] != nil
 	}

@@ -7,7 +7,7 @@ import (
 	"go.yaml.in/yaml/v4"
 )
 
-func TestTheWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
+func TestWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 	const (
 		compares = "map[hunt:[1h last-good ] pull-request:[10m pull-request hunt]] true"
 		nightly  = "map[hunt:[1h  ]] false"
@@ -21,17 +21,19 @@ func TestTheWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 		{"cartwheel.yaml", "binary: ./shop", nightly},
 		{"cartwheel.yaml", "module: example.org/shop@v1.0.0", nightly},
 	} {
-		root := repository(t, files{"db/" + c.name: c.text, ".gitmodules": ""})
-		write(t, root, "db")
+		root := newRepository(t, files{"db/" + c.name: c.text, ".gitmodules": ""})
+		writeScaffold(t, root, "db")
 		type step struct{ With map[string]string }
 		var written struct {
 			On   map[string]any
 			Jobs map[string]struct{ Steps []step }
 		}
-		text := contents(root + "/.github/workflows/cartwheel.yml")
+
+		text := readFileOrEmpty(root + "/.github/workflows/cartwheel.yml")
 		if err := yaml.Unmarshal([]byte(text), &written); err != nil {
 			t.Fatalf("%v:\n%s", err, text)
 		}
+
 		jobs := map[string][]string{}
 		for name, job := range written.Jobs {
 			with := job.Steps[len(job.Steps)-1].With
@@ -40,6 +42,7 @@ func TestTheWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 				t.Errorf("job %s does not check out submodules", name)
 			}
 		}
+
 		_, onPullRequests := written.On["pull_request"]
 		if got := fmt.Sprint(jobs, onPullRequests); got != c.want {
 			t.Errorf("%s: got %s, want %s", c.text, got, c.want)
