@@ -14,23 +14,26 @@ var ErrNoRevision = errors.New("no such Git revision")
 // Fetch returns the full hash of a revision, and fetches the commit if the repository lacks it.
 // A remote that cannot be reached is not [ErrNoRevision], because the remote may have the commit.
 func (r Repository) Fetch(ctx context.Context, revision string) (string, error) {
-	missing := fmt.Errorf("%w: %q", ErrNoRevision, revision)
+	lookupErr := fmt.Errorf("%w: %q", ErrNoRevision, revision)
 	if strings.ContainsAny(revision, ":*") || strings.IndexAny(revision, "^+-") == 0 {
-		return "", missing // git would read it as a refspec, an exclusion or a flag
+		return "", lookupErr // git would read it as a refspec, an exclusion or a flag
 	}
 	if commit, err := r.Commit(ctx, revision); err == nil {
 		return commit, nil
 	}
-	remote, err := r.remote(ctx)
+
+	remote, err := r.defaultRemote(ctx)
 	if err != nil {
 		return "", err
 	} else if remote == "" {
-		return "", missing
+		return "", lookupErr
 	}
+
 	shallow, err := r.run(ctx, "rev-parse", "--is-shallow-repository")
 	if err != nil {
 		return "", err
 	}
+
 	fetch := func(ifShallow string, names ...string) error {
 		args := []string{"fetch", "--quiet", "--no-tags", "--no-recurse-submodules"}
 		if shallow == "true" {
@@ -42,19 +45,21 @@ func (r Repository) Fetch(ctx context.Context, revision string) (string, error) 
 	if fetch("--depth=1", strings.TrimPrefix(revision, remote+"/")) == nil {
 		return r.Commit(ctx, "FETCH_HEAD")
 	}
+
 	// An abbreviated hash or HEAD~3 cannot be fetched by name, and some servers refuse any hash.
 	if err := fetch("--unshallow"); err != nil {
 		return "", fmt.Errorf("%s is not in this clone, and cannot be fetched: %w", revision, err)
 	}
+
 	commit, err := r.Commit(ctx, revision)
 	if err != nil && ctx.Err() == nil {
-		return "", missing
+		return "", lookupErr
 	}
 	return commit, err
 }
 
-// remote returns "origin" if that remote exists, or else the first remote, or "".
-func (r Repository) remote(ctx context.Context) (string, error) {
+// defaultRemote returns "origin" if that remote exists, or else the first remote, or "".
+func (r Repository) defaultRemote(ctx context.Context) (string, error) {
 	out, err := r.run(ctx, "remote")
 	names := strings.Split(out, "\n")
 	return names[max(0, slices.Index(names, "origin"))], err

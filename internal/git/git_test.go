@@ -18,7 +18,7 @@ func open(t *testing.T) Repository {
 	return r
 }
 
-func TestAShallowCloneFetchesARevision(t *testing.T) {
+func TestShallowCloneFetchesARevision(t *testing.T) {
 	origin := gittest.Init(t)
 	old := gittest.Commit(t, nil)
 	gittest.Run(t, "tag", "--message=release", "v1")
@@ -63,8 +63,7 @@ func TestUnpackKeepsLinksSubmodulesAndUnexportedFiles(t *testing.T) {
 
 	gittest.ShallowClone(t, origin)
 	dir, _ := unpack(t, old)
-	gittest.Expect(t, dir,
-		gittest.Files{"file": "old", "link": "old", "lib/code": "old library", "added": ""})
+	gittest.Expect(t, dir, gittest.Files{"file": "old", "link": "old", "lib/code": "old library", "added": ""})
 	if status := gittest.Run(t, "status", "--porcelain"); status != "" {
 		t.Errorf("the working tree has changed:\n%s", status)
 	}

@@ -30,14 +30,13 @@ func (r Repository) run(ctx context.Context, args ...string) (string, error) {
 	cmd.Env = append(append(cmd.Environ(), "GIT_TERMINAL_PROMPT=0"), r.env...)
 	out, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("git %s: %w: %s", args[0], cmp.Or(ctx.Err(), err),
-			bytes.TrimSpace(stderr.Bytes()))
+		return "", fmt.Errorf("git %s: %w: %s", args[0], cmp.Or(ctx.Err(), err), bytes.TrimSpace(stderr.Bytes()))
 	}
 	return strings.TrimSuffix(string(out), "\n"), nil
 }
 
-// list runs a git command that has the flag -z, and returns the entries of its output.
-func (r Repository) list(ctx context.Context, args ...string) ([]string, error) {
+// runForEntries runs a git command that has the flag -z, and returns the entries of its output.
+func (r Repository) runForEntries(ctx context.Context, args ...string) ([]string, error) {
 	out, err := r.run(ctx, args...)
 	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 }), err
 }
@@ -54,8 +53,8 @@ func (r Repository) Tree(ctx context.Context, commit string) (string, error) {
 
 // Changes returns the uncommitted changes of tracked files as a patch, or "" if there are none.
 func (r Repository) Changes(ctx context.Context) (string, error) {
-	return r.run(ctx, "diff", "--binary", "--no-ext-diff", "--no-textconv", "--submodule=diff",
-		"--ignore-submodules=untracked", "HEAD", "--")
+	return r.run(ctx, "diff",
+		"--binary", "--no-ext-diff", "--no-textconv", "--submodule=diff", "--ignore-submodules=untracked", "HEAD", "--")
 }
 
 // Untracked lists the untracked files, relative to the root. A directory without tracked files is
@@ -65,5 +64,5 @@ func (r Repository) Untracked(ctx context.Context, withIgnored bool) ([]string, 
 	if !withIgnored {
 		args = append(args, "--exclude-standard")
 	}
-	return r.list(ctx, args...)
+	return r.runForEntries(ctx, args...)
 }

@@ -16,7 +16,7 @@ const submoduleEntry = "160000 commit "
 // submodule that r no longer has is cloned. unpackSubmodules returns the paths that stay empty,
 // because r has not checked them out either, or because they cannot be cloned.
 func (r Repository) unpackSubmodules(ctx context.Context, checkout Repository) (empty []string, err error) {
-	entries, err := checkout.list(ctx, "ls-tree", "-z", "-r", "HEAD")
+	entries, err := checkout.runForEntries(ctx, "ls-tree", "-z", "-r", "HEAD")
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (r Repository) unpackSubmodules(ctx context.Context, checkout Repository) (
 // submodulePaths returns the paths in .gitmodules by their keys, which a move does not change.
 func (r Repository) submodulePaths(ctx context.Context) map[string]string {
 	// The command fails if there is no such file or key.
-	entries, _ := r.list(ctx, "config", "-z", "--file", ".gitmodules", "--get-regexp", `^submodule\..*\.path$`)
+	entries, _ := r.runForEntries(ctx, "config", "-z", "--file", ".gitmodules", "--get-regexp", `^submodule\..*\.path$`)
 
 	paths := make(map[string]string)
 	for _, entry := range entries {

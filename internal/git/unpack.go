@@ -37,8 +37,7 @@ func (r Repository) writeFiles(ctx context.Context, commit, dir string) (err err
 		return err
 	}
 	r.env = []string{"GIT_INDEX_FILE=" + filepath.Join(scratch, "index"), "GIT_WORK_TREE=" + dir}
-	_, err = r.run(ctx, "read-tree", "-u", "--reset", "--no-sparse-checkout",
-		"--no-recurse-submodules", commit)
+	_, err = r.run(ctx, "read-tree", "-u", "--reset", "--no-sparse-checkout", "--no-recurse-submodules", commit)
 	return err
 }
 
