@@ -36,7 +36,7 @@ type Build struct {
 	SamePrograms bool
 
 	changes []func(*suite.Knobs) // turn a run of the build under test into a run of the baseline
-	scratch string               // the temporary directory of a revision
+	tempDir string               // the temporary directory of a revision
 }
 
 // Apply takes the settings of a run of the build under test, and returns the settings of the same
@@ -49,7 +49,7 @@ func (b *Build) Apply(k suite.Knobs) suite.Knobs {
 }
 
 // Close removes the files of a revision. Its image stays until "cartwheel clean" removes it.
-func (b *Build) Close() error { return os.RemoveAll(b.scratch) }
+func (b *Build) Close() error { return os.RemoveAll(b.tempDir) }
 
 // Head returns the commit that is checked out in the working directory. It returns "" outside of a
 // Git repository, and if tracked files are modified.
@@ -101,29 +101,34 @@ type preparation struct {
 	builder  func(context.Context, suite.Knobs, func(string)) (builtStore, error)
 }
 
-func (p *preparation) change(f func(*suite.Knobs)) { p.changes = append(p.changes, f) }
+func (p *preparation) addConfigChange(f func(*suite.Knobs)) { p.changes = append(p.changes, f) }
 
 func (p *preparation) prepare(ctx context.Context, old string) error {
-	if err := p.choose(ctx, old); err != nil || !startsNodes(p.current) {
+	if err := p.resolveBaseline(ctx, old); err != nil || !startsNodes(p.current) {
 		return err
 	}
+
 	current, err := p.builder(ctx, p.current, p.note)
 	if err != nil {
 		return err
 	}
+
 	tree, err := readWorkingTree(ctx, p.current)
 	if err != nil {
 		return err
 	}
+
 	p.CurrentID = current.id(tree)
 	if old == "" {
 		p.ID = p.CurrentID
 		return nil
 	}
+
 	p.note("building the baseline, " + p.Name)
 	if p.checkout != nil {
 		return p.buildRevision(ctx, current, tree)
 	}
+
 	baseline, err := p.builder(ctx, p.Apply(p.current), p.note)
 	p.ID = baseline.id(tree)
 	return p.buildError(err)
@@ -151,8 +156,8 @@ func startsNodes(k suite.Knobs) bool {
 		cmp.Or(k.Cluster, "docker") == "docker"
 }
 
-// choose decides which kind of baseline old names.
-func (p *preparation) choose(ctx context.Context, old string) error {
+// resolveBaseline decides which kind of baseline old names.
+func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 	switch {
 	case old == "":
 		return nil
@@ -162,26 +167,29 @@ func (p *preparation) choose(ctx context.Context, old string) error {
 		return engine.Invalidf("--baseline %s needs nodes that the hunt starts in Docker, from a "+
 			"target file or a compose file; for other nodes, name settings as NAME=VALUE", old)
 	}
+
 	s, err := readSources(p.current)
 	if err != nil {
 		return engine.Invalidf("%w", err)
 	}
+
 	name, _ := target.Split(cmp.Or(p.current.Target, target.OwnName))
 	builtin := s.targetFile == "" && len(s.compose) == 0
 	if builtin {
 		old = strings.TrimPrefix(old, name+":")
 	}
+
 	switch {
 	case strings.Contains(old, ":"):
 		return p.useImage(old, s)
 	case builtin && name == target.OwnName:
 		return p.useReferenceRevision(ctx, old)
-	case builtin || len(s.compose)+len(s.code()) == 0 && isVersion(old):
+	case builtin || len(s.compose)+len(s.codePaths()) == 0 && isVersion(old):
 		return p.useVersion(name, old)
 	}
+
 	if s.rebuild != "" {
-		p.Rebuild = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)),
-			suite.Quoted(s.rebuild))
+		p.Rebuild = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)), suite.Quoted(s.rebuild))
 	}
 	return p.useRevision(ctx, old, s)
 }

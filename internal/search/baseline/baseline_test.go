@@ -32,7 +32,7 @@ func describeOnly(ctx context.Context, k suite.Knobs, _ func(string)) (s builtSt
 	}
 	s.addConfiguration(k, store)
 	s.programs = []string{hashFiles(s.sources.binary)}
-	if s.prebuilt = s.sources.image; len(s.sources.code()) > 0 {
+	if s.prebuilt = s.sources.image; len(s.sources.codePaths()) > 0 {
 		err = s.addCode(ctx, store, s.sources.context)
 	}
 	return s, err
@@ -41,7 +41,7 @@ func describeOnly(ctx context.Context, k suite.Knobs, _ func(string)) (s builtSt
 func tryPrepare(t *testing.T, old string, k suite.Knobs) (*Build, error) {
 	p := preparation{Build: &Build{}, current: k, note: func(string) {}, builder: describeOnly}
 	t.Cleanup(func() {
-		if err := p.Close(); err != nil || exists(p.scratch) {
+		if err := p.Close(); err != nil || exists(p.tempDir) {
 			t.Errorf("the checkout was not removed: %v", err)
 		}
 	})
@@ -57,7 +57,7 @@ func mustPrepare(t *testing.T, old string, k suite.Knobs) *Build {
 	return b
 }
 
-func TestARevisionRunsWithItsOwnFiles(t *testing.T) {
+func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
 	root := gittest.Init(t)
 	own := files{"db/cartwheel.yaml": shop + "build: ..\nsettings: {w: [1, 2]}", "db/client": "old"}
 	old := gittest.Commit(t, own)
@@ -68,6 +68,7 @@ func TestARevisionRunsWithItsOwnFiles(t *testing.T) {
 	if err := os.Symlink(root+"/db", link); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Chdir(link)
 	k := suite.Knobs{Target: "cartwheel.yaml", Client: "sh client", Settings: "added=a,w=2", Seed: 7}
 	b := mustPrepare(t, "HEAD~1", k)
@@ -80,7 +81,7 @@ func TestARevisionRunsWithItsOwnFiles(t *testing.T) {
 	}
 }
 
-func TestARevisionBorrowsEverythingButTheStore(t *testing.T) {
+func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
 	gittest.Init(t)
 	old := gittest.Commit(t, files{"source": "old"})
 	text := shop + "binary: ./shop\nrebuild: cp source shop"
@@ -91,19 +92,21 @@ func TestARevisionBorrowsEverythingButTheStore(t *testing.T) {
 		"shop": "old", "added": "", "cartwheel.yaml": text, "client": "compiled",
 		"node_modules/driver": "installed",
 	})
+
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}
 	gittest.Expect(t, ".", files{"shop": "new", "node_modules/driver": "installed"})
 }
 
-func TestARevisionNeverRunsTheNewCode(t *testing.T) {
+func TestRevisionNeverRunsTheNewCode(t *testing.T) {
 	root := gittest.Init(t)
 	gittest.Write(t, files{".gitignore": "shop\nclient", "shop": "new", "client": "new"})
 	gittest.Write(t, files{"test/Dockerfile": "from --platform=linux shop:ci AS test\nENV LOG=debug"})
 	if err := os.Symlink(root+"/shop", "link"); err != nil {
 		t.Fatal(err)
 	}
+
 	for field, want := range map[string]string{
 		"binary: ./shop":     "Git does not track the binary shop",
 		"binary: ./link":     "is not a file of commit",
@@ -119,7 +122,7 @@ func TestARevisionNeverRunsTheNewCode(t *testing.T) {
 	}
 }
 
-func TestABrokenRevisionIsNotABadArgument(t *testing.T) {
+func TestBrokenRevisionIsNotABadArgument(t *testing.T) {
 	gittest.Init(t)
 	for fields, want := range map[string]string{
 		"build: .\nunknown: 1":                       `unknown field "unknown"`,
@@ -135,12 +138,10 @@ func TestABrokenRevisionIsNotABadArgument(t *testing.T) {
 	}
 }
 
-func TestACommitKeepsItsIDInANewClone(t *testing.T) {
+func TestCommitKeepsItsIDInANewClone(t *testing.T) {
 	for _, field := range []string{"build: .", "binary: ./main.go"} {
 		origin := gittest.Init(t)
-		old := gittest.Commit(t, files{
-			"cartwheel.yaml": shop + field, "main.go": "package main",
-		})
+		old := gittest.Commit(t, files{"cartwheel.yaml": shop + field, "main.go": "package main"})
 		gittest.Write(t, files{"results/index.html": "an earlier hunt"})
 		lastNight := mustPrepare(t, "", shopKnobs)
 		gittest.Commit(t, files{"main.go": "package main // changed"})
@@ -184,7 +185,9 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 func TestSameProgramsNeedsChangedCodeAndAnUnchangedStore(t *testing.T) {
 	for changed, want := range map[string]bool{"source": true, "shop": false, "ignored": false} {
 		gittest.Init(t)
-		old := gittest.Commit(t, files{"cartwheel.yaml": shop + "binary: ./shop", "shop": "old", ".gitignore": "ignored"})
+		old := gittest.Commit(t, files{
+			"cartwheel.yaml": shop + "binary: ./shop", "shop": "old", ".gitignore": "ignored",
+		})
 		gittest.Commit(t, files{changed: "new"})
 
 		if got := mustPrepare(t, old, shopKnobs).SamePrograms; got != want {
@@ -205,11 +208,13 @@ func TestImagesVersionsAndSettings(t *testing.T) {
 			t.Errorf("%s: got %+v", old, got)
 		}
 	}
+
 	for old, same := range map[string]bool{"reads=linearizable": true, "reads=serializable": false} {
 		if b := mustPrepare(t, old, suite.Knobs{Target: "etcd"}); (b.ID == b.CurrentID) != same {
 			t.Errorf("%s: got %+v", old, b)
 		}
 	}
+
 	for _, old := range []string{"HEAD", "HEAD~1", "reads=fast", "typo=1", "a=1,b", "=1", "A B:1"} {
 		if _, err := tryPrepare(t, old, k); !errors.Is(err, engine.ErrInvalid) {
 			t.Errorf("%s: got %v", old, err)

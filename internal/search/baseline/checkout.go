@@ -31,38 +31,39 @@ type checkout struct {
 	emptySubmodules []string
 }
 
-// path maps a path in the working tree to the corresponding path in the checkout. A path that is
+// mapPath maps a path in the working tree to the corresponding path in the checkout. A path that is
 // outside of the repository, or already in the checkout, is returned unchanged.
-func (c *checkout) path(current string) string {
-	at := physical(current)
+func (c *checkout) mapPath(current string) string {
+	at := resolveSymlinks(current)
 	if isFile(current) {
 		// Do not follow a symbolic link to a file: the revision has its own version of the link.
-		at = filepath.Join(physical(filepath.Dir(current)), filepath.Base(current))
+		at = filepath.Join(resolveSymlinks(filepath.Dir(current)), filepath.Base(current))
 	}
-	if !within(c.repository.Root, at) || within(c.root, at) {
+	if !isWithin(c.repository.Root, at) || isWithin(c.root, at) {
 		return current
 	}
 	return filepath.Join(c.root, strings.TrimPrefix(at, c.repository.Root))
 }
 
-// name returns a path of the checkout as Git would print it.
-func (c *checkout) name(path string) string { return strings.TrimPrefix(path, c.root+"/") }
+// displayPath returns a path of the checkout as Git would print it.
+func (c *checkout) displayPath(path string) string { return strings.TrimPrefix(path, c.root+"/") }
 
-// redirect makes a run use the target file, the compose files and the client of the checkout.
-func (c *checkout) redirect(k *suite.Knobs) {
+// redirectConfig makes a run use the target file, the compose files and the client of the checkout.
+func (c *checkout) redirectConfig(k *suite.Knobs) {
 	k.Image = ""
 	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
-		k.Target = c.path(absolute(k.Dir, name)) + strings.TrimPrefix(k.Target, name)
+		k.Target = c.mapPath(absolutePath(k.Dir, name)) + strings.TrimPrefix(k.Target, name)
 	}
 	if flags, err := url.ParseQuery(k.Flags); err == nil {
 		for i, name := range flags["compose"] {
-			flags["compose"][i] = c.path(absolute(k.Dir, name))
+			flags["compose"][i] = c.mapPath(absolutePath(k.Dir, name))
 		}
 		k.Flags = flags.Encode()
 	}
+
 	if words, err := bridge.Split(k.Client); err == nil {
 		for i, word := range words {
-			if own := c.path(absolute(k.Dir, word)); isFile(own) {
+			if own := c.mapPath(absolutePath(k.Dir, word)); isFile(own) {
 				word = own
 			}
 			words[i] = suite.Quoted(word)
@@ -71,11 +72,11 @@ func (c *checkout) redirect(k *suite.Knobs) {
 	}
 }
 
-// borrow copies or links those files of the working tree that the checkout lacks.
-func (c *checkout) borrow(transfer func(from, to string) error, paths ...string) error {
+// borrowMissingFiles copies or links those files of the working tree that the checkout lacks.
+func (c *checkout) borrowMissingFiles(transfer func(from, to string) error, paths ...string) error {
 	for _, from := range paths {
-		to := c.path(from)
-		if !exists(from) || exists(to) || !within(c.root, physical(to)) {
+		to := c.mapPath(from)
+		if !exists(from) || exists(to) || !isWithin(c.root, resolveSymlinks(to)) {
 			continue
 		}
 		if err := os.MkdirAll(filepath.Dir(to), 0o777); err != nil {
@@ -84,7 +85,7 @@ func (c *checkout) borrow(transfer func(from, to string) error, paths ...string)
 		if err := transfer(from, to); err != nil {
 			return err
 		}
-		c.borrowed = append(c.borrowed, c.name(to))
+		c.borrowed = append(c.borrowed, c.displayPath(to))
 	}
 	return nil
 }
@@ -99,26 +100,27 @@ func copyFile(from, to string) error {
 
 // borrowDescription copies the files that say how to build and start the store, if the revision is
 // older than those files or Git does not track them.
-func (c *checkout) borrowDescription(current sources, untracked []string) error {
+func (c *checkout) borrowDescription(current storeSources, untracked []string) error {
 	files := []string{current.targetFile, current.dockerfile}
-	var own sources
+	var own storeSources
 	for _, path := range current.compose {
-		own.compose = append(own.compose, c.path(path))
+		own.compose = append(own.compose, c.mapPath(path))
 	}
+
 	// A directory that has compose files must not get an override file from a later commit.
 	described := slices.ContainsFunc(own.composeFiles(), exists)
 	for _, path := range current.composeFiles() {
-		if !described || slices.Contains(untracked, physical(path)) ||
-			slices.Contains(current.compose, path) {
+		if !described || slices.Contains(untracked, resolveSymlinks(path)) || slices.Contains(current.compose, path) {
 			files = append(files, path)
 		}
 	}
+
 	for _, path := range untracked {
 		if len(current.compose) > 0 && strings.Contains(filepath.Base(path), ".env") && isFile(path) {
 			files = append(files, path)
 		}
 	}
-	return c.borrow(copyFile, files...)
+	return c.borrowMissingFiles(copyFile, files...)
 }
 
 // linkDependencies links the untracked files of the working tree into the checkout, because the
@@ -130,10 +132,10 @@ func (c *checkout) borrowDescription(current sources, untracked []string) error 
 func (c *checkout) linkDependencies(untracked, mounts []string) error {
 	unmounted := slices.DeleteFunc(slices.Clone(untracked), func(path string) bool {
 		return slices.ContainsFunc(mounts, func(mount string) bool {
-			return within(c.path(mount), c.path(path)) || within(c.path(path), c.path(mount))
+			return isWithin(c.mapPath(mount), c.mapPath(path)) || isWithin(c.mapPath(path), c.mapPath(mount))
 		})
 	})
-	return c.borrow(os.Symlink, unmounted...)
+	return c.borrowMissingFiles(os.Symlink, unmounted...)
 }
 
 // pwdVariable matches $PWD in a compose file, and the escape $$.
@@ -142,7 +144,7 @@ var pwdVariable = regexp.MustCompile(`\$\$|\$PWD\b|\$\{PWD(:?[-?][^}]*)?\}`)
 // replacePWD makes $PWD in the checkout's compose files lead into the checkout.
 func (c *checkout) replacePWD(files []string) error {
 	for _, file := range files {
-		if !within(c.root, physical(file)) {
+		if !isWithin(c.root, resolveSymlinks(file)) {
 			continue
 		}
 		text, err := os.ReadFile(file)
@@ -153,7 +155,7 @@ func (c *checkout) replacePWD(files []string) error {
 			if string(match) == "$$" {
 				return match
 			}
-			return []byte(c.path(absolute("", ".")))
+			return []byte(c.mapPath(absolutePath("", ".")))
 		})
 		if err := os.WriteFile(file, text, 0o666); err != nil {
 			return err
@@ -168,7 +170,7 @@ const rebuildOutputLines = 30
 // rebuild runs script, the value of the target file's field "rebuild", in a directory of the
 // checkout.
 func (c *checkout) rebuild(ctx context.Context, script, dir string) error {
-	if !within(c.root, physical(dir)) {
+	if !isWithin(c.root, resolveSymlinks(dir)) {
 		return errors.New("a target file with the field rebuild must be in the repository")
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
@@ -179,6 +181,5 @@ func (c *checkout) rebuild(ctx context.Context, script, dir string) error {
 		return nil
 	}
 	lines := bytes.SplitAfter(bytes.TrimSpace(out), []byte("\n"))
-	return fmt.Errorf("rebuild: %w\n%s", err,
-		bytes.Join(lines[max(0, len(lines)-rebuildOutputLines):], nil))
+	return fmt.Errorf("rebuild: %w\n%s", err, bytes.Join(lines[max(0, len(lines)-rebuildOutputLines):], nil))
 }

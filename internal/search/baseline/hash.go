@@ -16,7 +16,8 @@ func hashFiles(root string) string {
 	if root == "" {
 		return ""
 	}
-	root = physical(root)
+
+	root = resolveSymlinks(root)
 	var files []string
 	_ = filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.IsDir() && entry.Name() == ".git" {

@@ -15,7 +15,7 @@ import (
 
 // A workingTree is the state of the user's repository. It is empty outside of Git.
 type workingTree struct {
-	files     string   // identifies the tracked files, including their uncommitted changes
+	filesID   string   // identifies the tracked files, including their uncommitted changes
 	complete  bool     // every file is either tracked or ignored
 	untracked []string // absolute paths, also of ignored files
 }
@@ -27,24 +27,27 @@ func readWorkingTree(ctx context.Context, k suite.Knobs) (workingTree, error) {
 	if err != nil {
 		return workingTree{}, ctx.Err()
 	}
+
 	tree, err := repository.Tree(ctx, "HEAD")
 	if err != nil { // there is no commit yet
 		return workingTree{}, ctx.Err()
 	}
-	results := physical(absolute("", cmp.Or(k.Results, "results")))
+
+	results := resolveSymlinks(absolutePath("", cmp.Or(k.Results, "results")))
 	list := func(withIgnored bool) (paths []string, err error) {
 		names, err := repository.Untracked(ctx, withIgnored)
 		for _, name := range names {
-			if path := filepath.Join(repository.Root, name); !within(path, results) {
+			if path := filepath.Join(repository.Root, name); !isWithin(path, results) {
 				paths = append(paths, path)
 			}
 		}
 		return paths, err
 	}
+
 	changes, changesErr := repository.Changes(ctx)
 	unknown, unknownErr := list(false)
 	untracked, err := list(true)
-	return workingTree{files: tree + changes, complete: len(unknown) == 0, untracked: untracked},
+	return workingTree{filesID: tree + changes, complete: len(unknown) == 0, untracked: untracked},
 		errors.Join(changesErr, unknownErr, err)
 }
 
@@ -59,21 +62,20 @@ func (s builtStore) id(tree workingTree) string {
 	case s.sources.targetFile == "" && len(s.sources.compose) == 0: // a built-in store
 		return digest(s.inputs, s.artifacts)
 	case tree.complete || len(s.artifacts) == 0:
-		return digest(s.inputs, tree.files)
+		return digest(s.inputs, tree.filesID)
 	}
-	return digest(s.inputs, tree.files, s.artifacts)
+	return digest(s.inputs, tree.filesID, s.artifacts)
 }
 
 // revisionIDs returns the identifiers of a baseline revision and of the build under test. files
 // identifies the revision's tracked files. If both builds have the same tracked files, an untracked
 // file may still have changed the build under test. In that case the builds get different
 // identifiers if their artifacts differ.
-func revisionIDs(baseline builtStore, files string, current builtStore, tree workingTree,
-) (id, currentID string) {
-	if files == tree.files && len(tree.untracked) > 0 {
+func revisionIDs(baseline builtStore, files string, current builtStore, tree workingTree) (id, currentID string) {
+	if files == tree.filesID && len(tree.untracked) > 0 {
 		tree.complete = slices.Equal(baseline.artifacts, current.artifacts)
 	}
-	return baseline.id(workingTree{files: files, complete: true}), current.id(tree)
+	return baseline.id(workingTree{filesID: files, complete: true}), current.id(tree)
 }
 
 // digest returns a short hash of strings, and of lists and maps of strings.

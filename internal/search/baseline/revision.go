@@ -39,61 +39,64 @@ func (p *preparation) useReferenceRevision(ctx context.Context, revision string)
 		return err
 	}
 	image, err := target.RevisionImage(ctx, p.Commit)
-	p.change(func(k *suite.Knobs) { k.Image, k.Overlay, k.Mutant = image, "", "" })
+	p.addConfigChange(func(k *suite.Knobs) { k.Image, k.Overlay, k.Mutant = image, "", "" })
 	return p.buildError(err)
 }
 
 // useRevision unpacks a revision of the user's project.
-func (p *preparation) useRevision(ctx context.Context, revision string, s sources) error {
+func (p *preparation) useRevision(ctx context.Context, revision string, s storeSources) error {
 	repository, err := p.findCommit(ctx, revision)
 	if err != nil {
 		return err
 	}
-	if p.scratch, err = os.MkdirTemp("", "cartwheel-baseline-"); err != nil {
+	if p.tempDir, err = os.MkdirTemp("", "cartwheel-baseline-"); err != nil {
 		return err
 	}
-	scratch := physical(absolute("", p.scratch))
+
+	scratch := resolveSymlinks(absolutePath("", p.tempDir))
 	p.checkout = &checkout{repository: repository, scratch: scratch, root: filepath.Join(scratch, repository.Root)}
 	described := s.compose
 	if len(described) == 0 {
 		described = []string{s.targetFile}
 	}
+
 	for _, path := range described {
-		if p.checkout.path(path) == path {
+		if p.checkout.mapPath(path) == path {
 			return engine.Invalidf("--baseline %s: %s is outside of the repository %s; move it "+
 				"there, so that its paths lead to the old code", revision, path, repository.Root)
 		}
 	}
-	p.change(p.checkout.redirect)
+
+	p.addConfigChange(p.checkout.redirectConfig)
 	p.checkout.emptySubmodules, err = repository.Unpack(ctx, p.Commit, p.checkout.root)
 	return err
 }
 
 // buildRevision completes the unpacked revision, builds it, and identifies it.
-func (p *preparation) buildRevision(ctx context.Context, current builtStore, tree workingTree,
-) error {
+func (p *preparation) buildRevision(ctx context.Context, current builtStore, tree workingTree) error {
 	c := p.checkout
-	own, err := p.complete(ctx, current, tree)
+	own, err := p.supplyMissingFiles(ctx, current, tree)
 	if err != nil {
 		return p.buildError(err)
 	}
 	if err := p.checkSources(own); err != nil {
 		return err
 	}
+
 	baseline, err := p.builder(ctx, p.Apply(p.current), p.note)
 	if err != nil {
-		return fmt.Errorf("%w\nIf the build needs a file that Git does not track, %s",
-			p.buildError(err), rebuildAdvice)
+		return fmt.Errorf("%w\nIf the build needs a file that Git does not track, %s", p.buildError(err), rebuildAdvice)
 	}
 	if err := p.checkNodes(baseline, current); err != nil {
 		return err
 	}
+
 	// Runs may vary a setting that was added to the store after the baseline's commit. The baseline
 	// would refuse the unknown setting, so remove such settings from the baseline's runs.
 	added := slices.DeleteFunc(slices.Clone(current.settings), func(name string) bool {
 		return slices.Contains(baseline.settings, name)
 	})
-	p.change(func(k *suite.Knobs) { dropSettings(k, added) })
+	p.addConfigChange(func(k *suite.Knobs) { dropSettings(k, added) })
 	if len(c.borrowed) > 0 {
 		p.note(fmt.Sprintf("the baseline uses these files of the working tree, because %s lacks "+
 			"them: %s", p.Name, strings.Join(c.borrowed, ", ")))
@@ -101,19 +104,22 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 	if own.text != current.sources.text {
 		p.note("the target file has changed; the baseline runs with its own target file and claims")
 	}
+
 	files, err := c.repository.Tree(ctx, p.Commit)
 	if err != nil {
 		return err
 	}
+
 	p.ID, p.CurrentID = revisionIDs(baseline, files, current, tree)
-	p.SamePrograms = files != tree.files && slices.Equal(baseline.programs, current.programs)
+	p.SamePrograms = files != tree.filesID && slices.Equal(baseline.programs, current.programs)
 	return c.linkDependencies(tree.untracked, slices.Concat(current.mounts, baseline.mounts))
 }
 
-// complete gives the revision the files that it needs in order to be tested, and returns its
-// sources.
-func (p *preparation) complete(ctx context.Context, current builtStore, tree workingTree,
-) (own sources, err error) {
+// supplyMissingFiles gives the revision the files that it needs in order to be tested, and returns
+// its sources.
+func (p *preparation) supplyMissingFiles(
+	ctx context.Context, current builtStore, tree workingTree,
+) (own storeSources, err error) {
 	c := p.checkout
 	if err := c.borrowDescription(current.sources, tree.untracked); err != nil {
 		return own, err
@@ -124,6 +130,7 @@ func (p *preparation) complete(ctx context.Context, current builtStore, tree wor
 	if own, err = readSources(p.Apply(p.current)); err != nil {
 		return own, err
 	}
+
 	if err := c.replacePWD(own.composeFiles()); err != nil {
 		return own, err
 	}
@@ -132,32 +139,34 @@ func (p *preparation) complete(ctx context.Context, current builtStore, tree wor
 			return own, secret.Error(err, current.secrets.Mask)
 		}
 	}
-	return own, c.borrow(os.Symlink, current.sources.client...)
+	return own, c.borrowMissingFiles(os.Symlink, current.sources.client...)
 }
 
 // absoluteContext matches a build context with an absolute path in a compose file.
 var absoluteContext = regexp.MustCompile(`\b(?:build|context): *["']?(/[^"',}\n]*)`)
 
 // checkSources refuses a revision whose image would be built from the current code.
-func (p *preparation) checkSources(own sources) error {
+func (p *preparation) checkSources(own storeSources) error {
 	c := p.checkout
-	if within(c.root, own.binary) && !exists(own.binary) {
+	if isWithin(c.root, own.binary) && !exists(own.binary) {
 		if own.rebuild != "" {
-			return p.buildError(fmt.Errorf("rebuild did not create %s", c.name(own.binary)))
+			return p.buildError(fmt.Errorf("rebuild did not create %s", c.displayPath(own.binary)))
 		}
 		return engine.Invalidf("--baseline: Git does not track the binary %s, so %s lacks it: %s",
-			c.name(own.binary), p.Name, rebuildAdvice)
+			c.displayPath(own.binary), p.Name, rebuildAdvice)
 	}
-	paths := append(own.code(), own.compose...)
+
+	paths := append(own.codePaths(), own.compose...)
 	for _, file := range own.composeFiles() {
 		text, _ := os.ReadFile(file) // the build reports a missing file
 		for _, match := range absoluteContext.FindAllSubmatch(text, -1) {
 			paths = append(paths, string(match[1]))
 		}
 	}
+
 	for _, path := range paths {
-		if !within(c.root, physical(path)) {
-			return p.outside(path)
+		if !isWithin(c.root, resolveSymlinks(path)) {
+			return p.outsideRepositoryError(path)
 		}
 	}
 	return nil
@@ -167,28 +176,28 @@ func (p *preparation) checkSources(own sources) error {
 func (p *preparation) checkNodes(baseline, current builtStore) error {
 	c := p.checkout
 	for _, path := range baseline.mounts {
-		if at := physical(path); within(c.repository.Root, at) && !within(c.root, at) {
-			return p.outside(path)
+		if at := resolveSymlinks(path); isWithin(c.repository.Root, at) && !isWithin(c.root, at) {
+			return p.outsideRepositoryError(path)
 		}
 	}
-	if image := baseline.prebuilt; image != "" && image == current.prebuilt &&
-		!strings.Contains(image, "@") {
+
+	if image := baseline.prebuilt; image != "" && image == current.prebuilt && !strings.Contains(image, "@") {
 		return engine.Invalidf("--baseline: %s would run the same image as the build under test, "+
 			"%s. Build the store from source with the field build, or name an older image as the "+
-			"baseline. If your commits do not change the image, pin it as IMAGE@sha256:DIGEST",
-			p.Name, image)
+			"baseline. If your commits do not change the image, pin it as IMAGE@sha256:DIGEST", p.Name, image)
 	}
-	if image := baseline.sources.unchangedBase(); image != "" && image == current.sources.unchangedBase() &&
+
+	if image := baseline.sources.unchangedBaseImage(); image != "" && image == current.sources.unchangedBaseImage() &&
 		slices.Equal(baseline.programs, current.programs) { // ONBUILD instructions of the base may add files
 		return engine.Invalidf("--baseline: %s would run the same image as the build under test, %s, "+
 			"because %s adds no files to that image. Build the store from source in that Dockerfile, or name "+
 			"an older image as the baseline. If your commits do not change the image, pin it as "+
-			"IMAGE@sha256:DIGEST", p.Name, image, c.name(baseline.sources.dockerfile))
+			"IMAGE@sha256:DIGEST", p.Name, image, c.displayPath(baseline.sources.dockerfile))
 	}
 	return nil
 }
 
-func (p *preparation) outside(path string) error {
+func (p *preparation) outsideRepositoryError(path string) error {
 	return engine.Invalidf("--baseline: the store is made from %s, which is not a file of %s: "+
-		"use a relative path that stays in the repository", physical(path), p.Name)
+		"use a relative path that stays in the repository", resolveSymlinks(path), p.Name)
 }

@@ -17,10 +17,10 @@ import (
 	"cartwheel/internal/text/yamlfile"
 )
 
-// sources are the files on this machine that describe a store. All paths are absolute, and the
+// storeSources are the files on this machine that describe a store. All paths are absolute, and the
 // files need not exist. This package reads the paths from the target file itself, because package
 // target can load a revision only after the revision's missing files have been added.
-type sources struct {
+type storeSources struct {
 	targetFile, text string   // empty for a built-in store
 	compose          []string // compose files, or directories that contain compose files
 	client           []string // each word of the target file's client command, read as a path
@@ -30,10 +30,9 @@ type sources struct {
 	image, program, tags, rebuild string // the target file's fields with these names
 }
 
-// code returns the paths from which the target file builds the store.
-func (s sources) code() []string {
-	return slices.DeleteFunc([]string{s.binary, s.module, s.context},
-		func(path string) bool { return path == "" })
+// codePaths returns the paths from which the target file builds the store.
+func (s storeSources) codePaths() []string {
+	return slices.DeleteFunc([]string{s.binary, s.module, s.context}, func(path string) bool { return path == "" })
 }
 
 var (
@@ -41,9 +40,9 @@ var (
 	fileInstruction = regexp.MustCompile(`(?im)^\s*(ADD|COPY|RUN)\b`)
 )
 
-// unchangedBase returns the tag of the image from which the Dockerfile takes all its files. It
+// unchangedBaseImage returns the tag of the image from which the Dockerfile takes all its files. It
 // returns "" if the Dockerfile adds files, or names its base by a digest or a variable.
-func (s sources) unchangedBase() string {
+func (s storeSources) unchangedBaseImage() string {
 	text, _ := os.ReadFile(s.dockerfile) // the store need not have a Dockerfile
 	stages := fromInstruction.FindAllStringSubmatch(string(text), -1)
 	if len(stages) != 1 || fileInstruction.Match(text) || strings.ContainsAny(stages[0][1], "@$") {
@@ -53,64 +52,77 @@ func (s sources) unchangedBase() string {
 }
 
 // readSources returns the files that a run's flags and its target file name.
-func readSources(k suite.Knobs) (s sources, err error) {
+func readSources(k suite.Knobs) (s storeSources, err error) {
 	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
-		if s, err = readTargetFile(absolute(k.Dir, name)); err != nil {
+		if s, err = readTargetFile(absolutePath(k.Dir, name)); err != nil {
 			return s, err
 		}
 	}
+
 	flags, err := url.ParseQuery(k.Flags)
 	if flags.Has("compose") || k.Image != "" { // these flags replace the image of the target file
-		s = sources{targetFile: s.targetFile, text: s.text, client: s.client, rebuild: s.rebuild}
+		s = storeSources{targetFile: s.targetFile, text: s.text, client: s.client, rebuild: s.rebuild}
 		s.image = k.Image
 	}
+
 	for _, name := range flags["compose"] {
-		s.compose = append(s.compose, absolute(k.Dir, name))
+		s.compose = append(s.compose, absolutePath(k.Dir, name))
 	}
 	return s, err
 }
 
-func readTargetFile(path string) (sources, error) {
+func readTargetFile(path string) (storeSources, error) {
 	data, err := yamlfile.ReadFile(path)
 	if err != nil {
-		return sources{}, err
+		return storeSources{}, err
 	}
+
 	root, err := yamlfile.Parse(data)
 	if err != nil {
-		return sources{}, fmt.Errorf("%s: %w", path, err)
+		return storeSources{}, fmt.Errorf("%s: %w", path, err)
 	}
+
 	dir := filepath.Dir(path)
-	field := func(names ...string) string { return strings.Join(values(root, names...), ",") }
-	s := sources{
-		targetFile: path, text: string(data), binary: absolute(dir, field("binary")),
-		program: cmp.Or(field("program"), field("name")),
-		image:   field("image"), tags: field("tags"), rebuild: field("rebuild"),
+	field := func(names ...string) string { return strings.Join(yamlFieldValues(root, names...), ",") }
+	s := storeSources{
+		targetFile: path,
+		text:       string(data),
+		binary:     absolutePath(dir, field("binary")),
+		program:    cmp.Or(field("program"), field("name")),
+		image:      field("image"),
+		tags:       field("tags"),
+		rebuild:    field("rebuild"),
 	}
+
 	if module := field("module"); build.IsLocalImport(module) || filepath.IsAbs(module) {
-		s.module = absolute(dir, module)
+		s.module = absolutePath(dir, module)
 	}
 	if n := root.Values["build"]; n != nil && n.Kind != yamlfile.Null {
-		s.context = absolute(dir, cmp.Or(field("build"), field("build", "context"), "."))
-		s.dockerfile = absolute(s.context, cmp.Or(field("build", "dockerfile"), "Dockerfile"))
+		s.context = absolutePath(dir, cmp.Or(field("build"), field("build", "context"), "."))
+		s.dockerfile = absolutePath(s.context, cmp.Or(field("build", "dockerfile"), "Dockerfile"))
 		if isFile(s.context) {
 			s.context, s.dockerfile = filepath.Dir(s.context), s.context
 		}
 	}
-	for _, name := range append(values(root, "compose"), values(root, "compose", "files")...) {
-		s.compose = append(s.compose, absolute(dir, name))
+
+	for _, name := range append(yamlFieldValues(root, "compose"), yamlFieldValues(root, "compose", "files")...) {
+		s.compose = append(s.compose, absolutePath(dir, name))
 	}
-	words := values(root, "client")
+
+	words := yamlFieldValues(root, "client")
 	if len(words) == 1 && root.Values["client"].Kind == yamlfile.Scalar {
 		words, _ = bridge.Split(words[0]) // package target reports the error
 	}
+
 	for _, word := range words {
-		s.client = append(s.client, absolute(dir, word))
+		s.client = append(s.client, absolutePath(dir, word))
 	}
 	return s, nil
 }
 
-// values returns the text of a nested field, or the texts of its items if the field is a list.
-func values(n *yamlfile.Node, names ...string) (texts []string) {
+// yamlFieldValues returns the text of a nested field, or the texts of its items if the field is a
+// list.
+func yamlFieldValues(n *yamlfile.Node, names ...string) (texts []string) {
 	for _, name := range names {
 		if n = n.Values[name]; n == nil {
 			return nil
@@ -127,7 +139,7 @@ func values(n *yamlfile.Node, names ...string) (texts []string) {
 
 // composeFiles returns the paths in s.compose, with each directory replaced by the compose files in
 // that directory.
-func (s sources) composeFiles() (files []string) {
+func (s storeSources) composeFiles() (files []string) {
 	for _, path := range s.compose {
 		entries, err := os.ReadDir(path)
 		if err != nil {
@@ -142,8 +154,9 @@ func (s sources) composeFiles() (files []string) {
 	return files
 }
 
-// absolute returns the absolute form of a path that is relative to dir. An empty path stays empty.
-func absolute(dir, path string) string {
+// absolutePath returns the absolute form of a path that is relative to dir. An empty path stays
+// empty.
+func absolutePath(dir, path string) string {
 	if path == "" || filepath.IsAbs(path) {
 		return path
 	}
@@ -151,16 +164,16 @@ func absolute(dir, path string) string {
 	return path
 }
 
-// physical resolves the symbolic links in a path, as far as the path exists.
-func physical(path string) string {
+// resolveSymlinks resolves the symbolic links in a path, as far as the path exists.
+func resolveSymlinks(path string) string {
 	if resolved, err := filepath.EvalSymlinks(path); err == nil || path == filepath.Dir(path) {
 		return resolved
 	}
-	return filepath.Join(physical(filepath.Dir(path)), filepath.Base(path))
+	return filepath.Join(resolveSymlinks(filepath.Dir(path)), filepath.Base(path))
 }
 
-// within reports whether path is dir, or is below dir.
-func within(dir, path string) bool {
+// isWithin reports whether path is dir, or is below dir.
+func isWithin(dir, path string) bool {
 	relative, err := filepath.Rel(dir, path)
 	return err == nil && filepath.IsLocal(relative)
 }

@@ -19,7 +19,7 @@ import (
 
 // A builtStore describes a store whose images are ready.
 type builtStore struct {
-	sources  sources
+	sources  storeSources
 	secrets  secret.Set
 	settings []string // the names that the target file declares
 	mounts   []string // the files of this machine that containers get
@@ -43,6 +43,7 @@ func buildStore(ctx context.Context, k suite.Knobs, note func(string)) (s builtS
 	if s.sources, err = readSources(k); err != nil {
 		return s, err
 	}
+
 	secrets, _ := store.Secrets() // BuildStore has checked them
 	s.secrets = secret.Set{}
 	s.secrets.Include(secrets...)
@@ -54,7 +55,7 @@ func buildStore(ctx context.Context, k suite.Knobs, note func(string)) (s builtS
 	return s, err
 }
 
-func (s *builtStore) add(parts ...any) { s.inputs = append(s.inputs, digest(parts...)) }
+func (s *builtStore) addInput(parts ...any) { s.inputs = append(s.inputs, digest(parts...)) }
 
 // addConfiguration records the settings and how nodes start. It returns the nodes' options.
 func (s *builtStore) addConfiguration(k suite.Knobs, store target.Store) docker.Options {
@@ -66,15 +67,17 @@ func (s *builtStore) addConfiguration(k suite.Knobs, store target.Store) docker.
 			settings[name] = value
 		}
 	}
+
 	for _, flag := range option.Table {
 		if flag.Setting && !flag.InKnobs(&k).IsZero() {
 			settings[flag.Name] = fmt.Sprint(flag.InKnobs(&k))
 		}
 	}
-	s.add(s.sources.text, settings, k.Promises, k.Ready, k.Quiescent, fmt.Sprint(k.Nodes))
+
+	s.addInput(s.sources.text, settings, k.Promises, k.Ready, k.Quiescent, fmt.Sprint(k.Nodes))
 	o := store.Pods.Options(target.Run{Terms: harness.Terms{Settings: settings}})
 	if o.Custom != nil { // these fields may take values from the environment
-		s.add(o.Custom.User, fmt.Sprint(o.Port), o.Custom.Env("n1", map[harness.NodeID]string{"n1": ""}))
+		s.addInput(o.Custom.User, fmt.Sprint(o.Port), o.Custom.Env("n1", map[harness.NodeID]string{"n1": ""}))
 	}
 	return o
 }
@@ -83,24 +86,25 @@ func (s *builtStore) addConfiguration(k suite.Knobs, store target.Store) docker.
 func (s *builtStore) addCode(ctx context.Context, store target.Store, image string) error {
 	from := s.sources
 	if from.binary != "" {
-		s.add(hashFiles(from.binary))
+		s.addInput(hashFiles(from.binary))
 	}
 	if from.module != "" {
 		if err := s.addModule(ctx); err != nil {
 			return err
 		}
 	}
+
 	switch {
-	case from.context != "" || from.image != "" && len(from.code()) > 0:
+	case from.context != "" || from.image != "" && len(from.codePaths()) > 0:
 		s.artifacts = append(s.artifacts, image)
-	case len(from.code()) > 0:
+	case len(from.codePaths()) > 0:
 		// Nothing to add: the target file names any packages of the image, and addConfiguration has
 		// recorded that file's text.
 	case store.Pods.Version == nil && strings.HasPrefix(image, "cartwheel-store:"):
-		s.add(image) // the reference store's tag is a hash of its binary
+		s.addInput(image) // the reference store's tag is a hash of its binary
 	case from.image == "" && strings.HasPrefix(image, "cartwheel-"): // from packages or a module
 		version, err := store.Pods.Version(ctx, image)
-		s.add(store.Name, version)
+		s.addInput(store.Name, version)
 		return err
 	default:
 		s.prebuilt = image
@@ -114,20 +118,19 @@ func (s *builtStore) addCode(ctx context.Context, store target.Store, image stri
 // machine to machine.
 func (s *builtStore) addModule(ctx context.Context) error {
 	from := s.sources
-	image, err := docker.LocalImage(ctx,
-		docker.Local{Path: from.module, Program: from.program, Tags: from.tags})
+	image, err := docker.LocalImage(ctx, docker.Local{Path: from.module, Program: from.program, Tags: from.tags})
 	if err != nil {
 		return err
 	}
 	contents, err := docker.ImageContents(ctx, image)
-	s.add(contents)
+	s.addInput(contents)
 	return err
 }
 
 // addImage records an image that was not built here. Its tag is not enough, because tags move.
 func (s *builtStore) addImage(ctx context.Context, image string) error {
 	contents, err := docker.ImageContents(ctx, image)
-	s.add(image, contents)
+	s.addInput(image, contents)
 	return err
 }
 
@@ -149,28 +152,31 @@ func (s *builtStore) addProject(ctx context.Context, project *docker.Project) er
 		} else if service.Node != "" {
 			s.prebuilt = image
 		}
+
 		if service.Node != "" {
 			if err := s.addPrograms(ctx, image); err != nil {
 				return err
 			}
 		}
+
 		for _, file := range service.Copies {
 			if file.Source != "" {
 				s.mounts = append(s.mounts, file.Source)
 			}
 			if file.Hollow != file.Target && (file.Source != "" || file.Content != "") {
-				s.add(file.Target, file.Content)
+				s.addInput(file.Target, file.Content)
 				hash := hashFiles(file.Source)
 				s.artifacts, s.programs = append(s.artifacts, hash), append(s.programs, hash)
 			}
 		}
+
 		service.Config.Image, service.Copies, service.Volumes = "", nil, nil
 		service.Config.Env = slices.Sorted(slices.Values(service.Config.Env))
 		text, err := json.Marshal(service)
 		if err != nil {
 			return err
 		}
-		s.add(text)
+		s.addInput(text)
 	}
 	return nil
 }

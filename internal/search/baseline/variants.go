@@ -16,7 +16,7 @@ import (
 
 // This file has the baselines that need no checkout: images, versions and settings.
 
-func (p *preparation) useImage(image string, s sources) error {
+func (p *preparation) useImage(image string, s storeSources) error {
 	if len(s.compose) > 0 {
 		return engine.Invalidf("--baseline %s: the compose file decides on images, so name a Git "+
 			"revision instead", image)
@@ -25,7 +25,7 @@ func (p *preparation) useImage(image string, s sources) error {
 		return engine.Invalidf("--baseline %q is not the name of an image: %w", image, err)
 	}
 	p.Name = "image " + image
-	p.change(func(k *suite.Knobs) { k.Image, k.Overlay, k.Mutant = image, "", "" })
+	p.addConfigChange(func(k *suite.Knobs) { k.Image, k.Overlay, k.Mutant = image, "", "" })
 	return nil
 }
 
@@ -42,7 +42,7 @@ func (p *preparation) useVersion(name, version string) error {
 			"version such as 3.4, an image such as my-store:1.0, or settings", version, name)
 	}
 	p.Name = "version " + version
-	p.change(func(k *suite.Knobs) { k.Target, k.Image = versioned, "" })
+	p.addConfigChange(func(k *suite.Knobs) { k.Target, k.Image = versioned, "" })
 	return p.checkRun()
 }
 
@@ -56,8 +56,9 @@ func (p *preparation) useSettings(list string) error {
 		}
 		names, shown = append(names, name), append(shown, name+"="+secret.Hide(name, value))
 	}
+
 	p.Name = "settings " + strings.Join(shown, ",")
-	p.change(func(k *suite.Knobs) {
+	p.addConfigChange(func(k *suite.Knobs) {
 		dropSettings(k, names)
 		k.Settings = strings.TrimPrefix(k.Settings+","+list, ",")
 	})

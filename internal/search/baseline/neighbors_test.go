@@ -34,7 +34,9 @@ func TestRevisionFindsItsGoModules(t *testing.T) {
 			work := os.Expand("go 1.22\n"+c.work, func(variable string) string {
 				return map[string]string{"ROOT": root, "NAME": filepath.Base(root)}[variable]
 			})
-			gittest.Commit(t, files{"wal/version": "new", "added/go.mod": "module added", "shop": "new", c.workFile: work})
+			gittest.Commit(t, files{
+				"wal/version": "new", "added/go.mod": "module added", "shop": "new", c.workFile: work,
+			})
 
 			b := mustPrepare(t, old, shopKnobs)
 			gittest.Expect(t, filepath.Dir(b.Apply(shopKnobs).Target), files{"shop": c.want})

@@ -38,9 +38,9 @@ func (c *checkout) linkNeighbors() error {
 			return fs.SkipDir
 		}
 
-		dir := filepath.Dir(filepath.Join(c.repository.Root, c.name(path)))
+		dir := filepath.Dir(filepath.Join(c.repository.Root, c.displayPath(path)))
 		for _, reference := range parentPathsIn(path) {
-			project := c.neighborWith(filepath.Join(dir, reference))
+			project := c.neighborContaining(filepath.Join(dir, reference))
 			link := filepath.Join(c.scratch, project)
 			if project == "" || exists(link) {
 				continue
@@ -68,15 +68,15 @@ func parentPathsIn(path string) []string {
 	return parentPath.FindAllString(string(text), -1)
 }
 
-// neighborWith returns the outermost project that contains a path, but is separate from the
+// neighborContaining returns the outermost project that contains a path, but is separate from the
 // repository. It returns "" if there is none.
-func (c *checkout) neighborWith(path string) (project string) {
+func (c *checkout) neighborContaining(path string) (project string) {
 	root := c.repository.Root
-	if within(root, path) || within(root, physical(path)) {
+	if isWithin(root, path) || isWithin(root, resolveSymlinks(path)) {
 		return ""
 	}
 
-	for dir := path; !within(physical(dir), root); dir = filepath.Dir(dir) {
+	for dir := path; !isWithin(resolveSymlinks(dir), root); dir = filepath.Dir(dir) {
 		if slices.ContainsFunc(projectMarkers, func(name string) bool { return exists(filepath.Join(dir, name)) }) {
 			project = dir
 		}
@@ -116,7 +116,7 @@ func (c *checkout) copyGoWorkspace(from, to string) error {
 		return err
 	}
 	redirect := func(dir string) string {
-		if own := c.path(absolute(filepath.Dir(from), dir)); own != absolute(filepath.Dir(to), dir) {
+		if own := c.mapPath(absolutePath(filepath.Dir(from), dir)); own != absolutePath(filepath.Dir(to), dir) {
 			return own
 		}
 		return dir // a relative path also works in a Docker build
@@ -124,7 +124,7 @@ func (c *checkout) copyGoWorkspace(from, to string) error {
 
 	var uses []*modfile.Use
 	for _, use := range work.Use {
-		if dir := redirect(use.Path); isFile(filepath.Join(absolute(filepath.Dir(to), dir), "go.mod")) {
+		if dir := redirect(use.Path); isFile(filepath.Join(absolutePath(filepath.Dir(to), dir), "go.mod")) {
 			uses = append(uses, &modfile.Use{Path: dir})
 		}
 	}
