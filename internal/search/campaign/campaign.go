@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// saveEvery is the interval between checkpoints. A crash loses at most this much finished work.
-const saveEvery = 2 * time.Second
+// saveInterval is the interval between checkpoints. A crash loses at most this much finished work.
+const saveInterval = 2 * time.Second
 
 // A Campaign runs tests of type T and tallies their results of type R. Its functions other than
 // Pool are never called concurrently.
@@ -33,20 +33,21 @@ func (c Campaign[T, R]) Run(ctx context.Context) error {
 	if err := c.Save(); err != nil { // detect an unwritable checkpoint before doing any work
 		return err
 	}
-	var unsaved error
+
+	var saveErr error
 	var saved time.Time
 	lines := NewBackoff()
 	err := c.Pool(ctx, c.Tests, func(r R) bool {
 		more := c.Tally(r)
-		if unsaved == nil && time.Since(saved) >= saveEvery {
-			unsaved, saved = c.Save(), time.Now()
+		if saveErr == nil && time.Since(saved) >= saveInterval {
+			saveErr, saved = c.Save(), time.Now()
 		}
 		if c.Progress != nil && lines.Due() {
 			c.Progress()
 		}
-		return more && unsaved == nil
+		return more && saveErr == nil
 	})
-	return errors.Join(err, unsaved, c.Save())
+	return errors.Join(err, saveErr, c.Save())
 }
 
 // Range yields count numbers, counted up from first.

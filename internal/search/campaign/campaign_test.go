@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// sleepy returns a pool whose tests take a second and return their own number. Use it inside a
+// newSlowPool returns a pool whose tests take a second and return their own number. Use it inside a
 // synctest bubble.
-func sleepy(workers int) Pool[int, int] {
+func newSlowPool(workers int) Pool[int, int] {
 	return Workers(workers, func(_ context.Context, n int) (int, error) {
 		time.Sleep(time.Second)
 		return n, nil
@@ -27,7 +27,7 @@ func TestEveryTestRunsOnceOnAllWorkers(t *testing.T) {
 		var got []int
 		begin := time.Now()
 		err := Campaign[int, int]{
-			Tests: Range(5, 12), Pool: sleepy(3),
+			Tests: Range(5, 12), Pool: newSlowPool(3),
 			Tally: func(n int) bool { got = append(got, n); return true },
 		}.Run(t.Context())
 		slices.Sort(got)
@@ -42,7 +42,7 @@ func TestRunningTestsCountAfterTheTallyStops(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		results := 0
 		err := Campaign[int, int]{
-			Tests: Range(0, math.MaxInt), Pool: sleepy(3),
+			Tests: Range(0, math.MaxInt), Pool: newSlowPool(3),
 			Tally: func(int) bool { results++; return results > 1 },
 		}.Run(t.Context())
 		if err != nil || results != 3 {
@@ -51,7 +51,7 @@ func TestRunningTestsCountAfterTheTallyStops(t *testing.T) {
 	})
 }
 
-func TestAnErrorCancelsTheOtherTests(t *testing.T) {
+func TestErrorCancelsTheOtherTests(t *testing.T) {
 	broken := errors.New("no engine")
 	var started atomic.Int32
 	err := Workers(2, func(ctx context.Context, n int) (int, error) {
@@ -66,7 +66,7 @@ func TestAnErrorCancelsTheOtherTests(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedCampaignResumesFromItsCheckpoint(t *testing.T) {
+func TestInterruptedCampaignResumesFromItsCheckpoint(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "new", "checkpoint.json")
 	synctest.Test(t, func(t *testing.T) {
 		run := func(ctx context.Context) (done []int, err error) {
@@ -82,17 +82,20 @@ func TestAnInterruptedCampaignResumesFromItsCheckpoint(t *testing.T) {
 				t.Fatalf("cannot decode %s", data)
 			}
 			err = Campaign[int, int]{
-				Tests: Range(len(done), 6-len(done)), Pool: sleepy(1),
+				Tests: Range(len(done), 6-len(done)), Pool: newSlowPool(1),
 				Tally: func(n int) bool { done = append(done, n); return true },
 				Save:  func() error { return c.Save(done) },
 			}.Run(ctx)
 			return done, err
 		}
+
 		short, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond)
 		defer cancel()
+
 		if done, err := run(short); !errors.Is(err, context.DeadlineExceeded) || len(done) != 2 {
 			t.Fatalf("got %v, %v", done, err)
 		}
+
 		begin := time.Now()
 		if done, err := run(t.Context()); err != nil || time.Since(begin) != 4*time.Second ||
 			!slices.Equal(done, []int{0, 1, 2, 3, 4, 5}) {
@@ -102,7 +105,7 @@ func TestAnInterruptedCampaignResumesFromItsCheckpoint(t *testing.T) {
 }
 
 // Released programs have written this encoding, so it must not change.
-func TestTheEncodingIsStable(t *testing.T) {
+func TestEncodingIsStable(t *testing.T) {
 	const want = `{"cartwheel_hunt":1,"crc32":2745614147,"part":{}}` + "\n"
 	if got, err := Encode(struct{}{}); err != nil || string(got) != want {
 		t.Errorf("got %s, %v", got, err)

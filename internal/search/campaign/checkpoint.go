@@ -21,12 +21,11 @@ var (
 // ScratchSuffix is appended to a checkpoint's name to form the name of its temporary folder.
 const ScratchSuffix = ".tmp"
 
-// format is the version of the encoding.
-const format = 1
+const encodingVersion = 1
 
-// An envelope adds a version and a checksum to a tally, which may be damaged in logs or on shared
-// disks.
-type envelope struct {
+// A checksummedTally adds a version and a checksum to a tally, which may be damaged in logs or on
+// shared disks.
+type checksummedTally struct {
 	Format int             `json:"cartwheel_hunt"`
 	Sum    uint32          `json:"crc32"`
 	Tally  json.RawMessage `json:"part"`
@@ -38,22 +37,22 @@ func Encode(tally any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err = json.Marshal(envelope{format, crc32.ChecksumIEEE(data), data})
+	data, err = json.Marshal(checksummedTally{encodingVersion, crc32.ChecksumIEEE(data), data})
 	return append(data, '\n'), err
 }
 
 // Decode is the reverse of [Encode]. An error is [ErrDamaged] or [ErrOther].
 func Decode(data []byte, tally any) error {
-	var e envelope
-	switch err := json.Unmarshal(data, &e); {
+	var t checksummedTally
+	switch err := json.Unmarshal(data, &t); {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	case e.Format != format:
-		return fmt.Errorf("%w: its format is %d, not %d", ErrOther, e.Format, format)
-	case e.Sum != crc32.ChecksumIEEE(e.Tally):
+	case t.Format != encodingVersion:
+		return fmt.Errorf("%w: its format is %d, not %d", ErrOther, t.Format, encodingVersion)
+	case t.Sum != crc32.ChecksumIEEE(t.Tally):
 		return fmt.Errorf("%w: the checksum is wrong", ErrDamaged)
 	}
-	if err := json.Unmarshal(e.Tally, tally); err != nil {
+	if err := json.Unmarshal(t.Tally, tally); err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return nil
@@ -78,6 +77,7 @@ func Lock(file string) (*Checkpoint, error) {
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", file, err)
 	}
+
 	// Some shared file systems do not support locks. Two processes may then duplicate work, but it
 	// is counted only once.
 	err = syscall.Flock(int(c.lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)

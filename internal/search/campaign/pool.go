@@ -25,30 +25,31 @@ func Workers[T, R any](n int, run func(context.Context, T) (R, error)) Pool[T, R
 }
 
 // Series is [Workers] for tests that consist of several runs, and report a result for each.
-func Series[T, R any](n int, run func(ctx context.Context, test T, report func(R)) error,
-) Pool[T, R] {
+func Series[T, R any](n int, run func(ctx context.Context, test T, report func(R)) error) Pool[T, R] {
 	if n <= 0 {
 		n = runtime.GOMAXPROCS(0)
 	}
 	return Elastic(func(running int) bool { return running < n }, run)
 }
 
-// roomEvery is how often a full pool asks whether it has room again.
-const roomEvery = time.Second
+// capacityPollInterval is how often a full pool asks whether it has room again.
+const capacityPollInterval = time.Second
 
 // Elastic is like [Series], but the number of workers may change. The next test starts if no test
 // is running, or if room returns true for the number of running tests.
-func Elastic[T, R any](room func(running int) bool,
-	run func(ctx context.Context, test T, report func(R)) error,
+func Elastic[T, R any](
+	room func(running int) bool, run func(ctx context.Context, test T, report func(R)) error,
 ) Pool[T, R] {
 	return func(ctx context.Context, tests iter.Seq[T], done func(R) bool) error {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
+
 		var workers sync.WaitGroup
 		results, ended := make(chan R), make(chan error)
 		running, more := 0, true
-		again := time.NewTicker(roomEvery)
+		again := time.NewTicker(capacityPollInterval)
 		defer again.Stop()
+
 		waitUntil := func(enough func(running int) bool) {
 			for running > 0 && !enough(running) {
 				select {
@@ -62,6 +63,7 @@ func Elastic[T, R any](room func(running int) bool,
 				}
 			}
 		}
+
 		for test := range tests {
 			if !more || ctx.Err() != nil {
 				break
@@ -70,6 +72,7 @@ func Elastic[T, R any](room func(running int) bool,
 			workers.Go(func() { ended <- run(ctx, test, func(r R) { results <- r }) })
 			waitUntil(room)
 		}
+
 		waitUntil(func(int) bool { return false })
 		workers.Wait()
 		return context.Cause(ctx)
