@@ -33,12 +33,13 @@ func Select(words []string) (selected []Finding, err error) {
 	if len(words) == 0 {
 		stores, err := target.Builtin()
 		for _, s := range stores {
-			selected = append(selected, of(s, s.Name)...)
+			selected = append(selected, storeFindings(s, s.Name)...)
 		}
 		return selected, err
 	}
+
 	for _, word := range words {
-		some, err := named(word)
+		some, err := findByName(word)
 		if err != nil {
 			return nil, err
 		}
@@ -51,7 +52,7 @@ func Select(words []string) (selected []Finding, err error) {
 	return selected, nil
 }
 
-func named(word string) ([]Finding, error) {
+func findByName(word string) ([]Finding, error) {
 	name, id := word, ""
 	if dir := path.Dir(word); !isFile(word) && (isFile(dir) || target.IsBuiltin(dir)) {
 		name, id = strings.TrimSuffix(word, "/"+path.Base(word)), path.Base(word)
@@ -59,17 +60,20 @@ func named(word string) ([]Finding, error) {
 	if _, version := target.Split(name); version != "" {
 		return nil, fmt.Errorf("%s: leave out the version; each finding names its own", word)
 	}
+
 	s, err := target.Named(name)
 	if err != nil {
 		return nil, err
 	}
-	all := of(s, name)
+
+	all := storeFindings(s, name)
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%s has no findings: no entry of \"published\" has an id", name)
 	}
 	if id == "" {
 		return all, nil
 	}
+
 	var ids []string
 	for _, f := range all {
 		if ids = append(ids, f.ID); f.ID == id {
@@ -84,7 +88,7 @@ func isFile(name string) bool {
 	return err == nil && !info.IsDir()
 }
 
-func of(s target.Store, name string) (all []Finding) {
+func storeFindings(s target.Store, name string) (all []Finding) {
 	for _, p := range s.Published {
 		if p.ID != "" {
 			all = append(all, Finding{p, s.Name, name})
@@ -117,12 +121,14 @@ func (f Finding) Knobs(control bool, dir string) (k suite.Knobs, err error) {
 	if k.Suite = f.Store + "-" + f.ID; control {
 		k.Suite += "-control"
 	}
+
 	if err == nil && f.Schedule != "" {
 		k.Schedule = filepath.Join(dir, f.Store+"-"+f.ID+".json")
 		if err = os.MkdirAll(dir, 0o755); err == nil {
 			err = os.WriteFile(k.Schedule, []byte(f.Schedule), 0o644)
 		}
 	}
+
 	if err == nil {
 		err = suite.Check(k)
 	}
@@ -134,8 +140,7 @@ func (f Finding) Knobs(control bool, dir string) (k suite.Knobs, err error) {
 
 // ShownBy reports whether a run is invalid with the finding's anomaly.
 func (f Finding) ShownBy(res harness.Result) bool {
-	return res.Verdict == harness.Invalid &&
-		slices.ContainsFunc(res.Findings, func(c harness.Finding) bool {
-			return c.Verdict == harness.Invalid && c.Counts[f.Anomaly] > 0
-		})
+	return res.Verdict == harness.Invalid && slices.ContainsFunc(res.Findings, func(c harness.Finding) bool {
+		return c.Verdict == harness.Invalid && c.Counts[f.Anomaly] > 0
+	})
 }

@@ -30,7 +30,7 @@ published:
     fixed: "2"
 `
 
-func write(t *testing.T, name, text string) string {
+func writeTempFile(t *testing.T, name, text string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), name)
 	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
@@ -40,7 +40,7 @@ func write(t *testing.T, name, text string) string {
 }
 
 func TestSelect(t *testing.T) {
-	file := write(t, "my shop.yaml", shop)
+	file := writeTempFile(t, "my shop.yaml", shop)
 	for _, c := range []struct {
 		words []string
 		want  string
@@ -66,7 +66,7 @@ func TestSelect(t *testing.T) {
 	}
 }
 
-func TestAMistakeInAFindingNamesItsLine(t *testing.T) {
+func TestMistakeInAFindingNamesItsLine(t *testing.T) {
 	for _, c := range [][3]string{
 		{"id: order", "id: loss", `line 13: published[2].id: "loss" is used twice`},
 		{"id: order", "id: a/b", "line 13: published[2].id"},
@@ -74,19 +74,20 @@ func TestAMistakeInAFindingNamesItsLine(t *testing.T) {
 		{"anomaly: lost-write", "what: x", "line 13: published[2]: a finding needs a test"},
 		{`fixed: "2"`, "fixed: 2 or later", "line 17: published[2].fixed"},
 	} {
-		_, err := Select([]string{write(t, "shop.yaml", strings.Replace(shop, c[0], c[1], 1))})
+		_, err := Select([]string{writeTempFile(t, "shop.yaml", strings.Replace(shop, c[0], c[1], 1))})
 		if err == nil || !strings.Contains(err.Error(), c[2]) {
 			t.Errorf("%s: got %v, want %q", c[1], err, c[2])
 		}
 	}
 }
 
-func TestAControlDiffersOnlyInItsVersionOrSetting(t *testing.T) {
-	file, dir := write(t, "my shop.yaml", shop), t.TempDir()
+func TestControlDiffersOnlyInItsVersionOrSetting(t *testing.T) {
+	file, dir := writeTempFile(t, "my shop.yaml", shop), t.TempDir()
 	all, err := Select([]string{file})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var got []string
 	for _, f := range all {
 		for _, control := range []bool{false, true} {
@@ -100,6 +101,7 @@ func TestAControlDiffersOnlyInItsVersionOrSetting(t *testing.T) {
 			}, "|"))
 		}
 	}
+
 	if want := []string{
 		"shop-loss|:1.10|sync=no|20s|", "shop-loss-control|:1.10|sync=no,sync=always|20s|",
 		"shop-order|||0s|/shop-order.json", "shop-order-control|:2||0s|/shop-order.json",
@@ -111,7 +113,7 @@ func TestAControlDiffersOnlyInItsVersionOrSetting(t *testing.T) {
 func TestBuiltinFindingsAreValidTests(t *testing.T) {
 	all, err := Select(nil)
 	if err != nil || len(all) == 0 {
-		t.Fatal(len(all), err)
+		t.Fatalf("got %d findings and the error %v; want some findings and no error", len(all), err)
 	}
 	for _, f := range all {
 		for _, control := range []bool{false, true} {
@@ -165,13 +167,14 @@ func TestRecordKeepsOtherRows(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	rows, err := Load(file)
-	if err != nil || len(rows) != 2 || rows["a/1"].Test.Runs != 2 ||
-		rows["b/1"].Test.Median() != 5*time.Second {
+	if err != nil || len(rows) != 2 || rows["a/1"].Test.Runs != 2 || rows["b/1"].Test.Median() != 5*time.Second {
 		t.Errorf("got %+v, %v", rows, err)
 	}
+
 	for _, text := range []string{"null", "# notes"} {
-		other := write(t, "other", text)
+		other := writeTempFile(t, "other", text)
 		err := Record(other, "a/1", Row{})
 		if left, _ := os.ReadFile(other); err == nil || string(left) != text {
 			t.Errorf("%q: got %v, and the file has %q", text, err, left)

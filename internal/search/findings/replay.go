@@ -31,8 +31,8 @@ type Replay struct {
 	Done func(Finding, Row) error
 }
 
-// An outcome is a finding's row, or the error that prevented its runs.
-type outcome struct {
+// A replayResult is a finding's row, or the error that prevented its runs.
+type replayResult struct {
 	Finding
 	row Row
 	err error
@@ -55,21 +55,22 @@ func (r Replay) Run(ctx context.Context) error {
 			tests[f] = append(tests[f], k)
 		}
 	}
+
 	var errs []error
-	err := campaign.Campaign[Finding, outcome]{
+	err := campaign.Campaign[Finding, replayResult]{
 		Tests: slices.Values(r.Findings),
-		Pool: campaign.Workers(r.Workers, func(ctx context.Context, f Finding) (outcome, error) {
-			row, err := r.measure(ctx, f, tests[f])
-			return outcome{f, row, err}, context.Cause(ctx)
+		Pool: campaign.Workers(r.Workers, func(ctx context.Context, f Finding) (replayResult, error) {
+			row, err := r.runWithControl(ctx, f, tests[f])
+			return replayResult{f, row, err}, context.Cause(ctx)
 		}),
-		Tally: func(o outcome) bool {
-			if o.err == nil {
-				o.err = r.Done(o.Finding, o.row)
+		Tally: func(rr replayResult) bool {
+			if rr.err == nil {
+				rr.err = r.Done(rr.Finding, rr.row)
 			}
-			if o.err != nil {
-				cause, _, _ := strings.Cut(o.err.Error(), "\n")
-				r.Say("  %s did not finish: %s", o.Name(), cause)
-				errs = append(errs, fmt.Errorf("%s: %w", o.Name(), o.err))
+			if rr.err != nil {
+				cause, _, _ := strings.Cut(rr.err.Error(), "\n")
+				r.Say("  %s did not finish: %s", rr.Name(), cause)
+				errs = append(errs, fmt.Errorf("%s: %w", rr.Name(), rr.err))
 			}
 			return true
 		},
@@ -77,15 +78,15 @@ func (r Replay) Run(ctx context.Context) error {
 	return errors.Join(append(errs, err)...)
 }
 
-// measure alternates between a finding and its control, with the same seeds.
-func (r Replay) measure(ctx context.Context, f Finding, tests []suite.Knobs) (row Row, err error) {
+// runWithControl alternates between a finding and its control, with the same seeds.
+func (r Replay) runWithControl(ctx context.Context, f Finding, tests []suite.Knobs) (row Row, err error) {
 	isFinding := func(a harness.Anomaly) bool { return a.Kind == f.Anomaly }
 	for seed := range campaign.Range(r.Seed, r.Count) {
 		for i, k := range tests {
 			k.Seed = seed
 			r.Say("  %s, seed %d: starting", k.Suite, seed)
-			res, err := repro.UntilShown(ctx, isFinding, func(ctx context.Context,
-				watch func(runner.Progress),
+			res, err := repro.UntilShown(ctx, isFinding, func(
+				ctx context.Context, watch func(runner.Progress),
 			) (harness.Result, error) {
 				return suite.Run(ctx, k, suite.Hooks{Progress: watch})
 			})
@@ -98,8 +99,7 @@ func (r Replay) measure(ctx context.Context, f Finding, tests []suite.Knobs) (ro
 			}
 			tally.Flags = secret.HideScript(f.Flags(i > 0))
 			tally.add(res, expected, time.Since(res.Started))
-			r.Say("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict,
-				filepath.Join(res.Dir, report.IndexFile))
+			r.Say("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
 		}
 	}
 	return row, nil
