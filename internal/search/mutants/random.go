@@ -36,18 +36,23 @@ func (r Random) Run(ctx context.Context, c *program.Checkout) error {
 	if err != nil {
 		return err
 	}
+
 	r.Say("SEED %d", r.Seed)
 	r.Say("building this command with %d bugs, of which one is switched on at a time", len(sites))
 	binary, err := c.BuildOverlay(ctx, overlay)
 	if err != nil {
 		return err
 	}
+
 	o := mechanical.Options{
-		Sites: sites, Bugs: r.Bugs, Seed: r.Seed, Time: r.Each, Grace: 20 * time.Second,
-		Workers: r.Workers, Tell: r.report,
-		Search: func(n int) mechanical.Trial {
-			return seedTrial(binary, r.Seed*1_000_000+uint64(n))
-		},
+		Sites:   sites,
+		Bugs:    r.Bugs,
+		Seed:    r.Seed,
+		Time:    r.Each,
+		Grace:   20 * time.Second,
+		Workers: r.Workers,
+		Tell:    r.printResult,
+		Search:  func(n int) mechanical.Trial { return seedTrial(binary, r.Seed*1_000_000+uint64(n)) },
 	}
 	if r.UnitTests {
 		r.Say("building the store's unit tests with the same bugs")
@@ -56,15 +61,16 @@ func (r Random) Run(ctx context.Context, c *program.Checkout) error {
 			return err
 		}
 	}
+
 	r.Say("%v of searching without a bug, and then for each of %d", r.Each, r.Bugs)
 	t, err := mechanical.Hunt(ctx, o)
 	if err == nil {
-		r.summarize(t)
+		r.printSummary(t)
 	}
 	return err
 }
 
-func (r Random) report(h mechanical.Hunted) {
+func (r Random) printResult(h mechanical.Hunted) {
 	missed := "MISSED, and it changed no message and no answer"
 	if h.Effect {
 		missed = "MISSED"
@@ -75,20 +81,22 @@ func (r Random) report(h mechanical.Hunted) {
 	}
 }
 
-func (r Random) summarize(t mechanical.Tally) {
-	r.Print("a hunt of %v on one core runs %s, and reaches %d of %d mutation sites", r.Each,
-		story.Count(t.Trials, "seed", "seeds"), t.Reached, t.Sites)
+func (r Random) printSummary(t mechanical.Tally) {
+	r.Print("a hunt of %v on one core runs %s, and reaches %d of %d mutation sites",
+		r.Each, story.Count(t.Trials, "seed", "seeds"), t.Reached, t.Sites)
 	share := func(who string, found int) {
 		lo, hi := seeds.Interval(found, t.Tried)
-		r.Print("%s found %d of %s at these sites: with 95 %% confidence %.0f to %.0f %%", who,
-			found, story.Count(t.Tried, "bug", "bugs"), 100*lo, 100*hi)
+		r.Print("%s found %d of %s at these sites: with 95 %% confidence %.0f to %.0f %%",
+			who, found, story.Count(t.Tried, "bug", "bugs"), 100*lo, 100*hi)
 	}
+
 	share("the hunt", t.ByHunt)
 	r.Print("%d of the others changed no message and no answer in any seed", t.Tried-t.Effective)
 	if r.UnitTests {
 		share("unit tests", t.ByTests)
 		share("both together", t.ByEither)
 	}
+
 	for _, name := range t.LeftOut {
 		r.Print("left out, since it fails in a copy of the store without any bug: %s", name)
 	}
@@ -101,7 +109,8 @@ func seedTrial(binary string, seed uint64) mechanical.Trial {
 	name := fmt.Sprint("seed ", seed)
 	job, _ := json.Marshal(seeds.Job{Seed: seed}) // numbers always marshal
 	return mechanical.Trial{
-		Name: name, Input: string(job),
+		Name:  name,
+		Input: string(job),
 		Command: slices.Concat([]string{"env"}, search.Settings{}.WorkerEnv(),
 			[]string{binary, "sim", "--worker", "--time=30s", "--nemesis=all", "--workload=all"}),
 		Failure: func(output string) string {

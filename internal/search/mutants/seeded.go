@@ -71,52 +71,62 @@ func (s Seeded) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix
 	if err != nil {
 		return x, err
 	}
+
 	stamp := func(x mutation.Matrix) mutation.Matrix {
 		x.Source, x.World, x.Runs, x.Time = source, s.Cluster, s.Runs, s.Time
 		return x
 	}
+
 	o := mutation.Options{
-		Root: c.Root, Dir: c.Dir, Mutants: s.Mutants, Seed: s.Seed, Runs: s.Runs,
-		Control: s.Control, Limit: s.Time + 8*time.Minute,
+		Root:    c.Root,
+		Dir:     c.Dir,
+		Mutants: s.Mutants,
+		Seed:    s.Seed,
+		Runs:    s.Runs,
+		Control: s.Control,
+		Limit:   s.Time + 8*time.Minute,
 		Try: func(ctx context.Context, t mutation.Trial) (harness.Result, error) {
-			return s.try(ctx, c, t)
+			return s.runTrial(ctx, c, t)
 		},
 	}
 	// Only simulated runs are parallel, because a run in containers needs the whole machine.
 	if s.Cluster == "sim" {
 		o.Workers = cmp.Or(max(s.Workers, 0), runtime.GOMAXPROCS(0))
 	}
+
 	if s.Resume {
-		if o.Before, err = s.load(source); err != nil {
+		if o.Before, err = s.loadCheckpoint(source); err != nil {
 			return x, fmt.Errorf("%w: resume: %w", program.ErrUsage, err)
 		}
-		o.Mutants = s.resumed(o.Before)
+		o.Mutants = s.mutantsToResume(o.Before)
 	}
+
 	checkpoint, err := campaign.Lock(filepath.Join(s.Results, checkpointFile))
 	if err != nil {
 		return x, err
 	}
 	defer func() { err = errors.Join(err, checkpoint.Close()) }()
+
 	s.Say("SEED %d", s.Seed)
 	s.Say("%s, at most %s of %v each; results in %s",
-		story.Count(len(o.Mutants), "mutant", "mutants"), story.Count(s.Runs, "run", "runs"),
-		s.Time, s.Results)
-	var unsaved error
+		story.Count(len(o.Mutants), "mutant", "mutants"), story.Count(s.Runs, "run", "runs"), s.Time, s.Results)
+	var saveErr error
 	x, err = mutation.Run(ctx, o, func(x mutation.Matrix, t mutation.Trial, a mutation.Attempt) {
-		s.report(t, a)
-		unsaved = cmp.Or(unsaved, checkpoint.Save(stamp(x)))
+		s.printAttempt(t, a)
+		saveErr = cmp.Or(saveErr, checkpoint.Save(stamp(x)))
 	})
 	if len(x.Mutants) == 0 {
 		return x, err
 	}
+
 	x = stamp(x)
 	var text bytes.Buffer
-	return x, errors.Join(err, unsaved, x.WriteJSON(&text),
+	return x, errors.Join(err, saveErr, x.WriteJSON(&text),
 		checkpoint.WriteFile(filepath.Join(s.Results, matrixFile), text.Bytes()))
 }
 
-// resumed returns the mutants with which an interrupted campaign continues.
-func (s Seeded) resumed(before mutation.Matrix) []mutation.Mutant {
+// mutantsToResume returns the mutants with which an interrupted campaign continues.
+func (s Seeded) mutantsToResume(before mutation.Matrix) []mutation.Mutant {
 	return slices.DeleteFunc(slices.Clone(s.Mutants), func(m mutation.Mutant) bool {
 		return s.Default && !slices.ContainsFunc(before.Mutants, func(r mutation.Row) bool {
 			return r.Mutant.ID == m.ID
@@ -124,13 +134,14 @@ func (s Seeded) resumed(before mutation.Matrix) []mutation.Mutant {
 	})
 }
 
-// load reads the results of an interrupted campaign, which must have had the same code and
-// settings.
-func (s Seeded) load(source string) (x mutation.Matrix, err error) {
+// loadCheckpoint reads the results of an interrupted campaign, which must have had the same code
+// and settings.
+func (s Seeded) loadCheckpoint(source string) (x mutation.Matrix, err error) {
 	file, decode := filepath.Join(s.Results, checkpointFile), campaign.Decode
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		file, decode = filepath.Join(s.Results, matrixFile), json.Unmarshal
 	}
+
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return x, err
@@ -140,20 +151,25 @@ func (s Seeded) load(source string) (x mutation.Matrix, err error) {
 	}
 	if x.Source != source || x.World != s.Cluster || x.Time != s.Time {
 		return x, fmt.Errorf(
-			"%s has results of other code, another cluster or another length of load: start again without --resume", file)
+			"%s has results of other code, another cluster or another length of load: start again without --resume",
+			file)
 	}
 	return x, nil
 }
 
-// try does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
-func (s Seeded) try(ctx context.Context, c *program.Checkout, t mutation.Trial,
-) (res harness.Result, err error) {
+// runTrial does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
+func (s Seeded) runTrial(ctx context.Context, c *program.Checkout, t mutation.Trial) (res harness.Result, err error) {
 	k := suite.Knobs{
-		Suite: t.Mutant, Workload: t.Workload, Nemesis: t.Nemesis, Cluster: s.Cluster, Seed: t.Seed,
-		Time: s.Time, Overlay: t.Overlay,
-		Results: filepath.Join(s.Results,
-			fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed)),
+		Suite:    t.Mutant,
+		Workload: t.Workload,
+		Nemesis:  t.Nemesis,
+		Cluster:  s.Cluster,
+		Seed:     t.Seed,
+		Time:     s.Time,
+		Overlay:  t.Overlay,
+		Results:  filepath.Join(s.Results, fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed)),
 	}
+
 	// An interrupted campaign may have left files there.
 	if err := errors.Join(os.RemoveAll(k.Results), os.MkdirAll(k.Results, 0o755)); err != nil {
 		return res, fmt.Errorf("results: %w", err)
@@ -172,14 +188,13 @@ func (s Seeded) try(ctx context.Context, c *program.Checkout, t mutation.Trial,
 	return res, err
 }
 
-// report prints the result of one run.
-func (s Seeded) report(t mutation.Trial, a mutation.Attempt) {
+func (s Seeded) printAttempt(t mutation.Trial, a mutation.Attempt) {
 	word := string(a.Verdict)
 	if a.Killed {
 		word = "KILLED"
 	}
-	s.Say("%-8s %s, %s, seed %d: %s (%v) %s", t.Mutant, t.Workload, t.Nemesis, t.Seed, word,
-		a.Took.Round(100*time.Millisecond), cmp.Or(a.Error, a.Reason))
+	s.Say("%-8s %s, %s, seed %d: %s (%v) %s",
+		t.Mutant, t.Workload, t.Nemesis, t.Seed, word, a.Took.Round(100*time.Millisecond), cmp.Or(a.Error, a.Reason))
 }
 
 // Document saves a matrix as data beside the catalogue, and as a table in the named file. If part
@@ -196,6 +211,7 @@ func Document(x mutation.Matrix, root, name string, part bool) error {
 			return err
 		}
 	}
+
 	text, err := p.Document()
 	if err != nil {
 		return err

@@ -19,34 +19,37 @@ func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	put(matrixFile, []byte(`{"source":"abc","world":"sim","time":1000000000,"mutants":[{}]}`))
-	x, err := s.load("abc")
+	x, err := s.loadCheckpoint("abc")
 	if err != nil || len(x.Mutants) != 1 {
 		t.Fatalf("got %+v, %v", x, err)
 	}
+
 	x.Mutants = append(x.Mutants, mutation.Row{})
 	data, _ := campaign.Encode(x)
 	put(checkpointFile, data)
-	if x, err := s.load("abc"); err != nil || len(x.Mutants) != 2 {
+	if x, err := s.loadCheckpoint("abc"); err != nil || len(x.Mutants) != 2 {
 		t.Errorf("got %+v, %v, want the checkpoint", x, err)
 	}
-	if _, err := s.load("def"); err == nil || !strings.Contains(err.Error(), "other code") {
+	if _, err := s.loadCheckpoint("def"); err == nil || !strings.Contains(err.Error(), "other code") {
 		t.Errorf("other source: got %v", err)
 	}
+
 	put(checkpointFile, data[:len(data)/2])
-	if _, err := s.load("abc"); err == nil || !strings.Contains(err.Error(), "truncated") {
+	if _, err := s.loadCheckpoint("abc"); err == nil || !strings.Contains(err.Error(), "truncated") {
 		t.Errorf("half a checkpoint: got %v", err)
 	}
 }
 
-func TestAResumedCampaignKeepsItsMutantsUnlessOthersAreNamed(t *testing.T) {
+func TestResumedCampaignKeepsItsMutantsUnlessOthersAreNamed(t *testing.T) {
 	a, b := mutation.Mutant{ID: "M1"}, mutation.Mutant{ID: "M2"}
 	before := mutation.Matrix{Mutants: []mutation.Row{{Mutant: b}}}
 	s := Seeded{Mutants: []mutation.Mutant{a, b}, Default: true}
-	if got := s.resumed(before); len(got) != 1 || got[0].ID != "M2" {
+	if got := s.mutantsToResume(before); len(got) != 1 || got[0].ID != "M2" {
 		t.Errorf("without names: %v, want M2", got)
 	}
-	if s.Default = false; len(s.resumed(before)) != 2 {
-		t.Errorf("with names: %v, want both", s.resumed(before))
+	if s.Default = false; len(s.mutantsToResume(before)) != 2 {
+		t.Errorf("with names: %v, want both", s.mutantsToResume(before))
 	}
 }
