@@ -33,8 +33,7 @@ func (b Bug) BuiltFlags() []string {
 }
 
 // Build builds the command with the bug, and removes the build after use.
-func (b Bug) Build(ctx context.Context, say func(string, ...any), use func(binary string) error,
-) error {
+func (b Bug) Build(ctx context.Context, say func(string, ...any), use func(binary string) error) error {
 	if b.Mutant != "" && b.Overlay != "" {
 		return fmt.Errorf("%w: give either --mutant or --overlay, not both", ErrUsage)
 	}
@@ -70,27 +69,31 @@ func (c *Checkout) Overlay(b Bug) (string, error) {
 	return "", nil
 }
 
-var catalogue = sync.OnceValues(mutation.Catalogue)
+var loadCatalogue = sync.OnceValues(mutation.Catalogue)
 
 // Mutant looks an id up in the catalogue.
 func Mutant(id string) (none mutation.Mutant, err error) {
-	all, err := catalogue()
+	all, err := loadCatalogue()
 	if err != nil {
 		return none, err
 	}
+
 	for _, m := range all {
 		if m.ID == id {
 			return m, nil
 		}
 	}
+
 	left, err := mutation.LeftOuts()
 	if err != nil {
 		return none, err
 	}
+
 	for _, l := range left {
 		if l.ID == id {
 			return none, fmt.Errorf("%w: %s (%s) is left out: %s", ErrUsage, id, l.Title, l.Reason)
 		}
 	}
-	return none, fmt.Errorf("%w: there is no mutant %q: harness/mutation/catalogue/README.md lists them all", ErrUsage, id)
+	return none, fmt.Errorf("%w: there is no mutant %q: harness/mutation/catalogue/README.md lists them all",
+		ErrUsage, id)
 }

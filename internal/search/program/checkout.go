@@ -48,8 +48,7 @@ func Root(ctx context.Context) (string, error) {
 	path, dir, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	if err != nil || path != "cartwheel" {
 		return "", fmt.Errorf(
-			"%w: this builds the store: run it inside a checkout of cartwheel, with the go command installed",
-			ErrUsage)
+			"%w: this builds the store: run it inside a checkout of cartwheel, with the go command installed", ErrUsage)
 	}
 	return dir, nil
 }
@@ -62,10 +61,11 @@ func (c *Checkout) Build(ctx context.Context, flags ...string) (binary string, e
 	if err != nil {
 		return "", fmt.Errorf("go build: %w", err)
 	}
+
 	binary = filepath.Join(dir, "cartwheel")
-	build := exec.CommandContext(ctx, "go", slices.Concat(
-		[]string{"build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", binary},
-		flags, []string{Package})...)
+	build := exec.CommandContext(ctx,
+		"go", slices.Concat([]string{"build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", binary},
+			flags, []string{Package})...)
 	build.Dir = c.Root
 	build.Env = append(build.Environ(), "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {

@@ -44,8 +44,7 @@ func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
 }
 
 // Delegate runs a command in another build, and returns the verdict that its exit code stands for.
-func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ...string,
-) (harness.Verdict, error) {
+func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ...string) (harness.Verdict, error) {
 	child := Command(ctx, binary, args...)
 	// The command lines that the child prints must name this program, not the temporary build.
 	child.Args[0] = os.Args[0]
@@ -53,7 +52,7 @@ func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ..
 	// An interrupt from a terminal reaches the child directly. Do not send another, because a
 	// second interrupt would end the child without cleanup.
 	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, StopTime
-	verdict, err := verdictOf(child.Run())
+	verdict, err := verdictFromExit(child.Run())
 	if err != nil {
 		return "", fmt.Errorf("cartwheel %s: %w", args[0], err)
 	}
@@ -69,11 +68,12 @@ func Test(ctx context.Context, child *exec.Cmd, results string) (harness.Result,
 	if ctx.Err() != nil {
 		return harness.Result{}, context.Cause(ctx)
 	}
+
 	added := slices.DeleteFunc(verdictFiles(results), func(file string) bool {
 		return slices.Contains(before, file)
 	})
 	// The exit code alone proves no verdict, because a panic also exits with ExitUnknown.
-	if _, err = verdictOf(err); err == nil && len(added) != 1 {
+	if _, err = verdictFromExit(err); err == nil && len(added) != 1 {
 		err = fmt.Errorf("%d new verdicts in %s, want one", len(added), results)
 	}
 	if err != nil {
@@ -87,8 +87,8 @@ func verdictFiles(results string) []string {
 	return files
 }
 
-// verdictOf interprets the error with which a child has ended.
-func verdictOf(err error) (harness.Verdict, error) {
+// verdictFromExit interprets the error with which a child has ended.
+func verdictFromExit(err error) (harness.Verdict, error) {
 	var exit *exec.ExitError
 	switch {
 	case err == nil:

@@ -20,8 +20,8 @@ func TestOnlyTheVerdictThatAChildAddsIsRead(t *testing.T) {
 	if err != nil || res.Verdict != harness.Invalid || res.Dir != filepath.Join(results, "cart-1") {
 		t.Errorf("got %+v, %v", res, err)
 	}
-	if res, err := test(`echo panic: boom; exit 2`); err == nil ||
-		!strings.Contains(err.Error(), "panic: boom") {
+
+	if res, err := test(`echo panic: boom; exit 2`); err == nil || !strings.Contains(err.Error(), "panic: boom") {
 		t.Errorf("a crash: got %+v, %v", res, err)
 	}
 	if _, err := test(`exit 254`); !errors.Is(err, ErrUsage) {
