@@ -46,15 +46,15 @@ const (
 // Gaps lists the distributions of gaps.
 func Gaps() []string { return []string{GapsUniform, GapsFixed, GapsExponential} }
 
-// gap draws the time to the next fault.
-func (t Timing) gap(r *rand.Rand) time.Duration {
+// randomGap draws the time to the next fault.
+func (t Timing) randomGap(r *rand.Rand) time.Duration {
 	switch t.Gaps {
 	case GapsFixed:
 		return t.GapMin
 	case GapsExponential:
 		return t.GapMin + time.Duration(r.ExpFloat64()*float64(t.GapMax-t.GapMin))
 	}
-	return between(r, t.GapMin, t.GapMax)
+	return randomDuration(r, t.GapMin, t.GapMax)
 }
 
 func (t Timing) withDefaults() Timing {
@@ -67,14 +67,11 @@ func (t Timing) withDefaults() Timing {
 	return t
 }
 
-// scaled shrinks all durations if necessary, so that at least one fault fits into span.
-func (t Timing) scaled(span time.Duration) Timing {
+// scaledToFit shrinks all durations if necessary, so that at least one fault fits into span.
+func (t Timing) scaledToFit(span time.Duration) Timing {
 	if whole := t.Head + t.FaultMax + t.Tail; span < whole {
 		f := float64(span) / float64(whole)
-		for _, d := range []*time.Duration{
-			&t.Head, &t.Tail, &t.FaultMin, &t.FaultMax, &t.GapMin,
-			&t.GapMax,
-		} {
+		for _, d := range []*time.Duration{&t.Head, &t.Tail, &t.FaultMin, &t.FaultMax, &t.GapMin, &t.GapMax} {
 			*d = time.Duration(f * float64(*d))
 		}
 	}
@@ -84,16 +81,13 @@ func (t Timing) scaled(span time.Duration) Timing {
 // Draw schedules consecutive faults for a load of the given length. It goes through the makers in
 // shuffled rounds, so that each is used once before any is used again. Makers that need more nodes
 // than there are are skipped. If span is too short for one fault, all durations are scaled down.
-func Draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t Timing,
-	makers []Maker,
-) []harness.Fault {
-	able := slices.DeleteFunc(slices.Clone(makers), func(m Maker) bool {
-		return m.Nodes > len(nodes)
-	})
+func Draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t Timing, makers []Maker) []harness.Fault {
+	able := slices.DeleteFunc(slices.Clone(makers), func(m Maker) bool { return m.Nodes > len(nodes) })
 	if len(able) == 0 || span <= 0 {
 		return nil
 	}
-	t = t.withDefaults().scaled(span)
+
+	t = t.withDefaults().scaledToFit(span)
 	var faults []harness.Fault
 	end := span - t.Tail
 	for at := t.Head; ; {
@@ -101,7 +95,7 @@ func Draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t Timing,
 		if turn == 0 {
 			r.Shuffle(len(able), func(i, j int) { able[i], able[j] = able[j], able[i] })
 		}
-		stop := at + between(r, t.FaultMin, t.FaultMax)
+		stop := at + randomDuration(r, t.FaultMin, t.FaultMax)
 		if stop > end {
 			if stop = end; stop < at+t.FaultMin { // shorten the last fault, down to FaultMin
 				return faults
@@ -112,24 +106,22 @@ func Draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t Timing,
 		f.ID, f.Kind, f.Name = fmt.Sprintf("f%d", len(faults)+1), m.Kind, m.Name
 		f.Start, f.Stop = at, stop
 		faults = append(faults, f)
-		at = stop + t.gap(r)
+		at = stop + t.randomGap(r)
 	}
 }
 
 // Merge combines schedules, sorts the faults by start time and renumbers them.
 func Merge(schedules ...[]harness.Fault) []harness.Fault {
 	all := slices.Concat(schedules...)
-	slices.SortStableFunc(all, func(a, b harness.Fault) int {
-		return cmp.Compare(a.Start, b.Start)
-	})
+	slices.SortStableFunc(all, func(a, b harness.Fault) int { return cmp.Compare(a.Start, b.Start) })
 	for i := range all {
 		all[i].ID = fmt.Sprintf("f%d", i+1)
 	}
 	return all
 }
 
-// between draws from [low, high), to the nanosecond.
-func between(r *rand.Rand, low, high time.Duration) time.Duration {
+// randomDuration draws from [low, high), to the nanosecond.
+func randomDuration(r *rand.Rand, low, high time.Duration) time.Duration {
 	if high <= low {
 		return low
 	}

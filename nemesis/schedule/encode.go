@@ -33,11 +33,11 @@ func Encode(faults []harness.Fault) ([]byte, error) {
 	return append(data, '\n'), nil
 }
 
-// line is a fault in the more lenient form that a schedule file allows.
-type line struct {
+// faultEntry is a fault in the more lenient form that a schedule file allows.
+type faultEntry struct {
 	harness.Fault
-	Start moment `json:"start"` // overrides Fault.Start: nanoseconds, or a duration like "2.5s"
-	Stop  moment `json:"stop"`
+	Start optionalDuration `json:"start"` // overrides Fault.Start: nanoseconds, or a duration like "2.5s"
+	Stop  optionalDuration `json:"stop"`
 	// Groups is an alternative to Links: it blocks the links between different groups. A node in
 	// no group keeps all its links.
 	Groups [][]harness.NodeID `json:"groups"`
@@ -47,47 +47,48 @@ type line struct {
 // the times were written in another unit.
 const faultMin = 10 * time.Millisecond
 
-// units says how to write a time.
-const units = `a number counts nanoseconds, so write two seconds as "2s" or 2000000000`
+// unitsHint says how to write a time.
+const unitsHint = `a number counts nanoseconds, so write two seconds as "2s" or 2000000000`
 
 // checkTimes returns an error if only one of start and stop is set, or if they are too close. If
 // neither is set, [Validate] reports that.
-func (l line) checkTimes() error {
-	switch lasts := l.Stop.at - l.Start.at; {
-	case l.Start.set != l.Stop.set:
-		return fmt.Errorf("it needs both a start and a stop: %s", units)
+func (e faultEntry) checkTimes() error {
+	switch lasts := e.Stop.at - e.Start.at; {
+	case e.Start.set != e.Stop.set:
+		return fmt.Errorf("it needs both a start and a stop: %s", unitsHint)
 	case lasts > 0 && lasts < faultMin:
-		return fmt.Errorf("it lasts only %v, and the minimum is %v: %s", lasts, faultMin, units)
+		return fmt.Errorf("it lasts only %v, and the minimum is %v: %s", lasts, faultMin, unitsHint)
 	}
 	return nil
 }
 
-type moment struct {
+type optionalDuration struct {
 	at  time.Duration
 	set bool
 }
 
 // UnmarshalJSON reads nanoseconds or a Go duration.
-func (m *moment) UnmarshalJSON(data []byte) (err error) {
+func (d *optionalDuration) UnmarshalJSON(data []byte) (err error) {
 	var v any
 	if err := json.Unmarshal(data, &v); err != nil {
 		return err
 	}
-	m.set = true
+
+	d.set = true
 	switch v := v.(type) {
 	case string:
-		if m.at, err = time.ParseDuration(v); err != nil {
-			return fmt.Errorf("%w: %s", err, units)
+		if d.at, err = time.ParseDuration(v); err != nil {
+			return fmt.Errorf("%w: %s", err, unitsHint)
 		}
 		return nil
 	case float64:
 		// A positive time below one millisecond was almost certainly written in the wrong unit.
 		if (v <= 0 || v >= float64(time.Millisecond)) && math.Abs(v) < 1<<53 {
-			m.at = time.Duration(v)
+			d.at = time.Duration(v)
 			return nil
 		}
 	}
-	return fmt.Errorf("%.40s is not a plausible time: %s", data, units)
+	return fmt.Errorf("%.40s is not a plausible time: %s", data, unitsHint)
 }
 
 // Decode reads a schedule and sorts it by start. Syntax errors and unknown fields are reported
@@ -99,41 +100,41 @@ func Decode(data []byte) ([]harness.Fault, error) {
 	if err != nil {
 		return nil, fmt.Errorf("schedule: %w", err)
 	}
-	var lines []line
-	if err := json.Unmarshal(data, &lines, typed); err != nil {
-		return nil, fmt.Errorf("schedule line %d: %w", lineOf(data, err), reason(err))
+
+	var lines []faultEntry
+	if err := json.Unmarshal(data, &lines, strictJSON); err != nil {
+		return nil, fmt.Errorf("schedule line %d: %w", errorLine(data, err), rewordJSONError(err))
 	}
 	if lines == nil {
 		return nil, errors.New("schedule: want a list of faults, got null")
 	}
+
 	faults := make([]harness.Fault, len(lines))
-	for i, l := range lines {
-		faults[i] = l.Fault
-		faults[i].Start, faults[i].Stop = l.Start.at, l.Stop.at
-		if err := l.checkTimes(); err != nil {
-			return nil, fmt.Errorf("schedule: %s: %w", nameOf(l.Fault, i), err)
+	for i, e := range lines {
+		faults[i] = e.Fault
+		faults[i].Start, faults[i].Stop = e.Start.at, e.Stop.at
+		if err := e.checkTimes(); err != nil {
+			return nil, fmt.Errorf("schedule: %s: %w", faultLabel(e.Fault, i), err)
 		}
-		if len(l.Groups) > 0 {
-			if len(l.Links) > 0 {
-				return nil, fmt.Errorf("schedule: fault %s has both links and groups: use only one",
-					l.ID)
+		if len(e.Groups) > 0 {
+			if len(e.Links) > 0 {
+				return nil, fmt.Errorf("schedule: fault %s has both links and groups: use only one", e.ID)
 			}
-			faults[i].Links = grudge.Groups(l.Groups)
+			faults[i].Links = grudge.Groups(e.Groups)
 		}
 	}
-	slices.SortStableFunc(faults, func(a, b harness.Fault) int {
-		return cmp.Compare(a.Start, b.Start)
-	})
+
+	slices.SortStableFunc(faults, func(a, b harness.Fault) int { return cmp.Compare(a.Start, b.Start) })
 	return faults, nil
 }
 
-// typed holds the JSON options for schedules: those of encoding/json, except that unknown and
+// strictJSON holds the JSON options for schedules: those of encoding/json, except that unknown and
 // duplicate fields are errors.
-var typed = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true),
+var strictJSON = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true),
 	jsontext.AllowDuplicateNames(false), jsonv1.ReportErrorsWithLegacySemantics(false))
 
-// lineOf finds the text line of a JSON error.
-func lineOf(data []byte, err error) int {
+// errorLine finds the text line of a JSON error.
+func errorLine(data []byte, err error) int {
 	var wrong *json.SemanticError
 	var broken *jsontext.SyntacticError
 	at := int64(0)
@@ -146,8 +147,8 @@ func lineOf(data []byte, err error) int {
 	return 1 + bytes.Count(data[:min(int(at), len(data))], []byte("\n"))
 }
 
-// reason rewords a JSON error without the names of Go types.
-func reason(err error) error {
+// rewordJSONError rewords a JSON error without the names of Go types.
+func rewordJSONError(err error) error {
 	var wrong *json.SemanticError
 	if errors.As(err, &wrong) {
 		_, field, _ := strings.Cut(strings.TrimPrefix(string(wrong.JSONPointer), "/"), "/")
@@ -170,45 +171,48 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 	var errs []error
 	seen := make(map[string]bool)
 	for i, f := range faults {
-		bad := func(format string, args ...any) {
-			errs = append(errs, fmt.Errorf("%s: %w", nameOf(f, i), fmt.Errorf(format, args...)))
+		reportProblem := func(format string, args ...any) {
+			errs = append(errs, fmt.Errorf("%s: %w", faultLabel(f, i), fmt.Errorf(format, args...)))
 		}
 		switch {
 		case f.ID == "":
-			bad("it has no id")
+			reportProblem("it has no id")
 		case seen[f.ID]:
-			bad("the id is taken")
+			reportProblem("the id is taken")
 		}
+
 		seen[f.ID] = true
 		if f.Kind == "" {
-			bad("it has no kind")
+			reportProblem("it has no kind")
 		}
 		if f.Start < 0 {
-			bad("it starts at %v, before the load", f.Start)
+			reportProblem("it starts at %v, before the load", f.Start)
 		}
 		if f.Start == 0 && f.Stop == 0 {
-			bad("it has no start and no stop: %s", units)
+			reportProblem("it has no start and no stop: %s", unitsHint)
 		} else if f.Stop <= f.Start {
-			bad("it stops at %v, not after its start at %v", f.Stop, f.Start)
+			reportProblem("it stops at %v, not after its start at %v", f.Stop, f.Start)
 		}
+
 		if f.Stop > span {
-			bad("it stops at %v, after the load's end at %v", f.Stop, span)
+			reportProblem("it stops at %v, after the load's end at %v", f.Stop, span)
 		}
 		if len(f.Links) == 0 && len(f.Nodes) == 0 && f.Spare == "" && f.Role == nil {
-			bad("it has neither links nor nodes")
+			reportProblem("it has neither links nor nodes")
 		}
 		if slices.Contains(nodes, f.Spare) {
-			bad("the machine %q that it adds is one of the cluster %v", f.Spare, nodes)
+			reportProblem("the machine %q that it adds is one of the cluster %v", f.Spare, nodes)
 		}
-		validateTargets(f, nodes, bad)
-		validateParameters(f, bad)
-		validateTrigger(f, bad)
+
+		validateTargets(f, nodes, reportProblem)
+		validateParameters(f, reportProblem)
+		validateTrigger(f, reportProblem)
 	}
 	return errors.Join(errs...)
 }
 
-// nameOf names the i-th fault in an error.
-func nameOf(f harness.Fault, i int) string {
+// faultLabel names the i-th fault in an error.
+func faultLabel(f harness.Fault, i int) string {
 	if f.ID == "" {
 		return fmt.Sprintf("fault number %d", i+1)
 	}
@@ -216,10 +220,11 @@ func nameOf(f harness.Fault, i int) string {
 }
 
 // validateParameters checks a fault's signal, shape, skew, disk fault and point.
-func validateParameters(f harness.Fault, bad func(string, ...any)) {
+func validateParameters(f harness.Fault, reportProblem func(string, ...any)) {
 	if !slices.Contains([]string{"", "KILL", "TERM"}, f.Signal) {
-		bad("signal %q: KILL or TERM", f.Signal)
+		reportProblem("signal %q: KILL or TERM", f.Signal)
 	}
+
 	var errs []error
 	if f.Shape != nil {
 		errs = append(errs, f.Shape.Valid())
@@ -227,6 +232,7 @@ func validateParameters(f harness.Fault, bad func(string, ...any)) {
 	if f.Skew != nil {
 		errs = append(errs, f.Skew.Valid())
 	}
+
 	if f.Disk != nil {
 		errs = append(errs, f.Disk.Valid())
 	}
@@ -234,52 +240,53 @@ func validateParameters(f harness.Fault, bad func(string, ...any)) {
 		errs = append(errs, f.Point.Valid())
 	}
 	if err := errors.Join(errs...); err != nil {
-		bad("%w", err)
+		reportProblem("%w", err)
 	}
 }
 
 // triggerMax is the longest time for which a trigger may hold up a schedule.
 const triggerMax = 10 * time.Minute
 
-func validateTrigger(f harness.Fault, bad func(string, ...any)) {
+func validateTrigger(f harness.Fault, reportProblem func(string, ...any)) {
 	switch on := f.On; {
 	case on == nil:
 	case (on.During == "") == (on.Event == ""):
-		bad(`"on" needs either "during" or "event"`)
+		reportProblem(`"on" needs either "during" or "event"`)
 	case !slices.Contains([]string{"", "membership", "operator"}, on.During):
-		bad(`"during" is %q: want membership or operator`, on.During)
+		reportProblem(`"during" is %q: want membership or operator`, on.During)
 	case on.Lasts < 0 || on.Lasts > triggerMax:
-		bad(`"lasts" is %v: want nanoseconds, up to %v`, on.Lasts, triggerMax)
+		reportProblem(`"lasts" is %v: want nanoseconds, up to %v`, on.Lasts, triggerMax)
 	case on.Within < faultMin || on.Delay < 0 || max(on.Within, on.Delay) > triggerMax:
-		bad(`"within" is %v and "delay" %v: want nanoseconds, from %v and 0 to %v`, on.Within,
-			on.Delay, faultMin, triggerMax)
+		reportProblem(`"within" is %v and "delay" %v: want nanoseconds, from %v and 0 to %v`,
+			on.Within, on.Delay, faultMin, triggerMax)
 	}
 }
 
 // validateTargets checks that a fault's links and nodes exist, and that none is listed twice.
-func validateTargets(f harness.Fault, nodes []harness.NodeID, bad func(string, ...any)) {
+func validateTargets(f harness.Fault, nodes []harness.NodeID, reportProblem func(string, ...any)) {
 	links := make(map[harness.Link]bool)
 	for _, l := range f.Links {
 		switch {
 		case l.From == l.To:
-			bad("link from %q to itself", l.From)
+			reportProblem("link from %q to itself", l.From)
 		case links[l]:
-			bad("link from %q to %q is listed twice", l.From, l.To)
+			reportProblem("link from %q to %q is listed twice", l.From, l.To)
 		}
 		links[l] = true
 		for _, n := range []harness.NodeID{l.From, l.To} {
 			if n != harness.Clients && !slices.Contains(nodes, n) {
-				bad("no node %q in the cluster %v", n, nodes)
+				reportProblem("no node %q in the cluster %v", n, nodes)
 			}
 		}
 	}
+
 	named := make(map[harness.NodeID]bool)
 	for _, n := range f.Nodes {
 		switch {
 		case !slices.Contains(nodes, n):
-			bad("no node %q in the cluster %v", n, nodes)
+			reportProblem("no node %q in the cluster %v", n, nodes)
 		case named[n]:
-			bad("node %q is listed twice", n)
+			reportProblem("node %q is listed twice", n)
 		}
 		named[n] = true
 	}

@@ -15,22 +15,21 @@ import (
 
 var five = []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 
-func maker(name string, least int) Maker {
-	return Maker{Kind: "pause", Name: name, Nodes: least, Make: func(r *rand.Rand,
-		nodes []harness.NodeID,
+func pauseMaker(name string, least int) Maker {
+	return Maker{Kind: "pause", Name: name, Nodes: least, Make: func(
+		r *rand.Rand, nodes []harness.NodeID,
 	) harness.Fault {
 		return harness.Fault{Nodes: []harness.NodeID{nodes[r.IntN(len(nodes))]}}
 	}}
 }
 
-var makers = []Maker{maker("a", 1), maker("b", 1), maker("c", 1), maker("big", 9)}
+var makers = []Maker{pauseMaker("a", 1), pauseMaker("b", 1), pauseMaker("c", 1), pauseMaker("big", 9)}
 
 // A schedule has a fault-free head and tail, keeps durations and gaps within their limits, is
 // valid, and is the same for the same seed.
 func TestDrawRespectsItsTiming(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		span := time.Duration(rapid.Int64Range(int64(11*time.Second), int64(5*time.Minute)).Draw(t,
-			"span"))
+		span := time.Duration(rapid.Int64Range(int64(11*time.Second), int64(5*time.Minute)).Draw(t, "span"))
 		seed := rapid.Uint64().Draw(t, "seed")
 		fs := Draw(rand.New(rand.NewPCG(seed, 0)), five, span, Timing{}, makers)
 		if len(fs) == 0 {
@@ -39,11 +38,11 @@ func TestDrawRespectsItsTiming(t *testing.T) {
 		if err := Validate(fs, five, span); err != nil {
 			t.Fatal(err)
 		}
+
 		last := time.Duration(0)
 		for i, f := range fs {
 			gap, lasts := f.Start-last, f.Stop-f.Start
-			if i == 0 && gap != 2*time.Second || i > 0 && (gap < 2*time.Second ||
-				gap >= 4*time.Second) {
+			if i == 0 && gap != 2*time.Second || i > 0 && (gap < 2*time.Second || gap >= 4*time.Second) {
 				t.Fatalf("%s: gap %v", f.ID, gap)
 			}
 			if lasts < 3*time.Second || lasts >= 6*time.Second {
@@ -51,9 +50,11 @@ func TestDrawRespectsItsTiming(t *testing.T) {
 			}
 			last = f.Stop
 		}
+
 		if tail := span - last; tail < 3*time.Second || tail >= (3+4+3)*time.Second {
 			t.Fatalf("tail of %v in %v: %d faults", tail, span, len(fs))
 		}
+
 		again := Draw(rand.New(rand.NewPCG(seed, 0)), five, span, Timing{}, makers)
 		if !reflect.DeepEqual(fs, again) {
 			t.Fatal("the same seed gives another schedule")
@@ -73,7 +74,7 @@ func TestEveryMakerTakesItsTurn(t *testing.T) {
 	}
 }
 
-func TestAShortSpanStillHasAFault(t *testing.T) {
+func TestShortSpanStillHasAFault(t *testing.T) {
 	for _, span := range []time.Duration{10 * time.Second, 5 * time.Second, time.Second} {
 		for seed := range uint64(50) {
 			fs := Draw(rand.New(rand.NewPCG(seed, 0)), five, span, Timing{}, makers)
@@ -91,10 +92,8 @@ func TestAShortSpanStillHasAFault(t *testing.T) {
 }
 
 func TestMergeOrdersByTimeAndRenumbers(t *testing.T) {
-	got := Merge([]harness.Fault{{ID: "f1", Start: 5}, {ID: "f2", Start: 9}},
-		[]harness.Fault{{ID: "f1", Start: 7}})
-	if len(got) != 3 || got[1].Start != 7 || got[0].ID != "f1" || got[1].ID != "f2" ||
-		got[2].ID != "f3" {
+	got := Merge([]harness.Fault{{ID: "f1", Start: 5}, {ID: "f2", Start: 9}}, []harness.Fault{{ID: "f1", Start: 7}})
+	if len(got) != 3 || got[1].Start != 7 || got[0].ID != "f1" || got[1].ID != "f2" || got[2].ID != "f3" {
 		t.Fatalf("got %+v", got)
 	}
 }
@@ -108,14 +107,17 @@ func TestDecodeInvertsEncode(t *testing.T) {
 	want[0].Disk = &harness.DiskFault{Full: true}
 	want[0].Spare = "n6"
 	want[0].Role = &harness.Role{Name: harness.Replicas, Key: "k", Count: 2}
+
 	data, err := Encode(want)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	got, err := Decode(data)
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("got %v, %v; want %v", got, err, want)
 	}
+
 	plain, err := json.Marshal(want) // the encoding of other files in a run's folder
 	if err != nil {
 		t.Fatal(err)
@@ -145,8 +147,7 @@ func TestDecodeAcceptsHandWrittenSchedules(t *testing.T) {
 }
 
 func TestGroupsAreAnotherWayToSayLinks(t *testing.T) {
-	got, err := Decode([]byte(
-		`[{"id": "f1", "kind": "partition", "groups": [["n1", "n2"], ["n3"]]}]`))
+	got, err := Decode([]byte(`[{"id": "f1", "kind": "partition", "groups": [["n1", "n2"], ["n3"]]}]`))
 	want := []harness.Link{
 		{From: "n1", To: "n3"},
 		{From: "n2", To: "n3"},
@@ -156,9 +157,9 @@ func TestGroupsAreAnotherWayToSayLinks(t *testing.T) {
 	if err != nil || len(got) != 1 || !reflect.DeepEqual(got[0].Links, want) {
 		t.Fatalf("got %+v, %v; want links %v", got, err, want)
 	}
+
 	both := `[{"id": "f1", "groups": [["n1"], ["n3"]], "links": [{"from": "n1", "to": "n3"}]}]`
-	if _, err := Decode([]byte(both)); err == nil || !strings.Contains(err.Error(),
-		"links and groups") {
+	if _, err := Decode([]byte(both)); err == nil || !strings.Contains(err.Error(), "links and groups") {
 		t.Errorf("links and groups: %v", err)
 	}
 }
@@ -166,10 +167,7 @@ func TestGroupsAreAnotherWayToSayLinks(t *testing.T) {
 func TestDecodeNamesTheLine(t *testing.T) {
 	for _, tt := range []struct{ name, in, want string }{
 		{"not json", "[\n{\n\"id\": f1}]", "line 3"},
-		{
-			"misspelt field", "[\n{\"id\": \"f1\",\n \"strat\": 3}]",
-			`line 3: there is no field "strat"`,
-		},
+		{"misspelt field", "[\n{\"id\": \"f1\",\n \"strat\": 3}]", `line 3: there is no field "strat"`},
 		{"wrong type", "[\n{\"id\": \"f1\",\n \"nodes\": \"n1\"}]", "line 3"},
 		{"not a time", "[{\"start\": \"soon\"}]", `invalid duration "soon"`},
 		{
@@ -183,8 +181,7 @@ func TestDecodeNamesTheLine(t *testing.T) {
 		{"a field twice", `[{"stop": "1s", "stop": "2s"}]`, "duplicate"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if _, err := Decode([]byte(tt.in)); err == nil || !strings.Contains(err.Error(),
-				tt.want) {
+			if _, err := Decode([]byte(tt.in)); err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Fatalf("got %v, want %q", err, tt.want)
 			}
 		})
@@ -207,6 +204,7 @@ func TestTimesInAnotherUnitAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v", times, err)
 		}
 	}
+
 	got, err := Decode([]byte(`[{"start": 0, "stop": 1e7}]`))
 	if err != nil || got[0].Stop != 10*time.Millisecond {
 		t.Errorf("the shortest fault: got %v, %v", got, err)
@@ -216,10 +214,11 @@ func TestTimesInAnotherUnitAreRefused(t *testing.T) {
 func TestValidateReportsEachProblem(t *testing.T) {
 	good := harness.Fault{ID: "f1", Kind: "pause", Start: 1, Stop: 2, Nodes: five[:1]}
 	change := func(f func(*harness.Fault)) []harness.Fault {
-		bad := good
-		f(&bad)
-		return []harness.Fault{bad}
+		reportProblem := good
+		f(&reportProblem)
+		return []harness.Fault{reportProblem}
 	}
+
 	for _, tt := range []struct {
 		name   string
 		faults []harness.Fault
@@ -272,8 +271,7 @@ func TestValidateReportsEachProblem(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			err := Validate(tt.faults, five, time.Minute)
-			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(),
-				tt.want) {
+			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Fatalf("got %v, want %q", err, tt.want)
 			}
 		})
@@ -289,11 +287,10 @@ func TestGapsFollowTheirDistribution(t *testing.T) {
 		GapsExponential: {4 * time.Second, 0}, // no upper limit
 	} {
 		faults := Draw(rand.New(rand.NewPCG(1, 1)), []harness.NodeID{"n1"}, 4*time.Hour,
-			Timing{Gaps: gaps}, []Maker{{Kind: "k", Name: "a", Make: func(*rand.Rand,
-				[]harness.NodeID,
-			) harness.Fault {
+			Timing{Gaps: gaps}, []Maker{{Kind: "k", Name: "a", Make: func(*rand.Rand, []harness.NodeID) harness.Fault {
 				return harness.Fault{}
 			}}})
+
 		var sum, most time.Duration
 		for i, f := range faults[1:] {
 			gap := f.Start - faults[i].Stop
@@ -302,11 +299,12 @@ func TestGapsFollowTheirDistribution(t *testing.T) {
 			}
 			sum, most = sum+gap, max(most, gap)
 		}
+
 		mean := sum / time.Duration(len(faults)-1)
-		if off := mean - want.mean; off.Abs() > 200*time.Millisecond || want.most > 0 &&
-			most > want.most || want.most == 0 && most < 8*time.Second {
-			t.Errorf("%q: %d gaps of %v on average, %v at most; want %v, %v", gaps, len(faults)-1,
-				mean, most, want.mean, want.most)
+		if off := mean - want.mean; off.Abs() > 200*time.Millisecond ||
+			want.most > 0 && most > want.most || want.most == 0 && most < 8*time.Second {
+			t.Errorf("%q: %d gaps of %v on average, %v at most; want %v, %v",
+				gaps, len(faults)-1, mean, most, want.mean, want.most)
 		}
 	}
 }
