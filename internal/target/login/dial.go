@@ -33,6 +33,7 @@ func (l Login) Secure(ctx context.Context, conn net.Conn, address string) (net.C
 	if l.tls == nil {
 		return conn, nil
 	}
+
 	config, remedy := l.Config(address), cipherRemedy
 	config.GetClientCertificate = func(r *tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		remedy = certificateRemedy // a cipher suite has been agreed by now
@@ -41,6 +42,7 @@ func (l Login) Secure(ctx context.Context, conn net.Conn, address string) (net.C
 		}
 		return l.tls.GetClientCertificate(r)
 	}
+
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
 		_ = conn.Close() // the handshake's error says more

@@ -46,15 +46,15 @@ func (l Login) HTTP(base http.RoundTripper, s Scheme) http.RoundTripper {
 		base = l.Transport()
 	}
 	if s.Add == nil {
-		s.Add = l.standard
+		s.Add = l.setAuthorization
 	}
 	if l.User == "" || l.Token != "" {
 		s.Open = nil
 	}
-	return &transport{l, base, s}
+	return &authTransport{l, base, s}
 }
 
-func (l Login) standard(r *http.Request, token string) error {
+func (l Login) setAuthorization(r *http.Request, token string) error {
 	if token != "" {
 		r.Header.Set("Authorization", "Bearer "+token)
 	} else if l.User+l.Password != "" {
@@ -63,34 +63,36 @@ func (l Login) standard(r *http.Request, token string) error {
 	return nil
 }
 
-type transport struct {
+type authTransport struct {
 	login  Login
 	base   http.RoundTripper
 	scheme Scheme
 }
 
-func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t *authTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.scheme.Open == nil {
-		return checked(t.send(r, t.login.Token))
+		return failIfUnauthorized(t.send(r, t.login.Token))
 	}
+
 	// Clients share sessions: a login is slow, and may need a quorum that a read does not need.
 	if token, ok := t.login.sessions.Load(r.URL.Host); ok {
 		response, err := t.send(r, token.(string))
 		if err != nil || response.StatusCode != http.StatusUnauthorized {
-			return checked(response, err)
+			return failIfUnauthorized(response, err)
 		}
 		_ = Refusal(response) // frees the connection
 	}
+
 	token, err := t.scheme.Open(r.Context(), Client(t.base))
 	if err != nil {
 		return nil, harness.NotDone(fmt.Errorf("log in: %w", err))
 	}
 	t.login.sessions.Store(r.URL.Host, token)
-	return checked(t.send(r, token))
+	return failIfUnauthorized(t.send(r, token))
 }
 
 // send sends a copy of a request, with credentials.
-func (t *transport) send(r *http.Request, token string) (_ *http.Response, err error) {
+func (t *authTransport) send(r *http.Request, token string) (_ *http.Response, err error) {
 	r = r.Clone(r.Context())
 	if r.GetBody != nil && r.Body != http.NoBody {
 		r.Body, err = r.GetBody()
@@ -102,13 +104,12 @@ func (t *transport) send(r *http.Request, token string) (_ *http.Response, err e
 }
 
 // CloseIdleConnections lets an [http.Client] close the connection.
-func (t *transport) CloseIdleConnections() {
+func (t *authTransport) CloseIdleConnections() {
 	(&http.Client{Transport: t.base}).CloseIdleConnections()
 }
 
-func checked(r *http.Response, err error) (*http.Response, error) {
-	if err == nil &&
-		(r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden) {
+func failIfUnauthorized(r *http.Response, err error) (*http.Response, error) {
+	if err == nil && (r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden) {
 		return nil, Refusal(r)
 	}
 	return r, err

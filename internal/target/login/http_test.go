@@ -64,17 +64,20 @@ func TestSessionIsSharedAndRenewedOnce(t *testing.T) {
 		echo(w, r)
 	}))
 	defer node.Close()
+
 	l, logins := mustParse(t, settings{User: "u"}), 0
 	s := Scheme{Open: func(context.Context, *http.Client) (string, error) {
 		logins++
 		return fmt.Sprint(logins), nil
 	}}
+
 	for _, session := range []int32{1, 1, 2, 2} {
 		valid.Store(session)
 		if got, err := post(l, s, node); got != fmt.Sprintf("Bearer %d|v", session) {
 			t.Fatalf("session %d: got %q, %v", session, got, err)
 		}
 	}
+
 	valid.Store(0)
 	_, err := post(l, s, node)
 	if !errors.Is(err, harness.ErrLogin) || !harness.Definite(err) || logins != 3 {

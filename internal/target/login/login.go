@@ -62,25 +62,32 @@ type Login struct {
 // Parse reads the settings of a login, and the files that they name. It ignores other settings.
 func Parse(settings map[string]string) (l Login, err error) {
 	l = Login{
-		User: settings[User], Password: settings[Password], Token: settings[Token],
-		serverName: settings[ServerName], sessions: new(sync.Map),
-		CredsFile: settings[CredsFile], NKeyFile: settings[NKeyFile],
+		User:       settings[User],
+		Password:   settings[Password],
+		Token:      settings[Token],
+		serverName: settings[ServerName],
+		sessions:   new(sync.Map),
+		CredsFile:  settings[CredsFile],
+		NKeyFile:   settings[NKeyFile],
 	}
 	if l.CredsFile != "" && l.NKeyFile != "" {
 		return l, fmt.Errorf("settings %s and %s: give only one", CredsFile, NKeyFile)
 	}
+
 	for _, name := range []string{CredsFile, NKeyFile} {
-		if err := checkSeed(settings[name]); err != nil {
+		if err := checkUserSeedFile(settings[name]); err != nil {
 			return l, fmt.Errorf("setting %s: %w", name, err)
 		}
 	}
-	if l.TLSFirst, err = isOn(settings, TLSFirst); err != nil {
+	if l.TLSFirst, err = parseBoolSetting(settings, TLSFirst); err != nil {
 		return l, err
 	}
-	rsa, err := isOn(settings, TLSRSA)
+
+	rsa, err := parseBoolSetting(settings, TLSRSA)
 	if err != nil {
 		return l, err
 	}
+
 	implied := settings[CAFile]+settings[CertFile]+settings[KeyFile]+settings[ServerName] != ""
 	mode := settings[TLS]
 	switch mode {
@@ -95,15 +102,17 @@ func Parse(settings map[string]string) (l Login, err error) {
 	default:
 		return l, fmt.Errorf("setting %s: %q is none of on, verify-ca, unverified, off", TLS, mode)
 	}
+
 	l.tls = &tls.Config{ServerName: l.serverName}
 	if rsa {
 		l.tls.CipherSuites = suitesWithRSA()
 	}
-	if l.tls.RootCAs, err = authorities(settings[CAFile]); err != nil {
+	if l.tls.RootCAs, err = loadAuthorities(settings[CAFile]); err != nil {
 		return l, fmt.Errorf("setting %s: %w", CAFile, err)
 	}
+
 	if settings[CertFile]+settings[KeyFile] != "" {
-		pair, err := keyPair(settings[CertFile], settings[KeyFile])
+		pair, err := loadKeyPair(settings[CertFile], settings[KeyFile])
 		if err != nil {
 			return l, fmt.Errorf("settings %s and %s: %w", CertFile, KeyFile, err)
 		}
@@ -114,15 +123,16 @@ func Parse(settings map[string]string) (l Login, err error) {
 			return &pair, nil
 		}
 	}
+
 	l.tls.InsecureSkipVerify = mode == "verify-ca" || mode == "unverified"
 	if mode == "verify-ca" {
-		l.tls.VerifyConnection = signedBy(l.tls.RootCAs)
+		l.tls.VerifyConnection = verifierForRoots(l.tls.RootCAs)
 	}
 	return l, nil
 }
 
-// isOn reads a setting that is off by default.
-func isOn(settings map[string]string, name string) (bool, error) {
+// parseBoolSetting reads a setting that is off by default.
+func parseBoolSetting(settings map[string]string, name string) (bool, error) {
 	switch settings[name] {
 	case "on", "true":
 		return true, nil
@@ -153,9 +163,9 @@ func (l Login) For(n harness.NodeID) Login {
 	return l
 }
 
-// signedBy returns a function that verifies a node's certificate against the authorities in roots,
-// without checking the host name.
-func signedBy(roots *x509.CertPool) func(tls.ConnectionState) error {
+// verifierForRoots returns a function that verifies a node's certificate against the authorities in
+// roots, without checking the host name.
+func verifierForRoots(roots *x509.CertPool) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
 		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
 		for _, c := range s.PeerCertificates[1:] { // a node always sends a certificate
@@ -168,9 +178,9 @@ func signedBy(roots *x509.CertPool) func(tls.ConnectionState) error {
 	}
 }
 
-// authorities returns the certificates in a file. Without a file it returns nil, which stands for
-// the system's certificates.
-func authorities(file string) (*x509.CertPool, error) {
+// loadAuthorities returns the certificates in a file. Without a file it returns nil, which stands
+// for the system's certificates.
+func loadAuthorities(file string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -182,15 +192,17 @@ func authorities(file string) (*x509.CertPool, error) {
 	return pool, err
 }
 
-// keyPair reads a client certificate. Its key may be in the same file.
-func keyPair(certFile, keyFile string) (pair tls.Certificate, err error) {
+// loadKeyPair reads a client certificate. Its key may be in the same file.
+func loadKeyPair(certFile, keyFile string) (pair tls.Certificate, err error) {
 	if certFile == "" {
 		return pair, errors.New("the key needs its certificate")
 	}
+
 	cert, err := readPEM(certFile)
 	if err != nil {
 		return pair, err
 	}
+
 	keyFile = cmp.Or(keyFile, certFile)
 	key, err := readPEM(keyFile)
 	switch {
@@ -215,8 +227,8 @@ func readPEM(file string) ([]byte, error) {
 // userSeed matches the seed of a NATS user's NKey: 36 bytes in base 32.
 var userSeed = regexp.MustCompile(`\bSU[A-Z2-7]{56}\b`)
 
-// checkSeed checks that a file, if one is named, has a user's seed.
-func checkSeed(file string) error {
+// checkUserSeedFile checks that a file, if one is named, has a user's seed.
+func checkUserSeedFile(file string) error {
 	if file == "" {
 		return nil
 	}

@@ -27,9 +27,9 @@ const (
 		"TLS_RSA suites, set tls-rsa=on"
 )
 
-// mismatches pairs TLS errors with their remedies. Errors are matched by their text, because some
+// tlsRemedies pairs TLS errors with their remedies. Errors are matched by their text, because some
 // drivers do not preserve an error's type.
-var mismatches = []struct {
+var tlsRemedies = []struct {
 	text   *regexp.Regexp
 	remedy string
 }{
@@ -42,14 +42,8 @@ var mismatches = []struct {
 		regexp.MustCompile(`x509: certificate signed by unknown authority`),
 		"set ca-file to the authority of the node's certificate",
 	},
-	{
-		regexp.MustCompile(`tls: failed to verify certificate`),
-		"fix the node's certificate, or set tls=unverified",
-	},
-	{
-		regexp.MustCompile(`remote error: tls: (.*certificate|access denied)`),
-		certificateRemedy,
-	},
+	{regexp.MustCompile(`tls: failed to verify certificate`), "fix the node's certificate, or set tls=unverified"},
+	{regexp.MustCompile(`remote error: tls: (.*certificate|access denied)`), certificateRemedy},
 	{
 		// Up to TLS 1.2, this alert can mean either that there is no common cipher suite or that
 		// the client certificate is not accepted (RFC 5246, sections 7.4.1.3 and 7.4.6).
@@ -72,7 +66,7 @@ func Explain(err error) error {
 	if err == nil || errors.Is(err, harness.ErrLogin) {
 		return err
 	}
-	for _, m := range mismatches {
+	for _, m := range tlsRemedies {
 		if m.text.MatchString(err.Error()) {
 			return Refused(fmt.Errorf("%w; %s", err, m.remedy))
 		}
@@ -93,13 +87,14 @@ func (l Login) Diagnose(ctx context.Context, address string, err error) error {
 		!hungUp.MatchString(err.Error()) {
 		return err
 	}
+
 	// This handshake trusts no authority, so it cannot succeed. But a verification error proves
 	// that the node has sent a certificate, and therefore uses TLS.
-	conn, probe := Login{tls: &tls.Config{RootCAs: x509.NewCertPool()}}.Dial(ctx, "tcp", address)
-	if probe == nil {
+	conn, probeErr := Login{tls: &tls.Config{RootCAs: x509.NewCertPool()}}.Dial(ctx, "tcp", address)
+	if probeErr == nil {
 		_ = conn.Close()
 	}
-	if errors.As(probe, new(*tls.CertificateVerificationError)) {
+	if errors.As(probeErr, new(*tls.CertificateVerificationError)) {
 		return Refused(fmt.Errorf("%w; the node expects TLS: set ca-file, or tls=on", err))
 	}
 	return err

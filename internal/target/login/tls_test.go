@@ -17,8 +17,8 @@ import (
 	"cartwheel/harness"
 )
 
-// secureNode has httptest's certificate, for 127.0.0.1 and *.example.com.
-func secureNode(t *testing.T, c *tls.Config) *httptest.Server {
+// startTLSNode has httptest's certificate, for 127.0.0.1 and *.example.com.
+func startTLSNode(t *testing.T, c *tls.Config) *httptest.Server {
 	node := httptest.NewUnstartedServer(http.HandlerFunc(echo))
 	node.TLS, node.Config.ErrorLog = c, log.New(io.Discard, "", 0)
 	node.StartTLS()
@@ -37,20 +37,20 @@ func writePEM(t *testing.T, kind string, der []byte) string {
 }
 
 func TestHandshakesAndTheirRemedies(t *testing.T) {
-	usual, plain := secureNode(t, nil), httptest.NewServer(http.HandlerFunc(echo))
+	usual, plain := startTLSNode(t, nil), httptest.NewServer(http.HandlerFunc(echo))
 	defer plain.Close()
+
 	der, err := x509.MarshalPKCS8PrivateKey(usual.TLS.Certificates[0].PrivateKey)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ca, key := writePEM(t, "CERTIFICATE", usual.Certificate().Raw), writePEM(t, "PRIVATE KEY", der)
-	mutual := secureNode(t, &tls.Config{
-		MaxVersion: tls.VersionTLS12, ClientAuth: tls.RequireAnyClientCert,
-	})
-	rsa := secureNode(t, &tls.Config{
+	mutual := startTLSNode(t, &tls.Config{MaxVersion: tls.VersionTLS12, ClientAuth: tls.RequireAnyClientCert})
+	rsa := startTLSNode(t, &tls.Config{
 		MaxVersion: tls.VersionTLS12, CipherSuites: []uint16{tls.TLS_RSA_WITH_AES_256_CBC_SHA},
 	})
-	old := secureNode(t, &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11})
+	old := startTLSNode(t, &tls.Config{MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11})
 	for i, c := range []struct {
 		node *httptest.Server
 		settings
@@ -80,6 +80,7 @@ func TestHandshakesAndTheirRemedies(t *testing.T) {
 			t.Errorf("case %d: got %q, %v, want the remedy %q", i, got, err, c.remedy)
 		}
 	}
+
 	for node, want := range map[*httptest.Server]bool{usual: true, plain: false} {
 		err := Login{}.Diagnose(t.Context(), node.Listener.Addr().String(), io.EOF)
 		if strings.Contains(err.Error(), "the node expects TLS") != want {
