@@ -9,29 +9,33 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-// generic lists the workloads of third-party stores that also run on the reference store. They are
-// not among [Workloads], because that would change what each seed runs.
-var generic = []string{"scan", "ttl"}
+// genericWorkloadNames lists the workloads of third-party stores that also run on the reference
+// store. They are not among [Workloads], because that would change what each seed runs.
+var genericWorkloadNames = []string{"scan", "ttl"}
 
 // genericWorkload returns one of the generic workloads, with strict quorums.
 func genericWorkload(name string) (harness.Workload, error) {
 	w, err := kv.New(name, harness.Terms{
-		Promise: harness.QuorumSiblings, TTLGranularity: 100 * time.Millisecond,
-		Listings: harness.Listings{Promise: harness.Quorum, Ordered: true},
+		Promise:        harness.QuorumSiblings,
+		TTLGranularity: 100 * time.Millisecond,
+		Listings:       harness.Listings{Promise: harness.Quorum, Ordered: true},
 		Abilities: harness.Abilities{Contexts: true, Can: []string{
 			harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL,
 		}},
 	})
+
 	own := slices.DeleteFunc(w.Checkers, func(c harness.Checker) bool {
 		return c.Name() != "listings" && c.Name() != "expiry"
 	})
 	w = harness.Workload{
-		Name: name, Doc: w.Doc, Generator: w.Generator,
-		Read:  harness.ReadOptions{R: 2, Strict: true},
-		Write: harness.WriteOptions{W: 2, Strict: true},
+		Name:      name,
+		Doc:       w.Doc,
+		Generator: w.Generator,
+		Read:      harness.ReadOptions{R: 2, Strict: true},
+		Write:     harness.WriteOptions{W: 2, Strict: true},
 		// A listing reads every partition.
 		Store:    harness.StoreOptions{Partitions: 16, TombstoneInterval: 2 * time.Second},
-		Checkers: withCommon(append(own, checker.Convergence(), checker.Audits())),
+		Checkers: withCommonCheckers(append(own, checker.Convergence(), checker.Audits())),
 	}
 	w.Invoke = w.Perform
 	return w, err

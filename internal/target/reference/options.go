@@ -16,8 +16,8 @@ import (
 const optionSeparator = "."
 
 var (
-	quorums = []string{"strict", "sloppy"}
-	repairs = []string{"async", "blocking", "none", "sampled"}
+	quorumModes = []string{"strict", "sloppy"}
+	repairModes = []string{"async", "blocking", "none", "sampled"}
 )
 
 // A requestOptions overrides the options of a workload's requests. Zero fields keep the workload's
@@ -27,8 +27,8 @@ type requestOptions struct {
 	quorum, repair, durability string
 }
 
-// of returns w with these options applied.
-func (a requestOptions) of(w harness.Workload) harness.Workload {
+// applyTo returns w with these options applied.
+func (a requestOptions) applyTo(w harness.Workload) harness.Workload {
 	if a == (requestOptions{}) {
 		return w
 	}
@@ -54,13 +54,13 @@ func parseOptions(words string) (a requestOptions, err error) {
 			a.r = n
 		case fits && word == fmt.Sprint("w", n) && a.w == 0:
 			a.w = n
-		case slices.Contains(quorums, word) && a.quorum == "":
+		case slices.Contains(quorumModes, word) && a.quorum == "":
 			a.quorum = word
-		case slices.Contains(repairs, word) && a.repair == "":
+		case slices.Contains(repairModes, word) && a.repair == "":
 			a.repair = word
 		default:
 			return requestOptions{}, fmt.Errorf("%q: want at most one each of r1 to r%d; w1 to w%[2]d; %s; %s",
-				word, copies, strings.Join(quorums, ", "), strings.Join(repairs, ", "))
+				word, copies, strings.Join(quorumModes, ", "), strings.Join(repairModes, ", "))
 		}
 	}
 	return a, nil
@@ -88,6 +88,6 @@ func drawOptions(r *rand.Rand, w harness.Workload) requestOptions {
 		a.w = max(a.w, copies+1-a.r)
 		return a
 	}
-	a.quorum, a.repair = quorums[r.IntN(len(quorums))], repairs[r.IntN(len(repairs))]
+	a.quorum, a.repair = quorumModes[r.IntN(len(quorumModes))], repairModes[r.IntN(len(repairModes))]
 	return a
 }

@@ -19,6 +19,7 @@ func TestWorkloadNameSetsRequestOptions(t *testing.T) {
 		w.Write != (harness.WriteOptions{W: 3, Strict: true}) {
 		t.Errorf("got %+v and %+v, %v", w.Read, w.Write, err)
 	}
+
 	for name, says := range map[string]string{
 		"cart.":              `"": want`,
 		"cart.r0":            `"r0": want at most one each of r1 to r3; w1 to w3; strict, sloppy;`,
@@ -42,9 +43,10 @@ func TestRandomOptionsRoundTripAndPreserveGuarantees(t *testing.T) {
 		w, _ := Workload(rapid.SampledFrom(Names(false)).Draw(t, "workload"))
 		a := drawOptions(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), w)
 		got, err := Workload(w.Name + a.String())
-		want := a.of(w)
+		want := a.applyTo(w)
 		if err != nil || got.Read != want.Read || got.Write != want.Write {
-			t.Fatalf("%s%s: %+v and %+v, %v", w.Name, a, got.Read, got.Write, err)
+			t.Fatalf("%s%s: %+v and %+v, %v; want %+v and %+v",
+				w.Name, a, got.Read, got.Write, err, want.Read, want.Write)
 		}
 		was := checker.ClaimsOf(w.Read, w.Write, 3)
 		if is := checker.ClaimsOf(got.Read, got.Write, 3); was.Mode != checker.Sloppy && is != was {

@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestAMutationChangesOneAspect(t *testing.T) {
+func TestMutationChangesOneAspect(t *testing.T) {
 	r, changes := rand.New(rand.NewPCG(1, 2)), map[[3]bool]int{}
 	for seed := range uint64(100) {
 		seed = Mutate(seed, r)
@@ -17,9 +17,10 @@ func TestAMutationChangesOneAspect(t *testing.T) {
 		}
 		changes[[3]bool{
 			Crowd(seed) != Crowd(other), Swarm(seed, "cart") != Swarm(other, "cart"),
-			vary(seed, harness.StoreOptions{}) != vary(other, harness.StoreOptions{}),
+			randomizeOptions(seed, harness.StoreOptions{}) != randomizeOptions(other, harness.StoreOptions{}),
 		}]++
 	}
+
 	for _, want := range [][3]bool{{}, {0: true}, {1: true}, {2: true}} {
 		if changes[want] < 10 || len(changes) != 4 {
 			t.Fatalf("workloads, faults and settings have changed so: %v", changes)

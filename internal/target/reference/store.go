@@ -29,9 +29,16 @@ type Store struct {
 // Info describes the store.
 func (s Store) Info() engine.Info {
 	return engine.Info{
-		Name: s.Name, Workload: DefaultWorkload, Nodes: s.Nodes, Least: s.Least,
-		Replicas: s.Replicas, Workloads: func() []string { return Names(false) },
-		Recovery: runner.Reported, Simulated: true, FromSource: true, SettingFlags: true,
+		Name:         s.Name,
+		Workload:     DefaultWorkload,
+		Nodes:        s.Nodes,
+		Least:        s.Least,
+		Replicas:     s.Replicas,
+		Workloads:    func() []string { return Names(false) },
+		Recovery:     runner.Reported,
+		Simulated:    true,
+		FromSource:   true,
+		SettingFlags: true,
 	}
 }
 
@@ -66,11 +73,10 @@ const (
 )
 
 // Workload returns a test's workload with its settings.
-func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]string,
-) (harness.Workload, error) {
-	w, unknown := Workload(t.Workload)
+func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]string) (harness.Workload, error) {
+	w, lookupErr := Workload(t.Workload)
 	var p engine.Problems
-	a, varied := s.apply(t.Settings, &w.Store, &p)
+	a, varied := s.applySettings(t.Settings, &w.Store, &p)
 	p.Need(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
 		"it guarantees, see docs/store/GUARANTEES.md", s.Name)
 	p.Need(t.Availability+t.DurableReplicas+t.AtomicConditions == "",
@@ -80,26 +86,28 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	p.Need(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
 		"workload %q: each part has its own quorums, repair and durability, as in "+
 			"cart.r1.w3.strict+set", t.Workload)
-	if err := errors.Join(unknown, p.Err()); err != nil {
+
+	if err := errors.Join(lookupErr, p.Err()); err != nil {
 		return harness.Workload{}, err
 	}
 	if varied {
-		w.Store = scaleRates(vary(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
+		w.Store = scaleRates(randomizeOptions(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
 		a.durability = cmp.Or(a.durability, varyDurability(t.Seed, w.Write))
 	}
 	if !harness.Simulated(t.Cluster) && t.Does(harness.DisturbsDisk) {
 		w.Store.CacheBytes = cmp.Or(w.Store.CacheBytes, smallCache)
 		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, smallMemtable)
 	}
+
 	w.Terms.Pace = t.Pace
-	return s.withSamples(a.of(w), t), nil
+	return s.withReplicaSampling(a.applyTo(w), t), nil
 }
 
-// apply parses settings. It stores node settings in o, and returns the request options and the
-// value of Vary.
-func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Problems) (
-	a requestOptions, varied bool,
-) {
+// applySettings parses settings. It stores node settings in o, and returns the request options and
+// the value of Vary.
+func (s Store) applySettings(
+	settings []string, o *harness.StoreOptions, p *engine.Problems,
+) (a requestOptions, varied bool) {
 	for _, setting := range settings {
 		name, value, ok := strings.Cut(setting, "=")
 		replicas := func() int {
@@ -108,12 +116,14 @@ func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Probl
 				strings.ReplaceAll(name, "-", " "), value, s.Replicas)
 			return n
 		}
+
 		oneOf := func(values ...string) string {
 			last := len(values) - 1
-			p.Need(slices.Contains(values, value), "%s %q: %s or %s", name, value,
-				strings.Join(values[:last], ", "), values[last])
+			p.Need(slices.Contains(values, value), "%s %q: %s or %s",
+				name, value, strings.Join(values[:last], ", "), values[last])
 			return value
 		}
+
 		switch {
 		case !ok:
 			p.Need(false, "setting %q: write NAME=VALUE", setting)
@@ -122,9 +132,9 @@ func (s Store) apply(settings []string, o *harness.StoreOptions, p *engine.Probl
 		case name == WriteQuorum:
 			a.w = replicas()
 		case name == Quorum:
-			a.quorum = oneOf(quorums...)
+			a.quorum = oneOf(quorumModes...)
 		case name == Repair:
-			a.repair = oneOf(repairs...)
+			a.repair = oneOf(repairModes...)
 		case name == Durability:
 			a.durability = oneOf("all", "one", "none")
 		case name == Vary:
@@ -143,11 +153,13 @@ func SettingsOf(p harness.Plan) (settings []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	add := func(differs bool, name string, value any) {
 		if differs {
 			settings = append(settings, fmt.Sprintf("%s=%v", name, value))
 		}
 	}
+
 	add(w.Read.R != p.Read.R, ReadQuorum, p.Read.R)
 	add(w.Write.W != p.Write.W, WriteQuorum, p.Write.W)
 	add(w.Read.Strict != p.Read.Strict || w.Write.Strict != p.Write.Strict, Quorum,

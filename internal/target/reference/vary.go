@@ -19,7 +19,7 @@ import (
 // varyDurability sometimes lowers the durability of writes, where that violates no guarantee: with
 // sloppy quorums the coordinator's copy is on disk, and the other replicas are repaired from it.
 func varyDurability(seed uint64, o harness.WriteOptions) string {
-	if o.Strict || o.W < 2 || o.Durability != "" || ofSettings.rand(seed).IntN(3) > 0 {
+	if o.Strict || o.W < 2 || o.Durability != "" || settingsAspect.rand(seed).IntN(3) > 0 {
 		return ""
 	}
 	return "one"
@@ -29,18 +29,18 @@ func varyDurability(seed uint64, o harness.WriteOptions) string {
 // some kinds of faults, and few of each kind, a search covers more combinations (Groce and others,
 // "Swarm Testing", 2012).
 func Swarm(seed uint64, workload string) string {
-	r := ofFaults.rand(seed)
+	r := faultAspect.rand(seed)
 	// Surviving corrupted writes needs a second replica and anti-entropy.
-	if w, err := Workload(workload); r.IntN(4) == 0 && err == nil && w.Write.W > 1 &&
-		!w.Store.NoAntiEntropy {
+	if w, err := Workload(workload); r.IntN(4) == 0 && err == nil && w.Write.W > 1 && !w.Store.NoAntiEntropy {
 		return []string{"disk=bad-records", "disk=bad-hints,partition"}[r.IntN(2)]
 	}
+
 	kinds := nemesis.SimulatedKinds()
 	var list []string
 	for len(list) == 0 {
 		for _, k := range kinds {
 			if r.IntN(2) == 0 {
-				list = append(list, some(r, k))
+				list = append(list, randomNemesis(r, k))
 			}
 		}
 	}
@@ -53,9 +53,7 @@ func Fitting(list string, nodes int) string {
 	for name, faults := range engine.Listed(list) {
 		if name == nemesis.PartitionKind && faults != nil && nodes <= cartwheel.Replicas {
 			// every node owns every key, so owners cannot be separated from other nodes
-			faults = slices.DeleteFunc(faults, func(f string) bool {
-				return f == harness.PreferenceList
-			})
+			faults = slices.DeleteFunc(faults, func(f string) bool { return f == harness.PreferenceList })
 			if len(faults) == 0 {
 				continue
 			}
@@ -76,16 +74,17 @@ func Fitting(list string, nodes int) string {
 func Crowd(seed uint64) string {
 	all := Names(false)
 	if seed%2 == 0 {
-		return all[ofWorkloads.of(seed)/2%uint64(len(all))]
+		return all[workloadAspect.isolateIn(seed)/2%uint64(len(all))]
 	}
+
 	combined := anything.Name + together.Separator + anything.EpisodesName
-	r := ofWorkloads.rand(seed)
+	r := workloadAspect.rand(seed)
 	more := r.IntN(4)
 	for _, i := range r.Perm(len(all)) {
 		if more == 0 {
 			break
 		}
-		w, _ := workload(all[i]) // cannot fail: the name comes from Names
+		w, _ := findSingleWorkload(all[i]) // cannot fail: the name comes from Names
 		larger := combined + together.Separator + all[i] + drawOptions(r, w).String()
 		if _, err := Workload(larger); err == nil {
 			combined, more = larger, more-1
@@ -103,11 +102,13 @@ var excludedFaults = map[string][]string{
 	nemesis.OperatorKind:   {harness.TaskRestore, harness.TaskRotate},
 }
 
-// some returns a nemesis for kind k. Half of the time it is restricted to a few of its faults.
-func some(r *rand.Rand, k nemesis.Kind) string {
+// randomNemesis returns a nemesis for kind k. Half of the time it is restricted to a few of its
+// faults.
+func randomNemesis(r *rand.Rand, k nemesis.Kind) string {
 	if r.IntN(2) == 0 {
 		return k.Name
 	}
+
 	var names []string
 	for range 1 + r.IntN(3) {
 		name := k.Faults[r.IntN(len(k.Faults))].Name
@@ -118,17 +119,18 @@ func some(r *rand.Rand, k nemesis.Kind) string {
 			names = append(names, name)
 		}
 	}
+
 	if len(names) == 0 {
 		return k.Name
 	}
 	return k.Name + "=" + strings.Join(names, "+")
 }
 
-// vary randomizes the store's settings from a seed, as FoundationDB does with its knobs. It keeps
-// whatever the workload or the user has set, and never changes the store's guarantees. Most limits
-// are far below those of a real cluster, so that short runs reach them.
-func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
-	r, partitioned := ofSettings.rand(seed), o.Partitions > 0
+// randomizeOptions randomizes the store's settings from a seed, as FoundationDB does with its
+// knobs. It keeps whatever the workload or the user has set, and never changes the store's
+// guarantees. Most limits are far below those of a real cluster, so that short runs reach them.
+func randomizeOptions(seed uint64, o harness.StoreOptions) harness.StoreOptions {
+	r, partitioned := settingsAspect.rand(seed), o.Partitions > 0
 	draw := func(set bool, change func()) {
 		// Draw even if the option is already set, so that setting one option does not change the
 		// random choices for the others.
@@ -136,6 +138,7 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 			change()
 		}
 	}
+
 	seconds := func(from, to int) time.Duration {
 		return time.Duration(from+r.IntN(to-from+1)) * time.Second
 	}
@@ -146,12 +149,14 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	draw(o.CacheBytes > 0, func() { o.CacheBytes = 1 })
 	draw(o.CheckInterval > 0, func() { o.CheckInterval = check })
 	draw(o.FlushAfter > 0, func() { o.FlushAfter = flush })
+
 	// Without anti-entropy, an owner would never get a write whose hint was dropped for lack of
 	// space.
 	draw(o.HintBytes > 0 || o.NoAntiEntropy, func() { o.HintBytes = hints })
 	draw(o.HintRate > 0, func() { o.HintRate = rate })
 	draw(partitioned, func() { o.Partitions = partitions })
 	draw(o.Routed, func() { o.Routed = true })
+
 	// Batched reads would race for the single hedged request that is allowed.
 	draw(o.Hedged || o.Together, func() { o.Hedged = true })
 	batch, admission := 1+r.IntN(8), []time.Duration{-1, 5 * time.Millisecond}[r.IntN(2)]
@@ -165,19 +170,22 @@ func vary(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 			o.TombstoneInterval, o.TombstoneGrace = 2*time.Second, 1000*time.Hour
 		}
 	})
-	bucket, copies := drawBucket(r), 4<<10<<r.IntN(5)
+
+	bucket, copies := randomBucketOptions(r), 4<<10<<r.IntN(5)
 	draw(o.Bucket != "", func() { o.Bucket = bucket })
 	draw(o.Durability != "", func() { o.Durability = "one" })
 	draw(o.TransferRate > 0, func() { o.TransferRate = copies })
 	draw(o.Upgrading, func() { o.Upgrading = true })
 	releases := cartwheel.Releases()
 	release, upgrades := releases[r.IntN(len(releases))], r.IntN(3) == 0
+
 	// When a cluster starts from the disks of an earlier release, one node starts without data.
 	// Only anti-entropy is sure to copy the data to that node.
 	fits := !partitioned && !o.NoAntiEntropy
 	draw(o.Release != "" || !fits || !upgrades, func() { o.Release = release })
 	requests, refuses := 2<<r.IntN(4), r.IntN(3) == 0
 	draw(o.RequestsMax > 0 || !refuses, func() { o.RequestsMax = requests })
+
 	// Only raise the default R or W, so that quorums still overlap.
 	raised := []*int{&o.R, &o.W, new(int)}[r.IntN(3)]
 	draw(o.R+o.W > 0, func() { *raised = cartwheel.Replicas })
@@ -199,13 +207,13 @@ func scaleRates(drawn, given harness.StoreOptions, ops float64) harness.StoreOpt
 	return drawn
 }
 
-// drawBucket returns random bucket options.
-func drawBucket(r *rand.Rand) string {
+func randomBucketOptions(r *rand.Rand) string {
 	n := 2 + r.IntN(2)
 	options := []string{fmt.Sprint("n=", n)}
 	for _, name := range []string{"r", "w", "pr", "pw", "dw", "node-confirms"} {
 		options = append(options, fmt.Sprint(name, "=", r.IntN(n+1)*r.IntN(2)))
 	}
+
 	for _, choice := range [][]string{
 		{"mode=sloppy", "mode=strict"},
 		{"repair=async", "repair=blocking", "repair=none", "repair=sampled"},

@@ -12,8 +12,8 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 	const seeds = 200
 	set := map[string]int{}
 	for seed := range uint64(seeds) {
-		o := vary(seed, harness.StoreOptions{})
-		if again := vary(seed, harness.StoreOptions{}); again != o {
+		o := randomizeOptions(seed, harness.StoreOptions{})
+		if again := randomizeOptions(seed, harness.StoreOptions{}); again != o {
 			t.Fatalf("seed %d: %+v, then %+v", seed, o, again)
 		}
 		v := reflect.ValueOf(o)
@@ -23,6 +23,7 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 			}
 		}
 	}
+
 	for _, name := range []string{
 		"MemtableBytes", "CacheBytes", "CheckInterval", "HintBytes", "HintRate", "Partitions",
 		"Routed", "Hedged", "FlushAfter", "BatchKeys", "Admission", "TombstoneInterval",
@@ -38,6 +39,7 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 		}
 		delete(set, name)
 	}
+
 	if len(set) > 0 {
 		t.Errorf("these change what the store promises: %v", set)
 	}
@@ -51,7 +53,7 @@ func TestVaryKeepsExplicitSettings(t *testing.T) {
 		RequestsMax: 1, R: 1, W: 1, Grown: true,
 	}
 	for seed := range uint64(20) {
-		if got := vary(seed, want); got != want {
+		if got := randomizeOptions(seed, want); got != want {
 			t.Fatalf("seed %d: %+v", seed, got)
 		}
 	}
@@ -59,7 +61,7 @@ func TestVaryKeepsExplicitSettings(t *testing.T) {
 
 func TestVaryDoesNotLimitHintsWithoutAntiEntropy(t *testing.T) {
 	for seed := range uint64(50) {
-		if o := vary(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
+		if o := randomizeOptions(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
 			t.Fatalf("seed %d: %+v", seed, o)
 		}
 	}

@@ -27,17 +27,18 @@ func Workloads() []harness.Workload {
 		library.Presets(),
 		[]harness.Workload{anything.Workload(), anything.Episodes()},
 	)
+
 	for i := range all {
 		w := &all[i]
-		if w.Checkers = withCommon(w.Checkers); w.IfCollected != nil {
-			w.IfCollected = withCommon(w.IfCollected)
+		if w.Checkers = withCommonCheckers(w.Checkers); w.IfCollected != nil {
+			w.IfCollected = withCommonCheckers(w.IfCollected)
 		}
 	}
 	return all
 }
 
-// withCommon adds the checkers that every run has to a workload's own.
-func withCommon(own []harness.Checker) []harness.Checker {
+// withCommonCheckers adds the checkers that every run has to a workload's own.
+func withCommonCheckers(own []harness.Checker) []harness.Checker {
 	all := append(slices.Clone(own), checker.Progress())
 	for i, c := range all {
 		if slices.Contains(responseCheckers, c.Name()) {
@@ -48,9 +49,7 @@ func withCommon(own []harness.Checker) []harness.Checker {
 }
 
 // responseCheckers names the checkers that compare responses with previously acknowledged writes.
-var responseCheckers = []string{
-	"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones",
-}
+var responseCheckers = []string{"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones"}
 
 // Names lists the workloads that a correct store passes. If controls is set, Names also lists the
 // workloads that are expected to fail.
@@ -66,15 +65,16 @@ func Names(controls bool) (names []string) {
 // Workload looks up a workload by name, or a combination that runs concurrently: "cart+register".
 // A name may end with request options: "cart.r1.w3.strict.blocking".
 func Workload(name string) (harness.Workload, error) {
-	if slices.Contains(generic, name) {
+	if slices.Contains(genericWorkloadNames, name) {
 		return genericWorkload(name)
 	}
 	if !strings.Contains(name, together.Separator) {
-		return workload(name)
+		return findSingleWorkload(name)
 	}
+
 	var parts []harness.Workload
 	for one := range strings.SplitSeq(name, together.Separator) {
-		w, err := workload(one)
+		w, err := findSingleWorkload(one)
 		if err == nil && w.Control {
 			err = engine.Invalidf("workload %s must be found invalid, so it runs alone", one)
 		}
@@ -83,6 +83,7 @@ func Workload(name string) (harness.Workload, error) {
 		}
 		parts = append(parts, w)
 	}
+
 	w, err := together.Workload(parts...)
 	if err != nil {
 		err = engine.Invalidf("workload %q: %w", name, err)
@@ -90,18 +91,20 @@ func Workload(name string) (harness.Workload, error) {
 	return w, err
 }
 
-func workload(name string) (harness.Workload, error) {
-	base, words, asks := strings.Cut(name, optionSeparator)
+func findSingleWorkload(name string) (harness.Workload, error) {
+	base, words, hasOptions := strings.Cut(name, optionSeparator)
 	all := Workloads()
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
-		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s", base,
-			strings.Join(Names(true), ", "))
+		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",
+			base, strings.Join(Names(true), ", "))
 	}
+
 	w := all[i]
-	if !asks {
+	if !hasOptions {
 		return w, nil
 	}
+
 	a, err := parseOptions(words)
 	if err != nil {
 		return w, engine.Invalidf("workload %q: %w", name, err)
@@ -110,5 +113,5 @@ func workload(name string) (harness.Workload, error) {
 		return w, engine.Invalidf("workload %q: %s chooses its quorums itself", name, base)
 	}
 	w.Name = name
-	return a.of(w), nil
+	return a.applyTo(w), nil
 }

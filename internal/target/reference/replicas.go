@@ -9,11 +9,11 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// withSamples makes a run sample each node's local copy of keys, as runs of third-party stores do,
-// and adds the reference store's claims about those copies. This applies only to workloads that
-// keep siblings and have the checker "copies". A simulation needs no samples, because its monitor
-// sees every write to a disk.
-func (s Store) withSamples(w harness.Workload, t engine.Test) harness.Workload {
+// withReplicaSampling makes a run sample each node's local copy of keys, as runs of third-party
+// stores do, and adds the reference store's claims about those copies. This applies only to
+// workloads that keep siblings and have the checker "copies". A simulation needs no samples,
+// because its monitor sees every write to a disk.
+func (s Store) withReplicaSampling(w harness.Workload, t engine.Test) harness.Workload {
 	comparesCopies := func(c harness.Checker) bool { return c.Name() == "copies" }
 	if harness.Simulated(t.Cluster) || w.Control || strings.Contains(w.Name, "lww") ||
 		!slices.ContainsFunc(w.Checkers, comparesCopies) {
