@@ -22,7 +22,8 @@ func (c *Client) compareAndSet(ctx context.Context, op harness.Op) error {
 	if err := c.putIfMatch(ctx, op, `"`+sum+`"`); !errors.Is(err, harness.ErrOtherValue) {
 		return err
 	}
-	current, err := c.read(ctx, op.Key)
+
+	current, err := c.readObject(ctx, op.Key)
 	switch {
 	case err != nil:
 		return harness.NotDone(err)
@@ -41,14 +42,14 @@ func (c *Client) putIfMatch(ctx context.Context, op harness.Op, etag string) err
 	if hasCode(err, "NoSuchKey") {
 		return harness.ErrOtherValue
 	}
-	return conditionalOutcome(err, IfMatch)
+	return classifyConditionalError(err, IfMatch)
 }
 
 func (c *Client) putIfAbsent(ctx context.Context, op harness.Op) error {
 	request := c.putRequest(op.Key, op.Value)
 	request.IfNoneMatch = new("*")
 	_, err := c.api.PutObject(ctx, request)
-	return conditionalOutcome(err, IfNoneMatch)
+	return classifyConditionalError(err, IfNoneMatch)
 }
 
 // The settings that turn conditional writes off, for stores that lack them.
@@ -57,12 +58,12 @@ const (
 	IfNoneMatch = "if-none-match"
 )
 
-func conditionalOutcome(err error, setting string) error {
+func classifyConditionalError(err error, setting string) error {
 	switch {
 	case hasCode(err, "PreconditionFailed"):
 		return harness.ErrOtherValue
 	case hasCode(err, "NotImplemented"):
-		return fmt.Errorf("%w; pass --set %s=off", outcome(err), setting)
+		return fmt.Errorf("%w; pass --set %s=off", classifyError(err), setting)
 	}
-	return outcome(err)
+	return classifyError(err)
 }

@@ -35,29 +35,32 @@ func hasCode(err error, codes ...string) bool {
 	return ok && slices.Contains(codes, answer.ErrorCode())
 }
 
-// outcome converts an error of the SDK, and marks the error if it is definite. The result has no
-// request ID, so that reports can count equal errors.
-func outcome(err error) error {
+// classifyError converts an error of the SDK, and marks the error if it is definite. The result has
+// no request ID, so that reports can count equal errors.
+func classifyError(err error) error {
 	response, ok := errors.AsType[*smithyhttp.ResponseError](err)
 	if !ok {
 		return err
 	}
+
 	answer, ok := errors.AsType[smithy.APIError](err)
 	if !ok {
 		return response.Err
 	}
+
 	reason := strings.TrimRight(answer.ErrorCode()+": "+answer.ErrorMessage(), ":. ")
-	brief := fmt.Errorf("status %d: %s", response.HTTPStatusCode(), reason)
+	briefErr := fmt.Errorf("status %d: %s", response.HTTPStatusCode(), reason)
 	if hasCode(err, "AuthorizationHeaderMalformed", "PermanentRedirect") {
-		brief = fmt.Errorf("%w (if the store has its own region, pass --set region=NAME)", brief)
+		briefErr = fmt.Errorf("%w (if the store has its own region, pass --set region=NAME)", briefErr)
 	}
+
 	switch {
 	case hasCode(err, loginCodes...):
-		return harness.NotDone(login.Refused(brief))
+		return harness.NotDone(login.Refused(briefErr))
 	case hasCode(err, rejectionCodes...):
-		return harness.NotDone(brief)
+		return harness.NotDone(briefErr)
 	}
-	return brief
+	return briefErr
 }
 
 // A connection sends the SDK's requests. An error is definite if no connection was established.
