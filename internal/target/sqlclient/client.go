@@ -17,19 +17,19 @@ import (
 
 // A Dialect holds the connector, statements and error codes of one kind of database.
 type Dialect struct {
-	connector func(address string, settings map[string]string, l login.Login) (driver.Connector,
-		error)
+	connector func(address string, settings map[string]string, l login.Login) (driver.Connector, error)
 	// The parameters of the statements: create has none; get and delete have the key; put, append
 	// and increment have the key and the value; cas has the new value, the key and the old value.
 	create, get, delete, put, append, increment, cas string
-	// rolledBack reports whether an error proves that the transaction has no effect.
-	rolledBack func(error) bool
-	// refused reports whether an error proves that a statement has no effect. Its transaction may
+	// isRolledBack reports whether an error proves that the transaction has no effect.
+	isRolledBack func(error) bool
+	// isRefused reports whether an error proves that a statement has no effect. Its transaction may
 	// still be open.
-	refused func(error) bool
-	noTable func(error) bool
-	// denied reports whether an error refuses a login, or a statement for lack of privileges.
-	denied func(error) bool
+	isRefused      func(error) bool
+	isMissingTable func(error) bool
+	// isAccessDenied reports whether an error refuses a login, or a statement for lack of
+	// privileges.
+	isAccessDenied func(error) bool
 	// multiPrimary is set if a node may accept writes before it has received the writes of other
 	// nodes.
 	multiPrimary bool
@@ -40,17 +40,15 @@ func Abilities() harness.Abilities {
 	return harness.Abilities{Can: append(harness.Functions(), txn.Functions()...)}
 }
 
-var levels = map[string]sql.IsolationLevel{
+var isolationLevels = map[string]sql.IsolationLevel{
 	"serializable": sql.LevelSerializable, "repeatable-read": sql.LevelRepeatableRead,
 	"read-committed": sql.LevelReadCommitted, "read-uncommitted": sql.LevelReadUncommitted,
 }
 
 // New returns a client of the server at an address. It connects with the first operation. The
 // settings are "isolation", "database" and, for PostgreSQL, "sslmode". All are optional.
-func New(d Dialect, address, workload string, settings map[string]string, l login.Login) (
-	harness.Client, error,
-) {
-	level, known := levels[cmp.Or(settings["isolation"], "serializable")]
+func New(d Dialect, address, workload string, settings map[string]string, l login.Login) (harness.Client, error) {
+	level, known := isolationLevels[cmp.Or(settings["isolation"], "serializable")]
 	if !known {
 		return nil, fmt.Errorf("setting isolation: %q is none of serializable, repeatable-read, "+
 			"read-committed, read-uncommitted", settings["isolation"])
@@ -77,22 +75,20 @@ func (c *client) withConn(ctx context.Context, f func(*sql.Conn) error) error {
 		defer func() { _ = conn.Close() }() // it fails only if the connection is already closed
 		err = f(conn)
 	}
-	if c.dialect.denied(err) {
+	if c.dialect.isAccessDenied(err) {
 		return harness.NotDone(login.Refused(err))
 	}
-	if d := c.dialect; conn == nil || d.rolledBack(err) || d.refused(err) || d.noTable(err) {
+	if d := c.dialect; conn == nil || d.isRolledBack(err) || d.isRefused(err) || d.isMissingTable(err) {
 		return harness.NotDone(err)
 	}
 	return err
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (
-	r harness.Reading, err error,
-) {
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
 	var value string
 	err = c.withConn(ctx, func(conn *sql.Conn) error {
 		err := conn.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
-		if c.dialect.noTable(err) {
+		if c.dialect.isMissingTable(err) {
 			if _, err = conn.ExecContext(ctx, c.dialect.create); err == nil {
 				err = conn.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
 			}
@@ -122,16 +118,14 @@ func (c *client) exec(ctx context.Context, statement string, args ...any) (rows 
 	return rows, err
 }
 
-func (c *client) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions) (
-	harness.Reading, error,
-) {
+func (c *client) Put(
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
 	_, err := c.exec(ctx, c.dialect.put, key, value)
 	return harness.Reading{}, err
 }
 
-func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (
-	harness.Reading, error,
-) {
+func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
 	rows, err := c.exec(ctx, c.dialect.delete, key)
 	if err == nil && rows == 0 && c.dialect.multiPrimary {
 		// The node replicates nothing for this delete, so a put that the node has not received yet
@@ -163,44 +157,44 @@ func (c *client) Do(ctx context.Context, op harness.Op) (r harness.Reading, err 
 	return r, err
 }
 
-func (c *client) transact(ctx context.Context, conn *sql.Conn, op harness.Op) (
-	json.RawMessage, error,
-) {
+func (c *client) transact(ctx context.Context, conn *sql.Conn, op harness.Op) (json.RawMessage, error) {
 	tx, err := conn.BeginTx(ctx, &sql.TxOptions{Isolation: c.level})
 	if err != nil {
 		return nil, harness.NotDone(err)
 	}
-	result, err := txn.Execute(ctx, cells{tx, c.dialect}, op)
+
+	result, err := txn.Execute(ctx, txCells{tx, c.dialect}, op)
 	if err != nil {
 		if tx.Rollback() != nil {
-			discard(conn)
+			discardConn(conn)
 		}
 		return nil, harness.NotDone(err)
 	}
+
 	if err := tx.Commit(); err != nil {
-		if !c.dialect.rolledBack(err) {
-			discard(conn)
+		if !c.dialect.isRolledBack(err) {
+			discardConn(conn)
 		}
 		return nil, fmt.Errorf("commit: %w", err)
 	}
 	return result, nil
 }
 
-// discard closes a connection whose transaction may still be open. If the connection were reused,
-// MySQL would commit that transaction at the next BEGIN.
-func discard(conn *sql.Conn) {
+// discardConn closes a connection whose transaction may still be open. If the connection were
+// reused, MySQL would commit that transaction at the next BEGIN.
+func discardConn(conn *sql.Conn) {
 	_ = conn.Raw(func(any) error { return driver.ErrBadConn })
 }
 
 func (c *client) Close() error { return c.db.Close() }
 
-// cells implements [txn.Cells].
-type cells struct {
+// txCells implements [txn.Cells].
+type txCells struct {
 	tx      *sql.Tx
 	dialect Dialect
 }
 
-func (c cells) Get(ctx context.Context, key string) (value string, err error) {
+func (c txCells) Get(ctx context.Context, key string) (value string, err error) {
 	err = c.tx.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
 	if errors.Is(err, sql.ErrNoRows) {
 		return "", nil
@@ -208,12 +202,12 @@ func (c cells) Get(ctx context.Context, key string) (value string, err error) {
 	return value, err
 }
 
-func (c cells) Put(ctx context.Context, key, value string) error {
+func (c txCells) Put(ctx context.Context, key, value string) error {
 	_, err := c.tx.ExecContext(ctx, c.dialect.put, key, value)
 	return err
 }
 
-func (c cells) Append(ctx context.Context, key, text string) error {
+func (c txCells) Append(ctx context.Context, key, text string) error {
 	_, err := c.tx.ExecContext(ctx, c.dialect.append, key, text)
 	return err
 }

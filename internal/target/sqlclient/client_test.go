@@ -42,9 +42,7 @@ func (f *failingConn) BeginTx(context.Context, driver.TxOptions) (driver.Tx, err
 	return f, f.run("BEGIN")
 }
 
-func (f *failingConn) ExecContext(_ context.Context, statement string, _ []driver.NamedValue) (
-	driver.Result, error,
-) {
+func (f *failingConn) ExecContext(_ context.Context, statement string, _ []driver.NamedValue) (driver.Result, error) {
 	if strings.HasPrefix(statement, "DELETE") {
 		return driver.RowsAffected(0), f.run(statement)
 	}
@@ -90,13 +88,11 @@ func TestWritesAreIndeterminateUnlessTheyCertainlyFailed(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		done := harness.Perform(t.Context(), client, c.op, harness.ReadOptions{},
-			harness.WriteOptions{})
+		done := harness.Perform(t.Context(), client, c.op, harness.ReadOptions{}, harness.WriteOptions{})
 		closed := conn.closed
-		if err = client.Close(); err != nil || done.Kind != c.want || conn.attempts != 1 ||
-			closed != c.closes {
-			t.Errorf("%s, %v at %s: got %s after %d attempts, closed: %t, %v", c.op.F, c.err, c.at,
-				done.Kind, conn.attempts, closed, err)
+		if err = client.Close(); err != nil || done.Kind != c.want || conn.attempts != 1 || closed != c.closes {
+			t.Errorf("%s, %v at %s: got %s after %d attempts, closed: %t, %v",
+				c.op.F, c.err, c.at, done.Kind, conn.attempts, closed, err)
 		}
 	}
 }

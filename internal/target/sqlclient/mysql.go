@@ -26,24 +26,22 @@ func MySQL() Dialect {
 		increment: upsert + "CAST(v AS SIGNED) + CAST(VALUES(v) AS SIGNED)",
 		cas:       "UPDATE cartwheel SET v = ? WHERE k = ? AND v = ?",
 		// A deadlock, which is also how Galera reports a conflict.
-		rolledBack: mysqlError(1213),
+		isRolledBack: matchMySQLError(1213),
 		// 1020: a row has changed since it was read. 1047: a Galera node outside of the primary
 		// component rejects a statement before running it ("Galera Cluster: Known Limitations").
 		// 1205: a lock wait has timed out, which rolls back only the statement ("InnoDB Error
 		// Handling" in MySQL's manual). 1290: the server is read-only.
-		refused: mysqlError(1020, 1047, 1205, 1290),
-		noTable: mysqlError(1146),
+		isRefused:      matchMySQLError(1020, 1047, 1205, 1290),
+		isMissingTable: matchMySQLError(1146),
 		// Access is denied to the database (1044), for the user (1045), from the host (1130) or to
 		// the table (1142). The password is missing (1698) or has expired (1820, 1862). The account
 		// is locked (3118 in MySQL, 4151 in MariaDB). The server requires TLS (3159).
-		denied:       mysqlError(1044, 1045, 1130, 1142, 1698, 1820, 1862, 3118, 4151, 3159),
-		multiPrimary: true,
+		isAccessDenied: matchMySQLError(1044, 1045, 1130, 1142, 1698, 1820, 1862, 3118, 4151, 3159),
+		multiPrimary:   true,
 	}
 }
 
-func mysqlConnector(address string, settings map[string]string, l login.Login) (driver.Connector,
-	error,
-) {
+func mysqlConnector(address string, settings map[string]string, l login.Login) (driver.Connector, error) {
 	config := mysql.NewConfig()
 	config.Net, config.Addr = "tcp", address
 	config.User, config.Passwd = cmp.Or(l.User, "root"), l.Password
@@ -54,7 +52,7 @@ func mysqlConnector(address string, settings map[string]string, l login.Login) (
 	return mysql.NewConnector(config)
 }
 
-func mysqlError(numbers ...uint16) func(error) bool {
+func matchMySQLError(numbers ...uint16) func(error) bool {
 	return func(err error) bool {
 		e, ok := errors.AsType[*mysql.MySQLError](err)
 		return ok && slices.Contains(numbers, e.Number)

@@ -18,25 +18,23 @@ import (
 func Postgres() Dialect {
 	const upsert = "INSERT INTO cartwheel VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = "
 	return Dialect{
-		connector:  postgresConnector,
-		create:     "CREATE TABLE IF NOT EXISTS cartwheel (k text PRIMARY KEY, v text NOT NULL)",
-		get:        "SELECT v FROM cartwheel WHERE k = $1",
-		delete:     "DELETE FROM cartwheel WHERE k = $1",
-		put:        upsert + "excluded.v",
-		append:     upsert + "cartwheel.v || excluded.v",
-		increment:  upsert + "(cartwheel.v::bigint + excluded.v::bigint)::text",
-		cas:        "UPDATE cartwheel SET v = $1 WHERE k = $2 AND v = $3",
-		rolledBack: postgresError("40001", "40P01"), // a conflict, a deadlock
+		connector:    postgresConnector,
+		create:       "CREATE TABLE IF NOT EXISTS cartwheel (k text PRIMARY KEY, v text NOT NULL)",
+		get:          "SELECT v FROM cartwheel WHERE k = $1",
+		delete:       "DELETE FROM cartwheel WHERE k = $1",
+		put:          upsert + "excluded.v",
+		append:       upsert + "cartwheel.v || excluded.v",
+		increment:    upsert + "(cartwheel.v::bigint + excluded.v::bigint)::text",
+		cas:          "UPDATE cartwheel SET v = $1 WHERE k = $2 AND v = $3",
+		isRolledBack: matchPostgresError("40001", "40P01"), // a conflict, a deadlock
 		// A standby refuses writes (25006) and serializable isolation (0A000).
-		refused: postgresError("25006", "0A000"),
-		noTable: postgresError("42P01"),
-		denied:  postgresError("28000", "28P01", "42501"), // pg_hba.conf, a password, a privilege
+		isRefused:      matchPostgresError("25006", "0A000"),
+		isMissingTable: matchPostgresError("42P01"),
+		isAccessDenied: matchPostgresError("28000", "28P01", "42501"), // pg_hba.conf, a password, a privilege
 	}
 }
 
-func postgresConnector(address string, settings map[string]string, l login.Login) (
-	driver.Connector, error,
-) {
+func postgresConnector(address string, settings map[string]string, l login.Login) (driver.Connector, error) {
 	at := url.URL{
 		Scheme: "postgres", Host: address, Path: "/" + cmp.Or(settings["database"], "postgres"),
 		User: url.UserPassword(cmp.Or(l.User, "postgres"), l.Password),
@@ -44,6 +42,7 @@ func postgresConnector(address string, settings map[string]string, l login.Login
 	if mode := settings["sslmode"]; mode != "" {
 		at.RawQuery = url.Values{"sslmode": {mode}}.Encode()
 	}
+
 	config, err := pgx.ParseConfig(at.String())
 	if err != nil {
 		return nil, err
@@ -55,7 +54,7 @@ func postgresConnector(address string, settings map[string]string, l login.Login
 	return stdlib.GetConnector(*config), nil
 }
 
-func postgresError(codes ...string) func(error) bool {
+func matchPostgresError(codes ...string) func(error) bool {
 	return func(err error) bool {
 		e, ok := errors.AsType[*pgconn.PgError](err)
 		return ok && slices.Contains(codes, e.Code)
