@@ -11,18 +11,18 @@ import (
 )
 
 const (
-	headBytes = 24 // size of the file header
-	// recordBytes is the size of a packet's header: seconds, micro- or nanoseconds, captured
+	fileHeaderBytes = 24 // size of the file header
+	// recordHeaderBytes is the size of a packet's header: seconds, micro- or nanoseconds, captured
 	// length and original length.
-	recordBytes = 16
+	recordHeaderBytes = 16
 )
 
 // ErrFormat means that the input is not a pcap file.
 var ErrFormat = errors.New("not a pcap file")
 
-// order detects a file's byte order from its magic number.
-func order(file []byte) (binary.ByteOrder, error) {
-	if len(file) < headBytes {
+// detectByteOrder detects a file's byte order from its magic number.
+func detectByteOrder(file []byte) (binary.ByteOrder, error) {
+	if len(file) < fileHeaderBytes {
 		return nil, fmt.Errorf("%w: %d bytes", ErrFormat, len(file))
 	}
 	for _, o := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
@@ -36,13 +36,13 @@ func order(file []byte) (binary.ByteOrder, error) {
 // Packets splits a file into packet records, each including its header. It omits a truncated last
 // record.
 func Packets(file []byte) ([][]byte, error) {
-	o, err := order(file)
+	o, err := detectByteOrder(file)
 	if err != nil {
 		return nil, err
 	}
 	var packets [][]byte
-	for rest := file[headBytes:]; len(rest) >= recordBytes; {
-		size := recordBytes + int64(o.Uint32(rest[8:]))
+	for rest := file[fileHeaderBytes:]; len(rest) >= recordHeaderBytes; {
+		size := recordHeaderBytes + int64(o.Uint32(rest[8:]))
 		if size > int64(len(rest)) {
 			break
 		}
@@ -59,44 +59,51 @@ func Join(w io.Writer, parts [][]byte) (packets int, err error) {
 		begun [2]uint32
 		body  []byte
 	}
+
 	var head []byte
 	var pieces []piece
 	for _, part := range parts {
-		if len(part) < headBytes {
+		if len(part) < fileHeaderBytes {
 			continue // tcpdump had only just created it
 		}
+
 		all, err := Packets(part)
 		if err != nil {
 			return 0, err
 		}
 		if head == nil {
-			head = part[:headBytes]
-		} else if !bytes.Equal(head, part[:headBytes]) {
+			head = part[:fileHeaderBytes]
+		} else if !bytes.Equal(head, part[:fileHeaderBytes]) {
 			return 0, fmt.Errorf("%w: the files have different headers", ErrFormat)
 		}
 		if len(all) == 0 {
 			continue
 		}
-		o, _ := order(part) // Packets has already validated the header
+
+		o, _ := detectByteOrder(part) // Packets has already validated the header
 		size := 0
 		for _, p := range all {
 			size += len(p)
 		}
+
 		packets += len(all)
 		pieces = append(pieces, piece{
 			begun: [2]uint32{o.Uint32(all[0]), o.Uint32(all[0][4:])},
-			body:  part[headBytes : headBytes+size],
+			body:  part[fileHeaderBytes : fileHeaderBytes+size],
 		})
 	}
+
 	if head == nil {
 		return 0, fmt.Errorf("%w: no file has a complete header", ErrFormat)
 	}
+
 	slices.SortStableFunc(pieces, func(a, b piece) int {
 		return cmp.Or(cmp.Compare(a.begun[0], b.begun[0]), cmp.Compare(a.begun[1], b.begun[1]))
 	})
 	if _, err := w.Write(head); err != nil {
 		return 0, fmt.Errorf("write packets: %w", err)
 	}
+
 	for _, p := range pieces {
 		if _, err := w.Write(p.body); err != nil {
 			return 0, fmt.Errorf("write packets: %w", err)
