@@ -14,12 +14,12 @@ import (
 // Queue is the number of the packet filter's queue that the shaper serves.
 const Queue = 7
 
-// socket is the shaper's control socket. It is an abstract address, which belongs to the pod's
-// network namespace and needs no file.
-const socket = "@cartwheel-shaper"
+// controlSocket is the shaper's control socket. It is an abstract address, which belongs to the
+// pod's network namespace and needs no file.
+const controlSocket = "@cartwheel-shaper"
 
-// patience is the timeout for a shaper to start or respond.
-const patience = 10 * time.Second
+// controlTimeout is the timeout for a shaper to start or respond.
+const controlTimeout = 10 * time.Second
 
 // A Fault is what one fault does to a link.
 type Fault struct {
@@ -44,13 +44,15 @@ type Reply struct {
 // Ask sends a request to the shaper in this network namespace and returns its counts. It waits up
 // to 10 s for a shaper that is starting.
 func Ask(ctx context.Context, q Request) (Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, controlTimeout)
 	defer cancel()
+
 	conn, err := dial(ctx)
 	if err != nil {
 		return Reply{}, fmt.Errorf("ask the shaper: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
+
 	deadline, _ := ctx.Deadline()
 	var r Reply
 	err = errors.Join(conn.SetDeadline(deadline), json.NewEncoder(conn).Encode(q))
@@ -69,7 +71,7 @@ func Ask(ctx context.Context, q Request) (Reply, error) {
 // dial connects to the shaper, and retries until it listens.
 func dial(ctx context.Context) (net.Conn, error) {
 	for {
-		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", socket)
+		conn, err := (&net.Dialer{}).DialContext(ctx, "unix", controlSocket)
 		if err == nil {
 			return conn, nil
 		}
@@ -83,20 +85,22 @@ func dial(ctx context.Context) (net.Conn, error) {
 	}
 }
 
-// answer serves one connection: a request, a reply.
-func answer(conn net.Conn, s *state) error {
+// serveControlRequest serves one connection: a request, a reply.
+func serveControlRequest(conn net.Conn, t *faultTable) error {
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(controlTimeout)); err != nil {
 		return err
 	}
+
 	var q Request
 	if err := json.NewDecoder(conn).Decode(&q); err != nil {
 		return fmt.Errorf("read request: %w", err)
 	}
+
 	var r Reply
-	if err := s.set(q.Links); err != nil {
+	if err := t.set(q.Links); err != nil {
 		r.Error = err.Error()
 	}
-	r.Hit = s.hit()
+	r.Hit = t.hitCounts()
 	return json.NewEncoder(conn).Encode(r)
 }

@@ -33,32 +33,32 @@ const (
 	bufferSize = 8 << 20 // socket receive buffer; this size needs CAP_NET_ADMIN
 )
 
-// A queue receives packets and sends verdicts. Verdicts may be sent in any order and from any
-// goroutine. Only one goroutine may call receive.
-type queue struct {
-	conn *netlink.Conn
-	out  int // raw socket for sending duplicates
-	out6 int // the same for IPv6; -1 if the kernel has none
+// A netfilterQueue receives packets and sends verdicts. Verdicts may be sent in any order and from
+// any goroutine. Only one goroutine may call receive.
+type netfilterQueue struct {
+	conn       *netlink.Conn
+	rawSocket  int // raw socket for sending duplicates
+	rawSocket6 int // the same for IPv6; -1 if the kernel has none
 }
 
 // openQueue binds the queue with that number. Until then, packets bypass it.
-func openQueue(number uint16) (*queue, error) {
+func openQueue(number uint16) (*netfilterQueue, error) {
 	conn, err := netlink.Dial(syscall.NETLINK_NETFILTER, nil)
 	if err != nil {
 		return nil, fmt.Errorf("packet queue: %w", err)
 	}
-	q := &queue{conn: conn, out: -1, out6: -1}
+	q := &netfilterQueue{conn: conn, rawSocket: -1, rawSocket6: -1}
 	if err := q.setUp(number); err != nil {
 		return nil, errors.Join(fmt.Errorf("packet queue %d: %w", number, err), q.close())
 	}
 	return q, nil
 }
 
-func (q *queue) setUp(number uint16) (err error) {
-	if err := errors.Join(q.conn.SetReadBuffer(bufferSize), q.conn.SetOption(netlink.NoENOBUFS,
-		true)); err != nil {
+func (q *netfilterQueue) setUp(number uint16) (err error) {
+	if err := errors.Join(q.conn.SetReadBuffer(bufferSize), q.conn.SetOption(netlink.NoENOBUFS, true)); err != nil {
 		return err
 	}
+
 	length := binary.BigEndian.AppendUint32(nil, heldMax)
 	params := append(binary.BigEndian.AppendUint32(nil, 0xffff), copyPacket)
 	for _, a := range []netlink.Attribute{
@@ -66,7 +66,7 @@ func (q *queue) setUp(number uint16) (err error) {
 		{Type: attrConfigMaxLen, Data: length},
 		{Type: attrConfigParams, Data: params}, // packets start arriving after this
 	} {
-		m, err := message(msgConfig, netlink.Request|netlink.Acknowledge, number, a)
+		m, err := newNetlinkMessage(msgConfig, netlink.Request|netlink.Acknowledge, number, a)
 		if err != nil {
 			return err
 		}
@@ -74,51 +74,53 @@ func (q *queue) setUp(number uint16) (err error) {
 			return err
 		}
 	}
-	if q.out, err = syscall.Socket(syscall.AF_INET, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC,
+
+	if q.rawSocket, err = syscall.Socket(syscall.AF_INET, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC,
 		syscall.IPPROTO_RAW); err != nil {
 		return fmt.Errorf("raw socket: %w", err)
 	}
-	q.out6, _ = syscall.Socket(syscall.AF_INET6, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC,
-		syscall.IPPROTO_RAW)
+	q.rawSocket6, _ = syscall.Socket(syscall.AF_INET6, syscall.SOCK_RAW|syscall.SOCK_CLOEXEC, syscall.IPPROTO_RAW)
 	return nil
 }
 
-// message builds a netlink message for the queue with that number.
-func message(kind netlink.HeaderType, flags netlink.HeaderFlags, number uint16,
-	attrs ...netlink.Attribute,
+// newNetlinkMessage builds a netlink message for the queue with that number.
+func newNetlinkMessage(
+	kind netlink.HeaderType, flags netlink.HeaderFlags, number uint16, attrs ...netlink.Attribute,
 ) (netlink.Message, error) {
 	body, err := netlink.MarshalAttributes(attrs)
 	if err != nil {
 		return netlink.Message{}, err
 	}
 	head := []byte{syscall.AF_UNSPEC, 0, byte(number >> 8), byte(number)}
-	return netlink.Message{Header: netlink.Header{Type: kind, Flags: flags}, Data: append(head,
-		body...)}, nil
+	return netlink.Message{Header: netlink.Header{Type: kind, Flags: flags}, Data: append(head, body...)}, nil
 }
 
-// A queued packet waits in the kernel for its verdict.
-type queued struct {
+// A queuedPacket waits in the kernel for its verdict.
+type queuedPacket struct {
 	id     uint32
 	number uint16
 	data   []byte // starts at the IP header
 }
 
 // receive waits for packets.
-func (q *queue) receive() ([]queued, error) {
+func (q *netfilterQueue) receive() ([]queuedPacket, error) {
 	messages, err := q.conn.Receive()
 	if err != nil {
 		return nil, fmt.Errorf("packet queue: %w", err)
 	}
-	var packets []queued
+
+	var packets []queuedPacket
 	for _, m := range messages {
 		if m.Header.Type != msgPacket || len(m.Data) < 4 {
 			continue
 		}
+
 		attrs, err := netlink.UnmarshalAttributes(m.Data[4:])
 		if err != nil {
 			return packets, fmt.Errorf("packet queue: %w", err)
 		}
-		p := queued{number: binary.BigEndian.Uint16(m.Data[2:])}
+
+		p := queuedPacket{number: binary.BigEndian.Uint16(m.Data[2:])}
 		known := false
 		for _, a := range attrs {
 			switch {
@@ -128,6 +130,7 @@ func (q *queue) receive() ([]queued, error) {
 				p.data = a.Data
 			}
 		}
+
 		if known {
 			packets = append(packets, p)
 		}
@@ -135,13 +138,14 @@ func (q *queue) receive() ([]queued, error) {
 	return packets, nil
 }
 
-// judge sends the verdict for a packet. If changed is not nil, it replaces the contents of an
+// sendVerdict sends the verdict for a packet. If changed is not nil, it replaces the contents of an
 // accepted packet.
-func (q *queue) judge(p queued, accept bool, changed []byte) error {
+func (q *netfilterQueue) sendVerdict(p queuedPacket, accept bool, changed []byte) error {
 	verdict := uint32(verdictDrop)
 	if accept {
 		verdict = verdictAccept
 	}
+
 	attrs := []netlink.Attribute{{
 		Type: attrVerdict,
 		Data: binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, verdict), p.id),
@@ -149,7 +153,8 @@ func (q *queue) judge(p queued, accept bool, changed []byte) error {
 	if accept && changed != nil {
 		attrs = append(attrs, netlink.Attribute{Type: attrPayload, Data: changed})
 	}
-	m, err := message(msgVerdict, netlink.Request, p.number, attrs...)
+
+	m, err := newNetlinkMessage(msgVerdict, netlink.Request, p.number, attrs...)
 	if err == nil {
 		_, err = q.conn.Send(m)
 	}
@@ -159,18 +164,19 @@ func (q *queue) judge(p queued, accept bool, changed []byte) error {
 	return nil
 }
 
-// inject sends a duplicate of a packet. Its destination is local, so it arrives on the loopback
-// interface, where the rules do not queue it again.
-func (q *queue) inject(packet []byte) error {
-	_, to, ok := endpoints(packet)
+// sendDuplicate sends a duplicate of a packet. Its destination is local, so it arrives on the
+// loopback interface, where the rules do not queue it again.
+func (q *netfilterQueue) sendDuplicate(packet []byte) error {
+	_, to, ok := packetAddresses(packet)
 	if !ok {
 		return errors.New("copy: no receiver")
 	}
+
 	var err error
 	if to.Is4() {
-		err = syscall.Sendto(q.out, packet, 0, &syscall.SockaddrInet4{Addr: to.As4()})
+		err = syscall.Sendto(q.rawSocket, packet, 0, &syscall.SockaddrInet4{Addr: to.As4()})
 	} else {
-		err = syscall.Sendto(q.out6, packet, 0, &syscall.SockaddrInet6{Addr: to.As16()})
+		err = syscall.Sendto(q.rawSocket6, packet, 0, &syscall.SockaddrInet6{Addr: to.As16()})
 	}
 	if err != nil {
 		return fmt.Errorf("copy to %s: %w", to, err)
@@ -178,9 +184,9 @@ func (q *queue) inject(packet []byte) error {
 	return nil
 }
 
-func (q *queue) close() error {
+func (q *netfilterQueue) close() error {
 	err := q.conn.Close()
-	for _, socket := range []*int{&q.out, &q.out6} {
+	for _, socket := range []*int{&q.rawSocket, &q.rawSocket6} {
 		if *socket >= 0 {
 			err = errors.Join(err, syscall.Close(*socket))
 			*socket = -1

@@ -22,25 +22,25 @@ func Serve(ctx context.Context, log *slog.Logger) error {
 	if err != nil {
 		return err
 	}
-	listener, err := net.Listen("unix", socket)
+	listener, err := net.Listen("unix", controlSocket)
 	if err != nil {
 		return errors.Join(fmt.Errorf("shaper: %w", err), q.close())
 	}
 	begun := time.Now()
 	now := func() time.Duration { return time.Since(begun) }
-	s, h := &state{}, newHeld()
+	t, d := &faultTable{}, newDelayQueue()
 	log.Info("shaping", "queue", Queue)
 
 	eg, ctx := errgroup.WithContext(ctx)
-	eg.Go(func() error { h.run(ctx, now); return nil })
-	eg.Go(func() error { return pump(ctx, q, s, h, now, log) })
+	eg.Go(func() error { d.run(ctx, now); return nil })
+	eg.Go(func() error { return processPackets(ctx, q, t, d, now, log) })
 	eg.Go(func() error {
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
 				return fmt.Errorf("shaper: %w", err)
 			}
-			if err := answer(conn, s); err != nil {
+			if err := serveControlRequest(conn, t); err != nil {
 				log.Warn("request not answered", "err", err)
 			}
 		}
@@ -56,9 +56,9 @@ func Serve(ctx context.Context, log *slog.Logger) error {
 	return errors.Join(err, q.close())
 }
 
-// pump takes packets from the queue and decides about each.
-func pump(ctx context.Context, q *queue, s *state, h *held, now func() time.Duration,
-	log *slog.Logger,
+// processPackets takes packets from the queue and decides about each.
+func processPackets(
+	ctx context.Context, q *netfilterQueue, t *faultTable, d *delayQueue, now func() time.Duration, log *slog.Logger,
 ) error {
 	failures := 0
 	for {
@@ -74,32 +74,33 @@ func pump(ctx context.Context, q *queue, s *state, h *held, now func() time.Dura
 			log.Warn("no packet received", "err", err)
 			continue
 		}
+
 		failures = 0
 		for _, p := range packets {
-			from, _, ok := endpoints(p.data)
-			var f fate
+			from, _, ok := packetAddresses(p.data)
+			var a packetAction
 			if ok {
-				f = s.decide(from, now(), len(p.data))
+				a = t.actionFor(from, now(), len(p.data))
 			}
-			send := func() { deliver(q, p, f, log) }
-			if f.after == 0 {
+			send := func() { deliverPacket(q, p, a, log) }
+			if a.delay == 0 {
 				send()
 			} else {
-				h.add(now()+f.after, send)
+				d.add(now()+a.delay, send)
 			}
 		}
 	}
 }
 
-// deliver applies a packet's fate when the packet is due.
-func deliver(q *queue, p queued, f fate, log *slog.Logger) {
+// deliverPacket applies a packet's fate when the packet is due.
+func deliverPacket(q *netfilterQueue, p queuedPacket, a packetAction, log *slog.Logger) {
 	var changed []byte
-	if f.spoilt {
-		changed = spoil(p.data, f.flip)
+	if a.corrupted {
+		changed = flipPayloadBit(p.data, a.flipBit)
 	}
-	err := q.judge(p, !f.lost, changed)
-	for i := 0; i < f.copies && !f.lost; i++ {
-		err = errors.Join(err, q.inject(p.data))
+	err := q.sendVerdict(p, !a.lost, changed)
+	for i := 0; i < a.duplicates && !a.lost; i++ {
+		err = errors.Join(err, q.sendDuplicate(p.data))
 	}
 	if err != nil {
 		log.Warn("packet not delivered as decided", "err", err)

@@ -12,29 +12,29 @@ import (
 
 var peer = netip.MustParseAddr("10.213.0.11")
 
-func TestALinkUnderNoFaultLetsEverythingPass(t *testing.T) {
-	s := &state{}
-	if err := s.set(map[string][]Fault{"10.213.0.12": {{"f1", harness.Shape{
+func TestLinkUnderNoFaultLetsEverythingPass(t *testing.T) {
+	f := &faultTable{}
+	if err := f.set(map[string][]Fault{"10.213.0.12": {{"f1", harness.Shape{
 		Delay:     1,
 		Duplicate: 1,
 	}}}}); err != nil {
 		t.Fatal(err)
 	}
-	if got := s.decide(peer, 0, 100); got != (fate{}) {
+	if got := f.actionFor(peer, 0, 100); got != (packetAction{}) {
 		t.Errorf("got %+v, want nothing done", got)
 	}
-	if err := s.set(map[string][]Fault{"n2": nil}); err == nil {
+	if err := f.set(map[string][]Fault{"n2": nil}); err == nil {
 		t.Error("an invalid sender address was accepted")
 	}
 }
 
 // Effects with probability 0 never happen, and those with 1 always do. The delays of all faults
 // add up, and each fault counts the packets that it affected.
-func TestPacketFatesMatchShapes(t *testing.T) {
+func TestPacketActionsMatchShapes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sure := rapid.SampledFrom([]float64{0, 1})
 		var faults []Fault
-		var want fate
+		var want packetAction
 		var least time.Duration
 		jitter := false
 		hit := map[string]bool{}
@@ -49,28 +49,31 @@ func TestPacketFatesMatchShapes(t *testing.T) {
 			faults = append(faults, Fault{name, s})
 			least += s.Delay
 			if s.Reorder == 1 {
-				least += overtaken
+				least += reorderDelay
 			}
 			jitter = jitter || s.Jitter > 0
-			want.copies += int(s.Duplicate)
-			want.spoilt = want.spoilt || s.Corrupt == 1
+			want.duplicates += int(s.Duplicate)
+			want.corrupted = want.corrupted || s.Corrupt == 1
 			hit[name] = s.Delay > 0 || s.Duplicate+s.Reorder+s.Corrupt > 0 || s.Jitter > 0
 		}
-		s := &state{}
+
+		s := &faultTable{}
 		if err := s.set(map[string][]Fault{peer.String(): faults}); err != nil {
 			t.Fatal(err)
 		}
-		got := s.decide(peer, 0, 100)
+
+		got := s.actionFor(peer, 0, 100)
 		most := least
 		if jitter {
 			most += 2 * 500
 		}
-		if got.after < least || got.after > most || got.copies != want.copies ||
-			got.spoilt != want.spoilt || got.lost {
+		if got.delay < least || got.delay > most || got.duplicates != want.duplicates ||
+			got.corrupted != want.corrupted || got.lost {
 			t.Fatalf("under %+v: got %+v", faults, got)
 		}
+
 		for _, f := range faults {
-			if n := s.hit()[peer.String()][f.Name]; f.Shape.Jitter == 0 && (n == 1) != hit[f.Name] {
+			if n := s.hitCounts()[peer.String()][f.Name]; f.Shape.Jitter == 0 && (n == 1) != hit[f.Name] {
 				t.Fatalf("under %+v: %s counts %d", faults, f.Name, n)
 			}
 		}
@@ -78,33 +81,33 @@ func TestPacketFatesMatchShapes(t *testing.T) {
 }
 
 func TestRateLimitedLinkQueuesUntilFull(t *testing.T) {
-	s := &state{}
-	if err := s.set(map[string][]Fault{peer.String(): {{
-		"f1",
-		harness.Shape{Rate: 1000},
-	}}}); err != nil {
+	f := &faultTable{}
+	if err := f.set(map[string][]Fault{peer.String(): {{"f1", harness.Shape{Rate: 1000}}}}); err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range 21 { // simultaneous packets that take 0.1 s each
-		got := s.decide(peer, time.Minute, 100)
-		if want := time.Duration(i+1) * 100 * time.Millisecond; got.lost || got.after != want {
+		got := f.actionFor(peer, time.Minute, 100)
+		if want := time.Duration(i+1) * 100 * time.Millisecond; got.lost || got.delay != want {
 			t.Fatalf("packet %d: got %+v, want it %s later", i, got, want)
 		}
 	}
-	if got := s.decide(peer, time.Minute, 100); !got.lost {
+
+	if got := f.actionFor(peer, time.Minute, 100); !got.lost {
 		t.Errorf("two seconds are queued: got %+v, want it lost", got)
 	}
-	if got := s.decide(peer, 2*time.Minute, 100); got.lost || got.after != 100*time.Millisecond {
+	if got := f.actionFor(peer, 2*time.Minute, 100); got.lost || got.delay != 100*time.Millisecond {
 		t.Errorf("a minute later: got %+v, want the link free again", got)
 	}
-	if got := s.hit()[peer.String()]["f1"]; got != 23 {
+	if got := f.hitCounts()[peer.String()]["f1"]; got != 23 {
 		t.Errorf("got %d packets counted, want 23", got)
 	}
-	if err := s.set(map[string][]Fault{peer.String(): {{
+
+	if err := f.set(map[string][]Fault{peer.String(): {{
 		"f1",
 		harness.Shape{Delay: 1},
-	}}}); err != nil || s.hit()[peer.String()]["f1"] != 23 {
-		t.Errorf("a fault that stays lost its count: %v, %v", s.hit(), err)
+	}}}); err != nil || f.hitCounts()[peer.String()]["f1"] != 23 {
+		t.Errorf("a fault that stays lost its count: %v, %v", f.hitCounts(), err)
 	}
 }
 
@@ -113,7 +116,7 @@ func TestCorruptionFlipsOnePayloadBit(t *testing.T) {
 		head := rapid.IntRange(5, 15).Draw(t, "header words")
 		packet := rapid.SliceOfN(rapid.Byte(), head*4+1, head*4+50).Draw(t, "packet")
 		packet[0] = 0x40 | byte(head)
-		got := spoil(packet, rapid.IntRange(0, 1<<20).Draw(t, "bit"))
+		got := flipPayloadBit(packet, rapid.IntRange(0, 1<<20).Draw(t, "bit"))
 		bits := 0
 		for i := range packet {
 			diff := packet[i] ^ got[i]
@@ -129,26 +132,28 @@ func TestCorruptionFlipsOnePayloadBit(t *testing.T) {
 		}
 	})
 	for _, short := range [][]byte{nil, {0x45}, append([]byte{0x45}, make([]byte, 19)...)} {
-		if got := spoil(short, 7); len(got) != len(short) {
+		if got := flipPayloadBit(short, 7); len(got) != len(short) {
 			t.Errorf("%v became %v", short, got)
 		}
 	}
 }
 
-func TestTheSenderIsReadFromTheHeader(t *testing.T) {
+func TestSenderIsReadFromTheHeader(t *testing.T) {
 	packet := append([]byte{0x45, 11: 0}, 10, 213, 0, 11, 10, 213, 0, 12)
-	if from, to, ok := endpoints(packet); !ok || from != peer || to != peer.Next() {
+	if from, to, ok := packetAddresses(packet); !ok || from != peer || to != peer.Next() {
 		t.Errorf("got %v, %v, %v", from, to, ok)
 	}
+
 	six := []byte{0x60, 8: 0xfd, 23: 1, 24: 0xfd, 39: 2, 40: 0}
-	if from, to, _ := endpoints(six); from.String() != "fd00::1" || to.String() != "fd00::2" {
+	if from, to, _ := packetAddresses(six); from.String() != "fd00::1" || to.String() != "fd00::2" {
 		t.Errorf("IPv6: got %v, %v", from, to)
 	}
-	if got := spoil(six, 0); got[ipv6Header] != 1 {
+	if got := flipPayloadBit(six, 0); got[ipv6Header] != 1 {
 		t.Errorf("IPv6: the payload was not corrupted: %v", got)
 	}
+
 	for _, odd := range [][]byte{nil, packet[:19], append([]byte{0x60}, packet[1:]...)} {
-		if got, _, ok := endpoints(odd); ok {
+		if got, _, ok := packetAddresses(odd); ok {
 			t.Errorf("got %v of %v", got, odd)
 		}
 	}
