@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	machine   = elf.EM_X86_64
-	auditArch = unix.AUDIT_ARCH_X86_64
+	elfMachine = elf.EM_X86_64
+	auditArch  = unix.AUDIT_ARCH_X86_64
 	// trapAdvance is how far the program counter is past a breakpoint that has been executed.
 	trapAdvance = 1
 )
 
-var trap = []byte{0xcc} // INT3
+var trapInstruction = []byte{0xcc} // INT3
 
-// oldCalls are the calls that newer architectures lack.
-var oldCalls = map[uint64]callKind{
+// legacySyscalls are the calls that newer architectures lack.
+var legacySyscalls = map[uint64]callKind{
 	unix.SYS_OPEN:   {callOpen, byPath, false},
 	unix.SYS_CREAT:  {harness.CallCreate, byPath, false},
 	unix.SYS_MKDIR:  {harness.CallCreate, byPath, false},

@@ -8,15 +8,15 @@ import (
 )
 
 const (
-	machine   = elf.EM_AARCH64
-	auditArch = unix.AUDIT_ARCH_AARCH64
+	elfMachine = elf.EM_AARCH64
+	auditArch  = unix.AUDIT_ARCH_AARCH64
 	// trapAdvance is how far the program counter is past a breakpoint that has been executed.
 	trapAdvance = 0
 )
 
-var trap = []byte{0x00, 0x00, 0x20, 0xd4} // BRK #0
+var trapInstruction = []byte{0x00, 0x00, 0x20, 0xd4} // BRK #0
 
-var oldCalls map[uint64]callKind
+var legacySyscalls map[uint64]callKind
 
 // skipCall makes the kernel skip the call that a thread is entering.
 func skipCall(tid int) error {

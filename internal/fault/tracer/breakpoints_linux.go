@@ -14,30 +14,31 @@ import (
 
 // breakpoints are those in the processes that run one program.
 type breakpoints struct {
-	symbols   *symbols
-	processes map[int]memory
-	active    []function
-	ever      map[uint64]planted // all that have been active, by their address in the file
+	symbols      *symbols
+	processes    map[int]processMemory
+	active       []function
+	everInserted map[uint64]insertedBreakpoint // all that have been active, by their address in the file
 }
 
-type planted struct {
+type insertedBreakpoint struct {
 	name     string
 	original []byte
 }
 
-// A memory is that of a process. It becomes invalid when the process runs another program.
-type memory struct {
+// A processMemory is that of a process. It becomes invalid when the process runs another program.
+type processMemory struct {
 	*os.File
 	bias uint64 // what its addresses are higher than those in the program's file
 }
 
 // openMemory opens the memory of a process, if that runs the program and can be written to.
-func openMemory(of *symbols, pid int) (m memory, ok bool) {
+func openMemory(table *symbols, pid int) (m processMemory, ok bool) {
 	const atEntry = 9 // see getauxval(3)
 	program, err := os.Stat(procfs.File(pid, "exe"))
-	if err != nil || !os.SameFile(program, of.file) {
+	if err != nil || !os.SameFile(program, table.file) {
 		return m, false
 	}
+
 	entry, err := procfs.Auxiliary(pid, atEntry)
 	if err != nil || entry == 0 {
 		return m, false
@@ -45,16 +46,17 @@ func openMemory(of *symbols, pid int) (m memory, ok bool) {
 	if m.File, err = os.OpenFile(procfs.File(pid, "mem"), os.O_RDWR, 0); err != nil {
 		return m, false
 	}
-	m.bias = entry - of.entry
-	if code := m.read(of.entry); code == nil || !m.write(of.entry, code) {
+
+	m.bias = entry - table.entry
+	if code := m.read(table.entry); code == nil || !m.write(table.entry, code) {
 		_ = m.Close()
 		return m, false
 	}
 	return m, true
 }
 
-func (m memory) read(address uint64) []byte {
-	code := make([]byte, len(trap))
+func (m processMemory) read(address uint64) []byte {
+	code := make([]byte, len(trapInstruction))
 	if _, err := m.ReadAt(code, int64(address+m.bias)); err != nil {
 		return nil
 	}
@@ -62,19 +64,19 @@ func (m memory) read(address uint64) []byte {
 }
 
 // write uses Pwrite, because WriteAt would retry the empty write that means the process is gone.
-func (m memory) write(address uint64, code []byte) bool {
+func (m processMemory) write(address uint64, code []byte) bool {
 	n, err := unix.Pwrite(int(m.Fd()), code, int64(address+m.bias))
 	return err == nil && n == len(code)
 }
 
 // openBreakpoints prepares the processes that run a program. It returns nil if that is impossible.
-func openBreakpoints(of *symbols, pids []int) *breakpoints {
-	if of == nil || len(of.functions) == 0 {
+func openBreakpoints(table *symbols, pids []int) *breakpoints {
+	if table == nil || len(table.functions) == 0 {
 		return nil
 	}
-	b := &breakpoints{symbols: of, processes: map[int]memory{}, ever: map[uint64]planted{}}
+	b := &breakpoints{symbols: table, processes: map[int]processMemory{}, everInserted: map[uint64]insertedBreakpoint{}}
 	for _, pid := range pids {
-		if m, ok := openMemory(of, pid); ok {
+		if m, ok := openMemory(table, pid); ok {
 			b.processes[pid] = m
 		}
 	}
@@ -95,56 +97,57 @@ func (b *breakpoints) close() {
 func (b *breakpoints) set(functions []function) {
 	for _, m := range b.processes {
 		for _, f := range b.active {
-			m.write(f.address, b.ever[f.address].original)
+			m.write(f.address, b.everInserted[f.address].original)
 		}
 	}
+
 	b.active = nil
 	for _, f := range functions {
 		for _, m := range b.processes {
-			if _, known := b.ever[f.address]; known {
+			if _, known := b.everInserted[f.address]; known {
 				break
 			}
-			if code := m.read(f.address); code != nil && !bytes.Equal(code, trap) {
-				b.ever[f.address] = planted{f.name, code}
+			if code := m.read(f.address); code != nil && !bytes.Equal(code, trapInstruction) {
+				b.everInserted[f.address] = insertedBreakpoint{f.name, code}
 			}
 		}
-		if _, known := b.ever[f.address]; !known {
+		if _, known := b.everInserted[f.address]; !known {
 			continue
 		}
 		b.active = append(b.active, f)
 		for _, m := range b.processes {
-			m.write(f.address, trap)
+			m.write(f.address, trapInstruction)
 		}
 	}
 }
 
 // clearChild removes the breakpoints that a new process has inherited.
 func (b *breakpoints) clearChild(tid int) {
-	if _, old := b.processes[tid]; old || len(b.ever) == 0 || processOf(tid) != tid {
+	if _, old := b.processes[tid]; old || len(b.everInserted) == 0 || processOf(tid) != tid {
 		return
 	}
 	if m, ok := openMemory(b.symbols, tid); ok {
-		for address, p := range b.ever {
-			m.write(address, p.original)
+		for address, ib := range b.everInserted {
+			m.write(address, ib.original)
 		}
 		_ = m.Close()
 	}
 }
 
-// rewind sets a thread back to the breakpoint that it has executed, and names its function.
-func (b *breakpoints) rewind(tid int) (name string, ok bool) {
+// rewindThread sets a thread back to the breakpoint that it has executed, and names its function.
+func (b *breakpoints) rewindThread(tid int) (name string, ok bool) {
 	var regs unix.PtraceRegs
 	m, ok := b.processes[processOf(tid)]
 	if !ok || unix.PtraceGetRegs(tid, &regs) != nil {
 		return "", false
 	}
 	pc := regs.PC() - trapAdvance
-	p, ok := b.ever[pc-m.bias]
+	ib, ok := b.everInserted[pc-m.bias]
 	if !ok {
 		return "", false
 	}
 	regs.SetPC(pc)
-	return p.name, unix.PtraceSetRegs(tid, &regs) == nil
+	return ib.name, unix.PtraceSetRegs(tid, &regs) == nil
 }
 
 func processOf(tid int) int {

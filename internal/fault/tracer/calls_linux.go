@@ -25,26 +25,26 @@ const (
 
 // A callKind says what a system call does, and how its arguments name the file.
 type callKind struct {
-	class string
-	names naming
+	class        string
+	fileArgument fileArgumentKind
 	// plain is set for the calls that programs also use for their logs and libraries. Disk faults
 	// affect those only in the data directory.
 	plain bool
 }
 
-type naming int
+type fileArgumentKind int
 
 const (
-	byDescriptor      naming = iota // the first argument
-	byThirdDescriptor               // the third argument
-	byControlBlock                  // of asynchronous I/O
-	byPath                          // the first argument
-	byPathAt                        // a directory's descriptor, then a path
-	byAddress                       // of a mapping
+	byDescriptor      fileArgumentKind = iota // the first argument
+	byThirdDescriptor                         // the third argument
+	byControlBlock                            // of asynchronous I/O
+	byPath                                    // the first argument
+	byPathAt                                  // a directory's descriptor, then a path
+	byAddress                                 // of a mapping
 )
 
-// calls are the system calls that all architectures have. See also oldCalls.
-var calls = map[uint64]callKind{
+// fileSyscalls are the system calls that all architectures have. See also legacySyscalls.
+var fileSyscalls = map[uint64]callKind{
 	unix.SYS_READ:            {callRead, byDescriptor, true},
 	unix.SYS_READV:           {callRead, byDescriptor, true},
 	unix.SYS_PREAD64:         {callRead, byDescriptor, false},
@@ -76,41 +76,44 @@ var calls = map[uint64]callKind{
 type fileCall struct {
 	callKind
 	syscallInfo
-	file string // relative to the data directory, if data is set
-	data bool
+	file       string // relative to the data directory, if data is set
+	isDataFile bool
 }
 
-// decode returns the call that a thread is entering, if it is one on a file on a disk.
-func decode(tid int, info syscallInfo, dir string) (c fileCall, ok bool) {
-	if c.callKind, ok = calls[info.number]; !ok {
-		if c.callKind, ok = oldCalls[info.number]; !ok {
+// decodeFileCall returns the call that a thread is entering, if it is one on a file on a disk.
+func decodeFileCall(tid int, info syscallInfo, dir string) (c fileCall, ok bool) {
+	if c.callKind, ok = fileSyscalls[info.number]; !ok {
+		if c.callKind, ok = legacySyscalls[info.number]; !ok {
 			return c, false
 		}
 	}
+
 	c.syscallInfo = info
 	flags := info.args[1]
-	if c.names == byPathAt {
+	if c.fileArgument == byPathAt {
 		flags = info.args[2]
 	}
 	if c.class == callOpen && flags&(unix.O_CREAT|unix.O_TRUNC) == 0 {
 		return c, false
 	}
+
 	var file string
-	switch c.names {
+	switch c.fileArgument {
 	case byDescriptor:
-		file = resolve(tid, int32(info.args[0]), "")
+		file = resolvePath(tid, int32(info.args[0]), "")
 	case byThirdDescriptor:
-		file = resolve(tid, int32(info.args[2]), "")
+		file = resolvePath(tid, int32(info.args[2]), "")
 	case byControlBlock:
-		c.class, file = submitted(tid, info.args[2], info.args[1])
+		c.class, file = firstSubmittedWrite(tid, info.args[2], info.args[1])
 	case byPath:
-		file = resolve(tid, unix.AT_FDCWD, stringAt(tid, info.args[0]))
+		file = resolvePath(tid, unix.AT_FDCWD, stringAt(tid, info.args[0]))
 	case byPathAt:
-		file = resolve(tid, int32(info.args[0]), stringAt(tid, info.args[1]))
+		file = resolvePath(tid, int32(info.args[0]), stringAt(tid, info.args[1]))
 	case byAddress:
-		c.file, c.data = "a mapped file", true
+		c.file, c.isDataFile = "a mapped file", true
 		return c, true
 	}
+
 	if c.class == callOpen {
 		if _, err := os.Lstat(procfs.File(tid, "root"+file)); err != nil {
 			c.class = harness.CallCreate
@@ -118,16 +121,17 @@ func decode(tid int, info syscallInfo, dir string) (c fileCall, ok bool) {
 			return c, false
 		}
 	}
-	c.file, c.data = below(dir, file)
-	if !c.data && onDisk(file) {
-		c.file, c.data = below(withoutLinks(tid, dir), file)
+
+	c.file, c.isDataFile = relativeToDir(dir, file)
+	if !c.isDataFile && isOnDisk(file) {
+		c.file, c.isDataFile = relativeToDir(resolveSymlinks(tid, dir), file)
 	}
-	return c, c.data || onDisk(file)
+	return c, c.isDataFile || isOnDisk(file)
 }
 
-// submitted returns the first write or sync of a file among the control blocks of io_submit(2).
-// Their layout is struct iocb in linux/aio_abi.h.
-func submitted(tid int, pointers, count uint64) (class, file string) {
+// firstSubmittedWrite returns the first write or sync of a file among the control blocks of
+// io_submit(2). Their layout is struct iocb in linux/aio_abi.h.
+func firstSubmittedWrite(tid int, pointers, count uint64) (class, file string) {
 	const blocksMax, commandOffset = 128, 16
 	for i := range min(count, blocksMax) {
 		word := wordAt(tid, wordAt(tid, pointers+8*i)+commandOffset)
@@ -139,18 +143,19 @@ func submitted(tid int, pointers, count uint64) (class, file string) {
 		default:
 			continue
 		}
-		if file := resolve(tid, int32(word>>32), ""); onDisk(file) {
+		if file := resolvePath(tid, int32(word>>32), ""); isOnDisk(file) {
 			return class, file
 		}
 	}
 	return "", ""
 }
 
-// resolve returns the path in a thread's file system of a name that is relative to a descriptor.
-func resolve(tid int, fd int32, name string) string {
+// resolvePath returns the path in a thread's file system of a name that is relative to a
+// descriptor.
+func resolvePath(tid int, fd int32, name string) string {
 	if path.IsAbs(name) {
 		dir, base := path.Split(name)
-		return path.Join(withoutLinks(tid, dir), base)
+		return path.Join(resolveSymlinks(tid, dir), base)
 	}
 	link := "cwd"
 	if fd != unix.AT_FDCWD {
@@ -160,12 +165,12 @@ func resolve(tid int, fd int32, name string) string {
 	if name == "" || !path.IsAbs(base) {
 		return base
 	}
-	return resolve(tid, fd, base+"/"+name)
+	return resolvePath(tid, fd, base+"/"+name)
 }
 
-// withoutLinks resolves the symbolic links in the path of a directory in a thread's file system.
+// resolveSymlinks resolves the symbolic links in the path of a directory in a thread's file system.
 // It returns the path unchanged if it does not exist, and before Linux 5.6.
-func withoutLinks(tid int, dir string) string {
+func resolveSymlinks(tid int, dir string) string {
 	const flags = unix.O_PATH | unix.O_CLOEXEC
 	root, err := unix.Open(procfs.File(tid, "root"), flags, 0)
 	if err != nil {
@@ -177,7 +182,7 @@ func withoutLinks(tid int, dir string) string {
 		return dir
 	}
 	defer func() { _ = unix.Close(fd) }()
-	return resolve(os.Getpid(), int32(fd), "")
+	return resolvePath(os.Getpid(), int32(fd), "")
 }
 
 // wordAt reads eight bytes from a thread's memory. It returns 0 for a bad address.
@@ -199,30 +204,30 @@ func stringAt(tid int, address uint64) string {
 	return ""
 }
 
-// atCall handles a thread that is entering or leaving a system call.
-func (s *server) atCall(t *thread) {
-	info, made := syscallOf(t.id), t.call
+// handleSyscallStop handles a thread that is entering or leaving a system call.
+func (s *server) handleSyscallStop(t *thread) {
+	info, made := currentSyscall(t.id), t.call
 	t.call = nil
 	switch info.op {
 	case unix.PTRACE_SYSCALL_INFO_ENTRY:
-		c, ok := decode(t.id, info, s.dir)
-		if ok && s.disturb(t, c) || s.enter(t, c, ok) {
+		c, ok := decodeFileCall(t.id, info, s.dir)
+		if ok && s.applyDiskFault(t, c) || s.onCallEntry(t, c, ok) {
 			return
 		}
-		if s.holding && c.data && c.class == harness.CallSync {
-			t.delayed = time.Now()
+		if s.holdsSyncs && c.isDataFile && c.class == harness.CallSync {
+			t.delayedUntil = time.Now()
 			return
 		}
 	case unix.PTRACE_SYSCALL_INFO_EXIT:
-		if t.fails != 0 {
-			_ = failCall(t.id, t.fails) // fails only if the thread has been killed
-			t.fails = 0
-		} else if t.count != 0 {
-			_ = setCount(t.id, t.count) // the same
-			t.count = 0
+		if t.injectedErrno != 0 {
+			_ = failCall(t.id, t.injectedErrno) // fails only if the thread has been killed
+			t.injectedErrno = 0
+		} else if t.originalCount != 0 {
+			_ = setCount(t.id, t.originalCount) // the same
+			t.originalCount = 0
 		} else if -info.number == uint64(unix.EINTR) && procfs.RestartCall(t.id) {
 			_ = unix.PtraceInterrupt(t.id) // the same
-		} else if made != nil && int64(info.number) >= 0 && s.leave(t, *made) {
+		} else if made != nil && int64(info.number) >= 0 && s.onCallSuccess(t, *made) {
 			return
 		}
 	}

@@ -25,47 +25,49 @@ type fullDisk struct {
 	refused map[uint64]bool // the inodes of the files that have been refused space
 }
 
-// disturb applies the disk fault to a call, and reports whether it has taken the thread over.
-// A failed sync leaves the data in the page cache, as with a real disk. Reads fail even if the page
-// cache has the data.
-func (s *server) disturb(t *thread, c fileCall) bool {
-	if c.plain && !c.data {
+// applyDiskFault applies the disk fault to a call, and reports whether it has taken the thread
+// over. A failed sync leaves the data in the page cache, as with a real disk. Reads fail even if
+// the page cache has the data.
+func (s *server) applyDiskFault(t *thread, c fileCall) bool {
+	if c.plain && !c.isDataFile {
 		return false
 	}
+
 	writes := c.class == harness.CallWrite || c.class == harness.CallSync
 	var errno unix.Errno
 	var shortened uint64
 	switch f := s.disk; {
-	case f.ReadOnly && (writes || c.data && c.class != callRead):
+	case f.ReadOnly && (writes || c.isDataFile && c.class != callRead):
 		errno = unix.EROFS
 	case f.Full && (writes || c.class == callAllocate):
-		shortened, errno = s.full.outcome(t.id, c)
-	case writes && s.rand.Float64() < f.WriteErrors,
-		c.class == callRead && s.rand.Float64() < f.ReadErrors:
+		shortened, errno = s.full.callOutcome(t.id, c)
+	case writes && s.rand.Float64() < f.WriteErrors, c.class == callRead && s.rand.Float64() < f.ReadErrors:
 		errno = unix.EIO
 	}
+
 	slow := writes && s.disk.Slow > 0
 	switch {
 	case errno != 0 && skipCall(t.id) == nil:
-		t.fails = errno
+		t.injectedErrno = errno
 	case shortened > 0 && setCount(t.id, shortened) == nil:
-		t.count = c.args[2]
+		t.originalCount = c.args[2]
 	case !slow:
 		return false
 	}
+
 	s.hits++
 	if slow {
-		t.delayed = time.Now().Add(s.disk.Slow)
+		t.delayedUntil = time.Now().Add(s.disk.Slow)
 	} else {
 		s.resume(t, 0)
 	}
 	return true
 }
 
-// outcome returns the error of a call, or the count of bytes or buffers to which it is cut short.
-// Both are zero if it succeeds. The first write that extends a file stores a part of its data, as
-// write(2) allows.
-func (d *fullDisk) outcome(tid int, c fileCall) (count uint64, errno unix.Errno) {
+// callOutcome returns the error of a call, or the count of bytes or buffers to which it is cut
+// short. Both are zero if it succeeds. The first write that extends a file stores a part of its
+// data, as write(2) allows.
+func (d *fullDisk) callOutcome(tid int, c fileCall) (count uint64, errno unix.Errno) {
 	if d.since.IsZero() {
 		d.since, d.refused = time.Now(), map[uint64]bool{}
 	} else if len(d.refused) == 0 && time.Since(d.since) > reservedLimit {
@@ -74,7 +76,8 @@ func (d *fullDisk) outcome(tid int, c fileCall) (count uint64, errno unix.Errno)
 	if c.class == harness.CallSync {
 		return 0, 0
 	}
-	file := inspect(tid, int32(c.args[0]))
+
+	file := inspectDescriptor(tid, int32(c.args[0]))
 	offset, length := file.position, c.args[2]
 	switch c.number {
 	case unix.SYS_FALLOCATE:
@@ -90,15 +93,18 @@ func (d *fullDisk) outcome(tid int, c fileCall) (count uint64, errno unix.Errno)
 	default: // a copy, or an asynchronous write
 		return 0, unix.ENOSPC
 	}
+
 	switch c.number {
 	case unix.SYS_WRITEV, unix.SYS_PWRITEV, unix.SYS_PWRITEV2:
 		length = lengthOfBuffers(tid, c.args[1], c.args[2])
 	}
+
 	if length == 0 || offset+length <= file.allocated {
 		return 0, 0
 	}
 	first := !d.refused[file.inode]
 	d.refused[file.inode] = true
+
 	// Half of a direct write might not be aligned.
 	if first && c.class == harness.CallWrite && c.args[2] > 1 && file.flags&unix.O_DIRECT == 0 {
 		return c.args[2] / 2, 0
@@ -123,8 +129,9 @@ type openFile struct {
 	inode     uint64
 }
 
-// inspect describes a thread's descriptor, see proc_pid_fdinfo(5). It is zero for a closed one.
-func inspect(tid int, fd int32) (f openFile) {
+// inspectDescriptor describes a thread's descriptor, see proc_pid_fdinfo(5). It is zero for a
+// closed one.
+func inspectDescriptor(tid int, fd int32) (f openFile) {
 	name := strconv.Itoa(int(fd))
 	info, _ := os.ReadFile(procfs.File(tid, "fdinfo/"+name))
 	_, _ = fmt.Sscanf(string(info), "pos: %d\nflags: %o", &f.position, &f.flags)
@@ -134,6 +141,7 @@ func inspect(tid int, fd int32) (f openFile) {
 	if f.flags&unix.O_APPEND != 0 {
 		f.position = uint64(stat.Size)
 	}
+
 	const overhead = 64 << 10 // more than the last block and the extent tree take
 	f.allocated = uint64(stat.Blocks) * 512
 	if f.allocated < uint64(stat.Size)+overhead {

@@ -54,47 +54,47 @@ func callOnLog(command, dir string) string {
 	return fmt.Sprint(fileCalls[command](fd, name))
 }
 
-func startWithLog(t *testing.T) traced {
+func startWithLog(t *testing.T) tracedStore {
 	s := startTraced(t)
 	s.expect(fmt.Sprint(os.WriteFile(filepath.Join(s.dir, "log"), []byte("0"), 0o600),
 		os.Symlink(s.dir, s.dir+"-link")), "<nil> <nil>")
 	return s
 }
 
-func TestAFullDiskCutsAnAppendShortAndThenRefusesSpace(t *testing.T) {
+func TestFullDiskCutsAnAppendShortAndThenRefusesSpace(t *testing.T) {
 	for command, stored := range map[string]string{"append": "abc", "append buffers": "ab"} {
 		s := startWithLog(t)
-		s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+		s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
 		s.expect(s.store.call(command), fmt.Sprint(len(stored), nil))
 		for _, refused := range []string{command, "reserve", "copy", "submit"} {
 			s.expect(s.store.call(refused), "no space left")
 		}
 		s.expect(s.store.call("overwrite"), "1 <nil>")
-		s.ask(Request{Op: Heal})
+		s.request(Request{Op: Heal})
 		s.expect(s.store.call(command), "6 <nil>")
 		log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
 		s.expect(string(log), "x"+stored+"abcdef")
 	}
 }
 
-func TestAFullDiskGrantsReservedSpaceOnlyAtFirst(t *testing.T) {
+func TestFullDiskGrantsReservedSpaceOnlyAtFirst(t *testing.T) {
 	s := startWithLog(t)
 	s.expect(s.store.call("reserve"), "<nil>")
-	s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
 	s.expect(s.store.call("append"), "6 <nil>")
 
 	late := fullDisk{since: time.Now().Add(-2 * reservedLimit)}
-	if _, errno := late.outcome(0, fileCall{callKind: calls[unix.SYS_FSYNC]}); errno != unix.ENOSPC {
+	if _, errno := late.callOutcome(0, fileCall{callKind: fileSyscalls[unix.SYS_FSYNC]}); errno != unix.ENOSPC {
 		t.Errorf("a store that needs no new space is never hit: %v", errno)
 	}
 }
 
-func TestAReadOnlyDiskRefusesEveryChange(t *testing.T) {
+func TestReadOnlyDiskRefusesEveryChange(t *testing.T) {
 	s := startWithLog(t)
-	s.ask(Request{Op: Disturb, Disk: harness.DiskFault{ReadOnly: true}})
+	s.request(Request{Op: Disturb, Disk: harness.DiskFault{ReadOnly: true}})
 	for command := range fileCalls {
 		if got := s.store.call(command); !strings.Contains(got, "read-only file system") {
-			t.Errorf("%s: %s", command, got)
+			t.Errorf("%s: %s, want a read-only file system error", command, got)
 		}
 	}
 	log, _ := os.ReadFile(filepath.Join(s.dir, "log"))
@@ -106,16 +106,16 @@ func TestAnyCleanupPassesOverWritesAndFollowsLinks(t *testing.T) {
 		"empty": "after truncating log", "rename": "after renaming log", "unlink": "after removing log",
 	} {
 		s := startWithLog(t)
-		s.ask(Request{Op: Aim, Point: harness.Point{Call: harness.AnyPoint, After: true}})
+		s.request(Request{Op: Aim, Point: harness.Point{Call: harness.AnyPoint, After: true}})
 		s.expect(s.store.call("append"), "6 <nil>")
 		s.store.send(command)
-		s.expect(s.reached().Reached.String(), want)
+		s.expect(s.awaitHeldThread().Reached.String(), want)
 	}
 }
 
-func TestAFullDiskAlsoCutsTheFirstAppendToANewLogShort(t *testing.T) {
+func TestFullDiskAlsoCutsTheFirstAppendToANewLogShort(t *testing.T) {
 	s := startWithLog(t)
-	s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
 	s.expect(s.store.call("append"), "3 <nil>")
 	s.expect(s.store.call("rename"), "<nil>")
 	s.expect(s.store.call("empty"), "<nil>")

@@ -19,21 +19,21 @@ func TestFilesOfOnePurposeHaveOneClass(t *testing.T) {
 		"nb-1-big-CompressionInfo.db":                      "nb-*-big-CompressionInfo.db",
 		"a\x1b[m\n":                                        "a?[m?",
 	} {
-		if got := classOf(file); got != want {
+		if got := fileClass(file); got != want {
 			t.Errorf("%q: got %q, want %q", file, got, want)
 		}
 	}
 }
 
 func checkClass(t interface{ Fatalf(string, ...any) }, file string) {
-	class := classOf(file)
+	class := fileClass(file)
 	unfit := func(r rune) bool { return !unicode.IsPrint(r) || '0' <= r && r <= '9' }
 	if len([]rune(class)) > classMax || strings.ContainsFunc(class, unfit) {
 		t.Fatalf("%q has the class %q", file, class)
 	}
 }
 
-func TestAClassIsShortPrintableAndWithoutDigits(t *testing.T) {
+func TestClassIsShortPrintableAndWithoutDigits(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { checkClass(t, rapid.String().Draw(t, "file")) })
 }
 
@@ -54,7 +54,7 @@ func TestOnlyFilesInTheDirectoryAreData(t *testing.T) {
 		{"", "/proc/self/stat", false},
 		{"", "socket:[12]", false},
 	} {
-		if _, got := below(c.dir, c.file); got != c.want {
+		if _, got := relativeToDir(c.dir, c.file); got != c.want {
 			t.Errorf("%s in %q: got %v", c.file, c.dir, got)
 		}
 	}

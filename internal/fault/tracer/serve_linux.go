@@ -24,18 +24,20 @@ import (
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	s := &server{
 		requests: requests.Read[Request](ctx, in, cancel), stops: make(chan os.Signal, 1),
 		replies: json.NewEncoder(out), rand: rand.New(rand.NewPCG(1, 2)),
 	}
 	signal.Notify(s.stops, unix.SIGCHLD)
 	defer signal.Stop(s.stops)
+
 	for {
 		select {
 		case q := <-s.requests:
 			var last Reply // sent once the thread has exited, and so has detached everything
 			err := procfs.OnOwnThread(func() (err error) {
-				last, err = s.trace(ctx, q)
+				last, err = s.serveWhileTracing(ctx, q)
 				return err
 			})
 			if err != nil || ctx.Err() != nil {
@@ -55,45 +57,48 @@ type server struct {
 	stops    chan os.Signal // a traced thread has stopped
 	replies  *json.Encoder
 
-	rand    *rand.Rand      // seeded by each aim
-	threads map[int]*thread // by id
-	dir     string
-	disk    harness.DiskFault
-	full    fullDisk
-	holding bool // see HoldSyncs
-	hits    uint64
-	aim     *aim     // nil if there is none
-	symbols *symbols // of the last program, which are slow to read
+	rand       *rand.Rand      // seeded by each aim
+	threads    map[int]*thread // by id
+	dir        string
+	disk       harness.DiskFault
+	full       fullDisk
+	holdsSyncs bool // see HoldSyncs
+	hits       uint64
+	watch      *pointWatch // nil if there is none
+	symbols    *symbols    // of the last program, which are slow to read
 }
 
-// trace serves requests, beginning with q, until no fault is left. It returns the last reply.
-func (s *server) trace(ctx context.Context, q Request) (Reply, error) {
+// serveWhileTracing serves requests, beginning with q, until no fault is left. It returns the last
+// reply.
+func (s *server) serveWhileTracing(ctx context.Context, q Request) (Reply, error) {
 	s.threads = map[int]*thread{}
 	defer s.detachAll()
-	defer s.release()
+	defer s.endWatch()
+
 	for {
-		reply := s.answer(q)
-		if s.aim == nil && !s.disturbs() {
+		reply := s.handleRequest(q)
+		if s.watch == nil && !s.hasDiskFault() {
 			return reply, nil
 		}
 		if err := s.replies.Encode(reply); err != nil {
 			return reply, err
 		}
 		var ok bool
-		if q, ok = s.await(ctx); !ok {
+		if q, ok = s.awaitRequest(ctx); !ok {
 			return reply, nil
 		}
 	}
 }
 
-func (s *server) disturbs() bool { return s.holding || s.disk != harness.DiskFault{} }
+func (s *server) hasDiskFault() bool { return s.holdsSyncs || s.disk != harness.DiskFault{} }
 
-// await handles the traced threads until the next request.
-func (s *server) await(ctx context.Context) (Request, bool) {
+// awaitRequest handles the traced threads until the next request.
+func (s *server) awaitRequest(ctx context.Context) (Request, bool) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for {
-		busy := s.reap()
+		busy := s.reapThreads()
 		if pause := s.tick(time.Now()); busy {
 			timer.Reset(0)
 		} else {
@@ -112,19 +117,19 @@ func (s *server) await(ctx context.Context) (Request, bool) {
 
 // tick does what is due, and returns the time until the next call.
 func (s *server) tick(now time.Time) time.Duration {
-	next := s.steer(now)
+	next := s.advanceWatch(now)
 	for _, t := range s.threads {
-		if wait := t.delayed.Sub(now); wait > 0 {
+		if wait := t.delayedUntil.Sub(now); wait > 0 {
 			next = min(next, wait)
-		} else if !t.delayed.IsZero() && !s.holding {
-			t.delayed = time.Time{}
+		} else if !t.delayedUntil.IsZero() && !s.holdsSyncs {
+			t.delayedUntil = time.Time{}
 			s.resume(t, 0)
 		}
 	}
 	return next
 }
 
-func (s *server) answer(q Request) (r Reply) {
+func (s *server) handleRequest(q Request) (r Reply) {
 	var err error
 	switch q.Op {
 	case Disturb:
@@ -136,22 +141,23 @@ func (s *server) answer(q Request) (r Reply) {
 		r.Hits, s.hits, s.disk = s.hits, 0, harness.DiskFault{}
 	case HoldSyncs:
 		s.dir, err = q.Dir, s.attach(q.root())
-		s.holding = err == nil
+		s.holdsSyncs = err == nil
 	case ReleaseSyncs:
-		s.holding = false
+		s.holdsSyncs = false
 	case Aim:
-		s.release()
-		if err = s.takeAim(q); err != nil {
-			s.release()
+		s.endWatch()
+		if err = s.startWatch(q); err != nil {
+			s.endWatch()
 		}
 	case Release:
-		s.release()
+		s.endWatch()
 	case Look:
 	default:
 		err = fmt.Errorf("no operation %q", q.Op)
 	}
-	if r.Hits += s.hits; s.aim != nil {
-		r.Sighting = s.aim.Sighting
+
+	if r.Hits += s.hits; s.watch != nil {
+		r.Sighting = s.watch.Sighting
 	}
 	if err != nil {
 		r.Error = err.Error()

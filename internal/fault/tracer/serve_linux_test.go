@@ -65,7 +65,7 @@ func runStore(dir string) {
 			for range 4 {
 				busy.Go(func() {
 					for {
-						classOf("wal")
+						fileClass("wal")
 					}
 				})
 			}
@@ -127,25 +127,25 @@ func (c child) call(line string) string {
 	return c.receive()
 }
 
-type traced struct {
+type tracedStore struct {
 	*testing.T
 	store, server child
 	dir           string
 }
 
-func startTraced(t *testing.T) traced { return startTracedWith(t, nil) }
+func startTraced(t *testing.T) tracedStore { return startTracedWith(t, nil) }
 
-func startTracedWith(t *testing.T, attr *syscall.SysProcAttr) traced {
+func startTracedWith(t *testing.T, attr *syscall.SysProcAttr) tracedStore {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := traced{t, startChild(t, dir, attr), startChild(t, "server", nil), dir}
+	s := tracedStore{t, startChild(t, dir, attr), startChild(t, "server", nil), dir}
 	s.store.receive()
 	return s
 }
 
-func (s traced) ask(q Request) (r Reply) {
+func (s tracedStore) request(q Request) (r Reply) {
 	s.Helper()
 	q.Root, q.Dir = s.store.Process.Pid, s.dir
 	line, _ := json.Marshal(q)
@@ -155,29 +155,29 @@ func (s traced) ask(q Request) (r Reply) {
 	if strings.Contains(r.Error, unix.EPERM.Error()) && os.Getenv("CI") == "" {
 		s.Skip("SKIPPED: processes may not be traced here")
 	} else if r.Error != "" {
-		s.Fatal(r.Error)
+		s.Fatalf("the tracer replied with the error %q, want none", r.Error)
 	}
 	return r
 }
 
-// reached polls until a thread is held. The children's time limit ends the wait.
-func (s traced) reached() Reply {
+// awaitHeldThread polls until a thread is held. The children's time limit ends the wait.
+func (s tracedStore) awaitHeldThread() Reply {
 	s.Helper()
 	for {
-		if r := s.ask(Request{Op: Look}); r.Held {
+		if r := s.request(Request{Op: Look}); r.Held {
 			return r
 		}
 	}
 }
 
-func (s traced) expect(got, want string) {
+func (s tracedStore) expect(got, want string) {
 	s.Helper()
 	if !strings.Contains(got, want) {
 		s.Fatalf("got %q, want %q", got, want)
 	}
 }
 
-func (s traced) expectDetached() {
+func (s tracedStore) expectDetached() {
 	s.Helper()
 	for _, tid := range procfs.Numbered(procfs.File(s.store.Process.Pid, "task")) {
 		if by := procfs.Status(tid, "TracerPid"); by != "0" && by != "" {
@@ -199,13 +199,13 @@ func TestDiskFaultsHitPlainCallsOnDataFilesOnly(t *testing.T) {
 		{harness.DiskFault{ReadErrors: 1}, "load", "state: input/output error"},
 		{harness.DiskFault{Slow: 50 * time.Millisecond}, "save", "<nil>"},
 	} {
-		s.ask(Request{Op: Disturb, Disk: c.fault})
+		s.request(Request{Op: Disturb, Disk: c.fault})
 		began := time.Now()
 		s.expect(s.store.call(c.command), c.want) // through pipes, which must go on working
 		if took := time.Since(began); took < 2*c.fault.Slow {
 			t.Errorf("a write and a sync took %v", took)
 		}
-		if s.ask(Request{Op: Heal}).Hits == 0 {
+		if s.request(Request{Op: Heal}).Hits == 0 {
 			t.Errorf("%+v has hit nothing", c.fault)
 		}
 		s.expectDetached()
@@ -213,7 +213,7 @@ func TestDiskFaultsHitPlainCallsOnDataFilesOnly(t *testing.T) {
 	}
 }
 
-func TestAThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
+func TestThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
 	s := startTraced(t)
 	var tried []string
 	for _, want := range []string{
@@ -225,9 +225,10 @@ func TestAThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
 			After: strings.HasPrefix(want, "after"), File: "state-*.tmp",
 			Call: []string{"create", "write", "sync", "rename"}[len(tried)/2],
 		}
-		s.ask(Request{Op: Aim, Point: p})
+
+		s.request(Request{Op: Aim, Point: p})
 		s.store.send("save")
-		r := s.reached()
+		r := s.awaitHeldThread()
 		s.expect(r.Reached.String(), want+" state-*.tmp")
 		if tried = append(tried, r.Reached.String()); !slices.Equal(r.Passed, tried) {
 			t.Errorf("passed %q, want %q", r.Passed, tried)
@@ -235,34 +236,35 @@ func TestAThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(s.dir, "state")); (err == nil) != (len(tried) == 8) {
 			t.Errorf("%s: the new name: %v", want, err)
 		}
+
 		s.expect(s.store.call("ping"), "alive")
-		s.ask(Request{Op: Release})
+		s.request(Request{Op: Release})
 		s.expect(s.store.receive(), "<nil>")
 	}
 }
 
 func TestAnyPointPassesOverThoseToSkip(t *testing.T) {
 	s := startTraced(t)
-	s.ask(Request{
+	s.request(Request{
 		Op: Aim, Point: harness.Point{Call: harness.AnyPoint},
 		Skip: []string{"before creating state-*.tmp"},
 	})
 	s.store.send("save")
-	s.expect(s.reached().Reached.String(), "after creating")
+	s.expect(s.awaitHeldThread().Reached.String(), "after creating")
 }
 
 const thisPackage = "cartwheel/internal/fault/tracer."
 
-func TestAThreadIsHeldAtAFunctionAndGoesOnUnharmed(t *testing.T) {
+func TestThreadIsHeldAtAFunctionAndGoesOnUnharmed(t *testing.T) {
 	s := startTraced(t)
-	s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+	s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
 	s.store.send("save")
-	s.reached()
+	s.awaitHeldThread()
 	if files, _ := os.ReadDir(s.dir); len(files) > 0 {
 		t.Errorf("the function has run: %v", files)
 	}
 	s.expect(s.store.call("ping"), "alive")
-	s.ask(Request{Op: Release})
+	s.request(Request{Op: Release})
 	s.expect(s.store.receive(), "<nil>")
 	s.expectDetached()
 }
@@ -272,22 +274,22 @@ func TestReleasingBreakpointsNeverKillsTheStore(t *testing.T) {
 	s := startTraced(t)
 	s.store.call("spin")
 	for i := range 20 {
-		s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "classOf"}})
+		s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "classOf"}})
 		if i%2 == 0 {
-			s.reached()
+			s.awaitHeldThread()
 		}
-		s.ask(Request{Op: Release})
+		s.request(Request{Op: Release})
 	}
 	s.expect(s.store.call("ping"), "alive")
 }
 
-func TestADyingHarnessLeavesNoBreakpointAndNoStoppedThread(t *testing.T) {
+func TestDyingHarnessLeavesNoBreakpointAndNoStoppedThread(t *testing.T) {
 	for _, held := range []bool{false, true} {
 		s := startTraced(t)
-		s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+		s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
 		if held {
 			s.store.send("save")
-			s.reached()
+			s.awaitHeldThread()
 		}
 		_ = s.server.in.Close()
 		_ = s.server.Wait()
@@ -315,40 +317,39 @@ func TestOnlyTheProjectsOwnFunctionsAreChosen(t *testing.T) {
 }
 
 // awaitCall polls until a thread of the store is in a system call.
-func (s traced) awaitCall(number int) {
+func (s tracedStore) awaitCall(number int) {
 	s.Helper()
-	for !slices.ContainsFunc(procfs.Numbered(procfs.File(s.store.Process.Pid, "task")),
-		func(tid int) bool {
-			call, _ := os.ReadFile(procfs.File(tid, "syscall"))
-			return strings.HasPrefix(string(call), fmt.Sprint(number, " "))
-		}) {
-		s.ask(Request{Op: Look}) // fails after the children's time limit
+	for !slices.ContainsFunc(procfs.Numbered(procfs.File(s.store.Process.Pid, "task")), func(tid int) bool {
+		call, _ := os.ReadFile(procfs.File(tid, "syscall"))
+		return strings.HasPrefix(string(call), fmt.Sprint(number, " "))
+	}) {
+		s.request(Request{Op: Look}) // fails after the children's time limit
 	}
 }
 
 func TestHeldCallsWaitForTheirReleaseAndNotForATime(t *testing.T) {
 	for call, slow := range map[int]time.Duration{unix.SYS_FSYNC: 0, unix.SYS_WRITE: 1} {
 		s := startTraced(t)
-		s.ask(Request{Op: HoldSyncs})
-		s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Slow: slow}})
+		s.request(Request{Op: HoldSyncs})
+		s.request(Request{Op: Disturb, Disk: harness.DiskFault{Slow: slow}})
 		s.store.send("save")
 		for range 20 {
 			s.awaitCall(call)
 			s.expect(s.store.call("ping"), "alive")
 		}
-		s.ask(Request{Op: ReleaseSyncs})
+		s.request(Request{Op: ReleaseSyncs})
 		s.expect(s.store.receive(), "<nil>")
 	}
 }
 
 func TestAimNamesAMissingFunction(t *testing.T) {
 	s := startTraced(t)
-	s.ask(Request{Op: Aim, Point: harness.Point{Function: "_ZN7generic4main17hda433ebcb978b772E"}})
+	s.request(Request{Op: Aim, Point: harness.Point{Function: "_ZN7generic4main17hda433ebcb978b772E"}})
 
-	if got := s.ask(Request{Op: Look}).MissingFunction; got != "generic::main" {
+	if got := s.request(Request{Op: Look}).MissingFunction; got != "generic::main" {
 		t.Errorf("got %q, want generic::main", got)
 	}
-	s.ask(Request{Op: Release})
+	s.request(Request{Op: Release})
 }
 
 // The symbols of Rust are those of internal/checker/crash/testdata/programs/generic.rs.

@@ -11,6 +11,5 @@ import (
 
 // Serve is not supported on this platform.
 func Serve(context.Context, io.Reader, io.Writer) error {
-	return fmt.Errorf("the tracer exists for amd64 and arm64 on Linux, not for %s/%s", runtime.GOOS,
-		runtime.GOARCH)
+	return fmt.Errorf("the tracer exists for amd64 and arm64 on Linux, not for %s/%s", runtime.GOOS, runtime.GOARCH)
 }

@@ -22,8 +22,7 @@ import (
 // removeHandler takes a signal away from Go's runtime.
 func removeHandler(sig unix.Signal) {
 	var action [4]uint64
-	_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&action)),
-		0, 8, 0, 0)
+	_, _, _ = unix.RawSyscall6(unix.SYS_RT_SIGACTION, uintptr(sig), uintptr(unsafe.Pointer(&action)), 0, 8, 0, 0)
 }
 
 // pollWithoutHandlers prints the error of an epoll_wait that no event ends.
@@ -43,7 +42,7 @@ func segfault() {
 }
 
 // startPolling starts a store, and returns its thread that waits in [pollWithoutHandlers].
-func startPolling(t *testing.T) (s traced, tid int) {
+func startPolling(t *testing.T) (s tracedStore, tid int) {
 	t.Helper()
 	if runtime.GOARCH != "amd64" {
 		t.Skip("SKIPPED: calls are restarted only on amd64")
@@ -60,26 +59,27 @@ func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
 	s.store.call("poll often")
 	slow := Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}}
 	for i := range 30 {
-		if s.ask(slow); i%2 == 0 {
-			s.ask(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+		if s.request(slow); i%2 == 0 {
+			s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
 			_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGURG) // ignored by default
-			s.ask(Request{Op: Release})
+			s.request(Request{Op: Release})
 		}
-		s.ask(Request{Op: Heal})
+		s.request(Request{Op: Heal})
 		s.expect(s.store.call("ping"), "alive")
 	}
-	for s.ask(slow); !strings.HasPrefix(procfs.Status(tid, "State"), "S"); {
-		s.ask(Request{Op: Look})
+
+	for s.request(slow); !strings.HasPrefix(procfs.Status(tid, "State"), "S"); {
+		s.request(Request{Op: Look})
 	}
 	_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGWINCH)
 	s.expect(s.store.receive(), unix.EINTR.Error())
 }
 
 // Go's runtime sends such a signal, too, when it tries to preempt the polling thread.
-func TestAnIgnoredSignalInterruptsNoCallWhileTheTracerDetaches(t *testing.T) {
+func TestIgnoredSignalInterruptsNoCallWhileTheTracerDetaches(t *testing.T) {
 	s, tid := startPolling(t)
 	for range 10 {
-		s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}})
+		s.request(Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}})
 		ctx, cancel := context.WithCancel(t.Context())
 		var signalling sync.WaitGroup
 		signalling.Go(func() {
@@ -88,19 +88,19 @@ func TestAnIgnoredSignalInterruptsNoCallWhileTheTracerDetaches(t *testing.T) {
 				runtime.Gosched()
 			}
 		})
-		s.ask(Request{Op: Heal})
+		s.request(Request{Op: Heal})
 		cancel()
 		signalling.Wait()
 		s.expect(s.store.call("ping"), "alive")
 	}
 }
 
-func TestATracedFirstProcessDiesOfASegmentationFault(t *testing.T) {
+func TestTracedFirstProcessDiesOfASegmentationFault(t *testing.T) {
 	s := startTracedWith(t, &syscall.SysProcAttr{
 		Cloneflags:  unix.CLONE_NEWPID | unix.CLONE_NEWUSER,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
 	})
-	s.ask(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
 	s.store.send("segfault")
 	s.expect(fmt.Sprint(s.store.Wait()), "segmentation fault")
 }

@@ -34,13 +34,12 @@ type function struct {
 // functionsMin tells a program from a launcher, such as java, whose work is done elsewhere.
 const functionsMin = 200
 
-// symbolsOf returns the symbols of the program that has used the most processor time in the given
-// processes, which passes over scripts that start a store. It reuses last if that is the program.
-func symbolsOf(pids []int, last *symbols) *symbols {
+// busiestProgramSymbols returns the symbols of the program that has used the most processor time in
+// the given processes, which passes over scripts that start a store. It reuses last if that is the
+// program.
+func busiestProgramSymbols(pids []int, last *symbols) *symbols {
 	const userTime, systemTime = 14, 15
-	used := func(pid int) uint64 {
-		return procfs.Stat(pid, userTime) + procfs.Stat(pid, systemTime)
-	}
+	used := func(pid int) uint64 { return procfs.Stat(pid, userTime) + procfs.Stat(pid, systemTime) }
 	busiest := slices.MaxFunc(pids, func(a, b int) int {
 		return cmp.Or(cmp.Compare(used(a), used(b)), cmp.Compare(a, b))
 	})
@@ -49,6 +48,7 @@ func symbolsOf(pids []int, last *symbols) *symbols {
 		return nil
 	}
 	defer func() { _ = file.Close() }()
+
 	info, err := file.Stat()
 	if err != nil {
 		return nil
@@ -57,8 +57,9 @@ func symbolsOf(pids []int, last *symbols) *symbols {
 		info.Size() == last.file.Size() {
 		return last
 	}
+
 	s := &symbols{file: info}
-	if program, err := elf.NewFile(file); err == nil && program.Machine == machine &&
+	if program, err := elf.NewFile(file); err == nil && program.Machine == elfMachine &&
 		program.Class == elf.ELFCLASS64 {
 		s.entry, s.functions = program.Entry, functionsIn(file, program)
 	}
@@ -71,11 +72,13 @@ func functionsIn(file *os.File, program *elf.File) (all []function) {
 	if len(table) == 0 && lines == nil {
 		table, _ = program.DynamicSymbols()
 	}
+
 	for _, s := range table {
 		if elf.ST_TYPE(s.Info) == elf.STT_FUNC && s.Section != elf.SHN_UNDEF && s.Size > 0 {
 			all = append(all, function{s.Name, s.Value})
 		}
 	}
+
 	if lines != nil && len(table) == 0 {
 		all = goFunctions(program, lines)
 	}
@@ -98,19 +101,23 @@ func goFunctions(program *elf.File, lines *elf.Section) (all []function) {
 	if err != nil || text == nil || len(data) < textStart+8 {
 		return nil
 	}
+
 	start, certain := text.Addr, true // older tables have absolute addresses
 	if magic := program.ByteOrder.Uint32(data); magic == go118 || magic == go120 {
 		stated := program.ByteOrder.Uint64(data[textStart:])
 		start, certain = cmp.Or(stated, start), stated != 0
 	}
+
 	table, err := gosym.NewTable(nil, gosym.NewLineTable(data, start))
 	if err != nil {
 		return nil
 	}
+
 	for _, f := range table.Funcs {
 		certain = certain || f.Entry == program.Entry && strings.HasPrefix(f.Name, "_rt0_")
 		all = append(all, function{f.Name, f.Entry})
 	}
+
 	if !certain {
 		return nil
 	}
@@ -126,6 +133,7 @@ func ownFunctions(all []function, module string) []function {
 	if len(parts) == 3 && strings.HasPrefix(owner, "git") {
 		owner += "/" + parts[1]
 	}
+
 	return slices.DeleteFunc(all, func(f function) bool {
 		host, _, nested := strings.Cut(f.name, "/")
 		switch {
@@ -173,8 +181,8 @@ func withoutHashes(symbol string) string {
 	return demangle.Filter(buildSuffix.ReplaceAllString(symbol, ""))
 }
 
-// draw returns random functions.
-func (s *symbols) draw(r *rand.Rand) (chosen []function) {
+// randomFunctions returns random functions.
+func (s *symbols) randomFunctions(r *rand.Rand) (chosen []function) {
 	for range min(drawnMax, 1+len(s.functions)/10) {
 		chosen = append(chosen, s.functions[r.IntN(len(s.functions))])
 	}

@@ -20,16 +20,16 @@ import (
 
 // A thread is one that is traced.
 type thread struct {
-	id      int
-	met     bool           // it has stopped before
-	call    *harness.Point // the call on a data file that it is making, if an aim watches those
-	delayed time.Time      // until when a slow disk keeps it stopped
+	id           int
+	hasStopped   bool           // it has stopped before
+	call         *harness.Point // the call on a data file that it is making, if an aim watches those
+	delayedUntil time.Time      // until when a slow disk keeps it stopped
 	// The error of its skipped call. It is set when the call returns, because a container's seccomp
 	// filter refuses a skipped call with an error of its own.
-	fails   unix.Errno
-	count   uint64 // of a write that was cut short; the program expects it back in its register
-	unclear bool   // it may have reached a breakpoint that was removed since
-	leaving bool   // it has to be interrupted once more before it is detached
+	injectedErrno     unix.Errno
+	originalCount     uint64 // of a write that was cut short; the program expects it back in its register
+	mayBeAtBreakpoint bool   // it may have reached a breakpoint that was removed since
+	detaching         bool   // it has to be interrupted once more before it is detached
 }
 
 // root returns the node's first process, or 0 if the node is dead.
@@ -37,12 +37,12 @@ func (q Request) root() int {
 	if q.Container == "" {
 		return q.Root
 	}
-	return initAmong(procfs.Numbered("/proc"), q.Container)
+	return findContainerInit(procfs.Numbered("/proc"), q.Container)
 }
 
-// initAmong returns the process that is in a container's cgroup and has the PID 1 there, or 0. The
-// commands of "docker exec" are in the cgroup too, but are not its descendants.
-func initAmong(pids []int, container string) int {
+// findContainerInit returns the process that is in a container's cgroup and has the PID 1 there, or
+// 0. The commands of "docker exec" are in the cgroup too, but are not its descendants.
+func findContainerInit(pids []int, container string) int {
 	for _, pid := range procfs.InContainer(pids, container) {
 		if strings.HasSuffix(procfs.Status(pid, "NSpid"), "\t1") {
 			return pid
@@ -51,8 +51,8 @@ func initAmong(pids []int, container string) int {
 	return 0
 }
 
-// seizeLimit is how long attach waits for another tracer, such as the one that skews clocks.
-const seizeLimit = 2 * time.Second
+// seizeTimeout is how long attach waits for another tracer, such as the one that skews clocks.
+const seizeTimeout = 2 * time.Second
 
 // attach traces all threads of a process and of its descendants, and all that they start. Each is
 // interrupted, so that it goes on in the way that the present faults need.
@@ -60,10 +60,12 @@ func (s *server) attach(root int) error {
 	if root == 0 {
 		return errors.New("the node has no process")
 	}
+
 	for _, t := range s.threads {
 		_ = unix.PtraceInterrupt(t.id) // it may have exited
 	}
-	for deadline, found := time.Now().Add(seizeLimit), true; found; {
+
+	for deadline, found := time.Now().Add(seizeTimeout), true; found; {
 		found = false
 		for _, pid := range procfs.Descendants([]int{root}) {
 			for _, tid := range procfs.Numbered(procfs.File(pid, "task")) {
@@ -73,7 +75,7 @@ func (s *server) attach(root int) error {
 				switch err := seize(tid); {
 				case err == nil:
 					s.threads[tid], found = &thread{id: tid}, true
-				case errors.Is(err, errTaken) && time.Now().Before(deadline):
+				case errors.Is(err, errAlreadyTraced) && time.Now().Before(deadline):
 					time.Sleep(time.Millisecond)
 					found = true
 				case !procfs.Gone(err):
@@ -85,7 +87,7 @@ func (s *server) attach(root int) error {
 	return nil
 }
 
-var errTaken = errors.New("a debugger traces it")
+var errAlreadyTraced = errors.New("a debugger traces it")
 
 func seize(tid int) error {
 	const options = unix.PTRACE_O_TRACESYSGOOD | unix.PTRACE_O_TRACECLONE |
@@ -94,32 +96,34 @@ func seize(tid int) error {
 	if errno == 0 {
 		return unix.PtraceInterrupt(tid)
 	}
+
 	switch state, by := procfs.Status(tid, "State"), procfs.Status(tid, "TracerPid"); {
 	case state == "" || by == "" || state[0] == 'Z' || state[0] == 'X':
 		return unix.ESRCH
 	case by == strconv.Itoa(unix.Gettid()): // a traced thread has just started it
 		return nil
 	case by != "0":
-		return errTaken
+		return errAlreadyTraced
 	}
 	return fmt.Errorf("ptrace: %w", errno)
 }
 
-// batch is how many stops are handled before timers and requests get their turn.
-const batch = 200
+// reapBatchSize is how many stops are handled before timers and requests get their turn.
+const reapBatchSize = 200
 
-// reap handles the threads that have stopped or exited, and reports whether more may be waiting.
-func (s *server) reap() bool {
-	for range batch {
+// reapThreads handles the threads that have stopped or exited, and reports whether more may be
+// waiting.
+func (s *server) reapThreads() bool {
+	for range reapBatchSize {
 		var status unix.WaitStatus
 		tid, err := unix.Wait4(-1, &status, unix.WALL|unix.WNOHANG|unix.WNOTHREAD, nil)
 		switch {
 		case err != nil || tid == 0:
 			return false
 		case status.Exited() || status.Signaled():
-			s.forget(tid)
+			s.forgetThread(tid)
 		default:
-			s.stopped(s.thread(tid), unix.Signal(status>>8&0xff), int(status>>16))
+			s.handleStop(s.thread(tid), unix.Signal(status>>8&0xff), int(status>>16))
 		}
 	}
 	return true
@@ -128,35 +132,37 @@ func (s *server) reap() bool {
 // thread returns the thread with an id. The kernel may report a new one before its creation.
 func (s *server) thread(tid int) *thread {
 	if s.threads[tid] == nil {
-		s.threads[tid] = &thread{id: tid, unclear: true}
+		s.threads[tid] = &thread{id: tid, mayBeAtBreakpoint: true}
 	}
 	return s.threads[tid]
 }
 
-func (s *server) forget(tid int) {
-	if a := s.aim; a != nil && a.holds == s.threads[tid] {
-		a.holds, a.Held = nil, false
+func (s *server) forgetThread(tid int) {
+	if w := s.watch; w != nil && w.heldThread == s.threads[tid] {
+		w.heldThread, w.Held = nil, false
 	}
 	if delete(s.threads, tid); len(s.threads) == 0 {
-		s.disk, s.holding = harness.DiskFault{}, false // the next process must be able to start
+		s.disk, s.holdsSyncs = harness.DiskFault{}, false // the next process must be able to start
 	}
 }
 
-// stopped handles one stop of a thread. ptrace(2) describes their kinds under "Stopped states".
-func (s *server) stopped(t *thread, sig unix.Signal, event int) {
+// handleStop handles one stop of a thread. ptrace(2) describes their kinds under "Stopped states".
+func (s *server) handleStop(t *thread, sig unix.Signal, event int) {
 	if b := s.breakpoints(); b != nil {
-		if !t.met {
+		if !t.hasStopped {
 			b.clearChild(t.id)
 		}
-		t.unclear = t.unclear && hasSignal(t.id, "SigPnd", unix.SIGTRAP)
+		t.mayBeAtBreakpoint = t.mayBeAtBreakpoint && hasSignal(t.id, "SigPnd", unix.SIGTRAP)
 	}
-	t.met = true
-	leaves := t.leaving && event == unix.PTRACE_EVENT_STOP
+
+	t.hasStopped = true
+	leaves := t.detaching && event == unix.PTRACE_EVENT_STOP
+
 	// Any other stop cancels an interrupt.
-	t.leaving = t.leaving && !leaves && unix.PtraceInterrupt(t.id) == nil
+	t.detaching = t.detaching && !leaves && unix.PtraceInterrupt(t.id) == nil
 	switch {
 	case sig == unix.SIGTRAP|0x80:
-		s.atCall(t)
+		s.handleSyscallStop(t)
 	case event == unix.PTRACE_EVENT_STOP && sig != unix.SIGTRAP: // it stays stopped, as by SIGSTOP
 		_, _, _ = unix.Syscall(unix.SYS_PTRACE, unix.PTRACE_LISTEN, uintptr(t.id), 0)
 	case leaves:
@@ -166,10 +172,10 @@ func (s *server) stopped(t *thread, sig unix.Signal, event int) {
 		procfs.RestartCall(t.id)
 		s.resume(t, 0)
 	case event != 0:
-		s.created(t, event)
+		s.handleCloneOrExec(t, event)
 		s.resume(t, 0)
-	case sig == unix.SIGTRAP && s.atBreakpoint(t):
-	case crashes(t.id, sig):
+	case sig == unix.SIGTRAP && s.handleBreakpoint(t):
+	case isFatalSignal(t.id, sig):
 		// The first process of a container survives this while it is traced (force_sig_info_to_task
 		// in kernel/signal.c). Without a tracer, it repeats the instruction and dies.
 		s.detach(t, sig)
@@ -181,14 +187,13 @@ func (s *server) stopped(t *thread, sig unix.Signal, event int) {
 
 // detach lets a stopped thread go on untraced, with a signal or with none.
 func (s *server) detach(t *thread, sig unix.Signal) {
-	_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_DETACH, uintptr(t.id), 0, uintptr(sig),
-		0, 0)
-	s.forget(t.id)
+	_, _, _ = unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_DETACH, uintptr(t.id), 0, uintptr(sig), 0, 0)
+	s.forgetThread(t.id)
 }
 
-// crashes reports whether a thread has stopped for a signal that its own instruction has caused,
-// and that has no handler.
-func crashes(tid int, sig unix.Signal) bool {
+// isFatalSignal reports whether a thread has stopped for a signal that its own instruction has
+// caused, and that has no handler.
+func isFatalSignal(tid int, sig unix.Signal) bool {
 	switch sig {
 	case unix.SIGSEGV, unix.SIGBUS, unix.SIGILL, unix.SIGFPE, unix.SIGTRAP:
 		var info unix.Siginfo
@@ -210,36 +215,36 @@ func hasSignal(tid int, set string, sig unix.Signal) bool {
 // or after an ignored signal has woken it. Threads that are frozen or wait for the disk are not
 // waited for; the exit of the tracing thread detaches them.
 func (s *server) detachAll() {
-	s.disk, s.holding = harness.DiskFault{}, false
+	s.disk, s.holdsSyncs = harness.DiskFault{}, false
 	for _, t := range s.threads {
-		if t.leaving = unix.PtraceInterrupt(t.id) == nil; !t.delayed.IsZero() {
+		if t.detaching = unix.PtraceInterrupt(t.id) == nil; !t.delayedUntil.IsZero() {
 			s.resume(t, 0)
 		}
 	}
 	s.reapWhile(func(t *thread) bool {
-		if !t.leaving || t.count != 0 {
-			return t.count != 0
+		if !t.detaching || t.originalCount != 0 {
+			return t.originalCount != 0
 		}
 		state := procfs.Status(t.id, "State")
 		return strings.HasPrefix(state, "R") || strings.HasPrefix(state, "t")
 	})
 }
 
-// stopLimit is how long threads may take to stop after an interrupt.
-const stopLimit = 3 * time.Second
+// stopTimeout is how long threads may take to stop after an interrupt.
+const stopTimeout = 3 * time.Second
 
-// reapWhile handles stops for as long as any thread is awaited, up to stopLimit.
+// reapWhile handles stops for as long as any thread is awaited, up to stopTimeout.
 func (s *server) reapWhile(awaited func(*thread) bool) {
-	for end := time.Now().Add(stopLimit); time.Now().Before(end) &&
+	for end := time.Now().Add(stopTimeout); time.Now().Before(end) &&
 		slices.ContainsFunc(slices.Collect(maps.Values(s.threads)), awaited); {
-		if !s.reap() {
+		if !s.reapThreads() {
 			time.Sleep(200 * time.Microsecond)
 		}
 	}
 }
 
-// created notes that a thread has started another one, or a new program.
-func (s *server) created(t *thread, event int) {
+// handleCloneOrExec notes that a thread has started another one, or a new program.
+func (s *server) handleCloneOrExec(t *thread, event int) {
 	other, err := unix.PtraceGetEventMsg(t.id)
 	switch {
 	case err != nil:
@@ -248,17 +253,17 @@ func (s *server) created(t *thread, event int) {
 			s.thread(int(other))
 		}
 	case int(other) != t.id: // it has taken over the id of the first thread
-		s.forget(int(other))
+		s.forgetThread(int(other))
 	}
-	if a := s.aim; a != nil && event == unix.PTRACE_EVENT_EXEC {
-		a.premature = false
+	if w := s.watch; w != nil && event == unix.PTRACE_EVENT_EXEC {
+		w.inContainerRuntime = false
 	}
 }
 
 // resume lets a thread go on with a signal, or with none. It will stop at system calls only if a
 // fault needs that.
 func (s *server) resume(t *thread, sig unix.Signal) {
-	if s.disturbs() || s.aim.watchesCalls() || t.fails != 0 || t.count != 0 {
+	if s.hasDiskFault() || s.watch.watchesCalls() || t.injectedErrno != 0 || t.originalCount != 0 {
 		_ = unix.PtraceSyscall(t.id, int(sig)) // fails only if the thread has been killed
 	} else {
 		_ = unix.PtraceCont(t.id, int(sig))
@@ -275,8 +280,8 @@ type syscallInfo struct {
 	args   [6]uint64
 }
 
-// syscallOf returns the call at which a thread has stopped. It is zero for a 32-bit call.
-func syscallOf(tid int) (info syscallInfo) {
+// currentSyscall returns the call at which a thread has stopped. It is zero for a 32-bit call.
+func currentSyscall(tid int) (info syscallInfo) {
 	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GET_SYSCALL_INFO, uintptr(tid),
 		unsafe.Sizeof(info), uintptr(unsafe.Pointer(&info)), 0, 0)
 	if errno != 0 || info.arch != auditArch {
