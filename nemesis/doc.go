@@ -31,7 +31,7 @@
 //     on the seed, the link and the time, but not on the order of packets of one instant.
 //  3. internal/fault/inject/shape.go: losses has the packet filter's options, and lossy lists the
 //     name. What changes packets rather than loses them goes into
-//     harness/cluster/docker/shaper/fate.go instead.
+//     harness/cluster/docker/shaper/action.go instead.
 //  4. harness/cluster/clustertest/disturb.go: an example in shapesOf, with which the conformance
 //     suite tries every cluster.
 //  5. nemesis/packet.go: the entry "nth" in the Faults of packets.

@@ -24,10 +24,10 @@ type ClientPath struct {
 }
 
 // renderClientRules writes the rules for packets from and to clients; in and out are the faults
-// that block each direction. The rules follow those of [render]. An inbound probe is a TCP SYN, the
-// only packet that the harness can send through a published port, so SYNs do not count as dropped.
-// An outbound probe is a datagram to the gateway, which is counted before and after the blocking
-// rule and then dropped. Replies from the admin port leave before the blocking rule.
+// that block each direction. The rules follow those of [renderInputRules]. An inbound probe is a
+// TCP SYN, the only packet that the harness can send through a published port, so SYNs do not count
+// as dropped. An outbound probe is a datagram to the gateway, which is counted before and after the
+// blocking rule and then dropped. Replies from the admin port leave before the blocking rule.
 func renderClientRules(c ClientPath, in, out []string) string {
 	var b strings.Builder
 	for i, g := range c.Gateways {

@@ -46,7 +46,7 @@ func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
 	})
 }
 
-// withProbesPaused is like locked, and also keeps probes from running.
+// withProbesPaused is like withLock, and also keeps probes from running.
 func (l *Links) withProbesPaused(ctx context.Context, do func(*nodeSet) error) error {
 	if err := l.probing.Acquire(ctx, probesMax); err != nil {
 		return err

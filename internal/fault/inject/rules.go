@@ -60,7 +60,7 @@ func indexedName(name harness.NodeID, i int) harness.NodeID {
 	return harness.NodeID(fmt.Sprintf("%s@%d", name, i+1))
 }
 
-// withoutIndex undoes nth in a mark, so that the counters of a node's addresses add up.
+// withoutIndex undoes indexedName in a mark, so that the counters of a node's addresses add up.
 func withoutIndex(mark string) string {
 	name, rest, numbered := strings.Cut(mark, "@")
 	if !numbered {
@@ -93,7 +93,7 @@ var cutParts = []string{"rest", "udp"}
 // A lossRule is a fault that drops some packets of a link.
 type lossRule struct {
 	fault string
-	match string // iptables options that select the packets, see losses
+	match string // iptables options that select the packets, see lossMatches
 }
 
 // linkFaults are the faults on the link from one peer.

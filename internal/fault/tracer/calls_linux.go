@@ -76,7 +76,7 @@ var fileSyscalls = map[uint64]callKind{
 type fileCall struct {
 	callKind
 	syscallInfo
-	file       string // relative to the data directory, if data is set
+	file       string // relative to the data directory, if isDataFile is set
 	isDataFile bool
 }
 

@@ -194,8 +194,8 @@ func randomizeOptions(seed uint64, o harness.StoreOptions) harness.StoreOptions 
 	return o
 }
 
-// baselineOps is the number of operations up to which the hint and transfer rates that vary picks
-// are high enough to move a run's data in time.
+// baselineOps is the number of operations up to which the hint and transfer rates that
+// randomizeOptions picks are high enough to move a run's data in time.
 const baselineOps = 1000
 
 // scaleRates raises the random hint and transfer rates in proportion to a larger run. Rates that

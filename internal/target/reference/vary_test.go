@@ -7,7 +7,8 @@ import (
 	"cartwheel/harness"
 )
 
-// Each setting that vary randomizes must differ from its default in some seeds, but not in all.
+// Each setting that randomizeOptions changes must differ from its default in some seeds, but not in
+// all.
 func TestSeedsVaryEverySetting(t *testing.T) {
 	const seeds = 200
 	set := map[string]int{}

@@ -23,7 +23,7 @@ type packetAction struct {
 	lost       bool // the link's queue is full
 	delay      time.Duration
 	duplicates int
-	flipBit    int // if spoilt, the payload bit to flip, modulo the payload's length
+	flipBit    int // if corrupted, the payload bit to flip, modulo the payload's length
 	corrupted  bool
 }
 
