@@ -34,7 +34,7 @@ func TestCallWithoutCompletionIsIndeterminate(t *testing.T) {
 }
 
 func TestFailureWithoutAnErrorIsServed(t *testing.T) {
-	requests := Requests(example)
+	requests := slices.DeleteFunc(OfClients(example), func(c Call) bool { return !c.Completed() })
 	if len(requests) != 2 || !requests[0].Served() || !requests[1].Served() {
 		t.Errorf("got %v, want two requests that were served", requests)
 	}
