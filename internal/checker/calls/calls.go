@@ -17,14 +17,14 @@ import (
 // such calls share the placeholder, so it must not be changed.
 type Call struct{ Inv, Done *harness.Op }
 
-var never = &harness.Op{Index: -1, Kind: harness.Info, Time: timeline.Forever, GivenUp: true}
+var neverCompleted = &harness.Op{Index: -1, Kind: harness.Info, Time: timeline.Forever, GivenUp: true}
 
 // Of returns the calls of a history, in the order of their invocations.
 func Of(h []harness.Op) []Call {
 	pairs := history.Pairs(h)
 	all := make([]Call, len(pairs))
 	for i, p := range pairs {
-		all[i] = Call{&h[p.Invoke], never}
+		all[i] = Call{&h[p.Invoke], neverCompleted}
 		if p.Completion >= 0 {
 			all[i].Done = &h[p.Completion]
 		}
@@ -67,7 +67,7 @@ func (c Call) Function() string {
 }
 
 // Completed reports whether the history has the call's completion.
-func (c Call) Completed() bool { return c.Done != never }
+func (c Call) Completed() bool { return c.Done != neverCompleted }
 
 // Served reports whether the store answered the call. A failure without an error counts as an
 // answer, because that is how a compare-and-set ends if it finds another value, see
