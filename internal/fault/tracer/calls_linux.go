@@ -206,7 +206,7 @@ func stringAt(tid int, address uint64) string {
 
 // handleSyscallStop handles a thread that is entering or leaving a system call.
 func (s *server) handleSyscallStop(t *thread) {
-	info, made := currentSyscall(t.id), t.call
+	info, pendingCall := currentSyscall(t.id), t.call
 	t.call = nil
 	switch info.op {
 	case unix.PTRACE_SYSCALL_INFO_ENTRY:
@@ -227,7 +227,7 @@ func (s *server) handleSyscallStop(t *thread) {
 			t.originalCount = 0
 		} else if -info.number == uint64(unix.EINTR) && procfs.RestartCall(t.id) {
 			_ = unix.PtraceInterrupt(t.id) // the same
-		} else if made != nil && int64(info.number) >= 0 && s.onCallSuccess(t, *made) {
+		} else if pendingCall != nil && int64(info.number) >= 0 && s.onCallSuccess(t, *pendingCall) {
 			return
 		}
 	}

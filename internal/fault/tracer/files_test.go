@@ -55,7 +55,7 @@ func TestOnlyFilesInTheDirectoryAreData(t *testing.T) {
 		{"", "socket:[12]", false},
 	} {
 		if _, got := relativeToDir(c.dir, c.file); got != c.want {
-			t.Errorf("%s in %q: got %v", c.file, c.dir, got)
+			t.Errorf("%s in %q: got %v, want %v", c.file, c.dir, got, c.want)
 		}
 	}
 }

@@ -39,9 +39,9 @@ const functionsMin = 200
 // program.
 func busiestProgramSymbols(pids []int, last *symbols) *symbols {
 	const userTime, systemTime = 14, 15
-	used := func(pid int) uint64 { return procfs.Stat(pid, userTime) + procfs.Stat(pid, systemTime) }
+	cpuTime := func(pid int) uint64 { return procfs.Stat(pid, userTime) + procfs.Stat(pid, systemTime) }
 	busiest := slices.MaxFunc(pids, func(a, b int) int {
-		return cmp.Or(cmp.Compare(used(a), used(b)), cmp.Compare(a, b))
+		return cmp.Or(cmp.Compare(cpuTime(a), cpuTime(b)), cmp.Compare(a, b))
 	})
 	file, err := os.Open(procfs.File(busiest, "exe"))
 	if err != nil {

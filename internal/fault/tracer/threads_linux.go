@@ -97,12 +97,12 @@ func seize(tid int) error {
 		return unix.PtraceInterrupt(tid)
 	}
 
-	switch state, by := procfs.Status(tid, "State"), procfs.Status(tid, "TracerPid"); {
-	case state == "" || by == "" || state[0] == 'Z' || state[0] == 'X':
+	switch state, tracerPID := procfs.Status(tid, "State"), procfs.Status(tid, "TracerPid"); {
+	case state == "" || tracerPID == "" || state[0] == 'Z' || state[0] == 'X':
 		return unix.ESRCH
-	case by == strconv.Itoa(unix.Gettid()): // a traced thread has just started it
+	case tracerPID == strconv.Itoa(unix.Gettid()): // a traced thread has just started it
 		return nil
-	case by != "0":
+	case tracerPID != "0":
 		return errAlreadyTraced
 	}
 	return fmt.Errorf("ptrace: %w", errno)
