@@ -65,8 +65,8 @@ func parseDockerfile(text string) dockerfileStage {
 		}
 
 		name, rest := strings.ToUpper(m[1]), m[2]
-		if here := hereDocument.FindStringSubmatch(rest); here != nil {
-			endOfDocument = here[1]
+		if hereDoc := hereDocument.FindStringSubmatch(rest); hereDoc != nil {
+			endOfDocument = hereDoc[1]
 			continue
 		}
 
@@ -172,7 +172,7 @@ func portNumber(text string) int {
 // buildContext returns the directory, from that of a Dockerfile up to the repository's root, that
 // has most of the files which it copies. If they are equal, as for "COPY . .", it is the project's.
 func (p *project) buildContext(dockerfile string, im dockerfileStage) string {
-	found := func(dir string) (n int) {
+	countSources := func(dir string) (n int) {
 		for _, source := range im.sources {
 			if matches, _ := filepath.Glob(filepath.Join(dir, source)); len(matches) > 0 {
 				n++
@@ -183,7 +183,7 @@ func (p *project) buildContext(dockerfile string, im dockerfileStage) string {
 
 	best := p.dir
 	for dir := filepath.Dir(filepath.Join(p.dir, dockerfile)); ; dir = filepath.Dir(dir) {
-		if found(dir) > found(best) {
+		if countSources(dir) > countSources(best) {
 			best = dir
 		}
 		if dir == p.root {

@@ -80,9 +80,9 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 
 // chooseFileName returns the usual path, unless a file that is not ours has it. It then tries
 // another name with the same directory and extension, and that name with numbers.
-func chooseFileName(usual, other string, ours func(text string) bool) string {
+func chooseFileName(usual, other string, isOurs func(text string) bool) string {
 	path := usual
-	for n := 1; exists(path) && !ours(readFileOrEmpty(path)); n++ {
+	for n := 1; exists(path) && !isOurs(readFileOrEmpty(path)); n++ {
 		name := other
 		if n > 1 {
 			name = fmt.Sprint(other, n)

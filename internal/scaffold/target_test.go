@@ -186,7 +186,7 @@ func TestInitNamesTheRuntimeThatAnImageNeeds(t *testing.T) {
 	} {
 		r, _ := writeScaffold(t, newRepository(t, files{file: ""}), ".")
 		if !strings.Contains(r.Guesses[0], "an image with "+want+": write a Dockerfile") {
-			t.Errorf("%s: got %q", file, r.Guesses)
+			t.Errorf("%s: got %q, want advice to write a Dockerfile with %s", file, r.Guesses, want)
 		}
 	}
 }
