@@ -38,7 +38,7 @@ func TestOnlyARemoteThatAnswersShowsThatARevisionIsGone(t *testing.T) {
 	gittest.ShallowClone(t, origin)
 	for _, revision := range []string{gone, "v9", "--all", "main:other", "^main"} {
 		if _, err := open(t).Fetch(t.Context(), revision); !errors.Is(err, ErrNoRevision) {
-			t.Errorf("%s: got %v", revision, err)
+			t.Errorf("%s: got %v, want ErrNoRevision", revision, err)
 		}
 	}
 	gittest.Run(t, "remote", "set-url", "origin", t.TempDir())
