@@ -174,7 +174,7 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 		modified := exists(c.written)
 		gittest.Write(t, files{c.written: "package main // changed"})
 		if b := mustPrepare(t, "HEAD", shopKnobs); (b.ID == b.CurrentID) != c.same {
-			t.Errorf("%+v: got %+v", c, b)
+			t.Errorf("%+v: got %+v, want equal IDs: %t", c, b, c.same)
 		}
 		if got := Head(t.Context()); modified && got != "" || !modified && got != head {
 			t.Errorf("%+v: Head is %q", c, got)
@@ -205,19 +205,19 @@ func TestImagesVersionsAndSettings(t *testing.T) {
 		"reads=serializable": {Target: k.Target, Settings: "reads=serializable"},
 	} {
 		if got := mustPrepare(t, old, k).Apply(k); got != want {
-			t.Errorf("%s: got %+v", old, got)
+			t.Errorf("%s: got %+v, want %+v", old, got, want)
 		}
 	}
 
 	for old, same := range map[string]bool{"reads=linearizable": true, "reads=serializable": false} {
 		if b := mustPrepare(t, old, suite.Knobs{Target: "etcd"}); (b.ID == b.CurrentID) != same {
-			t.Errorf("%s: got %+v", old, b)
+			t.Errorf("%s: got %+v, want equal IDs: %t", old, b, same)
 		}
 	}
 
 	for _, old := range []string{"HEAD", "HEAD~1", "reads=fast", "typo=1", "a=1,b", "=1", "A B:1"} {
 		if _, err := tryPrepare(t, old, k); !errors.Is(err, engine.ErrInvalid) {
-			t.Errorf("%s: got %v", old, err)
+			t.Errorf("%s: got %v, want ErrInvalid", old, err)
 		}
 	}
 }
@@ -226,9 +226,9 @@ func TestRunningNodesTakeOnlySettings(t *testing.T) {
 	k := suite.Knobs{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}
 	b, err := Prepare(t.Context(), "user=ann,password=opensesame", k, nil)
 	if err != nil || b.Name != "settings user=ann,password=***" || b.ID+b.CurrentID != "" {
-		t.Errorf("got %+v, %v", b, err)
+		t.Errorf("got %+v, %v; want a name with a masked password, and no IDs", b, err)
 	}
 	if _, err := Prepare(t.Context(), "3.4", k, nil); !errors.Is(err, engine.ErrInvalid) {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrInvalid", err)
 	}
 }
