@@ -33,7 +33,7 @@ func TestEveryTestRunsOnceOnAllWorkers(t *testing.T) {
 		slices.Sort(got)
 		if took := time.Since(begin); err != nil || took != 4*time.Second ||
 			!slices.Equal(got, slices.Collect(Range(5, 12))) {
-			t.Errorf("got %v and %v after %v", got, err, took)
+			t.Errorf("got %v and %v after %v, want 5 to 16 after 4s", got, err, took)
 		}
 	})
 }
@@ -93,13 +93,13 @@ func TestInterruptedCampaignResumesFromItsCheckpoint(t *testing.T) {
 		defer cancel()
 
 		if done, err := run(short); !errors.Is(err, context.DeadlineExceeded) || len(done) != 2 {
-			t.Fatalf("got %v, %v", done, err)
+			t.Fatalf("got %v, %v; want 2 results and DeadlineExceeded", done, err)
 		}
 
 		begin := time.Now()
 		if done, err := run(t.Context()); err != nil || time.Since(begin) != 4*time.Second ||
 			!slices.Equal(done, []int{0, 1, 2, 3, 4, 5}) {
-			t.Errorf("got %v and %v after %v", done, err, time.Since(begin))
+			t.Errorf("got %v and %v after %v, want 0 to 5 after 4s", done, err, time.Since(begin))
 		}
 	})
 }
@@ -108,6 +108,6 @@ func TestInterruptedCampaignResumesFromItsCheckpoint(t *testing.T) {
 func TestEncodingIsStable(t *testing.T) {
 	const want = `{"cartwheel_hunt":1,"crc32":2745614147,"part":{}}` + "\n"
 	if got, err := Encode(struct{}{}); err != nil || string(got) != want {
-		t.Errorf("got %s, %v", got, err)
+		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
 }
