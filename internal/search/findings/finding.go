@@ -39,11 +39,11 @@ func Select(words []string) (selected []Finding, err error) {
 	}
 
 	for _, word := range words {
-		some, err := findByName(word)
+		matches, err := findByName(word)
 		if err != nil {
 			return nil, err
 		}
-		for _, f := range some {
+		for _, f := range matches {
 			if !slices.Contains(selected, f) {
 				selected = append(selected, f)
 			}

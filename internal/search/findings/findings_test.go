@@ -170,7 +170,7 @@ func TestRecordKeepsOtherRows(t *testing.T) {
 
 	rows, err := Load(file)
 	if err != nil || len(rows) != 2 || rows["a/1"].Test.Runs != 2 || rows["b/1"].Test.Median() != 5*time.Second {
-		t.Errorf("got %+v, %v", rows, err)
+		t.Errorf("got %+v, %v; want a/1 with 2 runs, and b/1 with a median of 5s", rows, err)
 	}
 
 	for _, text := range []string{"null", "# notes"} {
