@@ -84,17 +84,17 @@ func (r Random) printResult(h mechanical.Hunted) {
 func (r Random) printSummary(t mechanical.Tally) {
 	r.Print("a hunt of %v on one core runs %s, and reaches %d of %d mutation sites",
 		r.Each, story.Count(t.Trials, "seed", "seeds"), t.Reached, t.Sites)
-	share := func(who string, found int) {
+	printShare := func(who string, found int) {
 		lo, hi := seeds.Interval(found, t.Tried)
 		r.Print("%s found %d of %s at these sites: with 95 %% confidence %.0f to %.0f %%",
 			who, found, story.Count(t.Tried, "bug", "bugs"), 100*lo, 100*hi)
 	}
 
-	share("the hunt", t.ByHunt)
+	printShare("the hunt", t.ByHunt)
 	r.Print("%d of the others changed no message and no answer in any seed", t.Tried-t.Effective)
 	if r.UnitTests {
-		share("unit tests", t.ByTests)
-		share("both together", t.ByEither)
+		printShare("unit tests", t.ByTests)
+		printShare("both together", t.ByEither)
 	}
 
 	for _, name := range t.LeftOut {
@@ -123,8 +123,8 @@ func seedTrial(binary string, seed uint64) mechanical.Trial {
 				if o.Report.Failed {
 					o.End = seeds.Failed
 				}
-				if how := hunt.Remark(o); how != "" { // an unknown seed fails a hunt, too
-					return fmt.Sprintf("%s %.200s", name, how)
+				if remark := hunt.Remark(o); remark != "" { // an unknown seed fails a hunt, too
+					return fmt.Sprintf("%s %.200s", name, remark)
 				}
 			}
 			return ""

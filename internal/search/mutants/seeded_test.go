@@ -23,7 +23,7 @@ func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
 	put(matrixFile, []byte(`{"source":"abc","world":"sim","time":1000000000,"mutants":[{}]}`))
 	x, err := s.loadCheckpoint("abc")
 	if err != nil || len(x.Mutants) != 1 {
-		t.Fatalf("got %+v, %v", x, err)
+		t.Fatalf("got %+v, %v; want one mutant", x, err)
 	}
 
 	x.Mutants = append(x.Mutants, mutation.Row{})
