@@ -18,7 +18,7 @@ func TestOnlyTheVerdictThatAChildAddsIsRead(t *testing.T) {
 	res, err := test(`test -z "$CARTWHEEL_TIME" && mkdir -p "$1/cart-1" &&
 		echo '{"verdict":"invalid"}' >"$1/cart-1/verdict.json"; exit 1`)
 	if err != nil || res.Verdict != harness.Invalid || res.Dir != filepath.Join(results, "cart-1") {
-		t.Errorf("got %+v, %v", res, err)
+		t.Errorf("got %+v, %v; want the invalid result in cart-1", res, err)
 	}
 
 	if res, err := test(`echo panic: boom; exit 2`); err == nil || !strings.Contains(err.Error(), "panic: boom") {
