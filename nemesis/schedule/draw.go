@@ -69,8 +69,8 @@ func (t Timing) withDefaults() Timing {
 
 // scaledToFit shrinks all durations if necessary, so that at least one fault fits into span.
 func (t Timing) scaledToFit(span time.Duration) Timing {
-	if whole := t.Head + t.FaultMax + t.Tail; span < whole {
-		f := float64(span) / float64(whole)
+	if needed := t.Head + t.FaultMax + t.Tail; span < needed {
+		f := float64(span) / float64(needed)
 		for _, d := range []*time.Duration{&t.Head, &t.Tail, &t.FaultMin, &t.FaultMax, &t.GapMin, &t.GapMax} {
 			*d = time.Duration(f * float64(*d))
 		}

@@ -135,12 +135,12 @@ var strictJSON = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownM
 
 // errorLine finds the text line of a JSON error.
 func errorLine(data []byte, err error) int {
-	var wrong *json.SemanticError
+	var semanticErr *json.SemanticError
 	var broken *jsontext.SyntacticError
 	at := int64(0)
 	switch {
-	case errors.As(err, &wrong):
-		at = wrong.ByteOffset
+	case errors.As(err, &semanticErr):
+		at = semanticErr.ByteOffset
 	case errors.As(err, &broken):
 		at = broken.ByteOffset
 	}
@@ -149,16 +149,16 @@ func errorLine(data []byte, err error) int {
 
 // rewordJSONError rewords a JSON error without the names of Go types.
 func rewordJSONError(err error) error {
-	var wrong *json.SemanticError
-	if errors.As(err, &wrong) {
-		_, field, _ := strings.Cut(strings.TrimPrefix(string(wrong.JSONPointer), "/"), "/")
+	var semanticErr *json.SemanticError
+	if errors.As(err, &semanticErr) {
+		_, field, _ := strings.Cut(strings.TrimPrefix(string(semanticErr.JSONPointer), "/"), "/")
 		switch {
 		case errors.Is(err, json.ErrUnknownName):
 			return fmt.Errorf("there is no field %q", field)
-		case wrong.Err != nil:
-			return fmt.Errorf("field %q: %w", field, wrong.Err)
+		case semanticErr.Err != nil:
+			return fmt.Errorf("field %q: %w", field, semanticErr.Err)
 		case field != "":
-			return fmt.Errorf("field %q cannot be a %s", field, wrong.JSONKind)
+			return fmt.Errorf("field %q cannot be a %s", field, semanticErr.JSONKind)
 		}
 		return errors.New("want a list of faults")
 	}
@@ -248,17 +248,17 @@ func validateParameters(f harness.Fault, reportProblem func(string, ...any)) {
 const triggerMax = 10 * time.Minute
 
 func validateTrigger(f harness.Fault, reportProblem func(string, ...any)) {
-	switch on := f.On; {
-	case on == nil:
-	case (on.During == "") == (on.Event == ""):
+	switch trigger := f.On; {
+	case trigger == nil:
+	case (trigger.During == "") == (trigger.Event == ""):
 		reportProblem(`"on" needs either "during" or "event"`)
-	case !slices.Contains([]string{"", "membership", "operator"}, on.During):
-		reportProblem(`"during" is %q: want membership or operator`, on.During)
-	case on.Lasts < 0 || on.Lasts > triggerMax:
-		reportProblem(`"lasts" is %v: want nanoseconds, up to %v`, on.Lasts, triggerMax)
-	case on.Within < faultMin || on.Delay < 0 || max(on.Within, on.Delay) > triggerMax:
+	case !slices.Contains([]string{"", "membership", "operator"}, trigger.During):
+		reportProblem(`"during" is %q: want membership or operator`, trigger.During)
+	case trigger.Lasts < 0 || trigger.Lasts > triggerMax:
+		reportProblem(`"lasts" is %v: want nanoseconds, up to %v`, trigger.Lasts, triggerMax)
+	case trigger.Within < faultMin || trigger.Delay < 0 || max(trigger.Within, trigger.Delay) > triggerMax:
 		reportProblem(`"within" is %v and "delay" %v: want nanoseconds, from %v and 0 to %v`,
-			on.Within, on.Delay, faultMin, triggerMax)
+			trigger.Within, trigger.Delay, faultMin, triggerMax)
 	}
 }
 

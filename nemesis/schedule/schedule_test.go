@@ -43,10 +43,10 @@ func TestDrawRespectsItsTiming(t *testing.T) {
 		for i, f := range fs {
 			gap, lasts := f.Start-last, f.Stop-f.Start
 			if i == 0 && gap != 2*time.Second || i > 0 && (gap < 2*time.Second || gap >= 4*time.Second) {
-				t.Fatalf("%s: gap %v", f.ID, gap)
+				t.Fatalf("%s: gap %v, want 2s at first and then 2s to 4s", f.ID, gap)
 			}
 			if lasts < 3*time.Second || lasts >= 6*time.Second {
-				t.Fatalf("%s lasts %v", f.ID, lasts)
+				t.Fatalf("%s lasts %v, want 3s to 6s", f.ID, lasts)
 			}
 			last = f.Stop
 		}
@@ -94,7 +94,7 @@ func TestShortSpanStillHasAFault(t *testing.T) {
 func TestMergeOrdersByTimeAndRenumbers(t *testing.T) {
 	got := Merge([]harness.Fault{{ID: "f1", Start: 5}, {ID: "f2", Start: 9}}, []harness.Fault{{ID: "f1", Start: 7}})
 	if len(got) != 3 || got[1].Start != 7 || got[0].ID != "f1" || got[1].ID != "f2" || got[2].ID != "f3" {
-		t.Fatalf("got %+v", got)
+		t.Fatalf("got %+v, want f1 to f3, with f2 starting at 7ns", got)
 	}
 }
 
@@ -138,11 +138,11 @@ func TestDecodeAcceptsHandWrittenSchedules(t *testing.T) {
 		t.Errorf("a list that an editor has marked: %v, %v", marked, err)
 	}
 	if err != nil || len(got) != 2 {
-		t.Fatalf("got %v, %v", got, err)
+		t.Fatalf("got %v, %v; want 2 faults", got, err)
 	}
 	if got[0].ID != "soon" || got[0].Start != 250*time.Millisecond ||
 		got[1].Start != 62500*time.Millisecond || got[1].Stop != 90*time.Second {
-		t.Fatalf("got %+v", got)
+		t.Fatalf("got %+v, want \"soon\" at 250ms, and then a fault from 62.5s to 90s", got)
 	}
 }
 
@@ -201,7 +201,7 @@ func TestTimesInAnotherUnitAreRefused(t *testing.T) {
 			err = Validate(faults, five, time.Minute)
 		}
 		if err == nil || !strings.Contains(err.Error(), `nanoseconds, so write two seconds as "2s"`) {
-			t.Errorf("%s: got %v", times, err)
+			t.Errorf("%s: got %v, want a hint about units", times, err)
 		}
 	}
 
@@ -295,7 +295,7 @@ func TestGapsFollowTheirDistribution(t *testing.T) {
 		for i, f := range faults[1:] {
 			gap := f.Start - faults[i].Stop
 			if gap < 2*time.Second {
-				t.Fatalf("%q: a gap of %v", gaps, gap)
+				t.Fatalf("%q: a gap of %v, want at least 2s", gaps, gap)
 			}
 			sum, most = sum+gap, max(most, gap)
 		}
