@@ -92,6 +92,6 @@ func TestRefusalQuotesNoPartOfAWord(t *testing.T) {
 	defer node.Close()
 	_, err := post(Login{}, Scheme{}, node)
 	if !errors.Is(err, harness.ErrLogin) || !strings.HasSuffix(err.Error(), "403: bad token") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrLogin ending in \"403: bad token\"", err)
 	}
 }

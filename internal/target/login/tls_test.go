@@ -84,7 +84,7 @@ func TestHandshakesAndTheirRemedies(t *testing.T) {
 	for node, want := range map[*httptest.Server]bool{usual: true, plain: false} {
 		err := Login{}.Diagnose(t.Context(), node.Listener.Addr().String(), io.EOF)
 		if strings.Contains(err.Error(), "the node expects TLS") != want {
-			t.Errorf("%s: diagnosed %v", node.URL, err)
+			t.Errorf("%s: diagnosed %v, want a hint about TLS: %t", node.URL, err, want)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestHandshakesAndTheirRemedies(t *testing.T) {
 func TestServerNameHasPlaceholders(t *testing.T) {
 	l := mustParse(t, settings{ServerName: "db-NUMBER.NODE"}).For("n12")
 	if got := l.Config("host:1").ServerName; got != "db-12.n12" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want \"db-12.n12\"", got)
 	}
 }
 
