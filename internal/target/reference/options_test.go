@@ -17,7 +17,7 @@ func TestWorkloadNameSetsRequestOptions(t *testing.T) {
 	w, err := Workload("cart.strict.w3.blocking.r1")
 	if err != nil || w.Read != (harness.ReadOptions{R: 1, Strict: true, Repair: "blocking"}) ||
 		w.Write != (harness.WriteOptions{W: 3, Strict: true}) {
-		t.Errorf("got %+v and %+v, %v", w.Read, w.Write, err)
+		t.Errorf("got %+v and %+v, %v; want strict quorums with R=1, W=3 and blocking repair", w.Read, w.Write, err)
 	}
 
 	for name, says := range map[string]string{

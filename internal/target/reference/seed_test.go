@@ -13,7 +13,7 @@ func TestMutationChangesOneAspect(t *testing.T) {
 		seed = Mutate(seed, r)
 		other := Mutate(seed, r)
 		if other == seed || other >= 1<<53 {
-			t.Errorf("%d became %d", seed, other)
+			t.Errorf("%d became %d, want another seed below 2^53", seed, other)
 		}
 		changes[[3]bool{
 			Crowd(seed) != Crowd(other), Swarm(seed, "cart") != Swarm(other, "cart"),

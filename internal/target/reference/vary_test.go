@@ -15,7 +15,7 @@ func TestSeedsVaryEverySetting(t *testing.T) {
 	for seed := range uint64(seeds) {
 		o := randomizeOptions(seed, harness.StoreOptions{})
 		if again := randomizeOptions(seed, harness.StoreOptions{}); again != o {
-			t.Fatalf("seed %d: %+v, then %+v", seed, o, again)
+			t.Fatalf("seed %d: %+v, then %+v; want the same options", seed, o, again)
 		}
 		v := reflect.ValueOf(o)
 		for i := range v.NumField() {
@@ -55,7 +55,7 @@ func TestVaryKeepsExplicitSettings(t *testing.T) {
 	}
 	for seed := range uint64(20) {
 		if got := randomizeOptions(seed, want); got != want {
-			t.Fatalf("seed %d: %+v", seed, got)
+			t.Fatalf("seed %d: %+v, want %+v", seed, got, want)
 		}
 	}
 }
@@ -63,7 +63,7 @@ func TestVaryKeepsExplicitSettings(t *testing.T) {
 func TestVaryDoesNotLimitHintsWithoutAntiEntropy(t *testing.T) {
 	for seed := range uint64(50) {
 		if o := randomizeOptions(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
-			t.Fatalf("seed %d: %+v", seed, o)
+			t.Fatalf("seed %d: %+v, want no limit on hints", seed, o)
 		}
 	}
 }
