@@ -117,7 +117,7 @@ func TestWriteWithoutAConnectionFails(t *testing.T) {
 	server.Close()
 	c := New(Options{Address: server.Listener.Addr().String()})
 	if done := perform(t, c, harness.Op{F: harness.Put}); done.Kind != harness.Fail {
-		t.Errorf("got %s: %s", done.Kind, done.Error)
+		t.Errorf("got %s: %s, want a definite failure", done.Kind, done.Error)
 	}
 }
 
