@@ -133,7 +133,7 @@ func TestCorruptionFlipsOnePayloadBit(t *testing.T) {
 	})
 	for _, short := range [][]byte{nil, {0x45}, append([]byte{0x45}, make([]byte, 19)...)} {
 		if got := flipPayloadBit(short, 7); len(got) != len(short) {
-			t.Errorf("%v became %v", short, got)
+			t.Errorf("%v became %v, want the same length", short, got)
 		}
 	}
 }
@@ -141,7 +141,7 @@ func TestCorruptionFlipsOnePayloadBit(t *testing.T) {
 func TestSenderIsReadFromTheHeader(t *testing.T) {
 	packet := append([]byte{0x45, 11: 0}, 10, 213, 0, 11, 10, 213, 0, 12)
 	if from, to, ok := packetAddresses(packet); !ok || from != peer || to != peer.Next() {
-		t.Errorf("got %v, %v, %v", from, to, ok)
+		t.Errorf("got %v, %v, %v; want %v, %v, true", from, to, ok, peer, peer.Next())
 	}
 
 	six := []byte{0x60, 8: 0xfd, 23: 1, 24: 0xfd, 39: 2, 40: 0}
@@ -154,7 +154,7 @@ func TestSenderIsReadFromTheHeader(t *testing.T) {
 
 	for _, odd := range [][]byte{nil, packet[:19], append([]byte{0x60}, packet[1:]...)} {
 		if got, _, ok := packetAddresses(odd); ok {
-			t.Errorf("got %v of %v", got, odd)
+			t.Errorf("got %v of %v, want no address", got, odd)
 		}
 	}
 }
