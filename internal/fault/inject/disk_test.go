@@ -44,8 +44,8 @@ func (d dataDir) read(name string) string {
 func (d dataDir) run(command []string) (string, error) {
 	cmd := exec.CommandContext(d.Context(), command[0], command[1:]...)
 	cmd.Env = append(os.Environ(), "KEEP="+d.keep)
-	said, err := cmd.CombinedOutput()
-	return strings.TrimSpace(string(said)), err
+	output, err := cmd.CombinedOutput()
+	return strings.TrimSpace(string(output)), err
 }
 
 // A damaged file is restored, unless the store has changed it since.
@@ -59,8 +59,8 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 		os.Symlink(outside, filepath.Join(d.path, "link"))); err != nil {
 		t.Fatal(err)
 	}
-	if said, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1})); err == nil {
-		t.Errorf("no file can be damaged, but the script succeeded: %q", said)
+	if output, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1})); err == nil {
+		t.Errorf("no file can be damaged, but the script succeeded: %q", output)
 	}
 
 	padding := strings.Repeat("\x00", 100_000)
@@ -83,26 +83,26 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 		{harness.DiskFault{Rotten: 1}, []string{"d*/*.wal"}, "data/2 $(x).wal", "0123456788" + padding},
 		{harness.DiskFault{Truncated: 0.5}, []string{"*.wal"}, "data/2 $(x).wal", "01234"},
 	} {
-		said, err := d.run(DamageCommand(d.path, tt.fault, tt.patterns...))
-		if err != nil || !strings.HasPrefix(said, tt.name+" ") || d.read(tt.name) != tt.want {
-			t.Errorf("%+v: %q, %v; the file is %.20q", tt.fault, said, err, d.read(tt.name))
+		output, err := d.run(DamageCommand(d.path, tt.fault, tt.patterns...))
+		if err != nil || !strings.HasPrefix(output, tt.name+" ") || d.read(tt.name) != tt.want {
+			t.Errorf("%+v: %q, %v; the file is %.20q", tt.fault, output, err, d.read(tt.name))
 		}
-		if said, err := d.run(RepairCommand(d.path)); err != nil || d.read(tt.name) != files[tt.name] {
-			t.Errorf("%+v: repaired: %.20q, %q, %v", tt.fault, d.read(tt.name), said, err)
+		if output, err := d.run(RepairCommand(d.path)); err != nil || d.read(tt.name) != files[tt.name] {
+			t.Errorf("%+v: repaired: %.20q, %q, %v; want the original contents", tt.fault, d.read(tt.name), output, err)
 		}
 	}
 
-	said, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1}, "*.blk"))
-	if err == nil || !strings.HasSuffix(said, "no file to damage that matches *.blk") {
-		t.Errorf("got %q, %v, want the pattern", said, err)
+	output, err := d.run(DamageCommand(d.path, harness.DiskFault{Rotten: 1}, "*.blk"))
+	if err == nil || !strings.HasSuffix(output, "no file to damage that matches *.blk") {
+		t.Errorf("got %q, %v, want the pattern", output, err)
 	}
 	if _, err := d.run(DamageCommand(d.path, harness.DiskFault{Truncated: 1})); err != nil {
 		t.Fatal(err)
 	}
 
 	d.write("data/1.log", "new")
-	if said, err := d.run(RepairCommand(d.path)); err != nil || d.read("data/1.log") != "new" {
-		t.Errorf("the rewritten file is %q, %q, %v", d.read("data/1.log"), said, err)
+	if output, err := d.run(RepairCommand(d.path)); err != nil || d.read("data/1.log") != "new" {
+		t.Errorf("the rewritten file is %q, %q, %v", d.read("data/1.log"), output, err)
 	}
 }
 
@@ -110,9 +110,9 @@ func TestScriptRollsBackOrEmptiesADisk(t *testing.T) {
 	d := newDataDir(t)
 	step := func(command []string, fails bool, want string) {
 		t.Helper()
-		said, err := d.run(command)
+		output, err := d.run(command)
 		if got := d.read("a/log") + " " + d.read(".new"); (err != nil) != fails || got != want {
-			t.Errorf("%v: got %q, want %q; %q, %v", command[4:], got, want, said, err)
+			t.Errorf("%v: got %q, want %q; %q, %v", command[4:], got, want, output, err)
 		}
 	}
 

@@ -55,13 +55,13 @@ func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k K
 // Shapes lists the packet faults that the kernel supports.
 func (k Kernel) Shapes() (supported []string) {
 	for _, name := range harness.ShapeNames() {
-		can := k.Queue
+		possible := k.Queue
 		if slices.Contains(lossShapes, name) {
-			can = k.Loss
+			possible = k.Loss
 		} else if name == harness.ShapeReset {
-			can = k.Reset
+			possible = k.Reset
 		}
-		if can {
+		if possible {
 			supported = append(supported, name)
 		}
 	}

@@ -72,9 +72,9 @@ func (l *Links) Probe(ctx context.Context, links []harness.Link) (_ map[harness.
 
 		unseen = slices.DeleteFunc(unseen, func(link harness.Link) bool {
 			at, from := filteringNode(link), remoteEnd(link)
-			rose := func(mark string) bool { return after[at][mark] > before[at][mark] }
-			arrived[link] = rose(arrivedMark(from))
-			return arrived[link] || rose(seenMark(from))
+			increased := func(mark string) bool { return after[at][mark] > before[at][mark] }
+			arrived[link] = increased(arrivedMark(from))
+			return arrived[link] || increased(seenMark(from))
 		})
 		if len(unseen) == 0 {
 			return arrived, nil

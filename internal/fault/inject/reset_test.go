@@ -23,7 +23,7 @@ func TestCanResetRequiresClosedSocket(t *testing.T) {
 			return string(out), err
 		}
 		if got := CanReset(t.Context(), run); got != want {
-			t.Errorf("%s: got %t", ss, got)
+			t.Errorf("%s: got %t, want %t", ss, got, want)
 		}
 	}
 }
