@@ -193,7 +193,9 @@ func (p huntPage) Unseen() (all []namedFailure) {
 		}
 		maps.DeleteFunc(earlier, func(name string, _ hunt.Seen) bool { return haveSameSymptom(name, g.Name) })
 	}
-	maps.DeleteFunc(known, func(name, _ string) bool { return failure.IsDegradation(name) }) // no hunt lists those
+	if !p.hasBaseline() { // then no run was searched for degradations
+		maps.DeleteFunc(known, func(name, _ string) bool { return failure.IsDegradation(name) })
+	}
 
 	for _, name := range p.known().Names() { // an entry stands for all its names
 		delete(earlier, name)

@@ -28,7 +28,7 @@ jobs:
 [[- template "steps" .]]
           budget: 1h
 [[- if .Compares]]
-          baseline: last-good # the last commit without a regression or an undecided failure
+          baseline: last-good # the last commit whose hunt has passed
   pull-request:
     if: github.event_name == 'pull_request'
     timeout-minutes: 55

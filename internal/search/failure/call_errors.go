@@ -27,8 +27,10 @@ const (
 
 	callsMin     = 8               // for a measurement, and as many errors for a severe one
 	recoveryTime = 3 * time.Second // after a fault, in which no call is counted
-	hungCallTime = time.Second     // after which a failed call may be the effect of a hang
-	messageMax   = 200             // characters that are quoted of an error
+	// A call that fails after slowCallTime has kept its client from making other calls. So it
+	// counts slowCallWeight times towards callsMin.
+	slowCallTime, slowCallWeight = time.Second, 4
+	messageMax                   = 200 // characters that are quoted of an error
 )
 
 // A period is a part of the load whose calls are counted together.
@@ -53,22 +55,37 @@ type callGroup struct {
 type callCount struct {
 	succeeded, failed int
 	mismatched        int    // conditional writes that found another value
+	slow              int    // of the failed calls
 	firstError        string // of a failed call
 }
 
-func (c *callCount) add(completion harness.Op) {
+// A call is a completed operation of a client.
+type call struct {
+	group           callGroup
+	node            harness.NodeID
+	succeeded, slow bool
+	errorText       string
+}
+
+func (c *callCount) add(completed call) {
 	switch {
-	case completion.Kind == harness.OK:
+	case completed.succeeded:
 		c.succeeded++
-	case completion.Error == "":
+	case completed.errorText == "":
 		c.mismatched++
 	default:
 		c.failed++
-		c.firstError = cmp.Or(c.firstError, completion.Error)
+		if completed.slow {
+			c.slow++
+		}
+		c.firstError = cmp.Or(c.firstError, completed.errorText)
 	}
 }
 
 func (c callCount) calls() int { return c.succeeded + c.failed + c.mismatched }
+
+// isEnough reports whether so many calls, which include the slow ones, are enough to go by.
+func (c callCount) isEnough(calls int) bool { return calls+(slowCallWeight-1)*c.slow >= callsMin }
 
 // errors counts the failed calls. A mismatch is a proper answer, unless no condition ever matches.
 func (c callCount) errors() int {
@@ -90,10 +107,15 @@ func ErrorPercent(size int) int { return 100 * size / (100 + size) }
 // allNodes takes the place of a node for the sum over all nodes.
 const allNodes harness.NodeID = ""
 
+// A nodeService is the reads or the writes of one node.
+type nodeService struct {
+	node   harness.NodeID
+	writes bool
+}
+
 // A callCounter counts the outcomes of the calls of a history that should have succeeded.
 type callCounter struct {
 	res        harness.Result
-	nodesHang  bool
 	counts     map[callGroup]map[harness.NodeID]callCount
 	groups     []callGroup           // in the order of their first calls
 	invokedAt  map[int]time.Duration // by process
@@ -101,6 +123,11 @@ type callCounter struct {
 	removed    []harness.NodeID // nodes that need not serve again
 	lastFault  *harness.Fault
 	lastChange time.Duration // when a fault last began or ended
+
+	// A hang is a failure of its own. If the run may have one, slow failures are held back until
+	// their node serves again.
+	mayHang  bool
+	heldBack map[nodeService][]call
 }
 
 // measureErrors returns the measurements of [FrequentErrors].
@@ -129,8 +156,9 @@ func measureErrors(res harness.Result) (all []Measurement, err error) {
 
 func newCallCounter(res harness.Result) *callCounter {
 	return &callCounter{
-		res: res,
-		nodesHang: slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
+		res:      res,
+		heldBack: map[nodeService][]call{},
+		mayHang: slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 			return f.Checker == "liveness" && f.Verdict != harness.Valid
 		}),
 		counts:    map[callGroup]map[harness.NodeID]callCount{},
@@ -165,9 +193,16 @@ func (c *callCounter) addFaultLine(op harness.Op) {
 }
 
 func (c *callCounter) addCompletion(op harness.Op) {
+	service := nodeService{op.Node, op.Changes()}
+	if op.Kind == harness.OK {
+		for _, earlier := range c.heldBack[service] {
+			c.countCall(earlier)
+		}
+		delete(c.heldBack, service)
+	}
+
 	invoked := c.invokedAt[op.Process]
-	hung := c.nodesHang && op.Kind != harness.OK && op.Time-invoked >= hungCallTime
-	if hung || invoked < c.lastChange || !c.shouldServe(op.Node) {
+	if invoked < c.lastChange || !c.shouldServe(op.Node) {
 		return
 	}
 
@@ -185,13 +220,26 @@ func (c *callCounter) addCompletion(op harness.Op) {
 		group.period, group.faultKind = afterFault, Kind(*c.lastFault)
 	}
 
+	completed := call{
+		group: group, node: op.Node,
+		succeeded: op.Kind == harness.OK, slow: op.Time-invoked >= slowCallTime, errorText: op.Error,
+	}
+	if c.mayHang && completed.slow && !completed.succeeded {
+		c.heldBack[service] = append(c.heldBack[service], completed)
+	} else {
+		c.countCall(completed)
+	}
+}
+
+func (c *callCounter) countCall(completed call) {
+	group := completed.group
 	if c.counts[group] == nil {
 		c.counts[group] = map[harness.NodeID]callCount{}
 		c.groups = append(c.groups, group)
 	}
-	for _, node := range slices.Compact([]harness.NodeID{allNodes, op.Node}) {
+	for _, node := range slices.Compact([]harness.NodeID{allNodes, completed.node}) {
 		count := c.counts[group][node]
-		count.add(op)
+		count.add(completed)
 		c.counts[group][node] = count
 	}
 }
@@ -236,7 +284,7 @@ func clientFunction(op harness.Op) string {
 func (c *callCounter) measurements() (all []Measurement) {
 	for _, group := range c.groups {
 		byNode := c.counts[group]
-		if byNode[allNodes].calls() < callsMin {
+		if total := byNode[allNodes]; !total.isEnough(total.calls()) {
 			continue
 		}
 
@@ -249,7 +297,8 @@ func (c *callCounter) measurements() (all []Measurement) {
 
 		if node := worstNode(byNode); node != allNodes && group.period != duringFault {
 			worst := group.measure(node, byNode[node])
-			worst.Severe = worst.Severe && worst.Size >= ErrorsFactor*max(total.Size, group.period.severeSize)
+			worst.Severe = worst.Severe && byNode[node].failed >= callsMin &&
+				worst.Size >= ErrorsFactor*max(total.Size, group.period.severeSize)
 			all = append(all, worst)
 		}
 	}
@@ -279,7 +328,7 @@ func (g callGroup) measure(node harness.NodeID, count callCount) Measurement {
 	}
 	explanation += ": " + plaintext.Clip(plaintext.Line(cmp.Or(count.firstError, "no condition matched")), messageMax)
 
-	severe := count.errors() >= callsMin && count.size() >= g.period.severeSize
+	severe := count.isEnough(count.errors()) && count.size() >= g.period.severeSize
 	m := newMeasurement(FrequentErrors, site+g.period.suffix, severe, explanation)
 	m.Workload, m.Size = g.workload, count.size()
 	if g.faultKind != "" {

@@ -89,7 +89,7 @@ func measureChecks(res harness.Result) (all []Measurement) {
 
 		workload := workloadOf(res.Plan, Symptom{Checker: f.Checker})
 		m := Undecided(res, label.Checker(strings.TrimPrefix(f.Checker, workload+" ")), reasons...)
-		m.Workload = workload
+		m.Checker, m.Workload = f.Checker, workload
 		all = append(all, m)
 	}
 

@@ -89,3 +89,26 @@ func TestViolationDoesNotHideUndecidedCheck(t *testing.T) {
 		t.Errorf("degradations (-want +got):\n%s", diff)
 	}
 }
+
+func TestTimeoutsCountUnlessNodeHangsForGood(t *testing.T) {
+	for last, want := range map[harness.Kind][]string{
+		harness.OK: {"frequent-errors in put without faults in w"}, harness.Info: nil,
+	} {
+		counter := newCallCounter(harness.Result{
+			Plan:     harness.Plan{Nodes: []harness.NodeID{"n1"}, Workload: "w"},
+			Findings: []harness.Finding{{Checker: "liveness", Verdict: harness.Unknown}},
+		})
+
+		op := harness.Op{F: harness.Put, Node: "n1", Error: "timeout"}
+		for _, outcome := range []harness.Kind{harness.OK, harness.Info, harness.Info, last} {
+			op.Kind = harness.Invoke
+			counter.add(op)
+			op.Kind, op.Time = outcome, op.Time+3*time.Second
+			counter.add(op)
+		}
+
+		if diff := cmp.Diff(want, severeNames(counter.measurements())); diff != "" {
+			t.Errorf("if the last put is %s (-want +got):\n%s", last, diff)
+		}
+	}
+}

@@ -113,7 +113,7 @@ func (r *Result) againstBaseline() Tally {
 
 	isRegression := func(g Group) bool { return g.Comparison.Answer == Regression }
 	for i, g := range r.Groups {
-		if failure.IsDegradation(g.Name) && (Outranks(g.Comparison.Answer, Undecided) || g.Comparison.SameAs != "") {
+		if failure.IsDegradation(g.Name) && g.Comparison.Answer != InBaseline {
 			r.Tally.Grid.addDegradation(g.Name)
 		}
 

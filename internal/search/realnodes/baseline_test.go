@@ -30,6 +30,8 @@ func TestTrialDecidesFromReplays(t *testing.T) {
 		{trial{[]int{3}, []int{2}, 941, 2, violationScale}, hunt.InBaseline},
 		{trial{[]int{800, 950, 700}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression},
 		{trial{[]int{80, 90, 70}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression}, // of a shorter test
+		{trial{[]int{80, 78, 81}, []int{8, 11, 7, 9, 10}, 80, 11, violationScale}, hunt.Regression},
+		{trial{[]int{80, 78, 81}, []int{40, 51, 37, 49, 30}, 80, 51, violationScale}, hunt.InBaseline},
 		{trial{[]int{150, 140, 160}, []int{0, 0, 0, 0, 0}, 150, 0, errorScale}, hunt.Regression},
 		{trial{[]int{150, 140, 160}, []int{11, 14, 9, 12, 10}, 150, 14, errorScale}, hunt.Regression},
 		{trial{[]int{12, 13, 12}, []int{8, 9, 8, 7}, 12, 9, errorScale}, hunt.InBaseline},

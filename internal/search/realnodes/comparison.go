@@ -64,8 +64,9 @@ func (c *comparison) learnEarlierHunts(p *planner, earlier baselineState) {
 
 	for _, s := range earlier.Open[c.key] {
 		s.Hunts++
+		s.hasEarlierReplays = len(s.Replays) > 0
 		s.Group.First.Run = "" // this hunt does not have that folder
-		if _, err := p.adopt(s.Run); err == nil && !s.isAccepted(p.known) {
+		if _, err := p.adopt(s.Run); err == nil && s.knownName(p.known) == "" {
 			c.addSuspect(p, s)
 		}
 	}
@@ -78,6 +79,10 @@ func (c *comparison) addSuspect(p *planner, s suspect) {
 	s.Replays, s.Operations = replays, operations
 
 	s.tests, s.entryIndex = p.replayTests(s), len(p.log)-1
+	if s.Sighting.isDegradation() { // a known violation never becomes a suspect
+		s.acceptedAs = s.knownName(p.known)
+		s.settled = s.acceptedAs != ""
+	}
 	c.suspects = append(c.suspects, &s)
 }
 
@@ -161,7 +166,7 @@ func (c *comparison) decide(s *suspect) {
 		now.Evidence += story.With("; ", s.baselineObstacle)
 	}
 
-	if s.Hunts > 0 && len(t.current) > 0 {
+	if s.hasEarlierReplays && len(t.current) > 0 {
 		now.Evidence += "; this includes earlier hunts, and the builds that they tested"
 	}
 	s.Group.Comparison, s.settled = now, now.Answer != hunt.Undecided
@@ -190,11 +195,13 @@ func (s *suspect) recheckRegression(t trial) {
 	}
 }
 
-// group returns a suspect as the result of the hunt shows it. The answer is empty if the result
-// leaves the suspect out.
+// group returns a suspect as the result of the hunt shows it. The answer is empty if the suspect
+// is known, or if the result leaves it out.
 func (c *comparison) group(s *suspect) hunt.Group {
 	g := s.Group
 	switch {
+	case s.acceptedAs != "":
+		g.Name = s.acceptedAs
 	case s.answer() != hunt.Undecided:
 	case c.explainingRegression(s) != nil:
 		g.Comparison.SameAs = c.explainingRegression(s).Group.Name
@@ -221,7 +228,7 @@ func (c *comparison) groups() []hunt.Group {
 	for _, s := range c.suspects {
 		g := c.group(s)
 		i := slices.IndexFunc(all, func(other hunt.Group) bool { return other.Name == g.Name })
-		if i < 0 && g.Comparison.Answer != "" {
+		if i < 0 && (g.Comparison.Answer != "" || s.acceptedAs != "") {
 			all = append(all, g)
 		} else if i >= 0 && hunt.Outranks(g.Comparison.Answer, all[i].Comparison.Answer) {
 			all[i] = g

@@ -27,15 +27,22 @@ const (
 type scale struct {
 	smallest int // size that counts as an occurrence
 	factor   int // by which a size is far larger than another
+	// Large sizes vary less, so a smaller factor suffices if they exceed it by a margin.
+	largeFactor, margin int
 }
 
 var (
-	violationScale = scale{smallest: 1, factor: farMore}
-	errorScale     = scale{smallest: failure.ErrorsMin, factor: failure.ErrorsFactor}
+	violationScale = scale{smallest: 1, factor: farMore, largeFactor: 3, margin: 20}
+	errorScale     = scale{smallest: failure.ErrorsMin, factor: failure.ErrorsFactor, largeFactor: failure.ErrorsFactor}
 )
 
 // comparableTo returns the smallest size that is not far smaller than another.
-func (s scale) comparableTo(size int) int { return size/s.factor + 1 }
+func (s scale) comparableTo(size int) int {
+	return max(size/s.factor, (size-s.margin)/s.largeFactor) + 1
+}
+
+// farLargerThan returns the smallest size that is far larger than another.
+func (s scale) farLargerThan(size int) int { return min(s.factor*size, s.largeFactor*size+s.margin) }
 
 // A trial has the replays of one test that could have shown a failure: for each replay, the size of
 // the failure. The unit of evidence is a run, because violations come in bursts.
@@ -61,7 +68,7 @@ func (t trial) threshold() int {
 	if len(t.baseline) == 0 {
 		return t.scale.smallest
 	}
-	return max(t.scale.smallest, t.scale.factor*slices.Max(t.baseline))
+	return max(t.scale.smallest, t.scale.farLargerThan(slices.Max(t.baseline)))
 }
 
 // occurrenceSize returns the size from which a replay counts as showing the failure. If the

@@ -17,21 +17,20 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 	all, err := failure.Measure(a.Result)
 
 	// A node that hangs leaves any checks undecided, and so does the hunt if it ends the run.
-	hung := a.seen.timedOut.Load() || a.endedAtHang.Load()
+	doubtsLiveness := func(f harness.Finding) bool { return f.Checker == "liveness" && f.Verdict != harness.Valid }
+	hung := a.seen.timedOut.Load() && slices.ContainsFunc(a.Findings, doubtsLiveness) || a.endedAtHang.Load()
 	if hung || a.interrupted {
 		all = filter(all, func(m failure.Measurement) bool { return m.Kind != failure.UndecidedCheck })
 	}
 
-	const finalReads = "final reads"
 	switch {
 	case hung:
-		m := failure.Undecided(a.Result, finalReads, "a node's requests still timed out at the end")
+		m := failure.Undecided(a.Result, "liveness", "a node's requests still timed out at the end")
+		m.Checker = "liveness"
 		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
 		all = append(all, m)
 	case a.seen.stuck.Load():
 		all = append(all, failure.Undecided(a.Result, failure.WholeRun, "a membership change did not end"))
-	case !a.interrupted:
-		all = append(all, failure.Undecided(a.Result, finalReads))
 	}
 	return all, err
 }
@@ -62,8 +61,14 @@ func (p *planner) suspectDegradations(e *entry, measurements []failure.Measureme
 			Sighting: newSighting(m.Instance),
 			Run:      repro.Run{Test: e.Round.Test, Faults: e.Round.Faults},
 		}
-		if !s.isAccepted(p.known) {
-			e.Suspects = append(e.Suspects, s)
+		e.Suspects = append(e.Suspects, s)
+
+		if m.Kind == failure.UndecidedCheck && s.knownName(p.known) != "" { // so its claims may stay unchecked
+			for _, c := range filter(e.Finding.Claims, harness.ClaimResult.Missed) {
+				if c.Checker == m.Checker {
+					e.BaselineMissed = append(e.BaselineMissed, c.Name)
+				}
+			}
 		}
 	}
 }

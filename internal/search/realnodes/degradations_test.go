@@ -2,6 +2,8 @@ package realnodes
 
 import (
 	"hash/crc32"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/report"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -98,6 +101,28 @@ func TestGridDoesNotVouchForFunctionThatNeverWorks(t *testing.T) {
 		}
 		if text := report.HuntText(r); r.Verdict != harness.Valid || !strings.Contains(text, "bad request") {
 			t.Errorf("got the result below, want a valid one with the store's error\n%s\n%s", out, text)
+		}
+	})
+}
+
+func TestAcceptedDegradationPassesAndIsListed(t *testing.T) {
+	const name = "frequent-errors in delete without faults in delete"
+	file := filepath.Join(t.TempDir(), "known.yaml")
+	if err := os.WriteFile(file, []byte(failure.Entry(name)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	synctest.Test(t, func(t *testing.T) {
+		s, h := newFakeStore(), &Hunt{Baseline: "build=old", KnownFile: file}
+		h.Workloads, h.Knobs.Time = []string{"delete+unique"}, 10*time.Second
+		s.refuses = func(c fakeClient, function, _ string) bool {
+			return c.build == "new" && function == harness.Delete
+		}
+
+		r, out := s.hunt(t, h, "none", 1)
+
+		if text := report.HuntText(r); r.Verdict != harness.Valid || !strings.Contains(text, "known: "+name) {
+			t.Errorf("got the result below, want a valid one that lists the known failure\n%s\n%s", out, text)
 		}
 	})
 }

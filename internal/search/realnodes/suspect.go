@@ -23,10 +23,12 @@ type suspect struct {
 	Operations map[string]int   `json:"operations,omitempty"`
 	Hunts      int              `json:"hunts,omitempty"` // that have passed it on
 
-	tests         []*replayTest // from the narrowest to the whole run
-	entryIndex    int           // of the run that discovered the failure
-	foundByReplay bool          // that run was the replay of another failure
-	foundAgain    int           // later runs of the search that have shown the failure
+	tests             []*replayTest // from the narrowest to the whole run
+	entryIndex        int           // of the run that discovered the failure
+	foundByReplay     bool          // that run was the replay of another failure
+	foundAgain        int           // later runs of the search that have shown the failure
+	hasEarlierReplays bool          // from earlier hunts
+	acceptedAs        string        // for a degradation, see [suspect.knownName]
 	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
 	recurred  bool
 	rechecked bool // a replay of this hunt has tested the baseline
@@ -70,10 +72,11 @@ func (s *suspect) followsCrash() bool {
 	return !containsAll(failure.Kinds(s.Run.Faults), s.kinds())
 }
 
-func (s *suspect) isAccepted(known failure.Known) bool {
+// knownName returns the name of the known failure that accepts the suspect, or "".
+func (s *suspect) knownName(known failure.Known) string {
 	in := failure.Instance{Workload: s.Sighting.Workload, Possible: s.Sighting.Possible}
 	in.Symptom = s.Group.Symptom()
-	return in.Among(known.Names()) != ""
+	return known.EntryOf(in.Among(known.Names()))
 }
 
 // covers reports whether a later sighting is of the same failure, and offers no better test for it.
