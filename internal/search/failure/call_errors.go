@@ -59,8 +59,10 @@ type callCount struct {
 	firstError        string // of a failed call
 }
 
-// A call is a completed operation of a client.
+// A call is an operation of a client.
 type call struct {
+	invoked         time.Duration
+	inTransition    bool // it began while a fault was being injected or healed
 	group           callGroup
 	node            harness.NodeID
 	succeeded, slow bool
@@ -115,14 +117,15 @@ type nodeService struct {
 
 // A callCounter counts the outcomes of the calls of a history that should have succeeded.
 type callCounter struct {
-	res        harness.Result
-	counts     map[callGroup]map[harness.NodeID]callCount
-	groups     []callGroup           // in the order of their first calls
-	invokedAt  map[int]time.Duration // by process
-	active     map[string]harness.Fault
-	removed    []harness.NodeID // nodes that need not serve again
-	lastFault  *harness.Fault
-	lastChange time.Duration // when a fault last began or ended
+	res          harness.Result
+	counts       map[callGroup]map[harness.NodeID]callCount
+	groups       []callGroup  // in the order of their first calls
+	pending      map[int]call // by process
+	active       map[string]harness.Fault
+	removed      []harness.NodeID // nodes that need not serve again
+	lastFault    *harness.Fault
+	lastChange   time.Duration // when a fault last began or ended
+	inTransition bool          // a fault is being injected or healed
 
 	// A hang is a failure of its own. If the run may have one, slow failures are held back until
 	// their node serves again.
@@ -161,9 +164,9 @@ func newCallCounter(res harness.Result) *callCounter {
 		mayHang: slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 			return f.Checker == "liveness" && f.Verdict != harness.Valid
 		}),
-		counts:    map[callGroup]map[harness.NodeID]callCount{},
-		invokedAt: map[int]time.Duration{},
-		active:    map[string]harness.Fault{},
+		counts:  map[callGroup]map[harness.NodeID]callCount{},
+		pending: map[int]call{},
+		active:  map[string]harness.Fault{},
 	}
 }
 
@@ -173,18 +176,23 @@ func (c *callCounter) add(op harness.Op) {
 		c.addFaultLine(op)
 	case op.Process < 0, op.GivenUp:
 	case op.Kind == harness.Invoke:
-		c.invokedAt[op.Process] = op.Time
+		c.addInvocation(op)
 	default:
 		c.addCompletion(op)
-		delete(c.invokedAt, op.Process)
+		delete(c.pending, op.Process)
 	}
 }
 
 func (c *callCounter) addFaultLine(op harness.Op) {
-	c.lastChange, c.lastFault = op.Time, op.Fault
+	c.lastChange, c.lastFault, c.inTransition = op.Time, op.Fault, op.Kind == harness.Invoke
+
+	before := len(c.active)
 	c.active[op.Fault.ID] = *op.Fault
 	if op.Action == "heal" && op.Kind == harness.OK {
 		delete(c.active, op.Fault.ID)
+	}
+	if len(c.active) != before { // a call belongs to the last period only if it was already slow
+		maps.DeleteFunc(c.pending, func(_ int, pending call) bool { return op.Time-pending.invoked < slowCallTime })
 	}
 
 	if op.Fault.Does(harness.ChangesMembers) || op.Fault.LeavesDamage() {
@@ -192,17 +200,8 @@ func (c *callCounter) addFaultLine(op harness.Op) {
 	}
 }
 
-func (c *callCounter) addCompletion(op harness.Op) {
-	service := nodeService{op.Node, op.Changes()}
-	if op.Kind == harness.OK {
-		for _, earlier := range c.heldBack[service] {
-			c.countCall(earlier)
-		}
-		delete(c.heldBack, service)
-	}
-
-	invoked := c.invokedAt[op.Process]
-	if invoked < c.lastChange || !c.shouldServe(op.Node) {
+func (c *callCounter) addInvocation(op harness.Op) {
+	if !c.shouldServe(op.Node) {
 		return
 	}
 
@@ -214,16 +213,31 @@ func (c *callCounter) addCompletion(op harness.Op) {
 		return
 	case len(c.active) > 0:
 		group.period, group.faultKind = duringFault, Kinds(slices.Collect(maps.Values(c.active)))[0]
-	case invoked < c.lastChange+recoveryTime:
+	case op.Time < c.lastChange+recoveryTime:
 		return
 	default:
 		group.period, group.faultKind = afterFault, Kind(*c.lastFault)
 	}
 
-	completed := call{
-		group: group, node: op.Node,
-		succeeded: op.Kind == harness.OK, slow: op.Time-invoked >= slowCallTime, errorText: op.Error,
+	c.pending[op.Process] = call{invoked: op.Time, inTransition: c.inTransition, group: group, node: op.Node}
+}
+
+func (c *callCounter) addCompletion(op harness.Op) {
+	service := nodeService{op.Node, op.Changes()}
+	if op.Kind == harness.OK {
+		for _, earlier := range c.heldBack[service] {
+			c.countCall(earlier)
+		}
+		delete(c.heldBack, service)
 	}
+
+	completed, counts := c.pending[op.Process]
+	completed.succeeded, completed.errorText = op.Kind == harness.OK, op.Error
+	completed.slow = op.Time-completed.invoked >= slowCallTime
+	if !counts || completed.inTransition && !completed.slow {
+		return
+	}
+
 	if c.mayHang && completed.slow && !completed.succeeded {
 		c.heldBack[service] = append(c.heldBack[service], completed)
 	} else {

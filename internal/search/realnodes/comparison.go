@@ -51,10 +51,15 @@ func (c *comparison) learn(p *planner, e entry) {
 		}
 	}
 
+	allHits := c.hits
+	if p.part.Plan.Budget >= longBudget {
+		allHits *= 2
+	}
+
 	c.ended = e.End
 	for _, s := range c.suspects {
 		if !s.settled {
-			c.decide(s)
+			c.decide(s, allHits)
 		}
 	}
 }
@@ -138,10 +143,10 @@ func (c *comparison) addReplay(s *suspect, test *replayTest, e entry) (recurred 
 }
 
 // decide updates the answer for a suspect.
-func (c *comparison) decide(s *suspect) {
+func (c *comparison) decide(s *suspect, allHits int) {
 	test := c.bestTest(s)
 	t, similarSize := c.trial(s, test.id), s.Sighting.comparableSize()
-	now := t.decide(c.hits)
+	now := t.decide(allHits)
 	recorded := trial{current: t.current, baseline: c.recordedSizes(s)}
 	lacksClusters := c.needsNewCluster(s, test, false) || c.needsNewCluster(s, test, true)
 

@@ -3,6 +3,7 @@ package realnodes
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/search/failure"
@@ -21,6 +22,9 @@ const (
 	clustersMin  = 2 // on which they must have run
 	// If the baseline has ever shown the failure, the chance must be so many times smaller.
 	seenBefore = 20
+	// From this budget on, each recurrence counts twice. A long hunt examines more failures, and has
+	// the time for longer proofs.
+	longBudget = 30 * time.Minute
 )
 
 // A scale says how the sizes of a failure in two runs compare.

@@ -47,6 +47,9 @@ func (c *comparison) recordedSizes(s *suspect) (sizes []int) {
 	}
 
 	for _, o := range c.baselineRuns(s) {
+		if s.Sighting.scale() == errorScale && len(o.Workloads) > 1 && o.hasSymptom(failure.StopsNodes) {
+			continue // another workload's crash or hang may have caused the errors
+		}
 		if o.size(s.Sighting) > 0 {
 			o.Sightings = filter(o.Sightings, mayHaveSameCause)
 		}
@@ -67,9 +70,7 @@ func (c *comparison) baselineHasShown(s *suspect) bool {
 
 // baselineHasSymptom reports whether any run of the baseline has shown a matching symptom.
 func (c *comparison) baselineHasSymptom(matches func(symptom string) bool) bool {
-	return slices.ContainsFunc(c.baseline, func(o observation) bool {
-		return slices.ContainsFunc(o.Sightings, func(s sighting) bool { return matches(s.Symptom) })
-	})
+	return slices.ContainsFunc(c.baseline, func(o observation) bool { return o.hasSymptom(matches) })
 }
 
 // recurrences counts the replays of the current build that have shown a failure, and the others.

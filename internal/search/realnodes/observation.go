@@ -188,3 +188,7 @@ func (o observation) size(like sighting) (size int) {
 	}
 	return size
 }
+
+func (o observation) hasSymptom(matches func(symptom string) bool) bool {
+	return slices.ContainsFunc(o.Sightings, func(s sighting) bool { return matches(s.Symptom) })
+}
