@@ -88,8 +88,11 @@ func (c *comparison) bestTest(s *suspect) (best *replayTest) {
 	for _, test := range s.tests {
 		shown, missed := c.recurrences(s, test)
 		score := float64(shown+1) / float64(shown+missed+2) // Laplace's rule of succession
-		if s.answer() == hunt.Regression {                  // it is fixed when the test that has shown it passes
+		switch {
+		case s.answer() == hunt.Regression: // it is fixed when the test that has shown it passes
 			score = float64(shown)
+		case test == s.tests[0] && shown+missed == 0: // it is worth a try, even if a wider test has failed once
+			score = 2.0 / 3
 		}
 
 		if score > bestScore {
@@ -167,9 +170,9 @@ func (c *comparison) suspicion(s *suspect) (n int) {
 }
 
 // hasSymptomIn reports whether any workload of a run has shown the failure's anomaly, in a
-// comparable size and possibly for the same reason.
+// comparable size and possibly for the same reason. Errors differ too much between workloads.
 func (s *suspect) hasSymptomIn(o observation) bool {
-	return slices.ContainsFunc(o.Sightings, func(old sighting) bool {
+	return s.Sighting.scale() != errorScale && slices.ContainsFunc(o.Sightings, func(old sighting) bool {
 		return old.Symptom == s.Sighting.Symptom && old.Size >= s.Sighting.comparableSize() &&
 			(len(old.Possible) == 0 || len(intersection(old.Possible, s.Sighting.Possible)) > 0)
 	})
