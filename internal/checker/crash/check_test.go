@@ -74,11 +74,13 @@ func TestFaultsExcuseOnlyTheirOwnExits(t *testing.T) {
 		"panic before a kill": {kill, all{incidentAt(9, Fatal), incidentAt(10.5, Exit)}, Crash},
 		"noise before a kill": {kill, all{incidentAt(9.9, Exception), incidentAt(10.5, Exit)}, "warning"},
 		"panic in recovery": {
-			kill, all{incidentAt(10.5, Exit), incidentAt(21, Start), incidentAt(22, Fatal), incidentAt(22, Exit)},
+			kill,
+			all{incidentAt(10.5, Exit), incidentAt(21, Start), incidentAt(22, Fatal), incidentAt(22, Exit)},
 			Crash,
 		},
 		"exit in recovery": {
-			kill, all{incidentAt(10.5, Exit), incidentAt(21, Start), incidentAt(22, Exit), incidentAt(23, Start)},
+			kill,
+			all{incidentAt(10.5, Exit), incidentAt(21, Start), incidentAt(22, Exit), incidentAt(23, Start)},
 			UnexplainedExit,
 		},
 		"exit without peers": {
