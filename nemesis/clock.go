@@ -23,47 +23,47 @@ type Clock struct {
 	Names  []string        // default all
 	Timing schedule.Timing // fault durations and gaps
 
-	turns
-	registered
+	faultSerializer
+	registryHolder
 	layout harness.Layout // set by Check
 }
 
 // clockTolerance is the allowed error of a clock measurement, which takes time itself.
 const clockTolerance = 300 * time.Millisecond
 
-var clocks = Kind{
+var clockFaults = Kind{
 	Name: ClockKind,
 	Faults: []schedule.Maker{
-		some.fault("bump", func(r *rand.Rand, f *harness.Fault) {
-			f.Skew = &harness.Skew{Offset: eitherWay(r, duration(r, time.Second, 10*time.Minute))}
+		targetSome.faultMaker("bump", func(r *rand.Rand, f *harness.Fault) {
+			f.Skew = &harness.Skew{Offset: withRandomSign(r, randomDuration(r, time.Second, 10*time.Minute))}
 		}),
-		some.fault("drift", func(r *rand.Rand, f *harness.Fault) {
-			if f.Skew = (&harness.Skew{Drift: upTo(r, 0.3, 0.9)}); r.IntN(2) == 0 {
+		targetSome.faultMaker("drift", func(r *rand.Rand, f *harness.Fault) {
+			if f.Skew = (&harness.Skew{Drift: randomFloat(r, 0.3, 0.9)}); r.IntN(2) == 0 {
 				f.Skew.Drift *= -1
 			}
 		}),
-		some.fault("freeze", func(_ *rand.Rand, f *harness.Fault) {
+		targetSome.faultMaker("freeze", func(_ *rand.Rand, f *harness.Fault) {
 			f.Skew = &harness.Skew{Drift: -1}
 		}),
-		some.fault("strobe", func(r *rand.Rand, f *harness.Fault) {
+		targetSome.faultMaker("strobe", func(r *rand.Rand, f *harness.Fault) {
 			f.Skew = &harness.Skew{
-				Offset: eitherWay(r, duration(r, time.Second, time.Minute)),
-				Strobe: duration(r, 300*time.Millisecond, 900*time.Millisecond),
+				Offset: withRandomSign(r, randomDuration(r, time.Second, time.Minute)),
+				Strobe: randomDuration(r, 300*time.Millisecond, 900*time.Millisecond),
 			}
 		}),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Clock{Names: names, Timing: t}
 	},
-	Containers: "a patch of each process's vDSO",
-	Simulated:  "the store's clock",
-	Proof:      "the patch, read back from each process; the measured offset",
-	Able:       has[harness.ClockSkewer],
-	needs:      "skew clocks",
-	why:        "that needs permission to trace the store's processes, which its pods lack",
+	Containers:     "a patch of each process's vDSO",
+	Simulated:      "the store's clock",
+	Proof:          "the patch, read back from each process; the measured offset",
+	Able:           hasCapability[harness.ClockSkewer],
+	capability:     "skew clocks",
+	whyUnsupported: "that needs permission to trace the store's processes, which its pods lack",
 }
 
-func eitherWay(r *rand.Rand, d time.Duration) time.Duration {
+func withRandomSign(r *rand.Rand, d time.Duration) time.Duration {
 	if r.IntN(2) == 0 {
 		return -d
 	}
@@ -71,44 +71,46 @@ func eitherWay(r *rand.Rand, d time.Duration) time.Duration {
 }
 
 // Name returns "clock", followed by the selected fault names, if any.
-func (k *Clock) Name() string { return clocks.title(k.Names) }
+func (k *Clock) Name() string { return clockFaults.title(k.Names) }
 
 func (k *Clock) kinds() []string { return []string{ClockKind} }
 
 // Check requires a cluster that can skew clocks, and known fault names.
 func (k *Clock) Check(c harness.Cluster) error {
 	k.layout = harness.LayoutOf(c)
-	return clocks.check(c, k.Names)
+	return clockFaults.checkSupported(c, k.Names)
 }
 
 // Plan schedules faults, one at a time.
 func (k *Clock) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	return clocks.within(k.layout).draw(r, nodes, span, k.Timing, k.Names)
+	return clockFaults.forLayout(k.layout).planFaults(r, nodes, span, k.Timing, k.Names)
 }
 
 // Inject verifies that the clocks of the fault's nodes are correct, and then skews them. A node
 // that another fault has stopped cannot be queried.
-func (k *Clock) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (k *Clock) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg := proof{&harness.Evidence{}, now}, k.registry()
+	e, reg := evidenceRecorder{&harness.Evidence{}, now}, k.registry()
 	cl, ok := c.(harness.ClockSkewer)
 	if !ok || len(f.Nodes) == 0 || f.Skew == nil {
-		e.problem("the cluster cannot skew clocks, or the fault names no node, or no skew")
+		e.addProblem("the cluster cannot skew clocks, or the fault names no node, or no skew")
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
-	if err := k.begin(ctx, reg, e, f); err != nil {
+	if err := k.beginFault(ctx, reg, e, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	k.verifyOffsets(ctx, e, cl, before, f, zeroOffset)
+
+	k.verifyOffsets(ctx, e, cl, phaseBefore, f, zeroOffset)
 	var errs []error
 	for _, n := range f.Nodes {
 		if err := cl.Skew(ctx, n, *f.Skew); err != nil {
-			e.problem("the clock of %s was not skewed: %v", n, err)
+			e.addProblem("the clock of %s was not skewed: %v", n, err)
 			errs = append(errs, fmt.Errorf("skew %s: %w", n, err))
 		}
 	}
+
 	if len(errs) < len(f.Nodes) {
 		e.Injected = now()
 	}
@@ -117,68 +119,69 @@ func (k *Clock) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 
 // Heal verifies that the clocks are off by the expected amount (a strobing clock must be seen both
 // skewed and correct), corrects them, and verifies that they are correct.
-func (k *Clock) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (k *Clock) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr, reg := proof{e, now}, k.registry()
+	pr, reg := evidenceRecorder{e, now}, k.registry()
 	cl, ok := c.(harness.ClockSkewer)
 	if !ok || f.Skew == nil {
 		return fmt.Errorf("heal %s: the cluster cannot skew clocks, or there is no skew", f.ID)
 	}
-	if err := reg.hold(ctx, pr, healing, f); err != nil {
+	if err := reg.lockAndRecordExits(ctx, pr, healStep, f); err != nil {
 		return err
 	}
 	defer reg.release()
-	if !k.has(f) {
+
+	if !k.isActive(f) {
 		return nil
 	}
-	defer k.end()
+	defer k.endFault()
+
 	if e.Injected > 0 {
-		reg.await(ctx, f.Nodes, reg.serves) // stopped nodes cannot report their time
+		reg.awaitAnyNode(ctx, f.Nodes, reg.isRunning) // stopped nodes cannot report their time
 		k.verifyActive(ctx, pr, cl, f)
 	}
+
 	var errs []error
 	for _, n := range f.Nodes {
-		if err := reg.retry(ctx, func() error {
-			return cl.Skew(ctx, n, harness.Skew{})
-		}); err != nil {
-			pr.problem("the clock of %s was not reset: %v", n, err)
+		if err := reg.retry(ctx, func() error { return cl.Skew(ctx, n, harness.Skew{}) }); err != nil {
+			pr.addProblem("the clock of %s was not reset: %v", n, err)
 			errs = append(errs, fmt.Errorf("reset the clock of %s: %w", n, err))
 		}
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
+
 	e.Healed = now()
-	k.verifyOffsets(ctx, pr, cl, after, f, zeroOffset)
+	k.verifyOffsets(ctx, pr, cl, phaseAfter, f, zeroOffset)
 	return nil
 }
 
 // verifyActive verifies that the clocks are off by the expected amount.
-func (k *Clock) verifyActive(ctx context.Context, e proof, cl harness.ClockSkewer,
-	f harness.Fault,
-) {
+func (k *Clock) verifyActive(ctx context.Context, e evidenceRecorder, cl harness.ClockSkewer, f harness.Fault) {
 	if f.Skew.Strobe == 0 {
-		seenRight := lastBefore(*e.Evidence)
-		wrong := func() (want, most time.Duration) {
+		seenRight := lastProbeBeforeFault(*e.Evidence)
+		expectedRange := func() (want, most time.Duration) {
 			return f.Skew.At(e.now() - e.Injected), f.Skew.At(e.now() - seenRight)
 		}
+
 		// A drifting clock needs time to become measurably wrong, so wait if the fault began late.
-		late, cancel := context.WithTimeout(ctx, hitLimit)
+		late, cancel := context.WithTimeout(ctx, effectTimeout)
 		err := k.registry().retry(late, func() error {
-			if want, _ := wrong(); want.Abs() <= 2*clockTolerance {
-				return fmt.Errorf("it was healed before its clocks were wrong by more than %v",
-					want)
+			if want, _ := expectedRange(); want.Abs() <= 2*clockTolerance {
+				return fmt.Errorf("it was healed before its clocks were wrong by more than %v", want)
 			}
 			return nil
 		})
+
 		cancel()
 		if err != nil {
-			e.problem("during: %v", err)
+			e.addProblem("during: %v", err)
 			return
 		}
-		if k.verifyOffsets(ctx, e, cl, during, f, wrong) == 0 {
-			e.missed(
+		if k.verifyOffsets(ctx, e, cl, phaseDuring, f, expectedRange) == 0 {
+			e.markMissed(
 				"during: no clock could be looked at: other faults kept all of the nodes from running",
 			)
 		}
@@ -188,23 +191,23 @@ func (k *Clock) verifyActive(ctx context.Context, e proof, cl harness.ClockSkewe
 	for _, want := range []time.Duration{f.Skew.Offset, 0} {
 		seen := false
 		for range 12 {
-			if seen = k.near(ctx, cl, f, want); seen || !ctxtime.Sleep(ctx, f.Skew.Strobe/4) {
+			if seen = k.hasOffsetNear(ctx, cl, f, want); seen || !ctxtime.Sleep(ctx, f.Skew.Strobe/4) {
 				break
 			}
 		}
-		e.probe(during, fmt.Sprintf("a clock off by %v", want), true, seen)
+		e.addProbe(phaseDuring, fmt.Sprintf("a clock off by %v", want), true, seen)
 		if !seen {
-			e.problem("during: no clock was seen that is off by %v", want)
+			e.addProblem("during: no clock was seen that is off by %v", want)
 		}
 	}
 }
 
-// lastBefore returns when the clocks were last seen to be correct. The skew began between then and
-// the recorded injection time.
-func lastBefore(e harness.Evidence) (at time.Duration) {
+// lastProbeBeforeFault returns when the clocks were last seen to be correct. The skew began between
+// then and the recorded injection time.
+func lastProbeBeforeFault(e harness.Evidence) (at time.Duration) {
 	at = e.Injected // no node could be asked
 	for _, p := range e.Probes {
-		if p.When == before {
+		if p.When == phaseBefore {
 			at = p.Time
 		}
 	}
@@ -215,64 +218,75 @@ func lastBefore(e harness.Evidence) (at time.Duration) {
 func zeroOffset() (want, most time.Duration) { return 0, 0 }
 
 // verifyOffsets reads the clock of each running node, and verifies that its offset lies in the
-// range that off returns before and after the reading. It returns how many clocks it could read.
-func (k *Clock) verifyOffsets(ctx context.Context, e proof, cl harness.ClockSkewer, when string,
-	f harness.Fault, off func() (want, most time.Duration),
-) (looked int) {
+// range that expectedRange returns before and after the reading. It returns how many clocks it
+// could read.
+func (k *Clock) verifyOffsets(
+	ctx context.Context,
+	e evidenceRecorder,
+	cl harness.ClockSkewer,
+	when string,
+	f harness.Fault,
+	expectedRange func() (want, most time.Duration),
+) (checked int) {
 	for _, n := range f.Nodes {
-		first, _ := off()
-		got, err := k.offset(ctx, cl, n)
-		want, most := off()
+		first, _ := expectedRange()
+		got, err := k.measureOffset(ctx, cl, n)
+		want, most := expectedRange()
 		lo, hi := min(first, want, most), max(first, want, most)
-		if err != nil && !k.registry().serves(n) {
-			e.probe(when, fmt.Sprintf("%s does not run and does not tell its time", n), true, true)
+		if err != nil && !k.registry().isRunning(n) {
+			e.addProbe(when, fmt.Sprintf("%s does not run and does not tell its time", n), true, true)
 			continue
 		}
-		looked++
+
+		checked++
 		if err != nil {
-			e.problem("%s: the clock of %s could not be read: %v", when, n, err)
+			e.addProblem("%s: the clock of %s could not be read: %v", when, n, err)
 			continue
 		}
+
 		ok := lo-clockTolerance <= got && got <= hi+clockTolerance
-		e.probe(when, fmt.Sprintf("%s off by %v, as by %v", n, want.Round(time.Millisecond),
-			got.Round(time.Millisecond)), true, ok)
+		e.addProbe(when, fmt.Sprintf("%s off by %v, as by %v",
+			n, want.Round(time.Millisecond), got.Round(time.Millisecond)), true, ok)
 		if !ok {
-			e.problem("%s: the clock of %s is off by %v, not by %v", when, n, got, want)
+			e.addProblem("%s: the clock of %s is off by %v, not by %v", when, n, got, want)
 		}
 	}
-	return looked
+	return checked
 }
 
-// offset measures a node's clock offset. It retries, because a node that has just started does not
-// answer yet. A paused or dead node is asked only once.
-func (k *Clock) offset(ctx context.Context, cl harness.ClockSkewer,
-	n harness.NodeID,
+// measureOffset measures a node's clock offset. It retries, because a node that has just started
+// does not answer yet. A paused or dead node is asked only once.
+func (k *Clock) measureOffset(
+	ctx context.Context, cl harness.ClockSkewer, n harness.NodeID,
 ) (ahead time.Duration, err error) {
 	reg := k.registry()
 	limit := beginLimit
-	if !reg.serves(n) {
+	if !reg.isRunning(n) {
 		limit = time.Second
 	}
+
 	slow, timeout := false, time.Second // short at first, because it holds the lock
 	try := func(ctx context.Context) error {
-		once, cancel := context.WithTimeout(ctx, timeout)
+		attemptCtx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
-		ahead, err = cl.Offset(once, n)
-		if slow = err != nil && once.Err() != nil; slow {
+		ahead, err = cl.Offset(attemptCtx, n)
+		if slow = err != nil && attemptCtx.Err() != nil; slow {
 			timeout *= 2
 		}
-		if err != nil && reg.serves(n) {
+		if err != nil && reg.isRunning(n) {
 			return err
 		}
 		return nil
 	}
+
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	// After a timeout, try once more: the time may have been spent on the lock or on starting a
 	// sidecar.
 	if reg.retry(limited, func() error { return try(limited) }) != nil && slow {
 		timeout = limit
-		if reg.serves(n) {
+		if reg.isRunning(n) {
 			timeout = heldLimit
 		}
 		_ = try(ctx)
@@ -280,12 +294,10 @@ func (k *Clock) offset(ctx context.Context, cl harness.ClockSkewer,
 	return ahead, err
 }
 
-// near reports whether the clock of any of the fault's nodes is off by about want.
-func (k *Clock) near(ctx context.Context, cl harness.ClockSkewer, f harness.Fault,
-	want time.Duration,
-) bool {
+// hasOffsetNear reports whether the clock of any of the fault's nodes is off by about want.
+func (k *Clock) hasOffsetNear(ctx context.Context, cl harness.ClockSkewer, f harness.Fault, want time.Duration) bool {
 	for _, n := range f.Nodes {
-		if got, err := k.offset(ctx, cl, n); err == nil && (got-want).Abs() <= clockTolerance {
+		if got, err := k.measureOffset(ctx, cl, n); err == nil && (got-want).Abs() <= clockTolerance {
 			return true
 		}
 	}

@@ -8,9 +8,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A commanded target is a third-party store whose administrative tasks and membership changes are
-// commands in its target file.
-type commanded interface {
+// A commandDrivenStore is a third-party store whose administrative tasks and membership
+// changes are commands in its target file.
+type commandDrivenStore interface {
 	// Faults lists the faults of a kind for which the store has commands. If there are none, the
 	// error says what to do.
 	Faults(c harness.Cluster, kind string) ([]string, error)
@@ -28,31 +28,33 @@ const refusalLimit = 20 * time.Second
 // retryCommand repeats do until it succeeds. Other faults may be the cause of a failure, so it
 // gives up only when ctx ends, or when do has kept failing while the store serves. The caller
 // holds the registry's lock, and do is called with the lock held.
-func (reg *registry) retryCommand(ctx context.Context, store commanded, c harness.Cluster,
-	do func() error,
+func (reg *faultRegistry) retryCommand(
+	ctx context.Context, store commandDrivenStore, c harness.Cluster, do func() error,
 ) error {
-	var failure error
+	var commandErr error
 	var since time.Time // start of the current run of failures on a serving store
-	err := reg.retryPaced(ctx, changeEvery, func() error {
+	err := reg.retryWithPause(ctx, changeEvery, func() error {
 		err := do()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
+
 		excused := errors.Is(err, harness.ErrPending) || errors.Is(err, errHeld)
-		_ = reg.unlocked(ctx, func() error {
+		_ = reg.withoutLock(ctx, func() error {
 			excused = excused || !store.Serving(ctx, c)
 			return nil
 		})
+
 		switch {
 		case excused:
 			since = time.Time{}
 		case since.IsZero():
 			since = time.Now()
 		case time.Since(since) >= refusalLimit+store.Pace().Notice:
-			failure = err
+			commandErr = err
 			return nil
 		}
 		return err
 	})
-	return errors.Join(err, failure)
+	return errors.Join(err, commandErr)
 }

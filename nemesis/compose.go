@@ -25,14 +25,14 @@ func Compose(parts ...harness.Nemesis) harness.Nemesis {
 	return compose(parts)
 }
 
-func compose(parts []harness.Nemesis) *composed {
-	c := &composed{parts: slices.Clone(parts), owners: map[faultName][]int{}, reg: new(registry)}
+func compose(parts []harness.Nemesis) *composedNemesis {
+	c := &composedNemesis{parts: slices.Clone(parts), owners: map[faultName][]int{}, reg: new(faultRegistry)}
 	for i, n := range c.parts {
 		if fs, ok := n.(Funcs); ok {
 			c.parts[i] = &registeredFuncs{Funcs: fs}
 		}
-		if s, ok := c.parts[i].(sharer); ok {
-			s.share(c.reg)
+		if u, ok := c.parts[i].(registryUser); ok {
+			u.useRegistry(c.reg)
 		}
 	}
 	return c
@@ -41,59 +41,61 @@ func compose(parts []harness.Nemesis) *composed {
 // Possible composes those of the nemeses that the cluster supports. Check determines which these
 // are; until then it includes all of them. Its name lists the remaining ones.
 func Possible(parts ...harness.Nemesis) harness.Nemesis {
-	return &possible{Nemesis: Compose(parts...), parts: parts}
+	return &supportedNemeses{Nemesis: Compose(parts...), parts: parts}
 }
 
-type possible struct {
+type supportedNemeses struct {
 	harness.Nemesis
-	parts []harness.Nemesis
-	left  []harness.Skip
-	turns *Turns
+	parts   []harness.Nemesis
+	skipped []harness.Skip
+	turns   *Turns
 }
 
 // Check succeeds if the cluster supports at least one of the nemeses, and drops the others.
-func (p *possible) Check(cl harness.Cluster) error {
+func (s *supportedNemeses) Check(cl harness.Cluster) error {
 	var errs []error
 	var able []harness.Nemesis
-	p.left = nil
-	for _, n := range p.parts {
-		if err := checkUnnamed(n, cl); err != nil {
+	s.skipped = nil
+	for _, n := range s.parts {
+		if err := checkImplicitNemesis(n, cl); err != nil {
 			errs = append(errs, err)
-			p.left = append(p.left, harness.Skip{Kind: n.Name(), Why: oneLine(err)})
+			s.skipped = append(s.skipped, harness.Skip{Kind: n.Name(), Why: oneLine(err)})
 			continue
 		}
 		able = append(able, n)
 	}
+
 	if len(able) == 0 {
 		return errors.Join(errs...)
 	}
-	p.Nemesis = Compose(able...)
-	if p.turns != nil {
-		p.Nemesis = p.turns.Of(p.Nemesis)
+
+	s.Nemesis = Compose(able...)
+	if s.turns != nil {
+		s.Nemesis = s.turns.Of(s.Nemesis)
 	}
-	if c, ok := p.Nemesis.(*composed); ok {
+	if c, ok := s.Nemesis.(*composedNemesis); ok {
 		c.layout = harness.LayoutOf(cl)
 	}
 	return nil
 }
 
-// checkUnnamed checks a nemesis that the user did not name explicitly. A cluster may allow some
-// kinds only by name.
-func checkUnnamed(n harness.Nemesis, cl harness.Cluster) error {
+// checkImplicitNemesis checks a nemesis that the user did not name explicitly. A cluster may allow
+// some kinds only by name.
+func checkImplicitNemesis(n harness.Nemesis, cl harness.Cluster) error {
 	if c, ok := cl.(interface{ OnlyByName(kind string) error }); ok {
-		if why := c.OnlyByName(n.Name()); why != nil {
-			return why
+		if refusalErr := c.OnlyByName(n.Name()); refusalErr != nil {
+			return refusalErr
 		}
 	}
 	return n.Check(cl)
 }
 
 // Meet passes the target to all nemeses, because Check has not selected any yet.
-func (p *possible) Meet(t harness.Target) { (&composed{parts: p.parts}).Meet(t) }
+func (s *supportedNemeses) Meet(t harness.Target) { (&composedNemesis{parts: s.parts}).Meet(t) }
 
 // Skipped lists the unsupported nemeses, and the faults that the remaining ones skip.
-func (p *possible) Skipped() []harness.Skip {
-	return append(slices.Clone(p.left), skippedBy(p.Nemesis)...)
+func (s *supportedNemeses) Skipped() []harness.Skip {
+	return append(slices.Clone(s.skipped), skippedBy(s.Nemesis)...)
 }
 
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
@@ -101,17 +103,17 @@ func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", ";
 // A kindLister lists the kinds of fault that it injects. All nemeses of this package are one.
 type kindLister interface{ kinds() []string }
 
-type composed struct {
+type composedNemesis struct {
 	parts []harness.Nemesis
 	// for each fault name, the indexes of the parts that plan it; read-only once faults are
 	// injected
 	owners map[faultName][]int
-	reg    *registry
+	reg    *faultRegistry
 	turns  *Turns         // nil: the parts overlap at random
 	layout harness.Layout // set by Check
 }
 
-func (c *composed) Name() string {
+func (c *composedNemesis) Name() string {
 	if len(c.parts) == 0 {
 		return None{}.Name()
 	}
@@ -122,7 +124,7 @@ func (c *composed) Name() string {
 	return strings.Join(names, ",")
 }
 
-func (c *composed) kinds() []string {
+func (c *composedNemesis) kinds() []string {
 	var all []string
 	for _, n := range c.parts {
 		all = append(all, kindsOf(n)...)
@@ -130,7 +132,7 @@ func (c *composed) kinds() []string {
 	return all
 }
 
-func (c *composed) Meet(t harness.Target) {
+func (c *composedNemesis) Meet(t harness.Target) {
 	for _, n := range c.parts {
 		if a, ok := n.(harness.Acquainted); ok {
 			a.Meet(t)
@@ -138,7 +140,7 @@ func (c *composed) Meet(t harness.Target) {
 	}
 }
 
-func (c *composed) Skipped() (all []harness.Skip) {
+func (c *composedNemesis) Skipped() (all []harness.Skip) {
 	for _, n := range c.parts {
 		all = append(all, skippedBy(n)...)
 	}
@@ -152,7 +154,7 @@ func skippedBy(n harness.Nemesis) []harness.Skip {
 	return nil
 }
 
-func (c *composed) Check(cl harness.Cluster) error {
+func (c *composedNemesis) Check(cl harness.Cluster) error {
 	c.layout = harness.LayoutOf(cl)
 	var errs []error
 	for _, n := range c.parts {
@@ -167,10 +169,11 @@ func (c *composed) Check(cl harness.Cluster) error {
 // lateMax is the maximum delay of a nemesis's plan relative to the first nemesis.
 const lateMax = 4 * time.Second
 
-func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
+func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	if c.turns != nil {
 		return c.turns.plan(r, c.parts, nodes, c.layout, span)
 	}
+
 	plans := make([][]harness.Fault, len(c.parts))
 	for i, n := range c.parts {
 		own := rand.New(rand.NewPCG(r.Uint64(), r.Uint64()))
@@ -179,19 +182,20 @@ func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 			late = time.Duration(own.Int64N(max(1, int64(min(lateMax, span/8)))))
 		}
 		plans[i] = n.Plan(own, nodes, span-late)
-		c.noteOwner(i, plans[i])
+		c.recordOwner(i, plans[i])
 		for j := range plans[i] {
 			plans[i][j].Start += late
 			plans[i][j].Stop += late
 		}
 	}
+
 	plan := schedule.Merge(plans...)
-	plan = cutBeforeChanges(r, plan)
+	plan = movePartitionsBeforeChanges(r, plan)
 	plan = startLateChanges(plan)
-	plan = cutDuringChanges(plan)
+	plan = extendPartitionsOverChanges(plan)
 	plan = schedule.Merge(plan)
-	plan = quietAfterChanges(plan)
-	plan = damageAfterChanges(plan)
+	plan = clearFaultsAfterChanges(plan)
+	plan = dropDamageBeforeChanges(plan)
 	plan = keepNodesUpInPartitions(r, plan)
 	plan = avoidDeadNodes(plan, nodes, c.layout)
 	for _, n := range c.parts {
@@ -199,14 +203,15 @@ func (c *composed) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 			plan = d.avoidFragileNodes(plan, nodes)
 		}
 	}
+
 	plan = damageBeforePromotion(plan, c.layout)
-	plan = stallFreeNodes(plan, nodes, c.layout)
+	plan = moveStallsToFreeNodes(plan, nodes, c.layout)
 	plan = keepLinksOpen(plan, nodes)
 	return schedule.Merge(plan)
 }
 
-func (c *composed) Inject(ctx context.Context, cl harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (c *composedNemesis) Inject(
+	ctx context.Context, cl harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	n, err := c.owner(f)
 	if err != nil {
@@ -215,8 +220,8 @@ func (c *composed) Inject(ctx context.Context, cl harness.Cluster, f harness.Fau
 	return n.Inject(ctx, cl, f, now)
 }
 
-func (c *composed) Heal(ctx context.Context, cl harness.Cluster, f harness.Fault,
-	e *harness.Evidence, now func() time.Duration,
+func (c *composedNemesis) Heal(
+	ctx context.Context, cl harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	n, err := c.owner(f)
 	if err != nil {

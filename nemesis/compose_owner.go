@@ -19,20 +19,21 @@ const sampleSpan = 30 * time.Minute
 
 // checkOwners finds out which faults the user's nemeses plan, because a replay gets its schedule
 // without calling Plan. It returns an error if two of them plan the same fault.
-func (c *composed) checkOwners(nodes []harness.NodeID) error {
+func (c *composedNemesis) checkOwners(nodes []harness.NodeID) error {
 	var custom []int
 	for i, n := range c.parts {
-		if _, nested := n.(*composed); nested || !slices.ContainsFunc(kindsOf(n), isBuiltin) {
+		if _, nested := n.(*composedNemesis); nested || !slices.ContainsFunc(kindsOf(n), isBuiltin) {
 			custom = append(custom, i)
 		}
 	}
 	if len(custom) < 2 {
 		return nil
 	}
+
 	var errs []error
 	for _, i := range custom {
 		sample := c.parts[i].Plan(rand.New(rand.NewPCG(0, 0)), slices.Clone(nodes), sampleSpan)
-		c.noteOwner(i, sample)
+		c.recordOwner(i, sample)
 		for _, f := range sample {
 			if _, err := c.owner(f); err != nil {
 				errs = append(errs, err)
@@ -43,7 +44,7 @@ func (c *composed) checkOwners(nodes []harness.NodeID) error {
 	return errors.Join(errs...)
 }
 
-func (c *composed) noteOwner(part int, plan []harness.Fault) {
+func (c *composedNemesis) recordOwner(part int, plan []harness.Fault) {
 	for _, f := range plan {
 		if key := (faultName{f.Kind, f.Name}); !slices.Contains(c.owners[key], part) {
 			c.owners[key] = append(c.owners[key], part)
@@ -52,7 +53,7 @@ func (c *composed) noteOwner(part int, plan []harness.Fault) {
 }
 
 // owner returns the nemesis that injects and heals a fault.
-func (c *composed) owner(f harness.Fault) (harness.Nemesis, error) {
+func (c *composedNemesis) owner(f harness.Fault) (harness.Nemesis, error) {
 	declares := slices.IndexFunc(c.parts, func(n harness.Nemesis) bool {
 		return slices.Contains(kindsOf(n), f.Kind)
 	})
@@ -61,14 +62,16 @@ func (c *composed) owner(f harness.Fault) (harness.Nemesis, error) {
 		return c.parts[declares], nil
 	}
 	if len(owners) == 0 { // a hand-edited schedule
-		owners = c.candidates(f.Kind)
+		owners = c.partsForKind(f.Kind)
 	}
+
 	switch len(owners) {
 	case 0:
-		return nil, unknownKind(f)
+		return nil, unknownKindError(f)
 	case 1:
 		return c.parts[owners[0]], nil
 	}
+
 	var names []string
 	for _, i := range owners {
 		names = append(names, c.parts[i].Name())
@@ -77,9 +80,9 @@ func (c *composed) owner(f harness.Fault) (harness.Nemesis, error) {
 		"different kinds or names", f.Kind, f.Name, strings.Join(names, " and "))
 }
 
-// candidates returns the parts that have planned faults of a kind. If none has, it returns those
+// partsForKind returns the parts that have planned faults of a kind. If none has, it returns those
 // that may have faults which this package does not know.
-func (c *composed) candidates(kind string) (parts []int) {
+func (c *composedNemesis) partsForKind(kind string) (parts []int) {
 	for key, owners := range c.owners {
 		if key.kind == kind {
 			parts = append(parts, owners...)
@@ -88,8 +91,9 @@ func (c *composed) candidates(kind string) (parts []int) {
 	if len(parts) > 0 {
 		return slices.Compact(slices.Sorted(slices.Values(parts)))
 	}
+
 	for i, n := range c.parts {
-		_, nested := n.(*composed)
+		_, nested := n.(*composedNemesis)
 		if _, none := n.(None); nested || !none && kindsOf(n) == nil {
 			parts = append(parts, i)
 		}
@@ -106,5 +110,5 @@ func kindsOf(n harness.Nemesis) []string {
 }
 
 func isBuiltin(kind string) bool {
-	return slices.ContainsFunc(kinds, func(k Kind) bool { return k.Name == kind })
+	return slices.ContainsFunc(allKinds, func(k Kind) bool { return k.Name == kind })
 }

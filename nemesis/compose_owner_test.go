@@ -11,30 +11,31 @@ import (
 	"cartwheel/harness"
 )
 
-// An outsider is a nemesis of another package, which cannot declare its kinds.
-type outsider struct {
+// An externalNemesis is a nemesis of another package, which cannot declare its kinds.
+type externalNemesis struct {
 	None
 	kind     string
 	received []string
 }
 
-func (o *outsider) Name() string { return "outsider " + o.kind }
+func (n *externalNemesis) Name() string { return "outsider " + n.kind }
 
-func (o *outsider) Plan(*rand.Rand, []harness.NodeID, time.Duration) []harness.Fault {
-	return []harness.Fault{{Kind: o.kind, Name: "one", Start: time.Second, Stop: 2 * time.Second}}
+func (n *externalNemesis) Plan(*rand.Rand, []harness.NodeID, time.Duration) []harness.Fault {
+	return []harness.Fault{{Kind: n.kind, Name: "one", Start: time.Second, Stop: 2 * time.Second}}
 }
 
-func (o *outsider) Inject(_ context.Context, _ harness.Cluster, f harness.Fault, _ func() time.Duration,
+func (n *externalNemesis) Inject(
+	_ context.Context, _ harness.Cluster, f harness.Fault, _ func() time.Duration,
 ) (harness.Evidence, error) {
-	o.received = append(o.received, f.Kind)
+	n.received = append(n.received, f.Kind)
 	return harness.Evidence{}, nil
 }
 
 func TestComposeDeliversEachFaultToItsNemesis(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, nested := range []bool{false, true} {
-			c, now := stage(t)
-			a, b := &outsider{kind: "a"}, &outsider{kind: "b"}
+			c, now := startFakeCluster(t)
+			a, b := &externalNemesis{kind: "a"}, &externalNemesis{kind: "b"}
 			n := Compose(a, new(Pause), b)
 			if nested {
 				n = Compose(Compose(a, new(Pause)), b)
@@ -56,17 +57,17 @@ func TestComposeDeliversEachFaultToItsNemesis(t *testing.T) {
 
 func TestComposeRefusesNemesesWithTheSameFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, _ := stage(t)
-		err := Compose(&outsider{kind: "a"}, &outsider{kind: "a"}).Check(c)
+		c, _ := startFakeCluster(t)
+		err := Compose(&externalNemesis{kind: "a"}, &externalNemesis{kind: "a"}).Check(c)
 		if err == nil || !strings.Contains(err.Error(), "different kinds or names") {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want an error with \"different kinds or names\"", err)
 		}
 	})
 }
 
-func TestAFuncWaitsForItsPausedNode(t *testing.T) {
+func TestFuncWaitsForItsPausedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		var active bool
 		set := func(to bool) func(context.Context, string) error {
 			return func(context.Context, string) error { active = to; return nil }
@@ -76,15 +77,18 @@ func TestAFuncWaitsForItsPausedNode(t *testing.T) {
 				return active, nil
 			}}}
 		}
+
 		n, node := Compose(new(Pause), fs("first"), fs("second")), c.Nodes()[:1]
 		if err := n.Check(c); err != nil {
 			t.Fatal(err)
 		}
+
 		pause := harness.Fault{ID: "f1", Kind: PauseKind, Nodes: node}
 		paused, err := n.Inject(t.Context(), c, pause, now)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		time.AfterFunc(3*time.Second, func() { _ = n.Heal(t.Context(), c, pause, &paused, now) })
 		f := harness.Fault{ID: "f2", Kind: FuncKind, Name: "second", Nodes: node}
 		e, err := n.Inject(t.Context(), c, f, now)
@@ -92,7 +96,7 @@ func TestAFuncWaitsForItsPausedNode(t *testing.T) {
 			err = n.Heal(t.Context(), c, f, &e, now)
 		}
 		if err != nil || !e.Proven() || e.Injected < 3*time.Second {
-			t.Errorf("injected at %v, verified %t: %s %v", e.Injected, e.Proven(), problems(e), err)
+			t.Errorf("injected at %v, verified %t: %s %v", e.Injected, e.Proven(), joinProblems(e), err)
 		}
 	})
 }

@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// holding is a fake cluster whose nodes come to scripted files.
-type holding struct {
+// threadHoldingCluster is a fake cluster whose nodes come to scripted files.
+type threadHoldingCluster struct {
 	*fake.Cluster
 	files   map[harness.NodeID][]string // that each node writes, the first one first
 	failure error
@@ -26,14 +26,14 @@ type holding struct {
 	aims map[harness.NodeID]harness.Point
 }
 
-func (c *holding) Aim(_ context.Context, n harness.NodeID, p harness.Point) error {
+func (c *threadHoldingCluster) Aim(_ context.Context, n harness.NodeID, p harness.Point) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.aims[n] = p
 	return c.failure
 }
 
-func (c *holding) Aimed(_ context.Context, n harness.NodeID) (s harness.Sighting, _ error) {
+func (c *threadHoldingCluster) Aimed(_ context.Context, n harness.NodeID) (s harness.Sighting, _ error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p, files := c.aims[n], c.files[n]
@@ -46,18 +46,18 @@ func (c *holding) Aimed(_ context.Context, n harness.NodeID) (s harness.Sighting
 	return s, nil
 }
 
-func (c *holding) Release(_ context.Context, n harness.NodeID) error {
+func (c *threadHoldingCluster) Release(_ context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.aims, n)
 	return nil
 }
 
-// play injects and heals a fault at any call, and checks that it leaves nothing behind.
-func (c *holding) play(t *testing.T, n harness.Nemesis, f harness.Fault) (e harness.Evidence) {
+// injectAndHeal injects and heals a fault at any call, and checks that it leaves nothing behind.
+func (c *threadHoldingCluster) injectAndHeal(t *testing.T, n harness.Nemesis, f harness.Fault) (e harness.Evidence) {
 	synctest.Test(t, func(t *testing.T) {
 		var now func() time.Duration
-		c.Cluster, now = stage(t)
+		c.Cluster, now = startFakeCluster(t)
 		c.aims, f.ID, f.Kind = map[harness.NodeID]harness.Point{}, "f1", n.Name()
 		f.Point = &harness.Point{Call: harness.AnyPoint, Starting: f.Name == "start"}
 		e, _ = n.Inject(t.Context(), c, f, now)
@@ -81,41 +81,41 @@ func probesOf(e harness.Evidence) (all string) {
 	return all
 }
 
-func TestACrashSaysWhereItsNodesWere(t *testing.T) {
+func TestCrashSaysWhereItsNodesWere(t *testing.T) {
 	one, writes := []harness.NodeID{"n1"}, map[harness.NodeID][]string{"n1": {"wal"}}
-	e := (&holding{files: writes}).play(t, new(Crash), harness.Fault{Name: "start", Nodes: one})
+	e := (&threadHoldingCluster{files: writes}).injectAndHeal(t, new(Crash), harness.Fault{Name: "start", Nodes: one})
 	if !e.Proven() || !strings.Contains(probesOf(e), "n1 was held before writing wal at start-up") {
-		t.Errorf("got %s%s", probesOf(e), problems(e))
+		t.Errorf("got %s%s, want a verified hold before writing wal at start-up", probesOf(e), joinProblems(e))
 	}
-	e = new(holding).play(t, new(Crash), harness.Fault{Nodes: one})
+	e = new(threadHoldingCluster).injectAndHeal(t, new(Crash), harness.Fault{Nodes: one})
 	if !e.Proven() || e.Reached != nil || !strings.Contains(probesOf(e), "did not come to") {
-		t.Errorf("an idle node: got %s%s", probesOf(e), problems(e))
+		t.Errorf("an idle node: got %s%s", probesOf(e), joinProblems(e))
 	}
-	e = (&holding{failure: errors.New("refused")}).play(t, new(Crash), harness.Fault{Nodes: one})
-	if e.Proven() || !strings.Contains(problems(e), "refused") {
-		t.Errorf("without a tracer: got %s", problems(e))
+	e = (&threadHoldingCluster{failure: errors.New("refused")}).injectAndHeal(t, new(Crash), harness.Fault{Nodes: one})
+	if e.Proven() || !strings.Contains(joinProblems(e), "refused") {
+		t.Errorf("without a tracer: got %s", joinProblems(e))
 	}
 }
 
 func TestAllNodesCrashAtTheSamePoint(t *testing.T) {
-	c := &holding{files: map[harness.NodeID][]string{"n1": {"wal", "db"}, "n2": {"db", "wal"}}}
-	e := c.play(t, new(Crash), harness.Fault{Nodes: []harness.NodeID{"n1", "n2"}})
+	c := &threadHoldingCluster{files: map[harness.NodeID][]string{"n1": {"wal", "db"}, "n2": {"db", "wal"}}}
+	e := c.injectAndHeal(t, new(Crash), harness.Fault{Nodes: []harness.NodeID{"n1", "n2"}})
 	if strings.Count(probesOf(e), "was held "+e.Reached.String()) != 2 {
-		t.Errorf("got %s", probesOf(e))
+		t.Errorf("got %s, want two nodes held at the same point", probesOf(e))
 	}
 }
 
-func TestAStallIsVerifiedOnlyIfAThreadWasHeldToTheEnd(t *testing.T) {
+func TestStallIsVerifiedOnlyIfAThreadWasHeldToTheEnd(t *testing.T) {
 	writes := map[harness.NodeID][]string{"n1": {"wal"}}
-	for want, c := range map[string]*holding{
+	for want, c := range map[string]*threadHoldingCluster{
 		"":                 {files: writes},
 		"no thread came":   {},
 		"has ended early":  {files: writes, escapes: true},
 		"was held: denied": {files: writes, failure: errors.New("denied")},
 	} {
-		e := c.play(t, new(Stall), harness.Fault{Nodes: []harness.NodeID{"n1"}})
-		if e.Proven() != (want == "") || !strings.Contains(problems(e), want) {
-			t.Errorf("got %q, want %q", problems(e), want)
+		e := c.injectAndHeal(t, new(Stall), harness.Fault{Nodes: []harness.NodeID{"n1"}})
+		if e.Proven() != (want == "") || !strings.Contains(joinProblems(e), want) {
+			t.Errorf("got %q, want %q", joinProblems(e), want)
 		}
 	}
 }
@@ -130,12 +130,12 @@ func TestStallsAvoidTheNodesOfOtherFaults(t *testing.T) {
 		}
 		stalls++
 		for _, o := range plan {
-			if o.ID != f.ID && o.Start < f.Stop && f.Start < o.Stop &&
-				slices.Contains(o.Nodes, f.Nodes[0]) {
+			if o.ID != f.ID && o.Start < f.Stop && f.Start < o.Stop && slices.Contains(o.Nodes, f.Nodes[0]) {
 				t.Errorf("%+v overlaps %+v", f, o)
 			}
 		}
 	}
+
 	if stalls == 0 {
 		t.Error("no stall is left")
 	}
@@ -153,6 +153,7 @@ func TestFirstPowerLossAtACallTearsNothing(t *testing.T) {
 			later++
 		}
 	}
+
 	if later == 0 {
 		t.Error("no second power loss tears writes")
 	}

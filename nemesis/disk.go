@@ -33,76 +33,76 @@ type Disk struct {
 	Names  []string        // default all
 	Timing schedule.Timing // fault durations and gaps
 
-	ability          // the faults that the cluster supports; set by Check
+	faultSupport     // the faults that the cluster supports; set by Check
 	damagedNodes int // see [ThirdPartyDisks]; 0 for other clusters
-	turns
-	registered
+	faultSerializer
+	registryHolder
 	layout harness.Layout // set by Check
 }
 
-// few selects a minority of the nodes, but at least one.
-var few = target{1, func(r *rand.Rand, n int) int { return max(1, minority.count(r, n)) }}
+// targetFew selects a minority of the nodes, but at least one.
+var targetFew = nodeSelector{1, func(r *rand.Rand, n int) int { return max(1, targetMinority.count(r, n)) }}
 
-var disks = Kind{
+var diskFaults = Kind{
 	Name: DiskKind,
 	Faults: []schedule.Maker{
-		few.fault(harness.DiskSlow, disk(func(r *rand.Rand) harness.DiskFault {
-			return harness.DiskFault{Slow: duration(r, 20*time.Millisecond, 300*time.Millisecond)}
+		targetFew.faultMaker(harness.DiskSlow, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+			return harness.DiskFault{Slow: randomDuration(r, 20*time.Millisecond, 300*time.Millisecond)}
 		})),
-		few.fault(harness.DiskWriteErrors, disk(func(r *rand.Rand) harness.DiskFault {
-			return harness.DiskFault{WriteErrors: upTo(r, 0.2, 1)}
+		targetFew.faultMaker(harness.DiskWriteErrors, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+			return harness.DiskFault{WriteErrors: randomFloat(r, 0.2, 1)}
 		})),
-		few.fault(harness.DiskReadErrors, disk(func(r *rand.Rand) harness.DiskFault {
-			return harness.DiskFault{ReadErrors: upTo(r, 0.1, 0.5)}
+		targetFew.faultMaker(harness.DiskReadErrors, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+			return harness.DiskFault{ReadErrors: randomFloat(r, 0.1, 0.5)}
 		})),
-		few.fault(harness.DiskFull, disk(func(*rand.Rand) harness.DiskFault {
+		targetFew.faultMaker(harness.DiskFull, withDiskFault(func(*rand.Rand) harness.DiskFault {
 			return harness.DiskFault{Full: true}
 		})),
-		few.fault(harness.DiskReadOnly, disk(func(*rand.Rand) harness.DiskFault {
+		targetFew.faultMaker(harness.DiskReadOnly, withDiskFault(func(*rand.Rand) harness.DiskFault {
 			return harness.DiskFault{ReadOnly: true}
 		})),
-		one.fault(harness.DiskRotten, disk(rotten)),
-		one.fault(harness.DiskRotting, disk(rotting)),
-		optIn("a node restarts with a truncated file",
-			one.fault(harness.DiskTruncated, disk(truncated))),
-		optIn("simulated only: reads return flipped bits",
-			few.fault(harness.DiskBitFlips, disk(func(r *rand.Rand) harness.DiskFault {
-				return harness.DiskFault{BitFlips: upTo(r, 0.1, 0.5)}
+		targetOne.faultMaker(harness.DiskRotten, withDiskFault(randomOfflineBitFlip)),
+		targetOne.faultMaker(harness.DiskRotting, withDiskFault(randomOnlineBitFlip)),
+		asOptIn("a node restarts with a truncated file",
+			targetOne.faultMaker(harness.DiskTruncated, withDiskFault(randomTruncation))),
+		asOptIn("simulated only: reads return flipped bits",
+			targetFew.faultMaker(harness.DiskBitFlips, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+				return harness.DiskFault{BitFlips: randomFloat(r, 0.1, 0.5)}
 			}))),
-		optIn("simulated only: a node writes corrupted hints",
-			one.fault(harness.DiskBadHints, disk(func(r *rand.Rand) harness.DiskFault {
-				return harness.DiskFault{BadHints: upTo(r, 0.5, 1)}
+		asOptIn("simulated only: a node writes corrupted hints",
+			targetOne.faultMaker(harness.DiskBadHints, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+				return harness.DiskFault{BadHints: randomFloat(r, 0.5, 1)}
 			}))),
-		optIn("simulated only: a node writes corrupted records",
-			one.fault(harness.DiskBadRecords, disk(func(r *rand.Rand) harness.DiskFault {
-				return harness.DiskFault{BadRecords: upTo(r, 0.03, 0.06)}
+		asOptIn("simulated only: a node writes corrupted records",
+			targetOne.faultMaker(harness.DiskBadRecords, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+				return harness.DiskFault{BadRecords: randomFloat(r, 0.03, 0.06)}
 			}))),
-		optIn("a node restarts on an earlier copy of its data",
-			one.fault(harness.DiskOld, disk(func(*rand.Rand) harness.DiskFault {
+		asOptIn("a node restarts on an earlier copy of its data",
+			targetOne.faultMaker(harness.DiskOld, withDiskFault(func(*rand.Rand) harness.DiskFault {
 				return harness.DiskFault{Old: true, Stays: true}
 			}))),
-		optIn("a node restarts without its data",
-			one.fault(harness.DiskEmpty, disk(func(*rand.Rand) harness.DiskFault {
+		asOptIn("a node restarts without its data",
+			targetOne.faultMaker(harness.DiskEmpty, withDiskFault(func(*rand.Rand) harness.DiskFault {
 				return harness.DiskFault{Empty: true, Stays: true}
 			}))),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Disk{Names: names, Timing: t}
 	},
-	Containers: "ptrace, and changes to the volume's files",
-	Simulated:  "a simulated disk",
-	Proof:      "the number of calls that were hit",
-	Able:       has[harness.DiskFaulter],
-	needs:      "disturb disks",
-	why:        "disk faults need nodes in Docker, or the reference store",
+	Containers:     "ptrace, and changes to the volume's files",
+	Simulated:      "a simulated disk",
+	Proof:          "the number of calls that were hit",
+	Able:           hasCapability[harness.DiskFaulter],
+	capability:     "disturb disks",
+	whyUnsupported: "disk faults need nodes in Docker, or the reference store",
 }
 
 func replacesDisk(m schedule.Maker) bool {
 	return m.Name == harness.DiskOld || m.Name == harness.DiskEmpty
 }
 
-// disk returns a function that gives a fault a random DiskFault.
-func disk(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *harness.Fault) {
+// withDiskFault returns a function that gives a fault a random DiskFault.
+func withDiskFault(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *harness.Fault) {
 	return func(r *rand.Rand, f *harness.Fault) {
 		d := draw(r)
 		f.Disk = &d
@@ -110,7 +110,7 @@ func disk(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *harness.Fau
 }
 
 // Name returns "disk", followed by the selected fault names, if any.
-func (d *Disk) Name() string { return disks.title(d.Names) }
+func (d *Disk) Name() string { return diskFaults.title(d.Names) }
 
 func (d *Disk) kinds() []string { return []string{DiskKind} }
 
@@ -118,15 +118,15 @@ func (d *Disk) kinds() []string { return []string{DiskKind} }
 // without names, at least one. Check records which.
 func (d *Disk) Check(c harness.Cluster) (err error) {
 	d.layout = harness.LayoutOf(c)
-	if err := disks.check(c, d.Names); err != nil {
+	if err := diskFaults.checkSupported(c, d.Names); err != nil {
 		return err
 	}
 	if thirdParty, ok := c.(ThirdPartyDisks); ok {
 		d.damagedNodes = thirdParty.DamagedNodes()
-		d.ability, err = thirdPartyAbility(thirdParty, d.Names)
+		d.faultSupport, err = thirdPartyDiskSupport(thirdParty, d.Names)
 		return err
 	}
-	d.ability, err = disks.ability(c, d.Names, c.(harness.DiskFaulter).DiskFaults(),
+	d.faultSupport, err = diskFaults.supportOn(c, d.Names, c.(harness.DiskFaulter).DiskFaults(),
 		func(f harness.Fault) []string { return f.Disk.Does() })
 	return err
 }
@@ -138,17 +138,19 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	t := d.Timing
 	if slices.Contains(d.Names, harness.DiskBadHints) {
-		t.FaultMin, t.FaultMax, t.Tail = cmp.Or(t.FaultMin, 6*time.Second), cmp.Or(t.FaultMax,
-			9*time.Second), cmp.Or(t.Tail, 12*time.Second)
+		t.FaultMin, t.FaultMax, t.Tail = cmp.Or(t.FaultMin, 6*time.Second),
+			cmp.Or(t.FaultMax, 9*time.Second), cmp.Or(t.Tail, 12*time.Second)
 	}
 	if slices.Contains(d.Names, harness.DiskBadRecords) {
 		t.GapMin, t.GapMax = cmp.Or(t.GapMin, 12*time.Second), cmp.Or(t.GapMax, 18*time.Second)
 	}
-	faults := disks.within(d.layout).draw(r, nodes, span, t, d.either(d.Names))
+
+	faults := diskFaults.forLayout(d.layout).planFaults(r, nodes, span, t, d.requestedOrSupported(d.Names))
 	if d.damagedNodes > 0 {
-		confine(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
+		confineDamage(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
 		return d.avoidFragileNodes(faults, nodes)
 	}
+
 	var corrupting []harness.NodeID
 	for i, f := range faults {
 		if f.Name == harness.DiskBadRecords {
@@ -163,45 +165,50 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 
 // Inject verifies that the disks of the fault's live nodes are healthy, and then injects the fault.
 // Its effect is verified by Heal.
-func (d *Disk) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (d *Disk) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg := proof{&harness.Evidence{}, now}, d.registry()
+	e, reg := evidenceRecorder{&harness.Evidence{}, now}, d.registry()
 	cl, ok := c.(harness.DiskFaulter)
 	if !ok || len(f.Nodes) == 0 || f.Disk == nil {
-		e.problem(
+		e.addProblem(
 			"the cluster cannot disturb disks, or the fault names no node, or no disk fault",
 		)
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
-	if err := d.begin(ctx, reg, e, f); err != nil {
+
+	if err := d.beginFault(ctx, reg, e, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
+
 	if f.Disk.Stays {
 		err := d.damagePermanently(ctx, e, c, f)
 		return *e.Evidence, err
 	}
 	if f.Disk.HarmsFile() {
-		err := d.damage(ctx, e, c, f)
+		err := d.injectDamage(ctx, e, c, f)
 		return *e.Evidence, err
 	}
-	whom := reg.notDead(ctx, e, f.Nodes)
+
+	whom := reg.skipDeadNodes(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.missed("all of its nodes were dead, so no disk was in use")
+		e.markMissed("all of its nodes were dead, so no disk was in use")
 		return *e.Evidence, nil
 	}
+
 	var errs []error
 	for _, n := range whom {
-		d.expectHealthy(ctx, e, cl, before, n)
-		if k, ok := c.(harness.Killer); ok && f.Disk.Fails() && has[ThirdPartyDisks](c) {
+		d.expectHealthy(ctx, e, cl, phaseBefore, n)
+		if k, ok := c.(harness.Killer); ok && f.Disk.Fails() && hasCapability[ThirdPartyDisks](c) {
 			reg.tolerateExit(n, f.ID, k)
 		}
 		if err := cl.Disturb(ctx, n, *f.Disk); err != nil {
-			e.problem("the disk of %s was not disturbed: %v", n, err)
+			e.addProblem("the disk of %s was not disturbed: %v", n, err)
 			errs = append(errs, fmt.Errorf("disturb %s: %w", n, err))
 		}
 	}
+
 	if len(errs) < len(whom) {
 		e.Injected = now()
 	}
@@ -215,10 +222,10 @@ const roomTime = 1500 * time.Millisecond
 // Heal verifies that the fault has affected disk operations, heals it, and verifies that it affects
 // no more. A store may have abandoned a failed disk, so its process is shut down gracefully and
 // restarted once no other fault holds the node.
-func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (d *Disk) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr, reg := proof{e, now}, d.registry()
+	pr, reg := evidenceRecorder{e, now}, d.registry()
 	cl, ok := c.(harness.DiskFaulter)
 	if !ok || f.Disk == nil {
 		return fmt.Errorf(
@@ -226,14 +233,17 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 			f.ID,
 		)
 	}
-	if err := reg.hold(ctx, pr, healing, f); err != nil {
+
+	if err := reg.lockAndRecordExits(ctx, pr, healStep, f); err != nil {
 		return err
 	}
 	defer reg.release()
-	if !d.has(f) {
+
+	if !d.isActive(f) {
 		return nil
 	}
-	defer d.end()
+	defer d.endFault()
+
 	if f.Disk.Stays {
 		return d.leaveDamage(ctx, pr, c, f)
 	}
@@ -241,41 +251,44 @@ func (d *Disk) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *
 		return d.healDamage(ctx, pr, c, f)
 	}
 	if e.Injected > 0 {
-		d.count(ctx, pr, cl, f)
+		d.recordAffectedCalls(ctx, pr, cl, f)
 	}
+
 	var errs []error
 	for _, n := range f.Nodes {
 		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
-		if err == nil && f.Disk.Full && has[ThirdPartyDisks](c) {
-			err = reg.unlocked(ctx, func() error {
+		if err == nil && f.Disk.Full && hasCapability[ThirdPartyDisks](c) {
+			err = reg.withoutLock(ctx, func() error {
 				ctxtime.Sleep(ctx, roomTime)
 				return nil
 			})
 		}
-		reg.endExits(n, f.ID)
+		reg.stopToleratingExit(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
 			_, err = reg.retryStart(ctx, killer, []harness.NodeID{n}, func(harness.NodeID) error {
-				return d.renew(ctx, killer, n)
+				return d.restartProcess(ctx, killer, n)
 			})
 		}
 		if err != nil {
-			pr.problem("%s was not healed: %v", n, err)
+			pr.addProblem("%s was not healed: %v", n, err)
 			errs = append(errs, fmt.Errorf("heal the disk of %s: %w", n, err))
 		}
 	}
+
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
+
 	e.Healed = now()
 	for _, n := range f.Nodes {
-		d.expectHealthy(ctx, pr, cl, after, n)
+		d.expectHealthy(ctx, pr, cl, phaseAfter, n)
 	}
 	return nil
 }
 
-// renew restarts a node's process. It skips a dead node, which is restarted when its kill is
-// healed. It fails for a paused node, which cannot shut down.
-func (d *Disk) renew(ctx context.Context, c harness.Killer, n harness.NodeID) error {
+// restartProcess restarts a node's process. It skips a dead node, which is restarted when its kill
+// is healed. It fails for a paused node, which cannot shut down.
+func (d *Disk) restartProcess(ctx context.Context, c harness.Killer, n harness.NodeID) error {
 	reg := d.registry()
 	if reg.isDead(n) {
 		return nil
@@ -286,13 +299,15 @@ func (d *Disk) renew(ctx context.Context, c harness.Killer, n harness.NodeID) er
 	if err := terminate(ctx, c, n); err != nil {
 		return err
 	}
-	return reg.restart(ctx, c, n)
+	return reg.restartNode(ctx, c, n)
 }
 
-// count records how many disk operations the fault affected. There must be at least one.
-func (d *Disk) count(ctx context.Context, e proof, cl harness.DiskFaulter, f harness.Fault) {
+// recordAffectedCalls records how many disk operations the fault affected. There must be at least
+// one.
+func (d *Disk) recordAffectedCalls(ctx context.Context, e evidenceRecorder, cl harness.DiskFaulter, f harness.Fault) {
 	brief, cancel := context.WithTimeout(ctx, beginLimit)
 	defer cancel()
+
 	// Wait for the first hit. The lock is released meanwhile, so that other faults can restart the
 	// nodes that use the disks.
 	_ = d.registry().retry(brief, func() error {
@@ -304,30 +319,32 @@ func (d *Disk) count(ctx context.Context, e proof, cl harness.DiskFaulter, f har
 		}
 		return errors.New("nobody has used the disks yet")
 	})
+
 	for _, n := range f.Nodes {
 		hit, err := cl.Disturbed(ctx, n)
 		if err != nil {
-			e.problem("during: the affected disk operations of %s could not be counted: %v", n, err)
+			e.addProblem("during: the affected disk operations of %s could not be counted: %v", n, err)
 			continue
 		}
 		e.Hit += hit
-		e.probe(during, fmt.Sprintf("%s: %d operations hit", n, hit), true, true)
+		e.addProbe(phaseDuring, fmt.Sprintf("%s: %d operations hit", n, hit), true, true)
 	}
+
 	switch {
 	case e.Hit > 0:
 	case d.damagedNodes > 0:
-		e.missed("no operation met the fault: the store made none of the system calls that it " +
+		e.markMissed("no operation met the fault: the store made none of the system calls that it " +
 			"hits (see docs/reference/FAULTS.md); name other disk faults, or make the store sync its writes")
 	default:
-		e.missed("no operation met the fault: nobody used the disks")
+		e.markMissed("no operation met the fault: nobody used the disks")
 	}
 }
 
 // expectHealthy verifies that no fault has affected operations on a node's disk.
-func (d *Disk) expectHealthy(ctx context.Context, e proof, cl harness.DiskFaulter, when string,
-	n harness.NodeID,
+func (d *Disk) expectHealthy(
+	ctx context.Context, e evidenceRecorder, cl harness.DiskFaulter, when string, n harness.NodeID,
 ) {
-	e.state(when, n, "hit by its disk", false, func() (bool, error) {
+	e.checkNodeState(when, n, "hit by its disk", false, func() (bool, error) {
 		hit, err := cl.Disturbed(ctx, n)
 		return hit > 0, err
 	})

@@ -13,17 +13,17 @@ import (
 // is damaged while the node runs. A store may refuse to run on such a disk, or set aside the data
 // that it cannot read. Both are acceptable; the checkers decide whether it violated a guarantee.
 
-func rotten(r *rand.Rand) harness.DiskFault {
+func randomOfflineBitFlip(r *rand.Rand) harness.DiskFault {
 	return harness.DiskFault{File: r.Float64(), Rotten: 1 - r.Float64()}
 }
 
-func rotting(r *rand.Rand) harness.DiskFault {
+func randomOnlineBitFlip(r *rand.Rand) harness.DiskFault {
 	return harness.DiskFault{File: r.Float64(), Rotting: 1 - r.Float64()}
 }
 
-// truncated returns a fault that empties a file in half of the cases, as a file system does that
-// writes metadata before contents. Otherwise it cuts off a random part.
-func truncated(r *rand.Rand) harness.DiskFault {
+// randomTruncation returns a fault that empties a file in half of the cases, as a file system does
+// that writes metadata before contents. Otherwise it cuts off a random part.
+func randomTruncation(r *rand.Rand) harness.DiskFault {
 	f := harness.DiskFault{File: r.Float64(), Truncated: 1}
 	if r.IntN(2) == 0 {
 		f.Truncated = 1 - r.Float64()
@@ -31,76 +31,81 @@ func truncated(r *rand.Rand) harness.DiskFault {
 	return f
 }
 
-// damage injects a fault that damages files. It first verifies that the nodes are alive and that
-// no file is damaged yet.
-func (d *Disk) damage(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
+// injectDamage injects a fault that damages files. It first verifies that the nodes are alive and
+// that no file is damaged yet.
+func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
 	if err != nil {
-		e.problem("%v", err)
+		e.addProblem("%v", err)
 		return fmt.Errorf("inject %s: %w", f.ID, err)
 	}
+
 	reg := d.registry()
-	whom := reg.notDead(ctx, e, f.Nodes)
+	whom := reg.skipDeadNodes(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.missed("all of its nodes were dead, so there was no process to begin on a damaged disk")
+		e.markMissed("all of its nodes were dead, so there was no process to begin on a damaged disk")
 		return nil
 	}
+
 	var errs []error
 	for _, n := range whom {
-		e.state(before, n, "alive", true, func() (bool, error) { return k.Alive(ctx, n) })
-		d.expectHealthy(ctx, e, cl, before, n)
+		e.checkNodeState(phaseBefore, n, "alive", true, func() (bool, error) { return k.Alive(ctx, n) })
+		d.expectHealthy(ctx, e, cl, phaseBefore, n)
 		if !f.Disk.AtRest() {
-			if err := e.disturb(ctx, c, n, f); err != nil {
-				e.problem("no file of %s was damaged: %v", n, err)
+			if err := e.damageFiles(ctx, c, n, f); err != nil {
+				e.addProblem("no file of %s was damaged: %v", n, err)
 				errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			}
 			e.countDamaged(ctx, cl, n)
 			continue
 		}
+
 		reg.markDead(n, f.ID) // even after an error it must be restarted
-		if err := errors.Join(k.Kill(ctx, n), e.disturb(ctx, c, n, f)); err != nil {
-			e.problem("no file of %s was damaged: %v", n, err)
+		if err := errors.Join(k.Kill(ctx, n), e.damageFiles(ctx, c, n, f)); err != nil {
+			e.addProblem("no file of %s was damaged: %v", n, err)
 			errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			continue
 		}
+
 		e.countDamaged(ctx, cl, n)
-		if refusal := k.Restart(ctx, n); refusal != nil {
-			e.probe(during, fmt.Sprintf("%s refused to begin on a damaged disk", n), true, true)
+		if refusalErr := k.Restart(ctx, n); refusalErr != nil {
+			e.addProbe(phaseDuring, fmt.Sprintf("%s refused to begin on a damaged disk", n), true, true)
 			continue
 		}
-		unmark(reg.dead, n, f.ID)
-		e.probe(during, fmt.Sprintf("%s began on a damaged disk", n), true, true)
+		removeFaultMark(reg.dead, n, f.ID)
+		e.addProbe(phaseDuring, fmt.Sprintf("%s began on a damaged disk", n), true, true)
 	}
+
 	if len(errs) < len(whom) {
 		e.Injected = e.now()
 	}
 	return errors.Join(errs...)
 }
 
-// disturb damages a node's files, and records how.
-func (e proof) disturb(ctx context.Context, c harness.Cluster, n harness.NodeID, f harness.Fault,
-) error {
-	return e.logDamage(ctx, c, during, n, func() error {
+// damageFiles damages a node's files, and records how.
+func (e evidenceRecorder) damageFiles(ctx context.Context, c harness.Cluster, n harness.NodeID, f harness.Fault) error {
+	return e.logDamage(ctx, c, phaseDuring, n, func() error {
 		return c.(harness.DiskFaulter).Disturb(ctx, n, *f.Disk)
 	})
 }
 
 // countDamaged records how many files of a node were damaged. It counts now, because the node may
 // leave the cluster with its disk before the fault is healed.
-func (e proof) countDamaged(ctx context.Context, cl harness.DiskFaulter, n harness.NodeID) {
+func (e evidenceRecorder) countDamaged(ctx context.Context, cl harness.DiskFaulter, n harness.NodeID) {
 	hit, err := cl.Disturbed(ctx, n)
 	e.Hit += hit
-	e.probe(during, fmt.Sprintf("%s: %d files were damaged", n, hit), true, err == nil && hit > 0)
+	e.addProbe(phaseDuring, fmt.Sprintf("%s: %d files were damaged", n, hit), true, err == nil && hit > 0)
 }
 
 // healDamage heals a fault that damages files: it stops the nodes, restores the files that are
 // still damaged, and restarts the nodes. It verifies that files had been damaged, and that
 // afterwards none is and the nodes are alive.
-func (d *Disk) healDamage(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
+func (d *Disk) healDamage(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
 	if err != nil {
 		return fmt.Errorf("heal %s: %w", f.ID, err)
 	}
+
 	reg := d.registry()
 	var errs []error
 	for _, n := range f.Nodes {
@@ -108,29 +113,31 @@ func (d *Disk) healDamage(ctx context.Context, e proof, c harness.Cluster, f har
 		if err == nil && hit == 0 {
 			continue // the node was skipped, or never damaged
 		}
-		unmark(reg.dead, n, f.ID)
+		removeFaultMark(reg.dead, n, f.ID)
 		reg.markDead(n, f.ID)
 		err = errors.Join(err, reg.retry(ctx, func() error {
 			return errors.Join(k.Kill(ctx, n), cl.Undisturb(ctx, n))
 		}))
-		if held := unmark(reg.dead, n, f.ID); err == nil && !held {
-			err = startAgain(ctx, reg, k, n, f.ID)
+		if held := removeFaultMark(reg.dead, n, f.ID); err == nil && !held {
+			err = restartDeadNode(ctx, reg, k, n, f.ID)
 		}
 		if err != nil {
-			e.problem("%s was not healed: %v", n, err)
+			e.addProblem("%s was not healed: %v", n, err)
 			errs = append(errs, fmt.Errorf("repair the disk of %s: %w", n, err))
 		}
 	}
+
 	if e.Injected > 0 && e.Hit == 0 {
-		e.problem("no file was damaged")
+		e.addProblem("no file was damaged")
 	}
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
+
 	e.Healed = e.now()
 	for _, n := range f.Nodes {
-		d.expectHealthy(ctx, e, cl, after, n)
-		e.state(after, n, "alive", !reg.isDead(n), func() (bool, error) { return k.Alive(ctx, n) })
+		d.expectHealthy(ctx, e, cl, phaseAfter, n)
+		e.checkNodeState(phaseAfter, n, "alive", !reg.isDead(n), func() (bool, error) { return k.Alive(ctx, n) })
 	}
 	return nil
 }

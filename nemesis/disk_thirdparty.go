@@ -32,30 +32,31 @@ type damageLeaver interface {
 var errRarelyRead = errors.New("most stores serve a test's few keys from memory, " +
 	"so it is injected only by name")
 
-// thirdPartyAbility returns the disk faults that the cluster allows. It returns an error if the
+// thirdPartyDiskSupport returns the disk faults that the cluster allows. It returns an error if the
 // cluster refuses a named fault, or all faults.
-func thirdPartyAbility(c ThirdPartyDisks, names []string) (a ability, err error) {
+func thirdPartyDiskSupport(c ThirdPartyDisks, names []string) (s faultSupport, err error) {
 	var errs []error
-	for _, m := range disks.chosen(names) {
-		why := c.RefusesDisk(m.Name)
-		if why == nil && len(names) == 0 && m.Name == harness.DiskReadErrors {
-			why = errRarelyRead
+	for _, m := range diskFaults.selectMakers(names) {
+		refusalErr := c.RefusesDisk(m.Name)
+		if refusalErr == nil && len(names) == 0 && m.Name == harness.DiskReadErrors {
+			refusalErr = errRarelyRead
 		}
-		if why == nil {
-			a.names = append(a.names, m.Name)
+		if refusalErr == nil {
+			s.supported = append(s.supported, m.Name)
 			continue
 		}
-		a.lacks = append(a.lacks, harness.Skip{Kind: DiskKind, Name: m.Name, Why: why.Error()})
-		errs = append(errs, fmt.Errorf("nemesis %s: cannot inject %q: %w", DiskKind, m.Name, why))
+		s.skipped = append(s.skipped, harness.Skip{Kind: DiskKind, Name: m.Name, Why: refusalErr.Error()})
+		errs = append(errs, fmt.Errorf("nemesis %s: cannot inject %q: %w", DiskKind, m.Name, refusalErr))
 	}
-	if len(names) == 0 && len(a.names) > 0 {
-		return a, nil
+
+	if len(names) == 0 && len(s.supported) > 0 {
+		return s, nil
 	}
-	return a, errors.Join(errs...)
+	return s, errors.Join(errs...)
 }
 
-// confine moves all file damage to the same count nodes, and makes it permanent.
-func confine(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count int) {
+// confineDamage moves all file damage to the same count nodes, and makes it permanent.
+func confineDamage(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count int) {
 	var minority []harness.NodeID
 	for _, i := range r.Perm(len(nodes))[:min(count, len(nodes))] {
 		minority = append(minority, nodes[i])
@@ -70,24 +71,25 @@ func confine(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count
 
 // avoidFragileNodes moves a fault that needs a live node to another node, if all its own nodes may
 // have exited because of disk faults. It drops the fault if no node is available.
-func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID,
-) (plan []harness.Fault) {
+func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID) (plan []harness.Fault) {
 	if d.damagedNodes == 0 {
 		return faults
 	}
+
 	for _, f := range faults {
-		if f.EndsProcesses() || f.LeavesDamage() || f.Kind == MembershipKind || len(f.Links) > 0 ||
-			len(f.Nodes) == 0 {
+		if f.EndsProcesses() || f.LeavesDamage() || f.Kind == MembershipKind || len(f.Links) > 0 || len(f.Nodes) == 0 {
 			plan = append(plan, f)
 			continue
 		}
-		down := deadAround(faults, f.Start)
+
+		down := nodesDeadAround(faults, f.Start)
 		for _, o := range faults {
 			failing := o.FailsDiskIO() && f.Kind != DiskKind && f.Start < o.Stop+spareAround
 			for _, n := range o.Nodes {
 				down[n] = down[n] || (o.LeavesDamage() || failing) && o.Start-spareAround < f.Start
 			}
 		}
+
 		up := func(n harness.NodeID) bool { return !down[n] }
 		if !slices.ContainsFunc(f.Nodes, up) {
 			peers := d.layout.InRoleOf(f.Nodes[0], nodes)
@@ -104,25 +106,25 @@ func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID,
 
 // damagePermanently injects permanent damage. The nodes may be dead or paused, because the damage
 // must not move to other nodes.
-func (d *Disk) damagePermanently(ctx context.Context, e proof, c harness.Cluster, f harness.Fault,
-) error {
+func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
-	if err != nil || !has[damageLeaver](c) {
-		e.problem("damage can stay only in Docker containers")
+	if err != nil || !hasCapability[damageLeaver](c) {
+		e.addProblem("damage can stay only in Docker containers")
 		return fmt.Errorf("inject %s: the cluster cannot leave damage in place", f.ID)
 	}
+
 	reg := d.registry()
 	var errs []error
 	for _, n := range f.Nodes {
 		reg.tolerateExit(n, damagedFiles, k)
-		disturb := func() error { return e.disturb(ctx, c, n, f) }
+		disturb := func() error { return e.damageFiles(ctx, c, n, f) }
 		if f.Disk.AtRest() {
-			err = d.whileDead(ctx, e, during, k, n, f, disturb)
+			err = d.changeFilesWhileDead(ctx, e, phaseDuring, k, n, f, disturb)
 		} else {
 			err = disturb()
 		}
 		if err != nil {
-			e.problem("no file of %s was damaged: %v", n, err)
+			e.addProblem("no file of %s was damaged: %v", n, err)
 			errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			continue
 		}
@@ -135,62 +137,71 @@ func (d *Disk) damagePermanently(ctx context.Context, e proof, c harness.Cluster
 // leaveDamage heals a fault whose damage is permanent. For the fault "old", this is when the old
 // copy is restored. A node that has refused to run gets its file back, as it would from an
 // operator, so that later faults find it alive.
-func (d *Disk) leaveDamage(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
+func (d *Disk) leaveDamage(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	cl, ok := c.(damageLeaver)
 	k, able := c.(harness.Killer)
 	if !ok || !able {
 		return nil // nothing was injected
 	}
+
 	var errs []error
 	for _, n := range f.Nodes {
 		hit, err := cl.Disturbed(ctx, n)
 		refused := slices.Contains(d.registry().dead[n], damagedFiles)
 		if refused {
-			e.probe(during, fmt.Sprintf("%s has refused to run on a damaged disk", n), true, true)
+			e.addProbe(phaseDuring, fmt.Sprintf("%s has refused to run on a damaged disk", n), true, true)
 		}
 		if hit > 0 && (f.Disk.Old || refused && !f.Disk.Empty) {
-			err = d.whileDead(ctx, e, after, k, n, f, func() error {
-				return e.logDamage(ctx, c, after, n, func() error { return cl.Undisturb(ctx, n) })
+			err = d.changeFilesWhileDead(ctx, e, phaseAfter, k, n, f, func() error {
+				return e.logDamage(ctx, c, phaseAfter, n, func() error { return cl.Undisturb(ctx, n) })
 			})
 		}
 		if err = errors.Join(err, cl.LeaveDamage(ctx, n)); err != nil {
-			e.problem("the fault did not end on %s: %v", n, err)
+			e.addProblem("the fault did not end on %s: %v", n, err)
 			errs = append(errs, fmt.Errorf("end the damage of %s: %w", n, err))
 		}
 	}
+
 	if len(errs) == 0 {
 		e.Healed = e.now()
 	}
 	return errors.Join(errs...)
 }
 
-// whileDead kills a node, changes its files, and starts it again unless another fault keeps it
-// dead. The node may refuse to start.
-func (d *Disk) whileDead(ctx context.Context, e proof, when string, k harness.Killer,
-	n harness.NodeID, f harness.Fault, change func() error,
+// changeFilesWhileDead kills a node, changes its files, and starts it again unless another fault
+// keeps it dead. The node may refuse to start.
+func (d *Disk) changeFilesWhileDead(
+	ctx context.Context,
+	e evidenceRecorder,
+	when string,
+	k harness.Killer,
+	n harness.NodeID,
+	f harness.Fault,
+	change func() error,
 ) error {
 	reg := d.registry()
 	reg.markDead(n, f.ID)
-	unmark(reg.dead, n, damagedFiles) // it may start this time
+	removeFaultMark(reg.dead, n, damagedFiles) // it may start this time
 	err := k.Kill(ctx, n)
 	if err == nil {
 		err = change()
 	}
-	err = errors.Join(err, startAgain(ctx, reg, k, n, f.ID))
+	err = errors.Join(err, restartDeadNode(ctx, reg, k, n, f.ID))
 	if err == nil && !reg.isDead(n) {
-		e.probe(when, fmt.Sprintf("%s was started on these files", n), true, true)
+		e.addProbe(when, fmt.Sprintf("%s was started on these files", n), true, true)
 	}
 	return err
 }
 
 // logDamage runs change and records how it altered the node's files, if the cluster logs that.
-func (e proof) logDamage(ctx context.Context, c harness.Cluster, when string, n harness.NodeID,
-	change func() error,
+func (e evidenceRecorder) logDamage(
+	ctx context.Context, c harness.Cluster, when string, n harness.NodeID, change func() error,
 ) error {
 	logger, ok := c.(harness.DamageLogger)
 	if !ok {
 		return change()
 	}
+
 	earlier, err := logger.DamageLog(ctx, n)
 	if err == nil {
 		err = change()
@@ -198,9 +209,10 @@ func (e proof) logDamage(ctx context.Context, c harness.Cluster, when string, n 
 	if err != nil {
 		return err
 	}
+
 	log, err := logger.DamageLog(ctx, n)
 	for _, line := range log[min(len(earlier), len(log)):] {
-		e.probe(when, fmt.Sprintf("%s: %s", n, line), true, true)
+		e.addProbe(when, fmt.Sprintf("%s: %s", n, line), true, true)
 	}
 	return err
 }

@@ -14,38 +14,39 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// thirdParty is the cluster of a third-party store, whose nodes may refuse to run on damaged files.
-type thirdParty struct {
+// thirdPartyCluster is the cluster of a third-party store, whose nodes may refuse to run on damaged
+// files.
+type thirdPartyCluster struct {
 	*fake.Cluster
 	refuses    bool
 	unrepaired bool // a restored file does not help
 	damaged    map[harness.NodeID]bool
 }
 
-func (c thirdParty) DamagedNodes() int { return 2 }
+func (c thirdPartyCluster) DamagedNodes() int { return 2 }
 
-func (c thirdParty) RefusesDisk(name string) error {
+func (c thirdPartyCluster) RefusesDisk(name string) error {
 	if name == harness.DiskOld {
 		return errors.New("it is not fair")
 	}
 	return nil
 }
 
-func (c thirdParty) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+func (c thirdPartyCluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	c.damaged[n] = c.damaged[n] || f.HarmsFile()
 	return c.Cluster.Disturb(ctx, n, f)
 }
 
-func (c thirdParty) Undisturb(ctx context.Context, n harness.NodeID) error {
+func (c thirdPartyCluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 	c.damaged[n] = c.damaged[n] && c.unrepaired
 	return c.Cluster.Undisturb(ctx, n)
 }
 
-func (c thirdParty) LeaveDamage(ctx context.Context, n harness.NodeID) error {
+func (c thirdPartyCluster) LeaveDamage(ctx context.Context, n harness.NodeID) error {
 	return c.Cluster.Undisturb(ctx, n)
 }
 
-func (c thirdParty) Restart(ctx context.Context, n harness.NodeID) error {
+func (c thirdPartyCluster) Restart(ctx context.Context, n harness.NodeID) error {
 	if c.refuses && c.damaged[n] {
 		return harness.ErrEnded
 	}
@@ -53,12 +54,13 @@ func (c thirdParty) Restart(ctx context.Context, n harness.NodeID) error {
 }
 
 func TestDamageIsConfinedToOneMinority(t *testing.T) {
-	c := thirdParty{Cluster: fake.New(5)}
+	c := thirdPartyCluster{Cluster: fake.New(5)}
 	for seed := range uint64(200) {
 		n := Compose(&Partition{}, &Pause{}, &Kill{}, &Disk{})
 		if err := n.Check(c); err != nil {
 			t.Fatal(err)
 		}
+
 		var damaged []harness.NodeID
 		for _, f := range n.Plan(rand.New(rand.NewPCG(seed, 1)), c.Nodes(), 2*time.Minute) {
 			intact := func(n harness.NodeID) bool { return !slices.Contains(damaged, n) }
@@ -74,49 +76,51 @@ func TestDamageIsConfinedToOneMinority(t *testing.T) {
 				t.Fatalf("seed %d: %+v may find all its nodes down", seed, f)
 			}
 		}
+
 		if damaged == nil {
 			t.Fatalf("seed %d damages nothing", seed)
 		}
 	}
+
 	err := (&Disk{Names: []string{harness.DiskRotten, harness.DiskOld}}).Check(c)
 	if err == nil || !strings.Contains(err.Error(), `cannot inject "old": it is not fair`) {
 		t.Errorf("got %v, want the cluster's reason", err)
 	}
 }
 
-// play injects and heals faults one after the other, and requires each to be verified.
-func play(t *testing.T, n harness.Nemesis, c harness.Cluster, now func() time.Duration,
-	faults ...harness.Fault,
+// injectAndHealAll injects and heals faults one after the other, and requires each to be verified.
+func injectAndHealAll(
+	t *testing.T, n harness.Nemesis, c harness.Cluster, now func() time.Duration, faults ...harness.Fault,
 ) {
 	t.Helper()
 	for _, f := range faults {
 		e, err := n.Inject(t.Context(), c, f, now)
 		if err = errors.Join(err, n.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
-			t.Fatalf("%s: %v: %s", f.ID, err, problems(e))
+			t.Fatalf("%s: %v: %s, want a verified fault", f.ID, err, joinProblems(e))
 		}
 	}
 }
 
-func TestANodeMayRefuseToRunOnDamagedFiles(t *testing.T) {
+func TestNodeMayRefuseToRunOnDamagedFiles(t *testing.T) {
 	first, two := []harness.NodeID{"n1"}, []harness.NodeID{"n1", "n2"}
 	rotten := harness.DiskFault{Rotten: 0.5, Stays: true}
 	rotting := harness.DiskFault{Rotting: 0.5, Stays: true}
 	for name, tt := range map[string]struct {
-		cluster        thirdParty
+		cluster        thirdPartyCluster
 		damage         harness.DiskFault
 		alive, damaged bool
 	}{
-		"it runs, and the damage stays":  {thirdParty{}, rotten, true, true},
-		"it refuses, and gets its file":  {thirdParty{refuses: true}, rotten, true, false},
-		"it refuses for good":            {thirdParty{refuses: true, unrepaired: true}, rotten, false, true},
-		"it refuses at its next restart": {thirdParty{refuses: true}, rotting, false, true},
+		"it runs, and the damage stays":  {thirdPartyCluster{}, rotten, true, true},
+		"it refuses, and gets its file":  {thirdPartyCluster{refuses: true}, rotten, true, false},
+		"it refuses for good":            {thirdPartyCluster{refuses: true, unrepaired: true}, rotten, false, true},
+		"it refuses at its next restart": {thirdPartyCluster{refuses: true}, rotting, false, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := tt.cluster
 			var now func() time.Duration
-			c.Cluster, now = stage(t)
+			c.Cluster, now = startFakeCluster(t)
 			c.damaged = map[harness.NodeID]bool{}
-			play(t, Compose(&Disk{}, &Kill{}, &Pause{}), c, now,
+			injectAndHealAll(t, Compose(&Disk{}, &Kill{}, &Pause{}), c, now,
 				harness.Fault{ID: "f1", Kind: DiskKind, Nodes: first, Disk: &tt.damage},
 				harness.Fault{ID: "f2", Kind: KillKind, Nodes: two},
 				harness.Fault{ID: "f3", Kind: PauseKind, Nodes: two})
@@ -127,23 +131,21 @@ func TestANodeMayRefuseToRunOnDamagedFiles(t *testing.T) {
 	}
 }
 
-func TestANodeThatExitsOnAFailingDiskIsStartedAgain(t *testing.T) {
+func TestNodeThatExitsOnAFailingDiskIsStartedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		inner, now := stage(t)
-		c, ctx := thirdParty{Cluster: inner, damaged: map[harness.NodeID]bool{}}, t.Context()
+		inner, now := startFakeCluster(t)
+		c, ctx := thirdPartyCluster{Cluster: inner, damaged: map[harness.NodeID]bool{}}, t.Context()
 		n := Compose(&Disk{}, &Kill{})
-		full := harness.Fault{
-			ID: "f1", Kind: DiskKind, Nodes: c.Nodes()[:1], Disk: &harness.DiskFault{Full: true},
-		}
+		full := harness.Fault{ID: "f1", Kind: DiskKind, Nodes: c.Nodes()[:1], Disk: &harness.DiskFault{Full: true}}
 		e, err := n.Inject(ctx, c, full, now)
 		c.Use("n1")
 		if err := errors.Join(err, c.Kill(ctx, "n1")); err != nil {
 			t.Fatal(err)
 		}
-		play(t, n, c, now, harness.Fault{ID: "f2", Kind: KillKind, Nodes: c.Nodes()[:2]})
+		injectAndHealAll(t, n, c, now, harness.Fault{ID: "f2", Kind: KillKind, Nodes: c.Nodes()[:2]})
 		err = n.Heal(ctx, c, full, &e, now)
 		if alive, _ := c.Alive(ctx, "n1"); err != nil || !alive || !e.Proven() {
-			t.Errorf("alive %v, %v: %s", alive, err, problems(e))
+			t.Errorf("alive %v, %v: %s; want a live node and a verified fault", alive, err, joinProblems(e))
 		}
 	})
 }

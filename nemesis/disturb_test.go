@@ -24,13 +24,10 @@ var (
 		ID: "f1", Kind: ClockKind, Nodes: pauseTwo.Nodes,
 		Skew: &harness.Skew{Offset: -time.Hour},
 	}
-	fullTwo = harness.Fault{
-		ID: "f1", Kind: DiskKind, Nodes: pauseTwo.Nodes,
-		Disk: &harness.DiskFault{Full: true},
-	}
+	fullTwo = harness.Fault{ID: "f1", Kind: DiskKind, Nodes: pauseTwo.Nodes, Disk: &harness.DiskFault{Full: true}}
 )
 
-func skewed(s harness.Skew) harness.Fault {
+func clockFaultWith(s harness.Skew) harness.Fault {
 	f := bumpTwo
 	f.Skew = &s
 	return f
@@ -47,10 +44,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 		want          string
 	}{
 		{name: "packets", nemesis: &Packet{}, fault: slowTwo},
-		{
-			name: "packets, none sent", nemesis: &Packet{}, fault: slowTwo, idle: true,
-			want: "no packet was changed",
-		},
+		{name: "packets, none sent", nemesis: &Packet{}, fault: slowTwo, idle: true, want: "no packet was changed"},
 		{
 			name: "packets, nothing done", nemesis: &Packet{}, fault: slowTwo,
 			defect: func(d *fake.Defects) {
@@ -70,15 +64,15 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 			}, want: "after: its links are shaped",
 		},
 		{name: "a clock behind", nemesis: &Clock{}, fault: bumpTwo},
-		{name: "a fast clock", nemesis: &Clock{}, fault: skewed(harness.Skew{Drift: 0.5})},
-		{name: "a frozen clock", nemesis: &Clock{}, fault: skewed(harness.Skew{Drift: -1})},
-		{name: "a jumping clock", nemesis: &Clock{}, fault: skewed(harness.Skew{
+		{name: "a fast clock", nemesis: &Clock{}, fault: clockFaultWith(harness.Skew{Drift: 0.5})},
+		{name: "a frozen clock", nemesis: &Clock{}, fault: clockFaultWith(harness.Skew{Drift: -1})},
+		{name: "a jumping clock", nemesis: &Clock{}, fault: clockFaultWith(harness.Skew{
 			Offset: time.Minute,
 			Strobe: 700 * time.Millisecond,
 		})},
 		{
 			name: "a clock that is not told at once", nemesis: &Clock{},
-			fault: skewed(harness.Skew{Drift: 0.9}), later: func(d *fake.Defects) {
+			fault: clockFaultWith(harness.Skew{Drift: 0.9}), later: func(d *fake.Defects) {
 				d.Offset = 20
 			},
 		},
@@ -96,7 +90,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 		},
 		{
 			name: "a jumping clock, nothing done", nemesis: &Clock{},
-			fault: skewed(harness.Skew{Offset: time.Minute, Strobe: time.Second}),
+			fault: clockFaultWith(harness.Skew{Offset: time.Minute, Strobe: time.Second}),
 			defect: func(d *fake.Defects) {
 				d.SkewIdle = true
 			}, want: "no clock was seen that is off by 1m0s",
@@ -108,10 +102,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 			}, want: "after: the clock of n2",
 		},
 		{name: "a disk", nemesis: &Disk{}, fault: fullTwo},
-		{
-			name: "a disk, unused", nemesis: &Disk{}, fault: fullTwo, idle: true,
-			want: "no operation met the fault",
-		},
+		{name: "a disk, unused", nemesis: &Disk{}, fault: fullTwo, idle: true, want: "no operation met the fault"},
 		{
 			name: "a disk, not healed", nemesis: &Disk{}, fault: fullTwo,
 			later: func(d *fake.Defects) {
@@ -121,19 +112,22 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
+				c, now := startFakeCluster(t)
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
+
 				if err := tt.nemesis.Check(c); err != nil {
 					t.Fatal(err)
 				}
 				if tt.defect != nil {
 					c.Break(tt.defect)
 				}
+
 				e, err := tt.nemesis.Inject(ctx, c, tt.fault, now)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				time.Sleep(3 * time.Second)
 				if !tt.idle {
 					c.Send("n1", "n2")
@@ -142,11 +136,12 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 				if tt.later != nil {
 					c.Break(tt.later)
 				}
+
 				if err := tt.nemesis.Heal(ctx, c, tt.fault, &e, now); err != nil {
 					t.Fatal(err)
 				}
-				if got := problems(e); (tt.want == "") != (got == "") || !strings.Contains(got,
-					tt.want) || e.Proven() != (tt.want == "") {
+				if got := joinProblems(e); (tt.want == "") != (got == "") ||
+					!strings.Contains(got, tt.want) || e.Proven() != (tt.want == "") {
 					t.Fatalf("problems %q, want %q; proven %t", got, tt.want, e.Proven())
 				}
 				if tt.want == "" && !c.Healthy() {
@@ -160,7 +155,7 @@ func TestPacketClockAndDiskFaultFailuresAreDetected(t *testing.T) {
 // A paused node cannot report its time, so healing a clock fault waits until it resumes.
 func TestClockIsVerifiedOnceItsNodeResumes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		n := Compose(&Clock{}, &Pause{})
 		pause := pauseTwo
 		pause.ID = "f2"
@@ -172,9 +167,8 @@ func TestClockIsVerifiedOnceItsNodeResumes(t *testing.T) {
 		healed := make(chan error)
 		go func() { healed <- n.Heal(t.Context(), c, bumpTwo, &clock, now) }()
 		time.Sleep(3 * time.Second)
-		if err := errors.Join(n.Heal(t.Context(), c, pause, &paused, now), <-healed); err != nil ||
-			!clock.Proven() {
-			t.Errorf("%v, %+v", err, clock)
+		if err := errors.Join(n.Heal(t.Context(), c, pause, &paused, now), <-healed); err != nil || !clock.Proven() {
+			t.Errorf("%v, %+v; want a verified fault", err, clock)
 		}
 	})
 }
@@ -182,7 +176,7 @@ func TestClockIsVerifiedOnceItsNodeResumes(t *testing.T) {
 // Plans avoid pausing dead nodes, but a kill may be healed late.
 func TestFaultOnDeadNodesWaitsForARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		n := Compose(&Pause{}, &Kill{})
 		kill := killTwo
 		kill.ID, kill.Nodes = "f2", pauseTwo.Nodes
@@ -190,6 +184,7 @@ func TestFaultOnDeadNodesWaitsForARestart(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		injected := make(chan harness.Evidence)
 		go func() {
 			e, err := n.Inject(t.Context(), c, pauseTwo, now)
@@ -198,13 +193,15 @@ func TestFaultOnDeadNodesWaitsForARestart(t *testing.T) {
 			}
 			injected <- e
 		}()
+
 		time.Sleep(3 * time.Second)
 		if err := n.Heal(t.Context(), c, kill, &killed, now); err != nil {
 			t.Fatal(err)
 		}
+
 		paused := <-injected
 		if err := n.Heal(t.Context(), c, pauseTwo, &paused, now); err != nil || !paused.Proven() {
-			t.Errorf("%v, %+v", err, paused)
+			t.Errorf("%v, %+v; want a verified fault", err, paused)
 		}
 	})
 }
@@ -216,7 +213,7 @@ func TestHealWaitsBrieflyForAnEffect(t *testing.T) {
 		fault   harness.Fault
 	}{{&Disk{}, fullTwo}, {&Packet{}, slowTwo}, {&Partition{}, cutThree}} {
 		synctest.Test(t, func(t *testing.T) {
-			c, now := stage(t)
+			c, now := startFakeCluster(t)
 			e, err := tt.nemesis.Inject(t.Context(), c, tt.fault, now)
 			if err != nil {
 				t.Fatal(err)
@@ -225,9 +222,8 @@ func TestHealWaitsBrieflyForAnEffect(t *testing.T) {
 				c.Send("n1", "n2")
 				c.Use("n2")
 			})
-			if err := tt.nemesis.Heal(t.Context(), c, tt.fault, &e, now); err != nil ||
-				!e.Proven() {
-				t.Errorf("%s: %v, %+v", tt.nemesis.Name(), err, e)
+			if err := tt.nemesis.Heal(t.Context(), c, tt.fault, &e, now); err != nil || !e.Proven() {
+				t.Errorf("%s: %v, %+v; want a verified fault", tt.nemesis.Name(), err, e)
 			}
 		})
 	}
@@ -235,9 +231,9 @@ func TestHealWaitsBrieflyForAnEffect(t *testing.T) {
 
 // A process may abandon a failed disk, so healing restarts it. A killed node is left for the kill
 // to restart, and a paused node is awaited.
-func TestAHealedDiskGetsANewProcess(t *testing.T) {
+func TestHealedDiskGetsANewProcess(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		n := Compose(&Disk{}, &Kill{}, &Pause{})
 		kill := harness.Fault{ID: "f2", Kind: KillKind, Nodes: []harness.NodeID{"n2"}}
 		pause := harness.Fault{ID: "f3", Kind: PauseKind, Nodes: []harness.NodeID{"n4"}}
@@ -250,6 +246,7 @@ func TestAHealedDiskGetsANewProcess(t *testing.T) {
 			}
 			seen[f.ID] = &e
 		}
+
 		healed := make(chan error)
 		go func() { healed <- n.Heal(t.Context(), c, fullTwo, seen["f1"], now) }()
 		time.Sleep(time.Second)
@@ -266,9 +263,10 @@ func TestAHealedDiskGetsANewProcess(t *testing.T) {
 				}
 			}
 		}
+
 		for id, e := range seen {
 			if !e.Proven() {
-				t.Errorf("%s: %+v", id, e)
+				t.Errorf("%s: %+v, want a verified fault", id, e)
 			}
 		}
 		if !c.Healthy() {
@@ -292,10 +290,12 @@ func TestOnlySupportedFaultsArePlanned(t *testing.T) {
 		if err := tt.nemesis.Check(c); err != nil {
 			t.Fatal(err)
 		}
+
 		plan := tt.nemesis.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), 3*time.Minute)
 		if err := schedule.Validate(plan, c.Nodes(), 3*time.Minute); err != nil {
 			t.Error(err)
 		}
+
 		var names []string
 		for _, f := range plan {
 			names = append(names, f.Name)
@@ -307,29 +307,32 @@ func TestOnlySupportedFaultsArePlanned(t *testing.T) {
 				t.Errorf("%+v does nothing", f)
 			}
 		}
+
 		slices.Sort(names)
 		if got := slices.Compact(names); !slices.Equal(got, tt.want) {
 			t.Errorf("%s plans %v, want %v", tt.nemesis.Name(), got, tt.want)
 		}
 	}
+
 	lacks := map[string]bool{}
 	all := Possible(&Packet{}, &Disk{}, &Membership{})
 	if err := all.Check(c); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, s := range all.(harness.Skipper).Skipped() {
 		lacks[s.Kind+" "+s.Name] = s.Why != ""
 	}
-	if !lacks["membership "] || !lacks["packet narrow"] || !lacks["disk read-only"] ||
-		lacks["packet slow"] {
+	if !lacks["membership "] || !lacks["packet narrow"] || !lacks["disk read-only"] || lacks["packet slow"] {
 		t.Errorf("skipped are %v", lacks)
 	}
+
 	for _, n := range []harness.Nemesis{
 		&Packet{Names: []string{"narrow"}},
 		&Disk{Names: []string{"read-only"}},
 	} {
 		if err := n.Check(c); err == nil || !strings.Contains(err.Error(), "cannot inject") {
-			t.Errorf("%s: %v", n.Name(), err)
+			t.Errorf("%s: %v, want an error with \"cannot inject\"", n.Name(), err)
 		}
 	}
 }
@@ -340,15 +343,17 @@ func TestPartitionsHaveAnIntervalWithoutNodeFaults(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	across := map[string]int{}
 	for seed := range uint64(300) {
-		plan := Compose(&Partition{}, &Pause{}, &Kill{}, &Disk{}).Plan(rand.New(rand.NewPCG(seed,
-			1)), nodes, 20*time.Second)
+		plan := Compose(&Partition{}, &Pause{}, &Kill{}, &Disk{}).Plan(rand.New(rand.NewPCG(seed, 1)),
+			nodes, 20*time.Second)
 		if err := schedule.Validate(plan, nodes, 20*time.Second); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, p := range plan {
 			if p.Kind != PartitionKind {
 				continue
 			}
+
 			room := min(roomMax, (p.Stop-p.Start)/2)
 			first, last := true, true
 			for _, f := range plan {
@@ -364,11 +369,13 @@ func TestPartitionsHaveAnIntervalWithoutNodeFaults(t *testing.T) {
 					across["end"]++
 				}
 			}
+
 			if !first && !last {
 				t.Fatalf("seed %d: %s has no room in %+v", seed, p.ID, plan)
 			}
 		}
 	}
+
 	if across["begin"] < 50 || across["end"] < 50 {
 		t.Errorf("faults lie across %v of partitions", across)
 	}
@@ -382,17 +389,18 @@ func TestPossibleKeepsOnlySupportedNemeses(t *testing.T) {
 			harness.Pauser
 		}{c, c.(harness.Partitioner), c.(harness.Pauser)}
 	}
+
 	n := Possible(&Partition{}, &Pause{}, &Kill{}, &Clock{})
 	if err := n.Check(cut(fake.New(5))); err != nil || n.Name() != "partition,pause" {
-		t.Errorf("%s, %v", n.Name(), err)
+		t.Errorf("got %q, %v; want \"partition,pause\"", n.Name(), err)
 	}
+
 	for _, f := range n.Plan(rand.New(rand.NewPCG(1, 1)), fake.New(5).Nodes(), time.Minute) {
 		if f.Kind != PartitionKind && f.Kind != PauseKind {
 			t.Errorf("a plan for a cluster that cannot: %+v", f)
 		}
 	}
-	if err := n.Check(bare{fake.New(5)}); err == nil || !strings.Contains(err.Error(),
-		"cannot kill") {
+	if err := n.Check(minimalCluster{fake.New(5)}); err == nil || !strings.Contains(err.Error(), "cannot kill") {
 		t.Errorf("a cluster that can do nothing: %v", err)
 	}
 }
@@ -401,8 +409,7 @@ func TestPacketFaultsKeepAnUnblockedLink(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	together := 0
 	for seed := range uint64(200) {
-		plan := Compose(&Partition{}, &Packet{}).Plan(rand.New(rand.NewPCG(seed, 1)), nodes,
-			20*time.Second)
+		plan := Compose(&Partition{}, &Packet{}).Plan(rand.New(rand.NewPCG(seed, 1)), nodes, 20*time.Second)
 		for _, f := range plan {
 			var cut []harness.Link
 			for _, p := range plan {
@@ -414,9 +421,7 @@ func TestPacketFaultsKeepAnUnblockedLink(t *testing.T) {
 				continue
 			}
 			together++
-			if !slices.ContainsFunc(f.Links, func(l harness.Link) bool {
-				return !slices.Contains(cut, l)
-			}) {
+			if !slices.ContainsFunc(f.Links, func(l harness.Link) bool { return !slices.Contains(cut, l) }) {
 				t.Fatalf("seed %d: every link of %+v is cut", seed, f)
 			}
 			if f.Name == "flaky" && len(f.Links) != 2 {
@@ -424,6 +429,7 @@ func TestPacketFaultsKeepAnUnblockedLink(t *testing.T) {
 			}
 		}
 	}
+
 	if together < 200 {
 		t.Errorf("only %d bad links beside a partition", together)
 	}
@@ -433,20 +439,18 @@ func TestDiskFaultsTargetRunningNodes(t *testing.T) {
 	nodes := fake.New(5).Nodes()
 	bad := 0
 	for seed := range uint64(300) {
-		plan := Compose(&Pause{}, &Kill{}, &Disk{}).Plan(rand.New(rand.NewPCG(seed, 1)), nodes,
-			20*time.Second)
+		plan := Compose(&Pause{}, &Kill{}, &Disk{}).Plan(rand.New(rand.NewPCG(seed, 1)), nodes, 20*time.Second)
 		for _, f := range plan {
 			if f.Kind == DiskKind {
 				bad++
-				if lazy := rarelyUp(plan, nodes, f); slices.ContainsFunc(f.Nodes,
-					func(n harness.NodeID) bool {
-						return lazy[n]
-					}) {
+				if lazy := mostlyStoppedNodes(plan, nodes, f); slices.ContainsFunc(f.Nodes,
+					func(n harness.NodeID) bool { return lazy[n] }) {
 					t.Fatalf("seed %d: %+v strikes nodes that hardly run: %+v", seed, f, plan)
 				}
 			}
 		}
 	}
+
 	if bad < 300 {
 		t.Errorf("only %d bad disks are left", bad)
 	}
@@ -472,7 +476,7 @@ func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
+				c, now := startFakeCluster(t)
 				c.Break(func(d *fake.Defects) {
 					if tt.defect != nil {
 						tt.defect(d)
@@ -481,14 +485,17 @@ func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 						d.Restart = 1
 					}
 				})
+
 				d := &Disk{Names: []string{harness.DiskRotten}}
 				if err := d.Check(c); err != nil {
 					t.Fatal(err)
 				}
+
 				f := harness.Fault{
 					ID: "f1", Kind: DiskKind, Name: harness.DiskRotten,
 					Nodes: []harness.NodeID{"n2"}, Disk: &harness.DiskFault{Rotten: 0.5},
 				}
+
 				e, err := d.Inject(t.Context(), c, f, now)
 				if alive, _ := c.Alive(t.Context(), "n2"); err == nil &&
 					name != "it never begins" && alive == tt.refuse {
@@ -496,8 +503,9 @@ func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
+
 				herr := d.Heal(ctx, c, f, &e, now)
-				if got := problems(e); !strings.HasPrefix(got, tt.want) ||
+				if got := joinProblems(e); !strings.HasPrefix(got, tt.want) ||
 					(got == "") != (tt.want == "") || e.Proven() != (tt.want == "") {
 					t.Errorf("problems %q, want %q (%v, %v)", got, tt.want, err, herr)
 				}

@@ -17,7 +17,7 @@
 // # Add a fault to a kind
 //
 // If clusters already have the capability, the fault is one entry in the Faults of its kind, for
-// example in clock.go. Put it last and wrap it in optIn: a new default fault would change the
+// example in clock.go. Put it last and wrap it in asOptIn: a new default fault would change the
 // plans of stored seeds (golden_test.go). Then run "make golden", which writes the table in
 // docs/reference/FAULTS.md.
 //
@@ -29,12 +29,12 @@
 //     Shape.effects. The simulation offers it from here on.
 //  2. harness/cluster/sim/wire/shape.go: disturb decides what becomes of a packet. It may depend
 //     on the seed, the link and the time, but not on the order of packets of one instant.
-//  3. internal/fault/inject/shape.go: losses has the packet filter's options, and lossy lists the
-//     name. What changes packets rather than loses them goes into
+//  3. internal/fault/inject/shape.go: lossMatches has the packet filter's options, and lossShapes
+//     lists the name. What changes packets rather than loses them goes into
 //     harness/cluster/docker/shaper/action.go instead.
 //  4. harness/cluster/clustertest/disturb.go: an example in shapesOf, with which the conformance
 //     suite tries every cluster.
-//  5. nemesis/packet.go: the entry "nth" in the Faults of packets.
+//  5. nemesis/packet.go: the entry "nth" in the Faults of packetFaults.
 //  6. "make golden", then "cartwheel test --cluster sim --nemesis packet=nth".
 //
 // [Packet] verifies it like all others, by counting the affected packets.
@@ -42,8 +42,8 @@
 // # Add a kind
 //
 //  1. nemesis/NAME.go: a [Kind], and a nemesis with the methods Name, kinds, Check, Plan, Inject
-//     and Heal. pause.go is the shortest example. A nemesis that stops nodes embeds registered.
-//  2. nemesis/kind.go: the kind's place at the end of kinds. Command lines, "--nemesis all",
+//     and Heal. pause.go is the shortest example. A nemesis that stops nodes embeds registryHolder.
+//  2. nemesis/kind.go: the kind's place at the end of allKinds. Command lines, "--nemesis all",
 //     schedules, doctor and reports know it from here on. Seeds of "--nemesis all" then plan other
 //     faults than before; a stored run keeps its schedule.json.
 //  3. harness/effect.go: what its faults do, such as restarting nodes.

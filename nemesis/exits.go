@@ -18,41 +18,44 @@ import (
 // The registry's pseudo fault IDs for nodes that no fault keeps dead.
 const (
 	damagedFiles = "damaged files"  // all permanent damage
-	doesNotStart = "does not start" // see [registry.retryStart]
+	doesNotStart = "does not start" // see [faultRegistry.retryStart]
 )
 
-// exits tracks the nodes that are allowed to exit by themselves.
-type exits struct {
+// toleratedExits tracks the nodes that are allowed to exit by themselves.
+type toleratedExits struct {
 	causes map[harness.NodeID][]string // fault IDs; an exit counts for the last
 	killer harness.Killer              // to check whether a node has exited
 }
 
 // tolerateExit notes that a cause may make a node exit.
-func (reg *registry) tolerateExit(n harness.NodeID, cause string, k harness.Killer) {
+func (reg *faultRegistry) tolerateExit(n harness.NodeID, cause string, k harness.Killer) {
 	if reg.exits.causes == nil {
-		reg.exits = exits{map[harness.NodeID][]string{}, k}
+		reg.exits = toleratedExits{map[harness.NodeID][]string{}, k}
 	}
 	if !slices.Contains(reg.exits.causes[n], cause) {
 		reg.exits.causes[n] = append(reg.exits.causes[n], cause)
 	}
 }
 
-// endExits notes that a cause is gone, so that it no longer keeps the node dead.
-func (reg *registry) endExits(n harness.NodeID, cause string) {
-	unmark(reg.exits.causes, n, cause)
-	unmark(reg.dead, n, cause)
+// stopToleratingExit notes that a cause is gone, so that it no longer keeps the node dead.
+func (reg *faultRegistry) stopToleratingExit(n harness.NodeID, cause string) {
+	removeFaultMark(reg.exits.causes, n, cause)
+	removeFaultMark(reg.dead, n, cause)
 }
 
-func (reg *registry) mayExit(n harness.NodeID) bool { return len(reg.exits.causes[n]) > 0 }
+func (reg *faultRegistry) mayExit(n harness.NodeID) bool { return len(reg.exits.causes[n]) > 0 }
 
-func (reg *registry) markExited(n harness.NodeID) {
+func (reg *faultRegistry) markExited(n harness.NodeID) {
 	causes := reg.exits.causes[n]
 	reg.markDead(n, causes[len(causes)-1])
 }
 
-// hold acquires the lock like [lock.hold], and notes which nodes have exited meanwhile.
-func (reg *registry) hold(ctx context.Context, e proof, s side, f harness.Fault) error {
-	if err := reg.lock.hold(ctx, e, s, f); err != nil {
+// lockAndRecordExits acquires the lock like [contextLock.acquireForStep], and notes which nodes
+// have exited meanwhile.
+func (reg *faultRegistry) lockAndRecordExits(
+	ctx context.Context, e evidenceRecorder, s faultStep, f harness.Fault,
+) error {
+	if err := reg.contextLock.acquireForStep(ctx, e, s, f); err != nil {
 		return err
 	}
 	for _, n := range slices.Sorted(maps.Keys(reg.exits.causes)) {
@@ -63,9 +66,9 @@ func (reg *registry) hold(ctx context.Context, e proof, s side, f harness.Fault)
 	return nil
 }
 
-// restart starts a node. If the node is allowed to exit and does so immediately, that is not an
+// restartNode starts a node. If the node is allowed to exit and does so immediately, that is not an
 // error.
-func (reg *registry) restart(ctx context.Context, k harness.Killer, n harness.NodeID) error {
+func (reg *faultRegistry) restartNode(ctx context.Context, k harness.Killer, n harness.NodeID) error {
 	err := k.Restart(ctx, n)
 	if reg.mayExit(n) && errors.Is(err, harness.ErrEnded) {
 		reg.markExited(n)
@@ -80,34 +83,38 @@ func (reg *registry) restart(ctx context.Context, k harness.Killer, n harness.No
 //
 // A node that exits at each start until the policy gives up is no error: the fault is gone, and the
 // checkers decide what it means that the store does not run.
-func (reg *registry) retryStart(ctx context.Context, k harness.Killer, nodes []harness.NodeID,
-	start func(harness.NodeID) error,
+func (reg *faultRegistry) retryStart(
+	ctx context.Context, k harness.Killer, nodes []harness.NodeID, start func(harness.NodeID) error,
 ) (down []harness.NodeID, err error) {
 	down = slices.Clone(nodes)
 	failures := make(map[harness.NodeID]error)
-	startAll := func() (all error) {
+	startAll := func() (errs error) {
 		down = slices.DeleteFunc(down, func(n harness.NodeID) bool {
 			failures[n] = start(n)
-			all = errors.Join(all, failures[n])
+			errs = errors.Join(errs, failures[n])
 			return failures[n] == nil
 		})
-		return all
+		return errs
 	}
+
 	policy, ok := restart.From(ctx)
 	if !ok {
 		err = reg.retry(ctx, startAll)
 		return down, err
 	}
+
 	err = policy.Retry(startAll, func(pause time.Duration) bool {
-		return reg.unlocked(ctx, func() error {
+		return reg.withoutLock(ctx, func() error {
 			ctxtime.Sleep(ctx, pause)
 			return ctx.Err()
 		}) == nil
 	})
+
 	other := func(n harness.NodeID) bool { return !errors.Is(failures[n], harness.ErrEnded) }
 	if ctx.Err() != nil || policy.Interrupted() || slices.ContainsFunc(down, other) {
 		return down, err
 	}
+
 	for _, n := range down {
 		reg.tolerateExit(n, doesNotStart, k)
 		reg.markExited(n)

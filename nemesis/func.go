@@ -42,15 +42,14 @@ func (fs Funcs) Name() string {
 
 func (Funcs) kinds() []string { return []string{FuncKind} }
 
-func (fs Funcs) index(name string) int {
+func (fs Funcs) indexByName(name string) int {
 	return slices.IndexFunc(fs, func(f Func) bool { return f.Name == name })
 }
 
 // Check requires complete faults with different names.
 func (fs Funcs) Check(harness.Cluster) error {
 	for i, f := range fs {
-		if f.Name == "" || fs.index(f.Name) != i || f.Inject == nil || f.Heal == nil ||
-			f.Active == nil {
+		if f.Name == "" || fs.indexByName(f.Name) != i || f.Inject == nil || f.Heal == nil || f.Active == nil {
 			return fmt.Errorf("fault %q needs a Name of its own, Inject, Heal and Active", f.Name)
 		}
 	}
@@ -61,21 +60,21 @@ func (fs Funcs) Check(harness.Cluster) error {
 func (fs Funcs) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	k := Kind{Name: FuncKind}
 	for _, f := range fs {
-		k.Faults = append(k.Faults, one.fault(f.Name, nil))
+		k.Faults = append(k.Faults, targetOne.faultMaker(f.Name, nil))
 	}
-	return schedule.Merge(k.draw(r, nodes, span, schedule.Timing{}, nil))
+	return schedule.Merge(k.planFaults(r, nodes, span, schedule.Timing{}, nil))
 }
 
 // Inject injects the fault, and verifies that it became active.
-func (fs Funcs) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (fs Funcs) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	return (&registeredFuncs{Funcs: fs}).Inject(ctx, c, f, now)
 }
 
 // Heal verifies that the fault is still active, heals it, and verifies that it is gone.
-func (fs Funcs) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (fs Funcs) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	return (&registeredFuncs{Funcs: fs}).Heal(ctx, c, f, e, now)
 }
@@ -83,42 +82,42 @@ func (fs Funcs) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e 
 // registeredFuncs are [Funcs] that know which nodes the other nemeses of a [Compose] have stopped.
 type registeredFuncs struct {
 	Funcs
-	registered
+	registryHolder
 }
 
-func (fs *registeredFuncs) call(f harness.Fault) (funcCall, error) {
-	i := fs.index(f.Name)
+func (fs *registeredFuncs) callFor(f harness.Fault) (funcCall, error) {
+	i := fs.indexByName(f.Name)
 	if i < 0 || len(f.Nodes) != 1 {
 		return funcCall{}, errors.New("the fault is not defined, or does not name one node")
 	}
 	return funcCall{fs.Funcs[i], f.Nodes[0], fs.registry()}, nil
 }
 
-func (fs *registeredFuncs) Inject(ctx context.Context, _ harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (fs *registeredFuncs) Inject(
+	ctx context.Context, _ harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (e harness.Evidence, err error) {
-	call, err := fs.call(f)
+	call, err := fs.callFor(f)
 	if err == nil {
-		err = call.reg.injectCustom(ctx, proof{&e, now}, f, call)
+		err = call.reg.injectCustom(ctx, evidenceRecorder{&e, now}, f, call)
 	}
 	return e, err
 }
 
-func (fs *registeredFuncs) Heal(ctx context.Context, _ harness.Cluster, f harness.Fault,
-	e *harness.Evidence, now func() time.Duration,
+func (fs *registeredFuncs) Heal(
+	ctx context.Context, _ harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	call, err := fs.call(f)
+	call, err := fs.callFor(f)
 	if err != nil {
 		return nil // nothing was injected
 	}
-	return call.reg.healCustom(ctx, proof{e, now}, f, call)
+	return call.reg.healCustom(ctx, evidenceRecorder{e, now}, f, call)
 }
 
 // A funcCall is a [Func] on one node.
 type funcCall struct {
 	Func
 	node harness.NodeID
-	reg  *registry
+	reg  *faultRegistry
 }
 
 func (c funcCall) start(ctx context.Context) error { return c.Inject(ctx, string(c.node)) }
@@ -127,8 +126,8 @@ func (c funcCall) stop(ctx context.Context) error {
 	return c.reg.retry(ctx, func() error { return c.Heal(ctx, string(c.node)) })
 }
 
-func (c funcCall) expect(ctx context.Context, e proof, when string, want bool) {
-	e.state(when, c.node, "affected by "+c.Name, want, func() (bool, error) {
+func (c funcCall) expectActive(ctx context.Context, e evidenceRecorder, when string, want bool) {
+	e.checkNodeState(when, c.node, "affected by "+c.Name, want, func() (bool, error) {
 		return c.Active(ctx, string(c.node))
 	})
 }

@@ -37,21 +37,15 @@ func TestGoldenPlans(t *testing.T) {
 			&Kill{Names: append([]string{"rolling", "upgrade", "n4", "all"}, roles...)},
 		}, "366b5c0de39485ff"},
 		{"damage", []harness.Nemesis{
-			&Disk{Names: []string{
-				"rotten", "truncated", "bit-flips", "bad-hints", "bad-records", "slow",
-			}},
+			&Disk{Names: []string{"rotten", "truncated", "bit-flips", "bad-hints", "bad-records", "slow"}},
 			&Membership{Names: []string{"rewind", "rebuild", "late-leave", "join"}},
 		}, "f1d36211f1cc156d"},
-		{
-			"a tour",
-			[]harness.Nemesis{&Kill{}, &Membership{Names: []string{"tour"}}},
-			"c21f308e68393767",
-		},
+		{"a tour", []harness.Nemesis{&Kill{}, &Membership{Names: []string{"tour"}}}, "c21f308e68393767"},
 	} {
 		sum := fnv.New64a()
 		for seed := range uint64(50) {
-			text, err := schedule.Encode(Compose(tt.parts...).Plan(rand.New(rand.NewPCG(seed, 1)),
-				nodes, 2*time.Minute))
+			text, err := schedule.Encode(
+				Compose(tt.parts...).Plan(rand.New(rand.NewPCG(seed, 1)), nodes, 2*time.Minute))
 			if err != nil {
 				t.Fatal(err)
 			}

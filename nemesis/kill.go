@@ -32,8 +32,8 @@ type Kill struct {
 	Timing schedule.Timing // fault durations and gaps
 
 	upgrading bool // the nodes start on an old version
-	registered
-	zoned
+	registryHolder
+	zonePlanner
 	layout harness.Layout // set by Check
 }
 
@@ -53,34 +53,32 @@ const (
 	podDrained = "drain"
 )
 
-func evicts(name string) bool { return name == podDeleted || name == podDrained }
+func isEviction(name string) bool { return name == podDeleted || name == podDrained }
 
-var errNoEvictor = errors.New(
-	"delete and drain need pods of Kubernetes: --attach k8s:NAMESPACE/statefulset/NAME")
+var errNoEvictor = errors.New("delete and drain need pods of Kubernetes: --attach k8s:NAMESPACE/statefulset/NAME")
 
 // allDeadMax is the longest time for which all nodes are dead. A short outage already loses
 // everything in memory; a longer one would only add failed requests.
 const allDeadMax = 2 * time.Second
 
-var kills = Kind{
+var killFaults = Kind{
 	Name: KillKind,
-	Faults: append(roles(),
-		one.fault("one", nil),
-		minority.fault("minority", nil),
-		majority.fault("majority", nil),
-		all.fault("all", nil),
-		described("each node in turn", all.fault("rolling", nil)),
-		described("one, by SIGTERM", one.fault("terminate", terminated)),
-		described("each node in turn, by SIGTERM; with `--upgrade-from` to a new version",
-			all.fault(upgradeName, terminated)),
-		optIn("Kubernetes deletes a pod", one.fault(podDeleted, terminated)),
-		optIn("Kubernetes evicts a pod from its cordoned machine",
-			one.fault(podDrained, terminated)),
-		optIn("one, and again while it starts", one.fault(recovery, nil)),
-		sequence(behind, "one falls far behind; another is killed as it returns"),
-		sequence(Promote, "the only node with all writes among those that restart must lead"),
-		sequence(absent, "one stays down while the others, which hold its hints, are killed in turn"),
-		sequence(Rotating, "each node in turn, without a gap for repair"),
+	Faults: append(roleFaultMakers(),
+		targetOne.faultMaker("one", nil),
+		targetMinority.faultMaker("minority", nil),
+		targetMajority.faultMaker("majority", nil),
+		targetAll.faultMaker("all", nil),
+		withDescription("each node in turn", targetAll.faultMaker("rolling", nil)),
+		withDescription("one, by SIGTERM", targetOne.faultMaker("terminate", setSignalTerm)),
+		withDescription("each node in turn, by SIGTERM; with `--upgrade-from` to a new version",
+			targetAll.faultMaker(upgradeName, setSignalTerm)),
+		asOptIn("Kubernetes deletes a pod", targetOne.faultMaker(podDeleted, setSignalTerm)),
+		asOptIn("Kubernetes evicts a pod from its cordoned machine", targetOne.faultMaker(podDrained, setSignalTerm)),
+		asOptIn("one, and again while it starts", targetOne.faultMaker(recoveryName, nil)),
+		sequenceMaker(behindName, "one falls far behind; another is killed as it returns"),
+		sequenceMaker(Promote, "the only node with all writes among those that restart must lead"),
+		sequenceMaker(absentName, "one stays down while the others, which hold its hints, are killed in turn"),
+		sequenceMaker(Rotating, "each node in turn, without a gap for repair"),
 		zoneFault(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
@@ -89,21 +87,21 @@ var kills = Kind{
 	Containers: "the Docker Engine sends KILL or TERM",
 	Simulated:  "power loss, or a graceful shutdown",
 	Proof:      "the state of each process",
-	Able:       has[harness.Killer],
-	needs:      "kill nodes",
+	Able:       hasCapability[harness.Killer],
+	capability: "kill nodes",
 }
 
-func terminated(_ *rand.Rand, f *harness.Fault) { f.Signal = SignalTerm }
+func setSignalTerm(_ *rand.Rand, f *harness.Fault) { f.Signal = SignalTerm }
 
 // Name returns "kill", followed by the selected fault names, if any.
-func (k *Kill) Name() string { return kills.title(k.Names) }
+func (k *Kill) Name() string { return killFaults.title(k.Names) }
 
 func (k *Kill) kinds() []string { return []string{KillKind} }
 
 // Check requires a cluster that can kill and restart processes, and known fault names.
 func (k *Kill) Check(c harness.Cluster) error {
 	k.layout = harness.LayoutOf(c)
-	if slices.ContainsFunc(k.Names, evicts) && !has[Evictor](c) {
+	if slices.ContainsFunc(k.Names, isEviction) && !hasCapability[Evictor](c) {
 		return fmt.Errorf("nemesis %s: %w", KillKind, errNoEvictor)
 	}
 	if err := k.checkZones(KillKind, k.Names, c); err != nil {
@@ -111,7 +109,7 @@ func (k *Kill) Check(c harness.Cluster) error {
 	}
 	u, ok := c.(harness.Upgrader)
 	k.upgrading = ok && u.Upgrading()
-	return kills.plus(listed(k.Names, c.Nodes())).check(c, k.Names)
+	return killFaults.withFaults(explicitNodeMakers(k.Names, c.Nodes())).checkSupported(c, k.Names)
 }
 
 // Plan schedules kills one at a time. A rolling kill becomes one fault for each node.
@@ -120,12 +118,14 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	var busy time.Duration // until when a sequence lasts
 	names := k.Names
 	if k.upgrading {
-		if plan, names = planUpgrade(r, nodes, span), k.besideUpgrade(nodes); len(names) == 0 {
+		if plan, names = planUpgrade(r, nodes, span), k.namesOtherThanUpgrade(nodes); len(names) == 0 {
 			return schedule.Merge(plan)
 		}
 	}
-	drawn := kills.plus(listed(names, nodes)).within(k.layout).draw(r, nodes, span, k.Timing, names)
-	for _, f := range k.place(r, nodes, drawn) {
+
+	drawn := killFaults.withFaults(explicitNodeMakers(names, nodes)).forLayout(k.layout).planFaults(r,
+		nodes, span, k.Timing, names)
+	for _, f := range k.assignZoneNodes(r, nodes, drawn) {
 		switch {
 		case f.Start < busy:
 			continue
@@ -141,7 +141,7 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 			r.Shuffle(len(f.Nodes), func(i, j int) {
 				f.Nodes[i], f.Nodes[j] = f.Nodes[j], f.Nodes[i]
 			})
-			plan = append(plan, inTurn(f)...)
+			plan = append(plan, splitByNode(f)...)
 			continue
 		case f.Name == "all":
 			f.Stop = min(f.Stop, f.Start+allDeadMax)
@@ -151,9 +151,9 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	return schedule.Merge(plan)
 }
 
-// inTurn splits a fault into consecutive faults of one node each. Each node is down for three
+// splitByNode splits a fault into consecutive faults of one node each. Each node is down for three
 // quarters of its share of the time.
-func inTurn(f harness.Fault) []harness.Fault {
+func splitByNode(f harness.Fault) []harness.Fault {
 	turn := (f.Stop - f.Start) / time.Duration(len(f.Nodes))
 	faults := make([]harness.Fault, len(f.Nodes))
 	for i, n := range f.Nodes {
@@ -169,63 +169,68 @@ func inTurn(f harness.Fault) []harness.Fault {
 // Inject kills the fault's nodes at the same time. Before SIGTERM, a paused process is
 // resumed so that it can handle the signal. Inject verifies that the nodes were alive before and
 // are dead afterwards, and that a node that no fault kills is still alive.
-func (k *Kill) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (k *Kill) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg := proof{&harness.Evidence{}, now}, k.registry()
+	e, reg := evidenceRecorder{&harness.Evidence{}, now}, k.registry()
 	cl, ok := c.(harness.Killer)
-	if !ok || len(f.Nodes) == 0 || !slices.Contains([]string{"", SignalKill, SignalTerm},
-		f.Signal) {
-		e.problem(
+	if !ok || len(f.Nodes) == 0 || !slices.Contains([]string{"", SignalKill, SignalTerm}, f.Signal) {
+		e.addProblem(
 			"the cluster cannot kill nodes, or the fault names none, or an unknown signal %q",
 			f.Signal,
 		)
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
-	if err := reg.hold(ctx, e, injecting, f); err != nil {
+
+	if err := reg.lockAndRecordExits(ctx, e, injectStep, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
+
 	k.verifyBefore(ctx, e, cl, f)
-	err := k.endAll(ctx, e, c, f)
+	err := k.killNodes(ctx, e, c, f)
 	if f.Upgrade && err == nil {
-		err = upgrade(ctx, e, c, f)
+		err = upgradeNodes(ctx, e, c, f)
 	}
 	return *e.Evidence, err
 }
 
-// killOf returns the nemesis that verifies and restarts the nodes that another kind has ended.
-func killOf(reg *registry) *Kill {
+// killWithRegistry returns the nemesis that verifies and restarts the nodes that another kind has
+// ended.
+func killWithRegistry(reg *faultRegistry) *Kill {
 	k := new(Kill)
-	k.share(reg)
+	k.useRegistry(reg)
 	return k
 }
 
-// endAll ends the fault's nodes, and verifies that. The caller holds the registry's lock.
-func (k *Kill) endAll(ctx context.Context, e proof, c harness.Cluster, f harness.Fault) error {
+// killNodes ends the fault's nodes, and verifies that. The caller holds the registry's lock.
+func (k *Kill) killNodes(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	var errs []error
 	cl := c.(harness.Killer)
+
 	// A node that is killed later has time to save what the others have lost. A simulation takes no
 	// time for a kill, and must keep its order.
-	atOnce := !harness.Simulated(c.World()) && f.Signal != SignalTerm && !evicts(f.Name)
+	atOnce := !harness.Simulated(c.World()) && f.Signal != SignalTerm && !isEviction(f.Name)
 	ended := make([]error, len(f.Nodes))
 	var ending sync.WaitGroup
 	for i, n := range f.Nodes {
-		end := func() { ended[i] = k.end(ctx, c, cl, n, f) }
+		end := func() { ended[i] = k.signalNode(ctx, c, cl, n, f) }
 		if atOnce {
 			ending.Go(end)
 		} else {
 			end()
 		}
 	}
+
 	ending.Wait()
 	for i, n := range f.Nodes {
 		if err := ended[i]; err != nil {
-			e.problem("%s was not killed: %v", n, err)
+			e.addProblem("%s was not killed: %v", n, err)
 			errs = append(errs, err)
 		}
 		k.registry().markDead(n, f.ID) // even after an error it may be dead and need a restart
 	}
+
 	if len(errs) < len(f.Nodes) {
 		e.Injected = e.now()
 		k.verifyActive(ctx, e, cl, c.Nodes(), f)
@@ -233,44 +238,46 @@ func (k *Kill) endAll(ctx context.Context, e proof, c harness.Cluster, f harness
 	return errors.Join(errs...)
 }
 
-// end sends one node its signal.
-func (k *Kill) end(ctx context.Context, c harness.Cluster, cl harness.Killer, n harness.NodeID,
-	f harness.Fault,
+// signalNode sends one node its signal.
+func (k *Kill) signalNode(
+	ctx context.Context, c harness.Cluster, cl harness.Killer, n harness.NodeID, f harness.Fault,
 ) error {
-	if f.Signal != SignalTerm && !evicts(f.Name) {
+	if f.Signal != SignalTerm && !isEviction(f.Name) {
 		if err := cl.Kill(ctx, n); err != nil {
 			return fmt.Errorf("kill %s: %w", n, err)
 		}
 		return nil
 	}
+
 	if p, ok := c.(harness.Pauser); ok && k.registry().isPaused(n) {
 		if err := p.Resume(ctx, n); err != nil {
 			return fmt.Errorf("resume %s to terminate it: %w", n, err)
 		}
 	}
+
 	pods, ok := c.(Evictor)
 	switch {
-	case !evicts(f.Name):
+	case !isEviction(f.Name):
 		return terminate(ctx, cl, n)
 	case !ok:
 		return errNoEvictor
 	case f.Name == podDrained:
-		return k.drain(ctx, pods, n)
+		return k.drainPod(ctx, pods, n)
 	}
 	return pods.DeletePod(ctx, n)
 }
 
-// drain evicts a pod once its disruption budget allows it. It releases the lock while waiting,
+// drainPod evicts a pod once its disruption budget allows it. It releases the lock while waiting,
 // because other faults may have used up the budget.
-func (k *Kill) drain(ctx context.Context, pods Evictor, n harness.NodeID) (err error) {
-	waited := k.registry().retry(ctx, func() error {
+func (k *Kill) drainPod(ctx context.Context, pods Evictor, n harness.NodeID) (err error) {
+	waitErr := k.registry().retry(ctx, func() error {
 		var allowed bool
 		if allowed, err = pods.Drain(ctx, n); allowed || err != nil {
 			return nil
 		}
 		return fmt.Errorf("drain %s: its disruption budget forbids it", n)
 	})
-	return errors.Join(err, waited)
+	return errors.Join(err, waitErr)
 }
 
 // terminate shuts a process down gracefully. An error from the shutdown, for example about its
@@ -290,83 +297,86 @@ func terminate(ctx context.Context, c harness.Killer, n harness.NodeID) error {
 // Heal restarts the fault's nodes, except those that another fault keeps dead. It retries a node
 // that does not start, for example because of a disk fault. It verifies that the nodes were still
 // dead before and are alive afterwards.
-func (k *Kill) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (k *Kill) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr, reg := proof{e, now}, k.registry()
+	pr, reg := evidenceRecorder{e, now}, k.registry()
 	cl, ok := c.(harness.Killer)
 	if !ok {
 		return fmt.Errorf("heal %s: the cluster cannot start nodes", f.ID)
 	}
-	if err := reg.hold(ctx, pr, healing, f); err != nil {
+	if err := reg.lockAndRecordExits(ctx, pr, healStep, f); err != nil {
 		return err
 	}
 	defer reg.release()
+
 	if e.Injected > 0 {
 		k.verifyActive(ctx, pr, cl, c.Nodes(), f)
 	}
+
 	for _, n := range f.Nodes {
-		if f.Name == recovery && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
+		if f.Name == recoveryName && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
 			killWhileStarting(ctx, pr, cl, n, f)
 		}
 	}
-	if down, err := startAll(ctx, reg, cl, f.Nodes, f.ID); err != nil {
-		pr.problem("%s was not started: %v", down[0], err)
+
+	if down, err := restartDeadNodes(ctx, reg, cl, f.Nodes, f.ID); err != nil {
+		pr.addProblem("%s was not started: %v", down[0], err)
 		return fmt.Errorf("start %s: %w", down[0], err)
 	}
+
 	e.Healed = now()
 	for _, n := range f.Nodes {
-		k.expect(ctx, pr, cl, after, n, !reg.isDead(n))
+		k.expectAlive(ctx, pr, cl, phaseAfter, n, !reg.isDead(n))
 	}
+
 	if f.Upgrade {
 		expectUpgraded(ctx, pr, c, f)
 	}
 	return nil
 }
 
-// startAgain is [startAll] for one node.
-func startAgain(ctx context.Context, reg *registry, c harness.Killer, n harness.NodeID,
-	fault string,
-) error {
-	_, err := startAll(ctx, reg, c, []harness.NodeID{n}, fault)
+// restartDeadNode is [restartDeadNodes] for one node.
+func restartDeadNode(ctx context.Context, reg *faultRegistry, c harness.Killer, n harness.NodeID, fault string) error {
+	_, err := restartDeadNodes(ctx, reg, c, []harness.NodeID{n}, fault)
 	return err
 }
 
-// startAll restarts dead nodes, except those that another fault keeps dead. The registry lists a
-// node as dead until it has started. After an error, down has the nodes that did not.
-func startAll(ctx context.Context, reg *registry, c harness.Killer, nodes []harness.NodeID,
-	fault string,
+// restartDeadNodes restarts dead nodes, except those that another fault keeps dead. The registry
+// lists a node as dead until it has started. After an error, down has the nodes that did not.
+func restartDeadNodes(
+	ctx context.Context, reg *faultRegistry, c harness.Killer, nodes []harness.NodeID, fault string,
 ) (down []harness.NodeID, err error) {
 	down, err = reg.retryStart(ctx, c, nodes, func(n harness.NodeID) error {
-		if !slices.ContainsFunc(reg.dead[n], func(by string) bool { return by != fault }) {
-			if err := reg.restart(ctx, c, n); err != nil {
+		if !slices.ContainsFunc(reg.dead[n], func(faultID string) bool { return faultID != fault }) {
+			if err := reg.restartNode(ctx, c, n); err != nil {
 				return err
 			}
 		}
-		unmark(reg.dead, n, fault)
+		removeFaultMark(reg.dead, n, fault)
 		return nil
 	})
 	for _, n := range nodes {
-		unmark(reg.dead, n, fault)
+		removeFaultMark(reg.dead, n, fault)
 	}
 	return down, err
 }
 
 // verifyBefore verifies that the fault's nodes are alive, unless another fault keeps them dead.
-func (k *Kill) verifyBefore(ctx context.Context, e proof, cl harness.Killer, f harness.Fault) {
+func (k *Kill) verifyBefore(ctx context.Context, e evidenceRecorder, cl harness.Killer, f harness.Fault) {
 	for _, n := range f.Nodes {
-		k.expect(ctx, e, cl, before, n, !k.registry().isDead(n))
+		k.expectAlive(ctx, e, cl, phaseBefore, n, !k.registry().isDead(n))
 	}
 }
 
 // verifyActive verifies that the fault's nodes are dead, and that one other node is alive unless
 // faults have killed all. One is enough, because a node may have exited due to a disk fault.
-func (k *Kill) verifyActive(ctx context.Context, e proof, cl harness.Killer, nodes []harness.NodeID,
-	f harness.Fault,
+func (k *Kill) verifyActive(
+	ctx context.Context, e evidenceRecorder, cl harness.Killer, nodes []harness.NodeID, f harness.Fault,
 ) {
 	reg := k.registry()
 	for _, n := range f.Nodes {
-		k.expect(ctx, e, cl, during, n, false)
+		k.expectAlive(ctx, e, cl, phaseDuring, n, false)
 	}
 	others := slices.DeleteFunc(slices.Clone(nodes), reg.isDead)
 	if len(others) == 0 {
@@ -376,14 +386,14 @@ func (k *Kill) verifyActive(ctx context.Context, e proof, cl harness.Killer, nod
 		alive, err := cl.Alive(ctx, n)
 		return alive && err == nil
 	}))
-	k.expect(ctx, e, cl, during, others[lives], true)
+	k.expectAlive(ctx, e, cl, phaseDuring, others[lives], true)
 }
 
-func (k *Kill) expect(ctx context.Context, e proof, cl harness.Killer, when string,
-	n harness.NodeID, want bool,
+func (k *Kill) expectAlive(
+	ctx context.Context, e evidenceRecorder, cl harness.Killer, when string, n harness.NodeID, want bool,
 ) {
 	if want && k.registry().mayExit(n) {
 		return
 	}
-	e.state(when, n, "alive", want, func() (bool, error) { return cl.Alive(ctx, n) })
+	e.checkNodeState(when, n, "alive", want, func() (bool, error) { return cl.Alive(ctx, n) })
 }

@@ -14,9 +14,9 @@ import (
 
 // Names of kills that come in a dangerous order. All but recovery become several faults.
 const (
-	recovery = "recovery"
-	behind   = "behind"
-	absent   = "absent"
+	recoveryName = "recovery"
+	behindName   = "behind"
+	absentName   = "absent"
 	// Promote restarts a bare majority in which only one node has all writes, so that this node
 	// must lead. Composed with disk faults, that node's files are damaged first.
 	Promote = "promote"
@@ -29,13 +29,13 @@ const (
 
 // IsSequence reports whether a named fault is a sequence of faults that takes many seconds.
 func IsSequence(kind, name string) bool {
-	return kind == KillKind && (name == behind || name == absent || name == Promote) ||
+	return kind == KillKind && (name == behindName || name == absentName || name == Promote) ||
 		(kind == KillKind || kind == PartitionKind) && name == Rotating
 }
 
 // DamagesFiles reports whether a named fault damages the files of a node that is not running.
 func DamagesFiles(kind, name string) bool {
-	return kind == DiskKind && slices.ContainsFunc(disks.Faults, func(m schedule.Maker) bool {
+	return kind == DiskKind && slices.ContainsFunc(diskFaults.Faults, func(m schedule.Maker) bool {
 		if m.Name != name {
 			return false
 		}
@@ -44,8 +44,8 @@ func DamagesFiles(kind, name string) bool {
 	})
 }
 
-func sequence(name, doc string) schedule.Maker {
-	m := optIn(doc, all.fault(name, nil))
+func sequenceMaker(name, doc string) schedule.Maker {
+	m := asOptIn(doc, targetAll.faultMaker(name, nil))
 	m.Nodes = 3
 	return m
 }
@@ -54,20 +54,23 @@ func sequence(name, doc string) schedule.Maker {
 func planSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 	nodes := slices.Clone(f.Nodes)
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+
 	// step kills nodes for a part of the fault's time, in percent.
-	step := func(from, to time.Duration, whom ...harness.NodeID) harness.Fault {
+	step := func(from, to time.Duration, targets ...harness.NodeID) harness.Fault {
 		own, length := f, f.Stop-f.Start
-		own.Nodes = slices.Sorted(slices.Values(whom))
+		own.Nodes = slices.Sorted(slices.Values(targets))
 		own.Start, own.Stop = f.Start+length*from/100, f.Start+length*to/100
 		return own
 	}
+
 	switch f.Name {
-	case behind:
+	case behindName:
 		return []harness.Fault{step(0, 60, nodes[0]), step(59, 100, nodes[1])}
-	case absent:
-		others := inTurn(step(40, 95, nodes[1:]...))
+	case absentName:
+		others := splitByNode(step(40, 95, nodes[1:]...))
 		return append([]harness.Fault{step(0, 100, nodes[0])}, others...)
 	}
+
 	half := len(nodes) / 2
 	leader := step(35, 60, nodes[half])
 	leader.Signal = SignalTerm
@@ -79,15 +82,14 @@ func planSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 func damageBeforePromotion(faults []harness.Fault, layout harness.Layout) []harness.Fault {
 	plan := slices.Clone(faults)
 	promotes := func(f harness.Fault) bool { return f.Kind == KillKind && f.Name == Promote }
-	l := slices.IndexFunc(plan, func(f harness.Fault) bool {
-		return promotes(f) && f.Signal == SignalTerm
-	})
+	l := slices.IndexFunc(plan, func(f harness.Fault) bool { return promotes(f) && f.Signal == SignalTerm })
 	d := slices.IndexFunc(plan, func(f harness.Fault) bool {
 		return f.LeavesDamage() && f.Disk.AtRest() && len(f.Nodes) == 1
 	})
 	if l < 0 || d < 0 || len(layout.InRoleOf(plan[l].Nodes[0], plan[d].Nodes)) == 0 {
 		return plan
 	}
+
 	leader, damaged := plan[l], plan[d].Nodes[0]
 	swap := map[harness.NodeID]harness.NodeID{leader.Nodes[0]: damaged, damaged: leader.Nodes[0]}
 	for i, f := range plan {
@@ -101,17 +103,17 @@ func damageBeforePromotion(faults []harness.Fault, layout harness.Layout) []harn
 			slices.Sort(plan[i].Nodes)
 		}
 	}
+
 	third := (leader.Stop - leader.Start) / 3
 	plan[d].Start, plan[d].Stop = leader.Start+third, leader.Stop-third
 	moved := plan[d]
+
 	// Other damage could stop the node from starting, or would be repaired from the leader.
-	return slices.DeleteFunc(plan, func(f harness.Fault) bool {
-		return f.LeavesDamage() && f.ID != moved.ID
-	})
+	return slices.DeleteFunc(plan, func(f harness.Fault) bool { return f.LeavesDamage() && f.ID != moved.ID })
 }
 
 const (
-	aliveEvery = 10 * time.Millisecond
+	alivePollInterval = 10 * time.Millisecond
 	// The second kill of recovery comes after secondKillMin, doubled up to secondKillSteps times.
 	secondKillMin   = 10 * time.Millisecond
 	secondKillSteps = 8
@@ -119,19 +121,19 @@ const (
 
 // killWhileStarting starts a dead node, and kills it again without waiting until it serves. The
 // delay follows from the fault's planned end, so that a replay has the same.
-func killWhileStarting(ctx context.Context, e proof, c harness.Killer, n harness.NodeID,
-	f harness.Fault,
-) {
+func killWhileStarting(ctx context.Context, e evidenceRecorder, c harness.Killer, n harness.NodeID, f harness.Fault) {
 	starting, stop := context.WithCancel(ctx)
 	defer stop()
+
 	ended := make(chan struct{})
 	var restart sync.WaitGroup
 	restart.Go(func() {
 		defer close(ended)
 		_ = c.Restart(starting, n) // it is cut short; the next start reports a node that cannot run
 	})
+
 	alive := false
-	for returned := false; !alive && !returned && ctxtime.Sleep(ctx, aliveEvery); {
+	for returned := false; !alive && !returned && ctxtime.Sleep(ctx, alivePollInterval); {
 		select {
 		case <-ended:
 			returned = true
@@ -139,15 +141,16 @@ func killWhileStarting(ctx context.Context, e proof, c harness.Killer, n harness
 		}
 		alive, _ = c.Alive(ctx, n)
 	}
+
 	ctxtime.Sleep(ctx, secondKillMin<<(int64(f.Stop)%secondKillSteps))
 	stop()
 	restart.Wait()
 	if !alive {
-		e.missed(string(n) + " did not run long enough to be killed again")
+		e.markMissed(string(n) + " did not run long enough to be killed again")
 	} else if err := c.Kill(ctx, n); err != nil {
-		e.problem("%s was not killed again: %v", n, err)
+		e.addProblem("%s was not killed again: %v", n, err)
 	} else {
-		e.state(during, n, "alive after the second kill", false, func() (bool, error) {
+		e.checkNodeState(phaseDuring, n, "alive after the second kill", false, func() (bool, error) {
 			return c.Alive(ctx, n)
 		})
 	}

@@ -27,28 +27,30 @@ func TestSequencesOfKills(t *testing.T) {
 			k := &Kill{Names: []string{name}}
 			return k.Plan(rand.New(rand.NewPCG(seed, 0)), nodes, 20*time.Second)
 		}
-		p := plan(behind)
+		p := plan(behindName)
 		if dead := deadAt(p, p[0].Stop); len(p) != 2 || len(dead) != 1 || dead[0] == p[0].Nodes[0] ||
 			p[0].Stop-p[0].Start < 8*time.Second {
-			t.Errorf("behind: %v", p)
+			t.Errorf("behind: %v, want a kill of at least 8s that overlaps the kill of another node", p)
 		}
-		p = plan(absent)
+
+		p = plan(absentName)
 		for _, f := range p[1:] {
 			if dead := deadAt(p, f.Start); len(p) != len(nodes) || len(dead) != 2 || dead[0] != p[0].Nodes[0] {
-				t.Errorf("absent: %v", p)
+				t.Errorf("absent: %v, want the first node dead during each other kill", p)
 			}
 		}
+
 		p = plan(Promote)
 		running := slices.DeleteFunc(slices.Clone(nodes), func(n harness.NodeID) bool {
 			return slices.Contains(deadAt(p, p[1].Stop), n) || slices.Contains(p[0].Nodes, n)
 		})
 		if len(deadAt(p, p[1].Stop)) != len(nodes)/2 || !slices.Equal(running, p[1].Nodes) {
-			t.Errorf("promote: %v", p)
+			t.Errorf("promote: %v, want the promoted nodes to run while a minority is dead", p)
 		}
 	}
 }
 
-func TestTheDamagedNodeIsPromoted(t *testing.T) {
+func TestDamagedNodeIsPromoted(t *testing.T) {
 	nodes := fake.New(3).Nodes()
 	for seed := range uint64(20) {
 		plan := (&Kill{Names: []string{Promote}}).Plan(rand.New(rand.NewPCG(seed, 0)), nodes, 20*time.Second)
@@ -62,7 +64,7 @@ func TestTheDamagedNodeIsPromoted(t *testing.T) {
 		all := slices.Sorted(slices.Values(deadAt(p, p[2].Start)))
 		if len(p) != 4 || p[1].Nodes[0] != nodes[0] || p[3].Start <= p[1].Start || p[3].Stop >= p[1].Stop ||
 			!slices.Equal(all, nodes) {
-			t.Errorf("seed %d: %v", seed, p)
+			t.Errorf("seed %d: %v, want the damage within the promotion", seed, p)
 		}
 	}
 }

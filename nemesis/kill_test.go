@@ -13,12 +13,9 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-var killTwo = harness.Fault{
-	ID: "f1", Kind: KillKind, Name: "minority",
-	Nodes: []harness.NodeID{"n2", "n4"},
-}
+var killTwo = harness.Fault{ID: "f1", Kind: KillKind, Name: "minority", Nodes: []harness.NodeID{"n2", "n4"}}
 
-func TestEveryWayAKillCanFailIsNoticed(t *testing.T) {
+func TestKillFailuresAreDetected(t *testing.T) {
 	for _, tt := range []struct {
 		name          string
 		defect, later func(*fake.Defects)
@@ -48,24 +45,26 @@ func TestEveryWayAKillCanFailIsNoticed(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
+				c, now := startFakeCluster(t)
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
+
 				if tt.defect != nil {
 					c.Break(tt.defect)
 				}
+
 				f, k := killTwo, &Kill{}
 				f.Signal = tt.signal
 				e, err := k.Inject(ctx, c, f, now)
 				if (err != nil) != (tt.signal == "HUP") {
-					t.Fatal(err)
+					t.Fatalf("got the error %v, want one only for the signal HUP", err)
 				}
 				if tt.later != nil {
 					c.Break(tt.later)
 				}
+
 				_ = k.Heal(ctx, c, f, &e, now) // the error is also recorded as a problem
-				if got := problems(e); (tt.want == "") != (got == "") || !strings.Contains(got,
-					tt.want) {
+				if got := joinProblems(e); (tt.want == "") != (got == "") || !strings.Contains(got, tt.want) {
 					t.Fatalf("problems %q, want %q", got, tt.want)
 				}
 				if e.Proven() != (tt.want == "") || c.Healthy() == tt.stays {
@@ -80,7 +79,7 @@ func TestEveryWayAKillCanFailIsNoticed(t *testing.T) {
 // all nodes.
 func TestKillIsVerifiedIfAnotherNodeExited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		k := &Kill{}
 		if err := c.Kill(t.Context(), "n1"); err != nil {
 			t.Fatal(err)
@@ -90,25 +89,25 @@ func TestKillIsVerifiedIfAnotherNodeExited(t *testing.T) {
 			err = k.Heal(t.Context(), c, killTwo, &e, now)
 		}
 		if err != nil || !e.Proven() {
-			t.Errorf("%v, problems %q", err, problems(e))
+			t.Errorf("%v, problems %q; want a verified fault", err, joinProblems(e))
 		}
 	})
 }
 
 func TestUnexpectedRestartIsDetected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		k := &Kill{}
 		e, err := k.Inject(t.Context(), c, killTwo, now)
 		if err != nil || len(e.Problems) > 0 {
-			t.Fatalf("%v %+v", err, e)
+			t.Fatalf("got %v, %+v; want no problems", err, e)
 		}
 		if err := c.Restart(t.Context(), "n4"); err != nil {
 			t.Fatal(err)
 		}
 		if err := k.Heal(t.Context(), c, killTwo, &e, now); err != nil ||
-			!strings.Contains(problems(e), "during: n4 is alive") {
-			t.Fatalf("%v, problems %q", err, problems(e))
+			!strings.Contains(joinProblems(e), "during: n4 is alive") {
+			t.Fatalf("%v, problems %q; want \"during: n4 is alive\"", err, joinProblems(e))
 		}
 	})
 }
@@ -136,8 +135,7 @@ func TestKillsOverlapWithOtherFaultsOfTheirNodes(t *testing.T) {
 			steps: "+f2 +f1 -f2 -f1", words: "n2 paused until it was killed",
 		},
 		{
-			name: "a paused node is asked to end", signal: SignalTerm, other: on(PauseKind, "",
-				"n2"),
+			name: "a paused node is asked to end", signal: SignalTerm, other: on(PauseKind, "", "n2"),
 			steps: "+f2 +f1 -f2 -f1", words: "n2 paused until it was killed",
 		},
 		{
@@ -152,22 +150,13 @@ func TestKillsOverlapWithOtherFaultsOfTheirNodes(t *testing.T) {
 			name: "a pause of the dead alone", other: on(PauseKind, "", "n2", "n4"),
 			steps: "+f1 +f2 -f1 -f2", words: "left out", lost: true,
 		},
-		{
-			name: "two kills of a node", other: on(KillKind, "", "n4", "n5"),
-			steps: "+f1 +f2 -f1 -f2",
-		},
-		{
-			name: "two kills, the first lasts", other: on(KillKind, "", "n4", "n5"),
-			steps: "+f1 +f2 -f2 -f1",
-		},
-		{
-			name: "everyone is dead", other: on(KillKind, SignalTerm, "n1", "n3", "n5"),
-			steps: "+f1 +f2 -f1 -f2",
-		},
+		{name: "two kills of a node", other: on(KillKind, "", "n4", "n5"), steps: "+f1 +f2 -f1 -f2"},
+		{name: "two kills, the first lasts", other: on(KillKind, "", "n4", "n5"), steps: "+f1 +f2 -f2 -f1"},
+		{name: "everyone is dead", other: on(KillKind, SignalTerm, "n1", "n3", "n5"), steps: "+f1 +f2 -f1 -f2"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
+				c, now := startFakeCluster(t)
 				n := Compose(&Pause{}, &Kill{})
 				f1 := killTwo
 				f1.Signal = tt.signal
@@ -186,17 +175,19 @@ func TestKillsOverlapWithOtherFaultsOfTheirNodes(t *testing.T) {
 						t.Fatalf("%s: %v", step, err)
 					}
 				}
+
 				if !seen["f1"].Proven() || seen["f2"].Proven() == tt.lost || !c.Healthy() {
-					t.Errorf("healthy %t\nf1 %+v\nf2 %+v", c.Healthy(), seen["f1"], seen["f2"])
+					t.Errorf("healthy %t; want a healthy cluster, f1 verified, and f2 verified: %t\nf1 %+v\nf2 %+v",
+						c.Healthy(), !tt.lost, seen["f1"], seen["f2"])
 				}
-				if tt.lost && !strings.Contains(problems(*seen["f2"]),
-					"all of its nodes were dead") {
-					t.Errorf("problems %q", problems(*seen["f2"]))
+				if tt.lost && !strings.Contains(joinProblems(*seen["f2"]), "all of its nodes were dead") {
+					t.Errorf("problems %q, want \"all of its nodes were dead\"", joinProblems(*seen["f2"]))
 				}
-				told := slices.ContainsFunc(seen["f2"].Probes, func(p harness.Probe) bool {
+
+				probed := slices.ContainsFunc(seen["f2"].Probes, func(p harness.Probe) bool {
 					return strings.Contains(p.What, tt.words)
 				})
-				if tt.words != "" && !told {
+				if tt.words != "" && !probed {
 					t.Errorf("no word of %q in %+v", tt.words, seen["f2"].Probes)
 				}
 			})
@@ -222,6 +213,7 @@ func TestKillsArePlannedToBeVerifiable(t *testing.T) {
 				}
 				continue
 			}
+
 			names[f.Name]++
 			if f.Name == "all" && f.Stop-f.Start > allDeadMax {
 				t.Fatalf("seed %d: nobody lives for %v", seed, f.Stop-f.Start)
@@ -234,10 +226,11 @@ func TestKillsArePlannedToBeVerifiable(t *testing.T) {
 			}
 		}
 	}
-	for _, m := range kills.chosen(nil) {
+
+	for _, m := range killFaults.selectMakers(nil) {
 		name := m.Name
 		if names[name] < 50 {
-			t.Errorf("%d times %s: %v", names[name], name, names)
+			t.Errorf("%d times %s: %v, want at least 50 times", names[name], name, names)
 		}
 	}
 	if pauses < 500 {
@@ -253,28 +246,28 @@ func TestRollingKillHitsEachNodeOnce(t *testing.T) {
 	for i, f := range plan {
 		whom = append(whom, f.Nodes...)
 		if i > 0 && f.Start <= plan[i-1].Stop {
-			t.Errorf("%s begins at %v, before the end of %s at %v", f.ID, f.Start, plan[i-1].ID,
-				plan[i-1].Stop)
+			t.Errorf("%s begins at %v, before the end of %s at %v", f.ID, f.Start, plan[i-1].ID, plan[i-1].Stop)
 		}
 	}
+
 	slices.Sort(whom)
 	if !slices.Equal(whom, nodes) {
 		t.Errorf("killed %v, want each of %v once", whom, nodes)
 	}
 }
 
-// evicting records how pods were ended.
-type evicting struct {
+// evictingCluster records how pods were ended.
+type evictingCluster struct {
 	*fake.Cluster
 	how string
 }
 
-func (e *evicting) DeletePod(ctx context.Context, n harness.NodeID) error {
+func (e *evictingCluster) DeletePod(ctx context.Context, n harness.NodeID) error {
 	e.how = "delete"
 	return e.Terminate(ctx, n)
 }
 
-func (e *evicting) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
+func (e *evictingCluster) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
 	if e.how == "" { // the budget refuses once
 		e.how = "refused"
 		return false, nil
@@ -285,7 +278,7 @@ func (e *evicting) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
 
 func TestOnlyPodsAreDeletedAndDrained(t *testing.T) {
 	for _, name := range []string{"delete", "drain"} {
-		k, c := &Kill{Names: []string{name}}, &evicting{Cluster: fake.New(3)}
+		k, c := &Kill{Names: []string{name}}, &evictingCluster{Cluster: fake.New(3)}
 		if k.Check(c.Cluster) == nil || k.Check(c) != nil {
 			t.Errorf("%s: without pods %v, with pods %v", name, k.Check(c.Cluster), k.Check(c))
 		}
@@ -295,7 +288,7 @@ func TestOnlyPodsAreDeletedAndDrained(t *testing.T) {
 		f := k.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute)[0]
 		_, err := k.Inject(t.Context(), c, f, func() time.Duration { return time.Second })
 		if err != nil || c.how != name {
-			t.Errorf("%s: got %q, %v", name, c.how, err)
+			t.Errorf("%s: got %q, %v; want %q", name, c.how, err, name)
 		}
 	}
 }
@@ -310,7 +303,7 @@ func (c slowKiller) Kill(ctx context.Context, n harness.NodeID) error {
 
 func TestNodesAreKilledAtTheSameTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		began := now()
 		e, err := new(Kill).Inject(t.Context(), slowKiller{c}, killTwo, now)
 		if took := e.Injected - began; err != nil || took.Round(time.Second) != time.Second {

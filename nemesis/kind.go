@@ -32,19 +32,19 @@ type Kind struct {
 	// still refuse the kind, see [harness.Refuser].
 	Able func(harness.Cluster) bool
 
-	needs string // the capability, in words that follow "cannot"
-	why   string // why a cluster may lack the capability
+	capability     string // the capability, in words that follow "cannot"
+	whyUnsupported string // why a cluster may lack the capability
 }
 
-// kinds lists all kinds in the order in which "--nemesis all" plans them. Stored seeds depend on
+// allKinds lists all kinds in the order in which "--nemesis all" plans them. Stored seeds depend on
 // this order.
-var kinds = []Kind{
-	partitions, pauses, kills, packets, clocks, disks, memberships, operators,
-	powerLosses, crashes, stalls,
+var allKinds = []Kind{
+	partitionFaults, pauseFaults, killFaults, packetFaults, clockFaults, diskFaults, membershipFaults, operatorFaults,
+	powerFaults, crashFaults, stallFaults,
 }
 
 // Kinds lists all kinds of fault.
-func Kinds() []Kind { return slices.Clone(kinds) }
+func Kinds() []Kind { return slices.Clone(allKinds) }
 
 // SimulatedKinds lists the kinds of fault that the simulation supports. Searches select from them
 // by position, so faults that need containers are omitted.
@@ -56,8 +56,7 @@ func SimulatedKinds() []Kind {
 		if k.Name == KillKind || k.Name == PartitionKind || k.Name == PacketKind {
 			faults := slices.Clone(k.Faults)
 			simulated[i].Faults = slices.DeleteFunc(faults, func(m schedule.Maker) bool {
-				return m.Name == recovery || m.Name == reset || m.Name == zoneName ||
-					IsSequence(k.Name, m.Name)
+				return m.Name == recoveryName || m.Name == resetName || m.Name == zoneName || IsSequence(k.Name, m.Name)
 			})
 		}
 		if k.Name == DiskKind {
@@ -67,20 +66,18 @@ func SimulatedKinds() []Kind {
 	return simulated
 }
 
-// has reports whether a cluster has a capability.
-func has[Capability any](c harness.Cluster) bool {
+func hasCapability[Capability any](c harness.Cluster) bool {
 	_, ok := c.(Capability)
 	return ok
 }
 
-// stops reports whether the fault stops its nodes while it is active. An upgrade does not count:
-// it is short, and plan adjustments must not drop it for any node.
-func stops(f harness.Fault) bool {
+// stopsNodes reports whether the fault stops its nodes while it is active. An upgrade does not
+// count: it is short, and plan adjustments must not drop it for any node.
+func stopsNodes(f harness.Fault) bool {
 	return !f.Upgrade && f.Does(harness.FreezesNodes|harness.KillsNodes)
 }
 
-// plus returns the kind with additional faults.
-func (k Kind) plus(faults []schedule.Maker) Kind {
+func (k Kind) withFaults(faults []schedule.Maker) Kind {
 	k.Faults = slices.Concat(k.Faults, faults)
 	return k
 }
@@ -93,14 +90,14 @@ func (k Kind) title(names []string) string {
 	return k.Name + "=" + strings.Join(names, "+")
 }
 
-// draw plans the named faults, one at a time. Without names it plans all that are not opt-in.
-func (k Kind) draw(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t schedule.Timing,
-	names []string,
+// planFaults plans the named faults, one at a time. Without names it plans all that are not opt-in.
+func (k Kind) planFaults(
+	r *rand.Rand, nodes []harness.NodeID, span time.Duration, t schedule.Timing, names []string,
 ) []harness.Fault {
-	return schedule.Draw(r, nodes, span, t, k.chosen(names))
+	return schedule.Draw(r, nodes, span, t, k.selectMakers(names))
 }
 
-func (k Kind) chosen(names []string) (chosen []schedule.Maker) {
+func (k Kind) selectMakers(names []string) (chosen []schedule.Maker) {
 	for _, m := range k.Faults {
 		if len(names) == 0 && !m.Asked || slices.Contains(names, m.Name) {
 			m.Kind = k.Name
@@ -113,9 +110,7 @@ func (k Kind) chosen(names []string) (chosen []schedule.Maker) {
 // Fits reports whether any of the named faults is possible with the given number of nodes. An empty
 // list has the same meaning as for New.
 func (k Kind) Fits(names []string, nodes int) bool {
-	return slices.ContainsFunc(k.chosen(names), func(m schedule.Maker) bool {
-		return m.Nodes <= nodes
-	})
+	return slices.ContainsFunc(k.selectMakers(names), func(m schedule.Maker) bool { return m.Nodes <= nodes })
 }
 
 const chooseAnother = "choose another nemesis, or \"all\" for every fault that this store supports"
@@ -126,89 +121,91 @@ func (k Kind) remedy(c harness.Cluster) string {
 		return "the harness only connects to its nodes and does not control them; " +
 			"use --attach or --ssh in place of --nodes-at, or the nemesis \"none\""
 	}
-	return cmp.Or(k.why, "its cluster does not implement this fault") + "; " + chooseAnother
+	return cmp.Or(k.whyUnsupported, "its cluster does not implement this fault") + "; " + chooseAnother
 }
 
-// check returns an error if the cluster does not support the named faults.
-func (k Kind) check(c harness.Cluster, names []string) error {
+// checkSupported returns an error if the cluster does not support the named faults.
+func (k Kind) checkSupported(c harness.Cluster, names []string) error {
 	var errs []error
-	bad := func(format string, args ...any) {
+	reportProblem := func(format string, args ...any) {
 		errs = append(errs, fmt.Errorf("nemesis %s: %w", k.Name, fmt.Errorf(format, args...)))
 	}
 	if !k.Able(c) {
-		bad("cannot %s for this store (cluster: %s): %s", k.needs, c.World(), k.remedy(c))
+		reportProblem("cannot %s for this store (cluster: %s): %s", k.capability, c.World(), k.remedy(c))
 	}
 	if r, ok := c.(harness.Refuser); ok {
 		if err := r.Refuses(k.Name); err != nil {
-			bad("%w", err)
+			reportProblem("%w", err)
 		}
 	}
+
 	known := make([]string, len(k.Faults))
 	for i, m := range k.Faults {
 		known[i] = m.Name
 	}
+
 	for _, name := range names {
 		if !slices.Contains(known, name) {
-			bad("there is no %q, only %s", name, strings.Join(known, ", "))
+			reportProblem("there is no %q, only %s", name, strings.Join(known, ", "))
 		}
 	}
+
 	if len(errs) == 0 && !k.Fits(names, len(c.Nodes())) {
-		bad("needs more nodes than the cluster's %d", len(c.Nodes()))
+		reportProblem("needs more nodes than the cluster's %d", len(c.Nodes()))
 	}
-	if len(errs) == 0 && !k.within(harness.LayoutOf(c)).Fits(names, len(c.Nodes())) {
-		bad("no role that supports %s has enough nodes for it", k.title(names))
+	if len(errs) == 0 && !k.forLayout(harness.LayoutOf(c)).Fits(names, len(c.Nodes())) {
+		reportProblem("no role that supports %s has enough nodes for it", k.title(names))
 	}
 	return errors.Join(errs...)
 }
 
-// An ability lists which faults of a kind a cluster supports, and which it does not.
-type ability struct {
-	names []string
-	lacks []harness.Skip
+// A faultSupport lists which faults of a kind a cluster supports, and which it does not.
+type faultSupport struct {
+	supported []string
+	skipped   []harness.Skip
 }
 
 // Skipped lists the faults that the cluster does not support.
-func (a *ability) Skipped() []harness.Skip { return a.lacks }
+func (s *faultSupport) Skipped() []harness.Skip { return s.skipped }
 
-// either returns the requested fault names, or all supported ones if there are none.
-func (a *ability) either(asked []string) []string {
+// requestedOrSupported returns the requested fault names, or all supported ones if there are none.
+func (s *faultSupport) requestedOrSupported(asked []string) []string {
 	if len(asked) > 0 {
 		return asked
 	}
-	return a.names
+	return s.supported
 }
 
-// ability determines which faults a cluster supports. does lists the effects that a fault needs,
-// and can those that the cluster has. It returns an error if a named fault is unsupported, or if
-// all are.
-func (k Kind) ability(c harness.Cluster, names, can []string,
-	does func(harness.Fault) []string,
-) (a ability, err error) {
+// supportOn determines which faults a cluster supports. effectsOf lists the effects that a fault
+// needs, and supportedEffects those that the cluster has. It returns an error if a named fault is
+// unsupported, or if all are.
+func (k Kind) supportOn(
+	c harness.Cluster, names, supportedEffects []string, effectsOf func(harness.Fault) []string,
+) (f faultSupport, err error) {
 	var errs []error
 	for _, m := range k.Faults {
 		if m.Nodes > len(c.Nodes()) || m.Asked && !slices.Contains(names, m.Name) {
 			continue
 		}
-		lacks := slices.DeleteFunc(does(m.Make(rand.New(rand.NewPCG(0, 0)), c.Nodes())),
-			func(s string) bool { return slices.Contains(can, s) })
+		lacks := slices.DeleteFunc(effectsOf(m.Make(rand.New(rand.NewPCG(0, 0)), c.Nodes())),
+			func(s string) bool { return slices.Contains(supportedEffects, s) })
 		switch {
 		case len(lacks) == 0:
-			a.names = append(a.names, m.Name)
+			f.supported = append(f.supported, m.Name)
 		case slices.Contains(names, m.Name):
-			errs = append(errs, fmt.Errorf(
-				"nemesis %s: cannot inject %q: this store's %s cluster lacks %s; %s",
+			errs = append(errs, fmt.Errorf("nemesis %s: cannot inject %q: this store's %s cluster lacks %s; %s",
 				k.Name, m.Name, c.World(), strings.Join(lacks, ", "), chooseAnother))
 		case len(names) == 0:
-			a.lacks = append(a.lacks, harness.Skip{
+			f.skipped = append(f.skipped, harness.Skip{
 				Kind: k.Name, Name: m.Name,
 				Why: fmt.Sprintf("a %s cluster lacks %s", c.World(), strings.Join(lacks, ", ")),
 			})
 		}
 	}
-	if len(a.names) == 0 {
-		errs = append(errs, fmt.Errorf(
-			"nemesis %s: this store's %s cluster supports none of its faults; %s",
+
+	if len(f.supported) == 0 {
+		errs = append(errs, fmt.Errorf("nemesis %s: this store's %s cluster supports none of its faults; %s",
 			k.Name, c.World(), chooseAnother))
 	}
-	return a, errors.Join(errs...)
+	return f, errors.Join(errs...)
 }

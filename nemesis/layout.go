@@ -9,9 +9,9 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// within returns the kind for a cluster with a layout. Each fault then chooses its nodes within one
-// role that supports it, and faults that no role supports are left out.
-func (k Kind) within(layout harness.Layout) Kind {
+// forLayout returns the kind for a cluster with a layout. Each fault then chooses its nodes within
+// one role that supports it, and faults that no role supports are left out.
+func (k Kind) forLayout(layout harness.Layout) Kind {
 	if len(layout.Roles) == 0 || k.Name == PacketKind { // a packet fault may take any link
 		return k
 	}
@@ -58,7 +58,7 @@ func adaptToRoles(m schedule.Maker, layout harness.Layout) (adapted schedule.Mak
 		members := layout.RoleOf(candidates[r.IntN(len(candidates))]).Nodes
 		f := m.Make(r, members)
 		if len(f.Links) > 0 && !f.OfClients() {
-			f = extendPartition(r, f, members, nodes, m.Name == halves)
+			f = extendPartition(r, f, members, nodes, m.Name == halvesName)
 		}
 		return f
 	}
@@ -118,9 +118,9 @@ func damageCandidates(r *rand.Rand, layout harness.Layout, nodes []harness.NodeI
 	return large[r.IntN(len(large))].Nodes
 }
 
-// sparingSoleNodes returns the faults that do not take away the only node of a role. No store has
-// to serve without such a node.
-func sparingSoleNodes(faults []harness.Fault, layout harness.Layout) []harness.Fault {
+// dropFaultsOnSoleNodes returns the faults that do not take away the only node of a role. No store
+// has to serve without such a node.
+func dropFaultsOnSoleNodes(faults []harness.Fault, layout harness.Layout) []harness.Fault {
 	isSole := func(n harness.NodeID) bool { return len(layout.RoleOf(n).Nodes) == 1 }
 	return slices.DeleteFunc(slices.Clone(faults), func(f harness.Fault) bool {
 		return slices.ContainsFunc(f.Nodes, isSole)

@@ -41,7 +41,7 @@ func rolesHit(plan []harness.Fault) string {
 func drawWithRoles(k Kind, name string) []harness.Fault {
 	r := rand.New(rand.NewPCG(1, 2))
 	nodes := gatewayLayout.NodesOr(nil)
-	return k.within(gatewayLayout).draw(r, nodes, 20*time.Minute, schedule.Timing{}, []string{name})
+	return k.forLayout(gatewayLayout).planFaults(r, nodes, 20*time.Minute, schedule.Timing{}, []string{name})
 }
 
 func TestFaultsCountWithinTheRolesThatSupportThem(t *testing.T) {
@@ -49,19 +49,19 @@ func TestFaultsCountWithinTheRolesThatSupportThem(t *testing.T) {
 		kind       Kind
 		name, want string
 	}{
-		{kills, "one", "gateway index master storage"},
-		{kills, "minority", "master storage"},
-		{kills, "majority", "master+master storage+storage"},
-		{kills, "all", "gateway+index+master+master+master+storage+storage+storage"},
-		{kills, Rotating, "master+master+master storage+storage+storage"},
-		{powerLosses, "one", "index storage"},
-		{powerLosses, "all", "index+storage+storage+storage"},
-		{disks, harness.DiskFull, "index storage"},
-		{crashes, AtCall, "index storage"},
-		{crashes, AtFunction, "gateway index master storage"},
-		{partitions, "isolate", "gateway index master storage"},
-		{partitions, "minority", "master storage"},
-		{partitions, "client-one", "gateway"},
+		{killFaults, "one", "gateway index master storage"},
+		{killFaults, "minority", "master storage"},
+		{killFaults, "majority", "master+master storage+storage"},
+		{killFaults, "all", "gateway+index+master+master+master+storage+storage+storage"},
+		{killFaults, Rotating, "master+master+master storage+storage+storage"},
+		{powerFaults, "one", "index storage"},
+		{powerFaults, "all", "index+storage+storage+storage"},
+		{diskFaults, harness.DiskFull, "index storage"},
+		{crashFaults, AtCall, "index storage"},
+		{crashFaults, AtFunction, "gateway index master storage"},
+		{partitionFaults, "isolate", "gateway index master storage"},
+		{partitionFaults, "minority", "master storage"},
+		{partitionFaults, "client-one", "gateway"},
 	} {
 		if got := rolesHit(drawWithRoles(c.kind, c.name)); got != c.want {
 			t.Errorf("%s=%s: got %q, want %q", c.kind.Name, c.name, got, c.want)
@@ -70,8 +70,8 @@ func TestFaultsCountWithinTheRolesThatSupportThem(t *testing.T) {
 }
 
 func TestPartitionsOfARoleSplitTheWholeCluster(t *testing.T) {
-	for _, name := range []string{"isolate", "minority", halves} {
-		for _, f := range drawWithRoles(partitions, name) {
+	for _, name := range []string{"isolate", "minority", halvesName} {
+		for _, f := range drawWithRoles(partitionFaults, name) {
 			if want := grudge.Off(gatewayLayout.NodesOr(nil), f.Nodes); !slices.Equal(f.Links, want) {
 				t.Fatalf("%s of %v: got %v, want %v", name, f.Nodes, f.Links, want)
 			}
@@ -120,11 +120,11 @@ func formatGroups(groups [][]harness.NodeID) string {
 	return strings.Join(lists, "_")
 }
 
-func TestGroupsOfReadsNamesThatContainSeparators(t *testing.T) {
+func TestParseNodeGroupsReadsNamesThatContainSeparators(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
-		want := slices.Collect(slices.Chunk(shuffled(r, serviceNodes), 1+r.IntN(len(serviceNodes))))
-		if got := groupsOf(formatGroups(want), serviceNodes); !slices.EqualFunc(got, want, slices.Equal) {
+		want := slices.Collect(slices.Chunk(shuffledCopy(r, serviceNodes), 1+r.IntN(len(serviceNodes))))
+		if got := parseNodeGroups(formatGroups(want), serviceNodes); !slices.EqualFunc(got, want, slices.Equal) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
 	}
@@ -134,7 +134,7 @@ func FuzzGroupsOf(f *testing.F) {
 	f.Add("db-1-db_api_gateway")
 	f.Add("_-")
 	f.Fuzz(func(t *testing.T, text string) {
-		if got := formatGroups(groupsOf(text, serviceNodes)); got != text {
+		if got := formatGroups(parseNodeGroups(text, serviceNodes)); got != text {
 			t.Errorf("got %q, want %q", got, text)
 		}
 	})

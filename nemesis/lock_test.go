@@ -16,7 +16,7 @@ import (
 func TestLockHandoverAdvancesVirtualTime(t *testing.T) {
 	for range 200 {
 		synctest.Test(t, func(t *testing.T) {
-			var l lock
+			var l contextLock
 			var mu sync.Mutex
 			var order []int
 			note := func(i int) {
@@ -24,6 +24,7 @@ func TestLockHandoverAdvancesVirtualTime(t *testing.T) {
 				defer mu.Unlock()
 				order = append(order, i)
 			}
+
 			var wg sync.WaitGroup
 			for i := range 4 {
 				time.Sleep(time.Nanosecond) // fixes the order of the waiters
@@ -40,6 +41,7 @@ func TestLockHandoverAdvancesVirtualTime(t *testing.T) {
 					note(i)
 				})
 			}
+
 			wg.Wait()
 			if !slices.Equal(order, []int{0, 1, 2, 3}) {
 				t.Fatalf("they told in the order %v", order)
@@ -52,11 +54,13 @@ func TestRetryReturnsTheCauseRatherThanTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		moving, w := errors.New("data to move"), &registry{}
+
+		moving, w := errors.New("data to move"), &faultRegistry{}
 		if err := w.acquire(ctx); err != nil {
 			t.Fatal(err)
 		}
 		defer w.release()
+
 		tries := 0
 		err := w.retry(ctx, func() error {
 			if tries++; tries == 1 {

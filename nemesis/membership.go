@@ -49,39 +49,39 @@ type Membership struct {
 
 	store harness.MemberChanger // nil: the target has none
 	// nil unless the store is a third-party one, see membership_commands.go
-	commands commandedChanger
-	able     Kind // the changes that the store has commands for; set by Check
-	lacks    []harness.Skip
-	failed   bool // a change by commands was not verified; guarded by the registry's lock
+	commands  membershipCommandStore
+	supported Kind // the changes that the store has commands for; set by Check
+	skipped   []harness.Skip
+	failed    bool // a change by commands was not verified; guarded by the registry's lock
 	// held from Inject to the end of Heal; in a tour only during each of the two calls
-	turn  lock
-	begun []harness.Fault // active changes; guarded by the registry's lock
+	turn   contextLock
+	active []harness.Fault // active changes; guarded by the registry's lock
 	// for each rebuild fault, the node that lost its disk; guarded by the registry's lock
 	lost map[string]harness.NodeID
-	registered
+	registryHolder
 }
 
-var memberships = Kind{
+var membershipFaults = Kind{
 	Name: MembershipKind,
 	Faults: []schedule.Maker{
-		nobody.fault("join", nil),
-		oneOf(4).fault("leave", nil), // three must remain, one for each replica
-		oneOf(4).fault("replace", nil),
-		optIn(
+		targetNone.faultMaker("join", nil),
+		targetOneOf(4).faultMaker("leave", nil), // three must remain, one for each replica
+		targetOneOf(4).faultMaker("replace", nil),
+		asOptIn(
 			"five members grow to seven, then shrink to four",
-			target{5, all.count}.fault(Tour, nil),
+			nodeSelector{5, targetAll.count}.faultMaker(Tour, nil),
 		),
-		optIn("during a partition", oneOf(4).fault(amid+"leave", nil)),
-		optIn("as a partition ends", oneOf(4).fault(late+"leave", nil)),
-		optIn("a node loses its disk and is rebuilt in place", oneOf(4).fault(rebuild, nil)),
-		optIn("a rebuild as a partition ends", oneOf(4).fault(late+rebuild, nil)),
-		optIn("a replaced node comes back", oneOf(4).fault(zombie, nil)),
-		optIn("a healthy member is replaced", oneOf(4).fault(evict, nil)),
-		optIn("a member moves to another zone and owns more", oneOf(4).fault(weigh, nil)),
-		optIn("simulated only: a member comes back with an old disk", oneOf(4).fault(rewind, nil)),
-		optIn("a change is aborted", oneOf(4).fault(abort, nil)),
-		optIn("two operators commit at once", oneOf(4).fault(rivals, nil)),
-		optIn("simulated only: a member gets another address", oneOf(4).fault(move, nil)),
+		asOptIn("during a partition", targetOneOf(4).faultMaker(amidPrefix+"leave", nil)),
+		asOptIn("as a partition ends", targetOneOf(4).faultMaker(latePrefix+"leave", nil)),
+		asOptIn("a node loses its disk and is rebuilt in place", targetOneOf(4).faultMaker(rebuildName, nil)),
+		asOptIn("a rebuild as a partition ends", targetOneOf(4).faultMaker(latePrefix+rebuildName, nil)),
+		asOptIn("a replaced node comes back", targetOneOf(4).faultMaker(zombieName, nil)),
+		asOptIn("a healthy member is replaced", targetOneOf(4).faultMaker(evictName, nil)),
+		asOptIn("a member moves to another zone and owns more", targetOneOf(4).faultMaker(weighName, nil)),
+		asOptIn("simulated only: a member comes back with an old disk", targetOneOf(4).faultMaker(rewindName, nil)),
+		asOptIn("a change is aborted", targetOneOf(4).faultMaker(abortName, nil)),
+		asOptIn("two operators commit at once", targetOneOf(4).faultMaker(rivalsName, nil)),
+		asOptIn("simulated only: a member gets another address", targetOneOf(4).faultMaker(moveName, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Membership{Names: names, Timing: t}
@@ -89,23 +89,23 @@ var memberships = Kind{
 	Containers: "pods are added, wiped and removed",
 	Simulated:  "the same with simulated machines",
 	Proof:      "the member list of a majority of the nodes",
-	Able: has[interface {
+	Able: hasCapability[interface {
 		harness.Resizer
 		harness.Killer
 	}],
-	needs: "add machines and kill nodes",
-	why:   "only nodes that the run starts can join and leave",
+	capability:     "add machines and kill nodes",
+	whyUnsupported: "only nodes that the run starts can join and leave",
 }
 
 // Name returns "membership", followed by the selected fault names, if any.
-func (m *Membership) Name() string { return memberships.title(m.Names) }
+func (m *Membership) Name() string { return membershipFaults.title(m.Names) }
 
 func (m *Membership) kinds() []string { return []string{MembershipKind} }
 
 // Meet records the target whose membership changes.
 func (m *Membership) Meet(t harness.Target) {
 	m.store, _ = t.(harness.MemberChanger)
-	m.commands, _ = t.(commandedChanger)
+	m.commands, _ = t.(membershipCommandStore)
 }
 
 // Check requires a cluster that can add machines and kill nodes, a target that can change its
@@ -114,32 +114,29 @@ func (m *Membership) Check(c harness.Cluster) error {
 	if m.commands != nil {
 		return m.checkCommands(c)
 	}
-	err := memberships.check(c, m.Names)
+
+	err := membershipFaults.checkSupported(c, m.Names)
 	if len(m.Names) > 1 && slices.Contains(m.Names, Tour) {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: a tour makes every change: name it alone",
-			MembershipKind))
+		err = errors.Join(err, fmt.Errorf("nemesis %s: a tour makes every change: name it alone", MembershipKind))
 	}
-	if _, rewinds := c.(harness.Rewinder); slices.Contains(m.Names, rewind) && !rewinds {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: the cluster cannot save disk images",
-			MembershipKind))
+	if _, rewinds := c.(harness.Rewinder); slices.Contains(m.Names, rewindName) && !rewinds {
+		err = errors.Join(err, fmt.Errorf("nemesis %s: the cluster cannot save disk images", MembershipKind))
 	}
-	if _, weighs := m.store.(harness.Weigher); slices.Contains(m.Names, weigh) && !weighs {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members have no zones",
-			MembershipKind))
+	if _, weighs := m.store.(harness.Weigher); slices.Contains(m.Names, weighName) && !weighs {
+		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members have no zones", MembershipKind))
 	}
+
 	if _, able := m.store.(harness.Rivals); !able &&
-		(slices.Contains(m.Names, abort) || slices.Contains(m.Names, rivals)) {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: the target does not support %s or %s",
-			MembershipKind, abort, rivals))
+		(slices.Contains(m.Names, abortName) || slices.Contains(m.Names, rivalsName)) {
+		err = errors.Join(err,
+			fmt.Errorf("nemesis %s: the target does not support %s or %s", MembershipKind, abortName, rivalsName))
 	}
-	if _, moves := m.store.(harness.Mover); slices.Contains(m.Names, move) &&
+	if _, moves := m.store.(harness.Mover); slices.Contains(m.Names, moveName) &&
 		(!moves || !harness.Simulated(c.World())) {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: only simulated members can %s",
-			MembershipKind, move))
+		err = errors.Join(err, fmt.Errorf("nemesis %s: only simulated members can %s", MembershipKind, moveName))
 	}
 	if m.store == nil {
-		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members cannot change",
-			MembershipKind))
+		err = errors.Join(err, fmt.Errorf("nemesis %s: the target's members cannot change", MembershipKind))
 	}
 	return err
 }
@@ -148,10 +145,10 @@ func (m *Membership) Check(c harness.Cluster) error {
 // to compute a layout before it can refuse.
 const changeEvery = time.Second
 
-// A change holds everything that is needed to make or revert one membership change.
-type change struct {
-	proof
-	reg     *registry
+// A membershipChange holds everything that is needed to make or revert one membership change.
+type membershipChange struct {
+	evidenceRecorder
+	reg     *faultRegistry
 	fault   harness.Fault
 	cluster harness.Cluster
 	harness.Resizer
@@ -166,22 +163,20 @@ var errNoMembership = errors.New(
 		"or the fault does not name the right nodes",
 )
 
-func (m *Membership) change(c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
-) (change, error) {
-	machines, able := c.(harness.Resizer)
-	kills, able2 := c.(harness.Killer)
-	ch := change{proof{e, now}, m.registry(), f, c, machines, kills, m.store, nil, ""}
-	sort := operation(f)
+func (m *Membership) newChange(
+	c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
+) (membershipChange, error) {
+	machines, canResize := c.(harness.Resizer)
+	kills, canKill := c.(harness.Killer)
+	ch := membershipChange{evidenceRecorder{e, now}, m.registry(), f, c, machines, kills, m.store, nil, ""}
+	sort := membershipOperation(f)
 	known := slices.Contains([]string{
-		"join", "leave", "replace", evict, rebuild, rewind, weigh, zombie,
-	}, sort) &&
-		addsMachine(f) == (f.Spare != "") && (sort == "join") == (len(f.Nodes) == 0) &&
-		len(f.Nodes) <= 1
+		"join", "leave", "replace", evictName, rebuildName, rewindName, weighName, zombieName,
+	}, sort) && addsMachine(f) == (f.Spare != "") && (sort == "join") == (len(f.Nodes) == 0) && len(f.Nodes) <= 1
 	if m.commands != nil {
-		known = known && !inTour(f) && m.kind().Fits([]string{sort}, len(c.Nodes()))
+		known = known && !isPartOfTour(f) && m.supportedKind().Fits([]string{sort}, len(c.Nodes()))
 	}
-	if !able || !able2 || m.store == nil || !known {
+	if !canResize || !canKill || m.store == nil || !known {
 		return ch, errNoMembership
 	}
 	return ch, nil
@@ -190,88 +185,97 @@ func (m *Membership) change(c harness.Cluster, f harness.Fault, e *harness.Evide
 // Inject makes the change. It waits for the previous change, unless both belong to one tour. It
 // verifies that all serving nodes agreed on the membership before, and that a node accepted the
 // change. Heal verifies how far it has propagated.
-func (m *Membership) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (m *Membership) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	ch, err := m.change(c, f, &harness.Evidence{}, now)
+	ch, err := m.newChange(c, f, &harness.Evidence{}, now)
 	if err != nil {
-		ch.problem("%v", err)
+		ch.addProblem("%v", err)
 		return *ch.Evidence, fmt.Errorf("inject %s: %w", f.ID, err)
 	}
+
 	due := time.Now()
-	if err := m.turn.await(ctx, ch.proof, f); err != nil {
+	if err := m.turn.acquireAfterPreviousFault(ctx, ch.evidenceRecorder, f); err != nil {
 		return *ch.Evidence, err
 	}
+
 	end, limited := ctx.Deadline()
 	rushed := limited && time.Until(end) < time.Since(due) // waiting used most of the time limit
-	if err := ch.reg.hold(ctx, ch.proof, injecting, f); err != nil {
+	if err := ch.reg.lockAndRecordExits(ctx, ch.evidenceRecorder, injectStep, f); err != nil {
 		m.turn.release()
 		return *ch.Evidence, err
 	}
 	defer ch.reg.release()
+
 	if m.failed {
 		m.turn.release()
 		return *ch.Evidence, errEarlierChange
 	}
-	ch.active = slices.Clone(m.begun)
-	m.begun = append(m.begun, f)
+
+	ch.active = slices.Clone(m.active)
+	m.active = append(m.active, f)
 	if m.commands != nil {
-		err := commandedChange{ch, m.commands}.inject(ctx)
+		err := commandDrivenChange{ch, m.commands}.inject(ctx)
 		return *ch.Evidence, err
 	}
-	if inTour(f) {
+	if isPartOfTour(f) {
 		defer m.turn.release()
 	}
-	if err := ch.expectKnown(ctx, before); err != nil && inTour(f) {
+
+	if err := ch.expectOriginalMembersKnown(ctx, phaseBefore); err != nil && isPartOfTour(f) {
 		// The previous change may still be moving data from the node that this one would wipe.
-		m.begun = ch.active
-		return *ch.Evidence,
-			fmt.Errorf("change members for %s: the previous change has not settled: %w", f.ID, err)
+		m.active = ch.active
+		return *ch.Evidence, fmt.Errorf("change members for %s: the previous change has not settled: %w", f.ID, err)
 	}
-	if operation(f) == rebuild {
+
+	if membershipOperation(f) == rebuildName {
 		if m.lost == nil {
 			m.lost = map[string]harness.NodeID{}
 		}
-		m.lost[f.ID] = ch.nodeOn(ctx, f.Nodes[0])
+		m.lost[f.ID] = ch.memberOnMachine(ctx, f.Nodes[0])
 	}
-	if operation(f) == rewind {
+
+	if membershipOperation(f) == rewindName {
 		err := ch.saveDisk(ctx)
 		return *ch.Evidence, err
 	}
-	if err := ch.make(ctx); err != nil {
+	if err := ch.apply(ctx); err != nil {
 		ch.Missed = rushed && ctx.Err() != nil
-		ch.problem("the members were not changed: %v", err)
+		ch.addProblem("the members were not changed: %v", err)
 		return *ch.Evidence, fmt.Errorf("change members for %s: %w", f.ID, err)
 	}
+
 	ch.Injected = now()
 	return *ch.Evidence, nil
 }
 
-// make prepares the machines and requests the change from the store.
-func (ch change) make(ctx context.Context) error {
+// apply prepares the machines and requests the change from the store.
+func (ch membershipChange) apply(ctx context.Context) error {
 	f := ch.fault
 	if f.Spare != "" {
 		if err := ch.Add(ctx, f.Spare); err != nil {
 			return err
 		}
 	}
-	switch operation(f) {
+
+	switch membershipOperation(f) {
 	case "replace":
-		if err := ch.empty(ctx, f.Nodes[0]); err != nil {
+		if err := ch.killAndWipe(ctx, f.Nodes[0]); err != nil {
 			return err
 		}
-	case rebuild:
+	case rebuildName:
 		return ch.rebuild(ctx)
-	case zombie:
+	case zombieName:
 		return ch.reviveReplaced(ctx)
-	case weigh:
-		if f.Name == move {
-			return ch.move(ctx, harness.Mover.Move)
+	case weighName:
+		if f.Name == moveName {
+			return ch.runMoveStep(ctx, harness.Mover.Move)
 		}
-		return ch.makeHeavy(ctx)
+		return ch.increaseCapacity(ctx)
 	}
-	return ch.ask(ctx, func() error {
-		switch operation(f) {
+
+	return ch.requestUntilAccepted(ctx, func() error {
+		switch membershipOperation(f) {
 		case "join":
 			return ch.store.Join(ctx, ch.cluster, f.Spare)
 		case "leave":
@@ -281,38 +285,38 @@ func (ch change) make(ctx context.Context) error {
 	})
 }
 
-// ask retries a request until the store accepts it, because other faults may have stopped or
-// partitioned the node that receives it.
-func (ch change) ask(ctx context.Context, do func() error) error {
-	return ch.reg.retryPaced(ctx, changeEvery, func() error { return ch.reg.unlocked(ctx, do) })
+// requestUntilAccepted retries a request until the store accepts it, because other faults may have
+// stopped or partitioned the node that receives it.
+func (ch membershipChange) requestUntilAccepted(ctx context.Context, do func() error) error {
+	return ch.reg.retryWithPause(ctx, changeEvery, func() error { return ch.reg.withoutLock(ctx, do) })
 }
 
-// empty kills a node and wipes its disk. Heal restarts the node even if this fails.
-func (ch change) empty(ctx context.Context, n harness.NodeID) error {
+// killAndWipe kills a node and wipes its disk. Heal restarts the node even if this fails.
+func (ch membershipChange) killAndWipe(ctx context.Context, n harness.NodeID) error {
 	ch.reg.markDead(n, ch.fault.ID)
 	if err := ch.Kill(ctx, n); err != nil {
 		return err
 	}
-	ch.reg.endExits(n, damagedFiles)
+	ch.reg.stopToleratingExit(n, damagedFiles)
 	return ch.Wipe(ctx, n)
 }
 
-// membersWithout returns the expected members without this change.
-func (ch change) membersWithout() []harness.NodeID {
-	return apply(ch.cluster.Nodes(), ch.active...)
+// membersBefore returns the expected members without this change.
+func (ch membershipChange) membersBefore() []harness.NodeID {
+	return membersAfter(ch.cluster.Nodes(), ch.active...)
 }
 
-// membersWith returns the expected members while this change is active.
-func (ch change) membersWith() []harness.NodeID { return apply(ch.membersWithout(), ch.fault) }
+// membersDuring returns the expected members while this change is active.
+func (ch membershipChange) membersDuring() []harness.NodeID {
+	return membersAfter(ch.membersBefore(), ch.fault)
+}
 
-// apply returns the members after some changes, sorted.
-func apply(members []harness.NodeID, by ...harness.Fault) []harness.NodeID {
+// membersAfter returns the members after some changes, sorted.
+func membersAfter(members []harness.NodeID, changes ...harness.Fault) []harness.NodeID {
 	members = slices.Clone(members)
-	for _, f := range by {
-		if !slices.Contains([]string{"join", rebuild, weigh}, operation(f)) {
-			members = slices.DeleteFunc(members, func(n harness.NodeID) bool {
-				return n == f.Nodes[0]
-			})
+	for _, f := range changes {
+		if !slices.Contains([]string{"join", rebuildName, weighName}, membershipOperation(f)) {
+			members = slices.DeleteFunc(members, func(n harness.NodeID) bool { return n == f.Nodes[0] })
 		}
 		if f.Spare != "" {
 			members = append(members, f.Spare)
@@ -325,113 +329,120 @@ func apply(members []harness.NodeID, by ...harness.Fault) []harness.NodeID {
 // Heal verifies that most nodes know the changed membership, and reverts the change. It then
 // verifies that every serving node knows the reverted membership and has no data left to move. It
 // reports whatever could not be restored.
-func (m *Membership) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
-	e *harness.Evidence, now func() time.Duration,
+func (m *Membership) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	ch, err := m.change(c, f, e, now)
+	ch, err := m.newChange(c, f, e, now)
 	if err != nil {
 		return fmt.Errorf("heal %s: %w", f.ID, err)
 	}
-	if inTour(f) {
-		if err := m.turn.hold(ctx, ch.proof, healing, f); err != nil {
+
+	if isPartOfTour(f) {
+		if err := m.turn.acquireForStep(ctx, ch.evidenceRecorder, healStep, f); err != nil {
 			return err
 		}
 		defer m.turn.release()
 	}
-	if err := ch.reg.hold(ctx, ch.proof, healing, f); err != nil {
+	if err := ch.reg.lockAndRecordExits(ctx, ch.evidenceRecorder, healStep, f); err != nil {
 		return err
 	}
 	defer ch.reg.release()
-	ch.active = slices.DeleteFunc(slices.Clone(m.begun), func(g harness.Fault) bool {
-		return g.ID == f.ID
-	})
-	if len(ch.active) == len(m.begun) {
+
+	ch.active = slices.DeleteFunc(slices.Clone(m.active), func(g harness.Fault) bool { return g.ID == f.ID })
+	if len(ch.active) == len(m.active) {
 		return nil // it never began
 	}
 	defer func() {
-		m.begun = slices.DeleteFunc(m.begun, func(g harness.Fault) bool { return g.ID == f.ID })
-		if !inTour(f) {
+		m.active = slices.DeleteFunc(m.active, func(g harness.Fault) bool { return g.ID == f.ID })
+		if !isPartOfTour(f) {
 			m.turn.release()
 		}
 	}()
+
 	if m.commands != nil {
-		err := commandedChange{ch, m.commands}.heal(ctx)
+		err := commandDrivenChange{ch, m.commands}.heal(ctx)
 		m.failed = !e.Proven()
 		return err
 	}
+
 	ch.lost = m.lost[f.ID]
-	if operation(f) == rewind {
+	if membershipOperation(f) == rewindName {
 		if ch, err = ch.restoreDisk(ctx); err != nil {
 			return err
 		}
 	}
 	if e.Injected > 0 {
-		ch.expectMostKnow(ctx)
+		ch.expectMajorityKnows(ctx)
 	}
 	if err := ch.undo(ctx); err != nil {
-		ch.problem("the original membership was not restored: %v; added machines remain: %v", err,
-			ch.Spares())
+		ch.addProblem("the original membership was not restored: %v; added machines remain: %v", err, ch.Spares())
 		return fmt.Errorf("undo %s: %w", f.ID, err)
 	}
+
 	e.Healed = now()
-	_ = ch.expectKnown(ctx, after) // a failure is recorded in the evidence
+	_ = ch.expectOriginalMembersKnown(ctx, phaseAfter) // a failure is recorded in the evidence
 	return nil
 }
 
 // undo reverts make, even if that failed halfway. The store must have moved all data before a
 // machine is removed.
-func (ch change) undo(ctx context.Context) error {
+func (ch membershipChange) undo(ctx context.Context) error {
 	f := ch.fault
-	switch operation(f) {
-	case rebuild:
+	switch membershipOperation(f) {
+	case rebuildName:
 		return ch.finishRebuild(ctx)
-	case weigh:
-		if f.Name == move {
-			return ch.move(ctx, harness.Mover.FinishMove)
+	case weighName:
+		if f.Name == moveName {
+			return ch.runMoveStep(ctx, harness.Mover.FinishMove)
 		}
-		if err := ch.weigh(ctx, "", 1); err != nil {
+		if err := ch.setZoneAndCapacity(ctx, "", 1); err != nil {
 			return err
 		}
-		return ch.settled(ctx, ch.membersWithout())
+		return ch.awaitAllSettled(ctx, ch.membersBefore())
 	}
+
 	// Wipe the replaced node, so that its stale data cannot return.
-	if outlived := []string{evict, zombie}; slices.Contains(outlived, operation(f)) {
-		if err := ch.empty(ctx, f.Nodes[0]); err != nil {
+	if outlived := []string{evictName, zombieName}; slices.Contains(outlived, membershipOperation(f)) {
+		if err := ch.killAndWipe(ctx, f.Nodes[0]); err != nil {
 			return err
 		}
 	}
+
 	// An incomplete replacement leaves a member without a disk, which blocks all other changes.
 	// Finish the replacement first.
-	half := slices.Contains([]string{"replace", evict, zombie}, operation(f)) && ch.Injected == 0 &&
-		slices.Contains(ch.reg.dead[f.Nodes[0]], f.ID)
+	half := slices.Contains([]string{"replace", evictName, zombieName}, membershipOperation(f)) &&
+		ch.Injected == 0 && slices.Contains(ch.reg.dead[f.Nodes[0]], f.ID)
 	if half {
-		if err := ch.ask(ctx, func() error {
+		if err := ch.requestUntilAccepted(ctx, func() error {
 			return ch.store.Replace(ctx, ch.cluster, f.Nodes[0], f.Spare)
 		}); err != nil {
 			return err
 		}
 	}
+
 	if ch.Injected > 0 || half {
 		var goes []harness.NodeID
-		if operation(f) == "leave" {
+		if membershipOperation(f) == "leave" {
 			goes = f.Nodes
 		}
-		if err := ch.settled(ctx, ch.membersWith(), goes...); err != nil {
+		if err := ch.awaitAllSettled(ctx, ch.membersDuring(), goes...); err != nil {
 			return err
 		}
 	}
+
 	// A node that has left can rejoin only with an empty disk and a new name.
-	if operation(f) == "leave" && ch.Injected > 0 {
-		if err := ch.empty(ctx, f.Nodes[0]); err != nil {
+	if membershipOperation(f) == "leave" && ch.Injected > 0 {
+		if err := ch.killAndWipe(ctx, f.Nodes[0]); err != nil {
 			return err
 		}
 	}
-	if operation(f) != "join" {
-		if err := startAgain(ctx, ch.reg, ch.Killer, f.Nodes[0], f.ID); err != nil {
+	if membershipOperation(f) != "join" {
+		if err := restartDeadNode(ctx, ch.reg, ch.Killer, f.Nodes[0], f.ID); err != nil {
 			return fmt.Errorf("start %s: %w", f.Nodes[0], err)
 		}
 	}
-	err := ch.ask(ctx, func() error {
+
+	err := ch.requestUntilAccepted(ctx, func() error {
 		for _, n := range f.Nodes {
 			if err := ch.store.Join(ctx, ch.cluster, n); err != nil {
 				return err
@@ -443,7 +454,7 @@ func (ch change) undo(ctx context.Context) error {
 		return nil
 	})
 	if err == nil {
-		err = ch.settled(ctx, ch.membersWithout(), ch.Spares()...)
+		err = ch.awaitAllSettled(ctx, ch.membersBefore(), ch.Spares()...)
 	}
 	if err != nil || f.Spare == "" {
 		return err
@@ -451,48 +462,48 @@ func (ch change) undo(ctx context.Context) error {
 	return ch.reg.retry(ctx, func() error { return ch.Remove(ctx, f.Spare) })
 }
 
-// settled waits until every running node knows the members and has no data to move. Nodes that
-// other changes have removed are not asked, because they no longer get updates.
-func (ch change) settled(ctx context.Context, members []harness.NodeID,
-	going ...harness.NodeID,
+// awaitAllSettled waits until every running node knows the members and has no data to move. Nodes
+// that other changes have removed are not asked, because they no longer get updates.
+func (ch membershipChange) awaitAllSettled(
+	ctx context.Context, members []harness.NodeID, going ...harness.NodeID,
 ) error {
 	return ch.reg.retry(ctx, func() error {
-		who, err := ch.serving(members, going)
+		nodes, err := ch.servingNodes(members, going)
 		if err != nil {
 			return err
 		}
-		return ch.reg.unlocked(ctx, func() error { return ch.agree(ctx, who, members) })
+		return ch.reg.withoutLock(ctx, func() error { return ch.checkAgreement(ctx, nodes, members) })
 	})
 }
 
 // errHeld means that other faults have stopped nodes that must answer.
 var errHeld = errors.New("other faults have stopped the other nodes")
 
-// serving returns the running nodes that must know the members. It returns errHeld unless a
+// servingNodes returns the running nodes that must know the members. It returns errHeld unless a
 // majority runs, including all nodes in going: only a leaving node itself can confirm that its
 // disk may be wiped.
-func (ch change) serving(members, going []harness.NodeID) (who []harness.NodeID, err error) {
-	concerned := append(ch.membersWithout(), ch.membersWith()...)
+func (ch membershipChange) servingNodes(members, going []harness.NodeID) (nodes []harness.NodeID, err error) {
+	concerned := append(ch.membersBefore(), ch.membersDuring()...)
 	for _, n := range append(ch.cluster.Nodes(), ch.Spares()...) {
 		switch {
 		case !slices.Contains(concerned, n):
-		case ch.reg.serves(n):
-			who = append(who, n)
+		case ch.reg.isRunning(n):
+			nodes = append(nodes, n)
 		case slices.Contains(going, n):
-			return nil, fmt.Errorf("%s does not run, and cannot tell whether it may go: %w", n,
-				errHeld)
+			return nil, fmt.Errorf("%s does not run, and cannot tell whether it may go: %w", n, errHeld)
 		}
 	}
-	if 2*len(who) <= len(members) {
-		return nil, fmt.Errorf("only %v run of those that should know the members %v: %w", who,
-			members, errHeld)
+
+	if 2*len(nodes) <= len(members) {
+		return nil, fmt.Errorf("only %v run of those that should know the members %v: %w", nodes, members, errHeld)
 	}
-	return who, nil
+	return nodes, nil
 }
 
-// agree returns an error unless each node in who knows the members and has no data to move.
-func (ch change) agree(ctx context.Context, who, members []harness.NodeID) error {
-	for _, n := range who {
+// checkAgreement returns an error unless each of the nodes knows the members and has no data to
+// move.
+func (ch membershipChange) checkAgreement(ctx context.Context, nodes, members []harness.NodeID) error {
+	for _, n := range nodes {
 		v, err := ch.store.View(ctx, ch.cluster, n)
 		switch {
 		case err != nil:
@@ -506,18 +517,20 @@ func (ch change) agree(ctx context.Context, who, members []harness.NodeID) error
 	return nil
 }
 
-// expectMostKnow waits until a majority of the nodes knows the new members, and records which do.
-func (ch change) expectMostKnow(ctx context.Context) {
+// expectMajorityKnows waits until a majority of the nodes knows the new members, and records which
+// do.
+func (ch membershipChange) expectMajorityKnows(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, openLimit)
 	defer cancel()
-	nodes, want := ch.membersWithout(), ch.membersWith()
+
+	nodes, want := ch.membersBefore(), ch.membersDuring()
 	var knows []string
 	err := ch.reg.retry(ctx, func() error {
 		serving := slices.DeleteFunc(slices.Clone(nodes), func(n harness.NodeID) bool {
-			return !ch.reg.serves(n)
+			return !ch.reg.isRunning(n)
 		})
 		knows = knows[:0]
-		_ = ch.reg.unlocked(ctx, func() error {
+		_ = ch.reg.withoutLock(ctx, func() error {
 			for _, n := range serving {
 				if v, err := ch.store.View(ctx, ch.cluster, n); err == nil &&
 					slices.Equal(v.Members, want) && !slices.Contains(v.Nodes, ch.lost) {
@@ -531,52 +544,58 @@ func (ch change) expectMostKnow(ctx context.Context) {
 		}
 		return nil
 	})
+
 	what := fmt.Sprintf("members %v known to %s", want, strings.Join(knows, ", "))
 	if ch.lost != "" {
 		what += fmt.Sprintf(", %s none of their nodes", ch.lost)
 	}
-	ch.probe(during, what, true, err == nil)
+
+	ch.addProbe(phaseDuring, what, true, err == nil)
 	if err != nil {
-		ch.problem("during: %v", err)
+		ch.addProblem("during: %v", err)
 	}
 }
 
-// settledWithin waits up to timeout for the store to settle on the members without this change.
-func (ch change) settledWithin(ctx context.Context, timeout time.Duration) error {
+// awaitSettledWithin waits up to timeout for the store to settle on the members without this
+// change.
+func (ch membershipChange) awaitSettledWithin(ctx context.Context, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	return ch.settled(ctx, ch.membersWithout())
+	return ch.awaitAllSettled(ctx, ch.membersBefore())
 }
 
-// expectKnown waits until all running nodes know the members without this change, and records the
-// result. The limit is generous: a node may have just started, and in a tour the previous change
-// may still be in progress.
-func (ch change) expectKnown(ctx context.Context, when string) error {
+// expectOriginalMembersKnown waits until all running nodes know the members without this change,
+// and records the result. The limit is generous: a node may have just started, and in a tour the
+// previous change may still be in progress.
+func (ch membershipChange) expectOriginalMembersKnown(ctx context.Context, when string) error {
 	timeout := openLimit
-	if inTour(ch.fault) {
+	if isPartOfTour(ch.fault) {
 		timeout *= 2
 	}
+
 	// Other faults may last longer than planned on a busy machine, which is not the store's fault.
 	// So the store's time limit starts only once a majority runs.
 	ctx, cancel := context.WithTimeout(ctx, heldLimit)
 	defer cancel()
+
 	err := errHeld
 	for errors.Is(err, errHeld) && ctx.Err() == nil {
 		if err = ch.reg.retry(ctx, func() error {
-			_, err := ch.serving(ch.membersWithout(), nil)
+			_, err := ch.servingNodes(ch.membersBefore(), nil)
 			return err
 		}); err == nil {
-			err = ch.settledWithin(ctx, timeout)
+			err = ch.awaitSettledWithin(ctx, timeout)
 		}
 	}
-	ch.probe(
+
+	ch.addProbe(
 		when,
-		fmt.Sprintf("members %v known to all, no data to move", ch.membersWithout()),
+		fmt.Sprintf("members %v known to all, no data to move", ch.membersBefore()),
 		true,
 		err == nil,
 	)
 	if err != nil {
-		ch.problem("%s: %v", when, err)
+		ch.addProblem("%s: %v", when, err)
 	}
 	return err
 }

@@ -13,28 +13,28 @@ import (
 
 // Names of the opt-in membership changes.
 const (
-	abort   = "abort"
-	rivals  = "rivals"
-	evict   = "evict"
-	move    = "move"
-	rebuild = "rebuild"
-	rewind  = "rewind"
-	weigh   = "weigh"
-	zombie  = "zombie"
-	Tour    = "tour" // several overlapping changes, named "tour-join" and so on
+	abortName   = "abort"
+	rivalsName  = "rivals"
+	evictName   = "evict"
+	moveName    = "move"
+	rebuildName = "rebuild"
+	rewindName  = "rewind"
+	weighName   = "weigh"
+	zombieName  = "zombie"
+	Tour        = "tour" // several overlapping changes, named "tour-join" and so on
 
 	// Prefixes of a change's name that say when it happens.
-	amid = "amid-" // a partition begins just before the change and ends with it
-	late = "late-" // a partition has just ended
+	amidPrefix = "amid-" // a partition begins just before the change and ends with it
+	latePrefix = "late-" // a partition has just ended
 )
 
-// operation returns the basic operation of a membership fault, without its prefix: join, leave,
-// replace, evict, rebuild, rewind, weigh or zombie.
-func operation(f harness.Fault) string {
-	if f.Name == abort || f.Name == rivals || f.Name == move {
-		return weigh
+// membershipOperation returns the basic operation of a membership fault, without its prefix: join,
+// leave, replace, evict, rebuild, rewind, weigh or zombie.
+func membershipOperation(f harness.Fault) string {
+	if f.Name == abortName || f.Name == rivalsName || f.Name == moveName {
+		return weighName
 	}
-	for _, when := range []string{Tour + "-", late, amid} {
+	for _, when := range []string{Tour + "-", latePrefix, amidPrefix} {
 		if rest, ok := strings.CutPrefix(f.Name, when); ok {
 			return rest
 		}
@@ -42,21 +42,19 @@ func operation(f harness.Fault) string {
 	return f.Name
 }
 
-// inTour reports whether the change is part of a tour: other changes may overlap it.
-func inTour(f harness.Fault) bool { return strings.HasPrefix(f.Name, Tour+"-") }
+// isPartOfTour reports whether the change is part of a tour: other changes may overlap it.
+func isPartOfTour(f harness.Fault) bool { return strings.HasPrefix(f.Name, Tour+"-") }
 
-// isAmid reports whether a change of this name is made during a partition.
-func isAmid(name string) bool { return strings.HasPrefix(name, amid) }
+// isDuringPartition reports whether a change of this name is made during a partition.
+func isDuringPartition(name string) bool { return strings.HasPrefix(name, amidPrefix) }
 
 // addsMachine reports whether a change adds a machine.
 func addsMachine(f harness.Fault) bool {
-	return slices.Contains([]string{"join", "replace", evict, zombie, rewind}, operation(f))
+	return slices.Contains([]string{"join", "replace", evictName, zombieName, rewindName}, membershipOperation(f))
 }
 
 // Plan schedules changes one at a time. Each added machine gets a unique name.
-func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID,
-	span time.Duration,
-) []harness.Fault {
+func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	t := m.Timing
 	for _, d := range []struct {
 		field *time.Duration
@@ -69,15 +67,17 @@ func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID,
 	} {
 		*d.field = cmp.Or(*d.field, d.value)
 	}
+
 	if slices.Contains(m.Names, Tour) {
 		return planTour(r, nodes, span)
 	}
+
 	// A change that a partition blocks needs to last long enough for the store's timers to fire.
-	if slices.ContainsFunc(m.Names, isAmid) {
-		t.FaultMin, t.FaultMax, t.Head = max(t.FaultMin, amidMin), max(t.FaultMax, amidMax),
-			max(t.Head, 2*amidAhead)
+	if slices.ContainsFunc(m.Names, isDuringPartition) {
+		t.FaultMin, t.FaultMax, t.Head = max(t.FaultMin, amidMin), max(t.FaultMax, amidMax), max(t.Head, 2*amidAhead)
 	}
-	plan := m.kind().draw(r, nodes, span, t, m.Names)
+
+	plan := m.supportedKind().planFaults(r, nodes, span, t, m.Names)
 	added := len(nodes)
 	for i := range plan {
 		if addsMachine(plan[i]) {
@@ -106,7 +106,9 @@ func planTour(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harnes
 		{"replace", 0.68, 0.80, 2, 3},
 	} {
 		f := harness.Fault{
-			ID: fmt.Sprintf("f%d", i+1), Kind: MembershipKind, Name: Tour + "-" + step.sort,
+			ID:    fmt.Sprintf("f%d", i+1),
+			Kind:  MembershipKind,
+			Name:  Tour + "-" + step.sort,
 			Start: time.Duration(step.from * float64(span)),
 			Stop:  time.Duration(step.until * float64(span)),
 		}
@@ -121,17 +123,15 @@ func planTour(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harnes
 	return plan
 }
 
-// damageAfterChanges drops permanent file damage that is planned before the last membership change
-// ends. A damaged node may never run again, so a change could not complete. And a disk that the
-// change wipes would be one more loss than the store has to survive.
-func damageAfterChanges(plan []harness.Fault) []harness.Fault {
+// dropDamageBeforeChanges drops permanent file damage that is planned before the last membership
+// change ends. A damaged node may never run again, so a change could not complete. And a disk that
+// the change wipes would be one more loss than the store has to survive.
+func dropDamageBeforeChanges(plan []harness.Fault) []harness.Fault {
 	var over time.Duration
 	for _, f := range plan {
 		if f.Kind == MembershipKind {
 			over = max(over, f.Stop)
 		}
 	}
-	return slices.DeleteFunc(plan, func(f harness.Fault) bool {
-		return f.LeavesDamage() && f.Start < over
-	})
+	return slices.DeleteFunc(plan, func(f harness.Fault) bool { return f.LeavesDamage() && f.Start < over })
 }

@@ -17,17 +17,11 @@ import (
 )
 
 var (
-	joinOne  = harness.Fault{ID: "f1", Kind: MembershipKind, Name: "join", Spare: "n6"}
-	leaveOne = harness.Fault{
-		ID: "f1", Kind: MembershipKind, Name: "leave",
-		Nodes: []harness.NodeID{"n3"},
-	}
-	rebuildOne = harness.Fault{
-		ID: "f1", Kind: MembershipKind, Name: rebuild,
-		Nodes: []harness.NodeID{"n3"},
-	}
-	zombieOne = harness.Fault{
-		ID: "f1", Kind: MembershipKind, Name: zombie,
+	joinOne    = harness.Fault{ID: "f1", Kind: MembershipKind, Name: "join", Spare: "n6"}
+	leaveOne   = harness.Fault{ID: "f1", Kind: MembershipKind, Name: "leave", Nodes: []harness.NodeID{"n3"}}
+	rebuildOne = harness.Fault{ID: "f1", Kind: MembershipKind, Name: rebuildName, Nodes: []harness.NodeID{"n3"}}
+	zombieOne  = harness.Fault{
+		ID: "f1", Kind: MembershipKind, Name: zombieName,
 		Nodes: []harness.NodeID{"n3"}, Spare: "n6",
 	}
 	replaceOne = harness.Fault{
@@ -64,10 +58,7 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 			name: "a zombie without a successor", fault: zombieOne, store: &fake.Store{Refuse: 1e9},
 			want: "the members were not changed", stays: true,
 		},
-		{
-			name: "data that takes its time", fault: replaceOne,
-			store: &fake.Store{Moves: 4 * time.Second},
-		},
+		{name: "data that takes its time", fault: replaceOne, store: &fake.Store{Moves: 4 * time.Second}},
 		{name: "refused at first", fault: joinOne, store: &fake.Store{Refuse: 5}},
 		{
 			name: "refused for ever", fault: joinOne, store: &fake.Store{Refuse: 1e9},
@@ -99,32 +90,32 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
-				m := acquainted(tt.store)
+				c, now := startFakeCluster(t)
+				m := membershipFor(tt.store)
 				if err := m.Check(c); err != nil {
 					t.Fatal(err)
 				}
 				if tt.defect != nil {
 					c.Break(tt.defect)
 				}
+
 				limited := func(act func(ctx context.Context) error) error {
 					ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 					defer cancel()
 					return act(ctx)
 				}
+
 				var e harness.Evidence
 				_ = limited(func(ctx context.Context) (err error) {
 					e, err = m.Inject(ctx, c, tt.fault, now)
 					return err
 				})
+
 				time.Sleep(3 * time.Second)
-				err := limited(func(ctx context.Context) error {
-					return m.Heal(ctx, c, tt.fault, &e, now)
-				})
-				if got := problems(e); (tt.want == "") != (got == "") || !strings.Contains(got,
-					tt.want) || e.Proven() != (tt.want == "") {
-					t.Fatalf("problems %q, want %q; proven %t, heal: %v", got, tt.want, e.Proven(),
-						err)
+				err := limited(func(ctx context.Context) error { return m.Heal(ctx, c, tt.fault, &e, now) })
+				if got := joinProblems(e); (tt.want == "") != (got == "") ||
+					!strings.Contains(got, tt.want) || e.Proven() != (tt.want == "") {
+					t.Fatalf("problems %q, want %q; proven %t, heal: %v", got, tt.want, e.Proven(), err)
 				}
 				if healthy := c.Healthy() && err == nil; healthy == tt.stays {
 					t.Errorf("healthy %t, heal: %v", c.Healthy(), err)
@@ -135,33 +126,33 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 }
 
 // A replacement changes the members while it is active, and is probed before, during and after.
-func TestAReplacementPutsAMachineInThePlaceOfAnother(t *testing.T) {
+func TestReplacementPutsAMachineInThePlaceOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		s := &fake.Store{}
-		m := acquainted(s)
+		m := membershipFor(s)
 		e, err := m.Inject(t.Context(), c, replaceOne, now)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		v, err := s.View(t.Context(), c, "n1")
-		if want := []harness.NodeID{"n1", "n2", "n4", "n5", "n6"}; err != nil ||
-			!slices.Equal(v.Members, want) {
+		if want := []harness.NodeID{"n1", "n2", "n4", "n5", "n6"}; err != nil || !slices.Equal(v.Members, want) {
 			t.Errorf("the members are %v, %v; want %v", v.Members, err, want)
 		}
 		if alive, _ := c.Alive(t.Context(), "n3"); alive {
 			t.Error("the node that was replaced lives")
 		}
-		if err := m.Heal(t.Context(), c, replaceOne, &e, now); err != nil || !e.Proven() ||
-			!c.Healthy() {
-			t.Fatalf("%v, healthy %t, %+v", err, c.Healthy(), e)
+		if err := m.Heal(t.Context(), c, replaceOne, &e, now); err != nil || !e.Proven() || !c.Healthy() {
+			t.Fatalf("%v, healthy %t, %+v; want a verified fault and a healthy cluster", err, c.Healthy(), e)
 		}
+
 		var stages []string
 		for _, p := range e.Probes {
 			stages = append(stages, p.When)
 		}
-		if !slices.Equal(stages, []string{before, during, after}) {
-			t.Errorf("probes %+v", e.Probes)
+		if !slices.Equal(stages, []string{phaseBefore, phaseDuring, phaseAfter}) {
+			t.Errorf("probes %+v, want one each before, during and after", e.Probes)
 		}
 	})
 }
@@ -170,7 +161,7 @@ func TestAReplacementPutsAMachineInThePlaceOfAnother(t *testing.T) {
 // was replaced.
 func TestMembershipChangesAreSerializedAndPausesSkipTheirNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		n := Compose(&Membership{}, &Pause{})
 		n.(harness.Acquainted).Meet(&fake.Store{Moves: time.Second})
 		second := leaveOne
@@ -182,12 +173,12 @@ func TestMembershipChangesAreSerializedAndPausesSkipTheirNodes(t *testing.T) {
 				time.Sleep(time.Duration(i) * time.Second)
 				e, err := n.Inject(t.Context(), c, f, now)
 				time.Sleep(5 * time.Second)
-				if err := errors.Join(err, n.Heal(t.Context(), c, f, &e, now)); err != nil ||
-					!e.Proven() {
-					t.Errorf("%s: %v, %+v", f.ID, err, e)
+				if err := errors.Join(err, n.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
+					t.Errorf("%s: %v, %+v; want a verified fault", f.ID, err, e)
 				}
 			})
 		}
+
 		all.Wait()
 		if !c.Healthy() {
 			t.Error("the cluster is not healthy again")
@@ -197,11 +188,11 @@ func TestMembershipChangesAreSerializedAndPausesSkipTheirNodes(t *testing.T) {
 
 func TestAddedMachinesHaveUniqueNames(t *testing.T) {
 	nodes := fake.New(5).Nodes()
-	plan := Compose(&Membership{}, &Kill{}, &Pause{}).Plan(rand.New(rand.NewPCG(1, 1)), nodes,
-		3*time.Minute)
+	plan := Compose(&Membership{}, &Kill{}, &Pause{}).Plan(rand.New(rand.NewPCG(1, 1)), nodes, 3*time.Minute)
 	if err := schedule.Validate(plan, nodes, 3*time.Minute); err != nil {
 		t.Fatal(err)
 	}
+
 	names, spares := map[string]bool{}, map[harness.NodeID]bool{}
 	for _, f := range plan {
 		if f.Kind != MembershipKind {
@@ -219,12 +210,13 @@ func TestAddedMachinesHaveUniqueNames(t *testing.T) {
 			}
 		}
 	}
+
 	if len(names) != 3 {
-		t.Errorf("planned %v", names)
+		t.Errorf("planned %v, want 3 names", names)
 	}
 }
 
-func acquainted(t harness.Target) *Membership {
+func membershipFor(t harness.Target) *Membership {
 	m := &Membership{}
 	m.Meet(t)
 	return m
@@ -232,19 +224,21 @@ func acquainted(t harness.Target) *Membership {
 
 // A tour's changes overlap, and each reverts only itself. The cluster goes from five members to
 // seven, and later to four, one of them a replacement.
-func TestATourGrowsShrinksAndReplaces(t *testing.T) {
+func TestTourGrowsShrinksAndReplaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		s := &fake.Store{Moves: time.Second}
-		m := acquainted(s)
+		m := membershipFor(s)
 		m.Names = []string{Tour}
 		if err := m.Check(c); err != nil {
 			t.Fatal(err)
 		}
+
 		plan := m.Plan(rand.New(rand.NewPCG(3, 3)), c.Nodes(), 2*time.Minute)
 		if err := schedule.Validate(plan, c.Nodes(), 2*time.Minute); err != nil {
 			t.Fatal(err)
 		}
+
 		begin := time.Now()
 		var all sync.WaitGroup
 		for _, f := range plan {
@@ -252,19 +246,19 @@ func TestATourGrowsShrinksAndReplaces(t *testing.T) {
 				time.Sleep(time.Until(begin.Add(f.Start)))
 				e, err := m.Inject(t.Context(), c, f, now)
 				time.Sleep(time.Until(begin.Add(f.Stop)))
-				if err := errors.Join(err, m.Heal(t.Context(), c, f, &e, now)); err != nil ||
-					!e.Proven() {
-					t.Errorf("%s: %v, %+v", f.ID, err, e)
+				if err := errors.Join(err, m.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
+					t.Errorf("%s: %v, %+v; want a verified fault", f.ID, err, e)
 				}
 			})
 		}
+
 		var sizes []int
 		var replaced bool
 		for time.Since(begin) < 2*time.Minute {
 			time.Sleep(time.Second)
 			v, err := s.View(t.Context(), c, plan[0].Spare) // a member in the first part
 			if err != nil {
-				v, err = s.View(t.Context(), c, unmoved(c.Nodes(), plan))
+				v, err = s.View(t.Context(), c, unaffectedNode(c.Nodes(), plan))
 			}
 			if err != nil {
 				t.Fatal(err)
@@ -274,10 +268,10 @@ func TestATourGrowsShrinksAndReplaces(t *testing.T) {
 			}
 			replaced = replaced || len(v.Members) == 4 && slices.Contains(v.Members, plan[3].Spare)
 		}
+
 		all.Wait()
 		if want := []int{5, 6, 7, 6, 5, 4, 5}; !slices.Equal(sizes, want) || !replaced {
-			t.Errorf("the members were %v, want %v; a machine in place of another of four: %t",
-				sizes, want, replaced)
+			t.Errorf("the members were %v, want %v; a machine in place of another of four: %t", sizes, want, replaced)
 		}
 		if !c.Healthy() {
 			t.Error("the cluster is not healthy again")
@@ -285,50 +279,52 @@ func TestATourGrowsShrinksAndReplaces(t *testing.T) {
 	})
 }
 
-// unmoved returns a node that no fault of a plan names.
-func unmoved(nodes []harness.NodeID, plan []harness.Fault) harness.NodeID {
+// unaffectedNode returns a node that no fault of a plan names.
+func unaffectedNode(nodes []harness.NodeID, plan []harness.Fault) harness.NodeID {
 	return nodes[slices.IndexFunc(nodes, func(n harness.NodeID) bool {
-		return !slices.ContainsFunc(plan, func(f harness.Fault) bool {
-			return slices.Contains(f.Nodes, n)
-		})
+		return !slices.ContainsFunc(plan, func(f harness.Fault) bool { return slices.Contains(f.Nodes, n) })
 	})]
 }
 
-func TestATourIsNamedAlone(t *testing.T) {
-	m := acquainted(&fake.Store{})
+func TestTourIsNamedAlone(t *testing.T) {
+	m := membershipFor(&fake.Store{})
 	m.Names = []string{"join", Tour}
 	if err := m.Check(fake.New(5)); err == nil || !strings.Contains(err.Error(), "name it alone") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error with \"name it alone\"", err)
 	}
 }
 
 // A member restarts on an old disk, runs, and is then replaced like any other.
-func TestARewindBringsBackAnOldDiskAndReplacesItsNode(t *testing.T) {
+func TestRewindBringsBackAnOldDiskAndReplacesItsNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
-		m := acquainted(&fake.Store{})
-		m.Names = []string{rewind}
+		c, now := startFakeCluster(t)
+		m := membershipFor(&fake.Store{})
+		m.Names = []string{rewindName}
 		if err := m.Check(c); err != nil {
 			t.Fatal(err)
 		}
+
 		f := harness.Fault{
-			ID: "f1", Kind: MembershipKind, Name: rewind,
+			ID: "f1", Kind: MembershipKind, Name: rewindName,
 			Nodes: []harness.NodeID{"n3"}, Spare: "n6",
 		}
+
 		e, err := m.Inject(t.Context(), c, f, now)
 		if err != nil || len(c.Rewound()) > 0 {
-			t.Fatalf("%v, rewound %v", err, c.Rewound())
+			t.Fatalf("%v, rewound %v; want no node rewound yet", err, c.Rewound())
 		}
 		if err := m.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() || !c.Healthy() {
-			t.Fatalf("%v, healthy %t, %+v", err, c.Healthy(), e)
+			t.Fatalf("%v, healthy %t, %+v; want a verified fault and a healthy cluster", err, c.Healthy(), e)
 		}
 		if got := c.Rewound(); !slices.Equal(got, []harness.NodeID{"n3"}) || len(c.Spares()) > 0 {
 			t.Errorf("rewound %v, spares %v", got, c.Spares())
 		}
+
 		c.Break(func(d *fake.Defects) { d.RestartIdle = true })
 		e, _ = m.Inject(t.Context(), c, f, now)
 		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
 		defer cancel()
+
 		if err := m.Heal(ctx, c, f, &e, now); err == nil && e.Proven() {
 			t.Errorf("a node that did not start again is a proof: %+v", e)
 		}

@@ -6,25 +6,25 @@ import (
 	"cartwheel/harness"
 )
 
-// makeHeavy increases the capacity of the fault's member. For rivals, two operators do so at once;
-// for abort, the operator then cancels the change.
-func (ch change) makeHeavy(ctx context.Context) error {
+// increaseCapacity increases the capacity of the fault's member. For rivals, two operators do so at
+// once; for abort, the operator then cancels the change.
+func (ch membershipChange) increaseCapacity(ctx context.Context) error {
 	r, able := ch.store.(harness.Rivals)
-	if ch.fault.Name != weigh && !able {
+	if ch.fault.Name != weighName && !able {
 		return errNoMembership
 	}
-	if ch.fault.Name == rivals {
-		return ch.ask(ctx, func() error { return r.WeighTwice(ctx, ch.cluster, ch.fault.Nodes[0]) })
+	if ch.fault.Name == rivalsName {
+		return ch.requestUntilAccepted(ctx, func() error { return r.WeighTwice(ctx, ch.cluster, ch.fault.Nodes[0]) })
 	}
-	if err := ch.weigh(ctx, "apart", 2); err != nil || ch.fault.Name != abort {
+	if err := ch.setZoneAndCapacity(ctx, "apart", 2); err != nil || ch.fault.Name != abortName {
 		return err
 	}
-	return ch.ask(ctx, func() error { return r.Abort(ctx, ch.cluster) })
+	return ch.requestUntilAccepted(ctx, func() error { return r.Abort(ctx, ch.cluster) })
 }
 
-// weigh gives the fault's member a zone and a capacity.
-func (ch change) weigh(ctx context.Context, zone string, capacity int) error {
-	return ch.ask(ctx, func() error {
+// setZoneAndCapacity gives the fault's member a zone and a capacity.
+func (ch membershipChange) setZoneAndCapacity(ctx context.Context, zone string, capacity int) error {
+	return ch.requestUntilAccepted(ctx, func() error {
 		w, able := ch.store.(harness.Weigher)
 		if !able {
 			return errNoMembership
@@ -33,13 +33,13 @@ func (ch change) weigh(ctx context.Context, zone string, capacity int) error {
 	})
 }
 
-// move runs one step of changing the address of the fault's member.
-func (ch change) move(ctx context.Context,
-	step func(harness.Mover, context.Context, harness.Cluster, harness.NodeID) error,
+// runMoveStep runs one step of changing the address of the fault's member.
+func (ch membershipChange) runMoveStep(
+	ctx context.Context, step func(harness.Mover, context.Context, harness.Cluster, harness.NodeID) error,
 ) error {
 	m, able := ch.store.(harness.Mover)
 	if !able {
 		return errNoMembership
 	}
-	return ch.ask(ctx, func() error { return step(m, ctx, ch.cluster, ch.fault.Nodes[0]) })
+	return ch.requestUntilAccepted(ctx, func() error { return step(m, ctx, ch.cluster, ch.fault.Nodes[0]) })
 }

@@ -17,8 +17,9 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// stage starts a fake cluster and returns it with a clock. Call it inside a synctest bubble.
-func stage(t *testing.T) (*fake.Cluster, func() time.Duration) {
+// startFakeCluster starts a fake cluster and returns it with a clock. Call it inside a synctest
+// bubble.
+func startFakeCluster(t *testing.T) (*fake.Cluster, func() time.Duration) {
 	t.Helper()
 	c := fake.New(5)
 	if err := c.Start(t.Context()); err != nil {
@@ -32,28 +33,31 @@ var cutThree = harness.Fault{ID: "f1", Kind: PartitionKind, Name: "isolate", Lin
 	{From: "n1", To: "n2"}, {From: "n1", To: "n3"}, {From: "n2", To: "n1"},
 }}
 
-func problems(e harness.Evidence) string { return strings.Join(e.Problems, "; ") }
+func joinProblems(e harness.Evidence) string { return strings.Join(e.Problems, "; ") }
 
 func TestPartitionThatDropsPacketsIsVerified(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		p := &Partition{}
 		e, err := p.Inject(t.Context(), c, cutThree, now)
 		if err != nil || len(e.Problems) > 0 || e.Injected == 0 || e.Proven() {
-			t.Fatalf("inject: %v, %+v", err, e)
+			t.Fatalf("inject: %v, %+v; want an injected fault that is not verified yet", err, e)
 		}
+
 		time.Sleep(time.Second)
 		for range 7 {
 			if c.Send("n1", "n2") {
 				t.Fatal("a packet crossed the cut")
 			}
 		}
+
 		if err := p.Heal(t.Context(), c, cutThree, &e, now); err != nil {
 			t.Fatal(err)
 		}
 		if !e.Proven() || e.Dropped != 7 || e.Healed <= e.Injected || !c.Healthy() {
-			t.Fatalf("healed %t: %+v", c.Healthy(), e)
+			t.Fatalf("healed %t: %+v, want a healed and verified fault with 7 dropped packets", c.Healthy(), e)
 		}
+
 		stages := map[string]int{}
 		for _, pr := range e.Probes {
 			stages[pr.When]++
@@ -61,20 +65,19 @@ func TestPartitionThatDropsPacketsIsVerified(t *testing.T) {
 				t.Errorf("probe %+v", pr)
 			}
 		}
-		if !reflect.DeepEqual(stages, map[string]int{before: 1, during: 4, after: 1}) {
-			t.Errorf("probes %v: want one before, blocked and open twice during, one after",
-				e.Probes)
+		if !reflect.DeepEqual(stages, map[string]int{phaseBefore: 1, phaseDuring: 4, phaseAfter: 1}) {
+			t.Errorf("probes %v: want one before, blocked and open twice during, one after", e.Probes)
 		}
 	})
 }
 
-// noGossip is a store whose nodes do not all talk to each other.
-type noGossip struct{ harness.Target }
+// nonGossipingStore is a store whose nodes do not all talk to each other.
+type nonGossipingStore struct{ harness.Target }
 
-func (noGossip) Gossips() bool { return false }
+func (nonGossipingStore) Gossips() bool { return false }
 
 // Each case gives the fake backend a defect, which verification must detect.
-func TestEveryWayAPartitionCanFailIsNoticed(t *testing.T) {
+func TestPartitionFailuresAreDetected(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		defect  func(*fake.Defects) // from the start
@@ -98,10 +101,7 @@ func TestEveryWayAPartitionCanFailIsNoticed(t *testing.T) {
 			d.Cut = errors.New("no such chain")
 		}, want: "it was not cut: no such chain"},
 		{name: "nothing was sent", quiet: true, want: "no packet met the rules", injects: true},
-		{
-			name: "nothing was sent, and nothing had to be", quiet: true, store: noGossip{},
-			injects: true,
-		},
+		{name: "nothing was sent, and nothing had to be", quiet: true, store: nonGossipingStore{}, injects: true},
 		{name: "nothing was counted", defect: func(d *fake.Defects) {
 			d.CutUncounted = true
 		}, want: "no packet met the rules", injects: true},
@@ -118,19 +118,22 @@ func TestEveryWayAPartitionCanFailIsNoticed(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
+				c, now := startFakeCluster(t)
 				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 				defer cancel()
+
 				if tt.defect != nil {
 					c.Break(tt.defect)
 				}
+
 				p := &Partition{}
 				if tt.store != nil {
 					p.Meet(tt.store)
 				}
+
 				e, err := p.Inject(ctx, c, cutThree, now)
 				if (err == nil) != tt.injects {
-					t.Fatalf("inject: %v", err)
+					t.Fatalf("inject: %v, want success: %t", err, tt.injects)
 				}
 				if !tt.quiet {
 					c.Send("n1", "n3")
@@ -138,13 +141,13 @@ func TestEveryWayAPartitionCanFailIsNoticed(t *testing.T) {
 				if tt.later != nil {
 					c.Break(tt.later)
 				}
+
 				err = p.Heal(ctx, c, cutThree, &e, now)
-				if got := problems(e); (tt.want == "") != (got == "") || !strings.Contains(got,
-					tt.want) {
+				if got := joinProblems(e); (tt.want == "") != (got == "") || !strings.Contains(got, tt.want) {
 					t.Fatalf("problems %q, want %q (heal: %v)", got, tt.want, err)
 				}
 				if e.Proven() != (tt.want == "") {
-					t.Fatalf("proven %t: %+v", e.Proven(), e)
+					t.Fatalf("proven %t: %+v, want the problem %q", e.Proven(), e, tt.want)
 				}
 				if c.Healthy() == tt.stays {
 					t.Fatalf("healthy %t after the heal", c.Healthy())
@@ -154,28 +157,27 @@ func TestEveryWayAPartitionCanFailIsNoticed(t *testing.T) {
 	}
 }
 
-func TestTheNegativeControlNoticesLinksThatWereDownBefore(t *testing.T) {
+func TestNegativeControlNoticesLinksThatWereDownBefore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
-		if err := c.Cut(t.Context(), "stranger",
-			[]harness.Link{{From: "n4", To: "n5"}}); err != nil {
+		c, now := startFakeCluster(t)
+		if err := c.Cut(t.Context(), "stranger", []harness.Link{{From: "n4", To: "n5"}}); err != nil {
 			t.Fatal(err)
 		}
 		e, err := (&Partition{}).Inject(t.Context(), c, cutThree, now)
-		if err != nil || !strings.Contains(problems(e),
-			"before: 1 of 20 links were not open, among them n4->n5") {
-			t.Fatalf("%v, problems %q", err, problems(e))
+		if err != nil || !strings.Contains(joinProblems(e), "before: 1 of 20 links were not open, among them n4->n5") {
+			t.Fatalf("%v, problems %q; want n4->n5 reported as not open before", err, joinProblems(e))
 		}
 	})
 }
 
 func TestOverlappingPartitionsDoNotConfuseEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		second := harness.Fault{
 			ID: "f2", Kind: PartitionKind,
 			Links: []harness.Link{{From: "n1", To: "n2"}, {From: "n4", To: "n5"}},
 		}
+
 		p := &Partition{}
 		inject := func(f harness.Fault) harness.Evidence {
 			e, err := p.Inject(t.Context(), c, f, now)
@@ -184,19 +186,22 @@ func TestOverlappingPartitionsDoNotConfuseEachOther(t *testing.T) {
 			}
 			return e
 		}
+
 		heal := func(f harness.Fault, e *harness.Evidence) {
 			c.Send("n1", "n2")
 			c.Send("n4", "n5")
 			if err := p.Heal(t.Context(), c, f, e, now); err != nil || !e.Proven() {
-				t.Fatalf("%s: %v, %+v", f.ID, err, e)
+				t.Fatalf("%s: %v, %+v; want a verified fault", f.ID, err, e)
 			}
 		}
+
 		a := inject(cutThree)
 		b := inject(second)
 		heal(cutThree, &a)
 		if c.Send("n1", "n2") {
 			t.Fatal("n1->n2 is open, but f2 still cuts it")
 		}
+
 		heal(second, &b)
 		if !c.Healthy() {
 			t.Fatal("links stay cut")
@@ -206,7 +211,7 @@ func TestOverlappingPartitionsDoNotConfuseEachOther(t *testing.T) {
 
 func TestConcurrentPartitionsAreVerified(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		p := &Partition{}
 		faults := p.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute)
 		done := make(chan harness.Evidence, len(faults))
@@ -227,6 +232,7 @@ func TestConcurrentPartitionsAreVerified(t *testing.T) {
 				done <- e
 			})
 		}
+
 		wg.Wait()
 		close(done)
 		for e := range done {
@@ -235,21 +241,19 @@ func TestConcurrentPartitionsAreVerified(t *testing.T) {
 				return strings.Contains(s, "no packet met")
 			})
 			if !e.Proven() {
-				t.Errorf("%+v", e)
+				t.Errorf("%+v, want a verified fault", e)
 			}
 		}
+
 		if !c.Healthy() {
 			t.Error("links stay cut")
 		}
 	})
 }
 
-var pauseTwo = harness.Fault{
-	ID: "f1", Kind: PauseKind, Name: "minority",
-	Nodes: []harness.NodeID{"n2", "n4"},
-}
+var pauseTwo = harness.Fault{ID: "f1", Kind: PauseKind, Name: "minority", Nodes: []harness.NodeID{"n2", "n4"}}
 
-func TestEveryWayAPauseCanFailIsNoticed(t *testing.T) {
+func TestPauseFailuresAreDetected(t *testing.T) {
 	for _, tt := range []struct {
 		name          string
 		defect, later func(*fake.Defects)
@@ -268,10 +272,11 @@ func TestEveryWayAPauseCanFailIsNoticed(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
+				c, now := startFakeCluster(t)
 				if tt.defect != nil {
 					c.Break(tt.defect)
 				}
+
 				p := &Pause{}
 				e, err := p.Inject(t.Context(), c, pauseTwo, now)
 				if err != nil {
@@ -280,42 +285,42 @@ func TestEveryWayAPauseCanFailIsNoticed(t *testing.T) {
 				if tt.later != nil {
 					c.Break(tt.later)
 				}
+
 				if err := p.Heal(t.Context(), c, pauseTwo, &e, now); err != nil {
 					t.Fatal(err)
 				}
-				if got := problems(e); (tt.want == "") != (got == "") || !strings.Contains(got,
-					tt.want) {
+				if got := joinProblems(e); (tt.want == "") != (got == "") || !strings.Contains(got, tt.want) {
 					t.Fatalf("problems %q, want %q", got, tt.want)
 				}
 				if e.Proven() != (tt.want == "") {
-					t.Fatalf("proven %t: %+v", e.Proven(), e)
+					t.Fatalf("proven %t: %+v, want the problem %q", e.Proven(), e, tt.want)
 				}
 			})
 		})
 	}
 }
 
-func TestAPauseThatWasLiftedTooSoonIsNoticed(t *testing.T) {
+func TestPauseThatWasLiftedTooSoonIsNoticed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		p := &Pause{}
 		e, err := p.Inject(t.Context(), c, pauseTwo, now)
 		if err != nil || len(e.Problems) > 0 {
-			t.Fatalf("%v %+v", err, e)
+			t.Fatalf("got %v, %+v; want no problems", err, e)
 		}
 		if err := c.Resume(t.Context(), "n4"); err != nil {
 			t.Fatal(err)
 		}
 		if err := p.Heal(t.Context(), c, pauseTwo, &e, now); err != nil ||
-			!strings.Contains(problems(e), "n4 is not paused") {
-			t.Fatalf("%v, problems %q", err, problems(e))
+			!strings.Contains(joinProblems(e), "n4 is not paused") {
+			t.Fatalf("%v, problems %q; want \"n4 is not paused\"", err, joinProblems(e))
 		}
 	})
 }
 
 func TestOverlappingPausesHoldUntilTheLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		p := &Pause{}
 		second := harness.Fault{ID: "f2", Kind: PauseKind, Nodes: []harness.NodeID{"n4", "n5"}}
 		a, err := p.Inject(t.Context(), c, pauseTwo, now)
@@ -326,16 +331,15 @@ func TestOverlappingPausesHoldUntilTheLast(t *testing.T) {
 		if paused, _ := c.Paused(t.Context(), "n4"); !paused || !a.Proven() {
 			t.Fatalf("n4 paused %t by f2; f1 %+v", paused, a)
 		}
-		if err := p.Heal(t.Context(), c, second, &b, now); err != nil || !b.Proven() ||
-			!c.Healthy() {
-			t.Fatalf("%v, healthy %t, %+v", err, c.Healthy(), b)
+		if err := p.Heal(t.Context(), c, second, &b, now); err != nil || !b.Proven() || !c.Healthy() {
+			t.Fatalf("%v, healthy %t, %+v; want a verified fault and a healthy cluster", err, c.Healthy(), b)
 		}
 	})
 }
 
 func TestHealAfterAFailedInject(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		if err := c.Stop(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -354,10 +358,10 @@ func TestHealAfterAFailedInject(t *testing.T) {
 	})
 }
 
-// bare is a cluster without optional capabilities.
-type bare struct{ harness.Cluster }
+// minimalCluster is a cluster without optional capabilities.
+type minimalCluster struct{ harness.Cluster }
 
-func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
+func TestCheckRefusesUnsupportedFaults(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		nemesis harness.Nemesis
@@ -366,40 +370,34 @@ func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
 	}{
 		{"partition", &Partition{}, fake.New(5), ""},
 		{"pause", &Pause{}, fake.New(1), ""},
-		{"none", None{}, bare{fake.New(5)}, ""},
-		{"no partitions", &Partition{}, bare{fake.New(5)}, "cannot cut links"},
-		{"no pauses", &Pause{}, bare{fake.New(5)}, "cannot pause nodes"},
+		{"none", None{}, minimalCluster{fake.New(5)}, ""},
+		{"no partitions", &Partition{}, minimalCluster{fake.New(5)}, "cannot cut links"},
+		{"no pauses", &Pause{}, minimalCluster{fake.New(5)}, "cannot pause nodes"},
 		{"one node", &Partition{}, fake.New(1), "more nodes than the cluster's 1"},
 		{
 			"two nodes in a ring", &Partition{Names: []string{"majorities-ring"}}, fake.New(2),
 			"more nodes than the cluster's 2",
 		},
-		{
-			"misspelt shape", &Partition{Names: []string{"halfs"}}, fake.New(5),
-			`there is no "halfs"`,
-		},
-		{"no kills", &Kill{}, bare{fake.New(5)}, "cannot kill nodes"},
+		{"misspelt shape", &Partition{Names: []string{"halfs"}}, fake.New(5), `there is no "halfs"`},
+		{"no kills", &Kill{}, minimalCluster{fake.New(5)}, "cannot kill nodes"},
 		{"kills", &Kill{}, fake.New(1), ""},
-		{"no machines", acquainted(&fake.Store{}), bare{fake.New(5)}, "cannot add machines"},
-		{
-			"a target with fixed members", &Membership{}, fake.New(5),
-			"the target's members cannot change",
-		},
-		{"members", acquainted(&fake.Store{}), fake.New(5), ""},
+		{"no machines", membershipFor(&fake.Store{}), minimalCluster{fake.New(5)}, "cannot add machines"},
+		{"a target with fixed members", &Membership{}, fake.New(5), "the target's members cannot change"},
+		{"members", membershipFor(&fake.Store{}), fake.New(5), ""},
 		{"misspelt kill", &Kill{Names: []string{"few"}}, fake.New(5), `there is no "few"`},
 		{"misspelt pause", &Pause{Names: []string{"few"}}, fake.New(5), `there is no "few"`},
-		{"nodes by their names", Compose(&Pause{Names: []string{"n1-n3", "n5"}},
-			&Kill{Names: []string{"n2"}}), fake.New(5), ""},
 		{
-			"a stranger among them", &Kill{Names: []string{"n2-n6"}}, fake.New(5),
-			`there is no "n2-n6"`,
+			"nodes by their names",
+			Compose(&Pause{Names: []string{"n1-n3", "n5"}}, &Kill{Names: []string{"n2"}}),
+			fake.New(5),
+			"",
 		},
-		{"all of them", Compose(&Partition{}, &Pause{}), bare{fake.New(5)}, "cannot pause"},
+		{"a stranger among them", &Kill{Names: []string{"n2-n6"}}, fake.New(5), `there is no "n2-n6"`},
+		{"all of them", Compose(&Partition{}, &Pause{}), minimalCluster{fake.New(5)}, "cannot pause"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			err := tt.nemesis.Check(tt.cluster)
-			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(),
-				tt.want) {
+			if (err == nil) != (tt.want == "") || err != nil && !strings.Contains(err.Error(), tt.want) {
 				t.Fatalf("got %v, want %q", err, tt.want)
 			}
 		})
@@ -408,20 +406,22 @@ func TestCheckRefusesWhatCannotBeDone(t *testing.T) {
 
 func TestComposePlansOverlappingFaultsAndDispatchesThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		n := Compose(&Partition{}, &Pause{})
-		if n.Name() != "partition,pause" || Compose(None{}).Name() != "none" ||
-			Compose().Name() != "none" {
-			t.Errorf("name %q", n.Name())
+		if n.Name() != "partition,pause" || Compose(None{}).Name() != "none" || Compose().Name() != "none" {
+			t.Errorf("name %q, want \"partition,pause\", and \"none\" without parts", n.Name())
 		}
+
 		faults := n.Plan(rand.New(rand.NewPCG(2, 2)), c.Nodes(), time.Minute)
 		if err := schedule.Validate(faults, c.Nodes(), time.Minute); err != nil {
 			t.Fatal(err)
 		}
+
 		again := n.Plan(rand.New(rand.NewPCG(2, 2)), c.Nodes(), time.Minute)
 		if !reflect.DeepEqual(faults, again) {
 			t.Fatal("the same seed plans other faults")
 		}
+
 		kinds := map[string]int{}
 		overlaps := 0
 		for i, f := range faults {
@@ -437,14 +437,15 @@ func TestComposePlansOverlappingFaultsAndDispatchesThem(t *testing.T) {
 				c.Send(l.From, l.To)
 			}
 			if err := n.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() {
-				t.Fatalf("%s %s: %v, %+v", f.Kind, f.Name, err, e)
+				t.Fatalf("%s %s: %v, %+v; want a verified fault", f.Kind, f.Name, err, e)
 			}
 		}
+
 		if kinds[PartitionKind] < 5 || kinds[PauseKind] < 5 || overlaps == 0 {
-			t.Fatalf("%v, %d overlaps", kinds, overlaps)
+			t.Fatalf("%v, %d overlaps; want at least 5 faults of each kind, and an overlap", kinds, overlaps)
 		}
-		if _, err := n.Inject(t.Context(), c, harness.Fault{ID: "f9", Kind: "meteor"},
-			now); err == nil || !strings.Contains(err.Error(), "meteor") {
+		if _, err := n.Inject(t.Context(), c, harness.Fault{ID: "f9", Kind: "meteor"}, now); err == nil ||
+			!strings.Contains(err.Error(), "meteor") {
 			t.Fatalf("an unknown kind: %v", err)
 		}
 	})

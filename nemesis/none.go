@@ -22,19 +22,19 @@ func (None) Check(harness.Cluster) error { return nil }
 func (None) Plan(*rand.Rand, []harness.NodeID, time.Duration) []harness.Fault { return nil }
 
 // Inject returns an error, because None has no faults.
-func (None) Inject(_ context.Context, _ harness.Cluster, f harness.Fault,
-	_ func() time.Duration,
+func (None) Inject(
+	_ context.Context, _ harness.Cluster, f harness.Fault, _ func() time.Duration,
 ) (harness.Evidence, error) {
-	return harness.Evidence{}, unknownKind(f)
+	return harness.Evidence{}, unknownKindError(f)
 }
 
 // Heal returns an error, like Inject.
-func (None) Heal(_ context.Context, _ harness.Cluster, f harness.Fault, _ *harness.Evidence,
-	_ func() time.Duration,
+func (None) Heal(
+	_ context.Context, _ harness.Cluster, f harness.Fault, _ *harness.Evidence, _ func() time.Duration,
 ) error {
-	return unknownKind(f)
+	return unknownKindError(f)
 }
 
-func unknownKind(f harness.Fault) error {
+func unknownKindError(f harness.Fault) error {
 	return fmt.Errorf("fault %s: no nemesis of this run makes faults of kind %q", f.ID, f.Kind)
 }

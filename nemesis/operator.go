@@ -23,25 +23,25 @@ type Operator struct {
 	Names  []string        // default: all tasks that the store supports
 	Timing schedule.Timing // fault durations and gaps
 
-	store harness.Operator // nil: the target has none
-	plain bool             // the cluster has no credentials
-	hooks commanded        // nil: the tasks are those of the reference store
-	able  Kind             // has the hooks as its faults; set by Check
+	store            harness.Operator   // nil: the target has none
+	lacksCredentials bool               // the cluster has no credentials
+	hooks            commandDrivenStore // nil: the tasks are those of the reference store
+	supported        Kind               // has the hooks as its faults; set by Check
 	// hooks that have failed permanently; guarded by the registry's lock
 	failed map[string]bool
-	turns
-	registered
+	faultSerializer
+	registryHolder
 	layout harness.Layout // set by Check
 }
 
-var operators = Kind{
+var operatorFaults = Kind{
 	Name: OperatorKind,
 	Faults: []schedule.Maker{
-		described("a node refuses clients", one.fault(harness.TaskDrain, nil)),
-		described("a backup is restored over newer data", one.fault(harness.TaskRestore, nil)),
-		described("a node copies its disk", one.fault(harness.TaskBackup, nil)),
-		described("invalid requests, which must be refused", one.fault(harness.TaskMisuse, nil)),
-		described("`sim-grpc` only: new certificates and token", one.fault(harness.TaskRotate, nil)),
+		withDescription("a node refuses clients", targetOne.faultMaker(harness.TaskDrain, nil)),
+		withDescription("a backup is restored over newer data", targetOne.faultMaker(harness.TaskRestore, nil)),
+		withDescription("a node copies its disk", targetOne.faultMaker(harness.TaskBackup, nil)),
+		withDescription("invalid requests, which must be refused", targetOne.faultMaker(harness.TaskMisuse, nil)),
+		withDescription("`sim-grpc` only: new certificates and token", targetOne.faultMaker(harness.TaskRotate, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Operator{Names: names, Timing: t}
@@ -53,14 +53,14 @@ var operators = Kind{
 }
 
 // Name returns "operator", followed by the selected fault names, if any.
-func (o *Operator) Name() string { return operators.title(o.Names) }
+func (o *Operator) Name() string { return operatorFaults.title(o.Names) }
 
 func (o *Operator) kinds() []string { return []string{OperatorKind} }
 
 // Meet records the target whose nodes run the tasks.
 func (o *Operator) Meet(t harness.Target) {
 	o.store, _ = t.(harness.Operator)
-	o.hooks, _ = t.(commanded)
+	o.hooks, _ = t.(commandDrivenStore)
 	o.failed = make(map[string]bool)
 }
 
@@ -72,29 +72,29 @@ func (o *Operator) Check(c harness.Cluster) error {
 		if err != nil {
 			return fmt.Errorf("nemesis %s: %w", OperatorKind, err)
 		}
-		o.able = k
-		return k.check(c, o.Names)
+		o.supported = k
+		return k.checkSupported(c, o.Names)
 	}
-	err := operators.check(c, o.Names)
+
+	err := operatorFaults.checkSupported(c, o.Names)
 	if o.store == nil {
-		return errors.Join(err, fmt.Errorf("nemesis %s: it needs a target file with hooks",
-			OperatorKind))
+		return errors.Join(err, fmt.Errorf("nemesis %s: it needs a target file with hooks", OperatorKind))
 	}
+
 	r, able := c.(harness.Rotator)
-	o.plain = !able || len(r.Strangers()) == 0
+	o.lacksCredentials = !able || len(r.Strangers()) == 0
 	for _, name := range o.Names {
-		if err == nil && !slices.Contains(o.tasks(), name) {
-			err = fmt.Errorf("nemesis %s: nodes cannot do %q with the store's settings",
-				OperatorKind, name)
+		if err == nil && !slices.Contains(o.supportedTasks(), name) {
+			err = fmt.Errorf("nemesis %s: nodes cannot do %q with the store's settings", OperatorKind, name)
 		}
 	}
 	return err
 }
 
-// tasks returns the tasks that the store supports on this cluster.
-func (o *Operator) tasks() []string {
+// supportedTasks returns the tasks that the store supports on this cluster.
+func (o *Operator) supportedTasks() []string {
 	return slices.DeleteFunc(slices.Clone(o.store.Tasks()), func(task string) bool {
-		return o.plain && task == harness.TaskRotate
+		return o.lacksCredentials && task == harness.TaskRotate
 	})
 }
 
@@ -102,28 +102,29 @@ func (o *Operator) tasks() []string {
 func (o *Operator) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	names := o.Names
 	if o.hooks != nil {
-		return o.able.within(o.layout).draw(r, nodes, span, o.Timing, names)
+		return o.supported.forLayout(o.layout).planFaults(r, nodes, span, o.Timing, names)
 	}
 	if len(names) == 0 && o.store != nil {
-		names = o.tasks()
+		names = o.supportedTasks()
 	}
-	return operators.draw(r, nodes, span, o.Timing, names)
+	return operatorFaults.planFaults(r, nodes, span, o.Timing, names)
 }
 
 // Inject starts the task, and verifies it by the node's confirmation.
-func (o *Operator) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (o *Operator) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg := proof{&harness.Evidence{}, now}, o.registry()
+	e, reg := evidenceRecorder{&harness.Evidence{}, now}, o.registry()
 	if o.store == nil || len(f.Nodes) != 1 {
-		e.problem("the store has no tasks for operators, or the fault does not name one node")
+		e.addProblem("the store has no tasks for operators, or the fault does not name one node")
 		return *e.Evidence, fmt.Errorf("inject %s: no task, or no node for it", f.ID)
 	}
-	if err := o.begin(ctx, reg, e, f); err != nil {
+	if err := o.beginFault(ctx, reg, e, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	if err := o.do(ctx, c, e, during, f, o.store.BeginTask); err != nil {
+
+	if err := o.runTaskStep(ctx, c, e, phaseDuring, f, o.store.BeginTask); err != nil {
 		return *e.Evidence, err
 	}
 	e.Injected = cmp.Or(e.Injected, now())
@@ -131,19 +132,21 @@ func (o *Operator) Inject(ctx context.Context, c harness.Cluster, f harness.Faul
 }
 
 // Heal ends the task, and verifies that by the node's confirmation.
-func (o *Operator) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
-	e *harness.Evidence, now func() time.Duration,
+func (o *Operator) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr, reg := proof{e, now}, o.registry()
-	if err := reg.hold(ctx, pr, healing, f); err != nil {
+	pr, reg := evidenceRecorder{e, now}, o.registry()
+	if err := reg.lockAndRecordExits(ctx, pr, healStep, f); err != nil {
 		return err
 	}
 	defer reg.release()
-	if !o.has(f) {
+
+	if !o.isActive(f) {
 		return nil
 	}
-	defer o.end()
-	if err := o.do(ctx, c, pr, after, f, o.store.EndTask); err != nil {
+	defer o.endFault()
+
+	if err := o.runTaskStep(ctx, c, pr, phaseAfter, f, o.store.EndTask); err != nil {
 		return err
 	}
 	e.Healed = now()
@@ -153,27 +156,29 @@ func (o *Operator) Heal(ctx context.Context, c harness.Cluster, f harness.Fault,
 // A taskFunc is the beginning or the end of a task.
 type taskFunc func(context.Context, harness.Cluster, harness.NodeID, string) (string, error)
 
-// do retries one step of a task on the fault's node until it succeeds. Other faults may make it
-// fail for a while.
-func (o *Operator) do(ctx context.Context, c harness.Cluster, e proof, when string, f harness.Fault,
-	task taskFunc,
+// runTaskStep retries one step of a task on the fault's node until it succeeds. Other faults may
+// make it fail for a while.
+func (o *Operator) runTaskStep(
+	ctx context.Context, c harness.Cluster, e evidenceRecorder, when string, f harness.Fault, task taskFunc,
 ) error {
 	if o.hooks != nil {
 		return o.runHook(ctx, c, e, when, f, task)
 	}
 	ctx, cancel := context.WithTimeout(ctx, heldLimit)
 	defer cancel()
+
 	n, reg := f.Nodes[0], o.registry()
 	var done string
-	err := reg.retryPaced(ctx, changeEvery, func() error {
-		return reg.unlocked(ctx, func() (err error) {
+	err := reg.retryWithPause(ctx, changeEvery, func() error {
+		return reg.withoutLock(ctx, func() (err error) {
 			done, err = task(ctx, c, n, f.Name)
 			return err
 		})
 	})
-	e.probe(when, fmt.Sprintf("%s %s", n, done), true, err == nil)
+
+	e.addProbe(when, fmt.Sprintf("%s %s", n, done), true, err == nil)
 	if err != nil {
-		e.problem("%s: %s did not complete the task %s: %v", when, n, f.Name, err)
+		e.addProblem("%s: %s did not complete the task %s: %v", when, n, f.Name, err)
 		return fmt.Errorf("%s at %s: %w", f.Name, n, err)
 	}
 	return nil

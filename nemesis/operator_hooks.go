@@ -8,39 +8,40 @@ import (
 )
 
 // hookKind returns the kind whose faults are the hooks of a third-party store.
-func hookKind(store commanded, c harness.Cluster) (Kind, error) {
+func hookKind(store commandDrivenStore, c harness.Cluster) (Kind, error) {
 	names, err := store.Faults(c, OperatorKind)
-	k := operators
+	k := operatorFaults
 	k.Faults = nil
 	for _, name := range names {
-		k.Faults = append(k.Faults, one.fault(name, nil))
+		k.Faults = append(k.Faults, targetOne.faultMaker(name, nil))
 	}
 	return k, err
 }
 
 // runHook retries one step of a hook until it succeeds, and records what it did. A hook that has
 // already failed permanently gets only one attempt, because the run is unknown anyway.
-func (o *Operator) runHook(ctx context.Context, c harness.Cluster, e proof, when string,
-	f harness.Fault, part taskFunc,
+func (o *Operator) runHook(
+	ctx context.Context, c harness.Cluster, e evidenceRecorder, when string, f harness.Fault, part taskFunc,
 ) error {
 	n, reg := f.Nodes[0], o.registry()
 	var done string
 	attempt := func() error {
-		if !reg.serves(n) {
+		if !reg.isRunning(n) {
 			return fmt.Errorf("%s does not run: %w", n, errHeld)
 		}
 		began := e.now()
 		reg.running.Store(OperatorKind, n)
 		defer reg.running.Delete(OperatorKind)
-		err := reg.unlocked(ctx, func() (err error) {
+		err := reg.withoutLock(ctx, func() (err error) {
 			done, err = part(ctx, c, n, f.Name)
 			return err
 		})
-		if err == nil && when == during {
+		if err == nil && when == phaseDuring {
 			e.Injected = began
 		}
 		return err
 	}
+
 	var err error
 	if o.failed[f.Name] {
 		err = attempt()
@@ -49,11 +50,11 @@ func (o *Operator) runHook(ctx context.Context, c harness.Cluster, e proof, when
 	}
 	if err != nil {
 		o.failed[f.Name] = true
-		e.problem("%s: the hook %s on %s: %v", when, f.Name, n, err)
+		e.addProblem("%s: the hook %s on %s: %v", when, f.Name, n, err)
 		return fmt.Errorf("%s at %s: %w", f.Name, n, err)
 	}
 	if done != "" {
-		e.probe(when, fmt.Sprintf("%s %s", n, done), true, true)
+		e.addProbe(when, fmt.Sprintf("%s %s", n, done), true, true)
 	}
 	return nil
 }

@@ -13,40 +13,38 @@ import (
 	"cartwheel/harness/cluster/fake"
 )
 
-// workers is a fake store that refuses a task a few times before it runs it.
-type workers struct {
+// fakeOperatorStore is a fake store that refuses a task a few times before it runs it.
+type fakeOperatorStore struct {
 	harness.Target
 	refuses int
 	did     []string
 }
 
-func (w *workers) Tasks() []string { return []string{harness.TaskDrain} }
+func (s *fakeOperatorStore) Tasks() []string { return []string{harness.TaskDrain} }
 
-func (w *workers) BeginTask(_ context.Context, _ harness.Cluster, n harness.NodeID,
-	task string,
+func (s *fakeOperatorStore) BeginTask(
+	_ context.Context, _ harness.Cluster, n harness.NodeID, task string,
 ) (string, error) {
-	return w.do("begin " + task + " at " + string(n))
+	return s.do("begin " + task + " at " + string(n))
 }
 
-func (w *workers) EndTask(_ context.Context, _ harness.Cluster, n harness.NodeID,
-	task string,
+func (s *fakeOperatorStore) EndTask(
+	_ context.Context, _ harness.Cluster, n harness.NodeID, task string,
 ) (string, error) {
-	return w.do("end " + task + " at " + string(n))
+	return s.do("end " + task + " at " + string(n))
 }
 
-func (w *workers) do(what string) (string, error) {
-	if w.refuses > 0 {
-		w.refuses--
+func (s *fakeOperatorStore) do(what string) (string, error) {
+	if s.refuses > 0 {
+		s.refuses--
 		return "", errors.New("busy")
 	}
-	w.did = append(w.did, what)
+	s.did = append(s.did, what)
 	return what, nil
 }
 
-func TestATaskIsRepeatedUntilItsNodeHasDoneIt(t *testing.T) {
-	f := harness.Fault{
-		ID: "f1", Kind: OperatorKind, Name: harness.TaskDrain, Nodes: []harness.NodeID{"n2"},
-	}
+func TestTaskIsRepeatedUntilItsNodeHasDoneIt(t *testing.T) {
+	f := harness.Fault{ID: "f1", Kind: OperatorKind, Name: harness.TaskDrain, Nodes: []harness.NodeID{"n2"}}
 	for _, tt := range []struct {
 		name    string
 		refuses int
@@ -58,19 +56,19 @@ func TestATaskIsRepeatedUntilItsNodeHasDoneIt(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
-				w := &workers{refuses: tt.refuses}
+				c, now := startFakeCluster(t)
+				s := &fakeOperatorStore{refuses: tt.refuses}
 				o := &Operator{}
-				o.Meet(w)
+				o.Meet(s)
 				e, err := o.Inject(t.Context(), c, f, now)
 				time.Sleep(time.Second)
 				err = errors.Join(err, o.Heal(t.Context(), c, f, &e, now))
 				if e.Proven() != tt.proven || (err == nil) != tt.proven {
-					t.Errorf("proven %t, %v: %s", e.Proven(), err, problems(e))
+					t.Errorf("proven %t, %v: %s; want proven %t", e.Proven(), err, joinProblems(e), tt.proven)
 				}
 				want := []string{"begin drain at n2", "end drain at n2"}
-				if tt.proven && !slices.Equal(w.did, want) {
-					t.Errorf("it did %q", w.did)
+				if tt.proven && !slices.Equal(s.did, want) {
+					t.Errorf("it did %q", s.did)
 				}
 			})
 		})
@@ -86,16 +84,16 @@ func TestOnlySupportedTasksArePlanned(t *testing.T) {
 		asked []string
 		ok    bool
 	}{
-		{"all it can do", &workers{}, nil, true},
-		{"one that it can do", &workers{}, []string{harness.TaskDrain}, true},
-		{"one that it cannot do", &workers{}, []string{harness.TaskRestore}, false},
+		{"all it can do", &fakeOperatorStore{}, nil, true},
+		{"one that it can do", &fakeOperatorStore{}, []string{harness.TaskDrain}, true},
+		{"one that it cannot do", &fakeOperatorStore{}, []string{harness.TaskRestore}, false},
 		{"none at all", &fake.Store{}, nil, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o := &Operator{Names: tt.asked}
 			o.Meet(tt.store)
 			if err := o.Check(c); (err == nil) != tt.ok {
-				t.Fatal(err)
+				t.Fatalf("Check() = %v, want success: %t", err, tt.ok)
 			}
 			for _, f := range o.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute) {
 				if tt.ok && f.Name != harness.TaskDrain {

@@ -14,12 +14,12 @@ import (
 const (
 	// time after a membership change that is kept free of partitions, pauses and kills
 	undoMax = 12 * time.Second
-	// how long before a membership change cutBeforeChanges starts a partition
-	cutAhead = time.Second
+	// how long before a membership change movePartitionsBeforeChanges starts a partition
+	partitionLeadTime = time.Second
 	// delay from the end of a partition to a "late" membership change
-	lateBy   = 100 * time.Millisecond
-	roomMax  = 2 * time.Second // part of each partition that is kept free of node faults
-	shortest = time.Second     // adjustments drop faults that they make shorter than this
+	lateBy            = 100 * time.Millisecond
+	roomMax           = 2 * time.Second // part of each partition that is kept free of node faults
+	minAdjustedLength = time.Second     // adjustments drop faults that they make shorter than this
 )
 
 // keepNodesUpInPartitions moves pauses, kills and disk faults out of the first or the last part of
@@ -32,15 +32,17 @@ func keepNodesUpInPartitions(r *rand.Rand, faults []harness.Fault) []harness.Fau
 		if p.Kind != PartitionKind {
 			continue
 		}
+
 		room := min(roomMax, (p.Stop-p.Start)/2)
 		from, to := p.Start, p.Start+room
 		if r.IntN(2) == 0 {
 			from, to = p.Stop-room, p.Stop
 		}
+
 		for i := range plan {
 			f := &plan[i]
 			switch {
-			case !stops(*f) && f.Kind != DiskKind || f.Stop <= from || to <= f.Start:
+			case !stopsNodes(*f) && f.Kind != DiskKind || f.Stop <= from || to <= f.Start:
 			case f.Start < from:
 				f.Stop = from
 			default:
@@ -48,44 +50,44 @@ func keepNodesUpInPartitions(r *rand.Rand, faults []harness.Fault) []harness.Fau
 			}
 		}
 	}
-	return dropStunted(plan, faults)
+	return dropTooShort(plan, faults)
 }
 
-// dropStunted drops the faults that an adjustment has made shorter than a second.
-func dropStunted(plan, before []harness.Fault) (kept []harness.Fault) {
+// dropTooShort drops the faults that an adjustment has made shorter than a second.
+func dropTooShort(plan, before []harness.Fault) (kept []harness.Fault) {
 	for i, f := range plan {
-		if lasts, planned := f.Stop-f.Start, before[i].Stop-before[i].Start; lasts >= min(shortest,
-			planned) {
+		if lasts, planned := f.Stop-f.Start,
+			before[i].Stop-before[i].Start; lasts >= min(minAdjustedLength, planned) {
 			kept = append(kept, f)
 		}
 	}
 	return kept
 }
 
-// quietAfterChanges moves partitions, pauses and kills out of the seconds after each membership
-// change. The change is reverted then, which needs all nodes and would never finish if they were
-// partitioned every few seconds. Faults are still injected while the change is made. The changes
-// of a tour overlap, so the seconds before each of them are kept free too.
-func quietAfterChanges(faults []harness.Fault) []harness.Fault {
+// clearFaultsAfterChanges moves partitions, pauses and kills out of the seconds after each
+// membership change. The change is reverted then, which needs all nodes and would never finish if
+// they were partitioned every few seconds. Faults are still injected while the change is made. The
+// changes of a tour overlap, so the seconds before each of them are kept free too.
+func clearFaultsAfterChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for _, m := range faults {
 		if m.Kind != MembershipKind {
 			continue
 		}
-		keepOut(plan, m.Stop, m.Stop+undoMax)
-		if inTour(m) {
-			keepOut(plan, m.Start-undoMax, m.Start-cutAhead)
+		clearInterval(plan, m.Stop, m.Stop+undoMax)
+		if isPartOfTour(m) {
+			clearInterval(plan, m.Start-undoMax, m.Start-partitionLeadTime)
 		}
 	}
-	return dropUnusedCuts(dropStunted(plan, faults))
+	return dropIneffectivePartitions(dropTooShort(plan, faults))
 }
 
-// keepOut shortens partitions, pauses and kills so that none is active between from and to.
-func keepOut(plan []harness.Fault, from, to time.Duration) {
+// clearInterval shortens partitions, pauses and kills so that none is active between from and to.
+func clearInterval(plan []harness.Fault, from, to time.Duration) {
 	for i := range plan {
 		f := &plan[i]
 		switch {
-		case f.Kind != PartitionKind && !stops(*f) || f.Stop <= from || to <= f.Start:
+		case f.Kind != PartitionKind && !stopsNodes(*f) || f.Stop <= from || to <= f.Start:
 		case f.Start < from:
 			f.Stop = from
 		default:
@@ -95,20 +97,20 @@ func keepOut(plan []harness.Fault, from, to time.Duration) {
 	}
 }
 
-// cutBeforeChanges picks half of the membership changes at random, and moves the next partition to
-// start a second before each. A change propagates within moments, so otherwise it would be nearly
-// complete when the partition begins.
-func cutBeforeChanges(r *rand.Rand, faults []harness.Fault) []harness.Fault {
+// movePartitionsBeforeChanges picks half of the membership changes at random, and moves the next
+// partition to start a second before each. A change propagates within moments, so otherwise it
+// would be nearly complete when the partition begins.
+func movePartitionsBeforeChanges(r *rand.Rand, faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for _, m := range faults {
-		if m.Kind != MembershipKind || r.IntN(2) == 0 || isAmid(m.Name) {
+		if m.Kind != MembershipKind || r.IntN(2) == 0 || isDuringPartition(m.Name) {
 			continue
 		}
 		for i := range plan {
 			if f := &plan[i]; f.Kind == PartitionKind && m.Start < f.Start && f.Start < m.Stop &&
-				m.Start > cutAhead {
+				m.Start > partitionLeadTime {
 				lasts := f.Stop - f.Start
-				f.Start = m.Start - cutAhead
+				f.Start = m.Start - partitionLeadTime
 				f.Stop = f.Start + lasts
 				break
 			}
@@ -124,9 +126,10 @@ func startLateChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
 		m := &plan[i]
-		if m.Kind != MembershipKind || !strings.HasPrefix(m.Name, late) {
+		if m.Kind != MembershipKind || !strings.HasPrefix(m.Name, latePrefix) {
 			continue
 		}
+
 		var ends *harness.Fault
 		for j := range faults {
 			if p := &faults[j]; p.Kind == PartitionKind && !p.OfClients() &&
@@ -137,10 +140,12 @@ func startLateChanges(faults []harness.Fault) []harness.Fault {
 		if ends == nil {
 			continue
 		}
+
 		m.Start, m.Stop = ends.Stop+lateBy, ends.Stop+lateBy+m.Stop-m.Start
 		if len(m.Nodes) == 0 || !slices.Contains(ends.Nodes, m.Nodes[0]) {
 			continue
 		}
+
 		for _, l := range ends.Links {
 			if l.To != harness.Clients && !slices.Contains(ends.Nodes, l.To) {
 				m.Nodes = []harness.NodeID{l.To}
@@ -159,16 +164,17 @@ const (
 	amidAhead = 3 * time.Second
 )
 
-// cutDuringChanges extends the nearest partition to cover each "amid" membership change, and drops
-// the partitions that this one would overlap. The change targets the most isolated node, so that
-// this node does not learn of it.
-func cutDuringChanges(faults []harness.Fault) []harness.Fault {
+// extendPartitionsOverChanges extends the nearest partition to cover each "amid" membership change,
+// and drops the partitions that this one would overlap. The change targets the most isolated node,
+// so that this node does not learn of it.
+func extendPartitionsOverChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
 		m := &plan[i]
-		if m.Kind != MembershipKind || !isAmid(m.Name) {
+		if m.Kind != MembershipKind || !isDuringPartition(m.Name) {
 			continue
 		}
+
 		var around *harness.Fault
 		for j := range plan {
 			if p := &plan[j]; p.Kind == PartitionKind && !p.OfClients() && p.Stop > p.Start &&
@@ -179,34 +185,38 @@ func cutDuringChanges(faults []harness.Fault) []harness.Fault {
 		if around == nil {
 			continue
 		}
+
 		around.Start, around.Stop = max(0, m.Start-amidAhead), m.Stop
-		if n := mostCutOff(*around); n != "" {
+		if n := mostIsolatedNode(*around); n != "" {
 			m.Nodes = []harness.NodeID{n}
 		}
+
 		for j := range plan {
-			if p := &plan[j]; p.Kind == PartitionKind && p != around && p.Start < around.Stop &&
-				around.Start < p.Stop {
+			if p := &plan[j]; p.Kind == PartitionKind && p != around && p.Start < around.Stop && around.Start < p.Stop {
 				p.Stop = p.Start
 			}
 		}
 	}
+
 	return slices.DeleteFunc(plan, func(f harness.Fault) bool {
 		return f.Kind == PartitionKind && f.Stop <= f.Start
 	})
 }
 
-// mostCutOff returns the node with the most blocked incoming links. Ties go to a node that the
-// partition names, and then to the first by name.
-func mostCutOff(p harness.Fault) (least harness.NodeID) {
+// mostIsolatedNode returns the node with the most blocked incoming links. Ties go to a node that
+// the partition names, and then to the first by name.
+func mostIsolatedNode(p harness.Fault) (least harness.NodeID) {
 	deaf := make(map[harness.NodeID]int)
 	for _, l := range p.Links {
 		deaf[l.To] += 2
 	}
+
 	for _, n := range p.Nodes {
 		if deaf[n] > 0 {
 			deaf[n]++
 		}
 	}
+
 	for _, n := range slices.Sorted(maps.Keys(deaf)) {
 		if n != harness.Clients && deaf[n] > deaf[least] {
 			least = n
@@ -215,22 +225,21 @@ func mostCutOff(p harness.Fault) (least harness.NodeID) {
 	return least
 }
 
-// dropUnusedCuts drops partitions that block only links of a node that is being replaced. That
-// node is dead, so nothing would be sent over the links.
-func dropUnusedCuts(faults []harness.Fault) []harness.Fault {
+// dropIneffectivePartitions drops partitions that block only links of a node that is being
+// replaced. That node is dead, so nothing would be sent over the links.
+func dropIneffectivePartitions(faults []harness.Fault) []harness.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(p harness.Fault) bool {
-		gone := replacedIn(faults, p.Start, p.Start+shortest)
-		return p.Kind == PartitionKind && len(p.Links) > 0 && !slices.ContainsFunc(p.Links,
-			func(l harness.Link) bool {
-				return !slices.Contains(gone, l.From) && !slices.Contains(gone, l.To)
-			})
+		gone := nodesReplacedBetween(faults, p.Start, p.Start+minAdjustedLength)
+		return p.Kind == PartitionKind && len(p.Links) > 0 && !slices.ContainsFunc(p.Links, func(l harness.Link) bool {
+			return !slices.Contains(gone, l.From) && !slices.Contains(gone, l.To)
+		})
 	})
 }
 
-// replacedIn lists the nodes that are being replaced between from and to.
-func replacedIn(faults []harness.Fault, from, to time.Duration) (gone []harness.NodeID) {
+// nodesReplacedBetween lists the nodes that are being replaced between from and to.
+func nodesReplacedBetween(faults []harness.Fault, from, to time.Duration) (gone []harness.NodeID) {
 	for _, m := range faults {
-		if m.Kind == MembershipKind && (operation(m) == "replace" || operation(m) == rewind) &&
+		if m.Kind == MembershipKind && (membershipOperation(m) == "replace" || membershipOperation(m) == rewindName) &&
 			m.Start < to && from < m.Stop+undoMax {
 			gone = append(gone, m.Nodes...)
 		}
@@ -248,40 +257,41 @@ const spareAround = 2 * time.Second
 func avoidDeadNodes(faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout) []harness.Fault {
 	// Move disk faults last: they need running nodes, so they depend on where the other faults end
 	// up.
-	faults = avoidDeadNodesIn(faults, nodes, layout, func(f harness.Fault) bool { return f.Kind != DiskKind })
-	return avoidDeadNodesIn(faults, nodes, layout, func(f harness.Fault) bool { return f.Kind == DiskKind })
+	faults = avoidDeadNodesIf(faults, nodes, layout, func(f harness.Fault) bool { return f.Kind != DiskKind })
+	return avoidDeadNodesIf(faults, nodes, layout, func(f harness.Fault) bool { return f.Kind == DiskKind })
 }
 
-func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout,
-	these func(harness.Fault) bool,
+func avoidDeadNodesIf(
+	faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout, applies func(harness.Fault) bool,
 ) []harness.Fault {
 	var plan []harness.Fault
 	for _, f := range faults {
 		if f.EndsProcesses() || f.Kind == MembershipKind || len(f.Links) > 0 ||
-			len(f.Nodes) == 0 || f.LeavesDamage() || !these(f) {
+			len(f.Nodes) == 0 || f.LeavesDamage() || !applies(f) {
 			plan = append(plan, f)
 			continue
 		}
-		dead := deadAround(faults, f.Start)
+		dead := nodesDeadAround(faults, f.Start)
+
 		// A replaced node would be gone before Heal can verify the fault on it.
-		for _, n := range replacedIn(faults, f.Start, f.Stop+spareAround) {
+		for _, n := range nodesReplacedBetween(faults, f.Start, f.Stop+spareAround) {
 			dead[n] = true
 		}
 		if f.Kind == DiskKind {
-			lacksQuorum := func(n harness.NodeID) bool { return !quorumUp(faults, layout.InRoleOf(n, nodes), f) }
+			lacksQuorum := func(n harness.NodeID) bool { return !hasRunningQuorum(faults, layout.InRoleOf(n, nodes), f) }
 			if slices.ContainsFunc(nodes, lacksQuorum) {
 				continue
 			}
-			maps.Copy(dead, rarelyUp(faults, nodes, f))
+			maps.Copy(dead, mostlyStoppedNodes(faults, nodes, f))
 		}
-		whom := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
-			return dead[n]
-		})
+
+		whom := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool { return dead[n] })
 		for _, n := range layout.InRoleOf(f.Nodes[0], nodes) {
 			if len(whom) < len(f.Nodes) && !dead[n] && !slices.Contains(whom, n) {
 				whom = append(whom, n)
 			}
 		}
+
 		if len(whom) > 0 {
 			slices.Sort(whom)
 			f.Nodes = whom
@@ -291,13 +301,12 @@ func avoidDeadNodesIn(faults []harness.Fault, nodes []harness.NodeID, layout har
 	return plan
 }
 
-// deadAround lists the nodes that are planned to be dead around a time, and those that a
+// nodesDeadAround lists the nodes that are planned to be dead around a time, and those that a
 // membership change has removed then, whose disks may be idle.
-func deadAround(faults []harness.Fault, at time.Duration) map[harness.NodeID]bool {
+func nodesDeadAround(faults []harness.Fault, at time.Duration) map[harness.NodeID]bool {
 	dead := make(map[harness.NodeID]bool)
 	for _, k := range faults {
-		if (k.EndsProcesses() || k.Kind == MembershipKind) && k.Start-spareAround < at &&
-			at < k.Stop+spareAround {
+		if (k.EndsProcesses() || k.Kind == MembershipKind) && k.Start-spareAround < at && at < k.Stop+spareAround {
 			for _, n := range k.Nodes {
 				dead[n] = true
 			}
@@ -316,11 +325,13 @@ func keepLinksOpen(faults []harness.Fault, nodes []harness.NodeID) []harness.Fau
 		if f.Kind != PacketKind {
 			continue
 		}
+
 		links, cut := grudge.All(nodes), make(map[harness.Link]bool)
-		gone := replacedIn(faults, f.Start, f.Stop)
+		gone := nodesReplacedBetween(faults, f.Start, f.Stop)
 		for _, l := range links {
 			cut[l] = slices.Contains(gone, l.From) || slices.Contains(gone, l.To)
 		}
+
 		for _, p := range faults {
 			if p.Kind == PartitionKind && p.Start < f.Stop && f.Start < p.Stop {
 				for _, l := range p.Links {
@@ -328,6 +339,7 @@ func keepLinksOpen(faults []harness.Fault, nodes []harness.NodeID) []harness.Fau
 				}
 			}
 		}
+
 		if slices.ContainsFunc(f.Links, func(l harness.Link) bool { return !cut[l] }) {
 			continue
 		}
@@ -344,18 +356,14 @@ func keepLinksOpen(faults []harness.Fault, nodes []harness.NodeID) []harness.Fau
 // inUse is how long a node must run during a disk fault to be sure to use its disk.
 const inUse = 1500 * time.Millisecond
 
-// rarelyUp lists the nodes that are planned to be paused or dead for nearly all of a fault's
-// time.
-func rarelyUp(
-	faults []harness.Fault,
-	nodes []harness.NodeID,
-	f harness.Fault,
-) map[harness.NodeID]bool {
+// mostlyStoppedNodes lists the nodes that are planned to be paused or dead for nearly all of a
+// fault's time.
+func mostlyStoppedNodes(faults []harness.Fault, nodes []harness.NodeID, f harness.Fault) map[harness.NodeID]bool {
 	lazy := make(map[harness.NodeID]bool)
 	for _, n := range nodes {
 		runs := f.Stop - f.Start
 		for _, o := range faults {
-			if (stops(o) || o.Kind == MembershipKind) && slices.Contains(o.Nodes, n) {
+			if (stopsNodes(o) || o.Kind == MembershipKind) && slices.Contains(o.Nodes, n) {
 				runs -= max(0, min(o.Stop, f.Stop)-max(o.Start, f.Start))
 			}
 		}
@@ -366,9 +374,9 @@ func rarelyUp(
 	return lazy
 }
 
-// quorumUp reports whether a majority of the nodes runs for long enough during a fault. Without
-// one, requests are refused before any disk is used.
-func quorumUp(faults []harness.Fault, nodes []harness.NodeID, f harness.Fault) bool {
+// hasRunningQuorum reports whether a majority of the nodes runs for long enough during a fault.
+// Without one, requests are refused before any disk is used.
+func hasRunningQuorum(faults []harness.Fault, nodes []harness.NodeID, f harness.Fault) bool {
 	moments := []time.Duration{f.Start, f.Stop}
 	for _, o := range faults {
 		for _, at := range []time.Duration{o.Start, o.Stop} {
@@ -377,12 +385,13 @@ func quorumUp(faults []harness.Fault, nodes []harness.NodeID, f harness.Fault) b
 			}
 		}
 	}
+
 	slices.Sort(moments)
 	var long time.Duration
 	for i, from := range moments[:len(moments)-1] {
 		held := make(map[harness.NodeID]bool)
 		for _, o := range faults {
-			if stops(o) && o.Start <= from && from < o.Stop {
+			if stopsNodes(o) && o.Start <= from && from < o.Stop {
 				for _, n := range o.Nodes {
 					if slices.Contains(nodes, n) {
 						held[n] = true

@@ -15,20 +15,19 @@ import (
 func TestDiskFaultsNeedARunningQuorum(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	kill := func(from, to time.Duration, whom ...harness.NodeID) harness.Fault {
-		return harness.Fault{
-			Kind: KillKind, Start: from * time.Second, Stop: to * time.Second,
-			Nodes: whom,
-		}
+		return harness.Fault{Kind: KillKind, Start: from * time.Second, Stop: to * time.Second, Nodes: whom}
 	}
 	pause := func(from, to time.Duration, whom ...harness.NodeID) harness.Fault {
 		f := kill(from, to, whom...)
 		f.Kind = PauseKind
 		return f
 	}
+
 	disk := harness.Fault{
 		Kind: DiskKind, Start: 10 * time.Second, Stop: 14 * time.Second,
 		Nodes: []harness.NodeID{"n4"},
 	}
+
 	for _, c := range []struct {
 		name   string
 		others []harness.Fault
@@ -36,19 +35,13 @@ func TestDiskFaultsNeedARunningQuorum(t *testing.T) {
 	}{
 		{"alone", nil, true},
 		{"a minority dead", []harness.Fault{kill(8, 20, "n1", "n2")}, true},
-		{"a minority dead and others paused", []harness.Fault{kill(8, 20, "n1"), pause(9, 19, "n2",
-			"n3")}, false},
-		{
-			"for most of the time only",
-			[]harness.Fault{kill(8, 20, "n1"), pause(11, 14, "n2", "n3")},
-			false,
-		},
+		{"a minority dead and others paused", []harness.Fault{kill(8, 20, "n1"), pause(9, 19, "n2", "n3")}, false},
+		{"for most of the time only", []harness.Fault{kill(8, 20, "n1"), pause(11, 14, "n2", "n3")}, false},
 		{"for a while only", []harness.Fault{kill(8, 20, "n1"), pause(12, 14, "n2", "n3")}, true},
 		{"one node held twice", []harness.Fault{kill(8, 20, "n1", "n2"), pause(9, 19, "n1")}, true},
-		{"before and after", []harness.Fault{kill(1, 10, "n1", "n2", "n3"), pause(14, 20, "n1",
-			"n2", "n3")}, true},
+		{"before and after", []harness.Fault{kill(1, 10, "n1", "n2", "n3"), pause(14, 20, "n1", "n2", "n3")}, true},
 	} {
-		if got := quorumUp(c.others, nodes, disk); got != c.want {
+		if got := hasRunningQuorum(c.others, nodes, disk); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
 		}
 	}
@@ -61,6 +54,7 @@ func TestNoPartitionWhileAMembershipChangeIsReverted(t *testing.T) {
 		ID: "m", Kind: MembershipKind, Name: "replace", Start: 10 * time.Second,
 		Stop: 20 * time.Second, Nodes: []harness.NodeID{"n4"},
 	}
+
 	cut := func(from, to int, whom harness.NodeID) harness.Fault {
 		return harness.Fault{
 			Kind: PartitionKind, Start: time.Duration(from) * time.Second,
@@ -71,6 +65,7 @@ func TestNoPartitionWhileAMembershipChangeIsReverted(t *testing.T) {
 			},
 		}
 	}
+
 	slow := cut(18, 26, "n2")
 	slow.Kind = PacketKind
 	for _, tt := range []struct {
@@ -88,7 +83,7 @@ func TestNoPartitionWhileAMembershipChangeIsReverted(t *testing.T) {
 		{"a bad link", slow, 18, 26},
 	} {
 		var got []harness.Fault
-		for _, f := range quietAfterChanges([]harness.Fault{change, tt.fault}) {
+		for _, f := range clearFaultsAfterChanges([]harness.Fault{change, tt.fault}) {
 			if f.ID != change.ID {
 				got = append(got, f)
 			}
@@ -110,9 +105,10 @@ func TestNoPartitionWhileAMembershipChangeIsReverted(t *testing.T) {
 // partition's named side.
 func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 	change := harness.Fault{
-		Kind: MembershipKind, Name: late + "leave", Start: 10 * time.Second,
+		Kind: MembershipKind, Name: latePrefix + "leave", Start: 10 * time.Second,
 		Stop: 20 * time.Second, Nodes: []harness.NodeID{"n1"},
 	}
+
 	cut := harness.Fault{
 		Kind: PartitionKind, Start: 3 * time.Second, Stop: 8 * time.Second,
 		Nodes: []harness.NodeID{"n1"}, Links: []harness.Link{
@@ -120,13 +116,15 @@ func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 			{From: "n2", To: "n1"},
 		},
 	}
+
 	far := cut
 	far.Start, far.Stop = 14*time.Second, 18*time.Second
 	got := startLateChanges([]harness.Fault{cut, change, far})[1]
 	if got.Start != cut.Stop+lateBy || got.Stop-got.Start != change.Stop-change.Start ||
 		!slices.Equal(got.Nodes, []harness.NodeID{"n2"}) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want the change of n2 moved to %v", got, cut.Stop+lateBy)
 	}
+
 	change.Nodes = []harness.NodeID{"n3"}
 	if got := startLateChanges([]harness.Fault{cut, change})[1]; !slices.Equal(
 		got.Nodes,
@@ -134,18 +132,17 @@ func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 	) {
 		t.Errorf("it strikes %v, and might as well strike whom it was to", got.Nodes)
 	}
+
 	clients := cut
 	clients.Links = []harness.Link{
 		{From: harness.Clients, To: "n1"},
 		{From: "n1", To: harness.Clients},
 	}
+
 	for _, left := range [][]harness.Fault{
 		{change},
 		{clients, change},
-		{cut, {
-			Kind: MembershipKind, Name: "leave", Start: 10 * time.Second,
-			Stop: 20 * time.Second,
-		}},
+		{cut, {Kind: MembershipKind, Name: "leave", Start: 10 * time.Second, Stop: 20 * time.Second}},
 	} {
 		if got := startLateChanges(left); !reflect.DeepEqual(got, left) {
 			t.Errorf("got %+v, want %+v", got, left)
@@ -157,9 +154,10 @@ func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 // isolated node.
 func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 	change := harness.Fault{
-		Kind: MembershipKind, Name: amid + "leave", Start: 10 * time.Second,
+		Kind: MembershipKind, Name: amidPrefix + "leave", Start: 10 * time.Second,
 		Stop: 28 * time.Second, Nodes: []harness.NodeID{"n1"},
 	}
+
 	nodes := []harness.NodeID{"n1", "n2", "n3", "n4", "n5"}
 	at := func(from, to time.Duration, c grudge.Cut) harness.Fault {
 		return harness.Fault{
@@ -167,6 +165,7 @@ func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 			Nodes: c.Side, Links: c.Links,
 		}
 	}
+
 	for seed := range uint64(50) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		deaf, alone := grudge.Deaf(r, nodes), grudge.Isolate(r, nodes)
@@ -175,7 +174,7 @@ func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 			want []harness.NodeID // acceptable targets
 		}{{deaf, deaf.Side}, {alone, alone.Side}, {grudge.Halves(r, nodes), nil}} {
 			near, met, far := at(8, 12, tt.cut), at(20, 24, deaf), at(30, 34, deaf)
-			plan := cutDuringChanges([]harness.Fault{near, change, met, far})
+			plan := extendPartitionsOverChanges([]harness.Fault{near, change, met, far})
 			if len(plan) != 3 || !reflect.DeepEqual(plan[2], far) {
 				t.Fatalf(
 					"got %+v, want the change, the partition around it, and the one behind it",
@@ -185,8 +184,7 @@ func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 			p, m := plan[0], plan[1]
 			if p.Start != change.Start-amidAhead || p.Stop != change.Stop ||
 				m.Start != change.Start || m.Stop != change.Stop {
-				t.Fatalf("cut from %v to %v around a change from %v to %v", p.Start, p.Stop,
-					m.Start, m.Stop)
+				t.Fatalf("cut from %v to %v around a change from %v to %v", p.Start, p.Stop, m.Start, m.Stop)
 			}
 			if len(m.Nodes) != 1 || tt.want != nil && !slices.Contains(tt.want, m.Nodes[0]) ||
 				tt.want == nil && !slices.Contains(tt.cut.Side, m.Nodes[0]) {
@@ -194,12 +192,13 @@ func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 			}
 		}
 	}
+
 	plain := []harness.Fault{at(8, 12, grudge.Cut{}), {
 		Kind: MembershipKind, Name: "leave",
 		Start: 10 * time.Second, Stop: 20 * time.Second,
 	}}
 	for _, left := range [][]harness.Fault{{change}, plain} {
-		if got := cutDuringChanges(left); !reflect.DeepEqual(got, left) {
+		if got := extendPartitionsOverChanges(left); !reflect.DeepEqual(got, left) {
 			t.Errorf("got %+v, want %+v", got, left)
 		}
 	}
@@ -207,22 +206,19 @@ func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 
 // In half of the cases, a partition planned just after a change is moved to just before it.
 func TestHalfOfTheChangesBeginDuringAPartition(t *testing.T) {
-	change := harness.Fault{
-		Kind: MembershipKind, Name: "leave", Start: 10 * time.Second,
-		Stop: 20 * time.Second,
-	}
+	change := harness.Fault{Kind: MembershipKind, Name: "leave", Start: 10 * time.Second, Stop: 20 * time.Second}
 	cut := harness.Fault{Kind: PartitionKind, Start: 12 * time.Second, Stop: 16 * time.Second}
 	after := cut
 	after.Start, after.Stop = 22*time.Second, 26*time.Second
 	early := 0
 	const tries = 200
 	for seed := range uint64(tries) {
-		plan := cutBeforeChanges(
+		plan := movePartitionsBeforeChanges(
 			rand.New(rand.NewPCG(seed, 0)),
 			[]harness.Fault{change, cut, after},
 		)
 		switch p := plan[1]; p.Start {
-		case change.Start - cutAhead:
+		case change.Start - partitionLeadTime:
 			early++
 		case cut.Start:
 		default:
@@ -230,9 +226,10 @@ func TestHalfOfTheChangesBeginDuringAPartition(t *testing.T) {
 		}
 		if p := plan[1]; p.Stop-p.Start != cut.Stop-cut.Start || plan[0].Start != change.Start ||
 			plan[2].Start != after.Start {
-			t.Fatalf("got %+v", plan)
+			t.Fatalf("got %+v, want at most the first partition moved, with its length unchanged", plan)
 		}
 	}
+
 	if early < tries/3 || early > 2*tries/3 {
 		t.Errorf("%d of %d changes began while nodes were cut apart", early, tries)
 	}
@@ -246,6 +243,7 @@ func TestNodesThatWillBeReplacedAreSpared(t *testing.T) {
 		ID: "f2", Kind: MembershipKind, Name: "replace",
 		Nodes: []harness.NodeID{"n3"}, Spare: "n6", Start: 8 * time.Second, Stop: 14 * time.Second,
 	}
+
 	for _, c := range []struct {
 		kind     string
 		from, to time.Duration
@@ -263,8 +261,7 @@ func TestNodesThatWillBeReplacedAreSpared(t *testing.T) {
 		}
 		for _, got := range avoidDeadNodes([]harness.Fault{f, replace}, nodes, harness.Layout{}) {
 			if got.ID == "f1" && (len(got.Nodes) != 1 || (got.Nodes[0] != "n3") != c.spared) {
-				t.Errorf("%s from %ds to %ds strikes %v, want n3 spared: %t", c.kind, c.from, c.to,
-					got.Nodes, c.spared)
+				t.Errorf("%s from %ds to %ds strikes %v, want n3 spared: %t", c.kind, c.from, c.to, got.Nodes, c.spared)
 			}
 		}
 	}

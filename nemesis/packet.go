@@ -24,46 +24,44 @@ type Packet struct {
 	Names  []string        // the faults to inject; default all that are not opt-in
 	Timing schedule.Timing // fault durations and gaps
 
-	ability // the faults that the cluster supports; set by Check
-	lock    lock
-	idle    bool // some pairs of nodes may never talk to each other
+	faultSupport   // the faults that the cluster supports; set by Check
+	lock           contextLock
+	allowIdleLinks bool // some pairs of nodes may never talk to each other
 }
 
-const flaky, reset = "flaky", "reset"
+const flakyName, resetName = "flaky", "reset"
 
-var packets = Kind{
+var packetFaults = Kind{
 	Name: PacketKind,
 	Faults: []schedule.Maker{
-		shaping("slow", someLinks, func(r *rand.Rand) harness.Shape {
-			return harness.Shape{Delay: duration(r, 20*time.Millisecond, 200*time.Millisecond)}
+		packetFaultMaker("slow", randomLinks, func(r *rand.Rand) harness.Shape {
+			return harness.Shape{Delay: randomDuration(r, 20*time.Millisecond, 200*time.Millisecond)}
 		}),
-		shaping("jittery", someLinks, func(r *rand.Rand) harness.Shape {
-			return harness.Shape{Jitter: duration(r, 50*time.Millisecond, 400*time.Millisecond)}
+		packetFaultMaker("jittery", randomLinks, func(r *rand.Rand) harness.Shape {
+			return harness.Shape{Jitter: randomDuration(r, 50*time.Millisecond, 400*time.Millisecond)}
 		}),
-		shaping("lossy", someLinks, func(r *rand.Rand) harness.Shape {
-			return harness.Shape{Loss: upTo(r, 0.15, 0.4)}
+		packetFaultMaker("lossy", randomLinks, func(r *rand.Rand) harness.Shape {
+			return harness.Shape{Loss: randomFloat(r, 0.15, 0.4)}
 		}),
-		shaping("duplicate", someLinks, func(r *rand.Rand) harness.Shape {
-			return harness.Shape{Duplicate: upTo(r, 0.2, 0.8)}
+		packetFaultMaker("duplicate", randomLinks, func(r *rand.Rand) harness.Shape {
+			return harness.Shape{Duplicate: randomFloat(r, 0.2, 0.8)}
 		}),
-		shaping("reorder", someLinks, func(r *rand.Rand) harness.Shape {
+		packetFaultMaker("reorder", randomLinks, func(r *rand.Rand) harness.Shape {
 			// a packet can be overtaken only if it is delayed
-			return harness.Shape{Delay: 10 * time.Millisecond, Reorder: upTo(r, 0.2, 0.6)}
+			return harness.Shape{Delay: 10 * time.Millisecond, Reorder: randomFloat(r, 0.2, 0.6)}
 		}),
-		shaping("corrupt", someLinks, func(r *rand.Rand) harness.Shape {
-			return harness.Shape{Corrupt: upTo(r, 0.15, 0.4)}
+		packetFaultMaker("corrupt", randomLinks, func(r *rand.Rand) harness.Shape {
+			return harness.Shape{Corrupt: randomFloat(r, 0.15, 0.4)}
 		}),
-		described("low bandwidth", shaping("narrow", someLinks,
-			func(r *rand.Rand) harness.Shape {
-				return harness.Shape{Rate: 4_000 + r.Int64N(28_000)}
-			})),
-		described("heavy loss between two nodes", shaping(flaky, onePair,
-			func(r *rand.Rand) harness.Shape { return harness.Shape{Loss: upTo(r, 0.5, 0.7)} })),
-		optIn("every third packet is lost", shaping("nth", someLinks,
-			func(*rand.Rand) harness.Shape { return harness.Shape{Nth: 3} })),
-		optIn("Docker only: a node's TCP connections to its peers are reset every 0.2 to 1 s",
-			shaping(reset, oneNode, func(r *rand.Rand) harness.Shape {
-				return harness.Shape{Reset: duration(r, 200*time.Millisecond, time.Second)}
+		withDescription("low bandwidth", packetFaultMaker("narrow", randomLinks,
+			func(r *rand.Rand) harness.Shape { return harness.Shape{Rate: 4_000 + r.Int64N(28_000)} })),
+		withDescription("heavy loss between two nodes", packetFaultMaker(flakyName, linksOfRandomPair,
+			func(r *rand.Rand) harness.Shape { return harness.Shape{Loss: randomFloat(r, 0.5, 0.7)} })),
+		asOptIn("every third packet is lost",
+			packetFaultMaker("nth", randomLinks, func(*rand.Rand) harness.Shape { return harness.Shape{Nth: 3} })),
+		asOptIn("Docker only: a node's TCP connections to its peers are reset every 0.2 to 1 s",
+			packetFaultMaker(resetName, linksOfRandomNode, func(r *rand.Rand) harness.Shape {
+				return harness.Shape{Reset: randomDuration(r, 200*time.Millisecond, time.Second)}
 			})),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
@@ -72,16 +70,17 @@ var packets = Kind{
 	Containers: "iptables, and a packet queue",
 	Simulated:  "delayed and lost messages",
 	Proof:      "packets changed or delayed; sockets closed",
-	Able:       has[harness.Shaper],
-	needs:      "shape links",
+	Able:       hasCapability[harness.Shaper],
+	capability: "shape links",
 }
 
-// shaping returns a named fault that degrades links.
-func shaping(name string, links func(*rand.Rand, []harness.NodeID) []harness.Link,
-	draw func(*rand.Rand) harness.Shape,
+// packetFaultMaker returns a named fault that degrades links.
+func packetFaultMaker(
+	name string, links func(*rand.Rand, []harness.NodeID) []harness.Link, draw func(*rand.Rand) harness.Shape,
 ) schedule.Maker {
 	return schedule.Maker{
-		Name: name, Nodes: 2,
+		Name:  name,
+		Nodes: 2,
 		Make: func(r *rand.Rand, nodes []harness.NodeID) harness.Fault {
 			shape := draw(r)
 			return harness.Fault{Links: links(r, nodes), Shape: &shape}
@@ -90,21 +89,21 @@ func shaping(name string, links func(*rand.Rand, []harness.NodeID) []harness.Lin
 }
 
 // Name returns "packet", followed by the selected fault names, if any.
-func (p *Packet) Name() string { return packets.title(p.Names) }
+func (p *Packet) Name() string { return packetFaults.title(p.Names) }
 
 func (p *Packet) kinds() []string { return []string{PacketKind} }
 
 // Meet asks the store whether all of its nodes talk to each other.
 func (p *Packet) Meet(t harness.Target) {
 	g, ok := t.(harness.Gossiper)
-	p.idle = ok && !g.Gossips()
+	p.allowIdleLinks = ok && !g.Gossips()
 }
 
 // Check requires a cluster of at least two nodes that can shape links. It must support all named
 // faults or, without names, at least one. Check records which.
 func (p *Packet) Check(c harness.Cluster) (err error) {
-	if err = packets.check(c, p.Names); err == nil {
-		p.ability, err = packets.ability(c, p.Names, c.(harness.Shaper).Shapes(),
+	if err = packetFaults.checkSupported(c, p.Names); err == nil {
+		p.faultSupport, err = packetFaults.supportOn(c, p.Names, c.(harness.Shaper).Shapes(),
 			func(f harness.Fault) []string { return f.Shape.Does() })
 	}
 	return err
@@ -112,48 +111,46 @@ func (p *Packet) Check(c harness.Cluster) (err error) {
 
 // Plan schedules faults, one at a time.
 func (p *Packet) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plan := packets.draw(r, nodes, span, p.Timing, p.either(p.Names))
+	plan := packetFaults.planFaults(r, nodes, span, p.Timing, p.requestedOrSupported(p.Names))
 	for i, f := range plan {
-		if p.idle && f.Name == flaky {
+		if p.allowIdleLinks && f.Name == flakyName {
 			plan[i].Links = linksOf(nodes, f.Links[0].From)
 		}
 	}
 	return plan
 }
 
-// someLinks draws the links of one node, of a minority, or all.
-func someLinks(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
-	order := shuffled(r, nodes)
-	bad := order
+// randomLinks draws the links of one node, of a minority, or all.
+func randomLinks(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
+	order := shuffledCopy(r, nodes)
+	affected := order
 	switch r.IntN(3) {
 	case 0:
-		bad = order[:1]
+		affected = order[:1]
 	case 1:
-		bad = order[:max(1, (len(order)-1)/2)]
+		affected = order[:max(1, (len(order)-1)/2)]
 	}
-	return linksOf(nodes, bad...)
+	return linksOf(nodes, affected...)
 }
 
-// oneNode draws the links of one node.
-func oneNode(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
+func linksOfRandomNode(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
 	return linksOf(nodes, nodes[r.IntN(len(nodes))])
 }
 
 // linksOf returns the links from and to some of the nodes.
-func linksOf(nodes []harness.NodeID, bad ...harness.NodeID) []harness.Link {
+func linksOf(nodes []harness.NodeID, affected ...harness.NodeID) []harness.Link {
 	return slices.DeleteFunc(grudge.All(nodes), func(l harness.Link) bool {
-		return !slices.Contains(bad, l.From) && !slices.Contains(bad, l.To)
+		return !slices.Contains(affected, l.From) && !slices.Contains(affected, l.To)
 	})
 }
 
-// onePair draws the two links between two nodes.
-func onePair(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
-	order := shuffled(r, nodes)
+func linksOfRandomPair(r *rand.Rand, nodes []harness.NodeID) []harness.Link {
+	order := shuffledCopy(r, nodes)
 	_ = r.IntN(3) // keeps the random sequence of stored seeds
 	return []harness.Link{{From: order[0], To: order[1]}, {From: order[1], To: order[0]}}
 }
 
-func shuffled(r *rand.Rand, nodes []harness.NodeID) []harness.NodeID {
+func shuffledCopy(r *rand.Rand, nodes []harness.NodeID) []harness.NodeID {
 	order := slices.Clone(nodes)
 	r.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
 	return order
@@ -161,105 +158,111 @@ func shuffled(r *rand.Rand, nodes []harness.NodeID) []harness.NodeID {
 
 // Inject shapes the fault's links. It verifies that the fault had no packet counters before, and
 // afterwards has one for exactly its links. The effect on packets is verified by Heal.
-func (p *Packet) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (p *Packet) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e := proof{&harness.Evidence{}, now}
+	e := evidenceRecorder{&harness.Evidence{}, now}
 	cl, ok := c.(harness.Shaper)
 	if !ok || len(f.Links) == 0 || f.Shape == nil {
-		e.problem("the cluster cannot shape links, or the fault names none, or no shape")
+		e.addProblem("the cluster cannot shape links, or the fault names none, or no shape")
 		return *e.Evidence, fmt.Errorf("inject %s: nothing to shape", f.ID)
 	}
-	if err := p.lock.hold(ctx, e, injecting, f); err != nil {
+	if err := p.lock.acquireForStep(ctx, e, injectStep, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer p.lock.release()
-	p.expectNone(ctx, e, cl, before, f)
+
+	p.expectNoShaping(ctx, e, cl, phaseBefore, f)
 	if err := cl.Shape(ctx, f.ID, f.Links, *f.Shape); err != nil {
-		e.problem("links were not shaped: %v", err)
+		e.addProblem("links were not shaped: %v", err)
 		return *e.Evidence, fmt.Errorf("shape links of %s: %w", f.ID, err)
 	}
+
 	e.Injected = now()
-	p.count(ctx, e, cl, f)
+	p.recordShapedPackets(ctx, e, cl, f)
 	return *e.Evidence, nil
 }
 
 // Heal verifies that the shaping is still active and has changed or delayed packets, removes it,
 // and verifies that its counters are gone.
-func (p *Packet) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (p *Packet) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr := proof{e, now}
+	pr := evidenceRecorder{e, now}
 	cl, ok := c.(harness.Shaper)
 	if !ok {
 		return fmt.Errorf("heal %s: the cluster cannot shape links", f.ID)
 	}
-	if err := p.lock.hold(ctx, pr, healing, f); err != nil {
+	if err := p.lock.acquireForStep(ctx, pr, healStep, f); err != nil {
 		return err
 	}
 	defer p.lock.release()
+
 	if e.Injected > 0 {
-		awaitHit(ctx, func() bool {
+		awaitEffect(ctx, func() bool {
 			hit, err := cl.Shaped(ctx, f.ID)
-			return err != nil || slices.ContainsFunc(slices.Collect(maps.Values(hit)),
-				func(n uint64) bool {
-					return n > 0
-				})
+			return err != nil ||
+				slices.ContainsFunc(slices.Collect(maps.Values(hit)), func(n uint64) bool { return n > 0 })
 		})
 	}
-	if e.Injected > 0 && p.count(ctx, pr, cl, f) && e.Hit == 0 {
+
+	if e.Injected > 0 && p.recordShapedPackets(ctx, pr, cl, f) && e.Hit == 0 {
 		switch {
 		case f.On != nil: // its node may just have left; the runner requires a hit of some fault
-			pr.probe(during, "its links were idle", true, true)
+			pr.addProbe(phaseDuring, "its links were idle", true, true)
 		case f.Shape.Reset > 0:
-			pr.missed("no connection was reset: the nodes had no TCP connection over the links")
+			pr.markMissed("no connection was reset: the nodes had no TCP connection over the links")
 		default:
-			pr.missed("no packet was changed or held up: nothing was sent over the links")
+			pr.markMissed("no packet was changed or held up: nothing was sent over the links")
 		}
 	}
+
 	if err := retry(ctx, func() error { return cl.Unshape(ctx, f.ID) }); err != nil {
-		pr.problem("it was not healed: %v", err)
+		pr.addProblem("it was not healed: %v", err)
 		return fmt.Errorf("undo the shaping of %s: %w", f.ID, err)
 	}
+
 	e.Healed = now()
-	p.expectNone(ctx, pr, cl, after, f)
+	p.expectNoShaping(ctx, pr, cl, phaseAfter, f)
 	return nil
 }
 
-// count records how many packets the fault has changed or delayed, and verifies that exactly its
-// links are shaped. It returns false if the counters could not be read.
-func (p *Packet) count(ctx context.Context, e proof, cl harness.Shaper, f harness.Fault) bool {
+// recordShapedPackets records how many packets the fault has changed or delayed, and verifies that
+// exactly its links are shaped. It returns false if the counters could not be read.
+func (p *Packet) recordShapedPackets(ctx context.Context, e evidenceRecorder, cl harness.Shaper, f harness.Fault) bool {
 	hit, err := cl.Shaped(ctx, f.ID)
 	if err != nil {
-		e.problem("during: the shaped packets could not be counted: %v", err)
+		e.addProblem("during: the shaped packets could not be counted: %v", err)
 		return false
 	}
-	met := 0
+
+	affected := 0
 	e.Hit = 0
 	for _, n := range hit {
 		e.Hit += n
 		if n > 0 {
-			met++
+			affected++
 		}
 	}
+
 	same := len(hit) == len(f.Links) && !slices.ContainsFunc(f.Links, func(l harness.Link) bool {
 		_, ok := hit[l]
 		return !ok
 	})
-	e.probe(during, fmt.Sprintf("%d links shaped (%d met packets)", len(f.Links), met), true, same)
+	e.addProbe(phaseDuring, fmt.Sprintf("%d links shaped (%d met packets)", len(f.Links), affected), true, same)
 	if !same {
-		e.problem("during: %d links are shaped, not the fault's %d", len(hit), len(f.Links))
+		e.addProblem("during: %d links are shaped, not the fault's %d", len(hit), len(f.Links))
 	}
 	return true
 }
 
-// expectNone verifies that the cluster has no shaping for the fault.
-func (p *Packet) expectNone(ctx context.Context, e proof, cl harness.Shaper, when string,
-	f harness.Fault,
+// expectNoShaping verifies that the cluster has no shaping for the fault.
+func (p *Packet) expectNoShaping(
+	ctx context.Context, e evidenceRecorder, cl harness.Shaper, when string, f harness.Fault,
 ) {
 	_, err := cl.Shaped(ctx, f.ID)
-	e.probe(when, "links shaped", false, err == nil)
+	e.addProbe(when, "links shaped", false, err == nil)
 	if err == nil {
-		e.problem("%s: its links are shaped", when)
+		e.addProblem("%s: its links are shaped", when)
 	}
 }

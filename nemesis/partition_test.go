@@ -15,7 +15,7 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-func planned(t *testing.T, names ...string) []harness.Fault {
+func planPartitions(t *testing.T, names ...string) []harness.Fault {
 	t.Helper()
 	c := fake.New(5)
 	p := &Partition{Names: names}
@@ -24,42 +24,40 @@ func planned(t *testing.T, names ...string) []harness.Fault {
 	}
 	plan := p.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute)
 	if err := schedule.Validate(plan, c.Nodes(), time.Minute); err != nil || len(plan) == 0 {
-		t.Fatalf("%d faults, %v", len(plan), err)
+		t.Fatalf("%d faults, %v; want a valid plan with faults", len(plan), err)
 	}
 	return plan
 }
 
 func TestFlappingLinkIsBlockedRepeatedly(t *testing.T) {
-	plan := planned(t, "flapping")
+	plan := planPartitions(t, "flapping")
 	again := 0
 	for i, f := range plan {
-		if f.Name != "flapping" || len(f.Links) != 2 || f.Stop-f.Start > flapEvery ||
-			f.Stop-f.Start < flapEvery/2 {
-			t.Errorf("%+v", f)
+		if f.Name != "flapping" || len(f.Links) != 2 || f.Stop-f.Start > flapInterval ||
+			f.Stop-f.Start < flapInterval/2 {
+			t.Errorf("got %+v, want two links that flap for %v to %v", f, flapInterval/2, flapInterval)
 		}
 		if i > 0 && slices.Equal(f.Links, plan[i-1].Links) {
 			again++
-			if f.Start-plan[i-1].Stop != flapEvery {
-				t.Errorf("%s begins %v after the end of the one before", f.ID,
-					f.Start-plan[i-1].Stop)
+			if f.Start-plan[i-1].Stop != flapInterval {
+				t.Errorf("%s begins %v after the end of the one before", f.ID, f.Start-plan[i-1].Stop)
 			}
 		}
 	}
+
 	if again == 0 {
 		t.Errorf("no link was cut twice: %+v", plan)
 	}
 }
 
 func TestStutteringNodeIsPausedRepeatedly(t *testing.T) {
-	plan := (&Pause{Names: []string{"stutter"}}).Plan(rand.New(rand.NewPCG(1, 1)),
-		fake.New(5).Nodes(), time.Minute)
+	plan := (&Pause{Names: []string{"stutter"}}).Plan(rand.New(rand.NewPCG(1, 1)), fake.New(5).Nodes(), time.Minute)
 	again := 0
 	for i, f := range plan {
 		if f.Name != "stutter" || len(f.Nodes) != 1 || f.Stop-f.Start > stutterHeld {
-			t.Errorf("%+v", f)
+			t.Errorf("got %+v, want one node that stutters for at most %v", f, stutterHeld)
 		}
-		if i > 0 && f.Start-plan[i-1].Stop == stutterRuns && slices.Equal(f.Nodes,
-			plan[i-1].Nodes) {
+		if i > 0 && f.Start-plan[i-1].Stop == stutterRuns && slices.Equal(f.Nodes, plan[i-1].Nodes) {
 			again++
 		}
 	}
@@ -69,7 +67,7 @@ func TestStutteringNodeIsPausedRepeatedly(t *testing.T) {
 }
 
 func TestExplicitGroupsArePartitioned(t *testing.T) {
-	for _, f := range planned(t, "n1-n2_n3") {
+	for _, f := range planPartitions(t, "n1-n2_n3") {
 		want := []harness.Link{
 			{From: "n1", To: "n3"},
 			{From: "n2", To: "n3"},
@@ -91,7 +89,7 @@ func TestClientPartitionsBlockOnlyClientLinks(t *testing.T) {
 		"client-one": 1, "client-minority": 2,
 		"client-majority": 3, "client-one-way": 1, "clients_n4-n5": 2,
 	} {
-		for _, f := range planned(t, name) {
+		for _, f := range planPartitions(t, name) {
 			to, from := map[harness.NodeID]bool{}, map[harness.NodeID]bool{}
 			for _, l := range f.Links {
 				switch harness.Clients {
@@ -103,8 +101,8 @@ func TestClientPartitionsBlockOnlyClientLinks(t *testing.T) {
 					t.Errorf("%s cuts %v, which is between nodes", name, l)
 				}
 			}
-			if name == "client-one-way" && len(to)+len(from) != 1 || name != "client-one-way" &&
-				(len(to) != side || !maps.Equal(to, from)) {
+			if name == "client-one-way" && len(to)+len(from) != 1 ||
+				name != "client-one-way" && (len(to) != side || !maps.Equal(to, from)) {
 				t.Errorf("%s cuts %v", name, f.Links)
 			}
 		}
@@ -117,7 +115,7 @@ func TestClientPartitionIsVerifiedOnClientLinks(t *testing.T) {
 		true:  "during: 1 of 2 links were not blocked, among them clients->n2",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c, now := stage(t)
+			c, now := startFakeCluster(t)
 			c.Break(func(d *fake.Defects) { d.CutLeaks = leak })
 			f := harness.Fault{
 				ID: "f1", Kind: PartitionKind, Name: "client-one",
@@ -125,21 +123,22 @@ func TestClientPartitionIsVerifiedOnClientLinks(t *testing.T) {
 					{From: harness.Clients, To: "n2"}, {From: "n2", To: harness.Clients},
 				},
 			}
+
 			p := &Partition{}
 			e, err := p.Inject(t.Context(), c, f, now)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if c.Send("n2", harness.Clients) || !c.Send("n2", "n1") || !c.Send(harness.Clients,
-				"n1") {
+			if c.Send("n2", harness.Clients) || !c.Send("n2", "n1") || !c.Send(harness.Clients, "n1") {
 				t.Error(
 					"n2 answers clients, or nodes do not hear each other, or clients hear nobody",
 				)
 			}
+
 			if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !c.Healthy() {
-				t.Fatal(err)
+				t.Fatalf("Heal() = %v, want nil and a healthy cluster", err)
 			}
-			if got := problems(e); e.Proven() == leak || !strings.HasPrefix(got, want) {
+			if got := joinProblems(e); e.Proven() == leak || !strings.HasPrefix(got, want) {
 				t.Errorf("leaks %v: problems %q, want %q", leak, got, want)
 			}
 		})
@@ -151,7 +150,7 @@ func TestClientPartitionIsVerifiedOnClientLinks(t *testing.T) {
 func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 	for _, dead := range []int{1, 5} {
 		synctest.Test(t, func(t *testing.T) {
-			c, now := stage(t)
+			c, now := startFakeCluster(t)
 			c.Break(func(d *fake.Defects) { d.Homeless = true })
 			all := func(do func(context.Context, harness.NodeID) error) {
 				for _, n := range c.Nodes()[5-dead:] {
@@ -160,16 +159,15 @@ func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 					}
 				}
 			}
+
 			all(c.Kill)
-			f := harness.Fault{
-				ID: "f1", Kind: PartitionKind, Name: "isolate",
-				Nodes: []harness.NodeID{"n5"},
-			}
+			f := harness.Fault{ID: "f1", Kind: PartitionKind, Name: "isolate", Nodes: []harness.NodeID{"n5"}}
 			p := &Partition{}
 			e, err := p.Inject(t.Context(), c, f, now)
 			if err != nil || len(e.Problems) > 0 {
 				t.Fatalf("%d dead: inject: %v, %+v", dead, err, e)
 			}
+
 			all(c.Restart)
 			c.Send("n1", "n5")
 			all(c.Kill)
@@ -181,20 +179,17 @@ func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 }
 
 // A fault with nodes but no links, such as one whose role was resolved, isolates those nodes.
-func TestASideWithoutLinksIsCutOff(t *testing.T) {
+func TestSideWithoutLinksIsCutOff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
-		f := harness.Fault{
-			ID: "f1", Kind: PartitionKind, Name: "coordinator",
-			Nodes: []harness.NodeID{"n2"},
-		}
+		c, now := startFakeCluster(t)
+		f := harness.Fault{ID: "f1", Kind: PartitionKind, Name: "coordinator", Nodes: []harness.NodeID{"n2"}}
 		p := &Partition{}
 		e, err := p.Inject(t.Context(), c, f, now)
 		if err != nil || c.Send("n2", "n1") || c.Send("n5", "n2") || !c.Send("n1", "n3") {
 			t.Fatalf("%v: n2 is not cut off, or others are", err)
 		}
 		if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() || !c.Healthy() {
-			t.Fatalf("%v, %+v", err, e)
+			t.Fatalf("%v, %+v; want a verified fault and a healthy cluster", err, e)
 		}
 	})
 }
@@ -209,7 +204,7 @@ func TestFaultTargetsTheNamedNodes(t *testing.T) {
 		for _, f := range n.Plan(rand.New(rand.NewPCG(1, 1)), fake.New(5).Nodes(), time.Minute) {
 			if f.Name == "n4-n2-n4" {
 				if named++; !slices.Equal(f.Nodes, []harness.NodeID{"n2", "n4"}) {
-					t.Errorf("%s: %+v", n.Name(), f)
+					t.Errorf("%s: %+v, want the nodes n2 and n4", n.Name(), f)
 				}
 			}
 		}
@@ -220,28 +215,30 @@ func TestFaultTargetsTheNamedNodes(t *testing.T) {
 }
 
 func TestOptInFaultsArePlannedOnlyByName(t *testing.T) {
-	for _, f := range planned(t) {
+	for _, f := range planPartitions(t) {
 		if f.Role != nil || f.Name == "flapping" {
 			t.Errorf("%s was planned without being asked for: %+v", f.ID, f)
 		}
 	}
+
 	names := map[string]bool{}
 	for _, f := range (&Kill{Names: []string{"coordinator", "replicas", "hint-holder"}}).Plan(
 		rand.New(rand.NewPCG(1, 1)), fake.New(5).Nodes(), time.Minute) {
 		if f.Role == nil || f.Role.Name != f.Name || len(f.Nodes) > 0 ||
 			(f.Role.Count > 0) != (f.Name == harness.Replicas) {
-			t.Errorf("%+v", f)
+			t.Errorf("got %+v, want a fault with the role of its name and no nodes", f)
 		}
 		names[f.Name] = true
 	}
+
 	if len(names) != 3 {
-		t.Errorf("planned %v", names)
+		t.Errorf("planned %v, want 3 names", names)
 	}
 }
 
-func TestARoleOfAllNodesLeavesNothingToCut(t *testing.T) {
+func TestRoleOfAllNodesLeavesNothingToCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		f := harness.Fault{
 			ID: "f1", Kind: PartitionKind, Name: harness.PreferenceList, Nodes: c.Nodes(),
 			Role: &harness.Role{Name: harness.PreferenceList},

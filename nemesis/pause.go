@@ -26,18 +26,18 @@ type Pause struct {
 	Names  []string
 	Timing schedule.Timing // fault durations and gaps
 
-	registered
+	registryHolder
 	layout harness.Layout // set by Check
 }
 
-var pauses = Kind{
+var pauseFaults = Kind{
 	Name: PauseKind,
-	Faults: append(roles(),
-		one.fault("one", nil),
-		minority.fault("minority", nil),
-		optIn("", majority.fault("majority", nil)),
-		optIn("", all.fault("all", nil)),
-		optIn("one node is paused and resumed repeatedly", one.fault(stutter, nil)),
+	Faults: append(roleFaultMakers(),
+		targetOne.faultMaker("one", nil),
+		targetMinority.faultMaker("minority", nil),
+		asOptIn("", targetMajority.faultMaker("majority", nil)),
+		asOptIn("", targetAll.faultMaker("all", nil)),
+		asOptIn("one node is paused and resumed repeatedly", targetOne.faultMaker(stutterName, nil)),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Pause{Names: names, Timing: t}
@@ -45,13 +45,13 @@ var pauses = Kind{
 	Containers: "the Docker Engine",
 	Simulated:  "frozen messages",
 	Proof:      "the state of each process",
-	Able:       has[harness.Pauser],
-	needs:      "pause nodes",
+	Able:       hasCapability[harness.Pauser],
+	capability: "pause nodes",
 }
 
-// stutter pauses and resumes one node repeatedly, so that it answers requests late. A schedule has
-// a separate fault for each pause.
-const stutter = "stutter"
+// stutterName pauses and resumes one node repeatedly, so that it answers requests late. A schedule
+// has a separate fault for each pause.
+const stutterName = "stutter"
 
 const (
 	stutterHeld = 1200 * time.Millisecond // longer than the request timeout
@@ -59,21 +59,22 @@ const (
 )
 
 // Name returns "pause", followed by the selected fault names, if any.
-func (p *Pause) Name() string { return pauses.title(p.Names) }
+func (p *Pause) Name() string { return pauseFaults.title(p.Names) }
 
 func (p *Pause) kinds() []string { return []string{PauseKind} }
 
 // Check requires a cluster that can pause processes, and known fault names.
 func (p *Pause) Check(c harness.Cluster) error {
 	p.layout = harness.LayoutOf(c)
-	return pauses.plus(listed(p.Names, c.Nodes())).check(c, p.Names)
+	return pauseFaults.withFaults(explicitNodeMakers(p.Names, c.Nodes())).checkSupported(c, p.Names)
 }
 
 // Plan schedules pauses, one at a time.
 func (p *Pause) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var plan []harness.Fault
-	for _, f := range pauses.plus(listed(p.Names, nodes)).within(p.layout).draw(r, nodes, span, p.Timing, p.Names) {
-		if f.Name == stutter {
+	for _, f := range pauseFaults.withFaults(explicitNodeMakers(p.Names, nodes)).forLayout(p.layout).planFaults(r,
+		nodes, span, p.Timing, p.Names) {
+		if f.Name == stutterName {
 			plan = append(plan, splitRepeating(f, stutterHeld, stutterRuns)...)
 			continue
 		}
@@ -84,35 +85,39 @@ func (p *Pause) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 
 // Inject pauses the fault's nodes. It verifies that they were running before and are paused
 // afterwards, and that a node that no fault pauses still runs.
-func (p *Pause) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (p *Pause) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg := proof{&harness.Evidence{}, now}, p.registry()
+	e, reg := evidenceRecorder{&harness.Evidence{}, now}, p.registry()
 	cl, ok := c.(harness.Pauser)
 	if !ok || len(f.Nodes) == 0 {
-		e.problem("the cluster cannot pause nodes, or the fault names none")
+		e.addProblem("the cluster cannot pause nodes, or the fault names none")
 		return *e.Evidence, fmt.Errorf("inject %s: no node to pause", f.ID)
 	}
-	if err := reg.hold(ctx, e, injecting, f); err != nil {
+	if err := reg.lockAndRecordExits(ctx, e, injectStep, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	whom := reg.notDead(ctx, e, f.Nodes)
+
+	whom := reg.skipDeadNodes(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.missed("all of its nodes were dead, so there was nobody to pause")
+		e.markMissed("all of its nodes were dead, so there was nobody to pause")
 		return *e.Evidence, nil
 	}
+
 	for _, n := range whom {
-		p.expect(ctx, e, cl, before, n, reg.isPaused(n))
+		p.expectPaused(ctx, e, cl, phaseBefore, n, reg.isPaused(n))
 	}
+
 	var errs []error
 	for _, n := range whom {
 		reg.markPaused(n, f.ID)
 		if err := cl.Pause(ctx, n); err != nil {
-			e.problem("%s was not paused: %v", n, err)
+			e.addProblem("%s was not paused: %v", n, err)
 			errs = append(errs, fmt.Errorf("pause %s: %w", n, err))
 		}
 	}
+
 	if len(errs) < len(whom) {
 		e.Injected = now()
 		p.verifyActive(ctx, e, cl, c.Nodes(), f)
@@ -122,63 +127,67 @@ func (p *Pause) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 
 // Heal resumes the fault's nodes, except those that another fault also pauses. It verifies that
 // they were still paused before and are running afterwards.
-func (p *Pause) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (p *Pause) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr, reg := proof{e, now}, p.registry()
+	pr, reg := evidenceRecorder{e, now}, p.registry()
 	cl, ok := c.(harness.Pauser)
 	if !ok {
 		return fmt.Errorf("heal %s: the cluster cannot resume nodes", f.ID)
 	}
-	if err := reg.hold(ctx, pr, healing, f); err != nil {
+	if err := reg.lockAndRecordExits(ctx, pr, healStep, f); err != nil {
 		return err
 	}
 	defer reg.release()
+
 	if e.Injected > 0 {
 		for _, n := range reg.endedPauses[f.ID] {
-			pr.probe(during, fmt.Sprintf("%s paused until it was killed", n), true, true)
+			pr.addProbe(phaseDuring, fmt.Sprintf("%s paused until it was killed", n), true, true)
 		}
 		p.verifyActive(ctx, pr, cl, c.Nodes(), f)
 	}
+
 	delete(reg.endedPauses, f.ID)
 	var errs []error
 	for _, n := range f.Nodes {
-		if unmark(reg.paused, n, f.ID) || reg.isDead(n) {
+		if removeFaultMark(reg.paused, n, f.ID) || reg.isDead(n) {
 			continue
 		}
 		if err := retry(ctx, func() error { return cl.Resume(ctx, n) }); err != nil {
-			pr.problem("%s was not resumed: %v", n, err)
+			pr.addProblem("%s was not resumed: %v", n, err)
 			errs = append(errs, fmt.Errorf("resume %s: %w", n, err))
 		}
 	}
+
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
+
 	e.Healed = now()
 	for _, n := range f.Nodes {
-		p.expect(ctx, pr, cl, after, n, reg.isPaused(n))
+		p.expectPaused(ctx, pr, cl, phaseAfter, n, reg.isPaused(n))
 	}
 	return nil
 }
 
 // verifyActive verifies that the fault's nodes are still paused, unless they were killed, and that
 // one other node still runs.
-func (p *Pause) verifyActive(ctx context.Context, e proof, cl harness.Pauser,
-	nodes []harness.NodeID, f harness.Fault,
+func (p *Pause) verifyActive(
+	ctx context.Context, e evidenceRecorder, cl harness.Pauser, nodes []harness.NodeID, f harness.Fault,
 ) {
 	reg := p.registry()
 	for _, n := range f.Nodes {
 		if slices.Contains(reg.paused[n], f.ID) {
-			p.expect(ctx, e, cl, during, n, true)
+			p.expectPaused(ctx, e, cl, phaseDuring, n, true)
 		}
 	}
-	if i := slices.IndexFunc(nodes, reg.serves); i >= 0 {
-		p.expect(ctx, e, cl, during, nodes[i], false)
+	if i := slices.IndexFunc(nodes, reg.isRunning); i >= 0 {
+		p.expectPaused(ctx, e, cl, phaseDuring, nodes[i], false)
 	}
 }
 
-func (p *Pause) expect(ctx context.Context, e proof, cl harness.Pauser, when string,
-	n harness.NodeID, want bool,
+func (p *Pause) expectPaused(
+	ctx context.Context, e evidenceRecorder, cl harness.Pauser, when string, n harness.NodeID, want bool,
 ) {
-	e.state(when, n, "paused", want, func() (bool, error) { return cl.Paused(ctx, n) })
+	e.checkNodeState(when, n, "paused", want, func() (bool, error) { return cl.Paused(ctx, n) })
 }

@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	sightEvery = 15 * time.Millisecond
+	pointPollInterval = 15 * time.Millisecond
 	// A node has reachLimit to come to a point, from its first call on a data file if it is
 	// starting. It may take startLimit to make that call.
 	reachLimit, startLimit = 2500 * time.Millisecond, 15 * time.Second
@@ -22,99 +22,107 @@ const (
 	followLimit = 400 * time.Millisecond
 )
 
-// extraTime returns how much longer a node may take to come to a point that is rare.
-func extraTime(p harness.Point) time.Duration {
+// extraTimeToReach returns how much longer a node may take to come to a point that is rare.
+func extraTimeToReach(p harness.Point) time.Duration {
 	if tracer.IsCleanup(p) && !p.Starting {
 		return tracer.CleanupPatience
 	}
 	return 0
 }
 
-// aiming holds threads for one fault, and records that.
-type aiming struct {
+// threadHoldInjector holds threads for one fault, and records that.
+type threadHoldInjector struct {
 	holder  harness.ThreadHolder
 	restart harness.Killer // set if the nodes are restarted to reach the point
-	proof
+	evidenceRecorder
 }
 
-// holdAll holds a thread of each node. The first node to reach a point chooses it for the others.
-func (a aiming) holdAll(ctx context.Context, nodes []harness.NodeID, p harness.Point) {
+// holdThreads holds a thread of each node. The first node to reach a point chooses it for the
+// others.
+func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.NodeID, p harness.Point) {
 	sightings, errs := make([]harness.Sighting, len(nodes)), make([]error, len(nodes))
 	choosing, chosen := context.WithCancel(ctx)
 	defer chosen()
+
 	var first sync.Once
 	var holding sync.WaitGroup
 	for i, n := range nodes {
 		holding.Go(func() {
-			s, err := a.hold(choosing, n, p)
+			s, err := t.holdThread(choosing, n, p)
 			if s.Reached != nil {
-				first.Do(func() { a.Reached = s.Reached })
+				first.Do(func() { t.Reached = s.Reached })
 				chosen()
 			}
-			if err == nil && choosing.Err() != nil && ctx.Err() == nil && a.restart == nil &&
-				(s.Reached == nil || s.Reached.String() != a.Reached.String()) {
-				brief, cancel := context.WithTimeout(ctx, followLimit+extraTime(*a.Reached))
+			if err == nil && choosing.Err() != nil && ctx.Err() == nil && t.restart == nil &&
+				(s.Reached == nil || s.Reached.String() != t.Reached.String()) {
+				brief, cancel := context.WithTimeout(ctx, followLimit+extraTimeToReach(*t.Reached))
 				defer cancel()
 				passed := s.Passed
-				s, err = a.hold(brief, n, *a.Reached)
+				s, err = t.holdThread(brief, n, *t.Reached)
 				s.Passed = append(s.Passed, passed...)
 			}
 			sightings[i], errs[i] = s, err
 		})
 	}
+
 	holding.Wait()
 	for i, n := range nodes {
 		s := sightings[i]
-		a.Passed = slices.Compact(slices.Sorted(slices.Values(append(a.Passed, s.Passed...))))
+		t.Passed = slices.Compact(slices.Sorted(slices.Values(append(t.Passed, s.Passed...))))
 		switch {
 		case errs[i] != nil:
-			a.problem("no thread of %s was held: %v", n, errs[i])
-		case s.MissingFunction != "" && a.Reached == nil:
-			a.MissingFunction = s.MissingFunction
-			a.probe(during, fmt.Sprintf("the program of %s has no function %s", n, s.MissingFunction), true, true)
+			t.addProblem("no thread of %s was held: %v", n, errs[i])
+		case s.MissingFunction != "" && t.Reached == nil:
+			t.MissingFunction = s.MissingFunction
+			t.addProbe(phaseDuring,
+				fmt.Sprintf("the program of %s has no function %s", n, s.MissingFunction), true, true)
 		case s.Reached == nil:
-			a.probe(during, fmt.Sprintf("%s did not come to the point", n), true, true)
+			t.addProbe(phaseDuring, fmt.Sprintf("%s did not come to the point", n), true, true)
 		case s.Previous != "" && !s.Reached.After:
-			a.probe(during, fmt.Sprintf("%s was held %s and %s", n, s.Previous, s.Reached), true, true)
+			t.addProbe(phaseDuring, fmt.Sprintf("%s was held %s and %s", n, s.Previous, s.Reached), true, true)
 		default:
-			a.probe(during, fmt.Sprintf("%s was held %s", n, s.Reached), true, true)
+			t.addProbe(phaseDuring, fmt.Sprintf("%s was held %s", n, s.Reached), true, true)
 		}
 	}
 }
 
-// hold aims at a point on a node, and waits until a thread is held there, or for a limited time.
-// The end of ctx only ends the wait.
-func (a aiming) hold(ctx context.Context, n harness.NodeID, p harness.Point,
+// holdThread aims at a point on a node, and waits until a thread is held there, or for a limited
+// time. The end of ctx only ends the wait.
+func (t threadHoldInjector) holdThread(
+	ctx context.Context, n harness.NodeID, p harness.Point,
 ) (s harness.Sighting, err error) {
-	calls, limit := context.WithoutCancel(ctx), reachLimit+extraTime(p)
-	if a.restart != nil {
-		err, limit = a.restart.Kill(ctx, n), startLimit
+	calls, limit := context.WithoutCancel(ctx), reachLimit+extraTimeToReach(p)
+	if t.restart != nil {
+		err, limit = t.restart.Kill(ctx, n), startLimit
 	}
 	if err == nil {
-		err = a.holder.Aim(calls, n, p)
+		err = t.holder.Aim(calls, n, p)
 	}
 	if err != nil {
 		return s, err
 	}
+
 	var starting sync.WaitGroup
 	defer starting.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if a.restart != nil {
+
+	if t.restart != nil {
 		starting.Go(func() {
 			// It is cut short. The next start reports a node that cannot run.
-			if errors.Is(a.restart.Restart(ctx, n), harness.ErrEnded) {
+			if errors.Is(t.restart.Restart(ctx, n), harness.ErrEnded) {
 				cancel()
 			}
 		})
 	}
-	for deadline := a.now() + limit; ; {
-		more := ctxtime.Sleep(ctx, sightEvery) && a.now() < deadline
-		if s, err = a.holder.Aimed(calls, n); err != nil || s.Reached != nil || !more {
+
+	for deadline := t.now() + limit; ; {
+		more := ctxtime.Sleep(ctx, pointPollInterval) && t.now() < deadline
+		if s, err = t.holder.Aimed(calls, n); err != nil || s.Reached != nil || !more {
 			return s, err
 		}
 		if len(s.Passed) > 0 {
-			deadline = min(deadline, a.now()+reachLimit+extraTime(p))
+			deadline = min(deadline, t.now()+reachLimit+extraTimeToReach(p))
 		}
 	}
 }

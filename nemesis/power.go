@@ -26,18 +26,18 @@ type Power struct {
 	Names  []string
 	Timing schedule.Timing // fault durations and gaps
 
-	registered
-	zoned
+	registryHolder
+	zonePlanner
 	layout harness.Layout // set by Check
 }
 
-var powerLosses = Kind{
+var powerFaults = Kind{
 	Name: PowerKind,
-	Faults: append(roles(),
-		one.fault("one", nil),
-		minority.fault("minority", nil),
-		majority.fault("majority", nil),
-		all.fault("all", nil),
+	Faults: append(roleFaultMakers(),
+		targetOne.faultMaker("one", nil),
+		targetMinority.faultMaker("minority", nil),
+		targetMajority.faultMaker("majority", nil),
+		targetAll.faultMaker("all", nil),
 		zoneFault(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
@@ -46,15 +46,15 @@ var powerLosses = Kind{
 	Containers: "ext4 on a loop device is shut down",
 	Proof:      "an unsynced canary is gone, a synced one is intact",
 	Able: func(c harness.Cluster) bool {
-		return has[harness.PowerCutter](c) && has[harness.Killer](c)
+		return hasCapability[harness.PowerCutter](c) && hasCapability[harness.Killer](c)
 	},
-	needs: "cut the power of nodes",
-	why: "the run itself must start the nodes in Docker, on disks of its own: " +
+	capability: "cut the power of nodes",
+	whyUnsupported: "the run itself must start the nodes in Docker, on disks of its own: " +
 		"use a target file with an image and a data directory",
 }
 
 // Name returns "power", followed by the selected fault names, if any.
-func (p *Power) Name() string { return powerLosses.title(p.Names) }
+func (p *Power) Name() string { return powerFaults.title(p.Names) }
 
 func (p *Power) kinds() []string { return []string{PowerKind} }
 
@@ -62,10 +62,10 @@ func (p *Power) kinds() []string { return []string{PowerKind} }
 func (p *Power) Check(c harness.Cluster) error {
 	p.layout = harness.LayoutOf(c)
 	if harness.Simulated(c.World()) {
-		return fmt.Errorf("nemesis %s: in a simulation every kill is a power loss: use %q",
-			PowerKind, KillKind)
+		return fmt.Errorf("nemesis %s: in a simulation every kill is a power loss: use %q", PowerKind, KillKind)
 	}
-	if err := powerLosses.plus(listed(p.Names, c.Nodes())).check(c, p.Names); err != nil {
+
+	if err := powerFaults.withFaults(explicitNodeMakers(p.Names, c.Nodes())).checkSupported(c, p.Names); err != nil {
 		return err
 	}
 	if err := p.checkZones(PowerKind, p.Names, c); err != nil {
@@ -80,8 +80,9 @@ func (p *Power) Check(c harness.Cluster) error {
 // Plan schedules power losses one at a time. The first keeps nothing that was not synced, which
 // best shows a missing sync. Three of four later ones tear writes.
 func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plan := powerLosses.plus(listed(p.Names, nodes)).within(p.layout).draw(r, nodes, span, p.Timing, p.Names)
-	for i, f := range p.place(r, nodes, plan) {
+	plan := powerFaults.withFaults(explicitNodeMakers(p.Names, nodes)).forLayout(p.layout).planFaults(r,
+		nodes, span, p.Timing, p.Names)
+	for i, f := range p.assignZoneNodes(r, nodes, plan) {
 		if f.Name == "all" {
 			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
 		}
@@ -96,51 +97,52 @@ func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 // Inject cuts the power of the fault's nodes at the same time. It verifies that they are dead, as
 // a kill does, and checks the canary files on each disk. Losing no data is fine, since the store
 // may have synced everything, but it must have written to its data directory.
-func (p *Power) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (p *Power) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg := proof{&harness.Evidence{}, now}, p.registry()
-	if !powerLosses.Able(c) || len(f.Nodes) == 0 {
-		e.problem("the cluster cannot cut the power, or the fault names no node")
+	e, reg := evidenceRecorder{&harness.Evidence{}, now}, p.registry()
+	if !powerFaults.Able(c) || len(f.Nodes) == 0 {
+		e.addProblem("the cluster cannot cut the power, or the fault names no node")
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
-	if err := reg.hold(ctx, e, injecting, f); err != nil {
+	if err := reg.lockAndRecordExits(ctx, e, injectStep, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	killOf(reg).verifyBefore(ctx, e, c.(harness.Killer), f)
+	killWithRegistry(reg).verifyBefore(ctx, e, c.(harness.Killer), f)
 	err := reg.cutPower(ctx, e, c, f)
 	return *e.Evidence, err
 }
 
 // cutPower cuts the power of the fault's nodes, and verifies that. The caller holds the lock.
-func (reg *registry) cutPower(ctx context.Context, e proof, c harness.Cluster, f harness.Fault,
-) error {
+func (reg *faultRegistry) cutPower(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	cuts, errs := make([]harness.PowerCut, len(f.Nodes)), make([]error, len(f.Nodes))
 	var cutting sync.WaitGroup
 	for i, n := range f.Nodes {
 		cutting.Go(func() { cuts[i], errs[i] = cutPower(ctx, c, n, f.Tear) })
 	}
+
 	cutting.Wait()
 	var done []harness.PowerCut
 	for i, n := range f.Nodes {
 		reg.markDead(n, f.ID) // also after an error: it may be dead, and must be started again
 		if errs[i] != nil {
-			e.problem("%s did not lose power: %v", n, errs[i])
+			e.addProblem("%s did not lose power: %v", n, errs[i])
 			continue
 		}
 		e.Injected, done = e.now(), append(done, cuts[i])
-		e.canaries(n, cuts[i])
+		e.recordCanaries(n, cuts[i])
 	}
+
 	if e.Injected > 0 {
-		killOf(reg).verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
-		e.writesAtRisk(done)
+		killWithRegistry(reg).verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
+		e.recordWritesAtRisk(done)
 	}
 	return errors.Join(errs...)
 }
 
-// writesAtRisk records whether the nodes had anything to lose, and what they could not lose.
-func (e proof) writesAtRisk(cuts []harness.PowerCut) {
+// recordWritesAtRisk records whether the nodes had anything to lose, and what they could not lose.
+func (e evidenceRecorder) recordWritesAtRisk(cuts []harness.PowerCut) {
 	const remedy = `name the directory of the store's data with --data, or "data" in a target file`
 	var files, written bool
 	var outside, direct string
@@ -148,57 +150,58 @@ func (e proof) writesAtRisk(cuts []harness.PowerCut) {
 		files, written = files || cut.FilesBefore > 0, written || !cut.Unwritten
 		outside, direct = cmp.Or(outside, cut.Outside), cmp.Or(direct, cut.Direct)
 	}
+
 	advice := ", so the disk had nothing to lose: " + remedy
 	if outside != "" {
 		advice += "; it writes in " + outside
-		e.Untested = append(e.Untested, "power loss did not test the writes in "+outside+
-			", outside the data directory: if they matter, "+remedy)
+		e.Untested = append(e.Untested,
+			"power loss did not test the writes in "+outside+", outside the data directory: if they matter, "+remedy)
 	}
 	if direct != "" {
 		e.Untested = append(e.Untested, "power loss did not test the direct writes in "+direct+
 			": they survive it even without a sync, which a real disk does not guarantee")
 	}
 	if !files {
-		e.missed("the data directory has no files" + advice)
+		e.markMissed("the data directory has no files" + advice)
 	} else if !written {
 		e.Idle = "the store wrote nothing in the data directory under load" + advice
 	}
 }
 
 // cutPower cuts the power of one node. Each node tears its writes differently.
-func cutPower(ctx context.Context, c harness.Cluster, n harness.NodeID, tear uint32,
-) (harness.PowerCut, error) {
+func cutPower(ctx context.Context, c harness.Cluster, n harness.NodeID, tear uint32) (harness.PowerCut, error) {
 	if t, ok := c.(harness.PowerTearer); ok && tear != 0 {
 		return t.TearPower(ctx, n, max(1, crc32.Update(tear, crc32.IEEETable, []byte(n))))
 	}
 	return c.(harness.PowerCutter).CutPower(ctx, n)
 }
 
-// canaries records what a node's disk has lost.
-func (e proof) canaries(n harness.NodeID, cut harness.PowerCut) {
-	e.probe(during, fmt.Sprintf("%s kept the unsynced canary", n), false, cut.UnsyncedKept)
+// recordCanaries records what a node's disk has lost.
+func (e evidenceRecorder) recordCanaries(n harness.NodeID, cut harness.PowerCut) {
+	e.addProbe(phaseDuring, fmt.Sprintf("%s kept the unsynced canary", n), false, cut.UnsyncedKept)
 	if cut.UnsyncedKept {
-		e.problem("%s kept a file that was not synced: does another program call sync?", n)
+		e.addProblem("%s kept a file that was not synced: does another program call sync?", n)
 	}
-	e.probe(during, fmt.Sprintf("%s kept the synced canary", n), true, cut.SyncedKept)
+
+	e.addProbe(phaseDuring, fmt.Sprintf("%s kept the synced canary", n), true, cut.SyncedKept)
 	if !cut.SyncedKept {
-		e.problem("%s lost data that was synced, which no store has to survive", n)
+		e.addProblem("%s lost data that was synced, which no store has to survive", n)
 	}
-	e.probe(during, fmt.Sprintf("%s had %d bytes in %d files, and kept %d bytes in %d", n,
-		cut.BytesBefore, cut.FilesBefore, cut.BytesAfter, cut.FilesAfter), true, true)
+
+	e.addProbe(phaseDuring, fmt.Sprintf("%s had %d bytes in %d files, and kept %d bytes in %d",
+		n, cut.BytesBefore, cut.FilesBefore, cut.BytesAfter, cut.FilesAfter), true, true)
 	if cut.UnsyncedBytes > 0 {
-		e.probe(during, fmt.Sprintf("%s kept %d of %d bytes in unsynced sectors", n, cut.TornBytes,
-			cut.UnsyncedBytes), true, true)
+		e.addProbe(phaseDuring,
+			fmt.Sprintf("%s kept %d of %d bytes in unsynced sectors", n, cut.TornBytes, cut.UnsyncedBytes), true, true)
 	}
 	if cut.ManualRepair {
-		e.probe(during, fmt.Sprintf("%s tore no write: its store would need a manual repair", n),
-			true, true)
+		e.addProbe(phaseDuring, fmt.Sprintf("%s tore no write: its store would need a manual repair", n), true, true)
 	}
 }
 
 // Heal restarts the nodes, as [Kill.Heal] does.
-func (p *Power) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (p *Power) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	return killOf(p.registry()).Heal(ctx, c, f, e, now)
+	return killWithRegistry(p.registry()).Heal(ctx, c, f, e, now)
 }

@@ -11,10 +11,11 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// nodeOn returns the name of the member on a machine as other nodes know it, or "" if none does.
-func (ch change) nodeOn(ctx context.Context, machine harness.NodeID) (node harness.NodeID) {
-	_ = ch.reg.unlocked(ctx, func() error {
-		for _, n := range ch.membersWithout() {
+// memberOnMachine returns the name of the member on a machine as other nodes know it, or "" if none
+// does.
+func (ch membershipChange) memberOnMachine(ctx context.Context, machine harness.NodeID) (node harness.NodeID) {
+	_ = ch.reg.withoutLock(ctx, func() error {
+		for _, n := range ch.membersBefore() {
 			if v, err := ch.store.View(ctx, ch.cluster, n); err == nil && n != machine {
 				if i := slices.Index(v.Members, machine); i >= 0 {
 					node = v.Nodes[i]
@@ -28,67 +29,69 @@ func (ch change) nodeOn(ctx context.Context, machine harness.NodeID) (node harne
 }
 
 // rebuild wipes a member's disk. The new node that starts on it replaces the member.
-func (ch change) rebuild(ctx context.Context) error {
+func (ch membershipChange) rebuild(ctx context.Context) error {
 	n := ch.fault.Nodes[0]
-	if err := ch.empty(ctx, n); err != nil {
+	if err := ch.killAndWipe(ctx, n); err != nil {
 		return err
 	}
-	if err := startAgain(ctx, ch.reg, ch.Killer, n, ch.fault.ID); err != nil {
+	if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID); err != nil {
 		return fmt.Errorf("start %s: %w", n, err)
 	}
-	return ch.ask(ctx, func() error { return ch.store.Replace(ctx, ch.cluster, n, n) })
+	return ch.requestUntilAccepted(ctx, func() error { return ch.store.Replace(ctx, ch.cluster, n, n) })
 }
 
 // finishRebuild waits until the new node has its data. If the replacement was never accepted, it
 // requests it again, because nothing else restores the membership.
-func (ch change) finishRebuild(ctx context.Context) error {
+func (ch membershipChange) finishRebuild(ctx context.Context) error {
 	n := ch.fault.Nodes[0]
 	if slices.Contains(ch.reg.dead[n], ch.fault.ID) {
-		if err := startAgain(ctx, ch.reg, ch.Killer, n, ch.fault.ID); err != nil {
+		if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID); err != nil {
 			return fmt.Errorf("start %s: %w", n, err)
 		}
 	}
+
 	if ch.Injected == 0 {
-		if err := ch.ask(ctx, func() error {
+		if err := ch.requestUntilAccepted(ctx, func() error {
 			return ch.store.Replace(ctx, ch.cluster, n, n)
 		}); err != nil {
 			return err
 		}
 	}
-	return ch.settled(ctx, ch.membersWith(), n)
+	return ch.awaitAllSettled(ctx, ch.membersDuring(), n)
 }
 
 // reviveReplaced replaces a dead member and, once the replacement has its data, restarts the old
 // member on its old disk. That node then tries to join under its old name, which a store should
 // refuse. If the store accepts it, the checkers detect any resulting anomaly.
-func (ch change) reviveReplaced(ctx context.Context) error {
+func (ch membershipChange) reviveReplaced(ctx context.Context) error {
 	f := ch.fault
 	n := f.Nodes[0]
 	ch.reg.markDead(n, f.ID)
 	if err := ch.Kill(ctx, n); err != nil {
 		return err
 	}
-	if err := ch.ask(ctx, func() error {
+
+	if err := ch.requestUntilAccepted(ctx, func() error {
 		return ch.store.Replace(ctx, ch.cluster, n, f.Spare)
 	}); err != nil {
 		return err
 	}
-	if err := ch.settled(ctx, ch.membersWith(), f.Spare); err != nil {
+	if err := ch.awaitAllSettled(ctx, ch.membersDuring(), f.Spare); err != nil {
 		return err
 	}
-	if err := startAgain(ctx, ch.reg, ch.Killer, n, f.ID); err != nil {
+	if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, f.ID); err != nil {
 		return fmt.Errorf("start %s: %w", n, err)
 	}
-	err := ch.reg.unlocked(ctx, func() error {
+
+	err := ch.reg.withoutLock(ctx, func() error {
 		ctxtime.Sleep(ctx, revivedFor)
 		return ch.store.Join(ctx, ch.cluster, n)
 	})
 	if err != nil {
-		ch.probe(during, fmt.Sprintf("%s, back on its old disk, was refused its place", n), true,
-			true)
+		ch.addProbe(phaseDuring, fmt.Sprintf("%s, back on its old disk, was refused its place", n), true, true)
 		return nil
 	}
-	ch.probe(during, fmt.Sprintf("%s, back on its old disk, was given a place", n), true, true)
+	ch.addProbe(phaseDuring, fmt.Sprintf("%s, back on its old disk, was given a place", n), true, true)
 	return nil
 }
 
@@ -102,14 +105,14 @@ const rewoundFor = 6 * time.Second
 var errNoImages = errors.New("the cluster cannot save disk images")
 
 // saveDisk saves the disk image on which the member is later restarted.
-func (ch change) saveDisk(ctx context.Context) error {
+func (ch membershipChange) saveDisk(ctx context.Context) error {
 	r, able := ch.cluster.(harness.Rewinder)
 	if !able {
-		ch.problem("%v", errNoImages)
+		ch.addProblem("%v", errNoImages)
 		return fmt.Errorf("inject %s: %w", ch.fault.ID, errNoImages)
 	}
 	if err := r.Keep(ctx, ch.fault.Nodes[0]); err != nil {
-		ch.problem("no image was kept: %v", err)
+		ch.addProblem("no image was kept: %v", err)
 		return fmt.Errorf("inject %s: %w", ch.fault.ID, err)
 	}
 	ch.Injected = ch.now()
@@ -119,28 +122,31 @@ func (ch change) saveDisk(ctx context.Context) error {
 // restoreDisk restarts the member on the saved disk, lets it run, and then replaces it as an
 // operator would. It returns the replacement change, which the caller reverts. It verifies that
 // the member ran on its old disk.
-func (ch change) restoreDisk(ctx context.Context) (change, error) {
+func (ch membershipChange) restoreDisk(ctx context.Context) (membershipChange, error) {
 	n := ch.fault.Nodes[0]
 	r, able := ch.cluster.(harness.Rewinder)
 	if !able || ch.Injected == 0 {
 		return ch, fmt.Errorf("heal %s: %w", ch.fault.ID, errNoImages)
 	}
+
 	ch.reg.markDead(n, ch.fault.ID)
 	err := errors.Join(ch.Kill(ctx, n), r.Rewind(ctx, n))
-	err = errors.Join(err, startAgain(ctx, ch.reg, ch.Killer, n, ch.fault.ID))
-	ch.probe(during, fmt.Sprintf("%s began with a disk of the past", n), true, err == nil)
+	err = errors.Join(err, restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID))
+	ch.addProbe(phaseDuring, fmt.Sprintf("%s began with a disk of the past", n), true, err == nil)
 	if err != nil {
-		ch.problem("%s was not given its old disk: %v", n, err)
+		ch.addProblem("%s was not given its old disk: %v", n, err)
 		return ch, fmt.Errorf("rewind %s: %w", n, err)
 	}
-	_ = ch.reg.unlocked(ctx, func() error {
+
+	_ = ch.reg.withoutLock(ctx, func() error {
 		ctxtime.Sleep(ctx, rewoundFor)
 		return nil
 	})
-	ch.state(during, n, "alive", !ch.reg.isDead(n), func() (bool, error) { return ch.Alive(ctx, n) })
+
+	ch.checkNodeState(phaseDuring, n, "alive", !ch.reg.isDead(n), func() (bool, error) { return ch.Alive(ctx, n) })
 	ch.fault.Name = "replace"
-	if err := ch.make(ctx); err != nil {
-		ch.problem("%s was not replaced: %v", n, err)
+	if err := ch.apply(ctx); err != nil {
+		ch.addProblem("%s was not replaced: %v", n, err)
 		return ch, fmt.Errorf("replace %s: %w", n, err)
 	}
 	return ch, nil

@@ -17,7 +17,7 @@ const Rotating = "rotating"
 // planRotating takes away the nodes of a fault for about its length each, twice around, as far as
 // that fits before the end.
 func planRotating(r *rand.Rand, f harness.Fault, nodes []harness.NodeID, end time.Duration) (plan []harness.Fault) {
-	order := slices.Repeat(shuffled(r, f.Nodes), 2)
+	order := slices.Repeat(shuffledCopy(r, f.Nodes), 2)
 	step := min((f.Stop-f.Start)*3/4, (end-f.Start)/3)
 	for i := range order {
 		one := f

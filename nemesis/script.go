@@ -39,8 +39,8 @@ type Script struct {
 
 	lag     time.Duration // replaces verifyLimit in tests
 	started sync.Map      // the call of each fault that needs "stop", by its id
-	turn    lock          // held while a fault is active
-	registered
+	turn    contextLock   // held while a fault is active
+	registryHolder
 	layout harness.Layout // set by Check
 }
 
@@ -55,20 +55,22 @@ func (s *Script) Name() string {
 
 func (s *Script) kinds() []string { return []string{ScriptKind} }
 
-// kind returns a Kind whose faults are the ways to select nodes for a program.
-func (s *Script) kind(path string, nodes []harness.NodeID) Kind {
+// kindFor returns a Kind whose faults are the ways to select nodes for a program.
+func (s *Script) kindFor(path string, nodes []harness.NodeID) Kind {
 	return Kind{
-		Name: path, Able: func(harness.Cluster) bool { return true },
-		Faults: append(roles(), one.fault("one", nil), optIn("", minority.fault("minority", nil)),
-			optIn("", majority.fault("majority", nil)), optIn("", all.fault("all", nil))),
-	}.plus(listed(s.Programs[path], nodes))
+		Name: path,
+		Able: func(harness.Cluster) bool { return true },
+		Faults: append(roleFaultMakers(), targetOne.faultMaker("one", nil),
+			asOptIn("", targetMinority.faultMaker("minority", nil)),
+			asOptIn("", targetMajority.faultMaker("majority", nil)), asOptIn("", targetAll.faultMaker("all", nil))),
+	}.withFaults(explicitNodeMakers(s.Programs[path], nodes))
 }
 
 // Find returns an error unless all programs are executable files.
 func (s *Script) Find() error {
 	var errs []error
 	for _, path := range slices.Sorted(maps.Keys(s.Programs)) {
-		_, err := exec.LookPath(s.resolve(path))
+		_, err := exec.LookPath(s.absolutePath(path))
 		if errors.Is(err, os.ErrPermission) {
 			err = errors.New("it is not executable: run chmod +x on it")
 		}
@@ -79,12 +81,12 @@ func (s *Script) Find() error {
 	return errors.Join(errs...)
 }
 
-func (s *Script) resolve(path string) string {
+func (s *Script) absolutePath(path string) string {
 	if filepath.IsAbs(path) {
 		return path
 	}
-	if whole, err := filepath.Abs(filepath.Join(s.Dir, path)); err == nil {
-		return whole
+	if absolute, err := filepath.Abs(filepath.Join(s.Dir, path)); err == nil {
+		return absolute
 	}
 	return path
 }
@@ -93,12 +95,11 @@ func (s *Script) resolve(path string) string {
 func (s *Script) Check(c harness.Cluster) error {
 	s.layout = harness.LayoutOf(c)
 	if harness.Simulated(c.World()) {
-		return fmt.Errorf("nemesis %s: a script cannot reach simulated nodes: use --cluster docker",
-			s.Name())
+		return fmt.Errorf("nemesis %s: a script cannot reach simulated nodes: use --cluster docker", s.Name())
 	}
 	errs := []error{s.Find()}
 	for _, path := range slices.Sorted(maps.Keys(s.Programs)) {
-		errs = append(errs, s.kind(path, c.Nodes()).check(c, s.Programs[path]))
+		errs = append(errs, s.kindFor(path, c.Nodes()).checkSupported(c, s.Programs[path]))
 	}
 	return errors.Join(errs...)
 }
@@ -107,7 +108,7 @@ func (s *Script) Check(c harness.Cluster) error {
 func (s *Script) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	var makers []schedule.Maker
 	for _, path := range slices.Sorted(maps.Keys(s.Programs)) {
-		for _, m := range s.kind(path, nodes).within(s.layout).chosen(s.Programs[path]) {
+		for _, m := range s.kindFor(path, nodes).forLayout(s.layout).selectMakers(s.Programs[path]) {
 			m.Kind, m.Name = ScriptKind, path
 			makers = append(makers, m)
 		}
@@ -117,21 +118,23 @@ func (s *Script) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) 
 
 // Inject runs "start". It verifies that the fault was not active before and is active afterwards,
 // so a program that always exits with 0 verifies nothing.
-func (s *Script) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (s *Script) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e := proof{&harness.Evidence{}, now}
+	e := evidenceRecorder{&harness.Evidence{}, now}
 	if _, named := s.Programs[f.Name]; !named { // a schedule alone must not run programs
 		return *e.Evidence, fmt.Errorf("the script %s is not named by --nemesis", f.Name)
 	}
-	if err := s.turn.await(ctx, e, f); err != nil {
+	if err := s.turn.acquireAfterPreviousFault(ctx, e, f); err != nil {
 		return *e.Evidence, err
 	}
+
 	state, err := os.MkdirTemp("", "cartwheel-script-")
 	if err != nil {
 		s.turn.release()
 		return *e.Evidence, err
 	}
+
 	call := &scriptCall{Script: s, state: state, cluster: c, fault: f}
 	s.started.Store(f.ID, call)
 	err = s.registry().injectCustom(ctx, e, f, call)
@@ -140,8 +143,8 @@ func (s *Script) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 
 // Heal runs "stop", even if "start" failed. It verifies that the fault was still active before,
 // unless a kill may have ended it, and that it is gone afterwards.
-func (s *Script) Heal(ctx context.Context, _ harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (s *Script) Heal(
+	ctx context.Context, _ harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	stored, _ := s.started.LoadAndDelete(f.ID)
 	call, started := stored.(*scriptCall)
@@ -149,7 +152,7 @@ func (s *Script) Heal(ctx context.Context, _ harness.Cluster, f harness.Fault, e
 		return nil
 	}
 	defer s.turn.release()
-	err := s.registry().healCustom(ctx, proof{e, now}, f, call)
+	err := s.registry().healCustom(ctx, evidenceRecorder{e, now}, f, call)
 	return errors.Join(err, os.RemoveAll(call.state))
 }
 
@@ -162,43 +165,42 @@ type scriptCall struct {
 }
 
 const (
-	scriptLimit  = 30 * time.Second // of one call
-	scriptOutput = 1 << 10          // bytes of trailing output quoted in an error
-	verifyLimit  = 5 * time.Second  // for the effect of "start" or "stop" to show
+	scriptTimeout = 30 * time.Second // of one call
+	scriptOutput  = 1 << 10          // bytes of trailing output quoted in an error
+	verifyLimit   = 5 * time.Second  // for the effect of "start" or "stop" to show
 )
 
-// expect runs "verify" and records its result. If that differs from want, it retries briefly and
-// then records a problem.
-func (s scriptCall) expect(ctx context.Context, e proof, when string, want bool) {
-	status, output, err := s.run(ctx, "verify")
+// expectActive runs "verify" and records its result. If that differs from want, it retries briefly
+// and then records a problem.
+func (s scriptCall) expectActive(ctx context.Context, e evidenceRecorder, when string, want bool) {
+	status, output, err := s.runProgram(ctx, "verify")
 	for end := time.Now().Add(cmp.Or(s.lag, verifyLimit)); err == nil && status <= 1 &&
-		(status == 0) != want && when != before &&
-		time.Now().Before(end) && ctxtime.Sleep(ctx, retryEvery); {
-		status, output, err = s.run(ctx, "verify")
+		(status == 0) != want && when != phaseBefore && time.Now().Before(end) && ctxtime.Sleep(ctx, retryInterval); {
+		status, output, err = s.runProgram(ctx, "verify")
 	}
+
 	name := s.fault.Name
 	switch {
 	case err != nil:
-		e.problem("%s: %s verify: %v", when, name, err)
+		e.addProblem("%s: %s verify: %v", when, name, err)
 		return
 	case status > 1:
-		e.problem("%s: %s verify: exit status %d, not 0 or 1%s", when, name, status, output)
+		e.addProblem("%s: %s verify: exit status %d, not 0 or 1%s", when, name, status, output)
 		return
 	case want && status != 0:
-		e.problem("%s: %s verify says that the fault is not active%s", when, name, output)
+		e.addProblem("%s: %s verify says that the fault is not active%s", when, name, output)
 	case !want && status == 0:
-		e.problem("%s: %s verify exits with 0, but must exit with 1 without the fault%s", when,
-			name, output)
+		e.addProblem("%s: %s verify exits with 0, but must exit with 1 without the fault%s", when, name, output)
 	}
-	e.probe(when, name+" active", want, status == 0)
+	e.addProbe(when, name+" active", want, status == 0)
 }
 
-func (s scriptCall) start(ctx context.Context) error { return s.act(ctx, "start") }
-func (s scriptCall) stop(ctx context.Context) error  { return s.act(ctx, "stop") }
+func (s scriptCall) start(ctx context.Context) error { return s.runAction(ctx, "start") }
+func (s scriptCall) stop(ctx context.Context) error  { return s.runAction(ctx, "stop") }
 
-// act runs "start" or "stop".
-func (s scriptCall) act(ctx context.Context, action string) error {
-	status, output, err := s.run(ctx, action)
+// runAction runs "start" or "stop".
+func (s scriptCall) runAction(ctx context.Context, action string) error {
+	status, output, err := s.runProgram(ctx, action)
 	if err == nil && status != 0 {
 		err = fmt.Errorf("exit status %d%s", status, output)
 	}
@@ -208,22 +210,24 @@ func (s scriptCall) act(ctx context.Context, action string) error {
 	return nil
 }
 
-// run runs the program. It returns the exit status, and the end of the output formatted as the
-// suffix of an error message.
-func (s scriptCall) run(ctx context.Context, action string) (status int, tail string, err error) {
+// runProgram runs the program. It returns the exit status, and the end of the output formatted as
+// the suffix of an error message.
+func (s scriptCall) runProgram(ctx context.Context, action string) (status int, tail string, err error) {
 	// Use a file: closing a pipe would kill the processes that "start" leaves in the background.
 	log, err := os.CreateTemp("", "cartwheel-script-")
 	if err != nil {
 		return 0, "", err
 	}
 	defer func() { err = errors.Join(err, log.Close(), os.Remove(log.Name())) }()
-	ctx, cancel := context.WithTimeoutCause(ctx, scriptLimit,
-		fmt.Errorf("it did not exit within %v", scriptLimit))
+
+	ctx, cancel := context.WithTimeoutCause(ctx, scriptTimeout, fmt.Errorf("it did not exit within %v", scriptTimeout))
 	defer cancel()
-	cmd := exec.CommandContext(ctx, s.resolve(s.fault.Name), action)
+
+	cmd := exec.CommandContext(ctx, s.absolutePath(s.fault.Name), action)
 	for _, n := range s.fault.Nodes {
 		cmd.Args = append(cmd.Args, string(n))
 	}
+
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.Dir, log, log
 	cmd.Env = append(cmd.Environ(), s.environment()...)
 	err = cmd.Run()
@@ -235,10 +239,12 @@ func (s scriptCall) run(ctx context.Context, action string) (status int, tail st
 	case cmd.ProcessState == nil || !cmd.ProcessState.Exited():
 		return 0, "", err
 	}
+
 	info, err := log.Stat()
 	if err != nil {
 		return 0, "", err
 	}
+
 	end := make([]byte, min(info.Size(), scriptOutput))
 	if _, err := log.ReadAt(end, info.Size()-int64(len(end))); err != nil {
 		return 0, "", err
@@ -259,9 +265,11 @@ func (s scriptCall) environment() []string {
 			containers = append(containers, c.ContainerID(n))
 		}
 	}
+
 	for _, n := range s.cluster.Nodes() {
 		cluster = append(cluster, string(n)+"="+s.cluster.Address(n))
 	}
+
 	return []string{
 		"CARTWHEEL_FAULT_STATE=" + s.state,
 		"CARTWHEEL_FAULT_ADDRESSES=" + strings.Join(addresses, " "),

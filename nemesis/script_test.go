@@ -23,12 +23,13 @@ func scriptIn(t *testing.T, text string, mode os.FileMode) *Script {
 	return &Script{Programs: map[string][]string{"./f.sh": nil}, Dir: dir, lag: time.Millisecond}
 }
 
-func TestAScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
+func TestScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 	const on = `"$CARTWHEEL_FAULT_STATE/$2-$CARTWHEEL_FAULT_ADDRESSES"`
 	cases := func(start, stop, verify string) string {
 		return "#!/bin/sh\ncase $1 in start) " + start + ";; stop) touch stopped; " + stop +
 			";; verify) " + verify + ";; esac"
 	}
+
 	active := `test -e "$CARTWHEEL_FAULT_STATE/n2-b:1"`
 	for want, text := range map[string]string{
 		"":                                   cases("touch "+on, "rm "+on, active),
@@ -51,8 +52,8 @@ func TestAScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 			if err = errors.Join(err, s.Heal(t.Context(), c, f, &e, now)); err != nil {
 				e.Problems = append(e.Problems, err.Error())
 			}
-			if e.Proven() != (want == "") || !strings.Contains(problems(e), want) {
-				t.Errorf("verified %t: %s", e.Proven(), problems(e))
+			if e.Proven() != (want == "") || !strings.Contains(joinProblems(e), want) {
+				t.Errorf("verified %t: %s, want the problem %q", e.Proven(), joinProblems(e), want)
 			}
 			if _, err := os.Stat(filepath.Join(s.Dir, "stopped")); err != nil && len(text) > 20 {
 				t.Errorf("stop was not called: %v", err)
@@ -62,7 +63,7 @@ func TestAScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 }
 
 // The program fails on a dead node, and its fault ends with the process.
-func TestAScriptWaitsForKilledNodes(t *testing.T) {
+func TestScriptWaitsForKilledNodes(t *testing.T) {
 	s := scriptIn(t, `#!/bin/sh
 [ ! -e dead ] || exit 2
 case $1 in start) touch on;; stop) rm -f on;; verify) test -e on;; esac`, 0o755)
@@ -72,39 +73,43 @@ case $1 in start) touch on;; stop) rm -f on;; verify) test -e on;; esac`, 0o755)
 	reg, dead := s.registry(), filepath.Join(s.Dir, "dead")
 	reg.markDead("n1", "f2")
 	err = errors.Join(err, os.Rename(filepath.Join(s.Dir, "on"), dead))
-	restart := time.AfterFunc(3*retryEvery, func() {
+	restart := time.AfterFunc(3*retryInterval, func() {
 		_ = reg.acquire(context.Background()) // fails only with its context
 		defer reg.release()
-		if unmark(reg.dead, "n1", "f2"); os.Remove(dead) != nil {
+		if removeFaultMark(reg.dead, "n1", "f2"); os.Remove(dead) != nil {
 			t.Error("the node was not restarted")
 		}
 	})
 	defer restart.Stop()
+
 	if err = errors.Join(err, s.Heal(t.Context(), c, f, &e, now)); err != nil || !e.Proven() {
-		t.Errorf("%v: %s", err, problems(e))
+		t.Errorf("%v: %s, want a verified fault", err, joinProblems(e))
 	}
 }
 
 func TestScriptsAreCheckedAndPlanned(t *testing.T) {
 	c := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "b:1", "n3": "c:1"})
-	if err := scriptIn(t, "", 0o644).Check(c); err == nil ||
-		!strings.Contains(err.Error(), "chmod +x") {
+	if err := scriptIn(t, "", 0o644).Check(c); err == nil || !strings.Contains(err.Error(), "chmod +x") {
 		t.Errorf("not executable: %v", err)
 	}
+
 	s := scriptIn(t, "", 0o755)
 	if s.Programs["./f.sh"] = []string{"n4"}; s.Check(c) == nil {
 		t.Error("an unknown node is accepted")
 	}
+
 	s.Programs["./f.sh"] = []string{"leader", "n1-n3"}
 	if err := s.Check(c); err != nil {
 		t.Fatal(err)
 	}
+
 	plan := s.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute)
 	for _, f := range plan {
 		if f.Kind != ScriptKind || f.Name != "./f.sh" || (f.Role == nil) != (len(f.Nodes) == 2) {
-			t.Errorf("planned %+v", f)
+			t.Errorf("planned %+v, want ./f.sh on a role or on two nodes", f)
 		}
 	}
+
 	other := plan[0]
 	other.Name = "/bin/true"
 	if _, err := s.Inject(t.Context(), c, other, nil); err == nil {

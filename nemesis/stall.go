@@ -20,55 +20,57 @@ type Stall struct {
 	Names  []string        // the faults to inject; default both of the above
 	Timing schedule.Timing // fault durations and gaps
 
-	turns
-	registered
+	faultSerializer
+	registryHolder
 	layout harness.Layout // set by Check
 }
 
-var stalls = Kind{
+var stallFaults = Kind{
 	Name: StallKind,
 	Faults: []schedule.Maker{
-		described("a thread waits at a random function", one.fault(AtFunction, atFunction)),
-		described("a thread waits at a call on a data file", one.fault(AtCall, atCall)),
+		withDescription("a thread waits at a random function", targetOne.faultMaker(AtFunction, aimAtFunction)),
+		withDescription("a thread waits at a call on a data file", targetOne.faultMaker(AtCall, aimAtCall)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Stall{Names: names, Timing: t}
 	},
-	Containers: "ptrace holds a thread",
-	Proof:      "the point at which a thread was held, until the end",
-	Able:       has[harness.ThreadHolder],
-	needs:      "hold threads",
-	why:        "that needs nodes in Docker",
+	Containers:     "ptrace holds a thread",
+	Proof:          "the point at which a thread was held, until the end",
+	Able:           hasCapability[harness.ThreadHolder],
+	capability:     "hold threads",
+	whyUnsupported: "that needs nodes in Docker",
 }
 
 // Name returns "stall", followed by the selected fault names, if any.
-func (s *Stall) Name() string { return stalls.title(s.Names) }
+func (s *Stall) Name() string { return stallFaults.title(s.Names) }
 
 func (s *Stall) kinds() []string { return []string{StallKind} }
 
 // Check requires a cluster that can hold threads.
 func (s *Stall) Check(c harness.Cluster) error {
 	s.layout = harness.LayoutOf(c)
-	return stalls.check(c, s.Names)
+	return stallFaults.checkSupported(c, s.Names)
 }
 
 // Plan schedules stalls one at a time.
 func (s *Stall) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
-	plan := stalls.within(s.layout).draw(r, nodes, span, s.Timing, s.Names)
+	plan := stallFaults.forLayout(s.layout).planFaults(r, nodes, span, s.Timing, s.Names)
 	for _, f := range plan {
 		f.Point.Hold = 0 // the thread is held until the fault ends
 	}
 	return plan
 }
 
-// stallFreeNodes moves each stall to a node that no other fault affects at the time, or drops it.
-// A held thread would keep its process from shutting down, and from being patched for a skew.
-func stallFreeNodes(faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout) (plan []harness.Fault) {
+// moveStallsToFreeNodes moves each stall to a node that no other fault affects at the time, or
+// drops it. A held thread would keep its process from shutting down, and from being patched for a
+// skew.
+func moveStallsToFreeNodes(
+	faults []harness.Fault, nodes []harness.NodeID, layout harness.Layout,
+) (plan []harness.Fault) {
 	for _, f := range faults {
 		free := func(n harness.NodeID) bool {
 			return !slices.ContainsFunc(faults, func(o harness.Fault) bool {
-				overlaps := o.Start < f.Stop+spareAround &&
-					(f.Start < o.Stop+spareAround || o.LeavesDamage())
+				overlaps := o.Start < f.Stop+spareAround && (f.Start < o.Stop+spareAround || o.LeavesDamage())
 				return overlaps && o.Kind != StallKind && len(o.Links) == 0 &&
 					(slices.Contains(o.Nodes, n) || o.Role != nil)
 			})
@@ -87,57 +89,61 @@ func stallFreeNodes(faults []harness.Fault, nodes []harness.NodeID, layout harne
 }
 
 // Inject waits until the fault's nodes hold a thread at its point.
-func (s *Stall) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (s *Stall) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	e, reg := proof{&harness.Evidence{}, now}, s.registry()
+	e, reg := evidenceRecorder{&harness.Evidence{}, now}, s.registry()
 	holder, ok := c.(harness.ThreadHolder)
 	if !ok || len(f.Nodes) == 0 || f.Point == nil || f.Point.Starting {
-		e.problem("the cluster cannot hold threads, or the fault names no node, or no point")
+		e.addProblem("the cluster cannot hold threads, or the fault names no node, or no point")
 		return *e.Evidence, fmt.Errorf("inject %s: the fault is incomplete, or unsupported", f.ID)
 	}
-	if err := s.begin(ctx, reg, e, f); err != nil {
+	if err := s.beginFault(ctx, reg, e, f); err != nil {
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	reg.await(ctx, f.Nodes, reg.serves)
+
+	reg.awaitAnyNode(ctx, f.Nodes, reg.isRunning)
 	running := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
-		return !reg.serves(n)
+		return !reg.isRunning(n)
 	})
-	e.probe(before, fmt.Sprintf("%d of its nodes run", len(running)), true, true)
-	if (aiming{holder: holder, proof: e}).holdAll(ctx, running, *f.Point); e.Reached != nil {
+	e.addProbe(phaseBefore, fmt.Sprintf("%d of its nodes run", len(running)), true, true)
+	if (threadHoldInjector{holder: holder, evidenceRecorder: e}).holdThreads(ctx, running, *f.Point); e.Reached != nil {
 		e.Injected = now()
 	} else if len(e.Problems) == 0 {
-		e.missed("no thread came to a point " + f.Point.String())
+		e.markMissed("no thread came to a point " + f.Point.String())
 	}
 	return *e.Evidence, nil
 }
 
 // Heal verifies that a thread is still held, and resumes it.
-func (s *Stall) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (s *Stall) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	pr, reg := proof{e, now}, s.registry()
-	if err := reg.hold(ctx, pr, healing, f); err != nil {
+	pr, reg := evidenceRecorder{e, now}, s.registry()
+	if err := reg.lockAndRecordExits(ctx, pr, healStep, f); err != nil {
 		return err
 	}
 	defer reg.release()
-	if !s.has(f) {
+
+	if !s.isActive(f) {
 		return nil
 	}
-	defer s.end()
+	defer s.endFault()
+
 	holder, held := c.(harness.ThreadHolder), false
 	for _, n := range f.Nodes {
 		seen, err := holder.Aimed(ctx, n)
 		held = held || seen.Held && err == nil
 		if err := holder.Release(ctx, n); err != nil {
-			pr.problem("the thread of %s was not resumed: %v", n, err)
+			pr.addProblem("the thread of %s was not resumed: %v", n, err)
 			return fmt.Errorf("heal %s: %w", f.ID, err)
 		}
 	}
+
 	if e.Injected > 0 {
-		if pr.probe(during, "a thread is held", true, held); !held {
-			pr.missed("the thread has ended early, or another fault has released it")
+		if pr.addProbe(phaseDuring, "a thread is held", true, held); !held {
+			pr.markMissed("the thread has ended early, or another fault has released it")
 		}
 		e.Healed = now()
 	}

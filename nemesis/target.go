@@ -10,31 +10,32 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A target says how many random nodes a fault affects.
-type target struct {
-	nodes int // minimum cluster size
-	count func(r *rand.Rand, n int) int
+// A nodeSelector says how many random nodes a fault affects.
+type nodeSelector struct {
+	minNodes int // minimum cluster size
+	count    func(r *rand.Rand, n int) int
 }
 
 var (
-	nobody   = target{1, func(*rand.Rand, int) int { return 0 }}
-	one      = target{1, func(*rand.Rand, int) int { return 1 }}
-	minority = target{3, func(_ *rand.Rand, n int) int { return (n - 1) / 2 }}
-	majority = target{3, func(_ *rand.Rand, n int) int { return n/2 + 1 }}
-	some     = target{1, func(r *rand.Rand, n int) int { return 1 + r.IntN(max(1, (n-1)/2)) }}
-	all      = target{1, func(_ *rand.Rand, n int) int { return n }}
+	targetNone     = nodeSelector{1, func(*rand.Rand, int) int { return 0 }}
+	targetOne      = nodeSelector{1, func(*rand.Rand, int) int { return 1 }}
+	targetMinority = nodeSelector{3, func(_ *rand.Rand, n int) int { return (n - 1) / 2 }}
+	targetMajority = nodeSelector{3, func(_ *rand.Rand, n int) int { return n/2 + 1 }}
+	targetSome     = nodeSelector{1, func(r *rand.Rand, n int) int { return 1 + r.IntN(max(1, (n-1)/2)) }}
+	targetAll      = nodeSelector{1, func(_ *rand.Rand, n int) int { return n }}
 )
 
-// oneOf selects one node, in a cluster of at least the given size.
-func oneOf(nodes int) target { return target{nodes, one.count} }
+// targetOneOf selects one node, in a cluster of at least the given size.
+func targetOneOf(nodes int) nodeSelector { return nodeSelector{nodes, targetOne.count} }
 
-// fault returns a named fault on the target's number of random nodes. If set is not nil, it fills
-// in the fault's other fields.
-func (t target) fault(name string, set func(r *rand.Rand, f *harness.Fault)) schedule.Maker {
+// faultMaker returns a named fault on the target's number of random nodes. If set is not nil, it
+// fills in the fault's other fields.
+func (s nodeSelector) faultMaker(name string, set func(r *rand.Rand, f *harness.Fault)) schedule.Maker {
 	return schedule.Maker{
-		Name: name, Nodes: t.nodes,
+		Name:  name,
+		Nodes: s.minNodes,
 		Make: func(r *rand.Rand, nodes []harness.NodeID) (f harness.Fault) {
-			for _, i := range r.Perm(len(nodes))[:t.count(r, len(nodes))] {
+			for _, i := range r.Perm(len(nodes))[:s.count(r, len(nodes))] {
 				f.Nodes = append(f.Nodes, nodes[i])
 			}
 			slices.Sort(f.Nodes)
@@ -46,50 +47,50 @@ func (t target) fault(name string, set func(r *rand.Rand, f *harness.Fault)) sch
 	}
 }
 
-// described adds a description to a fault whose name is not self-explanatory.
-func described(words string, m schedule.Maker) schedule.Maker {
+// withDescription adds a description to a fault whose name is not self-explanatory.
+func withDescription(words string, m schedule.Maker) schedule.Maker {
 	m.Doc = words
 	return m
 }
 
-// optIn marks a fault as opt-in: it is injected only if it is named. words describes it, and may
+// asOptIn marks a fault as opt-in: it is injected only if it is named. words describes it, and may
 // be empty if the name is self-explanatory.
-func optIn(words string, m schedule.Maker) schedule.Maker {
+func asOptIn(words string, m schedule.Maker) schedule.Maker {
 	m.Asked, m.Doc = true, words
 	return m
 }
 
-// roles returns the faults whose nodes are selected by their role at the time of injection.
-func roles() (faults []schedule.Maker) {
+// roleFaultMakers returns the faults whose nodes are selected by their role at the time of
+// injection.
+func roleFaultMakers() (faults []schedule.Maker) {
 	for _, name := range []string{
 		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
 	} {
-		faults = append(faults, optIn("", nobody.fault(name,
-			func(r *rand.Rand, f *harness.Fault) {
-				if f.Role = (&harness.Role{Name: name}); name == harness.Replicas {
-					f.Role.Count = 1 + r.IntN(2) // of the usual three replicas
-				}
-			})))
+		faults = append(faults, asOptIn("", targetNone.faultMaker(name, func(r *rand.Rand, f *harness.Fault) {
+			if f.Role = (&harness.Role{Name: name}); name == harness.Replicas {
+				f.Role.Count = 1 + r.IntN(2) // of the usual three replicas
+			}
+		})))
 	}
 	return faults
 }
 
-// leader returns the fault on the store's leader, if names includes it. It is not part of [roles],
-// because stored seeds of the reference store select from those by position.
-func leader(names []string) []schedule.Maker {
+// leaderFaultMakers returns the fault on the store's leader, if names includes it. It is not part
+// of [roleFaultMakers], because stored seeds of the reference store select from those by position.
+func leaderFaultMakers(names []string) []schedule.Maker {
 	if !slices.Contains(names, harness.Leader) {
 		return nil
 	}
-	return []schedule.Maker{optIn("", nobody.fault(harness.Leader,
+	return []schedule.Maker{asOptIn("", targetNone.faultMaker(harness.Leader,
 		func(_ *rand.Rand, f *harness.Fault) { f.Role = &harness.Role{Name: harness.Leader} }))}
 }
 
-// listed returns the faults on specific nodes that names requests: the leader, and node lists such
-// as "n1-n3".
-func listed(names []string, nodes []harness.NodeID) []schedule.Maker {
-	faults := leader(names)
+// explicitNodeMakers returns the faults on specific nodes that names requests: the leader, and node
+// lists such as "n1-n3".
+func explicitNodeMakers(names []string, nodes []harness.NodeID) []schedule.Maker {
+	faults := leaderFaultMakers(names)
 	for _, name := range names {
-		groups := groupsOf(name, nodes)
+		groups := parseNodeGroups(name, nodes)
 		whom := groups[0]
 		slices.Sort(whom)
 		whom = slices.Compact(whom)
@@ -98,15 +99,16 @@ func listed(names []string, nodes []harness.NodeID) []schedule.Maker {
 		}) {
 			continue
 		}
-		faults = append(faults, optIn("", target{len(whom), nobody.count}.fault(name,
+		faults = append(faults, asOptIn("", nodeSelector{len(whom), targetNone.count}.faultMaker(name,
 			func(_ *rand.Rand, f *harness.Fault) { f.Nodes = slices.Clone(whom) })))
 	}
 	return faults
 }
 
-// groupsOf parses lists of nodes such as "n1_n2-n3", in which "-" separates nodes and "_" separates
-// groups. The names of services may contain both signs, so the longest name of a known node wins.
-func groupsOf(text string, known []harness.NodeID) [][]harness.NodeID {
+// parseNodeGroups parses lists of nodes such as "n1_n2-n3", in which "-" separates nodes and "_"
+// separates groups. The names of services may contain both signs, so the longest name of a known
+// node wins.
+func parseNodeGroups(text string, known []harness.NodeID) [][]harness.NodeID {
 	var groups [][]harness.NodeID
 	var group []harness.NodeID
 
@@ -139,9 +141,9 @@ func splitRepeating(f harness.Fault, held, gone time.Duration) (faults []harness
 	return faults
 }
 
-func upTo(r *rand.Rand, low, high float64) float64 { return low + (high-low)*r.Float64() }
+func randomFloat(r *rand.Rand, low, high float64) float64 { return low + (high-low)*r.Float64() }
 
-// duration returns a random duration in [low, high).
-func duration(r *rand.Rand, low, high time.Duration) time.Duration {
+// randomDuration returns a random duration in [low, high).
+func randomDuration(r *rand.Rand, low, high time.Duration) time.Duration {
 	return low + time.Duration(r.Int64N(int64(high-low)))
 }

@@ -17,20 +17,22 @@ import (
 // absence of objections is no confirmation.
 func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
-		w := &watched{Cluster: c}
+		c, now := startFakeCluster(t)
+		w := &wipeRecordingCluster{Cluster: c}
 		n := Compose(&Membership{}, &Kill{})
 		n.(harness.Acquainted).Meet(&fake.Store{Moves: 8 * time.Second})
 		e, err := n.Inject(t.Context(), w, leaveOne, now)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var heal sync.WaitGroup
 		heal.Go(func() {
 			if err := n.Heal(t.Context(), w, leaveOne, &e, now); err != nil || !e.Proven() {
-				t.Errorf("%v, %+v", err, e)
+				t.Errorf("%v, %+v; want a verified fault", err, e)
 			}
 		})
+
 		time.Sleep(
 			time.Second,
 		) // a majority knows of the change by now, and data is still being moved
@@ -39,14 +41,15 @@ func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		time.Sleep(20 * time.Second)
 		if len(w.wiped) > 0 {
-			t.Errorf("%v lost its disk while it could not say that it holds nothing any more",
-				w.wiped)
+			t.Errorf("%v lost its disk while it could not say that it holds nothing any more", w.wiped)
 		}
 		if err := n.Heal(t.Context(), w, all, &ek, now); err != nil {
 			t.Fatal(err)
 		}
+
 		heal.Wait()
 		if !slices.Equal(w.wiped, []harness.NodeID{"n3"}) || !c.Healthy() {
 			t.Errorf("emptied %v, healthy %t", w.wiped, c.Healthy())
@@ -58,25 +61,23 @@ func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 // waits until enough nodes run.
 func TestMembershipChangeWaitsForARunningMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
+		c, now := startFakeCluster(t)
 		n := Compose(&Membership{}, &Kill{})
 		n.(harness.Acquainted).Meet(&fake.Store{})
-		most := harness.Fault{
-			ID: "f2", Kind: KillKind, Name: "majority",
-			Nodes: []harness.NodeID{"n1", "n2", "n4"},
-		}
+		most := harness.Fault{ID: "f2", Kind: KillKind, Name: "majority", Nodes: []harness.NodeID{"n1", "n2", "n4"}}
 		killed, err := n.Inject(t.Context(), c, most, now)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var change sync.WaitGroup
 		change.Go(func() {
 			e, err := n.Inject(t.Context(), c, leaveOne, now)
-			if err := errors.Join(err, n.Heal(t.Context(), c, leaveOne, &e, now)); err != nil ||
-				!e.Proven() {
-				t.Errorf("%v, %+v", err, e)
+			if err := errors.Join(err, n.Heal(t.Context(), c, leaveOne, &e, now)); err != nil || !e.Proven() {
+				t.Errorf("%v, %+v; want a verified fault", err, e)
 			}
 		})
+
 		time.Sleep(2 * openLimit)
 		if err := n.Heal(t.Context(), c, most, &killed, now); err != nil {
 			t.Fatal(err)
@@ -87,10 +88,10 @@ func TestMembershipChangeWaitsForARunningMajority(t *testing.T) {
 
 // A change that has waited for the previous one may run out of time. That is not the store's
 // fault.
-func TestAChangeWhoseTurnCameLateIsMissed(t *testing.T) {
+func TestChangeWhoseTurnCameLateIsMissed(t *testing.T) {
 	for wait, missed := range map[time.Duration]bool{time.Second: false, 40 * time.Second: true} {
 		synctest.Test(t, func(t *testing.T) {
-			c, now := stage(t)
+			c, now := startFakeCluster(t)
 			m := &Membership{}
 			m.Meet(&fake.Store{Refuse: 1000})
 			if err := m.turn.acquire(t.Context()); err != nil {
@@ -100,34 +101,30 @@ func TestAChangeWhoseTurnCameLateIsMissed(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
 			defer cancel()
 			if e, err := m.Inject(ctx, c, leaveOne, now); err == nil || e.Missed != missed {
-				t.Errorf("after %v: %v, %+v", wait, err, e)
+				t.Errorf("after %v: %v, %+v; want an error and Missed = %v", wait, err, e, missed)
 			}
 		})
 	}
 }
 
-// watched records which disks were wiped.
-type watched struct {
+// wipeRecordingCluster records which disks were wiped.
+type wipeRecordingCluster struct {
 	*fake.Cluster
 	wiped []harness.NodeID
 }
 
-func (w *watched) Wipe(ctx context.Context, n harness.NodeID) error {
+func (w *wipeRecordingCluster) Wipe(ctx context.Context, n harness.NodeID) error {
 	w.wiped = append(w.wiped, n)
 	return w.Cluster.Wipe(ctx, n)
 }
 
-// replacing counts calls of Replace, and lets the first few time out.
-type replacing struct {
+// replaceCountingStore counts calls of Replace, and lets the first few time out.
+type replaceCountingStore struct {
 	*fake.Store
 	silent, asked int
 }
 
-func (s *replacing) Replace(
-	ctx context.Context,
-	_ harness.Cluster,
-	gone, by harness.NodeID,
-) error {
+func (s *replaceCountingStore) Replace(ctx context.Context, _ harness.Cluster, gone, by harness.NodeID) error {
 	if s.asked++; s.asked <= s.silent {
 		<-ctx.Done()
 		return context.Cause(ctx)
@@ -139,17 +136,17 @@ func (s *replacing) Replace(
 // possible until it is replaced.
 func TestIncompleteReplacementIsFinishedBeforeReverting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
-		s := &replacing{Store: &fake.Store{}, silent: 1}
+		c, now := startFakeCluster(t)
+		s := &replaceCountingStore{Store: &fake.Store{}, silent: 1}
 		if _, err := s.View(t.Context(), c, "n1"); err != nil { // initializes the fake's members
 			t.Fatal(err)
 		}
-		m := acquainted(s)
+		m := membershipFor(s)
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		e, err := m.Inject(ctx, c, replaceOne, now)
 		if err == nil || e.Injected > 0 {
-			t.Fatalf("%v, %+v", err, e)
+			t.Fatalf("%v, %+v; want an error and no injection", err, e)
 		}
 		if err := m.Heal(t.Context(), c, replaceOne, &e, now); err != nil || s.asked != 2 ||
 			!c.Healthy() || e.Proven() {
@@ -167,28 +164,32 @@ func TestClockAndDiskFaultsOfOneKindDoNotOverlap(t *testing.T) {
 			Skew: &harness.Skew{Offset: by},
 		}
 	}
+
 	disk := func(id string) harness.Fault {
 		return harness.Fault{
 			ID: id, Kind: DiskKind, Name: harness.DiskSlow,
 			Nodes: []harness.NodeID{"n1"}, Disk: &harness.DiskFault{Slow: time.Second},
 		}
 	}
+
 	for name, faults := range map[string][2]harness.Fault{
 		"clocks": {clock("f1", time.Minute), clock("f2", -time.Hour)},
 		"disks":  {disk("f1"), disk("f2")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, now := stage(t)
+				c, now := startFakeCluster(t)
 				n := Compose(&Clock{}, &Disk{}, &Pause{})
 				n.(harness.Acquainted).Meet(&fake.Store{})
 				if err := n.Check(c); err != nil {
 					t.Fatal(err)
 				}
+
 				first, err := n.Inject(t.Context(), c, faults[0], now)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				var second harness.Evidence
 				var both sync.WaitGroup
 				both.Go(func() {
@@ -197,21 +198,21 @@ func TestClockAndDiskFaultsOfOneKindDoNotOverlap(t *testing.T) {
 						t.Error(err)
 					}
 					c.Use("n1")
-					if err := n.Heal(t.Context(), c, faults[1], &second, now); err != nil ||
-						!second.Proven() {
-						t.Errorf("%v, %+v", err, second)
+					if err := n.Heal(t.Context(), c, faults[1], &second, now); err != nil || !second.Proven() {
+						t.Errorf("%v, %+v; want a verified fault", err, second)
 					}
 				})
+
 				time.Sleep(3 * time.Second)
 				c.Use("n1")
-				if err := n.Heal(t.Context(), c, faults[0], &first, now); err != nil ||
-					!first.Proven() {
-					t.Errorf("%v, %+v", err, first)
+				if err := n.Heal(t.Context(), c, faults[0], &first, now); err != nil || !first.Proven() {
+					t.Errorf("%v, %+v; want a verified fault", err, first)
 				}
+
 				both.Wait()
 				if second.Injected <= first.Healed-time.Millisecond || !c.Healthy() {
-					t.Errorf("healed at %v, the next began at %v; healthy %t", first.Healed,
-						second.Injected, c.Healthy())
+					t.Errorf("healed at %v, the next began at %v; healthy %t",
+						first.Healed, second.Injected, c.Healthy())
 				}
 			})
 		})
@@ -226,29 +227,29 @@ func TestPacketFaultsAvoidReplacedNodes(t *testing.T) {
 		ID: "m", Kind: MembershipKind, Name: "replace", Start: 10 * time.Second,
 		Stop: 20 * time.Second, Nodes: []harness.NodeID{"n4"},
 	}
+
 	slow := harness.Fault{ID: "p", Kind: PacketKind, Links: []harness.Link{
 		{From: "n1", To: "n4"},
 		{From: "n4", To: "n1"},
 	}}
+
 	for _, c := range []struct {
 		from, to int
 		moved    bool
 	}{{5, 9, false}, {12, 16, true}, {24, 28, true}, {40, 44, false}} {
 		slow.Start, slow.Stop = time.Duration(c.from)*time.Second, time.Duration(c.to)*time.Second
 		got := keepLinksOpen([]harness.Fault{change, slow}, nodes)[1].Links
-		if moved := !slices.Equal(got, slow.Links); moved != c.moved || slices.ContainsFunc(got,
-			func(l harness.Link) bool {
-				return moved && (l.From == "n4" || l.To == "n4")
-			}) {
-			t.Errorf("from %d s: %v", c.from, got)
+		if moved := !slices.Equal(got, slow.Links); moved != c.moved ||
+			slices.ContainsFunc(got, func(l harness.Link) bool { return moved && (l.From == "n4" || l.To == "n4") }) {
+			t.Errorf("from %d s: %v, want links moved away from n4: %t", c.from, got, c.moved)
 		}
 	}
 }
 
-func TestAChangeWhoseTurnNeverComesHasMissed(t *testing.T) {
+func TestChangeWhoseTurnNeverComesHasMissed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
-		m := acquainted(&fake.Store{})
+		c, now := startFakeCluster(t)
+		m := membershipFor(&fake.Store{})
 		first, err := m.Inject(t.Context(), c, leaveOne, now)
 		if err != nil {
 			t.Fatal(err)
@@ -257,31 +258,32 @@ func TestAChangeWhoseTurnNeverComesHasMissed(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		e, _ := m.Inject(ctx, c, next, now)
-		err = errors.Join(m.Heal(t.Context(), c, next, &e, now),
-			m.Heal(t.Context(), c, leaveOne, &first, now))
+		err = errors.Join(m.Heal(t.Context(), c, next, &e, now), m.Heal(t.Context(), c, leaveOne, &first, now))
 		if err != nil || !e.Missed || len(e.Problems) != 1 || !first.Proven() || !c.Healthy() {
 			t.Errorf("%v; the first %+v, the next %+v", err, first, e)
 		}
 	})
 }
 
-func TestARewoundMemberThatIsPausedIsAlive(t *testing.T) {
+func TestRewoundMemberThatIsPausedIsAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, now := stage(t)
-		n := Compose(&Membership{Names: []string{rewind}}, &Pause{})
+		c, now := startFakeCluster(t)
+		n := Compose(&Membership{Names: []string{rewindName}}, &Pause{})
 		n.(harness.Acquainted).Meet(&fake.Store{})
 		member := []harness.NodeID{"n3"}
-		f := harness.Fault{ID: "f1", Kind: MembershipKind, Name: rewind, Nodes: member, Spare: "n6"}
+		f := harness.Fault{ID: "f1", Kind: MembershipKind, Name: rewindName, Nodes: member, Spare: "n6"}
 		e, err := n.Inject(t.Context(), c, f, now)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var heal sync.WaitGroup
 		heal.Go(func() {
 			if err := n.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() {
-				t.Errorf("%v, %+v", err, e)
+				t.Errorf("%v, %+v; want a verified fault", err, e)
 			}
 		})
+
 		time.Sleep(rewoundFor / 2)
 		pause := harness.Fault{ID: "f2", Kind: PauseKind, Name: "one", Nodes: member}
 		paused, err := n.Inject(t.Context(), c, pause, now)

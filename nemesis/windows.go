@@ -19,9 +19,9 @@ const (
 	commandWithin, eventWithin = time.Minute, 4 * time.Second
 )
 
-// afterWindow returns the time that a kind's turn keeps for the faults that are aimed at its end.
-// It is 0 if no data moves because of that kind.
-func (t Turns) afterWindow(kind string) time.Duration {
+// timeAfterWindow returns the time that a kind's turn keeps for the faults that are aimed at its
+// end. It is 0 if no data moves because of that kind.
+func (t Turns) timeAfterWindow(kind string) time.Duration {
 	returns := (kind == KillKind || kind == PartitionKind) && len(t.Events) > 0
 	if t.Windows && (kind == MembershipKind || kind == OperatorKind || returns) {
 		return 1500 * time.Millisecond
@@ -29,8 +29,9 @@ func (t Turns) afterWindow(kind string) time.Duration {
 	return 0
 }
 
-// beforeWindow returns how long before a kind's window a node is taken away, see [Turns.behind].
-func (t Turns) beforeWindow(kind string) time.Duration {
+// timeBeforeWindow returns how long before a kind's window a node is taken away, see
+// [Turns.laggingMemberFault].
+func (t Turns) timeBeforeWindow(kind string) time.Duration {
 	if t.Windows && kind == MembershipKind {
 		return t.Pace.Notice + 4*time.Second
 	}
@@ -40,9 +41,9 @@ func (t Turns) beforeWindow(kind string) time.Duration {
 // The faults that take one node away.
 var killOne, isolateOne = faultName{KillKind, "one"}, faultName{PartitionKind, "isolate"}
 
-// onlyAimed reports whether a nemesis has no turn of its own, see [Turns.Changes].
-func (t Turns) onlyAimed(title string) bool {
-	aimed := []faultName{killOne, isolateOne, {PacketKind, reset}, {PacketKind, "slow"}}
+// hasNoOwnTurn reports whether a nemesis has no turn of its own, see [Turns.Changes].
+func (t Turns) hasNoOwnTurn(title string) bool {
+	aimed := []faultName{killOne, isolateOne, {PacketKind, resetName}, {PacketKind, "slow"}}
 	kind, names, _ := strings.Cut(title, "=")
 	for name := range strings.SplitSeq(names, "+") {
 		if !slices.Contains(aimed, faultName{kind, name}) {
@@ -52,24 +53,25 @@ func (t Turns) onlyAimed(title string) bool {
 	return t.Windows && t.Changes
 }
 
-// spanning returns how long a fault lasts from the start of a membership change. Data may move
-// seconds after the command.
-func (t Turns) spanning(r *rand.Rand) time.Duration {
-	return t.Pace.Notice + duration(r, 5*time.Second, 8*time.Second)
+// durationSpanningChange returns how long a fault lasts from the start of a membership change. Data
+// may move seconds after the command.
+func (t Turns) durationSpanningChange(r *rand.Rand) time.Duration {
+	return t.Pace.Notice + randomDuration(r, 5*time.Second, 8*time.Second)
 }
 
-// behind returns a fault that keeps an old member away from before a change until its data has
-// moved, or nil. A new owner that lacks a key is outvoted, unless an old one has missed that key as
-// well. The caller delays the change by lead.
-func (t Turns) behind(r *rand.Rand, change harness.Fault, nodes []harness.NodeID,
-	samples []harness.Fault, lead time.Duration,
+// laggingMemberFault returns a fault that keeps an old member away from before a change until its
+// data has moved, or nil. A new owner that lacks a key is outvoted, unless an old one has missed
+// that key as well. The caller delays the change by lead.
+func (t Turns) laggingMemberFault(
+	r *rand.Rand, change harness.Fault, nodes []harness.NodeID, samples []harness.Fault, lead time.Duration,
 ) *harness.Fault {
 	const least = 4 // nodes; a smaller cluster would stop serving under the aimed fault
 	if lead == 0 || len(nodes) < least {
 		return nil
 	}
+
 	// A restarted node stays behind for longer, because the timers of its repair begin again.
-	samples = sparing(samples, change.Nodes)
+	samples = faultsNotTargeting(samples, change.Nodes)
 	f, ok := chooseNamed(r, samples, killOne)
 	if !ok || r.IntN(4) == 0 {
 		f, ok = chooseNamed(r, samples, killOne, isolateOne)
@@ -77,31 +79,33 @@ func (t Turns) behind(r *rand.Rand, change harness.Fault, nodes []harness.NodeID
 	if !ok {
 		return nil
 	}
+
 	f.Start = change.Start
-	f.Stop = lead + min(change.Start+t.spanning(r), change.Stop-windowAhead)
+	f.Stop = lead + min(change.Start+t.durationSpanningChange(r), change.Stop-windowAhead)
 	return &f
 }
 
-// sparing returns the samples that are not aimed at exactly these nodes.
-func sparing(samples []harness.Fault, nodes []harness.NodeID) []harness.Fault {
+// faultsNotTargeting returns the samples that are not aimed at exactly these nodes.
+func faultsNotTargeting(samples []harness.Fault, nodes []harness.NodeID) []harness.Fault {
 	return slices.DeleteFunc(slices.Clone(samples), func(f harness.Fault) bool {
 		return len(nodes) > 0 && slices.Equal(f.Nodes, nodes)
 	})
 }
 
-// aim returns faults of some length for the windows that a fault opens, and behind if there is one.
-// It chooses among samples, so that a run has only the faults that were asked for.
-func (t Turns) aim(r *rand.Rand, opener harness.Fault, behind *harness.Fault,
-	samples []harness.Fault, length time.Duration,
+// planWindowFaults returns faults of some length for the windows that a fault opens, and behind if
+// there is one. It chooses among samples, so that a run has only the faults that were asked for.
+func (t Turns) planWindowFaults(
+	r *rand.Rand, opener harness.Fault, behind *harness.Fault, samples []harness.Fault, length time.Duration,
 ) (aimed []harness.Fault) {
 	// A trigger chooses the node that joins or leaves, so the samples stand for the others.
 	if opener.Kind == MembershipKind {
-		samples = sparing(samples, opener.Nodes)
+		samples = faultsNotTargeting(samples, opener.Nodes)
 	}
 	if behind != nil {
 		aimed = append(aimed, *behind)
-		samples = sparing(samples, behind.Nodes)
+		samples = faultsNotTargeting(samples, behind.Nodes)
 	}
+
 	choose := func(names ...faultName) (harness.Fault, bool) {
 		return chooseNamed(r, samples, names...)
 	}
@@ -115,28 +119,29 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, behind *harness.Fault,
 		if ok && r.IntN(2) == 0 {
 			slow.Start, slow.Stop = opener.Start, opener.Stop+length
 			if opener.Spare != "" && r.IntN(2) == 0 { // only the links of the receiver
-				slow.On = &harness.Trigger{
-					During: opener.Kind, Within: commandWithin, SameNode: true,
-				}
+				slow.On = &harness.Trigger{During: opener.Kind, Within: commandWithin, SameNode: true}
 			}
 			aimed = append(aimed, slow)
 		}
 	}
+
 	spanning := func(sameNode bool) *harness.Trigger {
 		return &harness.Trigger{
-			During: MembershipKind, Within: commandWithin, SameNode: sameNode, Lasts: t.spanning(r),
+			During: MembershipKind, Within: commandWithin, SameNode: sameNode, Lasts: t.durationSpanningChange(r),
 		}
 	}
+
 	away, outages := r.IntN(len(starts)), []faultName{killOne, isolateOne}
 	// A node that is cut off goes on serving with the old ring, which one that is down does not.
 	if _, can := choose(isolateOne); can && behind != nil && behind.Kind == KillKind {
 		away, outages = 0, []faultName{isolateOne}
 	}
+
 	for i, start := range starts {
-		f, ok := choose(killOne, isolateOne, faultName{PacketKind, reset})
-		f.On = t.trigger(r, opener)
+		f, ok := choose(killOne, isolateOne, faultName{PacketKind, resetName})
+		f.On = t.randomTrigger(r, opener)
 		early := behind != nil && start == opener.Start // a member is away already
-		resets, canReset := choose(faultName{PacketKind, reset})
+		resets, canReset := choose(faultName{PacketKind, resetName})
 		switch outage, possible := choose(outages...); {
 		case !ok:
 			continue
@@ -144,47 +149,48 @@ func (t Turns) aim(r *rand.Rand, opener harness.Fault, behind *harness.Fault,
 			// This breaks the transfers of every sender, also those that wait for that member.
 			f = resets
 			f.On = spanning(true)
-			f.On.Lasts += t.spanning(r)
+			f.On.Lasts += t.durationSpanningChange(r)
 		case possible && opener.Kind == MembershipKind && i == away && !early:
 			f = outage
 			f.On = spanning(false)
 		case f.Shape != nil && f.On.During == MembershipKind:
 			f.On = spanning(f.On.SameNode)
 		}
+
 		f.Start, f.Stop = start, start+length
 		aimed = append(aimed, f)
 	}
 	return aimed
 }
 
-// trigger draws a condition in the window of a fault. The node that meets it sends or receives the
-// data, and any other may be its peer.
-func (t Turns) trigger(r *rand.Rand, opener harness.Fault) *harness.Trigger {
-	on := &harness.Trigger{SameNode: r.IntN(3) > 0}
+// randomTrigger draws a condition in the window of a fault. The node that meets it sends or
+// receives the data, and any other may be its peer.
+func (t Turns) randomTrigger(r *rand.Rand, opener harness.Fault) *harness.Trigger {
+	trigger := &harness.Trigger{SameNode: r.IntN(3) > 0}
 	commanded := opener.Does(harness.ChangesMembers | harness.RunsTask)
 	if commanded && (len(t.Events) == 0 || r.IntN(4) > 0) {
-		on.During, on.Within = opener.Kind, commandWithin
-		on.Delay = 5 * time.Millisecond << r.IntN(5) // a command takes a moment to reach the store
+		trigger.During, trigger.Within = opener.Kind, commandWithin
+		trigger.Delay = 5 * time.Millisecond << r.IntN(5) // a command takes a moment to reach the store
 		if opener.Kind == MembershipKind {
-			on.Delay *= 20
+			trigger.Delay *= 20
 		}
-		return on
+		return trigger
 	}
-	on.Event, on.Within = t.Events[r.IntN(len(t.Events))], t.Pace.Notice+eventWithin
-	return on
+	trigger.Event, trigger.Within = t.Events[r.IntN(len(t.Events))], t.Pace.Notice+eventWithin
+	return trigger
 }
 
 // Running returns the node that is joining or leaving, or on which a hook runs, or else "". kind is
 // that of a [harness.Trigger].
-func (c *composed) Running(kind string) harness.NodeID {
+func (c *composedNemesis) Running(kind string) harness.NodeID {
 	stored, _ := c.reg.running.Load(kind)
 	n, _ := stored.(harness.NodeID)
 	return n
 }
 
 // Running asks the nemeses that the cluster supports.
-func (p *possible) Running(kind string) harness.NodeID {
-	if c, ok := p.Nemesis.(*composed); ok {
+func (s *supportedNemeses) Running(kind string) harness.NodeID {
+	if c, ok := s.Nemesis.(*composedNemesis); ok {
 		return c.Running(kind)
 	}
 	return ""

@@ -13,23 +13,23 @@ import (
 // zoneName is the name of the faults that take all nodes of one zone.
 const zoneName = "zone"
 
-// zoneFault returns such a fault. It has no nodes until [zoned.place] chooses them.
+// zoneFault returns such a fault. It has no nodes until [zonePlanner.assignZoneNodes] chooses them.
 func zoneFault() schedule.Maker {
-	return optIn("all nodes of one zone", target{2, nobody.count}.fault(zoneName, nil))
+	return asOptIn("all nodes of one zone", nodeSelector{2, targetNone.count}.faultMaker(zoneName, nil))
 }
 
-// zoned is the part of a nemesis that knows the zones of the nodes.
-type zoned struct{ zones harness.Zones }
+// zonePlanner is the part of a nemesis that knows the zones of the nodes.
+type zonePlanner struct{ zones harness.Zones }
 
 // Meet asks the target for the zones of its nodes.
-func (z *zoned) Meet(t harness.Target) {
-	if with, ok := t.(interface{ Zones() harness.Zones }); ok {
-		z.zones = with.Zones()
+func (z *zonePlanner) Meet(t harness.Target) {
+	if zoned, ok := t.(interface{ Zones() harness.Zones }); ok {
+		z.zones = zoned.Zones()
 	}
 }
 
 // checkZones returns an error if the names ask for a zone, and no other zone would remain.
-func (z *zoned) checkZones(kind string, names []string, c harness.Cluster) error {
+func (z *zonePlanner) checkZones(kind string, names []string, c harness.Cluster) error {
 	if slices.Contains(names, zoneName) && len(z.zones.Among(c.Nodes())) < 2 {
 		return fmt.Errorf("nemesis %s=%s: needs the nodes of a third-party store in two zones or "+
 			"more: pass --zones, or state zones in the target file", kind, zoneName)
@@ -37,8 +37,9 @@ func (z *zoned) checkZones(kind string, names []string, c harness.Cluster) error
 	return nil
 }
 
-// place gives the zone faults of a plan their nodes. They take each zone before they repeat any.
-func (z *zoned) place(r *rand.Rand, nodes []harness.NodeID, plan []harness.Fault) []harness.Fault {
+// assignZoneNodes gives the zone faults of a plan their nodes. They take each zone before they
+// repeat any.
+func (z *zonePlanner) assignZoneNodes(r *rand.Rand, nodes []harness.NodeID, plan []harness.Fault) []harness.Fault {
 	zones := z.zones.Among(nodes)
 	var left []int
 	for i, f := range plan {

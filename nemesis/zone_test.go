@@ -13,18 +13,18 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-type inZones struct {
+type zonedTarget struct {
 	harness.Target
 	zones harness.Zones
 }
 
-func (t inZones) Zones() harness.Zones { return t.zones }
+func (t zonedTarget) Zones() harness.Zones { return t.zones }
 
 func TestZoneFaultsTakeEachZoneInTurn(t *testing.T) {
 	c := fake.New(5)
-	for _, k := range []Kind{partitions, kills, powerLosses} {
+	for _, k := range []Kind{partitionFaults, killFaults, powerFaults} {
 		n := k.New([]string{zoneName}, schedule.Timing{})
-		n.(harness.Acquainted).Meet(inZones{zones: harness.Zones{"a", "b", "c"}})
+		n.(harness.Acquainted).Meet(zonedTarget{zones: harness.Zones{"a", "b", "c"}})
 		plan := n.Plan(rand.New(rand.NewPCG(1, 2)), c.Nodes(), time.Minute)
 		if err := schedule.Validate(plan, c.Nodes(), time.Minute); err != nil {
 			t.Fatal(err)
@@ -34,19 +34,20 @@ func TestZoneFaultsTakeEachZoneInTurn(t *testing.T) {
 			taken = append(taken, fmt.Sprint(f.Nodes))
 		}
 		if slices.Sort(taken); fmt.Sprint(taken) != "[[n1 n4] [n2 n5] [n3]]" {
-			t.Errorf("%s took %v", k.Name, taken)
+			t.Errorf("%s took %v, want [[n1 n4] [n2 n5] [n3]]", k.Name, taken)
 		}
 	}
 }
 
 func TestZoneFaultsNeedTwoZones(t *testing.T) {
-	for _, k := range []Kind{partitions, kills} {
+	for _, k := range []Kind{partitionFaults, killFaults} {
 		for _, zones := range []harness.Zones{nil, {"a", "a"}, {"a", "b"}} {
 			n := k.New([]string{zoneName}, schedule.Timing{})
-			n.(harness.Acquainted).Meet(inZones{zones: zones})
+			n.(harness.Acquainted).Meet(zonedTarget{zones: zones})
 			err := n.Check(fake.New(3))
-			if refused := err != nil && strings.Contains(err.Error(), "--zones"); refused == slices.Contains(zones, "b") {
-				t.Errorf("%s in %v: got %v", k.Name, zones, err)
+			if refused := err != nil && strings.Contains(err.Error(),
+				"--zones"); refused == slices.Contains(zones, "b") {
+				t.Errorf("%s in %v: got %v, want a refusal only without a second zone", k.Name, zones, err)
 			}
 		}
 	}

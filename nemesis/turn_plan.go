@@ -48,17 +48,22 @@ func (t Turns) Timing(kind string) schedule.Timing {
 			least += t.Pace.Tombstones
 		}
 	}
+
 	g := t.Given
 	return schedule.Timing{
-		Head: cmp.Or(g.Head, gap/2), Tail: cmp.Or(g.Tail, gap/2), Gaps: g.Gaps,
-		FaultMin: cmp.Or(g.FaultMin, least), FaultMax: cmp.Or(g.FaultMax, least+spread),
-		GapMin: cmp.Or(g.GapMin, gap/2), GapMax: cmp.Or(g.GapMax, gap),
+		Head:     cmp.Or(g.Head, gap/2),
+		Tail:     cmp.Or(g.Tail, gap/2),
+		Gaps:     g.Gaps,
+		FaultMin: cmp.Or(g.FaultMin, least),
+		FaultMax: cmp.Or(g.FaultMax, least+spread),
+		GapMin:   cmp.Or(g.GapMin, gap/2),
+		GapMax:   cmp.Or(g.GapMax, gap),
 	}
 }
 
 // Length returns how much of the load a kind needs, given as in "kill=one+behind".
 func (t Turns) Length(title string) time.Duration {
-	if t.onlyAimed(title) {
+	if t.hasNoOwnTurn(title) {
 		return 0
 	}
 	return t.lengthOfTurn(title)
@@ -74,6 +79,7 @@ func (t Turns) lengthOfTurn(title string) time.Duration {
 	case PartitionKind: // three
 		length += 2 * (timing.GapMax + timing.FaultMin + time.Second)
 	}
+
 	if names != "" { // each of them once
 		more := time.Duration(strings.Count(names, "+"))
 		length = timing.Head + timing.FaultMax + more*(timing.GapMax+timing.FaultMax) + timing.Tail
@@ -83,20 +89,21 @@ func (t Turns) lengthOfTurn(title string) time.Duration {
 	} else if t.Reserved(title) > 0 { // in place of one of them
 		length -= timing.FaultMin
 	}
+
 	for name := range strings.SplitSeq(names, "+") {
 		if IsSequence(kind, name) {
 			length = max(3*timing.FaultMin, sequenceMin) + sequenceGap
 		}
 	}
-	return length + t.Reserved(title) + t.beforeWindow(kind) + t.afterWindow(kind)
+	return length + t.Reserved(title) + t.timeBeforeWindow(kind) + t.timeAfterWindow(kind)
 }
 
 // Of returns a nemesis whose parts take turns. n is one kind, or from [Compose] or [Possible].
 func (t Turns) Of(n harness.Nemesis) harness.Nemesis {
 	switch n := n.(type) {
-	case *possible:
+	case *supportedNemeses:
 		n.turns = &t
-	case *composed:
+	case *composedNemesis:
 		n.turns = &t
 	case None:
 	default:
@@ -105,8 +112,8 @@ func (t Turns) Of(n harness.Nemesis) harness.Nemesis {
 	return n
 }
 
-func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeID,
-	layout harness.Layout, span time.Duration,
+func (t Turns) plan(
+	r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeID, layout harness.Layout, span time.Duration,
 ) (plan []harness.Fault) {
 	parts = slices.Clone(parts)
 	// After a disk fault a node may not run again.
@@ -115,6 +122,7 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 	}); i >= 0 {
 		parts = slices.Concat(parts[:i], parts[i+1:], parts[i:i+1])
 	}
+
 	var total time.Duration // of the turns that are not planned yet
 	weight := func(n harness.Nemesis) time.Duration {
 		return t.Length(n.Name()) - t.Reserved(n.Name())
@@ -124,13 +132,15 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 		total += weight(n)
 		samples = append(samples, n.Plan(r, nodes, 10*t.lengthOfTurn(n.Name()))...)
 	}
-	parts = slices.DeleteFunc(parts, func(n harness.Nemesis) bool { return t.onlyAimed(n.Name()) })
+
+	parts = slices.DeleteFunc(parts, func(n harness.Nemesis) bool { return t.hasNoOwnTurn(n.Name()) })
 	for _, f := range samples {
 		if f.Upgrade {
 			f.Start, f.Stop = 0, max(span/100, 10*time.Millisecond)
 			upgrades = append(upgrades, f)
 		}
 	}
+
 	at := min(2*time.Second, span/10) // the store gets some data first
 	left := span - at - at/2 - time.Duration(len(upgrades))*(span/50)
 	add := func(faults []harness.Fault, length time.Duration) {
@@ -140,13 +150,15 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 		}
 		at += length
 	}
+
 	for _, n := range parts {
 		reserved := t.Reserved(n.Name())
-		if f, ok := t.long(r, n.Name(), sparingSoleNodes(samples, layout)); ok && reserved < left {
+		if f, ok := t.longFault(r, n.Name(), dropFaultsOnSoleNodes(samples, layout)); ok && reserved < left {
 			add([]harness.Fault{f}, reserved)
 			left -= reserved
 		}
 	}
+
 	for i, n := range parts {
 		for j := range upgrades { // so that the other kinds meet mixed versions
 			if j*len(parts)/len(upgrades) == i {
@@ -154,7 +166,7 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 			}
 		}
 		share := time.Duration(float64(left) * float64(weight(n)) / float64(total))
-		own, used := t.turn(r, n, nodes, share, samples)
+		own, used := t.planTurn(r, n, nodes, share, samples)
 		add(own, used)
 		left -= used // later kinds get the time in which no further fault of this one fits
 		total -= weight(n)
@@ -162,24 +174,25 @@ func (t Turns) plan(r *rand.Rand, parts []harness.Nemesis, nodes []harness.NodeI
 	return schedule.Merge(keepLinksOpen(plan, nodes))
 }
 
-// turn plans the faults of one kind, and returns how much of its share they take.
-func (t Turns) turn(r *rand.Rand, n harness.Nemesis, nodes []harness.NodeID, share time.Duration,
-	samples []harness.Fault,
+// planTurn plans the faults of one kind, and returns how much of its share they take.
+func (t Turns) planTurn(
+	r *rand.Rand, n harness.Nemesis, nodes []harness.NodeID, share time.Duration, samples []harness.Fault,
 ) (own []harness.Fault, used time.Duration) {
 	kind, _, _ := strings.Cut(n.Name(), "=")
-	before, after := min(t.beforeWindow(kind), share/4), min(t.afterWindow(kind), share/3)
+	before, after := min(t.timeBeforeWindow(kind), share/4), min(t.timeAfterWindow(kind), share/3)
 	own = slices.DeleteFunc(n.Plan(r, nodes, share-before-after), func(f harness.Fault) bool {
 		return f.Upgrade
 	})
 	if after > 0 && len(own) > 0 {
 		opener := &own[len(own)-1]
-		away := t.behind(r, *opener, nodes, samples, before)
-		if away != nil {
+		lagging := t.laggingMemberFault(r, *opener, nodes, samples, before)
+		if lagging != nil {
 			opener.Start += before
 			opener.Stop += before
 		}
-		own = append(own, t.aim(r, *opener, away, samples, after)...)
+		own = append(own, t.planWindowFaults(r, *opener, lagging, samples, after)...)
 	}
+
 	for _, f := range own {
 		used = max(used, f.Stop+t.Timing(kind).Tail)
 	}

@@ -16,13 +16,14 @@ import (
 // longGap is the time after a long fault.
 const longGap = 500 * time.Millisecond
 
-// covered returns the names of a kind's faults under which some nodes must still serve.
-func (t Turns) covered(title string) (names []string) {
+// availabilityFaultNames returns the names of a kind's faults under which some nodes must still
+// serve.
+func (t Turns) availabilityFaultNames(title string) (names []string) {
 	kind, given, limited := strings.Cut(title, "=")
-	if t.Outage == 0 || t.Given.FaultMax > 0 || t.onlyAimed(title) ||
-		kind != PauseKind && kind != PartitionKind {
+	if t.Outage == 0 || t.Given.FaultMax > 0 || t.hasNoOwnTurn(title) || kind != PauseKind && kind != PartitionKind {
 		return nil
 	}
+
 	for _, f := range []struct {
 		name   string
 		away   int
@@ -46,17 +47,17 @@ func (t Turns) covered(title string) (names []string) {
 
 // Reserved returns the part of a kind's [Turns.Length] that a short load must not shorten.
 func (t Turns) Reserved(title string) time.Duration {
-	if len(t.covered(title)) == 0 {
+	if len(t.availabilityFaultNames(title)) == 0 {
 		return 0
 	}
 	return t.Outage + longGap
 }
 
-// long returns the long fault of a nemesis, if it has one.
-func (t Turns) long(r *rand.Rand, title string, samples []harness.Fault) (harness.Fault, bool) {
+// longFault returns the long fault of a nemesis, if it has one.
+func (t Turns) longFault(r *rand.Rand, title string, samples []harness.Fault) (harness.Fault, bool) {
 	kind, _, _ := strings.Cut(title, "=")
 	var names []faultName
-	for _, name := range t.covered(title) {
+	for _, name := range t.availabilityFaultNames(title) {
 		names = append(names, faultName{kind, name})
 	}
 	f, ok := chooseNamed(r, samples, names...)
