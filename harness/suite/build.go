@@ -11,28 +11,31 @@ import (
 // BuildStore builds or pulls the images on which a run would start its nodes. It returns the store
 // and the image of its nodes. Like [Survey], it may start a compose file as a trial.
 func BuildStore(ctx context.Context, k Knobs, h Hooks) (_ target.Store, image string, err error) {
-	j := k.job()
+	j := k.toJob()
 	secrets, err := j.secrets()
 	if err != nil {
 		return target.Store{}, "", err
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
-	store, err := j.revealed(secrets).describe()
+
+	store, err := j.withSecretValues(secrets).resolveTarget()
 	if err != nil {
 		return store, "", engine.Invalidf("%w", err)
 	}
 	if err := includeSecrets(secrets, store); err != nil {
 		return store, "", err
 	}
-	if err := j.startable(store); err != nil {
+	if err := j.checkStartable(store); err != nil {
 		return store, "", err
 	}
-	p := prepared{Run: &engine.Run{Test: j.Test, Env: engine.Env{Note: h.Note}}, store: store}
+
+	p := preparedJob{Run: &engine.Run{Test: j.Test, Env: engine.Env{Note: h.Note}}, store: store}
 	if store.Pods.Trial != nil {
 		if p, err = j.prepare(ctx, h); err != nil {
 			return store, "", err
 		}
 	}
+
 	image, err = p.storeImage(ctx)
 	return p.store, image, err
 }

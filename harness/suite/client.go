@@ -16,11 +16,11 @@ var errInspected = errors.New("the run only checked its client")
 
 // WithClient starts the store of a test, and stops it again after a call of try in place of the
 // load. try gets what package rules needs to check the store's client at the first node.
-func WithClient(ctx context.Context, k Knobs, h Hooks,
-	try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
+func WithClient(
+	ctx context.Context, k Knobs, h Hooks, try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
 ) error {
 	k.Nemesis = engine.NoNemesis
-	p, err := k.job().prepare(ctx, h)
+	p, err := k.toJob().prepare(ctx, h)
 	if err != nil {
 		return err
 	}
@@ -28,18 +28,18 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 		return engine.Invalidf(`%s has no client that these rules apply to, so go on with "cartwheel test"`,
 			p.store.Name)
 	}
+
 	var known target.Known
 	if p.store.Known != nil {
 		if known, err = p.store.Known(p.Options.Workload.Terms.Settings); err != nil {
 			return engine.Invalidf("%s: known: %w", p.store.Name, err)
 		}
 	}
-	var tried error
+
+	var clientErr error
 	p.Options.Inspect = func(ctx context.Context, c harness.Cluster) error {
 		first := c.Nodes()[0]
-		hello := bridge.Hello{
-			Node: first, Address: c.Address(first), Nodes: map[harness.NodeID]string{},
-		}
+		hello := bridge.Hello{Node: first, Address: c.Address(first), Nodes: map[harness.NodeID]string{}}
 		for _, n := range harness.LayoutOf(c).ClientNodes(c.Nodes()) {
 			hello.Nodes[n] = c.Address(n)
 		}
@@ -51,18 +51,19 @@ func WithClient(ctx context.Context, k Knobs, h Hooks,
 		if thirdparty.IsProgram(p.store.Protocol) {
 			options = thirdparty.ProgramOptions(p.store.Protocol, p.Session)
 		} else {
-			claims.BuiltIn = &rules.BuiltIn{Abilities: p.Session.Terms.Abilities, Open: p.openBuiltIn}
+			claims.BuiltIn = &rules.BuiltIn{Abilities: p.Session.Terms.Abilities, Open: p.openBuiltInClient}
 		}
-		tried = try(ctx, options, hello, claims)
+		clientErr = try(ctx, options, hello, claims)
 		return errInspected
 	}
+
 	if _, err := p.execute(ctx); !errors.Is(err, errInspected) {
 		return err
 	}
-	return tried
+	return clientErr
 }
 
-func (p prepared) openBuiltIn(ctx context.Context, h bridge.Hello) (harness.Client, error) {
+func (p preparedJob) openBuiltInClient(ctx context.Context, h bridge.Hello) (harness.Client, error) {
 	return p.store.Protocol.Open(ctx, target.Hello{
 		Node: h.Node, Address: h.Address, Nodes: h.Nodes, Workload: h.Workload, Settings: p.Session.Terms.Settings,
 	})

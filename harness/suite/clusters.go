@@ -58,12 +58,11 @@ func Reach(ctx context.Context, cluster string) error {
 	return nil
 }
 
-// startable returns nil if a run can start the store on the job's kind of cluster.
-func (j job) startable(s target.Store) error {
+// checkStartable returns nil if a run can start the store on the job's kind of cluster.
+func (j job) checkStartable(s target.Store) error {
 	switch {
 	case j.Cluster != "" && !slices.Contains(Clusters(), j.Cluster):
-		return engine.Invalidf("there is no cluster %q, only %s", j.Cluster,
-			strings.Join(Clusters(), ", "))
+		return engine.Invalidf("there is no cluster %q, only %s", j.Cluster, strings.Join(Clusters(), ", "))
 	case Simulated(j.Cluster) && s.Simulate == nil:
 		return engine.Invalidf("%s cannot be simulated: use --cluster docker", s.Name)
 	case !Simulated(j.Cluster) && s.Pods == nil:
@@ -74,7 +73,7 @@ func (j job) startable(s target.Store) error {
 }
 
 // execute does the run on its kind of cluster.
-func (p prepared) execute(ctx context.Context) (harness.Result, error) {
+func (p preparedJob) execute(ctx context.Context) (harness.Result, error) {
 	switch {
 	case p.Env.Running != nil:
 		if p.job.attachesToPods() {
@@ -83,13 +82,13 @@ func (p prepared) execute(ctx context.Context) (harness.Result, error) {
 		if hosts, ok := p.Env.Running.(*ssh.Cluster); ok {
 			hosts.Use(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
 		}
-		return p.on(ctx, p.Env.Running, p.store.Prepare)
+		return p.runOnCluster(ctx, p.Env.Running, p.store.Prepare)
 	case Simulated(p.Test.Cluster):
 		return p.simulate(ctx)
 	case p.Test.Cluster == WorldKubernetes: // only [job.run] can dispatch to Kubernetes
 		return engine.Failed(engine.Invalidf("%w", errNoKubernetes))
 	}
-	return p.inDocker(ctx)
+	return p.runInDocker(ctx)
 }
 
 // imageNoteAfter is longer than it takes to find that an image is up to date.
@@ -97,7 +96,7 @@ const imageNoteAfter = 5 * time.Second
 
 // storeImage returns the store's image or the one that is given, and pulls or builds it if
 // necessary. Only a long wait gets a note.
-func (p prepared) storeImage(ctx context.Context) (string, error) {
+func (p preparedJob) storeImage(ctx context.Context) (string, error) {
 	given := p.Test.Image
 	noted := make(chan struct{})
 	timer := time.AfterFunc(imageNoteAfter, func() {
@@ -113,21 +112,22 @@ func (p prepared) storeImage(ctx context.Context) (string, error) {
 			<-noted
 		}
 	}()
+
 	if given != "" {
 		return given, docker.Pull(ctx, given)
 	}
 	return p.store.Pods.Image(ctx, docker.Build{Overlay: p.Test.Overlay, Logger: p.hooks.Logger})
 }
 
-func (p prepared) hostImage(ctx context.Context) (string, error) {
-	if there, err := docker.HasHostImage(ctx, ""); err == nil && !there {
+func (p preparedJob) hostImage(ctx context.Context) (string, error) {
+	if exists, err := docker.HasHostImage(ctx, ""); err == nil && !exists {
 		p.Notef("building the image of the nodes' hosts: this happens once and takes a minute or a few")
 	}
 	return docker.HostImage(ctx, "", p.hooks.Logger)
 }
 
-// inDocker gets the store's image, and does the run in new containers.
-func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
+// runInDocker gets the store's image, and does the run in new containers.
+func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 	k, h := p.Test, p.hooks
 	image, err := p.storeImage(ctx)
 	if err != nil {
@@ -138,49 +138,53 @@ func (p prepared) inDocker(ctx context.Context) (harness.Result, error) {
 			return engine.Failed(err)
 		}
 	}
+
 	host, err := p.hostImage(ctx)
 	if err != nil {
 		return engine.Failed(err)
 	}
-	if err := docker.CheckCapture(ctx, host, k.Capture, p.Nodes); errors.Is(err,
-		docker.ErrFilter) {
+	if err := docker.CheckCapture(ctx, host, k.Capture, p.Nodes); errors.Is(err, docker.ErrFilter) {
 		return engine.Failed(engine.Invalidf("capture: %w", err))
 	} else if err != nil {
 		return engine.Failed(err)
 	}
+
 	pods := p.store.Pods.Options(p.Session)
-	pods.Run, pods.Nodes, pods.Image, pods.HostImage = runName(), k.Nodes, image, host
+	pods.Run, pods.Nodes, pods.Image, pods.HostImage = uniqueRunName(), k.Nodes, image, host
 	pods.Capture, pods.Logger = k.Capture, h.Logger
 	if pods.Project != nil {
-		pods.Project.Note = p.maskedNote
+		pods.Project.Note = p.printMaskedNote
 		for _, note := range pods.Project.Notes {
 			p.Notef("%s", note)
 		}
 	}
-	if err := p.startOld(ctx, &pods); err != nil {
+	if err := p.startOnOldVersion(ctx, &pods); err != nil {
 		return engine.Failed(err)
 	}
+
 	cluster, err := docker.Pods(pods)
 	if err != nil {
 		return engine.Failed(err)
 	}
 	if pods.Project != nil {
-		return p.onProject(ctx, cluster)
+		return p.runOnComposeProject(ctx, cluster)
 	}
-	return p.on(ctx, cluster, nil)
+	return p.runOnCluster(ctx, cluster, nil)
 }
 
 // simulate executes the run in one process and in virtual time. It checks the history outside the
 // simulation, so that the checkers' time budgets are in real time.
-func (p prepared) simulate(ctx context.Context) (harness.Result, error) {
+func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 	k, h, o := p.Test, p.hooks, p.Options
 	if k.Image != "" || k.Overlay != "" && !p.job.built || p.job.keep {
 		return engine.Failed(engine.Invalidf("the simulated cluster does not support an image, an overlay or --keep"))
 	}
+
 	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.WorldGRPC}
 	if k.Cluster == sim.WorldTies {
 		tier.Wire.Round = tiesRound
 	}
+
 	fresh, reached := p.store.Simulate(tier, o.Workload.Store)
 	o.Target, o.Started = reached, time.Now()
 	rec, err := sim.Play(ctx, fresh, o)
@@ -190,6 +194,7 @@ func (p prepared) simulate(ctx context.Context) (harness.Result, error) {
 	if h.Packets != nil {
 		h.Packets(rec.Tally)
 	}
+
 	res, cerr := runner.Conclude(ctx, o, rec.Recording)
 	return res, errors.Join(err, cerr)
 }

@@ -13,35 +13,38 @@ import (
 
 // Command returns the command line that repeats the run from the same working directory. A run that
 // a program built from Go values has none.
-func (k Knobs) Command() string { return k.job().command() }
+func (k Knobs) Command() string { return k.toJob().commandLine() }
 
 // Arguments returns the command line of the run without the program's name. For brevity it omits
 // defaults and the results directory.
-func (k Knobs) Arguments() []string { return k.job().arguments() }
+func (k Knobs) Arguments() []string { return k.toJob().arguments() }
 
-// program returns the program's name for a command line that runs in dir. The default is
+// programPathFrom returns the program's name for a command line that runs in dir. The default is
 // bin/cartwheel, which "make build" creates.
-func program(name, dir string) string {
+func programPathFrom(name, dir string) string {
 	if dir != "" && strings.Contains(name, "/") && !filepath.IsAbs(name) {
-		name = filepath.Join(here(), name)
+		name = filepath.Join(workingDir(), name)
 	}
 	return Quoted(cmp.Or(name, "bin/cartwheel"))
 }
 
-func (j job) command() string {
+func (j job) commandLine() string {
 	if j.Store != nil || j.There != nil {
 		return ""
 	}
+
 	var words []string
-	if j.Dir == here() {
+	if j.Dir == workingDir() {
 		j.Dir = ""
 	} else if j.Dir != "" {
 		words = []string{"cd", Quoted(j.Dir), "&&"}
 	}
-	words = append(words, program(j.program, j.Dir))
+
+	words = append(words, programPathFrom(j.program, j.Dir))
 	if j.Mutant != "" {
 		j.Overlay = "" // a temporary file
 	}
+
 	for _, word := range j.arguments() {
 		words = append(words, Quoted(word))
 	}
@@ -52,7 +55,7 @@ func (j job) command() string {
 }
 
 func (j job) arguments() []string {
-	usual := j.kind().Info() // defaults known without reading a target file
+	usual := j.storeKind().Info() // defaults known without reading a target file
 	t := j.WithDefaults(usual)
 	if j.hasDefaultTarget() {
 		t.Target = ""
@@ -60,9 +63,10 @@ func (j job) arguments() []string {
 	if t.Concurrency == usual.Concurrency(t) {
 		t.Concurrency = 0
 	}
-	if j.external() || len(j.Compose) > 0 || t.Nodes == usual.Nodes {
+	if j.hasExternalNodes() || len(j.Compose) > 0 || t.Nodes == usual.Nodes {
 		t.Nodes = 0
 	}
+
 	words := []string{"test"}
 	for _, o := range option.Table {
 		for _, value := range o.Values(&t) {
@@ -71,8 +75,7 @@ func (j job) arguments() []string {
 				// A setting's own flag cannot express the zero value, which means "not set"; --set
 				// can.
 				name, given, _ := strings.Cut(value, "=")
-				if own, _ := option.Named(name); own.Setting &&
-					given != fmt.Sprint(own.InKnobs(&Knobs{})) {
+				if own, _ := option.Named(name); own.Setting && given != fmt.Sprint(own.InKnobs(&Knobs{})) {
 					flag, field, value = own, own.InKnobs(&Knobs{}), given
 				}
 			}

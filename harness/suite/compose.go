@@ -25,14 +25,14 @@ func (j job) composeFiles() (files []string) {
 	return files
 }
 
-func isComposed(s target.Store) bool { return s.Pods != nil && s.Pods.Composed }
+func usesCompose(s target.Store) bool { return s.Pods != nil && s.Pods.Composed }
 
-// composed returns the store with the nodes of its compose files or the job's, if there are any.
-// Those of a target file are read again, because flags may resolve what was wrong with them.
-func (j job) composed(s target.Store) (_ target.Store, err error) {
-	starts := len(j.Compose) > 0 || isComposed(s) && !j.external()
+// withComposeNodes returns the store with the nodes of its compose files or the job's, if there are
+// any. Those of a target file are read again, because flags may resolve what was wrong with them.
+func (j job) withComposeNodes(s target.Store) (_ target.Store, err error) {
+	starts := len(j.Compose) > 0 || usesCompose(s) && !j.hasExternalNodes()
 	chooses := len(j.Services)+len(j.Without) > 0 || j.Data != ""
-	alone := s.Nodes == 1 && !isComposed(s)
+	singleNode := s.Nodes == 1 && !usesCompose(s)
 	switch _, version := target.Split(j.Target); {
 	case !starts && chooses:
 		return s, errors.New("--service, --without and --data are for nodes that the run starts from " +
@@ -42,7 +42,7 @@ func (j job) composed(s target.Store) (_ target.Store, err error) {
 			"--compose", j.Port)
 	case !starts:
 		return s, nil
-	case j.external() || j.Target == target.OwnName && j.Client == "":
+	case j.hasExternalNodes() || j.Target == target.OwnName && j.Client == "":
 		return s, errors.New("--compose starts a third-party store: it cannot be combined with " +
 			"--attach, --ssh, --nodes-at or --target cartwheel")
 	case j.Image+j.UpgradeFrom+version != "":
@@ -54,40 +54,45 @@ func (j job) composed(s target.Store) (_ target.Store, err error) {
 			Data: j.Data,
 		})
 	}
+
 	switch {
 	case err != nil || s.Pods.Trial != nil: // the number of nodes is not known yet
 	case j.Nodes != 0 && j.Nodes != s.Nodes:
 		err = fmt.Errorf("the compose file has %d nodes: leave out --nodes", s.Nodes)
-	case alone && s.Nodes > 1 && j.Model == "":
+	case singleNode && s.Nodes > 1 && j.Model == "":
 		err = fmt.Errorf("%s is described as one node: name the consistency model of these %d "+
 			"with --promises", s.Name, s.Nodes)
 	}
 	return s, err
 }
 
-// needsTrial reports whether the store's nodes are not known until its compose file has been started.
-func (j job) needsTrial(s target.Store) bool {
-	return !j.external() && isComposed(s) && s.Pods.Trial != nil
+// needsTrialStart reports whether the store's nodes are not known until its compose file has been
+// started.
+func (j job) needsTrialStart(s target.Store) bool {
+	return !j.hasExternalNodes() && usesCompose(s) && s.Pods.Trial != nil
 }
 
 // prepare is [job.resolve], after a trial start of a compose file that needs one.
-func (j job) prepare(ctx context.Context, h Hooks) (prepared, error) {
+func (j job) prepare(ctx context.Context, h Hooks) (preparedJob, error) {
 	p, err := j.resolve(ctx, h)
-	if err != nil || !j.needsTrial(p.store) {
+	if err != nil || !j.needsTrialStart(p.store) {
 		return p, err
 	}
+
 	p.Notef("starting the services once, to see which of them listen and where they write " +
 		"(--service, --port and --data together skip this)")
 	host, err := p.hostImage(ctx)
 	if err != nil {
 		return p, err
 	}
+
 	err = p.store.Pods.Trial(ctx, p.Session, func(o *docker.Options) {
-		o.Run, o.HostImage, o.Logger, o.Project.Note = runName(), host, h.Logger, p.maskedNote
+		o.Run, o.HostImage, o.Logger, o.Project.Note = uniqueRunName(), host, h.Logger, p.printMaskedNote
 	})
 	if err != nil {
 		return p, secret.Error(err, p.Env.Secrets.Mask)
 	}
+
 	silent := h
 	silent.Note = nil // its notes have been printed
 	if p, err = j.resolve(ctx, silent); err == nil {
@@ -96,12 +101,13 @@ func (j job) prepare(ctx context.Context, h Hooks) (prepared, error) {
 	return p, err
 }
 
-func (p prepared) maskedNote(text string) { p.Notef("%s", p.Env.Secrets.Mask(text)) }
+func (p preparedJob) printMaskedNote(text string) { p.Notef("%s", p.Env.Secrets.Mask(text)) }
 
-// onProject executes the run on the copy of a compose project. Its volumes are empty, so it may
-// lack the schema of a built-in store. The commands of a user's target file are only printed.
-func (p prepared) onProject(ctx context.Context, c harness.Cluster) (harness.Result, error) {
-	if p.job.Store == nil && !p.job.byFile() {
+// runOnComposeProject executes the run on the copy of a compose project. Its volumes are empty, so
+// it may lack the schema of a built-in store. The commands of a user's target file are only
+// printed.
+func (p preparedJob) runOnComposeProject(ctx context.Context, c harness.Cluster) (harness.Result, error) {
+	if p.job.Store == nil && !p.job.isFileTarget() {
 		p.CreateSchema = func(ctx context.Context) error {
 			script := []string{"sh", "-c", strings.Join(p.store.Prepare, "\n")}
 			output, status, err := p.job.shell(c).Exec(ctx, c.Nodes()[0], script)
@@ -111,7 +117,8 @@ func (p prepared) onProject(ctx context.Context, c harness.Cluster) (harness.Res
 			return secret.Error(err, p.Env.Secrets.Mask)
 		}
 	}
-	res, err := p.on(ctx, c, p.store.Prepare)
+
+	res, err := p.runOnCluster(ctx, c, p.store.Prepare)
 	if errors.As(err, new(*engine.NotReady)) && ctx.Err() == nil {
 		err = fmt.Errorf("%w\nIf that is not a node, or not its port for clients, use --service or "+
 			"--port. If it is a node that serves no clients, state roles in a target file", err)

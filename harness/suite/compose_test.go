@@ -22,6 +22,7 @@ func TestFlagsApplyToTheComposeFileOfATargetOrAreRefused(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
+
 	extra := []string{"extra"}
 	for _, c := range []struct {
 		flags harness.Where
@@ -41,9 +42,9 @@ func TestFlagsApplyToTheComposeFileOfATargetOrAreRefused(t *testing.T) {
 		if j.Where, j.Dir = c.flags, dir; j.Target == "" {
 			j.Target = "t.yaml"
 		}
-		s, err := j.describe()
+		s, err := j.resolveTarget()
 		got := fmt.Sprint(err)
-		if err == nil && !j.external() {
+		if err == nil && !j.hasExternalNodes() {
 			got = fmt.Sprintf("%d nodes as %s", s.Nodes, s.Pods.Options(target.Run{}).Custom.User)
 		}
 		if !strings.Contains(got, c.want) {

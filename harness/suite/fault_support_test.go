@@ -95,9 +95,7 @@ var supportRows = []supportRow{
 	{
 		kind: nemesis.OperatorKind, title: "[`operator`](../reference/TARGET-FILES.md#hooks)",
 		proof: "what the node reports; a hook's output",
-		notes: notes{
-			"the admin API", "the admin API", "with `hooks`", "with `hooks`", "", no, "with `hooks`",
-		},
+		notes: notes{"the admin API", "the admin API", "with `hooks`", "with `hooks`", "", no, "with `hooks`"},
 	},
 	{
 		kind: nemesis.OperatorKind, title: "[a script](../reference/FAULTS.md#fault-scripts)",
@@ -127,18 +125,18 @@ type (
 // row, or if a row claims a capability that a cluster lacks.
 func supportTable(t *testing.T) string {
 	t.Helper()
-	theirs, err := docker.Pods(docker.Options{
-		Run: "r", Image: "i", Port: 1, Custom: &docker.Custom{},
-	})
+	theirs, err := docker.Pods(docker.Options{Run: "r", Image: "i", Port: 1, Custom: &docker.Custom{}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	clusters := [clusterColumns]harness.Cluster{
 		new(sim.Cluster), new(docker.Cluster), theirs, new(docker.Attached),
 		ownPods{},
 		pods{},
 		new(ssh.Cluster),
 	}
+
 	var b strings.Builder
 	b.WriteString("A cell says how the fault is injected, or what the target file or the command " +
 		"line needs for it.\nIn the simulation, every `kill` is a power loss. Nodes of " +
@@ -146,12 +144,14 @@ func supportTable(t *testing.T) string {
 		"| fault | simulation | containers, reference store | containers, third-party store | " +
 		"attached containers | Kubernetes, reference store | Kubernetes, attached | SSH | " +
 		"verification |\n" + strings.Repeat("| --- ", clusterColumns+2) + "|\n")
+
 	kinds := nemesis.Kinds()
 	for _, k := range kinds {
 		if !slices.ContainsFunc(supportRows, func(r supportRow) bool { return r.kind == k.Name }) {
 			t.Errorf("the kind %s has no row in supportRows", k.Name)
 		}
 	}
+
 	for _, r := range supportRows {
 		k := kinds[slices.IndexFunc(kinds, func(k nemesis.Kind) bool { return k.Name == r.kind })]
 		cells := []string{cmp.Or(r.title, "`"+k.Name+"`")}
@@ -161,8 +161,7 @@ func supportTable(t *testing.T) string {
 			case k.Able(c):
 				cells = append(cells, cmp.Or(r.notes[i], usual[i], "yes"))
 			case cmp.Or(r.notes[i], no) != no:
-				t.Errorf("%s: the note %q is for a %T, which lacks the capability",
-					cells[0], r.notes[i], c)
+				t.Errorf("%s: the note %q is for a %T, which lacks the capability", cells[0], r.notes[i], c)
 			default:
 				cells = append(cells, no)
 			}

@@ -19,10 +19,12 @@ func TestGoldenFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	head, _, found := strings.Cut(string(text), faultsHead)
 	if !found {
 		t.Fatalf("%s has no section %q", faultsFile, strings.TrimSpace(faultsHead))
 	}
+
 	want := head + faultsHead + faultTables(t)
 	if *rewriteDocs {
 		if err := os.WriteFile(faultsFile, []byte(want), 0o644); err != nil {
@@ -31,16 +33,13 @@ func TestGoldenFaults(t *testing.T) {
 		return
 	}
 	if string(text) != want {
-		t.Errorf("the tables in %s are not what package nemesis says: run 'make golden'",
-			faultsFile)
+		t.Errorf("the tables in %s are not what package nemesis says: run 'make golden'", faultsFile)
 	}
 }
 
 const faultsHead = "\n## Faults of the reference store\n"
 
-var roleFaults = []string{
-	harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
-}
+var roleFaults = []string{harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder}
 
 func isForReferenceStore(kind, doc string, onlyByName bool) bool {
 	return kind == nemesis.OperatorKind || kind == nemesis.MembershipKind && onlyByName ||
@@ -57,6 +56,7 @@ func faultTables(t *testing.T) string {
 			}
 		}
 	}
+
 	return `
 Except for the operator's tasks, a test injects these faults only if you name them.
 
@@ -68,12 +68,13 @@ Except for the operator's tasks, a test injects these faults only if you name th
 ` + supportTable(t)
 }
 
-func TestTheManualExplainsEveryFaultOfThirdPartyStores(t *testing.T) {
+func TestManualExplainsEveryFaultOfThirdPartyStores(t *testing.T) {
 	const page = "docs/reference/FAULTS.md"
 	text, err := os.ReadFile("../../" + page)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, k := range nemesis.Kinds() {
 		for _, f := range k.Faults {
 			name := "`" + k.Name + "=" + f.Name + "`"

@@ -61,7 +61,7 @@ func WriteIssue(w io.Writer, dir, program string) error {
 		}
 		t.Dir = ""
 		j := job{Test: t, program: "cartwheel"}
-		issue.Command, issue.Needs = j.command(), j.needs()
+		issue.Command, issue.Needs = j.commandLine(), j.reproductionRequirements()
 	}
 	return issue.Write(w)
 }
@@ -77,29 +77,31 @@ func storedSecrets(p harness.Plan) secret.Set {
 		}
 	}
 	for _, line := range []string{w.Client, w.Ready, w.Quiescent, p.Workload} {
-		rewritten(line, func(words []string) []string { return set.Command("command", words) })
+		rewriteCommandLine(line, func(words []string) []string { return set.Command("command", words) })
 	}
 	return set
 }
 
-// needs lists what somebody else would need to run the job's command: local files, programs, nodes
-// and secrets.
-func (j job) needs() (all []string) {
-	if j.byFile() {
+// reproductionRequirements lists what somebody else would need to run the job's command: local
+// files, programs, nodes and secrets.
+func (j job) reproductionRequirements() (all []string) {
+	if j.isFileTarget() {
 		all = append(all, j.Target)
 	}
-	if j.hasProgram() {
+	if j.hasWorkloadProgram() {
 		all = append(all, j.Workload)
 	}
+
 	for name := range engine.Listed(j.Nemesis) {
 		if nemesis.IsScript(name) {
 			all = append(all, name)
 		}
 	}
-	if j.external() {
+
+	if j.hasExternalNodes() {
 		all = append(all, "running nodes: "+cmp.Or(j.NodesAt, j.SSH, strings.Join(j.Attach, ", ")))
 	}
-	if strings.Contains(j.command(), secret.Prefix) {
+	if strings.Contains(j.commandLine(), secret.Prefix) {
 		all = append(all, "values for the variables in the command")
 	}
 	return slices.DeleteFunc(append(all, j.Client), func(s string) bool { return s == "" })

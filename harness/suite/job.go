@@ -32,32 +32,31 @@ type job struct {
 
 	results, program string // see [Knobs]
 	keep, built      bool
-	invalid          error           // what is wrong with Knobs.Flags
+	flagsErr         error           // what is wrong with Knobs.Flags
 	referenceOnly    []string        // flags that were given and that third-party stores lack
 	pods             harness.Cluster // see [RunInPod]
 	faults           []harness.Fault // see [engine.Env]
 }
 
-// external reports whether the nodes are managed externally.
-func (j job) external() bool {
+func (j job) hasExternalNodes() bool {
 	return len(j.Attach) > 0 || j.NodesAt != "" || j.SSH != "" || j.There != nil
 }
 
-// namesReference reports whether the job's flags choose the reference store.
-func (j job) namesReference() bool {
+// usesReferenceStore reports whether the job's flags choose the reference store.
+func (j job) usesReferenceStore() bool {
 	return j.Store == nil && j.Client == "" &&
-		(j.Target == target.OwnName || j.Target == "" && !j.external() && len(j.Compose) == 0)
+		(j.Target == target.OwnName || j.Target == "" && !j.hasExternalNodes() && len(j.Compose) == 0)
 }
 
 // hasDefaultTarget reports whether the job needs no --target: it starts the reference store.
-func (j job) hasDefaultTarget() bool { return j.namesReference() && !j.external() }
+func (j job) hasDefaultTarget() bool { return j.usesReferenceStore() && !j.hasExternalNodes() }
 
-// kind returns a store of the job's kind, without reading a target file. It has the policies and
-// defaults of that kind, but cannot run.
-func (j job) kind() engine.Store { return storeOfKind(!j.namesReference()) }
+// storeKind returns a store of the job's kind, without reading a target file. It has the policies
+// and defaults of that kind, but cannot run.
+func (j job) storeKind() engine.Store { return storeOfKind(!j.usesReferenceStore()) }
 
-// kindOf is [job.kind] for a stored run.
-func kindOf(p harness.Plan) engine.Store { return storeOfKind(p.ThirdParty()) }
+// storeKindOfPlan is [job.storeKind] for a stored run.
+func storeKindOfPlan(p harness.Plan) engine.Store { return storeOfKind(p.ThirdParty()) }
 
 func storeOfKind(thirdParty bool) engine.Store {
 	if thirdParty {
@@ -66,12 +65,12 @@ func storeOfKind(thirdParty bool) engine.Store {
 	return reference.Store{Nodes: target.Own().Nodes}
 }
 
-// describe finds the store that a job names.
-func (j job) describe() (s target.Store, err error) {
+// resolveTarget finds the store that a job names.
+func (j job) resolveTarget() (s target.Store, err error) {
 	switch {
 	case j.Store != nil:
 		s = *j.Store
-	case j.Target == "" && !j.namesReference():
+	case j.Target == "" && !j.usesReferenceStore():
 		if j.Client == "" {
 			return s, errors.New("no client for these nodes: name a program (--client ./client.py) " +
 				"or a store that is known (--target etcd)")
@@ -84,23 +83,25 @@ func (j job) describe() (s target.Store, err error) {
 		}
 	default:
 		name := cmp.Or(j.Target, target.OwnName)
-		if j.byFile() && j.Dir != "" && !filepath.IsAbs(name) {
+		if j.isFileTarget() && j.Dir != "" && !filepath.IsAbs(name) {
 			name = filepath.Join(j.Dir, name)
 		}
-		if s, err = target.Named(name); err != nil && !isComposed(s) { // see [job.composed]
+		if s, err = target.Named(name); err != nil && !usesCompose(s) { // see [job.withComposeNodes]
 			return s, err
 		}
 	}
+
 	// A user's file keeps its usual settings under --nodes-at and --compose, as in all releases.
-	builtin := j.Target != "" && !j.byFile()
+	builtin := j.Target != "" && !j.isFileTarget()
 	if len(j.Attach) > 0 || j.SSH != "" || builtin && (j.NodesAt != "" || len(j.Compose) > 0) {
 		s = s.Attached()
-	} else if _, version := target.Split(j.Target); version == "" && j.Image == "" && !j.external() {
+	} else if _, version := target.Split(j.Target); version == "" && j.Image == "" && !j.hasExternalNodes() {
 		s = s.InOwnImage()
 	}
-	if s, err = j.composed(s); err != nil {
+	if s, err = j.withComposeNodes(s); err != nil {
 		return s, err
 	}
+
 	if j.Client != "" {
 		words, err := bridge.Split(j.Client)
 		if err != nil {
@@ -111,9 +112,9 @@ func (j job) describe() (s target.Store, err error) {
 	return s.WithCommands(j.Ready, j.Quiescent)
 }
 
-// implement returns the engine.Store for a target description: the reference store's
+// newEngineStore returns the engine.Store for a target description: the reference store's
 // implementation or the third-party one.
-func (j job) implement(s target.Store, secrets secret.Set) (engine.Store, error) {
+func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, error) {
 	if s.Copies > 0 {
 		return reference.Store{
 			Name: s.Name, Nodes: s.Nodes, Least: s.Least, Replicas: s.Copies, Target: s.Target,
@@ -121,26 +122,34 @@ func (j job) implement(s target.Store, secrets secret.Set) (engine.Store, error)
 	}
 	if len(j.referenceOnly) > 0 {
 		return nil, engine.Invalidf("%s: %s has no such setting%s",
-			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name,
-			thirdparty.Only(s.Settings))
+			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name, thirdparty.Only(s.Settings))
 	}
+
 	return thirdparty.Store{
-		Name: s.Name, Nodes: s.Nodes, Least: s.Least, Model: s.Promise, Protocol: s.Protocol,
-		Settings: s.Settings, AnySetting: j.Client != "", Secrets: secrets, Pace: s.Pace,
-		Claims: s.Claims, Crashes: s.Crashes, Dir: j.Dir, Layout: s.Layout,
-		Custom: func(r target.Run) harness.Target { return j.runnable(s, r.Shell).Target(r) },
+		Name:       s.Name,
+		Nodes:      s.Nodes,
+		Least:      s.Least,
+		Model:      s.Promise,
+		Protocol:   s.Protocol,
+		Settings:   s.Settings,
+		AnySetting: j.Client != "",
+		Secrets:    secrets,
+		Pace:       s.Pace,
+		Claims:     s.Claims,
+		Crashes:    s.Crashes,
+		Dir:        j.Dir,
+		Layout:     s.Layout,
+		Custom:     func(r target.Run) harness.Target { return j.withRunnableCommands(s, r.Shell).Target(r) },
 	}, nil
 }
 
-// running returns the externally managed nodes, or nil. It changes nothing.
-func (j job) running(ctx context.Context, s target.Store, log *slog.Logger) (c harness.Cluster,
-	err error,
-) {
+// attachCluster returns the externally managed nodes, or nil. It changes nothing.
+func (j job) attachCluster(ctx context.Context, s target.Store, log *slog.Logger) (c harness.Cluster, err error) {
 	switch {
-	case j.external() && j.Image != "":
+	case j.hasExternalNodes() && j.Image != "":
 		err = errors.New("--image is for nodes that the run starts: leave it out")
 	case j.SSH != "" || j.SSHConfig != "":
-		c, err = j.hosts(ctx, s.Port, log)
+		c, err = j.sshCluster(ctx, s.Port, log)
 	case len(j.Attach) > 0 && j.NodesAt != "":
 		err = errors.New("--attach and --nodes-at cannot be combined")
 	case Simulated(j.Cluster) && (len(j.Attach) > 0 || j.NodesAt != ""):
@@ -155,11 +164,11 @@ func (j job) running(ctx context.Context, s target.Store, log *slog.Logger) (c h
 		err = errNoKubernetes
 	case len(j.Attach) > 0:
 		c, err = docker.Attach(ctx, docker.Attachment{
-			Run: runName(), At: j.Attach, Port: cmp.Or(j.Port, s.Port), Capture: j.Capture,
+			Run: uniqueRunName(), At: j.Attach, Port: cmp.Or(j.Port, s.Port), Capture: j.Capture,
 			Logger: log, AllowDamage: j.AllowDamage, Damage: s.Damage, Roles: s.Roles,
 		})
 	case j.NodesAt != "":
-		c, err = nodesAt(j.NodesAt)
+		c, err = parseNodeAddresses(j.NodesAt)
 	default:
 		return j.There, nil
 	}
@@ -169,8 +178,8 @@ func (j job) running(ctx context.Context, s target.Store, log *slog.Logger) (c h
 	return c, err
 }
 
-// nodesAt reads "n1=HOST:PORT,n2=HOST:PORT".
-func nodesAt(list string) (harness.Cluster, error) {
+// parseNodeAddresses reads "n1=HOST:PORT,n2=HOST:PORT".
+func parseNodeAddresses(list string) (harness.Cluster, error) {
 	at := make(map[harness.NodeID]string)
 	for part := range strings.SplitSeq(list, ",") {
 		name, address, ok := strings.Cut(strings.TrimSpace(part), "=")
@@ -192,8 +201,8 @@ func nodesAt(list string) (harness.Cluster, error) {
 	return fixed.New(at), nil
 }
 
-// runName returns a name that is unique among live runs on this machine: a timestamp and the
+// uniqueRunName returns a name that is unique among live runs on this machine: a timestamp and the
 // process ID.
-func runName() string {
+func uniqueRunName() string {
 	return fmt.Sprintf("%s-%d", time.Now().UTC().Format("20060102T150405.000000"), os.Getpid())
 }

@@ -96,12 +96,12 @@ const CaptureAll = docker.CaptureAll
 // ErrKnobs reports invalid settings.
 var ErrKnobs = engine.ErrInvalid
 
-// job converts the settings to a job.
-func (k Knobs) job() job {
+// toJob converts the settings to a job.
+func (k Knobs) toJob() job {
 	j := job{Made: Made{k.Store, k.There}}
 	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
 	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
-	j.invalid = option.SetTest(&j.Test, &k)
+	j.flagsErr = option.SetTest(&j.Test, &k)
 	for _, o := range option.Table {
 		if knob := o.InKnobs(&k); o.Group == option.Reference && knob.IsValid() && !knob.IsZero() {
 			j.referenceOnly = append(j.referenceOnly, "--"+o.Name)
@@ -110,8 +110,8 @@ func (k Knobs) job() job {
 	return j
 }
 
-// knobs is the inverse of [Knobs.job], for [Kubernetes]. All settings are in Knobs.Settings.
-func (j job) knobs() Knobs {
+// toConfig is the inverse of [Knobs.toJob], for [Kubernetes]. All settings are in Knobs.Settings.
+func (j job) toConfig() Knobs {
 	k := Knobs{Store: j.Store, There: j.There}
 	k.Suite, k.Dir, k.Mutant, k.Control = j.Name, j.Dir, j.Mutant, j.Control
 	k.Results, k.Keep, k.Built, k.Program = j.results, j.keep, j.built, j.program

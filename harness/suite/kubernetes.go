@@ -44,7 +44,7 @@ func WithKubernetes(ctx context.Context, k Kubernetes) context.Context {
 
 // RunInPod is [Run] on the nodes that [Kubernetes] has provided for these settings.
 func RunInPod(ctx context.Context, k Knobs, pods harness.Cluster, h Hooks) (harness.Result, error) {
-	j := k.job()
+	j := k.toJob()
 	j.pods = pods
 	return j.run(ctx, h)
 }
@@ -56,14 +56,14 @@ func (j job) attachesToPods() bool {
 	return len(j.Attach) > 0 && strings.HasPrefix(j.Attach[0], WorldKubernetes+":")
 }
 
-// onKubernetes reports whether the run must still be dispatched to Kubernetes.
-func (j job) onKubernetes() bool {
+// needsKubernetesDispatch reports whether the run must still be dispatched to Kubernetes.
+func (j job) needsKubernetesDispatch() bool {
 	return j.pods == nil && (j.Cluster == WorldKubernetes || j.attachesToPods())
 }
 
-// send hands a run to the context's [Kubernetes].
-func (j job) send(ctx context.Context, h Hooks) (harness.Result, error) {
-	o, err := j.order(ctx)
+// dispatchToKubernetes hands a run to the context's [Kubernetes].
+func (j job) dispatchToKubernetes(ctx context.Context, h Hooks) (harness.Result, error) {
+	o, err := j.kubernetesOrder(ctx)
 	if err != nil {
 		return engine.Failed(err)
 	}
@@ -78,21 +78,23 @@ func (j job) send(ctx context.Context, h Hooks) (harness.Result, error) {
 	return res, err
 }
 
-// order validates the job as far as possible outside the cluster, and returns its Order.
-func (j job) order(ctx context.Context) (_ Order, err error) {
+// kubernetesOrder validates the job as far as possible outside the cluster, and returns its Order.
+func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 	secrets, err := j.secrets()
 	if err == nil {
-		_, err = j.concealed(secrets, nil) // only validates: the pod conceals secrets itself
+		_, err = j.withSecretReferences(secrets, nil) // only validates: the pod conceals secrets itself
 	}
-	if err := errors.Join(j.invalid, err); err != nil {
+	if err := errors.Join(j.flagsErr, err); err != nil {
 		return Order{}, err
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
-	j = j.revealed(secrets)
+
+	j = j.withSecretValues(secrets)
 	if len(j.Settings) > 0 {
 		j.Settings = strings.Split(secrets.Reveal(strings.Join(j.Settings, ",")), ",")
 	}
-	o := Order{Knobs: j.knobs(), Files: []string{j.Schedule}}
+
+	o := Order{Knobs: j.toConfig(), Files: []string{j.Schedule}}
 	refuse := func(why string) (Order, error) { return o, engine.Invalidf("%s", why) }
 	switch {
 	case j.Capture != "" || j.Image != "" || j.keep:
@@ -112,34 +114,39 @@ func (j job) order(ctx context.Context) (_ Order, err error) {
 	case j.Overlay != "" || j.NodesAt != "" || Simulated(j.Cluster):
 		return refuse("running pods take no --mutant, --overlay, --nodes-at or --cluster")
 	}
-	store, err := j.describe()
+
+	store, err := j.resolveTarget()
 	if err != nil {
 		return refuse(err.Error())
 	}
-	if _, err := j.implement(store, nil); err != nil {
+	if _, err := j.newEngineStore(store, nil); err != nil {
 		return o, err
 	}
 	if j.Ready+j.Quiescent != "" {
 		return refuse("--ready and --quiescent are not for Kubernetes")
 	}
 	o.Store.Port = cmp.Or(j.Port, store.Port)
+
 	// An absolute path in a client's command, such as an interpreter, refers to the pod's image
 	// and is not uploaded.
-	words, _ := bridge.Split(j.Client) // j.describe has reported errors
-	if j.hasProgram() {
+	words, _ := bridge.Split(j.Client) // j.resolveTarget has reported errors
+	if j.hasWorkloadProgram() {
 		more, _ := bridge.Split(j.Workload) // the pod reports errors
 		words = append(words, more...)
 	}
+
 	words = slices.DeleteFunc(words, filepath.IsAbs)
-	if file, _ := target.Split(j.Target); j.byFile() {
+	if file, _ := target.Split(j.Target); j.isFileTarget() {
 		words = append(words, file)
 	}
+
 	for _, word := range words {
 		if !filepath.IsAbs(word) {
 			word = filepath.Join(j.Dir, word)
 		}
 		o.Files = append(o.Files, word)
 	}
+
 	_, err = Nemesis(j.WithDefaults(engine.Info{}).Nemesis)
 	return o, err
 }

@@ -12,20 +12,20 @@ import (
 func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
 	const pods = "k8s:shop/statefulset/db"
 	var got Order
-	ctx := WithKubernetes(t.Context(), func(_ context.Context, o Order, _ Hooks) (harness.Result,
-		error,
-	) {
+	ctx := WithKubernetes(t.Context(), func(_ context.Context, o Order, _ Hooks) (harness.Result, error) {
 		got = o
 		return harness.Result{}, nil
 	})
 	if _, err := Run(ctx, Knobs{Cluster: "k8s"}, Hooks{}); err != nil || got.Store.Nodes != 5 {
 		t.Errorf("our store: %v, %+v", err, got)
 	}
+
 	_, err := Run(ctx, Knobs{Attach: pods, Target: "etcd", Client: "/bin/sh ./c.sh"}, Hooks{})
 	if err != nil || got.Store.Port != 2379 || !slices.Contains(got.Files, "c.sh") ||
 		slices.Contains(got.Files, "/bin/sh") {
 		t.Errorf("another store: %v, %+v", err, got)
 	}
+
 	for _, k := range []Knobs{
 		{Cluster: "k8s", Target: "etcd"},
 		{Cluster: "k8s", Keep: true},
@@ -34,9 +34,10 @@ func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
 		{Attach: pods, Target: "etcd", Cluster: "sim"},
 	} {
 		if err := Check(k); !errors.Is(err, ErrKnobs) {
-			t.Errorf("%s: got %v", k.Command(), err)
+			t.Errorf("%s: got %v, want a usage error", k.Command(), err)
 		}
 	}
+
 	if _, err := Run(t.Context(), Knobs{Cluster: "k8s"}, Hooks{}); !errors.Is(err, errNoKubernetes) {
 		t.Errorf("without Kubernetes: got %v", err)
 	}

@@ -14,8 +14,8 @@ import (
 
 const threeNodes = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3"
 
-// storeFile writes a file that describes a store with further fields.
-func storeFile(t *testing.T, fields string) string {
+// writeTargetFile writes a file that describes a store with further fields.
+func writeTargetFile(t *testing.T, fields string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "mine.yaml")
 	text := "name: mine\nport: 1\nprotocol: etcd\n" + fields
@@ -27,7 +27,7 @@ func storeFile(t *testing.T, fields string) string {
 
 func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 	const s = time.Second
-	file := storeFile(t, "startup: 7m\nnotice: 40s\ntimeout: '{{.Settings.wait}}'\n"+
+	file := writeTargetFile(t, "startup: 7m\nnotice: 40s\ntimeout: '{{.Settings.wait}}'\n"+
 		"settings: {wait: [6s, ...]}\n")
 	for name, c := range map[string]struct {
 		k    Knobs
@@ -35,7 +35,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		time time.Duration
 	}{
 		"defaults": {
-			Knobs{Target: storeFile(t, "")},
+			Knobs{Target: writeTargetFile(t, "")},
 			target.Pace{Startup: 300 * s, Timeout: 3 * s, Settle: 30 * s},
 			30 * s,
 		},
@@ -55,21 +55,21 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		"our own store": {Knobs{Target: target.OwnName}, target.Pace{}, 30 * s},
 	} {
 		c.k.NodesAt = threeNodes
-		a, err := c.k.job().prepare(t.Context(), Hooks{})
+		a, err := c.k.toJob().prepare(t.Context(), Hooks{})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if o := a.Options; o.Workload.Terms.Pace != c.pace || o.Time != c.time ||
-			o.StartLimit != c.pace.Startup || o.OpTimeout != c.pace.Timeout ||
-			o.ConvergeLimit != c.pace.Settle {
-			t.Errorf("%s: got %+v", name, o)
+			o.StartLimit != c.pace.Startup || o.OpTimeout != c.pace.Timeout || o.ConvergeLimit != c.pace.Settle {
+			t.Errorf("%s: got %+v, want the pace %+v and a load of %v", name, o, c.pace, c.time)
 		}
-		p, dir := stored(t, c.k)
-		if got, err := load(dir, p, Made{}); err != nil || got.command() != p.Repeat ||
-			got.Pace != c.k.Pace {
-			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.command(), p.Repeat)
+		p, dir := storeTestRun(t, c.k)
+		if got, err := loadStoredJob(dir, p, Made{}); err != nil ||
+			got.commandLine() != p.Repeat || got.Pace != c.k.Pace {
+			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.commandLine(), p.Repeat)
 		}
 	}
+
 	short := Knobs{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: target.Pace{Notice: 40 * s}}
 	if err := Check(short); !isUsageError(err, "a run takes 55s at least") {
 		t.Errorf("a run that is too short: %v", err)
@@ -82,7 +82,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		"etcd": {12 * s, 0}, "cassandra": {40 * s, 28 * s}, "garage": {105 * s, 93 * s},
 	} {
 		noted := false
-		a, err := Knobs{Target: store, NodesAt: threeNodes, Time: 12 * s}.job().prepare(t.Context(),
+		a, err := Knobs{Target: store, NodesAt: threeNodes, Time: 12 * s}.toJob().prepare(t.Context(),
 			Hooks{Note: func(string) { noted = true }})
 		if err != nil {
 			t.Fatalf("%s: %v", store, err)
@@ -93,18 +93,20 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 			t.Errorf("%s: got a fault of %v in %v, noted: %t", store, f.Stop-f.Start, o.Time, noted)
 		}
 	}
-	attached, err := Knobs{Target: "riak", Attach: "mine"}.job().describe()
+
+	attached, err := Knobs{Target: "riak", Attach: "mine"}.toJob().resolveTarget()
 	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
 		t.Errorf("an attached Riak has notice=%s, %v", got, err)
 	}
 }
 
 func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
-	k := Knobs{Target: storeFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
-	a, err := k.job().prepare(t.Context(), Hooks{})
+	k := Knobs{Target: writeTargetFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
+	a, err := k.toJob().prepare(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	connect := func() harness.Target {
 		a.Session.Shell = a.job.shell(a.Env.Running)
 		return a.Env.Store.Connect(a.Session)
@@ -112,19 +114,21 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 	if _, ok := connect().(harness.Quiescer); ok {
 		t.Error("a command for containers runs on this machine")
 	}
+
 	k.Quiescent = `sh -c "echo busy; test {{.Number}} != 2"`
-	if a, err = k.job().prepare(t.Context(), Hooks{}); err != nil {
+	if a, err = k.toJob().prepare(t.Context(), Hooks{}); err != nil {
 		t.Fatal(err)
 	}
+
 	reason, err := connect().(harness.Quiescer).Quiet(t.Context(), a.Env.Running)
 	if reason != "n2: busy" || err != nil {
-		t.Errorf("got %q, %v", reason, err)
+		t.Errorf("got %q, %v; want \"n2: busy\"", reason, err)
 	}
 }
 
-func TestAShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
+func TestShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := made()
+		m := newWriteLosingStore()
 		res, err := Run(t.Context(), Knobs{
 			Store: m.Store, There: m.There, Nemesis: "pause=n2", Seed: 4, Rate: 20,
 			Pace: target.Pace{Notice: 15 * time.Second, Timeout: 7 * time.Second}, Results: t.TempDir(),
@@ -135,9 +139,8 @@ func TestAShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
 		out, err := Shrink(t.Context(), Shrinking{
 			Path: res.Dir, Budget: time.Hour, Results: filepath.Dir(res.Dir), Made: m,
 		})
-		if p := out.Result.Plan; err != nil || p.Time >= 30*time.Second ||
-			p.Terms.Pace.Timeout != 7*time.Second {
-			t.Errorf("%v: %v with %+v", err, p.Time, p.Terms.Pace)
+		if p := out.Result.Plan; err != nil || p.Time >= 30*time.Second || p.Terms.Pace.Timeout != 7*time.Second {
+			t.Errorf("%v: %v with %+v, want a load under 30s with a timeout of 7s", err, p.Time, p.Terms.Pace)
 		}
 	})
 }

@@ -17,6 +17,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 		f.ID, f.Start, f.Stop = "f1", time.Second, 5*time.Second
 		return scheduleFile(t, []harness.Fault{f})
 	}
+
 	leader := file(harness.Fault{Kind: "pause", Role: &harness.Role{Name: harness.Coordinator}})
 	for _, c := range []struct {
 		k    Knobs
@@ -37,6 +38,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", c.k.Command(), err, c.want)
 		}
 	}
+
 	for want, f := range map[string]harness.Fault{
 		"lacks pods of Kubernetes": {Kind: "kill", Name: "drain", Nodes: []harness.NodeID{"n1"}},
 		"lacks " + harness.ShapeCorrupt: {
@@ -44,7 +46,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 			Links: []harness.Link{{From: "n1", To: "n2"}},
 		},
 	} {
-		m := made()
+		m := newWriteLosingStore()
 		k := Knobs{Store: m.Store, There: m.There, Nemesis: "none", Schedule: file(f)}
 		if _, err := Run(t.Context(), k, Hooks{}); !isUsageError(err, want) {
 			t.Errorf("got %v, want %q", err, want)
@@ -56,7 +58,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 // is the leader.
 func TestFlakyLinksOfAThirdPartyStoreReachEveryNode(t *testing.T) {
 	n, nodes := &nemesis.Packet{Names: []string{"flaky"}}, fake.New(5).Nodes()
-	n.Meet(made().Store.Target(target.Run{}))
+	n.Meet(newWriteLosingStore().Store.Target(target.Run{}))
 	plan := n.Plan(rand.New(rand.NewPCG(1, 2)), nodes, time.Minute)
 	for _, f := range plan {
 		for _, leader := range nodes {
@@ -66,6 +68,7 @@ func TestFlakyLinksOfAThirdPartyStoreReachEveryNode(t *testing.T) {
 			}
 		}
 	}
+
 	if len(plan) == 0 {
 		t.Error("no faults")
 	}

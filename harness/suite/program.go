@@ -16,25 +16,28 @@ import (
 	"cartwheel/internal/workload/custom"
 )
 
-func (j job) hasProgram() bool { return j.kind().IsProgram(j.Workload) }
+func (j job) hasWorkloadProgram() bool { return j.storeKind().IsProgram(j.Workload) }
 
-// ownWorkload installs the job's workload program, if it has one, in the store. Call started with
-// the prepared run to connect the program's log and sign the run's folder.
-func (j *job) ownWorkload(ctx context.Context, env *engine.Env, described target.Store,
+// installWorkloadProgram installs the job's workload program, if it has one, in the store. Call
+// started with the prepared run to connect the program's log and sign the run's folder.
+func (j *job) installWorkloadProgram(
+	ctx context.Context, env *engine.Env, described target.Store,
 ) (started func(*engine.Run), err error) {
 	store, thirdParty := env.Store.(thirdparty.Store)
 	switch {
-	case !j.hasProgram():
+	case !j.hasWorkloadProgram():
 		return func(*engine.Run) {}, nil
 	case !thirdParty:
 		return nil, engine.Invalidf("a workload program needs a third-party store (--target), " +
 			"or a client program (--client)")
 	}
-	p, err := askProgram(ctx, j.Workload, j.Dir, env.Secrets,
+
+	p, err := queryWorkloadProgram(ctx, j.Workload, j.Dir, env.Secrets,
 		cmp.Or(j.Model, described.Promise, harness.EventuallyOne))
 	if err != nil {
 		return nil, err
 	}
+
 	own := p.Workload(ctx)
 	store.Own, j.Name = &own, cmp.Or(j.Name, own.Name)
 	env.Store = store
@@ -52,8 +55,8 @@ func (j *job) ownWorkload(ctx context.Context, env *engine.Env, described target
 	}, nil
 }
 
-func askProgram(ctx context.Context, command, dir string, secrets secret.Set,
-	model harness.Promise,
+func queryWorkloadProgram(
+	ctx context.Context, command, dir string, secrets secret.Set, model harness.Promise,
 ) (*custom.Program, error) {
 	model, err := harness.ParsePromise(string(model)) // the program gets our name, not an alias
 	if err != nil {
@@ -66,13 +69,13 @@ func askProgram(ctx context.Context, command, dir string, secrets secret.Set,
 	return p, err
 }
 
-// storedProgram returns the workload with which a stored history is checked: the program that the
-// user has named, or else that of the plan, if the user started it.
-func storedProgram(ctx context.Context, path, named string, p harness.Plan,
-) (w harness.Workload, err error) {
+// storedProgramWorkload returns the workload with which a stored history is checked: the program
+// that the user has named, or else that of the plan, if the user started it.
+func storedProgramWorkload(ctx context.Context, path, named string, p harness.Plan) (w harness.Workload, err error) {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() {
 		path = filepath.Dir(path)
 	}
+
 	command, dir := named, ""
 	switch {
 	case named != "":
@@ -89,18 +92,20 @@ func storedProgram(ctx context.Context, path, named string, p harness.Plan,
 			return w, engine.Invalidf("%w, or name it with --workload", err)
 		}
 	}
+
 	secrets := secret.Set{}
 	if err := secrets.Load(os.LookupEnv, command); err != nil {
 		return w, engine.Invalidf("%w", err)
 	}
-	command = rewritten(command, func(words []string) []string {
+
+	command = rewriteCommandLine(command, func(words []string) []string {
 		return secrets.Command("workload", words)
 	})
-	program, err := askProgram(ctx, command, dir, secrets,
-		cmp.Or(p.Terms.Promise, harness.EventuallyOne))
+	program, err := queryWorkloadProgram(ctx, command, dir, secrets, cmp.Or(p.Terms.Promise, harness.EventuallyOne))
 	if err != nil {
 		return w, err
 	}
+
 	own := program.Workload(ctx)
 	own.Needs = nil // no client will run
 	return own.New(p.Terms)

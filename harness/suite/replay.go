@@ -60,6 +60,7 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	if err != nil {
 		return Replayed{}, engine.Invalidf("%w", err)
 	}
+
 	stored, err := runner.Stored(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Replayed{}, engine.Invalidf("%s is not a run's folder: %w", r.Path, err)
@@ -67,19 +68,23 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	if err != nil {
 		return Replayed{}, err
 	}
+
 	out := Replayed{Stored: stored.Plan, Verdict: stored.Verdict}
 	want, err := os.ReadFile(filepath.Join(dir, historyName))
 	if err != nil {
 		return out, engine.Invalidf("%w", err)
 	}
-	play, inexact, err := r.player(dir, stored.Plan)
+
+	play, inexact, err := r.newReplayFunc(dir, stored.Plan)
 	if err != nil {
 		return out, err
 	}
+
 	out.Inexact = inexact
-	if out.Inexact == "" && !complete(want) {
+	if out.Inexact == "" && !isCompleteHistory(want) {
 		out.Inexact = "the stored run was cut short, which a replay cannot reproduce"
 	}
+
 	var got []byte
 	if out.Result, got, err = play(ctx, r.Results, r.Hooks); err != nil {
 		return out, err
@@ -87,6 +92,7 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	if ctx.Err() != nil && out.Inexact == "" {
 		out.Inexact = "this run was cut short"
 	}
+
 	out.Lines = bytes.Count(got, []byte("\n"))
 	out.Difference = Difference(want, got)
 	if out.Inexact == "" && out.Difference != "" {
@@ -99,63 +105,68 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	return out, nil
 }
 
-// A player repeats a run and returns its history as bytes.
-type player func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error)
+// A replayFunc repeats a run and returns its history as bytes.
+type replayFunc func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error)
 
-// player returns a function that repeats the run of a folder, and the reason why the replay need
-// not be exact, if any.
-func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
+// newReplayFunc returns a function that repeats the run of a folder, and the reason why the replay
+// need not be exact, if any.
+func (r Replaying) newReplayFunc(dir string, p harness.Plan) (replayFunc, string, error) {
 	cluster := r.Cluster
 	if cluster == "" {
 		cluster = p.World
 	}
+
 	c, shrunk, err := trial.Load(dir)
 	if err != nil {
 		return nil, "", err
 	}
+
 	if shrunk {
 		if !Exact(cluster) {
-			return nil, "", engine.Invalidf("a shrunk run can be replayed only in simulation, because its operations have fixed times")
+			return nil, "", engine.Invalidf(
+				"a shrunk run can be replayed only in simulation, because its operations have fixed times")
 		}
 		w, err := Workload(p.Workload)
 		if err != nil {
 			return nil, "", err
 		}
 		// Any checker will do, because recording runs all of them.
-		t, err := trialOf(p, r.Store, w.Checkers[0].Name(), "")
+		t, err := trialFromPlan(p, r.Store, w.Checkers[0].Name(), "")
 		if err != nil {
 			return nil, "", err
 		}
 		return func(ctx context.Context, results string, _ Hooks) (harness.Result, []byte, error) {
-			return playCase(ctx, t, c, results)
+			return replayCase(ctx, t, c, results)
 		}, "", nil
 	}
-	k, err := load(dir, p, r.Made)
+
+	k, err := loadStoredJob(dir, p, r.Made)
 	if err != nil {
 		return nil, "", err
 	}
-	k.noteFiles(p, r.Hooks.Note)
+
+	k.reportFileOrigin(p, r.Hooks.Note)
 	k.program = r.Program
 	k.Cluster, k.Image = cmp.Or(r.Cluster, k.Cluster), cmp.Or(r.Image, k.Image)
 	k.Overlay = r.Overlay
-	edited, err := r.faults(dir, p, &k)
+	edited, err := r.loadSchedule(dir, p, &k)
 	if err != nil {
 		return nil, "", err
 	}
+
 	inexact := ""
 	switch {
 	case !Simulated(cluster):
 		inexact = "on real machines a replay repeats the seed's operations and the faults, not their timing"
 	case !Exact(cluster):
-		inexact = fmt.Sprintf(
-			"on the %s cluster the order of simultaneous events is not deterministic", cluster)
+		inexact = fmt.Sprintf("on the %s cluster the order of simultaneous events is not deterministic", cluster)
 	case p.World != cluster:
-		inexact = fmt.Sprintf(
-			"the stored run used the %s cluster, whose timing the %s cluster does not reproduce", p.World,
-			cluster)
+		inexact = fmt.Sprintf("the stored run used the %s cluster, whose timing the %s cluster does not reproduce",
+			p.World, cluster)
 	case edited:
 		inexact = "its schedule was edited, so this is a different run"
 	}
+
 	return func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error) {
 		k := k
 		k.results = results
@@ -166,36 +177,40 @@ func (r Replaying) player(dir string, p harness.Plan) (player, string, error) {
 	}, inexact, nil
 }
 
-// faults sets the schedule to replay and reports whether it differs from the stored run's.
-func (r Replaying) faults(dir string, p harness.Plan, k *job) (edited bool, err error) {
+// loadSchedule sets the schedule to replay and reports whether it differs from the stored run's.
+func (r Replaying) loadSchedule(dir string, p harness.Plan, k *job) (edited bool, err error) {
 	path := filepath.Join(dir, "schedule.json")
 	if k.Dir != "" { // the printed command changes directory first
 		if path, err = filepath.Abs(path); err != nil {
 			return false, engine.Invalidf("%w", err)
 		}
 	}
+
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return false, engine.Invalidf("%w", err)
 	}
+
 	faults, err := schedule.Decode(data)
 	if err != nil {
 		return false, engine.Invalidf("%s: %w", path, err)
 	}
+
 	k.Schedule = path
 	now, err := schedule.Encode(faults)
 	if err != nil {
 		return false, engine.Invalidf("%s: %w", path, err)
 	}
-	then, err := schedule.Encode(p.Schedule)
+
+	original, err := schedule.Encode(p.Schedule)
 	if err != nil {
 		return false, engine.Invalidf("stored plan: %w", err)
 	}
-	return !bytes.Equal(now, then), nil
+	return !bytes.Equal(now, original), nil
 }
 
-// complete reports whether a history ends with the marker of a finished run.
-func complete(history []byte) bool {
+// isCompleteHistory reports whether a history ends with the marker of a finished run.
+func isCompleteHistory(history []byte) bool {
 	lines := bytes.Split(bytes.TrimSpace(history), []byte("\n"))
 	return bytes.Contains(lines[len(lines)-1], []byte(`"f":"`+runner.EndOp+`"`))
 }
@@ -205,23 +220,25 @@ func Difference(want, got []byte) string {
 	if bytes.Equal(want, got) {
 		return ""
 	}
+
 	a, b := strings.SplitAfter(string(want), "\n"), strings.SplitAfter(string(got), "\n")
 	i := 0
 	for i < len(a) && i < len(b) && a[i] == b[i] {
 		i++
 	}
-	at := func(lines []string) string {
+
+	lineOf := func(lines []string) string {
 		if i >= len(lines) || lines[i] == "" {
 			return "(nothing: it ends here)"
 		}
 		return strings.TrimSuffix(lines[i], "\n")
 	}
-	return fmt.Sprintf("line %d\n  first  %s\n  second %s", i+1, at(a), at(b))
+	return fmt.Sprintf("line %d\n  first  %s\n  second %s", i+1, lineOf(a), lineOf(b))
 }
 
-// playCase repeats a shrunk run by its case.
-func playCase(ctx context.Context, t *trial.Trial, c shrink.Case,
-	results string,
+// replayCase repeats a shrunk run by its case.
+func replayCase(
+	ctx context.Context, t *trial.Trial, c shrink.Case, results string,
 ) (res harness.Result, got []byte, err error) {
 	root := results
 	if root == "" {
@@ -230,7 +247,8 @@ func playCase(ctx context.Context, t *trial.Trial, c shrink.Case,
 		}
 		defer func() { err = errors.Join(err, os.RemoveAll(root)) }()
 	}
-	if res, err = t.Record(ctx, c, root, engine.WriteReport, Shrinking{}.repeat); err != nil {
+
+	if res, err = t.Record(ctx, c, root, engine.WriteReport, Shrinking{}.repeatCommand); err != nil {
 		return res, nil, err
 	}
 	if got, err = os.ReadFile(filepath.Join(res.Dir, historyName)); err != nil {

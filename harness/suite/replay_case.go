@@ -21,6 +21,7 @@ func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, 
 	if err != nil {
 		return engine.Failed(err)
 	}
+
 	c.Test.Image = cmp.Or(r.Image, c.Test.Image)
 	j := job{Made: r.Made, results: r.Results, program: r.Program}
 	for _, run := range append([]repro.Run{c.Run}, c.Earlier...) {
@@ -30,8 +31,9 @@ func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, 
 			return engine.Failed(err)
 		}
 	}
+
 	return j.runCase(ctx, c, r.Hooks, func(dir string) string {
-		return program(r.Program, "") + " replay " + Quoted(dir)
+		return programPathFrom(r.Program, "") + " replay " + Quoted(dir)
 	})
 }
 
@@ -50,25 +52,26 @@ func (j job) checkFaults(ctx context.Context, faults []harness.Fault) error {
 
 // runCase runs a case in place of the job's test, until its failure shows. repeat returns the
 // command that repeats a run's folder.
-func (j job) runCase(ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
+func (j job) runCase(
+	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
 ) (harness.Result, error) {
 	shown := h.Progress
-	return repro.UntilShown(ctx, c.Is, func(ctx context.Context, watch func(runner.Progress),
-	) (harness.Result, error) {
+	return repro.UntilShown(ctx, c.Is, func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
 		h.Progress = func(p runner.Progress) {
 			if shown != nil {
 				shown(p)
 			}
 			watch(p)
 		}
-		return j.runInOrder(ctx, c, h, repeat)
+		return j.runCaseSequence(ctx, c, h, repeat)
 	})
 }
 
-// runInOrder makes the runs of a case. If an earlier run fails, that is the result.
-func (j job) runInOrder(ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
+// runCaseSequence makes the runs of a case. If an earlier run fails, that is the result.
+func (j job) runCaseSequence(
+	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
 ) (res harness.Result, err error) {
-	prepare := func(r repro.Run) (prepared, error) {
+	prepare := func(r repro.Run) (preparedJob, error) {
 		j.Test, j.faults = r.Test, append([]harness.Fault{}, r.Faults...)
 		j.Where, j.Image = c.Test.Where, c.Test.Image
 		j.Schedule = "schedule.json" // not read; it tells a bug report that the seed is not enough
@@ -88,12 +91,15 @@ func (j job) runInOrder(ctx context.Context, c repro.Case, h Hooks, repeat func(
 		}
 		return p.execute(ctx)
 	}
+
 	var rounds Rounds
 	defer func() { err = errors.Join(err, rounds.Stop(ctx)) }()
+
 	all := append(slices.Clip(c.Earlier), c.Run)
 	for _, r := range all {
 		rounds.Nemeses = append(rounds.Nemeses, r.Test.Nemesis)
 	}
+
 	for i, r := range all {
 		repro.Discard(res)
 		p, err := prepare(r)

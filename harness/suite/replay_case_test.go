@@ -11,26 +11,30 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-func TestACaseRunsAfterItsEarlierRunsAndRecordsThem(t *testing.T) {
+func TestCaseRunsAfterItsEarlierRunsAndRecordsThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		res, err := runner.Stored(runLosingWrites(t, made()))
+		res, err := runner.Stored(runLosingWrites(t, newWriteLosingStore()))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		run, err := repro.RunOf(res)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c := repro.Case{Failure: "a under pause", Run: run, Earlier: []repro.Run{{Test: run.Test}}}
-		r := Replaying{Results: t.TempDir(), Made: made()}
+		r := Replaying{Results: t.TempDir(), Made: newWriteLosingStore()}
 		res, err = ReplayCase(t.Context(), c.Encode(), r)
 		if err != nil || res.Verdict != harness.Invalid {
-			t.Fatalf("got %q, %v", res.Reasons, err)
+			t.Fatalf("got %q, %v; want an invalid run", res.Reasons, err)
 		}
+
 		wantRuns(t, r.Results, res.Dir)
 		if again, err := repro.CaseOf(res, run.Test, "a"); err != nil || len(again.Earlier) != 1 {
-			t.Errorf("got %+v, %v", again, err)
+			t.Errorf("got %+v, %v; want one earlier run", again, err)
 		}
+
 		c.Faults[0].Nodes = []harness.NodeID{"n9"}
 		if _, err := ReplayCase(t.Context(), c.Encode(), r); !isUsageError(err, "n9") {
 			t.Errorf("a fault on a missing node: %v", err)
@@ -42,11 +46,15 @@ func TestShrinkingDoesNotRepeatTheRunWithoutFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		notes := ""
 		got, err := Shrink(t.Context(), Shrinking{
-			Path: runLosingWrites(t, made()), Budget: time.Hour, Results: t.TempDir(), Made: made(),
-			NeedsFault: true, Note: func(text string) { notes += text + "\n" },
+			Path:       runLosingWrites(t, newWriteLosingStore()),
+			Budget:     time.Hour,
+			Results:    t.TempDir(),
+			Made:       newWriteLosingStore(),
+			NeedsFault: true,
+			Note:       func(text string) { notes += text + "\n" },
 		})
 		if err != nil || len(got.Outcome.Case.Schedule) != 1 || strings.Contains(notes, ": 0 faults") {
-			t.Errorf("got %v after\n%s", err, notes)
+			t.Errorf("want one fault and no run without faults, got %v after\n%s", err, notes)
 		}
 	})
 }

@@ -39,29 +39,31 @@ type Round struct {
 	AlwaysReport bool
 }
 
-// idle is a generator that never has an operation. One that is done would end the faults too.
-type idle struct{}
+// idleGenerator is a generator that never has an operation. One that is done would end the faults
+// too.
+type idleGenerator struct{}
 
-func (g idle) Next(harness.GenContext) (harness.Draw, harness.Generator) {
+func (g idleGenerator) Next(harness.GenContext) (harness.Draw, harness.Generator) {
 	return harness.Draw{State: harness.Pending}, g
 }
 
-func (g idle) Update(harness.GenContext, harness.Op) harness.Generator { return g }
+func (g idleGenerator) Update(harness.GenContext, harness.Op) harness.Generator { return g }
 
 // Run is like the function [Run].
 func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harness.Result, error) {
-	j := k.job()
+	j := k.toJob()
 	j.FaultsUntil, j.OpsUntil = limits.FaultsUntil, limits.OpsUntil
-	if j.onKubernetes() || j.namesReference() {
+	if j.needsKubernetesDispatch() || j.usesReferenceStore() {
 		return j.run(ctx, h)
 	}
+
 	ctx = engine.WithMemo(ctx, memoFor(ctx, j.Test))
 	p, err := j.prepare(ctx, h)
 	if err != nil {
 		return engine.Failed(err)
 	}
 	if limits.NoLoad {
-		p.Options.Workload.Generator = func(harness.Setup) harness.Generator { return idle{} }
+		p.Options.Workload.Generator = func(harness.Setup) harness.Generator { return idleGenerator{} }
 	}
 	r.reportsValid = limits.AlwaysReport
 	return r.run(ctx, p)
@@ -74,9 +76,9 @@ func memoFor(ctx context.Context, t engine.Test) *sync.Map {
 	return memo.(*sync.Map)
 }
 
-func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {
+func (r *Rounds) run(ctx context.Context, p preparedJob) (harness.Result, error) {
 	o, report := &p.Options, p.Options.ReportBatches
-	r.series.Keep, p.rounds, o.Series = !p.job.external(), r, &r.series
+	r.series.Keep, p.rounds, o.Series = !p.job.hasExternalNodes(), r, &r.series
 	r.series.WriteOnce = together.Prefix(kv.Unique)
 	o.ReportBatches = func(dir string, res harness.Result, h *batch.History) error {
 		if res.Verdict == harness.Valid && !r.reportsValid {
@@ -84,23 +86,26 @@ func (r *Rounds) run(ctx context.Context, p prepared) (harness.Result, error) {
 		}
 		return report(dir, res, h)
 	}
+
 	if c := r.series.Cluster(); c != nil {
 		o.Workload.Terms.Version = r.version
-		return p.on(ctx, c, nil)
+		return p.runOnCluster(ctx, c, nil)
 	}
 	return p.execute(ctx)
 }
 
-// adopt prepares a cluster that has not been started for the faults of later rounds. A power loss,
-// for example, needs a disk of its own.
-func (r *Rounds) adopt(p prepared, c harness.Cluster) {
+// prepareCluster prepares a cluster that has not been started for the faults of later rounds. A
+// power loss, for example, needs a disk of its own.
+func (r *Rounds) prepareCluster(p preparedJob, c harness.Cluster) {
 	if r == nil || !r.series.Keep || r.series.Cluster() != nil {
 		return
 	}
+
 	r.version = p.Options.Workload.Terms.Version
 	if tracer, ok := c.(interface{ TriedBefore(map[string]int) }); ok {
 		tracer.TriedBefore(r.Points)
 	}
+
 	for _, name := range r.Nemeses {
 		n, err := engine.Nemesis(name, p.Test.Dir, schedule.Timing{})
 		if err != nil {

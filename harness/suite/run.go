@@ -33,13 +33,13 @@ type Hooks struct {
 // means that the harness or its cluster failed. In both cases the result holds what is known of the
 // run.
 func Run(ctx context.Context, k Knobs, h Hooks) (harness.Result, error) {
-	return k.job().run(ctx, h)
+	return k.toJob().run(ctx, h)
 }
 
 // Check validates the settings without running anything.
 func Check(k Knobs) (err error) {
-	if j := k.job(); j.onKubernetes() {
-		_, err = j.order(context.Background())
+	if j := k.toJob(); j.needsKubernetesDispatch() {
+		_, err = j.kubernetesOrder(context.Background())
 	} else {
 		_, err = j.resolve(context.Background(), Hooks{})
 	}
@@ -47,8 +47,8 @@ func Check(k Knobs) (err error) {
 }
 
 func (j job) run(ctx context.Context, h Hooks) (harness.Result, error) {
-	if j.onKubernetes() {
-		return j.send(ctx, h)
+	if j.needsKubernetesDispatch() {
+		return j.dispatchToKubernetes(ctx, h)
 	}
 	p, err := j.prepare(ctx, h)
 	if err != nil {
@@ -57,8 +57,8 @@ func (j job) run(ctx context.Context, h Hooks) (harness.Result, error) {
 	return p.execute(ctx)
 }
 
-// A prepared job has been validated, and lacks only its cluster.
-type prepared struct {
+// A preparedJob has been validated, and lacks only its cluster.
+type preparedJob struct {
 	*engine.Run
 	job   job
 	store target.Store
@@ -69,19 +69,21 @@ type prepared struct {
 
 // resolve validates a job and resolves its names. In the resulting test, secrets are replaced by
 // references.
-func (j job) resolve(ctx context.Context, h Hooks) (p prepared, err error) {
+func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 	secrets, err := j.secrets()
-	if err := errors.Join(j.invalid, err); err != nil {
+	if err := errors.Join(j.flagsErr, err); err != nil {
 		return p, err
 	}
 	defer func() { err = secret.Error(err, secrets.Mask) }()
-	j.Where = j.located()
-	store, err := j.revealed(secrets).describe()
+
+	j.Where = j.storeLocation()
+	store, err := j.withSecretValues(secrets).resolveTarget()
 	if err != nil {
 		err = engine.Invalidf("%w", err)
 	}
+
 	ferr := includeSecrets(secrets, store)
-	j, cerr := j.concealed(secrets, store.Settings)
+	j, cerr := j.withSecretReferences(secrets, store.Settings)
 	if err == nil {
 		err = errors.Join(ferr, j.checkUpgrade(store))
 	}
@@ -92,36 +94,47 @@ func (j job) resolve(ctx context.Context, h Hooks) (p prepared, err error) {
 		h.Note(store.Name + " is experimental: it has never run against a real server, so a " +
 			"failure may be in its recipe or its client")
 	}
+
 	env := engine.Env{
-		Faults: j.faults, Secrets: secrets, Results: j.results, Keep: j.keep,
-		Planned: h.Planned, Progress: h.Progress, Journal: h.Journal, Logger: h.Logger,
-		Note: h.Note,
+		Faults:   j.faults,
+		Secrets:  secrets,
+		Results:  j.results,
+		Keep:     j.keep,
+		Planned:  h.Planned,
+		Progress: h.Progress,
+		Journal:  h.Journal,
+		Logger:   h.Logger,
+		Note:     h.Note,
 		Command: func(t engine.Test) string {
-			return job{Test: t, Made: j.Made, program: j.program}.command()
+			return job{Test: t, Made: j.Made, program: j.program}.commandLine()
 		},
 	}
-	if env.Store, err = j.implement(store, secrets); err != nil {
+
+	if env.Store, err = j.newEngineStore(store, secrets); err != nil {
 		return p, err
 	}
-	started, err := j.ownWorkload(ctx, &env, store)
+
+	started, err := j.installWorkloadProgram(ctx, &env, store)
 	if err != nil {
 		return p, err
 	}
-	if env.Running, err = j.running(ctx, store, h.Logger); err != nil {
+	if env.Running, err = j.attachCluster(ctx, store, h.Logger); err != nil {
 		return p, err
 	}
-	if j.needsTrial(store) {
+	if j.needsTrialStart(store) {
 		j.Schedule = "" // it is read after the trial, which may rename the nodes
 	}
+
 	run, err := engine.Prepare(ctx, j.Test, env)
 	if env.Running == nil {
-		err = errors.Join(j.startable(store), err)
+		err = errors.Join(j.checkStartable(store), err)
 	}
 	if err != nil {
 		return p, err
 	}
+
 	started(run)
-	p = prepared{Run: run, job: j, store: store, hooks: h}
+	p = preparedJob{Run: run, job: j, store: store, hooks: h}
 	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
 		terms.Settings, run.Env.Pages = p.storedSettings(terms.Settings), p.writeStorePage
 	}
@@ -129,7 +142,7 @@ func (j job) resolve(ctx context.Context, h Hooks) (p prepared, err error) {
 }
 
 // writeStorePage writes the page about the store, if anything is known of it.
-func (p prepared) writeStorePage(dir string, res harness.Result) error {
+func (p preparedJob) writeStorePage(dir string, res harness.Result) error {
 	s, name := p.store, p.Test.Target
 	if s.Doc == "" && len(s.Settings) == 0 && len(s.Published) == 0 {
 		return nil
@@ -137,7 +150,7 @@ func (p prepared) writeStorePage(dir string, res harness.Result) error {
 	if name != "" {
 		name = Quoted(name)
 	}
-	s.Settings = published(s.Settings)
+	s.Settings = settingsWithoutSecrets(s.Settings)
 	return report.WriteStore(dir, s, name, res.Plan.Terms)
 }
 
@@ -146,9 +159,7 @@ func (p prepared) writeStorePage(dir string, res harness.Result) error {
 // core-1.jsonl, is checked against that run's consistency model. The result's folder is the one
 // that holds the history. A workload program runs only if it is named, or if this user started the
 // stored run on this machine.
-func Judge(ctx context.Context, path, workload string, budget time.Duration) (harness.Result,
-	[]harness.Op, error,
-) {
+func Judge(ctx context.Context, path, workload string, budget time.Duration) (harness.Result, []harness.Op, error) {
 	return runner.JudgeDir(ctx, path, StoredWorkload(ctx, path, workload), budget)
 }
 
@@ -161,13 +172,12 @@ func StoredWorkload(ctx context.Context, path, workload string) func(harness.Pla
 				p.Workload, p.Terms = whole.Plan.Workload, whole.Plan.Terms
 			}
 		}
-		name, store := cmp.Or(workload, p.Workload), kindOf(p)
+		name, store := cmp.Or(workload, p.Workload), storeKindOfPlan(p)
 		switch {
 		case store.IsProgram(name):
-			return storedProgram(ctx, path, workload, p)
+			return storedProgramWorkload(ctx, path, workload, p)
 		case name == "":
-			return harness.Workload{},
-				engine.Invalidf("no plan is stored beside the history: name its workload")
+			return harness.Workload{}, engine.Invalidf("no plan is stored beside the history: name its workload")
 		}
 		return store.Stored(name, p)
 	}

@@ -16,18 +16,17 @@ import (
 // secrets returns the secrets to which the settings and commands refer, from the environment.
 func (j job) secrets() (secret.Set, error) {
 	set := secret.Set{}
-	err := set.Load(os.LookupEnv, strings.Join(j.Settings, ","), j.Client, j.Ready, j.Quiescent,
-		j.Workload)
+	err := set.Load(os.LookupEnv, strings.Join(j.Settings, ","), j.Client, j.Ready, j.Quiescent, j.Workload)
 	if err != nil {
 		return set, engine.Invalidf("%w", err)
 	}
 	return set, nil
 }
 
-// rewritten applies change to the words of a command line. It keeps the original spelling if no
-// word changed. A line that cannot be split is passed to change as an "sh -c" script and returned
-// unchanged; the error is reported where the line is used.
-func rewritten(line string, change func(words []string) []string) string {
+// rewriteCommandLine applies change to the words of a command line. It keeps the original spelling
+// if no word changed. A line that cannot be split is passed to change as an "sh -c" script and
+// returned unchanged; the error is reported where the line is used.
+func rewriteCommandLine(line string, change func(words []string) []string) string {
 	words, err := bridge.Split(line)
 	if err != nil {
 		change([]string{"sh", "-c", line})
@@ -43,10 +42,10 @@ func rewritten(line string, change func(words []string) []string) string {
 	return strings.Join(changed, " ")
 }
 
-// revealed returns the job with secrets in place of the references in its commands.
-func (j job) revealed(set secret.Set) job {
+// withSecretValues returns the job with secrets in place of the references in its commands.
+func (j job) withSecretValues(set secret.Set) job {
 	for _, line := range []*string{&j.Client, &j.Ready, &j.Quiescent, &j.Workload} {
-		*line = rewritten(*line, func(words []string) []string {
+		*line = rewriteCommandLine(*line, func(words []string) []string {
 			for i, word := range words {
 				words[i] = set.Reveal(word)
 			}
@@ -58,11 +57,13 @@ func (j job) revealed(set secret.Set) job {
 
 var plainName = regexp.MustCompile(`^[\pL\d_.-]+$`).MatchString
 
-// concealed moves the secrets of the job into the set, and leaves references in their place.
-func (j job) concealed(set secret.Set, known []target.Setting) (job, error) {
-	if !j.kind().Info().Secrets { // for the reference store, "pw" is a quorum
+// withSecretReferences moves the secrets of the job into the set, and leaves references in their
+// place.
+func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, error) {
+	if !j.storeKind().Info().Secrets { // for the reference store, "pw" is a quorum
 		return j, nil
 	}
+
 	settings, afterSecret := slices.Clone(j.Settings), false
 	for i, setting := range settings {
 		name, value, ok := strings.Cut(setting, "=")
@@ -78,9 +79,10 @@ func (j job) concealed(set secret.Set, known []target.Setting) (job, error) {
 		}
 		afterSecret = settings[i] != setting
 	}
+
 	j.Settings = settings
 	conceal := func(label, line string) string {
-		return rewritten(line, func(words []string) []string { return set.Command(label, words) })
+		return rewriteCommandLine(line, func(words []string) []string { return set.Command(label, words) })
 	}
 	j.Client, j.Ready = conceal("client", j.Client), conceal("ready", j.Ready)
 	j.Quiescent = conceal("quiescent", j.Quiescent)
@@ -104,8 +106,8 @@ func isChoice(known []target.Setting, name string) bool {
 	})
 }
 
-// published returns a store's settings without the secrets among their values.
-func published(known []target.Setting) []target.Setting {
+// settingsWithoutSecrets returns a store's settings without the secrets among their values.
+func settingsWithoutSecrets(known []target.Setting) []target.Setting {
 	all := slices.Clone(known)
 	for i, s := range all {
 		all[i].Values = secret.HideValues(s.Name, s.Values)
@@ -119,8 +121,8 @@ func published(known []target.Setting) []target.Setting {
 
 // storedSettings returns the settings as they are stored in the plan, without secrets. Secret
 // default values are added to the set, but need no variable, because the target file has them.
-func (p prepared) storedSettings(real map[string]string) map[string]string {
-	stored := target.Defaults(published(p.store.Settings))
+func (p preparedJob) storedSettings(real map[string]string) map[string]string {
+	stored := target.Defaults(settingsWithoutSecrets(p.store.Settings))
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
 		if stored[name] != real[name] && !isChoice(p.store.Settings, name) {
 			p.Env.Secrets.Setting(name, real[name])

@@ -44,7 +44,7 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 	}
 	res, err := Run(t.Context(), k, Hooks{})
 	if err != nil || strings.Contains(fmt.Sprint(res), "s3cret") {
-		t.Fatalf("%v: %+v", err, res)
+		t.Fatalf("%v: %+v, want a result without the secret", err, res)
 	}
 	var all strings.Builder
 	if err := fs.WalkDir(os.DirFS(res.Dir), ".", func(name string, d fs.DirEntry, err error) error {
@@ -75,8 +75,8 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 	t.Setenv("CARTWHEEL_SECRET_PASSWORD", "s3cret-set, 'and' more")
 	t.Setenv("CARTWHEEL_SECRET_CLIENT_PASSWORD", "s3cret-url")
 	t.Setenv("CARTWHEEL_SECRET_TOKEN", "s3cret-flag 'too'")
-	again, err := load(res.Dir, res.Plan, Made{})
-	if p, _ := stored(t, again.knobs()); err != nil || p.Repeat != res.Plan.Repeat {
+	again, err := loadStoredJob(res.Dir, res.Plan, Made{})
+	if p, _ := storeTestRun(t, again.toConfig()); err != nil || p.Repeat != res.Plan.Repeat {
 		t.Errorf("%v\ngot  %s\nwant %s", err, p.Repeat, res.Plan.Repeat)
 	}
 
@@ -87,7 +87,7 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 		{Target: "etcd", Attach: "k8s:a/statefulset/b", Client: "c --password s3cret;"},
 	} {
 		if err := Check(bad); err == nil || strings.Contains(err.Error(), "s3cret") {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want an error without the secret", err)
 		}
 	}
 }

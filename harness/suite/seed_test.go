@@ -17,7 +17,7 @@ func TestStoreToleratesArbitraryClientsAndOperators(t *testing.T) {
 			Time: 20 * time.Second,
 		}, Hooks{})
 		if err != nil || res.Verdict != harness.Valid {
-			t.Errorf("%s: %v, %v", faults, res.Reasons, err)
+			t.Errorf("%s: %v, %v; want a valid run", faults, res.Reasons, err)
 		}
 	}
 }
@@ -43,7 +43,7 @@ func TestRareInterleavingsOfACorrectStorePass(t *testing.T) {
 	} {
 		k.Cluster, k.Rate, k.Vary = "sim", 15, true
 		if res, err := Run(t.Context(), k, Hooks{}); err != nil || res.Verdict != harness.Valid {
-			t.Errorf("%s: %v, %v", moment, res.Reasons, err)
+			t.Errorf("%s: %v, %v; want a valid run", moment, res.Reasons, err)
 		}
 	}
 }

@@ -12,17 +12,15 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// on executes a prepared job on a cluster. Commands for nodes without containers run on this
-// machine.
-func (p prepared) on(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result,
-	error,
-) {
+// runOnCluster executes a prepared job on a cluster. Commands for nodes without containers run on
+// this machine.
+func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
 	for _, line := range layout.Describe(harness.LayoutOf(c)) {
 		p.Notef("%s", line)
 	}
 
 	p.Session.Shell = p.job.shell(c)
-	p.rounds.adopt(p, c)
+	p.rounds.prepareCluster(p, c)
 	return p.On(ctx, c, prepare)
 }
 
@@ -33,24 +31,24 @@ func (j job) shell(c harness.Cluster) target.Shell {
 	return localShell{j.Dir}
 }
 
-// runnable returns the store without the commands that cannot run in this shell. Commands from a
-// target file were written for a container, and a built-in store's ready command works only on
-// nodes that the run started.
-func (j job) runnable(s target.Store, shell target.Shell) target.Store {
+// withRunnableCommands returns the store without the commands that cannot run in this shell.
+// Commands from a target file were written for a container, and a built-in store's ready command
+// works only on nodes that the run started.
+func (j job) withRunnableCommands(s target.Store, shell target.Shell) target.Store {
 	_, local := shell.(localShell)
-	if j.Ready == "" && (local || j.Store == nil && !j.byFile() && s.Pods != nil) {
+	if j.Ready == "" && (local || j.Store == nil && !j.isFileTarget() && s.Pods != nil) {
 		s.Ready = nil
 	}
 	if j.Quiescent == "" && local {
 		s.Quiescent = nil
 	}
+
 	switch {
 	case local:
 		s.Admin = target.Admin{Withheld: errors.New(
 			"the harness cannot run commands on these nodes: use --attach with containers")}
-	case j.external() && j.Nemesis == engine.AllNemeses && len(s.Admin.Hooks) > 0:
-		s.Admin.Withheld = errors.New(
-			"hooks may change data of nodes that the run did not start: name this nemesis")
+	case j.hasExternalNodes() && j.Nemesis == engine.AllNemeses && len(s.Admin.Hooks) > 0:
+		s.Admin.Withheld = errors.New("hooks may change data of nodes that the run did not start: name this nemesis")
 	}
 	return s
 }
@@ -58,9 +56,7 @@ func (j job) runnable(s target.Store, shell target.Shell) target.Store {
 // A localShell runs commands on this machine, in a folder.
 type localShell struct{ dir string }
 
-func (l localShell) Exec(ctx context.Context, _ harness.NodeID, command []string) (string, int,
-	error,
-) {
+func (l localShell) Exec(ctx context.Context, _ harness.NodeID, command []string) (string, int, error) {
 	c := exec.CommandContext(ctx, command[0], command[1:]...)
 	c.Dir, c.WaitDelay = l.dir, time.Second // its children may hold the output open
 	output, err := c.CombinedOutput()

@@ -57,18 +57,21 @@ type Shrunk struct {
 // [shrink.ErrNotShown] means that the anomaly did not reproduce; ErrKnobs, that there is nothing to
 // shrink. When ctx ends, the smallest case so far is stored.
 func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
-	stored, h, err := s.judge(ctx)
+	stored, h, err := s.recheckStoredRun(ctx)
 	if err != nil {
 		return Shrunk{}, err
 	}
+
 	symptom, err := failure.Choose(stored, s.Anomaly)
 	if err != nil {
 		return Shrunk{}, engine.Invalidf("%w", err)
 	}
+
 	out := Shrunk{Checker: symptom.Checker, Kind: symptom.Kind}
 	if !canSimulate(stored.Plan) {
-		return s.onRealNodes(ctx, stored, symptom.String(), out)
+		return s.shrinkOnRealNodes(ctx, stored, symptom.String(), out)
 	}
+
 	c, ok, err := trial.Load(stored.Dir)
 	if err == nil && !ok {
 		c, err = trial.From(stored.Plan, h)
@@ -76,59 +79,64 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	if err != nil {
 		return out, engine.Invalidf("%w", err)
 	}
+
 	out.From = c.Size()
-	t, err := trialOf(stored.Plan, s.Store, out.Checker, out.Kind)
+	t, err := trialFromPlan(stored.Plan, s.Store, out.Checker, out.Kind)
 	if err != nil {
 		return out, err
 	}
-	s.note("the run shows %s: %s, on the %s cluster", out.Kind, out.From, stored.Plan.World)
-	if out.Outcome, err = s.search(ctx, t, stored.Plan.World, c); err != nil {
+
+	s.notef("the run shows %s: %s, on the %s cluster", out.Kind, out.From, stored.Plan.World)
+	if out.Outcome, err = s.searchSmallerCase(ctx, t, stored.Plan.World, c); err != nil {
 		return out, err
 	}
+
 	// Record the smallest case even if the search was interrupted.
 	out.Result, err = t.Record(context.WithoutCancel(ctx), out.Outcome.Case, s.Results,
-		engine.WriteReport, s.repeat)
+		engine.WriteReport, s.repeatCommand)
 	if err == nil && !trial.Shows(out.Result, out.Checker, out.Kind) {
 		err = fmt.Errorf("repeat the shrunk case: %w: the simulation is not deterministic", shrink.ErrNotShown)
 	}
 	return out, err
 }
 
-// judge checks the stored run again. For a workload program it uses the stored findings instead;
-// the runs that follow locate and execute the program.
-func (s Shrinking) judge(ctx context.Context) (harness.Result, []harness.Op, error) {
+// recheckStoredRun checks the stored run again. For a workload program it uses the stored findings
+// instead; the runs that follow locate and execute the program.
+func (s Shrinking) recheckStoredRun(ctx context.Context) (harness.Result, []harness.Op, error) {
 	stored, err := runner.Stored(s.Path)
-	if p := stored.Plan; err == nil && kindOf(p).IsProgram(p.Workload) {
+	if p := stored.Plan; err == nil && storeKindOfPlan(p).IsProgram(p.Workload) {
 		return stored, nil, nil
 	}
 	return Judge(ctx, s.Path, "", time.Minute)
 }
 
-func (s Shrinking) note(format string, args ...any) {
+func (s Shrinking) notef(format string, args ...any) {
 	if s.Note != nil {
 		s.Note(fmt.Sprintf(format, args...))
 	}
 }
 
-// repeat is the command line that repeats a shrunk run.
-func (s Shrinking) repeat(dir string) string {
-	words := []string{program(s.Program, ""), "shrink", "--budget", "0s"}
+// repeatCommand is the command line that repeats a shrunk run.
+func (s Shrinking) repeatCommand(dir string) string {
+	words := []string{programPathFrom(s.Program, ""), "shrink", "--budget", "0s"}
 	if s.Flags != "" {
 		words = append(words, s.Flags)
 	}
 	return strings.Join(append(words, Quoted(dir)), " ")
 }
 
-// trialOf returns a trial with a run's workload, nemesis and consistency settings. A nil store
-// means the reference store.
-func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.Trial, error) {
+// trialFromPlan returns a trial with a run's workload, nemesis and consistency settings. A nil
+// store means the reference store.
+func trialFromPlan(p harness.Plan, store *target.Store, checker, kind string) (*trial.Trial, error) {
 	if store == nil {
 		store = new(target.Store)
 	}
+
 	w, err := Workload(p.Workload)
 	if err != nil {
 		return nil, err
 	}
+
 	w.Store, w.Terms.Pace = p.Store, p.Terms.Pace
 	if w.Read != p.Read || w.Write != p.Write {
 		w.Read, w.Write = p.Read, p.Write
@@ -137,14 +145,18 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 	if _, err := Nemesis(p.Nemesis); err != nil {
 		return nil, err
 	}
+
 	t, err := trial.New(trial.Options{
 		Suite:    strings.TrimSuffix(p.Suite, shrunkSuffix) + shrunkSuffix,
-		Workload: w, Store: *store,
+		Workload: w,
+		Store:    *store,
 		Nemesis: func() harness.Nemesis {
 			n, _ := Nemesis(p.Nemesis) // validated above
 			return n
 		},
-		GRPC: p.World == sim.WorldGRPC, Checker: checker, Kind: kind,
+		GRPC:    p.World == sim.WorldGRPC,
+		Checker: checker,
+		Kind:    kind,
 		Control: p.Control,
 	})
 	if err != nil {
@@ -156,60 +168,63 @@ func trialOf(p harness.Plan, store *target.Store, checker, kind string) (*trial.
 // shrunkSuffix is appended to a run's suite name to name the shrunk run.
 const shrunkSuffix = "-shrunk"
 
-// search runs the case as it is, then looks for a smaller one.
-func (s Shrinking) search(ctx context.Context, t *trial.Trial, world string,
-	c shrink.Case,
+// searchSmallerCase runs the case as it is, then looks for a smaller one.
+func (s Shrinking) searchSmallerCase(
+	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case,
 ) (shrink.Outcome, error) {
-	c, tries, err := s.shown(ctx, t, world, c)
+	c, tries, err := s.findReproducingSeed(ctx, t, clusterKind, c)
 	if err != nil || s.Budget <= 0 {
 		return shrink.Outcome{Case: c, Tries: tries}, err
 	}
 	limited, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
+
 	out, err := shrink.Shrink(limited, c, shrink.Options{Judge: t.Judge, Progress: s.Progress})
 	if limited.Err() != nil && out.Tries == 0 { // timed out at once, but c is known to fail
 		err = nil
 	}
 	if errors.Is(err, trial.ErrHang) && out.Tries > 0 {
-		s.note("%v: the search ends here", err)
+		s.notef("%v: the search ends here", err)
 		err = nil
 	}
 	out.Tries += tries
 	return out, err
 }
 
-// shown finds a seed with which the simulation shows the anomaly. For a deterministic run it tries
-// only the case's own seed, otherwise up to seedsMax.
-func (s Shrinking) shown(ctx context.Context, t *trial.Trial, world string,
-	c shrink.Case,
+// findReproducingSeed finds a seed with which the simulation shows the anomaly. For a deterministic
+// run it tries only the case's own seed, otherwise up to seedsMax.
+func (s Shrinking) findReproducingSeed(
+	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case,
 ) (shrink.Case, int, error) {
 	seeds := 1
-	if !Exact(world) {
+	if !Exact(clusterKind) {
 		seeds = seedsMax
 	}
-	var last error
+
+	var lastErr error
 	for i := range seeds {
 		shows, err := t.Judge(ctx, c)
 		switch {
 		case err != nil:
 			return c, i, fmt.Errorf("repeat the run: %w", err)
 		case shows:
-			if !Exact(world) {
-				s.note("the simulation shows it with seed %d", c.Seed)
+			if !Exact(clusterKind) {
+				s.notef("the simulation shows it with seed %d", c.Seed)
 			}
 			return c, i + 1, nil
 		}
 		if t.Last() != nil {
-			last = fmt.Errorf("; the last run failed: %w", t.Last())
+			lastErr = fmt.Errorf("; the last run failed: %w", t.Last())
 		}
 		c.Seed++
 	}
+
 	why := "simulating the same run gave a different result"
-	if !Exact(world) {
-		why = fmt.Sprintf("the run used the %s cluster, and %d seeds of the simulation with the same faults and operations do not show it", world, seeds)
+	if !Exact(clusterKind) {
+		why = fmt.Sprintf("the run used the %s cluster, and %d seeds of the simulation with the same faults and operations do not show it", clusterKind, seeds)
 	}
-	if last == nil {
+	if lastErr == nil {
 		return c, seeds, fmt.Errorf("%w: %s", shrink.ErrNotShown, why)
 	}
-	return c, seeds, fmt.Errorf("%w: %s%w", shrink.ErrNotShown, why, last)
+	return c, seeds, fmt.Errorf("%w: %s%w", shrink.ErrNotShown, why, lastErr)
 }

@@ -15,47 +15,49 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// onRealNodes shrinks a run that no simulation can repeat. It keeps only the folder of the last run
-// that showed the anomaly.
-func (s Shrinking) onRealNodes(ctx context.Context, stored harness.Result, symptom string,
-	out Shrunk,
+// shrinkOnRealNodes shrinks a run that no simulation can repeat. It keeps only the folder of the
+// last run that showed the anomaly.
+func (s Shrinking) shrinkOnRealNodes(
+	ctx context.Context, stored harness.Result, symptom string, out Shrunk,
 ) (Shrunk, error) {
 	p := stored.Plan
-	j, err := load(stored.Dir, p, s.Made)
+	j, err := loadStoredJob(stored.Dir, p, s.Made)
 	if err != nil {
 		return out, err
 	}
-	j.noteFiles(p, s.Note)
+
+	j.reportFileOrigin(p, s.Note)
 	j.program, j.results = s.Program, s.Results
 	j.Name = strings.TrimSuffix(p.Suite, shrunkSuffix) + shrunkSuffix
 	c, err := repro.CaseOf(stored, j.Test, symptom, s.Anomaly)
 	if err != nil {
 		return out, err
 	}
+
 	out.From = c.Shrinkable(p).Size()
 	if s.Budget > 0 && c.Irreducible() {
 		return out, engine.Invalidf("the run had no faults: there is nothing to remove")
 	}
-	s.note("the run shows %s: %s; it cannot be simulated, so each try uses real nodes",
-		out.Kind, out.From)
+
+	s.notef("the run shows %s: %s; it cannot be simulated, so each try uses real nodes", out.Kind, out.From)
 	runs, hooks := 0, Hooks{Note: s.Note}
-	m := repro.Minimizer{
-		Budget: s.Budget, NeedsFault: s.NeedsFault, Note: s.note, Progress: s.Progress,
-	}
+	m := repro.Minimizer{Budget: s.Budget, NeedsFault: s.NeedsFault, Note: s.notef, Progress: s.Progress}
 	m.Run = func(ctx context.Context, c repro.Case) (harness.Result, error) {
 		defer func() { hooks.Note = nil }() // only the first run prints how it is set up
 		runs++
-		s.note("run %d: %s in %v", runs, story.Count(len(c.Faults), "fault", "faults"),
-			c.Test.Time.Round(time.Millisecond))
-		return j.runCase(ctx, c, hooks, s.repeat)
+		s.notef("run %d: %s in %v",
+			runs, story.Count(len(c.Faults), "fault", "faults"), c.Test.Time.Round(time.Millisecond))
+		return j.runCase(ctx, c, hooks, s.repeatCommand)
 	}
-	latest, unlinked := os.Readlink(filepath.Join(s.Results, "latest"))
+
+	latest, linkErr := os.Readlink(filepath.Join(s.Results, "latest"))
 	best, err := m.Minimize(ctx, c, stored)
 	if best.Result.Dir != "" {
 		runner.PointLatest(best.Result.Dir)
-	} else if unlinked == nil {
+	} else if linkErr == nil {
 		runner.PointLatest(filepath.Join(s.Results, latest))
 	}
+
 	out.Outcome = shrink.Outcome{Case: best.Case.Shrinkable(p), Tries: runs, Minimal: best.Minimal}
 	out.Result, out.Replays = best.Result, best.Replays
 	out.Chances, out.NeedsFault = best.Chances, best.NeedsFault

@@ -17,31 +17,33 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// stale returns the folder of a run that was not linearizable.
-func stale(t *testing.T, world string) string {
+// runWithStaleReads returns the folder of a run that was not linearizable.
+func runWithStaleReads(t *testing.T, clusterKind string) string {
 	t.Helper()
 	res, err := Run(t.Context(), Knobs{
-		Workload: "register-weak", Cluster: world, Seed: 2, Time: 6 * time.Second, Rate: 12,
+		Workload: "register-weak", Cluster: clusterKind, Seed: 2, Time: 6 * time.Second, Rate: 12,
 		Nodes: 3, Concurrency: 4, Results: t.TempDir(),
 	}, Hooks{})
 	if err != nil || res.Verdict != harness.Invalid {
-		t.Fatalf("got %s, %v: %v", res.Verdict, err, res.Reasons)
+		t.Fatalf("got %s, %v: %v; want an invalid run", res.Verdict, err, res.Reasons)
 	}
 	return res.Dir
 }
 
-// rewrite changes the plan that is stored in a folder.
-func rewrite(t *testing.T, dir string, change func(*harness.Plan)) {
+// rewriteStoredPlan changes the plan that is stored in a folder.
+func rewriteStoredPlan(t *testing.T, dir string, change func(*harness.Plan)) {
 	t.Helper()
 	file := filepath.Join(dir, "verdict.json")
 	data, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var res harness.Result
 	if err := json.Unmarshal(data, &res); err != nil {
 		t.Fatal(err)
 	}
+
 	change(&res.Plan)
 	if data, err = json.Marshal(res); err != nil {
 		t.Fatal(err)
@@ -51,13 +53,13 @@ func rewrite(t *testing.T, dir string, change func(*harness.Plan)) {
 	}
 }
 
-// handful shrinks a run to a few operations, and then interrupts the search.
-func handful(t *testing.T, world string) (Shrunk, error) {
+// shrinkToFewOperations shrinks a run to a few operations, and then interrupts the search.
+func shrinkToFewOperations(t *testing.T, clusterKind string) (Shrunk, error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	return Shrink(ctx, Shrinking{
-		Path: stale(t, world), Budget: time.Hour, Results: t.TempDir(), Flags: "--mutant M0",
+		Path: runWithStaleReads(t, clusterKind), Budget: time.Hour, Results: t.TempDir(), Flags: "--mutant M0",
 		Progress: func(p shrink.Progress) {
 			if p.Size.Keys == 1 && p.Size.Threads <= 2 && p.Size.Faults <= 1 && p.Size.Steps <= 4 {
 				cancel()
@@ -67,38 +69,39 @@ func handful(t *testing.T, world string) (Shrunk, error) {
 }
 
 func TestStoredRunIsShrunkAndReplayed(t *testing.T) {
-	for _, world := range []string{sim.World, sim.WorldGRPC} {
-		t.Run(world, func(t *testing.T) { shrunkAndPlayedAgain(t, world) })
+	for _, clusterKind := range []string{sim.World, sim.WorldGRPC} {
+		t.Run(clusterKind, func(t *testing.T) { checkShrinkAndReplay(t, clusterKind) })
 	}
 }
 
-func shrunkAndPlayedAgain(t *testing.T, world string) {
-	got, err := handful(t, world)
+func checkShrinkAndReplay(t *testing.T, clusterKind string) {
+	got, err := shrinkToFewOperations(t, clusterKind)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	size := got.Outcome.Case.Size()
 	if got.Kind != "not-linearizable" || got.Result.Verdict != harness.Invalid || size.Steps > 4 ||
 		size.Threads > 2 || got.From.Steps < 50 || got.Outcome.Minimal {
 		t.Fatalf("got %s %s: from %s to %s", got.Checker, got.Kind, got.From, size)
 	}
-	if p := got.Result.Plan; p.World != world || p.Suite != "register-weak-shrunk" ||
+	if p := got.Result.Plan; p.World != clusterKind || p.Suite != "register-weak-shrunk" ||
 		p.Repeat != "bin/cartwheel shrink --budget 0s --mutant M0 "+Quoted(got.Result.Dir) {
 		t.Errorf("world %q, suite %q, repeat %q", p.World, p.Suite, p.Repeat)
 	}
-	for _, file := range []string{
-		"history.jsonl", "verdict.json", "index.html", trace.File,
-		trial.File,
-	} {
+
+	for _, file := range []string{"history.jsonl", "verdict.json", "index.html", trace.File, trial.File} {
 		if _, err := os.Stat(filepath.Join(got.Result.Dir, file)); err != nil {
 			t.Error(err)
 		}
 	}
+
 	again, err := Shrink(t.Context(), Shrinking{Path: got.Result.Dir, Results: t.TempDir()})
 	if err != nil || again.Outcome.Case.Size() != size || again.Outcome.Tries != 1 ||
 		again.Result.Plan.Suite != "register-weak-shrunk" {
-		t.Fatalf("again: %v, %+v", err, again.Outcome)
+		t.Fatalf("again: %v, %+v; want the same case after one try", err, again.Outcome)
 	}
+
 	first, err1 := os.ReadFile(filepath.Join(got.Result.Dir, "history.jsonl"))
 	second, err2 := os.ReadFile(filepath.Join(again.Result.Dir, "history.jsonl"))
 	if err := errors.Join(err1, err2); err != nil || string(first) != string(second) {
@@ -109,12 +112,13 @@ func shrunkAndPlayedAgain(t *testing.T, world string) {
 // A run from another backend is tried with several simulation seeds. If none reproduces it, the
 // error says so.
 func TestRealRunIsReproducedInSimulation(t *testing.T) {
-	small, err := handful(t, sim.World)
+	small, err := shrinkToFewOperations(t, sim.World)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	dir := small.Result.Dir
-	rewrite(t, dir, func(p *harness.Plan) { p.World = "docker" })
+	rewriteStoredPlan(t, dir, func(p *harness.Plan) { p.World = "docker" })
 	var notes []string
 	got, err := Shrink(t.Context(), Shrinking{
 		Path: dir, Results: t.TempDir(),
@@ -123,20 +127,23 @@ func TestRealRunIsReproducedInSimulation(t *testing.T) {
 		},
 	})
 	if err != nil || got.Result.Plan.World != "sim" {
-		t.Fatalf("got %v, %+v", err, got.Result.Plan)
+		t.Fatalf("got %v, %+v; want a simulated run", err, got.Result.Plan)
 	}
+
 	if text := strings.Join(notes, "\n"); !strings.Contains(text, "docker cluster") ||
 		!strings.Contains(text, "shows it with seed") {
-		t.Errorf("said %q", text)
+		t.Errorf("said %q, want notes about the docker cluster and the seed", text)
 	}
-	rewrite(t, dir, func(p *harness.Plan) { // quorums that are linearizable
+
+	rewriteStoredPlan(t, dir, func(p *harness.Plan) { // quorums that are linearizable
 		p.Read, p.Write = harness.ReadOptions{R: 2, Strict: true, Repair: "blocking"},
 			harness.WriteOptions{W: 2, Strict: true}
 	})
+
 	_, err = Shrink(t.Context(), Shrinking{Path: dir, Results: t.TempDir()})
 	if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "docker cluster") ||
 		!strings.Contains(err.Error(), "20 seeds") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want ErrNotShown after 20 seeds", err)
 	}
 }
 
@@ -148,6 +155,7 @@ func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		name string
 		s    Shrinking
@@ -155,13 +163,12 @@ func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
 	}{
 		{name: "no anomaly", s: Shrinking{Path: valid.Dir}, want: "no anomaly to keep"},
 		{
-			name: "another anomaly", s: Shrinking{Path: stale(t, sim.World), Anomaly: "lost-write"},
+			name: "another anomaly", s: Shrinking{Path: runWithStaleReads(t, sim.World), Anomaly: "lost-write"},
 			want: "only not-linearizable",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if _, err := Shrink(t.Context(), c.s); !errors.Is(err, ErrKnobs) ||
-				!strings.Contains(err.Error(), c.want) {
+			if _, err := Shrink(t.Context(), c.s); !errors.Is(err, ErrKnobs) || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})

@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// hosts returns the cluster that --ssh names, still without the commands of its store.
-func (j job) hosts(ctx context.Context, port int, log *slog.Logger) (*ssh.Cluster, error) {
+// sshCluster returns the cluster that --ssh names, still without the commands of its store.
+func (j job) sshCluster(ctx context.Context, port int, log *slog.Logger) (*ssh.Cluster, error) {
 	switch {
 	case j.SSH == "":
 		return nil, errors.New("--ssh-config needs the hosts, as in --ssh n1=USER@HOST,n2=USER@HOST")
@@ -24,18 +24,19 @@ func (j job) hosts(ctx context.Context, port int, log *slog.Logger) (*ssh.Cluste
 	case j.Capture != "" || j.AllowDamage != "":
 		return nil, errors.New("--capture and --allow-damage are for containers, not for --ssh")
 	}
-	o := ssh.Options{
-		Config: j.SSHConfig, Port: cmp.Or(j.Port, port), Shaper: docker.ShaperProgram, Logger: log,
-	}
+
+	o := ssh.Options{Config: j.SSHConfig, Port: cmp.Or(j.Port, port), Shaper: docker.ShaperProgram, Logger: log}
 	if o.Config != "" && o.Config != "none" && !filepath.IsAbs(o.Config) {
 		o.Config = filepath.Join(j.Dir, o.Config)
 	}
+
 	var err error
 	if o.Hosts, err = ssh.Parse(j.SSH); err != nil {
 		return nil, err
 	}
+
 	if j.NodesAt != "" {
-		at, err := nodesAt(j.NodesAt)
+		at, err := parseNodeAddresses(j.NodesAt)
 		if err != nil {
 			return nil, err
 		}
@@ -50,13 +51,13 @@ func (j job) hosts(ctx context.Context, port int, log *slog.Logger) (*ssh.Cluste
 // Hosts returns the cluster that a test with [Knobs.SSH] would run on, without starting it, and its
 // store. The test need not name a store.
 func Hosts(ctx context.Context, k Knobs) (_ harness.Cluster, store target.Store, err error) {
-	j := k.job()
+	j := k.toJob()
 	if j.Target != "" {
-		if store, err = j.describe(); err != nil {
+		if store, err = j.resolveTarget(); err != nil {
 			return nil, store, engine.Invalidf("%w", err)
 		}
 	}
-	c, err := j.hosts(ctx, store.Port, nil)
+	c, err := j.sshCluster(ctx, store.Port, nil)
 	if err != nil {
 		return nil, store, engine.Invalidf("%w", err)
 	}

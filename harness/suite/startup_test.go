@@ -31,7 +31,7 @@ func TestStartupWaitsForASlowStoreButNotForAMissingSchema(t *testing.T) {
 		{`relation "cells" does not exist`, time.Hour, 10 * time.Second, prepare},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			m, began := made(), time.Now()
+			m, began := newWriteLosingStore(), time.Now()
 			works := m.Store.Protocol
 			m.Store.Prepare = []string{"make tables"}
 			m.Store.Protocol = target.Clients(harness.Abilities{Can: harness.Functions()},
@@ -46,7 +46,7 @@ func TestStartupWaitsForASlowStoreButNotForAMissingSchema(t *testing.T) {
 			}, Hooks{})
 			if took := time.Since(began).Truncate(time.Second); took != c.takes ||
 				(err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
-				t.Errorf("%s: after %v: %v", c.says, took, err)
+				t.Errorf("%s: after %v: %v, want %q after %v", c.says, took, err, c.want, c.takes)
 			}
 		})
 	}
@@ -60,10 +60,7 @@ func TestTargetFileErrorsAreReportedBeforeTheRun(t *testing.T) {
 			"behind an if", `command: ['{{if ne .Number 1}}{{.Frist}}{{end}}']`,
 			"line 2: command: <.Frist>: can't evaluate field Frist\n",
 		},
-		{
-			"the last node", `command: ['{{if eq .Number 5}}{{.Frist}}{{end}}']`,
-			"can't evaluate field Frist\n",
-		},
+		{"the last node", `command: ['{{if eq .Number 5}}{{.Frist}}{{end}}']`, "can't evaluate field Frist\n"},
 		{
 			"the second value",
 			"settings: {reads: [all, one]}\ncommand: ['{{if eq .Settings.reads " +

@@ -19,35 +19,37 @@ import (
 	"cartwheel/internal/workload/custom"
 )
 
-// byFile reports whether the target is a file, as opposed to a built-in store.
-func (j job) byFile() bool {
+// isFileTarget reports whether the target is a file, as opposed to a built-in store.
+func (j job) isFileTarget() bool {
 	name, _ := target.Split(j.Target)
 	return j.Target != "" && !target.IsBuiltin(name)
 }
 
-// located returns where the store is, with the folder that a replay needs to find its files.
-func (j job) located() harness.Where {
+// storeLocation returns where the store is, with the folder that a replay needs to find its files.
+func (j job) storeLocation() harness.Where {
 	w := j.Where
 	local := j.NodesAt != "" && j.Ready+j.Quiescent != "" || j.SSHConfig != "" || len(j.Compose) > 0 ||
 		slices.ContainsFunc(j.Settings, func(setting string) bool {
 			name, path, _ := strings.Cut(setting, "=")
 			return login.IsFile(name) && !filepath.IsAbs(path)
 		})
+
 	if engine.Scripts(j.Nemesis, "") != nil {
-		w.Dir = cmp.Or(j.Dir, here())
+		w.Dir = cmp.Or(j.Dir, workingDir())
 	}
+
 	switch {
 	case j.hasDefaultTarget():
 		w.Target = ""
-	case j.Client != "" || j.hasProgram() || local ||
-		j.byFile() && !filepath.IsAbs(j.RelativeTo(here()).Target):
-		w.Dir = cmp.Or(j.Dir, here())
+	case j.Client != "" || j.hasWorkloadProgram() || local ||
+		j.isFileTarget() && !filepath.IsAbs(j.RelativeTo(workingDir()).Target):
+		w.Dir = cmp.Or(j.Dir, workingDir())
 	}
 	return w
 }
 
-// here returns the working directory, or "" if it no longer exists.
-func here() string {
+// workingDir returns the working directory, or "" if it no longer exists.
+func workingDir() string {
 	dir, err := os.Getwd()
 	if err != nil {
 		return ""
@@ -62,53 +64,62 @@ type Made struct {
 	There harness.Cluster // see [Knobs]
 }
 
-// load returns the job of a stored run, without the options that applied only to that execution.
-func load(dir string, p harness.Plan, m Made) (job, error) {
+// loadStoredJob returns the job of a stored run, without the options that applied only to that
+// execution.
+func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 	t, err := engine.Load(dir)
 	if errors.Is(err, os.ErrNotExist) {
-		t, err = testOf(p)
+		t, err = testFromPlan(p)
 	}
 	if err != nil {
 		return job{}, err
 	}
+
 	t.Overlay, t.Mutant, t.Capture, t.Schedule = "", "", "", ""
 	j := job{Test: t, Made: m}
 	// Use the current code, unless an upgrade names both versions.
-	if j.kind().Info().FromSource && !j.external() && j.UpgradeFrom == "" {
+	if j.storeKind().Info().FromSource && !j.hasExternalNodes() && j.UpgradeFrom == "" {
 		j.Image = ""
 	}
+
 	if j.hasDefaultTarget() && p.ThirdParty() { // the run does not name its store
 		j.Target = p.Target
 		switch {
 		case p.Repeat == "":
 			return j, engine.Invalidf("a program made %s and its nodes, so only that program can repeat the run",
 				p.Target)
-		case j.byFile():
-			return j, engine.Invalidf(
-				"the run does not say where %s was; try its original command: %s", p.Target,
-				p.Repeat)
+		case j.isFileTarget():
+			return j, engine.Invalidf("the run does not say where %s was; try its original command: %s",
+				p.Target, p.Repeat)
 		}
 	}
+
 	j.Dir = ""
-	return j.found(t.Dir)
+	return j.locateFiles(t.Dir)
 }
 
 // canSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
 func canSimulate(p harness.Plan) bool {
-	return kindOf(p).Info().Simulated &&
-		!engine.Test{Nemesis: p.Nemesis}.Does(harness.NeedsRealNodes) &&
-		!slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
-			return f.Does(harness.NeedsRealNodes)
-		})
+	return storeKindOfPlan(p).Info().Simulated && !engine.Test{Nemesis: p.Nemesis}.Does(harness.NeedsRealNodes) &&
+		!slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool { return f.Does(harness.NeedsRealNodes) })
 }
 
-// testOf reconstructs the test from the plan, for runs without test.json: those of releases
+// testFromPlan reconstructs the test from the plan, for runs without test.json: those of releases
 // a5945cc and 83c09d4.
-func testOf(p harness.Plan) (t engine.Test, err error) {
+func testFromPlan(p harness.Plan) (t engine.Test, err error) {
 	t = engine.Test{
-		Name: p.Suite, Where: p.Terms.Where, Model: p.Terms.Promise, Nodes: len(p.Nodes),
-		Workload: p.Workload, Concurrency: p.Concurrency, Rate: p.Rate, Nemesis: p.Nemesis,
-		Seed: p.Seed, Time: p.Time, Pace: p.Terms.Pace, Control: p.Control,
+		Name:        p.Suite,
+		Where:       p.Terms.Where,
+		Model:       p.Terms.Promise,
+		Nodes:       len(p.Nodes),
+		Workload:    p.Workload,
+		Concurrency: p.Concurrency,
+		Rate:        p.Rate,
+		Nemesis:     p.Nemesis,
+		Seed:        p.Seed,
+		Time:        p.Time,
+		Pace:        p.Terms.Pace,
+		Control:     p.Control,
 	}
 	if slices.Contains(Clusters(), p.World) { // other backends are external nodes
 		t.Cluster = p.World
@@ -116,23 +127,25 @@ func testOf(p harness.Plan) (t engine.Test, err error) {
 	if !p.ThirdParty() {
 		t.Settings, err = reference.SettingsOf(p)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
 		t.Settings = append(t.Settings, name+"="+p.Terms.Settings[name])
 	}
 	return t, err
 }
 
-// found locates the target file and programs of a stored run: in the current directory, which may
-// be another checkout, or else in dir, the run's original one.
-func (j job) found(dir string) (job, error) {
-	if dir == "" || dir == here() {
-		return j, j.findable()
+// locateFiles locates the target file and programs of a stored run: in the current directory, which
+// may be another checkout, or else in dir, the run's original one.
+func (j job) locateFiles(dir string) (job, error) {
+	if dir == "" || dir == workingDir() {
+		return j, j.checkFilesExist()
 	}
+
 	current, original := j, j
 	current.Test, original.Dir = j.RelativeTo(dir), dir
-	err := current.findable()
+	err := current.checkFilesExist()
 	switch {
-	case (err != nil || current.needsFileOf(dir)) && original.findable() == nil:
+	case (err != nil || current.needsFileOf(dir)) && original.checkFilesExist() == nil:
 		return original, nil
 	case err != nil:
 		return j, fmt.Errorf("%w; it is not in %s, the run's original folder, either: "+
@@ -149,38 +162,42 @@ func (j job) needsFileOf(dir string) bool {
 		words, _ := bridge.Split(line) // an error is reported where the line is used
 		names = append(names, words...)
 	}
+
 	for _, setting := range j.Settings {
 		if name, path, _ := strings.Cut(setting, "="); login.IsFile(name) {
 			names = append(names, path)
 		}
 	}
+
 	return slices.ContainsFunc(names, func(name string) bool {
-		_, there := os.Stat(filepath.Join(dir, name))
-		_, current := os.Stat(name)
-		return name != "" && there == nil && current != nil
+		_, storedDirErr := os.Stat(filepath.Join(dir, name))
+		_, currentDirErr := os.Stat(name)
+		return name != "" && storedDirErr == nil && currentDirErr != nil
 	})
 }
 
-// noteFiles says whose files a stored run gets, if it was made in another directory.
-func (j job) noteFiles(p harness.Plan, note func(string)) {
+// reportFileOrigin says whose files a stored run gets, if it was made in another directory.
+func (j job) reportFileOrigin(p harness.Plan, note func(string)) {
 	switch dir := p.Terms.Where.Dir; {
-	case note == nil || dir == "" || dir == here():
+	case note == nil || dir == "" || dir == workingDir():
 	case j.Dir == "":
-		note(fmt.Sprintf("using the files of %s; the run was made in %s", here(), dir))
+		note(fmt.Sprintf("using the files of %s; the run was made in %s", workingDir(), dir))
 	default:
 		note(fmt.Sprintf("using the files of %s, because the current folder lacks them", dir))
 	}
 }
 
-// findable returns nil if the file that describes the store and the user's programs are there.
-func (j job) findable() error {
+// checkFilesExist returns nil if the file that describes the store and the user's programs are
+// there.
+func (j job) checkFilesExist() error {
 	if j.Dir != "" {
 		if _, err := os.Stat(j.Dir); err != nil {
 			return engine.Invalidf("%w", err)
 		}
 	}
+
 	var errs []error
-	if j.byFile() {
+	if j.isFileTarget() {
 		path := j.Target
 		if !filepath.IsAbs(path) {
 			path = filepath.Join(j.Dir, path)
@@ -189,10 +206,12 @@ func (j job) findable() error {
 		_, err := os.Stat(path)
 		errs = append(errs, err)
 	}
+
 	for _, path := range j.composeFiles() {
 		_, err := os.Stat(path)
 		errs = append(errs, err)
 	}
+
 	if scripts := engine.Scripts(j.Nemesis, j.Dir); scripts != nil {
 		errs = append(errs, scripts.Find())
 	}
@@ -200,9 +219,10 @@ func (j job) findable() error {
 		words, err := bridge.Split(j.Client)
 		errs = append(errs, err, bridge.Options{Command: words, Dir: j.Dir}.Check())
 	}
-	if j.hasProgram() {
+	if j.hasWorkloadProgram() {
 		errs = append(errs, custom.Find(j.Workload, j.Dir))
 	}
+
 	if err := errors.Join(errs...); err != nil {
 		return engine.Invalidf("%w", err)
 	}

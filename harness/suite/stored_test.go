@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestAStoredRunPrefersTheCurrentCheckout(t *testing.T) {
+func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 	first, second, empty := t.TempDir(), t.TempDir(), t.TempDir()
 	for _, dir := range []string{first, second} {
 		const client = "#!/bin/sh\nread a\necho '{\"protocol\":1,\"can\":[\"get\",\"put\"]}'\nread b\n"
@@ -16,25 +16,26 @@ func TestAStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, client := range []string{"./client.sh", "sh client.sh", first + "/client.sh"} {
 		t.Chdir(first)
-		p, dir := stored(t, Knobs{Client: client, NodesAt: "n1=127.0.0.1:1", Nemesis: "none"})
+		p, dir := storeTestRun(t, Knobs{Client: client, NodesAt: "n1=127.0.0.1:1", Nemesis: "none"})
 		for from, want := range map[string]string{second: second, empty: first} {
 			t.Chdir(from)
-			j, err := load(dir, p, Made{})
+			j, err := loadStoredJob(dir, p, Made{})
 			said := ""
-			j.noteFiles(p, func(text string) { said = text })
-			if err != nil || strings.Contains(j.command(), first) != (want == first) ||
+			j.reportFileOrigin(p, func(text string) { said = text })
+			if err != nil || strings.Contains(j.commandLine(), first) != (want == first) ||
 				!strings.HasPrefix(said, "using the files of "+want) {
-				t.Errorf("%s from %s: %v, %q, %s", client, from, err, said, j.command())
+				t.Errorf("%s from %s: %v, %q, %s; want the files of %s", client, from, err, said, j.commandLine(), want)
 			}
 		}
 	}
 }
 
-func TestAReplayHasTheLimitsOfItsRound(t *testing.T) {
-	p, dir := stored(t, Knobs{Target: "etcd", Flags: "faults-until=30s&ops-until=500"})
-	j, err := load(dir, p, Made{})
+func TestReplayHasTheLimitsOfItsRound(t *testing.T) {
+	p, dir := storeTestRun(t, Knobs{Target: "etcd", Flags: "faults-until=30s&ops-until=500"})
+	j, err := loadStoredJob(dir, p, Made{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,6 +45,7 @@ func TestAReplayHasTheLimitsOfItsRound(t *testing.T) {
 	}
 	if o := again.Options; o.FaultsUntil != 30*time.Second || o.OpsUntil != 500 ||
 		!strings.Contains(o.Repeat, "--faults-until 30s --ops-until 500") {
-		t.Errorf("got %v, %d and %s", o.FaultsUntil, o.OpsUntil, o.Repeat)
+		t.Errorf("got %v, %d and %s; want the limits 30s and 500, also in the command",
+			o.FaultsUntil, o.OpsUntil, o.Repeat)
 	}
 }

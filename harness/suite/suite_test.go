@@ -26,6 +26,7 @@ func TestEveryWorkloadAndNemesisNameResolves(t *testing.T) {
 			t.Errorf("workload %q: lacks a generator, an invoke or checkers", name)
 		}
 	}
+
 	for _, name := range []string{
 		"cart-lww", "set-lww", "set-lww-locked", "counter-lww", "register-weak", "session-weak",
 	} {
@@ -33,12 +34,14 @@ func TestEveryWorkloadAndNemesisNameResolves(t *testing.T) {
 			t.Errorf("%q is no workload, or sound", name)
 		}
 	}
+
 	for _, name := range Nemeses() {
 		n, err := Nemesis(name)
 		if err != nil || n.Name() != name {
 			t.Errorf("nemesis %q: got %v, %v", name, n, err)
 		}
 	}
+
 	for list, want := range map[string]string{
 		"partition,pause": "partition,pause",
 		" pause ":         "pause", "none,pause": "pause", "none": "none",
@@ -59,6 +62,7 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 	if !errors.Is(err, ErrKnobs) {
 		t.Fatalf("got %v, want ErrKnobs", err)
 	}
+
 	for _, want := range []string{
 		`"bank"`, `"flood"`, `"moon"`, "time", "write quorum 4", `"lax"`,
 		`"later"`, "rate",
@@ -67,6 +71,7 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 			t.Errorf("got %v, want %s told", err, want)
 		}
 	}
+
 	if err := Check(Knobs{Nodes: 2}); !errors.Is(err, ErrKnobs) {
 		t.Errorf("got %v for fewer nodes than replicas", err)
 	}
@@ -76,6 +81,7 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 	if err := Check(Knobs{Nemesis: "pause,pause"}); !errors.Is(err, ErrKnobs) {
 		t.Errorf("got %v for a nemesis named twice", err)
 	}
+
 	for _, list := range []string{"kill=", "none=one", "kill=one+"} {
 		if err := Check(Knobs{Nemesis: list}); !errors.Is(err, ErrKnobs) {
 			t.Errorf("got %v for nemesis %q", err, list)
@@ -84,6 +90,7 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 	if err := Check(Knobs{Image: "store", Overlay: "bug.json"}); !errors.Is(err, ErrKnobs) {
 		t.Errorf("got %v for an overlay that would change nothing", err)
 	}
+
 	for _, cluster := range []string{"sim", "sim-grpc", "sim-ties"} {
 		if err := Check(Knobs{Cluster: cluster, Capture: CaptureAll}); !errors.Is(err, ErrKnobs) ||
 			!strings.Contains(err.Error(), "trace.jsonl") {
@@ -144,6 +151,7 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		}
 		return faults
 	}
+
 	for _, c := range []struct {
 		named  string
 		faults []harness.Fault
@@ -155,53 +163,52 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		{"none", of("pause", "kill"), "pause,kill"},
 		{"all", of("kill"), "all"},
 	} {
-		a, err := Knobs{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.job().prepare(
-			t.Context(), Hooks{})
+		a, err := Knobs{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().prepare(t.Context(), Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got := a.Test.Nemesis; got != c.want {
-			t.Errorf("%s with %d faults: got %q, %v; want %q", c.named, len(c.faults), got, err,
-				c.want)
+			t.Errorf("%s with %d faults: got %q, %v; want %q", c.named, len(c.faults), got, err, c.want)
 		}
 	}
+
 	err := Check(Knobs{Nemesis: "all", Schedule: scheduleFile(t, of("kil"))})
 	if !isUsageError(err, `schedule.json: fault f1: there is no kind "kil", only partition`) {
 		t.Errorf("got %v for a misspelt kind", err)
 	}
 }
 
-// lastOptions is a client that records the options of its last read and write.
-type lastOptions struct {
+// optionRecordingClient is a client that records the options of its last read and write.
+type optionRecordingClient struct {
 	harness.Client
 	read  harness.ReadOptions
 	write harness.WriteOptions
 }
 
-func (c *lastOptions) Get(_ context.Context, _ string, o harness.ReadOptions) (harness.Reading,
-	error,
-) {
+func (c *optionRecordingClient) Get(_ context.Context, _ string, o harness.ReadOptions) (harness.Reading, error) {
 	c.read = o
 	return harness.Reading{}, nil
 }
 
-func (c *lastOptions) Put(_ context.Context, _, _ string, _ []byte,
-	o harness.WriteOptions,
+func (c *optionRecordingClient) Put(
+	_ context.Context, _, _ string, _ []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
 	c.write = o
 	return harness.Reading{}, nil
 }
 
-func TestQuorumKnobsReachTheClient(t *testing.T) {
+func TestQuorumSettingsReachTheClient(t *testing.T) {
 	for _, name := range Workloads() {
 		w, err := Workload(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		turned := options(t, Knobs{
+
+		turned := runnerOptions(t, Knobs{
 			Workload: name, R: 1, W: 3, Quorum: "sloppy", Repair: "none", NoAntiEntropy: true,
 			HintBytes: 7, HintRate: 5,
 		}).Workload
+
 		want := w.Store // all other store options stay the same
 		want.NoAntiEntropy, want.HintBytes, want.HintRate = true, 7, 5
 		if turned.Store != want {
@@ -211,13 +218,14 @@ func TestQuorumKnobsReachTheClient(t *testing.T) {
 			turned.Write != (harness.WriteOptions{W: 3, Attempts: w.Write.Attempts}) {
 			t.Errorf("%s: got %+v and %+v in the plan", name, turned.Read, turned.Write)
 		}
+
 		for _, v := range []harness.Workload{w, turned} {
-			var c lastOptions
+			var c optionRecordingClient
 			v.Invoke(t.Context(), &c, harness.Op{F: harness.Get, Key: "k"})
 			v.Invoke(t.Context(), &c, harness.Op{F: harness.Put, Key: "k", Value: "v"})
 			if c.read != v.Read || c.write != v.Write {
-				t.Errorf("%s: got %+v and %+v at the client, want %+v and %+v as planned", name,
-					c.read, c.write, v.Read, v.Write)
+				t.Errorf("%s: got %+v and %+v at the client, want %+v and %+v as planned",
+					name, c.read, c.write, v.Read, v.Write)
 			}
 		}
 	}
@@ -235,7 +243,7 @@ func TestDiskFaultsUseSmallCaches(t *testing.T) {
 		{"docker", "partition,kill", false},
 		{"sim", "disk", false},
 	} {
-		w := options(t, Knobs{Cluster: tt.cluster, Nemesis: tt.nemesis}).Workload
+		w := runnerOptions(t, Knobs{Cluster: tt.cluster, Nemesis: tt.nemesis}).Workload
 		if got := w.Store.CacheBytes > 0 && w.Store.MemtableBytes > 0; got != tt.little {
 			t.Errorf("%s under %s: the store is set up as %+v", tt.cluster, tt.nemesis, w.Store)
 		}
@@ -248,12 +256,14 @@ func TestScheduleIsReplayed(t *testing.T) {
 		ID: "f1", Kind: "pause", Name: "one", Start: time.Second,
 		Stop: 2 * time.Second, Nodes: nodes[3:4],
 	}}
+
 	for _, want := range [][]harness.Fault{faults, {}} {
-		got := options(t, Knobs{Schedule: scheduleFile(t, want)}).Schedule
+		got := runnerOptions(t, Knobs{Schedule: scheduleFile(t, want)}).Schedule
 		if got == nil || len(got) != len(want) {
 			t.Errorf("got %v, want %v: replayed, not planned again", got, want)
 		}
 	}
+
 	faults[0].Nodes = []harness.NodeID{"n9"}
 	if err := Check(Knobs{Schedule: scheduleFile(t, faults)}); !errors.Is(err, ErrKnobs) {
 		t.Errorf("got %v for a node that is not there, want ErrKnobs", err)
@@ -270,9 +280,9 @@ func scheduleFile(t *testing.T, faults []harness.Fault) string {
 	return path
 }
 
-func options(t *testing.T, k Knobs) runner.Options {
+func runnerOptions(t *testing.T, k Knobs) runner.Options {
 	t.Helper()
-	p, err := k.job().prepare(t.Context(), Hooks{})
+	p, err := k.toJob().prepare(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -288,18 +298,20 @@ func TestBitFlipsAreDetectedAndNothingIsLost(t *testing.T) {
 		Seed: 1, Time: 15 * time.Second,
 	}, Hooks{})
 	if err != nil || len(res.Faults) == 0 {
-		t.Fatalf("%v: %d faults, %+v", err, len(res.Faults), res.Stats)
+		t.Fatalf("%v: %d faults, %+v; want some faults", err, len(res.Faults), res.Stats)
 	}
+
 	for _, f := range res.Faults {
 		if !f.Evidence.Proven() {
 			t.Errorf("%+v is not proven: %+v", f.Fault, f.Evidence)
 		}
 	}
+
 	for _, f := range res.Findings {
 		// The verdict may be unknown: a record is unrecoverable if two of its three copies were
 		// damaged.
 		if f.Verdict == harness.Invalid {
-			t.Errorf("%s: %s", f.Checker, f.Summary)
+			t.Errorf("%s: %s, want no violation", f.Checker, f.Summary)
 		}
 	}
 }

@@ -75,56 +75,64 @@ type FaultChoice struct {
 // compose file as a trial. The workload "all" stands for every supported one. Knobs.Nemesis limits
 // the faults. Naming an unsupported workload or fault is an error.
 func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer, err error) {
-	j := k.job()
+	j := k.toJob()
 	j.results = ""
 	o.Traits = make(map[string]Traits)
-	if o.Workloads, err = j.fitting(ctx, workloads, o.Traits); err != nil {
+	if o.Workloads, err = j.supportedWorkloads(ctx, workloads, o.Traits); err != nil {
 		return o, err
 	}
-	for _, name := range j.kind().Info().Workloads() {
+
+	for _, name := range j.storeKind().Info().Workloads() {
 		if slices.Contains(workloads, "all") && !slices.Contains(o.Workloads, name) {
 			o.Unfit = append(o.Unfit, name)
 		}
 	}
-	hidden, err := j.hidden(workloads)
+
+	hidden, err := j.withWorkloadsAndSecretReferences(workloads)
 	if err != nil {
 		return o, err
 	}
+
 	o.Store, o.Arguments = strings.Join(j.Attach, ","), hidden.arguments()[1:]
 	j.Workload = o.Workloads[0]
-	if j.onKubernetes() { // only the pod that runs the test can ask the cluster
+	if j.needsKubernetesDispatch() { // only the pod that runs the test can ask the cluster
 		for kind, names := range engine.Listed(j.Nemesis) {
 			o.Faults = append(o.Faults, FaultChoice{kind, names, names != nil})
 		}
 		return o, nil
 	}
+
 	p, err := j.prepare(ctx, h)
 	if err != nil {
 		return o, err
 	}
-	s := &surveyor{Nemesis: p.Options.Nemesis, offer: &o, prepared: p, ctx: ctx}
+
+	s := &faultSurveyor{Nemesis: p.Options.Nemesis, offer: &o, preparedJob: p, ctx: ctx}
 	p.Options.Nemesis = s
 	if _, err := p.execute(ctx); !errors.Is(err, errSurveyed) {
 		return o, err
 	}
+
 	o.Store = strings.TrimSpace(p.Env.Store.Info().Name + " " + p.Options.Workload.Terms.Version)
 	o.Nodes, o.Notice = p.Test.Nodes, p.Options.Workload.Terms.Pace.Notice
 	o.Pace, o.Repairs = p.Options.Workload.Terms.Pace, p.Options.Workload.Unsettled != nil
 	o.Availability = p.Options.Workload.Terms.Availability
 	o.Programs = thirdparty.IsProgram(p.store.Protocol)
-	o.Turns, o.Events = !j.namesReference(), p.store.Crashes.Events
-	o.Own = !j.external() && !j.namesReference()
+	o.Turns, o.Events = !j.usesReferenceStore(), p.store.Crashes.Events
+
+	o.Own = !j.hasExternalNodes() && !j.usesReferenceStore()
 	if o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
-		o.Build = p.build(ctx)
+		o.Build = p.buildID(ctx)
 		terms := p.Options.Workload.Terms
 		n := terms.Replication.N
 		if n > 2 && n == p.store.Least && n < o.Nodes && len(terms.Zones) == 0 {
 			o.Smallest = n
 		}
 	}
+
 	advice := thirdparty.Advice(p.store.Protocol, p.Options.Workload.Terms, p.Layout)
-	if advice != "" && !j.namesReference() && o.Traits[j.Workload].Mixable {
+	if advice != "" && !j.usesReferenceStore() && o.Traits[j.Workload].Mixable {
 		p.Notef("%s", advice)
 	}
 	if p.store.Known != nil {
@@ -135,8 +143,8 @@ func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer,
 	return o, nil
 }
 
-// build identifies the store's image. It is only a hint for the user, so there is no error.
-func (p prepared) build(ctx context.Context) string {
+// buildID identifies the store's image. It is only a hint for the user, so there is no error.
+func (p preparedJob) buildID(ctx context.Context) string {
 	image := p.Test.Image
 	if image == "" {
 		image, _ = p.storeImage(ctx)
@@ -145,28 +153,31 @@ func (p prepared) build(ctx context.Context) string {
 	return contents
 }
 
-// hidden returns the job with the workloads as one list, and references in place of its secrets.
-func (j job) hidden(workloads []string) (job, error) {
+// withWorkloadsAndSecretReferences returns the job with the workloads as one list, and references
+// in place of its secrets.
+func (j job) withWorkloadsAndSecretReferences(workloads []string) (job, error) {
 	j.Workload = strings.Join(workloads, ",")
 	secrets, err := j.secrets()
 	if err != nil {
 		return j, err
 	}
-	store, _ := j.revealed(secrets).describe() // only its settings matter
-	return j.concealed(secrets, store.Settings)
+	store, _ := j.withSecretValues(secrets).resolveTarget() // only its settings matter
+	return j.withSecretReferences(secrets, store.Settings)
 }
 
-// fitting returns the requested workloads, with "all" expanded to those that the target supports.
-// It adds their traits to a map.
-func (j job) fitting(ctx context.Context, asked []string, traits map[string]Traits,
+// supportedWorkloads returns the requested workloads, with "all" expanded to those that the target
+// supports. It adds their traits to a map.
+func (j job) supportedWorkloads(
+	ctx context.Context, asked []string, traits map[string]Traits,
 ) (fit []string, err error) {
-	remote := j.onKubernetes()
+	remote := j.needsKubernetesDispatch()
 	if remote { // which workloads fit depends only on the clients
 		nodes := map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""}
 		j.Attach, j.Port, j.There = nil, 0, fixed.New(nodes)
 	}
-	all := j.kind().Info().Workloads()
-	var can []string // a client may offer other functions for each workload, but a run has one set
+
+	all := j.storeKind().Info().Workloads()
+	var functions []string // a client may offer other functions for each workload, but a run has one set
 	check := func(workload string) error {
 		j.Workload, j.Nemesis = workload, engine.NoNemesis
 		p, err := j.resolve(ctx, Hooks{})
@@ -175,12 +186,13 @@ func (j job) fitting(ctx context.Context, asked []string, traits map[string]Trai
 		}
 		w := p.Options.Workload
 		mixable := !remote && slices.Contains(all, workload) && together.Mixable(w)
-		if mixable && can == nil {
-			can = w.Terms.Can
+		if mixable && functions == nil {
+			functions = w.Terms.Can
 		}
-		traits[workload] = Traits{w.Adjustable, w.Rest, mixable && slices.Equal(can, w.Terms.Can)}
+		traits[workload] = Traits{w.Adjustable, w.Rest, mixable && slices.Equal(functions, w.Terms.Can)}
 		return nil
 	}
+
 	for _, name := range asked {
 		if name != "all" {
 			if err := check(name); err != nil && !remote { // a program may run only in its pod
@@ -189,15 +201,17 @@ func (j job) fitting(ctx context.Context, asked []string, traits map[string]Trai
 			fit = append(fit, name)
 			continue
 		}
-		some := slices.DeleteFunc(slices.Clone(all), func(w string) bool { return check(w) != nil })
-		if len(some) == 0 {
+		supported := slices.DeleteFunc(slices.Clone(all), func(w string) bool { return check(w) != nil })
+		if len(supported) == 0 {
 			return nil, check(all[0])
 		}
-		fit = append(fit, some...)
+		fit = append(fit, supported...)
 	}
+
 	if len(fit) == 0 {
 		return nil, engine.Invalidf("no workload")
 	}
+
 	seen := map[string]bool{}
 	return slices.DeleteFunc(fit, func(name string) bool {
 		again := seen[name]
@@ -208,33 +222,35 @@ func (j job) fitting(ctx context.Context, asked []string, traits map[string]Trai
 
 var errSurveyed = errors.New("the cluster was only surveyed")
 
-// A surveyor replaces the nemesis of a run. Like any nemesis it is given the target and the
+// A faultSurveyor replaces the nemesis of a run. Like any nemesis it is given the target and the
 // cluster before anything starts. It records which faults they support, and then aborts the run.
-type surveyor struct {
+type faultSurveyor struct {
 	harness.Nemesis
-	prepared
+	preparedJob
 	offer  *Offer
 	ctx    context.Context // for Check, which has no context parameter
 	target harness.Target
 }
 
-func (s *surveyor) Meet(t harness.Target) { s.target = t }
+func (s *faultSurveyor) Meet(t harness.Target) { s.target = t }
 
-func (s *surveyor) check(n harness.Nemesis, c harness.Cluster) error {
+func (s *faultSurveyor) check(n harness.Nemesis, c harness.Cluster) error {
 	if a, ok := n.(harness.Acquainted); ok {
 		a.Meet(s.target)
 	}
 	return n.Check(c)
 }
 
-func (s *surveyor) Check(c harness.Cluster) error {
+func (s *faultSurveyor) Check(c harness.Cluster) error {
 	if err := s.check(s.Nemesis, c); err != nil {
 		return err
 	}
+
 	list := s.Test.Nemesis
 	if list == AllNemeses {
 		list = strings.Join(engine.Kinds(), ",")
 	}
+
 	kinds := nemesis.Kinds()
 	for kind, names := range engine.Listed(list) {
 		i := slices.IndexFunc(kinds, func(k nemesis.Kind) bool { return k.Name == kind })
@@ -242,15 +258,16 @@ func (s *surveyor) Check(c harness.Cluster) error {
 			s.offer.Faults = append(s.offer.Faults, FaultChoice{kind, names, names != nil})
 			continue
 		}
-		if why := s.onlyByName(kind, c); why != nil {
-			s.offer.Skipped = append(s.offer.Skipped, fmt.Sprintf("nemesis %s: %v", kind, why))
+		if refusalErr := s.whyOptIn(kind, c); refusalErr != nil {
+			s.offer.Skipped = append(s.offer.Skipped, fmt.Sprintf("nemesis %s: %v", kind, refusalErr))
 			s.offer.Impossible = append(s.offer.Impossible, kind)
 			continue
 		}
-		why := s.check(kinds[i].New(nil, schedule.Timing{}), c)
-		choice := FaultChoice{kind, s.possible(kinds[i], c), why != nil}
-		if why != nil && len(choice.Names) == 0 {
-			first, _, _ := strings.Cut(why.Error(), "\n")
+
+		refusalErr := s.check(kinds[i].New(nil, schedule.Timing{}), c)
+		choice := FaultChoice{kind, s.supportedFaults(kinds[i], c), refusalErr != nil}
+		if refusalErr != nil && len(choice.Names) == 0 {
+			first, _, _ := strings.Cut(refusalErr.Error(), "\n")
 			first, _, _ = strings.Cut(first, "; choose another") // advice that does not apply here
 			s.offer.Skipped = append(s.offer.Skipped, first)
 			s.offer.Impossible = append(s.offer.Impossible, kind)
@@ -261,26 +278,25 @@ func (s *surveyor) Check(c harness.Cluster) error {
 	return errSurveyed
 }
 
-// onlyByName says why a kind that holds threads is left out unless the user names it.
-func (s *surveyor) onlyByName(kind string, c harness.Cluster) error {
-	by, ok := c.(interface{ OnlyByName(kind string) error })
-	if holds := kind == nemesis.CrashKind || kind == nemesis.StallKind; !ok || !holds ||
-		s.Test.Nemesis != AllNemeses {
+// whyOptIn says why a kind that holds threads is left out unless the user names it.
+func (s *faultSurveyor) whyOptIn(kind string, c harness.Cluster) error {
+	optIn, ok := c.(interface{ OnlyByName(kind string) error })
+	if holds := kind == nemesis.CrashKind || kind == nemesis.StallKind; !ok || !holds || s.Test.Nemesis != AllNemeses {
 		return nil
 	}
-	return by.OnlyByName(kind)
+	return optIn.OnlyByName(kind)
 }
 
-// possible returns the faults of a kind that the cluster and the store support. On nodes that the
-// run did not start, it omits opt-in faults, except those that merely target a role or
-// a zone.
-func (s *surveyor) possible(k nemesis.Kind, c harness.Cluster) (names []string) {
+// supportedFaults returns the faults of a kind that the cluster and the store support. On nodes
+// that the run did not start, it omits opt-in faults, except those that merely target a role or a
+// zone.
+func (s *faultSurveyor) supportedFaults(k nemesis.Kind, c harness.Cluster) (names []string) {
 	for _, m := range k.Faults {
 		if s.check(k.New([]string{m.Name}, schedule.Timing{}), c) != nil {
 			continue
 		}
 		f := m.Make(rand.New(rand.NewPCG(0, 0)), c.Nodes())
-		if f.Role == nil && m.Asked && m.Name != "zone" && s.job.external() {
+		if f.Role == nil && m.Asked && m.Name != "zone" && s.job.hasExternalNodes() {
 			continue
 		}
 		if t := s.Test; f.Role != nil {

@@ -19,12 +19,12 @@ func (j job) checkUpgrade(s target.Store) error {
 	switch {
 	case j.UpgradeFrom == "":
 		return nil
-	case j.external() || cmp.Or(j.Cluster, "docker") != "docker" || s.Pods == nil:
+	case j.hasExternalNodes() || cmp.Or(j.Cluster, "docker") != "docker" || s.Pods == nil:
 		return engine.Invalidf("--upgrade-from needs nodes that the run starts with --cluster docker")
-	case !j.kind().Info().FromSource && s.Pods.Options(target.Run{}).Data == "":
+	case !j.storeKind().Info().FromSource && s.Pods.Options(target.Run{}).Data == "":
 		return engine.Invalidf("--upgrade-from: an upgrade keeps only a node's data directory: "+
 			"name that of %s in the field data of its target file", s.Name)
-	case j.upgradesFromImage() || j.kind().Info().FromSource:
+	case j.upgradesFromImage() || j.storeKind().Info().FromSource:
 		return nil
 	}
 	_, err := j.oldStore()
@@ -39,25 +39,27 @@ func (j job) oldStore() (target.Store, error) {
 		return target.Store{}, engine.Invalidf("--upgrade-from %q: name a version of the target, "+
 			"such as 3.4, or an image, such as my-store:1.0", j.UpgradeFrom)
 	}
-	s, err := j.describe()
+	s, err := j.resolveTarget()
 	if err != nil {
 		return s, engine.Invalidf("--upgrade-from: %w", err)
 	}
 	return s, nil
 }
 
-// startOld makes the nodes start on the old version. The image that pods had becomes the upgrade
-// target.
-func (p prepared) startOld(ctx context.Context, pods *docker.Options) error {
+// startOnOldVersion makes the nodes start on the old version. The image that pods had becomes the
+// upgrade target.
+func (p preparedJob) startOnOldVersion(ctx context.Context, pods *docker.Options) error {
 	from := p.Test.UpgradeFrom
 	if from == "" {
 		return nil
 	}
+
 	p.Notef("building the image of %s, on which the nodes start", from)
 	image, version, err := p.oldImage(ctx)
 	if err != nil {
 		return fmt.Errorf("--upgrade-from %s: %w", from, err)
 	}
+
 	switch same, err := docker.SameImage(ctx, image, pods.Image); {
 	case err != nil:
 		return err
@@ -65,6 +67,7 @@ func (p prepared) startOld(ctx context.Context, pods *docker.Options) error {
 		return engine.Invalidf("--upgrade-from %s: that is the version under test; name the new one "+
 			"with --target NAME:VERSION or --image", from)
 	}
+
 	pods.Image, pods.Upgrade = image, pods.Image
 	terms := &p.Options.Workload.Terms
 	terms.Version = strings.TrimSpace(terms.Version + " (upgraded from " + cmp.Or(version, from) + ")")
@@ -72,15 +75,16 @@ func (p prepared) startOld(ctx context.Context, pods *docker.Options) error {
 }
 
 // oldImage returns the image of the old version, and that version if it is known.
-func (p prepared) oldImage(ctx context.Context) (image, version string, err error) {
+func (p preparedJob) oldImage(ctx context.Context) (image, version string, err error) {
 	from := p.Test.UpgradeFrom
 	switch {
 	case p.job.upgradesFromImage():
 		return from, "", docker.Pull(ctx, from)
-	case p.job.kind().Info().FromSource:
+	case p.job.storeKind().Info().FromSource:
 		image, err = target.RevisionImage(ctx, from)
 		return image, "", err
 	}
+
 	s, err := p.job.oldStore()
 	if err == nil {
 		image, err = s.Pods.Image(ctx, docker.Build{Logger: p.hooks.Logger})

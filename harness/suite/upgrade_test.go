@@ -12,14 +12,15 @@ import (
 
 func TestUpgradesAndScriptsThatCannotWorkAreRefused(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "s.yaml")
-	if err := os.WriteFile(file, []byte("name: s\nimage: s:2\nport: 1\nprotocol: etcd\n"),
-		0o644); err != nil {
+	if err := os.WriteFile(file, []byte("name: s\nimage: s:2\nport: 1\nprotocol: etcd\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	script := scheduleFile(t, []harness.Fault{{
 		ID: "f1", Kind: "script", Name: "/bin/sh", Nodes: []harness.NodeID{"n1"},
 		Start: time.Second, Stop: 2 * time.Second,
 	}})
+
 	for _, c := range []struct {
 		k    Knobs
 		want string // empty: accepted
@@ -42,6 +43,7 @@ func TestUpgradesAndScriptsThatCannotWorkAreRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", c.k.Command(), err, c.want)
 		}
 	}
+
 	if got := (Knobs{UpgradeFrom: "v1"}).Command(); !strings.Contains(got, "--upgrade-from v1") {
 		t.Errorf("the command that repeats an upgrade is %s", got)
 	}

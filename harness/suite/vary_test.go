@@ -23,6 +23,7 @@ func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for seed := range uint64(seeds) {
 		list := Swarm(seed, "cart")
 		n, err := Nemesis(list)
@@ -39,6 +40,7 @@ func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 			seen[kind]++
 		}
 	}
+
 	for _, kind := range Nemeses()[1:] {
 		n := seen[kind]
 		if (harness.Fault{Kind: kind}).Does(harness.NeedsRealNodes) && n == 0 {
@@ -68,6 +70,7 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 			}
 		}
 	}
+
 	for _, name := range Sound() {
 		if alone[name] < 5 {
 			t.Errorf("%s runs alone in %d seeds", name, alone[name])
@@ -76,6 +79,7 @@ func TestCrowdsRunEveryWorkload(t *testing.T) {
 			t.Errorf("%s runs with others in %d seeds", name, among[name])
 		}
 	}
+
 	for _, name := range []string{"cart", "register", "session", "counter", "library"} {
 		if among[name] < 10 {
 			t.Errorf("%s runs with others in %d seeds", name, among[name])
@@ -88,7 +92,7 @@ func TestSomeWorkloadsRunAlone(t *testing.T) {
 		"cart+cart", "cart+cart-hints", "cart+register-weak", "cart+register-weak.r3", "cart+", "+",
 	} {
 		if _, err := Workload(name); !errors.Is(err, ErrKnobs) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want %v", name, err, ErrKnobs)
 		}
 	}
 	if err := Check(Knobs{Workload: "cart+register", Cluster: "sim", R: 1}); !errors.Is(err, ErrKnobs) {
@@ -106,7 +110,7 @@ func TestCorruptedRecordsAreEventuallyRepaired(t *testing.T) {
 			Rate: 15, Vary: true,
 		}, Hooks{})
 		if err != nil || res.Verdict != harness.Valid && !res.Thin {
-			t.Errorf("seed %d: %s: %v, %v", seed, res.Verdict, res.Reasons, err)
+			t.Errorf("seed %d: %s: %v, %v; want a valid or thin run", seed, res.Verdict, res.Reasons, err)
 		}
 		for _, f := range res.Plan.Schedule {
 			if first := res.Plan.Schedule[0]; f.Nodes[0] != first.Nodes[0] {
@@ -146,15 +150,16 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 	}
 }
 
-func TestAClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
+func TestClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 	const seed = 7
 	res, err := Run(t.Context(), Knobs{
 		Workload: "cart", Nemesis: "none", Cluster: "sim", Seed: seed, Time: 2 * time.Second,
 		Settings: "grown=true", Results: t.TempDir(),
 	}, Hooks{})
 	if err != nil || res.Verdict != harness.Valid && !res.Thin {
-		t.Fatalf("seed %d: %s: %v, %v", seed, res.Verdict, res.Reasons, err)
+		t.Fatalf("seed %d: %s: %v, %v; want a valid or thin run", seed, res.Verdict, res.Reasons, err)
 	}
+
 	log, err := os.ReadFile(filepath.Join(res.Dir, "logs", "n1.log"))
 	for _, step := range []string{"copies=1 configured=3", "of n1 n2\"", "of n1 n2 n3 n4 n5\""} {
 		if !strings.Contains(string(log), step) {
@@ -165,16 +170,16 @@ func TestAClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 
 // Runs of earlier releases store only their plan, so randomized settings must be recoverable from
 // it.
-func TestAStoredPlanGivesTheSameSettingsAgain(t *testing.T) {
+func TestStoredPlanGivesTheSameSettingsAgain(t *testing.T) {
 	for seed := range uint64(40) {
-		p, _ := stored(t, Knobs{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true, W: 3})
-		j, err := load(t.TempDir(), p, Made{})
+		p, _ := storeTestRun(t, Knobs{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true, W: 3})
+		j, err := loadStoredJob(t.TempDir(), p, Made{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, _ := stored(t, j.knobs()); again.Store != p.Store || again.Write != p.Write ||
-			again.Read != p.Read {
-			t.Errorf("seed %d: %s\ngot  %+v\nwant %+v", seed, j.command(), again, p)
+		if again, _ := storeTestRun(t, j.toConfig()); again.Store != p.Store ||
+			again.Write != p.Write || again.Read != p.Read {
+			t.Errorf("seed %d: %s\ngot  %+v\nwant %+v", seed, j.commandLine(), again, p)
 		}
 	}
 }

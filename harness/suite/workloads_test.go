@@ -28,7 +28,8 @@ nodes. You can vary and combine the names below:
   checkers. The nodes get the settings of all of them. Workloads without anti-entropy, and
   ` + "`session-library`" + `, can be combined only with workloads that have the same settings.
 
-` + "`sim --workload all`" + ` [picks such combinations at random](../dev/SIMULATION.md#what-a-seed-draws). The tables are generated from
+` + "`sim --workload all`" +
+	` [picks such combinations at random](../dev/SIMULATION.md#what-a-seed-draws). The tables are generated from
 the code (` + "`make golden`" + `). Start with these six:
 
 ## All workloads
@@ -53,6 +54,7 @@ func TestGoldenWorkloads(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s |\n", q.Workload, q.Asks)
 	}
+
 	b.WriteString("\n## All workloads" + all)
 	for _, name := range Workloads() {
 		w, err := Workload(name)
@@ -70,9 +72,10 @@ func TestGoldenWorkloads(t *testing.T) {
 		for _, e := range w.Events {
 			events = append(events, e.Name)
 		}
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n", title, w.Doc, terms(w), setUp(w.Store),
-			strings.Join(events, "; "))
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s |\n",
+			title, w.Doc, describeRequestOptions(w), describeNodeSettings(w.Store), strings.Join(events, "; "))
 	}
+
 	const byHand = "\n## Writing a workload"
 	text, err := os.ReadFile(workloadsFile)
 	_, rest, _ := strings.Cut(string(text), byHand)
@@ -84,24 +87,25 @@ func TestGoldenWorkloads(t *testing.T) {
 		return
 	}
 	if err != nil || string(text) != b.String() {
-		t.Errorf("%s is not what the workloads say (%v): run 'make golden' and read the diff",
-			workloadsFile, err)
+		t.Errorf("%s is not what the workloads say (%v): run 'make golden' and read the diff", workloadsFile, err)
 	}
 }
 
-// terms describes a workload's request options. Options that it does not set come from the key's
-// bucket.
-func terms(w harness.Workload) string {
+// describeRequestOptions describes a workload's request options. Options that it does not set come
+// from the key's bucket.
+func describeRequestOptions(w harness.Workload) string {
 	var words []string
 	if w.Read.R > 0 || w.Write.W > 0 {
 		words = append(words, fmt.Sprintf("R=%d W=%d", w.Read.R, w.Write.W))
 	}
+
 	switch {
 	case w.Read.Strict && w.Write.Strict:
 		words = append(words, "strict")
 	case w.Read.R > 0:
 		words = append(words, "sloppy")
 	}
+
 	if w.Read.Repair != "" {
 		words = append(words, "repair "+w.Read.Repair)
 	}
@@ -117,8 +121,8 @@ func terms(w harness.Workload) string {
 	return strings.Join(words, ", ")
 }
 
-// setUp describes a workload's non-default node settings.
-func setUp(o harness.StoreOptions) string {
+// describeNodeSettings describes a workload's non-default node settings.
+func describeNodeSettings(o harness.StoreOptions) string {
 	var words []string
 	if o.NoAntiEntropy {
 		words = append(words, "no anti-entropy")
@@ -126,6 +130,7 @@ func setUp(o harness.StoreOptions) string {
 	if o.HintBytes > 0 {
 		words = append(words, fmt.Sprintf("room for %d B of hints", o.HintBytes))
 	}
+
 	if o.HintRate > 0 {
 		words = append(words, fmt.Sprintf("%d B of hints a second", o.HintRate))
 	}

@@ -20,18 +20,16 @@ import (
 	"cartwheel/harness/target"
 )
 
-// drowsy is a fake third-party store. While node n2 is paused, it acknowledges writes without
-// storing them.
-type drowsy struct {
+// writeLosingStore is a fake third-party store. While node n2 is paused, it acknowledges writes
+// without storing them.
+type writeLosingStore struct {
 	nodes *fake.Cluster
 
 	mu     sync.Mutex // guards values; never held while sleeping
 	values map[string]string
 }
 
-func (s *drowsy) Get(
-	_ context.Context, key string, _ harness.ReadOptions,
-) (r harness.Reading, err error) {
+func (s *writeLosingStore) Get(_ context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
 	time.Sleep(time.Millisecond) // virtual time
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -41,7 +39,7 @@ func (s *drowsy) Get(
 	return r, nil
 }
 
-func (s *drowsy) Put(
+func (s *writeLosingStore) Put(
 	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	time.Sleep(time.Millisecond)
@@ -54,22 +52,19 @@ func (s *drowsy) Put(
 	return harness.Reading{}, err
 }
 
-func (s *drowsy) Delete(
-	context.Context, string, []byte, harness.WriteOptions,
-) (harness.Reading, error) {
+func (s *writeLosingStore) Delete(context.Context, string, []byte, harness.WriteOptions) (harness.Reading, error) {
 	return harness.Reading{}, errors.ErrUnsupported
 }
 
-func (s *drowsy) Close() error { return nil }
+func (s *writeLosingStore) Close() error { return nil }
 
-// made returns a drowsy store and its nodes.
-func made() Made {
-	s := &drowsy{nodes: fake.New(3), values: make(map[string]string)}
+// newWriteLosingStore returns such a store and its nodes.
+func newWriteLosingStore() Made {
+	s := &writeLosingStore{nodes: fake.New(3), values: make(map[string]string)}
 	open := func(context.Context, target.Hello) (harness.Client, error) { return s, nil }
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put}}
 	return Made{There: s.nodes, Store: &target.Store{
-		Name: "drowsy", Promise: harness.Linearizable, Least: 1, Protocol: target.Clients(able,
-			open),
+		Name: "drowsy", Promise: harness.Linearizable, Least: 1, Protocol: target.Clients(able, open),
 	}}
 }
 
@@ -105,24 +100,26 @@ func runLosingWrites(t *testing.T, m Made) string {
 
 func TestThirdPartyRunIsCheckedAndReplayed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := made()
+		m := newWriteLosingStore()
 		dir := runLosingWrites(t, m)
 		for _, part := range []string{"", "core-1.jsonl"} { // an excerpt uses the run's model
 			res, _, err := Judge(t.Context(), filepath.Join(dir, part), "", time.Minute)
-			if err != nil || res.Verdict != harness.Invalid ||
-				res.Findings[0].Checker != "register" {
+			if err != nil || res.Verdict != harness.Invalid || res.Findings[0].Checker != "register" {
 				t.Errorf("%q judged again: %s, %v: %v", part, res.Verdict, err, res.Reasons)
 			}
 		}
+
 		_, _, err := Judge(t.Context(), dir, "cart", time.Minute)
 		if !isUsageError(err, "the run is of register") {
 			t.Errorf("judged as carts: %v", err)
 		}
+
 		got, err := Replay(t.Context(), Replaying{Path: dir, Made: m})
 		if err != nil || got.Result.Verdict != harness.Invalid || got.Inexact == "" ||
 			len(got.Result.Faults) != len(got.Stored.Schedule) {
 			t.Errorf("played again: %s, %v: %+v", got.Result.Verdict, err, got.Result.Faults)
 		}
+
 		_, err = Replay(t.Context(), Replaying{Path: dir})
 		if !isUsageError(err, "a program made drowsy") {
 			t.Errorf("played again without its store: %v", err)
@@ -132,16 +129,15 @@ func TestThirdPartyRunIsCheckedAndReplayed(t *testing.T) {
 
 func TestThirdPartyRunIsShrunkOnItsNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := made()
+		m := newWriteLosingStore()
 		dir := runLosingWrites(t, m)
 		results := filepath.Dir(dir)
-		shrinking := Shrinking{
-			Path: filepath.Join(results, "latest"), Budget: time.Hour, Results: results, Made: m,
-		}
+		shrinking := Shrinking{Path: filepath.Join(results, "latest"), Budget: time.Hour, Results: results, Made: m}
 		got, err := Shrink(t.Context(), shrinking)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		size, p := got.Outcome.Case.Size(), got.Result.Plan
 		if size.Faults != 1 || size.Time > 5*time.Second || !got.Outcome.Minimal {
 			t.Errorf("from %s to %s after %d runs", got.From, size, got.Outcome.Tries)
@@ -150,6 +146,7 @@ func TestThirdPartyRunIsShrunkOnItsNodes(t *testing.T) {
 			len(p.Schedule) != 1 || p.Time != size.Time {
 			t.Errorf("the run that is kept: %s, %+v", got.Result.Verdict, p)
 		}
+
 		wantRuns(t, results, dir, got.Result.Dir)
 		shrinking.Budget = 0
 		again, err := Shrink(t.Context(), shrinking)
@@ -162,16 +159,16 @@ func TestThirdPartyRunIsShrunkOnItsNodes(t *testing.T) {
 // If the anomaly does not reproduce, shrinking leaves no new folder and does not change "latest".
 func TestFailedShrinkLeavesNoFolder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		dir := runLosingWrites(t, made())
-		awake := made()
+		dir := runLosingWrites(t, newWriteLosingStore())
+		awake := newWriteLosingStore()
 		awake.There = fake.New(3) // the store does not see these nodes pause
 		s := Shrinking{Path: dir, Budget: time.Hour, Results: filepath.Dir(dir), Made: awake}
 		_, err := Shrink(t.Context(), s)
 		if !errors.Is(err, shrink.ErrNotShown) || !strings.Contains(err.Error(), "30 runs") {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want ErrNotShown after 30 runs", err)
 		}
 		wantRuns(t, filepath.Dir(dir), dir)
-		rewrite(t, dir, func(p *harness.Plan) { p.Schedule = nil })
+		rewriteStoredPlan(t, dir, func(p *harness.Plan) { p.Schedule = nil })
 		if _, err := Shrink(t.Context(), s); !isUsageError(err, "nothing to remove") {
 			t.Errorf("without faults: %v", err)
 		}
@@ -184,15 +181,16 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 		Target: "riak", NodesAt: "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3",
 		Settings: "notice=1m,settle=10s", Time: 3 * time.Minute, Seed: 7,
 	}
-	a, err := k.job().prepare(t.Context(), Hooks{})
+
+	a, err := k.toJob().prepare(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if a.Options.ConvergeLimit != 10*time.Second {
 		t.Errorf("it may take %v to settle", a.Options.ConvergeLimit)
 	}
-	faults := a.Options.Nemesis.Plan(rand.New(rand.NewPCG(1, 2)), fake.New(3).Nodes(),
-		k.Time)
+
+	faults := a.Options.Nemesis.Plan(rand.New(rand.NewPCG(1, 2)), fake.New(3).Nodes(), k.Time)
 	for _, f := range faults {
 		if f.Stop-f.Start < time.Minute {
 			t.Errorf("a fault lasts from %v to %v", f.Start, f.Stop)
@@ -201,13 +199,14 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 	if len(faults) < 2 {
 		t.Errorf("got %d faults", len(faults))
 	}
+
 	for settings, says := range map[string]string{
 		"settle=soon": `settle: "soon": want a duration`,
 		"type=":       `setting type: ""`,
 	} {
 		k.Settings = settings
 		if err := Check(k); !isUsageError(err, says) {
-			t.Errorf("%s: got %v", settings, err)
+			t.Errorf("%s: got %v, want a usage error with %q", settings, err, says)
 		}
 	}
 }
@@ -221,6 +220,7 @@ read hello
 echo '{"protocol":1,"can":["get","put"]}'
 read none
 `
+
 	write := func(dir string) {
 		t.Helper()
 		err := os.WriteFile(filepath.Join(dir, "store.yaml"), []byte(store), 0o644)
@@ -229,37 +229,42 @@ read none
 			t.Fatal(err)
 		}
 	}
+
 	first, second := t.TempDir(), t.TempDir()
 	write(first)
 	t.Chdir(first)
-	p, dir := stored(t, Knobs{
+	p, dir := storeTestRun(t, Knobs{
 		Target: "./store.yaml", Client: "./client.sh", NodesAt: "n1=127.0.0.1:1", Nemesis: "none",
 	})
 	t.Chdir(second)
-	got, err := load(dir, p, Made{})
+	got, err := loadStoredJob(dir, p, Made{})
 	want := "cd " + first + " && " + p.Repeat
-	if err := errors.Join(err, Check(got.knobs())); err != nil || got.command() != want {
-		t.Errorf("from elsewhere: %v\ngot  %s\nwant %s", err, got.command(), want)
+	if err := errors.Join(err, Check(got.toConfig())); err != nil || got.commandLine() != want {
+		t.Errorf("from elsewhere: %v\ngot  %s\nwant %s", err, got.commandLine(), want)
 	}
+
 	if err := os.RemoveAll(first); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := load(dir, p, Made{}); !isUsageError(err, "store.yaml") || !isUsageError(err, first) {
-		t.Errorf("gone: %v", err)
+	if _, err := loadStoredJob(dir, p, Made{}); !isUsageError(err, "store.yaml") || !isUsageError(err, first) {
+		t.Errorf("gone: %v, want a usage error that names store.yaml and %s", err, first)
 	}
+
 	write(second)
-	if got, err := load(dir, p, Made{}); err != nil || got.command() != p.Repeat {
-		t.Errorf("moved here: %v, %s", err, got.command())
+	if got, err := loadStoredJob(dir, p, Made{}); err != nil || got.commandLine() != p.Repeat {
+		t.Errorf("moved here: %v, %s", err, got.commandLine())
 	}
 }
 
-// stored returns the plan for the knobs, without a schedule, and a folder with the saved test.
-func stored(t *testing.T, k Knobs) (p harness.Plan, dir string) {
+// storeTestRun returns the plan for the knobs, without a schedule, and a folder with the saved
+// test.
+func storeTestRun(t *testing.T, k Knobs) (p harness.Plan, dir string) {
 	t.Helper()
-	a, err := k.job().prepare(t.Context(), Hooks{})
+	a, err := k.toJob().prepare(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o, w := a.Options, a.Options.Workload
 	p = harness.Plan{
 		Suite: o.Suite, Workload: w.Name, Nemesis: a.Test.Nemesis, World: a.Test.Cluster,
@@ -267,6 +272,7 @@ func stored(t *testing.T, k Knobs) (p harness.Plan, dir string) {
 		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
 		Read: w.Read, Write: w.Write, Store: w.Store, Terms: w.Terms, Repeat: o.Repeat,
 	}
+
 	dir = t.TempDir()
 	o.Planned(p, dir)
 	return p, dir
@@ -282,45 +288,47 @@ func TestStoredTestRoundTrips(t *testing.T) {
 		"ours, there": {Target: "cartwheel", R: 1, W: 2, Quorum: "strict", Settings: "hedged=true"},
 	} {
 		k.NodesAt, k.Nemesis = threeNodes, "none"
-		p, dir := stored(t, k)
-		got, err := load(dir, p, Made{})
-		if err != nil || got.command() != p.Repeat {
-			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.command(), p.Repeat)
+		p, dir := storeTestRun(t, k)
+		got, err := loadStoredJob(dir, p, Made{})
+		if err != nil || got.commandLine() != p.Repeat {
+			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.commandLine(), p.Repeat)
 		}
 		// No test.json, as in earlier releases.
-		if got, err = load(t.TempDir(), p, Made{}); err != nil {
+		if got, err = loadStoredJob(t.TempDir(), p, Made{}); err != nil {
 			t.Fatal(err)
 		}
-		again, _ := stored(t, got.knobs())
+		again, _ := storeTestRun(t, got.toConfig())
 		again.Repeat, again.Terms.Prefix = p.Repeat, p.Terms.Prefix
 		if !reflect.DeepEqual(again, p) {
 			t.Errorf("%s, from its plan:\ngot  %+v\nwant %+v", name, again, p)
 		}
 	}
+
 	where := harness.Where{Target: "etcd", Attach: []string{"project/kv", "more"}, Port: 2379}
 	terms := harness.Terms{Promise: harness.Linearizable, Where: where}
-	got, err := load(t.TempDir(), harness.Plan{Terms: terms}, Made{})
+	got, err := loadStoredJob(t.TempDir(), harness.Plan{Terms: terms}, Made{})
 	if err != nil || !reflect.DeepEqual(got.Where, where) {
 		t.Errorf("attached: got %+v, %v", got, err)
 	}
+
 	terms.Where = harness.Where{}
-	got, err = load(t.TempDir(), harness.Plan{Target: "etcd", Repeat: "x", Terms: terms}, Made{})
+	got, err = loadStoredJob(t.TempDir(), harness.Plan{Target: "etcd", Repeat: "x", Terms: terms}, Made{})
 	if err != nil || got.Target != "etcd" {
 		t.Errorf("without its place: got %+v, %v", got, err)
 	}
 }
 
-func TestAStoredRunKeepsTheImageOfAThirdPartyStore(t *testing.T) {
+func TestStoredRunKeepsTheImageOfAThirdPartyStore(t *testing.T) {
 	for store, want := range map[string]string{"etcd": "mine:2", "": ""} {
-		p, dir := stored(t, Knobs{Target: store, Cluster: "docker", Image: "mine:2"})
-		if got, err := load(dir, p, Made{}); err != nil || got.Image != want {
+		p, dir := storeTestRun(t, Knobs{Target: store, Cluster: "docker", Image: "mine:2"})
+		if got, err := loadStoredJob(dir, p, Made{}); err != nil || got.Image != want {
 			t.Errorf("store %q: got the image %q and %v, want %q", store, got.Image, err, want)
 		}
 	}
 }
 
 func TestCommandIncludesANonDefaultNodeCount(t *testing.T) {
-	if p, _ := stored(t, Knobs{Target: "etcd", Nodes: 5}); !strings.Contains(p.Repeat, "--nodes 5") {
-		t.Error(p.Repeat)
+	if p, _ := storeTestRun(t, Knobs{Target: "etcd", Nodes: 5}); !strings.Contains(p.Repeat, "--nodes 5") {
+		t.Errorf("got the command %q, want --nodes 5 in it", p.Repeat)
 	}
 }
