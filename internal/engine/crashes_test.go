@@ -8,7 +8,7 @@ func TestSizes(t *testing.T) {
 		"64": -1, "MB": -1, "-1MB": -1, "1TB": -1, "NaNMB": -1, "1e30GB": -1,
 	} {
 		if got, ok := ParseSize(text); ok != (want >= 0) || ok && got != want {
-			t.Errorf("%q: got %d, %t", text, got, ok)
+			t.Errorf("%q: got %d, %t; want %d (negative: refused)", text, got, ok, want)
 		}
 	}
 }

@@ -29,8 +29,8 @@ type clientLog struct {
 	secrets secret.Set
 }
 
-// in notes where the run's folder is, before others are told.
-func (l *clientLog) in(next func(harness.Plan, string)) func(harness.Plan, string) {
+// captureRunDir notes where the run's folder is, before others are told.
+func (l *clientLog) captureRunDir(next func(harness.Plan, string)) func(harness.Plan, string) {
 	return func(p harness.Plan, dir string) {
 		l.mu.Lock()
 		if dir != "" {
@@ -46,16 +46,19 @@ func (l *clientLog) in(next func(harness.Plan, string)) func(harness.Plan, strin
 func (l *clientLog) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.path == "" {
 		return len(p), nil
 	}
 	if err := os.MkdirAll(filepath.Dir(l.path), 0o755); err != nil {
 		return 0, err
 	}
+
 	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return 0, err
 	}
+
 	_, err = f.WriteString(l.secrets.Mask(string(p)))
 	if cerr := f.Close(); err == nil {
 		err = cerr
@@ -112,25 +115,28 @@ func maskFile(path string, set secret.Set) error {
 	return to.CloseAtomicallyReplace()
 }
 
-// lastWords says what a node had printed in the end, by the log that the run in that folder has
+// nodeLogTail says what a node had printed in the end, by the log that the run in that folder has
 // kept.
-func lastWords(dir string, n harness.NodeID) string {
+func nodeLogTail(dir string, n harness.NodeID) string {
 	path := filepath.Join(dir, "logs", string(n)+".log")
 	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Sprintf("there is no log of %s", n)
 	}
 	defer func() { _ = f.Close() }() // it was only read
+
 	var text []byte
 	if end, err := f.Seek(0, io.SeekEnd); err == nil {
 		text = make([]byte, min(end, lastBytes))
 		read, _ := f.ReadAt(text, end-int64(len(text))) // what is there is better than nothing
 		text = text[:read]
 	}
+
 	text = bytes.TrimSpace(text)
 	if len(text) == 0 {
 		return fmt.Sprintf("%s has printed nothing", n)
 	}
+
 	lines := strings.Split(string(text), "\n")
 	lines = lines[max(0, len(lines)-lastLines):]
 	return fmt.Sprintf("%s had printed, see %s:\n  %s", n, path, strings.Join(lines, "\n  "))

@@ -33,12 +33,12 @@ func Nemesis(list, dir string, timing schedule.Timing) (harness.Nemesis, error) 
 	return timedNemesis(list, dir, func(string) schedule.Timing { return timing })
 }
 
-// nemesis returns the nemesis of a test. events are those of the target file.
-func (t Test) nemesis(terms harness.Terms, events map[string]string) (harness.Nemesis, error) {
+// buildNemesis returns the nemesis of a test. events are those of the target file.
+func (t Test) buildNemesis(terms harness.Terms, events map[string]string) (harness.Nemesis, error) {
 	if !t.TakesTurns() {
-		return Nemesis(t.Nemesis, t.Dir, t.timing(terms))
+		return Nemesis(t.Nemesis, t.Dir, t.faultTiming(terms))
 	}
-	turns := t.turns(terms, events)
+	turns := t.turnPlanner(terms, events)
 	n, err := timedNemesis(t.Nemesis, t.Dir, turns.Timing)
 	if err != nil {
 		return nil, err
@@ -46,9 +46,7 @@ func (t Test) nemesis(terms harness.Terms, events map[string]string) (harness.Ne
 	return turns.Of(n), nil
 }
 
-func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (harness.Nemesis,
-	error,
-) {
+func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (harness.Nemesis, error) {
 	kinds := nemesis.Kinds()
 	var parts []harness.Nemesis
 	if list == AllNemeses {
@@ -57,6 +55,7 @@ func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (h
 		}
 		return nemesis.Possible(parts...), nil
 	}
+
 	seen := make(map[string]bool)
 	for name, faults := range Listed(list) {
 		i := slices.Index(Kinds(), name)
@@ -64,8 +63,8 @@ func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (h
 		case nemesis.IsScript(name) && !seen[name]:
 		case name == AllNemeses:
 			return nil, Invalidf(
-				"nemesis %q: %q cannot be combined with others; it means every kind that the cluster supports", list,
-				AllNemeses)
+				"nemesis %q: %q cannot be combined with others; it means every kind that the cluster supports",
+				list, AllNemeses)
 		case i < 0 && name != NoNemesis && !seen[name]:
 			return nil, Invalidf("there is no nemesis %q, only %s, %s, %s, or a script such as "+
 				"./fault.sh", name, NoNemesis, strings.Join(Kinds(), ", "), AllNemeses)
@@ -78,6 +77,7 @@ func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (h
 		}
 		seen[name] = true
 	}
+
 	if scripts := Scripts(list, dir); scripts != nil {
 		if err := scripts.Find(); err != nil {
 			return nil, Invalidf("%w", err)
@@ -117,10 +117,10 @@ func Includes(list, kind string) bool {
 	return false
 }
 
-// timing returns the durations of a run's faults. Each goes on for some seconds after the store has
-// noticed it. A short time to notice matters only to a claim of availability.
-// Times that the test gives come first.
-func (t Test) timing(terms harness.Terms) schedule.Timing {
+// faultTiming returns the durations of a run's faults. Each goes on for some seconds after the
+// store has noticed it. A short time to notice matters only to a claim of availability. Times that
+// the test gives come first.
+func (t Test) faultTiming(terms harness.Terms) schedule.Timing {
 	timing, notice := schedule.Timing{Gaps: t.Gaps}, terms.Pace.Notice
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
 	if notice >= shortestFault || notice > 0 && claim.Claims() {
@@ -130,6 +130,7 @@ func (t Test) timing(terms harness.Terms) schedule.Timing {
 		mean := max(t.FaultTime, meanMin)
 		timing.FaultMin, timing.FaultMax = mean*2/3, mean*4/3
 	}
+
 	if t.GapTime > 0 {
 		mean := max(t.GapTime, meanMin)
 		timing.GapMin, timing.GapMax = mean*2/3, mean*4/3
@@ -149,10 +150,10 @@ const (
 	meanMin = 10 * time.Millisecond
 )
 
-// loadTime extends the load if it is too short for a fault that the store detects. A default time
-// is extended to fit two such faults, and a time that the user chose to fit one. It returns an
-// error only if the user set both --time and a --notice that does not fit.
-func loadTime(t Test, chosen bool, store string, notice time.Duration) (time.Duration, error) {
+// extendedLoadTime extends the load if it is too short for a fault that the store detects. A
+// default time is extended to fit two such faults, and a time that the user chose to fit one. It
+// returns an error only if the user set both --time and a --notice that does not fit.
+func extendedLoadTime(t Test, chosen bool, store string, notice time.Duration) (time.Duration, error) {
 	least := notice + faultMore
 	switch {
 	case notice < shortestFault || t.Time >= least || t.Nemesis == NoNemesis || t.FaultTime > 0:
@@ -168,9 +169,7 @@ func loadTime(t Test, chosen bool, store string, notice time.Duration) (time.Dur
 
 // readSchedule reads the faults of the test's file. It also returns the test's list of nemeses with
 // the kinds that these faults need.
-func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list string,
-	err error,
-) {
+func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list string, err error) {
 	data, err := os.ReadFile(t.Schedule)
 	if err != nil {
 		return nil, NoNemesis, Invalidf("read schedule: %w", err)
@@ -181,6 +180,7 @@ func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list
 	if err != nil {
 		return nil, NoNemesis, Invalidf("%s: %w", t.Schedule, err)
 	}
+
 	list = t.Nemesis
 	for _, f := range faults {
 		switch {
@@ -222,6 +222,7 @@ func (t Test) Does(effects harness.Effect) bool {
 	if list == AllNemeses {
 		list = strings.Join(Kinds(), ",")
 	}
+
 	for kind, names := range Listed(list) {
 		if nemesis.IsScript(kind) {
 			kind = nemesis.ScriptKind

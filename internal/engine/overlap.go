@@ -21,14 +21,18 @@ const (
 // TakesTurns reports whether the kinds of fault come one after another.
 func (t Test) TakesTurns() bool { return t.Overlap == OverlapNone || t.Overlap == OverlapWindows }
 
-// turns returns the planner of a test that takes turns. events are those of the target file.
-func (t Test) turns(terms harness.Terms, events map[string]string) nemesis.Turns {
+// turnPlanner returns the planner of a test that takes turns. events are those of the target file.
+func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis.Turns {
 	turns := nemesis.Turns{
-		Pace: terms.Pace, Given: t.timing(harness.Terms{}), Windows: t.Overlap == OverlapWindows,
-		Events: slices.Sorted(maps.Keys(events)),
-		Outage: uptime.OutageTime(terms.Pace), Nodes: t.Nodes,
+		Pace:    terms.Pace,
+		Given:   t.faultTiming(harness.Terms{}),
+		Windows: t.Overlap == OverlapWindows,
+		Events:  slices.Sorted(maps.Keys(events)),
+		Outage:  uptime.OutageTime(terms.Pace),
+		Nodes:   t.Nodes,
 		Changes: t.Does(harness.ChangesMembers),
 	}
+
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
 	for turns.Tolerated+1 < t.Nodes && claim.Tolerates(t.Nodes, turns.Tolerated+1) {
 		turns.Tolerated++
@@ -47,11 +51,9 @@ const shortTurn = 2 * time.Second
 
 // timesForTurns returns the length of a load with full turns, and the least in which the faults
 // that test availability last long enough. That is 0 if there are none.
-func (t Test) timesForTurns(terms harness.Terms, events map[string]string) (full,
-	least time.Duration,
-) {
+func (t Test) timesForTurns(terms harness.Terms, events map[string]string) (full, least time.Duration) {
 	const ends = 3 * time.Second // before the first turn and after the last
-	kinds, turns := strings.Split(t.withUpgrade(), ","), t.turns(terms, events)
+	kinds, turns := strings.Split(t.nemesesWithUpgrade(), ","), t.turnPlanner(terms, events)
 	if t.Nemesis == AllNemeses {
 		kinds = Kinds()
 	}

@@ -27,10 +27,11 @@ func TestPausesAndPartitionsLastLongEnoughToShowAnOutage(t *testing.T) {
 		test := Test{Nemesis: c.nemesis, Overlap: OverlapNone, Nodes: 5, FaultTime: c.faultTime}
 		terms := harness.Terms{Pace: pace, Availability: c.claim}
 		_, least := test.timesForTurns(terms, nil)
-		n, err := test.nemesis(terms, nil)
+		n, err := test.buildNemesis(terms, nil)
 		if err != nil || (least > 0) != (c.want != nil) {
 			t.Fatalf("%+v: %v, and a load of at least %v", c, err, least)
 		}
+
 		span, nodes := max(least, 15*time.Second), NodeNames(5)
 		for seed := range uint64(50) {
 			plan := n.Plan(rand.New(rand.NewPCG(seed, 0)), nodes, span)

@@ -50,40 +50,39 @@ func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 					giveUp: func() { ended = time.Since(began) },
 				}
 				for ; ended == 0 && time.Since(began) < 2*time.Minute; time.Sleep(time.Second) {
-					p.waiting(&NotReady{Node: "n1", Err: c.says(time.Since(began))})
+					p.onNotReady(&NotReady{Node: "n1", Err: c.says(time.Since(began))})
 				}
 				if ended != c.ends || told != c.told {
-					t.Errorf("ended after %v, told %d times; want %v and %d", ended, told, c.ends,
-						c.told)
+					t.Errorf("ended after %v, told %d times; want %v and %d", ended, told, c.ends, c.told)
 				}
 			})
 		})
 	}
 }
 
-func TestLastWordsAreTheEndOfTheLog(t *testing.T) {
+func TestNodeLogTailIsTheEndOfTheLog(t *testing.T) {
 	long := strings.Repeat("line\n", 2000)
 	for _, c := range []struct{ name, log, want string }{
 		{"some lines", "one\ntwo\n", ":\n  one\n  two"},
-		{"many lines", long + "no licence\n", strings.Repeat("\n  line", lastLines-1) +
-			"\n  no licence"},
+		{"many lines", long + "no licence\n", strings.Repeat("\n  line", lastLines-1) + "\n  no licence"},
 		{"nothing", "\n", "n1 has printed nothing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			dir := t.TempDir()
 			path := filepath.Join(dir, "logs", "n1.log")
-			if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o755), os.WriteFile(path,
-				[]byte(c.log), 0o644)); err != nil {
+			if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o755),
+				os.WriteFile(path, []byte(c.log), 0o644)); err != nil {
 				t.Fatal(err)
 			}
-			got := lastWords(dir, "n1")
+			got := nodeLogTail(dir, "n1")
 			if !strings.HasSuffix(got, c.want) || strings.Count(got, "\n") > lastLines {
 				t.Errorf("got %q, want %q in the end", got, c.want)
 			}
 		})
 	}
-	if got := lastWords(t.TempDir(), "n1"); got != "there is no log of n1" {
-		t.Errorf("got %q", got)
+
+	if got := nodeLogTail(t.TempDir(), "n1"); got != "there is no log of n1" {
+		t.Errorf("got %q, want \"there is no log of n1\"", got)
 	}
 }
 

@@ -64,26 +64,31 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		nodes = env.Running.Nodes()
 		info.Nodes, info.Layout = len(nodes), harness.LayoutOf(env.Running)
 	}
+
 	t = t.WithDefaults(info)
-	invalid := t.validate(info, len(nodes))
+	validationErr := t.validate(info, len(nodes))
 	if env.Running == nil {
 		nodes = info.Layout.NodesOr(NodeNames(max(1, t.Nodes)))
 	}
+
 	addresses := make(map[harness.NodeID]string, len(nodes))
 	for _, n := range info.Layout.ClientNodes(nodes) {
 		if addresses[n] = ""; env.Running != nil {
 			addresses[n] = env.Running.Address(n)
 		}
 	}
-	w, badWorkload := env.Store.Workload(ctx, t, addresses)
-	if badWorkload == nil {
-		badWorkload = t.adjusts(w)
+
+	w, workloadErr := env.Store.Workload(ctx, t, addresses)
+	if workloadErr == nil {
+		workloadErr = t.checkTrafficFlags(w)
 	}
+
 	faults, pace := env.Faults, w.Terms.Pace
 	events := info.Crashes.Events
 	if env.Running != nil { // their logs cannot be followed
 		events = nil
 	}
+
 	var full, least time.Duration
 	if t.TakesTurns() {
 		full, least = t.timesForTurns(w.Terms, events)
@@ -94,56 +99,78 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	if chosenTime == 0 && w.Rest <= restMax {
 		t.Time = max(t.Time, 2*w.Rest)
 	}
-	var badFaults error
+
+	var scheduleErr error
 	switch {
 	case faults != nil:
 	case t.Schedule != "":
-		faults, t.Nemesis, badFaults = t.readSchedule(nodes)
+		faults, t.Nemesis, scheduleErr = t.readSchedule(nodes)
 	default:
-		t.Nemesis = t.withUpgrade()
-		t.Time, badFaults = loadTime(t, chosenTime != 0, info.Name, pace.Notice)
+		t.Nemesis = t.nemesesWithUpgrade()
+		t.Time, scheduleErr = extendedLoadTime(t, chosenTime != 0, info.Name, pace.Notice)
 		t.Time = max(t.Time, least)
 	}
-	nemesis, badNemesis := t.nemesis(w.Terms, events)
-	observed, badRules := t.monitorOptions(info)
-	if err := errors.Join(badWorkload, badNemesis, invalid, badFaults, badRules); err != nil {
+
+	nemesis, nemesisErr := t.buildNemesis(w.Terms, events)
+	observed, rulesErr := t.monitorOptions(info)
+	if err := errors.Join(workloadErr, nemesisErr, validationErr, scheduleErr, rulesErr); err != nil {
 		return nil, err
 	}
-	if err := hasRoles(env.Store, w.Terms, t.Nemesis, faults, len(nodes)); err != nil {
+	if err := checkFaultRoles(env.Store, w.Terms, t.Nemesis, faults, len(nodes)); err != nil {
 		return nil, err
 	}
+
 	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
 	r := &Run{Test: t, Nodes: nodes, Layout: info.Layout, Env: env, monitor: observed}
 	switch {
 	case chosenTime == 0 || t.Time == chosenTime:
 	case t.Time == least:
-		r.Notef("the load takes %v, not %v: shorter faults cannot show an outage (--fault-time)",
-			t.Time, chosenTime)
+		r.Notef("the load takes %v, not %v: shorter faults cannot show an outage (--fault-time)", t.Time, chosenTime)
 	default:
-		r.Notef("the load takes %v, not %v: %s detects a fault after up to %v (--notice)", t.Time,
-			chosenTime, info.Name, pace.Notice)
+		r.Notef("the load takes %v, not %v: %s detects a fault after up to %v (--notice)",
+			t.Time, chosenTime, info.Name, pace.Notice)
 	}
+
 	if w.Rest > t.Time && pace.Tombstones > 0 {
 		r.Notef("in a load of %v few keys or none outlive their tombstones (%v): "+
 			"shorten their lifetime in the store, or raise --time", t.Time, pace.Tombstones)
 	}
+
 	log := &clientLog{secrets: env.Secrets}
 	r.Session = Session{
 		Store: w.Store, Workload: w.Name, Terms: w.Terms, Stderr: log, Mask: env.Secrets.Mask,
 		Clients: (t.Concurrency + len(addresses) - 1) / len(addresses), Notef: r.Notef,
 	}
+
 	r.Options = runner.Options{
-		Suite: t.Name, Seed: t.Seed, Workload: w, Nemesis: nemesis, Schedule: faults,
-		Concurrency: t.Concurrency, Time: t.Time, Rate: t.Rate, Mutant: t.Mutant,
-		Control: t.Control, FaultsUntil: t.FaultsUntil, OpsUntil: t.OpsUntil,
-		StartLimit: pace.Startup, ReadyLimit: pace.Startup, OpTimeout: pace.Timeout,
-		ConvergeLimit: pace.Settle, Recovery: info.Recovery,
-		Dir: env.Results, Keep: env.Keep, Mask: env.Secrets.Mask,
-		Planned: log.in(r.planned), ReportBatches: r.report,
-		Progress: env.Progress, Journal: env.Journal, Logger: env.Logger,
+		Suite:         t.Name,
+		Seed:          t.Seed,
+		Workload:      w,
+		Nemesis:       nemesis,
+		Schedule:      faults,
+		Concurrency:   t.Concurrency,
+		Time:          t.Time,
+		Rate:          t.Rate,
+		Mutant:        t.Mutant,
+		Control:       t.Control,
+		FaultsUntil:   t.FaultsUntil,
+		OpsUntil:      t.OpsUntil,
+		StartLimit:    pace.Startup,
+		ReadyLimit:    pace.Startup,
+		OpTimeout:     pace.Timeout,
+		ConvergeLimit: pace.Settle,
+		Recovery:      info.Recovery,
+		Dir:           env.Results,
+		Keep:          env.Keep,
+		Mask:          env.Secrets.Mask,
+		Planned:       log.captureRunDir(r.onPlanned),
+		ReportBatches: r.writeReports,
+		Progress:      env.Progress,
+		Journal:       env.Journal,
+		Logger:        env.Logger,
 	}
 	if t.Does(harness.RunsTask | harness.ChangesMembers) {
-		r.Options.FaultLimit = commandLimit(pace)
+		r.Options.FaultLimit = commandTimeout(pace)
 	}
 	if env.Command != nil {
 		r.Options.Repeat = env.Command(t)
@@ -167,8 +194,8 @@ func (r *Run) Notef(format string, args ...any) {
 	}
 }
 
-// planned saves the test before anything starts, so that even a killed run can be replayed.
-func (r *Run) planned(p harness.Plan, dir string) {
+// onPlanned saves the test before anything starts, so that even a killed run can be replayed.
+func (r *Run) onPlanned(p harness.Plan, dir string) {
 	if dir != "" {
 		if err := r.Test.save(dir); err != nil {
 			r.Notef("the test was not saved: %v", err)
@@ -179,7 +206,7 @@ func (r *Run) planned(p harness.Plan, dir string) {
 	}
 }
 
-func (r *Run) report(dir string, res harness.Result, h *batch.History) (err error) {
+func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (err error) {
 	if r.Env.Pages != nil {
 		err = r.Env.Pages(dir, res)
 	}
@@ -197,31 +224,33 @@ func writeReport(dir string, res harness.Result, h *batch.History) error {
 
 // Limits of runs in real time, see [runner.Options].
 const (
-	stallAfter   = 30 * time.Second
-	overtime     = 30 * time.Second
-	previewEvery = 5 * time.Second
+	stallAfter      = 30 * time.Second
+	overtime        = 30 * time.Second
+	previewInterval = 5 * time.Second
 )
 
 // On executes the run on a cluster in real time. If its nodes lack a table or bucket, the error
 // names the commands in prepare.
 func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
 	o, session := r.Options, r.Session
-	if err := errors.Join(possibleOn(c, o.Schedule), checkLocalReads(c, session.Terms)); err != nil {
+	if err := errors.Join(checkScheduleSupported(c, o.Schedule), checkLocalReads(c, session.Terms)); err != nil {
 		return Failed(err)
 	}
 	running, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, prepare: prepare}
-	waiter.logins = r.Env.Store.Info().LoginSettings
-	waiter.started = r.Env.Running == nil
+
+	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, setupCommands: prepare}
+	waiter.loginSettings = r.Env.Store.Info().LoginSettings
+	waiter.startedNodes = r.Env.Running == nil
 	if r.CreateSchema != nil {
-		waiter.create = func() error {
+		waiter.runSetup = func() error {
 			ctx, cancel := context.WithTimeout(running, o.StartLimit)
 			defer cancel()
 			return r.CreateSchema(ctx)
 		}
 	}
-	session.Waiting = waiter.waiting
+
+	session.Waiting = waiter.onNotReady
 	o.Cluster, o.Target = c, r.Env.Store.Connect(session)
 	o.Connect = func(earlier harness.Plan) harness.Target {
 		s := r.Session
@@ -229,15 +258,16 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 		s.Terms.Prefix, s.Terms.Traffic = earlier.Terms.Prefix, earlier.Terms.Traffic
 		return r.Env.Store.Connect(s)
 	}
-	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewEvery
+
+	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewInterval
 	o.Monitor = r.monitor
 	res, err := runner.Run(running, o)
 	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {
-			err = fmt.Errorf("%w; %s", err, lastWords(res.Dir, e.Node))
+			err = fmt.Errorf("%w; %s", err, nodeLogTail(res.Dir, e.Node))
 		}
 		if ctx.Err() == nil {
-			err = fmt.Errorf("%w%s", err, waiter.advice(o.StartLimit))
+			err = fmt.Errorf("%w%s", err, waiter.timeoutAdvice(o.StartLimit))
 		}
 	}
 	return res, err
@@ -248,10 +278,10 @@ func Failed(err error) (harness.Result, error) {
 	return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 }
 
-// commandLimit returns the time limit for a hook or a membership change: the store's startup
+// commandTimeout returns the time limit for a hook or a membership change: the store's startup
 // limit, because startup also moves data. For a store without one it returns 0, the runner's
 // default.
-func commandLimit(p harness.Pace) time.Duration {
+func commandTimeout(p harness.Pace) time.Duration {
 	if p.Startup == 0 {
 		return 0
 	}

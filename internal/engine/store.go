@@ -79,8 +79,7 @@ type Session struct {
 type Shell interface {
 	// Exec runs a command to its end, and returns its output and its exit status. An error means
 	// that it did not run, or that ctx ended first.
-	Exec(ctx context.Context, n harness.NodeID, command []string) (output string, status int,
-		err error)
+	Exec(ctx context.Context, n harness.NodeID, command []string) (output string, status int, err error)
 }
 
 // NotReady is the error of a node that does not serve yet.

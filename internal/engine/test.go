@@ -117,24 +117,22 @@ func (p Problems) Err() error {
 // where they are looked up.
 func (t Test) validate(s Info, running int) error {
 	var p Problems
-	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s", t.Gaps,
-		strings.Join(schedule.Gaps(), ", "))
-	p.Need(t.Overlap == "" || t.Overlap == OverlapRandom || t.TakesTurns(),
-		"--overlap %q: want %s, %s or %s", t.Overlap, OverlapRandom, OverlapNone, OverlapWindows)
-	p.Need(!t.TakesTurns() || s.Recovery == runner.Observed,
-		"--overlap %s is for third-party stores", t.Overlap)
+	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s",
+		t.Gaps, strings.Join(schedule.Gaps(), ", "))
+	p.Need(t.Overlap == "" || t.Overlap == OverlapRandom || t.TakesTurns(), "--overlap %q: want %s, %s or %s",
+		t.Overlap, OverlapRandom, OverlapNone, OverlapWindows)
+	p.Need(!t.TakesTurns() || s.Recovery == runner.Observed, "--overlap %s is for third-party stores", t.Overlap)
 	p.Need(t.Time > 0, "time %v: must be positive", t.Time)
 	p.Need(t.FaultTime >= 0, "--fault-time %v: must be positive", t.FaultTime)
 	p.Need(t.GapTime >= 0, "--gap-time %v: must be positive", t.GapTime)
 	p.Need(t.FaultsUntil >= 0, "--faults-until %v: must be positive", t.FaultsUntil)
 	p.Need(t.OpsUntil >= 0, "--ops-until %d: must be positive", t.OpsUntil)
-	p.Need(t.Nodes >= max(1, s.Least),
-		"--nodes %d: the store needs at least %d",
-		t.Nodes, max(1, s.Least))
+	p.Need(t.Nodes >= max(1, s.Least), "--nodes %d: the store needs at least %d", t.Nodes, max(1, s.Least))
 	p.Need(running == 0 || t.Nodes == running, "--nodes %d: but %d nodes are already running", t.Nodes, running)
 	for _, f := range TimeFlags(&t.Pace) {
 		p.Need(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
 	}
+
 	p.Need(t.Concurrency > 0, "concurrency %d: must be positive", t.Concurrency)
 	p.Need(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a finite number, 0 or more", t.Rate)
 	p.Need(t.Capture == "" || !harness.Simulated(t.Cluster),
@@ -185,9 +183,9 @@ func Load(dir string) (t Test, err error) {
 	return t, err
 }
 
-// withUpgrade returns the test's list of nemeses, with the kill nemesis added if an upgrade needs
-// it to restart nodes.
-func (t Test) withUpgrade() string {
+// nemesesWithUpgrade returns the test's list of nemeses, with the kill nemesis added if an upgrade
+// needs it to restart nodes.
+func (t Test) nemesesWithUpgrade() string {
 	switch {
 	case t.UpgradeFrom == "" || Includes(t.Nemesis, nemesis.KillKind):
 		return t.Nemesis

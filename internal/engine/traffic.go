@@ -20,8 +20,7 @@ const (
 func (t Test) Traffic() (harness.Traffic, error) {
 	var p Problems
 	size, ok := ParseSize(cmp.Or(t.ValueSize, "0"))
-	p.Need(ok && size <= ValueMax, "--value-size %q: want a size such as 100B or 64KB, up to 16MiB",
-		t.ValueSize)
+	p.Need(ok && size <= ValueMax, "--value-size %q: want a size such as 100B or 64KB, up to 16MiB", t.ValueSize)
 	p.Need(0 <= t.Writes && t.Writes <= 100, "--writes %d: want a percentage from 1 to 100", t.Writes)
 	p.Need(0 <= t.Keys && t.Keys <= keysMax, "--keys %d: want 1 to %d", t.Keys, keysMax)
 	return harness.Traffic{
@@ -29,12 +28,12 @@ func (t Test) Traffic() (harness.Traffic, error) {
 	}, p.Err()
 }
 
-// adjusts returns an error if the test has a flag that the workload would ignore.
-func (t Test) adjusts(w harness.Workload) error {
+// checkTrafficFlags returns an error if the test has a flag that the workload would ignore.
+func (t Test) checkTrafficFlags(w harness.Workload) error {
 	var p Problems
 	need := func(flag string, given bool) {
-		p.Need(!given || slices.Contains(w.Adjustable, flag),
-			"--%s: the workload %s of this store does not take it", flag, t.Workload)
+		p.Need(!given || slices.Contains(w.Adjustable, flag), "--%s: the workload %s of this store does not take it",
+			flag, t.Workload)
 	}
 	need(harness.AdjustWrites, t.Writes != 0)
 	need(harness.AdjustKeys, t.Keys != 0)

@@ -9,30 +9,29 @@ import (
 	"cartwheel/nemesis"
 )
 
-// hasRoles returns an error if a fault, named or scheduled, targets a role that the store lacks,
-// or partitions a role that every node has.
-func hasRoles(s Store, terms harness.Terms, list string, schedule []harness.Fault, nodes int,
-) error {
-	all := []string{
-		harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder,
-	}
-	type use struct{ kind, role string }
-	var uses []use
+// checkFaultRoles returns an error if a fault, named or scheduled, targets a role that the store
+// lacks, or partitions a role that every node has.
+func checkFaultRoles(s Store, terms harness.Terms, list string, schedule []harness.Fault, nodes int) error {
+	all := []string{harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder}
+	type roleUse struct{ kind, role string }
+	var uses []roleUse
 	for kind, names := range Listed(list) {
 		for _, name := range names {
 			if (name == harness.Leader || slices.Contains(all, name)) && schedule == nil {
-				uses = append(uses, use{kind, name})
+				uses = append(uses, roleUse{kind, name})
 			}
 		}
 	}
+
 	for _, f := range schedule {
 		if f.Role != nil && len(f.Nodes) == 0 {
-			uses = append(uses, use{f.Kind, f.Role.Name})
+			uses = append(uses, roleUse{f.Kind, f.Role.Name})
 		}
 	}
 	if len(uses) == 0 {
 		return nil
 	}
+
 	known, replicas := all, max(s.Info().Replicas, terms.Replication.N)
 	switch t := s.Connect(Session{Terms: terms}).(type) {
 	case interface{ Roles() []string }:
@@ -41,6 +40,7 @@ func hasRoles(s Store, terms harness.Terms, list string, schedule []harness.Faul
 	default:
 		known = nil
 	}
+
 	for _, u := range uses {
 		var why string
 		switch {
@@ -50,8 +50,7 @@ func hasRoles(s Store, terms harness.Terms, list string, schedule []harness.Faul
 				"or name a node, as in n1", s.Info().Name)
 		case !slices.Contains(known, u.role):
 			why = fmt.Sprintf("%s has no such role, only %s", s.Info().Name, strings.Join(known, ", "))
-		case u.kind == nemesis.PartitionKind &&
-			(nodes == 1 || u.role == harness.PreferenceList && nodes <= replicas):
+		case u.kind == nemesis.PartitionKind && (nodes == 1 || u.role == harness.PreferenceList && nodes <= replicas):
 			why = "every node has this role, so there is nothing to cut"
 		default:
 			continue
@@ -61,26 +60,25 @@ func hasRoles(s Store, terms harness.Terms, list string, schedule []harness.Faul
 	return nil
 }
 
-// possibleOn returns an error if a scheduled fault needs an effect that the cluster does not
-// support. The nemesis checks only the kinds.
-func possibleOn(c harness.Cluster, schedule []harness.Fault) error {
+// checkScheduleSupported returns an error if a scheduled fault needs an effect that the cluster
+// does not support. The nemesis checks only the kinds.
+func checkScheduleSupported(c harness.Cluster, schedule []harness.Fault) error {
 	for _, f := range schedule {
-		var needs, can []string
+		var needs, supported []string
 		if shaper, ok := c.(harness.Shaper); ok && f.Shape != nil {
-			needs, can = f.Shape.Does(), shaper.Shapes()
+			needs, supported = f.Shape.Does(), shaper.Shapes()
 		}
 		if disks, ok := c.(harness.DiskFaulter); ok && f.Disk != nil {
-			needs, can = f.Disk.Does(), disks.DiskFaults()
+			needs, supported = f.Disk.Does(), disks.DiskFaults()
 		}
 		if _, ok := c.(nemesis.Evictor); !ok && f.Kind == nemesis.KillKind &&
 			(f.Name == "delete" || f.Name == "drain") {
 			needs = []string{"pods of Kubernetes"}
 		}
 		for _, what := range needs {
-			if !slices.Contains(can, what) {
+			if !slices.Contains(supported, what) {
 				return Invalidf("fault %s (%s %s): this store's %s cluster lacks %s; "+
-					"remove the fault from the schedule", f.ID,
-					f.Kind, f.Name, c.World(), what)
+					"remove the fault from the schedule", f.ID, f.Kind, f.Name, c.World(), what)
 			}
 		}
 	}
