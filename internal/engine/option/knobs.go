@@ -15,9 +15,9 @@ import (
 const queryField = "Flags"
 
 // SetTest adds the flags of a *suite.Knobs to a test.
-func SetTest(t *engine.Test, knobs any) error {
+func SetTest(t *engine.Test, config any) error {
 	for _, o := range Table {
-		switch knob, field := o.InKnobs(knobs), o.InTest(t); {
+		switch knob, field := o.InKnobs(config), o.InTest(t); {
 		case !knob.IsValid() || knob.IsZero():
 		case o.Setting:
 			t.Settings = append(t.Settings, fmt.Sprintf("%s=%v", o.Name, knob))
@@ -27,13 +27,15 @@ func SetTest(t *engine.Test, knobs any) error {
 			field.Set(knob.Convert(field.Type()))
 		}
 	}
-	flags, err := url.ParseQuery(field(knobs, queryField).String())
+
+	flags, err := url.ParseQuery(fieldByPath(config, queryField).String())
 	if err != nil {
 		return engine.Invalidf("%w", err)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
 		o, ok := Named(name)
-		if !ok || o.InKnobs(knobs).IsValid() {
+		if !ok || o.InKnobs(config).IsValid() {
 			return engine.Invalidf("there is no flag --%s, or it has a field of its own", name)
 		}
 		flag := o.Flag(o.InTest(t))
@@ -47,10 +49,10 @@ func SetTest(t *engine.Test, knobs any) error {
 }
 
 // SetKnobs is the inverse of [SetTest], for a *suite.Knobs that has no flags yet.
-func SetKnobs(knobs any, t engine.Test) {
+func SetKnobs(config any, t engine.Test) {
 	flags := url.Values{}
 	for _, o := range Table {
-		switch knob, field := o.InKnobs(knobs), o.InTest(&t); {
+		switch knob, field := o.InKnobs(config), o.InTest(&t); {
 		case !field.IsValid() || field.IsZero():
 		case !knob.IsValid():
 			flags[o.Name] = o.Values(&t)
@@ -60,5 +62,5 @@ func SetKnobs(knobs any, t engine.Test) {
 			knob.Set(field.Convert(knob.Type()))
 		}
 	}
-	field(knobs, queryField).SetString(flags.Encode())
+	fieldByPath(config, queryField).SetString(flags.Encode())
 }

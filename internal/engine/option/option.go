@@ -62,13 +62,15 @@ func Named(name string) (o Option, ok bool) {
 }
 
 // InTest returns the flag's field of a test. It is not valid if the test does not store the flag.
-func (o Option) InTest(t *engine.Test) reflect.Value { return field(t, o.Field) }
+func (o Option) InTest(t *engine.Test) reflect.Value { return fieldByPath(t, o.Field) }
 
 // InKnobs returns the flag's field of a *suite.Knobs. It is not valid if there is none.
-func (o Option) InKnobs(knobs any) reflect.Value { return field(knobs, cmp.Or(o.Knob, o.Field)) }
+func (o Option) InKnobs(config any) reflect.Value {
+	return fieldByPath(config, cmp.Or(o.Knob, o.Field))
+}
 
-func field(of any, path string) reflect.Value {
-	v := reflect.ValueOf(of).Elem()
+func fieldByPath(structPtr any, path string) reflect.Value {
+	v := reflect.ValueOf(structPtr).Elem()
 	for name := range strings.SplitSeq(path, ".") {
 		if v = v.FieldByName(name); !v.IsValid() {
 			break
@@ -83,10 +85,11 @@ func (o Option) Flag(field reflect.Value) *pflag.Flag {
 	if field.Kind() == reflect.String { // also of a type such as harness.Promise
 		field = field.Addr().Convert(reflect.TypeFor[*string]()).Elem()
 	}
+
 	switch p := field.Addr().Interface().(type) {
 	case *string:
 		if o.List {
-			f.Var((*list)(p), o.Name, "")
+			f.Var((*repeatedFlag)(p), o.Name, "")
 		} else {
 			f.StringVar(p, o.Name, "", "")
 		}
@@ -105,6 +108,7 @@ func (o Option) Flag(field reflect.Value) *pflag.Flag {
 	default:
 		panic(fmt.Sprintf("flag --%s has the unsupported type %T", o.Name, p))
 	}
+
 	flag := f.Lookup(o.Name)
 	flag.Shorthand, flag.Usage = o.Short, o.Usage
 	flag.NoOptDefVal = cmp.Or(o.Bare, flag.NoOptDefVal)
@@ -147,15 +151,15 @@ func (o Option) Arguments(value string, isBool bool) []string {
 	return []string{"--" + o.Name, value}
 }
 
-// A list is a flag that may be repeated. It joins its values with commas.
-type list string
+// A repeatedFlag is a flag that may be repeated. It joins its values with commas.
+type repeatedFlag string
 
-func (l *list) String() string { return string(*l) }
-func (l *list) Type() string   { return "strings" }
-func (l *list) Set(value string) error {
-	if *l != "" {
-		value = string(*l) + "," + value
+func (f *repeatedFlag) String() string { return string(*f) }
+func (f *repeatedFlag) Type() string   { return "strings" }
+func (f *repeatedFlag) Set(value string) error {
+	if *f != "" {
+		value = string(*f) + "," + value
 	}
-	*l = list(value)
+	*f = repeatedFlag(value)
 	return nil
 }

@@ -28,8 +28,7 @@ var Table = []Option{
 	{
 		Name: "nemesis", Field: "Nemesis", Group: Load, In: All, Default: "partition", Always: true,
 		Usage: "faults to inject, separated by commas: " + engine.NoNemesis + ", " +
-			strings.Join(engine.Kinds(), ", ") + ", a script such as ./fault.sh, or " +
-			engine.AllNemeses,
+			strings.Join(engine.Kinds(), ", ") + ", a script such as ./fault.sh, or " + engine.AllNemeses,
 	},
 	{
 		Name: "time", Field: "Time", Group: Load, In: All, Default: "30s", Always: true,
@@ -136,7 +135,7 @@ var Table = []Option{
 	},
 	{
 		Name: "promises", Field: "Model", Knob: "Promises", Group: Store, In: Hunt | ClientCheck, Typed: true,
-		Usage: "the consistency model to check a third-party store against: " + models() +
+		Usage: "the consistency model to check a third-party store against: " + modelNames() +
 			" (default: the target's)",
 	},
 	{
@@ -291,60 +290,65 @@ var Table = []Option{
 	},
 
 	// Further settings of the reference store need no row, because --set reaches them.
-	setting(Option{
+	settingOption(Option{
 		Name: "read-quorum", Short: "r", Knob: "R", Positive: true,
 		Usage: "replicas that must answer a read (R; default: the workload's)",
 	}),
-	setting(Option{
+	settingOption(Option{
 		Name: "write-quorum", Short: "w", Knob: "W", Positive: true,
 		Usage: "replicas that must store a write (W; default: the workload's)",
 	}),
-	setting(Option{
-		Name: "quorum", Knob: "Quorum",
+	settingOption(Option{
+		Name: "quorum",
+		Knob: "Quorum",
 		Usage: "which nodes count for quorums: strict, only the key's owners; sloppy, also " +
 			"fallback nodes for owners that are down (default: the workload's)",
 	}),
-	setting(Option{
+	settingOption(Option{
 		Name: "repair", Knob: "Repair",
 		Usage: "read repair: async, blocking, none, sampled (default: the workload's)",
 	}),
-	setting(Option{
+	settingOption(Option{
 		Name: "no-anti-entropy", Knob: "NoAntiEntropy",
 		Usage: "switch anti-entropy off: only hints and read repair bring replicas up to date",
 	}),
-	setting(Option{
-		Name: "hint-bytes", Knob: "HintBytes",
+	settingOption(Option{
+		Name: "hint-bytes",
+		Knob: "HintBytes",
 		Usage: "bytes of hints that a node stores for others (default: the workload's, or else " +
 			"the store's)",
 	}),
-	setting(Option{
-		Name: "hint-rate", Knob: "HintRate",
+	settingOption(Option{
+		Name: "hint-rate",
+		Knob: "HintRate",
 		Usage: "bytes of hints per second that a node sends to one owner (default: the " +
 			"workload's, or else the store's)",
 	}),
-	setting(Option{
-		Name: "durability", Knob: "Durability",
+	settingOption(Option{
+		Name: "durability",
+		Knob: "Durability",
 		Usage: "which replicas have a write on disk when it is acknowledged: all, one (the " +
 			"coordinator), none (experimental, needs --flush-after) (default: the workload's)",
 	}),
-	setting(Option{
-		Name: "flush-after", Knob: "FlushAfter",
+	settingOption(Option{
+		Name: "flush-after",
+		Knob: "FlushAfter",
 		Usage: "how long a write may stay only in memory, where --durability allows it " +
 			"(default: the workload's, or else the store's)",
 	}),
-	setting(Option{
+	settingOption(Option{
 		Name: "vary", Knob: "Vary",
 		Usage: "let the seed choose settings of the store, such as small limits on its memory",
 	}),
 }
 
-// setting returns a flag that stands for the reference store's setting of the same name.
-func setting(o Option) Option {
+// settingOption returns a flag that stands for the reference store's setting of the same name.
+func settingOption(o Option) Option {
 	o.Setting, o.Group, o.In = true, Reference, Compare|Sim
 	return o
 }
 
-func models() string {
+func modelNames() string {
 	var names []string
 	for _, c := range harness.Claims() {
 		names = append(names, string(c.Promise))
