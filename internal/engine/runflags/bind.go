@@ -21,42 +21,42 @@ const TypedOnly = "typed only"
 func Test(f *pflag.FlagSet, k *suite.Knobs) {
 	f.SetNormalizeFunc(Normalize)
 	for _, o := range option.Table {
-		f.AddFlag(bind(o, k))
+		f.AddFlag(bindFlag(o, k))
 	}
 }
 
 // Add adds the flags that at least one of the given commands takes.
-func Add(f *pflag.FlagSet, k *suite.Knobs, of option.Commands) {
+func Add(f *pflag.FlagSet, k *suite.Knobs, commands option.Commands) {
 	f.SetNormalizeFunc(Normalize)
 	for _, o := range option.Table {
-		if o.In&of == 0 {
+		if o.In&commands == 0 {
 			continue
 		}
-		flag := bind(o, k)
-		if o.Typed && of&(option.Sim|option.Hunt) != 0 || of == option.ClientCheck {
+		flag := bindFlag(o, k)
+		if o.Typed && commands&(option.Sim|option.Hunt) != 0 || commands == option.ClientCheck {
 			flag.Annotations = map[string][]string{TypedOnly: nil}
 		}
 		f.AddFlag(flag)
 	}
 }
 
-func bind(o option.Option, k *suite.Knobs) *pflag.Flag {
-	if knob := o.InKnobs(k); knob.IsValid() {
-		return o.Flag(knob)
+func bindFlag(o option.Option, k *suite.Knobs) *pflag.Flag {
+	if field := o.InKnobs(k); field.IsValid() {
+		return o.Flag(field)
 	}
 	flag := o.Flag(o.InTest(&engine.Test{}))
-	flag.Value = inQuery{flag.Value, o.Name, &k.Flags}
+	flag.Value = queryFlagValue{flag.Value, o.Name, &k.Flags}
 	return flag
 }
 
-// An inQuery is the value of a flag that is stored in [suite.Knobs.Flags].
-type inQuery struct {
+// A queryFlagValue is the value of a flag that is stored in [suite.Knobs.Flags].
+type queryFlagValue struct {
 	pflag.Value // validates the value
 	name        string
 	query       *string
 }
 
-func (v inQuery) Set(value string) error {
+func (v queryFlagValue) Set(value string) error {
 	if err := v.Value.Set(value); err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (v inQuery) Set(value string) error {
 
 // Values returns the values that have been given to a flag, or else its default.
 func Values(f *pflag.Flag) []string {
-	if v, ok := f.Value.(inQuery); ok {
+	if v, ok := f.Value.(queryFlagValue); ok {
 		all, _ := url.ParseQuery(*v.query) // Set has encoded it
 		return all[v.name]
 	}
@@ -83,8 +83,7 @@ func Values(f *pflag.Flag) []string {
 func RefuseZero(flags *pflag.FlagSet, names ...string) (err error) {
 	flags.Visit(func(f *pflag.Flag) {
 		o, _ := option.Named(f.Name)
-		if v := f.Value.String(); (o.Positive || slices.Contains(names, f.Name)) &&
-			(v == "0" || v == "0s") {
+		if v := f.Value.String(); (o.Positive || slices.Contains(names, f.Name)) && (v == "0" || v == "0s") {
 			err = errors.Join(err, fmt.Errorf("--%s %s: must be positive", f.Name, v))
 		}
 	})

@@ -23,7 +23,7 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 		}
 		args := []string{
 			"--workload=w", "--time=1s", "--seed=1",
-			fmt.Sprintf("--%s=%s", o.Name, values[bind(o, &suite.Knobs{}).Value.Type()]),
+			fmt.Sprintf("--%s=%s", o.Name, values[bindFlag(o, &suite.Knobs{}).Value.Type()]),
 		}
 		given, err := Parse(args)
 		if err != nil {
@@ -48,7 +48,7 @@ func TestEveryFieldOfATestHasAFlag(t *testing.T) {
 	}
 }
 
-func TestANewFlagNeedsOnlyItsRow(t *testing.T) {
+func TestNewFlagNeedsOnlyItsRow(t *testing.T) {
 	defer func(all []option.Option) { option.Table = all }(option.Table)
 	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", Field: "Name"})
 	k, err := Parse([]string{"--name", "a&b=c"})
@@ -60,7 +60,7 @@ func TestANewFlagNeedsOnlyItsRow(t *testing.T) {
 	}
 }
 
-func TestTheHelpNamesAllClusters(t *testing.T) {
+func TestHelpNamesAllClusters(t *testing.T) {
 	if o, _ := option.Named("cluster"); !strings.Contains(o.Usage, strings.Join(suite.Clusters(), ", ")) {
 		t.Errorf("%q lacks one of %q", o.Usage, suite.Clusters())
 	}

@@ -20,6 +20,7 @@ func Parse(args []string, others ...*pflag.FlagSet) (k suite.Knobs, err error) {
 	for _, more := range others {
 		f.AddFlagSet(more)
 	}
+
 	if err := f.Parse(args); err != nil {
 		return k, err
 	}
