@@ -28,29 +28,30 @@ func (s Store) CommandFaults() (faults []string) {
 	return faults
 }
 
-// A hook is an administrative command that runs under load, and the way to verify its effect.
-type hook struct {
-	Run     words  `yaml:"run"`
-	Prints  string `yaml:"prints"`
-	Changes words  `yaml:"changes"`
-	Undo    words  `yaml:"undo"`
+// A hookSpec is an administrative command that runs under load, and the way to verify its effect.
+type hookSpec struct {
+	Run     commandWords `yaml:"run"`
+	Prints  string       `yaml:"prints"`
+	Changes commandWords `yaml:"changes"`
+	Undo    commandWords `yaml:"undo"`
 }
 
-// membership has the commands that change members, see [thirdparty.Membership].
-type membership struct {
-	Members words `yaml:"members"`
-	Settled words `yaml:"settled"`
-	Add     words `yaml:"add"`
-	Join    words `yaml:"join"`
-	Leave   words `yaml:"leave"`
-	Remove  words `yaml:"remove"`
+// membershipSpec has the commands that change members, see [thirdparty.Membership].
+type membershipSpec struct {
+	Members commandWords `yaml:"members"`
+	Settled commandWords `yaml:"settled"`
+	Add     commandWords `yaml:"add"`
+	Join    commandWords `yaml:"join"`
+	Leave   commandWords `yaml:"leave"`
+	Remove  commandWords `yaml:"remove"`
 }
 
-// options returns the container options of the store's nodes, including nodes that join later.
-func (f *file) options(r Run) docker.Options {
-	o := f.optionsAt(contextOf, r)
+// containerOptions returns the container options of the store's nodes, including nodes that join
+// later.
+func (f *targetFile) containerOptions(r Run) docker.Options {
+	o := f.containerOptionsWith(newNodeContext, r)
 	if len(f.Membership.Members) > 0 {
-		joining := f.optionsAt(joiningContext, r)
+		joining := f.containerOptionsWith(joiningContext, r)
 		o.Custom.Joining = &joining
 	}
 	return o
@@ -62,66 +63,69 @@ func membershipCommand(words []string) thirdparty.Command {
 	if len(words) == 0 {
 		return nil
 	}
-	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string,
-	) []string {
-		return joiningContext(n, members, settings).filled(words...)
+	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) []string {
+		return joiningContext(n, members, settings).renderAll(words...)
 	}
 }
 
-// admin returns the administrative commands of a valid file.
-func (f *file) admin() Admin {
-	a := Admin{Leader: templated(f.Leader), Hooks: make(map[string]thirdparty.Hook)}
+// adminCommands returns the administrative commands of a valid file.
+func (f *targetFile) adminCommands() Admin {
+	a := Admin{Leader: templateCommand(f.Leader), Hooks: make(map[string]thirdparty.Hook)}
 	m := f.Membership
 	if len(m.Settled) == 0 {
 		m.Settled = f.Quiescent
 	}
+
 	a.Membership = thirdparty.Membership{
 		Least:   f.Least,
-		Members: membershipCommand(m.Members), Settled: membershipCommand(m.Settled),
-		Add: membershipCommand(m.Add), Join: membershipCommand(m.Join),
-		Leave: membershipCommand(m.Leave), Remove: membershipCommand(m.Remove),
+		Members: membershipCommand(m.Members),
+		Settled: membershipCommand(m.Settled),
+		Add:     membershipCommand(m.Add),
+		Join:    membershipCommand(m.Join),
+		Leave:   membershipCommand(m.Leave),
+		Remove:  membershipCommand(m.Remove),
 	}
+
 	for name, h := range f.Hooks {
-		made := thirdparty.Hook{
-			Run: templated(h.Run), Changes: templated(h.Changes), Undo: templated(h.Undo),
+		hook := thirdparty.Hook{
+			Run: templateCommand(h.Run), Changes: templateCommand(h.Changes), Undo: templateCommand(h.Undo),
 		}
 		if h.Prints != "" {
-			made.Prints = regexp.MustCompile(h.Prints)
+			hook.Prints = regexp.MustCompile(h.Prints)
 		}
-		a.Hooks[name] = made
+		a.Hooks[name] = hook
 	}
 	return a
 }
 
-// checkAdmin checks the administrative commands. fills checks the templates of a field.
-func (f *file) checkAdmin(all *problems, fills func(field string, texts ...string)) {
-	fills("leader", f.Leader...)
+// checkAdmin checks the administrative commands. checkTemplates checks the templates of a field.
+func (f *targetFile) checkAdmin(all *fieldProblems, checkTemplates func(field string, texts ...string)) {
+	checkTemplates("leader", f.Leader...)
 	m, given := f.Membership, false
-	for name, command := range map[string]words{
+	for name, command := range map[string]commandWords{
 		"members": m.Members, "settled": m.Settled, "add": m.Add, "join": m.Join,
 		"leave": m.Leave, "remove": m.Remove,
 	} {
 		given = given || len(command) > 0
-		fills("membership."+name, command...)
+		checkTemplates("membership."+name, command...)
 	}
-	all.need(!given || len(m.Members) > 0, "membership",
-		"it needs the command members, which verifies each change")
-	all.need(!given || len(m.Leave)+len(m.Remove) > 0, "membership",
+
+	all.require(!given || len(m.Members) > 0, "membership", "it needs the command members, which verifies each change")
+	all.require(!given || len(m.Leave)+len(m.Remove) > 0, "membership",
 		"it needs the command leave or remove, because each change is reverted")
 	for name, h := range f.Hooks {
 		field := "hooks." + name
-		all.need(nameOK.MatchString(name), field,
-			"a hook's name has 1 to 48 letters, digits, '.', '-' and '_'")
-		all.need(len(h.Run) > 0, field, "it needs a command, in the field run")
-		all.need(h.Prints != "" || len(h.Changes) > 0, field,
+		all.require(namePattern.MatchString(name), field, "a hook's name has 1 to 48 letters, digits, '.', '-' and '_'")
+		all.require(len(h.Run) > 0, field, "it needs a command, in the field run")
+		all.require(h.Prints != "" || len(h.Changes) > 0, field,
 			"an exit status does not show that a hook did anything: add prints, a regular "+
 				"expression for its output, or changes, a command whose output it changes")
 		prints, err := regexp.Compile(h.Prints)
-		all.need(err == nil, field+".prints", "%v", err)
-		all.need(err != nil || h.Prints == "" || !prints.MatchString(""), field+".prints",
+		all.require(err == nil, field+".prints", "%v", err)
+		all.require(err != nil || h.Prints == "" || !prints.MatchString(""), field+".prints",
 			"%q also matches a hook that prints nothing", h.Prints)
-		fills(field+".run", h.Run...)
-		fills(field+".changes", h.Changes...)
-		fills(field+".undo", h.Undo...)
+		checkTemplates(field+".run", h.Run...)
+		checkTemplates(field+".changes", h.Changes...)
+		checkTemplates(field+".undo", h.Undo...)
 	}
 }

@@ -10,21 +10,22 @@ import (
 )
 
 //go:embed builtin/*.yaml
-var builtin embed.FS
+var builtinFiles embed.FS
 
 // Builtin lists the built-in stores, starting with [Own].
 func Builtin() ([]Store, error) {
 	all := []Store{Own()}
-	entries, err := builtin.ReadDir("builtin")
+	entries, err := builtinFiles.ReadDir("builtin")
 	if err != nil {
 		return nil, err
 	}
+
 	for _, e := range entries {
-		data, err := builtin.ReadFile(path.Join("builtin", e.Name()))
+		data, err := builtinFiles.ReadFile(path.Join("builtin", e.Name()))
 		if err != nil {
 			return nil, err
 		}
-		s, err := parse(e.Name(), ".", "", data)
+		s, err := parseTargetFile(e.Name(), ".", "", data)
 		if err != nil {
 			return nil, err
 		}
@@ -35,7 +36,7 @@ func Builtin() ([]Store, error) {
 
 // IsBuiltin reports whether a name, without a version, is that of a built-in store.
 func IsBuiltin(name string) bool {
-	_, err := fs.Stat(builtin, "builtin/"+name+".yaml")
+	_, err := fs.Stat(builtinFiles, "builtin/"+name+".yaml")
 	return err == nil || name == OwnName
 }
 
@@ -43,7 +44,7 @@ func IsBuiltin(name string) bool {
 // name of an existing file is not split, even if it contains a colon.
 func Split(name string) (store, version string) {
 	i := strings.LastIndex(name, ":")
-	if i < 1 || !versionOK.MatchString(name[i+1:]) {
+	if i < 1 || !versionPattern.MatchString(name[i+1:]) {
 		return name, ""
 	}
 	if _, err := os.Stat(name); err == nil {
@@ -59,25 +60,28 @@ func Named(name string) (Store, error) {
 	if name == OwnName { // searches call this for every run, so it reads no files
 		return Own(), nil
 	}
+
 	name, version := Split(name)
 	if name == OwnName {
-		return Store{}, fmt.Errorf(`only "cartwheel compare" builds %s:%s; here use --image`, name,
-			version)
+		return Store{}, fmt.Errorf(`only "cartwheel compare" builds %s:%s; here use --image`, name, version)
 	}
-	if data, err := builtin.ReadFile("builtin/" + name + ".yaml"); err == nil {
-		return parse(name+".yaml", ".", version, data)
+	if data, err := builtinFiles.ReadFile("builtin/" + name + ".yaml"); err == nil {
+		return parseTargetFile(name+".yaml", ".", version, data)
 	}
 	if _, err := os.Stat(name); err == nil || strings.ContainsAny(name, "/.") {
-		return read(name, version)
+		return readTargetFile(name, version)
 	}
+
 	all, err := Builtin()
 	if err != nil {
 		return Store{}, err
 	}
+
 	known := make([]string, len(all))
 	for i, s := range all {
 		known[i] = s.Name
 	}
+
 	return Store{}, fmt.Errorf(
 		"there is no store %q, only %s, or a file that describes one",
 		name,

@@ -21,6 +21,7 @@ func TestGoldenBuiltinStores(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	tried := "| `--target` | what we have tested |\n| --- | --- |\n"
 	experimental := "| experimental " + tried[2:]
 	times := "| `--target` | time to detect a failure (`notice`) | `notice` with `--attach` | " +
@@ -29,29 +30,34 @@ func TestGoldenBuiltinStores(t *testing.T) {
 		if s.Tried == "" || s.Pace == nil {
 			t.Fatalf("%s lacks the field tried, or its time limits", s.Name)
 		}
+
 		own, err := s.Pace(Defaults(s.Settings))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		attached, err := s.Pace(Defaults(s.Attached().Settings))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		row := fmt.Sprintf("| `%s` | %s |\n", s.Name, s.Tried)
 		if s.Untried {
 			experimental += row
 		} else {
 			tried += row
 		}
-		times += fmt.Sprintf("| `%s` | %s | %s | %s |\n", s.Name, seconds(own.Notice),
-			seconds(attached.Notice), seconds(own.Settle))
+
+		times += fmt.Sprintf("| `%s` | %s | %s | %s |\n",
+			s.Name, formatSeconds(own.Notice), formatSeconds(attached.Notice), formatSeconds(own.Settle))
 	}
+
 	for _, table := range []string{tried, experimental, times} {
 		checkTable(t, "../../docs/reference/STORES.md", table)
 	}
 }
 
-func seconds(d time.Duration) string {
+func formatSeconds(d time.Duration) string {
 	if d == 0 {
 		return "default"
 	}
@@ -65,6 +71,7 @@ func checkTable(t *testing.T, page, want string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	head, _, _ := strings.Cut(want, "\n")
 	before, rest, found := strings.Cut(string(text), head)
 	rows, after, _ := strings.Cut(rest, "\n\n")
@@ -78,12 +85,11 @@ func checkTable(t *testing.T, page, want string) {
 	}
 }
 
-// runWith runs a command with a PATH in which a script replaces the given program.
-func runWith(t *testing.T, program, script string, command ...string) (string, error) {
+// runWithFakeProgram runs a command with a PATH in which a script replaces the given program.
+func runWithFakeProgram(t *testing.T, program, script string, command ...string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+script),
-		0o755); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, program), []byte("#!/bin/sh\n"+script), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	c := exec.CommandContext(t.Context(), command[0], command[1:]...)
@@ -110,9 +116,9 @@ func TestRiakIsQuiescentWithoutTransfers(t *testing.T) {
 		"Nodes [riak@a] are currently down.\nNo transfers active":  false,
 		"Transfers failed, see log for details\nActive Transfers:": false,
 	} {
-		out, err := runWith(t, "riak-admin", "echo '"+text+"'", builtinStore(t, "riak").Quiescent...)
+		out, err := runWithFakeProgram(t, "riak-admin", "echo '"+text+"'", builtinStore(t, "riak").Quiescent...)
 		if (err == nil) != want {
-			t.Errorf("%q: got %q, %v", text, out, err)
+			t.Errorf("%q: got %q, %v; want success: %t", text, out, err, want)
 		}
 	}
 }
@@ -122,10 +128,10 @@ func TestScyllaDBGetsAKeyspaceWithoutTablets(t *testing.T) {
 	for answer, plain := range map[string]bool{
 		"SyntaxException: Unknown property 'tablets'": true, "OperationTimedOut": false,
 	} {
-		out, _ := runWith(t, "cqlsh", fmt.Sprintf(tablets, answer), "sh", "-c",
-			builtinStore(t, "scylladb").Prepare[0])
+		out, _ := runWithFakeProgram(t, "cqlsh", fmt.Sprintf(tablets, answer),
+			"sh", "-c", builtinStore(t, "scylladb").Prepare[0])
 		if strings.Contains(out, "CREATE KEYSPACE") != plain {
-			t.Errorf("after %q: got %s", answer, out)
+			t.Errorf("after %q: got %s, want CREATE KEYSPACE: %t", answer, out, plain)
 		}
 	}
 }

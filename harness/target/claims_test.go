@@ -9,8 +9,9 @@ import (
 func TestClaimsFollowSettings(t *testing.T) {
 	s, err := Named("cassandra")
 	if err != nil || s.Promise != "linearizable" {
-		t.Fatalf("got %q, %v", s.Promise, err)
+		t.Fatalf("got %q, %v; want linearizable", s.Promise, err)
 	}
+
 	for level, want := range map[string]string{
 		"serial": "linearizable 2 quorum", "quorum": "quorum 2 quorum", "all": "quorum 3 quorum",
 		"one": "eventual 1 eventual",
@@ -37,7 +38,7 @@ func TestInvalidClaimsAreRefused(t *testing.T) {
 		"listings: {promises: fresh}":                   "listings.promises: unknown",
 		"ttl-granularity: -1s":                          "ttl-granularity: \"-1s\": want a duration",
 	} {
-		_, err := parse("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\n"+claim))
+		_, err := parseTargetFile("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\n"+claim))
 		if err == nil || !strings.Contains(err.Error(), "line 4: "+want) {
 			t.Errorf("%s: got %v, want %q", claim, err, want)
 		}

@@ -28,13 +28,14 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 		}
 		return nil
 	}
+
 	err := errors.Join(parse("ready", ready, &s.Ready), parse("quiescent", quiescent, &s.Quiescent))
 	if ready != "" && s.Pods != nil {
 		pods, options := *s.Pods, s.Pods.Options
 		pods.Options = func(r Run) docker.Options {
 			o, settings := options(r), thirdparty.TemplateSettings(r.Terms)
 			if o.Custom != nil {
-				o.Custom.Ready = contextFunc(contextOf).command(s.Ready, settings)
+				o.Custom.Ready = contextFunc(newNodeContext).command(s.Ready, settings)
 				if j := o.Custom.Joining; j != nil {
 					j.Custom.Ready = contextFunc(joiningContext).command(s.Ready, settings)
 				}
@@ -47,9 +48,10 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 }
 
 // command returns the function that fills the templates of a command for a node.
-func (at contextFunc) command(words []string, settings map[string]string) func(harness.NodeID,
-	map[harness.NodeID]string) []string {
+func (at contextFunc) command(
+	words []string, settings map[string]string,
+) func(harness.NodeID, map[harness.NodeID]string) []string {
 	return func(n harness.NodeID, members map[harness.NodeID]string) []string {
-		return at(n, members, settings).filled(words...)
+		return at(n, members, settings).renderAll(words...)
 	}
 }

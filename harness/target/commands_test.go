@@ -9,13 +9,13 @@ import (
 	"cartwheel/harness/cluster/fixed"
 )
 
-// script is a shell that answers commands from a table. Other commands succeed.
-type script map[string]struct {
+// scriptedShell is a shell that answers commands from a table. Other commands succeed.
+type scriptedShell map[string]struct {
 	output string
 	status int
 }
 
-func (s script) Exec(_ context.Context, _ harness.NodeID, command []string) (string, int, error) {
+func (s scriptedShell) Exec(_ context.Context, _ harness.NodeID, command []string) (string, int, error) {
 	answer := s[strings.Join(command, " ")]
 	return answer.output, answer.status, nil
 }
@@ -23,17 +23,19 @@ func (s script) Exec(_ context.Context, _ harness.NodeID, command []string) (str
 func TestReadyAndQuiescentCommands(t *testing.T) {
 	c := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "b:1"})
 	for name, protocol := range map[string]Protocol{
-		"leaderless": protocols()["riak"], "with a leader": protocols()["etcd"],
+		"leaderless": builtinProtocols()["riak"], "with a leader": builtinProtocols()["etcd"],
 	} {
 		s := Store{Protocol: protocol}
-		if _, ok := s.Target(Run{Shell: script{}}).(harness.Quiescer); ok {
+		if _, ok := s.Target(Run{Shell: scriptedShell{}}).(harness.Quiescer); ok {
 			t.Errorf("%s: a store without the command is a Quiescer", name)
 		}
+
 		s, err := s.WithCommands("ping {{.Node}}", "transfers {{.Address}}")
 		if err != nil {
 			t.Fatal(err)
 		}
-		for want, shell := range map[string]script{
+
+		for want, shell := range map[string]scriptedShell{
 			"":                             {},
 			"n2: 3 partitions wait":        {"transfers b": {"3 partitions\nwait\n", 1}},
 			"n1: transfers: exit status 2": {"transfers a": {"", 2}},
@@ -49,15 +51,16 @@ func TestReadyAndQuiescentCommands(t *testing.T) {
 				t.Errorf("%s: got %q, want %q", name, got, want)
 			}
 		}
-		reached := s.Target(Run{Shell: script{"ping n2": {"joining", 1}}})
+
+		reached := s.Target(Run{Shell: scriptedShell{"ping n2": {"joining", 1}}})
 		if _, roles := reached.(harness.RoleFinder); roles != (name == "with a leader") {
 			t.Errorf("%s: has roles: %v", name, roles)
 		}
-		if err := reached.Ready(t.Context(), c, "n2"); err == nil ||
-			err.Error() != "the ready command: joining" {
-			t.Errorf("%s: got %v", name, err)
+		if err := reached.Ready(t.Context(), c, "n2"); err == nil || err.Error() != "the ready command: joining" {
+			t.Errorf("%s: got %v, want \"the ready command: joining\"", name, err)
 		}
 	}
+
 	if _, err := (Store{}).WithCommands("", "echo {{.Nod}}"); err == nil {
 		t.Error("an unknown template is accepted")
 	}
@@ -70,7 +73,7 @@ func TestListAndPeersTemplates(t *testing.T) {
 		`{{peers "NUMBER=NODE" " "}}`:          "1=n1 3=n3",
 		`{{list "server.NUMBER=ADDRESS" ";"}}`: "server.1=a;server.2=b;server.3=c",
 	} {
-		if got, err := contextOf("n2", members, nil).fill(text); got != want {
+		if got, err := newNodeContext("n2", members, nil).render(text); got != want {
 			t.Errorf("%s: got %q, %v, want %q", text, got, err, want)
 		}
 	}

@@ -16,11 +16,12 @@ import (
 // This file accepts the spellings of the Compose specification (compose-spec/compose-spec,
 // 05-services.md, 11-extension.md and 12-interpolation.md) for fields that it also has.
 
-// fromCompose rewrites those spellings in a file to the ones that [file] decodes.
-func fromCompose(root *yamlfile.Node) (all problems) {
+// rewriteComposeSpellings rewrites those spellings in a file to the ones that [targetFile] decodes.
+func rewriteComposeSpellings(root *yamlfile.Node) (all fieldProblems) {
 	if env := root.Values["environment"]; env != nil {
-		environment(env, &all)
+		normalizeEnvironment(env, &all)
 	}
+
 	for _, field := range []string{"image", "user", "port"} {
 		if n := root.Values[field]; n != nil {
 			n.Text = interpolate(n.Text, field, &all)
@@ -29,11 +30,13 @@ func fromCompose(root *yamlfile.Node) (all problems) {
 	if n := root.Values["port"]; n != nil { // as in expose
 		n.Text = strings.TrimSuffix(n.Text, "/tcp")
 	}
+
 	for _, field := range []string{"entrypoint", "command"} {
 		if n := root.Values[field]; n != nil && n.Kind == yamlfile.Scalar && n.Text == "" {
 			n.Kind = yamlfile.List
 		}
 	}
+
 	if n := root.Values["ready"]; n != nil && len(n.Items) > 0 { // as in healthcheck.test
 		word := func(text string) *yamlfile.Node {
 			return &yamlfile.Node{Kind: yamlfile.Scalar, Line: n.Line, Text: text}
@@ -50,18 +53,19 @@ func fromCompose(root *yamlfile.Node) (all problems) {
 	return all
 }
 
-// environment rewrites the field environment to a mapping of final values. A name without a value
-// takes that of the harness's own environment.
-func environment(env *yamlfile.Node, all *problems) {
+// normalizeEnvironment rewrites the field environment to a mapping of final values. A name without
+// a value takes that of the harness's own environment.
+func normalizeEnvironment(env *yamlfile.Node, all *fieldProblems) {
 	if env.Kind == yamlfile.List {
 		items := env.Items
 		for i, item := range items {
-			all.need(item.Kind == yamlfile.Scalar && strings.IndexAny(item.Text, "=") != 0 &&
-				item.Text != "", fmt.Sprintf("environment[%d]", i), "write NAME=VALUE, or only NAME")
+			all.require(item.Kind == yamlfile.Scalar && strings.IndexAny(item.Text, "=") != 0 && item.Text != "",
+				fmt.Sprintf("environment[%d]", i), "write NAME=VALUE, or only NAME")
 		}
 		if len(*all) > 0 {
 			return
 		}
+
 		env.Kind, env.Items, env.Values = yamlfile.Mapping, nil, map[string]*yamlfile.Node{}
 		for _, item := range items {
 			name, value, hasValue := strings.Cut(item.Text, "=")
@@ -76,7 +80,7 @@ func environment(env *yamlfile.Node, all *problems) {
 	}
 	env.Names = slices.DeleteFunc(env.Names, func(name string) bool {
 		n := env.Values[name]
-		all.need(name != "" && !strings.Contains(name, "="), "environment",
+		all.require(name != "" && !strings.Contains(name, "="), "environment",
 			"a name is empty or contains =: write NAME: VALUE, or a list of NAME=VALUE")
 		if n.Kind != yamlfile.Null {
 			n.Text = interpolate(n.Text, "environment."+name, all)
@@ -84,36 +88,36 @@ func environment(env *yamlfile.Node, all *problems) {
 		}
 		value, set := os.LookupEnv(name)
 		unset := !set && n.Text != "" // "NAME:" has always meant an empty value here
-		n.Text = literal(value)
+		n.Text = literalTemplate(value)
 		return unset
 	})
 }
 
-// literal returns a template whose result is the text.
-func literal(text string) string { return strings.ReplaceAll(text, "{{", `{{"{{"}}`) }
+// literalTemplate returns a template whose result is the text.
+func literalTemplate(text string) string { return strings.ReplaceAll(text, "{{", `{{"{{"}}`) }
 
-// substitution matches ${NAME}, also with an operator and its argument, and the escape $${.
-var substitution = regexp.MustCompile(
+// substitutionPattern matches ${NAME}, also with an operator and its argument, and the escape $${.
+var substitutionPattern = regexp.MustCompile(
 	`\$\$\{|\$\{([A-Za-z_]\w*)(?:(:?)([-+?])((?:\{\{.*?\}\}|\$\{[^}]*\}|[^}])*))?\}`)
 
 // interpolate substitutes variables of the harness's environment. Unlike Compose it leaves $NAME,
 // $$ and a ${NAME} that is not set as they are, because files have always passed them on as text.
-func interpolate(text, field string, all *problems) string {
-	return substitution.ReplaceAllStringFunc(text, func(match string) string {
-		m := substitution.FindStringSubmatch(match)
+func interpolate(text, field string, all *fieldProblems) string {
+	return substitutionPattern.ReplaceAllStringFunc(text, func(match string) string {
+		m := substitutionPattern.FindStringSubmatch(match)
 		name, operator, argument := m[1], m[3], m[4]
 		value, set := os.LookupEnv(name)
 		set = set && (value != "" || m[2] == "")
 		switch {
 		case name == "":
 			return "${"
-		case operator == "" && (!set || strings.HasPrefix(name, secret.Prefix)): // see [resolved]
+		case operator == "" && (!set || strings.HasPrefix(name, secret.Prefix)): // see [resolveSecrets]
 			return match
 		case operator == "-" && !set, operator == "+" && set:
 			return interpolate(argument, field, all)
 		}
-		all.need(set || operator != "?", field, "the variable %s is required: %s", name, argument)
-		return literal(value)
+		all.require(set || operator != "?", field, "the variable %s is required: %s", name, argument)
+		return literalTemplate(value)
 	})
 }
 

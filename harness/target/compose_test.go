@@ -32,7 +32,7 @@ func TestComposeSpellingsOfTheEnvironment(t *testing.T) {
 		"environment:\n- A=$${SHOP_HOST} pa$$word $SHOP_HOST ${SHOP_UNSET}": "A=${SHOP_HOST} " +
 			"pa$$word $SHOP_HOST ${SHOP_UNSET}",
 	} {
-		s, err := parse("f.yaml", "/", "", []byte(minimal+text))
+		s, err := parseTargetFile("f.yaml", "/", "", []byte(minimal+text))
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 		} else if got := s.Pods.Options(Run{}).Custom.Env("n1", oneNode); strings.Join(got, "|") != want {
@@ -43,7 +43,7 @@ func TestComposeSpellingsOfTheEnvironment(t *testing.T) {
 
 func TestComposeSpellingsOfOtherFields(t *testing.T) {
 	for _, empty := range []string{"[]", "''"} {
-		s, err := parse("f.yaml", "/", "", []byte(`name: shop
+		s, err := parseTargetFile("f.yaml", "/", "", []byte(`name: shop
 image: shop:${SHOP_UNSET:-2}
 port: 7700/tcp
 protocol: redis
@@ -55,10 +55,10 @@ command: `+empty+"\nentrypoint: "+empty))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		o := s.Pods.Options(Run{})
 		pace, _ := s.Pace(nil)
-		got := fmt.Sprintf("%d %s %q %#v", s.Port, o.Custom.User, s.Ready,
-			o.Custom.Entrypoint("n1", oneNode))
+		got := fmt.Sprintf("%d %s %q %#v", s.Port, o.Custom.User, s.Ready, o.Custom.Entrypoint("n1", oneNode))
 		if want := `7700 1000:1000 ["/bin/sh" "-c" "ping || exit 1"] []string{}`; got != want ||
 			pace != (Pace{Startup: 90 * time.Second, Tombstones: 229 * time.Hour}) {
 			t.Errorf("got %s and %+v, want %s", got, pace, want)
@@ -78,7 +78,7 @@ func TestComposeSpellingsWithoutACounterpartAreRefused(t *testing.T) {
 		"services: {a: {image: b}}":            "use --compose",
 		"settle: 30":                           `line 5: settle: "30"`,
 	} {
-		_, err := parse("f.yaml", "/", "", []byte(minimal+text))
+		_, err := parseTargetFile("f.yaml", "/", "", []byte(minimal+text))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
@@ -97,30 +97,32 @@ settings: {api_key: [eight, ...], auth: [plain, digest], password: [nine, ten]}
 attached: {auth: digest, api_key: eleven}
 prepare: ["curl -u me:twelve db"]
 `
-	s, err := parse("f.yaml", "/", "", []byte(text))
-	if _, unset := s.Secrets(); err != nil || !strings.Contains(fmt.Sprint(unset),
-		"export CARTWHEEL_SECRET_SEED=") {
+
+	s, err := parseTargetFile("f.yaml", "/", "", []byte(text))
+	if _, unset := s.Secrets(); err != nil || !strings.Contains(fmt.Sprint(unset), "export CARTWHEEL_SECRET_SEED=") {
 		t.Fatalf("without the variable: %v, %v", err, unset)
 	}
+
 	t.Setenv("CARTWHEEL_SECRET_SEED", "{{seed}}")
-	s, _ = parse("f.yaml", "/", "", []byte(text))
+	s, _ = parseTargetFile("f.yaml", "/", "", []byte(text))
 	got, err := s.Secrets()
 	slices.Sort(got)
 	const want = "eight|eleven|five|four|nine|one 1|seven|six|ten|three|twelve|two|{{seed}}"
 	if strings.Join(got, "|") != want || err != nil || s.Prepare[0] != "curl -u me:*** db" {
-		t.Errorf("got %q and %q, %v", got, s.Prepare, err)
+		t.Errorf("got %q and %q, %v; want %q and a masked password", got, s.Prepare, err, want)
 	}
 	if env := s.Pods.Options(Run{}).Custom.Env("n1", oneNode); env[2] != "SEED={{seed}}" {
-		t.Errorf("got %q", env)
+		t.Errorf("got %q, want SEED={{seed}} third", env)
 	}
+
 	for _, wrong := range []string{
 		"environment: DB_PASSWORD=Zebra9", "environment: {DB_PASSWORD: !Zebra9 }",
 		"environment: {DB_PASSWORD: *Zebra9}", "command: mysql -pZebra9 'open",
 		"environment: SOME_RATHER_LONG_NAME_OF_A_PASSWORD=Zebra9",
 	} {
-		_, err := parse("f.yaml", "/", "", []byte(minimal+wrong))
+		_, err := parseTargetFile("f.yaml", "/", "", []byte(minimal+wrong))
 		if err == nil || strings.Contains(err.Error(), "Zeb") {
-			t.Errorf("%s: got %v", wrong, err)
+			t.Errorf("%s: got %v, want an error without the secret", wrong, err)
 		}
 	}
 }

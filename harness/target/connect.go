@@ -46,28 +46,24 @@ func (s Store) Target(r Run) harness.Target {
 		return s.Connect(r)
 	}
 	return thirdparty.Store{
-		Name: s.Name, Protocol: s.Protocol, Ready: templated(s.Ready),
-		Quiescent: templated(s.Quiescent), Admin: s.Admin,
+		Name: s.Name, Protocol: s.Protocol, Ready: templateCommand(s.Ready),
+		Quiescent: templateCommand(s.Quiescent), Admin: s.Admin,
 	}.Connect(r)
 }
 
-// templated returns a command whose templates are filled for each node, or nil for no words.
-func templated(words []string) thirdparty.Command {
+// templateCommand returns a command whose templates are filled for each node, or nil for no words.
+func templateCommand(words []string) thirdparty.Command {
 	if len(words) == 0 {
 		return nil
 	}
-	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string,
-	) []string {
-		return contextOf(n, members, settings).filled(words...)
+	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) []string {
+		return newNodeContext(n, members, settings).renderAll(words...)
 	}
 }
 
-func protocolNames() []string { return slices.Sorted(maps.Keys(protocols())) }
+func protocolNames() []string { return slices.Sorted(maps.Keys(builtinProtocols())) }
 
 // Clients returns a protocol for clients that the calling program implements in Go.
-func Clients(
-	able harness.Abilities,
-	open func(ctx context.Context, h Hello) (harness.Client, error),
-) Protocol {
+func Clients(able harness.Abilities, open func(ctx context.Context, h Hello) (harness.Client, error)) Protocol {
 	return thirdparty.Driver(able, open)
 }

@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness"
 )
 
-// damage is the field of a target file that says how files may be damaged, see [docker.Damage].
-type damage struct {
+// damageSpec is the field of a target file that says how files may be damaged, see [docker.Damage].
+type damageSpec struct {
 	Files    []string `yaml:"files"`
 	Nodes    int      `yaml:"nodes"`
 	Survives []string `yaml:"survives"`
@@ -20,25 +20,23 @@ type damage struct {
 }
 
 // checkDamage validates the field damage.
-func (f *file) checkDamage(all *problems) {
+func (f *targetFile) checkDamage(all *fieldProblems) {
 	for i, pattern := range f.Damage.Files {
 		field := fmt.Sprintf("damage.files[%d]", i)
 		_, err := path.Match(pattern, "")
-		all.need(err == nil, field, "%q: %v", pattern, err)
-		all.need(!slices.ContainsFunc(strings.Split(pattern, "/"), func(part string) bool {
+		all.require(err == nil, field, "%q: %v", pattern, err)
+		all.require(!slices.ContainsFunc(strings.Split(pattern, "/"), func(part string) bool {
 			return part == "" || part == "." || part == ".."
-		}), field, `%q: want a pattern within the data directory, such as "*.log" or "wal/*"`,
-			pattern)
+		}), field, `%q: want a pattern within the data directory, such as "*.log" or "wal/*"`, pattern)
 	}
-	all.need(f.Damage.Nodes >= 0 && f.Damage.Nodes < nodesMax/2, "damage.nodes",
+
+	all.require(f.Damage.Nodes >= 0 && f.Damage.Nodes < nodesMax/2, "damage.nodes",
 		"%d: want a minority of the nodes, 1 or more", f.Damage.Nodes)
 	page, err := url.Parse(f.Damage.ManualRepair)
-	all.need(f.Damage.ManualRepair == "" || err == nil && page.Host != "", "damage.manual-repair",
-		"%q: want the URL of the page on which the store documents the repair",
-		f.Damage.ManualRepair)
+	all.require(f.Damage.ManualRepair == "" || err == nil && page.Host != "", "damage.manual-repair",
+		"%q: want the URL of the page on which the store documents the repair", f.Damage.ManualRepair)
 	for i, name := range f.Damage.Survives {
-		all.need(name == harness.DiskOld || name == harness.DiskEmpty,
-			fmt.Sprintf("damage.survives[%d]", i), "%q: want %s or %s", name, harness.DiskOld,
-			harness.DiskEmpty)
+		all.require(name == harness.DiskOld || name == harness.DiskEmpty, fmt.Sprintf("damage.survives[%d]", i),
+			"%q: want %s or %s", name, harness.DiskOld, harness.DiskEmpty)
 	}
 }

@@ -10,14 +10,14 @@ import (
 
 func TestDamageFieldIsParsedAndValidated(t *testing.T) {
 	read := func(field string) (Store, error) {
-		return parse("shop.yaml", ".", "", []byte(whole+"damage: "+field+"\n"))
+		return parseTargetFile("shop.yaml", ".", "", []byte(whole+"damage: "+field+"\n"))
 	}
 	s, err := read(`{files: ["*.log", wal/*], nodes: 2, survives: [empty]}`)
 	want := docker.Damage{Files: []string{"*.log", "wal/*"}, Nodes: 2, Survives: []string{"empty"}}
-	if err != nil || !reflect.DeepEqual(s.Damage, want) ||
-		!reflect.DeepEqual(s.Pods.Options(Run{}).Damage, want) {
-		t.Errorf("got %+v, %v", s.Damage, err)
+	if err != nil || !reflect.DeepEqual(s.Damage, want) || !reflect.DeepEqual(s.Pods.Options(Run{}).Damage, want) {
+		t.Errorf("got %+v, %v; want %+v", s.Damage, err, want)
 	}
+
 	for field, want := range map[string]string{
 		`{files: [/data/wal]}`: "damage.files[0]: \"/data/wal\": want a pattern within",
 		`{files: [a, ../b]}`:   "damage.files[1]",

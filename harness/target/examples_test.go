@@ -13,10 +13,12 @@ func TestExampleTargetFilesStateTheirGuarantees(t *testing.T) {
 		"last-write-wins.yaml": {"lww", "live"},
 		"zones.yaml":           {"quorum", "away=zone"},
 	}
+
 	files, err := filepath.Glob("../../docs/examples/targets/*")
 	if err != nil || len(files) != len(want) {
 		t.Fatalf("found the files %v, want %d: %v", files, len(want), err)
 	}
+
 	for _, file := range files {
 		s, err := Read(file)
 		if err != nil {

@@ -12,59 +12,59 @@ import (
 	"cartwheel/internal/text/yamlfile"
 )
 
-// A file is a decoded target file. docs/reference/TARGET-FILES.md explains the fields.
-type file struct {
+// A targetFile is a decoded target file. docs/reference/TARGET-FILES.md explains the fields.
+type targetFile struct {
 	Name     string `yaml:"name"`
 	About    string `yaml:"about"`
 	Promises string `yaml:"promises"`
 
-	Availability     string      `yaml:"availability"`
-	DurableReplicas  string      `yaml:"durable-replicas"`
-	Replication      replication `yaml:"replication"`
-	Listings         listings    `yaml:"listings"`
-	LocalQuorum      string      `yaml:"local-quorum"`
-	MergesFields     string      `yaml:"merges-fields"`
-	AtomicConditions string      `yaml:"atomic-conditions"`
-	TTLGranularity   string      `yaml:"ttl-granularity"`
+	Availability     string          `yaml:"availability"`
+	DurableReplicas  string          `yaml:"durable-replicas"`
+	Replication      replicationSpec `yaml:"replication"`
+	Listings         listingsSpec    `yaml:"listings"`
+	LocalQuorum      string          `yaml:"local-quorum"`
+	MergesFields     string          `yaml:"merges-fields"`
+	AtomicConditions string          `yaml:"atomic-conditions"`
+	TTLGranularity   string          `yaml:"ttl-granularity"`
 
-	Image         string            `yaml:"image"`
-	ImageAdvice   string            `yaml:"image-advice"`
-	OldestVersion string            `yaml:"oldest-version"`
-	Compose       *project          `yaml:"compose"`
-	Roles         layout.Roles      `yaml:"roles"`
-	Restart       string            `yaml:"restart"`
-	Build         *dockerfile       `yaml:"build"`
-	Binary        string            `yaml:"binary"`
-	Rebuild       string            `yaml:"rebuild"` // read by internal/search/baseline
-	Packages      []string          `yaml:"packages"`
-	Module        string            `yaml:"module"`
-	Tags          []string          `yaml:"tags"`
-	Program       string            `yaml:"program"`
-	Nodes         int               `yaml:"nodes"`
-	Zones         zoneList          `yaml:"zones"`
-	Least         int               `yaml:"least"`
-	Entrypoint    words             `yaml:"entrypoint"`
-	Command       words             `yaml:"command"`
-	User          string            `yaml:"user"`
-	Environment   map[string]string `yaml:"environment"`
-	Files         map[string]string `yaml:"files"`
-	Port          int               `yaml:"port"`
-	Data          string            `yaml:"data"`
-	Pauses        string            `yaml:"pauses"`
-	Ready         words             `yaml:"ready"`
-	Once          []words           `yaml:"once"`
-	Quiescent     words             `yaml:"quiescent"`
-	Leader        words             `yaml:"leader"`
-	Hooks         map[string]hook   `yaml:"hooks"`
-	Membership    membership        `yaml:"membership"`
-	SSH           service           `yaml:"ssh"`
-	Startup       string            `yaml:"startup"`
-	Timeout       string            `yaml:"timeout"`
-	Notice        string            `yaml:"notice"`
-	Settle        string            `yaml:"settle"`
-	Tombstones    string            `yaml:"tombstones"`
+	Image         string              `yaml:"image"`
+	ImageAdvice   string              `yaml:"image-advice"`
+	OldestVersion string              `yaml:"oldest-version"`
+	Compose       *composeSpec        `yaml:"compose"`
+	Roles         layout.Roles        `yaml:"roles"`
+	Restart       string              `yaml:"restart"`
+	Build         *buildSpec          `yaml:"build"`
+	Binary        string              `yaml:"binary"`
+	Rebuild       string              `yaml:"rebuild"` // read by internal/search/baseline
+	Packages      []string            `yaml:"packages"`
+	Module        string              `yaml:"module"`
+	Tags          []string            `yaml:"tags"`
+	Program       string              `yaml:"program"`
+	Nodes         int                 `yaml:"nodes"`
+	Zones         zoneList            `yaml:"zones"`
+	Least         int                 `yaml:"least"`
+	Entrypoint    commandWords        `yaml:"entrypoint"`
+	Command       commandWords        `yaml:"command"`
+	User          string              `yaml:"user"`
+	Environment   map[string]string   `yaml:"environment"`
+	Files         map[string]string   `yaml:"files"`
+	Port          int                 `yaml:"port"`
+	Data          string              `yaml:"data"`
+	Pauses        string              `yaml:"pauses"`
+	Ready         commandWords        `yaml:"ready"`
+	Once          []commandWords      `yaml:"once"`
+	Quiescent     commandWords        `yaml:"quiescent"`
+	Leader        commandWords        `yaml:"leader"`
+	Hooks         map[string]hookSpec `yaml:"hooks"`
+	Membership    membershipSpec      `yaml:"membership"`
+	SSH           sshServiceSpec      `yaml:"ssh"`
+	Startup       string              `yaml:"startup"`
+	Timeout       string              `yaml:"timeout"`
+	Notice        string              `yaml:"notice"`
+	Settle        string              `yaml:"settle"`
+	Tombstones    string              `yaml:"tombstones"`
 
-	Damage  damage      `yaml:"damage"`
+	Damage  damageSpec  `yaml:"damage"`
 	Crashes crash.Rules `yaml:"crashes"`
 
 	Events map[string]string `yaml:"events"`
@@ -84,18 +84,18 @@ type file struct {
 	Untried   bool          `yaml:"untried"`
 	Published []Publication `yaml:"published"`
 
-	Client   words  `yaml:"client"`
-	Protocol string `yaml:"protocol"`
-	Direct   bool   `yaml:"direct"`
+	Client   commandWords `yaml:"client"`
+	Protocol string       `yaml:"protocol"`
+	Direct   bool         `yaml:"direct"`
 }
 
 // ErrFile marks a file that does not describe a store.
 var ErrFile = errors.New("invalid target file")
 
 // Read returns the store that a file describes. Errors name the line and the field.
-func Read(name string) (Store, error) { return read(name, "") }
+func Read(name string) (Store, error) { return readTargetFile(name, "") }
 
-func read(name, version string) (Store, error) {
+func readTargetFile(name, version string) (Store, error) {
 	data, err := yamlfile.ReadFile(name)
 	if err != nil {
 		return Store{}, fmt.Errorf("%w: %w", ErrFile, err)
@@ -104,18 +104,20 @@ func read(name, version string) (Store, error) {
 	if err != nil {
 		return Store{}, fmt.Errorf("%w: %s: %w", ErrFile, name, err)
 	}
-	return parse(name, dir, version, data)
+	return parseTargetFile(name, dir, version, data)
 }
 
-// parse returns the store that a file's contents describe. Paths of its client program are relative
-// to dir. The files of built-in stores have the dir ".", and their passwords are public.
-func parse(name, dir, version string, data []byte) (Store, error) {
+// parseTargetFile returns the store that a file's contents describe. Paths of its client program
+// are relative to dir. The files of built-in stores have the dir ".", and their passwords are
+// public.
+func parseTargetFile(name, dir, version string, data []byte) (Store, error) {
 	var secrets fileSecrets
 	fail := func(err error) (Store, error) {
 		set := secret.Set{}
 		set.Include(secrets.values...)
 		return Store{}, fmt.Errorf("%w: %s: %w", ErrFile, name, secret.Error(err, set.Mask))
 	}
+
 	root, err := yamlfile.Parse(data)
 	if err != nil {
 		return fail(err)
@@ -123,24 +125,28 @@ func parse(name, dir, version string, data []byte) (Store, error) {
 	if root.Kind == yamlfile.Null {
 		return fail(errors.New("it is empty"))
 	}
-	problems := fromCompose(root)
+
+	problems := rewriteComposeSpellings(root)
 	if dir != "." {
 		secrets = secretsIn(root)
 	}
-	var f file
+
+	var f targetFile
 	if len(problems) == 0 {
 		if err := root.Decode(&f); err != nil {
 			return fail(withComposeAdvice(err))
 		}
-		problems = f.problems()
+		problems = f.validate()
 	}
 	if len(problems) > 0 {
-		return fail(withLines(root, problems))
+		return fail(errorWithLineNumbers(root, problems))
 	}
+
 	for i := 0; i < len(f.Prepare) && dir != "."; i++ { // these commands are only printed
 		f.Prepare[i] = secret.HideScript(f.Prepare[i])
 	}
-	s, err := f.store(dir, version)
+
+	s, err := f.toStore(dir, version)
 	secrets.values = append(secrets.values, s.secrets.values...) // those of a compose file
 	s.secrets = secrets
 	return s, err

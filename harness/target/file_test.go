@@ -39,6 +39,7 @@ func TestTargetFileIsReadInAnyEncoding(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range map[string]string{
 		"as it was written": whole, "with a byte-order mark": "\ufeff" + whole, "in UTF-16": utf16,
 		"from Windows":           strings.ReplaceAll(whole, "\n", "\r\n"),
@@ -49,28 +50,30 @@ func TestTargetFileIsReadInAnyEncoding(t *testing.T) {
 			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
+
 			s, err := Named(file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if s.Name != "shop" || s.Promise != harness.LastWriteWins || s.Nodes != 5 ||
-				s.Port != 8001 {
-				t.Errorf("got %+v", s)
+			if s.Name != "shop" || s.Promise != harness.LastWriteWins || s.Nodes != 5 || s.Port != 8001 {
+				t.Errorf("got %+v, want shop with last-write-wins, 5 nodes and port 8001", s)
 			}
+
 			pace, err := s.Pace(map[string]string{"lag": "1m30s"})
 			if err != nil || pace != (Pace{Notice: 5 * time.Second, Settle: 90 * time.Second}) {
-				t.Errorf("got %v, %v", pace, err)
+				t.Errorf("got %v, %v; want notice 5s and settle 90s", pace, err)
 			}
 			if _, err := s.Pace(map[string]string{"lag": "soon"}); err == nil {
 				t.Error("an invalid duration was accepted")
 			}
+
 			members := map[harness.NodeID]string{
 				"n1":  "10.0.0.1:8001",
 				"n2":  "10.0.0.2:8001",
 				"n10": "10.0.0.10:8001",
 			}
-			o := s.Pods.Options(
-				Run{Terms: harness.Terms{Settings: map[string]string{"mode": "fast"}}})
+
+			o := s.Pods.Options(Run{Terms: harness.Terms{Settings: map[string]string{"mode": "fast"}}})
 			for _, c := range []struct{ what, got, want string }{
 				{
 					"command", strings.Join(o.Command("n2", members), "|"),
@@ -94,7 +97,7 @@ func TestTargetFileIsReadInAnyEncoding(t *testing.T) {
 }
 
 func TestScalarsReachTheContainerAsTheyWereWritten(t *testing.T) {
-	s, err := parse("f.yaml", ".", "", []byte(`name: shop
+	s, err := parseTargetFile("f.yaml", ".", "", []byte(`name: shop
 image: shop:1
 port: 8001
 client: x
@@ -107,6 +110,7 @@ settings: {version: [1.20, 1.10]}
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	members := map[harness.NodeID]string{"n1": "10.0.0.1:8001"}
 	o := s.Pods.Options(Run{Terms: harness.Terms{Settings: map[string]string{"version": "1.10"}}})
 	got := fmt.Sprint(o.Command("n1", members), o.Custom.Ready("n1", members),
@@ -166,7 +170,7 @@ func TestErrorsNameTheLineAndField(t *testing.T) {
 		{"name: caf\xe9\n", "save it as UTF-8"},
 		{strings.Repeat("#", yamlfile.SizeBytesMax+1), "longer"},
 	} {
-		_, err := parse("f.yaml", ".", "", []byte(c.text))
+		_, err := parseTargetFile("f.yaml", ".", "", []byte(c.text))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%.60q: got %v, want %q", c.text, err, c.want)
 		}
@@ -178,12 +182,14 @@ func TestStoresAreFoundByName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, s := range all {
 		got, err := Named(s.Name)
 		if err != nil || got.Name != s.Name || got.Doc == "" || got.Nodes < got.Least {
-			t.Errorf("%s: got %+v, %v", s.Name, got, err)
+			t.Errorf("%s: got %+v, %v; want that store with a description and enough nodes", s.Name, got, err)
 		}
 	}
+
 	for name, want := range map[string]string{
 		"voldemort":     "only cartwheel, alternator, cassandra, etcd, galera, garage, minio,",
 		"./none.yaml":   "no such file",
@@ -212,7 +218,7 @@ func TestSettingAllowsOnlyListedValues(t *testing.T) {
 	} {
 		s := Setting{Values: strings.Fields(c.values)}
 		if got := s.Allows(c.value); got != c.want {
-			t.Errorf("%s: %q: got %t", c.values, c.value, got)
+			t.Errorf("%s: %q: got %t, want %t", c.values, c.value, got, c.want)
 		}
 	}
 }

@@ -21,16 +21,19 @@ func TestGoldenFindings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	rows, err := findings.Load("builtin/reproduced.json")
 	if err != nil || len(rows) != len(all) {
 		t.Errorf("%d findings have %d records: %v", len(all), len(rows), err)
 	}
+
 	const columns = " | what the test found | source | reproduced in | the test passes with |\n" +
 		"| --- | --- | --- | --- | --- | --- | --- |\n"
 	tables := map[bool]string{
 		true:  "| finding | version | defect" + columns,
 		false: "| finding | version | documented behaviour" + columns,
 	}
+
 	best := make([]string, len(inReadme))
 	for _, f := range all {
 		row := rows[f.Name()]
@@ -38,25 +41,27 @@ func TestGoldenFindings(t *testing.T) {
 			f.HasControl() && row.Control.Flags != f.Flags(true) {
 			t.Errorf("%s has not been reproduced as it is now: make findings STORES=%[1]s", f.Name())
 		}
+
 		passes := "no version or flag that we know of"
 		if f.HasControl() {
 			passes = "`" + f.Passes + "`"
 			if f.Fixed != "" {
 				passes = "version " + f.Fixed
 			}
-			passes += fmt.Sprintf(" (valid in %d of %d runs)", row.Control.Expected,
-				row.Control.Runs)
+			passes += fmt.Sprintf(" (valid in %d of %d runs)", row.Control.Expected, row.Control.Runs)
 		}
-		reproduced := fmt.Sprintf("%d of %d runs; a run takes %.0f s", row.Test.Expected,
-			row.Test.Runs, row.Test.Median().Seconds())
+
+		reproduced := fmt.Sprintf("%d of %d runs; a run takes %.0f s",
+			row.Test.Expected, row.Test.Runs, row.Test.Median().Seconds())
 		found := "the anomaly `" + f.Anomaly + "`, in a check of " + row.Test.Guarantee
-		tables[f.Defect] += cells("`"+f.Name()+"`", row.Test.Version, f.What,
-			found, "["+f.By+"]("+f.Source+")", reproduced, passes)
+		tables[f.Defect] += tableRow("`"+f.Name()+"`", row.Test.Version, f.What, found,
+			"["+f.By+"]("+f.Source+")", reproduced, passes)
 		if i := slices.Index(inReadme, f.Name()); i >= 0 {
 			store, _, _ := strings.Cut(f.Name(), "/")
-			best[i] = cells(store+" "+row.Test.Version, f.What, "`cartwheel findings "+f.Name()+"`")
+			best[i] = tableRow(store+" "+row.Test.Version, f.What, "`cartwheel findings "+f.Name()+"`")
 		}
 	}
+
 	for _, table := range tables {
 		target.CheckTable(t, "../../docs/reference/FINDINGS.md", table)
 	}
@@ -69,6 +74,7 @@ func TestReproduceNamesTheAffectedVersion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for want, p := range map[string]target.Publication{
 		"cartwheel test --target nats:2.15 --rate 1": {Test: "--rate 1"},
 		"cartwheel test --target nats:2.12 --rate 1": {Test: "--rate 1", Version: "2.12"},
@@ -81,4 +87,4 @@ func TestReproduceNamesTheAffectedVersion(t *testing.T) {
 	}
 }
 
-func cells(texts ...string) string { return "| " + strings.Join(texts, " | ") + " |\n" }
+func tableRow(texts ...string) string { return "| " + strings.Join(texts, " | ") + " |\n" }

@@ -9,14 +9,14 @@ import (
 // Known lists what a store's documentation allows, so that a hunt fails only for something new.
 type Known = failure.Known
 
-// known returns the entries of the field "known" that hold with these settings.
-func (f *file) known(settings map[string]string) (Known, error) {
+// knownFailures returns the entries of the field "known" that hold with these settings.
+func (f *targetFile) knownFailures(settings map[string]string) (Known, error) {
 	var k Known
 	for i, e := range f.Known {
 		p, named := claimParser{settings: settings}, e.Failure+e.Fault != ""
-		e.Failure, e.Fault = p.text("failure", e.Failure), p.text("fault", e.Fault)
-		if len(p.problems) > 0 {
-			return k, fmt.Errorf("entry %d: %s", i+1, p.problems[0].what)
+		e.Failure, e.Fault = p.renderText("failure", e.Failure), p.renderText("fault", e.Fault)
+		if len(p.fieldProblems) > 0 {
+			return k, fmt.Errorf("entry %d: %s", i+1, p.fieldProblems[0].message)
 		}
 		if named && e.Failure+e.Fault == "" {
 			continue

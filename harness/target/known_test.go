@@ -13,6 +13,7 @@ func TestKnownFailuresFollowSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for setting, want := range map[string]string{
 		"level=serial": "[]", "level=quorum": "[clock]", "commitlog=periodic": "[power]",
 	} {
@@ -48,9 +49,8 @@ func TestInvalidKnownFailuresAreRefused(t *testing.T) {
 		"{failure: lost-write, reason: r}":       "is not a name",
 		"{fault: '{{.Settings.no}}', reason: r}": `"no"`,
 	} {
-		_, err := parse("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\nknown: ["+entry+"]"))
-		if got := fmt.Sprint(err); !strings.Contains(got, "line 4: known: entry 1: ") ||
-			!strings.Contains(got, want) {
+		_, err := parseTargetFile("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\nknown: ["+entry+"]"))
+		if got := fmt.Sprint(err); !strings.Contains(got, "line 4: known: entry 1: ") || !strings.Contains(got, want) {
 			t.Errorf("%s: got %v, want %q", entry, err, want)
 		}
 	}
@@ -71,7 +71,7 @@ func TestOnlyPlainWritesOfScyllaDBNeedClocksThatAgree(t *testing.T) {
 		settings[c.setting] = c.value
 		k, err := s.Known(settings)
 		if _, got := k.Faults["clock"]; err != nil || got != c.want {
-			t.Errorf("%+v: got %v, %v", c, k.Faults, err)
+			t.Errorf("%+v: got %v, %v; want clock listed: %t", c, k.Faults, err, c.want)
 		}
 	}
 }

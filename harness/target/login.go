@@ -15,26 +15,26 @@ import (
 	"cartwheel/internal/target/thirdparty"
 )
 
-// An opener connects a built-in client with the login for its node.
-type opener func(h Hello, l login.Login) (harness.Client, error)
+// A clientOpener connects a built-in client with the login for its node.
+type clientOpener func(h Hello, l login.Login) (harness.Client, error)
 
-// A secured protocol is a built-in one. It takes the settings of TLS, and some further ones.
-type secured struct {
-	able     harness.Abilities
-	settings []string
-	open     opener
-	logins   sync.Map // by settings, so that clients share sessions and files are read once
+// A securableProtocol is a built-in protocol. It takes the settings of TLS, and some further ones.
+type securableProtocol struct {
+	abilities harness.Abilities
+	settings  []string
+	open      clientOpener
+	logins    sync.Map // by settings, so that clients share sessions and files are read once
 
 	optional map[string][]string // functions, by the setting that must be "on" for them
-	rewrites []string            // as NAME=VALUE, see [secured.rewritingWith]
+	rewrites []string            // as NAME=VALUE, see [securableProtocol.withRewritingSettings]
 }
 
-func securable(able harness.Abilities, open opener, settings ...string) *secured {
-	return &secured{able: able, open: open, settings: append(settings, login.TLSSettings()...)}
+func newSecurableProtocol(able harness.Abilities, open clientOpener, settings ...string) *securableProtocol {
+	return &securableProtocol{abilities: able, open: open, settings: append(settings, login.TLSSettings()...)}
 }
 
-// offering adds functions that clients have only if a setting is "on".
-func (s *secured) offering(setting string, functions ...string) *secured {
+// withOptionalFunctions adds functions that clients have only if a setting is "on".
+func (s *securableProtocol) withOptionalFunctions(setting string, functions ...string) *securableProtocol {
 	if s.optional == nil {
 		s.optional = make(map[string][]string)
 	}
@@ -42,20 +42,21 @@ func (s *secured) offering(setting string, functions ...string) *secured {
 	return s
 }
 
-// rewritingWith names the settings under which an add reads a whole value and writes it back.
-func (s *secured) rewritingWith(settings ...string) *secured {
+// withRewritingSettings names the settings under which an add reads a whole value and writes it
+// back.
+func (s *securableProtocol) withRewritingSettings(settings ...string) *securableProtocol {
 	s.rewrites = settings
 	return s
 }
 
-var _ thirdparty.Securable = (*secured)(nil)
+var _ thirdparty.Securable = (*securableProtocol)(nil)
 
-func (s *secured) LoginSettings() []string { return s.settings }
+func (s *securableProtocol) LoginSettings() []string { return s.settings }
 
 // Able also reports invalid settings, so that they end a run before it starts.
-func (s *secured) Able(_ context.Context, h Hello) (harness.Abilities, error) {
+func (s *securableProtocol) Able(_ context.Context, h Hello) (harness.Abilities, error) {
 	_, err := s.login(h)
-	able := s.able
+	able := s.abilities
 	for _, setting := range slices.Sorted(maps.Keys(s.optional)) {
 		if h.Settings[setting] == "on" {
 			able.Can = append(slices.Clip(able.Can), s.optional[setting]...)
@@ -67,7 +68,7 @@ func (s *secured) Able(_ context.Context, h Hello) (harness.Abilities, error) {
 	return able, err
 }
 
-func (s *secured) Open(_ context.Context, h Hello) (harness.Client, error) {
+func (s *securableProtocol) Open(_ context.Context, h Hello) (harness.Client, error) {
 	l, err := s.login(h)
 	if err != nil {
 		return nil, err
@@ -75,7 +76,7 @@ func (s *secured) Open(_ context.Context, h Hello) (harness.Client, error) {
 	return s.open(h, l.For(h.Node))
 }
 
-func (s *secured) login(h Hello) (login.Login, error) {
+func (s *securableProtocol) login(h Hello) (login.Login, error) {
 	key := fmt.Sprintf("%q", h.Settings)
 	if l, known := s.logins.Load(key); known {
 		return l.(login.Login), nil
@@ -87,10 +88,10 @@ func (s *secured) login(h Hello) (login.Login, error) {
 	return l, err
 }
 
-// led is a protocol whose clients can tell whether their node is the leader.
-type led struct{ *secured }
+// leaderAwareProtocol is a protocol whose clients can tell whether their node is the leader.
+type leaderAwareProtocol struct{ *securableProtocol }
 
-func (l led) Leads(ctx context.Context, h Hello) (leads bool, err error) {
+func (l leaderAwareProtocol) Leads(ctx context.Context, h Hello) (leads bool, err error) {
 	c, err := l.Open(ctx, h)
 	if err != nil {
 		return false, err

@@ -24,12 +24,12 @@ func TestNoClientFollowsARedirect(t *testing.T) {
 					t.Error("another server got the request")
 				}))
 				defer other.Close()
+
 				node := httptest.NewServer(http.RedirectHandler(other.URL, status))
 				defer node.Close()
-				for _, settings := range []map[string]string{
-					{"user": "u", "password": "p"}, {"token": "t"},
-				} {
-					c, err := protocols()[name].Open(t.Context(), Hello{
+
+				for _, settings := range []map[string]string{{"user": "u", "password": "p"}, {"token": "t"}} {
+					c, err := builtinProtocols()[name].Open(t.Context(), Hello{
 						Address: node.Listener.Addr().String(), Workload: "register", Settings: settings,
 					})
 					if err != nil {
@@ -47,22 +47,23 @@ func TestNoClientFollowsARedirect(t *testing.T) {
 }
 
 // Cassandra answers plain text on a port with TLS by an alert, where Go's servers hang up.
-func TestAnAlertShowsThatTheNodeExpectsTLS(t *testing.T) {
+func TestAlertShowsThatTheNodeExpectsTLS(t *testing.T) {
 	node := httptest.NewUnstartedServer(http.NotFoundHandler())
 	node.Config.ErrorLog = log.New(io.Discard, "", 0)
 	node.Listener = alertingListener{node.Listener}
 	node.StartTLS()
 	defer node.Close()
+
 	address := node.Listener.Addr().String()
 	for _, name := range []string{"alternator", "cql", "etcd", "redis", "riak", "swift", "weaviate"} {
-		c, err := protocols()[name].Open(t.Context(), Hello{Address: address, Workload: "register"})
+		c, err := builtinProtocols()[name].Open(t.Context(), Hello{Address: address, Workload: "register"})
 		if err == nil {
 			_, err = c.Get(t.Context(), "k", harness.ReadOptions{})
 			_ = c.Close()
 		}
 		err = login.Login{}.Diagnose(t.Context(), address, err)
 		if !errors.Is(err, harness.ErrLogin) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: %v, want ErrLogin", name, err)
 		}
 	}
 }

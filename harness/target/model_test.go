@@ -2,16 +2,16 @@ package target
 
 import "testing"
 
-func TestATargetFileMayUseEllesModelNames(t *testing.T) {
-	s, err := parse("f.yaml", ".", "", []byte(`name: a
+func TestTargetFileMayUseEllesModelNames(t *testing.T) {
+	s, err := parseTargetFile("f.yaml", ".", "", []byte(`name: a
 port: 1
 client: x
 promises: :strong-session-snapshot-isolation
 settings: {mode: [safe, fast]}
 weaker: {mode=fast: PL-1}
 `))
-	if err != nil || s.Promise != "strong-session-snapshot-isolation" ||
-		s.Weaker[0].Promise != "read-uncommitted" {
-		t.Errorf("got %q and %v, %v", s.Promise, s.Weaker, err)
+	if err != nil || s.Promise != "strong-session-snapshot-isolation" || s.Weaker[0].Promise != "read-uncommitted" {
+		t.Errorf("got %q and %v, %v; want strong-session-snapshot-isolation and read-uncommitted",
+			s.Promise, s.Weaker, err)
 	}
 }

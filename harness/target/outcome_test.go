@@ -27,6 +27,7 @@ func fixedServer(t *testing.T, ends, answer string) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = l.Close() })
+
 	serve := func(c net.Conn) {
 		defer func() { _ = c.Close() }()
 		for in := bufio.NewReader(c); ; {
@@ -45,6 +46,7 @@ func fixedServer(t *testing.T, ends, answer string) string {
 			}
 		}
 	}
+
 	go func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			go serve(c)
@@ -60,6 +62,7 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 		closed = l.Addr().String()
 		_ = l.Close()
 	}
+
 	http := func(status, body string) string {
 		return "HTTP/1.1 " + status + "\r\nContent-Length: " + string(
 			rune('0'+len(body)/10),
@@ -67,6 +70,7 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 			rune('0'+len(body)%10),
 		) + "\r\n\r\n" + body
 	}
+
 	etcdAt := func(address string) harness.Client { return etcd.New(address, "register", false) }
 	redisAt := func(address string) harness.Client { return redis.New(address, "register") }
 	natsAt := func(address string) harness.Client { return nats.New(address, false) }
@@ -81,11 +85,13 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 		}
 		return client
 	}
+
 	moved := func(owner string) func(string) harness.Client {
 		return func(address string) harness.Client {
 			return redis.NewMember("n1", map[harness.NodeID]string{"n1": address, "n2": owner}, "register")
 		}
 	}
+
 	for _, c := range []struct {
 		name     string
 		open     func(string) harness.Client
@@ -95,8 +101,13 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 	}{
 		{"etcd refuses the connection", etcdAt, closed, true, true},
 		{"etcd breaks it", etcdAt, fixedServer(t, "}", ""), true, false},
-		{"etcd timed out", etcdAt, fixedServer(t, "}", http("503 Unavailable",
-			`{"message":"request timed out"}`)), true, false},
+		{
+			"etcd timed out",
+			etcdAt,
+			fixedServer(t, "}", http("503 Unavailable", `{"message":"request timed out"}`)),
+			true,
+			false,
+		},
 		{"etcd answers", etcdAt, fixedServer(t, "}", http("200 OK", `{}`)), false, false},
 		{"Redis refuses the connection", redisAt, closed, true, true},
 		{"Redis breaks it", redisAt, fixedServer(t, "v\r\n", ""), true, false},

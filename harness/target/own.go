@@ -16,42 +16,47 @@ const OwnName = "cartwheel"
 // Own returns the reference store.
 func Own() Store {
 	return Store{
-		Name:  OwnName,
-		Doc:   "the store of this repository, after the Dynamo paper",
-		Nodes: 5, Least: cartwheel.Replicas, Copies: cartwheel.Replicas,
-		Pods: &Pods{Image: docker.StoreImage, Options: func(r Run) docker.Options {
-			return docker.Options{
-				Command: cartwheel.Command(r.Store), Join: cartwheel.Join(r.Store),
-				Port: cartwheel.Port, AdminPort: cartwheel.AdminPort,
-				ClockFile: cartwheel.ClockFile, Wall: cartwheel.Wall,
-			}
-		}},
-		Simulate: func(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, error),
-			harness.Target,
-		) {
+		Name:   OwnName,
+		Doc:    "the store of this repository, after the Dynamo paper",
+		Nodes:  5,
+		Least:  cartwheel.Replicas,
+		Copies: cartwheel.Replicas,
+		Pods: &Pods{
+			Image: docker.StoreImage,
+			Options: func(r Run) docker.Options {
+				return docker.Options{
+					Command:   cartwheel.Command(r.Store),
+					Join:      cartwheel.Join(r.Store),
+					Port:      cartwheel.Port,
+					AdminPort: cartwheel.AdminPort,
+					ClockFile: cartwheel.ClockFile,
+					Wall:      cartwheel.Wall,
+				}
+			},
+		},
+		Simulate: func(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, error), harness.Target) {
 			if tier.Secure = true; cmp.Or(tier.Nodes, 5) != cartwheel.ReleasedNodes {
 				o.Release, o.Grown = "", false
 			}
+
 			reached := cartwheel.Seeded(sim.Names(tier.Seed)).On(o)
 			if tier.Wire.Round == 0 { // the monitor needs a total order of events
 				m := monitor.New(cartwheel.Configure(o))
 				tier.Watch = m.Watch
 				reached.Monitored(m.Flaws)
 			}
+
 			switch {
 			case o.Release != "":
 				tier.Watch = beforeStart(tier.Watch, func(s *sim.Seams) error {
 					return cartwheel.Inherit(o.Release, s.ID, s.FS, s.Dir)
 				})
 			case o.Grown:
-				tier.Watch = beforeStart(tier.Watch, func(s *sim.Seams) error {
-					return bootstrapAlone(o, s)
-				})
+				tier.Watch = beforeStart(tier.Watch, func(s *sim.Seams) error { return bootstrapAlone(o, s) })
 			}
-			fresh := func() (*sim.Cluster, error) {
-				return sim.NewStore(tier, cartwheel.Configure(o))
-			}
-			return fresh, reached
+
+			newCluster := func() (*sim.Cluster, error) { return sim.NewStore(tier, cartwheel.Configure(o)) }
+			return newCluster, reached
 		},
 		Connect: func(r Run) harness.Target { return cartwheel.New().On(r.Store) },
 	}
@@ -81,13 +86,15 @@ func bootstrapAlone(o harness.StoreOptions, s *sim.Seams) error {
 			s.Seeds = append(s.Seeds, m)
 		}
 	}
+
 	s.Members = nil
 	if _, err := s.FS.Stat(s.Dir); err == nil || len(members) == 0 || members[0].ID != s.ID {
 		return nil
 	}
-	alone := *s
-	alone.Members, alone.Seeds = members[:1], nil
-	p, err := sim.Store(cartwheel.Alone(o))(alone)
+
+	singleNode := *s
+	singleNode.Members, singleNode.Seeds = members[:1], nil
+	p, err := sim.Store(cartwheel.Alone(o))(singleNode)
 	if err != nil {
 		return err
 	}

@@ -22,12 +22,14 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	if len(c.Files) > 0 {
 		s = s.Attached()
 	}
-	f := *cmp.Or(s.project, &file{Damage: damage(s.Damage), Compose: &project{}})
-	c = f.compose(c)
-	f.Compose, f.Port, f.Data = &project{c.Files, c.Services, c.Without}, c.Port, c.Data
+
+	f := *cmp.Or(s.project, &targetFile{Damage: damageSpec(s.Damage), Compose: &composeSpec{}})
+	c = f.composeProject(c)
+	f.Compose, f.Port, f.Data = &composeSpec{c.Files, c.Services, c.Without}, c.Port, c.Data
 	s.project = &f
 	s.Admin.Membership = Admin{}.Membership // the file does not say how a node joins
 	s.Pods = &Pods{Composed: true}          // also after an error, which other options may avoid
+
 	if len(c.Files) == 0 {
 		return s, errors.New("no compose file is named")
 	}
@@ -40,6 +42,7 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	if len(c.Services) > 0 {
 		s.Roles = nil // flags override the target file
 	}
+
 	loaded, err := compose.Load(context.Background(), compose.Options{
 		Files: c.Files, Services: c.Services, Without: c.Without, Port: c.Port, Data: c.Data,
 		UsualPort: s.Port, Roles: s.Roles,
@@ -47,11 +50,12 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 	if err != nil {
 		return s, err
 	}
+
 	s.Name, s.Nodes, s.Variation.Sizes = cmp.Or(s.Name, loaded.Name), loaded.Nodes, nil
 	s.Layout = loaded.Layout
 	s.secrets.values = slices.Concat(s.secrets.values, loaded.Secrets)
 	options := func(r Run, project *docker.Project) docker.Options {
-		o := f.options(r)
+		o := f.containerOptions(r)
 		if project != nil {
 			own, first := *project, project.Services[0]
 			own.Startup = r.Terms.Pace.Startup
@@ -59,9 +63,11 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		}
 		return o
 	}
+
 	var project *docker.Project
 	s.Pods = &Pods{
-		Composed: true, Exclusive: loaded.Fixed,
+		Composed:  true,
+		Exclusive: loaded.Fixed,
 		Image: func(ctx context.Context, _ docker.Build) (string, error) {
 			images, err := loaded.Images(ctx)
 			if err != nil {
@@ -74,9 +80,11 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		},
 		Options: func(r Run) docker.Options { return options(r, project) },
 	}
+
 	if !loaded.InDoubt() {
 		return s, nil
 	}
+
 	s.Pods.Trial = func(ctx context.Context, r Run, complete func(*docker.Options)) error {
 		images, err := loaded.Images(ctx)
 		if err != nil {

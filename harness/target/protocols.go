@@ -16,30 +16,30 @@ import (
 	"cartwheel/internal/target/sqlclient"
 )
 
-// protocols returns the built-in protocols, by the names that files use.
-func protocols() map[string]Protocol {
+// builtinProtocols returns the built-in protocols, by the names that files use.
+func builtinProtocols() map[string]Protocol {
 	const user, password, token = login.User, login.Password, login.Token
 	natsLogin := []string{user, password, token, login.CredsFile, login.NKeyFile, login.TLSFirst}
 	all := harness.Abilities{Can: harness.Functions(), Decrements: true}
-	riakProtocol := securable(riak.Abilities(), openRiak, user, password)
-	weaviateProtocol := securable(weaviate.Abilities(), openWeaviate, token).
-		offering("fields", harness.GetFields, harness.PutFields)
-	etcdProtocol := securable(etcd.Abilities(), openEtcd, user, password, token)
+	riakProtocol := newSecurableProtocol(riak.Abilities(), openRiak, user, password)
+	weaviateProtocol := newSecurableProtocol(weaviate.Abilities(), openWeaviate, token).
+		withOptionalFunctions("fields", harness.GetFields, harness.PutFields)
+	etcdProtocol := newSecurableProtocol(etcd.Abilities(), openEtcd, user, password, token)
 	return map[string]Protocol{
 		"alternator":    Alternator(nil),
 		"cql":           CQL(nil),
 		"mysql":         sqlProtocol(sqlclient.MySQL()),
 		"postgres":      sqlProtocol(sqlclient.Postgres()),
-		"etcd":          led{etcdProtocol.offering("leases", harness.PutTTL)},
-		"k2v":           securable(k2v.Abilities(), openK2V, user, password),
-		"nats":          led{securable(nats.Abilities(), openNATS, natsLogin...)},
-		"redis":         led{securable(all, openRedis, user, password)},
-		"redis-cluster": led{securable(all, openRedisCluster, user, password)},
-		"riak":          riakProtocol.offering("local_reads", harness.GetLocal, harness.Owners),
+		"etcd":          leaderAwareProtocol{etcdProtocol.withOptionalFunctions("leases", harness.PutTTL)},
+		"k2v":           newSecurableProtocol(k2v.Abilities(), openK2V, user, password),
+		"nats":          leaderAwareProtocol{newSecurableProtocol(nats.Abilities(), openNATS, natsLogin...)},
+		"redis":         leaderAwareProtocol{newSecurableProtocol(all, openRedis, user, password)},
+		"redis-cluster": leaderAwareProtocol{newSecurableProtocol(all, openRedisCluster, user, password)},
+		"riak":          riakProtocol.withOptionalFunctions("local_reads", harness.GetLocal, harness.Owners),
 		"s3":            newS3Protocol(),
-		"swift":         securable(swift.Abilities(), openSwift, user, password, token, "account"),
-		"tarantool":     securable(tarantool.Abilities(), openTarantool, user, password),
-		"weaviate":      weaviateProtocol.offering("queries", harness.Owners, harness.Scan),
+		"swift":         newSecurableProtocol(swift.Abilities(), openSwift, user, password, token, "account"),
+		"tarantool":     newSecurableProtocol(tarantool.Abilities(), openTarantool, user, password),
+		"weaviate":      weaviateProtocol.withOptionalFunctions("queries", harness.Owners, harness.Scan),
 	}
 }
 
@@ -55,9 +55,7 @@ func openK2V(h Hello, l login.Login) (harness.Client, error) {
 }
 
 func openNATS(h Hello, l login.Login) (harness.Client, error) {
-	return nats.Open(nats.Options{
-		Address: h.Address, Direct: h.Settings["reads"] == "direct", Login: l,
-	}), nil
+	return nats.Open(nats.Options{Address: h.Address, Direct: h.Settings["reads"] == "direct", Login: l}), nil
 }
 
 func openRedis(h Hello, l login.Login) (harness.Client, error) {
@@ -83,9 +81,7 @@ func openSwift(h Hello, l login.Login) (harness.Client, error) {
 }
 
 func openTarantool(h Hello, l login.Login) (harness.Client, error) {
-	return tarantool.Open(tarantool.Options{
-		Address: h.Address, Workload: h.Workload, Login: l,
-	}), nil
+	return tarantool.Open(tarantool.Options{Address: h.Address, Workload: h.Workload, Login: l}), nil
 }
 
 func openWeaviate(h Hello, l login.Login) (harness.Client, error) {

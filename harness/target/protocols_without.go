@@ -4,4 +4,4 @@ package target
 
 // protocols returns none. The suites of the reference store are built with this tag, which saves
 // compiling about a hundred packages of third-party drivers.
-func protocols() map[string]Protocol { return nil }
+func builtinProtocols() map[string]Protocol { return nil }

@@ -40,23 +40,23 @@ func (s Store) Reproduce(name string, p Publication) string {
 	return s.Trial(name, secret.HideScript(p.Test))
 }
 
-// findings checks the publications that are findings.
-func (f *file) findings(all *problems) {
+// checkFindings checks the publications that are findings.
+func (f *targetFile) checkFindings(all *fieldProblems) {
 	for i, p := range f.Published {
 		at := fmt.Sprintf("published[%d]", i)
 		if p.ID == "" {
-			all.need(p == Publication{What: p.What, By: p.By, Source: p.Source, Test: p.Test}, at,
+			all.require(p == Publication{What: p.What, By: p.By, Source: p.Source, Test: p.Test}, at,
 				"a finding needs an id")
 			continue
 		}
-		all.need(nameOK.MatchString(p.ID), at+".id", "%q: letters, digits, '.', '-' and '_'", p.ID)
-		all.need(!slices.ContainsFunc(f.Published[:i], func(q Publication) bool {
+		all.require(namePattern.MatchString(p.ID), at+".id", "%q: letters, digits, '.', '-' and '_'", p.ID)
+		all.require(!slices.ContainsFunc(f.Published[:i], func(q Publication) bool {
 			return q.ID == p.ID
 		}), at+".id", "%q is used twice", p.ID)
-		all.need(p.Test != "" && p.Anomaly != "", at,
+		all.require(p.Test != "" && p.Anomaly != "", at,
 			"a finding needs a test, and the anomaly that the test must find")
 		for field, version := range map[string]string{".version": p.Version, ".fixed": p.Fixed} {
-			all.need(version == "" || versionOK.MatchString(version), at+field,
+			all.require(version == "" || versionPattern.MatchString(version), at+field,
 				"%q is not a version such as 3.5.21", version)
 		}
 	}

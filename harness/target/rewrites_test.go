@@ -15,8 +15,8 @@ func TestOnlyAddsThatRewriteAValueMayBeLost(t *testing.T) {
 		{"alternator", "isolation", "always", false},
 	} {
 		hello := Hello{Settings: map[string]string{c.setting: c.value}}
-		if able, err := protocols()[c.protocol].Able(t.Context(), hello); err != nil || able.Rewrites != c.want {
-			t.Errorf("%+v: got %+v, %v", c, able, err)
+		if able, err := builtinProtocols()[c.protocol].Able(t.Context(), hello); err != nil || able.Rewrites != c.want {
+			t.Errorf("%+v: got %+v, %v; want Rewrites = %v", c, able, err, c.want)
 		}
 	}
 }

@@ -15,13 +15,13 @@ import (
 )
 
 // s3Protocol is the API of Amazon S3.
-type s3Protocol struct{ *secured }
+type s3Protocol struct{ *securableProtocol }
 
 var _ thirdparty.Initializer = s3Protocol{}
 
 func newS3Protocol() s3Protocol {
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete, harness.Scan}}
-	return s3Protocol{securable(able, openS3, login.User, login.Password, login.Token, "region",
+	return s3Protocol{newSecurableProtocol(able, openS3, login.User, login.Password, login.Token, "region",
 		"bucket", s3client.IfMatch, s3client.IfNoneMatch)}
 }
 
@@ -33,7 +33,7 @@ func openS3(h Hello, l login.Login) (harness.Client, error) {
 
 // Able includes the conditional writes that the settings do not turn off.
 func (p s3Protocol) Able(ctx context.Context, h Hello) (harness.Abilities, error) {
-	able, err := p.secured.Able(ctx, h)
+	able, err := p.securableProtocol.Able(ctx, h)
 	for _, c := range []struct{ setting, function string }{
 		{s3client.IfMatch, harness.CAS}, {s3client.IfNoneMatch, harness.PutIfAbsent},
 	} {

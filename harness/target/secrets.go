@@ -15,12 +15,12 @@ import (
 // Secrets returns the passwords, tokens and keys that a user's target file contains or refers to,
 // which must be masked in all output. The error names the references whose variables are not set.
 func (s Store) Secrets() ([]string, error) {
-	return slices.Clone(s.secrets.values), s.secrets.unset
+	return slices.Clone(s.secrets.values), s.secrets.unsetErr
 }
 
 type fileSecrets struct {
-	values []string
-	unset  error
+	values   []string
+	unsetErr error
 }
 
 // secretsIn returns the secrets of a file. It does not need a valid one, because errors quote the
@@ -30,11 +30,11 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 	var texts []string
 	var walk func(field, name string, n *yamlfile.Node)
 	walk = func(field, name string, n *yamlfile.Node) {
-		words := textsOf(n)
+		words := listItems(n)
 		switch texts = append(texts, n.Text); {
 		case field == "settings" && secret.IsChoice(name, words):
 			return
-		case field == "attached" && secret.IsChoice(name, textsOf(root.Find("settings."+name))):
+		case field == "attached" && secret.IsChoice(name, listItems(root.Find("settings."+name))):
 			return
 		case n.Kind == yamlfile.Scalar && n.Text == AnyValue:
 		case slices.Contains([]string{"environment", "build", "files", "settings", "attached"}, field):
@@ -48,29 +48,33 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 				return
 			}
 		}
+
 		for _, item := range n.Items {
 			if item.Kind == yamlfile.List {
 				name = "command"
 			}
 			walk(field, name, item)
 		}
+
 		for _, name := range n.Names {
 			walk(field, name, n.Values[name])
 		}
 	}
+
 	for _, field := range root.Names {
 		if !slices.Contains([]string{"about", "meanings", "tried"}, field) &&
 			!strings.HasPrefix(field, "x-") { // what an anchor there holds is found where it is used
 			walk(field, field, root.Values[field])
 		}
 	}
-	unset := referred.Load(os.LookupEnv, texts...)
+
+	unsetErr := referred.Load(os.LookupEnv, texts...)
 	found.Include(slices.Collect(maps.Values(referred))...)
-	return fileSecrets{slices.Collect(maps.Values(found)), unset}
+	return fileSecrets{slices.Collect(maps.Values(found)), unsetErr}
 }
 
-// textsOf returns the items of a list, which may be nil.
-func textsOf(list *yamlfile.Node) (texts []string) {
+// listItems returns the items of a list, which may be nil.
+func listItems(list *yamlfile.Node) (texts []string) {
 	if list != nil {
 		for _, item := range list.Items {
 			texts = append(texts, item.Text)
@@ -79,15 +83,16 @@ func textsOf(list *yamlfile.Node) (texts []string) {
 	return texts
 }
 
-// resolved replaces the references to secrets in a text by the values of their variables.
-func resolved(text string) string {
+// resolveSecrets replaces the references to secrets in a text by the values of their variables.
+func resolveSecrets(text string) string {
 	set := secret.Set{}
 	_ = set.Load(os.LookupEnv, text) // [Store.Secrets] reports those that are not set
 	return set.Reveal(text)
 }
 
-// locateFiles makes the default paths of certificates and keys relative to a target file's folder.
-func locateFiles(settings []Setting, dir string) {
+// resolveCertificatePaths makes the default paths of certificates and keys relative to a target
+// file's folder.
+func resolveCertificatePaths(settings []Setting, dir string) {
 	locate := func(path *string) {
 		if *path != "" && !filepath.IsAbs(*path) && !strings.HasPrefix(*path, "${") {
 			*path = filepath.Join(dir, *path)

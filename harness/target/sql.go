@@ -13,5 +13,5 @@ func sqlProtocol(d sqlclient.Dialect) Protocol {
 	open := func(h Hello, l login.Login) (harness.Client, error) {
 		return sqlclient.New(d, h.Address, h.Workload, h.Settings, l)
 	}
-	return securable(sqlclient.Abilities(), open, login.User, login.Password)
+	return newSecurableProtocol(sqlclient.Abilities(), open, login.User, login.Password)
 }

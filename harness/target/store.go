@@ -60,7 +60,7 @@ type Store struct {
 	Connect func(r Run) harness.Target
 
 	secrets fileSecrets
-	project *file // its compose files, and what a target file adds to them
+	project *targetFile // its compose files, and what a target file adds to them
 }
 
 // Trial returns a command line that tests the store, with the extra arguments args. name is the
@@ -98,9 +98,7 @@ func (s Store) withDefaults(defaultOf func(Setting) string) Store {
 	s.Settings = slices.Clone(s.Settings)
 	for i, o := range s.Settings {
 		if value := defaultOf(o); value != "" {
-			others := slices.DeleteFunc(slices.Clone(o.Values), func(v string) bool {
-				return v == value
-			})
+			others := slices.DeleteFunc(slices.Clone(o.Values), func(v string) bool { return v == value })
 			s.Settings[i].Values = append([]string{value}, others...)
 		}
 	}
@@ -149,5 +147,4 @@ type Compose struct {
 
 // Simulate returns a function that makes a simulated cluster, and the target that connects to it.
 // Use both for one run only.
-type Simulate func(tier sim.Options, o harness.StoreOptions) (fresh func() (*sim.Cluster, error),
-	t harness.Target)
+type Simulate func(tier sim.Options, o harness.StoreOptions) (fresh func() (*sim.Cluster, error), t harness.Target)

@@ -28,20 +28,25 @@ type nodeContext struct {
 	members  map[harness.NodeID]string
 }
 
-// contextOf returns the template values of a node. members has the addresses (host:port) at which
-// nodes reach each other.
-func contextOf(n harness.NodeID, members map[harness.NodeID]string,
-	settings map[string]string,
-) nodeContext {
-	all := inOrder(members)
+// newNodeContext returns the template values of a node. members has the addresses (host:port) at
+// which nodes reach each other.
+func newNodeContext(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeContext {
+	all := sortedNodes(members)
 	i, previous := slices.Index(all, n), ""
 	if i > 0 {
-		previous = host(members[all[i-1]])
+		previous = hostOfAddress(members[all[i-1]])
 	}
+
 	return nodeContext{
-		Node: n, Number: 1 + i, Address: host(members[n]), Previous: previous,
-		First: host(members[all[0]]), Nodes: len(all), Others: len(all) - 1,
-		Settings: settings, members: members,
+		Node:     n,
+		Number:   1 + i,
+		Address:  hostOfAddress(members[n]),
+		Previous: previous,
+		First:    hostOfAddress(members[all[0]]),
+		Nodes:    len(all),
+		Others:   len(all) - 1,
+		Settings: settings,
+		members:  members,
 	}
 }
 
@@ -55,24 +60,22 @@ func (p nodeContext) Zones() int {
 
 // joiningContext returns the template values of a node that joins or leaves a running cluster.
 // First is the address of another member, and Previous is empty.
-func joiningContext(n harness.NodeID, members map[harness.NodeID]string,
-	settings map[string]string,
-) nodeContext {
-	p := contextOf(n, members, settings)
+func joiningContext(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeContext {
+	p := newNodeContext(n, members, settings)
 	p.Joining, p.Previous = true, ""
-	p.Number = p.number(n, p.Number-1)
-	if all := inOrder(members); all[0] == n && len(all) > 1 {
-		p.First = host(members[all[1]])
+	p.Number = p.nodeNumber(n, p.Number-1)
+	if all := sortedNodes(members); all[0] == n && len(all) > 1 {
+		p.First = hostOfAddress(members[all[1]])
 	}
 	return p
 }
 
-// A contextFunc is [contextOf] or [joiningContext].
+// A contextFunc is [newNodeContext] or [joiningContext].
 type contextFunc func(harness.NodeID, map[harness.NodeID]string, map[string]string) nodeContext
 
-// number returns the number of the i-th node. During membership changes it comes from the node's
-// name, so that n5 keeps the number 5.
-func (p nodeContext) number(n harness.NodeID, i int) int {
+// nodeNumber returns the number of the i-th node. During membership changes it comes from the
+// node's name, so that n5 keeps the number 5.
+func (p nodeContext) nodeNumber(n harness.NodeID, i int) int {
 	if digits, ok := strings.CutPrefix(string(n), "n"); ok && p.Joining {
 		if k, err := strconv.Atoi(digits); err == nil {
 			return k
@@ -81,14 +84,14 @@ func (p nodeContext) number(n harness.NodeID, i int) int {
 	return i + 1
 }
 
-// inOrder sorts nodes so that n2 comes before n10.
-func inOrder(members map[harness.NodeID]string) []harness.NodeID {
+// sortedNodes sorts nodes so that n2 comes before n10.
+func sortedNodes(members map[harness.NodeID]string) []harness.NodeID {
 	return slices.SortedFunc(maps.Keys(members), func(a, b harness.NodeID) int {
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 	})
 }
 
-func host(address string) string {
+func hostOfAddress(address string) string {
 	h, _, err := net.SplitHostPort(address)
 	if err != nil {
 		return address
@@ -98,36 +101,38 @@ func host(address string) string {
 
 // list repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it, and ZONE if
 // nodes have one. The default separator is a comma.
-func (p nodeContext) list(text string, between ...string) string { return p.each("", text, between) }
-
-// peers is [nodeContext.list] without this node.
-func (p nodeContext) peers(text string, between ...string) string {
-	return p.each(p.Node, text, between)
+func (p nodeContext) list(text string, separator ...string) string {
+	return p.repeatForNodes("", text, separator)
 }
 
-func (p nodeContext) each(except harness.NodeID, text string, between []string) string {
+// peers is [nodeContext.list] without this node.
+func (p nodeContext) peers(text string, separator ...string) string {
+	return p.repeatForNodes(p.Node, text, separator)
+}
+
+func (p nodeContext) repeatForNodes(except harness.NodeID, text string, separator []string) string {
 	var all []string
-	for i, n := range inOrder(p.members) {
+	for i, n := range sortedNodes(p.members) {
 		if n != except {
 			zone := cmp.Or(thirdparty.ZonesIn(p.Settings).Of(n), "ZONE")
-			all = append(all, strings.NewReplacer("NODE", string(n), "NUMBER", strconv.Itoa(p.number(n, i)),
-				"ADDRESS", host(p.members[n]), "ZONE", zone).Replace(text))
+			all = append(all, strings.NewReplacer("NODE", string(n), "NUMBER", strconv.Itoa(p.nodeNumber(n, i)),
+				"ADDRESS", hostOfAddress(p.members[n]), "ZONE", zone).Replace(text))
 		}
 	}
-	if len(between) > 0 {
-		return strings.Join(all, between[0])
+	if len(separator) > 0 {
+		return strings.Join(all, separator[0])
 	}
 	return strings.Join(all, ",")
 }
 
-func (p nodeContext) parse(text string) (*template.Template, error) {
-	return template.New("").Option("missingkey=error").Funcs(
-		template.FuncMap{"list": p.list, "peers": p.peers}).Parse(text)
+func (p nodeContext) parseTemplate(text string) (*template.Template, error) {
+	return template.New("").Option("missingkey=error").Funcs(template.FuncMap{"list": p.list, "peers": p.peers}).Parse(
+		text)
 }
 
-// fill executes a template for one node.
-func (p nodeContext) fill(text string) (string, error) {
-	t, err := p.parse(text)
+// render executes a template for one node.
+func (p nodeContext) render(text string) (string, error) {
+	t, err := p.parseTemplate(text)
 	if err != nil {
 		return "", fmt.Errorf("%s", strings.TrimPrefix(err.Error(), "template: "))
 	}
@@ -139,21 +144,21 @@ func (p nodeContext) fill(text string) (string, error) {
 	return b.String(), nil
 }
 
-// filled executes templates that are known to be valid, and resolves references to secrets.
-func (p nodeContext) filled(texts ...string) []string {
+// renderAll executes templates that are known to be valid, and resolves references to secrets.
+func (p nodeContext) renderAll(texts ...string) []string {
 	out := make([]string, len(texts))
 	for i, text := range texts {
-		s, err := p.fill(text)
+		s, err := p.render(text)
 		if err != nil {
 			s = text
 		}
-		out[i] = resolved(s)
+		out[i] = resolveSecrets(s)
 	}
 	return out
 }
 
-// withZones adds two zones to the settings of an example.
-func withZones(settings map[string]string) map[string]string {
+// withExampleZones adds two zones to the settings of an example.
+func withExampleZones(settings map[string]string) map[string]string {
 	return thirdparty.TemplateSettings(harness.Terms{Settings: settings, Zones: []string{"a", "b"}})
 }
 
@@ -165,6 +170,7 @@ func checkTemplate(text string, nodes int, settings []Setting) error {
 	for i := range nodes {
 		members[harness.NodeID(fmt.Sprintf("n%d", i+1))] = fmt.Sprintf("192.0.2.%d:1", i+1)
 	}
+
 	ways := []map[string]string{Defaults(settings)}
 	for _, s := range settings {
 		for _, value := range s.Values {
@@ -176,11 +182,12 @@ func checkTemplate(text string, nodes int, settings []Setting) error {
 			ways = append(ways, way)
 		}
 	}
-	ways = append(ways, withZones(Defaults(settings)))
-	for _, n := range inOrder(members) {
+
+	ways = append(ways, withExampleZones(Defaults(settings)))
+	for _, n := range sortedNodes(members) {
 		for _, way := range ways {
-			for _, at := range []contextFunc{contextOf, joiningContext} {
-				if _, err := at(n, members, way).fill(text); err != nil {
+			for _, at := range []contextFunc{newNodeContext, joiningContext} {
+				if _, err := at(n, members, way).render(text); err != nil {
 					return err
 				}
 			}

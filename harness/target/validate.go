@@ -16,158 +16,164 @@ import (
 	"cartwheel/internal/text/yamlfile"
 )
 
-// problems lists what is wrong with the fields of a file.
-type problems []problem
+// fieldProblems lists what is wrong with the fields of a file.
+type fieldProblems []fieldProblem
 
-type problem struct{ field, what string }
+type fieldProblem struct{ field, message string }
 
-func (p *problems) need(ok bool, field, format string, args ...any) {
+func (p *fieldProblems) require(ok bool, field, format string, args ...any) {
 	if !ok {
-		*p = append(*p, problem{field, fmt.Sprintf(format, args...)})
+		*p = append(*p, fieldProblem{field, fmt.Sprintf(format, args...)})
 	}
 }
 
 var (
-	nameOK    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,47}$`)
-	packageOK = regexp.MustCompile(`^[a-z0-9][a-z0-9+.-]+$`)
+	namePattern    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,47}$`)
+	packagePattern = regexp.MustCompile(`^[a-z0-9][a-z0-9+.-]+$`)
 )
 
 const nodesMax = 64
 
-// problems returns all problems of the fields.
-func (f *file) problems() (all problems) {
-	all.need(nameOK.MatchString(f.Name), "name",
+// validate returns all problems of the fields.
+func (f *targetFile) validate() (all fieldProblems) {
+	all.require(namePattern.MatchString(f.Name), "name",
 		"%q: a name has 1 to 48 letters, digits, '.', '-' and '_', and begins with a letter or digit", f.Name)
 	known := strings.Join(protocolNames(), ", ")
-	all.need(len(f.Client) > 0 || f.Protocol != "", "client",
+	all.require(len(f.Client) > 0 || f.Protocol != "", "client",
 		"no client for the store: name a program, or one of the protocols %s", known)
-	all.need(len(f.Client) == 0 || f.Protocol == "", "protocol", "set either client or protocol")
-	all.need(f.Protocol == "" || slices.Contains(protocolNames(), f.Protocol), "protocol",
+	all.require(len(f.Client) == 0 || f.Protocol == "", "protocol", "set either client or protocol")
+	all.require(f.Protocol == "" || slices.Contains(protocolNames(), f.Protocol), "protocol",
 		"unknown protocol %q: choose one of %s", f.Protocol, known)
 	for name, values := range f.Settings {
-		all.need(len(values) > 0 && values[0] != AnyValue, "settings."+name,
+		all.require(len(values) > 0 && values[0] != AnyValue, "settings."+name,
 			"list its values, beginning with the default")
 	}
+
 	for name := range f.Meanings {
-		all.need(f.Settings[name] != nil, "meanings", "there is no setting %q", name)
+		all.require(f.Settings[name] != nil, "meanings", "there is no setting %q", name)
 	}
-	for field, defaults := range map[string]map[string]string{
-		"attached": f.Attached, "own-image": f.OwnImage,
-	} {
+
+	for field, defaults := range map[string]map[string]string{"attached": f.Attached, "own-image": f.OwnImage} {
 		for name, value := range defaults {
-			all.need(Setting{Values: f.Settings[name]}.Allows(value), field+"."+name,
+			all.require(Setting{Values: f.Settings[name]}.Allows(value), field+"."+name,
 				"%q is not a value of the setting %q", value, name)
 		}
 	}
+
 	for setting, promise := range f.Weaker {
 		name, _, ok := strings.Cut(setting, "=")
-		all.need(ok && f.Settings[name] != nil, "weaker", "%q: write NAME=VALUE of a setting", setting)
+		all.require(ok && f.Settings[name] != nil, "weaker", "%q: write NAME=VALUE of a setting", setting)
 		_, err := harness.ParsePromise(promise)
-		all.need(err == nil, "weaker", "%v", err)
+		all.require(err == nil, "weaker", "%v", err)
 	}
+
 	f.checkClaims(&all)
-	f.container(&all)
+	f.checkContainer(&all)
 	f.checkDamage(&all)
-	f.Crashes.Check(func(field string, err error) { all.need(false, "crashes."+field, "%v", err) })
-	f.variation(func(field string, err error) { all.need(false, field, "%v", err) })
+	f.Crashes.Check(func(field string, err error) { all.require(false, "crashes."+field, "%v", err) })
+	f.parseVariation(func(field string, err error) { all.require(false, field, "%v", err) })
 	crash.CheckEvents(f.Events, func(name string, err error) {
-		all.need(false, "events."+name, "%v", err)
+		all.require(false, "events."+name, "%v", err)
 	})
-	f.module(&all)
+	f.checkModule(&all)
 	f.checkLocal(&all)
-	f.templates(&all)
-	f.findings(&all)
-	for _, t := range f.times(new(Pace)) {
+	f.checkTemplates(&all)
+	f.checkFindings(&all)
+
+	for _, t := range f.timeFields(new(Pace)) {
 		_, err := t.duration(Defaults(f.settings()))
-		all.need(err == nil, t.name, "%v", err)
+		all.require(err == nil, t.name, "%v", err)
 	}
 	return all
 }
 
-// container validates the fields that say how nodes are started.
-func (f *file) container(all *problems) {
-	all.need(f.Image == "" || len(f.Packages) == 0, "packages", "set either image or packages")
-	all.need(f.startable() || len(f.Command) == 0, "command",
-		"it needs an image, Debian packages or a Go module")
-	all.need(len(f.Packages) == 0 || len(f.Command) > 0, "packages",
-		"a command is needed to start the store")
+// checkContainer validates the fields that say how nodes are started.
+func (f *targetFile) checkContainer(all *fieldProblems) {
+	all.require(f.Image == "" || len(f.Packages) == 0, "packages", "set either image or packages")
+	all.require(f.isStartable() || len(f.Command) == 0, "command", "it needs an image, Debian packages or a Go module")
+	all.require(len(f.Packages) == 0 || len(f.Command) > 0, "packages", "a command is needed to start the store")
 	for i, p := range f.Packages {
-		all.need(packageOK.MatchString(p), fmt.Sprintf("packages[%d]", i),
+		all.require(packagePattern.MatchString(p), fmt.Sprintf("packages[%d]", i),
 			"%q is not the name of a Debian package", p)
 	}
-	all.need(f.OldestVersion == "" || semver.IsValid(moduleVersion(f.OldestVersion)), "oldest-version",
+
+	all.require(f.OldestVersion == "" || semver.IsValid(moduleVersion(f.OldestVersion)), "oldest-version",
 		"%q: want a version such as 6.0", f.OldestVersion)
-	all.need(f.Nodes >= 0 && f.Nodes <= nodesMax, "nodes", "%d: want 1 to %d", f.Nodes, nodesMax)
+	all.require(f.Nodes >= 0 && f.Nodes <= nodesMax, "nodes", "%d: want 1 to %d", f.Nodes, nodesMax)
 	usual := cmp.Or(f.Nodes, defaultNodes)
-	all.need(f.Least >= 0 && f.Least <= max(0, usual), "least",
-		"%d: want 1 to the number of nodes, %d",
+	all.require(f.Least >= 0 && f.Least <= max(0, usual), "least", "%d: want 1 to the number of nodes, %d",
 		f.Least, usual)
-	all.need(f.Port >= 1 && f.Port <= 65535 || f.Port == 0 && f.Compose != nil, "port",
+	all.require(f.Port >= 1 && f.Port <= 65535 || f.Port == 0 && f.Compose != nil, "port",
 		"%d: want the clients' TCP port, 1 to 65535", f.Port)
-	all.need(f.Data == "" || strings.HasPrefix(f.Data, "/") && f.Data != "/", "data",
+	all.require(f.Data == "" || strings.HasPrefix(f.Data, "/") && f.Data != "/", "data",
 		"%q: want the absolute path of a directory in the container", f.Data)
-	all.need(f.Pauses == "" || f.Pauses == "all" || f.Pauses == "main", "pauses",
+	all.require(f.Pauses == "" || f.Pauses == "all" || f.Pauses == "main", "pauses",
 		"%q: want all (every process of a node) or main (the container's first one)", f.Pauses)
+
 	for path := range f.Files {
-		all.need(strings.HasPrefix(path, "/") && !strings.HasSuffix(path, "/"), "files",
+		all.require(strings.HasPrefix(path, "/") && !strings.HasSuffix(path, "/"), "files",
 			"%q: want the absolute path of a file in the container", path)
 	}
 }
 
-// module checks the program that is built from a Go module.
-func (f *file) module(all *problems) {
-	all.need(f.Program == "" || nameOK.MatchString(f.Program), "program",
+// checkModule checks the program that is built from a Go module.
+func (f *targetFile) checkModule(all *fieldProblems) {
+	all.require(f.Program == "" || namePattern.MatchString(f.Program), "program",
 		"%q: want a file name without a directory", f.Program)
-	if f.local() != "" {
-		all.need(len(f.Command) > 0, "command", "it is needed to start the program")
+	if f.localProgramPath() != "" {
+		all.require(len(f.Command) > 0, "command", "it is needed to start the program")
 		return
 	}
 	if f.Module == "" {
-		all.need(f.Program == "", "program", "it needs the field module")
-		all.need(len(f.Tags) == 0, "tags", "they need the field module")
+		all.require(f.Program == "", "program", "it needs the field module")
+		all.require(len(f.Tags) == 0, "tags", "they need the field module")
 		return
 	}
+
 	path, version, pinned := strings.Cut(f.Module, "@")
 	err := module.CheckImportPath(path)
-	all.need(err == nil, "module", "%v", err)
-	all.need(version != "" || !pinned && len(f.Packages) > 0, "module",
-		"the version is missing: write %s@v1.2.3", path)
-	all.need(f.Image == "" && f.Build == nil, "module", "set either image or module")
-	all.need(len(f.Command) > 0, "module", "a command is needed to start its program")
+	all.require(err == nil, "module", "%v", err)
+	all.require(version != "" || !pinned && len(f.Packages) > 0, "module", "the version is missing: write %s@v1.2.3",
+		path)
+	all.require(f.Image == "" && f.Build == nil, "module", "set either image or module")
+	all.require(len(f.Command) > 0, "module", "a command is needed to start its program")
 }
 
-// templates checks all texts that may contain templates.
-func (f *file) templates(all *problems) {
+// checkTemplates checks all texts that may contain templates.
+func (f *targetFile) checkTemplates(all *fieldProblems) {
 	nodes, settings := min(max(f.Nodes, defaultNodes), nodesMax), f.settings()
-	fills := func(field string, texts ...string) {
+	checkTemplates := func(field string, texts ...string) {
 		for _, text := range texts {
 			err := checkTemplate(text, nodes, settings)
-			all.need(err == nil, field, "%v", err)
+			all.require(err == nil, field, "%v", err)
 		}
 	}
 	for _, text := range f.Files {
-		fills("files", text)
+		checkTemplates("files", text)
 	}
+
 	for name, text := range f.Environment {
-		fills("environment."+name, text)
+		checkTemplates("environment."+name, text)
 	}
-	fills("entrypoint", f.Entrypoint...)
-	fills("command", f.Command...)
-	fills("ready", f.Ready...)
-	fills("quiescent", f.Quiescent...)
-	f.checkAdmin(all, fills)
-	f.SSH.check(all, fills)
+
+	checkTemplates("entrypoint", f.Entrypoint...)
+	checkTemplates("command", f.Command...)
+	checkTemplates("ready", f.Ready...)
+	checkTemplates("quiescent", f.Quiescent...)
+	f.checkAdmin(all, checkTemplates)
+	f.SSH.check(all, checkTemplates)
 	for i, command := range f.Once {
-		all.need(len(command) > 0, fmt.Sprintf("once[%d]", i), "the command is empty")
-		fills(fmt.Sprintf("once[%d]", i), command...)
+		all.require(len(command) > 0, fmt.Sprintf("once[%d]", i), "the command is empty")
+		checkTemplates(fmt.Sprintf("once[%d]", i), command...)
 	}
 }
 
-// withLines joins problems into one error, and adds line numbers. A missing field has no line.
-func withLines(root *yamlfile.Node, all problems) error {
+// errorWithLineNumbers joins problems into one error, and adds line numbers. A missing field has no
+// line.
+func errorWithLineNumbers(root *yamlfile.Node, all fieldProblems) error {
 	errs := make([]error, len(all))
 	for i, p := range all {
-		errs[i] = fmt.Errorf("%s: %s", p.field, p.what)
+		errs[i] = fmt.Errorf("%s: %s", p.field, p.message)
 		if node := root.Find(p.field); node != nil {
 			errs[i] = fmt.Errorf("line %d: %w", node.Line, errs[i])
 		}

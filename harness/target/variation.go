@@ -19,38 +19,39 @@ type Variation struct {
 // varyNodes is the name in a file's "vary" that stands for the size of the cluster.
 const varyNodes = "nodes"
 
-// variation returns the fields "value-limit" and "vary", and reports their problems.
-func (f *file) variation(bad func(field string, err error)) (v Variation) {
+// parseVariation returns the fields "value-limit" and "vary", and reports their problems.
+func (f *targetFile) parseVariation(reportProblem func(field string, err error)) (v Variation) {
 	if f.ValueLimit != "" {
 		size, ok := engine.ParseSize(f.ValueLimit)
 		if !ok || size == 0 {
-			bad("value-limit", fmt.Errorf("%q: want a size such as 400KB or 1MiB", f.ValueLimit))
+			reportProblem("value-limit", fmt.Errorf("%q: want a size such as 400KB or 1MiB", f.ValueLimit))
 		}
 		v.ValueLimit = int(min(size, engine.ValueMax))
 	}
+
 	settings := f.settings()
 	for _, name := range slices.Sorted(maps.Keys(f.Vary)) {
 		field, values := "vary."+name, f.Vary[name]
 		i := slices.IndexFunc(settings, func(s Setting) bool { return s.Name == name })
 		switch {
 		case len(values) == 0:
-			bad(field, fmt.Errorf("list the values to choose from, as in %s: [3, 5]", varyNodes))
+			reportProblem(field, fmt.Errorf("list the values to choose from, as in %s: [3, 5]", varyNodes))
 		case name == varyNodes:
 			for _, value := range values {
 				n, err := strconv.Atoi(value)
 				if err != nil || n < max(1, f.Least) || n > nodesMax {
-					bad(field, fmt.Errorf("%q: want %d to %d", value, max(1, f.Least), nodesMax))
+					reportProblem(field, fmt.Errorf("%q: want %d to %d", value, max(1, f.Least), nodesMax))
 				}
 				v.Sizes = append(v.Sizes, n)
 			}
 		case i < 0:
-			bad(field, fmt.Errorf("it is neither %q nor one of the settings", varyNodes))
+			reportProblem(field, fmt.Errorf("it is neither %q nor one of the settings", varyNodes))
 		default:
 			for _, value := range values {
 				if _, weak := f.Weaker[name+"="+value]; weak {
-					bad(field, fmt.Errorf("%q weakens the store's guarantees, see \"weaker\"", value))
+					reportProblem(field, fmt.Errorf("%q weakens the store's guarantees, see \"weaker\"", value))
 				} else if !settings[i].Allows(value) {
-					bad(field, fmt.Errorf("%q is not a value of this setting", value))
+					reportProblem(field, fmt.Errorf("%q is not a value of this setting", value))
 				}
 			}
 			if v.Values == nil {

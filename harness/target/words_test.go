@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestACommandIsNotSplitInsideATemplate(t *testing.T) {
+func TestCommandIsNotSplitInsideATemplate(t *testing.T) {
 	arguments := [][2]string{
 		{`serve`, `serve`},
 		{`'a b'`, `a b`},
@@ -19,10 +19,11 @@ func TestACommandIsNotSplitInsideATemplate(t *testing.T) {
 		{`{{if (eq .Number 1)}}--first{{end}}`, `{{if (eq .Number 1)}}--first{{end}}`},
 		{`{{.Node|print}}`, `{{.Node|print}}`},
 	}
+
 	for seed := range uint64(200) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		var line string
-		var got, want words
+		var got, want commandWords
 		for range 1 + r.IntN(9) {
 			argument := arguments[r.IntN(len(arguments))]
 			line, want = line+" "+argument[0], append(want, argument[1])
@@ -31,14 +32,15 @@ func TestACommandIsNotSplitInsideATemplate(t *testing.T) {
 			t.Fatalf("seed %d: %s gives %q, %v", seed, line, got, err)
 		}
 	}
+
 	for line, want := range map[string]string{
 		`a "{{list \"NODE\"}}"`:            `[a {{list "NODE"}}] <nil>`,
 		`a {{if .Joining}}--join b{{end}}`: "write the command as a list",
 		`a {{ .Node }} > log`:              "it runs without a shell",
 	} {
-		var w words
+		var w commandWords
 		if err := w.UnmarshalText([]byte(line)); !strings.Contains(fmt.Sprint(w, err), want) {
-			t.Errorf("%s: got %q, %v", line, w, err)
+			t.Errorf("%s: got %q, %v; want %q", line, w, err, want)
 		}
 	}
 }

@@ -20,17 +20,17 @@ func (z *zoneList) UnmarshalText(text []byte) error {
 	return err
 }
 
-// zones returns the names of the zones, separated by spaces.
-func (p *claimParser) zones(list zoneList) string {
+// parseZones returns the names of the zones, separated by spaces.
+func (p *claimParser) parseZones(list zoneList) string {
 	for _, item := range list {
 		if !strings.Contains(item, "{{") {
 			if err := thirdparty.CheckZoneName(item); err != nil {
-				p.need(false, "zones", "%v", err)
+				p.require(false, "zones", "%v", err)
 				return ""
 			}
 		}
 	}
-	zones, err := thirdparty.ParseZones(p.text("zones", strings.Join(list, ",")))
-	p.need(err == nil, "zones", "%v", err)
+	zones, err := thirdparty.ParseZones(p.renderText("zones", strings.Join(list, ",")))
+	p.require(err == nil, "zones", "%v", err)
 	return strings.Join(zones, " ")
 }

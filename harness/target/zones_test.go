@@ -17,7 +17,7 @@ func TestTemplatesKnowTheZones(t *testing.T) {
 		" of 0: n1=ZONE,n2=ZONE,n5=ZONE": nil,
 	} {
 		settings := thirdparty.TemplateSettings(harness.Terms{Zones: zones})
-		if got, err := joiningContext("n5", members, settings).fill(text); got != want {
+		if got, err := joiningContext("n5", members, settings).render(text); got != want {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}
@@ -28,6 +28,7 @@ func TestCassandraPromisesLessAtLocalLevelsInSeveralDatacenters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	two := harness.Zones{"a", "b"}
 	for _, c := range []struct {
 		level, datacenters string
@@ -48,7 +49,7 @@ func TestCassandraPromisesLessAtLocalLevelsInSeveralDatacenters(t *testing.T) {
 		r := got.Replication
 		if text := fmt.Sprintf("%s %s %t %d %d %d %s", got.Model, got.Listings.Promise, got.LocalQuorum,
 			r.N, r.Zones, r.WPerZone, got.Availability); text != c.want || err != nil {
-			t.Errorf("%+v: got %s, %v", c, text, err)
+			t.Errorf("%+v: got %s, %v; want %s", c, text, err, c.want)
 		}
 	}
 }
@@ -68,7 +69,7 @@ func TestZonesThatCouldBeMisreadAreRefusedWithTheirLine(t *testing.T) {
 		"a b":                           "<a b>",
 		`'{{if eq "x" "x"}}a b{{end}}'`: "<a b>",
 	} {
-		s, err := parse("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\nzones: "+zones))
+		s, err := parseTargetFile("f", t.TempDir(), "", []byte("name: a\nport: 1\nclient: c\nzones: "+zones))
 		got := fmt.Sprint(err)
 		if err == nil {
 			claims, _ := s.Claims(nil)

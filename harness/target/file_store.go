@@ -19,7 +19,7 @@ const defaultNodes = 3
 const paceMax = time.Hour
 
 // settings lists the settings in the file, sorted by name.
-func (f *file) settings() []Setting {
+func (f *targetFile) settings() []Setting {
 	var all []Setting
 	for _, name := range slices.Sorted(maps.Keys(f.Settings)) {
 		all = append(all, Setting{
@@ -36,50 +36,70 @@ func modelNamed(name string) harness.Promise {
 	return model
 }
 
-// store returns the store that a valid file describes. An empty version means the file's own.
-func (f *file) store(dir, version string) (Store, error) {
+// toStore returns the store that a valid file describes. An empty version means the file's own.
+func (f *targetFile) toStore(dir, version string) (Store, error) {
 	s := Store{
-		Name: f.Name, Doc: f.About, Promise: modelNamed(f.Promises),
-		Nodes: f.Nodes, Least: max(1, f.Least), Port: f.Port, Settings: f.settings(),
-		Tried: f.Tried, Untried: f.Untried, Damage: docker.Damage(f.Damage),
-		SSH: f.SSH.commands(), Published: f.Published, Crashes: f.Crashes,
-		Prepare: f.Prepare, Ready: f.Ready, Quiescent: f.Quiescent, Admin: f.admin(),
-		Claims: f.claims, Known: f.known, Roles: f.Roles,
+		Name:      f.Name,
+		Doc:       f.About,
+		Promise:   modelNamed(f.Promises),
+		Nodes:     f.Nodes,
+		Least:     max(1, f.Least),
+		Port:      f.Port,
+		Settings:  f.settings(),
+		Tried:     f.Tried,
+		Untried:   f.Untried,
+		Damage:    docker.Damage(f.Damage),
+		SSH:       f.SSH.commands(),
+		Published: f.Published,
+		Crashes:   f.Crashes,
+		Prepare:   f.Prepare,
+		Ready:     f.Ready,
+		Quiescent: f.Quiescent,
+		Admin:     f.adminCommands(),
+		Claims:    f.claims,
+		Known:     f.knownFailures,
+		Roles:     f.Roles,
 	}
+
 	if c, _ := f.claims(Defaults(s.Settings)); c.Model != "" { // the file is valid
 		s.Promise = c.Model
 	}
+
 	s.Crashes.Events = f.Events
 	for _, setting := range slices.Sorted(maps.Keys(f.Weaker)) {
 		s.Weaker = append(s.Weaker, Weaker{setting, modelNamed(f.Weaker[setting])})
 	}
-	s.Variation = f.variation(func(string, error) {}) // the file is valid
+
+	s.Variation = f.parseVariation(func(string, error) {}) // the file is valid
 	if s.Nodes == 0 {
 		s.Nodes = defaultNodes
 	}
 	if f.Startup+f.Timeout+f.Notice+f.Settle+f.Tombstones != "" {
 		s.Pace = f.pace
 	}
+
 	if len(f.Client) > 0 {
 		for i, word := range f.Client {
-			f.Client[i] = resolved(word)
+			f.Client[i] = resolveSecrets(word)
 		}
 		s.Protocol = Program(f.Client, dir)
 	} else {
-		s.Protocol = protocols()[f.Protocol]
-		locateFiles(s.Settings, dir)
+		s.Protocol = builtinProtocols()[f.Protocol]
+		resolveCertificatePaths(s.Settings, dir)
 	}
-	origin, err := f.source(version)
-	origin.locate(f, dir)
+
+	origin, err := f.imageSource(version)
+	origin.addLocalSources(f, dir)
 	if err != nil {
 		return Store{}, err
 	}
-	if f.startable() {
-		s.Pods = &Pods{Image: origin.build, Options: f.options, Version: origin.version}
+	if f.isStartable() {
+		s.Pods = &Pods{Image: origin.build, Options: f.containerOptions, Version: origin.storeVersion}
 	}
+
 	if f.Compose != nil {
 		for i, name := range f.Compose.Files {
-			f.Compose.Files[i] = from(dir, name)
+			f.Compose.Files[i] = resolvePath(dir, name)
 		}
 		s.project = f
 		return s.WithCompose(Compose{})
@@ -93,7 +113,7 @@ type timeField struct {
 	value      *time.Duration
 }
 
-func (f *file) times(p *Pace) []timeField {
+func (f *targetFile) timeFields(p *Pace) []timeField {
 	return []timeField{
 		{"startup", f.Startup, &p.Startup},
 		{"timeout", f.Timeout, &p.Timeout},
@@ -104,8 +124,8 @@ func (f *file) times(p *Pace) []timeField {
 }
 
 // pace returns the store's time limits for the given settings.
-func (f *file) pace(settings map[string]string) (p Pace, err error) {
-	for _, t := range f.times(&p) {
+func (f *targetFile) pace(settings map[string]string) (p Pace, err error) {
+	for _, t := range f.timeFields(&p) {
 		if *t.value, err = t.duration(settings); err != nil {
 			return p, fmt.Errorf("%s: %w", t.name, err)
 		}
@@ -118,10 +138,12 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 	if t.text == "" {
 		return 0, nil
 	}
-	text, err := nodeContext{Settings: settings}.fill(t.text)
+
+	text, err := nodeContext{Settings: settings}.render(t.text)
 	if err != nil {
 		return 0, err
 	}
+
 	d, err := parseDuration(text)
 	most := paceMax
 	if t.name == "tombstones" { // runs do not wait this long
@@ -133,27 +155,35 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 	return d, nil
 }
 
-// optionsAt returns the container options of the store's nodes. They override those of the image.
-func (f *file) optionsAt(at contextFunc, r Run) docker.Options {
+// containerOptionsWith returns the container options of the store's nodes. They override those of
+// the image.
+func (f *targetFile) containerOptionsWith(at contextFunc, r Run) docker.Options {
 	settings := thirdparty.TemplateSettings(r.Terms)
-	o := docker.Options{Port: f.Port, Data: f.Data, Direct: f.Direct, Custom: &docker.Custom{
-		User: f.User, MainAlone: f.Pauses == "main",
-		Env: func(n harness.NodeID, all map[harness.NodeID]string) (env []string) {
-			p := at(n, all, settings)
-			for _, name := range slices.Sorted(maps.Keys(f.Environment)) {
-				env = append(env, name+"="+p.filled(f.Environment[name])[0])
-			}
-			return env
+	o := docker.Options{
+		Port:   f.Port,
+		Data:   f.Data,
+		Direct: f.Direct,
+		Custom: &docker.Custom{
+			User:      f.User,
+			MainAlone: f.Pauses == "main",
+			Env: func(n harness.NodeID, all map[harness.NodeID]string) (env []string) {
+				p := at(n, all, settings)
+				for _, name := range slices.Sorted(maps.Keys(f.Environment)) {
+					env = append(env, name+"="+p.renderAll(f.Environment[name])[0])
+				}
+				return env
+			},
+			Files: func(n harness.NodeID, all map[harness.NodeID]string) map[string]string {
+				files := make(map[string]string, len(f.Files))
+				for path, text := range f.Files {
+					files[path] = at(n, all, settings).renderAll(text)[0]
+				}
+				return files
+			},
+			Ready: at.command(f.Ready, settings),
 		},
-		Files: func(n harness.NodeID, all map[harness.NodeID]string) map[string]string {
-			files := make(map[string]string, len(f.Files))
-			for path, text := range f.Files {
-				files[path] = at(n, all, settings).filled(text)[0]
-			}
-			return files
-		},
-		Ready: at.command(f.Ready, settings),
-	}}
+	}
+
 	o.Damage = docker.Damage(f.Damage)
 	if f.Restart != "" && f.Restart != "no" {
 		o.Custom.RestartFor = r.Terms.Pace.Startup
@@ -164,6 +194,7 @@ func (f *file) optionsAt(at contextFunc, r Run) docker.Options {
 	if len(f.Command) > 0 {
 		o.Command = at.command(f.Command, settings)
 	}
+
 	for _, step := range f.Once {
 		o.Custom.Once = append(o.Custom.Once, at.command(step, settings))
 	}
