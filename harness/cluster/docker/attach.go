@@ -49,14 +49,14 @@ type Attachment struct {
 // A killed node loses its network namespace and may restart with other addresses, so call Address
 // and Inside again after a restart.
 type Attached struct {
-	abilities
+	attachedCapabilities
 	thirdPartyDisks
-	guests *guests
+	cluster *attachedCluster
 }
 
-// powers are the operations that work on any third-party store. Disk faults are separate, see
-// [thirdPartyDisks].
-type powers interface {
+// thirdPartyCapabilities are the operations that work on any third-party store. Disk faults are
+// separate, see [thirdPartyDisks].
+type thirdPartyCapabilities interface {
 	harness.Cluster
 	harness.Partitioner
 	harness.Pauser
@@ -71,8 +71,8 @@ type powers interface {
 	CheckListening(ctx context.Context, n harness.NodeID) error
 }
 
-// abilities are the operations that attached containers support.
-type abilities interface{ powers }
+// attachedCapabilities are the operations that attached containers support.
+type attachedCapabilities interface{ thirdPartyCapabilities }
 
 // A Container is a node of an [Attached] cluster.
 type Container struct {
@@ -86,83 +86,94 @@ type Container struct {
 // Attach finds the nodes and returns a cluster that is not started. It changes nothing, except
 // that it undoes the faults that a killed run has left on the nodes.
 func Attach(ctx context.Context, a Attachment) (*Attached, error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
 	defer func() { _ = cli.Close() }()
-	all, nodes, err := find(ctx, cli, a)
-	if err == nil && abandoned(nodes, all) {
+
+	all, nodes, err := findContainers(ctx, cli, a)
+	if err == nil && hasAbandonedSidecar(nodes, all) {
 		if _, err = clean(ctx, cli, Stale); err == nil {
-			all, nodes, err = find(ctx, cli, a)
+			all, nodes, err = findContainers(ctx, cli, a)
 		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
+
 	nodes, assigned, err := assignRoles(nodes, a)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
 	if len(assigned.DataRoles()) == 0 {
-		assigned.DataOutside = dataOutside(nodes, all)
+		assigned.DataOutside = otherServicesWithData(nodes, all)
 	}
-	port, err := portOf(nodes, a.Port)
-	err = errors.Join(inject.CheckName("run", a.Run), attachable(nodes), free(nodes, all), err)
+
+	port, err := chooseStorePort(nodes, a.Port)
+	err = errors.Join(inject.CheckName("run", a.Run), checkAttachable(nodes), checkNotAttached(nodes, all), err)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
-	here, err := localsOf(ctx, cli)
+
+	local, err := inspectLocalNetwork(ctx, cli)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
-	g := &guests{
+
+	c := &attachedCluster{
 		Cluster: newCluster(Options{
 			Run: a.Run, Nodes: len(nodes), Port: port,
 			Capture: a.Capture, HostImage: a.HostImage, Logger: a.Logger,
 		}.withDefaults(), assigned),
-		found: nodes, here: here, refused: refusals(nodes, all),
-		common: shared(nodes)[0].network, meet: sharedNetworkIDs(nodes),
+		containers:     nodes,
+		local:          local,
+		refused:        unsupportedFaults(nodes, all),
+		commonNetwork:  sharedEndpoints(nodes)[0].network,
+		sharedNetworks: sharedNetworkIDs(nodes),
 	}
-	g.Cluster.pods = g.adoptAll
-	disks, err := attachedDisks(ctx, cli, g, a)
+
+	c.Cluster.createPods = c.startSidecars
+	disks, err := attachedDisks(ctx, cli, c, a)
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
-	return &Attached{abilities: g, thirdPartyDisks: disks, guests: g}, nil
+	return &Attached{attachedCapabilities: c, thirdPartyDisks: disks, cluster: c}, nil
 }
 
-// find returns all containers of the engine, and those that the attachment selects.
-func find(ctx context.Context, cli *client.Client, a Attachment) (all, nodes []guest, err error) {
-	if all, err = guestsOf(ctx, cli); err == nil {
-		nodes, err = choose(all, a)
+// findContainers returns all containers of the engine, and those that the attachment selects.
+func findContainers(ctx context.Context, cli *client.Client, a Attachment) (all, nodes []userContainer, err error) {
+	if all, err = inspectAllContainers(ctx, cli); err == nil {
+		nodes, err = selectContainers(all, a)
 	}
 	return all, nodes, err
 }
 
 // HostNames returns the names of the node's container and of its compose service.
 func (a *Attached) HostNames(n harness.NodeID) []string {
-	i := slices.Index(a.guests.nodes, n)
+	i := slices.Index(a.cluster.nodes, n)
 	if i < 0 {
 		return nil
 	}
-	found := a.guests.found[i]
+	found := a.cluster.containers[i]
 	return []string{found.name, found.labels[labelService]}
 }
 
 // Inside returns the host:port at which other nodes reach the node.
 func (a *Attached) Inside(n harness.NodeID) string {
-	i := slices.Index(a.guests.nodes, n)
+	i := slices.Index(a.cluster.nodes, n)
 	if i < 0 {
 		return ""
 	}
-	addresses := a.guests.found[i].location(a.guests.meet, 0).Addresses
-	port := cmp.Or(a.guests.found[i].role.Port, a.guests.opts.Port)
-	if _, p, err := a.guests.pod(n); err == nil && p.Location.Load().Since != "" {
+
+	addresses := a.cluster.containers[i].location(a.cluster.sharedNetworks, 0).Addresses
+	port := cmp.Or(a.cluster.containers[i].role.Port, a.cluster.opts.Port)
+	if _, p, err := a.cluster.pod(n); err == nil && p.Location.Load().Since != "" {
 		addresses, port = p.Location.Load().Addresses, p.port()
 	}
+
 	for _, w := range addresses {
-		if w.Network == a.guests.common {
+		if w.Network == a.cluster.commonNetwork {
 			return net.JoinHostPort(w.IP.String(), strconv.Itoa(port))
 		}
 	}
@@ -170,43 +181,42 @@ func (a *Attached) Inside(n harness.NodeID) string {
 }
 
 // Exec runs a command in a node's container, and returns its output and its exit status.
-func (a *Attached) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int,
-	error,
-) {
-	return a.guests.exec(ctx, n, command)
+func (a *Attached) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int, error) {
+	return a.cluster.exec(ctx, n, command)
 }
 
 // Containers lists the nodes in their order.
 func (a *Attached) Containers() (all []Container) {
-	for i, g := range a.guests.found {
+	for i, c := range a.cluster.containers {
 		all = append(all, Container{
-			Node: a.guests.nodes[i], Name: g.name, ID: g.id, Image: g.image,
-			Clients: a.guests.here.how(g, a.guests.opts.Port),
+			Node: a.cluster.nodes[i], Name: c.name, ID: c.id, Image: c.image,
+			Clients: a.cluster.local.describeRoute(c, a.cluster.opts.Port),
 		})
 	}
 	return all
 }
 
-// guestsOf inspects all containers of an engine.
-func guestsOf(ctx context.Context, cli *client.Client) ([]guest, error) {
+func inspectAllContainers(ctx context.Context, cli *client.Client) ([]userContainer, error) {
 	listed, err := cli.ContainerList(ctx, container.ListOptions{All: true})
 	if err != nil {
 		return nil, fmt.Errorf("list containers: %w", err)
 	}
+
 	var ids []string
 	for _, c := range listed {
 		ids = append(ids, c.ID)
 	}
+
 	var mu sync.Mutex
-	var all []guest
-	err = each(ids, func(id string) error {
-		g, err := look(ctx, cli, id)
+	var all []userContainer
+	err = forEachConcurrently(ids, func(id string) error {
+		u, err := inspectContainer(ctx, cli, id)
 		if errdefs.IsNotFound(err) {
 			return nil // it was removed after the listing
 		}
 		mu.Lock()
 		defer mu.Unlock()
-		all = append(all, g)
+		all = append(all, u)
 		return err
 	})
 	return all, err
@@ -216,27 +226,28 @@ func guestsOf(ctx context.Context, cli *client.Client) ([]guest, error) {
 // creates only one level.
 const joinsMax = 4
 
-// look inspects a container. If it has joined another container's network namespace, the result
-// has that container's network settings.
-func look(ctx context.Context, cli *client.Client, id string) (guest, error) {
+// inspectContainer inspects a container. If it has joined another container's network namespace,
+// the result has that container's network settings.
+func inspectContainer(ctx context.Context, cli *client.Client, id string) (userContainer, error) {
 	c, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
-		return guest{}, fmt.Errorf("inspect %s: %w", id, err)
+		return userContainer{}, fmt.Errorf("inspect %s: %w", id, err)
 	}
-	g, joined := guestOf(c), c.HostConfig.NetworkMode
+
+	u, joined := newUserContainer(c), c.HostConfig.NetworkMode
 	for range joinsMax {
 		if !joined.IsContainer() {
 			break
 		}
 		c, err := cli.ContainerInspect(ctx, joined.ConnectedContainer())
 		if errdefs.IsNotFound(err) {
-			g.since, g.ends = "", nil
-			return g, nil
+			u.startedAt, u.endpoints = "", nil
+			return u, nil
 		}
 		if err != nil {
-			return guest{}, fmt.Errorf("inspect %s: %w", joined.ConnectedContainer(), err)
+			return userContainer{}, fmt.Errorf("inspect %s: %w", joined.ConnectedContainer(), err)
 		}
-		g, joined = g.in(guestOf(c)), c.HostConfig.NetworkMode
+		u, joined = u.withNetworkOf(newUserContainer(c)), c.HostConfig.NetworkMode
 	}
-	return g, nil
+	return u, nil
 }

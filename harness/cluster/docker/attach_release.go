@@ -15,24 +15,25 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// release restores the nodes that the inventory's sidecars are attached to, and removes the
-// sidecars. A failure at one node does not stop the others.
-func (v inventory) release(
+// restoreAttachedNodes restores the nodes that the inventory's sidecars are attached to, and
+// removes the sidecars. A failure at one node does not stop the others.
+func (v inventory) restoreAttachedNodes(
 	ctx context.Context, cli *client.Client, runs map[string]bool, done *Cleaned,
 ) error {
-	var sidecars []object
+	var sidecars []engineObject
 	for _, o := range v.containers {
-		if o.sidecar() {
+		if o.isSidecar() {
 			sidecars, runs[o.run] = append(sidecars, o), true
 		}
 	}
+
 	var released atomic.Int64
-	err := each(sidecars, func(o object) error {
-		err := release(ctx, cli, o)
+	err := forEachConcurrently(sidecars, func(o engineObject) error {
+		err := restoreAttachedNode(ctx, cli, o)
 		if err == nil {
 			err = retryBriefly(ctx, func() error {
 				force := container.RemoveOptions{Force: true}
-				return removed(0, cli.ContainerRemove(ctx, o.id, force))
+				return ignoreNotFound(0, cli.ContainerRemove(ctx, o.id, force))
 			})
 		}
 		if err == nil && o.role != roleClock { // count each node once, by its network sidecar
@@ -40,6 +41,7 @@ func (v inventory) release(
 		}
 		return err
 	})
+
 	done.Released += int(released.Load())
 	return err
 }
@@ -54,32 +56,35 @@ const (
 // errNotRestored means that a user's container is down, or may still have a fault.
 var errNotRestored = errors.New("was not restored")
 
-// release leaves a node as its sidecar found it: running, not paused, and without our rules. The
-// sidecar marks the node as needing clean-up, so the caller removes it only after success.
-func release(ctx context.Context, cli *client.Client, sidecar object) error {
-	var failed error
-	var started guest // the node just after we last started it
+// restoreAttachedNode leaves a node as its sidecar found it: running, not paused, and without our
+// rules. The sidecar marks the node as needing clean-up, so the caller removes it only after
+// success.
+func restoreAttachedNode(ctx context.Context, cli *client.Client, sidecar engineObject) error {
+	var restoreErr error
+	var started userContainer // the node just after we last started it
 	name, cleared, starts := sidecar.attached, false, 0
 	for round := range releaseRounds {
-		now, err := look(ctx, cli, sidecar.attached)
+		now, err := inspectContainer(ctx, cli, sidecar.attached)
 		if errdefs.IsNotFound(err) {
 			return nil // somebody has removed it
 		}
+
 		changed, wait := false, time.Duration(20<<round)*time.Millisecond
 		if err == nil {
 			name = now.name
-			exited := !alive(now) || started.since != "" && started.since != now.since
+			exited := !isAlive(now) || started.startedAt != "" && started.startedAt != now.startedAt
 			if exited && starts == releaseStarts {
 				// it may share a namespace that still exists
 				_ = removeRules(ctx, cli, sidecar.id, now)
 				return fmt.Errorf("%s %w: it exits when it is started; see 'docker logs %[1]s', "+
 					"then run 'docker start %[1]s && cartwheel clean'", name, errNotRestored)
 			}
-			if changed, err = revive(ctx, cli, now); exited {
+			if changed, err = startOrUnpause(ctx, cli, now); exited {
 				changed, wait, starts = true, stayUp, starts+1
-				started, _ = look(ctx, cli, sidecar.attached) // the next round reports an error
+				started, _ = inspectContainer(ctx, cli, sidecar.attached) // the next round reports an error
 			}
 		}
+
 		// A request of a killed run may still take effect, so check once more at the end.
 		if err == nil && !changed && cleared {
 			return nil
@@ -88,46 +93,49 @@ func release(ctx context.Context, cli *client.Client, sidecar object) error {
 			err = removeRules(ctx, cli, sidecar.id, now)
 			cleared = err == nil
 		}
-		failed = err
-		if starts == releaseStarts && err != nil && !alive(started) {
+
+		restoreErr = err
+		if starts == releaseStarts && err != nil && !isAlive(started) {
 			break // the engine's error says why it cannot start
 		}
 		if !ctxtime.Sleep(ctx, wait) {
-			failed = errors.Join(failed, ctx.Err())
+			restoreErr = errors.Join(restoreErr, ctx.Err())
 			break
 		}
 	}
-	if failed == nil {
-		failed = errors.New("it does not keep running")
+
+	if restoreErr == nil {
+		restoreErr = errors.New("it does not keep running")
 	}
 	return fmt.Errorf("%s %w: %w; run 'cartwheel clean' to try again, or 'docker restart %[1]s'",
-		name, errNotRestored, failed)
+		name, errNotRestored, restoreErr)
 }
 
-// revive starts or unpauses a guest, and reports whether that was needed. It sends no needless
-// signal: the engine treats one as a manual stop, which disables the restart policy until the next
-// start.
-func revive(ctx context.Context, cli *client.Client, g guest) (bool, error) {
-	switch g.state {
+// startOrUnpause starts or unpauses a container, and reports whether that was needed. It sends no
+// needless signal: the engine treats one as a manual stop, which disables the restart policy until
+// the next start.
+func startOrUnpause(ctx context.Context, cli *client.Client, c userContainer) (bool, error) {
+	switch c.state {
 	case "running":
-		stopped, err := stoppedBySignal(ctx, cli, g.id)
+		stopped, err := stoppedBySignal(ctx, cli, c.id)
 		if err != nil || !stopped {
 			return false, err
 		}
-		return true, cli.ContainerKill(ctx, g.id, "SIGCONT")
+		return true, cli.ContainerKill(ctx, c.id, "SIGCONT")
 	case "paused":
-		return true, cli.ContainerUnpause(ctx, g.id)
+		return true, cli.ContainerUnpause(ctx, c.id)
 	case "restarting": // its restart policy is starting it
 		return true, nil
 	}
-	return true, run(ctx, cli, g.id)
+	return true, startContainer(ctx, cli, c.id)
 }
 
-// removeRules removes our chains from a guest's network. It starts the sidecar if needed.
-func removeRules(ctx context.Context, cli *client.Client, sidecar string, g guest) error {
-	if g.since == "" {
+// removeRules removes our chains from a container's network. It starts the sidecar if needed.
+func removeRules(ctx context.Context, cli *client.Client, sidecar string, c userContainer) error {
+	if c.startedAt == "" {
 		return nil // it has no network
 	}
+
 	state, err := cli.ContainerInspect(ctx, sidecar)
 	if errdefs.IsNotFound(err) {
 		return nil // another process has cleaned up
@@ -136,10 +144,10 @@ func removeRules(ctx context.Context, cli *client.Client, sidecar string, g gues
 		return resetClock(ctx, cli, sidecar)
 	}
 	if err == nil && !state.State.Running {
-		err = run(ctx, cli, sidecar)
+		err = startContainer(ctx, cli, sidecar)
 	}
 	if err == nil {
-		_, err = execute(ctx, cli, sidecar, "", "bash", "-c", inject.RemoveRulesScript())
+		_, err = execInContainer(ctx, cli, sidecar, "", "bash", "-c", inject.RemoveRulesScript())
 	}
 	return err
 }

@@ -15,19 +15,19 @@ import (
 )
 
 // serviceName returns the container's compose service, or else its own name.
-func (g guest) serviceName() string { return cmp.Or(g.labels[labelService], g.name) }
+func (c userContainer) serviceName() string { return cmp.Or(c.labels[labelService], c.name) }
 
-func serviceNames(containers []guest) (names []string) {
-	for _, g := range containers {
-		names = append(names, g.serviceName())
+func serviceNames(containers []userContainer) (names []string) {
+	for _, c := range containers {
+		names = append(names, c.serviceName())
 	}
 	return names
 }
 
 // declaredPorts returns the ports that a container publishes, or else those that it exposes.
-func (g guest) declaredPorts() []int {
-	exposed := slices.Sorted(maps.Keys(g.ports))
-	published := slices.DeleteFunc(slices.Clone(exposed), func(port int) bool { return len(g.ports[port]) == 0 })
+func (c userContainer) declaredPorts() []int {
+	exposed := slices.Sorted(maps.Keys(c.ports))
+	published := slices.DeleteFunc(slices.Clone(exposed), func(port int) bool { return len(c.ports[port]) == 0 })
 	if len(published) > 0 {
 		return published
 	}
@@ -41,21 +41,21 @@ var (
 
 // hasVolume reports whether a container has a mount that may hold data. An image that runs all
 // roles gives even a gateway an anonymous volume, so the caller says whether those count.
-func (g guest) hasVolume(countAnonymous bool) bool {
-	return slices.ContainsFunc(g.mounts, func(m container.MountPoint) bool {
+func (c userContainer) hasVolume(countAnonymous bool) bool {
+	return slices.ContainsFunc(c.mounts, func(m container.MountPoint) bool {
 		return m.RW && !notDataMount.MatchString(m.Destination) &&
 			(countAnonymous || !anonymousVolume.MatchString(m.Name))
 	})
 }
 
 // inferRoles returns roles if some containers plainly leave the port for clients to others.
-func inferRoles(selected []guest, port int) layout.Roles {
-	gateways := slices.DeleteFunc(slices.Clone(selected), func(g guest) bool {
-		return !slices.Contains(g.declaredPorts(), port)
+func inferRoles(selected []userContainer, port int) layout.Roles {
+	gateways := slices.DeleteFunc(slices.Clone(selected), func(c userContainer) bool {
+		return !slices.Contains(c.declaredPorts(), port)
 	})
-	isBackend := func(g guest) bool {
-		return !layout.HasSibling(g.serviceName(), serviceNames(gateways)) &&
-			(len(g.ports) > 0 || g.hasVolume(true) && !gateways[0].hasVolume(true))
+	isBackend := func(c userContainer) bool {
+		return !layout.HasSibling(c.serviceName(), serviceNames(gateways)) &&
+			(len(c.ports) > 0 || c.hasVolume(true) && !gateways[0].hasVolume(true))
 	}
 
 	if len(gateways) == 0 || !slices.ContainsFunc(selected, isBackend) {
@@ -65,7 +65,7 @@ func inferRoles(selected []guest, port int) layout.Roles {
 }
 
 // assignRoles returns those of the selected containers that are nodes, in the order of their layout.
-func assignRoles(selected []guest, a Attachment) ([]guest, harness.Layout, error) {
+func assignRoles(selected []userContainer, a Attachment) ([]userContainer, harness.Layout, error) {
 	roles := a.Roles
 	if len(roles) == 0 {
 		roles = inferRoles(selected, a.Port)
@@ -75,14 +75,14 @@ func assignRoles(selected []guest, a Attachment) ([]guest, harness.Layout, error
 		return selected, harness.Layout{}, err
 	}
 
-	var nodes []guest
+	var nodes []userContainer
 	assigned, err := roles.Layout(func(service string) (containers int, hasData bool) {
-		for _, g := range selected {
-			if g.serviceName() == service {
-				g.role = roles.Of(service)
-				nodes = append(nodes, g)
+		for _, c := range selected {
+			if c.serviceName() == service {
+				c.role = roles.Of(service)
+				nodes = append(nodes, c)
 				containers++
-				hasData = g.hasData(a.AllowDamage)
+				hasData = c.hasData(a.AllowDamage)
 			}
 		}
 		return containers, hasData
@@ -92,26 +92,27 @@ func assignRoles(selected []guest, a Attachment) ([]guest, harness.Layout, error
 
 // hasData reports whether a container with a role holds data. If the user allows damage to a
 // directory, only that directory counts, because disk faults must reach no other.
-func (g guest) hasData(allowDamage string) bool {
-	if _, _, err := mountOf(g.mounts, allowDamage); allowDamage != "" && err != nil {
+func (c userContainer) hasData(allowDamage string) bool {
+	if _, _, err := mountContaining(c.mounts, allowDamage); allowDamage != "" && err != nil {
 		return false
 	}
-	if g.role.Data != "" {
-		return g.role.Data != layout.NoData
+	if c.role.Data != "" {
+		return c.role.Data != layout.NoData
 	}
-	return g.hasVolume(!g.role.Clients)
+	return c.hasVolume(!c.role.Clients)
 }
 
-// dataOutside returns the other services of the nodes' project that hold data, unless a node does.
-func dataOutside(nodes, all []guest) []string {
+// otherServicesWithData returns the other services of the nodes' project that hold data, unless a
+// node does.
+func otherServicesWithData(nodes, all []userContainer) []string {
 	project := nodes[0].labels[labelProject]
-	holders := slices.DeleteFunc(slices.Clone(all), func(g guest) bool {
-		return project == "" || g.labels[labelProject] != project || g.state != "running" || !g.hasVolume(true) ||
-			layout.HasSibling(g.serviceName(), serviceNames(nodes))
+	holders := slices.DeleteFunc(slices.Clone(all), func(c userContainer) bool {
+		return project == "" || c.labels[labelProject] != project || c.state != "running" || !c.hasVolume(true) ||
+			layout.HasSibling(c.serviceName(), serviceNames(nodes))
 	})
 
 	for _, node := range nodes {
-		sharesImage := slices.ContainsFunc(holders, func(g guest) bool { return g.image == node.image })
+		sharesImage := slices.ContainsFunc(holders, func(c userContainer) bool { return c.image == node.image })
 		if node.hasVolume(!sharesImage) {
 			return nil
 		}
@@ -121,10 +122,10 @@ func dataOutside(nodes, all []guest) []string {
 
 // nodePort returns the port on which a node listens once it has started. For a backend, any port
 // that it has open will do.
-func (g *guests) nodePort(ctx context.Context, n harness.NodeID, sidecar *pod) (int, error) {
-	found := g.found[slices.Index(g.nodes, n)]
-	if found.role.Port != 0 || !g.layout.IsBackend(n) {
-		return cmp.Or(found.role.Port, g.opts.Port), nil
+func (c *attachedCluster) nodePort(ctx context.Context, n harness.NodeID, sidecar *pod) (int, error) {
+	found := c.containers[slices.Index(c.nodes, n)]
+	if found.role.Port != 0 || !c.layout.IsBackend(n) {
+		return cmp.Or(found.role.Port, c.opts.Port), nil
 	}
 
 	open, err := listOpenPorts(ctx, sidecar.Shell.Run)

@@ -10,8 +10,8 @@ import (
 )
 
 func TestAttachedContainersGetRolesOnlyIfSomeLackThePort(t *testing.T) {
-	all := someGuests("p/db p-db-1 db 9", "p/db p-db-2 db 9", "p/gw p-gw-1 gw 80", "p/ui p-ui-1 ui 3",
-		"p/spare p-spare gw")
+	all := parseContainers("p/db p-db-1 db 9",
+		"p/db p-db-2 db 9", "p/gw p-gw-1 gw 80", "p/ui p-ui-1 ui 3", "p/spare p-spare gw")
 	all[0].mounts = []container.MountPoint{{Type: "volume", Destination: "/data", RW: true}}
 	all[1].mounts = all[0].mounts
 	const withRoles = "[gw db db] [{gw [gw] true false} {db [db-1 db-2] false true}] []"
@@ -26,7 +26,7 @@ func TestAttachedContainersGetRolesOnlyIfSomeLackThePort(t *testing.T) {
 		{Attachment{At: []string{"p"}, Port: 9}, "[db db] [] []"},
 		{Attachment{At: []string{"p/gw", "p/spare"}, Port: 80}, "[gw spare] [] [db]"},
 	} {
-		selected, err := choose(all, c.attachment)
+		selected, err := selectContainers(all, c.attachment)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -35,7 +35,7 @@ func TestAttachedContainersGetRolesOnlyIfSomeLackThePort(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		if got := fmt.Sprint(serviceNames(nodes), assigned.Roles, dataOutside(nodes, all)); got != c.want {
+		if got := fmt.Sprint(serviceNames(nodes), assigned.Roles, otherServicesWithData(nodes, all)); got != c.want {
 			t.Errorf("%v at port %d: got %s, want %s", c.attachment.At, c.attachment.Port, got, c.want)
 		}
 	}

@@ -11,36 +11,38 @@ import (
 	"cartwheel/harness"
 )
 
-// someGuests builds containers from lines of the form "PROJECT/SERVICE NAME IMAGE PORT...".
-func someGuests(lines ...string) (all []guest) {
+// parseContainers builds containers from lines of the form "PROJECT/SERVICE NAME IMAGE PORT...".
+func parseContainers(lines ...string) (all []userContainer) {
 	for i, line := range lines {
 		words := strings.Fields(line)
 		project, service, _ := strings.Cut(words[0], "/")
-		g := guest{
+		c := userContainer{
 			id: fmt.Sprintf("%012x", 0xabc000+i), name: words[1], image: words[2], state: "running",
-			labels: map[string]string{labelProject: project, labelService: service},
-			mode:   "net", since: "now",
-			ends: []end{{
+			labels:      map[string]string{labelProject: project, labelService: service},
+			networkMode: "net", startedAt: "now",
+			endpoints: []networkEndpoint{{
 				network: "net", address: netip.AddrFrom4([4]byte{10, 0, 0, byte(i + 1)}),
 				name: "net",
 			}},
 			ports: map[int][]netip.AddrPort{},
 		}
 		if project == "-" {
-			g.labels = map[string]string{"role": service}
+			c.labels = map[string]string{"role": service}
 		}
+
 		for _, p := range words[3:] {
 			var port int
 			_, _ = fmt.Sscan(p, &port)
-			g.ports[port] = nil
+			c.ports[port] = nil
 		}
-		g.owner = g.id
-		all = append(all, g)
+
+		c.networkOwner = c.id
+		all = append(all, c)
 	}
 	return all
 }
 
-var manyGuests = someGuests(
+var manyGuests = parseContainers(
 	"shop/redis shop_redis_10 redis 6379 16379", "shop/redis shop_redis_2 redis 6379 16379",
 	"shop/web shop_web_1 web 80",
 	"etcd/b etcd-b etcd 2379 2380", "etcd/a etcd-a etcd 2379 2380", "etcd/a etcd-a-run etcd 2379",
@@ -52,6 +54,7 @@ func TestNodesAreSelectedByProjectNameIDOrLabel(t *testing.T) {
 	all[5].labels = maps.Clone(all[5].labels)
 	all[5].labels[labelOneOff] = "True"
 	all[8].labels = map[string]string{labelRun: "r1", "role": "db"}
+
 	for _, c := range []struct {
 		at   string
 		port int
@@ -72,17 +75,18 @@ func TestNodesAreSelectedByProjectNameIDOrLabel(t *testing.T) {
 		{at: "shop/nobody", want: "there is no"},
 		{at: "", want: "no containers to attach to were named; running: etcd"},
 	} {
-		some, err := choose(all, Attachment{At: strings.Fields(c.at), Port: c.port})
+		some, err := selectContainers(all, Attachment{At: strings.Fields(c.at), Port: c.port})
 		var names []string
-		for _, g := range some {
-			names = append(names, g.name)
+		for _, u := range some {
+			names = append(names, u.name)
 		}
 		got := strings.Join(names, " ")
 		if err == nil && got != c.want || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%q, port %d: got %q, %v; want %q", c.at, c.port, got, err, c.want)
 		}
 	}
-	_, err := choose(nil, Attachment{At: []string{"x"}})
+
+	_, err := selectContainers(nil, Attachment{At: []string{"x"}})
 	if err == nil || !strings.Contains(err.Error(), "no container is running") {
 		t.Errorf("an empty engine: got %v", err)
 	}
@@ -92,8 +96,8 @@ func TestNamesSortInNaturalOrder(t *testing.T) {
 	want := []string{"a", "a1", "a1b", "a01", "a2", "a10", "a10-2", "a10-10", "b"}
 	for i, a := range want {
 		for j, b := range want {
-			if got := natural(a, b); got > 0 != (i > j) || got < 0 != (i < j) {
-				t.Errorf("%s and %s: got %d", a, b, got)
+			if got := compareNatural(a, b); got > 0 != (i > j) || got < 0 != (i < j) {
+				t.Errorf("%s and %s: got %d, want the sign of %d", a, b, got, i-j)
 			}
 		}
 	}
@@ -101,32 +105,33 @@ func TestNamesSortInNaturalOrder(t *testing.T) {
 
 func TestUnsuitableContainersAreRefusedWithRemedy(t *testing.T) {
 	swarm := map[string]string{"com.docker.swarm.task.id": "x"}
-	for want, change := range map[string]func(n []guest){
-		"": func([]guest) {},
-		"lone is not running but exited: start it first": func(n []guest) {
+	for want, change := range map[string]func(n []userContainer){
+		"": func([]userContainer) {},
+		"lone is not running but exited: start it first": func(n []userContainer) {
 			n[0].state = "exited"
 		},
-		"docker unpause lone": func(n []guest) {
+		"docker unpause lone": func(n []userContainer) {
 			n[0].state = "paused"
 		},
-		"start it without --network host": func(n []guest) { n[1].mode = "host" },
-		"lone and other share one network namespace": func(n []guest) {
-			n[1].owner = n[0].owner
+		"start it without --network host": func(n []userContainer) { n[1].networkMode = "host" },
+		"lone and other share one network namespace": func(n []userContainer) {
+			n[1].networkOwner = n[0].networkOwner
 		},
-		"start that first":                           func(n []guest) { n[1].since = "" },
-		"(lone on net, other on none): connect them": func(n []guest) { n[1].ends = nil },
-		"lone belongs to Docker Swarm, which would replace": func(n []guest) {
+		"start that first":                           func(n []userContainer) { n[1].startedAt = "" },
+		"(lone on net, other on none): connect them": func(n []userContainer) { n[1].endpoints = nil },
+		"lone belongs to Docker Swarm, which would replace": func(n []userContainer) {
 			n[0].labels = swarm
 		},
 	} {
 		nodes := slices.Clone(manyGuests[6:8])
 		change(nodes)
-		err := attachable(nodes)
+		err := checkAttachable(nodes)
 		if err == nil != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	err := attachable(make([]guest, nodesMax+1))
+
+	err := checkAttachable(make([]userContainer, nodesMax+1))
 	if err == nil || !strings.Contains(err.Error(), "64 nodes at most") {
 		t.Errorf("too many: got %v", err)
 	}
@@ -134,18 +139,20 @@ func TestUnsuitableContainersAreRefusedWithRemedy(t *testing.T) {
 
 func TestUnsafeFaultsAreRefusedForAttachedNodes(t *testing.T) {
 	nodes := slices.Clone(manyGuests[6:8])
-	if got := refusals(nodes, manyGuests); len(got) > 0 {
+	if got := unsupportedFaults(nodes, manyGuests); len(got) > 0 {
 		t.Errorf("got %v, want none", got)
 	}
-	sidecar := manyGuests[2].in(nodes[1])
+
+	sidecar := manyGuests[2].withNetworkOf(nodes[1])
 	autoRemove, six := slices.Clone(nodes), slices.Clone(nodes)
 	autoRemove[0].autoRemove = true
 	six[0].ipv6, six[1].ipv6 = []string{"net"}, []string{"net"}
+
 	for what, got := range map[string]error{
-		"has joined the network of other": refusals(nodes, append([]guest{sidecar},
-			nodes...))["kill"],
-		"lone was started with --rm":         refusals(autoRemove, autoRemove)["kill"],
-		"the network net has IPv6 addresses": refusals(six, six)["partition"],
+		"has joined the network of other": unsupportedFaults(nodes,
+			append([]userContainer{sidecar}, nodes...))["kill"],
+		"lone was started with --rm":         unsupportedFaults(autoRemove, autoRemove)["kill"],
+		"the network net has IPv6 addresses": unsupportedFaults(six, six)["partition"],
 	} {
 		if got == nil || !strings.Contains(got.Error(), what) {
 			t.Errorf("got %v, want %q", got, what)
@@ -155,7 +162,7 @@ func TestUnsafeFaultsAreRefusedForAttachedNodes(t *testing.T) {
 
 func TestDefaultPortIsTheOnlyCommonExposedPort(t *testing.T) {
 	for _, c := range []struct {
-		nodes []guest
+		nodes []userContainer
 		asked int
 		want  string
 	}{
@@ -166,7 +173,7 @@ func TestDefaultPortIsTheOnlyCommonExposedPort(t *testing.T) {
 		{nodes: manyGuests[5:7], want: "0 there is no TCP port that all nodes expose"},
 		{nodes: manyGuests[6:8], asked: 70000, want: "0 port 70000"},
 	} {
-		port, err := portOf(c.nodes, c.asked)
+		port, err := chooseStorePort(c.nodes, c.asked)
 		if got := fmt.Sprint(port, " ", err); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%v, %d: got %q, want %q", c.nodes, c.asked, got, c.want)
 		}
@@ -182,29 +189,31 @@ func TestDockerDesktopNeedsRelayUnlessPortIsOnLoopback(t *testing.T) {
 		{true, "0.0.0.0:7000", ""},
 		{true, "127.0.0.1:7000", "127.0.0.1:7000"},
 	} {
-		g := guest{ports: map[int][]netip.AddrPort{80: {netip.MustParseAddrPort(c.published)}}}
-		here := locals{own: netip.Addr.IsLoopback, desktop: c.desktop}
-		if got := here.location(g, nil, 80).Endpoint; got != c.want {
-			t.Errorf("%+v: got %q", c, got)
+		u := userContainer{ports: map[int][]netip.AddrPort{80: {netip.MustParseAddrPort(c.published)}}}
+		here := localNetwork{isLocalAddress: netip.Addr.IsLoopback, desktop: c.desktop}
+		if got := here.location(u, nil, 80).Endpoint; got != c.want {
+			t.Errorf("%+v: got %q, want %q", c, got, c.want)
 		}
 	}
 }
 
 func TestCaptureFilterResolvesNodeNames(t *testing.T) {
 	names := map[string][]string{"n1": {"10.0.0.1"}, "n10": {"10.0.0.9", "10.1.0.9"}}
-	got := addressed("(host n1 or src host n10) and not port 10", names)
+	got := resolveFilterNames("(host n1 or src host n10) and not port 10", names)
 	if got != "(host 10.0.0.1 or src host (10.0.0.9 or 10.1.0.9)) and not port 10" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want the names replaced by their addresses", got)
 	}
-	g := &guests{
-		Cluster: newCluster(Options{Capture: CaptureAll, Port: 5432}, harness.Layout{}),
-		found:   []guest{{ends: slices.Clone(manyGuests[0].ends)}},
-		meet:    map[string]bool{"net": true},
+
+	c := &attachedCluster{
+		Cluster:        newCluster(Options{Capture: CaptureAll, Port: 5432}, harness.Layout{}),
+		containers:     []userContainer{{endpoints: slices.Clone(manyGuests[0].endpoints)}},
+		sharedNetworks: map[string]bool{"net": true},
 	}
-	g.found[0].ends[0].within = netip.MustParsePrefix("10.0.0.0/8")
-	g.found[0].ends[0].gateway = netip.MustParseAddr("10.0.0.254")
+
+	c.containers[0].endpoints[0].subnet = netip.MustParsePrefix("10.0.0.0/8")
+	c.containers[0].endpoints[0].gateway = netip.MustParseAddr("10.0.0.254")
 	want := "net 10.0.0.0/8 and (not host 10.0.0.254 or tcp port 5432)"
-	if got, device := g.capture(nil); got != want || device != "" {
+	if got, device := c.captureFilterAndDevice(nil); got != want || device != "" {
 		t.Errorf("got %q on %q, want %q", got, device, want)
 	}
 }

@@ -17,25 +17,29 @@ func BenchmarkFaults(b *testing.B) {
 	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
 		b.Skip("SKIPPED: needs a Docker Engine; CARTWHEEL_DOCKER=1 runs it")
 	}
+
 	ctx := b.Context()
 	image, err := StoreImage(ctx, Build{Package: "./harness/cluster/docker/testdata/chatter"})
 	if err != nil {
 		b.Fatal(err)
 	}
-	c, err := New(Options{Run: "bench", Image: image, Port: chatterPort, Command: talkative})
+
+	c, err := New(Options{Run: "bench", Image: image, Port: chatterPort, Command: sendToAllArgs})
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	must := func(err error) {
 		b.Helper()
 		if err != nil {
 			b.Fatal(err)
 		}
 	}
+
 	var started, applied, verified []time.Duration
 	b.Run("start", func(b *testing.B) {
 		for b.Loop() {
-			timed(&started, func() { must(c.Start(ctx)) })
+			recordDuration(&started, func() { must(c.Start(ctx)) })
 			b.StopTimer()
 			must(c.Stop(ctx))
 			b.StartTimer()
@@ -43,6 +47,7 @@ func BenchmarkFaults(b *testing.B) {
 	})
 	must(c.Start(ctx))
 	defer func() { must(c.Stop(ctx)) }()
+
 	nodes := c.Nodes()
 	all := clustertest.AllLinks(nodes)
 	alive := func(n harness.NodeID, want bool) {
@@ -51,6 +56,7 @@ func BenchmarkFaults(b *testing.B) {
 			b.Fatalf("%s is alive: %v, want %v", n, got, want)
 		}
 	}
+
 	c.Shapes() // detect kernel features now, so that it is not timed as part of a fault
 	for _, f := range []struct {
 		name                string
@@ -77,25 +83,25 @@ func BenchmarkFaults(b *testing.B) {
 	} {
 		b.Run(f.name, func(b *testing.B) {
 			for b.Loop() {
-				timed(&applied, f.apply)
-				timed(&verified, f.verify)
+				recordDuration(&applied, f.apply)
+				recordDuration(&verified, f.verify)
 				b.StopTimer()
 				f.undo()
 				b.StartTimer()
 			}
 		})
 	}
+
 	for _, figure := range []struct {
 		name  string
 		times []time.Duration
 	}{{"cluster_start", started}, {"fault_applied", applied}, {"fault_verified", verified}} {
 		slices.Sort(figure.times)
-		fmt.Printf("figure %s %d ms\n", figure.name,
-			figure.times[len(figure.times)/2].Milliseconds())
+		fmt.Printf("figure %s %d ms\n", figure.name, figure.times[len(figure.times)/2].Milliseconds())
 	}
 }
 
-func timed(times *[]time.Duration, do func()) {
+func recordDuration(times *[]time.Duration, do func()) {
 	begun := time.Now()
 	do()
 	*times = append(*times, time.Since(begun))

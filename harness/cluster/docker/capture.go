@@ -44,16 +44,15 @@ const (
 )
 
 // captureFilter returns the tcpdump filter for [Options.Capture].
-func (p *plan) captureFilter() string {
+func (p *podFactory) captureFilter() string {
 	if p.opts.Capture != CaptureAll {
 		return p.opts.Capture
 	}
-	return fmt.Sprintf("net %s and (not host %s or tcp port %d)", p.within, p.gateway(),
-		p.opts.Port)
+	return fmt.Sprintf("net %s and (not host %s or tcp port %d)", p.subnet, p.gateway(), p.opts.Port)
 }
 
 // captureHosts returns the host names that a filter may use, as NAME:ADDRESS entries.
-func (p *plan) captureHosts() []string {
+func (p *podFactory) captureHosts() []string {
 	if p.opts.Capture == "" {
 		return nil
 	}
@@ -66,13 +65,16 @@ func (p *plan) captureHosts() []string {
 
 // startCapture adds a tcpdump container to a pod if capture is enabled, and waits until it is
 // recording.
-func (p *plan) startCapture(ctx context.Context, self peer, made *pod) (err error) {
+func (p *podFactory) startCapture(ctx context.Context, self peer, nodePod *pod) (err error) {
 	if p.opts.Capture == "" {
 		return nil
 	}
-	made.capture, err = p.startAside(ctx, self.node, "capture", recipe{
+
+	nodePod.capture, err = p.startSidecar(ctx, self.node, "capture", containerSpec{
 		config: &container.Config{
-			Image: p.hostImage, User: "0:0", Entrypoint: []string{},
+			Image:      p.hostImage,
+			User:       "0:0",
+			Entrypoint: []string{},
 			// Capture whole packets and write each at once. Do not resolve names, drop privileges
 			// or use promiscuous mode.
 			Cmd: []string{
@@ -83,13 +85,14 @@ func (p *plan) startCapture(ctx context.Context, self peer, made *pod) (err erro
 			},
 		},
 		host: &container.HostConfig{
-			NetworkMode:    container.NetworkMode("container:" + made.host),
+			NetworkMode:    container.NetworkMode("container:" + nodePod.host),
 			ReadonlyRootfs: true,
 			// SETGID is needed because tcpdump sets its groups even with -Z root.
-			CapDrop: []string{"ALL"}, CapAdd: []string{"NET_RAW", "SETGID"},
+			CapDrop:     []string{"ALL"},
+			CapAdd:      []string{"NET_RAW", "SETGID"},
 			SecurityOpt: []string{"no-new-privileges"},
 			Mounts: []mount.Mount{{
-				Type: mount.TypeVolume, Source: p.name(self, "capture"), Target: captureDir,
+				Type: mount.TypeVolume, Source: p.containerName(self, "capture"), Target: captureDir,
 				VolumeOptions: &mount.VolumeOptions{Labels: p.volumeLabels(self)},
 			}},
 			LogConfig: container.LogConfig{
@@ -99,17 +102,17 @@ func (p *plan) startCapture(ctx context.Context, self peer, made *pod) (err erro
 		},
 	})
 	if err == nil {
-		err = p.captures(ctx, made.capture, 1)
+		err = p.awaitCaptureStart(ctx, nodePod.capture, 1)
 	}
-	return wrap(err, "record packets")
+	return wrapError(err, "record packets")
 }
 
-// captures waits until tcpdump has printed its start-up message lives times, once for each start
-// of its container.
-func (p *plan) captures(ctx context.Context, id string, lives int) error {
+// awaitCaptureStart waits until tcpdump has printed its start-up message lives times, once for each
+// start of its container.
+func (p *podFactory) awaitCaptureStart(ctx context.Context, id string, lives int) error {
 	for begun := time.Now(); ; {
-		said, err := logsOf(ctx, p.cli, id)
-		if err != nil || strings.Count(said, captureBegun) >= lives {
+		output, err := logsOf(ctx, p.cli, id)
+		if err != nil || strings.Count(output, captureBegun) >= lives {
 			return err
 		}
 		state, err := p.cli.ContainerInspect(ctx, id)
@@ -117,11 +120,9 @@ func (p *plan) captures(ctx context.Context, id string, lives int) error {
 		case err != nil:
 			return fmt.Errorf("inspect: %w", err)
 		case !state.State.Running:
-			return fmt.Errorf("tcpdump ended with status %d: %s", state.State.ExitCode,
-				strings.TrimSpace(said))
+			return fmt.Errorf("tcpdump ended with status %d: %s", state.State.ExitCode, strings.TrimSpace(output))
 		case time.Since(begun) > captureLimit:
-			return fmt.Errorf("tcpdump has not started after %s: %s", captureLimit,
-				strings.TrimSpace(said))
+			return fmt.Errorf("tcpdump has not started after %s: %s", captureLimit, strings.TrimSpace(output))
 		}
 		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			return ctx.Err()
@@ -129,22 +130,22 @@ func (p *plan) captures(ctx context.Context, id string, lives int) error {
 	}
 }
 
-// recapture restarts tcpdump in the new network namespace of a restarted host container. The ring
-// starts again at its first file; earlier files remain until they are overwritten.
-func (p *plan) recapture(ctx context.Context, made *pod) error {
-	if made.capture == "" {
+// restartCapture restarts tcpdump in the new network namespace of a restarted host container. The
+// ring starts again at its first file; earlier files remain until they are overwritten.
+func (p *podFactory) restartCapture(ctx context.Context, nodePod *pod) error {
+	if nodePod.capture == "" {
 		return nil
 	}
-	said, err := logsOf(ctx, p.cli, made.capture)
+	output, err := logsOf(ctx, p.cli, nodePod.capture)
 	if err == nil {
-		err = uninterrupted(ctx, func(ctx context.Context) error {
-			return p.cli.ContainerRestart(ctx, made.capture, container.StopOptions{})
+		err = callWithoutCancel(ctx, func(ctx context.Context) error {
+			return p.cli.ContainerRestart(ctx, nodePod.capture, container.StopOptions{})
 		})
 	}
 	if err == nil {
-		err = p.captures(ctx, made.capture, strings.Count(said, captureBegun)+1)
+		err = p.awaitCaptureStart(ctx, nodePod.capture, strings.Count(output, captureBegun)+1)
 	}
-	return wrap(err, "record packets again")
+	return wrapError(err, "record packets again")
 }
 
 // Captures reports whether packets are recorded.
@@ -163,34 +164,38 @@ func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) er
 	if !ctxtime.Sleep(ctx, captureLag+captureLag/10) {
 		return fmt.Errorf("packets of %s: %w", n, ctx.Err())
 	}
+
 	// On exit tcpdump flushes its buffer and prints how many packets it missed. Files can still be
 	// copied from a stopped container.
 	if err := r.cli.ContainerStop(ctx, p.capture, container.StopOptions{}); err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
-	parts, err := r.ring(ctx, p.capture)
+
+	parts, err := r.readCaptureFiles(ctx, p.capture)
 	if err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
+
 	packets, err := pcap.Join(w, parts)
 	if err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
-	said, err := logsOf(ctx, r.cli, p.capture)
-	if missed := missedBy(said); missed > 0 {
-		c.opts.Logger.Warn("tcpdump was too slow for some packets", "node", n, "missed", missed,
-			"kept", packets)
+
+	output, err := logsOf(ctx, r.cli, p.capture)
+	if missed := countDroppedPackets(output); missed > 0 {
+		c.opts.Logger.Warn("tcpdump was too slow for some packets", "node", n, "missed", missed, "kept", packets)
 	}
-	return wrap(err, "packets of %s: logs of tcpdump", n)
+	return wrapError(err, "packets of %s: logs of tcpdump", n)
 }
 
-// ring returns the contents of the capture files in a tcpdump container.
-func (r *running) ring(ctx context.Context, id string) (parts [][]byte, err error) {
+// readCaptureFiles returns the contents of the capture files in a tcpdump container.
+func (r *runningCluster) readCaptureFiles(ctx context.Context, id string) (parts [][]byte, err error) {
 	archive, _, err := r.cli.CopyFromContainer(ctx, id, captureDir)
 	if err != nil {
 		return nil, fmt.Errorf("copy: %w", err)
 	}
 	defer func() { err = errors.Join(err, archive.Close()) }()
+
 	for files := tar.NewReader(archive); ; {
 		head, err := files.Next()
 		switch {
@@ -209,11 +214,10 @@ func (r *running) ring(ctx context.Context, id string) (parts [][]byte, err erro
 	}
 }
 
-// missedBy sums the "packets dropped by kernel" counts in tcpdump's output.
-func missedBy(said string) (missed int) {
-	for line := range strings.Lines(said) {
-		if count, is := strings.CutSuffix(strings.TrimSpace(line),
-			" packets dropped by kernel"); is {
+// countDroppedPackets sums the "packets dropped by kernel" counts in tcpdump's output.
+func countDroppedPackets(output string) (missed int) {
+	for line := range strings.Lines(output) {
+		if count, ok := strings.CutSuffix(strings.TrimSpace(line), " packets dropped by kernel"); ok {
 			n, err := strconv.Atoi(count)
 			if err == nil {
 				missed += n
@@ -229,29 +233,30 @@ func CheckCapture(ctx context.Context, image, filter string, nodes []harness.Nod
 	if filter == "" || filter == CaptureAll {
 		return nil
 	}
-	cli, err := connect(ctx)
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return fmt.Errorf("check filter: %w", err)
 	}
 	defer func() { _ = cli.Close() }()
-	err = scratch(ctx, cli, image, "filter", func(p *plan) error {
+
+	err = withTemporaryRun(ctx, cli, image, "filter", func(p *podFactory) error {
 		p.opts.Capture = filter
 		for i, n := range nodes {
-			p.peers = append(p.peers, peer{node: n, address: hostAddress(p.within, i)})
+			p.peers = append(p.peers, peer{node: n, address: hostAddress(p.subnet, i)})
 		}
-		id, err := p.startIdle(ctx)
+		id, err := p.startIdleHost(ctx)
 		if err == nil {
-			_, err = execute(ctx, cli, id, "", "tcpdump", "-d", "--", filter)
+			_, err = execInContainer(ctx, cli, id, "", "tcpdump", "-d", "--", filter)
 		}
 		return err
 	})
+
 	var refused *inject.ExitError
 	if errors.As(err, &refused) {
-		said := slices.DeleteFunc(strings.Split(strings.TrimSpace(refused.Stderr), "\n"),
-			func(line string) bool {
-				return strings.HasPrefix(line, "Warning")
-			})
-		return fmt.Errorf("%w: %q: %s", ErrFilter, filter, strings.Join(said, "; "))
+		output := slices.DeleteFunc(strings.Split(strings.TrimSpace(refused.Stderr), "\n"),
+			func(line string) bool { return strings.HasPrefix(line, "Warning") })
+		return fmt.Errorf("%w: %q: %s", ErrFilter, filter, strings.Join(output, "; "))
 	}
-	return wrap(err, "check filter")
+	return wrapError(err, "check filter")
 }

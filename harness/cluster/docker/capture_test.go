@@ -16,22 +16,23 @@ import (
 )
 
 func TestCaptureFilterFollowsOptions(t *testing.T) {
-	p := &plan{
-		within: netip.MustParsePrefix("10.9.8.0/24"),
+	p := &podFactory{
+		subnet: netip.MustParsePrefix("10.9.8.0/24"),
 		peers:  []peer{{node: "n1", address: netip.MustParseAddr("10.9.8.11")}},
 		opts:   Options{Port: 7000},
 	}
 	if hosts := p.captureHosts(); hosts != nil {
 		t.Errorf("got hosts %v where nothing is recorded, want none", hosts)
 	}
+
 	p.opts.Capture = CaptureAll
-	if got, want := p.captureFilter(),
-		"net 10.9.8.0/24 and (not host 10.9.8.1 or tcp port 7000)"; got != want {
+	if got, want := p.captureFilter(), "net 10.9.8.0/24 and (not host 10.9.8.1 or tcp port 7000)"; got != want {
 		t.Errorf("got filter %q, want %q", got, want)
 	}
 	if got, want := fmt.Sprint(p.captureHosts()), "[clients:10.9.8.1 n1:10.9.8.11]"; got != want {
 		t.Errorf("got hosts %s, want %s", got, want)
 	}
+
 	p.opts.Capture = "host n1"
 	if got := p.captureFilter(); got != "host n1" {
 		t.Errorf("got filter %q, want what was asked for", got)
@@ -39,14 +40,14 @@ func TestCaptureFilterFollowsOptions(t *testing.T) {
 }
 
 func TestMissedPacketsAreSummedAcrossRestarts(t *testing.T) {
-	said := "listening on eth0\n10 packets captured\n12 packets received by filter\n2 packets dropped by kernel\nlistening on eth0\n3 packets dropped by kernel\n"
-	if got := missedBy(said); got != 5 {
+	output := "listening on eth0\n10 packets captured\n12 packets received by filter\n2 packets dropped by kernel\nlistening on eth0\n3 packets dropped by kernel\n"
+	if got := countDroppedPackets(output); got != 5 {
 		t.Errorf("got %d, want 5", got)
 	}
 }
 
-// captured returns the packets of a node as the cluster writes them.
-func captured(t *testing.T, c *Cluster, n harness.NodeID) [][]byte {
+// capturedPackets returns the packets of a node as the cluster writes them.
+func capturedPackets(t *testing.T, c *Cluster, n harness.NodeID) [][]byte {
 	t.Helper()
 	var file bytes.Buffer
 	if err := c.Capture(t.Context(), n, &file); err != nil {
@@ -59,8 +60,8 @@ func captured(t *testing.T, c *Cluster, n harness.NodeID) [][]byte {
 	return packets
 }
 
-// ofPort counts the IPv4 packets from or to a port, and all other packets.
-func ofPort(packets [][]byte, port uint16) (of, others int) {
+// countPacketsByPort counts the IPv4 packets from or to a port, and all other packets.
+func countPacketsByPort(packets [][]byte, port uint16) (of, others int) {
 	for _, p := range packets {
 		const record, link = 16, 14
 		frame := p[record:]
@@ -87,33 +88,39 @@ func TestCaptureHasThePacketsOfEveryNode(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	nodes := []harness.NodeID{"n1", "n2"}
 	if err := CheckCapture(t.Context(), image, o.Capture, nodes); err != nil {
 		t.Errorf("got %v for a valid filter", err)
 	}
+
 	err = CheckCapture(t.Context(), image, "tcp prot 7000", nodes)
 	if !errors.Is(err, ErrFilter) || !strings.Contains(err.Error(), "syntax error") {
 		t.Errorf("got %v for an invalid filter, want %v and what tcpdump says", err, ErrFilter)
 	}
-	c := start(t, o)
+
+	c := startCluster(t, o)
 	for _, n := range nodes { // pausing or killing the store must not stop the capture
-		if err := errors.Join(c.Pause(t.Context(), n), c.Resume(t.Context(), n), c.Kill(t.Context(),
-			n), c.Restart(t.Context(), n)); err != nil {
+		if err := errors.Join(c.Pause(t.Context(), n), c.Resume(t.Context(), n),
+			c.Kill(t.Context(), n), c.Restart(t.Context(), n)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	// Killing the host container stops the capture. A restart must resume it.
 	if err := errors.Join(
-		c.Kill(t.Context(), "n1"), c.now.cli.ContainerKill(t.Context(), c.now.pod("n1").host,
+		c.Kill(t.Context(), "n1"), c.running.cli.ContainerKill(t.Context(), c.running.pod("n1").host,
 			"SIGKILL"), c.Restart(t.Context(), "n1"),
 	); err != nil {
 		t.Fatal(err)
 	}
+
 	// Dropped packets are still captured, because tcpdump sees them before the packet filter.
 	if err := c.Cut(t.Context(), "f", []harness.Link{{From: "n2", To: "n1"}}); err != nil {
 		t.Fatal(err)
 	}
-	begun, sender := time.Now(), c.now.pod("n2").IP().AsSlice()
+	begun, sender := time.Now(), c.running.pod("n2").IP().AsSlice()
+
 	// n2 keeps sending
 	for limit := begun.Add(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
 		dropped, err := c.Dropped(t.Context(), "f")
@@ -127,26 +134,26 @@ func TestCaptureHasThePacketsOfEveryNode(t *testing.T) {
 			t.Fatal("n2 sends nothing")
 		}
 	}
+
 	for _, n := range nodes {
-		packets := captured(t, c, n)
+		packets := capturedPackets(t, c, n)
 		if !slices.ContainsFunc(packets, func(p []byte) bool {
-			at := time.Unix(int64(binary.LittleEndian.Uint32(p)),
-				1000*int64(binary.LittleEndian.Uint32(p[4:])))
+			at := time.Unix(int64(binary.LittleEndian.Uint32(p)), 1000*int64(binary.LittleEndian.Uint32(p[4:])))
 			return at.After(begun) && bytes.Equal(p[16+14+12:][:4], sender)
 		}) {
 			t.Errorf("%s: got no packet of n2 after it was cut off, want those that the packet filter discarded", n)
 		}
-		of, others := ofPort(packets, chatterPort)
+		of, others := countPacketsByPort(packets, chatterPort)
 		t.Logf("%s: %d packets of the port, %d others", n, of, others)
 		if of == 0 || others > 0 {
-			t.Errorf("%s: got %d packets of the port and %d others, want only of the port", n, of,
-				others)
+			t.Errorf("%s: got %d packets of the port and %d others, want only of the port", n, of, others)
 		}
 	}
+
 	if err := c.Stop(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if left := leftBy(t, run); !left.empty() {
+	if left := leftoversOf(t, run); !left.isEmpty() {
 		t.Errorf("got %+v after the end, want nothing", left)
 	}
 }

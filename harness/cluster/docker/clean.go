@@ -53,7 +53,7 @@ func (c Cleaned) Plus(d Cleaned) Cleaned {
 // Clean removes the objects that runs have created, which it finds by their labels. It returns
 // [ErrNoEngine] if no engine is reachable.
 func Clean(ctx context.Context, scope Scope) (Cleaned, error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return Cleaned{}, fmt.Errorf("clean: %w", err)
 	}
@@ -67,75 +67,81 @@ const cleanRounds = 10
 
 func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error) {
 	var done Cleaned
-	here, now := machine(), time.Now()
+	machine, now := machineName(), time.Now()
 	runs, leases := map[string]bool{}, map[string]bool{}
-	var failed error
+	var removeErr error
 	for round := range cleanRounds {
-		left, err := list(ctx, cli, ours(""))
+		left, err := listObjects(ctx, cli, runFilter(""))
 		if err != nil {
 			return done, fmt.Errorf("clean: %w", err)
 		}
-		condemned := left.keep(func(o owner) bool {
-			return scope == All || o.stale(here, now, holderGone)
+
+		condemned := left.filterByOwner(func(o ownerProcess) bool {
+			return scope == All || o.isStale(machine, now, isLeaseHolderGone)
 		})
-		if failed, done.Leaked = nil, 0; condemned.empty() {
+		if removeErr, done.Leaked = nil, 0; condemned.isEmpty() {
 			break
 		}
-		for _, path := range condemned.leases(here) {
+
+		for _, path := range condemned.leases(machine) {
 			leases[path] = true
 		}
-		failed = condemned.remove(ctx, cli, runs, &done)
-		if errors.Is(failed, errNotRestored) || condemned.size() == done.Leaked {
+
+		removeErr = condemned.remove(ctx, cli, runs, &done)
+		if errors.Is(removeErr, errNotRestored) || condemned.size() == done.Leaked {
 			break // another round would not help
 		}
 		if !ctxtime.Sleep(ctx, time.Duration(round)*50*time.Millisecond) {
-			failed = errors.Join(failed, ctx.Err())
+			removeErr = errors.Join(removeErr, ctx.Err())
 			break
 		}
 	}
-	if done.Runs = len(runs); failed != nil {
-		return done, fmt.Errorf("clean: %w", failed)
+
+	if done.Runs = len(runs); removeErr != nil {
+		return done, fmt.Errorf("clean: %w", removeErr)
 	}
+
 	for path := range leases {
 		dropLease(path)
 	}
 	if scope != Images {
 		return done, nil
 	}
+
 	images, err := removeImages(ctx, cli, labelImage)
 	done.Images = images
-	return done, wrap(err, "clean")
+	return done, wrapError(err, "clean")
 }
 
-// removed returns the error of a removal, or nil if the object was already gone.
-func removed[T any](_ T, err error) error {
+// ignoreNotFound returns the error of a removal, or nil if the object was already gone.
+func ignoreNotFound[T any](_ T, err error) error {
 	if errdefs.IsNotFound(err) {
 		return nil
 	}
 	return err
 }
 
-// An object is a container, network or volume that a run created.
-type object struct {
+// An engineObject is a container, network or volume that a run created.
+type engineObject struct {
 	id, run  string
-	owner    owner
+	owner    ownerProcess
 	attached string // for a sidecar: the ID of the user's container
 	role     string
 }
 
-func (o object) sidecar() bool { return o.attached != "" }
+func (o engineObject) isSidecar() bool { return o.attached != "" }
 
 // An inventory lists objects by type.
 type inventory struct {
-	containers, networks, volumes []object
+	containers, networks, volumes []engineObject
 }
 
 func (v inventory) size() int { return len(v.containers) + len(v.networks) + len(v.volumes) }
 
-func (v inventory) empty() bool { return v.size() == 0 }
+func (v inventory) isEmpty() bool { return v.size() == 0 }
 
-func (v inventory) keep(f func(owner) bool) inventory {
-	pick := func(all []object) (kept []object) {
+func (v inventory) filterByOwner(f func(ownerProcess) bool) inventory {
+	pick := func(all []engineObject) (kept []engineObject) {
 		for _, o := range all {
 			if f(o.owner) {
 				kept = append(kept, o)
@@ -157,33 +163,39 @@ func (v inventory) leases(machine string) []string {
 	return slices.Sorted(maps.Keys(paths))
 }
 
-// list finds all objects that match.
-func list(ctx context.Context, cli *client.Client, f filters.Args) (inventory, error) {
+// listObjects finds all objects that match.
+func listObjects(ctx context.Context, cli *client.Client, f filters.Args) (inventory, error) {
 	var v inventory
-	object := func(id string, labels map[string]string) object {
-		return object{
+	object := func(id string, labels map[string]string) engineObject {
+		return engineObject{
 			id: id, run: labels[labelRun], owner: ownerOf(labels),
 			attached: labels[labelAttached], role: labels[labelRole],
 		}
 	}
+
 	containers, err := cli.ContainerList(ctx, container.ListOptions{All: true, Filters: f})
 	if err != nil {
 		return v, fmt.Errorf("list containers: %w", err)
 	}
+
 	for _, c := range containers {
 		v.containers = append(v.containers, object(c.ID, c.Labels))
 	}
+
 	networks, err := cli.NetworkList(ctx, network.ListOptions{Filters: f})
 	if err != nil {
 		return v, fmt.Errorf("list networks: %w", err)
 	}
+
 	for _, n := range networks {
 		v.networks = append(v.networks, object(n.ID, n.Labels))
 	}
+
 	volumes, err := cli.VolumeList(ctx, volume.ListOptions{Filters: f})
 	if err != nil {
 		return v, fmt.Errorf("list volumes: %w", err)
 	}
+
 	for _, vol := range volumes.Volumes {
 		v.volumes = append(v.volumes, object(vol.Name, vol.Labels))
 	}
@@ -192,10 +204,8 @@ func list(ctx context.Context, cli *client.Client, f filters.Args) (inventory, e
 
 // remove removes everything in the inventory. It adds the names of the runs to runs, and the
 // counts of objects to done. Containers go first, because they keep networks and volumes in use.
-func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[string]bool,
-	done *Cleaned,
-) error {
-	each := func(what string, all []object, n *int, f func(context.Context, object) error) error {
+func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[string]bool, done *Cleaned) error {
+	each := func(what string, all []engineObject, n *int, f func(context.Context, engineObject) error) error {
 		eg, ctx := errgroup.WithContext(ctx)
 		eg.SetLimit(16)
 		for _, o := range all {
@@ -214,26 +224,25 @@ func (v inventory) remove(ctx context.Context, cli *client.Client, runs map[stri
 		return nil
 	}
 	return errors.Join(
-		each("container", slices.DeleteFunc(slices.Clone(v.containers), object.sidecar),
-			&done.Containers, func(ctx context.Context, o object) error {
-				return removed(0, cli.ContainerRemove(ctx, o.id,
-					container.RemoveOptions{
-						Force:         true,
-						RemoveVolumes: true,
-					}))
+		each("container", slices.DeleteFunc(slices.Clone(v.containers), engineObject.isSidecar),
+			&done.Containers, func(ctx context.Context, o engineObject) error {
+				return ignoreNotFound(0, cli.ContainerRemove(ctx, o.id, container.RemoveOptions{
+					Force:         true,
+					RemoveVolumes: true,
+				}))
 			}),
 		v.removeNetworks(ctx, cli, runs, done),
-		each("volume", v.volumes, &done.Volumes, func(ctx context.Context, o object) error {
-			return removed(0, cli.VolumeRemove(ctx, o.id, true))
+		each("volume", v.volumes, &done.Volumes, func(ctx context.Context, o engineObject) error {
+			return ignoreNotFound(0, cli.VolumeRemove(ctx, o.id, true))
 		}),
-		v.release(ctx, cli, runs, done),
+		v.restoreAttachedNodes(ctx, cli, runs, done),
 	)
 }
 
 // removeNetworks is the part of remove that handles networks.
-func (v inventory) removeNetworks(ctx context.Context, cli *client.Client, runs map[string]bool,
-	done *Cleaned,
-) (failed error) {
+func (v inventory) removeNetworks(
+	ctx context.Context, cli *client.Client, runs map[string]bool, done *Cleaned,
+) (errs error) {
 	for _, o := range v.networks {
 		var leaked bool
 		err := retryBriefly(ctx, func() (err error) {
@@ -242,7 +251,7 @@ func (v inventory) removeNetworks(ctx context.Context, cli *client.Client, runs 
 		})
 		switch {
 		case err != nil:
-			failed = errors.Join(failed, fmt.Errorf("remove network %s: %w", o.id, err))
+			errs = errors.Join(errs, fmt.Errorf("remove network %s: %w", o.id, err))
 		case leaked:
 			done.Leaked++
 		default:
@@ -250,20 +259,20 @@ func (v inventory) removeNetworks(ctx context.Context, cli *client.Client, runs 
 			done.Networks++
 		}
 	}
-	return failed
+	return errs
 }
 
 // removeNetwork removes a network, or reports that the engine has leaked it. The engine can
 // miscount the endpoints of an empty network, and then refuses to remove the network until the
 // engine restarts (https://github.com/moby/moby/issues/42119).
 func removeNetwork(ctx context.Context, cli *client.Client, id string) (leaked bool, err error) {
-	refusal := removed(0, cli.NetworkRemove(ctx, id))
-	if refusal == nil || !strings.Contains(refusal.Error(), "has active endpoints") {
-		return false, refusal
+	removeErr := ignoreNotFound(0, cli.NetworkRemove(ctx, id))
+	if removeErr == nil || !strings.Contains(removeErr.Error(), "has active endpoints") {
+		return false, removeErr
 	}
 	n, err := cli.NetworkInspect(ctx, id, network.InspectOptions{})
 	if err != nil || len(n.Containers) > 0 {
-		return false, refusal
+		return false, removeErr
 	}
 	return true, nil
 }
@@ -271,19 +280,20 @@ func removeNetwork(ctx context.Context, cli *client.Client, id string) (leaked b
 // removeRun removes all objects of one run. It repeats until none is left, because the engine may
 // still be finishing a creation that was canceled.
 func removeRun(ctx context.Context, cli *client.Client, run string) error {
-	var failed error
+	var removeErr error
 	for range cleanRounds {
-		left, err := list(ctx, cli, ours(run))
+		left, err := listObjects(ctx, cli, runFilter(run))
 		if err != nil {
-			return fmt.Errorf("remove run %s: %w", run, errors.Join(failed, err))
+			return fmt.Errorf("remove run %s: %w", run, errors.Join(removeErr, err))
 		}
-		if left.empty() {
+		if left.isEmpty() {
 			return nil
 		}
+
 		var done Cleaned
-		failed = left.remove(ctx, cli, map[string]bool{}, &done)
-		if errors.Is(failed, errNotRestored) { // release has retried already
-			return failed
+		removeErr = left.remove(ctx, cli, map[string]bool{}, &done)
+		if errors.Is(removeErr, errNotRestored) { // restoreAttachedNode has retried already
+			return removeErr
 		}
 		if left.size() == done.Leaked { // an empty network is no reason to fail a run
 			return nil
@@ -292,8 +302,7 @@ func removeRun(ctx context.Context, cli *client.Client, run string) error {
 			break
 		}
 	}
-	return errors.Join(fmt.Errorf("remove run %s: objects remain after repeated attempts", run), failed,
-		ctx.Err())
+	return errors.Join(fmt.Errorf("remove run %s: objects remain after repeated attempts", run), removeErr, ctx.Err())
 }
 
 // retryBriefly retries f a few times with backoff. An engine refuses a removal while the same

@@ -17,37 +17,38 @@ import (
 )
 
 const (
-	// asks is how often ClockOffset may query a clock, since a busy machine can be slow at times.
-	asks    = 10
-	soonest = 100 * time.Millisecond // a response this fast is accurate enough to stop
-	latest  = 200 * time.Millisecond // a slower response is not accurate to 0.1 s
+	// maxClockQueries is how often ClockOffset may query a clock, since a busy machine can be slow
+	// at times.
+	maxClockQueries   = 10
+	accurateRoundTrip = 100 * time.Millisecond // a response this fast is accurate enough to stop
+	maxRoundTrip      = 200 * time.Millisecond // a slower response is not accurate to 0.1 s
 )
 
 // roleClock is the role of the sidecar that skews a node's clock. It runs in the node's PID
 // namespace, so it exits with the node.
 const roleClock = "clock"
 
-// clocks are the clocks of a cluster's nodes. Each is made when it is first used.
-type clocks struct {
-	detect  sync.Once
-	image   string // image of the sidecars
-	lacking error  // why the engine's machine cannot skew clocks
+// nodeClocks are the clocks of a cluster's nodes. Each is made when it is first used.
+type nodeClocks struct {
+	detect         sync.Once
+	image          string // image of the sidecars
+	unsupportedErr error  // why the engine's machine cannot skew clocks
 
-	mu sync.Mutex
-	of map[harness.NodeID]*inject.Clock
+	mu     sync.Mutex
+	byNode map[harness.NodeID]*inject.Clock
 }
 
-func (k *clocks) skewed(n harness.NodeID) bool {
+func (k *nodeClocks) isSkewed(n harness.NodeID) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.of[n] != nil && k.of[n].Skewed()
+	return k.byNode[n] != nil && k.byNode[n].Skewed()
 }
 
 // close makes all sidecars correct their clocks and exit.
-func (k *clocks) close() {
+func (k *nodeClocks) close() {
 	k.mu.Lock()
-	all := k.of
-	k.of = nil
+	all := k.byNode
+	k.byNode = nil
 	k.mu.Unlock()
 	for _, clock := range all {
 		clock.Close()
@@ -61,7 +62,7 @@ func (c *Cluster) Refuses(kind string) error {
 	case "clock":
 		return c.detectClocks()
 	case "crash", "stall":
-		return c.refusesTracing()
+		return c.checkTracingAllowed()
 	}
 	return nil
 }
@@ -70,32 +71,36 @@ func (c *Cluster) detectClocks() error {
 	c.clocks.detect.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), detectTimeout)
 		defer cancel()
-		cli, err := connect(ctx)
+
+		cli, err := connectEngine(ctx)
 		if err != nil {
-			c.clocks.lacking = err
+			c.clocks.unsupportedErr = err
 			return
 		}
 		defer func() { _ = cli.Close() }()
+
 		host := c.opts.HostImage
 		if host == "" {
 			host, err = hostImage(ctx, cli, c.opts.Logger)
 		}
 		if err == nil {
-			c.clocks.image, err = tryClock(ctx, cli, host, c.opts.Root, c.opts.Logger)
+			c.clocks.image, err = probeClockSkew(ctx, cli, host, c.opts.Root, c.opts.Logger)
 		}
+
 		// errNoProgram includes its own remedy
-		if c.clocks.lacking = err; err != nil && !errors.Is(err, errNoProgram) {
-			c.clocks.lacking = fmt.Errorf("this engine cannot skew clocks: %w; %s", err, clockRemedy)
+		if c.clocks.unsupportedErr = err; err != nil && !errors.Is(err, errNoProgram) {
+			c.clocks.unsupportedErr = fmt.Errorf("this engine cannot skew clocks: %w; %s", err, clockRemedy)
 		}
 	})
-	return c.clocks.lacking
+	return c.clocks.unsupportedErr
 }
 
 const clockRemedy = "use an amd64 or arm64 engine that has cgroups and grants SYS_PTRACE, on a " +
 	"kernel that neither seals system mappings nor restricts /proc/PID/mem; or choose other faults"
 
-// tryClock skews the clock of an idle container, and returns the image of the sidecar.
-func tryClock(ctx context.Context, cli *client.Client, host, root string, log *slog.Logger,
+// probeClockSkew skews the clock of an idle container, and returns the image of the sidecar.
+func probeClockSkew(
+	ctx context.Context, cli *client.Client, host, root string, log *slog.Logger,
 ) (image string, err error) {
 	if version, err := cli.ServerVersion(ctx); err != nil {
 		return "", fmt.Errorf("engine version: %w", err)
@@ -105,8 +110,9 @@ func tryClock(ctx context.Context, cli *client.Client, host, root string, log *s
 	if image, err = shaperImage(ctx, cli, root, log); err != nil {
 		return "", err
 	}
-	return image, scratch(ctx, cli, host, "doctor", func(p *plan) error {
-		id, err := p.startIdle(ctx)
+
+	return image, withTemporaryRun(ctx, cli, host, "doctor", func(p *podFactory) error {
+		id, err := p.startIdleHost(ctx)
 		if err != nil {
 			return err
 		}
@@ -118,15 +124,15 @@ func tryClock(ctx context.Context, cli *client.Client, host, root string, log *s
 	})
 }
 
-// clock adds to a report whether clocks can be skewed.
-func (r *Report) clock(ctx context.Context, cli *client.Client, host, root string) {
-	switch _, err := tryClock(ctx, cli, host, root, nil); {
+// checkClockSkew adds to a report whether clocks can be skewed.
+func (r *Report) checkClockSkew(ctx context.Context, cli *client.Client, host, root string) {
+	switch _, err := probeClockSkew(ctx, cli, host, root, nil); {
 	case errors.Is(err, errNoProgram):
-		r.add("clock skew", Lacking, err.Error(), "or choose other faults")
+		r.addCheck("clock skew", Lacking, err.Error(), "or choose other faults")
 	case err != nil:
-		r.add("clock skew", Lacking, err.Error(), clockRemedy)
+		r.addCheck("clock skew", Lacking, err.Error(), clockRemedy)
 	default:
-		r.add("clock skew", Fine, "the vDSO of a process can be patched", "")
+		r.addCheck("clock skew", Fine, "the vDSO of a process can be patched", "")
 	}
 }
 
@@ -141,38 +147,39 @@ func (c *Cluster) clock(n harness.NodeID) (*inject.Clock, error) {
 	}
 	c.clocks.mu.Lock()
 	defer c.clocks.mu.Unlock()
-	if c.clocks.of == nil {
-		c.clocks.of = map[harness.NodeID]*inject.Clock{}
+
+	if c.clocks.byNode == nil {
+		c.clocks.byNode = map[harness.NodeID]*inject.Clock{}
 	}
-	if c.clocks.of[n] == nil {
+	if c.clocks.byNode[n] == nil {
 		attached := c.opts.Image == ""
-		c.clocks.of[n] = inject.NewClock(r.plan.clockOpener(n, p, c.clocks.image, attached), nil)
+		c.clocks.byNode[n] = inject.NewClock(r.factory.clockOpener(n, p, c.clocks.image, attached), nil)
 	}
-	return c.clocks.of[n], nil
+	return c.clocks.byNode[n], nil
 }
 
 // Skew skews the wall clock of all processes in the node's container, including those that start
 // later. A dead node gets the skew when it restarts; drift accumulates meanwhile.
 func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
-	return c.on(ctx, "skew the clock of", n, func(r *running, p *pod) error {
+	return c.withNodeLock(ctx, "skew the clock of", n, func(r *runningCluster, p *pod) error {
 		clock, err := c.clock(n)
 		if err != nil {
 			return err
 		}
 		// A thread has only one tracer at a time.
-		return errors.Join(c.Release(ctx, n), r.untrace(ctx, n, p), clock.Skew(ctx, s),
-			r.trace(ctx, n, p))
+		return errors.Join(c.Release(ctx, n), r.stopDiskFault(ctx, n, p), clock.Skew(ctx, s),
+			r.startDiskFault(ctx, n, p))
 	})
 }
 
-// skewAgain reapplies the skew to a node that has just started, and keeps the node frozen
+// reapplySkew reapplies the skew to a node that has just started, and keeps the node frozen
 // meanwhile. A failure is only logged, because verifying the fault detects it. The caller holds
 // p.busy.
-func (c *Cluster) skewAgain(ctx context.Context, r *running, n harness.NodeID, p *pod) {
-	if !c.clocks.skewed(n) {
+func (c *Cluster) reapplySkew(ctx context.Context, r *runningCluster, n harness.NodeID, p *pod) {
+	if !c.clocks.isSkewed(n) {
 		return
 	}
-	_ = r.cli.ContainerPause(ctx, p.store()) // on failure the node sees the true time briefly
+	_ = r.cli.ContainerPause(ctx, p.storeContainer()) // on failure the node sees the true time briefly
 	clock, err := c.clock(n)
 	if err == nil {
 		_, err = clock.Offset(ctx)
@@ -192,15 +199,15 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (offset time.Dur
 	if err == nil && c.opts.Wall != nil {
 		offset, err = ClockOffset(func() (time.Time, error) { return c.opts.Wall(ctx, c, n) })
 	}
-	return offset, wrap(err, "offset of %s's clock", n)
+	return offset, wrapError(err, "offset of %s's clock", n)
 }
 
 // clockOpener returns a function that starts a node's clock sidecar, replacing the previous one.
 // The sidecar of an attached node also marks it as needing clean-up, see [resetClock].
-func (p *plan) clockOpener(n harness.NodeID, node *pod, image string, attached bool) inject.Opener {
+func (p *podFactory) clockOpener(n harness.NodeID, node *pod, image string, attached bool) inject.Opener {
 	var last string
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
-		state, err := p.cli.ContainerInspect(ctx, node.store())
+		state, err := p.cli.ContainerInspect(ctx, node.storeContainer())
 		if err != nil {
 			return nil, fmt.Errorf("inspect: %w", err)
 		}
@@ -208,13 +215,14 @@ func (p *plan) clockOpener(n harness.NodeID, node *pod, image string, attached b
 			return nil, inject.ErrNoProcess
 		}
 		if last != "" {
-			discard(ctx, p.cli, last)
+			removeContainer(ctx, p.cli, last)
 		}
-		r := processSidecar(image, container.PidMode("container:"+state.ID), append(command, state.ID))
+
+		s := processSidecarSpec(image, container.PidMode("container:"+state.ID), append(command, state.ID))
 		if attached {
-			r.config.Labels = map[string]string{labelAttached: state.ID}
+			s.config.Labels = map[string]string{labelAttached: state.ID}
 		}
-		if last, err = p.create(ctx, peer{node: n}, roleClock, r); err != nil {
+		if last, err = p.createContainer(ctx, peer{node: n}, roleClock, s); err != nil {
 			return nil, err
 		}
 		return startAttached(ctx, p.cli, last)
@@ -230,14 +238,15 @@ func startAttached(ctx context.Context, cli *client.Client, id string) (io.ReadW
 	if err != nil {
 		return nil, fmt.Errorf("attach: %w", err)
 	}
-	if err := run(ctx, cli, id); err != nil {
+	if err := startContainer(ctx, cli, id); err != nil {
 		conn.Close()
 		return nil, err
 	}
+
 	return struct {
 		io.Reader
 		io.WriteCloser
-	}{&frames{from: conn.Reader}, conn.Conn}, nil
+	}{&stdoutFrameReader{from: conn.Reader}, conn.Conn}, nil
 }
 
 // resetClock restores the true time on the node of a clock sidecar. The sidecar normally does that
@@ -251,17 +260,20 @@ func resetClock(ctx context.Context, cli *client.Client, sidecar string) error {
 	if state, err := cli.ContainerInspect(ctx, sidecar); err != nil || state.State.ExitCode == 0 {
 		return err
 	}
+
 	conn, err := startAttached(ctx, cli, sidecar)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
+
 	clock := inject.NewClock(func(context.Context, ...string) (io.ReadWriteCloser, error) {
 		return conn, nil
 	}, nil)
 	defer clock.Close()
+
 	_, err = clock.Offset(ctx)
-	return wrap(err, "correct the clock")
+	return wrapError(err, "correct the clock")
 }
 
 // ClockOffset measures how far a clock is ahead of ours, compared with the midpoint of the
@@ -269,7 +281,7 @@ func resetClock(ctx context.Context, cli *client.Client, sidecar string) error {
 func ClockOffset(ask func() (time.Time, error)) (time.Duration, error) {
 	var offset time.Duration
 	best := time.Duration(-1)
-	for range asks {
+	for range maxClockQueries {
 		begun := time.Now()
 		wall, err := ask()
 		if err != nil {
@@ -279,13 +291,13 @@ func ClockOffset(ask func() (time.Time, error)) (time.Duration, error) {
 		if best < 0 || took < best {
 			best, offset = took, wall.Sub(begun.Add(took/2))
 		}
-		if best <= soonest {
+		if best <= accurateRoundTrip {
 			break
 		}
 	}
-	if best > latest {
-		return 0, fmt.Errorf("the response took %s or more: too slow to measure within 0.1 s",
-			best)
+
+	if best > maxRoundTrip {
+		return 0, fmt.Errorf("the response took %s or more: too slow to measure within 0.1 s", best)
 	}
 	return offset, nil
 }

@@ -27,21 +27,21 @@ var ErrNotRunning = inject.ErrNotRunning
 type Cluster struct {
 	linkFaults // exports the partition and shaping methods of links
 	links      *inject.Links
-	kernel     func() kernel // detects the kernel's features on the first call
+	kernel     func() kernelSupport // detects the kernel's features on the first call
 	loop       loopDisks
-	clocks     clocks
+	clocks     nodeClocks
 	tries      inject.Tries
 
 	opts   Options
 	nodes  []harness.NodeID
 	layout harness.Layout
-	// pods creates the pods, and returns them with the iptables backend that they use.
-	pods func(context.Context, *plan) (map[harness.NodeID]*pod, string, error)
+	// createPods creates the pods, and returns them with the iptables backend that they use.
+	createPods func(context.Context, *podFactory) (map[harness.NodeID]*pod, string, error)
 
 	lifecycle chan struct{} // holds one token while Start or Stop works
 
-	mu  sync.Mutex // guards now
-	now *running   // nil unless started
+	mu      sync.Mutex      // guards now
+	running *runningCluster // nil unless started
 }
 
 type linkFaults interface {
@@ -49,13 +49,13 @@ type linkFaults interface {
 	harness.Shaper
 }
 
-// running is the state that Start creates. Only the set of pods changes afterwards.
-type running struct {
+// runningCluster is the state that Start creates. Only the set of pods changes afterwards.
+type runningCluster struct {
 	cli     *client.Client
 	lease   *lease
-	plan    *plan
+	factory *podFactory
 	backend string // "nft" or "legacy"
-	tracers tracers
+	tracers tracerSidecars
 
 	mu    sync.Mutex // guards the fields below; never held while blocking
 	pods  map[harness.NodeID]*pod
@@ -65,7 +65,7 @@ type running struct {
 }
 
 // pod returns the node's pod, nil if there is none.
-func (r *running) pod(n harness.NodeID) *pod {
+func (r *runningCluster) pod(n harness.NodeID) *pod {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.pods[n]
@@ -92,7 +92,7 @@ func New(o Options) (*Cluster, error) {
 		return nil, fmt.Errorf("docker cluster: %w", err)
 	}
 	c := newCluster(o, cmp.Or(o.Project, &Project{}).Layout)
-	c.pods = c.ownPods
+	c.createPods = c.startOwnPods
 	return c, nil
 }
 
@@ -145,62 +145,72 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 		return fmt.Errorf("start: %w", err)
 	}
 	defer unlock(c.lifecycle)
-	if _, err := c.started(); err == nil {
+
+	if _, err := c.runningState(); err == nil {
 		return errors.New("start: the cluster is running already")
 	}
-	cli, err := connect(ctx)
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
+
 	begun := time.Now()
 	r, err := c.launch(ctx, cli)
 	if err != nil {
 		_ = cli.Close()
 		return fmt.Errorf("start: %w", err)
 	}
+
 	nodes := map[harness.NodeID]*inject.Node{}
 	for n, p := range r.pods {
 		nodes[n] = &p.Node
 	}
+
 	c.mu.Lock()
-	c.now = r
+	c.running = r
 	c.links.Start(r.backend, nodes)
 	c.mu.Unlock()
-	c.opts.Logger.Info("cluster started", "run", c.opts.Run, "nodes", len(c.nodes), "backend",
-		r.backend, "took", time.Since(begun))
+
+	c.opts.Logger.Info("cluster started",
+		"run", c.opts.Run, "nodes", len(c.nodes), "backend", r.backend, "took", time.Since(begun))
 	return nil
 }
 
 // launch does the work of Start, given a connection to the engine.
-func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, err error) {
+func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningCluster, err error) {
 	if done, err := clean(ctx, cli, Stale); err != nil {
 		c.opts.Logger.Warn("stale runs not removed", "err", err)
 	} else if done.Runs > 0 {
-		c.opts.Logger.Info("stale runs removed", "runs", done.Runs, "containers", done.Containers,
-			"released", done.Released)
+		c.opts.Logger.Info("stale runs removed",
+			"runs", done.Runs, "containers", done.Containers, "released", done.Released)
 	}
-	held, err := holdRun(ctx, c.opts.Run)
+
+	held, err := acquireRunLease(ctx, c.opts.Run)
 	if err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
 			// Clean up even if ctx was canceled.
-			alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+			cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 			defer cancel()
-			err = errors.Join(err, removeRun(alone, cli, c.opts.Run))
+			err = errors.Join(err, removeRun(cleanupCtx, cli, c.opts.Run))
 			held.release()
 		}
 	}()
+
 	// We hold the lease, so any object with this run's name is a leftover.
 	if err := removeRun(ctx, cli, c.opts.Run); err != nil {
 		return nil, err
 	}
-	plan := &plan{cli: cli, opts: c.opts, links: c.links, labels: owner{
-		machine: machine(), lease: held.path,
+
+	plan := &podFactory{cli: cli, opts: c.opts, links: c.links, labels: ownerProcess{
+		machine: machineName(), lease: held.path,
 		since: time.Now(),
 	}.labels(c.opts.Run)}
-	plan.onLoop = c.loop.wanted.Load()
+
+	plan.usesLoopDevices = c.loop.wanted.Load()
 	if plan.hostImage = c.opts.HostImage; plan.hostImage == "" {
 		if plan.hostImage, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
 			return nil, err
@@ -209,40 +219,40 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *running, e
 	if _, err := cli.ImageInspect(ctx, plan.hostImage); err != nil {
 		return nil, fmt.Errorf("image %s: %w", plan.hostImage, err)
 	}
-	if plan.ulimits, err = openFiles(ctx, cli, plan.hostImage); err != nil {
+	if plan.ulimits, err = openFilesLimit(ctx, cli, plan.hostImage); err != nil {
 		c.opts.Logger.Warn("limit of open files not read", "err", err)
 	}
-	r = &running{cli: cli, lease: held, plan: plan}
-	r.tracers.image = func() string { return c.kernel().shaper }
-	r.pods, r.backend, err = c.pods(ctx, plan)
+
+	r = &runningCluster{cli: cli, lease: held, factory: plan}
+	r.tracers.image = func() string { return c.kernel().shaperImage }
+	r.pods, r.backend, err = c.createPods(ctx, plan)
 	return r, err
 }
 
-// ownPods creates a network and starts the store's pods in it.
-func (c *Cluster) ownPods(ctx context.Context, p *plan) (pods map[harness.NodeID]*pod,
-	backend string, err error,
-) {
+// startOwnPods creates a network and starts the store's pods in it.
+func (c *Cluster) startOwnPods(
+	ctx context.Context, p *podFactory,
+) (pods map[harness.NodeID]*pod, backend string, err error) {
 	if _, err := p.cli.ImageInspect(ctx, c.opts.Image); err != nil {
 		return nil, "", fmt.Errorf("image %s: %w", c.opts.Image, err)
 	}
-	p.network, p.within, err = createNetwork(ctx, p.cli, c.opts.Run, p.labels,
-		c.opts.Project.subnet())
+	p.network, p.subnet, err = createNetwork(ctx, p.cli, c.opts.Run, p.labels, c.opts.Project.subnet())
 	if err != nil {
 		return nil, "", err
 	}
-	if c.opts.Direct && !proxied() { // the rules for clients match the gateway either way
-		here, err := localsOf(ctx, p.cli)
-		p.direct = err == nil && here.bridges[p.network].Addr() == p.gateway()
+	if c.opts.Direct && !hasProxyInEnv() { // the rules for clients match the gateway either way
+		local, err := inspectLocalNetwork(ctx, p.cli)
+		p.direct = err == nil && local.bridges[p.network].Addr() == p.gateway()
 	}
 	for i, n := range c.nodes {
-		self := peer{node: n, address: hostAddress(p.within, i)}
-		if s := c.opts.Project.node(n); s != nil {
-			self.address = c.opts.Project.address(p.within, s)
+		self := peer{node: n, address: hostAddress(p.subnet, i)}
+		if s := c.opts.Project.serviceOf(n); s != nil {
+			self.address = c.opts.Project.address(p.subnet, s)
 		}
 		p.peers = append(p.peers, self)
 	}
 
-	switch pods, backend, err = p.startAll(ctx); {
+	switch pods, backend, err = p.startPods(ctx); {
 	case err != nil:
 	case c.opts.Project != nil:
 		err = p.startProject(ctx, pods)
@@ -260,23 +270,28 @@ func (c *Cluster) ownPods(ctx context.Context, p *plan) (pods map[harness.NodeID
 func (c *Cluster) Stop(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
+
 	if err := lock(ctx, c.lifecycle); err != nil {
 		return fmt.Errorf("stop: %w", err)
 	}
 	defer unlock(c.lifecycle)
-	r, err := c.started()
+
+	r, err := c.runningState()
 	if err != nil {
 		return nil
 	}
+
 	r.tracers.close()
 	c.clocks.close()
 	if err := removeRun(ctx, r.cli, c.opts.Run); err != nil {
 		// The cluster still counts as running, so that Stop can be tried again.
 		return fmt.Errorf("stop: %w", err)
 	}
+
 	c.mu.Lock()
-	c.now = nil
+	c.running = nil
 	c.mu.Unlock()
+
 	r.lease.release()
 	if err := c.links.Stop(ctx); err != nil {
 		return fmt.Errorf("stop: %w", err)
@@ -290,14 +305,15 @@ func (c *Cluster) Stop(ctx context.Context) error {
 
 // Logs writes the store's standard output and standard error, interleaved.
 func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
-	return c.stampedLogs(ctx, n, monitor.Unstamped(w))
+	return c.writeTimestampedLogs(ctx, n, monitor.Unstamped(w))
 }
 
-func (c *Cluster) stampedLogs(ctx context.Context, n harness.NodeID, w io.Writer) error {
+func (c *Cluster) writeTimestampedLogs(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	if logs, ok := c.removedLogs(n); ok {
 		_, err := w.Write(logs)
-		return wrap(err, "logs of %s", n)
+		return wrapError(err, "logs of %s", n)
 	}
+
 	r, p, err := c.pod(n)
 	if err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
@@ -305,24 +321,24 @@ func (c *Cluster) stampedLogs(ctx context.Context, n harness.NodeID, w io.Writer
 	if _, err := w.Write(p.earlierLogs()); err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
 	}
-	if err := copyStamped(ctx, r.cli, p.store(), container.LogsOptions{}, w); err != nil {
+	if err := copyTimestampedLogs(ctx, r.cli, p.storeContainer(), container.LogsOptions{}, w); err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
 	}
 	return nil
 }
 
-// started returns the state of the running cluster, or [ErrNotRunning].
-func (c *Cluster) started() (*running, error) {
+// runningState returns the state of the running cluster, or [ErrNotRunning].
+func (c *Cluster) runningState() (*runningCluster, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.now == nil {
+	if c.running == nil {
 		return nil, ErrNotRunning
 	}
-	return c.now, nil
+	return c.running, nil
 }
 
-func (c *Cluster) pod(n harness.NodeID) (*running, *pod, error) {
-	r, err := c.started()
+func (c *Cluster) pod(n harness.NodeID) (*runningCluster, *pod, error) {
+	r, err := c.runningState()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -333,9 +349,9 @@ func (c *Cluster) pod(n harness.NodeID) (*running, *pod, error) {
 	return r, p, nil
 }
 
-// each calls f concurrently for all elements and joins the errors. One failure does not stop the
-// other calls.
-func each[T comparable](over []T, f func(T) error) error {
+// forEachConcurrently calls f concurrently for all elements and joins the errors. One failure does
+// not stop the other calls.
+func forEachConcurrently[T comparable](over []T, f func(T) error) error {
 	var eg errgroup.Group
 	errs := make([]error, len(over))
 	eg.SetLimit(32)

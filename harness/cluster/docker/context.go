@@ -34,6 +34,7 @@ func engineOptions() (name string, opts []client.Opt, err error) {
 	if host == "" {
 		name = chosenContext(dir)
 	}
+
 	if name != "" {
 		if host, opts, err = openContext(filepath.Join(dir, "contexts"), name); err != nil {
 			return name, nil, fmt.Errorf("docker context %q: %w", name, err)
@@ -68,6 +69,7 @@ func openContext(store, name string) (host string, opts []client.Opt, err error)
 	if err := readJSON(filepath.Join(store, "meta", id, "meta.json"), &c); err != nil {
 		return "", nil, err
 	}
+
 	engine := c.Endpoints.Docker
 	secured := engine.SkipTLSVerify
 	pem := func(name string) string {
@@ -78,6 +80,7 @@ func openContext(store, name string) (host string, opts []client.Opt, err error)
 		secured = true
 		return path
 	}
+
 	o := tlsconfig.Options{
 		CAFile: pem("ca.pem"), CertFile: pem("cert.pem"), KeyFile: pem("key.pem"),
 		InsecureSkipVerify: engine.SkipTLSVerify, ExclusiveRootPools: true,
@@ -92,6 +95,7 @@ func openContext(store, name string) (host string, opts []client.Opt, err error)
 			CheckRedirect: client.CheckRedirect,
 		}))
 	}
+
 	host = cmp.Or(engine.Host, client.DefaultDockerHost)
 	return host, append(opts, client.WithHost(host), client.WithVersionFromEnv()), nil
 }
@@ -101,5 +105,5 @@ func readJSON(path string, into any) error {
 	if err != nil {
 		return err
 	}
-	return wrap(json.Unmarshal(text, into), "%s", path)
+	return wrapError(json.Unmarshal(text, into), "%s", path)
 }

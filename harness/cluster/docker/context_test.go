@@ -21,8 +21,7 @@ func fakeEngine(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Api-Ve
 func storeFile(t *testing.T, dir, path, text string) {
 	t.Helper()
 	path = filepath.Join(dir, path)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700),
-		os.WriteFile(path, []byte(text), 0o600)); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -42,9 +41,8 @@ func shortSocketPath(t *testing.T) string {
 func storeContext(t *testing.T, dir, name, host string) (id string) {
 	t.Helper()
 	id = fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
-	storeFile(t, dir, "contexts/meta/"+id+"/meta.json", fmt.Sprintf(
-		`{"Name":%q,"Metadata":{},"Endpoints":{"docker":{"Host":%q,"SkipTLSVerify":false}}}`,
-		name, host))
+	storeFile(t, dir, "contexts/meta/"+id+"/meta.json",
+		fmt.Sprintf(`{"Name":%q,"Metadata":{},"Endpoints":{"docker":{"Host":%q,"SkipTLSVerify":false}}}`, name, host))
 	return id
 }
 
@@ -64,8 +62,8 @@ func TestEngineIsSelectedLikeDockerCLI(t *testing.T) {
 	storeContext(t, dir, "here", "unix://"+socket)
 	far := "tcp://" + secured.Listener.Addr().String()
 	id := storeContext(t, dir, "secured", far)
-	storeFile(t, dir, "contexts/tls/"+id+"/docker/ca.pem", string(pem.EncodeToMemory(
-		&pem.Block{Type: "CERTIFICATE", Bytes: secured.Certificate().Raw})))
+	storeFile(t, dir, "contexts/tls/"+id+"/docker/ca.pem",
+		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secured.Certificate().Raw})))
 	storeContext(t, dir, "elsewhere", "ssh://me@elsewhere")
 	storeContext(t, dir, "off", "unix://"+socket+".off")
 
@@ -85,7 +83,7 @@ func TestEngineIsSelectedLikeDockerCLI(t *testing.T) {
 		t.Setenv("DOCKER_CONTEXT", tt.context)
 		t.Setenv("DOCKER_HOST", tt.host)
 		storeFile(t, dir, "config.json", fmt.Sprintf(`{"auths":{},"currentContext":%q}`, tt.current))
-		cli, err := connect(t.Context())
+		cli, err := connectEngine(t.Context())
 		if err != nil {
 			first, _, _ := strings.Cut(err.Error(), "\n")
 			if !errors.Is(err, ErrNoEngine) || !strings.Contains(first, tt.want) {

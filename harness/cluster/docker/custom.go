@@ -43,20 +43,20 @@ func Pods(o Options) (harness.Cluster, error) {
 	if err != nil || o.Custom == nil {
 		return c, err
 	}
-	made := &customized{powers: c, cluster: c, thirdPartyDisks: startedDisks(c, o.Data)}
-	made.once = setup{
-		steps: len(o.Custom.Once), run: made.runOnce, listening: made.listening,
+	custom := &customCluster{thirdPartyCapabilities: c, cluster: c, thirdPartyDisks: disksOfStartedNodes(c, o.Data)}
+	custom.once = setupRunner{
+		steps: len(o.Custom.Once), run: custom.runSetupCommand, listening: custom.allNodesListen,
 		busy: make(chan struct{}, 1),
 	}
-	return made, nil
+	return custom, nil
 }
 
-// customized is a cluster that runs a third-party store.
-type customized struct {
-	powers
+// customCluster is a cluster that runs a third-party store.
+type customCluster struct {
+	thirdPartyCapabilities
 	thirdPartyDisks
 	cluster *Cluster
-	once    setup
+	once    setupRunner
 }
 
 // ErrEnded means that a node that should be serving has exited, and will not be restarted.
@@ -64,16 +64,17 @@ var ErrEnded = harness.ErrEnded
 
 // Ready checks that a node is serving. The first time that all nodes are ready, it runs the
 // commands of [Custom.Once], which the store may need before it can serve clients.
-func (c *customized) Ready(ctx context.Context, n harness.NodeID) error {
-	if err := c.serves(ctx, n); err != nil {
+func (c *customCluster) Ready(ctx context.Context, n harness.NodeID) error {
+	if err := c.checkServing(ctx, n); err != nil {
 		return err
 	}
-	err := c.once.advance(ctx, func() error {
+
+	err := c.once.runRemaining(ctx, func() error {
 		for _, other := range c.cluster.nodes {
 			if other == n {
 				continue
 			}
-			if err := c.serves(ctx, other); err != nil {
+			if err := c.checkServing(ctx, other); err != nil {
 				return err
 			}
 		}
@@ -86,49 +87,53 @@ func (c *customized) Ready(ctx context.Context, n harness.NodeID) error {
 }
 
 // Stop removes everything that Start made.
-func (c *customized) Stop(ctx context.Context) error {
+func (c *customCluster) Stop(ctx context.Context) error {
 	c.once.close()
-	return c.powers.Stop(ctx)
+	return c.thirdPartyCapabilities.Stop(ctx)
 }
 
-// serves checks that a node's container is running and that its readiness command succeeds.
-func (c *customized) serves(ctx context.Context, n harness.NodeID) error {
+// checkServing checks that a node's container is running and that its readiness command succeeds.
+func (c *customCluster) checkServing(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.cluster.pod(n)
 	if err != nil {
 		return err
 	}
-	if err := stillRuns(ctx, r.cli, p.store()); err != nil {
+	if err := checkStillRunning(ctx, r.cli, p.storeContainer()); err != nil {
 		return err
 	}
+
 	custom := c.cluster.opts.Custom
 	if !slices.Contains(c.cluster.nodes, n) {
 		custom = custom.Joining.Custom
 	}
-	command := custom.Ready(n, r.reached())
+
+	command := custom.Ready(n, r.peerAddresses())
 	if len(command) == 0 || c.Layout().IsBackend(n) {
-		return wrap(r.plan.healthy(ctx, r.plan.opts.Project.node(n), p.store()), "%s is not ready", n)
+		return wrapError(r.factory.runHealthCheck(ctx, r.factory.opts.Project.serviceOf(n), p.storeContainer()),
+			"%s is not ready", n)
 	}
+
 	output, status, err := c.Exec(ctx, n, command)
 	if err == nil && status != 0 {
 		err = &inject.ExitError{Command: command[0], Status: status, Stderr: output}
 	}
-	return wrap(err, "%s is not ready", n)
+	return wrapError(err, "%s is not ready", n)
 }
 
-// runOnce runs a command of Once in the first node's container.
-func (c *customized) runOnce(ctx context.Context, step int) (string, int, error) {
-	r, err := c.cluster.started()
+// runSetupCommand runs a command of Once in the first node's container.
+func (c *customCluster) runSetupCommand(ctx context.Context, step int) (string, int, error) {
+	r, err := c.cluster.runningState()
 	if err != nil {
 		return "", 0, err
 	}
 	first := c.cluster.nodes[0]
-	return c.Exec(ctx, first, c.cluster.opts.Custom.Once[step](first, r.plan.reached()))
+	return c.Exec(ctx, first, c.cluster.opts.Custom.Once[step](first, r.factory.peerAddresses()))
 }
 
-// listening reports whether all nodes have opened the port for clients. The kernel's tables have
-// ports in hexadecimal, and the state 0A for a socket that listens.
-func (c *customized) listening(ctx context.Context) bool {
-	return each(c.cluster.nodes, func(n harness.NodeID) error {
+// allNodesListen reports whether all nodes have opened the port for clients. The kernel's tables
+// have ports in hexadecimal, and the state 0A for a socket that listens.
+func (c *customCluster) allNodesListen(ctx context.Context) bool {
+	return forEachConcurrently(c.cluster.nodes, func(n harness.NodeID) error {
 		_, p, err := c.cluster.pod(n)
 		if err == nil {
 			socket := fmt.Sprintf(":%04X [0-9A-F:]+ 0A ", p.port())
@@ -139,24 +144,22 @@ func (c *customized) listening(ctx context.Context) bool {
 }
 
 // Exec runs a command in a node's container, and returns its output and its exit status.
-func (c *customized) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int,
-	error,
-) {
+func (c *customCluster) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int, error) {
 	return c.cluster.exec(ctx, n, command)
 }
 
 // Inside returns the host:port at which other nodes reach the node.
-func (c *customized) Inside(n harness.NodeID) string {
-	r, err := c.cluster.started()
+func (c *customCluster) Inside(n harness.NodeID) string {
+	r, err := c.cluster.runningState()
 	if err != nil {
 		return ""
 	}
-	return r.reached()[n]
+	return r.peerAddresses()[n]
 }
 
 // HostNames returns the names that a compose file gives the node.
-func (c *customized) HostNames(n harness.NodeID) []string {
-	if s := c.cluster.opts.Project.node(n); s != nil {
+func (c *customCluster) HostNames(n harness.NodeID) []string {
+	if s := c.cluster.opts.Project.serviceOf(n); s != nil {
 		return s.Aliases
 	}
 	return nil
@@ -164,11 +167,11 @@ func (c *customized) HostNames(n harness.NodeID) []string {
 
 // Terminate sends the stop signal and kills the store after a timeout, like "docker stop". A
 // third-party store may wait forever for peers that it cannot reach.
-func (c *customized) Terminate(ctx context.Context, n harness.NodeID) error {
-	return stopped(ctx, c.powers, n)
+func (c *customCluster) Terminate(ctx context.Context, n harness.NodeID) error {
+	return terminateOrKill(ctx, c.thirdPartyCapabilities, n)
 }
 
-func stopped(ctx context.Context, nodes harness.Killer, n harness.NodeID) error {
+func terminateOrKill(ctx context.Context, nodes harness.Killer, n harness.NodeID) error {
 	err := nodes.Terminate(ctx, n)
 	if errors.Is(err, errStillRuns) {
 		return nodes.Kill(ctx, n)
@@ -176,32 +179,33 @@ func stopped(ctx context.Context, nodes harness.Killer, n harness.NodeID) error 
 	return err
 }
 
-func (p *plan) mainAlone() bool { return p.opts.Custom != nil && p.opts.Custom.MainAlone }
+func (p *podFactory) runsMainAlone() bool { return p.opts.Custom != nil && p.opts.Custom.MainAlone }
 
-// customize applies [Options.Custom] to the recipe of a store's container.
-func (p *plan) customize(self peer, r recipe) recipe {
+// applyCustomOptions applies [Options.Custom] to the recipe of a store's container.
+func (p *podFactory) applyCustomOptions(self peer, s containerSpec) containerSpec {
 	custom := p.opts.Custom
 	if custom == nil {
-		return r
+		return s
 	}
-	members := p.reached()
-	r.config.User = ""
-	r.host.ReadonlyRootfs, r.host.CapDrop, r.host.SecurityOpt = false, nil, nil
-	r = p.asService(self, r)
-	r.config.User = cmp.Or(custom.User, r.config.User)
-	r.config.Env = append(r.config.Env, custom.Env(self.node, members)...)
+
+	members := p.peerAddresses()
+	s.config.User = ""
+	s.host.ReadonlyRootfs, s.host.CapDrop, s.host.SecurityOpt = false, nil, nil
+	s = p.withServiceSpec(self, s)
+	s.config.User = cmp.Or(custom.User, s.config.User)
+	s.config.Env = append(s.config.Env, custom.Env(self.node, members)...)
 	if custom.Entrypoint != nil {
-		r.config.Entrypoint = custom.Entrypoint(self.node, members)
+		s.config.Entrypoint = custom.Entrypoint(self.node, members)
 	}
-	return r
+	return s
 }
 
 // copyFiles copies [Custom.Files] into a container before it starts.
-func (p *plan) copyFiles(ctx context.Context, self peer, id string) error {
+func (p *podFactory) copyFiles(ctx context.Context, self peer, id string) error {
 	if p.opts.Custom == nil {
 		return nil
 	}
-	files := p.opts.Custom.Files(self.node, p.reached())
+	files := p.opts.Custom.Files(self.node, p.peerAddresses())
 	var copies []Copy
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		copies = append(copies, Copy{Target: path, Content: files[path], Mode: 0o666})

@@ -11,14 +11,14 @@ import (
 )
 
 // FollowLog copies the lines that a node logs from now on, until its container or ctx ends.
-func (c *customized) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error {
+func (c *customCluster) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	r, p, err := c.cluster.pod(n)
 	if err == nil {
-		err = copyStamped(ctx, r.cli, p.store(), container.LogsOptions{Follow: true, Tail: "0"},
-			monitor.Unstamped(w))
+		err = copyTimestampedLogs(ctx, r.cli, p.storeContainer(),
+			container.LogsOptions{Follow: true, Tail: "0"}, monitor.Unstamped(w))
 	}
-	return wrap(err, "follow the log of %s", n)
+	return wrapError(err, "follow the log of %s", n)
 }
 
 // TriedBefore is [Cluster.TriedBefore].
-func (c *customized) TriedBefore(counts map[string]int) { c.cluster.TriedBefore(counts) }
+func (c *customCluster) TriedBefore(counts map[string]int) { c.cluster.TriedBefore(counts) }

@@ -22,48 +22,49 @@ type fileDamage struct {
 	log      []string // what was changed, in order
 }
 
-// damage corrupts the files of a store, which must be stopped if the fault requires that. The
+// damageFiles corrupts the files of a store, which must be stopped if the fault requires that. The
 // caller holds p.busy.
-func (r *running) damage(ctx context.Context, n harness.NodeID, p *pod,
-	f harness.DiskFault,
-) (err error) {
+func (r *runningCluster) damageFiles(ctx context.Context, n harness.NodeID, p *pod, f harness.DiskFault) (err error) {
 	if f.AtRest() {
-		if err := r.stopped(ctx, p); err != nil {
+		if err := r.checkStopped(ctx, p); err != nil {
 			return err
 		}
 	}
+
 	if f.Old { // freeze the store, so that the copy is crash-consistent
-		froze, failed := p.freezeAll(ctx, r.cli)
+		froze, damageErr := p.freezeAll(ctx, r.cli)
 		if froze {
 			defer func() {
-				alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+				detachedCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 				defer cancel()
-				err = errors.Join(err, r.cli.ContainerUnpause(alone, p.store()))
+				err = errors.Join(err, r.cli.ContainerUnpause(detachedCtx, p.storeContainer()))
 			}()
 		}
-		if failed != nil {
-			return failed
+		if damageErr != nil {
+			return damageErr
 		}
 	}
+
 	p.files.node = n
 	if err := r.changeFiles(ctx, p, func(dir string) []string {
-		return inject.DamageCommand(dir, f, r.plan.opts.Damage.Files...)
+		return inject.DamageCommand(dir, f, r.factory.opts.Damage.Files...)
 	}); err != nil {
 		return err
 	}
-	p.hit, p.files.undoable = 1, true
-	if f.Empty && r.plan.opts.Custom != nil {
-		return r.refill(ctx, n, p)
+
+	p.affectedCalls, p.files.undoable = 1, true
+	if f.Empty && r.factory.opts.Custom != nil {
+		return r.repopulateVolume(ctx, n, p)
 	}
 	return nil
 }
 
 // repairFile undoes the last damage, if there is any. The caller holds p.busy.
-func (r *running) repairFile(ctx context.Context, p *pod) error {
+func (r *runningCluster) repairFile(ctx context.Context, p *pod) error {
 	if !p.files.undoable {
 		return nil
 	}
-	if err := r.stopped(ctx, p); err != nil {
+	if err := r.checkStopped(ctx, p); err != nil {
 		return err
 	}
 	if err := r.changeFiles(ctx, p, inject.RepairCommand); err != nil {
@@ -76,46 +77,45 @@ func (r *running) repairFile(ctx context.Context, p *pod) error {
 // changeFiles runs a command in a temporary container that mounts the store's data, and a volume
 // for the command's backups. The container is removed at once, because a remaining mount would
 // keep the file system mounted during a power loss.
-func (r *running) changeFiles(ctx context.Context, p *pod, command func(dir string) []string,
-) error {
+func (r *runningCluster) changeFiles(ctx context.Context, p *pod, command func(dir string) []string) error {
 	n := p.files.node
-	data, below, err := dataMount(ctx, r.cli, p.store(), r.plan.opts.of(n).Data)
-	if err := errors.Join(err, r.plan.diskKept(ctx, n)); err != nil {
+	data, below, err := dataMount(ctx, r.cli, p.storeContainer(), r.factory.opts.forNode(n).Data)
+	if err := errors.Join(err, r.factory.checkDiskAttached(ctx, n)); err != nil {
 		return err
 	}
+
 	data.Target = "/volume"
-	surgeon := r.plan.toolbox("none")
+	surgeon := r.factory.toolboxSpec("none")
 	surgeon.host.CapAdd = []string{"DAC_OVERRIDE", "CHOWN", "FOWNER", "FSETID"} // for cp -a
 	surgeon.host.Tmpfs = nil
-	surgeon.host.Mounts = []mount.Mount{data, r.plan.volume(n, "undo", "/tmp")}
-	id, err := r.plan.startAside(ctx, n, "surgeon", surgeon)
+	surgeon.host.Mounts = []mount.Mount{data, r.factory.volumeMount(n, "undo", "/tmp")}
+	id, err := r.factory.startSidecar(ctx, n, "surgeon", surgeon)
 	if err != nil {
 		return err
 	}
-	defer discard(ctx, r.cli, id)
-	said, err := execute(ctx, r.cli, id, "", command(path.Join(data.Target, below))...)
+	defer removeContainer(ctx, r.cli, id)
+
+	output, err := execInContainer(ctx, r.cli, id, "", command(path.Join(data.Target, below))...)
 	if failed := (*inject.ExitError)(nil); errors.As(err, &failed) {
-		return fmt.Errorf("%s: %s", r.plan.opts.of(n).Data, strings.TrimSpace(failed.Stderr))
+		return fmt.Errorf("%s: %s", r.factory.opts.forNode(n).Data, strings.TrimSpace(failed.Stderr))
 	}
-	if said = strings.TrimSpace(said); said != "" {
-		p.files.log = append(p.files.log, said)
+	if output = strings.TrimSpace(output); output != "" {
+		p.files.log = append(p.files.log, output)
 	}
 	return err
 }
 
 // dataMount finds the volume or bind mount that holds a directory of a container, and the
 // directory's path in it.
-func dataMount(ctx context.Context, cli *client.Client, id, dir string) (mount.Mount, string,
-	error,
-) {
+func dataMount(ctx context.Context, cli *client.Client, id, dir string) (mount.Mount, string, error) {
 	c, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
 		return mount.Mount{}, "", fmt.Errorf("inspect: %w", err)
 	}
-	return mountOf(c.Mounts, dir)
+	return mountContaining(c.Mounts, dir)
 }
 
-func mountOf(all []container.MountPoint, dir string) (m mount.Mount, below string, err error) {
+func mountContaining(all []container.MountPoint, dir string) (m mount.Mount, below string, err error) {
 	var best container.MountPoint
 	var usable []string
 	writable := func(at container.MountPoint) bool {
@@ -130,60 +130,66 @@ func mountOf(all []container.MountPoint, dir string) (m mount.Mount, below strin
 			best, below = at, rest
 		}
 	}
+
 	if !writable(best) {
-		return m, "", fmt.Errorf("%s is not on a writable volume or bind mount (it has: %s)", dir,
-			strings.Join(usable, ", "))
+		return m, "", fmt.Errorf("%s is not on a writable volume or bind mount (it has: %s)",
+			dir, strings.Join(usable, ", "))
 	}
 	if best.Type == mount.TypeBind {
 		return mount.Mount{Type: best.Type, Source: best.Source}, below, nil
 	}
+
 	return mount.Mount{
 		Type: best.Type, Source: best.Name, VolumeOptions: &mount.VolumeOptions{NoCopy: true},
 	}, below, nil
 }
 
-// refill gives an emptied volume the contents of a new one: the files from the image and from the
-// target file. The engine copies the image's files when it creates a container.
-func (r *running) refill(ctx context.Context, n harness.NodeID, p *pod) error {
-	store, err := r.cli.ContainerInspect(ctx, p.store())
+// repopulateVolume gives an emptied volume the contents of a new one: the files from the image and
+// from the target file. The engine copies the image's files when it creates a container.
+func (r *runningCluster) repopulateVolume(ctx context.Context, n harness.NodeID, p *pod) error {
+	store, err := r.cli.ContainerInspect(ctx, p.storeContainer())
 	if err != nil {
 		return fmt.Errorf("inspect: %w", err)
 	}
-	id, err := r.plan.create(ctx, peer{node: n}, "refill", recipe{
+
+	id, err := r.factory.createContainer(ctx, peer{node: n}, "refill", containerSpec{
 		config: &container.Config{Image: store.Image, Cmd: []string{"never started"}},
 		host: &container.HostConfig{
-			NetworkMode: "none", Mounts: []mount.Mount{r.plan.volume(n, "data", r.plan.opts.of(n).Data)},
+			NetworkMode: "none",
+			Mounts:      []mount.Mount{r.factory.volumeMount(n, "data", r.factory.opts.forNode(n).Data)},
 		},
 	})
 	if err != nil {
 		return err
 	}
+
 	var copies []Copy
-	if s := r.plan.opts.Project.node(n); s != nil {
+	if s := r.factory.opts.Project.serviceOf(n); s != nil {
 		for _, c := range s.Copies {
 			if strings.HasPrefix(c.Target+"/", s.Data+"/") {
 				copies = append(copies, c)
 			}
 		}
 	}
+
 	return errors.Join(
-		r.plan.copyInto(ctx, p.store(), copies),
+		r.factory.copyInto(ctx, p.storeContainer(), copies),
 		r.cli.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true}),
-		r.plan.copyFiles(ctx, peer{node: n}, p.store()))
+		r.factory.copyFiles(ctx, peer{node: n}, p.storeContainer()))
 }
 
-// stopped returns an error if the store is running.
-func (r *running) stopped(ctx context.Context, p *pod) error {
-	state, err := r.cli.ContainerInspect(ctx, p.store())
+// checkStopped returns an error if the store is running.
+func (r *runningCluster) checkStopped(ctx context.Context, p *pod) error {
+	state, err := r.cli.ContainerInspect(ctx, p.storeContainer())
 	if err == nil && state.State.Running {
 		err = errors.New("its files are in use: stop it first")
 	}
-	return wrap(err, "inspect the store")
+	return wrapError(err, "inspect the store")
 }
 
 // DamageLog says what faults have changed in the node's files, in order, with offsets and hashes.
 func (c *Cluster) DamageLog(ctx context.Context, n harness.NodeID) (log []string, err error) {
-	err = c.on(ctx, "inspect the files of", n, func(_ *running, p *pod) error {
+	err = c.withNodeLock(ctx, "inspect the files of", n, func(_ *runningCluster, p *pod) error {
 		log = append(log, p.files.log...)
 		return nil
 	})
@@ -192,8 +198,8 @@ func (c *Cluster) DamageLog(ctx context.Context, n harness.NodeID) (log []string
 
 // LeaveDamage ends the node's fault, and leaves its files as they are.
 func (c *Cluster) LeaveDamage(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "leave the damage of", n, func(_ *running, p *pod) error {
-		p.hit, p.files.undoable = 0, false
+	return c.withNodeLock(ctx, "leave the damage of", n, func(_ *runningCluster, p *pod) error {
+		p.affectedCalls, p.files.undoable = 0, false
 		return nil
 	})
 }

@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	_ nemesis.ThirdPartyDisks = (*customized)(nil)
+	_ nemesis.ThirdPartyDisks = (*customCluster)(nil)
 	_ nemesis.ThirdPartyDisks = (*Attached)(nil)
 )
 
@@ -33,7 +33,7 @@ func TestOnlyTheMountOfTheDataDirectoryIsDamaged(t *testing.T) {
 		"/var/db/wallet": "/srv/n1 wallet/",
 		"/var":           "", "/var/db/../etc": "", "/var/db/conf": "", "/run": "", "/var/dbx": "",
 	} {
-		m, below, err := mountOf(mounts, dir)
+		m, below, err := mountContaining(mounts, dir)
 		if got := m.Source + " " + below; (err != nil) != (want == "") || err == nil && got != want {
 			t.Errorf("%s: got %q, %v, want %q", dir, got, err, want)
 		}
@@ -53,16 +53,16 @@ func TestUnsurvivableDamageIsRefused(t *testing.T) {
 		{3, Damage{Survives: []string{"empty"}}, harness.DiskOld, "survives: [old]"},
 		{3, Damage{}, harness.DiskBadHints, "only a simulation"},
 	} {
-		d := startedDisks(newCluster(Options{Nodes: tt.nodes, Damage: tt.damage}, harness.Layout{}), "/data")
+		d := disksOfStartedNodes(newCluster(Options{Nodes: tt.nodes, Damage: tt.damage}, harness.Layout{}), "/data")
 		if err := d.RefusesDisk(tt.name); (err == nil) != (tt.want == "") ||
 			!strings.Contains(fmt.Sprint(err), tt.want) {
-			t.Errorf("%+v: got %v", tt, err)
+			t.Errorf("%+v: got %v, want %q", tt, err, tt.want)
 		}
 	}
 }
 
-// filesOf runs a script in a node's data directory, and returns its output.
-func filesOf(t *testing.T, c *Cluster, n harness.NodeID, script string) string {
+// runInDataDir runs a script in a node's data directory, and returns its output.
+func runInDataDir(t *testing.T, c *Cluster, n harness.NodeID, script string) string {
 	t.Helper()
 	r, p, err := c.pod(n)
 	if err == nil {
@@ -81,15 +81,14 @@ func filesOf(t *testing.T, c *Cluster, n harness.NodeID, script string) string {
 func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 	needEngine(t)
 	ctx, o := t.Context(), quietOptions(t, runName(t))
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
 	base := o.Image
 	o.Image = "cartwheel-test:" + o.Run
 	t.Cleanup(func() {
-		_, err := cli.ImageRemove(context.Background(), o.Image,
-			image.RemoveOptions{PruneChildren: true})
+		_, err := cli.ImageRemove(context.Background(), o.Image, image.RemoveOptions{PruneChildren: true})
 		if err := errors.Join(err, cli.Close()); err != nil {
 			t.Error(err)
 		}
@@ -101,7 +100,7 @@ func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 		}
 	}
 	recipe := "FROM " + base + "\nCOPY --chown=65532 a.db /data/\n"
-	must(buildImage(ctx, cli, o.Image, "test", []file{
+	must(buildImage(ctx, cli, o.Image, "test", []buildContextFile{
 		{name: "Dockerfile", mode: 0o644, data: []byte(recipe)},
 		{name: "a.db", mode: 0o600, data: []byte("0123")},
 	}))
@@ -116,36 +115,35 @@ func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 	}
 	pods, err := Pods(o)
 	must(err)
-	c := pods.(*customized)
+	c := pods.(*customCluster)
 	c.cluster.loop.wanted.Store(true) // skip the probe in PreparePower, which has its own test
 	must(c.Start(ctx))
 	t.Cleanup(func() { must(c.Stop(context.Background())) })
 	see := func(when, want string) {
 		t.Helper()
-		got := filesOf(t, c.cluster, "n1", `echo $(<a.db) $(<conf) $(<lives) $(stat -c %u . a.db)`)
+		got := runInDataDir(t, c.cluster, "n1", `echo $(<a.db) $(<conf) $(<lives) $(stat -c %u . a.db)`)
 		if want += " 65532 65532"; got != want {
 			t.Errorf("%s: got %q, want %q", when, got, want)
 		}
 	}
 
-	must(c.Ready(ctx, "n1"), c.Kill(ctx, "n1"),
-		c.Disturb(ctx, "n1", harness.DiskFault{Rotten: 1, Stays: true}), c.LeaveDamage(ctx, "n1"),
-		c.Restart(ctx, "n1"), c.Disturb(ctx, "n1", harness.DiskFault{Old: true, Stays: true}))
+	must(c.Ready(ctx, "n1"), c.Kill(ctx, "n1"), c.Disturb(ctx, "n1", harness.DiskFault{Rotten: 1, Stays: true}),
+		c.LeaveDamage(ctx, "n1"), c.Restart(ctx, "n1"), c.Disturb(ctx, "n1", harness.DiskFault{Old: true, Stays: true}))
 	cut, err := c.CutPower(ctx, "n1")
 	if err != nil || !cut.SyncedKept || cut.UnsyncedKept {
-		t.Fatalf("got %+v, %v", cut, err)
+		t.Fatalf("got %+v, %v; want only synced data kept", cut, err)
 	}
 	must(c.Restart(ctx, "n1"), c.Kill(ctx, "n1"))
-	filesOf(t, c.cluster, "n1", "echo new >conf")
+	runInDataDir(t, c.cluster, "n1", "echo new >conf")
 	must(c.Undisturb(ctx, "n1"))
 	see("on the old disk", "0122 c 2")
 	must(c.Disturb(ctx, "n1", harness.DiskFault{Empty: true, Stays: true}), c.Restart(ctx, "n1"))
 	see("on the empty disk", "0123 c 1")
 }
 
-func TestTheDataOfAttachedContainersIsProtected(t *testing.T) {
-	l := newLandlord(t)
-	names, ctx := l.runs(3, nil), t.Context()
+func TestDataOfAttachedContainersIsProtected(t *testing.T) {
+	a := newAttachFixture(t)
+	names, ctx := a.startContainers(3, nil), t.Context()
 	attach := func(dir string) (*Attached, error) {
 		return Attach(ctx, Attachment{Run: runName(t), At: names, AllowDamage: dir})
 	}
@@ -156,15 +154,18 @@ func TestTheDataOfAttachedContainersIsProtected(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", dir, err, want)
 		}
 	}
+
 	c, err := attach("")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, f := range []harness.DiskFault{{Rotting: 1}, {Full: true}, {Empty: true, Stays: true}} {
 		if err := c.Disturb(ctx, "n1", f); !strings.Contains(fmt.Sprint(err), "--allow-damage") {
 			t.Errorf("%+v: got %v, want the flag", f, err)
 		}
 	}
+
 	if c, err = attach("/data"); err == nil {
 		err = c.Start(ctx)
 	}
@@ -176,19 +177,22 @@ func TestTheDataOfAttachedContainersIsProtected(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	if err := errors.Join(c.Disturb(ctx, "n1", harness.DiskFault{Rotting: 1, File: 1, Stays: true}),
-		c.LeaveDamage(ctx, "n1"), c.Disturb(ctx, "n1", harness.DiskFault{Slow: time.Millisecond}),
-		c.Kill(ctx, "n1")); err != nil {
+
+	if err := errors.Join(c.Disturb(ctx, "n1", harness.DiskFault{Rotting: 1, File: 1, Stays: true}), c.LeaveDamage(ctx,
+		"n1"), c.Disturb(ctx, "n1", harness.DiskFault{Slow: time.Millisecond}), c.Kill(ctx, "n1")); err != nil {
 		t.Fatal(err)
 	}
+
 	log, err := c.DamageLog(ctx, "n1")
 	if len(log) != 1 || !strings.HasPrefix(log[0], "notes has a flipped bit") {
-		t.Errorf("got %q, %v", log, err)
+		t.Errorf("got %q, %v; want one flipped bit in notes", log, err)
 	}
+
 	before, err := c.Disturbed(ctx, "n1")
 	if err := errors.Join(err, c.Restart(ctx, "n1")); err != nil {
 		t.Fatal(err)
 	}
+
 	eventually(t, "the disk is slow after a restart", func() (bool, string) {
 		hit, err := c.Disturbed(ctx, "n1")
 		return hit > before, fmt.Sprint(hit, err)

@@ -19,9 +19,11 @@ func lastSync(c harness.Cluster, n harness.NodeID) (took time.Duration, how stri
 		return 0, "", err
 	}
 	defer func() { _ = conn.Close() }()
+
 	if err := conn.SetDeadline(time.Now().Add(5 * time.Second)); err != nil {
 		return 0, "", err
 	}
+
 	lines := bufio.NewReader(conn)
 	var line string
 	for range 4 {
@@ -29,6 +31,7 @@ func lastSync(c harness.Cluster, n harness.NodeID) (took time.Duration, how stri
 			return 0, "", err
 		}
 	}
+
 	var ms int
 	_, err = fmt.Sscan(line, &ms)
 	_, how, _ = strings.Cut(strings.TrimSpace(line), " ")
@@ -39,21 +42,21 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
-	c := start(t, o)
+	c := startCluster(t, o)
 	ctx := t.Context()
 	if len(c.DiskFaults()) == 0 {
 		t.Skip("SKIPPED: processes may not be traced here")
 	}
+
 	see := func(when string, n harness.NodeID, want string, least time.Duration) {
 		t.Helper()
 		eventually(t, fmt.Sprintf("%s: a sync of %s ends with %q after %v", when, n, want, least),
 			func() (bool, string) {
 				took, how, err := lastSync(c, n)
-				return err == nil && strings.Contains(how, want) && took >= least,
-					fmt.Sprint(took, how,
-						err)
+				return err == nil && strings.Contains(how, want) && took >= least, fmt.Sprint(took, how, err)
 			})
 	}
+
 	see("at first", "n1", "<nil>", 0)
 	for _, f := range []struct {
 		fault harness.DiskFault
@@ -74,10 +77,12 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 			t.Errorf("%+v: hit %d calls, %v", f.fault, hit, err)
 		}
 	}
+
 	before, err := c.Disturbed(ctx, "n1")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, step := range []func() error{
 		func() error { return c.Kill(ctx, "n1") },
 		func() error { return c.Restart(ctx, "n1") },
@@ -86,6 +91,7 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	see("after a restart", "n1", "read-only file system", 0)
 	if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit <= before {
 		t.Errorf("hit %d calls in all and %d before the restart, %v", hit, before, err)
@@ -93,26 +99,29 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 	if err := c.Undisturb(ctx, "n1"); err != nil {
 		t.Fatal(err)
 	}
+
 	see("healed", "n1", "<nil>", 0)
 	if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit != 0 {
 		t.Errorf("a healed disk has hit %d calls, %v", hit, err)
 	}
 }
 
-func TestANodeIsHeldAtItsFirstCallAfterAStart(t *testing.T) {
+func TestNodeIsHeldAtItsFirstCallAfterAStart(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
-	c, ctx := start(t, o), t.Context()
+	c, ctx := startCluster(t, o), t.Context()
 	if err := c.Refuses("crash"); err != nil {
 		t.Skip("SKIPPED:", err)
 	}
+
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	must(c.Kill(ctx, "n1"))
 	must(c.Aim(ctx, "n1", harness.Point{Call: harness.AnyPoint, Starting: true}))
 	must(c.Restart(ctx, "n1"))
@@ -120,6 +129,7 @@ func TestANodeIsHeldAtItsFirstCallAfterAStart(t *testing.T) {
 		s, err := c.Aimed(ctx, "n1")
 		return s.Held && s.Reached.File == "lives", fmt.Sprint(s.Reached, err)
 	})
+
 	serves := func(n harness.NodeID) func() (bool, string) {
 		return func() (bool, string) {
 			_, _, err := lastSync(c, n)

@@ -40,58 +40,62 @@ type diskFaulter interface {
 // implements nemesis.ThirdPartyDisks.
 type thirdPartyDisks struct {
 	diskFaulter
-	of *Cluster
+	cluster *Cluster
 
-	attached  bool
-	unnamed   error // why "all" omits faults of the data directory; nil if it includes them
-	protected error // why only delays are allowed
-	untraced  error // why the store's processes must not be traced
+	attached        bool
+	optInReason     error // why "all" omits faults of the data directory; nil if it includes them
+	protectedReason error // why only delays are allowed
+	untracedReason  error // why the store's processes must not be traced
 }
 
-// startedDisks returns the disks of nodes that the run starts. data is the data directory in the
-// target file, or empty.
-func startedDisks(c *Cluster, data string) thirdPartyDisks {
-	d := thirdPartyDisks{diskFaulter: c, of: c}
+// disksOfStartedNodes returns the disks of nodes that the run starts. data is the data directory in
+// the target file, or empty.
+func disksOfStartedNodes(c *Cluster, data string) thirdPartyDisks {
+	d := thirdPartyDisks{diskFaulter: c, cluster: c}
 	if p := c.opts.Project; p != nil {
-		d.unnamed, d.protected = p.NoData, p.NoData
+		d.optInReason, d.protectedReason = p.NoData, p.NoData
 	} else if data == "" {
-		d.unnamed = errors.New(`the target file does not say where the store writes: add "data"`)
+		d.optInReason = errors.New(`the target file does not say where the store writes: add "data"`)
 	}
 	return d
 }
 
 // attachedDisks returns the disks of attached containers. They refuse every fault that could
 // destroy data, unless [Attachment.AllowDamage] is set.
-func attachedDisks(ctx context.Context, cli *client.Client, g *guests, a Attachment,
+func attachedDisks(
+	ctx context.Context, cli *client.Client, ac *attachedCluster, a Attachment,
 ) (thirdPartyDisks, error) {
-	d := thirdPartyDisks{diskFaulter: g.Cluster, of: g.Cluster, attached: true}
-	g.opts.Data, g.opts.Damage = a.AllowDamage, a.Damage
+	d := thirdPartyDisks{diskFaulter: ac.Cluster, cluster: ac.Cluster, attached: true}
+	ac.opts.Data, ac.opts.Damage = a.AllowDamage, a.Damage
 	if a.AllowDamage == "" {
-		d.protected = errors.New("it can destroy the data of attached containers: " +
+		d.protectedReason = errors.New("it can destroy the data of attached containers: " +
 			"allow that with --allow-damage DIR, their data directory")
-		d.unnamed = d.protected
+		d.optInReason = d.protectedReason
 	} else if !path.IsAbs(a.AllowDamage) {
 		return d, fmt.Errorf("--allow-damage %s: write the data directory's absolute path in the "+
 			"containers", a.AllowDamage)
 	}
+
 	users := map[string]string{}
-	for i, node := range g.found {
+	for i, node := range ac.containers {
 		c, err := cli.ContainerInspect(ctx, node.id)
 		if err != nil {
 			return d, fmt.Errorf("inspect %s: %w", node.name, err)
 		}
 		if mode := c.HostConfig.PidMode; mode != "" {
-			d.untraced = fmt.Errorf("%s shares its processes with others (--pid %s), "+
+			d.untracedReason = fmt.Errorf("%s shares its processes with others (--pid %s), "+
 				"which the fault would hit too: start it without", node.name, mode)
-			g.refused["crash"], g.refused["stall"] = d.untraced, d.untraced
+			ac.refused["crash"], ac.refused["stall"] = d.untracedReason, d.untracedReason
 		}
-		if a.AllowDamage == "" || g.lacksData(g.nodes[i]) {
+		if a.AllowDamage == "" || ac.lacksData(ac.nodes[i]) {
 			continue
 		}
-		data, below, err := mountOf(c.Mounts, a.AllowDamage)
+
+		data, below, err := mountContaining(c.Mounts, a.AllowDamage)
 		if err != nil {
 			return d, fmt.Errorf("--allow-damage: %s: %w", node.name, err)
 		}
+
 		where := path.Join(data.Source, below)
 		if other := users[where]; other != "" {
 			return d, fmt.Errorf("--allow-damage: %s and %s share %s, so damage to one would hit "+
@@ -108,25 +112,25 @@ func (d thirdPartyDisks) OnlyByName(kind string) error {
 		return errors.New("it changes the code of running processes, so attached containers get " +
 			"it only by name")
 	}
-	if kind == "disk" || kind == "power" && d.protected == nil {
-		return d.unnamed
+	if kind == "disk" || kind == "power" && d.protectedReason == nil {
+		return d.optInReason
 	}
 	return nil
 }
 
 // DamagedNodes is how many nodes may have damaged files.
-func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.of.opts.Damage.Nodes) }
+func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.cluster.opts.Damage.Nodes) }
 
 // RefusesDisk says why the named fault cannot be injected, or returns nil.
 func (d thirdPartyDisks) RefusesDisk(name string) error {
-	whole := name == harness.DiskOld || name == harness.DiskEmpty
-	files := whole || slices.Contains(inject.DiskFaults(false), name)
-	switch nodes := d.of.dataNodeCount(); {
-	case !whole && !slices.Contains(inject.DiskFaults(true), name):
+	replacesDisk := name == harness.DiskOld || name == harness.DiskEmpty
+	files := replacesDisk || slices.Contains(inject.DiskFaults(false), name)
+	switch nodes := d.cluster.dataNodeCount(); {
+	case !replacesDisk && !slices.Contains(inject.DiskFaults(true), name):
 		return errors.New("only a simulation supports it")
-	case name != harness.DiskSlow && d.protected != nil:
-		return d.protected
-	case whole && !slices.Contains(d.of.opts.Damage.Survives, name):
+	case name != harness.DiskSlow && d.protectedReason != nil:
+		return d.protectedReason
+	case replacesDisk && !slices.Contains(d.cluster.opts.Damage.Survives, name):
 		return fmt.Errorf("many correct stores, such as those on Raft, do not survive an %s disk: "+
 			"if this one promises to, add \"damage: {survives: [%[1]s]}\" to its target file", name)
 	case files && 2*d.DamagedNodes() >= nodes:
@@ -134,10 +138,10 @@ func (d thirdPartyDisks) RefusesDisk(name string) error {
 			"prove nothing: use %d nodes or more", d.DamagedNodes(), nodes, 2*d.DamagedNodes()+1)
 	case files:
 		return nil
-	case d.untraced != nil:
-		return d.untraced
-	case !d.of.kernel().traces:
-		return d.of.refusesTracing()
+	case d.untracedReason != nil:
+		return d.untracedReason
+	case !d.cluster.kernel().canTrace:
+		return d.cluster.checkTracingAllowed()
 	}
 	return nil
 }
@@ -150,7 +154,7 @@ func (d thirdPartyDisks) DiskFaults() []string {
 
 // Disturb injects a disk fault, unless it is refused.
 func (d thirdPartyDisks) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
-	if d.of.lacksData(n) {
+	if d.cluster.lacksData(n) {
 		return fmt.Errorf("disturb the disk of %s: its role has no data directory", n)
 	}
 	for _, name := range f.Does() {
@@ -158,5 +162,5 @@ func (d thirdPartyDisks) Disturb(ctx context.Context, n harness.NodeID, f harnes
 			return fmt.Errorf("disturb the disk of %s: %s: %w", n, name, err)
 		}
 	}
-	return d.of.disturb(ctx, n, f)
+	return d.cluster.injectDiskFault(ctx, n, f)
 }

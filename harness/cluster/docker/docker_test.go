@@ -38,12 +38,12 @@ func chatterOptions(t *testing.T, run string) Options {
 	}
 	return Options{
 		Run: run, Image: image, Port: chatterPort, Logger: logger(t),
-		Command: talkative, Join: joining, Wall: wallOf,
+		Command: sendToAllArgs, Join: sendToSeedsArgs, Wall: wallTimeOf,
 	}
 }
 
-// talkative returns the arguments that make a chatter send to all other nodes.
-func talkative(n harness.NodeID, members map[harness.NodeID]string) []string {
+// sendToAllArgs returns the arguments that make a chatter send to all other nodes.
+func sendToAllArgs(n harness.NodeID, members map[harness.NodeID]string) []string {
 	command := []string{fmt.Sprint(chatterPort)}
 	for m, address := range members {
 		if m != n {
@@ -53,8 +53,8 @@ func talkative(n harness.NodeID, members map[harness.NodeID]string) []string {
 	return command
 }
 
-// joining returns the arguments that make a chatter send to its seeds.
-func joining(_ harness.NodeID, _ string, seeds []string) []string {
+// sendToSeedsArgs returns the arguments that make a chatter send to its seeds.
+func sendToSeedsArgs(_ harness.NodeID, _ string, seeds []string) []string {
 	return append([]string{fmt.Sprint(chatterPort)}, seeds...)
 }
 
@@ -82,12 +82,13 @@ func runName(t *testing.T) string {
 	return fmt.Sprintf("t%d-%.30s", os.Getpid(), name)
 }
 
-func start(t *testing.T, o Options) *Cluster {
+func startCluster(t *testing.T, o Options) *Cluster {
 	t.Helper()
 	c, err := New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := c.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -99,14 +100,14 @@ func start(t *testing.T, o Options) *Cluster {
 	return c
 }
 
-func leftBy(t *testing.T, run string) inventory {
+func leftoversOf(t *testing.T, run string) inventory {
 	t.Helper()
-	cli, err := connect(t.Context())
+	cli, err := connectEngine(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = cli.Close() }()
-	left, err := list(t.Context(), cli, ours(run))
+	left, err := listObjects(t.Context(), cli, runFilter(run))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,37 +124,38 @@ func TestClusterConforms(t *testing.T) {
 		}
 		return c
 	})
-	if left := leftBy(t, run); !left.empty() {
+	if left := leftoversOf(t, run); !left.isEmpty() {
 		t.Errorf("left behind: %+v", left)
 	}
 }
 
-// reach waits until a node responds, and returns the first line of its response.
-func reach(t *testing.T, address string) string {
+// awaitResponse waits until a node responds, and returns the first line of its response.
+func awaitResponse(t *testing.T, address string) string {
 	t.Helper()
 	var last error
 	for range 100 {
-		said, err := ask(address, 5*time.Second)
+		output, err := queryNode(address, 5*time.Second)
 		if err == nil {
-			return said
+			return output
 		}
 		last = err
 		if !ctxtime.Sleep(t.Context(), 100*time.Millisecond) {
 			break
 		}
 	}
+
 	t.Fatalf("%s does not answer: %v", address, last)
 	return ""
 }
 
-// ask connects to a node and returns the first line of its response.
-func ask(address string, patience time.Duration) (string, error) {
-	conn, err := net.DialTimeout("tcp", address, patience)
+// queryNode connects to a node and returns the first line of its response.
+func queryNode(address string, timeout time.Duration) (string, error) {
+	conn, err := net.DialTimeout("tcp", address, timeout)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = conn.Close() }()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return "", err
 	}
 	return bufio.NewReader(conn).ReadString('\n')
@@ -163,15 +165,17 @@ func TestStoreIsUnprivilegedAndWritesOnlyToItsVolume(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 1
-	c := start(t, o)
-	if got, want := reach(t, c.Address("n1")),
+	c := startCluster(t, o)
+	if got, want := awaitResponse(t, c.Address("n1")),
 		"uid 65532, writes outside its volume: false, lives: 1\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
 	var logs strings.Builder
 	if err := c.Logs(t.Context(), "n1", &logs); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, want := range []string{"chatter serves\n", "chatter complains\n"} {
 		if !strings.Contains(logs.String(), want) {
 			t.Errorf("logs: got %q, want %q in them", logs.String(), want)
@@ -181,23 +185,25 @@ func TestStoreIsUnprivilegedAndWritesOnlyToItsVolume(t *testing.T) {
 
 func TestClientsReachPartitionedNodesButNotPausedOnes(t *testing.T) {
 	needEngine(t)
-	c := start(t, quietOptions(t, runName(t)))
+	c := startCluster(t, quietOptions(t, runName(t)))
 	if err := c.Cut(t.Context(), "f1", clustertest.AllLinks(c.Nodes())); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, n := range c.Nodes() {
-		reach(t, c.Address(n)) // a partition between nodes does not affect clients
+		awaitResponse(t, c.Address(n)) // a partition between nodes does not affect clients
 	}
+
 	if err := c.Pause(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := ask(c.Address("n1"), 300*time.Millisecond); err == nil {
+	if got, err := queryNode(c.Address("n1"), 300*time.Millisecond); err == nil {
 		t.Errorf("a paused node said %q", got)
 	}
 	if err := c.Resume(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	reach(t, c.Address("n1"))
+	awaitResponse(t, c.Address("n1"))
 }
 
 // Clients are partitioned from a node while the nodes still reach each other. In either direction,
@@ -206,14 +212,15 @@ func TestClientsAreCutOff(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
-	c := start(t, o)
+	c := startCluster(t, o)
 	request, answer := harness.Link{From: harness.Clients, To: "n1"}, harness.Link{
 		From: "n1",
 		To:   harness.Clients,
 	}
+
 	links := append(clustertest.AllLinks(c.Nodes()), request, answer)
 	for _, cut := range []harness.Link{request, answer} {
-		reach(t, c.Address("n1"))
+		awaitResponse(t, c.Address("n1"))
 		conn, err := net.Dial("tcp", c.Address("n1"))
 		if err != nil {
 			t.Fatal(err)
@@ -224,20 +231,22 @@ func TestClientsAreCutOff(t *testing.T) {
 		if err := c.Cut(t.Context(), "f1", []harness.Link{cut}); err != nil {
 			t.Fatal(err)
 		}
+
 		open, err := c.Probe(t.Context(), links)
 		for _, l := range links {
 			if err != nil || open[l] == (l == cut) {
-				t.Errorf("%s->%s is cut: %s->%s is open: %v, %v", cut.From, cut.To, l.From, l.To,
-					open[l], err)
+				t.Errorf("%s->%s is cut: %s->%s is open: %v, %v", cut.From, cut.To, l.From, l.To, open[l], err)
 			}
 		}
-		if said, err := ask(c.Address("n1"), 300*time.Millisecond); err == nil {
-			t.Errorf("%s->%s is cut, and n1 said %q", cut.From, cut.To, said)
+		if output, err := queryNode(c.Address("n1"), 300*time.Millisecond); err == nil {
+			t.Errorf("%s->%s is cut, and n1 said %q", cut.From, cut.To, output)
 		}
-		reach(t, c.Address("n2"))
+
+		awaitResponse(t, c.Address("n2"))
 		if err := conn.Close(); err != nil { // causes packets in both directions
 			t.Fatal(err)
 		}
+
 		for lost, left := uint64(0), 100; lost == 0; left-- {
 			all, err := c.Dropped(t.Context(), "f1")
 			if err != nil || left == 0 {
@@ -249,10 +258,11 @@ func TestClientsAreCutOff(t *testing.T) {
 				}
 			}
 		}
+
 		if err := c.Mend(t.Context(), "f1"); err != nil {
 			t.Fatal(err)
 		}
-		reach(t, c.Address("n1"))
+		awaitResponse(t, c.Address("n1"))
 	}
 }
 
@@ -262,22 +272,24 @@ func TestAdminPortWorksDuringClientPartition(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes, o.AdminPort, o.Env = 1, chatterPort+1, []string{fmt.Sprintf("ADMIN=%d", chatterPort+1)}
-	c := start(t, o)
+	c := startCluster(t, o)
 	if c.AdminAddress("n1") == c.Address("n1") {
 		t.Fatalf("both are at %s", c.Address("n1"))
 	}
+
 	request, answer := harness.Link{From: harness.Clients, To: "n1"}, harness.Link{
 		From: "n1",
 		To:   harness.Clients,
 	}
+
 	for _, cut := range [][]harness.Link{{request}, {answer}, {request, answer}} {
-		reach(t, c.Address("n1"))
+		awaitResponse(t, c.Address("n1"))
 		if err := c.Cut(t.Context(), "f1", cut); err != nil {
 			t.Fatal(err)
 		}
-		reach(t, c.AdminAddress("n1"))
-		if said, err := ask(c.Address("n1"), 300*time.Millisecond); err == nil {
-			t.Errorf("%v are cut, and n1 told a client %q", cut, said)
+		awaitResponse(t, c.AdminAddress("n1"))
+		if output, err := queryNode(c.Address("n1"), 300*time.Millisecond); err == nil {
+			t.Errorf("%v are cut, and n1 told a client %q", cut, output)
 		}
 		if open, err := c.Probe(t.Context(), cut); err != nil || open[cut[0]] {
 			t.Errorf("probed while %v are cut: %v, %v", cut, open, err)
@@ -290,24 +302,26 @@ func TestAdminPortWorksDuringClientPartition(t *testing.T) {
 
 func TestProbesDoNotCountAsDropped(t *testing.T) {
 	needEngine(t)
-	c := start(t, quietOptions(t, runName(t)))
+	c := startCluster(t, quietOptions(t, runName(t)))
 	links := clustertest.AllLinks(c.Nodes())
 	if err := c.Cut(t.Context(), "f1", links); err != nil {
 		t.Fatal(err)
 	}
+
 	for range 3 {
 		if _, err := c.Probe(t.Context(), links); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	got, err := c.Dropped(t.Context(), "f1")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for l, n := range got {
 		if n != 0 {
-			t.Errorf("%s->%s: got %d packets, want none: nobody but the probes sent any", l.From,
-				l.To, n)
+			t.Errorf("%s->%s: got %d packets, want none: nobody but the probes sent any", l.From, l.To, n)
 		}
 	}
 }
@@ -316,17 +330,17 @@ func TestVanishedRulesAreNoticed(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
-	c := start(t, o)
+	c := startCluster(t, o)
 	r, p, err := c.pod("n2")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := execute(t.Context(), r.cli, p.host, "", "iptables-"+r.backend, "-t", "mangle",
+
+	if _, err := execInContainer(t.Context(), r.cli, p.host, "", "iptables-"+r.backend, "-t", "mangle",
 		"-F", "INPUT"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.Probe(t.Context(), []harness.Link{{From: "n1", To: "n2"}}); !errors.Is(err,
-		inject.ErrRulesGone) {
+	if _, err := c.Probe(t.Context(), []harness.Link{{From: "n1", To: "n2"}}); !errors.Is(err, inject.ErrRulesGone) {
 		t.Errorf("got %v, want %v", err, inject.ErrRulesGone)
 	}
 }
@@ -336,34 +350,35 @@ func TestFailedProbeSendIsNotABlockedLink(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 3
-	c := start(t, o)
+	c := startCluster(t, o)
 	r, p, err := c.pod("n1")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	broken, whole := harness.Link{From: "n1", To: "n2"}, harness.Link{From: "n3", To: "n2"}
 	do := func(p *pod, command ...string) {
 		t.Helper()
-		if _, err := execute(t.Context(), r.cli, p.host, "", command...); err != nil {
+		if _, err := execInContainer(t.Context(), r.cli, p.host, "", command...); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	route := r.pods["n2"].IP().String() + "/32"
 	do(p, "ip", "route", "add", "unreachable", route)
 	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err == nil ||
 		!strings.Contains(err.Error(), "n1 did not send") {
 		t.Errorf("without a route: got %v, %v; want an error that names the sender", got, err)
 	}
+
 	do(p, "ip", "route", "del", "unreachable", route)
-	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err != nil ||
-		!got[broken] || !got[whole] {
+	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err != nil || !got[broken] || !got[whole] {
 		t.Errorf("with the route: got %v, %v; want both open", got, err)
 	}
+
 	// A probe that is sent and dropped before the receiver's rules counts as a blocked link.
-	do(r.pods["n2"], "iptables-"+r.backend, "-t", "raw", "-A", "PREROUTING", "-s",
-		p.IP().String(), "-j", "DROP")
-	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err != nil || got[broken] ||
-		!got[whole] {
+	do(r.pods["n2"], "iptables-"+r.backend, "-t", "raw", "-A", "PREROUTING", "-s", p.IP().String(), "-j", "DROP")
+	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err != nil || got[broken] || !got[whole] {
 		t.Errorf("lost on the way: got %v, %v; want n1->n2 closed", got, err)
 	}
 }
@@ -378,30 +393,33 @@ func freezeBySignal(t *testing.T, disk harness.DiskFault) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 1
-	c := start(t, o)
+	c := startCluster(t, o)
 	r, p, err := c.pod("n1")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if disk.Slow > 0 {
 		if err := c.Disturb(t.Context(), "n1", disk); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := p.stop(t.Context(), r.cli); err != nil { // as Pause does if the engine cannot pause
+	if err := p.freezeBySignal(t.Context(), r.cli); err != nil { // as Pause does if the engine cannot pause
 		t.Fatal(err)
 	}
 	if frozen, err := c.Paused(t.Context(), "n1"); err != nil || !frozen {
 		t.Errorf("after SIGSTOP: got %v, %v; want paused", frozen, err)
 	}
+
 	// A delayed pause by the engine may come on top of the signal. One Resume must undo both.
-	if err := r.cli.ContainerPause(t.Context(), p.store()); err != nil {
+	if err := r.cli.ContainerPause(t.Context(), p.storeContainer()); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.Resume(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
 	}
-	reach(t, c.Address("n1"))
+
+	awaitResponse(t, c.Address("n1"))
 	if frozen, err := c.Paused(t.Context(), "n1"); err != nil || frozen {
 		t.Errorf("after resume: got %v, %v; want running", frozen, err)
 	}
@@ -411,29 +429,32 @@ func TestClustersRunSideBySide(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2
-	a := start(t, o)
+	a := startCluster(t, o)
 	o.Run += "-2"
-	b := start(t, o)
+	b := startCluster(t, o)
 	cleaned, err := Clean(t.Context(), Stale)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Logf("removed %+v, of other runs", cleaned)
 	link := harness.Link{From: "n1", To: "n2"}
 	if err := a.Cut(t.Context(), "f1", []harness.Link{link}); err != nil {
 		t.Fatal(err)
 	}
+
 	for c, want := range map[*Cluster]bool{a: false, b: true} {
 		if got, err := c.Probe(t.Context(), []harness.Link{link}); err != nil || got[link] != want {
 			t.Errorf("n1->n2 of %s is open: got %v, %v; want %v", c.opts.Run, got[link], err, want)
 		}
 	}
+
 	again, err := New(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := again.Start(t.Context()); !errors.Is(err, errHeld) {
-		t.Errorf("a second run of the same name: got %v, want %v", err, errHeld)
+	if err := again.Start(t.Context()); !errors.Is(err, errLeaseHeld) {
+		t.Errorf("a second run of the same name: got %v, want %v", err, errLeaseHeld)
 	}
 }
 
@@ -441,6 +462,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 	needEngine(t)
 	ctx, giveUp := context.WithCancel(t.Context())
 	defer giveUp()
+
 	for _, test := range []struct {
 		name   string
 		change func(*Options)
@@ -475,7 +497,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 			} else if !strings.Contains(err.Error(), test.want) {
 				t.Errorf("got %v, want %q in it", err, test.want)
 			}
-			if left := leftBy(t, o.Run); !left.empty() {
+			if left := leftoversOf(t, o.Run); !left.isEmpty() {
 				t.Errorf("left behind: %+v", left)
 			}
 		})

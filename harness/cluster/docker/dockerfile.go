@@ -22,17 +22,18 @@ type Dockerfile struct {
 var fromSource sync.Map
 
 // oncePerProcess returns the image that was built for a description, or builds it.
-func oncePerProcess(ctx context.Context, description any, build func(key string) (string, error),
-) (string, error) {
+func oncePerProcess(ctx context.Context, description any, build func(key string) (string, error)) (string, error) {
 	key := digest(fmt.Appendf(nil, "%#v", description))
-	l, err := await(ctx, "source-"+key)
+	l, err := awaitLease(ctx, "source-"+key)
 	if err != nil {
 		return "", err
 	}
 	defer l.release()
+
 	if ref, ok := fromSource.Load(key); ok {
 		return ref.(string), nil
 	}
+
 	ref, err := build(key)
 	if err == nil {
 		fromSource.Store(key, ref)
@@ -44,11 +45,12 @@ func oncePerProcess(ctx context.Context, description any, build func(key string)
 // content. It runs the docker command, which has BuildKit, .dockerignore and the user's logins.
 func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
 	ref, err := oncePerProcess(ctx, d, func(key string) (string, error) {
-		cli, err := connect(ctx)
+		cli, err := connectEngine(ctx)
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = cli.Close() }()
+
 		latest := "cartwheel-build:latest-" + key
 		cmd := exec.CommandContext(ctx, "docker", "build", "--force-rm", "--tag", latest,
 			"--label", labelImage+"=build")
@@ -59,15 +61,17 @@ func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
 			cmd.Args = append(cmd.Args, "--file", d.File)
 		}
 		cmd.Args = append(append(cmd.Args, d.Flags...), "--", d.Context)
+
 		// In containerd's image store an attestation changes each build's ID (moby/moby#48391).
 		cmd.Env = append(cmd.Environ(), "BUILDX_NO_DEFAULT_ATTESTATIONS=1")
 		if host := cli.DaemonHost(); strings.HasPrefix(host, "unix://") { // see [otherSockets]
 			cmd.Env = append(cmd.Env, "DOCKER_HOST="+host)
 		}
-		if said, err := cmd.CombinedOutput(); err != nil {
-			lines := bytes.SplitAfter(bytes.TrimSpace(said), []byte("\n"))
+		if output, err := cmd.CombinedOutput(); err != nil {
+			lines := bytes.SplitAfter(bytes.TrimSpace(output), []byte("\n"))
 			return "", fmt.Errorf("%w\n%s", err, bytes.Join(lines[max(0, len(lines)-30):], nil))
 		}
+
 		built, err := cli.ImageInspect(ctx, latest)
 		if err != nil {
 			return "", err
@@ -75,5 +79,5 @@ func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
 		ref := "cartwheel-build:" + digest([]byte(built.ID))
 		return ref, cli.ImageTag(ctx, built.ID, ref)
 	})
-	return ref, wrap(err, "docker build %s", d.Context)
+	return ref, wrapError(err, "docker build %s", d.Context)
 }

@@ -21,34 +21,37 @@ const engineRemedy = `start one:
   another engine:                choose it with 'docker context use', or set DOCKER_HOST, for example to unix:///path/to/docker.sock
 or use the simulated cluster, which needs no engine: cartwheel test --cluster sim, make test-partition CLUSTER=sim`
 
-// connect returns a client for a reachable engine. It uses the selected engine, see
+// connectEngine returns a client for a reachable engine. It uses the selected engine, see
 // [engineOptions]. If none is selected, it tries the default socket, then those of desktop and
 // rootless engines.
-func connect(ctx context.Context) (*client.Client, error) {
+func connectEngine(ctx context.Context) (*client.Client, error) {
 	chosen, opts, err := engineOptions()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w\n%s", ErrNoEngine, err, engineRemedy)
 	}
+
 	cli, err := client.NewClientWithOpts(append(opts, client.WithAPIVersionNegotiation())...)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w\n%s", ErrNoEngine, err, engineRemedy)
 	}
-	first := ping(ctx, cli)
-	if first == nil {
+
+	firstErr := ping(ctx, cli)
+	if firstErr == nil {
 		return cli, nil
 	}
+
 	host := cli.DaemonHost()
 	_ = cli.Close() // it never had a connection
 	if chosen != "" {
 		host += fmt.Sprintf(" (docker context %q)", chosen)
 	}
+
 	if host == client.DefaultDockerHost {
 		for _, socket := range otherSockets() {
 			if _, err := os.Stat(socket); err != nil {
 				continue
 			}
-			cli, err := client.NewClientWithOpts(client.WithHost("unix://"+socket),
-				client.WithAPIVersionNegotiation())
+			cli, err := client.NewClientWithOpts(client.WithHost("unix://"+socket), client.WithAPIVersionNegotiation())
 			if err != nil {
 				continue
 			}
@@ -58,16 +61,17 @@ func connect(ctx context.Context) (*client.Client, error) {
 			_ = cli.Close()
 		}
 	}
+
 	if ctx.Err() != nil {
 		return nil, fmt.Errorf("connect to the engine at %s: %w", host, ctx.Err())
 	}
-	return nil, fmt.Errorf("%w at %s: %w\n%s", ErrNoEngine, host, first, engineRemedy)
+	return nil, fmt.Errorf("%w at %s: %w\n%s", ErrNoEngine, host, firstErr, engineRemedy)
 }
 
 // Reachable returns nil if an engine answers, otherwise an error that is [ErrNoEngine]
 // and says how to get one.
 func Reachable(ctx context.Context) error {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return err
 	}

@@ -18,14 +18,12 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// execute runs a command in a container with stdin as its input, and returns its standard output.
-// A non-zero exit status yields an [inject.ExitError] with its standard error. If ctx is canceled,
-// the command may keep running.
-func execute(ctx context.Context, cli *client.Client, id, stdin string, command ...string) (string,
-	error,
-) {
+// execInContainer runs a command in a container with stdin as its input, and returns its standard
+// output. A non-zero exit status yields an [inject.ExitError] with its standard error. If ctx is
+// canceled, the command may keep running.
+func execInContainer(ctx context.Context, cli *client.Client, id, stdin string, command ...string) (string, error) {
 	var stdout, stderr bytes.Buffer
-	status, err := stream(ctx, cli, id, stdin, &stdout, &stderr, command)
+	status, err := execStreaming(ctx, cli, id, stdin, &stdout, &stderr, command)
 	if err != nil {
 		return "", err
 	}
@@ -35,21 +33,21 @@ func execute(ctx context.Context, cli *client.Client, id, stdin string, command 
 	return stdout.String(), nil
 }
 
-// executor binds [execute] to a container.
-func executor(cli *client.Client, id string) inject.RunFunc {
+// containerRunFunc binds [execInContainer] to a container.
+func containerRunFunc(cli *client.Client, id string) inject.RunFunc {
 	return func(ctx context.Context, stdin string, command ...string) (string, error) {
-		return execute(ctx, cli, id, stdin, command...)
+		return execInContainer(ctx, cli, id, stdin, command...)
 	}
 }
 
 // newShell returns a shell in a container. If its bash process is lost, the command is retried as
 // a separate exec.
 func newShell(cli *client.Client, id string) inject.Shell {
-	return inject.NewShell(opener(cli, id), executor(cli, id))
+	return inject.NewShell(containerOpener(cli, id), containerRunFunc(cli, id))
 }
 
-// opener starts processes in a container of an engine.
-func opener(cli *client.Client, id string) inject.Opener {
+// containerOpener starts processes in a container of an engine.
+func containerOpener(cli *client.Client, id string) inject.Opener {
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
 		created, err := cli.ContainerExecCreate(ctx, id, container.ExecOptions{
 			AttachStdin:  true,
@@ -65,18 +63,18 @@ func opener(cli *client.Client, id string) inject.Opener {
 		return struct {
 			io.Reader
 			io.WriteCloser
-		}{&frames{from: conn.Reader}, conn.Conn}, nil
+		}{&stdoutFrameReader{from: conn.Reader}, conn.Conn}, nil
 	}
 }
 
-// frames strips the engine's framing from a stream that carries only standard output. Each frame
-// has an eight-byte header whose last four bytes are the payload's length.
-type frames struct {
+// stdoutFrameReader strips the engine's framing from a stream that carries only standard output.
+// Each frame has an eight-byte header whose last four bytes are the payload's length.
+type stdoutFrameReader struct {
 	from io.Reader
 	left uint32 // bytes left in the current frame
 }
 
-func (f *frames) Read(p []byte) (int, error) {
+func (f *stdoutFrameReader) Read(p []byte) (int, error) {
 	for f.left == 0 {
 		var head [8]byte
 		if _, err := io.ReadFull(f.from, head[:]); err != nil {
@@ -91,21 +89,19 @@ func (f *frames) Read(p []byte) (int, error) {
 
 // exec runs a user's command in the container of a node's store. It returns standard output and
 // standard error together, also if ctx ends first.
-func (c *Cluster) exec(ctx context.Context, n harness.NodeID, command []string) (string, int,
-	error,
-) {
+func (c *Cluster) exec(ctx context.Context, n harness.NodeID, command []string) (string, int, error) {
 	r, p, err := c.pod(n)
 	if err != nil {
 		return "", 0, err
 	}
 	var output bytes.Buffer
-	status, err := stream(ctx, r.cli, p.store(), "", &output, &output, command)
+	status, err := execStreaming(ctx, r.cli, p.storeContainer(), "", &output, &output, command)
 	return output.String(), status, err
 }
 
-// stream runs a command in a container, copies its output, and returns its exit status.
-func stream(ctx context.Context, cli *client.Client, id, stdin string, stdout, stderr io.Writer,
-	command []string,
+// execStreaming runs a command in a container, copies its output, and returns its exit status.
+func execStreaming(
+	ctx context.Context, cli *client.Client, id, stdin string, stdout, stderr io.Writer, command []string,
 ) (status int, err error) {
 	created, err := cli.ContainerExecCreate(ctx, id, container.ExecOptions{
 		AttachStdin: stdin != "", AttachStdout: true, AttachStderr: true, Cmd: command,
@@ -159,10 +155,10 @@ func (c *Cluster) ContainerID(n harness.NodeID) string {
 	if err != nil {
 		return ""
 	}
-	return p.store()
+	return p.storeContainer()
 }
 
 // ContainerID returns the id of a node's container.
-func (a *Attached) ContainerID(n harness.NodeID) string { return a.guests.ContainerID(n) }
+func (a *Attached) ContainerID(n harness.NodeID) string { return a.cluster.ContainerID(n) }
 
-func (c *customized) ContainerID(n harness.NodeID) string { return c.cluster.ContainerID(n) }
+func (c *customCluster) ContainerID(n harness.NodeID) string { return c.cluster.ContainerID(n) }

@@ -9,7 +9,7 @@ var NeedEngine = needEngine
 
 // PullUnlessStalled is [Pull] with another limit for the time without progress.
 func PullUnlessStalled(ctx context.Context, ref string, stall time.Duration) error {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return err
 	}

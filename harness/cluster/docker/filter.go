@@ -8,15 +8,16 @@ import (
 	"cartwheel/harness"
 )
 
-// capture returns the tcpdump filter and the network device for attached nodes.
+// captureFilterAndDevice returns the tcpdump filter and the network device for attached nodes.
 //
 // tcpdump shares the hosts file of the user's container, which we must not modify. So node names
 // in the filter are replaced with the nodes' initial addresses.
-func (g *guests) capture(pods map[harness.NodeID]*pod) (filter, device string) {
-	if len(g.meet) > 1 {
+func (c *attachedCluster) captureFilterAndDevice(pods map[harness.NodeID]*pod) (filter, device string) {
+	if len(c.sharedNetworks) > 1 {
 		device = "any"
 	}
-	if g.opts.Capture != CaptureAll {
+
+	if c.opts.Capture != CaptureAll {
 		names := map[string][]string{}
 		for n, p := range pods {
 			for _, w := range p.Location.Load().Addresses {
@@ -27,19 +28,20 @@ func (g *guests) capture(pods map[harness.NodeID]*pod) (filter, device string) {
 				names[clientsHost] = append(names[clientsHost], a.String())
 			}
 		}
-		return addressed(g.opts.Capture, names), device
+		return resolveFilterNames(c.opts.Capture, names), device
 	}
+
 	seen := map[string]bool{}
 	var nets []string
-	for _, one := range g.found {
-		for _, e := range one.ends {
-			if !g.meet[e.network] || seen[e.network] {
+	for _, one := range c.containers {
+		for _, e := range one.endpoints {
+			if !c.sharedNetworks[e.network] || seen[e.network] {
 				continue
 			}
 			seen[e.network] = true
-			net := "net " + e.within.String()
+			net := "net " + e.subnet.String()
 			if e.gateway.IsValid() {
-				net += fmt.Sprintf(" and (not host %s or tcp port %d)", e.gateway, g.opts.Port)
+				net += fmt.Sprintf(" and (not host %s or tcp port %d)", e.gateway, c.opts.Port)
 			}
 			nets = append(nets, net)
 		}
@@ -49,8 +51,8 @@ func (g *guests) capture(pods map[harness.NodeID]*pod) (filter, device string) {
 
 var filterWord = regexp.MustCompile(`[A-Za-z0-9_.-]+`)
 
-// addressed replaces the names in a tcpdump filter with their addresses.
-func addressed(filter string, names map[string][]string) string {
+// resolveFilterNames replaces the names in a tcpdump filter with their addresses.
+func resolveFilterNames(filter string, names map[string][]string) string {
 	return filterWord.ReplaceAllStringFunc(filter, func(word string) string {
 		switch at := names[word]; len(at) {
 		case 0:

@@ -23,64 +23,65 @@ const pauseAttempts = 4
 // Pause freezes the node's store, and returns once it is observed to be frozen. The pod's network
 // stays up. Pausing a dead store is an error.
 func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "pause", n, func(r *running, p *pod) error {
-		if r.plan.mainAlone() {
-			return p.stop(ctx, r.cli)
+	return c.withNodeLock(ctx, "pause", n, func(r *runningCluster, p *pod) error {
+		if r.factory.runsMainAlone() {
+			return p.freezeBySignal(ctx, r.cli)
 		}
-		err := settle(ctx, r.cli, p, true, func() error {
-			return r.cli.ContainerPause(ctx, p.store())
+		err := repeatUntilFrozenIs(ctx, r.cli, p, true, func() error {
+			return r.cli.ContainerPause(ctx, p.storeContainer())
 		})
 		if err == nil || ctx.Err() != nil || errors.Is(err, errDead) {
 			return err
 		}
-		if second := p.stop(ctx, r.cli); second != nil {
-			return errors.Join(err, second)
+		if signalErr := p.freezeBySignal(ctx, r.cli); signalErr != nil {
+			return errors.Join(err, signalErr)
 		}
 		c.opts.Logger.Warn("node frozen by signal, the engine cannot pause", "node", n, "err", err)
 		return nil
 	})
 }
 
-// stop freezes the store's main process with SIGSTOP, which from outside the container also stops
-// its PID 1. It sends the signal before it checks, because a traced process often seems stopped.
-func (p *pod) stop(ctx context.Context, cli *client.Client) error {
-	signal := func() error { return cli.ContainerKill(ctx, p.store(), "SIGSTOP") }
-	p.stopped.Store(true)
-	sent := signal()
-	return cmp.Or(settle(ctx, cli, p, true, signal), sent)
+// freezeBySignal freezes the store's main process with SIGSTOP, which from outside the container
+// also stops its PID 1. It sends the signal before it checks, because a traced process often seems
+// stopped.
+func (p *pod) freezeBySignal(ctx context.Context, cli *client.Client) error {
+	signal := func() error { return cli.ContainerKill(ctx, p.storeContainer(), "SIGSTOP") }
+	p.frozenBySignal.Store(true)
+	signalErr := signal()
+	return cmp.Or(repeatUntilFrozenIs(ctx, cli, p, true, signal), signalErr)
 }
 
 // Resume unfreezes the node's store. It returns once the store is observed to be running or dead.
 func (c *Cluster) Resume(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "resume", n, func(r *running, p *pod) error {
+	return c.withNodeLock(ctx, "resume", n, func(r *runningCluster, p *pod) error {
 		thaw := func() error { return p.thaw(ctx, r.cli) }
-		sent := thaw() // whatever the state is: a SIGSTOP may have yet to take effect
-		err := settle(ctx, r.cli, p, false, thaw)
-		if err == nil && p.stopped.Load() {
-			err = sent
+		signalErr := thaw() // whatever the state is: a SIGSTOP may have yet to take effect
+		err := repeatUntilFrozenIs(ctx, r.cli, p, false, thaw)
+		if err == nil && p.frozenBySignal.Load() {
+			err = signalErr
 		}
 		if err != nil && !errors.Is(err, errDead) {
 			return err
 		}
-		p.stopped.Store(false)
+		p.frozenBySignal.Store(false)
 		return nil
 	})
 }
 
 // thaw undoes the engine's pause and SIGSTOP, whichever is active.
 func (p *pod) thaw(ctx context.Context, cli *client.Client) error {
-	state, err := cli.ContainerInspect(ctx, p.store())
+	state, err := cli.ContainerInspect(ctx, p.storeContainer())
 	if err != nil {
 		return err
 	}
 	if state.State.Paused {
-		if err := cli.ContainerUnpause(ctx, p.store()); err != nil {
+		if err := cli.ContainerUnpause(ctx, p.storeContainer()); err != nil {
 			return err
 		}
 	}
-	if p.stopped.Load() {
-		err = cli.ContainerKill(ctx, p.store(), "SIGCONT")
-		p.stopped.Store(err != nil)
+	if p.frozenBySignal.Load() {
+		err = cli.ContainerKill(ctx, p.storeContainer(), "SIGCONT")
+		p.frozenBySignal.Store(err != nil)
 	}
 	return err
 }
@@ -95,18 +96,18 @@ func (c *Cluster) Paused(ctx context.Context, n harness.NodeID) (bool, error) {
 	if errors.Is(err, errDead) {
 		return false, nil
 	}
-	return frozen, wrap(err, "is %s paused", n)
+	return frozen, wrapError(err, "is %s paused", n)
 }
 
 // errDead means that the store's process has ended, so that it can be neither frozen nor
 // thawed.
 var errDead = errors.New("the store has ended")
 
-// settle repeats call until the store's frozen state equals want. It goes by the observed state
-// only: engines respond differently to pausing a paused container, and a call that returned an
-// error may have worked.
-func settle(ctx context.Context, cli *client.Client, p *pod, want bool, call func() error) error {
-	var said error
+// repeatUntilFrozenIs repeats call until the store's frozen state equals want. It goes by the
+// observed state only: engines respond differently to pausing a paused container, and a call that
+// returned an error may have worked.
+func repeatUntilFrozenIs(ctx context.Context, cli *client.Client, p *pod, want bool, call func() error) error {
+	var callErr error
 	for attempt := range pauseAttempts {
 		frozen, err := isFrozen(ctx, cli, p)
 		if err != nil {
@@ -115,7 +116,7 @@ func settle(ctx context.Context, cli *client.Client, p *pod, want bool, call fun
 		if frozen == want {
 			return nil
 		}
-		said = call()
+		callErr = call()
 		if frozen, err = isFrozen(ctx, cli, p); err != nil {
 			return err
 		}
@@ -123,31 +124,33 @@ func settle(ctx context.Context, cli *client.Client, p *pod, want bool, call fun
 			return nil
 		}
 		if !ctxtime.Sleep(ctx, time.Duration(25<<attempt)*time.Millisecond) {
-			return errors.Join(said, ctx.Err())
+			return errors.Join(callErr, ctx.Err())
 		}
 	}
-	if said == nil {
-		said = errors.New("the engine reported success, but the state did not change")
+
+	if callErr == nil {
+		callErr = errors.New("the engine reported success, but the state did not change")
 	}
-	return said
+	return callErr
 }
 
 // isFrozen reports whether a store is paused. The engine does not track SIGSTOP, so after that
 // signal isFrozen inspects the process state.
 func isFrozen(ctx context.Context, cli *client.Client, p *pod) (bool, error) {
-	state, err := cli.ContainerInspect(ctx, p.store())
+	state, err := cli.ContainerInspect(ctx, p.storeContainer())
 	if err != nil {
 		return false, fmt.Errorf("inspect: %w", err)
 	}
 	if !state.State.Running {
 		return false, fmt.Errorf("%w with status %d", errDead, state.State.ExitCode)
 	}
-	if state.State.Paused || !p.stopped.Load() {
+	if state.State.Paused || !p.frozenBySignal.Load() {
 		return state.State.Paused, nil
 	}
+
 	// A traced process may first finish a delayed call.
 	for attempt := 0; ; attempt++ {
-		stopped, err := stoppedBySignal(ctx, cli, p.store())
+		stopped, err := stoppedBySignal(ctx, cli, p.storeContainer())
 		if stopped || err != nil || attempt == pauseAttempts {
 			return stopped, err
 		}
@@ -164,22 +167,25 @@ func stoppedBySignal(ctx context.Context, cli *client.Client, id string) (bool, 
 	if err != nil {
 		return false, fmt.Errorf("inspect: %w", err)
 	}
+
 	top, err := cli.ContainerTop(ctx, id, []string{"-o", "pid,stat"})
 	if err != nil {
 		return false, fmt.Errorf("list processes: %w", err)
 	}
+
 	pid, stat := slices.Index(top.Titles, "PID"), slices.Index(top.Titles, "STAT")
 	if pid < 0 || stat < 0 {
 		return false, fmt.Errorf("list processes: unexpected columns %q", top.Titles)
 	}
+
 	main := strconv.Itoa(state.State.Pid)
 	return slices.ContainsFunc(top.Processes, func(p []string) bool {
 		return len(p) > max(pid, stat) && p[pid] == main && strings.IndexAny(p[stat], "Tt") == 0
 	}), nil
 }
 
-// wrap adds context to an error. It returns nil for nil.
-func wrap(err error, format string, args ...any) error {
+// wrapError adds context to an error. It returns nil for nil.
+func wrapError(err error, format string, args ...any) error {
 	if err == nil {
 		return nil
 	}

@@ -27,7 +27,7 @@ const baseTimeout = 10 * time.Minute
 // name. It builds on Debian's base image if that is present or can be pulled, otherwise
 // on one made from Debian's packages. It needs no checkout.
 func HostImage(ctx context.Context, _ string, log *slog.Logger) (string, error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", fmt.Errorf("host image: %w", err)
 	}
@@ -40,7 +40,7 @@ func HostImage(ctx context.Context, _ string, log *slog.Logger) (string, error) 
 
 // HasHostImage reports whether [HostImage] has nothing to make.
 func HasHostImage(ctx context.Context, _ string) (bool, error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return false, fmt.Errorf("host image: %w", err)
 	}
@@ -57,34 +57,35 @@ func hostImage(ctx context.Context, cli *client.Client, log *slog.Logger) (strin
 	if err != nil {
 		return "", fmt.Errorf("host image: %w", err)
 	}
-	err = once(ctx, cli, ref, func() error {
-		return debian(ctx, cli, log, ref, "host", recipe, nil)
+	err = ensureImage(ctx, cli, ref, func() error {
+		return buildDebianImage(ctx, cli, log, ref, "host", recipe, nil)
 	})
-	return ref, wrap(err, "host image")
+	return ref, wrapError(err, "host image")
 }
 
-// debian builds an image from a Dockerfile that starts from debianBase. If that fails, it builds
-// the image from Debian packages: the given ones, or by default those of the host image.
-func debian(ctx context.Context, cli *client.Client, log *slog.Logger, ref, kind string,
-	recipe []byte, packages []string,
+// buildDebianImage builds an image from a Dockerfile that starts from debianBase. If that fails, it
+// builds the image from Debian packages: the given ones, or by default those of the host image.
+func buildDebianImage(
+	ctx context.Context, cli *client.Client, log *slog.Logger, ref, kind string, recipe []byte, packages []string,
 ) error {
 	log.Info("building image, this happens once", "image", ref)
-	first := obtainWithin(ctx, cli, debianBase, optionalTimeout)
-	if first == nil {
-		if first = buildImage(ctx, cli, ref, kind, []file{{
+	buildErr := pullIfMissingWithin(ctx, cli, debianBase, optionalTimeout)
+	if buildErr == nil {
+		if buildErr = buildImage(ctx, cli, ref, kind, []buildContextFile{{
 			name: "Dockerfile", mode: 0o644,
 			data: recipe,
-		}}); first == nil {
+		}}); buildErr == nil {
 			return nil
 		}
 	}
+
 	if ctx.Err() != nil {
-		return first
+		return buildErr
 	}
-	log.Info("base image not usable, making one from Debian's packages", "image", debianBase, "err",
-		first)
-	if second := importBase(ctx, cli, ref, kind, packages); second != nil {
-		return errors.Join(first, second)
+
+	log.Info("base image not usable, making one from Debian's packages", "image", debianBase, "err", buildErr)
+	if importErr := importBase(ctx, cli, ref, kind, packages); importErr != nil {
+		return errors.Join(buildErr, importErr)
 	}
 	return nil
 }
@@ -103,52 +104,54 @@ func hostRef() (ref string, recipe []byte, err error) {
 }
 
 // importBase makes an image from Debian's packages.
-func importBase(ctx context.Context, cli *client.Client, ref, kind string,
-	packages []string,
-) (err error) {
+func importBase(ctx context.Context, cli *client.Client, ref, kind string, packages []string) (err error) {
 	version, err := cli.ServerVersion(ctx)
 	if err != nil {
 		return fmt.Errorf("engine version: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, baseTimeout)
 	defer cancel()
+
 	dir, err := os.MkdirTemp("", "cartwheel-base-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
 	script, err := recipes.Recipes.ReadFile("base.sh")
 	if err != nil {
 		return err
 	}
+
 	program, out := filepath.Join(dir, "base.sh"), filepath.Join(dir, "base.tar")
 	if err := os.WriteFile(program, script, 0o600); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, "sh", append([]string{program, version.Arch, out},
-		packages...)...)
+	cmd := exec.CommandContext(ctx, "sh", append([]string{program, version.Arch, out}, packages...)...)
+
 	// On SIGINT the script removes its temporary files, which it cannot do when killed.
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 10 * time.Second
-	if said, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("docker/base.sh: %w\n%s", err, said)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("docker/base.sh: %w\n%s", err, output)
 	}
+
 	archive, err := os.Open(out)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, archive.Close()) }()
+
 	// Hide Close from the HTTP transport, which would otherwise close our file.
 	source := struct{ io.Reader }{archive}
-	progress, err := cli.ImageImport(ctx, image.ImportSource{Source: source, SourceName: "-"}, ref,
-		image.ImportOptions{
-			Changes: []string{
-				`CMD ["sleep", "infinity"]`,
-				fmt.Sprintf("LABEL %s=true %s=%s", labelOurs, labelImage, kind),
-			},
-		})
+	progress, err := cli.ImageImport(ctx, image.ImportSource{Source: source, SourceName: "-"}, ref, image.ImportOptions{
+		Changes: []string{
+			`CMD ["sleep", "infinity"]`,
+			fmt.Sprintf("LABEL %s=true %s=%s", labelOurs, labelImage, kind),
+		},
+	})
 	if err != nil {
 		return fmt.Errorf("import: %w", err)
 	}
-	return wrap(errors.Join(follow(progress, nil), progress.Close()), "import")
+	return wrapError(errors.Join(readProgressStream(progress, nil), progress.Close()), "import")
 }

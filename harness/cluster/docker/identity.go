@@ -27,25 +27,30 @@ const labelSource = "cartwheel.source"
 // does not depend on when or in which folder the image was built, as long as its build tools
 // produce the same files. It reads all files of an image that may have been built here.
 func ImageContents(ctx context.Context, ref string) (hash string, err error) {
-	defer func() { err = wrap(err, "image %s", ref) }()
-	cli, err := connect(ctx)
+	defer func() { err = wrapError(err, "image %s", ref) }()
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = cli.Close() }()
+
 	found, err := cli.ImageInspect(ctx, ref)
 	if err != nil {
 		return "", err
 	}
+
 	engine, err := cli.Info(ctx)
 	if err != nil {
 		return "", err
 	}
+
 	config := found.Config
 	if config == nil || isFromRegistry(found.RepoDigests, engine.DriverStatus) && config.Labels[labelImage] == "" {
 		sum := sha256.Sum256([]byte(strings.Join(found.RootFS.Layers, " ")))
 		return fmt.Sprintf("%x", sum[:6]), nil
 	}
+
 	// The digest of a layer covers the modification times of its files, so each build changes it.
 	return oncePerProcess(ctx, []string{"contents", found.ID}, func(string) (string, error) {
 		program, source, _ := strings.Cut(config.Labels[labelSource], " ")
@@ -53,8 +58,8 @@ func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 		_, _ = fmt.Fprintf(sum, "%q\n", []any{
 			config.Entrypoint, config.Cmd, config.Env, config.User, config.WorkingDir, source,
 		})
-		err := scratch(ctx, cli, found.ID, "contents", func(p *plan) error {
-			id, err := p.create(ctx, peer{}, "contents", recipe{
+		err := withTemporaryRun(ctx, cli, found.ID, "contents", func(p *podFactory) error {
+			id, err := p.createContainer(ctx, peer{}, "contents", containerSpec{
 				config: &container.Config{Image: found.ID, Cmd: []string{"never-started"}},
 				host:   &container.HostConfig{NetworkMode: "none"},
 			})
@@ -96,10 +101,12 @@ func describeFiles(w io.Writer, files *tar.Reader, except string) error {
 		} else if err != nil {
 			return err
 		}
+
 		name := path.Join("/", h.Name)
 		if name == except || byProduct.MatchString(name) {
 			continue
 		}
+
 		_, _ = fmt.Fprintf(w, "\n%q %o %d:%d %q\n", name, h.Mode, h.Uid, h.Gid, h.Linkname)
 		if path.Ext(name) == ".jar" && h.Size <= jarMax {
 			err = describeJar(w, files)
@@ -144,10 +151,12 @@ func (l Local) sourceHash(ctx context.Context, arch string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("go env: %w", err)
 	}
+
 	listed, err := l.goCommand(ctx, arch, "list", "-tags="+l.Tags, "-deps", "-f", sourceFormat).Output()
 	if err != nil {
 		return "", fmt.Errorf("go list: %w", err)
 	}
+
 	parts := [][]byte{toolchain, []byte(l.Tags)}
 	for line := range strings.Lines(string(listed)) {
 		fields := strings.Split(strings.TrimSuffix(line, "\n"), "\t")

@@ -13,8 +13,8 @@ import (
 func folderWith(t *testing.T, modified time.Time, files map[string]string) string {
 	dir := t.TempDir()
 	for name, text := range files {
-		do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
-		do(t, os.Chtimes(filepath.Join(dir, name), modified, modified))
+		mustSucceed(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644))
+		mustSucceed(t, os.Chtimes(filepath.Join(dir, name), modified, modified))
 	}
 	return dir
 }
@@ -24,19 +24,21 @@ func TestOnlyAChangedSourceChangesTheContentsOfAnImage(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds twelve images")
 	}
+
 	t.Setenv("GOFLAGS", "") // with -trimpath, the folder would make no difference anyway
 	fromDockerfile := func(at time.Time, class, file, command string) (string, error) {
 		var jar bytes.Buffer
 		archive := zip.NewWriter(&jar)
 		entry, err := archive.CreateHeader(&zip.FileHeader{Name: "A.class", Modified: at})
-		do(t, err)
+		mustSucceed(t, err)
 		_, _ = entry.Write([]byte(class))
-		do(t, archive.Close())
+		mustSucceed(t, archive.Close())
 		return DockerfileImage(t.Context(), Dockerfile{Context: folderWith(t, at, map[string]string{
 			"Dockerfile": "FROM scratch\nCOPY a.* /app/\nCOPY log /var/log/\nVOLUME /app\nCMD " + command,
 			"a.jar":      jar.String(), "a.py": file, "log": at.String(),
 		})})
 	}
+
 	for name, build := range map[string]func(time.Time, string) (string, error){
 		"class":   func(at time.Time, v string) (string, error) { return fromDockerfile(at, v, "", "a") },
 		"file":    func(at time.Time, v string) (string, error) { return fromDockerfile(at, "", v, "a") },
@@ -50,10 +52,10 @@ func TestOnlyAChangedSourceChangesTheContentsOfAnImage(t *testing.T) {
 		var hashes []string
 		for day, version := range []string{"1", "1", "2"} {
 			ref, err := build(time.Now().AddDate(0, 0, -day), version)
-			do(t, err)
+			mustSucceed(t, err)
 			t.Cleanup(func() { _ = exec.Command("docker", "rmi", ref).Run() }) // builds may share it
 			hash, err := ImageContents(t.Context(), ref)
-			do(t, err)
+			mustSucceed(t, err)
 			hashes = append(hashes, hash)
 		}
 		if hashes[0] != hashes[1] || hashes[1] == hashes[2] {

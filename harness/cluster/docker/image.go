@@ -42,53 +42,55 @@ type Build struct {
 // another's name.
 func StoreImage(ctx context.Context, b Build) (string, error) {
 	ref, err := storeImage(ctx, b)
-	return ref, wrap(err, "store image")
+	return ref, wrapError(err, "store image")
 }
 
 func storeImage(ctx context.Context, b Build) (string, error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = cli.Close() }()
-	return binaryImage(ctx, cli, b, "store", "cartwheeld", file{name: "data/", mode: 0o755})
+	return binaryImage(ctx, cli, b, "store", "cartwheeld", buildContextFile{name: "data/", mode: 0o755})
 }
 
 // shaperImage builds the image of the packet shaper.
-func shaperImage(ctx context.Context, cli *client.Client, root string, log *slog.Logger) (string,
-	error,
-) {
+func shaperImage(ctx context.Context, cli *client.Client, root string, log *slog.Logger) (string, error) {
 	ref, err := binaryImage(ctx, cli, Build{
 		Root: root, Package: "./harness/cmd/shaper",
 		Logger: log,
 	}, "shaper", "shaper")
-	return ref, wrap(err, "shaper image")
+	return ref, wrapError(err, "shaper image")
 }
 
 // binaryImage builds an image from docker/KIND.Dockerfile. The build context holds the binary
 // under the given name, and the files in more.
-func binaryImage(ctx context.Context, cli *client.Client, b Build, kind, name string,
-	more ...file,
+func binaryImage(
+	ctx context.Context, cli *client.Client, b Build, kind, name string, more ...buildContextFile,
 ) (string, error) {
 	if b.Logger == nil {
 		b.Logger = slog.New(slog.DiscardHandler)
 	}
+
 	recipe, err := recipes.Recipes.ReadFile(kind + ".Dockerfile")
 	if err != nil {
 		return "", err
 	}
+
 	version, err := cli.ServerVersion(ctx)
 	if err != nil {
 		return "", fmt.Errorf("engine version: %w", err)
 	}
-	binary, err := b.program(ctx, version.Arch)
+
+	binary, err := b.staticBinary(ctx, version.Arch)
 	if err != nil {
 		return "", err
 	}
+
 	ref := "cartwheel-" + kind + ":" + digest(recipe, binary)
-	err = once(ctx, cli, ref, func() error {
+	err = ensureImage(ctx, cli, ref, func() error {
 		b.Logger.Info("building image", "image", ref)
-		files := append([]file{
+		files := append([]buildContextFile{
 			{name: "Dockerfile", mode: 0o644, data: recipe},
 			{name: name, mode: 0o755, data: binary},
 		}, more...)
@@ -103,17 +105,19 @@ func binaryImage(ctx context.Context, cli *client.Client, b Build, kind, name st
 // The last binary of each name is kept, so that the go command can skip linking if it is up to
 // date. A lock makes concurrent runs build it only once.
 func compile(ctx context.Context, root string, b Build, arch string) ([]byte, error) {
-	name := "program-" + filepath.Base(b.main())
-	l, err := await(ctx, name)
+	name := "program-" + filepath.Base(b.mainPackage())
+	l, err := awaitLease(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	defer l.release()
+
 	if info, err := os.Lstat(leaseDir()); err != nil {
 		return nil, err
 	} else if int(info.Sys().(*syscall.Stat_t).Uid) != os.Getuid() {
 		return nil, fmt.Errorf("%s belongs to another user: remove it, or set TMPDIR", leaseDir())
 	}
+
 	out := filepath.Join(leaseDir(), name)
 	args := []string{ // the compiler's flags are those of the Makefile, to share its cache
 		"build", "-trimpath", "-gcflags=all=-dwarf=false", "-buildvcs=false", "-ldflags=-w",
@@ -126,27 +130,28 @@ func compile(ctx context.Context, root string, b Build, arch string) ([]byte, er
 		}
 		args = append(args, "-overlay", overlay)
 	}
-	cmd := exec.CommandContext(ctx, "go", append(args, b.main())...)
+
+	cmd := exec.CommandContext(ctx, "go", append(args, b.mainPackage())...)
 	cmd.Dir = root
 	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
-	if said, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("go build %s: %w\n%s", b.main(), err, said)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("go build %s: %w\n%s", b.mainPackage(), err, output)
 	}
 	return os.ReadFile(out)
 }
 
 // Tag adds a name to an image. If another image has that name, the name is moved.
 func Tag(ctx context.Context, ref, name string) error {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return fmt.Errorf("tag %s: %w", ref, err)
 	}
 	defer func() { _ = cli.Close() }()
-	return wrap(cli.ImageTag(ctx, ref, name), "tag %s as %s", ref, name)
+	return wrapError(cli.ImageTag(ctx, ref, name), "tag %s as %s", ref, name)
 }
 
-// checkout returns the root of the cartwheel source tree that contains dir.
-func checkout(dir string) (string, error) {
+// findCheckoutRoot returns the root of the cartwheel source tree that contains dir.
+func findCheckoutRoot(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return "", err
@@ -171,21 +176,21 @@ func digest(parts ...[]byte) string {
 	return fmt.Sprintf("%x", h.Sum(nil)[:8])
 }
 
-// once builds an image unless it exists. If several processes need the same image, one builds it
-// and the others wait.
-func once(ctx context.Context, cli *client.Client, ref string, make func() error) error {
-	if there, err := hasImage(ctx, cli, ref); there || err != nil {
+// ensureImage builds an image unless it exists. If several processes need the same image, one
+// builds it and the others wait.
+func ensureImage(ctx context.Context, cli *client.Client, ref string, build func() error) error {
+	if exists, err := hasImage(ctx, cli, ref); exists || err != nil {
 		return err
 	}
-	l, err := await(ctx, "image-"+strings.ReplaceAll(ref, ":", "-"))
+	l, err := awaitLease(ctx, "image-"+strings.ReplaceAll(ref, ":", "-"))
 	if err != nil {
 		return err
 	}
 	defer l.release()
-	if there, err := hasImage(ctx, cli, ref); there || err != nil {
+	if exists, err := hasImage(ctx, cli, ref); exists || err != nil {
 		return err
 	}
-	return make()
+	return build()
 }
 
 func hasImage(ctx context.Context, cli *client.Client, ref string) (bool, error) {
@@ -193,11 +198,11 @@ func hasImage(ctx context.Context, cli *client.Client, ref string) (bool, error)
 	if errdefs.IsNotFound(err) {
 		return false, nil
 	}
-	return err == nil, wrap(err, "image %s", ref)
+	return err == nil, wrapError(err, "image %s", ref)
 }
 
-// A file goes into a build context. One whose name ends in a slash is a directory.
-type file struct {
+// A buildContextFile goes into a build context. One whose name ends in a slash is a directory.
+type buildContextFile struct {
 	name string
 	mode int64
 	data []byte
@@ -206,14 +211,11 @@ type file struct {
 // buildImage builds an image from files that include a Dockerfile. It uses the classic builder,
 // because BuildKit needs a session and the recipes use none of its features. The classic builder
 // is deprecated, with no removal date (https://docs.docker.com/engine/deprecated/).
-func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files []file) error {
+func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files []buildContextFile) error {
 	var archive bytes.Buffer
 	w := tar.NewWriter(&archive)
 	for _, f := range files {
-		h := &tar.Header{
-			Name: f.name, Mode: f.mode, Size: int64(len(f.data)),
-			Typeflag: tar.TypeReg,
-		}
+		h := &tar.Header{Name: f.name, Mode: f.mode, Size: int64(len(f.data)), Typeflag: tar.TypeReg}
 		if strings.HasSuffix(f.name, "/") {
 			h.Typeflag = tar.TypeDir
 		}
@@ -224,9 +226,11 @@ func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files
 			return err
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		return err
 	}
+
 	built, err := cli.ImageBuild(ctx, &archive, build.ImageBuildOptions{
 		Tags: []string{ref}, Labels: map[string]string{labelOurs: "true", labelImage: kind},
 		Remove: true, ForceRemove: true, Version: build.BuilderV1,
@@ -234,13 +238,14 @@ func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files
 	if err != nil {
 		return fmt.Errorf("build %s: %w", ref, err)
 	}
-	err = follow(built.Body, nil)
-	return wrap(errors.Join(err, built.Body.Close()), "build %s", ref)
+	err = readProgressStream(built.Body, nil)
+	return wrapError(errors.Join(err, built.Body.Close()), "build %s", ref)
 }
 
-// follow reads an engine's progress stream to its end. It returns the error that the stream
-// reports, with the last lines of output. It calls advanced, if not nil, at each sign of progress.
-func follow(r io.Reader, advanced func()) error {
+// readProgressStream reads an engine's progress stream to its end. It returns the error that the
+// stream reports, with the last lines of output. It calls advanced, if not nil, at each sign of
+// progress.
+func readProgressStream(r io.Reader, advanced func()) error {
 	var printed []string
 	layers := map[string]string{} // the latest state of each
 	for d := json.NewDecoder(r); ; {
@@ -250,6 +255,7 @@ func follow(r io.Reader, advanced func()) error {
 			ProgressDetail            struct{ Current int64 }
 			ErrorDetail               struct{ Message string }
 		}
+
 		err := d.Decode(&line)
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -260,6 +266,7 @@ func follow(r io.Reader, advanced func()) error {
 		if failed := cmp.Or(line.ErrorDetail.Message, line.Error); failed != "" {
 			return fmt.Errorf("%s\n%s", failed, strings.Join(printed, ""))
 		}
+
 		// An engine may repeat the state of a layer that has stalled.
 		state := fmt.Sprint(line.Status, line.ProgressDetail)
 		if advanced != nil && state != layers[line.ID] {

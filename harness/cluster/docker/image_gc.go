@@ -22,19 +22,18 @@ func removeImages(ctx context.Context, cli *client.Client, label string) (remove
 	if err != nil {
 		return 0, fmt.Errorf("list containers: %w", err)
 	}
-	images, err := cli.ImageList(ctx,
-		image.ListOptions{Filters: filters.NewArgs(filters.Arg("label", label))})
+
+	images, err := cli.ImageList(ctx, image.ListOptions{Filters: filters.NewArgs(filters.Arg("label", label))})
 	if err != nil {
 		return 0, fmt.Errorf("list images: %w", err)
 	}
+
 	for _, im := range images {
-		if slices.ContainsFunc(containers, func(c container.Summary) bool {
-			return c.ImageID == im.ID
-		}) {
+		if slices.ContainsFunc(containers, func(c container.Summary) bool { return c.ImageID == im.ID }) {
 			continue
 		}
 		for _, name := range im.RepoTags {
-			if !builtAs(name, im.Labels[labelImage]) {
+			if !isTagOfKind(name, im.Labels[labelImage]) {
 				continue
 			}
 			did, err := cli.ImageRemove(ctx, name, image.RemoveOptions{PruneChildren: true})
@@ -44,9 +43,7 @@ func removeImages(ctx context.Context, cli *client.Client, label string) (remove
 			if err != nil {
 				return removed, fmt.Errorf("remove image %s: %w", name, err)
 			}
-			if slices.ContainsFunc(did, func(d image.DeleteResponse) bool {
-				return d.Deleted != ""
-			}) {
+			if slices.ContainsFunc(did, func(d image.DeleteResponse) bool { return d.Deleted != "" }) {
 				removed++
 			}
 		}
@@ -54,6 +51,6 @@ func removeImages(ctx context.Context, cli *client.Client, label string) (remove
 	return removed, nil
 }
 
-// builtAs reports whether name is a tag that cartwheel gives to images of this kind. Labels are
+// isTagOfKind reports whether name is a tag that cartwheel gives to images of this kind. Labels are
 // not enough, because derived images inherit them.
-func builtAs(name, kind string) bool { return strings.HasPrefix(name, "cartwheel-"+kind+":") }
+func isTagOfKind(name, kind string) bool { return strings.HasPrefix(name, "cartwheel-"+kind+":") }

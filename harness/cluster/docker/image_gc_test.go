@@ -14,7 +14,7 @@ import (
 
 func TestImagesInUseAreNotRemoved(t *testing.T) {
 	needEngine(t)
-	cli, err := connect(t.Context())
+	cli, err := connectEngine(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func TestImagesInUseAreNotRemoved(t *testing.T) {
 	ours, theirs := "cartwheel-"+kind, "elsewhere-"+kind
 	built := func(ref, from string) {
 		t.Helper()
-		if err := buildImage(t.Context(), cli, ref, kind, []file{
+		if err := buildImage(t.Context(), cli, ref, kind, []buildContextFile{
 			{name: "Dockerfile", mode: 0o644, data: []byte("FROM " + from + "\nCOPY name /\n")},
 			{name: "name", mode: 0o644, data: []byte(ref)},
 		}); err != nil {
@@ -74,8 +74,7 @@ func TestImagesInUseAreNotRemoved(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() {
-		if err := cli.ContainerRemove(context.Background(), c.ID,
-			container.RemoveOptions{}); err != nil {
+		if err := cli.ContainerRemove(context.Background(), c.ID, container.RemoveOptions{}); err != nil {
 			t.Error(err)
 		}
 	}()

@@ -16,29 +16,30 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 	needEngine(t)
 	ctx := t.Context()
 	image, err := ToolsImage(ctx, logger(t))
-	do(t, err)
-	cli, err := connect(ctx)
-	do(t, err)
+	mustSucceed(t, err)
+	cli, err := connectEngine(ctx)
+	mustSucceed(t, err)
 	defer func() { _ = cli.Close() }()
-	do(t, scratch(ctx, cli, image, "sites", func(p *plan) (err error) {
-		p.network, p.within, err = createNetwork(ctx, cli, p.opts.Run, p.labels, netip.Prefix{})
-		do(t, err)
+
+	mustSucceed(t, withTemporaryRun(ctx, cli, image, "sites", func(p *podFactory) (err error) {
+		p.network, p.subnet, err = createNetwork(ctx, cli, p.opts.Run, p.labels, netip.Prefix{})
+		mustSucceed(t, err)
 		var sites []Site
 		for i, n := range []harness.NodeID{"a", "b", "c"} {
-			self := peer{n, hostAddress(p.within, i)}
-			id, err := p.startAside(ctx, n, "host", p.hostConfig(self))
-			do(t, err)
-			sites = append(sites, Site{Address: self.address, Shell: NewShell(opener(cli, id))})
+			self := peer{n, hostAddress(p.subnet, i)}
+			id, err := p.startSidecar(ctx, n, "host", p.hostSpec(self))
+			mustSucceed(t, err)
+			sites = append(sites, Site{Address: self.address, Shell: NewShell(containerOpener(cli, id))})
 		}
 		w, err := NewNetwork(ctx, NetworkOptions{
 			Sites: sites[:2], Port: chatterPort, Clients: p.gateway(), Logger: logger(t),
 		})
-		do(t, err)
+		mustSucceed(t, err)
 		defer w.Close()
 		there, back := harness.Link{From: "n1", To: "n2"}, harness.Link{From: "n2", To: "n1"}
 		send := func(from, to Site) {
 			_, err := from.Shell.Script(ctx, `echo x >"/dev/udp/$1/7000"`, to.Address.String())
-			do(t, err)
+			mustSucceed(t, err)
 		}
 		expect := func(when string, open bool) {
 			got, err := w.Probe(ctx, []harness.Link{there, back})
@@ -46,22 +47,22 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 				t.Errorf("%s: got %v, %v; want n1->n2 open: %t", when, got, err, open)
 			}
 		}
-		do(t, w.Cut(ctx, "f1", []harness.Link{there}))
+		mustSucceed(t, w.Cut(ctx, "f1", []harness.Link{there}))
 		delays := slices.Contains(w.Shapes(), harness.ShapeDelay)
 		if delays {
-			do(t, w.Shape(ctx, "f2", []harness.Link{there}, harness.Shape{Delay: time.Millisecond}))
+			mustSucceed(t, w.Shape(ctx, "f2", []harness.Link{there}, harness.Shape{Delay: time.Millisecond}))
 		}
 		send(sites[0], sites[1])
 		expect("partitioned", false)
 
-		do(t, w.Move(ctx, "n2", sites[2]))
+		mustSucceed(t, w.Move(ctx, "n2", sites[2]))
 		send(sites[0], sites[2])
 		expect("moved", false)
 		if got, err := w.Dropped(ctx, "f1"); err != nil || got[there] != 2 {
 			t.Errorf("dropped: got %v, %v; want one packet at each site", got, err)
 		}
 
-		do(t, w.Mend(ctx, "f1"))
+		mustSucceed(t, w.Mend(ctx, "f1"))
 		expect("healed", true)
 		if delays {
 			eventually(t, "the new site has a shaper", func() (bool, string) {

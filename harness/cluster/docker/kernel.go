@@ -15,21 +15,21 @@ import (
 // detectTimeout limits finding out what the kernel supports, including the build of the shaper.
 const detectTimeout = 3 * time.Minute
 
-// A kernel says which faults the engine's machine supports.
-type kernel struct {
+// A kernelSupport says which faults the engine's machine supports.
+type kernelSupport struct {
 	inject.Kernel
-	started  bool   // a container could be started to try it
-	traces   bool   // ptrace is allowed, so system calls can fail and threads be held
-	untraced error  // why ptrace is not allowed
-	shaper   string // the shaper's image, if it was built
+	started     bool   // a container could be started to try it
+	canTrace    bool   // ptrace is allowed, so system calls can fail and threads be held
+	traceErr    error  // why ptrace is not allowed
+	shaperImage string // the shaper's image, if it was built
 }
 
-// A trial is a test of what an engine allows.
-type trial struct{ what, engine, image string }
+// An engineProbe is a test of what an engine allows.
+type engineProbe struct{ what, engine, image string }
 
-// passed has the result of each trial that has succeeded in this process. They take seconds, and a
-// hunt starts many clusters. Failures are not kept, because they may be transient.
-var passed sync.Map
+// passedProbes has the result of each trial that has succeeded in this process. They take seconds,
+// and a hunt starts many clusters. Failures are not kept, because they may be transient.
+var passedProbes sync.Map
 
 // Shapes lists the supported packet faults: loss by the packet filter, and all others by a shaper
 // if the kernel has packet queues. The first call tries them on the engine, which takes a second,
@@ -37,68 +37,73 @@ var passed sync.Map
 func (c *Cluster) Shapes() []string { return c.kernel().Shapes() }
 
 // detectKernel is called once, through Cluster.kernel.
-func (c *Cluster) detectKernel() kernel {
+func (c *Cluster) detectKernel() kernelSupport {
 	ctx, cancel := context.WithTimeout(context.Background(), detectTimeout)
 	defer cancel()
-	k, err := c.tryKernel(ctx)
+	k, err := c.probeKernel(ctx)
 	if err != nil {
-		k.untraced = err
+		k.traceErr = err
 	}
 	if err = errors.Join(err, k.QueueErr); err != nil {
-		c.opts.Logger.Warn("some packet or disk faults are not supported",
-			"err", err)
+		c.opts.Logger.Warn("some packet or disk faults are not supported", "err", err)
 	}
 	return k
 }
 
-func (c *Cluster) tryKernel(ctx context.Context) (k kernel, err error) {
-	cli, err := connect(ctx)
+func (c *Cluster) probeKernel(ctx context.Context) (k kernelSupport, err error) {
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return k, err
 	}
 	defer func() { _ = cli.Close() }()
+
 	host := c.opts.HostImage
 	if host == "" {
 		if host, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
 			return k, err
 		}
 	}
-	key := trial{what: "kernel", engine: cli.DaemonHost(), image: host}
-	if known, ok := passed.Load(key); ok {
-		k = known.(kernel)
-		k.shaper, err = shaperImage(ctx, cli, c.opts.Root, c.opts.Logger) // it may be gone
+
+	key := engineProbe{what: "kernel", engine: cli.DaemonHost(), image: host}
+	if known, ok := passedProbes.Load(key); ok {
+		k = known.(kernelSupport)
+		k.shaperImage, err = shaperImage(ctx, cli, c.opts.Root, c.opts.Logger) // it may be gone
 		return k, err
 	}
-	if k, err = tryKernel(ctx, cli, host, c.opts.Root, c.opts.Logger); err != nil {
-		return kernel{}, err
+	if k, err = probeKernel(ctx, cli, host, c.opts.Root, c.opts.Logger); err != nil {
+		return kernelSupport{}, err
 	}
-	if k.traces && k.QueueErr == nil {
-		passed.Store(key, k)
+	if k.canTrace && k.QueueErr == nil {
+		passedProbes.Store(key, k)
 	}
 	return k, nil
 }
 
-// tryKernel tries the rules, a shaper and a tracer on a single host container. The log may be nil.
-func tryKernel(ctx context.Context, cli *client.Client, ref, root string, log *slog.Logger,
-) (k kernel, err error) {
-	err = scratch(ctx, cli, ref, "doctor", func(p *plan) error {
-		id, err := p.startIdle(ctx)
+// probeKernel tries the rules, a shaper and a tracer on a single host container. The log may be
+// nil.
+func probeKernel(
+	ctx context.Context, cli *client.Client, ref, root string, log *slog.Logger,
+) (k kernelSupport, err error) {
+	err = withTemporaryRun(ctx, cli, ref, "doctor", func(p *podFactory) error {
+		id, err := p.startIdleHost(ctx)
 		if err != nil {
 			return err
 		}
+
 		k.started = true
-		var unbuilt error
-		k.shaper, unbuilt = shaperImage(ctx, cli, root, log)
-		k.Kernel, err = inject.DetectKernel(ctx, executor(cli, id), func() error {
-			if unbuilt != nil {
-				return unbuilt
+		var buildErr error
+		k.shaperImage, buildErr = shaperImage(ctx, cli, root, log)
+		k.Kernel, err = inject.DetectKernel(ctx, containerRunFunc(cli, id), func() error {
+			if buildErr != nil {
+				return buildErr
 			}
-			return p.probeQueue(ctx, k.shaper, id)
+			return p.probeQueue(ctx, k.shaperImage, id)
 		})
-		k.Reset = inject.CanReset(ctx, executor(cli, id))
-		if k.untraced = unbuilt; err == nil && unbuilt == nil {
-			k.untraced = tryTracer(ctx, p, k.shaper, id)
-			k.traces = k.untraced == nil
+
+		k.Reset = inject.CanReset(ctx, containerRunFunc(cli, id))
+		if k.traceErr = buildErr; err == nil && buildErr == nil {
+			k.traceErr = probeTracer(ctx, p, k.shaperImage, id)
+			k.canTrace = k.traceErr == nil
 		}
 		return err
 	})

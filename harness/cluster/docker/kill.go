@@ -15,8 +15,8 @@ import (
 
 // Timeouts for a store to exit. A graceful shutdown takes a few seconds at most.
 const (
-	killLimit = 20 * time.Second
-	termLimit = 15 * time.Second
+	killTimeout = 20 * time.Second
+	termTimeout = 15 * time.Second
 	// askAgain is the time after which the stop signal is sent again. A container's PID 1 ignores
 	// signals until it has installed a handler, for example just after it starts.
 	askAgain = 5 * time.Second
@@ -26,16 +26,16 @@ const (
 // reports that it has exited. The pod keeps its volume, address, published port and firewall
 // rules. Killing a dead node is not an error.
 func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "kill", n, func(r *running, p *pod) error {
+	return c.withNodeLock(ctx, "kill", n, func(r *runningCluster, p *pod) error {
 		kill := func(paused bool) error {
-			err := r.cli.ContainerKill(ctx, p.store(), "SIGKILL")
+			err := r.cli.ContainerKill(ctx, p.storeContainer(), "SIGKILL")
 			if err != nil && paused {
 				// Engines differ in whether they kill what is paused.
 				err = errors.Join(err, p.thaw(ctx, r.cli))
 			}
 			return err
 		}
-		status, err := p.end(ctx, r.cli, killLimit, kill)
+		status, err := p.repeatUntilExited(ctx, r.cli, killTimeout, kill)
 		if err == nil {
 			c.opts.Logger.Info("node killed", "node", n, "status", status)
 		}
@@ -47,8 +47,8 @@ func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 // exited. It returns an error if the store is paused, or is still running after 15 s; the store is
 // then left running. Terminating a dead node is not an error.
 func (c *Cluster) Terminate(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "terminate", n, func(r *running, p *pod) error {
-		status, err := p.terminate(ctx, r.cli, termLimit)
+	return c.withNodeLock(ctx, "terminate", n, func(r *runningCluster, p *pod) error {
+		status, err := p.terminate(ctx, r.cli, termTimeout)
 		if err == nil {
 			c.opts.Logger.Info("node terminated", "node", n, "status", status)
 		}
@@ -56,18 +56,17 @@ func (c *Cluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-func (p *pod) terminate(ctx context.Context, cli *client.Client,
-	patience time.Duration,
-) (status int, err error) {
+func (p *pod) terminate(ctx context.Context, cli *client.Client, timeout time.Duration) (status int, err error) {
 	if frozen, err := isFrozen(ctx, cli, p); err == nil && frozen {
 		return 0, errors.New("it is paused: resume it first")
 	}
+
 	var asked time.Time
-	return p.end(ctx, cli, patience, func(bool) error {
+	return p.repeatUntilExited(ctx, cli, timeout, func(bool) error {
 		if time.Since(asked) < askAgain {
 			return nil // some stores treat a second signal as a forced exit
 		}
-		err := cli.ContainerKill(ctx, p.store(), cmp.Or(p.term, "SIGTERM"))
+		err := cli.ContainerKill(ctx, p.storeContainer(), cmp.Or(p.stopSignal, "SIGTERM"))
 		if err == nil {
 			asked = time.Now()
 		}
@@ -79,49 +78,52 @@ func (p *pod) terminate(ctx context.Context, cli *client.Client,
 // listenLimit. It first restores the pod's host container and rules if they were lost. Restarting
 // a running node is not an error. If the store exits at once, the error includes its last output.
 func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "restart", n, func(r *running, p *pod) error {
-		state, err := r.cli.ContainerInspect(ctx, p.store())
+	return c.withNodeLock(ctx, "restart", n, func(r *runningCluster, p *pod) error {
+		state, err := r.cli.ContainerInspect(ctx, p.storeContainer())
 		if err != nil {
 			return fmt.Errorf("inspect: %w", err)
 		}
 		if state.State.Running {
 			return nil
 		}
-		if err := c.rearm(ctx, r, n, p); err != nil {
+		if err := c.restoreHostAndRules(ctx, r, n, p); err != nil {
 			return err
 		}
-		p.stopped.Store(false)
-		if err := r.plan.run(ctx, p.store()); err != nil {
+
+		p.frozenBySignal.Store(false)
+		if err := r.factory.startContainer(ctx, p.storeContainer()); err != nil {
 			return err
 		}
-		c.skewAgain(ctx, r, n, p)
+
+		c.reapplySkew(ctx, r, n, p)
 		c.opts.Logger.Info("node restarted", "node", n)
-		if err := r.plan.awaitListening(ctx, p); err != nil {
+		if err := r.factory.awaitListening(ctx, p); err != nil {
 			return err
 		}
-		return r.trace(ctx, n, p) // reapply an active disk fault
+		return r.startDiskFault(ctx, n, p) // reapply an active disk fault
 	})
 }
 
-// rearm restarts the pod's host container if that has exited, and restores lost rules. The exit of
-// a store alone removes no rules.
-func (c *Cluster) rearm(ctx context.Context, r *running, n harness.NodeID, p *pod) error {
+// restoreHostAndRules restarts the pod's host container if that has exited, and restores lost
+// rules. The exit of a store alone removes no rules.
+func (c *Cluster) restoreHostAndRules(ctx context.Context, r *runningCluster, n harness.NodeID, p *pod) error {
 	host, err := r.cli.ContainerInspect(ctx, p.host)
 	if err != nil {
 		return fmt.Errorf("inspect host container: %w", err)
 	}
+
 	if !host.State.Running {
-		if err := r.plan.run(ctx, p.host); err != nil {
+		if err := r.factory.startContainer(ctx, p.host); err != nil {
 			return fmt.Errorf("host container: %w", err)
 		}
-		if err := r.plan.locate(ctx, p); err != nil {
+		if err := r.factory.recordEndpoints(ctx, p); err != nil {
 			return err
 		}
-		if err := r.plan.recapture(ctx, p); err != nil {
+		if err := r.factory.restartCapture(ctx, p); err != nil {
 			return err
 		}
 	}
-	return errors.Join(r.plan.diskKept(ctx, n), c.links.Restore(ctx, n))
+	return errors.Join(r.factory.checkDiskAttached(ctx, n), c.links.Restore(ctx, n))
 }
 
 // Alive reports whether the node's store has a process, paused or not.
@@ -130,16 +132,17 @@ func (c *Cluster) Alive(ctx context.Context, n harness.NodeID) (bool, error) {
 	if err != nil {
 		return false, fmt.Errorf("is %s alive: %w", n, err)
 	}
-	state, err := r.cli.ContainerInspect(ctx, p.store())
+	state, err := r.cli.ContainerInspect(ctx, p.storeContainer())
 	if err != nil {
 		return false, fmt.Errorf("is %s alive: inspect: %w", n, err)
 	}
 	return state.State.Running, nil
 }
 
-// on calls change while it holds the node's lock, and adds what and the node to its error.
-func (c *Cluster) on(ctx context.Context, what string, n harness.NodeID, change func(*running,
-	*pod) error,
+// withNodeLock calls change while it holds the node's lock, and adds what and the node to its
+// error.
+func (c *Cluster) withNodeLock(
+	ctx context.Context, what string, n harness.NodeID, change func(*runningCluster, *pod) error,
 ) error {
 	r, p, err := c.pod(n)
 	if err == nil {
@@ -148,32 +151,32 @@ func (c *Cluster) on(ctx context.Context, what string, n harness.NodeID, change 
 			err = change(r, p)
 		}
 	}
-	return wrap(err, "%s %s", what, n)
+	return wrapError(err, "%s %s", what, n)
 }
 
 // errStillRuns means that a store was asked to end and has not.
 var errStillRuns = errors.New("it still runs")
 
-// end repeats call until the store has exited, and returns its exit status. It goes by the
-// observed state only, since the engine rejects a signal for a store that has just exited.
-func (p *pod) end(ctx context.Context, cli *client.Client, limit time.Duration,
-	call func(paused bool) error,
+// repeatUntilExited repeats call until the store has exited, and returns its exit status. It goes
+// by the observed state only, since the engine rejects a signal for a store that has just exited.
+func (p *pod) repeatUntilExited(
+	ctx context.Context, cli *client.Client, limit time.Duration, call func(paused bool) error,
 ) (status int, err error) {
-	var said error
+	var callErr error
 	wait := 5 * time.Millisecond
 	for begun := time.Now(); time.Since(begun) < limit; wait = min(2*wait, 100*time.Millisecond) {
-		state, err := cli.ContainerInspect(ctx, p.store())
+		state, err := cli.ContainerInspect(ctx, p.storeContainer())
 		if err != nil {
 			return 0, fmt.Errorf("inspect: %w", err)
 		}
 		if !state.State.Running {
-			p.stopped.Store(false) // a pause ends with the process
+			p.frozenBySignal.Store(false) // a pause ends with the process
 			return state.State.ExitCode, nil
 		}
-		said = call(state.State.Paused)
+		callErr = call(state.State.Paused)
 		if !ctxtime.Sleep(ctx, wait) {
-			return 0, errors.Join(said, ctx.Err())
+			return 0, errors.Join(callErr, ctx.Err())
 		}
 	}
-	return 0, errors.Join(fmt.Errorf("%w after %s", errStillRuns, limit), said)
+	return 0, errors.Join(fmt.Errorf("%w after %s", errStillRuns, limit), callErr)
 }

@@ -30,14 +30,14 @@ const (
 	labelImage = "cartwheel.image" // images, which outlive runs: "store" or "host"
 )
 
-// An owner is the process that created an object, according to the object's labels.
-type owner struct {
+// An ownerProcess is the process that created an object, according to the object's labels.
+type ownerProcess struct {
 	machine string
 	lease   string
 	since   time.Time
 }
 
-func (o owner) labels(run string) map[string]string {
+func (o ownerProcess) labels(run string) map[string]string {
 	return map[string]string{
 		labelOurs:    "true",
 		labelRun:     run,
@@ -48,23 +48,22 @@ func (o owner) labels(run string) map[string]string {
 	}
 }
 
-func ownerOf(labels map[string]string) owner {
+func ownerOf(labels map[string]string) ownerProcess {
 	seconds, err := strconv.ParseInt(labels[labelSince], 10, 64)
 	if err != nil {
 		seconds = 0 // treat an invalid label as very old
 	}
-	return owner{machine: labels[labelMachine], lease: labels[labelLease], since: time.Unix(seconds,
-		0)}
+	return ownerProcess{machine: labels[labelMachine], lease: labels[labelLease], since: time.Unix(seconds, 0)}
 }
 
 // Claim marks a run as live until release is called or this process dies. It returns the labels to
 // put on the run's objects, which [Ownerless] checks. It needs no engine.
 func Claim(ctx context.Context, run string) (labels map[string]string, release func(), err error) {
-	held, err := holdRun(ctx, run)
+	held, err := acquireRunLease(ctx, run)
 	if err != nil {
 		return nil, nil, err
 	}
-	self := owner{machine: machine(), lease: held.path, since: time.Now()}
+	self := ownerProcess{machine: machineName(), lease: held.path, since: time.Now()}
 	return self.labels(run), held.release, nil
 }
 
@@ -73,7 +72,7 @@ func Claim(ctx context.Context, run string) (labels map[string]string, release f
 func Unreleased(prefix string) (some bool, forget func()) {
 	paths, _ := filepath.Glob(filepath.Join(leaseDir(), "run-"+prefix+"*.lock"))
 	paths = slices.DeleteFunc(paths, func(path string) bool {
-		gone, _ := holderGone(path)
+		gone, _ := isLeaseHolderGone(path)
 		return !gone
 	})
 	return len(paths) > 0, func() {
@@ -83,12 +82,12 @@ func Unreleased(prefix string) (some bool, forget func()) {
 	}
 }
 
-// holdRun acquires the lease of a run. It waits briefly, because a scan for stale runs holds the
-// lease for a moment.
-func holdRun(ctx context.Context, run string) (*lease, error) {
+// acquireRunLease acquires the lease of a run. It waits briefly, because a scan for stale runs
+// holds the lease for a moment.
+func acquireRunLease(ctx context.Context, run string) (*lease, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	held, err := await(ctx, "run-"+run)
+	held, err := awaitLease(ctx, "run-"+run)
 	if err != nil {
 		return nil, fmt.Errorf("run %s: is it running already? %w", run, err)
 	}
@@ -97,16 +96,16 @@ func holdRun(ctx context.Context, run string) (*lease, error) {
 
 // Ownerless reports whether the run that created an object with these labels is gone.
 func Ownerless(labels map[string]string) bool {
-	return ownerOf(labels).stale(machine(), time.Now(), holderGone)
+	return ownerOf(labels).isStale(machineName(), time.Now(), isLeaseHolderGone)
 }
 
 // abandonedAfter is the age at which a run counts as abandoned if its lease cannot be checked. No
 // run lasts that long.
 const abandonedAfter = 6 * time.Hour
 
-// stale reports whether the owner is gone. A live owner on this machine is never stale, however
+// isStale reports whether the owner is gone. A live owner on this machine is never stale, however
 // old its run. If the lease cannot be checked from here, the run's age decides.
-func (o owner) stale(machine string, now time.Time, gone func(path string) (bool, error)) bool {
+func (o ownerProcess) isStale(machine string, now time.Time, gone func(path string) (bool, error)) bool {
 	if o.machine == machine && o.lease != "" {
 		if dead, err := gone(o.lease); err == nil {
 			return dead
@@ -115,8 +114,8 @@ func (o owner) stale(machine string, now time.Time, gone func(path string) (bool
 	return now.Sub(o.since) > abandonedAfter
 }
 
-// machine names this machine, or the container that the harness runs in.
-func machine() string {
+// machineName names this machine, or the container that the harness runs in.
+func machineName() string {
 	name, err := os.Hostname()
 	if err != nil {
 		return "unknown"
@@ -124,12 +123,13 @@ func machine() string {
 	return name
 }
 
-// ours returns a filter for the objects of one run, or of all runs if run is empty. It requires
-// the run label, because containers that users start from our images inherit the other labels.
-func ours(run string) filters.Args {
-	of := labelRun
+// runFilter returns a filter for the objects of one run, or of all runs if run is empty. It
+// requires the run label, because containers that users start from our images inherit the other
+// labels.
+func runFilter(run string) filters.Args {
+	label := labelRun
 	if run != "" {
-		of += "=" + run
+		label += "=" + run
 	}
-	return filters.NewArgs(filters.Arg("label", labelOurs+"=true"), filters.Arg("label", of))
+	return filters.NewArgs(filters.Arg("label", labelOurs+"=true"), filters.Arg("label", label))
 }

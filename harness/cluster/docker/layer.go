@@ -14,23 +14,27 @@ import (
 // ProgramImage adds one of our programs to the root folder of the image base, or of an empty one.
 // It returns the name of the new image, which carries a hash of its content.
 func ProgramImage(ctx context.Context, base string, b Build) (ref string, err error) {
-	name := path.Base(b.main())
-	defer func() { err = wrap(err, "image with %s", name) }()
+	name := path.Base(b.mainPackage())
+	defer func() { err = wrapError(err, "image with %s", name) }()
+
 	arch, err := Arch(ctx)
 	if err != nil {
 		return "", err
 	}
+
 	binary, err := b.selfOrProgram(ctx, arch)
 	if err != nil {
 		return "", err
 	}
-	cli, err := connect(ctx)
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = cli.Close() }()
+
 	if base != "" { // use the image's ID, since its tag may move
-		if err := obtain(ctx, cli, base); err != nil {
+		if err := pullIfMissing(ctx, cli, base); err != nil {
 			return "", err
 		}
 		found, err := cli.ImageInspect(ctx, base)
@@ -39,10 +43,11 @@ func ProgramImage(ctx context.Context, base string, b Build) (ref string, err er
 		}
 		base = found.ID
 	}
+
 	recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /%s\n", cmp.Or(base, "scratch"), name)
 	ref = "cartwheel-program:" + digest(recipe, binary)
-	return ref, once(ctx, cli, ref, func() error {
-		return buildImage(ctx, cli, ref, "program", []file{
+	return ref, ensureImage(ctx, cli, ref, func() error {
+		return buildImage(ctx, cli, ref, "program", []buildContextFile{
 			{name: "Dockerfile", mode: 0o644, data: recipe},
 			{name: "program", mode: 0o755, data: binary},
 		})
@@ -53,21 +58,20 @@ func ProgramImage(ctx context.Context, base string, b Build) (ref string, err er
 // Linux binary for arch. Otherwise it builds or finds the program.
 func (b Build) selfOrProgram(ctx context.Context, arch string) ([]byte, error) {
 	self, ok := debug.ReadBuildInfo()
-	if ok && self.Path == path.Join(self.Main.Path, b.main()) && b.Overlay == "" &&
-		runtime.GOOS == "linux" && runtime.GOARCH == arch &&
-		slices.Contains(self.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "0"}) {
+	if ok && self.Path == path.Join(self.Main.Path, b.mainPackage()) && b.Overlay == "" && runtime.GOOS == "linux" &&
+		runtime.GOARCH == arch && slices.Contains(self.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "0"}) {
 		return os.ReadFile("/proc/self/exe")
 	}
-	return b.program(ctx, arch)
+	return b.staticBinary(ctx, arch)
 }
 
 // Arch returns the engine's architecture, such as amd64.
 func Arch(ctx context.Context) (string, error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = cli.Close() }()
 	version, err := cli.ServerVersion(ctx)
-	return version.Arch, wrap(err, "engine version")
+	return version.Arch, wrapError(err, "engine version")
 }

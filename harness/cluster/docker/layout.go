@@ -18,7 +18,7 @@ func (c *Cluster) CheckListening(ctx context.Context, n harness.NodeID) error {
 	if err != nil {
 		return err
 	}
-	if err := stillRuns(ctx, r.cli, p.store()); err != nil {
+	if err := checkStillRunning(ctx, r.cli, p.storeContainer()); err != nil {
 		return err
 	}
 

@@ -23,6 +23,7 @@ func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
 		"json": `[]`, "volumes": `{}`, "leaked": `{"Containers":{}}`,
 		"used": `{"Containers":{"c":{}}}`,
 	}
+
 	var mu sync.Mutex
 	engine := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
@@ -43,6 +44,7 @@ func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
 		}
 	}))
 	t.Cleanup(engine.Close)
+
 	cli, err := client.NewClientWithOpts(client.WithHost("tcp://" + engine.Listener.Addr().String()))
 	if err != nil {
 		t.Fatal(err)
@@ -51,7 +53,7 @@ func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
 	return cli
 }
 
-func TestALeakedNetworkDoesNotFailItsRun(t *testing.T) {
+func TestLeakedNetworkDoesNotFailItsRun(t *testing.T) {
 	t.Parallel()
 	if err := removeRun(t.Context(), engineWithNetworks(t, "leaked"), "leaked"); err != nil {
 		t.Error(err)
@@ -71,7 +73,7 @@ func TestCleanCountsALeakedNetworkAndRemovesTheRest(t *testing.T) {
 	}
 }
 
-func TestANetworkWithAContainerIsNotLeaked(t *testing.T) {
+func TestNetworkWithAContainerIsNotLeaked(t *testing.T) {
 	t.Parallel()
 	leaked, err := removeNetwork(t.Context(), engineWithNetworks(t, "used"), "used")
 	if leaked || err == nil {

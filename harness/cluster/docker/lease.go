@@ -20,19 +20,20 @@ type lease struct {
 	file *os.File
 }
 
-var errHeld = errors.New("held by a live process")
+var errLeaseHeld = errors.New("held by a live process")
 
 // leaseDir holds this user's leases. It is shared by all runs on the machine.
 func leaseDir() string {
 	return filepath.Join(os.TempDir(), fmt.Sprintf("cartwheel-%d", os.Getuid()))
 }
 
-// acquire takes the lease of that name, or returns errHeld.
-func acquire(name string) (*lease, error) {
+// acquireLease takes the lease of that name, or returns errLeaseHeld.
+func acquireLease(name string) (*lease, error) {
 	if err := os.MkdirAll(leaseDir(), 0o700); err != nil {
 		return nil, fmt.Errorf("lease %s: %w", name, err)
 	}
 	path := filepath.Join(leaseDir(), name+".lock")
+
 	// A holder removes the file before it unlocks it, so we may have locked a removed file. In
 	// that case, try again.
 	for range 100 {
@@ -46,7 +47,7 @@ func acquire(name string) (*lease, error) {
 		}
 		_ = f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, fmt.Errorf("lease %s: %w", name, errHeld)
+			return nil, fmt.Errorf("lease %s: %w", name, errLeaseHeld)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("lease %s: %w", name, err)
@@ -55,11 +56,11 @@ func acquire(name string) (*lease, error) {
 	return nil, fmt.Errorf("lease %s: its file keeps vanishing", name)
 }
 
-// await waits until it can acquire the named lease.
-func await(ctx context.Context, name string) (*lease, error) {
+// awaitLease waits until it can acquire the named lease.
+func awaitLease(ctx context.Context, name string) (*lease, error) {
 	for {
-		l, err := acquire(name)
-		if !errors.Is(err, errHeld) {
+		l, err := acquireLease(name)
+		if !errors.Is(err, errLeaseHeld) {
 			return l, err
 		}
 		if !ctxtime.Sleep(ctx, 100*time.Millisecond) {
@@ -85,7 +86,7 @@ func dropLease(path string) {
 	if !ok || filepath.Dir(path) != leaseDir() {
 		return
 	}
-	if l, err := acquire(name); err == nil {
+	if l, err := acquireLease(name); err == nil {
 		l.release()
 	}
 }
@@ -99,10 +100,10 @@ func sameFile(f *os.File, path string) bool {
 	return err == nil && os.SameFile(a, b)
 }
 
-// holderGone reports whether the process that held the lease at path is gone: the file is missing
-// or unlocked. It changes nothing. It returns an error if it cannot tell, as with another user's
-// file.
-func holderGone(path string) (bool, error) {
+// isLeaseHolderGone reports whether the process that held the lease at path is gone: the file is
+// missing or unlocked. It changes nothing. It returns an error if it cannot tell, as with another
+// user's file.
+func isLeaseHolderGone(path string) (bool, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return true, nil
@@ -111,6 +112,7 @@ func holderGone(path string) (bool, error) {
 		return false, fmt.Errorf("lease: %w", err)
 	}
 	defer func() { _ = f.Close() }()
+
 	// A shared lock does not block concurrent checks.
 	err = syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
 	if errors.Is(err, syscall.EWOULDBLOCK) {

@@ -25,22 +25,25 @@ type Local struct {
 // depends on its content.
 func LocalImage(ctx context.Context, l Local) (string, error) {
 	ref, err := oncePerProcess(ctx, l, func(string) (string, error) {
-		cli, err := connect(ctx)
+		cli, err := connectEngine(ctx)
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = cli.Close() }()
+
 		engine, err := cli.ServerVersion(ctx)
 		if err != nil {
 			return "", fmt.Errorf("engine version: %w", err)
 		}
-		binary, err := l.read(ctx, engine.Arch)
+
+		binary, err := l.loadBinary(ctx, engine.Arch)
 		if err == nil {
-			err = l.check(binary, engine.Arch)
+			err = l.checkBinary(binary, engine.Arch)
 		}
 		if err != nil {
 			return "", err
 		}
+
 		if l.Base != "" { // use the image's ID, since its tag may move
 			base, err := cli.ImageInspect(ctx, l.Base)
 			if err != nil {
@@ -48,8 +51,8 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 			}
 			l.Base = base.ID
 		}
-		recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n",
-			cmp.Or(l.Base, "scratch"), l.Program)
+
+		recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n", cmp.Or(l.Base, "scratch"), l.Program)
 		if l.isPackage() {
 			source, err := l.sourceHash(ctx, engine.Arch)
 			if err != nil {
@@ -57,15 +60,16 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 			}
 			recipe = fmt.Appendf(recipe, "LABEL %s=\"/usr/local/bin/%s %s\"\n", labelSource, l.Program, source)
 		}
+
 		ref := "cartwheel-local:" + digest(recipe, binary)
-		return ref, once(ctx, cli, ref, func() error {
-			return buildImage(ctx, cli, ref, "local", []file{
+		return ref, ensureImage(ctx, cli, ref, func() error {
+			return buildImage(ctx, cli, ref, "local", []buildContextFile{
 				{name: "Dockerfile", mode: 0o644, data: recipe},
 				{name: "program", mode: 0o755, data: binary},
 			})
 		})
 	})
-	return ref, wrap(err, "image of %s", l.Path)
+	return ref, wrapError(err, "image of %s", l.Path)
 }
 
 func (l Local) isPackage() bool {
@@ -80,29 +84,32 @@ func (l Local) goCommand(ctx context.Context, arch string, args ...string) *exec
 	return cmd
 }
 
-// read returns the executable. It compiles a Go package without cgo.
-func (l Local) read(ctx context.Context, arch string) (binary []byte, err error) {
+// loadBinary returns the executable. It compiles a Go package without cgo.
+func (l Local) loadBinary(ctx context.Context, arch string) (binary []byte, err error) {
 	if !l.isPackage() {
 		return os.ReadFile(l.Path)
 	}
+
 	dir, err := os.MkdirTemp("", "cartwheel-local-")
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
 	out := filepath.Join(dir, "program")
 	cmd := l.goCommand(ctx, arch, "build", "-tags="+l.Tags, "-o", out, ".")
-	if said, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("go build: %w\n%s", err, bytes.TrimSpace(said))
+	if output, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("go build: %w\n%s", err, bytes.TrimSpace(output))
 	}
 	return os.ReadFile(out)
 }
 
-// check refuses what a container would fail to run with a misleading message.
-func (l Local) check(binary []byte, arch string) error {
+// checkBinary refuses what a container would fail to run with a misleading message.
+func (l Local) checkBinary(binary []byte, arch string) error {
 	if bytes.HasPrefix(binary, []byte("#!")) && l.Base != "" {
 		return nil
 	}
+
 	machine, known := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch]
 	f, err := elf.NewFile(bytes.NewReader(binary))
 	switch {

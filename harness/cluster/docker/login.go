@@ -13,11 +13,13 @@ import (
 // registryAuth returns what "docker login" has stored for the registry of an image, in config.json
 // or with a credential helper, encoded for the Engine API. It is empty if there is nothing.
 func registryAuth(image string) (auth string, err error) {
-	defer func() { err = wrap(err, "credentials of docker login") }()
+	defer func() { err = wrapError(err, "credentials of docker login") }()
+
 	named, err := reference.ParseNormalizedNamed(image)
 	if err != nil {
 		return "", err
 	}
+
 	config, err := dockercfg.LoadDefaultConfig()
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
@@ -25,6 +27,7 @@ func registryAuth(image string) (auth string, err error) {
 		return "", err
 	}
 	server := dockercfg.ResolveRegistryHost(reference.Domain(named))
+
 	// The docker command also accepts an entry that is named by a URL of the registry.
 	for name, entry := range config.AuthConfigs {
 		_, address, isURL := strings.Cut(name, "://")
@@ -33,10 +36,12 @@ func registryAuth(image string) (auth string, err error) {
 			config.AuthConfigs[server] = entry
 		}
 	}
+
 	user, secret, err := config.GetRegistryCredentials(server)
 	if err != nil || secret == "" {
 		return "", err
 	}
+
 	login := registry.AuthConfig{ServerAddress: server, Username: user, Password: secret}
 	if user == "" {
 		login = registry.AuthConfig{ServerAddress: server, IdentityToken: secret}

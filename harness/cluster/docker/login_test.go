@@ -25,15 +25,18 @@ func pull(t *testing.T, image string, status int) (registry.AuthConfig, error) {
 		w.WriteHeader(status)
 	}))
 	defer engine.Close()
+
 	cli, err := client.NewClientWithOpts(client.WithHost("tcp://" + engine.Listener.Addr().String()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = cli.Close() }()
-	failed := obtain(t.Context(), cli, image)
+
+	failed := pullIfMissing(t.Context(), cli, image)
 	if len(sent) == 0 {
 		t.Fatalf("nothing was pulled: %v", failed)
 	}
+
 	got, err := registry.DecodeAuthConfig(<-sent)
 	if err != nil {
 		t.Fatal(err)
@@ -47,6 +50,7 @@ func TestPullsUseDockerLogin(t *testing.T) {
 		private   = host + "/team/store:1"
 		ann       = `{"auth": "YW5uOnNlOmNyZXQ="}` // ann:se:cret
 	)
+
 	type auth = registry.AuthConfig
 	dir := t.TempDir()
 	t.Setenv("DOCKER_CONFIG", dir)
@@ -56,12 +60,14 @@ func TestPullsUseDockerLogin(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write("docker-credential-vault",
 		"#!/bin/sh\nread -r at\nprintf '{\"Username\": \"bob\", \"Secret\": \"for %s\"}' \"$at\"\n")
 	write("docker-credential-locked", "#!/bin/sh\necho the keychain is locked\nexit 1\n")
 	if got, err := pull(t, private, http.StatusOK); err != nil || got != (auth{}) {
 		t.Errorf("without config.json: got %+v, %v", got, err)
 	}
+
 	for _, c := range []struct {
 		config, image string
 		want          auth
@@ -79,10 +85,7 @@ func TestPullsUseDockerLogin(t *testing.T) {
 			`{"auths": {"` + host + `": {"identitytoken": "t"}}}`, private,
 			auth{ServerAddress: host, IdentityToken: "t"},
 		},
-		{
-			`{"credsStore": "vault"}`, "store",
-			auth{ServerAddress: hub, Username: "bob", Password: "for " + hub},
-		},
+		{`{"credsStore": "vault"}`, "store", auth{ServerAddress: hub, Username: "bob", Password: "for " + hub}},
 		{
 			`{"credsStore": "locked", "credHelpers": {"` + host + `": "vault"}}`, private,
 			auth{ServerAddress: host, Username: "bob", Password: "for " + host},
@@ -94,6 +97,7 @@ func TestPullsUseDockerLogin(t *testing.T) {
 			t.Errorf("%s with %s: got %+v, %v, want %+v", c.image, c.config, got, err, c.want)
 		}
 	}
+
 	if _, err := pull(t, private, http.StatusForbidden); err == nil ||
 		!strings.Contains(err.Error(), "the keychain is locked") {
 		t.Errorf("a denied pull does not say why it had no credentials: %v", err)

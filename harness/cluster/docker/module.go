@@ -16,8 +16,9 @@ import (
 	"strings"
 )
 
-// downloads matches the go command's lines of progress. Hundreds of them may precede an error.
-var downloads = regexp.MustCompile(`(?m)^go: downloading .*\n`)
+// goProgressLines matches the go command's lines of progress. Hundreds of them may precede an
+// error.
+var goProgressLines = regexp.MustCompile(`(?m)^go: downloading .*\n`)
 
 // labelVersion is the label that holds the module version of an image built by [ModuleImage].
 const labelVersion = "cartwheel.version"
@@ -39,15 +40,16 @@ func ModuleImage(ctx context.Context, b Build, m Module) (string, error) {
 	if b.Logger == nil {
 		b.Logger = slog.New(slog.DiscardHandler)
 	}
-	cli, err := connect(ctx)
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", fmt.Errorf("image of %s: %w", what, err)
 	}
 	defer func() { _ = cli.Close() }()
-	recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n",
-		cmp.Or(m.Base, "scratch"), m.Program)
+
+	recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n", cmp.Or(m.Base, "scratch"), m.Program)
 	ref := "cartwheel-module:" + digest(recipe, []byte(what+m.Tags))
-	err = once(ctx, cli, ref, func() error {
+	err = ensureImage(ctx, cli, ref, func() error {
 		b.Logger.Info("building image, this happens once", "image", ref, "module", what)
 		engine, err := cli.ServerVersion(ctx)
 		if err != nil {
@@ -58,43 +60,41 @@ func ModuleImage(ctx context.Context, b Build, m Module) (string, error) {
 			return err
 		}
 		labelled := fmt.Appendf(recipe, "LABEL %s=%q\n", labelVersion, version)
-		return buildImage(ctx, cli, ref, "module", []file{
+		return buildImage(ctx, cli, ref, "module", []buildContextFile{
 			{name: "Dockerfile", mode: 0o644, data: labelled},
 			{name: "program", mode: 0o755, data: binary},
 		})
 	})
-	return ref, wrap(err, "image of %s", what)
+	return ref, wrapError(err, "image of %s", what)
 }
 
 // compile builds the program as a dependency of an empty module. "go install" would refuse modules
 // with replace directives, such as etcd's.
-func (m Module) compile(ctx context.Context, arch string) (binary []byte, version string,
-	err error,
-) {
+func (m Module) compile(ctx context.Context, arch string) (binary []byte, version string, err error) {
 	dir, err := os.MkdirTemp("", "cartwheel-module-")
 	if err != nil {
 		return nil, "", err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
 	for _, args := range [][]string{
 		{"mod", "init", "image"},
 		{"get", m.Package + "@" + m.Version},
-		{
-			"build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-tags=" + m.Tags, "-o", "program",
-			m.Package,
-		},
+		{"build", "-mod=mod", "-trimpath", "-ldflags=-s -w", "-tags=" + m.Tags, "-o", "program", m.Package},
 	} {
 		cmd := exec.CommandContext(ctx, "go", args...)
 		cmd.Dir = dir
 		cmd.Env = append(cmd.Environ(), "GOWORK=off", "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
-		if said, err := cmd.CombinedOutput(); err != nil {
-			said = downloads.ReplaceAll(said, nil)
-			return nil, "", fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(said))
+		if output, err := cmd.CombinedOutput(); err != nil {
+			output = goProgressLines.ReplaceAll(output, nil)
+			return nil, "", fmt.Errorf("go %s: %w\n%s", args[0], err, bytes.TrimSpace(output))
 		}
 	}
+
 	if binary, err = os.ReadFile(filepath.Join(dir, "program")); err != nil {
 		return nil, "", err
 	}
+
 	info, err := buildinfo.Read(bytes.NewReader(binary))
 	if err != nil {
 		return nil, "", fmt.Errorf("%s is not a main package: %w", m.Package, err)
@@ -105,17 +105,19 @@ func (m Module) compile(ctx context.Context, arch string) (binary []byte, versio
 // StoreVersion returns the version of the store in an image: the module's version for a
 // [ModuleImage], and the first package's for a [PackagesImage]. It returns "" for other images.
 func StoreVersion(ctx context.Context, image string, packages []string) (string, error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", fmt.Errorf("version of %s: %w", image, err)
 	}
 	defer func() { _ = cli.Close() }()
+
 	found, err := cli.ImageInspect(ctx, image)
 	if err != nil || found.Config == nil {
-		return "", wrap(err, "version of %s", image)
+		return "", wrapError(err, "version of %s", image)
 	}
+
 	kind := found.Config.Labels[labelImage]
-	if !slices.ContainsFunc(found.RepoTags, func(name string) bool { return builtAs(name, kind) }) {
+	if !slices.ContainsFunc(found.RepoTags, func(name string) bool { return isTagOfKind(name, kind) }) {
 		return "", nil
 	}
 	if kind == "packages" && len(packages) > 0 {

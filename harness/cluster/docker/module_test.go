@@ -14,9 +14,9 @@ import (
 	"github.com/docker/docker/api/types/image"
 )
 
-// publish points GOPROXY at a directory that serves v1.2.3 of one module, with a library at its
+// serveModule points GOPROXY at a directory that serves v1.2.3 of one module, with a library at its
 // root and a program in cmd.
-func publish(t *testing.T, path string) {
+func serveModule(t *testing.T, path string) {
 	t.Helper()
 	mod := []byte("module " + path + "\n\nreplace a.example/beside => ../beside\n")
 	var archive bytes.Buffer
@@ -34,6 +34,7 @@ func publish(t *testing.T, path string) {
 			t.Fatal(err)
 		}
 	}
+
 	dir := t.TempDir()
 	if err := errors.Join(w.Close(), os.CopyFS(dir, fstest.MapFS{
 		path + "/@v/list":        {Data: []byte("v1.2.3\n")},
@@ -43,20 +44,22 @@ func publish(t *testing.T, path string) {
 	})); err != nil {
 		t.Fatal(err)
 	}
+
 	t.Setenv("GOPROXY", "file://"+dir)
 	t.Setenv("GONOSUMDB", "a.example")
 	t.Setenv("GOMODCACHE", t.TempDir())
 	t.Setenv("GOFLAGS", "-modcacherw") // or the folder cannot be removed
 }
 
-func TestAModuleIsBuiltOnce(t *testing.T) {
+func TestModuleIsBuiltOnce(t *testing.T) {
 	needEngine(t)
-	cli, err := connect(t.Context())
+	cli, err := connectEngine(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	path := fmt.Sprintf("a.example/shop%d", os.Getpid())
-	publish(t, path)
+	serveModule(t, path)
 	m := Module{Package: path + "/cmd", Version: "v1.2", Program: "shop"}
 	ref, err := ModuleImage(t.Context(), Build{}, m)
 	if err != nil {
@@ -68,11 +71,13 @@ func TestAModuleIsBuiltOnce(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	if version, err := StoreVersion(t.Context(), ref, nil); err != nil || version != "1.2.3" {
 		t.Errorf("got version %q, %v", version, err)
 	}
+
 	derived := fmt.Sprintf("shop:%d", os.Getpid())
-	if err := buildImage(t.Context(), cli, derived, "module", []file{
+	if err := buildImage(t.Context(), cli, derived, "module", []buildContextFile{
 		{name: "Dockerfile", mode: 0o644, data: []byte("FROM " + ref + "\nENV CHANGED=1\n")},
 	}); err != nil {
 		t.Fatal(err)
@@ -83,18 +88,20 @@ func TestAModuleIsBuiltOnce(t *testing.T) {
 			t.Error(err)
 		}
 	})
+
 	if version, err := StoreVersion(t.Context(), derived, nil); err != nil || version != "" {
 		t.Errorf("an image that is derived from ours has the version %q, %v", version, err)
 	}
+
 	for want, wrong := range map[string]Module{
 		"is not a main package": {Package: path, Version: "v1.2", Program: "shop"},
 		"no matching versions":  {Package: m.Package, Version: "v1.9", Program: "shop"},
 	} {
-		if _, err := ModuleImage(t.Context(), Build{}, wrong); err == nil ||
-			!strings.Contains(err.Error(), want) {
+		if _, err := ModuleImage(t.Context(), Build{}, wrong); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v: got %v, want %q", wrong, err, want)
 		}
 	}
+
 	t.Setenv("PATH", "")
 	if again, err := ModuleImage(t.Context(), Build{}, m); err != nil || again != ref {
 		t.Errorf("without the go command: got %s, %v, want %s", again, err, ref)

@@ -26,55 +26,63 @@ import (
 // Monitor returns the sources from which the runner detects crashes of the nodes.
 func (c *Cluster) Monitor() monitor.Sources {
 	return monitor.Sources{
-		Stamped: c.stampedLogs, Ahead: c.ahead, File: c.readFile, Events: c.events(time.Now()),
-		Data: c.data, Threads: c.threads, SeesRestarts: true,
+		Stamped:      c.writeTimestampedLogs,
+		Ahead:        c.engineClockOffset,
+		File:         c.readFile,
+		Events:       c.eventWatcher(time.Now()),
+		Data:         c.archiveData,
+		Threads:      c.dumpThreads,
+		SeesRestarts: true,
 	}
 }
 
-func (c *customized) Monitor() monitor.Sources {
-	s := c.cluster.withWrappers(c.cluster.Monitor())
-	s.Children = c.cluster.children
+func (c *customCluster) Monitor() monitor.Sources {
+	s := c.cluster.withWrapperRestarts(c.cluster.Monitor())
+	s.Children = c.cluster.watchChildExits
 	return s
 }
 
 // Monitor returns the sources from which the runner detects crashes of the nodes.
 func (a *Attached) Monitor() monitor.Sources {
-	s := a.guests.withWrappers(a.guests.Monitor())
-	s.Stamped, s.Data, s.Threads = a.guests.stampedLogs, nil, nil
+	s := a.cluster.withWrapperRestarts(a.cluster.Monitor())
+	s.Stamped, s.Data, s.Threads = a.cluster.writeTimestampedLogs, nil, nil
 	return s
 }
 
-// ahead returns how far the engine's clock is ahead of ours, as that of a virtual machine may be.
-func (c *Cluster) ahead(ctx context.Context) time.Duration {
-	r, err := c.started()
+// engineClockOffset returns how far the engine's clock is ahead of ours, as that of a virtual
+// machine may be.
+func (c *Cluster) engineClockOffset(ctx context.Context) time.Duration {
+	r, err := c.runningState()
 	if err != nil {
 		return 0
 	}
 	before := time.Now()
 	info, err := r.cli.Info(ctx)
 	after := time.Now()
-	there, perr := time.Parse(time.RFC3339Nano, info.SystemTime)
-	if err != nil || perr != nil || there.After(before) && there.Before(after) {
+	engineTime, perr := time.Parse(time.RFC3339Nano, info.SystemTime)
+	if err != nil || perr != nil || engineTime.After(before) && engineTime.Before(after) {
 		return 0
 	}
-	return there.Sub(before) - after.Sub(before)/2
+	return engineTime.Sub(before) - after.Sub(before)/2
 }
 
-// events returns a function that reports the engine's events for the stores' containers from now
-// on.
-func (c *Cluster) events(now time.Time) func(context.Context, func(monitor.Event)) error {
+// eventWatcher returns a function that reports the engine's events for the stores' containers from
+// now on.
+func (c *Cluster) eventWatcher(now time.Time) func(context.Context, func(monitor.Event)) error {
 	types := map[events.Action]crash.Type{
 		events.ActionDie: crash.Exit, events.ActionStart: crash.Start, events.ActionOOM: crash.OOM,
 	}
 	return func(ctx context.Context, report func(monitor.Event)) error {
-		r, err := c.started()
+		r, err := c.runningState()
 		if err != nil {
 			return err
 		}
+
 		wanted := filters.NewArgs(filters.Arg("type", string(events.ContainerEventType)))
 		for action := range types {
 			wanted.Add("event", string(action))
 		}
+
 		// the engine's clock may be behind
 		since := strconv.FormatInt(now.Add(-time.Minute).Unix(), 10)
 		messages, errs := r.cli.Events(ctx, events.ListOptions{Filters: wanted, Since: since})
@@ -83,9 +91,7 @@ func (c *Cluster) events(now time.Time) func(context.Context, func(monitor.Event
 			case err := <-errs:
 				return err
 			case m := <-messages:
-				e := monitor.Event{
-					Node: c.nodeOf(m.Actor), Type: types[m.Action], Time: time.Unix(0, m.TimeNano),
-				}
+				e := monitor.Event{Node: c.nodeOf(m.Actor), Type: types[m.Action], Time: time.Unix(0, m.TimeNano)}
 				if code := m.Actor.Attributes["exitCode"]; code != "" {
 					e.Status = "status " + code
 				}
@@ -110,23 +116,25 @@ func (c *Cluster) nodeOf(a events.Actor) harness.NodeID {
 	return ""
 }
 
-// copyStamped is [copyLogs] with the engine's time before each line.
-func copyStamped(ctx context.Context, cli *client.Client, id string, what container.LogsOptions,
-	w io.Writer,
+// copyTimestampedLogs is [copyLogs] with the engine's time before each line.
+func copyTimestampedLogs(
+	ctx context.Context, cli *client.Client, id string, what container.LogsOptions, w io.Writer,
 ) error {
 	state, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
 		return err
 	}
+
 	what.ShowStdout, what.ShowStderr, what.Timestamps = true, true, true
 	logs, err := cli.ContainerLogs(ctx, id, what)
 	if err != nil {
 		return err
 	}
+
 	if state.Config.Tty { // there is one stream, without frames
 		_, err = io.Copy(w, logs)
 	} else {
-		lines := &wholeLines{to: w}
+		lines := &lineJoiningWriter{to: w}
 		_, err = stdcopy.StdCopy(lines, lines, logs)
 	}
 	return errors.Join(err, logs.Close())
@@ -135,14 +143,15 @@ func copyStamped(ctx context.Context, cli *client.Client, id string, what contai
 // partSize is where the engine splits a line (defaultBufSize in moby's daemon/logger/copier.go).
 const partSize = 16 << 10
 
-// wholeLines is a writer that expects one engine log message per write. It joins the parts of a
-// long line, each of which has a timestamp, and terminates a line that a process left unfinished.
-type wholeLines struct {
+// lineJoiningWriter is a writer that expects one engine log message per write. It joins the parts
+// of a long line, each of which has a timestamp, and terminates a line that a process left
+// unfinished.
+type lineJoiningWriter struct {
 	to   io.Writer
 	open bool
 }
 
-func (l *wholeLines) Write(p []byte) (int, error) {
+func (l *lineJoiningWriter) Write(p []byte) (int, error) {
 	text := p
 	if l.open {
 		_, text, _ = bytes.Cut(p, []byte(" "))
@@ -157,12 +166,10 @@ func (l *wholeLines) Write(p []byte) (int, error) {
 
 // copyFrom passes a tar archive of a path in a node's container to read. It works while the store
 // is paused or dead.
-func (c *Cluster) copyFrom(ctx context.Context, n harness.NodeID, path string,
-	read func(io.Reader) error,
-) error {
+func (c *Cluster) copyFrom(ctx context.Context, n harness.NodeID, path string, read func(io.Reader) error) error {
 	// The engine mounts the container's volumes for this, which must not overlap a power loss.
-	return c.on(ctx, "read "+path+" of", n, func(r *running, p *pod) error {
-		archive, _, err := r.cli.CopyFromContainer(ctx, p.store(), path)
+	return c.withNodeLock(ctx, "read "+path+" of", n, func(r *runningCluster, p *pod) error {
+		archive, _, err := r.cli.CopyFromContainer(ctx, p.storeContainer(), path)
 		if errdefs.IsNotFound(err) {
 			return fs.ErrNotExist
 		} else if err != nil {
@@ -189,13 +196,13 @@ func (c *Cluster) readFile(ctx context.Context, n harness.NodeID, path string, w
 	})
 }
 
-// data archives a node's data directory. It freezes the store meanwhile, so that the files are
-// consistent.
-func (c *Cluster) data(ctx context.Context, n harness.NodeID, w io.Writer) (err error) {
+// archiveData archives a node's data directory. It freezes the store meanwhile, so that the files
+// are consistent.
+func (c *Cluster) archiveData(ctx context.Context, n harness.NodeID, w io.Writer) (err error) {
 	if c.Pause(ctx, n) == nil { // it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), n)) }()
 	}
-	return c.copyFrom(ctx, n, c.opts.of(n).Data, func(archive io.Reader) error {
+	return c.copyFrom(ctx, n, c.opts.forNode(n).Data, func(archive io.Reader) error {
 		_, err := io.Copy(w, archive)
 		return err
 	})

@@ -14,34 +14,37 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// children implements [monitor.Sources.Children] with a sidecar in the node's PID namespace.
-func (c *Cluster) children(ctx context.Context, n harness.NodeID, report func(monitor.Event),
-) error {
+// watchChildExits implements [monitor.Sources.Children] with a sidecar in the node's PID namespace.
+func (c *Cluster) watchChildExits(ctx context.Context, n harness.NodeID, report func(monitor.Event)) error {
 	r, p, err := c.pod(n)
 	if err != nil {
 		return err
 	}
-	switch state, err := r.cli.ContainerInspect(ctx, p.store()); {
+
+	switch state, err := r.cli.ContainerInspect(ctx, p.storeContainer()); {
 	case err != nil || !state.State.Running:
 		return err
 	case state.HostConfig.PidMode != "":
 		return errors.New("it shares its processes with others")
 	}
-	sidecar := r.plan.toolbox("none")
+
+	sidecar := r.factory.toolboxSpec("none")
 	sidecar.config.Cmd = inject.ExitsCommand()
 	sidecar.config.AttachStdin, sidecar.config.OpenStdin = true, true
 	sidecar.config.StdinOnce = true
-	sidecar.host.PidMode, sidecar.host.Init = pidsOf(p.store()), nil
+	sidecar.host.PidMode, sidecar.host.Init = pidNamespaceOf(p.storeContainer()), nil
 	sidecar.host.CapAdd = []string{"SYS_PACCT"}
-	id, err := r.plan.create(ctx, peer{node: n}, "exits", sidecar)
+	id, err := r.factory.createContainer(ctx, peer{node: n}, "exits", sidecar)
 	if err != nil {
 		return err
 	}
-	defer discard(ctx, r.cli, id)
+	defer removeContainer(ctx, r.cli, id)
+
 	conn, err := startAttached(ctx, r.cli, id)
 	if err != nil {
 		return err
 	}
+
 	disconnect := func() { _ = conn.Close() }
 	defer disconnect()
 	defer context.AfterFunc(ctx, disconnect)()

@@ -13,25 +13,27 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// withWrappers adds the restarts that the engine does not see, because a script or a supervisor in
-// the container makes them.
-func (c *Cluster) withWrappers(s monitor.Sources) monitor.Sources {
-	watches := map[harness.NodeID]*wrapperWatch{}
+// withWrapperRestarts adds the restarts that the engine does not see, because a script or a
+// supervisor in the container makes them.
+func (c *Cluster) withWrapperRestarts(s monitor.Sources) monitor.Sources {
+	watches := map[harness.NodeID]*wrapperRestartCounter{}
 	for _, n := range c.nodes {
 		if r, p, err := c.pod(n); err == nil {
 			// a separate shell, so that faults never wait for it
-			watches[n] = &wrapperWatch{shell: newShell(r.cli, p.host)}
+			watches[n] = &wrapperRestartCounter{shell: newShell(r.cli, p.host)}
 		}
 	}
+
 	s.Process = func(ctx context.Context, n harness.NodeID) (monitor.Process, error) {
 		r, p, err := c.pod(n)
 		if err != nil {
 			return monitor.Process{}, err
 		}
 		w := watches[n]
-		err = w.look(ctx, r, p)
+		err = w.poll(ctx, r, p)
 		return monitor.Process{IDs: []string{strconv.Itoa(w.restarts)}}, err
 	}
+
 	s.Close = func() {
 		for _, w := range watches {
 			w.shell.Close()
@@ -40,10 +42,10 @@ func (c *Cluster) withWrappers(s monitor.Sources) monitor.Sources {
 	return s
 }
 
-// A wrapperWatch counts the restarts of a store within its container. A store has restarted if a
-// new socket listens on its port, and a process was replaced by one with the same command. Either
-// alone is not enough: stores reopen sockets, and replace workers.
-type wrapperWatch struct {
+// A wrapperRestartCounter counts the restarts of a store within its container. A store has
+// restarted if a new socket listens on its port, and a process was replaced by one with the same
+// command. Either alone is not enough: stores reopen sockets, and replace workers.
+type wrapperRestartCounter struct {
 	shell    inject.Shell
 	restarts int
 
@@ -62,7 +64,7 @@ const listenersScript = `for table in /proc/net/tcp /proc/net/tcp6; do
 	done <$table
 done`
 
-func (w *wrapperWatch) look(ctx context.Context, r *running, p *pod) error {
+func (w *wrapperRestartCounter) poll(ctx context.Context, r *runningCluster, p *pod) error {
 	out, err := w.shell.Script(ctx, listenersScript, fmt.Sprintf("%04X", p.port()))
 	sockets := strings.Fields(out)
 	known := func(inode string) bool { return slices.Contains(w.sockets, inode) }
@@ -74,34 +76,39 @@ func (w *wrapperWatch) look(ctx context.Context, r *running, p *pod) error {
 	if err != nil || slices.ContainsFunc(sockets, known) {
 		return err
 	}
-	id := p.store()
+
+	id := p.storeContainer()
 	before, err := r.cli.ContainerInspect(ctx, id)
 	if err != nil {
 		return err
 	}
+
 	top, err := r.cli.ContainerTop(ctx, id, nil)
 	if err != nil {
 		return err
 	}
+
 	after, err := r.cli.ContainerInspect(ctx, id)
 	if err != nil || after.State.StartedAt != before.State.StartedAt {
 		return err
 	}
+
 	commands, pid := map[string]string{}, slices.Index(top.Titles, "PID")
 	for _, row := range top.Processes {
 		if pid >= 0 && pid < len(row) {
 			commands[row[pid]] = row[len(row)-1]
 		}
 	}
-	if after.State.StartedAt == w.started && replaced(w.commands, commands) {
+
+	if after.State.StartedAt == w.started && wasProcessReplaced(w.commands, commands) {
 		w.restarts++
 	}
 	w.sockets, w.started, w.commands = sockets, after.State.StartedAt, commands
 	return nil
 }
 
-// replaced reports whether a process has gone, and a new one has its command.
-func replaced(before, after map[string]string) bool {
+// wasProcessReplaced reports whether a process has gone, and a new one has its command.
+func wasProcessReplaced(before, after map[string]string) bool {
 	gone := map[string]bool{}
 	for pid, command := range before {
 		if _, lives := after[pid]; !lives {

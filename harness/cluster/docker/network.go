@@ -21,8 +21,8 @@ const (
 	firstHost    = 11 // node i has the subnet's address firstHost+i; the gateway has 1
 )
 
-// subnet returns the i-th subnet that runs can use, starting at 10.213.0.0/24.
-func subnet(i int) netip.Prefix {
+// nthSubnet returns the i-th subnet that runs can use, starting at 10.213.0.0/24.
+func nthSubnet(i int) netip.Prefix {
 	return netip.PrefixFrom(netip.AddrFrom4([4]byte{10, 213, byte(i), 0}), 24)
 }
 
@@ -33,16 +33,16 @@ func hostAddress(s netip.Prefix, i int) netip.Addr {
 	return netip.AddrFrom4(a)
 }
 
-// candidates returns the subnets that overlap none in use. The order depends on the run's name, so
+// freeSubnets returns the subnets that overlap none in use. The order depends on the run's name, so
 // that concurrent runs rarely choose the same subnet.
-func candidates(run string, used []netip.Prefix) []netip.Prefix {
+func freeSubnets(run string, used []netip.Prefix) []netip.Prefix {
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(run)) // a hash never fails
 	start := int(h.Sum32() % 256)
 	var free []netip.Prefix
 next:
 	for i := range 256 {
-		s := subnet((start + i) % 256)
+		s := nthSubnet((start + i) % 256)
 		for _, u := range used {
 			if s.Overlaps(u) {
 				continue next
@@ -56,8 +56,8 @@ next:
 // createNetwork creates the run's network and returns its ID and subnet. Another run may take a
 // subnet after we list them, and the engine's error for that varies by version. So after any error
 // it lists the subnets again and tries the next. If a fixed subnet is given, it takes only that.
-func createNetwork(ctx context.Context, cli *client.Client, run string,
-	labels map[string]string, fixed netip.Prefix,
+func createNetwork(
+	ctx context.Context, cli *client.Client, run string, labels map[string]string, fixed netip.Prefix,
 ) (string, netip.Prefix, error) {
 	var refusals []error
 	for attempt := range subnetsTried {
@@ -65,7 +65,8 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 		if err != nil {
 			return "", netip.Prefix{}, fmt.Errorf("network: %w", err)
 		}
-		free := candidates(run, used)
+
+		free := freeSubnets(run, used)
 		if fixed.IsValid() {
 			if slices.ContainsFunc(used, fixed.Overlaps) {
 				return "", fixed, fmt.Errorf("network: the fixed addresses need %s, which is in use: "+
@@ -73,11 +74,13 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 			}
 			free = slices.Repeat([]netip.Prefix{fixed}, subnetsTried)
 		}
+
 		if len(free) <= attempt {
 			refusals = append(refusals,
 				errors.New("no subnet of 10.213.0.0/16 is free: remove networks, for example by 'cartwheel clean'"))
 			break
 		}
+
 		s := free[attempt]
 		options := network.CreateOptions{
 			Driver:     "bridge",
@@ -91,8 +94,9 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 			},
 			Labels: labels,
 		}
+
 		var id string
-		err = uninterrupted(ctx, func(ctx context.Context) error {
+		err = callWithoutCancel(ctx, func(ctx context.Context) error {
 			created, err := cli.NetworkCreate(ctx, "cartwheel-"+run, options)
 			id = created.ID
 			return err
@@ -100,6 +104,7 @@ func createNetwork(ctx context.Context, cli *client.Client, run string,
 		if err == nil {
 			return id, s, nil
 		}
+
 		refusals = append(refusals, fmt.Errorf("%s: %w", s, err))
 		if ctx.Err() != nil || client.IsErrConnectionFailed(err) {
 			break
@@ -118,6 +123,7 @@ func usedSubnets(ctx context.Context, cli *client.Client) ([]netip.Prefix, error
 	if err != nil {
 		return nil, fmt.Errorf("list networks: %w", err)
 	}
+
 	var used []netip.Prefix
 	for _, n := range networks {
 		for _, c := range n.IPAM.Config {
@@ -126,10 +132,12 @@ func usedSubnets(ctx context.Context, cli *client.Client) ([]netip.Prefix, error
 			}
 		}
 	}
+
 	addresses, err := net.InterfaceAddrs()
 	if err != nil {
 		return nil, fmt.Errorf("list interfaces: %w", err)
 	}
+
 	for _, a := range addresses {
 		if p, err := netip.ParsePrefix(a.String()); err == nil {
 			used = append(used, p.Masked())
@@ -138,14 +146,14 @@ func usedSubnets(ctx context.Context, cli *client.Client) ([]netip.Prefix, error
 	return used, nil
 }
 
-// uninterrupted makes an engine call that creates something, and does not let ctx cancel it. A
+// callWithoutCancel makes an engine call that creates something, and does not let ctx cancel it. A
 // canceled call could still create the object after clean-up has run. If ctx is already done, the
 // call is not made.
-func uninterrupted(ctx context.Context, f func(context.Context) error) error {
+func callWithoutCancel(ctx context.Context, f func(context.Context) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	whole, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
+	detachedCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 	defer cancel()
-	return f(whole)
+	return f(detachedCtx)
 }

@@ -27,9 +27,9 @@ const (
 	notFound      = 127
 )
 
-// A setup runs the commands of [Custom.Once] in order. A command that runs or has succeeded is
-// never started again, even if callers stop waiting for it.
-type setup struct {
+// A setupRunner runs the commands of [Custom.Once] in order. A command that runs or has succeeded
+// is never started again, even if callers stop waiting for it.
+type setupRunner struct {
 	steps int
 	// run runs a command and waits for it to exit.
 	run func(ctx context.Context, step int) (output string, status int, err error)
@@ -39,23 +39,24 @@ type setup struct {
 	running sync.WaitGroup
 	abort   atomic.Pointer[context.CancelFunc] // cancels the last attempt
 
-	busy    chan struct{} // holds a token while the fields below are used
-	next    int           // the first command that has not succeeded
-	attempt chan error    // receives the result of the running command; nil if none runs
-	failed  error         // the last attempt's error
-	failing time.Time     // time of the first failure after all nodes were listening
+	busy         chan struct{} // holds a token while the fields below are used
+	next         int           // the first command that has not succeeded
+	attempt      chan error    // receives the result of the running command; nil if none runs
+	lastErr      error         // the last attempt's error
+	failingSince time.Time     // time of the first failure after all nodes were listening
 }
 
-// advance runs the remaining commands, up to the first failure. It calls ready before each.
-func (s *setup) advance(ctx context.Context, ready func() error) error {
+// runRemaining runs the remaining commands, up to the first failure. It calls ready before each.
+func (s *setupRunner) runRemaining(ctx context.Context, ready func() error) error {
 	if err := lock(ctx, s.busy); err != nil {
 		return err
 	}
 	defer unlock(s.busy)
+
 	for ; s.next < s.steps; s.next++ {
 		if s.attempt == nil {
-			if errors.Is(s.failed, harness.ErrSetup) || s.failed != nil && !ctxtime.Sleep(ctx, oncePause) {
-				return s.failed
+			if errors.Is(s.lastErr, harness.ErrSetup) || s.lastErr != nil && !ctxtime.Sleep(ctx, oncePause) {
+				return s.lastErr
 			}
 			if err := ready(); err != nil {
 				return err
@@ -66,44 +67,47 @@ func (s *setup) advance(ctx context.Context, ready func() error) error {
 			s.abort.Store(&abort)
 			s.running.Go(func() {
 				defer abort()
-				attempt <- s.try(own, step)
+				attempt <- s.runStep(own, step)
 			})
 		}
+
 		select {
-		case s.failed = <-s.attempt:
+		case s.lastErr = <-s.attempt:
 			s.attempt = nil
 		case <-ctx.Done():
-			if s.failed != nil {
-				return s.failed
+			if s.lastErr != nil {
+				return s.lastErr
 			}
 			return fmt.Errorf("once[%d] still runs", s.next)
 		}
+
 		switch {
-		case s.failed == nil:
-			s.failing = time.Time{}
+		case s.lastErr == nil:
+			s.failingSince = time.Time{}
 			continue
-		case s.failing.IsZero():
+		case s.failingSince.IsZero():
 			if s.listening(ctx) {
-				s.failing = time.Now()
+				s.failingSince = time.Now()
 			}
-		case time.Since(s.failing) >= onceRetries:
-			s.failed = fmt.Errorf("%w for %v: %w", harness.ErrSetup, onceRetries, s.failed)
+		case time.Since(s.failingSince) >= onceRetries:
+			s.lastErr = fmt.Errorf("%w for %v: %w", harness.ErrSetup, onceRetries, s.lastErr)
 		}
-		return s.failed
+		return s.lastErr
 	}
 	return nil
 }
 
 // close stops waiting for a command that still runs.
-func (s *setup) close() {
+func (s *setupRunner) close() {
 	if abort := s.abort.Load(); abort != nil {
 		(*abort)()
 	}
 	s.running.Wait()
 }
 
-// try runs a command once. The error is [harness.ErrSetup] if another attempt is useless or unsafe.
-func (s *setup) try(ctx context.Context, step int) error {
+// runStep runs a command once. The error is [harness.ErrSetup] if another attempt is useless or
+// unsafe.
+func (s *setupRunner) runStep(ctx context.Context, step int) error {
 	output, status, err := s.run(ctx, step)
 	if err != nil { // it may still run
 		return fmt.Errorf("%w: once[%d]: %w", harness.ErrSetup, step, err)

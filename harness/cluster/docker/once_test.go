@@ -31,7 +31,7 @@ func TestOnceCommandsAreRepeatedOnlyAfterAFailure(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				began, runs := time.Now(), make([]int, 2)
-				once := setup{
+				once := setupRunner{
 					steps: 2, busy: make(chan struct{}, 1),
 					listening: func(context.Context) bool { return time.Since(began) >= c.listens },
 					run: func(_ context.Context, step int) (string, int, error) {
@@ -45,12 +45,14 @@ func TestOnceCommandsAreRepeatedOnlyAfterAFailure(t *testing.T) {
 					},
 				}
 				var err error
+
 				// the caller times out often, and keeps calling after the setup ends
 				for range 200 {
 					ctx, cancel := context.WithTimeout(t.Context(), 2*s)
-					err = once.advance(ctx, func() error { return nil })
+					err = once.runRemaining(ctx, func() error { return nil })
 					cancel()
 				}
+
 				if !slices.Equal(runs, c.runs) || (err == nil) != (c.err == "") ||
 					err != nil && (!errors.Is(err, harness.ErrSetup) || !strings.Contains(err.Error(), c.err)) {
 					t.Errorf("ran %v times, want %v: %v", runs, c.runs, err)

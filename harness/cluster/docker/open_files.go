@@ -15,16 +15,15 @@ const storeOpenFiles = 65536
 // versions of Erlang allocate memory for each possible file (moby/moby#38814).
 const openFilesMax = 1 << 20
 
-// openFiles returns the limit of open files for stores, or nil if the default suits them.
+// openFilesLimit returns the limit of open files for stores, or nil if the default suits them.
 // Containers inherit containerd's limit, which is 1024 since version 2.1.5 (moby/moby#51485).
-func openFiles(ctx context.Context, cli *client.Client, hostImage string,
-) ([]*container.Ulimit, error) {
+func openFilesLimit(ctx context.Context, cli *client.Client, hostImage string) ([]*container.Ulimit, error) {
 	key := []string{"open files", cli.DaemonHost()}
 	limits, err := oncePerProcess(ctx, key, func(string) (limits string, err error) {
-		err = scratch(ctx, cli, hostImage, "limits", func(p *plan) error {
-			id, err := p.startIdle(ctx)
+		err = withTemporaryRun(ctx, cli, hostImage, "limits", func(p *podFactory) error {
+			id, err := p.startIdleHost(ctx)
 			if err == nil {
-				limits, err = execute(ctx, cli, id, "", "sh", "-c", "ulimit -Sn; ulimit -Hn")
+				limits, err = execInContainer(ctx, cli, id, "", "sh", "-c", "ulimit -Sn; ulimit -Hn")
 			}
 			return err
 		})

@@ -18,13 +18,13 @@ func TestOnlyALowOrAHugeLimitOfOpenFilesIsChanged(t *testing.T) {
 	}
 }
 
-func TestTheLimitOfOpenFilesIsReadInAContainer(t *testing.T) {
+func TestLimitOfOpenFilesIsReadInAContainer(t *testing.T) {
 	needEngine(t)
-	cli, err := connect(t.Context())
-	do(t, err)
+	cli, err := connectEngine(t.Context())
+	mustSucceed(t, err)
 	defer func() { _ = cli.Close() }()
 	host, err := hostImage(t.Context(), cli, logger(t))
-	do(t, err)
-	_, err = openFiles(t.Context(), cli, host)
-	do(t, err)
+	mustSucceed(t, err)
+	_, err = openFilesLimit(t.Context(), cli, host)
+	mustSucceed(t, err)
 }

@@ -86,6 +86,7 @@ func (o Options) withDefaults() Options {
 	if o.User == "" {
 		o.User = storeUser
 	}
+
 	if o.Data == "" {
 		o.Data, o.dataUnknown = "/data", o.Custom != nil
 	}
@@ -100,32 +101,34 @@ func (o Options) withDefaults() Options {
 
 func (o Options) validate() error {
 	var problems []error
-	complain := func(format string, args ...any) {
+	addProblem := func(format string, args ...any) {
 		problems = append(problems, fmt.Errorf(format, args...))
 	}
 	if err := inject.CheckName("run", o.Run); err != nil {
 		problems = append(problems, err)
 	}
 	if o.Nodes < 1 || o.Nodes > nodesMax {
-		complain("%d nodes: want 1 to %d", o.Nodes, nodesMax)
+		addProblem("%d nodes: want 1 to %d", o.Nodes, nodesMax)
 	}
+
 	if o.Image == "" {
-		complain("no store image")
+		addProblem("no store image")
 	}
 	if o.Port < 1 || o.Port > 65535 {
-		complain("port %d: want 1 to 65535", o.Port)
+		addProblem("port %d: want 1 to 65535", o.Port)
 	}
 	if o.AdminPort < 0 || o.AdminPort > 65535 || o.AdminPort == o.Port {
-		complain("admin port %d: want 1 to 65535, different from the client port", o.AdminPort)
+		addProblem("admin port %d: want 1 to 65535, different from the client port", o.AdminPort)
 	}
+
 	if !strings.HasPrefix(o.Data, "/") {
-		complain("data directory %q: not an absolute path", o.Data)
+		addProblem("data directory %q: not an absolute path", o.Data)
 	}
 	if o.ClockFile != "" && (path.Dir(o.ClockFile) == "/" || !path.IsAbs(o.ClockFile)) {
-		complain("clock file %q: not an absolute path in a directory of its own", o.ClockFile)
+		addProblem("clock file %q: not an absolute path in a directory of its own", o.ClockFile)
 	}
 	if _, err := netip.ParseAddr(o.Bind); err != nil {
-		complain("bind: %w", err)
+		addProblem("bind: %w", err)
 	}
 	return errors.Join(problems...)
 }

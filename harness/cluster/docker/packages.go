@@ -16,36 +16,39 @@ func PackagesImage(ctx context.Context, b Build, packages ...string) (string, er
 	if b.Logger == nil {
 		b.Logger = slog.New(slog.DiscardHandler)
 	}
-	cli, err := connect(ctx)
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", what, err)
 	}
 	defer func() { _ = cli.Close() }()
+
 	recipe := fmt.Appendf(nil, "FROM %s\nRUN apt-get update \\\n"+
 		" && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends %s \\\n"+
 		" && rm -rf /var/lib/apt/lists/*\n", debianBase, strings.Join(packages, " "))
 	ref := "cartwheel-packages:" + digest(recipe)
-	err = once(ctx, cli, ref, func() error {
-		return debian(ctx, cli, b.Logger, ref, "packages", recipe, packages)
+	err = ensureImage(ctx, cli, ref, func() error {
+		return buildDebianImage(ctx, cli, b.Logger, ref, "packages", recipe, packages)
 	})
-	return ref, wrap(err, "%s", what)
+	return ref, wrapError(err, "%s", what)
 }
 
 // PackageVersion returns the upstream version of a Debian package in an image built by
 // [PackagesImage].
 func PackageVersion(ctx context.Context, image, name string) (version string, err error) {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", fmt.Errorf("version of %s: %w", name, err)
 	}
 	defer func() { _ = cli.Close() }()
-	err = scratch(ctx, cli, image, "version", func(p *plan) error {
-		id, err := p.startIdle(ctx)
+
+	err = withTemporaryRun(ctx, cli, image, "version", func(p *podFactory) error {
+		id, err := p.startIdleHost(ctx)
 		if err == nil {
-			version, err = execute(ctx, cli, id, "", "dpkg-query", "--show",
-				"--showformat=${source:Upstream-Version}", name)
+			version, err = execInContainer(ctx, cli, id, "", "dpkg-query",
+				"--show", "--showformat=${source:Upstream-Version}", name)
 		}
 		return err
 	})
-	return version, wrap(err, "version of %s", name)
+	return version, wrapError(err, "version of %s", name)
 }

@@ -36,49 +36,49 @@ type pod struct {
 	host        string
 	storeID     atomic.Value // string; changes after a wipe
 	capture     string       // the tcpdump container; empty without capture
-	// made is the specification of the store's container, or nil for an attached node.
-	made atomic.Pointer[blueprint]
+	// blueprint is the specification of the store's container, or nil for an attached node.
+	blueprint atomic.Pointer[storeBlueprint]
 	// busy is a lock that is held while the store is paused, resumed, stopped, started or wiped.
-	busy    chan struct{}
-	stopped atomic.Bool // frozen by SIGSTOP instead of the engine's pause
-	term    string      // the store's stop signal; default SIGTERM
-	wiped   int         // how often the store's volume was recreated; guarded by busy
+	busy           chan struct{}
+	frozenBySignal atomic.Bool // frozen by SIGSTOP instead of the engine's pause
+	stopSignal     string      // the store's stop signal; default SIGTERM
+	wipeCount      int         // how often the store's volume was recreated; guarded by busy
 
 	// The state of disk faults, guarded by busy.
 	fault  harness.DiskFault // the active fault, which persists across restarts
 	traced bool              // the tracer has that fault
-	// hit counts the calls that this fault has affected, apart from the tracer's present count, or
-	// the files that it damaged.
-	hit   uint64
-	files fileDamage
+	// affectedCalls counts the calls that this fault has affected, apart from the tracer's present
+	// count, or the files that it damaged.
+	affectedCalls uint64
+	files         fileDamage
 
 	// For power loss: when the store was last found ready, a time.Time on the engine's clock, and
 	// what it writes beyond its disk's reach. That is nil until it is known, and guarded by busy.
-	readyAt   atomic.Value
-	unreached *unreachedWrites
+	readyAt     atomic.Value
+	undroppable *undroppableWrites
 }
 
-func (p *pod) store() string { return p.storeID.Load().(string) }
+func (p *pod) storeContainer() string { return p.storeID.Load().(string) }
 
 // port returns the port on which the store serves clients.
 func (p *pod) port() int { return p.Location.Load().Clients.Port }
 
-// A plan is what all pods of a run have in common.
-type plan struct {
-	cli       *client.Client
-	opts      Options
-	links     *inject.Links
-	labels    map[string]string
-	hostImage string
-	network   string
-	within    netip.Prefix        // the network's subnet
-	peers     []peer              // the initial nodes
-	device    string              // the device to capture on; default eth0
-	ulimits   []*container.Ulimit // of stores, see [openFiles]
-	unstarted bool                // start leaves the store's container stopped
-	direct    bool                // clients use the nodes' own addresses
-	onLoop    bool                // data volumes are on loop devices, see power.go
-	unchecked []string            // services whose health check cannot run
+// A podFactory is what all pods of a run have in common.
+type podFactory struct {
+	cli             *client.Client
+	opts            Options
+	links           *inject.Links
+	labels          map[string]string
+	hostImage       string
+	network         string
+	subnet          netip.Prefix        // the network's subnet
+	peers           []peer              // the initial nodes
+	device          string              // the device to capture on; default eth0
+	ulimits         []*container.Ulimit // of stores, see [openFilesLimit]
+	unstarted       bool                // startPod leaves the store's container stopped
+	direct          bool                // clients use the nodes' own addresses
+	usesLoopDevices bool                // data volumes are on loop devices, see power.go
+	unchecked       []string            // services whose health check cannot run
 }
 
 // A peer is a node and its address on the plan's network.
@@ -87,11 +87,11 @@ type peer struct {
 	address netip.Addr
 }
 
-func (p *plan) gateway() netip.Addr { return p.within.Addr().Next() }
+func (p *podFactory) gateway() netip.Addr { return p.subnet.Addr().Next() }
 
 // location returns the location of a pod with the given address. The engine forwards published
 // ports from the network's gateway.
-func (p *plan) location(address netip.Addr) *inject.Location {
+func (p *podFactory) location(address netip.Addr) *inject.Location {
 	return &inject.Location{
 		Addresses: []inject.Address{{Network: p.network, IP: address}},
 		Clients: inject.ClientPath{
@@ -100,36 +100,36 @@ func (p *plan) location(address netip.Addr) *inject.Location {
 	}
 }
 
-// planned returns the location of a peer, whose pod may not exist yet.
-func (p *plan) planned(n harness.NodeID) *inject.Location {
+// plannedLocation returns the location of a peer, whose pod may not exist yet.
+func (p *podFactory) plannedLocation(n harness.NodeID) *inject.Location {
 	i := slices.IndexFunc(p.peers, func(m peer) bool { return m.node == n })
-	return p.of(n).location(p.peers[i].address)
+	return p.forNode(n).location(p.peers[i].address)
 }
 
-// reached returns the addresses at which peers reach each other.
-func (p *plan) reached() map[harness.NodeID]string {
+// peerAddresses returns the addresses at which peers reach each other.
+func (p *podFactory) peerAddresses() map[harness.NodeID]string {
 	members := map[harness.NodeID]string{}
 	for _, m := range p.peers {
-		members[m.node] = p.reach(m)
+		members[m.node] = p.peerAddress(m)
 	}
 	return members
 }
 
-func (p *plan) reach(m peer) string {
-	return net.JoinHostPort(m.address.String(), strconv.Itoa(p.opts.of(m.node).Port))
+func (p *podFactory) peerAddress(m peer) string {
+	return net.JoinHostPort(m.address.String(), strconv.Itoa(p.opts.forNode(m.node).Port))
 }
 
-// startAll starts all pods concurrently, and returns them with their iptables backend.
-func (p *plan) startAll(ctx context.Context) (map[harness.NodeID]*pod, string, error) {
-	members := p.reached()
-	return p.each(ctx, func(ctx context.Context, self peer) (*pod, string, error) {
-		return p.of(self.node).start(ctx, self, p.command(self.node, maps.Clone(members)))
+// startPods starts all pods concurrently, and returns them with their iptables backend.
+func (p *podFactory) startPods(ctx context.Context) (map[harness.NodeID]*pod, string, error) {
+	members := p.peerAddresses()
+	return p.startEachPeer(ctx, func(ctx context.Context, self peer) (*pod, string, error) {
+		return p.forNode(self.node).startPod(ctx, self, p.storeCommand(self.node, maps.Clone(members)))
 	})
 }
 
-// each calls start concurrently for all peers, and collects the pods.
-func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod, string,
-	error),
+// startEachPeer calls start concurrently for all peers, and collects the pods.
+func (p *podFactory) startEachPeer(
+	ctx context.Context, start func(context.Context, peer) (*pod, string, error),
 ) (map[harness.NodeID]*pod, string, error) {
 	var mu sync.Mutex
 	pods, backends := map[harness.NodeID]*pod{}, map[string]bool{}
@@ -137,6 +137,7 @@ func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod
 	if eg.SetLimit(16); p.opts.Project != nil {
 		eg.SetLimit(1) // containers that share a new volume cannot be created at the same time
 	}
+
 	for _, self := range p.peers {
 		eg.Go(func() error {
 			pod, backend, err := start(ctx, self)
@@ -149,16 +150,19 @@ func (p *plan) each(ctx context.Context, start func(context.Context, peer) (*pod
 			return nil
 		})
 	}
+
 	if err := eg.Wait(); err != nil {
 		closeShells(pods)
 		return nil, "", err
 	}
+
 	// All pods share one kernel, so they should detect the same backend. A difference means a
 	// transient failure, and mixing backends in one cluster is not supported.
 	if len(backends) != 1 {
 		closeShells(pods)
 		return nil, "", errors.New("the pods detected different iptables backends")
 	}
+
 	for backend := range backends {
 		return pods, backend, nil
 	}
@@ -172,65 +176,67 @@ func closeShells(pods map[harness.NodeID]*pod) {
 	}
 }
 
-// start starts one pod. The store's container is created while the host container starts, and is
+// startPod starts one pod. The store's container is created while the host container starts, and is
 // started only after the rules are installed.
-func (p *plan) start(ctx context.Context, self peer, command []string) (made *pod, backend string,
-	err error,
-) {
-	made = &pod{busy: make(chan struct{}, 1)}
-	made.made.Store(&blueprint{plan: *p, command: command})
-	made.Location.Store(p.location(self.address))
-	if made.host, err = p.create(ctx, self, "host", p.hostConfig(self)); err != nil {
+func (p *podFactory) startPod(ctx context.Context, self peer, command []string) (nodePod *pod, backend string, err error) {
+	nodePod = &pod{busy: make(chan struct{}, 1)}
+	nodePod.blueprint.Store(&storeBlueprint{factory: *p, command: command})
+	nodePod.Location.Store(p.location(self.address))
+	if nodePod.host, err = p.createContainer(ctx, self, "host", p.hostSpec(self)); err != nil {
 		return nil, "", err
 	}
-	inside := newShell(p.cli, made.host)
-	made.Shell = inside
+
+	inside := newShell(p.cli, nodePod.host)
+	nodePod.Shell = inside
 	defer func() {
 		if err != nil {
 			inside.Close()
 		}
 	}()
-	eg, both := errgroup.WithContext(ctx)
+
+	eg, groupCtx := errgroup.WithContext(ctx)
 	eg.Go(func() error {
-		id, err := p.create(both, self, "store", p.customize(self, p.storeConfig(self, made.host,
-			command)))
-		made.storeID.Store(id)
+		id, err := p.createContainer(groupCtx, self,
+			"store", p.applyCustomOptions(self, p.storeSpec(self, nodePod.host, command)))
+		nodePod.storeID.Store(id)
 		if err != nil {
 			return err
 		}
-		return p.copyFiles(both, self, id)
+		return p.copyFiles(groupCtx, self, id)
 	})
+
 	eg.Go(func() (err error) {
-		if err = p.run(both, made.host); err != nil {
+		if err = p.startContainer(groupCtx, nodePod.host); err != nil {
 			return fmt.Errorf("host container: %w", err)
 		}
-		if err := p.locate(both, made); err != nil {
+		if err := p.recordEndpoints(groupCtx, nodePod); err != nil {
 			return err
 		}
-		backend, err = p.equip(both, self, made, p.planned)
+		backend, err = p.installRulesAndCapture(groupCtx, self, nodePod, p.plannedLocation)
 		return err
 	})
+
 	if err := eg.Wait(); err != nil {
 		return nil, "", err
 	}
 	if p.unstarted || p.opts.Project != nil || p.opts.restartsAtStart() {
-		return made, backend, nil
+		return nodePod, backend, nil
 	}
-	if err := p.run(ctx, made.store()); err != nil {
+	if err := p.startContainer(ctx, nodePod.storeContainer()); err != nil {
 		return nil, "", fmt.Errorf("store container: %w", err)
 	}
-	return made, backend, p.awaitListening(ctx, made)
+	return nodePod, backend, p.awaitListening(ctx, nodePod)
 }
 
-// equip installs a pod's rules and starts its packet capture. It returns the iptables backend that
-// works.
-func (p *plan) equip(ctx context.Context, self peer, made *pod,
-	locate func(harness.NodeID) *inject.Location,
+// installRulesAndCapture installs a pod's rules and starts its packet capture. It returns the
+// iptables backend that works.
+func (p *podFactory) installRulesAndCapture(
+	ctx context.Context, self peer, nodePod *pod, locate func(harness.NodeID) *inject.Location,
 ) (backend string, err error) {
-	if backend, err = p.links.Install(ctx, self.node, &made.Node, locate); err != nil {
+	if backend, err = p.links.Install(ctx, self.node, &nodePod.Node, locate); err != nil {
 		return "", err
 	}
-	return backend, p.startCapture(ctx, self, made)
+	return backend, p.startCapture(ctx, self, nodePod)
 }
 
 // listenLimit limits the wait for a store to listen. A slower start is not an error: callers keep
@@ -248,61 +254,63 @@ done`
 
 // awaitListening waits until a newly started store listens or exits. If it exits, the error says
 // why.
-func (p *plan) awaitListening(ctx context.Context, made *pod) error {
+func (p *podFactory) awaitListening(ctx context.Context, nodePod *pod) error {
 	brief, enough := context.WithTimeout(ctx, listenLimit)
 	defer enough()
-	ended, broken := p.cli.ContainerWait(brief, made.store(), container.WaitConditionNotRunning)
+
+	ended, broken := p.cli.ContainerWait(brief, nodePod.storeContainer(), container.WaitConditionNotRunning)
 	listens, asked := context.WithCancel(brief)
 	var asking sync.WaitGroup
 	asking.Go(func() {
 		defer asked()
 		// Ignore the result: the container's state is checked below.
-		_, _ = made.Shell.Run(brief, "", "bash", "-c", listenScript, "listen",
-			strconv.Itoa(made.port()))
+		_, _ = nodePod.Shell.Run(brief, "", "bash", "-c", listenScript, "listen", strconv.Itoa(nodePod.port()))
 	})
+
 	select {
 	case <-ended:
 	case err := <-broken:
 		p.opts.Logger.Debug("stopped waiting for the store to exit", "err", err)
 	case <-listens.Done():
 	}
+
 	enough()
 	asking.Wait()
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	return stillRuns(ctx, p.cli, made.store())
+	return checkStillRunning(ctx, p.cli, nodePod.storeContainer())
 }
 
-// startAside adds a container to a pod. If that fails nothing stays behind, so that it can
+// startSidecar adds a container to a pod. If that fails nothing stays behind, so that it can
 // be tried again.
-func (p *plan) startAside(ctx context.Context, n harness.NodeID, role string, r recipe) (id string,
-	err error,
-) {
-	id, err = p.create(ctx, peer{node: n}, role, r)
+func (p *podFactory) startSidecar(
+	ctx context.Context, n harness.NodeID, role string, s containerSpec,
+) (id string, err error) {
+	id, err = p.createContainer(ctx, peer{node: n}, role, s)
 	if err != nil {
 		return "", err
 	}
-	if err = p.run(ctx, id); err == nil {
-		err = stillRuns(ctx, p.cli, id)
+	if err = p.startContainer(ctx, id); err == nil {
+		err = checkStillRunning(ctx, p.cli, id)
 	}
 	if err != nil {
-		discard(ctx, p.cli, id)
+		removeContainer(ctx, p.cli, id)
 		return "", err
 	}
 	return id, nil
 }
 
-// discard removes a container. If that fails, the container is removed with the run.
-func discard(ctx context.Context, cli *client.Client, id string) {
-	alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+// removeContainer removes a container. If that fails, the container is removed with the run.
+func removeContainer(ctx context.Context, cli *client.Client, id string) {
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	_ = cli.ContainerRemove(alone, id, container.RemoveOptions{Force: true})
+	_ = cli.ContainerRemove(cleanupCtx, id, container.RemoveOptions{Force: true})
 }
 
-// A recipe holds the arguments for creating a container.
-type recipe struct {
-	config *container.Config // create adds the run's labels to it
+// A containerSpec holds the arguments for creating a container.
+type containerSpec struct {
+	config *container.Config // createContainer adds the run's labels to it
 	host   *container.HostConfig
 	net    *network.NetworkingConfig
 	name   string // default: derived from the run, the node and the role
@@ -310,35 +318,38 @@ type recipe struct {
 	platform *ocispec.Platform // default: the engine's
 }
 
-// exposed returns the ports to publish: the client port, and the admin port if there is one.
-func (p *plan) exposed() (ports nat.PortSet, bindings nat.PortMap) {
+// publishedPorts returns the ports to publish: the client port, and the admin port if there is one.
+func (p *podFactory) publishedPorts() (ports nat.PortSet, bindings nat.PortMap) {
 	ports, bindings = nat.PortSet{}, nat.PortMap{}
 	for _, port := range []int{p.opts.Port, p.opts.AdminPort} {
 		if port != 0 {
-			ports[tcp(port)], bindings[tcp(port)] = struct{}{},
-				[]nat.PortBinding{{HostIP: p.opts.Bind}}
+			ports[tcpPort(port)], bindings[tcpPort(port)] = struct{}{}, []nat.PortBinding{{HostIP: p.opts.Bind}}
 		}
 	}
 	return ports, bindings
 }
 
-func tcp(port int) nat.Port { return nat.Port(strconv.Itoa(port) + "/tcp") }
+func tcpPort(port int) nat.Port { return nat.Port(strconv.Itoa(port) + "/tcp") }
 
-// toolbox describes an idle container with the tools of the host image. Its only capabilities are
-// for changing its network.
-func (p *plan) toolbox(on container.NetworkMode) recipe {
+// toolboxSpec describes an idle container with the tools of the host image. Its only capabilities
+// are for changing its network.
+func (p *podFactory) toolboxSpec(mode container.NetworkMode) containerSpec {
 	yes := true
-	return recipe{
+	return containerSpec{
 		config: &container.Config{
-			Image: p.hostImage, User: "0:0", Entrypoint: []string{}, Cmd: []string{
+			Image:      p.hostImage,
+			User:       "0:0",
+			Entrypoint: []string{},
+			Cmd: []string{
 				"sleep",
 				"infinity",
 			},
 		},
 		host: &container.HostConfig{
-			NetworkMode: on,
-			Init:        &yes,
-			CapDrop:     []string{"ALL"}, CapAdd: []string{"NET_ADMIN", "NET_RAW"},
+			NetworkMode:    mode,
+			Init:           &yes,
+			CapDrop:        []string{"ALL"},
+			CapAdd:         []string{"NET_ADMIN", "NET_RAW"},
 			SecurityOpt:    []string{"no-new-privileges"},
 			ReadonlyRootfs: true,
 			Tmpfs:          map[string]string{"/run": "", "/tmp": ""},
@@ -346,41 +357,39 @@ func (p *plan) toolbox(on container.NetworkMode) recipe {
 	}
 }
 
-// hostConfig describes the container that owns the pod's network.
-func (p *plan) hostConfig(self peer) recipe {
-	r := p.toolbox(container.NetworkMode(p.network))
-	r.config.Hostname = string(self.node)
-	r.config.ExposedPorts, r.host.PortBindings = p.exposed()
-	r.host.ExtraHosts = p.captureHosts()
-	if s := p.opts.Project.node(self.node); s != nil {
-		return p.named(s, r)
+// hostSpec describes the container that owns the pod's network.
+func (p *podFactory) hostSpec(self peer) containerSpec {
+	c := p.toolboxSpec(container.NetworkMode(p.network))
+	c.config.Hostname = string(self.node)
+	c.config.ExposedPorts, c.host.PortBindings = p.publishedPorts()
+	c.host.ExtraHosts = p.captureHosts()
+	if s := p.opts.Project.serviceOf(self.node); s != nil {
+		return p.withServiceNetwork(s, c)
 	}
-	r.net = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
+
+	c.net = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
 		p.network: {
 			IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: self.address.String()},
 			Aliases:    []string{string(self.node)},
 		},
 	}}
-	return r
+	return c
 }
 
-// command returns the store's arguments for an initial node, or nil for the image's default.
-func (p *plan) command(n harness.NodeID, members map[harness.NodeID]string) []string {
+// storeCommand returns the store's arguments for an initial node, or nil for the image's default.
+func (p *podFactory) storeCommand(n harness.NodeID, members map[harness.NodeID]string) []string {
 	if p.opts.Command == nil {
 		return nil
 	}
 	return p.opts.Command(n, members)
 }
 
-// storeConfig describes the store's container, which has no capabilities and can write only to its
+// storeSpec describes the store's container, which has no capabilities and can write only to its
 // data volume. A new volume inherits the owner of the image's directory at that path, so the
 // unprivileged user owns it.
-func (p *plan) storeConfig(self peer, host string, command []string) recipe {
-	config := &container.Config{
-		Image: p.opts.Image, Env: p.opts.Env, User: p.opts.User,
-		Cmd: command,
-	}
-	return recipe{
+func (p *podFactory) storeSpec(self peer, host string, command []string) containerSpec {
+	config := &container.Config{Image: p.opts.Image, Env: p.opts.Env, User: p.opts.User, Cmd: command}
+	return containerSpec{
 		config: config,
 		host: &container.HostConfig{
 			NetworkMode:    container.NetworkMode("container:" + host),
@@ -388,7 +397,7 @@ func (p *plan) storeConfig(self peer, host string, command []string) recipe {
 			ReadonlyRootfs: true,
 			CapDrop:        []string{"ALL"},
 			SecurityOpt:    []string{"no-new-privileges"},
-			Mounts:         []mount.Mount{p.volume(self.node, "data", p.opts.Data)},
+			Mounts:         []mount.Mount{p.volumeMount(self.node, "data", p.opts.Data)},
 			// The logs must be readable through the API, whatever the default log driver is.
 			LogConfig: container.LogConfig{
 				Type:   "json-file",
@@ -398,31 +407,33 @@ func (p *plan) storeConfig(self peer, host string, command []string) recipe {
 	}
 }
 
-func (p *plan) volumeLabels(self peer) map[string]string {
+func (p *podFactory) volumeLabels(self peer) map[string]string {
 	labels := maps.Clone(p.labels)
 	labels[labelNode] = string(self.node)
 	return labels
 }
 
-func (p *plan) name(self peer, role string) string {
+func (p *podFactory) containerName(self peer, role string) string {
 	return fmt.Sprintf("cartwheel-%s-%s-%s", p.opts.Run, self.node, role)
 }
 
-func (p *plan) create(ctx context.Context, self peer, role string, r recipe) (id string,
-	err error,
-) {
+func (p *podFactory) createContainer(
+	ctx context.Context, self peer, role string, s containerSpec,
+) (id string, err error) {
 	if role == "store" {
-		if err := p.provideDisk(ctx, self); err != nil {
+		if err := p.ensureLoopVolume(ctx, self); err != nil {
 			return "", err
 		}
 	}
+
 	labels := maps.Clone(p.labels)
-	maps.Copy(labels, r.config.Labels)
-	r.config.Labels = labels
-	r.config.Labels[labelNode], r.config.Labels[labelRole] = string(self.node), role
-	err = uninterrupted(ctx, func(ctx context.Context) error {
-		created, err := p.cli.ContainerCreate(ctx, r.config, r.host, r.net, r.platform,
-			cmp.Or(r.name, p.name(self, role)))
+	maps.Copy(labels, s.config.Labels)
+	s.config.Labels = labels
+	s.config.Labels[labelNode], s.config.Labels[labelRole] = string(self.node), role
+
+	err = callWithoutCancel(ctx, func(ctx context.Context) error {
+		created, err := p.cli.ContainerCreate(ctx, s.config, s.host, s.net, s.platform,
+			cmp.Or(s.name, p.containerName(self, role)))
 		id = created.ID
 		return err
 	})
@@ -432,31 +443,33 @@ func (p *plan) create(ctx context.Context, self peer, role string, r recipe) (id
 	return id, nil
 }
 
-func (p *plan) run(ctx context.Context, id string) error { return run(ctx, p.cli, id) }
-
-// run starts a container.
-func run(ctx context.Context, cli *client.Client, id string) error {
-	err := uninterrupted(ctx, func(ctx context.Context) error {
-		return cli.ContainerStart(ctx, id, container.StartOptions{})
-	})
-	return wrap(err, "start")
+func (p *podFactory) startContainer(ctx context.Context, id string) error {
+	return startContainer(ctx, p.cli, id)
 }
 
-// locate notes where this machine reaches the store's ports.
-func (p *plan) locate(ctx context.Context, made *pod) error {
-	state, err := p.cli.ContainerInspect(ctx, made.host)
+func startContainer(ctx context.Context, cli *client.Client, id string) error {
+	err := callWithoutCancel(ctx, func(ctx context.Context) error {
+		return cli.ContainerStart(ctx, id, container.StartOptions{})
+	})
+	return wrapError(err, "start")
+}
+
+// recordEndpoints notes where this machine reaches the store's ports.
+func (p *podFactory) recordEndpoints(ctx context.Context, nodePod *pod) error {
+	state, err := p.cli.ContainerInspect(ctx, nodePod.host)
 	if err != nil {
 		return fmt.Errorf("inspect host container: %w", err)
 	}
+
 	at := func(port int) (string, error) {
 		if port == 0 {
 			return "", nil
 		}
 		if p.direct {
-			return net.JoinHostPort(made.IP().String(), strconv.Itoa(port)), nil
+			return net.JoinHostPort(nodePod.IP().String(), strconv.Itoa(port)), nil
 		}
 		if state.NetworkSettings != nil {
-			for _, b := range state.NetworkSettings.Ports[tcp(port)] {
+			for _, b := range state.NetworkSettings.Ports[tcpPort(port)] {
 				if b.HostPort != "" {
 					return net.JoinHostPort(p.opts.Bind, b.HostPort), nil
 				}
@@ -464,19 +477,21 @@ func (p *plan) locate(ctx context.Context, made *pod) error {
 		}
 		return "", fmt.Errorf("the engine has not published port %d", port)
 	}
-	now := *made.Location.Load()
+
+	now := *nodePod.Location.Load()
 	var cerr, aerr error
-	now.Endpoint, cerr = at(made.port())
+	now.Endpoint, cerr = at(nodePod.port())
 	now.Admin, aerr = at(p.opts.AdminPort)
-	made.Location.Store(&now)
+	nodePod.Location.Store(&now)
 	return errors.Join(cerr, aerr)
 }
 
 // lastLines is how many log lines are shown to explain why a store is not running.
 const lastLines = "20"
 
-// stillRuns returns nil if the store is running, or else [ErrEnded] with its last log lines.
-func stillRuns(ctx context.Context, cli *client.Client, id string) error {
+// checkStillRunning returns nil if the store is running, or else [ErrEnded] with its last log
+// lines.
+func checkStillRunning(ctx context.Context, cli *client.Client, id string) error {
 	state, err := cli.ContainerInspect(ctx, id)
 	if err != nil {
 		return fmt.Errorf("inspect store container: %w", err)
@@ -484,8 +499,7 @@ func stillRuns(ctx context.Context, cli *client.Client, id string) error {
 	if state.State.Running {
 		return nil
 	}
-	return fmt.Errorf("%w with status %d; its output:\n%s", ErrEnded, state.State.ExitCode,
-		lastOutput(ctx, cli, id))
+	return fmt.Errorf("%w with status %d; its output:\n%s", ErrEnded, state.State.ExitCode, lastOutput(ctx, cli, id))
 }
 
 func lastOutput(ctx context.Context, cli *client.Client, id string) string {
@@ -498,9 +512,7 @@ func lastOutput(ctx context.Context, cli *client.Client, id string) string {
 
 // copyLogs writes a container's standard output and standard error, interleaved. what can limit
 // the range.
-func copyLogs(ctx context.Context, cli *client.Client, id string, what container.LogsOptions,
-	w io.Writer,
-) error {
+func copyLogs(ctx context.Context, cli *client.Client, id string, what container.LogsOptions, w io.Writer) error {
 	what.ShowStdout, what.ShowStderr = true, true
 	logs, err := cli.ContainerLogs(ctx, id, what)
 	if err != nil {

@@ -41,73 +41,77 @@ const (
 
 // loopDisks is the state of a cluster's disks that can lose power.
 type loopDisks struct {
-	try     sync.Once
-	refused error       // why the engine does not support them; valid after try
-	wanted  atomic.Bool // PreparePower has succeeded
-	flushed sync.Map    // nodes whose setup has been written to their disk
-	measure sync.Once
-	ahead   time.Duration // of the engine's clock; valid after measure
+	probe          sync.Once
+	unsupportedErr error       // why the engine does not support them; valid after probe
+	wanted         atomic.Bool // PreparePower has succeeded
+	flushed        sync.Map    // nodes whose setup has been written to their disk
+	measure        sync.Once
+	clockOffset    time.Duration // of the engine's clock; valid after measure
 }
 
 var (
 	_ harness.PowerCutter = (*Cluster)(nil)
-	_ harness.PowerCutter = (*customized)(nil)
+	_ harness.PowerCutter = (*customCluster)(nil)
 	_ harness.PowerTearer = (*Cluster)(nil)
-	_ harness.PowerTearer = (*customized)(nil)
+	_ harness.PowerTearer = (*customCluster)(nil)
 )
 
 // PreparePower puts the nodes' data on loop devices. The first call cuts the power of a container
 // without a store, to find out whether the engine allows that.
 func (c *Cluster) PreparePower() error {
-	c.loop.try.Do(func() {
+	c.loop.probe.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), detectTimeout)
 		defer cancel()
-		c.loop.refused = c.tryPower(ctx)
-		c.loop.wanted.Store(c.loop.refused == nil)
-		if c.loop.refused == nil {
+		c.loop.unsupportedErr = c.probePowerLoss(ctx)
+		c.loop.wanted.Store(c.loop.unsupportedErr == nil)
+		if c.loop.unsupportedErr == nil {
 			c.kernel() // torn writes need it, and it may take longer than a fault is given
 		}
 	})
-	return c.loop.refused
+	return c.loop.unsupportedErr
 }
 
-func (c *Cluster) tryPower(ctx context.Context) error {
+func (c *Cluster) probePowerLoss(ctx context.Context) error {
 	if p := c.opts.Project; p != nil && p.NoData != nil {
 		return p.NoData
 	}
-	cli, err := connect(ctx)
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = cli.Close() }()
+
 	for _, n := range slices.DeleteFunc(c.Nodes(), c.lacksData) {
-		if err := c.opts.of(n).dataOnOneVolume(ctx, cli); err != nil {
+		if err := c.opts.forNode(n).checkDataOnOneVolume(ctx, cli); err != nil {
 			return err
 		}
 	}
+
 	host := c.opts.HostImage
 	if host == "" {
 		if host, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
 			return err
 		}
 	}
-	key := trial{what: "power", engine: cli.DaemonHost(), image: host}
-	if _, ok := passed.Load(key); ok {
+
+	key := engineProbe{what: "power", engine: cli.DaemonHost(), image: host}
+	if _, ok := passedProbes.Load(key); ok {
 		return nil
 	}
-	if err := tryPower(ctx, cli, host); err != nil {
+	if err := probePowerLoss(ctx, cli, host); err != nil {
 		return fmt.Errorf("%w; %s", err, powerRemedy)
 	}
-	passed.Store(key, nil)
+	passedProbes.Store(key, nil)
 	return nil
 }
 
-// dataOnOneVolume refuses an image that declares a volume below the data directory. The engine
+// checkDataOnOneVolume refuses an image that declares a volume below the data directory. The engine
 // would mount an ordinary volume there, which no fault reaches.
-func (o Options) dataOnOneVolume(ctx context.Context, cli *client.Client) error {
+func (o Options) checkDataOnOneVolume(ctx context.Context, cli *client.Client) error {
 	image, err := cli.ImageInspect(ctx, o.Image)
 	if err != nil || image.Config == nil {
-		return wrap(err, "image %s", o.Image)
+		return wrapError(err, "image %s", o.Image)
 	}
 	for dir := range image.Config.Volumes {
 		if strings.HasPrefix(path.Clean(dir), path.Clean(o.Data)+"/") {
@@ -118,9 +122,9 @@ func (o Options) dataOnOneVolume(ctx context.Context, cli *client.Client) error 
 	return nil
 }
 
-// tryPower cuts the power of an idle container.
-func tryPower(ctx context.Context, cli *client.Client, hostImage string) error {
-	return scratch(ctx, cli, hostImage, "power", func(p *plan) error {
+// probePowerLoss cuts the power of an idle container.
+func probePowerLoss(ctx context.Context, cli *client.Client, hostImage string) error {
+	return withTemporaryRun(ctx, cli, hostImage, "power", func(p *podFactory) error {
 		idle, err := p.startIdleOnLoop(ctx, "n1")
 		if err == nil {
 			_, err = p.cutPower(ctx, "n1", idle, 1)
@@ -131,100 +135,105 @@ func tryPower(ctx context.Context, cli *client.Client, hostImage string) error {
 
 // startIdleOnLoop starts a pod with an idle container in place of the store, and its data on a
 // loop device.
-func (p *plan) startIdleOnLoop(ctx context.Context, n harness.NodeID) (*pod, error) {
-	p.onLoop = true
-	r := p.toolbox("none")
-	r.host.Mounts = []mount.Mount{p.volume(n, "data", p.opts.Data)}
-	id, err := p.startAside(ctx, n, "store", r)
+func (p *podFactory) startIdleOnLoop(ctx context.Context, n harness.NodeID) (*pod, error) {
+	p.usesLoopDevices = true
+	s := p.toolboxSpec("none")
+	s.host.Mounts = []mount.Mount{p.volumeMount(n, "data", p.opts.Data)}
+	id, err := p.startSidecar(ctx, n, "store", s)
 	idle := new(pod)
 	idle.storeID.Store(id)
 	return idle, err
 }
 
-// power reports whether nodes can lose power.
-func (r *Report) power(ctx context.Context, cli *client.Client, hostImage string) {
-	if err := tryPower(ctx, cli, hostImage); err != nil {
-		r.add("power loss", Lacking, err.Error(), powerRemedy)
+// checkPowerLoss reports whether nodes can lose power.
+func (r *Report) checkPowerLoss(ctx context.Context, cli *client.Client, hostImage string) {
+	if err := probePowerLoss(ctx, cli, hostImage); err != nil {
+		r.addCheck("power loss", Lacking, err.Error(), powerRemedy)
 		return
 	}
-	r.add("power loss", Fine, "ext4 on a loop device can be shut down", "")
+	r.addCheck("power loss", Fine, "ext4 on a loop device can be shut down", "")
 }
 
-// volume mounts one of a node's volumes. The engine creates it if it is not there.
-func (p *plan) volume(n harness.NodeID, name, at string) mount.Mount {
+// volumeMount mounts one of a node's volumes. The engine creates it if it is not there.
+func (p *podFactory) volumeMount(n harness.NodeID, name, at string) mount.Mount {
 	self := peer{node: n}
 	return mount.Mount{
-		Type: mount.TypeVolume, Source: p.name(self, name), Target: at,
+		Type: mount.TypeVolume, Source: p.containerName(self, name), Target: at,
 		VolumeOptions: &mount.VolumeOptions{Labels: p.volumeLabels(self)},
 	}
 }
 
-// provideDisk makes a node's data volume on an empty loop device, unless the volume exists or the
-// run needs none. The engine then fills it like any other, with the image's files and their owner.
-func (p *plan) provideDisk(ctx context.Context, self peer) error {
-	if !p.onLoop {
+// ensureLoopVolume makes a node's data volume on an empty loop device, unless the volume exists or
+// the run needs none. The engine then fills it like any other, with the image's files and their
+// owner.
+func (p *podFactory) ensureLoopVolume(ctx context.Context, self peer) error {
+	if !p.usesLoopDevices {
 		return nil
 	}
-	name := p.name(self, "data")
+
+	name := p.containerName(self, "data")
 	if _, err := p.cli.VolumeInspect(ctx, name); !errdefs.IsNotFound(err) {
 		return err
 	}
+
 	step := "clear" // a wiped node reuses its device
-	_, err := p.cli.ContainerInspect(ctx, p.name(self, keeperRole))
+	_, err := p.cli.ContainerInspect(ctx, p.containerName(self, keeperRole))
 	if errdefs.IsNotFound(err) {
 		step = "attach"
-		_, err = p.startAside(ctx, self.node, keeperRole, p.keeperConfig(self.node))
+		_, err = p.startSidecar(ctx, self.node, keeperRole, p.diskKeeperSpec(self.node))
 	}
 	if err != nil {
 		return err
 	}
-	device, err := p.keeper(ctx, self.node, step)
+
+	device, err := p.runPowerCommand(ctx, self.node, step)
 	if err != nil {
 		return err
 	}
-	return uninterrupted(ctx, func(ctx context.Context) error {
+
+	return callWithoutCancel(ctx, func(ctx context.Context) error {
 		_, err := p.cli.VolumeCreate(ctx, volume.CreateOptions{
 			Name: name, Driver: "local", Labels: p.volumeLabels(self),
 			DriverOpts: map[string]string{"type": "ext4", "device": device, "o": loopMountOptions},
 		})
-		return wrap(err, "create a volume on %s", device)
+		return wrapError(err, "create a volume on %s", device)
 	})
 }
 
-// keeperConfig describes the container that keeps a node's loop device. It is not privileged: of
+// diskKeeperSpec describes the container that keeps a node's loop device. It is not privileged: of
 // the machine's devices it can open only loop devices (major 7) and /dev/loop-control.
-func (p *plan) keeperConfig(n harness.NodeID) recipe {
-	r := p.toolbox("none")
-	r.host.CapAdd = []string{"SYS_ADMIN", "MKNOD", "DAC_OVERRIDE", "FOWNER"}
+func (p *podFactory) diskKeeperSpec(n harness.NodeID) containerSpec {
+	s := p.toolboxSpec("none")
+	s.host.CapAdd = []string{"SYS_ADMIN", "MKNOD", "DAC_OVERRIDE", "FOWNER"}
 	// The default profiles of AppArmor and SELinux forbid mounting.
-	r.host.SecurityOpt = append(r.host.SecurityOpt, "apparmor=unconfined", "label=disable")
-	r.host.DeviceCgroupRules = []string{"b 7:* rwm"}
-	r.host.Devices = []container.DeviceMapping{{
+	s.host.SecurityOpt = append(s.host.SecurityOpt, "apparmor=unconfined", "label=disable")
+	s.host.DeviceCgroupRules = []string{"b 7:* rwm"}
+	s.host.Devices = []container.DeviceMapping{{
 		PathOnHost: "/dev/loop-control", PathInContainer: "/dev/loop-control",
 		CgroupPermissions: "rw",
 	}}
-	r.host.Mounts = []mount.Mount{p.volume(n, "image", "/disk")}
-	return r
+	s.host.Mounts = []mount.Mount{p.volumeMount(n, "image", "/disk")}
+	return s
 }
 
-// keeper runs a command of [inject.PowerCommand] for a node's disk.
-func (p *plan) keeper(ctx context.Context, n harness.NodeID, args ...string) (string, error) {
-	out, err := execute(ctx, p.cli, p.name(peer{node: n}, keeperRole), "",
-		inject.PowerCommand(args...)...)
-	return strings.TrimSpace(out), wrap(err, "loop device: %s", args[0])
+// runPowerCommand runs a command of [inject.PowerCommand] for a node's disk.
+func (p *podFactory) runPowerCommand(ctx context.Context, n harness.NodeID, args ...string) (string, error) {
+	out, err := execInContainer(ctx, p.cli, p.containerName(peer{node: n}, keeperRole),
+		"", inject.PowerCommand(args...)...)
+	return strings.TrimSpace(out), wrapError(err, "loop device: %s", args[0])
 }
 
-// diskKept returns an error if a node's loop device may have been detached. Its volume must not be
-// mounted then, because the device may belong to somebody else by now.
-func (p *plan) diskKept(ctx context.Context, n harness.NodeID) error {
-	if !p.onLoop {
+// checkDiskAttached returns an error if a node's loop device may have been detached. Its volume
+// must not be mounted then, because the device may belong to somebody else by now.
+func (p *podFactory) checkDiskAttached(ctx context.Context, n harness.NodeID) error {
+	if !p.usesLoopDevices {
 		return nil
 	}
-	state, err := p.cli.ContainerInspect(ctx, p.name(peer{node: n}, keeperRole))
+	state, err := p.cli.ContainerInspect(ctx, p.containerName(peer{node: n}, keeperRole))
 	if err == nil && !state.State.Running {
 		err = errors.New("it has ended")
 	}
-	return wrap(err, "the container that keeps the node's disk")
+	return wrapError(err, "the container that keeps the node's disk")
 }
 
 // flushSetup syncs a node's disk when the node serves for the first time. A real machine would have
@@ -232,15 +241,15 @@ func (p *plan) diskKept(ctx context.Context, n harness.NodeID) error {
 // it is ready is also no evidence that its data is on this disk.
 func (c *Cluster) flushSetup(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.pod(n)
-	if err != nil || !r.plan.onLoop {
+	if err != nil || !r.factory.usesLoopDevices {
 		return err
 	}
-	c.loop.measure.Do(func() { c.loop.ahead = c.ahead(ctx) })
-	defer func() { p.readyAt.Store(time.Now().Add(c.loop.ahead)) }()
+	c.loop.measure.Do(func() { c.loop.clockOffset = c.engineClockOffset(ctx) })
+	defer func() { p.readyAt.Store(time.Now().Add(c.loop.clockOffset)) }()
 	if _, done := c.loop.flushed.Load(n); done {
 		return nil
 	}
-	if _, err = r.plan.keeper(ctx, n, "flush"); err == nil {
+	if _, err = r.factory.runPowerCommand(ctx, n, "flush"); err == nil {
 		c.loop.flushed.Store(n, true)
 	}
 	return err
@@ -252,8 +261,7 @@ func (c *Cluster) CutPower(ctx context.Context, n harness.NodeID) (harness.Power
 }
 
 // TearPower implements [harness.PowerTearer]. It tears nothing if [Damage.ManualRepair] is set.
-func (c *Cluster) TearPower(ctx context.Context, n harness.NodeID, seed uint32,
-) (cut harness.PowerCut, err error) {
+func (c *Cluster) TearPower(ctx context.Context, n harness.NodeID, seed uint32) (cut harness.PowerCut, err error) {
 	if c.opts.Damage.ManualRepair != "" {
 		cut, err = c.cutPower(ctx, n, 0)
 		cut.ManualRepair = true
@@ -272,25 +280,24 @@ func (c *Cluster) holdSyncs(ctx context.Context, n harness.NodeID) (release func
 	ask := func(op string) error {
 		r, p, err := c.pod(n)
 		if err == nil {
-			_, err = r.tracers.ask(ctx, r.plan, n, p, tracer.Request{Op: op})
+			_, err = r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: op})
 		}
 		return err
 	}
-	if c.refusesTracing() != nil || ask(tracer.HoldSyncs) != nil {
+	if c.checkTracingAllowed() != nil || ask(tracer.HoldSyncs) != nil {
 		return func() error { return nil }
 	}
 	ctxtime.Sleep(ctx, 200*time.Millisecond) // the power loss reports the end of ctx
-	return func() error { return wrap(ask(tracer.ReleaseSyncs), "release the syncs of %s", n) }
+	return func() error { return wrapError(ask(tracer.ReleaseSyncs), "release the syncs of %s", n) }
 }
 
-func (c *Cluster) cutPower(ctx context.Context, n harness.NodeID, tear uint32,
-) (cut harness.PowerCut, err error) {
-	err = c.on(ctx, "cut the power of", n, func(r *running, p *pod) (err error) {
-		if !r.plan.onLoop {
+func (c *Cluster) cutPower(ctx context.Context, n harness.NodeID, tear uint32) (cut harness.PowerCut, err error) {
+	err = c.withNodeLock(ctx, "cut the power of", n, func(r *runningCluster, p *pod) (err error) {
+		if !r.factory.usesLoopDevices {
 			return errors.New("its disk is not on a loop device: call PreparePower before Start")
 		}
 		c.loop.flushed.Store(n, true)
-		cut, err = r.plan.cutPower(ctx, n, p, tear)
+		cut, err = r.factory.cutPower(ctx, n, p, tear)
 		return err
 	})
 	if err == nil {
@@ -300,9 +307,10 @@ func (c *Cluster) cutPower(ctx context.Context, n harness.NodeID, tear uint32,
 }
 
 // cutPower finishes once it has begun: a store that stayed frozen would not be restarted.
-func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
+func (p *podFactory) cutPower(
+	ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
 ) (cut harness.PowerCut, err error) {
-	err = uninterrupted(ctx, func(ctx context.Context) (err error) {
+	err = callWithoutCancel(ctx, func(ctx context.Context) (err error) {
 		cut, err = p.powerOff(ctx, n, pod, tear)
 		return err
 	})
@@ -311,75 +319,80 @@ func (p *plan) cutPower(ctx context.Context, n harness.NodeID, pod *pod, tear ui
 
 // powerOff freezes the store first, or it would see I/O errors. It shuts the file system down
 // before the kill, or the unmount would write everything out. For tear, see [inject.CutArgs].
-func (p *plan) powerOff(ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
+func (p *podFactory) powerOff(
+	ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
 ) (cut harness.PowerCut, err error) {
 	if _, err := pod.freezeAll(ctx, p.cli); err != nil {
 		return cut, err
 	}
+
 	since, _ := pod.readyAt.Load().(time.Time)
-	before, err := p.keeper(ctx, n, inject.CutArgs(since, tear)...)
+	before, err := p.runPowerCommand(ctx, n, inject.CutArgs(since, tear)...)
 	var device string
 	var unflushed bool
 	if err == nil {
 		_, err = fmt.Sscan(before, &device, &cut.Unwritten, &unflushed, &cut.FilesBefore,
 			&cut.BytesBefore, &cut.UnsyncedBytes, &cut.TornBytes)
-		err = wrap(err, "read the state of the disk from %q", before)
+		err = wrapError(err, "read the state of the disk from %q", before)
 	}
-	if err == nil && pod.unreached == nil && !since.IsZero() {
+
+	if err == nil && pod.undroppable == nil && !since.IsZero() {
 		if w, err := p.findWrites(ctx, n, pod, since, device); err != nil { // it may be dead
 			p.opts.Logger.Warn("writes beyond the disk were not inspected", "node", n, "err", err)
 		} else if !cut.Unwritten || w.outside != "" { // otherwise it has had no load yet
-			pod.unreached = &w
+			pod.undroppable = &w
 		}
 	}
-	if w := pod.unreached; w != nil {
+
+	if w := pod.undroppable; w != nil {
 		cut.Outside, cut.Direct = w.outside, w.direct
 	}
 	if unflushed && cut.Direct == "" { // by sync_file_range, or to files that it has closed
-		cut.Direct = strconv.Quote(p.opts.of(n).Data)
+		cut.Direct = strconv.Quote(p.opts.forNode(n).Data)
 	}
-	_, killed := pod.end(ctx, p.cli, killLimit, func(paused bool) error {
-		err := p.cli.ContainerKill(ctx, pod.store(), "SIGKILL")
+
+	_, killErr := pod.repeatUntilExited(ctx, p.cli, killTimeout, func(paused bool) error {
+		err := p.cli.ContainerKill(ctx, pod.storeContainer(), "SIGKILL")
 		if err != nil && paused { // engines differ in whether they kill what is paused
 			err = errors.Join(err, pod.thaw(ctx, p.cli))
 		}
 		return err
 	})
-	if err := errors.Join(err, killed); err != nil {
+	if err := errors.Join(err, killErr); err != nil {
 		return cut, err
 	}
-	after, err := p.keeper(ctx, n, "recover")
+
+	after, err := p.runPowerCommand(ctx, n, "recover")
 	if err != nil {
 		return cut, err
 	}
 	_, err = fmt.Sscan(after, &cut.FilesAfter, &cut.BytesAfter, &cut.UnsyncedKept, &cut.SyncedKept)
-	return cut, wrap(err, "read the state of the disk from %q", after)
+	return cut, wrapError(err, "read the state of the disk from %q", after)
 }
 
 // freezeAll freezes all processes of a store, unless it is frozen or dead. It reports whether it
 // did.
 func (p *pod) freezeAll(ctx context.Context, cli *client.Client) (froze bool, err error) {
 	err = retryBriefly(ctx, func() error {
-		state, err := cli.ContainerInspect(ctx, p.store())
+		state, err := cli.ContainerInspect(ctx, p.storeContainer())
 		if err != nil || !state.State.Running || state.State.Paused {
 			return err
 		}
 		froze = true
-		return cli.ContainerPause(ctx, p.store())
+		return cli.ContainerPause(ctx, p.storeContainer())
 	})
-	return froze, wrap(err, "freeze the store")
+	return froze, wrapError(err, "freeze the store")
 }
 
 // PreparePower implements [harness.PowerCutter].
-func (c *customized) PreparePower() error { return c.cluster.PreparePower() }
+func (c *customCluster) PreparePower() error { return c.cluster.PreparePower() }
 
 // CutPower implements [harness.PowerCutter].
-func (c *customized) CutPower(ctx context.Context, n harness.NodeID) (harness.PowerCut, error) {
+func (c *customCluster) CutPower(ctx context.Context, n harness.NodeID) (harness.PowerCut, error) {
 	return c.cluster.CutPower(ctx, n)
 }
 
 // TearPower implements [harness.PowerTearer].
-func (c *customized) TearPower(ctx context.Context, n harness.NodeID, seed uint32,
-) (harness.PowerCut, error) {
+func (c *customCluster) TearPower(ctx context.Context, n harness.NodeID, seed uint32) (harness.PowerCut, error) {
 	return c.cluster.TearPower(ctx, n, seed)
 }

@@ -17,33 +17,35 @@ import (
 // loopPod is an idle pod with its data on a loop device.
 type loopPod struct {
 	*pod
-	plan   *plan
-	node   harness.NodeID
-	device string
+	factory *podFactory
+	node    harness.NodeID
+	device  string
 }
 
-// onLoop runs a test with pods of one run, each on a loop device of its own.
-func onLoop(t *testing.T, nodes []harness.NodeID, test func(pods []loopPod)) {
+// withLoopPods runs a test with pods of one run, each on a loop device of its own.
+func withLoopPods(t *testing.T, nodes []harness.NodeID, test func(pods []loopPod)) {
 	t.Helper()
 	needEngine(t)
 	ctx := t.Context()
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = cli.Close() }()
+
 	host, err := hostImage(ctx, cli, logger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := scratch(ctx, cli, host, runName(t), func(p *plan) error {
+
+	if err := withTemporaryRun(ctx, cli, host, runName(t), func(p *podFactory) error {
 		var pods []loopPod
 		for _, n := range nodes {
 			idle, err := p.startIdleOnLoop(ctx, n)
 			if err != nil {
 				return err
 			}
-			pod := loopPod{pod: idle, plan: p, node: n}
+			pod := loopPod{pod: idle, factory: p, node: n}
 			pod.device = pod.inKeeper(t, "cat /tmp/device")
 			pods = append(pods, pod)
 		}
@@ -56,7 +58,7 @@ func onLoop(t *testing.T, nodes []harness.NodeID, test func(pods []loopPod)) {
 
 func (p loopPod) script(t *testing.T, id, script string) string {
 	t.Helper()
-	out, err := execute(t.Context(), p.plan.cli, id, "", "bash", "-ec", script)
+	out, err := execInContainer(t.Context(), p.factory.cli, id, "", "bash", "-ec", script)
 	if err != nil {
 		t.Fatalf("%s: %v", script, err)
 	}
@@ -65,23 +67,23 @@ func (p loopPod) script(t *testing.T, id, script string) string {
 
 func (p loopPod) inStore(t *testing.T, script string) string {
 	t.Helper()
-	return p.script(t, p.store(), script)
+	return p.script(t, p.storeContainer(), script)
 }
 
 func (p loopPod) inKeeper(t *testing.T, script string) string {
 	t.Helper()
-	return p.script(t, p.plan.name(peer{node: p.node}, keeperRole), script)
+	return p.script(t, p.factory.containerName(peer{node: p.node}, keeperRole), script)
 }
 
 // The test tries the guard only on a second loop device that it has created. If the guard were
 // broken, trying any other directory would shut down one of the machine's disks.
 func TestOnlyTheRunsOwnLoopDeviceIsShutDown(t *testing.T) {
-	onLoop(t, []harness.NodeID{"other", "own"}, func(pods []loopPod) {
+	withLoopPods(t, []harness.NodeID{"other", "own"}, func(pods []loopPod) {
 		other, own := pods[0], pods[1]
 		own.inKeeper(t, "mkdir /tmp/other; mount -t ext4 "+other.device+" /tmp/other")
 		refuses := func(when, want string, args ...string) {
 			t.Helper()
-			_, err := own.plan.keeper(t.Context(), own.node, args...)
+			_, err := own.factory.runPowerCommand(t.Context(), own.node, args...)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %q", when, err, want)
 			}
@@ -95,7 +97,7 @@ func TestOnlyTheRunsOwnLoopDeviceIsShutDown(t *testing.T) {
 }
 
 func TestPowerLossDropsWhatWasNotSynced(t *testing.T) {
-	onLoop(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
+	withLoopPods(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
 		p, ctx := pods[0], t.Context()
 		p.inStore(t, `cd /data
 			for f in synced appended overwritten old-name; do printf old >$f; done
@@ -104,11 +106,9 @@ func TestPowerLossDropsWhatWasNotSynced(t *testing.T) {
 			printf new | dd of=overwritten conv=notrunc status=none
 			printf new >created
 			mv old-name new-name`)
-		cut, err := p.plan.cutPower(ctx, p.node, p.pod, 0)
-		want := harness.PowerCut{
-			FilesBefore: 5, BytesBefore: 18, FilesAfter: 4, BytesAfter: 12, SyncedKept: true,
-		}
-		if err := errors.Join(err, p.plan.run(ctx, p.store())); err != nil || cut != want {
+		cut, err := p.factory.cutPower(ctx, p.node, p.pod, 0)
+		want := harness.PowerCut{FilesBefore: 5, BytesBefore: 18, FilesAfter: 4, BytesAfter: 12, SyncedKept: true}
+		if err := errors.Join(err, p.factory.startContainer(ctx, p.storeContainer())); err != nil || cut != want {
 			t.Fatalf("got %+v, %v, want %+v", cut, err, want)
 		}
 		got := p.inStore(t, `cd /data; for f in $(ls -A); do printf '%s=%s ' $f $(<$f); done`)
@@ -118,32 +118,33 @@ func TestPowerLossDropsWhatWasNotSynced(t *testing.T) {
 	})
 }
 
-func TestAPowerLossThatIsCanceledLeavesNoFrozenStore(t *testing.T) {
-	onLoop(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
+func TestPowerLossThatIsCanceledLeavesNoFrozenStore(t *testing.T) {
+	withLoopPods(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
 		p := pods[0]
 		ctx, cancel := context.WithCancel(t.Context())
 		var watching sync.WaitGroup
 		watching.Go(func() {
 			defer cancel()
 			for {
-				if state, err := p.plan.cli.ContainerInspect(ctx, p.store()); err != nil ||
+				if state, err := p.factory.cli.ContainerInspect(ctx, p.storeContainer()); err != nil ||
 					state.State.Paused {
 					return
 				}
 			}
 		})
-		_, err := p.plan.cutPower(ctx, p.node, p.pod, 0)
+
+		_, err := p.factory.cutPower(ctx, p.node, p.pod, 0)
 		cancel()
 		watching.Wait()
-		if state := stillRuns(t.Context(), p.plan.cli, p.store()); !errors.Is(state, ErrEnded) {
+		if state := checkStillRunning(t.Context(), p.factory.cli, p.storeContainer()); !errors.Is(state, ErrEnded) {
 			t.Errorf("the store has not ended: %v, %v", err, state)
 		}
 	})
 }
 
 // Each line of a file fills a sector, and has its file's number, its own number and its age.
-func TestATornWriteKeepsSomeUnsyncedSectorsAndAllSyncedOnes(t *testing.T) {
-	onLoop(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
+func TestTornWriteKeepsSomeUnsyncedSectorsAndAllSyncedOnes(t *testing.T) {
+	withLoopPods(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
 		p, ctx := pods[0], t.Context()
 		p.inStore(t, `cd /data
 			lines() { printf "%-511s\n" $(seq -f "$1:%g:$2" $3 $4); }
@@ -153,11 +154,13 @@ func TestATornWriteKeepsSomeUnsyncedSectorsAndAllSyncedOnes(t *testing.T) {
 				lines $f new 4 7 | dd of=$f bs=512 seek=4 conv=notrunc status=none
 				for at in 12 20 28; do lines $f new $at $((at + 7)) >>$f; done
 			done`)
-		cut, err := p.plan.cutPower(ctx, p.node, p.pod, 1)
-		if err := errors.Join(err, p.plan.run(ctx, p.store())); err != nil || !cut.SyncedKept ||
+
+		cut, err := p.factory.cutPower(ctx, p.node, p.pod, 1)
+		if err := errors.Join(err, p.factory.startContainer(ctx, p.storeContainer())); err != nil || !cut.SyncedKept ||
 			cut.UnsyncedKept || cut.TornBytes == 0 || cut.TornBytes >= cut.UnsyncedBytes {
-			t.Fatalf("got %+v, %v", cut, err)
+			t.Fatalf("got %+v, %v; want synced data kept, and a part of the unsynced bytes", cut, err)
 		}
+
 		files := p.inStore(t, `cd /data
 			for f in {0..29}; do tr '\0\n' '- ' <$f | fold -w 512 | cut -c-12 | xargs; done`)
 		seen := map[string]bool{}
@@ -172,19 +175,18 @@ func TestATornWriteKeepsSomeUnsyncedSectorsAndAllSyncedOnes(t *testing.T) {
 				seen[cmp.Or(part, "appended")+" "+strings.Replace(age, "------------", "0", 1)] = true
 			}
 		}
+
 		delete(seen, "appended 0") // the kernel may write several pages as one
-		want := []string{
-			"appended new", "overwritten new", "overwritten old", "synced old", "tail 0", "tail new",
-		}
+		want := []string{"appended new", "overwritten new", "overwritten old", "synced old", "tail 0", "tail new"}
 		if got := slices.Sorted(maps.Keys(seen)); !slices.Equal(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	})
 }
 
-// Clean removes a dead run by its labels, as discard does here with one pod.
+// Clean removes a dead run by its labels, as removeNodeObjects does here with one pod.
 func TestRemovingAPodDetachesItsLoopDeviceAndNoOther(t *testing.T) {
-	onLoop(t, []harness.NodeID{"gone", "stays"}, func(pods []loopPod) {
+	withLoopPods(t, []harness.NodeID{"gone", "stays"}, func(pods []loopPod) {
 		gone, stays := pods[0], pods[1]
 		image := gone.inKeeper(t, "stat -c %i /disk/image")
 		attached := func() bool {
@@ -195,13 +197,11 @@ func TestRemovingAPodDetachesItsLoopDeviceAndNoOther(t *testing.T) {
 		if !attached() {
 			t.Fatalf("%s is not attached to inode %s", gone.device, image)
 		}
-		r := &running{cli: gone.plan.cli, plan: gone.plan}
-		if err := r.discard(t.Context(), gone.node); err != nil {
+		r := &runningCluster{cli: gone.factory.cli, factory: gone.factory}
+		if err := r.removeNodeObjects(t.Context(), gone.node); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the device is detached", func() (bool, string) {
-			return !attached(), gone.device
-		})
+		eventually(t, "the device is detached", func() (bool, string) { return !attached(), gone.device })
 		stays.inStore(t, "echo alive >/data/file; sync /data/file")
 	})
 }

@@ -13,21 +13,22 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// unreachedWrites are the writes of a store that a power loss cannot drop, see [harness.PowerCut].
-type unreachedWrites struct{ outside, direct string }
+// undroppableWrites are the writes of a store that a power loss cannot drop, see
+// [harness.PowerCut].
+type undroppableWrites struct{ outside, direct string }
 
 // findWrites inspects a frozen store. device is the number of its disk. The sidecar may read the
 // store's files and descriptors, and sees no other container.
-func (p *plan) findWrites(ctx context.Context, n harness.NodeID, pod *pod, since time.Time,
-	device string,
-) (unreachedWrites, error) {
-	id, err := p.startAside(ctx, n, "writes",
-		processSidecar(p.hostImage, pidsOf(pod.store()), []string{"sleep", "infinity"}))
+func (p *podFactory) findWrites(
+	ctx context.Context, n harness.NodeID, pod *pod, since time.Time, device string,
+) (undroppableWrites, error) {
+	id, err := p.startSidecar(ctx, n,
+		"writes", processSidecarSpec(p.hostImage, pidNamespaceOf(pod.storeContainer()), []string{"sleep", "infinity"}))
 	if err != nil {
-		return unreachedWrites{}, err
+		return undroppableWrites{}, err
 	}
-	defer discard(ctx, p.cli, id)
-	out, err := execute(ctx, p.cli, id, "", inject.WritesCommand(since, device)...)
+	defer removeContainer(ctx, p.cli, id)
+	out, err := execInContainer(ctx, p.cli, id, "", inject.WritesCommand(since, device)...)
 	return summarizeWrites(out), err
 }
 
@@ -36,7 +37,7 @@ var notData = regexp.MustCompile(`^/(var/log|run)/|/(logs|hsperfdata_[^/]*)/|\.(
 
 // summarizeWrites names the first few directories of each kind in the output of
 // [inject.WritesCommand].
-func summarizeWrites(out string) unreachedWrites {
+func summarizeWrites(out string) undroppableWrites {
 	dirs := map[string][]string{}
 	for entry := range strings.SplitSeq(out, "\x00") {
 		if kind, file, _ := strings.Cut(entry, " "); kind == "direct" || !notData.MatchString(file) {
@@ -47,5 +48,5 @@ func summarizeWrites(out string) unreachedWrites {
 		all := slices.Compact(slices.Sorted(slices.Values(dirs[kind])))
 		return strings.Join(all[:min(len(all), 3)], ", ")
 	}
-	return unreachedWrites{list("outside"), list("direct")}
+	return undroppableWrites{list("outside"), list("direct")}
 }

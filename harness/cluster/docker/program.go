@@ -15,71 +15,74 @@ import (
 // errNoProgram means that the binary for an image can be neither found nor built.
 var errNoProgram = errors.New("no program for the image")
 
-// installed is the directory of the installed binaries for images, relative to the cartwheel
-// executable. It has a subdirectory per architecture, such as linux-arm64, because the engine's
-// may differ from ours.
-const installed = "../lib/cartwheel"
+// installedBinaryDir is the directory of the installed binaries for images, relative to the
+// cartwheel executable. It has a subdirectory per architecture, such as linux-arm64, because the
+// engine's may differ from ours.
+const installedBinaryDir = "../lib/cartwheel"
 
-// An origin is the source of a binary for an image: a prebuilt file, or else a checkout.
-type origin struct{ file, root string }
+// A binarySource is the source of a binary for an image: a prebuilt file, or else a checkout.
+type binarySource struct{ file, root string }
 
-func (o origin) String() string {
-	if o.file != "" {
-		return "installed, in " + filepath.Dir(o.file)
+func (s binarySource) String() string {
+	if s.file != "" {
+		return "installed, in " + filepath.Dir(s.file)
 	}
-	return "built from " + o.root
+	return "built from " + s.root
 }
 
-// origin locates the program for the engine's architecture.
-func (b Build) origin(arch string) (origin, error) {
+// findBinarySource locates the program for the engine's architecture.
+func (b Build) findBinarySource(arch string) (binarySource, error) {
 	self, err := os.Executable()
 	if err != nil {
-		return origin{}, fmt.Errorf("find this program: %w", err)
+		return binarySource{}, fmt.Errorf("find this program: %w", err)
 	}
 	if target, err := filepath.EvalSymlinks(self); err == nil {
 		self = target
 	}
-	return b.originFor(self, arch)
+	return b.findBinarySourceFrom(self, arch)
 }
 
-// originFor locates the program, given the path of the running executable. The current checkout
-// comes first, so that local changes take effect. Next come the binaries installed with the
-// executable, and last the checkout that it was built from.
-func (b Build) originFor(self, arch string) (origin, error) {
-	root, err := checkout(b.Root)
-	_, noGo := exec.LookPath("go")
-	if err == nil && noGo == nil || b.Root != "" {
-		return origin{root: root}, err
+// findBinarySourceFrom locates the program, given the path of the running executable. The current
+// checkout comes first, so that local changes take effect. Next come the binaries installed with
+// the executable, and last the checkout that it was built from.
+func (b Build) findBinarySourceFrom(self, arch string) (binarySource, error) {
+	root, err := findCheckoutRoot(b.Root)
+	_, lookupErr := exec.LookPath("go")
+	if err == nil && lookupErr == nil || b.Root != "" {
+		return binarySource{root: root}, err
 	}
-	name := path.Base(b.main())
-	file := filepath.Join(filepath.Dir(self), installed, "linux-"+arch, name)
+
+	name := path.Base(b.mainPackage())
+	file := filepath.Join(filepath.Dir(self), installedBinaryDir, "linux-"+arch, name)
 	if _, err := os.Stat(file); err == nil && b.Overlay == "" {
-		return origin{file: file}, nil
+		return binarySource{file: file}, nil
 	}
+
 	// With -trimpath, source is not an absolute path and is skipped.
 	_, source, _, _ := runtime.Caller(0)
 	for _, near := range []string{self, source} {
-		if root, err := checkout(near); err == nil && filepath.IsAbs(near) && noGo == nil {
-			return origin{root: root}, nil
+		if root, err := findCheckoutRoot(near); err == nil && filepath.IsAbs(near) && lookupErr == nil {
+			return binarySource{root: root}, nil
 		}
 	}
-	return origin{}, fmt.Errorf("%w: %s for linux/%s is not in %s, and there is no checkout of "+
+
+	return binarySource{}, fmt.Errorf("%w: %s for linux/%s is not in %s, and there is no checkout of "+
 		"cartwheel with the go command to build it. Install cartwheel by its archive, its package or "+
 		"'make install', or run it in a checkout", errNoProgram, name, arch, filepath.Dir(file))
 }
 
-// main returns the package of the program.
-func (b Build) main() string { return cmp.Or(b.Package, "./store/cmd/cartwheeld") }
+// mainPackage returns the package of the program.
+func (b Build) mainPackage() string { return cmp.Or(b.Package, "./store/cmd/cartwheeld") }
 
 // ShaperProgram returns the program that disturbs packets and skews clocks, for Linux on an
 // architecture such as amd64. It needs no engine.
 func ShaperProgram(ctx context.Context, arch string) ([]byte, error) {
-	return Build{Package: "./harness/cmd/shaper"}.program(ctx, arch)
+	return Build{Package: "./harness/cmd/shaper"}.staticBinary(ctx, arch)
 }
 
-// program returns the static binary for the given architecture.
-func (b Build) program(ctx context.Context, arch string) ([]byte, error) {
-	from, err := b.origin(arch)
+// staticBinary returns the static binary for the given architecture.
+func (b Build) staticBinary(ctx context.Context, arch string) ([]byte, error) {
+	from, err := b.findBinarySource(arch)
 	if err != nil {
 		return nil, err
 	}

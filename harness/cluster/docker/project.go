@@ -62,8 +62,8 @@ type Volume struct {
 	NoCopy bool // it does not get the image's files
 }
 
-// node returns the service of a node, or nil without a project.
-func (p *Project) node(n harness.NodeID) *Service {
+// serviceOf returns the service of a node, or nil without a project.
+func (p *Project) serviceOf(n harness.NodeID) *Service {
 	for i := 0; p != nil && i < len(p.Services); i++ {
 		if p.Services[i].Node == n {
 			return &p.Services[i]
@@ -80,80 +80,79 @@ func (p *Project) subnet() netip.Prefix {
 }
 
 // address returns the fixed address of a service, or else one that no other service has.
-func (p *Project) address(within netip.Prefix, of *Service) netip.Addr {
+func (p *Project) address(within netip.Prefix, service *Service) netip.Addr {
 	next := within.Addr().Next() // the gateway
 	for _, s := range p.Services {
 		next = next.Next()
 		for slices.ContainsFunc(p.Services, func(o Service) bool { return o.Address == next }) {
 			next = next.Next()
 		}
-		if s.Name == of.Name {
+		if s.Name == service.Name {
 			break
 		}
 	}
-	return cmp.Or(of.Address, next)
+	return cmp.Or(service.Address, next)
 }
 
-// of returns the options with the image, the port and the data directory of one node.
-func (o Options) of(n harness.NodeID) Options {
-	if s := o.Project.node(n); s != nil {
+// forNode returns the options with the image, the port and the data directory of one node.
+func (o Options) forNode(n harness.NodeID) Options {
+	if s := o.Project.serviceOf(n); s != nil {
 		o.Image, o.Port, o.Data = s.Config.Image, s.Port, cmp.Or(s.Data, o.Data)
 		o.dataUnknown = o.dataUnknown && s.Data == ""
 	}
 	return o
 }
 
-// of returns a copy of the plan with the options of one node.
-func (p *plan) of(n harness.NodeID) *plan {
+// forNode returns a copy of the plan with the options of one node.
+func (p *podFactory) forNode(n harness.NodeID) *podFactory {
 	own := *p
-	own.opts = p.opts.of(n)
+	own.opts = p.opts.forNode(n)
 	return &own
 }
 
-// serviceConfig describes the container of a service, without its network.
-func (p *plan) serviceConfig(s *Service) recipe {
+// serviceSpec describes the container of a service, without its network.
+func (p *podFactory) serviceSpec(s *Service) containerSpec {
 	config, host := s.Config, s.Host
 	config.Env, config.Domainname = slices.Clone(config.Env), ""
 	config.Healthcheck = &container.HealthConfig{Test: []string{"NONE"}}
 	host.LogConfig = container.LogConfig{Type: "json-file"}
+
 	host.Mounts = slices.Clone(host.Mounts)
 	for _, v := range s.Volumes {
 		var m mount.Mount
-		if m = p.volume("shared", v.Name, v.Target); v.Node != "" {
-			m = p.volume(v.Node, "data", v.Target)
+		if m = p.volumeMount("shared", v.Name, v.Target); v.Node != "" {
+			m = p.volumeMount(v.Node, "data", v.Target)
 		}
 		m.VolumeOptions.NoCopy = v.NoCopy
 		host.Mounts = append(host.Mounts, m)
 	}
-	return recipe{config: &config, host: &host, platform: parsePlatform(s.Platform)}
+	return containerSpec{config: &config, host: &host, platform: parsePlatform(s.Platform)}
 }
 
-// asService replaces the recipe of a store's container by that of its service, if it has one.
-func (p *plan) asService(self peer, r recipe) recipe {
-	s := p.opts.Project.node(self.node)
+// withServiceSpec replaces the recipe of a store's container by that of its service, if it has one.
+func (p *podFactory) withServiceSpec(self peer, c containerSpec) containerSpec {
+	s := p.opts.Project.serviceOf(self.node)
 	if s == nil {
-		return r
+		return c
 	}
-	own := p.serviceConfig(s)
-	own.host.NetworkMode, own.host.LogConfig = r.host.NetworkMode, r.host.LogConfig
+	own := p.serviceSpec(s)
+	own.host.NetworkMode, own.host.LogConfig = c.host.NetworkMode, c.host.LogConfig
 	if own.host.Ulimits == nil {
-		own.host.Ulimits = r.host.Ulimits
+		own.host.Ulimits = c.host.Ulimits
 	}
 	return own
 }
 
-// named puts a container on the network, with the names and the address of a service.
-func (p *plan) named(s *Service, r recipe) recipe {
-	r.config.Hostname, r.host.NetworkMode = s.Aliases[0], container.NetworkMode(p.network)
-	r.host.ExtraHosts = slices.Concat(s.Network.ExtraHosts, r.host.ExtraHosts)
-	r.config.Domainname = s.Config.Domainname
-	r.host.DNS, r.host.DNSSearch = s.Network.DNS, s.Network.DNSSearch
-	r.host.DNSOptions, r.host.Sysctls = s.Network.DNSOptions, s.Network.Sysctls
-	address := p.opts.Project.address(p.within, s).String()
-	r.net = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
-		p.network: {
-			IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: address}, Aliases: s.Aliases,
-		},
+// withServiceNetwork puts a container on the network, with the names and the address of a service.
+func (p *podFactory) withServiceNetwork(s *Service, c containerSpec) containerSpec {
+	c.config.Hostname, c.host.NetworkMode = s.Aliases[0], container.NetworkMode(p.network)
+	c.host.ExtraHosts = slices.Concat(s.Network.ExtraHosts, c.host.ExtraHosts)
+	c.config.Domainname = s.Config.Domainname
+	c.host.DNS, c.host.DNSSearch = s.Network.DNS, s.Network.DNSSearch
+	c.host.DNSOptions, c.host.Sysctls = s.Network.DNSOptions, s.Network.Sysctls
+	address := p.opts.Project.address(p.subnet, s).String()
+	c.net = &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{
+		p.network: {IPAMConfig: &network.EndpointIPAMConfig{IPv4Address: address}, Aliases: s.Aliases},
 	}}
-	return r
+	return c
 }

@@ -34,57 +34,60 @@ type Copy struct {
 	UID, GID int
 }
 
-// A recipient is the user for whom copies are made. Docker Desktop shows a bind mount as owned by
+// A fileOwner is the user for whom copies are made. Docker Desktop shows a bind mount as owned by
 // whoever uses it, so files that work there may have any owner on this machine.
-type recipient struct {
+type fileOwner struct {
 	uid int // of the container; with 0 the originals' owners are kept
-	// anyone may write directories, because root may start the store as another user
-	anyone bool
+	// worldWritableDirs may write directories, because root may start the store as another user
+	worldWritableDirs bool
 }
 
-func (p *plan) recipientIn(ctx context.Context, id string) (recipient, error) {
+func (p *podFactory) fileOwnerIn(ctx context.Context, id string) (fileOwner, error) {
 	c, err := p.cli.ContainerInspect(ctx, id)
 	if err != nil {
-		return recipient{}, err
+		return fileOwner{}, err
 	}
+
 	user, _, _ := strings.Cut(c.Config.User, ":")
 	if user == "" || user == "root" || user == "0" {
 		info, err := p.cli.Info(ctx)
 		desktop := runtime.GOOS != "linux" || info.OperatingSystem == "Docker Desktop"
-		return recipient{anyone: desktop}, err
+		return fileOwner{worldWritableDirs: desktop}, err
 	}
 	if uid, err := strconv.Atoi(user); err == nil {
-		return recipient{uid: uid}, nil
+		return fileOwner{uid: uid}, nil
 	}
+
 	packed, _, err := p.cli.CopyFromContainer(ctx, id, "/etc/passwd")
 	if err != nil {
-		return recipient{}, fmt.Errorf("user %s: %w", user, err)
+		return fileOwner{}, fmt.Errorf("user %s: %w", user, err)
 	}
 	defer func() { _ = packed.Close() }()
+
 	archive := tar.NewReader(packed)
 	_, err = archive.Next()
 	for lines := bufio.NewScanner(archive); lines.Scan(); {
 		if fields := strings.Split(lines.Text(), ":"); len(fields) > 2 && fields[0] == user {
 			uid, err := strconv.Atoi(fields[2])
-			return recipient{uid: uid}, err
+			return fileOwner{uid: uid}, err
 		}
 	}
-	return recipient{}, err // the engine reports an unknown user when the container starts
+	return fileOwner{}, err // the engine reports an unknown user when the container starts
 }
 
-func (r recipient) own(h *tar.Header) *tar.Header {
-	if h.Uid = cmp.Or(r.uid, h.Uid); r.anyone && h.Typeflag == tar.TypeDir {
+func (o fileOwner) applyTo(h *tar.Header) *tar.Header {
+	if h.Uid = cmp.Or(o.uid, h.Uid); o.worldWritableDirs && h.Typeflag == tar.TypeDir {
 		h.Mode |= 0o777
 	}
 	return h
 }
 
 // copyInto makes the copies in a container.
-func (p *plan) copyInto(ctx context.Context, id string, copies []Copy) error {
+func (p *podFactory) copyInto(ctx context.Context, id string, copies []Copy) error {
 	if len(copies) == 0 {
 		return nil
 	}
-	to, err := p.recipientIn(ctx, id)
+	to, err := p.fileOwnerIn(ctx, id)
 	if err != nil {
 		return fmt.Errorf("copy files: %w", err)
 	}
@@ -98,7 +101,7 @@ func (p *plan) copyInto(ctx context.Context, id string, copies []Copy) error {
 
 // copyOne unpacks a copy in the nearest directory that exists. Some engines refuse an archive whose
 // names lead through an absolute link (moby/moby#53258).
-func (p *plan) copyOne(ctx context.Context, id string, c Copy, to recipient) error {
+func (p *podFactory) copyOne(ctx context.Context, id string, c Copy, to fileOwner) error {
 	c.Target = path.Join("/", c.Target)
 	dir := path.Dir(c.Target)
 	for ; dir != "/"; dir = path.Dir(dir) {
@@ -112,6 +115,7 @@ func (p *plan) copyOne(ctx context.Context, id string, c Copy, to recipient) err
 			break
 		}
 	}
+
 	r, w := io.Pipe()
 	var eg errgroup.Group
 	eg.Go(func() error {
@@ -122,21 +126,23 @@ func (p *plan) copyOne(ctx context.Context, id string, c Copy, to recipient) err
 		}
 		return errors.Join(err, w.CloseWithError(err))
 	})
+
 	err := p.cli.CopyToContainer(ctx, id, dir, r, container.CopyToContainerOptions{})
 	return errors.Join(err, r.Close(), eg.Wait())
 }
 
-func (c Copy) write(w *tar.Writer, to recipient) error {
+func (c Copy) write(w *tar.Writer, to fileOwner) error {
 	h := &tar.Header{
 		Name: c.Target[1:], Mode: int64(cmp.Or(c.Mode.Perm(), 0o444)), Uid: c.UID, Gid: c.GID,
 		Size: int64(len(c.Content)),
 	}
+
 	switch {
-	case c.Mode.IsDir() && to == recipient{}:
+	case c.Mode.IsDir() && to == fileOwner{}:
 		return nil // it keeps the owner that it has in the image
 	case c.Mode.IsDir():
 		h.Typeflag = tar.TypeDir
-		return w.WriteHeader(to.own(h))
+		return w.WriteHeader(to.applyTo(h))
 	case c.Source == "":
 		if err := w.WriteHeader(h); err != nil {
 			return err
@@ -144,30 +150,36 @@ func (c Copy) write(w *tar.Writer, to recipient) error {
 		_, err := io.WriteString(w, c.Content)
 		return err
 	}
+
 	root, err := filepath.EvalSymlinks(c.Source)
 	if err != nil {
 		return err
 	}
+
 	return filepath.Walk(root, func(name string, info fs.FileInfo, err error) error {
 		if info == nil || info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
 			return err // sockets and devices cannot be copied
 		}
+
 		target := path.Join(c.Target, strings.TrimPrefix(name, root))
 		if err != nil && target != c.Hollow {
 			return err
 		}
+
 		link, _ := os.Readlink(name) // empty unless it is a link
 		h, err := tar.FileInfoHeader(info, link)
 		if err != nil {
 			return err
 		}
+
 		h.Name, h.Uname, h.Gname = target[1:], "", ""
-		switch err := w.WriteHeader(to.own(h)); {
+		switch err := w.WriteHeader(to.applyTo(h)); {
 		case err == nil && target == c.Hollow:
 			return filepath.SkipDir
 		case err != nil || !info.Mode().IsRegular():
 			return err
 		}
+
 		f, err := os.Open(name)
 		if err != nil {
 			return err

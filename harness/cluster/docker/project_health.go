@@ -32,12 +32,13 @@ var (
 	firstProgram = regexp.MustCompile(`^[\w./-]+ `)
 )
 
-// healthy runs the health check of a service, if there is one.
-func (p *plan) healthy(ctx context.Context, s *Service, id string) error {
+// runHealthCheck runs the health check of a service, if there is one.
+func (p *podFactory) runHealthCheck(ctx context.Context, s *Service, id string) error {
 	if s == nil || s.Config.Healthcheck == nil || len(s.Config.Healthcheck.Test) < 2 ||
 		slices.Contains(p.unchecked, s.Name) {
 		return nil
 	}
+
 	check := s.Config.Healthcheck
 	command, program := check.Test[1:], ""
 	if check.Test[0] == "CMD-SHELL" {
@@ -46,11 +47,12 @@ func (p *plan) healthy(ctx context.Context, s *Service, id string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(check.Timeout, healthTimeout))
 	defer cancel()
+
 	var output bytes.Buffer
-	status, err := stream(ctx, p.cli, id, "", &output, &output, command)
+	status, err := execStreaming(ctx, p.cli, id, "", &output, &output, command)
 	if err == nil && status != 0 && output.Len() == 0 && program != "" { // it may discard errors
-		_, err = stream(ctx, p.cli, id, "", io.Discard, &output,
-			[]string{"/bin/sh", "-c", "command -v " + program + "|| " + program})
+		_, err = execStreaming(ctx, p.cli, id,
+			"", io.Discard, &output, []string{"/bin/sh", "-c", "command -v " + program + "|| " + program})
 	}
 	if err == nil && status != 0 {
 		err = fmt.Errorf("exit status %d: %s", status, strings.TrimSpace(output.String()))
@@ -58,24 +60,24 @@ func (p *plan) healthy(ctx context.Context, s *Service, id string) error {
 	if err != nil && noProgram.MatchString(err.Error()) {
 		err = fmt.Errorf("%w: %w", errCheckCannotRun, err)
 	}
-	return wrap(err, "health check")
+	return wrapError(err, "health check")
 }
 
 // checkHealth runs a health check, which may last only a little beyond the deadline.
-func (p *projectStart) checkHealth(ctx context.Context, m *member) error {
+func (p *projectStarter) checkHealth(ctx context.Context, s *startingService) error {
 	ctx, cancel := context.WithTimeout(ctx, max(time.Until(p.deadline), healthGrace))
 	defer cancel()
-	return p.healthy(ctx, m.Service, m.id)
+	return p.runHealthCheck(ctx, s.Service, s.id)
 }
 
 // awaitHealthy waits for a health check on which another service depends.
-func (p *projectStart) awaitHealthy(ctx context.Context, m *member) error {
+func (p *projectStarter) awaitHealthy(ctx context.Context, s *startingService) error {
 	began := time.Now()
-	return p.watch(ctx, m, func() error {
-		err := wrap(p.checkHealth(ctx, m), "another service depends on it")
+	return p.pollWhilePending(ctx, s, func() error {
+		err := wrapError(p.checkHealth(ctx, s), "another service depends on it")
 		// A check may fall back to another program, and a start script may install the missing one.
 		if err == nil || errors.Is(err, errCheckCannotRun) && time.Since(began) > healthGrace &&
-			(m.pod == nil || p.listens(ctx, m) == nil) {
+			(s.pod == nil || p.checkListening(ctx, s) == nil) {
 			return err
 		}
 		return pendingError{err}
@@ -84,22 +86,22 @@ func (p *projectStart) awaitHealthy(ctx context.Context, m *member) error {
 
 // awaitHealthyNode waits for the health check of a node that listens. Compose starts a project even
 // if such a check never passes, so its author may not know that it is broken.
-func (p *projectStart) awaitHealthyNode(ctx context.Context, m *member) error {
-	if m.pod == nil || m.awaited ||
-		!p.opts.Project.Layout.IsBackend(m.Node) && len(p.opts.Custom.Ready(m.Node, p.reached())) > 0 {
+func (p *projectStarter) awaitHealthyNode(ctx context.Context, s *startingService) error {
+	if s.pod == nil || s.awaited ||
+		!p.opts.Project.Layout.IsBackend(s.Node) && len(p.opts.Custom.Ready(s.Node, p.peerAddresses())) > 0 {
 		return nil
 	}
+
 	began := time.Now()
-	return p.watch(ctx, m, func() error {
-		switch err := p.checkHealth(ctx, m); {
+	return p.pollWhilePending(ctx, s, func() error {
+		switch err := p.checkHealth(ctx, s); {
 		case err == nil:
 			return nil
 		case errors.Is(err, errCheckCannotRun):
-			p.unchecked = append(p.unchecked, m.Name)
-			p.notef("warning: %s counts as ready once it answers a read (--ready names a command): %v",
-				m.Name, err)
+			p.unchecked = append(p.unchecked, s.Name)
+			p.notef("warning: %s counts as ready once it answers a read (--ready names a command): %v", s.Name, err)
 			return nil
-		case time.Since(began) > m.unhealthyAfter():
+		case time.Since(began) > s.unhealthyAfter():
 			return fmt.Errorf("it stays unhealthy: replace its check with --ready, or raise "+
 				"start_period: %w", err)
 		default:

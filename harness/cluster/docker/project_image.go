@@ -22,21 +22,21 @@ type PullPolicy struct {
 // Apply pulls an image if necessary, and at most once in a process.
 func (p PullPolicy) Apply(ctx context.Context, ref string) error {
 	_, err := oncePerProcess(ctx, []any{p, ref}, func(string) (string, error) {
-		cli, err := connect(ctx)
+		cli, err := connectEngine(ctx)
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = cli.Close() }()
 		return ref, p.apply(ctx, cli, ref)
 	})
-	return wrap(err, "image %s", ref)
+	return wrapError(err, "image %s", ref)
 }
 
 func (p PullPolicy) apply(ctx context.Context, cli *client.Client, ref string) error {
-	has, err := cli.ImageInspect(ctx, ref)
+	present, err := cli.ImageInspect(ctx, ref)
 	wanted := parsePlatform(p.Platform)
-	if p.Never || err == nil && (wanted == nil || wanted.Architecture == has.Architecture) &&
-		(p.MaxAge == 0 || time.Since(has.Metadata.LastTagTime).Abs() < p.MaxAge) {
+	if p.Never || err == nil && (wanted == nil || wanted.Architecture == present.Architecture) &&
+		(p.MaxAge == 0 || time.Since(present.Metadata.LastTagTime).Abs() < p.MaxAge) {
 		return err
 	}
 	return pullImage(ctx, cli, ref, p.Platform, registryTimeout, stallTimeout)
@@ -58,19 +58,22 @@ func ImageConfig(ctx context.Context, ref string) (c container.Config, err error
 	if err := Pull(ctx, ref); err != nil {
 		return c, err
 	}
-	cli, err := connect(ctx)
+
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return c, err
 	}
 	defer func() { _ = cli.Close() }()
+
 	found, err := cli.ImageInspect(ctx, ref)
 	if err != nil {
 		return c, fmt.Errorf("image %s: %w", ref, err)
 	}
-	if has := found.Config; has != nil {
-		c.Volumes, c.Healthcheck = has.Volumes, has.Healthcheck
+
+	if defaults := found.Config; defaults != nil {
+		c.Volumes, c.Healthcheck = defaults.Volumes, defaults.Healthcheck
 		c.ExposedPorts = nat.PortSet{}
-		for port := range has.ExposedPorts {
+		for port := range defaults.ExposedPorts {
 			c.ExposedPorts[nat.Port(port)] = struct{}{}
 		}
 	}

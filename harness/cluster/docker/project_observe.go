@@ -31,6 +31,7 @@ func Observe(ctx context.Context, o Options) (map[string]Observation, error) {
 	if o.Project == nil || o.Custom == nil {
 		return nil, errors.New("only a project can be observed")
 	}
+
 	trial := *o.Project
 	trial.Startup = max(cmp.Or(trial.Startup, defaultStartup), 2*portsSettle)
 	trial.observed, o.Project = map[string]Observation{}, &trial
@@ -47,56 +48,59 @@ func Observe(ctx context.Context, o Options) (map[string]Observation, error) {
 // portsSettle is how long a service may take to open a further port.
 const portsSettle = 5 * time.Second
 
-// awaitRole waits until a service exits, listens or is idle. Until then it may be forming the
-// cluster, and a load on separate nodes would blame the store.
-func (p *projectStart) awaitRole(ctx context.Context, m *member) error {
+// awaitSteadyState waits until a service exits, listens or is idle. Until then it may be forming
+// the cluster, and a load on separate nodes would blame the store.
+func (p *projectStarter) awaitSteadyState(ctx context.Context, s *startingService) error {
 	var changed time.Time
-	var before activity
+	var before processActivity
 	var unfinished bool
 	var does string
-	err := p.watch(ctx, m, func() error {
-		open, err := p.openPorts(ctx, m)
+	err := p.pollWhilePending(ctx, s, func() error {
+		open, err := p.openPorts(ctx, s)
 		if err != nil {
 			return err
 		}
-		if !slices.Equal(open, m.seen.Ports) {
-			m.seen.Ports, changed = open, time.Now()
+		if !slices.Equal(open, s.observation.Ports) {
+			s.observation.Ports, changed = open, time.Now()
 		}
+
 		if does = fmt.Sprint("listens on ", open); len(open) > 0 {
-			if slices.Contains(open, m.Port) || time.Since(changed) > portsSettle || p.overdue() {
+			if slices.Contains(open, s.Port) || time.Since(changed) > portsSettle || p.isOverdue() {
 				return nil
 			}
 			return pendingf("it %s so far", does)
 		}
+
 		// Not every engine can list processes. The service then counts as busy.
-		top, _ := p.cli.ContainerTop(ctx, m.id, []string{"-e", "-o", "pid,ppid,args"})
-		now := activityOf(top.Processes)
-		switch unfinished = unfinished || now == delayed; {
-		case now == endless && before == endless:
+		top, _ := p.cli.ContainerTop(ctx, s.id, []string{"-e", "-o", "pid,ppid,args"})
+		now := classifyProcesses(top.Processes)
+		switch unfinished = unfinished || now == activityDelayed; {
+		case now == activityEndless && before == activityEndless:
 			does = "will not exit"
 			return nil
-		case p.overdue() && !unfinished && m.Guessed:
-			m.seen.Overdue = true
+		case p.isOverdue() && !unfinished && s.Guessed:
+			s.observation.Overdue = true
 			does = fmt.Sprintf("has not exited within %v (--startup)", p.limit)
 			return nil
 		}
+
 		before = now
 		return pendingf("it neither listens nor exits (--service names the nodes, and --without " +
 			"leaves it out)")
 	})
-	if err == nil && !m.seen.Exited && (!p.trial || len(m.seen.Ports) == 0) {
-		p.notef("%s %s, so the test does not wait for it", m.Name, does)
+	if err == nil && !s.observation.Exited && (!p.trial || len(s.observation.Ports) == 0) {
+		p.notef("%s %s, so the test does not wait for it", s.Name, does)
 	}
 	return err
 }
 
-// An activity is what the processes of a container are doing.
-type activity int
+// A processActivity is what the processes of a container are doing.
+type processActivity int
 
 const (
-	busy    activity = iota
-	delayed          // a script sleeps, and has further steps
-	endless          // they only keep the container running, or repeat something forever
+	activityBusy    processActivity = iota
+	activityDelayed                 // a script sleeps, and has further steps
+	activityEndless                 // they only keep the container running, or repeat something forever
 )
 
 var (
@@ -108,11 +112,13 @@ var (
 	loopExit    = regexp.MustCompile(`\b(break|exit|exec)\b`)
 )
 
-// activityOf classifies processes, each given as its id, its parent's id and its command line.
-func activityOf(processes [][]string) activity {
+// classifyProcesses classifies processes, each given as its id, its parent's id and its command
+// line.
+func classifyProcesses(processes [][]string) processActivity {
 	if len(processes) == 0 || len(processes[0]) != 3 {
-		return busy
+		return activityBusy
 	}
+
 	var steps, loop string // of a script that ends in an endless loop
 	for _, p := range processes {
 		at := endlessLoop.FindStringIndex(p[2])
@@ -120,7 +126,8 @@ func activityOf(processes [][]string) activity {
 			steps, loop = p[2][:at[0]], p[2][at[0]:]
 		}
 	}
-	result := endless
+
+	result := activityEndless
 	for _, p := range processes {
 		parent := slices.ContainsFunc(processes, func(c []string) bool { return c[1] == p[0] })
 		sleeps := sleepProcess.MatchString(p[2])
@@ -129,29 +136,29 @@ func activityOf(processes [][]string) activity {
 		case sleeps && len(processes) == 1:
 		case sleeps && strings.Contains(loop, p[2]) && !strings.Contains(steps, p[2]):
 		case sleeps:
-			return delayed
+			return activityDelayed
 		default:
-			result = busy
+			result = activityBusy
 		}
 	}
 	return result
 }
 
 // openPorts returns the TCP ports on which others can reach a service.
-func (p *plan) openPorts(ctx context.Context, m *member) ([]int, error) {
-	run := executor(p.cli, m.host)
-	if m.pod != nil {
-		run = m.pod.Shell.Run
-	} else if m.host == "" {
+func (p *podFactory) openPorts(ctx context.Context, s *startingService) ([]int, error) {
+	run := containerRunFunc(p.cli, s.host)
+	if s.pod != nil {
+		run = s.pod.Shell.Run
+	} else if s.host == "" {
 		return nil, nil
 	}
 	return listOpenPorts(ctx, run)
 }
 
-// listOpenPorts is [plan.openPorts] for the network namespace in which run executes commands.
+// listOpenPorts is [podFactory.openPorts] for the network namespace in which run executes commands.
 func listOpenPorts(ctx context.Context, run inject.RunFunc) ([]int, error) {
 	table, err := run(ctx, "", "sh", "-c", "cat /proc/net/tcp*")
-	return listeningPorts(table), wrap(err, "list its ports")
+	return listeningPorts(table), wrapError(err, "list its ports")
 }
 
 // The kernel prints an address as little-endian words, and 0A for a socket that listens.
@@ -170,48 +177,53 @@ func listeningPorts(table string) (ports []int) {
 	return slices.Compact(ports)
 }
 
-// record stores what a trial has shown of a service.
-func (p *projectStart) record(ctx context.Context, m *member) (err error) {
-	if m.pod != nil && len(m.seen.Ports) > 0 {
-		m.seen.Written, err = p.written(ctx, m)
+// recordObservation stores what a trial has shown of a service.
+func (p *projectStarter) recordObservation(ctx context.Context, s *startingService) (err error) {
+	if s.pod != nil && len(s.observation.Ports) > 0 {
+		s.observation.Written, err = p.writtenFiles(ctx, s)
 	}
-	if m.pod != nil || m.Guessed {
-		p.opts.Project.observed[m.Name] = m.seen
+	if s.pod != nil || s.Guessed {
+		p.opts.Project.observed[s.Name] = s.observation
 	}
-	return wrap(err, "list the files that it wrote")
+	return wrapError(err, "list the files that it wrote")
 }
 
-// written lists what a node has written since its start, in its container and in its volumes.
-func (p *plan) written(ctx context.Context, m *member) (names []string, err error) {
-	store, err := p.cli.ContainerInspect(ctx, m.id)
+// writtenFiles lists what a node has written since its start, in its container and in its volumes.
+func (p *podFactory) writtenFiles(ctx context.Context, s *startingService) (names []string, err error) {
+	store, err := p.cli.ContainerInspect(ctx, s.id)
 	if err != nil {
 		return nil, err
 	}
-	changes, err := p.cli.ContainerDiff(ctx, m.id)
+
+	changes, err := p.cli.ContainerDiff(ctx, s.id)
 	if err != nil {
 		return nil, err
 	}
-	r, skip := p.toolbox("none"), map[string]bool{}
-	r.host.CapAdd, r.host.ReadonlyRootfs = []string{"DAC_OVERRIDE"}, false
+
+	cs, skip := p.toolboxSpec("none"), map[string]bool{}
+	cs.host.CapAdd, cs.host.ReadonlyRootfs = []string{"DAC_OVERRIDE"}, false
 	for _, v := range store.Mounts {
 		if skip[v.Destination] = true; v.Type == mount.TypeVolume {
-			r.host.Mounts = append(r.host.Mounts,
+			cs.host.Mounts = append(cs.host.Mounts,
 				mount.Mount{Type: v.Type, Source: v.Name, Target: "/mnt" + v.Destination})
 		}
 	}
-	for _, c := range m.Copies {
+
+	for _, c := range s.Copies {
 		skip[c.Target] = true
 	}
+
 	for _, c := range changes {
 		names, skip[path.Dir(c.Path)] = append(names, c.Path), true
 	}
-	if len(r.host.Mounts) > 0 {
-		id, err := p.startAside(ctx, m.Node, "volumes", r)
+
+	if len(cs.host.Mounts) > 0 {
+		id, err := p.startSidecar(ctx, s.Node, "volumes", cs)
 		if err != nil {
 			return nil, err
 		}
-		found, err := execute(ctx, p.cli, id, "", "find", "/mnt", "-ignore_readdir_race", "-type", "f",
-			"-newermt", "@"+strings.TrimSpace(m.began), "-printf", `/%P\0`)
+		found, err := execInContainer(ctx, p.cli, id, "", "find", "/mnt", "-ignore_readdir_race", "-type", "f",
+			"-newermt", "@"+strings.TrimSpace(s.startedAt), "-printf", `/%P\0`)
 		if err != nil {
 			return nil, err
 		}

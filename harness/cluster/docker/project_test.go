@@ -18,25 +18,25 @@ import (
 )
 
 func TestOnlyProcessesWithoutFurtherStepsAreEndless(t *testing.T) {
-	for chain, want := range map[string]activity{ // each process is the parent of the next
-		"sleep infinity": endless,
-		"sleep 600":      endless,
-		"/bin/bash":      endless,
-		"/sbin/docker-init -- x > tail -f /dev/null":                  endless,
-		"sh -c join; sleep 1d > sleep 1d":                             endless,
-		"sh -c join; sleep 1d > join":                                 busy,
-		"sh -c while true; do sleep 5; done > sleep 5":                endless,
-		"sh -c sleep 9; join; while :; do sleep 5; done > sleep 9":    delayed,
-		"sh -c while true; do join && break; sleep 1; done > sleep 1": delayed,
-		"sh -c sleep 30; exec store > sleep 30":                       delayed,
-		"tail -f /dev/null > store":                                   busy,
-		"sh /join.sh":                                                 busy,
+	for chain, want := range map[string]processActivity{ // each process is the parent of the next
+		"sleep infinity": activityEndless,
+		"sleep 600":      activityEndless,
+		"/bin/bash":      activityEndless,
+		"/sbin/docker-init -- x > tail -f /dev/null":                  activityEndless,
+		"sh -c join; sleep 1d > sleep 1d":                             activityEndless,
+		"sh -c join; sleep 1d > join":                                 activityBusy,
+		"sh -c while true; do sleep 5; done > sleep 5":                activityEndless,
+		"sh -c sleep 9; join; while :; do sleep 5; done > sleep 9":    activityDelayed,
+		"sh -c while true; do join && break; sleep 1; done > sleep 1": activityDelayed,
+		"sh -c sleep 30; exec store > sleep 30":                       activityDelayed,
+		"tail -f /dev/null > store":                                   activityBusy,
+		"sh /join.sh":                                                 activityBusy,
 	} {
 		var processes [][]string
 		for i, command := range strings.Split(chain, " > ") {
 			processes = append(processes, []string{strconv.Itoa(i + 1), strconv.Itoa(i), command})
 		}
-		if got := activityOf(processes); got != want {
+		if got := classifyProcesses(processes); got != want {
 			t.Errorf("%s: got %d, want %d", chain, got, want)
 		}
 	}
@@ -48,14 +48,14 @@ func TestPortsOnLoopbackAddressesDoNotCount(t *testing.T) {
 		"00000000", "7F00D50A", strings.Repeat("0", 32),
 		"0B00007F", "00000000000000000000000001000000", "0000000000000000FFFF00000100007F",
 	}
+
 	for i, address := range addresses {
 		rapid.Check(t, func(t *rapid.T) {
 			port := rapid.IntRange(1, 65535).Draw(t, "port")
 			state := rapid.SampledFrom([]string{"01", "0A"}).Draw(t, "state")
-			got := listeningPorts(fmt.Sprintf("  sl\n   0: %s:%04X 00000000:0000 %s 0", address, port,
-				state))
+			got := listeningPorts(fmt.Sprintf("  sl\n   0: %s:%04X 00000000:0000 %s 0", address, port, state))
 			if slices.Equal(got, []int{port}) != (i < public && state == "0A") {
-				t.Fatalf("%s: got %v", address, got)
+				t.Fatalf("%s: got %v, want only a listening port on a public address", address, got)
 			}
 		})
 	}
@@ -88,11 +88,13 @@ func TestPolicyDecidesWhetherAPresentImageIsPulled(t *testing.T) {
 			time.Now().Add(-time.Hour).Format(time.RFC3339))
 	}))
 	defer engine.Close()
+
 	cli, err := client.NewClientWithOpts(client.WithHost("tcp://" + engine.Listener.Addr().String()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = cli.Close() }()
+
 	for policy, want := range map[PullPolicy]string{
 		{}:                                     "<nil>",
 		{MaxAge: 24 * time.Hour}:               "<nil>",
@@ -110,14 +112,14 @@ func TestPolicyDecidesWhetherAPresentImageIsPulled(t *testing.T) {
 func TestCopiesCanBeUsedByTheirRecipient(t *testing.T) {
 	for _, c := range []struct {
 		copy Copy
-		to   recipient
+		to   fileOwner
 		want string
 	}{
-		{Copy{Content: "x"}, recipient{uid: 7}, "0 444"},
-		{Copy{Content: "x", Mode: 0o755, UID: 999}, recipient{}, "999 755"},
-		{Copy{Mode: fs.ModeDir | 0o755}, recipient{uid: 7}, "7 755"},
-		{Copy{Source: t.TempDir()}, recipient{uid: 7}, "7 7"},
-		{Copy{Source: t.TempDir()}, recipient{anyone: true}, " 777"},
+		{Copy{Content: "x"}, fileOwner{uid: 7}, "0 444"},
+		{Copy{Content: "x", Mode: 0o755, UID: 999}, fileOwner{}, "999 755"},
+		{Copy{Mode: fs.ModeDir | 0o755}, fileOwner{uid: 7}, "7 755"},
+		{Copy{Source: t.TempDir()}, fileOwner{uid: 7}, "7 7"},
+		{Copy{Source: t.TempDir()}, fileOwner{worldWritableDirs: true}, " 777"},
 	} {
 		var archive bytes.Buffer
 		c.copy.Target = "/a"
@@ -126,7 +128,7 @@ func TestCopiesCanBeUsedByTheirRecipient(t *testing.T) {
 		}
 		h, err := tar.NewReader(&archive).Next()
 		if err != nil || !strings.Contains(fmt.Sprintf("%d %o", h.Uid, h.Mode&0o777), c.want) {
-			t.Errorf("%+v: got %+v, %v", c, h, err)
+			t.Errorf("%+v: got %+v, %v; want owner and mode %q", c, h, err, c.want)
 		}
 	}
 }

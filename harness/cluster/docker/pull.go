@@ -22,22 +22,22 @@ const (
 
 // Pull pulls an image from its registry, unless it is present.
 func Pull(ctx context.Context, ref string) error {
-	cli, err := connect(ctx)
+	cli, err := connectEngine(ctx)
 	if err != nil {
 		return fmt.Errorf("image %s: %w", ref, err)
 	}
 	defer func() { _ = cli.Close() }()
-	return wrap(obtain(ctx, cli, ref), "image %s is not there", ref)
+	return wrapError(pullIfMissing(ctx, cli, ref), "image %s is not there", ref)
 }
 
-// obtain pulls an image unless it is present.
-func obtain(ctx context.Context, cli *client.Client, ref string) error {
-	return obtainWithin(ctx, cli, ref, registryTimeout)
+// pullIfMissing pulls an image unless it is present.
+func pullIfMissing(ctx context.Context, cli *client.Client, ref string) error {
+	return pullIfMissingWithin(ctx, cli, ref, registryTimeout)
 }
 
-// obtainWithin is [obtain] with a limit for the time until a registry answers.
-func obtainWithin(ctx context.Context, cli *client.Client, ref string, first time.Duration) error {
-	if there, err := hasImage(ctx, cli, ref); there || err != nil {
+// pullIfMissingWithin is [pullIfMissing] with a limit for the time until a registry answers.
+func pullIfMissingWithin(ctx context.Context, cli *client.Client, ref string, first time.Duration) error {
+	if exists, err := hasImage(ctx, cli, ref); exists || err != nil {
 		return err
 	}
 	return pullImage(ctx, cli, ref, "", first, stallTimeout)
@@ -45,25 +45,24 @@ func obtainWithin(ctx context.Context, cli *client.Client, ref string, first tim
 
 // pullImage pulls an image. It gives up if no registry answers within the time first, or if the
 // pull later makes no progress for the time stall.
-func pullImage(ctx context.Context, cli *client.Client, ref, platform string,
-	first, stall time.Duration,
-) error {
-	login, noLogin := registryAuth(ref) // a public image needs none, so this error can wait
+func pullImage(ctx context.Context, cli *client.Client, ref, platform string, first, stall time.Duration) error {
+	login, authErr := registryAuth(ref) // a public image needs none, so this error can wait
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+
 	timer := time.AfterFunc(first, func() {
 		cancel(fmt.Errorf("no registry answered within %s: check the network, or try 'docker pull'", first))
 	})
-	progress, err := cli.ImagePull(ctx, ref,
-		image.PullOptions{RegistryAuth: login, Platform: platform})
+	progress, err := cli.ImagePull(ctx, ref, image.PullOptions{RegistryAuth: login, Platform: platform})
 	if err == nil {
-		err = errors.Join(follow(progress, func() {
+		err = errors.Join(readProgressStream(progress, func() {
 			timer.Stop()
 			timer = time.AfterFunc(stall, func() {
 				cancel(fmt.Errorf("no progress for %s: check the network, or try 'docker pull'", stall))
 			})
 		}), progress.Close())
 	}
+
 	timer.Stop()
 	if err == nil {
 		return nil
@@ -71,5 +70,5 @@ func pullImage(ctx context.Context, cli *client.Client, ref, platform string,
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
-	return fmt.Errorf("pull %s: %w", ref, errors.Join(err, noLogin))
+	return fmt.Errorf("pull %s: %w", ref, errors.Join(err, authErr))
 }

@@ -32,6 +32,7 @@ func serveImage(t *testing.T, pause func()) string {
 	if err := archive.Close(); err != nil {
 		t.Fatal(err)
 	}
+
 	digest := func(b []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(b)) }
 	const oci = "application/vnd.oci.image."
 	layerID := digest(layer.Bytes())
@@ -41,6 +42,7 @@ func serveImage(t *testing.T, pause func()) string {
 		"config": {"mediaType": %q, "digest": %q, "size": %d},
 		"layers": [{"mediaType": %q, "digest": %q, "size": %d}]}`,
 		oci+"config.v1+json", digest(config), len(config), oci+"layer.v1.tar", layerID, layer.Len())
+
 	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch path.Base(r.URL.Path) {
 		case "1", digest(manifest):
@@ -60,6 +62,7 @@ func serveImage(t *testing.T, pause func()) string {
 			}
 		}
 	}))
+
 	ref := registry.Listener.Addr().String() + "/store:1"
 	t.Cleanup(func() {
 		registry.Close()
@@ -68,7 +71,7 @@ func serveImage(t *testing.T, pause func()) string {
 	return ref
 }
 
-func TestARunPullsTheImageThatItIsGiven(t *testing.T) {
+func TestRunPullsTheImageThatItIsGiven(t *testing.T) {
 	docker.NeedEngine(t)
 	ref := serveImage(t, func() {})
 	_, ended := suite.Run(t.Context(), suite.Knobs{Target: "etcd", Nodes: 1, Nemesis: "none", Image: ref},
@@ -78,7 +81,7 @@ func TestARunPullsTheImageThatItIsGiven(t *testing.T) {
 	}
 }
 
-func TestAPullEndsOnlyWithoutProgress(t *testing.T) {
+func TestPullEndsOnlyWithoutProgress(t *testing.T) {
 	docker.NeedEngine(t)
 	const stall = 5 * time.Second
 	slow := serveImage(t, func() { time.Sleep(stall / 8) })

@@ -14,57 +14,64 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// locals describes how this machine can reach containers.
-type locals struct {
-	own     func(netip.Addr) bool   // reports whether an address is this machine's
-	bridges map[string]netip.Prefix // this machine's address on each network's bridge
+// localNetwork describes how this machine can reach containers.
+type localNetwork struct {
+	isLocalAddress func(netip.Addr) bool   // reports whether an address is this machine's
+	bridges        map[string]netip.Prefix // this machine's address on each network's bridge
 	// desktop says that the engine is Docker Desktop. It forwards a port that is published on all
 	// addresses from an address that cannot be known (docker/desktop-feedback#255), so no rule
 	// could match the clients. Ports on the loopback address arrive from the gateway.
 	desktop bool
 }
 
-// localsOf inspects this machine's interfaces. It identifies a network's bridge by its name, which
-// contains the network's ID. An address is not enough: if the engine runs in a virtual machine,
-// the same address may belong to the LAN.
-func localsOf(ctx context.Context, cli *client.Client) (locals, error) {
-	l := locals{bridges: map[string]netip.Prefix{}}
+// inspectLocalNetwork inspects this machine's interfaces. It identifies a network's bridge by its
+// name, which contains the network's ID. An address is not enough: if the engine runs in a virtual
+// machine, the same address may belong to the LAN.
+func inspectLocalNetwork(ctx context.Context, cli *client.Client) (localNetwork, error) {
+	l := localNetwork{bridges: map[string]netip.Prefix{}}
 	info, err := cli.Info(ctx)
 	if err != nil {
 		return l, err
 	}
+
 	l.desktop = strings.Contains(info.OperatingSystem, "Docker Desktop")
 	networks, err := cli.NetworkList(ctx, network.ListOptions{})
 	if err != nil {
 		return l, err
 	}
+
 	addresses, err := net.InterfaceAddrs()
 	if err != nil {
 		return l, err
 	}
-	mine := map[netip.Addr]bool{}
+
+	localAddresses := map[netip.Addr]bool{}
 	for _, a := range addresses {
 		if p, err := netip.ParsePrefix(a.String()); err == nil {
-			mine[p.Addr()] = true
+			localAddresses[p.Addr()] = true
 		}
 	}
-	l.own = func(a netip.Addr) bool { return a.IsLoopback() || mine[a] }
+
+	l.isLocalAddress = func(a netip.Addr) bool { return a.IsLoopback() || localAddresses[a] }
 	for _, n := range networks {
 		name := n.Options["com.docker.network.bridge.name"]
 		if name == "" && len(n.ID) >= 12 {
 			name = "br-" + n.ID[:12]
 		}
+
 		bridge, err := net.InterfaceByName(name)
 		if err != nil || n.Driver != "bridge" {
 			continue
 		}
-		on, err := bridge.Addrs()
+
+		bridgeAddresses, err := bridge.Addrs()
 		if err != nil {
 			return l, err
 		}
-		for _, a := range on {
+
+		for _, a := range bridgeAddresses {
 			p, err := netip.ParsePrefix(a.String())
-			if err == nil && p.Addr().Is4() && within(n, p.Addr()) {
+			if err == nil && p.Addr().Is4() && networkContains(n, p.Addr()) {
 				l.bridges[n.ID] = p
 			}
 		}
@@ -72,9 +79,9 @@ func localsOf(ctx context.Context, cli *client.Client) (locals, error) {
 	return l, nil
 }
 
-// proxied reports whether the environment names a proxy. Clients and scripts would send it their
-// requests to containers, since NO_PROXY usually lists only the loopback address.
-func proxied() bool {
+// hasProxyInEnv reports whether the environment names a proxy. Clients and scripts would send it
+// their requests to containers, since NO_PROXY usually lists only the loopback address.
+func hasProxyInEnv() bool {
 	for _, name := range []string{"http_proxy", "https_proxy", "all_proxy", "grpc_proxy"} {
 		if os.Getenv(name)+os.Getenv(strings.ToUpper(name)) != "" {
 			return true
@@ -83,8 +90,8 @@ func proxied() bool {
 	return false
 }
 
-// within reports whether an address is in one of the network's subnets.
-func within(n network.Summary, a netip.Addr) bool {
+// networkContains reports whether an address is in one of the network's subnets.
+func networkContains(n network.Summary, a netip.Addr) bool {
 	for _, c := range n.IPAM.Config {
 		if p, err := netip.ParsePrefix(c.Subnet); err == nil && p.Contains(a) {
 			return true
@@ -93,9 +100,9 @@ func within(n network.Summary, a netip.Addr) bool {
 	return false
 }
 
-// published returns the address at which this machine can reach g's published port.
-func (l locals) published(g guest, port int) (string, bool) {
-	for _, at := range g.ports[port] {
+// publishedAddress returns the address at which this machine can reach c's published port.
+func (l localNetwork) publishedAddress(c userContainer, port int) (string, bool) {
+	for _, at := range c.ports[port] {
 		host := at.Addr()
 		if l.desktop && !host.IsLoopback() {
 			continue
@@ -103,16 +110,16 @@ func (l locals) published(g guest, port int) (string, bool) {
 		if host.IsUnspecified() {
 			host = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 		}
-		if l.own(host) {
+		if l.isLocalAddress(host) {
 			return net.JoinHostPort(host.String(), strconv.Itoa(int(at.Port()))), true
 		}
 	}
 	return "", false
 }
 
-// direct returns g's own address, if this machine is on one of its networks.
-func (l locals) direct(g guest, port int) (string, bool) {
-	for _, e := range g.ends {
+// directAddress returns c's own address, if this machine is on one of its networks.
+func (l localNetwork) directAddress(c userContainer, port int) (string, bool) {
+	for _, e := range c.endpoints {
 		if bridge, on := l.bridges[e.network]; on && bridge.Contains(e.address) {
 			return net.JoinHostPort(e.address.String(), strconv.Itoa(port)), true
 		}
@@ -120,35 +127,35 @@ func (l locals) direct(g guest, port int) (string, bool) {
 	return "", false
 }
 
-// how describes how clients reach g.
-func (l locals) how(g guest, port int) string {
-	if at, is := l.published(g, port); is {
+// describeRoute describes how clients reach c.
+func (l localNetwork) describeRoute(c userContainer, port int) string {
+	if at, ok := l.publishedAddress(c, port); ok {
 		return at + ", where its port is published"
 	}
-	if at, is := l.direct(g, port); is {
+	if at, ok := l.directAddress(c, port); ok {
 		return at + ", its own address: this machine is on its network"
 	}
-	if l.desktop && len(g.ports[port]) > 0 {
+	if l.desktop && len(c.ports[port]) > 0 {
 		return "through a relay container: Docker Desktop hides the source of connections to its published port"
 	}
 	return "through a relay container: its port is not published, and this machine is not on its network"
 }
 
-// location returns g's addresses on the networks in meet, which it shares with other nodes.
-func (g guest) location(meet map[string]bool, port int) *inject.Location {
-	at := &inject.Location{Clients: inject.ClientPath{Port: port}, Since: g.since}
-	for _, e := range g.ends {
-		if meet[e.network] {
+// location returns c's addresses on sharedNetworks, which it shares with other nodes.
+func (c userContainer) location(sharedNetworks map[string]bool, port int) *inject.Location {
+	at := &inject.Location{Clients: inject.ClientPath{Port: port}, Since: c.startedAt}
+	for _, e := range c.endpoints {
+		if sharedNetworks[e.network] {
 			at.Addresses = append(at.Addresses, inject.Address{Network: e.network, IP: e.address})
 		}
 	}
 	return at
 }
 
-// location is [guest.location] plus the endpoint for clients and their source addresses.
-func (l locals) location(g guest, meet map[string]bool, port int) *inject.Location {
-	at := g.location(meet, port)
-	for _, e := range g.ends {
+// location is [userContainer.location] plus the endpoint for clients and their source addresses.
+func (l localNetwork) location(c userContainer, sharedNetworks map[string]bool, port int) *inject.Location {
+	at := c.location(sharedNetworks, port)
+	for _, e := range c.endpoints {
 		from := e.gateway
 		if bridge, on := l.bridges[e.network]; on {
 			from = bridge.Addr()
@@ -157,9 +164,10 @@ func (l locals) location(g guest, meet map[string]bool, port int) *inject.Locati
 			at.Clients.Gateways = append(at.Clients.Gateways, from)
 		}
 	}
+
 	var reached bool
-	if at.Endpoint, reached = l.published(g, port); !reached {
-		at.Endpoint, _ = l.direct(g, port)
+	if at.Endpoint, reached = l.publishedAddress(c, port); !reached {
+		at.Endpoint, _ = l.directAddress(c, port)
 	}
 	return at
 }

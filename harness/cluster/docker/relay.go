@@ -19,10 +19,10 @@ import (
 // per node, and forwards it with NAT rules in its own namespace. The nodes see the relay's address
 // as the source of all clients.
 type relay struct {
-	id       string
-	address  netip.Addr                // on the nodes' network
-	clients  map[harness.NodeID]string // the published host:port for each node
-	stations []harness.NodeID          // the nodes in port order, starting at relayPort
+	id      string
+	address netip.Addr                // on the nodes' network
+	clients map[harness.NodeID]string // the published host:port for each node
+	nodes   []harness.NodeID          // the nodes in port order, starting at relayPort
 }
 
 const relayPort = 7001 // the relay's port for the first node
@@ -39,72 +39,76 @@ done
 exit 1`
 
 // startRelay makes a relay for the nodes on a network.
-func (p *plan) startRelay(ctx context.Context, nodes []harness.NodeID, on string) (*relay, error) {
-	made := &relay{clients: map[harness.NodeID]string{}, stations: nodes}
-	r := p.toolbox("bridge") // the nodes' network may be internal, and cannot publish ports then
-	r.host.Sysctls = map[string]string{"net.ipv4.ip_forward": "1"}
-	r.config.ExposedPorts, r.host.PortBindings = nat.PortSet{}, nat.PortMap{}
+func (p *podFactory) startRelay(ctx context.Context, nodes []harness.NodeID, networkID string) (*relay, error) {
+	created := &relay{clients: map[harness.NodeID]string{}, nodes: nodes}
+	s := p.toolboxSpec("bridge") // the nodes' network may be internal, and cannot publish ports then
+	s.host.Sysctls = map[string]string{"net.ipv4.ip_forward": "1"}
+	s.config.ExposedPorts, s.host.PortBindings = nat.PortSet{}, nat.PortMap{}
 	for i := range nodes {
-		r.config.ExposedPorts[tcp(relayPort+i)] = struct{}{}
-		r.host.PortBindings[tcp(relayPort+i)] = []nat.PortBinding{{HostIP: p.opts.Bind}}
+		s.config.ExposedPorts[tcpPort(relayPort+i)] = struct{}{}
+		s.host.PortBindings[tcpPort(relayPort+i)] = []nat.PortBinding{{HostIP: p.opts.Bind}}
 	}
+
 	var err error
-	made.id, err = p.create(ctx, peer{node: harness.Clients}, "relay", r)
+	created.id, err = p.createContainer(ctx, peer{node: harness.Clients}, "relay", s)
 	if err != nil {
 		return nil, err
 	}
-	if err := p.run(ctx, made.id); err != nil {
+	if err := p.startContainer(ctx, created.id); err != nil {
 		return nil, fmt.Errorf("relay: %w", err)
 	}
-	here, err := look(ctx, p.cli, made.id)
-	if err == nil && !here.on(on) {
-		err = uninterrupted(ctx, func(ctx context.Context) error {
-			return p.cli.NetworkConnect(ctx, on, made.id, &network.EndpointSettings{})
+
+	inspected, err := inspectContainer(ctx, p.cli, created.id)
+	if err == nil && !inspected.isOnNetwork(networkID) {
+		err = callWithoutCancel(ctx, func(ctx context.Context) error {
+			return p.cli.NetworkConnect(ctx, networkID, created.id, &network.EndpointSettings{})
 		})
 		if err == nil {
-			here, err = look(ctx, p.cli, made.id)
+			inspected, err = inspectContainer(ctx, p.cli, created.id)
 		}
 	}
 	if err != nil {
 		return nil, fmt.Errorf("relay: %w", err)
 	}
-	for _, e := range here.ends {
-		if e.network == on {
-			made.address = e.address
+
+	for _, e := range inspected.endpoints {
+		if e.network == networkID {
+			created.address = e.address
 		}
 	}
+
 	for i, n := range nodes {
-		for _, at := range here.ports[relayPort+i] {
-			made.clients[n] = at.String()
+		for _, at := range inspected.ports[relayPort+i] {
+			created.clients[n] = at.String()
 		}
-		if made.clients[n] == "" || !made.address.IsValid() {
+		if created.clients[n] == "" || !created.address.IsValid() {
 			return nil, errors.New("relay: the engine has not published its ports, " +
 				"or it shares no network with the nodes")
 		}
 	}
-	return made, nil
+	return created, nil
 }
 
-// forward points the relay's ports at the nodes' current addresses.
-func (r *running) forward(ctx context.Context, by *relay, on string) error {
+// updateRelay points the relay's ports at the nodes' current addresses.
+func (r *runningCluster) updateRelay(ctx context.Context, relay *relay, networkID string) error {
 	var rules strings.Builder
-	for i, n := range by.stations {
+	for i, n := range relay.nodes {
 		at := r.pod(n).Location.Load()
 		for _, w := range at.Addresses {
-			if w.Network == on && at.Since != "" {
+			if w.Network == networkID && at.Since != "" {
 				fmt.Fprintf(&rules, "-A CARTWHEEL-RELAY -p tcp -m tcp --dport %d "+
 					"-j DNAT --to-destination %s:%d\n", relayPort+i, w.IP, at.Clients.Port)
 			}
 		}
 	}
-	_, err := execute(ctx, r.cli, by.id, rules.String()+"\n", "bash", "-c", relayScript)
-	return wrap(err, "relay")
+	_, err := execInContainer(ctx, r.cli, relay.id, rules.String()+"\n", "bash", "-c", relayScript)
+	return wrapError(err, "relay")
 }
 
-// through returns a copy of at in which clients reach the node through the relay.
-func (by *relay) through(n harness.NodeID, at *inject.Location) *inject.Location {
+// relayedLocation returns a copy of at in which clients reach the node through the relay.
+func (r *relay) relayedLocation(n harness.NodeID, at *inject.Location) *inject.Location {
 	moved := *at
-	moved.Endpoint = by.clients[n]
-	moved.Clients.Gateways = append([]netip.Addr{by.address}, at.Clients.Gateways...)
+	moved.Endpoint = r.clients[n]
+	moved.Clients.Gateways = append([]netip.Addr{r.address}, at.Clients.Gateways...)
 	return &moved
 }

@@ -25,61 +25,65 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 		return fmt.Errorf("add %s: %w", n, err)
 	}
 	defer unlock(c.lifecycle)
-	r, err := c.started()
+
+	r, err := c.runningState()
 	switch {
 	case err != nil:
-	case !c.opts.joinable():
+	case !c.opts.supportsJoin():
 		err = ErrFixed
 	case r.pod(n) != nil:
 		err = errors.New("a node with that name exists")
 	}
+
 	if err == nil {
-		err = r.add(ctx, n)
+		err = r.addNode(ctx, n)
 	}
 	if err == nil {
 		c.opts.Logger.Info("machine added", "node", n)
 	}
-	return wrap(err, "add %s", n)
+	return wrapError(err, "add %s", n)
 }
 
-func (r *running) add(ctx context.Context, n harness.NodeID) error {
-	self := peer{node: n, address: hostAddress(r.plan.within, r.slot())}
-	if !r.plan.within.Contains(self.address) {
+func (r *runningCluster) addNode(ctx context.Context, n harness.NodeID) error {
+	self := peer{node: n, address: hostAddress(r.factory.subnet, r.freeAddressIndex())}
+	if !r.factory.subnet.Contains(self.address) {
 		return errors.New("the network has no free address")
 	}
-	own := *r.plan
-	own.opts.Image, own.unstarted = r.imageAmong(r.plan.nodes(), n), own.opts.Custom != nil
+
+	own := *r.factory
+	own.opts.Image, own.unstarted = r.imageForJoiningNode(r.factory.nodes(), n), own.opts.Custom != nil
 	own.peers = append(slices.Clone(own.peers), self)
-	p, backend, err := own.start(ctx, self, r.plan.join(self, 0))
+	p, backend, err := own.startPod(ctx, self, r.factory.joinCommand(self, 0))
 	if err == nil && backend != r.backend {
 		err = fmt.Errorf("its packet filter is %s, those of the others are %s", backend, r.backend)
 	}
+
 	if err == nil {
 		r.mu.Lock()
 		r.pods[n], r.added = p, append(r.added, self)
 		r.mu.Unlock()
-		err = r.plan.links.Add(ctx, n, &p.Node) // may start a shaper in the pod
+		err = r.factory.links.Add(ctx, n, &p.Node) // may start a shaper in the pod
 	}
 	if err != nil {
 		// Clean up even if ctx was canceled.
-		alone, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 		defer cancel()
-		err = errors.Join(err, r.plan.links.Remove(alone, n), r.discard(alone, n))
-		r.forget(n)
+		err = errors.Join(err, r.factory.links.Remove(cleanupCtx, n), r.removeNodeObjects(cleanupCtx, n))
+		r.forgetNode(n)
 	}
 	return err
 }
 
-func (r *running) forget(n harness.NodeID) {
+func (r *runningCluster) forgetNode(n harness.NodeID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.pods, n)
 	r.added = slices.DeleteFunc(r.added, func(p peer) bool { return p.node == n })
 }
 
-// slot returns the index of the first unused address. Calls of Add are serialized, so it stays
-// free.
-func (r *running) slot() int {
+// freeAddressIndex returns the index of the first unused address. Calls of Add are serialized, so
+// it stays free.
+func (r *runningCluster) freeAddressIndex() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	used := map[string]bool{}
@@ -87,26 +91,26 @@ func (r *running) slot() int {
 		used[p.IP().String()] = true
 	}
 	for i := 0; ; i++ {
-		if !used[hostAddress(r.plan.within, i).String()] {
+		if !used[hostAddress(r.factory.subnet, i).String()] {
 			return i
 		}
 	}
 }
 
-// join returns the store's arguments for a joining node. The node's name includes how often it was
-// wiped.
-func (p *plan) join(self peer, wiped int) []string {
+// joinCommand returns the store's arguments for a joining node. The node's name includes how often
+// it was wiped.
+func (p *podFactory) joinCommand(self peer, wiped int) []string {
 	if p.opts.Join == nil {
-		return p.command(p.peers[0].node, p.reached()) // it never runs: Enlist replaces it
+		return p.storeCommand(p.peers[0].node, p.peerAddresses()) // it never runs: Enlist replaces it
 	}
 	var seeds []string
-	for n, address := range p.reached() {
+	for n, address := range p.peerAddresses() {
 		if n != self.node {
 			seeds = append(seeds, address)
 		}
 	}
 	slices.Sort(seeds)
-	return p.opts.Join(harness.Life(self.node, wiped), p.reach(self), seeds)
+	return p.opts.Join(harness.Life(self.node, wiped), p.peerAddress(self), seeds)
 }
 
 // Remove removes an added pod, with its containers and volumes.
@@ -118,25 +122,28 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 		return fmt.Errorf("remove %s: %w", n, err)
 	}
 	defer unlock(c.lifecycle)
-	r, err := c.started()
+
+	r, err := c.runningState()
 	if err != nil || r.pod(n) == nil {
-		return wrap(err, "remove %s", n)
+		return wrapError(err, "remove %s", n)
 	}
+
 	var logs bytes.Buffer
-	if c.stampedLogs(ctx, n, &logs) == nil { // an earlier attempt may have removed the container
+	if c.writeTimestampedLogs(ctx, n, &logs) == nil { // an earlier attempt may have removed the container
 		r.removedLogs.Store(n, logs.Bytes())
 	}
-	if err := errors.Join(c.links.Remove(ctx, n), r.discard(ctx, n)); err != nil {
+	if err := errors.Join(c.links.Remove(ctx, n), r.removeNodeObjects(ctx, n)); err != nil {
 		return fmt.Errorf("remove %s: %w", n, err)
 	}
-	r.forget(n)
+
+	r.forgetNode(n)
 	c.opts.Logger.Info("machine removed", "node", n)
 	return nil
 }
 
 // removedLogs returns the saved logs of a removed node.
 func (c *Cluster) removedLogs(n harness.NodeID) ([]byte, bool) {
-	r, err := c.started()
+	r, err := c.runningState()
 	if err != nil || r.pod(n) != nil {
 		return nil, false
 	}
@@ -145,11 +152,11 @@ func (c *Cluster) removedLogs(n harness.NodeID) ([]byte, bool) {
 	return logs, ok
 }
 
-// discard removes all objects that are labeled with the node.
-func (r *running) discard(ctx context.Context, n harness.NodeID) error {
-	of := ours(r.plan.opts.Run)
-	of.Add("label", labelNode+"="+string(n))
-	left, err := list(ctx, r.cli, of)
+// removeNodeObjects removes all objects that are labeled with the node.
+func (r *runningCluster) removeNodeObjects(ctx context.Context, n harness.NodeID) error {
+	filter := runFilter(r.factory.opts.Run)
+	filter.Add("label", labelNode+"="+string(n))
+	left, err := listObjects(ctx, r.cli, filter)
 	if err != nil {
 		return err
 	}
@@ -158,7 +165,7 @@ func (r *running) discard(ctx context.Context, n harness.NodeID) error {
 
 // Spares lists the added machines.
 func (c *Cluster) Spares() []harness.NodeID {
-	r, err := c.started()
+	r, err := c.runningState()
 	if err != nil {
 		return nil
 	}
@@ -173,22 +180,24 @@ func (c *Cluster) Spares() []harness.NodeID {
 
 // Wipe gives a dead node's pod a new volume, and a store container that joins when it is started.
 func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "wipe", n, func(r *running, p *pod) error {
-		if !c.opts.joinable() {
+	return c.withNodeLock(ctx, "wipe", n, func(r *runningCluster, p *pod) error {
+		if !c.opts.supportsJoin() {
 			return ErrFixed
 		}
 		if alive, err := c.Alive(ctx, n); alive || err != nil {
 			return cmp.Or(err, errors.New("it is running: kill it first"))
 		}
+
 		// finish any pending repair before the volume is removed
 		if err := r.repairFile(ctx, p); err != nil {
 			return err
 		}
-		p.wiped++
-		err := r.recreate(ctx, n, p, true, func(b *blueprint) {
-			b.command = r.plan.join(peer{node: n, address: p.IP()}, p.wiped)
-			if b.plan.opts.Image != c.opts.Upgrade {
-				b.plan.opts.Image = r.imageAmong(c.nodes, n)
+
+		p.wipeCount++
+		err := r.recreateContainer(ctx, n, p, true, func(b *storeBlueprint) {
+			b.command = r.factory.joinCommand(peer{node: n, address: p.IP()}, p.wipeCount)
+			if b.factory.opts.Image != c.opts.Upgrade {
+				b.factory.opts.Image = r.imageForJoiningNode(c.nodes, n)
 			}
 		})
 		if err == nil {
@@ -198,13 +207,13 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 	})
 }
 
-// joinable reports whether the options say how a node joins.
-func (o Options) joinable() bool {
+// supportsJoin reports whether the options say how a node joins.
+func (o Options) supportsJoin() bool {
 	return o.Join != nil || o.Custom != nil && o.Custom.Joining != nil
 }
 
 // nodes lists the initial nodes.
-func (p *plan) nodes() (all []harness.NodeID) {
+func (p *podFactory) nodes() (all []harness.NodeID) {
 	for _, m := range p.peers {
 		all = append(all, m.node)
 	}
@@ -212,55 +221,55 @@ func (p *plan) nodes() (all []harness.NodeID) {
 }
 
 // peers lists all machines, with the added ones.
-func (r *running) peers() []peer {
+func (r *runningCluster) peers() []peer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Concat(r.plan.peers, r.added)
+	return slices.Concat(r.factory.peers, r.added)
 }
 
-// reached returns the addresses at which all nodes, including added ones, reach each other.
-func (r *running) reached() map[harness.NodeID]string {
-	all := *r.plan
+// peerAddresses returns the addresses at which all nodes, including added ones, reach each other.
+func (r *runningCluster) peerAddresses() map[harness.NodeID]string {
+	all := *r.factory
 	all.peers = r.peers()
-	return all.reached()
+	return all.peerAddresses()
 }
 
-var _ harness.Resizer = (*customized)(nil)
+var _ harness.Resizer = (*customCluster)(nil)
 
-func (c *customized) Add(ctx context.Context, n harness.NodeID) error {
+func (c *customCluster) Add(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Add(ctx, n)
 }
 
-func (c *customized) Remove(ctx context.Context, n harness.NodeID) error {
+func (c *customCluster) Remove(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Remove(ctx, n)
 }
 
 // Expect lets partitions and packet faults name a node before it is added and after it is removed.
-func (c *customized) Expect(n harness.NodeID) { c.cluster.links.Expect(n) }
+func (c *customCluster) Expect(n harness.NodeID) { c.cluster.links.Expect(n) }
 
-func (c *customized) Spares() []harness.NodeID { return c.cluster.Spares() }
+func (c *customCluster) Spares() []harness.NodeID { return c.cluster.Spares() }
 
-func (c *customized) Wipe(ctx context.Context, n harness.NodeID) error {
+func (c *customCluster) Wipe(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Wipe(ctx, n)
 }
 
 // Enlist recreates a dead node's container, so that it joins the given members when it starts.
-func (c *customized) Enlist(ctx context.Context, n harness.NodeID, members []harness.NodeID) error {
+func (c *customCluster) Enlist(ctx context.Context, n harness.NodeID, members []harness.NodeID) error {
 	o := c.cluster.opts
-	return c.cluster.on(ctx, "enlist", n, func(r *running, p *pod) error {
+	return c.cluster.withNodeLock(ctx, "enlist", n, func(r *runningCluster, p *pod) error {
 		if o.Custom.Joining == nil {
 			return ErrFixed
 		}
-		return r.recreate(ctx, n, p, false, func(b *blueprint) {
+		return r.recreateContainer(ctx, n, p, false, func(b *storeBlueprint) {
 			joining := o.Custom.Joining
-			b.plan.opts.Command, b.plan.opts.Custom = joining.Command, joining.Custom
-			if b.plan.opts.Image != o.Upgrade {
-				b.plan.opts.Image = r.imageAmong(members, n)
+			b.factory.opts.Command, b.factory.opts.Custom = joining.Command, joining.Custom
+			if b.factory.opts.Image != o.Upgrade {
+				b.factory.opts.Image = r.imageForJoiningNode(members, n)
 			}
-			b.plan.peers = slices.DeleteFunc(r.peers(), func(m peer) bool {
+			b.factory.peers = slices.DeleteFunc(r.peers(), func(m peer) bool {
 				return m.node != n && !slices.Contains(members, m.node)
 			})
-			b.command = b.plan.command(n, b.plan.reached())
+			b.command = b.factory.storeCommand(n, b.factory.peerAddresses())
 		})
 	})
 }

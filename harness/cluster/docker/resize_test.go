@@ -7,14 +7,14 @@ import (
 	"cartwheel/harness"
 )
 
-func TestAPartitionFollowsANodeThatComesAndGoes(t *testing.T) {
+func TestPartitionFollowsANodeThatComesAndGoes(t *testing.T) {
 	needEngine(t)
 	o := chatterOptions(t, runName(t))
 	o.Nodes = 1
 	o.Join = func(n harness.NodeID, address string, seeds []string) []string {
 		return o.Command(n, map[harness.NodeID]string{n: address, "n1": seeds[0]})
 	}
-	c, ctx := start(t, o), t.Context()
+	c, ctx := startCluster(t, o), t.Context()
 	cut, open := harness.Link{From: "n2", To: "n1"}, harness.Link{From: "n1", To: "n2"}
 	probe := func(present bool) {
 		t.Helper()
@@ -23,20 +23,22 @@ func TestAPartitionFollowsANodeThatComesAndGoes(t *testing.T) {
 			t.Fatalf("present: %t: got %v, %v", present, got, err)
 		}
 	}
+
 	dropped := func() (bool, string) {
 		got, err := c.Dropped(ctx, "f1")
 		return got[cut] > 0, fmt.Sprint(got, err)
 	}
+
 	c.links.Expect("n2")
-	do(t, c.Cut(ctx, "f1", []harness.Link{cut}))
+	mustSucceed(t, c.Cut(ctx, "f1", []harness.Link{cut}))
 	probe(false)
-	do(t, c.Add(ctx, "n2"))
+	mustSucceed(t, c.Add(ctx, "n2"))
 	probe(true)
 	eventually(t, "packets are dropped", dropped)
-	do(t, c.Remove(ctx, "n2"))
+	mustSucceed(t, c.Remove(ctx, "n2"))
 	probe(false)
 	if kept, got := dropped(); !kept {
 		t.Errorf("the count was lost: %s", got)
 	}
-	do(t, c.Mend(ctx, "f1"))
+	mustSucceed(t, c.Mend(ctx, "f1"))
 }

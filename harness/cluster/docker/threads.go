@@ -34,22 +34,23 @@ const (
 	dumpPolls = 20
 )
 
-// threads implements [monitor.Sources.Threads] for stores in Go or on the JVM. Their images may
+// dumpThreads implements [monitor.Sources.Threads] for stores in Go or on the JVM. Their images may
 // have no shell, so the signal comes from a sidecar in the node's PID namespace.
-func (c *Cluster) threads(ctx context.Context, n harness.NodeID, w io.Writer) error {
-	before, err := c.output(ctx, n)
+func (c *Cluster) dumpThreads(ctx context.Context, n harness.NodeID, w io.Writer) error {
+	before, err := c.nodeOutput(ctx, n)
 	if err != nil {
 		return err
 	}
-	if err := c.quit(ctx, n); err != nil {
+	if err := c.sendQuitSignal(ctx, n); err != nil {
 		return err
 	}
+
 	var dump []byte
 	for range dumpPolls {
 		if !ctxtime.Sleep(ctx, dumpEvery) {
 			return ctx.Err()
 		}
-		log, err := c.output(ctx, n)
+		log, err := c.nodeOutput(ctx, n)
 		if err != nil {
 			return err
 		}
@@ -63,6 +64,7 @@ func (c *Cluster) threads(ctx context.Context, n harness.NodeID, w io.Writer) er
 		}
 		dump = added[start[0]:]
 	}
+
 	if dump == nil {
 		return errors.New("the node printed no dump after the signal")
 	}
@@ -70,36 +72,39 @@ func (c *Cluster) threads(ctx context.Context, n harness.NodeID, w io.Writer) er
 	return err
 }
 
-// output returns all that a node has printed.
-func (c *Cluster) output(ctx context.Context, n harness.NodeID) ([]byte, error) {
+// nodeOutput returns all that a node has printed.
+func (c *Cluster) nodeOutput(ctx context.Context, n harness.NodeID) ([]byte, error) {
 	var log bytes.Buffer
-	err := c.stampedLogs(ctx, n, monitor.Unstamped(&log))
+	err := c.writeTimestampedLogs(ctx, n, monitor.Unstamped(&log))
 	return log.Bytes(), err
 }
 
-// quit runs [quitScript] among the processes of a node.
-func (c *Cluster) quit(ctx context.Context, n harness.NodeID) error {
+// sendQuitSignal runs [quitScript] among the processes of a node.
+func (c *Cluster) sendQuitSignal(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.pod(n)
 	if err != nil {
 		return err
 	}
-	state, err := r.cli.ContainerInspect(ctx, p.store())
+
+	state, err := r.cli.ContainerInspect(ctx, p.storeContainer())
 	if err != nil {
 		return err
 	}
 	if state.HostConfig.PidMode != "" {
 		return errors.New("it shares its processes with others")
 	}
-	sidecar := r.plan.toolbox("none")
-	sidecar.host.PidMode, sidecar.host.Init = pidsOf(p.store()), nil
+
+	sidecar := r.factory.toolboxSpec("none")
+	sidecar.host.PidMode, sidecar.host.Init = pidNamespaceOf(p.storeContainer()), nil
 	sidecar.host.CapAdd = []string{"KILL", "SYS_PTRACE", "DAC_OVERRIDE"} // the store may have any user
-	id, err := r.plan.startAside(ctx, n, "threads", sidecar)
+	id, err := r.factory.startSidecar(ctx, n, "threads", sidecar)
 	if err != nil {
 		return err
 	}
-	defer discard(ctx, r.cli, id)
+	defer removeContainer(ctx, r.cli, id)
+
 	// The script ends with the node's first process, so an error does not mean that it has failed.
-	signaled, err := execute(ctx, r.cli, id, "", "bash", "-c", quitScript)
+	signaled, err := execInContainer(ctx, r.cli, id, "", "bash", "-c", quitScript)
 	if err == nil && signaled == "" {
 		return errors.New("it runs neither a Go program nor a JVM")
 	}

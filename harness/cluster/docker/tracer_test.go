@@ -11,24 +11,26 @@ func TestOnlyAFaultStartsATracerThatSeesAllProcesses(t *testing.T) {
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 1
-	c := start(t, o)
+	c := startCluster(t, o)
 	r, node, err := c.pod("n1")
-	do(t, err)
+	mustSucceed(t, err)
 	powerful := func() (count int) {
-		for _, found := range leftBy(t, o.Run).containers {
-			state, err := r.plan.cli.ContainerInspect(t.Context(), found.id)
-			do(t, err)
+		for _, found := range leftoversOf(t, o.Run).containers {
+			state, err := r.factory.cli.ContainerInspect(t.Context(), found.id)
+			mustSucceed(t, err)
 			if state.HostConfig.PidMode.IsHost() && len(state.HostConfig.CapAdd) > 0 {
 				count++
 			}
 		}
 		return count
 	}
-	do(t, tryTracer(t.Context(), r.plan, c.kernel().shaper, node.store()))
+
+	mustSucceed(t, probeTracer(t.Context(), r.factory, c.kernel().shaperImage, node.storeContainer()))
 	if n := powerful(); n != 0 {
 		t.Errorf("%d such containers before any fault", n)
 	}
-	do(t, c.Aim(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}))
+
+	mustSucceed(t, c.Aim(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}))
 	if n := powerful(); n != 1 {
 		t.Errorf("%d such containers during a fault, want 1", n)
 	}

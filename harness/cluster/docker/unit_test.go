@@ -20,14 +20,13 @@ func TestOptionsReportAllProblemsAtOnce(t *testing.T) {
 	if err == nil {
 		t.Fatal("got no error, want one")
 	}
-	for _, want := range []string{
-		"a b", "65 nodes", "no store image", "port -1",
-		"not an absolute path", "bind",
-	} {
+
+	for _, want := range []string{"a b", "65 nodes", "no store image", "port -1", "not an absolute path", "bind"} {
 		if !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q in it", err, want)
 		}
 	}
+
 	c, err := New(Options{Run: "r", Image: "i", Port: 7000})
 	if err != nil {
 		t.Fatal(err)
@@ -42,6 +41,7 @@ func TestNothingWorksBeforeStart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx := t.Context()
 	_, probed := c.Probe(ctx, nil)
 	_, dropped := c.Dropped(ctx, "f")
@@ -55,6 +55,7 @@ func TestNothingWorksBeforeStart(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", what, err, ErrNotRunning)
 		}
 	}
+
 	if a := c.Address("n1"); a != "" {
 		t.Errorf("address: got %q, want none", a)
 	}
@@ -69,11 +70,13 @@ func TestNoEngineSaysHowToGetOne(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	_, cleaned := Clean(t.Context(), All)
 	_, image := HostImage(t.Context(), "", nil)
 	_, has := HasHostImage(t.Context(), "")
 	reach := Reachable(t.Context())
 	t.Setenv("DOCKER_HOST", "nonsense")
+
 	for what, err := range map[string]error{
 		"start": c.Start(t.Context()), "clean": cleaned, "image": image, "image there": has,
 		"reach": reach, "nonsense": Reachable(t.Context()),
@@ -82,6 +85,7 @@ func TestNoEngineSaysHowToGetOne(t *testing.T) {
 			t.Errorf("%s: got %v, want %v and how to get one", what, err, ErrNoEngine)
 		}
 	}
+
 	r := Examine(t.Context(), "")
 	if r.Usable() || len(r.Checks) != 1 || r.Checks[0].Level != Broken ||
 		r.Checks[0].Remedy == "" || !strings.Contains(r.Checks[0].Detail, "nonsense") {
@@ -90,32 +94,34 @@ func TestNoEngineSaysHowToGetOne(t *testing.T) {
 }
 
 func TestSubnetsAvoidThoseInUse(t *testing.T) {
-	all := candidates("run", nil)
+	all := freeSubnets("run", nil)
 	if len(all) != 256 {
 		t.Fatalf("got %d subnets, want 256", len(all))
 	}
+
 	used := []netip.Prefix{all[0], netip.PrefixFrom(all[1].Addr(), 26)}
-	for _, s := range candidates("run", used) {
+	for _, s := range freeSubnets("run", used) {
 		for _, u := range used {
 			if s.Overlaps(u) {
 				t.Errorf("%s overlaps with %s, which is in use", s, u)
 			}
 		}
 	}
-	if got := candidates("run", used)[0]; got != all[2] {
+
+	if got := freeSubnets("run", used)[0]; got != all[2] {
 		t.Errorf("first choice: got %s, want %s", got, all[2])
 	}
-	if got := candidates("run", []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}); len(got) > 0 {
+	if got := freeSubnets("run", []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}); len(got) > 0 {
 		t.Errorf("got %v, want none: all are in use", got)
 	}
-	if got, want := hostAddress(subnet(4), nodesMax-1).String(), "10.213.4.74"; got != want {
+	if got, want := hostAddress(nthSubnet(4), nodesMax-1).String(), "10.213.4.74"; got != want {
 		t.Errorf("last host: got %s, want %s", got, want)
 	}
 }
 
 // A manually started cluster inherits labels from our images, but must not count as a leftover.
-func TestOursMatchesOnlyObjectsOfRuns(t *testing.T) {
-	run := owner{}.labels("r1")
+func TestRunFilterMatchesOnlyObjectsOfRuns(t *testing.T) {
+	run := ownerProcess{}.labels("r1")
 	byHand := map[string]string{labelOurs: "true", labelImage: "store"}
 	for _, c := range []struct {
 		run    string
@@ -128,13 +134,13 @@ func TestOursMatchesOnlyObjectsOfRuns(t *testing.T) {
 		{"", byHand, false},
 		{"r1", byHand, false},
 	} {
-		if got := ours(c.run).MatchKVList("label", c.labels); got != c.want {
+		if got := runFilter(c.run).MatchKVList("label", c.labels); got != c.want {
 			t.Errorf("run %q, labels %v: got %v, want %v", c.run, c.labels, got, c.want)
 		}
 	}
 }
 
-func TestStale(t *testing.T) {
+func TestOwnerIsStale(t *testing.T) {
 	now := time.Unix(1_000_000, 0)
 	gone := func(path string) (bool, error) {
 		switch path {
@@ -145,6 +151,7 @@ func TestStale(t *testing.T) {
 		}
 		return false, errors.New("cannot tell")
 	}
+
 	for _, test := range []struct {
 		name, machine, lease string
 		age                  time.Duration
@@ -159,45 +166,46 @@ func TestStale(t *testing.T) {
 		{name: "cannot tell, old", machine: "here", lease: "odd", age: 7 * time.Hour, want: true},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			labels := owner{
-				machine: test.machine, lease: test.lease,
-				since: now.Add(-test.age),
-			}.labels("r")
-			if got := ownerOf(labels).stale("here", now, gone); got != test.want {
+			labels := ownerProcess{machine: test.machine, lease: test.lease, since: now.Add(-test.age)}.labels("r")
+			if got := ownerOf(labels).isStale("here", now, gone); got != test.want {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
 		})
 	}
-	if !ownerOf(nil).stale("here", now.Add(abandonedAfter), gone) {
+
+	if !ownerOf(nil).isStale("here", now.Add(abandonedAfter), gone) {
 		t.Error("objects without an owner must be stale")
 	}
 }
 
 func TestLease(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	a, err := acquire("x")
+	a, err := acquireLease("x")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := acquire("x"); !errors.Is(err, errHeld) {
-		t.Errorf("held lease: got %v, want %v", err, errHeld)
+	if _, err := acquireLease("x"); !errors.Is(err, errLeaseHeld) {
+		t.Errorf("held lease: got %v, want %v", err, errLeaseHeld)
 	}
-	if gone, err := holderGone(a.path); gone || err != nil {
+	if gone, err := isLeaseHolderGone(a.path); gone || err != nil {
 		t.Errorf("holder is gone: got %v, %v; want it alive", gone, err)
 	}
+
 	soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 	defer cancel()
-	if _, err := await(soon, "x"); !errors.Is(err, errHeld) ||
-		!errors.Is(err, context.DeadlineExceeded) {
+
+	if _, err := awaitLease(soon, "x"); !errors.Is(err, errLeaseHeld) || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("await: got %v, want both reasons", err)
 	}
+
 	path := a.path
 	a.release()
 	a.release()
-	if gone, err := holderGone(path); !gone || err != nil {
+	if gone, err := isLeaseHolderGone(path); !gone || err != nil {
 		t.Errorf("holder is gone: got %v, %v; want gone", gone, err)
 	}
-	b, err := await(t.Context(), "x")
+
+	b, err := awaitLease(t.Context(), "x")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -210,7 +218,7 @@ func TestHelperHoldsALease(t *testing.T) {
 	if name == "" {
 		t.Skip("runs as a child of TestKillReleasesALease")
 	}
-	l, err := acquire(name)
+	l, err := acquireLease(name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,12 +229,12 @@ func TestHelperHoldsALease(t *testing.T) {
 
 func TestKillReleasesALease(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperHoldsALease$",
-		"-test.v")
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperHoldsALease$", "-test.v")
 	child.Env = append(os.Environ(), "CARTWHEEL_TEST_LEASE=x")
 	if _, err := child.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := child.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -234,65 +242,71 @@ func TestKillReleasesALease(t *testing.T) {
 	if err := child.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	lines := bufio.NewScanner(out)
 	for lines.Scan() && lines.Text() != "holding" {
 	}
+
 	path := filepath.Join(leaseDir(), "x.lock")
-	if gone, err := holderGone(path); gone || err != nil {
+	if gone, err := isLeaseHolderGone(path); gone || err != nil {
 		t.Errorf("before the kill: holder is gone: got %v, %v; want it alive", gone, err)
 	}
 	if err := child.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
+
 	_ = child.Wait() // the error only reports the kill
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("the killed process tidied up, so this test shows nothing: %v", err)
 	}
-	if gone, err := holderGone(path); !gone || err != nil {
+	if gone, err := isLeaseHolderGone(path); !gone || err != nil {
 		t.Errorf("after the kill: holder is gone: got %v, %v; want gone", gone, err)
 	}
+
 	dropLease(path)
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the killed process's file: got %v, want it removed", err)
 	}
-	l, err := acquire("x")
+
+	l, err := acquireLease("x")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.release()
+
 	dropLease(path)
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("a held lease's file was removed: %v", err)
 	}
 }
 
-func TestFollowTakesNoRepeatedStateForProgress(t *testing.T) {
+func TestProgressStreamIgnoresRepeatedStates(t *testing.T) {
 	const stalled = `{"id":"a","status":"Downloading","progressDetail":{"current":1}}
 		{"id":"b","status":"Waiting"}`
 	report := stalled + stalled + `{"id":"a","status":"Downloading","progressDetail":{"current":2}}`
 	advances := 0
-	if err := follow(strings.NewReader(report), func() { advances++ }); err != nil || advances != 3 {
+	if err := readProgressStream(strings.NewReader(report), func() { advances++ }); err != nil || advances != 3 {
 		t.Errorf("got %d advances and %v, want 3", advances, err)
 	}
 }
 
-func TestFollowFindsTheErrorInAProgressReport(t *testing.T) {
+func TestProgressStreamReturnsReportedError(t *testing.T) {
 	for _, last := range []string{
 		`{"error":"exit status 1"}`,
 		`{"errorDetail":{"code":1,"message":"exit status 1"}}`,
 		`{"errorDetail":{"message":"exit status 1"},"error":"exit status 1"}`,
 	} {
 		report := `{"status":"Pulling from library/debian"}{"stream":"Step 1/2\n"}{"stream":"boom\n"}` + last
-		err := follow(strings.NewReader(report), nil)
-		if err == nil || !strings.Contains(err.Error(), "exit status 1") ||
-			!strings.Contains(err.Error(), "boom") {
+		err := readProgressStream(strings.NewReader(report), nil)
+		if err == nil || !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(err.Error(), "boom") {
 			t.Errorf("%s: got %v, want the error and what came before it", last, err)
 		}
 	}
-	if err := follow(strings.NewReader(`{"stream":"Successfully built"}`), nil); err != nil {
+
+	if err := readProgressStream(strings.NewReader(`{"stream":"Successfully built"}`), nil); err != nil {
 		t.Errorf("got %v, want no error", err)
 	}
-	if err := follow(strings.NewReader(`{"stream":`), nil); err == nil {
+	if err := readProgressStream(strings.NewReader(`{"stream":`), nil); err == nil {
 		t.Error("a torn report: got no error, want one")
 	}
 }
@@ -304,14 +318,14 @@ func TestDigestDependsOnPartBoundaries(t *testing.T) {
 }
 
 func TestCheckoutIsFoundFromInside(t *testing.T) {
-	root, err := checkout("")
+	root, err := findCheckoutRoot("")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if _, err := os.Stat(filepath.Join(root, "docker", "store.Dockerfile")); err != nil {
 		t.Error(err)
 	}
-	if _, err := checkout(t.TempDir()); err == nil {
+	if _, err := findCheckoutRoot(t.TempDir()); err == nil {
 		t.Error("outside of a checkout: got no error, want one")
 	}
 }

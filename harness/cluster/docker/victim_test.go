@@ -22,21 +22,23 @@ func TestHelperStartsAClusterAndWaits(t *testing.T) {
 	if run == "" {
 		t.Skip("runs as a child of TestKilledRunsAreCleanedUp")
 	}
+
 	o := quietOptions(t, run)
 	o.Nodes = 2
 	fmt.Println("victim begins")
-	c := start(t, o)
+	c := startCluster(t, o)
 	fmt.Println("victim is ready")
 	if os.Getenv("CARTWHEEL_TEST_BUSY") == "" {
 		_, _ = io.Copy(io.Discard, os.Stdin) // until killed
 	}
+
 	for { // one fault after the other, until killed
-		disturb(t, c)
+		injectEveryFault(t, c)
 	}
 }
 
-// disturb injects and heals a fault of every kind.
-func disturb(t *testing.T, c *Cluster) {
+// injectEveryFault injects and heals a fault of every kind.
+func injectEveryFault(t *testing.T, c *Cluster) {
 	t.Helper()
 	ctx, n, all := t.Context(), c.Nodes()[0], clustertest.AllLinks(c.Nodes())
 	for _, step := range []func() error{
@@ -61,20 +63,20 @@ func disturb(t *testing.T, c *Cluster) {
 	}
 }
 
-// A victim is a process that runs a cluster, to be killed.
-type victim struct {
+// A killableRun is a process that runs a cluster, to be killed.
+type killableRun struct {
 	cmd   *exec.Cmd
 	lines *bufio.Scanner
 }
 
-func newVictim(t *testing.T, run string, env ...string) victim {
+func startKillableRun(t *testing.T, run string, env ...string) killableRun {
 	t.Helper()
-	child := exec.CommandContext(t.Context(), os.Args[0],
-		"-test.run=^TestHelperStartsAClusterAndWaits$", "-test.v")
+	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestHelperStartsAClusterAndWaits$", "-test.v")
 	child.Env = append(append(os.Environ(), "CARTWHEEL_TEST_VICTIM="+run), env...)
 	if _, err := child.StdinPipe(); err != nil {
 		t.Fatal(err)
 	}
+
 	out, err := child.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -82,29 +84,29 @@ func newVictim(t *testing.T, run string, env ...string) victim {
 	if err := child.Start(); err != nil {
 		t.Fatal(err)
 	}
-	return victim{child, bufio.NewScanner(out)}
+	return killableRun{child, bufio.NewScanner(out)}
 }
 
-// await reads the victim's output until a line contains words.
-func (v victim) await(t *testing.T, words string) {
+// awaitOutput reads the run's output until a line contains words.
+func (r killableRun) awaitOutput(t *testing.T, words string) {
 	t.Helper()
-	var said []string
-	for v.lines.Scan() {
-		if said = append(said, v.lines.Text()); strings.Contains(v.lines.Text(), words) {
+	var output []string
+	for r.lines.Scan() {
+		if output = append(output, r.lines.Text()); strings.Contains(r.lines.Text(), words) {
 			return
 		}
 	}
-	_ = v.cmd.Wait()
-	t.Fatalf("the victim did not say %q but:\n%s", words, strings.Join(said, "\n"))
+	_ = r.cmd.Wait()
+	t.Fatalf("the victim did not say %q but:\n%s", words, strings.Join(output, "\n"))
 }
 
 // kill sends SIGKILL and waits for the process.
-func (v victim) kill(t *testing.T) {
+func (r killableRun) kill(t *testing.T) {
 	t.Helper()
-	if err := v.cmd.Process.Kill(); err != nil {
+	if err := r.cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_ = v.cmd.Wait() // the error only reports the kill
+	_ = r.cmd.Wait() // the error only reports the kill
 }
 
 func TestKilledRunsAreCleanedUp(t *testing.T) {
@@ -112,15 +114,14 @@ func TestKilledRunsAreCleanedUp(t *testing.T) {
 	run := runName(t)
 	live := quietOptions(t, run+"-live")
 	live.Nodes = 1
-	survivor := start(t, live)
+	survivor := startCluster(t, live)
 
-	child := newVictim(t, run)
-	child.await(t, "victim is ready")
+	child := startKillableRun(t, run)
+	child.awaitOutput(t, "victim is ready")
 	if _, err := Clean(t.Context(), Stale); err != nil {
 		t.Fatal(err)
 	}
-	if left := leftBy(t, run); len(left.containers) != 4 || len(left.networks) != 1 ||
-		len(left.volumes) != 2 {
+	if left := leftoversOf(t, run); len(left.containers) != 4 || len(left.networks) != 1 || len(left.volumes) != 2 {
 		t.Errorf("before the kill: got %+v, want 4 containers, 1 network, 2 volumes: "+
 			"a live run was cleaned away", left)
 	}
@@ -129,45 +130,46 @@ func TestKilledRunsAreCleanedUp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if left := leftBy(t, run); !left.empty() {
+	if left := leftoversOf(t, run); !left.isEmpty() {
 		t.Errorf("left behind: %+v", left)
 	}
 	if done.Runs < 1 || done.Containers < 4 {
 		t.Errorf("got %+v, want at least the killed run's 4 containers", done)
 	}
-	reach(t, survivor.Address("n1")) // the live run is unaffected
+	awaitResponse(t, survivor.Address("n1")) // the live run is unaffected
 }
 
-// A bystander is a cluster with one blocked link that keeps running while other runs are killed.
-type bystander struct {
+// A bystanderCluster is a cluster with one blocked link that keeps running while other runs are
+// killed.
+type bystanderCluster struct {
 	cluster *Cluster
 	cut     harness.Link
 	has     inventory
 }
 
-func newBystander(t *testing.T) bystander {
+func newBystander(t *testing.T) bystanderCluster {
 	t.Helper()
 	o := quietOptions(t, runName(t)+"-live")
 	o.Nodes = 2
-	b := bystander{cluster: start(t, o), cut: harness.Link{From: "n1", To: "n2"}}
+	b := bystanderCluster{cluster: startCluster(t, o), cut: harness.Link{From: "n1", To: "n2"}}
 	if err := b.cluster.Cut(t.Context(), "f1", []harness.Link{b.cut}); err != nil {
 		t.Fatal(err)
 	}
-	b.has = leftBy(t, o.Run)
+	b.has = leftoversOf(t, o.Run)
 	return b
 }
 
-// unharmed checks that the bystander still has its objects, serves, and blocks only its one link.
-func (b bystander) unharmed(t *testing.T) {
+// checkUnharmed checks that the bystander still has its objects, serves, and blocks only its one
+// link.
+func (b bystanderCluster) checkUnharmed(t *testing.T) {
 	t.Helper()
-	if now := leftBy(t, b.cluster.opts.Run); len(now.containers) != len(b.has.containers) ||
+	if now := leftoversOf(t, b.cluster.opts.Run); len(now.containers) != len(b.has.containers) ||
 		len(now.volumes) != len(b.has.volumes) || len(now.networks) != 1 {
 		t.Errorf("the live run has %+v, had %+v", now, b.has)
 	}
-	reach(t, b.cluster.Address("n1"))
+	awaitResponse(t, b.cluster.Address("n1"))
 	back := harness.Link{From: b.cut.To, To: b.cut.From}
-	if got, err := b.cluster.Probe(t.Context(), []harness.Link{b.cut, back}); err != nil ||
-		got[b.cut] || !got[back] {
+	if got, err := b.cluster.Probe(t.Context(), []harness.Link{b.cut, back}); err != nil || got[b.cut] || !got[back] {
 		t.Errorf("the live run's cut: got %v, %v; want %v closed alone", got, err, b.cut)
 	}
 }
@@ -179,35 +181,38 @@ func TestCleanRemovesRunsKilledAtRandomTimes(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: starts and kills many runs")
 	}
+
 	t.Parallel() // can overlap with the other kill test: clean removes any dead run's objects
 	beside := newBystander(t)
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
+
 	r := rand.New(rand.NewPCG(seed, 0))
 	for i := range 6 {
 		run := fmt.Sprintf("%s-%d", runName(t), i)
-		v := newVictim(t, run, "CARTWHEEL_TEST_BUSY=1")
-		v.await(t, "victim begins")
+		k := startKillableRun(t, run, "CARTWHEEL_TEST_BUSY=1")
+		k.awaitOutput(t, "victim begins")
 		most := time.Second // kill it during start-up
 		if i%2 == 1 {
-			v.await(t, "victim is ready")
+			k.awaitOutput(t, "victim is ready")
 			most = 3 * time.Second // kill it during its faults
 		}
+
 		moment := time.Duration(r.Int64N(int64(most)))
 		ctxtime.Sleep(t.Context(), moment)
-		v.kill(t)
-		before := leftBy(t, run)
+		k.kill(t)
+		before := leftoversOf(t, run)
+
 		// The engine may still be creating an object that the first clean does not see.
-		eventually(t, fmt.Sprintf("run %d, killed after %s, leaves nothing", i, moment),
-			func() (bool, string) {
-				if _, err := Clean(t.Context(), Stale); err != nil {
-					t.Fatal(err)
-				}
-				left := leftBy(t, run)
-				return left.empty(), fmt.Sprintf("%+v", left)
-			})
-		t.Logf("killed after %s: %d containers, %d networks, %d volumes were left", moment,
-			len(before.containers), len(before.networks), len(before.volumes))
+		eventually(t, fmt.Sprintf("run %d, killed after %s, leaves nothing", i, moment), func() (bool, string) {
+			if _, err := Clean(t.Context(), Stale); err != nil {
+				t.Fatal(err)
+			}
+			left := leftoversOf(t, run)
+			return left.isEmpty(), fmt.Sprintf("%+v", left)
+		})
+		t.Logf("killed after %s: %d containers, %d networks, %d volumes were left",
+			moment, len(before.containers), len(before.networks), len(before.volumes))
 	}
-	beside.unharmed(t)
+	beside.checkUnharmed(t)
 }
