@@ -13,8 +13,8 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-// folder returns a directory with a compose file, and further files that contain "{}".
-func folder(t *testing.T, text string, others ...string) []string {
+// composeFolder returns a directory with a compose file, and further files that contain "{}".
+func composeFolder(t *testing.T, text string, others ...string) []string {
 	t.Helper()
 	dir, files := t.TempDir(), fstest.MapFS{"compose.yaml": {Data: []byte(text)}}
 	for _, name := range others {
@@ -26,9 +26,9 @@ func folder(t *testing.T, text string, others ...string) []string {
 	return []string{dir}
 }
 
-func copyOf(t *testing.T, text string, o Options) (*File, *docker.Project, error) {
+func loadPrivateCopy(t *testing.T, text string, o Options) (*File, *docker.Project, error) {
 	t.Helper()
-	o.Files = folder(t, text, "profile.json")
+	o.Files = composeFolder(t, text, "profile.json")
 	f, err := Load(t.Context(), o)
 	if err != nil {
 		return nil, nil, err
@@ -71,7 +71,7 @@ func TestRolesAndRefusals(t *testing.T) {
 		{"unset variable", "services: {a: {image: 's${NOT_SET_}', expose: [1]}}", Options{}, "NOT_SET_ is not set"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			_, p, err := copyOf(t, c.text, c.opts)
+			_, p, err := loadPrivateCopy(t, c.text, c.opts)
 			got := fmt.Sprint(err)
 			if err == nil {
 				got = strings.Join(p.Notes, "; ")
@@ -84,7 +84,7 @@ func TestRolesAndRefusals(t *testing.T) {
 }
 
 func TestFieldsMeanWhatTheyDoInCompose(t *testing.T) {
-	f, p, err := copyOf(t, `
+	f, p, err := loadPrivateCopy(t, `
 services:
   a:
     image: s
@@ -99,27 +99,29 @@ configs: {c: {content: x}}`, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a := p.Services[0]
 	got := fmt.Sprintln(a.Restart, a.Platform, a.Host.SecurityOpt, a.Network.ExtraHosts,
 		a.Copies[0].Mode, a.Copies[0].UID)
 	if want := "true linux/arm64 [seccomp={}] [] -rwxr-xr-x 999\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+
 	policy, err := pullPolicy(f.project.Services["a"])
 	if policy != (docker.PullPolicy{MaxAge: 24 * time.Hour, Platform: "linux/arm64"}) {
-		t.Errorf("got %+v, %v", policy, err)
+		t.Errorf("got %+v, %v; want a maximum age of 24h on linux/arm64", policy, err)
 	}
 }
 
 func TestOtherFilesThatComposeWouldRead(t *testing.T) {
 	const text = "services: {a: {image: s, expose: [1]}}"
-	file := filepath.Join(folder(t, text, "compose.override.yaml")[0], "compose.yaml")
-	got := described(t, Options{Files: []string{file}}, nil)
+	file := filepath.Join(composeFolder(t, text, "compose.override.yaml")[0], "compose.yaml")
+	got := notesAfterTrial(t, Options{Files: []string{file}}, nil)
 	if !strings.Contains(got, "compose.override.yaml is not used") {
 		t.Errorf("got %q, want a note about the override", got)
 	}
 	t.Setenv("COMPOSE_FILE", "compose.yaml:"+file)
-	got = described(t, Options{Files: folder(t, "services: {a: {scale: 2}}")}, nil)
+	got = notesAfterTrial(t, Options{Files: composeFolder(t, "services: {a: {scale: 2}}")}, nil)
 	if !strings.Contains(got, "a-2 is n2") {
 		t.Errorf("got %q, want both files merged", got)
 	}
@@ -127,13 +129,14 @@ func TestOtherFilesThatComposeWouldRead(t *testing.T) {
 
 func TestNothingOfTheUsersIsMounted(t *testing.T) {
 	t.Setenv("DB_PASSWORD", "hunter2")
-	f, p, err := copyOf(t, `
+	f, p, err := loadPrivateCopy(t, `
 services:
   a: {image: s, expose: [1], command: "${DB_PASSWORD}", volumes: ["live:/data", ".:/app"]}
 volumes: {live: {external: true}}`, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	a := p.Services[0]
 	if len(a.Host.Binds)+len(a.Host.Mounts) > 0 || strings.Contains(fmt.Sprint(a.Volumes), "live") ||
 		a.Data != "/data" || len(a.Copies) != 1 || a.Copies[0].Target != "/app" {

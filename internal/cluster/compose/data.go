@@ -27,22 +27,23 @@ var (
 		`sql|cql)$|(config|settings|peers)[^/]*$`)
 )
 
-// A candidate is a mount that may hold a node's data.
-type candidate struct {
+// A dataMountCandidate is a mount that may hold a node's data.
+type dataMountCandidate struct {
 	source, target string
-	filled         bool     // it is a bind mount with files, perhaps of an earlier start
+	hasFiles       bool     // it is a bind mount with files, perhaps of an earlier start
 	configs        []string // those of them that look like configuration, as paths in the container
 }
 
 // filesMax limits how many entries of a bind mount are looked at.
 const filesMax = 500
 
-// inspect looks at the source of a bind mount. It reports false if that is no place for data.
-func (c *candidate) inspect() (possible bool) {
+// inspectSource looks at the source of a bind mount. It reports false if that is no place for data.
+func (c *dataMountCandidate) inspectSource() (possible bool) {
 	if info, err := os.Stat(c.source); err != nil || !info.IsDir() {
 		return err != nil
 	}
 	entries, files, programs := 0, 0, false
+
 	// The callback returns no errors: what cannot be read is most likely a container's old data.
 	_ = fs.WalkDir(os.DirFS(c.source), ".", func(name string, d fs.DirEntry, err error) error {
 		switch entries++; {
@@ -54,18 +55,19 @@ func (c *candidate) inspect() (possible bool) {
 		default:
 			files++
 			programs = programFile.MatchString(name) ||
-				d.Type().IsRegular() && executable(filepath.Join(c.source, name))
+				d.Type().IsRegular() && isExecutableFile(filepath.Join(c.source, name))
 			if configFile.MatchString(name) {
 				c.configs = append(c.configs, path.Join(c.target, name))
 			}
 		}
 		return nil
 	})
-	c.filled = files > 0
-	return !programs && (!c.filled || files > len(c.configs) || dataName.MatchString(c.target))
+
+	c.hasFiles = files > 0
+	return !programs && (!c.hasFiles || files > len(c.configs) || dataName.MatchString(c.target))
 }
 
-func executable(name string) bool {
+func isExecutableFile(name string) bool {
 	file, err := os.Open(name)
 	if err != nil {
 		return false
@@ -76,24 +78,23 @@ func executable(name string) bool {
 	return err == nil && (string(magic[:]) == "\x7fELF" || string(magic[:3]) == "#!/")
 }
 
-// candidates lists the mounts of a service that may hold its data.
-func (f *File) candidates(s types.ServiceConfig) (all []candidate) {
+// dataMountCandidates lists the mounts of a service that may hold its data.
+func (f *File) dataMountCandidates(s types.ServiceConfig) (all []dataMountCandidate) {
 	for _, v := range s.Volumes {
-		c := candidate{source: v.Source, target: path.Clean(v.Target)}
-		nodes, others := f.users(v.Source)
+		c := dataMountCandidate{source: v.Source, target: path.Clean(v.Target)}
+		nodes, others := f.countMountUsers(v.Source)
 		switch {
-		case v.ReadOnly || otherName.MatchString(c.target) || f.needed[v.Source]:
+		case v.ReadOnly || otherName.MatchString(c.target) || f.neededMounts[v.Source]:
 		case nodes > 1 && others > 0 && !dataName.MatchString(c.target): // for exchanging files
-		case v.Type == "volume",
-			v.Type == "bind" && !below(f.project.WorkingDir, v.Source) && c.inspect():
+		case v.Type == "volume", v.Type == "bind" && !isInDir(f.project.WorkingDir, v.Source) && c.inspectSource():
 			all = append(all, c)
 		}
 	}
 	return all
 }
 
-// users counts the containers that mount a named volume or a path of this machine.
-func (f *File) users(source string) (nodes, others int) {
+// countMountUsers counts the containers that mount a named volume or a path of this machine.
+func (f *File) countMountUsers(source string) (nodes, others int) {
 	mounts := func(v types.ServiceVolumeConfig) bool { return source != "" && v.Source == source }
 	for name, s := range f.project.Services {
 		switch {
@@ -107,15 +108,15 @@ func (f *File) users(source string) (nodes, others int) {
 	return nodes, others
 }
 
-func targets(all []candidate) (dirs []string) {
+func mountTargets(all []dataMountCandidate) (dirs []string) {
 	for _, c := range all {
 		dirs = append(dirs, c.target)
 	}
 	return dirs
 }
 
-// written lists the files that a node wrote in the trial, and that may be data.
-func (f *File) written(s types.ServiceConfig) []string {
+// writtenFiles lists the files that a node wrote in the trial, and that may be data.
+func (f *File) writtenFiles(s types.ServiceConfig) []string {
 	seen, _ := f.observation(s)
 	return slices.DeleteFunc(slices.Clone(seen.Written), func(name string) bool {
 		return scratchFile.MatchString(name) || otherName.MatchString(path.Dir(name))
@@ -124,24 +125,25 @@ func (f *File) written(s types.ServiceConfig) []string {
 
 // dataDirs returns those candidates that a node wrote in the trial. Many stores write nothing
 // before the first request, so otherwise it returns those for which the file speaks.
-func (f *File) dataDirs(s types.ServiceConfig, all []candidate) (dirs []string) {
-	written, best := f.written(s), 1
+func (f *File) dataDirs(s types.ServiceConfig, all []dataMountCandidate) (dirs []string) {
+	written, best := f.writtenFiles(s), 1
 	for _, c := range all {
 		named, evidence := dataName.MatchString(c.target), 0
 		switch {
 		case !named && slices.ContainsFunc(c.configs, func(name string) bool {
 			return !slices.Contains(written, name)
 		}): // without that file the node may start, but not as its author meant
-		case slices.ContainsFunc(written, func(name string) bool { return below(name, c.target) }):
+		case slices.ContainsFunc(written, func(name string) bool { return isInDir(name, c.target) }):
 			evidence = 4
 		case named:
 			evidence = 3
-		case c.filled && len(written) > 0:
-		case mentions(s, c.target) || s.WorkingDir == c.target:
+		case c.hasFiles && len(written) > 0:
+		case configMentions(s, c.target) || s.WorkingDir == c.target:
 			evidence = 2
-		case !c.filled && len(written) == 0:
+		case !c.hasFiles && len(written) == 0:
 			evidence = 1
 		}
+
 		if evidence > best {
 			dirs, best = nil, evidence
 		}
@@ -152,17 +154,18 @@ func (f *File) dataDirs(s types.ServiceConfig, all []candidate) (dirs []string) 
 	return dirs
 }
 
-// data returns a node's data directory.
-func (f *File) data(s types.ServiceConfig, image container.Config) (string, error) {
-	own := f.candidates(s)
+// dataDirectory returns a node's data directory.
+func (f *File) dataDirectory(s types.ServiceConfig, image container.Config) (string, error) {
+	own := f.dataMountCandidates(s)
 	if f.opts.Data != "" { // as for ports
-		given, first := path.Clean(f.opts.Data), f.candidates(f.project.Services[f.nodes[0]])
-		if i := slices.Index(targets(first), given); i >= 0 && len(own) == len(first) &&
-			!slices.Contains(targets(own), given) {
+		given, first := path.Clean(f.opts.Data), f.dataMountCandidates(f.project.Services[f.nodes[0]])
+		if i := slices.Index(mountTargets(first), given); i >= 0 && len(own) == len(first) &&
+			!slices.Contains(mountTargets(own), given) {
 			return own[i].target, nil
 		}
 		return given, nil
 	}
+
 	dirs := f.dataDirs(s, own)
 	if len(dirs) == 0 {
 		own = nil
@@ -170,39 +173,42 @@ func (f *File) data(s types.ServiceConfig, image container.Config) (string, erro
 			dir = path.Clean(dir)
 			mounted := func(v types.ServiceVolumeConfig) bool { return v.Target == dir }
 			if !otherName.MatchString(dir) && !slices.ContainsFunc(s.Volumes, mounted) {
-				own = append(own, candidate{target: dir})
+				own = append(own, dataMountCandidate{target: dir})
 			}
 		}
 		dirs = f.dataDirs(s, own)
 	}
+
 	if len(dirs) == 1 {
 		return dirs[0], nil
 	}
+
 	why := fmt.Sprintf("has several volumes that may hold its data %v", dirs)
 	if len(dirs) == 0 {
 		why = "has no volume that holds only its data"
 	}
-	if written := f.written(s); len(written) > 0 {
+	if written := f.writtenFiles(s); len(written) > 0 {
 		why += ", and at its start wrote " + strings.Join(written[:min(3, len(written))], ", ")
 	}
 	return "", fmt.Errorf("service %s %s: name its data directory with --data", s.Name, why)
 }
 
-// emptied lists the mounts of a node that start without the contents of their sources. A trial
-// empties all candidates, so that its result does not depend on what earlier starts have left.
-func (f *File) emptied(s types.ServiceConfig, trial bool) []string {
+// mountsToEmpty lists the mounts of a node that start without the contents of their sources. A
+// trial empties all candidates, so that its result does not depend on what earlier starts have
+// left.
+func (f *File) mountsToEmpty(s types.ServiceConfig, trial bool) []string {
 	switch {
 	case f.opts.Data != "":
 		return nil
 	case trial:
-		return targets(f.candidates(s))
+		return mountTargets(f.dataMountCandidates(s))
 	}
-	return f.dataDirs(s, f.candidates(s))
+	return f.dataDirs(s, f.dataMountCandidates(s))
 }
 
 // dataNote says where a node keeps its data.
 func (f *File) dataNote(s types.ServiceConfig, dir string) string {
-	switch written := f.written(s); {
+	switch written := f.writtenFiles(s); {
 	case dir != "":
 		return "data in " + dir
 	case len(f.roles) == 0:
@@ -215,10 +221,10 @@ func (f *File) dataNote(s types.ServiceConfig, dir string) string {
 
 // contentsNote says what becomes of files that may be old data.
 func (f *File) contentsNote(s types.ServiceConfig, emptied []string) (note string) {
-	for _, c := range f.candidates(s) {
+	for _, c := range f.dataMountCandidates(s) {
 		switch {
-		case !c.filled:
-		case slices.ContainsFunc(emptied, func(dir string) bool { return below(c.target, dir) }):
+		case !c.hasFiles:
+		case slices.ContainsFunc(emptied, func(dir string) bool { return isInDir(c.target, dir) }):
 			note += "; " + c.target + " starts empty"
 		default:
 			note += "; " + c.target + " is copied with its files (--data would empty it)"

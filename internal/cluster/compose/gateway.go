@@ -27,7 +27,7 @@ func (f *File) gatewayPort() int {
 	var published []int
 	for _, name := range f.nodes {
 		if s := f.project.Services[name]; len(s.Ports) > 0 {
-			published = append(published, ports(s)...)
+			published = append(published, servicePorts(s)...)
 		}
 	}
 	if published = slices.Compact(published); len(published) == 1 {
@@ -52,19 +52,20 @@ func (f *File) hasBackends(images map[string]container.Config) bool {
 	gateways := f.gateways()
 	return len(gateways) > 0 && slices.ContainsFunc(f.nodes, func(name string) bool {
 		return !layout.HasSibling(name, gateways) &&
-			f.isBehind(f.project.Services[name], f.project.Services[gateways[0]], images[name])
+			f.isBehindGateway(f.project.Services[name], f.project.Services[gateways[0]], images[name])
 	})
 }
 
-// isBehind reports whether a node that lacks the gateway's port serves no clients on another port.
-func (f *File) isBehind(s, gateway types.ServiceConfig, image container.Config) bool {
+// isBehindGateway reports whether a node that lacks the gateway's port serves no clients on another
+// port.
+func (f *File) isBehindGateway(s, gateway types.ServiceConfig, image container.Config) bool {
 	sameGroup := slices.Contains(f.nodes, gateway.Name)
 	if sameGroup && len(s.Ports) == 0 && len(gateway.Ports) > 0 &&
-		len(f.candidates(s)) > 0 && len(f.candidates(gateway)) == 0 {
+		len(f.dataMountCandidates(s)) > 0 && len(f.dataMountCandidates(gateway)) == 0 {
 		return true // only the gateway is published, and only the node has a volume
 	}
 
-	port, err := f.port(s, image)
+	port, err := f.clientPort(s, image)
 	seen, observed := f.observation(s)
 	switch {
 	case err != nil || slices.Contains(append(declaredPorts(s), seen.Ports...), port):
@@ -111,12 +112,13 @@ func reliesOn(s, other types.ServiceConfig) bool {
 	})
 }
 
-// dataOutside returns the services beside the nodes that hold data, unless a node holds data too.
-func (f *File) dataOutside(beside []string, images map[string]container.Config) []string {
+// otherServicesWithData returns the services beside the nodes that hold data, unless a node holds
+// data too.
+func (f *File) otherServicesWithData(beside []string, images map[string]container.Config) []string {
 	inferring := *f
 	inferring.opts.Data = ""
 	holders := slices.DeleteFunc(slices.Compact(beside), func(name string) bool {
-		dir, _ := inferring.data(f.project.Services[name], images[name])
+		dir, _ := inferring.dataDirectory(f.project.Services[name], images[name])
 		return dir == ""
 	})
 
@@ -128,7 +130,7 @@ func (f *File) dataOutside(beside []string, images map[string]container.Config) 
 			other := f.project.Services[holder]
 			return f.imageKey(other) == f.imageKey(s) && reliesOn(s, other) && !layout.HasSibling(holder, f.nodes)
 		})
-		if dir != "" && !inherited || len(f.dataDirs(s, f.candidates(s))) > 1 {
+		if dir != "" && !inherited || len(f.dataDirs(s, f.dataMountCandidates(s))) > 1 {
 			return nil
 		}
 	}

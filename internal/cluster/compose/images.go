@@ -26,10 +26,12 @@ func (f *File) dockerfile(s types.ServiceConfig) *docker.Dockerfile {
 	if b == nil {
 		return nil
 	}
+
 	d := &docker.Dockerfile{Context: b.Context, File: b.Dockerfile, Inline: b.DockerfileInline}
 	if filepath.IsAbs(d.Context) && !filepath.IsAbs(d.File) {
 		d.File = filepath.Join(d.Context, d.File)
 	}
+
 	for flag, values := range map[string][]string{
 		"build-arg": b.Args.ToMapping().Values(), "build-context": b.AdditionalContexts.Values(),
 		"target": {b.Target}, "network": {b.Network}, "platform": {s.Platform},
@@ -41,6 +43,7 @@ func (f *File) dockerfile(s types.ServiceConfig) *docker.Dockerfile {
 			}
 		}
 	}
+
 	for flag, set := range map[string]bool{
 		"--pull": b.Pull, "--no-cache": b.NoCache,
 		fmt.Sprintf("--shm-size=%d", b.ShmSize): b.ShmSize != 0,
@@ -49,6 +52,7 @@ func (f *File) dockerfile(s types.ServiceConfig) *docker.Dockerfile {
 			d.Flags = append(d.Flags, flag)
 		}
 	}
+
 	for _, u := range ulimits(b.Ulimits) {
 		d.Flags = append(d.Flags, "--ulimit="+u.String())
 	}
@@ -61,7 +65,7 @@ func (f *File) Images(ctx context.Context) (map[string]container.Config, error) 
 	images := map[string]container.Config{}
 	for _, name := range f.project.ServiceNames() {
 		var image container.Config
-		ref, err := f.image(ctx, f.project.Services[name], nil)
+		ref, err := f.prepareImage(ctx, f.project.Services[name], nil)
 		if err == nil {
 			image, err = docker.ImageConfig(ctx, ref)
 		}
@@ -74,8 +78,8 @@ func (f *File) Images(ctx context.Context) (map[string]container.Config, error) 
 	return images, nil
 }
 
-// image builds or pulls the image of a service. users are the services that are built on it.
-func (f *File) image(ctx context.Context, s types.ServiceConfig, users []string) (string, error) {
+// prepareImage builds or pulls the image of a service. users are the services that are built on it.
+func (f *File) prepareImage(ctx context.Context, s types.ServiceConfig, users []string) (string, error) {
 	d := f.dockerfile(s)
 	if d == nil {
 		policy, err := pullPolicy(s)
@@ -84,6 +88,7 @@ func (f *File) image(ctx context.Context, s types.ServiceConfig, users []string)
 		}
 		return s.Image, policy.Apply(ctx, s.Image)
 	}
+
 	for i, flag := range d.Flags {
 		head, name, ok := strings.Cut(flag, "="+types.ServicePrefix)
 		if !ok || !strings.HasPrefix(head, "--build-context=") {
@@ -93,7 +98,7 @@ func (f *File) image(ctx context.Context, s types.ServiceConfig, users []string)
 		if !ok || slices.Contains(users, name) {
 			return "", fmt.Errorf("additional_contexts: service %s is missing, or needs itself", name)
 		}
-		ref, err := f.image(ctx, base, append(users, s.Name))
+		ref, err := f.prepareImage(ctx, base, append(users, s.Name))
 		if err != nil {
 			return "", err
 		}

@@ -46,52 +46,55 @@ type File struct {
 	// Layout names the nodes if they have roles. Only [File.Project] knows all that hold data.
 	Layout harness.Layout
 
-	opts    Options
-	project *types.Project
-	nodes   []string // names of services
-	rivals  []string // services of other images with as many containers
-	notes   []string
-	roles   layout.Roles // empty if all nodes are alike
+	opts         Options
+	project      *types.Project
+	nodes        []string // names of services
+	tiedServices []string // services of other images with as many containers
+	notes        []string
+	roles        layout.Roles // empty if all nodes are alike
 
-	key        string                        // in trials
-	seen       map[string]docker.Observation // by container; nil before the trial
-	triedNodes []string                      // the services that were nodes in the trial
-	needed     map[string]bool               // bind mounts that nodes need with their files
+	trialKey     string                        // in trials
+	observations map[string]docker.Observation // by container; nil before the trial
+	triedNodes   []string                      // the services that were nodes in the trial
+	neededMounts map[string]bool               // bind mounts that nodes need with their files
 }
 
 // Load reads and checks a project. It needs no engine.
 func Load(ctx context.Context, o Options) (*File, error) {
 	f, secrets := &File{opts: o}, secret.Set{}
-	err := f.read(ctx, secrets)
+	err := f.loadProject(ctx, secrets)
 	if err == nil {
 		f.findSecrets(secrets)
-		err = errors.Join(f.recallTrial(), f.refusals(), f.chooseNodes())
+		err = errors.Join(f.loadCachedTrial(), f.checkSupported(), f.chooseNodes())
 	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", strings.Join(o.Files, ", "), err)
 		return nil, secret.Error(err, secrets.Mask)
 	}
+
 	subnet, err := f.subnet()
 	f.Name, f.Fixed = f.project.Name, subnet.IsValid()
 	f.Secrets = slices.Collect(maps.Values(secrets))
 	return f, err
 }
 
-// loading guards the global state of compose-go, which includes its logger.
-var loading sync.Mutex
+// loadMu guards the global state of compose-go, which includes its logger.
+var loadMu sync.Mutex
 
 var unsetVariable = regexp.MustCompile(`The \\?"(\w+)\\?" variable is not set`)
 
-func (f *File) read(ctx context.Context, secrets secret.Set) error {
-	loading.Lock()
-	defer loading.Unlock()
+func (f *File) loadProject(ctx context.Context, secrets secret.Set) error {
+	loadMu.Lock()
+	defer loadMu.Unlock()
 	var warnings bytes.Buffer
 	defer logrus.SetOutput(logrus.StandardLogger().Out)
+
 	logrus.SetOutput(&warnings)
-	files, err := expand(f.opts.Files)
+	files, err := expandDirectories(f.opts.Files)
 	if err != nil {
 		return err
 	}
+
 	options, err := cli.NewProjectOptions(files, cli.WithOsEnv, cli.WithEnvFiles(), cli.WithDotEnv,
 		cli.WithDefaultProfiles(), cli.WithLoadOptions(func(o *loader.Options) {
 			if o.Interpolate == nil { // the files are only being read
@@ -109,6 +112,7 @@ func (f *File) read(ctx context.Context, secrets secret.Set) error {
 	if err != nil {
 		return err
 	}
+
 	if list := options.Environment["COMPOSE_FILE"]; list != "" && len(f.opts.Files) == 1 &&
 		files[0] != f.opts.Files[0] { // a directory
 		options.ConfigPaths = nil
@@ -120,30 +124,34 @@ func (f *File) read(ctx context.Context, secrets secret.Set) error {
 			options.ConfigPaths = append(options.ConfigPaths, name)
 		}
 	} else if len(files) == 1 {
-		usual, _ := expand([]string{filepath.Dir(files[0])}) // none if the file has another name
+		usual, _ := expandDirectories([]string{filepath.Dir(files[0])}) // none if the file has another name
 		if len(usual) > 1 && usual[0] == filepath.Clean(files[0]) {
 			f.notes = append(f.notes, filepath.Base(usual[1])+" is not used: to merge it, name the "+
 				"directory in place of the file")
 		}
 	}
+
 	if f.project, err = options.LoadProject(ctx); err != nil {
 		return err
 	}
+
 	for _, m := range unsetVariable.FindAllStringSubmatch(warnings.String(), -1) {
 		f.notes = append(f.notes, "the variable "+m[1]+" is not set, so it is empty")
 	}
+
 	f.notes = slices.Compact(slices.Sorted(slices.Values(f.notes)))
 	all := f.project.AllServices()
 	nodes := append(f.opts.Roles.Services(), f.opts.Services...)
 	for _, name := range slices.Concat(nodes, f.opts.Without) {
 		if _, ok := all[name]; !ok {
-			return fmt.Errorf("there is no service %q, only %s", name,
-				strings.Join(slices.Sorted(maps.Keys(all)), ", "))
+			return fmt.Errorf("there is no service %q, only %s",
+				name, strings.Join(slices.Sorted(maps.Keys(all)), ", "))
 		}
 		if slices.Contains(nodes, name) && slices.Contains(f.opts.Without, name) {
 			return fmt.Errorf("service %s cannot be both a node and left out", name)
 		}
 	}
+
 	if f.project, err = f.project.WithServicesEnabled(nodes...); err != nil {
 		return err
 	}
@@ -151,8 +159,8 @@ func (f *File) read(ctx context.Context, secrets secret.Set) error {
 	return nil
 }
 
-// expand replaces each directory by its compose file and that file's override.
-func expand(names []string) (files []string, err error) {
+// expandDirectories replaces each directory by its compose file and that file's override.
+func expandDirectories(names []string) (files []string, err error) {
 	for _, name := range names {
 		if info, err := os.Stat(name); err != nil {
 			return nil, err
@@ -181,8 +189,8 @@ func (f *File) findSecrets(set secret.Set) {
 		if s.Build != nil {
 			variables = append(variables, s.Build.Args)
 		}
-		for _, some := range variables {
-			for name, value := range some.ToMapping() {
+		for _, mapping := range variables {
+			for name, value := range mapping.ToMapping() {
 				set.Setting(name, value)
 			}
 		}

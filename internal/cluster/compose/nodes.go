@@ -15,9 +15,9 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-// awaited reports whether another service depends on this one with a condition. An empty condition
-// matches any.
-func (f *File) awaited(name, condition string) bool {
+// isDependedOn reports whether another service depends on this one with a condition. An empty
+// condition matches any.
+func (f *File) isDependedOn(name, condition string) bool {
 	for _, s := range f.project.Services {
 		if d, ok := s.DependsOn[name]; ok && (condition == "" || d.Condition == condition) {
 			return true
@@ -26,8 +26,8 @@ func (f *File) awaited(name, condition string) bool {
 	return false
 }
 
-// serves reports whether the file says that a service keeps running.
-func serves(s types.ServiceConfig) bool {
+// isLongRunning reports whether the file says that a service keeps running.
+func isLongRunning(s types.ServiceConfig) bool {
 	return len(s.Ports)+len(s.Expose) > 0 || s.HealthCheck != nil && !s.HealthCheck.Disable ||
 		slices.Contains([]string{"always", "any", "unless-stopped"}, restartPolicy(s))
 }
@@ -44,17 +44,16 @@ func restartPolicy(s types.ServiceConfig) string {
 	return policy
 }
 
-// program returns the first word of a service's command, or "" if it runs that of its image.
-func program(s types.ServiceConfig) string {
-	if words := slices.Concat(s.Entrypoint, s.Command); len(words) > 0 && words[0] != "" &&
-		words[0][0] != '-' {
+// commandName returns the first word of a service's command, or "" if it runs that of its image.
+func commandName(s types.ServiceConfig) string {
+	if words := slices.Concat(s.Entrypoint, s.Command); len(words) > 0 && words[0] != "" && words[0][0] != '-' {
 		return path.Base(words[0])
 	}
 	return ""
 }
 
-// joined returns the service whose network namespace a service shares, or "".
-func joined(s types.ServiceConfig) string {
+// networkOwner returns the service whose network namespace a service shares, or "".
+func networkOwner(s types.ServiceConfig) string {
 	if name, ok := strings.CutPrefix(s.NetworkMode, types.ServicePrefix); ok {
 		return name
 	}
@@ -68,8 +67,8 @@ func (f *File) mayBeNode(s types.ServiceConfig) bool {
 	}
 
 	seen, observed := f.observation(s)
-	return s.GetScale() > 0 && (!observed || len(seen.Ports) > 0) && joined(s) == "" &&
-		!f.awaited(s.Name, types.ServiceConditionCompletedSuccessfully)
+	return s.GetScale() > 0 && (!observed || len(seen.Ports) > 0) && networkOwner(s) == "" &&
+		!f.isDependedOn(s.Name, types.ServiceConditionCompletedSuccessfully)
 }
 
 // imageKey is equal for services that run the same image.
@@ -83,16 +82,16 @@ func (f *File) imageKey(s types.ServiceConfig) string {
 var errNothingListens = errors.New("no service listens on a TCP port: a node must stay in the foreground, and " +
 	"not listen only on a loopback address; --service names the nodes")
 
-// A group is the services of one image that may be nodes.
-type group struct {
+// A serviceGroup is the services of one image that may be nodes.
+type serviceGroup struct {
 	names      []string
 	containers int
 	ports      []int // that the file declares
 }
 
-// groups returns the groups that may be the nodes, the likeliest first.
-func (f *File) groups() []group {
-	byImage := map[string]group{}
+// nodeGroupCandidates returns the groups that may be the nodes, the likeliest first.
+func (f *File) nodeGroupCandidates() []serviceGroup {
+	byImage := map[string]serviceGroup{}
 	for _, name := range f.project.ServiceNames() {
 		s := f.project.Services[name]
 		if !f.mayBeNode(s) {
@@ -103,14 +102,14 @@ func (f *File) groups() []group {
 			image = ""
 		}
 		g := byImage[image]
-		byImage[image] = group{
+		byImage[image] = serviceGroup{
 			append(g.names, name), g.containers + s.GetScale(),
 			append(g.ports, declaredPorts(s)...),
 		}
 	}
-	return slices.SortedFunc(maps.Values(byImage), func(a, b group) int {
-		return cmp.Or(b.containers-a.containers, len(b.ports)-len(a.ports),
-			slices.Compare(a.names, b.names))
+
+	return slices.SortedFunc(maps.Values(byImage), func(a, b serviceGroup) int {
+		return cmp.Or(b.containers-a.containers, len(b.ports)-len(a.ports), slices.Compare(a.names, b.names))
 	})
 }
 
@@ -121,9 +120,9 @@ func (f *File) chooseNodes() error {
 		return f.chooseRoleNodes()
 	}
 
-	var largest, withPort []group
+	var largest, withPort []serviceGroup
 	var tied []string
-	for _, g := range f.groups() {
+	for _, g := range f.nodeGroupCandidates() {
 		if len(largest) > 0 && g.containers < largest[0].containers {
 			break
 		}
@@ -135,10 +134,10 @@ func (f *File) chooseNodes() error {
 	if len(withPort) == 1 {
 		largest = withPort
 	}
-	if len(largest) == 0 && f.seen != nil {
+	if len(largest) == 0 && f.observations != nil {
 		return errNothingListens
 	}
-	if len(largest) == 0 || len(largest) > 1 && (f.seen != nil || len(largest[1].ports) > 0) {
+	if len(largest) == 0 || len(largest) > 1 && (f.observations != nil || len(largest[1].ports) > 0) {
 		if len(withPort) == 0 && f.opts.Port != 0 && len(f.gateways()) > 0 {
 			f.inferRoles(tied)
 			return f.chooseRoleNodes()
@@ -146,33 +145,34 @@ func (f *File) chooseNodes() error {
 		return fmt.Errorf("cannot tell which services are the nodes: name them with --service (%s)",
 			strings.Join(f.project.ServiceNames(), ", "))
 	}
-	f.nodes, f.Nodes, f.rivals = largest[0].names, largest[0].containers, nil
+	f.nodes, f.Nodes, f.tiedServices = largest[0].names, largest[0].containers, nil
 	for _, g := range largest[1:] {
-		f.rivals = append(f.rivals, g.names...)
+		f.tiedServices = append(f.tiedServices, g.names...)
 	}
 	slices.SortFunc(f.nodes, func(a, b string) int { // node2 comes before node10
 		return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
 	})
 	for _, name := range f.nodes {
-		if f.awaited(name, types.ServiceConditionCompletedSuccessfully) {
+		if f.isDependedOn(name, types.ServiceConditionCompletedSuccessfully) {
 			return fmt.Errorf("service %s cannot be a node: another one waits for it to exit", name)
 		}
 	}
 	return nil
 }
 
-// otherRole decides whether the test waits for a service that is not a node, and says so.
-func (f *File) otherRole(c *docker.Service, s types.ServiceConfig, image container.Config) string {
+// assignNonNodeRole decides whether the test waits for a service that is not a node, and says so.
+func (f *File) assignNonNodeRole(c *docker.Service, s types.ServiceConfig, image container.Config) string {
 	switch seen, observed := f.observation(s); {
-	case seen.Exited || f.awaited(s.Name, types.ServiceConditionCompletedSuccessfully):
+	case seen.Exited || f.isDependedOn(s.Name, types.ServiceConditionCompletedSuccessfully):
 		c.Setup = true
 		return "is a set-up container: the test waits until it has exited"
 	case observed && len(seen.Ports) > 0, observed && seen.Overdue:
-	case observed, slices.Contains(f.rivals, s.Name), !serves(s) && !f.awaited(s.Name, "") &&
-		(program(s) != "" || len(image.ExposedPorts) == 0 && image.Healthcheck == nil):
+	case observed, slices.Contains(f.tiedServices, s.Name), !isLongRunning(s) && !f.isDependedOn(s.Name, "") &&
+		(commandName(s) != "" || len(image.ExposedPorts) == 0 && image.Healthcheck == nil):
 		c.Setup, c.Guessed = true, true
 		return "is not a node: the test waits until it exits, listens or is idle"
 	}
+
 	if c.Restart {
 		c.Host.RestartPolicy.Name = container.RestartPolicyOnFailure
 	}

@@ -22,22 +22,22 @@ type Outline struct {
 func ReadOutline(ctx context.Context, name string) (Outline, error) {
 	f := &File{opts: Options{Files: []string{name}}}
 	secrets := secret.Set{}
-	if err := f.read(ctx, secrets); err != nil {
+	if err := f.loadProject(ctx, secrets); err != nil {
 		return Outline{}, secret.Error(err, secrets.Mask)
 	}
-	groups := f.groups()
+	groups := f.nodeGroupCandidates()
 	if len(groups) == 0 {
 		return Outline{}, nil
 	}
 	first := f.project.Services[groups[0].names[0]]
-	o := Outline{Nodes: groups[0].containers, Ports: ports(first)}
+	o := Outline{Nodes: groups[0].containers, Ports: servicePorts(first)}
 	if f.dockerfile(first) == nil {
 		o.Image = first.Image
 	}
 
 	o.ServicePorts, o.Environment = map[string][]int{}, map[string]string{}
 	for name, service := range f.project.Services {
-		o.ServicePorts[name] = ports(service)
+		o.ServicePorts[name] = servicePorts(service)
 	}
 	for _, name := range groups[0].names {
 		maps.Copy(o.Environment, f.project.Services[name].Environment.ToMapping())

@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 )
 
-// ports returns the TCP ports that a service publishes, or else those that it exposes.
-func ports(s types.ServiceConfig) (all []int) {
+// servicePorts returns the TCP ports that a service publishes, or else those that it exposes.
+func servicePorts(s types.ServiceConfig) (all []int) {
 	for _, p := range s.Ports {
 		if p.Protocol != "udp" && !slices.Contains(all, int(p.Target)) {
 			all = append(all, int(p.Target))
@@ -33,10 +33,10 @@ func tcpPorts[S ~string](exposed []S) (all []int) {
 	return all
 }
 
-// port returns a node's port for clients. If nodes have different ports, the option names that of
-// the first node, and the others use the one at the same position.
-func (f *File) port(s types.ServiceConfig, image container.Config) (int, error) {
-	own, first, given := ports(s), ports(f.project.Services[f.nodes[0]]), f.opts.Port
+// clientPort returns a node's port for clients. If nodes have different ports, the option names
+// that of the first node, and the others use the one at the same position.
+func (f *File) clientPort(s types.ServiceConfig, image container.Config) (int, error) {
+	own, first, given := servicePorts(s), servicePorts(f.project.Services[f.nodes[0]]), f.opts.Port
 	seen, observed := f.observation(s)
 	if given == 0 && f.hasUsualPort() {
 		given = f.opts.UsualPort
@@ -45,16 +45,18 @@ func (f *File) port(s types.ServiceConfig, image container.Config) (int, error) 
 		!slices.Contains(declaredPorts(s), given) && !slices.Contains(seen.Ports, given) {
 		return own[i], nil
 	}
-	if len(own) == 0 && observed && f.opts.Port == 0 && f.onePortEach() &&
+	if len(own) == 0 && observed && f.opts.Port == 0 && f.hasOnePortPerNode() &&
 		(len(first) > 0 || len(image.ExposedPorts) == 0) {
 		return seen.Ports[0], nil
 	}
+
 	for i := 0; i < len(f.nodes) && len(own) == 0; i++ {
-		own = ports(f.project.Services[f.nodes[i]])
+		own = servicePorts(f.project.Services[f.nodes[i]])
 	}
 	if len(own) == 0 {
 		own = tcpPorts(slices.Sorted(maps.Keys(image.ExposedPorts)))
 	}
+
 	switch {
 	case given != 0:
 		return given, nil
@@ -63,11 +65,12 @@ func (f *File) port(s types.ServiceConfig, image container.Config) (int, error) 
 	case len(own) == 0:
 		own = seen.Ports
 	}
-	return 0, fmt.Errorf("service %s has the ports %v: name the one for clients with --port",
-		s.Name, own)
+	return 0, fmt.Errorf("service %s has the ports %v: name the one for clients with --port", s.Name, own)
 }
 
-func declaredPorts(s types.ServiceConfig) []int { return append(ports(s), tcpPorts(s.Expose)...) }
+func declaredPorts(s types.ServiceConfig) []int {
+	return append(servicePorts(s), tcpPorts(s.Expose)...)
+}
 
 // nodePorts lists the ports that the file declares for any node.
 func (f *File) nodePorts() (all []int) {
@@ -85,12 +88,12 @@ func (f *File) hasUsualPort() bool {
 	return len(declared) == 0 || slices.Contains(append(declared, seen.Ports...), f.opts.UsualPort)
 }
 
-// onePortEach reports whether each node opened one port in the trial, and none lacks a declared
-// one.
-func (f *File) onePortEach() bool {
+// hasOnePortPerNode reports whether each node opened one port in the trial, and none lacks a
+// declared one.
+func (f *File) hasOnePortPerNode() bool {
 	return !slices.ContainsFunc(f.nodes, func(name string) bool {
 		s := f.project.Services[name]
 		seen, _ := f.observation(s)
-		return len(seen.Ports) != 1 || len(ports(s)) > 0 && !slices.Equal(ports(s), seen.Ports)
+		return len(seen.Ports) != 1 || len(servicePorts(s)) > 0 && !slices.Equal(servicePorts(s), seen.Ports)
 	})
 }

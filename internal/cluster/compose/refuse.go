@@ -32,16 +32,15 @@ const (
 		extra_hosts isolation no_cache_filter shm_size ulimits `
 )
 
-// unsupported lists the fields of a struct that are set, and are not among the known ones.
-func unsupported(of any, known string) (names []string) {
-	for field, value := range reflect.ValueOf(of).Fields() {
+// unsupportedFields lists the fields of a struct that are set, and are not among the known ones.
+func unsupportedFields(config any, known string) (names []string) {
+	for field, value := range reflect.ValueOf(config).Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("yaml"), ",")
 		if field.Anonymous {
-			names = append(names, unsupported(value.Interface(), known)...)
+			names = append(names, unsupportedFields(value.Interface(), known)...)
 			continue
 		}
-		empty := value.IsZero() ||
-			(value.Kind() == reflect.Slice || value.Kind() == reflect.Map) && value.Len() == 0
+		empty := value.IsZero() || (value.Kind() == reflect.Slice || value.Kind() == reflect.Map) && value.Len() == 0
 		if name != "-" && !empty && !slices.ContainsFunc(strings.Fields(known), func(k string) bool {
 			return k == name || k == name+"="+value.String()
 		}) {
@@ -51,23 +50,25 @@ func unsupported(of any, known string) (names []string) {
 	return names
 }
 
-// refusals names all that cannot work in a private copy.
-func (f *File) refusals() error {
+// checkSupported names all that cannot work in a private copy.
+func (f *File) checkSupported() error {
 	var errs []error
 	for _, name := range f.project.ServiceNames() {
 		s := f.project.Services[name]
-		if joined(s) != "" {
+		if networkOwner(s) != "" {
 			s.NetworkMode = "" // it is checked once the nodes are known
 		}
-		refused := unsupported(s, serviceFields)
+
+		refused := unsupportedFields(s, serviceFields)
 		if s.Build != nil {
-			for _, field := range unsupported(*s.Build, buildFields) {
+			for _, field := range unsupportedFields(*s.Build, buildFields) {
 				refused = append(refused, "build."+field)
 			}
 		}
+
 		for _, v := range s.Volumes {
 			switch info, err := os.Stat(v.Source); {
-			case builtIn(v):
+			case isStandardDeviceMount(v):
 			case v.Type == "bind" && (strings.HasSuffix(v.Source, ".sock") ||
 				slices.Contains([]string{"/", "/proc", "/sys", "/dev"}, v.Source) ||
 				err == nil && !info.IsDir() && !info.Mode().IsRegular()):
@@ -78,22 +79,26 @@ func (f *File) refusals() error {
 				refused = append(refused, "the subpath of a volume")
 			}
 		}
+
 		for _, n := range s.Networks {
 			if n != nil && n.Ipv6Address != "" {
 				refused = append(refused, "ipv6_address")
 			}
 		}
+
 		// Through this machine's ports, nodes would bypass partitions or reach the user's own.
-		for _, host := range append(gateways(s), "host.docker.internal") {
-			if mentions(s, host) && !slices.Contains(refused, host) {
+		for _, host := range append(hostGatewayNames(s), "host.docker.internal") {
+			if configMentions(s, host) && !slices.Contains(refused, host) {
 				refused = append(refused, host)
 			}
 		}
-		for _, file := range f.files(s) {
+
+		for _, file := range f.mountedFiles(s) {
 			if file.external {
 				refused = append(refused, "the external config or secret "+file.Target)
 			}
 		}
+
 		if len(refused) > 0 {
 			errs = append(errs, fmt.Errorf("service %s: a private copy cannot have %s: remove that, "+
 				"leave the service out (--without %[1]s), or start the project yourself and use --attach",
@@ -103,14 +108,15 @@ func (f *File) refusals() error {
 	return errors.Join(errs...)
 }
 
-// builtIn reports whether a bind mount only repeats a device that every container has.
-func builtIn(v types.ServiceVolumeConfig) bool {
+// isStandardDeviceMount reports whether a bind mount only repeats a device that every container
+// has.
+func isStandardDeviceMount(v types.ServiceVolumeConfig) bool {
 	random := []string{"/dev/random", "/dev/urandom"}
 	return slices.Contains(random, v.Source) && slices.Contains(random, v.Target)
 }
 
-// gateways lists the names in extra_hosts that stand for this machine. The copy omits them.
-func gateways(s types.ServiceConfig) (names []string) {
+// hostGatewayNames lists the names in extra_hosts that stand for this machine. The copy omits them.
+func hostGatewayNames(s types.ServiceConfig) (names []string) {
 	for name, addresses := range s.ExtraHosts {
 		if slices.Contains(addresses, "host-gateway") {
 			names = append(names, name)
@@ -119,15 +125,15 @@ func gateways(s types.ServiceConfig) (names []string) {
 	return names
 }
 
-// mentions reports whether the command or a variable of a service has a word or a path.
-func mentions(s types.ServiceConfig, word string) bool {
+// configMentions reports whether the command or a variable of a service has a word or a path.
+func configMentions(s types.ServiceConfig, word string) bool {
 	text := fmt.Sprint(s.Environment.ToMapping().Values(), s.Entrypoint, s.Command)
-	whole := `[^\w-]` + regexp.QuoteMeta(strings.ToValidUTF8(word, "")) + `[^\w-]`
-	return regexp.MustCompile(whole).MatchString(text)
+	pattern := `[^\w-]` + regexp.QuoteMeta(strings.ToValidUTF8(word, "")) + `[^\w-]`
+	return regexp.MustCompile(pattern).MatchString(text)
 }
 
-// address returns the fixed address of a service, if it has one.
-func address(s types.ServiceConfig) (fixed []netip.Addr) {
+// fixedAddresses returns the fixed address of a service, if it has one.
+func fixedAddresses(s types.ServiceConfig) (fixed []netip.Addr) {
 	for _, n := range s.Networks {
 		if n != nil && n.Ipv4Address != "" {
 			a, _ := netip.ParseAddr(n.Ipv4Address) // no subnet contains the zero value
@@ -140,7 +146,7 @@ func address(s types.ServiceConfig) (fixed []netip.Addr) {
 // subnet returns the subnet of the fixed addresses, or the zero value if there are none.
 func (f *File) subnet() (found netip.Prefix, err error) {
 	for _, name := range f.project.ServiceNames() {
-		for i, a := range address(f.project.Services[name]) {
+		for i, a := range fixedAddresses(f.project.Services[name]) {
 			for _, n := range f.project.Networks {
 				for _, pool := range n.Ipam.Config {
 					if p, _ := netip.ParsePrefix(pool.Subnet); !found.IsValid() && p.Contains(a) {

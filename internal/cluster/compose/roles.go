@@ -31,7 +31,7 @@ func (f *File) chooseRoleNodes() (err error) {
 		return err
 	}
 
-	f.nodes, f.rivals = f.roles.Services(), nil
+	f.nodes, f.tiedServices = f.roles.Services(), nil
 	if len(f.nodes) == 0 {
 		return errNothingListens
 	}
@@ -58,14 +58,14 @@ func (f *File) layoutWith(images map[string]container.Config) (harness.Layout, e
 func (f *File) rolesNeedTrial() bool {
 	return slices.ContainsFunc(f.nodes, func(name string) bool {
 		s := f.project.Services[name]
-		stated := f.withinRole(s).opts.Port != 0 && f.roles.Of(name).Data != ""
+		stated := f.restrictedToRole(s).opts.Port != 0 && f.roles.Of(name).Data != ""
 		return !stated && !slices.Contains(f.triedNodes, name)
 	})
 }
 
-// withinRole returns the file as if the role of a service were all of its nodes, so that the rules
-// for ports and data directories apply to each role by itself.
-func (f *File) withinRole(s types.ServiceConfig) *File {
+// restrictedToRole returns the file as if the role of a service were all of its nodes, so that the
+// rules for ports and data directories apply to each role by itself.
+func (f *File) restrictedToRole(s types.ServiceConfig) *File {
 	if len(f.roles) == 0 {
 		return f
 	}
@@ -78,7 +78,7 @@ func (f *File) withinRole(s types.ServiceConfig) *File {
 
 	// The store's data directory is meant for the roles that use it, and for backends without volumes.
 	first := f.project.Services[role.Services[0]]
-	inherits := f.usesDirectory(first, f.opts.Data) || !role.Clients && len(f.candidates(first)) == 0
+	inherits := f.usesDirectory(first, f.opts.Data) || !role.Clients && len(f.dataMountCandidates(first)) == 0
 	if role.Data != "" || !inherits {
 		view.opts.Data = role.Data
 	}
@@ -90,7 +90,7 @@ func (f *File) withinRole(s types.ServiceConfig) *File {
 func (f *File) nodePort(s types.ServiceConfig, image container.Config) (int, error) {
 	role := f.roles.Of(s.Name)
 	if len(f.roles) == 0 || role.Clients || role.Port != 0 {
-		return f.withinRole(s).port(s, image)
+		return f.restrictedToRole(s).clientPort(s, image)
 	}
 
 	seen, observed := f.observation(s)
@@ -102,15 +102,15 @@ func (f *File) nodePort(s types.ServiceConfig, image container.Config) (int, err
 
 // nodeData returns a node's data directory, or why it has none.
 func (f *File) nodeData(s types.ServiceConfig, image container.Config) (string, error) {
-	role, view := f.roles.Of(s.Name), f.withinRole(s)
+	role, view := f.roles.Of(s.Name), f.restrictedToRole(s)
 	if role.Data == layout.NoData {
 		return "", fmt.Errorf("the role of service %s has no data", s.Name)
 	}
 
 	// An image that runs all roles declares its volume also for those that do not write there.
-	dir, err := view.data(s, image)
-	if len(f.roles) > 0 && !f.usesDirectory(s, dir) && (role.Clients || len(f.written(s)) > 0) {
-		return view.data(s, container.Config{})
+	dir, err := view.dataDirectory(s, image)
+	if len(f.roles) > 0 && !f.usesDirectory(s, dir) && (role.Clients || len(f.writtenFiles(s)) > 0) {
+		return view.dataDirectory(s, container.Config{})
 	}
 	return dir, err
 }
@@ -122,6 +122,7 @@ func (f *File) usesDirectory(s types.ServiceConfig, dir string) bool {
 	}
 
 	dir = path.Clean(dir)
-	return mentions(s, dir) || slices.ContainsFunc(append(f.written(s), targets(f.candidates(s))...),
-		func(name string) bool { return below(name, dir) || below(dir, name) })
+	return configMentions(s, dir) ||
+		slices.ContainsFunc(append(f.writtenFiles(s), mountTargets(f.dataMountCandidates(s))...),
+			func(name string) bool { return isInDir(name, dir) || isInDir(dir, name) })
 }

@@ -110,9 +110,12 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		"no role for clients": {storage, Options{Roles: layout.Roles{"db": {}}}, 9, "no role serves clients"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.opts.Files = folder(t, "services: {"+c.services+"}")
+			c.opts.Files = composeFolder(t, "services: {"+c.services+"}")
 			got := layoutAfterTrial(t, c.opts, observations{
-				"gw": serving(80), "db": serving(c.dbPort), "meta": serving(7, "/tmp/raft/log"), "job": {Exited: true},
+				"gw":   servingObservation(80),
+				"db":   servingObservation(c.dbPort),
+				"meta": servingObservation(7, "/tmp/raft/log"),
+				"job":  {Exited: true},
 				"seed": {Ports: []int{9, 80}},
 			})
 			if !strings.Contains(got, c.want) {

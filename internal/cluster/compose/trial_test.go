@@ -12,12 +12,12 @@ import (
 
 type observations = map[string]docker.Observation
 
-func serving(port int, written ...string) docker.Observation {
+func servingObservation(port int, written ...string) docker.Observation {
 	return docker.Observation{Ports: []int{port}, Written: written}
 }
 
-// described returns the notes of a file after a trial, or its error.
-func described(t *testing.T, o Options, observe func(*docker.Project) (observations, error)) string {
+// notesAfterTrial returns the notes of a file after a trial, or its error.
+func notesAfterTrial(t *testing.T, o Options, observe func(*docker.Project) (observations, error)) string {
 	t.Helper()
 	f, err := Load(t.Context(), o)
 	if err == nil && f.InDoubt() {
@@ -28,6 +28,7 @@ func described(t *testing.T, o Options, observe func(*docker.Project) (observati
 	if err != nil {
 		return err.Error()
 	}
+
 	p, err := f.Project(nil)
 	if err != nil {
 		return err.Error()
@@ -38,7 +39,7 @@ func described(t *testing.T, o Options, observe func(*docker.Project) (observati
 func TestTrialDecidesWhatTheFileLeavesOpen(t *testing.T) {
 	const a = "a: {image: s, expose: [1]}, "
 	mounts := func(list string) string { return "a: {image: s, expose: [1], volumes: [" + list + "]}" }
-	wrote := func(names ...string) observations { return observations{"a": serving(1, names...)} }
+	wrote := func(names ...string) observations { return observations{"a": servingObservation(1, names...)} }
 	exited, usual := docker.Observation{Exited: true}, Options{UsualPort: 6379}
 	for name, c := range map[string]struct {
 		services, files string
@@ -49,11 +50,11 @@ func TestTrialDecidesWhatTheFileLeavesOpen(t *testing.T) {
 		"equal nodes": {services: a + "b: {image: s, expose: [1]}", want: "b is n2"},
 		"late node": {
 			services: a + "b: {image: s, command: sh -c x, depends_on: [a]}",
-			seen:     observations{"a": serving(1), "b": serving(2)}, want: "b is n2: port 2",
+			seen:     observations{"a": servingObservation(1), "b": servingObservation(2)}, want: "b is n2: port 2",
 		},
 		"job that inherits a port": {
 			services: a + "b: {image: s, expose: [1], environment: [INIT=1]}",
-			seen:     observations{"a": serving(1), "b": exited}, want: "b is a set-up container",
+			seen:     observations{"a": servingObservation(1), "b": exited}, want: "b is a set-up container",
 		},
 		"more jobs than nodes": {
 			services: a + "b: {image: tool}, c: {image: tool}",
@@ -61,20 +62,18 @@ func TestTrialDecidesWhatTheFileLeavesOpen(t *testing.T) {
 		},
 		"console": {
 			services: a + "b: {image: tool}",
-			seen:     observations{"a": serving(1), "b": {}}, want: "b is not a node",
+			seen:     observations{"a": servingObservation(1), "b": {}}, want: "b is not a node",
 		},
 		"two servers": {
 			services: a + "b: {image: other}",
-			seen:     observations{"a": serving(1), "b": serving(2)}, want: "--service (a, b)",
+			seen:     observations{"a": servingObservation(1), "b": servingObservation(2)}, want: "--service (a, b)",
 		},
 		"the port tells them apart": {
 			services: a + "b: {image: other, expose: [6379]}", opts: usual, want: "b is n1",
 		},
-		"nothing listens": {
-			services: "a: {image: s}", seen: observations{"a": exited}, want: "no service listens",
-		},
-		"no port":  {services: "a: {image: s}", seen: wrote(), want: "port 1,"},
-		"own port": {services: a, opts: usual, seen: wrote(), want: "port 1,"},
+		"nothing listens": {services: "a: {image: s}", seen: observations{"a": exited}, want: "no service listens"},
+		"no port":         {services: "a: {image: s}", seen: wrote(), want: "port 1,"},
+		"own port":        {services: a, opts: usual, seen: wrote(), want: "port 1,"},
 		"port for metrics": {
 			services: a, opts: usual, seen: observations{"a": {Ports: []int{1, 6379}}},
 			want: "port 6379,",
@@ -103,8 +102,8 @@ func TestTrialDecidesWhatTheFileLeavesOpen(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c.opts.Files = folder(t, "services: {"+c.services+"}", strings.Fields(c.files)...)
-			got := described(t, c.opts, func(*docker.Project) (observations, error) {
+			c.opts.Files = composeFolder(t, "services: {"+c.services+"}", strings.Fields(c.files)...)
+			got := notesAfterTrial(t, c.opts, func(*docker.Project) (observations, error) {
 				if c.seen == nil {
 					t.Error("a trial was started")
 				}
@@ -118,14 +117,14 @@ func TestTrialDecidesWhatTheFileLeavesOpen(t *testing.T) {
 }
 
 func TestBindMountThatANodeNeedsIsNotEmptied(t *testing.T) {
-	files := folder(t, "services: {a: {image: s, expose: [1], volumes: ['./i:/id', './d:/data']}}",
+	files := composeFolder(t, "services: {a: {image: s, expose: [1], volumes: ['./i:/id', './d:/data']}}",
 		"i/myid", "d/old")
-	got := described(t, Options{Files: files}, func(p *docker.Project) (observations, error) {
+	got := notesAfterTrial(t, Options{Files: files}, func(p *docker.Project) (observations, error) {
 		emptied := func(c docker.Copy) bool { return c.Hollow == "/id" }
 		if slices.ContainsFunc(p.Services[0].Copies, emptied) {
 			return nil, errors.New("no id")
 		}
-		return observations{"a": serving(1, "/id/lock", "/data/new")}, nil
+		return observations{"a": servingObservation(1, "/id/lock", "/data/new")}, nil
 	})
 	if want := "a is n1: port 1, data in /data; /data starts empty; <nil>"; got != want {
 		t.Errorf("got %q, want %q", got, want)

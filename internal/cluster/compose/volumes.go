@@ -17,22 +17,24 @@ import (
 	"cartwheel/harness/cluster/docker"
 )
 
-func below(name, dir string) bool { return dir != "" && strings.HasPrefix(name+"/", dir+"/") }
+func isInDir(name, dir string) bool { return dir != "" && strings.HasPrefix(name+"/", dir+"/") }
 
-// sources records what the nodes have made of volumes and bind mounts, by their sources.
-type sources struct {
+// usedMountSources records what the nodes have made of volumes and bind mounts, by their sources.
+type usedMountSources struct {
 	disks  map[string][]docker.Volume // data volumes
 	copied map[string]bool            // directories that are filled already
 }
 
-// mount gives a container private volumes in place of the service's volumes and bind mounts. The
-// emptied directories do not get the contents that they have on this machine.
-func (f *File) mount(c *docker.Service, s types.ServiceConfig, emptied []string, used sources,
+// mountPrivateVolumes gives a container private volumes in place of the service's volumes and bind
+// mounts. The emptied directories do not get the contents that they have on this machine.
+func (f *File) mountPrivateVolumes(
+	c *docker.Service, s types.ServiceConfig, emptied []string, used usedMountSources,
 ) error {
 	disks := used.disks
 	if c.Data != "" {
 		c.Volumes = append(c.Volumes, docker.Volume{Node: c.Node, Target: c.Data})
 	}
+
 	for _, v := range s.Volumes {
 		target, bind := path.Clean(v.Target), v.Type == "bind"
 		info, err := os.Stat(v.Source)
@@ -42,8 +44,9 @@ func (f *File) mount(c *docker.Service, s types.ServiceConfig, emptied []string,
 			Name: fmt.Sprintf("%x", name.Sum64()), Target: target,
 			NoCopy: bind && !slices.Contains(emptied, target) || v.Volume != nil && v.Volume.NoCopy,
 		}
+
 		switch disk := disks[v.Source]; {
-		case builtIn(v):
+		case isStandardDeviceMount(v):
 			continue
 		case v.Type == "tmpfs":
 			c.Host.Tmpfs[target] = ""
@@ -51,7 +54,7 @@ func (f *File) mount(c *docker.Service, s types.ServiceConfig, emptied []string,
 		case bind && err == nil && !info.IsDir():
 		case target == c.Data && v.Source != "":
 			disks[v.Source] = append(disk, c.Volumes[0])
-		case below(target, c.Data):
+		case isInDir(target, c.Data):
 			if !v.ReadOnly && target != c.Data {
 				continue // more of the user's data
 			}
@@ -64,30 +67,32 @@ func (f *File) mount(c *docker.Service, s types.ServiceConfig, emptied []string,
 		default:
 			c.Volumes = append(c.Volumes, own)
 		}
+
 		if !bind || c.Node == "" && used.copied[v.Source] {
 			continue
 		}
-		made := docker.Copy{Source: v.Source, Target: target}
+
+		fileCopy := docker.Copy{Source: v.Source, Target: target}
 		for _, dir := range emptied {
-			if below(dir, target) && made.Hollow != target {
-				made.Hollow = dir
+			if isInDir(dir, target) && fileCopy.Hollow != target {
+				fileCopy.Hollow = dir
 			}
 		}
 		if err != nil { // Compose creates it
-			made = docker.Copy{Target: target, Mode: fs.ModeDir | 0o755}
+			fileCopy = docker.Copy{Target: target, Mode: fs.ModeDir | 0o755}
 		}
-		c.Copies, used.copied[v.Source] = append(c.Copies, made), slices.Contains(c.Volumes, own)
+		c.Copies, used.copied[v.Source] = append(c.Copies, fileCopy), slices.Contains(c.Volumes, own)
 	}
-	for _, file := range f.files(s) {
-		if file.invalid != nil {
-			return fmt.Errorf("service %s: uid and gid of %s: %w", s.Name, file.Target, file.invalid)
+
+	for _, file := range f.mountedFiles(s) {
+		if file.err != nil {
+			return fmt.Errorf("service %s: uid and gid of %s: %w", s.Name, file.Target, file.err)
 		}
 		c.Copies = append(c.Copies, file.Copy)
 	}
+
 	// A copy must come after that of the directory which it is in.
-	slices.SortStableFunc(c.Copies, func(a, b docker.Copy) int {
-		return cmp.Compare(a.Target, b.Target)
-	})
+	slices.SortStableFunc(c.Copies, func(a, b docker.Copy) int { return cmp.Compare(a.Target, b.Target) })
 	return nil
 }
 
@@ -95,10 +100,10 @@ func (f *File) mount(c *docker.Service, s types.ServiceConfig, emptied []string,
 type mountedFile struct {
 	docker.Copy
 	external bool
-	invalid  error
+	err      error
 }
 
-func (f *File) files(s types.ServiceConfig) (all []mountedFile) {
+func (f *File) mountedFiles(s types.ServiceConfig) (all []mountedFile) {
 	add := func(dir string, at types.FileReferenceConfig, from types.FileObjectConfig) {
 		target := cmp.Or(at.Target, at.Source)
 		if !path.IsAbs(target) {
@@ -106,22 +111,23 @@ func (f *File) files(s types.ServiceConfig) (all []mountedFile) {
 		}
 		content := cmp.Or(from.Content, f.project.Environment[from.Environment])
 		c := docker.Copy{Source: from.File, Content: content, Target: target}
-		var badUID, badGID error
+		var uidErr, gidErr error
 		if from.File == "" { // Compose ignores these fields for a file
-			c.UID, badUID = strconv.Atoi(cmp.Or(at.UID, "0"))
-			c.GID, badGID = strconv.Atoi(cmp.Or(at.GID, "0"))
+			c.UID, uidErr = strconv.Atoi(cmp.Or(at.UID, "0"))
+			c.GID, gidErr = strconv.Atoi(cmp.Or(at.GID, "0"))
 			if at.Mode != nil {
 				c.Mode = fs.FileMode(*at.Mode).Perm()
 			}
 		}
-		all = append(all, mountedFile{c, bool(from.External), errors.Join(badUID, badGID)})
+		all = append(all, mountedFile{c, bool(from.External), errors.Join(uidErr, gidErr)})
 	}
+
 	for _, c := range s.Configs {
 		add("/", types.FileReferenceConfig(c), types.FileObjectConfig(f.project.Configs[c.Source]))
 	}
+
 	for _, c := range s.Secrets {
-		add("/run/secrets", types.FileReferenceConfig(c),
-			types.FileObjectConfig(f.project.Secrets[c.Source]))
+		add("/run/secrets", types.FileReferenceConfig(c), types.FileObjectConfig(f.project.Secrets[c.Source]))
 	}
 	return all
 }
