@@ -61,19 +61,19 @@ type DiskFault struct {
 }
 
 // effects returns an entry for each possible effect on a disk.
-func (f DiskFault) effects() effects {
-	return effects{
-		{DiskSlow, f.Slow != 0, nonNegative(DiskSlow, f.Slow)},
-		{DiskReadErrors, f.ReadErrors != 0, probability(DiskReadErrors, f.ReadErrors)},
-		{DiskWriteErrors, f.WriteErrors != 0, probability(DiskWriteErrors, f.WriteErrors)},
+func (f DiskFault) effects() parameterEffects {
+	return parameterEffects{
+		{DiskSlow, f.Slow != 0, checkNonNegative(DiskSlow, f.Slow)},
+		{DiskReadErrors, f.ReadErrors != 0, checkProbability(DiskReadErrors, f.ReadErrors)},
+		{DiskWriteErrors, f.WriteErrors != 0, checkProbability(DiskWriteErrors, f.WriteErrors)},
 		{DiskFull, f.Full, nil},
 		{DiskReadOnly, f.ReadOnly, nil},
-		{DiskBitFlips, f.BitFlips != 0, probability(DiskBitFlips, f.BitFlips)},
-		{DiskRotten, f.Rotten != 0, probability(DiskRotten, f.Rotten)},
-		{DiskRotting, f.Rotting != 0, probability(DiskRotting, f.Rotting)},
-		{DiskTruncated, f.Truncated != 0, probability(DiskTruncated, f.Truncated)},
-		{DiskBadHints, f.BadHints != 0, probability(DiskBadHints, f.BadHints)},
-		{DiskBadRecords, f.BadRecords != 0, probability(DiskBadRecords, f.BadRecords)},
+		{DiskBitFlips, f.BitFlips != 0, checkProbability(DiskBitFlips, f.BitFlips)},
+		{DiskRotten, f.Rotten != 0, checkProbability(DiskRotten, f.Rotten)},
+		{DiskRotting, f.Rotting != 0, checkProbability(DiskRotting, f.Rotting)},
+		{DiskTruncated, f.Truncated != 0, checkProbability(DiskTruncated, f.Truncated)},
+		{DiskBadHints, f.BadHints != 0, checkProbability(DiskBadHints, f.BadHints)},
+		{DiskBadRecords, f.BadRecords != 0, checkProbability(DiskBadRecords, f.BadRecords)},
 	}
 }
 
@@ -83,7 +83,7 @@ func DiskFaultNames() []string { return DiskFault{}.effects().names(true) }
 
 // Does lists the fault's effects, as Disk constants.
 func (f DiskFault) Does() []string {
-	return append(f.effects(), effects{{DiskOld, f.Old, nil}, {DiskEmpty, f.Empty, nil}}...).
+	return append(f.effects(), parameterEffects{{DiskOld, f.Old, nil}, {DiskEmpty, f.Empty, nil}}...).
 		names(false)
 }
 
@@ -105,7 +105,7 @@ func (f DiskFault) Fails() bool { return f != DiskFault{Slow: f.Slow} }
 // Valid returns an error that lists the fault's problems, or nil. A fault without an effect is
 // invalid.
 func (f DiskFault) Valid() error {
-	errs := append(f.effects().wrong(), probability("file", f.File))
+	errs := append(f.effects().validationErrors(), checkProbability("file", f.File))
 	if len(f.Does()) == 0 {
 		errs = append(errs, errors.New("a disk fault that does nothing"))
 	}
@@ -113,8 +113,7 @@ func (f DiskFault) Valid() error {
 		errs = append(errs, errors.New(`"stays" is for damage to files; "old" and "empty" need it`))
 	}
 	if f.HarmsFile() && len(f.Does()) > 1 {
-		errs = append(errs, fmt.Errorf("%v at once: damage to files is a fault of its own",
-			f.Does()))
+		errs = append(errs, fmt.Errorf("%v at once: damage to files is a fault of its own", f.Does()))
 	}
 	return errors.Join(errs...)
 }

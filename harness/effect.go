@@ -32,10 +32,10 @@ const (
 // themselves, and the run restarts them.
 const OwnCrash = "crashed"
 
-// declared maps each fault kind to the effects of all its faults, and KIND=NAME to the additional
-// effects of one fault. The table is here and not in package nemesis, because checkers need it for
-// stored histories.
-var declared = map[string]Effect{
+// faultEffects maps each fault kind to the effects of all its faults, and KIND=NAME to the
+// additional effects of one fault. The table is here and not in package nemesis, because checkers
+// need it for stored histories.
+var faultEffects = map[string]Effect{
 	"partition":  BlocksLinks,
 	"packet":     0,
 	"pause":      FreezesNodes,
@@ -75,12 +75,12 @@ var declared = map[string]Effect{
 
 // Does reports whether the fault has any of the effects. A fault of an unknown kind has none.
 func (f Fault) Does(effects Effect) bool {
-	all, name := declared[f.Kind], f.Name
+	all, name := faultEffects[f.Kind], f.Name
 	if all&ChangesMembers != 0 { // a prefix, as in "late-rebuild", only says when it happens
 		name = name[strings.LastIndex(name, "-")+1:]
 	}
 	if f.Upgrade {
 		all |= NeedsRealNodes
 	}
-	return (all|declared[f.Kind+"="+name])&effects != 0
+	return (all|faultEffects[f.Kind+"="+name])&effects != 0
 }

@@ -58,9 +58,9 @@ const (
 	TakesValue   // the request has a Value
 	TakesElement // the request has an Element
 
-	replaces // it supersedes a key's value unconditionally
-	collects // it changes a collection
-	reserved // only the harness and the reference store have it
+	replacesValue     // it supersedes a key's value unconditionally
+	changesCollection // it changes a collection
+	reserved          // only the harness and the reference store have it
 )
 
 // functions declares every function that is not a workload's own.
@@ -69,11 +69,11 @@ var functions = []struct {
 	traits Trait
 }{
 	{Get, Basic},
-	{Put, Basic | Mutates | TakesValue | replaces},
-	{Delete, Basic | Mutates | replaces},
+	{Put, Basic | Mutates | TakesValue | replacesValue},
+	{Delete, Basic | Mutates | replacesValue},
 	{CAS, Basic | Mutates | TakesValue | TakesElement},
-	{Add, Basic | Mutates | TakesElement | collects},
-	{Append, Basic | Mutates | TakesElement | collects},
+	{Add, Basic | Mutates | TakesElement | changesCollection},
+	{Append, Basic | Mutates | TakesElement | changesCollection},
 	{GetLocal, Optional},
 	{Owners, Optional},
 	{Scan, Optional},
@@ -81,7 +81,7 @@ var functions = []struct {
 	{GetFields, Optional},
 	{PutFields, Optional | Mutates},
 	{PutIfAbsent, Optional | Mutates | TakesValue},
-	{Remove, reserved | Mutates | TakesElement | collects},
+	{Remove, reserved | Mutates | TakesElement | changesCollection},
 	{ReplicaRead, reserved},
 	{Audit, reserved},
 	{Episode, reserved},
@@ -116,7 +116,7 @@ func (a Abilities) Has(function string) bool { return slices.Contains(a.Can, fun
 
 // IsWrite reports whether the operation is a put or a delete. See [Op.Changes] for all
 // that may change the store.
-func (o Op) IsWrite() bool { return replaces.Of(o.F) }
+func (o Op) IsWrite() bool { return replacesValue.Of(o.F) }
 
 // Changes reports whether the operation may change the store.
 func (o Op) Changes() bool {
@@ -127,7 +127,7 @@ func (o Op) Changes() bool {
 }
 
 // IsOfElement reports whether the operation adds its Element to a collection or removes it.
-func (o Op) IsOfElement() bool { return collects.Of(o.F) }
+func (o Op) IsOfElement() bool { return changesCollection.Of(o.F) }
 
 // IsCustom reports whether a client's operation has a function that its workload defines, such as
 // "transfer". The harness passes Keys, Args and Result on without interpreting them. A function

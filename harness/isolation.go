@@ -40,10 +40,7 @@ func isolationClaims() []Claim {
 			"a transaction reads one snapshot, and no concurrent one writes its keys",
 			"snapshot isolation",
 		},
-		{
-			"strong-read-committed", "read committed, and commits are in real-time order",
-			"strong read committed",
-		},
+		{"strong-read-committed", "read committed, and commits are in real-time order", "strong read committed"},
 		{
 			"strong-session-read-committed", "read committed, and a client's commits are in order",
 			"strong session read committed",

@@ -58,9 +58,7 @@ type Trigger struct {
 // OfClients reports whether the fault blocks only links of [Clients], so that the nodes still reach
 // each other.
 func (f Fault) OfClients() bool {
-	return len(f.Links) > 0 && !slices.ContainsFunc(f.Links, func(l Link) bool {
-		return !l.OfClients()
-	})
+	return len(f.Links) > 0 && !slices.ContainsFunc(f.Links, func(l Link) bool { return !l.OfClients() })
 }
 
 // Affects reports whether a node is one of the fault's nodes, or an end of one of its links.

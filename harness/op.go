@@ -246,12 +246,12 @@ func Definite(err error) bool {
 
 // NotDone marks an error as a definite failure: the operation had no effect and never will. See
 // [Definite].
-func NotDone(err error) error { return notDone{err} }
+func NotDone(err error) error { return notDoneError{err} }
 
-type notDone struct{ error }
+type notDoneError struct{ error }
 
-func (notDone) Definite() bool  { return true }
-func (e notDone) Unwrap() error { return e.error }
+func (notDoneError) Definite() bool  { return true }
+func (e notDoneError) Unwrap() error { return e.error }
 
 // Complete returns the completion of an operation whose client call returned err.
 //

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func aShape(t *rapid.T, name string) Shape {
+func drawShape(t *rapid.T, name string) Shape {
 	probability := rapid.Float64Range(0, 1)
 	return Shape{
 		Delay:  time.Duration(rapid.Int64Range(0, 1e9).Draw(t, name)),
@@ -22,7 +22,7 @@ func aShape(t *rapid.T, name string) Shape {
 // Combining shapes is commutative, and the zero shape is the identity.
 func TestCombiningShapesIsCommutative(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := aShape(t, "a"), aShape(t, "b")
+		a, b := drawShape(t, "a"), drawShape(t, "b")
 		both := a.With(b)
 		if other := b.With(a); math.Abs(other.Loss-both.Loss) > 1e-12 ||
 			other.Delay != both.Delay || other.Rate != both.Rate {
@@ -32,7 +32,7 @@ func TestCombiningShapesIsCommutative(t *testing.T) {
 			t.Fatalf("nothing changed %+v", a)
 		}
 		if both.Loss > 1 || both.Loss < max(a.Loss, b.Loss)-1e-12 || both.Delay != a.Delay+b.Delay {
-			t.Fatalf("%+v and %+v make %+v", a, b, both)
+			t.Fatalf("%+v and %+v make %+v, want the delays added and the losses combined", a, b, both)
 		}
 		for _, r := range []int64{a.Rate, b.Rate} {
 			if r > 0 && (both.Rate == 0 || both.Rate > r) {
@@ -92,19 +92,21 @@ func TestFaultParametersListEffectsAndValidate(t *testing.T) {
 			t.Errorf("%+v is taken for valid", bad)
 		}
 	}
+
 	s := Shape{Delay: 1, Jitter: 1, Loss: 1, Duplicate: 1, Reorder: 1, Corrupt: 1, Rate: 1}
 	if want := []string{
 		"delay", "jitter", "loss", "duplicate", "reorder", "corrupt",
 		"rate",
 	}; !slices.Equal(s.Does(), want) || s.Valid() != nil {
-		t.Errorf("got %v, %v", s.Does(), s.Valid())
+		t.Errorf("got %v, %v; want %v, nil", s.Does(), s.Valid(), want)
 	}
+
 	f := DiskFault{Slow: 1, ReadErrors: 1, WriteErrors: 1, Full: true, ReadOnly: true}
 	if want := []string{
 		"slow", "read-errors", "write-errors", "full",
 		"read-only",
 	}; !slices.Equal(f.Does(), want) || f.Valid() != nil || !f.Fails() {
-		t.Errorf("got %v, %v", f.Does(), f.Valid())
+		t.Errorf("got %v, %v; want %v, nil", f.Does(), f.Valid(), want)
 	}
 	if (DiskFault{Slow: 1}).Fails() {
 		t.Error("a slow disk is said to fail")

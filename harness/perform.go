@@ -14,6 +14,7 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	if op.Request != nil {
 		r, w = op.Request.Read, op.Request.Write
 	}
+
 	var got Reading
 	var err error
 	call := op
@@ -23,6 +24,7 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 	if op.F == CAS && op.Action == PutIfAbsent {
 		call.F = PutIfAbsent
 	}
+
 	switch call.F {
 	case Get:
 		// a read with a context must show at least what the context covers
@@ -40,9 +42,9 @@ func Perform(ctx context.Context, c Client, op Op, r ReadOptions, w WriteOptions
 		}
 		got, err = more.Do(ctx, call)
 	}
+
 	// An error may report how the request was served, too.
-	op.Siblings, op.Token, op.Write, op.State, op.Meta = got.Siblings, got.Token, got.Write,
-		got.State, got.Meta
+	op.Siblings, op.Token, op.Write, op.State, op.Meta = got.Siblings, got.Token, got.Write, got.State, got.Meta
 	op.Flaws, op.Listing, op.Owners = got.Flaws, got.Listing, got.Owners
 	op.StoredKey = got.StoredKey
 	if len(got.Result) == 0 || jsontext.Value(got.Result).IsValid() {

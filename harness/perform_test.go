@@ -6,40 +6,36 @@ import (
 	"testing"
 )
 
-type definite struct{ error }
+type definiteError struct{ error }
 
-func (definite) Definite() bool { return true }
+func (definiteError) Definite() bool { return true }
 
-// scripted answers every call with the same reading and error, and notes the call.
-type scripted struct {
+// scriptedClient answers every call with the same reading and error, and notes the call.
+type scriptedClient struct {
 	reading Reading
 	err     error
 	called  string
 }
 
-func (s *scripted) Get(context.Context, string, ReadOptions) (Reading, error) {
+func (s *scriptedClient) Get(context.Context, string, ReadOptions) (Reading, error) {
 	s.called = Get
 	return s.reading, s.err
 }
 
-func (s *scripted) Put(_ context.Context, _, value string, token []byte, _ WriteOptions) (Reading,
-	error,
-) {
+func (s *scriptedClient) Put(_ context.Context, _, value string, token []byte, _ WriteOptions) (Reading, error) {
 	s.called = Put + value + string(token)
 	return s.reading, s.err
 }
 
-func (s *scripted) Delete(_ context.Context, _ string, token []byte, _ WriteOptions) (Reading,
-	error,
-) {
+func (s *scriptedClient) Delete(_ context.Context, _ string, token []byte, _ WriteOptions) (Reading, error) {
 	s.called = Delete + string(token)
 	return s.reading, s.err
 }
 
-func (s *scripted) Close() error { return nil }
+func (s *scriptedClient) Close() error { return nil }
 
 // scriptedDoer is a scripted client that also implements Doer.
-type scriptedDoer struct{ scripted }
+type scriptedDoer struct{ scriptedClient }
 
 func (s *scriptedDoer) Do(_ context.Context, op Op) (Reading, error) {
 	s.called = op.F + op.Element + op.Value
@@ -55,10 +51,7 @@ func TestPerformUsesDoerForOtherFunctions(t *testing.T) {
 		want   Kind
 		says   bool
 	}{
-		{
-			name: "it took effect", op: Op{F: CAS, Element: "a", Value: "b"}, called: "casab",
-			want: OK,
-		},
+		{name: "it took effect", op: Op{F: CAS, Element: "a", Value: "b"}, called: "casab", want: OK},
 		{
 			name: "another value is an answer", op: Op{F: CAS, Element: "a", Value: "b"},
 			err: ErrOtherValue, called: "casab", want: Fail,
@@ -81,22 +74,22 @@ func TestPerformUsesDoerForOtherFunctions(t *testing.T) {
 		},
 		{
 			name: "an append that was refused", op: Op{F: Append, Element: "e"},
-			err: definite{errors.New("refused")}, called: "appende", want: Fail, says: true,
+			err: definiteError{errors.New("refused")}, called: "appende", want: Fail, says: true,
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			client := &scriptedDoer{scripted{err: c.err}}
+			client := &scriptedDoer{scriptedClient{err: c.err}}
 			got := Perform(t.Context(), client, c.op, ReadOptions{}, WriteOptions{})
 			if got.Kind != c.want || client.called != c.called || (got.Error != "") != c.says {
-				t.Errorf("got %s (%q) after calling %q, want %s after %q", got.Kind, got.Error,
-					client.called, c.want, c.called)
+				t.Errorf("got %s (%q) after calling %q, want %s after %q",
+					got.Kind, got.Error, client.called, c.want, c.called)
 			}
 		})
 	}
 }
 
 func TestPerformClassifiesErrors(t *testing.T) {
-	vague, sure := errors.New("broken connection"), definite{errors.New("refused")}
+	vague, sure := errors.New("broken connection"), definiteError{errors.New("refused")}
 	for _, c := range []struct {
 		name   string
 		f      string
@@ -110,21 +103,17 @@ func TestPerformClassifiesErrors(t *testing.T) {
 		{name: "a failed get changed nothing", f: Get, err: vague, called: "get", want: Fail},
 		{name: "a put that may have happened", f: Put, err: vague, called: "putvt", want: Info},
 		{name: "a put that was refused", f: Put, err: sure, called: "putvt", want: Fail},
-		{
-			name: "a delete that may have happened", f: Delete, err: vague, called: "deletet",
-			want: Info,
-		},
+		{name: "a delete that may have happened", f: Delete, err: vague, called: "deletet", want: Info},
 		{name: "unknown function", f: "increment", want: Fail},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			client := &scripted{reading: Reading{Meta: &Meta{Coordinator: "n1"}}, err: c.err}
+			client := &scriptedClient{reading: Reading{Meta: &Meta{Coordinator: "n1"}}, err: c.err}
 			got := Perform(t.Context(), client, Op{
 				F: c.f, Key: "k", Value: "v",
 				Context: []byte("t"),
 			}, ReadOptions{}, WriteOptions{})
 			if got.Kind != c.want || client.called != c.called {
-				t.Errorf("got %s after calling %q, want %s after %q", got.Kind, client.called,
-					c.want, c.called)
+				t.Errorf("got %s after calling %q, want %s after %q", got.Kind, client.called, c.want, c.called)
 			}
 			if c.called != "" && got.Meta == nil {
 				t.Error("how the request was served got lost")
@@ -147,19 +136,12 @@ func TestEqualCopiesHaveEqualCopyState(t *testing.T) {
 			name: "the order of siblings does not count", x: Op{Siblings: []Sibling{a, b}},
 			y: Op{Siblings: []Sibling{b, a}}, same: true,
 		},
-		{
-			name: "values do", x: Op{Siblings: []Sibling{a}},
-			y: Op{Siblings: []Sibling{{Value: "c", Write: "1"}}},
-		},
+		{name: "values do", x: Op{Siblings: []Sibling{a}}, y: Op{Siblings: []Sibling{{Value: "c", Write: "1"}}}},
 		{
 			name: "tombstones do", x: Op{Siblings: []Sibling{{Write: "1"}}},
 			y: Op{Siblings: []Sibling{{Write: "1", Tombstone: true}}},
 		},
-		{
-			name: "a digest says it all", x: Op{State: "s", Siblings: []Sibling{a}},
-			y:    Op{State: "s"},
-			same: true,
-		},
+		{name: "a digest says it all", x: Op{State: "s", Siblings: []Sibling{a}}, y: Op{State: "s"}, same: true},
 		{name: "digests differ", x: Op{State: "s"}, y: Op{State: "t"}},
 		{name: "something and nothing", x: Op{State: "s"}, y: Op{}},
 	} {
@@ -176,10 +158,7 @@ func TestOnlyAnObservedFaultIsProven(t *testing.T) {
 		e    Evidence
 		want bool
 	}{
-		{
-			name: "it struck, held and healed", e: Evidence{Injected: 1, Healed: 2, Probes: seen},
-			want: true,
-		},
+		{name: "it struck, held and healed", e: Evidence{Injected: 1, Healed: 2, Probes: seen}, want: true},
 		{name: "nothing is told", e: Evidence{}},
 		{name: "a problem", e: Evidence{
 			Injected: 1, Healed: 2, Probes: seen,
@@ -197,10 +176,8 @@ func TestOnlyAnObservedFaultIsProven(t *testing.T) {
 }
 
 func TestInvalidJSONResultIsIndeterminate(t *testing.T) {
-	for result, want := range map[string]Kind{
-		`{"a":[1]}`: OK, `{"a":1,"a":2}`: Info, `"\ud800"`: Info, `{`: Info,
-	} {
-		client := &scriptedDoer{scripted{reading: Reading{Result: []byte(result)}}}
+	for result, want := range map[string]Kind{`{"a":[1]}`: OK, `{"a":1,"a":2}`: Info, `"\ud800"`: Info, `{`: Info} {
+		client := &scriptedDoer{scriptedClient{reading: Reading{Result: []byte(result)}}}
 		got := Workload{}.Perform(t.Context(), client, Op{F: "dequeue"})
 		if got.Kind != want || (string(got.Result) == result) != (want == OK) {
 			t.Errorf("%s: got %s with %s, want %s", result, got.Kind, got.Result, want)

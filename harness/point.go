@@ -59,6 +59,7 @@ func (p Point) String() string {
 	default:
 		s = "before " + callVerbs[p.Call] + " " + p.File
 	}
+
 	if p.Starting {
 		s += " at start-up"
 	}

@@ -56,14 +56,8 @@ func Claims() []Claim {
 			Linearizable, "every operation takes effect atomically, between its call and its return",
 			"linearizability",
 		},
-		{
-			Quorum, "a read shows every write acknowledged before it began, or a later one",
-			"quorum consistency",
-		},
-		{
-			QuorumSiblings, "quorum, and concurrent writes are kept side by side",
-			"quorum consistency with siblings",
-		},
+		{Quorum, "a read shows every write acknowledged before it began, or a later one", "quorum consistency"},
+		{QuorumSiblings, "quorum, and concurrent writes are kept side by side", "quorum consistency with siblings"},
 		{
 			QuorumLWW, "quorum, but the store's timestamps decide which write is the later one",
 			"quorum consistency with last-write-wins",
@@ -96,6 +90,7 @@ func ParsePromise(s string) (Promise, error) {
 	if i := slices.Index(parts, string(Quorum)); i >= 0 && len(parts) == 2 {
 		name = strings.TrimSuffix(parts[i]+"+"+parts[1-i], "+"+string(EventuallyOne))
 	}
+
 	var known []string
 	for _, c := range Claims() {
 		if string(c.Promise) == name || c.Promise == elleAliases[name] {
@@ -103,6 +98,7 @@ func ParsePromise(s string) (Promise, error) {
 		}
 		known = append(known, string(c.Promise))
 	}
+
 	problem := "unknown consistency model"
 	if slices.Contains(elleOnly, name) {
 		problem = "cartwheel cannot check Elle's consistency model"

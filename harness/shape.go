@@ -41,14 +41,14 @@ type Shape struct {
 //
 // Deprecated: clusters apply each shaping separately, and none uses this. It ignores Nth and Reset.
 func (s Shape) With(o Shape) Shape {
-	either := func(a, b float64) float64 { return a + b - a*b }
+	chanceOfEither := func(a, b float64) float64 { return a + b - a*b }
 	sum := Shape{
 		Delay:     s.Delay + o.Delay,
 		Jitter:    s.Jitter + o.Jitter,
-		Loss:      either(s.Loss, o.Loss),
-		Duplicate: either(s.Duplicate, o.Duplicate),
-		Reorder:   either(s.Reorder, o.Reorder),
-		Corrupt:   either(s.Corrupt, o.Corrupt),
+		Loss:      chanceOfEither(s.Loss, o.Loss),
+		Duplicate: chanceOfEither(s.Duplicate, o.Duplicate),
+		Reorder:   chanceOfEither(s.Reorder, o.Reorder),
+		Corrupt:   chanceOfEither(s.Corrupt, o.Corrupt),
 		Rate:      max(s.Rate, o.Rate),
 	}
 	if s.Rate > 0 && o.Rate > 0 {
@@ -58,17 +58,17 @@ func (s Shape) With(o Shape) Shape {
 }
 
 // effects returns an entry for each possible effect on packets.
-func (s Shape) effects() effects {
-	return effects{
-		{ShapeDelay, s.Delay != 0, nonNegative(ShapeDelay, s.Delay)},
-		{ShapeJitter, s.Jitter != 0, nonNegative(ShapeJitter, s.Jitter)},
-		{ShapeLoss, s.Loss != 0, probability(ShapeLoss, s.Loss)},
-		{ShapeDuplicate, s.Duplicate != 0, probability(ShapeDuplicate, s.Duplicate)},
-		{ShapeReorder, s.Reorder != 0, probability(ShapeReorder, s.Reorder)},
-		{ShapeCorrupt, s.Corrupt != 0, probability(ShapeCorrupt, s.Corrupt)},
-		{ShapeRate, s.Rate != 0, nonNegative(ShapeRate, s.Rate)},
-		{ShapeNth, s.Nth != 0, nonNegative(ShapeNth, s.Nth)},
-		{ShapeReset, s.Reset != 0, nonNegative(ShapeReset, s.Reset)},
+func (s Shape) effects() parameterEffects {
+	return parameterEffects{
+		{ShapeDelay, s.Delay != 0, checkNonNegative(ShapeDelay, s.Delay)},
+		{ShapeJitter, s.Jitter != 0, checkNonNegative(ShapeJitter, s.Jitter)},
+		{ShapeLoss, s.Loss != 0, checkProbability(ShapeLoss, s.Loss)},
+		{ShapeDuplicate, s.Duplicate != 0, checkProbability(ShapeDuplicate, s.Duplicate)},
+		{ShapeReorder, s.Reorder != 0, checkProbability(ShapeReorder, s.Reorder)},
+		{ShapeCorrupt, s.Corrupt != 0, checkProbability(ShapeCorrupt, s.Corrupt)},
+		{ShapeRate, s.Rate != 0, checkNonNegative(ShapeRate, s.Rate)},
+		{ShapeNth, s.Nth != 0, checkNonNegative(ShapeNth, s.Nth)},
+		{ShapeReset, s.Reset != 0, checkNonNegative(ShapeReset, s.Reset)},
 	}
 }
 
@@ -81,7 +81,7 @@ func (s Shape) Does() []string { return s.effects().names(false) }
 // Valid returns an error that lists the shape's problems, or nil. A shape without an effect is
 // invalid.
 func (s Shape) Valid() error {
-	errs := s.effects().wrong()
+	errs := s.effects().validationErrors()
 	if s == (Shape{}) {
 		errs = append(errs, errors.New("a shape that does nothing"))
 	}

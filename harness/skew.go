@@ -27,7 +27,7 @@ func (s Skew) At(since time.Duration) time.Duration {
 // Valid returns an error that lists the skew's problems, or nil. A skew without an effect is
 // invalid, and so is a clock that runs backwards. To set a clock back, use a jump.
 func (s Skew) Valid() error {
-	errs := []error{nonNegative("strobe", s.Strobe)}
+	errs := []error{checkNonNegative("strobe", s.Strobe)}
 	if !(s.Drift >= -1 && s.Drift <= 1000) {
 		errs = append(errs, fmt.Errorf("drift %v: must be from -1 to 1000", s.Drift))
 	}
