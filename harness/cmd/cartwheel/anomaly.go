@@ -23,19 +23,19 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// A lab runs the scenarios of "cartwheel anomaly" and collects their results.
-type lab struct {
-	app      *app
-	plans    []anomaly.Scenario
-	runs     int
-	seed     uint64
-	time     time.Duration
-	results  string
-	outcomes [][]observed // by scenario
+// A scenarioRunner runs the scenarios of "cartwheel anomaly" and collects their results.
+type scenarioRunner struct {
+	app       *app
+	scenarios []anomaly.Scenario
+	runs      int
+	seed      uint64
+	time      time.Duration
+	results   string
+	outcomes  [][]scenarioOutcome // by scenario
 }
 
 func (a *app) anomalyCommand() *cobra.Command {
-	l := &lab{app: a}
+	r := &scenarioRunner{app: a}
 	var results string
 	c := &cobra.Command{
 		Use:   "anomaly [KA-ID...]",
@@ -52,37 +52,41 @@ seeded in the store.`,
 			all := anomaly.Catalogue()
 			for _, s := range all {
 				if len(ids) == 0 || slices.Contains(ids, s.ID) {
-					l.plans = append(l.plans, s)
+					r.scenarios = append(r.scenarios, s)
 				}
 			}
+
 			for _, id := range ids {
 				if !slices.ContainsFunc(all, func(s anomaly.Scenario) bool { return s.ID == id }) {
-					return fmt.Errorf("%w: there is no scenario %q, only %s", errUsage, id,
-						strings.Join(known(all), ", "))
+					return fmt.Errorf("%w: there is no scenario %q, only %s",
+						errUsage, id, strings.Join(scenarioIDs(all), ", "))
 				}
 			}
-			if l.runs < 1 {
-				return fmt.Errorf("%w: --runs %d: must be positive", errUsage, l.runs)
+			if r.runs < 1 {
+				return fmt.Errorf("%w: --runs %d: must be positive", errUsage, r.runs)
 			}
-			l.results = dated(results, "anomalies")
-			if err := suite.Check(suite.Knobs{Cluster: "sim", Time: l.time}); err != nil {
+
+			r.results = newResultsPath(results, "anomalies")
+			if err := suite.Check(suite.Knobs{Cluster: "sim", Time: r.time}); err != nil {
 				return err
 			}
+
 			return program.WithCheckout(c.Context(), func(checkout *program.Checkout) error {
-				return l.runAll(c.Context(), checkout)
+				return r.runAll(c.Context(), checkout)
 			})
 		},
 	}
+
 	f := c.Flags()
-	f.IntVar(&l.runs, "runs", 3, "number of runs of each experiment, each with another seed")
-	f.Uint64Var(&l.seed, "seed", 1, "seed of the first run")
-	f.DurationVar(&l.time, "time", time.Minute, "length of each load")
+	f.IntVar(&r.runs, "runs", 3, "number of runs of each experiment, each with another seed")
+	f.Uint64Var(&r.seed, "seed", 1, "seed of the first run")
+	f.DurationVar(&r.time, "time", time.Minute, "length of each load")
 	f.StringVar(&results, "results", "results", "folder for results")
 	return c
 }
 
-// known lists the distinct scenario ids.
-func known(all []anomaly.Scenario) []string {
+// scenarioIDs lists the distinct scenario ids.
+func scenarioIDs(all []anomaly.Scenario) []string {
 	var ids []string
 	for _, s := range all {
 		ids = append(ids, s.ID)
@@ -91,66 +95,79 @@ func known(all []anomaly.Scenario) []string {
 }
 
 // runAll runs each scenario with each seed, and prints the table.
-func (l *lab) runAll(ctx context.Context, checkout *program.Checkout) (err error) {
-	overlays := make([]string, len(l.plans))
-	for i, s := range l.plans {
+func (r *scenarioRunner) runAll(ctx context.Context, checkout *program.Checkout) (err error) {
+	overlays := make([]string, len(r.scenarios))
+	for i, s := range r.scenarios {
 		if overlays[i], err = checkout.Overlay(program.Bug{Mutant: s.Mutant}); err != nil {
 			return err
 		}
 	}
-	l.outcomes, l.app.verdict = make([][]observed, len(l.plans)), harness.Valid
-	err = campaign.Campaign[int, observed]{
-		Tests: campaign.Range(0, len(l.plans)*l.runs),
-		Pool: campaign.Workers(0, func(ctx context.Context, n int) (observed, error) {
-			return l.run(ctx, checkout, n/l.runs, overlays[n/l.runs], l.seed+uint64(n%l.runs))
+
+	r.outcomes, r.app.verdict = make([][]scenarioOutcome, len(r.scenarios)), harness.Valid
+	err = campaign.Campaign[int, scenarioOutcome]{
+		Tests: campaign.Range(0, len(r.scenarios)*r.runs),
+		Pool: campaign.Workers(0, func(ctx context.Context, n int) (scenarioOutcome, error) {
+			return r.runScenario(ctx, checkout, n/r.runs, overlays[n/r.runs], r.seed+uint64(n%r.runs))
 		}),
-		Tally: func(o observed) bool {
-			l.outcomes[o.scenario] = append(l.outcomes[o.scenario], o)
-			l.app.say("%-6s seed %d: %s", l.plans[o.scenario].ID, o.Seed, describeOutcome(o.Outcome))
+		Tally: func(o scenarioOutcome) bool {
+			r.outcomes[o.scenario] = append(r.outcomes[o.scenario], o)
+			r.app.progressf("%-6s seed %d: %s", r.scenarios[o.scenario].ID, o.Seed, describeOutcome(o.Outcome))
 			if len(o.Misses) > 0 {
-				l.app.verdict = harness.Invalid
+				r.app.verdict = harness.Invalid
 			}
 			return true
 		},
 	}.Run(ctx)
 	if err != nil {
-		l.app.verdict = harness.Unknown
+		r.app.verdict = harness.Unknown
 	}
-	return errors.Join(err, l.print())
+	return errors.Join(err, r.printTable())
 }
 
-// run runs one scenario with one seed.
-func (l *lab) run(ctx context.Context, checkout *program.Checkout, i int, overlay string,
-	seed uint64,
-) (o observed, err error) {
-	s := l.plans[i]
+// runScenario runs one scenario with one seed.
+func (r *scenarioRunner) runScenario(
+	ctx context.Context, checkout *program.Checkout, i int, overlay string, seed uint64,
+) (o scenarioOutcome, err error) {
+	s := r.scenarios[i]
 	k := suite.Knobs{
-		Suite: s.ID, Workload: s.Workload, Nemesis: s.Nemesis, Cluster: "sim", Seed: seed,
-		Time: l.time, R: s.R, W: s.W, Quorum: s.Quorum,
-		Durability: s.Durability, FlushAfter: s.FlushAfter, NoAntiEntropy: s.NoAntiEntropy,
-		HintBytes: s.HintBytes, Overlay: overlay,
-		Results: filepath.Join(l.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed)),
+		Suite:         s.ID,
+		Workload:      s.Workload,
+		Nemesis:       s.Nemesis,
+		Cluster:       "sim",
+		Seed:          seed,
+		Time:          r.time,
+		R:             s.R,
+		W:             s.W,
+		Quorum:        s.Quorum,
+		Durability:    s.Durability,
+		FlushAfter:    s.FlushAfter,
+		NoAntiEntropy: s.NoAntiEntropy,
+		HintBytes:     s.HintBytes,
+		Overlay:       overlay,
+		Results:       filepath.Join(r.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed)),
 	}
+
 	if err := os.MkdirAll(k.Results, 0o755); err != nil {
 		return o, fmt.Errorf("results: %w", err)
 	}
-	if k.Schedule, err = l.schedule(s, k.Results); err != nil {
+	if k.Schedule, err = r.writeSchedule(s, k.Results); err != nil {
 		return o, err
 	}
+
 	res, err := checkout.Simulate(ctx, k)
 	if err != nil {
 		return o, fmt.Errorf("%s, seed %d: %w", s.ID, seed, err)
 	}
-	if o = (observed{s.Judge(res), i, mutation.FoundBy(res.Findings)}); len(o.Misses) == 0 {
+	if o = (scenarioOutcome{s.Judge(res), i, mutation.FoundBy(res.Findings)}); len(o.Misses) == 0 {
 		err = os.RemoveAll(k.Results) // the folder of a run can have tens of megabytes
 	}
 	return o, err
 }
 
-// schedule writes the scenario's fixed faults to a file and returns its name. It returns "" if the
-// nemesis plans random faults.
-func (l *lab) schedule(s anomaly.Scenario, dir string) (string, error) {
-	faults := s.Schedule(suite.Nodes(5), l.time)
+// writeSchedule writes the scenario's fixed faults to a file and returns its name. It returns "" if
+// the nemesis plans random faults.
+func (r *scenarioRunner) writeSchedule(s anomaly.Scenario, dir string) (string, error) {
+	faults := s.Schedule(suite.Nodes(5), r.time)
 	if faults == nil {
 		return "", nil
 	}
@@ -169,47 +186,49 @@ func describeOutcome(o anomaly.Outcome) string {
 	return strings.Join(o.Misses, "; ")
 }
 
-// An observed is the result of one run, with the checkers that found anomalies.
-type observed struct {
+// A scenarioOutcome is the result of one run, with the checkers that found anomalies.
+type scenarioOutcome struct {
 	anomaly.Outcome
 	scenario int
 	foundBy  string
 }
 
-// print prints the numbers of each run beside the published ones. For workloads without element
-// counts, it prints which checkers found anomalies instead.
-func (l *lab) print() error {
-	for i, s := range l.plans {
-		if len(l.outcomes[i]) == 0 {
+// printTable prints the numbers of each run beside the published ones. For workloads without
+// element counts, it prints which checkers found anomalies instead.
+func (r *scenarioRunner) printTable() error {
+	for i, s := range r.scenarios {
+		if len(r.outcomes[i]) == 0 {
 			continue
 		}
-		slices.SortFunc(l.outcomes[i], func(a, b observed) int {
-			return cmp.Compare(a.Seed, b.Seed)
-		})
+
+		slices.SortFunc(r.outcomes[i], func(a, b scenarioOutcome) int { return cmp.Compare(a.Seed, b.Seed) })
 		with := ""
 		if s.Mutant != "" {
 			with = ", bug " + s.Mutant + " seeded"
 		}
-		l.app.print("\n%s  %s\n  workload %s, nemesis %s%s", s.ID, s.Title, s.Workload, s.Nemesis,
-			with)
-		l.app.print("  published: %s", s.Published)
-		w := tabwriter.NewWriter(l.app.out, 0, 0, 2, ' ', 0)
-		counted := slices.ContainsFunc(l.outcomes[i], func(o observed) bool {
+
+		r.app.print("\n%s  %s\n  workload %s, nemesis %s%s", s.ID, s.Title, s.Workload, s.Nemesis, with)
+		r.app.print("  published: %s", s.Published)
+		w := tabwriter.NewWriter(r.app.out, 0, 0, 2, ' ', 0)
+		counted := slices.ContainsFunc(r.outcomes[i], func(o scenarioOutcome) bool {
 			return o.Figures != anomaly.Figures{}
 		})
 		if counted {
-			fmt.Fprintln(w, "  seed\tattempted\tacknowledged\tsurvivors\tlost\tloss\tunacknowledged but found\tmost siblings\t")
+			fmt.Fprintln(w,
+				"  seed\tattempted\tacknowledged\tsurvivors\tlost\tloss\tunacknowledged but found\tmost siblings\t")
 		} else {
 			fmt.Fprintln(w, "  seed\tfound by\t")
 		}
-		for _, o := range l.outcomes[i] {
+
+		for _, o := range r.outcomes[i] {
 			f, cells := o.Figures, o.foundBy
 			if counted {
-				cells = fmt.Sprintf("%d\t%d\t%d\t%d\t%.1f %%\t%d\t%d", f.Attempted, f.Acknowledged,
-					f.Survivors, f.Lost, 100*f.LossRate(), f.Recovered, f.Siblings)
+				cells = fmt.Sprintf("%d\t%d\t%d\t%d\t%.1f %%\t%d\t%d",
+					f.Attempted, f.Acknowledged, f.Survivors, f.Lost, 100*f.LossRate(), f.Recovered, f.Siblings)
 			}
 			fmt.Fprintf(w, "  %d\t%s\t%s\n", o.Seed, cells, describeOutcome(o.Outcome))
 		}
+
 		if err := w.Flush(); err != nil {
 			return fmt.Errorf("print figures: %w", err)
 		}

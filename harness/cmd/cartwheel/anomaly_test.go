@@ -8,10 +8,7 @@ import (
 
 func TestKnownAnomalyIsReproduced(t *testing.T) {
 	var out, said bytes.Buffer
-	code := run(t.Context(), []string{
-		"anomaly", "KA-05", "--runs", "1", "--time", "20s",
-		"--results", t.TempDir(),
-	},
+	code := run(t.Context(), []string{"anomaly", "KA-05", "--runs", "1", "--time", "20s", "--results", t.TempDir()},
 		func(string) (string, bool) { return "", false }, &out, &said)
 	if code != exitValid {
 		t.Fatalf("exit code %d, want %d\n%s%s", code, exitValid, out.String(), said.String())
@@ -36,8 +33,7 @@ func TestAnomaliesAreChosenByID(t *testing.T) {
 		code := run(t.Context(), append([]string{"anomaly", "--results", t.TempDir()}, c.args...),
 			func(string) (string, bool) { return "", false }, &out, &said)
 		if code != exitUsage || !strings.Contains(said.String(), c.want) {
-			t.Errorf("%q: exit code %d, want %d and %q\n%s", c.args, code, exitUsage, c.want,
-				said.String())
+			t.Errorf("%q: exit code %d, want %d and %q\n%s", c.args, code, exitUsage, c.want, said.String())
 		}
 	}
 }

@@ -12,18 +12,19 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// An attachment holds the values of --attach and --port.
-type attachment struct {
-	to   []string
-	port int
+// An attachFlags holds the values of --attach and --port.
+type attachFlags struct {
+	selectors []string
+	port      int
 }
 
 // examineAttached prints what a run could do with containers that are running already.
-func (a *app) examineAttached(ctx context.Context, at attachment) error {
-	cluster, err := docker.Attach(ctx, docker.Attachment{Run: "doctor", At: at.to, Port: at.port})
+func (a *app) examineAttached(ctx context.Context, at attachFlags) error {
+	cluster, err := docker.Attach(ctx, docker.Attachment{Run: "doctor", At: at.selectors, Port: at.port})
 	if err != nil {
 		return err
 	}
+
 	var b strings.Builder
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(&b, "%-8s %-16s %s\n", "", name, fmt.Sprintf(format, args...))
@@ -38,13 +39,14 @@ func (a *app) examineAttached(ctx context.Context, at attachment) error {
 		line("nodes reach it", "at %s", cluster.Inside(c.Node))
 		line("clients reach it", "at %s", c.Clients)
 	}
-	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()+"\n"+possibleFaults(cluster, false)))
+
+	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()+"\n"+describeFaultSupport(cluster, false)))
 	return err
 }
 
-// possibleFaults lists the fault kinds that a cluster supports, and why it does not support the
-// others.
-func possibleFaults(cluster harness.Cluster, hooks bool) string {
+// describeFaultSupport lists the fault kinds that a cluster supports, and why it does not support
+// the others.
+func describeFaultSupport(cluster harness.Cluster, hooks bool) string {
 	var b strings.Builder
 	var able []string
 	refused := make(map[string]error)
@@ -57,12 +59,12 @@ func possibleFaults(cluster harness.Cluster, hooks bool) string {
 			able = append(able, k.Name)
 		}
 	}
+
 	fmt.Fprintf(&b, "%-8s %-16s %s\n", "all", "faults", strings.Join(able, ", "))
 	for _, k := range nemesis.Kinds() {
-		if why := refused[k.Name]; why != nil {
-			first, _, _ := strings.Cut(why.Error(), "\n")
-			fmt.Fprintf(&b, "%-8s %-16s %s\n", "", "no "+k.Name,
-				strings.TrimPrefix(first, "nemesis "+k.Name+": "))
+		if refusalErr := refused[k.Name]; refusalErr != nil {
+			first, _, _ := strings.Cut(refusalErr.Error(), "\n")
+			fmt.Fprintf(&b, "%-8s %-16s %s\n", "", "no "+k.Name, strings.TrimPrefix(first, "nemesis "+k.Name+": "))
 		}
 	}
 	return b.String()

@@ -17,10 +17,12 @@ func TestCommandsForCIParse(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		found := command.FindAllSubmatch(text, -1)
 		if len(found) == 0 {
 			t.Errorf("%s: got no commands", file)
 		}
+
 		for _, m := range found {
 			line := strings.ReplaceAll(string(m[1]), "\\\n", " ")
 			args, err := shellwords.Parse(strings.ReplaceAll(line, `"${arguments[@]}"`, ""))
@@ -28,12 +30,12 @@ func TestCommandsForCIParse(t *testing.T) {
 				t.Errorf("%s: %s: %v", file, line, err)
 				continue
 			}
-			c, rest, err := (&app{}).root().Find(args[1:])
+			c, rest, err := (&app{}).rootCommand().Find(args[1:])
 			if err == nil {
 				err = c.ParseFlags(rest)
 			}
 			if err != nil || c.Name() == "cartwheel" {
-				t.Errorf("%s: %s: %v", file, line, err)
+				t.Errorf("%s: %s: %v, want a valid subcommand", file, line, err)
 			}
 		}
 	}

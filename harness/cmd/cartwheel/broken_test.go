@@ -14,20 +14,23 @@ import (
 
 // A node that panics or deadlocks takes down its worker process. The search must name the seed,
 // show the stack trace, and count a failure.
-func TestANodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
+func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 	if testing.Short() {
 		t.Skip("builds a binary")
 	}
+
 	root, err := program.Root(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const where = "\nfunc (h *Handoff) round(ctx context.Context, l *delivery) {\n"
 	source := filepath.Join(root, "store", "hint", "handoff.go")
 	whole, err := os.ReadFile(source)
 	if err != nil || strings.Count(string(whole), where) != 1 {
 		t.Fatalf("%s has changed, or cannot be read: %v", source, err)
 	}
+
 	const plant = `	switch os.Getenv("PLANTED") {
 	case "panic":
 		panic("planted: " + string(l.target))
@@ -37,23 +40,25 @@ func TestANodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 		never.Lock()
 	}
 `
+
 	broken := strings.Replace(string(whole), where, where+plant, 1)
 	broken = strings.Replace(broken, "import (\n", "import (\n\t\"os\"\n", 1)
 	dir := t.TempDir()
-	write(t, filepath.Join(dir, "handoff.go"), broken)
-	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{source: filepath.Join(
-		dir, "handoff.go")}})
+	writeFile(t, filepath.Join(dir, "handoff.go"), broken)
+	overlay, err := json.Marshal(map[string]any{"Replace": map[string]string{source: filepath.Join(dir, "handoff.go")}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, filepath.Join(dir, "overlay.json"), string(overlay))
+
+	writeFile(t, filepath.Join(dir, "overlay.json"), string(overlay))
 	bin := filepath.Join(dir, "cartwheel")
-	build := exec.CommandContext(t.Context(), "go", "build", "-overlay", filepath.Join(dir,
-		"overlay.json"), "-o", bin, "./harness/cmd/cartwheel")
+	build := exec.CommandContext(t.Context(), "go",
+		"build", "-overlay", filepath.Join(dir, "overlay.json"), "-o", bin, "./harness/cmd/cartwheel")
 	build.Dir = root
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
+
 	for _, c := range []struct{ name, says, shows string }{
 		{"panic", "CRASHED:", "panic: planted: n"},
 		{"hang", "HUNG:", "hint.(*Handoff).round"},
@@ -79,7 +84,7 @@ func TestANodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 	}
 }
 
-func write(t *testing.T, path, text string) {
+func writeFile(t *testing.T, path, text string) {
 	t.Helper()
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)

@@ -11,8 +11,8 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// bugFlags adds the flags that choose a bug for the store.
-func bugFlags(f *pflag.FlagSet, b *program.Bug) {
+// addBugFlags adds the flags that choose a bug for the store.
+func addBugFlags(f *pflag.FlagSet, b *program.Bug) {
 	f.StringVar(&b.Mutant, "mutant", "", mutantUsage)
 	overlay, _ := option.Named("overlay")
 	f.StringVar(&b.Overlay, overlay.Name, "", overlay.Usage)
@@ -22,23 +22,23 @@ const (
 	mutantUsage = "build the store with this seeded bug, such as M48; harness/mutation/catalogue/README.md lists them"
 )
 
-// builtFlags adds the hidden flags that tell a binary which bug it was built with.
-func builtFlags(f *pflag.FlagSet, k *suite.Knobs) {
+// addBuiltBugFlags adds the hidden flags that tell a binary which bug it was built with.
+func addBuiltBugFlags(f *pflag.FlagSet, k *suite.Knobs) {
 	f.StringVar(&k.Mutant, "planted", "", "the seeded bug that this binary was built with")
 	f.BoolVar(&k.Built, "built", false, "this binary was built with the overlay")
 	_ = f.MarkHidden("planted") // cannot fail: the flags exist
 	_ = f.MarkHidden("built")
 }
 
-// errNotReference returns the error for an attempt to seed a bug in a third-party store.
-func errNotReference(b program.Bug, store string) error {
+// notReferenceError returns the error for an attempt to seed a bug in a third-party store.
+func notReferenceError(b program.Bug, store string) error {
 	return fmt.Errorf("%w: %s: bugs can be seeded only in the reference store, but the run tested %s",
 		errUsage, b, store)
 }
 
-// withBug builds this program with a bug, runs a command in that build, and adopts its verdict.
-func (a *app) withBug(ctx context.Context, b program.Bug, args ...string) error {
-	return b.Build(ctx, a.say, func(binary string) (err error) {
+// runWithBug builds this program with a bug, runs a command in that build, and adopts its verdict.
+func (a *app) runWithBug(ctx context.Context, b program.Bug, args ...string) error {
+	return b.Build(ctx, a.progressf, func(binary string) (err error) {
 		a.verdict, err = program.Delegate(ctx, a.out, a.err, binary, args...)
 		return err
 	})

@@ -27,7 +27,7 @@ func (a *app) checkCommand() *cobra.Command {
 	var budget time.Duration
 	var memory, total int64
 	var page string
-	var m modelCheck
+	var m modelCheckFlags
 	c := &cobra.Command{
 		Use:   "check FOLDER|FILE...",
 		Short: "Check a stored history again, or one from Jepsen or another tool",
@@ -59,38 +59,43 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) (err error) {
-			defer func() { err = errors.Join(err, a.publish()) }()
+			defer func() { err = errors.Join(err, a.writeCIFiles()) }()
 			if memory <= 0 {
 				return fmt.Errorf("%w: --memory %d: want 1 MiB or more", errUsage, memory)
 			}
+
 			ctx := checker.WithMemory(withChildSearch(c.Context()), memory<<20)
 			ctx = batch.ShowProgress(ctx, func(message string) { _, _ = fmt.Fprintln(a.err, message) })
 			if c.Flags().Changed("total") {
 				m.Total = &total
 			}
+
 			promise, _ := harness.ParsePromise(m.Isolation)
 			if m.Model == "" && (m.Isolation != "" && !promise.HasQuorum() || m.Total != nil || m.Overdrafts) {
-				return fmt.Errorf(
-					"%w: --promises, --total and --allow-negative-balances need --model; "+
-						"a stored run takes only --promises quorum", errUsage)
+				return fmt.Errorf("%w: --promises, --total and --allow-negative-balances need --model; "+
+					"a stored run takes only --promises quorum", errUsage)
 			}
 			if m.Model != "" {
 				m.Budget, m.page = budget, page
 				return a.checkModel(ctx, m, args)
 			}
+
 			res, h, err := checkStored(ctx, args[0], workload, promise, budget)
 			defer h.Close()
+
 			if errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
 			if err != nil {
 				return err
 			}
+
 			a.verdict = res.Verdict
 			own := res.Dir
 			if res.Dir = page; page == "" { // a page in the folder would show the old verdict
 				return a.printResult(res)
 			}
+
 			if same, err := sameFolder(own, page); err == nil && !same {
 				if err := report.CopyHistory(page, args[0], h); err != nil {
 					return err
@@ -102,22 +107,18 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			return a.printResult(res)
 		},
 	}
-	c.Flags().StringVar(&workload, "workload", "", "use the checkers of this workload: "+
-		strings.Join(suite.Workloads(), ", ")+
-		", or a workload program, which is then executed (default: that of the run)")
+
+	c.Flags().StringVar(&workload, "workload", "", "use the checkers of this workload: "+strings.Join(
+		suite.Workloads(), ", ")+", or a workload program, which is then executed (default: that of the run)")
 	c.Flags().DurationVar(&budget, "budget", time.Minute, "time limit for each checker, per million operations")
-	c.Flags().Int64Var(&memory, "memory", 1024,
-		"memory limit for the search on each register, in MiB")
+	c.Flags().Int64Var(&memory, "memory", 1024, "memory limit for the search on each register, in MiB")
 	c.Flags().StringVar(&page, "report", "",
 		"write a report (index.html and its files) into this folder, which may be the run's own")
 	c.Flags().StringVar(&m.Model, "model", "",
 		"data type and consistency model of a history from another tool; see above")
-	c.Flags().BoolVar(&m.json, "json", false,
-		"with --model: print the results as JSON, one object for each file")
-	c.Flags().BoolVar(&m.Independent, "independent", false,
-		"with --model: EDN values are [key value] pairs")
-	c.Flags().StringVar(&m.Initial, "initial", "",
-		"with --model: the value that every register had before the history")
+	c.Flags().BoolVar(&m.json, "json", false, "with --model: print the results as JSON, one object for each file")
+	c.Flags().BoolVar(&m.Independent, "independent", false, "with --model: EDN values are [key value] pairs")
+	c.Flags().StringVar(&m.Initial, "initial", "", "with --model: the value that every register had before the history")
 	c.Flags().StringVar(&m.Order, "order", imported.OrderAuto,
 		"with --model: what gives the order of events: lines, time, or auto (time for concatenated logs, otherwise lines)")
 	c.Flags().StringVar(&m.Isolation, "promises", "",
@@ -125,17 +126,17 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			"the isolation of transactions: strict-serializable (default), "+
 			"serializable, snapshot-isolation, repeatable-read, read-committed, read-uncommitted, "+
 			"or a strong- or strong-session- variant; see docs/reference/CHECKS.md#isolation-models")
+
 	c.Flags().Int64Var(&total, "total", 0,
 		"with --model bank: the sum of all balances (default: that of the first read)")
-	c.Flags().BoolVar(&m.Overdrafts, "allow-negative-balances", false,
-		"with --model bank: accounts may be overdrawn")
-	a.ci.flags(c.Flags())
+	c.Flags().BoolVar(&m.Overdrafts, "allow-negative-balances", false, "with --model bank: accounts may be overdrawn")
+	a.ci.addFlags(c.Flags())
 	return c
 }
 
 // checkStored checks a stored run against its own model, or against a quorum model if one is given.
-func checkStored(ctx context.Context, path, workload string, quorum harness.Promise,
-	budget time.Duration,
+func checkStored(
+	ctx context.Context, path, workload string, quorum harness.Promise, budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	if quorum == "" {
 		return runner.JudgeDirBatches(ctx, path, suite.StoredWorkload(ctx, path, workload), budget)

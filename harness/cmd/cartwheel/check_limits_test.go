@@ -9,19 +9,22 @@ import (
 	"testing"
 )
 
-func TestASearchThatHitsALimitNamesTheFlagThatRaisesIt(t *testing.T) {
+func TestSearchThatHitsALimitNamesTheFlagThatRaisesIt(t *testing.T) {
 	// Sixty indeterminate cas operations may each take effect before any of the reads.
-	text := edns("0 invoke write 0", "0 ok write 0")
+	text := ednHistory("0 invoke write 0", "0 ok write 0")
 	for p := range 60 {
-		text += edns(fmt.Sprintf("%d invoke cas [%d %d]", p+1, p%7, (p/7+p+1)%7))
+		text += ednHistory(fmt.Sprintf("%d invoke cas [%d %d]", p+1, p%7, (p/7+p+1)%7))
 	}
+
 	for i := range 40 {
-		text += edns("0 invoke read nil", fmt.Sprintf("0 ok read %d", []int{i, i * i}[i%2]%7))
+		text += ednHistory("0 invoke read nil", fmt.Sprintf("0 ok read %d", []int{i, i * i}[i%2]%7))
 	}
+
 	name := filepath.Join(t.TempDir(), "hard")
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		flag, limit string
 		code        int
@@ -35,8 +38,7 @@ func TestASearchThatHitsALimitNamesTheFlagThatRaisesIt(t *testing.T) {
 		code := run(t.Context(), []string{"check", "--model", "cas-register", c.flag, c.limit, name},
 			func(string) (string, bool) { return "", false }, &out, &out)
 		if code != c.code || !strings.Contains(out.String(), c.want) {
-			t.Errorf("%s %s: exit code %d, want %d and %q in\n%s", c.flag, c.limit, code, c.code, c.want,
-				out.String())
+			t.Errorf("%s %s: exit code %d, want %d and %q in\n%s", c.flag, c.limit, code, c.code, c.want, out.String())
 		}
 	}
 }

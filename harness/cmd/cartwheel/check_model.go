@@ -13,8 +13,8 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// modelCheck holds the flags of "check --model".
-type modelCheck struct {
+// modelCheckFlags holds the flags of "check --model".
+type modelCheckFlags struct {
 	imported.Options
 	json bool
 	page string // the folder for a report; empty: none
@@ -31,7 +31,7 @@ func modelHelp() string {
 
 // checkModel checks each file, and keeps the worst verdict. A file that cannot be read is reported,
 // and the others are still checked.
-func (a *app) checkModel(ctx context.Context, o modelCheck, files []string) error {
+func (a *app) checkModel(ctx context.Context, o modelCheckFlags, files []string) error {
 	o.KeepHistory = o.page != ""
 	c, err := imported.New(o.Options)
 	if err != nil {
@@ -40,6 +40,7 @@ func (a *app) checkModel(ctx context.Context, o modelCheck, files []string) erro
 	if o.page != "" && len(files) > 1 {
 		return fmt.Errorf("%w: --report takes one history, got %d", errUsage, len(files))
 	}
+
 	var verdicts []harness.Verdict
 	var unreadable []error
 	for _, name := range files {
@@ -54,15 +55,16 @@ func (a *app) checkModel(ctx context.Context, o modelCheck, files []string) erro
 			}
 		}
 		verdicts = append(verdicts, res.Verdict)
-		if err := a.printModel(o, name, len(files) > 1, res); err != nil {
+		if err := a.printModelResult(o, name, len(files) > 1, res); err != nil {
 			return err
 		}
 	}
+
 	a.verdict = harness.Worst(verdicts...)
 	return errors.Join(unreadable...)
 }
 
-func (a *app) printModel(o modelCheck, name string, many bool, res harness.Result) error {
+func (a *app) printModelResult(o modelCheckFlags, name string, many bool, res harness.Result) error {
 	named := res
 	named.Plan.Suite = o.Model + " of " + name
 	a.ci.results = append(a.ci.results, named)
@@ -82,6 +84,7 @@ func (a *app) printModel(o modelCheck, name string, many bool, res harness.Resul
 		}
 		return nil
 	}
+
 	if many {
 		a.print("== %s", plaintext.Line(name))
 	}

@@ -29,7 +29,8 @@ func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 	good := put("good", read)
 	stale := put("stale", write+`{"index":3,"time":4,"process":1,"kind":"ok","f":"get","key":"x"}`+
 		"\n")
-	cas := put("cas", "{:process 0, :type :invoke, :f :cas, :value [1 2]}\n{:process 0, :type :ok, :f :cas, :value [1 2]}\n")
+	cas := put("cas",
+		"{:process 0, :type :invoke, :f :cas, :value [1 2]}\n{:process 0, :type :ok, :f :cas, :value [1 2]}\n")
 	count := put("count",
 		"{:process 0, :type :invoke, :f :add, :value 3}\n{:process 0, :type :ok, :f :add, :value 3}\n"+
 			"{:process 1, :type :invoke, :f :read, :value nil}\n{:process 1, :type :ok, :f :read, :value 2}\n")
@@ -92,19 +93,13 @@ func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 		},
 		{
 			"cut short",
-			[]string{
-				"--model", "register",
-				put("cut", read+`{"index":4,"time":5,"proc`),
-			},
+			[]string{"--model", "register", put("cut", read+`{"index":4,"time":5,"proc`)},
 			exitValid,
 			"line 5 is cut short and was left out",
 		},
 		{
 			"times that run backwards",
-			[]string{
-				"--model", "register",
-				put("back", strings.Replace(read, `"time":2`, `"time":0`, 1)),
-			},
+			[]string{"--model", "register", put("back", strings.Replace(read, `"time":2`, `"time":0`, 1))},
 			exitValid,
 			"VALID",
 		},
@@ -168,13 +163,10 @@ func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out, stderr bytes.Buffer
-			code := run(t.Context(), append([]string{"check"}, c.args...), func(string) (string,
-				bool,
-			) {
+			code := run(t.Context(), append([]string{"check"}, c.args...), func(string) (string, bool) {
 				return "", false
 			}, &out, &stderr)
-			if all := out.String() + stderr.String(); code != c.code || !strings.Contains(all,
-				c.want) {
+			if all := out.String() + stderr.String(); code != c.code || !strings.Contains(all, c.want) {
 				t.Errorf("exit code %d, want %d and %q in\n%s", code, c.code, c.want, all)
 			}
 		})
@@ -182,20 +174,18 @@ func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {
 
 	var out, stderr bytes.Buffer
 	run(t.Context(), []string{"check", "--model", "register", "--json", stale},
-		func(string) (string, bool) {
-			return "", false
-		}, &out, &stderr)
+		func(string) (string, bool) { return "", false }, &out, &stderr)
 	var printed struct {
 		Verdict  string
 		Findings []struct{ Anomalies []struct{ Kind string } }
 	}
 	if err := json.Unmarshal(out.Bytes(), &printed); err != nil || printed.Verdict != "invalid" ||
 		len(printed.Findings) != 1 || len(printed.Findings[0].Anomalies) != 1 {
-		t.Errorf("got %s, %v", out.String(), err)
+		t.Errorf("got %s, %v; want an invalid verdict with one anomaly", out.String(), err)
 	}
 }
 
-func TestAHistoryIsExportedForJepsen(t *testing.T) {
+func TestHistoryIsExportedForJepsen(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "h.jsonl")
 	text := `{"index":0,"time":1,"process":0,"kind":"invoke","f":"put","key":"x","value":"1"}` +
 		"\n" +
@@ -203,6 +193,7 @@ func TestAHistoryIsExportedForJepsen(t *testing.T) {
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	var out, stderr bytes.Buffer
 	code := run(t.Context(), []string{"export", "--edn", name}, func(string) (string, bool) {
 		return "", false
@@ -211,12 +202,14 @@ func TestAHistoryIsExportedForJepsen(t *testing.T) {
 	if code != exitValid || out.String() != want {
 		t.Errorf("exit code %d\n%s%s", code, out.String(), stderr.String())
 	}
+
 	for key, want := range map[string]int{"x": exitValid, "y": exitUsage} {
 		if code := run(t.Context(), []string{"export", "--edn", "--key", key, name},
 			func(string) (string, bool) { return "", false }, &out, &stderr); code != want {
 			t.Errorf("key %s: exit code %d, want %d", key, code, want)
 		}
 	}
+
 	if code := run(t.Context(), []string{"export", name}, func(string) (string, bool) {
 		return "", false
 	}, &out, &stderr); code != exitUsage {
@@ -224,7 +217,7 @@ func TestAHistoryIsExportedForJepsen(t *testing.T) {
 	}
 }
 
-func TestACycleIsDrawnWithItsKeysAsText(t *testing.T) {
+func TestCycleIsDrawnWithItsKeysAsText(t *testing.T) {
 	const writeSkew = `{:type :ok :value [[:r :x nil] [:append "<y>" 1]]}
 {:type :ok :value [[:r "<y>" []] [:append :x 1]]}`
 	dir := t.TempDir()
@@ -232,6 +225,7 @@ func TestACycleIsDrawnWithItsKeysAsText(t *testing.T) {
 	if err := os.WriteFile(file, []byte(writeSkew), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	cartwheel(nil, "check", "--model", "list-append", "--report", dir, file)
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
 	if err != nil {
@@ -246,15 +240,12 @@ func TestACycleIsDrawnWithItsKeysAsText(t *testing.T) {
 func TestOtherFilesAreCheckedIfOneCannotBeRead(t *testing.T) {
 	dir := t.TempDir()
 	good := filepath.Join(dir, "good")
-	if err := os.WriteFile(good, []byte(edns("0 invoke write 1", "0 ok write 1",
-		"0 invoke read nil", "0 ok read 1")), 0o600); err != nil {
+	if err := os.WriteFile(good,
+		[]byte(ednHistory("0 invoke write 1", "0 ok write 1", "0 invoke read nil", "0 ok read 1")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	var out bytes.Buffer
-	code := run(t.Context(), []string{
-		"check", "--model", "register", filepath.Join(dir, "none"),
-		good,
-	},
+	code := run(t.Context(), []string{"check", "--model", "register", filepath.Join(dir, "none"), good},
 		func(string) (string, bool) { return "", false }, &out, &out)
 	if all := out.String(); code != exitUsage || !strings.Contains(all, "VALID") ||
 		!strings.Contains(all, "no such file") {
@@ -262,13 +253,12 @@ func TestOtherFilesAreCheckedIfOneCannotBeRead(t *testing.T) {
 	}
 }
 
-// edns formats operations such as "0 invoke write 1" as Jepsen's EDN.
-func edns(ops ...string) string {
+// ednHistory formats operations such as "0 invoke write 1" as Jepsen's EDN.
+func ednHistory(ops ...string) string {
 	var b strings.Builder
 	for _, op := range ops {
 		f := strings.SplitN(op, " ", 4)
-		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " +
-			f[3] + "}\n")
+		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " + f[3] + "}\n")
 	}
 	return b.String()
 }
@@ -278,8 +268,8 @@ func jsonLines(ops ...string) string {
 	var b strings.Builder
 	for i, op := range ops {
 		f := strings.SplitN(op, " ", 5)
-		fmt.Fprintf(&b, `{"index":%d,"time":%s000000000,"process":%s,"kind":%q,"f":%q%s}`+"\n", i,
-			f[0], f[1], f[2], f[3], strings.Join(append([]string{""}, f[4:]...), ","))
+		fmt.Fprintf(&b, `{"index":%d,"time":%s000000000,"process":%s,"kind":%q,"f":%q%s}`+"\n",
+			i, f[0], f[1], f[2], f[3], strings.Join(append([]string{""}, f[4:]...), ","))
 	}
 	return b.String()
 }

@@ -17,9 +17,10 @@ const searchName = "search-register"
 // limited.
 func (a *app) searchCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: searchName, Hidden: true,
-		Short: "Answer one search for linearizability from standard input",
-		Args:  arguments(cobra.NoArgs),
+		Use:    searchName,
+		Hidden: true,
+		Short:  "Answer one search for linearizability from standard input",
+		Args:   withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			return child.Serve(c.Context(), os.Stdin, a.out)
 		},

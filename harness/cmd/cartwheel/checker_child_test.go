@@ -15,6 +15,7 @@ func TestLinearizabilitySearchRunsInAChildProcess(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	p := child.Process{Command: []string{program, searchName}}
 	for value, legal := range map[string]bool{"a": true, "b": false} {
 		a := p.Search(t.Context(), checker.Search{

@@ -19,7 +19,7 @@ type ciOutput struct {
 	results        []harness.Result
 }
 
-func (p *ciOutput) flags(f *pflag.FlagSet) {
+func (p *ciOutput) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.junit, "junit", "", "also write the results to this file, as JUnit's XML")
 	f.StringVar(&p.summary, "summary", "",
 		"also append the results to this file, as Markdown, such as \"$GITHUB_STEP_SUMMARY\"")
@@ -36,43 +36,43 @@ func (p *ciOutput) arguments() (args []string) {
 	return args
 }
 
-// printResult prints a result, and keeps it for publish.
+// printResult prints a result, and keeps it for writeCIFiles.
 func (a *app) printResult(res harness.Result) error {
 	a.ci.results = append(a.ci.results, res)
 	return report.Text(a.out, res)
 }
 
-// publishSeeds sets the verdict of a search and writes the CI files. r is nil if the search did
-// not start.
-func (a *app) publishSeeds(r *hunt.Result) error {
+// publishSearchResult sets the verdict of a search and writes the CI files. r is nil if the search
+// did not start.
+func (a *app) publishSearchResult(r *hunt.Result) error {
 	if r == nil {
 		return nil
 	}
 	a.verdict = r.Verdict
-	a.nextAfterHunt(*r)
-	return errors.Join(toFile(a.ci.junit, os.O_TRUNC, report.HuntJUnit, *r),
-		toFile(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
+	a.printNextStepAfterHunt(*r)
+	return errors.Join(writeToFile(a.ci.junit, os.O_TRUNC, report.HuntJUnit, *r),
+		writeToFile(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
 }
 
-// publish writes the CI files, unless there was no run.
-func (a *app) publish() error {
+// writeCIFiles writes the CI files, unless there was no run.
+func (a *app) writeCIFiles() error {
 	if len(a.ci.results) == 0 {
 		return nil
 	}
-	return errors.Join(toFile(a.ci.junit, os.O_TRUNC, report.JUnit, a.ci.results),
-		toFile(a.ci.summary, os.O_APPEND, report.Summary, a.ci.results))
+	return errors.Join(writeToFile(a.ci.junit, os.O_TRUNC, report.JUnit, a.ci.results),
+		writeToFile(a.ci.summary, os.O_APPEND, report.Summary, a.ci.results))
 }
 
-// toFile opens the named file with the flag how and writes to it. It does nothing if name is
+// writeToFile opens the named file with openFlag and writes to it. It does nothing if name is
 // empty.
-func toFile[T any](name string, how int, write func(io.Writer, T) error, what T) (err error) {
+func writeToFile[T any](name string, openFlag int, write func(io.Writer, T) error, value T) (err error) {
 	if name == "" {
 		return nil
 	}
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|how, 0o644)
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|openFlag, 0o644)
 	if err != nil {
 		return fmt.Errorf("results for CI: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	return write(f, what)
+	return write(f, value)
 }

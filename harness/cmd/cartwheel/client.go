@@ -27,15 +27,15 @@ func (a *app) clientCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "client",
 		Short: "Check a client program for your store, written in any language",
-		Args:  arguments(cobra.NoArgs),
+		Args:  withUsageError(cobra.NoArgs),
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	c.AddCommand(a.clientCheckCommand())
 	return c
 }
 
-// A knownList is the user's list of known failures.
-type knownList struct {
+// A knownFailureList is the user's list of known failures.
+type knownFailureList struct {
 	failure.Known
 	file string // the value of --known
 }
@@ -45,7 +45,7 @@ func (a *app) clientCheckCommand() *cobra.Command {
 	var claims rules.Claims
 	var startup time.Duration
 	var k, defaults suite.Knobs
-	var known knownList
+	var known knownFailureList
 	c := &cobra.Command{
 		Use:   "check [COMMAND]",
 		Short: "Check whether a client works with the store, and follows the protocol",
@@ -65,7 +65,7 @@ the address of the store.`,
   cartwheel client check --target s3 --nodes-at n1=127.0.0.1:9000
   cartwheel client check ./client.py --at n1=127.0.0.1:6379
   cartwheel client check 'python3 client.py --verbose' --at n1=127.0.0.1:8001,n2=127.0.0.1:8002`,
-		Args: arguments(cobra.MaximumNArgs(1)),
+		Args: withUsageError(cobra.MaximumNArgs(1)),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if known.Known, err = failure.ReadKnown(known.file); err != nil {
 				return fmt.Errorf("%w: %v", errUsage, err)
@@ -76,6 +76,7 @@ the address of the store.`,
 			if len(args) > 0 && k.Client != "" || len(at) > 0 && k.NodesAt != "" {
 				return fmt.Errorf("%w: give only one of COMMAND and --client, and one of --at and --nodes-at", errUsage)
 			}
+
 			if k != defaults {
 				if len(listings) > 0 || claims.TTLGranularity != 0 {
 					return fmt.Errorf("%w: --listings and --ttl-granularity go only with COMMAND and --at: "+
@@ -86,22 +87,24 @@ the address of the store.`,
 				if c.Flags().Changed("startup") {
 					k.Pace.Startup = startup
 				}
-				return a.checkClientOf(c.Context(), k, known)
+				return a.startStoreAndCheckClient(c.Context(), k, known)
 			}
+
 			if len(args) == 0 {
 				return fmt.Errorf("%w: check takes COMMAND, or --target FILE", errUsage)
 			}
-			h, err := helloOf(at)
+
+			h, err := helloFromAddresses(at)
 			if err != nil {
 				return err
 			}
 			if claims.TTLGranularity < 0 {
-				return fmt.Errorf("%w: --ttl-granularity %v: want a positive time", errUsage,
-					claims.TTLGranularity)
+				return fmt.Errorf("%w: --ttl-granularity %v: want a positive time", errUsage, claims.TTLGranularity)
 			}
-			if claims.Listings, err = listingsOf(listings); err != nil {
+			if claims.Listings, err = parseListings(listings); err != nil {
 				return err
 			}
+
 			secrets := secret.Set{}
 			o, err := a.clientOptions(args[0], set, secrets)
 			if err != nil {
@@ -113,26 +116,24 @@ the address of the store.`,
 			return secret.Error(err, secrets.Mask)
 		},
 	}
+
 	c.Flags().StringVar(&k.Target, "target", "", `a target file, or a store from "cartwheel targets"`)
 	runflags.Add(c.Flags(), &k, option.ClientCheck)
 	defaults = k
 	c.Flags().
-		StringSliceVar(&at, "at", nil,
-			"addresses of the store's nodes, as NODE=HOST:PORT; the first one is used")
+		StringSliceVar(&at, "at", nil, "addresses of the store's nodes, as NODE=HOST:PORT; the first one is used")
 	c.Flags().
-		StringArrayVar(&set, "set", nil,
-			"setting for the client, as NAME=VALUE; may be repeated")
+		StringArrayVar(&set, "set", nil, "setting for the client, as NAME=VALUE; may be repeated")
 	c.Flags().StringVar(&known.file, "known", "", knownUsage)
 	c.Flags().DurationVar(&startup, "startup", 10*time.Second, "time for the client to start")
-	c.Flags().StringSliceVar(&listings, "listings", nil,
-		"what the store's scans do by design: repeats, exceeds-limit")
+	c.Flags().StringSliceVar(&listings, "listings", nil, "what the store's scans do by design: repeats, exceeds-limit")
 	c.Flags().DurationVar(&claims.TTLGranularity, "ttl-granularity", 0,
 		"how late the store may remove a value that has expired")
 	return c
 }
 
-// listingsOf parses --listings.
-func listingsOf(fields []string) (l harness.Listings, err error) {
+// parseListings parses --listings.
+func parseListings(fields []string) (l harness.Listings, err error) {
 	for _, field := range fields {
 		switch field {
 		case "repeats":
@@ -148,12 +149,12 @@ func listingsOf(fields []string) (l harness.Listings, err error) {
 
 // clientOptions returns the options for starting a client program. It resolves references to
 // secrets in the command and the settings, and adds all their secrets to the set.
-func (a *app) clientOptions(command string, settings []string, secrets secret.Set,
-) (o bridge.Options, err error) {
+func (a *app) clientOptions(command string, settings []string, secrets secret.Set) (o bridge.Options, err error) {
 	o = bridge.Options{Settings: map[string]string{}, Stderr: a.err, Mask: secrets.Mask}
-	if err := secrets.Load(a.lookup, append([]string{command}, settings...)...); err != nil {
+	if err := secrets.Load(a.lookupEnv, append([]string{command}, settings...)...); err != nil {
 		return o, err
 	}
+
 	for _, s := range settings {
 		name, value, ok := strings.Cut(s, "=")
 		if !ok || name == "" {
@@ -161,6 +162,7 @@ func (a *app) clientOptions(command string, settings []string, secrets secret.Se
 		}
 		o.Settings[name] = secrets.Reveal(secrets.Setting(name, value))
 	}
+
 	words, err := bridge.Split(command)
 	for _, word := range secrets.Command("client", words) {
 		o.Command = append(o.Command, secrets.Reveal(word))
@@ -168,8 +170,8 @@ func (a *app) clientOptions(command string, settings []string, secrets secret.Se
 	return o, err
 }
 
-// helloOf parses --at.
-func helloOf(at []string) (bridge.Hello, error) {
+// helloFromAddresses parses --at.
+func helloFromAddresses(at []string) (bridge.Hello, error) {
 	h := bridge.Hello{Nodes: map[harness.NodeID]string{}}
 	for _, s := range at {
 		name, address, _ := strings.Cut(s, "=")
@@ -189,34 +191,39 @@ func helloOf(at []string) (bridge.Hello, error) {
 		}
 		h.Nodes[node] = address
 	}
+
 	if h.Node == "" {
-		return h, fmt.Errorf("%w: say where the store is: --at n1=127.0.0.1:6379, or --target FILE",
-			errUsage)
+		return h, fmt.Errorf("%w: say where the store is: --at n1=127.0.0.1:6379, or --target FILE", errUsage)
 	}
 	return h, nil
 }
 
-// checkClientOf starts a store, and checks its client. The logs are kept only if that goes wrong.
-func (a *app) checkClientOf(ctx context.Context, k suite.Knobs, known knownList) (err error) {
+// startStoreAndCheckClient starts a store, and checks its client. The logs are kept only if that
+// goes wrong.
+func (a *app) startStoreAndCheckClient(ctx context.Context, k suite.Knobs, known knownFailureList) (err error) {
 	if k.Results, err = os.MkdirTemp("", "cartwheel-client-"); err != nil {
 		return err
 	}
+
 	note := func(text string) { fmt.Fprintln(a.err, plaintext.Indent("  "+text, "  | ")) }
 	var dir string
 	hooks := suite.Hooks{Note: note, Planned: func(p harness.Plan, folder string) {
 		dir = folder
 		note("waiting for " + p.Target)
 	}}
+
 	err = suite.WithClient(ctx, k, hooks,
 		func(ctx context.Context, o bridge.Options, h bridge.Hello, claims rules.Claims) error {
 			o.Stderr = a.err
 			return a.checkClient(ctx, o, h, claims, known)
 		})
+
 	_, logsErr := os.Stat(filepath.Join(dir, "logs")) // nodes that are known only by address have none
 	if dir != "" && logsErr == nil && (err != nil || a.verdict == harness.Invalid) {
 		note("the logs are in " + dir)
 		return err
 	}
+
 	if err == nil && a.verdict != harness.Invalid {
 		next := `"cartwheel test" with the same flags for the store, its nodes and its client`
 		if k == (suite.Knobs{Target: k.Target, Results: k.Results, Pace: k.Pace}) {
@@ -228,15 +235,16 @@ func (a *app) checkClientOf(ctx context.Context, k suite.Knobs, known knownList)
 }
 
 // checkClient prints a line for each rule, and advice for those that are broken.
-func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello,
-	claims rules.Claims, known knownList,
+func (a *app) checkClient(
+	ctx context.Context, o bridge.Options, h bridge.Hello, claims rules.Claims, known knownFailureList,
 ) error {
 	claims.Known = cmp.Or(claims.Known, &failure.Known{})
 	claims.Known.Include(known.Known)
 	a.print("Checking the client against node %s, without faults. A correct client:", h.Node)
 	printer := rulePrinter{app: a, mask: o.Mask, knownFile: cmp.Or(known.file, failure.KnownFile)}
 	printer.builtIn = claims.BuiltIn != nil
-	err := claims.Try(ctx, o, h, printer.result)
+	err := claims.Try(ctx, o, h, printer.printResult)
+
 	if printer.broken > 0 {
 		a.verdict = harness.Invalid
 	}
@@ -246,7 +254,7 @@ func (a *app) checkClient(ctx context.Context, o bridge.Options, h bridge.Hello,
 		return fmt.Errorf("%w: %v; start the store, and say with --at where it is", errUsage, err)
 	}
 	if err == nil {
-		printer.summary()
+		printer.printSummary()
 	}
 	return err
 }

@@ -31,52 +31,53 @@ var ruleTitles = map[string]string{
 	bridge.Ends:   "exits when its input ends",
 }
 
-func (p *rulePrinter) result(r rules.Result) {
+func (p *rulePrinter) printResult(r rules.Result) {
 	r.Rule = cmp.Or(ruleTitles[r.Rule], r.Rule)
 	switch {
 	case r.Skipped:
 		p.skipped++
 		p.print("skipped  %s", r.Rule)
-		p.detail("%s", r.Problem)
+		p.printDetail("%s", r.Problem)
 	case r.Accepted != "":
 		p.accepted++
 		p.print("accepted %s", r.Rule)
-		p.detail("What happened: %s", r.Problem)
-		p.detail("This is the store's known failure %q: %s", r.Failure, r.Accepted)
+		p.printDetail("What happened: %s", r.Problem)
+		p.printDetail("This is the store's known failure %q: %s", r.Failure, r.Accepted)
 	case r.OK:
 		p.passed++
 		p.print("ok       %s", r.Rule)
 	default:
 		p.broken++
 		p.print("BROKEN   %s", r.Rule)
-		p.detail("What happened: %s", r.Problem)
-		p.remedy(r)
+		p.printDetail("What happened: %s", r.Problem)
+		p.printRemedy(r)
 	}
+
 	if r.Transcript != "" {
-		p.detail("The last requests (>) and the client's answers (<):\n%s", r.Transcript)
+		p.printDetail("The last requests (>) and the client's answers (<):\n%s", r.Transcript)
 	}
 }
 
-func (p *rulePrinter) remedy(r rules.Result) {
+func (p *rulePrinter) printRemedy(r rules.Result) {
 	if p.builtIn {
 		r.Remedy = `read the store's log, and check the settings that "cartwheel targets NAME" lists for the client`
 	}
 	if r.Failure == "" {
-		p.detail("What to do: %s", r.Remedy)
+		p.printDetail("What to do: %s", r.Remedy)
 		return
 	}
-	p.detail("If the client is the cause: %s", r.Remedy)
-	p.detail("If the store is the cause, fix the store, or accept this behaviour in %s:\n%s",
+	p.printDetail("If the client is the cause: %s", r.Remedy)
+	p.printDetail("If the store is the cause, fix the store, or accept this behaviour in %s:\n%s",
 		p.knownFile, strings.TrimSpace(failure.Entry(r.Failure)))
 }
 
-// detail prints indented lines below a rule.
-func (p *rulePrinter) detail(format string, args ...any) {
+// printDetail prints indented lines below a rule.
+func (p *rulePrinter) printDetail(format string, args ...any) {
 	const margin = "           "
 	p.print("%s%s", margin, plaintext.Indent(p.mask(fmt.Sprintf(format, args...)), margin+"  "))
 }
 
-func (p *rulePrinter) summary() {
+func (p *rulePrinter) printSummary() {
 	counts := fmt.Sprintf("%d passed, %d broken, %d skipped", p.passed, p.broken, p.skipped)
 	if p.accepted > 0 {
 		counts += fmt.Sprintf(", %d accepted", p.accepted)
@@ -84,8 +85,7 @@ func (p *rulePrinter) summary() {
 	p.print("\n%s", counts)
 	if p.broken > 0 {
 		p.print("The check failed: %s broken. Begin with the first one, because later rules\n"+
-			"depend on earlier ones, and then run this command again.",
-			story.Count(p.broken, "rule is", "rules are"))
+			"depend on earlier ones, and then run this command again.", story.Count(p.broken, "rule is", "rules are"))
 		return
 	}
 	p.print("The check passed: the client follows every rule that could be checked.")

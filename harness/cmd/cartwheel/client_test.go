@@ -18,6 +18,7 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	t.Setenv("PATH", strings.TrimPrefix(python, "PATH="))
 	right := filepath.Join(t.TempDir(), "client.py")
 	wrong := filepath.Join(t.TempDir(), "wrong.py")
@@ -25,12 +26,14 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	nowhere := closed.Addr().String()
 	if err := closed.Close(); err != nil {
 		t.Fatal(err)
 	}
-	write(t, right, strings.Replace(string(source), "timeout=5", "timeout=1", 1))
-	write(t, wrong, strings.Replace(string(source), `"kind": "info"`, `"kind": "fail"`, 1))
+
+	writeFile(t, right, strings.Replace(string(source), "timeout=5", "timeout=1", 1))
+	writeFile(t, wrong, strings.Replace(string(source), `"kind": "info"`, `"kind": "fail"`, 1))
 	for _, c := range []struct {
 		name string
 		args []string
@@ -113,15 +116,17 @@ func TestClientCheckAcceptsTheEntryThatItPrints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	client, known := filepath.Join(t.TempDir(), "client.py"), filepath.Join(t.TempDir(), "known.yaml")
-	write(t, client, strings.Replace(string(source), "status == 409", "False", 1))
+	writeFile(t, client, strings.Replace(string(source), "status == 409", "False", 1))
 	args := []string{"client", "check", "python3 " + client, "--at", "n1=" + address}
 	code, out, _ := cartwheel(nil, args...)
 	entry := regexp.MustCompile(` *- failure: .*\n.*\n`).FindString(out)
 	if code != exitInvalid || !strings.Contains(entry, "ignored-condition without faults") {
 		t.Fatalf("got exit code %d:\n%s", code, out)
 	}
-	write(t, known, entry)
+
+	writeFile(t, known, entry)
 	code, out, stderr := cartwheel(nil, append(args, "--known", known)...)
 	if code != exitValid || !strings.Contains(out, "0 broken, 0 skipped, 2 accepted") {
 		t.Errorf("got exit code %d:\n%s%s", code, out, stderr)

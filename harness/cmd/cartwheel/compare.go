@@ -34,7 +34,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
   cartwheel compare etcd:3.4 etcd:3.5 --nemesis partition,kill
   cartwheel compare cartwheel:HEAD~5 cartwheel
   cartwheel compare 'cartwheel --image shop:1' 'cartwheel --image shop:2' --nemesis kill`,
-		Args: arguments(cobra.ExactArgs(2)),
+		Args: withUsageError(cobra.ExactArgs(2)),
 		RunE: func(c *cobra.Command, args []string) (err error) {
 			if isFolder(args[0]) && isFolder(args[1]) {
 				return a.compareRuns(args)
@@ -47,14 +47,19 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 					return err
 				}
 			}
+
 			a.print("SEED %d", k.Seed)
-			return contrast{
-				app: a, configs: [2]string(args), common: given(c.Flags()), seed: k.Seed,
-				rounds: rounds,
-				dir:    dated(k.Results, "compare"),
+			return storeComparison{
+				app:     a,
+				configs: [2]string(args),
+				common:  changedFlagArgs(c.Flags()),
+				seed:    k.Seed,
+				rounds:  rounds,
+				dir:     newResultsPath(k.Results, "compare"),
 			}.run(c.Context())
 		},
 	}
+
 	runflags.Add(c.Flags(), &k, option.Compare)
 	c.Flags().IntVar(&rounds, "count", 3, "runs of each store")
 	return c

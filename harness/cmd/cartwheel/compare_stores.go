@@ -22,9 +22,9 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// A contrast alternates between two configurations. Each is a store's name followed by flags of
-// "test".
-type contrast struct {
+// A storeComparison alternates between two configurations. Each is a store's name followed by flags
+// of "test".
+type storeComparison struct {
 	*app
 	configs [2]string
 	common  []string // flags for both configurations
@@ -33,49 +33,51 @@ type contrast struct {
 	dir     string // gets a folder for each run
 }
 
-// A turn is one run of a comparison.
-type turn struct {
+// A comparisonRun is one run of a comparison.
+type comparisonRun struct {
 	round, config int
 	harness.Result
 }
 
-// turns yields the runs in order. The configurations alternate in going first, so that other load
-// on the machine affects both alike.
-func (c contrast) turns(yield func(turn) bool) {
+// runOrder yields the runs in order. The configurations alternate in going first, so that other
+// load on the machine affects both alike.
+func (c storeComparison) runOrder(yield func(comparisonRun) bool) {
 	for i := range 2 * c.rounds {
-		if !yield(turn{round: i / 2, config: (i/2 + i) % 2}) {
+		if !yield(comparisonRun{round: i / 2, config: (i/2 + i) % 2}) {
 			return
 		}
 	}
 }
 
 // run runs both configurations with the same seeds, and prints their results side by side.
-func (c contrast) run(ctx context.Context) error {
+func (c storeComparison) run(ctx context.Context) error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	args, err := c.prepare(ctx)
+
+	args, err := c.prepareArguments(ctx)
 	if err != nil {
 		return err
 	}
-	sides := [2]report.Side{{Name: c.name(0)}, {Name: c.name(1)}}
-	err = campaign.Campaign[turn, turn]{
-		Tests: c.turns,
-		Pool: campaign.Workers(1, func(ctx context.Context, t turn) (_ turn, err error) {
-			c.print("round %d of %d: %s", t.round+1, c.rounds, c.name(t.config))
+
+	sides := [2]report.Side{{Name: c.maskedConfig(0)}, {Name: c.maskedConfig(1)}}
+	err = campaign.Campaign[comparisonRun, comparisonRun]{
+		Tests: c.runOrder,
+		Pool: campaign.Workers(1, func(ctx context.Context, r comparisonRun) (_ comparisonRun, err error) {
+			c.print("round %d of %d: %s", r.round+1, c.rounds, c.maskedConfig(r.config))
 			child := exec.CommandContext(ctx, self,
-				append(args[t.config], "--seed", fmt.Sprint(c.seed+uint64(t.round)))...)
+				append(args[r.config], "--seed", fmt.Sprint(c.seed+uint64(r.round)))...)
 			child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
 			child.WaitDelay = program.StopTime
-			if t.Result, err = program.Test(ctx, child, c.dir); err != nil {
-				err = fmt.Errorf("%s: %w", c.name(t.config), err)
+			if r.Result, err = program.Test(ctx, child, c.dir); err != nil {
+				err = fmt.Errorf("%s: %w", c.maskedConfig(r.config), err)
 			}
-			return t, err
+			return r, err
 		}),
-		Tally: func(t turn) bool {
-			sides[t.config].Runs = append(sides[t.config].Runs, t.Result)
-			c.print("  %s: %s", t.Word(), filepath.Join(t.Dir, report.IndexFile))
+		Tally: func(r comparisonRun) bool {
+			sides[r.config].Runs = append(sides[r.config].Runs, r.Result)
+			c.print("  %s: %s", r.Word(), filepath.Join(r.Dir, report.IndexFile))
 			return true
 		},
 	}.Run(ctx)
@@ -85,18 +87,19 @@ func (c contrast) run(ctx context.Context) error {
 	return report.Contrast(c.out, sides[0], sides[1])
 }
 
-// name returns configuration i with its secrets masked.
-func (c contrast) name(i int) string { return secret.HideScript(c.configs[i]) }
+// maskedConfig returns configuration i with its secrets masked.
+func (c storeComparison) maskedConfig(i int) string { return secret.HideScript(c.configs[i]) }
 
-// prepare returns the arguments of "test" for both configurations. It validates both before it
-// builds anything.
-func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
+// prepareArguments returns the arguments of "test" for both configurations. It validates both
+// before it builds anything.
+func (c storeComparison) prepareArguments(ctx context.Context) (args [2][]string, err error) {
 	var revisions [2]string
 	for i, config := range c.configs {
-		if args[i], revisions[i], err = c.arguments(config); err != nil {
-			return args, fmt.Errorf("%q: %w", c.name(i), err)
+		if args[i], revisions[i], err = c.testArguments(config); err != nil {
+			return args, fmt.Errorf("%q: %w", c.maskedConfig(i), err)
 		}
 	}
+
 	for i, revision := range revisions {
 		if revision == "" {
 			continue
@@ -104,39 +107,39 @@ func (c contrast) prepare(ctx context.Context) (args [2][]string, err error) {
 		c.print("building the store of %s", revision)
 		image, err := target.RevisionImage(ctx, revision)
 		if err != nil {
-			return args, fmt.Errorf("%q: %w", c.name(i), err)
+			return args, fmt.Errorf("%q: %w", c.maskedConfig(i), err)
 		}
 		args[i] = append(args[i], "--image", image)
 	}
 	return args, nil
 }
 
-// arguments returns the arguments of "test" for one configuration, and the git revision of the
+// testArguments returns the arguments of "test" for one configuration, and the git revision of the
 // reference store if it names one.
-func (c contrast) arguments(config string) (args []string, revision string, err error) {
+func (c storeComparison) testArguments(config string) (args []string, revision string, err error) {
 	words, err := bridge.Split(config)
 	if err != nil {
-		return nil, "", fmt.Errorf("%w: name a store and its flags as in a shell, or a run's folder",
-			errUsage)
+		return nil, "", fmt.Errorf("%w: name a store and its flags as in a shell, or a run's folder", errUsage)
 	}
+
 	store := words[0]
 	if rest, ok := strings.CutPrefix(store, target.OwnName+":"); ok && rest != "" {
 		store, revision = target.OwnName, rest
 	}
+
 	args = slices.Concat([]string{"test", "--target", store}, c.common, words[1:])
 	k, err := runflags.Parse(args[1:], c.testCommand().Flags())
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", errUsage, err)
 	}
 	if revision != "" && (suite.Simulated(k.Cluster) || k.Image+k.Attach+k.SSH+k.NodesAt != "") {
-		return nil, "", fmt.Errorf("%w: a revision runs only in new containers of its own image",
-			errUsage)
+		return nil, "", fmt.Errorf("%w: a revision runs only in new containers of its own image", errUsage)
 	}
 	return args, revision, suite.Check(k)
 }
 
-// given lists the flags that were set, as arguments.
-func given(f *pflag.FlagSet) (args []string) {
+// changedFlagArgs lists the flags that were set, as arguments.
+func changedFlagArgs(f *pflag.FlagSet) (args []string) {
 	f.Visit(func(g *pflag.Flag) {
 		if !slices.Contains([]string{"count", "seed", "results", "figures"}, g.Name) {
 			for _, value := range runflags.Values(g) {

@@ -24,35 +24,40 @@ sim). For each combination it counts the faults that were verified (installed), 
 have the store's name. The table is also written to coverage.txt and coverage.json in the folder.
 
 For the code coverage of the reference store, see "cartwheel hunt --coverage".`,
-		Args: arguments(cobra.MaximumNArgs(1)),
+		Args: withUsageError(cobra.MaximumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			dir := "results"
 			if len(args) > 0 {
 				dir = args[0]
 			}
-			return a.coverage(dir)
+			return a.printCoverage(dir)
 		},
 	}
 }
 
-func (a *app) coverage(dir string) error {
+func (a *app) printCoverage(dir string) error {
 	runs, err := report.Stored(dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: there is no folder %s: \"cartwheel test\" makes results, and another folder can be named", errUsage, dir)
+		return fmt.Errorf(
+			"%w: there is no folder %s: \"cartwheel test\" makes results, and another folder can be named",
+			errUsage, dir)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
+
 	rows := report.Coverage(runs)
 	if len(rows) == 0 {
 		return fmt.Errorf("%w: no run in %s had a fault", errUsage, dir)
 	}
+
 	var table bytes.Buffer
 	err = report.WriteCoverage(&table, rows)
 	data, jerr := json.MarshalIndent(rows, "", "  ")
 	if err := errors.Join(err, jerr); err != nil {
 		return err
 	}
+
 	_, err = a.out.Write(table.Bytes())
 	return errors.Join(err,
 		os.WriteFile(filepath.Join(dir, "coverage.txt"), table.Bytes(), 0o644),

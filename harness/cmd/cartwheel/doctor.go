@@ -15,25 +15,25 @@ import (
 )
 
 // errNotUsable means that this machine cannot run a cluster in containers.
-var errNotUsable = errors.New(
-	"containers cannot run on this machine: fix the problems above, or use --cluster sim")
+var errNotUsable = errors.New("containers cannot run on this machine: fix the problems above, or use --cluster sim")
 
 func (a *app) doctorCommand() *cobra.Command {
-	var at attachment
+	var at attachFlags
 	var hosts suite.Knobs
 	var kubernetes bool
 	c := &cobra.Command{
 		Use:   "doctor",
 		Short: "Check whether this machine and its Docker Engine can run tests",
-		Args:  arguments(cobra.NoArgs),
+		Args:  withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if hosts.SSH+hosts.SSHConfig+hosts.Target != "" {
-				hosts.Port, hosts.Attach = at.port, strings.Join(at.to, ",")
+				hosts.Port, hosts.Attach = at.port, strings.Join(at.selectors, ",")
 				return a.examineHosts(c.Context(), hosts)
 			}
 			if kubernetes || at.onKubernetes() {
 				return a.examineKubernetes(c.Context(), at)
 			}
+
 			r := docker.Examine(c.Context(), "")
 			var b strings.Builder
 			for _, check := range r.Checks {
@@ -42,19 +42,21 @@ func (a *app) doctorCommand() *cobra.Command {
 					fmt.Fprintf(&b, "%-8s %-16s → %s\n", "", "", indent(check.Remedy))
 				}
 			}
+
 			if _, err := fmt.Fprint(a.out, plaintext.Lines(b.String())); err != nil {
 				return fmt.Errorf("print findings: %w", err)
 			}
 			if !r.Usable() {
 				return errNotUsable
 			}
-			if len(at.to) > 0 {
+			if len(at.selectors) > 0 {
 				return a.examineAttached(c.Context(), at)
 			}
 			return nil
 		},
 	}
-	c.Flags().StringSliceVar(&at.to, "attach", nil,
+
+	c.Flags().StringSliceVar(&at.selectors, "attach", nil,
 		"also print which faults are possible for containers that are running already: a compose project, PROJECT/SERVICE, a container's name, or a label KEY=VALUE")
 	c.Flags().IntVar(&at.port, "port", 0,
 		"with --attach or --ssh: port for clients on the nodes (default: the target's, or the only exposed one)")

@@ -12,6 +12,7 @@ func TestExamplesTellOneStoreFromTwoThatDoNotReplicate(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: makes several runs with clients in Python")
 	}
+
 	t.Setenv("PATH", strings.TrimPrefix(bridgetest.Python(t), "PATH="))
 	asNewUser(t)
 	t.Chdir("../../../docs/examples")
@@ -23,7 +24,7 @@ func TestExamplesTellOneStoreFromTwoThatDoNotReplicate(t *testing.T) {
 	} {
 		args := append(strings.Fields("test --time 1s --settle 10ms --timeout 1m --notice 1ms "+
 			"--availability none --concurrency 2 "+flags), "--results", t.TempDir(), "--nodes-at")
-		expect(t, append(args, "n1="+first+",n2="+first), exitValid)
-		expect(t, append(args, "n1="+first+",n2="+second), exitInvalid, says)
+		expectOutput(t, append(args, "n1="+first+",n2="+first), exitValid)
+		expectOutput(t, append(args, "n1="+first+",n2="+second), exitInvalid, says)
 	}
 }

@@ -29,7 +29,7 @@ With --edn it writes the client operations of a run or a history file in a forma
 tools can read. That format has no deletes and no siblings, so a history with either is refused.`,
 		Example: `  cartwheel export --issue results/latest > issue.md
   cartwheel export --edn results/latest > history.edn`,
-		Args: arguments(cobra.ExactArgs(1)),
+		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
 			case asEDN == asIssue:
@@ -39,17 +39,21 @@ tools can read. That format has no deletes and no siblings, so a history with ei
 			case asIssue:
 				return suite.WriteIssue(a.out, args[0], "cartwheel "+build.Version())
 			}
+
 			name := args[0]
 			if info, err := os.Stat(name); err == nil && info.IsDir() {
 				name = filepath.Join(name, "history.jsonl")
 			}
+
 			h, notes, err := history.ReadFile(name)
 			if err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
+
 			for _, n := range notes {
-				a.say("%s", n)
+				a.progressf("%s", n)
 			}
+
 			keys, otherModel := map[string]bool{}, false
 			h = slices.DeleteFunc(h, func(op harness.Op) bool {
 				if op.Process >= 0 {
@@ -62,15 +66,17 @@ tools can read. That format has no deletes and no siblings, so a history with ei
 				otherModel = otherModel || op.F == harness.Append || op.IsCustom()
 				return c.Flags().Changed("key") && op.Key != key
 			})
+
 			switch {
 			case c.Flags().Changed("key") && !keys[key]:
 				return fmt.Errorf("%w: no operation has the key %q", errUsage, key)
 			case !c.Flags().Changed("key") && len(keys) > 1 && !otherModel:
-				a.say("%d keys: Knossos checks one register, so give it one with --key", len(keys))
+				a.progressf("%d keys: Knossos checks one register, so give it one with --key", len(keys))
 			}
 			return edn.Write(a.out, h)
 		},
 	}
+
 	c.Flags().BoolVar(&asEDN, "edn", false, "write EDN, Jepsen's format")
 	c.Flags().BoolVar(&asIssue, "issue", false, "write a bug report in Markdown")
 	c.Flags().StringVar(&key, "key", "", "only the operations on this key")

@@ -18,13 +18,11 @@ func storeRun(t *testing.T, key string, res harness.Result, test *engine.Test) (
 	dir = t.TempDir()
 	res.Findings = []harness.Finding{{
 		Checker: "register", Verdict: res.Verdict, Properties: []string{"linearizability"},
-		Anomalies: []harness.Anomaly{
-			{Kind: "stale-read", Story: []string{key}, Core: []int{2, 5, 7}},
-		},
+		Anomalies: []harness.Anomaly{{Kind: "stale-read", Story: []string{key}, Core: []int{2, 5, 7}}},
 	}}
+
 	files := map[string]any{"verdict.json": res, "test.json": test}
-	err := os.WriteFile(filepath.Join(dir, "history.jsonl"), []byte(staleRead(key, "a", "b")),
-		0o644)
+	err := os.WriteFile(filepath.Join(dir, "history.jsonl"), []byte(staleRead(key, "a", "b")), 0o644)
 	for name, value := range files {
 		if data, _ := json.Marshal(value); string(data) != "null" {
 			err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), data, 0o644))
@@ -36,7 +34,7 @@ func storeRun(t *testing.T, key string, res harness.Result, test *engine.Test) (
 	return dir
 }
 
-func TestAnIssueHasWhatAMaintainerNeeds(t *testing.T) {
+func TestIssueHasWhatAMaintainerNeeds(t *testing.T) {
 	pause := harness.Fault{ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n2"}}
 	res := harness.Result{
 		Verdict: harness.Invalid, Reasons: []string{"etcd 3.4.23 violated linearizability"},
@@ -50,10 +48,9 @@ func TestAnIssueHasWhatAMaintainerNeeds(t *testing.T) {
 			},
 		},
 	}
-	test := &engine.Test{
-		Where: harness.Where{Target: "etcd", Client: "./c.py", Dir: "/home/me"}, Nemesis: "pause",
-	}
-	out := expect(t, []string{"export", "--issue", storeRun(t, "k", res, test)}, exitValid,
+
+	test := &engine.Test{Where: harness.Where{Target: "etcd", Client: "./c.py", Dir: "/home/me"}, Nemesis: "pause"}
+	out := expectOutput(t, []string{"export", "--issue", storeRun(t, "k", res, test)}, exitValid,
 		"# etcd 3.4.23 violated", "**Version:** 3.4.23", "reads=serializable",
 		"violated:** linearizability for registers", "put k b", "ok a",
 		"pause one, n2 (not verified)",
@@ -62,16 +59,17 @@ func TestAnIssueHasWhatAMaintainerNeeds(t *testing.T) {
 	if strings.Contains(out, "put k a") || strings.Contains(out, "/home/me") {
 		t.Errorf("the issue has more than the minimal history, or a local folder:\n%s", out)
 	}
+
 	res.Verdict = harness.Unknown
-	expect(t, []string{"export", "--issue", storeRun(t, "k", res, test)}, exitUsage, "is unknown")
-	expect(t, []string{"export", "--issue", t.TempDir()}, exitUsage, "no run can be read")
+	expectOutput(t, []string{"export", "--issue", storeRun(t, "k", res, test)}, exitUsage, "is unknown")
+	expectOutput(t, []string{"export", "--issue", t.TempDir()}, exitUsage, "no run can be read")
 }
 
 // Earlier releases stored secrets as they were given.
-func TestAnIssueShowsNoSecretAndNoMarkup(t *testing.T) {
+func TestIssueShowsNoSecretAndNoMarkup(t *testing.T) {
 	const hostile = "``` <img src=x> @someone #12 \x1b[2J\n```\n# hunter2 opensesame"
 	client := "./c.py --token opensesame"
-	out := expect(t, []string{"export", "--issue", storeRun(t, hostile, harness.Result{
+	out := expectOutput(t, []string{"export", "--issue", storeRun(t, hostile, harness.Result{
 		Verdict: harness.Invalid, Reasons: []string{hostile, hostile},
 		Plan: harness.Plan{
 			Target: hostile, Workload: hostile,
@@ -83,9 +81,11 @@ func TestAnIssueShowsNoSecretAndNoMarkup(t *testing.T) {
 			},
 		},
 	}, nil)}, exitValid, "password=***", "--token ***")
+
 	if found := regexp.MustCompile("hunter2|opensesame|\x1b").FindString(out); found != "" {
 		t.Errorf("the issue contains %q:\n%s", found, out)
 	}
+
 	// A Markdown code span ends at the next run of as many backticks as opened it.
 	var outside strings.Builder
 	for rest := out; rest != ""; {

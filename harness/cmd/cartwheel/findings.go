@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) findingsCommand() *cobra.Command {
-	r := findings.Replay{Say: a.say}
+	r := findings.Replay{Say: a.progressf}
 	var list bool
 	var results, record string
 	c := &cobra.Command{
@@ -42,12 +42,14 @@ were inconclusive.`,
 			if err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
+
 			if list {
 				for _, f := range r.Findings {
 					a.print("%-26s %s", f.Name(), f.What)
 				}
 				return nil
 			}
+
 			r.Findings = slices.DeleteFunc(r.Findings, func(f findings.Finding) bool {
 				return f.Manual && len(args) == 0
 			})
@@ -56,8 +58,9 @@ were inconclusive.`,
 					return err
 				}
 			}
+
 			a.print("SEED %d", r.Seed)
-			r.Folder, r.Program = dated(results, "findings"), programName(os.Args[0])
+			r.Folder, r.Program = newResultsPath(results, "findings"), programName(os.Args[0])
 			r.Done = func(f findings.Finding, row findings.Row) error {
 				a.printFinding(f, row)
 				if record == "" {
@@ -68,6 +71,7 @@ were inconclusive.`,
 			return r.Run(c.Context())
 		},
 	}
+
 	f := c.Flags()
 	f.BoolVar(&list, "list", false, "only list the findings")
 	f.IntVar(&r.Count, "count", 3, "runs of each finding, and of its control")
@@ -87,9 +91,8 @@ func (a *app) printFinding(f findings.Finding, row findings.Row) {
 	}[verdict]
 	control := ""
 	if f.HasControl() {
-		control = fmt.Sprintf("; the control was valid in %d of %d", row.Control.Expected,
-			row.Control.Runs)
+		control = fmt.Sprintf("; the control was valid in %d of %d", row.Control.Expected, row.Control.Runs)
 	}
-	a.print("%s: %s: %s in %d of %d runs, %v each%s", word, f.Name(), f.Anomaly, row.Test.Expected,
-		row.Test.Runs, row.Test.Median(), control)
+	a.print("%s: %s: %s in %d of %d runs, %v each%s",
+		word, f.Name(), f.Anomaly, row.Test.Expected, row.Test.Runs, row.Test.Median(), control)
 }

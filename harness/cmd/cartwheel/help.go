@@ -41,8 +41,8 @@ var flagGroups = []helpGroup{
 // helpWidth is the column at which descriptions of flags are wrapped.
 const helpWidth = 100
 
-// usage replaces Cobra's usage text by one that groups commands and flags by who needs them.
-func usage(c *cobra.Command) error {
+// printUsage replaces Cobra's usage text by one that groups commands and flags by who needs them.
+func printUsage(c *cobra.Command) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Usage:\n  %s\n", c.UseLine())
 	if c.HasAvailableSubCommands() {
@@ -54,6 +54,7 @@ func usage(c *cobra.Command) error {
 	if c.HasAvailableSubCommands() {
 		b.WriteString("\nAvailable Commands:\n" + commandHelp(c))
 	}
+
 	b.WriteString("\nFlags:\n" + flagHelp(c.Flags()))
 	if c.HasAvailableSubCommands() {
 		fmt.Fprintf(&b, "\nUse \"%s [command] --help\" for more about a command.\n", c.CommandPath())
@@ -70,6 +71,7 @@ func commandHelp(c *cobra.Command) (text string) {
 		}
 		return text
 	}
+
 	for _, g := range commandGroups {
 		text += "\n " + g.title + "\n"
 		for name := range strings.FieldsSeq(g.names) {
@@ -87,6 +89,7 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 	if flags.Lookup("nemesis") == nil {
 		return wrapFlags(flags)
 	}
+
 	listed := map[string]bool{}
 	for i, g := range flagGroups {
 		group := pflag.NewFlagSet(g.title, pflag.ContinueOnError)
@@ -99,6 +102,7 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 				group.AddFlag(f)
 			}
 		}
+
 		for name := range strings.FieldsSeq(g.names) {
 			flags.VisitAll(func(f *pflag.Flag) {
 				if f.Name == name || strings.HasSuffix(name, "-") && strings.HasPrefix(f.Name, name) {
@@ -106,11 +110,13 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 				}
 			})
 		}
+
 		flags.VisitAll(func(f *pflag.Flag) {
 			if i == len(flagGroups)-1 && !listed[f.Name] {
 				group.AddFlag(f)
 			}
 		})
+
 		group.VisitAll(func(f *pflag.Flag) { listed[f.Name] = true })
 		if group.HasAvailableFlags() {
 			text += "\n " + g.title + "\n" + wrapFlags(group)

@@ -105,6 +105,6 @@ func (h shortHelp) print(c *cobra.Command) {
 		shown.AddFlag(&f)
 	}
 	_, _ = fmt.Fprintf(c.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n\nCommon flags:\n%s\n"+
-		"Exit codes: 0 valid, 1 invalid, 2 unknown. All flags: %s --help-all\n", h.text, c.UseLine(),
-		h.examples, wrapFlags(shown), c.CommandPath())
+		"Exit codes: 0 valid, 1 invalid, 2 unknown. All flags: %s --help-all\n",
+		h.text, c.UseLine(), h.examples, wrapFlags(shown), c.CommandPath())
 }

@@ -12,7 +12,7 @@ import (
 func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
 	_, overview, _ := cartwheel(nil, "--help")
 	_, overview, _ = strings.Cut(overview, "Available Commands:")
-	for _, c := range new(app).root().Commands() {
+	for _, c := range new(app).rootCommand().Commands() {
 		if c.Hidden {
 			continue
 		}
@@ -45,6 +45,7 @@ func TestShortHelpHasFewFlagsAndTheirDefaults(t *testing.T) {
 			}
 		}
 	}
+
 	budget := new(app).huntCommand().Flags().Lookup("budget").DefValue
 	if !strings.Contains(shortHelps["hunt"].usage["budget"], strings.TrimSuffix(budget, "0s")) {
 		t.Errorf("the default of --budget is %s", budget)

@@ -19,6 +19,7 @@ func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
 	if err != nil {
 		return err
 	}
+
 	cluster := hosts.(*ssh.Cluster)
 	secrets := secret.Set{}
 	values, _ := store.Secrets() // unset secret variables matter only for a real run
@@ -27,6 +28,7 @@ func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
 	if found.Err != nil {
 		return secret.Error(found.Err, secrets.Mask)
 	}
+
 	var b strings.Builder
 	line := func(name, format string, args ...any) {
 		fmt.Fprintf(&b, "%-8s %-16s %s\n", "", name, fmt.Sprintf(format, args...))
@@ -39,6 +41,7 @@ func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
 			line(name, "%s", strings.Join(words, " "))
 		}
 	}
+
 	plain := func(list any) string { return strings.Trim(fmt.Sprint(list), "[]") }
 	for _, h := range found.Hosts {
 		fmt.Fprintf(&b, "%-8s %-16s %s, as root\n", h.Node, "host", h.Destination)
@@ -51,14 +54,16 @@ func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
 		command("starts it by", h.Service.Start)
 		b.WriteString("\n")
 	}
+
 	fmt.Fprintf(&b, "%-8s %-16s TCP port %s\n", "all", "never cut", plain(found.SSHPorts))
 	if cluster.Refuses("packet") == nil {
 		line("packet shaping", "%s", strings.Join(cluster.Shapes(), ", "))
 	}
+
 	hooks := slices.Sorted(maps.Keys(store.Admin.Hooks))
 	if len(hooks) > 0 {
 		line("hooks", "%s, only if --nemesis names operator", strings.Join(hooks, ", "))
 	}
-	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()+possibleFaults(cluster, len(hooks) > 0)))
+	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()+describeFaultSupport(cluster, len(hooks) > 0)))
 	return err
 }

@@ -33,10 +33,10 @@ type huntOptions struct {
 	baseline     string        // likewise
 	split        bool          // this process runs one part, and another one merges
 
-	on       string // "k8s", or empty for this machine
+	platform string // "k8s", or empty for this machine
 	kube     kube.Options
 	pods     int
-	podOf    string // in a pod: the part numbers of its Job
+	jobParts string // in a pod: the part numbers of its Job
 	calledAs string // the name of the program that started the Job
 }
 
@@ -82,33 +82,34 @@ leaves these files in a new folder of the results:
   cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts
   cartwheel hunt --seeds 1000000 --on k8s --pods 100 --k8s-registry HOST/PATH
   cartwheel hunt --coverage`,
-		Args: arguments(cobra.NoArgs),
+		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			h.kube = a.k8s.Options
-			if real, err := a.onRealNodes(c.Flags()); err != nil {
+			if real, err := a.wantsRealNodes(c.Flags()); err != nil {
 				return err
 			} else if real {
-				return a.huntTarget(c.Context(), c.Flags(), h)
+				return a.huntOnRealNodes(c.Context(), c.Flags(), h)
 			}
-			if err := errors.Join(a.prepareSearch(c.Flags(), s),
-				h.validate(c.Flags())); err != nil {
+			if err := errors.Join(a.prepareSearch(c.Flags(), s), h.validate(c.Flags())); err != nil {
 				return err
 			}
+
 			switch {
 			case coverage:
-				cover.Dir = dated(h.Results, "hunt")
+				cover.Dir = newResultsPath(h.Results, "hunt")
 				r, err := s.Cover(c.Context(), cover)
-				return errors.Join(err, a.publishSeeds(r))
-			case h.podOf != "":
+				return errors.Join(err, a.publishSearchResult(r))
+			case h.jobParts != "":
 				return a.huntInPod(c.Context(), h)
-			case h.on != "":
+			case h.platform != "":
 				return a.huntOnKubernetes(c.Context(), h)
 			}
-			return s.WithBuild(c.Context(), func() error { return a.huntHere(c.Context(), h) })
+			return s.WithBuild(c.Context(), func() error { return a.huntLocally(c.Context(), h) })
 		},
 	}
+
 	f := c.Flags()
-	searchFlags(c, s, option.Sim|option.Hunt)
+	addSearchFlags(c, s, option.Sim|option.Hunt)
 	f.Lookup("target").Usage = "search real nodes of this store: a name from " +
 		`"cartwheel targets", or a file that describes a store`
 	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
@@ -128,27 +129,27 @@ leaves these files in a new folder of the results:
 	for _, name := range []string{"known", "state", "baseline", "overtime"} {
 		f.Lookup(name).Annotations = map[string][]string{runflags.TypedOnly: nil}
 	}
-	a.ci.flags(f)
+
+	a.ci.addFlags(f)
 	s.Workloads, s.Knobs.Nemesis, s.Knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {
 		f.Lookup(name).DefValue = f.Lookup(name).Value.String()
 	}
+
 	f.BoolVar(&coverage, "coverage", false, "show which statements of the store the runs execute")
 	f.BoolVar(&cover.UnitTests, "unit-tests", false, "with --coverage: compare with the store's unit tests")
 	f.StringVar(&cover.Corpus, "corpus", "", "with --coverage: begin with the seeds of this corpus.txt")
 	f.StringVar(&h.Results, "results", "results", "folder for results")
 	f.Lookup("keep-going").Usage = "with --coverage: continue after a failure, as other hunts do"
 	f.IntVar(&h.Part, "part", 0, "run only this part, counted from 0")
-	f.IntVar(&h.Parts, "parts", 0,
-		"number of parts into which the seeds are split (default on k8s: by the seeds)")
+	f.IntVar(&h.Parts, "parts", 0, "number of parts into which the seeds are split (default on k8s: by the seeds)")
 	f.IntVar(&h.Shrink, "shrink", 3, "how many failures of each group a part shrinks; 1 on real nodes")
 	f.StringVar(&h.Folder, "folder", "",
 		"folder for parts and page (default: in the results, named after flags and build)")
-	f.StringVar(&h.on, "on", "", `"k8s" runs the parts on Kubernetes (default: this machine)`)
-	f.IntVar(&h.pods, "pods", 10,
-		"with --on k8s: most pods at the same time; each has one worker, or --workers")
+	f.StringVar(&h.platform, "on", "", `"k8s" runs the parts on Kubernetes (default: this machine)`)
+	f.IntVar(&h.pods, "pods", 10, "with --on k8s: most pods at the same time; each has one worker, or --workers")
 	a.k8s.Flags(f)
-	f.StringVar(&h.podOf, "pod-of", "", "parts of the Job of this pod")
+	f.StringVar(&h.jobParts, "pod-of", "", "parts of the Job of this pod")
 	f.StringVar(&h.calledAs, "called-as", "", "name of the program in the commands that a pod prints")
 	_ = f.MarkHidden("pod-of") // cannot fail: the flags exist
 	_ = f.MarkHidden("called-as")
@@ -163,29 +164,27 @@ func (h *huntOptions) validate(f *pflag.FlagSet) error {
 	h.split = f.Changed("part")
 	switch {
 	case coverage && slices.ContainsFunc(ofParts, f.Changed):
-		return fmt.Errorf("%w: --coverage does not go with --%s", errUsage,
-			strings.Join(ofParts, ", --"))
+		return fmt.Errorf("%w: --coverage does not go with --%s", errUsage, strings.Join(ofParts, ", --"))
 	case !coverage && f.Changed("unit-tests"):
 		return fmt.Errorf("%w: --unit-tests needs --coverage", errUsage)
 	case !coverage && f.Changed("corpus"):
 		return fmt.Errorf("%w: --corpus needs --coverage", errUsage)
-	case h.on != "" && h.on != "k8s":
-		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.on)
-	case h.on != "" && (h.split || h.pods < 1):
+	case h.platform != "" && h.platform != "k8s":
+		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.platform)
+	case h.platform != "" && (h.split || h.pods < 1):
 		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
-	case h.Bug.Wanted() && (coverage || h.on != ""):
+	case h.Bug.Wanted() && (coverage || h.platform != ""):
 		return fmt.Errorf("%w: %s does not go with --coverage or --on", errUsage, h.Bug)
-	case h.on != "" && h.Knobs.Schedule != "":
+	case h.platform != "" && h.Knobs.Schedule != "":
 		return fmt.Errorf("%w: --schedule: pods cannot read the file", errUsage)
 	case h.split && (f.Changed("junit") || f.Changed("summary")):
-		return fmt.Errorf("%w: a part has no verdict: give --junit and --summary to \"hunt merge\"",
-			errUsage)
-	case h.on == "" && f.Changed("pods"):
+		return fmt.Errorf("%w: a part has no verdict: give --junit and --summary to \"hunt merge\"", errUsage)
+	case h.platform == "" && f.Changed("pods"):
 		return fmt.Errorf("%w: --pods needs --on k8s", errUsage)
-	case h.on == "" && h.podOf == "" && h.split != f.Changed("parts"):
+	case h.platform == "" && h.jobParts == "" && h.split != f.Changed("parts"):
 		return fmt.Errorf("%w: give both --part and --parts", errUsage)
 	case f.Changed("parts"):
-	case h.on != "":
+	case h.platform != "":
 		h.Parts = hunt.PartsFor(h.Seeds)
 	default:
 		h.Parts = 1
@@ -193,41 +192,43 @@ func (h *huntOptions) validate(f *pflag.FlagSet) error {
 	return nil
 }
 
-// huntHere runs one part on this machine. If that is the whole hunt, it also prints the verdict.
-func (a *app) huntHere(ctx context.Context, h huntOptions) error {
+// huntLocally runs one part on this machine. If that is the whole hunt, it also prints the verdict.
+func (a *app) huntLocally(ctx context.Context, h huntOptions) error {
 	p, err := h.RunPart(ctx)
-	return a.partEnded(ctx, h, p, err)
+	return a.finishPart(ctx, h, p, err)
 }
 
-func (a *app) partEnded(ctx context.Context, h huntOptions, p hunt.Part, err error) error {
-	if err := a.huntEnded(ctx, err); err != nil {
+func (a *app) finishPart(ctx context.Context, h huntOptions, p hunt.Part, err error) error {
+	if err := a.explainHuntError(ctx, err); err != nil {
 		// An error must not hide the failures before it.
 		if len(p.Groups) > 0 && !h.split && !errors.Is(err, errUsage) {
-			err = errors.Join(err, a.merge(h.Folder, h.UnknownOK))
+			err = errors.Join(err, a.mergeParts(h.Folder, h.UnknownOK))
 		}
 		return err
 	}
+
 	if h.Folder == "" { // it was interrupted before it began
 		return nil
 	}
 	if !h.split {
-		return a.merge(h.Folder, h.UnknownOK)
+		return a.mergeParts(h.Folder, h.UnknownOK)
 	}
-	a.print("part %d of %d: %s, %d failed; for the verdict: %s hunt merge %s", p.Number, h.Parts,
-		story.Count(p.Tally.Seeds, "seed", "seeds"), p.Tally.Failures,
+
+	a.print("part %d of %d: %s, %d failed; for the verdict: %s hunt merge %s",
+		p.Number, h.Parts, story.Count(p.Tally.Seeds, "seed", "seeds"), p.Tally.Failures,
 		cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(h.Folder))
 	return nil
 }
 
-// huntEnded translates the error of a hunt for the user. It returns nil if there are results to
-// show.
-func (a *app) huntEnded(ctx context.Context, err error) error {
+// explainHuntError translates the error of a hunt for the user. It returns nil if there are results
+// to show.
+func (a *app) explainHuntError(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, hunt.ErrOther), errors.Is(err, hunt.ErrClaimed):
 		return fmt.Errorf("%w: %w; choose another --folder", errUsage, err)
 	case err != nil && ctx.Err() != nil:
 		a.verdict = harness.Unknown
-		a.say("%v\ninterrupted: the same command resumes from here", err)
+		a.progressf("%v\ninterrupted: the same command resumes from here", err)
 		return nil
 	}
 	return err

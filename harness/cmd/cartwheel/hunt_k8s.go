@@ -20,6 +20,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 	if err := plan.Validate(); err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
+
 	client, err := kube.Connect(h.kube)
 	if err == nil {
 		_, err = client.Way()
@@ -27,13 +28,15 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
+
 	h.Announce(h.First, h.Seeds)
-	a.say("  bringing this program to the cluster of the context %s", client.Context)
+	a.progressf("  bringing this program to the cluster of the context %s", client.Context)
 	image, err := client.ProgramImage(ctx, "")
 	if err != nil {
 		return err
 	}
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, plan.Name(image.Name)))
+
 	// The Job's name includes the host and folder, so that two people who run the same hunt do not
 	// collect each other's pods.
 	host, hostErr := os.Hostname()
@@ -41,11 +44,17 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 	if err := errors.Join(hostErr, err, os.MkdirAll(h.Folder, 0o755)); err != nil {
 		return fmt.Errorf("prepare %s: %w", h.Folder, err)
 	}
+
 	cores := max(h.Workers, 1)
 	run := func(ctx context.Context, numbers []int, keep func([]byte) error) error {
 		return job.Run(ctx, client, job.Options{
-			Name: "cartwheel-" + plan.Name(image.Name+host+home), Image: image,
-			Count: len(numbers), AtOnce: h.pods, Cores: cores, Keep: keep, Say: a.say,
+			Name:   "cartwheel-" + plan.Name(image.Name+host+home),
+			Image:  image,
+			Count:  len(numbers),
+			AtOnce: h.pods,
+			Cores:  cores,
+			Keep:   keep,
+			Say:    a.progressf,
 			Args: append([]string{
 				"hunt", "--pod-of=" + hunt.Ranges(numbers), "--folder=" + job.Scratch,
 				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.Limit),
@@ -53,25 +62,27 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 			}, plan.Args()...),
 		})
 	}
-	if err := a.huntEnded(ctx, hunt.Gather(ctx, h.Folder, plan, run, a.say)); err != nil {
+
+	if err := a.explainHuntError(ctx, hunt.Gather(ctx, h.Folder, plan, run, a.progressf)); err != nil {
 		return err
 	}
-	return a.merge(h.Folder, h.UnknownOK)
+	return a.mergeParts(h.Folder, h.UnknownOK)
 }
 
 // huntInPod runs the part that this pod's Job index selects, and prints the encoded result.
 func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
 	a.err = a.out // a pod's log may reorder lines of different streams
-	numbers, err := hunt.ParseRanges(h.podOf)
+	numbers, err := hunt.ParseRanges(h.jobParts)
 	if err != nil {
 		return fmt.Errorf("%w: --pod-of: %w", errUsage, err)
 	}
-	text, _ := a.lookup(job.IndexVariable)
+
+	text, _ := a.lookupEnv(job.IndexVariable)
 	index, err := strconv.Atoi(text)
 	if err != nil || index < 0 || index >= len(numbers) {
-		return fmt.Errorf("%w: %s=%q: want 0 to %d", errUsage, job.IndexVariable, text,
-			len(numbers)-1)
+		return fmt.Errorf("%w: %s=%q: want 0 to %d", errUsage, job.IndexVariable, text, len(numbers)-1)
 	}
+
 	h.Part = numbers[index]
 	h.Knobs.Program = h.calledAs // the path inside the image is useless in printed commands
 	p, err := h.RunPart(ctx)

@@ -8,10 +8,10 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-func TestAHuntInAPodPrintsItsPartLast(t *testing.T) {
+func TestHuntInAPodPrintsItsPartLast(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	code, out, stderr := cartwheel(map[string]string{job.IndexVariable: "2"},
-		lossy(t.TempDir(), "--parts=6", "--pod-of=0,3-5")...)
+		lossyHuntArgs(t.TempDir(), "--parts=6", "--pod-of=0,3-5")...)
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	p, err := hunt.Decode([]byte(lines[len(lines)-1]))
 	if code != exitValid || stderr != "" || err != nil || p.Number != 4 || !p.Done() {

@@ -23,22 +23,22 @@ func (a *app) mergeCommand() *cobra.Command {
 and writes hunt.html. It names parts that are missing, unfinished, duplicated, damaged, or from
 other flags or another build. With any of these the hunt is not valid.`,
 		Example: `  cartwheel hunt merge parts`,
-		Args:    arguments(cobra.ExactArgs(1)),
+		Args:    withUsageError(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
-			err := a.merge(args[0], unknownOK)
-			if errors.Is(err, hunt.ErrNoParts) || errors.Is(err, fs.ErrNotExist) ||
-				errors.Is(err, syscall.ENOTDIR) {
+			err := a.mergeParts(args[0], unknownOK)
+			if errors.Is(err, hunt.ErrNoParts) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
 			return err
 		},
 	}
+
 	c.Flags().BoolVar(&unknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
-	a.ci.flags(c.Flags())
+	a.ci.addFlags(c.Flags())
 	return c
 }
 
-func (a *app) merge(folder string, unknownOK bool) error {
+func (a *app) mergeParts(folder string, unknownOK bool) error {
 	r, err := hunt.Merge(folder, unknownOK)
 	if err != nil {
 		return err
@@ -49,5 +49,5 @@ func (a *app) merge(folder string, unknownOK bool) error {
 		return err
 	}
 	a.print("report: %s", filepath.Join(folder, report.HuntFile))
-	return a.publishSeeds(&r)
+	return a.publishSearchResult(&r)
 }

@@ -34,37 +34,38 @@ var realNodeFlags = []string{
 // storeFlags are the flags that make a hunt one on real nodes.
 var storeFlags = []string{"target", "compose", "attach", "nodes-at", "ssh"}
 
-// onlyInSimulation reports whether a hunt on real nodes refuses a flag.
-func onlyInSimulation(g *pflag.Flag) bool {
+// isSimulationOnlyFlag reports whether a hunt on real nodes refuses a flag.
+func isSimulationOnlyFlag(g *pflag.Flag) bool {
 	o, _ := option.Named(g.Name)
 	return o.In&option.Hunt == 0 && !strings.HasPrefix(g.Name, "k8s-") &&
 		!slices.Contains(slices.Concat(searchFlagsOfHunts, realNodeFlags), g.Name)
 }
 
-// onlyOnRealNodes reports whether a hunt in simulation refuses a flag.
-func onlyOnRealNodes(g *pflag.Flag) bool {
+// isRealNodesOnlyFlag reports whether a hunt in simulation refuses a flag.
+func isRealNodesOnlyFlag(g *pflag.Flag) bool {
 	o, _ := option.Named(g.Name)
 	return o.In&(option.Hunt|option.Sim) == option.Hunt || slices.Contains(realNodeFlags, g.Name)
 }
 
-// onRealNodes reports whether the flags or the environment ask for a hunt on real nodes. Only such
-// a hunt reads the variables that describe a store. It is an error to mix flags for real nodes and
-// for simulation.
-func (a *app) onRealNodes(f *pflag.FlagSet) (real bool, err error) {
+// wantsRealNodes reports whether the flags or the environment ask for a hunt on real nodes. Only
+// such a hunt reads the variables that describe a store. It is an error to mix flags for real nodes
+// and for simulation.
+func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	simulated := false
-	f.Visit(func(g *pflag.Flag) { simulated = simulated || onlyInSimulation(g) })
-	err = a.environment(f, func(g *pflag.Flag) bool {
+	f.Visit(func(g *pflag.Flag) { simulated = simulated || isSimulationOnlyFlag(g) })
+	err = a.setFlagsFromEnv(f, func(g *pflag.Flag) bool {
 		return !simulated && slices.Contains(storeFlags, g.Name)
 	})
 	if real = slices.ContainsFunc(storeFlags, f.Changed); real && err == nil {
-		err = a.environment(f, func(g *pflag.Flag) bool { return !onlyInSimulation(g) })
+		err = a.setFlagsFromEnv(f, func(g *pflag.Flag) bool { return !isSimulationOnlyFlag(g) })
 	}
+
 	f.Visit(func(g *pflag.Flag) {
 		switch {
-		case !real && onlyOnRealNodes(g):
+		case !real && isRealNodesOnlyFlag(g):
 			err = errors.Join(err, fmt.Errorf("%w: --%s is for a hunt on real nodes: add --target "+
 				"or --attach", errUsage, g.Name))
-		case real && onlyInSimulation(g):
+		case real && isSimulationOnlyFlag(g):
 			err = errors.Join(err, fmt.Errorf("%w: --%s is for a hunt in simulation, and not for "+
 				"one on real nodes", errUsage, g.Name))
 		}
@@ -72,8 +73,8 @@ func (a *app) onRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	return real, err
 }
 
-// huntTarget runs a hunt on real nodes. Flags that were not given have the defaults of a test.
-func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) error {
+// huntOnRealNodes runs a hunt on real nodes. Flags that were not given have the defaults of a test.
+func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptions) error {
 	if err := errors.Join(h.validate(f), refuseZero(f, "budget")); err != nil {
 		return err
 	}
@@ -92,7 +93,7 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 			knob.SetZero()
 		}
 	}
-	h.Knobs.Program, h.Say = programName(os.Args[0]), a.say
+	h.Knobs.Program, h.Say = programName(os.Args[0]), a.progressf
 	runflags.SetDefaultNemesis(f, &h.Knobs)
 	if !f.Changed("shrink") {
 		h.Shrink = 1
@@ -108,5 +109,5 @@ func (a *app) huntTarget(ctx context.Context, f *pflag.FlagSet, h huntOptions) e
 	}
 	p, err := real.RunPart(ctx)
 	h.Folder = real.Folder
-	return a.partEnded(ctx, h, p, err)
+	return a.finishPart(ctx, h, p, err)
 }

@@ -14,34 +14,33 @@ import (
 	"cartwheel/internal/engine/runflags"
 )
 
-// cancelAt cancels a command when it prints a text.
-type cancelAt struct {
+// cancelingWriter cancels a command when it prints a text.
+type cancelingWriter struct {
 	text   string
 	cancel func()
 }
 
-func (c cancelAt) Write(p []byte) (int, error) {
+func (c cancelingWriter) Write(p []byte) (int, error) {
 	if strings.Contains(string(p), c.text) {
 		c.cancel()
 	}
 	return len(p), nil
 }
 
-func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
-	hunt := append([]string{"hunt", "--seeds", "2", "--set", "password=hunter2"},
-		inQueueProject(t, true)...)
+func TestHuntOnRealNodesResumesAndGroups(t *testing.T) {
+	hunt := append([]string{"hunt", "--seeds", "2", "--set", "password=hunter2"}, inQueueProject(t, true)...)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	noVariables := func(string) (string, bool) { return "", false }
-	code := run(ctx, hunt, noVariables, io.Discard, cancelAt{"seed 0, queue", cancel})
+	code := run(ctx, hunt, noVariables, io.Discard, cancelingWriter{"seed 0, queue", cancel})
 	if code != exitInvalid {
 		t.Fatalf("a hunt that is interrupted after a failure exits with %d", code)
 	}
-	out := expect(t, hunt, exitInvalid, "resuming after 1 seed", "new: lost-message without faults",
+	out := expectOutput(t, hunt, exitInvalid, "resuming after 1 seed", "new: lost-message without faults",
 		"2 of 2 runs, first seed 0", "no fault to remove", "./message_queue.py (2 runs)")
 	pages, _ := filepath.Glob("results/hunt-*/hunt.html")
 	if len(pages) != 1 {
-		t.Fatalf("pages: %q", pages)
+		t.Fatalf("pages: %q, want one", pages)
 	}
 	folder := filepath.Dir(pages[0])
 	page, _ := os.ReadFile("results/latest/index.html")
@@ -55,14 +54,14 @@ func TestAHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	if strings.Contains(out+string(page)+string(part)+string(log), "hunter2") {
 		t.Error("the hunt shows a secret")
 	}
-	expect(t, append(hunt, "--folder", folder), exitInvalid, "nothing is run now")
+	expectOutput(t, append(hunt, "--folder", folder), exitInvalid, "nothing is run now")
 
-	expect(t, append(hunt, "--fail-fast", "--nemesis", "all,-power"), exitInvalid,
+	expectOutput(t, append(hunt, "--fail-fast", "--nemesis", "all,-power"), exitInvalid,
 		"1 of 1 run, first seed 0 after ", "no fault to remove")
 
 	// A finished hunt is not reused for a new one, and the first run may exceed the budget.
 	for range 2 {
-		expect(t, append(hunt, "--budget", "1ms"), exitInvalid, "seed 0, queue", "1 run in",
+		expectOutput(t, append(hunt, "--budget", "1ms"), exitInvalid, "seed 0, queue", "1 run in",
 			"the budget of 1ms may not hold")
 	}
 }
@@ -86,7 +85,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 	}
 }
 
-func TestAHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
+func TestHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 	for args, says := range map[string]string{
 		"--budget 1m":                        "add --target",
 		"--target etcd --coverage":           "--coverage is for a hunt in simulation",
@@ -100,32 +99,31 @@ func TestAHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 		"--target etcd --workload cart":      "cart needs a store that keeps siblings",
 		"--target etcd --nemesis partitoin":  `no nemesis "partitoin"`,
 	} {
-		expect(t, strings.Fields("hunt "+args), exitUsage, says)
+		expectOutput(t, strings.Fields("hunt "+args), exitUsage, says)
 	}
 }
 
-func TestASimulatedSearchTakesAnySetting(t *testing.T) {
+func TestSimulatedSearchTakesAnySetting(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	for _, search := range [][]string{{"sim"}, {"hunt", "--results", t.TempDir()}} {
 		args := append(search, "--seeds", "1", "--time", "5s", "--workload", "cart", "--nemesis", "none")
-		expect(t, append(args, "--set", "speed=9"), exitUsage, `no setting "speed"`)
-		expect(t, append(args, "--set", "batch-keys=2", "--settle", "1m"), exitValid, "1 valid")
+		expectOutput(t, append(args, "--set", "speed=9"), exitUsage, `no setting "speed"`)
+		expectOutput(t, append(args, "--set", "batch-keys=2", "--settle", "1m"), exitValid, "1 valid")
 	}
 }
 
-func TestAHuntReadsItsFlagsFromTheEnvironment(t *testing.T) {
+func TestHuntReadsItsFlagsFromTheEnvironment(t *testing.T) {
 	variables := map[string]string{
 		"CARTWHEEL_TARGET": "etcd", "CARTWHEEL_BUDGET": "7m", "CARTWHEEL_CLUSTER": "docker",
 	}
-	a := &app{lookup: func(name string) (string, bool) { return variables[name], true }}
+	a := &app{lookupEnv: func(name string) (string, bool) { return variables[name], true }}
 	for args, budget := range map[string]string{"": "7m0s", "--budget 1m": "1m0s", "--coverage": ""} {
 		f := a.huntCommand().Flags()
 		if err := f.Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)
 		}
-		real, err := a.onRealNodes(f)
-		if got := f.Lookup("budget").Value.String(); err != nil || real != (budget != "") ||
-			real && got != budget {
+		real, err := a.wantsRealNodes(f)
+		if got := f.Lookup("budget").Value.String(); err != nil || real != (budget != "") || real && got != budget {
 			t.Errorf("%q: on real nodes: %t, budget %s, %v", args, real, got, err)
 		}
 	}

@@ -11,17 +11,17 @@ import (
 	"testing"
 )
 
-// lossy returns the arguments of a hunt with short runs, most of which lose a write.
-func lossy(folder string, more ...string) []string {
+// lossyHuntArgs returns the arguments of a hunt with short runs, most of which lose a write.
+func lossyHuntArgs(folder string, more ...string) []string {
 	return slices.Concat([]string{
 		"hunt", "--workload=cart-lww", "--nemesis=none", "--time=1s", "--rate=100", "--nodes=3",
 		"--seeds=6", "--shrink=0", "--workers=1", "--folder=" + folder,
 	}, more)
 }
 
-// mustEnd runs a command, checks its exit code and output, and returns the output without the
+// mustExitWith runs a command, checks its exit code and output, and returns the output without the
 // report's path.
-func mustEnd(t *testing.T, want int, says string, args ...string) string {
+func mustExitWith(t *testing.T, want int, says string, args ...string) string {
 	t.Helper()
 	code, out, stderr := cartwheel(nil, args...)
 	if code != want || !strings.Contains(out+stderr, says) {
@@ -33,31 +33,31 @@ func mustEnd(t *testing.T, want int, says string, args ...string) string {
 
 func TestHuntResultIsTheSameWhenSplitOrResumed(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
-	whole := mustEnd(t, exitInvalid, "6 of 6 seeds", lossy(t.TempDir())...)
+	whole := mustExitWith(t, exitInvalid, "6 of 6 seeds", lossyHuntArgs(t.TempDir())...)
 
 	dir := t.TempDir()
-	mustEnd(t, exitValid, "3 seeds from 3", lossy(dir, "--part=1", "--parts=2")...)
-	mustEnd(t, exitInvalid, "missing part numbers: 0", "hunt", "merge", dir)
-	mustEnd(t, exitUsage, "--time=2s", lossy(dir, "--part=1", "--parts=2", "--time=2s")...)
+	mustExitWith(t, exitValid, "3 seeds from 3", lossyHuntArgs(dir, "--part=1", "--parts=2")...)
+	mustExitWith(t, exitInvalid, "missing part numbers: 0", "hunt", "merge", dir)
+	mustExitWith(t, exitUsage, "--time=2s", lossyHuntArgs(dir, "--part=1", "--parts=2", "--time=2s")...)
 	if err := os.WriteFile(filepath.Join(dir, "part-0.json"), []byte("{"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	mustEnd(t, exitValid, "truncated", lossy(dir, "--part=0", "--parts=2")...)
-	if got := mustEnd(t, exitInvalid, "hunt.html", "hunt", "merge", dir); got != whole {
+	mustExitWith(t, exitValid, "truncated", lossyHuntArgs(dir, "--part=0", "--parts=2")...)
+	if got := mustExitWith(t, exitInvalid, "hunt.html", "hunt", "merge", dir); got != whole {
 		t.Errorf("in two parts: got\n%swant\n%s", got, whole)
 	}
 
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGTERM} {
-		args := lossy(t.TempDir())
-		signalAt(t, "first of its kind", signal, args)
-		if got := mustEnd(t, exitInvalid, "", args...); got != whole {
+		args := lossyHuntArgs(t.TempDir())
+		signalOnOutput(t, "first of its kind", signal, args)
+		if got := mustExitWith(t, exitInvalid, "", args...); got != whole {
 			t.Errorf("%v: got\n%swant\n%s", signal, got, whole)
 		}
 	}
 }
 
-// signalAt starts a command, and signals it and its workers when it prints a text.
-func signalAt(t *testing.T, text string, signal syscall.Signal, args []string) {
+// signalOnOutput starts a command, and signals it and its workers when it prints a text.
+func signalOnOutput(t *testing.T, text string, signal syscall.Signal, args []string) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], args...)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -68,6 +68,7 @@ func signalAt(t *testing.T, text string, signal syscall.Signal, args []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	sent := false
 	for lines := bufio.NewScanner(stderr); lines.Scan(); {
 		t.Log(lines.Text())
@@ -82,8 +83,8 @@ func signalAt(t *testing.T, text string, signal syscall.Signal, args []string) {
 
 func TestHuntReportsTheShapeOfAFailure(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
-	mustEnd(t, exitInvalid, "put under no fault: 1 of 1 shrunk",
-		lossy(t.TempDir(), "--seeds=3", "--shrink=1")...)
+	mustExitWith(t, exitInvalid,
+		"put under no fault: 1 of 1 shrunk", lossyHuntArgs(t.TempDir(), "--seeds=3", "--shrink=1")...)
 }
 
 func TestHuntRefusesInvalidPartFlags(t *testing.T) {
@@ -103,6 +104,6 @@ func TestHuntRefusesInvalidPartFlags(t *testing.T) {
 		"merge nowhere":                 "no such file",
 		"merge .":                       "no part of a hunt",
 	} {
-		mustEnd(t, exitUsage, says, strings.Fields("hunt "+args)...)
+		mustExitWith(t, exitUsage, says, strings.Fields("hunt "+args)...)
 	}
 }

@@ -17,21 +17,24 @@ func (a *app) imagesCommand() *cobra.Command {
 		Use:   "images",
 		Short: "Build the images for docker/compose.yaml, to run a cluster by hand",
 		Long:  `Builds the store's image, and that of the host containers if it does not exist yet. Both get the names that docker/compose.yaml uses.`,
-		Args:  arguments(cobra.NoArgs),
+		Args:  withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if exists, err := docker.HasHostImage(c.Context(), ""); err != nil {
 				return err
 			} else if !exists {
-				a.say("building the image of the nodes' hosts: this happens once and takes a minute or a few")
+				a.progressf("building the image of the nodes' hosts: this happens once and takes a minute or a few")
 			}
+
 			host, err := docker.HostImage(c.Context(), "", nil)
 			if err != nil {
 				return err
 			}
+
 			store, err := storeImage(c.Context(), bug)
 			if err != nil {
 				return err
 			}
+
 			for _, ref := range []string{host, store} {
 				name, _, _ := strings.Cut(ref, ":")
 				if err := docker.Tag(c.Context(), ref, name+":"+tag); err != nil {
@@ -42,6 +45,7 @@ func (a *app) imagesCommand() *cobra.Command {
 			return nil
 		},
 	}
+
 	c.Flags().StringVar(&tag, "tag", "dev", "tag of the images")
 	c.Flags().StringVar(&bug.Mutant, "mutant", "", "seed this bug of the catalogue in the store")
 	return c

@@ -23,7 +23,7 @@ For a Rust project without a Dockerfile, init also writes cartwheel.Dockerfile a
 
 No file is overwritten. If a file of the project already has the name of the client or of the
 workflow, the new file gets another name.`,
-		Args: arguments(cobra.MaximumNArgs(1)),
+		Args: withUsageError(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r, err := scaffold.Write(cmd.Context(), append(args, ".")[0], func(path string, kept bool) {
 				if kept {
@@ -35,13 +35,16 @@ workflow, the new file gets another name.`,
 			if err != nil {
 				return err
 			}
+
 			a.print("next:")
 			if len(r.Guesses) > 0 {
 				a.print("- these lines of %s are guesses; correct them where necessary:", r.Target)
 			}
+
 			for _, line := range r.Guesses {
 				a.print("    %s", line)
 			}
+
 			program, target := cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(r.Target)
 			a.print("- set \"promises\" in %s to the consistency model of your store", r.Target)
 			if r.Client != "" {
@@ -50,6 +53,7 @@ workflow, the new file gets another name.`,
 				a.print("  If your store has vector clocks and returns siblings, start from the")
 				a.print("  example docs/examples/siblings_client.py in cartwheel's manual instead.")
 			}
+
 			a.print("- add the folder \"results\" to .gitignore and .dockerignore, and run a first test:")
 			a.print("    %s test --target %s", program, target)
 			return nil

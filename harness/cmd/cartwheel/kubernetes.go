@@ -16,26 +16,28 @@ import (
 
 // examineKubernetes prints the RBAC role that a run needs. Check results are printed as YAML
 // comments, so that the whole output can be piped to "kubectl apply".
-func (a *app) examineKubernetes(ctx context.Context, at attachment) error {
-	c, set, err := a.k8s.Connect(strings.Join(at.to, ","))
+func (a *app) examineKubernetes(ctx context.Context, at attachFlags) error {
+	c, set, err := a.k8s.Connect(strings.Join(at.selectors, ","))
 	if err != nil {
 		return err
 	}
+
 	name, rights := "cartwheel", k8s.Rights(set != "")
 	if set != "" {
 		name += "-attach"
 	}
-	a.print("%s\n# context %q, namespace %q", k8s.Role(name, c.Namespace, rights), c.Context,
-		c.Namespace)
-	var unusable error
+
+	a.print("%s\n# context %q, namespace %q", k8s.Role(name, c.Namespace, rights), c.Context, c.Namespace)
+	var accessErr error
 	found := func(what string, err error) {
 		if err == nil {
 			a.print("# ok       %s", what)
 			return
 		}
 		a.print("# missing  %s: %s", what, strings.ReplaceAll(err.Error(), "\n", "\n#   "))
-		unusable = errors.New("tests cannot run in this namespace: provide what is marked as missing above")
+		accessErr = errors.New("tests cannot run in this namespace: provide what is marked as missing above")
 	}
+
 	for _, r := range rights {
 		lacks, err := r.Lacks(ctx, c)
 		switch verbs := strings.Join(lacks, ", "); {
@@ -49,24 +51,26 @@ func (a *app) examineKubernetes(ctx context.Context, at attachment) error {
 			found("rights on "+r.Name, errors.New(verbs))
 		}
 	}
+
 	found("admission of pods that inject faults", k8s.Admits(ctx, c, set != ""))
 	found("a Docker Engine to build images", docker.Reachable(ctx))
 	_, err = c.Way()
 	found("a way to load images", err)
 	if set == "" {
-		return unusable
+		return accessErr
 	}
+
 	w, err := k8s.Find(ctx, c, set, at.port)
 	if found("the pods of "+set, err); err == nil {
 		for i, n := range suite.Nodes(len(w.Pods)) {
 			a.print("#          %s is pod %s, container %s, port %d", n, w.Pods[i], w.Container, w.Port)
 		}
 	}
-	return unusable
+	return accessErr
 }
 
-func (at attachment) onKubernetes() bool {
-	return slices.ContainsFunc(at.to, func(to string) bool { return strings.HasPrefix(to, "k8s:") })
+func (at attachFlags) onKubernetes() bool {
+	return slices.ContainsFunc(at.selectors, func(to string) bool { return strings.HasPrefix(to, "k8s:") })
 }
 
 // cleanKubernetes removes the objects of ended runs from the current context. If all is set, it
@@ -82,7 +86,6 @@ func (a *app) cleanKubernetes(ctx context.Context, all bool) error {
 		return fmt.Errorf("clean the context %q: %w", c.Context, err)
 	}
 	forget()
-	a.print("removed what runs left in the Kubernetes context %q: %s", c.Context,
-		story.Count(n, "object", "objects"))
+	a.print("removed what runs left in the Kubernetes context %q: %s", c.Context, story.Count(n, "object", "objects"))
 	return nil
 }

@@ -18,11 +18,11 @@ import (
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
-	s := mutants.Seeded{Say: a.say}
-	random := mutants.Random{Say: a.say, Print: a.print, Figure: a.figure}
+	s := mutants.Seeded{Say: a.progressf}
+	random := mutants.Random{Say: a.progressf, Print: a.print, Figure: a.printMeasurement}
 	var results, resume, document string
 	var gate, verbose bool
-	var budget budget
+	var budget mutantBudget
 	c := &cobra.Command{
 		Use:   "mutants [ID...]",
 		Short: "Mutation testing: seed known bugs in the store and check that each is found",
@@ -51,40 +51,40 @@ invalid, 2 the control has no verdict.`,
 			ctx := c.Context()
 			if random.Bugs != 0 {
 				if random.Bugs < 0 || random.Each <= 0 || len(ids) > 0 || s.Cluster != "sim" {
-					return fmt.Errorf("%w: --random %d, --each %v: both must be positive; --random takes no IDs and runs "+
-						"in simulation only", errUsage, random.Bugs, random.Each)
+					return fmt.Errorf(
+						"%w: --random %d, --each %v: both must be positive; --random takes no IDs and runs "+
+							"in simulation only", errUsage, random.Bugs, random.Each)
 				}
 				random.Seed, random.Workers = s.Seed, s.Workers
 				return program.WithCheckout(ctx, func(checkout *program.Checkout) error {
 					return random.Run(ctx, checkout)
 				})
 			}
+
 			if s.Mutants, err = mutants.Choose(ids, gate, s.Cluster); err != nil {
 				return err
 			}
 			if document != "" && s.Cluster != "sim" {
 				return fmt.Errorf("%w: --document publishes results in simulation only", errUsage)
 			}
+
 			b := budget.orDefault(s.Cluster)
-			s.Runs, s.Time, s.Logger = b.runs, b.time, logger(a.err, verbose)
-			s.Results, s.Resume = cmp.Or(resume, dated(results, "mutants")), resume != ""
+			s.Runs, s.Time, s.Logger = b.runs, b.time, newLogger(a.err, verbose)
+			s.Results, s.Resume = cmp.Or(resume, newResultsPath(results, "mutants")), resume != ""
 			s.Default = len(ids) == 0 && !gate
 			return a.testMutants(ctx, s, document)
 		},
 	}
+
 	f := c.Flags()
-	f.StringVar(&s.Cluster, "cluster", "sim", "where the store runs: "+
-		strings.Join(suite.Clusters(), ", "))
+	f.StringVar(&s.Cluster, "cluster", "sim", "where the store runs: "+strings.Join(suite.Clusters(), ", "))
 	f.Var(&budget, "budget",
 		"maximum runs for each bug, and length of the load in each (default: 10x60s in simulation, 5x30s in containers)")
-	f.Uint64Var(&s.Seed, "seed", 1,
-		"seed of the first run of each bug; the next run uses the next seed")
+	f.Uint64Var(&s.Seed, "seed", 1, "seed of the first run of each bug; the next run uses the next seed")
 	f.IntVar(&s.Control, "control", 0, "minimum number of runs of the correct store")
-	f.IntVar(&s.Workers, "workers", 0,
-		"number of simulated runs at the same time (default: one for each core)")
+	f.IntVar(&s.Workers, "workers", 0, "number of simulated runs at the same time (default: one for each core)")
 	f.IntVar(&random.Bugs, "random", 0, "test this many random mutants instead")
-	f.DurationVar(&random.Each, "each", time.Minute,
-		"with --random: CPU time for the search of each bug")
+	f.DurationVar(&random.Each, "each", time.Minute, "with --random: CPU time for the search of each bug")
 	f.BoolVar(&random.UnitTests, "unit-tests", false,
 		"with --random: also show which of the bugs the store's unit tests find")
 	f.BoolVar(&gate, "gate", false, "only the bugs that CI tests")
@@ -96,40 +96,40 @@ invalid, 2 the control has no verdict.`,
 	return c
 }
 
-// A budget is the value of --budget: how many runs a bug gets before it counts as not found.
-type budget struct {
+// A mutantBudget is the value of --budget: how many runs a bug gets before it counts as not found.
+type mutantBudget struct {
 	runs int
 	time time.Duration // of each load
 }
 
-func (b *budget) String() string {
-	if *b == (budget{}) {
+func (b *mutantBudget) String() string {
+	if *b == (mutantBudget{}) {
 		return ""
 	}
 	return fmt.Sprintf("%dx%v", b.runs, b.time)
 }
 
-func (b *budget) Type() string { return "RUNSxTIME" }
+func (b *mutantBudget) Type() string { return "RUNSxTIME" }
 
-func (b *budget) Set(s string) error {
+func (b *mutantBudget) Set(s string) error {
 	runs, length, _ := strings.Cut(s, "x")
 	n, err1 := strconv.Atoi(runs)
 	d, err2 := time.ParseDuration(length)
 	if err1 != nil || err2 != nil || n < 1 || d <= 0 {
 		return fmt.Errorf("want runs x time, for example 10x60s")
 	}
-	*b = budget{n, d}
+	*b = mutantBudget{n, d}
 	return nil
 }
 
-func (b *budget) orDefault(cluster string) budget {
+func (b *mutantBudget) orDefault(cluster string) mutantBudget {
 	switch {
-	case *b != budget{}:
+	case *b != mutantBudget{}:
 		return *b
 	case cluster == "sim":
-		return budget{10, time.Minute}
+		return mutantBudget{10, time.Minute}
 	}
-	return budget{5, 30 * time.Second}
+	return mutantBudget{5, 30 * time.Second}
 }
 
 // testMutants prints the matrix of seeded bugs, and publishes it if there is a document.
@@ -146,8 +146,8 @@ func (a *app) testMutants(ctx context.Context, s mutants.Seeded, document string
 			a.verdict = harness.Unknown // mutants that were not tried are neither found nor missed
 		}
 		err = errors.Join(err, x.WriteText(a.out))
-		a.figure("mutants_killed_ratio %.4g 1", x.KilledRatio())
-		a.figure("control_false_alarms %d 1", x.FalseAlarms())
+		a.printMeasurement("mutants_killed_ratio %.4g 1", x.KilledRatio())
+		a.printMeasurement("control_false_alarms %d 1", x.FalseAlarms())
 		if err != nil || document == "" {
 			return err
 		}

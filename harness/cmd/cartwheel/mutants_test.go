@@ -12,6 +12,7 @@ func TestSeededBugIsFoundInSimulation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
 	}
+
 	var out, said bytes.Buffer
 	results := t.TempDir()
 	code := run(t.Context(), []string{"mutants", "--figures", "--budget", "2x10s", "--results", results, "M14"},
@@ -19,6 +20,7 @@ func TestSeededBugIsFoundInSimulation(t *testing.T) {
 	if code != exitValid {
 		t.Fatalf("exit code %d, want %d\n%s%s", code, exitValid, out.String(), said.String())
 	}
+
 	for _, want := range []string{
 		"M14     yes     1 ",
 		"\nfigure mutants_killed_ratio 1 1\nfigure control_false_alarms 0 1\n",
@@ -27,9 +29,9 @@ func TestSeededBugIsFoundInSimulation(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, out.String())
 		}
 	}
+
 	for _, want := range []string{"matrix.json", "M14-cart-partition-1/*-*/verdict.json"} {
-		if found, err := filepath.Glob(filepath.Join(results, "*-mutants", want)); err != nil ||
-			len(found) != 1 {
+		if found, err := filepath.Glob(filepath.Join(results, "*-mutants", want)); err != nil || len(found) != 1 {
 			t.Errorf("%d of %s, want one (%v)", len(found), want, err)
 		}
 	}
@@ -56,8 +58,7 @@ func TestMutantsAreChosenByID(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var out, said bytes.Buffer
-			code := run(t.Context(), append([]string{"mutants", "--results", t.TempDir()},
-				c.args...),
+			code := run(t.Context(), append([]string{"mutants", "--results", t.TempDir()}, c.args...),
 				func(string) (string, bool) { return "", false }, &out, &said)
 			if code != exitUsage || !strings.Contains(said.String(), c.want) {
 				t.Errorf("exit code %d, want %d and %q\n%s", code, exitUsage, c.want, said.String())

@@ -24,32 +24,35 @@ func (a *app) paperCommand() *cobra.Command {
 		Long: "Reproduces experiments of the Dynamo paper at a small scale, all or those named, and prints the\n" +
 			"results beside the published ones. They are computed or simulated, so a seed gives the same\n" +
 			"numbers on every machine. Charts are written as SVG.\n\nFigures:\n" +
-			listed(paper.Figures()),
+			figuresHelp(paper.Figures()),
 		Example: `  cartwheel paper
   cartwheel paper clocks strategies --seed 7`,
 		RunE: func(c *cobra.Command, names []string) error {
-			wanted, err := chosen(paper.Figures(), names)
+			wanted, err := selectFigures(paper.Figures(), names)
 			if err != nil {
 				return err
 			}
 			if o.Runs < 0 {
 				return fmt.Errorf("%w: --runs %d: must be positive", errUsage, o.Runs)
 			}
-			dir := dated(results, "paper")
+
+			dir := newResultsPath(results, "paper")
 			for _, f := range wanted {
-				a.say("%s ...", f.Name)
+				a.progressf("%s ...", f.Name)
 				r, err := f.Play(c.Context(), o)
 				if err != nil {
 					return err
 				}
-				if err := a.show(f, r, dir); err != nil {
+				if err := a.showFigure(f, r, dir); err != nil {
 					return err
 				}
 			}
+
 			a.verdict = harness.Valid
 			return nil
 		},
 	}
+
 	f := c.Flags()
 	f.Uint64Var(&o.Seed, "seed", 1, "random seed")
 	f.IntVar(&o.Runs, "runs", 0,
@@ -58,8 +61,8 @@ func (a *app) paperCommand() *cobra.Command {
 	return c
 }
 
-// listed lists the figures for the help text.
-func listed(figures []paper.Figure) string {
+// figuresHelp lists the figures for the help text.
+func figuresHelp(figures []paper.Figure) string {
 	var b strings.Builder
 	for _, f := range figures {
 		fmt.Fprintf(&b, "  %-13s %-22s %s\n", f.Name, "("+f.Section+")", f.Title)
@@ -67,23 +70,23 @@ func listed(figures []paper.Figure) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// chosen returns the figures with these names, or all if there are none.
-func chosen(all []paper.Figure, names []string) (out []paper.Figure, err error) {
+// selectFigures returns the figures with these names, or all if there are none.
+func selectFigures(all []paper.Figure, names []string) (out []paper.Figure, err error) {
 	if len(names) == 0 {
 		return all, nil
 	}
 	for _, name := range names {
 		i := slices.IndexFunc(all, func(f paper.Figure) bool { return f.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("%w: there is no figure %q:\n%s", errUsage, name, listed(all))
+			return nil, fmt.Errorf("%w: there is no figure %q:\n%s", errUsage, name, figuresHelp(all))
 		}
 		out = append(out, all[i])
 	}
 	return out, nil
 }
 
-// show prints the results beside the published ones, and writes the charts.
-func (a *app) show(f paper.Figure, r paper.Result, dir string) error {
+// showFigure prints the results beside the published ones, and writes the charts.
+func (a *app) showFigure(f paper.Figure, r paper.Result, dir string) error {
 	a.print("\n%s  section %s: %s", f.Name, f.Section, f.Title)
 	a.print("  published: %s", f.Published)
 	for _, t := range r.Tables {
@@ -96,19 +99,22 @@ func (a *app) show(f paper.Figure, r paper.Result, dir string) error {
 			return fmt.Errorf("print %s: %w", f.Name, err)
 		}
 	}
+
 	a.print("")
 	for _, text := range r.Remarks {
 		a.print("  %s", text)
 	}
+
 	for _, n := range r.Numbers {
-		a.figure("%s %.4g %s", n.Name, n.Value, n.Unit)
+		a.printMeasurement("%s %.4g %s", n.Name, n.Value, n.Unit)
 	}
+
 	for _, c := range r.Charts {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return fmt.Errorf("charts: %w", err)
 		}
 		name := filepath.Join(dir, c.Name+".svg")
-		if err := draw(c, name); err != nil {
+		if err := writeChart(c, name); err != nil {
 			return err
 		}
 		a.print("  chart: %s", name)
@@ -116,7 +122,7 @@ func (a *app) show(f paper.Figure, r paper.Result, dir string) error {
 	return nil
 }
 
-func draw(c paper.Chart, name string) (err error) {
+func writeChart(c paper.Chart, name string) (err error) {
 	file, err := os.Create(name)
 	if err != nil {
 		return fmt.Errorf("chart: %w", err)

@@ -15,8 +15,9 @@ import (
 // podCommand is the hidden command that a Kubernetes run executes in the pods that it creates.
 func (a *app) podCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "pod idle|play|hold PID", Hidden: true,
-		Args: arguments(cobra.RangeArgs(1, 2)),
+		Use:    "pod idle|play|hold PID",
+		Hidden: true,
+		Args:   withUsageError(cobra.RangeArgs(1, 2)),
 		RunE: func(c *cobra.Command, args []string) error {
 			pid, err := strconv.Atoi(args[len(args)-1])
 			switch {

@@ -22,7 +22,7 @@ var errSkip = errors.New("this commit cannot be tested")
 const knownUsage = "list of known failures (default: " + failure.KnownFile + ", if it exists)"
 
 func (a *app) regressCommand() *cobra.Command {
-	r := search.Regress{Say: a.say, Print: a.print}
+	r := search.Regress{Say: a.progressf, Print: a.print}
 	var save, anomaly, known string
 	var bisect bool
 	c := &cobra.Command{
@@ -41,6 +41,7 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 			if len(paths) == 0 {
 				paths = []string{search.RegressionsFolder}
 			}
+
 			r.Program = programName(os.Args[0])
 			switch saves := c.Flags().Changed("save"); {
 			case c.Flags().Changed("count") && r.Count < 1:
@@ -53,6 +54,7 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 				return fmt.Errorf("%w: --save writes into one folder, and takes neither --bisect "+
 					"nor --known", errUsage)
 			}
+
 			if r.Known, err = failure.ReadKnown(known); err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
@@ -60,10 +62,12 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 				a.verdict, err = r.Save(c.Context(), save, anomaly, paths[0])
 				return err
 			}
+
 			tests, err := search.ReadRegressions(paths)
 			if err != nil {
 				return err
 			}
+
 			a.verdict, err = r.Run(c.Context(), tests)
 			// Trouble with the machine ends a bisection, since no commit is to blame.
 			if bisect && a.verdict == harness.Unknown && !errors.Is(err, docker.ErrNoEngine) &&
@@ -73,6 +77,7 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 			return err
 		},
 	}
+
 	f := c.Flags()
 	f.StringVar(&save, "save", "", "write a test for the failed run in this folder")
 	f.StringVar(&anomaly, "anomaly", "", "with --save: the kind of anomaly (default: the first)")

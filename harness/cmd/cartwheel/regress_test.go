@@ -19,32 +19,32 @@ func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
 	flags := inQueueProject(t, true)
 	hunt := append([]string{"hunt", "--seeds", "1", "--state", "state.json"}, flags...)
 	write("cartwheel-known.yaml", "- {failure: lost-message under power, reason: another bug}")
-	out := expect(t, hunt, exitInvalid, "INVALID: "+name, "not seen: lost-message under power")
+	out := expectOutput(t, hunt, exitInvalid, "INVALID: "+name, "not seen: lost-message under power")
 	write("cartwheel-known.yaml", regexp.MustCompile(`- failure: .*\n.*\n`).FindString(out))
-	expect(t, hunt, exitValid, "which repeats "+name, "known: "+name, "NO NEW FAILURE")
+	expectOutput(t, hunt, exitValid, "which repeats "+name, "known: "+name, "NO NEW FAILURE")
 
-	expect(t, []string{"regress", "--bisect"}, exitUsage, "cartwheel-regressions")
+	expectOutput(t, []string{"regress", "--bisect"}, exitUsage, "cartwheel-regressions")
 	save := strings.Fields(regexp.MustCompile(`regress --.*`).FindString(out) + " --count 1")
-	expect(t, save, exitValid, "saved "+file, "1 of 1")
-	expect(t, []string{"regress"}, exitInvalid, "BACK: "+name)
+	expectOutput(t, save, exitValid, "saved "+file, "1 of 1")
+	expectOutput(t, []string{"regress"}, exitInvalid, "BACK: "+name)
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	write(file, strings.Replace(string(text), flags[1], "n1="+serveList(t, false), 1))
-	expect(t, []string{"regress", "--count", "1"}, exitValid, "FIXED: "+name, "about 34%")
+	expectOutput(t, []string{"regress", "--count", "1"}, exitValid, "FIXED: "+name, "about 34%")
 	if err := os.Remove("redis_client.py"); err != nil {
 		t.Fatal(err)
 	}
-	expect(t, []string{"regress", "--bisect"}, exitSkip, "redis_client.py")
+	expectOutput(t, []string{"regress", "--bisect"}, exitSkip, "redis_client.py")
 	write("message_queue.py", "#!/bin/sh\nexit 1\n")
-	expect(t, []string{"regress", "--bisect"}, exitSkip, "the workload program ended")
+	expectOutput(t, []string{"regress", "--bisect"}, exitSkip, "the workload program ended")
 }
 
-func TestATestPrintsAHuntThatWorks(t *testing.T) {
-	out := expect(t, append([]string{"test"}, inQueueProject(t, true)...), exitInvalid,
+func TestTestPrintsAHuntThatWorks(t *testing.T) {
+	out := expectOutput(t, append([]string{"test"}, inQueueProject(t, true)...), exitInvalid,
 		"cartwheel regress --save results/")
-	hunt := strings.Fields(regexp.MustCompile(`hunt --.*`).FindString(out) +
-		" --seeds 1 --shrink 0 --time 1m --concurrency 1")
-	expect(t, hunt, exitInvalid, "new: lost-message", "next: ")
+	hunt := strings.Fields(
+		regexp.MustCompile(`hunt --.*`).FindString(out) + " --seeds 1 --shrink 0 --time 1m --concurrency 1")
+	expectOutput(t, hunt, exitInvalid, "new: lost-message", "next: ")
 }

@@ -15,21 +15,22 @@ import (
 	"cartwheel/internal/search/campaign"
 )
 
-// repeat runs a test several times and prints how often it failed. On real machines a seed repeats
-// operations and faults, but not their timing. So a single run says little about a bug that shows
-// only sometimes.
-func (a *app) repeat(c *cobra.Command, k suite.Knobs, count int, verbose bool) error {
+// repeatTest runs a test several times and prints how often it failed. On real machines a seed
+// repeats operations and faults, but not their timing. So a single run says little about a bug that
+// shows only sometimes.
+func (a *app) repeatTest(c *cobra.Command, k suite.Knobs, count int, verbose bool) error {
 	if suite.Exact(k.Cluster) {
 		return fmt.Errorf("%w: --count %d: on the %s cluster a seed always gives the same "+
 			"history; \"cartwheel sim\" runs many seeds", errUsage, count, k.Cluster)
 	}
+
 	var verdicts []harness.Verdict
 	var errs []error
 	err := campaign.Campaign[int, harness.Verdict]{
 		Tests: campaign.Range(1, count),
 		Pool: campaign.Workers(1, func(_ context.Context, n int) (harness.Verdict, error) {
 			a.print("run %d of %d", n, count)
-			err := a.test(c, k, verbose)
+			err := a.runTest(c, k, verbose)
 			if a.verdict == "" { // the run could not start, so do not retry
 				return "", err
 			}
@@ -41,15 +42,16 @@ func (a *app) repeat(c *cobra.Command, k suite.Knobs, count int, verbose bool) e
 			return true
 		},
 	}.Run(c.Context())
+
 	if len(verdicts) > 0 {
-		a.printRate(verdicts, count)
+		a.printFailureRate(verdicts, count)
 	}
 	return errors.Join(append(errs, err)...)
 }
 
-// printRate sets the verdict of repeated runs, and prints their failure rate with its confidence
-// interval. Unknown runs are left out of the rate.
-func (a *app) printRate(verdicts []harness.Verdict, planned int) {
+// printFailureRate sets the verdict of repeated runs, and prints their failure rate with its
+// confidence interval. Unknown runs are left out of the rate.
+func (a *app) printFailureRate(verdicts []harness.Verdict, planned int) {
 	counts := map[harness.Verdict]int{}
 	for _, v := range verdicts {
 		counts[v]++
@@ -57,22 +59,25 @@ func (a *app) printRate(verdicts []harness.Verdict, planned int) {
 	if a.verdict = harness.Worst(verdicts...); len(verdicts) < planned {
 		a.verdict = harness.Worst(a.verdict, harness.Unknown)
 	}
+
 	var plan harness.Plan
 	if len(a.ci.results) > 0 {
 		plan = a.ci.results[0].Plan
 	}
-	known, failed, bad := len(verdicts)-counts[harness.Unknown], counts[harness.Invalid], "invalid"
+
+	known, failed, failureWord := len(verdicts)-counts[harness.Unknown], counts[harness.Invalid], "invalid"
 	if plan.MustFind() {
-		bad = "failed as expected"
+		failureWord = "failed as expected"
 	}
+
 	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.Word(a.verdict)),
-		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, bad)
+		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, failureWord)
 	if known >= label.IntervalMin {
 		lo, hi := seeds.Interval(failed, known)
 		a.print("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), "+
 			"unknown ones left out", 100*lo, 100*hi)
 	}
 	if known > 0 {
-		a.figure("repro_rate %.4f 1", float64(failed)/float64(known))
+		a.printMeasurement("repro_rate %.4f 1", float64(failed)/float64(known))
 	}
 }

@@ -13,11 +13,11 @@ import (
 func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 	results := t.TempDir()
 	code, out, stderr := cartwheel(nil, "test", "--figures", "--count", "2", "--cluster", "sim-ties",
-		"--workload", "register-weak",
-		"--nemesis", "partition", "--time", "12s", "--seed", "1", "--results", results)
+		"--workload", "register-weak", "--nemesis", "partition", "--time", "12s", "--seed", "1", "--results", results)
 	if code != exitInvalid {
 		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
+
 	for _, want := range []string{
 		"run 2 of 2",
 		"EXPECTED FAILURE: 2 of 2 runs: 0 valid, 0 unknown, 2 failed as expected",
@@ -27,11 +27,12 @@ func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
+
 	code, out, stderr = cartwheel(nil, "coverage", results)
-	if code != exitValid || !strings.Contains(out, "partition") || !strings.Contains(out,
-		"register-weak  sim-ties") {
+	if code != exitValid || !strings.Contains(out, "partition") || !strings.Contains(out, "register-weak  sim-ties") {
 		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
+
 	for _, name := range []string{"coverage.txt", "coverage.json"} {
 		if _, err := os.Stat(filepath.Join(results, name)); err != nil {
 			t.Errorf("coverage was not kept: %v", err)
@@ -42,7 +43,7 @@ func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 func TestFailureRateExcludesUnknownRuns(t *testing.T) {
 	var b strings.Builder
 	a := &app{out: &b, figures: true}
-	a.printRate([]harness.Verdict{harness.Valid, harness.Unknown, harness.Invalid, harness.Valid}, 4)
+	a.printFailureRate([]harness.Verdict{harness.Valid, harness.Unknown, harness.Invalid, harness.Valid}, 4)
 	if want := "figure repro_rate 0.3333 1"; !strings.Contains(b.String(), want) ||
 		!strings.Contains(b.String(), "1 unknown") {
 		t.Errorf("got %q, want %q", b.String(), want)
@@ -54,7 +55,7 @@ func TestRepeatsThatEndEarlyAreNotValid(t *testing.T) {
 		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
 	} {
 		a := &app{out: new(strings.Builder)}
-		if a.printRate([]harness.Verdict{ran}, 2); a.verdict != want {
+		if a.printFailureRate([]harness.Verdict{ran}, 2); a.verdict != want {
 			t.Errorf("after 1 %s run of 2: got %s, want %s", ran, a.verdict, want)
 		}
 	}
@@ -63,7 +64,7 @@ func TestRepeatsThatEndEarlyAreNotValid(t *testing.T) {
 func TestOnlyManyRunsGetAConfidenceInterval(t *testing.T) {
 	for runs, want := range map[int]string{2: "2 invalid\n", 10: "between 72.2 % and 100.0 %"} {
 		var b strings.Builder
-		(&app{out: &b}).printRate(slices.Repeat([]harness.Verdict{harness.Invalid}, runs), runs)
+		(&app{out: &b}).printFailureRate(slices.Repeat([]harness.Verdict{harness.Invalid}, runs), runs)
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "%") != (runs == 10) {
 			t.Errorf("got %q, want %q", &b, want)
 		}

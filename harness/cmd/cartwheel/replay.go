@@ -45,25 +45,26 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 		Example: `  cartwheel replay results/latest
   cartwheel replay --cluster sim results/latest   # simulate a run that was in Docker
   cartwheel replay 7 --nemesis pause`,
-		Args: arguments(cobra.ExactArgs(1)),
+		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.Hooks = suite.Hooks{Note: func(text string) {
-				a.say("  %s", text)
-			}, Logger: logger(a.err, verbose)}
-			seed, isSeed := seedOf(args[0])
+				a.progressf("  %s", text)
+			}, Logger: newLogger(a.err, verbose)}
+			seed, isSeed := parseSeed(args[0])
 			for _, name := range ofSeed {
 				if !isSeed && c.Flags().Changed(name) {
-					return fmt.Errorf("%w: --%s works only with a seed; a folder has its own settings", errUsage,
-						name)
+					return fmt.Errorf("%w: --%s works only with a seed; a folder has its own settings", errUsage, name)
 				}
 			}
+
 			if isSeed && (r.Cluster != "" && !suite.Simulated(r.Cluster) || r.Image != "") {
 				return fmt.Errorf("%w: a seed runs only on the simulated cluster", errUsage)
 			}
-			if store := thirdPartyStore(args[0]); p.Wanted() && !isSeed && store != "" {
-				return errNotReference(p, store)
+			if store := thirdPartyStoreName(args[0]); p.Wanted() && !isSeed && store != "" {
+				return notReferenceError(p, store)
 			}
-			if p.Wanted() && (isSeed || simulated(args[0], r.Cluster)) {
+
+			if p.Wanted() && (isSeed || replaysInSimulation(args[0], r.Cluster)) {
 				again := []string{
 					"replay", "--results", r.Results, "--cluster", r.Cluster,
 					"--verbose=" + strconv.FormatBool(verbose),
@@ -71,30 +72,32 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 				if isSeed {
 					again = append(again, seedArgs(s)...)
 				}
-				return a.withBug(c.Context(), p, append(again, "--", args[0])...)
+				return a.runWithBug(c.Context(), p, append(again, "--", args[0])...)
 			}
+
 			if isSeed {
 				return a.replaySeed(c.Context(), s, seed, r)
 			}
 			r.Path, r.Overlay, r.Program = args[0], p.Overlay, programName(os.Args[0])
-			return a.replay(c.Context(), r)
+			return a.replayFolder(c.Context(), r)
 		},
 	}
+
 	f := c.Flags()
 	a.k8s.Flags(f)
-	ofSeed = seedFlags(f, &s, option.Sim)
-	f.StringVar(&r.Cluster, "cluster", "", "where to repeat it: "+strings.Join(suite.Clusters(),
-		", ")+" (default: where it ran before)")
+	ofSeed = addSeedFlags(f, &s, option.Sim)
+	f.StringVar(&r.Cluster, "cluster", "",
+		"where to repeat it: "+strings.Join(suite.Clusters(), ", ")+" (default: where it ran before)")
 	f.StringVar(&r.Results, "results", "results", "folder for results")
 	f.StringVar(&r.Image, "image", "",
 		"container image of the store (default: that of the run; the reference store is rebuilt)")
-	bugFlags(f, &p)
+	addBugFlags(f, &p)
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
 	return c
 }
 
-// seedOf parses a seed. The name of an existing folder is not a seed.
-func seedOf(arg string) (uint64, bool) {
+// parseSeed parses a seed. The name of an existing folder is not a seed.
+func parseSeed(arg string) (uint64, bool) {
 	seed, err := strconv.ParseUint(arg, 10, 64)
 	if err != nil {
 		return 0, false
@@ -103,8 +106,8 @@ func seedOf(arg string) (uint64, bool) {
 	return seed, err != nil
 }
 
-// simulated reports whether the run of a folder will be repeated in a simulation.
-func simulated(dir, cluster string) bool {
+// replaysInSimulation reports whether the run of a folder will be repeated in a simulation.
+func replaysInSimulation(dir, cluster string) bool {
 	if cluster == "" {
 		stored, _ := runner.Stored(dir) // errors are reported when the run is replayed
 		cluster = stored.Plan.World
@@ -112,8 +115,8 @@ func simulated(dir, cluster string) bool {
 	return suite.Simulated(cluster)
 }
 
-// replay repeats the run of a folder.
-func (a *app) replay(ctx context.Context, r suite.Replaying) error {
+// replayFolder repeats the run of a folder.
+func (a *app) replayFolder(ctx context.Context, r suite.Replaying) error {
 	out, err := suite.Replay(ctx, r)
 	if err != nil {
 		return err
@@ -121,8 +124,9 @@ func (a *app) replay(ctx context.Context, r suite.Replaying) error {
 	if err := report.Text(a.out, out.Result); err != nil {
 		return err
 	}
-	a.print("stored: %s, seed %d, on the %s cluster", strings.ToUpper(out.Stored.Word(out.Verdict)),
-		out.Stored.Seed, out.Stored.World)
+
+	a.print("stored: %s, seed %d, on the %s cluster",
+		strings.ToUpper(out.Stored.Word(out.Verdict)), out.Stored.Seed, out.Stored.World)
 	switch {
 	case out.Exact() || out.Inexact != "" && out.Difference == "":
 		a.print("EQUAL: the history is the same byte for byte, %d lines", out.Lines)
@@ -138,17 +142,18 @@ func (a *app) replay(ctx context.Context, r suite.Replaying) error {
 		}
 		return fmt.Errorf("%w: %s", errDiffers, why)
 	}
+
 	a.verdict = out.Result.Verdict
 	return nil
 }
 
 // replaySeed runs a seed twice, the second time with another GOMAXPROCS, and compares the
 // histories.
-func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r suite.Replaying,
-) error {
+func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r suite.Replaying) error {
 	if err := s.Check(0); err != nil {
 		return err
 	}
+
 	runOnce := func(results string, procs int) (harness.Result, []byte, error) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(procs))
 		k, h := s.Test(seed), r.Hooks
@@ -157,6 +162,7 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 		res, err := suite.Run(ctx, k, h)
 		return res, got.Bytes(), err
 	}
+
 	res, first, err := runOnce(r.Results, runtime.GOMAXPROCS(0))
 	if err != nil {
 		a.verdict = res.Verdict
@@ -165,6 +171,7 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 	if err := report.Text(a.out, res); err != nil {
 		return err
 	}
+
 	_, second, err := runOnce("", 1+runtime.GOMAXPROCS(0)%4)
 	if err != nil {
 		a.verdict = res.Verdict
@@ -175,13 +182,14 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 		a.verdict = res.Verdict
 		return nil
 	}
+
 	if d := suite.Difference(first, second); d != "" {
 		a.print("DIFFERENT at %s", d)
 		return fmt.Errorf("%w: two runs of seed %d are not the same, which is a bug in the "+
 			"simulation or in the store", errDiffers, seed)
 	}
-	a.print("EQUAL: two runs gave the same history byte for byte, %d lines", bytes.Count(first,
-		[]byte("\n")))
+
+	a.print("EQUAL: two runs gave the same history byte for byte, %d lines", bytes.Count(first, []byte("\n")))
 	a.verdict = res.Verdict
 	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// rewrite changes a file of a run's folder.
-func rewrite(t *testing.T, dir, name, from, to string) {
+// rewriteRunFile changes a file of a run's folder.
+func rewriteRunFile(t *testing.T, dir, name, from, to string) {
 	t.Helper()
 	path := filepath.Join(dir, name)
 	data, err := os.ReadFile(path)
@@ -18,8 +18,7 @@ func rewrite(t *testing.T, dir, name, from, to string) {
 	if !strings.Contains(string(data), from) {
 		t.Fatalf("%s has no %q", name, from)
 	}
-	if err := os.WriteFile(path, []byte(strings.Replace(string(data), from, to, 1)),
-		0o644); err != nil {
+	if err := os.WriteFile(path, []byte(strings.Replace(string(data), from, to, 1)), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -36,15 +35,14 @@ func TestReplayOfAStoredRun(t *testing.T) {
 		{
 			name: "its schedule was spoilt",
 			change: func(t *testing.T, dir string) {
-				rewrite(t, dir, "schedule.json", `"start": `, `"stuart": `)
+				rewriteRunFile(t, dir, "schedule.json", `"start": `, `"stuart": `)
 			},
 			code: exitUsage, says: "schedule.json",
 		},
 		{
 			name: "its faults were taken out",
 			change: func(t *testing.T, dir string) {
-				if err := os.WriteFile(filepath.Join(dir, "schedule.json"), []byte("[]\n"),
-					0o644); err != nil {
+				if err := os.WriteFile(filepath.Join(dir, "schedule.json"), []byte("[]\n"), 0o644); err != nil {
 					t.Fatal(err)
 				}
 			},
@@ -53,14 +51,14 @@ func TestReplayOfAStoredRun(t *testing.T) {
 		{
 			name: "another history",
 			change: func(t *testing.T, dir string) {
-				rewrite(t, dir, "history.jsonl", `"kind":"ok"`, `"kind":"fail"`)
+				rewriteRunFile(t, dir, "history.jsonl", `"kind":"ok"`, `"kind":"fail"`)
 			},
 			code: exitFailed, says: "DIFFERENT at line ",
 		},
 		{
 			name: "of real machines",
 			change: func(t *testing.T, dir string) {
-				rewrite(t, dir, "verdict.json", `"world": "sim"`, `"world": "docker"`)
+				rewriteRunFile(t, dir, "verdict.json", `"world": "sim"`, `"world": "docker"`)
 			},
 			args: []string{"--cluster", "sim"},
 			code: exitInvalid, says: "stored: EXPECTED FAILURE, seed 2, on the docker cluster",
@@ -71,8 +69,7 @@ func TestReplayOfAStoredRun(t *testing.T) {
 				path := filepath.Join(dir, "history.jsonl")
 				data, err := os.ReadFile(path)
 				if err == nil {
-					err = os.WriteFile(path,
-						data[:strings.LastIndex(strings.TrimSpace(string(data)), "\n")+1], 0o644)
+					err = os.WriteFile(path, data[:strings.LastIndex(strings.TrimSpace(string(data)), "\n")+1], 0o644)
 				}
 				if err != nil {
 					t.Fatal(err)
@@ -91,8 +88,7 @@ func TestReplayOfAStoredRun(t *testing.T) {
 				dir,
 			}, c.args...)...)
 			if code != c.code || !strings.Contains(out+stderr, c.says) {
-				t.Errorf("got exit code %d, want %d and %q:\n%s\n%s", code, c.code, c.says, out,
-					stderr)
+				t.Errorf("got exit code %d, want %d and %q:\n%s\n%s", code, c.code, c.says, out, stderr)
 			}
 		})
 	}
@@ -100,8 +96,7 @@ func TestReplayOfAStoredRun(t *testing.T) {
 
 // A seed of "sim --workload all" is replayed with the flags of the search.
 func TestReplayOfASeedUsesSearchFlags(t *testing.T) {
-	code, out, stderr := cartwheel(nil, "replay", "7", "--workload", "all", "--time", "3s",
-		"--results", t.TempDir())
+	code, out, stderr := cartwheel(nil, "replay", "7", "--workload", "all", "--time", "3s", "--results", t.TempDir())
 	if code > exitUnknown || !strings.Contains(out, "EQUAL: ") {
 		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
@@ -109,13 +104,13 @@ func TestReplayOfASeedUsesSearchFlags(t *testing.T) {
 
 func TestReplayOfAShrunkRun(t *testing.T) {
 	results := t.TempDir()
-	if code, out, stderr := cartwheel(nil, "shrink", "--budget", "0s", "--results", results,
-		staleRun(t)); code != exitValid {
+	if code, out, stderr := cartwheel(nil, "shrink",
+		"--budget", "0s", "--results", results, staleRun(t)); code != exitValid {
 		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
 	latest := filepath.Join(results, "latest")
-	if code, out, stderr := cartwheel(nil, "replay", "--results", results,
-		latest); code != exitInvalid || !strings.Contains(out, "EQUAL: ") {
+	if code, out, stderr := cartwheel(nil, "replay", "--results", results, latest); code != exitInvalid ||
+		!strings.Contains(out, "EQUAL: ") {
 		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
 	if code, out, _ := cartwheel(nil, "replay", "--cluster", "docker", latest); code != exitUsage {
@@ -127,14 +122,12 @@ func TestReplayOfAShrunkRun(t *testing.T) {
 func TestSettingsAreStoredWithTheRun(t *testing.T) {
 	results := t.TempDir()
 	code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--workload", "register",
-		"--nemesis", "pause,partition", "--nodes", "4",
-		"--concurrency", "6", "--rate", "9.5", "--time", "7s", "-r", "3", "-w", "1", "--quorum",
-		"sloppy", "--repair", "none", "--seed", "11", "--results", results)
+		"--nemesis", "pause,partition", "--nodes", "4", "--concurrency", "6", "--rate", "9.5", "--time", "7s",
+		"-r", "3", "-w", "1", "--quorum", "sloppy", "--repair", "none", "--seed", "11", "--results", results)
 	if code > exitUnknown {
 		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
-	again, out, stderr := cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results,
-		"latest"))
+	again, out, stderr := cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results, "latest"))
 	if again != code || !strings.Contains(out, "EQUAL: ") {
 		t.Errorf("got exit code %d, want %d:\n%s\n%s", again, code, out, stderr)
 	}
@@ -158,8 +151,8 @@ func TestReplayUsageErrors(t *testing.T) {
 		{t.TempDir(), "--nodes", "4"},
 		{"3", "--mutant", "M0"},
 	} {
-		if code, out, stderr := cartwheel(nil, append([]string{"replay", "--results", t.TempDir()},
-			args...)...); code != exitUsage {
+		if code, out, stderr := cartwheel(nil,
+			append([]string{"replay", "--results", t.TempDir()}, args...)...); code != exitUsage {
 			t.Errorf("%v: got exit code %d:\n%s\n%s", args, code, out, stderr)
 		}
 	}

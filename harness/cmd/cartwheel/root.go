@@ -39,13 +39,13 @@ const (
 
 // An app is what all commands share. Results go to out, progress and errors to err.
 type app struct {
-	lookup  func(string) (string, bool) // reads environment variables
-	out     io.Writer
-	err     io.Writer
-	verdict harness.Verdict // set by commands that check a history
-	ci      ciOutput        // set by those that also write results for CI systems
-	k8s     play.Options    // set by those that use Kubernetes
-	figures bool            // print measurements for benchmarks
+	lookupEnv func(string) (string, bool) // reads environment variables
+	out       io.Writer
+	err       io.Writer
+	verdict   harness.Verdict // set by commands that check a history
+	ci        ciOutput        // set by those that also write results for CI systems
+	k8s       play.Options    // set by those that use Kubernetes
+	figures   bool            // print measurements for benchmarks
 }
 
 // errUsage marks wrong arguments.
@@ -57,22 +57,22 @@ var withoutClass = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrKnobs
 
 // run runs one command and returns the exit code. If the verdict is invalid, the exit code says so
 // even if the harness failed, too: a bug that was found matters more.
-func run(ctx context.Context, args []string, lookup func(string) (string, bool), out,
-	stderr io.Writer,
-) int {
-	a := &app{lookup: lookup, out: screen.Plain(out, lookup), err: screen.Plain(stderr, lookup)}
-	root := a.root()
+func run(ctx context.Context, args []string, lookup func(string) (string, bool), out, stderr io.Writer) int {
+	a := &app{lookupEnv: lookup, out: screen.Plain(out, lookup), err: screen.Plain(stderr, lookup)}
+	root := a.rootCommand()
 	root.SetArgs(args)
 	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
 	skip := errors.Is(err, errSkip)
+
 	err = secret.Error(err, secret.InArguments(args).Mask)
 	if failure := (custom.Failure{}); errors.As(err, &failure) {
 		a.print("UNKNOWN: %v", failure)
 		a.verdict, err = harness.Worst(a.verdict, harness.Unknown), nil
 	}
 	if err != nil {
-		a.say("error: %s", plaintext.Indent(withoutClass.Replace(err.Error()), "  "))
+		a.progressf("error: %s", plaintext.Indent(withoutClass.Replace(err.Error()), "  "))
 	}
+
 	switch {
 	case a.verdict == harness.Invalid:
 		return exitInvalid
@@ -80,11 +80,11 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 		return exitSkip
 	case errors.Is(err, errUsage), errors.Is(err, suite.ErrKnobs),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
-		if (takesRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
-			a.say("name a folder that \"cartwheel test\" has written; the newest is results/latest. " +
+		if (readsStoredRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
+			a.progressf("name a folder that \"cartwheel test\" has written; the newest is results/latest. " +
 				"After a hunt, name one of the folders in results/latest/runs")
 		}
-		a.say("see: %s --help", c.CommandPath())
+		a.progressf("see: %s --help", c.CommandPath())
 		return exitUsage
 	case ctx.Err() != nil && a.verdict == harness.Unknown:
 		return exitUnknown // interrupted, as the user wanted
@@ -96,12 +96,12 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	return exitValid
 }
 
-// takesRun reports whether a command reads a stored run.
-func takesRun(c *cobra.Command) bool {
+// readsStoredRun reports whether a command reads a stored run.
+func readsStoredRun(c *cobra.Command) bool {
 	return slices.Contains([]string{"check", "replay", "shrink", "export", "compare"}, c.Name())
 }
 
-func (a *app) root() *cobra.Command {
+func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "cartwheel",
 		Short: "Test a distributed store with fault injection",
@@ -130,8 +130,9 @@ Exit codes: 0 valid, 1 invalid (the store violated a guarantee), 2 unknown (the 
 Every flag can also be set by an environment variable: --time by CARTWHEEL_TIME. With NO_COLOR or CI
 set, a terminal gets the same plain lines as a log. For benchmarks, --figures adds measurements as
 lines "figure NAME VALUE UNIT".`,
-		Version:      build.Version(),
-		SilenceUsage: true, SilenceErrors: true,
+		Version:       build.Version(),
+		SilenceUsage:  true,
+		SilenceErrors: true,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return fmt.Errorf("%w: there is no command %q", errUsage, args[0])
@@ -140,15 +141,16 @@ lines "figure NAME VALUE UNIT".`,
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			return a.environment(c.Flags(), func(f *pflag.Flag) bool {
+			return a.setFlagsFromEnv(c.Flags(), func(f *pflag.Flag) bool {
 				_, typed := f.Annotations[runflags.TypedOnly]
 				return !typed
 			})
 		},
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},
 	}
+
 	root.SetVersionTemplate(build.Template)
-	root.SetUsageFunc(usage)
+	root.SetUsageFunc(printUsage)
 	root.PersistentFlags().BoolVar(&a.figures, "figures", false, "print measurements for benchmarks")
 	_ = root.PersistentFlags().MarkHidden("figures") // the help text above describes it
 	root.SetOut(a.out)
@@ -163,34 +165,35 @@ lines "figure NAME VALUE UNIT".`,
 		a.huntCommand(), a.replayCommand(), a.regressCommand(), a.serveCommand(),
 		a.findingsCommand(), a.compareCommand(), a.coverageCommand(), a.doctorCommand(),
 		a.imagesCommand(), a.cleanCommand(), a.versionCommand(), a.podCommand())
+
 	addHelpAll(root)
 	manual.Add(root)
 	return root
 }
 
-// arguments turns the error of an argument check into a usage error that says what the command
+// withUsageError turns the error of an argument check into a usage error that says what the command
 // takes.
-func arguments(check cobra.PositionalArgs) cobra.PositionalArgs {
+func withUsageError(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		err := check(c, args)
-		_, takes, some := strings.Cut(c.Use, " ")
+		_, takes, takesArgs := strings.Cut(c.Use, " ")
 		switch {
 		case err == nil:
 			return nil
-		case some:
-			return fmt.Errorf("%w: %s takes %s, got %s", errUsage, c.Name(), takes,
-				story.Count(len(args), "argument", "arguments"))
+		case takesArgs:
+			return fmt.Errorf("%w: %s takes %s, got %s",
+				errUsage, c.Name(), takes, story.Count(len(args), "argument", "arguments"))
 		}
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
 }
 
-// environment sets the wanted flags that were not given from variables named CARTWHEEL_NAME.
-func (a *app) environment(flags *pflag.FlagSet, wanted func(*pflag.Flag) bool) error {
+// setFlagsFromEnv sets the wanted flags that were not given from variables named CARTWHEEL_NAME.
+func (a *app) setFlagsFromEnv(flags *pflag.FlagSet, wanted func(*pflag.Flag) bool) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		name := "CARTWHEEL_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
-		value, ok := a.lookup(name)
+		value, ok := a.lookupEnv(name)
 		if f.Changed || !wanted(f) || !ok || value == "" || f.Name == "help" || f.Name == "version" {
 			return
 		}
@@ -201,8 +204,9 @@ func (a *app) environment(flags *pflag.FlagSet, wanted func(*pflag.Flag) bool) e
 	return errors.Join(errs...)
 }
 
-// say prints progress to standard error. It ignores errors: a closed terminal must not end a run.
-func (a *app) say(format string, args ...any) {
+// progressf prints progress to standard error. It ignores errors: a closed terminal must not end a
+// run.
+func (a *app) progressf(format string, args ...any) {
 	_, _ = fmt.Fprintf(plaintext.Writer(a.err), format+"\n", args...)
 }
 
@@ -211,15 +215,15 @@ func (a *app) print(format string, args ...any) {
 	_, _ = fmt.Fprintf(plaintext.Writer(a.out), format+"\n", args...)
 }
 
-// figure prints a measurement as "figure NAME VALUE UNIT", if --figures is set.
-func (a *app) figure(format string, args ...any) {
+// printMeasurement prints a measurement as "figure NAME VALUE UNIT", if --figures is set.
+func (a *app) printMeasurement(format string, args ...any) {
 	if a.figures {
 		a.print("figure "+format, args...)
 	}
 }
 
-// logger returns the harness's logger, which writes to w.
-func logger(w io.Writer, verbose bool) *slog.Logger {
+// newLogger returns the harness's logger, which writes to w.
+func newLogger(w io.Writer, verbose bool) *slog.Logger {
 	level := slog.LevelWarn
 	if verbose {
 		level = slog.LevelInfo

@@ -28,6 +28,7 @@ func TestExitCodes(t *testing.T) {
 	if err := os.Mkdir(damaged, 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	for file, text := range map[string]string{
 		empty: "", garbage: "{\n{\n", filepath.Join(damaged, "history.jsonl"): "",
 		filepath.Join(damaged, "verdict.json"): `{"plan":`,
@@ -36,6 +37,7 @@ func TestExitCodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	for _, c := range []struct {
 		name string
 		env  map[string]string
@@ -44,24 +46,14 @@ func TestExitCodes(t *testing.T) {
 		says string // on either output
 	}{
 		{name: "help", args: []string{"help"}, code: exitValid, says: "Exit codes"},
-		{
-			name: "version", args: []string{"version"}, code: exitValid,
-			says: "cartwheel " + build.Version(),
-		},
+		{name: "version", args: []string{"version"}, code: exitValid, says: "cartwheel " + build.Version()},
 		{
 			name: "version by flag", env: map[string]string{"CARTWHEEL_VERSION": "1"},
-			args: []string{"--version"}, code: exitValid, says: "cartwheel " + build.Version() +
-				"\n",
+			args: []string{"--version"}, code: exitValid, says: "cartwheel " + build.Version() + "\n",
 		},
 		{name: "nothing", code: exitValid, says: "Available Commands"},
-		{
-			name: "no such command", args: []string{"tset"}, code: exitUsage,
-			says: `no command "tset"`,
-		},
-		{
-			name: "no such flag", args: []string{"test", "--tmie", "1s"}, code: exitUsage,
-			says: "unknown flag",
-		},
+		{name: "no such command", args: []string{"tset"}, code: exitUsage, says: `no command "tset"`},
+		{name: "no such flag", args: []string{"test", "--tmie", "1s"}, code: exitUsage, says: "unknown flag"},
 		{
 			name: "malformed flag", args: []string{"test", "--time", "soon"}, code: exitUsage,
 			says: "invalid duration",
@@ -99,10 +91,7 @@ func TestExitCodes(t *testing.T) {
 			name: "gRPC twice", args: []string{"test", "--cluster", "docker", "--grpc"},
 			code: exitUsage, says: "gRPC anyway",
 		},
-		{
-			name: "two tiers", args: []string{"sim", "--grpc", "--ties"}, code: exitUsage,
-			says: "cannot be combined",
-		},
+		{name: "two tiers", args: []string{"sim", "--grpc", "--ties"}, code: exitUsage, says: "cannot be combined"},
 		{name: "no runs", args: []string{"test", "--count", "0"}, code: exitUsage, says: "--count"},
 		{
 			name: "one history again", args: []string{"test", "--count", "2", "--cluster", "sim"},
@@ -113,10 +102,7 @@ func TestExitCodes(t *testing.T) {
 			name: "no folder of results", args: []string{"coverage", filepath.Join(dir, "none")},
 			code: exitUsage, says: "there is no folder " + filepath.Join(dir, "none"),
 		},
-		{
-			name: "no nodes", args: []string{"test", "--nodes", "0"}, code: exitUsage,
-			says: "--nodes",
-		},
+		{name: "no nodes", args: []string{"test", "--nodes", "0"}, code: exitUsage, says: "--nodes"},
 		{name: "no time", args: []string{"test", "--time", "0s"}, code: exitUsage, says: "--time"},
 		{
 			name: "where to look", args: []string{"sim", "--seeds", "0"}, code: exitUsage,
@@ -127,10 +113,7 @@ func TestExitCodes(t *testing.T) {
 			says: `cluster "moon"`,
 		},
 		{
-			name: "packets of a simulation", args: []string{
-				"test", "--cluster", "sim",
-				"--capture",
-			},
+			name: "packets of a simulation", args: []string{"test", "--cluster", "sim", "--capture"},
 			code: exitUsage, says: "a simulation has no packets",
 		},
 		{name: "packets of a simulation, chosen", args: []string{
@@ -141,10 +124,7 @@ func TestExitCodes(t *testing.T) {
 			name: "packets by environment", env: map[string]string{"CARTWHEEL_CAPTURE": "udp"},
 			args: []string{"test", "--cluster", "sim"}, code: exitUsage, says: "trace.jsonl",
 		},
-		{
-			name: "no filter", args: []string{"test", "--capture="}, code: exitUsage,
-			says: "leave the = out",
-		},
+		{name: "no filter", args: []string{"test", "--capture="}, code: exitUsage, says: "leave the = out"},
 		{
 			name: "filter without =", args: []string{"test", "--capture", "udp"}, code: exitUsage,
 			says: "--capture='udp'",
@@ -164,8 +144,7 @@ func TestExitCodes(t *testing.T) {
 			says: "read quorum 6",
 		},
 		{
-			name: "no such schedule", args: []string{"test", "--schedule", filepath.Join(dir,
-				"none")},
+			name: "no such schedule", args: []string{"test", "--schedule", filepath.Join(dir, "none")},
 			code: exitUsage, says: "no such file",
 		},
 		{name: "check nothing", args: []string{"check"}, code: exitUsage, says: "check takes one"},
@@ -185,14 +164,8 @@ func TestExitCodes(t *testing.T) {
 			name: "serve a folder that is no flag", args: []string{"serve", "results"},
 			code: exitUsage, says: "--results results",
 		},
-		{
-			name: "no seed", args: []string{"sim", "--seeds", "0"}, code: exitUsage,
-			says: "--seeds 0",
-		},
-		{
-			name: "check without a plan", args: []string{"check", empty}, code: exitUsage,
-			says: "name its workload",
-		},
+		{name: "no seed", args: []string{"sim", "--seeds", "0"}, code: exitUsage, says: "--seeds 0"},
+		{name: "check without a plan", args: []string{"check", empty}, code: exitUsage, says: "name its workload"},
 		{
 			name: "check an empty history", args: []string{"check", "--workload", "cart", empty},
 			code: exitUnknown, says: "the plan is not known",
@@ -234,6 +207,7 @@ func TestNewSeedsDifferAndCanBeTyped(t *testing.T) {
 		}
 		seen[seed] = true
 	}
+
 	if len(seen) < 7 {
 		t.Errorf("got %d different seeds of 8", len(seen))
 	}

@@ -35,17 +35,18 @@ func TestRunAndCheckAgree(t *testing.T) {
 				"--results", results, "--junit", junit, "--summary", summary,
 			}, c.args...)...)
 			if code != c.code || !strings.Contains(out, c.says) {
-				t.Fatalf("got exit code %d, want %d and %q; output:\n%s\n%s", code, c.code, c.says,
-					out, stderr)
+				t.Fatalf("got exit code %d, want %d and %q; output:\n%s\n%s", code, c.code, c.says, out, stderr)
 			}
 			if !strings.HasPrefix(out, "SEED 7\n") {
 				t.Errorf("the seed does not come first:\n%s", out)
 			}
+
 			latest := filepath.Join(results, "latest")
 			page, err := os.Stat(filepath.Join(latest, "index.html"))
 			if err != nil || !strings.Contains(out, page.Name()) {
 				t.Errorf("the report is missing, or the output does not name it: %v", err)
 			}
+
 			again, retold, _ := cartwheel(nil, "check", "--summary", summary, latest)
 			if again != code {
 				t.Errorf("got exit code %d from check, want %d as before", again, code)
@@ -53,6 +54,7 @@ func TestRunAndCheckAgree(t *testing.T) {
 			if got, want := verdictLine(retold), verdictLine(out); got == "" || got != want {
 				t.Errorf("got %q from check, want %q as before", got, want)
 			}
+
 			tests, _ := os.ReadFile(junit)
 			if failed := bytes.Contains(tests, []byte("<failure")); len(tests) == 0 ||
 				failed != (c.name == "invalid") && !strings.Contains(out, "EXPECTED FAILURE") {
@@ -77,9 +79,9 @@ func TestInterruptedRunIsUnknownAndWritesItsReport(t *testing.T) {
 	}, none, &out, &stderr)
 	if code != exitUnknown || !strings.Contains(out.String(), "UNKNOWN: ") ||
 		!strings.Contains(out.String(), "interrupted") {
-		t.Errorf("got exit code %d, want %d and why; output:\n%s\n%s", code, exitUnknown, &out,
-			&stderr)
+		t.Errorf("got exit code %d, want %d and why; output:\n%s\n%s", code, exitUnknown, &out, &stderr)
 	}
+
 	for _, name := range []string{"index.html", "history.jsonl", "verdict.json"} {
 		if _, err := os.Stat(filepath.Join(results, "latest", name)); err != nil {
 			t.Errorf("what is known was not written: %v", err)
@@ -90,8 +92,8 @@ func TestInterruptedRunIsUnknownAndWritesItsReport(t *testing.T) {
 // verdictLine finds the line that begins with a verdict and a colon.
 func verdictLine(out string) string {
 	for line := range strings.Lines(out) {
-		if word, _, ok := strings.Cut(line, ": "); ok && (word == "VALID" || word == "INVALID" ||
-			word == "UNKNOWN" || word == "EXPECTED FAILURE") {
+		if word, _, ok := strings.Cut(line, ": "); ok &&
+			(word == "VALID" || word == "INVALID" || word == "UNKNOWN" || word == "EXPECTED FAILURE") {
 			return line
 		}
 	}
@@ -104,10 +106,12 @@ func TestCheckWritesAPageOnlyWhenAsked(t *testing.T) {
 		"--time", "3s", "--seed", "1", "--results", results); code > exitUnknown {
 		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
+
 	page := filepath.Join(results, "latest", "index.html")
 	if err := os.Remove(page); err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		args []string
 		want bool

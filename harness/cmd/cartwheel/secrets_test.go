@@ -38,6 +38,7 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 		}
 		return s.With(value)
 	}
+
 	for i, s := range secrettest.Values {
 		// Commas separate settings, so only secrets in arguments and files have them.
 		if !strings.Contains(s.Format, ",") {
@@ -45,15 +46,18 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 		}
 		inFile = append(inFile, fmt.Sprintf("V%d=%s", i, with(s, "{")))
 	}
+
 	var once [][]string
 	for _, s := range secrettest.Commands {
 		once = append(once, strings.Split(with(s, "{"), "¦"))
 	}
+
 	for _, s := range secrettest.Commands[:4] {
 		for word := range strings.SplitSeq(with(s, ""), "¦") {
 			client = append(client, secrettest.Shell(word))
 		}
 	}
+
 	file, _ := json.Marshal(map[string]any{
 		"name": "shop", "image": "shop:1", "port": 1, "protocol": "redis", "promises": "linearizable",
 		"environment": inFile, "once": once, "prepare": []string{"mysql -pZq001"},
@@ -61,26 +65,30 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 		"attached": map[string]string{"token": "Zq003"},
 		"ssh":      map[string]string{"logs": "logs --password Zq004"},
 	})
-	write(t, "shop.yaml", string(file))
-	write(t, "encoded", strings.Join(encoded, "\n")+"\n")
+
+	writeFile(t, "shop.yaml", string(file))
+	writeFile(t, "encoded", strings.Join(encoded, "\n")+"\n")
 	if err := os.WriteFile("client", []byte(leakyClient), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	command := "./client " + strings.Join(client, " ")
 	flags := slices.Concat(settings, []string{
 		"--target", "./shop.yaml", "--nodes-at", "n1=127.0.0.1:1", "--client", command,
 		"--ready", "true mysqladmin -uapp -pZq005 ping", "--concurrency", "2",
 		"--time", "1s", "--settle", "10ms", "--timeout", "1m",
 	})
+
 	leak := func(where, text string) {
 		t.Helper()
 		if i := strings.Index(text, secrettest.Marker); i >= 0 {
 			t.Errorf("%s shows a secret: %s", where, text[max(0, i-60):min(len(text), i+60)])
 		}
 	}
+
 	try := func(code int, args ...string) string {
 		t.Helper()
-		out := expect(t, args, code)
+		out := expectOutput(t, args, code)
 		leak(args[0], out)
 		return out
 	}
@@ -88,10 +96,12 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 		"test", "--junit", "results/junit.xml", "--summary",
 		"results/summary.md",
 	}, flags...)...)
+
 	received, _ := os.ReadFile("received")
 	if !strings.Contains(string(received), "Zq002") || strings.Contains(string(received), secret.Prefix) {
 		t.Errorf("the client got %s", received)
 	}
+
 	try(exitInvalid, "check", "results/latest")
 	try(exitValid, "export", "--issue", "results/latest")
 	try(exitUsage, "replay", "results/latest") // the variables are not set
@@ -99,10 +109,11 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 	try(exitInvalid, append([]string{"hunt", "--seeds", "1", "--workload", "register"}, flags...)...)
 	try(exitValid, "targets", "./shop.yaml")
 	try(exitUsage, append([]string{"test", "--set", "quit=now"}, flags...)...)
-	write(t, "encoded", "") // "client check" reads no target file
+	writeFile(t, "encoded", "") // "client check" reads no target file
 	try(exitInvalid, slices.Concat([]string{
 		"client", "check", command, "--at", "n1=127.0.0.1:1", "--set", "quit=now",
 	}, settings)...)
+
 	for _, args := range [][]string{
 		{"password=Zq006"},
 		{"test", "--target", "etcd", "--nodes-at", "n1=postgres://app:Zq007@127.0.0.1:1"},
@@ -114,6 +125,7 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 	} {
 		try(exitUsage, args...)
 	}
+
 	if err := filepath.WalkDir("results", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && d.Type().IsRegular() {
 			text, _ := os.ReadFile(path)
@@ -127,12 +139,12 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 
 func TestClientCheckResolvesReferences(t *testing.T) {
 	t.Chdir(t.TempDir())
-	write(t, "client", "read -r hello; echo \"$hello $1\" | tee received >&2")
+	writeFile(t, "client", "read -r hello; echo \"$hello $1\" | tee received >&2")
 	args := []string{
 		"client", "check", "sh client '${CARTWHEEL_SECRET_A}'", "--at", "n1=127.0.0.1:1",
 		"--set", "login=${CARTWHEEL_SECRET_A}",
 	}
-	expect(t, args, exitUsage, "export CARTWHEEL_SECRET_A=")
+	expectOutput(t, args, exitUsage, "export CARTWHEEL_SECRET_A=")
 	_, out, stderr := cartwheel(map[string]string{"CARTWHEEL_SECRET_A": "Zebra9"}, args...)
 	received, _ := os.ReadFile("received")
 	if !strings.Contains(string(received), `"login":"Zebra9"}} Zebra9`) ||
@@ -141,7 +153,7 @@ func TestClientCheckResolvesReferences(t *testing.T) {
 	}
 }
 
-func TestTheModelOfOneNodeIsNotAppliedToSeveral(t *testing.T) {
-	expect(t, []string{"test", "--target", "postgres", "--nodes-at", "n1=127.0.0.1:1,n2=127.0.0.1:2"},
-		exitUsage, "described as one node", "--promises", "repeatable-read")
+func TestModelOfOneNodeIsNotAppliedToSeveral(t *testing.T) {
+	expectOutput(t, []string{"test", "--target", "postgres", "--nodes-at", "n1=127.0.0.1:1,n2=127.0.0.1:2"}, exitUsage,
+		"described as one node", "--promises", "repeatable-read")
 }

@@ -26,13 +26,12 @@ server. Only this machine can reach it; from another one, forward the port: ssh 
   cartwheel serve --addr 127.0.0.1:0 --results /tmp/results   # any free port`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return fmt.Errorf("%w: serve takes no argument: name the folder with --results %s",
-					errUsage, args[0])
+				return fmt.Errorf("%w: serve takes no argument: name the folder with --results %s", errUsage, args[0])
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := loopback(addr); err != nil {
+			if err := checkLoopback(addr); err != nil {
 				return err
 			}
 			handler, err := report.Handler(results)
@@ -44,21 +43,20 @@ server. Only this machine can reach it; from another one, forward the port: ssh 
 			}
 			l, err := net.Listen("tcp", addr)
 			if err != nil {
-				return fmt.Errorf("%w: %w: choose another --addr; 127.0.0.1:0 picks a free port", errUsage,
-					err)
+				return fmt.Errorf("%w: %w: choose another --addr; 127.0.0.1:0 picks a free port", errUsage, err)
 			}
 			a.print("http://%s/ shows %s; interrupt to end", l.Addr(), results)
 			return serve(c.Context(), l, handler)
 		},
 	}
-	c.Flags().StringVar(&addr, "addr", "127.0.0.1:8080",
-		"address to listen on; it must be a loopback address")
+
+	c.Flags().StringVar(&addr, "addr", "127.0.0.1:8080", "address to listen on; it must be a loopback address")
 	c.Flags().StringVar(&results, "results", "results", "folder for results")
 	return c
 }
 
-// loopback refuses addresses that other machines could reach, because there is no password.
-func loopback(addr string) error {
+// checkLoopback refuses addresses that other machines could reach, because there is no password.
+func checkLoopback(addr string) error {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return fmt.Errorf("%w: --addr %s: want 127.0.0.1:PORT: %w", errUsage, addr, err)

@@ -15,6 +15,7 @@ import (
 func TestServeShowsResultsUntilInterrupted(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
+
 	r, w := io.Pipe()
 	var code int
 	var command sync.WaitGroup
@@ -23,20 +24,24 @@ func TestServeShowsResultsUntilInterrupted(t *testing.T) {
 			os.LookupEnv, w, io.Discard)
 		_ = w.Close()
 	})
+
 	line := make([]byte, 200)
 	n, err := r.Read(line)
 	url := regexp.MustCompile(`http://127\.0\.0\.1:\d+/`).FindString(string(line[:n]))
 	if err != nil || url == "" {
 		t.Fatalf("it says %q, %v", line[:n], err)
 	}
+
 	answer, err := http.Get(url)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	page, err := io.ReadAll(answer.Body)
 	if err != nil || answer.Body.Close() != nil || !strings.Contains(string(page), "No runs here") {
-		t.Errorf("got %v, %s", err, page)
+		t.Errorf("got %v, %s; want \"No runs here\"", err, page)
 	}
+
 	interrupt()
 	command.Wait()
 	if code != exitValid {

@@ -23,9 +23,9 @@ import (
 // liveBudget is the default time for shrinking on real nodes, where each try takes a whole run.
 const liveBudget = 15 * time.Minute
 
-// thirdPartyStore returns the name of the store that a folder's run tested, or "" for the reference
-// store.
-func thirdPartyStore(dir string) string {
+// thirdPartyStoreName returns the name of the store that a folder's run tested, or "" for the
+// reference store.
+func thirdPartyStoreName(dir string) string {
 	stored, _ := runner.Stored(dir) // errors are reported when the run is used
 	if !stored.Plan.ThirdParty() {
 		return ""
@@ -56,48 +56,48 @@ nothing to shrink, 255 the harness itself failed.`,
 		Example: `  cartwheel shrink results/latest
   cartwheel shrink --mutant M48 --budget 2m results/latest
   cartwheel shrink --budget 0s results/latest   # only repeat it`,
-		Args: arguments(cobra.ExactArgs(1)),
+		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Path, s.Program = args[0], programName(os.Args[0])
-			if store := thirdPartyStore(s.Path); store != "" {
+			if store := thirdPartyStoreName(s.Path); store != "" {
 				if p.Wanted() {
-					return errNotReference(p, store)
+					return notReferenceError(p, store)
 				}
 				if !c.Flags().Changed("budget") {
 					s.Budget = liveBudget
 				}
 			}
 			if p.Wanted() {
-				return a.withBug(c.Context(), p, "shrink", "--budget", s.Budget.String(),
-					"--anomaly", s.Anomaly,
-					"--results", s.Results, "--planted", p.String(), "--", s.Path)
+				return a.runWithBug(c.Context(), p, "shrink", "--budget", s.Budget.String(),
+					"--anomaly", s.Anomaly, "--results", s.Results, "--planted", p.String(), "--", s.Path)
 			}
-			return a.shrink(c.Context(), s)
+			return a.shrinkRun(c.Context(), s)
 		},
 	}
+
 	f := c.Flags()
-	f.DurationVar(&s.Budget, "budget", time.Minute, "time for the search, "+liveBudget.String()+
-		" for a third-party store; 0s only repeats the run")
-	f.StringVar(&s.Anomaly, "anomaly", "",
-		"kind of anomaly to look for (default: the first one in the report)")
+	f.DurationVar(&s.Budget, "budget", time.Minute,
+		"time for the search, "+liveBudget.String()+" for a third-party store; 0s only repeats the run")
+	f.StringVar(&s.Anomaly, "anomaly", "", "kind of anomaly to look for (default: the first one in the report)")
 	f.StringVar(&s.Results, "results", "results", "folder for results")
-	bugFlags(f, &p)
+	addBugFlags(f, &p)
 	f.StringVar(&s.Flags, "planted", "", "flags that built this command")
 	_ = f.MarkHidden("planted") // cannot fail: the flag exists
 	return c
 }
 
-func (a *app) shrink(ctx context.Context, s suite.Shrinking) error {
+func (a *app) shrinkRun(ctx context.Context, s suite.Shrinking) error {
 	var size shrink.Size
 	last := time.Now()
-	s.Note = func(text string) { a.say("  %s", text) }
+	s.Note = func(text string) { a.progressf("  %s", text) }
 	s.Progress = func(p shrink.Progress) {
 		if p.Size == size && time.Since(last) < progress.LineEvery {
 			return
 		}
 		size, last = p.Size, time.Now()
-		a.say("  try %-4d %-18s %s", p.Tries, p.Doing, p.Size)
+		a.progressf("  try %-4d %-18s %s", p.Tries, p.Doing, p.Size)
 	}
+
 	out, err := suite.Shrink(ctx, s)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -109,14 +109,15 @@ func (a *app) shrink(ctx context.Context, s suite.Shrinking) error {
 	case err != nil:
 		return err
 	}
+
 	if err := report.Text(a.out, out.Result); err != nil {
 		return err
 	}
+
 	end := "the time is up: a larger --budget may shrink it further"
 	switch {
 	case out.Outcome.Minimal && out.Chances > 0:
-		end = fmt.Sprintf("no single part can be removed, tried %s each",
-			story.Count(out.Chances, "time", "times"))
+		end = fmt.Sprintf("no single part can be removed, tried %s each", story.Count(out.Chances, "time", "times"))
 	case out.Outcome.Minimal:
 		end = "no single part can be removed"
 	case ctx.Err() != nil:
@@ -124,7 +125,8 @@ func (a *app) shrink(ctx context.Context, s suite.Shrinking) error {
 	case s.Budget <= 0:
 		end = "only repeated"
 	}
-	_, err = fmt.Fprintf(a.out, "from:   %s\nto:     %s\ntries:  %d, %s\n", out.From,
-		out.Outcome.Case.Size(), out.Outcome.Tries, end)
+
+	_, err = fmt.Fprintf(a.out, "from:   %s\nto:     %s\ntries:  %d, %s\n",
+		out.From, out.Outcome.Case.Size(), out.Outcome.Tries, end)
 	return err
 }

@@ -12,8 +12,7 @@ func staleRun(t *testing.T) string {
 	t.Helper()
 	results := t.TempDir()
 	code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--workload", "register-weak",
-		"--nodes", "3",
-		"--concurrency", "4", "--rate", "12", "--time", "6s", "--seed", "2", "--results", results)
+		"--nodes", "3", "--concurrency", "4", "--rate", "12", "--time", "6s", "--seed", "2", "--results", results)
 	if code != exitInvalid {
 		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
@@ -26,6 +25,7 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 	if code != exitValid {
 		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
+
 	for _, want := range []string{
 		"not-linearizable",
 		"to:     2 operations by 2 clients on 1 key, 1 fault, 3 nodes",
@@ -36,13 +36,16 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 			t.Errorf("want %q in:\n%s", want, out)
 		}
 	}
+
 	if !strings.Contains(stderr, "operations by 4 clients") {
 		t.Errorf("no progress was shown:\n%s", stderr)
 	}
+
 	latest := filepath.Join(results, "latest")
 	if code, out, _ := cartwheel(nil, "check", latest); code != exitInvalid {
 		t.Errorf("the shrunk run is judged with exit code %d:\n%s", code, out)
 	}
+
 	code, out, stderr = cartwheel(nil, "shrink", "--budget", "0s", "--results", results, latest)
 	if code != exitValid || !strings.Contains(out, "only repeated") {
 		t.Errorf("played again: exit code %d:\n%s\n%s", code, out, stderr)
@@ -56,11 +59,13 @@ func TestShrinkReportsAnAnomalyThatDoesNotReproduce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	// The stored history keeps its anomaly, but a replay now uses R=W=3 and cannot reproduce it.
 	data = []byte(strings.NewReplacer(`"r": 1`, `"r": 3`, `"w": 1`, `"w": 3`).Replace(string(data)))
 	if err := os.WriteFile(verdict, data, 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	code, out, stderr := cartwheel(nil, "shrink", "--results", t.TempDir(), dir)
 	if code != exitUnknown || !strings.HasPrefix(out, "NOT SHOWN") {
 		t.Errorf("got exit code %d, want %d:\n%s\n%s", code, exitUnknown, out, stderr)
@@ -69,10 +74,11 @@ func TestShrinkReportsAnAnomalyThatDoesNotReproduce(t *testing.T) {
 
 func TestShrinkUsageErrors(t *testing.T) {
 	valid := t.TempDir()
-	if code, out, _ := cartwheel(nil, "test", "--cluster", "sim", "--nemesis", "none", "--time",
-		"2s", "--rate", "5", "--seed", "1", "--results", valid); code == exitFailed {
-		t.Fatal(out)
+	if code, out, _ := cartwheel(nil, "test", "--cluster", "sim", "--nemesis", "none",
+		"--time", "2s", "--rate", "5", "--seed", "1", "--results", valid); code == exitFailed {
+		t.Fatalf("the command failed, want a verdict:\n%s", out)
 	}
+
 	valid = filepath.Join(valid, "latest")
 	for _, c := range []struct {
 		name string
@@ -87,19 +93,13 @@ func TestShrinkUsageErrors(t *testing.T) {
 			[]string{"--mutant", "M0", valid},
 			`there is no mutant "M0": harness/mutation/catalogue/README.md lists them`,
 		},
-		{
-			"no such overlay",
-			[]string{"--overlay", filepath.Join(valid, "none"), valid},
-			"no such file",
-		},
+		{"no such overlay", []string{"--overlay", filepath.Join(valid, "none"), valid}, "no such file"},
 		{"two bugs", []string{"--mutant", "M14", "--overlay", "o.json", valid}, "not both"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			code, out, stderr := cartwheel(nil, append([]string{"shrink", "--results", t.TempDir()},
-				c.args...)...)
+			code, out, stderr := cartwheel(nil, append([]string{"shrink", "--results", t.TempDir()}, c.args...)...)
 			if code != exitUsage || !strings.Contains(out+stderr, c.says) {
-				t.Errorf("got exit code %d, want %d and %q:\n%s\n%s", code, exitUsage, c.says, out,
-					stderr)
+				t.Errorf("got exit code %d, want %d and %q:\n%s\n%s", code, exitUsage, c.says, out, stderr)
 			}
 		})
 	}
@@ -114,8 +114,7 @@ func TestSeedingABugRebuildsTheCommand(t *testing.T) {
 	t.Setenv("CARTWHEEL_MUTANT", "M14")
 	lookup := map[string]string{"CARTWHEEL_MUTANT": "M14"}
 	dir := staleRun(t)
-	code, out, stderr := cartwheel(lookup, "shrink", "--budget", "0s", "--results", t.TempDir(),
-		dir)
+	code, out, stderr := cartwheel(lookup, "shrink", "--budget", "0s", "--results", t.TempDir(), dir)
 	if strings.Count(stderr, "building this command with --mutant M14") != 1 {
 		t.Errorf("want one build:\n%s", stderr)
 	}

@@ -45,7 +45,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 		Example: `  cartwheel sim --seeds 1000
   cartwheel sim --seeds 200 --workload register --nemesis pause --keep-going
   cartwheel sim --mutant M48 --results results   # with a seeded bug, and a report of the failure`,
-		Args: arguments(cobra.NoArgs),
+		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := a.prepareSearch(c.Flags(), &s); err != nil {
 				return err
@@ -58,20 +58,21 @@ example that a write was hinted. Here it is enough if each happens in one of the
 			}
 			return s.WithBuild(c.Context(), func() error {
 				r, err := s.Run(c.Context())
-				published := a.publishSeeds(r)
+				publishErr := a.publishSearchResult(r)
 				if err == nil && results != "" {
 					err = a.reportFailures(c.Context(), s, r, results)
 				}
-				return errors.Join(err, published)
+				return errors.Join(err, publishErr)
 			})
 		},
 	}
+
 	f := c.Flags()
-	searchFlags(c, &s, option.Sim)
-	a.ci.flags(f)
+	addSearchFlags(c, &s, option.Sim)
+	a.ci.addFlags(f)
 	f.StringVar(&results, "results", "",
 		"folder for a report of the first seed of each kind of failure (default: none is made)")
-	builtFlags(f, &s.Knobs)
+	addBuiltBugFlags(f, &s.Knobs)
 	f.BoolVar(&isWorker, "worker", false, "do jobs from standard input")
 	f.StringVar(&s.Counters, "counters", "", "folder in which a worker saves its coverage")
 	f.StringVar(&s.ShrinkIn, "shrink-in", "", "folder in which a worker shrinks its seeds")
@@ -82,12 +83,12 @@ example that a write was hinted. Here it is enough if each happens in one of the
 }
 
 // reportFailures reruns the first seed of each kind of failure, to write its history and report.
-func (a *app) reportFailures(ctx context.Context, s search.Search, r *hunt.Result, results string,
-) error {
+func (a *app) reportFailures(ctx context.Context, s search.Search, r *hunt.Result, results string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
+
 	for _, g := range r.Groups {
 		if !g.Judged() {
 			continue

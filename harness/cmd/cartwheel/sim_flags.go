@@ -18,13 +18,13 @@ import (
 	"cartwheel/internal/search"
 )
 
-// searchFlags adds the flags of a search. The command then accepts every flag of "cartwheel test",
-// or explains why it does not apply to a simulation.
-func searchFlags(c *cobra.Command, s *search.Search, of option.Commands) {
+// addSearchFlags adds the flags of a search. The command then accepts every flag of "cartwheel
+// test", or explains why it does not apply to a simulation.
+func addSearchFlags(c *cobra.Command, s *search.Search, commands option.Commands) {
 	f := c.Flags()
 	f.IntVar(&s.Seeds, "seeds", 100, "number of seeds")
 	f.Uint64Var(&s.First, "first", 0, "first seed; the next ones are counted up from it")
-	seedFlags(f, &s.Settings, of)
+	addSeedFlags(f, &s.Settings, commands)
 	f.IntVar(&s.Workers, "workers", 0, "number of worker processes (default: one for each core)")
 	f.DurationVar(&s.Limit, "limit", time.Minute,
 		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
@@ -34,23 +34,23 @@ func searchFlags(c *cobra.Command, s *search.Search, of option.Commands) {
 	f.String("cluster", sim.World,
 		"sim, sim-grpc as with --grpc, or sim-ties as with --ties; CARTWHEEL_CLUSTER does not set it")
 	f.Lookup("cluster").Annotations = map[string][]string{runflags.TypedOnly: nil}
-	bugFlags(f, &s.Bug)
+	addBugFlags(f, &s.Bug)
 	f.SetNormalizeFunc(func(f *pflag.FlagSet, name string) pflag.NormalizedName {
 		return runflags.Normalize(f, cmp.Or(map[string]string{"seed": "first", "count": "seeds"}[name], name))
 	})
+
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
 		var unknown *pflag.NotExistError
 		if errors.As(err, &unknown) && c.Flags().Lookup("seeds") != nil &&
 			new(app).testCommand().Flags().Lookup(unknown.GetSpecifiedName()) != nil {
-			err = notSimulated("--" + unknown.GetSpecifiedName())
+			err = notSimulatedError("--" + unknown.GetSpecifiedName())
 		}
 		return fmt.Errorf("%w: %w", errUsage, err)
 	})
 }
 
-func notSimulated(flag string) error {
-	return fmt.Errorf(`%s is for "cartwheel test": a simulation has no real nodes and no third-party store`,
-		flag)
+func notSimulatedError(flag string) error {
+	return fmt.Errorf(`%s is for "cartwheel test": a simulation has no real nodes and no third-party store`, flag)
 }
 
 // prepareSearch validates the flags of a search, and sets what depends on them.
@@ -63,27 +63,30 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 			"%w: --seeds %d, --workers %d, --limit %v: want seeds and a limit above 0, and no negative workers",
 			errUsage, s.Seeds, s.Workers, s.Limit)
 	}
+
 	cluster := f.Lookup("cluster").Value.String()
 	if !suite.Simulated(cluster) {
-		return fmt.Errorf("%w: %w", errUsage, notSimulated("--cluster "+cluster))
+		return fmt.Errorf("%w: %w", errUsage, notSimulatedError("--cluster "+cluster))
 	}
+
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.Flags, s.Say, s.Print, s.Figure = seedArgs(s.Settings), a.say, a.print, a.figure
+	s.Flags, s.Say, s.Print, s.Figure = seedArgs(s.Settings), a.progressf, a.print, a.printMeasurement
 	s.Knobs.Program = programName(os.Args[0])
 	return s.Check(s.First)
 }
 
-// seedFlags adds the flags that decide what a seed does. All commands that take a seed have them,
-// so that the same flags give the same run. It returns their names.
-func seedFlags(f *pflag.FlagSet, s *search.Settings, of option.Commands) []string {
+// addSeedFlags adds the flags that decide what a seed does. All commands that take a seed have
+// them, so that the same flags give the same run. It returns their names.
+func addSeedFlags(f *pflag.FlagSet, s *search.Settings, commands option.Commands) []string {
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
 	f.SetNormalizeFunc(runflags.Normalize)
-	runflags.Add(own, &s.Knobs, of)
+	runflags.Add(own, &s.Knobs, commands)
 	for name, value := range map[string]string{
 		"nemesis": "partition,pause", "time": "20s", "rate": "15", "nodes": "5", "vary": "true",
 	} {
 		option.SetDefault(own.Lookup(name), value)
 	}
+
 	own.Lookup("time").Usage = "length of the load; in simulation it is virtual time"
 	own.Lookup("rate").Usage = "operations per second, of all clients together"
 	own.Lookup("nodes").Usage = "number of nodes"
@@ -91,6 +94,7 @@ func seedFlags(f *pflag.FlagSet, s *search.Settings, of option.Commands) []strin
 		"what clients do; seeds alternate among them: "+strings.Join(suite.Workloads(), ", ")+
 			", several at once and with other quorums as in cart.r1.w3+register, or \"all\" "+
 			"that a correct store passes")
+
 	own.BoolVar(&s.GRPC, "grpc", false,
 		"use real gRPC over simulated sockets: slower, but it tests the store's network code, too")
 	own.BoolVar(&s.Ties, "ties", false,
@@ -101,11 +105,11 @@ func seedFlags(f *pflag.FlagSet, s *search.Settings, of option.Commands) []strin
 	return names
 }
 
-// seedArgs returns the arguments that seedFlags would parse to the same values.
+// seedArgs returns the arguments that addSeedFlags would parse to the same values.
 func seedArgs(s search.Settings) (args []string) {
 	var same search.Settings
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
-	seedFlags(own, &same, option.Sim)
+	addSeedFlags(own, &same, option.Sim)
 	same = s
 	own.VisitAll(func(g *pflag.Flag) {
 		o, _ := option.Named(g.Name)

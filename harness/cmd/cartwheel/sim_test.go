@@ -20,8 +20,7 @@ const beCartwheel = "CARTWHEEL_TEST_BE_CARTWHEEL"
 
 func TestMain(m *testing.M) {
 	// Child processes for these commands do not inherit the variable.
-	if os.Getenv(beCartwheel) != "" || len(os.Args) > 1 &&
-		(os.Args[1] == searchName || os.Args[1] == "test") {
+	if os.Getenv(beCartwheel) != "" || len(os.Args) > 1 && (os.Args[1] == searchName || os.Args[1] == "test") {
 		main()
 	}
 	os.Exit(m.Run())
@@ -31,14 +30,14 @@ func TestSearchRunsItsSeedsAndPrintsASummary(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	code, out, stderr := cartwheel(nil, "sim", "--seeds", "4", "--time", "20s", "--rate", "60",
 		"--nemesis", "partition", "--workers", "2", "--allow-unknown", "--figures")
-	if code != exitValid || !strings.Contains(out, "VALID: 4 seeds") || !strings.Contains(out,
-		"figure sim_seeds_per_minute ") {
+	if code != exitValid || !strings.Contains(out, "VALID: 4 seeds") ||
+		!strings.Contains(out, "figure sim_seeds_per_minute ") {
 		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
 }
 
 // The search must detect the weak register's violation, and print a command that reproduces it.
-func TestASearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
+func TestSearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	args := []string{"--workload", "register-weak", "--nemesis", "partition", "--time", "20s"}
 	code, out, stderr := cartwheel(nil, append([]string{
@@ -47,17 +46,17 @@ func TestASearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	}, args...)...)
 	if code != exitInvalid || !strings.Contains(out, " EXPECTED FAILURE: ") ||
 		!strings.Contains(out, "\nEXPECTED FAILURE: ") || strings.Contains(out, "INVALID") ||
-		strings.Contains(out, "\nfigure ") ||
-		!strings.Contains(out, "violated linearizability") {
+		strings.Contains(out, "\nfigure ") || !strings.Contains(out, "violated linearizability") {
 		t.Fatalf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
+
 	_, repeat, found := strings.Cut(out, "repeat with: bin/cartwheel ")
 	repeat, _, _ = strings.Cut(repeat, "\n")
 	if !found {
 		t.Fatalf("it does not say how to repeat it:\n%s", out)
 	}
-	if code, out, stderr := cartwheel(nil, append(strings.Fields(repeat), "--results",
-		t.TempDir())...); code != exitInvalid {
+	if code, out, stderr := cartwheel(nil,
+		append(strings.Fields(repeat), "--results", t.TempDir())...); code != exitInvalid {
 		t.Errorf("%s: got exit code %d:\n%s\n%s", repeat, code, out, stderr)
 	}
 }
@@ -73,8 +72,7 @@ func TestSearchUsageErrors(t *testing.T) {
 		{"--mutant", "M999"},
 		{"extra"},
 	} {
-		if code, out, stderr := cartwheel(nil, append([]string{"sim"},
-			args...)...); code != exitUsage {
+		if code, out, stderr := cartwheel(nil, append([]string{"sim"}, args...)...); code != exitUsage {
 			t.Errorf("%v: got exit code %d:\n%s\n%s", args, code, out, stderr)
 		}
 	}
@@ -104,21 +102,23 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 	})
 }
 
-func TestASearchLeavesReportsAndResultsForCI(t *testing.T) {
+func TestSearchLeavesReportsAndResultsForCI(t *testing.T) {
 	t.Setenv(beCartwheel, "1")
 	dir := t.TempDir()
 	schedule := filepath.Join(dir, "none.json")
 	if err := os.WriteFile(schedule, []byte("[]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
+
 	code, out, stderr := cartwheel(map[string]string{"CARTWHEEL_CLUSTER": "docker"}, "sim",
-		"--workload", "cart-lww", "--seed", "7", "--count", "2", "--keep-going", "--verbose",
-		"--rate", "200", "--time", "5s", "--schedule", schedule, "--results", dir,
+		"--workload", "cart-lww", "--seed", "7", "--count", "2",
+		"--keep-going", "--verbose", "--rate", "200", "--time", "5s", "--schedule", schedule, "--results", dir,
 		"--junit", filepath.Join(dir, "junit.xml"), "--summary", filepath.Join(dir, "job.md"))
 	if code != exitInvalid || !strings.Contains(stderr, "2 seeds from 7") ||
 		!strings.Contains(stderr, "seed 8 failed in ") || !strings.Contains(out, "--schedule") {
 		t.Fatalf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
+
 	for file, want := range map[string]string{
 		"junit.xml":            `name="found: lost-writes: lost-write"`,
 		"job.md":               "- 2 of 2 seeds tried: 0 valid, 0 unknown, 0 failures, 2 expected failures",
@@ -135,15 +135,15 @@ func TestHuntFindsASeededBug(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
 	}
-	code, out, stderr := cartwheel(nil, "hunt", "--mutant", "M14", "--workload", "cart", "--seeds",
-		"2", "--nemesis", "partition", "--shrink", "0", "--results", t.TempDir())
+	code, out, stderr := cartwheel(nil, "hunt", "--mutant", "M14", "--workload", "cart",
+		"--seeds", "2", "--nemesis", "partition", "--shrink", "0", "--results", t.TempDir())
 	if code != exitInvalid || !strings.Contains(out, "--mutant M14\n") ||
 		!strings.Contains(out, "EXPECTED FAILURE: 2 of 2 seeds") {
 		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
 	}
 }
 
-func TestTheLimitOfASeedGrowsWithItsRun(t *testing.T) {
+func TestLimitOfASeedGrowsWithItsRun(t *testing.T) {
 	for _, c := range []struct {
 		knobs suite.Knobs
 		want  time.Duration

@@ -19,7 +19,7 @@ func (a *app) targetsCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "targets [NAME]",
 		Short: "List the stores that can be tested, or describe one",
-		Args:  arguments(cobra.MaximumNArgs(1)),
+		Args:  withUsageError(cobra.MaximumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			var b strings.Builder
 			if len(args) > 0 {
@@ -42,9 +42,8 @@ func listStores(b *strings.Builder) error {
 	if err != nil {
 		return err
 	}
-	experimental := slices.DeleteFunc(slices.Clone(all), func(s target.Store) bool {
-		return !s.Untried
-	})
+
+	experimental := slices.DeleteFunc(slices.Clone(all), func(s target.Store) bool { return !s.Untried })
 	all = slices.DeleteFunc(slices.Clone(all), func(s target.Store) bool { return s.Untried })
 	for i, s := range append(all, experimental...) {
 		if i == len(all) {
@@ -52,22 +51,23 @@ func listStores(b *strings.Builder) error {
 		}
 		fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
 		fmt.Fprintf(b, "  model     %s\n", describeModel(s.Promise))
-		if text := tried(s); text != "" {
+		if text := describeTestedServers(s); text != "" {
 			fmt.Fprintf(b, "  tried     %s\n", text)
 		}
-		fmt.Fprintf(b, "  runs in   %s\n", strings.Join(places(s), ", "))
+		fmt.Fprintf(b, "  runs in   %s\n", strings.Join(supportedClusters(s), ", "))
 		for _, o := range s.Settings {
-			fmt.Fprintf(b, "  setting   %s\n", values(o))
+			fmt.Fprintf(b, "  setting   %s\n", formatSettingValues(o))
 		}
 		fmt.Fprintf(b, "  try       %s\n\n", s.Trial(s.Name, ""))
 	}
+
 	b.WriteString("\"cartwheel targets NAME\" describes a store.\n" +
 		"Yours: docs/guides/YOUR-STORE.md shows how to test a store that is not here, in five minutes.\n")
 	return nil
 }
 
-// tried describes which real servers the target has been tested against.
-func tried(s target.Store) string {
+// describeTestedServers describes which real servers the target has been tested against.
+func describeTestedServers(s target.Store) string {
 	if s.Untried {
 		return strings.TrimSuffix("not yet tried against a real server: "+s.Tried, ": ")
 	}
@@ -77,22 +77,25 @@ func tried(s target.Store) string {
 // describeStore writes the description of a store. name is its name on the command line.
 func describeStore(b *strings.Builder, s target.Store, name string) {
 	fmt.Fprintf(b, "%s: %s\n", s.Name, s.Doc)
-	if text := tried(s); text != "" {
+	if text := describeTestedServers(s); text != "" {
 		fmt.Fprintf(b, "\nTried\n  %s\n", text)
 	}
+
 	fmt.Fprintf(b, "\nConsistency model\n  %s\n", describeModel(s.Promise))
 	describeModels(b, s)
 	for _, w := range s.Weaker {
 		fmt.Fprintf(b, "  with --set %s only %s\n", w.Setting, describeModel(w.Promise))
 	}
+
 	if len(s.Weaker) > 0 {
 		b.WriteString("  Runs expect the first. --promises NAME expects another.\n")
 	}
 	if len(s.Settings) > 0 {
 		b.WriteString("\nSettings\n")
 	}
+
 	for _, o := range s.Settings {
-		fmt.Fprintf(b, "  %s\n", values(o))
+		fmt.Fprintf(b, "  %s\n", formatSettingValues(o))
 		if o.Doc != "" {
 			fmt.Fprintf(b, "    %s\n", o.Doc)
 		}
@@ -101,29 +104,33 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 			fmt.Fprintf(b, "    with --attach the default is %s\n", shown)
 		}
 	}
+
 	if s.Name == target.OwnName {
-		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", columns(cartwheelstore.SettingNames()))
-		fmt.Fprintf(b, "\nWorkloads, which docs/store/WORKLOADS.md explains\n%s", columns(suite.Workloads()))
+		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", formatColumns(cartwheelstore.SettingNames()))
+		fmt.Fprintf(b, "\nWorkloads, which docs/store/WORKLOADS.md explains\n%s", formatColumns(suite.Workloads()))
 	}
 	if len(s.Published) > 0 {
 		b.WriteString("\nPublished\n")
 	}
+
 	for _, p := range s.Published {
 		fmt.Fprintf(b, "  %s\n    %s: %s\n", p.What, p.By, p.Source)
 		if p.Test != "" {
 			fmt.Fprintf(b, "    %s\n", s.Reproduce(name, p))
 		}
 	}
+
 	if faults := s.CommandFaults(); len(faults) > 0 {
 		fmt.Fprintf(b, "\nFaults by its own commands\n  --nemesis %s\n", strings.Join(faults, ","))
 	}
 	if len(s.Prepare) > 0 {
 		b.WriteString("\nWith --attach, run this once beforehand\n")
 	}
+
 	for _, command := range s.Prepare {
 		fmt.Fprintf(b, "  %s\n", strings.ReplaceAll(command, "\n", "\n  "))
 	}
-	fmt.Fprintf(b, "\nRuns in %s\n  %s\n", strings.Join(places(s), ", "), s.Trial(name, ""))
+	fmt.Fprintf(b, "\nRuns in %s\n  %s\n", strings.Join(supportedClusters(s), ", "), s.Trial(name, ""))
 }
 
 // describeModels writes the consistency models that runs expect with other settings.
@@ -137,8 +144,7 @@ func describeModels(b *strings.Builder, s target.Store) {
 			settings[o.Name] = value
 			c, err := s.Claims(settings)
 			if err == nil && c.Model != "" && c.Model != s.Promise {
-				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.Hide(o.Name, value),
-					describeModel(c.Model))
+				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.Hide(o.Name, value), describeModel(c.Model))
 			}
 		}
 	}
@@ -154,13 +160,13 @@ func describeModel(p harness.Promise) string {
 	return "depends on the workload, see docs/store/GUARANTEES.md"
 }
 
-// values formats a setting's --set flag with its allowed values.
-func values(s target.Setting) string {
+// formatSettingValues formats a setting's --set flag with its allowed values.
+func formatSettingValues(s target.Setting) string {
 	return "--set " + s.Name + "=" + strings.Join(secret.HideValues(s.Name, s.Values), "|")
 }
 
-// places lists where a store can run.
-func places(s target.Store) (all []string) {
+// supportedClusters lists where a store can run.
+func supportedClusters(s target.Store) (all []string) {
 	if s.Pods != nil {
 		all = append(all, fmt.Sprintf("%d new containers", s.Nodes))
 	}

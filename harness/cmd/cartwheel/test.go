@@ -54,14 +54,15 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
   cartwheel test --workload cart --nemesis partition --time 30s     # the reference store
   cartwheel test --cluster sim --workload register --seed 7         # simulated, without Docker
   cartwheel test --schedule results/latest/schedule.json --seed 7   # the same faults again`,
-		Args: arguments(func(c *cobra.Command, args []string) error {
+		Args: withUsageError(func(c *cobra.Command, args []string) error {
 			if len(args) == 1 && k.Capture == suite.CaptureAll {
 				return fmt.Errorf("write the filter after a =, as in --capture='%s'", args[0])
 			}
 			return cobra.NoArgs(c, args)
 		}),
 		RunE: func(c *cobra.Command, _ []string) (err error) {
-			defer func() { err = errors.Join(err, a.publish()) }()
+			defer func() { err = errors.Join(err, a.writeCIFiles()) }()
+
 			if c.Flags().Changed("capture") && k.Capture == "" {
 				return fmt.Errorf("%w: --capture= needs a filter: leave the = out to record all packets", errUsage)
 			}
@@ -71,40 +72,42 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 			if err := runflags.SetDefaults(c.Flags(), &k); err != nil {
 				return err
 			}
+
 			k.Program = programName(os.Args[0])
 			if grpc {
 				if !suite.Simulated(k.Cluster) {
-					return fmt.Errorf("%w: --grpc is for --cluster sim: on %s it is gRPC anyway",
-						errUsage, k.Cluster)
+					return fmt.Errorf("%w: --grpc is for --cluster sim: on %s it is gRPC anyway", errUsage, k.Cluster)
 				}
 				k.Cluster, _ = suite.Tier(grpc, false)
 			}
+
 			switch {
 			case count > 1 && mutant != "":
-				return fmt.Errorf("%w: --count cannot be combined with --mutant; use \"cartwheel mutants\"",
-					errUsage)
+				return fmt.Errorf("%w: --count cannot be combined with --mutant; use \"cartwheel mutants\"", errUsage)
 			case count > 1:
-				return a.repeat(c, k, count, verbose)
+				return a.repeatTest(c, k, count, verbose)
 			case mutant != "":
 				return a.testMutant(c, k, mutant, verbose)
 			case k.Overlay != "" && suite.Simulated(k.Cluster) && !k.Built:
 				return a.testSimulated(c.Context(), k, program.Bug{Overlay: k.Overlay}, verbose)
 			}
-			err = a.test(c, k, verbose)
+
+			err = a.runTest(c, k, verbose)
 			if err == nil {
-				a.nextAfterTest(c.Flags(), a.ci.results[0])
+				a.printNextStepsAfterTest(c.Flags(), a.ci.results[0])
 			}
 			return err
 		},
 	}
+
 	f := c.Flags()
 	runflags.Test(f, &k)
 	f.StringVar(&mutant, "mutant", "", mutantUsage)
-	builtFlags(f, &k)
+	addBuiltBugFlags(f, &k)
 	f.IntVar(&count, "count", 1, "repeat the run this many times, and print how often it fails")
 	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
-	a.ci.flags(f)
+	a.ci.addFlags(f)
 	a.k8s.Flags(f)
 	return c
 }
@@ -112,7 +115,7 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 // workloadsHelp lists the workloads that most people want.
 func workloadsHelp() string {
 	var b strings.Builder
-	b.WriteString("Workloads for third-party stores:\n" + columns(kv.Names()))
+	b.WriteString("Workloads for third-party stores:\n" + formatColumns(kv.Names()))
 	b.WriteString("  or a program of your own, such as ./my.py (docs/guides/EXTEND.md)\n")
 	b.WriteString("\nWorkloads for the reference store:\n")
 	for _, q := range suite.Questions() {
@@ -122,8 +125,8 @@ func workloadsHelp() string {
 	return b.String()
 }
 
-// columns lists names in indented lines.
-func columns(names []string) (text string) {
+// formatColumns lists names in indented lines.
+func formatColumns(names []string) (text string) {
 	for line := range slices.Chunk(names, 6) {
 		text += "  " + strings.Join(line, "  ") + "\n"
 	}
@@ -149,18 +152,19 @@ func (a *app) testMutant(c *cobra.Command, k suite.Knobs, mutant string, verbose
 	if suite.Simulated(k.Cluster) {
 		return a.testSimulated(c.Context(), k, p, verbose)
 	}
+
 	return program.WithCheckout(c.Context(), func(checkout *program.Checkout) (err error) {
 		if k.Overlay, err = checkout.Overlay(p); err != nil {
 			return err
 		}
 		k.Mutant = mutant
-		return a.test(c, k, verbose)
+		return a.runTest(c, k, verbose)
 	})
 }
 
 // testSimulated runs a simulation in a build of this program that has the bug.
 func (a *app) testSimulated(ctx context.Context, k suite.Knobs, p program.Bug, verbose bool) error {
-	return a.withBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
+	return a.runWithBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 
@@ -172,39 +176,42 @@ func refuseZero(flags *pflag.FlagSet, names ...string) error {
 	return nil
 }
 
-// test prints the seed and the plan first, and the verdict with the path of the report last.
-func (a *app) test(c *cobra.Command, k suite.Knobs, verbose bool) error {
+// runTest prints the seed and the plan first, and the verdict with the path of the report last.
+func (a *app) runTest(c *cobra.Command, k suite.Knobs, verbose bool) error {
 	if err := suite.Check(k); err != nil {
 		return err
 	}
 	if _, err := fmt.Fprintf(a.out, "SEED %d\n", k.Seed); err != nil {
 		return fmt.Errorf("print the seed: %w", err)
 	}
+
 	d := progress.NewDisplay(screen.New(a.err), time.Now)
 	note := func(text string) { fmt.Fprintln(d, plaintext.Indent("  "+text, "  | ")) }
 	defer context.AfterFunc(c.Context(), func() {
 		note("interrupted: healing faults, stopping the cluster and writing the report; press Ctrl-C again to quit at once")
 	})()
-	var printed error
+
+	var printErr error
 	res, err := suite.Run(c.Context(), k, suite.Hooks{
 		Planned: func(p harness.Plan, dir string) {
-			printed = d.Above(func() error { return a.plan(p, dir) })
+			printErr = d.Above(func() error { return a.printPlan(p, dir) })
 		},
 		Progress: progress.Follow(report.Fault, note, func(line string, block ...string) {
 			d.Status("", line, block...)
 		}),
 		Note:   note,
-		Logger: logger(d, verbose),
+		Logger: newLogger(d, verbose),
 	})
+
 	d.Close()
 	a.verdict = res.Verdict
 	if err != nil && len(res.Plan.Nodes) == 0 {
 		return err // there was no run
 	}
-	return errors.Join(err, printed, a.printResult(res))
+	return errors.Join(err, printErr, a.printResult(res))
 }
 
-func (a *app) plan(p harness.Plan, dir string) error {
+func (a *app) printPlan(p harness.Plan, dir string) error {
 	if err := report.Plan(a.out, p); err != nil {
 		return err
 	}

@@ -21,9 +21,8 @@ func staleRead(name, first, second string) string {
 	at := fmt.Sprintf(`"key":%s,"node":%[1]s`, text(name))
 	put := func(v string) string { return fmt.Sprintf(`put %s,"value":%s`, at, text(v)) }
 	return jsonLines("1 0 invoke "+put(first), "2 0 ok "+put(first), "3 0 invoke "+put(second),
-		"4 0 ok "+put(second), "5 1 invoke get "+at,
-		fmt.Sprintf(`6 1 ok get %s,"siblings":[{"value":%s}]`, at, text(first)),
-		"7 1 invoke get "+at, fmt.Sprintf(`8 1 fail get %s,"error":%s`, at, text(name)))
+		"4 0 ok "+put(second), "5 1 invoke get "+at, fmt.Sprintf(`6 1 ok get %s,"siblings":[{"value":%s}]`,
+			at, text(first)), "7 1 invoke get "+at, fmt.Sprintf(`8 1 fail get %s,"error":%s`, at, text(name)))
 }
 
 func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
@@ -33,12 +32,14 @@ func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
 	history := staleRead(hostile, hostile, "plain")
 	outputs := map[string]string{}
 	_, outputs["--json"] = checkText(t, history, "register", "--json")
-	_, outputs["an error"] = checkText(t, edns("0 invoke \x1b[2J\u202e 1"), "register")
+	_, outputs["an error"] = checkText(t, ednHistory("0 invoke \x1b[2J\u202e 1"), "register")
+
 	code, out := checkText(t, history, "register", "--report", dir,
 		"--summary", filepath.Join(dir, "s.md"), "--junit", filepath.Join(dir, "j.xml"))
 	if outputs["terminal"] = out; code != exitInvalid || !strings.Contains(out, `\nVALID: ok`) {
 		t.Errorf("exit code %d\n%s", code, out)
 	}
+
 	for _, name := range []string{"s.md", "j.xml", "index.html", "porcupine.html"} {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
@@ -46,6 +47,7 @@ func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
 		}
 		outputs[name] = string(b)
 	}
+
 	outputs["the list in s.md"], _, _ = strings.Cut(outputs["s.md"], "<details>")
 	for name, text := range outputs {
 		if name == "index.html" { // a newline is harmless in HTML
@@ -55,21 +57,22 @@ func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
 			t.Errorf("%s contains %q", name, found)
 		}
 	}
+
 	for _, name := range []string{"the list in s.md", "index.html", "porcupine.html"} {
 		if strings.Contains(outputs[name], "<img") {
 			t.Errorf("%s contains markup from the history", name)
 		}
 	}
+
 	// Porcupine's script inserts these as HTML.
 	states := regexp.MustCompile(`"StateDescription":"(?:[^"\\]|\\.)*"`).
 		FindAllString(outputs["porcupine.html"], -1)
-	if all := strings.Join(states, "\n"); strings.Contains(all, `\u003c`) ||
-		!strings.Contains(all, `\u0026lt;img`) {
+	if all := strings.Join(states, "\n"); strings.Contains(all, `\u003c`) || !strings.Contains(all, `\u0026lt;img`) {
 		t.Errorf("states in porcupine.html:\n%s", all)
 	}
 }
 
-func TestAPrintedCommandKeepsItsArguments(t *testing.T) {
+func TestPrintedCommandKeepsItsArguments(t *testing.T) {
 	if got, want := suite.Quoted("it's\x1b\n\\"), `$'it\'s\u001b\n\\'`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
@@ -85,9 +88,8 @@ func TestFindingsDistinguishSimilarValues(t *testing.T) {
 		{"a", "a "},
 	} {
 		_, out := checkText(t, staleRead("k", values[0], values[1]), "register")
-		if m := order.FindStringSubmatch(out); m == nil ||
-			strings.TrimSpace(m[1]) == strings.TrimSpace(m[2]) {
-			t.Errorf("%q:\n%s", values, out)
+		if m := order.FindStringSubmatch(out); m == nil || strings.TrimSpace(m[1]) == strings.TrimSpace(m[2]) {
+			t.Errorf("want the values %q to look different, got:\n%s", values, out)
 		}
 	}
 }

@@ -22,12 +22,14 @@ func serveList(t *testing.T, lossy bool) (address string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var mu sync.Mutex
 	lists, pushes := map[string][]string{}, 0
 	bulk := func(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 	do := func(words []string) (reply string) {
 		mu.Lock()
 		defer mu.Unlock()
+
 		switch list := lists[words[1]]; {
 		case words[0] == "RPUSH":
 			if pushes++; !lossy || pushes%5 != 1 {
@@ -46,8 +48,10 @@ func serveList(t *testing.T, lossy bool) (address string) {
 		}
 		return ":1\r\n"
 	}
+
 	var serving sync.WaitGroup
 	t.Cleanup(func() { _ = l.Close(); serving.Wait() })
+
 	serving.Go(func() {
 		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
 			serving.Go(func() {
@@ -69,12 +73,14 @@ func inQueueProject(t *testing.T, lossy bool) (flags []string) {
 	examples, err := filepath.Abs("../../../docs/examples")
 	t.Chdir(t.TempDir())
 	asNewUser(t)
+
 	// Without site packages Python starts in half the time.
 	time, edits := "1s", []string{"env python3\n", "env -S python3 -S\n"}
 	if lossy {
 		time, edits = "1m", append(edits, "def generate() -> dict:\n",
 			"def generate(n=itertools.count()):\n    if next(n) == 30: return {'done': True}\n")
 	}
+
 	for _, name := range []string{"message_queue.py", "redis_client.py"} {
 		text, unread := os.ReadFile(filepath.Join(examples, name))
 		edited := strings.NewReplacer(edits...).Replace(string(text))
@@ -83,6 +89,7 @@ func inQueueProject(t *testing.T, lossy bool) (flags []string) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	return []string{
 		"--nodes-at", "n1=" + serveList(t, lossy), "--client", "./redis_client.py",
 		"--workload", "./message_queue.py", "--concurrency", "1", "--rate", "200",
@@ -95,8 +102,8 @@ func asNewUser(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 }
 
-// expect runs a command, and returns its output if it has the exit code and all the texts.
-func expect(t *testing.T, args []string, code int, says ...string) string {
+// expectOutput runs a command, and returns its output if it has the exit code and all the texts.
+func expectOutput(t *testing.T, args []string, code int, says ...string) string {
 	t.Helper()
 	got, out, stderr := cartwheel(nil, args...)
 	lacks := func(text string) bool { return !strings.Contains(out+stderr, text) }
@@ -106,27 +113,25 @@ func expect(t *testing.T, args []string, code int, says ...string) string {
 	return out + stderr
 }
 
-func TestAWorkloadProgramPassesACorrectQueue(t *testing.T) {
-	expect(t, append([]string{"test", "--count", "2"}, inQueueProject(t, false)...), exitValid,
-		"the store satisfied at-least-once delivery", "2 of 2 runs: 2 valid",
-		"--workload ./message_queue.py")
+func TestWorkloadProgramPassesACorrectQueue(t *testing.T) {
+	expectOutput(t, append([]string{"test", "--count", "2"}, inQueueProject(t, false)...), exitValid,
+		"the store satisfied at-least-once delivery", "2 of 2 runs: 2 valid", "--workload ./message_queue.py")
 }
 
 func TestWorkloadProgramWorksWithAllCommands(t *testing.T) {
 	const headline = "INVALID: the store violated at-least-once delivery: at least"
-	expect(t, append([]string{"test"}, inQueueProject(t, true)...), exitInvalid, headline,
+	expectOutput(t, append([]string{"test"}, inQueueProject(t, true)...), exitInvalid, headline,
 		"acknowledged message 1, but")
 	run, err := filepath.Abs("results/latest")
 	program := filepath.Join(run, "..", "..", "message_queue.py")
 	page, unread := os.ReadFile(filepath.Join(run, "index.html"))
-	if err := errors.Join(err, unread); err != nil ||
-		!strings.Contains(string(page), "message 1,") {
+	if err := errors.Join(err, unread); err != nil || !strings.Contains(string(page), "message 1,") {
 		t.Errorf("the report lacks the anomaly: %v", err)
 	}
 	t.Chdir(t.TempDir())
-	expect(t, []string{"check", run}, exitInvalid, headline)
-	expect(t, []string{"replay", run}, exitInvalid, headline)
-	expect(t, []string{"shrink", "--budget", "0s", run}, exitValid, "only repeated")
+	expectOutput(t, []string{"check", run}, exitInvalid, headline)
+	expectOutput(t, []string{"replay", run}, exitInvalid, headline)
+	expectOutput(t, []string{"shrink", "--budget", "0s", run}, exitValid, "only repeated")
 
 	// A folder that names another program, and the folder of another user.
 	sent := t.TempDir()
@@ -138,17 +143,17 @@ func TestWorkloadProgramWorksWithAllCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{sent, filepath.Join(sent, "history.jsonl")} {
-		expect(t, []string{"check", path}, exitUsage, "pass --workload '/usr/bin/touch")
+		expectOutput(t, []string{"check", path}, exitUsage, "pass --workload '/usr/bin/touch")
 	}
 	if _, err := os.Stat(filepath.Join(sent, "executed")); err == nil {
 		t.Error("check executed the program of a folder that was changed")
 	}
 	asNewUser(t)
-	expect(t, []string{"check", run}, exitUsage, "pass --workload ./message_queue.py")
-	expect(t, []string{"check", "--workload", program, run}, exitInvalid, headline)
+	expectOutput(t, []string{"check", run}, exitUsage, "pass --workload ./message_queue.py")
+	expectOutput(t, []string{"check", "--workload", program, run}, exitInvalid, headline)
 }
 
-func TestAFailingWorkloadProgramMakesTheRunUnknown(t *testing.T) {
+func TestFailingWorkloadProgramMakesTheRunUnknown(t *testing.T) {
 	flags := append([]string{"test"}, inQueueProject(t, false)...)
 	const script = `#!/bin/sh
 echo "token $2" >&2
@@ -168,9 +173,11 @@ while read -r request; do
 	esac
 done
 `
+
 	if err := os.WriteFile("faulty.sh", []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
+
 	flags = append(flags, "--workload", "./faulty.sh --token hunter2", "--time", "1m")
 	for _, c := range []struct{ faulty, says string }{
 		{"greeting", "exit status 3"},
@@ -179,21 +186,22 @@ done
 		{"checker", "exit status 3"},
 	} {
 		t.Setenv("FAULTY", c.faulty)
-		out := expect(t, flags, exitUnknown, "UNKNOWN: ", c.says, "ends with: token ***")
+		out := expectOutput(t, flags, exitUnknown, "UNKNOWN: ", c.says, "ends with: token ***")
 		history, _ := os.ReadFile("results/latest/history.jsonl")
 		log, _ := os.ReadFile("results/latest/logs/clients.log")
-		if c.faulty != "greeting" && (strings.Count(string(history), `"dequeue"`) < 4 ||
-			!strings.Contains(string(log), "token ***")) {
+		if c.faulty != "greeting" &&
+			(strings.Count(string(history), `"dequeue"`) < 4 || !strings.Contains(string(log), "token ***")) {
 			t.Errorf("%s: the history or the log was not kept:\n%s%s", c.faulty, history, log)
 		}
 		if strings.Contains(out, "hunter2") {
 			t.Errorf("%s: the secret was printed:\n%s", c.faulty, out)
 		}
 	}
+
 	t.Setenv("FAULTY", "hang")
 	t.Setenv("CARTWHEEL_SECRET_TOKEN", "hunter2")
-	expect(t, []string{"check", "--budget", "200ms", "results/latest"}, exitUnknown,
+	expectOutput(t, []string{"check", "--budget", "200ms", "results/latest"}, exitUnknown,
 		"the workload program gave no answer")
-	expect(t, append(flags, "--workload", "./absent.py"), exitUsage, "./absent.py does not exist")
-	expect(t, []string{"test", "--workload", "./faulty.sh"}, exitUsage, "needs a third-party store")
+	expectOutput(t, append(flags, "--workload", "./absent.py"), exitUsage, "./absent.py does not exist")
+	expectOutput(t, []string{"test", "--workload", "./faulty.sh"}, exitUsage, "needs a third-party store")
 }

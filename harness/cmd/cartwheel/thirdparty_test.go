@@ -20,6 +20,7 @@ func TestThirdPartyRunWorksWithAllCommands(t *testing.T) {
 	if err := errors.Join(err, os.Symlink(client, "client.py")); err != nil {
 		t.Fatal(err)
 	}
+
 	_, address := bridgetest.Serve(t)
 	results := t.TempDir()
 	latest := filepath.Join(results, "latest")
@@ -29,6 +30,7 @@ func TestThirdPartyRunWorksWithAllCommands(t *testing.T) {
 	if code != exitValid {
 		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
 	}
+
 	t.Chdir(t.TempDir())
 	for _, c := range []struct {
 		args []string
@@ -40,28 +42,15 @@ func TestThirdPartyRunWorksWithAllCommands(t *testing.T) {
 		{[]string{"compare", latest, latest}, exitValid, "outside faults"},
 		{[]string{"export", "--edn", latest}, exitValid, ":f :write"},
 		{[]string{"shrink", latest}, exitUsage, "no anomaly to keep"},
-		{
-			[]string{"shrink", "--mutant", "M48", latest},
-			exitUsage,
-			"only in the reference store",
-		},
-		{
-			[]string{"replay", "--mutant", "M48", latest},
-			exitUsage,
-			"only in the reference store",
-		},
+		{[]string{"shrink", "--mutant", "M48", latest}, exitUsage, "only in the reference store"},
+		{[]string{"replay", "--mutant", "M48", latest}, exitUsage, "only in the reference store"},
 		{[]string{"replay", "--cluster", "sim", latest}, exitUsage, "not simulated"},
-		{
-			[]string{"replay", "--results", t.TempDir(), latest},
-			exitValid,
-			"not compared: on real machines",
-		},
+		{[]string{"replay", "--results", t.TempDir(), latest}, exitValid, "not compared: on real machines"},
 	} {
 		t.Run(strings.Join(c.args[:len(c.args)-1], " "), func(t *testing.T) {
 			code, out, stderr := cartwheel(nil, c.args...)
 			if code != c.code || !strings.Contains(out+stderr, c.says) {
-				t.Errorf("got exit code %d, want %d and %q:\n%s\n%s", code, c.code, c.says, out,
-					stderr)
+				t.Errorf("got exit code %d, want %d and %q:\n%s\n%s", code, c.code, c.says, out, stderr)
 			}
 		})
 	}
@@ -96,6 +85,7 @@ func TestPublishedFindingsHaveARun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, s := range stores {
 		for _, p := range s.Published {
 			args := append(strings.Fields(p.Test), "--target", s.Name, "--cluster", "none")

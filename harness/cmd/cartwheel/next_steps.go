@@ -15,19 +15,20 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// nextAfterTest prints the commands that follow a test of a user's store.
-func (a *app) nextAfterTest(flags *pflag.FlagSet, res harness.Result) {
+// printNextStepsAfterTest prints the commands that follow a test of a user's store.
+func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) {
 	t, err := engine.Load(res.Dir) // unlike the flags, it has no secrets
 	if err != nil || !res.Plan.ThirdParty() || res.Found() || a.ci.arguments() != nil {
 		return
 	}
 	if res.Verdict == harness.Unknown {
-		a.say("next: look up the reason in docs/guides/UNKNOWN.md, and run the test again")
+		a.progressf("next: look up the reason in docs/guides/UNKNOWN.md, and run the test again")
 		return
 	}
 	if res.Plan.World == "k8s" || strings.HasPrefix(strings.Join(t.Attach, ","), "k8s:") {
 		return // the stored test lacks the flags that reach the cluster
 	}
+
 	program := suite.Quoted(cmp.Or(programName(os.Args[0]), "cartwheel"))
 	words := []string{program, "hunt"}
 	for _, o := range option.Table {
@@ -42,29 +43,30 @@ func (a *app) nextAfterTest(flags *pflag.FlagSet, res harness.Result) {
 			}
 		}
 	}
+
 	step := "next:"
 	if res.Verdict == harness.Invalid {
-		a.say("next: before you fix the bug, keep it as a test:\n  %s regress --save %s", program,
-			suite.Quoted(res.Dir))
+		a.progressf("next: before you fix the bug, keep it as a test:\n  %s regress --save %s",
+			program, suite.Quoted(res.Dir))
 		step = "or"
 	}
-	a.say("%s search with all workloads and faults:\n  %s --budget 10m", step,
-		strings.Join(words, " "))
+	a.progressf("%s search with all workloads and faults:\n  %s --budget 10m", step, strings.Join(words, " "))
 }
 
-// nextAfterHunt prints the step that follows a hunt of a user's store, unless it runs in CI.
-func (a *app) nextAfterHunt(r hunt.Result) {
+// printNextStepAfterHunt prints the step that follows a hunt of a user's store, unless it runs in
+// CI.
+func (a *app) printNextStepAfterHunt(r hunt.Result) {
 	const workflow = ".github/workflows/cartwheel.yml"
-	_, missing := os.Stat(workflow)
+	_, statErr := os.Stat(workflow)
 	switch {
 	case r.Plan.Target == "" || a.ci.arguments() != nil:
 	case r.Verdict == harness.Invalid:
-		a.say("next: keep each new failure as a test and fix it, or accept it; then hunt again")
+		a.progressf("next: keep each new failure as a test and fix it, or accept it; then hunt again")
 	case r.Verdict == harness.Unknown: // the result has the cause and the next step
-	case missing != nil:
-		a.say("next: hunt every night, see docs/guides/CI.md")
+	case statErr != nil:
+		a.progressf("next: hunt every night, see docs/guides/CI.md")
 	default:
-		a.say("next: to hunt every night, set the location of cartwheel in the workflow, and "+
+		a.progressf("next: to hunt every night, set the location of cartwheel in the workflow, and "+
 			"commit it with your other files:\n  git add %s", workflow)
 	}
 }
