@@ -45,11 +45,10 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		cancel() // Serve then only does its setup and returns
 		return shaper.Serve(ended, slog.New(slog.DiscardHandler))
 	case len(args) == 1 && args[0] == "control":
-		return control(ctx, in, out)
+		return forwardControlRequests(ctx, in, out)
 	case (len(args) == 1 || len(args) == 2) && args[0] == "clock":
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // must outlive the harness's connection
-		return vdso.Serve(ctx, strings.Join(args[1:], ""), []string{"/proc/self/exe", "witness"},
-			in, out)
+		return vdso.Serve(ctx, strings.Join(args[1:], ""), []string{"/proc/self/exe", "witness"}, in, out)
 	case len(args) == 1 && args[0] == "trace":
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // it must live to remove its breakpoints
 		return tracer.Serve(ctx, in, out)
@@ -62,9 +61,9 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace")
 }
 
-// control sends requests to the server until standard input ends. Each request and each reply is a
-// line of JSON. If a request fails, its reply has the error.
-func control(ctx context.Context, in io.Reader, out io.Writer) error {
+// forwardControlRequests sends requests to the server until standard input ends. Each request and
+// each reply is a line of JSON. If a request fails, its reply has the error.
+func forwardControlRequests(ctx context.Context, in io.Reader, out io.Writer) error {
 	requests, replies := json.NewDecoder(in), json.NewEncoder(out)
 	for {
 		var q shaper.Request
