@@ -34,30 +34,33 @@ func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err erro
 			return nil, fmt.Errorf("%w: --corpus %q: %w", program.ErrUsage, o.Corpus, err)
 		}
 	}
+
 	err = program.WithCheckout(ctx, func(c *program.Checkout) (err error) {
 		s.Say("building this command with counters in the store")
 		s.Counters = c.Dir
 		if s.Program, err = c.Build(ctx, reach.BuildFlags(program.Package)...); err != nil {
 			return err
 		}
+
 		var reached reach.Map
-		var unread error
-		r, err = s.run(ctx, corpus.Seeds(s.First, s.Seeds, suite.Mutate), func(o seeds.Outcome) {
-			if unread != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // no profile
+		var readErr error
+		r, err = s.runSeeds(ctx, corpus.Seeds(s.First, s.Seeds, suite.Mutate), func(o seeds.Outcome) {
+			if readErr != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // no profile
 				return
 			}
 			profiles, err := reach.Take(ctx, s.Counters, o.Seed)
-			if reached.Add(o.Seed, s.repeat(o.Seed), profiles) {
+			if reached.Add(o.Seed, s.repeatCommand(o.Seed), profiles) {
 				corpus.Keep(o.Seed)
 			}
-			unread = err
+			readErr = err
 		})
+
 		if err := reached.Write(o.Dir); err != nil {
 			return err
 		}
-		s.Print("\n%s\nwhat no run reached: grep never %s", reached.Table(),
-			filepath.Join(o.Dir, "lines.txt"))
-		if err = errors.Join(err, unread); err != nil || !o.UnitTests {
+
+		s.Print("\n%s\nwhat no run reached: grep never %s", reached.Table(), filepath.Join(o.Dir, "lines.txt"))
+		if err = errors.Join(err, readErr); err != nil || !o.UnitTests {
 			return err
 		}
 		return s.compareUnitTests(ctx, c, &reached, filepath.Join(o.Dir, "rest.txt"))
@@ -66,9 +69,7 @@ func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err erro
 }
 
 // compareUnitTests lists in a file the statements that only unit tests reach.
-func (s Search) compareUnitTests(ctx context.Context, c *program.Checkout, reached *reach.Map,
-	file string,
-) error {
+func (s Search) compareUnitTests(ctx context.Context, c *program.Checkout, reached *reach.Map, file string) error {
 	s.Say("running the store's unit tests with counters")
 	profiles, err := reach.UnitTests(ctx, c.Root, c.Dir)
 	if err != nil {

@@ -31,7 +31,7 @@ type Hunt struct {
 func (h Hunt) Plan() hunt.Plan {
 	return hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Flags: h.Flags,
-		Least: h.rules().Least,
+		Least: h.verdictRules().Least,
 	}
 }
 
@@ -45,13 +45,14 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if h.Program, p.Build, err = BuildOf(h.Program); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
+
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, p.Plan.Name(p.Build)))
 	err = h.Resume(&p, func(claim *hunt.Claim) error {
 		h.Announce(p.Plan.Share(p.Number))
 		shrinking := h.Search
 		shrinking.ShrinkIn, shrinking.Limit = claim.Scratch, shrinkLimit*h.Limit
 		return hunt.Play(ctx, &p, hunt.Options{
-			Play: h.pool, Shrink: shrinking.pool, Repeat: h.repeat, Save: claim.Save, Say: h.Say,
+			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save, Say: h.Say,
 		})
 	})
 	return p, err
@@ -65,12 +66,14 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, claim.Close()) }()
+
 	if filepath.Dir(filepath.Clean(h.Folder)) == filepath.Clean(h.Results) {
 		runner.PointLatest(filepath.Clean(h.Folder))
 		// With this link, latest/index.html opens the hunt's report, as it opens the report of a
 		// single test. The error is ignored, because the link may exist already.
 		_ = os.Symlink(report.HuntFile, filepath.Join(h.Folder, report.IndexFile))
 	}
+
 	image := p.Plan.Image
 	switch *p, err = claim.Resume(*p); {
 	case errors.Is(err, hunt.ErrDamaged):
@@ -81,8 +84,8 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 		h.Say("the hunt in %s has finished before, so nothing is run now", h.Folder)
 		return nil
 	case p.Tally.Seeds+p.Tally.Extra > 0:
-		h.Say("resuming after %s and %v, saved in %s", seedCount(p.Tally.Seeds),
-			p.Took.Round(time.Second), h.Folder)
+		h.Say("resuming after %s and %v, saved in %s",
+			formatSeedCount(p.Tally.Seeds), p.Took.Round(time.Second), h.Folder)
 		if image != p.Plan.Image {
 			h.Say("warning: the store's image has changed since then, so the verdict will cover runs " +
 				"of both images; to test only the new image, choose another --folder")
@@ -102,10 +105,12 @@ func BuildOf(binary string) (file, name string, err error) {
 			return "", "", err
 		}
 	}
+
 	f, err := os.Open(file)
 	if err != nil {
 		return "", "", err
 	}
+
 	sum := sha256.New()
 	_, err = io.Copy(sum, f)
 	name = fmt.Sprintf("%x, %s", sum.Sum(nil)[:6], build.Version())

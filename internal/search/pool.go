@@ -29,23 +29,24 @@ func (s *Search) WithBuild(ctx context.Context, do func() error) error {
 	})
 }
 
-// pool runs seeds in worker processes.
-func (s Search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.Outcome) bool,
-) error {
+// runInWorkers runs seeds in worker processes.
+func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done func(seeds.Outcome) bool) error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)
 	}
-	o := seeds.Options{Seeds: of, Workers: s.Workers, Limit: s.Limit, Procs: secondProcs}
+
+	o := seeds.Options{Seeds: order, Workers: s.Workers, Limit: s.Limit, Procs: secondProcs}
 	if s.Ties || s.ShrinkIn != "" {
 		// Run no seed twice, because the two runs could not be compared: a run with --ties is not
 		// deterministic, and a worker that shrinks reports no hash.
 		o.Recheck = -1
 	}
+
 	o.Command = func() *exec.Cmd {
-		cmd := exec.Command(cmp.Or(s.Program, self), slices.Concat(
-			[]string{"sim", "--worker", "--counters=" + s.Counters, "--shrink-in=" + s.ShrinkIn},
-			s.Flags, s.Bug.BuiltFlags())...)
+		cmd := exec.Command(cmp.Or(s.Program, self),
+			slices.Concat([]string{"sim", "--worker", "--counters=" + s.Counters, "--shrink-in=" + s.ShrinkIn},
+				s.Flags, s.Bug.BuiltFlags())...)
 		cmd.Args[0] = self
 		cmd.Env = append(s.WorkerEnv(), os.Environ()...) // variables that are set already win
 		// Without GOCOVERDIR, a binary with coverage counters prints a warning, which would come
@@ -55,10 +56,10 @@ func (s Search) pool(ctx context.Context, of iter.Seq[uint64], done func(seeds.O
 		}
 		return cmd
 	}
+
 	o.Done = func(o seeds.Outcome) bool {
 		if s.Verbose && s.ShrinkIn == "" {
-			s.Say("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond),
-				s.repeat(o.Seed))
+			s.Say("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond), s.repeatCommand(o.Seed))
 		}
 		return done(o)
 	}

@@ -47,7 +47,7 @@ type Regression struct {
 	repro.Case
 }
 
-func (r Regress) run(ctx context.Context, c repro.Case) (harness.Result, error) {
+func (r Regress) replayCase(ctx context.Context, c repro.Case) (harness.Result, error) {
 	res, err := suite.ReplayCase(ctx, c.Encode(), r.Replaying)
 	if res.Dir != "" {
 		r.Say("  %s in %v: %s", story.Count(len(c.Faults), "fault", "faults"), c.Test.Time, res.Word())
@@ -65,13 +65,13 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return "", engine.Invalidf("%w", err)
 	}
-	defer relist(r.Results)()
+	defer indexRestorer(r.Results)()
 
 	c.AtLeast = r.AtLeast
 	needsThisTest := c.AtLeast > 1 || failure.IsDegradation(c.Failure) // sizes depend on the test
 	if !c.Irreducible() && r.Count == 0 && !needsThisTest {
 		r.Say("removing the workloads and faults that %s does not need", c.Failure)
-		m := repro.Minimizer{Run: r.run, Budget: saveBudget, Coarse: true, Note: r.Say}
+		m := repro.Minimizer{Run: r.replayCase, Budget: saveBudget, Coarse: true, Note: r.Say}
 		// After an error the case stays as it is, and the replays below report the problem.
 		if best, err := m.Minimize(ctx, c, stored); err == nil {
 			repro.Discard(best.Result)
@@ -79,13 +79,13 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 		}
 	}
 	r.Say("replaying %s in the working tree, to measure how often it fails", c.Failure)
-	found, err := repro.Runner(r.run).Reproduce(ctx, c, saveShown, cmp.Or(r.Count, saveTries))
+	found, err := repro.Runner(r.replayCase).Reproduce(ctx, c, saveShown, cmp.Or(r.Count, saveTries))
 	if err != nil && found.Case.Shown == 0 {
 		return harness.Unknown, err
 	}
-	file, unsaved := create(folder, found.Case.FoundBy(found.Result))
-	if unsaved != nil {
-		return "", errors.Join(err, unsaved)
+	file, saveErr := writeCaseFile(folder, found.Case.FoundBy(found.Result))
+	if saveErr != nil {
+		return "", errors.Join(err, saveErr)
 	}
 	r.Print("saved %s: it %s", file, found)
 	if found.Case.Shown == 0 {
@@ -121,7 +121,7 @@ func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Resu
 	if err != nil {
 		return c, res, err
 	}
-	names := r.known(t).Names()
+	names := r.knownFailures(t).Names()
 	if failure.Parse(anomaly).Symptom != "" { // a whole name, and not only a symptom
 		names = []string{anomaly}
 	}
@@ -129,10 +129,10 @@ func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Resu
 	return c.Portable(), res, err
 }
 
-// known returns the known failures of a test's store. As in a hunt, they come from the store's
-// target file and from the user's list. An error in the target file is ignored here, because the
-// runs will report that error.
-func (r Regress) known(t engine.Test) (all failure.Known) {
+// knownFailures returns the known failures of a test's store. As in a hunt, they come from the
+// store's target file and from the user's list. An error in the target file is ignored here,
+// because the runs will report that error.
+func (r Regress) knownFailures(t engine.Test) (all failure.Known) {
 	if store, err := target.Named(t.Target); err == nil && store.Known != nil {
 		settings := target.Defaults(store.Settings)
 		for _, setting := range t.Settings {
@@ -145,8 +145,8 @@ func (r Regress) known(t engine.Test) (all failure.Known) {
 	return all
 }
 
-// create writes a case into a new file that is named after its failure.
-func create(folder string, c repro.Case) (string, error) {
+// writeCaseFile writes a case into a new file that is named after its failure.
+func writeCaseFile(folder string, c repro.Case) (string, error) {
 	base := filepath.Join(folder, failure.FileName(c.Failure))
 	for n, file := 2, base+".json"; ; n++ {
 		f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
@@ -164,13 +164,14 @@ func create(folder string, c repro.Case) (string, error) {
 // ReadRegressions reads the tests in files and folders. A folder without a test is an error.
 func ReadRegressions(paths []string) (tests []Regression, err error) {
 	for _, path := range paths {
-		files, err := testFiles(path)
+		files, err := regressionFiles(path)
 		if err != nil {
 			return nil, engine.Invalidf("%w", err)
 		}
 		if len(files) == 0 {
 			return nil, engine.Invalidf("%s has no regression test: --save writes one", path)
 		}
+
 		for _, file := range files {
 			data, err := os.ReadFile(file)
 			if err != nil {
@@ -189,9 +190,9 @@ func ReadRegressions(paths []string) (tests []Regression, err error) {
 	return tests, nil
 }
 
-// testFiles returns path itself if path is a file. For a folder, testFiles returns all JSON files
-// below the folder, skipping hidden files and hidden folders.
-func testFiles(path string) (files []string, err error) {
+// regressionFiles returns path itself if path is a file. For a folder, regressionFiles returns all
+// JSON files below the folder, skipping hidden files and hidden folders.
+func regressionFiles(path string) (files []string, err error) {
 	if info, err := os.Stat(path); err != nil || !info.IsDir() {
 		return []string{path}, err
 	}
@@ -207,7 +208,8 @@ func testFiles(path string) (files []string, err error) {
 
 // Run runs the tests against the working tree. A test that cannot run does not stop the others.
 func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Verdict, errs error) {
-	defer relist(r.Results)()
+	defer indexRestorer(r.Results)()
+
 	words := map[harness.Verdict]string{harness.Valid: "FIXED", harness.Invalid: "BACK"}
 	worst = harness.Valid
 	for _, t := range tests {
@@ -216,17 +218,20 @@ func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Ver
 		if t.NeedsOwnCrash() {
 			r.Say("  its faults have no kill, so the test relies on a node that crashes by itself")
 		}
-		v, err := repro.Runner(r.run).Verify(ctx, t.Case, runs, r.known(t.Test))
+
+		v, err := repro.Runner(r.replayCase).Verify(ctx, t.Case, runs, r.knownFailures(t.Test))
 		if errors.Is(err, repro.ErrInconclusive) {
 			v.Why = err.Error()
 		} else if err != nil {
 			errs = errors.Join(errs, fmt.Errorf("%s: %w", t.File, err))
 		}
+
 		worst = harness.Worst(worst, v.Verdict)
 		r.Print("%s: %s: %s", cmp.Or(words[v.Verdict], "UNKNOWN"), t.Failure, v.Why)
 		if v.Dir != "" {
 			r.Print("  report: %s", filepath.Join(v.Dir, report.IndexFile))
 		}
+
 		for _, o := range v.Others {
 			if o.Known {
 				r.Print("  also seen: %s, known", o.Name)
@@ -241,10 +246,10 @@ func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Ver
 	return worst, errs
 }
 
-// relist returns a function to call after runs have been added to the results folder and removed
-// from it. That function rewrites the folder's list of runs. If the link "latest" leads to a
-// removed run, the function restores the link's earlier target, or else removes the link.
-func relist(results string) func() {
+// indexRestorer returns a function to call after runs have been added to the results folder and
+// removed from it. That function rewrites the folder's list of runs. If the link "latest" leads to
+// a removed run, the function restores the link's earlier target, or else removes the link.
+func indexRestorer(results string) func() {
 	latest := filepath.Join(results, "latest")
 	before, _ := filepath.EvalSymlinks(latest)
 	return func() {

@@ -91,9 +91,9 @@ func LimitFor(k suite.Knobs, usual time.Duration) time.Duration {
 	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
 }
 
-// repeat returns the command line that repeats a seed. With --ties it repeats the load and the
-// faults, but not the order of events.
-func (s Search) repeat(seed uint64) string {
+// repeatCommand returns the command line that repeats a seed. With --ties it repeats the load and
+// the faults, but not the order of events.
+func (s Search) repeatCommand(seed uint64) string {
 	k := s.Test(seed)
 	k.Mutant, k.Overlay = s.Bug.Mutant, s.Bug.Overlay
 	return k.Command()
@@ -104,7 +104,7 @@ func (s Search) repeat(seed uint64) string {
 // chance.
 const LeastSeedsPerEvent = 5
 
-func (s Search) rules() hunt.Rules {
+func (s Search) verdictRules() hunt.Rules {
 	r := hunt.Rules{UnknownOK: s.UnknownOK}
 	if slices.Contains(s.Workloads, "all") {
 		r.Least = LeastSeedsPerEvent
@@ -114,17 +114,17 @@ func (s Search) rules() hunt.Rules {
 
 // Announce says which seeds are about to run.
 func (s Search) Announce(first uint64, count int) {
-	if s.Ties && !raceDetector() {
+	if s.Ties && !hasRaceDetector() {
 		s.Say("this build has no race detector, which sees most of what --ties can show: use make test-ties")
 	}
-	s.Say("%s from %d, %s under %s, %v each", seedCount(count), first,
-		strings.Join(s.Workloads, " and "), s.Knobs.Nemesis, s.Knobs.Time)
+	s.Say("%s from %d, %s under %s, %v each",
+		formatSeedCount(count), first, strings.Join(s.Workloads, " and "), s.Knobs.Nemesis, s.Knobs.Time)
 }
 
-func seedCount(n int) string { return story.Count(n, "seed", "seeds") }
+func formatSeedCount(n int) string { return story.Count(n, "seed", "seeds") }
 
-// raceDetector reports whether this program was built with the race detector.
-func raceDetector() bool {
+// hasRaceDetector reports whether this program was built with the race detector.
+func hasRaceDetector() bool {
 	info, ok := debug.ReadBuildInfo()
 	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }

@@ -42,11 +42,13 @@ func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
 	if s.Counters != "" {
 		err = errors.Join(err, reach.Save(s.Counters, j.Seed))
 	}
+
 	_, _ = sum.Write(lines.hash.Sum(nil))
 	r := seeds.Report{Sum: sum.Sum64(), Failed: res.Verdict == harness.Invalid || err != nil}
 	if err != nil {
 		r.Error = err.Error()
 	}
+
 	r.Data, err = json.Marshal(hunt.FindingOf(res, lines.n))
 	if err != nil {
 		r.Error = errors.Join(errors.New(r.Error), err).Error()
@@ -75,7 +77,7 @@ const (
 
 // shrinkSeed finds the smallest run of a failing seed.
 func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
-	small, err := s.smallest(ctx, j.Seed)
+	small, err := s.findSmallestRun(ctx, j.Seed)
 	if err == nil {
 		r.Data, err = json.Marshal(hunt.SmallestOf(small.Outcome))
 	}
@@ -85,20 +87,24 @@ func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
 	return r
 }
 
-func (s Search) smallest(ctx context.Context, seed uint64) (small suite.Shrunk, err error) {
+func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small suite.Shrunk, err error) {
 	k := s.Test(seed)
 	if k.Results, err = os.MkdirTemp(s.ShrinkIn, "seed-"); err != nil {
 		return small, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(k.Results)) }()
+
 	res, err := suite.Run(ctx, k, suite.Hooks{})
 	if err != nil {
 		return small, err
 	}
+
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
 	return suite.Shrink(ctx, suite.Shrinking{
-		Path: res.Dir, Results: k.Results, Budget: shrinkLimit * s.Limit,
+		Path:    res.Dir,
+		Results: k.Results,
+		Budget:  shrinkLimit * s.Limit,
 		Progress: func(p shrink.Progress) {
 			if p.Tries >= shrinkTries {
 				enough()
