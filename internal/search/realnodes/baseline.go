@@ -31,9 +31,9 @@ type baselineState struct {
 	// The commits that take the place of Good if it is lost, the best first.
 	Fallbacks []string `json:"fallbacks,omitempty"`
 	// The runs of some builds, by their IDs. Tonight's build may be tomorrow's baseline.
-	Runs map[string][]observation `json:"runs,omitempty"`
-	// The regressions and the undecided failures, by comparison.key.
-	Open map[string][]suspect `json:"open,omitempty"`
+	Runs map[string][]runObservation `json:"runs,omitempty"`
+	// The regressions and the undecided failures, by baselineComparison.key.
+	Open map[string][]suspectedRegression `json:"open,omitempty"`
 }
 
 // prepareBaseline builds the baseline, if the hunt has one, and adds it to the plan. A baseline
@@ -46,7 +46,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 	k := h.Knobs
 	k.Results = cmp.Or(h.Folder, h.Results) // which is no part of the build
 	prepare := func(old string) (err error) {
-		h.baseline, err = baseline.Prepare(ctx, old, k, h.sayOnce)
+		h.baseline, err = baseline.Prepare(ctx, old, k, h.printNoteOnce)
 		return err
 	}
 
@@ -81,27 +81,27 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 }
 
 // newComparison returns nil if the hunt has no baseline.
-func (h *Hunt) newComparison() *comparison {
+func (h *Hunt) newComparison() *baselineComparison {
 	if h.baseline == nil {
 		return nil
 	}
-	c := &comparison{identical: h.log.Part.Plan.Baseline.Identical, buildID: h.baseline.ID}
+	c := &baselineComparison{identical: h.log.Part.Plan.Baseline.Identical, buildID: h.baseline.ID}
 	if c.key = cmp.Or(h.baseline.ID, h.baseline.Name); h.Baseline == LastGood {
 		c.key = LastGood
 	}
 	return c
 }
 
-// trialStarts is the source of a short run that shows whether the baseline serves at all. If nodes
-// of the current build crash or hang, which hides other errors, that build gets the same run.
-type trialStarts struct{}
+// trialStartSource is the source of a short run that shows whether the baseline serves at all. If
+// nodes of the current build crash or hang, which hides other errors, that build gets the same run.
+type trialStartSource struct{}
 
-func (trialStarts) next(p *planner) (round, bool) {
+func (trialStartSource) next(p *planner) (round, bool) {
 	if p.comparison == nil || p.comparison.identical || p.failedFast() {
 		return round{}, false
 	}
 
-	r, done := p.withoutFaults(forTrialStart, largeTime), len(p.rounds(forTrialStart))
+	r, done := p.faultFreeRound(forTrialStart, largeTime), len(p.roundsFor(forTrialStart))
 	r.OnBaseline = done == 0
 	if slices.Contains(p.offer.Workloads, kv.Unique) { // the simplest, so it meets fewest bugs
 		r.Workload = kv.Unique
@@ -110,9 +110,9 @@ func (trialStarts) next(p *planner) (round, bool) {
 }
 
 // judgeForBaseline adds to an entry what its run means for the comparison.
-func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Instance, failures []failure.Failure) {
+func (p *planner) judgeForBaseline(e *logEntry, a *attempt, instances []failure.Instance, failures []failure.Failure) {
 	r := e.Round
-	e.Observed = observe(a, instances)
+	e.Observed = newRunObservation(a, instances)
 
 	if p.comparison.identical || r.OnBaseline && r.Purpose != forTrialStart && !e.Observed.Cut {
 		for _, c := range filter(a.Claims, harness.ClaimResult.Missed) {
@@ -120,31 +120,31 @@ func (p *planner) judgeForBaseline(e *entry, a *attempt, instances []failure.Ins
 		}
 	}
 	if r.OnBaseline {
-		if r.Purpose == forTrialStart && a.progress() == 0 {
+		if r.Purpose == forTrialStart && a.successfulWrites() == 0 {
 			e.Problem = "the baseline does not start or serve: " + strings.Join(a.Reasons, "; ")
 		}
 		return
 	}
 
 	for i, g := range e.failures() {
-		if p.isNew(g) {
-			e.Suspects = append(e.Suspects, suspect{
-				Group: g, Sighting: newSighting(failures[i].Instance),
+		if p.isNewFailure(g) {
+			e.Suspects = append(e.Suspects, suspectedRegression{
+				Group: g, Sighting: newObservedAnomaly(failures[i].Instance),
 				Run: repro.Run{Test: r.Test, Faults: r.Faults}, ClosestFault: failures[i].ClosestFault(),
 			})
 		}
 	}
-	if !refused(a.err) {
-		example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relative(a.Dir)}
+	if !isRefusal(a.err) {
+		example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)}
 		p.suspectDegradations(e, a.measurements, example)
 	}
 }
 
 // saveComparison adds an entry to the state.
-func (h *Hunt) saveComparison(s *baselineState, e entry) {
+func (h *Hunt) saveComparison(s *baselineState, e logEntry) {
 	c, b := h.planner.comparison, h.baseline
 
-	runs := map[string][]observation{}
+	runs := map[string][]runObservation{}
 	for _, id := range []string{b.ID, b.CurrentID, s.GoodID} {
 		runs[id] = s.Runs[id]
 	}
@@ -154,16 +154,16 @@ func (h *Hunt) saveComparison(s *baselineState, e entry) {
 		}
 		runs[id] = append(runs[id][max(0, len(runs[id])+1-recordedMax):], *e.Observed)
 	}
-	maps.DeleteFunc(runs, func(id string, all []observation) bool { return id == "" || all == nil })
+	maps.DeleteFunc(runs, func(id string, all []runObservation) bool { return id == "" || all == nil })
 	s.Runs = runs
 
-	var open []suspect
+	var open []suspectedRegression
 	for _, f := range c.suspects {
-		if listed := c.group(f).Comparison; f.staysOpen() && listed.Answer != "" && listed.SameAs == "" {
+		if listed := c.groupFor(f).Comparison; f.staysOpen() && listed.Answer != "" && listed.SameAs == "" {
 			open = append(open, *f)
 		}
 	}
-	s.Open = map[string][]suspect{LastGood: s.Open[LastGood]}
+	s.Open = map[string][]suspectedRegression{LastGood: s.Open[LastGood]}
 	s.Open[c.key] = open
 
 	if e.End {

@@ -17,55 +17,56 @@ import (
 
 func TestTrialDecidesFromReplays(t *testing.T) {
 	for _, c := range []struct {
-		trial
+		replayEvidence
 		want hunt.Answer
 	}{
-		{trial{nil, nil, 5, 0, violationScale}, hunt.Undecided},
-		{trial{nil, []int{1}, 5, 1, violationScale}, hunt.InBaseline},
-		{trial{[]int{4, 9}, []int{0, 0}, 5, 0, violationScale}, hunt.Undecided},
-		{trial{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 0, violationScale}, hunt.Regression},
-		{trial{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 3, violationScale}, hunt.Undecided},
-		{trial{[]int{900, 0, 0}, []int{0, 0, 0}, 5, 0, violationScale}, hunt.Undecided}, // one burst is one run
-		{trial{nil, []int{2}, 941, 2, violationScale}, hunt.Undecided},
-		{trial{[]int{3}, []int{2}, 941, 2, violationScale}, hunt.InBaseline},
-		{trial{[]int{800, 950, 700}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression},
-		{trial{[]int{80, 90, 70}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression}, // of a shorter test
-		{trial{[]int{80, 78, 81}, []int{8, 11, 7, 9, 10}, 80, 11, violationScale}, hunt.Regression},
-		{trial{[]int{80, 78, 81}, []int{40, 51, 37, 49, 30}, 80, 51, violationScale}, hunt.InBaseline},
-		{trial{[]int{150, 140, 160}, []int{0, 0, 0, 0, 0}, 150, 0, errorScale}, hunt.Regression},
-		{trial{[]int{150, 140, 160}, []int{11, 14, 9, 12, 10}, 150, 14, errorScale}, hunt.Regression},
-		{trial{[]int{12, 13, 12}, []int{8, 9, 8, 7}, 12, 9, errorScale}, hunt.InBaseline},
-		{trial{[]int{2, 1, 2}, []int{0, 0, 0, 0, 0}, 12, 0, errorScale}, hunt.Undecided},
+		{replayEvidence{nil, nil, 5, 0, violationScale}, hunt.Undecided},
+		{replayEvidence{nil, []int{1}, 5, 1, violationScale}, hunt.InBaseline},
+		{replayEvidence{[]int{4, 9}, []int{0, 0}, 5, 0, violationScale}, hunt.Undecided},
+		{replayEvidence{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 0, violationScale}, hunt.Regression},
+		{replayEvidence{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 3, violationScale}, hunt.Undecided},
+		{replayEvidence{[]int{900, 0, 0}, []int{0, 0, 0}, 5, 0, violationScale}, hunt.Undecided}, // one burst is one run
+		{replayEvidence{nil, []int{2}, 941, 2, violationScale}, hunt.Undecided},
+		{replayEvidence{[]int{3}, []int{2}, 941, 2, violationScale}, hunt.InBaseline},
+		{replayEvidence{[]int{800, 950, 700}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression},
+		{replayEvidence{[]int{80, 90, 70}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression}, // of a shorter test
+		{replayEvidence{[]int{80, 78, 81}, []int{8, 11, 7, 9, 10}, 80, 11, violationScale}, hunt.Regression},
+		{replayEvidence{[]int{80, 78, 81}, []int{40, 51, 37, 49, 30}, 80, 51, violationScale}, hunt.InBaseline},
+		{replayEvidence{[]int{150, 140, 160}, []int{0, 0, 0, 0, 0}, 150, 0, errorScale}, hunt.Regression},
+		{replayEvidence{[]int{150, 140, 160}, []int{11, 14, 9, 12, 10}, 150, 14, errorScale}, hunt.Regression},
+		{replayEvidence{[]int{12, 13, 12}, []int{8, 9, 8, 7}, 12, 9, errorScale}, hunt.InBaseline},
+		{replayEvidence{[]int{2, 1, 2}, []int{0, 0, 0, 0, 0}, 12, 0, errorScale}, hunt.Undecided},
 	} {
 		if got := c.decide(0); got.Answer != c.want {
-			t.Errorf("%+v: got %+v, want %s", c.trial, got, c.want)
+			t.Errorf("%+v: got %+v, want %s", c.replayEvidence, got, c.want)
 		}
 	}
 }
 
-func TestABaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
-	s := &suspect{Sighting: sighting{Check: "set recency"}, Operations: map[string]int{"t": 100}}
+func TestBaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
+	s := &suspectedRegression{Sighting: observedAnomaly{Check: "set recency"}, Operations: map[string]int{"t": 100}}
 	s.Group.Name = "a under kill"
 	s.Run.Faults = []harness.Fault{{Kind: "kill", Point: &harness.Point{Function: "kv::flush"}}}
 	s.tests = []*replayTest{{id: "t"}}
 	checks, kinds := []string{"set recency"}, []string{"kill"}
-	c := comparison{baseline: []observation{
+	c := baselineComparison{baseline: []runObservation{
 		{Test: "t", Checks: checks, Kinds: kinds, Operations: 90},
 		{Test: "t", Checks: checks, Kinds: kinds, Operations: 9},
 		{Test: "t", Checks: checks, Operations: 90},
 		{Test: "t", Kinds: kinds, Operations: 90},
 		{Test: "t", Checks: checks, Kinds: kinds, Operations: 90, MissedPoint: "kv::flush"},
 	}}
-	if o := observe(ended(round{}, harness.Unknown), nil); len(o.Checks) > 0 {
+
+	if o := newRunObservation(endedAttempt(round{}, harness.Unknown), nil); len(o.Checks) > 0 {
 		t.Errorf("an unknown run has checked %q", o.Checks)
 	}
-	if got := c.trial(s, "t").baseline; len(got) != 1 {
-		t.Errorf("got %v", got)
+	if got := c.evidenceFor(s, "t").baseline; len(got) != 1 {
+		t.Errorf("got %v, want one baseline run", got)
 	}
 }
 
-// against hunts a store in which some builds lose a write after each restart.
-func against(t *testing.T, old, stateFile string, faulty ...string) (hunt.Result, string) {
+// huntWithBaseline hunts a store in which some builds lose a write after each restart.
+func huntWithBaseline(t *testing.T, old, stateFile string, faulty ...string) (hunt.Result, string) {
 	s, h := newFakeStore(), &Hunt{Baseline: "build=" + old, StateFile: stateFile}
 	h.Workloads, h.Knobs.Time = []string{"unique"}, 8*time.Second
 	s.dropsIn = map[string]func(string) bool{}
@@ -75,7 +76,7 @@ func against(t *testing.T, old, stateFile string, faulty ...string) (hunt.Result
 	return s.hunt(t, h, "kill=one", 1)
 }
 
-func TestAHuntWithABaselineFailsOnlyForARegression(t *testing.T) {
+func TestHuntWithABaselineFailsOnlyForARegression(t *testing.T) {
 	for _, c := range []struct {
 		old     string
 		faulty  []string
@@ -89,7 +90,7 @@ func TestAHuntWithABaselineFailsOnlyForARegression(t *testing.T) {
 		{"broken", nil, harness.Unknown, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			r, out := against(t, c.old, "", c.faulty...)
+			r, out := huntWithBaseline(t, c.old, "", c.faulty...)
 			if got := append(r.Groups, hunt.Group{})[0].Comparison; r.Verdict != c.verdict || got.Answer != c.answer {
 				t.Errorf("%+v: got %s, %+v, %q\n%s", c, r.Verdict, got, r.Problems, out)
 			}
@@ -97,16 +98,17 @@ func TestAHuntWithABaselineFailsOnlyForARegression(t *testing.T) {
 	}
 }
 
-func TestARegressionStaysUntilItIsFixed(t *testing.T) {
+func TestRegressionStaysUntilItIsFixed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "state.json")
 		for night, c := range []struct {
 			faulty  string
 			replays int
 		}{{"new", 8}, {"new", 2}, {"", 5}, {"", 0}} {
-			r, out := against(t, "old", file, c.faulty)
+			r, out := huntWithBaseline(t, "old", file, c.faulty)
 			if (r.Verdict == harness.Valid) != (c.faulty == "") || strings.Count(out, ", replay of") != c.replays {
-				t.Errorf("night %d: %s\n%s", night, r.Verdict, out)
+				t.Errorf("night %d: got %s, want %d replays and a valid hunt only without the bug\n%s",
+					night, r.Verdict, c.replays, out)
 			}
 		}
 	})
@@ -121,19 +123,19 @@ func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
 		{harness.Unknown, harness.Valid, hunt.Regression},
 		{harness.Valid, harness.Valid, hunt.Undecided},
 	} {
-		h := judging(t, engine.Test{})
-		h.planner.comparison = new(comparison)
+		h := newHuntWithLog(t, engine.Test{})
+		h.planner.comparison = new(baselineComparison)
 
-		r := drawnUnder("none")
-		for ok := true; ok; r, ok = (replays{}).next(h.planner) {
-			a := ended(r, harness.Unknown)
+		r := searchRoundWith("none")
+		for ok := true; ok; r, ok = (replaySource{}).next(h.planner) {
+			a := endedAttempt(r, harness.Unknown)
 			if r.OnBaseline {
 				a.Verdict = c.baseline
 			} else if r.Purpose == forComparison {
 				a.Verdict = c.current
 			}
 			a.measurements, a.err = a.measureDegradations()
-			h.conclude(t.Context(), a)
+			h.finishAttempt(t.Context(), a)
 		}
 
 		if got := h.planner.comparison.suspects[0].answer(); got != c.want {
@@ -148,13 +150,13 @@ func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
 
 func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
 	lost := failure.Symptom{Checker: "earlier", Anomaly: harness.Anomaly{Kind: "lost-write"}}
-	s := &suspect{Sighting: newSighting(failure.Instance{Symptom: lost}), tests: []*replayTest{{}}}
-	c := comparison{baseline: []observation{
+	s := &suspectedRegression{Sighting: newObservedAnomaly(failure.Instance{Symptom: lost}), tests: []*replayTest{{}}}
+	c := baselineComparison{baseline: []runObservation{
 		{Checks: []string{anyCheck}},
-		{Sightings: []sighting{{Symptom: "lost-write", Workload: "unique", Size: 4}}},
+		{Sightings: []observedAnomaly{{Symptom: "lost-write", Workload: "unique", Size: 4}}},
 	}}
-	if got := c.trial(s, "").baseline; !slices.Equal(got, []int{0, 4}) {
-		t.Errorf("got %v", got)
+	if got := c.evidenceFor(s, "").baseline; !slices.Equal(got, []int{0, 4}) {
+		t.Errorf("got %v, want [0 4]", got)
 	}
 }
 

@@ -16,8 +16,8 @@ const (
 	// cleanUpTime is about how long a run that is cut off takes to heal and stop its nodes.
 	cleanUpTime = 15 * time.Second
 	// lastFault is about how much longer than the store's notice a fault takes.
-	lastFault    = 10 * time.Second
-	servingEvery = 20 * time.Millisecond
+	lastFault           = 10 * time.Second
+	servingPollInterval = 20 * time.Millisecond
 	// seedsMin is the number of seeds that a hunt runs however long its replays take.
 	seedsMin = 2
 	// usualSettle is the runner's limit for a store that states none.
@@ -43,24 +43,24 @@ func (p *planner) timeLeft() time.Duration {
 	return max(budget/2, min(budget, budget+budget/10-cleanUpTime)) - p.elapsed
 }
 
-// reserve returns the time that the search leaves for replays and shrinking.
-func (p *planner) reserve() time.Duration {
-	if _, due := (replays{}).next(p); due {
+// reservedTime returns the time that the search leaves for replays and shrinking.
+func (p *planner) reservedTime() time.Duration {
+	if _, due := (replaySource{}).next(p); due {
 		return p.part.Plan.Budget / 3
 	}
 	return p.shrinkingTime()
 }
 
-// loadLeft returns the time for the load of a round that begins now.
-func (p *planner) loadLeft(reserve time.Duration) time.Duration {
-	_, overhead := p.usualTimes()
+// loadTimeLeft returns the time for the load of a round that begins now.
+func (p *planner) loadTimeLeft(reserve time.Duration) time.Duration {
+	_, overhead := p.medianRunTimes()
 	return p.timeLeft() - reserve - overhead
 }
 
 // maySearch reports whether a further seed may begin, and has time for a useful load.
 func (p *planner) maySearch(reserve time.Duration) bool {
 	return p.hasSeed && !p.failedFast() &&
-		(p.lacksResult() || p.loadLeft(reserve) > shortestLoad+p.offer.Notice+lastFault)
+		(p.lacksResult() || p.loadTimeLeft(reserve) > shortestLoad+p.offer.Notice+lastFault)
 }
 
 // lacksResult reports whether no seed is running, and the seeds so far are too few for a verdict.
@@ -90,7 +90,7 @@ func (p *planner) replaysDisplacedSearch() bool {
 // mayCutOff reports whether a round that begins now ends with the budget. A round that decides
 // whether the hunt has a verdict at all does not.
 func (p *planner) mayCutOff(r round) bool {
-	if r.Limit != "" && r.Does(moving) { // only a whole repeat shows that the store can finish
+	if r.Limit != "" && r.Does(dataMovingEffects) { // only a whole repeat shows that the store can finish
 		return false
 	}
 	return r.usesSeed() && !p.lacksResult() || r.Purpose == forControl || r.Purpose == forComparison
@@ -100,7 +100,7 @@ func (p *planner) mayCutOff(r round) bool {
 // membership change would be overdue by then, cutting it off would make the hunt unknown. That
 // round runs on instead, until the change ends or misses its own limit, see [stuckChange].
 func (p *planner) timeLimit(r round) time.Duration {
-	mayBeStuck := r.usesSeed() && r.Does(harness.ChangesMembers) && p.overdue(r, p.timeLeft())
+	mayBeStuck := r.usesSeed() && r.Does(harness.ChangesMembers) && p.isOverdue(r, p.timeLeft())
 	if mayBeStuck || !p.mayCutOff(r) {
 		return forever
 	}
@@ -118,8 +118,8 @@ func (p *planner) usableOvertime() time.Duration {
 	return p.overtime
 }
 
-// usualTimes returns the median length of the seeds' runs, and the same without their loads.
-func (p *planner) usualTimes() (length, overhead time.Duration) {
+// medianRunTimes returns the median length of the seeds' runs, and the same without their loads.
+func (p *planner) medianRunTimes() (length, overhead time.Duration) {
 	var lengths, overheads []time.Duration
 	for _, e := range p.log {
 		if e.Finding != nil && !e.Extra && !e.Finding.Cut {
@@ -137,15 +137,15 @@ func median(all []time.Duration) time.Duration {
 	return slices.Sorted(slices.Values(all))[(len(all)-1)/2]
 }
 
-// faultsUntil returns the limit for the faults of a round that leaves time for its end. That is
+// faultDeadline returns the limit for the faults of a round that leaves time for its end. That is
 // more than the median time, because a round that is cut off has checked little.
-func (p *planner) faultsUntil(r round) time.Duration {
+func (p *planner) faultDeadline(r round) time.Duration {
 	left := p.timeLeft()
 	if p.replaysDisplacedSearch() {
 		left = max(left, p.part.Plan.Budget/2)
 	}
 
-	length, overhead := p.usualTimes()
+	length, overhead := p.medianRunTimes()
 	if length == 0 {
 		left -= left / 3
 	}
@@ -158,15 +158,15 @@ func (p *planner) faultsUntil(r round) time.Duration {
 	return r.FaultsUntil
 }
 
-// untilServing returns a context that ends with ctx, or after the budget as soon as all nodes
+// cancelOnceServing returns a context that ends with ctx, or after the budget as soon as all nodes
 // serve. A store that does not serve may hang, and only the run's own limits can tell. A run
 // that has missed such a limit is finished, even if a later restart makes its nodes serve.
-func untilServing(ctx, budget context.Context, seen *observer) (context.Context, func()) {
+func cancelOnceServing(ctx, budget context.Context, seen *historyObserver) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(budget, func() {
-		for (!seen.serving() || seen.unrecovered.Load()) && ctx.Err() == nil {
+		for (!seen.allNodesServe() || seen.unrecovered.Load()) && ctx.Err() == nil {
 			select {
-			case <-time.After(servingEvery):
+			case <-time.After(servingPollInterval):
 			case <-ctx.Done():
 			}
 		}
@@ -180,10 +180,10 @@ func (p *planner) loadTime(r round) time.Duration {
 	return cmp.Or(r.Time, 2*max(p.offer.Notice+noticeMore, p.offer.Traits[r.Workload].Rest))
 }
 
-// overdue reports whether a round that was cut off had been running for so long that the store may
-// hang. It then counts as unknown.
-func (p *planner) overdue(r round, took time.Duration) bool {
-	length, _ := p.usualTimes()
+// isOverdue reports whether a round that was cut off had been running for so long that the store
+// may hang. It then counts as unknown.
+func (p *planner) isOverdue(r round, took time.Duration) bool {
+	length, _ := p.medianRunTimes()
 	return took > 3*max(length, p.loadTime(r))
 }
 
@@ -196,8 +196,7 @@ func (h *Hunt) warnOfOverrun(first round) {
 	case h.Budget == 0:
 	case startup+load+settle > h.Budget:
 		h.Say("  the budget of %v may not hold: the first run is always finished, and may take %v "+
-			"to start (--startup), %v under load and %v to settle (--settle)", h.Budget, startup, load,
-			settle)
+			"to start (--startup), %v under load and %v to settle (--settle)", h.Budget, startup, load, settle)
 	case startup+settle > h.Budget/10:
 		h.Say("  a node that does not serve when the budget ends still gets %v to start (--startup) "+
 			"and %v to settle (--settle)", startup, settle)

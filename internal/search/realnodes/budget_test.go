@@ -13,19 +13,19 @@ import (
 
 func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 	for fails, want := range map[bool]int{false: 3, true: 2} {
-		o := offer(false)
+		o := testOffer(false)
 		o.Faults = []suite.FaultChoice{{Kind: engine.NoNemesis}}
-		p := plannerOf(o, engine.Test{}, 0, state{})
+		p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
 		p.part.Plan.Budget, p.part.Plan.Shrink = 36*time.Minute, 1
 		if fails {
-			p.learn(failedRun("a without faults"))
+			p.applyEntry(failedRun("a without faults"))
 		}
 		r, _ := p.next(0, nil)
 		if _, ok := p.next(time.Hour, []round{r}); ok {
 			t.Error("a round begins beside one that has outlasted the budget")
 		}
 		for r, _ = p.next(0, nil); r.usesSeed(); r, _ = p.next(p.elapsed, nil) {
-			p.pass(r, 10*time.Minute)
+			p.recordValidRound(r, 10*time.Minute)
 		}
 		if p.part.Tally.Seeds != want || fails && r.Time != 12*time.Minute {
 			t.Errorf("%d rounds, want %d; then %v of shrinking", p.part.Tally.Seeds, want, r.Time)
@@ -33,16 +33,16 @@ func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 	}
 }
 
-func TestARoundThatHangsIsNotExcusedByTheBudget(t *testing.T) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+func TestRoundThatHangsIsNotExcusedByTheBudget(t *testing.T) {
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	r := round{Purpose: forSearch, Test: engine.Test{Time: 6 * time.Second}}
-	p.pass(r, 3*time.Second)
-	if p.overdue(r, 20*time.Second) || !p.overdue(r, time.Minute) {
+	p.recordValidRound(r, 3*time.Second)
+	if p.isOverdue(r, 20*time.Second) || !p.isOverdue(r, time.Minute) {
 		t.Error("want only the second round to be overdue")
 	}
 }
 
-func TestTheBudgetDoesNotCutOffAMembershipChangeThatSeemsStuck(t *testing.T) {
+func TestBudgetDoesNotCutOffAMembershipChangeThatSeemsStuck(t *testing.T) {
 	for _, c := range []struct {
 		nemesis       string
 		elapsed, want time.Duration
@@ -51,9 +51,9 @@ func TestTheBudgetDoesNotCutOffAMembershipChangeThatSeemsStuck(t *testing.T) {
 		{"kill,membership=join", 9 * time.Minute, time.Minute},
 		{"kill", 5 * time.Minute, 5 * time.Minute},
 	} {
-		p := plannerOf(offer(true), engine.Test{}, 0, state{})
+		p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 		r := round{Purpose: forSearch, Test: engine.Test{Nemesis: c.nemesis, Time: 20 * time.Second}}
-		p.pass(r, time.Minute)
+		p.recordValidRound(r, time.Minute)
 		p.part.Plan.Budget, p.elapsed = 10*time.Minute, c.elapsed
 		if got := p.timeLimit(r); got != c.want {
 			t.Errorf("%s after %v: got the limit %v, want %v", c.nemesis, c.elapsed, got, c.want)
@@ -61,12 +61,12 @@ func TestTheBudgetDoesNotCutOffAMembershipChangeThatSeemsStuck(t *testing.T) {
 	}
 }
 
-func TestARunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
+func TestRunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		budget, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		var seen observer
-		running, stop := untilServing(t.Context(), budget, &seen)
+		var seen historyObserver
+		running, stop := cancelOnceServing(t.Context(), budget, &seen)
 		defer stop()
 		for i, line := range []string{
 			`"kind":"fail","node":"n2","error":"timeout"`, `"kind":"invoke","node":"n2"`,
@@ -81,13 +81,13 @@ func TestARunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
 	})
 }
 
-func TestARunInWhichANodeHasMissedItsStartupLimitIsFinished(t *testing.T) {
+func TestRunInWhichANodeHasMissedItsStartupLimitIsFinished(t *testing.T) {
 	for _, inTime := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			budget, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			var seen observer
-			running, stop := untilServing(t.Context(), budget, &seen)
+			var seen historyObserver
+			running, stop := cancelOnceServing(t.Context(), budget, &seen)
 			defer stop()
 			_, _ = fmt.Fprintf(&seen, `{"process":-1,"kind":"ok","action":"heal","evidence":{"probes":`+
 				`[{"when":"after","what":"n1 serves","want":true,"got":%t}]}}`+"\n", inTime)
@@ -100,16 +100,16 @@ func TestARunInWhichANodeHasMissedItsStartupLimitIsFinished(t *testing.T) {
 	}
 }
 
-func TestTheLastRoundLeavesTimeForASlowEnd(t *testing.T) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+func TestLastRoundLeavesTimeForASlowEnd(t *testing.T) {
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	p.part.Plan.Budget = 200 * time.Second
 	r := round{Purpose: forSearch, Test: engine.Test{Time: time.Minute}}
-	p.pass(r, 40*time.Second)
-	if got := p.faultsUntil(r); got != 30*time.Second {
+	p.recordValidRound(r, 40*time.Second)
+	if got := p.faultDeadline(r); got != 30*time.Second {
 		t.Errorf("faults begin for %v", got)
 	}
 	p.elapsed += 35 * time.Second
-	if got := p.faultsUntil(r); got != shortestLoad {
+	if got := p.faultDeadline(r); got != shortestLoad {
 		t.Errorf("in a round that barely fits, faults begin for %v", got)
 	}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	roomEvery   = 15 * time.Second // between changes of the number of clusters
-	clustersMax = 6
+	capacityPollInterval = 15 * time.Second // between changes of the number of clusters
+	clustersMax          = 6
 	// Another cluster starts if the idle processor time is this share of what a cluster uses, and
 	// this much memory is available. One is given up if the processors were seldom idle: clients
 	// keep their rate on a busy machine, so faults and recoveries get ever less of it.
@@ -23,30 +23,32 @@ const (
 	roomWait = 3
 )
 
-// A capacity decides how many clusters run at a time. It begins with one.
-type capacity struct {
-	more     int // than one
-	last     monitor.Machine
-	measured time.Time
-	wait     int  // see roomWait
-	busy     bool // at the last measurement, see idleHalf
+// A machineCapacity decides how many clusters run at a time. It begins with one.
+type machineCapacity struct {
+	extraClusters int // than one
+	last          monitor.Machine
+	measuredAt    time.Time
+	wait          int  // see roomWait
+	busy          bool // at the last measurement, see idleHalf
 	// Nodes have been starting since then. They mostly wait, so that time hides what they will use.
 	starting bool
 }
 
-// clusters returns the present number. It measures the machine when that is due.
-func (c *capacity) clusters() int {
-	if time.Since(c.measured) >= roomEvery {
-		c.measured = time.Now()
+// clusterLimit returns the present number. It measures the machine when that is due.
+func (c *machineCapacity) clusterLimit() int {
+	if time.Since(c.measuredAt) >= capacityPollInterval {
+		c.measuredAt = time.Now()
 		c.adjust(monitor.MeasureMachine(), min(runtime.GOMAXPROCS(0)+1, clustersMax))
 	}
-	return 1 + c.more
+	return 1 + c.extraClusters
 }
 
 // hasMemory reports whether another cluster fitted at the last measurement, if there was one.
-func (c *capacity) hasMemory() bool { return c.last.Total == 0 || c.last.Available >= memoryRoom }
+func (c *machineCapacity) hasMemory() bool {
+	return c.last.Total == 0 || c.last.Available >= memoryRoom
+}
 
-func (c *capacity) adjust(now monitor.Machine, most int) {
+func (c *machineCapacity) adjust(now monitor.Machine, most int) {
 	before, starting := c.last, c.starting
 	c.starting = false
 	c.last = now
@@ -54,18 +56,20 @@ func (c *capacity) adjust(now monitor.Machine, most int) {
 	if !known {
 		return
 	}
+
 	short := idle < idleShort || now.Available < memoryRoom/2
 	if short {
-		c.more = max(0, c.more-1)
+		c.extraClusters = max(0, c.extraClusters-1)
 	}
+
 	c.busy = short || idle < idleHalf
 	switch {
-	case idle < idleRoom*(1-idle)/float64(1+c.more) || now.Available < memoryRoom:
+	case idle < idleRoom*(1-idle)/float64(1+c.extraClusters) || now.Available < memoryRoom:
 		c.wait = roomWait
 	case starting:
 	case c.wait > 0:
 		c.wait--
 	default:
-		c.more = min(most-1, c.more+1)
+		c.extraClusters = min(most-1, c.extraClusters+1)
 	}
 }

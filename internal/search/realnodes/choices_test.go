@@ -16,7 +16,7 @@ import (
 
 // sampleStores returns the offers of some typical stores, by name.
 func sampleStores() map[string]suite.Offer {
-	raft := offer(true)
+	raft := testOffer(true)
 	raft.Faults, raft.Sizes, raft.Values, raft.ValueLimit = nil, nil, nil, 0
 	for _, kind := range nemesis.Kinds() {
 		choice := suite.FaultChoice{Kind: kind.Name}
@@ -25,14 +25,15 @@ func sampleStores() map[string]suite.Offer {
 		}
 		raft.Faults = append(raft.Faults, choice)
 	}
+
 	ring := raft
 	ring.Repairs, ring.Nodes, ring.Smallest, ring.Availability = true, 5, 3, "away=1"
 	ring.Notice, ring.Pace = 2*time.Second, harness.Pace{Notice: 2 * time.Second}
 	slow := ring
 	slow.Notice, slow.Pace = 20*time.Second, harness.Pace{Notice: 20 * time.Second}
 	slow.Smallest, slow.Values = 0, map[string][]string{"quorum": {"sloppy", "strict"}}
-	attached := offer(false)
-	attached.Faults, _ = split(attached.Faults, "pause", "kill", "partition")
+	attached := testOffer(false)
+	attached.Faults, _ = splitFaultChoices(attached.Faults, "pause", "kill", "partition")
 	attached.Sizes, attached.Values = nil, nil
 	return map[string]suite.Offer{"raft": raft, "ring": ring, "slow": slow, "attached": attached}
 }
@@ -40,11 +41,11 @@ func sampleStores() map[string]suite.Offer {
 func TestScriptOfTheFirstChoices(t *testing.T) {
 	datadriven.RunTest(t, "testdata/choices.txt", func(_ *testing.T, d *datadriven.TestData) string {
 		var out strings.Builder
-		p := plannerOf(sampleStores()[d.Cmd], engine.Test{}, 0, state{})
+		p := newTestPlanner(sampleStores()[d.Cmd], engine.Test{}, 0, persistentState{})
 		for range 30 {
 			r := p.passSeed()
-			fmt.Fprintf(&out, "%s, %s, %v: %s [%s]\n", r.Pattern, r.Form, r.Time,
-				r.describe(r.Workload), strings.Join(r.Settings, ","))
+			fmt.Fprintf(&out, "%s, %s, %v: %s [%s]\n",
+				r.Pattern, r.Form, r.Time, r.describe(r.Workload), strings.Join(r.Settings, ","))
 		}
 		return out.String()
 	})

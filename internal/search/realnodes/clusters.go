@@ -29,17 +29,17 @@ const (
 	worthOverlapping = 8 * time.Second
 )
 
-// A cluster is the nodes of consecutive rounds.
-type cluster struct {
+// A pooledCluster is the nodes of consecutive rounds.
+type pooledCluster struct {
 	suite.Rounds
-	name  string // that of its first run; empty for nodes that the hunt cannot replace
-	shape clusterShape
-	seeds []uint64    // of its rounds so far
-	runs  []repro.Run // the same, for replays
-	kinds []string    // of the faults that its nodes have had
-	bytes int
-	stuck time.Time // when the running round counts as stuck
-	seen  *observer // of the running round
+	name     string // that of its first run; empty for nodes that the hunt cannot replace
+	shape    clusterShape
+	seeds    []uint64    // of its rounds so far
+	runs     []repro.Run // the same, for replays
+	kinds    []string    // of the faults that its nodes have had
+	bytes    int
+	stuckAt  time.Time        // when the running round counts as stuck
+	observer *historyObserver // of the running round
 }
 
 // A clusterShape is what all rounds on one cluster have in common.
@@ -53,54 +53,57 @@ func (r round) clusterShape() clusterShape {
 	return clusterShape{r.Nodes, fmt.Sprint(r.Settings), r.UpgradeFrom, r.isPartOfSearch(), r.OnBaseline}
 }
 
-// suits reports whether a round may run on an idle cluster. The failure of a control run or a replay
-// must not be the effect of other faults than its own.
-func (c *cluster) suits(r round) bool {
+// canRun reports whether a round may run on an idle cluster. The failure of a control run or a
+// replay must not be the effect of other faults than its own.
+func (c *pooledCluster) canRun(r round) bool {
 	if c.shape != r.clusterShape() || r.NeedsNewCluster || r.Purpose == forStuckChange {
 		return false
 	}
 	return r.usesSeed() || containsAll(failure.Kinds(r.Faults), c.kinds)
 }
 
-// clusters keeps track of the clusters of a hunt, and decides how many may run.
-type clusters struct {
+// clusterPool keeps track of the clusters of a hunt, and decides how many may run.
+type clusterPool struct {
 	offer   suite.Offer
 	workers int // fixed number of clusters; 0: as many as the machine has room for
 
-	capacity   capacity
-	most       int // rounds at a time, since one has found the machine overloaded; 0: no limit
-	idle, busy []*cluster
+	capacity   machineCapacity
+	maxRounds  int // rounds at a time, since one has found the machine overloaded; 0: no limit
+	idle, busy []*pooledCluster
 	points     map[string]int // faults by crash point, in this hunt and earlier ones
 	kinds      []string       // of the faults of nodes that the hunt cannot replace
 }
 
 // limit returns how many clusters may be in use.
-func (all *clusters) limit() int {
+func (all *clusterPool) limit() int {
 	if all.workers > 0 {
 		return all.workers
 	}
-	return all.capacity.clusters()
+	return all.capacity.clusterLimit()
 }
 
-// room reports whether another round may start beside those that are running. A round mostly waits
-// once its load has ended, so one such round does not count.
-func (all *clusters) room(running int) bool {
+// hasRoom reports whether another round may start beside those that are running. A round mostly
+// waits once its load has ended, so one such round does not count.
+func (all *clusterPool) hasRoom(running int) bool {
 	if !all.offer.Own {
 		return false
 	}
-	onlyWaits := running == 1 && len(all.busy) == 1 && all.busy[0].seen.waiting.Load()
+
+	onlyWaits := running == 1 && len(all.busy) == 1 && all.busy[0].observer.waiting.Load()
 	if onlyWaits && all.workers == 0 && all.capacity.hasMemory() {
 		return true
 	}
-	if all.most > 0 && running >= all.most {
+	if all.maxRounds > 0 && running >= all.maxRounds {
 		return false
 	}
-	waits := func(c *cluster) bool {
-		return c.seen.loadEnded.Load() || time.Now().After(c.stuck)
+
+	waits := func(c *pooledCluster) bool {
+		return c.observer.loadEnded.Load() || time.Now().After(c.stuckAt)
 	}
-	if slices.ContainsFunc(all.busy, func(c *cluster) bool { return !c.seen.begun.Load() }) {
+	if slices.ContainsFunc(all.busy, func(c *pooledCluster) bool { return !c.observer.begun.Load() }) {
 		all.capacity.starting = true
 	}
+
 	limit := all.limit()
 	if slices.ContainsFunc(all.busy, waits) && all.workers == 0 && !all.capacity.busy {
 		running--
@@ -109,14 +112,13 @@ func (all *clusters) room(running int) bool {
 }
 
 // isLightReplay reports whether a round is a replay that leaves room on the machine for another.
-func (all *clusters) isLightReplay(r round) bool {
-	return r.Purpose == forComparison && !r.heavy() &&
-		(len(r.workloads()) == 1 || !all.capacity.busy)
+func (all *clusterPool) isLightReplay(r round) bool {
+	return r.Purpose == forComparison && !r.isHeavy() && (len(r.workloads()) == 1 || !all.capacity.busy)
 }
 
 // replaysAtOnce returns how many light replays may run at a time. A regression needs at least seven
 // replays, which mostly wait for nodes and faults, so even a small machine runs two.
-func (all *clusters) replaysAtOnce() int {
+func (all *clusterPool) replaysAtOnce() int {
 	if !all.offer.Own {
 		return 1
 	}
@@ -126,32 +128,34 @@ func (all *clusters) replaysAtOnce() int {
 	return 2
 }
 
-// take returns the oldest cluster that suits a round, or one that has not been started. The caller
-// must stop the surplus clusters, which are idle and no longer needed.
-func (all *clusters) take(r round, seen *observer) (c *cluster, surplus []*cluster) {
-	c = &cluster{shape: r.clusterShape()}
+// acquire returns the oldest cluster that suits a round, or one that has not been started. The
+// caller must stop the surplus clusters, which are idle and no longer needed.
+func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluster, surplus []*pooledCluster) {
+	c = &pooledCluster{shape: r.clusterShape()}
 	for _, f := range all.offer.Faults {
 		c.Nemeses = append(c.Nemeses, f.Kind)
 		if len(f.Names) > 0 {
 			c.Nemeses = append(c.Nemeses, f.Kind+"="+strings.Join(f.Names, "+"))
 		}
 	}
+
 	c.Points = maps.Clone(all.points)
 	c.kinds = slices.Clone(all.kinds)
-	slices.SortStableFunc(all.idle, func(a, b *cluster) int { return len(b.seeds) - len(a.seeds) })
-	suits := func(idle *cluster) bool { return idle.suits(r) }
+	slices.SortStableFunc(all.idle, func(a, b *pooledCluster) int { return len(b.seeds) - len(a.seeds) })
+	suits := func(idle *pooledCluster) bool { return idle.canRun(r) }
 	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
 		c = all.idle[i]
 		all.idle = slices.Delete(all.idle, i, i+1)
 	}
-	c.seen, c.stuck = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
+
+	c.observer, c.stuckAt = seen, time.Now().Add(max(r.Time, r.FaultsUntil)+stuckAfter)
 	all.busy = append(all.busy, c)
 	return c, all.removeSurplus(r)
 }
 
 // removeSurplus removes the idle clusters that are not worth keeping once a round has begun, and
 // returns them. A replay keeps only a cluster for the other build's replays.
-func (all *clusters) removeSurplus(r round) (surplus []*cluster) {
+func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
 	room := max(0, all.limit()-len(all.busy))
 	if r.Purpose == forComparison && all.workers == 0 && all.capacity.hasMemory() {
 		room = 1
@@ -159,7 +163,7 @@ func (all *clusters) removeSurplus(r round) (surplus []*cluster) {
 		room++
 	}
 
-	var kept []*cluster
+	var kept []*pooledCluster
 	for _, c := range all.idle {
 		isUseful := c.shape.forSearch
 		if r.Purpose == forComparison {
@@ -176,13 +180,13 @@ func (all *clusters) removeSurplus(r round) (surplus []*cluster) {
 	return surplus
 }
 
-// note adds a run to the cluster's past, while the run's folder still exists. If the run has
-// failed on nodes that a replay can start again, note saves that past in its folder.
-func (c *cluster) note(r round, res harness.Result, own bool) error {
+// recordRun adds a run to the cluster's past, while the run's folder still exists. If the run has
+// failed on nodes that a replay can start again, recordRun saves that past in its folder.
+func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
 	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
 	c.kinds = failure.Union(c.kinds, failure.Under(res))
 	if own {
-		setDefault(&c.name, relative(res.Dir))
+		setDefault(&c.name, relativeRunPath(res.Dir))
 	}
 
 	if !r.isPartOfSearch() { // a replay stands for itself
@@ -191,16 +195,16 @@ func (c *cluster) note(r round, res harness.Result, own bool) error {
 	if res.Verdict == harness.Invalid && own {
 		return repro.SaveEarlier(res.Dir, c.runs)
 	}
-	if run, unread := repro.RunOf(res); unread == nil {
+	if run, readErr := repro.RunOf(res); readErr == nil {
 		c.runs = append(c.runs, run)
 	}
 	return nil
 }
 
 // isReusableAfter reports whether nothing of a run can affect a later run on the same cluster.
-func (c *cluster) isReusableAfter(r round, res harness.Result) bool {
+func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 	passed := res.Verdict == harness.Valid || res.Thin
-	isHealthy := res.Trouble == "" && res.Stats.OK > 0 && c.seen.serving()
+	isHealthy := res.Trouble == "" && res.Stats.OK > 0 && c.observer.allNodesServe()
 
 	switch r.Purpose {
 	case forControl: // it is too short for some checks, which says nothing against its nodes
@@ -213,28 +217,28 @@ func (c *cluster) isReusableAfter(r round, res harness.Result) bool {
 	}
 
 	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
-		return f.Fault.Does(lasting)
+		return f.Fault.Does(lastingEffects)
 	})
 	return passed && !hadLastingFault && c.Reusable() && r.UpgradeFrom == "" &&
 		len(c.seeds) < clusterRounds && c.bytes < clusterBytes
 }
 
 // release takes back a cluster after a run. Unless keep is set, the caller has stopped it.
-func (all *clusters) release(c *cluster, res harness.Result, keep bool) {
+func (all *clusterPool) release(c *pooledCluster, res harness.Result, keep bool) {
 	if !all.offer.Own {
 		all.kinds = c.kinds
 	}
-	if c.seen.overloaded.Load() && all.workers == 0 { // that can keep an outage from counting
-		all.most = max(1, len(all.busy)-1)
+	if c.observer.overloaded.Load() && all.workers == 0 { // that can keep an outage from counting
+		all.maxRounds = max(1, len(all.busy)-1)
 	}
 	addCounts(all.points, hunt.RunFinding(res).Points.Calls)
-	all.busy = slices.DeleteFunc(all.busy, func(o *cluster) bool { return o == c })
+	all.busy = slices.DeleteFunc(all.busy, func(o *pooledCluster) bool { return o == c })
 	if keep {
 		all.idle = append(all.idle, c)
 	}
 }
 
-func stopAll(ctx context.Context, all []*cluster) (err error) {
+func stopAll(ctx context.Context, all []*pooledCluster) (err error) {
 	for _, c := range all {
 		err = errors.Join(err, c.Stop(ctx))
 	}

@@ -13,28 +13,28 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// A comparison decides for each failure whether the baseline has it too. It is derived from the
-// log.
-type comparison struct {
+// A baselineComparison decides for each failure whether the baseline has it too. It is derived from
+// the log.
+type baselineComparison struct {
 	identical bool   // the two builds are the same
 	buildID   string // of the baseline, for its recorded runs; may be empty
 	key       string // under which the state keeps the open suspects
 
-	suspects []*suspect
-	baseline []observation // of earlier hunts, and then of this one
-	hits     int           // see [trial.decide]
-	ended    bool          // the hunt has no further replay
-	reported []hunt.Group  // see [comparison.changedGroups]
+	suspects []*suspectedRegression
+	baseline []runObservation // of earlier hunts, and then of this one
+	hits     int              // see [replayEvidence.decide]
+	ended    bool             // the hunt has no further replay
+	reported []hunt.Group     // see [baselineComparison.changedGroups]
 }
 
-// learn takes the next entry of the log.
-func (c *comparison) learn(p *planner, e entry) {
+// applyEntry takes the next entry of the log.
+func (c *baselineComparison) applyEntry(p *planner, e logEntry) {
 	if e.Earlier != nil && !c.identical {
-		c.learnEarlierHunts(p, e.Earlier.baselineState)
+		c.loadEarlierHunts(p, e.Earlier.baselineState)
 	}
 
 	// A gentler repeat replaces a run that the hunt or the machine has spoiled.
-	c.suspects = slices.DeleteFunc(c.suspects, func(s *suspect) bool {
+	c.suspects = slices.DeleteFunc(c.suspects, func(s *suspectedRegression) bool {
 		return s.Sighting.anomalyKind() == failure.UndecidedCheck && slices.Contains(e.Replaces, s.entryIndex)
 	})
 
@@ -44,7 +44,7 @@ func (c *comparison) learn(p *planner, e entry) {
 		c.addEvidence(e)
 	}
 	for _, s := range e.Suspects {
-		covers := func(old *suspect) bool { return old.covers(s, replayID) }
+		covers := func(old *suspectedRegression) bool { return old.covers(s, replayID) }
 		if e.Round.canDiscover(s.Sighting) && !slices.ContainsFunc(c.suspects, covers) {
 			s.foundByReplay = replayID != ""
 			c.addSuspect(p, s)
@@ -64,20 +64,20 @@ func (c *comparison) learn(p *planner, e entry) {
 	}
 }
 
-func (c *comparison) learnEarlierHunts(p *planner, earlier baselineState) {
+func (c *baselineComparison) loadEarlierHunts(p *planner, earlier baselineState) {
 	c.baseline = slices.Clone(earlier.Runs[c.buildID])
 
 	for _, s := range earlier.Open[c.key] {
 		s.Hunts++
 		s.hasEarlierReplays = len(s.Replays) > 0
 		s.Group.First.Run = "" // this hunt does not have that folder
-		if _, err := p.adopt(s.Run); err == nil && s.knownName(p.known) == "" {
+		if _, err := p.roundFromOldRun(s.Run); err == nil && s.knownName(p.known) == "" {
 			c.addSuspect(p, s)
 		}
 	}
 }
 
-func (c *comparison) addSuspect(p *planner, s suspect) {
+func (c *baselineComparison) addSuspect(p *planner, s suspectedRegression) {
 	replays, operations := map[string][]int{}, map[string]int{}
 	maps.Copy(replays, s.Replays)
 	maps.Copy(operations, s.Operations)
@@ -92,7 +92,7 @@ func (c *comparison) addSuspect(p *planner, s suspect) {
 }
 
 // addEvidence counts the run of an entry for each suspect whose test it has replayed.
-func (c *comparison) addEvidence(e entry) {
+func (c *baselineComparison) addEvidence(e logEntry) {
 	o, onBaseline := *e.Observed, e.Round.OnBaseline
 	if onBaseline {
 		c.baseline = append(c.baseline, o)
@@ -101,7 +101,7 @@ func (c *comparison) addEvidence(e entry) {
 	recurred := map[string]bool{} // by kind of anomaly; those of one write or key count as one
 	for _, s := range c.suspects {
 		switch test := s.testWithID(o.Test); {
-		case e.Round.usesSeed() && o.size(s.Sighting) >= s.Sighting.comparableSize():
+		case e.Round.usesSeed() && o.violationCount(s.Sighting) >= s.Sighting.comparableSize():
 			s.foundAgain++
 		case s.settled || test == nil:
 		case s.isTestedBy(o) && onBaseline:
@@ -123,11 +123,11 @@ func (c *comparison) addEvidence(e entry) {
 }
 
 // addReplay counts a replay of the current build, and reports whether it has shown the failure.
-func (c *comparison) addReplay(s *suspect, test *replayTest, e entry) (recurred bool) {
+func (c *baselineComparison) addReplay(s *suspectedRegression, test *replayTest, e logEntry) (recurred bool) {
 	o := e.Observed
-	size := o.size(s.Sighting)
+	size := o.violationCount(s.Sighting)
 	s.Replays[test.id] = append(slices.Clip(s.Replays[test.id]), size)
-	if size < c.trial(s, test.id).occurrenceSize() {
+	if size < c.evidenceFor(s, test.id).occurrenceSize() {
 		return false
 	}
 
@@ -143,35 +143,35 @@ func (c *comparison) addReplay(s *suspect, test *replayTest, e entry) (recurred 
 }
 
 // decide updates the answer for a suspect.
-func (c *comparison) decide(s *suspect, allHits int) {
+func (c *baselineComparison) decide(s *suspectedRegression, allHits int) {
 	test := c.bestTest(s)
-	t, similarSize := c.trial(s, test.id), s.Sighting.comparableSize()
-	now := t.decide(allHits)
-	recorded := trial{current: t.current, baseline: c.recordedSizes(s)}
+	e, similarSize := c.evidenceFor(s, test.id), s.Sighting.comparableSize()
+	now := e.decide(allHits)
+	recorded := replayEvidence{current: e.current, baseline: c.recordedSizes(s)}
 	lacksClusters := c.needsNewCluster(s, test, false) || c.needsNewCluster(s, test, true)
 
 	switch {
 	case c.identical:
 		now = hunt.Comparison{Answer: hunt.InBaseline, Evidence: "this build is the baseline"}
-	case s.answer() == hunt.Regression && s.rechecked && hits(t.baseline, similarSize) > 0:
+	case s.answer() == hunt.Regression && s.rechecked && countAtLeast(e.baseline, similarSize) > 0:
 		// An earlier hunt may have been misled by chance, so the evidence decides again.
 	case s.answer() == hunt.Regression:
-		s.recheckRegression(t)
+		s.recheckRegression(e)
 		return
 	case now.Answer == hunt.Regression && (!s.recurred || lacksClusters):
 		now.Answer = hunt.Undecided
-	case now.Answer == hunt.Undecided && hits(t.current, similarSize) < 2 &&
+	case now.Answer == hunt.Undecided && countAtLeast(e.current, similarSize) < 2 &&
 		recorded.baselineFailsAsOften(similarSize):
 		now.Answer = hunt.InBaseline
 		now.Evidence = fmt.Sprintf("it occurred in %d of %s of the baseline with the same faults",
-			hits(recorded.baseline, similarSize), story.Count(len(recorded.baseline), "run", "runs"))
-	case now.Answer == hunt.Undecided && hits(t.baseline, similarSize) == 0 && c.baselineHasShown(s):
+			countAtLeast(recorded.baseline, similarSize), story.Count(len(recorded.baseline), "run", "runs"))
+	case now.Answer == hunt.Undecided && countAtLeast(e.baseline, similarSize) == 0 && c.baselineHasShown(s):
 		now.Evidence += "; another run of the baseline has shown it"
 	case now.Answer == hunt.Undecided:
 		now.Evidence += story.With("; ", s.baselineObstacle)
 	}
 
-	if s.hasEarlierReplays && len(t.current) > 0 {
+	if s.hasEarlierReplays && len(e.current) > 0 {
 		now.Evidence += "; this includes earlier hunts, and the builds that they tested"
 	}
 	s.Group.Comparison, s.settled = now, now.Answer != hunt.Undecided
@@ -179,19 +179,19 @@ func (c *comparison) decide(s *suspect, allHits int) {
 
 // recheckRegression decides on the regression of an earlier hunt. It stays one until enough replays
 // in a row have passed. It then has no answer any more, and is not listed.
-func (s *suspect) recheckRegression(t trial) {
-	least, before := t.occurrenceSize(), t.current
+func (s *suspectedRegression) recheckRegression(e replayEvidence) {
+	least, before := e.occurrenceSize(), e.current
 	for len(before) > 0 && before[len(before)-1] < least {
 		before = before[:len(before)-1]
 	}
 
-	passed := len(t.current) - len(before)
-	needed := min(repro.Case{Shown: hits(before, least), Tries: len(before)}.Runs(), missesMax)
+	passed := len(e.current) - len(before)
+	needed := min(repro.Case{Shown: countAtLeast(before, least), Tries: len(before)}.Runs(), missesMax)
 	s.settled = s.recurred && s.rechecked || passed >= needed
 
 	switch {
 	case s.recurred:
-		s.Group.Comparison.Evidence = "it has recurred since an earlier hunt: " + t.describe(least)
+		s.Group.Comparison.Evidence = "it has recurred since an earlier hunt: " + e.describe(least)
 	case s.settled:
 		s.Group.Comparison = hunt.Comparison{}
 	default:
@@ -200,9 +200,9 @@ func (s *suspect) recheckRegression(t trial) {
 	}
 }
 
-// group returns a suspect as the result of the hunt shows it. The answer is empty if the suspect
+// groupFor returns a suspect as the result of the hunt shows it. The answer is empty if the suspect
 // is known, or if the result leaves it out.
-func (c *comparison) group(s *suspect) hunt.Group {
+func (c *baselineComparison) groupFor(s *suspectedRegression) hunt.Group {
 	g := s.Group
 	switch {
 	case s.acceptedAs != "":
@@ -228,10 +228,10 @@ func (c *comparison) group(s *suspect) hunt.Group {
 }
 
 // groups returns each failure once, with the answer that needs most attention.
-func (c *comparison) groups() []hunt.Group {
+func (c *baselineComparison) groups() []hunt.Group {
 	all := []hunt.Group{}
 	for _, s := range c.suspects {
-		g := c.group(s)
+		g := c.groupFor(s)
 		i := slices.IndexFunc(all, func(other hunt.Group) bool { return other.Name == g.Name })
 		if i < 0 && (g.Comparison.Answer != "" || s.acceptedAs != "") {
 			all = append(all, g)
@@ -243,7 +243,7 @@ func (c *comparison) groups() []hunt.Group {
 }
 
 // changedGroups returns the groups, or nil if they are the same as at the last call.
-func (c *comparison) changedGroups() []hunt.Group {
+func (c *baselineComparison) changedGroups() []hunt.Group {
 	groups := c.groups()
 	if reflect.DeepEqual(groups, c.reported) {
 		return nil
@@ -254,17 +254,17 @@ func (c *comparison) changedGroups() []hunt.Group {
 }
 
 // regressions returns the regressions that this hunt has confirmed.
-func (c *comparison) regressions() []*suspect {
-	return filter(c.suspects, func(s *suspect) bool { return s.answer() == hunt.Regression && s.settled })
+func (c *baselineComparison) regressions() []*suspectedRegression {
+	return filter(c.suspects, func(s *suspectedRegression) bool { return s.answer() == hunt.Regression && s.settled })
 }
 
-func (c *comparison) isRegression(name string) bool {
-	return slices.ContainsFunc(c.regressions(), func(s *suspect) bool { return s.Group.Name == name })
+func (c *baselineComparison) isRegression(name string) bool {
+	return slices.ContainsFunc(c.regressions(), func(s *suspectedRegression) bool { return s.Group.Name == name })
 }
 
 // explainingRegression returns a confirmed regression that is probably the same bug as an undecided
 // suspect, or nil. Such a suspect needs no proof of its own.
-func (c *comparison) explainingRegression(s *suspect) *suspect {
+func (c *baselineComparison) explainingRegression(s *suspectedRegression) *suspectedRegression {
 	for _, regression := range c.regressions() {
 		if s.answer() == hunt.Undecided && s.isProbablySameBug(regression) && !c.baselineHasShown(s) {
 			return regression

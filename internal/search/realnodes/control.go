@@ -20,21 +20,23 @@ const (
 	largeTime, largeRate = 2 * time.Second, 50
 )
 
-// controls is the source of the runs without faults that precede the rounds of other sources. A
-// failure that needs no fault would otherwise be blamed on one, or pass for a known failure. Final
-// reads come after all faults, so their evidence cannot show this.
-type controls struct{ before source }
+// controlRunSource is the source of the runs without faults that precede the rounds of other
+// sources. A failure that needs no fault would otherwise be blamed on one, or pass for a known
+// failure. Final reads come after all faults, so their evidence cannot show this.
+type controlRunSource struct{ before roundSource }
 
-func (c controls) next(p *planner) (round, bool) {
+func (c controlRunSource) next(p *planner) (round, bool) {
 	coming, ok := c.before.next(p)
 	if !ok || p.timeLeft() <= 0 || coming.Nemesis == engine.NoNemesis && coming.UpgradeFrom == "" {
 		return round{}, false
 	}
-	r := p.withoutFaults(forControl, min(cmp.Or(coming.Time, faultFreeTime), faultFreeTime))
+
+	r := p.faultFreeRound(forControl, min(cmp.Or(coming.Time, faultFreeTime), faultFreeTime))
 	r.Nodes, r.Settings = coming.Nodes, coming.Settings
 	if r.Nodes > 0 && r.Nodes == p.offer.Smallest {
-		r.useSmallest(p.offer)
+		r.useSmallestCluster(p.offer)
 	}
+
 	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHasSymptom(isHang)
 	due, large := coming.workloads(), true
 	if !p.offer.Own { // there will be no other nodes that have never had a fault
@@ -42,25 +44,27 @@ func (c controls) next(p *planner) (round, bool) {
 	} else if slices.Contains(p.offer.Workloads, coming.Workload) { // perhaps the user's own mix
 		due = []string{coming.Workload}
 	}
-	for _, done := range p.rounds(forControl) {
+
+	for _, done := range p.roundsFor(forControl) {
 		due = without(due, append(done.workloads(), done.Workload))
 		large = large && done.Form != largeValues
 	}
+
 	switch {
 	case len(due) == 0:
 		r, possible := p.withLargestValues(r)
 		return r, large && possible
-	case slices.Contains(p.mixable(), due[0]):
-		r.Workload = mix(p.mixable())
+	case slices.Contains(p.mixableWorkloads(), due[0]):
+		r.Workload = joinWorkloads(p.mixableWorkloads())
 	default:
 		r.Workload = due[0]
 	}
 	return r, true
 }
 
-// withoutFaults returns a round that has the user's choices, except for those about faults.
-func (p *planner) withoutFaults(why purpose, load time.Duration) round {
-	r := round{Test: p.given, Purpose: why}
+// faultFreeRound returns a round that has the user's choices, except for those about faults.
+func (p *planner) faultFreeRound(why roundPurpose, load time.Duration) round {
+	r := round{Test: p.userChoices, Purpose: why}
 	r.Seed, r.Time, r.Workload = p.seed, load, p.offer.Workloads[0]
 	r.Nemesis, r.UpgradeFrom = engine.NoNemesis, ""
 	r.Overlap, r.FaultTime, r.GapTime = "", 0, 0
@@ -71,67 +75,70 @@ func (p *planner) withoutFaults(why purpose, load time.Duration) round {
 // their size. It has several workloads, so that a failure is not named after one.
 func (p *planner) withLargestValues(r round) (_ round, possible bool) {
 	quick := func(name string) bool { return p.offer.Traits[name].Rest == 0 && name != "scan" }
-	r.Workload = mix(filter(p.taking(harness.AdjustValueSize, p.mixable()), quick))
-	r.Form, r.ValueSize, r.Time = largeValues, sizeOf(p.offer.ValueLimit), min(r.Time, largeTime)
+	r.Workload = joinWorkloads(filter(p.workloadsAccepting(harness.AdjustValueSize, p.mixableWorkloads()), quick))
+	r.Form, r.ValueSize, r.Time = largeValues, formatByteSize(p.offer.ValueLimit), min(r.Time, largeTime)
 	setDefault(&r.Rate, float64(min(largeRate, max(5, byteRate/p.offer.ValueLimit))))
 	r.OpsUntil = r.opsMax()
-	r.allowShedding()
-	return r, p.given.ValueSize == "" && p.offer.Own && r.Workload != ""
+	r.allowLoadShedding()
+	return r, p.userChoices.ValueSize == "" && p.offer.Own && r.Workload != ""
 }
 
 // unavoidedFaults returns the faults for the next draw. Every second draw leaves out the faults of
 // one symptom's failures, because another bug with that symptom shows as new only without them.
 // Symptoms take turns, or the faults of one would never be searched for another.
-func (p *planner) unavoidedFaults() []fault {
-	symptoms, drawn := p.needsBySymptom(), uint64(p.drawn())
+func (p *planner) unavoidedFaults() []namedFault {
+	symptoms, drawn := p.neededKindsBySymptom(), uint64(p.drawnRoundCount())
 	if p.firstDraw || drawn%avoidEvery == 0 || len(symptoms) == 0 {
-		return faultsOf(p.offer.Faults)
+		return expandFaultChoices(p.offer.Faults)
 	}
 	turn := p.part.Plan.First + p.earlier.Rounds + drawn/avoidEvery
 	var kinds []string
 	for _, needs := range symptoms[turn%uint64(len(symptoms))] {
 		kinds = append(kinds, needs[p.rand.IntN(len(needs))])
 	}
-	if _, left := split(p.offer.Faults, kinds...); len(left) > 0 {
-		return faultsOf(left)
+	if _, left := splitFaultChoices(p.offer.Faults, kinds...); len(left) > 0 {
+		return expandFaultChoices(left)
 	}
-	return faultsOf(p.offer.Faults) // the run without faults is the only control
+	return expandFaultChoices(p.offer.Faults) // the run without faults is the only control
 }
 
-// needsBySymptom returns, for each symptom, the kinds of fault that each of its failures needs.
-// Symptoms with the same needs count as one.
-func (p *planner) needsBySymptom() (all [][][]string) {
+// neededKindsBySymptom returns, for each symptom, the kinds of fault that each of its failures
+// needs. Symptoms with the same needs count as one.
+func (p *planner) neededKindsBySymptom() (all [][][]string) {
 	lacks := func(kind string) bool {
-		given, _ := split(p.offer.Faults, kind)
+		given, _ := splitFaultChoices(p.offer.Faults, kind)
 		return len(given) == 0
 	}
+
 	bySymptom := map[string][][]string{}
 	for _, name := range failure.Union(p.failureNames()) {
 		s := failure.Parse(name)
-		if p.given.UpgradeFrom != "" { // every round has the upgrade
+		if p.userChoices.UpgradeFrom != "" { // every round has the upgrade
 			s.Kinds = without(s.Kinds, []string{"upgrade"})
 		}
 		if len(s.Kinds) > 0 && !slices.ContainsFunc(s.Kinds, lacks) {
 			bySymptom[s.Symptom] = append(bySymptom[s.Symptom], s.Kinds)
 		}
 	}
+
 	distinct := map[string][][]string{}
 	for _, needs := range bySymptom {
 		distinct[strings.Join(slices.Concat(needs...), ",")] = needs
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(distinct)) {
 		all = append(all, distinct[key])
 	}
 	return all
 }
 
-// Prefixes of the counts that [planner.withoutSuspects] compares.
+// Prefixes of the counts that [planner.withoutCrashingWorkloads] compares.
 const runsOf, nodeFailuresIn = "runs of ", "node failures in "
 
 // countNodeFailures counts a run for each of its workloads. If nodes crashed or hung, that counts
 // against the workload whose requests failed first, or against all.
 func countNodeFailures(counts map[string]int, a *attempt) {
-	suspect := a.seen.suspect()
+	suspect := a.observer.crashingWorkload()
 	for _, name := range a.round.workloads() {
 		counts[runsOf+hunt.WorkloadRow(name)]++
 		if nodesFailed(a.Result) && (suspect == "" || name == suspect) {
@@ -146,10 +153,11 @@ func (p *planner) nodesStillFail() bool {
 		p.comparison != nil && p.comparison.baselineHasSymptom(failure.StopsNodes)
 }
 
-// withoutSuspects returns the workloads for the next draw. A crash or a hang names no workload, and
-// spoils the checks of all. So most draws leave out the workloads in whose runs nodes have failed
-// most often, or half of them if there are several, which soon narrows them down to the cause.
-func (p *planner) withoutSuspects(workloads []string) []string {
+// withoutCrashingWorkloads returns the workloads for the next draw. A crash or a hang names no
+// workload, and spoils the checks of all. So most draws leave out the workloads in whose runs nodes
+// have failed most often, or half of them if there are several, which soon narrows them down to the
+// cause.
+func (p *planner) withoutCrashingWorkloads(workloads []string) []string {
 	rate := func(name string) float64 {
 		count := func(prefix string) float64 {
 			row := prefix + hunt.WorkloadRow(name)
@@ -157,19 +165,22 @@ func (p *planner) withoutSuspects(workloads []string) []string {
 		}
 		return count(nodeFailuresIn) / max(count(runsOf), 1)
 	}
+
 	worst := 0.0
 	for _, name := range workloads {
 		worst = max(worst, rate(name))
 	}
+
 	// The turns go on from hunt to hunt, because a short hunt has only a few draws.
-	theirTurn := (p.earlier.Planned[allDraws]+p.drawn()+1)%suspectEvery == 0
+	theirTurn := (p.earlier.Planned[allDraws]+p.drawnRoundCount()+1)%suspectEvery == 0
 	if p.comparison != nil && p.firstDraw { // an old crash must not delay a regression
 		theirTurn = false
 	}
 	if worst == 0 || len(workloads) == 1 || theirTurn || !p.nodesStillFail() {
 		return workloads
 	}
+
 	isWorst := func(name string) bool { return rate(name) == worst }
-	suspects := filter(shuffled(p.rand, workloads), isWorst)
+	suspects := filter(shuffledCopy(p.rand, workloads), isWorst)
 	return without(workloads, suspects[:(len(suspects)+1)/2])
 }

@@ -16,53 +16,55 @@ const (
 	unusualKeys  = "unusual keys"
 )
 
-// combination names a fault under a condition: a workload, a form of data, or a pattern.
-func combination(f fault, condition string) string { return f.String() + " with " + condition }
+// combinationName names a fault under a condition: a workload, a form of data, or a pattern.
+func combinationName(f namedFault, condition string) string { return f.String() + " with " + condition }
 
-// conditions returns those of a round, except for its workloads.
-func (r round) conditions() []string {
+// coverageConditions returns those of a round, except for its workloads.
+func (r round) coverageConditions() []string {
 	return []string{r.Form, r.Pattern}
 }
 
 // combinations returns all that the planner can draw.
 func (p *planner) combinations() (all []string) {
-	faults := faultsOf(p.offer.Faults)
+	faults := expandFaultChoices(p.offer.Faults)
 	for _, f := range faults {
 		var conditions []string
-		for _, pt := range p.possible(patterns, faults) {
-			if p.takes(pt, f) {
+		for _, pt := range p.supportedPatterns(patterns, faults) {
+			if p.patternAccepts(pt, f) {
 				conditions = append(conditions, pt.name)
-				alone := outline{pt, []fault{f}}
-				conditions = append(conditions, p.forms(alone, p.offer.Workloads)...)
+				alone := faultSelection{pt, []namedFault{f}}
+				conditions = append(conditions, p.dataForms(alone, p.offer.Workloads)...)
 			}
 		}
 		for _, name := range p.offer.Workloads {
 			conditions = append(conditions, hunt.WorkloadRows(name)...)
 		}
 		for _, condition := range slices.Compact(slices.Sorted(slices.Values(conditions))) {
-			all = append(all, combination(f, condition))
+			all = append(all, combinationName(f, condition))
 		}
 	}
 	return all
 }
 
-// covered returns the combinations that a run has had, among those that are possible. A fault must
-// have been verified, and a workload must have had a successful operation since the fault began.
-func covered(possible []string, a *attempt) (all []string) {
+// coveredCombinations returns the combinations that a run has had, among those that are possible. A
+// fault must have been verified, and a workload must have had a successful operation since the
+// fault began.
+func coveredCombinations(possible []string, a *attempt) (all []string) {
 	for _, record := range a.Faults {
-		conditions := a.round.conditions()
+		conditions := a.round.coverageConditions()
 		for _, row := range hunt.WorkloadRows(a.round.Workload) {
-			if slices.ContainsFunc(a.seen.workloadsUnder(record.Fault.ID), func(name string) bool {
+			if slices.ContainsFunc(a.observer.workloadsDuringFault(record.Fault.ID), func(name string) bool {
 				return name == "" || hunt.WorkloadRow(name) == row
 			}) {
 				conditions = append(conditions, row)
 			}
 		}
+
 		f := record.Fault
 		for _, condition := range conditions {
 			// An offer may have only the kind of a fault, and has a script under its name.
-			for _, f := range []fault{{f.Kind, f.Name}, {kind: f.Kind}, {kind: f.Name}} {
-				name := combination(f, condition)
+			for _, f := range []namedFault{{f.Kind, f.Name}, {kind: f.Kind}, {kind: f.Name}} {
+				name := combinationName(f, condition)
 				if record.Evidence.Proven() && slices.Contains(possible, name) {
 					all = append(all, name)
 				}
@@ -72,8 +74,8 @@ func covered(possible []string, a *attempt) (all []string) {
 	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
-// keyEvents follows what happens to the keys of a run while its faults are active.
-type keyEvents struct {
+// keyEventTracker follows what happens to the keys of a run while its faults are active.
+type keyEventTracker struct {
 	active    []harness.Fault
 	latest    string                     // the id of the last fault that has begun
 	workloads map[string][]string        // by fault id; the only workload of a run has no name
@@ -92,7 +94,7 @@ var situations = []struct {
 }
 
 // noteFault takes the completed injection of a fault, or its heal.
-func (k *keyEvents) noteFault(f harness.Fault, injected bool) {
+func (k *keyEventTracker) noteFault(f harness.Fault, injected bool) {
 	k.active = slices.DeleteFunc(k.active, func(o harness.Fault) bool { return o.ID == f.ID })
 	if injected {
 		k.active = append(k.active, f)
@@ -102,15 +104,17 @@ func (k *keyEvents) noteFault(f harness.Fault, injected bool) {
 
 // noteSuccess takes a client's successful operation. change says what it did to its key, if
 // anything.
-func (k *keyEvents) noteSuccess(key, change string, mixed bool) {
+func (k *keyEventTracker) noteSuccess(key, change string, mixed bool) {
 	if k.keys == nil {
 		k.keys = map[string]map[string]bool{}
 		k.workloads = map[string][]string{}
 	}
+
 	workload := ""
 	if mixed {
 		workload = together.Owner(key)
 	}
+
 	for _, f := range append(k.active, harness.Fault{ID: k.latest}) {
 		if !slices.Contains(k.workloads[f.ID], workload) {
 			k.workloads[f.ID] = append(k.workloads[f.ID], workload)

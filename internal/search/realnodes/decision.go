@@ -27,8 +27,8 @@ const (
 	longBudget = 30 * time.Minute
 )
 
-// A scale says how the sizes of a failure in two runs compare.
-type scale struct {
+// A sizeScale says how the sizes of a failure in two runs compare.
+type sizeScale struct {
 	smallest int // size that counts as an occurrence
 	factor   int // by which a size is far larger than another
 	// Large sizes vary less, so a smaller factor suffices if they exceed it by a margin.
@@ -36,29 +36,33 @@ type scale struct {
 }
 
 var (
-	violationScale = scale{smallest: 1, factor: farMore, largeFactor: 3, margin: 20}
-	errorScale     = scale{smallest: failure.ErrorsMin, factor: failure.ErrorsFactor, largeFactor: failure.ErrorsFactor}
+	violationScale = sizeScale{smallest: 1, factor: farMore, largeFactor: 3, margin: 20}
+	errorScale     = sizeScale{
+		smallest: failure.ErrorsMin, factor: failure.ErrorsFactor, largeFactor: failure.ErrorsFactor,
+	}
 )
 
 // comparableTo returns the smallest size that is not far smaller than another.
-func (s scale) comparableTo(size int) int {
+func (s sizeScale) comparableTo(size int) int {
 	return max(size/s.factor, (size-s.margin)/s.largeFactor) + 1
 }
 
 // farLargerThan returns the smallest size that is far larger than another.
-func (s scale) farLargerThan(size int) int { return min(s.factor*size, s.largeFactor*size+s.margin) }
+func (s sizeScale) farLargerThan(size int) int {
+	return min(s.factor*size, s.largeFactor*size+s.margin)
+}
 
-// A trial has the replays of one test that could have shown a failure: for each replay, the size of
-// the failure. The unit of evidence is a run, because violations come in bursts.
-type trial struct {
+// A replayEvidence has the replays of one test that could have shown a failure: for each replay,
+// the size of the failure. The unit of evidence is a run, because violations come in bursts.
+type replayEvidence struct {
 	current, baseline []int
 	discovered        int // the size in the run that discovered the failure
 	largestOld        int // the largest size in any run of the baseline, also of other tests
-	scale             scale
+	scale             sizeScale
 }
 
-// hits counts the runs with at least a size.
-func hits(runs []int, least int) (n int) {
+// countAtLeast counts the runs with at least a size.
+func countAtLeast(runs []int, least int) (n int) {
 	for _, size := range runs {
 		if size >= least {
 			n++
@@ -68,53 +72,53 @@ func hits(runs []int, least int) (n int) {
 }
 
 // threshold returns the size from which a replay is far worse than all replays of the baseline.
-func (t trial) threshold() int {
-	if len(t.baseline) == 0 {
-		return t.scale.smallest
+func (e replayEvidence) threshold() int {
+	if len(e.baseline) == 0 {
+		return e.scale.smallest
 	}
-	return max(t.scale.smallest, t.scale.farLargerThan(slices.Max(t.baseline)))
+	return max(e.scale.smallest, e.scale.farLargerThan(slices.Max(e.baseline)))
 }
 
 // occurrenceSize returns the size from which a replay counts as showing the failure. If the
 // baseline has a few violations too, a replay needs far more, or about as many as were discovered.
-func (t trial) occurrenceSize() int {
-	return max(t.scale.smallest, min(t.threshold(), t.scale.comparableTo(t.discovered)))
+func (e replayEvidence) occurrenceSize() int {
+	return max(e.scale.smallest, min(e.threshold(), e.scale.comparableTo(e.discovered)))
 }
 
 // decide compares the builds. allHits is the number of times that any failure has recurred in
 // replays.
-func (t trial) decide(allHits int) hunt.Comparison {
+func (e replayEvidence) decide(allHits int) hunt.Comparison {
 	// The current build may have violations in more runs than the baseline, or far more of them.
 	// Most runs have some errors, so those are compared only by their number.
-	sizes := []int{1, t.threshold()}
-	if t.scale == errorScale {
+	sizes := []int{1, e.threshold()}
+	if e.scale == errorScale {
 		sizes = sizes[1:]
 	}
 	for _, least := range sizes {
-		if t.isWorse(least, allHits) {
+		if e.isWorse(least, allHits) {
 			return hunt.Comparison{
-				Answer: hunt.Regression, Evidence: t.describe(least), AtLeast: t.separatingSize(least),
+				Answer: hunt.Regression, Evidence: e.describe(least), AtLeast: e.separatingSize(least),
 			}
 		}
 	}
 
-	wasBurst := len(t.current) > 0 && hits(t.current, t.occurrenceSize()) == 0
-	if t.baselineFailsAsOften(t.scale.comparableTo(t.discovered)) ||
-		wasBurst && t.baselineFailsAsOften(t.scale.smallest) {
-		return hunt.Comparison{Answer: hunt.InBaseline, Evidence: t.describe(1)}
+	wasBurst := len(e.current) > 0 && countAtLeast(e.current, e.occurrenceSize()) == 0
+	if e.baselineFailsAsOften(e.scale.comparableTo(e.discovered)) ||
+		wasBurst && e.baselineFailsAsOften(e.scale.smallest) {
+		return hunt.Comparison{Answer: hunt.InBaseline, Evidence: e.describe(1)}
 	}
-	return hunt.Comparison{Answer: hunt.Undecided, Evidence: t.describe(t.occurrenceSize())}
+	return hunt.Comparison{Answer: hunt.Undecided, Evidence: e.describe(e.occurrenceSize())}
 }
 
 // isWorse reports whether the current build reaches a size significantly more often.
-func (t trial) isWorse(least, allHits int) bool {
-	failed := hits(t.current, least)
-	if failed < hitsMin || t.baselineFailsAsOften(least) {
+func (e replayEvidence) isWorse(least, allHits int) bool {
+	failed := countAtLeast(e.current, least)
+	if failed < hitsMin || e.baselineFailsAsOften(least) {
 		return false
 	}
 
-	chance := repro.ByChance(failed, len(t.current), hits(t.baseline, least), len(t.baseline))
-	if t.largestOld >= least {
+	chance := repro.ByChance(failed, len(e.current), countAtLeast(e.baseline, least), len(e.baseline))
+	if e.largestOld >= least {
 		chance *= seenBefore
 	}
 	return chance <= chancePerHit/float64(max(allHits, failed))
@@ -122,31 +126,31 @@ func (t trial) isWorse(least, allHits int) bool {
 
 // separatingSize returns a size by which a single run tells the builds apart, or 0 if any
 // occurrence does. least is the size at which the builds differ.
-func (t trial) separatingSize(least int) int {
-	if hits(t.baseline, 1) == 0 && t.scale == violationScale {
+func (e replayEvidence) separatingSize(least int) int {
+	if countAtLeast(e.baseline, 1) == 0 && e.scale == violationScale {
 		return 0
 	}
-	if 2*hits(t.current, t.threshold()) > len(t.current) {
-		least = t.threshold()
+	if 2*countAtLeast(e.current, e.threshold()) > len(e.current) {
+		least = e.threshold()
 	}
-	return max(t.scale.smallest, least/2)
+	return max(e.scale.smallest, least/2)
 }
 
 // baselineFailsAsOften reports whether the baseline fails at least half as often as the current
 // build. Until the current build has been replayed, it is taken to fail always.
-func (t trial) baselineFailsAsOften(least int) bool {
-	failed, runs := hits(t.current, least), len(t.current)
+func (e replayEvidence) baselineFailsAsOften(least int) bool {
+	failed, runs := countAtLeast(e.current, least), len(e.current)
 	if runs == 0 {
 		failed, runs = 1, 1
 	}
 
-	old := hits(t.baseline, least)
-	return old > 0 && 2*old*runs >= failed*len(t.baseline)
+	old := countAtLeast(e.baseline, least)
+	return old > 0 && 2*old*runs >= failed*len(e.baseline)
 }
 
-func (t trial) describe(least int) string {
+func (e replayEvidence) describe(least int) string {
 	subject := "it occurred"
-	if t.scale == errorScale {
+	if e.scale == errorScale {
 		subject = "the share of errors was"
 	} else if least > 1 {
 		subject += fmt.Sprintf(" with %d violations or more", least)
@@ -154,21 +158,21 @@ func (t trial) describe(least int) string {
 
 	inReplays := func(runs []int, build string) string {
 		replays := story.Count(len(runs), "replay", "replays")
-		if t.scale == errorScale {
+		if e.scale == errorScale {
 			return fmt.Sprintf(" %s in %s of %s", percentRange(runs), replays, build)
 		}
-		return fmt.Sprintf(" in %d of %s of %s", hits(runs, least), replays, build)
+		return fmt.Sprintf(" in %d of %s of %s", countAtLeast(runs, least), replays, build)
 	}
 
 	switch {
-	case len(t.current)+len(t.baseline) == 0:
+	case len(e.current)+len(e.baseline) == 0:
 		return "no replay has checked it yet"
-	case len(t.current) == 0:
-		return subject + inReplays(t.baseline, "the baseline")
-	case len(t.baseline) == 0:
-		return subject + inReplays(t.current, "this build") + ", and no replay of the baseline has checked it"
+	case len(e.current) == 0:
+		return subject + inReplays(e.baseline, "the baseline")
+	case len(e.baseline) == 0:
+		return subject + inReplays(e.current, "this build") + ", and no replay of the baseline has checked it"
 	}
-	return subject + inReplays(t.current, "this build") + ", and" + inReplays(t.baseline, "the baseline")
+	return subject + inReplays(e.current, "this build") + ", and" + inReplays(e.baseline, "the baseline")
 }
 
 // percentRange describes sizes of [failure.FrequentErrors], as in "55 to 63%".

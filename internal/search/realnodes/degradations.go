@@ -18,7 +18,7 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 
 	// A node that hangs leaves any checks undecided, and so does the hunt if it ends the run.
 	doubtsLiveness := func(f harness.Finding) bool { return f.Checker == "liveness" && f.Verdict != harness.Valid }
-	hung := a.seen.timedOut.Load() && slices.ContainsFunc(a.Findings, doubtsLiveness) || a.endedAtHang.Load()
+	hung := a.observer.timedOut.Load() && slices.ContainsFunc(a.Findings, doubtsLiveness) || a.endedAtHang.Load()
 	if hung || a.interrupted {
 		all = filter(all, func(m failure.Measurement) bool { return m.Kind != failure.UndecidedCheck })
 	}
@@ -29,7 +29,7 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 		m.Checker = "liveness"
 		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
 		all = append(all, m)
-	case a.seen.stuck.Load():
+	case a.observer.stuck.Load():
 		all = append(all, failure.Undecided(a.Result, failure.WholeRun, "a membership change did not end"))
 	}
 	return all, err
@@ -37,7 +37,7 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 
 // suspectDegradations adds the severe degradations of a run of the current build to its entry. From
 // then on the comparison decides whether an unknown run keeps the hunt from passing.
-func (p *planner) suspectDegradations(e *entry, measurements []failure.Measurement, example hunt.Example) {
+func (p *planner) suspectDegradations(e *logEntry, measurements []failure.Measurement, example hunt.Example) {
 	severe := filter(measurements, func(m failure.Measurement) bool { return m.Severe })
 
 	if e.isUnknown() {
@@ -56,9 +56,9 @@ func (p *planner) suspectDegradations(e *entry, measurements []failure.Measureme
 	}
 
 	for _, m := range severe {
-		s := suspect{
+		s := suspectedRegression{
 			Group:    hunt.GroupOf(failure.Failure{Instance: m.Instance, Name: m.Name()}, example),
-			Sighting: newSighting(m.Instance),
+			Sighting: newObservedAnomaly(m.Instance),
 			Run:      repro.Run{Test: e.Round.Test, Faults: e.Round.Faults},
 		}
 		e.Suspects = append(e.Suspects, s)
@@ -74,15 +74,15 @@ func (p *planner) suspectDegradations(e *entry, measurements []failure.Measureme
 }
 
 // isUnknown reports whether the entry's run would make a hunt without a baseline unknown.
-func (e *entry) isUnknown() bool {
+func (e *logEntry) isUnknown() bool {
 	return e.Round.Purpose != forControl && !e.Extra && e.Finding.Verdict == harness.Unknown && !e.Finding.Thin
 }
 
 // canDiscover reports whether a sighting in the round's run begins a comparison. Control runs and
 // replays are too short for some checks, and a replay repeats faults whose errors are known.
-func (r round) canDiscover(s sighting) bool {
-	if r.usesSeed() || r.Purpose == forStuckChange || !s.isDegradation() {
+func (r round) canDiscover(a observedAnomaly) bool {
+	if r.usesSeed() || r.Purpose == forStuckChange || !a.isDegradation() {
 		return true
 	}
-	return s.anomalyKind() != failure.UndecidedCheck && len(s.Possible) == 0
+	return a.anomalyKind() != failure.UndecidedCheck && len(a.Possible) == 0
 }

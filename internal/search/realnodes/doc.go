@@ -11,29 +11,31 @@
 //     its failures printed, so a kill cannot lose them.
 //
 // Everything else is derived from the entries: the result (package hunt), what the planner knows
-// ([planner.learn]), and the state for the next night (state.go). To resume, a hunt reads its log.
-// One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its own.
+// ([planner.applyEntry]), and the state for the next night (state.go). To resume, a hunt reads its
+// log. One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its
+// own.
 //
 // The sources are, from the most urgent:
 //
-//	repeats         a run that the hunt itself may have spoiled, more gently     repeats.go
-//	trialStarts     a short run that shows whether the baseline serves           baseline.go
-//	replays         a likely regression, on this build and on the baseline       replays.go
-//	controls        workloads that have not run without faults yet               control.go
-//	oldFailures     the smallest runs of earlier hunts' failures                 old_failures.go
-//	untriedKinds    every kind of fault once, before any depth                   draws.go
-//	leads           a follow-up of something that a checker had to allow         leads.go
-//	draws           the pattern and the faults that were tried least             draws.go
-//	replays         the failures that are still undecided                        replays.go
-//	shrinking       a smaller run for each new failure                           shrink.go
+//	repeatSource       a run that the hunt itself may have spoiled, more gently  repeats.go
+//	trialStartSource   a short run that shows whether the baseline serves        baseline.go
+//	replaySource       a likely regression, on this build and on the baseline    replays.go
+//	controlRunSource   workloads that have not run without faults yet            control.go
+//	oldFailureSource   the smallest runs of earlier hunts' failures              old_failures.go
+//	untriedKindSource  every kind of fault once, before any depth                draws.go
+//	followUpSource     a follow-up of something that a checker had to allow      leads.go
+//	newRoundSource     the pattern and the faults that were tried least          draws.go
+//	replaySource       the failures that are still undecided                     replays.go
+//	shrinkSource       a smaller run for each new failure                        shrink.go
 //
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
 // degradations.go). Its tests (narrowing.go) are replayed on both builds, until the comparison has
 // an answer (comparison.go, evidence.go, decision.go).
 //
-// To add a source, write a type with the method of [source] in a file of its own, give its rounds a
-// [purpose], and insert it into the list in sources.go. A source keeps no state. It reads the log
-// to see what it has done; if it needs a further fact about runs, add a field to [entry].
+// To add a source, write a type with the method of [roundSource] in a file of its own, give its
+// rounds a [roundPurpose], and insert it into the list in sources.go. A source keeps no state. It
+// reads the log to see what it has done; if it needs a further fact about runs, add a field to
+// [logEntry].
 //
 // A draw has a pattern, which arranges its faults (patterns.go), and a load (load.go). How often
 // each choice is made is in weights.go, and testdata/choices.txt shows the effect.

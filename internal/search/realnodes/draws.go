@@ -20,215 +20,223 @@ const turnsTime, turnsMin = 40 * time.Second, 5
 // kindTries is the number of rounds after which a kind that was never verified loses its priority.
 const kindTries = 2
 
-// Names under which the planner counts its draws, and the calls of [planner.retireVariant].
+// Names under which the planner counts its draws, and the calls of [planner.markVariantTried].
 const allDraws, retiredVariants = "draws", "variants of the cluster"
 
-// untriedKinds is the source that tries every kind of fault once in each hunt. It may use the time
-// that other sources leave for shrinking.
-type untriedKinds struct{}
+// untriedKindSource is the source that tries every kind of fault once in each hunt. It may use the
+// time that other sources leave for shrinking.
+type untriedKindSource struct{}
 
-func (untriedKinds) next(p *planner) (round, bool) {
+func (untriedKindSource) next(p *planner) (round, bool) {
 	if !p.maySearch(0) {
 		return round{}, false
 	}
 	if p.firstDraw {
-		return p.drawNext(p.loadLeft(0))
+		return p.drawNextRound(p.loadTimeLeft(0))
 	}
+
 	for tries := range kindTries {
-		for _, offered := range [][]fault{p.unavoidedFaults(), faultsOf(p.offer.Faults)} {
-			untried := p.untried(offered, tries)
-			order := []*pattern{everyKind, movingData, staleReplicas, damagedFiles}
-			if possible := p.possible(order, untried); len(possible) > 0 {
-				return p.draw(p.outline(possible[0], untried, p.loadLeft(0)), offered), true
+		for _, offered := range [][]namedFault{p.unavoidedFaults(), expandFaultChoices(p.offer.Faults)} {
+			untried := p.untriedFaults(offered, tries)
+			order := []*faultPattern{everyKind, movingData, staleReplicas, damagedFiles}
+			if possible := p.supportedPatterns(order, untried); len(possible) > 0 {
+				return p.drawRound(p.selectFaults(possible[0], untried, p.loadTimeLeft(0)), offered), true
 			}
 		}
 	}
 	return round{}, false
 }
 
-// untried returns the faults whose kind has not been verified, after at most so many tries.
-func (p *planner) untried(faults []fault, tries int) []fault {
-	drawn := p.rounds(forSearch)
-	return filter(faults, func(f fault) bool {
-		has := func(r *round) bool { return engine.Includes(r.Nemesis, f.kind) }
+// untriedFaults returns the faults whose kind has not been verified, after at most so many tries.
+func (p *planner) untriedFaults(faults []namedFault, tries int) []namedFault {
+	drawn := p.roundsFor(forSearch)
+	return filter(faults, func(f namedFault) bool {
+		hasKind := func(r *round) bool { return engine.Includes(r.Nemesis, f.kind) }
 		return f.kind != engine.NoNemesis && f.kind != engine.AllNemeses &&
-			p.part.Tally.Tried[hunt.FaultRow(f.kind)].Runs == 0 &&
-			len(filter(drawn, has)) <= tries &&
-			!slices.ContainsFunc(p.running, func(r round) bool { return has(&r) })
+			p.part.Tally.Tried[hunt.FaultRow(f.kind)].Runs == 0 && len(filter(drawn, hasKind)) <= tries &&
+			!slices.ContainsFunc(p.running, func(r round) bool { return hasKind(&r) })
 	})
 }
 
-// draws is the source of new rounds: first the opening, and then what was tried least.
-type draws struct{}
+// newRoundSource is the source of new rounds: first the opening, and then what was tried least.
+type newRoundSource struct{}
 
-func (draws) next(p *planner) (round, bool) {
-	if !p.maySearch(p.reserve()) {
+func (newRoundSource) next(p *planner) (round, bool) {
+	if !p.maySearch(p.reservedTime()) {
 		return round{}, false
 	}
-	return p.drawNext(p.loadLeft(p.reserve()))
+	return p.drawNextRound(p.loadTimeLeft(p.reservedTime()))
 }
 
-// drawNext draws a round whose load should fit into the time that is left.
-func (p *planner) drawNext(left time.Duration) (round, bool) {
+// drawNextRound draws a round whose load should fit into the time that is left.
+func (p *planner) drawNextRound(left time.Duration) (round, bool) {
 	s, offered := p.strategy(), p.unavoidedFaults()
-	order := filter(p.firstPatterns(), func(pt *pattern) bool { return p.count(pt.name) == 0 })
-	due := map[*pattern]int{}
+	order := filter(p.firstPatterns(), func(pt *faultPattern) bool { return p.timesChosen(pt.name) == 0 })
+	due := map[*faultPattern]int{}
 	for _, pt := range s.opening {
-		if due[pt]++; p.count(pt.name) < due[pt] {
+		if due[pt]++; p.timesChosen(pt.name) < due[pt] {
 			order = append(order, pt)
 		}
 	}
-	order = append(order, ranked(p, patterns, func(pt *pattern) (float64, []string) {
+
+	order = append(order, rankByLeastTried(p, patterns, func(pt *faultPattern) (float64, []string) {
 		return s.weight(pt), []string{pt.name}
 	})...)
-	if order = p.possible(order, offered); len(order) == 0 {
+	if order = p.supportedPatterns(order, offered); len(order) == 0 {
 		return round{}, false
 	}
-	i := slices.IndexFunc(order, func(pt *pattern) bool { return pt.needsTime <= left })
-	return p.draw(p.outline(order[max(i, 0)], offered, left), offered), true
+	i := slices.IndexFunc(order, func(pt *faultPattern) bool { return pt.needsTime <= left })
+	return p.drawRound(p.selectFaults(order[max(i, 0)], offered, left), offered), true
 }
 
-// possible returns the patterns that the store supports with some of the given faults.
-func (p *planner) possible(all []*pattern, faults []fault) []*pattern {
-	return filter(all, func(pt *pattern) bool {
-		return (p.offer.Own || !pt.own) && len(p.workloadsOf(pt)) > 0 &&
-			slices.ContainsFunc(faults, func(f fault) bool { return p.takes(pt, f) })
+// supportedPatterns returns the patterns that the store supports with some of the given faults.
+func (p *planner) supportedPatterns(all []*faultPattern, faults []namedFault) []*faultPattern {
+	return filter(all, func(pt *faultPattern) bool {
+		return (p.offer.Own || !pt.needsOwnNodes) && len(p.workloadsOf(pt)) > 0 &&
+			slices.ContainsFunc(faults, func(f namedFault) bool { return p.patternAccepts(pt, f) })
 	})
 }
 
-func (p *planner) takes(pt *pattern, f fault) bool {
-	return pt.takes(f) && !(p.offer.Own && slices.Contains(pt.leavesToRapid, f.kind))
+func (p *planner) patternAccepts(pt *faultPattern, f namedFault) bool {
+	return pt.accepts(f) && !(p.offer.Own && slices.Contains(pt.leavesToRapid, f.kind))
 }
 
-// outline fills a pattern with the faults that it has had least.
-func (p *planner) outline(pt *pattern, faults []fault, left time.Duration) outline {
+// selectFaults fills a pattern with the faults that it has had least.
+func (p *planner) selectFaults(pt *faultPattern, faults []namedFault, left time.Duration) faultSelection {
 	length := max(turnsTime, turnsMin*(p.offer.Notice+4*time.Second))
-	length = min(length, cmp.Or(p.given.Time, max(left, shortestLoad)))
-	fits := func(o outline) bool {
-		if len(o.faults) == 1 || o.overlap == "" {
+	length = min(length, cmp.Or(p.userChoices.Time, max(left, shortestLoad)))
+	fits := func(s faultSelection) bool {
+		if len(s.faults) == 1 || s.overlap == "" {
 			return true
 		}
-		t := p.given
-		t.Nemesis, t.Overlap = o.nemesis(), p.overlap(pt)
-		return p.offer.Turns && (o.brief && p.given.Time == 0 || p.timeForTurns(t) <= length)
+		t := p.userChoices
+		t.Nemesis, t.Overlap = s.nemesisFlag(), p.overlapMode(pt)
+		return p.offer.Turns && (s.brief && p.userChoices.Time == 0 || p.timeForTurns(t) <= length)
 	}
-	o := outline{pattern: pt}
-	for _, f := range ranked(p, faults, func(f fault) (float64, []string) {
-		return f.weight(), []string{combination(f, o.name), hunt.FaultRow(f.String())}
+
+	s := faultSelection{faultPattern: pt}
+	for _, f := range rankByLeastTried(p, faults, func(f namedFault) (float64, []string) {
+		return f.weight(), []string{combinationName(f, s.name), hunt.FaultRow(f.String())}
 	}) {
-		if p.takes(pt, f) && o.admits(f) && fits(o.with(f)) {
-			o = o.with(f)
+		if p.patternAccepts(pt, f) && s.canAdd(f) && fits(s.withFault(f)) {
+			s = s.withFault(f)
 		}
 	}
-	return o
+	return s
 }
 
-// draw completes an outline to a round, and counts its choices.
-func (p *planner) draw(o outline, offered []fault) round {
-	o = p.addCompanions(o, offered)
+// drawRound completes an outline to a round, and counts its choices.
+func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
+	s = p.addCompanionFaults(s, offered)
 	p.chosen[allDraws]++
-	p.chosen[o.name]++
-	for _, f := range o.faults {
-		p.chosen[combination(f, o.name)]++
-		if !o.brief {
+	p.chosen[s.name]++
+	for _, f := range s.faults {
+		p.chosen[combinationName(f, s.name)]++
+		if !s.brief {
 			p.chosen[hunt.FaultRow(f.String())]++
 		}
 	}
-	workloads := p.withoutSuspects(p.chooseWorkloads(o.pattern))
+
+	workloads := p.withoutCrashingWorkloads(p.chooseWorkloads(s.faultPattern))
 	r := p.newRound(forSearch)
-	r.Form = leastTried(p, p.forms(o, workloads), func(form string) (float64, []string) {
-		weight := cmp.Or(favourites[o.pattern][form], formWeights[form])
-		return weight, []string{o.name + " with " + form, form}
+	r.Form = chooseLeastTried(p, p.dataForms(s, workloads), func(form string) (float64, []string) {
+		weight := cmp.Or(patternWeightOverrides[s.faultPattern][form], formWeights[form])
+		return weight, []string{s.name + " with " + form, form}
 	})
-	if p.shrinksCluster(o) {
-		r.useSmallest(p.offer)
+
+	if p.choosesSmallestCluster(s) {
+		r.useSmallestCluster(p.offer)
 	}
-	p.fill(&r, o, workloads)
-	if r.UpgradeFrom != "" || r.Does(lasting) && !o.brief {
-		p.retireVariant(r)
+
+	p.fillRound(&r, s, workloads)
+	if r.UpgradeFrom != "" || r.Does(lastingEffects) && !s.brief {
+		p.markVariantTried(r)
 	}
 	return r
 }
 
-// addCompanions adds the faults that a pattern needs beside its own, and orders all of them.
-func (p *planner) addCompanions(o outline, offered []fault) outline {
-	for _, f := range o.companions {
-		if slices.Contains(offered, f) && p.overlap(o.pattern) == o.overlap {
-			o = o.with(f)
+// addCompanionFaults adds the faults that a pattern needs beside its own, and orders all of them.
+func (p *planner) addCompanionFaults(s faultSelection, offered []namedFault) faultSelection {
+	for _, f := range s.companions {
+		if slices.Contains(offered, f) && p.overlapMode(s.faultPattern) == s.overlap {
+			s = s.withFault(f)
 		}
 	}
 	// Checks of availability and expiry exempt the rest of a run after some lasting faults.
-	o.faults = shuffled(p.rand, o.faults)
-	last := func(f fault) int {
-		return slices.IndexFunc([]harness.Effect{harness.ChangesMembers, lasting}, f.does)
+	s.faults = shuffledCopy(p.rand, s.faults)
+	sortRank := func(f namedFault) int {
+		return slices.IndexFunc([]harness.Effect{harness.ChangesMembers, lastingEffects}, f.hasEffect)
 	}
-	slices.SortStableFunc(o.faults, func(a, b fault) int { return last(a) - last(b) })
-	return o
+	slices.SortStableFunc(s.faults, func(a, b namedFault) int { return sortRank(a) - sortRank(b) })
+	return s
 }
 
-// shrinksCluster decides whether a round runs on the smallest cluster. There a fault hits a replica
-// of every key, and restarts and final reads cost less. Only the usual cluster has fallback nodes.
-func (p *planner) shrinksCluster(o outline) bool {
-	return o.small && p.offer.Smallest > 0 &&
-		leastTried(p, []bool{true, false}, func(small bool) (float64, []string) {
+// choosesSmallestCluster decides whether a round runs on the smallest cluster. There a fault hits a
+// replica of every key, and restarts and final reads cost less. Only the usual cluster has fallback
+// nodes.
+func (p *planner) choosesSmallestCluster(s faultSelection) bool {
+	return s.prefersSmallCluster && p.offer.Smallest > 0 &&
+		chooseLeastTried(p, []bool{true, false}, func(small bool) (float64, []string) {
 			if small {
-				return smallestWeight, []string{o.name + " on the smallest cluster"}
+				return smallestWeight, []string{s.name + " on the smallest cluster"}
 			}
-			return 1, []string{o.name + " on the usual cluster"}
+			return 1, []string{s.name + " on the usual cluster"}
 		})
 }
 
 // chooseWorkloads mostly returns all workloads that can be mixed. A workload that runs alone has
 // the whole load.
-func (p *planner) chooseWorkloads(pt *pattern) []string {
-	mixed, names := mix(p.mixable()), p.workloadsOf(pt)
-	if len(p.mixable()) > 1 && pt.workloads == nil {
+func (p *planner) chooseWorkloads(pt *faultPattern) []string {
+	mixed, names := joinWorkloads(p.mixableWorkloads()), p.workloadsOf(pt)
+	if len(p.mixableWorkloads()) > 1 && pt.workloads == nil {
 		names = append(names, mixed)
 	}
-	name := leastTried(p, names, func(name string) (float64, []string) {
+
+	name := chooseLeastTried(p, names, func(name string) (float64, []string) {
 		rows := []string{pt.name + " in " + name, hunt.WorkloadRow(name)}
 		switch {
-		case favourites[pt][name] > 0, name == mixed:
-			return cmp.Or(favourites[pt][name], mixedWeight), rows[:1]
+		case patternWeightOverrides[pt][name] > 0, name == mixed:
+			return cmp.Or(patternWeightOverrides[pt][name], mixedWeight), rows[:1]
 		case !p.offer.Traits[name].Mixable:
 			return unmixableWeight, rows
 		}
 		return 1, rows
 	})
 	if name == mixed {
-		return p.mixable()
+		return p.mixableWorkloads()
 	}
 	return []string{name}
 }
 
-func (p *planner) workloadsOf(pt *pattern) []string {
+func (p *planner) workloadsOf(pt *faultPattern) []string {
 	return filter(p.offer.Workloads, func(name string) bool {
 		return pt.workloads == nil || slices.Contains(pt.workloads, name)
 	})
 }
 
-// mixable returns the workloads that can run at once.
-func (p *planner) mixable() []string {
+// mixableWorkloads returns the workloads that can run at once.
+func (p *planner) mixableWorkloads() []string {
 	return filter(p.offer.Workloads, func(name string) bool { return p.offer.Traits[name].Mixable })
 }
 
 // newRound returns a round for the next seed. It has the user's choices, and the size and the
 // settings that were tried least. Those stay the same until they are retired, so that rounds can
 // share a cluster.
-func (p *planner) newRound(why purpose) round {
-	r := round{Test: p.given, Purpose: why, Choices: p.chosen}
+func (p *planner) newRound(why roundPurpose) round {
+	r := round{Test: p.userChoices, Purpose: why, Choices: p.chosen}
 	r.Seed = p.seed
 	steady := *p
 	first, _ := p.part.Plan.Share(p.part.Number)
 	steady.firstDraw = false
-	steady.rand = rand.New(rand.NewPCG(first, uint64(steady.count(retiredVariants))))
+	steady.rand = rand.New(rand.NewPCG(first, uint64(steady.timesChosen(retiredVariants))))
 	if sizes := p.offer.Sizes; len(sizes) > 0 && r.Nodes == 0 {
-		r.Nodes = ranked(&steady, sizes, func(n int) (float64, []string) {
+		r.Nodes = rankByLeastTried(&steady, sizes, func(n int) (float64, []string) {
 			return 1, []string{fmt.Sprint(n, " nodes")}
 		})[0]
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(p.offer.Values)) {
-		value := ranked(&steady, p.offer.Values[name], func(v string) (float64, []string) {
+		value := rankByLeastTried(&steady, p.offer.Values[name], func(v string) (float64, []string) {
 			return 1, []string{name + "=" + v}
 		})[0]
 		r.Settings = append(r.Settings, name+"="+value)
@@ -236,8 +244,8 @@ func (p *planner) newRound(why purpose) round {
 	return r
 }
 
-// retireVariant counts the size and the settings of a round, so that later rounds get others.
-func (p *planner) retireVariant(r round) {
+// markVariantTried counts the size and the settings of a round, so that later rounds get others.
+func (p *planner) markVariantTried(r round) {
 	p.chosen[retiredVariants]++
 	p.chosen[fmt.Sprint(r.Nodes, " nodes")]++
 	for _, setting := range r.Settings {
@@ -250,12 +258,12 @@ func (p *planner) retireVariant(r round) {
 func choicesMade(r round, res harness.Result) map[string]int {
 	choices := map[string]int{}
 	maps.Copy(choices, r.Choices)
-	for _, f := range faultsIn(r.Nemesis) {
+	for _, f := range parseFaultList(r.Nemesis) {
 		begun := func(b harness.FaultRecord) bool {
 			return f.kind == b.Fault.Kind || f.kind == b.Fault.Name // the name of a script
 		}
 		if len(res.Faults) > 0 && !slices.ContainsFunc(res.Faults, begun) {
-			delete(choices, combination(f, r.Pattern))
+			delete(choices, combinationName(f, r.Pattern))
 			delete(choices, hunt.FaultRow(f.String()))
 		}
 	}

@@ -12,32 +12,32 @@ import (
 // baselineRuns returns the runs of the baseline that say something about a failure. The same anomaly
 // on a cluster of another size may have another cause, such as the fallback nodes that only a large
 // cluster has. A crash is identified by its place instead.
-func (c *comparison) baselineRuns(s *suspect) []observation {
-	hasOtherSize := func(o observation) bool { return o.Nodes != s.wholeRun().Nodes }
+func (c *baselineComparison) baselineRuns(s *suspectedRegression) []runObservation {
+	hasOtherSize := func(o runObservation) bool { return o.Nodes != s.wholeRun().Nodes }
 	if failure.StopsNodes(s.Group.Name) || !slices.ContainsFunc(c.baseline, hasOtherSize) {
 		return c.baseline
 	}
 	return slices.DeleteFunc(slices.Clone(c.baseline), hasOtherSize)
 }
 
-// trial returns the evidence of one test.
-func (c *comparison) trial(s *suspect, testID string) trial {
-	t := trial{current: s.Replays[testID], discovered: s.Sighting.Size, scale: s.Sighting.scale()}
+// evidenceFor returns the evidence of one test.
+func (c *baselineComparison) evidenceFor(s *suspectedRegression, testID string) replayEvidence {
+	e := replayEvidence{current: s.Replays[testID], discovered: s.Sighting.Size, scale: s.Sighting.scale()}
 	for _, o := range c.baselineRuns(s) {
-		t.largestOld = max(t.largestOld, o.size(s.Sighting))
+		e.largestOld = max(e.largestOld, o.violationCount(s.Sighting))
 		if o.Test == testID && s.isTestedBy(o) {
-			t.baseline = append(t.baseline, o.size(s.Sighting))
+			e.baseline = append(e.baseline, o.violationCount(s.Sighting))
 		}
 	}
-	return t
+	return e
 }
 
 // recordedSizes returns the size of a failure in each run of the baseline that had the same faults,
 // or that has shown the failure. If a failure names no workload, as a crash does, any workload of
 // its run may be the cause. A run that passed then counts only if it had them all.
-func (c *comparison) recordedSizes(s *suspect) (sizes []int) {
-	had, needed := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible), s.kinds()
-	mayHaveSameCause := func(old sighting) bool {
+func (c *baselineComparison) recordedSizes(s *suspectedRegression) (sizes []int) {
+	had, needed := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible), s.neededFaultKinds()
+	mayHaveSameCause := func(old observedAnomaly) bool {
 		if len(intersection(old.Causes, needed)) > 0 {
 			return true
 		}
@@ -50,13 +50,13 @@ func (c *comparison) recordedSizes(s *suspect) (sizes []int) {
 		if s.Sighting.scale() == errorScale && len(o.Workloads) > 1 && o.hasSymptom(failure.StopsNodes) {
 			continue // another workload's crash or hang may have caused the errors
 		}
-		if o.size(s.Sighting) > 0 {
+		if o.violationCount(s.Sighting) > 0 {
 			o.Sightings = filter(o.Sightings, mayHaveSameCause)
 		}
 
 		alike := containsAll(had, o.Kinds) && containsAll(o.Kinds, needed) &&
 			(s.Sighting.Workload != "" || containsAll(o.Workloads, s.wholeRun().workloads()))
-		if size := o.size(s.Sighting); size > 0 || alike && s.isTestedBy(o) {
+		if size := o.violationCount(s.Sighting); size > 0 || alike && s.isTestedBy(o) {
 			sizes = append(sizes, size)
 		}
 	}
@@ -64,29 +64,30 @@ func (c *comparison) recordedSizes(s *suspect) (sizes []int) {
 }
 
 // baselineHasShown reports whether any run of the baseline had the failure, in a comparable size.
-func (c *comparison) baselineHasShown(s *suspect) bool {
-	return hits(c.recordedSizes(s), s.Sighting.comparableSize()) > 0
+func (c *baselineComparison) baselineHasShown(s *suspectedRegression) bool {
+	return countAtLeast(c.recordedSizes(s), s.Sighting.comparableSize()) > 0
 }
 
 // baselineHasSymptom reports whether any run of the baseline has shown a matching symptom.
-func (c *comparison) baselineHasSymptom(matches func(symptom string) bool) bool {
-	return slices.ContainsFunc(c.baseline, func(o observation) bool { return o.hasSymptom(matches) })
+func (c *baselineComparison) baselineHasSymptom(matches func(symptom string) bool) bool {
+	return slices.ContainsFunc(c.baseline, func(o runObservation) bool { return o.hasSymptom(matches) })
 }
 
-// recurrences counts the replays of the current build that have shown a failure, and the others.
-func (c *comparison) recurrences(s *suspect, test *replayTest) (shown, missed int) {
+// countRecurrences counts the replays of the current build that have shown a failure, and the
+// others.
+func (c *baselineComparison) countRecurrences(s *suspectedRegression, test *replayTest) (shown, missed int) {
 	runs := s.Replays[test.id]
 	if len(runs) > 0 {
-		shown = hits(runs, c.trial(s, test.id).occurrenceSize())
+		shown = countAtLeast(runs, c.evidenceFor(s, test.id).occurrenceSize())
 	}
 	return shown, len(runs) - shown + test.unchecked
 }
 
 // bestTest returns the test that is most likely to show the failure, or the narrowest of several.
-func (c *comparison) bestTest(s *suspect) (best *replayTest) {
+func (c *baselineComparison) bestTest(s *suspectedRegression) (best *replayTest) {
 	bestScore := -1.0
 	for _, test := range s.tests {
-		shown, missed := c.recurrences(s, test)
+		shown, missed := c.countRecurrences(s, test)
 		score := float64(shown+1) / float64(shown+missed+2) // Laplace's rule of succession
 		switch {
 		case s.answer() == hunt.Regression: // it is fixed when the test that has shown it passes
@@ -104,10 +105,10 @@ func (c *comparison) bestTest(s *suspect) (best *replayTest) {
 
 // isMostlyMissed reports whether a failure has had its first replays, including one of its whole
 // run, and the replays of each test have missed it more often than not.
-func (c *comparison) isMostlyMissed(s *suspect) bool {
+func (c *baselineComparison) isMostlyMissed(s *suspectedRegression) bool {
 	misses := 0
 	for _, test := range s.tests {
-		shown, missed := c.recurrences(s, test)
+		shown, missed := c.countRecurrences(s, test)
 		if shown >= missed && (shown > 0 || test == s.wholeRun()) {
 			return false
 		}
@@ -118,44 +119,44 @@ func (c *comparison) isMostlyMissed(s *suspect) bool {
 
 // keepsRecurring reports whether most replays of the current build have shown a failure, at least
 // so many times, and no replay of the baseline has.
-func (c *comparison) keepsRecurring(s *suspect, times int) bool {
+func (c *baselineComparison) keepsRecurring(s *suspectedRegression, times int) bool {
 	return slices.ContainsFunc(s.tests, func(test *replayTest) bool {
-		t := c.trial(s, test.id)
-		shown := hits(t.current, t.threshold())
-		return shown >= times && 2*shown > len(t.current)
+		e := c.evidenceFor(s, test.id)
+		shown := countAtLeast(e.current, e.threshold())
+		return shown >= times && 2*shown > len(e.current)
 	})
 }
 
 // needsDecision reports whether a failure is replayed even after the end of the budget.
-func (c *comparison) needsDecision(s *suspect) bool {
+func (c *baselineComparison) needsDecision(s *suspectedRegression) bool {
 	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) || !c.baselineHasShown(s) && !c.isMostlyMissed(s)
 }
 
 // isSuspected reports whether an undecided failure keeps the hunt from passing. That is so if it
 // keeps recurring, or if the search has found it and the hunt has ended before a replay missed it.
-func (c *comparison) isSuspected(s *suspect) bool {
+func (c *baselineComparison) isSuspected(s *suspectedRegression) bool {
 	if c.baselineHasShown(s) {
 		return c.keepsRecurring(s, hitsMin+1)
 	}
 
 	wasMissed := slices.ContainsFunc(s.tests, func(test *replayTest) bool {
-		_, missed := c.recurrences(s, test)
+		_, missed := c.countRecurrences(s, test)
 		return missed > 0
 	})
 	return c.keepsRecurring(s, 2) || c.ended && !s.foundByReplay && !wasMissed
 }
 
-// suspicion grows with each run of the current build that shows a failure. It falls with each
+// suspicionScore grows with each run of the current build that shows a failure. It falls with each
 // replay that does not, and if the baseline has ever shown the failure. It falls less if the
 // baseline has shown the same anomaly only in another workload, if the failure followed a crash, if
 // only a replay has found it, or if correct stores have it too.
-func (c *comparison) suspicion(s *suspect) (n int) {
+func (c *baselineComparison) suspicionScore(s *suspectedRegression) (n int) {
 	if s.answer() == hunt.Regression {
 		return replaysMax
 	}
 
 	for _, test := range s.tests {
-		shown, missed := c.recurrences(s, test)
+		shown, missed := c.countRecurrences(s, test)
 		n += shown - missed
 	}
 
@@ -171,24 +172,25 @@ func (c *comparison) suspicion(s *suspect) (n int) {
 
 // hasSymptomIn reports whether any workload of a run has shown the failure's anomaly, in a
 // comparable size and possibly for the same reason. Errors differ too much between workloads.
-func (s *suspect) hasSymptomIn(o observation) bool {
-	return s.Sighting.scale() != errorScale && slices.ContainsFunc(o.Sightings, func(old sighting) bool {
+func (s *suspectedRegression) hasSymptomIn(o runObservation) bool {
+	return s.Sighting.scale() != errorScale && slices.ContainsFunc(o.Sightings, func(old observedAnomaly) bool {
 		return old.Symptom == s.Sighting.Symptom && old.Size >= s.Sighting.comparableSize() &&
 			(len(old.Possible) == 0 || len(intersection(old.Possible, s.Sighting.Possible)) > 0)
 	})
 }
 
-// isLikely reports whether a failure is worth replaying before any further search. A failure with
-// many violations gets a second chance, because a narrow test may lack a fault that it needs.
-func (c *comparison) isLikely(s *suspect) bool {
-	suspicion := c.suspicion(s)
+// isLikelyRegression reports whether a failure is worth replaying before any further search. A
+// failure with many violations gets a second chance, because a narrow test may lack a fault that it
+// needs.
+func (c *baselineComparison) isLikelyRegression(s *suspectedRegression) bool {
+	suspicion := c.suspicionScore(s)
 	return suspicion >= 0 || suspicion == -1 && s.Sighting.Size >= farMore && !s.Sighting.isDegradation()
 }
 
 // needsNewCluster reports whether the replays of one build have shared too few clusters to prove a
 // regression. One cluster may be broken by chance. And an old bug may need new nodes, so the
 // baseline must have had as many clusters as have failed.
-func (c *comparison) needsNewCluster(s *suspect, test *replayTest, onBaseline bool) bool {
+func (c *baselineComparison) needsNewCluster(s *suspectedRegression, test *replayTest, onBaseline bool) bool {
 	failing := countClusters(test.failingClusters)
 	if !onBaseline {
 		return len(test.failingClusters) >= clustersMin && failing < clustersMin

@@ -73,17 +73,18 @@ func (c fakeClient) serve(ctx context.Context, do func()) error {
 	if !alive || c.build == "broken" || paused || !c.hangsAt.IsZero() && time.Now().After(c.hangsAt) {
 		return harness.NotDone(errors.New("connection refused"))
 	}
+
 	for _, peer := range c.Nodes() {
 		c.Send(c.node, peer)
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	do()
 	return nil
 }
 
-func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
-) (r harness.Reading, err error) {
+func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
 	err = c.serve(ctx, func() {
 		if value, ok := c.values[key]; ok {
 			r.Siblings = []harness.Sibling{{Value: value}}
@@ -92,7 +93,8 @@ func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
 	return r, err
 }
 
-func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+func (c fakeClient) Put(
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	if c.build == "read-only" || c.refuses != nil && c.refuses(c, harness.Put, key) {
 		return harness.Reading{}, harness.NotDone(errors.New("read only"))
@@ -106,8 +108,7 @@ func (c fakeClient) Put(ctx context.Context, key, value string, _ []byte, _ harn
 	})
 }
 
-func (c fakeClient) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
+func (c fakeClient) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
 	if c.refuses != nil && c.refuses(c, harness.Delete, key) {
 		return harness.Reading{}, harness.NotDone(errors.New("bad request"))
 	}
@@ -144,11 +145,12 @@ func (s *fakeStore) hunt(t *testing.T, h *Hunt, nemesis string, seeds int) (hunt
 }
 
 // huntUntil is like hunt, but interrupts the hunt when it prints a text, unless that is empty.
-func (s *fakeStore) huntUntil(ctx context.Context, t *testing.T, h *Hunt, nemesis string, seeds int,
-	text string,
+func (s *fakeStore) huntUntil(
+	ctx context.Context, t *testing.T, h *Hunt, nemesis string, seeds int, text string,
 ) (hunt.Result, string, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	h.Knobs.There, h.Knobs.Store = s, s.describe()
 	h.Knobs.Nemesis, h.Knobs.Rate = nemesis, 30
 	var out strings.Builder
@@ -161,9 +163,11 @@ func (s *fakeStore) huntUntil(ctx context.Context, t *testing.T, h *Hunt, nemesi
 			cancel()
 		}
 	}
+
 	if h.Workloads == nil {
 		h.Workloads = []string{"all"}
 	}
+
 	h.Seeds, h.Parts, h.Folder = seeds, 1, cmp.Or(h.Folder, t.TempDir())
 	_, err := h.RunPart(ctx)
 	r, unread := hunt.Merge(h.Folder, false)

@@ -41,25 +41,25 @@ type Hunt struct {
 	Overtime time.Duration
 
 	offer        suite.Offer
-	user         engine.Test       // what the flags say
+	userTest     engine.Test       // what the flags say
 	commands     map[string]string // the workloads that have secrets, by their names in the offer
 	known        failure.Known
 	baseline     *baseline.Build
 	ancestors    []string // of the commit that may become [LastGood]
 	combinations []string // see [planner.combinations]
-	noted        sync.Map // see [Hunt.sayOnce]
+	noted        sync.Map // see [Hunt.printNoteOnce]
 
 	// Only the goroutine of [Hunt.loop] uses the fields below.
-	log       *hunt.Log[entry]
-	planner   *planner
-	clusters  clusters
-	running   []*attempt
-	workers   sync.WaitGroup // of those runs
-	calls     chan func()    // see [Hunt.inLoop]
-	began     time.Time      // as if the hunt had never been interrupted
-	aborts    int            // consecutive runs that were aborted
-	abort     context.CancelCauseFunc
-	uncleaned error // see [Hunt.noteCleanUp]
+	log        *hunt.Log[logEntry]
+	planner    *planner
+	clusters   clusterPool
+	running    []*attempt
+	workers    sync.WaitGroup // of those runs
+	calls      chan func()    // see [Hunt.callInLoop]
+	began      time.Time      // as if the hunt had never been interrupted
+	aborts     int            // consecutive runs that were aborted
+	abort      context.CancelCauseFunc
+	cleanUpErr error // see [Hunt.handleCleanUpError]
 }
 
 // RunPart runs or resumes the part, and sets the default of Folder.
@@ -68,6 +68,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Budget: h.Budget,
 		Least: search.LeastSeedsPerEvent, FailFast: h.FailFast,
 	}}
+
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
@@ -75,15 +76,17 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, fmt.Errorf("%w: --baseline %s needs --state, which remembers the last good commit, "+
 			"and takes no --parts", program.ErrUsage, LastGood)
 	}
-	if err := h.survey(ctx); err != nil {
+	if err := h.surveyStore(ctx); err != nil {
 		return p, err
 	}
-	h.describe(&p.Plan)
+
+	h.describeOffer(&p.Plan)
 	earlier := h.loadState(&p.Plan)
 	for _, l := range earlier.Leads {
 		l.Text += " (from the hunt of " + l.Day + ")"
 		p.Tally.Leads = append(p.Tally.Leads, l.Lead)
 	}
+
 	if err := h.prepareBaseline(ctx, &p, earlier.baselineState); err != nil {
 		return p, err
 	}
@@ -93,6 +96,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if _, p.Build, err = search.BuildOf(""); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
+
 	h.Folder = cmp.Or(h.Folder, h.unfinishedFolder(p))
 	err = h.Resume(&p, func(claim *hunt.Claim) error {
 		if err := h.openLog(claim, p, earlier); err != nil {
@@ -100,21 +104,22 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		}
 		err := h.loop(ctx)
 		p = h.log.Part
-		_ = relist(filepath.Join(h.Folder, runsFolder)) // there may have been no run
+		_ = rebuildRunIndex(filepath.Join(h.Folder, runsFolder)) // there may have been no run
 		return errors.Join(err, h.log.Close())
 	})
 	return p, err
 }
 
-// survey finds out what the hunt may choose from: what the store supports and the user allows.
-func (h *Hunt) survey(ctx context.Context) (err error) {
-	if err := h.readKnown(); err != nil {
+// surveyStore finds out what the hunt may choose from: what the store supports and the user allows.
+func (h *Hunt) surveyStore(ctx context.Context) (err error) {
+	if err := h.readKnownFailures(); err != nil {
 		return err
 	}
-	if err := option.SetTest(&h.user, &h.Knobs); err != nil {
+	if err := option.SetTest(&h.userTest, &h.Knobs); err != nil {
 		return err
 	}
-	h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: h.sayOnce})
+
+	h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: h.printNoteOnce})
 	switch {
 	case err != nil:
 		return err
@@ -127,20 +132,23 @@ func (h *Hunt) survey(ctx context.Context) (err error) {
 	case h.offer.Exclusive:
 		h.Workers = 1
 	}
-	if h.Workers == 1 || h.user.Nodes > 0 || len(h.offer.Sizes) > 0 || h.user.Availability != "" {
+
+	if h.Workers == 1 || h.userTest.Nodes > 0 || len(h.offer.Sizes) > 0 || h.userTest.Availability != "" {
 		h.offer.Smallest = 0 // the user has chosen the clusters, or what they must withstand
 	}
+
 	h.offer.Values = maps.Clone(h.offer.Values)
-	for _, setting := range slices.Concat(h.user.Settings, strings.Split(h.Baseline, ",")) {
+	for _, setting := range slices.Concat(h.userTest.Settings, strings.Split(h.Baseline, ",")) {
 		name, _, _ := strings.Cut(setting, "=")
 		delete(h.offer.Values, name)
 	}
+
 	h.hideSecrets()
 	h.dropSlowExpiry()
 	if err := h.addKnownOfTarget(); err != nil {
 		return err
 	}
-	return h.exclude()
+	return h.excludeFaults()
 }
 
 // hideSecrets renames the workloads whose commands have secrets, because the log has their names.
@@ -154,20 +162,21 @@ func (h *Hunt) hideSecrets() {
 	}
 }
 
-// sayOnce prints a note, unless it has been printed before.
-func (h *Hunt) sayOnce(text string) {
+// printNoteOnce prints a note, unless it has been printed before.
+func (h *Hunt) printNoteOnce(text string) {
 	if _, printed := h.noted.LoadOrStore(text, true); !printed {
 		h.Say("  %s", text)
 	}
 }
 
-// describe adds the available workloads and faults to the plan, and prints them.
-func (h *Hunt) describe(p *hunt.Plan) {
+// describeOffer adds the available workloads and faults to the plan, and prints them.
+func (h *Hunt) describeOffer(p *hunt.Plan) {
 	o := h.offer
-	h.combinations = newPlanner(o, h.user, nil).combinations()
+	h.combinations = newPlanner(o, h.userTest, nil).combinations()
 	p.Combinations = len(h.combinations)
 	p.Known, p.Also, p.KnownFile = h.known.Failures, h.known.Also, h.KnownFile
 	p.Target, p.Skipped = cmp.Or(o.Store, "the store"), o.Skipped
+
 	for i := 0; i < len(o.Arguments); i++ {
 		flag := o.Arguments[i]
 		if i+1 < len(o.Arguments) && !strings.HasPrefix(o.Arguments[i+1], "--") {
@@ -178,6 +187,7 @@ func (h *Hunt) describe(p *hunt.Plan) {
 			p.Flags = append(p.Flags, flag)
 		}
 	}
+
 	var kinds []string
 	for _, c := range o.Faults {
 		kinds = append(kinds, c.Kind)
@@ -185,17 +195,21 @@ func (h *Hunt) describe(p *hunt.Plan) {
 			p.Offered = append(p.Offered, hunt.FaultRow(c.Kind))
 		}
 	}
+
 	for _, w := range o.Workloads {
 		if !strings.Contains(w, " ") { // skip commands, which may contain secrets
 			p.Offered = append(p.Offered, hunt.WorkloadRows(w)...)
 		}
 	}
+
 	for _, w := range o.Unfit {
 		p.Unavailable = append(p.Unavailable, hunt.WorkloadRow(w))
 	}
+
 	for _, kind := range o.Impossible {
 		p.Unavailable = append(p.Unavailable, hunt.FaultRow(kind))
 	}
+
 	h.Say("searching %s under the faults %s", p.Target, strings.Join(kinds, ", "))
 	for _, why := range o.Skipped {
 		h.Say("  left out: %s", why)
@@ -215,16 +229,17 @@ func (h *Hunt) unfinishedFolder(p hunt.Part) string {
 	}
 }
 
-// discard removes the latest run's folder, if any, with its "latest" link and index entry.
-func discard(dir string) error {
+// removeRunFolder removes the latest run's folder, if any, with its "latest" link and index entry.
+func removeRunFolder(dir string) error {
 	if dir == "" {
 		return nil
 	}
-	return errors.Join(os.RemoveAll(dir), relist(filepath.Dir(dir)))
+	return errors.Join(os.RemoveAll(dir), rebuildRunIndex(filepath.Dir(dir)))
 }
 
-// relist repairs the list of runs and the link "latest" in a folder, after runs were removed.
-func relist(runs string) error {
+// rebuildRunIndex repairs the list of runs and the link "latest" in a folder, after runs were
+// removed.
+func rebuildRunIndex(runs string) error {
 	latest := filepath.Join(runs, "latest")
 	if _, err := os.Stat(latest); err != nil {
 		_ = os.Remove(latest) // there may be none
@@ -232,8 +247,8 @@ func relist(runs string) error {
 	return report.WriteIndex(runs)
 }
 
-// relative returns the path of a run's folder relative to the hunt's folder.
-func relative(dir string) string {
+// relativeRunPath returns the path of a run's folder relative to the hunt's folder.
+func relativeRunPath(dir string) string {
 	if dir == "" {
 		return ""
 	}

@@ -13,7 +13,7 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-func TestAFewRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
+func TestFewRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, out := newFakeStore().hunt(t, &Hunt{}, "partition=isolate+rotating,kill,pause", 3)
 		if r.Tally.Valid != 3 || r.Tally.Tried["fault partition=rotating"].Runs == 0 ||
@@ -22,12 +22,12 @@ func TestAFewRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
 			r.Tally.Keys["deleted while a node was unreachable"] == 0 ||
 			slices.ContainsFunc(r.Rows(), func(row hunt.Row) bool { return row.Runs == 0 }) ||
 			!slices.Contains(r.Plan.Unavailable, "workload counter") {
-			t.Errorf("%+v\n%s", r, out)
+			t.Errorf("want 3 valid runs that cover every row, got %+v\n%s", r, out)
 		}
 	})
 }
 
-func TestAFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
+func TestFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{FailFast: true, Budget: 4 * time.Minute}
 		s.undeletes, h.Shrink = "-d", 1
@@ -35,7 +35,8 @@ func TestAFailureOfAMixedRoundIsNamedAndShrunkToWhatItNeeds(t *testing.T) {
 		r, out := s.hunt(t, h, "partition=isolate,kill=one", 100)
 		if len(r.Groups) != 1 || r.Groups[0].Name != "resurrected under kill" || r.Tally.Seeds != 1 ||
 			!strings.Contains(out, ", with only delete\n") || time.Since(began) > h.Budget*11/10 {
-			t.Fatalf("after %v: %+v\n%s", time.Since(began), r.Groups, out)
+			t.Fatalf("want one shrunk failure within the budget, got after %v: %+v\n%s",
+				time.Since(began), r.Groups, out)
 		}
 		const advice = "add get-local"
 		if strings.Count(out, advice) != 1 || strings.Index(out, advice) > strings.Index(out, "seed 0,") {
@@ -54,7 +55,7 @@ func TestKeysAreWrittenDeletedAndCheckedInDifferentRounds(t *testing.T) {
 			s.undeletes = undeletes // no workload deletes these
 			r, out := s.hunt(t, &Hunt{FailFast: true}, "kill=one", 2)
 			if r.Tally.Valid != 2-failures || strings.Count(out, "resurrected under kill") != failures {
-				t.Errorf("%+v\n%s", r.Groups, out)
+				t.Errorf("got %+v, want %d failures in 2 runs\n%s", r.Groups, failures, out)
 			}
 		})
 	}
@@ -66,39 +67,39 @@ func TestFailFastCutsOffTheRoundsBesideAFailure(t *testing.T) {
 			s, h, stopped := newFakeStore(), &Hunt{FailFast: failFast}, false
 			other := &attempt{stop: func() { stopped = true }}
 			addOther := sync.OnceFunc(func() {
-				h.inLoop(func() { h.running = append(h.running, other) })
-				time.AfterFunc(time.Hour, func() { h.inLoop(func() { h.running = nil }) })
+				h.callInLoop(func() { h.running = append(h.running, other) })
+				time.AfterFunc(time.Hour, func() { h.callInLoop(func() { h.running = nil }) })
 			})
 			s.drops = func(string) bool { go addOther(); return true }
 			r, out := s.hunt(t, h, "none", 2)
 			if stopped != failFast || (r.Tally.Seeds == 1) != failFast {
-				t.Errorf("stopped: %t, %+v\n%s", stopped, r.Tally, out)
+				t.Errorf("stopped: %t, want %t: %+v\n%s", stopped, failFast, r.Tally, out)
 			}
 		})
 	}
 }
 
-func TestAHangInTheLastRunDoesNotPass(t *testing.T) {
+func TestHangInTheLastRunDoesNotPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
 		s.hangsAt = time.Now().Add(40 * time.Second)
 		r, out := s.hunt(t, &Hunt{Budget: 80 * time.Second}, "kill=one", 100)
 		if r.Verdict == harness.Valid || r.Tally.Valid != 1 || r.Tally.Cut != 0 {
-			t.Errorf("%+v\n%s", r.Tally, out)
+			t.Errorf("got %+v, want one valid run, none cut off, and a hunt that is not valid\n%s", r.Tally, out)
 		}
 	})
 }
 
-func TestACustomFunctionWithAnOptionalNameDoesNotFailTheHunt(t *testing.T) {
+func TestCustomFunctionWithAnOptionalNameDoesNotFailTheHunt(t *testing.T) {
 	for _, named := range [][]string{nil, {"scan"}} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{}
 			s.custom, h.Workloads = []string{harness.Scan, harness.PutTTL}, append(named, "all")
 			r, out := s.hunt(t, h, "none", 1)
-			if (r.Verdict == harness.Valid) != (named == nil) ||
-				r.Tally.Tried["workload scan"].Runs != len(named) ||
+			if (r.Verdict == harness.Valid) != (named == nil) || r.Tally.Tried["workload scan"].Runs != len(named) ||
 				!slices.Contains(r.Rows(), hunt.Row{Name: "workload ttl"}) {
-				t.Errorf("with %q: %s: %+v\n%s", named, r.Verdict, r.Rows(), out)
+				t.Errorf("with %q: got %s: %+v, want scan to run and fail only if it is named\n%s",
+					named, r.Verdict, r.Rows(), out)
 			}
 		})
 	}
@@ -114,7 +115,8 @@ func TestOnlyARunWithANewFailureStopsWaitingForASlowStore(t *testing.T) {
 			r, out := s.hunt(t, h, "kill=one", 1)
 			took := time.Since(began)
 			if (took < s.restarting) != faulty || (r.Verdict == harness.Invalid) != faulty {
-				t.Errorf("faulty %t: %s after %v\n%s", faulty, r.Verdict, took, out)
+				t.Errorf("faulty %t: got %s after %v, want an early invalid verdict only if faulty\n%s",
+					faulty, r.Verdict, took, out)
 			}
 		})
 	}
@@ -128,7 +130,7 @@ func TestRunsThatWereCutOffAfterAViolationDoNotStopTheHunt(t *testing.T) {
 		var puts atomic.Int32
 		s.drops = func(string) bool { return puts.Add(1)%2 == 0 }
 		if r, out := s.hunt(t, h, "kill=one", abortsMax+1); r.Tally.Seeds != abortsMax+1 {
-			t.Errorf("%+v\n%s", r.Tally, out)
+			t.Errorf("got %+v, want %d seeds\n%s", r.Tally, abortsMax+1, out)
 		}
 	})
 }

@@ -14,54 +14,60 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// judge returns the entry of a run that has ended, and what to tell the user about a repeat. An
-// aborted run counts as unknown: on real nodes it does not prove a bug.
-func (h *Hunt) judge(a *attempt) (e entry, message string) {
+// evaluateAttempt returns the entry of a run that has ended, and what to tell the user about a
+// repeat. An aborted run counts as unknown: on real nodes it does not prove a bug.
+func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	p, r := h.planner, a.round
-	e = entry{Round: r, Took: a.took}
+	e = logEntry{Round: r, Took: a.took}
 	e.Seed, e.Replaces = r.Seed, a.announced
-	e.Extra = !r.usesSeed() && !(r.Purpose == forControl && a.aborted())
+	e.Extra = !r.usesSeed() && !(r.Purpose == forControl && a.wasAborted())
 	if r.isPartOfSearch() {
-		h.noteSupport(&e, a)
+		h.recordFunctionSupport(&e, a)
 	}
-	if a.seen.timedOut.Load() && a.err == nil {
+	if a.observer.timedOut.Load() && a.err == nil {
 		a.Result = h.withKnownHang(a.Result)
 	}
+
 	instances := failure.Instances(a.Result, a.earlierKinds)
 	var failures []failure.Failure
 	if !a.lacksFunction && !r.OnBaseline {
-		failures = p.triage().Sort(instances)
+		failures = p.newTriage().Sort(instances)
 	}
-	e.Finding = new(h.finding(e, a, failures))
+
+	e.Finding = new(h.summarizeRun(e, a, failures))
 	if a.Verdict != harness.Valid || p.comparison != nil { // a replay needs the faults that the run has had
 		e.Round.Time = cmp.Or(a.Plan.Time, r.Time)
 		e.Round.Faults = append([]harness.Fault{}, a.Plan.Schedule...)
 	}
+
 	e.Round.Choices = nil
-	if r.isPartOfSearch() && !a.cut {
+	if r.isPartOfSearch() && !a.cutOff {
 		e.Round.Choices = choicesMade(r, a.Result)
 		countNodeFailures(e.Round.Choices, a)
 	}
 	if r.usesSeed() {
-		p.noteLeads(&e, a.Result)
+		p.recordLeads(&e, a.Result)
 	}
+
 	switch {
 	case !r.isPartOfSearch(), p.planStuckControl(&e, a):
-	case slices.ContainsFunc(e.Finding.Failures, p.isNew):
+	case slices.ContainsFunc(e.Finding.Failures, p.isNewFailure):
 		e.Finding.Limits = append(e.Finding.Limits, a.unfinishedFaults()...)
 	default:
 		message = p.planRepeat(&e, a)
 	}
+
 	if r.usesSeed() && r.Answers > 0 {
-		e.Extra = a.cut // then nothing has shown that the store is not to blame for the first run
-		if !a.cut {
+		e.Extra = a.cutOff // then nothing has shown that the store is not to blame for the first run
+		if !a.cutOff {
 			e.Replaces = append(e.Replaces, r.Answers)
 		}
 	}
+
 	if e.Extra {
 		e.Finding = new(hunt.OnlyFailures(*e.Finding, "control runs and replays"))
 	}
-	if r.isPartOfSearch() && !a.cut && !e.Finding.Cut {
+	if r.isPartOfSearch() && !a.cutOff && !e.Finding.Cut {
 		e.Finding.Record.AddGrid(a.Result, failures)
 	}
 	if r.Purpose == forStuckChange {
@@ -72,44 +78,50 @@ func (h *Hunt) judge(a *attempt) (e entry, message string) {
 	return e, message
 }
 
-// finding summarizes a run for the result of the hunt.
-func (h *Hunt) finding(e entry, a *attempt, failures []failure.Failure) hunt.Finding {
+// summarizeRun summarizes a run for the result of the hunt.
+func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) hunt.Finding {
 	r, f := a.round, hunt.RunFinding(a.Result)
-	if a.cut && !h.planner.overdue(r, a.took) {
-		return hunt.Finding{Cut: true, Record: a.seen.record()}
+	if a.cutOff && !h.planner.isOverdue(r, a.took) {
+		return hunt.Finding{Cut: true, Record: a.observer.summary()}
 	}
-	f.Run, f.Record, f.After = relative(a.Dir), a.seen.record(), cmp.Or(a.failedAfter, h.elapsed())
-	f.Claims = append(f.Claims, h.missedWorkloads(e, a.Plan.Terms)...)
+
+	f.Run, f.Record, f.After = relativeRunPath(a.Dir), a.observer.summary(), cmp.Or(a.failedAfter, h.elapsed())
+	f.Claims = append(f.Claims, h.claimsOfSkippedWorkloads(e, a.Plan.Terms)...)
 	if n := len(a.earlierSeeds); n > 0 && a.Verdict != harness.Valid {
-		f.Reasons = append(slices.Clone(f.Reasons), fmt.Sprintf("its nodes had run %s before: %v",
-			story.Count(n, "seed", "seeds"), a.earlierSeeds))
+		f.Reasons = append(slices.Clone(f.Reasons),
+			fmt.Sprintf("its nodes had run %s before: %v", story.Count(n, "seed", "seeds"), a.earlierSeeds))
 	}
+
 	for _, finding := range a.Findings {
 		for _, warning := range finding.Warnings {
 			f.Record.Warnings = append(f.Record.Warnings, fmt.Sprintf("seed %d: %s", r.Seed, warning))
 		}
 	}
+
 	if r.Limit != "" {
 		f.Limits = []string{r.Limit}
 	}
 	if a.Verdict != harness.Unknown || a.Thin { // a run without a verdict has only cost time
-		f.Record.Covered = covered(h.combinations, a)
+		f.Record.Covered = coveredCombinations(h.combinations, a)
 		if r.Purpose == forLead {
 			f.Record.Followed = []string{r.About}
 		}
 	}
+
 	example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: f.Run}
 	for _, named := range failures {
 		f.Failures = append(f.Failures, hunt.GroupOf(named, example))
 	}
-	f.Known = len(failures) > 0 && !slices.ContainsFunc(f.Failures, h.planner.isNew)
-	if doubts := a.doubts(); f.Known && len(doubts) > 0 && h.baseline == nil {
+
+	f.Known = len(failures) > 0 && !slices.ContainsFunc(f.Failures, h.planner.isNewFailure)
+	if doubts := a.unknownReasons(); f.Known && len(doubts) > 0 && h.baseline == nil {
 		f.Failures = append(f.Failures, hunt.Group{
 			Kind:  hunt.Kind{End: string(harness.Unknown), What: "undecided beside a known failure"},
 			First: example, Says: strings.Join(doubts, "; "),
 		})
 	}
-	if nodesFailed(a.Result) || h.baseline != nil && a.seen.timedOut.Load() {
+
+	if nodesFailed(a.Result) || h.baseline != nil && a.observer.timedOut.Load() {
 		f.Claims = preventedByFailure(f.Claims)
 	}
 	return f
@@ -133,20 +145,22 @@ func (h *Hunt) withKnownHang(res harness.Result) harness.Result {
 	return res
 }
 
-// doubts returns why an attempt would be unknown without its failures, since accepting them does
-// not accept what else went wrong. Nodes that have crashed or do not serve are explanation enough,
-// as is a run that the hunt cut off.
-func (a *attempt) doubts() []string {
-	if a.Verdict == harness.Unknown && !a.Thin && !a.cut {
+// unknownReasons returns why an attempt would be unknown without its failures, since accepting them
+// does not accept what else went wrong. Nodes that have crashed or do not serve are explanation
+// enough, as is a run that the hunt cut off.
+func (a *attempt) unknownReasons() []string {
+	if a.Verdict == harness.Unknown && !a.Thin && !a.cutOff {
 		return a.Reasons
 	}
 	if a.Verdict != harness.Invalid || a.interrupted || nodesFailed(a.Result) {
 		return nil
 	}
+
 	doubts := slices.Clone(a.Doubts)
 	if a.Trouble != "" {
 		doubts = append(doubts, a.Trouble)
 	}
+
 	for _, f := range a.Findings {
 		if f.Verdict == harness.Unknown {
 			doubts = append(doubts, label.Checker(f.Checker)+": "+f.Summary)

@@ -18,8 +18,8 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// accepting returns a hunt of the workload unique with a list of known failures.
-func accepting(t *testing.T, names ...string) *Hunt {
+// huntWithKnownFailures returns a hunt of the workload unique with a list of known failures.
+func huntWithKnownFailures(t *testing.T, names ...string) *Hunt {
 	h := &Hunt{KnownFile: filepath.Join(t.TempDir(), "known.yaml")}
 	h.Workloads = []string{"unique"}
 	text := ""
@@ -41,7 +41,7 @@ func newNames(r hunt.Result) (names []string) {
 	return names
 }
 
-func TestAnAcceptedFailureHidesNoOtherWithItsSymptom(t *testing.T) {
+func TestAcceptedFailureHidesNoOtherWithItsSymptom(t *testing.T) {
 	const accepted = "not-linearizable under kill"
 	after := func(faults *atomic.Int32) bool { return faults.Swap(0) > 0 }
 	for want, second := range map[string]func(*fakeStore, string) bool{
@@ -52,7 +52,7 @@ func TestAnAcceptedFailureHidesNoOtherWithItsSymptom(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newFakeStore()
 			s.drops = func(key string) bool { return after(&s.restarts) || second(s, key) }
-			r, out := s.hunt(t, accepting(t, accepted), "kill=one,pause=one", 4)
+			r, out := s.hunt(t, huntWithKnownFailures(t, accepted), "kill=one,pause=one", 4)
 			if strings.Join(newNames(r), "; ") != want || (r.Verdict == harness.Valid) != (want == "") {
 				t.Errorf("want %q, got %s: %+v\n%s", want, r.Verdict, r.Groups, out)
 			}
@@ -60,7 +60,7 @@ func TestAnAcceptedFailureHidesNoOtherWithItsSymptom(t *testing.T) {
 	}
 }
 
-func TestAnInterruptionLosesNoFailure(t *testing.T) {
+func TestInterruptionLosesNoFailure(t *testing.T) {
 	for _, at := range []string{"found not-linearizable", ", new\n"} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{StateFile: filepath.Join(t.TempDir(), "state.json")}
@@ -70,7 +70,8 @@ func TestAnInterruptionLosesNoFailure(t *testing.T) {
 			state, _ := readState(h.StateFile, "fake")
 			if !errors.Is(err, context.Canceled) || r.Verdict != harness.Invalid || r.Tally.Seeds != 1 ||
 				len(state.Failures) == 0 || state.Rounds != 1 {
-				t.Fatalf("at %q: %s, %v, %+v\n%s", at, r.Verdict, err, state, out)
+				t.Fatalf("at %q: got %s, %v, %+v; want a canceled, invalid hunt with its failure saved\n%s",
+					at, r.Verdict, err, state, out)
 			}
 			if _, err := os.Stat(filepath.Join(h.Folder, r.Groups[0].First.Run, "index.html")); err != nil {
 				t.Error(err)
@@ -79,7 +80,7 @@ func TestAnInterruptionLosesNoFailure(t *testing.T) {
 	}
 }
 
-func TestAKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
+func TestKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
 	run := func(failed string, doubts ...string) *attempt {
 		return &attempt{Result: harness.Result{
 			Verdict: harness.Invalid, Doubts: doubts, Findings: []harness.Finding{
@@ -88,21 +89,24 @@ func TestAKnownFailureLeavesTheDoubtsOfItsRun(t *testing.T) {
 			},
 		}}
 	}
-	if got := run("sanity", "f1").doubts(); !slices.Equal(got, []string{"f1", "own: idle"}) {
-		t.Errorf("got %q", got)
+	if got := run("sanity", "f1").unknownReasons(); !slices.Equal(got, []string{"f1", "own: idle"}) {
+		t.Errorf("got %q, want \"f1\" and \"own: idle\"", got)
 	}
+
 	cut := run("sanity", "f1")
 	cut.interrupted = true
-	if got := append(run("crashes", "f1").doubts(), cut.doubts()...); got != nil {
+	if got := append(run("crashes", "f1").unknownReasons(), cut.unknownReasons()...); got != nil {
 		t.Errorf("beside a crash, or in a run that was cut off: got %q", got)
 	}
 }
 
-func TestTheNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
+func TestNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const name = "not-linearizable under kill"
 		file, sizes := filepath.Join(t.TempDir(), "state.json"), []int{}
-		for night, h := range []*Hunt{accepting(t), accepting(t, name), accepting(t, name)} {
+		for night, h := range []*Hunt{
+			huntWithKnownFailures(t), huntWithKnownFailures(t, name), huntWithKnownFailures(t, name),
+		} {
 			s := newFakeStore()
 			s.drops = func(string) bool { return s.restarts.Swap(0) > 0 }
 			h.StateFile, h.First, h.Shrink = file, uint64(100*night), 1
@@ -110,11 +114,12 @@ func TestTheNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 			r, out := s.hunt(t, h, "kill=one,pause=one", 2)
 			state, _ := readState(file, "fake")
 			sizes = append(sizes, len(state.Failures[name].Faults))
-			if (r.Verdict == harness.Valid) != (night > 0) ||
-				strings.Contains(out, "shrunk") != (night < 2) {
-				t.Errorf("night %d: %s\n%s", night, r.Verdict, out)
+			if (r.Verdict == harness.Valid) != (night > 0) || strings.Contains(out, "shrunk") != (night < 2) {
+				t.Errorf("night %d: got %s, want valid after night 0 and shrinking before night 2\n%s",
+					night, r.Verdict, out)
 			}
 		}
+
 		if sizes[0] < 2 || sizes[1] != 1 {
 			t.Errorf("the state had runs with %v faults", sizes)
 		}
@@ -127,9 +132,8 @@ func TestOnlyTheChecksThatAFailedNodePreventedAreExcused(t *testing.T) {
 		{Name: "workload scan", Outcome: harness.ClaimNotChecked},
 		{Name: "recency", Checker: "recency", Outcome: harness.ClaimHeld},
 	})
-	if got[0].Missed() || got[0].Outcome != harness.ClaimNotChecked || !got[1].Missed() ||
-		got[2].Detail != "" {
-		t.Errorf("got %+v", got)
+	if got[0].Missed() || got[0].Outcome != harness.ClaimNotChecked || !got[1].Missed() || got[2].Detail != "" {
+		t.Errorf("got %+v, want only the first claim excused", got)
 	}
 }
 
@@ -142,19 +146,19 @@ func TestOnlyAKnownHangExplainsTimeoutsThatTheCheckerDoubts(t *testing.T) {
 	} {
 		h := &Hunt{known: failure.Known{Failures: map[string]string{listed: "r"}}}
 		if got := h.withKnownHang(doubted); nodesFailed(got) != want || nodesFailed(doubted) {
-			t.Errorf("with %s listed: %+v", listed, got)
+			t.Errorf("with %s listed: %+v, want failed nodes: %t", listed, got, want)
 		}
 	}
 }
 
-func TestTheObserverSeesNodesThatStillTimeOut(t *testing.T) {
+func TestObserverSeesNodesThatStillTimeOut(t *testing.T) {
 	for line, want := range map[string]bool{
 		`"f":"node-state","result":{"times_out":"reads"}`:                             true,
 		`"f":"node-state","result":{"exited":true}`:                                   false,
 		`"f":"replica-read","error":"not sent after 4 failures: many reads time out"`: true,
 		`"f":"replica-read","error":"connection refused"`:                             false,
 	} {
-		seen := newObserver(round{})
+		seen := newHistoryObserver(round{})
 		_, _ = seen.Write([]byte(`{"process":-2,"kind":"ok",` + line + "}\n"))
 		if seen.timedOut.Load() != want {
 			t.Errorf("%s: want %t", line, want)
@@ -162,25 +166,25 @@ func TestTheObserverSeesNodesThatStillTimeOut(t *testing.T) {
 	}
 }
 
-func TestAMisspelledKindOfFaultIsPointedOut(t *testing.T) {
+func TestMisspelledKindOfFaultIsPointedOut(t *testing.T) {
 	for name, want := range map[string]bool{
 		"lost-write under kil": true, "lost-write under kill,new": true,
 		"lost-write under kill,upgrade": false, "own under ./cut.sh": false, "crash in f": false,
 	} {
-		if got := misspelled(name); (got != "") != want {
-			t.Errorf("%s: got %q", name, got)
+		if got := whyInvalidFailureName(name); (got != "") != want {
+			t.Errorf("%s: got %q, want a reason: %t", name, got, want)
 		}
 	}
 }
 
 func TestNewFailuresAreShrunkBeforeKnownOnes(t *testing.T) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	p.part.Plan.Earlier = map[string]hunt.Seen{"old": {Shrinks: 1}}
 	p.part.Plan.Shrink, p.known.Failures = 1, map[string]string{"old": "r", "small": "r"}
 	for _, name := range []string{"old", "small", "new", "new"} {
-		p.learn(failedRun(name))
+		p.applyEntry(failedRun(name))
 	}
-	if got := p.unshrunk(); len(got) != 2 || got[0].About != "new" || got[1].About != "old" {
-		t.Errorf("got %+v", got)
+	if got := p.roundsToShrink(); len(got) != 2 || got[0].About != "new" || got[1].About != "old" {
+		t.Errorf("got %+v, want the new failure and then the old one", got)
 	}
 }

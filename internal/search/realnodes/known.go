@@ -15,37 +15,42 @@ import (
 	"cartwheel/nemesis"
 )
 
-// readKnown reads the list of known failures, and moves the exceptions of "--nemesis all,-power"
-// to its faults.
-func (h *Hunt) readKnown() (err error) {
+// readKnownFailures reads the list of known failures, and moves the exceptions of "--nemesis
+// all,-power" to its faults.
+func (h *Hunt) readKnownFailures() (err error) {
 	if h.known, err = failure.ReadKnown(h.KnownFile); err != nil {
 		return engine.Invalidf("%w", err)
 	}
+
 	file := cmp.Or(h.KnownFile, failure.KnownFile)
 	for fault := range h.known.Faults {
-		if err := checkFault(fault); err != nil {
+		if err := checkFaultName(fault); err != nil {
 			return engine.Invalidf("%s: %w", file, err)
 		}
 	}
+
 	for _, name := range h.known.Names() {
-		if why := misspelled(name); why != "" {
+		if why := whyInvalidFailureName(name); why != "" {
 			h.Say("%s: %q will never match: %s", file, name, why)
 		}
 	}
 	if n := len(h.known.Failures); n > 0 {
 		h.Say("%s lists %s", file, story.Count(n, "known failure", "known failures"))
 	}
+
 	rest, ok := strings.CutPrefix(h.Knobs.Nemesis, suite.AllNemeses+",-")
 	if !ok {
 		return nil
 	}
+
 	faults := map[string]string{}
 	for fault := range strings.SplitSeq(rest, ",-") {
-		if err := checkFault(fault); err != nil {
+		if err := checkFaultName(fault); err != nil {
 			return engine.Invalidf("--nemesis %s: %w", h.Knobs.Nemesis, err)
 		}
 		faults[fault] = "--nemesis excludes it"
 	}
+
 	maps.Copy(faults, h.known.Faults)
 	h.Knobs.Nemesis, h.known.Faults = suite.AllNemeses, faults
 	if h.Knobs.NodesAt != "" && h.Knobs.SSH == "" {
@@ -55,11 +60,11 @@ func (h *Hunt) readKnown() (err error) {
 	return nil
 }
 
-// misspelled says why no failure can have a name, or returns "". Users' checkers name their own
-// anomalies, so those are not checked.
-func misspelled(name string) string {
+// whyInvalidFailureName says why no failure can have a name, or returns "". Users' checkers name
+// their own anomalies, so those are not checked.
+func whyInvalidFailureName(name string) string {
 	for _, kind := range failure.Parse(name).Kinds {
-		if kind != "upgrade" && checkFault(kind) != nil {
+		if kind != "upgrade" && checkFaultName(kind) != nil {
 			return fmt.Sprintf("there is no kind of fault %q", kind)
 		}
 	}
@@ -70,23 +75,24 @@ func misspelled(name string) string {
 func (h *Hunt) addKnownOfTarget() error {
 	all := h.offer.Known
 	for fault := range all.Faults {
-		if err := checkFault(fault); err != nil {
+		if err := checkFaultName(fault); err != nil {
 			return engine.Invalidf("%s: known: %w", h.offer.Store, err)
 		}
 		for listed, names := range engine.Listed(h.Knobs.Nemesis) {
-			named, _ := split([]suite.FaultChoice{{Kind: listed, Names: names}}, fault)
+			named, _ := splitFaultChoices([]suite.FaultChoice{{Kind: listed, Names: names}}, fault)
 			if len(named) > 0 {
 				delete(all.Faults, fault)
 			}
 		}
 	}
+
 	all.Include(h.known)
 	h.known = all
 	return nil
 }
 
-// checkFault returns an error unless the text is KIND, KIND=NAME or a script.
-func checkFault(text string) error {
+// checkFaultName returns an error unless the text is KIND, KIND=NAME or a script.
+func checkFaultName(text string) error {
 	kind, name, named := strings.Cut(text, "=")
 	for _, k := range nemesis.Kinds() {
 		for _, m := range k.Faults {
@@ -102,15 +108,15 @@ func checkFault(text string) error {
 		text, strings.Join(engine.Kinds(), ", "))
 }
 
-// exclude removes from the offer the faults that the store need not survive.
-func (h *Hunt) exclude() error {
+// excludeFaults removes from the offer the faults that the store need not survive.
+func (h *Hunt) excludeFaults() error {
 	o := &h.offer
 	for _, fault := range slices.Sorted(maps.Keys(h.known.Faults)) {
 		if o.Faults[0].Kind == suite.AllNemeses {
 			return engine.Invalidf("to leave out %s on Kubernetes, list the others in --nemesis", fault)
 		}
 		var out []suite.FaultChoice
-		if out, o.Faults = split(o.Faults, fault); len(out) == 0 {
+		if out, o.Faults = splitFaultChoices(o.Faults, fault); len(out) == 0 {
 			continue
 		}
 		if len(o.Faults) == 0 {
@@ -125,8 +131,8 @@ func (h *Hunt) exclude() error {
 	return nil
 }
 
-// split divides choices into the given faults, each KIND or KIND=NAME, and the others.
-func split(choices []suite.FaultChoice, faults ...string) (given, others []suite.FaultChoice) {
+// splitFaultChoices divides choices into the given faults, each KIND or KIND=NAME, and the others.
+func splitFaultChoices(choices []suite.FaultChoice, faults ...string) (given, others []suite.FaultChoice) {
 	for _, c := range choices {
 		in := suite.FaultChoice{Kind: c.Kind, Only: true}
 		out := in
@@ -138,6 +144,7 @@ func split(choices []suite.FaultChoice, faults ...string) (given, others []suite
 				out.Names = append(out.Names, name)
 			}
 		}
+
 		switch {
 		case slices.Contains(faults, c.Kind), in.Names != nil && out.Names == nil:
 			given = append(given, c)

@@ -18,15 +18,15 @@ import (
 
 func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
 	for _, least := range []string{"pause=all", "kill=one", "partition=halves"} {
-		s := state{Planned: map[string]int{}, Failures: map[string]oldFailure{
+		s := persistentState{Planned: map[string]int{}, Failures: map[string]oldFailure{
 			"a without faults": {Run: repro.Run{Test: engine.Test{Workload: "bank"}}},
 		}}
-		for _, f := range faultsOf(offer(true).Faults) {
+		for _, f := range expandFaultChoices(testOffer(true).Faults) {
 			if f.String() != least {
-				s.Planned[combination(f, inTurn.name)] = 19
+				s.Planned[combinationName(f, inTurn.name)] = 19
 			}
 		}
-		p := plannerOf(offer(true), engine.Test{Time: time.Second}, 0, s)
+		p := newTestPlanner(testOffer(true), engine.Test{Time: time.Second}, 0, s)
 		old, r := p.passSeed(), round{}
 		for r.Pattern != inTurn.name {
 			r = p.passSeed()
@@ -38,7 +38,7 @@ func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
 }
 
 func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	p.known.Failures = map[string]string{
 		"a under kill": "r", "a under pause": "r", "b under partition": "r", "c without faults": "r",
 	}
@@ -49,6 +49,7 @@ func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
 		hasB := engine.Includes(list, "partition")
 		count[fmt.Sprint(seed%2 == 1, hasA, hasB)]++
 	}
+
 	// Each symptom's faults are searched for the other, and ordinary rounds keep them all.
 	if count["true true true"] > 0 || count["true false true"] < 10 || count["true true false"] < 10 ||
 		count["false true true"] < 10 {
@@ -65,38 +66,40 @@ func TestExcludingPowerAlsoExcludesItAtCrashPoints(t *testing.T) {
 		{Kind: "kill", Names: []string{"one", "all"}},
 		{Kind: "crash", Names: []string{"call", "power", "power-all"}},
 	}
-	if err := h.readKnown(); err != nil {
+
+	if err := h.readKnownFailures(); err != nil {
 		t.Fatal(err)
 	}
+
 	const want = "[{pause [] false} {kill [one] true} {crash [call] true}]"
-	if err := h.exclude(); err != nil || fmt.Sprint(h.offer.Faults) != want {
-		t.Errorf("got %v, %v", h.offer.Faults, err)
+	if err := h.excludeFaults(); err != nil || fmt.Sprint(h.offer.Faults) != want {
+		t.Errorf("got %v, %v; want %s", h.offer.Faults, err, want)
 	}
 }
 
-func TestAnOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+func TestOldFailureKeepsItsLoadButRunsNothingOfItsOwn(t *testing.T) {
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	old := repro.Run{Test: engine.Test{
 		Where: harness.Where{Client: "./other"}, Workload: "register+unique", Time: time.Minute,
 		Rate: 900, Writes: 90, OpsUntil: 7,
 	}}
-	r, err := p.adopt(old)
-	if err != nil || r.Client != "" || r.Rate != 900 || r.OpsUntil != 7 ||
-		r.Availability != "none" || r.Writes != 90 {
-		t.Errorf("got %+v, %v", r, err)
+	r, err := p.roundFromOldRun(old)
+	if err != nil || r.Client != "" || r.Rate != 900 || r.OpsUntil != 7 || r.Availability != "none" || r.Writes != 90 {
+		t.Errorf("got %+v, %v; want the old load without its client", r, err)
 	}
+
 	for _, bad := range []repro.Run{
 		{Test: engine.Test{Workload: "unique+./other"}},
 		{Test: old.Test, Faults: []harness.Fault{{Kind: "script", Name: "./other"}}},
 		{Test: old.Test, Faults: []harness.Fault{{Kind: "clock", Name: "strobe"}}},
 	} {
-		if _, err := p.adopt(bad); !strings.Contains(fmt.Sprint(err), "this hunt has no") {
-			t.Errorf("%+v: %v", bad, err)
+		if _, err := p.roundFromOldRun(bad); !strings.Contains(fmt.Sprint(err), "this hunt has no") {
+			t.Errorf("%+v: %v, want an error with \"this hunt has no\"", bad, err)
 		}
 	}
 }
 
-func TestATargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
+func TestTargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 	for list, want := range map[string]string{
 		"all":          "[kill=all power]",
 		"all,-pause":   "[kill=all pause power]",
@@ -111,7 +114,7 @@ func TestATargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 			Faults:   map[string]string{"power": "r", "kill=all": "r"},
 			Failures: map[string]string{"divergent under kill": "r"},
 		}
-		err := errors.Join(h.readKnown(), h.addKnownOfTarget())
+		err := errors.Join(h.readKnownFailures(), h.addKnownOfTarget())
 		got := fmt.Sprint(slices.Sorted(maps.Keys(h.known.Faults)))
 		if err != nil || got != want || !h.known.Mentions("divergent") {
 			t.Errorf("%s: got %+v, %v; want %s", list, h.known, err, want)
@@ -120,7 +123,7 @@ func TestATargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 }
 
 func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	p.known.Failures = map[string]string{"crash in main.remove": "r"}
 	crashed := harness.Result{Findings: []harness.Finding{{Checker: "crashes", Verdict: harness.Invalid}}}
 	count := map[string]int{}
@@ -129,53 +132,55 @@ func TestMostRoundsLeaveOutOnlyTheWorkloadThatCrashesNodes(t *testing.T) {
 		if strings.Contains(r.Workload, "delete") {
 			res = crashed
 		}
-		countNodeFailures(p.tried, &attempt{round: r, Result: res, seen: newObserver(r)})
+		countNodeFailures(p.tried, &attempt{round: r, Result: res, observer: newHistoryObserver(r)})
 		count[r.Workload]++
 	}
+
 	if with, without := count["register+unique+delete"], count["register+unique"]; with == 0 ||
 		without < 2*with || count["register+delete"]+count["unique+delete"] > 3 {
-		t.Errorf("got %v", count)
+		t.Errorf("got %v, want most rounds, but not all, to leave out only delete", count)
 	}
 }
 
 func TestCrashesAreBlamedOnTheWorkloadWhoseRequestsFailedFirst(t *testing.T) {
-	seen := newObserver(round{Test: engine.Test{Workload: "set+ttl"}})
+	seen := newHistoryObserver(round{Test: engine.Test{Workload: "set+ttl"}})
 	for i, first := range []string{"ttl", "set", "ttl"} {
 		_, _ = fmt.Fprintf(seen, `{"kind":"ok","node":"n1","key":"set--a"}
 {"kind":"fail","node":"n1","key":"%s--a","error":"EOF"}
 {"kind":"fail","node":"n1","key":"set--b","error":"refused"}
 {"process":-1,"kind":"ok","action":"inject","fault":{"name":"crashed","nodes":["n1"]}}
 `, first)
-		if got, want := seen.suspect(), []string{"", "", "ttl"}[i]; got != want {
+		if got, want := seen.crashingWorkload(), []string{"", "", "ttl"}[i]; got != want {
 			t.Errorf("after %d crashes: got %q, want %q", i+1, got, want)
 		}
 	}
 }
 
 func TestEveryHuntBeginsWithTellingFaults(t *testing.T) {
-	o, s := offer(true), state{Planned: map[string]int{inTurn.name: 99}}
+	o, s := testOffer(true), persistentState{Planned: map[string]int{inTurn.name: 99}}
 	o.Repairs = true
-	for _, f := range faultsOf(o.Faults) {
-		s.Planned[combination(f, inTurn.name)] = 99 * int(f.weight()-1)
+	for _, f := range expandFaultChoices(o.Faults) {
+		s.Planned[combinationName(f, inTurn.name)] = 99 * int(f.weight()-1)
 	}
-	r := plannerOf(o, engine.Test{}, 0, s).passSeed()
-	if r.Pattern != inTurn.name || !slices.Contains(faultsIn(r.Nemesis), fault{"pause", "one"}) {
-		t.Errorf("got %s with %s", r.Pattern, r.Nemesis)
+	r := newTestPlanner(o, engine.Test{}, 0, s).passSeed()
+	if r.Pattern != inTurn.name || !slices.Contains(parseFaultList(r.Nemesis), namedFault{"pause", "one"}) {
+		t.Errorf("got %s with %s, want %s with pause=one", r.Pattern, r.Nemesis, inTurn.name)
 	}
 }
 
 func TestShortHuntsMixInAWorkloadThatHasCrashedNodes(t *testing.T) {
-	o, mixed := offer(true), 0
+	o, mixed := testOffer(true), 0
 	o.Repairs = true
-	s := state{Planned: map[string]int{runsOf + "workload delete": 1, nodeFailuresIn + "workload delete": 1}}
+	s := persistentState{Planned: map[string]int{runsOf + "workload delete": 1, nodeFailuresIn + "workload delete": 1}}
 	for night := range uint64(3) {
-		p := plannerOf(o, engine.Test{}, night*100_000, s)
+		p := newTestPlanner(o, engine.Test{}, night*100_000, s)
 		p.known.Failures = map[string]string{"crash in main.remove": "r"}
 		for range 3 {
 			mixed += strings.Count(p.passSeed().Workload, "+delete")
 		}
 		addCounts(s.Planned, p.tried)
 	}
+
 	if mixed < 1 || mixed > 2 {
 		t.Errorf("%d of 9 rounds had it", mixed)
 	}

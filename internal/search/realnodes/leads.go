@@ -26,24 +26,26 @@ type lead struct {
 	Day       string `json:"day,omitempty"` // on which the state has taken it
 }
 
-// row is the name under which the planner counts the lead's follow-ups.
-func (l lead) row() string { return "lead " + l.Name }
+// choiceName is the name under which the planner counts the lead's follow-ups.
+func (l lead) choiceName() string { return "lead " + l.Name }
 
-// leads is the source of follow-ups. It takes the oldest lead for which the hunt has the faults.
-type leads struct{}
+// followUpSource is the source of follow-ups. It takes the oldest lead for which the hunt has the
+// faults.
+type followUpSource struct{}
 
-func (leads) next(p *planner) (round, bool) {
-	rounds := p.rounds(forSearch, forLead)
+func (followUpSource) next(p *planner) (round, bool) {
+	rounds := p.roundsFor(forSearch, forLead)
 	recent := rounds[max(0, len(rounds)-followEvery+1):]
-	if !p.maySearch(p.reserve()) ||
+	if !p.maySearch(p.reservedTime()) ||
 		slices.ContainsFunc(recent, func(r *round) bool { return r.Purpose == forLead }) {
 		return round{}, false
 	}
+
 	for _, l := range p.leads() {
-		o := p.outlineFor(l)
+		s := p.faultsForLead(l)
 		follows := func(r *round) bool { return r.About == l.Name }
-		if len(o.faults) > 0 && !slices.ContainsFunc(rounds, follows) {
-			return p.followUp(l, o), true
+		if len(s.faults) > 0 && !slices.ContainsFunc(rounds, follows) {
+			return p.followUpRound(l, s), true
 		}
 	}
 	return round{}, false
@@ -58,22 +60,24 @@ func (p *planner) leads() []lead {
 	return all
 }
 
-// noteLeads adds the new leads of a run to its entry. A lead that comes again is not new, and
+// recordLeads adds the new leads of a run to its entry. A lead that comes again is not new, and
 // neither is a logged error that an earlier hunt has followed up.
-func (p *planner) noteLeads(e *entry, res harness.Result) {
+func (p *planner) recordLeads(e *logEntry, res harness.Result) {
 	if res.Verdict == harness.Invalid { // its leads are probably effects of its failure
 		return
 	}
+
 	var all []harness.Lead
 	for _, f := range res.Findings {
 		all = append(all, f.Leads...)
 	}
-	hasFollowUp := func(l lead) bool { return len(p.outlineFor(l).faults) > 0 }
-	for _, found := range append(all, slowRecoveries(res)...) {
-		l := leadOf(found, e.Round, res)
+
+	hasFollowUp := func(l lead) bool { return len(p.faultsForLead(l).faults) > 0 }
+	for _, found := range append(all, slowRecoveryLeads(res)...) {
+		l := newLead(found, e.Round, res)
 		same := filter(append(p.leads(), e.Leads...), func(o lead) bool { return o.Name == l.Name })
 		switch {
-		case l.Kind == harness.LeadLoggedError && p.earlier.Planned[l.row()] > 0:
+		case l.Kind == harness.LeadLoggedError && p.earlier.Planned[l.choiceName()] > 0:
 		case len(same) == 0:
 			e.Leads = append(e.Leads, l)
 			e.Finding.Record.Leads = append(e.Finding.Record.Leads, l.Lead)
@@ -83,9 +87,9 @@ func (p *planner) noteLeads(e *entry, res harness.Result) {
 	}
 }
 
-func leadOf(found harness.Lead, r round, res harness.Result) lead {
+func newLead(found harness.Lead, r round, res harness.Result) lead {
 	l := lead{Kind: found.Kind, Workload: r.Workload, Lead: hunt.Lead{
-		Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed, Run: relative(res.Dir),
+		Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed, Run: relativeRunPath(res.Dir),
 	}}
 	for _, f := range res.Faults {
 		if 0 < f.Evidence.Injected && f.Evidence.Began() <= found.At {
@@ -102,53 +106,55 @@ func (l lead) needsLongerFault() bool {
 	return l.Kind == harness.LeadShortOutage || l.Kind == harness.LeadSlowRecovery
 }
 
-// outlineFor returns the faults that follow up a lead. There are none if the hunt lacks them.
-func (p *planner) outlineFor(l lead) outline {
-	o, offered := outline{pattern: inTurn}, faultsOf(p.offer.Faults)
-	wanted := func(f fault) bool {
+// faultsForLead returns the faults that follow up a lead. There are none if the hunt lacks them.
+func (p *planner) faultsForLead(l lead) faultSelection {
+	s, offered := faultSelection{faultPattern: inTurn}, expandFaultChoices(p.offer.Faults)
+	wanted := func(f namedFault) bool {
 		return f.kind == l.FaultKind && (f.name == l.FaultName || f.name == "")
 	}
-	switch powerAll := (fault{nemesis.PowerKind, "all"}); l.Kind {
+	switch powerAll := (namedFault{nemesis.PowerKind, "all"}); l.Kind {
 	case harness.LeadLostCopy: // no replica is left to hide the loss
-		wanted = func(f fault) bool { return f.does(harness.KillsNodes) && f.name == "all" }
+		wanted = func(f namedFault) bool { return f.hasEffect(harness.KillsNodes) && f.name == "all" }
 		if slices.Contains(offered, powerAll) {
-			offered = []fault{powerAll}
+			offered = []namedFault{powerAll}
 		}
 		if p.offer.Own {
-			o.pattern = rapid
+			s.faultPattern = rapidRestarts
 		}
 	case harness.LeadStaleCopy: // that replica is needed for a quorum
-		o.pattern, wanted = staleReplicas, fault.isSequence
+		s.faultPattern, wanted = staleReplicas, namedFault.isSequence
 	}
-	for _, f := range shuffled(p.rand, offered) {
-		if wanted(f) && o.admits(f) {
-			o = o.with(f)
+
+	for _, f := range shuffledCopy(p.rand, offered) {
+		if wanted(f) && s.canAdd(f) {
+			s = s.withFault(f)
 		}
 	}
-	return o
+	return s
 }
 
-func (p *planner) followUp(l lead, o outline) round {
+func (p *planner) followUpRound(l lead, s faultSelection) round {
 	r := p.newRound(forLead)
 	r.About, r.Form, r.Workload = l.Name, plainData, l.Workload
-	r.Choices[l.row()]++
+	r.Choices[l.choiceName()]++
 	if l.Kind == harness.LeadLostCopy && slices.Contains(p.offer.Workloads, kv.Unique) {
 		r.Workload = kv.Unique
 	} else if !p.offersWorkloads(r) {
-		r.Workload = mix(p.chooseWorkloads(o.pattern))
+		r.Workload = joinWorkloads(p.chooseWorkloads(s.faultPattern))
 	}
 	if l.needsLongerFault() {
 		long := 2 * uptime.RecoveryTime(p.offer.Pace)
 		setDefault(&r.FaultTime, long)
 		r.Time = max(r.Time, min(3*long, long+turnsTime))
 	}
-	p.fill(&r, o, r.workloads())
+
+	p.fillRound(&r, s, r.workloads())
 	return r
 }
 
-// slowRecoveries returns a lead for the slowest restart of a run, if it missed the startup limit or
-// took much longer than is usual there.
-func slowRecoveries(res harness.Result) []harness.Lead {
+// slowRecoveryLeads returns a lead for the slowest restart of a run, if it missed the startup limit
+// or took much longer than is usual there.
+func slowRecoveryLeads(res harness.Result) []harness.Lead {
 	var took []time.Duration
 	var slowest harness.FaultRecord
 	for _, f := range res.Faults {
@@ -162,9 +168,11 @@ func slowRecoveries(res harness.Result) []harness.Lead {
 			slowest = f
 		}
 	}
+
 	if len(took) == 0 {
 		return nil
 	}
+
 	longest, pace := slices.Max(took), res.Plan.Terms.Pace
 	slow := len(took) > 2 && longest > max(5*median(took), uptime.RecoveryTime(pace))
 	text := "the nodes of %s (%v) took %v to serve again"
@@ -175,7 +183,8 @@ func slowRecoveries(res harness.Result) []harness.Lead {
 	if !slow {
 		return nil
 	}
+
 	f, at := slowest.Fault, slowest.Evidence.Injected
-	text = fmt.Sprintf(text, f.ID, fault{f.Kind, f.Name}, longest.Round(time.Second))
+	text = fmt.Sprintf(text, f.ID, namedFault{f.Kind, f.Name}, longest.Round(time.Second))
 	return []harness.Lead{{Kind: harness.LeadSlowRecovery, At: at, Text: text}}
 }

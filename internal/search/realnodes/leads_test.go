@@ -14,7 +14,7 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-func TestALeadGetsOneTrial(t *testing.T) {
+func TestLeadGetsOneTrial(t *testing.T) {
 	paused := harness.FaultRecord{Fault: harness.Fault{Kind: "pause", Name: "all"}}
 	paused.Evidence.Injected = time.Second
 	for kind, want := range map[string]string{
@@ -22,7 +22,7 @@ func TestALeadGetsOneTrial(t *testing.T) {
 		harness.LeadShortOutage: "register+delete under pause=all, for a lead",
 		harness.LeadLoggedError: "register+delete under pause=all, for a lead",
 	} {
-		p := plannerOf(offer(true), engine.Test{Rate: 1}, 0, state{})
+		p := newTestPlanner(testOffer(true), engine.Test{Rate: 1}, 0, persistentState{})
 		lead := harness.Lead{Kind: kind, At: 2 * time.Second}
 		res := harness.Result{
 			Faults:   []harness.FaultRecord{paused},
@@ -32,15 +32,17 @@ func TestALeadGetsOneTrial(t *testing.T) {
 		for range 12 {
 			p.passSeed()
 		}
-		all := p.rounds(forLead)
+
+		all := p.roundsFor(forLead)
 		if len(noted) != 1 || len(all) != 1 {
-			t.Fatalf("%s: %v, then %+v", kind, noted, all)
+			t.Fatalf("%s: %v, then %+v; want one lead and one follow-up", kind, noted, all)
 		}
 		if r := all[0]; r.About != noted[0].Name || !strings.HasPrefix(r.describe(r.Workload), want) ||
 			(r.FaultTime == 10*time.Second) != (kind == harness.LeadShortOutage) {
-			t.Errorf("%s: %+v", kind, r)
+			t.Errorf("%s: %+v, want a follow-up that begins with %q", kind, r, want)
 		}
-		later := plannerOf(offer(true), engine.Test{}, 0, state{Planned: p.tried})
+
+		later := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{Planned: p.tried})
 		if again := len(later.withLeadsOf(res)) > 0; again == (kind == harness.LeadLoggedError) {
 			t.Errorf("%s: followed up again in the next hunt: %t", kind, again)
 		}
@@ -49,14 +51,14 @@ func TestALeadGetsOneTrial(t *testing.T) {
 
 // withLeadsOf adds a run to the log, and returns its new leads.
 func (p *planner) withLeadsOf(res harness.Result) []hunt.Lead {
-	e := entry{Entry: hunt.Entry{Finding: new(hunt.Finding)}}
+	e := logEntry{Entry: hunt.Entry{Finding: new(hunt.Finding)}}
 	e.Round.Workload = "register+delete"
-	p.noteLeads(&e, res)
-	p.learn(e)
+	p.recordLeads(&e, res)
+	p.applyEntry(e)
 	return e.Finding.Record.Leads
 }
 
-func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
+func TestSlowRecoverySaysWhetherItEnded(t *testing.T) {
 	restart := func(took time.Duration, serves bool) harness.FaultRecord {
 		return harness.FaultRecord{
 			Fault: harness.Fault{ID: "k1", Kind: "kill", Name: "one"},
@@ -65,6 +67,7 @@ func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
 			},
 		}
 	}
+
 	usual := restart(time.Second, true)
 	for want, last := range map[string]harness.FaultRecord{
 		"": restart(2*time.Second, true),
@@ -72,7 +75,7 @@ func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
 		"a node of k1 (kill=one) still did not serve after 1m0s": restart(time.Minute, false),
 	} {
 		res, got := harness.Result{Faults: []harness.FaultRecord{usual, usual, last}}, ""
-		for _, lead := range slowRecoveries(res) {
+		for _, lead := range slowRecoveryLeads(res) {
 			got += lead.Text
 		}
 		if got != want {
@@ -81,10 +84,10 @@ func TestASlowRecoverySaysWhetherItEnded(t *testing.T) {
 	}
 }
 
-func TestALeadWithoutATrialIsListedOnce(t *testing.T) {
-	o := offer(true)
+func TestLeadWithoutATrialIsListedOnce(t *testing.T) {
+	o := testOffer(true)
 	o.Faults = []suite.FaultChoice{{Kind: "power", Names: []string{"one"}, Only: true}}
-	p := plannerOf(o, engine.Test{}, 0, state{})
+	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
 	lost := []harness.Lead{{Kind: harness.LeadLostCopy}, {Kind: harness.LeadLostCopy}}
 	noted := p.withLeadsOf(harness.Result{Findings: []harness.Finding{{Leads: lost}}})
 	p.passSeed()
@@ -93,7 +96,7 @@ func TestALeadWithoutATrialIsListedOnce(t *testing.T) {
 	}
 }
 
-func TestARestartThatMissesStartupIsALead(t *testing.T) {
+func TestRestartThatMissesStartupIsALead(t *testing.T) {
 	for restarting, want := range map[time.Duration]int{time.Second: 0, 12 * time.Second: 1} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := withALead("")
@@ -120,7 +123,7 @@ func withALead(stateFile string) (*fakeStore, *Hunt) {
 	return s, h
 }
 
-func TestAnOpenLeadReachesTheNextNight(t *testing.T) {
+func TestOpenLeadReachesTheNextNight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "state.json")
 		s, h := withALead(file)
@@ -128,8 +131,7 @@ func TestAnOpenLeadReachesTheNextNight(t *testing.T) {
 		_, h = withALead(file)
 		r, out := newFakeStore().hunt(t, h, "kill=all", 2)
 		state, _ := readState(file, "fake")
-		if l := r.Tally.Leads; len(l) != 1 || l[0].Outcome != "seed 1 showed no violation" ||
-			len(state.Leads) > 0 {
+		if l := r.Tally.Leads; len(l) != 1 || l[0].Outcome != "seed 1 showed no violation" || len(state.Leads) > 0 {
 			t.Errorf("got %+v, and %+v in the state\n%s", l, state.Leads, out)
 		}
 	})

@@ -36,45 +36,48 @@ const (
 	restartsTime              = 15 * time.Second // by which restarts may stretch even a short load
 )
 
-// forms returns the forms that the data of a round can have.
-func (p *planner) forms(o outline, workloads []string) []string {
-	sized := p.given.ValueSize == "" && len(p.taking(harness.AdjustValueSize, workloads)) > 0
+// dataForms returns the forms that the data of a round can have.
+func (p *planner) dataForms(s faultSelection, workloads []string) []string {
+	sized := p.userChoices.ValueSize == "" && len(p.workloadsAccepting(harness.AdjustValueSize, workloads)) > 0
 	possible := map[string]bool{
 		unusualKeys: !p.plainKeys, mediumValues: sized,
-		largeValues: sized && o.faults[0].kind != nemesis.CrashKind, // too few would reach a point
+		largeValues: sized && s.faults[0].kind != nemesis.CrashKind, // too few would reach a point
 	}
 	return append(filter([]string{unusualKeys, mediumValues, largeValues}, func(form string) bool {
-		return p.offer.Own && possible[form] && (o.forms == nil || slices.Contains(o.forms, form))
+		return p.offer.Own && possible[form] && (s.forms == nil || slices.Contains(s.forms, form))
 	}), plainData)
 }
 
-// fill adds the faults, the load and the times to a round. Nodes that the hunt did not start keep
-// the default load.
-func (p *planner) fill(r *round, o outline, workloads []string) {
-	r.Pattern, r.Nemesis = o.name, o.nemesis()
+// fillRound adds the faults, the load and the times to a round. Nodes that the hunt did not start
+// keep the default load.
+func (p *planner) fillRound(r *round, s faultSelection, workloads []string) {
+	r.Pattern, r.Nemesis = s.name, s.nemesisFlag()
 	switch r.Form {
 	case unusualKeys:
 		r.UnusualKeys = true
 	case mediumValues:
-		r.ValueSize = sizeOf(min(p.offer.ValueLimit, p.between(span{64, mediumMax})))
+		r.ValueSize = formatByteSize(min(p.offer.ValueLimit, p.drawLogUniform(intRange{64, mediumMax})))
 	case largeValues:
-		r.ValueSize = sizeOf(p.offer.ValueLimit)
+		r.ValueSize = formatByteSize(p.offer.ValueLimit)
 	}
-	if r.ValueSize != p.given.ValueSize {
-		workloads = p.taking(harness.AdjustValueSize, workloads)
+
+	if r.ValueSize != p.userChoices.ValueSize {
+		workloads = p.workloadsAccepting(harness.AdjustValueSize, workloads)
 	}
-	r.Workload = mix(workloads)
-	p.drawTimes(r, o.pattern)
+
+	r.Workload = joinWorkloads(workloads)
+	p.drawTimes(r, s.faultPattern)
 	if !p.offer.Own {
 		return
 	}
+
 	r.OpsUntil = r.opsMax()
-	if o.traffic != nil {
-		o.traffic(p, r)
+	if s.traffic != nil {
+		s.traffic(p, r)
 	} else {
-		p.usualTraffic(r)
+		p.drawUsualTraffic(r)
 	}
-	r.allowShedding()
+	r.allowLoadShedding()
 }
 
 // opsMax returns the number of operations at which a round reaches one of its limits.
@@ -82,13 +85,14 @@ func (r round) opsMax() int { return min(roundOps, max(roundBytes/max(r.valueByt
 
 func (p *planner) oneIn(n int) bool { return p.rand.IntN(n) == 0 }
 
-// between draws from a span so that every order of magnitude is equally likely.
-func (p *planner) between(s span) int {
-	return int(float64(s.low) * math.Pow(float64(s.high)/float64(s.low), p.rand.Float64()))
+// drawLogUniform draws from a span so that every order of magnitude is equally likely.
+func (p *planner) drawLogUniform(r intRange) int {
+	return int(float64(r.low) * math.Pow(float64(r.high)/float64(r.low), p.rand.Float64()))
 }
 
-// overlap returns how the faults of a pattern overlap. Only the hunt's own nodes get aimed faults.
-func (p *planner) overlap(pt *pattern) string {
+// overlapMode returns how the faults of a pattern overlap. Only the hunt's own nodes get aimed
+// faults.
+func (p *planner) overlapMode(pt *faultPattern) string {
 	if pt.overlap == engine.OverlapWindows && !p.offer.Own {
 		return engine.OverlapNone
 	}
@@ -102,8 +106,8 @@ func (p *planner) timeForTurns(t engine.Test) time.Duration {
 	return t.TimeForTurns(p.offer.Pace, p.offer.Events)
 }
 
-// rest returns the load that a round's workloads need for values or tombstones to expire.
-func (p *planner) rest(r round) (rest time.Duration) {
+// expiryTime returns the load that a round's workloads need for values or tombstones to expire.
+func (p *planner) expiryTime(r round) (rest time.Duration) {
 	for _, name := range r.workloads() {
 		rest = max(rest, p.offer.Traits[name].Rest*3/2)
 	}
@@ -112,15 +116,16 @@ func (p *planner) rest(r round) (rest time.Duration) {
 
 // drawTimes chooses how long the load and its faults last. Unless the pattern says otherwise,
 // faults outlast the store's failure detection.
-func (p *planner) drawTimes(r *round, pt *pattern) {
+func (p *planner) drawTimes(r *round, pt *faultPattern) {
 	length := max(roundTime, p.offer.Notice+noticeMore)
-	if pt.faultMillis != (span{}) && r.FaultTime == 0 {
-		r.FaultTime = time.Duration(p.between(pt.faultMillis)) * time.Millisecond
-		setDefault(&r.GapTime, time.Duration(p.between(pt.gapMillis))*time.Millisecond)
+	if pt.faultMillis != (intRange{}) && r.FaultTime == 0 {
+		r.FaultTime = time.Duration(p.drawLogUniform(pt.faultMillis)) * time.Millisecond
+		setDefault(&r.GapTime, time.Duration(p.drawLogUniform(pt.gapMillis))*time.Millisecond)
 		length = cmp.Or(pt.load, length)
 	}
+
 	if pt.overlap != "" && p.offer.Turns {
-		setDefault(&r.Overlap, p.overlap(pt))
+		setDefault(&r.Overlap, p.overlapMode(pt))
 		if pt.brief && p.timeForTurns(r.Test) > briefTurnsMax {
 			setDefault(&r.FaultTime, briefFault)
 		}
@@ -128,8 +133,9 @@ func (p *planner) drawTimes(r *round, pt *pattern) {
 	} else if p.offer.Own {
 		setDefault(&r.GapTime, usualGap)
 	}
+
 	// By default, a workload that runs alone gets the time for its tombstones to expire.
-	if rest := p.rest(*r); rest == 0 || len(r.workloads()) > 1 {
+	if rest := p.expiryTime(*r); rest == 0 || len(r.workloads()) > 1 {
 		setDefault(&r.Time, max(length, min(rest, restMax)))
 	}
 	if p.offer.Own && r.UpgradeFrom == "" && r.Time > 0 {
@@ -137,35 +143,35 @@ func (p *planner) drawTimes(r *round, pt *pattern) {
 	}
 }
 
-// taking returns the workloads that take a flag.
-func (p *planner) taking(flag string, workloads []string) []string {
+// workloadsAccepting returns the workloads that take a flag.
+func (p *planner) workloadsAccepting(flag string, workloads []string) []string {
 	return filter(workloads, func(name string) bool {
 		return slices.Contains(p.offer.Traits[name].Adjustable, flag)
 	})
 }
 
-func (p *planner) allTake(flag string, r round) bool {
-	return len(p.taking(flag, r.workloads())) == len(r.workloads())
+func (p *planner) allWorkloadsAccept(flag string, r round) bool {
+	return len(p.workloadsAccepting(flag, r.workloads())) == len(r.workloads())
 }
 
-// usualTraffic leaves each aspect of the traffic at its default in most rounds (swarm testing).
-func (p *planner) usualTraffic(r *round) {
-	if p.allTake(harness.AdjustWrites, *r) && p.oneIn(2) {
+// drawUsualTraffic leaves each aspect of the traffic at its default in most rounds (swarm testing).
+func (p *planner) drawUsualTraffic(r *round) {
+	if p.allWorkloadsAccept(harness.AdjustWrites, *r) && p.oneIn(2) {
 		setDefault(&r.Writes, 20+p.rand.IntN(71))
 	}
 	p.drawRate(r, p.oneIn(6))
 }
 
-// mostlyWrites keeps many writes in flight.
-func (p *planner) mostlyWrites(r *round) {
-	if p.allTake(harness.AdjustWrites, *r) {
+// drawWriteHeavyTraffic keeps many writes in flight.
+func (p *planner) drawWriteHeavyTraffic(r *round) {
+	if p.allWorkloadsAccept(harness.AdjustWrites, *r) {
 		setDefault(&r.Writes, 80+p.rand.IntN(16))
 	}
 	p.drawRate(r, p.oneIn(2))
 }
 
-// oneHotKey uses three to five clients, because up to five share a key.
-func (p *planner) oneHotKey(r *round) {
+// drawHotKeyTraffic uses three to five clients, because up to five share a key.
+func (p *planner) drawHotKeyTraffic(r *round) {
 	setDefault(&r.Rate, p.rateMax)
 	setDefault(&r.Concurrency, 3+p.rand.IntN(3))
 }
@@ -174,17 +180,19 @@ func (p *planner) oneHotKey(r *round) {
 func (p *planner) drawRate(r *round, saturate bool) {
 	rate := 0
 	switch {
-	case !p.allTake(harness.AdjustWrites, *r), r.TakesTurns(), len(r.workloads()) > 1:
+	case !p.allWorkloadsAccept(harness.AdjustWrites, *r), r.TakesTurns(), len(r.workloads()) > 1:
 	case engine.Includes(r.Nemesis, nemesis.CrashKind): // a held thread needs only a few writes
-		rate = p.between(span{60, 250})
+		rate = p.drawLogUniform(intRange{60, 250})
 	case saturate:
 		rate = saturatingRate
 	case p.oneIn(2):
-		rate = p.between(span{usualRate, 2000})
+		rate = p.drawLogUniform(intRange{usualRate, 2000})
 	}
-	if p.allTake(harness.AdjustKeys, *r) && p.oneIn(3) {
-		setDefault(&r.Keys, p.between(span{10, 100_000}))
+
+	if p.allWorkloadsAccept(harness.AdjustKeys, *r) && p.oneIn(3) {
+		setDefault(&r.Keys, p.drawLogUniform(intRange{10, 100_000}))
 	}
+
 	most := min(int(p.rateMax), byteRate/max(r.valueBytes(), 1))
 	if r.valueBytes() > mediumMax { // the operations must last for all faults, beside the samples
 		most = min(most, r.OpsUntil/3/int(max(r.Time, roundTime).Seconds()))
@@ -208,5 +216,5 @@ func (p *planner) drawClients(r round) int {
 	if r.Rate == saturatingRate {
 		least = max(least, most/2)
 	}
-	return p.between(span{least, most + 1})
+	return p.drawLogUniform(intRange{least, most + 1})
 }

@@ -9,10 +9,10 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// An entry is one line of the hunt's log. It adds what the planner needs to the result of a run.
-type entry struct {
+// A logEntry is one line of the hunt's log. It adds what the planner needs to the result of a run.
+type logEntry struct {
 	hunt.Entry
-	Earlier *state `json:"earlier,omitempty"` // in the first entry: the state of earlier hunts
+	Earlier *persistentState `json:"earlier,omitempty"` // in the first entry: the state of earlier hunts
 
 	// Round has the faults that the run has had, unless the run was valid and the hunt has no baseline.
 	Round round         `json:"round,omitzero"`
@@ -25,16 +25,16 @@ type entry struct {
 	// What the run has shown about the limits of the store and its client.
 	ValueMax    int      `json:"value_max,omitempty"`
 	RateMax     float64  `json:"rate_max,omitempty"`
-	Supported   []string `json:"supported,omitempty"` // see [Hunt.noteSupport]
+	Supported   []string `json:"supported,omitempty"` // see [Hunt.recordFunctionSupport]
 	Unsupported []string `json:"unsupported,omitempty"`
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
-	Observed *observation `json:"observed,omitempty"`
-	Suspects []suspect    `json:"suspects,omitempty"`
+	Observed *runObservation       `json:"observed,omitempty"`
+	Suspects []suspectedRegression `json:"suspects,omitempty"`
 }
 
 // failures returns the named failures of the entry's run.
-func (e *entry) failures() []hunt.Group {
+func (e *logEntry) failures() []hunt.Group {
 	if e.Finding == nil {
 		return nil
 	}
@@ -42,24 +42,27 @@ func (e *entry) failures() []hunt.Group {
 }
 
 // openLog begins or continues the log of a part, and derives the hunt's progress from it.
-func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier state) (err error) {
-	h.log, err = hunt.OpenLog(claim, entry{Entry: hunt.Entry{Start: &saved}, Earlier: &earlier})
+func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentState) (err error) {
+	h.log, err = hunt.OpenLog(claim, logEntry{Entry: hunt.Entry{Start: &saved}, Earlier: &earlier})
 	if err != nil {
 		return err
 	}
-	p := newPlanner(h.offer, h.user, &h.log.Part)
+
+	p := newPlanner(h.offer, h.userTest, &h.log.Part)
 	p.known, p.plainKeys = h.known, strings.Contains(h.Knobs.Flags, "unusual-keys=false")
 	p.comparison, p.overtime = h.newComparison(), h.Overtime
 	for _, e := range h.log.Entries {
-		p.learn(e)
+		p.applyEntry(e)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(p.earlier.Failures)) {
-		if _, err := p.adopt(p.earlier.Failures[name].Run); err != nil {
+		if _, err := p.roundFromOldRun(p.earlier.Failures[name].Run); err != nil {
 			h.Say("  not repeating %s: %v", name, err)
 		}
 	}
+
 	h.planner, h.began = p, time.Now().Add(-h.log.Part.Took)
-	h.clusters = clusters{offer: h.offer, workers: h.Workers, points: map[string]int{}}
+	h.clusters = clusterPool{offer: h.offer, workers: h.Workers, points: map[string]int{}}
 	addCounts(h.clusters.points, p.earlier.Points)
 	addCounts(h.clusters.points, h.log.Part.Tally.Points.Calls)
 	return nil
@@ -67,11 +70,11 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier state) (err e
 
 func (h *Hunt) elapsed() time.Duration { return time.Since(h.began) }
 
-// record appends an entry to the log, and updates all that is derived from the log. It returns the
-// index of the entry. If the log cannot be written, the hunt ends.
-func (h *Hunt) record(e entry) int {
+// appendEntry appends an entry to the log, and updates all that is derived from the log. It returns
+// the index of the entry. If the log cannot be written, the hunt ends.
+func (h *Hunt) appendEntry(e logEntry) int {
 	e.After = h.elapsed()
-	h.planner.learn(e)
+	h.planner.applyEntry(e)
 	if c := h.planner.comparison; c != nil {
 		e.Compared = c.changedGroups()
 	}

@@ -13,9 +13,9 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// killedAt returns a copy of a hunt's folder as it was when the hunt printed a text. That is what
-// SIGKILL would leave. The copy also has the state, in state.json.
-func (s *fakeStore) killedAt(t *testing.T, h *Hunt, nemesis string, seeds int, text string) string {
+// folderSnapshotAt returns a copy of a hunt's folder as it was when the hunt printed a text. That
+// is what SIGKILL would leave. The copy also has the state, in state.json.
+func (s *fakeStore) folderSnapshotAt(t *testing.T, h *Hunt, nemesis string, seeds int, text string) string {
 	left := t.TempDir()
 	h.Folder = t.TempDir()
 	h.StateFile = filepath.Join(h.Folder, "state.json")
@@ -30,13 +30,13 @@ func (s *fakeStore) killedAt(t *testing.T, h *Hunt, nemesis string, seeds int, t
 	return left
 }
 
-func TestAKillLosesNoFailureThatWasPrinted(t *testing.T) {
+func TestKillLosesNoFailureThatWasPrinted(t *testing.T) {
 	for _, text := range []string{"found not-linearizable", ", new\n"} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h, resumed := newFakeStore(), &Hunt{}, &Hunt{}
 			h.Workloads, resumed.Workloads = []string{"register"}, []string{"register"}
 			s.drops = func(string) bool { return true } // so the control run fails
-			resumed.Folder = s.killedAt(t, h, "kill=one", 1, text)
+			resumed.Folder = s.folderSnapshotAt(t, h, "kill=one", 1, text)
 			state, _ := readState(filepath.Join(resumed.Folder, "state.json"), "fake")
 			if r, err := hunt.Merge(resumed.Folder, false); r.Verdict != harness.Invalid || len(state.Failures) == 0 {
 				t.Errorf("after %q: %s, %v; the state has %v", text, r.Verdict, err, state.Failures)
@@ -49,22 +49,23 @@ func TestAKillLosesNoFailureThatWasPrinted(t *testing.T) {
 	}
 }
 
-func TestAResumedHuntKeepsItsCountsAndItsLeads(t *testing.T) {
+func TestResumedHuntKeepsItsCountsAndItsLeads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := withALead("")
-		left := s.killedAt(t, h, "kill=all", 3, "seed 0, register under")
+		left := s.folderSnapshotAt(t, h, "kill=all", 3, "seed 0, register under")
 		_, h = withALead(filepath.Join(left, "state.json"))
 		h.Folder = left
 		r, out := newFakeStore().hunt(t, h, "kill=all", 3)
 		state, _ := readState(h.StateFile, "fake")
 		if len(r.Tally.Leads) != 1 || len(r.Tally.Followed) != 1 || strings.Contains(out, "control run") ||
 			state.Rounds != 3 || state.Planned[allDraws] != 2 {
-			t.Errorf("%+v\n%+v\n%s", r.Tally.Record, state, out)
+			t.Errorf("want one followed lead in 3 rounds, and no control run; got %+v\n%+v\n%s",
+				r.Tally.Record, state, out)
 		}
 	})
 }
 
-func TestAHuntOfAnotherImageDoesNotResumeTheOldHunt(t *testing.T) {
+func TestHuntOfAnotherImageDoesNotResumeTheOldHunt(t *testing.T) {
 	h := &Hunt{}
 	h.Results = t.TempDir()
 	folderOf := func(image string) string {

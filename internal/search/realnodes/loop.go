@@ -27,9 +27,11 @@ func (h *Hunt) loop(ctx context.Context) error {
 	ctx = engine.WithMemo(ctx, new(sync.Map)) // so the store is probed once, not on each cluster
 	ctx, h.abort = context.WithCancelCause(ctx)
 	defer h.abort(nil)
+
 	h.calls = make(chan func())
 	again := time.NewTicker(time.Second) // the machine may have room for another round by then
 	defer again.Stop()
+
 	for h.beginRounds(ctx); len(h.running) > 0; h.beginRounds(ctx) {
 		select {
 		case call := <-h.calls:
@@ -37,14 +39,15 @@ func (h *Hunt) loop(ctx context.Context) error {
 		case <-again.C:
 		}
 	}
+
 	h.workers.Wait()
 	err := stopAll(ctx, h.clusters.idle)
-	h.record(entry{Entry: hunt.Entry{End: ctx.Err() == nil}})
-	return errors.Join(context.Cause(ctx), err, h.uncleaned)
+	h.appendEntry(logEntry{Entry: hunt.Entry{End: ctx.Err() == nil}})
+	return errors.Join(context.Cause(ctx), err, h.cleanUpErr)
 }
 
-// inLoop lets the goroutine of the loop call a function for a run, and waits for it.
-func (h *Hunt) inLoop(call func()) {
+// callInLoop lets the goroutine of the loop call a function for a run, and waits for it.
+func (h *Hunt) callInLoop(call func()) {
 	done := make(chan struct{})
 	h.calls <- func() {
 		defer close(done)
@@ -63,9 +66,9 @@ func (h *Hunt) beginRounds(ctx context.Context) {
 		case !ok, h.isReplaying() && !h.clusters.isLightReplay(r):
 			return
 		case r.Purpose == forShrinking:
-			h.shrink(ctx, r)
+			h.shrinkFailure(ctx, r)
 		default:
-			h.begin(ctx, r)
+			h.startRound(ctx, r)
 		}
 	}
 }
@@ -77,10 +80,9 @@ func (h *Hunt) hasRoom() bool {
 		return len(h.running) < h.clusters.replaysAtOnce()
 	}
 	blocks := func(a *attempt) bool { return a.judged || !a.round.usesSeed() }
-	heavy := len(filter(h.running, func(a *attempt) bool { return a.round.heavy() }))
+	heavy := len(filter(h.running, func(a *attempt) bool { return a.round.isHeavy() }))
 	return len(h.running) == 0 || !slices.ContainsFunc(h.running, blocks) &&
-		h.clusters.room(len(h.running)) &&
-		heavy < min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores))
+		h.clusters.hasRoom(len(h.running)) && heavy < min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores))
 }
 
 // isReplaying reports whether light replays are running, and no other round.
@@ -89,21 +91,21 @@ func (h *Hunt) isReplaying() bool {
 	return len(h.running) > 0 && !slices.ContainsFunc(h.running, isOther)
 }
 
-func (h *Hunt) stopIdle(ctx context.Context) {
-	h.noteCleanUp(stopAll(ctx, h.clusters.idle))
+func (h *Hunt) stopIdleClusters(ctx context.Context) {
+	h.handleCleanUpError(stopAll(ctx, h.clusters.idle))
 	h.clusters.idle = nil
 }
 
-// noteCleanUp ends the hunt if the error says that the user must repair the nodes first.
-func (h *Hunt) noteCleanUp(err error) {
+// handleCleanUpError ends the hunt if the error says that the user must repair the nodes first.
+func (h *Hunt) handleCleanUpError(err error) {
 	if errors.Is(err, runner.ErrNotCleanedUp) {
-		h.uncleaned = errors.Join(h.uncleaned, err)
+		h.cleanUpErr = errors.Join(h.cleanUpErr, err)
 		h.abort(errors.New("the hunt cannot go on"))
 	}
 }
 
-// noteAbort ends the hunt if too many runs in a row had an error.
-func (h *Hunt) noteAbort(err error) {
+// countAbort ends the hunt if too many runs in a row had an error.
+func (h *Hunt) countAbort(err error) {
 	h.aborts++
 	if err == nil {
 		h.aborts = 0

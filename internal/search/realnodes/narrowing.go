@@ -9,24 +9,24 @@ import (
 	"cartwheel/nemesis"
 )
 
-// margin is the load before the first fault of a narrow test, and after the last.
-const margin = 3 * time.Second
+// narrowLoadMargin is the load before the first fault of a narrow test, and after the last.
+const narrowLoadMargin = 3 * time.Second
 
 // replayTests returns the distinct tests of a suspect, the cheapest first: its workload with the
 // faults around the violation, its workload with all faults of its kind, and the whole run.
-func (p *planner) replayTests(s suspect) (tests []*replayTest) {
-	whole := round{Test: s.Run.Test, Faults: append([]harness.Fault{}, s.Run.Faults...)}
+func (p *planner) replayTests(s suspectedRegression) (tests []*replayTest) {
+	wholeRun := round{Test: s.Run.Test, Faults: append([]harness.Fault{}, s.Run.Faults...)}
 	if s.Hunts > 0 {
-		whole, _ = p.adopt(s.Run) // [comparison.learnEarlierHunts] has checked it
+		wholeRun, _ = p.roundFromOldRun(s.Run) // [baselineComparison.loadEarlierHunts] has checked it
 	}
-	whole.Purpose, whole.Nemesis = forComparison, nemesisOf(whole.Faults)
+	wholeRun.Purpose, wholeRun.Nemesis = forComparison, nemesisFlagFor(wholeRun.Faults)
 
-	rounds := []round{whole}
+	rounds := []round{wholeRun}
 	switch {
 	case s.Sighting.anomalyKind() == failure.RefusedKeys: // keys are probed before the load
-		rounds = []round{whole.withFaults([]harness.Fault{}, margin)}
+		rounds = []round{wholeRun.withFaults([]harness.Fault{}, narrowLoadMargin)}
 	case !s.followsCrash(): // or else another workload may have caused the crash
-		rounds = append(p.narrowRounds(s, whole), whole)
+		rounds = append(p.narrowRounds(s, wholeRun), wholeRun)
 	}
 
 	for _, r := range rounds {
@@ -35,29 +35,29 @@ func (p *planner) replayTests(s suspect) (tests []*replayTest) {
 	return slices.CompactFunc(tests, func(a, b *replayTest) bool { return a.id == b.id })
 }
 
-func (p *planner) narrowRounds(s suspect, r round) []round {
+func (p *planner) narrowRounds(s suspectedRegression, r round) []round {
 	if slices.Contains(r.workloads(), s.Sighting.Workload) {
 		r.Workload = s.Sighting.Workload
 	}
 
 	isAimed := func(f harness.Fault) bool { return f.On != nil || f.Upgrade }
-	namesNoCause := len(s.kinds()) == 0 && len(s.Sighting.Possible) > 0 // as for a crash
-	if namesNoCause || len(s.kinds()) > 0 && slices.ContainsFunc(r.Faults, isAimed) {
+	namesNoCause := len(s.neededFaultKinds()) == 0 && len(s.Sighting.Possible) > 0 // as for a crash
+	if namesNoCause || len(s.neededFaultKinds()) > 0 && slices.ContainsFunc(r.Faults, isAimed) {
 		return []round{r}
 	}
 
-	faults := s.Run.Only(s.kinds()).Faults
+	faults := s.Run.Only(s.neededFaultKinds()).Faults
 	if s.Sighting.isDegradation() && len(faults) > 0 { // it may show only between the faults
-		r.Faults, r.Nemesis = faults, nemesisOf(faults)
+		r.Faults, r.Nemesis = faults, nemesisFlagFor(faults)
 		return []round{r}
 	}
 
 	var rounds []round
 	if around := faultsAround(s.ClosestFault, faults); len(around) > 0 {
-		rounds = append(rounds, r.withFaults(around, p.rest(r)))
+		rounds = append(rounds, r.withFaults(around, p.expiryTime(r)))
 	}
 	if len(faults) < len(r.Faults) {
-		r = r.withFaults(faults, max(shortestLoad, p.rest(r)))
+		r = r.withFaults(faults, max(shortestLoad, p.expiryTime(r)))
 	}
 	if len(rounds) > 0 && 3*rounds[0].Time > 2*r.Time { // it would save too little
 		rounds = nil
@@ -82,16 +82,16 @@ func faultsAround(id string, faults []harness.Fault) []harness.Fault {
 // withFaults returns the round with only some of its faults, and without the time that the other
 // faults took. It does not shorten the load below loadMin.
 func (r round) withFaults(faults []harness.Fault, loadMin time.Duration) round {
-	r.Faults, r.Nemesis = append([]harness.Fault{}, faults...), nemesisOf(faults)
+	r.Faults, r.Nemesis = append([]harness.Fault{}, faults...), nemesisFlagFor(faults)
 
 	var end, skipped time.Duration
 	for i := range r.Faults {
 		f := &r.Faults[i]
-		skipped += max(0, f.Start-skipped-end-margin)
+		skipped += max(0, f.Start-skipped-end-narrowLoadMargin)
 		f.Start, f.Stop = f.Start-skipped, f.Stop-skipped
 		end = max(end, f.Stop)
 	}
 
-	r.Time = min(r.Time, max(end+margin, loadMin))
+	r.Time = min(r.Time, max(end+narrowLoadMargin, loadMin))
 	return r
 }

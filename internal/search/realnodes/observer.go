@@ -18,19 +18,19 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// An observer reads the history of a round as it is written.
-type observer struct {
+// A historyObserver reads the history of a round as it is written.
+type historyObserver struct {
 	mu           sync.Mutex
 	partial      []byte                  // the beginning of a line
 	failing      map[harness.NodeID]bool // the nodes whose last request has failed
-	scans, calls map[string]bool         // see [observer.optionalCalls]
+	scans, calls map[string]bool         // see [historyObserver.optionalCalls]
 	mixed        bool                    // the keys name their workloads
 	// by node: the key of the first request that has failed since it last served one
 	failedFirst map[harness.NodeID]string
 	crashedIn   map[string]int // by workload: the crashes before which such a request was its own
-	events      keyEvents
+	events      keyEventTracker
 	writes      int
-	marks       []mark
+	marks       []activityStart
 	loadEnded   atomic.Bool // the load has ended
 	waiting     atomic.Bool // little but a long wait is left
 	begun       atomic.Bool // the nodes have started
@@ -42,8 +42,8 @@ type observer struct {
 	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load
 }
 
-// A mark is the beginning of an activity, see [hunt.Record].
-type mark struct {
+// An activityStart is the beginning of an activity, see [hunt.Record].
+type activityStart struct {
 	activity string
 	at       time.Time
 }
@@ -53,24 +53,24 @@ var activities = map[harness.Phase]string{
 	harness.Load: hunt.Load, harness.Settle: "settling", harness.Final: "final reads",
 }
 
-func newObserver(r round) *observer {
-	return &observer{
-		mixed: len(hunt.WorkloadRows(r.Workload)) > 1, marks: []mark{{"starting", time.Now()}},
+func newHistoryObserver(r round) *historyObserver {
+	return &historyObserver{
+		mixed: len(hunt.WorkloadRows(r.Workload)) > 1, marks: []activityStart{{"starting", time.Now()}},
 		failedFirst: map[harness.NodeID]string{}, crashedIn: map[string]int{},
 	}
 }
 
-// enter notes the beginning of an activity, unless it has begun before.
-func (o *observer) enter(activity string) {
-	begun := func(m mark) bool { return m.activity == activity }
+// beginActivity notes the beginning of an activity, unless it has begun before.
+func (o *historyObserver) beginActivity(activity string) {
+	begun := func(s activityStart) bool { return s.activity == activity }
 	if activity != "" && !slices.ContainsFunc(o.marks, begun) {
-		o.marks = append(o.marks, mark{activity, time.Now()})
+		o.marks = append(o.marks, activityStart{activity, time.Now()})
 		o.loadEnded.Store(activity != hunt.Load)
 	}
 }
 
-// record returns what the round has done to its keys, and where its time has gone until now.
-func (o *observer) record() hunt.Record {
+// summary returns what the round has done to its keys, and where its time has gone until now.
+func (o *historyObserver) summary() hunt.Record {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r := hunt.Record{Writes: o.writes, Keys: map[string]int{}, Spent: map[string]time.Duration{}}
@@ -78,15 +78,16 @@ func (o *observer) record() hunt.Record {
 		r.Keys[event] = len(keys)
 	}
 	end := time.Now()
-	for _, m := range slices.Backward(o.marks) {
-		r.Spent[m.activity] = end.Sub(m.at)
-		end = m.at
+	for _, s := range slices.Backward(o.marks) {
+		r.Spent[s.activity] = end.Sub(s.at)
+		end = s.at
 	}
 	return r
 }
 
-// suspect returns the workload that was to blame for most crashes, or "" if that is not clear.
-func (o *observer) suspect() string {
+// crashingWorkload returns the workload that was to blame for most crashes, or "" if that is not
+// clear.
+func (o *historyObserver) crashingWorkload() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	all := 0
@@ -101,26 +102,27 @@ func (o *observer) suspect() string {
 	return ""
 }
 
-// workloadsUnder returns those that had a successful operation during a fault, or before the next.
-func (o *observer) workloadsUnder(fault string) []string {
+// workloadsDuringFault returns those that had a successful operation during a fault, or before the
+// next.
+func (o *historyObserver) workloadsDuringFault(fault string) []string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.events.workloads[fault]
 }
 
-func (o *observer) Write(p []byte) (int, error) {
+func (o *historyObserver) Write(p []byte) (int, error) {
 	o.begun.Store(true)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	lines := bytes.Split(append(o.partial, p...), []byte("\n"))
 	for _, line := range lines[:len(lines)-1] {
-		o.read(line)
+		o.readLine(line)
 	}
 	o.partial = lines[len(lines)-1]
 	return len(p), nil
 }
 
-func (o *observer) read(line []byte) {
+func (o *historyObserver) readLine(line []byte) {
 	var op struct { // a part of harness.Op
 		Time          time.Duration
 		Process       int
@@ -138,6 +140,7 @@ func (o *observer) read(line []byte) {
 			Changes []harness.MemberChange
 		}
 	}
+
 	// Only the invocations of clients during the load are common enough to be worth skipping.
 	if len(o.marks) > 1 && !o.loadEnded.Load() && bytes.Contains(line, []byte(`"kind":"invoke"`)) &&
 		!bytes.Contains(line, []byte(`"process":-`)) {
@@ -146,8 +149,9 @@ func (o *observer) read(line []byte) {
 	if json.Unmarshal(line, &op) != nil {
 		return
 	}
-	o.enter(activities[op.Phase])
-	if op.Process >= 0 && changeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
+
+	o.beginActivity(activities[op.Phase])
+	if op.Process >= 0 && keyChangeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
 		o.triedWrite.Store(true)
 	}
 	if strings.HasSuffix(op.Error, nodestate.FrequentTimeouts) {
@@ -161,11 +165,12 @@ func (o *observer) read(line []byte) {
 	} else if len(op.Evidence.Changes) > 0 && op.Action == runner.Heal && op.Kind == harness.OK {
 		o.changedBack.Store(true)
 	}
+
 	switch {
 	case op.Kind == harness.Invoke:
 		return
 	case op.F == runner.EndOp:
-		o.enter("checking and stopping")
+		o.beginActivity("checking and stopping")
 	case op.Fault != nil && op.Fault.Name == harness.OwnCrash && op.Action == runner.Inject:
 		o.crashedIn[together.Owner(o.failedFirst[op.Fault.Nodes[0]])]++
 	case op.Process >= 0 && op.Error != "" && !o.failing[op.Node] && o.mixed:
@@ -175,17 +180,18 @@ func (o *observer) read(line []byte) {
 	case op.Process >= 0 && op.Kind == harness.OK && op.Page != nil:
 		o.events.noteSuccess(op.Page.Prefix, "", o.mixed)
 	case op.Process >= 0 && op.Kind == harness.OK:
-		change := changeOf(harness.Op{F: op.F, TTL: op.TTL})
+		change := keyChangeOf(harness.Op{F: op.F, TTL: op.TTL})
 		if change != "" {
 			o.writes++
 		}
 		o.events.noteSuccess(op.Key, change, o.mixed)
 	}
+
 	switch {
 	case op.Page != nil:
-		o.scans = noteCall(o.scans, op.Page.Prefix, op.Kind)
+		o.scans = recordCallOutcome(o.scans, op.Page.Prefix, op.Kind)
 	case op.TTL > 0, op.Process >= 0 && together.Owner(op.Key) == "fields":
-		o.calls = noteCall(o.calls, op.Key, op.Kind)
+		o.calls = recordCallOutcome(o.calls, op.Key, op.Kind)
 	case op.Process < 0 && op.F == runner.SettleOp:
 		var times []uptime.Overload
 		var total time.Duration
@@ -211,8 +217,8 @@ func (o *observer) read(line []byte) {
 
 func failedAfterHeal(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }
 
-// changeOf says what an operation does to its key, or returns "".
-func changeOf(op harness.Op) string {
+// keyChangeOf says what an operation does to its key, or returns "".
+func keyChangeOf(op harness.Op) string {
 	switch {
 	case op.F == harness.Delete:
 		return "deleted"
@@ -224,25 +230,24 @@ func changeOf(op harness.Op) string {
 	return ""
 }
 
-// serving reports whether every node has served its last request.
-func (o *observer) serving() bool {
+// allNodesServe reports whether every node has served its last request.
+func (o *historyObserver) allNodesServe() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return len(o.failing) == 0
 }
 
 // seemsToHang reports whether a node still does not serve some time into the final reads.
-func (o *observer) seemsToHang() bool {
+func (o *historyObserver) seemsToHang() bool {
 	const patience = 5 * time.Second
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := o.marks[len(o.marks)-1]
-	return len(o.failing) > 0 && now.activity == activities[harness.Final] &&
-		time.Since(now.at) > patience
+	return len(o.failing) > 0 && now.activity == activities[harness.Final] && time.Since(now.at) > patience
 }
 
-// noteCall adds a call to those that have succeeded or not, by workload.
-func noteCall(calls map[string]bool, key string, outcome harness.Kind) map[string]bool {
+// recordCallOutcome adds a call to those that have succeeded or not, by workload.
+func recordCallOutcome(calls map[string]bool, key string, outcome harness.Kind) map[string]bool {
 	if calls == nil {
 		calls = map[string]bool{}
 	}
@@ -253,7 +258,7 @@ func noteCall(calls map[string]bool, key string, outcome harness.Kind) map[strin
 
 // optionalCalls reports whether a scan, a put with a TTL or a call for fields has succeeded, for
 // each workload that has tried one. The workload of a run with only one has the name "".
-func (o *observer) optionalCalls() map[string]bool {
+func (o *historyObserver) optionalCalls() map[string]bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	calls := map[string]bool{}

@@ -16,31 +16,34 @@ import (
 	"cartwheel/nemesis"
 )
 
-// oldFailures is the source of the rounds that repeat the failures of earlier hunts: unlisted ones
-// first, then those that can be shrunk further, and then the oldest. They get about a sixth of the
-// budget, or half of the seeds. With a baseline, [replays] decides what is worth repeating.
-type oldFailures struct {
+// oldFailureSource is the source of the rounds that repeat the failures of earlier hunts: unlisted
+// ones first, then those that can be shrunk further, and then the oldest. They get about a sixth of
+// the budget, or half of the seeds. With a baseline, [replaySource] decides what is worth
+// repeating.
+type oldFailureSource struct {
 	limit time.Duration // lowers their share of the budget; optional
 }
 
-func (s oldFailures) next(p *planner) (round, bool) {
-	plan, old, taken := p.part.Plan, p.earlier.Failures, p.rounds(forOldFailure)
+func (s oldFailureSource) next(p *planner) (round, bool) {
+	plan, old, taken := p.part.Plan, p.earlier.Failures, p.roundsFor(forOldFailure)
 	var spent time.Duration
 	for _, r := range taken {
 		spent += 3 * r.Time // a failing run takes about three times its load
 	}
+
 	usedUp := plan.Budget > 0 && spent > min(plan.Budget/6, cmp.Or(s.limit, forever)) ||
 		2*len(taken) >= plan.Seeds/plan.Parts
-	if usedUp || p.comparison != nil || p.part.Number > 0 || !p.maySearch(p.reserve()) {
+	if usedUp || p.comparison != nil || p.part.Number > 0 || !p.maySearch(p.reservedTime()) {
 		return round{}, false
 	}
+
 	listed := func(name string) int { return min(1, len(p.known.EntryOf(name))) }
 	for _, name := range slices.SortedFunc(maps.Keys(old), func(a, b string) int {
 		return cmp.Or(listed(a)-listed(b), old[b].Shrinks-old[a].Shrinks,
 			cmp.Compare(old[a].Last, old[b].Last), cmp.Compare(a, b))
 	}) {
 		same := func(r *round) bool { return old[r.About].Equal(old[name].Run) }
-		if r, err := p.adopt(old[name].Run); err == nil && !slices.ContainsFunc(taken, same) {
+		if r, err := p.roundFromOldRun(old[name].Run); err == nil && !slices.ContainsFunc(taken, same) {
 			r.Purpose, r.About, r.Seed = forOldFailure, name, p.seed
 			return r, true
 		}
@@ -48,14 +51,15 @@ func (s oldFailures) next(p *planner) (round, bool) {
 	return round{}, false
 }
 
-// adopt returns a round with the load and the faults of a run of an earlier hunt. The state may
-// come from a shared cache, so the run may only choose among what this hunt could draw.
-func (p *planner) adopt(old repro.Run) (round, error) {
-	r := round{Test: p.given, Faults: append([]harness.Fault{}, old.Faults...)}
+// roundFromOldRun returns a round with the load and the faults of a run of an earlier hunt. The
+// state may come from a shared cache, so the run may only choose among what this hunt could draw.
+func (p *planner) roundFromOldRun(old repro.Run) (round, error) {
+	r := round{Test: p.userChoices, Faults: append([]harness.Fault{}, old.Faults...)}
 	r.Seed, r.Workload = old.Test.Seed, old.Test.Workload
 	if !p.offersWorkloads(r) {
 		return r, fmt.Errorf("this hunt has no workload %s", r.Workload)
 	}
+
 	for _, f := range old.Faults {
 		offered := slices.ContainsFunc(p.offer.Faults, func(c suite.FaultChoice) bool {
 			return f.Kind == nemesis.ScriptKind && f.Name == c.Kind ||
@@ -65,20 +69,21 @@ func (p *planner) adopt(old repro.Run) (round, error) {
 			return r, fmt.Errorf("this hunt has no fault %s=%s", f.Kind, f.Name)
 		}
 	}
-	r.Nemesis = nemesisOf(old.Faults)
+
+	r.Nemesis = nemesisFlagFor(old.Faults)
 	r.Time = max(r.Time, old.Test.Time) // the faults must fit
 	if p.offer.Own {
-		r.adoptLoad(old.Test, p.offer)
+		r.copyLoadFrom(old.Test, p.offer)
 	}
 	return r, nil
 }
 
 func (p *planner) offersWorkloads(r round) bool {
-	return slices.Contains(p.offer.Workloads, r.Workload) || containsAll(p.mixable(), r.workloads())
+	return slices.Contains(p.offer.Workloads, r.Workload) || containsAll(p.mixableWorkloads(), r.workloads())
 }
 
-// nemesisOf returns the value of --nemesis for replaying a schedule.
-func nemesisOf(faults []harness.Fault) string {
+// nemesisFlagFor returns the value of --nemesis for replaying a schedule.
+func nemesisFlagFor(faults []harness.Fault) string {
 	var kinds []string
 	for _, f := range faults {
 		if f.Kind == nemesis.ScriptKind {
@@ -89,8 +94,8 @@ func nemesisOf(faults []harness.Fault) string {
 	return cmp.Or(strings.Join(failure.Union(kinds), ","), engine.NoNemesis)
 }
 
-// adoptLoad takes from a test what [planner.draw] would choose.
-func (r *round) adoptLoad(t engine.Test, offer suite.Offer) {
+// copyLoadFrom takes from a test what [planner.drawRound] would choose.
+func (r *round) copyLoadFrom(t engine.Test, offer suite.Offer) {
 	setDefault(&r.Rate, t.Rate)
 	setDefault(&r.Concurrency, t.Concurrency)
 	setDefault(&r.Writes, t.Writes)
@@ -101,14 +106,16 @@ func (r *round) adoptLoad(t engine.Test, offer suite.Offer) {
 	setDefault(&r.FaultTime, t.FaultTime)
 	setDefault(&r.GapTime, t.GapTime)
 	r.FaultsUntil, r.OpsUntil = t.FaultsUntil, t.OpsUntil
+
 	if slices.Contains(offer.Sizes, t.Nodes) {
 		setDefault(&r.Nodes, t.Nodes)
 	} else if offer.Smallest > 0 && t.Nodes == offer.Smallest {
-		r.useSmallest(offer)
+		r.useSmallestCluster(offer)
 	}
+
 	r.Settings = filter(t.Settings, func(setting string) bool {
 		name, value, _ := strings.Cut(setting, "=")
 		return slices.Contains(offer.Values[name], value)
 	})
-	r.allowShedding()
+	r.allowLoadShedding()
 }

@@ -35,9 +35,7 @@ type optionalWorkload struct {
 }
 
 var optionalWorkloads = map[string]optionalWorkload{
-	"scan": {[]string{harness.Scan}, func(t harness.Terms) bool {
-		return t.Listings != harness.Listings{}
-	}},
+	"scan": {[]string{harness.Scan}, func(t harness.Terms) bool { return t.Listings != harness.Listings{} }},
 	"ttl": {[]string{harness.PutTTL}, func(t harness.Terms) bool {
 		isDefault := t.Has(harness.PutTTL) && t.TTLGranularity == time.Second
 		return t.TTLGranularity != 0 && !isDefault
@@ -50,12 +48,12 @@ var optionalWorkloads = map[string]optionalWorkload{
 const whyUnsupported = "every call of the client's function for it has failed; " +
 	`"cartwheel client check" shows why`
 
-// noteSupport notes in an entry which optional functions have worked. A workload whose function has
-// never worked is left out, unless the user has named it.
-func (h *Hunt) noteSupport(e *entry, a *attempt) {
-	for owner, succeeded := range a.seen.optionalCalls() {
+// recordFunctionSupport notes in an entry which optional functions have worked. A workload whose
+// function has never worked is left out, unless the user has named it.
+func (h *Hunt) recordFunctionSupport(e *logEntry, a *attempt) {
+	for owner, succeeded := range a.observer.optionalCalls() {
 		name := cmp.Or(owner, a.round.Workload)
-		worked := func(e *entry) bool { return slices.Contains(e.Supported, name) }
+		worked := func(e *logEntry) bool { return slices.Contains(e.Supported, name) }
 		switch {
 		case slices.ContainsFunc(h.planner.log, worked):
 		case succeeded:
@@ -68,15 +66,14 @@ func (h *Hunt) noteSupport(e *entry, a *attempt) {
 		}
 	}
 	// Failed calls explain an outage, but no other failure.
-	a.lacksFunction = len(e.Unsupported) > 0 &&
-		!slices.ContainsFunc(a.Findings, func(f harness.Finding) bool {
-			return f.Verdict == harness.Invalid && f.Checker != "availability"
-		})
+	a.lacksFunction = len(e.Unsupported) > 0 && !slices.ContainsFunc(a.Findings, func(f harness.Finding) bool {
+		return f.Verdict == harness.Invalid && f.Checker != "availability"
+	})
 }
 
-// missedWorkloads returns an unchecked claim for each workload that was left out, and for each that
-// a claim needs although the client lacks its functions.
-func (h *Hunt) missedWorkloads(e entry, t harness.Terms) (claims []harness.ClaimResult) {
+// claimsOfSkippedWorkloads returns an unchecked claim for each workload that was left out, and for
+// each that a claim needs although the client lacks its functions.
+func (h *Hunt) claimsOfSkippedWorkloads(e logEntry, t harness.Terms) (claims []harness.ClaimResult) {
 	dropped := append(without(h.offer.Workloads, h.planner.offer.Workloads), e.Unsupported...)
 	for _, name := range slices.Sorted(maps.Keys(optionalWorkloads)) {
 		w, row := optionalWorkloads[name], hunt.WorkloadRow(name)

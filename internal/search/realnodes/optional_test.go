@@ -12,7 +12,7 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-func TestAHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
+func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 	for _, c := range []struct {
 		named      string
 		rest, load time.Duration
@@ -37,16 +37,17 @@ func TestAHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 }
 
 // withFailedCalls returns the unchecked claims of a run in which all calls of a workload failed.
-func withFailedCalls(workload string, res harness.Result, earlier state) []harness.ClaimResult {
+func withFailedCalls(workload string, res harness.Result, earlier persistentState) []harness.ClaimResult {
 	h := &Hunt{offer: suite.Offer{Workloads: []string{"register", workload}}}
-	h.planner, h.Say = plannerOf(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
+	h.planner, h.Say = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
 	res.Stats.OK = 1
-	var e entry
-	h.noteSupport(&e, &attempt{Result: res, seen: &observer{calls: map[string]bool{workload: false}}})
-	return h.missedWorkloads(e, res.Plan.Terms)
+	var e logEntry
+	h.recordFunctionSupport(&e,
+		&attempt{Result: res, observer: &historyObserver{calls: map[string]bool{workload: false}}})
+	return h.claimsOfSkippedWorkloads(e, res.Plan.Terms)
 }
 
-func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
+func TestWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
 	for _, c := range []struct {
 		workload string
 		before   int
@@ -60,9 +61,9 @@ func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
 		{"fields", 0, harness.Terms{MergesFields: true}, true},
 	} {
 		row, res := hunt.WorkloadRow(c.workload), harness.Result{Plan: harness.Plan{Terms: c.terms}}
-		got := withFailedCalls(c.workload, res, state{Tried: map[string]int{row: c.before}})
+		got := withFailedCalls(c.workload, res, persistentState{Tried: map[string]int{row: c.before}})
 		if len(got) != 1 || got[0].Name != row || got[0].Missed() != c.missed {
-			t.Errorf("%+v: got %+v", c, got)
+			t.Errorf("%+v: got %+v, want %s with Missed() = %t", c, got, row, c.missed)
 		}
 	}
 }
@@ -70,20 +71,20 @@ func TestAWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
 func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
 	for checker, want := range map[string]int{"crashes": 0, "availability": 1} {
 		res := harness.Result{Findings: []harness.Finding{{Checker: checker, Verdict: harness.Invalid}}}
-		if got := withFailedCalls("scan", res, state{}); len(got) != want {
+		if got := withFailedCalls("scan", res, persistentState{}); len(got) != want {
 			t.Errorf("beside %s: got %+v", checker, got)
 		}
 	}
 }
 
-func TestAHuntMissesClaimsWhoseFunctionsTheClientLacks(t *testing.T) {
+func TestHuntMissesClaimsWhoseFunctionsTheClientLacks(t *testing.T) {
 	terms := harness.Terms{
 		Listings: harness.Listings{Ordered: true}, TTLGranularity: time.Second, MergesFields: true,
 	}
 	for workload, want := range map[string]int{"all": 3, "register": 0} {
 		h := &Hunt{planner: new(planner)}
 		h.Workloads = []string{workload}
-		if got := h.missedWorkloads(entry{}, terms); len(got) != want {
+		if got := h.claimsOfSkippedWorkloads(logEntry{}, terms); len(got) != want {
 			t.Errorf("--workload %s: got %+v", workload, got)
 		}
 	}

@@ -16,34 +16,37 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// announce prints a new violation that a run has found while it goes on. The failure's name needs
-// the whole run, so until then the log has it under all kinds of fault of the run.
-func (h *Hunt) announce(a *attempt, p runner.Progress) {
-	symptom, triage := failure.Symptom{Anomaly: *p.Violation}, h.planner.triage()
+// announceViolation prints a new violation that a run has found while it goes on. The failure's
+// name needs the whole run, so until then the log has it under all kinds of fault of the run.
+func (h *Hunt) announceViolation(a *attempt, p runner.Progress) {
+	symptom, triage := failure.Symptom{Anomaly: *p.Violation}, h.planner.newTriage()
 	if a.round.OnBaseline || slices.ContainsFunc(symptom.Names(), triage.Mentions) {
 		return
 	}
+
 	setDefault(&a.failedAfter, h.elapsed())
 	g := hunt.GroupOf(failure.Failure{
 		Instance: failure.Instance{Symptom: symptom},
 		Name:     failure.Name(symptom.String(), failure.Kinds(a.Plan.Schedule)),
-	}, hunt.Example{Seed: a.round.Seed, Repeat: a.Plan.Repeat, Run: relative(a.Dir)})
-	e := entry{Round: round{Test: a.round.Test, Faults: a.Plan.Schedule}}
+	}, hunt.Example{Seed: a.round.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)})
+
+	e := logEntry{Round: round{Test: a.round.Test, Faults: a.Plan.Schedule}}
 	e.Seed, e.Extra, e.Provisional, e.Round.Time = a.round.Seed, true, true, a.Plan.Time
 	e.Finding = &hunt.Finding{Failures: []hunt.Group{g}, After: h.elapsed()}
-	a.announced = append(a.announced, h.record(e))
+	a.announced = append(a.announced, h.appendEntry(e))
 	h.Say("  seed %d: %s", e.Seed, p.Note)
 }
 
 // printRun prints a run that has been recorded. before has the hunt's failures without that run.
-func (h *Hunt) printRun(a *attempt, e entry, before []hunt.Group) {
+func (h *Hunt) printRun(a *attempt, e logEntry, before []hunt.Group) {
 	earlier := map[string]hunt.Group{}
 	for _, g := range before {
 		earlier[g.Name] = g
 	}
+
 	for _, g := range e.failures() {
 		switch {
-		case !h.planner.isNew(g):
+		case !h.planner.isNewFailure(g):
 			h.Say("  seed %d: %s, known", e.Seed, g.Name)
 		case e.Round.Purpose == forComparison && g.Name != e.Round.About && earlier[g.Name].Checker != "":
 		case earlier[g.Name].Checker != "":
@@ -52,14 +55,15 @@ func (h *Hunt) printRun(a *attempt, e entry, before []hunt.Group) {
 			h.Say("  seed %d: %s", e.Seed, g.Name)
 		default:
 			h.Say("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,
-				strings.ReplaceAll(g.Says, "\n", "\n    "),
-				filepath.Join(h.Folder, g.First.Run, report.IndexFile))
+				strings.ReplaceAll(g.Says, "\n", "\n    "), filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 		}
 	}
+
 	if e.Repeat == nil || a.Stats.OK > 0 {
 		h.Say("  seed %d, %s: %s in %v%s", e.Seed, a.round.describe(cmp.Or(a.Plan.Suite, "no run")),
-			a.word(), a.took.Round(time.Second), a.countFaults())
+			a.outcomeLabel(), a.took.Round(time.Second), a.faultCountSuffix())
 	}
+
 	for _, g := range h.log.Part.Groups {
 		c := g.Comparison
 		if c.Answer != earlier[g.Name].Comparison.Answer && c.Answer != hunt.Undecided {
@@ -69,6 +73,7 @@ func (h *Hunt) printRun(a *attempt, e entry, before []hunt.Group) {
 			}
 		}
 	}
+
 	for _, l := range h.log.Part.Tally.Leads {
 		if slices.Contains(e.Finding.Record.Followed, l.Name) {
 			h.Say("  the lead of seed %d was followed up: %s", l.Seed, l.Outcome)
@@ -76,16 +81,16 @@ func (h *Hunt) printRun(a *attempt, e entry, before []hunt.Group) {
 	}
 }
 
-// word says how a run has ended.
-func (a *attempt) word() string {
+// outcomeLabel says how a run has ended.
+func (a *attempt) outcomeLabel() string {
 	switch {
-	case a.seen.stuck.Load() && a.Verdict == harness.Unknown:
+	case a.observer.stuck.Load() && a.Verdict == harness.Unknown:
 		return "the membership change did not end"
-	case a.round.Purpose == forStuckChange && a.seen.changedBack.Load():
+	case a.round.Purpose == forStuckChange && a.observer.changedBack.Load():
 		return "it ended"
-	case a.cut && a.endedAtHang.Load():
+	case a.cutOff && a.endedAtHang.Load():
 		return "no anomaly until a node stopped answering"
-	case a.cut:
+	case a.cutOff:
 		return "cut off"
 	case a.Thin && !a.round.usesSeed(): // other runs have the events that it was too short for
 		return "no anomaly"
@@ -97,9 +102,9 @@ func (a *attempt) word() string {
 	return a.Word()
 }
 
-// countFaults continues the line of a run with the number of its verified faults.
-func (a *attempt) countFaults() string {
-	if a.cut || !a.round.usesSeed() {
+// faultCountSuffix continues the line of a run with the number of its verified faults.
+func (a *attempt) faultCountSuffix() string {
+	if a.cutOff || !a.round.usesSeed() {
 		return ""
 	}
 	text := ", " + story.Count(hunt.RunFinding(a.Result).Faults, "fault", "faults")

@@ -12,187 +12,218 @@ import (
 	"cartwheel/nemesis"
 )
 
-// lasting are the effects after which a later round on the same nodes could be blamed for what an
-// earlier fault did.
-const lasting = harness.DisturbsDisk | harness.SkewsClocks | harness.RunsUserCode
+// lastingEffects are the effects after which a later round on the same nodes could be blamed for
+// what an earlier fault did.
+const lastingEffects = harness.DisturbsDisk | harness.SkewsClocks | harness.RunsUserCode
 
-// moving are the effects of faults during which a store moves or rewrites data.
-const moving = harness.ChangesMembers | harness.RunsTask
+// dataMovingEffects are the effects of faults during which a store moves or rewrites data.
+const dataMovingEffects = harness.ChangesMembers | harness.RunsTask
 
-// A pattern is a way to arrange the faults of a round. Its row has all its rules.
-type pattern struct {
+// A faultPattern is a way to arrange the faults of a round. Its row has all its rules.
+type faultPattern struct {
 	name string
 
-	takes    func(fault) bool
+	accepts  func(namedFault) bool
 	kindsMax int // in one round
 	namesMax int // of one kind
 	// leavesToRapid has the kinds for which only the instant counts. Where restarts can be rapid, a
 	// longer turn for them would be wasted.
 	leavesToRapid []string
-	companions    []fault // are added to every round, if the hunt has them
-	overlap       string  // see [engine.OverlapRandom]
+	companions    []namedFault // are added to every round, if the hunt has them
+	overlap       string       // see [engine.OverlapRandom]
 	// brief says that the faults are shortened to fit into one round. They do not count as tried in
 	// general, because that would put off their full turn.
 	brief bool
 
-	own   bool // only for nodes that the hunt starts
-	small bool // mostly on the smallest cluster, see [planner.shrinksCluster]
+	needsOwnNodes       bool // only for nodes that the hunt starts
+	prefersSmallCluster bool // mostly on the smallest cluster, see [planner.choosesSmallestCluster]
 
-	faultMillis, gapMillis span          // zero: as the store needs
+	faultMillis, gapMillis intRange      // zero: as the store needs
 	load                   time.Duration // zero: long enough for the store to notice a fault
 	needsTime              time.Duration // of the budget; other patterns are cut short instead
 
 	workloads []string // a round has one of these; nil: any, mostly mixed
 	forms     []string // of its data; nil: all
-	// traffic chooses the rate and the clients; nil: [planner.usualTraffic].
+	// traffic chooses the rate and the clients; nil: [planner.drawUsualTraffic].
 	traffic func(*planner, *round)
 }
 
-// A span is a range from which a number is drawn.
-type span struct{ low, high int }
+// An intRange is a range from which a number is drawn.
+type intRange struct{ low, high int }
 
 var (
-	killOne = fault{nemesis.KillKind, "one"}
-	isolate = fault{nemesis.PartitionKind, "isolate"}
+	killOne = namedFault{nemesis.KillKind, "one"}
+	isolate = namedFault{nemesis.PartitionKind, "isolate"}
 
-	inTurn = &pattern{
-		name:     "one fault at a time",
-		takes:    func(f fault) bool { return !f.does(lasting|moving) && !f.isSequence() },
-		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone,
+	inTurn = &faultPattern{
+		name:          "one fault at a time",
+		accepts:       func(f namedFault) bool { return !f.hasEffect(lastingEffects|dataMovingEffects) && !f.isSequence() },
+		kindsMax:      3,
+		namesMax:      3,
+		overlap:       engine.OverlapNone,
 		leavesToRapid: []string{nemesis.CrashKind, nemesis.PowerKind},
 	}
 	// The companions are aimed at the moving data. Large values would leave too few operations.
-	movingData = &pattern{
-		name:     "moving data",
-		takes:    func(f fault) bool { return f.does(harness.ChangesMembers) },
-		kindsMax: 1, namesMax: 1, overlap: engine.OverlapWindows, needsTime: time.Minute,
-		companions: []fault{
-			killOne, isolate, {nemesis.PacketKind, "slow"}, {nemesis.PacketKind, "reset"},
-		},
-		forms: []string{plainData, unusualKeys, mediumValues},
+	movingData = &faultPattern{
+		name:       "moving data",
+		accepts:    func(f namedFault) bool { return f.hasEffect(harness.ChangesMembers) },
+		kindsMax:   1,
+		namesMax:   1,
+		overlap:    engine.OverlapWindows,
+		needsTime:  time.Minute,
+		companions: []namedFault{killOne, isolate, {nemesis.PacketKind, "slow"}, {nemesis.PacketKind, "reset"}},
+		forms:      []string{plainData, unusualKeys, mediumValues},
 	}
 	// Replicas miss writes, and are needed for quorums before they have been repaired.
-	staleReplicas = &pattern{
-		name:  "stale replicas",
-		takes: fault.isSequence, kindsMax: 2, namesMax: 1, overlap: engine.OverlapNone, small: true,
+	staleReplicas = &faultPattern{
+		name:                "stale replicas",
+		accepts:             namedFault.isSequence,
+		kindsMax:            2,
+		namesMax:            1,
+		overlap:             engine.OverlapNone,
+		prefersSmallCluster: true,
 	}
 	// Nodes restart at once, and writes are in flight.
-	rapid = &pattern{
-		name:     "rapid restarts",
-		takes:    func(f fault) bool { return f.does(harness.KillsNodes) && !f.isSequence() },
-		kindsMax: 1, namesMax: 3, own: true, small: true,
-		faultMillis: span{30, 300}, gapMillis: span{150, 600}, load: shortestLoad,
-		traffic: (*planner).mostlyWrites,
+	rapidRestarts = &faultPattern{
+		name:                "rapid restarts",
+		accepts:             func(f namedFault) bool { return f.hasEffect(harness.KillsNodes) && !f.isSequence() },
+		kindsMax:            1,
+		namesMax:            3,
+		needsOwnNodes:       true,
+		prefersSmallCluster: true,
+		faultMillis:         intRange{30, 300},
+		gapMillis:           intRange{150, 600},
+		load:                shortestLoad,
+		traffic:             (*planner).drawWriteHeavyTraffic,
 	}
-	lastingFaults = &pattern{
-		name:     "lasting faults",
-		takes:    func(f fault) bool { return f.does(lasting) && !f.damages() },
-		kindsMax: 2, namesMax: 3, overlap: engine.OverlapNone, small: true,
+	lastingFaults = &faultPattern{
+		name:                "lasting faults",
+		accepts:             func(f namedFault) bool { return f.hasEffect(lastingEffects) && !f.damagesFiles() },
+		kindsMax:            2,
+		namesMax:            3,
+		overlap:             engine.OverlapNone,
+		prefersSmallCluster: true,
 	}
 	// Faults end before the store notices them, so it makes no hints, and late messages arrive.
-	shortFaults = &pattern{
+	shortFaults = &faultPattern{
 		name: "short faults",
-		takes: func(f fault) bool {
+		accepts: func(f namedFault) bool {
 			repeats := f.isSequence() || f.name == "stutter" || f.name == "flapping"
-			return f.does(harness.BlocksLinks|harness.FreezesNodes) && !repeats ||
-				f.kind == nemesis.StallKind
+			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes) && !repeats || f.kind == nemesis.StallKind
 		},
-		kindsMax: 3, namesMax: 3, overlap: engine.OverlapNone, own: true, brief: true,
-		faultMillis: span{600, 1200}, gapMillis: span{100, 100},
+		kindsMax:      3,
+		namesMax:      3,
+		overlap:       engine.OverlapNone,
+		needsOwnNodes: true,
+		brief:         true,
+		faultMillis:   intRange{600, 1200},
+		gapMillis:     intRange{100, 100},
 	}
 	// The companions are aimed at hooks, and at the repair of a node that has returned.
-	maintenance = &pattern{
-		name:     "maintenance",
-		takes:    func(f fault) bool { return f.does(harness.RunsTask) },
-		kindsMax: 1, namesMax: 3, overlap: engine.OverlapWindows,
-		companions: []fault{killOne, isolate},
+	maintenance = &faultPattern{
+		name:       "maintenance",
+		accepts:    func(f namedFault) bool { return f.hasEffect(harness.RunsTask) },
+		kindsMax:   1,
+		namesMax:   3,
+		overlap:    engine.OverlapWindows,
+		companions: []namedFault{killOne, isolate},
 	}
-	overlapping = &pattern{
+	overlapping = &faultPattern{
 		name: "overlapping faults",
-		takes: func(f fault) bool {
-			return !f.does(lasting|harness.ChangesMembers) && !f.isSequence()
+		accepts: func(f namedFault) bool {
+			return !f.hasEffect(lastingEffects|harness.ChangesMembers) && !f.isSequence()
 		},
-		kindsMax: 3, namesMax: 2,
+		kindsMax: 3,
+		namesMax: 2,
 	}
 	// The damaged node must then lead, because a follower would be repaired. It may also stay down,
 	// so no other fault follows.
-	damagedFiles = &pattern{
-		name:  "damaged files",
-		takes: fault.damages, kindsMax: 1, namesMax: 1,
-		companions: []fault{{nemesis.KillKind, nemesis.Promote}},
+	damagedFiles = &faultPattern{
+		name:       "damaged files",
+		accepts:    namedFault.damagesFiles,
+		kindsMax:   1,
+		namesMax:   1,
+		companions: []namedFault{{nemesis.KillKind, nemesis.Promote}},
 	}
 	// A few clients write one register as fast as they can, so that its writes reach the replicas
 	// in different orders. At other rates a write has mostly ended before the next one of its key.
-	contention = &pattern{
-		name:     "contention",
-		takes:    func(f fault) bool { return f == fault{nemesis.PauseKind, "stutter"} },
-		kindsMax: 1, namesMax: 1, own: true,
-		workloads: []string{"register", "cas-register"}, forms: []string{plainData},
-		traffic: (*planner).oneHotKey,
+	contention = &faultPattern{
+		name:          "contention",
+		accepts:       func(f namedFault) bool { return f == namedFault{nemesis.PauseKind, "stutter"} },
+		kindsMax:      1,
+		namesMax:      1,
+		needsOwnNodes: true,
+		workloads:     []string{"register", "cas-register"},
+		forms:         []string{plainData},
+		traffic:       (*planner).drawHotKeyTraffic,
 	}
 
-	patterns = []*pattern{
-		inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults, maintenance,
+	patterns = []*faultPattern{
+		inTurn, movingData, staleReplicas, rapidRestarts, lastingFaults, shortFaults, maintenance,
 		overlapping, damagedFiles, contention,
 	}
 
-	// everyKind is only for [untriedKinds]: one fault of each kind, in turn.
-	everyKind = &pattern{
+	// everyKind is only for [untriedKindSource]: one fault of each kind, in turn.
+	everyKind = &faultPattern{
 		name: "every kind of fault",
-		takes: func(f fault) bool {
-			return !f.does(harness.ChangesMembers) && !f.isSequence() && !f.damages()
+		accepts: func(f namedFault) bool {
+			return !f.hasEffect(harness.ChangesMembers) && !f.isSequence() && !f.damagesFiles()
 		},
-		kindsMax: math.MaxInt, namesMax: 1, overlap: engine.OverlapNone, brief: true, small: true,
-		forms: []string{plainData, unusualKeys},
+		kindsMax:            math.MaxInt,
+		namesMax:            1,
+		overlap:             engine.OverlapNone,
+		brief:               true,
+		prefersSmallCluster: true,
+		forms:               []string{plainData, unusualKeys},
 	}
 )
 
-// A fault is a named fault, such as "disk=full". Without a name it stands for the default faults of
-// its kind.
-type fault struct{ kind, name string }
+// A namedFault is a named fault, such as "disk=full". Without a name it stands for the default
+// faults of its kind.
+type namedFault struct{ kind, name string }
 
-// faultsOf returns the single faults of some choices.
-func faultsOf(choices []suite.FaultChoice) (all []fault) {
+// expandFaultChoices returns the single faults of some choices.
+func expandFaultChoices(choices []suite.FaultChoice) (all []namedFault) {
 	for _, c := range choices {
-		whole := fault{kind: c.Kind}
+		wholeKind := namedFault{kind: c.Kind}
 		// An offer does not list the hooks of a target file.
-		if len(c.Names) == 0 || !c.Only && whole.does(harness.RunsTask) {
-			all = append(all, whole)
+		if len(c.Names) == 0 || !c.Only && wholeKind.hasEffect(harness.RunsTask) {
+			all = append(all, wholeKind)
 			continue
 		}
 		for _, name := range c.Names {
-			all = append(all, fault{c.Kind, name})
+			all = append(all, namedFault{c.Kind, name})
 		}
 	}
 	return all
 }
 
-// faultsIn returns the single faults of a list such as "kill=one+all,pause".
-func faultsIn(list string) []fault {
+// parseFaultList returns the single faults of a list such as "kill=one+all,pause".
+func parseFaultList(list string) []namedFault {
 	var choices []suite.FaultChoice
 	for kind, names := range engine.Listed(list) {
 		choices = append(choices, suite.FaultChoice{Kind: kind, Names: names, Only: true})
 	}
-	return faultsOf(choices)
+	return expandFaultChoices(choices)
 }
 
-func (f fault) String() string { return strings.TrimSuffix(f.kind+"="+f.name, "=") }
+func (f namedFault) String() string { return strings.TrimSuffix(f.kind+"="+f.name, "=") }
 
-func (f fault) does(effects harness.Effect) bool {
+func (f namedFault) hasEffect(effects harness.Effect) bool {
 	return f.kind != engine.AllNemeses && engine.Test{Nemesis: f.kind}.Does(effects)
 }
 
-func (f fault) isSequence() bool { return nemesis.IsSequence(f.kind, f.name) }
-func (f fault) damages() bool    { return nemesis.DamagesFiles(f.kind, f.name) }
+func (f namedFault) isSequence() bool   { return nemesis.IsSequence(f.kind, f.name) }
+func (f namedFault) damagesFiles() bool { return nemesis.DamagesFiles(f.kind, f.name) }
 
-// An outline says which faults a round has, and how they are arranged.
-type outline struct {
-	*pattern
-	faults []fault
+// A faultSelection says which faults a round has, and how they are arranged.
+type faultSelection struct {
+	*faultPattern
+	faults []namedFault
 }
 
-// admits reports whether the pattern allows a further fault.
-func (o outline) admits(f fault) bool {
+// canAdd reports whether the pattern allows a further fault.
+func (o faultSelection) canAdd(f namedFault) bool {
 	kinds, names := []string{f.kind}, 1
 	for _, other := range o.faults {
 		switch {
@@ -207,14 +238,14 @@ func (o outline) admits(f fault) bool {
 	return len(kinds) <= o.kindsMax && names <= o.namesMax
 }
 
-// with returns the outline with a further fault.
-func (o outline) with(f fault) outline {
+// withFault returns the outline with a further fault.
+func (o faultSelection) withFault(f namedFault) faultSelection {
 	o.faults = append(slices.Clip(o.faults), f)
 	return o
 }
 
-// nemesis returns the faults as --nemesis takes them.
-func (o outline) nemesis() string {
+// nemesisFlag returns the faults as --nemesis takes them.
+func (o faultSelection) nemesisFlag() string {
 	var list []string
 	for _, f := range o.faults {
 		i := slices.IndexFunc(list, func(s string) bool { return strings.HasPrefix(s, f.kind+"=") })

@@ -15,19 +15,19 @@ import (
 // A planner has everything that sources may know. It is not safe for concurrent use.
 type planner struct {
 	// The setup. The offer shrinks as runs show what the store cannot do.
-	offer     suite.Offer
-	given     engine.Test // the choices that the user has made, which hold for all rounds
-	plainKeys bool        // the user has turned unusual keys off
-	known     failure.Known
-	overtime  time.Duration // see Hunt.Overtime
+	offer       suite.Offer
+	userChoices engine.Test // the choices that the user has made, which hold for all rounds
+	plainKeys   bool        // the user has turned unusual keys off
+	known       failure.Known
+	overtime    time.Duration // see Hunt.Overtime
 
 	// What is derived from the log.
-	log        []*entry
+	log        []*logEntry
 	part       *hunt.Part
-	earlier    state          // as the hunt found it when it began
-	tried      map[string]int // how often this hunt has made each choice
+	earlier    persistentState // as the hunt found it when it began
+	tried      map[string]int  // how often this hunt has made each choice
 	rateMax    float64
-	comparison *comparison // nil without a baseline
+	comparison *baselineComparison // nil without a baseline
 
 	// The present choice.
 	elapsed time.Duration
@@ -44,17 +44,18 @@ type planner struct {
 func newPlanner(o suite.Offer, user engine.Test, part *hunt.Part) *planner {
 	o.ValueLimit = cmp.Or(o.ValueLimit, valueLimit)
 	return &planner{
-		offer: o, given: withChoices(engine.Test{}, user), part: part,
+		offer: o, userChoices: withChoices(engine.Test{}, user), part: part,
 		tried: map[string]int{}, rateMax: saturatingRate,
 	}
 }
 
-// learn takes the next entry of the log.
-func (p *planner) learn(e entry) {
+// applyEntry takes the next entry of the log.
+func (p *planner) applyEntry(e logEntry) {
 	p.log = append(p.log, &e)
 	if e.Earlier != nil {
 		p.earlier = *e.Earlier
 	}
+
 	addCounts(p.tried, e.Round.Choices)
 	if e.ValueMax > 0 {
 		p.offer.ValueLimit = min(p.offer.ValueLimit, e.ValueMax)
@@ -62,12 +63,13 @@ func (p *planner) learn(e entry) {
 	if e.RateMax > 0 {
 		p.rateMax = min(p.rateMax, e.RateMax)
 	}
+
 	p.offer.Workloads = without(p.offer.Workloads, e.Unsupported)
 	if e.Stuck != nil { // another membership change would only use up the budget
-		_, p.offer.Faults = split(p.offer.Faults, e.Stuck.Fault.Kind)
+		_, p.offer.Faults = splitFaultChoices(p.offer.Faults, e.Stuck.Fault.Kind)
 	}
 	if p.comparison != nil {
-		p.comparison.learn(p, e)
+		p.comparison.applyEntry(p, e)
 	}
 }
 
@@ -80,11 +82,11 @@ func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
 			break
 		}
 	}
-	p.firstDraw = p.drawn() < len(p.firstPatterns())
+	p.firstDraw = p.drawnRoundCount() < len(p.firstPatterns())
 	if p.part.Problem != "" {
 		return round{}, false
 	}
-	return sources.next(p)
+	return allSources.next(p)
 }
 
 // beginChoice makes a source's proposal independent of the sources that were asked before it.
@@ -92,8 +94,8 @@ func (p *planner) beginChoice() {
 	p.rand, p.chosen = rand.New(rand.NewPCG(p.seed, p.earlier.Rounds)), map[string]int{}
 }
 
-// rounds returns the rounds that have ended or are running, with one of some purposes.
-func (p *planner) rounds(purposes ...purpose) (all []*round) {
+// roundsFor returns the rounds that have ended or are running, with one of some purposes.
+func (p *planner) roundsFor(purposes ...roundPurpose) (all []*round) {
 	for _, e := range p.log {
 		if slices.Contains(purposes, e.Round.Purpose) {
 			all = append(all, &e.Round)
@@ -107,25 +109,27 @@ func (p *planner) rounds(purposes ...purpose) (all []*round) {
 	return all
 }
 
-// answered returns the indices of the entries whose round has ended or is running.
-func (p *planner) answered(purposes ...purpose) map[int]bool {
+// handledEntries returns the indices of the entries whose round has ended or is running.
+func (p *planner) handledEntries(purposes ...roundPurpose) map[int]bool {
 	indices := map[int]bool{}
-	for _, r := range p.rounds(purposes...) {
+	for _, r := range p.roundsFor(purposes...) {
 		indices[r.Answers] = true
 	}
 	return indices
 }
 
-// drawn returns the number of rounds that this hunt has drawn, without their repeats.
-func (p *planner) drawn() int {
-	return len(filter(p.rounds(forSearch), func(r *round) bool { return r.Answers == 0 }))
+// drawnRoundCount returns the number of rounds that this hunt has drawn, without their repeats.
+func (p *planner) drawnRoundCount() int {
+	return len(filter(p.roundsFor(forSearch), func(r *round) bool { return r.Answers == 0 }))
 }
 
-func (p *planner) isNew(g hunt.Group) bool { return g.Name != "" && p.known.Failures[g.Name] == "" }
+func (p *planner) isNewFailure(g hunt.Group) bool {
+	return g.Name != "" && p.known.Failures[g.Name] == ""
+}
 
 // failsHunt reports whether a failure makes the hunt invalid.
 func (p *planner) failsHunt(g hunt.Group) bool {
-	return p.isNew(g) && (p.comparison == nil || p.comparison.isRegression(g.Name))
+	return p.isNewFailure(g) && (p.comparison == nil || p.comparison.isRegression(g.Name))
 }
 
 // failedFast reports whether --fail-fast has ended the search.
@@ -133,13 +137,11 @@ func (p *planner) failedFast() bool {
 	return p.part.Plan.FailFast && slices.ContainsFunc(p.part.Groups, p.failsHunt)
 }
 
-// triage returns a triage that knows the failures so far. It lacks the provisional names.
-func (p *planner) triage() *failure.Triage {
-	t := &failure.Triage{
-		Known: p.known, Workloads: len(p.offer.Workloads) > 1, ByWorkload: p.comparison != nil,
-	}
+// newTriage returns a triage that knows the failures so far. It lacks the provisional names.
+func (p *planner) newTriage() *failure.Triage {
+	t := &failure.Triage{Known: p.known, Workloads: len(p.offer.Workloads) > 1, ByWorkload: p.comparison != nil}
 	for _, g := range p.part.Groups {
-		if p.isNew(g) && g.Checker != "" {
+		if p.isNewFailure(g) && g.Checker != "" {
 			t.New = append(t.New, g.Name)
 		}
 	}
@@ -147,10 +149,10 @@ func (p *planner) triage() *failure.Triage {
 }
 
 // failureNames returns the names of all known and new failures.
-func (p *planner) failureNames() []string { return append(p.known.Names(), p.triage().New...) }
+func (p *planner) failureNames() []string { return append(p.known.Names(), p.newTriage().New...) }
 
-// count returns how often a choice was made, in this hunt and in earlier ones.
-func (p *planner) count(choice string) int {
+// timesChosen returns how often a choice was made, in this hunt and in earlier ones.
+func (p *planner) timesChosen(choice string) int {
 	n := p.tried[choice]
 	for _, r := range p.running {
 		n += r.Choices[choice]
@@ -161,26 +163,26 @@ func (p *planner) count(choice string) int {
 	return n
 }
 
-// ranked sorts choices by how often they were made, divided by their weight, and ties at random.
-// describe returns the weight of a choice, and the names under which it is counted: in the present
-// pattern, and optionally in general.
-func ranked[T any](p *planner, choices []T, describe func(T) (float64, []string)) []T {
+// rankByLeastTried sorts choices by how often they were made, divided by their weight, and ties at
+// random. describe returns the weight of a choice, and the names under which it is counted: in the
+// present pattern, and optionally in general.
+func rankByLeastTried[T any](p *planner, choices []T, describe func(T) (float64, []string)) []T {
 	rank := func(choice T) float64 {
 		weight, names := describe(choice)
-		n := 1 + p.count(names[0])
+		n := 1 + p.timesChosen(names[0])
 		for _, general := range names[1:] {
-			n += min(p.count(general), 2) // or a choice that is common elsewhere would never come
+			n += min(p.timesChosen(general), 2) // or a choice that is common elsewhere would never come
 		}
 		return float64(n) / weight
 	}
-	choices = shuffled(p.rand, choices)
+	choices = shuffledCopy(p.rand, choices)
 	slices.SortStableFunc(choices, func(a, b T) int { return cmp.Compare(rank(a), rank(b)) })
 	return choices
 }
 
-// leastTried returns the first choice of [ranked], and counts it.
-func leastTried[T any](p *planner, choices []T, describe func(T) (float64, []string)) T {
-	choice := ranked(p, choices, describe)[0]
+// chooseLeastTried returns the first choice of [rankByLeastTried], and counts it.
+func chooseLeastTried[T any](p *planner, choices []T, describe func(T) (float64, []string)) T {
+	choice := rankByLeastTried(p, choices, describe)[0]
 	_, names := describe(choice)
 	for _, name := range names {
 		p.chosen[name]++
@@ -188,7 +190,7 @@ func leastTried[T any](p *planner, choices []T, describe func(T) (float64, []str
 	return choice
 }
 
-func shuffled[T any](r *rand.Rand, list []T) []T {
+func shuffledCopy[T any](r *rand.Rand, list []T) []T {
 	list = slices.Clone(list)
 	r.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 	return list

@@ -16,7 +16,7 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-func offer(own bool) suite.Offer {
+func testOffer(own bool) suite.Offer {
 	all := []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
 	return suite.Offer{
 		Own: own, Turns: true, Nodes: 3,
@@ -41,22 +41,22 @@ func offer(own bool) suite.Offer {
 	}
 }
 
-// plannerOf returns the planner of a hunt without a budget.
-func plannerOf(o suite.Offer, user engine.Test, first uint64, earlier state) *planner {
+// newTestPlanner returns the planner of a hunt without a budget.
+func newTestPlanner(o suite.Offer, user engine.Test, first uint64, earlier persistentState) *planner {
 	part := &hunt.Part{Plan: hunt.Plan{First: first, Seeds: 100_000, Parts: 1}}
 	part.Tally.Tried = map[string]hunt.Row{}
 	p := newPlanner(o, user, part)
-	p.learn(entry{Earlier: &earlier})
+	p.applyEntry(logEntry{Earlier: &earlier})
 	p.beginChoice()
 	return p
 }
 
-// pass notes that a round was valid, and took its load and some overhead.
-func (p *planner) pass(r round, overhead time.Duration) {
-	e := entry{Round: r, Took: r.Time + overhead}
+// recordValidRound notes that a round was valid, and took its load and some overhead.
+func (p *planner) recordValidRound(r round, overhead time.Duration) {
+	e := logEntry{Round: r, Took: r.Time + overhead}
 	e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.Load: r.Time}}}
 	e.Extra = !r.usesSeed()
-	p.learn(e)
+	p.applyEntry(e)
 	p.elapsed += e.Took
 	if r.usesSeed() {
 		p.part.Tally.Seeds++
@@ -70,14 +70,14 @@ func (p *planner) pass(r round, overhead time.Duration) {
 func (p *planner) passSeed() round {
 	for {
 		r, ok := p.next(p.elapsed, nil)
-		if p.pass(r, 0); r.usesSeed() || !ok {
+		if p.recordValidRound(r, 0); r.usesSeed() || !ok {
 			return r
 		}
 	}
 }
 
-func rounds(o suite.Offer, user engine.Test) (all []round) {
-	p := plannerOf(o, user, 1000, state{})
+func drawRounds(o suite.Offer, user engine.Test) (all []round) {
+	p := newTestPlanner(o, user, 1000, persistentState{})
 	for range 1000 {
 		all = append(all, p.passSeed())
 	}
@@ -86,14 +86,14 @@ func rounds(o suite.Offer, user engine.Test) (all []round) {
 
 func TestEveryKindOfFaultIsTriedWithinFiveMinutesEvenAfterAFailure(t *testing.T) {
 	for name, o := range sampleStores() {
-		p := plannerOf(o, engine.Test{}, 0, state{})
+		p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
 		p.part.Plan.Budget, p.part.Plan.Shrink = 5*time.Minute, 1
 		if name == "slow" {
 			p.part.Plan.Budget += time.Minute
 		}
-		p.learn(failedRun("lost-write without faults"))
+		p.applyEntry(failedRun("lost-write without faults"))
 		for r, _ := p.next(0, nil); r.Purpose != forShrinking; r, _ = p.next(p.elapsed, nil) {
-			p.pass(r, 15*time.Second)
+			p.recordValidRound(r, 15*time.Second)
 		}
 		for _, c := range o.Faults {
 			if p.part.Tally.Tried[hunt.FaultRow(c.Kind)].Runs == 0 {
@@ -104,31 +104,33 @@ func TestEveryKindOfFaultIsTriedWithinFiveMinutesEvenAfterAFailure(t *testing.T)
 }
 
 // failedRun returns the entry of a run with one failure.
-func failedRun(name string) (e entry) {
+func failedRun(name string) (e logEntry) {
 	e.Extra = true
 	e.Finding = &hunt.Finding{Failures: []hunt.Group{{Kind: hunt.Kind{Name: name, Checker: "c"}}}}
 	return e
 }
 
-func TestTheFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
-	o, starts := offer(true), map[string]bool{}
+func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
+	o, starts := testOffer(true), map[string]bool{}
 	o.Repairs = true
 	for first := range uint64(20) {
-		p, seen, all := plannerOf(o, engine.Test{}, first, state{}), map[string]bool{}, ""
+		p, seen, all := newTestPlanner(o, engine.Test{}, first, persistentState{}), map[string]bool{}, ""
 		for range 20 {
 			r := p.passSeed()
 			all += r.Nemesis + " "
 			seen[r.Form], seen[r.Pattern] = true, true
-			for _, f := range faultsIn(r.Nemesis) {
+			for _, f := range parseFaultList(r.Nemesis) {
 				seen[f.String()] = true
 			}
-			if faults := faultsIn(r.Nemesis); r.Does(lasting) && !faults[len(faults)-1].does(lasting) {
+			if faults := parseFaultList(r.Nemesis); r.Does(lastingEffects) &&
+				!faults[len(faults)-1].hasEffect(lastingEffects) {
 				t.Errorf("%s has a fault after a lasting one", r.Nemesis)
 			}
 		}
+
 		starts[all] = true
 		for _, want := range []string{
-			largeValues, unusualKeys, inTurn.name, rapid.name, movingData.name, lastingFaults.name,
+			largeValues, unusualKeys, inTurn.name, rapidRestarts.name, movingData.name, lastingFaults.name,
 			overlapping.name, contention.name, "kill=all", "kill=behind", "partition=rotating",
 			"pause=one", "membership=join", "membership=leave", "crash=cleanup", "clock=bump",
 		} {
@@ -137,6 +139,7 @@ func TestTheFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 			}
 		}
 	}
+
 	if len(starts) < 20 {
 		t.Errorf("20 seeds have %d plans", len(starts))
 	}
@@ -144,15 +147,16 @@ func TestTheFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 
 func TestEnoughRoundsHaveEveryCombination(t *testing.T) {
 	seen := map[string]bool{}
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	for range 1200 {
 		r := p.passSeed()
-		for _, f := range faultsIn(r.Nemesis) {
-			for _, condition := range append(r.conditions(), hunt.WorkloadRows(r.Workload)...) {
-				seen[combination(f, condition)] = true
+		for _, f := range parseFaultList(r.Nemesis) {
+			for _, condition := range append(r.coverageConditions(), hunt.WorkloadRows(r.Workload)...) {
+				seen[combinationName(f, condition)] = true
 			}
 		}
 	}
+
 	for _, want := range p.combinations() {
 		if !seen[want] {
 			t.Errorf("no round has %s", want)
@@ -165,17 +169,17 @@ func TestFaultsWhoseTurnDidNotComeCountAsUntried(t *testing.T) {
 	r.Nemesis = "pause=one,kill=all"
 	got := choicesMade(r, harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{Kind: "pause"}}}})
 	if !maps.Equal(got, map[string]int{"fault pause=one": 1}) {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want only pause=one, once", got)
 	}
 }
 
 func TestOnlyARoundThatHasBegunChangesTheNextChoice(t *testing.T) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	p.passSeed()
 	first, _ := p.next(0, nil)
 	beside, _ := p.next(0, []round{first})
 	if again, _ := p.next(0, nil); !reflect.DeepEqual(again, first) {
-		t.Errorf("got %+v, and then %+v", first, again)
+		t.Errorf("got %+v, and then %+v; want the same round", first, again)
 	}
 	if beside.Seed == first.Seed || beside.Pattern == first.Pattern {
 		t.Errorf("%+v runs beside %+v", beside, first)
@@ -183,8 +187,8 @@ func TestOnlyARoundThatHasBegunChangesTheNextChoice(t *testing.T) {
 }
 
 func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
-	o, seen := offer(true), map[string]bool{}
-	for _, r := range rounds(o, engine.Test{}) {
+	o, seen := testOffer(true), map[string]bool{}
+	for _, r := range drawRounds(o, engine.Test{}) {
 		for _, flag := range option.Table {
 			name := flag.Name
 			if flag.Values(&r.Test) == nil {
@@ -198,23 +202,27 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 				}
 			}
 		}
-		for _, f := range faultsIn(r.Nemesis) {
+
+		for _, f := range parseFaultList(r.Nemesis) {
 			seen[f.String()] = true
 		}
+
 		seen[r.Nemesis], seen[r.Settings[0]], seen[r.Workload] = true, true, true
 		seen["five"] = seen["five"] || r.Nodes == 5
 		seen["saturating"] = seen["saturating"] || r.Rate == saturatingRate
 		seen["largest"] = seen["largest"] || r.valueBytes() == o.ValueLimit
+
 		switch {
 		case r.valueBytes() > o.ValueLimit, r.OpsUntil*r.valueBytes() > roundBytes,
 			r.Rate*float64(r.valueBytes()) > byteRate:
 			t.Errorf("seed %d writes too much: %+v", r.Seed, r)
-		case r.heavy() && r.Availability != "none":
+		case r.isHeavy() && r.Availability != "none":
 			t.Errorf("seed %d may blame the store for shedding load", r.Seed)
 		case r.Workload == "delete" && r.Time != 0:
 			t.Errorf("seed %d is too short for tombstones to expire", r.Seed)
 		}
 	}
+
 	for _, want := range []string{
 		"writes", "keys", "value-size", "fault-time", "five", "saturating", "largest", "log=a", "log=b",
 		"kill=behind", "kill=promote,disk=rotten", "pause=all", "bank", "partition=rotating",
@@ -231,46 +239,47 @@ func TestRoundsKeepWhatTheUserGave(t *testing.T) {
 		Rate: 70, Concurrency: 4, Time: time.Minute, Nodes: 4,
 		FaultTime: 2 * time.Second, GapTime: 9 * time.Second, ValueSize: "1KB", Writes: 10,
 	}
-	for _, r := range rounds(offer(true), k) {
-		if r.Rate != k.Rate || r.Concurrency != 4 || r.Time != k.Time || r.Nodes != 4 ||
-			r.FaultTime != k.FaultTime || r.GapTime != k.GapTime || r.ValueSize != k.ValueSize ||
-			r.Writes != 10 || r.FaultsUntil < k.Time {
-			t.Fatalf("seed %d: %+v", r.Seed, r)
+	for _, r := range drawRounds(testOffer(true), k) {
+		if r.Rate != k.Rate || r.Concurrency != 4 || r.Time != k.Time || r.Nodes != 4 || r.FaultTime != k.FaultTime ||
+			r.GapTime != k.GapTime || r.ValueSize != k.ValueSize || r.Writes != 10 || r.FaultsUntil < k.Time {
+			t.Fatalf("seed %d: %+v, want the user's choices", r.Seed, r)
 		}
 	}
 }
 
 func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
-	for _, r := range rounds(offer(false), engine.Test{}) {
+	for _, r := range drawRounds(testOffer(false), engine.Test{}) {
 		if r.Rate != 0 || r.Concurrency != 0 || r.ValueSize != "" || r.FaultTime != 0 || r.UnusualKeys ||
 			r.Overlap == engine.OverlapWindows {
-			t.Fatalf("seed %d: %+v", r.Seed, r.Test)
+			t.Fatalf("seed %d: %+v, want the default load", r.Seed, r.Test)
 		}
 	}
 }
 
 func TestContentionIsForOneKey(t *testing.T) {
-	all := rounds(offer(true), engine.Test{})
+	all := drawRounds(testOffer(true), engine.Test{})
 	r := all[slices.IndexFunc(all, func(r round) bool { return r.Pattern == contention.name })]
 	if r.Workload != "register" || r.Nemesis != "pause=stutter" || r.Rate != saturatingRate ||
 		r.Concurrency < 3 || r.Concurrency > 5 || r.Keys != 0 {
-		t.Errorf("got %+v", r.Test)
+		t.Errorf("got %+v, want 3 to 5 clients that saturate one register under pause=stutter", r.Test)
 	}
 }
 
 func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
-	o := offer(true)
+	o := testOffer(true)
 	o.Nodes, o.Smallest, o.Sizes = 5, 3, nil
 	sizes := map[string][]int{}
-	for _, r := range rounds(o, engine.Test{}) {
+	for _, r := range drawRounds(o, engine.Test{}) {
 		sizes[r.Pattern] = append(sizes[r.Pattern], r.Nodes)
 		if r.Nodes == 3 && r.Availability != "none" {
 			t.Fatalf("seed %d holds three nodes to a claim about five", r.Seed)
 		}
 	}
+
 	for _, pt := range patterns {
 		got := sizes[pt.name]
-		if pt.small != slices.Contains(got, 3) || pt.small && !slices.Equal(got[:2], []int{3, 0}) {
+		if pt.prefersSmallCluster != slices.Contains(got, 3) ||
+			pt.prefersSmallCluster && !slices.Equal(got[:2], []int{3, 0}) {
 			t.Errorf("%s has the sizes %v", pt.name, got)
 		}
 	}
@@ -281,9 +290,9 @@ func TestControlRunsComeBeforeAnyFault(t *testing.T) {
 		true:  "register+unique+delete ;register+unique 1048576B;",
 		false: "register+unique+delete ;bank ;", // these nodes cannot be replaced later
 	} {
-		p, got := plannerOf(offer(own), engine.Test{}, 0, state{}), ""
+		p, got := newTestPlanner(testOffer(own), engine.Test{}, 0, persistentState{}), ""
 		p.passSeed()
-		for _, r := range p.rounds(forControl) {
+		for _, r := range p.roundsFor(forControl) {
 			got += r.Workload + " " + r.ValueSize + ";"
 		}
 		if got != want {

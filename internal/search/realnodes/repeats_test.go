@@ -13,13 +13,13 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// judging returns a hunt with a log, whose runs the test makes up. Its budget is a minute.
-func judging(t *testing.T, user engine.Test) *Hunt {
-	h := &Hunt{offer: offer(true), user: user, abort: func(err error) { t.Error(err) }}
+// newHuntWithLog returns a hunt with a log, whose runs the test makes up. Its budget is a minute.
+func newHuntWithLog(t *testing.T, user engine.Test) *Hunt {
+	h := &Hunt{offer: testOffer(true), userTest: user, abort: func(err error) { t.Error(err) }}
 	h.Folder, h.Say = t.TempDir(), t.Logf
 	claim, err := hunt.NewClaim(h.Folder, 0)
 	if err == nil {
-		err = h.openLog(claim, hunt.Part{Plan: hunt.Plan{Seeds: 9, Parts: 1, Budget: time.Minute}}, state{})
+		err = h.openLog(claim, hunt.Part{Plan: hunt.Plan{Seeds: 9, Parts: 1, Budget: time.Minute}}, persistentState{})
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -28,19 +28,19 @@ func judging(t *testing.T, user engine.Test) *Hunt {
 	return h
 }
 
-// ended returns an attempt with a verdict and some faults.
-func ended(r round, v harness.Verdict, faults ...harness.FaultRecord) *attempt {
+// endedAttempt returns an attempt with a verdict and some faults.
+func endedAttempt(r round, v harness.Verdict, faults ...harness.FaultRecord) *attempt {
 	res := harness.Result{Verdict: v, Reasons: []string{"why"}, Faults: faults, Stats: harness.Stats{OK: 1}}
 	res.Plan.Workload = r.Workload
-	return &attempt{round: r, seen: newObserver(r), Result: res}
+	return &attempt{round: r, observer: newHistoryObserver(r), Result: res}
 }
 
-func drawnUnder(nemesis string) round {
+func searchRoundWith(nemesis string) round {
 	return round{Purpose: forSearch, Test: engine.Test{Workload: "unique", Nemesis: nemesis}}
 }
 
-// join returns a join that has completed, or has run out of time.
-func join(took time.Duration, completed bool) harness.FaultRecord {
+// joinRecord returns a join that has completed, or has run out of time.
+func joinRecord(took time.Duration, completed bool) harness.FaultRecord {
 	f := harness.FaultRecord{Fault: harness.Fault{Kind: "membership", Name: "join"}}
 	f.Evidence.Changes = []harness.MemberChange{
 		{Name: "join", Node: "n4", Ended: took, Completed: completed, Pending: !completed},
@@ -52,7 +52,7 @@ var refusedJoin = harness.FaultRecord{Fault: harness.Fault{Kind: "membership", N
 
 func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 	large := func(a *attempt) { a.round.ValueSize = "500KB" }
-	overloaded := func(a *attempt) { a.seen.overloaded.Store(true) }
+	overloaded := func(a *attempt) { a.observer.overloaded.Store(true) }
 	for i, c := range []struct {
 		userSize string
 		spoil    func(*attempt)
@@ -62,15 +62,16 @@ func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 		{"500KB", large, ""},
 		{"", func(a *attempt) { large(a); a.Verdict = harness.Invalid }, ""},
 		{"", func(*attempt) {}, ""},
-		{"", func(a *attempt) { overloaded(a); a.seen.failing = map[harness.NodeID]bool{"n1": true} }, ""},
+		{"", func(a *attempt) { overloaded(a); a.observer.failing = map[harness.NodeID]bool{"n1": true} }, ""},
 		{"", overloaded, "overloaded"},
 		{"", func(a *attempt) { overloaded(a); a.crowded = true }, "own clusters"},
 		{"", func(a *attempt) { a.Faults = append(a.Faults, refusedJoin) }, "membership change"},
 	} {
-		h, a := judging(t, engine.Test{ValueSize: c.userSize}), ended(drawnUnder("membership,kill"), harness.Unknown)
+		h, a := newHuntWithLog(t, engine.Test{ValueSize: c.userSize}),
+			endedAttempt(searchRoundWith("membership,kill"), harness.Unknown)
 		c.spoil(a)
-		h.conclude(t.Context(), a)
-		r, due := repeats{}.next(h.planner)
+		h.finishAttempt(t.Context(), a)
+		r, due := repeatSource{}.next(h.planner)
 		if !strings.Contains(r.Limit, c.cause) || due != (c.cause != "") ||
 			due && (r.Overlap != engine.OverlapNone || r.Rate != gentleRate || r.ValueSize != "") ||
 			strings.Contains(c.cause, "values") != (h.planner.offer.ValueLimit < 500_000) {
@@ -79,18 +80,18 @@ func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 	}
 }
 
-func TestAnUnknownRunCountsUnlessItsRepeatHasAVerdict(t *testing.T) {
+func TestUnknownRunCountsUnlessItsRepeatHasAVerdict(t *testing.T) {
 	for cut, unknown := range map[bool]int{false: 0, true: 1} {
-		h, a := judging(t, engine.Test{}), ended(drawnUnder("kill"), harness.Unknown)
-		a.seen.overloaded.Store(true)
-		h.conclude(t.Context(), a)
+		h, a := newHuntWithLog(t, engine.Test{}), endedAttempt(searchRoundWith("kill"), harness.Unknown)
+		a.observer.overloaded.Store(true)
+		h.finishAttempt(t.Context(), a)
 		if r, ok := h.planner.next(time.Hour, nil); ok {
 			t.Errorf("%+v begins after the budget", r)
 		}
 		r, _ := h.planner.next(0, nil)
-		a = ended(r, harness.Valid)
-		a.cut = cut
-		h.conclude(t.Context(), a)
+		a = endedAttempt(r, harness.Valid)
+		a.cutOff = cut
+		h.finishAttempt(t.Context(), a)
 		if n := h.log.Part.Tally; n.Seeds != 1 || n.Unknown != unknown || n.Valid != 1-unknown ||
 			len(n.Limits) != n.Valid || len(h.log.Part.Groups) != unknown {
 			t.Errorf("cut off: %t: got %+v", cut, n)
@@ -98,24 +99,24 @@ func TestAnUnknownRunCountsUnlessItsRepeatHasAVerdict(t *testing.T) {
 	}
 }
 
-func TestAChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
-	h := judging(t, engine.Test{})
-	h.conclude(t.Context(), ended(drawnUnder("membership,kill"), harness.Unknown, refusedJoin))
+func TestChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
+	h := newHuntWithLog(t, engine.Test{})
+	h.finishAttempt(t.Context(), endedAttempt(searchRoundWith("membership,kill"), harness.Unknown, refusedJoin))
 	if r, ok := h.planner.next(time.Hour, nil); !ok || h.planner.mayCutOff(r) {
-		t.Errorf("got %+v", r)
+		t.Errorf("got %+v, want a round that cannot be cut off", r)
 	}
 }
 
-func TestANewFailureDoesNotHideAChangeThatDidNotFinish(t *testing.T) {
-	h, a := judging(t, engine.Test{}), ended(drawnUnder("membership"), harness.Invalid, refusedJoin)
+func TestNewFailureDoesNotHideAChangeThatDidNotFinish(t *testing.T) {
+	h, a := newHuntWithLog(t, engine.Test{}), endedAttempt(searchRoundWith("membership"), harness.Invalid, refusedJoin)
 	a.Findings = []harness.Finding{{Checker: "recency", Verdict: harness.Invalid}}
-	h.conclude(t.Context(), a)
+	h.finishAttempt(t.Context(), a)
 	if limits := h.log.Part.Tally.Limits; len(limits) != 1 || !strings.Contains(limits[0], "membership=join") {
-		t.Errorf("got %q", limits)
+		t.Errorf("got %q, want one limit for membership=join", limits)
 	}
 }
 
-func TestARoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
+func TestRoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
 		k := suite.Knobs{
@@ -128,22 +129,24 @@ func TestARoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
 	})
 }
 
-func TestAStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
+func TestStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 	for _, c := range []struct {
 		control    harness.FaultRecord
 		name, says string
 	}{
-		{join(5*time.Second, true), "stuck-membership-change in join under membership", "it took 5s"},
-		{join(time.Minute, false), "", "check the membership commands"},
-		{join(40*time.Second, true), "", "takes 40s even without data"},
+		{joinRecord(5*time.Second, true), "stuck-membership-change in join under membership", "it took 5s"},
+		{joinRecord(time.Minute, false), "", "check the membership commands"},
+		{joinRecord(40*time.Second, true), "", "takes 40s even without data"},
 	} {
-		h := judging(t, engine.Test{})
-		h.conclude(t.Context(), ended(drawnUnder("membership,kill"), harness.Unknown, join(time.Minute, false)))
+		h := newHuntWithLog(t, engine.Test{})
+		h.finishAttempt(t.Context(),
+			endedAttempt(searchRoundWith("membership,kill"), harness.Unknown, joinRecord(time.Minute, false)))
 		r, _ := h.planner.next(time.Hour, nil)
 		if len(r.Faults) != 1 || r.Purpose != forStuckChange || r.isPartOfSearch() {
 			t.Fatalf("the control run is %+v", r)
 		}
-		h.conclude(t.Context(), ended(r, harness.Unknown, c.control))
+
+		h.finishAttempt(t.Context(), endedAttempt(r, harness.Unknown, c.control))
 		got, err := hunt.Merge(h.Folder, false)
 		if err != nil || len(got.Groups) != 1 || got.Groups[0].Name != c.name || got.Tally.Seeds != 1 ||
 			!strings.Contains(got.Groups[0].Says, c.says) || (got.Verdict == harness.Invalid) != (c.name != "") {
@@ -152,7 +155,7 @@ func TestAStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 		if cell := got.Tally.Grid[hunt.WholeCluster]["membership"]; strings.Join(cell.Failures, "") != c.name {
 			t.Errorf("the grid has %+v", cell)
 		}
-		if again, _ := split(h.planner.offer.Faults, "membership"); len(again) > 0 {
+		if again, _ := splitFaultChoices(h.planner.offer.Faults, "membership"); len(again) > 0 {
 			t.Error("the hunt would wait for another join")
 		}
 	}

@@ -19,12 +19,12 @@ const (
 	baselineLead = 3
 )
 
-// replays is the source of the rounds that compare a failure with the baseline.
-type replays struct {
-	onlyLikely bool // see [comparison.isLikely]
+// replaySource is the source of the rounds that compare a failure with the baseline.
+type replaySource struct {
+	onlyLikely bool // see [baselineComparison.isLikelyRegression]
 }
 
-func (source replays) next(p *planner) (round, bool) {
+func (source replaySource) next(p *planner) (round, bool) {
 	c := p.comparison
 	if c == nil || p.failedFast() {
 		return round{}, false
@@ -32,7 +32,7 @@ func (source replays) next(p *planner) (round, bool) {
 
 	open := c.openSuspects()
 	for _, s := range open {
-		if source.onlyLikely && !c.isLikely(s) {
+		if source.onlyLikely && !c.isLikelyRegression(s) {
 			continue
 		}
 		if s.unchecked > 1 && len(p.running) > 0 { // a busy machine may have spoiled its replays
@@ -52,19 +52,19 @@ func (source replays) next(p *planner) (round, bool) {
 func isHang(symptom string) bool { return symptom == property.Hang }
 
 // openSuspects returns the suspects that further replays may decide, the most urgent first.
-func (c *comparison) openSuspects() []*suspect {
-	open := filter(c.suspects, func(s *suspect) bool {
+func (c *baselineComparison) openSuspects() []*suspectedRegression {
+	open := filter(c.suspects, func(s *suspectedRegression) bool {
 		return !s.settled && !s.isTooRare() && s.unchecked < uncheckedMax && c.explainingRegression(s) == nil
 	})
 
-	urgency := map[*suspect]int{}
+	urgency := map[*suspectedRegression]int{}
 	for _, s := range open {
-		urgency[s] = c.suspicion(s)
+		urgency[s] = c.suspicionScore(s)
 		if c.needsDecision(s) {
 			urgency[s] += replaysMax
 		}
 	}
-	slices.SortStableFunc(open, func(a, b *suspect) int {
+	slices.SortStableFunc(open, func(a, b *suspectedRegression) int {
 		return cmp.Or(urgency[b]-urgency[a], b.Sighting.Size-a.Sighting.Size)
 	})
 	return open
@@ -74,21 +74,21 @@ func (c *comparison) openSuspects() []*suspect {
 // many failures, so it comes first if there are several. Then the builds alternate, but the baseline
 // needs further replays only as long as the failure recurs on the current build. A replay that
 // is running counts for its build.
-func (c *comparison) nextReplay(s *suspect, open []*suspect, running []round) round {
-	whole, test := s.wholeRun(), c.bestTest(s)
+func (c *baselineComparison) nextReplay(s *suspectedRegression, open []*suspectedRegression, running []round) round {
+	wholeRun, test := s.wholeRun(), c.bestTest(s)
 	narrowTests := map[string]bool{}
 	for _, other := range open {
-		if other.wholeRun().id == whole.id {
+		if other.wholeRun().id == wholeRun.id {
 			narrowTests[other.tests[0].id] = true
 		}
 	}
 
-	t := c.trial(s, test.id)
-	current, baseline := len(t.current), len(t.baseline)
-	screened := slices.ContainsFunc(c.baseline, func(o observation) bool { return o.Test == whole.id })
+	e := c.evidenceFor(s, test.id)
+	current, baseline := len(e.current), len(e.baseline)
+	screened := slices.ContainsFunc(c.baseline, func(o runObservation) bool { return o.Test == wholeRun.id })
 	for _, other := range running {
 		id := other.testID()
-		screened = screened || other.OnBaseline && id == whole.id
+		screened = screened || other.OnBaseline && id == wholeRun.id
 		if id == test.id && other.OnBaseline {
 			baseline++
 		} else if id == test.id {
@@ -101,12 +101,12 @@ func (c *comparison) nextReplay(s *suspect, open []*suspect, running []round) ro
 	case s.answer() == hunt.Regression:
 		r.OnBaseline = s.recurred
 	case len(narrowTests) > 1 && !screened:
-		r = whole.round
+		r = wholeRun.round
 		r.OnBaseline = true
-	case len(t.current) == 0:
+	case len(e.current) == 0:
 		r.OnBaseline = baseline == 0 && s.unchecked == 0 && (current > 0 || !screened && test == s.tests[0])
 	default:
-		r.OnBaseline = hits(t.current, t.scale.smallest) > 0 && baseline < current+baselineLead && s.recurred
+		r.OnBaseline = countAtLeast(e.current, e.scale.smallest) > 0 && baseline < current+baselineLead && s.recurred
 	}
 
 	r.NeedsNewCluster = c.needsNewCluster(s, test, r.OnBaseline)

@@ -12,27 +12,28 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// suspecting returns a planner whose run of two workloads has shown one failure.
-func suspecting(name string, seen sighting, fault string, baseline ...observation,
-) (*planner, *suspect) {
-	p := plannerOf(offer(true), engine.Test{}, 0, state{})
-	p.comparison = &comparison{baseline: baseline}
-	s := suspect{Sighting: seen}
+// plannerWithSuspect returns a planner whose run of two workloads has shown one failure.
+func plannerWithSuspect(
+	name string, seen observedAnomaly, fault string, baseline ...runObservation,
+) (*planner, *suspectedRegression) {
+	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
+	p.comparison = &baselineComparison{baseline: baseline}
+	s := suspectedRegression{Sighting: seen}
 	s.Group.Name, s.Run.Test.Workload, s.Run.Faults = name, "set+ttl", []harness.Fault{{Kind: fault}}
-	p.comparison.learn(p, entry{Suspects: []suspect{s}})
+	p.comparison.applyEntry(p, logEntry{Suspects: []suspectedRegression{s}})
 	return p, p.comparison.suspects[0]
 }
 
-var staleSet = sighting{Symptom: "stale-read", Workload: "set", Possible: []string{"kill"}, Size: 3}
+var staleSet = observedAnomaly{Symptom: "stale-read", Workload: "set", Possible: []string{"kill"}, Size: 3}
 
 func TestTwoReplaysAtOnceTestBothBuilds(t *testing.T) {
-	p, _ := suspecting("stale-read under kill", staleSet, "kill")
-	first, _ := replays{}.next(p)
+	p, _ := plannerWithSuspect("stale-read under kill", staleSet, "kill")
+	first, _ := replaySource{}.next(p)
 	p.running = []round{first}
-	second, _ := replays{}.next(p)
-	if !new(clusters).isLightReplay(first) || first.testID() != second.testID() ||
+	second, _ := replaySource{}.next(p)
+	if !new(clusterPool).isLightReplay(first) || first.testID() != second.testID() ||
 		first.OnBaseline == second.OnBaseline {
-		t.Errorf("got %+v and %+v", first, second)
+		t.Errorf("got %+v and %+v, want light replays of one test on both builds", first, second)
 	}
 }
 
@@ -49,49 +50,51 @@ func TestFailuresWithAnOldExplanationWaitForTheSearch(t *testing.T) {
 	} {
 		seen, old := staleSet, staleSet
 		seen.Size, old.Workload, old.Possible = c.size, "unique", []string{c.oldFault}
-		p, s := suspecting("stale-read under kill", seen, c.injected,
-			observation{Sightings: []sighting{old}})
-		if _, due := (replays{}).next(p); !due || p.comparison.isLikely(s) != c.likely {
-			t.Errorf("%+v: the suspicion is %d", c, p.comparison.suspicion(s))
+		p, s := plannerWithSuspect("stale-read under kill",
+			seen, c.injected, runObservation{Sightings: []observedAnomaly{old}})
+		if _, due := (replaySource{}).next(p); !due || p.comparison.isLikelyRegression(s) != c.likely {
+			t.Errorf("%+v: the suspicion is %d", c, p.comparison.suspicionScore(s))
 		}
 	}
 }
 
 func TestRecordedRunsWithOtherWorkloadsSayNothingAboutACrash(t *testing.T) {
-	crash := sighting{Symptom: "crash", Size: 1}
-	passed := func(workloads ...string) observation {
-		return observation{Workloads: workloads, Checks: []string{anyCheck}}
+	crash := observedAnomaly{Symptom: "crash", Size: 1}
+	passed := func(workloads ...string) runObservation {
+		return runObservation{Workloads: workloads, Checks: []string{anyCheck}}
 	}
-	p, s := suspecting("crash", crash, "kill",
-		observation{Sightings: []sighting{crash}}, passed("set"), passed("set", "ttl"))
+	p, s := plannerWithSuspect("crash", crash,
+		"kill", runObservation{Sightings: []observedAnomaly{crash}}, passed("set"), passed("set", "ttl"))
 	if got := p.comparison.recordedSizes(s); !slices.Equal(got, []int{1, 0}) {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want [1 0]", got)
 	}
 }
 
 func TestOnlyAnOldHangEndsAReplay(t *testing.T) {
 	for _, symptom := range []string{property.Hang, "crash"} {
-		p, _ := suspecting("stale-read under kill", staleSet, "kill",
-			observation{Sightings: []sighting{{Symptom: symptom, Size: 1}}})
-		if r, _ := (replays{}).next(p); r.EndsAtHang != (symptom == property.Hang) {
-			t.Errorf("after a %s: %+v", symptom, r)
+		p, _ := plannerWithSuspect("stale-read under kill",
+			staleSet, "kill", runObservation{Sightings: []observedAnomaly{{Symptom: symptom, Size: 1}}})
+		if r, _ := (replaySource{}).next(p); r.EndsAtHang != (symptom == property.Hang) {
+			t.Errorf("after a %s: %+v, want EndsAtHang only after a hang", symptom, r)
 		}
 	}
-	a := ended(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
+
+	a := endedAttempt(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
 	a.endedAtHang.Store(true)
 	a.Findings = []harness.Finding{
 		{Checker: "set recency", Verdict: harness.Valid},
 		{Checker: "set lasting", Verdict: harness.Unknown},
 	}
-	if got := observe(a, nil).Checks; !slices.Equal(got, []string{"set recency"}) {
+
+	if got := newRunObservation(a, nil).Checks; !slices.Equal(got, []string{"set recency"}) {
 		t.Errorf("it has checked %q", got)
 	}
 }
 
-func TestAnAnomalyOnAnotherSizeOfClusterClearsNothing(t *testing.T) {
+func TestAnomalyOnAnotherSizeOfClusterClearsNothing(t *testing.T) {
 	for nodes, settled := range map[int]bool{0: true, 3: false} {
-		_, s := suspecting("stale-read under kill", staleSet, "kill",
-			observation{Nodes: nodes, Sightings: []sighting{staleSet}})
+		_, s := plannerWithSuspect("stale-read under kill",
+			staleSet, "kill", runObservation{Nodes: nodes, Sightings: []observedAnomaly{staleSet}})
 		if s.settled != settled {
 			t.Errorf("on %d nodes: %s", nodes, s.answer())
 		}
@@ -100,22 +103,22 @@ func TestAnAnomalyOnAnotherSizeOfClusterClearsNothing(t *testing.T) {
 
 func TestRegressionNeedsTwoClusters(t *testing.T) {
 	for failingClusters, want := range map[int]hunt.Answer{1: hunt.Undecided, 2: hunt.Regression} {
-		p, s := suspecting("stale-read under kill", staleSet, "kill")
+		p, s := plannerWithSuspect("stale-read under kill", staleSet, "kill")
 
 		started := map[bool]int{} // further clusters, by build
-		for r, ok := (replays{}).next(p); ok; r, ok = (replays{}).next(p) {
+		for r, ok := (replaySource{}).next(p); ok; r, ok = (replaySource{}).next(p) {
 			if r.NeedsNewCluster {
 				started[r.OnBaseline]++
 			}
 
-			o := observation{
+			o := runObservation{
 				Test: r.testID(), Cluster: fmt.Sprint(started[r.OnBaseline]),
 				Checks: []string{anyCheck}, Kinds: []string{"kill"},
 			}
 			if !r.OnBaseline && started[false] < failingClusters {
-				o.Sightings = []sighting{staleSet}
+				o.Sightings = []observedAnomaly{staleSet}
 			}
-			p.learn(entry{Round: r, Observed: &o})
+			p.applyEntry(logEntry{Round: r, Observed: &o})
 		}
 
 		if got := s.answer(); got != want {
@@ -125,7 +128,7 @@ func TestRegressionNeedsTwoClusters(t *testing.T) {
 }
 
 func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
-	s := suspect{Sighting: staleSet, ClosestFault: "f3"}
+	s := suspectedRegression{Sighting: staleSet, ClosestFault: "f3"}
 	s.Group.Name, s.Run.Test = "stale-read under kill", engine.Test{Workload: "set+unique", Time: time.Minute}
 	for i, kind := range []string{"kill", "pause", "kill", "kill"} {
 		start := time.Duration(i+1) * 10 * time.Second
@@ -134,7 +137,7 @@ func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
 	}
 
 	var got []string
-	for _, test := range plannerOf(offer(true), engine.Test{}, 0, state{}).replayTests(s) {
+	for _, test := range newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{}).replayTests(s) {
 		got = append(got,
 			fmt.Sprintf("%s, %d from %s, %v", test.Workload, len(test.Faults), test.Faults[0].ID, test.Time))
 	}
@@ -146,7 +149,7 @@ func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
 }
 
 func TestReplayCountsForItsDecidedChecks(t *testing.T) {
-	a := ended(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
+	a := endedAttempt(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
 	a.Findings = []harness.Finding{
 		{Checker: "set recency", Verdict: harness.Valid},
 		{Checker: "availability", Verdict: harness.Unknown},
@@ -159,11 +162,12 @@ func TestReplayCountsForItsDecidedChecks(t *testing.T) {
 
 func TestOldBugUnderOtherFaultDoesNotClearLargeFailure(t *testing.T) {
 	for cause, want := range map[string]hunt.Answer{"clock": hunt.Undecided, "power": hunt.InBaseline} {
-		seen := sighting{Symptom: "lost-write", Workload: "set", Possible: []string{"clock", "power"}, Size: 40}
+		seen := observedAnomaly{Symptom: "lost-write", Workload: "set", Possible: []string{"clock", "power"}, Size: 40}
 		old := seen
 		old.Causes = []string{cause}
 
-		_, s := suspecting("lost-write under power", seen, "power", observation{Sightings: []sighting{old}})
+		_, s := plannerWithSuspect("lost-write under power",
+			seen, "power", runObservation{Sightings: []observedAnomaly{old}})
 		if s.answer() != want {
 			t.Errorf("with an old loss under %s: got %s, want %s", cause, s.answer(), want)
 		}
@@ -171,11 +175,11 @@ func TestOldBugUnderOtherFaultDoesNotClearLargeFailure(t *testing.T) {
 }
 
 func TestOnlyFailureThatBaselineLacksKeepsLastGood(t *testing.T) {
-	passed := observation{Checks: []string{anyCheck}, Kinds: []string{"kill"}}
-	for want, first := range map[bool]observation{true: passed, false: {Sightings: []sighting{staleSet}}} {
-		p, s := suspecting("stale-read under kill", staleSet, "kill", first, passed, passed)
+	passed := runObservation{Checks: []string{anyCheck}, Kinds: []string{"kill"}}
+	for want, first := range map[bool]runObservation{true: passed, false: {Sightings: []observedAnomaly{staleSet}}} {
+		p, s := plannerWithSuspect("stale-read under kill", staleSet, "kill", first, passed, passed)
 
-		if got := p.comparison.group(s).Comparison; got.Answer != hunt.Undecided || got.KeepsLastGood != want {
+		if got := p.comparison.groupFor(s).Comparison; got.Answer != hunt.Undecided || got.KeepsLastGood != want {
 			t.Errorf("got %+v, want it undecided with KeepsLastGood = %t", got, want)
 		}
 	}

@@ -12,19 +12,20 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// A purpose says why a round was chosen. A repeat keeps the purpose of the round that it repeats.
-type purpose string
+// A roundPurpose says why a round was chosen. A repeat keeps the purpose of the round that it
+// repeats.
+type roundPurpose string
 
 const (
-	forSearch     purpose = "search"
-	forOldFailure purpose = "old failure"
-	forLead       purpose = "lead"
+	forSearch     roundPurpose = "search"
+	forOldFailure roundPurpose = "old failure"
+	forLead       roundPurpose = "lead"
 
-	forControl     purpose = "control run without faults"
-	forStuckChange purpose = "the same membership change without data or other faults"
-	forTrialStart  purpose = "trial start"
-	forComparison  purpose = "replay"
-	forShrinking   purpose = "shrinking"
+	forControl     roundPurpose = "control run without faults"
+	forStuckChange roundPurpose = "the same membership change without data or other faults"
+	forTrialStart  roundPurpose = "trial start"
+	forComparison  roundPurpose = "replay"
+	forShrinking   roundPurpose = "shrinking"
 )
 
 // A round is one test of a hunt, with the reason for running it.
@@ -38,13 +39,13 @@ type round struct {
 	// EndsAtHang ends the run if a node does not answer its final reads. The store is known to
 	// hang, and proving that again would take most of the run's time.
 	EndsAtHang bool `json:"ends_at_hang,omitempty"`
-	// Of a replay: see [comparison.needsDecision] and [comparison.needsNewCluster].
+	// Of a replay: see [baselineComparison.needsDecision] and [baselineComparison.needsNewCluster].
 	UsesOvertime    bool `json:"uses_overtime,omitempty"`
 	NeedsNewCluster bool `json:"needs_new_cluster,omitempty"`
 
-	Purpose purpose `json:"purpose,omitempty"`
-	About   string  `json:"about,omitempty"`   // the name of its failure or lead
-	Answers int     `json:"answers,omitempty"` // the index of the entry that has called for it
+	Purpose roundPurpose `json:"purpose,omitempty"`
+	About   string       `json:"about,omitempty"`   // the name of its failure or lead
+	Answers int          `json:"answers,omitempty"` // the index of the entry that has called for it
 	// Of a gentler repeat: why the first run had no verdict, as a sentence.
 	Limit string `json:"limit,omitempty"`
 
@@ -92,35 +93,35 @@ func (r round) workloads() []string {
 	return strings.Split(r.Workload, together.Separator)
 }
 
-// mix is the inverse of [round.workloads].
-func mix(workloads []string) string { return strings.Join(workloads, together.Separator) }
+// joinWorkloads is the inverse of [round.workloads].
+func joinWorkloads(workloads []string) string { return strings.Join(workloads, together.Separator) }
 
 func (r round) valueBytes() int {
 	size, _ := engine.ParseSize(r.ValueSize) // the survey has checked the user's size
 	return int(size)
 }
 
-func sizeOf(bytes int) string { return fmt.Sprint(bytes, "B") }
+func formatByteSize(bytes int) string { return fmt.Sprint(bytes, "B") }
 
-// useSmallest moves the round to the smallest cluster. A claim of availability may count on more
-// nodes.
-func (r *round) useSmallest(o suite.Offer) {
+// useSmallestCluster moves the round to the smallest cluster. A claim of availability may count on
+// more nodes.
+func (r *round) useSmallestCluster(o suite.Offer) {
 	r.Nodes = o.Smallest
 	setDefault(&r.Availability, "none")
 }
 
-// heavy reports whether the load may saturate the store and the machine.
-func (r round) heavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valueBytes()) > 1<<20 }
+// isHeavy reports whether the load may saturate the store and the machine.
+func (r round) isHeavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valueBytes()) > 1<<20 }
 
-// allowShedding checks no availability under a heavy load.
-func (r *round) allowShedding() {
-	if r.heavy() {
+// allowLoadShedding checks no availability under a heavy load.
+func (r *round) allowLoadShedding() {
+	if r.isHeavy() {
 		setDefault(&r.Availability, "none")
 	}
 }
 
-// load describes how the load differs from the default, or is empty.
-func (r round) load() string {
+// describeLoad describes how the load differs from the default, or is empty.
+func (r round) describeLoad() string {
 	var parts []string
 	if r.Rate == saturatingRate {
 		parts = append(parts, "saturating load")
@@ -138,6 +139,7 @@ func (r round) describe(workload string) string {
 	if n := strings.Count(workload, together.Separator); n > 1 {
 		workload = fmt.Sprint(n+1, " workloads")
 	}
+
 	text := workload + " under " + r.Nemesis
 	switch r.Purpose {
 	case forSearch:
@@ -153,13 +155,14 @@ func (r round) describe(workload string) string {
 	default:
 		text = string(r.Purpose)
 	}
+
 	if r.OnBaseline {
 		text += ", on the baseline"
 	}
 	if r.Nodes > 0 {
 		text += ", on " + story.Count(r.Nodes, "node", "nodes")
 	}
-	if load := r.load(); load != "" {
+	if load := r.describeLoad(); load != "" {
 		text += " (" + load + ")"
 	}
 	return text

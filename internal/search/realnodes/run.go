@@ -24,13 +24,13 @@ import (
 
 // An attempt is the run of a round.
 type attempt struct {
-	round round
-	seen  *observer
-	stop  func() // cuts the run off
+	round    round
+	observer *historyObserver
+	stop     func() // cuts the run off
 
 	earlierSeeds []uint64      // that its cluster had run
 	earlierKinds []string      // of the faults that its cluster had
-	clusterName  string        // see [cluster.name]
+	clusterName  string        // see [pooledCluster.name]
 	crowded      bool          // another cluster of the hunt was running beside it
 	announced    []int         // the indices of its provisional entries
 	failedAfter  time.Duration // the hunt's time at its first violation, if it announced one
@@ -40,62 +40,64 @@ type attempt struct {
 	err           error
 	took          time.Duration
 	interrupted   bool // the hunt has ended the run
-	cut           bool // interrupted before it had a verdict
-	lacksFunction bool // see [Hunt.noteSupport]
+	cutOff        bool // interrupted before it had a verdict
+	lacksFunction bool // see [Hunt.recordFunctionSupport]
 	judged        bool
 	endedAtHang   atomic.Bool // see round.EndsAtHang
 }
 
-// aborted reports whether the harness or the cluster has failed.
-func (a *attempt) aborted() bool { return a.err != nil && !a.interrupted && !refused(a.err) }
+// wasAborted reports whether the harness or the cluster has failed.
+func (a *attempt) wasAborted() bool { return a.err != nil && !a.interrupted && !isRefusal(a.err) }
 
-// begin starts the goroutine of a round.
-func (h *Hunt) begin(ctx context.Context, r round) {
+// startRound starts the goroutine of a round.
+func (h *Hunt) startRound(ctx context.Context, r round) {
 	p := h.planner
 	if !p.mayCutOff(r) && r.usesSeed() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
 		h.warnOfOverrun(r)
 	}
 	if r.UsesOvertime && p.timeLeft() < r.Time {
-		h.sayOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
+		h.printNoteOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
 			"replays go on for at most %v (--overtime)", p.overtime))
 	}
 	if p.mayCutOff(r) || r.Limit == "" {
-		r.FaultsUntil = p.faultsUntil(r)
+		r.FaultsUntil = p.faultDeadline(r)
 	}
-	a := &attempt{round: r, seen: newObserver(r)}
-	c, surplus := h.clusters.take(r, a.seen)
+
+	a := &attempt{round: r, observer: newHistoryObserver(r)}
+	c, surplus := h.clusters.acquire(r, a.observer)
 	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.kinds
 	for _, other := range h.running {
 		a.crowded, other.crowded = true, true
 	}
+
 	h.running = append(h.running, a)
 	budget, cancel := context.WithTimeoutCause(ctx, p.timeLimit(r), errBudget)
-	running, stop := untilServing(ctx, budget, a.seen)
+	running, stop := cancelOnceServing(ctx, budget, a.observer)
 	a.stop = stop
 	h.workers.Go(func() {
 		defer cancel()
 		defer stop()
-		h.run(running, a, c, surplus)
-		h.inLoop(func() { h.conclude(ctx, a) }) // first, because stopping nodes takes a while
+		h.runAttempt(running, a, c, surplus)
+		h.callInLoop(func() { h.finishAttempt(ctx, a) }) // first, because stopping nodes takes a while
 		var err error
 		keep := c.isReusableAfter(r, a.Result)
 		if !keep {
 			err = c.Stop(running)
 		}
-		h.inLoop(func() {
-			h.noteCleanUp(errors.Join(a.err, err))
+		h.callInLoop(func() {
+			h.handleCleanUpError(errors.Join(a.err, err))
 			h.clusters.release(c, a.Result, keep)
 			h.running = filter(h.running, func(other *attempt) bool { return other != a })
 		})
 	})
 }
 
-// run runs an attempt on a cluster, once the surplus clusters have stopped.
-func (h *Hunt) run(ctx context.Context, a *attempt, c *cluster, surplus []*cluster) {
+// runAttempt runs an attempt on a cluster, once the surplus clusters have stopped.
+func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, surplus []*pooledCluster) {
 	began, r := time.Now(), a.round
 	var k suite.Knobs
 	var err error
-	h.inLoop(func() { k, err = h.knobs(r) })
+	h.callInLoop(func() { k, err = h.runConfig(r) })
 	if err = errors.Join(err, stopAll(ctx, surplus)); err != nil {
 		a.Result, a.err = engine.Failed(err)
 		return
@@ -108,13 +110,13 @@ func (h *Hunt) run(ctx context.Context, a *attempt, c *cluster, surplus []*clust
 		ctx = engine.WithMemo(ctx, new(sync.Map))
 	}
 	a.Result, err = c.Run(ctx, k, limits, suite.Hooks{
-		Journal:  a.seen,
+		Journal:  a.observer,
 		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
-		Progress: func(p runner.Progress) { h.watch(a, p) },
+		Progress: func(p runner.Progress) { h.onProgress(a, p) },
 	})
-	a.err = errors.Join(err, c.note(r, a.Result, h.offer.Own))
+	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
 	a.took, a.interrupted = time.Since(began), ctx.Err() != nil
-	a.cut = a.interrupted && a.Verdict == harness.Unknown && !a.Thin && !a.seen.stuck.Load() &&
+	a.cutOff = a.interrupted && a.Verdict == harness.Unknown && !a.Thin && !a.observer.stuck.Load() &&
 		!errors.Is(a.err, runner.ErrNotCleanedUp)
 
 	if h.baseline != nil {
@@ -124,10 +126,11 @@ func (h *Hunt) run(ctx context.Context, a *attempt, c *cluster, surplus []*clust
 	}
 }
 
-// knobs returns the flags of a round's run. If the round has a schedule, it writes that to a file.
-func (h *Hunt) knobs(r round) (suite.Knobs, error) {
-	t := withChoices(h.user, r.Test)
-	t.Settings = slices.Concat(r.Settings, h.user.Settings)
+// runConfig returns the flags of a round's run. If the round has a schedule, it writes that to a
+// file.
+func (h *Hunt) runConfig(r round) (suite.Knobs, error) {
+	t := withChoices(h.userTest, r.Test)
+	t.Settings = slices.Concat(r.Settings, h.userTest.Settings)
 	t.Workload = cmp.Or(h.commands[t.Workload], t.Workload)
 	if len(r.Faults) > 0 {
 		t.Schedule = filepath.Join(h.Folder, fmt.Sprintf("faults-%s.json", r.testID()))
@@ -140,6 +143,7 @@ func (h *Hunt) knobs(r round) (suite.Knobs, error) {
 			return suite.Knobs{}, err
 		}
 	}
+
 	k := suite.Knobs{
 		Store: h.Knobs.Store, There: h.Knobs.There, Dir: h.Knobs.Dir, Program: h.Knobs.Program,
 		Results: filepath.Join(h.Folder, runsFolder),
@@ -151,22 +155,23 @@ func (h *Hunt) knobs(r round) (suite.Knobs, error) {
 	return k, nil
 }
 
-// watch takes the progress of a run, and ends the run if waiting would only use up the budget.
-func (h *Hunt) watch(a *attempt, p runner.Progress) {
+// onProgress takes the progress of a run, and ends the run if waiting would only use up the budget.
+func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 	if p.Waits >= worthOverlapping {
-		a.seen.waiting.Store(true)
+		a.observer.waiting.Store(true)
 	}
-	if a.seen.stuck.Load() || a.round.Purpose == forStuckChange && a.seen.changedBack.Load() {
+	if a.observer.stuck.Load() || a.round.Purpose == forStuckChange && a.observer.changedBack.Load() {
 		a.stop()
 	}
-	if a.round.EndsAtHang && a.seen.seemsToHang() {
+	if a.round.EndsAtHang && a.observer.seemsToHang() {
 		a.endedAtHang.Store(true)
 		a.stop()
 	}
 	if p.Violation == nil {
 		return
 	}
-	h.inLoop(func() { h.announce(a, p) })
+	h.callInLoop(func() { h.announceViolation(a, p) })
+
 	// The bug often keeps a membership change from ending, too. But with a list of known failures,
 	// the rest of the run could show that the violation is one of them.
 	if len(h.known.Failures) == 0 {
@@ -174,43 +179,46 @@ func (h *Hunt) watch(a *attempt, p runner.Progress) {
 	}
 }
 
-// conclude judges, records and prints a run. A new failure always counts, even if the hunt was
+// finishAttempt judges, records and prints a run. A new failure always counts, even if the hunt was
 // interrupted or has met an error since.
-func (h *Hunt) conclude(ctx context.Context, a *attempt) {
+func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	a.judged = true
-	if a.Dir == "" && a.aborted() && !a.round.OnBaseline { // as when the engine is gone
+	if a.Dir == "" && a.wasAborted() && !a.round.OnBaseline { // as when the engine is gone
 		h.abort(a.err)
 	}
+
 	p, before := h.planner, slices.Clone(h.log.Part.Groups)
-	e, message := h.judge(a)
-	if ctx.Err() != nil && !slices.ContainsFunc(e.failures(), p.isNew) {
+	e, message := h.evaluateAttempt(a)
+	if ctx.Err() != nil && !slices.ContainsFunc(e.failures(), p.isNewFailure) {
 		if len(a.announced) == 0 {
-			_ = discard(a.Dir) // a folder that stays does no harm
+			_ = removeRunFolder(a.Dir) // a folder that stays does no harm
 		}
 		return
 	}
-	h.record(e)
+
+	h.appendEntry(e)
 	h.printRun(a, e, before)
 	if message != "" {
 		h.Say("  %s", message)
 	}
 	if !e.needsFolder() {
-		_ = discard(a.Dir) // as above
+		_ = removeRunFolder(a.Dir) // as above
 	}
+
 	if p.failedFast() && len(e.failures()) > 0 {
 		for _, other := range h.running {
 			other.stop()
 		}
 	}
 	if e.Finding.Known || a.interrupted {
-		h.noteAbort(nil)
+		h.countAbort(nil)
 	} else if !e.Extra && e.Repeat == nil {
-		h.noteAbort(a.err)
+		h.countAbort(a.err)
 	}
 }
 
 // needsFolder reports whether the result of the hunt refers to the folder of the entry's run.
-func (e *entry) needsFolder() bool {
+func (e *logEntry) needsFolder() bool {
 	f := e.Finding
 	return len(f.Failures)+len(f.Record.Leads)+len(e.Suspects) > 0 || e.Problem != "" ||
 		!f.Cut && f.Verdict != harness.Valid && (e.Round.Purpose != forControl || !e.Extra)

@@ -24,20 +24,21 @@ const (
 	shrinkRuns = 5
 )
 
-// shrinking is the source of the rounds that make a failure smaller. Such a round is a search of
+// shrinkSource is the source of the rounds that make a failure smaller. Such a round is a search of
 // its own, with many runs (package repro). It may correct the failure's name, but not the verdict.
-type shrinking struct{}
+type shrinkSource struct{}
 
-func (shrinking) next(p *planner) (round, bool) {
-	open := p.unshrunk()
+func (shrinkSource) next(p *planner) (round, bool) {
+	open := p.roundsToShrink()
 	if len(open) == 0 || len(p.running) > 0 {
 		return round{}, false
 	}
+
 	r := open[0]
 	r.Time = shrinkTime
 	if p.part.Plan.Budget > 0 {
 		left := min(p.timeLeft(), p.shrinkingTime())
-		length, overhead := p.usualTimes()
+		length, overhead := p.medianRunTimes()
 		r.Time = min(left, max(left/time.Duration(len(open)), shrinkRuns*length))
 		if r.Time <= overhead+shortestLoad {
 			r.Time = 0
@@ -46,19 +47,21 @@ func (shrinking) next(p *planner) (round, bool) {
 	return r, true
 }
 
-// unshrunk returns a round for each run that is still to be shrunk, those with new failures first.
-// The failures of one run often have one cause, so only one of them is shrunk.
-func (p *planner) unshrunk() []round {
+// roundsToShrink returns a round for each run that is still to be shrunk, those with new failures
+// first. The failures of one run often have one cause, so only one of them is shrunk.
+func (p *planner) roundsToShrink() []round {
 	var fresh, old []round
-	done, runs := p.answered(forShrinking), map[string]int{}
+	done, runs := p.handledEntries(forShrinking), map[string]int{}
 	resumes := func(g hunt.Group) bool {
 		seen, _ := p.part.Plan.SeenBefore(g)
 		return p.comparison == nil && seen.Shrinks > 0
 	}
+
 	for i, e := range p.log {
 		if e.Shrunk != nil {
 			runs[e.Shrunk.Samples[0].Rename]++
 		}
+
 		var wanted []hunt.Group
 		for _, g := range filter(e.failures(), func(g hunt.Group) bool { return g.Checker != "" }) {
 			if p.comparison != nil && !p.isExample(g) { // other runs may show an old bug under that name
@@ -68,6 +71,7 @@ func (p *planner) unshrunk() []round {
 				wanted = append(wanted, g)
 			}
 		}
+
 		r := round{Purpose: forShrinking, Answers: i}
 		if at := slices.IndexFunc(wanted, p.failsHunt); at >= 0 {
 			r.About = wanted[at].Name
@@ -90,14 +94,16 @@ func (p *planner) isExample(g hunt.Group) bool {
 // shrinkingTime returns what is left of the time for shrinking: a third of the budget, or a sixth
 // if only known failures are waiting.
 func (p *planner) shrinkingTime() time.Duration {
-	open := p.unshrunk()
+	open := p.roundsToShrink()
 	if len(open) == 0 {
 		return 0
 	}
+
 	left := p.part.Plan.Budget / 3
 	if p.known.Failures[open[0].About] != "" {
 		left /= 2
 	}
+
 	for _, e := range p.log {
 		if e.Shrunk != nil {
 			left -= e.Took
@@ -106,43 +112,51 @@ func (p *planner) shrinkingTime() time.Duration {
 	return max(left, 0)
 }
 
-// shrink reproduces and shrinks a failure for the round's time, and records the result.
-func (h *Hunt) shrink(ctx context.Context, r round) {
+// shrinkFailure reproduces and shrinks a failure for the round's time, and records the result.
+func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 	p, began := h.planner, time.Now()
 	named := func(g hunt.Group) bool { return g.Name == r.About }
 	g := filter(p.log[r.Answers].failures(), named)[0]
 	dir := filepath.Join(h.Folder, filepath.FromSlash(g.First.Run))
 	s := suite.Shrinking{
-		Path: dir, Anomaly: g.Name, Budget: r.Time, Results: filepath.Dir(dir),
-		Program: h.Knobs.Program, Made: suite.Made{Store: h.Knobs.Store, There: h.Knobs.There},
+		Path:    dir,
+		Anomaly: g.Name,
+		Budget:  r.Time,
+		Results: filepath.Dir(dir),
+		Program: h.Knobs.Program,
+		Made:    suite.Made{Store: h.Knobs.Store, There: h.Knobs.There},
 		Note: func(text string) {
 			if _, printed := h.noted.Load(text); !printed {
 				h.Say("    %s", text)
 			}
 		},
 	}
+
 	// The run of a known failure may have the symptom of another of its names.
 	symptom := g.Symptom().String()
 	if symptom != failure.Parse(g.Name).Symptom {
 		s.Anomaly = symptom
 	}
+
 	// Without faults it would be another failure, if that has a name of its own.
 	s.NeedsFault = p.earlier.Failures[g.Name].NeedsFault ||
 		slices.ContainsFunc(p.failureNames(), func(other string) bool {
 			o := failure.Parse(other)
 			return other != g.Name && o.Symptom == symptom && len(o.Kinds) == 0 && !o.AnyFault
 		})
-	small := h.smallest(ctx, &r, s)
+
+	small := h.findSmallestRun(ctx, &r, s)
 	if ctx.Err() != nil {
 		return // a resumed hunt begins this round again
 	}
+
 	g.Samples = []hunt.Sample{{Example: g.First, Smallest: small}}
-	h.record(entry{Entry: hunt.Entry{Shrunk: &g}, Round: r, Took: time.Since(began)})
+	h.appendEntry(logEntry{Entry: hunt.Entry{Shrunk: &g}, Round: r, Took: time.Since(began)})
 	h.Say("  seed %d: %s", g.First.Seed, small.Shape)
 }
 
-// smallest does the search, and leaves the smallest test in the round.
-func (h *Hunt) smallest(ctx context.Context, r *round, s suite.Shrinking) hunt.Smallest {
+// findSmallestRun does the search, and leaves the smallest test in the round.
+func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking) hunt.Smallest {
 	name, first := r.About, h.planner.log[r.Answers].Round
 	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget was used up"}
 	if len(first.Faults) == 0 && len(first.workloads()) == 1 {
@@ -153,10 +167,12 @@ func (h *Hunt) smallest(ctx context.Context, r *round, s suite.Shrinking) hunt.S
 		small.Unfinished = true
 		return small
 	}
+
 	h.Say("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
-	h.stopIdle(ctx)
+	h.stopIdleClusters(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
+
 	out, err := suite.Shrink(ctx, s)
 	smaller := out.Outcome.Case.Size() != out.From || out.Workload != ""
 	switch {
@@ -164,11 +180,11 @@ func (h *Hunt) smallest(ctx context.Context, r *round, s suite.Shrinking) hunt.S
 		small = hunt.SmallestOf(out.Outcome)
 		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1) +
 			story.With(", with only ", out.Workload)
-		small.Shrunk = relative(out.Result.Dir)
+		small.Shrunk = relativeRunPath(out.Result.Dir)
 		if run, err := repro.RunOf(out.Result); err == nil {
 			r.Test, r.Faults = withChoices(first.Test, run.Test), run.Faults
 		}
-		small.Rename = h.rename(name, out.Result)
+		small.Rename = h.refineFailureName(name, out.Result)
 		// The user's list and the comparison with a baseline both refer to the present name.
 		if (h.known.Failures[name] != "" || h.baseline != nil) && small.Rename != "" {
 			small.Size += "; a better name is " + small.Rename
@@ -179,6 +195,7 @@ func (h *Hunt) smallest(ctx context.Context, r *round, s suite.Shrinking) hunt.S
 	case err != nil && ctx.Err() == nil:
 		small.Size = err.Error()
 	}
+
 	small.Unfinished, small.NeedsFault = ctx.Err() != nil, out.NeedsFault
 	if out.Replays != "" {
 		small.Shape = out.Replays + "; " + small.Shape
@@ -186,14 +203,14 @@ func (h *Hunt) smallest(ctx context.Context, r *round, s suite.Shrinking) hunt.S
 	return small
 }
 
-// rename returns a better name for a failure, if its smallest run lacks the faults of its name. A
-// name on the list is none: shrinking must not make a new failure known.
-func (h *Hunt) rename(name string, smallest harness.Result) string {
+// refineFailureName returns a better name for a failure, if its smallest run lacks the faults of
+// its name. A name on the list is none: shrinking must not make a new failure known.
+func (h *Hunt) refineFailureName(name string, smallest harness.Result) string {
 	instances, err := repro.Instances(smallest, failure.Parse(name).Symptom)
 	if err != nil {
 		return ""
 	}
-	t := h.planner.triage()
+	t := h.planner.newTriage()
 	t.New = []string{name}
 	if failures := t.Sort(instances); len(failures) == 1 && len(t.New) == 2 {
 		return failures[0].Name

@@ -17,7 +17,7 @@ import (
 
 // A simulatedBug shows in a run of its workload with some probability.
 type simulatedBug struct {
-	sighting
+	observedAnomaly
 	current, baseline float64
 }
 
@@ -31,19 +31,19 @@ type simulatedHunt struct {
 }
 
 func (h *simulatedHunt) nextRound() (round, bool) {
-	if r, ok := (replays{onlyLikely: true}).next(h.planner); ok {
+	if r, ok := (replaySource{onlyLikely: true}).next(h.planner); ok {
 		return r, true
 	}
-	if h.maySearch(h.reserve()) {
+	if h.maySearch(h.reservedTime()) {
 		test := engine.Test{Seed: uint64(len(h.log)), Workload: "w0+w1+w2+w3+w4", Time: h.runTime / 2}
 		return round{Purpose: forSearch, Test: test}, true
 	}
-	return replays{}.next(h.planner)
+	return replaySource{}.next(h.planner)
 }
 
 func (h *simulatedHunt) runRound(r round) {
-	o := &observation{Checks: []string{anyCheck}}
-	e := entry{Round: r, Observed: o, Took: h.runTime}
+	o := &runObservation{Checks: []string{anyCheck}}
+	e := logEntry{Round: r, Observed: o, Took: h.runTime}
 	if r.usesSeed() {
 		e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.Load: r.Time}}}
 		h.part.Tally.Seeds++
@@ -62,16 +62,18 @@ func (h *simulatedHunt) runRound(r round) {
 		}
 
 		bug.Size = int(math.Pow(30, h.random.Float64())) // violations come in bursts
-		o.Sightings = append(o.Sightings, bug.sighting)
+		o.Sightings = append(o.Sightings, bug.observedAnomaly)
 		if g := (hunt.Group{Kind: hunt.Kind{Name: bug.Symptom}}); !r.OnBaseline {
-			e.Suspects = append(e.Suspects, suspect{Group: g, Sighting: bug.sighting, Run: repro.Run{Test: r.Test}})
+			e.Suspects = append(e.Suspects, suspectedRegression{
+				Group: g, Sighting: bug.observedAnomaly, Run: repro.Run{Test: r.Test},
+			})
 		}
 	}
-	h.learn(e)
+	h.applyEntry(e)
 }
 
 func (h *simulatedHunt) run() harness.Verdict {
-	machine := clusters{capacity: capacity{busy: true}}
+	machine := clusterPool{capacity: machineCapacity{busy: true}}
 	for first, ok := h.nextRound(); ok; first, ok = h.nextRound() {
 		rounds, limits := []round{first}, []time.Duration{h.timeLimit(first)}
 		h.running = rounds
@@ -87,7 +89,7 @@ func (h *simulatedHunt) run() harness.Verdict {
 			}
 		}
 	}
-	h.learn(entry{Entry: hunt.Entry{End: true}})
+	h.applyEntry(logEntry{Entry: hunt.Entry{End: true}})
 
 	verdict := harness.Valid
 	for _, g := range h.comparison.groups() {
@@ -132,16 +134,16 @@ func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
 			random, verdicts := rand.New(rand.NewPCG(1, 2)), map[harness.Verdict]int{}
 			var lengths []time.Duration
 			for range hunts {
-				bugs := []simulatedBug{{sighting{Symptom: "new", Workload: "w0"}, c.new, 0}}
+				bugs := []simulatedBug{{observedAnomaly{Symptom: "new", Workload: "w0"}, c.new, 0}}
 				for i := range 10 {
 					rate := cmp.Or(c.old, random.Float64())
-					old := sighting{Symptom: fmt.Sprint(i), Workload: fmt.Sprint("w", i%5)}
+					old := observedAnomaly{Symptom: fmt.Sprint(i), Workload: fmt.Sprint("w", i%5)}
 					bugs = append(bugs, simulatedBug{old, rate, rate})
 				}
 
-				p := plannerOf(offer(true), engine.Test{}, 0, state{})
-				h := simulatedHunt{p, random, shuffled(random, bugs), c.runTime}
-				h.comparison, h.hasSeed = new(comparison), true
+				p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
+				h := simulatedHunt{p, random, shuffledCopy(random, bugs), c.runTime}
+				h.comparison, h.hasSeed = new(baselineComparison), true
 				h.part.Plan.Budget, h.overtime = c.budget, 15*time.Minute
 				verdicts[h.run()]++
 				lengths = append(lengths, h.elapsed)

@@ -26,8 +26,8 @@ const forgetDays = 30
 // shrinksMax is the number of hunts that shrink one failure.
 const shrinksMax = 4
 
-// A state is what the hunts of one store pass on to the next.
-type state struct {
+// A persistentState is what the hunts of one store pass on to the next.
+type persistentState struct {
 	Store    string                `json:"store"`           // without its version
 	Image    string                `json:"image,omitempty"` // of the last finished hunt, see hunt.Plan
 	Rounds   uint64                `json:"rounds"`
@@ -48,18 +48,22 @@ type oldFailure struct {
 }
 
 // readState returns the state in a file. It is empty if the file is missing, and after an error.
-func readState(file, store string) (state, error) {
-	s := state{
-		Store: store, Tried: map[string]int{}, Points: map[string]int{},
+func readState(file, store string) (persistentState, error) {
+	s := persistentState{
+		Store:    store,
+		Tried:    map[string]int{},
+		Points:   map[string]int{},
 		Planned:  map[string]int{},
 		Failures: map[string]oldFailure{},
 	}
+
 	if info, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	} else if err == nil && !info.Mode().IsRegular() {
 		return s, errors.New("not a regular file")
 	}
-	var read state
+
+	var read persistentState
 	data, err := os.ReadFile(file)
 	if err == nil {
 		err = campaign.Decode(data, &read)
@@ -70,6 +74,7 @@ func readState(file, store string) (state, error) {
 	if err != nil {
 		return s, err
 	}
+
 	s.Image, s.Rounds = read.Image, read.Rounds
 	s.Leads, s.baselineState = read.Leads, read.baselineState
 	maps.Copy(s.Tried, read.Tried)
@@ -86,15 +91,17 @@ func readState(file, store string) (state, error) {
 
 // updateState changes the state in a file, which other hunts may have changed since it was read.
 // Other contents are moved to FILE.old.
-func updateState(file, store string, change func(*state)) (err error) {
+func updateState(file, store string, change func(*persistentState)) (err error) {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return err
 	}
+
 	dir, err := os.Open(filepath.Dir(file))
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }()
+
 	// Where locks do not work, an update may be lost. The file is still replaced atomically.
 	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
 	s, err := readState(file, store)
@@ -104,6 +111,7 @@ func updateState(file, store string, change func(*state)) (err error) {
 	if err != nil {
 		return err
 	}
+
 	change(&s)
 	c, err := campaign.Lock(file)
 	if err != nil {
@@ -112,16 +120,17 @@ func updateState(file, store string, change func(*state)) (err error) {
 	return errors.Join(c.Save(s), c.Close())
 }
 
-// add takes the next entry of a hunt's log.
-func (s *state) add(e entry, plan hunt.Plan, now time.Time) {
+// applyEntry takes the next entry of a hunt's log.
+func (s *persistentState) applyEntry(e logEntry, plan hunt.Plan, now time.Time) {
 	today := now.Format(time.DateOnly)
 	addCounts(s.Planned, e.Round.Choices)
 	for _, l := range e.Leads {
 		l.Run, l.Day = "", today // the next hunt does not have this hunt's folders
 		s.Leads = append(s.Leads, l)
 	}
+
 	for _, g := range e.failures() {
-		s.rename(plan.EarlierNames(g))
+		s.renameFailure(plan.EarlierNames(g))
 	}
 	if e.Finding != nil {
 		s.addRun(e, today)
@@ -129,6 +138,7 @@ func (s *state) add(e entry, plan hunt.Plan, now time.Time) {
 	if e.Shrunk != nil {
 		s.addShrunk(e)
 	}
+
 	oldest := now.AddDate(0, 0, -forgetDays).Format(time.DateOnly)
 	s.Leads = filter(s.Leads, func(l lead) bool { return l.Day >= oldest })
 	maps.DeleteFunc(s.Failures, func(name string, f oldFailure) bool {
@@ -136,8 +146,8 @@ func (s *state) add(e entry, plan hunt.Plan, now time.Time) {
 	})
 }
 
-// rename gives a failure the first of its names, if the state has it only under another.
-func (s *state) rename(names []string) {
+// renameFailure gives a failure the first of its names, if the state has it only under another.
+func (s *persistentState) renameFailure(names []string) {
 	for _, name := range names {
 		if f, seen := s.Failures[name]; seen {
 			delete(s.Failures, name)
@@ -147,23 +157,26 @@ func (s *state) rename(names []string) {
 	}
 }
 
-func (s *state) addRun(e entry, today string) {
+func (s *persistentState) addRun(e logEntry, today string) {
 	if !e.Extra && !e.Finding.Cut {
 		s.Rounds++
 	}
+
 	for _, row := range e.Finding.Tried {
 		s.Tried[row]++
 	}
+
 	addCounts(s.Points, e.Finding.Points.Calls)
 	s.Leads = filter(s.Leads, func(l lead) bool {
 		return !slices.Contains(e.Finding.Record.Followed, l.Name)
 	})
 	if !e.Provisional {
 		maps.DeleteFunc(s.Failures, func(_ string, f oldFailure) bool {
-			return f.Provisional != "" && slices.ContainsFunc(e.Finding.Failures,
-				func(g hunt.Group) bool { return g.First.Run == f.Provisional })
+			return f.Provisional != "" &&
+				slices.ContainsFunc(e.Finding.Failures, func(g hunt.Group) bool { return g.First.Run == f.Provisional })
 		})
 	}
+
 	for _, g := range e.failures() {
 		f, seen := s.Failures[g.Name]
 		if seen && e.Provisional {
@@ -180,7 +193,7 @@ func (s *state) addRun(e entry, today string) {
 	}
 }
 
-func (s *state) addShrunk(e entry) {
+func (s *persistentState) addShrunk(e logEntry) {
 	f, small := s.Failures[e.Shrunk.Name], e.Shrunk.Samples[0]
 	if small.Shrunk != "" && len(e.Round.Faults) <= len(f.Faults) {
 		f.Run = repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}
@@ -207,7 +220,7 @@ func (h *Hunt) storeName() string {
 }
 
 // loadState reads the hunt's state, and adds its failures to the plan.
-func (h *Hunt) loadState(p *hunt.Plan) state {
+func (h *Hunt) loadState(p *hunt.Plan) persistentState {
 	s, err := readState(h.StateFile, h.storeName())
 	if err != nil {
 		h.Say("ignoring the state in %s: %v", h.StateFile, err)
@@ -224,12 +237,13 @@ func (h *Hunt) loadState(p *hunt.Plan) state {
 }
 
 // saveState adds an entry to the state. A failure to do so does not change the hunt's result.
-func (h *Hunt) saveState(e entry) {
+func (h *Hunt) saveState(e logEntry) {
 	if h.StateFile == "" {
 		return
 	}
-	err := updateState(h.StateFile, h.storeName(), func(s *state) {
-		s.add(e, h.log.Part.Plan, time.Now().UTC())
+
+	err := updateState(h.StateFile, h.storeName(), func(s *persistentState) {
+		s.applyEntry(e, h.log.Part.Plan, time.Now().UTC())
 		if e.End {
 			s.Image = h.log.Part.Plan.Image
 		}
@@ -238,6 +252,6 @@ func (h *Hunt) saveState(e entry) {
 		}
 	})
 	if err != nil {
-		h.sayOnce(fmt.Sprintf("the state was not saved in %s: %v", h.StateFile, err))
+		h.printNoteOnce(fmt.Sprintf("the state was not saved in %s: %v", h.StateFile, err))
 	}
 }

@@ -26,8 +26,8 @@ type stuckChange struct {
 // neverEnded reports whether a change ran out of time, and has never completed on its cluster.
 func neverEnded(c harness.MemberChange) bool { return c.Pending && c.TookBefore == 0 }
 
-// stuckIn returns the first stuck change of a run, or nil.
-func stuckIn(res harness.Result) *stuckChange {
+// firstStuckChange returns the first stuck change of a run, or nil.
+func firstStuckChange(res harness.Result) *stuckChange {
 	for _, f := range res.Faults {
 		if i := slices.IndexFunc(f.Evidence.Changes, neverEnded); i >= 0 {
 			others := without(failure.Under(res), []string{f.Fault.Kind})
@@ -40,20 +40,18 @@ func stuckIn(res harness.Result) *stuckChange {
 // instance returns the change as the anomaly that the liveness checker would report.
 func (s stuckChange) instance() failure.Instance {
 	a := harness.Anomaly{Kind: property.StuckChange, Site: s.Change.Name}
-	return failure.Instance{
-		Symptom: failure.Symptom{Anomaly: a}, Possible: []string{s.Fault.Kind}, Size: 1,
-	}
+	return failure.Instance{Symptom: failure.Symptom{Anomaly: a}, Possible: []string{s.Fault.Kind}, Size: 1}
 }
 
 // planStuckControl calls for the control run if a run had a stuck change, and reports that.
-func (p *planner) planStuckControl(e *entry, a *attempt) bool {
-	if e.Stuck = stuckIn(a.Result); e.Stuck == nil {
+func (p *planner) planStuckControl(e *logEntry, a *attempt) bool {
+	if e.Stuck = firstStuckChange(a.Result); e.Stuck == nil {
 		return false
 	}
-	e.Stuck.Overloaded = a.seen.overloaded.Load()
+	e.Stuck.Overloaded = a.observer.overloaded.Load()
 	f := e.Stuck.Fault
 	f.ID, f.Start, f.Stop, f.On = "f1", time.Second, 2*time.Second, nil
-	r := p.withoutFaults(forStuckChange, 3*time.Second)
+	r := p.faultFreeRound(forStuckChange, 3*time.Second)
 	r.Seed, r.Nodes, r.Settings = e.Round.Seed, e.Round.Nodes, e.Round.Settings
 	r.Nemesis, r.Faults = f.Kind, []harness.Fault{f}
 	e.Repeat = &r
@@ -61,7 +59,7 @@ func (p *planner) planStuckControl(e *entry, a *attempt) bool {
 }
 
 // judgeStuckChange gives the entry of a control run the verdict on the run that was stuck.
-func (p *planner) judgeStuckChange(e *entry, control *attempt) {
+func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 	first := p.log[e.Round.Answers]
 	s, f := *first.Stuck, *first.Finding
 	var took time.Duration // in the control run
@@ -72,9 +70,9 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 			}
 		}
 	}
+
 	waited := (s.Change.Ended - s.Change.Began).Round(time.Second)
-	what := fmt.Sprintf("%s of %s neither ended nor was refused in %v", s.Change.Name, s.Change.Node,
-		waited)
+	what := fmt.Sprintf("%s of %s neither ended nor was refused in %v", s.Change.Name, s.Change.Node, waited)
 	doubt := ""
 	switch {
 	case took == 0:
@@ -85,6 +83,7 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 	case s.Overloaded:
 		doubt = ", but the machine was overloaded: hunt again with --workers 1"
 	}
+
 	e.Round.Test, e.Round.Faults = first.Round.Test, first.Round.Faults
 	if f.Verdict == harness.Unknown { // the control run decides on the seed
 		f.Failures, f.Limits, f.Record, f.Thin = e.Finding.Failures, nil, e.Finding.Record, false
@@ -93,6 +92,7 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 	} else if doubt != "" {
 		e.Finding.Limits = []string{fmt.Sprintf("in seed %d the %s%s", e.Seed, what, doubt)}
 	}
+
 	example := hunt.Example{Seed: e.Seed, Repeat: f.Repeat, Run: f.Run}
 	if doubt != "" {
 		if p.comparison != nil {
@@ -100,19 +100,21 @@ func (p *planner) judgeStuckChange(e *entry, control *attempt) {
 		}
 		return
 	}
-	named := p.triage().Sort([]failure.Instance{s.instance()})[0]
+
+	named := p.newTriage().Sort([]failure.Instance{s.instance()})[0]
 	g := hunt.GroupOf(named, example)
 	g.Says = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
 	g.Caveat = "If the store only needs longer to move its data, raise --startup."
 	if len(s.Others) > 0 {
 		g.Caveat += " The run also had these faults: " + strings.Join(s.Others, ", ") + "."
 	}
+
 	e.Finding.Verdict, e.Finding.Failures = harness.Invalid, append(e.Finding.Failures, g)
-	e.Finding.Known = !slices.ContainsFunc(e.Finding.Failures, p.isNew)
+	e.Finding.Known = !slices.ContainsFunc(e.Finding.Failures, p.isNewFailure)
 	e.Finding.After, e.Finding.Cut = p.elapsed+control.took, false
 	e.Finding.Record.AddGrid(harness.Result{}, []failure.Failure{named})
 	if p.comparison != nil && !named.Known {
 		run := repro.Run{Test: first.Round.Test, Faults: first.Round.Faults}
-		e.Suspects = []suspect{{Group: g, Sighting: newSighting(named.Instance), Run: run}}
+		e.Suspects = []suspectedRegression{{Group: g, Sighting: newObservedAnomaly(named.Instance), Run: run}}
 	}
 }

@@ -9,19 +9,20 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// pausable is a cluster that can be paused. A survey calls none of these methods.
-type pausable struct {
+// pausableCluster is a cluster that can be paused. A survey calls none of these methods.
+type pausableCluster struct {
 	harness.Cluster
 	harness.Pauser
 }
 
-func TestASurveyOffersWhatTheTargetSupports(t *testing.T) {
+func TestSurveyOffersWhatTheTargetSupports(t *testing.T) {
 	nodes := fixed.New(map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""})
-	k := suite.Knobs{Target: "redis", There: pausable{Cluster: nodes}, Nemesis: suite.AllNemeses}
+	k := suite.Knobs{Target: "redis", There: pausableCluster{Cluster: nodes}, Nemesis: suite.AllNemeses}
 	o, err := suite.Survey(t.Context(), k, []string{"all"}, suite.Hooks{})
 	if err != nil || len(o.Faults) != 1 || len(o.Skipped) != len(suite.Nemeses())-2 {
-		t.Fatalf("got %+v, %v", o, err)
+		t.Fatalf("got %+v, %v; want one kind of fault, and the others skipped", o, err)
 	}
+
 	for name, want := range map[string]bool{
 		"one": true, "coordinator": true, "hint-holder": false, "all": false,
 		"set": true, "cart": false,
@@ -30,6 +31,7 @@ func TestASurveyOffersWhatTheTargetSupports(t *testing.T) {
 			t.Errorf("%s: want %t in %+v", name, want, o)
 		}
 	}
+
 	k.Nemesis = "pause,kill"
 	if _, err := suite.Survey(t.Context(), k, []string{"set"}, suite.Hooks{}); err == nil {
 		t.Error("a fault that was named and is impossible was not refused")

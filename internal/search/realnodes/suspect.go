@@ -9,12 +9,12 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// A suspect is a failure of the current build that may be a regression. Its exported fields reach
-// the next hunt.
-type suspect struct {
-	Group    hunt.Group `json:"group"` // with the answer so far
-	Sighting sighting   `json:"sighting"`
-	Run      repro.Run  `json:"run"` // that discovered the failure; it is no evidence itself
+// A suspectedRegression is a failure of the current build that may be a regression. Its exported
+// fields reach the next hunt.
+type suspectedRegression struct {
+	Group    hunt.Group      `json:"group"` // with the answer so far
+	Sighting observedAnomaly `json:"sighting"`
+	Run      repro.Run       `json:"run"` // that discovered the failure; it is no evidence itself
 	// The ID of the fault of that run that has most likely caused the example, if any.
 	ClosestFault string `json:"closest_fault,omitempty"`
 	// By test: the violations in each replay of the current build, and the fewest successful
@@ -28,7 +28,7 @@ type suspect struct {
 	foundByReplay     bool          // that run was the replay of another failure
 	foundAgain        int           // later runs of the search that have shown the failure
 	hasEarlierReplays bool          // from earlier hunts
-	acceptedAs        string        // for a degradation, see [suspect.knownName]
+	acceptedAs        string        // for a degradation, see [suspectedRegression.knownName]
 	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
 	recurred  bool
 	rechecked bool // a replay of this hunt has tested the baseline
@@ -49,12 +49,12 @@ type replayTest struct {
 	example         *hunt.Group // from the worst of those replays
 }
 
-func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
+func (s *suspectedRegression) answer() hunt.Answer { return s.Group.Comparison.Answer }
 
-func (s *suspect) wholeRun() *replayTest { return s.tests[len(s.tests)-1] }
+func (s *suspectedRegression) wholeRun() *replayTest { return s.tests[len(s.tests)-1] }
 
 // testWithID returns nil if the suspect has no such test.
-func (s *suspect) testWithID(id string) *replayTest {
+func (s *suspectedRegression) testWithID(id string) *replayTest {
 	for _, test := range s.tests {
 		if test.id == id {
 			return test
@@ -63,17 +63,17 @@ func (s *suspect) testWithID(id string) *replayTest {
 	return nil
 }
 
-// kinds returns the kinds of fault that the failure probably needs.
-func (s *suspect) kinds() []string { return failure.Parse(s.Group.Name).Kinds }
+// neededFaultKinds returns the kinds of fault that the failure probably needs.
+func (s *suspectedRegression) neededFaultKinds() []string { return failure.Parse(s.Group.Name).Kinds }
 
 // followsCrash reports whether the failure needs a fault that was not injected, because a node has
 // crashed by itself.
-func (s *suspect) followsCrash() bool {
-	return !containsAll(failure.Kinds(s.Run.Faults), s.kinds())
+func (s *suspectedRegression) followsCrash() bool {
+	return !containsAll(failure.Kinds(s.Run.Faults), s.neededFaultKinds())
 }
 
 // knownName returns the name of the known failure that accepts the suspect, or "".
-func (s *suspect) knownName(known failure.Known) string {
+func (s *suspectedRegression) knownName(known failure.Known) string {
 	in := failure.Instance{Workload: s.Sighting.Workload, Possible: s.Sighting.Possible}
 	in.Symptom = s.Group.Symptom()
 	return known.EntryOf(in.Among(known.Names()))
@@ -81,7 +81,7 @@ func (s *suspect) knownName(known failure.Known) string {
 
 // covers reports whether a later sighting is of the same failure, and offers no better test for it.
 // replayID identifies the test of the later run, if that run was a replay.
-func (s *suspect) covers(later suspect, replayID string) bool {
+func (s *suspectedRegression) covers(later suspectedRegression, replayID string) bool {
 	switch {
 	case !s.Sighting.resembles(later.Sighting):
 		return false
@@ -97,12 +97,12 @@ func (s *suspect) covers(later suspect, replayID string) bool {
 
 // isProbablySameBug reports whether a suspect is another symptom of a regression, or the same
 // symptom in another workload.
-func (s *suspect) isProbablySameBug(regression *suspect) bool {
+func (s *suspectedRegression) isProbablySameBug(regression *suspectedRegression) bool {
 	own, other := s.Sighting, regression.Sighting
 	switch {
 	case s.Group.Beside == regression.Group.Name, regression.Group.Beside == s.Group.Name:
 		return true
-	case !containsAll(own.Possible, regression.kinds()):
+	case !containsAll(own.Possible, regression.neededFaultKinds()):
 		return false
 	case own.isDegradation():
 		return own.anomalyKind() == other.anomalyKind() || other.Workload == "" || own.Workload == other.Workload
@@ -111,9 +111,9 @@ func (s *suspect) isProbablySameBug(regression *suspect) bool {
 }
 
 // isTestedBy reports whether a run has shown the failure, or could have.
-func (s *suspect) isTestedBy(o observation) bool {
+func (s *suspectedRegression) isTestedBy(o runObservation) bool {
 	switch {
-	case o.size(s.Sighting) > 0:
+	case o.violationCount(s.Sighting) > 0:
 		return true
 	case !slices.Contains(o.Checks, s.Sighting.Check):
 		return false
@@ -121,13 +121,13 @@ func (s *suspect) isTestedBy(o observation) bool {
 		return false
 	}
 
-	injected := intersection(s.kinds(), failure.Kinds(s.Run.Faults))
+	injected := intersection(s.neededFaultKinds(), failure.Kinds(s.Run.Faults))
 	return containsAll(o.Kinds, injected) && 2*o.Operations >= s.Operations[o.Test]
 }
 
 // mayNeedCrashPoint reports whether a fault that may have caused the failure was aimed at a point.
-func (s *suspect) mayNeedCrashPoint() bool {
-	kinds := s.kinds()
+func (s *suspectedRegression) mayNeedCrashPoint() bool {
+	kinds := s.neededFaultKinds()
 	if len(kinds) == 0 {
 		kinds = s.Sighting.Possible
 	}
@@ -135,16 +135,16 @@ func (s *suspect) mayNeedCrashPoint() bool {
 }
 
 // isTooRare reports whether further replays are unlikely to decide on the failure.
-func (s *suspect) isTooRare() bool {
+func (s *suspectedRegression) isTooRare() bool {
 	all, missed := 0, 0
 	for _, runs := range s.Replays {
 		all += len(runs)
-		missed += len(runs) - hits(runs, s.Sighting.scale().smallest)
+		missed += len(runs) - countAtLeast(runs, s.Sighting.scale().smallest)
 	}
 	return s.answer() != hunt.Regression && (missed >= missesMax || all >= replaysMax)
 }
 
 // staysOpen reports whether the state passes the suspect on to the next hunt.
-func (s *suspect) staysOpen() bool {
+func (s *suspectedRegression) staysOpen() bool {
 	return s.answer() == hunt.Regression || s.answer() == hunt.Undecided && !s.isTooRare() && s.Hunts < huntsMax
 }

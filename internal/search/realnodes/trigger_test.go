@@ -24,7 +24,7 @@ func (s *fakeStore) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer
 	return err
 }
 
-func TestAReplayedFaultWaitsForItsEvent(t *testing.T) {
+func TestReplayedFaultWaitsForItsEvent(t *testing.T) {
 	for within, want := range map[time.Duration]string{
 		time.Minute: `[n3] at 3s for 1s, by "n3"`, time.Second: `[n1] at 2s for 1s, by ""`,
 	} {
@@ -35,14 +35,16 @@ func TestAReplayedFaultWaitsForItsEvent(t *testing.T) {
 				ID: "f1", Kind: "kill", Nodes: []harness.NodeID{"n1"}, Start: time.Second,
 				Stop: 2 * time.Second, On: &harness.Trigger{Event: "handoff", Within: within, SameNode: true},
 			}}
+
 			store := s.describe()
 			store.Crashes.Events = map[string]string{"handoff": "from n3$"}
 			res, err := suite.ReplayCase(t.Context(), c.Encode(), suite.Replaying{
 				Made: suite.Made{Store: store, There: s},
 			})
 			if err != nil || res.Verdict != harness.Valid {
-				t.Fatal(err, res.Reasons)
+				t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
 			}
+
 			e := res.Faults[0].Evidence
 			got := fmt.Sprintf("%v at %v for %v, by %q", res.Faults[0].Fault.Nodes,
 				e.Injected.Round(time.Second), (e.Healed - e.Injected).Round(time.Second), e.TriggeredBy)
@@ -53,35 +55,35 @@ func TestAReplayedFaultWaitsForItsEvent(t *testing.T) {
 	}
 }
 
-// slowFilter takes long to heal a partition.
-type slowFilter struct{ *fakeStore }
+// slowHealCluster takes long to heal a partition.
+type slowHealCluster struct{ *fakeStore }
 
-func (s slowFilter) Mend(ctx context.Context, fault string) error {
+func (s slowHealCluster) Mend(ctx context.Context, fault string) error {
 	time.Sleep(6 * time.Second)
 	return s.Cluster.Mend(ctx, fault)
 }
 
-func TestARotatingPartitionHasNoGapOnASlowMachine(t *testing.T) {
+func TestRotatingPartitionHasNoGapOnASlowMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
 		res, err := suite.Run(t.Context(), suite.Knobs{
-			Store: s.describe(), There: slowFilter{s}, Nemesis: "partition=rotating", Rate: 10,
+			Store: s.describe(), There: slowHealCluster{s}, Nemesis: "partition=rotating", Rate: 10,
 		}, suite.Hooks{})
 		if err != nil || res.Verdict != harness.Valid {
-			t.Fatal(err, res.Reasons)
+			t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
 		}
 		for i, f := range res.Faults[1:4] {
 			if last := res.Faults[i].Evidence; f.Evidence.Injected > last.Healed {
-				t.Errorf("%s began at %v, after %v", f.Fault.ID, f.Evidence.Injected, last.Healed)
+				t.Errorf("%s began at %v, after %v; want no gap", f.Fault.ID, f.Evidence.Injected, last.Healed)
 			}
 		}
 	})
 }
 
-// slowStart takes long to restart a node.
-type slowStart struct{ *fakeStore }
+// slowRestartCluster takes long to restart a node.
+type slowRestartCluster struct{ *fakeStore }
 
-func (s slowStart) Restart(ctx context.Context, n harness.NodeID) error {
+func (s slowRestartCluster) Restart(ctx context.Context, n harness.NodeID) error {
 	time.Sleep(time.Second)
 	return s.fakeStore.Restart(ctx, n)
 }
@@ -93,16 +95,16 @@ func TestRotatingKillsHaveNoGapAndFindOnlyRealLosses(t *testing.T) {
 			s := newFakeStore()
 			s.undeletes = undeletes
 			res, err := suite.Run(t.Context(), suite.Knobs{
-				Store: s.describe(), There: slowStart{s},
+				Store: s.describe(), There: slowRestartCluster{s},
 				Nemesis: "kill=rotating", Workload: "delete",
 			}, suite.Hooks{})
 			if err != nil || res.Verdict != want {
-				t.Fatal(err, res.Reasons)
+				t.Fatalf("got %v, %q; want the verdict %s", err, res.Reasons, want)
 			}
 			for i, f := range res.Faults[1:4] {
 				restarted := res.Faults[i].Evidence.Healed - time.Second
 				if f.Evidence.Injected > restarted {
-					t.Errorf("%s began at %v, after %v", f.Fault.ID, f.Evidence.Injected, restarted)
+					t.Errorf("%s began at %v, after %v; want no gap", f.Fault.ID, f.Evidence.Injected, restarted)
 				}
 			}
 		})

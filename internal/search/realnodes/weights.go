@@ -7,39 +7,40 @@ import (
 )
 
 // This file says in which order, and how often, the planner makes its choices. A choice with twice
-// the weight is made twice as often, see [ranked].
+// the weight is made twice as often, see [rankByLeastTried].
 
-// A strategy has the patterns for one class of stores.
-type strategy struct {
-	// opening lists the first patterns, in order. [untriedKinds] inserts rounds after the first.
-	opening []*pattern
+// A patternStrategy has the patterns for one class of stores.
+type patternStrategy struct {
+	// opening lists the first patterns, in order. [untriedKindSource] inserts rounds after the
+	// first.
+	opening []*faultPattern
 	// againstBaseline lists the patterns with which every hunt with a baseline begins. The replays
 	// that confirm a regression take minutes, so the patterns that find most bugs must come early.
-	againstBaseline []*pattern
-	weights         map[*pattern]float64 // for the draws after the opening; default 2
+	againstBaseline []*faultPattern
+	weights         map[*faultPattern]float64 // for the draws after the opening; default 2
 }
 
 var (
 	// withRepair is for stores whose replicas may differ until they are repaired. Most of their
 	// published bugs need a replica that is behind, or moving data.
-	withRepair = strategy{
-		opening: []*pattern{
-			inTurn, movingData, staleReplicas, rapid, lastingFaults, shortFaults,
-		},
-		againstBaseline: []*pattern{staleReplicas, inTurn},
-		weights: map[*pattern]float64{
-			inTurn: 4, movingData: 4, staleReplicas: 4, rapid: 4, lastingFaults: 4, damagedFiles: 1,
+	withRepair = patternStrategy{
+		opening:         []*faultPattern{inTurn, movingData, staleReplicas, rapidRestarts, lastingFaults, shortFaults},
+		againstBaseline: []*faultPattern{staleReplicas, inTurn},
+		weights: map[*faultPattern]float64{
+			inTurn: 4, movingData: 4, staleReplicas: 4, rapidRestarts: 4, lastingFaults: 4, damagedFiles: 1,
 		},
 	}
 	// withoutRepair is for all other stores, whose bugs are mostly in the recovery from a crash.
-	withoutRepair = strategy{
-		opening:         []*pattern{rapid, movingData, rapid, inTurn, rapid, lastingFaults},
-		againstBaseline: []*pattern{rapid},
-		weights:         map[*pattern]float64{rapid: 8, inTurn: 3, damagedFiles: 1, contention: 1},
+	withoutRepair = patternStrategy{
+		opening: []*faultPattern{
+			rapidRestarts, movingData, rapidRestarts, inTurn, rapidRestarts, lastingFaults,
+		},
+		againstBaseline: []*faultPattern{rapidRestarts},
+		weights:         map[*faultPattern]float64{rapidRestarts: 8, inTurn: 3, damagedFiles: 1, contention: 1},
 	}
 )
 
-func (p *planner) strategy() strategy {
+func (p *planner) strategy() patternStrategy {
 	if p.offer.Repairs {
 		return withRepair
 	}
@@ -47,14 +48,14 @@ func (p *planner) strategy() strategy {
 }
 
 // firstPatterns returns the patterns with which every hunt begins, whatever earlier hunts have run.
-func (p *planner) firstPatterns() []*pattern {
+func (p *planner) firstPatterns() []*faultPattern {
 	if p.comparison != nil {
 		return p.strategy().againstBaseline
 	}
 	return p.strategy().opening[:1]
 }
 
-func (s strategy) weight(pt *pattern) float64 { return cmp.Or(s.weights[pt], 2) }
+func (s patternStrategy) weight(pt *faultPattern) float64 { return cmp.Or(s.weights[pt], 2) }
 
 // faultWeights has the faults that published bugs of Dynamo-like stores need. Each line has one
 // such condition, and begins with the fault that brings it about most surely.
@@ -69,7 +70,7 @@ var faultWeights = map[string]float64{
 	"membership=join": 3.5, "membership=leave": 3, // data moves
 }
 
-func (f fault) weight() float64 {
+func (f namedFault) weight() float64 {
 	usual := 1.0
 	if f.name == "" || f.isSequence() {
 		usual = 3
@@ -77,14 +78,12 @@ func (f fault) weight() float64 {
 	return cmp.Or(faultWeights[f.String()], usual)
 }
 
-var formWeights = map[string]float64{
-	plainData: 4, unusualKeys: 2.5, largeValues: 1.1, mediumValues: 0.9,
-}
+var formWeights = map[string]float64{plainData: 4, unusualKeys: 2.5, largeValues: 1.1, mediumValues: 0.9}
 
-// favourites overrides the weight of a workload or a form of data within one pattern.
-var favourites = map[*pattern]map[string]float64{
-	rapid:      {kv.Unique: 16},  // this workload shows every write that a crash loses
-	movingData: {unusualKeys: 8}, // transfers encode keys in their own way
+// patternWeightOverrides overrides the weight of a workload or a form of data within one pattern.
+var patternWeightOverrides = map[*faultPattern]map[string]float64{
+	rapidRestarts: {kv.Unique: 16},  // this workload shows every write that a crash loses
+	movingData:    {unusualKeys: 8}, // transfers encode keys in their own way
 }
 
 // Further weights. The alternative to each has the weight 1.
