@@ -82,7 +82,7 @@ func Outranks(a, b Answer) bool {
 func (p *Part) applyComparisons(compared []Group) {
 	p.Groups = slices.DeleteFunc(p.Groups, func(g Group) bool { return g.Count == 0 })
 	for _, c := range compared {
-		join(&p.Groups, c).takeComparison(c)
+		mergeIntoGroups(&p.Groups, c).takeComparison(c)
 	}
 }
 
@@ -96,10 +96,10 @@ func (g *Group) takeComparison(from Group) {
 	}
 }
 
-// againstBaseline returns the tally from which a hunt with a baseline gets its verdict. In that
-// tally, every failure except a regression counts as known. againstBaseline also marks the new
-// failures that were never compared as undecided.
-func (r *Result) againstBaseline() Tally {
+// tallyAgainstBaseline returns the tally from which a hunt with a baseline gets its verdict. In
+// that tally, every failure except a regression counts as known. tallyAgainstBaseline also marks
+// the new failures that were never compared as undecided.
+func (r *Result) tallyAgainstBaseline() Tally {
 	t := r.Tally
 	t.Known, t.Found = t.Seeds-t.Valid-t.Unknown-t.Cut, 0
 	if t.Grid.hasPassedWorkload() { // a check that no build can decide leaves the other checks valid
@@ -121,7 +121,7 @@ func (r *Result) againstBaseline() Tally {
 		case g.Comparison.Answer == Regression:
 			t.Found++
 		case g.Comparison.Answer == Suspected && !slices.ContainsFunc(r.Groups, isRegression):
-			r.problem("%s", g.Suspicion())
+			r.addProblem("%s", g.Suspicion())
 		case g.Comparison.Answer == "" && g.Name != "" && r.Plan.Known[g.Name] == "":
 			r.Groups[i].Comparison = Comparison{Answer: Undecided, Evidence: "its run did not finish"}
 		}

@@ -23,8 +23,8 @@ func TestOldFailuresMayPreventChecksIfThereIsABaseline(t *testing.T) {
 		r.Tally.Seeds, r.Tally.Known, r.BaselineMissed = 2, 2, []string{c.missed}
 		r.Tally.Operations, r.Tally.Faults = c.operations, c.faults
 		r.Tally.Claims = []ClaimRow{{Name: "convergence", Missed: 2}}
-		if r.judge(Rules{}); r.Verdict != c.want {
-			t.Errorf("%+v: got %s, %q", c, r.Verdict, r.Problems)
+		if r.setVerdict(Rules{}); r.Verdict != c.want {
+			t.Errorf("%+v: got %s, %q; want %s", c, r.Verdict, r.Problems, c.want)
 		}
 	}
 }
@@ -33,14 +33,14 @@ func TestMergedPartsShowTheRunOfTheMostUrgentAnswer(t *testing.T) {
 	for _, urgent := range []Answer{Undecided, Regression} {
 		var r Result
 		for _, answer := range []Answer{InBaseline, urgent, InBaseline} {
-			r.add(Part{Groups: []Group{{
+			r.addPart(Part{Groups: []Group{{
 				Kind: Kind{Name: "a under kill"}, Count: 1, Comparison: Comparison{Answer: answer},
 				First: Example{Run: string(answer)}, Caveat: string(answer),
 			}}})
 		}
 		g := r.Groups[0]
 		if g.Comparison.Answer != urgent || g.First.Run != string(urgent) || g.Caveat != g.First.Run {
-			t.Errorf("got %+v", g)
+			t.Errorf("got %+v, want the run and caveat of %q", g, urgent)
 		}
 	}
 }

@@ -16,13 +16,13 @@ var ErrClaimed = campaign.ErrLocked
 // filePattern matches the files of parts.
 const filePattern = "part-*.json"
 
-func fileOf(dir string, number int) string {
+func partFilePath(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf("part-%d.json", number))
 }
 
-// load reads a part from its file. If the part has a matching log, load derives the part from the
-// log instead, because a killed hunt can leave the file one entry behind the log.
-func load(file string) (Part, error) {
+// loadPart reads a part from its file. If the part has a matching log, loadPart derives the part
+// from the log instead, because a killed hunt can leave the file one entry behind the log.
+func loadPart(file string) (Part, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return Part{}, err
@@ -31,8 +31,8 @@ func load(file string) (Part, error) {
 	if err != nil {
 		return saved, err
 	}
-	log, _, err := readLog[Entry](logOf(file))
-	if derived, ok := derive(log, saved); ok {
+	log, _, err := readLog[Entry](logPathFor(file))
+	if derived, ok := replayLog(log, saved); ok {
 		return derived, nil
 	}
 	return saved, err
@@ -48,7 +48,7 @@ type Claim struct {
 // NewClaim locks a part in a folder, which it creates if needed. If the part is already locked, it
 // returns [ErrClaimed] without waiting.
 func NewClaim(dir string, number int) (*Claim, error) {
-	c, err := campaign.Lock(fileOf(dir, number))
+	c, err := campaign.Lock(partFilePath(dir, number))
 	if err != nil {
 		return nil, err
 	}
@@ -57,12 +57,12 @@ func NewClaim(dir string, number int) (*Claim, error) {
 
 // Resume returns the saved state of the part, or fresh if none was saved.
 func (c *Claim) Resume(fresh Part) (Part, error) {
-	saved, err := load(c.checkpoint.File)
+	saved, err := loadPart(c.checkpoint.File)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fresh, nil
 	}
 	if err == nil {
-		err = saved.fits(fresh)
+		err = saved.checkSameHunt(fresh)
 	}
 	if err == nil && saved.Number != fresh.Number {
 		err = fmt.Errorf("%w: it holds part %d", ErrOther, saved.Number)

@@ -47,11 +47,13 @@ func (t *Tally) addClaim(more ClaimRow) {
 		t.Claims = append(t.Claims, more)
 		return
 	}
+
 	row := &t.Claims[i]
 	// Once a run has missed the claim, keep that run's reason, which the user must act on.
 	if row.Missed == 0 {
 		row.Why = cmp.Or(more.Why, row.Why)
 	}
+
 	row.Held += more.Held
 	row.Violated += more.Violated
 	row.Missed += more.Missed

@@ -12,16 +12,18 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-// derive computes a part by applying all entries of a log. ok is false if the log does not belong
-// to the saved part, or if the log records less progress than the saved part.
-func derive[E AnyEntry](log []E, saved Part) (p Part, ok bool) {
+// replayLog computes a part by applying all entries of a log. ok is false if the log does not
+// belong to the saved part, or if the log records less progress than the saved part.
+func replayLog[E AnyEntry](log []E, saved Part) (p Part, ok bool) {
 	if len(log) == 0 || log[0].entry().Start == nil {
 		return p, false
 	}
+
 	p, err := Decode(log[0].entry().Start.Encode()) // a deep copy
-	if err != nil || p.fits(saved) != nil || p.Number != saved.Number {
+	if err != nil || p.checkSameHunt(saved) != nil || p.Number != saved.Number {
 		return p, false
 	}
+
 	replaced, excused := map[int]bool{}, map[int]bool{}
 	for _, e := range log {
 		excused[e.entry().Excuses] = true
@@ -29,6 +31,7 @@ func derive[E AnyEntry](log []E, saved Part) (p Part, ok bool) {
 			replaced[i] = true
 		}
 	}
+
 	for i := range log {
 		e := log[i].entry()
 		switch {
@@ -41,7 +44,7 @@ func derive[E AnyEntry](log []E, saved Part) (p Part, ok bool) {
 			e.Finding = new(*e.Finding)
 			e.Finding.Thin = true
 		}
-		p.apply(e)
+		p.applyEntry(e)
 	}
 	return p, p.Took >= saved.Took
 }
@@ -56,14 +59,17 @@ func OnlyFailures(f Finding, activity string) Finding {
 	}
 	unnamed := func(g Group) bool { return g.Name == "" }
 	return Finding{
-		Verdict: f.Verdict, Known: f.Known, After: f.After, Limits: f.Limits,
+		Verdict:  f.Verdict,
+		Known:    f.Known,
+		After:    f.After,
+		Limits:   f.Limits,
 		Failures: slices.DeleteFunc(slices.Clone(f.Failures), unnamed),
 		Record:   Record{Spent: map[string]time.Duration{activity: took}, Leads: f.Record.Leads},
 	}
 }
 
-// apply adds the next entry of the log.
-func (p *Part) apply(e Entry) {
+// applyEntry adds the next entry of the log.
+func (p *Part) applyEntry(e Entry) {
 	p.Took, p.Stopped, p.Running = max(p.Took, e.After), e.End, !e.End
 	p.Problem = cmp.Or(p.Problem, e.Problem)
 	p.BaselineMissed = failure.Union(p.BaselineMissed, e.BaselineMissed)
@@ -71,8 +77,8 @@ func (p *Part) apply(e Entry) {
 		p.applyRun(e, *e.Finding)
 	}
 	if e.Shrunk != nil {
-		join(&p.Groups, *e.Shrunk)
-		p.rename()
+		mergeIntoGroups(&p.Groups, *e.Shrunk)
+		p.renameShrunkGroups()
 	}
 	if e.Compared != nil {
 		p.applyComparisons(e.Compared)
@@ -84,30 +90,36 @@ func (p *Part) applyRun(e Entry, f Finding) {
 	if len(f.Failures) > 0 {
 		out.End = seeds.Failed
 	}
+
 	if e.Extra {
-		p.Tally.addExtra(f)
+		p.Tally.addExtraRun(f)
 	} else {
 		next := p.nextSeed()
 		p.Tally.add(out, f)
-		p.noteCounted(e.Seed, next)
+		p.markCounted(e.Seed, next)
 	}
+
 	var names []string
 	for _, g := range f.Failures {
-		g.Count, g.After, g.Says = 1, f.After, clip(g.Says, remarkMax)
-		join(&p.Groups, g)
+		g.Count, g.After, g.Says = 1, f.After, truncateUTF8(g.Says, remarkMax)
+		mergeIntoGroups(&p.Groups, g)
 		names = append(names, g.Kind.String())
 	}
+
 	if f.Verdict == harness.Unknown && names == nil && !e.Extra && !f.Thin {
-		join(&p.Groups, Group{
-			Kind:  Kind{End: string(f.Verdict), What: gist(strings.Join(f.Reasons, "\n"))},
-			Count: 1, First: Example{e.Seed, f.Repeat, f.Run}, After: f.After,
-			Says: clip("UNKNOWN: "+strings.Join(f.Reasons, "; "), remarkMax),
+		mergeIntoGroups(&p.Groups, Group{
+			Kind:  Kind{End: string(f.Verdict), What: normalizeMessage(strings.Join(f.Reasons, "\n"))},
+			Count: 1,
+			First: Example{e.Seed, f.Repeat, f.Run},
+			After: f.After,
+			Says:  truncateUTF8("UNKNOWN: "+strings.Join(f.Reasons, "; "), remarkMax),
 		})
 	}
+
 	for i, l := range p.Tally.Leads {
 		if slices.Contains(f.Record.Followed, l.Name) {
-			p.Tally.Leads[i].Outcome = fmt.Sprintf("seed %d showed %s", e.Seed,
-				cmp.Or(strings.Join(names, " and "), "no violation"))
+			p.Tally.Leads[i].Outcome = fmt.Sprintf("seed %d showed %s",
+				e.Seed, cmp.Or(strings.Join(names, " and "), "no violation"))
 		}
 	}
 }

@@ -66,6 +66,7 @@ func FindingOf(res harness.Result, lines int) Finding {
 		Verdict: res.Verdict, Control: res.Plan.MustFind(), Reasons: res.Reasons, Lines: lines,
 		Thin: res.Thin,
 	}
+
 	for _, e := range res.Events {
 		if name := res.Plan.Workload + ": " + e.Name; e.Count > 0 {
 			f.Seen = append(f.Seen, name)
@@ -73,6 +74,7 @@ func FindingOf(res harness.Result, lines int) Finding {
 			f.Missing = append(f.Missing, name)
 		}
 	}
+
 	for _, r := range res.Faults { // treat "the fault had an effect" as another required event
 		name, list := r.Fault.Kind+" "+r.Fault.Name+" had an effect", &f.Seen
 		if r.Evidence.Missed {
@@ -82,9 +84,11 @@ func FindingOf(res harness.Result, lines int) Finding {
 			*list = append(*list, name)
 		}
 	}
+
 	if n := len(res.Phases); n > 0 {
 		f.Virtual = res.Phases[n-1].End
 	}
+
 	for _, c := range res.Findings {
 		if c.Verdict == harness.Invalid && len(c.Anomalies) > 0 {
 			// In a run with several workloads, a checker's name is prefixed with its workload's.

@@ -27,45 +27,44 @@ func PartsFor(seeds int) int {
 
 // Gather runs the parts that are not yet complete in dir, and saves them there. A part whose
 // result never arrives is not an error: [Merge] reports it as missing.
-func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any),
-) error {
-	g := gathering{dir: dir, hunt: Part{Plan: plan}, done: map[int]bool{}, say: say}
-	g.lines = campaign.NewBackoff()
+func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any)) error {
+	c := partCollector{dir: dir, hunt: Part{Plan: plan}, done: map[int]bool{}, progressf: say}
+	c.lines = campaign.NewBackoff()
 	for range roundsMax {
-		open, err := g.open()
+		open, err := c.incompleteParts()
 		if err != nil || len(open) == 0 {
 			return err
 		}
 		say("  parts left to run: %d of %d", len(open), plan.Parts)
-		if err := play(ctx, open, g.keep); err != nil {
+		if err := play(ctx, open, c.savePart); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-type gathering struct {
-	dir   string
-	hunt  Part // the plan, and the build of the first part that was seen
-	done  map[int]bool
-	say   func(string, ...any)
-	lines *campaign.Backoff
+type partCollector struct {
+	dir       string
+	hunt      Part // the plan, and the build of the first part that was seen
+	done      map[int]bool
+	progressf func(string, ...any)
+	lines     *campaign.Backoff
 }
 
-// open lists the numbers of the parts that are incomplete.
-func (g *gathering) open() (numbers []int, err error) {
-	for n := range g.hunt.Plan.Parts {
-		file := fileOf(g.dir, n)
-		p, err := load(file)
+// incompleteParts lists the numbers of the parts that are incomplete.
+func (c *partCollector) incompleteParts() (numbers []int, err error) {
+	for n := range c.hunt.Plan.Parts {
+		file := partFilePath(c.dir, n)
+		p, err := loadPart(file)
 		if err == nil {
-			err = g.admit(p)
+			err = c.checkSameHunt(p)
 		}
 		switch {
 		case err == nil && p.Done() && p.Number == n:
-			g.done[n] = true
+			c.done[n] = true
 			continue
 		case errors.Is(err, ErrDamaged):
-			g.say("  %s: %v; running it again", file, err)
+			c.progressf("  %s: %v; running it again", file, err)
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
@@ -74,29 +73,30 @@ func (g *gathering) open() (numbers []int, err error) {
 	return numbers, nil
 }
 
-func (g *gathering) admit(p Part) error {
-	g.hunt.Build = cmp.Or(g.hunt.Build, p.Build)
-	return p.fits(g.hunt)
+func (c *partCollector) checkSameHunt(p Part) error {
+	c.hunt.Build = cmp.Or(c.hunt.Build, p.Build)
+	return p.checkSameHunt(c.hunt)
 }
 
-func (g *gathering) keep(data []byte) error {
+func (c *partCollector) savePart(data []byte) error {
 	p, err := Decode(data)
 	if err != nil {
-		g.say("  ignoring a received part: %v", err)
+		c.progressf("  ignoring a received part: %v", err)
 		return nil
 	}
-	if err := g.admit(p); err != nil {
+	if err := c.checkSameHunt(p); err != nil {
 		return fmt.Errorf("part %d: %w", p.Number, err)
 	}
-	claim, err := NewClaim(g.dir, p.Number)
+
+	claim, err := NewClaim(c.dir, p.Number)
 	if err != nil {
 		return err
 	}
 	if err := errors.Join(claim.Save(p), claim.Close()); err != nil {
 		return err
 	}
-	if g.done[p.Number] = true; g.lines.Due() || len(g.done) == 1 {
-		g.say("  parts in %s: %d of %d", g.dir, len(g.done), p.Plan.Parts)
+	if c.done[p.Number] = true; c.lines.Due() || len(c.done) == 1 {
+		c.progressf("  parts in %s: %d of %d", c.dir, len(c.done), p.Plan.Parts)
 	}
 	return nil
 }

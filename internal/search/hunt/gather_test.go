@@ -13,7 +13,7 @@ func TestGatherDispatchesOnlyMissingParts(t *testing.T) {
 	play := func(_ context.Context, numbers []int, keep func([]byte) error) error {
 		asked = append(asked, Ranges(numbers))
 		for _, n := range numbers {
-			data := runPart(t, Part{Plan: plan, Build: build, Number: n}, testOptions(0, passing)).Encode()
+			data := runPart(t, Part{Plan: plan, Build: build, Number: n}, testOptions(0, passingOutcome)).Encode()
 			if n == 1 && len(asked) == 1 || n == 4 && build == "a" {
 				data = data[:20]
 			}
@@ -23,18 +23,20 @@ func TestGatherDispatchesOnlyMissingParts(t *testing.T) {
 		}
 		return nil
 	}
+
 	err := Gather(t.Context(), dir, plan, play, t.Logf)
 	if want := []string{"0-4", "1,4", "4"}; err != nil || !slices.Equal(asked, want) {
 		t.Errorf("got %v and %q, want %q", err, asked, want)
 	}
+
 	build = "b"
 	if err := Gather(t.Context(), dir, plan, play, t.Logf); !errors.Is(err, ErrOther) {
 		t.Errorf("with another build: got %v", err)
 	}
+
 	r, err := Merge(dir, false)
-	if err != nil || r.Tally.Seeds != 40 ||
-		!slices.Equal(r.Problems, []string{"missing part numbers: 4"}) {
-		t.Errorf("got %v and %+v", err, r)
+	if err != nil || r.Tally.Seeds != 40 || !slices.Equal(r.Problems, []string{"missing part numbers: 4"}) {
+		t.Errorf("got %v and %+v, want 40 seeds and part 4 missing", err, r)
 	}
 }
 

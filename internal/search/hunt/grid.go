@@ -70,22 +70,23 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 	var run Grid
 	for _, f := range failures {
 		for _, in := range f.Instances() {
-			row := cmp.Or(in.Workload, rowOf(res.Plan, in.Checker))
+			row := cmp.Or(in.Workload, gridRowFor(res.Plan, in.Checker))
 			kind := cmp.Or(in.Cause(f.Name), NoFaults)
 			needsNoFault := len(failure.Parse(f.Name).Kinds) == 0 && !failure.StopsNodes(f.Name)
-			if needsNoFault && !slices.Contains(columnsOf(res), kind) {
+			if needsNoFault && !slices.Contains(gridColumnsFor(res), kind) {
 				kind = NoFaults // the fault had no effect
 			}
 			names := append(run[row][kind].Failures, f.Name)
 			run.set(row, kind, Cell{Runs: 1, Failed: 1, Failures: names})
 		}
 	}
+
 	for _, row := range append(workloadsOf(res.Plan), WholeCluster) {
 		c := Cell{Runs: 1}
-		if len(run[row]) == 0 && passed(res, row) {
+		if len(run[row]) == 0 && rowPassed(res, row) {
 			c.Passed = 1
 		}
-		for _, kind := range columnsOf(res) {
+		for _, kind := range gridColumnsFor(res) {
 			if run[row][kind].Failed == 0 {
 				run.set(row, kind, c)
 			}
@@ -117,9 +118,9 @@ func workloadsOf(p harness.Plan) (names []string) {
 	return names
 }
 
-// rowOf returns the row for the findings of a checker. In a run with several workloads, the name
-// of a checker begins with its workload.
-func rowOf(p harness.Plan, checker string) string {
+// gridRowFor returns the row for the findings of a checker. In a run with several workloads, the
+// name of a checker begins with its workload.
+func gridRowFor(p harness.Plan, checker string) string {
 	workloads := workloadsOf(p)
 	prefix, _, _ := strings.Cut(checker, " ")
 	switch {
@@ -132,12 +133,13 @@ func rowOf(p harness.Plan, checker string) string {
 	return WholeCluster
 }
 
-// columnsOf returns the kinds of a run's verified faults, or [NoFaults] if the run has injected
-// none. A run that never reached its checkers has no column.
-func columnsOf(res harness.Result) []string {
+// gridColumnsFor returns the kinds of a run's verified faults, or [NoFaults] if the run has
+// injected none. A run that never reached its checkers has no column.
+func gridColumnsFor(res harness.Result) []string {
 	if len(res.Findings) == 0 {
 		return nil
 	}
+
 	var verified []string
 	injected := false
 	for _, r := range res.Faults {
@@ -153,6 +155,7 @@ func columnsOf(res harness.Result) []string {
 			verified = append(verified, r.Fault.Kind)
 		}
 	}
+
 	if !injected {
 		return []string{NoFaults}
 	}
@@ -170,9 +173,9 @@ func (g Grid) hasPassedWorkload() bool {
 	return false
 }
 
-// passed reports whether a run was complete and had the required events of a row, all checkers of
-// the row are valid, and at least one of those checkers had something to check.
-func passed(res harness.Result, row string) bool {
+// rowPassed reports whether a run was complete and had the required events of a row, all checkers
+// of the row are valid, and at least one of those checkers had something to check.
+func rowPassed(res harness.Result, row string) bool {
 	isUndecided := func(f harness.Finding) bool { return f.Verdict == harness.Unknown }
 	if res.Trouble != "" || len(res.Doubts) > 0 ||
 		res.Verdict == harness.Unknown && !res.Thin && !slices.ContainsFunc(res.Findings, isUndecided) {
@@ -185,14 +188,14 @@ func passed(res harness.Result, row string) bool {
 		}
 	}
 	for _, claim := range res.Claims {
-		if claim.Missed() && cmp.Or(claim.Workload, rowOf(res.Plan, claim.Checker)) == row {
+		if claim.Missed() && cmp.Or(claim.Workload, gridRowFor(res.Plan, claim.Checker)) == row {
 			return false
 		}
 	}
 
 	checked := false
 	for _, f := range res.Findings {
-		if rowOf(res.Plan, f.Checker) != row {
+		if gridRowFor(res.Plan, f.Checker) != row {
 			continue
 		}
 		if f.Verdict != harness.Valid {

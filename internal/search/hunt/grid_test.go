@@ -8,7 +8,7 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-func TestTheGridPassesOnlyWhatWasChecked(t *testing.T) {
+func TestGridPassesOnlyWhatWasChecked(t *testing.T) {
 	verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
 	lost := harness.Anomaly{Kind: "lost-write", Near: []string{"f1"}}
 	res := harness.Result{
@@ -25,6 +25,7 @@ func TestTheGridPassesOnlyWhatWasChecked(t *testing.T) {
 			{Checker: "crashes", Verdict: harness.Valid},
 		},
 	}
+
 	var all, controls Record
 	all.AddGrid(res, new(failure.Triage).Sort(failure.Instances(res, nil)))
 	for _, verdict := range []harness.Verdict{harness.Valid, harness.Unknown} {
@@ -33,6 +34,7 @@ func TestTheGridPassesOnlyWhatWasChecked(t *testing.T) {
 			Findings: []harness.Finding{{Checker: "lasting", Verdict: harness.Valid}},
 		}, nil)
 	}
+
 	all.Add(controls)
 	all.Grid.rename(map[string]string{"lost-write under kill": "renamed"})
 	pass, open := Cell{Runs: 1, Passed: 1}, Cell{Runs: 1}
@@ -43,12 +45,12 @@ func TestTheGridPassesOnlyWhatWasChecked(t *testing.T) {
 		WholeCluster: {"kill": pass, "pause": pass, NoFaults: {Runs: 2}},
 	}
 	if !reflect.DeepEqual(all.Grid, want) {
-		t.Errorf("got %+v", all.Grid)
+		t.Errorf("got %+v, want %+v", all.Grid, want)
 	}
 }
 
-func TestAPowerLossAtACrashPointFillsBothColumns(t *testing.T) {
-	got := columnsOf(harness.Result{
+func TestPowerLossAtACrashPointFillsBothColumns(t *testing.T) {
+	got := gridColumnsFor(harness.Result{
 		Findings: []harness.Finding{{}},
 		Faults: []harness.FaultRecord{{
 			Fault:    harness.Fault{Kind: "crash", Name: "power-all"},
@@ -56,19 +58,19 @@ func TestAPowerLossAtACrashPointFillsBothColumns(t *testing.T) {
 		}},
 	})
 	if !reflect.DeepEqual(got, []string{"crash", "power"}) {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want crash and power", got)
 	}
 }
 
 func TestJoinedGroupsKeepARegressionAndTheFirstExample(t *testing.T) {
 	var groups []Group
 	for i, answer := range []Answer{Undecided, Regression, InBaseline} {
-		join(&groups, Group{
+		mergeIntoGroups(&groups, Group{
 			Kind: Kind{Name: "a under kill"}, Count: i, First: Example{Seed: uint64(i)},
 			Comparison: Comparison{Answer: answer},
 		})
 	}
 	if g := groups[0]; g.Comparison.Answer != Regression || g.First.Seed != 1 || g.Count != 3 {
-		t.Errorf("got %+v", groups)
+		t.Errorf("got %+v, want a regression of 3 runs that begins with seed 1", groups)
 	}
 }

@@ -83,8 +83,8 @@ type Example struct {
 	Run string `json:"run,omitempty"`
 }
 
-// kindOf classifies a seed that is not valid.
-func kindOf(o seeds.Outcome) Kind {
+// classifyOutcome classifies a seed that is not valid.
+func classifyOutcome(o seeds.Outcome) Kind {
 	f := decodeFinding(o)
 	switch {
 	case o.End == seeds.Diverged:
@@ -92,14 +92,15 @@ func kindOf(o seeds.Outcome) Kind {
 	case o.End == seeds.Hung:
 		return Kind{End: o.End.String(), What: topFunction(blockingGoroutines(o.Stderr))}
 	case o.End == seeds.Crashed:
-		what := strings.TrimSpace(gist(o.Stderr) + " " + topFunction(o.Stderr))
+		what := strings.TrimSpace(normalizeMessage(o.Stderr) + " " + topFunction(o.Stderr))
 		return Kind{End: o.End.String(), What: what}
 	case o.Report.Error != "":
-		return Kind{End: "not run", What: gist(o.Report.Error)}
+		return Kind{End: "not run", What: normalizeMessage(o.Report.Error)}
 	}
+
 	k := Kind{
 		End: string(f.Verdict), Checker: f.Checker, Site: f.Site,
-		What: cmp.Or(f.Anomaly, gist(strings.Join(f.Reasons, "\n"))),
+		What: cmp.Or(f.Anomaly, normalizeMessage(strings.Join(f.Reasons, "\n"))),
 	}
 	if f.Control && f.Verdict == harness.Invalid {
 		k.End = "found"
@@ -108,35 +109,36 @@ func kindOf(o seeds.Outcome) Kind {
 }
 
 var (
-	number   = regexp.MustCompile(`0x[0-9a-f]+|[0-9]+(\.[0-9]+)?`)
-	ourFrame = regexp.MustCompile(`(?m)^cartwheel/(\S+)\(`)
+	numberPattern = regexp.MustCompile(`0x[0-9a-f]+|[0-9]+(\.[0-9]+)?`)
+	ourFrame      = regexp.MustCompile(`(?m)^cartwheel/(\S+)\(`)
 )
 
-// gist returns the first line of a message without its numbers, which differ from seed to seed.
-func gist(message string) string {
+// normalizeMessage returns the first line of a message without its numbers, which differ from seed
+// to seed.
+func normalizeMessage(message string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(message), "\n")
-	return clip(number.ReplaceAllString(line, "#"), gistMax)
+	return truncateUTF8(numberPattern.ReplaceAllString(line, "#"), gistMax)
 }
 
 // topFunction names the first cartwheel function in a stack dump.
 func topFunction(stacks string) string {
 	if m := ourFrame.FindStringSubmatch(stacks); m != nil {
-		return "in " + clip(m[1], gistMax)
+		return "in " + truncateUTF8(m[1], gistMax)
 	}
 	return ""
 }
 
-// clip truncates text and makes it valid UTF-8, so that it survives a JSON round trip.
-func clip(text string, bytes int) string {
+// truncateUTF8 truncates text and makes it valid UTF-8, so that it survives a JSON round trip.
+func truncateUTF8(text string, bytes int) string {
 	if len(text) > bytes {
 		text = text[:bytes] + "..."
 	}
 	return strings.ToValidUTF8(text, "?")
 }
 
-// join merges more into the group of the same kind, which it creates if needed, and returns that
-// group. The seeds of more must come after the seeds that are already in groups.
-func join(groups *[]Group, more Group) *Group {
+// mergeIntoGroups merges more into the group of the same kind, which it creates if needed, and
+// returns that group. The seeds of more must come after the seeds that are already in groups.
+func mergeIntoGroups(groups *[]Group, more Group) *Group {
 	others, alike := Kind{End: more.End, What: "all other kinds"}, 0
 	for i := range *groups {
 		g := &(*groups)[i]
@@ -149,6 +151,7 @@ func join(groups *[]Group, more Group) *Group {
 			alike++
 		}
 	}
+
 	// Named failures are exempt from this limit, because users need every name for their list of
 	// known failures.
 	if alike >= groupsMax && more.Name == "" {
@@ -179,17 +182,21 @@ func (g *Group) merge(more Group) {
 func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	p.Tally.Add(o)
 	p.Took += o.Took
-	says := Remark(o)
-	if says == "" {
+	remark := Remark(o)
+	if remark == "" {
 		return nil
 	}
+
 	f := decodeFinding(o)
 	after := cmp.Or(f.After, p.Took)
 	if len(f.Failures) > 0 {
 		return p.addFailures(f.Failures, after)
 	}
+
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
-	g := join(&p.Groups, Group{Kind: kindOf(o), Count: 1, First: seed, Says: clip(says, remarkMax)})
+	g := mergeIntoGroups(&p.Groups, Group{
+		Kind: classifyOutcome(o), Count: 1, First: seed, Says: truncateUTF8(remark, remarkMax),
+	})
 	if g.Count == 1 && p.Plan.Target != "" {
 		g.After = after
 	}
@@ -209,27 +216,30 @@ func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 		counted := slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Name == f.Name })
 		return f.Name != "" && p.Plan.Known[f.Name] == "" && !counted
 	})
+
 	for _, f := range failures {
-		f.Count, f.After, f.Says = 1, after, clip(f.Says, remarkMax)
-		g := join(&p.Groups, f)
+		f.Count, f.After, f.Says = 1, after, truncateUTF8(f.Says, remarkMax)
+		g := mergeIntoGroups(&p.Groups, f)
 		before, _ := p.Plan.SeenBefore(*g)
 		wanted := p.Plan.Known[g.Name] == "" || before.Shrinks > 0 && !unseen
 		if !sampled && g.Name != "" && g.Count <= p.Plan.Shrink && wanted {
 			g.Samples, sampled = append(g.Samples, Sample{Example: f.First}), true
 		}
 	}
+
 	first := func(g Group) bool { return g.Name == failures[0].Name }
 	return &p.Groups[slices.IndexFunc(p.Groups, first)]
 }
 
-// rename gives the groups the names that shrinking has found.
-func (p *Part) rename() {
+// renameShrunkGroups gives the groups the names that shrinking has found.
+func (p *Part) renameShrunkGroups() {
 	names := map[string]string{}
 	for _, g := range p.Groups {
 		for _, s := range g.Samples {
 			names[g.Name] = cmp.Or(names[g.Name], s.Rename)
 		}
 	}
+
 	p.Tally.Grid.rename(names)
 	groups := p.Groups
 	p.Groups = nil
@@ -240,6 +250,6 @@ func (p *Part) rename() {
 				"which had other faults."
 		}
 		g.Beside = cmp.Or(names[g.Beside], g.Beside)
-		join(&p.Groups, g)
+		mergeIntoGroups(&p.Groups, g)
 	}
 }

@@ -58,24 +58,25 @@ type Log[E AnyEntry] struct {
 	file  *os.File
 }
 
-// logOf returns the name of the log that belongs to the file of a part.
-func logOf(partFile string) string { return strings.TrimSuffix(partFile, ".json") + ".log" }
+// logPathFor returns the name of the log that belongs to the file of a part.
+func logPathFor(partFile string) string { return strings.TrimSuffix(partFile, ".json") + ".log" }
 
 // OpenLog opens the log of a part for appending. start.Start must be the part that [Claim.Resume]
 // returned. If there is no log, or that part cannot be derived from the log, OpenLog begins a new
 // log whose first entry is start.
 func OpenLog[E AnyEntry](c *Claim, start E) (l *Log[E], err error) {
 	l = &Log[E]{claim: c}
-	name, saved := logOf(c.checkpoint.File), *start.entry().Start
+	name, saved := logPathFor(c.checkpoint.File), *start.entry().Start
 	entries, size, err := readLog[E](name)
 	if err != nil {
 		return nil, err
 	}
-	if p, ok := derive(entries, saved); ok && p.Took == saved.Took {
+	if p, ok := replayLog(entries, saved); ok && p.Took == saved.Took {
 		l.Entries, l.Part = entries, p
 	} else {
 		size = 0
 	}
+
 	if l.file, err = os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644); err != nil {
 		return nil, err
 	}
@@ -110,11 +111,12 @@ func readLog[E AnyEntry](name string) (entries []E, size int64, err error) {
 func (l *Log[E]) Append(e E) error {
 	l.Entries = append(l.Entries, e)
 	if added := e.entry(); added.Start != nil || len(added.Replaces) > 0 || added.Excuses > 0 {
-		// derive cannot fail here, because a log always belongs to the part in its first entry.
-		l.Part, _ = derive(l.Entries, *l.Entries[0].entry().Start)
+		// replayLog cannot fail here, because a log always belongs to the part in its first entry.
+		l.Part, _ = replayLog(l.Entries, *l.Entries[0].entry().Start)
 	} else {
-		l.Part.apply(added)
+		l.Part.applyEntry(added)
 	}
+
 	line, err := campaign.Encode(e)
 	if err == nil {
 		_, err = l.file.Write(line)

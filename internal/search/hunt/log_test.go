@@ -19,6 +19,7 @@ func writeLog(t *testing.T, dir string, names ...string) {
 			t.Error(err)
 		}
 	}()
+
 	saved, _ := c.Resume(Part{Plan: Plan{Seeds: 9, Parts: 1}})
 	l, err := OpenLog(c, Entry{Start: &saved})
 	if err != nil {
@@ -29,6 +30,7 @@ func writeLog(t *testing.T, dir string, names ...string) {
 			t.Error(err)
 		}
 	}()
+
 	for _, name := range names {
 		f := &Finding{Failures: []Group{{Kind: Kind{Name: name}}}}
 		if err := l.Append(Entry{After: l.Part.Took + 1, Seed: l.Part.nextSeed(), Finding: f}); err != nil {
@@ -37,16 +39,16 @@ func writeLog(t *testing.T, dir string, names ...string) {
 	}
 }
 
-func TestAPartHasEveryEntryThatItsLogOrItsFileHas(t *testing.T) {
+func TestPartHasEveryEntryThatItsLogOrItsFileHas(t *testing.T) {
 	dir := t.TempDir()
-	file := fileOf(dir, 0)
+	file := partFilePath(dir, 0)
 	writeLog(t, dir, "a")
 	behind, _ := os.ReadFile(file)
 	writeLog(t, dir, "b")
 	part, _ := os.ReadFile(file)
-	log, _ := os.ReadFile(logOf(file))
+	log, _ := os.ReadFile(logPathFor(file))
 	check := func(part, log []byte, want string) {
-		if err := errors.Join(os.WriteFile(file, part, 0o644), os.WriteFile(logOf(file), log, 0o644)); err != nil {
+		if err := errors.Join(os.WriteFile(file, part, 0o644), os.WriteFile(logPathFor(file), log, 0o644)); err != nil {
 			t.Fatal(err)
 		}
 		writeLog(t, dir, "c")
@@ -59,6 +61,7 @@ func TestAPartHasEveryEntryThatItsLogOrItsFileHas(t *testing.T) {
 			t.Errorf("with %d bytes of the log: got %q, want %q: %v", len(log), got, want, err)
 		}
 	}
+
 	check(behind, log, "abc")
 	for size := len(log) - 1; size >= 0; size -= 97 {
 		check(behind, log[:size], "ac")

@@ -8,10 +8,10 @@ import (
 	"cartwheel/harness"
 )
 
-// addLogged adds up the counts in two lists of events, and returns a new list that is sorted by
-// name. The result omits the log file and line of each event, because a hunt does not keep the logs
-// of all runs.
-func addLogged(a, b []harness.LoggedEvent) []harness.LoggedEvent {
+// mergeLoggedEvents adds up the counts in two lists of events, and returns a new list that is
+// sorted by name. The result omits the log file and line of each event, because a hunt does not
+// keep the logs of all runs.
+func mergeLoggedEvents(a, b []harness.LoggedEvent) []harness.LoggedEvent {
 	sum := map[string]harness.LoggedEvent{}
 	for _, more := range slices.Concat(a, b) {
 		e := sum[more.Name]

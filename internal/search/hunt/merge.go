@@ -40,45 +40,49 @@ type Result struct {
 // [Rules].
 func Merge(dir string, unknownOK bool) (Result, error) {
 	var r Result
-	files, hunt, err := r.survey(dir)
+	files, hunt, err := r.listParts(dir)
 	if err != nil {
 		return r, err
 	}
+
 	r.Plan, r.Build = hunt.Plan, hunt.Build
 	counted := map[int]string{}
 	var unfinished, missing []int
 	for _, f := range files {
-		p, err := load(filepath.Join(dir, f.name))
+		p, err := loadPart(filepath.Join(dir, f.name))
 		if err == nil {
-			err = p.fits(hunt)
+			err = p.checkSameHunt(hunt)
 		}
 		if other := counted[p.Number]; err == nil && other != "" {
 			err = fmt.Errorf("part %d is a duplicate of %s", p.Number, other)
 		}
 		if err != nil {
-			r.problem("%s is left out: %v", f.name, err)
+			r.addProblem("%s is left out: %v", f.name, err)
 			continue
 		}
 		counted[p.Number] = f.name
-		p.relocate(path.Dir(f.name))
-		r.add(p)
+		p.prefixRunPaths(path.Dir(f.name))
+		r.addPart(p)
 		if !p.Done() {
 			unfinished = append(unfinished, p.Number)
 		}
 	}
+
 	for n := range r.Plan.Parts {
 		if counted[n] == "" {
 			missing = append(missing, n)
 		}
 	}
+
 	if len(missing) > 0 {
-		r.problem("missing part numbers: %s", Ranges(missing))
+		r.addProblem("missing part numbers: %s", Ranges(missing))
 	}
 	if len(unfinished) > 0 {
-		r.problem("unfinished part numbers: %s", Ranges(unfinished))
+		r.addProblem("unfinished part numbers: %s", Ranges(unfinished))
 	}
+
 	r.Done = len(counted) - len(unfinished)
-	r.judge(Rules{unknownOK, r.Plan.Least})
+	r.setVerdict(Rules{unknownOK, r.Plan.Least})
 	return r, nil
 }
 
@@ -87,9 +91,9 @@ type partFile struct {
 	number, left, unshrunk int
 }
 
-// survey lists the readable parts by number. Among duplicates, the one with the most progress
+// listParts lists the readable parts by number. Among duplicates, the one with the most progress
 // comes first. It also returns one part of the hunt that has the most parts.
-func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
+func (r *Result) listParts(dir string) (files []partFile, hunt Part, err error) {
 	votes, most := map[string]int{}, 0
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil {
@@ -101,11 +105,13 @@ func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
 		if ok, _ := filepath.Match(filePattern, d.Name()); !ok || d.IsDir() {
 			return nil
 		}
-		p, err := load(filepath.Join(dir, name))
+
+		p, err := loadPart(filepath.Join(dir, name))
 		if err != nil {
-			r.problem("%s is left out: %v", name, err)
+			r.addProblem("%s is left out: %v", name, err)
 			return nil
 		}
+
 		files = append(files, partFile{name, p.Number, p.Left(), len(p.Unshrunk())})
 		id := p.Plan.Name(p.Build)
 		if votes[id]++; votes[id] > most {
@@ -120,38 +126,41 @@ func (r *Result) survey(dir string) (files []partFile, hunt Part, err error) {
 		where := strings.Join(append([]string{dir}, r.Problems...), "\n  ")
 		return nil, hunt, fmt.Errorf("%w in %s", ErrNoParts, where)
 	}
+
 	slices.SortStableFunc(files, func(a, b partFile) int {
 		return cmp.Or(a.number-b.number, a.left-b.left, a.unshrunk-b.unshrunk)
 	})
 	return files, hunt, nil
 }
 
-func (r *Result) add(p Part) {
+func (r *Result) addPart(p Part) {
 	r.Tally.merge(p.Tally)
 	r.Took += p.Took
 	r.BaselineMissed = append(r.BaselineMissed, p.BaselineMissed...)
 	for _, g := range p.Groups {
-		join(&r.Groups, g)
+		mergeIntoGroups(&r.Groups, g)
 	}
 	if p.Problem != "" {
-		r.problem("%s", p.Problem)
+		r.addProblem("%s", p.Problem)
 	}
 }
 
-func (r *Result) judge(rules Rules) {
+func (r *Result) setVerdict(rules Rules) {
 	if never := r.Tally.Never(rules); len(never) > 0 {
-		r.problem("required events that happened in no seed: %s", strings.Join(never, "; "))
+		r.addProblem("required events that happened in no seed: %s", strings.Join(never, "; "))
 	}
+
 	t := r.Tally
 	if r.Plan.Baseline.Name != "" {
-		t = r.againstBaseline()
+		t = r.tallyAgainstBaseline()
 	}
-	if why := r.untested(t); why != "" {
-		r.problem("the store was not tested: %s", why)
+	if why := r.whyUntested(t); why != "" {
+		r.addProblem("the store was not tested: %s", why)
 	}
 	if r.Tally.Diverged > 0 {
-		r.problem("seeds that ran twice with different results: %d", r.Tally.Diverged)
+		r.addProblem("seeds that ran twice with different results: %d", r.Tally.Diverged)
 	}
+
 	r.Verdict = t.Verdict(rules, len(r.Problems) == 0)
 	rank := map[string]int{"found": 1, "unknown": 2}
 	slices.SortStableFunc(r.Groups, func(a, b Group) int {
@@ -162,10 +171,10 @@ func (r *Result) judge(rules Rules) {
 // NoFaultVerified ends the problem of a hunt whose faults had no effect.
 const NoFaultVerified = "no fault was verified"
 
-// untested returns why a hunt has not tested the store, or "". It applies only if all conclusive
+// whyUntested returns why a hunt has not tested the store, or "". It applies only if all conclusive
 // runs had known failures. Without this check, a store that no longer works at all could pass, as
 // long as its failures are known.
-func (r *Result) untested(t Tally) string {
+func (r *Result) whyUntested(t Tally) string {
 	isFault := func(row string) bool { return strings.HasPrefix(row, FaultRow("")) }
 	switch {
 	case t.Known == 0 || t.Valid+t.Found > 0:
@@ -177,6 +186,6 @@ func (r *Result) untested(t Tally) string {
 	return ""
 }
 
-func (r *Result) problem(format string, args ...any) {
+func (r *Result) addProblem(format string, args ...any) {
 	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 }

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-func write(t *testing.T, file string, data []byte) {
+func writeFile(t *testing.T, file string, data []byte) {
 	t.Helper()
 	err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, data, 0o644))
 	if err != nil {
@@ -21,10 +21,10 @@ func write(t *testing.T, file string, data []byte) {
 	}
 }
 
-func folderOf(t *testing.T, plan Plan, do func(uint64) seeds.Outcome) string {
+func folderWithParts(t *testing.T, plan Plan, do func(uint64) seeds.Outcome) string {
 	dir := t.TempDir()
 	for n := range plan.Parts {
-		write(t, fileOf(dir, n), runPart(t, Part{Plan: plan, Number: n}, testOptions(0, do)).Encode())
+		writeFile(t, partFilePath(dir, n), runPart(t, Part{Plan: plan, Number: n}, testOptions(0, do)).Encode())
 	}
 	return dir
 }
@@ -37,14 +37,12 @@ func TestAnySplitGivesTheSameGroups(t *testing.T) {
 		"crashed: panic: index # ? in store/ring.(*Ring).Owner, 10 from 7",
 	}
 	for _, parts := range []int{1, 2, 7, 30, 97} {
-		r, err := Merge(folderOf(t, Plan{First: 5, Seeds: 97, Parts: parts, Shrink: 99}, buggy),
-			false)
+		r, err := Merge(folderWithParts(t, Plan{First: 5, Seeds: 97, Parts: parts, Shrink: 99}, buggyOutcome), false)
 		var got []string
 		for _, g := range r.Groups {
 			got = append(got, fmt.Sprintf("%s, %d from %d", g.Kind, g.Count, g.First.Seed))
 			for _, s := range g.Shapes() {
-				got = append(got, fmt.Sprintf("%s, %d of %d from %d", s.Shape, s.Count, s.Of,
-					s.Seed))
+				got = append(got, fmt.Sprintf("%s, %d of %d from %d", s.Shape, s.Count, s.Of, s.Seed))
 			}
 		}
 		if err != nil || !slices.Equal(got, want) || r.Verdict != harness.Invalid ||
@@ -58,7 +56,7 @@ func TestMergeReportsMismatchedParts(t *testing.T) {
 	plan := Plan{Seeds: 30, Parts: 3, Flags: []string{"--time=3s"}}
 	other := plan
 	other.Flags = []string{"--time=4s"}
-	done := func(p Part) []byte { return runPart(t, p, testOptions(0, passing)).Encode() }
+	done := func(p Part) []byte { return runPart(t, p, testOptions(0, passingOutcome)).Encode() }
 	for _, c := range []struct {
 		file  string
 		data  []byte
@@ -74,11 +72,11 @@ func TestMergeReportsMismatchedParts(t *testing.T) {
 		{"part-1.json", done(Part{Plan: plan}), 20, "part 0 is a duplicate"},
 		{"a/part-0.json", Part{Plan: plan}.Encode(), 30, "a/part-0.json is left out: part 0 is"},
 	} {
-		dir, want := folderOf(t, plan, passing), harness.Unknown
+		dir, want := folderWithParts(t, plan, passingOutcome), harness.Unknown
 		if c.says == "" {
 			want = harness.Valid
 		}
-		write(t, filepath.Join(dir, c.file), c.data)
+		writeFile(t, filepath.Join(dir, c.file), c.data)
 		r, err := Merge(dir, true)
 		if err != nil || r.Verdict != want || r.Tally.Seeds != c.seeds ||
 			!strings.Contains(strings.Join(r.Problems, "\n"), c.says) {
@@ -87,11 +85,11 @@ func TestMergeReportsMismatchedParts(t *testing.T) {
 	}
 }
 
-func TestAMergedLeadLinksIntoTheFolderOfItsPart(t *testing.T) {
+func TestMergedLeadLinksIntoTheFolderOfItsPart(t *testing.T) {
 	dir := t.TempDir()
-	p := runPart(t, Part{Plan: Plan{Seeds: 3, Parts: 1}}, testOptions(0, passing))
+	p := runPart(t, Part{Plan: Plan{Seeds: 3, Parts: 1}}, testOptions(0, passingOutcome))
 	p.Tally.Leads = []Lead{{Name: "stale copy", Run: "runs/1"}}
-	write(t, filepath.Join(dir, "job-a", "part-0.json"), p.Encode())
+	writeFile(t, filepath.Join(dir, "job-a", "part-0.json"), p.Encode())
 	r, err := Merge(dir, false)
 	want := []Lead{{Name: "stale copy", Run: "job-a/runs/1"}}
 	if err != nil || !slices.Equal(r.Tally.Leads, want) {
@@ -99,7 +97,7 @@ func TestAMergedLeadLinksIntoTheFolderOfItsPart(t *testing.T) {
 	}
 }
 
-func TestAPartIsClaimedOnce(t *testing.T) {
+func TestPartIsClaimedOnce(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 {
 		c, err := NewClaim(dir, 0)
@@ -127,8 +125,8 @@ func TestKnownFailuresThatLeaveNothingTestedAreUnknown(t *testing.T) {
 		{Tally{Known: 2}, "workload set", harness.Unknown},
 	} {
 		r := Result{Plan: Plan{Offered: []string{c.offered}}, Tally: c.tally}
-		if r.judge(Rules{}); r.Verdict != c.want {
-			t.Errorf("%+v: %s, %q", c, r.Verdict, r.Problems)
+		if r.setVerdict(Rules{}); r.Verdict != c.want {
+			t.Errorf("%+v: %s, %q; want %s", c, r.Verdict, r.Problems, c.want)
 		}
 	}
 }

@@ -42,9 +42,9 @@ func (p Part) nextSeed() uint64 {
 	return first + uint64(p.Tally.Seeds-len(p.Ahead))
 }
 
-// noteCounted updates Ahead after a seed was counted. next is the result of nextSeed from before
+// markCounted updates Ahead after a seed was counted. next is the result of nextSeed from before
 // the seed was counted.
-func (p *Part) noteCounted(seed, next uint64) {
+func (p *Part) markCounted(seed, next uint64) {
 	p.Ahead = append(p.Ahead, seed)
 	for ; slices.Contains(p.Ahead, next); next++ {
 		p.Ahead = slices.DeleteFunc(p.Ahead, func(seed uint64) bool { return seed == next })
@@ -70,7 +70,7 @@ func Uncounted(p Part) iter.Seq[uint64] {
 // Left returns how many seeds are still to be run.
 func (p Part) Left() int {
 	_, count := p.Plan.Share(p.Number)
-	if p.spent() {
+	if p.isBudgetSpent() {
 		return min(0, count-p.Tally.Seeds)
 	}
 	return count - p.Tally.Seeds
@@ -106,9 +106,9 @@ func (p Part) Validate() error {
 	return nil
 }
 
-// fits returns an error unless the part belongs to the same hunt as want.
-func (p Part) fits(want Part) error {
-	if err := p.Plan.fits(want.Plan); err != nil {
+// checkSameHunt returns an error unless the part belongs to the same hunt as want.
+func (p Part) checkSameHunt(want Part) error {
+	if err := p.Plan.checkMatches(want.Plan); err != nil {
 		return err
 	}
 	if p.Build != want.Build {

@@ -13,7 +13,7 @@ func TestPartRoundTripsAndDetectsDamage(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		plan := Plan{First: r.Uint64() / 2, Seeds: 9 + r.IntN(50), Parts: 1 + r.IntN(9), Shrink: 2}
 		want := runPart(t, Part{Plan: plan, Build: "<\n\u2028>", Number: r.IntN(plan.Parts)},
-			testOptions(seed, buggy))
+			testOptions(seed, buggyOutcome))
 		data := want.Encode()
 		if got, err := Decode(data); err != nil || !reflect.DeepEqual(got, want) {
 			t.Fatalf("seed %d: got %v and %+v, want %+v", seed, err, got, want)
@@ -29,7 +29,7 @@ func TestPartRoundTripsAndDetectsDamage(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(runPart(f, Part{Plan: Plan{Seeds: 9, Parts: 1, Shrink: 1}}, testOptions(0, buggy)).Encode())
+	f.Add(runPart(f, Part{Plan: Plan{Seeds: 9, Parts: 1, Shrink: 1}}, testOptions(0, buggyOutcome)).Encode())
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := Decode(data)
 		if err != nil {
@@ -44,13 +44,15 @@ func FuzzDecode(f *testing.F) {
 
 func TestRangesRoundTrip(t *testing.T) {
 	if got := Ranges([]int{0, 4, 5, 6, 9}); got != "0,4-6,9" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want \"0,4-6,9\"", got)
 	}
+
 	for _, bad := range []string{"", "-1", "1,", "2-1", "1,1", "1-2-3", "0-999999999999", "x"} {
 		if _, err := ParseRanges(bad); err == nil {
 			t.Errorf("%q was read", bad)
 		}
 	}
+
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		want := slices.Sorted(slices.Values(r.Perm(30)[:1+r.IntN(30)]))

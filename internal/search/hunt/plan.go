@@ -70,6 +70,7 @@ func (p Plan) Validate() error {
 	if p.Seeds < 1 || uint64(p.Seeds-1) > math.MaxUint64-p.First {
 		errs = append(errs, fmt.Errorf("invalid seed range: %d seeds starting at %d", p.Seeds, p.First))
 	}
+
 	if most := min(p.Seeds, PartsMax); p.Parts < 1 || p.Parts > most {
 		errs = append(errs, fmt.Errorf("--parts %d: want 1 to %d", p.Parts, most))
 	}
@@ -130,8 +131,8 @@ func (p Plan) Name(with string) string {
 	return fmt.Sprintf("hunt-%x", sum[:6])
 }
 
-// fits returns an error that describes how the plan differs from want, or nil.
-func (p Plan) fits(want Plan) error {
+// checkMatches returns an error that describes how the plan differs from want, or nil.
+func (p Plan) checkMatches(want Plan) error {
 	if slices.Equal(p.identity(), want.identity()) {
 		return nil
 	}
@@ -139,6 +140,6 @@ func (p Plan) fits(want Plan) error {
 		a = slices.DeleteFunc(a, func(arg string) bool { return slices.Contains(b, arg) })
 		return strings.Join(a, " ")
 	}
-	return fmt.Errorf("%w: it has %q, not %q", ErrOther,
-		only(p.identity(), want.identity()), only(want.identity(), p.identity()))
+	return fmt.Errorf("%w: it has %q, not %q",
+		ErrOther, only(p.identity(), want.identity()), only(want.identity(), p.identity()))
 }

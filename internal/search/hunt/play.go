@@ -14,7 +14,7 @@ import (
 
 // Workers run seeds as [seeds.Run] does: they pass one outcome at a time to done, in any order, and
 // start no more seeds once it has returned false.
-type Workers func(ctx context.Context, of iter.Seq[uint64], done func(seeds.Outcome) bool) error
+type Workers func(ctx context.Context, order iter.Seq[uint64], done func(seeds.Outcome) bool) error
 
 // Options say how a part is run. All are required.
 type Options struct {
@@ -28,19 +28,21 @@ type Options struct {
 // Play runs or resumes a part until it is done or ctx ends. It first runs the seeds, then shrinks
 // the sampled failures. It saves the part periodically and at the end.
 func Play(ctx context.Context, p *Part, o Options) error {
-	if err := p.search(o).Run(ctx); err != nil {
+	if err := p.searchCampaign(o).Run(ctx); err != nil {
 		return err
 	}
+
 	open := p.Unshrunk()
 	if len(open) == 0 {
 		return nil
 	}
+
 	o.Say("  shrinking %d of the failures", len(open))
 	err := campaign.Campaign[uint64, seeds.Outcome]{
 		Tests: slices.Values(slices.Sorted(maps.Keys(open))),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Shrink),
 		Tally: func(out seeds.Outcome) bool {
-			open[out.Seed].Smallest = smallestIn(out)
+			open[out.Seed].Smallest = decodeSmallest(out)
 			p.Took += out.Took
 			o.Say("  seed %d: %s", out.Seed, open[out.Seed].Shape)
 			return true
@@ -50,14 +52,16 @@ func Play(ctx context.Context, p *Part, o Options) error {
 	if p.Plan.Target == "" {
 		return err
 	}
-	p.rename()
+
+	p.renameShrunkGroups()
 	return errors.Join(err, o.Save(*p))
 }
 
-// search returns the campaign over the seeds that are left.
-func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
+// searchCampaign returns the campaign over the seeds that are left.
+func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 	_, count := p.Plan.Share(p.Number)
 	next := p.nextSeed()
+
 	// Simulated seeds are counted in order, so that the result does not depend on the workers.
 	// Outcomes that arrive early are buffered; the time limit per seed bounds the buffer. A run on
 	// real nodes is counted at once, because its failure may not recur if an interruption loses the
@@ -67,9 +71,10 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 		if g := p.Add(out, o.Repeat); g != nil && g.Count == 1 && g.Name == "" {
 			o.Say("  seed %d is the first of its kind: %s\n    %s", out.Seed, g.Kind, g.First.Repeat)
 		}
-		p.noteCounted(out.Seed, next)
+		p.markCounted(out.Seed, next)
 		next = p.nextSeed()
 	}
+
 	c := campaign.Campaign[uint64, seeds.Outcome]{
 		Tests: Uncounted(*p),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Play),
@@ -83,12 +88,11 @@ func (p *Part) search(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 				delete(early, next)
 				add(out)
 			}
-			return !p.spent()
+			return !p.isBudgetSpent()
 		},
 		Save: func() error { return o.Save(*p) },
 		Progress: func() {
-			o.Say("  %d of %s, %d failed", p.Tally.Seeds, story.Count(count, "seed", "seeds"),
-				p.Tally.Failures)
+			o.Say("  %d of %s, %d failed", p.Tally.Seeds, story.Count(count, "seed", "seeds"), p.Tally.Failures)
 		},
 	}
 	if p.Left() == 0 {

@@ -17,30 +17,31 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-func reporting(seed uint64, end seeds.End, v any) seeds.Outcome {
+func outcomeWithReport(seed uint64, end seeds.End, v any) seeds.Outcome {
 	data, _ := json.Marshal(v)
 	return seeds.Outcome{Seed: seed, End: end, Report: seeds.Report{Data: data}}
 }
 
-func passing(seed uint64) seeds.Outcome {
-	return reporting(seed, seeds.Passed, Finding{Verdict: harness.Valid, Seen: []string{"hinted"}})
+func passingOutcome(seed uint64) seeds.Outcome {
+	return outcomeWithReport(seed, seeds.Passed, Finding{Verdict: harness.Valid, Seen: []string{"hinted"}})
 }
 
-// buggy is a store with two bugs, of which one is a panic.
-func buggy(seed uint64) seeds.Outcome {
+// buggyOutcome is a store with two bugs, of which one is a panic.
+func buggyOutcome(seed uint64) seeds.Outcome {
 	switch {
 	case seed%5 == 3:
-		return reporting(seed, seeds.Failed,
+		return outcomeWithReport(seed, seeds.Failed,
 			Finding{Verdict: harness.Invalid, Checker: "lost-writes", Anomaly: "lost-write"})
 	case seed%10 == 7:
 		return seeds.Outcome{Seed: seed, End: seeds.Crashed, Stderr: fmt.Sprintf(
 			"panic: index %d \xff\n\ngoroutine 1:\ncartwheel/store/ring.(*Ring).Owner(0x1)", seed)}
 	}
-	return passing(seed)
+	return passingOutcome(seed)
 }
 
-// outOfOrder returns workers that run up to four seeds at once and finish them in random order.
-func outOfOrder(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
+// outOfOrderWorkers returns workers that run up to four seeds at once and finish them in random
+// order.
+func outOfOrderWorkers(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
 	return func(_ context.Context, of iter.Seq[uint64], done func(seeds.Outcome) bool) error {
 		for some := range slices.Chunk(slices.Collect(of), 4) {
 			for _, i := range r.Perm(len(some)) {
@@ -56,9 +57,9 @@ func outOfOrder(r *rand.Rand, do func(uint64) seeds.Outcome) Workers {
 func testOptions(seed uint64, do func(uint64) seeds.Outcome) Options {
 	r := rand.New(rand.NewPCG(seed, 0))
 	return Options{
-		Play: outOfOrder(r, do),
-		Shrink: outOfOrder(r, func(seed uint64) seeds.Outcome {
-			return reporting(seed, seeds.Passed, Smallest{Shape: fmt.Sprint("shape ", seed%2)})
+		Play: outOfOrderWorkers(r, do),
+		Shrink: outOfOrderWorkers(r, func(seed uint64) seeds.Outcome {
+			return outcomeWithReport(seed, seeds.Passed, Smallest{Shape: fmt.Sprint("shape ", seed%2)})
 		}),
 		Repeat: func(seed uint64) string { return fmt.Sprint("test --seed ", seed) },
 		Save:   func(Part) error { return nil },
@@ -74,28 +75,29 @@ func runPart(t testing.TB, p Part, o Options) Part {
 	return p
 }
 
-// slowly is buggy with a delay of one second. Call it inside a synctest bubble.
-func slowly(seed uint64) seeds.Outcome {
+// slowBuggyOutcome is buggy with a delay of one second. Call it inside a synctest bubble.
+func slowBuggyOutcome(seed uint64) seeds.Outcome {
 	time.Sleep(time.Second)
-	return buggy(seed)
+	return buggyOutcome(seed)
 }
 
 func TestPartResumesFromEveryCheckpoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var saved [][]byte
-		o := testOptions(0, slowly)
+		o := testOptions(0, slowBuggyOutcome)
 		o.Save = func(p Part) error { saved = append(saved, p.Encode()); return nil }
 		want := runPart(t, Part{Plan: Plan{First: 9, Seeds: 80, Parts: 2, Shrink: 3}, Number: 1}, o)
 		if len(saved) < 20 {
 			t.Errorf("saved %d times in 40 seconds", len(saved))
 		}
+
 		for i, data := range saved {
 			p, err := Decode(data)
 			if err != nil {
 				t.Fatal(err)
 			}
 			begin := time.Now()
-			got := runPart(t, p, testOptions(uint64(i), slowly))
+			got := runPart(t, p, testOptions(uint64(i), slowBuggyOutcome))
 			if n := int(time.Since(begin).Seconds()); n != p.Left() {
 				t.Errorf("played %d seeds, but %d were left", n, p.Left())
 			}
@@ -108,7 +110,7 @@ func TestPartResumesFromEveryCheckpoint(t *testing.T) {
 
 func TestPartStopsWhenSavingFails(t *testing.T) {
 	full := errors.New("the disk is full")
-	p, o, saves := Part{Plan: Plan{Seeds: 99, Parts: 1}}, testOptions(0, passing), 0
+	p, o, saves := Part{Plan: Plan{Seeds: 99, Parts: 1}}, testOptions(0, passingOutcome), 0
 	o.Save = func(Part) error {
 		if saves++; saves == 2 {
 			return full
@@ -122,7 +124,7 @@ func TestPartStopsWhenSavingFails(t *testing.T) {
 
 func TestManySeedsLeaveASmallFileAndAShortLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o, lines := testOptions(0, slowly), 0
+		o, lines := testOptions(0, slowBuggyOutcome), 0
 		o.Say = func(string, ...any) { lines++ }
 		p := runPart(t, Part{Plan: Plan{Seeds: 20_000, Parts: 1, Shrink: 3}}, o)
 		if size := len(p.Encode()); size > 1500 || lines > 70 {
@@ -134,52 +136,54 @@ func TestManySeedsLeaveASmallFileAndAShortLog(t *testing.T) {
 func TestNumberOfGroupsIsLimited(t *testing.T) {
 	p := runPart(t, Part{Plan: Plan{Seeds: 204, Parts: 1}}, testOptions(0, func(n uint64) seeds.Outcome {
 		if n >= 200 {
-			return buggy(n)
+			return buggyOutcome(n)
 		}
 		return seeds.Outcome{Seed: n, End: seeds.Crashed, Stderr: string('一' + rune(n))}
 	}))
 	if len(p.Groups) != groupsMax+2 || p.Groups[groupsMax].Count != 200-groupsMax ||
 		p.Groups[groupsMax+1].Checker != "lost-writes" {
-		t.Errorf("got %+v", p.Groups)
+		t.Errorf("got %+v, want %d groups, with lost-writes last", p.Groups, groupsMax+2)
 	}
 }
 
-func TestAFailureCountsThoughItCannotBeShrunk(t *testing.T) {
-	o := testOptions(0, buggy)
+func TestFailureCountsThoughItCannotBeShrunk(t *testing.T) {
+	o := testOptions(0, buggyOutcome)
 	o.Shrink = testOptions(0, func(seed uint64) seeds.Outcome {
 		return seeds.Outcome{Seed: seed, End: seeds.Hung}
 	}).Play
 	g := runPart(t, Part{Plan: Plan{Seeds: 5, Parts: 1, Shrink: 1}}, o).Groups[0]
 	if g.Count != 1 || g.Shapes()[0].Size != "the search hung" {
-		t.Errorf("got %+v", g)
+		t.Errorf("got %+v, want one run whose search hung", g)
 	}
 }
 
-func TestAFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
-	p, o := Part{Plan: Plan{Seeds: 6, Parts: 1, Target: "store"}}, testOptions(0, passing)
+func TestFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
+	p, o := Part{Plan: Plan{Seeds: 6, Parts: 1, Target: "store"}}, testOptions(0, passingOutcome)
 	var saved []byte
 	var ran []uint64
 	o.Save = func(p Part) error { saved = p.Encode(); return nil }
 	o.Play = func(_ context.Context, _ iter.Seq[uint64], done func(seeds.Outcome) bool) error {
-		done(passing(0))
-		done(buggy(3))
+		done(passingOutcome(0))
+		done(buggyOutcome(3))
 		return context.Canceled
 	}
+
 	err := Play(t.Context(), &p, o)
 	p, unread := Decode(saved)
 	if !errors.Is(err, context.Canceled) || unread != nil || p.Tally.Failures != 1 {
-		t.Fatalf("got %+v, %v, %v", p, err, unread)
+		t.Fatalf("got %+v, %v, %v; want a canceled part with one failure", p, err, unread)
 	}
+
 	o.Play = func(_ context.Context, all iter.Seq[uint64], done func(seeds.Outcome) bool) error {
 		for seed := range all {
 			ran = append(ran, seed)
-			done(passing(seed))
+			done(passingOutcome(seed))
 		}
 		return nil
 	}
+
 	err = Play(t.Context(), &p, o)
-	if err != nil || !slices.Equal(ran, []uint64{1, 2, 4, 5}) || !p.Done() || p.Ahead != nil ||
-		p.Tally.Failures != 1 {
+	if err != nil || !slices.Equal(ran, []uint64{1, 2, 4, 5}) || !p.Done() || p.Ahead != nil || p.Tally.Failures != 1 {
 		t.Errorf("resumed with the seeds %v: %+v, %v", ran, p, err)
 	}
 }
@@ -188,7 +192,7 @@ func TestShrinkingRenamesAFailure(t *testing.T) {
 	names := []string{"lost under pause", "lost under kill"}
 	o := testOptions(0, func(seed uint64) seeds.Outcome {
 		g := Group{Kind: Kind{Name: names[seed]}, First: Example{Seed: seed}}
-		return reporting(seed, seeds.Failed, Finding{Verdict: harness.Invalid, Failures: []Group{g}})
+		return outcomeWithReport(seed, seeds.Failed, Finding{Verdict: harness.Invalid, Failures: []Group{g}})
 	})
 	o.Shrink = testOptions(0, func(seed uint64) seeds.Outcome {
 		data, _ := json.Marshal(Smallest{Shape: "kill", Rename: []string{names[1], ""}[seed]})
@@ -196,7 +200,7 @@ func TestShrinkingRenamesAFailure(t *testing.T) {
 	}).Play
 	p := runPart(t, Part{Plan: Plan{Seeds: 2, Parts: 1, Shrink: 1, Target: "store"}}, o)
 	if len(p.Groups) != 1 || p.Groups[0].Name != names[1] || p.Groups[0].Count != 2 || !p.Done() {
-		t.Errorf("got %+v", p)
+		t.Errorf("got %+v, want a finished part with 2 runs of %q", p, names[1])
 	}
 }
 
@@ -207,6 +211,6 @@ func TestOfOneRunTheNewFailureIsShrunk(t *testing.T) {
 	}}
 	p.addFailures([]Group{{Kind: Kind{Name: "old"}}, {Kind: Kind{Name: "new"}}}, 0)
 	if len(p.Groups[0].Samples) != 0 || len(p.Groups[1].Samples) != 1 {
-		t.Errorf("got %+v", p.Groups)
+		t.Errorf("got %+v, want a sample only in the second group", p.Groups)
 	}
 }

@@ -18,7 +18,7 @@ type Points struct {
 	Functions map[string]int `json:"functions,omitempty"`
 }
 
-func (p *Points) note(e harness.Evidence) {
+func (p *Points) addEvidence(e harness.Evidence) {
 	for _, name := range e.Passed {
 		increment(&p.Calls, name, 0)
 	}

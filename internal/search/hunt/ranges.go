@@ -28,8 +28,8 @@ func ParseRanges(text string) ([]int, error) {
 	var numbers []int
 	least := 0
 	for r := range strings.SplitSeq(text, ",") {
-		a, b, both := strings.Cut(r, "-")
-		if !both {
+		a, b, isRange := strings.Cut(r, "-")
+		if !isRange {
 			b = a
 		}
 		from, errFrom := strconv.Atoi(a)

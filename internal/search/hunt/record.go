@@ -55,7 +55,7 @@ func (r *Record) Add(more Record) {
 	r.Followed = append(r.Followed, more.Followed...)
 
 	for _, warning := range more.Warnings {
-		isAlike := func(other string) bool { return gist(other) == gist(warning) }
+		isAlike := func(other string) bool { return normalizeMessage(other) == normalizeMessage(warning) }
 		if len(r.Warnings) < warningsMax && !slices.ContainsFunc(r.Warnings, isAlike) {
 			r.Warnings = append(r.Warnings, warning)
 		}

@@ -10,24 +10,24 @@ import (
 
 // Remark says what is wrong with a seed, or why it is unknown. It returns "" if the seed is valid.
 func Remark(o seeds.Outcome) string {
-	text := found(o)
+	text := describeFailure(o)
 	switch {
 	case !o.Differs:
 		return text
 	case o.Again == nil:
 		return text + "\n  DIVERGED: it ran twice, and one of the runs did not end"
 	case o.End == seeds.Diverged:
-		return diverged(o)
+		return describeDivergence(o)
 	}
-	return text + "\n  " + diverged(o)
+	return text + "\n  " + describeDivergence(o)
 }
 
-func diverged(o seeds.Outcome) string {
+func describeDivergence(o seeds.Outcome) string {
 	return fmt.Sprintf("DIVERGED: it ran twice and gave %x, then %x", o.Report.Sum, o.Again.Sum)
 }
 
-// found describes a seed's failure, ignoring any divergence between its two runs.
-func found(o seeds.Outcome) string {
+// describeFailure describes a seed's failure, ignoring any divergence between its two runs.
+func describeFailure(o seeds.Outcome) string {
 	switch o.End {
 	case seeds.Passed:
 		if f := decodeFinding(o); f.Verdict != harness.Valid && !f.Thin && !f.Cut {
@@ -44,8 +44,7 @@ func found(o seeds.Outcome) string {
 	case seeds.Diverged:
 		return ""
 	}
-	return fmt.Sprintf("%s:\n%s", strings.ToUpper(o.End.String()), firstLines(blockingGoroutines(o.Stderr),
-		60))
+	return fmt.Sprintf("%s:\n%s", strings.ToUpper(o.End.String()), firstLines(blockingGoroutines(o.Stderr), 60))
 }
 
 // blockingGoroutines extracts from a goroutine dump the goroutines that keep virtual time from
@@ -55,6 +54,7 @@ func blockingGoroutines(stacks string) string {
 	if strings.HasPrefix(stacks, "panic:") { // keep the panic message in the first line
 		return stacks
 	}
+
 	var found []string
 	for block := range strings.SplitSeq(stacks, "\n\n") {
 		if head, _, _ := strings.Cut(block, "\n"); strings.HasPrefix(head, "goroutine ") &&
@@ -62,6 +62,7 @@ func blockingGoroutines(stacks string) string {
 			found = append(found, block)
 		}
 	}
+
 	if len(found) == 0 {
 		return stacks
 	}

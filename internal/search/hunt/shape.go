@@ -40,13 +40,16 @@ func SmallestOf(o shrink.Outcome) Smallest {
 	for _, s := range o.Case.Steps {
 		ops = append(ops, s.F)
 	}
+
 	for _, f := range o.Case.Schedule {
 		faults = append(faults, f.Kind)
 	}
+
 	list := func(kinds []string, none string) string {
 		slices.Sort(kinds)
 		return cmp.Or(strings.Join(slices.Compact(kinds), ", "), none)
 	}
+
 	s := Smallest{
 		Shape: list(ops, "no operation") + " under " + list(faults, "no fault"),
 		Size:  o.Case.Size().String(),
@@ -57,12 +60,12 @@ func SmallestOf(o shrink.Outcome) Smallest {
 	return s
 }
 
-// smallestIn decodes the report of a shrinking worker.
-func smallestIn(o seeds.Outcome) Smallest {
+// decodeSmallest decodes the report of a shrinking worker.
+func decodeSmallest(o seeds.Outcome) Smallest {
 	var s Smallest
 	if json.Unmarshal(o.Report.Data, &s) != nil || s.Shape == "" {
 		why := cmp.Or(o.Report.Error, "the search "+o.End.String())
-		return Smallest{Shape: "could not be shrunk", Size: clip(why, gistMax)}
+		return Smallest{Shape: "could not be shrunk", Size: truncateUTF8(why, gistMax)}
 	}
 	return s
 }
@@ -78,9 +81,7 @@ type Shape struct {
 // Shapes groups the samples that were shrunk, the most frequent shape first.
 func (g Group) Shapes() []Shape {
 	var shapes []Shape
-	shrunk := slices.DeleteFunc(slices.Clone(g.Samples), func(s Sample) bool {
-		return s.Shape == ""
-	})
+	shrunk := slices.DeleteFunc(slices.Clone(g.Samples), func(s Sample) bool { return s.Shape == "" })
 	for _, s := range shrunk {
 		i := slices.IndexFunc(shapes, func(known Shape) bool { return known.Shape == s.Shape })
 		if i < 0 {

@@ -69,6 +69,7 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 	if o.Differs {
 		t.Diverged++
 	}
+
 	switch {
 	case f.Cut:
 		t.Cut++
@@ -78,7 +79,7 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 		t.Known++
 		t.addEvents(f.Seen, f.Missing)
 	case o.End == seeds.Passed:
-		t.passed(f)
+		t.addPassed(f)
 	case o.End == seeds.Diverged:
 		t.Failures++
 	default:
@@ -95,7 +96,7 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 	}
 }
 
-func (t *Tally) addExtra(f Finding) {
+func (t *Tally) addExtraRun(f Finding) {
 	t.Extra++
 	t.addTried(f)
 	if len(f.Failures) > 0 && !f.Known {
@@ -113,9 +114,9 @@ func (t *Tally) addEvents(seen, missing []string) {
 	}
 }
 
-// passed counts a seed that did not fail. A short run may lack some required events; each of them
-// must then happen in at least one other seed.
-func (t *Tally) passed(f Finding) {
+// addPassed counts a seed that did not fail. A short run may lack some required events; each of
+// them must then happen in at least one other seed.
+func (t *Tally) addPassed(f Finding) {
 	t.addEvents(f.Seen, nil)
 	if f.Thin {
 		t.addEvents(nil, f.Missing)
@@ -148,16 +149,17 @@ func (t *Tally) merge(u Tally) {
 	for e, n := range u.Missing {
 		increment(&t.Missing, e, n)
 	}
+
 	for e, n := range u.Seen {
 		increment(&t.Seen, e, n)
 	}
 }
 
-func increment[N int | time.Duration](counts *map[string]N, key string, by N) {
+func increment[N int | time.Duration](counts *map[string]N, key string, amount N) {
 	if *counts == nil {
 		*counts = map[string]N{}
 	}
-	(*counts)[key] += by
+	(*counts)[key] += amount
 }
 
 // Word formats the overall verdict and the number of failures for display.
@@ -184,13 +186,13 @@ func (t Tally) Never(r Rules) []string {
 	return out
 }
 
-// Verdict returns the verdict for all seeds. whole is false if some results are missing. An
+// Verdict returns the verdict for all seeds. complete is false if some results are missing. An
 // unknown seed proves nothing, so it must not count as a pass.
-func (t Tally) Verdict(r Rules, whole bool) harness.Verdict {
+func (t Tally) Verdict(r Rules, complete bool) harness.Verdict {
 	switch {
 	case t.Found > 0:
 		return harness.Invalid
-	case !whole, t.Diverged > 0, t.Valid+t.Known == 0, len(t.Never(r)) > 0,
+	case !complete, t.Diverged > 0, t.Valid+t.Known == 0, len(t.Never(r)) > 0,
 		t.Unknown > t.Thin && !r.UnknownOK,
 		slices.ContainsFunc(t.ClaimResults(), harness.ClaimResult.Missed) && !r.UnknownOK:
 		return harness.Unknown

@@ -16,6 +16,7 @@ func TestTallyHasTheWorstVerdictOfItsSeeds(t *testing.T) {
 			Data: []byte(`{"verdict":"` + string(v) + `","reasons":["because"]}`),
 		}
 	}
+
 	valid := seeds.Outcome{End: seeds.Passed, Report: report(harness.Valid), Took: time.Second}
 	unknown := seeds.Outcome{End: seeds.Passed, Report: report(harness.Unknown)}
 	for _, c := range []struct {
@@ -95,15 +96,18 @@ func TestUnknownOKStillNeedsAValidSeed(t *testing.T) {
 		End:    seeds.Passed,
 		Report: seeds.Report{Data: []byte(`{"verdict":"unknown"}`)},
 	}
+
 	valid := seeds.Outcome{
 		End:    seeds.Passed,
 		Report: seeds.Report{Data: []byte(`{"verdict":"valid"}`)},
 	}
+
 	var tl Tally
 	tl.Add(unknown)
 	if got := tl.Verdict(Rules{UnknownOK: true}, true); got != harness.Unknown {
 		t.Errorf("one unknown seed alone: got %s", got)
 	}
+
 	tl.Add(valid)
 	if got := tl.Verdict(Rules{UnknownOK: true}, true); got != harness.Valid {
 		t.Errorf("an unknown and a valid one: got %s", got)
@@ -146,12 +150,11 @@ func TestRequiredEventsAreCheckedAcrossSeeds(t *testing.T) {
 		for _, o := range c.outcomes {
 			tl.Add(o)
 			if said := Remark(o); said != "" {
-				t.Errorf("%s: said %q", c.name, said)
+				t.Errorf("%s: said %q, want no remark", c.name, said)
 			}
 		}
 		if got := tl.Verdict(Rules{}, true); got != c.want || len(tl.Never(Rules{})) != c.never {
-			t.Errorf("%s: got %s, %v never; want %s, %d", c.name, got,
-				tl.Never(Rules{}), c.want, c.never)
+			t.Errorf("%s: got %s, %v never; want %s, %d", c.name, got, tl.Never(Rules{}), c.want, c.never)
 		}
 	}
 }

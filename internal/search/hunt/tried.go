@@ -52,13 +52,15 @@ func RunFinding(res harness.Result) Finding {
 	if res.Plan.Workload != "" {
 		f.Tried = WorkloadRows(res.Plan.Workload)
 	}
+
 	for _, r := range res.Faults {
 		if r.Evidence.Proven() && failure.Injected(r.Fault) {
-			f.Points.note(r.Evidence)
+			f.Points.addEvidence(r.Evidence)
 			f.Faults++
 			f.Tried = append(f.Tried, faultRows(r.Fault)...)
 		}
 	}
+
 	f.Tried = slices.Compact(slices.Sorted(slices.Values(f.Tried)))
 	return f
 }
@@ -70,15 +72,18 @@ func (t *Tally) addTried(f Finding) {
 		Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points,
 		Limits: f.Limits, Record: f.Record,
 	}
+
 	if f.Verdict == harness.Invalid {
 		row.Invalid = 1
 	} else if !f.countsAsValid() {
 		row.Unknown = 1
 	}
+
 	run.Tried = make(map[string]Row)
 	for _, name := range f.Tried {
 		run.Tried[name] = row
 	}
+
 	for _, c := range f.Claims {
 		run.addClaim(claimRowOf(c))
 	}
@@ -88,7 +93,7 @@ func (t *Tally) addTried(f Finding) {
 func (t *Tally) mergeTried(u Tally) {
 	t.Operations += u.Operations
 	t.Faults += u.Faults
-	t.Logged = addLogged(t.Logged, u.Logged)
+	t.Logged = mergeLoggedEvents(t.Logged, u.Logged)
 	t.Points.merge(u.Points)
 	t.Record.Add(u.Record)
 	for _, limit := range u.Limits {
@@ -96,9 +101,11 @@ func (t *Tally) mergeTried(u Tally) {
 			t.Limits = append(t.Limits, limit)
 		}
 	}
+
 	for _, row := range u.Claims {
 		t.addClaim(row)
 	}
+
 	for name, more := range u.Tried {
 		if t.Tried == nil {
 			t.Tried = make(map[string]Row)
@@ -123,9 +130,9 @@ func (r Result) Rows() (rows []Row) {
 	return rows
 }
 
-// spent reports whether the part may run no further seeds. If there are failures to shrink, a third
-// of the budget is reserved for shrinking.
-func (p Part) spent() bool {
+// isBudgetSpent reports whether the part may run no further seeds. If there are failures to shrink,
+// a third of the budget is reserved for shrinking.
+func (p Part) isBudgetSpent() bool {
 	if p.Stopped || p.Plan.FailFast && p.Tally.Failures > 0 {
 		return true
 	}
@@ -137,8 +144,8 @@ func (p Part) spent() bool {
 	return p.Plan.Budget > 0 && p.Took >= limit
 }
 
-// relocate prefixes the paths of the part's runs with dir, the part's own subfolder.
-func (p *Part) relocate(dir string) {
+// prefixRunPaths prefixes the paths of the part's runs with dir, the part's own subfolder.
+func (p *Part) prefixRunPaths(dir string) {
 	move := func(link *string) {
 		if *link != "" {
 			*link = path.Join(dir, *link)
@@ -147,6 +154,7 @@ func (p *Part) relocate(dir string) {
 	for i := range p.Tally.Leads {
 		move(&p.Tally.Leads[i].Run)
 	}
+
 	for i := range p.Groups {
 		g := &p.Groups[i]
 		move(&g.First.Run)

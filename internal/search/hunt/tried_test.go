@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-func TestABudgetKeepsAThirdForShrinking(t *testing.T) {
+func TestBudgetKeepsAThirdForShrinking(t *testing.T) {
 	for _, c := range []struct {
 		verdict harness.Verdict
 		end     seeds.End
@@ -36,10 +36,10 @@ func TestABudgetKeepsAThirdForShrinking(t *testing.T) {
 	}
 }
 
-func TestARealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
+func TestRealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
 	run := func(v harness.Verdict) seeds.Outcome {
 		res := harness.Result{Verdict: v, Thin: v == harness.Unknown, Plan: harness.Plan{Workload: "set"}}
-		return reporting(0, seeds.Passed, RunFinding(res))
+		return outcomeWithReport(0, seeds.Passed, RunFinding(res))
 	}
 	var all Tally
 	if all.Add(run(harness.Unknown)); all.Verdict(Rules{UnknownOK: true}, true) != harness.Unknown {
@@ -52,7 +52,7 @@ func TestARealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
 	}
 }
 
-func TestAHuntJudgesAClaimOverAllRuns(t *testing.T) {
+func TestHuntJudgesAClaimOverAllRuns(t *testing.T) {
 	var (
 		held        = harness.ClaimResult{Name: "W = 2", Outcome: harness.ClaimHeld}
 		missed      = harness.ClaimResult{Name: "W = 2", Outcome: harness.ClaimNotChecked, Detail: "why"}
@@ -75,7 +75,7 @@ func TestAHuntJudgesAClaimOverAllRuns(t *testing.T) {
 				res.Verdict, res.Thin = harness.Unknown, true
 			}
 			var part Tally
-			part.Add(reporting(0, seeds.Passed, RunFinding(res)))
+			part.Add(outcomeWithReport(0, seeds.Passed, RunFinding(res)))
 			all.merge(part)
 		}
 		got := all.ClaimResults()

@@ -14,13 +14,16 @@ import (
 // the run is added to its part.
 func GroupOf(f failure.Failure, first Example) Group {
 	g := Group{
-		Kind: Kind{
-			End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site,
-			Name: f.Name,
-		},
-		First: first, Says: strings.Join(label.Lead(f.Anomaly), "\n"), Caveat: f.Caveat(),
-		Unsure: f.Unsure, Beside: f.Beside, Size: f.Size, Aliases: f.Aliases,
+		Kind:    Kind{End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site, Name: f.Name},
+		First:   first,
+		Says:    strings.Join(label.Lead(f.Anomaly), "\n"),
+		Caveat:  f.Caveat(),
+		Unsure:  f.Unsure,
+		Beside:  f.Beside,
+		Size:    f.Size,
+		Aliases: f.Aliases,
 	}
+
 	for _, in := range f.Instances() {
 		g.Workloads = append(g.Workloads, in.Scope())
 	}
@@ -47,6 +50,7 @@ func (p Plan) EarlierNames(g Group) []string {
 	if p.Known[g.Name] != "" {
 		names = append(names, failure.InWorkload(g.Name, ""))
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(p.Also)) {
 		if p.Also[name] == g.Name {
 			names = append(names, name, failure.InWorkload(name, ""))
