@@ -33,22 +33,22 @@ const (
 	messageMax                   = 200 // characters that are quoted of an error
 )
 
-// A period is a part of the load whose calls are counted together.
-type period struct {
+// A loadPeriod is a part of the load whose calls are counted together.
+type loadPeriod struct {
 	suffix     string // of the site
 	severeSize int    // larger where correct stores have errors too
 }
 
 var (
-	beforeFaults = period{"", ErrorsMin}
-	duringFault  = period{" during a fault", 60}
-	afterFault   = period{" after a fault", 20}
+	beforeFaults = loadPeriod{"", ErrorsMin}
+	duringFault  = loadPeriod{" during a fault", 60}
+	afterFault   = loadPeriod{" after a fault", 20}
 )
 
 // A callGroup identifies the calls that are counted together.
 type callGroup struct {
 	workload, function string
-	period             period
+	period             loadPeriod
 	faultKind          string // of the latest fault
 }
 
@@ -97,9 +97,9 @@ func (c callCount) errors() int {
 	return c.failed
 }
 
-// size returns the errors for every 100 other calls. It assumes one more success, so that a few
-// calls cannot give a large size.
-func (c callCount) size() int {
+// errorsPerHundred returns the errors for every 100 other calls. It assumes one more success, so
+// that a few calls cannot give a large size.
+func (c callCount) errorsPerHundred() int {
 	return min(errorsMax, 100*c.errors()/(c.calls()-c.errors()+1))
 }
 
@@ -305,7 +305,8 @@ func (c *callCounter) measurements() (all []Measurement) {
 		total := group.measure(allNodes, byNode[allNodes])
 		if group.period != beforeFaults { // errors that were there before need no second comparison
 			before := c.counts[callGroup{group.workload, group.function, beforeFaults, ""}][allNodes]
-			total.Severe = total.Severe && (before.errors() < callsMin || total.Size >= ErrorsFactor*before.size())
+			total.Severe = total.Severe &&
+				(before.errors() < callsMin || total.Size >= ErrorsFactor*before.errorsPerHundred())
 		}
 		all = append(all, total)
 
@@ -323,7 +324,8 @@ func (c *callCounter) measurements() (all []Measurement) {
 func worstNode(byNode map[harness.NodeID]callCount) (worst harness.NodeID) {
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		count := byNode[node]
-		if count.calls() >= callsMin && (worst == allNodes || count.size() > byNode[worst].size()) {
+		if count.calls() >= callsMin &&
+			(worst == allNodes || count.errorsPerHundred() > byNode[worst].errorsPerHundred()) {
 			worst = node
 		}
 	}
@@ -342,9 +344,9 @@ func (g callGroup) measure(node harness.NodeID, count callCount) Measurement {
 	}
 	explanation += ": " + plaintext.Clip(plaintext.Line(cmp.Or(count.firstError, "no condition matched")), messageMax)
 
-	severe := count.isEnough(count.errors()) && count.size() >= g.period.severeSize
+	severe := count.isEnough(count.errors()) && count.errorsPerHundred() >= g.period.severeSize
 	m := newMeasurement(FrequentErrors, site+g.period.suffix, severe, explanation)
-	m.Workload, m.Size = g.workload, count.size()
+	m.Workload, m.Size = g.workload, count.errorsPerHundred()
 	if g.faultKind != "" {
 		m.Possible = []string{g.faultKind}
 	}

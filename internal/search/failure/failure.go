@@ -46,7 +46,7 @@ func (f Failure) Caveat() string {
 			return "No kill was injected: a node crashed by itself and was restarted."
 		case slices.ContainsFunc(f.faults, endsWithRestart):
 			return "The " + kind + " fault ended with a restart of its nodes, which alone may be the cause."
-		case len(f.Ops) > 0 && suspicionOf(kind, []Instance{f.Instance}).near == 0:
+		case len(f.Ops) > 0 && scoreCause(kind, []Instance{f.Instance}).near == 0:
 			return "No " + kind + " fault was active at the time of this example."
 		}
 	}
@@ -73,7 +73,7 @@ func (f Failure) ClosestFault() string {
 
 // merge adds a failure that has the same name and one instance, and keeps the better example.
 func (f *Failure) merge(other Failure) {
-	if other.fit() > f.fit() {
+	if other.exampleScore() > f.exampleScore() {
 		f.Instance, other.Instance = other.Instance, f.Instance
 	}
 	f.others = append(f.others, other.Instance)
@@ -81,21 +81,21 @@ func (f *Failure) merge(other Failure) {
 	f.Unsure = f.Unsure && other.Unsure
 }
 
-// fit rates how well the failure's example agrees with its name. Higher is better.
-func (f Failure) fit() int {
+// exampleScore rates how well the failure's example agrees with its name. Higher is better.
+func (f Failure) exampleScore() int {
 	switch {
-	case !f.illustrates(f.Name):
+	case !f.isExampleOf(f.Name):
 		return 0
-	case f.Caveat() != "", len(Parse(f.Name).Kinds) == 0 && len(f.suspects()) > 0:
+	case f.Caveat() != "", len(Parse(f.Name).Kinds) == 0 && len(f.suspectedKinds()) > 0:
 		return 1
 	}
 	return 2
 }
 
-// follows reports whether f probably has the same cause as other. That is so if both failures are
-// about the same key, or if other is the exit of a node and f says that a node stayed down. Having
-// the same kind of fault is not enough.
-func (f Failure) follows(other Failure) bool {
+// sharesCauseWith reports whether f probably has the same cause as other. That is so if both
+// failures are about the same key, or if other is the exit of a node and f says that a node stayed
+// down. Having the same kind of fault is not enough.
+func (f Failure) sharesCauseWith(other Failure) bool {
 	for _, in := range f.Instances() {
 		if slices.ContainsFunc(other.Instances(), in.sharesKey) {
 			return true

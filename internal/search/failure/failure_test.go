@@ -21,10 +21,12 @@ func TestEverySymptomOfARunIsNamedOnce(t *testing.T) {
 		{Verdict: harness.Invalid, Counts: map[string]int{"phantom": 1, "future": 0}},
 		{Verdict: harness.Valid, Counts: map[string]int{"stale-read": 1}},
 	}}
+
 	const want = "[lost-write own crash in main.a crash (it broke) phantom]"
 	if got := fmt.Sprint(Symptoms(res)); got != want {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want %s", got, want)
 	}
+
 	kinds := Kinds([]harness.Fault{
 		{Kind: "crash", Name: "power"},
 		{Kind: "power"},
@@ -32,7 +34,7 @@ func TestEverySymptomOfARunIsNamedOnce(t *testing.T) {
 		{Kind: "kill", Upgrade: true},
 	})
 	if got := Name("lost-write", kinds); got != "lost-write under ./a.sh,power,upgrade" {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want lost-write under ./a.sh,power,upgrade", got)
 	}
 }
 
@@ -58,7 +60,7 @@ func TestBadListsAreRefusedWithTheirLine(t *testing.T) {
 func TestSpacesInANameDoNotMatter(t *testing.T) {
 	k, err := parseKnown([]byte("- failure: >\n    lost\u00a0under  power, kill\n  reason: r"))
 	if err != nil || k.Failures["lost under kill,power"] != "r" {
-		t.Errorf("got %v, %v", k, err)
+		t.Errorf("got %v, %v; want an entry for \"lost under kill,power\"", k, err)
 	}
 }
 
@@ -68,13 +70,13 @@ func checkPasted(t *testing.T, site string) {
 		name := Name(symptom, kinds)
 		k, err := parseKnown([]byte(Entry(name)))
 		if err != nil || k.Failures[name] == "" || !k.Mentions(symptom) {
-			t.Fatalf("%q: got %v, %v", name, k, err)
+			t.Fatalf("%q: got %v, %v; want an entry for that name", name, k, err)
 		}
 	}
 }
 
-func TestAPastedEntryMatchesItsFailure(t *testing.T) {
-	parts := []string{under, withoutFaults, anyFault, `"`, `\`, "#", ": ", "\n", "\xff", "é", "\u2028", ",", "a"}
+func TestPastedEntryMatchesItsFailure(t *testing.T) {
+	parts := []string{underSeparator, withoutFaults, anyFault, `"`, `\`, "#", ": ", "\n", "\xff", "é", "\u2028", ",", "a"}
 	for seed := range uint64(300) {
 		r, site := rand.New(rand.NewPCG(seed, 0)), ""
 		for range r.IntN(6) {

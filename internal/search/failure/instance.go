@@ -37,7 +37,7 @@ type Instance struct {
 // in earlier runs. The nodes passed the checks of those runs, so an earlier fault is a possible
 // cause in only two cases: the key was written in an earlier run, or no other fault is possible.
 func Instances(res harness.Result, earlier []string) (all []Instance) {
-	for _, s := range examples(res) {
+	for _, s := range exampleSymptoms(res) {
 		in := Instance{Symptom: s, Workload: workloadOf(res.Plan, s)}
 		for _, r := range res.Faults {
 			if !slices.Contains(s.Later, r.Fault.ID) {
@@ -61,6 +61,7 @@ func (in Instance) sizeIn(res harness.Result) int {
 		if f.Verdict != harness.Invalid || workload != in.Workload {
 			continue
 		}
+
 		// A checker's count may include other workloads, or crashes at other sites.
 		own, foreign := 0, 0
 		for _, a := range f.Anomalies {
@@ -72,6 +73,7 @@ func (in Instance) sizeIn(res harness.Result) int {
 				foreign++
 			}
 		}
+
 		if own > 0 || foreign == 0 {
 			size = max(size, own, f.Counts[in.Kind]-foreign)
 		}
@@ -107,15 +109,13 @@ func (in Instance) Scope() string {
 func (in Instance) Is(name string) bool {
 	s := Parse(name)
 	return in.HasName(s.Symptom) && (s.Workload == "" || s.Workload == in.Scope()) &&
-		!slices.ContainsFunc(s.Kinds, func(kind string) bool {
-			return !slices.Contains(in.Possible, kind)
-		})
+		!slices.ContainsFunc(s.Kinds, func(kind string) bool { return !slices.Contains(in.Possible, kind) })
 }
 
 // Among returns the name that fits the instance best, or "" if none matches. A name that needs no
 // fault is preferred, because it explains the instance without any assumption.
 func (in Instance) Among(names []string) (best string) {
-	var most suspicion
+	var most causeScore
 	for _, name := range names {
 		if !in.Is(name) {
 			continue
@@ -124,7 +124,7 @@ func (in Instance) Among(names []string) (best string) {
 		if len(kinds) == 0 {
 			return name
 		}
-		s := suspicionOf(likeliest(kinds, []Instance{in}), []Instance{in})
+		s := scoreCause(likeliestCause(kinds, []Instance{in}), []Instance{in})
 		if best == "" || s.compare(most) > 0 {
 			best, most = name, s
 		}
@@ -132,11 +132,11 @@ func (in Instance) Among(names []string) (best string) {
 	return best
 }
 
-// suspects returns the kinds of fault that may appear in the name of a new failure. Usually these
-// are all the kinds in Possible. For a lost write, suspects omits the faults that began after a
-// read had already missed the write. Such a fault remains a possible cause, because that read may
+// suspectedKinds returns the kinds of fault that may appear in the name of a new failure. Usually
+// these are all the kinds in Possible. For a lost write, suspects omits the faults that began after
+// a read had already missed the write. Such a fault remains a possible cause, because that read may
 // only have been stale. But the report's explanation of the loss does not mention the fault.
-func (in Instance) suspects() []string {
+func (in Instance) suspectedKinds() []string {
 	explained := in.Kind == "lost-write" && in.Faults != nil
 	if !explained || len(in.faults) == 0 || in.Checker == earlierChecker {
 		return in.Possible
@@ -148,10 +148,10 @@ func (in Instance) suspects() []string {
 	return Kinds(faults)
 }
 
-// illustrates reports whether a report can show the instance as an example of a name.
-func (in Instance) illustrates(name string) bool {
+// isExampleOf reports whether a report can show the instance as an example of a name.
+func (in Instance) isExampleOf(name string) bool {
 	return in.Is(name) && !slices.ContainsFunc(Parse(name).Kinds, func(kind string) bool {
-		return !slices.Contains(in.suspects(), kind)
+		return !slices.Contains(in.suspectedKinds(), kind)
 	})
 }
 
@@ -159,7 +159,7 @@ func (in Instance) illustrates(name string) bool {
 // the name does not mention is also a possible cause. The result is false for a crash that is named
 // after its site, because such a name says nothing about faults.
 func (in Instance) hasOtherCauses(name string) bool {
-	return !located.MatchString(name) && len(in.Possible) > len(Parse(name).Kinds)
+	return !symptomWithSite.MatchString(name) && len(in.Possible) > len(Parse(name).Kinds)
 }
 
 // Cause returns the kind of fault that most likely led to the instance, or "" if no fault came
@@ -167,10 +167,10 @@ func (in Instance) hasOtherCauses(name string) bool {
 func (in Instance) Cause(name string) string {
 	kinds := Parse(name).Kinds
 	if len(kinds) == 0 || !in.Is(name) {
-		kinds = in.suspects()
+		kinds = in.suspectedKinds()
 	}
 	if len(kinds) == 0 {
 		return ""
 	}
-	return likeliest(kinds, []Instance{in})
+	return likeliestCause(kinds, []Instance{in})
 }

@@ -47,8 +47,8 @@ type Item struct {
 	Reason  string `yaml:"reason"`
 }
 
-// A userItem is an entry of the user's own list, whose failure may have further names.
-type userItem struct {
+// A userListEntry is an entry of the user's own list, whose failure may have further names.
+type userListEntry struct {
 	Failure string   `yaml:"failure"`
 	Fault   string   `yaml:"fault"`
 	Reason  string   `yaml:"reason"`
@@ -56,7 +56,7 @@ type userItem struct {
 }
 
 func parseKnown(data []byte) (k Known, err error) {
-	var entries []userItem
+	var entries []userListEntry
 	doc, err := yamlfile.Parse(data)
 	if err == nil {
 		err = doc.Decode(&entries)
@@ -64,6 +64,7 @@ func parseKnown(data []byte) (k Known, err error) {
 	if err != nil {
 		return k, err
 	}
+
 	for i, e := range entries {
 		if err := k.add(e); err != nil {
 			return k, fmt.Errorf("line %d: %w", doc.Items[i].Line, err)
@@ -74,10 +75,10 @@ func parseKnown(data []byte) (k Known, err error) {
 
 // Add checks an entry, and adds it.
 func (k *Known) Add(e Item) error {
-	return k.add(userItem{Failure: e.Failure, Fault: e.Fault, Reason: e.Reason})
+	return k.add(userListEntry{Failure: e.Failure, Fault: e.Fault, Reason: e.Reason})
 }
 
-func (k *Known) add(e userItem) error {
+func (k *Known) add(e userListEntry) error {
 	reason := strings.Join(strings.Fields(e.Reason), " ")
 	switch {
 	case (e.Failure == "") == (e.Fault == ""):
@@ -90,30 +91,32 @@ func (k *Known) add(e userItem) error {
 		k.Include(Known{Faults: map[string]string{strings.TrimSpace(e.Fault): reason}})
 		return nil
 	}
-	first, err := normalized(e.Failure)
+
+	first, err := normalizeName(e.Failure)
 	if err != nil {
 		return err
 	}
+
 	entry := Known{Failures: map[string]string{first: reason}, Also: map[string]string{}}
 	for _, text := range e.Also {
-		name, err := normalized(text)
+		name, err := normalizeName(text)
 		if err != nil {
 			return err
 		}
 		entry.Also[name] = first
 	}
+
 	k.Include(entry)
 	return nil
 }
 
-// normalized converts a failure's name that a user has written to the form that a hunt prints.
-func normalized(text string) (string, error) {
+// normalizeName converts a failure's name that a user has written to the form that a hunt prints.
+func normalizeName(text string) (string, error) {
 	s := Parse(strings.Trim(strings.Join(strings.Fields(text), " "), "“”"))
 	switch {
 	case s.Symptom == "":
-		return "", fmt.Errorf("%q is not a name as a hunt prints it, such as %q", text,
-			"lost-write under power")
-	case slices.ContainsFunc(s.Kinds, isVariant):
+		return "", fmt.Errorf("%q is not a name as a hunt prints it, such as %q", text, "lost-write under power")
+	case slices.ContainsFunc(s.Kinds, isNamedFault):
 		return "", fmt.Errorf(`%q would never match: a name has kinds of fault, without "="`, text)
 	}
 	return s.String(), nil
@@ -133,8 +136,8 @@ func (k *Known) Include(other Known) {
 	include(&k.Faults, other.Faults)
 }
 
-// isVariant reports whether a text is KIND=NAME, and not a kind or the path of a script.
-func isVariant(s string) bool { return strings.Contains(s, "=") && !strings.Contains(s, "/") }
+// isNamedFault reports whether a text is KIND=NAME, and not a kind or the path of a script.
+func isNamedFault(s string) bool { return strings.Contains(s, "=") && !strings.Contains(s, "/") }
 
 // Names returns all names of all entries, sorted.
 func (k Known) Names() []string {
@@ -152,10 +155,11 @@ func (k Known) EntryOf(name string) string {
 
 // Mentions reports whether a known failure has the given symptom, or a symptom that can cause it.
 // The faults and workloads in the names are ignored.
-func (k Known) Mentions(symptom string) bool { return mentions(k.Names(), symptom) }
+func (k Known) Mentions(symptom string) bool { return anyMentionsSymptom(k.Names(), symptom) }
 
-// mentions reports whether one of the names has the given symptom, or a symptom that can cause it.
-func mentions(names []string, symptom string) bool {
+// anyMentionsSymptom reports whether one of the names has the given symptom, or a symptom that can
+// cause it.
+func anyMentionsSymptom(names []string, symptom string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		named := Parse(name).Symptom
 		return named == symptom || slices.Contains(causesOf[symptom], named)

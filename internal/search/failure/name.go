@@ -10,16 +10,16 @@ import (
 	"cartwheel/internal/text/rustname"
 )
 
-const under, withoutFaults, in = " under ", " without faults", " in "
+const underSeparator, withoutFaults, inSeparator = " under ", " without faults", " in "
 
 // anyFault takes the place of the kinds of fault in a name that matches with and without faults.
-const anyFault = under + "any fault"
+const anyFault = underSeparator + "any fault"
 
 var (
-	// located matches the symptoms that say where in its code the store has failed, such as "crash
-	// in main.compact". Such a symptom is a complete name without any kind of fault.
-	located      = regexp.MustCompile(`^(crash|sanitizer-report) (in \S+|\(.*\))$`)
-	workloadName = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+	// symptomWithSite matches the symptoms that say where in its code the store has failed, such as
+	// "crash in main.compact". Such a symptom is a complete name without any kind of fault.
+	symptomWithSite = regexp.MustCompile(`^(crash|sanitizer-report) (in \S+|\(.*\))$`)
+	workloadName    = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
 )
 
 // A Signature is the name of a failure, split into its parts.
@@ -37,12 +37,12 @@ func (s Signature) String() string {
 	if s.AnyFault {
 		name = s.Symptom + anyFault
 	} else if len(s.Kinds) > 0 {
-		name = s.Symptom + under + strings.Join(slices.Sorted(slices.Values(s.Kinds)), ",")
+		name = s.Symptom + underSeparator + strings.Join(slices.Sorted(slices.Values(s.Kinds)), ",")
 	}
 	switch {
 	case s.Workload != "":
-		return name + in + s.Workload
-	case len(s.Kinds) == 0 && located.MatchString(s.Symptom):
+		return name + inSeparator + s.Workload
+	case len(s.Kinds) == 0 && symptomWithSite.MatchString(s.Symptom):
 		return s.Symptom
 	}
 	return name
@@ -50,28 +50,32 @@ func (s Signature) String() string {
 
 // Parse is the reverse of [Signature.String]. The symptom is empty if the text is not a name.
 func Parse(name string) Signature {
-	if located.MatchString(name) {
+	if symptomWithSite.MatchString(name) {
 		return Signature{Symptom: name}
 	}
-	if i := strings.LastIndex(name, in); i >= 0 && workloadName.MatchString(name[i+len(in):]) {
+	if i := strings.LastIndex(name, inSeparator); i >= 0 && workloadName.MatchString(name[i+len(inSeparator):]) {
 		s := Parse(name[:i])
-		s.Workload = name[i+len(in):]
+		s.Workload = name[i+len(inSeparator):]
 		return s
 	}
+
 	if symptom, ok := strings.CutSuffix(name, withoutFaults); ok {
 		return Signature{Symptom: symptom}
 	}
 	if symptom, ok := strings.CutSuffix(name, anyFault); ok {
 		return Signature{Symptom: symptom, AnyFault: true}
 	}
-	i := strings.LastIndex(name, under)
+
+	i := strings.LastIndex(name, underSeparator)
 	if i < 0 {
 		return Signature{}
 	}
+
 	s := Signature{Symptom: name[:i]}
-	for kind := range strings.SplitSeq(name[i+len(under):], ",") {
+	for kind := range strings.SplitSeq(name[i+len(underSeparator):], ",") {
 		s.Kinds = append(s.Kinds, strings.TrimSpace(kind))
 	}
+
 	if slices.Contains(s.Kinds, "") {
 		return Signature{}
 	}

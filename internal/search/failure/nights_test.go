@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A recording has the failed runs of consecutive hunts of a store, without their histories, and the
-// entries that the first hunt has printed.
-type recording struct {
+// A recordedHunts has the failed runs of consecutive hunts of a store, without their histories, and
+// the entries that the first hunt has printed.
+type recordedHunts struct {
 	Known  string
 	Nights []struct {
 		New  []string // in the first night: without the entries
@@ -25,16 +25,19 @@ func TestRecordedNightsAreKnownOnceTheFirstIsAccepted(t *testing.T) {
 	if len(files) == 0 {
 		t.Fatal("there is no recording")
 	}
+
 	for _, file := range files {
-		var r recording
+		var r recordedHunts
 		data, err := os.ReadFile(file)
 		if err == nil {
 			err = json.Unmarshal(data, &r)
 		}
+
 		known, unread := parseKnown([]byte(r.Known))
 		if err != nil || unread != nil {
-			t.Fatal(file, err, unread)
+			t.Fatalf("%s: got the errors %v and %v, want none", file, err, unread)
 		}
+
 		expect := func(night int, known Known, want []string) {
 			triage := Triage{Known: known, Workloads: true}
 			for _, res := range r.Nights[night].Runs {
@@ -44,6 +47,7 @@ func TestRecordedNightsAreKnownOnceTheFirstIsAccepted(t *testing.T) {
 				t.Errorf("%s, night %d: %q are new, want %q", file, night+1, got, want)
 			}
 		}
+
 		expect(0, Known{}, r.Nights[0].New)
 		expect(0, known, nil)
 		for i := 1; i < len(r.Nights); i++ {

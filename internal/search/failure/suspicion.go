@@ -7,10 +7,10 @@ import (
 	"cartwheel/internal/checker/cause"
 )
 
-// A suspicion measures the evidence that one kind of fault has caused some instances. Each field
+// A causeScore measures the evidence that one kind of fault has caused some instances. Each field
 // counts the instances for which the field's comment is true. Suspicions are compared field by
 // field, so a later field matters only if all earlier fields are equal.
-type suspicion struct {
+type causeScore struct {
 	near      int // such a fault was active, or the store was recovering from one
 	destroyed int // data is missing, and a nearby fault of this kind can destroy data
 	// The nearby fault was a membership change. The change is blamed before the other faults that
@@ -20,12 +20,12 @@ type suspicion struct {
 	closest int // such a fault was the last before a wrong read, or the first after a lost write
 }
 
-func (s suspicion) compare(o suspicion) int {
+func (s causeScore) compare(o causeScore) int {
 	return slices.Compare([]int{s.near, s.destroyed, s.moved, s.active, s.closest},
 		[]int{o.near, o.destroyed, o.moved, o.active, o.closest})
 }
 
-func suspicionOf(kind string, instances []Instance) (s suspicion) {
+func scoreCause(kind string, instances []Instance) (s causeScore) {
 	for _, in := range instances {
 		near := slices.DeleteFunc(slices.Clone(in.faults), func(f harness.Fault) bool {
 			return !slices.Contains(in.Near, f.ID)
@@ -35,13 +35,15 @@ func suspicionOf(kind string, instances []Instance) (s suspicion) {
 		if len(own) == 0 {
 			continue
 		}
+
 		s.near++
-		if !cause.Certain(in.Kind) && slices.ContainsFunc(own, destroys) {
+		if !cause.Certain(in.Kind) && slices.ContainsFunc(own, destroysData) {
 			s.destroyed++
 		}
 		if own[0].Does(harness.ChangesMembers) {
 			s.moved++
 		}
+
 		active := func(f harness.Fault) bool { return slices.Contains(in.Faults, f.ID) }
 		if slices.ContainsFunc(own, active) {
 			s.active++
@@ -56,11 +58,11 @@ func suspicionOf(kind string, instances []Instance) (s suspicion) {
 	return s
 }
 
-func destroys(f harness.Fault) bool { return f.Does(harness.DropsUnsynced) || f.LeavesDamage() }
+func destroysData(f harness.Fault) bool { return f.Does(harness.DropsUnsynced) || f.LeavesDamage() }
 
-// likeliest returns the one of kinds that has most likely caused the instances.
-func likeliest(kinds []string, instances []Instance) string {
+// likeliestCause returns the one of kinds that has most likely caused the instances.
+func likeliestCause(kinds []string, instances []Instance) string {
 	return slices.MaxFunc(kinds, func(a, b string) int {
-		return suspicionOf(a, instances).compare(suspicionOf(b, instances))
+		return scoreCause(a, instances).compare(scoreCause(b, instances))
 	})
 }

@@ -30,7 +30,7 @@ func (s Symptom) String() string {
 
 // Symptoms returns the distinct symptoms of a run, in the order of its report.
 func Symptoms(res harness.Result) (all []Symptom) {
-	for _, s := range examples(res) {
+	for _, s := range exampleSymptoms(res) {
 		if !slices.ContainsFunc(all, func(o Symptom) bool { return o.String() == s.String() }) {
 			all = append(all, s)
 		}
@@ -38,8 +38,8 @@ func Symptoms(res harness.Result) (all []Symptom) {
 	return all
 }
 
-// examples returns all anomalies of a run, and at least one of each kind that was counted.
-func examples(res harness.Result) (all []Symptom) {
+// exampleSymptoms returns all anomalies of a run, and at least one of each kind that was counted.
+func exampleSymptoms(res harness.Result) (all []Symptom) {
 	for _, f := range res.Findings {
 		if f.Verdict != harness.Invalid {
 			continue
@@ -63,7 +63,7 @@ func examples(res harness.Result) (all []Symptom) {
 
 // Find returns the first anomaly of a run that has the named symptom, see [Symptom.HasName].
 func Find(res harness.Result, symptom string) (Symptom, bool) {
-	for _, s := range examples(res) {
+	for _, s := range exampleSymptoms(res) {
 		if s.HasName(symptom) {
 			return s, true
 		}
@@ -76,7 +76,7 @@ func Find(res harness.Result, symptom string) (Symptom, bool) {
 func Choose(res harness.Result, wanted string) (Symptom, error) {
 	var others []string
 	named := Parse(wanted).Symptom
-	for _, s := range examples(res) {
+	for _, s := range exampleSymptoms(res) {
 		if wanted == "" || wanted == s.Kind || s.HasName(wanted) || s.HasName(named) {
 			return s, nil
 		}
@@ -84,9 +84,9 @@ func Choose(res harness.Result, wanted string) (Symptom, error) {
 			others = append(others, s.String())
 		}
 	}
+
 	if len(others) > 0 {
-		return Symptom{}, fmt.Errorf("the run has no anomaly %q, only %s", wanted,
-			strings.Join(others, ", "))
+		return Symptom{}, fmt.Errorf("the run has no anomaly %q, only %s", wanted, strings.Join(others, ", "))
 	}
 	return Symptom{}, fmt.Errorf("the run has no anomaly to keep: it is %s", res.Verdict)
 }

@@ -22,19 +22,19 @@ type Triage struct {
 
 // Sort returns the failures of a run, in the order of its report.
 func (t *Triage) Sort(instances []Instance) (failures []Failure) {
-	instances = withoutEffects(instances)
+	instances = withoutConsequences(instances)
 	known := t.Known.Names()
 	unlisted := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
 		return in.Among(known) != ""
 	})
-	names := t.name(unlisted)
+	names := t.chooseNames(unlisted)
 	for _, in := range instances {
 		f := Failure{Instance: in}
 		if listed := in.Among(known); listed != "" {
 			f.Name, f.Known = t.Known.EntryOf(listed), true
 			f.Unsure = strings.Contains(listed, withoutFaults) && len(in.Possible) > 0
 		} else {
-			f.Name = t.match(in, names)
+			f.Name = t.bestNewName(in, names)
 			f.Unsure = in.hasOtherCauses(f.Name)
 		}
 		same := func(other Failure) bool { return other.Name == f.Name }
@@ -44,40 +44,41 @@ func (t *Triage) Sort(instances []Instance) (failures []Failure) {
 			failures = append(failures, f)
 		}
 	}
+
 	for i, f := range failures {
-		if j := slices.IndexFunc(failures[:i], f.follows); j >= 0 {
+		if j := slices.IndexFunc(failures[:i], f.sharesCauseWith); j >= 0 {
 			failures[i].Beside = failures[j].Name
 		}
 	}
 	return failures
 }
 
-// name returns a list of names such that every instance matches one of them. It reuses names from
-// t.New, and adds to t.New the names that it has to create. Each returned name has an example among
-// the instances.
-func (t *Triage) name(instances []Instance) []string {
+// chooseNames returns a list of names such that every instance matches one of them. It reuses names
+// from t.New, and adds to t.New the names that it has to create. Each returned name has an example
+// among the instances.
+func (t *Triage) chooseNames(instances []Instance) []string {
 	names := slices.DeleteFunc(slices.Clone(t.New), func(name string) bool {
 		return !hasExample(instances, name)
 	})
 	for {
 		unnamed := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
-			return t.match(in, names) != ""
+			return t.bestNewName(in, names) != ""
 		})
 		if len(unnamed) == 0 {
 			return names
 		}
-		name := t.propose(unnamed).String()
+		name := t.proposeName(unnamed).String()
 		names, t.New = append(names, name), append(t.New, name)
 	}
 }
 
 func hasExample(instances []Instance, name string) bool {
-	return slices.ContainsFunc(instances, func(in Instance) bool { return in.illustrates(name) })
+	return slices.ContainsFunc(instances, func(in Instance) bool { return in.isExampleOf(name) })
 }
 
-// match is [Instance.Among] for the names of new failures. It skips names that are less exact than
-// the name that the triage would propose.
-func (t *Triage) match(in Instance, names []string) string {
+// bestNewName is [Instance.Among] for the names of new failures. It skips names that are less exact
+// than the name that the triage would propose.
+func (t *Triage) bestNewName(in Instance, names []string) string {
 	return in.Among(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		s := Parse(name)
 		return s.Symptom != in.String() || t.ByWorkload && s.Workload != in.Workload
@@ -86,34 +87,31 @@ func (t *Triage) match(in Instance, names []string) string {
 
 // Mentions is like [Known.Mentions], but also considers the new failures.
 func (t *Triage) Mentions(symptom string) bool {
-	return t.Known.Mentions(symptom) || mentions(t.New, symptom)
+	return t.Known.Mentions(symptom) || anyMentionsSymptom(t.New, symptom)
 }
 
-// propose returns a name for the symptom of the first unnamed instance. Among the instances with
-// that symptom, the name is chosen to match the one with the fewest possible kinds of fault. The
-// name has at most one kind of fault, because a needless kind would make the same bug look new in
-// the next hunt.
-func (t *Triage) propose(unnamed []Instance) Signature {
+// proposeName returns a name for the symptom of the first unnamed instance. Among the instances
+// with that symptom, the name is chosen to match the one with the fewest possible kinds of fault.
+// The name has at most one kind of fault, because a needless kind would make the same bug look new
+// in the next hunt.
+func (t *Triage) proposeName(unnamed []Instance) Signature {
 	s := Signature{Symptom: unnamed[0].String()}
 	if t.ByWorkload {
 		s.Workload = unnamed[0].Workload
 	}
+
 	alike := slices.DeleteFunc(slices.Clone(unnamed), func(in Instance) bool {
 		return in.String() != s.Symptom || t.ByWorkload && in.Workload != s.Workload
 	})
-	first := slices.MinFunc(alike, func(a, b Instance) int {
-		return len(a.Possible) - len(b.Possible)
-	})
+	first := slices.MinFunc(alike, func(a, b Instance) int { return len(a.Possible) - len(b.Possible) })
 	kinds := slices.DeleteFunc(slices.Clone(first.Possible), func(kind string) bool {
 		return !hasExample(alike, Name(s.Symptom, []string{kind}))
 	})
-	elsewhere := func(in Instance) bool {
-		return len(in.Possible) == 0 && in.Workload != first.Workload
-	}
+	elsewhere := func(in Instance) bool { return len(in.Possible) == 0 && in.Workload != first.Workload }
 	switch {
-	case located.MatchString(s.Symptom):
+	case symptomWithSite.MatchString(s.Symptom):
 	case len(kinds) > 0:
-		s.Kinds = []string{likeliest(kinds, alike)}
+		s.Kinds = []string{likeliestCause(kinds, alike)}
 	case t.Workloads && !slices.ContainsFunc(alike, elsewhere):
 		s.Workload = first.Workload
 	}

@@ -8,8 +8,8 @@ import (
 	"cartwheel/harness"
 )
 
-// failed returns a mixed run with faults, whose ids are their kinds.
-func failed(kinds string, findings ...harness.Finding) harness.Result {
+// failedRun returns a mixed run with faults, whose ids are their kinds.
+func failedRun(kinds string, findings ...harness.Finding) harness.Result {
 	res := harness.Result{Plan: harness.Plan{Workload: "register+unique"}, Findings: findings}
 	for kind := range strings.FieldsSeq(kinds) {
 		res.Faults = append(res.Faults, harness.FaultRecord{Fault: harness.Fault{ID: kind, Kind: kind}})
@@ -17,8 +17,9 @@ func failed(kinds string, findings ...harness.Finding) harness.Result {
 	return res
 }
 
-// shows returns a finding with an anomaly, and the faults that were near it and that came later.
-func shows(checker, kind, near, later string) harness.Finding {
+// findingWithAnomaly returns a finding with an anomaly, and the faults that were near it and that
+// came later.
+func findingWithAnomaly(checker, kind, near, later string) harness.Finding {
 	a := harness.Anomaly{Near: strings.Fields(near), Later: strings.Fields(later)}
 	a.Kind, a.Site, _ = strings.Cut(kind, " in ")
 	return harness.Finding{Checker: checker, Verdict: harness.Invalid, Anomalies: []harness.Anomaly{a}}
@@ -26,69 +27,77 @@ func shows(checker, kind, near, later string) harness.Finding {
 
 func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 	const register, unique, stale = "register recency", "unique recency", "stale-read"
-	stuck := shows("liveness", "unrecovered", "kill", "")
+	stuck := findingWithAnomaly("liveness", "unrecovered", "kill", "")
 	stuck.Anomalies[0].AllRunning = true
 	for _, c := range []struct {
 		listed, earlier string
 		run             harness.Result
 		want            string
 	}{
-		{"", "", failed("kill", shows(register, stale, "", "kill")), "stale-read without faults in register"},
-		{"", "pause", failed("kill", shows(register, stale, "", "kill")), "stale-read under pause"},
+		{"", "", failedRun("kill", findingWithAnomaly(register, stale, "", "kill")), "stale-read without faults in register"},
+		{"", "pause", failedRun("kill", findingWithAnomaly(register, stale, "", "kill")), "stale-read under pause"},
 		{
-			"", "", failed("", shows(register, stale, "", ""), shows(unique, stale, "", "")),
+			"", "", failedRun("", findingWithAnomaly(register, stale, "", ""),
+				findingWithAnomaly(unique, stale, "", "")),
 			"stale-read without faults",
 		},
-		{"", "", failed("kill pause power", shows(register, stale, "kill", "power")), "stale-read under kill?"},
+		{"", "", failedRun("kill pause power", findingWithAnomaly(register, stale, "kill", "power")), "stale-read under kill?"},
 		{
-			"", "", failed("kill pause", shows(register, stale, "kill pause", ""), shows(unique, stale, "kill", "")),
+			"", "", failedRun("kill pause",
+				findingWithAnomaly(register, stale, "kill pause", ""), findingWithAnomaly(unique, stale, "kill", "")),
 			"stale-read under kill?",
 		},
-		{"", "", failed("kill power", shows(unique, "lost-write", "kill power", "")), "lost-write under power?"},
+		{"", "", failedRun("kill power", findingWithAnomaly(unique, "lost-write", "kill power", "")), "lost-write under power?"},
 		{
-			"", "", failed("kill membership packet", shows(unique, stale, "kill membership packet", "")),
+			"", "", failedRun("kill membership packet",
+				findingWithAnomaly(unique, stale, "kill membership packet", "")),
 			"stale-read under membership?",
 		},
 		{
-			"", "", failed("kill", shows("crashes", "crash in f", "kill", ""), shows("liveness", "unrecovered", "", "")),
+			"", "", failedRun("kill", findingWithAnomaly("crashes", "crash in f", "kill", ""),
+				findingWithAnomaly("liveness", "unrecovered", "", "")),
 			"crash in f",
 		},
 		{
-			"", "", failed("kill", shows(register, "false-sibling", "kill", ""),
-				shows(register, "too-many-siblings", "kill", ""), shows(unique, "unequal-siblings", "kill", "")),
+			"", "", failedRun("kill", findingWithAnomaly(register, "false-sibling", "kill", ""),
+				findingWithAnomaly(register, "too-many-siblings", "kill", ""),
+				findingWithAnomaly(unique, "unequal-siblings", "kill", "")),
 			"false-sibling under kill; unequal-siblings under kill",
 		},
 		{
-			"crash in f without faults", "", failed("kill", shows("crashes", "crash in f", "kill", "")),
+			"crash in f without faults", "", failedRun("kill", findingWithAnomaly("crashes", "crash in f", "kill", "")),
 			"known crash in f",
 		},
 		{
-			"stale-read under kill", "", failed("kill pause", shows(register, stale, "pause", "")),
+			"stale-read under kill", "", failedRun("kill pause", findingWithAnomaly(register, stale, "pause", "")),
 			"known stale-read under kill",
 		},
 		{
 			"stale-read under kill", "pause",
-			failed("pause kill", shows(unique, stale, "kill", ""), shows(register, stale, "pause", "kill")),
+			failedRun("pause kill",
+				findingWithAnomaly(unique, stale, "kill", ""), findingWithAnomaly(register, stale, "pause", "kill")),
 			"known stale-read under kill; stale-read under pause",
 		},
 		{
-			"stale-read under kill,pause", "kill", failed("pause", shows(register, stale, "pause", "")),
+			"stale-read under kill,pause", "kill", failedRun("pause", findingWithAnomaly(register, stale, "pause", "")),
 			"stale-read under pause",
 		},
 		{
-			"lost-write under kill", "kill", failed("pause", shows("earlier", "lost-write", "", "")),
+			"lost-write under kill", "kill", failedRun("pause", findingWithAnomaly("earlier", "lost-write", "", "")),
 			"known lost-write under kill",
 		},
 		{
 			"stale-read without faults in register", "",
-			failed("kill", shows(register, stale, "kill", ""), shows(unique, stale, "kill", "")),
+			failedRun("kill", findingWithAnomaly(register, stale, "kill", ""),
+				findingWithAnomaly(unique, stale, "kill", "")),
 			"known stale-read without faults in register?; stale-read under kill",
 		},
 		{
-			"", "", failed("kill", shows("liveness", "unrecovered", "kill", ""), shows("liveness", "hang", "", "kill")),
+			"", "", failedRun("kill", findingWithAnomaly("liveness", "unrecovered", "kill", ""),
+				findingWithAnomaly("liveness", "hang", "", "kill")),
 			"hang without faults",
 		},
-		{"crash in f", "", failed("kill", shows("crashes", "crash in f", "", ""), stuck), "known crash in f; unrecovered under kill"},
+		{"crash in f", "", failedRun("kill", findingWithAnomaly("crashes", "crash in f", "", ""), stuck), "known crash in f; unrecovered under kill"},
 	} {
 		triage := Triage{Workloads: true}
 		if c.listed != "" {
@@ -96,15 +105,16 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		instances := Instances(c.run, strings.Fields(c.earlier))
 		var got []string
 		for _, f := range triage.Sort(instances) {
-			got = append(got, map[bool]string{true: "known "}[f.Known]+f.Name+
-				map[bool]string{true: "?"}[f.Unsure])
+			got = append(got, map[bool]string{true: "known "}[f.Known]+f.Name+map[bool]string{true: "?"}[f.Unsure])
 		}
 		if strings.Join(got, "; ") != c.want {
 			t.Errorf("with %q listed: got %q, want %q", c.listed, got, c.want)
 		}
+
 		// The printed names make the same run known.
 		for _, name := range triage.New {
 			pasted, err := parseKnown([]byte(Entry(name)))
@@ -113,6 +123,7 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 			}
 			triage.Known.Include(pasted)
 		}
+
 		next := Triage{Known: triage.Known}
 		if next.Sort(instances); len(next.New) > 0 {
 			t.Errorf("after accepting %q, %q is new", triage.New, next.New)
@@ -120,12 +131,12 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 	}
 }
 
-func TestAnEntryHasSeveralNames(t *testing.T) {
+func TestEntryHasSeveralNames(t *testing.T) {
 	known, err := parseKnown([]byte(Entry("stale-read under kill", "phantom under power")))
 	triage := Triage{Known: known}
-	got := triage.Sort(Instances(failed("power", shows("sanity", "phantom", "", "")), nil))
+	got := triage.Sort(Instances(failedRun("power", findingWithAnomaly("sanity", "phantom", "", "")), nil))
 	if err != nil || len(got) != 1 || !got[0].Known || got[0].Name != "stale-read under kill" {
-		t.Errorf("got %+v, %v", got, err)
+		t.Errorf("got %+v, %v; want the known failure \"stale-read under kill\"", got, err)
 	}
 	for _, bad := range []string{
 		"- {failure: a under b, also: [c], reason: r}", "- {fault: b, also: [a under b], reason: r}",
@@ -138,35 +149,36 @@ func TestAnEntryHasSeveralNames(t *testing.T) {
 
 func TestOnlyTheSameKeyOrAnExitTiesFailuresTogether(t *testing.T) {
 	about := func(kind, key string) harness.Finding {
-		f := shows("c", kind, "kill", "")
+		f := findingWithAnomaly("c", kind, "kill", "")
 		f.Anomalies[0].Key, f.Anomalies[0].Element = key, kind
 		return f
 	}
-	res := failed("kill", about("lost-write", "k"), about("stale-read", "k"), about("phantom", "other"),
-		shows("crashes", "oom-kill", "", ""), shows("liveness", "unrecovered", "", ""))
+
+	res := failedRun("kill", about("lost-write", "k"), about("stale-read", "k"), about("phantom", "other"),
+		findingWithAnomaly("crashes", "oom-kill", "", ""), findingWithAnomaly("liveness", "unrecovered", "", ""))
 	var beside []string
 	for _, f := range new(Triage).Sort(Instances(res, nil)) {
 		beside = append(beside, f.Beside)
 	}
 	if got := fmt.Sprintf("%q", beside); got != `["" "lost-write under kill" "" "" "oom-kill under kill"]` {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want only the second and the fifth failure tied to another", got)
 	}
 }
 
-// lostBefore returns a finding with a lost write, whose explanation names the given faults.
-func lostBefore(key, faults string) harness.Finding {
-	f := shows("unique lasting", "lost-write", faults, "")
+// lostWriteFinding returns a finding with a lost write, whose explanation names the given faults.
+func lostWriteFinding(key, faults string) harness.Finding {
+	f := findingWithAnomaly("unique lasting", "lost-write", faults, "")
 	a := &f.Anomalies[0]
 	a.Key, a.Ops, a.Faults = key, []int{1}, append([]string{}, a.Near...)
 	return f
 }
 
-func TestANameAgreesWithItsExample(t *testing.T) {
-	early, late := lostBefore("early", ""), lostBefore("late", "partition")
+func TestNameAgreesWithItsExample(t *testing.T) {
+	early, late := lostWriteFinding("early", ""), lostWriteFinding("late", "partition")
 	for want, res := range map[string]harness.Result{
-		"lost-write without faults in unique: early": failed("partition", early),
-		"lost-write under partition: late":           failed("partition", early, late),
-		"lost-write under pause: k":                  failed("pause partition", lostBefore("k", "pause")),
+		"lost-write without faults in unique: early": failedRun("partition", early),
+		"lost-write under partition: late":           failedRun("partition", early, late),
+		"lost-write under pause: k":                  failedRun("pause partition", lostWriteFinding("k", "pause")),
 	} {
 		released := []string{"lost-write under partition", "lost-write under kill"}
 		for _, before := range [][]string{nil, released} {
@@ -184,12 +196,13 @@ func TestANameAgreesWithItsExample(t *testing.T) {
 
 func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
 	counted := func(checker string, n int) harness.Finding {
-		f := shows(checker, "lost-write", "kill", "")
+		f := findingWithAnomaly(checker, "lost-write", "kill", "")
 		f.Counts = map[string]int{"lost-write": n}
 		return f
 	}
-	res := failed("kill", counted("register a", 2), counted("unique a", 7), counted("unique b", 941),
-		shows("crashes", "crash in f", "", ""))
+
+	res := failedRun("kill", counted("register a", 2), counted("unique a", 7), counted("unique b", 941),
+		findingWithAnomaly("crashes", "crash in f", "", ""))
 	for byWorkload, want := range map[bool]string{
 		false: "lost-write under kill: 941; crash in f: 1; ",
 		true:  "lost-write under kill in register: 2; lost-write under kill in unique: 941; crash in f: 1; ",
@@ -204,7 +217,7 @@ func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
 	}
 }
 
-func TestAnEntryCanAcceptAWorkloadUnderAnyFault(t *testing.T) {
+func TestEntryCanAcceptAWorkloadUnderAnyFault(t *testing.T) {
 	const name = "phantom under any fault in register"
 	known, err := parseKnown([]byte(Entry(name)))
 	if err != nil {
@@ -212,16 +225,16 @@ func TestAnEntryCanAcceptAWorkloadUnderAnyFault(t *testing.T) {
 	}
 	for _, kinds := range []string{"", "kill", "disk power"} {
 		triage := Triage{Known: known}
-		got := triage.Sort(Instances(failed(kinds, shows("register c", "phantom", "", ""),
-			shows("unique c", "phantom", "", "")), nil))
+		got := triage.Sort(Instances(failedRun(kinds, findingWithAnomaly("register c", "phantom", "", ""),
+			findingWithAnomaly("unique c", "phantom", "", "")), nil))
 		if len(got) != 2 || got[0].Name != name || !got[0].Known || got[0].Unsure || got[1].Known {
 			t.Errorf("under %q: got %+v", kinds, got)
 		}
 	}
 }
 
-func TestALessExactNameAcceptsACrashButDoesNotNameIt(t *testing.T) {
-	res := failed("", shows("crashes", "crash in exact", "", ""))
+func TestLessExactNameAcceptsACrashButDoesNotNameIt(t *testing.T) {
+	res := failedRun("", findingWithAnomaly("crashes", "crash in exact", "", ""))
 	res.Findings[0].Anomalies[0].Aliases = []string{"old"}
 	for want, triage := range map[string]Triage{
 		"crash in old":   {Known: Known{Failures: map[string]string{"crash in old": "r"}}},
@@ -236,14 +249,14 @@ func TestALessExactNameAcceptsACrashButDoesNotNameIt(t *testing.T) {
 	}
 }
 
-func TestAFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
-	restarted := failed("kill", lostBefore("k", "kill"))
+func TestFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
+	restarted := failedRun("kill", lostWriteFinding("k", "kill"))
 	restarted.Faults[0].Fault.Name = harness.OwnCrash
 	for want, res := range map[string]harness.Result{
-		"":                         failed("kill", lostBefore("k", "kill")),
+		"":                         failedRun("kill", lostWriteFinding("k", "kill")),
 		"crashed by itself":        restarted,
-		"in an earlier run":        failed("", lostBefore("k", "")),
-		"No kill fault was active": failed("kill pause", lostBefore("k", "pause")),
+		"in an earlier run":        failedRun("", lostWriteFinding("k", "")),
+		"No kill fault was active": failedRun("kill pause", lostWriteFinding("k", "pause")),
 	} {
 		triage := Triage{New: []string{"lost-write under kill"}}
 		got := triage.Sort(Instances(res, []string{"kill"}))[0].Caveat()
@@ -254,7 +267,9 @@ func TestAFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
 }
 
 func TestHasNameIgnoresGenericArgumentsOfRust(t *testing.T) {
-	crash := Symptom{Anomaly: harness.Anomaly{Kind: "crash", Site: "panic in kv::Store::get, called from kv::Wal::open"}}
+	crash := Symptom{Anomaly: harness.Anomaly{
+		Kind: "crash", Site: "panic in kv::Store::get, called from kv::Wal::open",
+	}}
 	for name, want := range map[string]bool{
 		"crash (panic in kv::Store<T,U>::get, called from kv::io::<impl kv::Wal>::open)": true,
 		"crash (panic in kv::Store<T,U>::put, called from kv::Wal::open)":                false,
