@@ -21,8 +21,8 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-// format is the version of a case's file.
-const format = 1
+// caseFormatVersion is the version of a case's file.
+const caseFormatVersion = 1
 
 // earlierFile is a file in a run's folder. It lists the earlier runs on the same nodes.
 const earlierFile = "earlier.json"
@@ -65,8 +65,8 @@ func SaveEarlier(dir string, runs []Run) error {
 	return os.WriteFile(filepath.Join(dir, earlierFile), data, 0o644)
 }
 
-// readEarlier is the reverse of [SaveEarlier].
-func readEarlier(dir string) (runs []Run, err error) {
+// readEarlierRuns is the reverse of [SaveEarlier].
+func readEarlierRuns(dir string) (runs []Run, err error) {
 	file := filepath.Join(dir, earlierFile)
 	data, err := os.ReadFile(file)
 	if err == nil {
@@ -80,12 +80,13 @@ func readEarlier(dir string) (runs []Run, err error) {
 
 // Instances returns the anomalies of a stored run that have a symptom, with their evidence.
 func Instances(res harness.Result, symptom string) ([]failure.Instance, error) {
-	earlier, err := readEarlier(res.Dir)
-	return Case{Failure: failure.Name(symptom, nil), Earlier: earlier}.instances(res), err
+	earlier, err := readEarlierRuns(res.Dir)
+	return Case{Failure: failure.Name(symptom, nil), Earlier: earlier}.matchingInstances(res), err
 }
 
-// instances returns the anomalies of a run that have the case's symptom, in the case's workload.
-func (c Case) instances(res harness.Result) []failure.Instance {
+// matchingInstances returns the anomalies of a run that have the case's symptom, in the case's
+// workload.
+func (c Case) matchingInstances(res harness.Result) []failure.Instance {
 	all, least := failure.Instances(res, c.earlierKinds()), max(c.AtLeast, 1)
 	if failure.IsDegradation(c.Failure) {
 		all = c.measurements(res)
@@ -118,7 +119,7 @@ func (c Case) withRun(r Run) Case { return Case{Failure: c.Failure, AtLeast: c.A
 // run's test.
 func DegradationCase(res harness.Result, t engine.Test, name string) (Case, error) {
 	c := Case{Failure: name, Run: Run{t, res.Plan.Schedule}}
-	if len(c.instances(res)) == 0 {
+	if len(c.matchingInstances(res)) == 0 {
 		return c, fmt.Errorf("the run does not show %q: give the whole name that the hunt has printed", name)
 	}
 	return c, nil
@@ -151,18 +152,19 @@ func (c Case) earlierKinds() []string {
 // CaseOf returns the case that reproduces a symptom of a stored run. t is the run's test. If one of
 // the given names matches the anomaly, the case's failure gets that name. Otherwise the failure
 // gets the name that a hunt would propose.
-func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string,
-) (c Case, err error) {
+func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string) (c Case, err error) {
 	c = Case{Failure: failure.Name(symptom, nil), Run: Run{t, res.Plan.Schedule}}
-	c.Earlier, err = readEarlier(res.Dir)
+	c.Earlier, err = readEarlierRuns(res.Dir)
+
 	// The earlier runs may turn out to be needless, so the name has only faults of this run.
-	instances := Case{Failure: c.Failure}.instances(res)
+	instances := Case{Failure: c.Failure}.matchingInstances(res)
 	for _, in := range instances {
 		if name := in.Among(names); failure.Parse(name).Symptom == symptom {
 			c.Failure = name
 			return c, err
 		}
 	}
+
 	// A given name whose faults do not match still selects the workload.
 	selected := slices.DeleteFunc(slices.Clone(instances), func(in failure.Instance) bool {
 		return !slices.ContainsFunc(names, func(name string) bool {
@@ -170,6 +172,7 @@ func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string,
 			return s.Symptom == symptom && s.Workload != "" && s.Workload == in.Workload
 		})
 	})
+
 	var triage failure.Triage
 	if len(selected) > 0 {
 		instances, triage.ByWorkload = selected, true
@@ -185,7 +188,7 @@ func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string,
 // makes the same checks and completes a comparable number of operations.
 func (c Case) FoundBy(res harness.Result) Case {
 	var s failure.Symptom
-	if found := c.instances(res); len(found) > 0 {
+	if found := c.matchingInstances(res); len(found) > 0 {
 		s = found[0].Symptom
 	}
 	c.Checker, c.Claims, c.Operations = s.Checker, nil, res.Stats.OK
@@ -204,6 +207,7 @@ func (c Case) Portable() Case {
 		below := regexp.MustCompile(`(^|[ ,])` + regexp.QuoteMeta(c.Test.Dir+"/"))
 		local = func(text string) string { return below.ReplaceAllString(text, "$1./") }
 	}
+
 	strip := func(r *Run) {
 		t := r.Test.RelativeTo(r.Test.Dir)
 		t.Dir, t.Schedule, t.Overlay, t.Mutant, t.Capture = "", "", "", "", ""
@@ -213,6 +217,7 @@ func (c Case) Portable() Case {
 			r.Faults[i].Name = local(f.Name)
 		}
 	}
+
 	strip(&c.Run)
 	c.Failure, c.Earlier = local(c.Failure), slices.Clone(c.Earlier)
 	for i := range c.Earlier {
@@ -224,7 +229,7 @@ func (c Case) Portable() Case {
 
 // Encode returns the contents of the case's file.
 func (c Case) Encode() []byte {
-	c.Format = format
+	c.Format = caseFormatVersion
 	data, _ := json.MarshalIndent(c, "", " ") // cannot fail: the case's parts were read from JSON
 	return append(data, '\n')
 }
@@ -237,13 +242,14 @@ func Decode(data []byte) (c Case, err error) {
 		return c, engine.Invalidf("not a regression test: %w", err)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
+
 	// Ignoring an unknown field would run the test without one of its settings, and the test might
 	// pass for that reason alone.
 	d.DisallowUnknownFields()
 	err = d.Decode(&c)
 	var syntax *json.SyntaxError
 	switch {
-	case c.Format > format:
+	case c.Format > caseFormatVersion:
 		err = fmt.Errorf("its format %d needs a newer cartwheel", c.Format)
 	case errors.As(err, &syntax):
 		err = fmt.Errorf("line %d: %w", 1+bytes.Count(data[:syntax.Offset], []byte("\n")), err)
@@ -252,8 +258,8 @@ func Decode(data []byte) (c Case, err error) {
 	case err != nil:
 	case len(bytes.TrimSpace(data[d.InputOffset():])) > 0:
 		err = errors.New("there is text after its end")
-	case c.Format != format:
-		err = fmt.Errorf("its format is %d, not %d", c.Format, format)
+	case c.Format != caseFormatVersion:
+		err = fmt.Errorf("its format is %d, not %d", c.Format, caseFormatVersion)
 	case c.symptom() == "":
 		err = fmt.Errorf("%q is not the name of a failure", c.Failure)
 	case c.Shown < 0 || c.Tries < c.Shown:
@@ -270,24 +276,24 @@ func (c Case) CanFail() error {
 	if c.Test.Time <= 0 {
 		return engine.Invalidf(`it has no "test" with a "time"`)
 	}
-	for _, kind := range c.kinds() {
-		if kind != kill && !slices.Contains(failure.Kinds(c.Faults), kind) {
+	for _, kind := range c.faultKinds() {
+		if kind != killKind && !slices.Contains(failure.Kinds(c.Faults), kind) {
 			return engine.Invalidf(`its "faults" have no %s, which %q needs`, kind, c.Failure)
 		}
 	}
 	return nil
 }
 
-// kill is the only kind of fault that can occur without being scheduled: when a node crashes by
+// killKind is the only kind of fault that can occur without being scheduled: when a node crashes by
 // itself, the run restarts the node and records a kill.
-const kill = "kill"
+const killKind = "kill"
 
 // NeedsOwnCrash reports whether the failure's name has a kill that the case does not inject.
 func (c Case) NeedsOwnCrash() bool {
-	return slices.Contains(c.kinds(), kill) && !slices.Contains(failure.Kinds(c.Faults), kill)
+	return slices.Contains(c.faultKinds(), killKind) && !slices.Contains(failure.Kinds(c.Faults), killKind)
 }
 
 func (c Case) symptom() string { return failure.Parse(c.Failure).Symptom }
 
-// kinds returns the kinds of fault in the name.
-func (c Case) kinds() []string { return failure.Parse(c.Failure).Kinds }
+// faultKinds returns the kinds of fault in the name.
+func (c Case) faultKinds() []string { return failure.Parse(c.Failure).Kinds }

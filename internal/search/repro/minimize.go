@@ -62,11 +62,13 @@ func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) 
 		ctx, cancel = context.WithTimeout(ctx, m.Budget)
 		defer cancel()
 	}
+
 	s := minimization{Minimizer: m}
-	s.best.NeedsFault = m.NeedsFault || m.Coarse && len(c.kinds()) > 0
+	s.best.NeedsFault = m.NeedsFault || m.Coarse && len(c.faultKinds()) > 0
 	if err := s.reproduce(ctx, c, origin); err != nil || m.Budget <= 0 {
 		return s.best, err
 	}
+
 	err := s.simplify(ctx)
 	if err == nil && !m.Coarse {
 		err = s.removeFaults(ctx, origin.Plan)
@@ -86,9 +88,9 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 	tries := triesMax
 	if s.Budget > 0 {
 		tries = reproduceMax
-		guesses := slices.CompactFunc([]Run{c.Only(nil), c.Only(c.kinds())}, Run.Equal)
+		guesses := slices.CompactFunc([]Run{c.Only(nil), c.Only(c.faultKinds())}, Run.Equal)
 		for _, guess := range guesses {
-			shows, err := s.try(ctx, guess.with(c.workloadIn(origin)))
+			shows, err := s.trySmallerRun(ctx, guess.withWorkloads(c.failingWorkloads(origin)))
 			if err != nil && ctx.Err() == nil {
 				return fmt.Errorf("repeat the run: %w", err)
 			}
@@ -98,6 +100,7 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 			}
 		}
 	}
+
 	var err error
 	s.best.Reproduction, err = s.Run.Reproduce(ctx, c, 1, tries)
 	if s.best.Tries > 0 {
@@ -106,6 +109,7 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 	if s.best.Case.Shown > 0 {
 		return nil
 	}
+
 	// The failure has not recurred, so a passed run without faults proves little. Assume anyway
 	// that a fault is needed, so that a resumed search does not spend its time on the same guess.
 	s.best.NeedsFault = s.best.NeedsFault || s.faultFree > 0
@@ -119,31 +123,35 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 // simplify removes whole parts of the case, those that save the most time first.
 func (s *minimization) simplify(ctx context.Context) (err error) {
 	c := &s.best.Case
+
 	// Estimate the failure rate from the replays of all variants, including the variants that never
 	// showed the failure.
 	rate := Case{Shown: 1, Tries: max(c.Tries, s.best.Tries)}
-	s.best.Chances = rate.runsFor(rejectMax, triesMax)
+	s.best.Chances = rate.runsForMissChance(rejectMax, triesMax)
 	shows := func(r Run) (ok bool) {
 		if err == nil {
-			ok, err = s.try(ctx, r)
+			ok, err = s.trySmallerRun(ctx, r)
 		}
 		return ok
 	}
-	shows(c.until(s.best.Result))
-	shows(c.with(c.workloadIn(s.best.Result)))
+
+	shows(c.truncatedTo(s.best.Result))
+	shows(c.withWorkloads(c.failingWorkloads(s.best.Result)))
 	if slices.Contains(c.workloads(), kv.Unique) {
 		// Also try the simplest workload alone, because a crash does not tell which workload caused
 		// it.
-		shows(c.with([]string{kv.Unique}))
+		shows(c.withWorkloads([]string{kv.Unique}))
 	}
+
 	shows(c.Only(nil))
-	shows(c.Only(c.kinds()))
+	shows(c.Only(c.faultKinds()))
 	for fewer := true; fewer && !s.Coarse; {
 		all := c.workloads()
-		fewer = shows(c.with(all[:len(all)/2])) || shows(c.with(all[len(all)/2:]))
+		fewer = shows(c.withWorkloads(all[:len(all)/2])) || shows(c.withWorkloads(all[len(all)/2:]))
 	}
+
 	// Shorten the load again: the remaining workloads now get all operations, so they fail sooner.
-	shows(c.until(s.best.Result))
+	shows(c.truncatedTo(s.best.Result))
 	plain := c.Run
 	plain.Test.UnusualKeys = false
 	if !s.Coarse {
@@ -158,10 +166,12 @@ func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
 		s.best.Minimal = true
 		return nil
 	}
+
 	o := shrink.Options{NodesMin: len(p.Nodes), GapMin: gapUsual, Progress: s.Progress}
 	if t := s.best.Case.Test.FaultTime; t > 0 && t < gapUsual {
 		o.GapMin = gapRapid
 	}
+
 	reproduced := true
 	o.Judge = func(ctx context.Context, c shrink.Case) (bool, error) {
 		if reproduced {
@@ -171,21 +181,23 @@ func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
 		}
 		smaller := s.best.Case.Run
 		smaller.Test.Time, smaller.Faults = c.Time, c.Schedule
-		return s.try(ctx, smaller)
+		return s.trySmallerRun(ctx, smaller)
 	}
+
 	out, err := shrink.Shrink(ctx, s.best.Case.Shrinkable(p), o)
 	s.best.Minimal = out.Minimal
 	return err
 }
 
-// try runs a smaller case up to Chances times, and reports whether a run showed the failure. If so,
-// the smaller case becomes the best case.
-func (s *minimization) try(ctx context.Context, r Run) (bool, error) {
+// trySmallerRun runs a smaller case up to Chances times, and reports whether a run showed the
+// failure. If so, the smaller case becomes the best case.
+func (s *minimization) trySmallerRun(ctx context.Context, r Run) (bool, error) {
 	c, faultFree := s.best.Case, len(r.Faults) == 0 && len(s.best.Case.Faults) > 0
 	lacksWorkload := c.workload() != "" && !slices.Contains(r.workloads(), c.workload())
 	if r.Equal(c.Run) || lacksWorkload || faultFree && s.best.NeedsFault {
 		return false, nil
 	}
+
 	c.Run = r
 	c.Shown, c.Tries = 0, 0
 	for c.Tries < s.best.Chances && !(faultFree && s.best.NeedsFault) {
@@ -200,6 +212,7 @@ func (s *minimization) try(ctx context.Context, r Run) (bool, error) {
 			s.best.Case, s.best.Result = c, res
 			return true, nil
 		}
+
 		Discard(res)
 		if errors.Is(err, ErrInconclusive) { // the case is too small to test anything
 			return false, nil
@@ -214,9 +227,9 @@ func (s *minimization) try(ctx context.Context, r Run) (bool, error) {
 	return false, nil
 }
 
-// workloadIn returns the workload in which a run has shown the case's failure, or none.
-func (c Case) workloadIn(res harness.Result) []string {
-	for _, in := range c.instances(res) {
+// failingWorkloads returns the workload in which a run has shown the case's failure, or none.
+func (c Case) failingWorkloads(res harness.Result) []string {
+	for _, in := range c.matchingInstances(res) {
 		if slices.Contains(c.workloads(), in.Workload) {
 			return []string{in.Workload}
 		}

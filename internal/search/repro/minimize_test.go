@@ -14,10 +14,9 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-// minimized minimizes a run with three workloads and three kinds of fault. It fails if fails says
-// so, which gets the kinds and the number of the run.
-func minimized(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool,
-) (Minimum, []string) {
+// minimizeSample minimizes a run with three workloads and three kinds of fault. It fails if fails
+// says so, which gets the kinds and the number of the run.
+func minimizeSample(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool) (Minimum, []string) {
 	c := caseUnder("kill", "pause", "partition")
 	c.Failure, c.Test.Workload, c.Test.Time = "lost under kill", "set+unique+ttl", time.Minute
 	for i := range c.Faults {
@@ -25,14 +24,16 @@ func minimized(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool
 		f.ID, f.Nodes = fmt.Sprint("f", i+1), []harness.NodeID{"n1"}
 		f.Start, f.Stop = time.Duration(2*i+1)*time.Second, time.Duration(2*i+2)*time.Second
 	}
+
 	run := func(c Case, failed bool) harness.Result {
-		res := result(c.Run, lostIf(failed))
+		res := resultWithAnomaly(c.Run, lostIf(failed))
 		res.Plan.Workload, res.Plan.Nodes = c.Test.Workload, []harness.NodeID{"n1"}
 		if failed {
 			res.Findings[0].Checker = "unique durability"
 		}
 		return res
 	}
+
 	var tried []string
 	m.Budget, m.Note = time.Hour, t.Logf
 	m.Run = func(_ context.Context, c Case) (harness.Result, error) {
@@ -43,6 +44,7 @@ func minimized(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool
 		tried = append(tried, fmt.Sprint(c.Test.Workload, kinds))
 		return run(c, strings.Contains(c.Test.Workload, "unique") && fails(kinds, len(tried))), nil
 	}
+
 	best, err := m.Minimize(t.Context(), c, run(c, true))
 	if err != nil {
 		t.Fatal(err)
@@ -51,15 +53,15 @@ func minimized(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool
 }
 
 func TestMinimizingTriesTheFailingWorkloadWithoutFaultsFirst(t *testing.T) {
-	best, tried := minimized(t, Minimizer{}, func([]string, int) bool { return true })
+	best, tried := minimizeSample(t, Minimizer{}, func([]string, int) bool { return true })
 	if tried[0] != "unique[]" || !best.Case.Irreducible() || best.NeedsFault {
-		t.Errorf("got %+v after %q", best.Case, tried)
+		t.Errorf("got %+v after %q, want unique without faults, tried first", best.Case, tried)
 	}
 }
 
-func TestARareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
+func TestRareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
 	for every, want := range map[int]int{1: 2, 5: 4} { // runs without faults
-		best, tried := minimized(t, Minimizer{}, func(kinds []string, n int) bool {
+		best, tried := minimizeSample(t, Minimizer{}, func(kinds []string, n int) bool {
 			return slices.Contains(kinds, "pause") && n%every == 0
 		})
 		faultFree := slices.DeleteFunc(slices.Clone(tried), func(s string) bool {
@@ -72,25 +74,25 @@ func TestARareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
 	}
 }
 
-func TestACoarseSearchKeepsTheFaultsOfTheName(t *testing.T) {
-	best, tried := minimized(t, Minimizer{Coarse: true}, func([]string, int) bool { return true })
+func TestCoarseSearchKeepsTheFaultsOfTheName(t *testing.T) {
+	best, tried := minimizeSample(t, Minimizer{Coarse: true}, func([]string, int) bool { return true })
 	if !slices.Equal(tried, []string{"unique[kill]"}) || best.Case.CanFail() != nil {
-		t.Errorf("got %+v after %q", best.Case, tried)
+		t.Errorf("got %+v after %q, want only unique[kill] tried", best.Case, tried)
 	}
 }
 
-func TestAReplayEndsOnlyAtItsOwnFailure(t *testing.T) {
+func TestReplayEndsOnlyAtItsOwnFailure(t *testing.T) {
 	for kind, ends := range map[string]bool{"lost": true, "other": false} {
 		_, err := UntilShown(t.Context(), caseUnder("kill").Is,
 			func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
 				watch(runner.Progress{Violation: &harness.Anomaly{Kind: kind}})
 				if (ctx.Err() != nil) != ends {
-					t.Errorf("after %s: %v", kind, ctx.Err())
+					t.Errorf("after %s: %v, want the replay to end: %t", kind, ctx.Err(), ends)
 				}
 				return harness.Result{}, errors.New("interrupted")
 			})
 		if (err == nil) != ends {
-			t.Errorf("after %s: got %v", kind, err)
+			t.Errorf("after %s: got %v, want success: %t", kind, err, ends)
 		}
 	}
 }

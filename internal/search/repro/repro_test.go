@@ -14,16 +14,16 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-// fake returns a runner whose n-th run has an anomaly, "" for none or "?" if it is unknown.
-func fake(anomaly func(c Case, n int) string) Runner {
+// fakeRunner returns a runner whose n-th run has an anomaly, "" for none or "?" if it is unknown.
+func fakeRunner(anomaly func(c Case, n int) string) Runner {
 	n := 0
 	return func(_ context.Context, c Case) (harness.Result, error) {
 		n++
-		return result(c.Run, anomaly(c, n)), nil
+		return resultWithAnomaly(c.Run, anomaly(c, n)), nil
 	}
 }
 
-func result(r Run, anomaly string) harness.Result {
+func resultWithAnomaly(r Run, anomaly string) harness.Result {
 	res := harness.Result{Verdict: harness.Valid, Plan: harness.Plan{Schedule: r.Faults}}
 	for _, f := range r.Faults {
 		e := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
@@ -63,37 +63,36 @@ func TestReproducingTriesLongerAndEarlierRuns(t *testing.T) {
 			return lostIf(len(c.Earlier) == 1)
 		},
 	} {
-		got, err := fake(anomaly).Reproduce(t.Context(), c, 2, 20)
+		got, err := fakeRunner(anomaly).Reproduce(t.Context(), c, 2, 20)
 		if err != nil || got.String() != "failed again in "+want {
 			t.Errorf("got %s and %v, want %s", got, err, want)
 		}
 	}
 }
 
-func TestARareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
+func TestRareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 	for _, row := range [][3]int{{3, 3, 3}, {1, 4, 16}, {1, 20, verifyMax}} {
 		if got := (Case{Shown: row[0], Tries: row[1]}).Runs(); got != row[2] {
-			t.Errorf("%v: got %d", row, got)
+			t.Errorf("%v: got %d, want %d", row, got, row[2])
 		}
 	}
+
 	known := failure.Known{Failures: map[string]string{"old under kill": "r", "lost under kill": "r"}}
 	for last, want := range map[string]harness.Verdict{
 		"": harness.Valid, "old": harness.Valid, "lost": harness.Invalid, "?": harness.Unknown,
 		"other": harness.Valid,
 	} {
-		run := fake(func(_ Case, n int) string { return map[bool]string{true: last}[n >= 5] })
+		run := fakeRunner(func(_ Case, n int) string { return map[bool]string{true: last}[n >= 5] })
 		got, err := run.Verify(t.Context(), caseUnder("kill"), 5, known)
-		others := map[string]string{
-			"old": "{old under kill true }", "other": "{other under kill false }",
-		}
+		others := map[string]string{"old": "{old under kill true }", "other": "{other under kill false }"}
 		if got.Verdict != want || fmt.Sprint(got.Others) != "["+others[last]+"]" ||
 			errors.Is(err, ErrInconclusive) != (last == "?") {
-			t.Errorf("%q: got %+v, %v", last, got, err)
+			t.Errorf("%q: got %+v, %v; want %s", last, got, err, want)
 		}
 	}
 }
 
-func TestAKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
+func TestKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
 	for _, row := range []struct {
 		listed string
 		causes []string // of the store's bugs; "" needs no fault
@@ -106,7 +105,7 @@ func TestAKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
 		{"lost under b", []string{"a", "b"}, harness.Invalid},
 		{"lost under a", []string{"a"}, harness.Invalid},
 	} {
-		run := fake(func(c Case, _ int) string {
+		run := fakeRunner(func(c Case, _ int) string {
 			return lostIf(slices.ContainsFunc(row.causes, func(kind string) bool {
 				return kind == "" || slices.Contains(failure.Kinds(c.Faults), kind)
 			}))
@@ -115,7 +114,7 @@ func TestAKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
 		c.Failure = "lost under a"
 		known := failure.Known{Failures: map[string]string{row.listed: "r"}}
 		if got, err := run.Verify(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
-			t.Errorf("%+v: got %+v, %v", row, got, err)
+			t.Errorf("%+v: got %+v, %v; want %s", row, got, err, row.want)
 		}
 	}
 }
@@ -135,7 +134,7 @@ func TestFixedNeedsProofThatTheFailureWasLookedFor(t *testing.T) {
 	} {
 		c := caseUnder("kill")
 		c.Checker, c.Claims, c.Operations = "copies", []string{"W = 2"}, 100
-		res := result(c.Run, "another")
+		res := resultWithAnomaly(c.Run, "another")
 		res.Stats.OK = 60
 		res.Claims = []harness.ClaimResult{{Name: "W = 2", Checker: "copies", Outcome: harness.ClaimHeld}}
 		res.Findings = append(res.Findings, harness.Finding{Checker: "other", Verdict: harness.Unknown},
@@ -150,11 +149,12 @@ func TestFixedNeedsProofThatTheFailureWasLookedFor(t *testing.T) {
 	}
 }
 
-func TestACrashIsNotFixedByAnotherCrashOrByASlowerStore(t *testing.T) {
+func TestCrashIsNotFixedByAnotherCrashOrByASlowerStore(t *testing.T) {
 	crashIn := func(site string) harness.Finding {
 		a := harness.Anomaly{Kind: "crash", Site: site}
 		return harness.Finding{Checker: "crashes", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{a}}
 	}
+
 	known := failure.Known{Failures: map[string]string{"crash in accepted": "r"}}
 	for _, row := range []struct {
 		site      string // of its crashes, after 90 operations
@@ -171,7 +171,7 @@ func TestACrashIsNotFixedByAnotherCrashOrByASlowerStore(t *testing.T) {
 		c := caseUnder()
 		c.Failure, c.Checker, c.Operations = "crash in f", "crashes", 100
 		run := Runner(func(_ context.Context, c Case) (harness.Result, error) {
-			res := result(c.Run, "")
+			res := resultWithAnomaly(c.Run, "")
 			res.Stats.OK = row.perSecond * int(c.Test.Time.Seconds())
 			res.Findings = []harness.Finding{{Checker: "crashes", Verdict: harness.Valid}}
 			if row.site != "" && res.Stats.OK > 90 {
@@ -180,12 +180,12 @@ func TestACrashIsNotFixedByAnotherCrashOrByASlowerStore(t *testing.T) {
 			return res, nil
 		})
 		if got, err := run.Verify(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
-			t.Errorf("%+v: got %+v, %v", row, got, err)
+			t.Errorf("%+v: got %+v, %v; want %s", row, got, err, row.want)
 		}
 	}
 }
 
-func TestAFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
+func TestFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 	c := caseUnder("/ci/f.sh")
 	c.Test.Nemesis, c.Faults[0] = "kill,/ci/f.sh", harness.Fault{Kind: "script", Name: "/ci/f.sh"}
 	c.Test.Where = harness.Where{Dir: "/ci", Client: "sh /ci/c.sh", Compose: []string{"/ci"}}
@@ -195,11 +195,13 @@ func TestAFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 		got.CanFail() != nil || strings.Contains(text, "/ci") {
 		t.Errorf("got %v for %s", err, text)
 	}
+
 	for _, edited := range []Run{{Test: c.Test}, {Faults: c.Faults}} {
 		if (Case{Failure: c.Failure, Run: edited}).CanFail() == nil {
 			t.Errorf("%+v would always pass", edited)
 		}
 	}
+
 	for _, bad := range []string{
 		text + "}", "{,",
 		"", "{}", text + text, text[:len(text)/2], strings.Replace(text, "seed", "sed", 1),
@@ -211,13 +213,12 @@ func TestAFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 	}
 }
 
-func TestAnEarlierRunThatFailsUnderAnotherFaultDecidesNothing(t *testing.T) {
+func TestEarlierRunThatFailsUnderAnotherFaultDecidesNothing(t *testing.T) {
 	run := Runner(func(context.Context, Case) (harness.Result, error) {
-		return result(caseUnder("kill").Run, "lost"), errors.New("earlier run 1 of 1 is invalid")
+		return resultWithAnomaly(caseUnder("kill").Run, "lost"), errors.New("earlier run 1 of 1 is invalid")
 	})
-	if got, _ := run.Verify(t.Context(), caseUnder("pause"), 1, failure.Known{}); got.Verdict !=
-		harness.Unknown {
-		t.Errorf("got %+v", got)
+	if got, _ := run.Verify(t.Context(), caseUnder("pause"), 1, failure.Known{}); got.Verdict != harness.Unknown {
+		t.Errorf("got %+v, want an unknown verdict", got)
 	}
 }
 
@@ -234,12 +235,13 @@ func FuzzDecode(f *testing.F) {
 	})
 }
 
-func TestACaseWhoseNodeCrashedByItselfCanBeRun(t *testing.T) {
+func TestCaseWhoseNodeCrashedByItselfCanBeRun(t *testing.T) {
 	crashing := func(_ context.Context, c Case) (harness.Result, error) {
-		res := result(c.Run, "lost")
+		res := resultWithAnomaly(c.Run, "lost")
 		res.Faults = []harness.FaultRecord{{Fault: harness.Fault{Kind: "kill", Name: harness.OwnCrash}}}
 		return res, nil
 	}
+
 	res, _ := crashing(t.Context(), Case{})
 	saved, err := CaseOf(res, engine.Test{Time: time.Second}, "lost")
 	saved.Shown, saved.Tries = 3, 3
@@ -248,9 +250,10 @@ func TestACaseWhoseNodeCrashedByItselfCanBeRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	if c.Failure != "lost under kill" || !c.NeedsOwnCrash() {
-		t.Errorf("got %+v", c)
+		t.Errorf("got %+v, want \"lost under kill\" with the node's own crash", c)
 	}
-	fixed := fake(func(Case, int) string { return "" })
+
+	fixed := fakeRunner(func(Case, int) string { return "" })
 	for want, run := range map[harness.Verdict]Runner{harness.Invalid: crashing, harness.Valid: fixed} {
 		if got, err := run.Verify(t.Context(), c, 3, failure.Known{}); err != nil || got.Verdict != want {
 			t.Errorf("got %+v and %v, want %s", got, err, want)
@@ -258,11 +261,11 @@ func TestACaseWhoseNodeCrashedByItselfCanBeRun(t *testing.T) {
 	}
 }
 
-func TestACaseIgnoresItsSymptomInOtherWorkloads(t *testing.T) {
+func TestCaseIgnoresItsSymptomInOtherWorkloads(t *testing.T) {
 	run := caseUnder("kill").Run
 	run.Test.Workload = "set+unique"
 	lostIn := func(workloads ...string) harness.Result {
-		res := result(run, "lost")
+		res := resultWithAnomaly(run, "lost")
 		f := res.Findings[0]
 		res.Plan.Workload, res.Findings = run.Test.Workload, nil
 		for _, workload := range workloads {
@@ -271,15 +274,16 @@ func TestACaseIgnoresItsSymptomInOtherWorkloads(t *testing.T) {
 		}
 		return res
 	}
+
 	both := lostIn("set", "unique")
 	for _, name := range []string{"lost under kill in unique", "lost under pause in unique"} {
 		c, err := CaseOf(both, run.Test, "lost", name)
 		c = c.FoundBy(both)
 		if err != nil || c.Failure != "lost under kill in unique" || c.Checker != "unique lasting" ||
-			!c.shownBy(both) || c.shownBy(lostIn("set")) {
-			t.Errorf("%s: got %+v, %v", name, c, err)
+			!c.isShownBy(both) || c.isShownBy(lostIn("set")) {
+			t.Errorf("%s: got %+v, %v; want \"lost under kill in unique\"", name, c, err)
 		}
-		if c.Checker = "set lasting"; !c.shownBy(lostIn("set")) {
+		if c.Checker = "set lasting"; !c.isShownBy(lostIn("set")) {
 			t.Error("a file of an earlier release can no longer fail")
 		}
 	}
@@ -295,7 +299,7 @@ func TestVerifyCountsNoReplayThatMissedItsCrashPoint(t *testing.T) {
 	} {
 		c := caseUnder(slices.Repeat([]string{"crash"}, len(strings.Fields(outcomes)))...)
 		var run Runner = func(context.Context, Case) (harness.Result, error) {
-			res := result(c.Run, "")
+			res := resultWithAnomaly(c.Run, "")
 			for i, outcome := range strings.Fields(outcomes) {
 				record := &res.Faults[i]
 				record.Fault.Point = &harness.Point{Function: fmt.Sprint("f", i)}
@@ -322,7 +326,7 @@ func TestCaseWithAtLeastIgnoresSmallerOldFailure(t *testing.T) {
 
 	for violations, want := range map[int]harness.Verdict{2: harness.Valid, 10: harness.Invalid} {
 		run := Runner(func(context.Context, Case) (harness.Result, error) {
-			res := result(c.Run, "lost")
+			res := resultWithAnomaly(c.Run, "lost")
 			res.Findings[0].Counts["lost"] = violations
 			return res, nil
 		})

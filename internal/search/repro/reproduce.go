@@ -27,27 +27,26 @@ var ErrInconclusive = errors.New("inconclusive")
 // A Runner runs a case once. A Runner that starts the nodes itself uses new nodes for each call.
 type Runner func(context.Context, Case) (harness.Result, error)
 
-// untested returns why a run could not have detected the case's failure, or "" if the run was a
+// whyUntested returns why a run could not have detected the case's failure, or "" if the run was a
 // valid test. A run with other failures is still a valid test, if it had the check, the faults and
 // the load that the case needs.
-func (c Case) untested(res harness.Result) string {
+func (c Case) whyUntested(res harness.Result) string {
 	switch {
 	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "":
 		return cmp.Or(res.Trouble, strings.Join(res.Reasons, "; "), "a run had no verdict")
 	case c.lacksOperations(res):
-		return fmt.Sprintf("only %d operations succeeded, and %d when it was saved", res.Stats.OK,
-			c.Operations)
+		return fmt.Sprintf("only %d operations succeeded, and %d when it was saved", res.Stats.OK, c.Operations)
 	}
+
 	for _, kind := range failure.Kinds(res.Plan.Schedule) {
-		needed := slices.Contains(c.kinds(), kind) || res.Verdict != harness.Invalid
+		needed := slices.Contains(c.faultKinds(), kind) || res.Verdict != harness.Invalid
 		if !slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool {
-			return failure.Kind(r.Fault) == kind &&
-				(r.Evidence.Proven() || !needed && r.Evidence.Injected > 0)
+			return failure.Kind(r.Fault) == kind && (r.Evidence.Proven() || !needed && r.Evidence.Injected > 0)
 		}) {
 			return "no fault of the kind " + kind + " was verified"
 		}
 	}
-	return cmp.Or(MissedPoints(res), c.unchecked(res))
+	return cmp.Or(MissedPoints(res), c.whyUnchecked(res))
 }
 
 // MissedPoints returns why a replay has not tested its crash points, or "". A node that misses its
@@ -85,16 +84,15 @@ func (c Case) lacksOperations(res harness.Result) bool {
 	return res.Stats.OK < c.Operations*3/4
 }
 
-// unchecked says why a run lacks the check that found the case's failure, or returns "".
-func (c Case) unchecked(res harness.Result) string {
+// whyUnchecked says why a run lacks the check that found the case's failure, or returns "".
+func (c Case) whyUnchecked(res harness.Result) string {
 	if failure.IsDegradation(c.Failure) && len(c.measurements(res)) == 0 {
 		return "the run could not have shown " + c.Failure
 	}
 
 	for _, name := range c.Claims {
 		if !slices.ContainsFunc(res.Claims, func(claim harness.ClaimResult) bool {
-			return claim.Name == name && claim.Checker == c.Checker &&
-				claim.Outcome != harness.ClaimNotChecked
+			return claim.Name == name && claim.Checker == c.Checker && claim.Outcome != harness.ClaimNotChecked
 		}) {
 			return fmt.Sprintf("the claim %q, which was violated, was not checked", name)
 		}
@@ -115,11 +113,11 @@ func (c Case) unchecked(res harness.Result) string {
 	return ""
 }
 
-// shownBy reports whether a result has the case's failure. The result may come from one of the
+// isShownBy reports whether a result has the case's failure. The result may come from one of the
 // case's earlier runs. If that run scheduled kinds of fault that the case's main run lacks, the
 // same symptom counts as a different failure.
-func (c Case) shownBy(res harness.Result) bool {
-	found := len(c.instances(res)) > 0
+func (c Case) isShownBy(res harness.Result) bool {
+	found := len(c.matchingInstances(res)) > 0
 	return found && !slices.ContainsFunc(failure.Kinds(res.Plan.Schedule), func(kind string) bool {
 		return !slices.Contains(failure.Kinds(c.Faults), kind)
 	})
@@ -130,7 +128,9 @@ var errShown = errors.New("the failure has shown")
 
 // UntilShown calls run, and cancels run's context as soon as run reports an anomaly for which
 // wanted returns true. run must report its progress to the function that it receives.
-func UntilShown(ctx context.Context, wanted func(harness.Anomaly) bool,
+func UntilShown(
+	ctx context.Context,
+	wanted func(harness.Anomaly) bool,
 	run func(context.Context, func(runner.Progress)) (harness.Result, error),
 ) (harness.Result, error) {
 	ctx, interrupt := context.WithCancelCause(ctx)
@@ -162,19 +162,19 @@ func Discard(res harness.Result) { _ = os.RemoveAll(res.Dir) }
 func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bool, err error) {
 	for n := 1; ctx.Err() == nil; n++ {
 		res, err = run(ctx, c)
-		shows = c.shownBy(res)
+		shows = c.isShownBy(res)
 		switch {
 		case errors.Is(err, engine.ErrInvalid), errors.Is(err, runner.ErrRefused),
 			errors.Is(err, runner.ErrNotCleanedUp):
 			return res, false, err
 		case ctx.Err() != nil:
-		case shows || err == nil && c.untested(res) == "":
+		case shows || err == nil && c.whyUntested(res) == "":
 			return res, shows, nil
 		case err != nil && res.Dir == "": // as when the store does not build
 			return res, false, err
 		case n == unknownMax:
-			return res, false, fmt.Errorf("%d runs in a row were %w: %s", n, ErrInconclusive,
-				cmp.Or(c.untested(res), strings.Join(res.Reasons, "; ")))
+			return res, false, fmt.Errorf("%d runs in a row were %w: %s",
+				n, ErrInconclusive, cmp.Or(c.whyUntested(res), strings.Join(res.Reasons, "; ")))
 		case res.Verdict == harness.Valid && c.lacksOperations(res): // the store has become slower
 			c.Run = c.doubled()
 		}
@@ -205,18 +205,17 @@ func (r Reproduction) String() string {
 // has failed, only that variant is replayed. The result can be used even if there is an error.
 func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Reproduction, error) {
 	c.Shown, c.Tries = 0, 0
-	alone := &Reproduction{Case: c.withRun(c.Run)}
-	turns := []*Reproduction{alone, alone, {
-		Case: c.withRun(c.doubled()), how: " of twice the length",
-	}}
+	withoutEarlierRuns := &Reproduction{Case: c.withRun(c.Run)}
+	turns := []*Reproduction{withoutEarlierRuns, withoutEarlierRuns, {Case: c.withRun(c.doubled()), how: " of twice the length"}}
 	if len(c.Earlier) > 0 {
 		turns = append(turns, &Reproduction{Case: c, how: " after the earlier runs of its nodes"})
 	}
+
 	out := Reproduction{Case: c}
 	for out.Tries < tries && out.Case.Shown < want {
 		v := turns[out.Tries%len(turns)]
 		res, shows, err := run.Try(ctx, v.Case)
-		if errors.Is(err, ErrInconclusive) && v != alone && len(turns) > 1 {
+		if errors.Is(err, ErrInconclusive) && v != withoutEarlierRuns && len(turns) > 1 {
 			Discard(res)
 			turns = slices.DeleteFunc(turns, func(o *Reproduction) bool { return o == v })
 			continue
@@ -224,12 +223,14 @@ func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Repro
 		if err != nil {
 			return out, err
 		}
+
 		out.Tries++
 		v.Case.Tries++
 		if shows {
 			v.Case.Shown++
 			turns, out.Result, res = []*Reproduction{v}, res, out.Result
 		}
+
 		Discard(res)
 		if v.Case.Shown > 0 {
 			out.Case, out.how = v.Case, v.how

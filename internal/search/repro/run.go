@@ -14,7 +14,7 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// loadMin is the minimum duration to which [Run.until] shortens a load.
+// loadMin is the minimum duration to which [Run.truncatedTo] shortens a load.
 const loadMin = 10 * time.Second
 
 // A Run is a test with its faults.
@@ -72,8 +72,8 @@ func (r Run) workloads() []string {
 	return strings.Split(r.Test.Workload, together.Separator)
 }
 
-// with returns the run with only some of its workloads. An empty list keeps all of them.
-func (r Run) with(workloads []string) Run {
+// withWorkloads returns the run with only some of its workloads. An empty list keeps all of them.
+func (r Run) withWorkloads(workloads []string) Run {
 	if name := strings.Join(workloads, together.Separator); name != "" {
 		r.Test.Name = strings.Replace(r.Test.Name, r.Test.Workload, name, 1)
 		r.Test.Workload = name
@@ -81,20 +81,16 @@ func (r Run) with(workloads []string) Run {
 	return r
 }
 
-// until shortens the run's load. ended is the result of a replay that stopped at the failure. The
-// new load lasts twice as long as the load of that replay, at least loadMin, and long enough for
-// the faults that have begun to end. Later faults are removed. The run never gets longer.
-func (r Run) until(ended harness.Result) Run {
-	i := slices.IndexFunc(ended.Phases, func(p harness.PhaseRecord) bool {
-		return p.Phase == harness.Load
-	})
+// truncatedTo shortens the run's load. ended is the result of a replay that stopped at the failure.
+// The new load lasts twice as long as the load of that replay, at least loadMin, and long enough
+// for the faults that have begun to end. Later faults are removed. The run never gets longer.
+func (r Run) truncatedTo(ended harness.Result) Run {
+	i := slices.IndexFunc(ended.Phases, func(p harness.PhaseRecord) bool { return p.Phase == harness.Load })
 	if i < 0 {
 		return r
 	}
 	end := max(loadMin, 2*ended.Phases[i].End.Round(time.Second))
-	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
-		return f.Start >= end
-	})
+	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool { return f.Start >= end })
 	for _, f := range r.Faults {
 		end = max(end, f.Stop+gapUsual)
 	}
@@ -105,7 +101,5 @@ func (r Run) until(ended harness.Result) Run {
 // Shrinkable returns the run as package shrink takes it. The result has a single placeholder
 // client, so that the search does not try to remove clients.
 func (r Run) Shrinkable(p harness.Plan) shrink.Case {
-	return shrink.Case{
-		Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: r.Test.Time, Schedule: r.Faults,
-	}
+	return shrink.Case{Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: r.Test.Time, Schedule: r.Faults}
 }

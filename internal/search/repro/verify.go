@@ -32,11 +32,11 @@ func (c Case) missChance(n int) float64 {
 }
 
 // Runs returns how often the case must pass until its failure counts as fixed.
-func (c Case) Runs() int { return c.runsFor(missMax, verifyMax) }
+func (c Case) Runs() int { return c.runsForMissChance(missMax, verifyMax) }
 
-// runsFor returns the smallest number of runs for which missChance does not exceed chance. The
-// second argument is an upper limit for the result.
-func (c Case) runsFor(chance float64, most int) int {
+// runsForMissChance returns the smallest number of runs for which missChance does not exceed
+// chance. The second argument is an upper limit for the result.
+func (c Case) runsForMissChance(chance float64, most int) int {
 	n := 1
 	for n < most && c.missChance(n) > chance {
 		n++
@@ -69,22 +69,21 @@ type verification struct {
 	c      Case
 	triage failure.Triage
 
-	rival    string // a known failure that matches the same anomaly as the case's failure
-	hits     int    // the runs that have shown either the rival or the case's failure
-	controls int    // runs without faults that have passed
+	knownMatch string // a known failure that matches the same anomaly as the case's failure
+	hits       int    // the runs that have shown either the rival or the case's failure
+	controls   int    // runs without faults that have passed
 
 	// For a crash: the name of a different new crash, and the number of runs that had such a crash.
-	otherCrash string
-	crashed    int
+	otherCrash     string
+	otherCrashRuns int
 }
 
 // Verify runs a case until its failure occurs, at most runs times. The verdict is only about the
 // case's own failure. Other failures are listed in Verdict.Others.
-func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Known,
-) (Verdict, error) {
+func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Known) (Verdict, error) {
 	v := verification{run: run, c: c, triage: failure.Triage{Known: known}}
 	for n := 1; n <= runs; n++ {
-		decided, err := v.try(ctx, n)
+		decided, err := v.runOnce(ctx, n)
 		if err != nil {
 			return v.conclude(harness.Unknown, "it could not be tested"), err
 		}
@@ -92,17 +91,19 @@ func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Kn
 			return v.Verdict, nil
 		}
 	}
+
 	why := "not seen in " + story.Count(runs, "run", "runs")
 	switch {
-	case v.rival != "":
-		return v.conclude(harness.Unknown, "it cannot be told from the known "+v.rival), nil
-	case 2*v.crashed > runs:
+	case v.knownMatch != "":
+		return v.conclude(harness.Unknown, "it cannot be told from the known "+v.knownMatch), nil
+	case 2*v.otherCrashRuns > runs:
 		return v.conclude(harness.Unknown, why+", but the new "+v.otherCrash+" may be the same bug, "+
 			"or hide it: fix that one, or accept it as known"), nil
 	case c.Shown == 0:
 		return v.conclude(harness.Unknown, why+", but no replay has ever shown it: save it again "+
 			"from a checkout that has the bug"), nil
 	}
+
 	why += fmt.Sprintf("; the bug showed in %d of %d, so it would pass with a chance of about %.0f%%",
 		c.Shown, c.Tries, math.Ceil(100*c.missChance(runs)))
 	return v.conclude(harness.Valid, why), nil
@@ -113,11 +114,11 @@ func (v *verification) conclude(verdict harness.Verdict, why string) Verdict {
 	return v.Verdict
 }
 
-// try makes the n-th run, and reports whether that decides the test.
-func (v *verification) try(ctx context.Context, n int) (decided bool, err error) {
+// runOnce makes the n-th run, and reports whether that decides the test.
+func (v *verification) runOnce(ctx context.Context, n int) (decided bool, err error) {
 	res, shows, err := v.run.Try(ctx, v.c)
-	own, rival := v.c.attribute(res, v.triage.Known)
-	keep := v.noteOthers(res, own || rival != "")
+	own, rival := v.c.attributeAnomalies(res, v.triage.Known)
+	keep := v.recordOtherFailures(res, own || rival != "")
 	switch {
 	case err != nil:
 		v.Dir = res.Dir
@@ -127,23 +128,24 @@ func (v *verification) try(ctx context.Context, n int) (decided bool, err error)
 		v.conclude(harness.Invalid, fmt.Sprintf("it failed in run %d", n))
 		return true, nil
 	case shows && rival != "":
-		v.Dir, v.rival = res.Dir, rival
+		v.Dir, v.knownMatch = res.Dir, rival
 		v.hits++
-		return v.compare(ctx, n)
+		return v.compareWithControl(ctx, n)
 	case !keep:
 		Discard(res)
 	}
 	return false, nil
 }
 
-// noteOthers adds the other failures of a run, and reports whether one is new.
-func (v *verification) noteOthers(res harness.Result, shows bool) (isNew bool) {
+// recordOtherFailures adds the other failures of a run, and reports whether one is new.
+func (v *verification) recordOtherFailures(res harness.Result, shows bool) (isNew bool) {
 	failures := v.triage.Sort(failure.Instances(res, v.c.earlierKinds()))
 	newCrash := func(f failure.Failure) bool { return !f.Known && f.Checker == crash.Name }
 	if i := slices.IndexFunc(failures, newCrash); i >= 0 && v.c.Checker == crash.Name {
 		v.otherCrash = failures[i].Name
-		v.crashed++
+		v.otherCrashRuns++
 	}
+
 	for _, f := range failures {
 		noted := slices.ContainsFunc(v.Others, func(o Other) bool { return o.Name == f.Name })
 		if noted || shows && f.HasName(v.c.symptom()) {
@@ -159,15 +161,13 @@ func (v *verification) noteOthers(res harness.Result, shows bool) (isNew bool) {
 	return isNew
 }
 
-// attribute decides which failure explains the anomalies of a run that have the case's symptom. own
-// is true if one of those anomalies matches no other known failure, and so counts as the case's
-// failure. Otherwise rival is the known failure that matches an anomaly from the case's own
-// checker, if there is such an anomaly.
-func (c Case) attribute(res harness.Result, known failure.Known) (own bool, rival string) {
-	others := slices.DeleteFunc(known.Names(), func(name string) bool {
-		return c.isListedAs(name, known)
-	})
-	for _, in := range c.instances(res) {
+// attributeAnomalies decides which failure explains the anomalies of a run that have the case's
+// symptom. own is true if one of those anomalies matches no other known failure, and so counts as
+// the case's failure. Otherwise rival is the known failure that matches an anomaly from the case's
+// own checker, if there is such an anomaly.
+func (c Case) attributeAnomalies(res harness.Result, known failure.Known) (own bool, rival string) {
+	others := slices.DeleteFunc(known.Names(), func(name string) bool { return c.isListedAs(name, known) })
+	for _, in := range c.matchingInstances(res) {
 		name := in.Among(others)
 		if name == "" {
 			return true, ""
@@ -185,27 +185,27 @@ func (c Case) attribute(res harness.Result, known failure.Known) (own bool, riva
 // those faults.
 func (c Case) isListedAs(name string, known failure.Known) bool {
 	kinds := failure.Parse(name).Kinds
-	foreign := func(kind string) bool { return !slices.Contains(c.kinds(), kind) }
+	foreign := func(kind string) bool { return !slices.Contains(c.faultKinds(), kind) }
 	return c.Failure == c.symptom() || // a crash is identified by its site
 		known.EntryOf(name) == known.EntryOf(c.Failure) ||
-		!slices.ContainsFunc(kinds, foreign) && (len(kinds) > 0 || len(c.kinds()) == 0) ||
+		!slices.ContainsFunc(kinds, foreign) && (len(kinds) > 0 || len(c.faultKinds()) == 0) ||
 		failure.Parse(name).AnyFault && failure.Parse(name).Workload == c.workload()
 }
 
-// compare is called when the n-th run has an anomaly that could be either the case's failure or the
-// known failure v.rival. compare makes control runs with fewer faults to distinguish the two
-// failures, and reports whether the control runs decide the test.
-func (v *verification) compare(ctx context.Context, n int) (decided bool, err error) {
+// compareWithControl is called when the n-th run has an anomaly that could be either the case's
+// failure or the known failure v.rival. compareWithControl makes control runs with fewer faults to
+// distinguish the two failures, and reports whether the control runs decide the test.
+func (v *verification) compareWithControl(ctx context.Context, n int) (decided bool, err error) {
 	control := v.c
 	control.Earlier = nil
 	control.Claims = nil // some claims are checked only under faults that the control run lacks
 
-	if len(failure.Parse(v.rival).Kinds) > 0 { // the rival cannot occur without its faults
-		control.Run = v.c.Only(v.c.kinds())
+	if len(failure.Parse(v.knownMatch).Kinds) > 0 { // the rival cannot occur without its faults
+		control.Run = v.c.Only(v.c.faultKinds())
 		res, shows, err := v.run.Try(ctx, control)
-		if own, _ := control.attribute(res, v.triage.Known); shows && own {
+		if own, _ := control.attributeAnomalies(res, v.triage.Known); shows && own {
 			v.Dir = res.Dir
-			v.conclude(harness.Invalid, "it failed without the faults of the known "+v.rival)
+			v.conclude(harness.Invalid, "it failed without the faults of the known "+v.knownMatch)
 			return true, nil
 		}
 		Discard(res)
@@ -216,16 +216,15 @@ func (v *verification) compare(ctx context.Context, n int) (decided bool, err er
 		res, shows, err := v.run.Try(ctx, control)
 		Discard(res)
 		if shows || err != nil {
-			v.conclude(harness.Unknown, "it cannot be told from the known "+v.rival+
-				", which a control run has shown")
+			v.conclude(harness.Unknown,
+				"it cannot be told from the known "+v.knownMatch+", which a control run has shown")
 			return true, err
 		}
 	}
 	if ByChance(v.hits, n, 0, n) > missMax {
 		return false, nil
 	}
-	v.conclude(harness.Invalid, fmt.Sprintf("it failed in %d of %d runs, and in none without faults",
-		v.hits, n))
+	v.conclude(harness.Invalid, fmt.Sprintf("it failed in %d of %d runs, and in none without faults", v.hits, n))
 	return true, nil
 }
 
