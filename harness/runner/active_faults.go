@@ -16,14 +16,15 @@ import (
 
 // explainAnomalies adds to the anomalies of a run what may have triggered them.
 func explainAnomalies(res harness.Result, h []harness.Op) {
-	found := func(f harness.Finding) bool { return len(f.Anomalies) > 0 }
-	if !slices.ContainsFunc(res.Findings, found) {
+	hasAnomalies := func(f harness.Finding) bool { return len(f.Anomalies) > 0 }
+	if !slices.ContainsFunc(res.Findings, hasAnomalies) {
 		return
 	}
 	if !res.Plan.ThirdParty() {
 		noteActiveFaults(res, h)
 		return
 	}
+
 	explainMissedWrites(res.Findings, h)
 	noteActiveFaults(res, h)
 	requests := calls.OfClients(h)
@@ -46,7 +47,8 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 	if len(res.Faults) == 0 {
 		return
 	}
-	byLine, faults := spansOf(h), timeline.Attempts(h)
+
+	byLine, faults := operationSpans(h), timeline.Attempts(h)
 	for _, f := range res.Findings {
 		for i := range f.Anomalies {
 			a := &f.Anomalies[i]
@@ -57,7 +59,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 				}
 			}
 			if len(a.Ops) > 0 && a.Faults == nil {
-				a.Faults = activeDuring(spans, res.Faults, replicasOf(*a, h))
+				a.Faults = faultsActiveDuring(spans, res.Faults, replicasOf(*a, h))
 			}
 			proved := cause.Complete(a.Kind) || f.Checker == crash.Name
 			cause.Place(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
@@ -70,9 +72,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 func replicasOf(a harness.Anomaly, h []harness.Op) cause.Replicas {
 	var coordinators []harness.NodeID
 	for _, i := range a.Ops {
-		at, found := slices.BinarySearchFunc(h, i, func(op harness.Op, i int) int {
-			return op.Index - i
-		})
+		at, found := slices.BinarySearchFunc(h, i, func(op harness.Op, i int) int { return op.Index - i })
 		if found && h[at].Process >= 0 {
 			coordinators = append(coordinators, h[at].Node)
 		}
@@ -80,8 +80,8 @@ func replicasOf(a harness.Anomaly, h []harness.Op) cause.Replicas {
 	return cause.ReplicasOf(h, a.Key, coordinators...)
 }
 
-// spansOf returns the times of all operations, by the index of either line.
-func spansOf(h []harness.Op) map[int]cause.Span {
+// operationSpans returns the times of all operations, by the index of either line.
+func operationSpans(h []harness.Op) map[int]cause.Span {
 	spans := make(map[int]cause.Span, len(h))
 	for _, p := range history.Pairs(h) {
 		invoke, completion := h[p.Invoke], h[max(p.Invoke, p.Completion)]
@@ -96,10 +96,9 @@ func spansOf(h []harness.Op) map[int]cause.Span {
 	return spans
 }
 
-// activeDuring returns the ids of the faults that were active during one of the spans, and touched
-// the replicas.
-func activeDuring(spans []cause.Span, faults []harness.FaultRecord, replicas cause.Replicas,
-) []string {
+// faultsActiveDuring returns the ids of the faults that were active during one of the spans, and
+// touched the replicas.
+func faultsActiveDuring(spans []cause.Span, faults []harness.FaultRecord, replicas cause.Replicas) []string {
 	ids := []string{}
 	for _, f := range faults {
 		from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if the fault was never healed
@@ -110,8 +109,7 @@ func activeDuring(spans []cause.Span, faults []harness.FaultRecord, replicas cau
 		})
 		if f.Fault.Does(harness.KillsNodes) || f.Fault.LeavesDamage() {
 			// Such a fault also counts if it happened between the operations.
-			active = slices.ContainsFunc(spans, endsAfter) &&
-				slices.ContainsFunc(spans, beginsBefore)
+			active = slices.ContainsFunc(spans, endsAfter) && slices.ContainsFunc(spans, beginsBefore)
 		}
 		if f.Evidence.Injected > 0 && active && replicas.TouchedBy(f.Fault) {
 			ids = append(ids, f.Fault.ID)

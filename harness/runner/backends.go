@@ -11,32 +11,34 @@ import (
 )
 
 // clientNodes returns the initial nodes that clients call.
-func (r *run) clientNodes() []harness.NodeID { return r.rec.Plan.Layout.ClientNodes(r.nodes) }
+func (r *runState) clientNodes() []harness.NodeID {
+	return r.recording.Plan.Layout.ClientNodes(r.nodes)
+}
 
 // examineBackends returns a report for each backend that does not serve at the end. No final read
 // shows such a node, because a gateway may answer without it.
-func (r *endingRun) examineBackends(ctx context.Context) map[harness.NodeID]nodestate.Report {
+func (r *finalPhase) examineBackends(ctx context.Context) map[harness.NodeID]nodestate.Report {
 	backends := slices.DeleteFunc(slices.Clone(r.nodes), func(n harness.NodeID) bool {
-		return !r.rec.Plan.Layout.IsBackend(n)
+		return !r.recording.Plan.Layout.IsBackend(n)
 	})
 
-	return onEach(backends, func(n harness.NodeID) nodestate.Report {
+	return examineConcurrently(backends, func(n harness.NodeID) nodestate.Report {
 		for {
-			attempt, cancel := context.WithTimeout(ctx, r.o.StopLimit)
-			err := guarded(func() error { return r.o.Target.Ready(attempt, r.o.Cluster, n) })
+			attempt, cancel := context.WithTimeout(ctx, r.opts.StopLimit)
+			err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 			cancel()
 			if err == nil {
 				return nodestate.Report{}
 			}
 
-			alive, known := r.alive(ctx, n)
+			alive, known := r.hasProcess(ctx, n)
 			report := nodestate.Report{Exited: known && !alive, Error: err.Error()}
-			if r.damaged(n) {
+			if r.isDamaged(n) {
 				return report
 			}
-			if report.Exited || r.pastSettle() || !ctxtime.Sleep(ctx, rereadPause) {
+			if report.Exited || r.isPastSettleTime() || !ctxtime.Sleep(ctx, rereadPause) {
 				reason, _, _ := strings.Cut(report.Error, "\n")
-				r.problem("%s did not serve other nodes at the end of the run: %s", n, reason)
+				r.recordProblem("%s did not serve other nodes at the end of the run: %s", n, reason)
 				return report
 			}
 		}

@@ -26,12 +26,12 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if ctx.Err() != nil {
 		budget = min(budget, 10*time.Second)
 	}
-	checking, release := withGrace(ctx)
+	checking, release := withGracePeriod(ctx)
 	defer release()
 
 	h := cmp.Or(rec.batches, batch.Of(rec.History))
 	if o.Progress != nil {
-		s := statsOf(h)
+		s := countCompletions(h)
 		show := func(note string) {
 			o.Progress(Progress{Phase: Judging, Remaining: budget, Note: note, OK: s.OK, Fail: s.Fail, Info: s.Info})
 		}
@@ -42,31 +42,31 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	res := JudgeBatches(checking, rec.Plan, o.Workload, h, budget)
 	res.Started, res.Dir = rec.Started, rec.Dir
 	if rec.Trouble != nil {
-		res = troubled(res, rec.Trouble.Error())
+		res = withRunProblem(res, rec.Trouble.Error())
 	}
 	if o.Series != nil && (res.Verdict == harness.Valid || res.Thin) {
-		o.Series.remember(rec.Plan, o.Workload, h)
+		o.Series.rememberWrites(rec.Plan, o.Workload, h)
 	}
-	var stopped error
+	var stopErr error
 	if rec.release != nil {
-		if stopped = rec.release(ctx, res); stopped != nil {
-			res = troubled(res, stopped.Error())
+		if stopErr = rec.release(ctx, res); stopErr != nil {
+			res = withRunProblem(res, stopErr.Error())
 		}
 	}
 	if rec.Dir == "" {
-		return res, stopped
+		return res, stopErr
 	}
 	var junit bytes.Buffer
 	errs := []error{
-		stopped,
+		stopErr,
 		saveJSON(filepath.Join(rec.Dir, verdictFile), res),
 		JUnit(&junit, res),
 		saveFile(filepath.Join(rec.Dir, junitFile), junit.Bytes()),
 	}
 	if rec.Attach != nil {
-		errs = append(errs, guarded(func() error { return rec.Attach(res, rec.History) }))
+		errs = append(errs, catchPanic(func() error { return rec.Attach(res, rec.History) }))
 	}
-	if err := guarded(func() error { return writeReports(o, res, h) }); err != nil {
+	if err := catchPanic(func() error { return writeReports(o, res, h) }); err != nil {
 		errs = append(errs, fmt.Errorf("write report: %w", err))
 	}
 	return res, errors.Join(errs...)
@@ -95,43 +95,44 @@ func writeReports(o Options, res harness.Result, h *batch.History) error {
 // A run is Valid only if all checkers find it valid, it finished, some operations succeeded, every
 // planned fault was verified, every required event occurred, and every claim that it exercises was
 // checked.
-func Judge(ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op,
-	budget time.Duration,
+func Judge(
+	ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op, budget time.Duration,
 ) harness.Result {
 	return JudgeBatches(ctx, p, w, batch.Of(h), budget)
 }
 
 // JudgeBatches is [Judge] for a history that need not be in memory.
-func JudgeBatches(ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History, budget time.Duration,
+func JudgeBatches(
+	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History, budget time.Duration,
 ) harness.Result {
-	return judge(ctx, p, w, h, h.Validate(true), budget, true)
+	return checkHistory(ctx, p, w, h, h.Validate(true), budget, true)
 }
 
 // JudgeModel checks a history from any source with the given checkers. It needs no plan: the only
 // other condition is that some operations succeeded. If unique is set, two puts of a key must not
 // write the same value.
-func JudgeModel(ctx context.Context, name string, checkers []harness.Checker, unique bool,
-	h []harness.Op, budget time.Duration,
+func JudgeModel(
+	ctx context.Context, name string, checkers []harness.Checker, unique bool, h []harness.Op, budget time.Duration,
 ) harness.Result {
 	return JudgeModelBatches(ctx, name, checkers, unique, batch.Of(h), budget)
 }
 
 // JudgeModelBatches is [JudgeModel] for a history that need not be in memory.
-func JudgeModelBatches(ctx context.Context, name string, checkers []harness.Checker, unique bool,
-	h *batch.History, budget time.Duration,
+func JudgeModelBatches(
+	ctx context.Context, name string, checkers []harness.Checker, unique bool, h *batch.History, budget time.Duration,
 ) harness.Result {
-	p := planOf(h)
+	p := inferPlan(h)
 	p.Suite, p.Workload = name, name
 	// faults are shown in the report, but need no verification
 	p.Nemesis, p.Schedule = "none", []harness.Fault{}
-	return judge(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false)
+	return checkHistory(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false)
 }
 
 // JudgeDir checks a stored run again, given its folder or a history file. find returns the workload
 // for the plan that is stored beside the history. Without a plan, JudgeDir derives one from the
 // history, which then need not be complete.
-func JudgeDir(ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error),
-	budget time.Duration,
+func JudgeDir(
+	ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error), budget time.Duration,
 ) (harness.Result, []harness.Op, error) {
 	res, h, err := JudgeDirBatches(ctx, path, find, budget)
 	defer h.Close()
@@ -142,17 +143,19 @@ func JudgeDir(ctx context.Context, path string, find func(harness.Plan) (harness
 
 // JudgeDirBatches is [JudgeDir] for a history that need not fit into memory. The caller closes the
 // history, also after an error.
-func JudgeDirBatches(ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error),
-	budget time.Duration,
+func JudgeDirBatches(
+	ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error), budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	file := path
 	if info, err := os.Stat(path); err == nil && info.IsDir() {
 		file = filepath.Join(path, historyFile)
 	}
+
 	h, notes, err := batch.ReadFile(ctx, file)
 	if err != nil {
 		return harness.Result{}, batch.Of(nil), fmt.Errorf("%w: %w", ErrStored, err)
 	}
+
 	dir := filepath.Dir(file)
 	var stored harness.Result
 	err = fs.ErrNotExist
@@ -160,21 +163,24 @@ func JudgeDirBatches(ctx context.Context, path string, find func(harness.Plan) (
 	if filepath.Base(file) == historyFile {
 		stored, err = Stored(dir)
 	}
-	whole := err == nil
+
+	isWholeRun := err == nil
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		stored.Plan = planOf(h)
+		stored.Plan = inferPlan(h)
 	case err != nil:
 		return harness.Result{}, h, err
 	}
+
 	w, err := find(stored.Plan)
 	if err != nil {
 		return harness.Result{}, h, fmt.Errorf("find workload: %w", err)
 	}
-	res := judge(ctx, stored.Plan, w, h, h.Validate(true), budget, whole)
+
+	res := checkHistory(ctx, stored.Plan, w, h, h.Validate(true), budget, isWholeRun)
 	res.Started, res.Dir = stored.Started, dir
 	if stored.Trouble != "" { // the history does not record this
-		res = troubled(res, stored.Trouble)
+		res = withRunProblem(res, stored.Trouble)
 	}
 	res.Reasons = append(res.Reasons, notes...)
 	return res, h, nil
@@ -191,54 +197,65 @@ func Stored(dir string) (harness.Result, error) {
 		return res, fmt.Errorf("%w: read verdict: %w", ErrStored, err)
 	}
 	if err := json.Unmarshal(data, &res); err != nil {
-		return harness.Result{}, fmt.Errorf("%w: %s is damaged: %w", ErrStored, filepath.Join(dir,
-			verdictFile), err)
+		return harness.Result{}, fmt.Errorf("%w: %s is damaged: %w", ErrStored, filepath.Join(dir, verdictFile), err)
 	}
 	res.Dir = dir
 	return res, nil
 }
 
-func judge(ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History,
-	malformed error, budget time.Duration, whole bool,
+func checkHistory(
+	ctx context.Context,
+	p harness.Plan,
+	w harness.Workload,
+	h *batch.History,
+	malformedErr error,
+	budget time.Duration,
+	isWholeRun bool,
 ) harness.Result {
 	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have older wording
 	outline := h.Outline()
 	res := harness.Result{
-		Plan: p, Stats: statsOf(h), Latency: latencyOf(h), Phases: phasesOf(outline),
-		Faults: faultsOf(h), Events: []harness.EventRecord{}, Findings: []harness.Finding{},
-		Logged: crash.Events(outline), NeverSucceeded: functionSuccessesOf(outline).neverSucceeded(),
+		Plan:           p,
+		Stats:          countCompletions(h),
+		Latency:        latencyPercentiles(h),
+		Phases:         phaseRecords(outline),
+		Faults:         faultRecords(h),
+		Events:         []harness.EventRecord{},
+		Findings:       []harness.Finding{},
+		Logged:         crash.Events(outline),
+		NeverSucceeded: functionSuccessesOf(outline).neverSucceeded(),
 	}
-	if whole && len(w.Checkers) > 0 {
-		w.Checkers = withEarlier(withCrashes(withReplicas(w, p, outline), outline), outline)
+	if isWholeRun && len(w.Checkers) > 0 {
+		w.Checkers = withEarlierRunsChecker(withCrashChecker(withCopiesChecker(w, p, outline), outline), outline)
 	}
 	var doubts []string
-	if malformed != nil {
+	if malformedErr != nil {
 		// Checkers would report nonsense for a malformed history.
-		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", malformed))
+		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", malformedErr))
 	} else {
-		res.Findings = findings(ctx, briefed(w.Checkers, p), h, budget)
+		res.Findings = runCheckers(ctx, passPlanToCheckers(w.Checkers, p), h, budget)
 		explainAnomalies(res, h.Excerpt(res.Findings...))
-		res.Claims = claimsOf(res, h)
+		res.Claims = collectClaims(res, h)
 	}
 	if len(w.Checkers) == 0 {
 		doubts = append(doubts, "nothing was checked")
 	}
-	if whole {
-		doubts = append(doubts, incomplete(outline)...)
+	if isWholeRun {
+		doubts = append(doubts, incompleteRunDoubts(outline)...)
 	}
-	doubts = append(doubts, idle(res.Stats)...)
-	doubts = append(doubts, unverified(p, res.Faults)...)
-	doubts = append(doubts, untouched(res)...)
-	mixed, unmixed := mixedVersions(p, res.Faults, h)
-	unwritten, untested := powerCoverage(res.Faults)
+	doubts = append(doubts, noSuccessDoubts(res.Stats)...)
+	doubts = append(doubts, unverifiedFaultDoubts(p, res.Faults)...)
+	doubts = append(doubts, bypassedPartitionDoubts(res)...)
+	mixed, unmixed := mixedVersionCoverage(p, res.Faults, h)
+	unwritten, untested := powerLossCoverage(res.Faults)
 	if blamesPowerLoss(res) {
 		unwritten = nil
 	}
-	unaimed := append(unreached(res.Faults), unwritten...)
+	unaimed := append(unreachedPointDoubts(res.Faults), unwritten...)
 	doubts = slices.Concat(doubts, unmixed, unaimed)
 	var eventDoubts []string
-	res.Events, res.Missing, eventDoubts = eventsOf(p, w.Events, h)
-	unchecked := missedClaims(res)
+	res.Events, res.Missing, eventDoubts = countRequiredEvents(p, w.Events, h)
+	unchecked := uncheckedClaimDoubts(res)
 	doubts = slices.Concat(doubts, eventDoubts, unchecked)
 	if err := h.Err(); err != nil { // checkers may have seen only a part of the history
 		res.Findings, res.Claims, res.Missing = []harness.Finding{}, nil, nil
@@ -246,13 +263,12 @@ func judge(ctx context.Context, p harness.Plan, w harness.Workload, h *batch.His
 		return res
 	}
 
-	ofCheckers, _ := decide(res, nil)
-	res.Verdict, res.Reasons = decide(res, doubts)
+	ofCheckers, _ := decideVerdict(res, nil)
+	res.Verdict, res.Reasons = decideVerdict(res, doubts)
 	noteRoleCoverage(&res)
-	nameRefusing(&res, outline)
-	res.Reasons = slices.Concat(refusedWrites(res, h), res.Reasons, mixed, untested, lowRate(res))
-	thin := len(doubts) == len(res.Missing)+missed(res.Faults)+len(unmixed)+len(unaimed)+
-		len(unchecked)
+	addRefusingNodesReason(&res, outline)
+	res.Reasons = slices.Concat(refusedWriteReasons(res, h), res.Reasons, mixed, untested, lowRateRemarks(res))
+	thin := len(doubts) == len(res.Missing)+countMissedFaults(res.Faults)+len(unmixed)+len(unaimed)+len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
 	if ofCheckers != harness.Valid && !thin {
 		res.Doubts = doubts

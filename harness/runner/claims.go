@@ -35,19 +35,21 @@ func targetClaims(t harness.Target) json.RawMessage {
 	return data
 }
 
-// claimsOf returns the claims of a run: those of its findings, and those that its target recorded.
-// No claim holds without a count of the cases that could have violated it.
-func claimsOf(res harness.Result, h *batch.History) []harness.ClaimResult {
+// collectClaims returns the claims of a run: those of its findings, and those that its target
+// recorded. No claim holds without a count of the cases that could have violated it.
+func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
 	var recorded []harness.ClaimResult
 	for _, op := range h.Shared() {
 		if op.Process == harness.FinalProcess && op.F == EndOp && len(op.Result) > 0 {
 			_ = json.Unmarshal(op.Result, &recorded) // other tools may put anything there
 		}
 	}
+
 	all := findingClaims(res)
 	for _, c := range recorded {
-		all = append(all, decideRecorded(c, res, h)...)
+		all = append(all, decideRecordedClaim(c, res, h)...)
 	}
+
 	for i, c := range all {
 		if c.Outcome == harness.ClaimHeld && c.Checked == 0 {
 			all[i].Outcome = harness.ClaimNotChecked
@@ -57,14 +59,11 @@ func claimsOf(res harness.Result, h *batch.History) []harness.ClaimResult {
 	return all
 }
 
-// decideRecorded returns the result of a claim that the target has recorded. The target knows only
-// that the run has used a feature, which it records as held. The findings decide the outcome.
-func decideRecorded(c harness.ClaimResult, res harness.Result, h *batch.History,
-) []harness.ClaimResult {
+// decideRecordedClaim returns the result of a claim that the target has recorded. The target knows
+// only that the run has used a feature, which it records as held. The findings decide the outcome.
+func decideRecordedClaim(c harness.ClaimResult, res harness.Result, h *batch.History) []harness.ClaimResult {
 	findings := func(keep func(harness.Finding) bool) []harness.Finding {
-		return slices.DeleteFunc(slices.Clone(res.Findings), func(f harness.Finding) bool {
-			return !keep(f)
-		})
+		return slices.DeleteFunc(slices.Clone(res.Findings), func(f harness.Finding) bool { return !keep(f) })
 	}
 	switch {
 	case c.Outcome != harness.ClaimHeld:
@@ -75,11 +74,11 @@ func decideRecorded(c harness.ClaimResult, res harness.Result, h *batch.History,
 		}
 		c = property.MergeClaim(res.Plan.Terms, lines, findings(func(f harness.Finding) bool {
 			return !slices.Contains(wholeRun, f.Checker) &&
-				cmp.Or(partOf(f), res.Plan.Workload) == field.Workload
+				cmp.Or(workloadOfFinding(f), res.Plan.Workload) == field.Workload
 		}))
 	case c.Name == property.ListingsClaim:
 		c = combinedClaim(c.Name, findings(func(f harness.Finding) bool {
-			return strings.TrimPrefix(f.Checker, partOf(f)+" ") == c.Name
+			return strings.TrimPrefix(f.Checker, workloadOfFinding(f)+" ") == c.Name
 		}))
 	case slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 		return f.Verdict != harness.Valid
@@ -102,6 +101,7 @@ func combinedClaim(name string, findings []harness.Finding) harness.ClaimResult 
 			c.Outcome, c.Detail = harness.ClaimNotChecked, label.Summary(f)
 		}
 	}
+
 	// The finding already makes the run unknown, so the claim need not do so again.
 	c.Unexercised = c.Outcome == harness.ClaimNotChecked
 	c.Detail = cmp.Or(c.Detail, "checked "+story.Count(c.Checked, "case", "cases"))
@@ -118,9 +118,9 @@ func findingClaims(res harness.Result) (all []harness.ClaimResult) {
 		if f.Checked == 0 && len(f.Properties) == 0 && !f.Unchecked {
 			f.Checked = res.Stats.OK + res.Stats.Fail + res.Stats.Info
 		}
-		for _, c := range claimsOfOne(f, res.Findings) {
+		for _, c := range claimsOfFinding(f, res.Findings) {
 			c.Checker = f.Checker
-			c.Workload = partOf(f)
+			c.Workload = workloadOfFinding(f)
 			if !slices.Contains(wholeRun, f.Checker) {
 				c.Workload = cmp.Or(c.Workload, res.Plan.Workload)
 			}
@@ -136,22 +136,24 @@ func findingClaims(res harness.Result) (all []harness.ClaimResult) {
 	return all
 }
 
-// partOf returns the workload of a finding in a run that has several, or else "".
-func partOf(f harness.Finding) string {
+// workloadOfFinding returns the workload of a finding in a run that has several, or else "".
+func workloadOfFinding(f harness.Finding) string {
 	return f.Checker[:max(0, strings.LastIndexByte(f.Checker, ' '))]
 }
 
-// claimsOfOne returns the claims of finding f. all has every finding of the run.
-func claimsOfOne(f harness.Finding, all []harness.Finding) []harness.ClaimResult {
+// claimsOfFinding returns the claims of finding f. all has every finding of the run.
+func claimsOfFinding(f harness.Finding, all []harness.Finding) []harness.ClaimResult {
 	if f.Claims != nil {
 		return listedClaims(f)
 	}
+
 	c := harness.ClaimResult{
 		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.Guarantee(f.Checker)),
 		Outcome: harness.ClaimNotChecked,
 		Detail:  label.Summary(f),
 		Checked: f.Checked,
 	}
+
 	switch {
 	case f.Verdict == harness.Invalid:
 		c.Outcome = harness.ClaimViolated
@@ -160,7 +162,7 @@ func claimsOfOne(f harness.Finding, all []harness.Finding) []harness.ClaimResult
 		c.Outcome = harness.ClaimHeld
 	case len(f.Properties) == 0: // the claim is not part of the consistency model
 		c.Unexercised = true
-	case verifiedByOthers(f, all):
+	case isVerifiedByOthers(f, all):
 		return nil
 	}
 	return []harness.ClaimResult{c}
@@ -183,12 +185,12 @@ func listedClaims(f harness.Finding) []harness.ClaimResult {
 	return claims
 }
 
-// verifiedByOthers reports whether other checkers of the same workload have checked all properties
-// of a finding.
-func verifiedByOthers(f harness.Finding, all []harness.Finding) bool {
+// isVerifiedByOthers reports whether other checkers of the same workload have checked all
+// properties of a finding.
+func isVerifiedByOthers(f harness.Finding, all []harness.Finding) bool {
 	for _, name := range f.Properties {
 		verifies := func(other harness.Finding) bool {
-			return partOf(other) == partOf(f) && !other.Unchecked &&
+			return workloadOfFinding(other) == workloadOfFinding(f) && !other.Unchecked &&
 				slices.Contains(other.Properties, name)
 		}
 		if !slices.ContainsFunc(all, verifies) {
@@ -198,10 +200,10 @@ func verifiedByOthers(f harness.Finding, all []harness.Finding) bool {
 	return true
 }
 
-// missedClaims returns doubts about the claims that the run should have checked but did not, with
-// one doubt for each reason. It omits the claims of checkers whose verdict is unknown, because
-// these checkers give their own reason.
-func missedClaims(res harness.Result) (doubts []string) {
+// uncheckedClaimDoubts returns doubts about the claims that the run should have checked but did
+// not, with one doubt for each reason. It omits the claims of checkers whose verdict is unknown,
+// because these checkers give their own reason.
+func uncheckedClaimDoubts(res harness.Result) (doubts []string) {
 	var reasons []string
 	titles := make(map[string][]string)
 	for _, c := range res.Claims {
@@ -216,6 +218,7 @@ func missedClaims(res harness.Result) (doubts []string) {
 		}
 		titles[c.Detail] = append(titles[c.Detail], label.Claim(c))
 	}
+
 	for _, why := range reasons {
 		doubts = append(doubts, "not checked: "+strings.Join(titles[why], ", ")+": "+why)
 	}

@@ -14,14 +14,14 @@ func TestNoClaimHoldsWithoutACount(t *testing.T) {
 			{Verdict: harness.Valid, Properties: []string{"derived"}, Checked: cases},
 			{Verdict: harness.Valid, Claims: []harness.ClaimResult{listed}},
 		}}
-		got := claimsOf(res, batch.Of(nil))
+		got := collectClaims(res, batch.Of(nil))
 		if len(got) != 2 || got[0].Missed() != (cases == 0) || got[1].Missed() != (cases == 0) {
 			t.Errorf("with %d cases: got %+v", cases, got)
 		}
 	}
 }
 
-func TestAPowerLossThatLostWritesHasTestedTheStore(t *testing.T) {
+func TestPowerLossThatLostWritesHasTestedTheStore(t *testing.T) {
 	for kind, want := range map[string]bool{"power": true, "partition": false} {
 		res := harness.Result{
 			Faults:   []harness.FaultRecord{{Fault: harness.Fault{ID: "f1", Kind: kind}}},

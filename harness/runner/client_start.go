@@ -13,8 +13,8 @@ import (
 
 // clientStartLimit returns how long a client may take to start. If it is 0, opening a client is a
 // part of its first operation.
-func (r *run) clientStartLimit() time.Duration {
-	if t, ok := r.o.Target.(interface{ ClientStartLimit() time.Duration }); ok {
+func (r *runState) clientStartLimit() time.Duration {
+	if t, ok := r.opts.Target.(interface{ ClientStartLimit() time.Duration }); ok {
 		return t.ClientStartLimit()
 	}
 	return 0
@@ -32,21 +32,21 @@ func (w *worker) startClient(ctx context.Context) {
 	defer cancel()
 	w.startErr = w.openClient(limited)
 	if errors.Is(w.startErr, context.DeadlineExceeded) && ctx.Err() == nil {
-		w.run.problem("a client program did not start within %v: raise --startup",
-			w.run.clientStartLimit())
+		w.run.recordProblem("a client program did not start within %v: raise --startup", w.run.clientStartLimit())
 	}
 }
 
-// awaitStarted waits until the programs of all threads have started, or have failed to.
-func (s *scheduler) awaitStarted() {
-	for slices.ContainsFunc(s.threads, func(th thread) bool { return th.worker.starting }) {
-		s.complete(<-s.results)
+// awaitClientsStarted waits until the programs of all threads have started, or have failed to.
+func (s *scheduler) awaitClientsStarted() {
+	for slices.ContainsFunc(s.threads, func(th clientThread) bool { return th.worker.starting }) {
+		s.handleResult(<-s.results)
 	}
 }
 
-// startingSince reports whether a thread has been waiting for its program since before a time.
-func (r *run) startingSince(t time.Duration) bool {
-	for _, began := range r.starting.Range {
+// hasClientStartingSince reports whether a thread has been waiting for its program since before a
+// time.
+func (r *runState) hasClientStartingSince(t time.Duration) bool {
+	for _, began := range r.startingWorkers.Range {
 		if began.(time.Duration) < t {
 			return true
 		}

@@ -9,17 +9,17 @@ import (
 	"cartwheel/harness"
 )
 
-// slowPrograms is the test store with clients that take 11 s to start, and end after an operation.
-type slowPrograms struct{ *store }
+// slowClientStore is the test store with clients that take 11 s to start, and end after an
+// operation.
+type slowClientStore struct{ *store }
 
 type endedClient struct{ harness.Client }
 
 func (endedClient) Ended() bool { return true }
 
-func (slowPrograms) ClientStartLimit() time.Duration { return time.Minute }
+func (slowClientStore) ClientStartLimit() time.Duration { return time.Minute }
 
-func (s slowPrograms) Open(ctx context.Context, c harness.Cluster, n harness.NodeID,
-) (harness.Client, error) {
+func (s slowClientStore) Open(ctx context.Context, c harness.Cluster, n harness.NodeID) (harness.Client, error) {
 	select {
 	case <-ctx.Done():
 		return nil, ctx.Err()
@@ -31,12 +31,12 @@ func (s slowPrograms) Open(ctx context.Context, c harness.Cluster, n harness.Nod
 
 func TestStartingAClientIsNoPartOfAnOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 1)
-		d.options.Target, d.options.Nemesis = slowPrograms{d.store}, nil
+		d := newFixture(storeBugs{}, 1)
+		d.options.Target, d.options.Nemesis = slowClientStore{d.store}, nil
 		// Each of ten threads has a client after 0, 11 and 22 s of the load.
 		res, _, err := d.run(t)
 		if s := res.Stats; err != nil || s.OK != 30 || s.Fail+s.Info > 0 {
-			t.Errorf("%v: %+v: %s", err, s, reasons(res))
+			t.Errorf("got error %v and %+v, want 30 operations that all succeed: %s", err, s, joinReasons(res))
 		}
 	})
 }

@@ -13,32 +13,31 @@ import (
 
 // A copySource is a target that reads a node's copy and its view of the owners without a client.
 type copySource interface {
-	ReadCopy(ctx context.Context, c harness.Cluster, n harness.NodeID, key string) (harness.Reading,
-		error)
+	ReadCopy(ctx context.Context, c harness.Cluster, n harness.NodeID, key string) (harness.Reading, error)
 }
 
 // A copyReader reads the local copies of one node, one at a time.
 type copyReader struct {
 	*worker
-	turn chan struct{} // the lock; it is held during a request
+	lock chan struct{} // the lock; it is held during a request
 
 	// ownersFailures counts consecutive failed requests for owners. The reader stops asking after
 	// failuresMax, because an old client may use that function name for something else.
 	ownersFailures int
 }
 
-// copyReader returns the reader of a node, and locks it until done is called.
-func (r *run) copyReader(ctx context.Context, n harness.NodeID) (c *copyReader, done func()) {
+// lockCopyReader returns the reader of a node, and locks it until done is called.
+func (r *runState) lockCopyReader(ctx context.Context, n harness.NodeID) (c *copyReader, done func()) {
 	known, _ := r.copyReaders.LoadOrStore(n,
-		&copyReader{worker: &worker{run: r, node: n}, turn: make(chan struct{}, 1)})
+		&copyReader{worker: &worker{run: r, node: n}, lock: make(chan struct{}, 1)})
 	c = known.(*copyReader)
-	c.turn <- struct{}{}
+	c.lock <- struct{}{}
 	c.ctx = ctx
-	return c, func() { <-c.turn }
+	return c, func() { <-c.lock }
 }
 
 // closeCopyReaders closes the clients of all copy readers. No reader may be in use.
-func (r *run) closeCopyReaders() {
+func (r *runState) closeCopyReaders() {
 	for _, c := range r.copyReaders.Range {
 		c.(*copyReader).closeClient()
 	}
@@ -49,23 +48,23 @@ func (r *run) closeCopyReaders() {
 // the completion of the read.
 func (c *copyReader) read(op harness.Op, owners bool) harness.Op {
 	op.F = harness.GetLocal
-	done := c.record(op, c.send)
+	done := c.sendAndRecord(op, c.send)
 	if done.Kind != harness.OK {
 		c.closeClient() // many clients do not work any more once their node has restarted
-	} else if owners && c.run.o.Workload.Terms.Has(harness.Owners) &&
-		c.ownersFailures < failuresMax {
+	} else if owners && c.run.opts.Workload.Terms.Has(harness.Owners) && c.ownersFailures < failuresMax {
 		op.F, op.Action, op.Element = harness.Owners, "", ""
 		c.ownersFailures++
-		if c.record(op, c.send).Kind == harness.OK {
+		if c.sendAndRecord(op, c.send).Kind == harness.OK {
 			c.ownersFailures = 0
 		}
 	}
 	return done
 }
 
-// record sends a request, writes its invocation and completion to the journal, and returns the
-// completion. It ignores journal errors, because the journal returns them again for the next line.
-func (c *copyReader) record(op harness.Op, send func(harness.Op) harness.Op) harness.Op {
+// sendAndRecord sends a request, writes its invocation and completion to the journal, and returns
+// the completion. It ignores journal errors, because the journal returns them again for the next
+// line.
+func (c *copyReader) sendAndRecord(op harness.Op, send func(harness.Op) harness.Op) harness.Op {
 	op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, c.node
 	_, _ = c.run.journal.Append(op)
 	got := send(harness.Op{F: op.F, Key: op.Key, Node: c.node, ReadOnly: true})
@@ -75,25 +74,25 @@ func (c *copyReader) record(op harness.Op, send func(harness.Op) harness.Op) har
 }
 
 func (c *copyReader) send(op harness.Op) harness.Op {
-	source, direct := c.run.o.Target.(copySource)
+	source, direct := c.run.opts.Target.(copySource)
 	if !direct {
-		out := c.do(op)
+		out := c.execute(op)
 		if out.problem != "" {
-			c.run.problem("%s", out.problem)
+			c.run.recordProblem("%s", out.problem)
 		}
 		return out.op
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, c.run.o.OpTimeout)
+	ctx, cancel := context.WithTimeout(c.ctx, c.run.opts.OpTimeout)
 	defer cancel()
-	got, err := source.ReadCopy(ctx, c.run.o.Cluster, c.node, op.Key)
+	got, err := source.ReadCopy(ctx, c.run.opts.Cluster, c.node, op.Key)
 	op.Siblings, op.Owners = got.Siblings, got.Owners
 	return harness.Complete(op, err)
 }
 
 // members returns the nodes that may have copies now.
-func (r *run) members() []harness.NodeID {
-	if roster, ok := r.o.Target.(harness.Roster); ok {
-		return roster.Members(r.o.Cluster)
+func (r *runState) members() []harness.NodeID {
+	if roster, ok := r.opts.Target.(harness.Roster); ok {
+		return roster.Members(r.opts.Cluster)
 	}
 	return r.clientNodes()
 }
@@ -102,36 +101,40 @@ func (r *run) members() []harness.NodeID {
 // the copies serve only to explain other anomalies.
 const unclaimedKeys = 1000
 
-// awaitCopies reads the local copies before the final reads can repair them. If the store claims
-// that copies converge without reads, awaitCopies waits for that as [finalReads.converge] does. If
-// the store claims only the number of copies, awaitCopies waits until enough keys have that many.
-func (f *finalReads) awaitCopies(ctx context.Context, deadline time.Duration) (left int,
-	progressing bool, err error,
-) {
-	w, keys := f.o.Workload, slices.Clone(f.keys)
-	if _, direct := f.o.Target.(copySource); direct || !w.CrashReads && !w.LocalReads {
+// awaitCopiesConverged reads the local copies before the final reads can repair them. If the store
+// claims that copies converge without reads, awaitCopiesConverged waits for that as
+// [finalReader.rereadUntilConverged] does. If the store claims only the number of copies,
+// awaitCopiesConverged waits until enough keys have that many.
+func (f *finalReader) awaitCopiesConverged(
+	ctx context.Context, deadline time.Duration,
+) (left int, progressing bool, err error) {
+	w, keys := f.opts.Workload, slices.Clone(f.keys)
+	if _, direct := f.opts.Target.(copySource); direct || !w.CrashReads && !w.LocalReads {
 		return 0, false, nil // the final reads of a copySource are local, too
 	}
+
 	round := func(ctx context.Context, keys []string) ([]string, error) {
-		f.failed = f.readCopies(ctx, keys)
-		h, err := f.linesOf(keys)
+		f.errorsByNode = f.readCopies(ctx, keys)
+		h, err := f.linesOfKeys(keys)
 		if err != nil {
 			return nil, err
 		}
 		unsettled := property.UnsettledOwners(w.Terms, h)
 		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), nil
 	}
+
 	switch claimed := w.Terms.Replication; {
 	case claimed.Converges:
-		return f.converge(ctx, deadline, round)
+		return f.rereadUntilConverged(ctx, deadline, round)
 	case claimed.N > 0:
-		_, _, err = f.converge(ctx, deadline, round)
+		_, _, err = f.rereadUntilConverged(ctx, deadline, round)
 		return 0, false, err
 	case !w.LocalReads && claimed == harness.Replication{}:
-		draw := Stream(f.o.Seed, "copies")
+		draw := Stream(f.opts.Seed, "copies")
 		draw.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
 		keys = keys[:min(len(keys), unclaimedKeys)]
 	}
+
 	f.readCopies(ctx, keys)
 	return 0, false, nil
 }
@@ -142,9 +145,8 @@ const fullyComparedKeys = 100
 // readCopies reads the local copies of keys after the load, on all nodes at the same time. In the
 // first call, two nodes name the owners of each key, so that their answers can be compared. All
 // nodes name the owners for the first keys, and for the keys that are read again. readCopies
-// returns each node's errors, see [finalReads.readCopiesOf].
-func (f *finalReads) readCopies(ctx context.Context, keys []string,
-) (failed map[harness.NodeID][]string) {
+// returns each node's errors, see [finalReader.readCopiesOf].
+func (f *finalReader) readCopies(ctx context.Context, keys []string) (failed map[harness.NodeID][]string) {
 	nodes := f.members()
 	last := make([][]string, len(nodes))
 	var reading sync.WaitGroup
@@ -154,30 +156,33 @@ func (f *finalReads) readCopies(ctx context.Context, keys []string,
 		}
 		reading.Go(func() { last[i] = f.readCopiesOf(ctx, n, keys, namesOwners) })
 	}
+
 	reading.Wait()
 	failed = make(map[harness.NodeID][]string)
 	f.copyRounds++
 	for i, n := range nodes {
 		failed[n] = last[i]
 	}
-	f.awaitReads(ctx, "", func(n harness.NodeID) int { return len(failed[n]) })
+
+	f.awaitSuspectedNodes(ctx, "", func(n harness.NodeID) int { return len(failed[n]) })
 	return failed
 }
 
 // readCopiesOf reads the copies of one node until too many reads have failed. It returns the
 // errors that count towards that limit: the latest consecutive errors, and all timeouts after the
 // time to settle.
-func (f *finalReads) readCopiesOf(ctx context.Context, n harness.NodeID, keys []string,
-	namesOwners func(key int) bool,
+func (f *finalReader) readCopiesOf(
+	ctx context.Context, n harness.NodeID, keys []string, namesOwners func(key int) bool,
 ) (errs []string) {
-	c, done := f.copyReader(ctx, n)
+	c, done := f.lockCopyReader(ctx, n)
 	defer done()
+
 	c.ownersFailures = 0
 	var overdue []string
 	for i, key := range keys {
 		op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
-		if err := f.skipped(n, key, errs); err != nil {
-			c.record(op, func(harness.Op) harness.Op {
+		if err := f.skipReason(n, key, errs); err != nil {
+			c.sendAndRecord(op, func(harness.Op) harness.Op {
 				return harness.Op{Kind: harness.Fail, Error: err.Error()}
 			})
 			continue
@@ -188,15 +193,16 @@ func (f *finalReads) readCopiesOf(ctx context.Context, n harness.NodeID, keys []
 		switch {
 		case read.Kind == harness.OK:
 			errs = slices.Clone(overdue)
-		case nodestate.TimedOut(read, f.now()-sent) && f.pastSettle():
+		case nodestate.TimedOut(read, f.now()-sent) && f.isPastSettleTime():
 			overdue = append(overdue, read.Error)
 		}
 	}
 	return errs
 }
 
-// withReplicas adds the check of local copies, if the run has sampled them or a claim needs that.
-func withReplicas(w harness.Workload, p harness.Plan, h []harness.Op) []harness.Checker {
+// withCopiesChecker adds the check of local copies, if the run has sampled them or a claim needs
+// that.
+func withCopiesChecker(w harness.Workload, p harness.Plan, h []harness.Op) []harness.Checker {
 	r := p.Terms.Replication
 	claimed := p.ThirdParty() && (r.N > 0 || r.W > 0 || r.Converges)
 	if !claimed && !w.CrashReads && !property.Sampled(h) {

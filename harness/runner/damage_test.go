@@ -11,29 +11,30 @@ import (
 	"cartwheel/harness"
 )
 
-// verified is a nemesis whose faults do nothing.
-type verified struct{ harness.Nemesis }
+// noopNemesis is a nemesis whose faults do nothing.
+type noopNemesis struct{ harness.Nemesis }
 
-func (verified) Name() string                { return "disk" }
-func (verified) Check(harness.Cluster) error { return nil }
+func (noopNemesis) Name() string                { return "disk" }
+func (noopNemesis) Check(harness.Cluster) error { return nil }
 
-func (verified) Inject(_ context.Context, _ harness.Cluster, _ harness.Fault,
-	now func() time.Duration,
+func (noopNemesis) Inject(
+	_ context.Context, _ harness.Cluster, _ harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	return harness.Evidence{Injected: now(), Probes: []harness.Probe{{}}}, nil
 }
 
-func (verified) Heal(_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (noopNemesis) Heal(
+	_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	e.Healed = now()
 	return nil
 }
 
-// refusing is a store whose n2 refuses the final reads.
-type refusing struct{ *store }
+// refusingStore is a store whose n2 refuses the final reads.
+type refusingStore struct{ *store }
 
-func (s refusing) ReadReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
+func (s refusingStore) ReadReplica(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
 ) (harness.Reading, error) {
 	if n == "n2" {
 		return harness.Reading{}, errors.New("wrong checksum")
@@ -48,19 +49,21 @@ func TestOnlyADamagedNodeMayRefuseTheFinalReads(t *testing.T) {
 		refusals bool // whether the history should contain the refused reads
 	}{{"n2", true, false}, {"n1", true, true}, {"n2", false, true}} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 1)
+			d := newFixture(storeBugs{}, 1)
 			o := &d.options
-			o.Target, o.Nemesis, o.Time, o.Rate = refusing{d.store}, verified{}, 5*time.Second, 10
+			o.Target, o.Nemesis, o.Time, o.Rate = refusingStore{d.store}, noopNemesis{}, 5*time.Second, 10
 			o.Schedule = []harness.Fault{{
 				ID: "f1", Kind: "disk", Start: time.Second, Stop: 2 * time.Second,
 				Nodes: []harness.NodeID{tt.damaged}, Disk: &harness.DiskFault{Rotten: 1, Stays: tt.stays},
 			}}
+
 			_, h, err := d.run(t)
 			has := func(n harness.NodeID, kind harness.Kind) bool {
 				return slices.ContainsFunc(h, func(op harness.Op) bool {
 					return op.F == harness.ReplicaRead && op.Node == n && op.Kind == kind
 				})
 			}
+
 			first := h[slices.IndexFunc(h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })]
 			if tt.stays && first.Node == tt.damaged {
 				t.Errorf("%+v: a round of final reads begins with the damaged node", tt)

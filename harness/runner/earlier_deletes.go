@@ -12,40 +12,46 @@ import (
 // earlierDeletes is how many keys of an earlier run each later run deletes, until half are gone.
 const earlierDeletes = 10
 
-// deleteEarlier deletes some keys of an earlier run, now that the store has settled. The keys may
-// have moved to other nodes since they were written, and later runs check that they stay deleted.
-// The series stops tracking a key unless its delete is acknowledged and shows on every node.
-func (r *endingRun) deleteEarlier(ctx context.Context, e *earlierRun, target harness.Target,
-	reader harness.ReplicaReader, nodes []harness.NodeID,
+// deleteEarlierKeys deletes some keys of an earlier run, now that the store has settled. The keys
+// may have moved to other nodes since they were written, and later runs check that they stay
+// deleted. The series stops tracking a key unless its delete is acknowledged and shows on every
+// node.
+func (r *finalPhase) deleteEarlierKeys(
+	ctx context.Context, e *earlierRun, target harness.Target, reader harness.ReplicaReader, nodes []harness.NodeID,
 ) {
 	if !e.plan.Terms.Has(harness.Delete) || len(nodes) == 0 {
 		return
 	}
-	client, err := target.Open(ctx, r.o.Cluster, nodes[0])
+
+	client, err := target.Open(ctx, r.opts.Cluster, nodes[0])
 	if err != nil {
 		return
 	}
-	defer func() { _ = guarded(client.Close) }() // a failure to close does not affect the run
+	defer func() { _ = catchPanic(client.Close) }() // a failure to close does not affect the run
+
 	do := func(op harness.Op) harness.Op {
-		ctx, cancel := context.WithTimeout(ctx, r.o.OpTimeout)
+		ctx, cancel := context.WithTimeout(ctx, r.opts.OpTimeout)
 		defer cancel()
-		return r.o.Workload.Perform(ctx, client, op)
+		return r.opts.Workload.Perform(ctx, client, op)
 	}
+
 	for i := 0; i < earlierDeletes && len(e.puts) > len(e.deleted)+1; i++ {
 		key := e.puts[0]
 		read := do(harness.Op{F: harness.Get, Key: key.Key, Value: key.Value})
 		if !property.ShowsEarlier(read) {
 			return
 		}
+
 		e.puts = e.puts[1:]
 		if do(harness.Op{F: harness.Delete, Key: key.Key, Context: read.Token}).Kind != harness.OK {
 			return
 		}
-		key.Action, key.Element = harness.Delete, fmt.Sprint(r.o.Seed)
+
+		key.Action, key.Element = harness.Delete, fmt.Sprint(r.opts.Seed)
 		if slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
-			a, read := r.ask(ctx, reader, n, key.Key), key
-			read.Siblings = a.Siblings
-			return !property.ShowsEarlier(harness.Complete(read, a.err))
+			f, read := r.readThroughNode(ctx, reader, n, key.Key), key
+			read.Siblings = f.Siblings
+			return !property.ShowsEarlier(harness.Complete(read, f.err))
 		}) {
 			return
 		}

@@ -22,7 +22,7 @@ const evictionsEvery = 250 * time.Millisecond
 // An evictionWatch records each pod that is evicted or deleted from outside the run as a kill. All
 // checkers then allow what a kill allows.
 type evictionWatch struct {
-	*run
+	*runState
 	count    atomic.Int32 // of recorded evictions
 	underway atomic.Int32 // evictions whose nodes do not serve yet
 	cancel   func()
@@ -30,21 +30,21 @@ type evictionWatch struct {
 }
 
 // watchEvictions begins to record evictions. It does nothing if no process is polled.
-func (r *run) watchEvictions(ctx context.Context) {
+func (r *runState) watchEvictions(ctx context.Context) {
 	m := r.monitor.Load()
 	if m == nil || m.Process == nil {
 		return
 	}
-	w := &evictionWatch{run: r}
+	w := &evictionWatch{runState: r}
 	ctx, w.cancel = context.WithCancel(ctx)
 	for _, n := range r.nodes {
-		w.watching.Go(func() { w.follow(ctx, m, n) })
+		w.watching.Go(func() { w.followNode(ctx, m, n) })
 	}
 	r.evictions.Store(w)
 }
 
-// await waits until the evicted nodes serve again, or have used up their time to start.
-func (w *evictionWatch) await(ctx context.Context) {
+// awaitEvictedNodes waits until the evicted nodes serve again, or have used up their time to start.
+func (w *evictionWatch) awaitEvictedNodes(ctx context.Context) {
 	for w != nil && w.underway.Load() > 0 && ctxtime.Sleep(ctx, evictionsEvery) {
 	}
 }
@@ -54,7 +54,7 @@ func (w *evictionWatch) extraTime() time.Duration {
 	if w == nil {
 		return 0
 	}
-	return time.Duration(w.count.Load()) * w.o.StartLimit
+	return time.Duration(w.count.Load()) * w.opts.StartLimit
 }
 
 // close ends the watch. An eviction that is still under way is recorded as not healed.
@@ -65,16 +65,16 @@ func (w *evictionWatch) close() {
 	}
 }
 
-func (w *evictionWatch) follow(ctx context.Context, m *monitor.Monitor, n harness.NodeID) {
+func (w *evictionWatch) followNode(ctx context.Context, m *monitor.Monitor, n harness.NodeID) {
 	for next := 0; ctxtime.Sleep(ctx, evictionsEvery); {
 		all := m.Evictions(n)
-		if next == len(all) || w.board.snapshot().Phase == Starting {
+		if next == len(all) || w.progress.snapshot().Phase == Starting {
 			continue // the clock of the history starts with the load
 		}
 		epoch := *w.epoch.Load()
 		after, seen := all[next].After.Sub(epoch), all[next].Seen.Sub(epoch)
-		if !w.covered(n, after, seen) {
-			w.record(ctx, n, max(1, after), func() bool {
+		if !w.isCoveredByFault(n, after, seen) {
+			w.recordEviction(ctx, n, max(1, after), func() bool {
 				all := m.Evictions(n) // the new pod may be evicted, too
 				return all[len(all)-1].Replaced
 			})
@@ -83,19 +83,19 @@ func (w *evictionWatch) follow(ctx context.Context, m *monitor.Monitor, n harnes
 	}
 }
 
-// covered reports whether a recorded fault was keeping a node down between two times.
-func (w *evictionWatch) covered(n harness.NodeID, from, to time.Duration) bool {
+// isCoveredByFault reports whether a recorded fault was keeping a node down between two times.
+func (w *evictionWatch) isCoveredByFault(n harness.NodeID, from, to time.Duration) bool {
 	return slices.ContainsFunc(timeline.Attempts(w.faultLines.all()), func(f timeline.Window) bool {
 		return f.Fault.Does(harness.KillsNodes) && slices.Contains(f.Fault.Nodes, n) &&
 			f.Begun <= to && from <= f.Healed
 	})
 }
 
-// record writes an eviction into the history, and waits until its node serves again.
-func (w *evictionWatch) record(ctx context.Context, n harness.NodeID, began time.Duration,
-	replaced func() bool,
+// recordEviction writes an eviction into the history, and waits until its node serves again.
+func (w *evictionWatch) recordEviction(
+	ctx context.Context, n harness.NodeID, began time.Duration, replaced func() bool,
 ) {
-	for _, counter := range []*atomic.Int32{&w.underway, &w.restarts.active, &w.restarts.underway} {
+	for _, counter := range []*atomic.Int32{&w.underway, &w.recoveries.activeFaults, &w.recoveries.underway} {
 		counter.Add(1)
 		defer counter.Add(-1)
 	}
@@ -107,7 +107,7 @@ func (w *evictionWatch) record(ctx context.Context, n harness.NodeID, began time
 		{When: "during", What: string(n) + " has its pod", Time: w.now()},
 	}}
 	// The lines have no phase, because an eviction may come in any phase.
-	line := func(action string, kind harness.Kind, e *harness.Evidence) {
+	appendLine := func(action string, kind harness.Kind, e *harness.Evidence) {
 		op := harness.Op{
 			Process: harness.NemesisProcess, Kind: kind, F: f.Kind, Action: action, Fault: &f,
 			Evidence: e,
@@ -115,34 +115,34 @@ func (w *evictionWatch) record(ctx context.Context, n harness.NodeID, began time
 		if kind == harness.Info {
 			op.Error = e.Problems[0]
 		}
-		w.append(op)
+		w.appendNemesisLine(op)
 	}
-	line(Inject, harness.Invoke, nil)
-	line(Inject, harness.OK, new(e))
-	w.board.note("the pod of " + string(n) + " was evicted or deleted from outside the run")
+	appendLine(Inject, harness.Invoke, nil)
+	appendLine(Inject, harness.OK, new(e))
+	w.progress.addNote("the pod of " + string(n) + " was evicted or deleted from outside the run")
 
-	ctx, cancel := context.WithTimeout(ctx, w.o.StartLimit)
+	ctx, cancel := context.WithTimeout(ctx, w.opts.StartLimit)
 	defer cancel()
 	for !replaced() && ctxtime.Sleep(ctx, evictionsEvery) {
 	}
-	line(Heal, harness.Invoke, nil)
-	for ctx.Err() == nil && !w.serves(ctx, n) {
+	appendLine(Heal, harness.Invoke, nil)
+	for ctx.Err() == nil && !w.isServing(ctx, n) {
 		ctxtime.Sleep(ctx, evictionsEvery)
 	}
 	// If a new process has had its time to start, the checkers decide whether it has recovered.
 	if !replaced() || errors.Is(ctx.Err(), context.Canceled) {
 		e.Problems = []string{"the pod of " + string(n) + " was evicted or deleted from outside " +
 			"the run, and did not return in time"}
-		w.problem("%s", e.Problems[0])
-		line(Heal, harness.Info, &e)
+		w.recordProblem("%s", e.Problems[0])
+		appendLine(Heal, harness.Info, &e)
 		return
 	}
 	e.Healed = w.now()
-	line(Heal, harness.OK, &e)
+	appendLine(Heal, harness.OK, &e)
 }
 
-func (w *evictionWatch) serves(ctx context.Context, n harness.NodeID) bool {
-	ctx, cancel := context.WithTimeout(ctx, w.o.ReadyLimit)
+func (w *evictionWatch) isServing(ctx context.Context, n harness.NodeID) bool {
+	ctx, cancel := context.WithTimeout(ctx, w.opts.ReadyLimit)
 	defer cancel()
-	return guarded(func() error { return w.o.Target.Ready(ctx, w.o.Cluster, n) }) == nil
+	return catchPanic(func() error { return w.opts.Target.Ready(ctx, w.opts.Cluster, n) }) == nil
 }

@@ -22,9 +22,11 @@ const (
 	newKeysMax = 64
 )
 
-// failsForGood reports whether a request keeps failing until the store has had time to recover,
-// while a control request keeps succeeding. send reports whether a request was served.
-func (f finalWrites) failsForGood(ctx context.Context, request, control harness.Op, send func(harness.Op) bool) bool {
+// failsPersistently reports whether a request keeps failing until the store has had time to
+// recover, while a control request keeps succeeding. send reports whether a request was served.
+func (f finalWriter) failsPersistently(
+	ctx context.Context, request, control harness.Op, send func(harness.Op) bool,
+) bool {
 	for !f.hadTimeToRecover() {
 		if send(request) || !send(control) || !ctxtime.Sleep(ctx, rereadPause) {
 			return false
@@ -41,36 +43,38 @@ func (f finalWrites) failsForGood(ctx context.Context, request, control harness.
 
 // confirmUnreadableKey retries one of the keys whose final reads have failed on every node. It
 // returns a report for each node that still cannot read the key, although it reads another key.
-func (f finalWrites) confirmUnreadableKey(ctx context.Context, reads nodestate.FinalReads,
+func (f finalWriter) confirmUnreadableKey(
+	ctx context.Context, reads nodestate.FinalReads,
 ) map[harness.NodeID]nodestate.Report {
 	if len(reads.Failed) == 0 {
 		return nil
 	}
 	failed := reads.Failed[0]
-	read := f.readsOf([]string{failed.Key, cmp.Or(reads.ReadableKey, failed.Key+"-absent")})
+	read := f.cyclingReads([]string{failed.Key, cmp.Or(reads.ReadableKey, failed.Key+"-absent")})
 
-	return onEach(failed.Nodes, func(n harness.NodeID) nodestate.Report {
-		w := &worker{run: f.run, ctx: ctx, node: n}
+	return examineConcurrently(failed.Nodes, func(n harness.NodeID) nodestate.Report {
+		w := &worker{run: f.runState, ctx: ctx, node: n}
 		defer w.closeClient()
 		send := func(op harness.Op) bool {
-			done, _ := w.attempt(op)
+			done, _ := w.sendUnrecorded(op)
 			return done.Kind == harness.OK
 		}
-		if !f.failsForGood(ctx, read(0), read(1), send) {
+		if !f.failsPersistently(ctx, read(0), read(1), send) {
 			return nodestate.Report{}
 		}
 		return nodestate.Report{UnreadableKey: failed.Key}
 	})
 }
 
-// awaitRefusedKeys repeats writes that were refused in the load. It reports the first key that no
+// retryRefusedWrites repeats writes that were refused in the load. It reports the first key that no
 // node takes within the time to recover, and whether there are more such keys. All nodes are tried,
 // because each key may have its own leader, but the nodes that are known to take writes come first.
-func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harness.NodeID,
+func (f finalWriter) retryRefusedWrites(
+	ctx context.Context, nodes, writing []harness.NodeID,
 ) map[harness.NodeID]nodestate.Report {
 	var writers, others []*worker
 	for _, n := range nodes {
-		w := &worker{run: f.run, ctx: ctx, node: n}
+		w := &worker{run: f.runState, ctx: ctx, node: n}
 		defer w.closeClient()
 		if slices.Contains(writing, n) {
 			writers = append(writers, w)
@@ -80,7 +84,7 @@ func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harn
 	}
 	workers := slices.Concat(writers, others)
 
-	refused := f.load.FirstRefused(repeatedWrites)
+	refused := f.loadWriters.FirstRefused(repeatedWrites)
 	for i, write := range refused {
 		refusal := f.repeatWrite(workers, write)
 		for refusal != "" && f.now() < f.endOfRecovery() && ctxtime.Sleep(ctx, rereadPause) {
@@ -99,8 +103,8 @@ func (f finalWrites) awaitRefusedKeys(ctx context.Context, nodes, writing []harn
 
 // refusesSeveralKeys reports whether the store refuses the writes of two keys for good. It tries
 // the refused writes, and new keys that sort next to the first of them.
-func (f finalWrites) refusesSeveralKeys(ctx context.Context, workers []*worker, refused []harness.Op) bool {
-	if f.plain.F == "" {
+func (f finalWriter) refusesSeveralKeys(ctx context.Context, workers []*worker, refused []harness.Op) bool {
+	if f.newKeyWrite.F == "" {
 		return false
 	}
 	// A store may rightly refuse to add to a set or a list that is full.
@@ -109,16 +113,16 @@ func (f finalWrites) refusesSeveralKeys(ctx context.Context, workers []*worker, 
 	})
 	var controls []harness.Op
 	for i := range newKeysMax {
-		suspect, control := f.plain, f.plain
-		suspect.Key, control.Key = fmt.Sprintf("%s-s%d", refused[0].Key, i), fmt.Sprintf("%s-c%d", f.plain.Key, i)
+		suspect, control := f.newKeyWrite, f.newKeyWrite
+		suspect.Key, control.Key = fmt.Sprintf("%s-s%d", refused[0].Key, i), fmt.Sprintf("%s-c%d", f.newKeyWrite.Key, i)
 		suspects, controls = append(suspects, suspect), append(controls, control)
 	}
 
 	// Writes that time out would make the search take minutes.
-	ctx, cancel := context.WithTimeout(ctx, f.o.ConvergeLimit+f.o.FinalLimit)
+	ctx, cancel := context.WithTimeout(ctx, f.opts.ConvergeLimit+f.opts.FinalLimit)
 	defer cancel()
 	send := func(op harness.Op) bool { return f.repeatWrite(workers, op) == "" }
-	controls = append(f.load.LastAcknowledged(), controls...)
+	controls = append(f.loadWriters.LastAcknowledged(), controls...)
 	served := slices.IndexFunc(controls, func(op harness.Op) bool { return ctx.Err() == nil && send(op) })
 
 	found := 0
@@ -126,7 +130,7 @@ func (f finalWrites) refusesSeveralKeys(ctx context.Context, workers []*worker, 
 		if served < 0 || found == 2 || ctx.Err() != nil {
 			break
 		}
-		if f.failsForGood(ctx, suspect, controls[served], send) {
+		if f.failsPersistently(ctx, suspect, controls[served], send) {
 			found++
 		}
 	}
@@ -135,13 +139,13 @@ func (f finalWrites) refusesSeveralKeys(ctx context.Context, workers []*worker, 
 
 // repeatWrite sends a write through each worker until a node serves it, and then returns "".
 // Otherwise it returns the error of the first node.
-func (f finalWrites) repeatWrite(workers []*worker, op harness.Op) (refusal string) {
+func (f finalWriter) repeatWrite(workers []*worker, op harness.Op) (refusal string) {
 	for _, w := range workers {
-		if f.o.Workload.Terms.Contexts { // a store may refuse an old context as obsolete
-			read, _ := w.attempt(harness.Op{F: harness.Get, Key: op.Key})
+		if f.opts.Workload.Terms.Contexts { // a store may refuse an old context as obsolete
+			read, _ := w.sendUnrecorded(harness.Op{F: harness.Get, Key: op.Key})
 			op.Context = read.Token
 		}
-		done, _ := w.attempt(op)
+		done, _ := w.sendUnrecorded(op)
 		if done.Error == "" {
 			return ""
 		}

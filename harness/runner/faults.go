@@ -19,143 +19,162 @@ const lateFaultMax = 2 * time.Second
 // pendingEvery is how often a load that runs past its planned time checks whether it may end.
 const pendingEvery = 100 * time.Millisecond
 
-// fault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once if
-// the load ends. No fault begins after the end of the load. On a busy machine a fault may begin
+// runFault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once
+// if the load ends. No fault begins after the end of the load. On a busy machine a fault may begin
 // late. It then still lasts half of its planned time, up to [lateFaultMax], because a shorter fault
 // would test nothing. See [restarts] for how recovery delays later faults.
-func (r *loadingRun) fault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
+func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.
 	own := time.Duration(i)
-	delay, restart := r.delayOf(i), r.restarts.of(f)
-	if restart != nil && i > 0 && r.enough(f.Start+delay) {
+	delay, restart := r.awaitEarlierRecoveries(i), r.recoveries.forFault(f)
+	if restart != nil && i > 0 && r.shouldSkipFault(f.Start+delay) {
 		restart.delay, restart.skipped = delay, true
-		r.restarts.finish(restart)
+		r.recoveries.finish(restart)
 		return
 	}
+
 	if restart != nil {
 		defer func() {
 			restart.delay = max(delay, r.now()-f.Stop)
-			r.restarts.finish(restart)
-			r.board.extend(r.o.Time + restart.delay)
+			r.recoveries.finish(restart)
+			r.progress.extendPhase(r.opts.Time + restart.delay)
 		}()
 	}
+
 	var triggeredBy harness.NodeID
-	if f.On != nil && r.until(ctx, f.Start+delay, over) {
+	if f.On != nil && r.sleepUntil(ctx, f.Start+delay, over) {
 		triggeredBy = r.awaitTrigger(ctx, &f)
 		delay = r.now() - f.Start
 	}
 	defer r.readBeforeCrash(ctx, f, f.Start+delay, over).Wait()
-	if !r.until(ctx, f.Start+delay+own, over) {
+
+	if !r.sleepUntil(ctx, f.Start+delay+own, over) {
 		return
 	}
-	if due := r.now(); r.o.Recovery == Observed && f.On == nil {
-		r.restarts.awaitHealed()
+	if due := r.now(); r.opts.Recovery == Observed && f.On == nil {
+		r.recoveries.awaitHealed()
 		if delay += r.now() - due; ctx.Err() != nil {
 			return
 		}
 	}
-	r.restarts.active.Add(1)
-	undone := sync.OnceFunc(func() { r.restarts.active.Add(-1) })
+
+	r.recoveries.activeFaults.Add(1)
+	undone := sync.OnceFunc(func() { r.recoveries.activeFaults.Add(-1) })
 	defer undone()
-	r.restarts.underway.Add(1)
-	ended := sync.OnceFunc(func() { r.restarts.underway.Add(-1) })
+
+	r.recoveries.underway.Add(1)
+	ended := sync.OnceFunc(func() { r.recoveries.underway.Add(-1) })
 	defer ended()
-	r.pending.Add(1)
-	proven := sync.OnceFunc(func() { r.pending.Add(-1) })
+
+	r.pendingFaults.Add(1)
+	proven := sync.OnceFunc(func() { r.pendingFaults.Add(-1) })
 	defer proven()
+
 	var evidence harness.Evidence
-	if err := r.resolve(ctx, &f, f.Stop+delay, over); err != nil {
+	if err := r.resolveRole(ctx, &f, f.Stop+delay, over); err != nil {
 		evidence.Missed = errors.Is(err, errNoNode)
-		r.act(f, Inject, &evidence, func() error { return err })
+		r.runFaultAction(f, Inject, &evidence, func() error { return err })
 		return
 	}
-	r.completeLinks(&f)
-	r.act(f, Inject, &evidence, func() error {
-		defer r.rereads.during(f, Inject, r.now)()
+
+	r.extendLinksToAddedNodes(&f)
+	r.runFaultAction(f, Inject, &evidence, func() error {
+		defer r.rereads.trackFaultAction(f, Inject, r.now)()
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
-		ctx, cancel := context.WithTimeout(ctx, r.o.FaultLimit+r.o.Overtime)
+		ctx, cancel := context.WithTimeout(ctx, r.opts.FaultLimit+r.opts.Overtime)
 		defer cancel()
-		return guarded(func() (err error) {
-			evidence, err = r.o.Nemesis.Inject(ctx, r.o.Cluster, f, r.now)
+		return catchPanic(func() (err error) {
+			evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, f, r.now)
 			if f.On != nil && len(evidence.Probes) > 0 {
 				noteTrigger(&evidence, *f.On, triggeredBy, f.Start+delay)
 			}
 			return err
 		})
 	})
+
 	if evidence.Reached != nil {
 		f.Point = evidence.Reached
-		r.reached.Store(f.ID, f.Point)
+		r.reachedPoints.Store(f.ID, f.Point)
 	}
-	r.board.injected(f)
+
+	r.progress.addActiveFault(f)
 	stop := f.Stop + delay
 	if evidence.Injected > 0 {
 		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMax))
 		if f.On != nil {
 			stop = max(stop, evidence.Injected+f.On.Lasts)
 		}
-		stop = r.outlastTombstones(f, stop)
+		stop = r.revertTimeAfterTombstones(f, stop)
 	}
-	stop = r.outlastChange(ctx, f, stop)
-	if !r.until(ctx, stop+own, over) {
+
+	stop = r.healTimeAfterChange(ctx, f, stop)
+	if !r.sleepUntil(ctx, stop+own, over) {
 		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
 	}
-	r.awaitSuccessor(ctx, f)
+
+	r.awaitOverlappingFault(ctx, f)
 	proven()
 	if restart != nil {
 		defer r.slowDownIfLong()()
 	}
-	r.act(f, Heal, &evidence, func() error {
-		defer r.rereads.during(f, Heal, r.now)()
-		err := r.heal(ctx, f, &evidence, delay)
+
+	r.runFaultAction(f, Heal, &evidence, func() error {
+		defer r.rereads.trackFaultAction(f, Heal, r.now)()
+		err := r.healFault(ctx, f, &evidence, delay)
 		undone()
 		if err == nil && restart != nil && restartsNodes(f) {
-			r.awaitNodes(ctx, f, &evidence)
+			r.awaitRestartedNodes(ctx, f, &evidence)
 		}
 		return err
 	})
+
 	ended()
-	r.healed(f, evidence)
+	r.reportHealed(f, evidence)
 	if restart != nil {
 		restart.healed.Store(true)
 		r.awaitClients(ctx, over)
 	}
 }
 
-// enough reports whether a fault that would begin at a time is to be skipped, see
+// shouldSkipFault reports whether a fault that would begin at a time is to be skipped, see
 // [Options.FaultsUntil] and [Options.OpsUntil].
-func (r *loadingRun) enough(start time.Duration) bool {
-	return r.o.FaultsUntil > 0 && start > r.o.FaultsUntil || r.full() || r.restarts.endsLoad()
+func (r *loadPhase) shouldSkipFault(start time.Duration) bool {
+	return r.opts.FaultsUntil > 0 && start > r.opts.FaultsUntil ||
+		r.hasReachedOpsLimit() || r.recoveries.shouldEndLoad()
 }
 
-// full reports whether the load has reached [Options.OpsUntil]. Each operation has two lines in the
-// journal.
-func (r *loadingRun) full() bool { return r.o.OpsUntil > 0 && r.journal.Len() >= 2*r.o.OpsUntil }
+// hasReachedOpsLimit reports whether the load has reached [Options.OpsUntil]. Each operation has
+// two lines in the journal.
+func (r *loadPhase) hasReachedOpsLimit() bool {
+	return r.opts.OpsUntil > 0 && r.journal.Len() >= 2*r.opts.OpsUntil
+}
 
 // amendSchedule makes the plan say what has happened, for replays: it removes the skipped faults,
 // and names the points that were reached.
-func (r *loadingRun) amendSchedule() error {
+func (r *loadPhase) amendSchedule() error {
 	var faults []harness.Fault
 	changed := false
-	for _, f := range r.rec.Plan.Schedule {
-		if point, ok := r.reached.Load(f.ID); ok {
+	for _, f := range r.recording.Plan.Schedule {
+		if point, ok := r.reachedPoints.Load(f.ID); ok {
 			f.Point, changed = point.(*harness.Point), true
 		}
-		if g := r.restarts.of(f); g != nil && g.skipped {
+		if g := r.recoveries.forFault(f); g != nil && g.skipped {
 			changed = true
 		} else {
 			faults = append(faults, f)
 		}
 	}
+
 	if !changed {
 		return nil
 	}
-	r.rec.Plan.Schedule = faults
-	if r.rec.Dir == "" {
+
+	r.recording.Plan.Schedule = faults
+	if r.recording.Dir == "" {
 		return nil
 	}
-	return saveJSON(filepath.Join(r.rec.Dir, scheduleFile), r.rec.Plan.Schedule)
+	return saveJSON(filepath.Join(r.recording.Dir, scheduleFile), r.recording.Plan.Schedule)
 }
 
 // roleEvery is the polling interval while no node has a fault's role.
@@ -167,44 +186,44 @@ const leaderLimit = 30 * time.Second
 
 var errNoNode = errors.New("no node")
 
-// resolve finds the nodes of a fault that names a role. It waits until a node has the role, but at
-// most until the fault's end.
-func (r *loadingRun) resolve(ctx context.Context, f *harness.Fault, end time.Duration,
-	over <-chan struct{},
-) error {
+// resolveRole finds the nodes of a fault that names a role. It waits until a node has the role, but
+// at most until the fault's end.
+func (r *loadPhase) resolveRole(ctx context.Context, f *harness.Fault, end time.Duration, over <-chan struct{}) error {
 	if f.Role == nil || len(f.Nodes) > 0 {
 		return nil
 	}
-	finder, ok := r.o.Target.(harness.RoleFinder)
+
+	finder, ok := r.opts.Target.(harness.RoleFinder)
 	if !ok {
-		return fmt.Errorf("find the nodes for the fault: target %s has no roles", r.rec.Plan.Target)
+		return fmt.Errorf("find the nodes for the fault: target %s has no roles", r.recording.Plan.Target)
 	}
-	role, limit := *f.Role, r.o.OpTimeout
+
+	role, limit := *f.Role, r.opts.OpTimeout
 	if role.Name == harness.Leader {
 		limit = max(limit, leaderLimit)
 	}
+
 	for {
 		if role.Key == "" && role.Name != harness.HintHolder && role.Name != harness.Leader {
 			r.mu.Lock()
-			role.Key = r.latest
+			role.Key = r.latestKey
 			r.mu.Unlock()
 		}
 		attempt, cancel := context.WithTimeout(ctx, limit)
-		nodes, err := finder.Find(attempt, r.o.Cluster, role)
+		nodes, err := finder.Find(attempt, r.opts.Cluster, role)
 		cancel()
 		if err == nil && len(nodes) > 0 {
 			f.Nodes, f.Role = nodes, &role
 			return nil
 		}
-		if now := r.now(); now+roleEvery >= end || !r.until(ctx, now+roleEvery, over) {
-			return errors.Join(fmt.Errorf("find the nodes for the fault: %w was %s in time", errNoNode,
-				role.Name), err)
+		if now := r.now(); now+roleEvery >= end || !r.sleepUntil(ctx, now+roleEvery, over) {
+			return errors.Join(fmt.Errorf("find the nodes for the fault: %w was %s in time", errNoNode, role.Name), err)
 		}
 	}
 }
 
-// until waits until the given time. It returns false if the load ends first.
-func (r *run) until(ctx context.Context, at time.Duration, over <-chan struct{}) bool {
+// sleepUntil waits until the given time. It returns false if the load ends first.
+func (r *runState) sleepUntil(ctx context.Context, at time.Duration, over <-chan struct{}) bool {
 	timer := time.NewTimer(at - r.now())
 	defer timer.Stop()
 	select {
@@ -217,43 +236,44 @@ func (r *run) until(ctx context.Context, at time.Duration, over <-chan struct{})
 	}
 }
 
-// act runs the injection or the healing of a fault and writes it to the journal. Errors become
-// part of the evidence.
-func (r *loadingRun) act(f harness.Fault, action string, evidence *harness.Evidence,
-	do func() error,
-) {
+// runFaultAction runs the injection or the healing of a fault and writes it to the journal. Errors
+// become part of the evidence.
+func (r *loadPhase) runFaultAction(f harness.Fault, action string, evidence *harness.Evidence, do func() error) {
 	op := harness.Op{
 		Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind,
 		Phase: harness.Load, Action: action, Fault: &f,
 	}
-	r.append(op)
+	r.appendNemesisLine(op)
 	problems := len(evidence.Problems)
 	err := do()
 	if err != nil && len(evidence.Problems) == problems {
 		evidence.Problems = append(evidence.Problems, fmt.Sprintf("%s: %v", action, err))
 	}
-	for i := problems; i < len(evidence.Problems) && r.o.Mask != nil; i++ {
-		evidence.Problems[i] = r.o.Mask(evidence.Problems[i])
+
+	for i := problems; i < len(evidence.Problems) && r.opts.Mask != nil; i++ {
+		evidence.Problems[i] = r.opts.Mask(evidence.Problems[i])
 	}
-	r.o.Series.compareChanges(evidence.Changes)
+
+	r.opts.Series.compareChangeDurations(evidence.Changes)
 	seen := *evidence
 	if seen.Reached != nil {
 		aimed := f
 		aimed.Point, op.Fault = seen.Reached, &aimed
 	}
+
 	op.Kind, op.Evidence = harness.OK, &seen
 	if len(evidence.Problems) > 0 {
 		op.Kind, op.Error = harness.Info, strings.Join(evidence.Problems, "; ")
 	}
-	r.append(op)
+	r.appendNemesisLine(op)
 }
 
-// append writes a nemesis line to the journal. If that fails, append only logs the error, because
-// the next client line or closing the journal returns it again.
-func (r *run) append(op harness.Op) {
+// appendNemesisLine writes a nemesis line to the journal. If that fails, append only logs the
+// error, because the next client line or closing the journal returns it again.
+func (r *runState) appendNemesisLine(op harness.Op) {
 	line, err := r.journal.Append(op)
 	if err != nil {
-		r.o.Logger.Error("journal line was lost", "f", op.F, "err", err)
+		r.opts.Logger.Error("journal line was lost", "f", op.F, "err", err)
 	}
 	r.faultLines.add(line)
 }

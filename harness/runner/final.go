@@ -12,44 +12,45 @@ import (
 	"cartwheel/internal/checker/nodestate"
 )
 
-// An endingRun is a run after its load.
-type endingRun struct {
-	*run
+// A finalPhase is a run after its load.
+type finalPhase struct {
+	*runState
 	loadSummary
-	loadEnd time.Duration                       // when all operations and faults had ended
-	atRest  bool                                // the store has reported that it is quiescent
-	silent  map[harness.NodeID]nodestate.Report // see [finalReads.awaitReads]
-	stuck   map[harness.NodeID]nodestate.Report // see [finalReads.awaitKey]
+	loadEnd           time.Duration                       // when all operations and faults had ended
+	quiescent         bool                                // the store has reported that it is quiescent
+	unresponsiveNodes map[harness.NodeID]nodestate.Report // see [finalReader.awaitSuspectedNodes]
+	nodesWithStuckKey map[harness.NodeID]nodestate.Report // see [finalReader.retryTimedOutKey]
 }
 
-// finish lets the store settle, and reads its final state.
-func finish(ctx context.Context, shared *run, used loadSummary) error {
-	r := &endingRun{
-		run: shared, loadSummary: used,
-		silent: map[harness.NodeID]nodestate.Report{}, stuck: map[harness.NodeID]nodestate.Report{},
+// runFinalPhase lets the store settle, and reads its final state.
+func runFinalPhase(ctx context.Context, shared *runState, load loadSummary) error {
+	r := &finalPhase{
+		runState:          shared,
+		loadSummary:       load,
+		unresponsiveNodes: map[harness.NodeID]nodestate.Report{},
+		nodesWithStuckKey: map[harness.NodeID]nodestate.Report{},
 	}
-	r.noteImpaired()
+	r.noteImpairedNodes()
 	if err := r.settle(ctx); err != nil {
 		return err
 	}
-	return r.final(ctx)
+	return r.readFinalState(ctx)
 }
 
-// final reads every key on every replica, audits the nodes and writes the end of the history.
-func (r *endingRun) final(ctx context.Context) error {
-	r.board.enter(harness.Final, cmp.Or(r.o.ConvergeLimit, r.o.FinalLimit)+r.forKeys(),
+// readFinalState reads every key on every replica, audits the nodes and writes the end of the
+// history.
+func (r *finalPhase) readFinalState(ctx context.Context) error {
+	r.progress.enterPhase(harness.Final, cmp.Or(r.opts.ConvergeLimit, r.opts.FinalLimit)+r.extraTimeForKeys(),
 		fmt.Sprintf("reading %d keys on their replicas", len(r.keys)))
-	end := harness.Op{
-		Process: harness.FinalProcess, Kind: harness.Invoke, F: EndOp,
-		Phase: harness.Final,
-	}
+	end := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: EndOp, Phase: harness.Final}
 	if _, err := r.journal.Append(end); err != nil {
 		return err
 	}
-	if reader, ok := r.o.Target.(harness.ReplicaReader); ok {
+
+	if reader, ok := r.opts.Target.(harness.ReplicaReader); ok {
 		var err error
-		if end.Flaws, err = r.replicas(ctx, reader); err == nil {
-			r.readEarlier(ctx, reader)
+		if end.Flaws, err = r.readUntilConverged(ctx, reader); err == nil {
+			r.readEarlierRuns(ctx, reader)
 		}
 		if ctx.Err() != nil {
 			return fmt.Errorf("final phase was interrupted: %w", context.Cause(ctx))
@@ -58,8 +59,9 @@ func (r *endingRun) final(ctx context.Context) error {
 			return err
 		}
 	}
-	if auditor, ok := r.o.Target.(harness.Auditor); ok {
-		err := r.audit(ctx, auditor)
+
+	if auditor, ok := r.opts.Target.(harness.Auditor); ok {
+		err := r.auditNodes(ctx, auditor)
 		if ctx.Err() != nil {
 			return fmt.Errorf("final phase was interrupted: %w", context.Cause(ctx))
 		}
@@ -67,17 +69,20 @@ func (r *endingRun) final(ctx context.Context) error {
 			return err
 		}
 	}
+
 	reports := r.examineBackends(ctx)
-	maps.Copy(reports, r.examine(ctx))
+	maps.Copy(reports, r.examineMembers(ctx))
 	r.recordIncidents(ctx, harness.Final)
 	r.recordReports(ctx, reports)
 	end.Kind = harness.OK
-	end.Result = targetClaims(r.o.Target)
+	end.Result = targetClaims(r.opts.Target)
+
 	r.mu.Lock()
 	if len(r.problems) > 0 {
 		end.Kind, end.Error = harness.Info, strings.Join(r.problems, "; ")
 	}
 	r.mu.Unlock()
+
 	_, err := r.journal.Append(end)
 	return err
 }
@@ -86,8 +91,8 @@ func (r *endingRun) final(ctx context.Context) error {
 // requests.
 const auditOps = 10
 
-// audit asks every node to check its own invariants. It returns only journal errors.
-func (r *endingRun) audit(ctx context.Context, auditor harness.Auditor) error {
+// auditNodes asks every node to check its own invariants. It returns only journal errors.
+func (r *finalPhase) auditNodes(ctx context.Context, auditor harness.Auditor) error {
 	for _, n := range r.nodes {
 		op := harness.Op{
 			Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.Audit,
@@ -96,10 +101,10 @@ func (r *endingRun) audit(ctx context.Context, auditor harness.Auditor) error {
 		if _, err := r.journal.Append(op); err != nil {
 			return err
 		}
-		err := guarded(func() (err error) {
-			attempt, cancel := context.WithTimeout(ctx, auditOps*r.o.OpTimeout)
+		err := catchPanic(func() (err error) {
+			attempt, cancel := context.WithTimeout(ctx, auditOps*r.opts.OpTimeout)
 			defer cancel()
-			op.Flaws, err = auditor.Audit(attempt, r.o.Cluster, n)
+			op.Flaws, err = auditor.Audit(attempt, r.opts.Cluster, n)
 			return err
 		})
 		if _, err := r.journal.Append(harness.Complete(op, err)); err != nil {

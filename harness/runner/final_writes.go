@@ -18,45 +18,44 @@ import (
 // repeatedWrites is how many of a node's writes of the load are candidates for being sent again.
 const repeatedWrites = 8
 
-// finalWrites finds out whether the store takes writes again. These writes are not recorded in the
+// finalWriter finds out whether the store takes writes again. These writes are not recorded in the
 // history, so all reads of the run must be over.
-type finalWrites struct {
-	*endingRun
-	history *batch.History
-	load    nodestate.Writers
-	plain   harness.Op // the model for writes of new keys; zero if the workload has none
+type finalWriter struct {
+	*finalPhase
+	history     *batch.History
+	loadWriters nodestate.Writers
+	newKeyWrite harness.Op // the model for writes of new keys; zero if the workload has none
 }
 
 // awaitWrites returns a report for each of the nodes that must take writes and does not, or on
 // which the writes of a key hang. If there is no such node, it looks for keys that refuse writes.
 // Before any write can repair a key, it retries a key that no node could read.
-func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
-) map[harness.NodeID]nodestate.Report {
-	if r.o.Recovery != Observed || r.restarts.givenUp.Load() {
+func (r *finalPhase) awaitWrites(ctx context.Context, nodes []harness.NodeID) map[harness.NodeID]nodestate.Report {
+	if r.opts.Recovery != Observed || r.recoveries.givenUp.Load() {
 		return nil
 	}
-	h, err := r.readBack()
+	h, err := r.readHistory()
 	if err != nil {
 		return nil // the run reads the history again at its end, and reports the error
 	}
-	f := finalWrites{endingRun: r, history: h, load: nodestate.WritersOf(h)}
-	f.plain, _ = nodestate.WriteForNewKeys(h.Outline())
-	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.damaged)
+	f := finalWriter{finalPhase: r, history: h, loadWriters: nodestate.WritersOf(h)}
+	f.newKeyWrite, _ = nodestate.WriteForNewKeys(h.Outline())
+	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.isDamaged)
 
 	var unreadable map[harness.NodeID]nodestate.Report
 	if intact {
 		unreadable = f.confirmUnreadableKey(ctx, nodestate.FinalReadsOf(h))
 	}
 
-	writing, reports := f.awaitNodes(ctx, nodes)
-	maps.Copy(reports, onEach(writing, func(n harness.NodeID) nodestate.Report {
-		if r.damaged(n) || !slices.Contains(nodes, n) {
+	writing, reports := f.awaitWritableNodes(ctx, nodes)
+	maps.Copy(reports, examineConcurrently(writing, func(n harness.NodeID) nodestate.Report {
+		if r.isDamaged(n) || !slices.Contains(nodes, n) {
 			return nodestate.Report{}
 		}
-		return f.awaitKeys(ctx, n)
+		return f.retryTimedOutWrites(ctx, n)
 	}))
 	if intact && len(reports) == 0 {
-		maps.Copy(reports, f.awaitRefusedKeys(ctx, nodes, writing))
+		maps.Copy(reports, f.retryRefusedWrites(ctx, nodes, writing))
 	}
 
 	for n := range unreadable {
@@ -67,18 +66,20 @@ func (r *endingRun) awaitWrites(ctx context.Context, nodes []harness.NodeID,
 	return reports
 }
 
-// awaitNodes writes through the nodes until every node that must take writes has taken a write
-// since the last fault, or the time to recover has passed. Followers are tried too, because one of
-// them may have become the leader. It returns the nodes that take writes, and reports for the nodes
-// that must take writes but do not.
-func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
+// awaitWritableNodes writes through the nodes until every node that must take writes has taken a
+// write since the last fault, or the time to recover has passed. Followers are tried too, because
+// one of them may have become the leader. It returns the nodes that take writes, and reports for
+// the nodes that must take writes but do not.
+func (f finalWriter) awaitWritableNodes(
+	ctx context.Context, nodes []harness.NodeID,
 ) (writing []harness.NodeID, reports map[harness.NodeID]nodestate.Report) {
-	writing = f.load.WritingSince(f.load.Healed())
+	writing = f.loadWriters.WritingSince(f.loadWriters.Healed())
 	writes := func(n harness.NodeID) bool { return slices.Contains(writing, n) }
-	excused := func(n harness.NodeID) bool { return f.damaged(n) || !f.load.MustWrite(n, writing) }
+	excused := func(n harness.NodeID) bool { return f.isDamaged(n) || !f.loadWriters.MustWrite(n, writing) }
 	began := f.now()
 	stop := f.measureOverload(ctx)
 	defer stop()
+
 	var failures map[harness.NodeID]nodestate.Report
 	reports = make(map[harness.NodeID]nodestate.Report)
 	for try := 0; ; try++ {
@@ -87,8 +88,9 @@ func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
 		if len(awaited) == 0 || ctx.Err() != nil {
 			return writing, reports
 		}
-		if try >= failuresMax && f.hadTimeToRecover() || try > 0 && f.hopeless(ctx, f.loadEnd) {
-			overloaded := stop().severeFor() > (f.now()-began)/2
+
+		if try >= failuresMax && f.hadTimeToRecover() || try > 0 && f.hasPermanentError(ctx, f.loadEnd) {
+			overloaded := stop().severeDuration() > (f.now()-began)/2
 			for _, n := range awaited {
 				report := failures[n]
 				report.Overloaded = overloaded
@@ -96,14 +98,16 @@ func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
 			}
 			return writing, reports
 		}
+
 		if try == 1 {
-			f.board.note("waiting for " + story.Nodes(awaited) + " to take writes again")
+			f.progress.addNote("waiting for " + story.Nodes(awaited) + " to take writes again")
 		}
 		if try > 0 {
 			ctxtime.Sleep(ctx, rereadPause)
 		}
-		failures = onEach(pending, func(n harness.NodeID) nodestate.Report {
-			return f.tryWrite(ctx, n, f.writeFor(n, awaited[0], try))
+
+		failures = examineConcurrently(pending, func(n harness.NodeID) nodestate.Report {
+			return f.tryWrite(ctx, n, f.newProbeWrite(n, awaited[0], try))
 		})
 		for _, n := range pending {
 			if _, failed := failures[n]; !failed {
@@ -115,36 +119,35 @@ func (f finalWrites) awaitNodes(ctx context.Context, nodes []harness.NodeID,
 
 // hadTimeToRecover reports whether both the time to settle and the store's time to recover from
 // the last fault have passed.
-func (f finalWrites) hadTimeToRecover() bool {
-	return f.pastSettle() && f.now() >= f.endOfRecovery()
+func (f finalWriter) hadTimeToRecover() bool {
+	return f.isPastSettleTime() && f.now() >= f.endOfRecovery()
 }
 
 // endOfRecovery returns until when the last fault allows the store to reject requests.
-func (f finalWrites) endOfRecovery() time.Duration {
-	return min(f.load.Healed(), f.loadEnd) + uptime.RecoveryTime(f.o.Workload.Terms.Pace)
+func (f finalWriter) endOfRecovery() time.Duration {
+	return min(f.loadWriters.Healed(), f.loadEnd) + uptime.RecoveryTime(f.opts.Workload.Terms.Pace)
 }
 
-// writeFor returns a write for node n. The write has a new key if possible, because a store may
-// rightly refuse to repeat a write. Otherwise it repeats one of the last writes that n was sent. If
-// n was sent none, it repeats a write that the node "other" was sent.
-func (f finalWrites) writeFor(n, other harness.NodeID, try int) harness.Op {
-	if op := f.plain; op.F != "" {
+// newProbeWrite returns a write for node n. The write has a new key if possible, because a store
+// may rightly refuse to repeat a write. Otherwise it repeats one of the last writes that n was
+// sent. If n was sent none, it repeats a write that the node "other" was sent.
+func (f finalWriter) newProbeWrite(n, other harness.NodeID, try int) harness.Op {
+	if op := f.newKeyWrite; op.F != "" {
 		op.Key += fmt.Sprintf("-%dw%d", slices.Index(f.members(), n), try)
 		return op
 	}
-	sent := f.load.Through(n).Tail(repeatedWrites)
+	sent := f.loadWriters.Through(n).Tail(repeatedWrites)
 	if len(sent) == 0 {
-		sent = f.load.Through(other).Tail(repeatedWrites)
+		sent = f.loadWriters.Through(other).Tail(repeatedWrites)
 	}
 	return f.history.Invocation(sent[try%len(sent)])
 }
 
 // tryWrite sends one write with a new client. The report is empty if the node has served the write.
-func (f finalWrites) tryWrite(ctx context.Context, n harness.NodeID, op harness.Op,
-) nodestate.Report {
-	w := &worker{run: f.run, ctx: ctx, node: n}
+func (f finalWriter) tryWrite(ctx context.Context, n harness.NodeID, op harness.Op) nodestate.Report {
+	w := &worker{run: f.runState, ctx: ctx, node: n}
 	defer w.closeClient()
-	switch done, timedOut := w.attempt(op); {
+	switch done, timedOut := w.sendUnrecorded(op); {
 	case timedOut:
 		return nodestate.Report{TimesOut: nodestate.Writes, Error: done.Error}
 	case done.Error != "":
@@ -153,12 +156,12 @@ func (f finalWrites) tryWrite(ctx context.Context, n harness.NodeID, op harness.
 	return nodestate.Report{}
 }
 
-// awaitKeys repeats writes that timed out in the load, through a node that takes other writes. It
-// returns a report for the first key whose writes still time out.
-func (f finalWrites) awaitKeys(ctx context.Context, n harness.NodeID) nodestate.Report {
-	w := &worker{run: f.run, ctx: ctx, node: n}
+// retryTimedOutWrites repeats writes that timed out in the load, through a node that takes other
+// writes. It returns a report for the first key whose writes still time out.
+func (f finalWriter) retryTimedOutWrites(ctx context.Context, n harness.NodeID) nodestate.Report {
+	w := &worker{run: f.runState, ctx: ctx, node: n}
 	defer w.closeClient()
-	suspects := f.load.Unanswered(n)
+	suspects := f.loadWriters.Unanswered(n)
 	for _, timeouts := range suspects[:min(len(suspects), repeatedWrites)] {
 		report := f.awaitAnswer(w, nodestate.Writes, 0, func(try int) harness.Op {
 			return f.history.Invocation(timeouts[try%len(timeouts)])

@@ -16,8 +16,8 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// briefed passes the plan to the checkers that implement [harness.Briefed].
-func briefed(checkers []harness.Checker, p harness.Plan) []harness.Checker {
+// passPlanToCheckers passes the plan to the checkers that implement [harness.Briefed].
+func passPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Checker {
 	out := slices.Clone(checkers)
 	for i, c := range out {
 		if b, ok := c.(harness.Briefed); ok {
@@ -27,11 +27,11 @@ func briefed(checkers []harness.Checker, p harness.Plan) []harness.Checker {
 	return out
 }
 
-// needsAll returns a predicate for the checkers that need the whole history at once.
-func needsAll(ctx context.Context) func(harness.Checker) bool {
+// wholeHistoryPredicate returns a predicate for the checkers that need the whole history at once.
+func wholeHistoryPredicate(ctx context.Context) func(harness.Checker) bool {
 	return func(c harness.Checker) bool {
 		needs := true
-		_ = guarded(func() error { needs = batch.NeedsAll(ctx, c); return nil }) // the check reports a panic
+		_ = catchPanic(func() error { needs = batch.NeedsAll(ctx, c); return nil }) // the check reports a panic
 		return needs
 	}
 }
@@ -39,11 +39,11 @@ func needsAll(ctx context.Context) func(harness.Checker) bool {
 // linesPerBudget is for how many lines of a long history a checker gets its time limit once.
 const linesPerBudget = 2_000_000
 
-// findings runs the checkers, two at a time. Each has its own time limit.
-func findings(ctx context.Context, checkers []harness.Checker, h *batch.History,
-	budget time.Duration,
+// runCheckers runs the checkers, two at a time. Each has its own time limit.
+func runCheckers(
+	ctx context.Context, checkers []harness.Checker, h *batch.History, budget time.Duration,
 ) []harness.Finding {
-	if !h.InMemory() && slices.ContainsFunc(checkers, needsAll(ctx)) {
+	if !h.InMemory() && slices.ContainsFunc(checkers, wholeHistoryPredicate(ctx)) {
 		// The history has to be loaded anyway, and checkers can then share their indexes.
 		if lines, err := h.All(); err == nil {
 			h = batch.Of(lines)
@@ -55,17 +55,17 @@ func findings(ctx context.Context, checkers []harness.Checker, h *batch.History,
 	defer showCheckProgress(ctx, percents)()
 
 	out := make([]harness.Finding, len(checkers))
-	var some errgroup.Group
-	some.SetLimit(2) // checkers use several cores themselves
+	var group errgroup.Group
+	group.SetLimit(2) // checkers use several cores themselves
 	for i, c := range checkers {
-		some.Go(func() error {
+		group.Go(func() error {
 			advance := func(share float64) { percents[i].Store(max(percents[i].Load(), int32(100*share))) }
-			out[i] = finding(ctx, c, h.WithProgress(advance), budget)
+			out[i] = runChecker(ctx, c, h.WithProgress(advance), budget)
 			advance(1)
 			return nil
 		})
 	}
-	_ = some.Wait() // errors are in the findings
+	_ = group.Wait() // errors are in the findings
 	return out
 }
 
@@ -79,8 +79,8 @@ func showCheckProgress(ctx context.Context, percents []atomic.Int32) (stop func(
 			for i := range percents {
 				sum += int(percents[i].Load())
 			}
-			batch.Progressf(ctx, "checking: about %d%% done after %v", sum/len(percents),
-				time.Since(began).Round(time.Second))
+			batch.Progressf(ctx, "checking: about %d%% done after %v",
+				sum/len(percents), time.Since(began).Round(time.Second))
 		}
 	})
 	return func() { cancel(); showing.Wait() }
@@ -89,13 +89,14 @@ func showCheckProgress(ctx context.Context, percents []atomic.Int32) (stop func(
 // Limits of the search for small counterexamples. Only the first few anomalies of each kind get a
 // counterexample, because people read only those.
 const (
-	coresMax   = 2
-	coreBudget = 3 * time.Second
+	minimizedMax   = 2
+	minimizeBudget = 3 * time.Second
 )
 
-// cores minimizes the counterexamples of the first anomalies of each kind. It skips checkers that
-// need the plan, because they also depend on faults, which a minimized history lacks.
-func cores(ctx context.Context, c harness.Checker, h *batch.History, f *harness.Finding) {
+// minimizeCounterexamples minimizes the counterexamples of the first anomalies of each kind. It
+// skips checkers that need the plan, because they also depend on faults, which a minimized history
+// lacks.
+func minimizeCounterexamples(ctx context.Context, c harness.Checker, h *batch.History, f *harness.Finding) {
 	if _, ok := c.(harness.Briefed); ok {
 		return
 	}
@@ -107,44 +108,46 @@ func cores(ctx context.Context, c harness.Checker, h *batch.History, f *harness.
 	}
 
 	lines := h.Excerpt(*f)
-	ctx, cancel := context.WithTimeout(ctx, coreBudget)
+	ctx, cancel := context.WithTimeout(ctx, minimizeBudget)
 	defer cancel()
-	looked := make(map[string]int)
+	triedByKind := make(map[string]int)
 	for i := range f.Anomalies {
 		a := &f.Anomalies[i]
-		if looked[a.Kind]++; looked[a.Kind] <= coresMax && f.Verdict == harness.Invalid {
+		if triedByKind[a.Kind]++; triedByKind[a.Kind] <= minimizedMax && f.Verdict == harness.Invalid {
 			a.Core = counterexample.Of(ctx, c, lines, *f, *a)
 		}
 	}
 }
 
-// finding runs one checker. If the checker panics or exceeds its time limit, the result is
+// runChecker runs one checker. If the checker panics or exceeds its time limit, the result is
 // Unknown, and other checkers are not affected.
-func finding(ctx context.Context, c harness.Checker, h *batch.History,
-	budget time.Duration,
-) harness.Finding {
-	ctx, cancel := context.WithTimeoutCause(ctx, budget, fmt.Errorf(
-		"its time of %v is over; 'cartwheel check --budget' gives it more", budget))
+func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget time.Duration) harness.Finding {
+	ctx, cancel := context.WithTimeoutCause(ctx, budget,
+		fmt.Errorf("its time of %v is over; 'cartwheel check --budget' gives it more", budget))
 	defer cancel()
+
 	unknown := func(summary string) harness.Finding {
 		return harness.Finding{Checker: c.Name(), Verdict: harness.Unknown, Summary: summary}
 	}
 	result := make(chan harness.Finding, 1)
+
 	// Nothing waits for wg: a checker that ignores its time limit must not delay the verdict.
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		var f harness.Finding
-		if err := guarded(func() error {
+		if err := catchPanic(func() error {
 			f = batch.Check(ctx, c, h)
-			cores(ctx, c, h, &f)
+			minimizeCounterexamples(ctx, c, h, &f)
 			return nil
 		}); err != nil {
 			f = unknown(fmt.Sprintf("the checker failed: %v", err))
 		}
 		result <- f
 	})
+
 	late := time.NewTimer(budget + budget/4 + time.Second)
 	defer late.Stop()
+
 	select {
 	case f := <-result:
 		if f.Checker == "" {

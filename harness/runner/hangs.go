@@ -33,54 +33,52 @@ func (s *scheduler) noteTimeout(op, done harness.Op) {
 // to a skipped node.
 const answersPerTimeout = 20
 
-// noteAnswer counts a completed final read for [finalReads.lateTimeouts], and reports whether the
+// noteAnswer counts a completed final read for [finalReader.lateTimeouts], and reports whether the
 // read has timed out.
-func (f *finalReads) noteAnswer(done harness.Op, took time.Duration) (timedOut bool) {
+func (f *finalReader) noteAnswer(done harness.Op, took time.Duration) (timedOut bool) {
 	timedOut = nodestate.TimedOut(done, took)
 	switch {
 	case !timedOut:
-		f.owed[done.Node] = max(0, f.owed[done.Node]-1)
-	case f.pastSettle():
-		f.owed[done.Node] += answersPerTimeout
+		f.answersNeeded[done.Node] = max(0, f.answersNeeded[done.Node]-1)
+	case f.isPastSettleTime():
+		f.answersNeeded[done.Node] += answersPerTimeout
 	}
 	return timedOut
 }
 
 // lateTimeouts returns how many reads of a node have timed out since the time to settle has
 // passed. Every [answersPerTimeout] answers of the node cancel one timeout.
-func (f *finalReads) lateTimeouts(n harness.NodeID) int {
-	return (f.owed[n] + answersPerTimeout - 1) / answersPerTimeout
+func (f *finalReader) lateTimeouts(n harness.NodeID) int {
+	return (f.answersNeeded[n] + answersPerTimeout - 1) / answersPerTimeout
 }
 
-// pastSettle reports whether the time to settle has passed.
-func (r *endingRun) pastSettle() bool {
-	return r.o.Recovery == Observed && r.now() >= r.loadEnd+r.o.ConvergeLimit
+func (r *finalPhase) isPastSettleTime() bool {
+	return r.opts.Recovery == Observed && r.now() >= r.loadEnd+r.opts.ConvergeLimit
 }
 
-// awaitReads waits until each member that is suspected of hanging answers a read. An error counts
-// as an answer. The key "except" is not read, unless it is the only key. A member that still times
-// out when the time to settle has passed gets no further final reads. failures returns how many
-// reads of a member have already failed; 0 means that the member is not suspected.
-func (f *finalReads) awaitReads(ctx context.Context, except string,
-	failures func(harness.NodeID) int,
-) {
+// awaitSuspectedNodes waits until each member that is suspected of hanging answers a read. An error
+// counts as an answer. The key "except" is not read, unless it is the only key. A member that still
+// times out when the time to settle has passed gets no further final reads. failures returns how
+// many reads of a member have already failed; 0 means that the member is not suspected.
+func (f *finalReader) awaitSuspectedNodes(ctx context.Context, except string, failures func(harness.NodeID) int) {
 	keys := slices.DeleteFunc(slices.Clone(f.keys), func(key string) bool {
 		return key == except && len(f.keys) > 1
 	})
-	maps.Copy(f.silent, f.awaitAnyOf(ctx, keys, failures))
+	maps.Copy(f.unresponsiveNodes, f.awaitReadOfAnyKey(ctx, keys, failures))
 }
 
 // stuckKeysMax is how many keys may hang before their nodes get no further final reads. Each such
 // key costs a timeout.
 const stuckKeysMax = 4
 
-// awaitKey is called when a final read of a key has timed out on a node. It finds out whether whole
-// nodes hang or only that key does, as in a deadlock. In the second case other keys are still read.
-func (f *finalReads) awaitKey(ctx context.Context, n harness.NodeID, key string) {
+// retryTimedOutKey is called when a final read of a key has timed out on a node. It finds out
+// whether whole nodes hang or only that key does, as in a deadlock. In the second case other keys
+// are still read.
+func (f *finalReader) retryTimedOutKey(ctx context.Context, n harness.NodeID, key string) {
 	if !f.hasStuckKey(n) {
-		f.awaitReads(ctx, key, func(harness.NodeID) int { return 1 })
-		hung := f.awaitAnyOf(ctx, []string{key}, func(m harness.NodeID) int {
-			if f.damaged(m) || f.hasStuckKey(m) { // a damaged node may rightly lack any one key
+		f.awaitSuspectedNodes(ctx, key, func(harness.NodeID) int { return 1 })
+		hung := f.awaitReadOfAnyKey(ctx, []string{key}, func(m harness.NodeID) int {
+			if f.isDamaged(m) || f.hasStuckKey(m) { // a damaged node may rightly lack any one key
 				return 0
 			}
 			return 1
@@ -90,55 +88,59 @@ func (f *finalReads) awaitKey(ctx context.Context, n harness.NodeID, key string)
 		}
 		for m, report := range hung {
 			report.Key = key
-			f.stuck[m] = report
+			f.nodesWithStuckKey[m] = report
 		}
 	}
+
 	f.stuckKeys = append(f.stuckKeys, key)
 	if len(f.stuckKeys) >= stuckKeysMax {
-		maps.Copy(f.silent, f.stuck)
+		maps.Copy(f.unresponsiveNodes, f.nodesWithStuckKey)
 	}
 }
 
-func (r *endingRun) hasStuckKey(n harness.NodeID) bool { return r.stuck[n].TimesOut != "" }
+func (r *finalPhase) hasStuckKey(n harness.NodeID) bool { return r.nodesWithStuckKey[n].TimesOut != "" }
 
-// awaitAnyOf reads the keys in turn through each suspected member, and returns a report for each
-// member that answers none of these reads.
-func (f *finalReads) awaitAnyOf(ctx context.Context, keys []string,
-	failures func(harness.NodeID) int,
+// awaitReadOfAnyKey reads the keys in turn through each suspected member, and returns a report for
+// each member that answers none of these reads.
+func (f *finalReader) awaitReadOfAnyKey(
+	ctx context.Context, keys []string, failures func(harness.NodeID) int,
 ) map[harness.NodeID]nodestate.Report {
-	if f.o.Recovery != Observed || len(keys) == 0 {
+	if f.opts.Recovery != Observed || len(keys) == 0 {
 		return nil
 	}
-	return onEach(f.members(), func(n harness.NodeID) nodestate.Report {
-		if f.isSilent(n) || failures(n) == 0 {
+	return examineConcurrently(f.members(), func(n harness.NodeID) nodestate.Report {
+		if f.isUnresponsive(n) || failures(n) == 0 {
 			return nodestate.Report{}
 		}
-		w := &worker{run: f.run, ctx: ctx, node: n}
+		w := &worker{run: f.runState, ctx: ctx, node: n}
 		defer w.closeClient()
-		return f.awaitAnswer(w, nodestate.Reads, failures(n), f.readsOf(keys))
+		return f.awaitAnswer(w, nodestate.Reads, failures(n), f.cyclingReads(keys))
 	})
 }
 
-// readsOf returns a function that makes the read for each try, cycling through the keys.
-func (r *endingRun) readsOf(keys []string) func(try int) harness.Op {
+// cyclingReads returns a function that makes the read for each try, cycling through the keys.
+func (r *finalPhase) cyclingReads(keys []string) func(try int) harness.Op {
 	return func(try int) harness.Op {
 		op := harness.Op{F: harness.Get, Key: keys[try%len(keys)]}
-		if custom := r.o.Workload.FinalRead; custom != nil {
+		if custom := r.opts.Workload.FinalRead; custom != nil {
 			// A panic is ignored here, because readReplica reports it.
-			_ = guarded(func() error { op = custom(op.Key); return nil })
+			_ = catchPanic(func() error { op = custom(op.Key); return nil })
 		}
 		return op
 	}
 }
 
-// isSilent reports whether a node gets no further final reads, see [finalReads.awaitReads].
-func (r *endingRun) isSilent(n harness.NodeID) bool { return r.silent[n].TimesOut != "" }
+// isUnresponsive reports whether a node gets no further final reads, see
+// [finalReader.awaitSuspectedNodes].
+func (r *finalPhase) isUnresponsive(n harness.NodeID) bool {
+	return r.unresponsiveNodes[n].TimesOut != ""
+}
 
-// lacksAnswers reports whether a node that must serve gets no further final reads. No key can
-// converge without it.
-func (r *endingRun) lacksAnswers() bool {
-	for n := range r.silent {
-		if !r.damaged(n) {
+// hasUnresponsiveNode reports whether a node that must serve gets no further final reads. No key
+// can converge without it.
+func (r *finalPhase) hasUnresponsiveNode() bool {
+	for n := range r.unresponsiveNodes {
+		if !r.isDamaged(n) {
 			return true
 		}
 	}
@@ -148,38 +150,37 @@ func (r *endingRun) lacksAnswers() bool {
 // awaitAnswer sends requests to a worker's node until one does not time out, and then returns an
 // empty report. It gives up once the time to settle has passed and failuresMax requests have timed
 // out, counting the earlier timeouts that the caller passes as known.
-func (r *endingRun) awaitAnswer(w *worker, what string, known int,
-	request func(try int) harness.Op,
-) nodestate.Report {
+func (r *finalPhase) awaitAnswer(w *worker, what string, known int, request func(try int) harness.Op) nodestate.Report {
 	began := r.now()
 	stop := r.measureOverload(w.ctx)
 	defer stop()
+
 	for try := 0; ; try++ {
-		done, timedOut := w.attempt(request(try))
+		done, timedOut := w.sendUnrecorded(request(try))
 		if !timedOut || w.ctx.Err() != nil {
 			return nodestate.Report{}
 		}
 		if try == 0 {
-			r.board.note(fmt.Sprintf("waiting for %s, whose %s time out", w.node, what))
+			r.progress.addNote(fmt.Sprintf("waiting for %s, whose %s time out", w.node, what))
 		}
-		over := r.pastSettle() || r.restarts.givenUp.Load()
+		over := r.isPastSettleTime() || r.recoveries.givenUp.Load()
 		if over && known+try+1 >= failuresMax {
 			return nodestate.Report{
 				TimesOut: what, Error: done.Error,
-				Overloaded: stop().severeFor() > (r.now()-began)/2,
+				Overloaded: stop().severeDuration() > (r.now()-began)/2,
 			}
 		}
 	}
 }
 
-// attempt sends a request that the history does not record.
-func (w *worker) attempt(op harness.Op) (done harness.Op, timedOut bool) {
+// sendUnrecorded sends a request that the history does not record.
+func (w *worker) sendUnrecorded(op harness.Op) (done harness.Op, timedOut bool) {
 	if w.needsStart() { // start the client first, so that its startup does not count as latency
 		w.startClient(w.ctx)
 	}
 	op.Node = w.node
 	sent := w.run.now()
-	done = w.do(op).op
+	done = w.execute(op).op
 	timedOut = nodestate.TimedOut(done, w.run.now()-sent)
 	if done.Kind != harness.OK {
 		w.closeClient()
@@ -187,33 +188,34 @@ func (w *worker) attempt(op harness.Op) (done harness.Op, timedOut bool) {
 	return done, timedOut
 }
 
-// listens reports whether a node accepts connections at the address that clients use. If the run
-// cannot see processes, this distinguishes a process that hangs from a machine that is gone.
-func (r *endingRun) listens(ctx context.Context, n harness.NodeID) bool {
-	dialer := net.Dialer{Timeout: r.o.OpTimeout}
-	conn, err := dialer.DialContext(ctx, "tcp", r.o.Cluster.Address(n))
+// isListening reports whether a node accepts connections at the address that clients use. If the
+// run cannot see processes, this distinguishes a process that hangs from a machine that is gone.
+func (r *finalPhase) isListening(ctx context.Context, n harness.NodeID) bool {
+	dialer := net.Dialer{Timeout: r.opts.OpTimeout}
+	conn, err := dialer.DialContext(ctx, "tcp", r.opts.Cluster.Address(n))
 	return err == nil && conn.Close() == nil
 }
 
 // threadsLimit is how long a dump of a node's threads may take.
 const threadsLimit = 20 * time.Second
 
-// saveThreads saves a dump of a node's threads, and returns its path in the run's folder, or "". It
-// takes no dump if the cluster is to keep running, because a Go program exits after its dump.
-func (r *endingRun) saveThreads(ctx context.Context, n harness.NodeID) string {
+// saveThreadDump saves a dump of a node's threads, and returns its path in the run's folder, or "".
+// It takes no dump if the cluster is to keep running, because a Go program exits after its dump.
+func (r *finalPhase) saveThreadDump(ctx context.Context, n harness.NodeID) string {
 	m := r.monitor.Load()
-	if m == nil || m.Threads == nil || r.rec.Dir == "" || r.o.Keep {
+	if m == nil || m.Threads == nil || r.recording.Dir == "" || r.opts.Keep {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, threadsLimit)
 	defer cancel()
-	path := filepath.Join(logsDir, fileName(string(n))+".threads.txt")
+
+	path := filepath.Join(logsDir, sanitizeFileName(string(n))+".threads.txt")
 	dump, err := m.DumpThreads(ctx, n)
 	if err == nil {
-		err = saveFile(filepath.Join(r.rec.Dir, path), []byte(dump))
+		err = saveFile(filepath.Join(r.recording.Dir, path), []byte(dump))
 	}
 	if err != nil {
-		r.board.note(fmt.Sprintf("no dump of the threads of %s: %v", n, err))
+		r.progress.addNote(fmt.Sprintf("no dump of the threads of %s: %v", n, err))
 		return ""
 	}
 	return path

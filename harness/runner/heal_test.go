@@ -14,15 +14,15 @@ import (
 	"cartwheel/nemesis"
 )
 
-// unstartable is a cluster whose node n1 may exit when it is started.
-type unstartable struct {
+// unstartableCluster is a cluster whose node n1 may exit when it is started.
+type unstartableCluster struct {
 	*fake.Cluster
 	exits  func() bool
 	down   error // what a dead node's readiness check returns
 	starts int
 }
 
-func (c *unstartable) Restart(ctx context.Context, n harness.NodeID) error {
+func (c *unstartableCluster) Restart(ctx context.Context, n harness.NodeID) error {
 	if n == "n1" {
 		if c.starts++; c.exits() {
 			return harness.ErrEnded
@@ -31,42 +31,42 @@ func (c *unstartable) Restart(ctx context.Context, n harness.NodeID) error {
 	return c.Cluster.Restart(ctx, n)
 }
 
-// mortal is the test store, whose dead nodes neither are ready nor answer final reads.
-type mortal struct {
+// deadNodeStore is the test store, whose dead nodes neither are ready nor answer final reads.
+type deadNodeStore struct {
 	harness.Target
 	harness.ReplicaReader
-	nodes *unstartable
+	nodes *unstartableCluster
 }
 
-func (m mortal) Ready(ctx context.Context, _ harness.Cluster, n harness.NodeID) error {
-	if alive, _ := m.nodes.Alive(ctx, n); !alive {
-		return m.nodes.down
+func (s deadNodeStore) Ready(ctx context.Context, _ harness.Cluster, n harness.NodeID) error {
+	if alive, _ := s.nodes.Alive(ctx, n); !alive {
+		return s.nodes.down
 	}
 	return nil
 }
 
-func (m mortal) Open(ctx context.Context, _ harness.Cluster, n harness.NodeID,
-) (harness.Client, error) {
-	if err := m.Ready(ctx, nil, n); err != nil {
+func (s deadNodeStore) Open(ctx context.Context, _ harness.Cluster, n harness.NodeID) (harness.Client, error) {
+	if err := s.Ready(ctx, nil, n); err != nil {
 		return nil, err
 	}
-	return m.Target.Open(ctx, m.nodes.Cluster, n)
+	return s.Target.Open(ctx, s.nodes.Cluster, n)
 }
 
-func (m mortal) ReadReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
+func (s deadNodeStore) ReadReplica(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
 ) (harness.Reading, error) {
-	if err := m.Ready(ctx, c, n); err != nil {
+	if err := s.Ready(ctx, c, n); err != nil {
 		return harness.Reading{}, err
 	}
-	return m.ReplicaReader.ReadReplica(ctx, m.nodes.Cluster, n, key)
+	return s.ReplicaReader.ReadReplica(ctx, s.nodes.Cluster, n, key)
 }
 
-// killedTwice returns a run that kills n1 and n2 twice, with a startup limit of 30 s.
-func killedTwice() (*bed, *unstartable) {
+// newDoubleKillFixture returns a run that kills n1 and n2 twice, with a startup limit of 30 s.
+func newDoubleKillFixture() (*fixture, *unstartableCluster) {
 	const s = time.Second
-	d := newBed(bugs{}, 1)
-	c, o := &unstartable{Cluster: d.cluster, down: harness.ErrEnded}, &d.options
-	o.Cluster, o.Target = c, mortal{d.store, d.store, c}
+	d := newFixture(storeBugs{}, 1)
+	c, o := &unstartableCluster{Cluster: d.cluster, down: harness.ErrEnded}, &d.options
+	o.Cluster, o.Target = c, deadNodeStore{d.store, d.store, c}
 	o.Nemesis = nemesis.Compose(&nemesis.Kill{}, &nemesis.Pause{})
 	o.Time, o.Rate, o.StartLimit, o.ConvergeLimit = 100*s, 2, 30*s, 600*s
 	o.Schedule = []harness.Fault{
@@ -78,7 +78,7 @@ func killedTwice() (*bed, *unstartable) {
 
 func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := killedTwice()
+		d, c := newDoubleKillFixture()
 		c.exits = func() bool { return true }
 		d.options.Progress = func(p runner.Progress) {
 			if strings.Contains(p.Note, "healed") {
@@ -87,9 +87,8 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 		}
 		res, h, err := d.run(t)
 		if took := h[len(h)-1].Time; err != nil || took > 40*time.Second || c.starts > 12 ||
-			len(res.Plan.Schedule) != 1 || res.Verdict == harness.Valid ||
-			!res.Faults[0].Evidence.Proven() {
-			t.Errorf("%v: %d starts in %v: %s", err, c.starts, took, reasons(res))
+			len(res.Plan.Schedule) != 1 || res.Verdict == harness.Valid || !res.Faults[0].Evidence.Proven() {
+			t.Errorf("%v: %d starts in %v: %s", err, c.starts, took, joinReasons(res))
 		}
 	})
 }
@@ -97,13 +96,14 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 // The fault is verified, and a target without final reads shows nothing of the node.
 func TestRunWithoutANodeIsNeverValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := killedTwice()
+		d, c := newDoubleKillFixture()
 		c.exits = func() bool { return true }
 		d.options.Target = struct{ harness.Target }{d.options.Target}
 		res, _, err := d.run(t)
 		if err != nil || res.Verdict != harness.Unknown ||
-			!strings.Contains(reasons(res), "a node does not start after f1") {
-			t.Errorf("%v: %s: %s", err, res.Verdict, reasons(res))
+			!strings.Contains(joinReasons(res), "a node does not start after f1") {
+			t.Errorf("got error %v and verdict %s, want unknown because a node does not start after f1: %s",
+				err, res.Verdict, joinReasons(res))
 		}
 	})
 }
@@ -111,7 +111,7 @@ func TestRunWithoutANodeIsNeverValid(t *testing.T) {
 // n1 needs n2, which is killed with it, and n3, which is paused for longer than the startup limit.
 func TestNodeMayExitUntilItsPeersAreBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := killedTwice()
+		d, c := newDoubleKillFixture()
 		d.options.Schedule = append(d.options.Schedule, harness.Fault{
 			ID: "f3", Kind: "pause", Start: time.Second, Stop: time.Minute, Nodes: c.Nodes()[2:3],
 		})
@@ -121,15 +121,15 @@ func TestNodeMayExitUntilItsPeersAreBack(t *testing.T) {
 			return !alive || paused
 		}
 		res, _, err := d.run(t)
-		if err != nil || len(res.Faults) != 3 || strings.Contains(reasons(res), "not verified") {
-			t.Errorf("%v: %s", err, reasons(res))
+		if err != nil || len(res.Faults) != 3 || strings.Contains(joinReasons(res), "not verified") {
+			t.Errorf("got error %v and %d faults, want 3 verified faults: %s", err, len(res.Faults), joinReasons(res))
 		}
 	})
 }
 
 func TestFinalReadsWaitForADeadNodeWithoutRereading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := killedTwice()
+		d, c := newDoubleKillFixture()
 		d.options.Nemesis, d.options.Schedule = nil, nil
 		c.down = errors.New("connection refused") // a supervisor may start it again
 		time.AfterFunc(time.Minute, func() { _ = c.Kill(t.Context(), "n1") })
@@ -147,11 +147,12 @@ func TestFinalReadsWaitForADeadNodeWithoutRereading(t *testing.T) {
 	})
 }
 
-// unready is a target whose node n1 answers clients, but fails its readiness check after a restart.
-type unready struct{ mortal }
+// unreadyTarget is a target whose node n1 answers clients, but fails its readiness check after a
+// restart.
+type unreadyTarget struct{ deadNodeStore }
 
-func (u unready) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	err := u.mortal.Ready(ctx, c, n)
+func (u unreadyTarget) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+	err := u.deadNodeStore.Ready(ctx, c, n)
 	if err == nil && n == "n1" && u.nodes.starts > 0 {
 		return errors.New("no link to the primary")
 	}
@@ -161,15 +162,15 @@ func (u unready) Ready(ctx context.Context, c harness.Cluster, n harness.NodeID)
 func TestRunEndsWhenARestartedNodeExits(t *testing.T) {
 	for serves, limit := range map[bool]time.Duration{false: 15 * time.Second, true: 2 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			d, c := killedTwice()
+			d, c := newDoubleKillFixture()
 			c.exits, d.options.Schedule = func() bool { return false }, d.options.Schedule[:1]
 			if !serves {
-				d.options.Target = unready{d.options.Target.(mortal)}
+				d.options.Target = unreadyTarget{d.options.Target.(deadNodeStore)}
 			}
 			time.AfterFunc(5*time.Second, func() { _ = c.Kill(t.Context(), "n1") })
 			res, h, err := d.run(t)
 			if took := h[len(h)-1].Time; err != nil || took > limit || res.Verdict == harness.Valid {
-				t.Errorf("serves %t: %v after %v: %s", serves, err, took, reasons(res))
+				t.Errorf("serves %t: %v after %v: %s", serves, err, took, joinReasons(res))
 			}
 		})
 	}
@@ -177,9 +178,9 @@ func TestRunEndsWhenARestartedNodeExits(t *testing.T) {
 
 func TestNodeThatAnswersClientsDoesNotGetTheWholeStartupLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := killedTwice()
+		d, c := newDoubleKillFixture()
 		o := &d.options
-		c.exits, o.Target = func() bool { return false }, unready{o.Target.(mortal)}
+		c.exits, o.Target = func() bool { return false }, unreadyTarget{o.Target.(deadNodeStore)}
 		o.StartLimit, o.ConvergeLimit = runner.DefaultStartup, 30*time.Second
 		res, _, err := d.run(t)
 		if at := res.Faults[0].Evidence.Healed; err != nil || at < 30*time.Second || at > 70*time.Second {
@@ -188,19 +189,19 @@ func TestNodeThatAnswersClientsDoesNotGetTheWholeStartupLimit(t *testing.T) {
 	})
 }
 
-// slowToCreate is a cluster on a busy host.
-type slowToCreate struct{ *unstartable }
+// slowCreationCluster is a cluster on a busy host.
+type slowCreationCluster struct{ *unstartableCluster }
 
-func (c slowToCreate) Start(ctx context.Context) error {
+func (c slowCreationCluster) Start(ctx context.Context) error {
 	time.Sleep(5 * time.Minute)
 	return c.Cluster.Start(ctx)
 }
 
 func TestSlowCreationOfNodesIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := killedTwice()
+		d, c := newDoubleKillFixture()
 		o := &d.options
-		o.Cluster, o.Nemesis, o.Schedule, o.StallAfter = slowToCreate{c}, nil, nil, 30*time.Second
+		o.Cluster, o.Nemesis, o.Schedule, o.StallAfter = slowCreationCluster{c}, nil, nil, 30*time.Second
 		if _, _, err := d.run(t); err != nil {
 			t.Error(err)
 		}

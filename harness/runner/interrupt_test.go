@@ -13,11 +13,11 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
-// A flooding cluster has logs without an end. All their lines precede the exit of n1.
-type flooding struct{ dying }
+// A floodingCluster has logs without an end. All their lines precede the exit of n1.
+type floodingCluster struct{ exitingCluster }
 
-func (f flooding) Monitor() monitor.Sources {
-	s, line := f.dying.Monitor(), time.Now().Format(time.RFC3339Nano)+" retrying\n"
+func (f floodingCluster) Monitor() monitor.Sources {
+	s, line := f.exitingCluster.Monitor(), time.Now().Format(time.RFC3339Nano)+" retrying\n"
 	s.Stamped = func(_ context.Context, _ harness.NodeID, w io.Writer) (err error) {
 		for ; err == nil; time.Sleep(100 * time.Millisecond) {
 			_, err = io.WriteString(w, line)
@@ -27,12 +27,12 @@ func (f flooding) Monitor() monitor.Sources {
 	return s
 }
 
-func TestAnInterruptEndsTheCollectionOfLogs(t *testing.T) {
+func TestInterruptEndsTheCollectionOfLogs(t *testing.T) {
 	for _, at := range []time.Duration{4 * time.Second, time.Minute} { // in the load, and after it
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 7)
+			d := newFixture(storeBugs{}, 7)
 			o := d.options
-			o.Cluster, o.Monitor = flooding{dying{Cluster: d.cluster}}, &monitor.Options{}
+			o.Cluster, o.Monitor = floodingCluster{exitingCluster{Cluster: d.cluster}}, &monitor.Options{}
 			o.Nemesis, o.Dir, o.Time = nil, t.TempDir(), 5*time.Second
 			ctx, interrupt := context.WithCancel(t.Context())
 			time.AfterFunc(at, interrupt)
@@ -40,8 +40,8 @@ func TestAnInterruptEndsTheCollectionOfLogs(t *testing.T) {
 			res, _ := runner.Run(ctx, o)
 			// The unread part of the log may announce the exit, so the store is not blamed.
 			if took := time.Since(began) - at; took > 3*time.Second || res.Verdict != harness.Unknown ||
-				!strings.Contains(reasons(res), "interrupted") {
-				t.Errorf("ended %v after an interrupt at %v: %s, %s", took, at, res.Verdict, reasons(res))
+				!strings.Contains(joinReasons(res), "interrupted") {
+				t.Errorf("ended %v after an interrupt at %v: %s, %s", took, at, res.Verdict, joinReasons(res))
 			}
 		})
 	}

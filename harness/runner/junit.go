@@ -26,11 +26,11 @@ func JUnit(w io.Writer, res harness.Result) error {
 		// Worst maps "" to unknown
 		s.Add(name, string(harness.Worst(v)), message, strings.Join(details, "\n"))
 	}
+
 	for _, f := range res.Findings {
 		var lines []string
 		for _, a := range f.Anomalies {
-			lines = append(lines, fmt.Sprintf("%s, %s:", a.Kind,
-				plaintext.Line(cmp.Or(a.Site, "key "+a.Key))))
+			lines = append(lines, fmt.Sprintf("%s, %s:", a.Kind, plaintext.Line(cmp.Or(a.Site, "key "+a.Key))))
 			for _, line := range a.Story {
 				lines = append(lines, "  "+plaintext.Line(line))
 			}
@@ -46,15 +46,18 @@ func JUnit(w io.Writer, res harness.Result) error {
 			add(f.Checker, f.Verdict, f.Summary, lines)
 		}
 	}
+
 	s.AddClaims(label.StatedClaims(res))
 	headline := ""
 	if len(res.Reasons) > 0 {
 		headline = res.Reasons[0]
 	}
+
 	var lines []string
 	for _, r := range slices.Concat(res.Reasons, []string{"repeat: " + res.Plan.Repeat}) {
 		lines = append(lines, plaintext.Indent(r, "  | "))
 	}
+
 	add("verdict", res.Verdict, headline, lines)
 	return s.Write(w)
 }

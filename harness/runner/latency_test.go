@@ -17,12 +17,13 @@ func TestLatencyCoversOnlyAcknowledgedOperations(t *testing.T) {
 	for i := range 1000 {
 		took(0, harness.OK, time.Duration(1000-i))
 	}
+
 	took(1, harness.Fail, time.Hour)
 	took(harness.FinalProcess, harness.OK, time.Hour)
-	if got, want := latencyOf(batch.Of(h)), (harness.Latency{P50: 500, P99: 990, P999: 999}); got != want {
+	if got, want := latencyPercentiles(batch.Of(h)), (harness.Latency{P50: 500, P99: 990, P999: 999}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
-	if got := latencyOf(batch.Of(h[:1])); got != (harness.Latency{}) {
+	if got := latencyPercentiles(batch.Of(h[:1])); got != (harness.Latency{}) {
 		t.Errorf("got %+v of nothing", got)
 	}
 }

@@ -8,23 +8,25 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// listings lists every prefix of the load through every node, until the listings agree with the
-// final reads or the deadline has passed. Its results are those of [finalReads.converge].
-func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left int,
-	progressing bool, err error,
-) {
-	h, err := f.readAll()
+// listUntilConverged lists every prefix of the load through every node, until the listings agree
+// with the final reads or the deadline has passed. Its results are those of
+// [finalReader.rereadUntilConverged].
+func (f *finalReader) listUntilConverged(
+	ctx context.Context, deadline time.Duration,
+) (left int, progressing bool, err error) {
+	h, err := f.readAllLines()
 	if err != nil {
 		return 0, false, err
 	}
-	scans := property.UnsettledListings(f.o.Workload.Terms, h)
+
+	scans := property.UnsettledListings(f.opts.Workload.Terms, h)
 	round := func(ctx context.Context, _ []string) (prefixes []string, err error) {
 		failures := make(map[harness.NodeID]int)
 		for _, scan := range scans {
-			if failures[scan.Node] >= failuresMax || f.isSilent(scan.Node) || ctx.Err() != nil {
+			if failures[scan.Node] >= failuresMax || f.isUnresponsive(scan.Node) || ctx.Err() != nil {
 				continue
 			}
-			last, err := f.list(ctx, scan)
+			last, err := f.readListing(ctx, scan)
 			if err != nil {
 				return nil, err
 			}
@@ -32,21 +34,23 @@ func (f *finalReads) listings(ctx context.Context, deadline time.Duration) (left
 				failures[scan.Node]++
 			}
 		}
-		h, err := f.readAll()
+
+		h, err := f.readAllLines()
 		if err != nil {
 			return nil, err
 		}
-		scans = property.UnsettledListings(f.o.Workload.Terms, h)
+
+		scans = property.UnsettledListings(f.opts.Workload.Terms, h)
 		for _, scan := range scans {
 			prefixes = append(prefixes, scan.Page.Prefix)
 		}
 		return prefixes, nil
 	}
-	return f.converge(ctx, deadline, round)
+	return f.rereadUntilConverged(ctx, deadline, round)
 }
 
-// list reads the pages of one listing, and returns the completion of the last.
-func (f *finalReads) list(ctx context.Context, scan harness.Op) (done harness.Op, err error) {
+// readListing reads the pages of one listing, and returns the completion of the last.
+func (f *finalReader) readListing(ctx context.Context, scan harness.Op) (done harness.Op, err error) {
 	scan.Process, scan.Kind, scan.Phase = harness.FinalProcess, harness.Invoke, harness.Final
 	pager := property.Pager{Page: *scan.Page}
 	for more := true; more; more = pager.Advance(done) {

@@ -13,100 +13,110 @@ import (
 	"cartwheel/harness"
 )
 
-// A loadingRun is a run under its load and its faults.
-type loadingRun struct {
-	*run
+// A loadPhase is a run under its load and its faults.
+type loadPhase struct {
+	*runState
 	loadSummary
-	pending atomic.Int32 // faults that have begun, but have not been active for long enough
-	reached sync.Map     // by fault id: the *harness.Point at which the fault held a thread
-	crashed atomic.Bool  // a crash has made the run invalid
-	latest  string       // key of the latest operation; guarded by mu
-	sampler sampler
-	rereads rereads
+	pendingFaults atomic.Int32 // faults that have begun, but have not been active for long enough
+	reachedPoints sync.Map     // by fault id: the *harness.Point at which the fault held a thread
+	crashed       atomic.Bool  // a crash has made the run invalid
+	latestKey     string       // key of the latest operation; guarded by mu
+	sampler       copySampler
+	rereads       rereadState
 }
 
 // A loadSummary is what the end of a run needs to know of its load. Only one goroutine writes it.
 type loadSummary struct {
 	keys         []string               // the keys that clients used, sorted
-	listed       bool                   // the load had scans
+	hadScans     bool                   // the load had scans
 	readTimeouts map[harness.NodeID]int // 1 if the last read through the node has timed out
-	overload     overload
+	overload     overloadPeriods
 }
 
-// applyLoad runs the load, and meanwhile checks the history and restarts crashed nodes.
-func applyLoad(ctx context.Context, shared *run) (loadSummary, error) {
-	r := &loadingRun{run: shared}
+// runLoadPhase runs the load, and meanwhile checks the history and restarts crashed nodes.
+func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
+	r := &loadPhase{runState: shared}
 	r.readTimeouts = make(map[harness.NodeID]int)
-	r.begin()
-	stopChecking := r.preview(ctx)
-	stopSupervising := r.supervise(ctx)
+	r.resetEpoch()
+	stopChecking := r.startPreviews(ctx)
+	stopSupervising := r.startSupervisor(ctx)
 	stopWatching := r.watchResources(ctx)
-	err := r.load(ctx)
+	err := r.runClientsAndFaults(ctx)
 	stopWatching()
 	stopSupervising()
 	stopChecking()
+
 	if err == nil && ctx.Err() != nil {
 		err = fmt.Errorf("load was interrupted: %w", context.Cause(ctx))
 	}
 	return r.loadSummary, err
 }
 
-// load runs clients and faults. If it returns nil, every operation has a completion in the
-// journal, and every fault was healed.
-func (r *loadingRun) load(ctx context.Context) error {
+// runClientsAndFaults runs clients and faults. If it returns nil, every operation has a completion
+// in the journal, and every fault was healed.
+func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	var gen harness.Generator
-	if err := guarded(func() error {
-		gen = r.o.Workload.Generator(r.setup())
+	if err := catchPanic(func() error {
+		gen = r.opts.Workload.Generator(r.workloadSetup())
 		return nil
 	}); err != nil {
 		return fmt.Errorf("make generator: %w", err)
 	}
+
 	s := &scheduler{
-		loadingRun: r,
-		gen:        gen,
-		rand:       Stream(r.o.Seed, "generator"),
-		results:    make(chan outcome),
-		usedKeys:   make(map[string]bool),
-		begun:      -1,
-		homes:      r.clientNodes(),
-		roster:     r.roster(),
+		loadPhase:      r,
+		gen:            gen,
+		rand:           Stream(r.opts.Seed, "generator"),
+		results:        make(chan workerResult),
+		usedKeys:       make(map[string]bool),
+		lastInvocation: -1,
+		homeNodes:      r.clientNodes(),
+		roster:         r.roster(),
 	}
-	for t := range s.o.Concurrency {
-		s.threads = append(s.threads, thread{process: t, request: request{worker: s.hire(ctx, t)}})
+
+	for t := range s.opts.Concurrency {
+		s.threads = append(s.threads, clientThread{
+			process: t, workerRequest: workerRequest{worker: s.startWorker(ctx, t)},
+		})
 	}
-	s.awaitStarted()
+
+	s.awaitClientsStarted()
 	if _, slow := gen.(io.Closer); slow || r.clientStartLimit() > 0 {
-		r.begin() // starting a user's program is not part of the load
+		r.resetEpoch() // starting a user's program is not part of the load
 	}
+
 	stopMeasuring := r.measureOverload(ctx)
 	defer func() { r.overload = stopMeasuring() }()
 	defer r.watchOutage(ctx)()
-	r.board.enter(harness.Load, r.o.Time, "load began")
+
+	r.progress.enterPhase(harness.Load, r.opts.Time, "load began")
 	over := make(chan struct{})
 	stopSampling := r.startSampling(ctx)
 	var faults sync.WaitGroup
-	for i, f := range r.rec.Plan.Schedule {
-		faults.Go(func() { r.fault(ctx, i, f, over) })
+	for i, f := range r.recording.Plan.Schedule {
+		faults.Go(func() { r.runFault(ctx, i, f, over) })
 	}
-	err := s.serve(ctx)
+
+	err := s.runOperations(ctx)
 	close(over)
 	faults.Wait()
 	stopSampling()
-	s.join()
+	s.awaitWorkers()
 	r.keys = slices.AppendSeq(make([]string, 0, len(s.usedKeys)), maps.Keys(s.usedKeys))
 	slices.Sort(r.keys)
+
 	err = errors.Join(err, r.amendSchedule())
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
-		if err := guarded(c.Close); err != nil {
-			r.problem("%v", err)
+		if err := catchPanic(c.Close); err != nil {
+			r.recordProblem("%v", err)
 		}
 	}
 	return err
 }
 
-func (r *loadingRun) setup() harness.Setup {
+func (r *loadPhase) workloadSetup() harness.Setup {
 	return harness.Setup{
-		Nodes: r.clientNodes(), Concurrency: r.o.Concurrency,
-		Time: r.o.Time, Rate: r.o.Rate, Seed: Stream(r.o.Seed, "setup").Uint64(),
+		Nodes: r.clientNodes(), Concurrency: r.opts.Concurrency,
+		Time: r.opts.Time, Rate: r.opts.Rate, Seed: Stream(r.opts.Seed, "setup").Uint64(),
 	}
 }

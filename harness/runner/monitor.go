@@ -20,71 +20,81 @@ const monitorLimit = 3 * time.Minute
 const slowLogs = 3 * time.Second
 
 // startMonitor begins to observe the nodes, if the options ask for it.
-func (r startingRun) startMonitor(ctx context.Context) error {
-	if r.o.Monitor == nil {
+func (r startPhase) startMonitor(ctx context.Context) error {
+	if r.opts.Monitor == nil {
 		return nil
 	}
-	mask := r.o.Mask
+
+	mask := r.opts.Mask
 	if mask == nil {
 		mask = func(text string) string { return text }
 	}
+
 	since := monitor.Since{Time: *r.epoch.Load()}
-	if s := r.o.Series; s != nil && !s.observed.IsZero() { // a crash between two runs counts, too
-		since = monitor.Since{Time: s.observed, Continued: true}
+	if s := r.opts.Series; s != nil && !s.observedUntil.IsZero() { // a crash between two runs counts, too
+		since = monitor.Since{Time: s.observedUntil, Continued: true}
 	}
-	m, err := monitor.Start(ctx, r.o.Cluster, r.o.Monitor.Rules, since, mask)
+
+	m, err := monitor.Start(ctx, r.opts.Cluster, r.opts.Monitor.Rules, since, mask)
 	r.monitor.Store(m)
-	r.unrecorded.Store(m)
+	r.unrecordedMonitor.Store(m)
 	return err
 }
 
 // recordIncidents saves the logs and adds the crashes to the history, under the given phase (which
 // may be empty). Only the first call has an effect. The history's clock is stopped meanwhile, so
 // that checkers do not count this time as time that the store had to recover.
-func (r *run) recordIncidents(ctx context.Context, phase harness.Phase) {
-	m := r.unrecorded.Swap(nil)
+func (r *runState) recordIncidents(ctx context.Context, phase harness.Phase) {
+	m := r.unrecordedMonitor.Swap(nil)
 	if m == nil {
 		return
 	}
+
 	r.evictions.Load().close()
 	r.stoppedAt.Store(int64(r.now()))
-	if s := r.o.Series; s.Cluster() != nil {
-		s.observed = time.Now()
+	if s := r.opts.Series; s.Cluster() != nil {
+		s.observedUntil = time.Now()
 	}
-	graceful, release := withGrace(ctx)
+
+	graceful, release := withGracePeriod(ctx)
 	defer release()
 	ctx, cancel := context.WithTimeout(graceful, monitorLimit)
 	defer cancel()
-	limit := r.board.snapshot().Elapsed + monitorLimit
+
+	limit := r.progress.snapshot().Elapsed + monitorLimit
 	defer time.AfterFunc(slowLogs, func() {
-		r.board.extend(limit)
-		r.board.note("still reading the logs of the nodes")
+		r.progress.extendPhase(limit)
+		r.progress.addNote("still reading the logs of the nodes")
 	}).Stop()
+
 	var spares []harness.NodeID
-	for _, f := range r.rec.Plan.Schedule {
+	for _, f := range r.recording.Plan.Schedule {
 		if f.Spare != "" && !slices.Contains(spares, f.Spare) {
 			spares = append(spares, f.Spare)
 		}
 	}
+
 	dir := ""
-	if r.rec.Dir != "" {
-		dir = filepath.Join(r.rec.Dir, logsDir)
+	if r.recording.Dir != "" {
+		dir = filepath.Join(r.recording.Dir, logsDir)
 	}
+
 	lines := m.Finish(ctx, dir, *r.epoch.Load(), spares)
 	if graceful.Err() != nil {
-		r.problem("the run was interrupted before all logs were searched for crashes")
+		r.recordProblem("the run was interrupted before all logs were searched for crashes")
 	}
 	if r.journal.Len() == 0 {
 		return // the store has never served, and the run's error says why
 	}
+
 	for _, op := range lines {
 		op.Phase = phase
-		r.append(op)
+		r.appendNemesisLine(op)
 	}
 }
 
-// monitorTime returns how long the monitor may keep a run from recording anything.
-func (r watchedRun) monitorTime() time.Duration {
+// monitorAllowance returns how long the monitor may keep a run from recording anything.
+func (r watchdog) monitorAllowance() time.Duration {
 	if r.stoppedAt.Load() == 0 {
 		return 0
 	}
@@ -92,16 +102,16 @@ func (r watchedRun) monitorTime() time.Duration {
 }
 
 // historyTime is the clock of the history.
-func (r *run) historyTime() time.Duration {
+func (r *runState) historyTime() time.Duration {
 	if at := r.stoppedAt.Load(); at != 0 {
 		return time.Duration(at)
 	}
 	return r.now()
 }
 
-// withCrashes adds the crash checker if the nodes were monitored. It comes before the liveness
+// withCrashChecker adds the crash checker if the nodes were monitored. It comes before the liveness
 // checker, because a crash is the better headline for a node that has not recovered.
-func withCrashes(checkers []harness.Checker, h []harness.Op) []harness.Checker {
+func withCrashChecker(checkers []harness.Checker, h []harness.Op) []harness.Checker {
 	if !crash.Watched(h) {
 		return checkers
 	}
@@ -114,26 +124,26 @@ func withCrashes(checkers []harness.Checker, h []harness.Op) []harness.Checker {
 
 // keepsData reports whether the cluster must keep running until the verdict is known, so that its
 // data can be saved.
-func (r *run) keepsData() bool {
+func (r *runState) keepsData() bool {
 	m := r.monitor.Load()
-	return r.concludes && r.rec.Dir != "" && m != nil && m.Data != nil && r.o.Monitor.KeepData > 0
+	return r.concludes && r.recording.Dir != "" && m != nil && m.Data != nil && r.opts.Monitor.KeepData > 0
 }
 
 // saveData saves the data directories if the run has failed. A failure to save them does not
 // change the verdict.
-func (r *run) saveData(ctx context.Context, res harness.Result) {
+func (r *runState) saveData(ctx context.Context, res harness.Result) {
 	if res.Verdict == harness.Valid || res.Thin || res.Found() || ctx.Err() != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, monitorLimit)
 	defer cancel()
+
 	var saving sync.WaitGroup
 	for _, n := range r.nodes {
 		saving.Go(func() {
-			err := r.monitor.Load().SaveData(ctx, n, filepath.Join(r.rec.Dir, dataDir),
-				r.o.Monitor.KeepData)
+			err := r.monitor.Load().SaveData(ctx, n, filepath.Join(r.recording.Dir, dataDir), r.opts.Monitor.KeepData)
 			if err != nil {
-				r.o.Logger.Warn("data was not kept", "node", n, "err", err)
+				r.opts.Logger.Warn("data was not kept", "node", n, "err", err)
 			}
 		})
 	}
@@ -142,13 +152,13 @@ func (r *run) saveData(ctx context.Context, res harness.Result) {
 
 // stopCluster stops the cluster, unless it is to be kept. It has its own time limit, because ctx
 // may have ended.
-func (r *run) stopCluster(ctx context.Context, running bool) error {
-	if running && (r.o.Keep || r.o.Series.Cluster() != nil) {
+func (r *runState) stopCluster(ctx context.Context, running bool) error {
+	if running && (r.opts.Keep || r.opts.Series.Cluster() != nil) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.StopLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.opts.StopLimit)
 	defer cancel()
-	if err := r.o.Cluster.Stop(ctx); err != nil {
+	if err := r.opts.Cluster.Stop(ctx); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotCleanedUp, err)
 	}
 	return nil

@@ -158,15 +158,16 @@ type Progress struct {
 // longer in a large cluster, where a node syncs with one peer at a time, and after a heavy load,
 // which leaves more to repair and read.
 const (
-	endForNode = 12 * time.Second
-	endForOp   = 20 * time.Millisecond
-	endMost    = 10 * time.Minute // cap on the part that depends on the load
+	endTimePerNode = 12 * time.Second
+	endTimePerOp   = 20 * time.Millisecond
+	endTimeMax     = 10 * time.Minute // cap on the part that depends on the load
 )
 
 func (o Options) withDefaults() Options {
 	if o.Suite == "" {
 		o.Suite = o.Workload.Name
 	}
+
 	nodes := 0
 	if o.Cluster != nil {
 		nodes = len(o.Cluster.Nodes())
@@ -174,12 +175,14 @@ func (o Options) withDefaults() Options {
 	if o.Concurrency == 0 {
 		o.Concurrency = 2 * nodes
 	}
+
 	o.Time = cmp.Or(o.Time, 30*time.Second)
-	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(endForOp), float64(endMost)))
-	end := max(time.Minute, time.Duration(nodes)*endForNode, forLoad)
+	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(endTimePerOp), float64(endTimeMax)))
+	end := max(time.Minute, time.Duration(nodes)*endTimePerNode, forLoad)
 	if o.Recovery == 0 && o.ConvergeLimit > 0 {
 		o.Recovery = Observed
 	}
+
 	if o.Recovery == Observed {
 		o.ConvergeLimit = cmp.Or(o.ConvergeLimit, 30*time.Second)
 		// A deposed leader may first have to resync from the new one.
@@ -188,6 +191,7 @@ func (o Options) withDefaults() Options {
 		o.Recovery, o.SettleLimit = Reported, cmp.Or(o.ConvergeLimit, o.SettleLimit)
 		o.ConvergeLimit = 0
 	}
+
 	for _, d := range []struct {
 		field *time.Duration
 		value time.Duration
@@ -207,6 +211,7 @@ func (o Options) withDefaults() Options {
 			*d.field = d.value
 		}
 	}
+
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -216,34 +221,38 @@ func (o Options) withDefaults() Options {
 // validate returns all problems at once.
 func (o Options) validate() error {
 	var errs []error
-	need := func(ok bool, format string, args ...any) {
+	require := func(ok bool, format string, args ...any) {
 		if !ok {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	need(o.Cluster != nil, "no cluster")
-	need(o.Target != nil, "no target")
-	need(o.Workload.Generator != nil, "workload %q has no generator", o.Workload.Name)
-	need(o.Workload.Invoke != nil, "workload %q has no invoke", o.Workload.Name)
-	need(o.Concurrency > 0, "concurrency %d is not positive", o.Concurrency)
-	need(o.Time > 0, "time %v is not positive", o.Time)
-	need(o.OpTimeout > 0, "operation timeout %v is not positive", o.OpTimeout)
-	need(o.Rate >= 0, "rate %v is negative", o.Rate)
-	need(len(o.Schedule) == 0 || o.Nemesis != nil,
-		"a schedule of %d faults, but no nemesis to inject them", len(o.Schedule))
+
+	require(o.Cluster != nil, "no cluster")
+	require(o.Target != nil, "no target")
+	require(o.Workload.Generator != nil, "workload %q has no generator", o.Workload.Name)
+	require(o.Workload.Invoke != nil, "workload %q has no invoke", o.Workload.Name)
+	require(o.Concurrency > 0, "concurrency %d is not positive", o.Concurrency)
+	require(o.Time > 0, "time %v is not positive", o.Time)
+	require(o.OpTimeout > 0, "operation timeout %v is not positive", o.OpTimeout)
+	require(o.Rate >= 0, "rate %v is negative", o.Rate)
+	require(len(o.Schedule) == 0 || o.Nemesis != nil, "a schedule of %d faults, but no nemesis to inject them",
+		len(o.Schedule))
+
 	ids := make(map[string]bool)
 	for _, f := range o.Schedule {
-		need(f.ID != "" && !ids[f.ID], "the schedule has an empty or duplicate fault id: %q", f.ID)
+		require(f.ID != "" && !ids[f.ID], "the schedule has an empty or duplicate fault id: %q", f.ID)
 		ids[f.ID] = true
 	}
+
 	if o.Cluster != nil {
 		nodes := o.Cluster.Nodes()
-		need(len(nodes) > 0, "the cluster has no nodes")
+		require(len(nodes) > 0, "the cluster has no nodes")
 		for _, n := range o.Homes {
-			need(slices.Contains(nodes, n), "a thread is assigned to the unknown node %q", n)
+			require(slices.Contains(nodes, n), "a thread is assigned to the unknown node %q", n)
 		}
 	}
-	need(o.Homes == nil || len(o.Homes) == o.Concurrency, "%d threads, but home nodes for %d",
+
+	require(o.Homes == nil || len(o.Homes) == o.Concurrency, "%d threads, but home nodes for %d",
 		o.Concurrency, len(o.Homes))
 	return errors.Join(errs...)
 }

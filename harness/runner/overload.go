@@ -25,17 +25,18 @@ const (
 	idleEnough = 0.1
 )
 
-// An overload lists the times in which this machine was short of CPU.
-type overload []uptime.Overload
+// An overloadPeriods lists the times in which this machine was short of CPU.
+type overloadPeriods []uptime.Overload
 
 // measureOverload samples the machine's load until stop is called. stop may be called twice.
 // measureOverload does nothing in virtual time.
-func (r *run) measureOverload(ctx context.Context) (stop func() overload) {
-	if r.o.StallAfter == 0 || r.o.Recovery != Observed {
-		return func() overload { return nil }
+func (r *runState) measureOverload(ctx context.Context) (stop func() overloadPeriods) {
+	if r.opts.StallAfter == 0 || r.opts.Recovery != Observed {
+		return func() overloadPeriods { return nil }
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
-	var all overload
+	var all overloadPeriods
 	var sampling sync.WaitGroup
 	sampling.Go(func() {
 		for ctx.Err() == nil {
@@ -44,29 +45,27 @@ func (r *run) measureOverload(ctx context.Context) (stop func() overload) {
 			for range overloadSamples {
 				began := time.Now()
 				ctxtime.Sleep(ctx, overloadEvery)
-				queue, lag = queue+runnable(), max(lag, time.Since(began)-overloadEvery)
+				queue, lag = queue+countRunnableThreads(), max(lag, time.Since(began)-overloadEvery)
 			}
 			queue /= overloadSamples * max(1, before.Cores)
 			if idle, _ := monitor.MeasureMachine().IdleSince(before); idle >= idleEnough {
 				queue = min(queue, queueBusy)
 			}
-			r.crowded.Store(lag >= lagSevere/2 || queue >= queueSevere/2)
+			r.nearOverload.Store(lag >= lagSevere/2 || queue >= queueSevere/2)
 			if lag >= lagBusy || queue >= queueBusy {
-				all.add(uptime.Overload{
-					From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere,
-				})
+				all.add(uptime.Overload{From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere})
 			}
 		}
 	})
-	return func() overload {
+
+	return func() overloadPeriods {
 		cancel()
 		sampling.Wait()
 		return all
 	}
 }
 
-// severeFor returns for how long the overload was severe.
-func (all overload) severeFor() (sum time.Duration) {
+func (all overloadPeriods) severeDuration() (sum time.Duration) {
 	for _, o := range all {
 		if o.Severe {
 			sum += o.To - o.From
@@ -75,17 +74,16 @@ func (all overload) severeFor() (sum time.Duration) {
 	return sum
 }
 
-func (all *overload) add(o uptime.Overload) {
-	if n := len(*all) - 1; n >= 0 && (*all)[n].Severe == o.Severe &&
-		o.From-(*all)[n].To < overloadEvery {
+func (all *overloadPeriods) add(o uptime.Overload) {
+	if n := len(*all) - 1; n >= 0 && (*all)[n].Severe == o.Severe && o.From-(*all)[n].To < overloadEvery {
 		(*all)[n].To = o.To
 		return
 	}
 	*all = append(*all, o)
 }
 
-// report returns the list for the history, or nil if it is empty.
-func (all overload) report() json.RawMessage {
+// toJSON returns the list for the history, or nil if it is empty.
+func (all overloadPeriods) toJSON() json.RawMessage {
 	if len(all) == 0 {
 		return nil
 	}
@@ -93,9 +91,9 @@ func (all overload) report() json.RawMessage {
 	return data
 }
 
-// runnable returns the number of runnable threads on Linux, see proc_loadavg(5). Elsewhere it
-// returns 0, and only the harness's own lag counts.
-func runnable() (threads int) {
+// countRunnableThreads returns the number of runnable threads on Linux, see proc_loadavg(5).
+// Elsewhere it returns 0, and only the harness's own lag counts.
+func countRunnableThreads() (threads int) {
 	data, _ := os.ReadFile("/proc/loadavg")
 	var average float64
 	_, _ = fmt.Sscanf(string(data), "%f %f %f %d/", &average, &average, &average, &threads)

@@ -23,41 +23,45 @@ type permanentError struct {
 	since, probed time.Duration
 }
 
-// hopeless reports whether all nodes have returned the same permanent error for so long that
-// further waiting is pointless. waitingSince is when the caller began to wait. This only shortens
-// waits; the checkers decide what the failures mean.
-func (r *run) hopeless(ctx context.Context, waitingSince time.Duration) bool {
-	p := &r.permanent
-	if r.o.Recovery != Observed || r.now() < waitingSince+permanentEvery ||
-		r.restarts.active.Load() > 0 || !p.mu.TryLock() {
+// hasPermanentError reports whether all nodes have returned the same permanent error for so long
+// that further waiting is pointless. waitingSince is when the caller began to wait. This only
+// shortens waits; the checkers decide what the failures mean.
+func (r *runState) hasPermanentError(ctx context.Context, waitingSince time.Duration) bool {
+	p := &r.permanentErr
+	if r.opts.Recovery != Observed || r.now() < waitingSince+permanentEvery ||
+		r.recoveries.activeFaults.Load() > 0 || !p.mu.TryLock() {
 		return false
 	}
 	defer p.mu.Unlock()
+
 	if r.now() < p.probed+permanentEvery {
 		return false
 	}
-	text := r.commonError(ctx)
+
+	text := r.errorOfAllNodes(ctx)
 	if p.probed = r.now(); storeerror.Permanent(p.text, text) == "" {
 		p.text, p.since = text, p.probed
 	}
+
 	limit := unknownAfter
 	if storeerror.Missing(text) {
 		limit = missingAfter
 	}
-	if text == "" || p.probed < p.since+limit+r.o.Workload.Terms.Pace.Notice {
+	if text == "" || p.probed < p.since+limit+r.opts.Workload.Terms.Pace.Notice {
 		return false
 	}
+
 	p.probed = 0 // so that all other waits end, too
-	r.board.note("not waiting any longer, because every node answers: " + text)
+	r.progress.addNote("not waiting any longer, because every node answers: " + text)
 	return true
 }
 
-// commonError returns the permanent error with which all nodes fail to serve, or "".
-func (r *run) commonError(ctx context.Context) string {
+// errorOfAllNodes returns the permanent error with which all nodes fail to serve, or "".
+func (r *runState) errorOfAllNodes(ctx context.Context) string {
 	var texts []string
 	for _, n := range r.clientNodes() {
-		attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.o.OpTimeout)
-		err := guarded(func() error { return r.o.Target.Ready(attempt, r.o.Cluster, n) })
+		attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.opts.OpTimeout)
+		err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 		cancel()
 		if err == nil {
 			return ""

@@ -34,26 +34,27 @@ const (
 
 // previewState is what earlier previews have found.
 type previewState struct {
-	lines   int             // how many lines have been checked
-	certain map[string]bool // the kinds of violations that were announced
+	lines          int             // how many lines have been checked
+	announcedKinds map[string]bool // the kinds of violations that were announced
 }
 
-// preview checks the history now and then while it grows, until stop is called.
-func (r *loadingRun) preview(ctx context.Context) (stop func()) {
-	if r.o.PreviewEvery == 0 || r.rec.Dir == "" {
+// startPreviews checks the history now and then while it grows, until stop is called.
+func (r *loadPhase) startPreviews(ctx context.Context) (stop func()) {
+	if r.opts.PreviewEvery == 0 || r.recording.Dir == "" {
 		return func() {}
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	var looking sync.WaitGroup
 	looking.Go(func() {
-		state := &previewState{certain: map[string]bool{}}
-		for pause := r.o.PreviewEvery; ctxtime.Sleep(ctx, pause); {
+		state := &previewState{announcedKinds: map[string]bool{}}
+		for pause := r.opts.PreviewEvery; ctxtime.Sleep(ctx, pause); {
 			began := time.Now()
 			if err := r.previewOnce(ctx, state); err != nil {
-				r.o.Logger.Warn("the history so far was not checked", "err", err)
+				r.opts.Logger.Warn("the history so far was not checked", "err", err)
 			}
 			took := time.Since(began)
-			pause = max(r.o.PreviewEvery, min(previewPause*took, longPreviewPause), busyPreviewPause*took)
+			pause = max(r.opts.PreviewEvery, min(previewPause*took, longPreviewPause), busyPreviewPause*took)
 		}
 	})
 	return func() { cancel(); looking.Wait() }
@@ -61,24 +62,24 @@ func (r *loadingRun) preview(ctx context.Context) (stop func()) {
 
 // previewOnce checks the history so far, and writes the result to the progress and the run's
 // folder. It announces the kinds of violations that are certain, each only once.
-func (r *loadingRun) previewOnce(ctx context.Context, state *previewState) error {
+func (r *loadPhase) previewOnce(ctx context.Context, state *previewState) error {
 	until := r.now().Round(time.Second).String()
 	// Fetch the exits before the history, so that the history has every fault that may explain an
 	// exit.
 	exits, watched := r.exitsSoFar()
-	h, err := r.readBack()
+	h, err := r.readHistory()
 	if err != nil {
 		return err
 	}
 
 	checkers, skipped := r.previewCheckers(ctx)
-	limit := r.o.PreviewEvery * time.Duration(1+h.Len()/linesPerPreviewLimit)
+	limit := r.opts.PreviewEvery * time.Duration(1+h.Len()/linesPerPreviewLimit)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	res := r.unfinished()
+	res := r.provisionalResult()
 	var certain []harness.Anomaly
-	kinds := slices.Collect(maps.Keys(state.certain))
-	for _, f := range violated(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
+	kinds := slices.Collect(maps.Keys(state.announcedKinds))
+	for _, f := range findViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
 		for _, a := range f.Anomalies {
 			kinds = append(kinds, a.Kind)
 			if cause.Certain(a.Kind) {
@@ -98,7 +99,7 @@ func (r *loadingRun) previewOnce(ctx context.Context, state *previewState) error
 	}
 	slices.Sort(kinds)
 	switch {
-	case len(certain)+len(state.certain) > 0:
+	case len(certain)+len(state.announcedKinds) > 0:
 		res.SoFar = "violated up to " + until + ": " + strings.Join(slices.Compact(kinds), ", ")
 	case len(kinds) > 0:
 		res.SoFar = "suspected up to " + until + ": " + strings.Join(slices.Compact(kinds), ", ")
@@ -107,26 +108,26 @@ func (r *loadingRun) previewOnce(ctx context.Context, state *previewState) error
 	default:
 		return nil // not all checkers have finished
 	}
-	res.SoFar += story.With("; checked only after the load, to save memory: ", listed(skipped))
+	res.SoFar += story.With("; checked only after the load, to save memory: ", joinFirstNames(skipped))
 
-	r.board.change(func() { r.board.soFar = res.SoFar })
-	err = saveJSON(filepath.Join(r.rec.Dir, verdictFile), res)
+	r.progress.update(func() { r.progress.previewSummary = res.SoFar })
+	err = saveJSON(filepath.Join(r.recording.Dir, verdictFile), res)
 	for _, a := range certain {
-		if !state.certain[a.Kind] && !r.rec.Plan.MustFind() {
-			r.announce(a)
+		if !state.announcedKinds[a.Kind] && !r.recording.Plan.MustFind() {
+			r.announceViolation(a)
 		}
-		state.certain[a.Kind] = true
+		state.announcedKinds[a.Kind] = true
 	}
 	return err
 }
 
 // previewCheckers returns the checkers for a preview, and the names of the others. Checkers that need
 // the whole history are skipped once they would compete with the nodes for memory.
-func (r *loadingRun) previewCheckers(ctx context.Context) (checkers []harness.Checker, skipped []string) {
+func (r *loadPhase) previewCheckers(ctx context.Context) (checkers []harness.Checker, skipped []string) {
 	size, inMemory := r.historySize()
-	fits := inMemory || size.Memory() <= min(r.o.Batches.MemoryLimit()/4, 2<<30)
-	for _, c := range briefed(r.o.Workload.Checkers, r.rec.Plan) {
-		if fits || !needsAll(ctx)(c) {
+	fits := inMemory || size.Memory() <= min(r.opts.Batches.MemoryLimit()/4, 2<<30)
+	for _, c := range passPlanToCheckers(r.opts.Workload.Checkers, r.recording.Plan) {
+		if fits || !wholeHistoryPredicate(ctx)(c) {
 			checkers = append(checkers, c)
 		} else {
 			skipped = append(skipped, label.Checker(c.Name()))
@@ -135,7 +136,7 @@ func (r *loadingRun) previewCheckers(ctx context.Context) (checkers []harness.Ch
 	return checkers, skipped
 }
 
-func (r *loadingRun) exitsSoFar() (monitor.Snapshot, bool) {
+func (r *loadPhase) exitsSoFar() (monitor.Snapshot, bool) {
 	if m := r.monitor.Load(); m != nil {
 		return m.SoFar(*r.epoch.Load())
 	}
@@ -144,43 +145,45 @@ func (r *loadingRun) exitsSoFar() (monitor.Snapshot, bool) {
 
 // noteCrashes announces the first crashes of a run, and reports whether there have been any. Once
 // it has found a crash it stops checking, because every further check would fetch the logs again.
-func (r *loadingRun) noteCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
+func (r *loadPhase) noteCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
 	if r.crashed.Load() {
 		return true
 	}
-	found := crashes(ctx, exits, h)
+	found := unexplainedCrashes(ctx, exits, h)
 	if len(found) > 0 && !r.crashed.Swap(true) {
 		for _, a := range found {
-			r.announce(a)
+			r.announceViolation(a)
 		}
 	}
 	return r.crashed.Load()
 }
 
-// crashes returns the crashes and exits that no fault of a partial history explains. It reads the
-// logs only after such an exit.
-func crashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harness.Anomaly {
+// unexplainedCrashes returns the crashes and exits that no fault of a partial history explains. It
+// reads the logs only after such an exit.
+func unexplainedCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harness.Anomaly {
 	for _, w := range timeline.Attempts(h) {
 		if w.From == 0 && w.Healed == timeline.Forever {
 			// This fault is still being injected, so its nodes may not be known yet.
 			return nil
 		}
 	}
+
 	var f harness.Finding
 	for _, logs := range []bool{false, true} {
-		f = crash.Checker().Check(ctx, numbered(h, exits.Lines(ctx, logs)))
+		f = crash.Checker().Check(ctx, concatAndRenumber(h, exits.Lines(ctx, logs)))
 		if f.Verdict != harness.Invalid || ctx.Err() != nil {
 			return nil
 		}
 	}
+
 	// An exit during a fault may still be excused, if the node comes back.
 	return slices.DeleteFunc(f.Anomalies, func(a harness.Anomaly) bool {
 		return a.Kind == crash.UnexplainedExit && len(a.Faults) > 0
 	})
 }
 
-// numbered concatenates lists of lines into one history, and renumbers the lines.
-func numbered(lines ...[]harness.Op) []harness.Op {
+// concatAndRenumber concatenates lists of lines into one history, and renumbers the lines.
+func concatAndRenumber(lines ...[]harness.Op) []harness.Op {
 	h := slices.Concat(lines...)
 	for i := range h {
 		h[i].Index = i
@@ -188,21 +191,20 @@ func numbered(lines ...[]harness.Op) []harness.Op {
 	return h
 }
 
-// announce tells the user of a violation while the run goes on. The run's folder keeps the proof
-// even if the run is interrupted.
-func (r *loadingRun) announce(a harness.Anomaly) {
-	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.Lead(a), " "), r.rec.Dir)
-	r.board.announce(func(p *Progress) { p.Note, p.Violation = note, &a })
+// announceViolation tells the user of a violation while the run goes on. The run's folder keeps the
+// proof even if the run is interrupted.
+func (r *loadPhase) announceViolation(a harness.Anomaly) {
+	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.Lead(a), " "), r.recording.Dir)
+	r.progress.announce(func(p *Progress) { p.Note, p.Violation = note, &a })
 }
 
-// violated returns the invalid findings for a partial history. They are not a verdict: a missing
-// element may still reappear, and lost writes show only in the final reads.
-func violated(ctx context.Context, checkers []harness.Checker, h *batch.History,
-) (invalid []harness.Finding) {
+// findViolations returns the invalid findings for a partial history. They are not a verdict: a
+// missing element may still reappear, and lost writes show only in the final reads.
+func findViolations(ctx context.Context, checkers []harness.Checker, h *batch.History) (invalid []harness.Finding) {
 	for _, c := range checkers {
 		var f harness.Finding
 		// A checker that panics does so again at the end, where it is reported.
-		_ = guarded(func() error { f = batch.Check(ctx, c, h); return nil })
+		_ = catchPanic(func() error { f = batch.Check(ctx, c, h); return nil })
 		if f.Verdict == harness.Invalid {
 			invalid = append(invalid, f)
 		}

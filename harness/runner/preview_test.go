@@ -18,7 +18,7 @@ import (
 
 func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 	// The checker reports a lost element from 10 s on, but not for the complete history.
-	missing := judgeBy(func(_ context.Context, h []harness.Op) harness.Finding {
+	missing := checkerFunc(func(_ context.Context, h []harness.Op) harness.Finding {
 		if last := h[len(h)-1]; last.Time < 10*time.Second || last.F == runner.EndOp {
 			return harness.Finding{Verdict: harness.Valid}
 		}
@@ -27,25 +27,26 @@ func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 7)
+		d := newFixture(storeBugs{}, 7)
 		o := &d.options
-		o.Workload, o.Nemesis, o.Dir = tags(missing), nil, t.TempDir()
+		o.Workload, o.Nemesis, o.Dir = blindWriteWorkload(missing), nil, t.TempDir()
 		o.Time, o.PreviewEvery = 20*time.Second, 8*time.Second
 		var dir, stored string
-		var told []string
+		var reported []string
 		o.Planned = func(_ harness.Plan, at string) { dir = at }
 		o.Progress = func(p runner.Progress) {
 			if p.Phase == runner.Judging {
 				res, _ := runner.Stored(dir)
 				stored = res.SoFar
-			} else if p.SoFar != "" && !slices.Contains(told, p.SoFar) {
-				told = append(told, p.SoFar)
+			} else if p.SoFar != "" && !slices.Contains(reported, p.SoFar) {
+				reported = append(reported, p.SoFar)
 			}
 		}
+
 		res, _, err := d.run(t)
 		want := []string{"nothing found up to 8s", "suspected up to 16s: lost"}
-		if !slices.Equal(told, want) || stored != want[1] {
-			t.Errorf("told %q and stored %q, want %q and the last of them", told, stored, want)
+		if !slices.Equal(reported, want) || stored != want[1] {
+			t.Errorf("told %q and stored %q, want %q and the last of them", reported, stored, want)
 		}
 		if err != nil || res.Verdict != harness.Valid || res.SoFar != "" {
 			t.Errorf("in the end: %s %q, so far %q, %v", res.Verdict, res.Reasons, res.SoFar, err)
@@ -53,8 +54,8 @@ func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 	})
 }
 
-func TestACertainViolationIsAnnouncedOnceDuringTheLoad(t *testing.T) {
-	phantom := judgeBy(func(_ context.Context, h []harness.Op) harness.Finding {
+func TestCertainViolationIsAnnouncedOnceDuringTheLoad(t *testing.T) {
+	phantom := checkerFunc(func(_ context.Context, h []harness.Op) harness.Finding {
 		if h[len(h)-1].Time < 6*time.Second {
 			return harness.Finding{Verdict: harness.Valid}
 		}
@@ -63,31 +64,32 @@ func TestACertainViolationIsAnnouncedOnceDuringTheLoad(t *testing.T) {
 		}}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 7)
+		d := newFixture(storeBugs{}, 7)
 		o := &d.options
-		o.Workload, o.Nemesis, o.Dir = tags(phantom), nil, t.TempDir()
+		o.Workload, o.Nemesis, o.Dir = blindWriteWorkload(phantom), nil, t.TempDir()
 		o.Time, o.PreviewEvery = 30*time.Second, 5*time.Second
-		var told []string
+		var reported []string
 		o.Progress = func(p runner.Progress) {
 			if p.Violation != nil {
-				told = append(told, p.Elapsed.String()+" "+p.Note)
+				reported = append(reported, p.Elapsed.String()+" "+p.Note)
 			}
 		}
 		res, _, err := d.run(t)
 		want := []string{"10s found phantom: Nobody wrote it. (" + res.Dir + ")"}
-		if err != nil || !slices.Equal(told, want) {
-			t.Errorf("told %q, want %q; %v", told, want, err)
+		if err != nil || !slices.Equal(reported, want) {
+			t.Errorf("told %q, want %q; %v", reported, want, err)
 		}
 	})
 }
 
-// A dying cluster reports that n1 has exited three seconds after the start, with a line in its log.
-type dying struct {
+// An exitingCluster reports that n1 has exited three seconds after the start, with a line in its
+// log.
+type exitingCluster struct {
 	*fake.Cluster
 	lastLine string
 }
 
-func (d dying) Monitor() monitor.Sources {
+func (c exitingCluster) Monitor() monitor.Sources {
 	at := time.Now().Add(3 * time.Second)
 	return monitor.Sources{
 		Events: func(ctx context.Context, report func(monitor.Event)) error {
@@ -98,21 +100,21 @@ func (d dying) Monitor() monitor.Sources {
 		},
 		Stamped: func(_ context.Context, n harness.NodeID, w io.Writer) (err error) {
 			if n == "n1" {
-				_, err = fmt.Fprintln(w, at.Format(time.RFC3339Nano), d.lastLine)
+				_, err = fmt.Fprintln(w, at.Format(time.RFC3339Nano), c.lastLine)
 			}
 			return err
 		},
 	}
 }
 
-func TestACrashIsAnnouncedDuringTheLoadUnlessItIsExcused(t *testing.T) {
+func TestCrashIsAnnouncedDuringTheLoadUnlessItIsExcused(t *testing.T) {
 	for line, want := range map[string]string{
 		"panic: broken index": "5s crash", "bye": "5s unexplained-exit", "fencing myself": "",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 7)
+			d := newFixture(storeBugs{}, 7)
 			o := &d.options
-			o.Cluster, o.Nemesis, o.Dir = dying{d.cluster, line}, nil, t.TempDir()
+			o.Cluster, o.Nemesis, o.Dir = exitingCluster{d.cluster, line}, nil, t.TempDir()
 			o.Time, o.PreviewEvery = 20*time.Second, 5*time.Second
 			o.Monitor = &monitor.Options{Rules: crash.Rules{Exits: []string{"fencing"}}}
 			got := ""

@@ -22,9 +22,9 @@ type journalReader struct {
 	steps atomic.Int64
 }
 
-// readBack returns the history so far. It reads the journal, so that later checks of the stored run
-// see the same data. After an error it returns the lines before that.
-func (r *run) readBack() (*batch.History, error) {
+// readHistory returns the history so far. It reads the journal, so that later checks of the stored
+// run see the same data. After an error it returns the lines before that.
+func (r *runState) readHistory() (*batch.History, error) {
 	j := &r.parsed
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -34,9 +34,9 @@ func (r *run) readBack() (*batch.History, error) {
 	return h, cmp.Or(err, h.Err())
 }
 
-// readAll is readBack for callers that need every line at once.
-func (r *run) readAll() ([]harness.Op, error) {
-	h, err := r.readBack()
+// readAllLines is readHistory for callers that need every line at once.
+func (r *runState) readAllLines() ([]harness.Op, error) {
+	h, err := r.readHistory()
 	if err != nil {
 		return nil, err
 	}
@@ -44,12 +44,12 @@ func (r *run) readAll() ([]harness.Op, error) {
 }
 
 // historySize returns the size of the history so far, and whether it is still kept in memory.
-func (r *run) historySize() (size batch.Size, inMemory bool) {
+func (r *runState) historySize() (size batch.Size, inMemory bool) {
 	j := &r.parsed
 	j.mu.Lock()
 	defer j.mu.Unlock()
 
-	_ = j.readUpTo(r.journal.Len()) // readBack gets the same error
+	_ = j.readUpTo(r.journal.Len()) // readHistory gets the same error
 	return j.lines.Size(), j.lines.InMemory()
 }
 

@@ -20,31 +20,31 @@ const (
 	triesPerDraw = 8 // see [scheduler.rereadAfterFailure]
 )
 
-// rereads are further reads by the clients, see [harness.Workload.Rereads]. A wrong quorum shows
-// only on a key that a replica has missed, and only until that replica is repaired. The workloads
-// alone would miss that short time, because they have moved on to other keys when the fault is
-// healed.
-type rereads struct {
-	outages atomic.Int32 // active faults that may keep writes from a replica
-	open    atomic.Int32 // heals and membership changes in progress
-	until   atomic.Int64 // when the rereads after the last heal or change end
-	left    atomic.Int32 // reads that may still be sent
-	moved   atomic.Bool  // a membership change has ended, and no sweep has begun since
+// rereadState are further reads by the clients, see [harness.Workload.Rereads]. A wrong quorum
+// shows only on a key that a replica has missed, and only until that replica is repaired. The
+// workloads alone would miss that short time, because they have moved on to other keys when the
+// fault is healed.
+type rereadState struct {
+	outages           atomic.Int32 // active faults that may keep writes from a replica
+	actionsInProgress atomic.Int32 // heals and membership changes in progress
+	until             atomic.Int64 // when the rereads after the last heal or change end
+	remaining         atomic.Int32 // reads that may still be sent
+	moved             atomic.Bool  // a membership change has ended, and no sweep has begun since
 
 	// Only the scheduler uses the following fields.
-	keys   []string // written during outages, oldest first
-	last   string   // the key of the last acknowledged write
-	due    time.Duration
-	moving bool // a node was joining or leaving at the last check
+	keys    []string // written during outages, oldest first
+	lastKey string   // the key of the last acknowledged write
+	due     time.Duration
+	moving  bool // a node was joining or leaving at the last check
 	// A sweep reads each key in the field keys once, before the store has time to repair a new
 	// owner.
 	sweep     []string         // the keys that are still to be read
 	receivers []harness.NodeID // the nodes through which the sweep reads; nil: any node
 }
 
-// during notes the start of the injection or the heal of a fault, and returns a function to call
-// when that step ends.
-func (x *rereads) during(f harness.Fault, action string, now func() time.Duration) (end func()) {
+// trackFaultAction notes the start of the injection or the heal of a fault, and returns a function
+// to call when that step ends.
+func (x *rereadState) trackFaultAction(f harness.Fault, action string, now func() time.Duration) (end func()) {
 	moves := f.Does(harness.ChangesMembers)
 	switch {
 	case f.Does(harness.SkewsClocks | harness.RunsTask):
@@ -54,21 +54,22 @@ func (x *rereads) during(f harness.Fault, action string, now func() time.Duratio
 	case !moves:
 		x.outages.Add(-1)
 	}
-	x.open.Add(1)
-	x.left.Store(rereadsMax)
+
+	x.actionsInProgress.Add(1)
+	x.remaining.Store(rereadsMax)
 	return func() {
 		x.until.Store(int64(now() + rereadFor))
-		x.left.Store(rereadsMax)
-		x.open.Add(-1)
+		x.remaining.Store(rereadsMax)
+		x.actionsInProgress.Add(-1)
 		if moves {
 			x.moved.Store(true)
 		}
 	}
 }
 
-// note remembers the key of a write that a replica may have missed. It skips half of the rows: a
-// reread triggers read repair, which would hide bugs in hints and anti-entropy.
-func (x *rereads) note(op harness.Op) {
+// noteWrite remembers the key of a write that a replica may have missed. It skips half of the rows:
+// a reread triggers read repair, which would hide bugs in hints and anti-entropy.
+func (x *rereadState) noteWrite(op harness.Op) {
 	if op.Kind != harness.OK || !op.Changes() || op.Key == "" || field.MayBeDropped(op.Key) {
 		return
 	}
@@ -76,44 +77,48 @@ func (x *rereads) note(op harness.Op) {
 	if crc32.ChecksumIEEE([]byte(row))%2 != 0 {
 		return
 	}
-	x.last = op.Key
+	x.lastKey = op.Key
 	if x.outages.Load() > 0 && !slices.Contains(x.keys, op.Key) {
 		x.keys = append(x.keys[max(0, len(x.keys)-missedKeys+1):], op.Key)
 	}
 }
 
 // beginSweep starts to read all keys that a replica may have missed, oldest first.
-func (x *rereads) beginSweep(receivers []harness.NodeID) {
+func (x *rereadState) beginSweep(receivers []harness.NodeID) {
 	x.sweep = slices.Clone(x.keys)
 	x.receivers = receivers
 }
 
-// reread begins a read if one is due, and reports whether it has. Half of the clients stay free
-// for the workload, except in a sweep, which must be faster than the store's repair.
-func (s *scheduler) reread(c harness.GenContext) bool {
+// rereadIfDue begins a read if one is due, and reports whether it has. Half of the clients stay
+// free for the workload, except in a sweep, which must be faster than the store's repair.
+func (s *scheduler) rereadIfDue(c harness.GenContext) bool {
 	x := &s.rereads
+
 	// The nemesis may know that data has moved seconds before it has verified the change.
-	moving := x.open.Load() > 0 && s.running("membership") != ""
+	moving := x.actionsInProgress.Load() > 0 && s.nodeRunningCommand("membership") != ""
 	if len(x.sweep) == 0 && (x.moving && !moving || x.moved.Swap(false)) {
 		x.beginSweep(nil)
 	}
+
 	x.moving = moving
 	if len(x.keys) == 0 || c.Time < x.due {
 		return false
 	}
-	op, ok := s.nextOfSweep(c)
+
+	op, ok := s.nextSweepRead(c)
 	if !ok {
-		over := x.open.Load() == 0 && int64(c.Time) > x.until.Load()
-		if over || 2*len(c.Free) <= len(c.All) || x.left.Add(-1) < 0 {
+		over := x.actionsInProgress.Load() == 0 && int64(c.Time) > x.until.Load()
+		if over || 2*len(c.Free) <= len(c.All) || x.remaining.Add(-1) < 0 {
 			return false
 		}
 		latest := x.keys[max(0, len(x.keys)-rereadKeys):]
 		op.Process = c.Free[c.Rand.IntN(len(c.Free))]
 		op.Key = latest[c.Rand.IntN(len(latest))]
 	}
+
 	x.due = c.Time + rereadEvery
-	if s.o.Rate > 0 { // rereads at most double the configured rate
-		x.due = max(x.due, c.Time+time.Duration(float64(time.Second)/s.o.Rate))
+	if s.opts.Rate > 0 { // rereads at most double the configured rate
+		x.due = max(x.due, c.Time+time.Duration(float64(time.Second)/s.opts.Rate))
 	}
 	s.beginReread(c, op.Process, op.Key)
 	return true
@@ -124,12 +129,12 @@ func (s *scheduler) reread(c harness.GenContext) bool {
 // would cost a new client and leave a key that proves nothing, whereas these reads show if a node
 // answers before it has its data.
 func (s *scheduler) rereadAfterFailure(c harness.GenContext) bool {
-	if s.rereads.last == "" || s.restarts.underway.Load() == 0 {
+	if s.rereads.lastKey == "" || s.recoveries.underway.Load() == 0 {
 		return false
 	}
 	for _, process := range c.Free {
 		if th := s.threads[c.Thread(process)]; th.refusals > 1 && th.refusals%triesPerDraw != 0 {
-			s.beginReread(c, process, s.rereads.last)
+			s.beginReread(c, process, s.rereads.lastKey)
 			return true
 		}
 	}
@@ -138,21 +143,22 @@ func (s *scheduler) rereadAfterFailure(c harness.GenContext) bool {
 
 func (s *scheduler) beginReread(c harness.GenContext, process int, key string) {
 	s.threads[c.Thread(process)].rereading = true
-	s.begin(harness.Op{Process: process, F: harness.Get, Key: key})
+	s.beginOp(harness.Op{Process: process, F: harness.Get, Key: key})
 }
 
-// nextOfSweep returns the process and the key of a sweep's next read, if a receiver has a free
+// nextSweepRead returns the process and the key of a sweep's next read, if a receiver has a free
 // client.
-func (s *scheduler) nextOfSweep(c harness.GenContext) (op harness.Op, ok bool) {
+func (s *scheduler) nextSweepRead(c harness.GenContext) (op harness.Op, ok bool) {
 	x := &s.rereads
 	if len(x.sweep) == 0 {
 		return op, false
 	}
-	if !slices.ContainsFunc(s.threads, func(th thread) bool {
-		return slices.Contains(x.receivers, s.homes[th.worker.thread%len(s.homes)])
+	if !slices.ContainsFunc(s.threads, func(th clientThread) bool {
+		return slices.Contains(x.receivers, s.homeNodes[th.worker.thread%len(s.homeNodes)])
 	}) {
 		x.receivers = nil // the receivers have left the cluster, or no client uses them
 	}
+
 	free := slices.DeleteFunc(slices.Clone(c.Free), func(process int) bool {
 		n := s.threads[c.Thread(process)].worker.node
 		return x.receivers != nil && !slices.Contains(x.receivers, n)
@@ -160,6 +166,7 @@ func (s *scheduler) nextOfSweep(c harness.GenContext) (op harness.Op, ok bool) {
 	if len(free) == 0 {
 		return op, false
 	}
+
 	op = harness.Op{Process: free[c.Rand.IntN(len(free))], Key: x.sweep[0]}
 	x.sweep = x.sweep[1:]
 	return op, true

@@ -14,38 +14,40 @@ import (
 	"cartwheel/nemesis/grudge"
 )
 
-// writer generates only puts, and fails the test if it is told of anything else.
-type writer struct{ *testing.T }
+// putGenerator generates only puts, and fails the test if it is told of anything else.
+type putGenerator struct{ *testing.T }
 
-func (w writer) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g putGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	op := harness.Op{Process: c.Free[0], F: harness.Put, Key: c.Time.String(), Value: "v"}
-	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, w
+	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-func (w writer) Update(_ harness.GenContext, op harness.Op) harness.Generator {
+func (g putGenerator) Update(_ harness.GenContext, op harness.Op) harness.Generator {
 	if op.F != harness.Put {
-		w.Errorf("the generator was told of %+v", op)
+		g.Errorf("the generator was told of %+v", op)
 	}
-	return w
+	return g
 }
 
 func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 	const start, stop = 2 * time.Second, 4 * time.Second
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 1)
+		d := newFixture(storeBugs{}, 1)
 		o, nodes := &d.options, d.cluster.Nodes()
 		o.Nemesis, o.Schedule = &nemesis.Partition{}, []harness.Fault{{
 			ID: "f1", Kind: nemesis.PartitionKind, Name: "isolate", Start: start, Stop: stop,
 			Links: grudge.Off(nodes, nodes[4:]),
 		}}
+
 		o.Time, o.Rate, o.Workload.Rereads = 8*time.Second, 0, true
 		o.Workload.Generator = func(harness.Setup) harness.Generator {
-			return generator.Stagger(50, 1, writer{t})
+			return generator.Stagger(50, 1, putGenerator{t})
 		}
 		res, h, err := d.run(t)
 		if err != nil || res.Verdict != harness.Valid {
-			t.Fatal(err, reasons(res))
+			t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
+
 		missed, read := map[string]bool{}, map[string]bool{}
 		for _, op := range h {
 			if op.F == harness.Put && op.Kind == harness.OK && start < op.Time && op.Time < stop {
@@ -58,6 +60,7 @@ func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 				}
 			}
 		}
+
 		if len(read) <= len(missed)/3 || len(read) > len(missed)*2/3 {
 			t.Errorf("%d of %d keys were read", len(read), len(missed))
 		}
@@ -66,15 +69,16 @@ func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 
 func TestClientsOfADeadNodeMostlyRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 1)
+		d := newFixture(storeBugs{}, 1)
 		o := &d.options
 		o.Nemesis, o.Schedule = &nemesis.Kill{}, []harness.Fault{{
 			ID: "f1", Kind: nemesis.KillKind, Name: "one", Nodes: []harness.NodeID{"n1"},
 			Start: 2 * time.Second, Stop: 8 * time.Second,
 		}}
+
 		o.Time, o.Rate, o.Workload.Rereads, o.Recovery = 9*time.Second, 0, true, runner.Observed
 		o.Workload.Generator = func(harness.Setup) harness.Generator {
-			return generator.Stagger(50, 1, writer{t})
+			return generator.Stagger(50, 1, putGenerator{t})
 		}
 		invoke := o.Workload.Invoke
 		o.Workload.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
@@ -83,6 +87,7 @@ func TestClientsOfADeadNodeMostlyRead(t *testing.T) {
 			}
 			return invoke(ctx, c, op)
 		}
+
 		_, h, err := d.run(t)
 		failed := map[string]int{}
 		for _, op := range h {

@@ -28,33 +28,34 @@ const (
 // usualRate stands in for the workload's default rate, which only its generator knows.
 const usualRate = 200
 
-// A demand is the memory and the disk space that a whole run needs, in bytes.
-type demand struct{ memory, disk int64 }
+// A resourceDemand is the memory and the disk space that a whole run needs, in bytes.
+type resourceDemand struct{ memory, disk int64 }
 
-// demandOf estimates what the run needs if its load has this size and this number of keys.
-func (r *run) demandOf(load batch.Size, keys int, needsAll bool) demand {
+// estimateDemand estimates what the run needs if its load has this size and this number of keys.
+func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) resourceDemand {
 	rounds := 1
-	if r.o.Workload.Unsettled != nil {
+	if r.opts.Workload.Unsettled != nil {
 		rounds++
 	}
-	if r.o.Workload.CrashReads {
+	if r.opts.Workload.CrashReads {
 		rounds++
 	}
 
 	total := batch.Size{Lines: load.Lines + 2*rounds*keys*len(r.nodes)}
 	total.Bytes = load.Bytes / int64(max(load.Lines, 1)) * int64(total.Lines)
-	d := demand{memory: total.Memory(), disk: diskForReports + int64(total.Lines)*diskPerLine + 2*total.Bytes}
+	d := resourceDemand{memory: total.Memory(), disk: diskForReports + int64(total.Lines)*diskPerLine + 2*total.Bytes}
 	if !needsAll {
 		d.memory = min(d.memory, memoryForBatches+int64(keys)*memoryPerKey+int64(load.Lines/2)*memoryPerOp)
 	}
 	return d
 }
 
-// needsWholeHistory names the part of the run that needs the whole history in memory, or returns "".
-func (r *run) needsWholeHistory(ctx context.Context) string {
-	w := r.o.Workload
-	checkers := briefed(withReplicas(w, r.rec.Plan, nil), r.rec.Plan)
-	if i := slices.IndexFunc(checkers, needsAll(ctx)); i >= 0 {
+// partNeedingWholeHistory names the part of the run that needs the whole history in memory, or
+// returns "".
+func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
+	w := r.opts.Workload
+	checkers := passPlanToCheckers(withCopiesChecker(w, r.recording.Plan, nil), r.recording.Plan)
+	if i := slices.IndexFunc(checkers, wholeHistoryPredicate(ctx)); i >= 0 {
 		return fmt.Sprintf("the checker %q", checkers[i].Name())
 	}
 
@@ -62,77 +63,77 @@ func (r *run) needsWholeHistory(ctx context.Context) string {
 	switch {
 	case w.Unsettled != nil && !w.UnsettledPerKey, slices.ContainsFunc(w.Events, isAcrossKeys):
 		return "the workload"
-	case !r.concludes || r.o.Report != nil:
+	case !r.concludes || r.opts.Report != nil:
 		return "the run"
 	}
 	return ""
 }
 
 // warnOfShortage warns before the load if the run will probably not fit into memory or onto the disk.
-func (r *run) warnOfShortage(ctx context.Context) {
+func (r *runState) warnOfShortage(ctx context.Context) {
 	const opsMin, opsMax = 10_000, 1 << 30
-	ops := int(min(cmp.Or(r.o.Rate, usualRate)*r.o.Time.Seconds(), float64(cmp.Or(r.o.OpsUntil, opsMax))))
+	ops := int(min(cmp.Or(r.opts.Rate, usualRate)*r.opts.Time.Seconds(), float64(cmp.Or(r.opts.OpsUntil, opsMax))))
 	if ops < opsMin {
 		return
 	}
 
 	keys := ops / 40
-	if r.o.Workload.WriteOnce {
+	if r.opts.Workload.WriteOnce {
 		keys = ops / 2
 	}
-	whole := r.needsWholeHistory(ctx)
+	needsWhole := r.partNeedingWholeHistory(ctx)
 	load := batch.Size{Lines: 2 * ops, Bytes: 32 * int64(ops)}
-	if shortage := r.shortage(r.demandOf(load, keys, whole != ""), whole); shortage != "" {
-		r.board.note(fmt.Sprintf("warning: %d operations need %s: lower --time or --rate, or the load may end early",
-			ops, shortage))
+	if shortage := r.describeShortage(r.estimateDemand(load, keys, needsWhole != ""), needsWhole); shortage != "" {
+		r.progress.addNote(fmt.Sprintf(
+			"warning: %d operations need %s: lower --time or --rate, or the load may end early", ops, shortage))
 	}
 }
 
-// shortage describes a demand that exceeds what is available, or returns "". whole is the result
-// of needsWholeHistory.
-func (r *run) shortage(d demand, whole string) string {
+// describeShortage describes a demand that exceeds what is available, or returns "". needsWhole is
+// the result of partNeedingWholeHistory.
+func (r *runState) describeShortage(d resourceDemand, needsWhole string) string {
 	// The margin covers the operations until the next estimate, and further rounds of final reads.
-	if available := r.o.Batches.MemoryLimit() / 10 * 8; d.memory > available {
+	if available := r.opts.Batches.MemoryLimit() / 10 * 8; d.memory > available {
 		why := ""
-		if whole != "" {
-			why = " because " + whole + " needs the whole history at once"
+		if needsWhole != "" {
+			why = " because " + needsWhole + " needs the whole history at once"
 		}
-		return fmt.Sprintf("about %s of memory%s, and %s can be used", resource.FormatBytes(d.memory), why,
-			resource.FormatBytes(available))
+		return fmt.Sprintf("about %s of memory%s, and %s can be used",
+			resource.FormatBytes(d.memory), why, resource.FormatBytes(available))
 	}
 
-	if free := resource.FreeDisk(r.rec.Dir); d.disk > free {
-		return fmt.Sprintf("about %s more disk space in %s, and %s are free", resource.FormatBytes(d.disk),
-			filepath.Dir(r.rec.Dir), resource.FormatBytes(free))
+	if free := resource.FreeDisk(r.recording.Dir); d.disk > free {
+		return fmt.Sprintf("about %s more disk space in %s, and %s are free",
+			resource.FormatBytes(d.disk), filepath.Dir(r.recording.Dir), resource.FormatBytes(free))
 	}
 	return ""
 }
 
 // watchResources ends the load while there is still enough memory and disk space for the final reads
 // and the check. It also parses the journal while that grows, which saves time after the load.
-func (r *loadingRun) watchResources(ctx context.Context) (stop func()) {
-	if r.rec.Dir == "" || !r.concludes {
+func (r *loadPhase) watchResources(ctx context.Context) (stop func()) {
+	if r.recording.Dir == "" || !r.concludes {
 		return func() {}
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
-		whole := r.needsWholeHistory(ctx)
+		needsWhole := r.partNeedingWholeHistory(ctx)
 		for ctxtime.Sleep(ctx, 250*time.Millisecond) {
 			size, isShort := r.historySize()
 			if isShort { // ending such a run would free very little
 				continue
 			}
 
-			d := r.demandOf(size, int(r.keyCount.Load()), whole != "")
-			d.disk -= r.demandOf(size, 0, false).disk - diskForReports // the load's lines are already written
-			if shortage := r.shortage(d, whole); shortage != "" {
+			d := r.estimateDemand(size, int(r.keyCount.Load()), needsWhole != "")
+			d.disk -= r.estimateDemand(size, 0, false).disk - diskForReports // the load's lines are already written
+			if shortage := r.describeShortage(d, needsWhole); shortage != "" {
 				reason := fmt.Sprintf("the load ended after %v of %v, because the rest of the run needs %s",
-					r.now().Round(time.Second), r.o.Time, shortage)
-				r.board.note(reason)
-				r.problem("%s: lower --time or --rate", reason)
-				r.restarts.exhausted.Store(true)
+					r.now().Round(time.Second), r.opts.Time, shortage)
+				r.progress.addNote(reason)
+				r.recordProblem("%s: lower --time or --rate", reason)
+				r.recoveries.resourcesExhausted.Store(true)
 				return
 			}
 		}

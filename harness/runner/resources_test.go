@@ -16,8 +16,8 @@ import (
 // runWithNotes runs a test without faults whose history is not in memory, and returns its notes.
 func runWithNotes(t *testing.T, c harness.Checker, adjust func(*runner.Options)) (res harness.Result, notes string) {
 	synctest.Test(t, func(t *testing.T) {
-		o := newBed(bugs{}, 7).options
-		o.Workload, o.Nemesis, o.Dir, o.Batches.SpillBytes = tags(c), nil, t.TempDir(), 1
+		o := newFixture(storeBugs{}, 7).options
+		o.Workload, o.Nemesis, o.Dir, o.Batches.SpillBytes = blindWriteWorkload(c), nil, t.TempDir(), 1
 		o.Progress = func(p runner.Progress) { notes += p.Note + "\n" + p.SoFar + "\n" }
 		adjust(&o)
 
@@ -33,7 +33,7 @@ func TestRunEndsTheLoadWhileItsHistoryCanStillBeChecked(t *testing.T) {
 	for found, want := range map[harness.Verdict]harness.Verdict{
 		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
 	} {
-		needsAll := judgeBy(func(context.Context, []harness.Op) harness.Finding {
+		needsAll := checkerFunc(func(context.Context, []harness.Op) harness.Finding {
 			return harness.Finding{Verdict: found}
 		})
 		res, notes := runWithNotes(t, needsAll, func(o *runner.Options) {
@@ -73,7 +73,7 @@ func TestPreviewsGoOnInALongHistory(t *testing.T) {
 }
 
 func TestRunReportsALowRateAndTheProgressOfALongCheck(t *testing.T) {
-	slow := judgeBy(func(context.Context, []harness.Op) harness.Finding {
+	slow := checkerFunc(func(context.Context, []harness.Op) harness.Finding {
 		time.Sleep(15 * time.Second)
 		return harness.Finding{Verdict: harness.Valid}
 	})

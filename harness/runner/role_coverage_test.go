@@ -24,7 +24,7 @@ func TestHeadlineSaysIfNoFaultReachedData(t *testing.T) {
 		{withRoles, "storage", false},
 	} {
 		fault := harness.Fault{
-			Kind: "partition", Nodes: []harness.NodeID{c.isolated}, Links: bothWays("gateway", "storage"),
+			Kind: "partition", Nodes: []harness.NodeID{c.isolated}, Links: linksBothWays("gateway", "storage"),
 		}
 		verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
 		res := harness.Result{

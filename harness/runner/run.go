@@ -64,7 +64,7 @@ type Recording struct {
 // A run that did not finish is Unknown, or Invalid if its history already shows an anomaly. If ctx
 // is cancelled, the load ends early and all faults are healed.
 func Run(ctx context.Context, o Options) (harness.Result, error) {
-	rec, err := record(ctx, o, true)
+	rec, err := recordRun(ctx, o, true)
 	if rec == nil {
 		return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 	}
@@ -77,11 +77,12 @@ func Run(ctx context.Context, o Options) (harness.Result, error) {
 // Play starts the cluster, runs the load with its faults and the final phase, and stops the
 // cluster. If the run was refused, the recording is nil. After any other error it holds what was
 // recorded until then.
-func Play(ctx context.Context, o Options) (*Recording, error) { return record(ctx, o, false) }
+func Play(ctx context.Context, o Options) (*Recording, error) { return recordRun(ctx, o, false) }
 
-// record implements [Play]. concludes says that the caller will pass the recording to [Conclude].
-// The cluster may then keep running until the verdict is known, so that its data can be saved.
-func record(ctx context.Context, o Options, concludes bool) (*Recording, error) {
+// recordRun implements [Play]. concludes says that the caller will pass the recording to
+// [Conclude]. The cluster may then keep running until the verdict is known, so that its data can be
+// saved.
+func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, error) {
 	o = o.withDefaults()
 	err := o.validate()
 	if err == nil && o.Nemesis != nil {
@@ -93,54 +94,72 @@ func record(ctx context.Context, o Options, concludes bool) (*Recording, error) 
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	r := &run{
-		o:         o,
-		rec:       &Recording{Started: o.Started, Plan: plan(o)},
+
+	r := &runState{
+		opts:      o,
+		recording: &Recording{Started: o.Started, Plan: buildPlan(o)},
 		nodes:     o.Cluster.Nodes(),
 		concludes: concludes,
 	}
-	r.restarts.expect(r.rec.Plan, o.Recovery == Observed)
-	r.begin()
-	if r.rec.Started.IsZero() {
-		r.rec.Started = *r.epoch.Load()
+
+	r.recoveries.selectFaults(r.recording.Plan, o.Recovery == Observed)
+	r.resetEpoch()
+	if r.recording.Started.IsZero() {
+		r.recording.Started = *r.epoch.Load()
 	}
-	if err := r.open(); err != nil {
+	if err := r.createRunFiles(); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
-	o.Batches.Dir = cmp.Or(o.Batches.Dir, r.rec.Dir)
+
+	o.Batches.Dir = cmp.Or(o.Batches.Dir, r.recording.Dir)
 	if !concludes { // the caller gets all lines
 		o.Batches.SpillBytes = resource.Unlimited
 	}
+
 	r.parsed.lines = batch.NewBuilder(o.Batches)
 	if o.Planned != nil {
-		o.Planned(r.rec.Plan, r.rec.Dir)
+		o.Planned(r.recording.Plan, r.recording.Dir)
 	}
-	r.board.start(o.Progress)
-	r.rec.Trouble = secret.Error(watchedRun{r}.watched(ctx), o.Mask)
-	r.rec.Epoch = *r.epoch.Load()
-	r.board.stop()
-	h, err := r.readBack()
+
+	r.progress.start(o.Progress)
+	r.recording.Trouble = secret.Error(watchdog{r}.superviseRun(ctx), o.Mask)
+	r.recording.Epoch = *r.epoch.Load()
+	r.progress.stop()
+
+	h, err := r.readHistory()
 	if concludes {
-		r.rec.batches = h
+		r.recording.batches = h
 	} else {
-		r.rec.History, _ = h.All() // it is in memory
+		r.recording.History, _ = h.All() // it is in memory
 	}
 	if r.parsed.close != nil {
 		err = errors.Join(err, r.parsed.close())
 	}
-	return r.rec, errors.Join(r.rec.Trouble, err)
+	return r.recording, errors.Join(r.recording.Trouble, err)
 }
 
-// plan makes the plan of the run, with its faults. Only the operations are drawn later.
-func plan(o Options) harness.Plan {
+// buildPlan makes the plan of the run, with its faults. Only the operations are drawn later.
+func buildPlan(o Options) harness.Plan {
 	p := harness.Plan{
-		Suite: o.Suite, Workload: o.Workload.Name, Nemesis: "none",
-		World: o.Cluster.World(), Target: o.Target.Name(),
-		Seed: o.Seed, Nodes: o.Cluster.Nodes(), Layout: harness.LayoutOf(o.Cluster),
-		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
-		Read: o.Workload.Read, Write: o.Workload.Write, Store: o.Workload.Store,
-		Terms:    o.Workload.Terms,
-		Schedule: o.Schedule, Mutant: o.Mutant, Control: o.Control, Repeat: o.Repeat,
+		Suite:       o.Suite,
+		Workload:    o.Workload.Name,
+		Nemesis:     "none",
+		World:       o.Cluster.World(),
+		Target:      o.Target.Name(),
+		Seed:        o.Seed,
+		Nodes:       o.Cluster.Nodes(),
+		Layout:      harness.LayoutOf(o.Cluster),
+		Concurrency: o.Concurrency,
+		Time:        o.Time,
+		Rate:        o.Rate,
+		Read:        o.Workload.Read,
+		Write:       o.Workload.Write,
+		Store:       o.Workload.Store,
+		Terms:       o.Workload.Terms,
+		Schedule:    o.Schedule,
+		Mutant:      o.Mutant,
+		Control:     o.Control,
+		Repeat:      o.Repeat,
 	}
 	if o.Nemesis != nil {
 		p.Nemesis = o.Nemesis.Name()
@@ -154,30 +173,30 @@ func plan(o Options) harness.Plan {
 	return p
 }
 
-// run is the state that the phases of a run share. Each phase has a type of its own, see
-// [run.play].
-type run struct {
-	o     Options
-	rec   *Recording
-	nodes []harness.NodeID
-	epoch atomic.Pointer[time.Time] // start of the load, or of the run until the load starts
-	board board
+// runState is the state that the phases of a run share. Each phase has a type of its own, see
+// [runState.runPhases].
+type runState struct {
+	opts      Options
+	recording *Recording
+	nodes     []harness.NodeID
+	epoch     atomic.Pointer[time.Time] // start of the load, or of the run until the load starts
+	progress  progressTracker
 
-	restarts   restarts
-	permanent  permanentError
-	faultLines faultLog
-	supervised atomic.Bool // nodes that exit are restarted, see [supervisor]
-	crowded    atomic.Bool // the machine is halfway to a severe overload
+	recoveries   recoveryTracker
+	permanentErr permanentError
+	faultLines   faultLog
+	supervised   atomic.Bool // nodes that exit are restarted, see [supervisor]
+	nearOverload atomic.Bool // the machine is halfway to a severe overload
 
-	starting    sync.Map // by *worker: since when it has been starting a program
-	copyReaders sync.Map // by node: its *copyReader
+	startingWorkers sync.Map // by *worker: since when it has been starting a program
+	copyReaders     sync.Map // by node: its *copyReader
 
-	created    atomic.Bool                     // the cluster's Start has returned
-	concludes  bool                            // see [record]
-	monitor    atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
-	unrecorded atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
-	evictions  atomic.Pointer[evictionWatch]   // nil: no process is polled
-	stoppedAt  atomic.Int64                    // when the history's clock was stopped; 0: it runs
+	clusterStarted    atomic.Bool                     // the cluster's Start has returned
+	concludes         bool                            // see [record]
+	monitor           atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
+	unrecordedMonitor atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
+	evictions         atomic.Pointer[evictionWatch]   // nil: no process is polled
+	stoppedAt         atomic.Int64                    // when the history's clock was stopped; 0: it runs
 
 	journal *history.Writer // all lines of the history
 	parsed  journalReader
@@ -188,18 +207,18 @@ type run struct {
 	problems []string // what went wrong with the run itself; makes the verdict unknown
 }
 
-func (r *run) now() time.Duration { return time.Since(*r.epoch.Load()) }
+func (r *runState) now() time.Duration { return time.Since(*r.epoch.Load()) }
 
-// begin sets the zero of the run's times to now.
-func (r *run) begin() {
+// resetEpoch sets the zero of the run's times to now.
+func (r *runState) resetEpoch() {
 	now := time.Now()
 	r.epoch.Store(&now)
 }
 
-// problem records that something is wrong with the run itself. It keeps at most ten problems.
-func (r *run) problem(format string, args ...any) {
+// recordProblem records that something is wrong with the run itself. It keeps at most ten problems.
+func (r *runState) recordProblem(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	r.o.Logger.Error("run went wrong", "problem", text)
+	r.opts.Logger.Error("run went wrong", "problem", text)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(r.problems) < 10 && !slices.Contains(r.problems, text) {
@@ -207,116 +226,129 @@ func (r *run) problem(format string, args ...any) {
 	}
 }
 
-// open makes the run's folder with the journal and the plan. They are there even if the harness is
-// killed later.
-func (r *run) open() error {
-	if r.o.Dir == "" {
+// createRunFiles makes the run's folder with the journal and the plan. They are there even if the
+// harness is killed later.
+func (r *runState) createRunFiles() error {
+	if r.opts.Dir == "" {
 		memory := new(bytes.Buffer)
 		var dst io.Writer = memory
-		if r.o.Journal != nil {
-			dst = io.MultiWriter(memory, r.o.Journal)
+		if r.opts.Journal != nil {
+			dst = io.MultiWriter(memory, r.opts.Journal)
 		}
 		r.journal = history.NewWriter(dst, r.historyTime)
 		r.parsed.from = history.NewReader(memory)
 		return nil
 	}
+
 	var err error
-	r.rec.Dir, err = createDir(r.o.Dir, r.rec.Started, r.rec.Plan)
+	r.recording.Dir, err = createRunDir(r.opts.Dir, r.recording.Started, r.recording.Plan)
 	if err != nil {
 		return err
 	}
-	if r.o.RepeatIn != nil {
-		r.rec.Plan.Repeat = r.o.RepeatIn(r.rec.Dir)
+	if r.opts.RepeatIn != nil {
+		r.recording.Plan.Repeat = r.opts.RepeatIn(r.recording.Dir)
 	}
+
 	if err := errors.Join(
-		saveJSON(filepath.Join(r.rec.Dir, scheduleFile), faultList(r.rec.Plan.Schedule)),
-		saveJSON(filepath.Join(r.rec.Dir, verdictFile), r.unfinished()),
+		saveJSON(filepath.Join(r.recording.Dir, scheduleFile), nonNilFaults(r.recording.Plan.Schedule)),
+		saveJSON(filepath.Join(r.recording.Dir, verdictFile), r.provisionalResult()),
 	); err != nil {
 		return err
 	}
-	path := filepath.Join(r.rec.Dir, historyFile)
-	if r.journal, err = history.Create(path, r.o.Journal, r.historyTime); err != nil {
+
+	path := filepath.Join(r.recording.Dir, historyFile)
+	if r.journal, err = history.Create(path, r.opts.Journal, r.historyTime); err != nil {
 		return err
 	}
+
 	file, err := os.Open(path)
 	if err != nil {
 		return errors.Join(err, r.journal.Close())
 	}
+
 	r.parsed.from = history.NewReader(file)
 	r.parsed.close = file.Close
 	return nil
 }
 
-// unfinished returns the provisional result that is stored until the run is checked.
-func (r *run) unfinished() harness.Result {
+// provisionalResult returns the provisional result that is stored until the run is checked.
+func (r *runState) provisionalResult() harness.Result {
 	return harness.Result{
-		Plan: r.rec.Plan, Started: r.rec.Started, Verdict: harness.Unknown,
+		Plan: r.recording.Plan, Started: r.recording.Started, Verdict: harness.Unknown,
 		Reasons: []string{"the run has not finished"},
 	}
 }
 
-// play goes through all phases. It always saves the cluster's logs and stops the cluster.
-func (r *run) play(ctx context.Context) (err error) {
+// runPhases goes through all phases. It always saves the cluster's logs and stops the cluster.
+func (r *runState) runPhases(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
-	r.board.enter(Starting, r.o.StartLimit, "starting "+r.rec.Plan.World)
+
+	r.progress.enterPhase(Starting, r.opts.StartLimit, "starting "+r.recording.Plan.World)
 	r.warnOfShortage(ctx)
-	started := startingRun{r}.start(ctx)
-	r.created.Store(true)
-	defer func() { err = errors.Join(r.stop(ctx, started == nil), err) }()
-	if started != nil {
-		return fmt.Errorf("start cluster: %w", started)
+	startErr := startPhase{r}.startCluster(ctx)
+	r.clusterStarted.Store(true)
+	defer func() { err = errors.Join(r.saveLogsAndStop(ctx, startErr == nil), err) }()
+
+	if startErr != nil {
+		return fmt.Errorf("start cluster: %w", startErr)
 	}
-	if err := (startingRun{r}).prepare(ctx); err != nil {
+	if err := (startPhase{r}).prepareCluster(ctx); err != nil {
 		return err
 	}
+
 	r.watchEvictions(ctx)
-	used, err := applyLoad(ctx, r)
+	used, err := runLoadPhase(ctx, r)
 	if err != nil {
 		return err
 	}
-	r.evictions.Load().await(ctx)
-	return finish(ctx, r, used)
+	r.evictions.Load().awaitEvictedNodes(ctx)
+	return runFinalPhase(ctx, r, used)
 }
 
 // ErrNotCleanedUp marks a run whose cluster may still have a fault, or a node that is down.
 var ErrNotCleanedUp = errors.New("the cluster was not cleaned up")
 
-// stop saves the logs and stops the cluster. It has its own time limit, because ctx may have
-// ended.
-func (r *run) stop(ctx context.Context, running bool) error {
+// saveLogsAndStop saves the logs and stops the cluster. It has its own time limit, because ctx may
+// have ended.
+func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 	interrupted := ctx.Err() != nil
-	graceful, release := withGrace(ctx)
+	graceful, release := withGracePeriod(ctx)
 	defer release()
+
 	r.recordIncidents(ctx, "")
-	logs, cancelLogs := context.WithTimeout(graceful, r.o.StopLimit)
+	logs, cancelLogs := context.WithTimeout(graceful, r.opts.StopLimit)
 	defer cancelLogs()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.o.StopLimit)
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.opts.StopLimit)
 	defer cancel()
-	if running && r.rec.Dir != "" {
+
+	if running && r.recording.Dir != "" {
 		r.saveLogs(logs)
 		r.saveCaptures(ctx)
 	}
-	if c, ok := r.o.Target.(io.Closer); ok { // the target may have clients of its own
-		if err := guarded(c.Close); err != nil {
-			r.o.Logger.Warn("target was not closed", "err", err)
+
+	if c, ok := r.opts.Target.(io.Closer); ok { // the target may have clients of its own
+		if err := catchPanic(c.Close); err != nil {
+			r.opts.Logger.Warn("target was not closed", "err", err)
 		}
 	}
-	if r.o.Keep && running {
-		r.board.note("the cluster keeps running")
+	if r.opts.Keep && running {
+		r.progress.addNote("the cluster keeps running")
 	}
 	if interrupted || !r.keepsData() {
 		return r.stopCluster(ctx, running)
 	}
-	r.rec.release = func(ctx context.Context, res harness.Result) error {
+
+	r.recording.release = func(ctx context.Context, res harness.Result) error {
 		r.saveData(ctx, res)
-		return secret.Error(r.stopCluster(ctx, running), r.o.Mask)
+		return secret.Error(r.stopCluster(ctx, running), r.opts.Mask)
 	}
 	return nil
 }
 
-// guarded turns a panic in f into an error. A bug in a workload, a target or a checker must not
+// catchPanic turns a panic in f into an error. A bug in a workload, a target or a checker must not
 // prevent the harness from healing and stopping the cluster.
-func guarded(f func() error) (err error) {
+func catchPanic(f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic: %v", p)

@@ -27,24 +27,24 @@ import (
 	"cartwheel/nemesis"
 )
 
-// A bed is a test setup for a run. A test can change its options before running it.
-type bed struct {
+// A fixture is a test setup for a run. A test can change its options before running it.
+type fixture struct {
 	cluster *fake.Cluster
 	store   *store
 	options runner.Options
 	history bytes.Buffer
 }
 
-func newBed(b bugs, seed uint64) *bed {
-	d := &bed{cluster: fake.New(5), store: newStore(b)}
+func newFixture(b storeBugs, seed uint64) *fixture {
+	d := &fixture{cluster: fake.New(5), store: newStore(b)}
 	d.options = runner.Options{
-		Seed: seed, Workload: tags(), Target: d.store, Cluster: d.cluster, Journal: &d.history,
+		Seed: seed, Workload: blindWriteWorkload(), Target: d.store, Cluster: d.cluster, Journal: &d.history,
 		Nemesis: nemesis.Compose(&nemesis.Partition{}, &nemesis.Pause{}),
 	}
 	return d
 }
 
-func (d *bed) run(t *testing.T) (harness.Result, []harness.Op, error) {
+func (d *fixture) run(t *testing.T) (harness.Result, []harness.Op, error) {
 	t.Helper()
 	res, err := runner.Run(t.Context(), d.options)
 	h, _, rerr := history.Read(bytes.NewReader(d.history.Bytes()))
@@ -54,16 +54,14 @@ func (d *bed) run(t *testing.T) (harness.Result, []harness.Op, error) {
 	return res, h, err
 }
 
-// knowing is a store that resolves roles with the given function.
-type knowing struct {
+// roleResolvingStore is a store that resolves roles with the given function.
+type roleResolvingStore struct {
 	*store
 	find func(harness.Role) ([]harness.NodeID, error)
 }
 
-func (k knowing) Find(_ context.Context, _ harness.Cluster, r harness.Role) ([]harness.NodeID,
-	error,
-) {
-	return k.find(r)
+func (s roleResolvingStore) Find(_ context.Context, _ harness.Cluster, r harness.Role) ([]harness.NodeID, error) {
+	return s.find(r)
 }
 
 // A fault's role is resolved at injection, and the history records both the role and the nodes.
@@ -91,26 +89,29 @@ func TestRoleIsResolvedAtInjection(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := newBed(bugs{}, 1)
+				d := newFixture(storeBugs{}, 1)
 				asked := 0
-				d.options.Target = knowing{d.store, func(r harness.Role) ([]harness.NodeID, error) {
+				d.options.Target = roleResolvingStore{d.store, func(r harness.Role) ([]harness.NodeID, error) {
 					if asked++; r.Key == "" {
 						t.Error("asked for the coordinator of no key")
 					}
 					return tt.find(asked, r)
 				}}
+
 				d.options.Nemesis = &nemesis.Pause{Names: []string{"coordinator"}}
 				res, _, err := d.run(t)
 				if err != nil || (tt.want == "") != (res.Verdict == harness.Valid) ||
-					!strings.Contains(reasons(res), tt.want) {
-					t.Fatalf("%v: %s\n%s", err, res.Verdict, reasons(res))
+					!strings.Contains(joinReasons(res), tt.want) {
+					t.Fatalf("got error %v, verdict %s and reasons %q, want the reason %q (valid if empty)",
+						err, res.Verdict, joinReasons(res), tt.want)
 				}
 				if res.Thin != (tt.want != "") {
-					t.Errorf("thin: %t\n%s", res.Thin, reasons(res))
+					t.Errorf("thin: %t\n%s", res.Thin, joinReasons(res))
 				}
+
 				for _, f := range res.Faults {
-					if r := f.Fault.Role; r == nil || r.Name != "coordinator" || tt.want == "" &&
-						(r.Key == "" || !slices.Equal(f.Fault.Nodes, []harness.NodeID{"n3"})) {
+					if r := f.Fault.Role; r == nil || r.Name != "coordinator" ||
+						tt.want == "" && (r.Key == "" || !slices.Equal(f.Fault.Nodes, []harness.NodeID{"n3"})) {
 						t.Errorf("the history has %+v", f.Fault)
 					}
 				}
@@ -122,14 +123,14 @@ func TestRoleIsResolvedAtInjection(t *testing.T) {
 	}
 }
 
-// slow is a nemesis that injects faults late, as on a busy machine.
-type slow struct {
+// slowNemesis is a nemesis that injects faults late, as on a busy machine.
+type slowNemesis struct {
 	harness.Nemesis
 	by time.Duration
 }
 
-func (s slow) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (s slowNemesis) Inject(
+	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	time.Sleep(s.by)
 	return s.Nemesis.Inject(ctx, c, f, now)
@@ -140,22 +141,20 @@ func (s slow) Inject(ctx context.Context, c harness.Cluster, f harness.Fault,
 func TestLateFaultGetsMinimumDuration(t *testing.T) {
 	for _, lasts := range []time.Duration{2 * time.Second, 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 1)
-			d.options.Nemesis = slow{&nemesis.Pause{}, 9 * time.Second}
+			d := newFixture(storeBugs{}, 1)
+			d.options.Nemesis = slowNemesis{&nemesis.Pause{}, 9 * time.Second}
 			d.options.Schedule = []harness.Fault{{
 				ID: "f1", Kind: nemesis.PauseKind, Name: "one",
 				Nodes: []harness.NodeID{"n2"}, Start: time.Second, Stop: time.Second + lasts,
 			}}
 			res, _, err := d.run(t)
 			if err != nil || len(res.Faults) != 1 {
-				t.Fatalf("%v: %+v", err, res.Faults)
+				t.Fatalf("got error %v and faults %+v, want one fault", err, res.Faults)
 			}
 			e := res.Faults[0].Evidence
 			held, want := e.Healed-e.Injected, min(lasts/2, 2*time.Second)
-			if !e.Proven() || held < want || held > want+time.Second ||
-				e.Injected < 10*time.Second {
-				t.Errorf("planned for %v: active from %v for %v, want %v; %+v", lasts, e.Injected,
-					held, want, e)
+			if !e.Proven() || held < want || held > want+time.Second || e.Injected < 10*time.Second {
+				t.Errorf("planned for %v: active from %v for %v, want %v; %+v", lasts, e.Injected, held, want, e)
 			}
 		})
 	}
@@ -166,45 +165,46 @@ func TestLateFaultGetsMinimumDuration(t *testing.T) {
 func TestOvertimeExtendsLoadForLateFaults(t *testing.T) {
 	for _, overtime := range []time.Duration{0, 3 * time.Second, 30 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 1)
+			d := newFixture(storeBugs{}, 1)
 			d.options.Time, d.options.Overtime = 10*time.Second, overtime
-			d.options.Nemesis = slow{&nemesis.Pause{}, 9 * time.Second}
+			d.options.Nemesis = slowNemesis{&nemesis.Pause{}, 9 * time.Second}
 			d.options.Schedule = []harness.Fault{{
 				ID: "f1", Kind: nemesis.PauseKind, Name: "one",
 				Nodes: []harness.NodeID{"n2"}, Start: 5 * time.Second, Stop: 7 * time.Second,
 			}}
+
 			res, h, err := d.run(t)
 			if err != nil || len(res.Faults) != 1 {
-				t.Fatalf("%v: %+v", err, res.Faults)
+				t.Fatalf("got error %v and faults %+v, want one fault", err, res.Faults)
 			}
+
 			last := 0 * time.Second
 			for _, op := range h {
 				if op.Phase == harness.Load && op.Kind == harness.Invoke && op.Process >= 0 {
 					last = op.Time
 				}
 			}
+
 			// The fault is injected at 14 s, and is active for 1 s.
 			want := min(10*time.Second+overtime, 15*time.Second)
 			if last > want+time.Second || last < want-time.Second {
-				t.Errorf("with %v of overtime the last operation began at %v, want about %v",
-					overtime, last, want)
+				t.Errorf("with %v of overtime the last operation began at %v, want about %v", overtime, last, want)
 			}
-			if e := res.Faults[0].Evidence; overtime > 5*time.Second &&
-				e.Healed-e.Injected < time.Second {
+			if e := res.Faults[0].Evidence; overtime > 5*time.Second && e.Healed-e.Injected < time.Second {
 				t.Errorf("active from %v to %v", e.Injected, e.Healed)
 			}
 		})
 	}
 }
 
-func reasons(res harness.Result) string { return strings.Join(res.Reasons, "\n") }
+func joinReasons(res harness.Result) string { return strings.Join(res.Reasons, "\n") }
 
 func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 7)
+		d := newFixture(storeBugs{}, 7)
 		res, h, err := d.run(t)
 		if err != nil || res.Verdict != harness.Valid {
-			t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+			t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
 		if err := history.Validate(h); err != nil {
 			t.Fatal(err)
@@ -212,20 +212,20 @@ func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 		if len(res.Faults) < 4 || len(res.Faults) != len(res.Plan.Schedule) || res.Stats.OK < 500 {
 			t.Fatalf("%d faults of %d, %+v", len(res.Faults), len(res.Plan.Schedule), res.Stats)
 		}
+
 		for _, f := range res.Faults {
 			if !f.Evidence.Proven() || f.Ops == 0 || f.Evidence.Injected < f.Fault.Start ||
 				f.Evidence.Healed < f.Fault.Stop {
 				t.Errorf("fault %+v", f)
 			}
 		}
+
 		var phases []harness.Phase
 		for _, p := range res.Phases {
 			phases = append(phases, p.Phase)
 		}
-		if !reflect.DeepEqual(phases, []harness.Phase{
-			harness.Load, harness.Settle,
-			harness.Final,
-		}) {
+
+		if !reflect.DeepEqual(phases, []harness.Phase{harness.Load, harness.Settle, harness.Final}) {
 			t.Errorf("phases %v", phases)
 		}
 		if running, starts := d.cluster.Running(); running || starts != 1 {
@@ -241,7 +241,7 @@ func TestOneSeedGivesOneHistory(t *testing.T) {
 	play := func(seed uint64, procs int, change func(*runner.Options)) (out string) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(procs))
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, seed)
+			d := newFixture(storeBugs{}, seed)
 			d.options.Concurrency = 20
 			change(&d.options)
 			if _, _, err := d.run(t); err != nil {
@@ -264,11 +264,10 @@ func TestOneSeedGivesOneHistory(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			for seed := range uint64(2) {
 				first := play(seed, 2, tt.change)
-				apart(t, first)
+				checkDistinctStartTimes(t, first)
 				for _, procs := range []int{1, 8} {
 					if again := play(seed, procs, tt.change); again != first {
-						t.Fatalf("seed %d differs at GOMAXPROCS %d: %s", seed, procs,
-							difference(first, again))
+						t.Fatalf("seed %d differs at GOMAXPROCS %d: %s", seed, procs, firstDifference(first, again))
 					}
 				}
 			}
@@ -279,14 +278,15 @@ func TestOneSeedGivesOneHistory(t *testing.T) {
 	}
 }
 
-// apart checks that no two operations start at the same instant. Their deadlines would tie too,
-// and ties are broken nondeterministically.
-func apart(t *testing.T, journal string) {
+// checkDistinctStartTimes checks that no two operations start at the same instant. Their deadlines
+// would tie too, and ties are broken nondeterministically.
+func checkDistinctStartTimes(t *testing.T, journal string) {
 	t.Helper()
 	h, _, err := history.Read(strings.NewReader(journal))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	last := time.Duration(-1)
 	for _, op := range h {
 		if op.Process >= 0 && op.Kind == harness.Invoke {
@@ -298,7 +298,7 @@ func apart(t *testing.T, journal string) {
 	}
 }
 
-func difference(first, again string) string {
+func firstDifference(first, again string) string {
 	a, b := strings.Split(first, "\n"), strings.Split(again, "\n")
 	for i := range min(len(a), len(b)) {
 		if a[i] != b[i] {
@@ -309,11 +309,11 @@ func difference(first, again string) string {
 }
 
 func TestRunWorksInRealTime(t *testing.T) {
-	d := newBed(bugs{}, 7)
+	d := newFixture(storeBugs{}, 7)
 	d.options.Nemesis, d.options.Time, d.options.Rate = nil, 300*time.Millisecond, 1000
 	res, h, err := d.run(t)
 	if err != nil || res.Verdict != harness.Valid {
-		t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+		t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 	}
 	if err := history.Validate(h); err != nil {
 		t.Fatal(err)
@@ -322,7 +322,7 @@ func TestRunWorksInRealTime(t *testing.T) {
 
 // BenchmarkJournaledOperations measures the runner alone: operations take no time.
 func BenchmarkJournaledOperations(b *testing.B) {
-	d := newBed(bugs{}, 7)
+	d := newFixture(storeBugs{}, 7)
 	d.options.Nemesis, d.options.Time, d.options.Concurrency = nil, time.Hour, 20
 	d.options.Dir, d.options.Journal = b.TempDir(), nil
 	d.options.Workload.Generator = func(harness.Setup) harness.Generator {
@@ -330,21 +330,20 @@ func BenchmarkJournaledOperations(b *testing.B) {
 			return harness.Op{F: harness.Get, Key: "k"}
 		}))
 	}
-	d.options.Workload.Invoke = func(_ context.Context, _ harness.Client,
-		op harness.Op,
-	) harness.Op {
+
+	d.options.Workload.Invoke = func(_ context.Context, _ harness.Client, op harness.Op) harness.Op {
 		return harness.Complete(op, nil)
 	}
 	if rec, err := runner.Play(b.Context(), d.options); err != nil || len(rec.History) < 2*b.N {
-		b.Fatalf("%v", err)
+		b.Fatalf("got error %v or a short history, want at least %d lines", err, 2*b.N)
 	}
 }
 
 // Each way in which a run can go wrong must give the right verdict and reason.
-func TestVerdicts(t *testing.T) {
+func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
-		bugs    bugs
+		bugs    storeBugs
 		defects func(*fake.Defects)
 		change  func(*runner.Options)
 		verdict harness.Verdict
@@ -353,11 +352,11 @@ func TestVerdicts(t *testing.T) {
 	}{
 		{name: "good", verdict: harness.Valid, reason: "found nothing wrong"},
 		{
-			name: "lost writes", bugs: bugs{forgets: true}, verdict: harness.Invalid,
+			name: "lost writes", bugs: storeBugs{forgets: true}, verdict: harness.Invalid,
 			reason: "an acknowledged write is missing",
 		},
 		{
-			name: "lost writes although a fault was not verified", bugs: bugs{forgets: true},
+			name: "lost writes although a fault was not verified", bugs: storeBugs{forgets: true},
 			verdict: harness.Invalid,
 			defects: func(d *fake.Defects) {
 				d.MendIdle = true
@@ -372,25 +371,23 @@ func TestVerdicts(t *testing.T) {
 			verdict: harness.Unknown, reason: "is not paused",
 		},
 		{
-			name: "never quiescent", bugs: bugs{neverWell: true}, verdict: harness.Unknown,
+			name: "never quiescent", bugs: storeBugs{neverWell: true}, verdict: harness.Unknown,
 			reason: "did not become quiescent: n2 still holds a hint",
 		},
 		{
-			name: "nothing succeeds", bugs: bugs{refuses: true}, verdict: harness.Unknown,
+			name: "nothing succeeds", bugs: storeBugs{refuses: true}, verdict: harness.Unknown,
 			reason: "no operation succeeded",
 			change: func(o *runner.Options) { o.Nemesis = nil },
 		},
 		{
-			name: "no clients", bugs: bugs{noClient: true}, verdict: harness.Unknown,
+			name: "no clients", bugs: storeBugs{noClient: true}, verdict: harness.Unknown,
 			reason: "no operation succeeded",
 			change: func(o *runner.Options) { o.Nemesis = nil },
 		},
 		{
 			name: "nothing is done", verdict: harness.Unknown, reason: "no client ran an operation",
 			change: func(o *runner.Options) {
-				o.Workload.Generator = func(harness.Setup) harness.Generator {
-					return generator.Seq()
-				}
+				o.Workload.Generator = func(harness.Setup) harness.Generator { return generator.Seq() }
 			},
 		},
 		{
@@ -412,10 +409,10 @@ func TestVerdicts(t *testing.T) {
 			o.Workload.Checkers = nil
 		}, verdict: harness.Unknown, reason: "nothing was checked"},
 		{name: "a broken checker", change: func(o *runner.Options) {
-			o.Workload = tags(broken)
+			o.Workload = blindWriteWorkload(broken)
 		}, verdict: harness.Unknown, reason: "off by one"},
 		{name: "a slow checker", change: func(o *runner.Options) {
-			o.Workload = tags(lazy)
+			o.Workload = blindWriteWorkload(lazy)
 		}, verdict: harness.Unknown, reason: "ran out of time"},
 		{
 			name: "an event is missing", verdict: harness.Unknown,
@@ -443,9 +440,7 @@ func TestVerdicts(t *testing.T) {
 			reason: `changed the operation it was to do: key was`,
 			change: func(o *runner.Options) {
 				invoke := o.Workload.Invoke
-				o.Workload.Invoke = func(ctx context.Context, c harness.Client,
-					op harness.Op,
-				) harness.Op {
+				o.Workload.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 					op = invoke(ctx, c, op)
 					op.Key = "elsewhere"
 					return op
@@ -473,7 +468,7 @@ func TestVerdicts(t *testing.T) {
 			},
 		},
 		{
-			name: "a node does not come up", bugs: bugs{notReady: true}, verdict: harness.Unknown,
+			name: "a node does not come up", bugs: storeBugs{notReady: true}, verdict: harness.Unknown,
 			reason: "cut short", fails: "wait for n1 to serve: still booting",
 		},
 		{
@@ -485,7 +480,7 @@ func TestVerdicts(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := newBed(tt.bugs, 14)
+				d := newFixture(tt.bugs, 14)
 				d.options.Time = 15 * time.Second
 				if tt.defects != nil {
 					d.cluster.Break(tt.defects)
@@ -493,16 +488,15 @@ func TestVerdicts(t *testing.T) {
 				if tt.change != nil {
 					tt.change(&d.options)
 				}
+
 				res, _, err := d.run(t)
-				if (err == nil) != (tt.fails == "") || err != nil && !strings.Contains(err.Error(),
-					tt.fails) {
+				if (err == nil) != (tt.fails == "") || err != nil && !strings.Contains(err.Error(), tt.fails) {
 					t.Fatalf("error %v, want %q", err, tt.fails)
 				}
-				if res.Verdict != tt.verdict || !strings.Contains(reasons(res), tt.reason) {
-					t.Fatalf("%s, want %s with %q:\n%s", res.Verdict, tt.verdict, tt.reason,
-						reasons(res))
+				if res.Verdict != tt.verdict || !strings.Contains(joinReasons(res), tt.reason) {
+					t.Fatalf("%s, want %s with %q:\n%s", res.Verdict, tt.verdict, tt.reason, joinReasons(res))
 				}
-				if strings.Contains(reasons(res), "hell froze") {
+				if strings.Contains(joinReasons(res), "hell froze") {
 					t.Error("an event that this plan cannot bring about was required")
 				}
 				if running, _ := d.cluster.Running(); running {
@@ -516,7 +510,7 @@ func TestVerdicts(t *testing.T) {
 // A failure to sync the journal is detected only after all lines are written.
 func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 7)
+		d := newFixture(storeBugs{}, 7)
 		rec, err := runner.Play(t.Context(), d.options)
 		if err != nil {
 			t.Fatal(err)
@@ -527,10 +521,8 @@ func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 		}{{nil, harness.Valid}, {errors.New("sync history: disk full"), harness.Unknown}} {
 			rec.Trouble = c.trouble
 			res, err := runner.Conclude(t.Context(), d.options, rec)
-			if err != nil || res.Verdict != c.want || c.trouble != nil &&
-				res.Reasons[0] != c.trouble.Error() {
-				t.Errorf("trouble %v: got %v, %s, want %s:\n%s", c.trouble, err, res.Verdict,
-					c.want, reasons(res))
+			if err != nil || res.Verdict != c.want || c.trouble != nil && res.Reasons[0] != c.trouble.Error() {
+				t.Errorf("trouble %v: got %v, %s, want %s:\n%s", c.trouble, err, res.Verdict, c.want, joinReasons(res))
 			}
 		}
 	})
@@ -539,7 +531,7 @@ func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 // The history does not record why a run was cut short, so a recheck takes it from the stored
 // verdict.
 func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
-	d := newBed(bugs{}, 7)
+	d := newFixture(storeBugs{}, 7)
 	d.options.Dir = t.TempDir()
 	var rec *runner.Recording
 	synctest.Test(t, func(t *testing.T) {
@@ -548,34 +540,35 @@ func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
+
 	rec.Trouble = errors.New("sync history: disk full")
 	before, err := runner.Conclude(t.Context(), d.options, rec)
 	if err != nil {
 		t.Fatal(err)
 	}
-	find := func(harness.Plan) (harness.Workload, error) { return tags(), nil }
+
+	find := func(harness.Plan) (harness.Workload, error) { return blindWriteWorkload(), nil }
 	after, _, err := runner.JudgeDir(t.Context(), rec.Dir, find, time.Minute)
 	if err != nil || after.Verdict != harness.Unknown || after.Reasons[0] != rec.Trouble.Error() ||
-		reasons(after) != reasons(before) {
-		t.Errorf("got %v, %s:\n%s\nwant\n%s", err, after.Verdict, reasons(after), reasons(before))
+		joinReasons(after) != joinReasons(before) {
+		t.Errorf("got %v, %s:\n%s\nwant\n%s", err, after.Verdict, joinReasons(after), joinReasons(before))
 	}
 	if err := os.WriteFile(filepath.Join(rec.Dir, "verdict.json"), []byte("{"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := runner.JudgeDir(t.Context(), rec.Dir, find, time.Minute); !errors.Is(err,
-		runner.ErrStored) {
+	if _, _, err := runner.JudgeDir(t.Context(), rec.Dir, find, time.Minute); !errors.Is(err, runner.ErrStored) {
 		t.Errorf("a damaged verdict: got %v", err)
 	}
 }
 
-func TestRefusalsComeBeforeTheClusterStarts(t *testing.T) {
+func TestInvalidRunIsRefusedBeforeClusterStarts(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		change func(*runner.Options)
 		want   string
 	}{
 		{"no capability", func(o *runner.Options) {
-			o.Cluster = bare{o.Cluster}
+			o.Cluster = minimalCluster{o.Cluster}
 		}, "cannot cut links"},
 		{"no target", func(o *runner.Options) { o.Target = nil }, "no target"},
 		{"no workload", func(o *runner.Options) {
@@ -595,7 +588,7 @@ func TestRefusalsComeBeforeTheClusterStarts(t *testing.T) {
 		}, `"f1"`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d := newBed(bugs{}, 1)
+			d := newFixture(storeBugs{}, 1)
 			tt.change(&d.options)
 			res, _, err := d.run(t)
 			if !errors.Is(err, runner.ErrRefused) || !strings.Contains(err.Error(), tt.want) ||
@@ -609,23 +602,25 @@ func TestRefusalsComeBeforeTheClusterStarts(t *testing.T) {
 	}
 }
 
-type bare struct{ harness.Cluster }
+type minimalCluster struct{ harness.Cluster }
 
 // Code that ignores its context cannot hang a run. The run ends, reports the stall and saves the
 // goroutine stacks.
-func TestARunThatStallsEndsAsUnknown(t *testing.T) {
+func TestRunThatStallsEndsAsUnknown(t *testing.T) {
 	dir := t.TempDir() // removed only after the stuck goroutines have ended
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{stuckLook: true}, 1)
+		d := newFixture(storeBugs{stuckLook: true}, 1)
 		d.options.Time, d.options.StallAfter, d.options.Dir = 10*time.Second, 5*time.Second, dir
 		began := time.Now()
 		defer close(d.store.stuck) // release the stuck goroutine after the run
+
 		res, h, err := d.run(t)
 		if !errors.Is(err, runner.ErrStalled) || res.Verdict != harness.Unknown ||
-			!strings.Contains(res.Reasons[0],
-				`stalled: nothing was recorded for 1m5s in the phase "settle"`) {
-			t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+			!strings.Contains(res.Reasons[0], `stalled: nothing was recorded for 1m5s in the phase "settle"`) {
+			t.Fatalf("got error %v and verdict %s, want ErrStalled while settling and unknown: %s",
+				err, res.Verdict, joinReasons(res))
 		}
+
 		if took := time.Since(began); took > 5*time.Minute || len(h) < 20 {
 			t.Errorf("it took %v, with %d lines", took, len(h))
 		}
@@ -642,26 +637,29 @@ func TestARunThatStallsEndsAsUnknown(t *testing.T) {
 // The stall watchdog must not affect a healthy run.
 func TestStallWatchdogLeavesHealthyRunAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 1)
+		d := newFixture(storeBugs{}, 1)
 		d.options.StallAfter = time.Second
 		if res, _, err := d.run(t); err != nil || res.Verdict != harness.Valid {
-			t.Errorf("%v, %s: %s", err, res.Verdict, reasons(res))
+			t.Errorf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
 	})
 }
 
-func TestAStuckClientBecomesInfoAndItsThreadGoesOn(t *testing.T) {
+func TestStuckClientBecomesInfoAndItsThreadGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{stuckPut: 5}, 3)
+		d := newFixture(storeBugs{stuckPut: 5}, 3)
 		d.options.Nemesis, d.options.Concurrency = nil, 5
 		d.options.StopLimit = time.Second
+
 		// Release the stuck goroutine after the run.
 		time.AfterFunc(2*time.Minute, func() { close(d.store.stuck) })
 		res, h, err := d.run(t)
-		if err != nil || res.Verdict != harness.Unknown || !strings.Contains(reasons(res),
-			"a client has not returned") {
-			t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+		if err != nil || res.Verdict != harness.Unknown ||
+			!strings.Contains(joinReasons(res), "a client has not returned") {
+			t.Fatalf("got error %v and verdict %s, want unknown because a client has not returned: %s",
+				err, res.Verdict, joinReasons(res))
 		}
+
 		var gone *harness.Op
 		var after int
 		for _, op := range h {
@@ -672,36 +670,37 @@ func TestAStuckClientBecomesInfoAndItsThreadGoesOn(t *testing.T) {
 				after++
 			}
 		}
+
 		if gone == nil || !strings.Contains(gone.Error, "did not return within 1s") || after < 20 {
 			t.Fatalf("info %+v, then %d operations of the next process", gone, after)
 		}
+
 		for _, p := range history.Pairs(h) {
 			if h[p.Completion].Index == gone.Index && gone.Time-h[p.Invoke].Time != 4*time.Second {
-				t.Fatalf("given up after %v, want the deadline and its grace",
-					gone.Time-h[p.Invoke].Time)
+				t.Fatalf("given up after %v, want the deadline and its grace", gone.Time-h[p.Invoke].Time)
 			}
 		}
 		time.Sleep(3 * time.Minute)
 	})
 }
 
-func TestAnInfoReplacesTheProcessAndItsClient(t *testing.T) {
+func TestInfoReplacesTheProcessAndItsClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 3)
+		d := newFixture(storeBugs{}, 3)
 		d.options.Nemesis, d.options.Concurrency, d.options.Rate = nil, 2, 10
 		puts := 0
-		d.options.Workload.Invoke = func(_ context.Context, _ harness.Client,
-			op harness.Op,
-		) harness.Op {
+		d.options.Workload.Invoke = func(_ context.Context, _ harness.Client, op harness.Op) harness.Op {
 			if puts++; puts%10 == 0 && op.F == harness.Put {
 				return harness.Complete(op, errors.New("who knows"))
 			}
 			return harness.Complete(op, nil)
 		}
+
 		_, h, err := d.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		infos, highest := 0, 0
 		for _, op := range h {
 			highest = max(highest, op.Process)
@@ -709,9 +708,9 @@ func TestAnInfoReplacesTheProcessAndItsClient(t *testing.T) {
 				infos++
 			}
 		}
+
 		if infos < 3 || highest < 3 || d.store.opened < infos+1 || d.store.opened > infos+2 {
-			t.Fatalf("%d infos, processes up to %d, %d clients opened", infos, highest,
-				d.store.opened)
+			t.Fatalf("%d infos, processes up to %d, %d clients opened", infos, highest, d.store.opened)
 		}
 		if err := history.Validate(h); err != nil {
 			t.Fatal(err)
@@ -723,27 +722,28 @@ func TestThreadsUseTheirAssignedNodes(t *testing.T) {
 	homes := []harness.NodeID{"n3", "n3", "n1"}
 	for _, given := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 1)
-			d.options.Nemesis, d.options.Time, d.options.Concurrency = nil, 5*time.Second,
-				len(homes)
+			d := newFixture(storeBugs{}, 1)
+			d.options.Nemesis, d.options.Time, d.options.Concurrency = nil, 5*time.Second, len(homes)
 			want := d.options.Cluster.Nodes()[:len(homes)]
 			if given {
 				d.options.Homes, want = homes, homes
 			}
+
 			_, h, err := d.run(t)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			seen := make(map[int]bool)
 			for _, op := range h {
 				if op.Process < 0 {
 					continue
 				}
 				if seen[op.Process%3] = true; op.Node != want[op.Process%3] {
-					t.Fatalf("thread %d asked %s, want %s", op.Process%3, op.Node,
-						want[op.Process%3])
+					t.Fatalf("thread %d asked %s, want %s", op.Process%3, op.Node, want[op.Process%3])
 				}
 			}
+
 			if len(seen) != len(homes) {
 				t.Errorf("threads %v did something, want all of %d", seen, len(homes))
 			}
@@ -753,22 +753,25 @@ func TestThreadsUseTheirAssignedNodes(t *testing.T) {
 
 func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 4)
+		d := newFixture(storeBugs{}, 4)
 		d.options.Dir = t.TempDir()
 		d.options.Schedule = []harness.Fault{{
 			ID: "f1", Kind: "partition", Name: "x", Start: 2 * time.Second, Stop: 25 * time.Second,
 			Links: []harness.Link{{From: "n1", To: "n2"}},
 		}}
+
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(10*time.Second, cancel)
 		res, err := runner.Run(ctx, d.options)
 		if !errors.Is(err, context.Canceled) || res.Verdict != harness.Unknown ||
-			!strings.Contains(reasons(res), "cut short") {
-			t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+			!strings.Contains(joinReasons(res), "cut short") {
+			t.Fatalf("got error %v and verdict %s, want a canceled run that is unknown: %s",
+				err, res.Verdict, joinReasons(res))
 		}
 		if !strings.Contains(res.Reasons[0], "interrupted") {
 			t.Errorf("the headline is %q, want why it was cut short", res.Reasons[0])
 		}
+
 		if stored, err := os.ReadFile(filepath.Join(res.Dir, "verdict.json")); err != nil ||
 			!strings.Contains(string(stored), "interrupted") {
 			t.Errorf("the stored verdict does not say why: %v\n%s", err, stored)
@@ -779,6 +782,7 @@ func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 		if len(res.Faults) != 1 || !res.Faults[0].Evidence.Proven() || res.Stats.OK < 100 {
 			t.Fatalf("faults %+v, %+v", res.Faults, res.Stats)
 		}
+
 		for _, name := range []string{"verdict.json", "history.jsonl", "junit.xml", "logs/n5.log"} {
 			if _, err := os.Stat(filepath.Join(res.Dir, name)); err != nil {
 				t.Error(err)
@@ -787,16 +791,16 @@ func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 	})
 }
 
-// recording is a cluster that has packet captures of all nodes but n2.
-type recording struct {
+// capturingCluster is a cluster that has packet captures of all nodes but n2.
+type capturingCluster struct {
 	*fake.Cluster
 	on bool
 }
 
-func (r recording) Captures() bool { return r.on }
+func (c capturingCluster) Captures() bool { return c.on }
 
-func (r recording) Capture(_ context.Context, n harness.NodeID, w io.Writer) error {
-	if running, _ := r.Running(); !running || n == "n2" {
+func (c capturingCluster) Capture(_ context.Context, n harness.NodeID, w io.Writer) error {
+	if running, _ := c.Running(); !running || n == "n2" {
 		return errors.New("no packets")
 	}
 	_, err := io.WriteString(w, "packets of "+string(n))
@@ -806,20 +810,18 @@ func (r recording) Capture(_ context.Context, n harness.NodeID, w io.Writer) err
 func TestPacketCapturesAreSavedWithoutAffectingVerdict(t *testing.T) {
 	for _, on := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 4)
+			d := newFixture(storeBugs{}, 4)
 			d.options.Dir, d.options.Time = t.TempDir(), 5*time.Second
-			d.options.Cluster = recording{d.cluster, on}
+			d.options.Cluster = capturingCluster{d.cluster, on}
 			res, err := runner.Run(t.Context(), d.options)
 			if err != nil || res.Verdict == harness.Invalid {
-				t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+				t.Fatalf("got error %v and verdict %s, want valid or unknown: %s", err, res.Verdict, joinReasons(res))
 			}
 			got, err := os.ReadFile(filepath.Join(res.Dir, "n1.pcap"))
-			if want := "packets of n1"; on && string(got) != want || !on &&
-				!errors.Is(err, fs.ErrNotExist) {
+			if want := "packets of n1"; on && string(got) != want || !on && !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("recorded %t: got %q, %v, want %q or no file", on, got, err, want)
 			}
-			if _, err := os.Stat(filepath.Join(res.Dir, "n2.pcap")); !errors.Is(err,
-				fs.ErrNotExist) {
+			if _, err := os.Stat(filepath.Join(res.Dir, "n2.pcap")); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("recorded %t: got %v, want no file of a node without packets", on, err)
 			}
 		})
@@ -828,36 +830,40 @@ func TestPacketCapturesAreSavedWithoutAffectingVerdict(t *testing.T) {
 
 // If the cluster does not start, the reasons must not list the consequences of that.
 func TestFailedStartReportsOnlyItsCause(t *testing.T) {
-	d := newBed(bugs{}, 4)
+	d := newFixture(storeBugs{}, 4)
 	d.options.Dir = t.TempDir()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("no room"))
 	res, err := runner.Run(ctx, d.options)
 	if err == nil || res.Verdict != harness.Unknown || len(res.Reasons) != 2 ||
 		!strings.Contains(err.Error(), res.Reasons[0]) {
-		t.Errorf("%v, %s: %q", err, res.Verdict, res.Reasons)
+		t.Errorf("got error %v, verdict %s and reasons %q, want unknown with two reasons, the error first",
+			err, res.Verdict, res.Reasons)
 	}
 }
 
 func TestFinalPhaseRereadsOnlyDivergentKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{forgets: true}, 11)
+		d := newFixture(storeBugs{forgets: true}, 11)
 		time.AfterFunc(32*time.Second, func() { // repair starts late
 			d.store.mu.Lock()
 			d.store.bugs.forgets = false
 			d.store.mu.Unlock()
 			_, _ = d.store.Quiet(t.Context(), d.cluster)
 		})
+
 		res, h, err := d.run(t)
 		if err != nil || res.Verdict != harness.Valid {
-			t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+			t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
+
 		rounds := make(map[string]int)
 		for _, op := range h {
 			if op.F == harness.ReplicaRead && op.Kind == harness.OK && op.Node == "n1" {
 				rounds[op.Key]++
 			}
 		}
+
 		var once, again int
 		for _, n := range rounds {
 			if n == 1 {
@@ -866,25 +872,25 @@ func TestFinalPhaseRereadsOnlyDivergentKeys(t *testing.T) {
 				again++
 			}
 		}
+
 		if once == 0 || again == 0 {
-			t.Fatalf("%d keys read once, %d again: want only those that differ read again", once,
-				again)
+			t.Fatalf("%d keys read once, %d again: want only those that differ read again", once, again)
 		}
 	})
 }
 
-// simulated is a cluster that claims to be a simulation, where no message arrives late.
-type simulated struct{ *fake.Cluster }
+// simulatedCluster is a cluster that claims to be a simulation, where no message arrives late.
+type simulatedCluster struct{ *fake.Cluster }
 
-func (simulated) World() string { return "sim" }
+func (simulatedCluster) World() string { return "sim" }
 
 func TestQuiescentSimulatedStoreIsReadOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{forgets: true}, 11)
-		d.options.Cluster = simulated{d.cluster}
+		d := newFixture(storeBugs{forgets: true}, 11)
+		d.options.Cluster = simulatedCluster{d.cluster}
 		res, h, err := d.run(t)
 		if err != nil || res.Verdict != harness.Invalid {
-			t.Fatalf("%v, %s: %s", err, res.Verdict, reasons(res))
+			t.Fatalf("got error %v and verdict %s, want invalid: %s", err, res.Verdict, joinReasons(res))
 		}
 		read := make(map[string]bool)
 		for _, op := range h {
@@ -899,18 +905,19 @@ func TestQuiescentSimulatedStoreIsReadOnce(t *testing.T) {
 }
 
 func TestStoredRunIsCompleteAndRechecksTheSame(t *testing.T) {
-	for _, b := range []bugs{{}, {forgets: true}, {neverWell: true}} {
+	for _, b := range []storeBugs{{}, {forgets: true}, {neverWell: true}} {
 		t.Run(fmt.Sprintf("%+v", b), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { testFolder(t, b) })
+			synctest.Test(t, func(t *testing.T) { checkRunFolder(t, b) })
 		})
 	}
 }
 
-func testFolder(t *testing.T, b bugs) {
-	d := newBed(b, 11)
+func checkRunFolder(t *testing.T, b storeBugs) {
+	d := newFixture(b, 11)
 	root := t.TempDir()
 	d.options.Dir, d.options.Suite, d.options.Mutant, d.options.Repeat = root, "a suite/1", "M48",
 		"cartwheel test --seed 11"
+
 	// The time in a synctest bubble is fake, so set the start time.
 	d.options.Started = time.Date(2026, 11, 22, 21, 4, 9, 0, time.UTC)
 	var planned, reported string
@@ -920,10 +927,12 @@ func testFolder(t *testing.T, b bugs) {
 		}
 		planned = dir
 	}
+
 	d.options.Report = func(dir string, res harness.Result, h []harness.Op) error {
 		reported = fmt.Sprint(dir, res.Verdict, len(h) > 100)
 		return nil
 	}
+
 	res, h, err := d.run(t)
 	if err != nil {
 		t.Fatal(err)
@@ -931,19 +940,21 @@ func testFolder(t *testing.T, b bugs) {
 	if planned != res.Dir || reported != fmt.Sprint(res.Dir, res.Verdict, true) {
 		t.Errorf("planned in %q, reported %q", planned, reported)
 	}
+
 	if want := filepath.Join(root, "20261122T210409Z-a-suite-1-11"); res.Dir != want ||
 		!res.Started.Equal(d.options.Started) {
 		t.Errorf("folder %q, want %q; started %v", res.Dir, want, res.Started)
 	}
-	if link, err := os.Readlink(filepath.Join(root, "latest")); err != nil ||
-		link != filepath.Base(res.Dir) {
+	if link, err := os.Readlink(filepath.Join(root, "latest")); err != nil || link != filepath.Base(res.Dir) {
 		t.Errorf("latest points to %q: %v", link, err)
 	}
+
 	for _, name := range []string{"schedule.json", "verdict.json", "junit.xml", "logs/n1.log"} {
 		if data, err := os.ReadFile(filepath.Join(res.Dir, name)); err != nil || len(data) == 0 {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %d bytes and error %v, want a file with content", name, len(data), err)
 		}
 	}
+
 	var stored harness.Result
 	data, err := os.ReadFile(filepath.Join(res.Dir, "verdict.json"))
 	if err = errors.Join(err, json.Unmarshal(data, &stored)); err != nil {
@@ -952,13 +963,12 @@ func testFolder(t *testing.T, b bugs) {
 	if stored.Plan.Mutant != "M48" {
 		t.Errorf("the plan does not name the seeded bug: %+v", stored.Plan)
 	}
-	again, h2, err := runner.JudgeDir(t.Context(), res.Dir, func(p harness.Plan) (harness.Workload,
-		error,
-	) {
+
+	again, h2, err := runner.JudgeDir(t.Context(), res.Dir, func(p harness.Plan) (harness.Workload, error) {
 		if p.Workload != "tags" {
 			return harness.Workload{}, fmt.Errorf("workload %q", p.Workload)
 		}
-		return tags(), nil
+		return blindWriteWorkload(), nil
 	}, time.Minute)
 	if err != nil {
 		t.Fatal(err)
@@ -966,6 +976,7 @@ func testFolder(t *testing.T, b bugs) {
 	if !reflect.DeepEqual(h, h2) {
 		t.Error("the stored history differs from the journal")
 	}
+
 	stored.Dir = again.Dir
 	was, _ := json.Marshal(stored)
 	is, _ := json.Marshal(again)
@@ -982,29 +993,31 @@ func TestHistoryFileIsCheckedWithoutPlan(t *testing.T) {
 	if err := os.WriteFile(path, []byte(lines+lines[:30]), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	find := func(harness.Plan) (harness.Workload, error) { return tags(), nil }
+
+	find := func(harness.Plan) (harness.Workload, error) { return blindWriteWorkload(), nil }
 	res, h, err := runner.JudgeDir(t.Context(), path, find, time.Minute)
-	if err != nil || res.Verdict != harness.Valid || len(h) != 2 || !slices.Equal(res.Plan.Nodes,
-		[]harness.NodeID{"n2"}) {
-		t.Fatalf("%v, %+v", err, res)
+	if err != nil || res.Verdict != harness.Valid ||
+		len(h) != 2 || !slices.Equal(res.Plan.Nodes, []harness.NodeID{"n2"}) {
+		t.Fatalf("got error %v and %+v, want a valid history of two lines on n2", err, res)
 	}
-	if !strings.Contains(reasons(res), "line 3 is cut short") {
+	if !strings.Contains(joinReasons(res), "line 3 is cut short") {
 		t.Errorf("reasons %q do not mention the truncated line", res.Reasons)
 	}
+
 	if err := os.WriteFile(path, []byte(lines+lines), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if res, _, err := runner.JudgeDir(t.Context(), path, find, time.Minute); err != nil ||
-		res.Verdict != harness.Unknown || !strings.Contains(reasons(res), "malformed") {
+		res.Verdict != harness.Unknown || !strings.Contains(joinReasons(res), "malformed") {
 		t.Fatalf("a malformed history: %v, %s %q", err, res.Verdict, res.Reasons)
 	}
 }
 
-func TestACheckerThatIgnoresItsBudgetDoesNotHoldUpTheVerdict(t *testing.T) {
+func TestCheckerThatIgnoresItsBudgetDoesNotHoldUpTheVerdict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		res := runner.Judge(t.Context(), harness.Plan{}, tags(deaf), nil, time.Minute)
-		if f := res.Findings[1]; f.Verdict != harness.Unknown || !strings.Contains(f.Summary,
-			"did not return within its budget of 1m0s") {
+		res := runner.Judge(t.Context(), harness.Plan{}, blindWriteWorkload(deaf), nil, time.Minute)
+		if f := res.Findings[1]; f.Verdict != harness.Unknown ||
+			!strings.Contains(f.Summary, "did not return within its budget of 1m0s") {
 			t.Fatalf("got %+v", f)
 		}
 		time.Sleep(2 * time.Hour)
@@ -1013,13 +1026,14 @@ func TestACheckerThatIgnoresItsBudgetDoesNotHoldUpTheVerdict(t *testing.T) {
 
 func TestProgressReportsEveryPhaseAndFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newBed(bugs{}, 7)
+		d := newFixture(storeBugs{}, 7)
 		var seen []runner.Progress
 		d.options.Progress = func(p runner.Progress) { seen = append(seen, p) }
 		res, _, err := d.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		phases := make(map[harness.Phase]int)
 		var struck, active int
 		var fastest float64
@@ -1031,10 +1045,10 @@ func TestProgressReportsEveryPhaseAndFault(t *testing.T) {
 			}
 			active = max(active, len(p.Active))
 		}
+
 		if phases[harness.Load] < 60 || phases[runner.Starting] == 0 ||
 			phases[runner.Judging] != 1 || struck != len(res.Faults) || active == 0 {
-			t.Fatalf("phases %v, %d injections of %d, %d active", phases, struck, len(res.Faults),
-				active)
+			t.Fatalf("phases %v, %d injections of %d, %d active", phases, struck, len(res.Faults), active)
 		}
 		if fastest < 30 || fastest > 120 {
 			t.Errorf("fastest %f operations a second, at a rate of 50", fastest)
@@ -1056,33 +1070,36 @@ func TestJUnitCountsUnknownAsAnError(t *testing.T) {
 			},
 		},
 	}
+
 	err := runner.JUnit(&buf, res)
 	var got struct {
 		Tests    int `xml:"tests,attr"`
 		Failures int `xml:"failures,attr"`
 		Errors   int `xml:"errors,attr"`
 	}
+
 	if err = errors.Join(err, xml.Unmarshal(buf.Bytes(), &got)); err != nil {
 		t.Fatalf("%v in %s", err, buf.String())
 	}
 	if got.Tests != 4 || got.Failures != 2 || got.Errors != 1 {
 		t.Fatalf("got %+v", got)
 	}
+
 	res.Plan.Control = true
-	if err := runner.JUnit(&control, res); err != nil || strings.Contains(control.String(),
-		"<failure") || !strings.Contains(control.String(), "expected failure") {
+	if err := runner.JUnit(&control, res); err != nil || strings.Contains(control.String(), "<failure") ||
+		!strings.Contains(control.String(), "expected failure") {
 		t.Errorf("%v; what a control run found is a failure:\n%s", err, control.String())
 	}
 }
 
-// echo is a checker whose finding reflects the plan that it was given.
-type echo struct{ plan harness.Plan }
+// planEchoChecker is a checker whose finding reflects the plan that it was given.
+type planEchoChecker struct{ plan harness.Plan }
 
-func (e echo) Name() string { return "echo" }
+func (e planEchoChecker) Name() string { return "echo" }
 
-func (e echo) Brief(p harness.Plan) harness.Checker { return echo{p} }
+func (e planEchoChecker) Brief(p harness.Plan) harness.Checker { return planEchoChecker{p} }
 
-func (e echo) Check(context.Context, []harness.Op) harness.Finding {
+func (e planEchoChecker) Check(context.Context, []harness.Op) harness.Finding {
 	f := harness.Finding{Verdict: harness.Valid, Summary: e.plan.World}
 	if e.plan.Read.R != 7 {
 		f.Verdict = harness.Invalid
@@ -1092,12 +1109,12 @@ func (e echo) Check(context.Context, []harness.Op) harness.Finding {
 
 func TestCheckerReceivesThePlan(t *testing.T) {
 	p := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 7}}
-	w := harness.Workload{Checkers: []harness.Checker{echo{}}}
+	w := harness.Workload{Checkers: []harness.Checker{planEchoChecker{}}}
 	f := runner.Judge(t.Context(), p, w, nil, time.Second).Findings
 	if len(f) != 1 || f[0].Verdict != harness.Valid || f[0].Summary != "sim" {
 		t.Errorf("got %+v, want what the plan says", f)
 	}
-	if got := w.Checkers[0].(echo).plan; got.World != "" {
+	if got := w.Checkers[0].(planEchoChecker).plan; got.World != "" {
 		t.Errorf("the workload's own checker was changed: %+v", got)
 	}
 }

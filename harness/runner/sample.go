@@ -20,8 +20,8 @@ const (
 	afterFaultKeys = 30 // sampled keys that are read again after a fault
 	// After a failed read, the sampling of a node pauses for samplePause. The pause doubles with
 	// each further failure, and is reset when a read succeeds or a fault is healed.
-	samplePause = time.Second
-	sampled     = "sample" // the Action of these reads
+	samplePause  = time.Second
+	sampleAction = "sample" // the Action of these reads
 
 	copiesMax  = 100                    // most keys of one crash, and in one node's queue
 	copiesLead = 500 * time.Millisecond // how long before a crash its reads start
@@ -29,24 +29,24 @@ const (
 	copiesEvery = 25 * time.Millisecond
 )
 
-// A sampler chooses the local copies that are read during the load, see
+// A copySampler chooses the local copies that are read during the load, see
 // [harness.Workload.CrashReads]. A wrong copy is outvoted and soon repaired, so neither clients nor
 // the final reads would notice it.
-type sampler struct {
+type copySampler struct {
 	// queues has each node's pending samples, or is nil if nothing is sampled. A full queue drops
 	// new samples.
-	queues map[harness.NodeID]chan sample
+	queues map[harness.NodeID]chan sampleRequest
 	heals  atomic.Int32 // faults that have been healed
 
-	mu     sync.Mutex
-	rand   *rand.Rand
-	due    time.Duration        // of the next sample
-	keys   []string             // of the sampled writes, oldest first
-	writes []keyWrite           // the latest acknowledged writes, oldest first
-	read   map[crashOf][]string // the keys that were read before a crash, newest first
+	mu              sync.Mutex
+	rand            *rand.Rand
+	due             time.Duration          // of the next sample
+	keys            []string               // of the sampled writes, oldest first
+	writes          []keyWrite             // the latest acknowledged writes, oldest first
+	readBeforeCrash map[nodeCrash][]string // the keys that were read before a crash, newest first
 }
 
-type sample struct {
+type sampleRequest struct {
 	key    string
 	owners bool // the node is also asked for the key's owners
 }
@@ -56,25 +56,28 @@ type keyWrite struct {
 	index int // in the history
 }
 
-type crashOf struct {
+type nodeCrash struct {
 	fault string
 	node  harness.NodeID
 }
 
 // startSampling reads samples until stop is called, which waits for the reads in flight.
-func (r *loadingRun) startSampling(ctx context.Context) (stop func()) {
-	if !r.o.Workload.CrashReads {
+func (r *loadPhase) startSampling(ctx context.Context) (stop func()) {
+	if !r.opts.Workload.CrashReads {
 		return func() {}
 	}
+
 	s, over := &r.sampler, make(chan struct{})
-	s.queues, s.read = make(map[harness.NodeID]chan sample), make(map[crashOf][]string)
-	s.rand = Stream(r.o.Seed, "samples")
+	s.queues, s.readBeforeCrash = make(map[harness.NodeID]chan sampleRequest), make(map[nodeCrash][]string)
+	s.rand = Stream(r.opts.Seed, "samples")
 	var reading sync.WaitGroup
-	for _, n := range slices.Compact(slices.Sorted(slices.Values(r.rec.Plan.Layout.ClientNodes(r.everyNode())))) {
-		queue := make(chan sample, copiesMax)
+	for _, n := range slices.Compact(
+		slices.Sorted(slices.Values(r.recording.Plan.Layout.ClientNodes(r.allClientNodes())))) {
+		queue := make(chan sampleRequest, copiesMax)
 		s.queues[n] = queue
 		reading.Go(func() { r.sampleNode(ctx, n, queue, over) })
 	}
+
 	return func() {
 		close(over)
 		reading.Wait()
@@ -82,8 +85,8 @@ func (r *loadingRun) startSampling(ctx context.Context) (stop func()) {
 	}
 }
 
-func (r *loadingRun) sampleNode(ctx context.Context, n harness.NodeID, queue <-chan sample,
-	over <-chan struct{},
+func (r *loadPhase) sampleNode(
+	ctx context.Context, n harness.NodeID, queue <-chan sampleRequest, over <-chan struct{},
 ) {
 	var pause, resume time.Duration
 	var heals int32
@@ -92,11 +95,11 @@ func (r *loadingRun) sampleNode(ctx context.Context, n harness.NodeID, queue <-c
 		case <-over:
 			return
 		case s := <-queue:
-			c, done := r.copyReader(ctx, n)
+			c, done := r.lockCopyReader(ctx, n)
 			if now := r.sampler.heals.Load(); now != heals {
 				heals, pause, resume, c.ownersFailures = now, 0, 0, 0
 			}
-			op := harness.Op{Key: s.key, Phase: harness.Load, Action: sampled}
+			op := harness.Op{Key: s.key, Phase: harness.Load, Action: sampleAction}
 			switch {
 			case r.now() < resume:
 			case c.read(op, s.owners).Kind == harness.OK:
@@ -112,30 +115,33 @@ func (r *loadingRun) sampleNode(ctx context.Context, n harness.NodeID, queue <-c
 
 // sampleWrite notes a client's completed operation. It samples some writes as soon as they are
 // acknowledged. With every second sample, it also rereads a key that was sampled before.
-func (r *loadingRun) sampleWrite(op harness.Op) {
+func (r *loadPhase) sampleWrite(op harness.Op) {
 	s := &r.sampler
 	if s.queues == nil || op.Kind != harness.OK || !op.Changes() || op.Key == "" {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.writes = slices.DeleteFunc(s.writes, func(w keyWrite) bool { return w.key == op.Key })
 	s.writes = append(s.writes[max(0, len(s.writes)-copiesMax+1):], keyWrite{op.Key, op.Index})
 	if op.Time < s.due {
 		return
 	}
+
 	s.due, s.keys = op.Time+sampleEvery, append(s.keys, op.Key)
-	if r.o.Workload.Terms.Replication == (harness.Replication{}) {
+	if r.opts.Workload.Terms.Replication == (harness.Replication{}) {
 		s.due = op.Time + sampleUnclaimedEvery
 	}
-	r.enqueue(op.Key)
+
+	r.enqueueSample(op.Key)
 	if n := len(s.keys); n%2 == 0 {
-		r.enqueue(s.keys[n-2-s.rand.IntN(1+s.rand.IntN(n-1))]) // recent keys are more likely
+		r.enqueueSample(s.keys[n-2-s.rand.IntN(1+s.rand.IntN(n-1))]) // recent keys are more likely
 	}
 }
 
 // sampleAfterFault reads the most recently sampled keys again.
-func (r *loadingRun) sampleAfterFault() {
+func (r *loadPhase) sampleAfterFault() {
 	s := &r.sampler
 	s.heals.Add(1)
 	s.mu.Lock()
@@ -144,27 +150,27 @@ func (r *loadingRun) sampleAfterFault() {
 	for _, key := range slices.Backward(s.keys) {
 		if len(keys) < afterFaultKeys && !slices.Contains(keys, key) {
 			keys = append(keys, key)
-			r.enqueue(key)
+			r.enqueueSample(key)
 		}
 	}
 }
 
-// enqueue has all members read their copies of a key. One member is also asked for the key's
+// enqueueSample has all members read their copies of a key. One member is also asked for the key's
 // owners; all members are asked if the run changes the membership. The caller holds the sampler's
 // lock.
-func (r *loadingRun) enqueue(key string) {
+func (r *loadPhase) enqueueSample(key string) {
 	nodes := r.members()
 	asked, all := r.sampler.rand.IntN(max(1, len(nodes))), r.roster() != nil
 	for i, n := range nodes {
 		select {
-		case r.sampler.queues[n] <- sample{key, all || i == asked}:
+		case r.sampler.queues[n] <- sampleRequest{key, all || i == asked}:
 		default:
 		}
 	}
 }
 
-// next returns the newest write whose key has not been read since that write.
-func (s *sampler) next(read map[string]int) (keyWrite, bool) {
+// newestUnreadWrite returns the newest write whose key has not been read since that write.
+func (s *copySampler) newestUnreadWrite(read map[string]int) (keyWrite, bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, w := range slices.Backward(s.writes) {
@@ -178,31 +184,32 @@ func (s *sampler) next(read map[string]int) (keyWrite, bool) {
 // readBeforeCrash starts reading the local copies on the nodes that a fault will kill at the given
 // time. The reads do not delay the fault. The caller must wait for the returned group before the
 // load ends.
-func (r *loadingRun) readBeforeCrash(ctx context.Context, f harness.Fault, at time.Duration,
-	over <-chan struct{},
+func (r *loadPhase) readBeforeCrash(
+	ctx context.Context, f harness.Fault, at time.Duration, over <-chan struct{},
 ) *sync.WaitGroup {
 	s, reading, nodes := &r.sampler, new(sync.WaitGroup), f.Nodes
-	if s.queues == nil || !f.Does(harness.KillsNodes) || !r.until(ctx, at-copiesLead, over) {
+	if s.queues == nil || !f.Does(harness.KillsNodes) || !r.sleepUntil(ctx, at-copiesLead, over) {
 		return reading
 	}
 	if len(nodes) == 0 { // the fault names a role, so any node may be chosen
 		nodes = r.nodes
 	}
-	for _, n := range r.rec.Plan.Layout.ClientNodes(nodes) {
+
+	for _, n := range r.recording.Plan.Layout.ClientNodes(nodes) {
 		reading.Go(func() {
-			read, crash := make(map[string]int), crashOf{f.ID, n}
+			read, crash := make(map[string]int), nodeCrash{f.ID, n}
 			for r.now() < at-property.SyncTime && ctx.Err() == nil {
-				write, ok := s.next(read)
+				write, ok := s.newestUnreadWrite(read)
 				if !ok {
 					ctxtime.Sleep(ctx, copiesEvery)
 					continue
 				}
-				if !r.readForCrash(ctx, crash, write.key, harness.BeforeCrash) {
+				if !r.readCopyAroundCrash(ctx, crash, write.key, harness.BeforeCrash) {
 					return
 				}
 				s.mu.Lock()
 				if _, again := read[write.key]; !again {
-					s.read[crash] = append(s.read[crash], write.key)
+					s.readBeforeCrash[crash] = append(s.readBeforeCrash[crash], write.key)
 				}
 				s.mu.Unlock()
 				read[write.key] = write.index
@@ -213,15 +220,15 @@ func (r *loadingRun) readBeforeCrash(ctx context.Context, f harness.Fault, at ti
 }
 
 // readAfterRestart rereads the local copies that were read before a node's crash.
-func (r *loadingRun) readAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
-	s, crash := &r.sampler, crashOf{f.ID, n}
+func (r *loadPhase) readAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
+	s, crash := &r.sampler, nodeCrash{f.ID, n}
 	s.mu.Lock()
-	keys := s.read[crash]
-	delete(s.read, crash)
+	keys := s.readBeforeCrash[crash]
+	delete(s.readBeforeCrash, crash)
 	s.mu.Unlock()
-	limit := r.now() + r.o.OpTimeout
+	limit := r.now() + r.opts.OpTimeout
 	for i, key := range keys {
-		read := func() bool { return r.readForCrash(ctx, crash, key, harness.AfterRestart) }
+		read := func() bool { return r.readCopyAroundCrash(ctx, crash, key, harness.AfterRestart) }
 		// The first attempt may use a connection from before the crash.
 		if r.now() > limit || !read() && (i > 0 || !read()) {
 			return
@@ -229,8 +236,8 @@ func (r *loadingRun) readAfterRestart(ctx context.Context, f harness.Fault, n ha
 	}
 }
 
-func (r *loadingRun) readForCrash(ctx context.Context, crash crashOf, key, action string) bool {
-	c, done := r.copyReader(ctx, crash.node)
+func (r *loadPhase) readCopyAroundCrash(ctx context.Context, crash nodeCrash, key, action string) bool {
+	c, done := r.lockCopyReader(ctx, crash.node)
 	defer done()
 	op := harness.Op{Key: key, Phase: harness.Load, Action: action, Element: crash.fault}
 	return c.read(op, action == harness.BeforeCrash).Kind == harness.OK

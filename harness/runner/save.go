@@ -31,13 +31,14 @@ const (
 	latestLink   = "latest"
 )
 
-// createDir makes the folder <stamp>-<suite>-<seed> and points the link "latest" at it. If the
+// createRunDir makes the folder <stamp>-<suite>-<seed> and points the link "latest" at it. If the
 // name exists, from a run in the same second, it appends a number.
-func createDir(root string, at time.Time, p harness.Plan) (string, error) {
+func createRunDir(root string, at time.Time, p harness.Plan) (string, error) {
 	if err := os.MkdirAll(root, 0o755); err != nil {
 		return "", fmt.Errorf("create results: %w", err)
 	}
-	base := fmt.Sprintf("%s-%s-%d", at.UTC().Format("20060102T150405Z"), fileName(p.Suite), p.Seed)
+
+	base := fmt.Sprintf("%s-%s-%d", at.UTC().Format("20060102T150405Z"), sanitizeFileName(p.Suite), p.Seed)
 	name := base
 	for n := 2; ; n++ {
 		err := os.Mkdir(filepath.Join(root, name), 0o755)
@@ -49,6 +50,7 @@ func createDir(root string, at time.Time, p harness.Plan) (string, error) {
 		}
 		name = fmt.Sprintf("%s-%d", base, n)
 	}
+
 	dir := filepath.Join(root, name)
 	PointLatest(dir)
 	return dir, nil
@@ -67,12 +69,11 @@ func PointLatest(dir string) {
 	}
 }
 
-// fileName replaces characters that are not safe in a file name.
-func fileName(s string) string {
+// sanitizeFileName replaces characters that are not safe in a file name.
+func sanitizeFileName(s string) string {
 	return string(bytes.Map(func(r rune) rune {
 		switch {
-		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '-', r == '_',
-			r == '.':
+		case r >= 'a' && r <= 'z', r >= 'A' && r <= 'Z', r >= '0' && r <= '9', r == '-', r == '_', r == '.':
 			return r
 		default:
 			return '-'
@@ -99,8 +100,8 @@ func saveFile(path string, data []byte) error {
 	return nil
 }
 
-// faultList returns an empty list instead of nil, because people edit the file.
-func faultList(fs []harness.Fault) []harness.Fault {
+// nonNilFaults returns an empty list instead of nil, because people edit the file.
+func nonNilFaults(fs []harness.Fault) []harness.Fault {
 	if fs == nil {
 		return []harness.Fault{}
 	}
@@ -109,54 +110,58 @@ func faultList(fs []harness.Fault) []harness.Fault {
 
 // saveLogs saves the logs that no monitor has saved. A missing log is reported, but does not change
 // the verdict.
-func (r *run) saveLogs(ctx context.Context) {
-	fetcher, ok := r.o.Cluster.(harness.LogFetcher)
+func (r *runState) saveLogs(ctx context.Context) {
+	fetcher, ok := r.opts.Cluster.(harness.LogFetcher)
 	if !ok {
 		return
 	}
-	dir := filepath.Join(r.rec.Dir, logsDir)
+
+	dir := filepath.Join(r.recording.Dir, logsDir)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		r.o.Logger.Warn("logs were not kept", "err", err)
+		r.opts.Logger.Warn("logs were not kept", "err", err)
 		return
 	}
-	for _, n := range r.everyNode() {
-		path := filepath.Join(dir, fileName(string(n))+".log")
+
+	for _, n := range r.allClientNodes() {
+		path := filepath.Join(dir, sanitizeFileName(string(n))+".log")
 		if _, err := os.Stat(path); err == nil {
 			continue
 		}
-		err := saveFrom(ctx, fetcher.Logs, n, path)
-		if err == nil && harness.Simulated(r.rec.Plan.World) {
+		err := saveNodeOutput(ctx, fetcher.Logs, n, path)
+		if err == nil && harness.Simulated(r.recording.Plan.World) {
 			err = monitor.WriteSimulatedTimes(path, *r.epoch.Load())
 		}
 		if err != nil {
-			r.o.Logger.Warn("log was not kept", "node", n, "err", err)
+			r.opts.Logger.Warn("log was not kept", "node", n, "err", err)
 		}
 	}
 }
 
 // saveCaptures saves the recorded packets of all nodes, if any. Missing ones are reported, but do
 // not change the verdict.
-func (r *run) saveCaptures(ctx context.Context) {
-	capturer, ok := r.o.Cluster.(harness.Capturer)
+func (r *runState) saveCaptures(ctx context.Context) {
+	capturer, ok := r.opts.Cluster.(harness.Capturer)
 	if !ok || !capturer.Captures() {
 		return
 	}
+
 	nodes := r.nodes
-	if added, ok := r.o.Cluster.(harness.Resizer); ok {
+	if added, ok := r.opts.Cluster.(harness.Resizer); ok {
 		nodes = slices.Concat(nodes, added.Spares())
 	}
+
 	for _, n := range nodes {
-		path := filepath.Join(r.rec.Dir, fileName(string(n))+harness.CaptureExt)
-		if err := saveFrom(ctx, capturer.Capture, n, path); err != nil {
-			r.o.Logger.Warn("packets were not kept", "node", n, "err", err)
+		path := filepath.Join(r.recording.Dir, sanitizeFileName(string(n))+harness.CaptureExt)
+		if err := saveNodeOutput(ctx, capturer.Capture, n, path); err != nil {
+			r.opts.Logger.Warn("packets were not kept", "node", n, "err", err)
 			_ = os.Remove(path) // an incomplete file would look complete
 		}
 	}
 }
 
-// saveFrom saves what write produces for a node, such as its log, to a file.
-func saveFrom(ctx context.Context, write func(context.Context, harness.NodeID, io.Writer) error,
-	n harness.NodeID, path string,
+// saveNodeOutput saves what write produces for a node, such as its log, to a file.
+func saveNodeOutput(
+	ctx context.Context, write func(context.Context, harness.NodeID, io.Writer) error, n harness.NodeID, path string,
 ) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()

@@ -17,50 +17,50 @@ import (
 // scheduler asks the generator for operations and writes the clients' lines of the journal. Only
 // one goroutine uses it.
 type scheduler struct {
-	*loadingRun
-	gen      harness.Generator
-	rand     *rand.Rand
-	usedKeys map[string]bool
-	threads  []thread
-	results  chan outcome
-	begun    time.Duration // when the last operation began
-	workers  sync.WaitGroup
-	err      error // the first error, which ends the load
+	*loadPhase
+	gen            harness.Generator
+	rand           *rand.Rand
+	usedKeys       map[string]bool
+	threads        []clientThread
+	results        chan workerResult
+	lastInvocation time.Duration // when the last operation began
+	workers        sync.WaitGroup
+	err            error // the first error, which ends the load
 
-	relief
-	homes  []harness.NodeID // the nodes that clients use
-	roster harness.Roster   // nil if the membership is fixed
+	detachedRequests
+	homeNodes []harness.NodeID // the nodes that clients use
+	roster    harness.Roster   // nil if the membership is fixed
 }
 
-// A request is a worker with its operation.
-type request struct {
-	worker *worker
-	op     *harness.Op   // the operation in flight, or nil
-	giveUp time.Duration // when op is abandoned
+// A workerRequest is a worker with its operation.
+type workerRequest struct {
+	worker    *worker
+	op        *harness.Op   // the operation in flight, or nil
+	abandonAt time.Duration // when op is abandoned
 }
 
-// A thread is one of the concurrent clients.
-type thread struct {
-	request
+// A clientThread is one of the concurrent clients.
+type clientThread struct {
+	workerRequest
 	process int
 	stale   bool // the membership has changed since its worker started
 
-	rereading bool          // op is not from the generator, see [rereads]
-	failures  int           // consecutive operations that did not succeed
-	refusals  int           // consecutive operations that failed within slowRequest
-	restUntil time.Duration // it begins no operation before this time
+	rereading    bool          // op is not from the generator, see [rereads]
+	failures     int           // consecutive operations that did not succeed
+	refusals     int           // consecutive operations that failed within slowRequest
+	backoffUntil time.Duration // it begins no operation before this time
 }
 
 // Requests to a dead node fail at once, so its clients would use up the rate, and CPU time. A
 // thread therefore rests after consecutive failures, twice as long each time, until all threads
 // together would send only slowRate operations a second.
 const (
-	restFirst = 2 * time.Millisecond
-	slowRate  = 100 // also the rate after [Options.OpsUntil]
+	backoffFirst = 2 * time.Millisecond
+	slowRate     = 100 // also the rate after [Options.OpsUntil]
 )
 
-// rest decides how long a thread rests after an operation.
-func (s *scheduler) rest(th *thread, op harness.Op) {
+// setBackoff decides how long a thread rests after an operation.
+func (s *scheduler) setBackoff(th *clientThread, op harness.Op) {
 	th.failures++
 	th.refusals++
 	if op.Kind == harness.OK {
@@ -69,85 +69,92 @@ func (s *scheduler) rest(th *thread, op harness.Op) {
 	if op.Kind == harness.OK || op.Time-th.op.Time > slowRequest {
 		th.refusals = 0
 	}
+
 	switch most := time.Duration(len(s.threads)) * time.Second / slowRate; {
-	case s.full(), s.restarts.long.Load() > 0:
-		th.restUntil = op.Time + most
-	case th.failures > 1 && s.o.Recovery == Observed:
-		th.restUntil = op.Time + min(restFirst<<min(th.failures-2, 16), most)
+	case s.hasReachedOpsLimit(), s.recoveries.longRecoveries.Load() > 0:
+		th.backoffUntil = op.Time + most
+	case th.failures > 1 && s.opts.Recovery == Observed:
+		th.backoffUntil = op.Time + min(backoffFirst<<min(th.failures-2, 16), most)
 	}
 }
 
-// serve starts operations until the time is up, the generator is done, ctx ends or something
-// fails. Then it waits for the operations in flight.
-func (s *scheduler) serve(ctx context.Context) error {
-	for s.err == nil && ctx.Err() == nil && s.now() < s.end() {
-		if done := s.draw(ctx); done {
+// runOperations starts operations until the time is up, the generator is done, ctx ends or
+// something fails. Then it waits for the operations in flight.
+func (s *scheduler) runOperations(ctx context.Context) error {
+	for s.err == nil && ctx.Err() == nil && s.now() < s.loadEnd() {
+		if done := s.startNextOp(ctx); done {
 			break
 		}
 	}
+
 	hurried := false
-	for s.busy() {
+	for s.hasOpsInFlight() {
 		// The calls were canceled, so wait for only the grace period.
 		if ctx.Err() != nil && !hurried {
 			hurried = true
 			for r := range s.inFlight {
-				r.giveUp = min(r.giveUp, s.now()+s.o.Grace)
+				r.abandonAt = min(r.abandonAt, s.now()+s.opts.Grace)
 			}
 		}
-		s.wait(ctx, s.nextGiveUp())
+		s.awaitResult(ctx, s.nextAbandonTime())
 	}
+
 	for t := range s.threads {
-		s.threads[t].worker.dismiss()
+		s.threads[t].worker.stop()
 	}
-	s.dismissIdle()
+	s.stopIdleWorkers()
 	return s.err
 }
 
-// end returns when the load ends. The load is extended by the time that restarts take, and until
-// all started faults have been active long enough. While the end is not yet known, it returns the
-// time of the next check.
-func (s *scheduler) end() time.Duration {
+// loadEnd returns when the load ends. The load is extended by the time that restarts take, and
+// until all started faults have been active long enough. While the end is not yet known, it returns
+// the time of the next check.
+func (s *scheduler) loadEnd() time.Duration {
 	now := s.now()
-	delay, final := s.restarts.delay()
-	planned := s.o.Time + delay
-	if end, cut := s.restarts.cutEnd(); cut {
+	delay, final := s.recoveries.scheduleDelay()
+	planned := s.opts.Time + delay
+	if end, cut := s.recoveries.earlyLoadEnd(); cut {
 		planned = min(planned, end)
 	}
+
 	switch {
-	case s.restarts.endsLoad():
+	case s.recoveries.shouldEndLoad():
 		return 0
 	case !final:
 		return max(planned, now+pendingEvery)
-	case now < planned || s.pending.Load() == 0:
+	case now < planned || s.pendingFaults.Load() == 0:
 		return planned
 	}
-	return min(now+pendingEvery, planned+s.o.Overtime)
+	return min(now+pendingEvery, planned+s.opts.Overtime)
 }
 
-// draw asks the generator for one operation, and starts it or waits.
-func (s *scheduler) draw(ctx context.Context) (done bool) {
+// startNextOp asks the generator for one operation, and starts it or waits.
+func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 	now := s.now()
 	// Operations begin at different instants, so that their deadlines are different, too.
-	if now <= s.begun {
-		s.wait(ctx, s.begun+1)
+	if now <= s.lastInvocation {
+		s.awaitResult(ctx, s.lastInvocation+1)
 		return false
 	}
+
 	s.followMembers()
-	s.dismissStale()
-	c := s.context(now)
+	s.stopStaleWorkers()
+	c := s.generatorContext(now)
 	if len(c.Free) == 0 {
-		s.wait(ctx, min(s.relieve(now), s.nextGiveUp(), s.nextRested(now), s.end()))
+		s.awaitResult(ctx, min(s.detachSlowRequests(now), s.nextAbandonTime(), s.nextBackoffEnd(now), s.loadEnd()))
 		return false
 	}
-	if s.rereadAfterFailure(c) || s.reread(c) {
+	if s.rereadAfterFailure(c) || s.rereadIfDue(c) {
 		return false
 	}
+
 	var d harness.Draw
 	var next harness.Generator
-	err := guarded(func() error {
+	err := catchPanic(func() error {
 		d, next = s.gen.Next(c)
 		return generator.Check(c, d)
 	})
+
 	switch {
 	case err != nil:
 		s.err = fmt.Errorf("ask generator: %w", err)
@@ -155,25 +162,25 @@ func (s *scheduler) draw(ctx context.Context) (done bool) {
 		return true
 	case d.State == harness.Pending:
 		s.gen = next
-		until := s.end()
+		until := s.loadEnd()
 		if d.At > now {
 			until = min(until, d.At)
 		}
-		s.wait(ctx, min(until, s.nextGiveUp(), s.nextRested(now)))
+		s.awaitResult(ctx, min(until, s.nextAbandonTime(), s.nextBackoffEnd(now)))
 	case d.At > now:
-		s.wait(ctx, min(d.At, s.end(), s.nextGiveUp()))
+		s.awaitResult(ctx, min(d.At, s.loadEnd(), s.nextAbandonTime()))
 	default:
 		s.gen = next
-		s.begin(d.Op)
+		s.beginOp(d.Op)
 	}
 	return false
 }
 
-func (s *scheduler) context(now time.Duration) harness.GenContext {
+func (s *scheduler) generatorContext(now time.Duration) harness.GenContext {
 	c := harness.GenContext{Time: now, All: make([]int, len(s.threads)), Rand: s.rand}
 	for t, th := range s.threads {
 		c.All[t] = th.process
-		if th.op == nil && !th.worker.starting && now >= th.restUntil {
+		if th.op == nil && !th.worker.starting && now >= th.backoffUntil {
 			c.Free = append(c.Free, th.process)
 		}
 	}
@@ -181,8 +188,8 @@ func (s *scheduler) context(now time.Duration) harness.GenContext {
 	return c
 }
 
-// begin writes an invocation to the journal and gives it to the thread's worker.
-func (s *scheduler) begin(op harness.Op) {
+// beginOp writes an invocation to the journal and gives it to the thread's worker.
+func (s *scheduler) beginOp(op harness.Op) {
 	th := &s.threads[op.Process%len(s.threads)]
 	op.Kind, op.Phase, op.Node = harness.Invoke, harness.Load, th.worker.node
 	op, err := s.journal.Append(op)
@@ -190,74 +197,80 @@ func (s *scheduler) begin(op harness.Op) {
 		s.err = err
 		return
 	}
-	s.begun = s.now()
-	s.listed = s.listed || op.Page != nil
+
+	s.lastInvocation = s.now()
+	s.hadScans = s.hadScans || op.Page != nil
 	keys := op.AllKeys()
-	if len(keys) == 0 && s.o.Workload.FinalRead != nil {
+	if len(keys) == 0 && s.opts.Workload.FinalRead != nil {
 		s.usedKeys[""] = true
 	}
+
 	s.mu.Lock()
 	for _, key := range keys {
-		s.usedKeys[key], s.latest = true, key
+		s.usedKeys[key], s.latestKey = true, key
 	}
 	s.mu.Unlock()
+
 	s.keyCount.Store(int64(len(s.usedKeys)))
-	th.op, th.giveUp = &op, s.begun+s.o.OpTimeout+s.o.Grace
-	s.update(th, op)
+	th.op, th.abandonAt = &op, s.lastInvocation+s.opts.OpTimeout+s.opts.Grace
+	s.updateGenerator(th, op)
 	th.worker.jobs <- op // never blocks: the worker is idle, and the channel is buffered
 }
 
-// wait returns after the next result, at the given time, or when ctx ends. It also abandons
+// awaitResult returns after the next result, at the given time, or when ctx ends. It also abandons
 // overdue operations.
-func (s *scheduler) wait(ctx context.Context, until time.Duration) {
+func (s *scheduler) awaitResult(ctx context.Context, until time.Duration) {
 	timer := time.NewTimer(until - s.now())
 	defer timer.Stop()
+
 	var cancelled <-chan struct{}
 	if ctx.Err() == nil { // if ctx has ended already, waiting for it would make callers spin
 		cancelled = ctx.Done()
 	}
+
 	select {
 	case out := <-s.results:
-		s.complete(out)
+		s.handleResult(out)
 	case <-timer.C:
 	case <-cancelled:
 	}
+
 	for t := range s.threads {
-		if th := &s.threads[t]; th.op != nil && s.now() >= th.giveUp {
-			s.abandon(t)
+		if th := &s.threads[t]; th.op != nil && s.now() >= th.abandonAt {
+			s.abandonOp(t)
 		}
 	}
-	for i := len(s.slow) - 1; i >= 0; i-- {
-		if r := s.slow[i]; s.now() >= r.giveUp {
-			s.finishSlow(i, s.abandoned(*r.op))
+
+	for i := len(s.detached) - 1; i >= 0; i-- {
+		if r := s.detached[i]; s.now() >= r.abandonAt {
+			s.finishDetached(i, s.abandonedLine(*r.op))
 		}
 	}
 }
 
-// complete writes a worker's result to the journal, unless its operation was abandoned or it only
-// says that a program has started.
-func (s *scheduler) complete(out outcome) {
+// handleResult writes a worker's result to the journal, unless its operation was abandoned or it
+// only says that a program has started.
+func (s *scheduler) handleResult(out workerResult) {
 	out.worker.starting = out.starting
 	if th := &s.threads[out.worker.thread]; th.worker == out.worker && th.op != nil {
-		s.finish(th, s.completion(*th.op, out))
+		s.finishOp(th, s.completionLine(*th.op, out))
 	}
-	i := slices.IndexFunc(s.slow, func(r request) bool { return r.worker == out.worker })
+	i := slices.IndexFunc(s.detached, func(r workerRequest) bool { return r.worker == out.worker })
 	if i >= 0 {
-		s.finishSlow(i, s.completion(*s.slow[i].op, out))
+		s.finishDetached(i, s.completionLine(*s.detached[i].op, out))
 	}
 }
 
-// completion returns the line for the outcome of an operation.
-func (s *scheduler) completion(op harness.Op, out outcome) harness.Op {
+// completionLine returns the line for the outcome of an operation.
+func (s *scheduler) completionLine(op harness.Op, out workerResult) harness.Op {
 	if diff := history.Differences(op, out.op); len(diff) > 0 {
 		out.problem = fmt.Sprintf("workload %s changed the operation it was to do: %s",
-			s.o.Workload.Name, strings.Join(diff, ", "))
+			s.opts.Workload.Name, strings.Join(diff, ", "))
 	} else if k := out.op.Kind; k != harness.OK && k != harness.Fail && k != harness.Info {
-		out.problem = fmt.Sprintf("workload %s completed an operation with kind %q",
-			s.o.Workload.Name, k)
+		out.problem = fmt.Sprintf("workload %s completed an operation with kind %q", s.opts.Workload.Name, k)
 	}
 	if out.problem != "" { // the workload has a bug, so the outcome is unknown
-		s.problem("%s", out.problem)
+		s.recordProblem("%s", out.problem)
 		out.op = op
 		out.op.Kind, out.op.Error = harness.Info, out.problem
 	}
@@ -265,59 +278,59 @@ func (s *scheduler) completion(op harness.Op, out outcome) harness.Op {
 	return out.op
 }
 
-// abandon gives up an operation whose client does not return, and gives the thread a new worker.
+// abandonOp gives up an operation whose client does not return, and gives the thread a new worker.
 // The old worker ends when its call returns.
-func (s *scheduler) abandon(t int) {
+func (s *scheduler) abandonOp(t int) {
 	th := &s.threads[t]
-	th.worker.dismiss()
-	th.worker = s.hire(th.worker.ctx, t)
-	s.finish(th, s.abandoned(*th.op))
+	th.worker.stop()
+	th.worker = s.startWorker(th.worker.ctx, t)
+	s.finishOp(th, s.abandonedLine(*th.op))
 }
 
-func (s *scheduler) abandoned(op harness.Op) harness.Op {
+func (s *scheduler) abandonedLine(op harness.Op) harness.Op {
 	op.Kind = harness.Info
-	op.Error = fmt.Sprintf("the client did not return within %v of its deadline", s.o.Grace)
+	op.Error = fmt.Sprintf("the client did not return within %v of its deadline", s.opts.Grace)
 	return op
 }
 
-func (s *scheduler) finish(th *thread, op harness.Op) {
-	op = s.record(*th.op, op)
-	s.rest(th, op)
-	s.advance(th, op)
+func (s *scheduler) finishOp(th *clientThread, op harness.Op) {
+	op = s.recordCompletion(*th.op, op)
+	s.setBackoff(th, op)
+	s.releaseThread(th, op)
 }
 
-// record writes the completion of an invocation to the journal, and returns its line.
-func (s *scheduler) record(invocation, op harness.Op) harness.Op {
+// recordCompletion writes the completion of an invocation to the journal, and returns its line.
+func (s *scheduler) recordCompletion(invocation, op harness.Op) harness.Op {
 	op, err := s.journal.Append(op)
 	if err != nil && s.err == nil {
 		s.err = err
 	}
 	s.noteTimeout(invocation, op)
-	s.board.completed(op.Kind)
-	s.restarts.observe(op)
+	s.progress.countCompletion(op.Kind)
+	s.recoveries.noteCompletion(op)
 	s.sampleWrite(op)
-	if s.o.Workload.Rereads {
-		s.rereads.note(op)
+	if s.opts.Workload.Rereads {
+		s.rereads.noteWrite(op)
 	}
 	return op
 }
 
-// advance frees a thread, and tells the generator how its operation has ended.
-func (s *scheduler) advance(th *thread, op harness.Op) {
+// releaseThread frees a thread, and tells the generator how its operation has ended.
+func (s *scheduler) releaseThread(th *clientThread, op harness.Op) {
 	th.op = nil
 	if op.Kind == harness.Info {
 		th.process += len(s.threads)
 	}
-	s.update(th, op)
+	s.updateGenerator(th, op)
 	th.rereading = false
 }
 
-func (s *scheduler) update(th *thread, op harness.Op) {
+func (s *scheduler) updateGenerator(th *clientThread, op harness.Op) {
 	if th.rereading {
 		return
 	}
-	err := guarded(func() error {
-		s.gen = s.gen.Update(s.context(s.now()), op)
+	err := catchPanic(func() error {
+		s.gen = s.gen.Update(s.generatorContext(s.now()), op)
 		return nil
 	})
 	if err != nil && s.err == nil {
@@ -326,60 +339,60 @@ func (s *scheduler) update(th *thread, op harness.Op) {
 }
 
 // inFlight yields the requests that have not ended.
-func (s *scheduler) inFlight(yield func(*request) bool) {
+func (s *scheduler) inFlight(yield func(*workerRequest) bool) {
 	for t := range s.threads {
-		if th := &s.threads[t]; th.op != nil && !yield(&th.request) {
+		if th := &s.threads[t]; th.op != nil && !yield(&th.workerRequest) {
 			return
 		}
 	}
-	for i := range s.slow {
-		if !yield(&s.slow[i]) {
+	for i := range s.detached {
+		if !yield(&s.detached[i]) {
 			return
 		}
 	}
 }
 
-func (s *scheduler) busy() bool {
+func (s *scheduler) hasOpsInFlight() bool {
 	for range s.inFlight {
 		return true
 	}
 	return false
 }
 
-// nextGiveUp returns when the next operation becomes overdue, or a distant time if none is in
+// nextAbandonTime returns when the next operation becomes overdue, or a distant time if none is in
 // flight.
-func (s *scheduler) nextGiveUp() time.Duration {
+func (s *scheduler) nextAbandonTime() time.Duration {
 	next := s.now() + time.Hour
 	for r := range s.inFlight {
-		next = min(next, r.giveUp)
+		next = min(next, r.abandonAt)
 	}
 	return next
 }
 
-// nextRested returns when the next thread ends its rest, or a distant time if none rests.
-func (s *scheduler) nextRested(now time.Duration) time.Duration {
+// nextBackoffEnd returns when the next thread ends its rest, or a distant time if none rests.
+func (s *scheduler) nextBackoffEnd(now time.Duration) time.Duration {
 	next := now + time.Hour
 	for _, th := range s.threads {
-		if th.restUntil > now {
-			next = min(next, th.restUntil)
+		if th.backoffUntil > now {
+			next = min(next, th.backoffUntil)
 		}
 	}
 	return next
 }
 
-// join waits, up to a limit, for clients that did not return in time.
-func (s *scheduler) join() {
+// awaitWorkers waits, up to a limit, for clients that did not return in time.
+func (s *scheduler) awaitWorkers() {
 	joined := make(chan struct{})
 	var w sync.WaitGroup
 	w.Go(func() {
 		s.workers.Wait()
 		close(joined)
 	})
-	timer := time.NewTimer(s.o.StopLimit)
+	timer := time.NewTimer(s.opts.StopLimit)
 	defer timer.Stop()
 	select {
 	case <-joined:
 	case <-timer.C:
-		s.problem("a client has not returned %v after the load", s.o.StopLimit)
+		s.recordProblem("a client has not returned %v after the load", s.opts.StopLimit)
 	}
 }

@@ -19,33 +19,35 @@ type Series struct {
 	// WriteOnce is a prefix of keys that are written at most once in any workload; optional.
 	WriteOnce string
 
-	cluster  harness.Cluster
-	observed time.Time // up to when the nodes' logs and processes have been checked
-	earlier  []*earlierRun
-	impaired bool
-	filled   int64 // keys, see [startingRun.fill]
+	cluster       harness.Cluster
+	observedUntil time.Time // up to when the nodes' logs and processes have been checked
+	earlierRuns   []*earlierRun
+	impaired      bool
+	prefilledKeys int64 // keys, see [startPhase.prefillKeys]
 
-	mu      sync.Mutex               // guards changes, which the faults of a run use
-	changes map[string]time.Duration // the longest that each membership change took to complete
+	mu             sync.Mutex               // guards changes, which the faults of a run use
+	longestChanges map[string]time.Duration // the longest that each membership change took to complete
 }
 
-// compareChanges remembers how long completed membership changes took. In each pending change it
-// sets TookBefore to the longest time that the same kind of change has taken. The series may be
-// nil.
-func (s *Series) compareChanges(changes []harness.MemberChange) {
+// compareChangeDurations remembers how long completed membership changes took. In each pending
+// change it sets TookBefore to the longest time that the same kind of change has taken. The series
+// may be nil.
+func (s *Series) compareChangeDurations(changes []harness.MemberChange) {
 	if s == nil {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.changes == nil {
-		s.changes = make(map[string]time.Duration)
+
+	if s.longestChanges == nil {
+		s.longestChanges = make(map[string]time.Duration)
 	}
+
 	for i, c := range changes {
 		if c.Completed {
-			s.changes[c.Name] = max(s.changes[c.Name], c.Ended-c.Began)
+			s.longestChanges[c.Name] = max(s.longestChanges[c.Name], c.Ended-c.Began)
 		} else if c.Pending {
-			changes[i].TookBefore = s.changes[c.Name]
+			changes[i].TookBefore = s.longestChanges[c.Name]
 		}
 	}
 }
@@ -62,12 +64,12 @@ func (s *Series) Cluster() harness.Cluster {
 // run needs new nodes.
 func (s *Series) Impaired() bool { return s.impaired }
 
-// noteImpaired tells the series about the nodes that the run has done without.
-func (r *endingRun) noteImpaired() {
+// noteImpairedNodes tells the series about the nodes that the run has done without.
+func (r *finalPhase) noteImpairedNodes() {
 	for _, n := range r.nodes {
-		_, overdue := r.restarts.overdue.Load(n)
-		if r.o.Series != nil && (overdue || r.damaged(n)) {
-			r.o.Series.impaired = true
+		_, overdue := r.recoveries.overdueNodes.Load(n)
+		if r.opts.Series != nil && (overdue || r.isDamaged(n)) {
+			r.opts.Series.impaired = true
 		}
 	}
 }
@@ -76,7 +78,7 @@ func (r *endingRun) noteImpaired() {
 // [ErrNotCleanedUp].
 func (s *Series) Stop(ctx context.Context) error {
 	c := s.cluster
-	*s = Series{Keep: s.Keep, WriteOnce: s.WriteOnce, changes: s.changes}
+	*s = Series{Keep: s.Keep, WriteOnce: s.WriteOnce, longestChanges: s.longestChanges}
 	if c == nil {
 		return nil
 	}
@@ -86,15 +88,15 @@ func (s *Series) Stop(ctx context.Context) error {
 	return nil
 }
 
-// start starts the run's cluster, unless an earlier run has left it running.
-func (r startingRun) start(ctx context.Context) error {
-	s := r.o.Series
+// startCluster starts the run's cluster, unless an earlier run has left it running.
+func (r startPhase) startCluster(ctx context.Context) error {
+	s := r.opts.Series
 	if s.Cluster() != nil {
 		return nil
 	}
-	err := r.o.Cluster.Start(ctx)
+	err := r.opts.Cluster.Start(ctx)
 	if err == nil && s != nil && s.Keep {
-		s.cluster = r.o.Cluster
+		s.cluster = r.opts.Cluster
 	}
 	return err
 }

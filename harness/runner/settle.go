@@ -11,41 +11,42 @@ import (
 )
 
 // settle waits until the store is quiescent, if the target can report that.
-func (r *endingRun) settle(ctx context.Context) error {
+func (r *finalPhase) settle(ctx context.Context) error {
 	note := "load finished, all faults healed"
-	if r.restarts.givenUp.Load() {
+	if r.recoveries.givenUp.Load() {
 		note = "load finished, but a node does not run"
 	}
-	r.board.enter(harness.Settle, r.o.SettleLimit, note)
-	op := harness.Op{
-		Process: harness.FinalProcess, Kind: harness.Invoke, F: SettleOp,
-		Phase: harness.Settle,
-	}
-	if _, asks := r.o.Target.(harness.Quiescer); asks && r.o.Recovery == Observed {
+
+	r.progress.enterPhase(harness.Settle, r.opts.SettleLimit, note)
+	op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: SettleOp, Phase: harness.Settle}
+	if _, asks := r.opts.Target.(harness.Quiescer); asks && r.opts.Recovery == Observed {
 		op.Action = harness.AskQuiescent
 	}
 	if _, err := r.journal.Append(op); err != nil {
 		return err
 	}
+
 	r.loadEnd = r.now()
-	op.Kind, op.Result = harness.OK, r.overload.report()
-	r.scrub(ctx)
-	reason, told := r.quiet(ctx)
+	op.Kind, op.Result = harness.OK, r.overload.toJSON()
+	r.scrubCorruptedNodes(ctx)
+	reason, reported := r.awaitQuiescence(ctx)
+
 	// Trust quiescence to mean that replicas no longer change only in a simulation, because a real
 	// network may deliver a write late. Even there, some stores change replicas while quiescent.
-	busy, ok := r.o.Target.(interface{ NeverRests() bool })
-	r.atRest = told && reason == "" && harness.Simulated(r.rec.Plan.World) &&
-		!(ok && busy.NeverRests())
-	if reason != "" && op.Action == harness.AskQuiescent && !r.restarts.endsLoad() {
-		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.o.SettleLimit)
+	busy, ok := r.opts.Target.(interface{ NeverRests() bool })
+	r.quiescent = reported && reason == "" && harness.Simulated(r.recording.Plan.World) && !(ok && busy.NeverRests())
+	if reason != "" && op.Action == harness.AskQuiescent && !r.recoveries.shouldEndLoad() {
+		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.opts.SettleLimit)
 	}
+
 	if reason != "" {
 		op.Kind, op.Error = harness.Info, reason
-		if told {
+		if reported {
 			op.Flaws = []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: reason}}
 		}
-		r.board.note("not quiescent: " + reason)
+		r.progress.addNote("not quiescent: " + reason)
 	}
+
 	if ctx.Err() != nil {
 		return fmt.Errorf("settling was interrupted: %w", context.Cause(ctx))
 	}
@@ -53,17 +54,17 @@ func (r *endingRun) settle(ctx context.Context) error {
 	return err
 }
 
-// scrub makes the nodes that wrote corrupted records scan for them. Otherwise the final reads
-// would be the first to find some, too late for the store to repair them.
-func (r *endingRun) scrub(ctx context.Context) {
-	s, able := r.o.Target.(harness.Scrubber)
-	for _, f := range r.rec.Plan.Schedule {
+// scrubCorruptedNodes makes the nodes that wrote corrupted records scan for them. Otherwise the
+// final reads would be the first to find some, too late for the store to repair them.
+func (r *finalPhase) scrubCorruptedNodes(ctx context.Context) {
+	s, able := r.opts.Target.(harness.Scrubber)
+	for _, f := range r.recording.Plan.Schedule {
 		if !able || f.Disk == nil || f.Disk.BadRecords == 0 {
 			continue
 		}
 		for _, n := range f.Nodes {
-			if err := s.Scrub(ctx, r.o.Cluster, n); err != nil {
-				r.board.note("not scrubbed: " + err.Error())
+			if err := s.Scrub(ctx, r.opts.Cluster, n); err != nil {
+				r.progress.addNote("not scrubbed: " + err.Error())
 			}
 		}
 	}
@@ -73,34 +74,36 @@ func (r *endingRun) scrub(ctx context.Context) {
 // nodes.
 const quietPoll = 500 * time.Millisecond
 
-// quiet waits until the store is quiescent. On timeout it returns the last reason why it was not.
-// told is true if the last response came from the store, and was not an error.
-func (r *endingRun) quiet(ctx context.Context) (last string, told bool) {
-	q, ok := r.o.Target.(harness.Quiescer)
+// awaitQuiescence waits until the store is quiescent. On timeout it returns the last reason why it
+// was not. reported is true if the last response came from the store, and was not an error.
+func (r *finalPhase) awaitQuiescence(ctx context.Context) (last string, reported bool) {
+	q, ok := r.opts.Target.(harness.Quiescer)
 	if !ok {
 		return "", false
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.o.SettleLimit)
+	ctx, cancel := context.WithTimeout(ctx, r.opts.SettleLimit)
 	defer cancel()
+
 	last = "it did not answer"
 	for {
 		// A command of a third-party store may be slow.
-		attempt, cancel := context.WithTimeout(ctx, max(5*time.Second, r.o.ConvergeLimit))
-		reason, err := q.Quiet(nodestate.With(attempt, r.nodeStates()), r.o.Cluster)
+		attempt, cancel := context.WithTimeout(ctx, max(5*time.Second, r.opts.ConvergeLimit))
+		reason, err := q.Quiet(nodestate.With(attempt, r.nodeStates()), r.opts.Cluster)
 		cancel()
 		switch {
 		case err == nil && reason == "":
 			return "", true
 		case err == nil:
-			last, told = reason, true
+			last, reported = reason, true
 		case ctx.Err() == nil:
-			last, told = err.Error(), false
+			last, reported = err.Error(), false
 		}
-		if r.nodeEnded(ctx) {
+
+		if r.hasNodeExitedForGood(ctx) {
 			return last, false // the wait ended early, so the store is not to blame
 		}
-		if r.hopeless(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quietPoll) {
-			return last, told
+		if r.hasPermanentError(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quietPoll) {
+			return last, reported
 		}
 	}
 }

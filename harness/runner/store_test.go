@@ -20,17 +20,17 @@ import (
 // Latencies are hashes of the request and the time, so a run in a synctest bubble depends only on
 // its seed.
 type store struct {
-	bugs bugs
+	bugs storeBugs
 
 	mu     sync.Mutex
-	copies map[harness.NodeID]map[string]versions
+	copies map[harness.NodeID]map[string]keyVersions
 	writes int
 	stuck  chan struct{} // closed by the test to let stuck calls go
 	opened int
 }
 
-// bugs make the store violate its guarantees, or its contract with the harness.
-type bugs struct {
+// storeBugs make the store violate its guarantees, or its contract with the harness.
+type storeBugs struct {
 	forgets   bool // no anti-entropy, so missed writes are never repaired
 	neverWell bool // Quiet never reports quiescence
 	refuses   bool // every operation fails
@@ -40,21 +40,18 @@ type bugs struct {
 	stuckPut  int  // the n-th put ignores its deadline; 0 for none
 }
 
-// versions is one node's copy of a key.
-type versions struct {
+// keyVersions is one node's copy of a key.
+type keyVersions struct {
 	Live map[string]string // write id -> value
 	Past map[string]bool   // superseded
 }
 
-func newStore(b bugs) *store {
-	return &store{
-		bugs: b, copies: make(map[harness.NodeID]map[string]versions),
-		stuck: make(chan struct{}),
-	}
+func newStore(b storeBugs) *store {
+	return &store{bugs: b, copies: make(map[harness.NodeID]map[string]keyVersions), stuck: make(chan struct{})}
 }
 
-func (v versions) merge(o versions) versions {
-	m := versions{Live: maps.Clone(v.Live), Past: maps.Clone(v.Past)}
+func (v keyVersions) merge(o keyVersions) keyVersions {
+	m := keyVersions{Live: maps.Clone(v.Live), Past: maps.Clone(v.Past)}
 	if m.Live == nil {
 		m.Live, m.Past = make(map[string]string), make(map[string]bool)
 	}
@@ -66,7 +63,7 @@ func (v versions) merge(o versions) versions {
 	return m
 }
 
-func (v versions) reading() harness.Reading {
+func (v keyVersions) reading() harness.Reading {
 	var r harness.Reading
 	known := slices.Collect(maps.Keys(v.Past))
 	for _, id := range slices.Sorted(maps.Keys(v.Live)) {
@@ -95,32 +92,30 @@ func (s *store) Ready(context.Context, harness.Cluster, harness.NodeID) error {
 	return nil
 }
 
-func (s *store) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (harness.Client,
-	error,
-) {
+func (s *store) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (harness.Client, error) {
 	if s.bugs.noClient {
 		return nil, errors.New("no route")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.opened++
-	if wrapped, is := c.(simulated); is {
+	if wrapped, is := c.(simulatedCluster); is {
 		c = wrapped.Cluster
 	}
 	return &client{store: s, cluster: c.(*fake.Cluster), node: n}, nil
 }
 
-func (s *store) copyOf(n harness.NodeID, key string) versions {
+func (s *store) copyOf(n harness.NodeID, key string) keyVersions {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.copies[n][key]
 }
 
-func (s *store) mergeInto(n harness.NodeID, key string, v versions) {
+func (s *store) mergeInto(n harness.NodeID, key string, v keyVersions) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.copies[n] == nil {
-		s.copies[n] = make(map[string]versions)
+		s.copies[n] = make(map[string]keyVersions)
 	}
 	s.copies[n][key] = s.copies[n][key].merge(v)
 }
@@ -129,8 +124,8 @@ func (s *store) Replicas(_ context.Context, c harness.Cluster, _ string) ([]harn
 	return c.Nodes()[:3], nil
 }
 
-func (s *store) ReadReplica(_ context.Context, _ harness.Cluster, n harness.NodeID,
-	key string,
+func (s *store) ReadReplica(
+	_ context.Context, _ harness.Cluster, n harness.NodeID, key string,
 ) (harness.Reading, error) {
 	return s.copyOf(n, key).reading(), nil
 }
@@ -142,15 +137,18 @@ func (s *store) Quiet(_ context.Context, c harness.Cluster) (string, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if s.bugs.forgets {
 		return "", nil
 	}
-	all := make(map[string]versions)
+
+	all := make(map[string]keyVersions)
 	for _, copies := range s.copies {
 		for key, v := range copies {
 			all[key] = all[key].merge(v)
 		}
 	}
+
 	for _, n := range c.Nodes() {
 		s.copies[n] = maps.Clone(all)
 	}
@@ -166,25 +164,28 @@ type client struct {
 	node    harness.NodeID
 }
 
-type refused struct{}
+type refusedError struct{}
 
-func (refused) Error() string  { return "refused" }
-func (refused) Definite() bool { return true }
+func (refusedError) Error() string  { return "refused" }
+func (refusedError) Definite() bool { return true }
 
 func (c *client) Close() error { return nil }
 
-// heard contacts every node and returns those that respond, including the client's own node.
-func (c *client) heard(ctx context.Context, what ...any) ([]harness.NodeID, error) {
+// reachableNodes contacts every node and returns those that respond, including the client's own
+// node.
+func (c *client) reachableNodes(ctx context.Context, what ...any) ([]harness.NodeID, error) {
 	if c.store.bugs.refuses {
-		return nil, refused{}
+		return nil, refusedError{}
 	}
-	took := time.Millisecond + time.Duration(hash(append(what, c.node,
-		time.Now().UnixNano())...)%uint64(5*time.Millisecond))
+
+	took := time.Millisecond +
+		time.Duration(hash(append(what, c.node, time.Now().UnixNano())...)%uint64(5*time.Millisecond))
 	select {
 	case <-time.After(took):
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	var there []harness.NodeID
 	for _, n := range c.cluster.Nodes() {
 		if n == c.node {
@@ -195,6 +196,7 @@ func (c *client) heard(ctx context.Context, what ...any) ([]harness.NodeID, erro
 			there = append(there, n)
 		}
 	}
+
 	if !slices.Contains(there, c.node) || len(there) <= len(c.cluster.Nodes())/2 {
 		<-ctx.Done()
 		return there, ctx.Err()
@@ -202,53 +204,53 @@ func (c *client) heard(ctx context.Context, what ...any) ([]harness.NodeID, erro
 	return there, nil
 }
 
-func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading,
-	error,
-) {
-	there, err := c.heard(ctx, "get", key)
+func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
+	there, err := c.reachableNodes(ctx, "get", key)
 	if err != nil {
 		return harness.Reading{}, err
 	}
-	var v versions
+	var v keyVersions
 	for _, n := range there {
 		v = v.merge(c.store.copyOf(n, key))
 	}
 	return v.reading(), nil
 }
 
-func (c *client) Put(ctx context.Context, key, value string, token []byte,
-	_ harness.WriteOptions,
+func (c *client) Put(
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	c.store.mu.Lock()
 	c.store.writes++
 	nth := c.store.writes
 	c.store.mu.Unlock()
+
 	if nth == c.store.bugs.stuckPut {
 		<-c.store.stuck
 		return harness.Reading{}, errors.New("too late")
 	}
+
 	var past []string
 	if len(token) > 0 {
 		if err := json.Unmarshal(token, &past); err != nil {
 			return harness.Reading{}, err
 		}
 	}
-	v := versions{
+
+	v := keyVersions{
 		Live: map[string]string{fmt.Sprintf("%x", hash(key, value)): value},
 		Past: make(map[string]bool),
 	}
 	for _, id := range past {
 		v.Past[id] = true
 	}
-	there, err := c.heard(ctx, "put", key, value)
+
+	there, err := c.reachableNodes(ctx, "put", key, value)
 	for _, n := range there {
 		c.store.mergeInto(n, key, v)
 	}
 	return c.store.copyOf(c.node, key).reading(), err
 }
 
-func (c *client) Delete(context.Context, string, []byte, harness.WriteOptions) (harness.Reading,
-	error,
-) {
+func (c *client) Delete(context.Context, string, []byte, harness.WriteOptions) (harness.Reading, error) {
 	return harness.Reading{}, errors.New("not here")
 }

@@ -21,17 +21,17 @@ type Streamer interface {
 // JudgeStream is [JudgeModel] for histories that do not fit into memory. Each call of lines reads
 // the history from its beginning; a read error ends the check. budget is the time for all checkers
 // together. The result has no faults and no small counterexamples.
-func JudgeStream(ctx context.Context, name string, s Streamer, lines func() iter.Seq2[harness.Op,
-	error], budget time.Duration,
+func JudgeStream(
+	ctx context.Context, name string, s Streamer, lines func() iter.Seq2[harness.Op, error], budget time.Duration,
 ) (harness.Result, error) {
 	res := harness.Result{
-		Plan: harness.Plan{
-			Suite: name, Workload: name, Nemesis: "none",
-			Schedule: []harness.Fault{},
-		},
-		Phases: []harness.PhaseRecord{}, Faults: []harness.FaultRecord{},
-		Events: []harness.EventRecord{}, Findings: []harness.Finding{},
+		Plan:     harness.Plan{Suite: name, Workload: name, Nemesis: "none", Schedule: []harness.Fault{}},
+		Phases:   []harness.PhaseRecord{},
+		Faults:   []harness.FaultRecord{},
+		Events:   []harness.EventRecord{},
+		Findings: []harness.Finding{},
 	}
+
 	formed, threads := history.NewValidator(), make(map[int]bool)
 	successes := functionSuccesses{}
 	for op, err := range lines() {
@@ -44,10 +44,11 @@ func JudgeStream(ctx context.Context, name string, s Streamer, lines func() iter
 		if !formed.Add(op) {
 			break
 		}
+
 		s.Add(op)
 		successes.add(&op)
 		if op.Process >= 0 {
-			count(&res.Stats, op.Kind)
+			addToStats(&res.Stats, op.Kind)
 			threads[op.Process] = true
 			res.Plan.Time = op.Time
 		}
@@ -55,9 +56,10 @@ func JudgeStream(ctx context.Context, name string, s Streamer, lines func() iter
 			res.Plan.Nodes = append(res.Plan.Nodes, op.Node)
 		}
 	}
+
 	res.Plan.Concurrency = len(threads)
 	res.NeverSucceeded = successes.neverSucceeded()
-	doubts := idle(res.Stats)
+	doubts := noSuccessDoubts(res.Stats)
 	if err := formed.Err(); err != nil {
 		doubts = append([]string{fmt.Sprintf("the history is malformed: %v", err)}, doubts...)
 	} else {
@@ -72,6 +74,7 @@ func JudgeStream(ctx context.Context, name string, s Streamer, lines func() iter
 			}
 		})
 	}
-	res.Verdict, res.Reasons = decide(res, doubts)
+
+	res.Verdict, res.Reasons = decideVerdict(res, doubts)
 	return res, nil
 }

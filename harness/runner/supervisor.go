@@ -29,7 +29,7 @@ const (
 // A supervisor restarts the nodes that crash under the load, so that the run goes on testing. It
 // acts only once a crash has made the run invalid, because a restart can excuse an exit.
 type supervisor struct {
-	*loadingRun
+	*loadPhase
 	killer   harness.Killer
 	examined int // how many exits and fault lines the crash checker has seen
 	count    int // of restarts
@@ -37,17 +37,20 @@ type supervisor struct {
 	failures map[harness.NodeID]*atomic.Int32 // starts since a node last served
 }
 
-// supervise restarts crashed nodes until stop is called. Only the run's own nodes are restarted.
-func (r *loadingRun) supervise(ctx context.Context) (stop func()) {
+// startSupervisor restarts crashed nodes until stop is called. Only the run's own nodes are
+// restarted.
+func (r *loadPhase) startSupervisor(ctx context.Context) (stop func()) {
 	m := r.monitor.Load()
-	killer, able := r.o.Cluster.(harness.Killer)
-	if r.o.Recovery != Observed || m == nil || m.Data == nil || !able {
+	killer, able := r.opts.Cluster.(harness.Killer)
+	if r.opts.Recovery != Observed || m == nil || m.Data == nil || !able {
 		return func() {}
 	}
-	s := &supervisor{loadingRun: r, killer: killer, failures: map[harness.NodeID]*atomic.Int32{}}
+
+	s := &supervisor{loadPhase: r, killer: killer, failures: map[harness.NodeID]*atomic.Int32{}}
 	for _, n := range r.nodes {
 		s.failures[n] = new(atomic.Int32)
 	}
+
 	waiting, cancel := context.WithCancel(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
@@ -55,6 +58,7 @@ func (r *loadingRun) supervise(ctx context.Context) (stop func()) {
 			s.restartCrashed(ctx)
 		}
 	})
+
 	return func() {
 		cancel()
 		watching.Wait()
@@ -64,7 +68,7 @@ func (r *loadingRun) supervise(ctx context.Context) (stop func()) {
 			if !r.supervised.Load() || !ctxtime.Sleep(ctx, superviseEvery) {
 				break
 			}
-			if r.restarts.underway.Load() > 0 {
+			if r.recoveries.underway.Load() > 0 {
 				quiet = 0
 			}
 		}
@@ -76,22 +80,25 @@ func (r *loadingRun) supervise(ctx context.Context) (stop func()) {
 // restartCrashed begins to restart the nodes that are down after a crash.
 func (s *supervisor) restartCrashed(ctx context.Context) {
 	exits, watched := s.exitsSoFar()
-	if !watched || s.restarts.givenUp.Load() || ctx.Err() != nil {
+	if !watched || s.recoveries.givenUp.Load() || ctx.Err() != nil {
 		return
 	}
+
 	faults := s.faultLines.all()
 	down := slices.DeleteFunc(exits.Down(), func(n harness.NodeID) bool {
-		if s.damaged(n) || mayKeepDown(timeline.Attempts(faults), n) {
+		if s.isDamaged(n) || mayKeepDown(timeline.Attempts(faults), n) {
 			return true
 		}
 		alive, err := s.killer.Alive(ctx, n) // the monitor may not have seen a restart yet
 		return alive || err != nil
 	})
+
 	news := exits.Count() + len(faults)
 	if len(down) > 0 && !s.supervised.Load() && news > s.examined {
 		s.examined = news
 		s.supervised.Store(s.noteCrashes(ctx, exits, faults))
 	}
+
 	for _, n := range down {
 		switch {
 		case !s.supervised.Load():
@@ -103,18 +110,20 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 	}
 }
 
-// keepCrashing reports whether one of the nodes has crashed again and again, which no fault
+// isAnyCrashLooping reports whether one of the nodes has crashed again and again, which no fault
 // excuses. A node that exits without a crash report does not count, because it may be waiting for a
 // lease or a peer.
-func (r *loadingRun) keepCrashing(ctx context.Context, nodes []harness.NodeID) bool {
+func (r *loadPhase) isAnyCrashLooping(ctx context.Context, nodes []harness.NodeID) bool {
 	exits, watched := r.exitsSoFar()
 	if !watched {
 		return false
 	}
-	h := numbered(r.faultLines.all(), exits.Lines(ctx, true))
+
+	h := concatAndRenumber(r.faultLines.all(), exits.Lines(ctx, true))
 	if crash.Checker().Check(ctx, h).Counts[crash.Crash] < startsMax {
 		return false
 	}
+
 	incidents, _ := crash.Incidents(h) // the checker has read them
 	reports := map[harness.NodeID]int{}
 	for _, in := range incidents {
@@ -122,8 +131,9 @@ func (r *loadingRun) keepCrashing(ctx context.Context, nodes []harness.NodeID) b
 			reports[in.Node] += 1 + in.Repeats
 		}
 	}
-	often := func(n harness.NodeID) bool { return reports[n] >= startsMax }
-	return slices.ContainsFunc(nodes, often)
+
+	isLooping := func(n harness.NodeID) bool { return reports[n] >= startsMax }
+	return slices.ContainsFunc(nodes, isLooping)
 }
 
 // mayKeepDown reports whether a fault is under way that may rightly keep a node from running.
@@ -144,29 +154,31 @@ func mayKeepDown(faults []timeline.Window, n harness.NodeID) bool {
 func (s *supervisor) restart(ctx context.Context, n harness.NodeID) {
 	s.count++
 	if s.count == restartsMax*len(s.nodes) {
-		s.board.note("the load ends early, because nodes keep crashing")
-		s.restarts.deserted.Store(true)
+		s.progress.addNote("the load ends early, because nodes keep crashing")
+		s.recoveries.outage.Store(true)
 	}
+
 	now := s.now()
 	f := harness.Fault{
 		ID: fmt.Sprint("r", s.count), Kind: "kill", Name: harness.OwnCrash,
 		Nodes: []harness.NodeID{n}, Start: now, Stop: now,
 	}
+
 	e := harness.Evidence{
 		Injected: now, Probes: []harness.Probe{{When: "during", What: string(n) + " alive", Time: now}},
 	}
-	s.restarts.underway.Add(1)
-	s.act(f, Inject, &e, func() error { return nil })
-	s.board.note("restarting " + string(n) + " after a crash")
+	s.recoveries.underway.Add(1)
+	s.runFaultAction(f, Inject, &e, func() error { return nil })
+	s.progress.addNote("restarting " + string(n) + " after a crash")
 	s.starting.Go(func() {
-		defer s.restarts.underway.Add(-1)
-		s.act(f, Heal, &e, func() error {
-			start, cancel := context.WithTimeout(ctx, s.o.FaultLimit)
+		defer s.recoveries.underway.Add(-1)
+		s.runFaultAction(f, Heal, &e, func() error {
+			start, cancel := context.WithTimeout(ctx, s.opts.FaultLimit)
 			defer cancel()
 			if err := s.killer.Restart(start, n); err != nil {
 				return err
 			}
-			if s.awaitNode(ctx, n) == nil {
+			if s.awaitRestartedNode(ctx, n) == nil {
 				s.failures[n].Store(0)
 			}
 			e.Healed = s.now()

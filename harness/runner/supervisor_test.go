@@ -17,20 +17,20 @@ import (
 )
 
 // In a crashing cluster n1 ends three seconds after the start, with a line in its log.
-type crashing struct {
+type crashingCluster struct {
 	*fake.Cluster
 	lastLine string
 	own      bool // the run has started its nodes
 	started  chan time.Time
 }
 
-func (c crashing) Restart(ctx context.Context, n harness.NodeID) error {
+func (c crashingCluster) Restart(ctx context.Context, n harness.NodeID) error {
 	c.started <- time.Now()
 	return c.Cluster.Restart(ctx, n)
 }
 
-func (c crashing) Monitor() monitor.Sources {
-	s := dying{c.Cluster, c.lastLine}.Monitor()
+func (c crashingCluster) Monitor() monitor.Sources {
+	s := exitingCluster{c.Cluster, c.lastLine}.Monitor()
 	at := time.Now().Add(3 * time.Second)
 	s.Events = func(ctx context.Context, report func(monitor.Event)) error {
 		time.Sleep(time.Until(at))
@@ -44,6 +44,7 @@ func (c crashing) Monitor() monitor.Sources {
 		<-ctx.Done()
 		return err
 	}
+
 	if c.own {
 		s.Data = func(context.Context, harness.NodeID, io.Writer) error { return nil }
 	}
@@ -61,9 +62,9 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 		{"fencing myself", true, "[]"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newBed(bugs{}, 7)
+			d := newFixture(storeBugs{}, 7)
 			o := &d.options
-			o.Cluster = crashing{d.cluster, c.line, c.own, make(chan time.Time, 9)}
+			o.Cluster = crashingCluster{d.cluster, c.line, c.own, make(chan time.Time, 9)}
 			o.Nemesis, o.Dir, o.Time, o.Recovery = nil, t.TempDir(), 20*time.Second, runner.Observed
 			o.Monitor = &monitor.Options{Rules: crash.Rules{Exits: []string{"fencing"}}}
 			announced := false // although there are no previews
@@ -73,6 +74,7 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 			for _, f := range res.Faults {
 				restarts = append(restarts, f.Fault.ID, f.Fault.Kind, f.Fault.Nodes, f.Evidence.Proven())
 			}
+
 			crashed := false
 			for _, f := range res.Findings {
 				crashed = crashed || f.Counts[crash.Crash] > 0
@@ -86,13 +88,13 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 }
 
 // In a looping cluster n1 exits at each start, with a line in its log.
-type looping struct {
-	*unstartable
+type crashLoopCluster struct {
+	*unstartableCluster
 	lastLine string
 	exits    chan time.Time
 }
 
-func (c looping) Monitor() monitor.Sources {
+func (c crashLoopCluster) Monitor() monitor.Sources {
 	var mu sync.Mutex
 	log := ""
 	return monitor.Sources{
@@ -124,15 +126,15 @@ func (c looping) Monitor() monitor.Sources {
 func TestOnlyANodeThatCrashesAtEachStartIsGivenUpEarly(t *testing.T) {
 	for line, early := range map[string]bool{"panic: broken index": true, "the lease is held": false} {
 		synctest.Test(t, func(t *testing.T) {
-			d, nodes := killedTwice()
-			c := looping{nodes, line, make(chan time.Time, 99)}
+			d, nodes := newDoubleKillFixture()
+			c := crashLoopCluster{nodes, line, make(chan time.Time, 99)}
 			nodes.exits = func() bool { c.exits <- time.Now(); return true }
 			o := &d.options
 			o.Cluster, o.Dir = c, t.TempDir()
 			o.Monitor = &monitor.Options{}
 			res, h, err := d.run(t)
 			if took := h[len(h)-1].Time; err != nil || early != (took < 15*time.Second) {
-				t.Errorf("%s: ended after %v: %s, %v", line, took, reasons(res), err)
+				t.Errorf("%s: ended after %v: %s, %v", line, took, joinReasons(res), err)
 			}
 		})
 	}

@@ -28,29 +28,29 @@ type logFollower interface {
 	FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error
 }
 
-// delayOf waits for the recoveries that are planned before a fault, and returns the fault's delay.
-// A fault that is aimed at an earlier fault gets the same delay as that fault, so that the two
-// still overlap.
-func (r *loadingRun) delayOf(i int) time.Duration {
-	plan := r.rec.Plan.Schedule
+// awaitEarlierRecoveries waits for the recoveries that are planned before a fault, and returns the
+// fault's delay. A fault that is aimed at an earlier fault gets the same delay as that fault, so
+// that the two still overlap.
+func (r *loadPhase) awaitEarlierRecoveries(i int) time.Duration {
+	plan := r.recording.Plan.Schedule
 	f := plan[i]
-	delay := r.restarts.before(f)
+	delay := r.recoveries.awaitEarlier(f)
 	for j, g := range plan[:i] {
 		if f.On != nil && g.Start <= f.Start && f.Start < g.Stop {
-			return r.delayOf(j)
+			return r.awaitEarlierRecoveries(j)
 		}
 	}
 	return delay
 }
 
-// awaitSuccessor delays the heal of a partition or a rotating kill until the next fault of the same
-// kind and name is active, if the two are planned to overlap. A gap would let the store repair its
-// replicas.
-func (r *loadingRun) awaitSuccessor(ctx context.Context, f harness.Fault) {
+// awaitOverlappingFault delays the heal of a partition or a rotating kill until the next fault of
+// the same kind and name is active, if the two are planned to overlap. A gap would let the store
+// repair its replicas.
+func (r *loadPhase) awaitOverlappingFault(ctx context.Context, f harness.Fault) {
 	if !f.Does(harness.BlocksLinks) && f.Name != "rotating" {
 		return
 	}
-	for _, g := range r.rec.Plan.Schedule {
+	for _, g := range r.recording.Plan.Schedule {
 		follows := g.Name == f.Name && g.On == nil && f.Start < g.Start && g.Start < f.Stop
 		if !follows || g.Kind != f.Kind {
 			continue
@@ -63,32 +63,32 @@ func (r *loadingRun) awaitSuccessor(ctx context.Context, f harness.Fault) {
 }
 
 // awaitInjected waits until a fault is active or over, or ctx ends.
-func (r *loadingRun) awaitInjected(ctx context.Context, f harness.Fault) {
-	for r.upcoming(f) && ctxtime.Sleep(ctx, runningEvery) {
+func (r *loadPhase) awaitInjected(ctx context.Context, f harness.Fault) {
+	for r.isUpcoming(f) && ctxtime.Sleep(ctx, runningEvery) {
 	}
 }
 
-// upcoming reports whether a fault is neither active nor over.
-func (r *loadingRun) upcoming(f harness.Fault) bool {
-	is := func(active harness.Fault) bool { return active.ID == f.ID }
-	return r.awaited(f) && !slices.ContainsFunc(r.board.snapshot().Active, is)
+// isUpcoming reports whether a fault is neither active nor over.
+func (r *loadPhase) isUpcoming(f harness.Fault) bool {
+	isSameFault := func(active harness.Fault) bool { return active.ID == f.ID }
+	return r.isAwaited(f) && !slices.ContainsFunc(r.progress.snapshot().Active, isSameFault)
 }
 
-// running returns the node on which a command of a kind of fault is under way, or "".
-func (r *loadingRun) running(kind string) harness.NodeID {
-	if n, ok := r.o.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
+// nodeRunningCommand returns the node on which a command of a kind of fault is under way, or "".
+func (r *loadPhase) nodeRunningCommand(kind string) harness.NodeID {
+	if n, ok := r.opts.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
 		return n.Running(kind)
 	}
 	return ""
 }
 
-// outlastChange returns when to heal a fault that is planned to be still active when a membership
-// change begins. A new machine may take longer to start than the fault lasts. So outlastChange
-// waits until the change's command runs, and counts the planned overlap from then. This applies
-// only in a run with faults that are aimed at data transfers; otherwise the result is stop.
-func (r *loadingRun) outlastChange(ctx context.Context, f harness.Fault, stop time.Duration,
-) time.Duration {
-	plan := r.rec.Plan.Schedule
+// healTimeAfterChange returns when to heal a fault that is planned to be still active when a
+// membership change begins. A new machine may take longer to start than the fault lasts. So
+// healTimeAfterChange waits until the change's command runs, and counts the planned overlap from
+// then. This applies only in a run with faults that are aimed at data transfers; otherwise the
+// result is stop.
+func (r *loadPhase) healTimeAfterChange(ctx context.Context, f harness.Fault, stop time.Duration) time.Duration {
+	plan := r.recording.Plan.Schedule
 	i := slices.IndexFunc(plan, func(g harness.Fault) bool {
 		return g.Does(harness.ChangesMembers) && f.Start < g.Start && g.Start < f.Stop
 	})
@@ -97,23 +97,24 @@ func (r *loadingRun) outlastChange(ctx context.Context, f harness.Fault, stop ti
 	}
 	ctx, cancel := context.WithTimeout(ctx, stop+successorLimit-r.now())
 	defer cancel()
-	for change := plan[i]; r.upcoming(change) && ctxtime.Sleep(ctx, runningEvery); {
-		if r.running(change.Kind) != "" {
+
+	for change := plan[i]; r.isUpcoming(change) && ctxtime.Sleep(ctx, runningEvery); {
+		if r.nodeRunningCommand(change.Kind) != "" {
 			return max(stop, r.now()+f.Stop-change.Start)
 		}
 	}
 	return stop
 }
 
-// outlastTombstones returns when to revert a membership change that has just been made. If the
-// change was planned to last longer than the store's tombstones, their lifetime is counted from
+// revertTimeAfterTombstones returns when to revert a membership change that has just been made. If
+// the change was planned to last longer than the store's tombstones, their lifetime is counted from
 // now: keys must be deleted and collected before they move back, however long other faults have
 // held up the change.
-func (r *loadingRun) outlastTombstones(f harness.Fault, stop time.Duration) time.Duration {
+func (r *loadPhase) revertTimeAfterTombstones(f harness.Fault, stop time.Duration) time.Duration {
 	const deleting = 2 * time.Second
-	lifetime := r.o.Workload.Terms.Pace.Tombstones
+	lifetime := r.opts.Workload.Terms.Pace.Tombstones
 	if !f.Does(harness.ChangesMembers) || lifetime == 0 || lifetime > f.Stop-f.Start ||
-		!slices.ContainsFunc(r.rec.Plan.Schedule, aimsAtTransfer) {
+		!slices.ContainsFunc(r.recording.Plan.Schedule, aimsAtTransfer) {
 		return stop
 	}
 	return max(stop, r.now()+deleting+lifetime)
@@ -121,10 +122,10 @@ func (r *loadingRun) outlastTombstones(f harness.Fault, stop time.Duration) time
 
 // awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has
 // met the condition, or "".
-func (r *loadingRun) awaitTrigger(ctx context.Context, f *harness.Fault) (by harness.NodeID) {
-	_, expects := r.o.Cluster.(expecter)
+func (r *loadPhase) awaitTrigger(ctx context.Context, f *harness.Fault) (triggerNode harness.NodeID) {
+	_, expects := r.opts.Cluster.(nodeExpecter)
 	slows := f.Shape != nil && f.Shape.Reset == 0 && f.On.SameNode && f.On.Delay == 0
-	for _, g := range r.rec.Plan.Schedule {
+	for _, g := range r.recording.Plan.Schedule {
 		switch {
 		case g.On != nil:
 		case g.Start < f.Start && f.Start < g.Stop && g.Stop < f.Stop:
@@ -135,36 +136,41 @@ func (r *loadingRun) awaitTrigger(ctx context.Context, f *harness.Fault) (by har
 			return g.Spare
 		}
 	}
+
 	waiting, cancel := context.WithTimeout(ctx, f.On.Within)
 	defer cancel()
+
 	if f.On.Event != "" {
-		by = r.awaitEvent(waiting, f.On.Event)
+		triggerNode = r.awaitEvent(waiting, f.On.Event)
 	}
+
 	mayRun := func(g harness.Fault) bool { // shrinking may have removed the awaited fault
-		return g.Kind == f.On.During && g.Start < f.Stop && r.awaited(g)
+		return g.Kind == f.On.During && g.Start < f.Stop && r.isAwaited(g)
 	}
-	plan := r.rec.Plan.Schedule
-	for by == "" && slices.ContainsFunc(plan, mayRun) && ctxtime.Sleep(waiting, runningEvery) {
-		by = r.running(f.On.During)
+	plan := r.recording.Plan.Schedule
+	for triggerNode == "" && slices.ContainsFunc(plan, mayRun) && ctxtime.Sleep(waiting, runningEvery) {
+		triggerNode = r.nodeRunningCommand(f.On.During)
 	}
-	if by == "" || !ctxtime.Sleep(ctx, f.On.Delay) || f.On.During != "" && r.running(f.On.During) == "" {
+
+	if triggerNode == "" || !ctxtime.Sleep(ctx, f.On.Delay) ||
+		f.On.During != "" && r.nodeRunningCommand(f.On.During) == "" {
 		return ""
 	}
+
 	// Only some faults can be aimed at an added node, because its container is removed when the
 	// node leaves. Partitions and packet faults can be healed without the container, and the
 	// removal waits for a kill. Any other fault could no longer be healed.
-	reachable := slices.Contains(r.nodes, by) ||
-		expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
-		f.Does(harness.KillsNodes) && r.running("membership") == by
+	reachable := slices.Contains(r.nodes, triggerNode) || expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
+		f.Does(harness.KillsNodes) && r.nodeRunningCommand("membership") == triggerNode
 	if f.On.SameNode && reachable {
-		f.Nodes, f.Links = []harness.NodeID{by}, nil
+		f.Nodes, f.Links = []harness.NodeID{triggerNode}, nil
 	}
-	return by
+	return triggerNode
 }
 
-// awaited reports whether the run still waits for a fault, or for the recovery from it.
-func (r *loadingRun) awaited(f harness.Fault) bool {
-	restart := r.restarts.of(f)
+// isAwaited reports whether the run still waits for a fault, or for the recovery from it.
+func (r *loadPhase) isAwaited(f harness.Fault) bool {
+	restart := r.recoveries.forFault(f)
 	if restart == nil {
 		return false
 	}
@@ -177,23 +183,25 @@ func (r *loadingRun) awaited(f harness.Fault) bool {
 }
 
 // awaitEvent returns the first node that logs an event, or "" when ctx ends.
-func (r *loadingRun) awaitEvent(ctx context.Context, event string) (by harness.NodeID) {
-	logs, able := r.o.Cluster.(logFollower)
-	if !able || r.o.Monitor == nil {
-		r.problem("a fault waits for the event %q, but the run cannot follow the logs of these "+
+func (r *loadPhase) awaitEvent(ctx context.Context, event string) (triggerNode harness.NodeID) {
+	logs, able := r.opts.Cluster.(logFollower)
+	if !able || r.opts.Monitor == nil {
+		r.recordProblem("a fault waits for the event %q, but the run cannot follow the logs of these "+
 			"nodes: let it start them in Docker", event)
 		return ""
 	}
-	pattern, err := regexp.Compile(r.o.Monitor.Rules.Events[event])
+
+	pattern, err := regexp.Compile(r.opts.Monitor.Rules.Events[event])
 	if err != nil || pattern.String() == "" {
-		r.problem("a fault waits for the event %q, which the target file does not have", event)
+		r.recordProblem("a fault waits for the event %q, which the target file does not have", event)
 		return ""
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	var first sync.Once
 	var following sync.WaitGroup
-	for _, n := range r.everyNode() {
+	for _, n := range r.allClientNodes() {
 		from, to := io.Pipe()
 		following.Go(func() {
 			for again := true; again; again = ctxtime.Sleep(ctx, followAgain) {
@@ -201,6 +209,7 @@ func (r *loadingRun) awaitEvent(ctx context.Context, event string) (by harness.N
 			}
 			_ = to.Close() // never fails
 		})
+
 		following.Go(func() {
 			// A longer line is searched in pieces. A bufio.Scanner would stop at such a line.
 			for lines := bufio.NewReaderSize(from, bufio.MaxScanTokenSize); ; {
@@ -209,28 +218,29 @@ func (r *loadingRun) awaitEvent(ctx context.Context, event string) (by harness.N
 					break
 				}
 				if pattern.Match(line) {
-					first.Do(func() { by = n })
+					first.Do(func() { triggerNode = n })
 					cancel()
 				}
 			}
 			_ = from.Close() // never fails
 		})
 	}
+
 	following.Wait()
-	return by
+	return triggerNode
 }
 
 // noteTrigger adds to the evidence of a fault whether its condition was met.
-func noteTrigger(e *harness.Evidence, on harness.Trigger, by harness.NodeID, at time.Duration) {
+func noteTrigger(e *harness.Evidence, trigger harness.Trigger, triggerNode harness.NodeID, at time.Duration) {
 	what := "its condition was not met in time"
 	switch {
-	case by == "":
-	case on.Event != "":
-		what = fmt.Sprintf("%s had just logged the event %q", by, on.Event)
+	case triggerNode == "":
+	case trigger.Event != "":
+		what = fmt.Sprintf("%s had just logged the event %q", triggerNode, trigger.Event)
 	default:
-		what = fmt.Sprintf("the %s fault was under way on %s", on.During, by)
+		what = fmt.Sprintf("the %s fault was under way on %s", trigger.During, triggerNode)
 	}
-	e.TriggeredBy = by
+	e.TriggeredBy = triggerNode
 	e.Probes = slices.Insert(e.Probes, 0, harness.Probe{
 		When: "before", What: what, Want: true, Got: true, Time: at,
 	})

@@ -9,11 +9,10 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// mixedVersions reports how many operations succeeded while nodes ran two versions. It counts only
-// the stages of an upgrade in which nodes of both versions served, since otherwise one version may
-// have worked alone. If there is no such stage, it returns a doubt.
-func mixedVersions(p harness.Plan, faults []harness.FaultRecord, h *batch.History,
-) (remark, doubt []string) {
+// mixedVersionCoverage reports how many operations succeeded while nodes ran two versions. It
+// counts only the stages of an upgrade in which nodes of both versions served, since otherwise one
+// version may have worked alone. If there is no such stage, it returns a doubt.
+func mixedVersionCoverage(p harness.Plan, faults []harness.FaultRecord, h *batch.History) (remark, doubt []string) {
 	upgrades := make(map[harness.NodeID]harness.Evidence)
 	var restarts []time.Duration // each restart begins a new stage
 	for _, f := range faults {
@@ -24,9 +23,11 @@ func mixedVersions(p harness.Plan, faults []harness.FaultRecord, h *batch.Histor
 			}
 		}
 	}
+
 	if len(upgrades) == 0 || len(p.Nodes) == 1 {
 		return nil, nil
 	}
+
 	slices.Sort(restarts)
 	stages := make([]struct{ old, upgraded int }, len(restarts)+1)
 	for r := range h.Requests().All() {
@@ -43,16 +44,19 @@ func mixedVersions(p harness.Plan, faults []harness.FaultRecord, h *batch.Histor
 			stages[stage].old++
 		}
 	}
+
 	served := 0
 	for _, s := range stages {
 		if s.old > 0 && s.upgraded > 0 {
 			served += s.old + s.upgraded
 		}
 	}
+
 	if served == 0 {
 		return nil, []string{"nodes of the old and the new version never served side by side: " +
 			"read their logs, or raise --time"}
 	}
+
 	return []string{
 		story.Count(served, "operation", "operations") + " succeeded while nodes ran both versions",
 	}, nil

@@ -9,7 +9,7 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-func TestAnUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
+func TestUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
 	p := harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}
 	var faults []harness.FaultRecord
 	for i, n := range p.Nodes { // down from 10 to 12, from 20 to 22, and from 30 to 32
@@ -19,6 +19,7 @@ func TestAnUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
 			Evidence: harness.Evidence{Injected: at, Healed: at + 2, Probes: []harness.Probe{{}}},
 		})
 	}
+
 	for _, tt := range []struct {
 		served map[time.Duration]harness.NodeID
 		want   string
@@ -35,7 +36,7 @@ func TestAnUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
 			done.Index, done.Kind = len(h)+1, harness.OK
 			h = append(h, op, done)
 		}
-		remark, doubt := mixedVersions(p, faults, batch.Of(h))
+		remark, doubt := mixedVersionCoverage(p, faults, batch.Of(h))
 		if got := append(remark, doubt...); len(got) != 1 || !strings.Contains(got[0], tt.want) ||
 			(len(doubt) > 0) != strings.Contains(tt.want, "never") {
 			t.Errorf("%v: got %q and the doubts %q", tt.served, remark, doubt)

@@ -11,9 +11,10 @@ import (
 	"cartwheel/internal/report/label"
 )
 
-// decide returns the verdict and its reasons. The first reason is the headline. Any doubt turns a
-// valid run into an unknown one; see unverified, incomplete, idle and eventsOf for their sources.
-func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
+// decideVerdict returns the verdict and its reasons. The first reason is the headline. Any doubt
+// turns a valid run into an unknown one; see unverified, incomplete, idle and countRequiredEvents
+// for their sources.
+func decideVerdict(res harness.Result, doubts []string) (harness.Verdict, []string) {
 	store, model := storeName(res.Plan), res.Plan.Terms.Says
 	var broken, unsure []string
 	verdicts := make([]harness.Verdict, 0, len(res.Findings)+1)
@@ -40,20 +41,22 @@ func decide(res harness.Result, doubts []string) (harness.Verdict, []string) {
 			}
 		}
 	}
+
 	if len(doubts) > 0 {
 		verdicts = append(verdicts, harness.Unknown)
 	}
+
 	verdict := harness.Worst(verdicts...)
 	if verdict != harness.Valid {
 		// A problem with the run is often why a checker is unsure, so it comes first.
 		return verdict, slices.Concat(broken, doubts, unsure)
 	}
-	return verdict, passed(res)
+	return verdict, validRunReasons(res)
 }
 
-// passed returns the reasons of a valid run: a headline with the amount of evidence, the claims
-// that have held, and the claims that were not checked.
-func passed(res harness.Result) []string {
+// validRunReasons returns the reasons of a valid run: a headline with the amount of evidence, the
+// claims that have held, and the claims that were not checked.
+func validRunReasons(res harness.Result) []string {
 	model := res.Plan.Terms.Says
 	var held, unchecked []string
 	checkers, whole := 0, len(res.NeverSucceeded) == 0
@@ -64,6 +67,7 @@ func passed(res harness.Result) []string {
 			checkers++
 		}
 	}
+
 	for _, c := range res.Claims {
 		f, ofChecker := byChecker[c.Checker]
 		// Properties is empty for guarantees that need no claim, such as not crashing.
@@ -79,12 +83,14 @@ func passed(res harness.Result) []string {
 			whole = whole && !ofModel
 		}
 	}
+
 	var named []string
 	for _, name := range held {
 		if !slices.Contains(named, name) && !strings.HasPrefix(model, name) {
 			named = append(named, name)
 		}
 	}
+
 	why := story.Count(checkers, "checker", "checkers") + " found nothing wrong"
 	switch {
 	case model != "" && whole:
@@ -92,25 +98,27 @@ func passed(res harness.Result) []string {
 	case model != "":
 		why = storeName(res.Plan) + " satisfied a part of " + model
 	}
+
 	why += " in " + story.Count(res.Stats.OK, "successful operation", "successful operations")
 	if n := len(res.Plan.Schedule); n > 0 {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
 	}
 	if len(res.NeverSucceeded) > 0 {
-		why += "; not tested, because no call succeeded: " + listed(res.NeverSucceeded)
+		why += "; not tested, because no call succeeded: " + joinFirstNames(res.NeverSucceeded)
 	}
+
 	reasons := []string{why}
 	if len(named) > 0 {
 		reasons = append(reasons, "held: "+strings.Join(named, ", "))
 	}
 	if len(unchecked) > 0 {
-		reasons = append(reasons, "not checked: "+listed(unchecked))
+		reasons = append(reasons, "not checked: "+joinFirstNames(unchecked))
 	}
 	return reasons
 }
 
-// listed joins the first few names, to keep a summary short.
-func listed(names []string) string {
+// joinFirstNames joins the first few names, to keep a summary short.
+func joinFirstNames(names []string) string {
 	const most = 4
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most-1], ", "), len(names)-most+1)

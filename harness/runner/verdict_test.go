@@ -14,18 +14,20 @@ func TestHeadlineStatesGuaranteeViolationAndSize(t *testing.T) {
 		Counts: map[string]int{"lost-write": 2}, Figures: map[string]float64{"acknowledged": 9},
 		Properties: []string{"no lost writes"},
 	}
+
 	terms := harness.Terms{Promise: "eventual", Says: "eventual consistency", Version: "0.7"}
 	for want, p := range map[string]harness.Plan{
 		"the history violated durability":         {},
 		"the reference store violated durability": {Target: "cartwheel"},
 		"olric 0.7 violated eventual consistency": {Target: "olric", Terms: terms},
 	} {
-		_, got := decide(harness.Result{Plan: p, Findings: []harness.Finding{lost}}, nil)
+		_, got := decideVerdict(harness.Result{Plan: p, Findings: []harness.Finding{lost}}, nil)
 		if want += ": 2 of 9 acknowledged writes were lost"; got[0] != want {
 			t.Errorf("got %q, want %q", got[0], want)
 		}
 	}
-	_, got := decide(harness.Result{Findings: []harness.Finding{{
+
+	_, got := decideVerdict(harness.Result{Findings: []harness.Finding{{
 		Checker: "liveness", Verdict: harness.Invalid, Summary: "n1 is down (raise --settle)",
 	}}}, nil)
 	want := []string{"the history violated liveness: n1 is down", "raise --settle"}
@@ -40,16 +42,19 @@ func TestAnomaliesNameTheActiveFaults(t *testing.T) {
 		kind := []harness.Kind{harness.Invoke, harness.OK}[i%2]
 		h = append(h, harness.Op{Index: i, Time: at, Kind: kind, F: harness.Get})
 	}
+
 	fault := func(id string, injected, healed time.Duration) harness.FaultRecord {
 		return harness.FaultRecord{
 			Fault: harness.Fault{ID: id}, Evidence: harness.Evidence{Injected: injected, Healed: healed},
 		}
 	}
+
 	anomalies := []harness.Anomaly{{Ops: []int{0, 5}}, {Ops: []int{2}}, {Ops: []int{3, 6}}, {}}
 	noteActiveFaults(harness.Result{
 		Findings: []harness.Finding{{Anomalies: anomalies}},
 		Faults:   []harness.FaultRecord{fault("f1", 10, 20), fault("f2", 30, 0), fault("f3", 0, 0)},
 	}, h)
+
 	for i, want := range [][]string{{}, {"f1"}, {"f1", "f2"}, nil} {
 		if got := anomalies[i].Faults; !reflect.DeepEqual(got, want) {
 			t.Errorf("operations %v: got %#v, want %#v", anomalies[i].Ops, got, want)

@@ -11,14 +11,14 @@ import (
 
 // A worker does the operations of one thread, one at a time, with its own client.
 type worker struct {
-	run    *run
-	ctx    context.Context // the run's context; canceling it cancels calls
-	thread int
-	node   harness.NodeID  // the node that its client connects to
-	jobs   chan harness.Op // capacity 1; closed by dismiss
-	gone   chan struct{}   // closed by dismiss: nobody receives results any more
-	out    chan<- outcome
-	client harness.Client // nil until needed and after every Info
+	run     *runState
+	ctx     context.Context // the run's context; canceling it cancels calls
+	thread  int
+	node    harness.NodeID  // the node that its client connects to
+	jobs    chan harness.Op // capacity 1; closed by dismiss
+	stopped chan struct{}   // closed by dismiss: nobody receives results any more
+	results chan<- workerResult
+	client  harness.Client // nil until needed and after every Info
 
 	cancelStart context.CancelFunc
 	startErr    error // why its program did not start
@@ -27,23 +27,23 @@ type worker struct {
 	retired atomic.Bool // no thread uses the worker, so it starts no further program
 }
 
-// An outcome is an operation's completion.
-type outcome struct {
+// A workerResult is an operation's completion.
+type workerResult struct {
 	worker   *worker
 	op       harness.Op
 	problem  string // a bug of the workload, if any
 	starting bool   // the worker now starts a program, and will then send an outcome without op
 }
 
-// hire starts a worker. By default thread i uses node i modulo the number of nodes.
-func (s *scheduler) hire(ctx context.Context, thread int) *worker {
-	home := s.homes[thread%len(s.homes)]
-	if s.o.Homes != nil {
-		home = s.o.Homes[thread]
+// startWorker starts a worker. By default thread i uses node i modulo the number of nodes.
+func (s *scheduler) startWorker(ctx context.Context, thread int) *worker {
+	home := s.homeNodes[thread%len(s.homeNodes)]
+	if s.opts.Homes != nil {
+		home = s.opts.Homes[thread]
 	}
 	w := &worker{
-		run: s.run, ctx: ctx, thread: thread, node: home,
-		jobs: make(chan harness.Op, 1), gone: make(chan struct{}), out: s.results,
+		run: s.runState, ctx: ctx, thread: thread, node: home,
+		jobs: make(chan harness.Op, 1), stopped: make(chan struct{}), results: s.results,
 	}
 	w.starting = w.needsStart()
 	ctx, w.cancelStart = context.WithCancel(ctx)
@@ -51,10 +51,10 @@ func (s *scheduler) hire(ctx context.Context, thread int) *worker {
 	return w
 }
 
-// dismiss lets the worker end after its current operation. Call it once.
-func (w *worker) dismiss() {
+// stop lets the worker end after its current operation. Call it once.
+func (w *worker) stop() {
 	close(w.jobs)
-	close(w.gone)
+	close(w.stopped)
 	w.cancelStart()
 }
 
@@ -62,34 +62,35 @@ func (w *worker) dismiss() {
 func (w *worker) loop(ctx context.Context) {
 	defer w.closeClient()
 	for {
-		out := outcome{worker: w}
+		out := workerResult{worker: w}
 		if w.needsStart() {
 			if w.retired.Load() {
 				return
 			}
-			w.run.starting.Store(w, w.run.now())
+			w.run.startingWorkers.Store(w, w.run.now())
 			w.startClient(ctx)
-			w.run.starting.Delete(w)
+			w.run.startingWorkers.Delete(w)
 		} else {
 			op, more := <-w.jobs
 			if !more {
 				return
 			}
-			out = w.do(op)
+			out = w.execute(op)
 			if out.op.Kind != harness.OK && out.op.Kind != harness.Fail {
 				w.closeClient() // the next process begins with a new client
 			}
 			out.starting = w.needsStart()
 		}
+
 		select {
-		case w.out <- out:
-		case <-w.gone:
+		case w.results <- out:
+		case <-w.stopped:
 			return
 		}
 	}
 }
 
-func (w *worker) do(op harness.Op) outcome {
+func (w *worker) execute(op harness.Op) workerResult {
 	if w.needsStart() {
 		w.startClient(w.ctx)
 	}
@@ -97,26 +98,30 @@ func (w *worker) do(op harness.Op) outcome {
 		op.Kind, op.Error, op.GivenUp = harness.Fail, w.startErr.Error(), w.ctx.Err() != nil ||
 			errors.Is(w.startErr, context.DeadlineExceeded)
 		w.startErr = nil
-		return outcome{worker: w, op: op}
+		return workerResult{worker: w, op: op}
 	}
-	ctx, cancel := context.WithTimeout(w.ctx, w.run.o.OpTimeout)
+
+	ctx, cancel := context.WithTimeout(w.ctx, w.run.opts.OpTimeout)
 	defer cancel()
+
 	if w.client == nil {
 		if err := w.openClient(ctx); err != nil {
 			op.Kind, op.Error = harness.Fail, err.Error() // nothing was sent
 			op.GivenUp = w.ctx.Err() != nil
-			return outcome{worker: w, op: op}
+			return workerResult{worker: w, op: op}
 		}
 	}
-	out := outcome{worker: w}
-	if err := guarded(func() error {
-		out.op = w.run.o.Workload.Invoke(ctx, w.client, op)
+
+	out := workerResult{worker: w}
+	if err := catchPanic(func() error {
+		out.op = w.run.opts.Workload.Invoke(ctx, w.client, op)
 		return nil
 	}); err != nil {
 		out.op = op
 		out.op.Kind = harness.Info
-		out.problem = fmt.Sprintf("workload %s: %v", w.run.o.Workload.Name, err)
+		out.problem = fmt.Sprintf("workload %s: %v", w.run.opts.Workload.Name, err)
 	}
+
 	if c, ok := w.client.(interface{ Ended() bool }); ok && c.Ended() {
 		w.closeClient()
 	}
@@ -125,8 +130,8 @@ func (w *worker) do(op harness.Op) outcome {
 }
 
 func (w *worker) openClient(ctx context.Context) error {
-	return guarded(func() error {
-		client, err := w.run.o.Target.Open(ctx, w.run.o.Cluster, w.node)
+	return catchPanic(func() error {
+		client, err := w.run.opts.Target.Open(ctx, w.run.opts.Cluster, w.node)
 		if err != nil {
 			return fmt.Errorf("open client of %s: %w", w.node, err)
 		}
@@ -142,8 +147,8 @@ func (w *worker) closeClient() {
 	if w.client == nil {
 		return
 	}
-	if err := guarded(w.client.Close); err != nil {
-		w.run.o.Logger.Warn("client was not closed", "node", w.node, "err", err)
+	if err := catchPanic(w.client.Close); err != nil {
+		w.run.opts.Logger.Warn("client was not closed", "node", w.node, "err", err)
 	}
 	w.client = nil
 }

@@ -10,14 +10,14 @@ import (
 	"cartwheel/harness/generator"
 )
 
-// key returns a key that changes every second, because blind writes make siblings pile up.
-func key(c harness.GenContext) string {
+// rotatingKey returns a key that changes every second, because blind writes make siblings pile up.
+func rotatingKey(c harness.GenContext) string {
 	return fmt.Sprintf("k%d-%d", c.Time/time.Second, c.Rand.IntN(8))
 }
 
-// tags is a workload of blind writes, so every acknowledged value must be on every replica at the
-// end.
-func tags(checkers ...harness.Checker) harness.Workload {
+// blindWriteWorkload is a workload of blind writes, so every acknowledged value must be on every
+// replica at the end.
+func blindWriteWorkload(checkers ...harness.Checker) harness.Workload {
 	return harness.Workload{
 		Name: "tags",
 		Generator: func(s harness.Setup) harness.Generator {
@@ -26,11 +26,10 @@ func tags(checkers ...harness.Checker) harness.Workload {
 				rate = 50
 			}
 			write := generator.Func(func(c harness.GenContext, process int) harness.Op {
-				return harness.Op{F: harness.Put, Key: key(c), Value: fmt.Sprintf("p%d-%d", process,
-					c.Time)}
+				return harness.Op{F: harness.Put, Key: rotatingKey(c), Value: fmt.Sprintf("p%d-%d", process, c.Time)}
 			})
 			read := generator.Func(func(c harness.GenContext, _ int) harness.Op {
-				return harness.Op{F: harness.Get, Key: key(c)}
+				return harness.Op{F: harness.Get, Key: rotatingKey(c)}
 			})
 			if rate > 1e6 {
 				return generator.Mix(write, read) // as fast as the threads can
@@ -50,45 +49,44 @@ func tags(checkers ...harness.Checker) harness.Workload {
 			}
 			return harness.Complete(op, err)
 		},
-		Checkers: append([]harness.Checker{kept{}}, checkers...),
+		Checkers: append([]harness.Checker{lostValueChecker{}}, checkers...),
 	}
 }
 
-// kept checks that every acknowledged value is on every replica in the end.
-type kept struct{}
+// lostValueChecker checks that every acknowledged value is on every replica in the end.
+type lostValueChecker struct{}
 
-func (kept) Name() string { return "kept" }
+func (lostValueChecker) Name() string { return "kept" }
 
-func (kept) Check(_ context.Context, h []harness.Op) harness.Finding {
+func (lostValueChecker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	f := harness.Finding{
 		Checker: "kept", Verdict: harness.Valid,
 		Summary: "every acknowledged write is on every replica",
 	}
+
 	type place struct {
 		key  string
 		node harness.NodeID
 	}
+
 	last := make(map[place][]harness.Sibling)
 	for _, op := range h {
 		if op.F == harness.ReplicaRead && op.Kind == harness.OK {
 			last[place{op.Key, op.Node}] = op.Siblings
 		}
 	}
+
 	for _, op := range h {
 		if op.F != harness.Put || op.Kind != harness.OK {
 			continue
 		}
 		for p, siblings := range last {
-			has := slices.ContainsFunc(siblings, func(s harness.Sibling) bool {
-				return s.Value == op.Value
-			})
+			has := slices.ContainsFunc(siblings, func(s harness.Sibling) bool { return s.Value == op.Value })
 			if p.key == op.Key && !has && len(f.Anomalies) == 0 {
-				f.Verdict, f.Summary = harness.Invalid,
-					"an acknowledged write is missing on a replica"
+				f.Verdict, f.Summary = harness.Invalid, "an acknowledged write is missing on a replica"
 				f.Anomalies = append(f.Anomalies, harness.Anomaly{
 					Kind: "lost-write", Key: op.Key, Ops: []int{op.Index},
-					Story: []string{fmt.Sprintf("%q was acknowledged and is gone from %s", op.Value,
-						p.node)},
+					Story: []string{fmt.Sprintf("%q was acknowledged and is gone from %s", op.Value, p.node)},
 				})
 			}
 		}
@@ -96,21 +94,21 @@ func (kept) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// judgeBy adapts a function to a checker.
-type judgeBy func(context.Context, []harness.Op) harness.Finding
+// checkerFunc adapts a function to a checker.
+type checkerFunc func(context.Context, []harness.Op) harness.Finding
 
-func (judgeBy) Name() string { return "by" }
+func (checkerFunc) Name() string { return "by" }
 
-func (f judgeBy) Check(ctx context.Context, h []harness.Op) harness.Finding { return f(ctx, h) }
+func (f checkerFunc) Check(ctx context.Context, h []harness.Op) harness.Finding { return f(ctx, h) }
 
-var lazy = judgeBy(func(ctx context.Context, _ []harness.Op) harness.Finding {
+var lazy = checkerFunc(func(ctx context.Context, _ []harness.Op) harness.Finding {
 	<-ctx.Done()
 	return harness.Finding{Verdict: harness.Unknown, Summary: "ran out of time"}
 })
 
-var deaf = judgeBy(func(context.Context, []harness.Op) harness.Finding {
+var deaf = checkerFunc(func(context.Context, []harness.Op) harness.Finding {
 	time.Sleep(time.Hour)
 	return harness.Finding{Verdict: harness.Valid}
 })
 
-var broken = judgeBy(func(context.Context, []harness.Op) harness.Finding { panic("off by one") })
+var broken = checkerFunc(func(context.Context, []harness.Op) harness.Finding { panic("off by one") })

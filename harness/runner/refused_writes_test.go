@@ -22,11 +22,12 @@ func TestOnlyAWorkloadWithoutAcceptedWritesIsCalledRefused(t *testing.T) {
 			h = append(h, invoke, done)
 		}
 	}
-	res := harness.Result{Verdict: harness.Unknown, Stats: statsOf(batch.Of(h))}
+
+	res := harness.Result{Verdict: harness.Unknown, Stats: countCompletions(batch.Of(h))}
 	res.Plan.Terms.Traffic.ValueBytes = 4096
 	const want = `the store refused or failed 5 of 5 writes of the workload fields, most often with ` +
 		`"HTTP 413"; if values of 4096 bytes are too large`
-	if got := refusedWrites(res, batch.Of(h)); len(got) != 1 || !strings.HasPrefix(got[0], want) {
+	if got := refusedWriteReasons(res, batch.Of(h)); len(got) != 1 || !strings.HasPrefix(got[0], want) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -28,60 +28,70 @@ func aimsAtTransfer(f harness.Fault) bool {
 	return f.On != nil && harness.Fault{Kind: f.On.During}.Does(harness.ChangesMembers)
 }
 
-// fill writes keys until the cluster has enough, the time is up, or the store refuses them.
-func (r startingRun) fill(ctx context.Context) {
+// prefillKeys writes keys until the cluster has enough, the time is up, or the store refuses them.
+func (r startPhase) prefillKeys(ctx context.Context) {
 	var filled int64
-	if r.o.Series != nil {
-		filled = r.o.Series.filled
+	if r.opts.Series != nil {
+		filled = r.opts.Series.prefilledKeys
 	}
-	w := r.o.Workload
-	if filled >= fillKeys || r.o.Connect == nil || w.FinalRead != nil ||
-		!w.Terms.Has(harness.Put) || !slices.ContainsFunc(r.rec.Plan.Schedule, aimsAtTransfer) {
+
+	w := r.opts.Workload
+	if filled >= fillKeys || r.opts.Connect == nil || w.FinalRead != nil ||
+		!w.Terms.Has(harness.Put) || !slices.ContainsFunc(r.recording.Plan.Schedule, aimsAtTransfer) {
 		return
 	}
+
 	plan := harness.Plan{Workload: "register"}
 	plan.Terms.Prefix = w.Terms.Prefix + "0fill-"
 	plan.Terms.Traffic.ValueBytes = fillBytes
-	target := r.o.Connect(plan)
+	target := r.opts.Connect(plan)
 	if c, ok := target.(io.Closer); ok {
-		defer func() { _ = guarded(c.Close) }() // a failure to close does not affect the run
+		defer func() { _ = catchPanic(c.Close) }() // a failure to close does not affect the run
 	}
-	deadline := r.now() + min(fillFor, r.o.StartLimit)
+
+	deadline := r.now() + min(fillFor, r.opts.StartLimit)
 	var begun, written atomic.Int64
 	var writing sync.WaitGroup
 	for _, n := range slices.Repeat(r.clientNodes(), fillWriters) {
 		writing.Go(func() {
-			_ = guarded(func() error { // the load will show what is wrong
-				return r.fillThrough(ctx, target, n, &written, func() (int64, bool) {
+			_ = catchPanic(func() error { // the load will show what is wrong
+				return r.prefillThroughNode(ctx, target, n, &written, func() (int64, bool) {
 					i := begun.Add(1)
 					return i, filled+i <= fillKeys && r.now() < deadline
 				})
 			})
 		})
 	}
+
 	writing.Wait()
 	filled += written.Load()
-	if r.o.Series != nil {
-		r.o.Series.filled = filled
+	if r.opts.Series != nil {
+		r.opts.Series.prefilledKeys = filled
 	}
-	r.board.note(fmt.Sprintf("the cluster has %d further keys, so that moving them takes time", filled))
+	r.progress.addNote(fmt.Sprintf("the cluster has %d further keys, so that moving them takes time", filled))
 }
 
-// fillThrough writes keys through one client of node n. next gives the number of each key, and says
-// when to stop. The first error also ends the writing.
-func (r startingRun) fillThrough(ctx context.Context, target harness.Target, n harness.NodeID,
-	written *atomic.Int64, next func() (i int64, more bool),
+// prefillThroughNode writes keys through one client of node n. next gives the number of each key,
+// and says when to stop. The first error also ends the writing.
+func (r startPhase) prefillThroughNode(
+	ctx context.Context,
+	target harness.Target,
+	n harness.NodeID,
+	written *atomic.Int64,
+	next func() (i int64, more bool),
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, min(fillFor, r.o.StartLimit)+r.o.OpTimeout)
+	ctx, cancel := context.WithTimeout(ctx, min(fillFor, r.opts.StartLimit)+r.opts.OpTimeout)
 	defer cancel()
-	client, err := target.Open(ctx, r.o.Cluster, n)
+
+	client, err := target.Open(ctx, r.opts.Cluster, n)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = client.Close() }() // a failure to close does not affect the run
+
 	for i, more := next(); more; i, more = next() {
 		key := strconv.FormatInt(i, 10)
-		if _, err := client.Put(ctx, key, "v"+key, nil, r.o.Workload.Write); err != nil {
+		if _, err := client.Put(ctx, key, "v"+key, nil, r.opts.Workload.Write); err != nil {
 			return err
 		}
 		written.Add(1)

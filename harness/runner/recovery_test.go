@@ -16,8 +16,9 @@ import (
 	"cartwheel/nemesis"
 )
 
-// sluggish is a cluster whose nodes serve some time after a restart, and only with a majority.
-type sluggish struct {
+// slowRestartCluster is a cluster whose nodes serve some time after a restart, and only with a
+// majority.
+type slowRestartCluster struct {
 	*fake.Cluster
 	takes func(harness.NodeID) time.Duration
 
@@ -25,15 +26,15 @@ type sluggish struct {
 	up map[harness.NodeID]time.Time
 }
 
-func (c *sluggish) Restart(ctx context.Context, n harness.NodeID) error {
+func (c *slowRestartCluster) Restart(ctx context.Context, n harness.NodeID) error {
 	c.mu.Lock()
 	c.up[n] = time.Now().Add(c.takes(n))
 	c.mu.Unlock()
 	return c.Cluster.Restart(ctx, n)
 }
 
-// started lists the nodes that run and have finished starting.
-func (c *sluggish) started(ctx context.Context) []harness.NodeID {
+// startedNodes lists the nodes that run and have finished starting.
+func (c *slowRestartCluster) startedNodes(ctx context.Context) []harness.NodeID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.DeleteFunc(c.Nodes(), func(n harness.NodeID) bool {
@@ -43,41 +44,40 @@ func (c *sluggish) started(ctx context.Context) []harness.NodeID {
 	})
 }
 
-// onSluggish is the test store on a sluggish cluster.
-type onSluggish struct {
+// slowRestartStore is the test store on a sluggish cluster.
+type slowRestartStore struct {
 	*store
-	nodes *sluggish
+	nodes *slowRestartCluster
 }
 
-func (s onSluggish) Ready(ctx context.Context, _ harness.Cluster, n harness.NodeID) error {
-	if up := s.nodes.started(ctx); !slices.Contains(up, n) || len(up) < 3 {
+func (s slowRestartStore) Ready(ctx context.Context, _ harness.Cluster, n harness.NodeID) error {
+	if up := s.nodes.startedNodes(ctx); !slices.Contains(up, n) || len(up) < 3 {
 		return errors.New("starting")
 	}
 	return nil
 }
 
-func (s onSluggish) Open(ctx context.Context, _ harness.Cluster, n harness.NodeID) (harness.Client,
-	error,
-) {
+func (s slowRestartStore) Open(ctx context.Context, _ harness.Cluster, n harness.NodeID) (harness.Client, error) {
 	return s.store.Open(ctx, s.nodes.Cluster, n)
 }
 
-// restarted runs faults on a sluggish cluster, and checks that all are verified, that the load
-// outlasts them and that the run is complete.
-func restarted(t *testing.T, n harness.Nemesis, schedule []harness.Fault,
-	takes func(harness.NodeID) time.Duration,
+// runWithSlowRestarts runs faults on a sluggish cluster, and checks that all are verified, that the
+// load outlasts them and that the run is complete.
+func runWithSlowRestarts(
+	t *testing.T, n harness.Nemesis, schedule []harness.Fault, takes func(harness.NodeID) time.Duration,
 ) []timeline.Window {
 	t.Helper()
-	d := newBed(bugs{}, 1)
-	c := &sluggish{Cluster: d.cluster, takes: takes, up: make(map[harness.NodeID]time.Time)}
+	d := newFixture(storeBugs{}, 1)
+	c := &slowRestartCluster{Cluster: d.cluster, takes: takes, up: make(map[harness.NodeID]time.Time)}
 	o := &d.options
-	o.Cluster, o.Target = c, struct{ harness.Target }{onSluggish{d.store, c}}
+	o.Cluster, o.Target = c, struct{ harness.Target }{slowRestartStore{d.store, c}}
 	o.Nemesis, o.Schedule, o.ConvergeLimit = n, schedule, time.Nanosecond
 	o.Time, o.Rate, o.StartLimit, o.StallAfter = 20*time.Second, 1, time.Minute, time.Minute
 	res, h, err := d.run(t)
 	if err != nil || h[len(h)-1].F != runner.EndOp || len(res.Faults) != len(res.Plan.Schedule) {
-		t.Fatalf("%v: %d of %d faults: %s", err, len(res.Faults), len(res.Plan.Schedule), reasons(res))
+		t.Fatalf("%v: %d of %d faults: %s", err, len(res.Faults), len(res.Plan.Schedule), joinReasons(res))
 	}
+
 	for _, f := range res.Faults {
 		if !f.Evidence.Proven() || f.Evidence.Healed+2*time.Second > res.Phases[1].Start {
 			t.Errorf("%s, in a load until %v: %+v", f.Fault.ID, res.Phases[1].Start, f.Evidence)
@@ -86,12 +86,12 @@ func restarted(t *testing.T, n harness.Nemesis, schedule []harness.Fault,
 	return timeline.Windows(h)
 }
 
-func TestAKillLastsUntilItsNodesServe(t *testing.T) {
+func TestKillLastsUntilItsNodesServe(t *testing.T) {
 	const takes = 40 * time.Second
 	for _, name := range []string{"rolling", "upgrade", "all", "majority"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				all := restarted(t, &nemesis.Kill{Names: []string{name}}, nil,
+				all := runWithSlowRestarts(t, &nemesis.Kill{Names: []string{name}}, nil,
 					func(harness.NodeID) time.Duration { return takes })
 				for i, w := range all {
 					if down := w.To - w.From - (w.Fault.Stop - w.Fault.Start); down < takes-time.Millisecond ||
@@ -111,7 +111,7 @@ func TestFaultsAreHealedWhileARestartIsPending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const s = time.Second
 		nodes := fake.New(5).Nodes()
-		all := restarted(t, nemesis.Compose(&nemesis.Kill{}, &nemesis.Pause{}), []harness.Fault{
+		all := runWithSlowRestarts(t, nemesis.Compose(&nemesis.Kill{}, &nemesis.Pause{}), []harness.Fault{
 			{ID: "f1", Kind: "kill", Start: s, Stop: 3 * s, Nodes: nodes[:1]},
 			{ID: "f2", Kind: "pause", Start: 2 * s, Stop: 10 * s, Nodes: nodes[2:]},
 			{ID: "f3", Kind: "pause", Start: 12 * s, Stop: 15 * s, Nodes: nodes[:1]},
@@ -126,9 +126,9 @@ func TestFaultsAreHealedWhileARestartIsPending(t *testing.T) {
 	})
 }
 
-func TestARunGoesOnWithoutANodeThatNeverServes(t *testing.T) {
+func TestRunGoesOnWithoutANodeThatNeverServes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all := restarted(t, &nemesis.Kill{Names: []string{"n2"}}, nil,
+		all := runWithSlowRestarts(t, &nemesis.Kill{Names: []string{"n2"}}, nil,
 			func(harness.NodeID) time.Duration { return time.Hour })
 		if len(all) < 2 || all[0].To-all[0].From < time.Minute || all[1].To-all[1].From > 7*time.Second {
 			t.Errorf("only the first kill should wait for the startup limit: %v", all)

@@ -6,15 +6,16 @@ import (
 	"cartwheel/harness"
 )
 
-// untouched returns a doubt if the probes verified a run's partitions, but the store's traffic
-// bypassed them. Dropped packets are summed over all partitions, because a single partition may
-// rightly drop nothing: two followers need not talk to each other. The same goes for aimed packet
-// faults.
-func untouched(res harness.Result) []string {
+// bypassedPartitionDoubts returns a doubt if the probes verified a run's partitions, but the
+// store's traffic bypassed them. Dropped packets are summed over all partitions, because a single
+// partition may rightly drop nothing: two followers need not talk to each other. The same goes for
+// aimed packet faults.
+func bypassedPartitionDoubts(res harness.Result) []string {
 	type tally struct {
 		verified bool
 		dropped  uint64
 	}
+
 	var nodes, clients, shaped tally
 	for _, r := range res.Faults {
 		if r.Fault.Shape != nil {
@@ -31,6 +32,7 @@ func untouched(res harness.Result) []string {
 		}
 		t.verified, t.dropped = t.verified || r.Evidence.Proven(), t.dropped+r.Evidence.Dropped
 	}
+
 	// Blocked connection attempts look like probes and are not counted, but operations then fail.
 	failed := res.Stats.Fail+res.Stats.Info > 0
 	switch {

@@ -6,10 +6,10 @@ import (
 	"cartwheel/harness"
 )
 
-// powerCoverage returns a doubt if no power loss has hit a node that wrote under load. Otherwise
-// it returns which writes the power losses did not test. A single idle node is no reason for
-// doubt, because that node may own no keys.
-func powerCoverage(records []harness.FaultRecord) (doubts, limits []string) {
+// powerLossCoverage returns a doubt if no power loss has hit a node that wrote under load.
+// Otherwise it returns which writes the power losses did not test. A single idle node is no reason
+// for doubt, because that node may own no keys.
+func powerLossCoverage(records []harness.FaultRecord) (doubts, limits []string) {
 	tested, why := false, ""
 	for _, r := range records {
 		if e := r.Evidence; r.Fault.Does(harness.DropsUnsynced) && e.Proven() {
@@ -19,6 +19,7 @@ func powerCoverage(records []harness.FaultRecord) (doubts, limits []string) {
 			}
 		}
 	}
+
 	if !tested && why != "" {
 		return []string{"power loss was not tested: " + why}, nil
 	}

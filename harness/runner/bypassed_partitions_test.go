@@ -11,12 +11,11 @@ import (
 func TestPartitionsMustDropPackets(t *testing.T) {
 	cut := func(from harness.NodeID, dropped uint64) harness.FaultRecord {
 		return harness.FaultRecord{
-			Fault: harness.Fault{Kind: "partition", Links: []harness.Link{{From: from, To: "n2"}}},
-			Evidence: harness.Evidence{
-				Injected: 1, Healed: 2, Probes: []harness.Probe{{}}, Dropped: dropped,
-			},
+			Fault:    harness.Fault{Kind: "partition", Links: []harness.Link{{From: from, To: "n2"}}},
+			Evidence: harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}, Dropped: dropped},
 		}
 	}
+
 	type faults = []harness.FaultRecord
 	for _, tt := range []struct {
 		name   string
@@ -37,21 +36,20 @@ func TestPartitionsMustDropPackets(t *testing.T) {
 			res.Faults[i].Fault.ID = fmt.Sprint("f", i)
 			res.Plan.Schedule = append(res.Plan.Schedule, res.Faults[i].Fault)
 		}
-		got := strings.Join(untouched(res), "; ")
+		got := strings.Join(bypassedPartitionDoubts(res), "; ")
 		if (got == "") != (tt.want == "") || !strings.Contains(got, tt.want) {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
 }
 
-func TestAFailedCleanUpIsTheFirstReason(t *testing.T) {
+func TestFailedCleanUpIsTheFirstReason(t *testing.T) {
 	why := ErrNotCleanedUp.Error() + ": n1 is down"
 	for verdict, want := range map[harness.Verdict]harness.Verdict{
 		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
 	} {
-		res := troubled(harness.Result{Verdict: verdict, Reasons: []string{"checked"}}, why)
-		if res.Verdict != want || res.Reasons[0] != why ||
-			verdict == harness.Invalid && res.Reasons[1] != "checked" {
+		res := withRunProblem(harness.Result{Verdict: verdict, Reasons: []string{"checked"}}, why)
+		if res.Verdict != want || res.Reasons[0] != why || verdict == harness.Invalid && res.Reasons[1] != "checked" {
 			t.Errorf("%s: got %s, %q", verdict, res.Verdict, res.Reasons)
 		}
 	}

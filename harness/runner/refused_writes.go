@@ -12,17 +12,19 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// refusedWrites returns a reason for each workload of an unknown run in which the store has
+// refusedWriteReasons returns a reason for each workload of an unknown run in which the store has
 // accepted almost no write. The run's other reasons, such as missing events, then follow from that.
-func refusedWrites(res harness.Result, h *batch.History) (reasons []string) {
+func refusedWriteReasons(res harness.Result, h *batch.History) (reasons []string) {
 	if res.Verdict != harness.Unknown || res.Stats.OK == 0 {
 		return nil
 	}
+
 	type outcomes struct {
 		all, failed int
 		errors      map[string]int
 		commonest   string
 	}
+
 	byWorkload := map[string]*outcomes{}
 	for r := range h.Requests().Where(batch.Request.Completed).ByCompletion() {
 		// A delete has no value to refuse, and a compare-and-set often fails for a good reason.
@@ -41,6 +43,7 @@ func refusedWrites(res harness.Result, h *batch.History) (reasons []string) {
 			}
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(byWorkload)) {
 		o := byWorkload[name]
 		if o.failed < 3 || o.failed*10 < o.all*9 {

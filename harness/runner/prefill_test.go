@@ -14,33 +14,33 @@ import (
 	"cartwheel/nemesis"
 )
 
-// joining is a store and its nemesis. n5 is a member only while a membership fault is active, and
-// other faults do nothing.
-type joining struct {
+// joiningStore is a store and its nemesis. n5 is a member only while a membership fault is active,
+// and other faults do nothing.
+type joiningStore struct {
 	*store
 	nemesis.None
 	joined atomic.Bool
 	boots  time.Duration // how long n5 takes to start
 }
 
-func (j *joining) Name() string { return "joining" }
+func (j *joiningStore) Name() string { return "joining" }
 
-func (j *joining) Members(c harness.Cluster) []harness.NodeID {
+func (j *joiningStore) Members(c harness.Cluster) []harness.NodeID {
 	if j.joined.Load() {
 		return c.Nodes()
 	}
 	return c.Nodes()[:4]
 }
 
-func (j *joining) Running(string) harness.NodeID {
+func (j *joiningStore) Running(string) harness.NodeID {
 	if j.joined.Load() {
 		return "n5"
 	}
 	return ""
 }
 
-func (j *joining) Inject(_ context.Context, _ harness.Cluster, f harness.Fault,
-	now func() time.Duration,
+func (j *joiningStore) Inject(
+	_ context.Context, _ harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	if f.Kind == nemesis.MembershipKind {
 		time.Sleep(j.boots)
@@ -50,63 +50,61 @@ func (j *joining) Inject(_ context.Context, _ harness.Cluster, f harness.Fault,
 	return harness.Evidence{Injected: now(), Probes: []harness.Probe{{Want: true, Got: true}}}, nil
 }
 
-func (j *joining) Heal(_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (j *joiningStore) Heal(
+	_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	e.Healed = now()
 	return nil
 }
 
-// joinBed has an outage from 1 s to 9 s, and a join at 10 s.
-func joinBed(t *testing.T) *bed {
-	d := newBed(bugs{}, 1)
-	o, j := &d.options, &joining{store: d.store}
+// newJoinFixture has an outage from 1 s to 9 s, and a join at 10 s.
+func newJoinFixture(t *testing.T) *fixture {
+	d := newFixture(storeBugs{}, 1)
+	o, j := &d.options, &joiningStore{store: d.store}
 	o.Target, o.Nemesis = j, j
 	o.Schedule = []harness.Fault{
 		{ID: "f1", Kind: nemesis.PauseKind, Name: "one", Start: time.Second, Stop: 9 * time.Second},
-		{
-			ID: "f2", Kind: nemesis.MembershipKind, Name: "join",
-			Start: 10 * time.Second, Stop: 14 * time.Second,
-		},
+		{ID: "f2", Kind: nemesis.MembershipKind, Name: "join", Start: 10 * time.Second, Stop: 14 * time.Second},
 	}
 	o.Time = 15 * time.Second
 	o.Workload.Generator = func(harness.Setup) harness.Generator {
-		return generator.Stagger(80, 1, writer{t})
+		return generator.Stagger(80, 1, putGenerator{t})
 	}
 	return d
 }
 
 func TestKeysThatAReplicaMissedAreReadThroughANewMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := joinBed(t)
+		d := newJoinFixture(t)
 		d.options.Workload.Rereads = true
 		_, h, err := d.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		missed, read := 0, map[string]bool{}
 		for _, op := range h {
 			switch {
 			case op.Kind != harness.OK:
 			case op.F == harness.Put && time.Second < op.Time && op.Time < 9*time.Second:
 				missed++
-			case op.F == harness.Get && op.Node == "n5" && 10*time.Second < op.Time &&
-				op.Time < 13*time.Second:
+			case op.F == harness.Get && op.Node == "n5" && 10*time.Second < op.Time && op.Time < 13*time.Second:
 				read[op.Key] = true
 			}
 		}
+
 		if len(read) < missed*2/5 {
 			t.Errorf("%d of %d keys were read through the new member", len(read), missed)
 		}
 	})
 }
 
-func TestAClusterIsFilledOnceForFaultsThatAreAimedAtATransfer(t *testing.T) {
+func TestClusterIsFilledOnceForFaultsThatAreAimedAtATransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		series, filled := &runner.Series{}, newStore(bugs{})
+		series, filled := &runner.Series{}, newStore(storeBugs{})
 		var counts []int
 		for _, aimed := range []bool{false, true, true} {
-			d := joinBed(t)
+			d := newJoinFixture(t)
 			o := &d.options
 			o.Series = series
 			o.Connect = func(harness.Plan) harness.Target { return filled }
@@ -119,17 +117,18 @@ func TestAClusterIsFilledOnceForFaultsThatAreAimedAtATransfer(t *testing.T) {
 			}
 			counts = append(counts, filled.writes)
 		}
+
 		if want := []int{0, 8000, 8000}; !slices.Equal(counts, want) {
 			t.Errorf("the cluster had %v further keys, want %v", counts, want)
 		}
 	})
 }
 
-func TestAMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
+func TestMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := joinBed(t)
+		d := newJoinFixture(t)
 		o := &d.options
-		o.Nemesis.(*joining).boots = 6 * time.Second
+		o.Nemesis.(*joiningStore).boots = 6 * time.Second
 		o.Recovery = runner.Observed
 		o.Schedule[0].Stop = 12 * time.Second
 		o.Schedule = append(o.Schedule, harness.Fault{
@@ -147,11 +146,11 @@ func TestAMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
 	})
 }
 
-func TestASlowChangeStillOutlastsTheTombstones(t *testing.T) {
+func TestSlowChangeStillOutlastsTheTombstones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := joinBed(t)
+		d := newJoinFixture(t)
 		o := &d.options
-		o.Nemesis.(*joining).boots = 6 * time.Second
+		o.Nemesis.(*joiningStore).boots = 6 * time.Second
 		o.Recovery = runner.Observed
 		o.Workload.Terms.Pace.Tombstones = 3 * time.Second
 		o.Schedule[0].On = &harness.Trigger{During: nemesis.MembershipKind, Within: time.Second}

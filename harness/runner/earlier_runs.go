@@ -1,0 +1,177 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/ctxtime"
+)
+
+const (
+	earlierKeys = 100 // how many keys of each run a [Series] remembers
+	earlierRuns = 16  // how many runs a Series remembers: the first run, and the latest ones
+)
+
+// An earlierRun has keys that were written once, and that every node showed at the end of that run.
+type earlierRun struct {
+	plan    harness.Plan
+	puts    []harness.Op
+	deleted []harness.Op // the keys that later runs have deleted
+}
+
+// rememberWrites keeps a sample of a valid run's acknowledged writes.
+func (s *Series) rememberWrites(p harness.Plan, w harness.Workload, h *batch.History) {
+	acked := h.Requests().Where(func(r batch.Request) bool {
+		writeOnce := w.WriteOnce || s.WriteOnce != "" && strings.HasPrefix(r.Inv.Key, s.WriteOnce)
+		return writeOnce && r.Inv.F == harness.Put && r.Done.Kind == harness.OK
+	})
+	total := acked.Count()
+	// Unusual keys are not remembered: each run determines their encoding again, so a later run
+	// might not find them.
+	if total == 0 || w.Terms.Traffic.UnusualKeys {
+		return
+	}
+
+	e, position := &earlierRun{plan: p}, 0
+	for r := range acked.ByCompletion() {
+		if position == len(e.puts)*total/min(total, earlierKeys) {
+			op := h.Invocation(r)
+			e.puts = append(e.puts, harness.Op{Key: op.Key, Value: op.Value, Element: fmt.Sprint(p.Seed)})
+		}
+		position++
+	}
+
+	s.earlierRuns = append(s.earlierRuns, e)
+	if len(s.earlierRuns) > earlierRuns {
+		s.earlierRuns = slices.Delete(s.earlierRuns, 1, 2)
+	}
+}
+
+// earlierReadsLimit is how long the reads of earlier runs' keys may take.
+func (r *runState) earlierReadsLimit() time.Duration {
+	return r.opts.FinalLimit + 2*r.opts.ConvergeLimit
+}
+
+// readEarlierRuns rereads the keys of the series' first run, and the keys of one other earlier run,
+// chosen at random. By now, compaction and snapshots have had time to affect these keys.
+func (r *finalPhase) readEarlierRuns(ctx context.Context, current harness.ReplicaReader) {
+	s := r.opts.Series
+	if s == nil || len(s.earlierRuns) == 0 || r.opts.Connect == nil || r.hasUnresponsiveNode() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.earlierReadsLimit())
+	defer cancel()
+
+	// Ask the current run's reader for the nodes, because it knows of membership changes.
+	nodes, err := current.Replicas(ctx, r.opts.Cluster, "")
+	if err != nil {
+		r.recordProblem("the nodes that hold the keys of earlier runs are not known: %v", err)
+		return
+	}
+
+	runs := s.earlierRuns[:1:1]
+	if others := s.earlierRuns[1:]; len(others) > 0 {
+		runs = append(runs, others[Stream(r.opts.Seed, "earlier").IntN(len(others))])
+	}
+
+	deadline := r.now() + r.opts.ConvergeLimit
+	for _, e := range runs {
+		r.readEarlierRun(ctx, e, nodes, deadline)
+	}
+}
+
+// readEarlierRun reads the keys of an earlier run through every node. Until the deadline, it
+// rereads each key for which no node has given the expected answer.
+func (r *finalPhase) readEarlierRun(
+	ctx context.Context, e *earlierRun, nodes []harness.NodeID, deadline time.Duration,
+) {
+	target := r.opts.Connect(e.plan)
+	if c, ok := target.(io.Closer); ok {
+		defer func() { _ = catchPanic(c.Close) }() // a failure to close does not affect the run
+	}
+
+	reader, ok := target.(harness.ReplicaReader)
+	left := e.puts
+	if !slices.ContainsFunc(nodes, r.isDamaged) {
+		left = slices.Concat(left, e.deleted) // a damaged or old disk may lack a tombstone
+	}
+
+	for ok {
+		var shown sync.Map // by key
+		var reading sync.WaitGroup
+		for _, n := range nodes {
+			reading.Go(func() {
+				r.readEarlierThrough(ctx, reader, n, e.plan.Terms.Prefix, left, &shown)
+			})
+		}
+		reading.Wait()
+		left = slices.DeleteFunc(slices.Clone(left), func(put harness.Op) bool {
+			_, ok := shown.Load(put.Key)
+			return ok
+		})
+		ok = len(left) > 0 && r.now() < deadline && ctxtime.Sleep(ctx, r.opts.ConvergeLimit/6)
+	}
+
+	if reader != nil && len(left) == 0 {
+		r.deleteEarlierKeys(ctx, e, target, reader, nodes)
+	}
+}
+
+// readEarlierThrough reads keys of an earlier run through one node, and adds each key with the
+// expected answer to shown. It ignores journal errors, because the journal returns them again for
+// the next line.
+func (r *finalPhase) readEarlierThrough(
+	ctx context.Context,
+	reader harness.ReplicaReader,
+	n harness.NodeID,
+	prefix string,
+	puts []harness.Op,
+	shown *sync.Map,
+) {
+	failures := 0
+	for _, put := range puts {
+		if failures >= failuresMax || r.isUnresponsive(n) {
+			break
+		}
+
+		op := harness.Op{
+			Process: harness.FinalProcess,
+			Kind:    harness.Invoke,
+			F:       harness.EarlierRead,
+			Phase:   harness.Final,
+			Node:    n,
+			Key:     prefix + put.Key,
+			Value:   put.Value,
+			Action:  put.Action,
+			Element: put.Element,
+		}
+
+		_, _ = r.journal.Append(op)
+		f := r.readThroughNode(ctx, reader, n, put.Key)
+		if op.Kind, op.Siblings = harness.OK, f.Siblings; f.err != nil {
+			op.Kind, op.Error = harness.Fail, f.err.Error()
+			failures++
+		}
+
+		_, _ = r.journal.Append(op)
+		if property.ShowsEarlier(op) {
+			shown.Store(put.Key, true)
+		}
+	}
+}
+
+// withEarlierRunsChecker adds the checker of earlier runs' keys, if the history has reads of them.
+func withEarlierRunsChecker(checkers []harness.Checker, h []harness.Op) []harness.Checker {
+	if !slices.ContainsFunc(h, func(op harness.Op) bool { return op.F == harness.EarlierRead }) {
+		return checkers
+	}
+	return append(slices.Clip(checkers), property.Earlier())
+}

@@ -1,0 +1,260 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/ctxtime"
+)
+
+// recoveryTracker stretch a schedule by the time that a store takes to serve again after a fault. A
+// fault that is planned after another fault's heal waits until the store serves again, and then for
+// the planned gap. Faults that have begun are healed on time, because a node may need the other
+// nodes in order to serve.
+type recoveryTracker struct {
+	all            []*faultRecovery // immutable during the load
+	activeFaults   atomic.Int32     // faults that have begun and have not been undone
+	overdueNodes   sync.Map         // nodes that have not served since they missed the startup limit
+	givenUp        atomic.Bool      // a node will not run again, see [runState.endEarly]
+	longRecoveries atomic.Int32     // recoveries for which clients slow down
+
+	underway           atomic.Int32 // faults that are active, or whose nodes are restarting
+	outage             atomic.Bool  // nodes do not serve, see [loadPhase.watchOutage] and [supervisor]
+	resourcesExhausted atomic.Bool  // memory or disk space is short, see [loadPhase.watchResources]
+	lastFailure        atomic.Int64 // time of the last operation that did not succeed
+
+	lastRead, lastWrite atomic.Int64 // time of the last successful read and write
+	lastSuccessByNode   sync.Map     // by node: the time of its last successful operation
+	lastMissedRecovery  atomic.Int64 // when the store last failed to recover in time
+
+	mu           sync.Mutex    // guards the next two
+	finished     int           // restarts that are done
+	longestDelay time.Duration // of those
+}
+
+// A faultRecovery is the recovery from one fault.
+type faultRecovery struct {
+	id      string
+	planned time.Duration
+	healed  atomic.Bool   // the fault is over; the store may not serve yet
+	done    chan struct{} // closed when the store serves again, or the wait is abandoned
+	delay   time.Duration // how much later than planned that was; valid once done is closed
+	skipped bool          // the fault did not begin, see [loadPhase.shouldSkipFault]; read after done
+}
+
+// selectFaults selects the faults whose recovery the run waits for. With all set, for [Observed]
+// recovery, that is every fault. Otherwise a plan relies on how its faults overlap, so it is
+// stretched only if it consists of kills and is not simulated. Upgrades are always waited for, so
+// that they take one node down at a time.
+func (s *recoveryTracker) selectFaults(p harness.Plan, all bool) {
+	other := func(f harness.Fault) bool { return !f.EndsProcesses() }
+	all = all || !harness.Simulated(p.World) && !slices.ContainsFunc(p.Schedule, other)
+	for _, f := range p.Schedule {
+		if all || f.Upgrade {
+			s.all = append(s.all, &faultRecovery{id: f.ID, planned: f.Stop, done: make(chan struct{})})
+		}
+	}
+}
+
+// shouldEndLoad reports whether further load and faults would be wasted.
+func (s *recoveryTracker) shouldEndLoad() bool {
+	return s.givenUp.Load() || s.outage.Load() || s.resourcesExhausted.Load()
+}
+
+// restartsNodes reports whether a fault or its heal may start processes, which then need time to
+// serve.
+func restartsNodes(f harness.Fault) bool {
+	return f.EndsProcesses() || f.Disk != nil && f.Disk.Fails()
+}
+
+// noteCompletion notes a client's completed operation.
+func (s *recoveryTracker) noteCompletion(op harness.Op) {
+	if op.Kind != harness.OK {
+		s.lastFailure.Store(int64(op.Time))
+		return
+	}
+	s.lastSuccessByNode.Store(op.Node, op.Time)
+	if op.Changes() {
+		s.lastWrite.Store(int64(op.Time))
+	} else {
+		s.lastRead.Store(int64(op.Time))
+	}
+}
+
+// awaitClients waits after the last active fault until clients have read and written again, so that
+// the next fault does not hit a store that is still down. It waits at most ConvergeLimit, and not
+// at all for a store that missed this limit after an earlier fault and has not recovered since.
+func (r *loadPhase) awaitClients(ctx context.Context, over <-chan struct{}) {
+	s, healed := &r.recoveries, r.now()
+	servedSince := func(t int64) bool { // a workload may have no reads or no writes
+		return !slices.ContainsFunc([]int64{s.lastRead.Load(), s.lastWrite.Load()}, func(last int64) bool {
+			return last > 0 && last < t
+		})
+	}
+	if !servedSince(s.lastMissedRecovery.Load()) || s.givenUp.Load() {
+		return
+	}
+
+	deadline := healed + r.opts.ConvergeLimit
+	for s.activeFaults.Load() == 0 && !servedSince(int64(healed)) {
+		if r.hasClientStartingSince(healed + r.opts.OpTimeout) { // the fault has ended a client program
+			deadline = r.now() + r.opts.ConvergeLimit
+		}
+		if r.now() >= deadline || r.hasPermanentError(ctx, healed) {
+			s.lastMissedRecovery.Store(int64(r.now()))
+			return
+		}
+		if !r.sleepUntil(ctx, r.now()+pendingEvery, over) {
+			return
+		}
+	}
+}
+
+// forFault returns the restart of a fault, or nil.
+func (s *recoveryTracker) forFault(f harness.Fault) *faultRecovery {
+	if i := slices.IndexFunc(s.all, func(g *faultRecovery) bool { return g.id == f.ID }); i >= 0 {
+		return s.all[i]
+	}
+	return nil
+}
+
+// awaitEarlier waits for the restarts that are planned before a fault, and returns how much later
+// than planned the fault must begin.
+func (s *recoveryTracker) awaitEarlier(f harness.Fault) (delay time.Duration) {
+	for _, g := range s.all {
+		if g.planned <= f.Start && g.planned < f.Stop {
+			<-g.done
+			delay = max(delay, g.delay)
+		}
+	}
+	return delay
+}
+
+// awaitHealed waits for the recovery from faults that are over. A delayed fault can follow one that
+// it was planned to overlap, which [recoveryTracker.awaitEarlier] does not wait for.
+func (s *recoveryTracker) awaitHealed() {
+	for _, g := range s.all {
+		if g.healed.Load() {
+			<-g.done
+		}
+	}
+}
+
+// scheduleDelay returns how far the schedule is behind. final is true once it cannot fall further
+// behind.
+func (s *recoveryTracker) scheduleDelay() (delay time.Duration, final bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.longestDelay, s.finished == len(s.all)
+}
+
+// finish marks a restart as done. Its delay must be set.
+func (s *recoveryTracker) finish(g *faultRecovery) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.finished++
+	s.longestDelay = max(s.longestDelay, g.delay)
+	close(g.done)
+}
+
+// earlyEndTail is how long the load goes on after the last recovery, if faults were skipped.
+const earlyEndTail = time.Second
+
+// earlyLoadEnd returns when the load may end, once all faults are over and some were skipped.
+func (s *recoveryTracker) earlyLoadEnd() (end time.Duration, cut bool) {
+	if _, final := s.scheduleDelay(); !final {
+		return 0, false
+	}
+	for _, g := range s.all {
+		if cut = cut || g.skipped; !g.skipped {
+			end = max(end, g.planned+g.delay+earlyEndTail)
+		}
+	}
+	return end, cut
+}
+
+const (
+	serveEvery = 250 * time.Millisecond // interval between readiness checks of a restarted node
+	serveNote  = 5 * time.Second        // after this, the progress shows why the node is not ready
+)
+
+// awaitRestartedNodes waits until the nodes of a kill serve again, and records that as the heal
+// time. A node that stays down does not invalidate the fault; the history and the final reads show
+// it.
+func (r *loadPhase) awaitRestartedNodes(ctx context.Context, f harness.Fault, e *harness.Evidence) {
+	probes := make([]harness.Probe, len(f.Nodes))
+	var waiting sync.WaitGroup
+	for i, n := range f.Nodes {
+		waiting.Go(func() {
+			err := r.awaitRestartedNode(ctx, n)
+			if err == nil {
+				r.recoveries.overdueNodes.Delete(n)
+				r.readAfterRestart(ctx, f, n)
+			} else if ctx.Err() == nil {
+				r.recoveries.overdueNodes.Store(n, true)
+				if !r.recoveries.givenUp.Load() {
+					r.progress.addNote(fmt.Sprintf("the run goes on without %s (see --startup): %v", n, err))
+				}
+			}
+			probes[i] = harness.Probe{
+				When: "after", What: string(n) + " serves", Want: true, Got: err == nil,
+				Time: r.now(),
+			}
+		})
+	}
+
+	waiting.Wait()
+	e.Probes, e.Healed = append(e.Probes, probes...), r.now()
+}
+
+// DefaultStartup is the startup limit of a third-party store that states none. The limit is
+// generous, to suit slow stores. Under this default, a restarted node that already answers clients
+// therefore gets a shorter time to become ready.
+const DefaultStartup = 5 * time.Minute
+
+// awaitRestartedNode returns nil once a restarted node serves. The startup limit counts from the
+// end of the other active faults. awaitRestartedNode does not wait for a node that has missed the
+// limit before, or has exited.
+func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) error {
+	began, noted := r.now(), false
+	_, overdue := r.recoveries.overdueNodes.Load(n)
+	startup, pause := r.opts.StartLimit, serveEvery
+	if r.opts.Workload.CrashReads { // repair may refill the node soon after it serves
+		pause = copiesEvery
+	}
+	if r.isDamaged(n) { // a damaged node may never serve again
+		startup = min(startup, r.opts.ConvergeLimit)
+	}
+
+	for deadline := began + startup; ; {
+		noActiveFault := r.recoveries.activeFaults.Load() == 0
+		limit := min(r.opts.ReadyLimit, max(deadline-r.now(), r.opts.OpTimeout))
+		attempt, cancel := context.WithTimeout(ctx, limit)
+		err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
+		cancel()
+		if !noActiveFault {
+			deadline = r.now() + startup
+		} else {
+			r.noteExit(n, err)
+		}
+
+		at, _ := r.recoveries.lastSuccessByNode.LoadOrStore(n, time.Duration(0))
+		if r.opts.StartLimit == DefaultStartup && at.(time.Duration) > began {
+			deadline = min(deadline, r.now()+r.recoveryLimit())
+		}
+		if err == nil || overdue || r.recoveries.givenUp.Load() || r.now() >= deadline || noActiveFault &&
+			errors.Is(err, harness.ErrEnded) || r.hasPermanentError(ctx, began) || !ctxtime.Sleep(ctx, pause) {
+			return err
+		}
+		if !noted && r.now() >= began+serveNote {
+			noted = true
+			r.progress.addNote(fmt.Sprintf("waiting for %s to serve again: %v", n, err))
+		}
+	}
+}
