@@ -36,11 +36,11 @@ func (b *bucket) add(file *tempFile, record []byte) {
 	b.buffered = appendText(b.buffered, record)
 }
 
-func (b *bucket) records(file *tempFile) iter.Seq[record] {
-	return func(yield func(record) bool) {
+func (b *bucket) records(file *tempFile) iter.Seq[encodedLine] {
+	return func(yield func(encodedLine) bool) {
 		yieldAll := func(data []byte) bool {
 			for in := (decoder{data: string(data)}); !in.atEnd(); {
-				if !yield(record(in.text())) {
+				if !yield(encodedLine(in.text())) {
 					return false
 				}
 			}
@@ -58,15 +58,15 @@ func (b *bucket) records(file *tempFile) iter.Seq[record] {
 }
 
 // splitByKey divides the records of buckets into at most n parts, without dividing a key.
-func splitByKey(records []record, n int) [][]record {
+func splitByKey(records []encodedLine, n int) [][]encodedLine {
 	if n <= 1 {
-		return [][]record{records}
+		return [][]encodedLine{records}
 	}
 
-	parts := make([][]record, n)
-	for _, r := range records {
-		i := hashKey(r.key()) / bucketCount % uint64(n)
-		parts[i] = append(parts[i], r)
+	parts := make([][]encodedLine, n)
+	for _, l := range records {
+		i := hashKey(l.key()) / bucketCount % uint64(n)
+		parts[i] = append(parts[i], l)
 	}
-	return slices.DeleteFunc(parts, func(part []record) bool { return len(part) == 0 })
+	return slices.DeleteFunc(parts, func(part []encodedLine) bool { return len(part) == 0 })
 }

@@ -107,24 +107,24 @@ func (b *Builder) History() *History {
 		return Of(slices.Clip(b.lines))
 	}
 
-	s := &spilled{
-		file:        b.file,
-		size:        b.size,
-		buckets:     slices.Clone(b.buckets),
-		types:       b.types.byID,
-		shared:      slices.Clip(b.shared),
-		sharedAt:    b.sharedAt,
-		outline:     b.types.outline(b.shared),
-		requests:    b.requests.snapshot(b.types.byID),
-		malformed:   b.validator.Err(),
-		batchLines:  cmp.Or(b.options.BatchLines, 2048+8*len(b.shared)),
-		memoryBytes: b.options.MemoryLimit(),
+	s := &spilledHistory{
+		file:         b.file,
+		size:         b.size,
+		buckets:      slices.Clone(b.buckets),
+		types:        b.types.byID,
+		shared:       slices.Clip(b.shared),
+		sharedAt:     b.sharedAt,
+		outline:      b.types.outline(b.shared),
+		requests:     b.requests.snapshot(b.types.byID),
+		malformedErr: b.validator.Err(),
+		batchLines:   cmp.Or(b.options.BatchLines, 2048+8*len(b.shared)),
+		memoryBytes:  b.options.MemoryLimit(),
 	}
-	s.all = sync.OnceValues(func() ([]harness.Op, error) {
+	s.loadAll = sync.OnceValues(func() ([]harness.Op, error) {
 		if err := s.size.CheckFits(s.memoryBytes); err != nil {
 			return nil, err
 		}
-		return s.load(filter{})
+		return s.load(lineFilter{})
 	})
 	return &History{spilled: s}
 }

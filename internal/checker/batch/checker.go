@@ -33,7 +33,7 @@ func Check(ctx context.Context, c harness.Checker, h *History) harness.Finding {
 // NeedsAll reports whether a checker, or one that it wraps, asks for the whole history. It finds
 // out by checking an empty history that cannot be loaded, so it never runs a user's checker.
 func NeedsAll(ctx context.Context, c harness.Checker) (asked bool) {
-	empty := &spilled{file: new(tempFile), all: func() ([]harness.Op, error) {
+	empty := &spilledHistory{file: new(tempFile), loadAll: func() ([]harness.Op, error) {
 		asked = true
 		return nil, ErrTooLarge
 	}}

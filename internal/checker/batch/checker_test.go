@@ -64,7 +64,7 @@ func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 		t.Errorf("got %d lines, want %d", got.Checked, len(lines))
 	}
 
-	got := batch.Check(t.Context(), c, build(t, lines, batch.Options{SpillBytes: 1, MemoryBytes: 100_000}))
+	got := batch.Check(t.Context(), c, buildHistory(t, lines, batch.Options{SpillBytes: 1, MemoryBytes: 100_000}))
 	if got.Verdict != harness.Unknown || !strings.Contains(got.Summary, "not enough memory") {
 		t.Errorf("got %s with %q, want unknown for lack of memory", got.Verdict, got.Summary)
 	}

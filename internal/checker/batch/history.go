@@ -18,8 +18,8 @@ type History struct {
 	lines    []harness.Op    // if the history is in memory
 	requests func() Requests // of lines
 
-	spilled   *spilled // nil if the history is in memory
-	filter    filter
+	spilled   *spilledHistory // nil if the history is in memory
+	filter    lineFilter
 	transform func([]harness.Op) []harness.Op // applied after filter; may be nil
 	progress  func(share float64)             // may be nil
 }
@@ -55,8 +55,8 @@ func (h *History) Validate(uniqueValues bool) error {
 		return history.Validate(h.lines)
 	case h.InMemory():
 		return history.WellFormed(h.lines)
-	case h.spilled.malformed != nil || !uniqueValues:
-		return h.spilled.malformed
+	case h.spilled.malformedErr != nil || !uniqueValues:
+		return h.spilled.malformedErr
 	}
 
 	for puts := range h.Select(func(op *harness.Op) bool { return op.F == harness.Put }).Batches() {
@@ -127,7 +127,7 @@ func (h *History) Batches() iter.Seq[[]harness.Op] {
 				h.spilled.file.fail(err)
 				return
 			}
-			if !yield(h.transformed(lines)) {
+			if !yield(h.applyTransform(lines)) {
 				return
 			}
 		}
@@ -184,7 +184,7 @@ func (h *History) MayHave(function string) bool {
 		slices.ContainsFunc(h.spilled.outline, func(op harness.Op) bool { return op.F == function })
 }
 
-func (h *History) transformed(lines []harness.Op) []harness.Op {
+func (h *History) applyTransform(lines []harness.Op) []harness.Op {
 	if h.transform == nil {
 		return lines
 	}
@@ -197,7 +197,7 @@ func (h *History) All() (lines []harness.Op, err error) {
 	case h.InMemory():
 		return h.lines, nil
 	case h.filter.keepsAll() || h.Len() == 0:
-		lines, err = h.spilled.all()
+		lines, err = h.spilled.loadAll()
 	default:
 		lines, err = h.spilled.load(h.filter)
 	}
@@ -205,7 +205,7 @@ func (h *History) All() (lines []harness.Op, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return h.transformed(lines), nil
+	return h.applyTransform(lines), nil
 }
 
 // Map returns the history with each batch replaced by the result of transform. transform must treat
@@ -217,7 +217,7 @@ func (h *History) Map(transform func([]harness.Op) []harness.Op) *History {
 	}
 
 	mapped := *h
-	mapped.transform = func(lines []harness.Op) []harness.Op { return transform(h.transformed(lines)) }
+	mapped.transform = func(lines []harness.Op) []harness.Op { return transform(h.applyTransform(lines)) }
 	return &mapped
 }
 

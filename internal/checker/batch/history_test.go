@@ -52,7 +52,7 @@ func randomLines(seed uint64, n int) (lines []harness.Op) {
 	return lines
 }
 
-func build(t *testing.T, lines []harness.Op, o batch.Options) *batch.History {
+func buildHistory(t *testing.T, lines []harness.Op, o batch.Options) *batch.History {
 	b := batch.NewBuilder(o)
 	for i := range lines {
 		b.Add(&lines[i])
@@ -70,7 +70,7 @@ func build(t *testing.T, lines []harness.Op, o batch.Options) *batch.History {
 func TestBatchesHaveEachKeyOnceWithAllItsLinesAndTheFaults(t *testing.T) {
 	for seed, batchLines := range []int{1, 150, 5000} {
 		lines := randomLines(uint64(seed), 3000)
-		h := build(t, lines, batch.Options{SpillBytes: 1 << 20, BatchLines: batchLines})
+		h := buildHistory(t, lines, batch.Options{SpillBytes: 1 << 20, BatchLines: batchLines})
 
 		clientLines := 0
 		for got := range h.Batches() {
@@ -99,7 +99,7 @@ func TestAllKeepsEveryFieldOfALine(t *testing.T) {
 			continue
 		}
 		want := make([]harness.Op, 1)
-		fill(reflect.ValueOf(&want[0]).Elem().FieldByIndex(field.Index))
+		setNonZero(reflect.ValueOf(&want[0]).Elem().FieldByIndex(field.Index))
 
 		got, err := batchtest.Spill(t, want, 1).All()
 		if err != nil || !reflect.DeepEqual(got, want) {
@@ -108,17 +108,17 @@ func TestAllKeepsEveryFieldOfALine(t *testing.T) {
 	}
 }
 
-// fill sets a value to something other than zero.
-func fill(v reflect.Value) {
+// setNonZero sets a value to something other than zero.
+func setNonZero(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
-		fill(v.Index(0))
+		setNonZero(v.Index(0))
 	case reflect.Struct:
 		for i := range v.NumField() {
-			fill(v.Field(i))
+			setNonZero(v.Field(i))
 		}
 	case reflect.Bool:
 		v.SetBool(true)
@@ -129,7 +129,7 @@ func fill(v reflect.Value) {
 
 func TestRequestsAgreeWithTheCallsOfAHistory(t *testing.T) {
 	lines := randomLines(4, 3000)
-	requests := build(t, lines, batch.Options{SpillBytes: 1}).Requests()
+	requests := buildHistory(t, lines, batch.Options{SpillBytes: 1}).Requests()
 	random := rand.New(rand.NewPCG(4, 0))
 	for range 30 {
 		from := time.Duration(random.IntN(1500))
@@ -180,7 +180,7 @@ func TestErrMakesTheVerdictUnknown(t *testing.T) {
 	})
 	for want, h := range map[string]*batch.History{
 		"read the temporary file": unreadable,
-		"not enough memory":       build(t, lines, batch.Options{SpillBytes: 1, MemoryBytes: 10_000}),
+		"not enough memory":       buildHistory(t, lines, batch.Options{SpillBytes: 1, MemoryBytes: 10_000}),
 	} {
 		got := runner.JudgeModelBatches(t.Context(), "any", []harness.Checker{passes}, true, h, time.Hour)
 		if got.Verdict != harness.Unknown || !strings.Contains(got.Reasons[0], want) {

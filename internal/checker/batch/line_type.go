@@ -42,18 +42,31 @@ func (all *lineTypes) add(op *harness.Op) *lineType {
 	}
 
 	fields := typeFields{
-		kind: op.Kind, f: op.F, action: op.Action, node: op.Node, phase: op.Phase,
-		ofClient: op.Process >= 0, readOnly: op.ReadOnly, hasKey: op.Key != "" || len(op.Keys) > 0,
-		hasPage: op.Page != nil, hasTTL: op.TTL != 0, isNegative: strings.HasPrefix(op.Element, "-"),
+		kind:       op.Kind,
+		f:          op.F,
+		action:     op.Action,
+		node:       op.Node,
+		phase:      op.Phase,
+		ofClient:   op.Process >= 0,
+		readOnly:   op.ReadOnly,
+		hasKey:     op.Key != "" || len(op.Keys) > 0,
+		hasPage:    op.Page != nil,
+		hasTTL:     op.TTL != 0,
+		isNegative: strings.HasPrefix(op.Element, "-"),
 	}
 	t := all.byFields[fields]
 	switch {
 	case t == nil:
 		t = &lineType{typeFields: fields, id: len(all.byID), first: *op, last: *op}
 		t.request = RequestType{
-			Node: op.Node, F: op.F, Function: calls.Call{Inv: op}.Function(),
-			Changes: op.Changes(), IsCustom: op.IsCustom(), IsScan: fields.hasPage, HasTTL: fields.hasTTL,
-			id: t.id,
+			Node:     op.Node,
+			F:        op.F,
+			Function: calls.Call{Inv: op}.Function(),
+			Changes:  op.Changes(),
+			IsCustom: op.IsCustom(),
+			IsScan:   fields.hasPage,
+			HasTTL:   fields.hasTTL,
+			id:       t.id,
 		}
 		all.byFields[fields] = t
 		all.byID = append(all.byID, t)

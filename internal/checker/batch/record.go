@@ -8,10 +8,10 @@ import (
 	"cartwheel/harness"
 )
 
-// A record is a line in the temporary file. Only the process that wrote it reads it, so the format
-// may change freely. It begins with the line's position in the history, in big-endian order so that
-// records sort as strings, and with its key.
-type record string
+// An encodedLine is a line in the temporary file. Only the process that wrote it reads it, so the
+// format may change freely. It begins with the line's position in the history, in big-endian order
+// so that records sort as strings, and with its key.
+type encodedLine string
 
 const positionBytes = 5
 
@@ -73,28 +73,28 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 	return appendText(out, rare), nil
 }
 
-func (r record) position() (position int) {
+func (l encodedLine) position() (position int) {
 	for i := range positionBytes {
-		position = position<<8 | int(r[i])
+		position = position<<8 | int(l[i])
 	}
 	return position
 }
 
-func (r record) key() string {
-	in := decoder{data: string(r), offset: positionBytes}
+func (l encodedLine) key() string {
+	in := decoder{data: string(l), offset: positionBytes}
 	return in.text()
 }
 
 // dataBytes estimates the record's contribution to [Size.Bytes].
-func (r record) dataBytes() int64 {
+func (l encodedLine) dataBytes() int64 {
 	const fixedBytes = 32 // the numbers and lengths
-	return int64(max(0, len(r)-fixedBytes))
+	return int64(max(0, len(l)-fixedBytes))
 }
 
 // decode fills in a zero Op, whose strings then share their memory with the record.
-func (r record) decode(op *harness.Op, types []*lineType) error {
-	in := decoder{data: string(r), offset: positionBytes}
-	position := int64(r.position())
+func (l encodedLine) decode(op *harness.Op, types []*lineType) error {
+	in := decoder{data: string(l), offset: positionBytes}
+	position := int64(l.position())
 	op.Key = in.text()
 
 	t := types[in.number()]

@@ -160,12 +160,12 @@ func (all Requests) ByCompletion() iter.Seq[Request] {
 }
 
 // First returns the request that began first, if there is any.
-func (all Requests) First() (Request, bool) { return first(all.All()) }
+func (all Requests) First() (Request, bool) { return firstRequest(all.All()) }
 
 // Last returns the request that began last, if there is any.
-func (all Requests) Last() (Request, bool) { return first(all.Backward()) }
+func (all Requests) Last() (Request, bool) { return firstRequest(all.Backward()) }
 
-func first(requests iter.Seq[Request]) (Request, bool) {
+func firstRequest(requests iter.Seq[Request]) (Request, bool) {
 	for r := range requests {
 		return r, true
 	}

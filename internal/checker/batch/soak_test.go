@@ -39,12 +39,12 @@ func TestSoak(t *testing.T) {
 		"register": harness.EventuallyOne, "unique": harness.Linearizable, "cart": harness.SiblingsKept,
 	} {
 		t.Run(workload, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { soak(t, workload, model) })
+			synctest.Test(t, func(t *testing.T) { runSoak(t, workload, model) })
 		})
 	}
 }
 
-func soak(t *testing.T, workload string, model harness.Promise) {
+func runSoak(t *testing.T, workload string, model harness.Promise) {
 	cluster := fake.New(3)
 	o := runner.Options{
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,
@@ -142,7 +142,8 @@ type soakClient struct {
 	node harness.NodeID
 }
 
-func (c soakClient) use(ctx context.Context, key string, write *harness.Sibling, token []byte,
+func (c soakClient) use(
+	ctx context.Context, key string, write *harness.Sibling, token []byte,
 ) (harness.Reading, error) {
 	if paused, _ := c.cluster.Paused(ctx, c.node); paused {
 		return harness.Reading{}, errors.New("the node is paused")
@@ -160,12 +161,14 @@ func (c soakClient) Get(ctx context.Context, key string, _ harness.ReadOptions) 
 	return c.use(ctx, key, nil, nil)
 }
 
-func (c soakClient) Put(ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
+func (c soakClient) Put(
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.use(ctx, key, &harness.Sibling{Value: value}, token)
 }
 
-func (c soakClient) Delete(ctx context.Context, key string, token []byte, _ harness.WriteOptions,
+func (c soakClient) Delete(
+	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.use(ctx, key, &harness.Sibling{Tombstone: true}, token)
 }

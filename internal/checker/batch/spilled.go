@@ -8,34 +8,34 @@ import (
 	"cartwheel/harness"
 )
 
-// spilled is a history in a temporary file.
-type spilled struct {
-	file      *tempFile
-	size      Size
-	buckets   []bucket
-	types     []*lineType
-	shared    []harness.Op
-	sharedAt  []int // the position of each shared line
-	outline   []harness.Op
-	requests  Requests
-	malformed error                        // from [history.Validator]
-	all       func() ([]harness.Op, error) // loads the whole history once
+// spilledHistory is a history in a temporary file.
+type spilledHistory struct {
+	file         *tempFile
+	size         Size
+	buckets      []bucket
+	types        []*lineType
+	shared       []harness.Op
+	sharedAt     []int // the position of each shared line
+	outline      []harness.Op
+	requests     Requests
+	malformedErr error                        // from [history.Validator]
+	loadAll      func() ([]harness.Op, error) // loads the whole history once
 
 	batchLines  int
 	memoryBytes int64
 }
 
-// A filter selects lines before they take up memory. Its zero value keeps all lines.
-type filter struct {
+// A lineFilter selects lines before they take up memory. Its zero value keeps all lines.
+type lineFilter struct {
 	keys      *map[string]bool         // see [History.OfKeys]
 	usedSince int                      // see [History.SkipKeysIdleSince]
 	lines     []func(*harness.Op) bool // see [History.Select]
 }
 
-func (f filter) keepsAll() bool { return f.keys == nil && f.lines == nil }
+func (f lineFilter) keepsAll() bool { return f.keys == nil && f.lines == nil }
 
 // bucketsFor yields the buckets that may have lines for a filter, with their numbers.
-func (s *spilled) bucketsFor(f filter) iter.Seq2[int, *bucket] {
+func (s *spilledHistory) bucketsFor(f lineFilter) iter.Seq2[int, *bucket] {
 	var hasKey [bucketCount]bool
 	if f.keys != nil {
 		for key := range *f.keys {
@@ -52,29 +52,29 @@ func (s *spilled) bucketsFor(f filter) iter.Seq2[int, *bucket] {
 	}
 }
 
-// selected yields the records of a bucket that pass a filter.
-func (s *spilled) selected(b *bucket, f filter) iter.Seq[record] {
-	return func(yield func(record) bool) {
+// selectRecords yields the records of a bucket that pass a filter.
+func (s *spilledHistory) selectRecords(b *bucket, f lineFilter) iter.Seq[encodedLine] {
+	return func(yield func(encodedLine) bool) {
 		recentKeys := make(map[string]bool)
 		if f.usedSince > 0 {
-			for r := range b.records(s.file) {
-				if r.position() >= f.usedSince {
-					recentKeys[r.key()] = true
+			for l := range b.records(s.file) {
+				if l.position() >= f.usedSince {
+					recentKeys[l.key()] = true
 				}
 			}
 		}
 
 		var op harness.Op
 		rejects := func(keep func(*harness.Op) bool) bool { return !keep(&op) }
-		for r := range b.records(s.file) {
-			if f.keys != nil && !(*f.keys)[r.key()] || f.usedSince > 0 && !recentKeys[r.key()] {
+		for l := range b.records(s.file) {
+			if f.keys != nil && !(*f.keys)[l.key()] || f.usedSince > 0 && !recentKeys[l.key()] {
 				continue
 			}
 			if f.lines != nil {
 				op = harness.Op{}
-				s.file.fail(r.decode(&op, s.types))
+				s.file.fail(l.decode(&op, s.types))
 			}
-			if !slices.ContainsFunc(f.lines, rejects) && !yield(r) {
+			if !slices.ContainsFunc(f.lines, rejects) && !yield(l) {
 				return
 			}
 		}
@@ -82,14 +82,14 @@ func (s *spilled) selected(b *bucket, f filter) iter.Seq[record] {
 }
 
 // batches yields the records of each batch. There is at least one batch, unless reading fails.
-func (s *spilled) batches(f filter, progress func(share float64)) iter.Seq[[]record] {
+func (s *spilledHistory) batches(f lineFilter, progress func(share float64)) iter.Seq[[]encodedLine] {
 	// Records keep their whole extents in memory, so a batch must not gather few from many buckets.
 	const bucketsPerBatchMax = 8
 
-	return func(yield func([]record) bool) {
-		var records []record
+	return func(yield func([]encodedLine) bool) {
+		var records []encodedLine
 		for i, b := range s.bucketsFor(f) {
-			records = slices.AppendSeq(records, s.selected(b, f))
+			records = slices.AppendSeq(records, s.selectRecords(b, f))
 			if progress != nil {
 				progress(float64(i) / bucketCount)
 			}
@@ -112,17 +112,17 @@ func (s *spilled) batches(f filter, progress func(share float64)) iter.Seq[[]rec
 }
 
 // load returns all lines that pass a filter.
-func (s *spilled) load(f filter) ([]harness.Op, error) {
-	var records []record
+func (s *spilledHistory) load(f lineFilter) ([]harness.Op, error) {
+	var records []encodedLine
 	var size Size
 	f.usedSince = 0
 	for _, b := range s.bucketsFor(f) {
-		for r := range s.selected(b, f) {
-			size = Size{size.Lines + 1, size.Bytes + r.dataBytes()}
+		for l := range s.selectRecords(b, f) {
+			size = Size{size.Lines + 1, size.Bytes + l.dataBytes()}
 			if err := size.CheckFits(s.memoryBytes); err != nil {
 				return nil, err
 			}
-			records = append(records, record(strings.Clone(string(r)))) // frees the rest of its extent
+			records = append(records, encodedLine(strings.Clone(string(l)))) // frees the rest of its extent
 		}
 	}
 
@@ -133,10 +133,10 @@ func (s *spilled) load(f filter) ([]harness.Op, error) {
 }
 
 // decode returns the lines of some records and the shared lines, in their original order.
-func (s *spilled) decode(records []record) ([]harness.Op, error) {
+func (s *spilledHistory) decode(records []encodedLine) ([]harness.Op, error) {
 	size := Size{Lines: len(records)}
-	for _, r := range records {
-		size.Bytes += r.dataBytes()
+	for _, l := range records {
+		size.Bytes += l.dataBytes()
 	}
 	if err := size.CheckFits(s.memoryBytes); err != nil {
 		return nil, err
@@ -145,11 +145,11 @@ func (s *spilled) decode(records []record) ([]harness.Op, error) {
 
 	lines := make([]harness.Op, len(records)+len(s.shared))
 	shared := 0 // how many shared lines have been placed
-	for i, r := range records {
-		for ; shared < len(s.shared) && s.sharedAt[shared] < r.position(); shared++ {
+	for i, l := range records {
+		for ; shared < len(s.shared) && s.sharedAt[shared] < l.position(); shared++ {
 			lines[i+shared] = s.shared[shared]
 		}
-		if err := r.decode(&lines[i+shared], s.types); err != nil {
+		if err := l.decode(&lines[i+shared], s.types); err != nil {
 			return nil, err
 		}
 	}
@@ -158,7 +158,7 @@ func (s *spilled) decode(records []record) ([]harness.Op, error) {
 }
 
 // stream yields the lines of some records in their original order, all in the same variable.
-func (s *spilled) stream(records []record) iter.Seq[*harness.Op] {
+func (s *spilledHistory) stream(records []encodedLine) iter.Seq[*harness.Op] {
 	const savings = 6 // how many times less memory a checker needs if it does not keep the lines
 	slices.Sort(records)
 
