@@ -44,6 +44,7 @@ func New(o Options) (*Checker, error) {
 	if o.Isolation, err = isolationModel(o.Isolation); err != nil {
 		return nil, err
 	}
+
 	m, err := o.findModel()
 	switch {
 	case err != nil:
@@ -56,37 +57,36 @@ func New(o Options) (*Checker, error) {
 	return &Checker{Options: o, model: m, streamFrom: streamBytes}, nil
 }
 
-var errNoOperations = errors.New(
-	"the file has no operations: docs/reference/HISTORY.md says what a line must contain")
+var errNoOperations = errors.New("the file has no operations: docs/reference/HISTORY.md says what a line must contain")
 
 // Check checks a history file, or the one in a folder; "-" is standard input. It also returns the
 // operations as the checkers saw them, unless it checked the file as a stream. An error means that
 // the file cannot be read as a history of the model.
 func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []harness.Op, error) {
-	if res, err := c.checkLong(ctx, name); !errors.Is(err, errMustLoad) {
+	if res, err := c.checkWithoutLoading(ctx, name); !errors.Is(err, errMustLoad) {
 		return res, nil, err
 	}
-	f, err := c.read(name, shapeOf(c.model))
-	if err == nil && len(f.ops) == 0 {
+	h, err := c.readHistory(name, ednShape(c.model))
+	if err == nil && len(h.ops) == 0 {
 		err = errNoOperations
 	}
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
-	return c.checkLoaded(ctx, f)
+	return c.checkLoaded(ctx, h)
 }
 
-func (c *Checker) checkLoaded(ctx context.Context, f file) (harness.Result, []harness.Op, error) {
-	m := c.modelFor(f.ops)
-	back := c.newReadBack(m)
-	h, changes, err := c.normalize(m, f, back)
+func (c *Checker) checkLoaded(ctx context.Context, l loadedHistory) (harness.Result, []harness.Op, error) {
+	m := c.modelFor(l.ops)
+	coverage := c.newWriteCoverage(m)
+	h, changes, err := c.normalize(m, l, coverage)
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
 	res := runner.JudgeModel(ctx, m.Name, m.Checkers(), m.Unique, h, c.Budget)
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
-		back.apply(&res)
+		coverage.adjustVerdict(&res)
 	}
-	res.Reasons = slices.Concat(res.Reasons, f.notes, changes, c.hints(m, res, h))
+	res.Reasons = slices.Concat(res.Reasons, l.notes, changes, c.hints(m, res, h))
 	return res, h, nil
 }

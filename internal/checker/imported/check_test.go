@@ -51,7 +51,7 @@ func checkFile(t *testing.T, name, args string) (harness.Verdict, string) {
 	}
 
 	c.streamFrom = 1
-	long, err := c.checkLong(t.Context(), name)
+	long, err := c.checkWithoutLoading(t.Context(), name)
 	if !errors.Is(err, errMustLoad) && (err != nil || long.Verdict != res.Verdict || long.Stats != res.Stats) {
 		t.Errorf("line by line: got %s with %q and %v, want %s", long.Verdict, long.Reasons, err, res.Verdict)
 	}
@@ -73,21 +73,20 @@ func checkText(t *testing.T, text, args string) (harness.Verdict, string) {
 	return checkFile(t, name, args)
 }
 
-// expect fails the test unless a history has the outcome, and the output contains says.
-func expect(t *testing.T, text, args string, want harness.Verdict, says string) {
+// expectOutcome fails the test unless a history has the outcome, and the output contains says.
+func expectOutcome(t *testing.T, text, args string, want harness.Verdict, says string) {
 	t.Helper()
 	if got, out := checkText(t, text, args); got != want || !strings.Contains(out, says) {
 		t.Errorf("--model %s: got %s, want %s and %q in\n%s\nfor\n%s", args, got, want, says, out, text)
 	}
 }
 
-// edns formats operations such as "0 invoke write 1" as Jepsen's EDN.
-func edns(ops ...string) string {
+// formatEDN formats operations such as "0 invoke write 1" as Jepsen's EDN.
+func formatEDN(ops ...string) string {
 	var b strings.Builder
 	for _, op := range ops {
 		f := strings.SplitN(op, " ", 4)
-		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " +
-			f[3] + "}\n")
+		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " + f[3] + "}\n")
 	}
 	return b.String()
 }
@@ -97,8 +96,8 @@ func jsonLines(ops ...string) string {
 	var b strings.Builder
 	for i, op := range ops {
 		f := strings.SplitN(op, " ", 5)
-		fmt.Fprintf(&b, `{"index":%d,"time":%s000000000,"process":%s,"kind":%q,"f":%q%s}`+"\n", i,
-			f[0], f[1], f[2], f[3], strings.Join(append([]string{""}, f[4:]...), ","))
+		fmt.Fprintf(&b, `{"index":%d,"time":%s000000000,"process":%s,"kind":%q,"f":%q%s}`+"\n",
+			i, f[0], f[1], f[2], f[3], strings.Join(append([]string{""}, f[4:]...), ","))
 	}
 	return b.String()
 }

@@ -6,7 +6,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestACompletionThatDiffersFromItsInvocationIsUnknown(t *testing.T) {
+func TestCompletionThatDiffersFromItsInvocationIsUnknown(t *testing.T) {
 	const (
 		steps    = "txn [[:r 1 nil] [:append 2 8]]"
 		transfer = "transfer {:from 0, :to 1, :amount 4}"
@@ -48,7 +48,7 @@ func TestACompletionThatDiffersFromItsInvocationIsUnknown(t *testing.T) {
 		{"set", "add 1", "ok add 2"},
 		{"counter", "add 1", "ok add 2"},
 	} {
-		expect(t, edns("0 invoke "+c[1], "0 "+c[2]), c[0], unknown,
+		expectOutcome(t, formatEDN("0 invoke "+c[1], "0 "+c[2]), c[0], unknown,
 			"line 2: completion does not repeat its invocation of line 1")
 	}
 
@@ -60,12 +60,12 @@ func TestACompletionThatDiffersFromItsInvocationIsUnknown(t *testing.T) {
 		{"bank", `transfer "keys":["a","b"],` + amount, `transfer "keys":["a","c"],` + amount},
 		{"register", `put "value":"a"`, `put "value":"b"`},
 	} {
-		expect(t, jsonLines("1 0 invoke "+c[1], "2 0 ok "+c[2]), c[0], unknown,
+		expectOutcome(t, jsonLines("1 0 invoke "+c[1], "2 0 ok "+c[2]), c[0], unknown,
 			"line 2: completion does not repeat its invocation of line 1")
 	}
 }
 
-func TestACompletionMayOmitWhatItsInvocationSays(t *testing.T) {
+func TestCompletionMayOmitWhatItsInvocationSays(t *testing.T) {
 	const steps, transfer = "txn [[:append 1 7] [:append 2 8]]", "transfer {:from 0, :to 1, :amount 4}"
 	for _, c := range [][4]string{ // the model, the invocation, the completion, a later read
 		{"txn-list-append", steps, "ok txn nil", "txn [[:r 1 [7]]]"},
@@ -77,18 +77,21 @@ func TestACompletionMayOmitWhatItsInvocationSays(t *testing.T) {
 		{"register", "write 1", "ok write nil", "read 1"},
 		{"register", "write 1", `info write "timeout"`, "read 1"},
 	} {
-		expect(t, edns("0 invoke "+c[1], "0 "+c[2], "1 invoke "+c[3], "1 ok "+c[3]), c[0], valid, "")
+		expectOutcome(t, formatEDN("0 invoke "+c[1], "0 "+c[2], "1 invoke "+c[3], "1 ok "+c[3]), c[0], valid, "")
 	}
 }
 
-// did returns an operation that succeeds, and whose completion has the value of its invocation.
-func did(process, op string) string { return edns(process+" invoke "+op, process+" ok "+op) }
+// successfulOp returns an operation that succeeds, and whose completion has the value of its
+// invocation.
+func successfulOp(process, op string) string {
+	return formatEDN(process+" invoke "+op, process+" ok "+op)
+}
 
 func TestBankFollowsJepsensRuleAndNeedsATransfer(t *testing.T) {
 	const transfer, untested = "transfer {:from 0, :to 1, :amount 4}", "tests no transfer"
-	read := func(balances string) string { return did("0", "read "+balances) }
-	moved, start := did("1", transfer), read("{0 50}")
-	ended := func(outcome string) string { return edns("1 invoke "+transfer, "1 "+outcome+" "+transfer) }
+	read := func(balances string) string { return successfulOp("0", "read "+balances) }
+	moved, start := successfulOp("1", transfer), read("{0 50}")
+	ended := func(outcome string) string { return formatEDN("1 invoke "+transfer, "1 "+outcome+" "+transfer) }
 	for _, c := range []struct {
 		history string
 		verdict harness.Verdict
@@ -106,26 +109,26 @@ func TestBankFollowsJepsensRuleAndNeedsATransfer(t *testing.T) {
 		{start + ended("fail") + start, unknown, untested},
 		{start + ended("info") + start, unknown, untested},
 		{start + start + moved, unknown, untested},
-		{start + did("1", "transfer {:from 0, :to 1, :amount 0}") + start, unknown, untested},
+		{start + successfulOp("1", "transfer {:from 0, :to 1, :amount 0}") + start, unknown, untested},
 		{moved + read("{0 46, 1 4}"), unknown, "pass --total"},
 		{moved, unknown, "no read of the balances succeeded"},
 	} {
-		expect(t, c.history, "bank", c.verdict, c.says)
+		expectOutcome(t, c.history, "bank", c.verdict, c.says)
 	}
 }
 
 func TestNoModelPassesWithoutEvidence(t *testing.T) {
 	for _, c := range [][2]string{
-		{"txn-list-append", did("0", "txn [[:r 1 nil]]") + did("1", "txn [[:append 1 7]]")},
-		{"txn-list-append", did("0", "txn [[:append 1 7] [:r 1 [7]]]")},
-		{"txn-rw-register", did("0", "txn [[:w 1 7] [:r 1 7]]") + did("1", "txn [[:r 2 nil]]")},
-		{"txn-rw-register --promises read-uncommitted", did("0", "txn [[:w 1 7]]")},
-		{"long-fork", did("0", "read [[:r 1 1] [:r 2 nil]]")},
-		{"counter", did("0", "add 0") + did("1", "read 0")},
-		{"register --initial 0", did("0", "write 0") + did("1", "read 0")},
-		{"cas-register --initial 0", did("0", "cas [0 0]") + did("1", "read 0")},
+		{"txn-list-append", successfulOp("0", "txn [[:r 1 nil]]") + successfulOp("1", "txn [[:append 1 7]]")},
+		{"txn-list-append", successfulOp("0", "txn [[:append 1 7] [:r 1 [7]]]")},
+		{"txn-rw-register", successfulOp("0", "txn [[:w 1 7] [:r 1 7]]") + successfulOp("1", "txn [[:r 2 nil]]")},
+		{"txn-rw-register --promises read-uncommitted", successfulOp("0", "txn [[:w 1 7]]")},
+		{"long-fork", successfulOp("0", "read [[:r 1 1] [:r 2 nil]]")},
+		{"counter", successfulOp("0", "add 0") + successfulOp("1", "read 0")},
+		{"register --initial 0", successfulOp("0", "write 0") + successfulOp("1", "read 0")},
+		{"cas-register --initial 0", successfulOp("0", "cas [0 0]") + successfulOp("1", "read 0")},
 		{"register", jsonLines("1 0 invoke delete", "2 0 ok delete", "3 0 invoke get", "4 0 ok get")},
 	} {
-		expect(t, c[1], c[0], unknown, "")
+		expectOutcome(t, c[1], c[0], unknown, "")
 	}
 }

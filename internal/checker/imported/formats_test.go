@@ -14,9 +14,9 @@ import (
 
 // Each history has a convention of another tool, and is saved in every supported encoding.
 func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
-	one := edns("0 invoke write 1", "0 ok write 1")
-	read1 := edns("1 invoke read nil", "1 ok read 1")
-	stale := one + edns("0 invoke write 2", "0 ok write 2") + read1
+	one := formatEDN("0 invoke write 1", "0 ok write 1")
+	read1 := formatEDN("1 invoke read nil", "1 ok read 1")
+	stale := one + formatEDN("0 invoke write 2", "0 ok write 2") + read1
 	const tie = `{"index":0,"time":5,"process":0,"kind":"invoke","f":"write","value":"a"}
 {"index":1,"time":5,"process":0,"kind":"ok","f":"write","value":"a"}
 {"index":2,"time":5,"process":0,"kind":"invoke","f":"write","value":"b"}
@@ -24,6 +24,7 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 {"index":4,"time":9,"process":0,"kind":"invoke","f":"read"}
 {"index":5,"time":9,"process":0,"kind":"ok","f":"read","siblings":[{"value":"a"}]}
 `
+
 	jepsenJSON := `[{"process":0,"type":"invoke","f":"write","value":1},{"process":0,"type":"ok","f":"write","value":1},
 {"process":"nemesis","type":"info","f":"start","value":null},
 {"process":1,"type":"invoke","f":"read","value":null},{"process":1,"type":"ok","f":"read","value":2}]`
@@ -35,7 +36,7 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 	}{
 		{
 			name: "a cas that fails without a reason", model: "cas-register", verdict: valid,
-			text: one + edns("1 invoke cas [1 2]", "1 fail cas [1 2]") + read1,
+			text: one + formatEDN("1 invoke cas [1 2]", "1 fail cas [1 2]") + read1,
 		},
 		{
 			name: "a cas that says why", model: "cas-register", verdict: invalid,
@@ -44,7 +45,7 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		},
 		{
 			name: "a read that does not say what it saw", verdict: valid, want: "says nothing",
-			text: one + edns("1 invoke read nil", "1 ok read nil") + read1,
+			text: one + formatEDN("1 invoke read nil", "1 ok read nil") + read1,
 		},
 		{name: "equal times", text: tie, verdict: invalid, want: "not-linearizable"},
 		{
@@ -65,36 +66,31 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 			name: "an array of JSON", verdict: invalid,
 			text: "[\n" + strings.ReplaceAll(strings.TrimSpace(tie), "\n", ",\n") + "\n]",
 		},
-		{
-			name: "JSON on several lines", text: strings.ReplaceAll(tie, `,"`, ",\n  \""),
-			verdict: invalid,
-		},
+		{name: "JSON on several lines", text: strings.ReplaceAll(tie, `,"`, ",\n  \""), verdict: invalid},
 		{
 			name: "independent keys without the flag", verdict: valid, want: "checked independently",
-			text: edns("0 invoke write [7 1]", "0 ok write [7 1]", "0 invoke write [8 2]",
+			text: formatEDN("0 invoke write [7 1]", "0 ok write [7 1]", "0 invoke write [8 2]",
 				"0 ok write [8 2]", "1 invoke read [7 nil]", "1 ok read [7 1]"),
 		},
 		{
 			name: "vectors are values", verdict: valid,
-			text: edns("0 invoke write [1 2]", "0 ok write [1 2]", "1 invoke read nil",
-				"1 ok read [1 2]"),
+			text: formatEDN("0 invoke write [1 2]", "0 ok write [1 2]", "1 invoke read nil", "1 ok read [1 2]"),
 		},
 		{
 			name: "sets have no order", verdict: valid,
-			text: edns("0 invoke write #{1 2}", "0 ok write #{1 2}", "1 invoke read nil",
-				"1 ok read #{2 1}"),
+			text: formatEDN("0 invoke write #{1 2}", "0 ok write #{1 2}", "1 invoke read nil", "1 ok read #{2 1}"),
 		},
 		{
 			name: "a register that began with 0", verdict: invalid, want: "say --initial 0",
-			text: edns("1 invoke read nil", "1 ok read 0"),
+			text: formatEDN("1 invoke read nil", "1 ok read 0"),
 		},
 		{
 			name: "the same with --initial", verdict: valid, args: "--initial 0",
-			text: edns("1 invoke read nil", "1 ok read 0") + one + read1,
+			text: formatEDN("1 invoke read nil", "1 ok read 0") + one + read1,
 		},
 		{
 			name: "the initial value is read after a write", verdict: invalid, args: "--initial 0",
-			text: one + edns("1 invoke read nil", "1 ok read 0"),
+			text: one + formatEDN("1 invoke read nil", "1 ok read 0"),
 		},
 		{
 			name: "the file's own indices", verdict: invalid, want: "operations 349 402",
@@ -109,50 +105,43 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		},
 		{
 			name: "what Clojure prints beside the fields", verdict: invalid,
-			text: strings.Replace(stale, "}", ", :exception #object[java.lang.Error 0x1f \"}\"]}",
-				1),
+			text: strings.Replace(stale, "}", ", :exception #object[java.lang.Error 0x1f \"}\"]}", 1),
 		},
 		{
 			name: "an empty string is a value", verdict: invalid, want: `say --initial '""'`,
-			text: edns("1 invoke read nil", `1 ok read ""`),
+			text: formatEDN("1 invoke read nil", `1 ok read ""`),
 		},
 		{
 			name: "a write that got its value at the end", verdict: valid,
-			text: edns("0 invoke write nil", "0 ok write 5", "1 invoke read nil", "1 ok read 5"),
+			text: formatEDN("0 invoke write nil", "0 ok write 5", "1 invoke read nil", "1 ok read 5"),
 		},
 		{
 			name: "an outcome in place of a value", verdict: valid,
-			text: edns("0 invoke write 1", "0 info write :timed-out", "1 invoke read nil",
-				"1 ok read 1"),
+			text: formatEDN("0 invoke write 1", "0 info write :timed-out", "1 invoke read nil", "1 ok read 1"),
 		},
 		{
 			name: "a process that goes on after a timeout", verdict: invalid, want: "new number",
-			text: edns("0 invoke write 1", "0 info write 1", "0 invoke write 2", "0 ok write 2",
+			text: formatEDN("0 invoke write 1", "0 info write 1", "0 invoke write 2", "0 ok write 2",
 				"0 invoke read nil", "0 ok read 1", "0 invoke read nil", "0 ok read 2"),
 		},
-		{
-			name: "an :info of no operation", verdict: valid,
-			text: one + edns("3 info crash nil") + read1,
-		},
+		{name: "an :info of no operation", verdict: valid, text: one + formatEDN("3 info crash nil") + read1},
 		{
 			name: "processes with names", verdict: invalid, want: "numbers from 2 on",
-			text: one + edns(":a invoke write 2", ":a ok write 2") + read1,
+			text: one + formatEDN(":a invoke write 2", ":a ok write 2") + read1,
 		},
 		{
 			name: "processes that are not clients", verdict: valid, want: "without an operation",
-			text: one + edns("nil info start #{:n1}", ":admin info kill {[]}") + read1,
+			text: one + formatEDN("nil info start #{:n1}", ":admin info kill {[]}") + read1,
 		},
 		{
 			name: "tagged pairs", verdict: valid, want: "checked independently",
-			text: edns("0 invoke write #pair [7 1]", "0 ok write #pair [7 1]",
-				"1 invoke read #pair [8 nil]", "1 ok read #pair [8 nil]",
-				"1 invoke read #pair [7 nil]", "1 ok read #pair [7 1]"),
+			text: formatEDN("0 invoke write #pair [7 1]", "0 ok write #pair [7 1]", "1 invoke read #pair [8 nil]",
+				"1 ok read #pair [8 nil]", "1 invoke read #pair [7 nil]", "1 ok read #pair [7 1]"),
 		},
 		{
 			name: "pairs are keys only if all values are", verdict: invalid, model: "set",
 			want: "lost-element", // as in Jepsen's set-full
-			text: edns("0 invoke add [0 1]", "0 ok add [0 1]", "0 invoke read [0 nil]",
-				"0 ok read [0 1 2]"),
+			text: formatEDN("0 invoke add [0 1]", "0 ok add [0 1]", "0 invoke read [0 nil]", "0 ok read [0 1 2]"),
 		},
 		{
 			name: "Jepsen's log", verdict: invalid, want: "checked as register",
@@ -178,21 +167,20 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		},
 		{
 			name: "a counter that is only read", verdict: unknown, model: "counter",
-			text: edns("0 invoke read nil", "0 ok read 0"),
+			text: formatEDN("0 invoke read nil", "0 ok read 0"),
 		},
 		{
 			name: "text that is appended", verdict: valid,
-			text: edns("0 invoke get nil", `0 ok get ""`, `0 invoke put "a"`, `0 ok put "a"`,
-				`0 invoke append "b"`, `1 invoke append "c"`, `0 ok append "b"`, "2 invoke get nil",
-				`2 ok get "acb"`),
+			text: formatEDN("0 invoke get nil", `0 ok get ""`, `0 invoke put "a"`, `0 ok put "a"`,
+				`0 invoke append "b"`, `1 invoke append "c"`, `0 ok append "b"`, "2 invoke get nil", `2 ok get "acb"`),
 		},
 		{
 			name: "text that is appended twice", verdict: invalid, want: "appended b",
-			text: edns(`0 invoke append "b"`, `0 ok append "b"`, "2 invoke get nil", `2 ok get "bb"`),
+			text: formatEDN(`0 invoke append "b"`, `0 ok append "b"`, "2 invoke get nil", `2 ok get "bb"`),
 		},
 		{
 			name: "lists taken for registers", verdict: unknown, want: "model list-append",
-			text: edns("0 invoke append 1", "0 ok append 1", "2 invoke read nil", "2 ok read [1]"),
+			text: formatEDN("0 invoke append 1", "0 ok append 1", "2 invoke read nil", "2 ok read [1]"),
 		},
 		{
 			name: "a nemesis without a process in JSON", verdict: valid,
@@ -205,11 +193,11 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		{
 			name: "a set that shows a number", verdict: unknown, model: "set",
 			want: "op 3 shows 1, which is not a list",
-			text: edns("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read 1"),
+			text: formatEDN("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read 1"),
 		},
 		{
 			name: "a string that looks like a number", verdict: invalid, want: `read the string "1", and 1 was`,
-			text: one + edns("1 invoke read nil", `1 ok read "1"`), // as in Knossos
+			text: one + formatEDN("1 invoke read nil", `1 ok read "1"`), // as in Knossos
 		},
 		{
 			name: "the same in JSON", verdict: valid,
@@ -220,17 +208,16 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		},
 		{
 			name: "one number written in two ways", verdict: valid,
-			text: edns("0 invoke write 16", "0 ok write 16N", "1 invoke read nil", "1 ok read 0x10"),
+			text: formatEDN("0 invoke write 16", "0 ok write 16N", "1 invoke read nil", "1 ok read 0x10"),
 		},
 		{
 			name: "a set is no list", verdict: invalid,
-			text: edns("0 invoke write #{1 2}", "0 ok write #{1 2}", "1 invoke read nil",
-				"1 ok read [1 2]"),
+			text: formatEDN("0 invoke write #{1 2}", "0 ok write #{1 2}", "1 invoke read nil", "1 ok read [1 2]"),
 		},
 		{
 			name: "a set of strings, and numbers that were added", verdict: invalid, model: "set",
 			want: "Add 1 (op 0) was acknowledged",
-			text: edns("0 invoke add 1", "0 ok add 1", "1 invoke read nil", `1 ok read #{"1"}`),
+			text: formatEDN("0 invoke add 1", "0 ok add 1", "1 invoke read nil", `1 ok read #{"1"}`),
 		},
 		{
 			name: "a field that is there twice", verdict: refused, want: ":process is set twice",
@@ -261,30 +248,26 @@ func TestFormatsAndEncodingsDoNotChangeTheVerdict(t *testing.T) {
 		},
 		{
 			name: "a set that nobody reads", verdict: unknown, model: "set", want: "it needs reads",
-			text: edns("0 invoke add 1", "0 ok add 1"),
+			text: formatEDN("0 invoke add 1", "0 ok add 1"),
 		},
-		{
-			name: "a zip archive", text: "PK\x03\x04....", verdict: refused,
-			want: "zip archive",
-		},
+		{name: "a zip archive", text: "PK\x03\x04....", verdict: refused, want: "zip archive"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if c.model == "" {
 				c.model = "register"
 			}
-			for _, saved := range savedAs(t, c.text) {
+			for _, saved := range saveInEncodings(t, c.text) {
 				got, out := checkFile(t, saved, c.model+" "+c.args)
 				if got != c.verdict || !strings.Contains(out, c.want) {
-					t.Errorf("%s: got %s, want %s and %q in\n%s", filepath.Base(saved), got, c.verdict,
-						c.want, out)
+					t.Errorf("%s: got %s, want %s and %q in\n%s", filepath.Base(saved), got, c.verdict, c.want, out)
 				}
 			}
 		})
 	}
 }
 
-// savedAs writes a text in several encodings, and returns the paths of the files.
-func savedAs(t *testing.T, text string) (names []string) {
+// saveInEncodings writes a text in several encodings, and returns the paths of the files.
+func saveInEncodings(t *testing.T, text string) (names []string) {
 	t.Helper()
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
@@ -294,10 +277,12 @@ func savedAs(t *testing.T, text string) (names []string) {
 	for _, u := range utf16.Encode([]rune(text)) {
 		wide = append(wide, byte(u), byte(u>>8))
 	}
+
 	dir := t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, "latest"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+
 	files := map[string]string{"plain": text, "packed.gz": packed.String()}
 	if !strings.HasPrefix(text, "PK") {
 		files["windows"] = "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n")
@@ -305,6 +290,7 @@ func savedAs(t *testing.T, text string) (names []string) {
 		files["mac"] = strings.ReplaceAll(text, "\n", "\r")
 		files["latest/history.edn"] = text
 	}
+
 	for name, content := range files {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -318,9 +304,9 @@ func savedAs(t *testing.T, text string) (names []string) {
 }
 
 func TestOnlyRegistersHaveAnInitialValue(t *testing.T) {
-	text := edns("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read #{2}")
+	text := formatEDN("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read #{2}")
 	if got, out := checkText(t, text, "set"); got != invalid || strings.Contains(out, "--initial") {
 		t.Errorf("got %s:\n%s", got, out)
 	}
-	expect(t, text, "set --initial 2", refused, "--initial is for registers")
+	expectOutcome(t, text, "set --initial 2", refused, "--initial is for registers")
 }

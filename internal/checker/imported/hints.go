@@ -39,10 +39,10 @@ func unwrittenValueHint(h []harness.Op) []string {
 			written[write{op.Key, op.Value}] = true
 		}
 	}
+
 	for _, op := range h {
 		for _, s := range op.Siblings {
-			if op.F != harness.Get || op.Process < 0 || s.Tombstone ||
-				written[write{op.Key, s.Value}] {
+			if op.F != harness.Get || op.Process < 0 || s.Tombstone || written[write{op.Key, s.Value}] {
 				continue
 			}
 			if bare := strings.Trim(s.Value, `"`); written[write{op.Key, bare}] {
@@ -50,8 +50,7 @@ func unwrittenValueHint(h []harness.Op) []string {
 					"Jepsen's tools treat these as different values", op.Index, s.Value, bare)}
 			}
 			return []string{fmt.Sprintf("operation %d read %.200q, which nothing wrote: if "+
-				"registers began with it, say --initial %s", op.Index, s.Value,
-				plaintext.ShellWord(s.Value))}
+				"registers began with it, say --initial %s", op.Index, s.Value, plaintext.ShellWord(s.Value))}
 		}
 	}
 	return nil

@@ -15,21 +15,23 @@ import (
 type lineReader struct {
 	in        *history.Reader
 	model     checker.Model
-	back      *readBack
+	coverage  *writeCoverage
 	clock     history.Clock
 	processes history.Processes
 	lines     int
 
 	// lastReads has the line of each node's last replica-read of a key, as far as it is known. If
 	// hasRereads is set at the end, the file must be read again to skip the earlier ones.
-	lastReads  map[reader]int
+	lastReads  map[readID]int
 	hasRereads bool
 }
 
-func (c *Checker) newLineReader(file io.ReaderAt, lastReads map[reader]int) *lineReader {
+func (c *Checker) newLineReader(file io.ReaderAt, lastReads map[readID]int) *lineReader {
 	return &lineReader{
-		in:    history.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)),
-		model: c.model, back: c.newReadBack(c.model), lastReads: lastReads,
+		in:        history.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)),
+		model:     c.model,
+		coverage:  c.newWriteCoverage(c.model),
+		lastReads: lastReads,
 		// New process numbers start high, because the file's highest one is not yet known.
 		processes: history.Processes{Next: 1 << 30},
 	}
@@ -49,8 +51,8 @@ func (r *lineReader) Next() (op harness.Op, err error) {
 	}
 
 	r.lines++
-	err = translate(r.model, &op)
-	r.back.add(&op)
+	err = translateOp(r.model, &op)
+	r.coverage.add(&op)
 	r.clock.Set(&op)
 	r.processes.Set(&op)
 	return op, err
@@ -62,7 +64,7 @@ func (r *lineReader) isEarlierRead(op *harness.Op) bool {
 		return false
 	}
 
-	id := reader{op.Process, op.Key, op.Node}
+	id := readID{op.Process, op.Key, op.Node}
 	last := r.lastReads[id]
 	if op.Kind == harness.Invoke && op.Line > last {
 		r.lastReads[id], r.hasRereads = op.Line, r.hasRereads || last > 0
@@ -72,6 +74,6 @@ func (r *lineReader) isEarlierRead(op *harness.Op) bool {
 
 // finish adds what the reader has noticed to the result of the check.
 func (r *lineReader) finish(o Options, res *harness.Result) {
-	r.back.apply(res)
+	r.coverage.adjustVerdict(res)
 	res.Reasons = slices.Concat(res.Reasons, r.in.Notes(), o.clockNotes(&r.clock), r.processes.Notes())
 }

@@ -14,6 +14,7 @@ func TestErrorsNameTheLineOfTheFile(t *testing.T) {
 		jepsen = `{"process":0,"type":"invoke","f":"write","value":1}`
 		write  = "{:process 0, :type :invoke, :f :write, :value 1}"
 	)
+
 	pretty := func(object string) string { return strings.ReplaceAll(object, ",", ",\n ") }
 	const twice = "process 0 invokes again, but its operation of line "
 	for _, c := range []struct{ name, text, want string }{
@@ -21,10 +22,7 @@ func TestErrorsNameTheLineOfTheFile(t *testing.T) {
 		{"an array", "[\n" + own + ",\n" + again + "\n]", "line 3: " + twice + "2 "},
 		{"several lines an object", pretty(own) + "\n" + pretty(again), "line 7: " + twice + "1 "},
 		{"a function that the model lacks", "[\n\n" + own + ",\n" + queue + "]", "line 4: the model"},
-		{
-			"an unknown field", "[" + own + ",\n" + `{"indx":1}` + "]",
-			"line 2: not an operation",
-		},
+		{"an unknown field", "[" + own + ",\n" + `{"indx":1}` + "]", "line 2: not an operation"},
 		{"Jepsen's JSON", "[" + jepsen + ",\n\n" + jepsen + "]", "line 3: " + twice + "1 "},
 		{
 			"pretty-printed maps", "[" + pretty(write) + "\n; a comment\n" + pretty(write) + "]",

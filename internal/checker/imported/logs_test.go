@@ -27,20 +27,21 @@ func TestOperationsAreFoundAnywhereInALog(t *testing.T) {
 			}
 			return text + fmt.Sprintf(line, "core", "{:valid? true,\n :final-paths\n [{:type :ok}]}")
 		}
+
 		t.Run(layout, func(t *testing.T) {
-			expect(t, log(1, "2"), "register", valid, "3 operations")
-			expect(t, log(1, "1"), "register", invalid, "")
-			expect(t, testMap+log(1, "1"), "register", invalid, "")
-			expect(t, "#copied\n"+log(1, "1"), "register", invalid, "")
-			expect(t, log(3000, "2"), "register", valid, "3 operations")
-			expect(t, log(1, "2")+log(1, "2"), "register", refused, "line 19: another test begins")
-			expect(t, begin, "register", refused, "nor a log with Jepsen's operations")
+			expectOutcome(t, log(1, "2"), "register", valid, "3 operations")
+			expectOutcome(t, log(1, "1"), "register", invalid, "")
+			expectOutcome(t, testMap+log(1, "1"), "register", invalid, "")
+			expectOutcome(t, "#copied\n"+log(1, "1"), "register", invalid, "")
+			expectOutcome(t, log(3000, "2"), "register", valid, "3 operations")
+			expectOutcome(t, log(1, "2")+log(1, "2"), "register", refused, "line 19: another test begins")
+			expectOutcome(t, begin, "register", refused, "nor a log with Jepsen's operations")
 		})
 	}
 }
 
 // A read begins after a write has ended, but its client's clock is behind.
-func TestAGrowingIndexShowsThatAHistoryIsOneLog(t *testing.T) {
+func TestGrowingIndexShowsThatAHistoryIsOneLog(t *testing.T) {
 	history := func(line string, indices ...int) (text string) {
 		for i, op := range [][]any{
 			{0, "invoke", "write", 1, 10},
@@ -58,9 +59,9 @@ func TestAGrowingIndexShowsThatAHistoryIsOneLog(t *testing.T) {
 		"{:process %d, :type :%s, :f :%s, :value %d, :time %d, :index %d}",
 		`{"process":%d,"type":%q,"f":%q,"value":%d,"time":%d,"index":%d}`,
 	} {
-		expect(t, history(line, 0, 1, 2, 3, 4, 5), "register", invalid, "time steps back")
-		expect(t, history(line, 10, 11, 14, 15, 40, 41), "register", invalid, "op 40")
-		expect(t, history(line, 0, 1, 2, 3, 4, 5), "register --order time", valid, "sorted")
-		expect(t, history(line, 0, 1, 2, 3, 0, 1), "register", valid, "sorted")
+		expectOutcome(t, history(line, 0, 1, 2, 3, 4, 5), "register", invalid, "time steps back")
+		expectOutcome(t, history(line, 10, 11, 14, 15, 40, 41), "register", invalid, "op 40")
+		expectOutcome(t, history(line, 0, 1, 2, 3, 4, 5), "register --order time", valid, "sorted")
+		expectOutcome(t, history(line, 0, 1, 2, 3, 0, 1), "register", valid, "sorted")
 	}
 }

@@ -25,22 +25,20 @@ func (o Options) txnModels() []checker.Model {
 			Checkers: func() []harness.Checker { return []harness.Checker{c} },
 		}
 	}
+
 	wanted := cmp.Or(harness.Promise(o.Isolation), harness.StrictSerializable)
 	return []checker.Model{
 		model("txn-list-append", "transactions read and append to lists; see --promises",
 			isolation.Checker(isolation.Options{Model: wanted}), txn.Txn),
 		model("txn-rw-register", "transactions read and write registers; also called rw-register",
-			isolation.Checker(isolation.Options{
-				Model: wanted, Registers: true, Initial: o.Initial,
-			}), txn.Txn),
-		model("long-fork", "no two reads of registers see writes in opposite orders",
-			isolation.Checker(isolation.Options{
+			isolation.Checker(isolation.Options{Model: wanted, Registers: true, Initial: o.Initial}), txn.Txn),
+		model("long-fork",
+			"no two reads of registers see writes in opposite orders", isolation.Checker(isolation.Options{
 				Model:     cmp.Or(harness.Promise(o.Isolation), harness.SnapshotIsolation),
 				Registers: true, AssumeWrites: true,
 			}), txn.Txn),
-		model("bank", "transfers between accounts; every read of all accounts shows the same total",
-			isolation.Bank(isolation.BankOptions{Total: o.Total, Overdrafts: o.Overdrafts}),
-			txn.Transfer, txn.Balances),
+		model("bank", "transfers between accounts; every read of all accounts shows the same total", isolation.Bank(
+			isolation.BankOptions{Total: o.Total, Overdrafts: o.Overdrafts}), txn.Transfer, txn.Balances),
 	}
 }
 
@@ -56,8 +54,8 @@ func isolationModel(name string) (string, error) {
 		return string(model), nil
 	}
 	return "", fmt.Errorf("--promises %q: cartwheel cannot check transactions against this model; "+
-		"choose one of %s, or quorum for single keys", name,
-		strings.ReplaceAll(strings.Trim(fmt.Sprint(isolation.Models()), "[]"), " ", ", "))
+		"choose one of %s, or quorum for single keys",
+		name, strings.ReplaceAll(strings.Trim(fmt.Sprint(isolation.Models()), "[]"), " ", ", "))
 }
 
 // findModel returns the model that the options name, and checks that the other options fit it.
@@ -69,21 +67,23 @@ func (o Options) findModel() (m checker.Model, err error) {
 	if name == "rw-register" || name == "list-append" && o.Isolation != "" {
 		name = "txn-" + name
 	}
+
 	var names []string
 	for _, candidate := range o.txnModels() {
 		if names = append(names, candidate.Name); candidate.Name == name {
 			m = candidate
 		}
 	}
+
 	if m.Name == "" {
 		if m, err = checker.ModelNamed(name); err != nil {
 			return m, fmt.Errorf("%w, %s", err, strings.Join(names, ", "))
 		}
 	}
-	switch shape := shapeOf(m); {
+
+	switch shape := ednShape(m); {
 	case o.Isolation != "" && shape != edn.Transactions:
-		err = fmt.Errorf("--promises %s is for transactions on lists and registers, not for %s",
-			promise, m.Name)
+		err = fmt.Errorf("--promises %s is for transactions on lists and registers, not for %s", promise, m.Name)
 	case (o.Total != nil || o.Overdrafts) && shape != edn.Bank:
 		err = fmt.Errorf("--total and --allow-negative-balances are for bank, not for %s", m.Name)
 	case promise.HasQuorum():
@@ -92,9 +92,9 @@ func (o Options) findModel() (m checker.Model, err error) {
 	return m, err
 }
 
-// shapeOf says how to read Jepsen's operations for a model. Elle calls its transactions on lists
+// ednShape says how to read Jepsen's operations for a model. Elle calls its transactions on lists
 // "list-append" too, so that model accepts both transactions and operations on single keys.
-func shapeOf(m checker.Model) edn.Shape {
+func ednShape(m checker.Model) edn.Shape {
 	switch {
 	case slices.Contains(m.Functions, txn.Txn):
 		return edn.Transactions
@@ -111,15 +111,14 @@ func isRegister(m checker.Model) bool { return strings.HasSuffix(m.Name, "regist
 
 // isTransactional reports whether a model's operations have several keys.
 func isTransactional(m checker.Model) bool {
-	return shapeOf(m) == edn.Transactions || shapeOf(m) == edn.Bank
+	return ednShape(m) == edn.Transactions || ednShape(m) == edn.Bank
 }
 
 // modelFor returns the model for a history. "list-append" becomes "txn-list-append" if the history
 // has transactions.
 func (c *Checker) modelFor(h []harness.Op) checker.Model {
 	isTxn := func(op harness.Op) bool { return op.F == txn.Txn }
-	if shapeOf(c.model) == edn.AnyShape && !harness.Promise(c.Isolation).HasQuorum() &&
-		slices.ContainsFunc(h, isTxn) {
+	if ednShape(c.model) == edn.AnyShape && !harness.Promise(c.Isolation).HasQuorum() && slices.ContainsFunc(h, isTxn) {
 		return c.txnModels()[0]
 	}
 	return c.model

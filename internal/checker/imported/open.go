@@ -25,8 +25,8 @@ import (
 	"cartwheel/internal/resource"
 )
 
-// A file is a history as it was read.
-type file struct {
+// A loadedHistory is a history as it was read.
+type loadedHistory struct {
 	ops   []harness.Op
 	notes []string
 	// indexed is set if Jepsen has numbered the operations in the order of the file. The file is
@@ -34,44 +34,44 @@ type file struct {
 	indexed bool
 }
 
-// read reads a history. It recognises the format by the content, not by the name.
-func (o Options) read(name string, shape edn.Shape) (f file, err error) {
+// readHistory reads a history. It recognises the format by the content, not by the name.
+func (o Options) readHistory(name string, shape edn.Shape) (h loadedHistory, err error) {
 	memoryBytes := o.memoryLimit(shape)
 	if err := checkFits(name, memoryBytes); err != nil {
-		return f, err
+		return h, err
 	}
 
 	in, closeFile, err := openHistory(name, memoryBytes)
 	if err != nil {
-		return f, err
+		return h, err
 	}
 	defer func() { err = errors.Join(err, closeFile()) }()
 	head, err := in.Peek(edn.HeadBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return f, err
+		return h, err
 	}
 	options := edn.Options{
-		Independent: o.Independent, Shape: shape, Indexed: &f.indexed,
+		Independent: o.Independent, Shape: shape, Indexed: &h.indexed,
 		Sessions: isolation.IsSession(harness.Promise(o.Isolation)),
 	}
 	switch {
 	case !beginsLikeJSON.Match(head), edn.Is(head):
-		f.ops, f.notes, err = edn.Read(in, options)
+		h.ops, h.notes, err = edn.Read(in, options)
 	case edn.IsJSON(head):
-		f.ops, f.notes, err = edn.ReadJSON(in, options)
+		h.ops, h.notes, err = edn.ReadJSON(in, options)
 	case o.Independent:
 		err = errors.New("--independent is for EDN: JSON lines have a \"key\" field")
 	case !history.OnLines(head):
-		f.ops, err = history.ReadValues(in)
-		f.notes, err = history.CutShort(err, len(f.ops))
+		h.ops, err = history.ReadValues(in)
+		h.notes, err = history.CutShort(err, len(h.ops))
 	default:
 		var size int64
 		if info, err := os.Stat(name); err == nil {
 			size = info.Size()
 		}
-		f.ops, f.notes, err = history.ReadSized(in, size)
+		h.ops, h.notes, err = history.ReadSized(in, size)
 	}
-	return f, err
+	return h, err
 }
 
 // beginsLikeJSON matches objects and arrays of them, and an empty file.
@@ -79,9 +79,7 @@ var beginsLikeJSON = regexp.MustCompile(`^[\s\[]*(?:[{\]]|$)`)
 
 // historyNames are the files that may hold the history in a folder of cartwheel or Jepsen, in order
 // of preference.
-var historyNames = []string{
-	"history.jsonl", "history.edn", "history.txt", "history.json", "jepsen.log",
-}
+var historyNames = []string{"history.jsonl", "history.edn", "history.txt", "history.json", "jepsen.log"}
 
 // openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
 // and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.
@@ -89,7 +87,7 @@ func openHistory(name string, memoryBytes int64) (text *bufio.Reader, closeFile 
 	in := os.Stdin
 	closeFile = func() error { return nil }
 	if name != "-" {
-		if name, err = historyIn(name); err != nil {
+		if name, err = findHistoryFile(name); err != nil {
 			return nil, nil, err
 		}
 		if in, err = os.Open(name); err != nil {
@@ -97,22 +95,23 @@ func openHistory(name string, memoryBytes int64) (text *bufio.Reader, closeFile 
 		}
 		closeFile = in.Close
 	}
+
 	if info, err := in.Stat(); err == nil && info.Size() > historyMax {
 		return nil, nil, errors.Join(errTooLarge, closeFile())
 	}
-	unpacked, err := decode(in)
+
+	unpacked, err := decodeToUTF8(in)
 	if err != nil {
 		return nil, nil, errors.Join(err, closeFile())
 	}
-	limited := &capped{in: unpacked, left: historyMax, memoryBytes: memoryBytes}
+	limited := &sizeLimitedReader{in: unpacked, remaining: historyMax, memoryBytes: memoryBytes}
 	return bufio.NewReaderSize(limited, edn.HeadBytes), closeFile, nil
 }
 
 // historyMax is the size in bytes of the largest history that is held in memory, after unpacking.
 const historyMax int64 = 4 << 30
 
-var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key",
-	historyMax>>30)
+var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key", historyMax>>30)
 
 // memoryLimit returns the limit for [batch.Size.Memory]. The check of single keys needs about two
 // thirds of that estimate, unless it has to copy the history for its initial values.
@@ -141,34 +140,34 @@ func checkFits(name string, memoryBytes int64) error {
 	return errors.Join(err, closeFile())
 }
 
-// capped is a reader that fails with errTooLarge after a number of bytes, and with
+// sizeLimitedReader is a reader that fails with errTooLarge after a number of bytes, and with
 // [batch.ErrTooLarge] once the history would not fit into memory.
-type capped struct {
-	in   io.Reader
-	left int64
+type sizeLimitedReader struct {
+	in        io.Reader
+	remaining int64
 
 	size        batch.Size // an estimate
 	memoryBytes int64
 }
 
-func (c *capped) Read(p []byte) (int, error) {
-	n, err := c.in.Read(p)
-	if c.left -= int64(n); c.left < 0 {
+func (r *sizeLimitedReader) Read(p []byte) (int, error) {
+	n, err := r.in.Read(p)
+	if r.remaining -= int64(n); r.remaining < 0 {
 		return 0, errTooLarge
 	}
 
 	// Operations need not have lines of their own, but each names its process. Most bytes are syntax.
-	c.size.Lines += bytes.Count(p[:n], []byte("process"))
-	c.size.Bytes += int64(n / 4)
-	if err := c.size.CheckFits(c.memoryBytes); err != nil {
+	r.size.Lines += bytes.Count(p[:n], []byte("process"))
+	r.size.Bytes += int64(n / 4)
+	if err := r.size.CheckFits(r.memoryBytes); err != nil {
 		return 0, err
 	}
 	return n, err
 }
 
-// historyIn returns the name of the file that holds the history: the file itself, or one in the
-// folder.
-func historyIn(name string) (string, error) {
+// findHistoryFile returns the name of the file that holds the history: the file itself, or one in
+// the folder.
+func findHistoryFile(name string) (string, error) {
 	info, err := os.Stat(name)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -178,6 +177,7 @@ func historyIn(name string) (string, error) {
 	case !info.IsDir():
 		return name, nil
 	}
+
 	for _, n := range historyNames {
 		for _, packed := range []string{"", ".gz"} {
 			file := filepath.Join(name, n+packed)
@@ -189,24 +189,22 @@ func historyIn(name string) (string, error) {
 	return "", errors.New("it is a folder without a history.jsonl, history.edn or history.txt")
 }
 
-// unreadable lists the magic numbers of formats that the user must convert first.
-var unreadable = []struct{ begins, message string }{
+// unsupportedFormats lists the magic numbers of formats that the user must convert first.
+var unsupportedFormats = []struct{ begins, message string }{
 	{"PK\x03\x04", "it is a zip archive: unpack it first"},
 	{"\xfd7zXZ", "it is packed with xz: pipe it through 'xz -dc' and name - as the file"},
-	{
-		"\x28\xb5\x2f\xfd",
-		"it is packed with zstd: pipe it through 'zstd -dc' and name - as the file",
-	},
+	{"\x28\xb5\x2f\xfd", "it is packed with zstd: pipe it through 'zstd -dc' and name - as the file"},
 	{"JEPSEN", "it is Jepsen's binary format: check history.edn or history.txt beside it"},
 }
 
-// decode returns the text of a file in UTF-8, unpacked and without a byte order mark.
-func decode(in io.Reader) (*bufio.Reader, error) {
+// decodeToUTF8 returns the text of a file in UTF-8, unpacked and without a byte order mark.
+func decodeToUTF8(in io.Reader) (*bufio.Reader, error) {
 	buffered := bufio.NewReaderSize(in, edn.HeadBytes)
 	head, err := buffered.Peek(8)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
+
 	switch {
 	case bytes.HasPrefix(head, []byte(history.ByteOrderMark)):
 		_, err := buffered.Discard(len(history.ByteOrderMark))
@@ -216,18 +214,19 @@ func decode(in io.Reader) (*bufio.Reader, error) {
 		if err != nil {
 			return nil, fmt.Errorf("unpack gzip: %w", err)
 		}
-		return decode(unpacked)
+		return decodeToUTF8(unpacked)
 	case bytes.HasPrefix(head, []byte("BZh")):
-		return decode(bzip2.NewReader(buffered))
+		return decodeToUTF8(bzip2.NewReader(buffered))
 	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
 		utf16 := unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder()
 		return bufio.NewReaderSize(transform.NewReader(buffered, utf16), edn.HeadBytes), nil
 	}
-	if whole, _ := buffered.Peek(edn.HeadBytes); bytes.IndexByte(whole, '\r') >= 0 &&
-		bytes.IndexByte(whole, '\n') < 0 {
-		return bufio.NewReaderSize(newlines{buffered}, edn.HeadBytes), nil
+
+	if whole, _ := buffered.Peek(edn.HeadBytes); bytes.IndexByte(whole, '\r') >= 0 && bytes.IndexByte(whole, '\n') < 0 {
+		return bufio.NewReaderSize(newlineConverter{buffered}, edn.HeadBytes), nil
 	}
-	for _, u := range unreadable {
+
+	for _, u := range unsupportedFormats {
 		if bytes.HasPrefix(head, []byte(u.begins)) {
 			return nil, errors.New(u.message)
 		}
@@ -235,10 +234,11 @@ func decode(in io.Reader) (*bufio.Reader, error) {
 	return buffered, nil
 }
 
-// newlines is a reader that converts the line ends of old Macs, carriage returns, to newlines.
-type newlines struct{ in io.Reader }
+// newlineConverter is a reader that converts the line ends of old Macs, carriage returns, to
+// newlines.
+type newlineConverter struct{ in io.Reader }
 
-func (n newlines) Read(p []byte) (int, error) {
+func (n newlineConverter) Read(p []byte) (int, error) {
 	read, err := n.in.Read(p)
 	for i, b := range p[:read] {
 		if b == '\r' {

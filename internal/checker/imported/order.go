@@ -18,36 +18,40 @@ const (
 )
 
 // sortByTime sorts a history by time if Order requires it. It returns a note if it has sorted.
-func (o Options) sortByTime(f file) (note string, err error) {
-	h := f.ops
+func (o Options) sortByTime(l loadedHistory) (note string, err error) {
+	h := l.ops
 	var clock history.Clock
 	for _, op := range h {
 		clock.Set(&op)
 	}
+
 	by, line := clock.StepBack()
 	if by == 0 || o.Order == OrderLines {
 		return "", nil
 	}
-	back := slices.IndexFunc(h, stepsBack())
+
+	coverage := slices.IndexFunc(h, newStepBackDetector())
 	switch {
-	case o.Order == OrderTime && back >= 0:
+	case o.Order == OrderTime && coverage >= 0:
 		return "", fmt.Errorf("line %d: the time of process %d steps back, so --order time "+
-			"cannot be used", h[back].Line, h[back].Process)
-	case o.Order != OrderTime && (back >= 0 || f.indexed || !concatenated(h)):
+			"cannot be used", h[coverage].Line, h[coverage].Process)
+	case o.Order != OrderTime && (coverage >= 0 || l.indexed || !looksConcatenated(h)):
 		return "", nil
 	}
+
 	slices.SortStableFunc(h, func(a, b harness.Op) int { return cmp.Compare(a.Time, b.Time) })
 	for i := range h {
 		h[i].Index = i
 	}
+
 	return fmt.Sprintf("warning: time steps back by %v in line %d, as in logs that were "+
 		"concatenated. Operations were sorted by time and renumbered, which is right only if all "+
 		"clients used one clock; --order lines keeps the order of the file", by, line), nil
 }
 
-// stepsBack returns a function to call with each line in turn. It reports whether the line's time
-// is before that of the previous line of the same client.
-func stepsBack() func(harness.Op) bool {
+// newStepBackDetector returns a function to call with each line in turn. It reports whether the
+// line's time is before that of the previous line of the same client.
+func newStepBackDetector() func(harness.Op) bool {
 	last := map[int]time.Duration{}
 	return func(op harness.Op) bool {
 		before, ok := last[op.Process]
@@ -56,13 +60,14 @@ func stepsBack() func(harness.Op) bool {
 	}
 }
 
-// concatenated reports whether a history looks like several clients' logs, one after another: time
-// steps back at some line, and no client from before that line appears again.
-func concatenated(h []harness.Op) bool {
+// looksConcatenated reports whether a history looks like several clients' logs, one after another:
+// time steps back at some line, and no client from before that line appears again.
+func looksConcatenated(h []harness.Op) bool {
 	ends := map[int]int{}
 	for i, op := range h {
 		ends[op.Process] = i
 	}
+
 	end := -1 // the last line of the clients so far
 	var latest time.Duration
 	for i, op := range h {

@@ -14,10 +14,12 @@ func TestPorcupinesStoreLogsGetTheirPublishedVerdicts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	logs, err := filepath.Glob(filepath.Join(strings.TrimSpace(string(dir)), "test_data", "kv", "*"))
 	if err != nil || len(logs) != 6 {
 		t.Fatalf("%d logs, %v", len(logs), err)
 	}
+
 	for _, name := range logs {
 		want := valid
 		if strings.HasSuffix(name, "-bad.txt") {

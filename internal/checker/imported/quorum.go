@@ -26,15 +26,11 @@ func withQuorum(m checker.Model, p harness.Promise) (checker.Model, error) {
 		m.Checkers = func() []harness.Checker { return []harness.Checker{q.Regular()} }
 	case m.Name == "counter" && p == harness.Quorum:
 		// The counter's usual checker already requires reads to include acknowledged writes.
-		m.Checkers = func() []harness.Checker {
-			return []harness.Checker{property.OnIntactDisks(usual()[0])}
-		}
+		m.Checkers = func() []harness.Checker { return []harness.Checker{property.OnIntactDisks(usual()[0])} }
 	case (m.Name == "mvr" || m.Name == "cart") && p != harness.QuorumLWW:
 		// A history does not say whether its store collects tombstones or repeats writes, so allow
 		// both.
-		strict := checker.Claims{
-			Mode: checker.Strict, ThroughNodes: true, Collects: true, Doubles: true,
-		}
+		strict := checker.Claims{Mode: checker.Strict, ThroughNodes: true, Collects: true, Doubles: true}
 		recency := property.OnIntactDisks(checker.Under(strict, checker.Recency())[0])
 		m.Checkers = func() []harness.Checker {
 			replaced := func(c harness.Checker) bool { return c.Name() == recency.Name() }

@@ -29,10 +29,11 @@ const indexStreamFactor = 32
 // errMustLoad means that a history has to be loaded as a whole.
 var errMustLoad = errors.New("the history cannot be checked line by line")
 
-// checkLong checks a long file without loading it. It returns errMustLoad if the file is short, is
-// not a regular file or is not JSON lines, or if the options or the model need the whole history.
-func (c *Checker) checkLong(ctx context.Context, name string) (harness.Result, error) {
-	name, _ = historyIn(name) // loading reports the errors
+// checkWithoutLoading checks a long file without loading it. It returns errMustLoad if the file is
+// short, is not a regular file or is not JSON lines, or if the options or the model need the whole
+// history.
+func (c *Checker) checkWithoutLoading(ctx context.Context, name string) (harness.Result, error) {
+	name, _ = findHistoryFile(name) // loading reports the errors
 	info, err := os.Stat(name)
 	if err != nil || !info.Mode().IsRegular() || info.Size() < c.streamFrom ||
 		c.KeepHistory || c.Independent || c.Initial != "" || c.Order == OrderTime {
@@ -45,13 +46,13 @@ func (c *Checker) checkLong(ctx context.Context, name string) (harness.Result, e
 	}
 	defer func() { _ = file.Close() }() // the file was only read
 
-	stream, notIndexed := checker.NewStream(c.model.Checkers()...)
+	stream, indexErr := checker.NewStream(c.model.Checkers()...)
 	needsAll := func(each harness.Checker) bool { return batch.NeedsAll(ctx, each) }
 	switch {
 	case !hasJSONLines(file):
-	case notIndexed == nil && info.Size() >= min(indexStreamFactor*c.streamFrom, resource.MemoryLimit()/16):
+	case indexErr == nil && info.Size() >= min(indexStreamFactor*c.streamFrom, resource.MemoryLimit()/16):
 		return c.checkStream(ctx, stream, file)
-	case notIndexed != nil && !slices.ContainsFunc(c.model.Checkers(), needsAll):
+	case indexErr != nil && !slices.ContainsFunc(c.model.Checkers(), needsAll):
 		return c.checkBatches(ctx, file)
 	}
 	return harness.Result{}, errMustLoad
@@ -62,14 +63,14 @@ func hasJSONLines(file io.ReaderAt) bool {
 	n, _ := file.ReadAt(head, 0) // a short head is enough
 	head = bytes.TrimPrefix(head[:n], []byte(history.ByteOrderMark))
 	endsLinesWithCR := bytes.Contains(head, []byte("\r")) && !bytes.Contains(head, []byte("\n"))
-	return bytes.HasPrefix(head, []byte("{")) && !edn.Is(head) && !edn.IsJSON(head) && history.OnLines(head) &&
-		!endsLinesWithCR
+	return bytes.HasPrefix(head, []byte("{")) &&
+		!edn.Is(head) && !edn.IsJSON(head) && history.OnLines(head) && !endsLinesWithCR
 }
 
 // checkBatches checks a file in batches of keys.
 func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Result, error) {
 	options := batch.Options{Dir: filepath.Dir(file.Name()), SpillBytes: 1, MemoryBytes: c.memoryLimit(edn.SingleKeys)}
-	in := c.newLineReader(file, make(map[reader]int))
+	in := c.newLineReader(file, make(map[readID]int))
 	h, err := batch.Read(ctx, in, options)
 	if err == nil && in.hasRereads {
 		h.Close()
@@ -96,7 +97,7 @@ func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Resu
 func (c *Checker) checkStream(ctx context.Context, s *checker.Stream, file *os.File) (harness.Result, error) {
 	var in *lineReader
 	res, err := runner.JudgeStream(ctx, c.model.Name, s, func() iter.Seq2[harness.Op, error] {
-		in = c.newLineReader(file, make(map[reader]int))
+		in = c.newLineReader(file, make(map[readID]int))
 		return func(yield func(harness.Op, error) bool) {
 			for {
 				op, err := in.Next()

@@ -17,7 +17,7 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
+func TestStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "h.jsonl")
 	lines := []string{
 		`"process":0,"kind":"invoke","f":"put","key":"x","value":"a"`,
@@ -30,15 +30,18 @@ func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 	for i, l := range lines {
 		lines[i] = fmt.Sprintf(`{"index":%d,"time":%d,%s}`, i, i+1, l)
 	}
+
 	check := func(lines []string, streamFrom int64) harness.Result {
 		t.Helper()
 		if err := os.WriteFile(name, []byte(strings.Join(lines, "\n")+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
+
 		c, err := New(Options{Model: "mvr", Budget: time.Minute})
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		c.streamFrom = streamFrom
 		res, loaded, err := c.Check(t.Context(), name)
 		if got, want := loaded == nil, streamFrom == 1; got != want {
@@ -47,6 +50,7 @@ func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, f := range res.Findings {
 			for i := range f.Anomalies {
 				f.Anomalies[i].Core = nil // only a loaded history is searched for a core
@@ -54,14 +58,16 @@ func TestAStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 		}
 		return res
 	}
+
 	loaded, streamed := check(lines, 1<<20), check(lines, 1)
 	if loaded.Verdict != harness.Invalid || streamed.Verdict != loaded.Verdict ||
 		streamed.Stats != loaded.Stats || !reflect.DeepEqual(loaded.Findings, streamed.Findings) {
 		t.Errorf("loaded:   %+v\nstreamed: %+v", loaded, streamed)
 	}
+
 	malformed := append(slices.Clone(lines), lines[0])
-	if res := check(malformed, 1); res.Verdict != harness.Unknown || !strings.Contains(res.Reasons[0],
-		"line 7: index 0 does not follow 5") {
+	if res := check(malformed, 1); res.Verdict != harness.Unknown ||
+		!strings.Contains(res.Reasons[0], "line 7: index 0 does not follow 5") {
 		t.Errorf("a malformed one: %s: %q", res.Verdict, res.Reasons)
 	}
 }

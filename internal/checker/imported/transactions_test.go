@@ -63,7 +63,7 @@ func TestCheckReadsTransactions(t *testing.T) {
 		{bank, "bank --allow-negative-balances --total 0", invalid, "3 instead of 0"},
 		{strings.Replace(bank, "-1", "nil", 1), "bank", invalid, "has no balance"},
 	} {
-		expect(t, c.history, c.args, c.verdict, c.says)
+		expectOutcome(t, c.history, c.args, c.verdict, c.says)
 	}
 }
 
@@ -71,23 +71,25 @@ func TestCheckReadsTransactions(t *testing.T) {
 func TestEveryIsolationModelHasAPassingAndAFailingHistory(t *testing.T) {
 	// The second transaction runs after the first, on the given process.
 	twice := func(process, first, second string) string {
-		return did("0", "txn "+first) + did(process, "txn "+second)
+		return successfulOp("0", "txn "+first) + successfulOp(process, "txn "+second)
 	}
 	reversed := func(process string) string {
-		return twice(process, "[[:append 1 1]]", "[[:append 1 2]]") + did("2", "txn [[:r 1 [2 1]]]")
+		return twice(process, "[[:append 1 1]]", "[[:append 1 2]]") + successfulOp("2", "txn [[:r 1 [2 1]]]")
 	}
 	early := func(process string) string { return twice(process, "[[:r 1 [1]]]", "[[:append 1 1]]") }
 	stale := func(process string) string { return twice(process, "[[:append 1 1]]", "[[:r 1 nil]]") }
+
 	// The edges are T0 -> T1 -rw-> T2 -rw-> T0, and T2 is concurrent with the others.
 	skewed := func(process string) string {
 		const long = "txn [[:r 1 nil] [:append 2 1]]"
-		return edns("2 invoke "+long) + twice(process, "[[:append 1 1]]", "[[:r 2 nil]]") +
-			edns("2 ok "+long)
+		return formatEDN("2 invoke "+long) + twice(process, "[[:append 1 1]]", "[[:r 2 nil]]") +
+			formatEDN("2 ok "+long)
 	}
+
 	for _, c := range []struct{ history, violates, kind, satisfies string }{
 		{
 			twice("1", "[[:append 1 1] [:append 2 1]]", "[[:append 1 2] [:append 2 2]]") +
-				did("2", "txn [[:r 1 [1 2]] [:r 2 [2 1]]]"),
+				successfulOp("2", "txn [[:r 1 [1 2]] [:r 2 [2 1]]]"),
 			"read-uncommitted", "G0", "",
 		},
 		{
@@ -103,22 +105,22 @@ func TestEveryIsolationModelHasAPassingAndAFailingHistory(t *testing.T) {
 		{skewed("0"), "strong-session-serializable", "G2-item-process", "strong-snapshot-isolation"},
 		{skewed("1"), "strict-serializable", "G2-item-realtime", "strong-session-serializable"},
 		{writeSkew, "repeatable-read", "G2-item", "snapshot-isolation"},
-		{did("0", "txn [[:append 1 1] [:r 1 nil]]"), "snapshot-isolation", "internal", "repeatable-read"},
-		{did("0", "txn [[:r 1 [1]] [:append 1 1]]"), "read-committed", "future", "read-uncommitted"},
+		{successfulOp("0", "txn [[:append 1 1] [:r 1 nil]]"), "snapshot-isolation", "internal", "repeatable-read"},
+		{successfulOp("0", "txn [[:r 1 [1]] [:append 1 1]]"), "read-committed", "future", "read-uncommitted"},
 		{
-			edns("0 ok txn [[:append 1 1]]", "1 ok txn [[:r 1 [1]]]", "0 ok txn [[:r 1 nil]]"),
+			formatEDN("0 ok txn [[:append 1 1]]", "1 ok txn [[:r 1 [1]]]", "0 ok txn [[:r 1 nil]]"),
 			"strong-session-serializable", "T0 -process-> ", "serializable",
 		},
 	} {
-		expect(t, c.history, "txn-list-append --promises "+c.violates, invalid, c.kind)
+		expectOutcome(t, c.history, "txn-list-append --promises "+c.violates, invalid, c.kind)
 		if c.satisfies != "" {
-			expect(t, c.history, "txn-list-append --promises "+c.satisfies, valid, "")
+			expectOutcome(t, c.history, "txn-list-append --promises "+c.satisfies, valid, "")
 		}
 	}
 }
 
 func TestEllesModelNames(t *testing.T) {
-	history := did("0", "txn [[:w 1 5]]") + did("1", "txn [[:w 1 2] [:r 1 5]]") // internal
+	history := successfulOp("0", "txn [[:w 1 5]]") + successfulOp("1", "txn [[:w 1 2] [:r 1 5]]") // internal
 	for name, want := range map[string]harness.Verdict{
 		":read-uncommitted": valid, "PL-1": valid, "read-committed": valid, ":PL-2": valid,
 		"PL-2.99": valid, "strong-session-PL-1": valid, "strong-PL-2": valid,
@@ -127,6 +129,6 @@ func TestEllesModelNames(t *testing.T) {
 		"cursor-stability": refused, "read-atomic": refused, "session": refused, ":": refused,
 	} {
 		says := map[harness.Verdict]string{refused: "cannot check transactions against this model"}
-		expect(t, history, "txn-rw-register --promises "+name, want, says[want])
+		expectOutcome(t, history, "txn-rw-register --promises "+name, want, says[want])
 	}
 }

@@ -8,29 +8,30 @@ import (
 	"cartwheel/harness"
 )
 
-func TestAVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
-	read := func(value string) string { return edns("1 invoke read nil", "1 ok read "+value) }
+func TestVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
+	read := func(value string) string { return formatEDN("1 invoke read nil", "1 ok read "+value) }
 	final := func(process int, value string) string {
-		return edns(fmt.Sprint(process, " invoke read nil, :final? true"),
+		return formatEDN(fmt.Sprint(process, " invoke read nil, :final? true"),
 			fmt.Sprint(process, " ok read ", value, ", :final? true"))
 	}
+
 	const a, untested = `"value":"a"`, "the history tests no write"
 	staleByTime := jsonLines("5 0 invoke get", "6 0 ok get", "1 1 invoke put "+a, "2 1 ok put "+a)
-	interleaved := jsonLines("5 0 invoke get", "1 1 invoke put "+a, "6 0 ok get", "2 1 ok put "+a,
-		"7 0 invoke get", `8 0 ok get "siblings":[{`+a+`}]`)
-	lagging := did("0", "add 3") + read("0")
+	interleaved := jsonLines("5 0 invoke get",
+		"1 1 invoke put "+a, "6 0 ok get", "2 1 ok put "+a, "7 0 invoke get", `8 0 ok get "siblings":[{`+a+`}]`)
+	lagging := successfulOp("0", "add 3") + read("0")
 	for _, c := range []struct {
 		name, args, text string
 		verdict          harness.Verdict
 		want             string
 	}{
-		{"nil set", "set", did("0", "add 1") + read("[1]") + did("0", "add 2") + read("nil"), invalid, "2 lost"},
-		{"nil list", "list-append", did("0", "append 1") + read("[1]") + read("nil"), invalid, "stale-list"},
-		{"nil counter", "counter", did("0", "add 1") + read("1") + read("nil"), invalid, "count-behind"},
-		{"nil before the first add", "set", read("nil") + did("0", "add 1") + read("[1]"), valid, ""},
+		{"nil set", "set", successfulOp("0", "add 1") + read("[1]") + successfulOp("0", "add 2") + read("nil"), invalid, "2 lost"},
+		{"nil list", "list-append", successfulOp("0", "append 1") + read("[1]") + read("nil"), invalid, "stale-list"},
+		{"nil counter", "counter", successfulOp("0", "add 1") + read("1") + read("nil"), invalid, "count-behind"},
+		{"nil before the first add", "set", read("nil") + successfulOp("0", "add 1") + read("[1]"), valid, ""},
 		{
 			"nil in place of a pair", "set",
-			did("0", "add [7 1]") + edns("1 invoke read [7 nil]", "1 ok read nil"), invalid, "key 7",
+			successfulOp("0", "add [7 1]") + formatEDN("1 invoke read [7 nil]", "1 ok read nil"), invalid, "key 7",
 		},
 		{"null in Jepsen's JSON", "set", `{"process":0,"type":"invoke","f":"add","value":1}
 {"process":0,"type":"ok","f":"add","value":1}
@@ -40,31 +41,31 @@ func TestAVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
 			"3 0 invoke get", `4 0 ok get "siblings":[{"value":null}]`), invalid, "1 lost"},
 		{"a log that ends within a read", "set", "0\t:invoke\t:add\t1\n0\t:ok\t:add\t1\n" +
 			"0\t:invoke\t:read\tnil\n0\t:ok\t:read\t#{1", unknown, "line 4 is cut short"},
-		{"a brace that swallows the rest", "set", did("0", "add 1") + read("[1]") +
+		{"a brace that swallows the rest", "set", successfulOp("0", "add 1") + read("[1]") +
 			strings.Replace(read("[]"), "}", "", 1), refused, "line 5: a bracket or a quote"},
-		{"a wrong last line is not cut short", "register", strings.TrimSpace(jsonLines(
-			"1 0 invoke get", `2 0 ok get "sibling":[]`)), refused, `no field "sibling"`},
+		{"a wrong last line is not cut short", "register", strings.TrimSpace(
+			jsonLines("1 0 invoke get", `2 0 ok get "sibling":[]`)), refused, `no field "sibling"`},
 
 		{
 			"no cas succeeds", "cas-register",
-			did("0", "write 1") + edns("0 invoke cas [1 2]", "0 fail cas [1 2]") + read("1"),
+			successfulOp("0", "write 1") + formatEDN("0 invoke cas [1 2]", "0 fail cas [1 2]") + read("1"),
 			valid, "operations; not tested, because no call succeeded: cas",
 		},
-		{"set read too early", "set", read("[]") + did("0", "add 1"), unknown, untested},
-		{"list read too early", "list-append", read("[]") + did("0", "append 1"), unknown, untested},
-		{"counter read too early", "counter", read("0") + did("0", "add 1"), unknown, untested},
-		{"initial value only", "register --initial 0", read("0") + did("0", "write 1"), unknown, untested},
-		{"2-atomic read too early", "2-atomic-register", jsonLines("1 0 invoke get", "2 0 ok get",
-			"3 0 invoke put "+a, "4 0 ok put "+a), unknown, untested},
-		{"no read", "register", did("0", "write 1"), unknown, "no read succeeded"},
-		{"no write", "set", edns("0 invoke add 1", "0 info add 1") + read("[]"), unknown, "no write succ"},
-		{"another key is read", "set", did("0", "add [7 1]") +
-			edns("1 invoke read [8 nil]", "1 ok read [8 []]"), unknown, untested},
-		{"a concurrent read misses it", "set", edns("0 invoke add 1", "1 invoke read nil",
-			"0 ok add 1", "1 ok read []"), unknown, untested},
-		{"a concurrent read shows it", "set", edns("0 invoke add 1") + read("[1]"), valid, ""},
-		{"a cas reads", "cas-register", did("0", "write 1") + did("0", "cas [1 2]"), valid, ""},
-		{"some adds are not read", "set", did("0", "add 1") + read("[1]") + did("0", "add 2"), valid, "1 of 2"},
+		{"set read too early", "set", read("[]") + successfulOp("0", "add 1"), unknown, untested},
+		{"list read too early", "list-append", read("[]") + successfulOp("0", "append 1"), unknown, untested},
+		{"counter read too early", "counter", read("0") + successfulOp("0", "add 1"), unknown, untested},
+		{"initial value only", "register --initial 0", read("0") + successfulOp("0", "write 1"), unknown, untested},
+		{"2-atomic read too early", "2-atomic-register", jsonLines("1 0 invoke get",
+			"2 0 ok get", "3 0 invoke put "+a, "4 0 ok put "+a), unknown, untested},
+		{"no read", "register", successfulOp("0", "write 1"), unknown, "no read succeeded"},
+		{"no write", "set", formatEDN("0 invoke add 1", "0 info add 1") + read("[]"), unknown, "no write succ"},
+		{"another key is read", "set", successfulOp("0", "add [7 1]") + formatEDN("1 invoke read [8 nil]",
+			"1 ok read [8 []]"), unknown, untested},
+		{"a concurrent read misses it", "set", formatEDN("0 invoke add 1",
+			"1 invoke read nil", "0 ok add 1", "1 ok read []"), unknown, untested},
+		{"a concurrent read shows it", "set", formatEDN("0 invoke add 1") + read("[1]"), valid, ""},
+		{"a cas reads", "cas-register", successfulOp("0", "write 1") + successfulOp("0", "cas [1 2]"), valid, ""},
+		{"some adds are not read", "set", successfulOp("0", "add 1") + read("[1]") + successfulOp("0", "add 2"), valid, "1 of 2"},
 
 		{"concatenated logs", "register", staleByTime, invalid, "time steps back by 5s in line 3"},
 		{"concatenated logs of a correct store", "register", jsonLines("5 0 invoke get",
@@ -79,14 +80,14 @@ func TestAVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
 			refused, "line 2: the time of process 0 steps back",
 		},
 
-		{"broadcast", "set", did("0", "broadcast 3") + read("[3]"), valid, ""},
-		{"a lost broadcast", "broadcast", did("0", "broadcast 3") + read("[]"), invalid, "lost-element"},
+		{"broadcast", "set", successfulOp("0", "broadcast 3") + read("[3]"), valid, ""},
+		{"a lost broadcast", "broadcast", successfulOp("0", "broadcast 3") + read("[]"), invalid, "lost-element"},
 		{"a counter that lags", "counter", lagging + final(1, "3"), invalid, "--model eventual-counter"},
 		{"and converges", "eventual-counter", lagging + final(1, "3"), valid, "1 final read"},
 		{"but not everywhere", "pn-counter", lagging + final(1, "0") + final(2, "3"), invalid, "lost-count"},
 		{"or without a final answer", "g-counter", lagging +
-			edns("1 invoke read nil, :final? true"), unknown, "needs a successful read"},
+			formatEDN("1 invoke read nil, :final? true"), unknown, "needs a successful read"},
 	} {
-		t.Run(c.name, func(t *testing.T) { expect(t, c.text, c.args, c.verdict, c.want) })
+		t.Run(c.name, func(t *testing.T) { expectOutcome(t, c.text, c.args, c.verdict, c.want) })
 	}
 }

@@ -34,64 +34,63 @@ var (
 func TestNoHistoryPassesAModelAndFailsAWeakerOne(t *testing.T) {
 	imported := []string{"check > check quorum > check quorum+lww"}
 	for name, c := range map[string]struct {
-		subject
+		historyKind
 		chains []string
 	}{
-		"register": {subject{workload: "register", model: "register"}, linearizable},
-		"deletes":  {subject{workload: "delete", model: "register", deletes: true}, linearizable},
-		"set": {
-			subject{workload: "set", model: "set"}, append(collections, "linearizable > check"),
-		},
-		"list": {subject{workload: "list-append", model: "list-append"}, linearizable},
+		"register": {historyKind{workload: "register", model: "register"}, linearizable},
+		"deletes":  {historyKind{workload: "delete", model: "register", deletes: true}, linearizable},
+		"set":      {historyKind{workload: "set", model: "set"}, append(collections, "linearizable > check")},
+		"list":     {historyKind{workload: "list-append", model: "list-append"}, linearizable},
 		"counter": {
-			subject{workload: "counter", model: "counter"}, append(withoutSiblings, "check > check quorum"),
+			historyKind{workload: "counter", model: "counter"}, append(withoutSiblings, "check > check quorum"),
 		},
-		"siblings":              {subject{workload: "register", model: "mvr"}, siblings},
-		"siblings with deletes": {subject{workload: "delete", model: "mvr", deletes: true}, siblings},
-		"repeated values":       {subject{model: "register", deletes: true, repeats: true}, imported},
-		"repeated elements":     {subject{model: "list-append", repeats: true}, imported},
-		"initial value":         {subject{model: "register", initial: "1"}, imported},
+		"siblings":              {historyKind{workload: "register", model: "mvr"}, siblings},
+		"siblings with deletes": {historyKind{workload: "delete", model: "mvr", deletes: true}, siblings},
+		"repeated values":       {historyKind{model: "register", deletes: true, repeats: true}, imported},
+		"repeated elements":     {historyKind{model: "list-append", repeats: true}, imported},
+		"initial value":         {historyKind{model: "register", initial: "1"}, imported},
 		"initial value again": {
-			subject{model: "register", initial: "1", deletes: true, repeats: true}, imported,
+			historyKind{model: "register", initial: "1", deletes: true, repeats: true}, imported,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c.compare(t, c.chains)
+			c.compareModels(t, c.chains)
 		})
 	}
 }
 
-// A subject is a kind of history.
-type subject struct {
+// A historyKind is a kind of history.
+type historyKind struct {
 	workload, model  string
 	initial          string
 	deletes, repeats bool
 }
 
-// compare checks random histories against the models of all chains.
-func (s subject) compare(t *testing.T, chains []string) {
+// compareModels checks random histories against the models of all chains.
+func (k historyKind) compareModels(t *testing.T, chains []string) {
 	counts := make(map[string]map[harness.Verdict]int)
 	for seed := range checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 50 {
-		h, correct := s.history(uint64(seed))
+		h, correct := k.randomHistory(uint64(seed))
 		findings := make(map[string]harness.Finding)
 		for _, chain := range chains {
 			passed := ""
 			for model := range strings.SplitSeq(chain, " > ") {
 				f, checked := findings[model]
 				if !checked {
-					f = s.check(t, model, slices.Clone(h))
+					f = k.check(t, model, slices.Clone(h))
 					findings[model] = f
 				}
 				if f.Verdict == invalid && (correct || passed != "") {
-					t.Fatalf("seed %d passes %s, but fails %s: %s\n%s", seed,
-						cmp.Or(passed, "as a correct store"), model, f.Summary, checkertest.Print(h))
+					t.Fatalf("seed %d passes %s, but fails %s: %s\n%s",
+						seed, cmp.Or(passed, "as a correct store"), model, f.Summary, checkertest.Print(h))
 				}
 				if f.Verdict == valid {
 					passed = model
 				}
 			}
 		}
+
 		for model, f := range findings {
 			if counts[model] == nil {
 				counts[model] = make(map[harness.Verdict]int)
@@ -99,6 +98,7 @@ func (s subject) compare(t *testing.T, chains []string) {
 			counts[model][f.Verdict]++
 		}
 	}
+
 	for model, n := range counts {
 		if n[valid] == 0 || n[invalid] == 0 {
 			t.Errorf("%s has the verdicts %v, so the histories do not test it", model, n)
@@ -107,31 +107,33 @@ func (s subject) compare(t *testing.T, chains []string) {
 }
 
 // check returns the worst finding for a history under a model.
-func (s subject) check(t *testing.T, model string, h []harness.Op) harness.Finding {
+func (k historyKind) check(t *testing.T, model string, h []harness.Op) harness.Finding {
 	if promise, ok := strings.CutPrefix(model, "check"); ok {
 		c, err := New(Options{
-			Model: s.model, Isolation: strings.TrimSpace(promise), Initial: s.initial,
+			Model: k.model, Isolation: strings.TrimSpace(promise), Initial: k.initial,
 			Budget: time.Minute,
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		res, _, err := c.checkLoaded(t.Context(), file{ops: h})
+		res, _, err := c.checkLoaded(t.Context(), loadedHistory{ops: h})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return harness.Finding{Verdict: res.Verdict, Summary: strings.Join(res.Reasons, "; ")}
 	}
-	w, err := kv.New(s.workload, harness.Terms{
+
+	w, err := kv.New(k.workload, harness.Terms{
 		Promise: harness.Promise(model),
 		Abilities: harness.Abilities{
 			Can:      []string{harness.Get, harness.Put, harness.Delete, harness.Add, harness.Append},
-			Contexts: s.model == "mvr",
+			Contexts: k.model == "mvr",
 		},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	worst := harness.Finding{Verdict: valid}
 	for _, c := range w.Checkers {
 		if c.Name() == "liveness" || c.Name() == "availability" { // they are part of no model
@@ -146,7 +148,7 @@ func (s subject) check(t *testing.T, model string, h []harness.Op) harness.Findi
 
 // A randomStore has a single copy of one key, and records its history. Its reads may be wrong.
 type randomStore struct {
-	subject
+	historyKind
 	*rand.Rand
 	wrong   int                 // the percentage of reads that are
 	states  [][]string          // the values or elements of the key, after each write
@@ -157,16 +159,17 @@ type randomStore struct {
 	correct bool
 }
 
-// history returns a random history with indeterminate writes and rounds of final reads, and whether
-// all of its reads were right.
-func (s subject) history(seed uint64) (h []harness.Op, correct bool) {
+// randomHistory returns a random history with indeterminate writes and rounds of final reads, and
+// whether all of its reads were right.
+func (k historyKind) randomHistory(seed uint64) (h []harness.Op, correct bool) {
 	r := &randomStore{
-		subject: s, Rand: rand.New(rand.NewPCG(seed, 0)), correct: true,
-		states: [][]string{strings.Fields(s.initial)},
+		historyKind: k, Rand: rand.New(rand.NewPCG(seed, 0)), correct: true,
+		states: [][]string{strings.Fields(k.initial)},
 		tokens: map[string][]string{}, context: map[int][]byte{},
 	}
+
 	r.wrong = []int{0, 10, 25, 60}[r.IntN(4)]
-	r.load(3 + r.IntN(10))
+	r.runClients(3 + r.IntN(10))
 	for range 1 + r.IntN(3) {
 		for _, node := range []harness.NodeID{"n1", "n2", "n3"} {
 			op := harness.Op{
@@ -180,9 +183,9 @@ func (s subject) history(seed uint64) (h []harness.Op, correct bool) {
 	return r.h, r.correct
 }
 
-// load lets three clients run that many operations. Each has three steps, in which it is invoked,
-// executed and answered.
-func (r *randomStore) load(operations int) {
+// runClients lets three clients run that many operations. Each has three steps, in which it is
+// invoked, executed and answered.
+func (r *randomStore) runClients(operations int) {
 	clients := []harness.Op{{Process: 0}, {Process: 1}, {Process: 2}}
 	for answered, begun := 0, 0; answered < operations; {
 		op := &clients[r.IntN(len(clients))]
@@ -198,7 +201,7 @@ func (r *randomStore) load(operations int) {
 			op.Kind = ""
 		case begun < operations:
 			begun++
-			*op = r.choose(op.Process, begun)
+			*op = r.chooseOp(op.Process, begun)
 			r.record(*op)
 		}
 	}
@@ -212,13 +215,14 @@ func (r *randomStore) record(op harness.Op) {
 	r.h = append(r.h, op)
 }
 
-// choose returns the nth invocation.
-func (r *randomStore) choose(process, n int) harness.Op {
+// chooseOp returns the nth invocation.
+func (r *randomStore) chooseOp(process, n int) harness.Op {
 	op := harness.Op{Process: process, Kind: harness.Invoke, Phase: harness.Load}
 	value := strconv.Itoa(n + 1)
 	if r.repeats {
 		value = strconv.Itoa(1 + r.IntN(4))
 	}
+
 	switch {
 	case r.IntN(2) == 0:
 		op.F = harness.Get
@@ -232,6 +236,7 @@ func (r *randomStore) choose(process, n int) harness.Op {
 	default:
 		op.F, op.Value = harness.Put, value
 	}
+
 	if r.model == "mvr" {
 		op.Context = r.context[process]
 	}
@@ -244,6 +249,7 @@ func (r *randomStore) execute(op harness.Op) harness.Op {
 		r.apply(r.late[0])
 		r.late = r.late[1:]
 	}
+
 	switch chance := r.IntN(20); {
 	case chance == 0:
 		op.Kind, op.Error = harness.Fail, "refused"
@@ -286,6 +292,7 @@ func (r *randomStore) read() (siblings []harness.Sibling) {
 			state = r.states[r.IntN(len(r.states))]
 		}
 	}
+
 	sum := 0
 	var items []string
 	for _, v := range state {
@@ -294,6 +301,7 @@ func (r *randomStore) read() (siblings []harness.Sibling) {
 		items = append(items, strconv.Quote(v))
 		siblings = append(siblings, harness.Sibling{Value: v})
 	}
+
 	switch r.model {
 	case "counter":
 		return []harness.Sibling{{Value: strconv.Itoa(sum)}}

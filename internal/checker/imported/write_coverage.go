@@ -10,16 +10,16 @@ import (
 	"cartwheel/harness/checker"
 )
 
-// A readBack finds out, line by line, whether a history tests its writes at all. Every store
+// A writeCoverage finds out, line by line, whether a history tests its writes at all. Every store
 // passes a check of a history in which no read could have missed a write.
-type readBack struct {
+type writeCoverage struct {
 	model   checker.Model
 	initial string // the initial value of registers; reading it does not test a write
 
-	keys  map[string]*keyWrites
-	open  map[reader]int // for each open read, the key's acknowledged writes when it began
-	reads int            // successful reads
-	shown bool           // a read returned something that was written
+	keys      map[string]*keyWrites
+	openReads map[readID]int // for each open read, the key's acknowledged writes when it began
+	reads     int            // successful reads
+	sawWrite  bool           // a read returned something that was written
 }
 
 type keyWrites struct {
@@ -28,44 +28,45 @@ type keyWrites struct {
 	covered   int // writes that were acknowledged before a successful read began
 }
 
-// A reader identifies an open read. The process alone does not, because the final phase reads
+// A readID identifies an open read. The process alone does not, because the final phase reads
 // several keys and replicas at once.
-type reader struct {
+type readID struct {
 	process int
 	key     string
 	node    harness.NodeID
 }
 
-func (o Options) newReadBack(m checker.Model) *readBack {
-	return &readBack{
-		model: m, initial: o.Initial, keys: map[string]*keyWrites{}, open: map[reader]int{},
-	}
+func (o Options) newWriteCoverage(m checker.Model) *writeCoverage {
+	return &writeCoverage{model: m, initial: o.Initial, keys: map[string]*keyWrites{}, openReads: map[readID]int{}}
 }
 
 // add records the next line of the history.
-func (b *readBack) add(op *harness.Op) {
+func (b *writeCoverage) add(op *harness.Op) {
 	reads := op.F == harness.Get || op.F == harness.CAS
 	if op.Process < 0 {
 		if reads = op.F == harness.ReplicaRead && b.model.Name != "2-atomic-register"; !reads {
 			return
 		}
 	}
+
 	k := b.keys[op.Key]
 	if k == nil {
 		k = new(keyWrites)
 		b.keys[op.Key] = k
 	}
-	if r := (reader{op.Process, op.Key, op.Node}); reads && op.Kind == harness.Invoke {
-		b.open[r] = k.acked
+
+	if r := (readID{op.Process, op.Key, op.Node}); reads && op.Kind == harness.Invoke {
+		b.openReads[r] = k.acked
 	} else if reads {
 		// A compare-and-set that fails without an error has seen another value.
 		if op.Kind == harness.OK || op.F == harness.CAS && op.Kind == harness.Fail && op.Error == "" {
 			b.reads++
-			k.covered = max(k.covered, b.open[r])
-			b.shown = b.shown || k.attempted && b.showsWrite(op)
+			k.covered = max(k.covered, b.openReads[r])
+			b.sawWrite = b.sawWrite || k.attempted && b.showsWrite(op)
 		}
-		delete(b.open, r)
+		delete(b.openReads, r)
 	}
+
 	if op.Changes() && !b.changesNothing(op, k) {
 		k.attempted = true
 		if op.Kind == harness.OK {
@@ -75,7 +76,7 @@ func (b *readBack) add(op *harness.Op) {
 }
 
 // changesNothing reports whether a write leaves its key as it is, so that no read can miss it.
-func (b *readBack) changesNothing(op *harness.Op, k *keyWrites) bool {
+func (b *writeCoverage) changesNothing(op *harness.Op, k *keyWrites) bool {
 	switch {
 	case op.F == harness.Add:
 		return strings.HasSuffix(b.model.Name, "counter") && op.Element == "0"
@@ -88,7 +89,7 @@ func (b *readBack) changesNothing(op *harness.Op, k *keyWrites) bool {
 }
 
 // showsWrite reports whether a read returned something other than the state before all writes.
-func (b *readBack) showsWrite(op *harness.Op) bool {
+func (b *writeCoverage) showsWrite(op *harness.Op) bool {
 	if op.F == harness.CAS {
 		return op.Kind == harness.OK && op.Element != b.initial
 	}
@@ -106,19 +107,21 @@ func (b *readBack) showsWrite(op *harness.Op) bool {
 	})
 }
 
-// apply makes a valid result unknown if no write was tested. For sets, lists and counters, where
-// every write remains visible, it also notes how many writes had no read after them.
-func (b *readBack) apply(res *harness.Result) {
+// adjustVerdict makes a valid result unknown if no write was tested. For sets, lists and counters,
+// where every write remains visible, it also notes how many writes had no read after them.
+func (b *writeCoverage) adjustVerdict(res *harness.Result) {
 	if res.Verdict != harness.Valid {
 		return
 	}
+
 	acked, covered := 0, 0
 	for _, k := range b.keys {
 		acked, covered = acked+k.acked, covered+k.covered
 	}
+
 	why := "no successful read of a key began after an acknowledged write to it"
 	switch {
-	case covered > 0 || b.shown:
+	case covered > 0 || b.sawWrite:
 		if covered < acked && !b.model.Unique && !isRegister(b.model) {
 			res.Reasons = append(res.Reasons, fmt.Sprintf("%d of %d acknowledged writes have no "+
 				"successful read after them, so their loss would not show", acked-covered, acked))
@@ -129,6 +132,7 @@ func (b *readBack) apply(res *harness.Result) {
 	case b.reads == 0:
 		why = "no read succeeded"
 	}
+
 	res.Verdict = harness.Unknown
 	res.Reasons[0] = "the history tests no write: " + why
 }
