@@ -24,7 +24,7 @@ const (
 // AtomicConditions checks that at most one write succeeds on each condition. That needs no recent
 // reads. Unless the store has claimed it, the checker only warns of such writes.
 func AtomicConditions(claimed bool) harness.Checker {
-	check := func(_ context.Context, keys iter.Seq[*key], _ *batch.History) harness.Finding {
+	check := func(_ context.Context, keys iter.Seq[*keyHistory], _ *batch.History) harness.Finding {
 		f := checkAtomicConditions(keys)
 		if claimed {
 			return f
@@ -43,14 +43,14 @@ func AtomicConditions(claimed bool) harness.Checker {
 	return newKeyChecker("atomic-conditions", Register, check)
 }
 
-func checkAtomicConditions(keys iter.Seq[*key]) harness.Finding {
+func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	found := finding.Collect(finding.Terms{}, NonAtomicCondition)
 	count := claim.Count{Name: AtomicConditionsClaim, One: "contested condition", Many: "contested conditions"}
 
 	for k := range keys {
 		for _, writes := range k.contestedConditions() {
 			winners := slices.DeleteFunc(slices.Clone(writes), func(w *operation) bool {
-				return k.proofOfEffect(w) == nil
+				return k.evidenceOfEffect(w) == nil
 			})
 			refused := slices.ContainsFunc(writes, func(w *operation) bool {
 				return w.outcome == harness.Fail && w.done.Error == ""
@@ -64,7 +64,7 @@ func checkAtomicConditions(keys iter.Seq[*key]) harness.Finding {
 				count.Pass()
 			default:
 				count.Violate()
-				found.AddAt(NonAtomicCondition, len(k.ops), k.proofOfEffect(winners[1]).done.Index,
+				found.AddAt(NonAtomicCondition, len(k.ops), k.evidenceOfEffect(winners[1]).done.Index,
 					func() harness.Anomaly { return k.explainWinners(winners) })
 			}
 		}
@@ -73,15 +73,15 @@ func checkAtomicConditions(keys iter.Seq[*key]) harness.Finding {
 	result := count.Result("raise --time or --rate")
 	contested := story.Count(result.Checked, count.One, count.Many)
 	figures := map[string]float64{"non_atomic_conditions": float64(found.Counts[NonAtomicCondition])}
-	f := conclude(found.Among(result.Checked), contested, nil, figures,
-		clause{NonAtomicCondition, "of " + contested + " let more than one write succeed"})
+	f := buildFinding(found.Among(result.Checked), contested, nil, figures,
+		summaryClause{NonAtomicCondition, "of " + contested + " let more than one write succeed"})
 	f.Claims, f.Unchecked = []harness.ClaimResult{result}, result.Outcome == harness.ClaimNotChecked
 	return f
 }
 
 // contestedConditions returns each group of two or more writes that expect the same value, or that
 // all expect the key to be absent.
-func (k *key) contestedConditions() (groups [][]*operation) {
+func (k *keyHistory) contestedConditions() (groups [][]*operation) {
 	position := make(map[string]int)
 	for _, w := range k.ops {
 		if w.inv.F != harness.CAS {
@@ -101,7 +101,7 @@ func (k *key) contestedConditions() (groups [][]*operation) {
 // mayHoldAgain reports whether a key may rightly return to a value, or to absence if the value is
 // empty. That includes the value of an unconditional put: stores such as Cassandra do not order
 // those with conditional writes.
-func (k *key) mayHoldAgain(value string) bool {
+func (k *keyHistory) mayHoldAgain(value string) bool {
 	sources := 0
 	for _, w := range k.ops {
 		switch {
@@ -115,7 +115,7 @@ func (k *key) mayHoldAgain(value string) bool {
 	return sources > 1
 }
 
-func (k *key) explainWinners(winners []*operation) harness.Anomaly {
+func (k *keyHistory) explainWinners(winners []*operation) harness.Anomaly {
 	condition := "did not exist"
 	if expected := winners[0].inv.Element; expected != "" {
 		condition = "had the value " + story.Value(expected)
@@ -125,11 +125,11 @@ func (k *key) explainWinners(winners []*operation) harness.Anomaly {
 		len(winners), k.name, condition)}}
 
 	for _, w := range winners[:2] {
-		proof, effect := k.proofOfEffect(w), "was acknowledged"
+		proof, effect := k.evidenceOfEffect(w), "was acknowledged"
 		if proof != w {
 			effect = "was shown by " + story.Op(*proof.inv)
 		}
-		a.Ops = append(a.Ops, lines(slices.Compact([]*operation{w, proof})...)...)
+		a.Ops = append(a.Ops, lineIndices(slices.Compact([]*operation{w, proof})...)...)
 		a.Story = append(a.Story, fmt.Sprintf("%s %s at %s.", story.Subject(*w.inv), effect, story.Time(proof.end)))
 	}
 	return a

@@ -18,42 +18,43 @@ const faultsMax = 3
 // addFaults extends the explanation of the missing write w: when a read last showed w, when a read
 // first missed w, and which faults came before that miss. If only some nodes lack w at the end,
 // only the reads through those nodes count.
-func (f FinalState) addFaults(a *harness.Anomaly, k *key, w *operation, faults []timeline.Window) {
+func (f FinalState) addFaults(a *harness.Anomaly, k *keyHistory, w *operation, faults []timeline.Window) {
 	if k.typ == Counter {
-		k.addShortCount(a, faults, f.Doubles)
+		k.explainLowCount(a, faults, f.Doubles)
 		return
 	}
-	s := f.last(k)
+
+	s := f.classifyLastRound(k)
 	var seen, missed *operation
 	for _, r := range k.ops {
-		elsewhere := len(s.behind) < len(s.reads) && !slices.Contains(nodesOf(s.behind), r.inv.Node)
+		elsewhere := len(s.staleReads) < len(s.reads) && !slices.Contains(nodesOf(s.staleReads), r.inv.Node)
 		switch {
 		case r.isWrite() || r.inv.Time < w.end || elsewhere:
 		case slices.Contains(r.shown, w.value), w.isDelete() && len(r.shown) == 0:
 			seen, missed = r, nil
-		case missed == nil && (k.typ != Register || k.predates(r, w)):
+		case missed == nil && (k.typ != Register || k.readPredatesWrite(r, w)):
 			missed = r
 		}
 	}
+
 	if missed == nil {
 		return
 	}
+
 	loss := cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: missed.end}
 	loss.Replicas = cause.ReplicasOf(k.history, k.name, w.inv.Node, missed.inv.Node)
-	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, readAt(missed))
+	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, describeReadTime(missed))
 	if seen != nil {
-		loss.Seen, a.Ops = seen.inv.Time, append(a.Ops, lines(seen)...)
-		text = fmt.Sprintf("The %s was last seen by %s, and then missed by %s.", w.inv.F,
-			readAt(seen), readAt(missed))
+		loss.Seen, a.Ops = seen.inv.Time, append(a.Ops, lineIndices(seen)...)
+		text = fmt.Sprintf("The %s was last seen by %s, and then missed by %s.",
+			w.inv.F, describeReadTime(seen), describeReadTime(missed))
 	}
-	a.Ops = append(a.Ops, lines(missed)...)
+	a.Ops = append(a.Ops, lineIndices(missed)...)
+
 	// A probable cause belongs among the first sentences, which reports lead with.
-	i := slices.IndexFunc(a.Story, func(s string) bool {
-		return strings.HasPrefix(s, cause.Probable)
-	})
+	i := slices.IndexFunc(a.Story, func(s string) bool { return strings.HasPrefix(s, cause.Probable) })
 	if i > 0 {
-		a.Story = slices.Concat(a.Story[:1], []string{a.Story[i], text},
-			a.Story[1:i], a.Story[i+1:])
+		a.Story = slices.Concat(a.Story[:1], []string{a.Story[i], text}, a.Story[1:i], a.Story[i+1:])
 	} else {
 		a.Story = slices.Insert(a.Story, 1, text)
 	}
@@ -66,36 +67,40 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 	if a.Kind != notLinearizable {
 		return
 	}
+
 	var own []harness.Op
 	for _, op := range h {
 		if op.Key == a.Key && op.Process != harness.NemesisProcess {
 			own = append(own, op)
 		}
 	}
+
 	other := func(op harness.Op) bool { return op.Changes() && op.F != harness.Put }
-	keys, err := keysOf(Register, own)
+	keys, err := groupByKey(Register, own)
 	if err != nil || len(keys) != 1 || slices.ContainsFunc(own, other) {
 		return
 	}
+
 	k, f, faults := keys[0], FinalState{Type: Register}, timeline.Windows(h)
 	k.history = h
 	named := func(o *operation) bool { return slices.Contains(a.Ops, o.inv.Index) }
 	var plain harness.Anomaly
-	if s := f.last(k); len(s.lost) > 0 && named(s.lost[0]) {
-		plain = k.explainFinal(s.lost[0], s, "no node shows it")
-		f.addFaults(&plain, k, s.lost[0], faults)
+	if fr := f.classifyLastRound(k); len(fr.lost) > 0 && named(fr.lost[0]) {
+		plain = k.explainFinal(fr.lost[0], fr, "no node shows it")
+		f.addFaults(&plain, k, fr.lost[0], faults)
 	}
+
 	for _, r := range k.ops {
 		if plain.Story != nil || r.isWrite() || !named(r) {
 			continue
 		}
 		i := slices.IndexFunc(k.acked, func(w *operation) bool {
-			return named(w) && w.end < r.inv.Time && k.predates(r, w)
+			return named(w) && w.end < r.inv.Time && k.readPredatesWrite(r, w)
 		})
 		if i >= 0 {
 			w := k.acked[i]
 			plain.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but %s showed %s.",
-				story.Subject(*w.inv), k.name, story.Time(w.end), readAt(r), k.describe(r))}
+				story.Subject(*w.inv), k.name, story.Time(w.end), describeReadTime(r), k.describeRead(r))}
 			loss := cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: r.end}
 			loss.Replicas = cause.ReplicasOf(h, k.name, w.inv.Node, r.inv.Node)
 			loss.Explain(&plain, faults)
@@ -104,13 +109,12 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 	a.Story, a.Faults = append(plain.Story, a.Story...), plain.Faults
 }
 
-func readAt(r *operation) string {
-	return strings.Replace(story.Op(*r.inv), harness.ReplicaRead, "a final read", 1) + " at " +
-		story.Time(r.end)
+func describeReadTime(r *operation) string {
+	return strings.Replace(story.Op(*r.inv), harness.ReplicaRead, "a final read", 1) + " at " + story.Time(r.end)
 }
 
-// addShortCount is addFaults for a counter, whose reads do not show which add is missing.
-func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window, doubles bool) {
+// explainLowCount is addFaults for a counter, whose reads do not show which add is missing.
+func (k *keyHistory) explainLowCount(a *harness.Anomaly, faults []timeline.Window, doubles bool) {
 	var short *operation
 	for _, r := range slices.Backward(k.ops) {
 		if r.isWrite() {
@@ -122,23 +126,25 @@ func (k *key) addShortCount(a *harness.Anomaly, faults []timeline.Window, double
 			break
 		}
 	}
+
 	if short == nil {
 		return
 	}
-	text := "The count was too low from " + readAt(short) + " on."
+
+	text := "The count was too low from " + describeReadTime(short) + " on."
 	if k.decremented {
-		text = "The count lacked an increment or a decrement from " + readAt(short) + " on."
+		text = "The count lacked an increment or a decrement from " + describeReadTime(short) + " on."
 	}
+
 	for _, w := range slices.Backward(faults) {
 		a.Faults = []string{}
 		if w.From <= short.end && w.To >= k.acked[0].inv.Time {
 			a.Faults = []string{w.Fault.ID}
-			text += fmt.Sprintf(" The last fault before that was %s, in which %s.", w.Fault.ID,
-				cause.Event(w))
+			text += fmt.Sprintf(" The last fault before that was %s, in which %s.", w.Fault.ID, cause.Event(w))
 			break
 		}
 	}
-	a.Ops, a.Story = append(a.Ops, lines(short)...), slices.Insert(a.Story, 1, text)
+	a.Ops, a.Story = append(a.Ops, lineIndices(short)...), slices.Insert(a.Story, 1, text)
 }
 
 // A clockError is a bound on how far a node's clock was ahead during an operation.
@@ -149,8 +155,8 @@ type clockError struct {
 	exact  bool // the offset was constant during the operation
 }
 
-// clockErrors returns the least and the greatest error of a node's clock during an operation.
-func clockErrors(o *operation, n harness.NodeID, faults []timeline.Window) (low, high clockError) {
+// clockErrorBounds returns the least and the greatest error of a node's clock during an operation.
+func clockErrorBounds(o *operation, n harness.NodeID, faults []timeline.Window) (low, high clockError) {
 	var all []clockError
 	steady := false // skewed during all of the operation
 	for _, v := range faults {
@@ -164,9 +170,11 @@ func clockErrors(o *operation, n harness.NodeID, faults []timeline.Window) (low,
 		all = append(all, clockError{on.At(max(0, o.inv.Time-v.From)), n, v.Fault.ID, false},
 			clockError{on.At(min(o.end, v.To) - v.Begun), n, v.Fault.ID, false})
 	}
+
 	if !steady {
 		all = append(all, clockError{})
 	}
+
 	slices.SortFunc(all, func(a, b clockError) int { return int(a.offset - b.offset) })
 	low, high = all[0], all[len(all)-1]
 	low.exact = low.offset == high.offset
@@ -174,14 +182,15 @@ func clockErrors(o *operation, n harness.NodeID, faults []timeline.Window) (low,
 	return low, high
 }
 
-// skewCause returns an explanation if clock skew may have given an earlier write a later timestamp
-// than the lost one, and otherwise "". Timestamps usually come from the node that receives the
-// request. Other nodes' clocks are considered only if no other kind of fault was active after the
-// lost write began.
-func skewCause(earlier, lost *operation, faults []timeline.Window) string {
+// explainBySkew returns an explanation if clock skew may have given an earlier write a later
+// timestamp than the lost one, and otherwise "". Timestamps usually come from the node that
+// receives the request. Other nodes' clocks are considered only if no other kind of fault was
+// active after the lost write began.
+func explainBySkew(earlier, lost *operation, faults []timeline.Window) string {
 	if earlier == nil || earlier.end >= lost.inv.Time {
 		return ""
 	}
+
 	pairs := [][2]harness.NodeID{{earlier.inv.Node, lost.inv.Node}}
 	if !slices.ContainsFunc(faults, func(v timeline.Window) bool {
 		return v.Fault.Skew == nil && v.To >= lost.inv.Time
@@ -193,22 +202,22 @@ func skewCause(earlier, lost *operation, faults []timeline.Window) string {
 			}
 		}
 	}
+
 	gap := lost.inv.Time - earlier.end
 	for _, p := range pairs {
-		_, first := clockErrors(earlier, p[0], faults)
-		second, _ := clockErrors(lost, p[1], faults)
+		_, first := clockErrorBounds(earlier, p[0], faults)
+		second, _ := clockErrorBounds(lost, p[1], faults)
 		if first.offset-second.offset >= gap {
-			errs := slices.Concat(first.during("first"), second.during("second"))
+			errs := slices.Concat(first.describe("first"), second.describe("second"))
 			return fmt.Sprintf(cause.Probable+"clock skew. %s ended %.3f s before %s began, "+
 				"but %s. A last-write-wins store then keeps the earlier write.",
-				story.Subject(*earlier.inv), gap.Seconds(), story.Op(*lost.inv),
-				strings.Join(errs, ", and "))
+				story.Subject(*earlier.inv), gap.Seconds(), story.Op(*lost.inv), strings.Join(errs, ", and "))
 		}
 	}
 	return ""
 }
 
-func (e clockError) during(which string) []string {
+func (e clockError) describe(which string) []string {
 	if e.offset == 0 {
 		return nil
 	}
@@ -220,6 +229,6 @@ func (e clockError) during(which string) []string {
 	if !e.exact {
 		was = "may have been as much as"
 	}
-	return []string{fmt.Sprintf("during the %s the clock of %s %s %s %s (%s)", which, e.node, was,
-		seconds(e.offset.Abs()), way, e.fault)}
+	return []string{fmt.Sprintf("during the %s the clock of %s %s %s %s (%s)",
+		which, e.node, was, formatSeconds(e.offset.Abs()), way, e.fault)}
 }

@@ -10,7 +10,7 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-func told(f harness.Finding) string {
+func findingText(f harness.Finding) string {
 	text := f.Summary
 	for _, a := range f.Anomalies {
 		text += "\n" + strings.Join(a.Story, "\n")
@@ -18,7 +18,7 @@ func told(f harness.Finding) string {
 	return text
 }
 
-func TestALossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
+func TestLossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 	const (
 		inject, heal = "fault f1 inject clock bump nodes=n1; ", "fault f1 heal; "
 		first        = "0 put x a ok node=n1 at=1s; "
@@ -26,6 +26,7 @@ func TestALossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 		kill         = "fault f2 inject kill one nodes=n2; fault f2 heal; "
 		end          = "final n1 x sees=a"
 	)
+
 	ahead, behind := harness.Skew{Offset: time.Minute}, harness.Skew{Offset: -time.Minute}
 	for _, c := range []struct {
 		name, script string
@@ -53,10 +54,7 @@ func TestALossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 		{"the wrong way", inject + first + heal + second + end, behind, ""},
 		{"too little", inject + first + heal + second + end, harness.Skew{Offset: time.Second}, ""},
 		{"between the writes", first + inject + heal + second + end, ahead, ""},
-		{
-			"the same error for both",
-			inject + first + "1 put x b ok node=n1 at=3s; " + heal + kill + end, ahead, "",
-		},
+		{"the same error for both", inject + first + "1 put x b ok node=n1 at=3s; " + heal + kill + end, ahead, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := historyOf(t, c.script)
@@ -66,9 +64,9 @@ func TestALossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 				}
 			}
 			f := property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
-			if f.Verdict != harness.Invalid || !strings.Contains(told(f), c.want) ||
+			if f.Verdict != harness.Invalid || !strings.Contains(findingText(f), c.want) ||
 				strings.Contains(f.Summary, "clock skew") != (c.want != "") {
-				t.Errorf("got %s, want the cause %q:\n%s", f.Verdict, c.want, told(f))
+				t.Errorf("got %s, want the cause %q:\n%s", f.Verdict, c.want, findingText(f))
 			}
 			f = property.FinalState{Type: property.Register, AnyWinner: true}.Lost().Check(t.Context(), h)
 			if f.Verdict != harness.Valid || strings.Contains(f.Summary, "clock skew") != (c.want != "") {
@@ -82,16 +80,16 @@ func TestLostWriteListsFaultsBeforeFirstMissingRead(t *testing.T) {
 	fault := func(id string) string {
 		return "fault " + id + " inject power all nodes=n1; fault " + id + " heal; "
 	}
-	h := historyOf(t, fault("f1")+"0 put x a ok; 0 get x ok sees=a; "+fault("f2")+"0 get x ok; "+
-		fault("f3")+"final n1 x")
+	h := historyOf(t,
+		fault("f1")+"0 put x a ok; 0 get x ok sees=a; "+fault("f2")+"0 get x ok; "+fault("f3")+"final n1 x")
 	f := property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
 	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"f2"}) ||
-		!strings.Contains(told(f), "n1 lost power (f2)") {
+		!strings.Contains(findingText(f), "n1 lost power (f2)") {
 		t.Errorf("got %+v", f.Anomalies)
 	}
 }
 
-func TestANonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
+func TestNonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
 	const start = "0 put x a ok; fault f1 inject power all nodes=n1; fault f1 heal; 0 get x ok; " +
 		"fault f2 inject kill all nodes=n1; fault f2 heal; "
 	for end, want := range map[string]string{
@@ -105,7 +103,7 @@ func TestANonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
 	}
 }
 
-func TestALowCountNamesTheLastFaultBeforeIt(t *testing.T) {
+func TestLowCountNamesTheLastFaultBeforeIt(t *testing.T) {
 	h := historyOf(t, "0 add x 2 ok; fault f1 inject power all nodes=n1; fault f1 heal; 0 get x ok; "+
 		"0 add x 1 ok; fault f2 inject power all nodes=n1; fault f2 heal; final n1 x sees=1")
 	f := property.FinalState{Type: property.Counter}.Lost().Check(t.Context(), h)

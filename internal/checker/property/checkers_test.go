@@ -12,7 +12,7 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-func TestSmallHistories(t *testing.T) {
+func TestCheckersOnSmallHistories(t *testing.T) {
 	register, set := property.FinalState{Type: property.Register}, property.FinalState{Type: property.Set}
 	winner := property.FinalState{Type: property.Counter, AnyWinner: true}
 	lww := property.FinalState{Type: property.Register, AnyWinner: true}
@@ -72,10 +72,7 @@ func TestSmallHistories(t *testing.T) {
 			"an indeterminate delete may arrive late", register.Lost(),
 			"0 put x a ok; 0 delete x info; 1 put x b ok; final n1 x", "valid",
 		},
-		{
-			"a put may arrive late", register.Lost(), "0 put x a info; 1 delete x ok; final n1 x sees=a",
-			"valid",
-		},
+		{"a put may arrive late", register.Lost(), "0 put x a info; 1 delete x ok; final n1 x sees=a", "valid"},
 		{
 			"a failed delete excuses nothing", register.Lost(),
 			"0 put x a ok; 0 delete x fail; final n1 x", "lost-write",
@@ -163,8 +160,7 @@ func TestSmallHistories(t *testing.T) {
 // historyOf parses a [checkertest.History] script, extended with adds and with set and list
 // values.
 func historyOf(t *testing.T, script string) []harness.Op {
-	h := checkertest.History(t, strings.NewReplacer("; ", "\n", "S(", "sees=(", " add x ",
-		" put x +").Replace(script))
+	h := checkertest.History(t, strings.NewReplacer("; ", "\n", "S(", "sees=(", " add x ", " put x +").Replace(script))
 	for i, op := range h {
 		if element, ok := strings.CutPrefix(op.Value, "+"); ok {
 			h[i].F, h[i].Value, h[i].Element = harness.Add, "", element

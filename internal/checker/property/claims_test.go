@@ -71,12 +71,12 @@ func (c weakClient) disturb(ctx context.Context, key string, write bool) error {
 			into = now - from
 		}
 	}
+
 	switch w := c.weakness; {
 	case w == losesTable && now > faultStarts[1]:
 		return harness.NotDone(errors.New("stream not found"))
 	case into < 0:
-	case c.node == "n1", w == stops, w == elects && into < 3*s/2,
-		w == someKeys && write && key[len(key)-1]%3 == 0:
+	case c.node == "n1", w == stops, w == elects && into < 3*s/2, w == someKeys && write && key[len(key)-1]%3 == 0:
 		return harness.NotDone(errors.New("unavailable"))
 	case w == hangs:
 		<-ctx.Done()
@@ -94,7 +94,8 @@ func (c weakClient) Get(ctx context.Context, key string, o harness.ReadOptions) 
 	return c.directClient.Get(ctx, key, o)
 }
 
-func (c weakClient) Put(ctx context.Context, key, value string, token []byte, o harness.WriteOptions,
+func (c weakClient) Put(
+	ctx context.Context, key, value string, token []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
 	if err := c.disturb(ctx, key, true); err != nil {
 		return harness.Reading{}, err
@@ -120,10 +121,12 @@ func runWeak(t *testing.T, model harness.Promise, claim string, weak weakness) (
 	if weak == someKeys {
 		terms.Traffic.Keys = 9 // so that some keys in use are always served
 	}
+
 	w, err := kv.New(store.workload, terms)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	client := weakClient{weakness: weak, start: time.Now(), refilled: new(sync.Map)}
 	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
@@ -131,17 +134,20 @@ func runWeak(t *testing.T, model harness.Promise, claim string, weak weakness) (
 			c.directClient = directClient{store: store, node: h.Node}
 			return c, nil
 		})}
+
 	o := runner.Options{
 		Seed: 7, Workload: w, Rate: 40, Time: 35 * s, Cluster: fake.New(5), Nemesis: new(nemesis.Kill),
 		ConvergeLimit: 2 * time.Minute, StartLimit: 5 * time.Minute,
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 	}
+
 	for i, at := range faultStarts {
 		o.Schedule = append(o.Schedule, harness.Fault{
 			ID: fmt.Sprint("f", i+1), Kind: "kill", Name: "one", Nodes: []harness.NodeID{"n1"},
 			Start: at, Stop: at + faultLength,
 		})
 	}
+
 	rec, err := runner.Play(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
@@ -194,7 +200,7 @@ func TestPermanentErrorIsReportedFirstAndEndsTheWait(t *testing.T) {
 	})
 }
 
-func TestAnOutageOnAnOverloadedMachineIsUnknown(t *testing.T) {
+func TestOutageOnAnOverloadedMachineIsUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for weak, severe := range map[weakness]bool{stops: true, crawls: false} {
 			res, h := runWeak(t, harness.Linearizable, "majority,p99=300ms", weak)
@@ -207,7 +213,8 @@ func TestAnOutageOnAnOverloadedMachineIsUnknown(t *testing.T) {
 			again := runner.Judge(t.Context(), res.Plan, w, h, time.Hour)
 			if res.Verdict != harness.Invalid || again.Verdict != harness.Unknown ||
 				!strings.Contains(again.Reasons[0], "overloaded") {
-				t.Errorf("%s: %s, then %s: %q", weak, res.Verdict, again.Verdict, again.Reasons)
+				t.Errorf("%s: got %s, then %s with %q; want invalid, then unknown because of the overload",
+					weak, res.Verdict, again.Verdict, again.Reasons)
 			}
 		}
 	})
@@ -245,7 +252,7 @@ func TestAvailabilityIsCheckedAfterALastingFault(t *testing.T) {
 	}
 }
 
-func TestANodeMustNotStopServingWithoutAFault(t *testing.T) {
+func TestNodeMustNotStopServingWithoutAFault(t *testing.T) {
 	for length, want := range map[time.Duration]harness.Verdict{2 * s: harness.Valid, 8 * s: harness.Invalid} {
 		synctest.Test(t, func(t *testing.T) {
 			res := scenario{rejects: func(now time.Duration, n harness.NodeID, _ harness.Op) bool {

@@ -28,10 +28,9 @@ const (
 // anomaly is a violation only if the terms include a claim that forbids the anomaly. The keys of
 // the history may have different data types.
 func Replicas(terms harness.Terms) harness.Checker {
-	return replicasChecker{finding.NewChecker("replicas",
-		func(ctx context.Context, h []harness.Op) harness.Finding {
-			return checkReplicas(ctx, terms, h)
-		})}
+	return replicasChecker{finding.NewChecker("replicas", func(ctx context.Context, h []harness.Op) harness.Finding {
+		return checkReplicas(ctx, terms, h)
+	})}
 }
 
 type replicasChecker struct{ harness.Checker }
@@ -41,7 +40,7 @@ func (replicasChecker) ExplainsMinimally() {}
 
 // A replicasCheck is the state of one check.
 type replicasCheck struct {
-	*samples
+	*copySamples
 	found     *finding.Collector
 	losses    []copyLoss
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
@@ -87,9 +86,9 @@ var copyLeads = map[string]string{
 	replica.Divergent:      harness.LeadStaleCopy,
 }
 
-func (c *replicasCheck) report(kind string, claimed bool, rank int, tell func() harness.Anomaly) {
+func (c *replicasCheck) report(kind string, claimed bool, rank int, explain func() harness.Anomaly) {
 	if claimed {
-		c.found.Add(kind, rank, tell)
+		c.found.Add(kind, rank, explain)
 	} else {
 		c.unclaimed[kind]++
 	}
@@ -100,12 +99,14 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 	for _, a := range copyAnomalies {
 		kinds = append(kinds, a.kind)
 	}
+
 	c := &replicasCheck{
-		samples: samplesOf(terms, h), found: finding.Collect(finding.Terms{}, kinds...),
+		copySamples: collectSamples(terms, h), found: finding.Collect(finding.Terms{}, kinds...),
 		unclaimed: make(map[string]int),
 	}
-	c.nameClaims()
-	if c.held > 0 { // if no copy had a value, the client may not support this data type
+
+	c.initClaimCounts()
+	if c.nonEmptyReads > 0 { // if no copy had a value, the client may not support this data type
 		c.linkContexts(ctx, h)
 		for _, k := range c.keys {
 			if ctx.Err() != nil {
@@ -113,55 +114,57 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 			}
 			c.noteLosses(k)
 			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
-				c.followCopy(k, n)
+				c.checkSuccessiveReads(k, n)
 			}
 		}
 		c.reportLosses()
 		for _, k := range c.keys {
 			if ctx.Err() == nil {
-				c.countCopies(k)
+				c.checkWriteQuorums(k)
 			}
 		}
-		c.convergenceDoubts = c.compareOwners(h)
+		c.convergenceDoubts = c.compareOwnerCopies(h)
 	}
-	if c.userClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.crashed() {
+
+	if c.hasUserClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.hadCrash() {
 		c.durabilityDoubts = []string{"no copy could be read both before a crash and after it"}
 	}
 	return c.conclude()
 }
 
-// crashed reports whether a fault killed a node that then had to keep its copies.
-func (s *samples) crashed() bool {
-	return !s.changesMembers() && slices.ContainsFunc(s.faults, func(f disturbance) bool {
-		intact := func(n harness.NodeID) bool { return !s.mayLose(n, f.from, f.to) }
+// hadCrash reports whether a fault killed a node that then had to keep its copies.
+func (s *copySamples) hadCrash() bool {
+	return !s.changesMembers() && slices.ContainsFunc(s.faults, func(f faultPeriod) bool {
+		intact := func(n harness.NodeID) bool { return !s.mayLoseData(n, f.from, f.to) }
 		return f.Does(harness.KillsNodes) && slices.ContainsFunc(f.Nodes, intact)
 	})
 }
 
-// userClaims reports whether a user has stated the claims, and so expects to hear which were not
+// hasUserClaims reports whether a user has stated the claims, and so expects to hear which were not
 // checked. The claims of the reference store follow from its workload.
-func (c *replicasCheck) userClaims() bool { return c.terms.Promise != "" }
+func (c *replicasCheck) hasUserClaims() bool { return c.terms.Promise != "" }
 
 func (c *replicasCheck) conclude() harness.Finding {
 	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
-		story.Count(c.read, "local copy", "local copies"), story.Count(len(c.keys), "key", "keys"),
-		c.compared, c.acrossCrashes)
+		story.Count(c.successfulReads, "local copy", "local copies"),
+		story.Count(len(c.keys), "key", "keys"), c.compared, c.acrossCrashes)
 	counted := c.written.Result("").Checked
 	if claimed := c.terms.Replication; counted > 0 && claimed.W <= len(c.nodes) {
-		checked += fmt.Sprintf(", and W = %d for %s", claimed.W,
-			story.Count(counted, "write", "writes"))
+		checked += fmt.Sprintf(", and W = %d for %s", claimed.W, story.Count(counted, "write", "writes"))
 	}
-	if c.held == 0 {
-		checked = "no local copy: " + c.withoutCopies()
+	if c.nonEmptyReads == 0 {
+		checked = "no local copy: " + c.explainNoCopies()
 	}
+
 	doubts := slices.Concat(c.convergenceDoubts, c.durabilityDoubts)
 	f := c.found.Finding(checked, doubts, map[string]float64{
-		"copies": float64(c.read), "compared": float64(c.compared), "writes": float64(counted),
+		"copies": float64(c.successfulReads), "compared": float64(c.compared), "writes": float64(counted),
 	})
-	f.Unchecked = c.held == 0
-	if c.userClaims() {
+	f.Unchecked = c.nonEmptyReads == 0
+	if c.hasUserClaims() {
 		f.Claims = c.claims()
 	}
+
 	var violated, allowed []string
 	for _, a := range copyAnomalies {
 		if n := c.found.Counts[a.kind]; n > 0 {
@@ -170,14 +173,15 @@ func (c *replicasCheck) conclude() harness.Finding {
 		if n := c.unclaimed[a.kind]; n > 0 {
 			text := story.Count(n, a.one, a.many) + " " + a.text
 			allowed, f.Figures["measured/"+a.kind] = append(allowed, text), float64(n)
-			if a.advice != "" && c.userClaims() {
+			if a.advice != "" && c.hasUserClaims() {
 				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
 			}
-			if kind := copyLeads[a.kind]; kind != "" && c.userClaims() {
+			if kind := copyLeads[a.kind]; kind != "" && c.hasUserClaims() {
 				f.Leads = append(f.Leads, harness.Lead{Kind: kind, Text: text})
 			}
 		}
 	}
+
 	f.Summary = cmp.Or(strings.Join(violated, "; "),
 		f.Summary+story.With("; allowed by the store's claims: ", strings.Join(allowed, ", ")))
 	return f

@@ -28,6 +28,7 @@ func copyHistory(script string) (h []harness.Op) {
 			h = append(h, op)
 		}
 	}
+
 	for i, step := range strings.Fields(script) {
 		word, argument, _ := strings.Cut(strings.Replace(step, "=", ":", 1), ":")
 		var nodes []harness.NodeID
@@ -35,6 +36,7 @@ func copyHistory(script string) (h []harness.Op) {
 		for item := range strings.FieldsSeq(strings.ReplaceAll(argument, ",", " ")) {
 			nodes, values = append(nodes, harness.NodeID(item)), append(values, harness.Sibling{Value: item})
 		}
+
 		op, outcome := harness.Op{Process: i, Key: "k", Node: "n1", F: harness.Put, Value: argument}, harness.OK
 		switch {
 		case word == "quiet":
@@ -74,6 +76,7 @@ func copyHistory(script string) (h []harness.Op) {
 		}
 		add(op, outcome)
 	}
+
 	for _, n := range []harness.NodeID{"n1", "n2", "n3", "n4"} {
 		add(harness.Op{Process: harness.FinalProcess, F: harness.ReplicaRead, Key: "k", Node: n}, final)
 	}
@@ -165,7 +168,7 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 . eventual converges ttl:a quiet OWNERS n1=a n2=a n4= n3=`
 	for line := range strings.Lines(cases[1:]) {
 		row := strings.Fields(strings.ReplaceAll(line, "OWNERS", "owners:n1,n2,n3"))
-		terms := claim(harness.Terms{Promise: harness.Promise(row[1])}, row[2])
+		terms := addClaims(harness.Terms{Promise: harness.Promise(row[1])}, row[2])
 		f := property.Replicas(terms).Check(t.Context(), copyHistory(strings.Join(row[3:], " ")))
 		got := replicaMarks.Replace(strings.Join(slices.Sorted(maps.Keys(f.Counts)), ""))
 		if f.Verdict == harness.Valid && !f.Unchecked {
@@ -174,18 +177,18 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 			got = "?"
 		}
 		if got != row[0] {
-			t.Errorf("%sgot %q: %s", line, got, told(f))
+			t.Errorf("%sgot %q: %s", line, got, findingText(f))
 		}
 	}
 }
 
 // If either write may win, only the first of the three reads makes this a violation.
-func TestAValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
-	terms := claim(harness.Terms{Promise: "lww"}, "n")
+func TestValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
+	terms := addClaims(harness.Terms{Promise: "lww"}, "n")
 	f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a n1=a put:b n1=b n1=a"))
 	const want = "came back: n1 held a at +0.300 s (op 2)"
-	if !strings.Contains(told(f), want) || !slices.Contains(f.Anomalies[0].Ops, 2) {
-		t.Errorf("got %s, want %q and that operation", told(f), want)
+	if !strings.Contains(findingText(f), want) || !slices.Contains(f.Anomalies[0].Ops, 2) {
+		t.Errorf("got %s, want %q and that operation", findingText(f), want)
 	}
 }
 
@@ -205,7 +208,7 @@ func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
 	}
 }
 
-func TestALargeCountAloneConfirmsNoAdd(t *testing.T) {
+func TestLargeCountAloneConfirmsNoAdd(t *testing.T) {
 	terms := harness.Terms{Promise: harness.EventuallyOne}
 	terms.Replication = harness.Replication{W: 2}
 	for copies, want := range map[string]harness.ClaimOutcome{
@@ -222,7 +225,7 @@ func TestALargeCountAloneConfirmsNoAdd(t *testing.T) {
 }
 
 // Each history could be that of a store that violates the claim, but cannot show the violation.
-func TestAClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
+func TestClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 	const everywhere = "put:a n1=a n2=a n3=a n4=a quiet n1=a n2=a n3=a n4=a"
 	for _, c := range []struct {
 		name          string
@@ -234,13 +237,10 @@ func TestAClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 		{"N = 4", 4, 0, "put:a +disk:n4 -disk:n4 quiet n1=a n2=a n3=a n4=", everywhere},
 		{"W = 2", 3, 2, "put?:a n1=a delete n1= n4=", "put?:a n1=a delete n1= n2= n4="},
 		{"no replica rollbacks", 4, 0, "put:a n1=a n2= n2=", "put:a n1=a n1=a"},
-		{
-			"durable replicas", 4, 0, "put:a n1=a n2= +power:n2 -power:n2 n2=",
-			"put:a n2=a +power:n2 -power:n2 n2=a",
-		},
+		{"durable replicas", 4, 0, "put:a n1=a n2= +power:n2 -power:n2 n2=", "put:a n2=a +power:n2 -power:n2 n2=a"},
 		{"known owners", 3, 0, "put:a quiet n1=a n2=a n3=a n4= owners:n1,n2,n3", ""},
 	} {
-		terms := claim(harness.Terms{Promise: harness.EventuallyOne}, "owners,durable")
+		terms := addClaims(harness.Terms{Promise: harness.EventuallyOne}, "owners,durable")
 		terms.Replication = harness.Replication{N: c.n, W: c.w}
 		for script, want := range map[string]harness.ClaimOutcome{
 			c.blind: harness.ClaimNotChecked, c.seeing: harness.ClaimHeld,
@@ -253,7 +253,7 @@ func TestAClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 	}
 }
 
-func TestAWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
+func TestWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
 	terms := harness.Terms{Promise: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
 	terms.Replication = harness.Replication{N: 4, W: 4, WPerZone: 2}
 	f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a n1=a n2= n3=a n4="))

@@ -12,7 +12,7 @@ import (
 	"cartwheel/internal/checker/claim"
 )
 
-func (c *replicasCheck) nameClaims() {
+func (c *replicasCheck) initClaimCounts() {
 	keys := func(name string) claim.Count { return claim.Count{Name: name, One: "key", Many: "keys"} }
 	copies := func(name string) claim.Count {
 		return claim.Count{Name: name, One: "pair of reads", Many: "pairs of reads"}
@@ -20,7 +20,7 @@ func (c *replicasCheck) nameClaims() {
 	claimed := c.terms.Replication
 	c.replicated = keys(fmt.Sprint("N = ", claimed.N))
 	c.written = claim.Count{Name: fmt.Sprint("W = ", claimed.W), One: "write", Many: "writes"}
-	c.spread = keys(spreadName(claimed.Zones))
+	c.spread = keys(zoneSpreadClaimName(claimed.Zones))
 	c.writtenInZones = c.written
 	c.writtenInZones.Name = fmt.Sprintf("W = %d in each zone", claimed.WPerZone)
 	c.converged = keys("convergence without reads")
@@ -35,6 +35,7 @@ func (c *replicasCheck) nameClaims() {
 func (c *replicasCheck) claims() []harness.ClaimResult {
 	claimed := c.terms.Replication
 	all := []harness.ClaimResult{}
+
 	// add lists a claim. exercised is false if the run's flags may be why the claim was not
 	// checked.
 	add := func(count claim.Count, exercised bool, advice string, doubts ...string) {
@@ -43,88 +44,93 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 			all = append(all, claim.NotChecked(r.Name, strings.Join(doubts, "; ")))
 			return
 		}
-		if c.held == 0 {
-			r.Detail = c.withoutCopies()
+		if c.nonEmptyReads == 0 {
+			r.Detail = c.explainNoCopies()
 		}
 		sampled := len(c.keys) > 0 || !c.terms.Has(harness.GetLocal)
 		r.Unexercised = r.Outcome == harness.ClaimNotChecked && !(exercised && sampled)
 		all = append(all, r)
 	}
-	failure := story.With("get-local failed: ", c.failure)
-	// After the faults that losesCopies looks for, even a correct store's copies may prove nothing,
-	// so an unchecked claim counts as not exercised. These faults do not excuse a get-local that
-	// never showed a value.
-	intact := c.held == 0 || !c.losesCopies()
+
+	failure := story.With("get-local failed: ", c.firstReadError)
+	// After the faults that mayLoseCopies looks for, even a correct store's copies may prove
+	// nothing, so an unchecked claim counts as not exercised. These faults do not excuse a
+	// get-local that never showed a value.
+	intact := c.nonEmptyReads == 0 || !c.mayLoseCopies()
+
 	// A run with too few nodes can violate a claim, but cannot confirm it.
 	needsNodes := func(least int) {
 		if last := &all[len(all)-1]; len(c.nodes) < least && last.Outcome == harness.ClaimHeld {
-			*last = claim.Unexercised(last.Name, fmt.Sprintf("it needs %d nodes, and the run has %d",
-				least, len(c.nodes)))
+			*last = claim.Unexercised(last.Name,
+				fmt.Sprintf("it needs %d nodes, and the run has %d", least, len(c.nodes)))
 		}
 	}
 	if claimed.N > 0 {
 		add(c.replicated, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
-			c.mostlyShort()...)
+			c.underReplicationDoubts()...)
 		needsNodes(claimed.N)
 	}
+
 	switch {
 	case claimed.W > 0 && claimed.Sloppy:
-		all = append(all, claim.Unexercised(c.written.Name,
-			"hints count towards a sloppy quorum, and get-local need not show them"))
+		all = append(all,
+			claim.Unexercised(c.written.Name, "hints count towards a sloppy quorum, and get-local need not show them"))
 	case claimed.W > 0:
 		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
-			c.unsampled()...)
+			c.unsampledWorkloadDoubts()...)
 		needsNodes(claimed.W)
 	}
+
 	zones := len(c.terms.Zones.Among(c.nodes))
 	switch {
 	case claimed.Zones > 0 && zones < 2:
 		all = append(all, claim.Unexercised(c.spread.Name, "it needs two zones: pass --zones"))
 	case claimed.Zones > 0:
 		add(c.spread, intact, cmp.Or(failure, c.ownersProblem, "have the client answer owners"))
-		if name := spreadName(claimed.Zones); name != c.spread.Name {
+		if name := zoneSpreadClaimName(claimed.Zones); name != c.spread.Name {
 			all = append(all, claim.Unexercised(name, "the nodes are in fewer zones: pass --zones"))
 		}
 	}
+
 	switch {
 	case claimed.WPerZone > 0 && zones == 0:
 		all = append(all, claim.Unexercised(c.writtenInZones.Name, NoZones))
 	case claimed.WPerZone > 0:
-		add(c.writtenInZones, intact, failure,
-			c.unsampled()...)
+		add(c.writtenInZones, intact, failure, c.unsampledWorkloadDoubts()...)
 	}
+
 	if claimed.Converges {
 		add(c.converged, intact, failure, c.convergenceDoubts...)
 		needsNodes(2)
 	}
-	if c.claimsReplication() && c.held > 0 {
+	if c.claimsReplication() && c.nonEmptyReads > 0 {
 		add(c.monotonic, false, "")
 	}
 	if c.terms.DurableReplicas {
-		add(c.durable, false, "add a fault that kills nodes, such as --nemesis power",
-			c.durabilityDoubts...)
+		add(c.durable, false, "add a fault that kills nodes, such as --nemesis power", c.durabilityDoubts...)
 	}
-	if c.terms.Has(harness.Owners) && c.held > 0 {
+
+	if c.terms.Has(harness.Owners) && c.nonEmptyReads > 0 {
 		add(c.named, claimed.N > 0 || claimed.W > 0,
 			cmp.Or(c.ownersProblem, "the nodes named no owners, or different ones"))
 		// Knowing the owners is not enough: the claim holds only if the answers of several nodes
 		// were compared and agree. So report the result of that comparison instead.
-		if last := &all[len(all)-1]; last.Outcome == harness.ClaimHeld ||
-			c.found.Counts[ConflictingOwners] > 0 {
+		if last := &all[len(all)-1]; last.Outcome == harness.ClaimHeld || c.found.Counts[ConflictingOwners] > 0 {
 			*last = c.agreed.Result("")
 			last.Unexercised = last.Outcome == harness.ClaimNotChecked
 		}
 	}
-	if len(all) == 0 && c.held == 0 {
-		all = append(all, claim.Unexercised("local copies", c.withoutCopies()))
+
+	if len(all) == 0 && c.nonEmptyReads == 0 {
+		all = append(all, claim.Unexercised("local copies", c.explainNoCopies()))
 	}
 	return all
 }
 
-// byWorkload groups the keys by workload. In a mixed run, the name of a key begins with its
+// keysByWorkload groups the keys by workload. In a mixed run, the name of a key begins with its
 // workload and "--". The keys of one workload are no evidence for those of another, which may have
 // another data type.
-func (s *samples) byWorkload() map[string][]*sampledKey {
+func (s *copySamples) keysByWorkload() map[string][]*sampledKey {
 	groups := make(map[string][]*sampledKey)
 	for _, k := range s.keys {
 		workload, _, mixed := strings.Cut(k.name, "--")
@@ -136,17 +142,18 @@ func (s *samples) byWorkload() map[string][]*sampledKey {
 	return groups
 }
 
-// mostlyShort returns a doubt for each workload in which most keys have fewer than N copies,
-// although no fault can have kept a write from a node.
-func (s *samples) mostlyShort() (doubts []string) {
+// underReplicationDoubts returns a doubt for each workload in which most keys have fewer than N
+// copies, although no fault can have kept a write from a node.
+func (s *copySamples) underReplicationDoubts() (doubts []string) {
 	if len(s.faults) > 0 {
 		return nil
 	}
-	groups := s.byWorkload()
+
+	groups := s.keysByWorkload()
 	for _, workload := range slices.Sorted(maps.Keys(groups)) {
 		var short, stored int
 		for _, k := range groups[workload] {
-			if p := s.place(k); p.held > 0 && len(k.acked) > 0 {
+			if p := s.finalPlacement(k); p.held > 0 && len(k.acked) > 0 {
 				stored++
 				if p.held < p.want {
 					short++
@@ -155,48 +162,48 @@ func (s *samples) mostlyShort() (doubts []string) {
 		}
 		if 2*short > stored {
 			doubts = append(doubts, fmt.Sprintf("%d of %s%s had fewer copies, without any fault: if the "+
-				"store is slow to replicate, raise --settle", short, story.Count(stored, "key", "keys"),
-				story.With(" in ", workload)))
+				"store is slow to replicate, raise --settle",
+				short, story.Count(stored, "key", "keys"), story.With(" in ", workload)))
 		}
 	}
 	return doubts
 }
 
-// unsampled returns a doubt for each workload whose copies could never be read during the load.
-func (s *samples) unsampled() (doubts []string) {
+// unsampledWorkloadDoubts returns a doubt for each workload whose copies could never be read during
+// the load.
+func (s *copySamples) unsampledWorkloadDoubts() (doubts []string) {
 	const attemptsMin = 5 // fewer attempts may all have failed because of faults
-	groups := s.byWorkload()
+	groups := s.keysByWorkload()
 	for _, workload := range slices.Sorted(maps.Keys(groups)) {
 		var failed, read int
 		for _, k := range groups[workload] {
 			failed += k.failedInLoad
 			read += k.readInLoad
 		}
-		if read == 0 && failed >= attemptsMin && s.held > 0 {
+		if read == 0 && failed >= attemptsMin && s.nonEmptyReads > 0 {
 			doubts = append(doubts, fmt.Sprintf("get-local failed throughout the load%s: %s",
-				story.With(" in ", workload), s.failure))
+				story.With(" in ", workload), s.firstReadError))
 		}
 	}
 	return doubts
 }
 
-// losesCopies reports whether a fault of the run changed members, set a clock or damaged a disk.
-func (s *samples) losesCopies() bool {
-	return slices.ContainsFunc(s.faults, func(d disturbance) bool {
-		return d.Does(harness.ChangesMembers|harness.SkewsClocks) ||
-			d.DiskLoss() != harness.NoDiskLoss
+// mayLoseCopies reports whether a fault of the run changed members, set a clock or damaged a disk.
+func (s *copySamples) mayLoseCopies() bool {
+	return slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
+		return p.Does(harness.ChangesMembers|harness.SkewsClocks) || p.DiskLoss() != harness.NoDiskLoss
 	})
 }
 
-// withoutCopies says why no read of a local copy has shown a value.
-func (s *samples) withoutCopies() string {
+// explainNoCopies says why no read of a local copy has shown a value.
+func (s *copySamples) explainNoCopies() string {
 	switch {
 	case s.terms.Promise != "" && !s.terms.Has(harness.GetLocal):
 		return "the client has no get-local: add it, or remove replication from the target file"
 	case len(s.keys) == 0:
 		return "this workload reads no local copies"
-	case s.failure != "":
-		return "get-local failed: " + s.failure
+	case s.firstReadError != "":
+		return "get-local failed: " + s.firstReadError
 	}
 	return "get-local never showed a value"
 }

@@ -76,6 +76,7 @@ func (l *replicaLog) copyOn(n harness.NodeID, key string) (r harness.Reading) {
 	case l.defect == "stuck":
 		states = states[:min(1, len(states))]
 	}
+
 	for _, state := range states {
 		if state.Time <= now {
 			r.Siblings = state.Siblings
@@ -94,12 +95,14 @@ func (c replicatedClient) Do(ctx context.Context, op harness.Op) (harness.Readin
 	time.Sleep(time.Millisecond)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	switch op.F {
 	case harness.Owners:
 		return harness.Reading{Owners: []harness.NodeID{"n1", "n2", "n3"}}, nil
 	case harness.GetLocal:
 		return l.copyOn(c.node, op.Key), nil
 	}
+
 	r, err := c.directClient.Do(ctx, op)
 	if now := time.Since(l.start); op.Changes() && err == nil {
 		state, _ := c.directClient.Get(ctx, op.Key, harness.ReadOptions{})
@@ -110,25 +113,24 @@ func (c replicatedClient) Do(ctx context.Context, op harness.Op) (harness.Readin
 	return r, err
 }
 
-func (c replicatedClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
-) (harness.Reading, error) {
+func (c replicatedClient) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Get, Key: key})
 }
 
-func (c replicatedClient) Put(ctx context.Context, key, value string, token []byte,
-	_ harness.WriteOptions,
+func (c replicatedClient) Put(
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value, Context: token})
 }
 
-func (c replicatedClient) Delete(ctx context.Context, key string, token []byte,
-	_ harness.WriteOptions,
+func (c replicatedClient) Delete(
+	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
 }
 
-// claim adds get-local to the terms, and the claims and abilities that words names.
-func claim(terms harness.Terms, words string) harness.Terms {
+// addClaims adds get-local to the terms, and the claims and abilities that words names.
+func addClaims(terms harness.Terms, words string) harness.Terms {
 	has := func(word string) bool { return slices.Contains(strings.Split(words, ","), word) }
 	terms.Can = append(slices.Clone(terms.Can), harness.GetLocal)
 	if has("owners") {
@@ -146,10 +148,11 @@ func claim(terms harness.Terms, words string) harness.Terms {
 
 func runReplicated(t *testing.T, row []string, defect string) harness.Result {
 	store, terms := storeFor(row[0], harness.Promise(row[1]))
-	w, err := kv.New(store.workload, claim(terms, row[2]))
+	w, err := kv.New(store.workload, addClaims(terms, row[2]))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	log := &replicaLog{
 		defect: defect, start: time.Now(), states: map[string][]harness.Op{},
 		repaired: map[string]bool{},
@@ -158,6 +161,7 @@ func runReplicated(t *testing.T, row []string, defect string) harness.Result {
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return replicatedClient{directClient{store: store, node: h.Node}, log}, nil
 		})}
+
 	res, err := batchtest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Rate: 40, Time: replicaLoad, ConvergeLimit: 10 * s, Cluster: fake.New(4),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),

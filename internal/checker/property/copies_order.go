@@ -12,22 +12,23 @@ import (
 
 // keepsSiblings reports whether the store orders writes by their causal contexts rather than by
 // time. The terms of the reference store name no model, so their Contexts field decides.
-func (s *samples) keepsSiblings() bool {
-	return s.terms.Promise.Base() == harness.SiblingsKept ||
-		s.terms.Promise == "" && s.terms.Contexts
+func (s *copySamples) keepsSiblings() bool {
+	return s.terms.Promise.Base() == harness.SiblingsKept || s.terms.Promise == "" && s.terms.Contexts
 }
 
 // linkContexts finds out what each write supersedes, in a store with siblings.
-func (s *samples) linkContexts(ctx context.Context, h []harness.Op) {
+func (s *copySamples) linkContexts(ctx context.Context, h []harness.Op) {
 	if !s.keepsSiblings() {
 		return
 	}
+
 	x, err := index.Build(ctx, h)
 	if err != nil {
 		// Other checkers report the error. Without s.causal, mayReplace assumes that any later
 		// write may supersede an earlier write.
 		return
 	}
+
 	s.causal = make(map[int]*index.Write)
 	for _, k := range x.Keys {
 		for i := range k.Writes {
@@ -36,26 +37,26 @@ func (s *samples) linkContexts(ctx context.Context, h []harness.Op) {
 	}
 }
 
-// anyWinner reports whether, by the given time, an earlier write may have won against a later
-// write. Last-write-wins allows that, and so does clock skew in a store without siblings.
-func (s *samples) anyWinner(at time.Duration) bool {
-	return s.terms.Promise.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.skewed(at)
+// mayEarlierWriteWin reports whether, by the given time, an earlier write may have won against a
+// later write. Last-write-wins allows that, and so does clock skew in a store without siblings.
+func (s *copySamples) mayEarlierWriteWin(at time.Duration) bool {
+	return s.terms.Promise.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.hadClockFault(at)
 }
 
 // mayLoseAdds reports whether one version of a set, list or counter may have replaced another.
-func (s *samples) mayLoseAdds(at time.Duration) bool {
-	return AnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.skewed(at)
+func (s *copySamples) mayLoseAdds(at time.Duration) bool {
+	return AnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.hadClockFault(at)
 }
 
 // mayReplace reports whether the write "by" may have replaced the write w on a replica, at or
 // before the given time.
-func (s *samples) mayReplace(by, w *operation, at time.Duration) bool {
+func (s *copySamples) mayReplace(by, w *operation, at time.Duration) bool {
 	switch {
 	case by.inv.Time > at:
 		return false
 	case !s.keepsSiblings(), by.isDelete() && len(by.inv.Context) == 0:
-		return by.end >= w.inv.Time || s.anyWinner(at) ||
-			s.scripted(by.inv.Time, by.end) || s.scripted(w.inv.Time, w.end)
+		return by.end >= w.inv.Time || s.mayEarlierWriteWin(at) ||
+			s.hadScriptFault(by.inv.Time, by.end) || s.hadScriptFault(w.inv.Time, w.end)
 	}
 	if past := s.causal[by.inv.Index]; past == nil || past.Incomplete {
 		return by.inv.Time >= w.inv.Time
@@ -63,19 +64,19 @@ func (s *samples) mayReplace(by, w *operation, at time.Duration) bool {
 	return s.supersedes(by, w)
 }
 
-func (s *samples) supersedes(by, w *operation) bool {
+func (s *copySamples) supersedes(by, w *operation) bool {
 	later, earlier := s.causal[by.inv.Index], s.causal[w.inv.Index]
 	return later != nil && earlier != nil && later.Supersedes(earlier)
 }
 
 // mayBeOlderThan reports whether, at the given time, the store may consider w to be older than age.
 // Any age is possible once a fault may have set a clock.
-func (s *samples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
-	return at >= w.inv.Time+age || s.skewed(at) || s.scripted(w.inv.Time, at)
+func (s *copySamples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
+	return at >= w.inv.Time+age || s.hadClockFault(at) || s.hadScriptFault(w.inv.Time, at)
 }
 
 // mayBeCollected reports whether the tombstone of a delete may be gone by a time.
-func (s *samples) mayBeCollected(del *operation, at time.Duration) bool {
+func (s *copySamples) mayBeCollected(del *operation, at time.Duration) bool {
 	if lifetime := s.terms.Pace.Tombstones; lifetime > 0 {
 		return s.mayBeOlderThan(del, lifetime-time.Second, at) // stores count whole seconds
 	}
@@ -85,52 +86,53 @@ func (s *samples) mayBeCollected(del *operation, at time.Duration) bool {
 // mayHaveExpired reports whether w, or a write that may have replaced it, may have expired by a
 // time. Each replica then drops the value at a time of its own choosing. A nil w stands for any
 // write of the key.
-func (s *samples) mayHaveExpired(k *sampledKey, w *operation, at time.Duration) bool {
+func (s *copySamples) mayHaveExpired(k *sampledKey, w *operation, at time.Duration) bool {
 	return slices.ContainsFunc(k.expiring, func(put *operation) bool {
 		current := w == nil || put == w || s.mayReplace(put, w, at)
 		return current && s.mayBeOlderThan(put, put.inv.TTL-s.terms.TTLGranularity, at)
 	})
 }
 
-// holds reports whether a copy shows w, or another write that had not ended when w began and so may
-// have replaced w. If neither holds nor [samples.lacks] is true, the copy proves nothing.
-func (s *samples) holds(k *sampledKey, read, w *operation) bool {
+// copyHoldsWrite reports whether a copy shows w, or another write that had not ended when w began
+// and so may have replaced w. If neither holds nor [copySamples.copyLacksWrite] is true, the copy
+// proves nothing.
+func (s *copySamples) copyHoldsWrite(k *sampledKey, read, w *operation) bool {
 	recent := func(other *operation) bool {
 		return other != nil && other.done.Time >= w.inv.Time && other.inv.Time <= read.end
 	}
 	switch {
 	case k.typ == Counter:
-		return !k.decremented && k.countHolds(read, w)
+		return !k.decremented && k.countIncludesAdd(read, w)
 	case k.typ != Register:
 		return slices.Contains(read.shown, w.value)
 	case isEmptyCopy(read):
 		return slices.ContainsFunc(k.deletes, recent)
 	}
-	return slices.ContainsFunc(read.shown, func(value string) bool {
-		return recent(k.byValue[value])
-	})
+	return slices.ContainsFunc(read.shown, func(value string) bool { return recent(k.byValue[value]) })
 }
 
-// lacks reports whether a copy certainly holds neither a write nor one that has replaced it.
-func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
+// copyLacksWrite reports whether a copy certainly holds neither a write nor one that has replaced
+// it.
+func (s *copySamples) copyLacksWrite(k *sampledKey, read, w *operation) bool {
 	if k.decremented || s.mayHaveExpired(k, w, read.end) {
 		return false
 	}
+
 	deleted := isEmptyCopy(read) || s.keepsSiblings() && !w.isDelete() ||
 		slices.ContainsFunc(read.done.Siblings, func(v harness.Sibling) bool { return v.Tombstone })
 	for _, d := range k.deletes {
 		// Unless the store claims otherwise, a replica may apply an old delete late.
-		replaces := d == w || s.mayReplace(d, w, read.end) ||
-			!s.claimsReplication() && d.inv.Time <= read.end
+		replaces := d == w || s.mayReplace(d, w, read.end) || !s.claimsReplication() && d.inv.Time <= read.end
 		if replaces && (deleted || s.mayBeCollected(d, read.end)) {
 			return false
 		}
 	}
+
 	switch {
 	case k.typ != Register && s.mayLoseAdds(read.end):
 		return isEmptyCopy(read)
 	case k.typ == Counter:
-		return s.countLacks(k, read, w)
+		return s.countLacksAdd(k, read, w)
 	case k.typ != Register:
 		return !slices.Contains(read.shown, w.value)
 	case w.isDelete() && s.keepsSiblings():
@@ -139,6 +141,7 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 			return source != nil && source.outcome == harness.OK && s.supersedes(w, source)
 		})
 	}
+
 	return !slices.ContainsFunc(read.shown, func(value string) bool {
 		source := k.byValue[value] // nil: nothing is known about this value
 		if source == nil || source == w {
@@ -153,21 +156,21 @@ func (s *samples) lacks(k *sampledKey, read, w *operation) bool {
 // winsLater reports whether the register value that a read showed is later replaced by w on the
 // same node. Whatever the timestamps are, w then wins against that value, so the node cannot have
 // had w at the time of the read.
-func (s *samples) winsLater(k *sampledKey, read, w *operation) bool {
+func (s *copySamples) winsLater(k *sampledKey, read, w *operation) bool {
 	n := read.inv.Node
 	reads := k.copies[n]
-	first := sort.Search(len(reads), func(i int) bool {
-		return reads[i].inv.Index > read.inv.Index
-	})
-	i := slices.IndexFunc(reads[first:], func(r *operation) bool { return !same(r, read) })
+	first := sort.Search(len(reads), func(i int) bool { return reads[i].inv.Index > read.inv.Index })
+	i := slices.IndexFunc(reads[first:], func(r *operation) bool { return !showSameValue(r, read) })
 	if i < 0 || s.keepsSiblings() || s.terms.Doubles {
 		return false
 	}
+
 	next := reads[first+i]
-	if s.mayLose(n, read.inv.Time, next.end) || s.restart(n, read.inv.Time, next.end) != nil ||
+	if s.mayLoseData(n, read.inv.Time, next.end) || s.restartingFault(n, read.inv.Time, next.end) != nil ||
 		s.mayHaveExpired(k, nil, next.end) {
 		return false
 	}
+
 	// Another delete may have emptied the copy, or made room for w once that delete's tombstone was
 	// gone.
 	interferes := func(d *operation) bool {
@@ -185,27 +188,27 @@ func (s *samples) winsLater(k *sampledKey, read, w *operation) bool {
 // winsOnAnyNode is like winsLater, but looks at every node that showed the same value as the read.
 // A spare copy (one beyond the N that the store must keep) may never change, so only the other
 // nodes can show that its value loses against w.
-func (s *samples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
+func (s *copySamples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
 	return slices.ContainsFunc(s.nodes, func(n harness.NodeID) bool {
-		other := s.readAfter(k, n, w)
-		return other != nil && same(other, read) && s.winsLater(k, other, w)
+		other := s.firstReadAfter(k, n, w)
+		return other != nil && showSameValue(other, read) && s.winsLater(k, other, w)
 	})
 }
 
-// lostAtEnd reports whether every node has answered the last round of final reads of a key, and all
-// the answers lack w.
-func (s *samples) lostAtEnd(k *sampledKey, w *operation) bool {
-	rounds := k.rounds()
-	return len(rounds) > 0 && s.allLack(k, rounds[len(rounds)-1], w)
+// isLostAtEnd reports whether every node has answered the last round of final reads of a key, and
+// all the answers lack w.
+func (s *copySamples) isLostAtEnd(k *sampledKey, w *operation) bool {
+	rounds := k.finalReadRounds()
+	return len(rounds) > 0 && s.allReadsLack(k, rounds[len(rounds)-1], w)
 }
 
-// allLack reports whether the given reads, which were made after the load, have all succeeded and
-// all lack w. A count does not identify its adds, so for a counter it is enough that each read
+// allReadsLack reports whether the given reads, which were made after the load, have all succeeded
+// and all lack w. A count does not identify its adds, so for a counter it is enough that each read
 // lacks some add.
-func (s *samples) allLack(k *sampledKey, reads []*operation, w *operation) bool {
+func (s *copySamples) allReadsLack(k *sampledKey, reads []*operation, w *operation) bool {
 	final := FinalState{Type: k.typ, AnyWinner: AnyWinner(s.terms, k.typ), Doubles: s.terms.Doubles}
 	return !slices.ContainsFunc(reads, func(r *operation) bool {
-		return r.outcome != harness.OK || k.typ == Counter && final.missing(k.key, r) == nil ||
-			k.typ != Counter && !s.lacks(k, r, w)
+		return r.outcome != harness.OK || k.typ == Counter && final.missingWrites(k.keyHistory, r) == nil ||
+			k.typ != Counter && !s.copyLacksWrite(k, r, w)
 	})
 }

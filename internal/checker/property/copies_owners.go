@@ -15,8 +15,8 @@ import (
 	"cartwheel/internal/checker/claim"
 )
 
-// A placement is where a key is after the load, before the final reads can repair it.
-type placement struct {
+// A keyPlacement is where a key is after the load, before the final reads can repair it.
+type keyPlacement struct {
 	owners []harness.NodeID // nil if they are not known
 	copies []*operation     // the reads of the owners, or of all nodes if owners is nil
 	unread *operation       // a failed read of such a copy
@@ -32,19 +32,21 @@ type placement struct {
 // does not claim that copies converge, such keys are returned only until enough keys have confirmed
 // that the store keeps N copies. Keys for which nodes name conflicting owners are always returned.
 func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
-	s, names := samplesOf(terms, h), make(map[string]bool)
+	s, names := collectSamples(terms, h), make(map[string]bool)
 	var replicated claim.Count
 	for _, k := range s.keys {
-		p := s.place(k)
+		p := s.finalPlacement(k)
 		p.countCopies(&replicated)
-		if p.kind != "" || p.unread != nil && s.read > 0 {
+		if p.kind != "" || p.unread != nil && s.successfulReads > 0 {
 			names[k.name] = true
 		}
 	}
+
 	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld &&
-		s.mostlyShort() == nil {
+		s.underReplicationDoubts() == nil {
 		clear(names)
 	}
+
 	for _, k := range s.keys {
 		if s.conflictingViews(k) != nil {
 			names[k.name] = true
@@ -56,31 +58,33 @@ func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 // finalOwners returns the owners on which the nodes' last answers agree. Only answers between the
 // end of the load and until count. It returns nil if there are no such answers, or if the answers
 // agree on fewer than N owners.
-func (s *samples) finalOwners(k *sampledKey, until time.Duration) []harness.NodeID {
-	owners, _ := s.ownersIn(k.finalViews(until))
-	if len(owners) < max(1, min(s.terms.Replication.N, len(k.quiet))) {
+func (s *copySamples) finalOwners(k *sampledKey, until time.Duration) []harness.NodeID {
+	owners, _ := s.ownersIn(k.finalOwnerViews(until))
+	if len(owners) < max(1, min(s.terms.Replication.N, len(k.readsAfterLoad))) {
 		return nil
 	}
 	return owners
 }
 
-func (s *samples) place(k *sampledKey) (p placement) {
+func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 	until := timeline.Forever
-	if len(k.finals) > 0 {
-		until = k.finals[0].inv.Time
+	if len(k.finalReads) > 0 {
+		until = k.finalReads[0].inv.Time
 	}
+
 	var last *operation
 	if len(k.acked) > 0 {
 		last = k.acked[len(k.acked)-1]
 	}
+
 	p.owners = s.finalOwners(k, until)
-	p.want = min(s.terms.Replication.N, len(k.quiet))
+	p.want = min(s.terms.Replication.N, len(k.readsAfterLoad))
 	elsewhere := false
-	for _, n := range slices.Sorted(maps.Keys(k.quiet)) {
-		read := k.quiet[n]
+	for _, n := range slices.Sorted(maps.Keys(k.readsAfterLoad)) {
+		read := k.readsAfterLoad[n]
 		switch {
 		case s.mayHaveExpired(k, last, read.done.Time):
-			return placement{owners: p.owners, exempt: "that may have expired"}
+			return keyPlacement{owners: p.owners, exempt: "that may have expired"}
 		case s.states.MayBeDown(n): // a damaged node may need an operator to repair it
 			p.want--
 		case p.owners != nil && !slices.Contains(p.owners, n):
@@ -92,22 +96,24 @@ func (s *samples) place(k *sampledKey) (p placement) {
 			p.copies = append(p.copies, read)
 		}
 	}
+
 	if p.owners != nil {
 		p.want = len(p.copies)
 	}
+
 	held := slices.DeleteFunc(slices.Clone(p.copies), isEmptyCopy)
 	p.held = len(held)
-	empty, equal := len(p.copies)-len(held), mostEqual(held)
+	empty, equal := len(p.copies)-len(held), largestEqualGroup(held)
 	mustExist := len(k.acked) > 0 && len(k.deletes) == 0
 	enough := p.owners == nil && (equal >= p.want || !mustExist && empty >= p.want)
 	switch {
-	case len(p.copies) < min(2, s.terms.Replication.N, len(k.quiet)) || len(p.copies) == 0:
+	case len(p.copies) < min(2, s.terms.Replication.N, len(k.readsAfterLoad)) || len(p.copies) == 0:
 		p.exempt = "whose nodes were damaged or did not answer"
 	case len(held) == 0 && !mustExist:
 	case len(held) == 0 && !elsewhere: // other checkers report a lost key
 		p.exempt = "of which no node showed a copy"
 	case equal >= max(p.want, len(held)):
-	case enough && s.hasLeftovers():
+	case enough && s.mayHaveLeftoverCopies():
 		p.exempt = "whose odd copy may be on a node that is no owner"
 	case len(held) < p.want && len(k.deletes) == 0:
 		p.kind = replica.MissingReplica
@@ -120,7 +126,7 @@ func (s *samples) place(k *sampledKey) (p placement) {
 
 // countCopies counts the key for the claim that the store keeps N copies. A key that rightly has no
 // value is not counted.
-func (p placement) countCopies(replicated *claim.Count) {
+func (p keyPlacement) countCopies(replicated *claim.Count) {
 	switch {
 	case p.unread != nil:
 		replicated.Exempt("with a copy that could not be read")
@@ -133,12 +139,12 @@ func (p placement) countCopies(replicated *claim.Count) {
 	}
 }
 
-// mostEqual returns the size of the largest group of equal copies.
-func mostEqual(copies []*operation) (most int) {
+// largestEqualGroup returns the size of the largest group of equal copies.
+func largestEqualGroup(copies []*operation) (most int) {
 	for _, a := range copies {
 		n := 0
 		for _, b := range copies {
-			if same(a, b) {
+			if showSameValue(a, b) {
 				n++
 			}
 		}
@@ -147,21 +153,23 @@ func mostEqual(copies []*operation) (most int) {
 	return most
 }
 
-// compareOwners finds the keys whose copies are missing on an owner, or differ between owners. If
-// the store claims that copies converge, the runner has already reread such keys until its
+// compareOwnerCopies finds the keys whose copies are missing on an owner, or differ between owners.
+// If the store claims that copies converge, the runner has already reread such keys until its
 // deadline.
-func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
+func (c *replicasCheck) compareOwnerCopies(h []harness.Op) (doubts []string) {
 	claimed := c.terms.Replication.Converges
 	var unread, late, spare int
 	var failure string
+
 	// The wait is over only if the final reads have begun.
-	waited := !slices.ContainsFunc(h, stillConverging) &&
-		slices.ContainsFunc(c.keys, func(k *sampledKey) bool { return len(k.finals) > 0 })
+	waited := !slices.ContainsFunc(h, isStillConverging) &&
+		slices.ContainsFunc(c.keys, func(k *sampledKey) bool { return len(k.finalReads) > 0 })
 	for _, k := range c.keys {
-		if len(k.quiet) == 0 { // the key was sampled only during the load
+		if len(k.readsAfterLoad) == 0 { // the key was sampled only during the load
 			continue
 		}
-		p := c.place(k)
+
+		p := c.finalPlacement(k)
 		if p.unread != nil {
 			unread++
 			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", p.unread.inv.Node, p.unread.done.Error))
@@ -171,8 +179,9 @@ func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 		} else {
 			c.named.Exempt("whose owners are not known")
 		}
-		c.compareViews(k, waited)
-		c.countZones(k, p, waited)
+
+		c.checkOwnerAgreement(k, waited)
+		c.checkZoneSpread(k, p, waited)
 		reported := false
 		switch {
 		case p.kind == "" && len(k.ops) == 0: // nothing was written that could differ
@@ -194,47 +203,53 @@ func (c *replicasCheck) compareOwners(h []harness.Op) (doubts []string) {
 				return c.explainPlacement(k, p, endOfLoad(h))
 			})
 		}
+
 		switch {
 		case reported && p.kind == replica.MissingReplica:
 			c.replicated.Violate()
-		case p.unread == nil && p.held > 0 && p.held >= p.want &&
-			p.held < min(c.terms.Replication.N, len(c.nodes)):
+		case p.unread == nil && p.held > 0 && p.held >= p.want && p.held < min(c.terms.Replication.N, len(c.nodes)):
 			c.replicated.Exempt("for which fewer than N nodes were left")
 		default:
 			p.countCopies(&c.replicated)
 		}
 	}
+
 	if late > 0 {
 		doubts = append(doubts, fmt.Sprintf("the copies of %s differ, but the store had not "+
 			"finished", story.Count(late, "key", "keys")))
 	}
 	if spare > 0 {
-		doubts = append(doubts, spareDoubt(spare))
+		doubts = append(doubts, spareCopyDoubt(spare))
 	}
 	if claimed && unread > 0 {
-		doubts = append(doubts, fmt.Sprintf("a local copy of %s could not be read (%s)",
-			story.Count(unread, "key", "keys"), failure))
+		doubts = append(doubts,
+			fmt.Sprintf("a local copy of %s could not be read (%s)", story.Count(unread, "key", "keys"), failure))
 	}
 	return doubts
 }
 
-func (s *samples) explainPlacement(k *sampledKey, p placement, loadEnd time.Duration,
-) harness.Anomaly {
+func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd time.Duration) harness.Anomaly {
 	var held []string
 	for _, read := range p.copies {
-		held = append(held, k.tell(read))
+		held = append(held, k.describeCopy(read))
 	}
+
 	what := "had different copies"
 	if p.owners != nil {
 		what = "was not the same on its owners " + story.Nodes(p.owners)
 	} else if p.kind == replica.MissingReplica {
 		what = fmt.Sprintf("had fewer than N = %d copies", s.terms.Replication.N)
 	}
+
 	evidence := slices.Concat(p.copies, k.acked[max(0, len(k.acked)-1):])
-	return harness.Anomaly{Key: k.name, Ops: lines(evidence...), Story: []string{
-		fmt.Sprintf("Key %s %s, %s after the load and all faults had ended.", k.name, what,
-			seconds(p.copies[0].end-loadEnd)),
-		strings.Join(held, ", ") + ".",
-		"The store claims that copies converge without reads. If it is slower, raise --settle.",
-	}}
+	return harness.Anomaly{
+		Key: k.name,
+		Ops: lineIndices(evidence...),
+		Story: []string{
+			fmt.Sprintf("Key %s %s, %s after the load and all faults had ended.",
+				k.name, what, formatSeconds(p.copies[0].end-loadEnd)),
+			strings.Join(held, ", ") + ".",
+			"The store claims that copies converge without reads. If it is slower, raise --settle.",
+		},
+	}
 }

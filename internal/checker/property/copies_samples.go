@@ -16,18 +16,19 @@ import (
 	"cartwheel/internal/text/storeerror"
 )
 
-// samples are the reads of local copies in a history, with all that is needed to interpret them.
-type samples struct {
+// copySamples are the reads of local copies in a history, with all that is needed to interpret
+// them.
+type copySamples struct {
 	terms  harness.Terms
 	keys   []*sampledKey
 	nodes  []harness.NodeID // all nodes that were ever sent a request, or added by a fault
-	faults []disturbance
+	faults []faultPeriod
 	states nodestate.States
-	moves  []move
+	moves  []rebalancePeriod
 	causal map[int]*index.Write // by the index of the invocation, if contexts order writes
 
-	read, held int    // successful reads, and those that showed a value
-	failure    string // the first error of a read
+	successfulReads, nonEmptyReads int    // successful reads, and those that showed a value
+	firstReadError                 string // the first error of a read
 
 	ownersProblem string // why an answer to [harness.Owners] could not be used
 	otherNames    bool   // the store has other names for the nodes, so no answer can be used
@@ -38,16 +39,16 @@ type samples struct {
 // A sampledKey has the reads of one key's local copies. The embedded key has only the writes and
 // the final reads.
 type sampledKey struct {
-	*key
+	*keyHistory
 	copies map[harness.NodeID][]*operation // successful reads, in order
-	// quiet has each node's last attempt to read its copy between the end of the load and the key's
-	// final reads.
-	quiet    map[harness.NodeID]*operation
-	asked    []time.Duration          // when reads of copies began, also failed ones
-	views    []*operation             // answers that name all owners
-	deletes  []*operation             // that may have taken effect
-	expiring []*operation             // puts with a TTL that may have taken effect
-	adds     map[*operation]addsSoFar // the cache of [sampledKey.addsBy]
+	// readsAfterLoad has each node's last attempt to read its copy between the end of the load and
+	// the key's final reads.
+	readsAfterLoad map[harness.NodeID]*operation
+	readTimes      []time.Duration          // when reads of copies began, also failed ones
+	ownerViews     []*operation             // answers that name all owners
+	deletes        []*operation             // that may have taken effect
+	expiring       []*operation             // puts with a TTL that may have taken effect
+	adds           map[*operation]addTotals // the cache of [sampledKey.addsBy]
 
 	rolledBack time.Duration // when a copy first went back without a crash, or [timeline.Forever]
 	lost       bool          // the final reads lack an acknowledged write
@@ -60,13 +61,14 @@ func Sampled(h []harness.Op) bool {
 	return slices.ContainsFunc(h, harness.Op.IsSample)
 }
 
-func samplesOf(terms harness.Terms, h []harness.Op) *samples {
-	return keysWith(terms, h, harness.Op.IsSample)
+func collectSamples(terms harness.Terms, h []harness.Op) *copySamples {
+	return collectSamplesWhere(terms, h, harness.Op.IsSample)
 }
 
-// keysWith returns the samples of the keys that have an operation for which wanted returns true.
-func keysWith(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool) *samples {
-	s := &samples{terms: terms, nodes: timeline.NodesOf(h)}
+// collectSamplesWhere returns the samples of the keys that have an operation for which wanted
+// returns true.
+func collectSamplesWhere(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool) *copySamples {
+	s := &copySamples{terms: terms, nodes: timeline.NodesOf(h)}
 	s.noteFaults(h)
 	for name, own := range calls.ByKey(calls.Of(h)) {
 		if !slices.ContainsFunc(own, func(c calls.Call) bool { return wanted(*c.Inv) }) {
@@ -80,11 +82,12 @@ func keysWith(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool)
 			s.addKey(name, t, ops)
 		}
 	}
+
 	for _, k := range s.keys {
 		if s.otherNames {
-			k.views = nil
+			k.ownerViews = nil
 		}
-		if n := terms.Replication.N; n > 0 && k.holders() > n {
+		if n := terms.Replication.N; n > 0 && k.countHolders() > n {
 			s.spareCopies = true
 		}
 	}
@@ -107,18 +110,22 @@ func typeOfKey(ops []*operation) (t Type, known bool) {
 			number = !strings.Contains(o.done.Siblings[0].Value, "{")
 		}
 	}
+
 	if t == Set && number {
 		t = Counter
 	}
 	return t, true
 }
 
-func (s *samples) addKey(name string, t Type, ops []*operation) {
+func (s *copySamples) addKey(name string, t Type, ops []*operation) {
 	k := &sampledKey{
-		key:    &key{name: name, typ: t, byValue: make(map[string]*operation)},
-		copies: make(map[harness.NodeID][]*operation), quiet: make(map[harness.NodeID]*operation),
-		adds: make(map[*operation]addsSoFar), rolledBack: timeline.Forever,
+		keyHistory:     &keyHistory{name: name, typ: t, byValue: make(map[string]*operation)},
+		copies:         make(map[harness.NodeID][]*operation),
+		readsAfterLoad: make(map[harness.NodeID]*operation),
+		adds:           make(map[*operation]addTotals),
+		rolledBack:     timeline.Forever,
 	}
+
 	for _, o := range ops {
 		switch {
 		case o.inv.IsSample():
@@ -127,7 +134,7 @@ func (s *samples) addKey(name string, t Type, ops []*operation) {
 			if o.decode(t) != nil {
 				o.outcome = harness.Fail
 			}
-			k.finals = append(k.finals, o)
+			k.finalReads = append(k.finalReads, o)
 		case !o.isWrite() || o.outcome == harness.Fail:
 		case o.decode(t) != nil:
 			return
@@ -143,43 +150,46 @@ func (s *samples) addKey(name string, t Type, ops []*operation) {
 	s.keys = append(s.keys, k)
 }
 
-func (s *samples) addSample(k *sampledKey, o *operation) {
+func (s *copySamples) addSample(k *sampledKey, o *operation) {
 	if o.inv.F == harness.Owners || len(o.done.Owners) > 0 {
-		s.addView(k, o)
+		s.addOwnersView(k, o)
 	}
 	if o.inv.F != harness.GetLocal {
 		return
 	}
-	k.asked = append(k.asked, o.inv.Time)
+
+	k.readTimes = append(k.readTimes, o.inv.Time)
 	n, problem := o.inv.Node, o.done.Error
-	if o.inv.Phase == harness.Final && len(k.finals) == 0 {
-		k.quiet[n] = o
+	if o.inv.Phase == harness.Final && len(k.finalReads) == 0 {
+		k.readsAfterLoad[n] = o
 	}
 	if err := o.decode(k.typ); err != nil {
 		o.outcome, problem = harness.Fail, err.Error()
 	}
+
 	if o.inv.Phase == harness.Load && o.outcome == harness.OK {
 		k.readInLoad++
 	} else if o.inv.Phase == harness.Load {
 		k.failedInLoad++
 	}
 	if o.outcome != harness.OK {
-		s.failure = cmp.Or(s.failure, fmt.Sprintf("%s answered %q", n, problem))
+		s.firstReadError = cmp.Or(s.firstReadError, fmt.Sprintf("%s answered %q", n, problem))
 		return
 	}
 	if k.typ == Register { // a write that was applied twice may be two siblings
 		o.shown = slices.Compact(o.shown)
 	}
+
 	k.copies[n] = append(k.copies[n], o)
-	s.read++
+	s.successfulReads++
 	if !isEmptyCopy(o) {
-		s.held++
+		s.nonEmptyReads++
 	}
 }
 
-// addView keeps an answer that names the owners of a key. What the store says must not weaken the
-// claim of N, so an answer with fewer than N owners is ignored.
-func (s *samples) addView(k *sampledKey, o *operation) {
+// addOwnersView keeps an answer that names the owners of a key. What the store says must not weaken
+// the claim of N, so an answer with fewer than N owners is ignored.
+func (s *copySamples) addOwnersView(k *sampledKey, o *operation) {
 	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
 	unknown := strings.Contains(o.done.Error, storeerror.UnknownNode)
 	switch {
@@ -190,18 +200,17 @@ func (s *samples) addView(k *sampledKey, o *operation) {
 		s.otherNames = true
 		s.ownersProblem = o.done.Error
 	case o.outcome != harness.OK:
-		s.ownersProblem = cmp.Or(s.ownersProblem,
-			fmt.Sprintf("%s answered %q", o.inv.Node, o.done.Error))
+		s.ownersProblem = cmp.Or(s.ownersProblem, fmt.Sprintf("%s answered %q", o.inv.Node, o.done.Error))
 	case len(named) < max(1, min(s.terms.Replication.N, len(s.nodes))):
-		s.ownersProblem = cmp.Or(s.ownersProblem, fmt.Sprintf("%s named only %s for key %s",
-			o.inv.Node, story.Count(len(named), "owner", "owners"), k.name))
+		s.ownersProblem = cmp.Or(s.ownersProblem,
+			fmt.Sprintf("%s named only %s for key %s", o.inv.Node, story.Count(len(named), "owner", "owners"), k.name))
 	default:
-		k.views = append(k.views, o)
+		k.ownerViews = append(k.ownerViews, o)
 	}
 }
 
-// holders counts the nodes that showed a value of the key at any time.
-func (k *sampledKey) holders() (n int) {
+// countHolders counts the nodes that showed a value of the key at any time.
+func (k *sampledKey) countHolders() (n int) {
 	for _, reads := range k.copies {
 		if slices.ContainsFunc(reads, func(r *operation) bool { return !isEmptyCopy(r) }) {
 			n++
@@ -210,30 +219,32 @@ func (k *sampledKey) holders() (n int) {
 	return n
 }
 
-// hasLeftovers reports whether fallback nodes or former owners may have old copies.
-func (s *samples) hasLeftovers() bool { return s.terms.Replication.Sloppy || s.changesMembers() }
+// mayHaveLeftoverCopies reports whether fallback nodes or former owners may have old copies.
+func (s *copySamples) mayHaveLeftoverCopies() bool {
+	return s.terms.Replication.Sloppy || s.changesMembers()
+}
 
-// spareDoubt returns the doubt for keys with an old copy that may be either a defect on an owner or
-// a harmless spare copy on another node.
-func spareDoubt(keys int) string {
+// spareCopyDoubt returns the doubt for keys with an old copy that may be either a defect on an
+// owner or a harmless spare copy on another node.
+func spareCopyDoubt(keys int) string {
 	return fmt.Sprintf("one copy of %s is old, but the store keeps more than N, and it is not known "+
 		"whether that node is an owner: have the client answer owners", story.Count(keys, "key", "keys"))
 }
 
 func isEmptyCopy(read *operation) bool { return len(read.shown) == 0 && read.number == 0 }
 
-func (s *samples) claimsReplication() bool { return s.terms.Replication != harness.Replication{} }
+func (s *copySamples) claimsReplication() bool { return s.terms.Replication != harness.Replication{} }
 
 // ownersAt returns the certain owners of a key, which every answer names, and the possible owners,
 // which some answer names. It ignores an answer if members changed between that answer and the
 // given time. Without any answers, both results are empty.
-func (s *samples) ownersAt(k *sampledKey, at time.Duration) (certain, possible []harness.NodeID) {
-	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.views), func(v *operation) bool {
+func (s *copySamples) ownersAt(k *sampledKey, at time.Duration) (certain, possible []harness.NodeID) {
+	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.ownerViews), func(v *operation) bool {
 		return len(s.movesIn(min(at, v.inv.Time), max(at, v.end))) > 0
 	}))
 }
 
-func (s *samples) ownersIn(views []*operation) (certain, possible []harness.NodeID) {
+func (s *copySamples) ownersIn(views []*operation) (certain, possible []harness.NodeID) {
 	for i, v := range views {
 		named := v.done.Owners
 		for _, n := range named {
@@ -254,8 +265,8 @@ func (s *samples) ownersIn(views []*operation) (certain, possible []harness.Node
 	return certain, possible
 }
 
-// tell says what a read of a local copy showed.
-func (k *sampledKey) tell(read *operation) string {
-	return fmt.Sprintf("%s held %s at %s (op %d)", read.inv.Node, k.describe(read),
-		story.Time(read.end), read.inv.Index)
+// describeCopy says what a read of a local copy showed.
+func (k *sampledKey) describeCopy(read *operation) string {
+	return fmt.Sprintf("%s held %s at %s (op %d)",
+		read.inv.Node, k.describeRead(read), story.Time(read.end), read.inv.Index)
 }

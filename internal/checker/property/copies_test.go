@@ -26,16 +26,15 @@ type maskingClient struct {
 	hides   bool      // n3's local copy cannot be read
 }
 
-func (c maskingClient) Get(ctx context.Context, key string, o harness.ReadOptions,
-) (harness.Reading, error) {
+func (c maskingClient) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
 	if _, final := c.stale.Load("asked " + key); final && c.repairs {
 		c.stale.Delete(key)
 	}
 	return c.directClient.Get(ctx, key, o)
 }
 
-func (c maskingClient) Put(ctx context.Context, key, value string, token []byte,
-	o harness.WriteOptions,
+func (c maskingClient) Put(
+	ctx context.Context, key, value string, token []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
 	c.stale.Store(key, value)
 	return c.directClient.Put(ctx, key, value, token, o)
@@ -87,10 +86,12 @@ func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 				if !c.lacks {
 					terms.Can = append(slices.Clone(terms.Can), harness.GetLocal)
 				}
+
 				w, err := kv.New(store.workload, terms)
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				c.client.stale = new(sync.Map)
 				described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
 					func(_ context.Context, h target.Hello) (harness.Client, error) {
@@ -98,13 +99,15 @@ func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 						client.directClient = directClient{store: store, node: h.Node}
 						return client, nil
 					})}
+
 				res, err := batchtest.Run(t, runner.Options{
 					Seed: 7, Workload: w, Time: 5 * s, ConvergeLimit: 5 * s, Cluster: fake.New(3),
 					Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 				})
+
 				said := ""
 				for _, f := range res.Findings {
-					said += told(f) + "\n"
+					said += findingText(f) + "\n"
 				}
 				if err != nil || res.Verdict != c.want || !strings.Contains(said, c.says) {
 					t.Errorf("got %s (%v), want %s with %q:\n%s", res.Verdict, err, c.want, c.says, said)

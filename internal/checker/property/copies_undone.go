@@ -12,25 +12,26 @@ import (
 // rollback is then reported only as an overwrite or rollback, and not also as a missing copy or a
 // loss in a crash.
 
-// instantRead is how soon after an acknowledgement a read of a copy must end to be trusted in a
+// instantReadMax is how soon after an acknowledgement a read of a copy must end to be trusted in a
 // store that undoes writes.
-const instantRead = 100 * time.Millisecond
+const instantReadMax = 100 * time.Millisecond
 
 // noteLosses records whether the final reads of a key lack an acknowledged write.
-func (s *samples) noteLosses(k *sampledKey) {
-	k.lost = slices.ContainsFunc(k.acked, func(w *operation) bool { return s.lostAtEnd(k, w) })
+func (s *copySamples) noteLosses(k *sampledKey) {
+	k.lost = slices.ContainsFunc(k.acked, func(w *operation) bool { return s.isLostAtEnd(k, w) })
 	s.undoesWrites = s.undoesWrites || k.lost
 }
 
 // mayHaveUndone reports whether a copy that lacks a write may have had the write when it was
 // acknowledged, and have overwritten it or rolled it back since.
-func (s *samples) mayHaveUndone(k *sampledKey, read, w *operation) bool {
-	return k.rolledBack < timeline.Forever || k.lost && k.showsRival(read, w) ||
-		s.undoesWrites && read.end > w.end+instantRead
+func (s *copySamples) mayHaveUndone(k *sampledKey, read, w *operation) bool {
+	return k.rolledBack < timeline.Forever || k.lost && k.showsCompetingPut(read, w) ||
+		s.undoesWrites && read.end > w.end+instantReadMax
 }
 
-// showsRival reports whether a copy shows a put that may have arrived after w, and overwritten it.
-func (k *sampledKey) showsRival(read, w *operation) bool {
+// showsCompetingPut reports whether a copy shows a put that may have arrived after w, and
+// overwritten it.
+func (k *sampledKey) showsCompetingPut(read, w *operation) bool {
 	return k.typ == Register && slices.ContainsFunc(read.shown, func(value string) bool {
 		rival := k.byValue[value]
 		return rival != nil && rival.end >= w.inv.Time
@@ -39,21 +40,23 @@ func (k *sampledKey) showsRival(read, w *operation) bool {
 
 // crashIsUnproven reports whether something other than the crash may have taken a write from a
 // copy.
-func (s *samples) crashIsUnproven(l copyLoss) bool {
+func (s *copySamples) crashIsUnproven(l copyLoss) bool {
 	k := l.key
-	rival := k.showsRival(l.now, l.write)
+	rival := k.showsCompetingPut(l.now, l.write)
 	if k.rolledBack < timeline.Forever {
 		// A store that claims nothing about replication may have a primary. If the primary loses a
 		// write in a crash, the other nodes copy that loss. In such a store, a rollback after the
 		// crash is therefore no sign of another cause.
 		return rival || s.claimsReplication() || k.rolledBack < l.restart.from
 	}
+
 	disturbed := 0
 	for _, n := range s.nodes {
-		if !s.undisturbed(n, l.write.inv.Time, timeline.Forever) {
+		if !s.isUndisturbed(n, l.write.inv.Time, timeline.Forever) {
 			disturbed++
 		}
 	}
+
 	// Crashes of fewer than W nodes cannot remove all W copies of a write.
-	return s.lostAtEnd(k, l.write) && (rival || disturbed < s.terms.Replication.W)
+	return s.isLostAtEnd(k, l.write) && (rival || disturbed < s.terms.Replication.W)
 }

@@ -14,11 +14,11 @@ import (
 // ConflictingOwners is a key for which two nodes name different owners after the time to settle.
 const ConflictingOwners = "conflicting-owners"
 
-// finalViews returns each node's last answer that names the owners, among the answers that were
-// given after the load and until a time. The answers are sorted by node.
-func (k *sampledKey) finalViews(until time.Duration) (views []*operation) {
+// finalOwnerViews returns each node's last answer that names the owners, among the answers that
+// were given after the load and until a time. The answers are sorted by node.
+func (k *sampledKey) finalOwnerViews(until time.Duration) (views []*operation) {
 	last := make(map[harness.NodeID]*operation)
-	for _, v := range k.views {
+	for _, v := range k.ownerViews {
 		if v.inv.Phase == harness.Final && v.end <= until {
 			last[v.inv.Node] = v
 		}
@@ -29,8 +29,8 @@ func (k *sampledKey) finalViews(until time.Duration) (views []*operation) {
 	return views
 }
 
-// mayDisagree returns why the nodes of a correct store may name different owners, or "".
-func (s *samples) mayDisagree() string {
+// excuseForDisagreement returns why the nodes of a correct store may name different owners, or "".
+func (s *copySamples) excuseForDisagreement() string {
 	switch {
 	case s.terms.Replication.N == 0:
 		return "without a claim of N"
@@ -45,11 +45,12 @@ func (s *samples) mayDisagree() string {
 // conflictingViews returns the last answers of two nodes that conflict: the first answer names an
 // owner that the second does not list at all, not even as a fallback node. It returns nil if no
 // answers conflict, or if the nodes are allowed to disagree.
-func (s *samples) conflictingViews(k *sampledKey) []*operation {
-	if s.mayDisagree() != "" {
+func (s *copySamples) conflictingViews(k *sampledKey) []*operation {
+	if s.excuseForDisagreement() != "" {
 		return nil
 	}
-	views := k.finalViews(timeline.Forever)
+
+	views := k.finalOwnerViews(timeline.Forever)
 	for _, a := range views {
 		owners := a.done.Owners[:min(len(a.done.Owners), s.terms.Replication.N)]
 		for _, b := range views {
@@ -62,11 +63,11 @@ func (s *samples) conflictingViews(k *sampledKey) []*operation {
 	return nil
 }
 
-// compareViews checks that all nodes name the same owners of a key. Nodes that disagree send their
-// requests to different replicas, so that quorums need not overlap.
-func (c *replicasCheck) compareViews(k *sampledKey, settled bool) {
-	views, conflict := k.finalViews(timeline.Forever), c.conflictingViews(k)
-	switch why := c.mayDisagree(); {
+// checkOwnerAgreement checks that all nodes name the same owners of a key. Nodes that disagree send
+// their requests to different replicas, so that quorums need not overlap.
+func (c *replicasCheck) checkOwnerAgreement(k *sampledKey, settled bool) {
+	views, conflict := k.finalOwnerViews(timeline.Forever), c.conflictingViews(k)
+	switch why := c.excuseForDisagreement(); {
 	case why != "":
 		c.agreed.Exempt(why)
 	case len(views) < 2:
@@ -79,21 +80,19 @@ func (c *replicasCheck) compareViews(k *sampledKey, settled bool) {
 		c.agreed.Exempt("that the store had not finished")
 	default:
 		c.agreed.Violate()
-		c.found.Add(ConflictingOwners, -len(views), func() harness.Anomaly {
-			return k.explainViews(views)
-		})
+		c.found.Add(ConflictingOwners, -len(views), func() harness.Anomaly { return k.explainViews(views) })
 	}
 }
 
 // isOutdated reports whether a node's last answer about the owners is from an earlier round than
 // the node's last read of its copy. The node may have changed its view since.
 func (k *sampledKey) isOutdated(view *operation) bool {
-	read := k.quiet[view.inv.Node]
+	read := k.readsAfterLoad[view.inv.Node]
 	return read != nil && read.inv.Index > view.inv.Index
 }
 
 func (k *sampledKey) explainViews(views []*operation) harness.Anomaly {
-	a := harness.Anomaly{Key: k.name, Ops: lines(views...), Story: []string{fmt.Sprintf(
+	a := harness.Anomaly{Key: k.name, Ops: lineIndices(views...), Story: []string{fmt.Sprintf(
 		"At %s the nodes still named different owners of key %s, although the run changed no members.",
 		story.Time(views[0].end), k.name)}}
 	byAnswer := make(map[string][]harness.NodeID)
@@ -101,10 +100,12 @@ func (k *sampledKey) explainViews(views []*operation) harness.Anomaly {
 		answer := story.Nodes(slices.Sorted(slices.Values(v.done.Owners)))
 		byAnswer[answer] = append(byAnswer[answer], v.inv.Node)
 	}
+
 	for _, answer := range slices.Sorted(maps.Keys(byAnswer)) {
-		a.Story = append(a.Story, fmt.Sprintf("According to %s, the owners are %s.",
-			story.Nodes(byAnswer[answer]), answer))
+		a.Story = append(a.Story,
+			fmt.Sprintf("According to %s, the owners are %s.", story.Nodes(byAnswer[answer]), answer))
 	}
+
 	a.Story = append(a.Story, "Note: if the nodes need longer to agree, raise --settle.")
 	return a
 }

@@ -13,32 +13,35 @@ import (
 // TooFewZones is a key whose replicas are in fewer zones than the store claims.
 const TooFewZones = "too-few-zones"
 
-// countZones checks that a key is spread over enough zones after the load. Both the key's copies
-// and its owners, if the store names them, must be. It never requires more zones than the cluster's
-// members are in.
-func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
+// checkZoneSpread checks that a key is spread over enough zones after the load. Both the key's
+// copies and its owners, if the store names them, must be. It never requires more zones than the
+// cluster's members are in.
+func (c *replicasCheck) checkZoneSpread(k *sampledKey, p keyPlacement, settled bool) {
 	zones, claimed := c.terms.Zones, c.terms.Replication
-	members := slices.Sorted(maps.Keys(k.quiet))
+	members := slices.Sorted(maps.Keys(k.readsAfterLoad))
 	need := min(claimed.Zones, len(zones.Among(members)))
 	if need < 2 {
 		return
 	}
-	c.spread.Name = spreadName(need)
+
+	c.spread.Name = zoneSpreadClaimName(need)
 	var held []*operation
 	unread := false
 	for _, n := range members {
-		if read := k.quiet[n]; read.outcome != harness.OK {
+		if read := k.readsAfterLoad[n]; read.outcome != harness.OK {
 			unread = true
 		} else if !isEmptyCopy(read) {
 			held = append(held, read)
 		}
 	}
+
 	nodes, evidence, what := nodesOf(held), held, "has its copies on"
 	misowned := p.owners != nil && len(zones.Among(p.owners)) < need
 	if misowned {
-		nodes, evidence, what = p.owners, k.views[len(k.views)-1:], "is owned by"
+		nodes, evidence, what = p.owners, k.ownerViews[len(k.ownerViews)-1:], "is owned by"
 	}
-	complete := !c.hasLeftovers() && !unread && len(held) == claimed.N
+
+	complete := !c.mayHaveLeftoverCopies() && !unread && len(held) == claimed.N
 	in := zones.Among(nodes)
 	switch {
 	case len(nodes) == 0 && (len(k.deletes) > 0 || len(k.acked) == 0):
@@ -53,29 +56,34 @@ func (c *replicasCheck) countZones(k *sampledKey, p placement, settled bool) {
 	default:
 		c.spread.Violate()
 		c.found.Add(TooFewZones, len(k.ops), func() harness.Anomaly {
-			return harness.Anomaly{Key: k.name, Ops: lines(evidence...), Story: []string{
-				fmt.Sprintf("After the load, key %s %s %s, which are in %s: %s.", k.name, what,
-					story.Nodes(nodes), story.Count(len(in), "zone", "zones"), strings.Join(in, ", ")),
-				fmt.Sprintf("The store claims %d zones. Check that it has the same zones as the run.",
-					claimed.Zones),
-			}}
+			return harness.Anomaly{
+				Key: k.name,
+				Ops: lineIndices(evidence...),
+				Story: []string{
+					fmt.Sprintf("After the load, key %s %s %s, which are in %s: %s.", k.name, what,
+						story.Nodes(nodes), story.Count(len(in), "zone", "zones"), strings.Join(in, ", ")),
+					fmt.Sprintf("The store claims %d zones. Check that it has the same zones as the run.",
+						claimed.Zones),
+				},
+			}
 		})
 	}
 }
 
-func spreadName(zones int) string { return fmt.Sprintf("replicas in %d zones", zones) }
+func zoneSpreadClaimName(zones int) string { return fmt.Sprintf("replicas in %d zones", zones) }
 
-// countInZones checks that a write had enough copies in each zone when it was acknowledged. If not,
-// it returns the requirement that the write has violated, as in "2 in zone a".
-func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) (violated string) {
+// checkZoneQuorums checks that a write had enough copies in each zone when it was acknowledged. If
+// not, it returns the requirement that the write has violated, as in "2 in zone a".
+func (c *replicasCheck) checkZoneQuorums(k *sampledKey, w *operation, q writeQuorum) (violated string) {
 	zones, claimed := c.terms.Zones, c.terms.Replication.WPerZone
 	if claimed == 0 || len(zones) == 0 {
 		return ""
 	}
-	if c.changesMembers() || q.most > len(q.holders) { // the size of a zone is not known
+	if c.changesMembers() || q.maxOwnerHolders > len(q.holders) { // the size of a zone is not known
 		c.writtenInZones.Exempt("whose owners may have changed")
 		return ""
 	}
+
 	// A node that does not own the key has no copy, so it looks as if it had applied every delete.
 	// A delete can therefore be confirmed only if the owners are known.
 	confirmed := q.owners != nil || !w.isDelete()
@@ -90,6 +98,7 @@ func (c *replicasCheck) countInZones(k *sampledKey, w *operation, q quorum) (vio
 			return fmt.Sprintf("%d in zone %s", claimed, zone)
 		}
 	}
+
 	switch {
 	case !k.sampledSoonAfter(w):
 	case confirmed:

@@ -4,7 +4,7 @@ import "cartwheel/harness"
 
 // countBounds returns the least and the greatest count that a read may show, if it includes every
 // add that was acknowledged before it began. With doubles, an indeterminate add may count twice.
-func (k *key) countBounds(read *operation, doubles bool) (low, high int) {
+func (k *keyHistory) countBounds(read *operation, doubles bool) (low, high int) {
 	for _, w := range k.ops {
 		amount := w.number
 		if doubles && w.outcome == harness.Info {
@@ -24,7 +24,7 @@ func (k *key) countBounds(read *operation, doubles bool) (low, high int) {
 // lacksAdds reports whether a count lacks an add that was acknowledged before the read began. A
 // count that is too high lacks a decrement, if the key has decrements; otherwise [Phantoms] reports
 // that count.
-func (k *key) lacksAdds(read *operation, doubles bool) bool {
+func (k *keyHistory) lacksAdds(read *operation, doubles bool) bool {
 	low, high := k.countBounds(read, doubles)
 	return read.number < low || k.decremented && read.number > high
 }

@@ -35,15 +35,15 @@ var crashColumns = []struct {
 	{"survives", "java.lang.NullPointerException\n\tat a.B.c(B.java:1)\n", "", "warning"},
 }
 
-// troubledNodes is a cluster whose n2 has the given log, and reports the given event at the end of
-// the run.
-type troubledNodes struct {
+// crashLogCluster is a cluster whose n2 has the given log, and reports the given event at the end
+// of the run.
+type crashLogCluster struct {
 	harness.Cluster
 	log   string
 	event crash.Type
 }
 
-func (c troubledNodes) Monitor() monitor.Sources {
+func (c crashLogCluster) Monitor() monitor.Sources {
 	return monitor.Sources{
 		Stamped: func(_ context.Context, n harness.NodeID, w io.Writer) (err error) {
 			for line := range strings.Lines(c.log) {
@@ -64,7 +64,7 @@ func (c troubledNodes) Monitor() monitor.Sources {
 
 func TestCrashColumnsOfTheMatrix(t *testing.T) {
 	// The consistency model makes no difference, so one row of each workload is enough.
-	for _, row := range slices.CompactFunc(rows(), func(a, b []string) bool { return a[0] == b[0] }) {
+	for _, row := range slices.CompactFunc(matrixRows(), func(a, b []string) bool { return a[0] == b[0] }) {
 		for _, c := range crashColumns {
 			t.Run(row[0]+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
@@ -73,28 +73,30 @@ func TestCrashColumnsOfTheMatrix(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
+
 				endless := w.Generator
 				w.Generator = func(s harness.Setup) harness.Generator {
 					return generator.Limit(300, endless(s))
 				}
-				described := target.Store{Name: "fake", Protocol: store.direct(terms)}
+				described := target.Store{Name: "fake", Protocol: store.directProtocol(terms)}
 				nodes := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "a:2", "n3": "a:3"})
 				res, err := batchtest.Run(t, runner.Options{
 					Seed: 7, Workload: w, Concurrency: 3, Rate: 5000, Time: time.Hour,
 					OpTimeout: time.Minute, ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
 					Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
-					Cluster: troubledNodes{nodes, c.log, c.event}, Monitor: &monitor.Options{},
+					Cluster: crashLogCluster{nodes, c.log, c.event}, Monitor: &monitor.Options{},
 				})
+
 				got, want := strings.Join(kindsOf(res), " "), harness.Invalid
 				for _, f := range res.Findings {
 					got += strings.Repeat("warning", len(f.Warnings))
 				}
+
 				if c.want == "" || c.want == "warning" {
 					want = harness.Valid
 				}
 				if err != nil || got != c.want || res.Verdict != want {
-					t.Errorf("got %s with %q, want %s with %q: %v %v", res.Verdict, got, want, c.want,
-						res.Reasons, err)
+					t.Errorf("got %s with %q, want %s with %q: %v %v", res.Verdict, got, want, c.want, res.Reasons, err)
 				}
 			})
 		}

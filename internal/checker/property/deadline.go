@@ -12,47 +12,49 @@ import (
 	"cartwheel/internal/checker/isolation"
 )
 
-// curable are the kinds of anomalies that a store might have repaired, given more time.
-var curable = []string{
+// repairableKinds are the kinds of anomalies that a store might have repaired, given more time.
+var repairableKinds = []string{
 	replica.LostWrite, replica.Resurrected, replica.BuriedWrite, replica.StaleReplica,
 	replica.Divergent, datatype.LostElement, datatype.LostCount, isolation.WrongBalance,
 }
 
-// allowForDelay qualifies an invalid finding that depends only on the final reads. Eventual
-// consistency has no deadline, but a run does. If the store was still converging at the deadline,
-// the finding becomes unknown. Otherwise the finding's first anomaly ends by saying whether the
-// store reported quiescence or a timer ended the wait.
-func allowForDelay(f harness.Finding, h []harness.Op) harness.Finding {
+// allowForSlowConvergence qualifies an invalid finding that depends only on the final reads.
+// Eventual consistency has no deadline, but a run does. If the store was still converging at the
+// deadline, the finding becomes unknown. Otherwise the finding's first anomaly ends by saying
+// whether the store reported quiescence or a timer ended the wait.
+func allowForSlowConvergence(f harness.Finding, h []harness.Op) harness.Finding {
 	for kind := range f.Counts {
-		if !slices.Contains(curable, kind) {
+		if !slices.Contains(repairableKinds, kind) {
 			return f
 		}
 	}
+
 	start := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
 	if start < 0 {
 		return f
 	}
-	waited := seconds(h[len(h)-1].Time - h[start].Time)
-	if slices.ContainsFunc(h[start:], stillConverging) {
+
+	waited := formatSeconds(h[len(h)-1].Time - h[start].Time)
+	if slices.ContainsFunc(h[start:], isStillConverging) {
 		f.Verdict, f.Anomalies, f.Counts = harness.Unknown, nil, nil
 		f.Summary = fmt.Sprintf("%s after %s, but the store had not finished", f.Summary, waited)
 	}
 	if len(f.Anomalies) == 0 {
 		return f
 	}
-	why := "only a timer ended the wait, after " + waited +
-		". If the store needs longer to converge, raise --settle."
+
+	why := "only a timer ended the wait, after " + waited + ". If the store needs longer to converge, raise --settle."
 	if h[start].Action == harness.AskQuiescent {
 		why = "the wait took " + waited + ", and the store had reported that it was quiescent."
 	}
-	stopped := slices.ContainsFunc(h[start:], func(op harness.Op) bool {
-		return op.F == StopWaitingOp
-	})
+
+	stopped := slices.ContainsFunc(h[start:], func(op harness.Op) bool { return op.F == StopWaitingOp })
 	if stopped && !slices.Contains(f.Properties, string(Convergence)) {
 		why = "the run did not wait until --settle had passed for writes that no node showed, because " +
 			"such reads already violate quorum consistency. To see whether the writes appear later, " +
 			"run again with a model without quorum, such as --promises eventual."
 	}
+
 	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)
 	return f
 }
@@ -67,7 +69,8 @@ func CertainlyLost(ctx context.Context, terms harness.Terms, h []harness.Op) map
 	if terms.Replication.Sloppy || len(diskLossesOf(h)) > 0 { // quorums need not overlap
 		return nil
 	}
-	s := keysWith(terms, h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })
+
+	s := collectSamplesWhere(terms, h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })
 	s.linkContexts(ctx, h)
 	lost := make(map[string]bool)
 	for _, k := range s.keys {
@@ -76,7 +79,7 @@ func CertainlyLost(ctx context.Context, terms harness.Terms, h []harness.Op) map
 			copies = append(copies, reads[len(reads)-1])
 		}
 		if slices.ContainsFunc(k.acked, func(w *operation) bool {
-			return s.lostAtEnd(k, w) && s.allLack(k, copies, w)
+			return s.isLostAtEnd(k, w) && s.allReadsLack(k, copies, w)
 		}) {
 			lost[k.name] = true
 		}
@@ -84,13 +87,11 @@ func CertainlyLost(ctx context.Context, terms harness.Terms, h []harness.Op) map
 	return lost
 }
 
-// stillConverging reports whether a history line shows that the runner stopped waiting too early:
+// isStillConverging reports whether a history line shows that the runner stopped waiting too early:
 // the store was not quiescent, or keys were still converging.
-func stillConverging(op harness.Op) bool {
+func isStillConverging(op harness.Op) bool {
 	return op.Phase == harness.Settle && op.Kind == harness.Info ||
-		slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {
-			return f.Kind == harness.Unfinished
-		})
+		slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool { return f.Kind == harness.Unfinished })
 }
 
-func seconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }
+func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }

@@ -13,22 +13,26 @@ import (
 
 // DeleteEvents returns the events that must occur for a run to have tested deletes.
 func DeleteEvents() []harness.Event {
-	count := func(name string, is func(k *key, w *operation) bool) harness.Event {
-		return harness.Event{Name: name, PerKey: true, Count: func(h []harness.Op) (n int) {
-			keys, _ := keysOf(Register, h) // no error: any response is a valid register value
-			for _, k := range keys {
-				for _, w := range k.acked {
-					if is(k, w) {
-						n++
+	count := func(name string, is func(k *keyHistory, w *operation) bool) harness.Event {
+		return harness.Event{
+			Name:   name,
+			PerKey: true,
+			Count: func(h []harness.Op) (n int) {
+				keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
+				for _, k := range keys {
+					for _, w := range k.acked {
+						if is(k, w) {
+							n++
+						}
 					}
 				}
-			}
-			return n
-		}}
+				return n
+			},
+		}
 	}
 	return []harness.Event{
-		count("a delete was acknowledged", func(_ *key, w *operation) bool { return w.isDelete() }),
-		count("a deleted key was written again", func(k *key, w *operation) bool {
+		count("a delete was acknowledged", func(_ *keyHistory, w *operation) bool { return w.isDelete() }),
+		count("a deleted key was written again", func(k *keyHistory, w *operation) bool {
 			return !w.isDelete() && k.deleteBefore(w) != nil
 		}),
 	}
@@ -38,19 +42,19 @@ func DeleteEvents() []harness.Event {
 // state first, because that distinguishes resurrected values from buried writes.
 func LinearizableDeletes(tombstones time.Duration) harness.Checker {
 	stages := FirstViolation(FinalState{Type: Register, Tombstones: tombstones}.Lost(),
-		Phantoms(Register, false), newKeyChecker("", Register, searchOrders))
+		Phantoms(Register, false), newKeyChecker("", Register, searchLinearizations))
 	return batch.Renamed("register", stages)
 }
 
 func (o *operation) isDelete() bool { return o.inv.F == harness.Delete }
 
 // mayBeDeleted reports whether a delete of the key took effect, or may have.
-func (k *key) mayBeDeleted() bool {
+func (k *keyHistory) mayBeDeleted() bool {
 	return k.byValue[""] != nil && k.byValue[""].outcome != harness.Fail
 }
 
 // deleteBefore returns the last acknowledged delete that ended before w began, or nil.
-func (k *key) deleteBefore(w *operation) *operation {
+func (k *keyHistory) deleteBefore(w *operation) *operation {
 	for _, d := range slices.Backward(k.acked) {
 		if d.isDelete() && d.end < w.inv.Time {
 			return d
@@ -59,9 +63,9 @@ func (k *key) deleteBefore(w *operation) *operation {
 	return nil
 }
 
-// resurrected returns a put that one of the reads shows, and an acknowledged delete that began
-// after the put had ended. Both are nil if there are none.
-func (k *key) resurrected(reads []*operation) (put, del *operation) {
+// findResurrectedPut returns a put that one of the reads shows, and an acknowledged delete that
+// began after the put had ended. Both are nil if there are none.
+func (k *keyHistory) findResurrectedPut(reads []*operation) (put, del *operation) {
 	for _, r := range reads {
 		for _, v := range r.shown {
 			for _, d := range k.acked {
@@ -74,44 +78,42 @@ func (k *key) resurrected(reads []*operation) (put, del *operation) {
 	return nil, nil
 }
 
-// buriedBy returns the delete before the lost put w, if all final reads show the key as deleted.
-// Otherwise it returns nil.
-func (k *key) buriedBy(w *operation, s state) *operation {
-	if slices.ContainsFunc(s.reads, func(r *operation) bool { return len(r.shown) > 0 }) {
+// deleteHidingPut returns the delete before the lost put w, if all final reads show the key as
+// deleted. Otherwise it returns nil.
+func (k *keyHistory) deleteHidingPut(w *operation, f finalRound) *operation {
+	if slices.ContainsFunc(f.reads, func(r *operation) bool { return len(r.shown) > 0 }) {
 		return nil
 	}
 	return k.deleteBefore(w)
 }
 
-func (f FinalState) explainResurrected(k *key, s state, put, del *operation,
-	faults []timeline.Window,
+func (f FinalState) explainResurrected(
+	k *keyHistory, fr finalRound, put, del *operation, faults []timeline.Window,
 ) harness.Anomaly {
-	a := k.explainFinal(nil, s, "")
-	showing := slices.DeleteFunc(slices.Clone(s.reads), func(r *operation) bool {
+	a := k.explainFinal(nil, fr, "")
+	showing := slices.DeleteFunc(slices.Clone(fr.reads), func(r *operation) bool {
 		return !slices.Contains(r.shown, put.value)
 	})
-	a.Element, a.Ops = put.value, append(a.Ops, lines(put, del)...)
-	a.Story[0] = fmt.Sprintf(
-		"%s of key %s was acknowledged at %s and removed %s, but at the end it is there on %s.",
-		story.Subject(*del.inv), k.name, story.Time(del.end), story.Op(*put.inv),
-		story.Nodes(nodesOf(showing)))
+	a.Element, a.Ops = put.value, append(a.Ops, lineIndices(put, del)...)
+	a.Story[0] = fmt.Sprintf("%s of key %s was acknowledged at %s and removed %s, but at the end it is there on %s.",
+		story.Subject(*del.inv), k.name, story.Time(del.end), story.Op(*put.inv), story.Nodes(nodesOf(showing)))
+
 	for _, w := range faults {
 		if after := w.To - del.end; w.Begun <= del.end && w.To < timeline.Forever &&
 			f.Tombstones > 0 && after > f.Tombstones && w.Fault.Skew == nil {
 			a.Story = append(a.Story, fmt.Sprintf("%s lasted for %s after the delete, and "+
 				"tombstones live for %v: a replica that missed it may have found none afterwards.",
-				w.Fault.ID, seconds(after), f.Tombstones))
+				w.Fault.ID, formatSeconds(after), f.Tombstones))
 		}
 	}
 	return a
 }
 
-func (k *key) explainBuried(w, del *operation, s state) harness.Anomaly {
-	a := k.explainFinal(w, s, "the key is deleted on all nodes")
-	a.Ops = append(a.Ops, lines(del)...)
-	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf(
-		"Its last delete is older: %s ended %s before the put began.", story.Op(*del.inv),
-		seconds(w.inv.Time-del.end)))
+func (k *keyHistory) explainHiddenPut(w, del *operation, r finalRound) harness.Anomaly {
+	a := k.explainFinal(w, r, "the key is deleted on all nodes")
+	a.Ops = append(a.Ops, lineIndices(del)...)
+	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf("Its last delete is older: %s ended %s before the put began.",
+		story.Op(*del.inv), formatSeconds(w.inv.Time-del.end)))
 	return a
 }
 
@@ -122,7 +124,7 @@ type deleteCounts struct {
 	deletes, putsAfterDelete, putsAfterLifetime int
 }
 
-func (c *deleteCounts) add(k *key) {
+func (c *deleteCounts) add(k *keyHistory) {
 	if k.byValue[""] == nil { // the key was never deleted
 		return
 	}

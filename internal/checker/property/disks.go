@@ -15,40 +15,40 @@ import (
 // diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk. The
 // disk's node then counts towards read quorums without the writes that it has acknowledged, so
 // quorums no longer overlap until a repair, whose time is unknown.
-func diskLossesOf(h []harness.Op) periods {
-	return periodsOf(h, func(f harness.Fault) bool { return f.DiskLoss() != harness.NoDiskLoss })
+func diskLossesOf(h []harness.Op) faultSpans {
+	return faultSpansOf(h, func(f harness.Fault) bool { return f.DiskLoss() != harness.NoDiskLoss })
 }
 
 // onIntactDisks returns the acknowledged writes that cannot have been on a disk that was lost by a
 // time.
-func (a *acknowledged) onIntactDisks(losses periods, by time.Duration) *acknowledged {
+func (a *ackedWrites) onIntactDisks(losses faultSpans, by time.Duration) *ackedWrites {
 	if len(losses) == 0 {
 		return a
 	}
-	intact := *a.key
+	intact := *a.keyHistory
 	intact.acked = slices.DeleteFunc(slices.Clone(a.acked), func(w *operation) bool {
-		return losses.between(w.inv.Time, by)
+		return losses.overlaps(w.inv.Time, by)
 	})
-	return intact.acknowledged(a.anyWinner)
+	return intact.indexAckedWrites(a.anyWinner)
 }
 
 // OnIntactDisks wraps a checker of stale reads. Once a disk that may have held a key is lost, the
 // later reads of that key are hidden from the checker, because quorums need no longer overlap. Keys
 // that are first written after the loss are checked in full.
-func OnIntactDisks(c harness.Checker) harness.Checker { return intactDisks{Checker: c} }
+func OnIntactDisks(c harness.Checker) harness.Checker { return intactDisksChecker{Checker: c} }
 
-type intactDisks struct {
+type intactDisksChecker struct {
 	harness.Checker
 	// overwrites says that each write replaces the whole value. A key is then checked again once it
 	// has been rewritten.
 	overwrites bool
 }
 
-func (c intactDisks) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (c intactDisksChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return c.CheckBatches(ctx, batch.Of(h))
 }
 
-func (c intactDisks) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (c intactDisksChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	losses := diskLossesOf(h.Shared())
 	if len(losses) == 0 {
 		return batch.Check(ctx, c.Checker, h)
@@ -78,7 +78,7 @@ const afterDiskLoss = "after the loss of a disk"
 
 // hideReads returns a copy of a history in which the reads that a lost disk may explain have failed.
 // It counts these reads as exempt, and the other reads that must show a write as checked.
-func (c intactDisks) hideReads(h []harness.Op, losses periods, reads *claim.Count) []harness.Op {
+func (c intactDisksChecker) hideReads(h []harness.Op, losses faultSpans, reads *claim.Count) []harness.Op {
 	h = slices.Clone(h)
 	writes := make(map[string][]operation)
 	for _, call := range calls.Of(h) {
@@ -89,7 +89,7 @@ func (c intactDisks) hideReads(h []harness.Op, losses periods, reads *claim.Coun
 			writes[o.inv.Key] = append(earlier, o)
 		case len(earlier) == 0 || o.outcome != harness.OK:
 		case o.inv.F != harness.Get && o.inv.F != harness.ReplicaRead:
-		case losses.between(c.oldestNeeded(earlier, o), o.end):
+		case losses.overlaps(c.oldestRequiredWriteTime(earlier, o), o.end):
 			o.done.Kind = harness.Fail
 			reads.Exempt(afterDiskLoss)
 		case slices.ContainsFunc(earlier, func(w operation) bool { return w.mustShowIn(o) }):
@@ -104,8 +104,8 @@ func (o *operation) mustShowIn(read operation) bool {
 	return o.end < read.inv.Time && o.inv.Action != otherZone
 }
 
-// oldestNeeded returns the start time of the oldest write that a read may have to show.
-func (c intactDisks) oldestNeeded(writes []operation, read operation) time.Duration {
+// oldestRequiredWriteTime returns the start time of the oldest write that a read may have to show.
+func (c intactDisksChecker) oldestRequiredWriteTime(writes []operation, read operation) time.Duration {
 	for i := len(writes) - 1; i > 0 && c.overwrites; i-- {
 		if writes[i].mustShowIn(read) {
 			return writes[i].inv.Time

@@ -33,12 +33,12 @@ const vanishedMin = 16
 
 // Reasons for which a value or a key of a listing is exempt.
 const (
-	clocksMoved   = "where a fault may have moved a clock"
-	diskLost      = "after the loss of a disk"
-	indeterminate = "with an indeterminate write"
-	mayBeStale    = "where the model allows stale reads"
-	notAgreed     = "whose final reads failed or differ"
-	expiring      = "with a value that may have been expiring"
+	clocksMoved        = "where a fault may have moved a clock"
+	diskLost           = "after the loss of a disk"
+	indeterminateWrite = "with an indeterminate write"
+	mayBeStale         = "where the model allows stale reads"
+	notAgreed          = "whose final reads failed or differ"
+	mayBeExpiring      = "with a value that may have been expiring"
 )
 
 // Expiry checks registers whose puts have a TTL, see [lifetimes].
@@ -63,8 +63,8 @@ func (e Expiry) Checker() harness.Checker { return newChecker("expiry", Register
 // Sessions is like the function [Sessions], but leaves out the reads that an expiry explains.
 func (e Expiry) Sessions() harness.Checker {
 	return newChecker("steady", Register,
-		func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
-			t := lifetimesOf(e.Granularity, h)
+		func(ctx context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
+			t := newExpiryModel(e.Granularity, h)
 			for _, k := range keys {
 				k.ops = t.withoutExpiredReads(k)
 			}
@@ -75,7 +75,7 @@ func (e Expiry) Sessions() harness.Checker {
 // withoutExpiredReads returns the operations of a key without the empty reads that may follow an
 // expiry. It keeps an empty read if the client has already made or seen a write that is newer than
 // every write that may have expired, because expiry cannot explain that read.
-func (t lifetimes) withoutExpiredReads(k *key) (ops []*operation) {
+func (t expiryModel) withoutExpiredReads(k *keyHistory) (ops []*operation) {
 	known := make(map[int]time.Duration) // by process: when the newest write that it knows began
 	for _, o := range k.ops {
 		process := o.inv.Process
@@ -84,10 +84,10 @@ func (t lifetimes) withoutExpiredReads(k *key) (ops []*operation) {
 			known[process] = o.inv.Time
 		case o.isWrite():
 		case len(o.shown) > 0:
-			if w, _ := k.newestShown(o); w != nil {
+			if w, _ := k.newestShownWrite(o); w != nil {
 				known[process] = max(known[process], w.inv.Time)
 			}
-		case t.mayFollowExpiry(k, o) && known[process] <= t.emptiedBy(k.ops, o.end).end:
+		case t.mayFollowExpiry(k, o) && known[process] <= t.lastEmptyingWrite(k.ops, o.end).end:
 			continue
 		}
 		ops = append(ops, o)
@@ -98,12 +98,12 @@ func (t lifetimes) withoutExpiredReads(k *key) (ops []*operation) {
 // Unsettled returns the keys whose final reads failed, differ or miss a write, see
 // [harness.Workload].
 func (e Expiry) Unsettled(_ context.Context, h []harness.Op) (names []string) {
-	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
-	c := e.prepare(keys, h)
+	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
+	c := e.newCheck(keys, h)
 	for _, k := range keys {
-		s, acked := FinalState{}.last(k), c.writesOf(k)
-		misses := func(r *operation) bool { return c.missedBy(acked, r) != nil }
-		if !s.whole || slices.ContainsFunc(s.reads, misses) || s.differ && !c.expiresAmong(k, s) {
+		f, acked := FinalState{}.classifyLastRound(k), c.writesOf(k)
+		misses := func(r *operation) bool { return c.writeMissedBy(acked, r) != nil }
+		if !f.allAnswered || slices.ContainsFunc(f.reads, misses) || f.differ && !c.mayDifferByExpiry(k, f) {
 			names = append(names, k.name)
 		}
 	}
@@ -112,11 +112,11 @@ func (e Expiry) Unsettled(_ context.Context, h []harness.Op) (names []string) {
 
 // expiryCheck is the state of one check.
 type expiryCheck struct {
-	lifetimes
+	expiryModel
 	model      harness.Promise
 	found      *finding.Collector
 	faults     []timeline.Window
-	losses     periods
+	losses     faultSpans
 	converging bool // the run stopped waiting too early
 
 	early, late         claim.Count // these count the values with a TTL that were shown
@@ -129,54 +129,61 @@ type expiryCheck struct {
 	returned int                      // misses after which the value was shown again
 }
 
-func (e Expiry) prepare(keys []*key, h []harness.Op) *expiryCheck {
+func (e Expiry) newCheck(keys []*keyHistory, h []harness.Op) *expiryCheck {
 	c := &expiryCheck{
-		lifetimes: lifetimesOf(e.Granularity, h), model: e.Model, faults: timeline.Windows(h),
-		losses: diskLossesOf(h), converging: slices.ContainsFunc(h, stillConverging),
+		expiryModel: newExpiryModel(e.Granularity, h),
+		model:       e.Model,
+		faults:      timeline.Windows(h),
+		losses:      diskLossesOf(h),
+		converging:  slices.ContainsFunc(h, isStillConverging),
 		found: finding.Collect(finding.Terms{}, OutlivedTTL, UncoveredValue, ExpiredEarly,
 			replica.LostWrite, replica.Resurrected, causality.Stale, replica.Divergent),
 	}
+
 	c.early = claim.Count{Name: "no early expiry", One: "value", Many: "values"}
 	c.late = claim.Count{Name: "no late expiry", One: "value", Many: "values"}
 	c.kept = claim.Count{Name: string(NoLostWrites), One: "key", Many: "keys"}
 	c.fresh = claim.Count{Name: string(NoStaleReads), One: "key", Many: "keys"}
 	c.agreed = claim.Count{Name: string(Convergence), One: "key", Many: "keys"}
+
 	if e.Model.Base() == harness.LastWriteWins {
 		c.kept.Name = string(NoLostKeys)
 	}
 	if !e.Doubles {
 		for _, k := range keys {
-			c.observe(k, e.Model)
+			c.confirmIndeterminateWrites(k, e.Model)
 		}
 	}
 	return c
 }
 
-func (e Expiry) check(_ context.Context, keys []*key, h []harness.Op) harness.Finding {
-	c := e.prepare(keys, h)
+func (e Expiry) check(_ context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
+	c := e.newCheck(keys, h)
 	for _, k := range keys {
 		reads := slices.Collect(k.reads())
-		for _, w := range k.puts(timeline.Forever) {
+		for _, w := range k.possiblePutsBy(timeline.Forever) {
 			if first := slices.IndexFunc(reads, w.isShownBy); first >= 0 && w.inv.TTL > 0 {
 				c.shown++
-				c.countLife(k, w, reads[first:])
-				c.checkEnd(k, w, reads[first:])
+				c.countEarlyExpiryCase(k, w, reads[first:])
+				c.checkLateExpiry(k, w, reads[first:])
 			}
 		}
-		if !c.checkMissed(k, reads) {
+		if !c.checkMissedWrites(k, reads) {
 			c.checkFinal(k)
 		}
 	}
+
 	checked := fmt.Sprintf("%s with a TTL, %d of them also after their time",
 		story.Count(c.shown, "value", "values"), c.due)
 	if c.returned == 0 && len(c.vanished) >= vanishedMin {
 		for _, explain := range c.vanished {
-			c.add(ExpiredEarly, 0, explain)
+			c.addAnomaly(ExpiredEarly, 0, explain)
 		}
 	} else if len(c.vanished) > 0 {
 		checked += fmt.Sprintf("; %d were gone early, which only --promises quorum can tell from "+
 			"stale reads", len(c.vanished))
 	}
+
 	refused := refusedTTLs(keys)
 	f := c.found.Finding(checked, c.doubts(refused), map[string]float64{
 		"shown": float64(c.shown), "expired": float64(c.due),
@@ -185,11 +192,13 @@ func (e Expiry) check(_ context.Context, keys []*key, h []harness.Op) harness.Fi
 	if f.Verdict != harness.Valid {
 		return f
 	}
+
 	for _, held := range f.Claims {
 		if held.Outcome == harness.ClaimHeld {
 			f.Properties = append(f.Properties, held.Name)
 		}
 	}
+
 	f.Unchecked = slices.ContainsFunc(f.Claims, harness.ClaimResult.Missed)
 	if refused != "" {
 		f.Warnings = []string{refused}
@@ -197,8 +206,8 @@ func (e Expiry) check(_ context.Context, keys []*key, h []harness.Op) harness.Fi
 	return f
 }
 
-// add counts an anomaly, and the violation of its claim.
-func (c *expiryCheck) add(kind string, rank int, explain func() harness.Anomaly) {
+// addAnomaly counts an anomaly, and the violation of its claim.
+func (c *expiryCheck) addAnomaly(kind string, rank int, explain func() harness.Anomaly) {
 	c.found.Add(kind, rank, explain)
 	switch {
 	case kind == OutlivedTTL, kind == UncoveredValue:
@@ -207,7 +216,7 @@ func (c *expiryCheck) add(kind string, rank int, explain func() harness.Anomaly)
 		c.early.Violate()
 	case kind == replica.LostWrite, kind == replica.Resurrected:
 		c.kept.Violate()
-	case kind == causality.Stale && isFresh(c.model):
+	case kind == causality.Stale && forbidsStaleReads(c.model):
 		c.fresh.Violate()
 	default:
 		c.agreed.Violate()
@@ -219,7 +228,7 @@ func (c *expiryCheck) claims() []harness.ClaimResult {
 	early := c.early.Result(advice + ", or use --promises quorum if R + W > N")
 	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
 	all := []harness.ClaimResult{early, c.late.Result(advice), c.kept.Result(""), c.agreed.Result("")}
-	if isFresh(c.model) {
+	if forbidsStaleReads(c.model) {
 		all = append(all, c.fresh.Result(advice))
 	}
 	return all
@@ -236,16 +245,17 @@ func (c *expiryCheck) doubts(refused string) (doubts []string) {
 		doubts = append(doubts, fmt.Sprintf("no value was read both before and after its expiry: "+
 			"raise --time to %v or more", 2*ShortestTTL(c.granularity)))
 	}
+
 	if c.unsettled > 0 {
-		doubts = append(doubts, story.Count(c.unsettled, "key", "keys")+
-			" had not converged at the end, but the store had not finished")
+		doubts = append(doubts,
+			story.Count(c.unsettled, "key", "keys")+" had not converged at the end, but the store had not finished")
 	}
 	return doubts
 }
 
 // refusedTTLs describes the shortest TTL that the store has repeatedly been sent but has never
 // accepted, or returns "".
-func refusedTTLs(keys []*key) string {
+func refusedTTLs(keys []*keyHistory) string {
 	const triesMin = 2
 	failed := make(map[time.Duration][]*operation)
 	taken := make(map[time.Duration]bool)
@@ -258,25 +268,26 @@ func refusedTTLs(keys []*key) string {
 			}
 		}
 	}
+
 	for _, ttl := range slices.Sorted(maps.Keys(failed)) {
 		if puts := failed[ttl]; !taken[ttl] && len(puts) >= triesMin {
 			return fmt.Sprintf("all %d puts with a TTL of %v failed, one with %q. If the store has a "+
-				"minimum TTL, state a third of it as ttl-granularity in the target file", len(puts), ttl,
-				puts[0].done.Error)
+				"minimum TTL, state a third of it as ttl-granularity in the target file",
+				len(puts), ttl, puts[0].done.Error)
 		}
 	}
 	return ""
 }
 
-func (c *expiryCheck) writesOf(k *key) *acknowledged {
-	return c.acknowledged(k, c.model.Base() == harness.LastWriteWins)
+func (c *expiryCheck) writesOf(k *keyHistory) *ackedWrites {
+	return c.indexAckedWrites(k, c.model.Base() == harness.LastWriteWins)
 }
 
-// missedBy returns an acknowledged write that a read does not reflect, or nil.
-func (c *expiryCheck) missedBy(acked *acknowledged, r *operation) *operation {
-	shown, known := acked.newestShown(r)
+// writeMissedBy returns an acknowledged write that a read does not reflect, or nil.
+func (c *expiryCheck) writeMissedBy(acked *ackedWrites, r *operation) *operation {
+	shown, known := acked.newestShownWrite(r)
 	if len(r.shown) == 0 {
-		shown = c.emptiedBy(acked.ops, r.end)
+		shown = c.lastEmptyingWrite(acked.ops, r.end)
 	}
 	if !known || shown != nil && c.model == harness.LastWriteWins { // any write may win
 		return nil
@@ -284,58 +295,58 @@ func (c *expiryCheck) missedBy(acked *acknowledged, r *operation) *operation {
 	return acked.successor(shown, r.inv.Time)
 }
 
-// countLife counts a pass if a value was read after half its TTL, or an exemption if its early
-// loss has an excuse. checkMissed reports a loss without an excuse. The reads begin with the first
-// read that shows the value.
-func (c *expiryCheck) countLife(k *key, w *operation, reads []*operation) {
+// countEarlyExpiryCase counts a pass if a value was read after half its TTL, or an exemption if its
+// early loss has an excuse. checkMissedWrites reports a loss without an excuse. The reads begin
+// with the first read that shows the value.
+func (c *expiryCheck) countEarlyExpiryCase(k *keyHistory, w *operation, reads []*operation) {
 	last := len(reads) - 1
 	for !w.isShownBy(reads[last]) {
 		last--
 	}
+
 	var gone *operation
 	if last+1 < len(reads) {
 		gone = reads[last+1]
 	}
+
 	replaces := func(o *operation) bool {
-		return o.isWrite() && o.outcome != harness.Fail && o.inv.Time > w.inv.Time &&
-			o.inv.Time <= gone.end
+		return o.isWrite() && o.outcome != harness.Fail && o.inv.Time > w.inv.Time && o.inv.Time <= gone.end
 	}
 	switch {
-	case gone == nil, c.withRightClocks().mayHaveExpired(w, gone.end),
-		slices.ContainsFunc(k.ops, replaces):
+	case gone == nil, c.withoutClockFaults().mayHaveExpired(w, gone.end), slices.ContainsFunc(k.ops, replaces):
 		if reads[last].inv.Time >= w.inv.Time+w.inv.TTL/2 {
 			c.early.Pass()
 		}
 	case c.mayHaveExpired(w, gone.end):
 		c.early.Exempt(clocksMoved)
-	case c.losses.between(w.inv.Time, gone.end):
+	case c.losses.overlaps(w.inv.Time, gone.end):
 		c.early.Exempt(diskLost)
 	case w.outcome != harness.OK:
-		c.early.Exempt(indeterminate)
-	case !isFresh(c.model):
+		c.early.Exempt(indeterminateWrite)
+	case !forbidsStaleReads(c.model):
 		c.early.Exempt(mayBeStale)
 	}
 }
 
-// checkEnd reports the first read that shows a value after the value must have expired. The reads
-// begin with the first read that shows the value.
-func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
+// checkLateExpiry reports the first read that shows a value after the value must have expired. The
+// reads begin with the first read that shows the value.
+func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*operation) {
 	var gone *operation
 	due, excused := false, false
 	for _, r := range reads {
-		late := c.withRightClocks().hasExpired(w, r.period())
+		late := c.withoutClockFaults().hasExpired(w, r.period())
 		due = due || late
 		switch {
 		case !w.isShownBy(r):
 			gone = r
 		case c.hasExpired(w, r.period()):
 			c.due++
-			c.add(OutlivedTTL, len(k.acked), func() harness.Anomaly {
+			c.addAnomaly(OutlivedTTL, len(k.acked), func() harness.Anomaly {
 				a := c.explain(k, w, r)
 				if gone != nil {
-					a.Ops = append(a.Ops, lines(gone)...)
-					a.Story = slices.Insert(a.Story, 1, fmt.Sprintf("It has returned: %s lacked it at %s.",
-						story.Op(*gone.inv), story.Time(gone.end)))
+					a.Ops = append(a.Ops, lineIndices(gone)...)
+					a.Story = slices.Insert(a.Story, 1,
+						fmt.Sprintf("It has returned: %s lacked it at %s.", story.Op(*gone.inv), story.Time(gone.end)))
 				}
 				return a
 			})
@@ -344,12 +355,14 @@ func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
 			excused = true
 		}
 	}
+
 	if due {
 		c.due++
 	}
+
 	switch {
 	case w.effectiveBy() == timeline.Forever:
-		c.late.Exempt(indeterminate)
+		c.late.Exempt(indeterminateWrite)
 	case excused:
 		c.late.Exempt(clocksMoved)
 	case due:
@@ -357,31 +370,32 @@ func (c *expiryCheck) checkEnd(k *key, w *operation, reads []*operation) {
 	}
 }
 
-// checkMissed reports the first read of a key that misses a write although the model forbids the
-// miss. It returns true if there is such a read, or if a final read misses a write while the store
-// is still converging.
-func (c *expiryCheck) checkMissed(k *key, reads []*operation) bool {
-	acked, final := c.writesOf(k), FinalState{}.last(k).reads
+// checkMissedWrites reports the first read of a key that misses a write although the model forbids
+// the miss. It returns true if there is such a read, or if a final read misses a write while the
+// store is still converging.
+func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool {
+	acked, final := c.writesOf(k), FinalState{}.classifyLastRound(k).reads
 	var vanished func() harness.Anomaly
 	excused := false
 	for i, r := range reads {
 		isFinal := slices.Contains(final, r)
-		w := c.missedBy(acked, r)
+		w := c.writeMissedBy(acked, r)
 		if w != nil && !isFinal {
-			w = c.missedBy(acked.onIntactDisks(c.losses, r.end), r)
+			w = c.writeMissedBy(acked.onIntactDisks(c.losses, r.end), r)
 			excused = excused || w == nil
 		}
 		if w == nil {
 			continue
 		}
+
 		returns := slices.ContainsFunc(reads[i:], func(later *operation) bool {
 			return w.isShownBy(later) || w.isDelete() && len(later.shown) == 0
 		})
 		kind := c.kindOfMiss(k, w, r, returns)
 		explain := func() harness.Anomaly { return c.explain(k, w, r) }
 		switch {
-		case isFresh(c.model) && !c.losses.between(w.inv.Time, r.end), isFinal && !c.converging:
-			c.add(kind, len(k.acked), explain)
+		case forbidsStaleReads(c.model) && !c.losses.overlaps(w.inv.Time, r.end), isFinal && !c.converging:
+			c.addAnomaly(kind, len(k.acked), explain)
 			return true
 		case isFinal:
 			c.unsettled++
@@ -393,6 +407,7 @@ func (c *expiryCheck) checkMissed(k *key, reads []*operation) bool {
 			vanished = explain
 		}
 	}
+
 	if vanished != nil {
 		c.vanished = append(c.vanished, vanished)
 	}
@@ -406,7 +421,7 @@ func (c *expiryCheck) checkMissed(k *key, reads []*operation) bool {
 
 // kindOfMiss returns the kind of anomaly for the read r, which misses the write w. returns says
 // that a later read reflects w again.
-func (c *expiryCheck) kindOfMiss(k *key, w, r *operation, returns bool) string {
+func (c *expiryCheck) kindOfMiss(k *keyHistory, w, r *operation, returns bool) string {
 	switch {
 	case len(r.shown) > 0 && c.mayHaveExpired(w, r.end):
 		return UncoveredValue
@@ -420,56 +435,62 @@ func (c *expiryCheck) kindOfMiss(k *key, w, r *operation, returns bool) string {
 	return replica.LostWrite
 }
 
-// expiresAmong reports whether the expiry of a value may explain that final reads differ.
-func (c *expiryCheck) expiresAmong(k *key, s state) bool {
+// mayDifferByExpiry reports whether the expiry of a value may explain that final reads differ.
+func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalRound) bool {
 	return slices.ContainsFunc(k.ops, func(w *operation) bool {
-		return slices.ContainsFunc(s.reads, w.isShownBy) &&
-			c.mayHaveExpired(w, s.reads[len(s.reads)-1].end)
+		return slices.ContainsFunc(r.reads, w.isShownBy) && c.mayHaveExpired(w, r.reads[len(r.reads)-1].end)
 	})
 }
 
 // checkFinal reports a key on whose final value the nodes differ, although none misses a write.
-func (c *expiryCheck) checkFinal(k *key) {
-	s := FinalState{}.last(k)
-	if len(k.acked) > 0 && len(s.reads) > 0 {
+func (c *expiryCheck) checkFinal(k *keyHistory) {
+	r := FinalState{}.classifyLastRound(k)
+	if len(k.acked) > 0 && len(r.reads) > 0 {
 		c.kept.Pass()
 	}
+
 	switch {
-	case !s.whole:
+	case !r.allAnswered:
 		c.agreed.Exempt(notAgreed)
-	case !s.differ:
+	case !r.differ:
 		c.agreed.Pass()
-	case c.expiresAmong(k, s):
-		c.agreed.Exempt(expiring)
+	case c.mayDifferByExpiry(k, r):
+		c.agreed.Exempt(mayBeExpiring)
 	case c.converging:
 		c.unsettled++
 	default:
-		c.add(replica.Divergent, len(k.ops), func() harness.Anomaly {
-			return k.explainFinal(nil, s, "")
+		c.addAnomaly(replica.Divergent, len(k.ops), func() harness.Anomaly {
+			return k.explainFinal(nil, r, "")
 		})
 	}
 }
 
 // explain describes a read that is wrong about a write.
-func (c *expiryCheck) explain(k *key, w, r *operation) harness.Anomaly {
-	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: evidence(w, r), Story: []string{
-		fmt.Sprintf("%s of key %s%s %s, but %s later %s showed %s.", story.Subject(*w.inv), k.name,
-			w.withTTL(), w.effect(), seconds(r.inv.Time-w.effectiveBy()), story.Op(*r.inv),
-			k.describe(r)),
-	}}
+func (c *expiryCheck) explain(k *keyHistory, w, r *operation) harness.Anomaly {
+	a := harness.Anomaly{
+		Key:     k.name,
+		Element: w.value,
+		Ops:     evidenceLines(w, r),
+		Story: []string{
+			fmt.Sprintf("%s of key %s%s %s, but %s later %s showed %s.", story.Subject(*w.inv), k.name, w.ttlSuffix(),
+				w.describeEffect(), formatSeconds(r.inv.Time-w.effectiveBy()), story.Op(*r.inv), k.describeRead(r)),
+		},
+	}
+
 	for _, old := range k.acked {
 		if old.end >= w.inv.Time {
 			continue
 		}
-		a.Ops = append(a.Ops, evidence(old)...)
-		a.Story = append(a.Story, fmt.Sprintf("Before it, %s%s %s.", story.Op(*old.inv),
-			old.withTTL(), old.effect()))
-		if cause := skewCause(old, w, c.faults); cause != "" && !w.isShownBy(r) {
+		a.Ops = append(a.Ops, evidenceLines(old)...)
+		a.Story = append(a.Story,
+			fmt.Sprintf("Before it, %s%s %s.", story.Op(*old.inv), old.ttlSuffix(), old.describeEffect()))
+		if cause := explainBySkew(old, w, c.faults); cause != "" && !w.isShownBy(r) {
 			a.Story = append(a.Story, cause)
 		}
 	}
+
 	a.Story = append(a.Story, fmt.Sprintf("The check allowed %s for ttl-granularity and clock skew.",
-		seconds(c.margin(w, r.end))))
+		formatSeconds(c.expiryMargin(w, r.end))))
 	addFaultsBetween(&a, c.faults, w.inv.Time, r.end)
 	return a
 }

@@ -9,58 +9,56 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// periods are the times in which some faults may have had effects.
-type periods []span
+// faultSpans are the times in which some faults may have had effects.
+type faultSpans []timeSpan
 
-// periodsOf returns the periods of the faults that match, including faults whose injection failed.
-// A period never ends if the heal has failed.
-func periodsOf(h []harness.Op, match func(harness.Fault) bool) (all periods) {
+// faultSpansOf returns the periods of the faults that match, including faults whose injection
+// failed. A period never ends if the heal has failed.
+func faultSpansOf(h []harness.Op, match func(harness.Fault) bool) (all faultSpans) {
 	for _, w := range timeline.Attempts(h) {
 		switch {
 		case !match(w.Fault):
 		case w.HealFailed:
-			all = append(all, span{w.Begun, timeline.Forever})
+			all = append(all, timeSpan{w.Begun, timeline.Forever})
 		default:
-			all = append(all, span{w.Begun, w.Healed})
+			all = append(all, timeSpan{w.Begun, w.Healed})
 		}
 	}
 	return all
 }
 
-// between reports whether one of the faults may have had effects between two times.
-func (all periods) between(from, to time.Duration) bool {
-	return slices.ContainsFunc(all, func(s span) bool { return s.from <= to && from <= s.to })
+// overlaps reports whether one of the faults may have had effects between two times.
+func (all faultSpans) overlaps(from, to time.Duration) bool {
+	return slices.ContainsFunc(all, func(s timeSpan) bool { return s.from <= to && from <= s.to })
 }
 
-// A fault is the time window of an injected fault, with the outcome of its heal.
-type fault struct {
+// An injectedFault is the time window of an injected fault, with the outcome of its heal.
+type injectedFault struct {
 	timeline.Window
 	undone bool // it was verifiably healed
 }
 
 // faultsOf returns the faults that were injected, in the order in which they began.
-func faultsOf(h []harness.Op) (all []fault) {
+func faultsOf(h []harness.Op) (all []injectedFault) {
 	healed := make(map[string]bool)
 	for _, op := range h {
 		if op.Fault != nil && op.Action == timeline.Heal && op.Evidence != nil {
-			healed[op.Fault.ID] = undone(*op.Evidence)
+			healed[op.Fault.ID] = isUndone(*op.Evidence)
 		}
 	}
 	for _, w := range timeline.Windows(h) {
-		all = append(all, fault{w, healed[w.Fault.ID]})
+		all = append(all, injectedFault{w, healed[w.Fault.ID]})
 	}
-	slices.SortStableFunc(all, func(a, b fault) int { return cmp.Compare(a.Begun, b.Begun) })
+	slices.SortStableFunc(all, func(a, b injectedFault) int { return cmp.Compare(a.Begun, b.Begun) })
 	return all
 }
 
-// undone reports whether a fault was verifiably healed, or had nothing to affect.
-func undone(e harness.Evidence) bool { return e.Proven() || e.Missed && len(e.Problems) == 1 }
+// isUndone reports whether a fault was verifiably healed, or had nothing to affect.
+func isUndone(e harness.Evidence) bool { return e.Proven() || e.Missed && len(e.Problems) == 1 }
 
-// allUndone reports whether all faults are gone, also those whose injection has failed.
-func allUndone(h []harness.Op) bool {
-	return !slices.ContainsFunc(lastEvidence(h), func(op harness.Op) bool {
-		return !undone(*op.Evidence)
-	})
+// areAllFaultsUndone reports whether all faults are gone, also those whose injection has failed.
+func areAllFaultsUndone(h []harness.Op) bool {
+	return !slices.ContainsFunc(lastEvidence(h), func(op harness.Op) bool { return !isUndone(*op.Evidence) })
 }
 
 // lastEvidence returns each fault's last history line that has evidence. The faults are in the

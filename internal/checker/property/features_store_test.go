@@ -22,18 +22,18 @@ type featureStore struct {
 
 	mu      sync.Mutex
 	rand    *rand.Rand
-	logs    map[string][]entry
-	cursors []position
+	logs    map[string][]featureEntry
+	cursors []scanPosition
 }
 
-type entry struct {
+type featureEntry struct {
 	value       string // empty: a delete
 	at, expires time.Time
 	timedOut    bool
 }
 
-// A position is where a listing continues.
-type position struct {
+// A scanPosition is where a listing continues.
+type scanPosition struct {
 	from   string // the first key of the next page
 	others int    // how many keys of other users it has yet to examine
 	began  time.Time
@@ -42,7 +42,7 @@ type position struct {
 func newFeatureStore(traits string) *featureStore {
 	return &featureStore{
 		traits: strings.Split(traits, ","), rand: rand.New(rand.NewPCG(1, 2)),
-		logs: map[string][]entry{},
+		logs: map[string][]featureEntry{},
 	}
 }
 
@@ -55,17 +55,18 @@ type featureClient struct {
 
 func (featureClient) Close() error { return nil }
 
-func (f featureClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
-) (harness.Reading, error) {
+func (f featureClient) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	return f.Do(ctx, harness.Op{F: harness.Get, Key: key})
 }
 
-func (f featureClient) Put(ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+func (f featureClient) Put(
+	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return f.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value})
 }
 
-func (f featureClient) Delete(ctx context.Context, key string, _ []byte, o harness.WriteOptions,
+func (f featureClient) Delete(
+	ctx context.Context, key string, _ []byte, o harness.WriteOptions,
 ) (harness.Reading, error) {
 	return f.Put(ctx, key, "", nil, o)
 }
@@ -75,6 +76,7 @@ func (f featureClient) Do(_ context.Context, op harness.Op) (r harness.Reading, 
 	defer time.Sleep(5 * time.Millisecond)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	asOf, log := time.Now(), f.logs[op.Key]
 	if f.has("lagging-replica") && f.rand.IntN(3) == 0 || f.has("lagging-index") && op.Page != nil {
 		asOf = asOf.Add(-3 * s)
@@ -82,6 +84,7 @@ func (f featureClient) Do(_ context.Context, op harness.Op) (r harness.Reading, 
 	if f.has("diverges") && f.node == "n3" && len(log) > 0 {
 		asOf = log[0].at
 	}
+
 	switch {
 	case op.Page != nil && f.has("rejects-scans"):
 		err = context.DeadlineExceeded
@@ -102,13 +105,15 @@ func (f *featureStore) write(op harness.Op) error {
 	if f.has("ignores-deletes") && op.Value == "" {
 		return nil
 	}
-	e := entry{value: op.Value, at: time.Now(), expires: f.expiry(op), timedOut: f.rand.IntN(30) == 0}
+
+	e := featureEntry{value: op.Value, at: time.Now(), expires: f.expiry(op), timedOut: f.rand.IntN(30) == 0}
 	switch {
 	case f.has("timeouts"), f.has("timeout-skips-index"):
 		e.timedOut = f.rand.IntN(3) == 0
 	case f.has("timeout-never-expires") && op.TTL > 0 && f.rand.IntN(3) == 0:
 		e.timedOut, e.expires = true, e.at.Add(time.Hour)
 	}
+
 	f.logs[op.Key] = append(f.logs[op.Key], e)
 	if e.timedOut {
 		return context.DeadlineExceeded
@@ -118,8 +123,8 @@ func (f *featureStore) write(op harness.Op) error {
 
 func (f *featureStore) expiry(put harness.Op) time.Time {
 	old := f.logs[put.Key]
-	if put.TTL == 0 && (f.has("keeps-old-ttl") && len(old) == 1 ||
-		f.has("delete-keeps-timer") && len(old) > 1 && old[1].value == "") {
+	if put.TTL == 0 &&
+		(f.has("keeps-old-ttl") && len(old) == 1 || f.has("delete-keeps-timer") && len(old) > 1 && old[1].value == "") {
 		return old[0].expires
 	}
 	fraction := time.Duration(time.Now().Nanosecond())
@@ -152,7 +157,7 @@ func (f *featureStore) isListed(key string, asOf time.Time) bool {
 
 // scan keeps the positions of listings, and names them in its tokens.
 func (f *featureStore) scan(p harness.Page, asOf time.Time) *harness.Listing {
-	at := position{began: asOf}
+	at := scanPosition{began: asOf}
 	cursor, err := strconv.Atoi(p.After)
 	switch {
 	case err == nil:
@@ -162,9 +167,11 @@ func (f *featureStore) scan(p harness.Page, asOf time.Time) *harness.Listing {
 	case f.has("examines-others"):
 		at.others = 2500
 	}
+
 	if f.has("snapshots") {
 		asOf = at.began
 	}
+
 	l, more := &harness.Listing{}, true
 	switch {
 	case f.has("caps-limit"):
@@ -175,6 +182,7 @@ func (f *featureStore) scan(p harness.Page, asOf time.Time) *harness.Listing {
 		l.Keys, at.from = f.page(p, at.from, asOf)
 		more = at.from != ""
 	}
+
 	if !f.has("cursor") || err != nil {
 		cursor = len(f.cursors)
 		f.cursors = append(f.cursors, at)
@@ -203,6 +211,7 @@ func (f *featureStore) page(p harness.Page, from string, asOf time.Time) (keys [
 	if f.has("ignores-limit") {
 		p.Limit += 3
 	}
+
 	if len(keys) > p.Limit {
 		next = keys[p.Limit]
 		keys = keys[:p.Limit]
@@ -210,10 +219,12 @@ func (f *featureStore) page(p harness.Page, from string, asOf time.Time) (keys [
 			next = keys[p.Limit-1]
 		}
 	}
+
 	keys = slices.DeleteFunc(keys, hidden)
 	if f.has("limit-counts-tombstones") && len(keys) < p.Limit {
 		next = ""
 	}
+
 	rewritten := slices.IndexFunc(keys, func(key string) bool { return len(f.logs[key]) > 2 })
 	if f.has("row-per-put") && rewritten >= 0 && len(keys) < p.Limit {
 		keys = slices.Insert(keys, rewritten, keys[rewritten])

@@ -80,13 +80,14 @@ ttl  lists-tombstones,may-show-expired X X   X    X    X    X   listed-deleted-k
 ttl  minimum-ttl                   ?    ?    ?    ?    ?    ?   10 s or more
 `
 
-// unminimized spares a checker the search for small counterexamples, which takes most of a run.
-type unminimized struct{ harness.Checker }
+// unminimizedChecker spares a checker the search for small counterexamples, which takes most of a
+// run.
+type unminimizedChecker struct{ harness.Checker }
 
-func (unminimized) ExplainsMinimally() {}
+func (unminimizedChecker) ExplainsMinimally() {}
 
-func runFeature(t *testing.T, workload string, store *featureStore, model harness.Promise,
-	ordered bool,
+func runFeature(
+	t *testing.T, workload string, store *featureStore, model harness.Promise, ordered bool,
 ) harness.Result {
 	terms := harness.Terms{Promise: model, Listings: harness.Listings{
 		Promise: model, Ordered: ordered, Repeats: store.has("may-repeat"),
@@ -95,20 +96,24 @@ func runFeature(t *testing.T, workload string, store *featureStore, model harnes
 	if model == harness.SessionOrder {
 		terms.Listings.Promise = harness.EventuallyOne
 	}
+
 	terms.Can = []string{harness.Get, harness.Put, harness.Delete, harness.Scan, harness.PutTTL}
 	w, err := kv.New(workload, terms)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i, c := range w.Checkers {
 		if _, briefed := c.(harness.Briefed); !briefed {
-			w.Checkers[i] = unminimized{c}
+			w.Checkers[i] = unminimizedChecker{c}
 		}
 	}
+
 	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return featureClient{featureStore: store, node: h.Node}, nil
 		})}
+
 	res, err := batchtest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Time: 15 * s, ConvergeLimit: 8 * s, Cluster: fake.New(3),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
@@ -131,6 +136,7 @@ func TestFeatureMatrix(t *testing.T) {
 			if cells[i] == "-" {
 				continue
 			}
+
 			t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], models[i]), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
@@ -143,6 +149,7 @@ func TestFeatureMatrix(t *testing.T) {
 					}
 				})
 			})
+
 			if testing.Short() {
 				break
 			}
@@ -152,9 +159,7 @@ func TestFeatureMatrix(t *testing.T) {
 
 func TestExpiryAllowsForAsMuchSkewAsWasInjected(t *testing.T) {
 	const put = "fault f1 inject clock jump nodes=n1; 0 put x a ok; 1 get x ok sees=a; "
-	for _, reads := range []string{
-		"1 get x ok at=6s; 1 get x ok at=30s", "1 get x ok sees=a at=14s",
-	} {
+	for _, reads := range []string{"1 get x ok at=6s; 1 get x ok at=30s", "1 get x ok sees=a at=14s"} {
 		for offset, want := range map[time.Duration]string{2 * s: "X", -2 * s: "X", 4 * s: ".", -4 * s: "."} {
 			h := historyOf(t, put+reads)
 			for i, op := range h {
@@ -173,7 +178,7 @@ func TestExpiryAllowsForAsMuchSkewAsWasInjected(t *testing.T) {
 }
 
 // A script may set clocks to any time while it runs, here from 5 s to 6 s. The TTL is 10 s.
-func TestAScriptExemptsOnlyTheValuesThatItCanHaveAffected(t *testing.T) {
+func TestScriptExemptsOnlyTheValuesThatItCanHaveAffected(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		put, read  time.Duration
@@ -193,14 +198,17 @@ func TestAScriptExemptsOnlyTheValuesThatItCanHaveAffected(t *testing.T) {
 		for i, at := range []time.Duration{c.put, c.put, c.put + 1, c.put + 1, c.read, c.read} {
 			h[i].Time = at
 		}
+
 		h[0].TTL = 10 * s
 		if c.shown {
 			h[5].Siblings = h[3].Siblings
 		}
+
 		script := harness.Op{
 			Process: harness.NemesisProcess, Fault: &harness.Fault{ID: "f1", Kind: "script"},
 			Kind: harness.OK, Time: 5 * s,
 		}
+
 		healed := script
 		healed.Action, healed.Time = timeline.Heal, 6*s
 		f := property.Expiry{Model: harness.Quorum}.Checker().Check(t.Context(), append(h, script, healed))

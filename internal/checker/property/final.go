@@ -29,50 +29,50 @@ type FinalState struct {
 	Tombstones time.Duration
 }
 
-// A state classifies a key after one round of final reads.
-type state struct {
-	reads  []*operation // the reads that succeeded
-	failed []*operation // the reads that failed
-	whole  bool         // every node answered
-	lost   []*operation // acknowledged writes that no node shows
-	behind []*operation // reads that lack an acknowledged write
-	differ bool
+// A finalRound classifies a key after one round of final reads.
+type finalRound struct {
+	reads       []*operation // the reads that succeeded
+	failed      []*operation // the reads that failed
+	allAnswered bool         // every node answered
+	lost        []*operation // acknowledged writes that no node shows
+	staleReads  []*operation // reads that lack an acknowledged write
+	differ      bool
 }
 
-func (s state) converged() bool { return s.whole && len(s.lost) == 0 && !s.differ }
+func (r finalRound) hasConverged() bool { return r.allAnswered && len(r.lost) == 0 && !r.differ }
 
-// missing returns the acknowledged writes that a final read should reflect but does not. For
+// missingWrites returns the acknowledged writes that a final read should reflect but does not. For
 // registers and counters, whose reads do not list individual writes, it returns only the last
 // acknowledged write.
-func (f FinalState) missing(k *key, read *operation) []*operation {
+func (f FinalState) missingWrites(k *keyHistory, read *operation) []*operation {
 	if len(k.acked) == 0 {
 		return nil
 	}
+
 	last := k.acked[len(k.acked)-1:]
 	switch {
 	case f.AnyWinner && (len(read.shown) > 0 || read.number > 0 || k.mayBeDeleted()):
 	case f.AnyWinner:
 		return last
 	case f.Type == Set || f.Type == List:
-		return absent(k.acked, read)
-	case f.Type == Counter && k.lacksAdds(read, f.Doubles),
-		f.Type == Register && k.predates(read, last[0]):
+		return writesAbsentFrom(k.acked, read)
+	case f.Type == Counter && k.lacksAdds(read, f.Doubles), f.Type == Register && k.readPredatesWrite(read, last[0]):
 		return last
 	}
 	return nil
 }
 
-func sum(adds []*operation) (n int) {
+func sumAdds(adds []*operation) (n int) {
 	for _, w := range adds {
 		n += w.number
 	}
 	return n
 }
 
-// rounds splits the final reads of a key into rounds. A new round starts when a node is read
-// again.
-func (k *key) rounds() (all [][]*operation) {
-	for _, r := range k.finals {
+// finalReadRounds splits the final reads of a key into rounds. A new round starts when a node is
+// read again.
+func (k *keyHistory) finalReadRounds() (all [][]*operation) {
+	for _, r := range k.finalReads {
 		again := func(o *operation) bool { return o.inv.Node == r.inv.Node }
 		if len(all) == 0 || slices.ContainsFunc(all[len(all)-1], again) {
 			all = append(all, nil)
@@ -82,48 +82,52 @@ func (k *key) rounds() (all [][]*operation) {
 	return all
 }
 
-func (f FinalState) classify(k *key, round []*operation) (s state) {
+func (f FinalState) classifyRound(k *keyHistory, round []*operation) (fr finalRound) {
 	lacking := make(map[*operation]int)
 	for _, r := range round {
 		if r.outcome != harness.OK {
-			s.failed = append(s.failed, r)
+			fr.failed = append(fr.failed, r)
 			continue
 		}
-		s.reads = append(s.reads, r)
-		s.differ = s.differ || !same(r, s.reads[0])
-		missing := f.missing(k, r)
+		fr.reads = append(fr.reads, r)
+		fr.differ = fr.differ || !showSameValue(r, fr.reads[0])
+		missing := f.missingWrites(k, r)
 		if len(missing) > 0 {
-			s.behind = append(s.behind, r)
+			fr.staleReads = append(fr.staleReads, r)
 		}
 		for _, w := range missing {
 			lacking[w]++
 		}
 	}
+
 	for _, w := range k.acked {
-		if n := lacking[w]; n > 0 && n == len(s.reads) {
-			s.lost = append(s.lost, w)
+		if n := lacking[w]; n > 0 && n == len(fr.reads) {
+			fr.lost = append(fr.lost, w)
 		}
 	}
-	s.whole = len(round) > 0 && len(s.reads) == len(round)
-	return s
+
+	fr.allAnswered = len(round) > 0 && len(fr.reads) == len(round)
+	return fr
 }
 
-func same(a, b *operation) bool { return a.number == b.number && slices.Equal(a.shown, b.shown) }
+func showSameValue(a, b *operation) bool {
+	return a.number == b.number && slices.Equal(a.shown, b.shown)
+}
 
-// last classifies a key by its last round of final reads.
-func (f FinalState) last(k *key) state {
-	rounds := k.rounds()
+// classifyLastRound classifies a key by its last round of final reads.
+func (f FinalState) classifyLastRound(k *keyHistory) finalRound {
+	rounds := k.finalReadRounds()
 	if len(rounds) == 0 {
-		return state{}
+		return finalRound{}
 	}
-	return f.classify(k, rounds[len(rounds)-1])
+	return f.classifyRound(k, rounds[len(rounds)-1])
 }
 
 // Unsettled returns the keys that have not converged, see [harness.Workload].
 func (f FinalState) Unsettled(_ context.Context, h []harness.Op) (names []string) {
-	keys, _ := keysOf(f.Type, h) // waiting cannot fix a malformed response; the checkers report it
+	keys, _ := groupByKey(f.Type, h) // waiting cannot fix a malformed response; the checkers report it
 	for _, k := range keys {
-		if !f.last(k).converged() {
+		if !f.classifyLastRound(k).hasConverged() {
 			names = append(names, k.name)
 		}
 	}
@@ -140,8 +144,7 @@ func (f FinalState) Convergence() harness.Checker {
 // oneNode is why a claim that nodes agree is not checked in a run with a single node.
 const oneNode = "there was no second node to compare with"
 
-func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*key], h *batch.History,
-) harness.Finding {
+func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
 	stale := make(map[harness.NodeID]bool)
 	var took []time.Duration // convergence times of the keys that were not converged at first
@@ -149,29 +152,30 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*key], h *
 	loadEnd := sync.OnceValue(func() time.Duration { return endOfLoad(h.Outline()) })
 	for k := range keys {
 		total++
-		s := f.last(k)
-		if s.whole {
+		r := f.classifyLastRound(k)
+		if r.allAnswered {
 			compared++
 		}
-		if len(s.reads) > 1 {
+		if len(r.reads) > 1 {
 			onSeveral++
 		}
-		back, _ := k.resurrected(s.behind)
+
+		back, _ := k.findResurrectedPut(r.staleReads)
 		switch {
-		case s.converged():
+		case r.hasConverged():
 			converged++
 			if at, late := f.convergedAt(k); late {
 				took = append(took, at-loadEnd())
 			}
-		case len(s.lost) > 0 || !s.differ || back != nil:
-		case len(s.behind) > 0 && len(s.behind) < len(s.reads):
-			nodes := nodesOf(s.behind)
+		case len(r.lost) > 0 || !r.differ || back != nil:
+		case len(r.staleReads) > 0 && len(r.staleReads) < len(r.reads):
+			nodes := nodesOf(r.staleReads)
 			for _, n := range nodes {
 				stale[n] = true
 			}
 			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
-				w := f.missing(k, s.behind[0])[0]
-				a := k.explainFinal(w, s, "it is missing on "+story.Nodes(nodes))
+				w := f.missingWrites(k, r.staleReads[0])[0]
+				a := k.explainFinal(w, r, "it is missing on "+story.Nodes(nodes))
 				f.addFaults(&a, k, w, timeline.Windows(h.Shared()))
 				return a
 			})
@@ -179,10 +183,11 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*key], h *
 			changing++
 		default:
 			found.Add(replica.Divergent, len(k.ops), func() harness.Anomaly {
-				return k.explainFinal(nil, s, "")
+				return k.explainFinal(nil, r, "")
 			})
 		}
 	}
+
 	var doubts []string
 	if compared == 0 {
 		doubts = append(doubts, "no key was read through every node at the end")
@@ -191,17 +196,19 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*key], h *
 		doubts = append(doubts, story.Count(changing, "key", "keys")+
 			" changed between the last final reads, perhaps by an indeterminate write")
 	}
+
 	all := story.Count(total, "key", "keys")
 	checked := all
 	if converged == total && converged > 0 {
 		checked += story.Converged(len(took), slices.Max(append(took, 0)))
 	}
+
 	figures := map[string]float64{"keys": float64(total)}
 	finding.Percentiles(figures, "agreed_within_seconds", took, time.Duration.Seconds)
-	result := conclude(found.Among(onSeveral), checked, doubts, figures,
-		clause{replica.StaleReplica, fmt.Sprintf("of %s stayed stale on %s", all,
-			story.Nodes(slices.Sorted(maps.Keys(stale))))},
-		clause{replica.Divergent, "of " + all + " diverged between nodes"})
+	result := buildFinding(found.Among(onSeveral), checked, doubts, figures,
+		summaryClause{replica.StaleReplica, fmt.Sprintf("of %s stayed stale on %s",
+			all, story.Nodes(slices.Sorted(maps.Keys(stale))))},
+		summaryClause{replica.Divergent, "of " + all + " diverged between nodes"})
 	if result.Unchecked {
 		result.Summary = oneNode
 		result.Claims = []harness.ClaimResult{claim.Unexercised(string(Convergence), oneNode)}
@@ -212,9 +219,9 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*key], h *
 // convergedAt returns the time from which all final reads found a key converged. late reports
 // whether an earlier round found it unconverged; if not, the time is only that of the first round,
 // and the key may have converged long before.
-func (f FinalState) convergedAt(k *key) (at time.Duration, late bool) {
-	for _, round := range slices.Backward(k.rounds()) {
-		if !f.classify(k, round).converged() {
+func (f FinalState) convergedAt(k *keyHistory) (at time.Duration, late bool) {
+	for _, round := range slices.Backward(k.finalReadRounds()) {
+		if !f.classifyRound(k, round).hasConverged() {
 			return at, true
 		}
 		at = round[len(round)-1].end
@@ -241,32 +248,33 @@ func nodesOf(reads []*operation) (nodes []harness.NodeID) {
 
 // explainFinal lists what each node shows for a key. If w is not nil, the explanation starts with
 // that write, and fate says what became of it.
-func (k *key) explainFinal(w *operation, s state, fate string) harness.Anomaly {
-	a := harness.Anomaly{Key: k.name, Ops: lines(s.reads...)}
+func (k *keyHistory) explainFinal(w *operation, f finalRound, fate string) harness.Anomaly {
+	a := harness.Anomaly{Key: k.name, Ops: lineIndices(f.reads...)}
 	switch {
 	case w == nil:
 		a.Story = []string{fmt.Sprintf("At the end the nodes disagree on key %s.", k.name)}
 	case k.typ == Counter:
-		a.Story = []string{fmt.Sprintf(
-			"The acknowledged adds to key %s sum to %d, but at the end %s.", k.name, sum(k.acked),
-			fate)}
+		a.Story = []string{fmt.Sprintf("The acknowledged adds to key %s sum to %d, but at the end %s.",
+			k.name, sumAdds(k.acked), fate)}
 	default:
-		a.Element, a.Ops = w.value, append(a.Ops, lines(w)...)
+		a.Element, a.Ops = w.value, append(a.Ops, lineIndices(w)...)
 		a.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but at the end %s.",
 			story.Subject(*w.inv), k.name, story.Time(w.end), fate)}
 	}
-	for left := slices.Clone(s.reads); len(left) > 0; {
+
+	for left := slices.Clone(f.reads); len(left) > 0; {
 		first := left[0]
 		equal := slices.DeleteFunc(slices.Clone(left), func(r *operation) bool {
-			return !same(r, first)
+			return !showSameValue(r, first)
 		})
-		left = slices.DeleteFunc(left, func(r *operation) bool { return same(r, first) })
-		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d at %s).", story.Nodes(nodesOf(equal)),
-			k.describe(first), first.inv.Index, story.Time(first.end)))
+		left = slices.DeleteFunc(left, func(r *operation) bool { return showSameValue(r, first) })
+		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d at %s).",
+			story.Nodes(nodesOf(equal)), k.describeRead(first), first.inv.Index, story.Time(first.end)))
 	}
-	if len(s.failed) > 0 {
-		a.Ops = append(a.Ops, lines(s.failed...)...)
-		a.Story = append(a.Story, story.Nodes(nodesOf(s.failed))+" did not answer.")
+
+	if len(f.failed) > 0 {
+		a.Ops = append(a.Ops, lineIndices(f.failed...)...)
+		a.Story = append(a.Story, story.Nodes(nodesOf(f.failed))+" did not answer.")
 	}
 	k.explainCopies(&a)
 	return a

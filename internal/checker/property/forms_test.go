@@ -16,7 +16,7 @@ import (
 // default a store with siblings tells everything, and one without tells only values.
 type answerForm func(s *fakeStore, op harness.Op, r *harness.Reading)
 
-func ofWrites(form answerForm) answerForm {
+func onlyForWrites(form answerForm) answerForm {
 	return func(s *fakeStore, op harness.Op, r *harness.Reading) {
 		if op.Changes() {
 			form(s, op, r)
@@ -40,17 +40,17 @@ var forms = []struct {
 	name string
 	answerForm
 }{
-	{"bare-writes", ofWrites(func(_ *fakeStore, _ harness.Op, r *harness.Reading) {
+	{"bare-writes", onlyForWrites(func(_ *fakeStore, _ harness.Op, r *harness.Reading) {
 		*r = harness.Reading{}
 	})},
-	{"token-of-the-write", ofWrites(ownToken)},
-	{"token-of-all-siblings", ofWrites(func(_ *fakeStore, _ harness.Op, r *harness.Reading) {
+	{"token-of-the-write", onlyForWrites(ownToken)},
+	{"token-of-all-siblings", onlyForWrites(func(_ *fakeStore, _ harness.Op, r *harness.Reading) {
 		r.Siblings = nil
 	})},
-	{"siblings-without-token", ofWrites(func(_ *fakeStore, _ harness.Op, r *harness.Reading) {
+	{"siblings-without-token", onlyForWrites(func(_ *fakeStore, _ harness.Op, r *harness.Reading) {
 		r.Token = nil
 	})},
-	{"own-value", ofWrites(func(s *fakeStore, op harness.Op, r *harness.Reading) {
+	{"own-value", onlyForWrites(func(s *fakeStore, op harness.Op, r *harness.Reading) {
 		ownToken(s, op, r)
 		r.Token = append(r.Token, "own "...)
 		r.Siblings = []harness.Sibling{
@@ -60,7 +60,7 @@ var forms = []struct {
 	{"no-names", withoutNames},
 	{"no-names-and-tokens-alone", func(s *fakeStore, op harness.Op, r *harness.Reading) {
 		withoutNames(s, op, r)
-		ofWrites(ownToken)(s, op, r)
+		onlyForWrites(ownToken)(s, op, r)
 	}},
 	{"no-tombstones", func(_ *fakeStore, _ harness.Op, r *harness.Reading) {
 		r.Siblings = index.Live(r.Siblings)
@@ -76,18 +76,18 @@ var forms = []struct {
 }
 
 // With -short it runs one cell in 37.
-func TestTheFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
+func TestFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
 	cells := 0
-	for _, row := range rows() {
+	for _, row := range matrixRows() {
 		model := harness.Promise(row[1])
 		columns := []defect{none, dropsWrites, staleReads, forgetsDeletes}
 		switch {
 		case model == harness.SiblingsKept:
 			columns = append(columns, dropsSiblings, fallsBehind, resurrects, buriesWrites)
-		case model != harness.QuorumSiblings && model != harness.Quorum &&
-			model != harness.Linearizable:
+		case model != harness.QuorumSiblings && model != harness.Quorum && model != harness.Linearizable:
 			continue
 		}
+
 		for _, d := range columns {
 			mark := map[string]string{"register": "X", "set": "X", "cart": "X"}[row[0]]
 			if d != dropsSiblings {
@@ -96,6 +96,7 @@ func TestTheFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
 			if row[0] == "cart" && model == harness.SiblingsKept && d == forgetsDeletes {
 				continue // later puts replace the value, so only a tombstone can prove the loss
 			}
+
 			for _, form := range forms {
 				// The other forms leave out what a store without siblings never tells.
 				applies := model.Base() == harness.SiblingsKept || form.name == "own-value"
@@ -107,7 +108,7 @@ func TestTheFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						store, terms := storeFor(row[0], model)
 						store.defect, store.form = d, form.answerForm
-						checkCell(t, runCell(t, store.direct(terms), store, terms), d, marks[mark])
+						checkCell(t, runCell(t, store.directProtocol(terms), store, terms), d, marks[mark])
 					})
 				})
 			}
@@ -116,7 +117,7 @@ func TestTheFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
 }
 
 // Our workloads do not send back a token that came without siblings, but other tools do.
-func TestAPutsTokenExcusesOnlyEarlierWrites(t *testing.T) {
+func TestPutsTokenExcusesOnlyEarlierWrites(t *testing.T) {
 	const a, b = "0 put x a ok token=A; ", "1 put x b ok token=B; "
 	for _, c := range []struct {
 		writes, shown string

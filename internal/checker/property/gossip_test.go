@@ -31,8 +31,8 @@ type gossipStore struct {
 	mu      sync.Mutex
 	stamp   int
 	rows    map[string]cells // by node and key
-	pending []gossip
-	hiding  map[string]gossip // by node and key: the last message from the other zone
+	pending []gossipMessage
+	hiding  map[string]gossipMessage // by node and key: the last message from the other zone
 }
 
 type cell struct {
@@ -49,7 +49,7 @@ func (c cells) newest() (stamp int) {
 	return stamp
 }
 
-type gossip struct {
+type gossipMessage struct {
 	from, to harness.NodeID
 	key      string
 	cells    cells
@@ -61,10 +61,11 @@ var twoZones = harness.Zones{"a", "b"}
 func (g *gossipStore) has(word string) bool { return slices.Contains(g.words, word) }
 
 // deliver applies a message if it can arrive now.
-func (g *gossipStore) deliver(m gossip) bool {
+func (g *gossipStore) deliver(m gossipMessage) bool {
 	if time.Now().Before(m.due) || m.from != m.to && !g.cluster.Send(m.from, m.to) {
 		return false
 	}
+
 	at := string(m.to) + m.key
 	if g.has("remote-wins") && twoZones.Of(m.from) != twoZones.Of(m.to) {
 		g.hiding[at] = m
@@ -75,6 +76,7 @@ func (g *gossipStore) deliver(m gossip) bool {
 	if g.rows[at] == nil || g.has("whole-rows") {
 		g.rows[at] = cells{}
 	}
+
 	for name, c := range m.cells {
 		if c.stamp > g.rows[at][name].stamp {
 			g.rows[at][name] = c
@@ -89,11 +91,13 @@ func (g *gossipStore) write(n harness.NodeID, op harness.Op) error {
 	if g.has("whole-rows") {
 		maps.Copy(changed, g.rows[string(n)+op.Key])
 	}
+
 	conditional := op.F == harness.CAS || op.F == harness.PutIfAbsent
 	var err error
 	if g.has("timeouts") && g.stamp%15 == 0 {
 		err = context.DeadlineExceeded
 	}
+
 	switch {
 	case g.has("read-only-zone") && twoZones.Of(n) == "b", g.has("turns-read-only") && g.stamp > 150,
 		g.has("refuses-decrements") && strings.HasPrefix(op.Element, "-"):
@@ -112,8 +116,9 @@ func (g *gossipStore) write(n harness.NodeID, op harness.Op) error {
 			changed[name] = cell{g.stamp, value}
 		}
 	}
+
 	for _, to := range g.cluster.Nodes() {
-		m := gossip{n, to, op.Key, changed, time.Now()}
+		m := gossipMessage{n, to, op.Key, changed, time.Now()}
 		if g.has("lags") && to != n || g.has("zones") && twoZones.Of(to) != twoZones.Of(n) {
 			m.due = m.due.Add(s / 3)
 		}
@@ -134,6 +139,7 @@ func (g *gossipStore) read(n harness.NodeID, op harness.Op) harness.Reading {
 	if m := g.hiding[string(n)+op.Key]; time.Since(m.due) < s/2 {
 		row = m.cells
 	}
+
 	values, count := map[string]string{}, 0
 	for name, c := range row {
 		if c.value != nil {
@@ -141,6 +147,7 @@ func (g *gossipStore) read(n harness.NodeID, op harness.Op) harness.Reading {
 			values[name], count = *c.value, count+amount
 		}
 	}
+
 	value, isRegister := values[""]
 	if op.Fields != nil || len(row) == 0 {
 		return harness.Reading{Fields: values}
@@ -164,25 +171,29 @@ func (g *gossipStore) do(n harness.NodeID, op harness.Op) (harness.Reading, erro
 // runGossip runs a test such as "counter eventual lags" in virtual time.
 func runGossip(t *testing.T, test string) (res harness.Result) {
 	words := strings.Fields(test)
-	g := &gossipStore{words: words, rows: map[string]cells{}, hiding: map[string]gossip{}}
+	g := &gossipStore{words: words, rows: map[string]cells{}, hiding: map[string]gossipMessage{}}
 	terms := harness.Terms{Promise: harness.Promise(words[1]), MergesFields: g.has("merges-fields")}
 	terms.Can = strings.Fields("get put cas put-if-absent add get-fields put-fields")
 	terms.Decrements, terms.Rewrites = g.has("decrements"), g.has("rewrites")
 	if g.has("zones") {
 		terms.Zones, terms.LocalQuorum = twoZones, true
 	}
+
 	w, err := kv.New(words[0], terms)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	described := target.Store{Name: "gossip", Protocol: target.Clients(terms.Abilities,
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return ringClient{g, h.Node}, nil
 		})}
+
 	synctest.Test(t, func(t *testing.T) {
 		if g.cluster = fake.New(4); g.has("one-node") {
 			g.cluster = fake.New(1)
 		}
+
 		o := runner.Options{
 			Seed: 1, Workload: w, Rate: 50, Time: 8 * s, ConvergeLimit: 2 * s, Cluster: g.cluster,
 			Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
@@ -190,6 +201,7 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 		if g.has("partitions") {
 			o.Nemesis, o.Time = &nemesis.Partition{Names: []string{"halves"}}, 15*s
 		}
+
 		if g.has("idle-script") {
 			o.Nemesis = new(idleScript)
 			o.Schedule = []harness.Fault{
@@ -212,7 +224,7 @@ func claimNamed(claims []harness.ClaimResult, name string) harness.ClaimResult {
 	return harness.ClaimResult{}
 }
 
-func TestDefectsAreToldFromReplicationLag(t *testing.T) {
+func TestDefectsAreDistinguishedFromReplicationLag(t *testing.T) {
 	for test, want := range map[string]string{
 		"register eventual zones":             "",
 		"register eventual zones remote-wins": "stale-read",
@@ -250,7 +262,7 @@ func TestDefectsAreToldFromReplicationLag(t *testing.T) {
 	}
 }
 
-func TestAClaimHoldsOnlyIfTheRunCouldHaveViolatedIt(t *testing.T) {
+func TestClaimHoldsOnlyIfTheRunCouldHaveViolatedIt(t *testing.T) {
 	const merges, local = "merging by field", "no stale reads within a zone"
 	for _, c := range []struct {
 		test, claim string
@@ -273,14 +285,14 @@ func TestAClaimHoldsOnlyIfTheRunCouldHaveViolatedIt(t *testing.T) {
 	}
 }
 
-func TestALossIsToldWithIndeterminateWritesAndWithoutRereads(t *testing.T) {
+func TestLossIsExplainedWithIndeterminateWritesAndWithoutRereads(t *testing.T) {
 	byChecker := map[string]harness.Finding{}
 	for _, f := range runGossip(t, "register quorum loses-writes timeouts").Findings {
 		byChecker[f.Checker] = f
 	}
 	lost, stale := byChecker["lasting"], byChecker["recency"]
-	if !strings.Contains(told(lost), "with an unknown outcome: put") {
-		t.Errorf("the story is %s", told(lost))
+	if !strings.Contains(findingText(lost), "with an unknown outcome: put") {
+		t.Errorf("the story is %s", findingText(lost))
 	}
 	if keys := lost.Figures["lost"]; keys == 0 || stale.Figures["stale_final_keys"] != keys ||
 		stale.Counts["stale-read"] != int(stale.Figures["stale"]+keys) {
@@ -288,7 +300,7 @@ func TestALossIsToldWithIndeterminateWritesAndWithoutRereads(t *testing.T) {
 	}
 }
 
-func TestAFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
+func TestFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
 	for test, want := range map[string]string{
 		"counter eventual decrements timeouts":           "",
 		"counter eventual decrements refuses-decrements": "no decrement ever succeeded",
@@ -312,8 +324,8 @@ func TestAFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestARefusedPutIfAbsentIsToldAsSuch(t *testing.T) {
-	story := told(runGossip(t, "cas-register linearizable refuses-put-if-absent").Findings[0])
+func TestRefusedPutIfAbsentIsDescribedAsRefused(t *testing.T) {
+	story := findingText(runGossip(t, "cas-register linearizable refuses-put-if-absent").Findings[0])
 	if !strings.Contains(story, "this operation is enough") || !strings.Contains(story, "the key had a value") {
 		t.Errorf("the story is %s", story)
 	}

@@ -47,7 +47,7 @@ type operation struct {
 	shown  []string // read: the values or elements; sorted, except in a list
 	number int      // counter: the amount that was added, or the count that was read
 
-	proof *operation // indeterminate write: the first read that showed it, see [lifetimes.observe]
+	firstShownBy *operation // indeterminate write: the first read that showed it, see [expiryModel.confirmIndeterminateWrites]
 }
 
 // operationOf returns a call as an operation, which still has to be decoded.
@@ -61,34 +61,34 @@ func operationOf(c calls.Call) operation {
 
 func (o *operation) isWrite() bool { return o.inv.F != harness.Get && o.inv.Changes() }
 
-// lines returns the indices of the operations' lines in the history.
-func lines(ops ...*operation) (indices []int) {
+// lineIndices returns the indices of the operations' lines in the history.
+func lineIndices(ops ...*operation) (indices []int) {
 	for _, o := range ops {
 		indices = append(indices, o.inv.Index, o.done.Index)
 	}
 	return indices
 }
 
-// A key holds the operations on one key, in the order of their invocations.
-type key struct {
-	name    string
-	typ     Type
-	history []harness.Op          // the key's batch, for explanations
-	ops     []*operation          // writes, and reads that succeeded
-	acked   []*operation          // writes that succeeded
-	byValue map[string]*operation // writes by value; "" maps to the delete that may have been last
-	finals  []*operation          // every attempt at a final read
-	locals  []*operation          // every attempt to read a node's local copy at the end
+// A keyHistory holds the operations on one key, in the order of their invocations.
+type keyHistory struct {
+	name       string
+	typ        Type
+	history    []harness.Op          // the key's batch, for explanations
+	ops        []*operation          // writes, and reads that succeeded
+	acked      []*operation          // writes that succeeded
+	byValue    map[string]*operation // writes by value; "" maps to the delete that may have been last
+	finalReads []*operation          // every attempt at a final read
+	localReads []*operation          // every attempt to read a node's local copy at the end
 
-	// repeats has, for a value that was written more than once, the writes that byValue held
+	// repeatedWrites has, for a value that was written more than once, the writes that byValue held
 	// earlier. Both the start times and the end times of these writes ascend.
-	repeats     map[string][]*operation
-	decremented bool // a negative number may have been added to the counter
-	emptyPut    bool // a put wrote the empty string, which byValue does not tell from a delete
+	repeatedWrites map[string][]*operation
+	decremented    bool // a negative number may have been added to the counter
+	emptyPut       bool // a put wrote the empty string, which byValue does not tell from a delete
 }
 
 // reads returns the reads that succeeded.
-func (k *key) reads() iter.Seq[*operation] {
+func (k *keyHistory) reads() iter.Seq[*operation] {
 	return func(yield func(*operation) bool) {
 		for _, o := range k.ops {
 			if !o.isWrite() && !yield(o) {
@@ -98,17 +98,17 @@ func (k *key) reads() iter.Seq[*operation] {
 	}
 }
 
-// keysOf groups a history by key. It fails if a response is not a value of the data type, or if an
-// element may be in a list twice: a read would not say which append of that element it shows.
-func keysOf(t Type, h []harness.Op) ([]*key, error) {
-	keys := make(map[string]*key)
+// groupByKey groups a history by key. It fails if a response is not a value of the data type, or if
+// an element may be in a list twice: a read would not say which append of that element it shows.
+func groupByKey(t Type, h []harness.Op) ([]*keyHistory, error) {
+	keys := make(map[string]*keyHistory)
 	all := calls.Of(h)
 	ops := make([]operation, len(all))
 	for i, c := range all {
 		o := &ops[i]
 		*o = operationOf(c)
-		if o.inv.Page != nil || o.inv.Process < 0 && o.inv.F != harness.ReplicaRead &&
-			(o.inv.F != harness.GetLocal || o.inv.Action != "") {
+		if o.inv.Page != nil ||
+			o.inv.Process < 0 && o.inv.F != harness.ReplicaRead && (o.inv.F != harness.GetLocal || o.inv.Action != "") {
 			continue
 		}
 		if err := o.decode(t); err != nil && o.inv.F == harness.GetLocal {
@@ -116,9 +116,10 @@ func keysOf(t Type, h []harness.Op) ([]*key, error) {
 		} else if err != nil {
 			return nil, err
 		}
+
 		k := keys[o.inv.Key]
 		if k == nil {
-			k = &key{name: o.inv.Key, typ: t, history: h, byValue: make(map[string]*operation)}
+			k = &keyHistory{name: o.inv.Key, typ: t, history: h, byValue: make(map[string]*operation)}
 			keys[k.name] = k
 		}
 		if other := k.repeatedAppend(o); other != nil {
@@ -127,30 +128,32 @@ func keysOf(t Type, h []harness.Op) ([]*key, error) {
 		}
 		k.add(o)
 	}
-	return slices.SortedFunc(maps.Values(keys), func(a, b *key) int {
+
+	return slices.SortedFunc(maps.Values(keys), func(a, b *keyHistory) int {
 		return strings.Compare(a.name, b.name)
 	}), nil
 }
 
 // repeatedAppend returns an earlier append of the element that o appends, unless either has failed.
-func (k *key) repeatedAppend(o *operation) *operation {
+func (k *keyHistory) repeatedAppend(o *operation) *operation {
 	if k.typ != List || !o.isWrite() || o.outcome == harness.Fail {
 		return nil
 	}
-	return k.source(o.value, o.inv.Time)
+	return k.latestWriteOfValue(o.value, o.inv.Time)
 }
 
-func (k *key) add(o *operation) {
+func (k *keyHistory) add(o *operation) {
 	if o.inv.Process < 0 && o.inv.F == harness.GetLocal {
-		k.locals = append(k.locals, o)
+		k.localReads = append(k.localReads, o)
 		return
 	}
 	if o.inv.F == harness.ReplicaRead {
-		k.finals = append(k.finals, o)
+		k.finalReads = append(k.finalReads, o)
 	}
 	if o.isWrite() || o.outcome == harness.OK {
 		k.ops = append(k.ops, o)
 	}
+
 	if !o.isWrite() {
 		return
 	}
@@ -161,50 +164,51 @@ func (k *key) add(o *operation) {
 	if o.outcome == harness.OK && o.inv.Action != otherZone {
 		k.acked = append(k.acked, o)
 	}
+
 	k.decremented = k.decremented || o.number < 0 && o.outcome != harness.Fail
 	k.emptyPut = k.emptyPut || o.value == "" && !o.isDelete()
 	switch other := k.byValue[o.value]; {
 	case other == nil || other.outcome == harness.Fail:
 		k.byValue[o.value] = o
 	case o.outcome != harness.Fail && o.end > other.end:
-		if k.repeats == nil {
-			k.repeats = make(map[string][]*operation)
+		if k.repeatedWrites == nil {
+			k.repeatedWrites = make(map[string][]*operation)
 		}
-		k.byValue[o.value], k.repeats[o.value] = o, append(k.repeats[o.value], other)
+		k.byValue[o.value], k.repeatedWrites[o.value] = o, append(k.repeatedWrites[o.value], other)
 	}
 }
 
-// source returns the write of a value that ended last, among those that may have taken effect by a
-// time. It returns nil if there is none.
-func (k *key) source(value string, by time.Duration) *operation {
+// latestWriteOfValue returns the write of a value that ended last, among those that may have taken
+// effect by a time. It returns nil if there is none.
+func (k *keyHistory) latestWriteOfValue(value string, by time.Duration) *operation {
 	if w := k.byValue[value]; w != nil && w.outcome != harness.Fail && w.inv.Time <= by {
 		return w
 	}
-	earlier := k.repeats[value]
+	earlier := k.repeatedWrites[value]
 	if n := sort.Search(len(earlier), func(i int) bool { return earlier[i].inv.Time > by }); n > 0 {
 		return earlier[n-1]
 	}
 	return nil
 }
 
-// newestShown returns the write that ended last among those that a read may show, or nil for the
-// initial state. known is false if the read shows a phantom, which [Phantoms] reports.
-func (k *key) newestShown(read *operation) (newest *operation, known bool) {
+// newestShownWrite returns the write that ended last among those that a read may show, or nil for
+// the initial state. known is false if the read shows a phantom, which [Phantoms] reports.
+func (k *keyHistory) newestShownWrite(read *operation) (newest *operation, known bool) {
 	if len(read.shown) == 0 {
-		return k.source("", read.end), true
+		return k.latestWriteOfValue("", read.end), true
 	}
 	for _, value := range read.shown {
-		w := k.source(value, read.end)
+		w := k.latestWriteOfValue(value, read.end)
 		if w == nil {
 			return nil, false
 		}
-		newest = later(newest, w)
+		newest = laterWrite(newest, w)
 	}
 	return newest, true
 }
 
-// later returns the write that ended later. Only v may be nil.
-func later(v, w *operation) *operation {
+// laterWrite returns the write that ended later. Only v may be nil.
+func laterWrite(v, w *operation) *operation {
 	if v == nil || w.end > v.end {
 		return w
 	}
@@ -219,27 +223,28 @@ func (o *operation) decode(t Type) (err error) {
 		}
 		if t == Counter {
 			if o.number, err = strconv.Atoi(o.value); err != nil || o.number == 0 {
-				return fmt.Errorf("op %d adds %q, which is zero or not an integer", o.inv.Index,
-					o.value)
+				return fmt.Errorf("op %d adds %q, which is zero or not an integer", o.inv.Index, o.value)
 			}
 		}
 		return nil
 	}
+
 	if o.outcome != harness.OK {
 		return nil
 	}
+
 	live := o.done.Siblings
 	if slices.ContainsFunc(live, func(s harness.Sibling) bool { return s.Tombstone }) {
 		live = index.Live(live)
 	}
+
 	for _, s := range live {
 		switch t {
 		case Register:
 			o.shown = append(o.shown, s.Value)
 		case Counter:
 			if o.number, err = strconv.Atoi(s.Value); err != nil || len(live) > 1 {
-				return fmt.Errorf("op %d shows %s, which is not an integer", o.done.Index,
-					story.Siblings(live))
+				return fmt.Errorf("op %d shows %s, which is not an integer", o.done.Index, story.Siblings(live))
 			}
 		default:
 			var v struct{ Items []string }
@@ -250,6 +255,7 @@ func (o *operation) decode(t Type) (err error) {
 			o.shown = append(o.shown, v.Items...)
 		}
 	}
+
 	if t != List {
 		slices.Sort(o.shown)
 	}
@@ -259,18 +265,18 @@ func (o *operation) decode(t Type) (err error) {
 	return nil
 }
 
-// predates reports whether a read of a register shows only what w must have replaced: values whose
-// writes had ended before w began, or the initial state.
-func (k *key) predates(read, w *operation) bool {
-	newest, known := k.newestShown(read)
+// readPredatesWrite reports whether a read of a register shows only what w must have replaced:
+// values whose writes had ended before w began, or the initial state.
+func (k *keyHistory) readPredatesWrite(read, w *operation) bool {
+	newest, known := k.newestShownWrite(read)
 	return known && (newest == nil || newest.end < w.inv.Time)
 }
 
 // shownMax is how many elements of a read an explanation lists.
 const shownMax = 8
 
-// describe says what a read showed.
-func (k *key) describe(read *operation) string {
+// describeRead says what a read showed.
+func (k *keyHistory) describeRead(read *operation) string {
 	switch {
 	case k.typ == Counter:
 		return strconv.Itoa(read.number)
@@ -279,10 +285,12 @@ func (k *key) describe(read *operation) string {
 	case len(read.shown) > shownMax:
 		return fmt.Sprintf("%d elements", len(read.shown))
 	}
+
 	values := make([]string, len(read.shown))
 	for i, v := range read.shown {
 		values[i] = story.Value(v)
 	}
+
 	if k.typ == Register && len(values) == 1 {
 		return values[0]
 	}
@@ -290,11 +298,11 @@ func (k *key) describe(read *operation) string {
 }
 
 // newChecker returns a checker that passes the whole history, grouped by key, to check.
-func newChecker(name string, t Type,
-	check func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding,
+func newChecker(
+	name string, t Type, check func(ctx context.Context, keys []*keyHistory, h []harness.Op) harness.Finding,
 ) harness.Checker {
 	return finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
-		keys, err := keysOf(t, h)
+		keys, err := groupByKey(t, h)
 		if err != nil {
 			return finding.Unknown("%v", err)
 		}
@@ -304,15 +312,15 @@ func newChecker(name string, t Type,
 
 // newKeyChecker returns a checker that looks at one key at a time, and so needs little memory. The
 // keys of a long history are not sorted, and check should keep only those of its examples.
-func newKeyChecker(name string, t Type,
-	check func(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding,
+func newKeyChecker(
+	name string, t Type, check func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding,
 ) harness.Checker {
 	return batch.NewChecker(name, func(ctx context.Context, h *batch.History) harness.Finding {
 		var err error
-		allKeys := func(yield func(*key) bool) {
+		allKeys := func(yield func(*keyHistory) bool) {
 			for lines := range h.Batches() {
-				var keys []*key
-				if keys, err = keysOf(t, lines); err != nil {
+				var keys []*keyHistory
+				if keys, err = groupByKey(t, lines); err != nil {
 					return
 				}
 				for _, k := range keys {
@@ -337,23 +345,23 @@ func newKeyChecker(name string, t Type,
 	})
 }
 
-// A clause is the summary text for one kind of anomaly. The text follows the number of such
+// A summaryClause is the summary text for one kind of anomaly. The text follows the number of such
 // anomalies.
-type clause struct{ kind, text string }
+type summaryClause struct{ kind, text string }
 
-// singular adapts the text of a clause to a count of 1.
-var singular = strings.NewReplacer(" their ", " its ", " were ", " was ")
+// toSingular adapts the text of a clause to a count of 1.
+var toSingular = strings.NewReplacer(" their ", " its ", " were ", " was ")
 
-// conclude returns the finding of a collector. If the finding is invalid, its summary has one
+// buildFinding returns the finding of a collector. If the finding is invalid, its summary has one
 // clause for each kind that was found.
-func conclude(c *finding.Collector, checked string, doubts []string, figures map[string]float64,
-	clauses ...clause,
+func buildFinding(
+	c *finding.Collector, checked string, doubts []string, figures map[string]float64, clauses ...summaryClause,
 ) harness.Finding {
 	f := c.Finding(checked, doubts, figures)
 	var parts []string
 	for _, cl := range clauses {
 		if n := c.Counts[cl.kind]; n == 1 {
-			parts = append(parts, "1 "+singular.Replace(cl.text))
+			parts = append(parts, "1 "+toSingular.Replace(cl.text))
 		} else if n > 1 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, cl.text))
 		}

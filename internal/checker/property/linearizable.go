@@ -27,14 +27,14 @@ func Linearizable(t Type, quick harness.Checker) harness.Checker {
 	final := FinalState{Type: t}
 	stages := []harness.Checker{final.Lost(), final.Convergence(), quick, Phantoms(t, false)}
 	if t != List { // for lists, quick finds every violation
-		stages = append(stages, newKeyChecker("", t, searchOrders))
+		stages = append(stages, newKeyChecker("", t, searchLinearizations))
 	}
 	return FirstViolation(stages...)
 }
 
-// searchOrders asks Porcupine for a linearization of each key. Workloads keep keys small enough for
-// this search.
-func searchOrders(ctx context.Context, keys iter.Seq[*key], _ *batch.History) harness.Finding {
+// searchLinearizations asks Porcupine for a linearization of each key. Workloads keep keys small
+// enough for this search.
+func searchLinearizations(ctx context.Context, keys iter.Seq[*keyHistory], _ *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, notLinearizable)
 	var doubts []string
 	total := 0
@@ -44,46 +44,46 @@ func searchOrders(ctx context.Context, keys iter.Seq[*key], _ *batch.History) ha
 		if deadline, ok := ctx.Deadline(); ok {
 			limit = max(time.Until(deadline), time.Millisecond)
 		}
-		result := porcupine.CheckOperationsTimeout(k.model(), k.searchable(), limit)
+
+		result := porcupine.CheckOperationsTimeout(k.porcupineModel(), k.porcupineOps(), limit)
 		if result == porcupine.Unknown {
 			doubts = append(doubts, "the search for an order ran out of time on key "+k.name)
 			break
 		}
+
 		if result == porcupine.Illegal {
 			found.Add(notLinearizable, len(k.ops), func() harness.Anomaly {
-				acked := k.acknowledged(false)
+				acked := k.indexAckedWrites(false)
 				for r := range k.reads() {
-					if w := acked.missedBy(r); w != nil {
+					if w := acked.writeMissedBy(r); w != nil {
 						return acked.explain(r, w, nil)
 					}
 				}
-				return harness.Anomaly{Key: k.name, Ops: lines(k.ops...), Story: []string{
-					fmt.Sprintf("No order of the %d operations on key %s explains all its reads.",
-						len(k.ops), k.name),
+				return harness.Anomaly{Key: k.name, Ops: lineIndices(k.ops...), Story: []string{
+					fmt.Sprintf("No order of the %d operations on key %s explains all its reads.", len(k.ops), k.name),
 				}}
 			})
 		}
 	}
+
 	all := story.Count(total, "key", "keys")
-	return conclude(found.Among(total), all, doubts, map[string]float64{},
-		clause{notLinearizable, "of " + all + " had reads that no order of the writes explains"})
+	return buildFinding(found.Among(total), all, doubts, map[string]float64{},
+		summaryClause{notLinearizable, "of " + all + " had reads that no order of the writes explains"})
 }
 
-// searchable returns the operations that took effect or may have. A write of unknown outcome never
-// returns, so it can be placed after all reads.
-func (k *key) searchable() (ops []porcupine.Operation) {
+// porcupineOps returns the operations that took effect or may have. A write of unknown outcome
+// never returns, so it can be placed after all reads.
+func (k *keyHistory) porcupineOps() (ops []porcupine.Operation) {
 	for _, o := range k.ops {
 		if o.outcome != harness.Fail {
-			ops = append(ops, porcupine.Operation{
-				Input: o, Call: int64(o.inv.Time), Return: int64(o.end),
-			})
+			ops = append(ops, porcupine.Operation{Input: o, Call: int64(o.inv.Time), Return: int64(o.end)})
 		}
 	}
 	return ops
 }
 
-// model returns the sequential specification of a register, a counter or a set.
-func (k *key) model() porcupine.Model {
+// porcupineModel returns the sequential specification of a register, a counter or a set.
+func (k *keyHistory) porcupineModel() porcupine.Model {
 	if k.typ == Register {
 		return porcupine.Model{
 			Init: func() any { return "" },
@@ -96,6 +96,7 @@ func (k *key) model() porcupine.Model {
 			},
 		}
 	}
+
 	if k.typ == Counter {
 		return porcupine.Model{
 			Init: func() any { return 0 },
@@ -108,6 +109,7 @@ func (k *key) model() porcupine.Model {
 			},
 		}
 	}
+
 	return porcupine.Model{
 		Init:  func() any { return []string(nil) },
 		Equal: func(a, b any) bool { return slices.Equal(a.([]string), b.([]string)) },

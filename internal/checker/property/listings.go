@@ -47,21 +47,21 @@ func ExpiringListings(t harness.Terms) (harness.Checker, error) {
 func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 	p := t.Listings.Promise
 	weak := []harness.Promise{"", harness.EventuallyOne, harness.SiblingsKept, harness.LastWriteWins}
-	if !isFresh(p) && !slices.Contains(weak, p) {
+	if !forbidsStaleReads(p) && !slices.Contains(weak, p) {
 		return nil, fmt.Errorf("cannot check listings against %s: claim eventual or quorum", p)
 	}
 	return newChecker("listings", Register,
-		func(ctx context.Context, keys []*key, h []harness.Op) harness.Finding {
+		func(ctx context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
 			c := newListingCheck(t, keys, h)
 			if optional && len(c.all) == 0 {
-				return c.withoutListings(h)
+				return c.findingWithoutScans(h)
 			}
 			return c.check(ctx, h)
 		}), nil
 }
 
-// withoutListings is the finding of a run that needs no scan, and in which none has succeeded.
-func (c *listingCheck) withoutListings(h []harness.Op) harness.Finding {
+// findingWithoutScans is the finding of a run that needs no scan, and in which none has succeeded.
+func (c *listingCheck) findingWithoutScans(h []harness.Op) harness.Finding {
 	f := harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: "no scan succeeded"}
 	f.Claims = []harness.ClaimResult{claim.Unexercised(c.shown.Name, f.Summary)}
 	for _, op := range h {
@@ -72,19 +72,18 @@ func (c *listingCheck) withoutListings(h []harness.Op) harness.Finding {
 	return f
 }
 
-// isFresh reports whether a model forbids stale reads.
-func isFresh(p harness.Promise) bool { return p.HasQuorum() || p == harness.Linearizable }
+func forbidsStaleReads(p harness.Promise) bool { return p.HasQuorum() || p == harness.Linearizable }
 
 // listingCheck is the state of one check.
 type listingCheck struct {
 	harness.Listings
-	lifetimes
-	keys       []*key
-	acked      map[*key]*acknowledged
+	expiryModel
+	keys       []*keyHistory
+	acked      map[*keyHistory]*ackedWrites
 	all        []*listing
-	final      map[listed]*listing
+	final      map[prefixOnNode]*listing
 	faults     []timeline.Window
-	losses     periods
+	losses     faultSpans
 	converging bool // the run stopped waiting too early
 
 	found       *finding.Collector
@@ -92,38 +91,44 @@ type listingCheck struct {
 	form, order claim.Count // these count whole listings
 }
 
-func newListingCheck(t harness.Terms, keys []*key, h []harness.Op) *listingCheck {
+func newListingCheck(t harness.Terms, keys []*keyHistory, h []harness.Op) *listingCheck {
 	c := &listingCheck{
-		Listings: t.Listings, lifetimes: lifetimesOf(t.TTLGranularity, h), keys: keys,
-		acked: make(map[*key]*acknowledged), faults: timeline.Windows(h), losses: diskLossesOf(h),
-		converging: slices.ContainsFunc(h, stillConverging),
+		Listings:    t.Listings,
+		expiryModel: newExpiryModel(t.TTLGranularity, h),
+		keys:        keys,
+		acked:       make(map[*keyHistory]*ackedWrites),
+		faults:      timeline.Windows(h),
+		losses:      diskLossesOf(h),
+		converging:  slices.ContainsFunc(h, isStillConverging),
 		found: finding.Collect(finding.Terms{}, UnlistedKey, TruncatedListing, ListedDeleted,
 			ListedExpired, ListedPhantom, ListedTwice, UnorderedListing, OverfullPage),
 	}
+
 	c.shown = claim.Count{Name: "convergent listings", One: "listed key", Many: "listed keys"}
 	c.form = claim.Count{Name: "well-formed listings", One: "listing", Many: "listings"}
 	c.order = claim.Count{Name: "ordered listings", One: "listing", Many: "listings"}
-	if isFresh(c.Promise) {
+	if forbidsStaleReads(c.Promise) {
 		c.shown.Name = "no stale listings"
 	}
+
 	c.all, c.final = listingsOf(h)
-	anyWinner := c.Promise.Base() == harness.LastWriteWins ||
-		t.Promise.Base() == harness.LastWriteWins
+	anyWinner := c.Promise.Base() == harness.LastWriteWins || t.Promise.Base() == harness.LastWriteWins
 	model := t.Promise
 	if model == harness.Linearizable && c.Promise != harness.Linearizable {
 		model = harness.Quorum // an indeterminate write may reach listings later than gets
 	}
+
 	for _, k := range keys {
 		if !t.Doubles {
-			c.observe(k, model)
+			c.confirmIndeterminateWrites(k, model)
 		}
-		c.acked[k] = c.acknowledged(k, anyWinner)
+		c.acked[k] = c.indexAckedWrites(k, anyWinner)
 	}
 	return c
 }
 
 func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Finding {
-	fresh := isFresh(c.Promise)
+	fresh := forbidsStaleReads(c.Promise)
 	paged, stale, unsettled := 0, 0, 0
 	for _, l := range c.all {
 		if ctx.Err() != nil {
@@ -132,36 +137,42 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 		if len(l.lines) > 2 {
 			paged++
 		}
-		c.checkForm(l)
+
+		c.checkWellFormed(l)
 		var wrong []*operation
 		if fresh {
 			wrong = c.mismatches(l, c.missedWrite, &c.shown)
 		} else if len(c.mismatches(l, c.missedWrite, new(claim.Count))) > 0 {
 			stale++
 		}
+
 		if len(wrong) == 0 && c.isFinal(l) {
-			if c.converging && c.differs(l) {
+			if c.converging && c.contradictsFinalReads(l) {
 				unsettled++
 				continue
 			}
-			wrong = c.mismatches(l, c.contraryRead, &c.shown)
+			wrong = c.mismatches(l, c.contradictingRead, &c.shown)
 		}
 		c.report(l, wrong)
 	}
+
 	doubts := listingDoubts(c.final, unsettled, lastScanError(h))
 	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.Of(h).Refusing()) > 0 {
 		doubts = nil // the listings of the load have tested this claim
 	}
+
 	f := c.found.Among(len(c.all)).Finding(fmt.Sprintf("%s, %d of them with several pages",
 		story.Count(len(c.all), "listing", "listings"), paged), doubts,
 		map[string]float64{"listings": float64(len(c.all)), "stale_listings": float64(stale)})
 	if stale > 0 {
 		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", stale)
 	}
+
 	f.Claims = []harness.ClaimResult{c.shown.Result("raise --time or --gap-time"), c.form.Result("")}
 	if c.Ordered {
 		f.Claims = append(f.Claims, c.order.Result("only those with several keys count: raise --time"))
 	}
+
 	// Name the property only if it held. A wrong listing must not be reported as a violation of the
 	// store's consistency model, which is about gets.
 	if f.Verdict == harness.Valid && f.Claims[0].Outcome == harness.ClaimHeld {
@@ -170,28 +181,27 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 	return f
 }
 
-// differs reports whether a listing contradicts the final reads.
-func (c *listingCheck) differs(l *listing) bool {
-	return len(c.mismatches(l, c.contraryRead, new(claim.Count))) > 0
+func (c *listingCheck) contradictsFinalReads(l *listing) bool {
+	return len(c.mismatches(l, c.contradictingRead, new(claim.Count))) > 0
 }
 
 func (c *listingCheck) isFinal(l *listing) bool {
-	return c.final[listed{l.first.Page.Prefix, l.first.Node}] == l
+	return c.final[prefixOnNode{l.first.Page.Prefix, l.first.Node}] == l
 }
 
 // UnsettledListings returns the first scan of each final listing that is missing or incomplete, or
 // that may be wrong only because the store is still converging.
 func UnsettledListings(t harness.Terms, h []harness.Op) (scans []harness.Op) {
-	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
+	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	c := newListingCheck(t, keys, h)
-	for i, at := range slices.SortedFunc(maps.Keys(c.final), func(a, b listed) int {
+	for i, at := range slices.SortedFunc(maps.Keys(c.final), func(a, b prefixOnNode) int {
 		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.node, b.node))
 	}) {
 		l := c.final[at]
-		if l != nil && l.tooLong() { // the other listings would be too long as well
+		if l != nil && l.isTooLong() { // the other listings would be too long as well
 			return nil
 		}
-		if l == nil || !l.complete() || l.repeats() && !c.Repeats || c.differs(l) {
+		if l == nil || !l.isComplete() || l.hasDuplicates() && !c.Repeats || c.contradictsFinalReads(l) {
 			scans = append(scans, harness.Op{F: harness.Scan, Node: at.node, Page: &harness.Page{
 				Prefix: at.prefix, Limit: finalPageLimit(i),
 			}})
@@ -210,17 +220,18 @@ func lastScanError(h []harness.Op) string {
 	return ""
 }
 
-func listingDoubts(final map[listed]*listing, unsettled int, lastError string) (doubts []string) {
+func listingDoubts(final map[prefixOnNode]*listing, unsettled int, lastError string) (doubts []string) {
 	failed, endless := 0, 0
 	for _, l := range final {
 		switch {
-		case l != nil && l.complete():
-		case l != nil && l.tooLong():
+		case l != nil && l.isComplete():
+		case l != nil && l.isTooLong():
 			endless++
 		default:
 			failed++
 		}
 	}
+
 	if len(final) == 0 {
 		doubts = append(doubts, "no scan or no final read succeeded"+lastError)
 	}
@@ -228,6 +239,7 @@ func listingDoubts(final map[listed]*listing, unsettled int, lastError string) (
 		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed, did not end or were not sent%s",
 			failed, len(final), lastError))
 	}
+
 	if endless > 0 {
 		doubts = append(doubts, fmt.Sprintf("a final listing had over %d pages: if the store "+
 			"examines all its keys for a prefix, test it with less other data", pagesMax))
@@ -239,23 +251,22 @@ func listingDoubts(final map[listed]*listing, unsettled int, lastError string) (
 	return doubts
 }
 
-// withPrefix returns those of the sorted keys that begin with a prefix.
-func withPrefix(keys []*key, prefix string) []*key {
+// keysWithPrefix returns those of the sorted keys that begin with a prefix.
+func keysWithPrefix(keys []*keyHistory, prefix string) []*keyHistory {
 	keys = keys[sort.Search(len(keys), func(i int) bool { return keys[i].name >= prefix }):]
-	return keys[:sort.Search(len(keys), func(i int) bool {
-		return !strings.HasPrefix(keys[i].name, prefix)
-	})]
+	return keys[:sort.Search(len(keys), func(i int) bool { return !strings.HasPrefix(keys[i].name, prefix) })]
 }
 
-// checkForm reports the first defect of a listing that no stale replica explains.
-func (c *listingCheck) checkForm(l *listing) {
+// checkWellFormed reports the first defect of a listing that no stale replica explains.
+func (c *listingCheck) checkWellFormed(l *listing) {
 	times := make(map[string]int)
 	var previous string // the greatest key so far
 	for _, name := range l.keys {
 		var puts []*operation
-		if same := withPrefix(c.keys, name); len(same) > 0 && same[0].name == name {
-			puts = same[0].puts(l.last.Time)
+		if same := keysWithPrefix(c.keys, name); len(same) > 0 && same[0].name == name {
+			puts = same[0].possiblePutsBy(l.last.Time)
 		}
+
 		times[name]++
 		var kind, why string
 		switch {
@@ -263,17 +274,17 @@ func (c *listingCheck) checkForm(l *listing) {
 			kind, why = ListedPhantom, ", which no client had written"
 		case !strings.HasPrefix(name, l.first.Page.Prefix):
 			kind, why = ListedPhantom, ", which lacks the prefix"
-		case times[name] > 1 && !c.Repeats && times[name] > c.places(l, puts):
-			kind, why = ListedTwice, " twice"+byDesign("repeats")
+		case times[name] > 1 && !c.Repeats && times[name] > c.maxOccurrences(l, puts):
+			kind, why = ListedTwice, " twice"+targetFieldHint("repeats")
 		case times[name] == 1 && c.Ordered && name < previous:
 			kind, why = UnorderedListing, " after "+story.Value(previous)
-		case !c.ExceedsLimit && l.overfull != nil &&
-			name == l.overfull.Listing.Keys[len(l.overfull.Listing.Keys)-1]:
-			kind, why = OverfullPage, " beyond the limit of its page"+byDesign("exceeds-limit")
+		case !c.ExceedsLimit && l.overfull != nil && name == l.overfull.Listing.Keys[len(l.overfull.Listing.Keys)-1]:
+			kind, why = OverfullPage, " beyond the limit of its page"+targetFieldHint("exceeds-limit")
 		default:
 			previous = max(previous, name)
 			continue
 		}
+
 		c.found.Add(kind, len(l.lines), func() harness.Anomaly {
 			return l.explain(name, "showed key "+story.Value(name)+why, puts...)
 		})
@@ -284,25 +295,26 @@ func (c *listingCheck) checkForm(l *listing) {
 		}
 		return
 	}
+
 	c.form.Pass()
 	if len(times) > 1 {
 		c.order.Pass()
 	}
 }
 
-// byDesign names the field of a target file that allows an anomaly.
-func byDesign(field string) string {
+// targetFieldHint names the field of a target file that allows an anomaly.
+func targetFieldHint(field string) string {
 	return " (if that is by design, state `listings: {" + field + ": true}`)"
 }
 
-// places returns how often a listing may show a key with these puts. If listings are unordered,
-// each put that becomes visible to scans during the listing may move its key to a later page, where
-// the key appears again.
-func (c *listingCheck) places(l *listing, puts []*operation) int {
+// maxOccurrences returns how often a listing may show a key with these puts. If listings are
+// unordered, each put that becomes visible to scans during the listing may move its key to a later
+// page, where the key appears again.
+func (c *listingCheck) maxOccurrences(l *listing, puts []*operation) int {
 	if c.Ordered {
 		return 1
 	}
-	lags := !isFresh(c.Promise) && (!c.isFinal(l) || c.converging)
+	lags := !forbidsStaleReads(c.Promise) && (!c.isFinal(l) || c.converging)
 	places := 1
 	for _, w := range puts {
 		if lags || w.effectiveBy() >= l.first.Time {
@@ -314,60 +326,65 @@ func (c *listingCheck) places(l *listing, puts []*operation) int {
 
 // A keyRule returns the operation that contradicts what a listing says about a key, or else the
 // reason for which the key is exempt from a contradiction.
-type keyRule func(l *listing, k *key) (contrary *operation, exempt string)
+type keyRule func(l *listing, k *keyHistory) (contrary *operation, exempt string)
 
 // missedWrite is the rule that a listing reflects all acknowledged writes.
-func (c *listingCheck) missedWrite(l *listing, k *key) (*operation, string) {
+func (c *listingCheck) missedWrite(l *listing, k *keyHistory) (*operation, string) {
 	acked := c.acked[k]
 	explains := func(w *operation) bool {
 		return w.isIndeterminate() && w.inv.Time <= l.last.Time && w.isDelete() != l.shows(k.name)
 	}
 	switch {
-	case c.missedAmong(acked, c.lifetimes, l) != nil:
+	case c.findMissedWrite(acked, c.expiryModel, l) != nil:
 		intact := acked.onIntactDisks(c.losses, l.last.Time)
-		if w := c.missedAmong(intact, c.lifetimes, l); w != nil {
+		if w := c.findMissedWrite(intact, c.expiryModel, l); w != nil {
 			return w, ""
 		}
 		return nil, diskLost
-	case c.missedAmong(acked, c.withRightClocks(), l) != nil:
+	case c.findMissedWrite(acked, c.withoutClockFaults(), l) != nil:
 		return nil, clocksMoved
 	case slices.ContainsFunc(k.ops, explains):
-		return nil, indeterminate
+		return nil, indeterminateWrite
 	}
 	return nil, ""
 }
 
-// missedAmong returns one of the writes that a listing does not reflect, or nil.
-func (c *listingCheck) missedAmong(acked *acknowledged, t lifetimes, l *listing) *operation {
+// findMissedWrite returns one of the writes that a listing does not reflect, or nil.
+func (c *listingCheck) findMissedWrite(acked *ackedWrites, t expiryModel, l *listing) *operation {
 	if !l.shows(acked.name) {
-		return acked.successor(t.emptiedBy(acked.ops, l.last.Time), l.first.Time)
+		return acked.successor(t.lastEmptyingWrite(acked.ops, l.last.Time), l.first.Time)
 	}
+
 	var shown, expired *operation
-	for _, w := range acked.puts(l.last.Time) {
+	for _, w := range acked.possiblePutsBy(l.last.Time) {
 		if t.hasExpired(w, l.period()) && !c.ShowsExpired {
 			expired = w
 		} else {
-			shown = later(shown, w)
+			shown = laterWrite(shown, w)
 		}
 	}
+
 	if shown == nil {
 		return expired
 	}
 	return acked.successor(shown, l.first.Time)
 }
 
-// contraryRead is the rule that a listing agrees with the final reads on whether a key has a value.
-func (c *listingCheck) contraryRead(l *listing, k *key) (*operation, string) {
-	s, shows := FinalState{}.last(k), l.shows(k.name)
+// contradictingRead is the rule that a listing agrees with the final reads on whether a key has a
+// value.
+func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation, string) {
+	f, shows := FinalState{}.classifyLastRound(k), l.shows(k.name)
 	agrees := func(r *operation) bool { return shows == (len(r.shown) > 0) }
-	if !s.whole || s.differ && slices.ContainsFunc(s.reads, agrees) {
+	if !f.allAnswered || f.differ && slices.ContainsFunc(f.reads, agrees) {
 		return nil, notAgreed
 	}
-	read := s.reads[0]
+
+	read := f.reads[0]
 	if agrees(read) {
 		return nil, ""
 	}
-	since := span{read.inv.Time, l.last.Time}
+
+	since := timeSpan{read.inv.Time, l.last.Time}
 	for _, w := range k.ops {
 		if !w.isWrite() || w.outcome == harness.Fail {
 			continue
@@ -375,12 +392,11 @@ func (c *listingCheck) contraryRead(l *listing, k *key) (*operation, string) {
 		// An indeterminate write that no read has shown may be visible only to the listing, or may
 		// have taken effect between the final read and the listing.
 		if w.effectiveBy() == timeline.Forever && (shows != w.isDelete() || w.inv.TTL > 0) {
-			return nil, indeterminate
+			return nil, indeterminateWrite
 		}
-		lingers := shows && c.acked[k].successor(w, since.from) == nil &&
-			(c.ShowsExpired || !c.hasExpired(w, since))
+		lingers := shows && c.acked[k].successor(w, since.from) == nil && (c.ShowsExpired || !c.hasExpired(w, since))
 		if c.mayHaveExpired(w, since.to) && (lingers || w.isShownBy(read)) {
-			return nil, expiring
+			return nil, mayBeExpiring
 		}
 	}
 	return read, ""
@@ -388,13 +404,12 @@ func (c *listingCheck) contraryRead(l *listing, k *key) (*operation, string) {
 
 // mismatches returns the operations that contradict a listing, in the order of their keys. Each key
 // that had been written by the end of the listing is added to count.
-func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.Count,
-) (wrong []*operation) {
-	for _, k := range withPrefix(c.keys, l.first.Page.Prefix) {
-		if len(k.puts(l.last.Time)) == 0 {
+func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.Count) (wrong []*operation) {
+	for _, k := range keysWithPrefix(c.keys, l.first.Page.Prefix) {
+		if len(k.possiblePutsBy(l.last.Time)) == 0 {
 			continue
 		}
-		if !l.complete() && !l.shows(k.name) && (!c.Ordered || l.endsBefore(k.name)) {
+		if !l.isComplete() && !l.shows(k.name) && (!c.Ordered || l.endsBefore(k.name)) {
 			count.Exempt("that an incomplete listing did not reach")
 			continue
 		}
@@ -417,27 +432,30 @@ func (c *listingCheck) report(l *listing, wrong []*operation) {
 	if len(wrong) == 0 {
 		return
 	}
+
 	o, name := wrong[0], wrong[0].inv.Key
 	cause := o
 	if !o.isWrite() {
-		cause = c.emptiedBy(withPrefix(c.keys, name)[0].acked, o.end)
+		cause = c.lastEmptyingWrite(keysWithPrefix(c.keys, name)[0].acked, o.end)
 	}
+
 	kind, what := UnlistedKey, "lacked key "+name
 	switch {
 	case l.shows(name) && cause != nil && !cause.isDelete():
-		kind, what = ListedExpired, "showed the expired key "+name+byDesign("shows-expired")
+		kind, what = ListedExpired, "showed the expired key "+name+targetFieldHint("shows-expired")
 	case l.shows(name):
 		kind, what = ListedDeleted, "showed the deleted key "+name
 	case c.Ordered && len(wrong) > 1 && l.endsBefore(name):
 		kind = TruncatedListing
 		what = fmt.Sprintf("ended before key %s and %d more", name, len(wrong)-1)
 	}
+
 	c.found.Add(kind, len(l.lines), func() harness.Anomaly {
 		a := l.explain(name, what, o)
 		proof := fmt.Sprintf("A get showed %s on every node at the end (op %d). If listings need "+
 			"longer to converge, raise --settle.", story.Siblings(o.done.Siblings), o.inv.Index)
 		if o.isWrite() {
-			proof = fmt.Sprintf("%s%s %s.", story.Subject(*o.inv), o.withTTL(), o.effect())
+			proof = fmt.Sprintf("%s%s %s.", story.Subject(*o.inv), o.ttlSuffix(), o.describeEffect())
 		}
 		a.Story = slices.Insert(a.Story, 1, proof)
 		addFaultsBetween(&a, c.faults, o.inv.Time, l.last.Time)
@@ -453,7 +471,7 @@ func (l *listing) explain(key, what string, ops ...*operation) harness.Anomaly {
 	if len(keys) < len(l.keys) {
 		keys = append(keys, "…")
 	}
-	return harness.Anomaly{Key: key, Ops: append(evidence(ops...), l.lines...), Story: []string{
+	return harness.Anomaly{Key: key, Ops: append(evidenceLines(ops...), l.lines...), Story: []string{
 		fmt.Sprintf("%s %s.", l, what), "The listing had [" + strings.Join(keys, ", ") + "].",
 	}}
 }

@@ -42,9 +42,9 @@ const (
 // no longer takes writes, if keys can no longer be read or written, or if a membership change is
 // stuck.
 // A store may reject any request during a fault and shortly after.
-func Liveness() harness.Checker { return liveness{} }
+func Liveness() harness.Checker { return livenessChecker{} }
 
-type liveness struct {
+type livenessChecker struct {
 	pace   harness.Pace
 	claim  uptime.Claim
 	nodes  []harness.NodeID
@@ -54,36 +54,36 @@ type liveness struct {
 	unusualWrites bool
 }
 
-func (liveness) Name() string { return "liveness" }
+func (livenessChecker) Name() string { return "liveness" }
 
 // Brief tells the checker how slow the store may be, and how many nodes it can do without.
-func (liveness) Brief(p harness.Plan) harness.Checker {
+func (livenessChecker) Brief(p harness.Plan) harness.Checker {
 	claim, _ := uptime.Parse(p.Terms.Availability) // the checker of availability reports an error
 	unusualWrites := p.Terms.Traffic.ValueBytes > 0 || p.Terms.Traffic.UnusualKeys
-	return liveness{p.Terms.Pace, claim, p.Nodes, p.Layout, p.Terms.Promise, unusualWrites}
+	return livenessChecker{p.Terms.Pace, claim, p.Nodes, p.Layout, p.Terms.Promise, unusualWrites}
 }
 
-func (l liveness) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (l livenessChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return l.CheckBatches(ctx, batch.Of(h))
 }
 
-func (l liveness) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (l livenessChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	return batch.NewChecker(l.Name(), l.check).CheckBatches(ctx, h)
 }
 
-// A class is reads or writes.
-type class struct {
+// A requestClass is reads or writes.
+type requestClass struct {
 	name   string
 	writes bool
-	// least is the fraction of these requests that at least one node must serve while no fault is
-	// active. The fraction is lower for writes, because a store may accept writes on only one node
-	// at a time.
-	least float64
+	// minServedShare is the fraction of these requests that at least one node must serve while no
+	// fault is active. The fraction is lower for writes, because a store may accept writes on only
+	// one node at a time.
+	minServedShare float64
 }
 
-func (c class) has(r batch.Request) bool { return r.Inv.Changes == c.writes }
+func (c requestClass) has(r batch.Request) bool { return r.Inv.Changes == c.writes }
 
-var classes = []class{{"read", false, 0.5}, {"write", true, 0.25}}
+var requestClasses = []requestClass{{"read", false, 0.5}, {"write", true, 0.25}}
 
 const (
 	// sampleMin is the fewest requests from which a share is computed.
@@ -92,7 +92,7 @@ const (
 	downMin = time.Second
 )
 
-func (l liveness) check(_ context.Context, h *batch.History) harness.Finding {
+func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Finding {
 	requests, faults := h.Requests().Ended(), faultsOf(h.Shared())
 	var count int
 	var end time.Duration
@@ -103,16 +103,16 @@ func (l liveness) check(_ context.Context, h *batch.History) harness.Finding {
 		return finding.Unknown("no client ran an operation")
 	}
 
-	free := faultFree(faults, uptime.RecoveryTime(l.pace), end)
+	free := faultFreeSpans(faults, uptime.RecoveryTime(l.pace), end)
 	var doubts []string
 	var longest time.Duration
-	wasted := make(map[string]span) // the outage that covered each fault, by fault ID
-	for _, c := range classes {
+	wasted := make(map[string]timeSpan) // the outage that covered each fault, by fault ID
+	for _, c := range requestClasses {
 		if !requests.Contains(c.has) {
 			continue // for example, a queue has no reads: all its operations are writes
 		}
-		down := outages(requests, c.writes)
-		if doubt := c.rejected(requests, down, free); doubt != "" && len(doubts) == 0 {
+		down := findOutages(requests, c.writes)
+		if doubt := c.describeRejections(requests, down, free); doubt != "" && len(doubts) == 0 {
 			doubts = append(doubts, doubt)
 		}
 		for _, d := range down {
@@ -125,25 +125,25 @@ func (l liveness) check(_ context.Context, h *batch.History) harness.Finding {
 			}
 		}
 	}
-	doubts = append(doubts, wastedFaults(faults, wasted)...)
-	e := l.endingOf(h, requests, faults)
-	e.downBefore = len(faults) > 0 && wasted[faults[0].Fault.ID] != span{}
-	summary := e.check()
-	e.warnOfFailingFunctions()
+	doubts = append(doubts, wastedFaultDoubts(faults, wasted)...)
+	rc := l.newRecoveryCheck(h, requests, faults)
+	rc.downBefore = len(faults) > 0 && wasted[faults[0].Fault.ID] != timeSpan{}
+	summary := rc.check()
+	rc.warnOfFailingFunctions()
 	if l.model != harness.Linearizable && l.model != harness.StrictSerializable {
-		e.warnOfIdleWriters()
+		rc.warnOfIdleWriters()
 	}
-	f := e.found.Among(count).Finding(
-		"that the store made progress; its longest outage took "+seconds(longest),
-		append(doubts, e.doubts...),
+	f := rc.found.Among(count).Finding(
+		"that the store made progress; its longest outage took "+formatSeconds(longest),
+		append(doubts, rc.doubts...),
 		map[string]float64{"longest_outage_seconds": longest.Seconds()})
-	f.Summary, f.Warnings = cmp.Or(summary, f.Summary), e.warnings
+	f.Summary, f.Warnings = cmp.Or(summary, f.Summary), rc.warnings
 	return f
 }
 
-// rejected describes how the store failed to serve this class of requests while no fault was
-// active, or returns "".
-func (c class) rejected(requests batch.Requests, down, free []span) string {
+// describeRejections describes how the store failed to serve this class of requests while no fault
+// was active, or returns "".
+func (c requestClass) describeRejections(requests batch.Requests, down, free []timeSpan) string {
 	var total, lost time.Duration
 	var freeTimes batch.Intervals
 	for _, s := range free {
@@ -174,25 +174,24 @@ func (c class) rejected(requests batch.Requests, down, free []span) string {
 	}
 	enough := all < sampleMin
 	for n := range asked {
-		enough = enough || float64(served[n]) >= c.least*float64(asked[n])
+		enough = enough || float64(served[n]) >= c.minServedShare*float64(asked[n])
 	}
 	switch {
 	case !enough:
-		return fmt.Sprintf("only %d of %d %ss succeeded while no fault was active%s", ok, all,
-			c.name, lastError)
+		return fmt.Sprintf("only %d of %d %ss succeeded while no fault was active%s", ok, all, c.name, lastError)
 	case lost > total/2: // hanging requests are few, so also compare by time
-		return fmt.Sprintf("no %s succeeded for %s of the %s without a fault%s", c.name,
-			seconds(lost), seconds(total), lastError)
+		return fmt.Sprintf("no %s succeeded for %s of the %s without a fault%s",
+			c.name, formatSeconds(lost), formatSeconds(total), lastError)
 	}
 	return ""
 }
 
-// wastedFaults reports faults that began and ended within an outage, and so tested nothing. If an
-// earlier fault was still active when a fault began, the outage is legitimate. Such a fault is
+// wastedFaultDoubts reports faults that began and ended within an outage, and so tested nothing. If
+// an earlier fault was still active when a fault began, the outage is legitimate. Such a fault is
 // reported only if most faults were wasted.
-func wastedFaults(faults []fault, wasted map[string]span) []string {
+func wastedFaultDoubts(faults []injectedFault, wasted map[string]timeSpan) []string {
 	var ids []string
-	var first span
+	var first timeSpan
 	var activeUntil time.Duration
 	for _, f := range faults {
 		d, ok := wasted[f.Fault.ID]
@@ -203,11 +202,12 @@ func wastedFaults(faults []fault, wasted map[string]span) []string {
 		}
 		activeUntil = max(activeUntil, f.Healed)
 	}
+
 	if len(ids) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf(
-		"%d of %s (%s) hit a store that was already down, from %s to %s, and tested nothing",
+
+	return []string{fmt.Sprintf("%d of %s (%s) hit a store that was already down, from %s to %s, and tested nothing",
 		len(ids), story.Count(len(faults), "fault", "faults"), strings.Join(ids, ", "),
 		story.Time(first.from), story.Time(first.to))}
 }

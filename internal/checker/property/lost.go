@@ -21,8 +21,8 @@ func (f FinalState) Lost() harness.Checker {
 	return newKeyChecker(name[f.Type], f.Type, f.checkLost)
 }
 
-// losses collects what the keys of a history have lost.
-type losses struct {
+// lossCollector collects what the keys of a history have lost.
+type lossCollector struct {
 	FinalState
 	*finding.Collector
 	kind   string // the anomaly kind of an ordinary loss
@@ -31,55 +31,58 @@ type losses struct {
 }
 
 // add counts the loss of w. The earlier write is the one that a register shows instead, or nil.
-func (l *losses) add(kind string, k *key, w, earlier *operation, explain func() harness.Anomaly) {
-	rank, cause := len(k.ops), skewCause(earlier, w, l.faults)
+func (l *lossCollector) add(kind string, k *keyHistory, w, earlier *operation, explain func() harness.Anomaly) {
+	rank, cause := len(k.ops), explainBySkew(earlier, w, l.faults)
 	if cause != "" {
 		l.skewed, rank = l.skewed+1, 0
 	}
 	l.Add(kind, rank, func() harness.Anomaly {
 		a := explain()
 		if cause != "" {
-			a.Ops, a.Story = append(a.Ops, lines(earlier)...), append(a.Story, cause)
+			a.Ops, a.Story = append(a.Ops, lineIndices(earlier)...), append(a.Story, cause)
 		}
 		l.addFaults(&a, k, w, l.faults)
 		return a
 	})
 }
 
-func (l *losses) addKey(k *key, s state) {
-	if put, del := k.resurrected(s.behind); put != nil {
+func (l *lossCollector) addKey(k *keyHistory, r finalRound) {
+	if put, del := k.findResurrectedPut(r.staleReads); put != nil {
 		l.add(replica.Resurrected, k, del, put, func() harness.Anomaly {
-			return l.explainResurrected(k, s, put, del, l.faults)
+			return l.explainResurrected(k, r, put, del, l.faults)
 		})
 		return
 	}
-	for _, w := range s.lost {
+	for _, w := range r.lost {
 		// After a crash, the older delete may simply be the last write that reached the disk.
-		del := k.buriedBy(w, s)
-		if del != nil && (!timeline.MayLose(l.faults, w.inv.Time) || skewCause(del, w, l.faults) != "") {
+		del := k.deleteHidingPut(w, r)
+		if del != nil && (!timeline.MayLose(l.faults, w.inv.Time) || explainBySkew(del, w, l.faults) != "") {
 			l.add(replica.BuriedWrite, k, w, del, func() harness.Anomaly {
-				return k.explainBuried(w, del, s)
+				return k.explainHiddenPut(w, del, r)
 			})
 			continue
 		}
+
 		var earlier *operation
-		if shown := s.reads[0].shown; k.typ == Register && len(shown) > 0 {
+		if shown := r.reads[0].shown; k.typ == Register && len(shown) > 0 {
 			earlier = k.byValue[shown[0]]
 		}
+
 		l.add(l.kind, k, w, earlier, func() harness.Anomaly {
-			if !s.whole {
-				return k.explainFinal(w, s, "no node that answered shows it")
+			if !r.allAnswered {
+				return k.explainFinal(w, r, "no node that answered shows it")
 			}
-			return k.explainFinal(w, s, "no node shows it")
+			return k.explainFinal(w, r, "no node shows it")
 		})
 	}
 }
 
-func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding {
-	l := losses{FinalState: f, faults: timeline.Windows(h.Shared()), kind: map[Type]string{
+func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
+	l := lossCollector{FinalState: f, faults: timeline.Windows(h.Shared()), kind: map[Type]string{
 		Register: replica.LostWrite, Set: datatype.LostElement, List: datatype.LostElement,
 		Counter: datatype.LostCount,
 	}[f.Type]}
+
 	l.Collector = finding.Collect(finding.Terms{}, replica.Resurrected, replica.BuriedWrite, l.kind)
 	var written, acked, unread, losable int
 	deletes := deleteCounts{tombstones: f.Tombstones}
@@ -88,16 +91,17 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*key], h *batch
 			continue
 		}
 		written, acked = written+1, acked+len(k.acked)
-		s := f.last(k)
-		if len(s.reads) == 0 {
+		r := f.classifyLastRound(k)
+		if len(r.reads) == 0 {
 			unread++
 		}
 		if !f.AnyWinner || !k.mayBeDeleted() {
 			losable++
 		}
-		l.addKey(k, s)
+		l.addKey(k, r)
 		deletes.add(k)
 	}
+
 	var doubts []string
 	if written == 0 {
 		doubts = append(doubts, "no write was acknowledged")
@@ -105,8 +109,8 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*key], h *batch
 	if unread > 0 {
 		doubts = append(doubts, story.Count(unread, "key", "keys")+" could not be read at the end")
 	}
-	all, writes := story.Count(written, "key", "keys"),
-		story.Count(acked, "acknowledged write", "acknowledged writes")
+
+	all, writes := story.Count(written, "key", "keys"), story.Count(acked, "acknowledged write", "acknowledged writes")
 	loss := "of " + writes + " were lost on all nodes"
 	switch {
 	case f.AnyWinner:
@@ -116,17 +120,18 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*key], h *batch
 	case f.Type == Counter:
 		loss = "of " + all + " lost acknowledged adds on all nodes"
 	}
+
 	l.Among(losable)
-	result := conclude(l.Collector, writes+" of "+all+deletes.summary(), doubts, map[string]float64{
+	result := buildFinding(l.Collector, writes+" of "+all+deletes.summary(), doubts, map[string]float64{
 		"keys": float64(written), "acknowledged": float64(acked), "lost": float64(l.Total()),
-	},
-		clause{replica.Resurrected, "of " + all + " had a deleted value resurrected"},
-		clause{replica.BuriedWrite, "of " + all + " had a write buried by an older delete"},
-		clause{l.kind, loss})
+	}, summaryClause{replica.Resurrected, "of " + all + " had a deleted value resurrected"},
+		summaryClause{replica.BuriedWrite, "of " + all + " had a write buried by an older delete"},
+		summaryClause{l.kind, loss})
 	if l.skewed > 0 {
 		result.Figures["lost_to_clock_skew"] = float64(l.skewed)
 		result.Summary += fmt.Sprintf("; clock skew is the probable cause of %d", l.skewed)
 	}
+
 	if f.AnyWinner && result.Verdict == harness.Valid {
 		f.AnyWinner = false
 		if strict := f.checkLost(ctx, keys, h); strict.Verdict == harness.Invalid {

@@ -87,6 +87,7 @@ func (r *ringStore) doFields(n harness.NodeID, op harness.Op) (harness.Reading, 
 	for name, value := range op.Fields.Values {
 		return harness.Reading{}, r.writeField(op.Key+fieldMark, name, value, op.Fields.Create)
 	}
+
 	got, afterEmpty := harness.Reading{Fields: map[string]string{}}, false
 	for _, name := range op.Fields.Names {
 		key := op.Key + fieldMark + name
@@ -120,6 +121,7 @@ func (r *ringStore) writeField(row, name string, value *string, creates bool) er
 	if value != nil {
 		return r.write(harness.Op{F: harness.Put, Key: row + name, Value: *value})
 	}
+
 	old := r.log[row+name]
 	err := r.write(harness.Op{F: harness.Delete, Key: row + name})
 	if r.has("field-returns") && len(old) > 0 { // repair brings the old value back, half a second later
@@ -156,9 +158,9 @@ func (r *ringStore) doKey(n harness.NodeID, op harness.Op) (harness.Reading, err
 		op.Node = n
 		return harness.Reading{}, r.write(op)
 	}
+
 	got := r.read(op.Key, func(w ringWrite) bool {
-		lags := r.has("stale-in-zone") ||
-			r.has("stale-across-zones") && ringZones.Of(n) != ringZones.Of(w.through)
+		lags := r.has("stale-in-zone") || r.has("stale-across-zones") && ringZones.Of(n) != ringZones.Of(w.through)
 		return !now.Before(w.readable) && (!lags || now.Sub(w.readable) > time.Second)
 	})
 	if r.gets++; r.has("garbage") && r.gets%20 == 0 && len(got.Siblings) > 0 {
@@ -200,10 +202,12 @@ func (r *ringStore) write(op harness.Op) error {
 		r.timedOut = true
 		return context.DeadlineExceeded
 	}
+
 	r.writes++
 	now, deletes, nodes := time.Now(), op.F == harness.Delete, r.preference(op.Key)
 	r.lastWrite = now
 	late := now.Add(400 * time.Millisecond)
+
 	w := ringWrite{
 		value: op.Value, expires: now.Add(1000 * time.Hour), readable: now,
 		arrives: map[harness.NodeID]time.Time{nodes[0]: now, nodes[1]: now, nodes[2]: now},
@@ -218,6 +222,7 @@ func (r *ringStore) write(op harness.Op) error {
 	if r.has("stale-reads") {
 		w.readable = late
 	}
+
 	overwrites := !deletes && len(r.log[op.Key]) > 0
 	if r.has("lazy-overwrites") && overwrites || r.has("lazy-deletes") && deletes {
 		w.arrives[nodes[1]], w.arrives[nodes[2]] = late, late
@@ -225,17 +230,18 @@ func (r *ringStore) write(op harness.Op) error {
 	if r.has("lazy-zone") {
 		w.arrives[nodes[2]] = late
 	}
+
 	if r.has("spare-copy") && len(r.log[op.Key]) == 0 {
 		w.arrives[nodes[3]] = now
 	}
 	if r.has("one-copy") {
 		delete(w.arrives, nodes[1])
 	}
-	if r.has("one-copy") || r.has("skips-an-owner") ||
-		r.has("skips-for-sets") && strings.HasPrefix(op.Key, "set--") ||
+	if r.has("one-copy") || r.has("skips-an-owner") || r.has("skips-for-sets") && strings.HasPrefix(op.Key, "set--") ||
 		r.has("skips-for-hash") && strings.Contains(op.Key, "#") {
 		delete(w.arrives, nodes[2])
 	}
+
 	timesOut := r.has("timeouts") && r.writes%5 == 0 && !strings.Contains(op.Key, "probe")
 	if lost := timesOut && r.writes%2 == 0 || r.has("ignores-deletes") && deletes; !lost {
 		r.log[op.Key] = append(r.log[op.Key], w)
@@ -254,8 +260,7 @@ func (r *ringStore) scan(p harness.Page) *harness.Listing {
 		if strings.Contains(key, fieldMark) || isRow && r.has("unlisted-rows") {
 			continue
 		}
-		if !strings.HasPrefix(key, p.Prefix) || key <= p.After || !last.listed ||
-			!time.Now().Before(last.expires) {
+		if !strings.HasPrefix(key, p.Prefix) || key <= p.After || !last.listed || !time.Now().Before(last.expires) {
 			continue
 		}
 		if len(page.Keys) == p.Limit {
@@ -282,13 +287,13 @@ func (c ringClient) Get(_ context.Context, key string, _ harness.ReadOptions) (h
 	return c.store.do(c.node, harness.Op{F: harness.Get, Key: key})
 }
 
-func (c ringClient) Put(_ context.Context, key, value string, _ []byte, _ harness.WriteOptions,
+func (c ringClient) Put(
+	_ context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.store.do(c.node, harness.Op{F: harness.Put, Key: key, Value: value})
 }
 
-func (c ringClient) Delete(_ context.Context, key string, _ []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
+func (c ringClient) Delete(_ context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
 	return c.store.do(c.node, harness.Op{F: harness.Delete, Key: key})
 }
 

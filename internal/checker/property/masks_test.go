@@ -76,16 +76,16 @@ var masks = []struct {
 // idleScript is a user's fault script that does nothing.
 type idleScript struct{ nemesis.Pause }
 
-func (*idleScript) Inject(_ context.Context, _ harness.Cluster, _ harness.Fault,
-	now func() time.Duration,
+func (*idleScript) Inject(
+	_ context.Context, _ harness.Cluster, _ harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	return harness.Evidence{
 		Injected: now(), Probes: []harness.Probe{{When: "during", Want: true, Got: true, Time: now()}},
 	}, nil
 }
 
-func (*idleScript) Heal(_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (*idleScript) Heal(
+	_ context.Context, _ harness.Cluster, _ harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	e.Healed = now()
 	return nil
@@ -97,6 +97,7 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		Replication: harness.Replication{N: 3, W: 2, Converges: !r.has("no-converges")},
 		Traffic:     harness.Traffic{UnusualKeys: r.has("unusual-keys") || r.has("skips-for-hash")},
 	}
+
 	terms.Listings.Ordered = r.has("ordered")
 	if r.has("lww") {
 		terms.Promise = harness.QuorumLWW
@@ -105,6 +106,7 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		terms.MergesFields = !r.has("no-merges-fields")
 		terms.Listings.Rows = true
 	}
+
 	if r.hasZones() {
 		terms.Zones = ringZones
 		terms.Replication.Zones = 3
@@ -112,17 +114,20 @@ func (r *ringStore) terms(workload string) harness.Terms {
 		terms.LocalQuorum = true
 		terms.Availability = "away=zone"
 	}
+
 	if r.has("ignores-zones") { // which this would find, too
 		terms.Replication.WPerZone = 0
 	}
 	if r.has("stale-in-zone") || r.has("stale-across-zones") {
 		terms.Promise = terms.Promise.Base()
 	}
+
 	for _, word := range r.words {
 		if model, ok := strings.CutPrefix(word, "model="); ok {
 			terms.Promise = harness.Promise(model)
 		}
 	}
+
 	for _, f := range strings.Fields("get put delete scan put-ttl get-local owners get-fields put-fields") {
 		if !r.has("no-" + f) {
 			terms.Can = append(terms.Can, f)
@@ -144,14 +149,17 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	described := target.Store{Name: "ring", Protocol: target.Clients(w.Terms.Abilities,
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return ringClient{store, h.Node}, nil
 		})}
+
 	load := 6 * s
 	if workload == "ttl" || workload == "fields" {
 		load = 10 * s
 	}
+
 	synctest.Test(t, func(t *testing.T) {
 		cluster := fake.New(4)
 		store.send = cluster.Send
@@ -163,6 +171,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 			o.Nemesis = &nemesis.Partition{Names: []string{"zone"}}
 			o.Time = 30 * s
 		}
+
 		for i := 0; i < 3 && store.has("idle-script"); i++ {
 			at := s/10 + time.Duration(i)*load/3
 			o.Nemesis = new(idleScript)
@@ -171,6 +180,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 				Start: at, Stop: at + s/2,
 			})
 		}
+
 		if res, err = batchtest.Run(t, o); err != nil {
 			t.Fatal(err)
 		}
@@ -226,6 +236,7 @@ func TestCombinedMasks(t *testing.T) {
 	if testing.Short() {
 		seeds = 40
 	}
+
 	for seed := range seeds {
 		draw := rand.New(rand.NewPCG(seed, 0))
 		d := ringDefects[draw.IntN(len(ringDefects))]
@@ -246,7 +257,7 @@ func TestCombinedMasks(t *testing.T) {
 	}
 }
 
-func TestTheVerdictNamesWhatWasNotChecked(t *testing.T) {
+func TestVerdictNamesWhatWasNotChecked(t *testing.T) {
 	for _, c := range []struct{ words, says string }{
 		{"no-get-local", "not checked: N = 3, W = 2, convergence without reads: the client has no get-local"},
 		{"get-local-fails", `get-local failed: n`},
@@ -264,14 +275,14 @@ func TestTheVerdictNamesWhatWasNotChecked(t *testing.T) {
 	}
 }
 
-func TestAStoreThatKeepsWholeRowsIsBlamedOnlyUnderTheClaim(t *testing.T) {
+func TestStoreThatKeepsWholeRowsIsBlamedOnlyUnderTheClaim(t *testing.T) {
 	res := runRing(t, 1, "fields", "whole-rows", "no-merges-fields")
 	if res.Verdict != harness.Valid || !claimNamed(res.Claims, "merging by field").Unexercised {
 		t.Errorf("without the claim: got %s: %q", res.Verdict, res.Reasons)
 	}
 	res = runRing(t, 1, "fields", "whole-rows")
 	if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
-		return f.Verdict == harness.Invalid && strings.Contains(told(f), "remove merges-fields")
+		return f.Verdict == harness.Invalid && strings.Contains(findingText(f), "remove merges-fields")
 	}) {
 		t.Errorf("with the claim: got %s: %q", res.Verdict, res.Reasons)
 	}
@@ -340,7 +351,9 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 		}
 		return held, unused
 	}
-	if held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy", "one-timeout")); held != 11 || unused != 0 {
+
+	if held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy", "one-timeout")); held != 11 ||
+		unused != 0 {
 		t.Errorf("got %d forms that held and %d unused, want all 11", held, unused)
 	}
 	if held, unused := outcomes(runRing(t, 1, "unique")); held+unused != 0 {
@@ -348,7 +361,7 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 	}
 }
 
-func TestAClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
+func TestClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
 	res := runRing(t, 1, "unique", "unusual-keys", "owners-cuts-at-hash")
 	if res.Verdict != harness.Valid || !slices.Contains(res.Reasons, "not checked: keys with #") {
 		t.Errorf("got %s: %q", res.Verdict, res.Reasons)
@@ -363,6 +376,7 @@ func TestEachClaimOfARunHasItsOwnNameAndResult(t *testing.T) {
 		}
 		got[c.Name] = c.Outcome
 	}
+
 	for name, want := range map[string]harness.ClaimOutcome{
 		"convergence": harness.ClaimHeld, "convergence (local copies)": harness.ClaimNotChecked,
 		"W = 2": harness.ClaimHeld, "convergence without reads": harness.ClaimNotChecked,
@@ -386,7 +400,7 @@ func TestNodesMustNameTheSameOwnersInTheEnd(t *testing.T) {
 	}
 }
 
-func TestTheClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
+func TestClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
 	for defect, want := range map[string]harness.ClaimOutcome{
 		"lists-deleted": harness.ClaimViolated, "lazy-deletes": harness.ClaimHeld,
 	} {

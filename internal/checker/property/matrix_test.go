@@ -147,12 +147,10 @@ func storeFor(row string, model harness.Promise) (*fakeStore, harness.Terms) {
 	if keys {
 		s.can = []string{harness.Get, harness.Put}
 	}
-	return s, harness.Terms{
-		Promise: model, Abilities: harness.Abilities{Can: s.can, Contexts: s.siblings},
-	}
+	return s, harness.Terms{Promise: model, Abilities: harness.Abilities{Can: s.can, Contexts: s.siblings}}
 }
 
-func rows() (all [][]string) {
+func matrixRows() (all [][]string) {
 	for line := range strings.Lines(matrix) {
 		if fields := strings.Fields(line); len(fields) > 0 && fields[0] != "#" {
 			all = append(all, fields)
@@ -170,7 +168,7 @@ func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
 			if err == nil && w.Terms.Promise != claim.Promise {
 				continue // an alias of a model that has its own row
 			}
-			listed := slices.ContainsFunc(rows(), func(row []string) bool {
+			listed := slices.ContainsFunc(matrixRows(), func(row []string) bool {
 				return row[0] == name && row[1] == string(claim.Promise)
 			})
 			if listed != (err == nil) {
@@ -180,7 +178,7 @@ func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
 	}
 }
 
-func TestAModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
+func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 	final := property.FinalState{Type: property.Set}
 	_, err := property.Select(harness.SessionOrder, []property.Check{
 		property.Verifies(property.Phantoms(property.Set, false), property.NoPhantoms),
@@ -200,7 +198,8 @@ func TestDefectMatrix(t *testing.T) {
 	if !testing.Short() {
 		relay = bridgetest.Build(t, "testdata/relay/main.go")
 	}
-	for n, row := range rows() {
+
+	for n, row := range matrixRows() {
 		for i, d := range defects {
 			if row[2+i] == "-" || testing.Short() && d != none && (n+i)%4 != 0 {
 				continue
@@ -215,7 +214,7 @@ func TestDefectMatrix(t *testing.T) {
 					return
 				}
 				synctest.Test(t, func(t *testing.T) {
-					checkCell(t, runCell(t, store.direct(terms), store, terms), d, marks[row[2+i]])
+					checkCell(t, runCell(t, store.directProtocol(terms), store, terms), d, marks[row[2+i]])
 				})
 			})
 		}
@@ -228,6 +227,7 @@ func runCell(t *testing.T, p target.Protocol, store *fakeStore, terms harness.Te
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	endless := w.Generator
 	w.Generator = func(s harness.Setup) harness.Generator { return generator.Limit(300, endless(s)) }
 	described := target.Store{Name: "fake", Protocol: p}
@@ -255,10 +255,12 @@ func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict)
 			}
 		}
 	}
+
 	// A write that some node shows must not be reported as lost, nor one that no node shows as
 	// stale.
 	lost := func(kind string) bool { return strings.HasPrefix(kind, "lost-") }
 	kinds := kindsOf(res)
+
 	// A transaction on a lagging node overwrites writes that it has not seen, so they are really
 	// lost.
 	overwrites := res.Plan.Workload == "counter" || strings.HasPrefix(res.Plan.Workload, "txn-")
@@ -266,9 +268,9 @@ func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict)
 		d == keepsNothing && slices.Contains(kinds, "stale-replica") {
 		t.Errorf("found %v", kinds)
 	}
+
 	named := map[defect]string{forgetsDeletes: "resurrected", buriesWrites: "buried-write"}[d]
-	if res.Plan.Workload == "delete" && named != "" && want == harness.Invalid &&
-		!slices.Contains(kinds, named) {
+	if res.Plan.Workload == "delete" && named != "" && want == harness.Invalid && !slices.Contains(kinds, named) {
 		t.Errorf("found %v, want %s", kinds, named)
 	}
 }

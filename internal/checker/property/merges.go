@@ -22,23 +22,25 @@ const catchUpTime = time.Second
 // A store that keeps the latest whole row loses a write only if a replica changes another field of
 // the row before that write has reached the replica. So a field counts as a case only if a fault
 // may have kept its last write from a replica until another field was written.
-func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
-) harness.ClaimResult {
-	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
-	rows := make(map[string][]*key)
+func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding) harness.ClaimResult {
+	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
+	rows := make(map[string][]*keyHistory)
 	for _, k := range keys {
 		if name, row := field.Split(k.name); name != "" && len(k.acked) > 0 {
 			rows[row] = append(rows[row], k)
 		}
 	}
+
 	var faults []timeline.Window
 	if len(timeline.NodesOf(h)) > 1 {
 		faults = timeline.Windows(h)
 	}
+
 	verdict := harness.Valid
 	for _, f := range findings {
 		verdict = harness.Worst(verdict, f.Verdict)
 	}
+
 	final := FinalState{Type: Register, AnyWinner: terms.Promise.Base() == harness.LastWriteWins}
 	fields := claim.Count{Name: MergesFields, One: "field", Many: "fields"}
 	builtIn := slices.DeleteFunc(slices.Clone(faults), func(w timeline.Window) bool {
@@ -49,7 +51,7 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 		for _, k := range row {
 			switch {
 			case !k.hadToMerge(row, faults):
-			case verdict == harness.Invalid && len(final.last(k).behind) > 0:
+			case verdict == harness.Invalid && len(final.classifyLastRound(k).staleReads) > 0:
 				fields.Violate()
 			case final.AnyWinner && (len(k.acked) > 1 || k.mayBeDeleted()):
 				fields.Exempt("whose earlier write may win under last-write-wins")
@@ -61,6 +63,7 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 			}
 		}
 	}
+
 	result := fields.Result("")
 	if result.Checked+len(result.Exempt) == 0 {
 		result.Detail = "no replicas had to merge two versions of a row: run several nodes under " +
@@ -73,13 +76,14 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding,
 		result.Detail += fmt.Sprintf("; for %d of the checked fields, this assumes that your own "+
 			"fault kept writes from replicas, which cartwheel cannot verify", assumed)
 	}
+
 	result.Unexercised = result.Outcome == harness.ClaimNotChecked
 	return result
 }
 
 // hadToMerge reports whether a replica may have changed another field of the row while a fault had
 // kept the last write of this field from that replica.
-func (k *key) hadToMerge(row []*key, faults []timeline.Window) bool {
+func (k *keyHistory) hadToMerge(row []*keyHistory, faults []timeline.Window) bool {
 	w := k.acked[len(k.acked)-1]
 	for _, f := range faults {
 		if f.Fault.Does(harness.SkewsClocks|harness.RunsTask) || !f.Overlaps(w.inv.Time, w.end) {
@@ -87,9 +91,9 @@ func (k *key) hadToMerge(row []*key, faults []timeline.Window) bool {
 		}
 		conflicts := func(v *operation) bool {
 			return v.end > w.inv.Time && v.inv.Time-catchUpTime <= f.To &&
-				(v.end >= f.HeldTill || separates(f.Fault, w.inv.Node, v.inv.Node))
+				(v.end >= f.HeldTill || maySeparate(f.Fault, w.inv.Node, v.inv.Node))
 		}
-		if slices.ContainsFunc(row, func(other *key) bool {
+		if slices.ContainsFunc(row, func(other *keyHistory) bool {
 			return other != k && slices.ContainsFunc(other.acked, conflicts)
 		}) {
 			return true
@@ -98,8 +102,8 @@ func (k *key) hadToMerge(row []*key, faults []timeline.Window) bool {
 	return false
 }
 
-// separates reports whether a fault may keep the messages of one node from another.
-func separates(f harness.Fault, from, to harness.NodeID) bool {
+// maySeparate reports whether a fault may keep the messages of one node from another.
+func maySeparate(f harness.Fault, from, to harness.NodeID) bool {
 	if len(f.Links) > 0 {
 		return slices.Contains(f.Links, harness.Link{From: from, To: to})
 	}

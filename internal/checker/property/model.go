@@ -50,10 +50,8 @@ func Of(model harness.Promise) []Property {
 		return append(Of(model.Base()), NoStaleReads)
 	}
 	return map[harness.Promise][]Property{
-		harness.Linearizable: {Linearizability},
-		harness.SessionOrder: {
-			NoPhantoms, NoLostWrites, Convergence, ReadYourWrites, MonotonicReads,
-		},
+		harness.Linearizable:  {Linearizability},
+		harness.SessionOrder:  {NoPhantoms, NoLostWrites, Convergence, ReadYourWrites, MonotonicReads},
 		harness.SiblingsKept:  {NoPhantoms, NoLostWrites, Convergence, ExactSiblings},
 		harness.EventuallyOne: {NoPhantoms, NoLostWrites, Convergence},
 		harness.LastWriteWins: {NoPhantoms, NoLostKeys, Convergence},
@@ -91,6 +89,7 @@ func Select(model harness.Promise, offered []Check) ([]harness.Checker, error) {
 			return slices.Contains(c.Properties, p)
 		})
 	}
+
 	if len(missing) > 0 {
 		return nil, fmt.Errorf("cannot check %s, which the model %s includes", missing[0], model)
 	}
@@ -109,7 +108,7 @@ func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Findi
 		f.Properties = append(f.Properties, string(p))
 	}
 	if f.Verdict == harness.Invalid && !slices.Contains(c.Properties, Linearizability) {
-		return allowForDelay(f, h.Outline())
+		return allowForSlowConvergence(f, h.Outline())
 	}
 	return f
 }

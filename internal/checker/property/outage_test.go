@@ -15,7 +15,7 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 	request := func(f string, outcome harness.Kind, from, to time.Duration) []harness.Op {
 		return []harness.Op{{F: f, Kind: harness.Invoke, Time: from}, {F: f, Kind: outcome, Time: to}}
 	}
-	for next, want := range map[time.Duration]span{4 * s: {s, 5 * s}, 15 * s: {s, 4 * s}} {
+	for next, want := range map[time.Duration]timeSpan{4 * s: {s, 5 * s}, 15 * s: {s, 4 * s}} {
 		all := slices.Concat(
 			request(harness.Get, harness.Info, s, 4*s),
 			request(harness.Get, harness.OK, next, next+s),
@@ -25,7 +25,7 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 			all[i].Index = i
 		}
 		for _, writes := range []bool{false, true} {
-			if got := outages(batch.Of(all).Requests(), writes); !slices.Equal(got, []span{want}) {
+			if got := findOutages(batch.Of(all).Requests(), writes); !slices.Equal(got, []timeSpan{want}) {
 				t.Errorf("next request at %v, writes %t: got %v, want %v", next, writes, got, want)
 			}
 		}
@@ -35,9 +35,9 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
 	for text, want := range map[string]int{"connection refused": 1, storeerror.NoClient: 0} {
 		h := []harness.Op{{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Error: text}}
-		e := liveness{}.endingOf(batch.Of(h), batch.Requests{}, []fault{{undone: true}})
-		if summary := e.check(); e.found.Total() != want || len(e.doubts) != 1-want {
-			t.Errorf("%s: found %q, with the doubts %q", text, summary, e.doubts)
+		c := livenessChecker{}.newRecoveryCheck(batch.Of(h), batch.Requests{}, []injectedFault{{undone: true}})
+		if summary := c.check(); c.found.Total() != want || len(c.doubts) != 1-want {
+			t.Errorf("%s: found %q, with the doubts %q", text, summary, c.doubts)
 		}
 	}
 }

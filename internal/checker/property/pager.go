@@ -47,10 +47,12 @@ func (p *Pager) Advance(done harness.Op) bool {
 	if done.Kind != harness.OK || page == nil {
 		return false
 	}
+
 	p.pages++
 	p.keys += len(page.Keys)
 	p.empty++
 	p.idle++
+
 	if len(page.Keys) > 0 {
 		p.empty = 0
 	}
@@ -60,6 +62,7 @@ func (p *Pager) Advance(done harness.Op) bool {
 	if p.empty >= emptyMax {
 		p.Page.Limit = min(10*p.Page.Limit, limitMax)
 	}
+
 	p.Page.After = page.Next
 	return page.Next != "" && !p.Loops() && p.pages < pagesMax
 }

@@ -19,16 +19,16 @@ type listing struct {
 	overfull    *harness.Op // an answer with more keys than its limit
 }
 
-func (l *listing) complete() bool { return l.last.Listing.Next == "" }
+func (l *listing) isComplete() bool { return l.last.Listing.Next == "" }
 
-// tooLong reports whether a [Pager] gave up on a listing that still advanced.
-func (l *listing) tooLong() bool { return !l.complete() && len(l.lines)/2 >= pagesMax }
+// isTooLong reports whether a [Pager] gave up on a listing that still advanced.
+func (l *listing) isTooLong() bool { return !l.isComplete() && len(l.lines)/2 >= pagesMax }
 
-func (l *listing) period() span { return span{l.first.Time, l.last.Time} }
+func (l *listing) period() timeSpan { return timeSpan{l.first.Time, l.last.Time} }
 
 func (l *listing) shows(key string) bool { return slices.Contains(l.keys, key) }
 
-func (l *listing) repeats() bool { return len(setOf(l.keys)) < len(l.keys) }
+func (l *listing) hasDuplicates() bool { return len(setOf(l.keys)) < len(l.keys) }
 
 func (l *listing) endsBefore(key string) bool {
 	return len(l.keys) == 0 || slices.Max(l.keys) < key
@@ -40,8 +40,8 @@ func (l *listing) String() string {
 		story.Time(l.last.Time), story.Count(len(l.lines)/2, "page", "pages"), l.first.Page.Limit)
 }
 
-// A listed is a prefix that is listed through a node.
-type listed struct {
+// A prefixOnNode is a prefix that is listed through a node.
+type prefixOnNode struct {
 	prefix string
 	node   harness.NodeID
 }
@@ -49,10 +49,10 @@ type listed struct {
 // listingsOf joins the pages of a history into listings. final has an entry for each prefix and
 // each node that answered a final read: the last listing of that prefix through that node after the
 // load, or nil.
-func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
+func listingsOf(h []harness.Op) (all []*listing, final map[prefixOnNode]*listing) {
 	open, prefixes := make(map[int]*listing), make(map[string]bool)
 	nodes := make(map[harness.NodeID]bool)
-	final = make(map[listed]*listing)
+	final = make(map[prefixOnNode]*listing)
 	for _, c := range calls.Of(h) {
 		inv, done := c.Inv, c.Done
 		if done.Kind != harness.OK {
@@ -64,6 +64,7 @@ func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 		if inv.Page == nil || done.Listing == nil {
 			continue
 		}
+
 		l := open[inv.Process]
 		if inv.Page.After == "" {
 			l = &listing{first: inv}
@@ -72,22 +73,25 @@ func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 			l.first.Page.Prefix != inv.Page.Prefix {
 			continue
 		}
+
 		l.last, l.keys = done, append(l.keys, done.Listing.Keys...)
 		l.lines = append(l.lines, inv.Index, done.Index)
 		if len(done.Listing.Keys) > inv.Page.Limit {
 			l.overfull = done
 		}
 		if inv.Process == harness.FinalProcess {
-			final[listed{inv.Page.Prefix, inv.Node}] = l
+			final[prefixOnNode{inv.Page.Prefix, inv.Node}] = l
 		}
 	}
+
 	for prefix := range prefixes {
 		for n := range nodes {
-			if final[listed{prefix, n}] == nil {
-				final[listed{prefix, n}] = nil
+			if final[prefixOnNode{prefix, n}] == nil {
+				final[prefixOnNode{prefix, n}] = nil
 			}
 		}
 	}
+
 	excuseListings(final, h)
 	return all, final
 }
@@ -95,7 +99,7 @@ func listingsOf(h []harness.Op) (all []*listing, final map[listed]*listing) {
 // excuseListings removes from final the listings that are missing or incomplete because scans
 // through their node have failed. It does so only if that node is damaged, or if any damaged node
 // is down, because a scan may need every node.
-func excuseListings(final map[listed]*listing, h []harness.Op) {
+func excuseListings(final map[prefixOnNode]*listing, h []harness.Op) {
 	nodes := nodestate.Of(h)
 	anyDown := len(nodes.Refusing()) > 0
 	excused := make(map[harness.NodeID]bool)
@@ -105,14 +109,14 @@ func excuseListings(final map[listed]*listing, h []harness.Op) {
 		}
 	}
 	for at, l := range final {
-		if excused[at.node] && (l == nil || !l.complete()) {
+		if excused[at.node] && (l == nil || !l.isComplete()) {
 			delete(final, at)
 		}
 	}
 }
 
-// puts returns the puts that may have taken effect by a time.
-func (k *key) puts(by time.Duration) []*operation {
+// possiblePutsBy returns the puts that may have taken effect by a time.
+func (k *keyHistory) possiblePutsBy(by time.Duration) []*operation {
 	return slices.DeleteFunc(slices.Clone(k.ops), func(w *operation) bool {
 		return w.inv.F != harness.Put || w.outcome == harness.Fail || w.inv.Time > by
 	})

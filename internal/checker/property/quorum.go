@@ -34,14 +34,14 @@ type Quorum struct {
 
 // Recency returns the checker of stale reads.
 func (q Quorum) Recency() harness.Checker {
-	return intactDisks{newKeyChecker("recency", q.Type, q.check), q.Type == Register}
+	return intactDisksChecker{newKeyChecker("recency", q.Type, q.check), q.Type == Register}
 }
 
 // Regular checks [NoPhantoms] and [NoStaleReads].
 func (q Quorum) Regular() harness.Checker {
 	return OnIntactDisks(newKeyChecker("quorum", q.Type,
-		func(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding {
-			phantoms := phantomsOf(q.Type, false).check(ctx, keys, h)
+		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
+			phantoms := newPhantomCheck(q.Type, false).check(ctx, keys, h)
 			if phantoms.Verdict == harness.Valid {
 				return q.check(ctx, keys, h)
 			}
@@ -49,9 +49,9 @@ func (q Quorum) Regular() harness.Checker {
 		}))
 }
 
-// acknowledged holds the acknowledged writes of a key, to find those that a read misses.
-type acknowledged struct {
-	*key
+// ackedWrites holds the acknowledged writes of a key, to find those that a read misses.
+type ackedWrites struct {
+	*keyHistory
 	anyWinner, doubles bool
 	writes             []*operation // in the order of their acknowledgements
 	// One of writes[:i+1] has replaced every write that ended before replaced[i].
@@ -60,17 +60,18 @@ type acknowledged struct {
 	lastRead map[*operation]*operation // with anyWinner: the last read that showed each write
 }
 
-func (k *key) acknowledged(anyWinner bool) *acknowledged {
-	a := &acknowledged{key: k, anyWinner: anyWinner, writes: slices.Clone(k.acked)}
+func (k *keyHistory) indexAckedWrites(anyWinner bool) *ackedWrites {
+	a := &ackedWrites{keyHistory: k, anyWinner: anyWinner, writes: slices.Clone(k.acked)}
 	slices.SortFunc(a.writes, func(v, w *operation) int { return cmp.Compare(v.end, w.end) })
 	if anyWinner {
 		a.lastRead = make(map[*operation]*operation)
 		for r := range k.reads() {
-			if w, _ := k.newestShown(r); w != nil {
+			if w, _ := k.newestShownWrite(r); w != nil {
 				a.lastRead[w] = r
 			}
 		}
 	}
+
 	a.replaced, a.sums = make([]time.Duration, len(a.writes)), make([]int, len(a.writes))
 	replaced, sum := -timeline.Forever, 0
 	for i, w := range a.writes {
@@ -86,30 +87,30 @@ func (k *key) acknowledged(anyWinner bool) *acknowledged {
 }
 
 // before returns the writes that were acknowledged before a time.
-func (a *acknowledged) before(t time.Duration) []*operation {
+func (a *ackedWrites) before(t time.Duration) []*operation {
 	return a.writes[:sort.Search(len(a.writes), func(i int) bool { return a.writes[i].end >= t })]
 }
 
 // successor returns the first write that replaced w and was acknowledged before a time, or nil. A
 // nil w stands for the initial state.
-func (a *acknowledged) successor(w *operation, t time.Duration) *operation {
+func (a *ackedWrites) successor(w *operation, t time.Duration) *operation {
 	if w != nil && w.inv.Action == Initial {
-		return firstOf(a.before(t), func(i int) bool { return a.writes[i] != w })
+		return firstWriteWhere(a.before(t), func(i int) bool { return a.writes[i] != w })
 	}
-	return firstOf(a.before(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
+	return firstWriteWhere(a.before(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
 }
 
-// firstOf returns the first write whose index satisfies holds, or nil. It uses binary search, so
-// holds must also be true for all later indices.
-func firstOf(writes []*operation, holds func(i int) bool) *operation {
+// firstWriteWhere returns the first write whose index satisfies holds, or nil. It uses binary
+// search, so holds must also be true for all later indices.
+func firstWriteWhere(writes []*operation, holds func(i int) bool) *operation {
 	if i := sort.Search(len(writes), holds); i < len(writes) {
 		return writes[i]
 	}
 	return nil
 }
 
-// missedBy returns the write whose acknowledgement made a read's answer stale, or nil.
-func (a *acknowledged) missedBy(r *operation) *operation {
+// writeMissedBy returns the write whose acknowledgement made a read's answer stale, or nil.
+func (a *ackedWrites) writeMissedBy(r *operation) *operation {
 	switch {
 	case a.decremented:
 		if before := a.before(r.inv.Time); len(before) > 0 && a.lacksAdds(r, a.doubles) {
@@ -118,9 +119,9 @@ func (a *acknowledged) missedBy(r *operation) *operation {
 	case a.typ == Counter && a.anyWinner && r.number > 0:
 		// A count does not show which write has won, so the read proves nothing.
 	case a.typ == Counter:
-		return firstOf(a.before(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
+		return firstWriteWhere(a.before(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
 	case a.typ == Register || a.anyWinner:
-		if w, known := a.newestShown(r); known {
+		if w, known := a.newestShownWrite(r); known {
 			return a.successor(w, r.inv.Time)
 		}
 	default:
@@ -137,7 +138,7 @@ func (a *acknowledged) missedBy(r *operation) *operation {
 	return nil
 }
 
-func (q Quorum) check(ctx context.Context, keys iter.Seq[*key], h *batch.History) harness.Finding {
+func (q Quorum) check(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 	found, faults := finding.Collect(finding.Terms{}, causality.Stale), timeline.Windows(h.Shared())
 	var ages []time.Duration
 	var reads, afterWrite, finalKeys, staleKeys int
@@ -145,15 +146,17 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*key], h *batch.History
 		if ctx.Err() != nil {
 			break
 		}
-		acked := k.acknowledged(q.AnyWinner)
+
+		acked := k.indexAckedWrites(q.AnyWinner)
 		acked.doubles = q.Doubles
 		report := func(r *operation) (missed *operation) {
-			if missed = acked.missedBy(r); missed != nil {
+			if missed = acked.writeMissedBy(r); missed != nil {
 				found.AddAt(causality.Stale, r.inv.Index-missed.inv.Index, r.done.Index,
 					func() harness.Anomaly { return acked.explain(r, missed, faults) })
 			}
 			return missed
 		}
+
 		var finals []*operation
 		for r := range k.reads() {
 			if r.inv.F == harness.ReplicaRead {
@@ -168,6 +171,7 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*key], h *batch.History
 				ages = append(ages, r.inv.Time-w.end)
 			}
 		}
+
 		// The runner repeats the final reads while a key is wrong, so all final reads of a key
 		// count as one.
 		if len(finals) > 0 && len(acked.writes) > 0 {
@@ -177,6 +181,7 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*key], h *batch.History
 			staleKeys++
 		}
 	}
+
 	figures := map[string]float64{"reads": float64(reads), "stale": float64(len(ages))}
 	finding.Percentiles(figures, "stale_seconds", ages, time.Duration.Seconds)
 	checked := fmt.Sprintf("%s, %d of them after an acknowledged write",
@@ -185,6 +190,7 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*key], h *batch.History
 		checked += ", and the final reads of " + story.Count(finalKeys, "key", "keys")
 		figures["stale_final_keys"] = float64(staleKeys)
 	}
+
 	f := found.Among(afterWrite+finalKeys).Finding(checked, nil, figures)
 	if f.Verdict == harness.Invalid {
 		f.Summary = staleSummary(figures)
@@ -195,9 +201,8 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*key], h *batch.History
 func staleSummary(figures map[string]float64) string {
 	var parts []string
 	if figures["stale"] > 0 {
-		parts = append(parts, fmt.Sprintf(
-			"%.0f of %.0f reads were stale, by up to %.3f s, with a median of %.3f s", figures["stale"],
-			figures["reads"], figures["stale_seconds_max"], figures["stale_seconds_p50"]))
+		parts = append(parts, fmt.Sprintf("%.0f of %.0f reads were stale, by up to %.3f s, with a median of %.3f s",
+			figures["stale"], figures["reads"], figures["stale_seconds_max"], figures["stale_seconds_p50"]))
 	}
 	if keys := int(figures["stale_final_keys"]); keys > 0 {
 		parts = append(parts, "the final reads of "+story.Count(keys, "key", "keys")+" were stale")
@@ -206,32 +211,39 @@ func staleSummary(figures map[string]float64) string {
 }
 
 // explain describes how read r misses write w.
-func (a *acknowledged) explain(r, w *operation, faults []timeline.Window) harness.Anomaly {
-	out := harness.Anomaly{Key: a.name, Element: w.value, Ops: lines(w, r), Story: []string{
-		fmt.Sprintf("%s%s was acknowledged at %s.", story.Subject(*w.inv),
-			story.With(" of key ", a.name), story.Time(w.end)),
-		fmt.Sprintf("%s, called at %s, still showed %s.", story.Subject(*r.inv),
-			story.Time(r.inv.Time), a.describe(r)),
-	}}
-	if a.typ == Counter {
-		out.Story = append(out.Story, fmt.Sprintf("The adds acknowledged by then sum to %d.",
-			sum(a.before(r.inv.Time))))
+func (a *ackedWrites) explain(r, w *operation, faults []timeline.Window) harness.Anomaly {
+	out := harness.Anomaly{
+		Key:     a.name,
+		Element: w.value,
+		Ops:     lineIndices(w, r),
+		Story: []string{
+			fmt.Sprintf("%s%s was acknowledged at %s.",
+				story.Subject(*w.inv), story.With(" of key ", a.name), story.Time(w.end)),
+			fmt.Sprintf("%s, called at %s, still showed %s.",
+				story.Subject(*r.inv), story.Time(r.inv.Time), a.describeRead(r)),
+		},
 	}
-	if old, _ := a.newestShown(r); old != nil && old.inv.Action == Initial {
-		out.Ops = append(out.Ops, lines(old)...)
+	if a.typ == Counter {
+		out.Story = append(out.Story,
+			fmt.Sprintf("The adds acknowledged by then sum to %d.", sumAdds(a.before(r.inv.Time))))
+	}
+
+	if old, _ := a.newestShownWrite(r); old != nil && old.inv.Action == Initial {
+		out.Ops = append(out.Ops, lineIndices(old)...)
 		out.Story = append(out.Story, "That is the initial value.")
 	} else if old != nil && (a.typ == Register || a.anyWinner) {
-		out.Ops = append(out.Ops, lines(old)...)
-		out.Story = append(out.Story, fmt.Sprintf("That is from %s, which had ended at %s.",
-			story.Op(*old.inv), story.Time(old.end)))
+		out.Ops = append(out.Ops, lineIndices(old)...)
+		out.Story = append(out.Story,
+			fmt.Sprintf("That is from %s, which had ended at %s.", story.Op(*old.inv), story.Time(old.end)))
 		if proof := a.lastRead[w]; proof != nil {
-			out.Ops = append(out.Ops, lines(proof)...)
-			out.Story = append(out.Story, fmt.Sprintf("Timestamps do not explain it: %s showed %s.",
-				story.Op(*proof.inv), a.describe(proof)))
-		} else if skew := skewCause(old, w, faults); skew != "" {
+			out.Ops = append(out.Ops, lineIndices(proof)...)
+			out.Story = append(out.Story,
+				fmt.Sprintf("Timestamps do not explain it: %s showed %s.", story.Op(*proof.inv), a.describeRead(proof)))
+		} else if skew := explainBySkew(old, w, faults); skew != "" {
 			out.Story = append(out.Story, skew)
 		}
 	}
+
 	replicas := cause.ReplicasOf(a.history, a.name, w.inv.Node, r.inv.Node)
 	addFaultsBetween(&out, replicas.Touching(faults), w.inv.Time, r.end)
 	return out
@@ -250,8 +262,7 @@ func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to tim
 // Staleness adapts the summary of a checker of stale reads for a store that allows stale reads. The
 // summary says how stale the reads were, and names the model that would forbid them.
 func Staleness(recency harness.Checker, forbiddenBy harness.Promise) harness.Checker {
-	return batch.NewChecker(recency.Name(), func(ctx context.Context, h *batch.History,
-	) harness.Finding {
+	return batch.NewChecker(recency.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
 		f := batch.Check(ctx, recency, h)
 		if f.Verdict == harness.Invalid {
 			f.Summary = staleSummary(f.Figures)

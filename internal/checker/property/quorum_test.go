@@ -45,6 +45,7 @@ func stateAfter(data property.Type, writes []call) []harness.Sibling {
 	if len(writes) == 0 || writes[len(writes)-1].F == harness.Delete {
 		return nil
 	}
+
 	value := writes[len(writes)-1].Value
 	switch data {
 	case property.Counter:
@@ -78,6 +79,7 @@ func randomCalls(r *rand.Rand, data property.Type) (writes, reads []call) {
 		}
 		writes = append(writes, w)
 	}
+
 	for range 1 + r.IntN(3) {
 		get := call{Op: harness.Op{F: harness.Get, Kind: harness.OK}, from: r.IntN(18)}
 		get.to = get.from + r.IntN(4)
@@ -100,9 +102,9 @@ func anyOrder(done, left []call, test func(done, left []call) bool) bool {
 	return test(done, left)
 }
 
-// regular is the definition: each read on its own can be linearized with the writes. Elements and
+// isRegular is the definition: each read on its own can be linearized with the writes. Elements and
 // adds commute, so a read may show any of those that are concurrent with it.
-func regular(data property.Type, writes, reads []call) bool {
+func isRegular(data property.Type, writes, reads []call) bool {
 	return !slices.ContainsFunc(reads, func(get call) bool {
 		return !anyOrder(nil, writes, func(done, left []call) bool {
 			order := slices.Concat(done, []call{get}, left)
@@ -119,8 +121,8 @@ func regular(data property.Type, writes, reads []call) bool {
 	})
 }
 
-// timestamped reports whether some timestamps of a register's writes explain all its reads.
-func timestamped(writes, reads []call) bool {
+// fitsSomeTimestamps reports whether some timestamps of a register's writes explain all its reads.
+func fitsSomeTimestamps(writes, reads []call) bool {
 	return anyOrder(nil, writes, func(order, left []call) bool {
 		wrong := func(get call) bool {
 			for _, w := range slices.Backward(order) {
@@ -143,11 +145,12 @@ func TestQuorumAgreesWithBruteForce(t *testing.T) {
 	if testing.Short() {
 		runs = 3000
 	}
+
 	for _, data := range []property.Type{property.Register, property.Set, property.Counter} {
 		r, valid := rand.New(rand.NewPCG(1, 2)), 0
 		for range runs {
 			writes, reads := randomCalls(r, data)
-			h, want := historyOfCalls(append(writes, reads...)), regular(data, writes, reads)
+			h, want := historyOfCalls(append(writes, reads...)), isRegular(data, writes, reads)
 			f := property.Quorum{Type: data}.Regular().Check(t.Context(), h)
 			if want != (f.Verdict == harness.Valid) {
 				t.Fatalf("got %s: %s\n%s", f.Verdict, f.Summary, checkertest.Print(h))
@@ -156,11 +159,11 @@ func TestQuorumAgreesWithBruteForce(t *testing.T) {
 				valid++
 			}
 			f = property.Quorum{Type: data, AnyWinner: true}.Regular().Check(t.Context(), h)
-			if f.Verdict != harness.Valid &&
-				(want || data == property.Register && timestamped(writes, reads)) {
+			if f.Verdict != harness.Valid && (want || data == property.Register && fitsSomeTimestamps(writes, reads)) {
 				t.Fatalf("last-write-wins: %s\n%s", f.Summary, checkertest.Print(h))
 			}
 		}
+
 		if valid < runs/5 || valid > runs*4/5 {
 			t.Errorf("type %d: %d of %d histories are valid", data, valid, runs)
 		}
@@ -200,7 +203,7 @@ func TestWeakerModelsMeasureStaleness(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			store, terms := storeFor("register", model)
 			store.defect = staleReads
-			res := runCell(t, store.direct(terms), store, terms)
+			res := runCell(t, store.directProtocol(terms), store, terms)
 			if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 				return strings.Contains(f.Summary, "reads were stale, by up to 0.") &&
 					strings.HasSuffix(f.Summary, "--promises "+stronger)
@@ -229,12 +232,13 @@ func BenchmarkMillionOperations(b *testing.B) {
 			op.Index, op.Time, op.Kind = op.Index+1, op.Time+1, harness.OK
 			h = append(h, op)
 		}
+
 		for _, c := range []harness.Checker{checker.Register(), property.Quorum{}.Regular()} {
 			b.Run(fmt.Sprintf("%s/%d-a-key", c.Name(), perKey), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {
 					if f := c.Check(b.Context(), h); f.Verdict != harness.Valid {
-						b.Fatal(f.Summary)
+						b.Fatalf("got %s, want valid: %s", f.Verdict, f.Summary)
 					}
 				}
 			})

@@ -17,24 +17,23 @@ import (
 
 // mustWrite reports whether a node was required to accept writes, given that all its writes have
 // failed since the given time.
-func (e *ending) mustWrite(n harness.NodeID, since time.Duration) bool {
-	writing := slices.DeleteFunc(e.writers.WritingSince(since), func(m harness.NodeID) bool {
-		return e.nodes[m].Line > 0
+func (rc *recoveryCheck) mustWrite(n harness.NodeID, since time.Duration) bool {
+	writing := slices.DeleteFunc(rc.writers.WritingSince(since), func(m harness.NodeID) bool {
+		return rc.nodes[m].Line > 0
 	})
-	return e.writers.MustWrite(n, writing)
+	return rc.writers.MustWrite(n, writing)
 }
 
 // excuseForWrites returns why even a correct store may not take a node's writes, or "".
-func (e *ending) excuseForWrites(g hang) string {
-	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(e.nodes)), e.nodes.MayBeDown)
-	_, newKeys := nodestate.WriteForNewKeys(e.h)
+func (rc *recoveryCheck) excuseForWrites(g hangingNode) string {
+	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.MayBeDown)
+	_, newKeys := nodestate.WriteForNewKeys(rc.outline)
 	switch {
-	case damaged && !e.spare:
+	case damaged && !rc.toleratesDamaged:
 		return "the writes may need a node whose files were damaged"
-	case e.hadFault(harness.SkewsClocks, g.since):
+	case rc.hadFault(harness.SkewsClocks, g.since):
 		return "the store may be waiting for a clock that was skewed"
-	case storeerror.Full(g.Error) &&
-		!e.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
+	case storeerror.Full(g.Error) && !rc.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
 		return "the load may have filled the store"
 	case g.RefusesWrites && !newKeys:
 		return "the run could only repeat earlier operations, which the store may rightly refuse"
@@ -44,46 +43,48 @@ func (e *ending) excuseForWrites(g hang) string {
 
 // checkRefusals records the nodes that serve reads, but no longer take writes. It returns the
 // headline for these nodes, or "".
-func (e *ending) checkRefusals() (summary string) {
+func (rc *recoveryCheck) checkRefusals() (summary string) {
 	var refusing []harness.NodeID
-	for _, n := range slices.Sorted(maps.Keys(e.nodes)) {
-		g := hang{node: n, State: e.nodes[n], writes: true, since: endOfLoad(e.h)}
-		if !g.RefusesWrites || !e.reads[n] {
+	for _, n := range slices.Sorted(maps.Keys(rc.nodes)) {
+		g := hangingNode{node: n, State: rc.nodes[n], writes: true, since: endOfLoad(rc.outline)}
+		if !g.RefusesWrites || !rc.answeredFinalRead[n] {
 			continue
 		}
-		if failed, found := e.writers.Failed(n).First(); found {
+		if failed, found := rc.writers.Failed(n).First(); found {
 			g.firstFailure, g.since = &failed, failed.Done.Time
 		}
-		what := fmt.Sprintf("%s has taken no write since %s (%q), but ", n, story.Time(g.since),
-			plaintext.Clip(g.Error, errorMax))
-		switch excuse, doubt := e.excuseForWrites(g), e.doubtOf(g); {
+
+		what := fmt.Sprintf("%s has taken no write since %s (%q), but ",
+			n, story.Time(g.since), plaintext.Clip(g.Error, errorMax))
+		switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutNode(g); {
 		case excuse != "":
-			e.warnings = append(e.warnings, what+excuse)
+			rc.warnings = append(rc.warnings, what+excuse)
 		case strings.Contains(g.Error, storeerror.NoClient):
-			e.doubts = append(e.doubts, what+"the last write was never sent")
+			rc.doubts = append(rc.doubts, what+"the last write was never sent")
 		case doubt != "":
-			e.doubts = append(e.doubts, what+doubt)
+			rc.doubts = append(rc.doubts, what+doubt)
 		default:
 			refusing = append(refusing, n)
-			e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
-				return e.explainRefusal(g, fmt.Sprintf(
+			rc.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
+				return rc.explainRefusal(g, fmt.Sprintf(
 					"%s took writes at first and still answers reads, but all its writes have failed since %s.",
 					n, story.Time(g.since)))
 			})
 		}
 	}
+
 	if len(refusing) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("%s stopped taking writes and never took one again: %q",
-		story.Nodes(refusing), plaintext.Clip(e.nodes[refusing[0]].Error, errorMax))
+		story.Nodes(refusing), plaintext.Clip(rc.nodes[refusing[0]].Error, errorMax))
 }
 
 // checkRefusedKeys records keys for which no node takes writes any more, although the nodes take
 // writes of other keys. It returns the headline for these keys, or "".
-func (e *ending) checkRefusedKeys() (summary string) {
-	g := hang{writes: true, since: endOfLoad(e.h)}
-	for n, state := range e.nodes {
+func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
+	g := hangingNode{writes: true, since: endOfLoad(rc.outline)}
+	for n, state := range rc.nodes {
 		if state.RefusedKey != "" { // the runner reports only one node
 			g.node, g.State = n, state
 		}
@@ -92,15 +93,15 @@ func (e *ending) checkRefusedKeys() (summary string) {
 		return ""
 	}
 	if !g.RefusesSeveralKeys {
-		e.warnings = append(e.warnings, fmt.Sprintf("no node took a write of key %s at the end of "+
-			"the run (%q), although other keys took writes: look at the log of %s", g.RefusedKey,
-			plaintext.Clip(g.Error, errorMax), g.node))
+		rc.warnings = append(rc.warnings, fmt.Sprintf("no node took a write of key %s at the end of "+
+			"the run (%q), although other keys took writes: look at the log of %s",
+			g.RefusedKey, plaintext.Clip(g.Error, errorMax), g.node))
 		return ""
 	}
 
 	// Count the refusals from the first one that resembles the reported one, or else all of them.
 	refused, matched := 0, false
-	for r := range e.writers.Refused().ByCompletion() {
+	for r := range rc.writers.Refused().ByCompletion() {
 		if !matched && (r.Done.Error == g.Error || r.Inv.Key == g.RefusedKey) {
 			refused, matched, g.since = 0, true, r.Done.Time
 		}
@@ -110,26 +111,26 @@ func (e *ending) checkRefusedKeys() (summary string) {
 		refused++
 	}
 
-	afterFault := len(e.faults) > 0 && e.faults[0].Begun <= g.since
+	afterFault := len(rc.faults) > 0 && rc.faults[0].Begun <= g.since
 	summary = fmt.Sprintf("no node takes writes of some keys, such as %s (%q), and %s ended the load with a "+
 		"refused write", g.RefusedKey, plaintext.Clip(g.Error, errorMax), story.Count(refused, "key", "keys"))
 
 	const unusual = ", but the store may refuse large values or unusual keys"
-	switch excuse, doubt := e.excuseForWrites(g), e.doubtOfKeys(g.Error, g.since); {
+	switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutKeys(g.Error, g.since); {
 	case excuse != "":
-		e.warnings = append(e.warnings, summary+", but "+excuse)
-	case e.unusualWrites && !afterFault:
-		e.warnings = append(e.warnings, summary+unusual)
-	case e.unusualWrites && !storeerror.ReadOnly(g.Error):
-		e.doubts = append(e.doubts, summary+unusual+": repeat the run without --value-size and --unusual-keys")
+		rc.warnings = append(rc.warnings, summary+", but "+excuse)
+	case rc.unusualWrites && !afterFault:
+		rc.warnings = append(rc.warnings, summary+unusual)
+	case rc.unusualWrites && !storeerror.ReadOnly(g.Error):
+		rc.doubts = append(rc.doubts, summary+unusual+": repeat the run without --value-size and --unusual-keys")
 	case !afterFault:
-		e.doubts = append(e.doubts, summary+", although no fault came first: look at the log of "+string(g.node))
+		rc.doubts = append(rc.doubts, summary+", although no fault came first: look at the log of "+string(g.node))
 	case doubt != "":
-		e.doubts = append(e.doubts, summary+", but "+doubt)
+		rc.doubts = append(rc.doubts, summary+", but "+doubt)
 	default:
 		g.Key = g.RefusedKey
-		e.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
-			return e.explainRefusal(g, fmt.Sprintf("Since %s, all nodes refuse the writes of key %s "+
+		rc.found.Add(Unrecovered, int(g.since), func() harness.Anomaly {
+			return rc.explainRefusal(g, fmt.Sprintf("Since %s, all nodes refuse the writes of key %s "+
 				"and of further keys, although other keys take writes.", story.Time(g.since), g.Key))
 		})
 		return summary
@@ -137,40 +138,38 @@ func (e *ending) checkRefusedKeys() (summary string) {
 	return ""
 }
 
-// readOnlyAlone reports whether a node says at once that it is read-only, while another node takes
-// writes.
-func (e *ending) readOnlyAlone(g hang) bool {
-	timedOut := func(r batch.Request) bool { return e.writers.Undisturbed(r) && nodestate.RequestTimedOut(r) }
-	writes := func(n harness.NodeID) bool { return e.nodes[n].Line == 0 }
-	return storeerror.ReadOnly(g.Error) &&
-		!e.writers.Failed(g.node).Contains(timedOut) &&
-		slices.ContainsFunc(e.writers.WritingSince(g.since), writes)
+// isReadOnlyWhileOthersWrite reports whether a node says at once that it is read-only, while
+// another node takes writes.
+func (rc *recoveryCheck) isReadOnlyWhileOthersWrite(g hangingNode) bool {
+	timedOut := func(r batch.Request) bool { return rc.writers.Undisturbed(r) && nodestate.RequestTimedOut(r) }
+	writes := func(n harness.NodeID) bool { return rc.nodes[n].Line == 0 }
+	return storeerror.ReadOnly(g.Error) && !rc.writers.Failed(g.node).Contains(timedOut) &&
+		slices.ContainsFunc(rc.writers.WritingSince(g.since), writes)
 }
 
-func (e *ending) explainRefusal(g hang, opening string) harness.Anomaly {
-	a := e.explainFailures(g, opening)
-	a.AllRunning = e.allRunning()
+func (rc *recoveryCheck) explainRefusal(g hangingNode, opening string) harness.Anomaly {
+	a := rc.explainFailures(g, opening)
+	a.AllRunning = rc.allRunning()
 	a.Story = append(a.Story, "Note: if the store needs longer to take writes again, raise --settle.")
 	return a
 }
 
 // warnOfIdleWriters warns of nodes that never took a write, unless they behave like followers. A
 // follower refuses writes at once, while a single other node takes them.
-func (e *ending) warnOfIdleWriters() {
-	writing := e.writers.WritingSince(e.healed)
-	for _, n := range e.writers.Nodes() {
-		failed := e.writers.Failed(n)
-		if e.writers.Wrote(n) || len(writing) == 0 || e.nodes.MayBeDown(n) ||
-			!failed.Contains(e.writers.Undisturbed) {
+func (rc *recoveryCheck) warnOfIdleWriters() {
+	writing := rc.writers.WritingSince(rc.lastHeal)
+	for _, n := range rc.writers.Nodes() {
+		failed := rc.writers.Failed(n)
+		if rc.writers.Wrote(n) || len(writing) == 0 || rc.nodes.MayBeDown(n) ||
+			!failed.Contains(rc.writers.Undisturbed) {
 			continue
 		}
 		last, _ := failed.Last()
-		hangs := e.writers.Undisturbed(last) && nodestate.RequestTimedOut(last)
+		hangs := rc.writers.Undisturbed(last) && nodestate.RequestTimedOut(last)
 		if hangs || len(writing) > 1 {
-			e.warnings = append(e.warnings, fmt.Sprintf("%s took none of its %s (%q), although %s took "+
-				"writes: unless %[1]s is a read-only replica, look at its log", n,
-				story.Count(failed.Count(), "write", "writes"), plaintext.Clip(last.Done.Error, errorMax),
-				story.Nodes(writing)))
+			rc.warnings = append(rc.warnings, fmt.Sprintf("%s took none of its %s (%q), although %s took "+
+				"writes: unless %[1]s is a read-only replica, look at its log", n, story.Count(failed.Count(),
+				"write", "writes"), plaintext.Clip(last.Done.Error, errorMax), story.Nodes(writing)))
 		}
 	}
 }
@@ -181,9 +180,9 @@ const failedCallsMin = 3
 // warnOfFailingFunctions warns of each kind of write or custom function that never succeeded. A
 // store need not offer every function, but the user should know that the run has not tested this
 // one. Scans and TTLs have their own warnings.
-func (e *ending) warnOfFailingFunctions() {
+func (rc *recoveryCheck) warnOfFailingFunctions() {
 	works := make(map[string]bool)
-	for r := range e.requests.All() {
+	for r := range rc.requests.All() {
 		if (r.Inv.Changes || r.Inv.IsCustom) && !r.Inv.HasTTL {
 			works[r.Inv.Function] = works[r.Inv.Function] || r.Done.Kind == harness.OK
 		}
@@ -193,7 +192,7 @@ func (e *ending) warnOfFailingFunctions() {
 		if works[function] {
 			continue
 		}
-		n, last := e.unexpectedFailures(function)
+		n, last := rc.unexpectedFailures(function)
 		if n < failedCallsMin {
 			continue
 		}
@@ -202,15 +201,15 @@ func (e *ending) warnOfFailingFunctions() {
 		if text := last.Error; text != "" {
 			why = fmt.Sprintf("with %q", plaintext.Clip(text, errorMax))
 		}
-		e.warnings = append(e.warnings, fmt.Sprintf("no %s ever succeeded, so its effect was not "+
+		rc.warnings = append(rc.warnings, fmt.Sprintf("no %s ever succeeded, so its effect was not "+
 			"tested: %d failed while no fault was active, the last %s", function, n, why))
 	}
 }
 
 // unexpectedFailures counts the calls of a function that have failed while no fault was active.
-func (e *ending) unexpectedFailures(function string) (n int, last batch.Completion) {
+func (rc *recoveryCheck) unexpectedFailures(function string) (n int, last batch.Completion) {
 	type keyValue struct{ key, value string }
-	for lines := range e.history.Batches() {
+	for lines := range rc.history.Batches() {
 		part, written := batch.Of(lines), make(map[keyValue]bool)
 		for r := range part.Requests().Ended().ByCompletion() {
 			switch op := part.Invocation(r); {
@@ -219,7 +218,7 @@ func (e *ending) unexpectedFailures(function string) (n int, last batch.Completi
 				written[keyValue{op.Key, op.Value}] = true
 			case function == harness.CAS && r.Served() && !written[keyValue{op.Key, op.Element}]:
 			// The expected value had not been written, so this compare-and-set was meant to fail.
-			case r.Inv.Function == function && e.writers.Undisturbed(r):
+			case r.Inv.Function == function && rc.writers.Undisturbed(r):
 				n++
 				if r.Done.Index > last.Index {
 					last = r.Done

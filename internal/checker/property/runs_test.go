@@ -40,13 +40,13 @@ type scenario struct {
 	finds string // the expected kind of anomaly
 }
 
-type quiescing struct {
+type quiescingTarget struct {
 	harness.Target
 	harness.ReplicaReader
 	at time.Time
 }
 
-func (q quiescing) Quiet(context.Context, harness.Cluster) (string, error) {
+func (q quiescingTarget) Quiet(context.Context, harness.Cluster) (string, error) {
 	if time.Now().Before(q.at) {
 		return "waiting to handoff", nil
 	}
@@ -58,8 +58,8 @@ type slowHeal struct {
 	first time.Duration
 }
 
-func (p slowHeal) Heal(ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence,
-	now func() time.Duration,
+func (p slowHeal) Heal(
+	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	if f.ID == "f1" {
 		time.Sleep(p.first)
@@ -79,21 +79,25 @@ func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
 	if c.hides != nil {
 		store.hides = func(v version) bool { return c.hides(time.Since(start), v.number()) }
 	}
+
 	w, err := kv.New(store.workload, terms)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
 			return directClient{store, h.Node, c.hangs}, nil
 		})}
+
 	o := runner.Options{
 		Seed: 7, Workload: w, Rate: 40, ConvergeLimit: 30 * s, Cluster: fake.New(3),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 	}
 	if c.quiescent > 0 {
-		o.Target = quiescing{o.Target, o.Target.(harness.ReplicaReader), start.Add(c.quiescent)}
+		o.Target = quiescingTarget{o.Target, o.Target.(harness.ReplicaReader), start.Add(c.quiescent)}
 	}
+
 	for i, at := range c.pauses {
 		o.Nemesis = slowHeal{new(nemesis.Pause), c.firstHeal}
 		o.Schedule = append(o.Schedule, harness.Fault{
@@ -101,6 +105,7 @@ func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
 			Start: at, Stop: at + 4*s,
 		})
 	}
+
 	res, err := batchtest.Run(t, o)
 	if err != nil {
 		t.Fatal(err)
@@ -121,13 +126,13 @@ func runScenarios(t *testing.T, all []scenario) {
 						if f.Verdict == harness.Valid {
 							said += "\n" + f.Checker + ": " + f.Summary
 						} else {
-							said += "\n" + told(f)
+							said += "\n" + findingText(f)
 						}
 					}
 					if res.Verdict != c.want || !strings.Contains(said, c.says) ||
 						c.finds != "" && !slices.Equal(kindsOf(res), []string{c.finds}) {
-						t.Errorf("got %s with %v, want %s with %q and %q:\n%s", res.Verdict,
-							kindsOf(res), c.want, c.finds, c.says, said)
+						t.Errorf("got %s with %v, want %s with %q and %q:\n%s",
+							res.Verdict, kindsOf(res), c.want, c.finds, c.says, said)
 					}
 				})
 			})
@@ -135,29 +140,29 @@ func runScenarios(t *testing.T, all []scenario) {
 	}
 }
 
-// down rejects all requests for a time.
-func down(from, to time.Duration) func(time.Duration, harness.NodeID, harness.Op) bool {
+// rejectAllDuring rejects all requests for a time.
+func rejectAllDuring(from, to time.Duration) func(time.Duration, harness.NodeID, harness.Op) bool {
 	return func(now time.Duration, _ harness.NodeID, _ harness.Op) bool {
 		return from <= now && now < to
 	}
 }
 
-func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
+func TestRunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 	three := []time.Duration{2 * s, 12 * s, 22 * s}
 	runScenarios(t, []scenario{
 		{name: "healthy", pauses: three, want: harness.Valid, says: "under 3 verified faults"},
 		{
 			name: "rejects during a fault and shortly after", pauses: three, want: harness.Valid,
-			rejects: down(2*s, 10*s),
+			rejects: rejectAllDuring(2*s, 10*s),
 		},
 		{
 			name: "the next fault waits for the store", pauses: []time.Duration{2 * s, 7 * s},
-			rejects: down(2*s, 12*s), want: harness.Valid,
+			rejects: rejectAllDuring(2*s, 12*s), want: harness.Valid,
 		},
 		{
 			// f3 is planned to overlap f2, but begins after it, because f1 is slow to heal.
 			name: "a delayed fault waits for the store", want: harness.Valid,
-			pauses: []time.Duration{2 * s, 5 * s, 8 * s}, firstHeal: 2 * s, rejects: down(2*s, 16*s),
+			pauses: []time.Duration{2 * s, 5 * s, 8 * s}, firstHeal: 2 * s, rejects: rejectAllDuring(2*s, 16*s),
 		},
 		{
 			name: "only a primary takes writes", want: harness.Valid,
@@ -166,15 +171,15 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 			},
 		},
 		{
-			name: "down for most of a run without faults", rejects: down(3*s, 30*s),
+			name: "down for most of a run without faults", rejects: rejectAllDuring(3*s, 30*s),
 			want: harness.Unknown, says: "only 64 of 591 reads succeeded",
 		},
 		{
-			name: "hangs for most of a run without faults", rejects: down(3*s, 30*s), hangs: true,
+			name: "hangs for most of a run without faults", rejects: rejectAllDuring(3*s, 30*s), hangs: true,
 			want: harness.Unknown, says: "no read succeeded for 2",
 		},
 		{
-			name: "down permanently without faults", rejects: down(20*s, time.Hour),
+			name: "down permanently without faults", rejects: rejectAllDuring(20*s, time.Hour),
 			want: harness.Unknown, says: "n1 did not answer the final reads",
 		},
 		{
@@ -192,11 +197,11 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 			want: harness.Invalid, finds: "unrecovered", says: "n1, n2, n3 stopped taking writes",
 		},
 		{
-			name: "one fault hits a dead store", pauses: three, rejects: down(10*s, 17*s),
+			name: "one fault hits a dead store", pauses: three, rejects: rejectAllDuring(10*s, 17*s),
 			want: harness.Unknown, says: "1 of 3 faults (f2) hit a store that was already down",
 		},
 		{
-			name: "never recovers", pauses: three, rejects: down(23*s, time.Hour),
+			name: "never recovers", pauses: three, rejects: rejectAllDuring(23*s, time.Hour),
 			want: harness.Invalid, finds: "unrecovered",
 			says: "fake violated liveness: n1, n2, n3 never served again",
 		},
@@ -208,43 +213,41 @@ func TestARunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 			want: harness.Invalid, finds: "unrecovered",
 			says: "fake violated liveness: n1 never served again",
 		},
-		{name: "recovers late", pauses: three, rejects: down(23*s, 33*s), want: harness.Valid},
+		{name: "recovers late", pauses: three, rejects: rejectAllDuring(23*s, 33*s), want: harness.Valid},
 		{
-			name: "recovers only for the final reads", pauses: three, rejects: down(3*s, 50*s),
+			name: "recovers only for the final reads", pauses: three, rejects: rejectAllDuring(3*s, 50*s),
 			want: harness.Unknown, says: "the load ended early, because no node served a request for 30s",
 		},
 		{
-			name: "dead before the first fault", pauses: three, rejects: down(s/2, time.Hour),
+			name: "dead before the first fault", pauses: three, rejects: rejectAllDuring(s/2, time.Hour),
 			want: harness.Unknown, says: "1 of 1 fault (f1) hit a store that was already down",
 		},
 	})
 }
 
-// late hides the last writes of the load on all nodes, as during a hinted handoff.
-func late(until time.Duration) func(time.Duration, int) bool {
+// hideLastWrites hides the last writes of the load on all nodes, as during a hinted handoff.
+func hideLastWrites(until time.Duration) func(time.Duration, int) bool {
 	return func(now time.Duration, write int) bool { return now >= 30*s && now < until && write > 300 }
 }
 
-func TestTheFinalReadsWaitForConvergence(t *testing.T) {
+func TestFinalReadsWaitForConvergence(t *testing.T) {
 	runScenarios(t, []scenario{
 		{name: "at once", want: harness.Valid, says: "had all converged when they were first read"},
 		{
-			name: "all nodes agree on an incomplete answer at first", hides: late(40 * s),
+			name: "all nodes agree on an incomplete answer at first", hides: hideLastWrites(40 * s),
 			want: harness.Valid, says: "but within 12.0 s",
 		},
 		{
-			name: "only the deadline ends the wait", hides: late(time.Hour), want: harness.Invalid,
+			name: "only the deadline ends the wait", hides: hideLastWrites(time.Hour), want: harness.Invalid,
 			finds: "lost-write", says: "only a timer ended the wait, after 30.0 s",
 		},
+		{name: "quiescent too early", hides: hideLastWrites(50 * s), quiescent: 31 * s, want: harness.Valid},
 		{
-			name: "quiescent too early", hides: late(50 * s), quiescent: 31 * s, want: harness.Valid,
-		},
-		{
-			name: "quiescent without the writes", hides: late(time.Hour), quiescent: 40 * s,
+			name: "quiescent without the writes", hides: hideLastWrites(time.Hour), quiescent: 40 * s,
 			want: harness.Invalid, finds: "lost-write", says: "had reported that it was quiescent",
 		},
 		{
-			name: "not quiescent in time", hides: late(time.Hour), quiescent: time.Hour,
+			name: "not quiescent in time", hides: hideLastWrites(time.Hour), quiescent: time.Hour,
 			want: harness.Unknown, says: "waiting to handoff (after 30s: raise --settle",
 		},
 		{

@@ -16,8 +16,7 @@ import (
 // a violation on another. The combined checker has the first checker's name, and returns that
 // checker's finding if all findings are valid.
 func FirstViolation(stages ...harness.Checker) harness.Checker {
-	return batch.NewChecker(stages[0].Name(), func(ctx context.Context, h *batch.History,
-	) (worst harness.Finding) {
+	return batch.NewChecker(stages[0].Name(), func(ctx context.Context, h *batch.History) (worst harness.Finding) {
 		for i, stage := range stages {
 			f := batch.Check(ctx, stage, h)
 			if i == 0 || worst.Verdict == harness.Valid && f.Verdict != harness.Valid {
@@ -46,6 +45,7 @@ func withViolations(f, more harness.Finding) harness.Finding {
 	if f.Verdict != harness.Invalid {
 		return more
 	}
+
 	f.Summary += "; " + more.Summary
 	f.Anomalies = slices.Concat(f.Anomalies, more.Anomalies)
 	counts := map[string]int{}
@@ -53,6 +53,7 @@ func withViolations(f, more harness.Finding) harness.Finding {
 	for kind, n := range more.Counts {
 		counts[kind] += n
 	}
+
 	f.Counts = counts
 	return f
 }
@@ -88,14 +89,14 @@ func withoutViolatedKeys(ctx context.Context, c harness.Checker, h []harness.Op)
 // loss on another key. Later checkers would report these keys under another name, although the
 // violation is the same.
 func withoutCoveredLosses(h []harness.Op) []harness.Op {
-	keys, _ := keysOf(Register, h) // no error: any response is a valid register value
+	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	lost := map[string]bool{}
 	for _, k := range keys {
-		acked, missed := k.acknowledged(false), map[*operation]bool{}
+		acked, missed := k.indexAckedWrites(false), map[*operation]bool{}
 		for r := range k.reads() {
-			if w := acked.missedBy(r); w != nil {
+			if w := acked.writeMissedBy(r); w != nil {
 				missed[w] = true
-			} else if w, _ := k.newestShown(r); w != nil {
+			} else if w, _ := k.newestShownWrite(r); w != nil {
 				delete(missed, w) // the earlier read was only stale
 			}
 		}

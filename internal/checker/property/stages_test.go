@@ -11,11 +11,11 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// sequential is a history of operations that do not overlap.
-type sequential []harness.Op
+// sequentialHistory is a history of operations that do not overlap.
+type sequentialHistory []harness.Op
 
 // do adds a successful operation. Reads return the value.
-func (h *sequential) do(f, key, value string) {
+func (h *sequentialHistory) do(f, key, value string) {
 	op := harness.Op{F: f, Key: key, Node: "n1", Phase: harness.Load}
 	if f == harness.ReplicaRead {
 		op.Process, op.Phase = harness.FinalProcess, harness.Final
@@ -23,6 +23,7 @@ func (h *sequential) do(f, key, value string) {
 	if f == harness.Put {
 		op.Value = value
 	}
+
 	for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
 		op.Kind, op.Index, op.Time = kind, len(*h), time.Duration(len(*h))*time.Second
 		if kind == harness.OK && f != harness.Put && value != "" {
@@ -32,8 +33,8 @@ func (h *sequential) do(f, key, value string) {
 	}
 }
 
-func TestAViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
-	var h sequential
+func TestViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
+	var h sequentialHistory
 	var keys []string
 	for i := range 5 { // more than a finding has examples
 		keys = append(keys, fmt.Sprint("undead", i))
@@ -41,6 +42,7 @@ func TestAViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 		h.do(harness.Delete, keys[i], "")
 		h.do(harness.Get, keys[i], "v")
 	}
+
 	h.do(harness.Put, "garbled", "v")
 	h.do(harness.Get, "garbled", "junk")
 	h.do(harness.Put, "stale", "v")
@@ -52,24 +54,27 @@ func TestAViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 	for _, key := range append(keys, "garbled", "stale", "covered") {
 		h.do(harness.ReplicaRead, key, "v")
 	}
+
 	f := property.LinearizableDeletes(0).Check(t.Context(), h)
 	if got := fmt.Sprint(f.Counts); got != "map[not-linearizable:1 phantom:1 resurrected:5]" {
 		t.Errorf("linearizable: %s: %s", got, f.Summary)
 	}
+
 	h.do(harness.Put, "lost", "v")
 	h.do(harness.ReplicaRead, "lost", "")
 	f = property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
 	if !strings.Contains(f.Summary, "1 of 9 keys lost its last") {
 		t.Errorf("the summary is %q", f.Summary)
 	}
+
 	f = property.Quorum{Type: property.Register}.Regular().Check(t.Context(), h)
 	if f.Counts["phantom"] != 1 || f.Counts["stale-read"] == 0 {
 		t.Errorf("quorum: %v", f.Counts)
 	}
 }
 
-func TestTheEarliestStaleReadIsAnExample(t *testing.T) {
-	var h sequential
+func TestEarliestStaleReadIsAnExample(t *testing.T) {
+	var h sequentialHistory
 	h.do(harness.Put, "z", "v")
 	h.do(harness.Put, "other", "v") // makes it the worst example
 	h.do(harness.Get, "z", "")
@@ -77,6 +82,7 @@ func TestTheEarliestStaleReadIsAnExample(t *testing.T) {
 		h.do(harness.Put, key, "v")
 		h.do(harness.Get, key, "")
 	}
+
 	var keys []string
 	for _, a := range (property.Quorum{}).Recency().Check(t.Context(), h).Anomalies {
 		keys = append(keys, a.Key)

@@ -70,6 +70,7 @@ func (s *fakeStore) do(n harness.NodeID, op harness.Op) (r harness.Reading, err 
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.requests++
 	if s.form != nil {
 		defer s.form(s, op, &r)
@@ -77,6 +78,7 @@ func (s *fakeStore) do(n harness.NodeID, op harness.Op) (r harness.Reading, err 
 	if s.defect == isDown && s.requests > 30 || s.rejects != nil && s.rejects(n, op) {
 		return harness.Reading{}, harness.NotDone(errors.New("unavailable"))
 	}
+
 	log := slices.DeleteFunc(slices.Clone(s.logs[op.Key]), func(v version) bool {
 		return v.node != n && (s.defect == diverges || s.defect == fallsBehind && n == "n3") ||
 			s.hides != nil && s.hides(v)
@@ -93,24 +95,23 @@ func (s *fakeStore) do(n harness.NodeID, op harness.Op) (r harness.Reading, err 
 		if s.defect == invents && s.requests%5 == 0 {
 			log = append(log, version{id: "0", value: "999999"})
 		}
-		return s.show(log), nil
+		return s.stateAfter(log), nil
 	}
+
 	if op.F == harness.CAS && (len(log) == 0 || log[len(log)-1].value != op.Element) {
 		return harness.Reading{}, harness.ErrOtherValue
 	}
 	return s.write(n, op, log)
 }
 
-func (s *fakeStore) write(n harness.NodeID, op harness.Op, seen []version) (r harness.Reading,
-	err error,
-) {
+func (s *fakeStore) write(n harness.NodeID, op harness.Op, seen []version) (r harness.Reading, err error) {
 	s.writes, s.lastWrite = s.writes+1, s.requests
 	v := version{
 		id: strconv.Itoa(s.writes), value: op.Value, node: n, deletes: op.F == harness.Delete,
 		replaces: strings.Fields(string(op.Context)),
 	}
 	if s.defect == dropsSiblings {
-		v.replaces = strings.Fields(string(s.show(seen).Token))
+		v.replaces = strings.Fields(string(s.stateAfter(seen).Token))
 	}
 	if op.F == harness.Add || op.F == harness.Append {
 		v.value = op.Element
@@ -118,6 +119,7 @@ func (s *fakeStore) write(n harness.NodeID, op harness.Op, seen []version) (r ha
 	if s.logs == nil {
 		s.logs, s.unread = make(map[string][]version), make(map[string]bool)
 	}
+
 	s.unread[op.Key] = true
 	log := s.logs[op.Key]
 	switch {
@@ -131,23 +133,25 @@ func (s *fakeStore) write(n harness.NodeID, op harness.Op, seen []version) (r ha
 	default:
 		log = append(log, v)
 	}
+
 	s.logs[op.Key] = log
 	if s.defect == hidesSuccess && s.writes%3 == 0 {
 		return r, harness.NotDone(errors.New("aborted"))
 	}
 	if s.siblings {
-		if r = s.show(append(seen, v)); v.deletes {
+		if r = s.stateAfter(append(seen, v)); v.deletes {
 			r.Write = v.id
 		}
 	}
 	return r, nil
 }
 
-// show returns the state of a key after the writes of a log.
-func (s *fakeStore) show(log []version) (r harness.Reading) {
+// stateAfter returns the state of a key after the writes of a log.
+func (s *fakeStore) stateAfter(log []version) (r harness.Reading) {
 	if len(log) == 0 {
 		return r
 	}
+
 	if s.siblings {
 		var live []version
 		for _, v := range log {
@@ -156,18 +160,18 @@ func (s *fakeStore) show(log []version) (r harness.Reading) {
 			}), v)
 		}
 		for _, v := range live {
-			r.Siblings = append(r.Siblings, harness.Sibling{
-				Value: v.value, Write: v.id, Tombstone: v.deletes,
-			})
+			r.Siblings = append(r.Siblings, harness.Sibling{Value: v.value, Write: v.id, Tombstone: v.deletes})
 		}
 		for _, v := range log {
 			r.Token = append(r.Token, v.id+" "...)
 		}
 		return r
 	}
+
 	if log[len(log)-1].deletes {
 		return r
 	}
+
 	value, count, items := log[len(log)-1].value, 0, []string{}
 	for _, v := range log {
 		n, _ := strconv.Atoi(v.value)
@@ -175,6 +179,7 @@ func (s *fakeStore) show(log []version) (r harness.Reading) {
 			items = append(items, v.value)
 		}
 	}
+
 	switch {
 	case s.workload == "counter":
 		value = strconv.Itoa(count)
@@ -192,25 +197,28 @@ func (s *fakeStore) serve(t *testing.T) (address string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = listener.Close() })
+
 	go func() {
 		for {
 			conn, err := listener.Accept()
 			if err != nil {
 				return
 			}
-			go s.converse(conn)
+			go s.serveConn(conn)
 		}
 	}()
 	return listener.Addr().String()
 }
 
-func (s *fakeStore) converse(conn net.Conn) {
+func (s *fakeStore) serveConn(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
+
 	in, out := json.NewDecoder(conn), json.NewEncoder(conn)
 	var hello struct{ Node harness.NodeID }
 	if in.Decode(&hello) != nil {
 		return
 	}
+
 	_ = out.Encode(map[string]any{"protocol": 1, "can": s.can, "contexts": s.siblings})
 	for {
 		var op harness.Op
@@ -230,12 +238,11 @@ func (s *fakeStore) converse(conn net.Conn) {
 	}
 }
 
-// direct returns the protocol of a [directClient].
-func (s *fakeStore) direct(terms harness.Terms) target.Protocol {
-	return target.Clients(terms.Abilities,
-		func(_ context.Context, h target.Hello) (harness.Client, error) {
-			return directClient{store: s, node: h.Node}, nil
-		})
+// directProtocol returns the protocol of a [directClient].
+func (s *fakeStore) directProtocol(terms harness.Terms) target.Protocol {
+	return target.Clients(terms.Abilities, func(_ context.Context, h target.Hello) (harness.Client, error) {
+		return directClient{store: s, node: h.Node}, nil
+	})
 }
 
 // A directClient calls a node of a fakeStore in the same process, for runs on virtual time.
@@ -254,18 +261,18 @@ func (c directClient) Do(ctx context.Context, op harness.Op) (harness.Reading, e
 	return r, err
 }
 
-func (c directClient) Get(ctx context.Context, key string, _ harness.ReadOptions,
-) (harness.Reading, error) {
+func (c directClient) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Get, Key: key})
 }
 
-func (c directClient) Put(ctx context.Context, key, value string, token []byte,
-	_ harness.WriteOptions,
+func (c directClient) Put(
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value, Context: token})
 }
 
-func (c directClient) Delete(ctx context.Context, key string, token []byte, _ harness.WriteOptions,
+func (c directClient) Delete(
+	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.Do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
 }

@@ -25,10 +25,7 @@ func (s *fakeStore) transact(n harness.NodeID, op harness.Op) (r harness.Reading
 }
 
 func (s *fakeStore) attempt(n harness.NodeID, op harness.Op) ([]byte, error) {
-	c := &fakeCells{
-		store: s, node: n, values: make(map[string]string),
-		written: make(map[string]bool),
-	}
+	c := &fakeCells{store: s, node: n, values: make(map[string]string), written: make(map[string]bool)}
 	result, err := txn.Execute(context.Background(), c, op)
 	if err != nil {
 		return nil, err
@@ -86,6 +83,7 @@ func TestAbortedTransactionsAreNotAnOutage(t *testing.T) {
 		}
 		h = append(h, op, done)
 	}
+
 	if f := property.Liveness().Check(t.Context(), h); f.Verdict != harness.Valid {
 		t.Errorf("got %s: %s", f.Verdict, f.Summary)
 	}

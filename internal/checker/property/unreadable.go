@@ -16,16 +16,16 @@ import (
 
 // checkUnreadableKeys records the keys with acknowledged writes that no node can read any more,
 // although the nodes read other keys. It returns the headline for these keys, or "".
-func (e *ending) checkUnreadableKeys() (summary string) {
-	if len(e.failing()) == 0 {
+func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
+	if len(rc.failingNodes()) == 0 {
 		return ""
 	}
-	reads := nodestate.FinalReadsOf(e.history)
+	reads := nodestate.FinalReadsOf(rc.history)
 	if len(reads.Failed) == 0 {
 		return ""
 	}
 	retried := reads.Failed[0]
-	isUnconfirmed := func(n harness.NodeID) bool { return e.nodes[n].UnreadableKey != retried.Key }
+	isUnconfirmed := func(n harness.NodeID) bool { return rc.nodes[n].UnreadableKey != retried.Key }
 	if slices.ContainsFunc(retried.Nodes, isUnconfirmed) {
 		return ""
 	}
@@ -33,36 +33,36 @@ func (e *ending) checkUnreadableKeys() (summary string) {
 	// The runner skips reads after several failures in a row, so there may be more such keys.
 	summary = fmt.Sprintf("at least %s with acknowledged writes can no longer be read through any node: %q",
 		story.Count(len(reads.Failed), "key", "keys"), plaintext.Clip(retried.LastFailure.Error, errorMax))
-	if doubt := e.doubtOfUnreadable(reads); doubt != "" {
-		e.doubts = slices.Insert(e.doubts, 0, summary+", but "+doubt)
+	if doubt := rc.doubtAboutUnreadable(reads); doubt != "" {
+		rc.doubts = slices.Insert(rc.doubts, 0, summary+", but "+doubt)
 		return ""
 	}
 
 	for rank, key := range reads.Failed {
-		e.found.Add(UnreadableKey, rank, func() harness.Anomaly { return e.explainUnreadable(key) })
+		rc.found.Add(UnreadableKey, rank, func() harness.Anomaly { return rc.explainUnreadable(key) })
 	}
 	return summary
 }
 
-// doubtOfUnreadable returns why a correct store may fail to read the keys, or "".
-func (e *ending) doubtOfUnreadable(reads nodestate.FinalReads) string {
+// doubtAboutUnreadable returns why a correct store may fail to read the keys, or "".
+func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReads) string {
 	retried := reads.Failed[0]
-	loadEnd, waitEnd := endOfLoad(e.h), retried.LastFailure.Time
+	loadEnd, waitEnd := endOfLoad(rc.outline), retried.LastFailure.Time
 
 	switch {
-	case len(diskLossesOf(e.h)) > 0:
+	case len(diskLossesOf(rc.outline)) > 0:
 		return "a fault has damaged or replaced a disk"
 	case reads.LastRecovery > waitEnd-(waitEnd-loadEnd)/3:
 		return "other keys were still becoming readable: raise --settle to wait longer"
 	}
-	return e.doubtOfKeys(retried.LastFailure.Error, loadEnd)
+	return rc.doubtAboutKeys(retried.LastFailure.Error, loadEnd)
 }
 
-func (e *ending) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
+func (rc *recoveryCheck) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
 	var write *harness.Op
 	var loss cause.Loss
 	firstFailure := key.LastFailure
-	ofKey := e.history.Select(func(op *harness.Op) bool { return slices.Contains(op.AllKeys(), key.Key) })
+	ofKey := rc.history.Select(func(op *harness.Op) bool { return slices.Contains(op.AllKeys(), key.Key) })
 	var requests []calls.Call
 	for lines := range ofKey.Batches() {
 		requests = append(requests, calls.OfClients(lines)...)
@@ -91,6 +91,6 @@ func (e *ending) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
 			story.Time(key.LastFailure.Time), story.Nodes(key.Nodes), key.LastFailure.Error),
 		"Note: if the store needs longer to serve all keys again, raise --settle.",
 	}
-	loss.Explain(&a, timeline.Windows(e.h))
+	loss.Explain(&a, timeline.Windows(rc.outline))
 	return a
 }

@@ -10,8 +10,8 @@ import (
 // differences in the last two rounds of final reads. They do if the reads, taken in order, could
 // all come from a single copy. Nodes that really differ fail this test, because the second round
 // goes back to an answer from the first round.
-func (k *key) changedByLateWrites() bool {
-	rounds := k.rounds()
+func (k *keyHistory) changedByLateWrites() bool {
+	rounds := k.finalReadRounds()
 	reads := slices.DeleteFunc(slices.Concat(rounds[max(0, len(rounds)-2):]...),
 		func(r *operation) bool { return r.outcome != harness.OK })
 	pending := make(map[string]int) // indeterminate writes, by value
@@ -22,9 +22,10 @@ func (k *key) changedByLateWrites() bool {
 			amount += max(w.number, -w.number)
 		}
 	}
+
 	for i := 1; i < len(reads); i++ {
 		before, after := reads[i-1], reads[i]
-		if same(before, after) {
+		if showSameValue(before, after) {
 			continue
 		}
 		written, possible := k.writtenBetween(before, after)
@@ -44,7 +45,7 @@ func (k *key) changedByLateWrites() bool {
 
 // writtenBetween returns the values that must have been written to turn one read's answer into the
 // next. possible is false if no writes can do that. For a counter, values is always nil.
-func (k *key) writtenBetween(before, after *operation) (values []string, possible bool) {
+func (k *keyHistory) writtenBetween(before, after *operation) (values []string, possible bool) {
 	switch {
 	case k.typ == Counter:
 		return nil, after.number > before.number || k.decremented
@@ -56,6 +57,7 @@ func (k *key) writtenBetween(before, after *operation) (values []string, possibl
 		n := min(len(before.shown), len(after.shown))
 		return after.shown[n:], slices.Equal(before.shown, after.shown[:n])
 	}
+
 	had := setOf(before.shown)
 	values = slices.DeleteFunc(slices.Clone(after.shown), func(v string) bool { return had[v] })
 	return values, len(after.shown)-len(values) == len(before.shown)

@@ -26,16 +26,16 @@ import (
 //
 // If a read has the Action [harness.Delete], a run has deleted the key since. The same rules then
 // apply to the key's absence.
-func Earlier() harness.Checker { return earlier{} }
+func Earlier() harness.Checker { return earlierRunsChecker{} }
 
-type earlier struct{ everyRead bool }
+type earlierRunsChecker struct{ everyRead bool }
 
-func (earlier) Name() string { return "earlier" }
+func (earlierRunsChecker) Name() string { return "earlier" }
 
 // Brief tells the checker the consistency model.
-func (earlier) Brief(p harness.Plan) harness.Checker {
+func (earlierRunsChecker) Brief(p harness.Plan) harness.Checker {
 	model := p.Terms.Promise
-	return earlier{model == harness.Linearizable || model == harness.StrictSerializable}
+	return earlierRunsChecker{model == harness.Linearizable || model == harness.StrictSerializable}
 }
 
 // ShowsEarlier reports whether a completed [harness.EarlierRead] has found the key's value, or
@@ -44,12 +44,12 @@ func ShowsEarlier(read harness.Op) bool {
 	if read.Action == harness.Delete {
 		return read.Kind == harness.OK && len(index.Live(read.Siblings)) == 0
 	}
-	return read.Kind == harness.OK && slices.ContainsFunc(index.Live(read.Siblings),
-		func(s harness.Sibling) bool { return s.Value == read.Value })
+	return read.Kind == harness.OK &&
+		slices.ContainsFunc(index.Live(read.Siblings), func(s harness.Sibling) bool { return s.Value == read.Value })
 }
 
 // CheckBatches loads only the reads of earlier keys, which are few, and the outline of the run.
-func (e earlier) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (e earlierRunsChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	isEarlierRead := func(op *harness.Op) bool { return op.F == harness.EarlierRead }
 	lines := harness.Select(h.Outline(), func(op *harness.Op) bool { return !isEarlierRead(op) })
 	for op := range h.Select(isEarlierRead).Lines() {
@@ -58,48 +58,51 @@ func (e earlier) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 	return e.Check(ctx, lines)
 }
 
-func (e earlier) Check(_ context.Context, h []harness.Op) harness.Finding {
+func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	reads := make(map[string][]harness.Op)
 	for _, op := range h {
 		if op.F == harness.EarlierRead && op.Process < 0 && op.Kind != harness.Invoke {
 			reads[op.Key] = append(reads[op.Key], op)
 		}
 	}
+
 	found := finding.Collect(finding.Terms{}, replica.LostWrite, UnreadableKey, causality.Phantom,
 		replica.Resurrected, replica.StaleReplica)
-	readers := sync.OnceValue(func() []harness.NodeID { return intactReaders(h) })
+	readers := sync.OnceValue(func() []harness.NodeID { return nodesAnsweringFinalReads(h) })
 	var unread []harness.Op
 	for _, key := range slices.Sorted(maps.Keys(reads)) {
 		answers := slices.DeleteFunc(slices.Clone(reads[key]), func(op harness.Op) bool {
 			return op.Kind != harness.OK
 		})
-		if len(answers) == 0 && failedForGood(reads[key], readers()) {
-			found.Add(UnreadableKey, 0, func() harness.Anomaly { return explainEarlier(reads[key][:1]) })
+		if len(answers) == 0 && failedPersistently(reads[key], readers()) {
+			found.Add(UnreadableKey, 0, func() harness.Anomaly { return explainEarlierRunKey(reads[key][:1]) })
 		} else if len(answers) == 0 {
 			unread = append(unread, reads[key][0])
 		} else if kind, wrong := e.classify(answers); kind != "" {
-			found.Add(kind, 0, func() harness.Anomaly { return explainEarlier(wrong) })
+			found.Add(kind, 0, func() harness.Anomaly { return explainEarlierRunKey(wrong) })
 		}
 	}
+
 	var doubts []string
 	if len(unread) > 0 {
 		doubts = append(doubts, fmt.Sprintf("%s of earlier runs could not be read (%q)",
 			story.Count(len(unread), "key", "keys"), unread[0].Error))
 	}
+
 	all := story.Count(len(reads), "key", "keys") + " of earlier runs"
-	return conclude(found.Among(len(reads)), all, doubts,
+	return buildFinding(found.Among(len(reads)), all, doubts,
 		map[string]float64{"keys": float64(len(reads))},
-		clause{replica.LostWrite, "of " + all + " were lost on all nodes"},
-		clause{UnreadableKey, "of " + all + " could no longer be read through any node"},
-		clause{causality.Phantom, "of " + all + " showed something that was never written"},
-		clause{replica.Resurrected, "of " + all + " were back after their deletion"},
-		clause{replica.StaleReplica, "of " + all + " were missing on some nodes"})
+		summaryClause{replica.LostWrite, "of " + all + " were lost on all nodes"},
+		summaryClause{UnreadableKey, "of " + all + " could no longer be read through any node"},
+		summaryClause{causality.Phantom, "of " + all + " showed something that was never written"},
+		summaryClause{replica.Resurrected, "of " + all + " were back after their deletion"},
+		summaryClause{replica.StaleReplica, "of " + all + " were missing on some nodes"})
 }
 
-// intactReaders returns the nodes that have answered the final reads of this run's own keys. It
-// returns none if a fault or the state of a node can explain why other reads fail.
-func intactReaders(h []harness.Op) (nodes []harness.NodeID) {
-	if len(nodestate.Of(h)) > 0 || len(diskLossesOf(h)) > 0 || !allUndone(h) {
+// nodesAnsweringFinalReads returns the nodes that have answered the final reads of this run's own
+// keys. It returns none if a fault or the state of a node can explain why other reads fail.
+func nodesAnsweringFinalReads(h []harness.Op) (nodes []harness.NodeID) {
+	if len(nodestate.Of(h)) > 0 || len(diskLossesOf(h)) > 0 || !areAllFaultsUndone(h) {
 		return nil
 	}
 
@@ -111,9 +114,9 @@ func intactReaders(h []harness.Op) (nodes []harness.NodeID) {
 	return nodes
 }
 
-// failedForGood reports whether the failed reads of a key were repeated on exactly these nodes, and
-// have always got an error that does not suggest trying again.
-func failedForGood(failures []harness.Op, nodes []harness.NodeID) bool {
+// failedPersistently reports whether the failed reads of a key were repeated on exactly these
+// nodes, and have always got an error that does not suggest trying again.
+func failedPersistently(failures []harness.Op, nodes []harness.NodeID) bool {
 	const triesMin = 3
 	tries := make(map[harness.NodeID]int)
 	for _, op := range failures {
@@ -129,7 +132,7 @@ func failedForGood(failures []harness.Op, nodes []harness.NodeID) bool {
 
 // classify returns the kind of anomaly in the answers about a key, if any, and the answers that
 // show the anomaly.
-func (e earlier) classify(answers []harness.Op) (kind string, wrong []harness.Op) {
+func (e earlierRunsChecker) classify(answers []harness.Op) (kind string, wrong []harness.Op) {
 	for _, op := range answers {
 		other := func(s harness.Sibling) bool { return s.Value != op.Value }
 		if slices.ContainsFunc(index.Live(op.Siblings), other) {
@@ -140,6 +143,7 @@ func (e earlier) classify(answers []harness.Op) (kind string, wrong []harness.Op
 			wrong = append(wrong, op)
 		}
 	}
+
 	switch everywhere := !slices.ContainsFunc(answers, ShowsEarlier); {
 	case answers[0].Action == harness.Delete && (everywhere || e.everyRead && len(wrong) > 0):
 		return replica.Resurrected, wrong
@@ -151,7 +155,7 @@ func (e earlier) classify(answers []harness.Op) (kind string, wrong []harness.Op
 	return "", nil
 }
 
-func explainEarlier(wrong []harness.Op) harness.Anomaly {
+func explainEarlierRunKey(wrong []harness.Op) harness.Anomaly {
 	first := wrong[0]
 	a := harness.Anomaly{Key: first.Key, Element: first.Value, Story: []string{fmt.Sprintf(
 		"The earlier run with seed %s wrote %s to key %s, and every node showed it at its end.",
@@ -160,6 +164,7 @@ func explainEarlier(wrong []harness.Op) harness.Anomaly {
 		a.Story[0] = fmt.Sprintf("The earlier run with seed %s deleted key %s at its end, and no "+
 			"node showed it afterwards.", first.Element, first.Key)
 	}
+
 	for _, op := range wrong {
 		shown := "nothing"
 		if live := index.Live(op.Siblings); len(live) > 0 {
@@ -168,8 +173,8 @@ func explainEarlier(wrong []harness.Op) harness.Anomaly {
 			shown = fmt.Sprintf("only the error %q, like all other nodes", op.Error)
 		}
 		a.Ops = append(a.Ops, op.Index)
-		a.Story = append(a.Story, fmt.Sprintf("%s now shows %s (op %d at %s).", op.Node, shown,
-			op.Index, story.Time(op.Time)))
+		a.Story = append(a.Story,
+			fmt.Sprintf("%s now shows %s (op %d at %s).", op.Node, shown, op.Index, story.Time(op.Time)))
 	}
 	return a
 }

@@ -14,16 +14,17 @@ import (
 // ends closer to a crash is not compared with the reads after the crash.
 const SyncTime = 50 * time.Millisecond
 
-// followCopy compares each read of a node's copy with the one before.
-func (c *replicasCheck) followCopy(k *sampledKey, n harness.NodeID) {
+// checkSuccessiveReads compares each read of a node's copy with the one before.
+func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
 	var held *operation
+
 	// the last read of each value of a register, since the copy last went back
 	seen := make(map[string]*operation)
 	for _, now := range k.copies[n] {
-		if !c.steady(now) {
+		if !c.showsLastingState(now) {
 			continue
 		}
-		if held == nil || !c.compare(k, held, now, seen) {
+		if held == nil || !c.compareReads(k, held, now, seen) {
 			clear(seen)
 		}
 		held = now
@@ -35,63 +36,63 @@ func (c *replicasCheck) followCopy(k *sampledKey, n harness.NodeID) {
 	}
 }
 
-// steady reports whether a read shows what its node has to keep. A read does not show that while
-// data moves, just before a crash, or while the node may still replay its log.
-func (s *samples) steady(read *operation) bool {
+// showsLastingState reports whether a read shows what its node has to keep. A read does not show
+// that while data moves, just before a crash, or while the node may still replay its log.
+func (s *copySamples) showsLastingState(read *operation) bool {
 	from, to := read.inv.Time, read.end+SyncTime
-	return len(s.movesIn(from, read.end)) == 0 &&
-		!slices.ContainsFunc(s.faults, func(d disturbance) bool {
-			serves := d.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
-			return d.from <= to && from <= d.to && d.affects(read.inv.Node) && !serves &&
-				d.Does(harness.MayRestart|harness.RunsTask)
-		})
+	return len(s.movesIn(from, read.end)) == 0 && !slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
+		serves := p.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
+		return p.from <= to && from <= p.to && p.affects(read.inv.Node) && !serves &&
+			p.Does(harness.MayRestart|harness.RunsTask)
+	})
 }
 
-// compare notes what a copy has lost between two reads. It returns true if the copy had to keep its
-// writes, and has kept them.
-func (c *replicasCheck) compare(k *sampledKey, held, now *operation, seen map[string]*operation,
-) bool {
+// compareReads notes what a copy has lost between two reads. It returns true if the copy had to
+// keep its writes, and has kept them.
+func (c *replicasCheck) compareReads(k *sampledKey, held, now *operation, seen map[string]*operation) bool {
 	n := now.inv.Node
-	restart := c.restart(n, held.end, now.end)
+	restart := c.restartingFault(n, held.end, now.end)
 	c.readAcrossCrash = c.readAcrossCrash || restart != nil
 	count := &c.monotonic
 	if restart != nil {
 		count = &c.durable
 	}
+
 	switch {
-	case c.mayLose(n, held.inv.Time, now.end):
+	case c.mayLoseData(n, held.inv.Time, now.end):
 		count.Exempt("across a fault script, a change of members or damage to a disk")
 		return false
 	case !c.staysOwner(k, held, now, restart != nil):
 		count.Exempt("on a node that is not known to own the key")
 		return false
 	}
+
 	c.compared++
 	if restart != nil {
 		c.acrossCrashes++
 	}
-	earlier := c.returned(k, held, now, seen)
-	w := c.dropped(k, held, now, earlier != nil)
+
+	earlier := c.findReturnedValue(k, held, now, seen)
+	w := c.findDroppedWrite(k, held, now, earlier != nil)
 	switch {
 	case w != nil:
 		c.losses = append(c.losses, copyLoss{k, w, held, now, earlier, restart})
 		if restart == nil {
 			k.rolledBack, c.undoesWrites = min(k.rolledBack, now.end), true
 		}
-	case k.hasToKeep(held):
+	case k.showsAckedWrite(held):
 		count.Pass()
 	}
 	return w == nil
 }
 
-// hasToKeep reports whether a copy shows an acknowledged write, and so has something to lose.
-func (k *sampledKey) hasToKeep(held *operation) bool {
+// showsAckedWrite reports whether a copy shows an acknowledged write, and so has something to lose.
+func (k *sampledKey) showsAckedWrite(held *operation) bool {
 	if k.typ == Counter {
-		return !k.decremented && k.firmCount(held) > 0
+		return !k.decremented && k.committedCount(held) > 0
 	}
 	return slices.ContainsFunc(k.acked, func(w *operation) bool {
-		return w.end <= held.end &&
-			(slices.Contains(held.shown, w.value) || w.isDelete() && isEmptyCopy(held))
+		return w.end <= held.end && (slices.Contains(held.shown, w.value) || w.isDelete() && isEmptyCopy(held))
 	})
 }
 
@@ -100,7 +101,7 @@ type copyLoss struct {
 	key              *sampledKey
 	write, held, now *operation
 	earlier          *operation   // an earlier read of the value that has come back, or nil
-	restart          *disturbance // of the node between the two reads, or nil
+	restart          *faultPeriod // of the node between the two reads, or nil
 }
 
 // reportLosses reports what copies have lost. All copies must have been followed by then.
@@ -122,83 +123,81 @@ func (c *replicasCheck) reportLosses() {
 
 func (l copyLoss) explain() harness.Anomaly {
 	k, w := l.key, l.write
-	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lines(w, l.held, l.now)}
+	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lineIndices(w, l.held, l.now)}
 	cause := "No fault stopped the node or touched its disk in between."
 	if f := l.restart; f != nil {
 		a.Faults = []string{f.ID}
-		cause = fmt.Sprintf("In between came %s (%s %s), at %s.", f.ID, f.Kind, f.Name,
-			story.Time(f.from))
+		cause = fmt.Sprintf("In between came %s (%s %s), at %s.", f.ID, f.Kind, f.Name, story.Time(f.from))
 	}
+
 	a.Story = []string{
-		fmt.Sprintf("%s of key %s was acknowledged at %s, and %s.", story.Subject(*w.inv), k.name,
-			story.Time(w.end), k.tell(l.held)),
-		"Then " + k.tell(l.now) + ", without that write or one that replaces it.", cause,
+		fmt.Sprintf("%s of key %s was acknowledged at %s, and %s.",
+			story.Subject(*w.inv), k.name, story.Time(w.end), k.describeCopy(l.held)),
+		"Then " + k.describeCopy(l.now) + ", without that write or one that replaces it.", cause,
 	}
 	if l.earlier != nil {
-		a.Ops = append(a.Ops, lines(l.earlier)...)
+		a.Ops = append(a.Ops, lineIndices(l.earlier)...)
 		a.Story[1] = fmt.Sprintf("Then %s, so a value that it had replaced came back: %s.",
-			k.tell(l.now), k.tell(l.earlier))
+			k.describeCopy(l.now), k.describeCopy(l.earlier))
 	}
 	return a
 }
 
 // staysOwner reports whether a node owned a key from one read to the next. Only an owner must keep
 // its copy: a fallback node or a former owner may drop it.
-func (s *samples) staysOwner(k *sampledKey, held, now *operation, restarted bool) bool {
+func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted bool) bool {
 	// In two moves, or in a replacement, the node may lose the key and get it back.
 	moves := s.movesIn(held.inv.Time, now.end)
 	if len(moves) > 1 || len(moves) == 1 && moves[0].DiskLoss() != harness.NoDiskLoss {
 		return false
 	}
 	claim := s.terms.Replication
-	if len(k.views) == 0 {
+	if len(k.ownerViews) == 0 {
 		everywhere := claim.N >= len(s.nodes)
-		return len(s.movesIn(0, now.end)) == 0 &&
-			(everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
+		return len(s.movesIn(0, now.end)) == 0 && (everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
 	}
 	before, _ := s.ownersAt(k, held.end)
 	after, _ := s.ownersAt(k, now.end)
 	return slices.Contains(before, now.inv.Node) && slices.Contains(after, now.inv.Node)
 }
 
-// returned detects a value that a copy had replaced by the read held, and shows again in the read
-// now. It returns the earlier read that showed this value, or nil. Whichever write wins, a replaced
-// value must not come back.
-func (s *samples) returned(k *sampledKey, held, now *operation, seen map[string]*operation,
-) *operation {
+// findReturnedValue detects a value that a copy had replaced by the read held, and shows again in
+// the read now. It returns the earlier read that showed this value, or nil. Whichever write wins, a
+// replaced value must not come back.
+func (s *copySamples) findReturnedValue(k *sampledKey, held, now *operation, seen map[string]*operation) *operation {
 	i := slices.IndexFunc(now.shown, func(value string) bool {
 		source := k.byValue[value]
-		return seen[value] != nil && !slices.Contains(held.shown, value) && source != nil &&
-			source.end < held.inv.Time
+		return seen[value] != nil && !slices.Contains(held.shown, value) && source != nil && source.end < held.inv.Time
 	})
 	collected := func(d *operation) bool { return s.mayBeCollected(d, now.end) }
-	if i < 0 || s.terms.Doubles || s.mayHaveExpired(k, nil, now.end) ||
-		slices.ContainsFunc(k.deletes, collected) {
+	if i < 0 || s.terms.Doubles || s.mayHaveExpired(k, nil, now.end) || slices.ContainsFunc(k.deletes, collected) {
 		return nil
 	}
 	return seen[now.shown[i]]
 }
 
-// dropped returns an acknowledged write that a copy held and has lost, or nil. A store may roll
-// back writes that it has not acknowledged. returned says that the copy shows a replaced value
-// again, see [samples.returned].
-func (s *samples) dropped(k *sampledKey, held, now *operation, returned bool) *operation {
+// findDroppedWrite returns an acknowledged write that a copy held and has lost, or nil. A store may
+// roll back writes that it has not acknowledged. returned says that the copy shows a replaced value
+// again, see [copySamples.findReturnedValue].
+func (s *copySamples) findDroppedWrite(k *sampledKey, held, now *operation, returned bool) *operation {
 	if k.typ == Counter {
 		if s.mayLoseAdds(now.end) && now.number > 0 || k.decremented || len(k.deletes) > 0 {
 			return nil
 		}
 		return k.droppedCount(held, now)
 	}
+
 	for _, value := range held.shown {
 		w := k.byValue[value]
 		if w != nil && w.end <= held.end && !slices.Contains(now.shown, value) &&
-			(returned && !s.keepsSiblings() || s.lacks(k, now, w)) {
+			(returned && !s.keepsSiblings() || s.copyLacksWrite(k, now, w)) {
 			return w
 		}
 	}
 	if !returned || !isEmptyCopy(held) {
 		return nil
 	}
+
 	var last *operation // the last of the deletes that may have emptied the copy
 	for _, d := range k.deletes {
 		if d.inv.Time <= held.end && d.end > held.end {
@@ -207,7 +206,8 @@ func (s *samples) dropped(k *sampledKey, held, now *operation, returned bool) *o
 			last = d
 		}
 	}
-	if last != nil && (s.anyWinner(now.end) || s.lacks(k, now, last)) {
+
+	if last != nil && (s.mayEarlierWriteWin(now.end) || s.copyLacksWrite(k, now, last)) {
 		return last
 	}
 	return nil
