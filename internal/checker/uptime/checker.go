@@ -48,16 +48,19 @@ func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 	case counted.Verdict != harness.Valid:
 		return counted
 	}
+
 	counted.Claims, counted.Informational = []harness.ClaimResult{}, true
 	if claimed.none || requests.IsEmpty() {
 		return counted
 	}
+
 	run := newCheck(c.plan, claimed, h, requests)
 	if !claimed.Claims() {
 		counted.Warnings = run.warnings()
 		return counted
 	}
-	f := run.verify()
+
+	f := run.verifyClaim()
 	if f.Checker = c.Name(); f.Verdict == harness.Valid {
 		f.Summary = counted.Summary + "; " + f.Summary
 	}
@@ -71,24 +74,30 @@ func RecoveryTime(p harness.Pace) time.Duration {
 	return max(5*time.Second, p.Timeout+2*time.Second) + p.Notice
 }
 
-// A check holds what is known of one run.
-type check struct {
+// An availabilityCheck holds what is known of one run.
+type availabilityCheck struct {
 	plan        harness.Plan
 	claim       Claim
 	history     *batch.History
 	requests    batch.Requests
 	faults      []timeline.Window
-	periods     []period
+	periods     []steadyPeriod
 	overloads   overloads
-	reliable    map[string]bool          // by class: whether requests rarely fail without faults
-	firstServed map[stream]time.Duration // when the first request that succeeded began
+	reliable    map[string]bool                 // by class: whether requests rarely fail without faults
+	firstServed map[requestStream]time.Duration // when the first request that succeeded began
 }
 
-func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Requests) *check {
-	c := &check{
-		plan: p, claim: claimed, history: h, requests: requests, faults: timeline.Windows(h.Shared()),
-		periods: periodsOf(p, h.Shared(), requests, RecoveryTime(p.Terms.Pace)), overloads: overloadsOf(h.Shared()),
-		reliable: map[string]bool{}, firstServed: map[stream]time.Duration{},
+func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Requests) *availabilityCheck {
+	c := &availabilityCheck{
+		plan:        p,
+		claim:       claimed,
+		history:     h,
+		requests:    requests,
+		faults:      timeline.Windows(h.Shared()),
+		periods:     steadyPeriods(p, h.Shared(), requests, RecoveryTime(p.Terms.Pace)),
+		overloads:   overloadsOf(h.Shared()),
+		reliable:    map[string]bool{},
+		firstServed: map[requestStream]time.Duration{},
 	}
 	if !claimed.Claims() { // warnings need nothing else
 		return c
@@ -116,56 +125,57 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 }
 
 // warnings reports the first total outage under a fault that left a majority connected.
-func (c *check) warnings() []string {
+func (c *availabilityCheck) warnings() []string {
 	for _, s := range c.periods {
-		if len(s.faults) == 0 || s.after != nil || c.overloads.during(s.from, s.to, true) {
+		if len(s.faults) == 0 || s.lastingFault != nil || c.overloads.overlap(s.from, s.to, true) {
 			continue
 		}
-		owed := s.owed(c.requests, Claim{majority: true}, c.plan)
-		if class := c.totalOutage(s, owed); class != "" {
+		required := s.requiredRequests(c.requests, Claim{majority: true}, c.plan)
+		if class := c.totalOutageClass(s, required); class != "" {
 			return []string{fmt.Sprintf("no node served a %s from %s to %s %s, although a majority "+
 				"was connected: if the store should stay available, pass --availability majority; "+
-				"if not, --availability none", class, story.Time(s.from), story.Time(s.to),
-				s.under())}
+				"if not, --availability none", class, story.Time(s.from), story.Time(s.to), s.describeFaults())}
 		}
 	}
 	return nil
 }
 
-// verify checks the claim.
-func (c *check) verify() harness.Finding {
+func (c *availabilityCheck) verifyClaim() harness.Finding {
 	var outages, violations []outage
-	var owed int
+	var required int
 	var timed []batch.Requests
 	var leads []harness.Lead
+
 	// underFaults counts the periods in which nodes had to serve under a fault. clean counts those
 	// periods that follow no fault with lasting effects, and brief counts the clean periods that
 	// had an outage.
 	var underFaults, clean, brief int
 	checked := make(map[string]bool) // the faults under which nodes had to serve
 	for _, s := range c.periods {
-		own := s.owed(c.requests, c.claim, c.plan)
-		owed += own.Count()
+		own := s.requiredRequests(c.requests, c.claim, c.plan)
+		required += own.Count()
 		if !own.IsEmpty() && len(s.faults) > 0 {
 			underFaults++
-			if s.after == nil {
+			if s.lastingFault == nil {
 				clean++
 			}
 			for _, w := range s.faults {
 				checked[w.Fault.ID] = true
 			}
 		}
-		if s.after == nil {
+
+		if s.lastingFault == nil {
 			timed = append(timed, own)
 		}
 		if o, found := c.outageIn(s, own); found {
-			if outages = append(outages, o); len(s.faults) > 0 && s.after == nil {
+			if outages = append(outages, o); len(s.faults) > 0 && s.lastingFault == nil {
 				brief++
 			}
 		} else {
 			leads = append(leads, c.lateFailures(s, own)...)
 		}
 	}
+
 	recurs := brief >= 2 && 3*brief >= clean
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
 	var doubts, warnings, unexplained []string
@@ -173,20 +183,19 @@ func (c *check) verify() harness.Finding {
 		warnings = append(warnings, late.Text+" long after notice, but served later ones: raise "+
 			"--fault-time to see whether that is an outage")
 	}
+
 	summary := ""
 	for _, o := range outages {
-		repeated := recurs || o.after != nil && len(outages) > 1
+		repeated := recurs || o.lastingFault != nil && len(outages) > 1
 		switch {
-		case !repeated && !o.sustained(c.plan.Terms.Pace.Notice):
+		case !repeated && !o.isSustained(c.plan.Terms.Pace.Notice):
 			warnings = append(warnings, o.summary()+", which was too short to tell an outage from "+
 				"a slow failover: raise --time for more faults")
-			leads = append(leads, harness.Lead{
-				Kind: harness.LeadShortOutage, Text: o.summary(), At: o.from,
-			})
-		case o.after != nil:
+			leads = append(leads, harness.Lead{Kind: harness.LeadShortOutage, Text: o.summary(), At: o.from})
+		case o.lastingFault != nil:
 			unexplained = append(unexplained, fmt.Sprintf("%s, which may be a late effect of %s (%s "+
-				"%s): run again without that kind of fault", o.summary(), o.after.ID, o.after.Kind,
-				o.after.Name))
+				"%s): run again without that kind of fault",
+				o.summary(), o.lastingFault.ID, o.lastingFault.Kind, o.lastingFault.Name))
 		case c.overloadExplains(o):
 			doubts = append(doubts[:0], o.summary()+", but the machine that ran the test was overloaded")
 		default:
@@ -197,45 +206,49 @@ func (c *check) verify() harness.Finding {
 			}
 		}
 	}
+
 	if n := found.Counts[Outage]; n > 1 {
 		summary += ", and " + story.Count(n-1, "more outage", "more outages")
 	}
 	if slow, doubt := c.checkLatency(timed, found); summary == "" {
 		summary, doubts = slow, append(doubts, doubt...)
 	}
-	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults", c.claim,
-		story.Count(owed, "request", "requests"), story.Count(underFaults, "period", "periods")),
-		doubts, map[string]float64{"owed": float64(owed)})
+
+	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults",
+		c.claim, story.Count(required, "request", "requests"), story.Count(underFaults, "period", "periods")),
+		doubts, map[string]float64{"owed": float64(required)})
 	f.Warnings = warnings[:min(len(warnings), 1)]
 	f.Leads = leads[:min(len(leads), 3)]
-	result := c.coverage(checked)
+
+	result := c.claimCoverage(checked)
 	switch {
 	case f.Verdict == harness.Invalid:
 		f.Summary = fmt.Sprintf("%s (the claim is %s)", summary, c.claim)
-		result = harness.ClaimResult{Name: name, Outcome: harness.ClaimViolated, Detail: f.Summary}
+		result = harness.ClaimResult{Name: claimName, Outcome: harness.ClaimViolated, Detail: f.Summary}
 	case len(unexplained) > 0:
-		result = claim.NotChecked(name, unexplained[0])
+		result = claim.NotChecked(claimName, unexplained[0])
 	case len(warnings) > 0:
-		result = claim.Unexercised(name, warnings[0])
+		result = claim.Unexercised(claimName, warnings[0])
 	case result.Outcome == harness.ClaimHeld:
-		f.Properties = []string{name}
+		f.Properties = []string{claimName}
 	}
+
 	f.Unchecked = f.Verdict == harness.Valid && result.Outcome == harness.ClaimNotChecked
 	f.Claims = []harness.ClaimResult{result}
 	if c.claim.zone {
-		f.Claims = append(f.Claims, c.zoneResult(result, violations))
+		f.Claims = append(f.Claims, c.zoneClaimResult(result, violations))
 	}
 	return f
 }
 
-// name is the name of the availability claim in a run's list of claims.
-const name = "availability"
+// claimName is the name of the availability claim in a run's list of claims.
+const claimName = "availability"
 
-// coverage returns the result of the claim if there was no outage. Whether a fault tests the claim
-// depends only on the fault's kind and length, which the run's flags decide. An unchecked claim
-// therefore counts as not exercised.
-func (c *check) coverage(checked map[string]bool) harness.ClaimResult {
-	faults := claim.Count{Name: name, One: "fault", Many: "faults"}
+// claimCoverage returns the result of the claim if there was no outage. Whether a fault tests the
+// claim depends only on the fault's kind and length, which the run's flags decide. An unchecked
+// claim therefore counts as not exercised.
+func (c *availabilityCheck) claimCoverage(checked map[string]bool) harness.ClaimResult {
+	faults := claim.Count{Name: claimName, One: "fault", Many: "faults"}
 	for _, w := range c.faults {
 		switch {
 		case checked[w.Fault.ID]:
@@ -248,6 +261,7 @@ func (c *check) coverage(checked map[string]bool) harness.ClaimResult {
 			faults.Exempt("under which no request had to be served")
 		}
 	}
+
 	result := faults.Result("partition, pause or kill a minority for longer than notice")
 	result.Unexercised = result.Outcome == harness.ClaimNotChecked
 	return result
@@ -255,28 +269,30 @@ func (c *check) coverage(checked map[string]bool) harness.ClaimResult {
 
 // checkLatency collects the slow requests if there are more than the percentile allows. Chance
 // alone may make a sample exceed that share, so the limit is three standard deviations above it.
-func (c *check) checkLatency(periods []batch.Requests, found *finding.Collector) (summary string, doubts []string) {
+func (c *availabilityCheck) checkLatency(
+	periods []batch.Requests, found *finding.Collector,
+) (summary string, doubts []string) {
 	if c.claim.percentile == 0 {
 		return "", nil
 	}
 
 	isSlow := func(r batch.Request) bool { return r.Latency() > c.claim.latency }
 	isUnexcused := func(r batch.Request) bool {
-		return isSlow(r) && !c.overloads.during(r.Inv.Time, r.Done.Time, false)
+		return isSlow(r) && !c.overloads.overlap(r.Inv.Time, r.Done.Time, false)
 	}
-	var owed, slow, unexcused int
+	var required, slow, unexcused int
 	for _, requests := range periods {
-		owed += requests.Count()
+		required += requests.Count()
 		slow += requests.Where(isSlow).Count()
 		unexcused += requests.Where(isUnexcused).Count()
 	}
 
-	expected := float64(owed) * (1 - c.claim.percentile/100)
+	expected := float64(required) * (1 - c.claim.percentile/100)
 	limit := int(expected + 3*math.Sqrt(expected) + 1)
 	if slow <= limit {
 		return "", nil
 	}
-	summary = fmt.Sprintf("%d of %d requests took longer than %v", slow, owed, c.claim.latency)
+	summary = fmt.Sprintf("%d of %d requests took longer than %v", slow, required, c.claim.latency)
 	if unexcused <= limit {
 		return "", []string{summary + ", but the machine that ran the test was overloaded"}
 	}
@@ -289,9 +305,10 @@ func (c *check) checkLatency(periods []batch.Requests, found *finding.Collector)
 	return summary, nil
 }
 
-func (c *check) explainSlow(r batch.Request) harness.Anomaly {
+func (c *availabilityCheck) explainSlow(r batch.Request) harness.Anomaly {
 	return harness.Anomaly{
-		Key: r.Inv.Key, Ops: []int{r.Inv.Index, r.Done.Index},
+		Key: r.Inv.Key,
+		Ops: []int{r.Inv.Index, r.Done.Index},
 		Story: []string{fmt.Sprintf("%s, called at %s, took %v on a node that had to serve.",
 			story.Subject(c.history.Invocation(r)), story.Time(r.Inv.Time), r.Latency().Round(time.Millisecond))},
 	}

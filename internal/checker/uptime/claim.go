@@ -64,6 +64,7 @@ func Parse(text string) (c Claim, err error) {
 				"majority,p99.9=300ms")
 		}
 	}
+
 	switch {
 	case c.live && (c.majority || c.limited || c.zone):
 		return bad("live does not go with majority or away")
@@ -78,11 +79,13 @@ func (c Claim) Claims() bool { return c.live || c.majority || c.limited || c.zon
 
 // Tolerates reports whether the remaining nodes of a cluster must serve while the given number of
 // its nodes are down.
-func (c Claim) Tolerates(nodes, down int) bool { return c.Claims() && nodes-down >= c.need(nodes) }
+func (c Claim) Tolerates(nodes, down int) bool {
+	return c.Claims() && nodes-down >= c.requiredNodes(nodes)
+}
 
-// need returns how many nodes, itself included, a node must reach before it has to serve,
+// requiredNodes returns how many nodes, itself included, a node must reach before it has to serve,
 // regardless of their zones.
-func (c Claim) need(nodes int) int {
+func (c Claim) requiredNodes(nodes int) int {
 	need := 1
 	if c.majority {
 		need = nodes/2 + 1

@@ -31,43 +31,43 @@ const (
 
 // An outage is a period in which some nodes kept failing requests that they had to serve.
 type outage struct {
-	period
-	class           string // "read", "write", or "request" for both
-	nodes           []harness.NodeID
-	failed          batch.Requests
-	failures, asked int
+	steadyPeriod
+	class              string // "read", "write", or "request" for both
+	nodes              []harness.NodeID
+	failed             batch.Requests
+	failures, attempts int
 }
 
-// A stream is the reads or the writes of one node.
-type stream struct {
+// A requestStream is the reads or the writes of one node.
+type requestStream struct {
 	node  harness.NodeID
 	class string
 }
 
-func streamOf(r batch.Request) stream {
+func streamOf(r batch.Request) requestStream {
 	if r.Inv.Changes {
-		return stream{r.Inv.Node, "write"}
+		return requestStream{r.Inv.Node, "write"}
 	}
-	return stream{r.Inv.Node, "read"}
+	return requestStream{r.Inv.Node, "read"}
 }
 
 // outageIn returns the outage of a period, if it has one.
-func (c *check) outageIn(s period, owed batch.Requests) (o outage, found bool) {
-	asked, failures := make(map[stream]int), make(map[stream]int)
-	for r := range owed.All() {
+func (c *availabilityCheck) outageIn(s steadyPeriod, required batch.Requests) (o outage, found bool) {
+	asked, failures := make(map[requestStream]int), make(map[requestStream]int)
+	for r := range required.All() {
 		asked[streamOf(r)]++
 		if !r.Served() {
 			failures[streamOf(r)]++
 		}
 	}
 
-	down := make(map[stream]bool)
-	o.failed = owed.Where(func(r batch.Request) bool { return !r.Served() && down[streamOf(r)] })
-	o.period = s
+	down := make(map[requestStream]bool)
+	o.failed = required.Where(func(r batch.Request) bool { return !r.Served() && down[streamOf(r)] })
+	o.steadyPeriod = s
 	for _, n := range c.plan.Nodes {
 		for _, class := range []string{"write", "read"} {
-			current := stream{n, class}
-			own := owed.Where(current.has)
+			current := requestStream{n, class}
+			own := required.Where(current.has)
 			if failures[current] == 0 || !c.wasUp(current, s) {
 				continue
 			}
@@ -78,19 +78,19 @@ func (c *check) outageIn(s period, owed batch.Requests) (o outage, found bool) {
 				class = "request"
 			}
 			o.class, o.nodes = class, slices.Compact(append(o.nodes, n))
-			o.failures, o.asked = o.failures+failures[current], o.asked+asked[current]
+			o.failures, o.attempts = o.failures+failures[current], o.attempts+asked[current]
 			down[current] = true
 		}
 	}
 	return o, o.failures >= failuresMin
 }
 
-func (s stream) has(r batch.Request) bool { return streamOf(r) == s }
+func (s requestStream) has(r batch.Request) bool { return streamOf(r) == s }
 
 func hasFailed(r batch.Request) bool { return !r.Served() }
 
 // stillFails reports whether the requests of a stream show no recovery by the end of their period.
-func (c *check) stillFails(own batch.Requests, class string) bool {
+func (c *availabilityCheck) stillFails(own batch.Requests, class string) bool {
 	firstServed, hasServed := own.Where(batch.Request.Served).First()
 	if !c.reliable[class] {
 		hung := !hasServed && own.Contains(func(r batch.Request) bool { return r.Latency() >= hangMin })
@@ -114,7 +114,7 @@ func failuresAmongLast(n int, requests batch.Requests) (failures int) {
 // stopsServing reports whether a stream that had served then failed for longer than a store may
 // take to recover. No failover explains that in a period without faults, even if the stream serves
 // again later.
-func (c *check) stopsServing(own batch.Requests) bool {
+func (c *availabilityCheck) stopsServing(own batch.Requests) bool {
 	hasServed, failures := false, 0
 	var firstFailure time.Duration
 	for r := range own.All() {
@@ -136,11 +136,10 @@ func (c *check) stopsServing(own batch.Requests) bool {
 
 // wasUp reports whether a stream had served before a period, and since its node's last restart. A
 // node may need more peers to start than to keep running.
-func (c *check) wasUp(own stream, s period) bool {
+func (c *availabilityCheck) wasUp(own requestStream, s steadyPeriod) bool {
 	var restarted time.Duration
 	for _, w := range c.faults {
-		if w.Fault.Does(harness.MayRestart) && w.Begun <= s.from &&
-			slices.Contains(w.Fault.Nodes, own.node) {
+		if w.Fault.Does(harness.MayRestart) && w.Begun <= s.from && slices.Contains(w.Fault.Nodes, own.node) {
 			restarted = max(restarted, w.From)
 		}
 	}
@@ -150,8 +149,8 @@ func (c *check) wasUp(own stream, s period) bool {
 	return hasServed && c.requests.Overlapping(from, s.to).Since(from).Where(own.has).Contains(batch.Request.Served)
 }
 
-// sustained reports whether an outage lasted too long to be one slow failover.
-func (o outage) sustained(notice time.Duration) bool {
+// isSustained reports whether an outage lasted too long to be one slow failover.
+func (o outage) isSustained(notice time.Duration) bool {
 	return o.failed.Contains(func(r batch.Request) bool {
 		return r.Inv.Time >= o.from+max(sustainedMin, notice)
 	})
@@ -159,16 +158,17 @@ func (o outage) sustained(notice time.Duration) bool {
 
 // lateFailures returns a lead if requests failed far into a period without an outage. Clients whose
 // requests hang send so few requests that one late success can pass for a recovery.
-func (c *check) lateFailures(s period, owed batch.Requests) []harness.Lead {
-	late := owed.Since(s.from + max(sustainedMin, c.plan.Terms.Pace.Notice))
-	o := outage{period: s, class: "request"}
+func (c *availabilityCheck) lateFailures(s steadyPeriod, required batch.Requests) []harness.Lead {
+	late := required.Since(s.from + max(sustainedMin, c.plan.Terms.Pace.Notice))
+	o := outage{steadyPeriod: s, class: "request"}
 	for r := range late.All() {
-		o.asked++
+		o.attempts++
 		if !r.Served() && c.reliable[streamOf(r).class] {
 			o.failures++
 			o.nodes = append(o.nodes, r.Inv.Node)
 		}
 	}
+
 	if o.failures < failuresMin || len(s.faults) == 0 {
 		return nil
 	}
@@ -189,11 +189,11 @@ func OutageTime(p harness.Pace) time.Duration {
 
 // summary says in one clause who failed, and under which faults.
 func (o outage) summary() string {
-	return fmt.Sprintf("%s failed %d of %s %s", story.Nodes(o.nodes), o.failures,
-		story.Count(o.asked, o.class, o.class+"s"), o.under())
+	return fmt.Sprintf("%s failed %d of %s %s",
+		story.Nodes(o.nodes), o.failures, story.Count(o.attempts, o.class, o.class+"s"), o.describeFaults())
 }
 
-func (s period) under() string {
+func (s steadyPeriod) describeFaults() string {
 	if len(s.faults) == 0 {
 		return "without any fault"
 	}
@@ -207,33 +207,37 @@ func (s period) under() string {
 func (o outage) explain(claim Claim, h *batch.History) harness.Anomaly {
 	last, _ := o.failed.Last()
 	a := harness.Anomaly{
-		Key: last.Inv.Key, Ops: []int{last.Inv.Index, last.Done.Index},
+		Key: last.Inv.Key,
+		Ops: []int{last.Inv.Index, last.Done.Index},
 		Story: []string{
 			fmt.Sprintf("From %s to %s, %s.", story.Time(o.from), story.Time(o.to), o.summary()),
-			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.", last.Inv.Node,
-				story.Nodes(o.reach.HeardBy(last.Inv.Node)), claim),
-			fmt.Sprintf("%s, called at %s, still failed: %s.", story.Subject(h.Invocation(last)),
-				story.Time(last.Inv.Time), last.Done.Error),
+			fmt.Sprintf("%s could reach %s, so by the claim %q it had to serve.",
+				last.Inv.Node, story.Nodes(o.reach.HeardBy(last.Inv.Node)), claim),
+			fmt.Sprintf("%s, called at %s, still failed: %s.",
+				story.Subject(h.Invocation(last)), story.Time(last.Inv.Time), last.Done.Error),
 		},
 	}
+
 	for _, w := range o.faults {
 		a.Faults, a.Story = append(a.Faults, w.Fault.ID), append(a.Story, "Active: "+w.String()+".")
 	}
 	return a
 }
 
-// totalOutage returns the class of requests that no node served in a period, although they were
-// tried on all nodes that reach a majority. It returns "" if there is none.
-func (c *check) totalOutage(s period, owed batch.Requests) string {
+// totalOutageClass returns the class of requests that no node served in a period, although they
+// were tried on all nodes that reach a majority. It returns "" if there is none.
+func (c *availabilityCheck) totalOutageClass(s steadyPeriod, required batch.Requests) string {
 	served, failed := make(map[string]bool), make(map[string]int)
 	for r := range c.requests.Between(s.from, s.to).All() {
 		served[streamOf(r).class] = served[streamOf(r).class] || r.Served()
 	}
+
 	nodes := make(map[harness.NodeID]bool)
-	for r := range owed.Where(hasFailed).All() {
+	for r := range required.Where(hasFailed).All() {
 		failed[streamOf(r).class]++
 		nodes[r.Inv.Node] = true
 	}
+
 	var down []string
 	for _, class := range slices.Sorted(maps.Keys(failed)) {
 		if !served[class] && len(nodes) > len(c.plan.Layout.ClientNodes(c.plan.Nodes))/2 {

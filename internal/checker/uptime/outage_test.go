@@ -10,8 +10,8 @@ import (
 )
 
 func TestFailuresFarIntoAFaultAreALeadEvenIfTheLastRequestSucceeds(t *testing.T) {
-	c := check{reliable: map[string]bool{"write": true}}
-	paused := period{to: 10 * time.Second, faults: make([]timeline.Window, 1)}
+	c := availabilityCheck{reliable: map[string]bool{"write": true}}
+	paused := steadyPeriod{to: 10 * time.Second, faults: make([]timeline.Window, 1)}
 	for recovered, want := range map[time.Duration]int{3 * time.Second: 0, 9 * time.Second: 1} {
 		var puts []harness.Op
 		for at := time.Duration(0); at < paused.to; at += time.Second {

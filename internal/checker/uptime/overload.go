@@ -28,8 +28,8 @@ func overloadsOf(h []harness.Op) (all overloads) {
 	return all
 }
 
-// during reports whether the machine was overloaded at any time in an interval.
-func (all overloads) during(from, to time.Duration, severely bool) bool {
+// overlap reports whether the machine was overloaded at any time in an interval.
+func (all overloads) overlap(from, to time.Duration, severely bool) bool {
 	return slices.ContainsFunc(all, func(o Overload) bool {
 		return o.From <= to && from <= o.To && (o.Severe || !severely)
 	})
@@ -38,30 +38,33 @@ func (all overloads) during(from, to time.Duration, severely bool) bool {
 // overloadExplains reports whether a severe overload may have caused an outage. An overload is not
 // the cause if the store served all requests under it before the fault, or if it began only after
 // the outage had already become a violation.
-func (c *check) overloadExplains(o outage) bool {
+func (c *availabilityCheck) overloadExplains(o outage) bool {
 	const sampling = time.Second // sampling may make an overload seem this much longer
 	pace := c.plan.Terms.Pace
 	from := o.from - RecoveryTime(pace)
-	if !c.overloads.during(from, o.to, true) {
+	if !c.overloads.overlap(from, o.to, true) {
 		return false
 	}
+
 	if len(o.faults) == 1 {
 		earlier := c.requests.Between(from, o.faults[0].Begun)
 		if earlier.Count() >= usualSample && !earlier.Contains(hasFailed) {
 			from = max(from, min(o.from, o.faults[0].From+sampling))
 		}
 	}
-	calm := o.period
+
+	calm := o.steadyPeriod
 	for _, overload := range c.overloads {
 		if overload.Severe && overload.To >= from {
 			calm.to = min(calm.to, overload.From)
 		}
 	}
+
 	if calm.to <= calm.from {
 		return true
 	}
-	before, found := c.outageIn(calm, calm.owed(c.requests, c.claim, c.plan))
-	return !found || !before.sustained(pace.Notice)
+	before, found := c.outageIn(calm, calm.requiredRequests(c.requests, c.claim, c.plan))
+	return !found || !before.isSustained(pace.Notice)
 }
 
 // Starved reports whether the machine was severely overloaded from a time until the end of the

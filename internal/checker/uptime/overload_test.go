@@ -35,6 +35,7 @@ func outageUnderPause(overloads []Overload) (h []harness.Op) {
 			h = append(h, op)
 		}
 	}
+
 	pause := harness.Op{Process: harness.NemesisProcess, F: "pause", Fault: &harness.Fault{
 		ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n3"}, Start: from, Stop: to,
 	}}
@@ -52,12 +53,13 @@ func outageUnderPause(overloads []Overload) (h []harness.Op) {
 		}
 		add(put, outcome)
 	}
+
 	result, _ := json.Marshal(overloads)
 	add(harness.Op{Process: harness.FinalProcess, Phase: harness.Settle, Result: result}, harness.OK)
 	return h
 }
 
-func TestAnOverloadExcusesOnlyAnOutageThatItMayHaveCaused(t *testing.T) {
+func TestOverloadExcusesOnlyAnOutageThatItMayHaveCaused(t *testing.T) {
 	const s = time.Second
 	plan := harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}
 	plan.Terms.Availability, plan.Terms.Pace.Notice = "majority", 2*s

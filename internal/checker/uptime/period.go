@@ -16,28 +16,28 @@ func requestsOf(h *batch.History) batch.Requests {
 	return h.Requests().Ended().Where(func(r batch.Request) bool { return !r.Inv.IsScan })
 }
 
-// A period is a time in which the same faults were active, and the store had time to notice them.
-type period struct {
+// A steadyPeriod is a time in which the same faults were active, and the store had time to notice
+// them.
+type steadyPeriod struct {
 	from, to time.Duration
 	faults   []timeline.Window
 	reach    *timeline.Reach
 
-	// after is an earlier fault whose effects last beyond its heal, or nil. Such a fault may
+	// lastingFault is an earlier fault whose effects last beyond its heal, or nil. Such a fault may
 	// explain an outage.
-	after *harness.Fault
-	away  []harness.NodeID // nodes that such faults may have taken out of service
+	lastingFault *harness.Fault
+	absentNodes  []harness.NodeID // nodes that such faults may have taken out of service
 }
 
-// noteEarlier notes the lasting effects of a fault that was healed before the period.
-func (s *period) noteEarlier(f harness.Fault) {
-	removes := f.Does(harness.ChangesMembers) || f.LeavesDamage() ||
-		f.DiskLoss() != harness.NoDiskLoss
+// noteEarlierFault notes the lasting effects of a fault that was healed before the period.
+func (s *steadyPeriod) noteEarlierFault(f harness.Fault) {
+	removes := f.Does(harness.ChangesMembers) || f.LeavesDamage() || f.DiskLoss() != harness.NoDiskLoss
 	if removes || f.Does(harness.SkewsClocks) {
-		s.after = &f
+		s.lastingFault = &f
 	}
 	for _, n := range f.Nodes {
-		if removes && !slices.Contains(s.away, n) {
-			s.away = append(s.away, n)
+		if removes && !slices.Contains(s.absentNodes, n) {
+			s.absentNodes = append(s.absentNodes, n)
 		}
 	}
 }
@@ -45,9 +45,10 @@ func (s *period) noteEarlier(f harness.Fault) {
 // warmUp is how long clients may take to start and connect.
 const warmUp = time.Second
 
-// periodsOf returns the steady periods of a run in which it is clear who reaches whom.
-func periodsOf(p harness.Plan, h []harness.Op, requests batch.Requests, recovery time.Duration,
-) (all []period) {
+// steadyPeriods returns the steady periods of a run in which it is clear who reaches whom.
+func steadyPeriods(
+	p harness.Plan, h []harness.Op, requests batch.Requests, recovery time.Duration,
+) (all []steadyPeriod) {
 	t := timeline.New(p.Nodes, h)
 	last, _ := requests.Last()
 	end := last.Inv.Time
@@ -55,18 +56,20 @@ func periodsOf(p harness.Plan, h []harness.Op, requests batch.Requests, recovery
 	for _, w := range t.Windows {
 		changes = append(changes, w.From, w.To)
 	}
+
 	for _, op := range h { // nothing is checked after a fault that went wrong
 		if op.Evidence != nil && len(op.Evidence.Problems) > 0 && !op.Evidence.Missed {
 			end = min(end, op.Fault.Start)
 		}
 	}
+
 	slices.Sort(changes)
 	for _, change := range slices.Compact(changes) {
-		s, clear := period{from: max(change, warmUp), to: end}, true
+		s, clear := steadyPeriod{from: max(change, warmUp), to: end}, true
 		for _, w := range t.Windows {
 			switch {
 			case w.To <= change:
-				s.noteEarlier(w.Fault)
+				s.noteEarlierFault(w.Fault)
 				if w.To+recovery > s.from && !allServed(requests, p.Nodes, w.To, change) {
 					s.from = w.To + recovery
 				}
@@ -77,14 +80,14 @@ func periodsOf(p harness.Plan, h []harness.Op, requests batch.Requests, recovery
 				s.faults, clear = append(s.faults, w), clear && hasClearReach(w.Fault)
 			}
 		}
+
 		if s.from >= s.to || !clear {
 			continue
 		}
 		s.reach = t.During(s.from, s.to)
+
 		// Where two nodes reach a third but not each other, no store says who must serve.
-		tangled := slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool {
-			return !s.reach.Isolated(n)
-		})
+		tangled := slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool { return !s.reach.Isolated(n) })
 		if !s.reach.Uncertain && !tangled {
 			all = append(all, s)
 		}
@@ -116,8 +119,8 @@ func allServed(requests batch.Requests, nodes []harness.NodeID, from, to time.Du
 	return len(served) == len(nodes)
 }
 
-// owed returns the period's requests to nodes that must serve under a claim.
-func (s period) owed(requests batch.Requests, c Claim, p harness.Plan) batch.Requests {
+// requiredRequests returns the period's requests to nodes that must serve under a claim.
+func (s steadyPeriod) requiredRequests(requests batch.Requests, c Claim, p harness.Plan) batch.Requests {
 	must := make(map[harness.NodeID]bool)
 	during := requests.Overlapping(s.from, s.to)
 	hung := s.hungNodes(during)
@@ -136,23 +139,23 @@ func (s period) owed(requests batch.Requests, c Claim, p harness.Plan) batch.Req
 
 // mustServe reports whether a node reaches as many nodes as the claim requires. If the nodes have
 // roles, it must reach that many in each role, except that a gateway needs no other gateway.
-func (s period) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool {
-	if slices.Contains(s.away, n) {
+func (s steadyPeriod) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool {
+	if slices.Contains(s.absentNodes, n) {
 		return false
 	}
 	if c.zone && s.lacksOneZone(p, n) {
 		c = Claim{majority: c.majority}
 	}
 	if len(p.Layout.Roles) == 0 {
-		return s.reach.MustServe(n, c.need(len(p.Nodes))+len(s.away), false)
+		return s.reach.MustServe(n, c.requiredNodes(len(p.Nodes))+len(s.absentNodes), false)
 	}
 
 	for _, role := range p.Layout.Roles {
 		reached := slices.DeleteFunc(slices.Clone(role.Nodes), func(other harness.NodeID) bool {
-			return !s.reach.Hears(n, other) || slices.Contains(s.away, other)
+			return !s.reach.Hears(n, other) || slices.Contains(s.absentNodes, other)
 		})
 		needed := !p.Layout.IsGateway(n) || !slices.Contains(role.Nodes, n)
-		if needed && len(reached) < c.need(len(role.Nodes)) {
+		if needed && len(reached) < c.requiredNodes(len(role.Nodes)) {
 			return false
 		}
 	}
@@ -162,7 +165,7 @@ func (s period) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool {
 // hungNodes returns the nodes that served nothing in the period, and at its end had left a request
 // unanswered for [hangMin]. For these nodes, the requests that began before the period and failed in
 // it count too, because a period may be too short for a request to begin and time out within it.
-func (s period) hungNodes(requests batch.Requests) map[harness.NodeID]bool {
+func (s steadyPeriod) hungNodes(requests batch.Requests) map[harness.NodeID]bool {
 	served, stalled := make(map[harness.NodeID]bool), make(map[harness.NodeID]bool)
 	for r := range requests.Since(s.from).All() {
 		switch n := r.Inv.Node; {

@@ -8,41 +8,41 @@ import (
 	"cartwheel/internal/checker/claim"
 )
 
-// unreached returns the nodes that n cannot count on in the period.
-func (s period) unreached(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
+// unreachableNodes returns the nodes that n cannot count on in the period.
+func (s steadyPeriod) unreachableNodes(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
 	return slices.DeleteFunc(slices.Clone(nodes), func(m harness.NodeID) bool {
-		return s.reach.Hears(n, m) && !slices.Contains(s.away, m)
+		return s.reach.Hears(n, m) && !slices.Contains(s.absentNodes, m)
 	})
 }
 
 // lacksOneZone reports whether all nodes that n cannot count on are in one other zone.
-func (s period) lacksOneZone(p harness.Plan, n harness.NodeID) bool {
-	zones := p.Terms.Zones.Among(s.unreached(p.Nodes, n))
+func (s steadyPeriod) lacksOneZone(p harness.Plan, n harness.NodeID) bool {
+	zones := p.Terms.Zones.Among(s.unreachableNodes(p.Nodes, n))
 	return len(zones) == 1 && zones[0] != p.Terms.Zones.Of(n)
 }
 
 // lacksWholeZone reports whether one of the requests went to a node that lacked exactly one zone.
-func (s period) lacksWholeZone(p harness.Plan, requests batch.Requests) bool {
+func (s steadyPeriod) lacksWholeZone(p harness.Plan, requests batch.Requests) bool {
 	return slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool {
-		gone := s.unreached(p.Nodes, n)
-		return s.lacksOneZone(p, n) &&
-			len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
+		gone := s.unreachableNodes(p.Nodes, n)
+		return s.lacksOneZone(p, n) && len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
 			requests.Contains(func(r batch.Request) bool { return r.Inv.Node == n })
 	})
 }
 
-// zoneResult returns the result of away=zone. whole is the result of the entire availability claim,
-// and outages are the outages that violate that claim.
-func (c *check) zoneResult(whole harness.ClaimResult, outages []outage) harness.ClaimResult {
-	periods := claim.Count{Name: name + " without a zone", One: "period", Many: "periods"}
+// zoneClaimResult returns the result of away=zone. whole is the result of the entire availability
+// claim, and outages are the outages that violate that claim.
+func (c *availabilityCheck) zoneClaimResult(whole harness.ClaimResult, outages []outage) harness.ClaimResult {
+	periods := claim.Count{Name: claimName + " without a zone", One: "period", Many: "periods"}
 	for _, o := range outages {
 		if o.lacksWholeZone(c.plan, o.failed) {
 			periods.Violate()
 		}
 	}
+
 	lost := false
 	for _, s := range c.periods {
-		if !s.lacksWholeZone(c.plan, s.owed(c.requests, c.claim, c.plan)) {
+		if !s.lacksWholeZone(c.plan, s.requiredRequests(c.requests, c.claim, c.plan)) {
 			continue
 		}
 		lost = true
@@ -50,6 +50,7 @@ func (c *check) zoneResult(whole harness.ClaimResult, outages []outage) harness.
 			periods.Pass()
 		}
 	}
+
 	result := periods.Result("")
 	switch {
 	case result.Outcome != harness.ClaimNotChecked:
