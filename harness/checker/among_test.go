@@ -17,6 +17,7 @@ func TestWritesLostWithDisksAreExcused(t *testing.T) {
 		first = "fault f1 inject membership replace nodes=n1\nfault f1 heal\n"
 		next  = "fault f2 inject membership replace nodes=n2\nfault f2 heal\n"
 	)
+
 	recency := Under(Claims{Mode: Strict}, Recency())[0]
 	for _, tt := range []struct {
 		name, history string
@@ -26,10 +27,7 @@ func TestWritesLostWithDisksAreExcused(t *testing.T) {
 		{"both copies are gone", lost + first + next + stale, Outliving(recency), harness.Valid},
 		{"one copy is left", lost + first + stale, Outliving(recency), harness.Invalid},
 		{"no disk was lost", lost + stale, Outliving(recency), harness.Invalid},
-		{
-			"another key is written later", lost + first + next + stale + other,
-			Outliving(recency), harness.Invalid,
-		},
+		{"another key is written later", lost + first + next + stale + other, Outliving(recency), harness.Invalid},
 		{
 			"another key is never read", lost + first + next + stale + "0 put y b ok\n",
 			Outliving(recency), harness.Valid,
@@ -55,7 +53,7 @@ func TestWritesLostWithDisksAreExcused(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			f := tt.c.Check(t.Context(), checkertest.History(t, tt.history))
 			if f.Verdict != tt.want {
-				t.Errorf("%s: %s", f.Verdict, f.Summary)
+				t.Errorf("got %s (%s), want %s", f.Verdict, f.Summary, tt.want)
 			}
 		})
 	}
@@ -76,7 +74,7 @@ func TestExpiringContents(t *testing.T) {
 			h := checkertest.History(t, add+tt.read)
 			c := ExpiringContents(100 * time.Millisecond)
 			if f := c.Check(t.Context(), h); f.Verdict != tt.want {
-				t.Errorf("%s: %s", f.Verdict, f.Summary)
+				t.Errorf("got %s (%s), want %s", f.Verdict, f.Summary, tt.want)
 			}
 			h = append(h, harness.Op{
 				Index: len(h), Time: time.Second, Process: harness.NemesisProcess,
@@ -93,8 +91,7 @@ func TestAmongChecksOnlySelectedKeys(t *testing.T) {
 	h := checkertest.History(t, "0 into a 1 ok\n0 into b 1 ok\n1 get a ok holds=1\n1 get b ok holds=\n")
 	for key, want := range map[string]harness.Verdict{"a": harness.Valid, "b": harness.Invalid} {
 		c := Among("some", func(k string) bool { return strings.HasPrefix(k, key) }, Contents(true))
-		if f := c.Check(t.Context(), h); f.Verdict != want || f.Checker != "some" ||
-			c.Name() != "some" {
+		if f := c.Check(t.Context(), h); f.Verdict != want || f.Checker != "some" || c.Name() != "some" {
 			t.Errorf("key %s: %s: %s", key, f.Verdict, f.Summary)
 		}
 	}

@@ -14,9 +14,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A load generates a history lazily. Clients read a key and write it back with the context that
-// they read. At the end, three replicas of each key are read.
-type load struct {
+// A loadGenerator generates a history lazily. Clients read a key and write it back with the context
+// that they read. At the end, three replicas of each key are read.
+type loadGenerator struct {
 	ops, keys, clients int
 	blind              float64 // share of puts without a context
 	seed               uint64
@@ -35,19 +35,21 @@ type loadClient struct {
 	seen []harness.Sibling
 }
 
-func (l load) lines() iter.Seq[harness.Op] {
+func (l loadGenerator) lines() iter.Seq[harness.Op] {
 	return func(yield func(harness.Op) bool) {
 		r := rand.New(rand.NewPCG(l.seed, 1))
 		keys, clients := make([]loadKey, l.keys), make([]loadClient, l.clients)
 		for i := range keys {
 			keys[i].name = "k" + strconv.Itoa(i)
 		}
+
 		line, tokens := 0, uint64(0)
 		put := func(op harness.Op) bool {
 			op.Index, op.Time = line, time.Duration(line)*100
 			line++
 			return yield(op)
 		}
+
 		for done := 0; done < l.ops; {
 			i := r.IntN(l.clients)
 			c := &clients[i]
@@ -77,11 +79,13 @@ func (l load) lines() iter.Seq[harness.Op] {
 					Value: "v" + strconv.Itoa(line),
 				}
 			}
+
 			c.step = (c.step + 1) % 4
 			if !put(c.op) {
 				return
 			}
 		}
+
 		for i := range keys {
 			for _, n := range []harness.NodeID{"n1", "n2", "n3"} {
 				op := harness.Op{
@@ -91,8 +95,7 @@ func (l load) lines() iter.Seq[harness.Op] {
 				if !put(op) {
 					return
 				}
-				op.Kind, op.Siblings, op.Token, op.State = harness.OK, keys[i].siblings,
-					keys[i].token, "s"
+				op.Kind, op.Siblings, op.Token, op.State = harness.OK, keys[i].siblings, keys[i].token, "s"
 				if !put(op) {
 					return
 				}
@@ -118,8 +121,7 @@ func (k *loadKey) put(value string, seen []harness.Sibling, tokens *uint64) {
 	k.token = strconv.AppendUint(nil, *tokens, 36)
 }
 
-// cpu returns the CPU time that this process has used.
-func cpu() time.Duration {
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
 		panic(err)
@@ -127,8 +129,8 @@ func cpu() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// peak returns the peak resident memory of this process, in bytes.
-func peak(t *testing.T) float64 {
+// peakMemory returns the peak resident memory of this process, in bytes.
+func peakMemory(t *testing.T) float64 {
 	status, err := os.ReadFile("/proc/self/status")
 	if err != nil {
 		t.Skip("no /proc here")
@@ -141,33 +143,35 @@ func peak(t *testing.T) float64 {
 	return kib * 1024
 }
 
-func figure(name string, value float64, unit string) {
+func printFigure(name string, value float64, unit string) {
 	fmt.Printf("figure %s %.4g %s\n", name, value, unit)
 }
 
-// defaultSet returns the checkers that a workload with siblings uses.
-func defaultSet() []harness.Checker {
+// defaultCheckers returns the checkers that a workload with siblings uses.
+func defaultCheckers() []harness.Checker {
 	return Under(Claims{Mode: WriteBack}, LostWrites(), Convergence(), Copies(), Sanity(),
 		Recency(), Sessions(), MVR(), Siblings())
 }
 
-// checkLoad streams a generated history through defaultSet, and returns the wall and CPU time.
-func checkLoad(t *testing.T, l load) (wall, used time.Duration) {
+// checkLoad streams a generated history through defaultCheckers, and returns the wall and CPU time.
+func checkLoad(t *testing.T, l loadGenerator) (wall, used time.Duration) {
 	t.Helper()
-	s, err := NewStream(defaultSet()...)
+	s, err := NewStream(defaultCheckers()...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	began, before := time.Now(), cpu()
+
+	began, before := time.Now(), cpuTime()
 	for op := range l.lines() {
 		s.Add(op)
 	}
+
 	for _, f := range s.Judge(t.Context(), nil) {
 		if f.Verdict != harness.Valid {
-			t.Fatalf("%s: %s: %s", f.Checker, f.Verdict, f.Summary)
+			t.Fatalf("%s: got %s (%s), want valid", f.Checker, f.Verdict, f.Summary)
 		}
 	}
-	return time.Since(began), cpu() - before
+	return time.Since(began), cpuTime() - before
 }
 
 // TestBench prints how fast histories are checked, including the time to generate them. It needs a
@@ -179,25 +183,25 @@ func TestBench(t *testing.T) {
 	case "":
 		t.Skip("make bench-check runs it")
 	case "large":
-		l := load{ops: 10_000_000, keys: 10_000, clients: 50, seed: 1}
+		l := loadGenerator{ops: 10_000_000, keys: 10_000, clients: 50, seed: 1}
 		if ops > 0 {
 			l.ops = ops
 		}
 		wall, used := checkLoad(t, l)
-		figure("check_10m_seconds", wall.Seconds(), "s")
-		figure("check_10m_cpu_seconds", used.Seconds(), "s")
-		figure("check_10m_peak_memory", peak(t)/1e9, "GB")
-		figure("check_ops_per_second", float64(l.ops)/wall.Seconds(), "1/s")
+		printFigure("check_10m_seconds", wall.Seconds(), "s")
+		printFigure("check_10m_cpu_seconds", used.Seconds(), "s")
+		printFigure("check_10m_peak_memory", peakMemory(t)/1e9, "GB")
+		printFigure("check_ops_per_second", float64(l.ops)/wall.Seconds(), "1/s")
 	case "hot":
-		wall, used := checkLoad(t, load{ops: 100_000, keys: 1, clients: 50, seed: 2})
-		figure("check_hot_key_seconds", wall.Seconds(), "s")
-		figure("check_hot_key_cpu_seconds", used.Seconds(), "s")
-		wall, used = checkLoad(t, load{ops: 100_000, keys: 1, clients: 50, blind: 0.05, seed: 2})
-		figure("check_hot_key_blind_seconds", wall.Seconds(), "s")
-		figure("check_hot_key_blind_cpu_seconds", used.Seconds(), "s")
-		figure("check_hot_key_peak_memory", peak(t)/1e9, "GB")
+		wall, used := checkLoad(t, loadGenerator{ops: 100_000, keys: 1, clients: 50, seed: 2})
+		printFigure("check_hot_key_seconds", wall.Seconds(), "s")
+		printFigure("check_hot_key_cpu_seconds", used.Seconds(), "s")
+		wall, used = checkLoad(t, loadGenerator{ops: 100_000, keys: 1, clients: 50, blind: 0.05, seed: 2})
+		printFigure("check_hot_key_blind_seconds", wall.Seconds(), "s")
+		printFigure("check_hot_key_blind_cpu_seconds", used.Seconds(), "s")
+		printFigure("check_hot_key_peak_memory", peakMemory(t)/1e9, "GB")
 	case "causal":
-		l := load{ops: 1_000_000, keys: 1_000, clients: 50, seed: 3}
+		l := loadGenerator{ops: 1_000_000, keys: 1_000, clients: 50, seed: 3}
 		s, err := NewStream(Causal())
 		if err != nil {
 			t.Fatal(err)
@@ -207,7 +211,7 @@ func TestBench(t *testing.T) {
 			s.Add(op)
 		}
 		f := s.Judge(t.Context(), nil)[0]
-		figure("check_causal_1m_seconds", time.Since(began).Seconds(), "s")
+		printFigure("check_causal_1m_seconds", time.Since(began).Seconds(), "s")
 		t.Logf("%s: %s", f.Verdict, f.Summary)
 	case "zones":
 		benchZones(t)
@@ -217,7 +221,7 @@ func TestBench(t *testing.T) {
 // benchZones times the zone checker and Porcupine on the same register history.
 func benchZones(t *testing.T) {
 	var h []harness.Op
-	for op := range (load{ops: 1_000_000, keys: 1_000, clients: 50, seed: 4}).lines() {
+	for op := range (loadGenerator{ops: 1_000_000, keys: 1_000, clients: 50, seed: 4}).lines() {
 		if op.F == harness.ReplicaRead {
 			continue
 		}
@@ -227,16 +231,18 @@ func benchZones(t *testing.T) {
 		}
 		h = append(h, op)
 	}
-	began, before := time.Now(), cpu()
+
+	began, before := time.Now(), cpuTime()
 	f := Zones().Check(t.Context(), h)
-	figure("zones_1m_seconds", time.Since(began).Seconds(), "s")
-	figure("zones_1m_cpu_seconds", (cpu() - before).Seconds(), "s")
+	printFigure("zones_1m_seconds", time.Since(began).Seconds(), "s")
+	printFigure("zones_1m_cpu_seconds", (cpuTime() - before).Seconds(), "s")
 	if f.Verdict != harness.Valid {
-		t.Fatalf("%s: %s", f.Verdict, f.Summary)
+		t.Fatalf("got %s (%s), want valid", f.Verdict, f.Summary)
 	}
-	began, before = time.Now(), cpu()
+
+	began, before = time.Now(), cpuTime()
 	f = Linearizable(Budget{Time: time.Minute, Memory: 4 << 30, Ops: 1 << 20}).Check(t.Context(), h)
-	figure("zones_and_porcupine_1m_seconds", time.Since(began).Seconds(), "s")
-	figure("zones_and_porcupine_1m_cpu_seconds", (cpu() - before).Seconds(), "s")
+	printFigure("zones_and_porcupine_1m_seconds", time.Since(began).Seconds(), "s")
+	printFigure("zones_and_porcupine_1m_cpu_seconds", (cpuTime() - before).Seconds(), "s")
 	t.Logf("Porcupine and zones: %s: %s", f.Verdict, f.Summary)
 }

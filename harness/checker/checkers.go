@@ -14,47 +14,47 @@ import (
 )
 
 // Sanity checks each response in isolation: [causality.Sanity].
-func Sanity() harness.Checker { return unclaimed(causality.Sanity()) }
+func Sanity() harness.Checker { return withBasicGuarantees(causality.Sanity()) }
 
 // Siblings finds reads with more siblings than are possible: [causality.Siblings].
-func Siblings() harness.Checker { return unclaimed(causality.Siblings()) }
+func Siblings() harness.Checker { return withBasicGuarantees(causality.Siblings()) }
 
 // Recency finds stale reads, which miss an earlier acknowledged write: [causality.Recency].
-func Recency() harness.Checker { return unclaimed(causality.Recency()) }
+func Recency() harness.Checker { return withBasicGuarantees(causality.Recency()) }
 
 // Sessions checks the four session guarantees: [causality.Sessions].
-func Sessions() harness.Checker { return unclaimed(causality.Sessions()) }
+func Sessions() harness.Checker { return withBasicGuarantees(causality.Sessions()) }
 
 // Causal checks causal consistency across all keys: [causality.Causal].
-func Causal() harness.Checker { return unclaimed(causality.Causal()) }
+func Causal() harness.Checker { return withBasicGuarantees(causality.Causal()) }
 
 // MVR checks that keys are linearizable multi-value registers: [causality.MVR].
-func MVR() harness.Checker { return unclaimed(causality.MVR()) }
+func MVR() harness.Checker { return withBasicGuarantees(causality.MVR()) }
 
 // Contexts finds writes that used the context of another key: [causality.Contexts].
 func Contexts() harness.Checker { return causality.Contexts() }
 
 // LostWrites finds acknowledged writes that are missing from the final reads: [replica.LostWrites].
-func LostWrites() harness.Checker { return unclaimed(replica.LostWrites()) }
+func LostWrites() harness.Checker { return withBasicGuarantees(replica.LostWrites()) }
 
 // Convergence finds replicas that differ in the final reads: [replica.Convergence].
-func Convergence() harness.Checker { return unclaimed(replica.Convergence()) }
+func Convergence() harness.Checker { return withBasicGuarantees(replica.Convergence()) }
 
 // Copies finds replicas whose state regressed: [replica.Copies].
-func Copies() harness.Checker { return unclaimed(replica.Copies()) }
+func Copies() harness.Checker { return withBasicGuarantees(replica.Copies()) }
 
 // Progress checks that the store finishes its background work after the last fault:
 // [replica.Progress].
 func Progress() harness.Checker { return replica.Progress() }
 
 // Audits reports the invariant violations that nodes found in themselves: [replica.Audits].
-func Audits() harness.Checker { return unclaimed(replica.Audits()) }
+func Audits() harness.Checker { return withBasicGuarantees(replica.Audits()) }
 
 // Elements checks the final contents of carts: [datatype.Elements].
-func Elements() harness.Checker { return unclaimed(datatype.Elements()) }
+func Elements() harness.Checker { return withBasicGuarantees(datatype.Elements()) }
 
 // Counter checks counters that clients build on siblings: [datatype.SiblingCounter].
-func Counter() harness.Checker { return unclaimed(datatype.SiblingCounter()) }
+func Counter() harness.Checker { return withBasicGuarantees(datatype.SiblingCounter()) }
 
 // StoreCounter checks the store's native counters: [datatype.StoreCounter].
 func StoreCounter() harness.Checker { return datatype.StoreCounter() }
@@ -71,7 +71,7 @@ func Contents(fresh bool) harness.Checker { return datatype.Contents(fresh) }
 // ExpiringContents checks sets whose elements expire by the nodes' clocks:
 // [datatype.ExpiringContents]. If a clock was skewed, its anomalies are only measured.
 func ExpiringContents(ttl time.Duration) harness.Checker {
-	return rightClocks{datatype.ExpiringContents(ttl)}
+	return accurateClocksChecker{datatype.ExpiringContents(ttl)}
 }
 
 // Episodes reports responses that contradict the model of a model-based test sequence:
@@ -92,7 +92,7 @@ func Linearizable(b Budget) harness.Checker { return register.Linearizable(b) }
 func Zones() harness.Checker { return register.Zones() }
 
 // Staleness measures how far registers are from being linearizable: [register.Staleness].
-func Staleness() harness.Checker { return unclaimed(register.Staleness()) }
+func Staleness() harness.Checker { return withBasicGuarantees(register.Staleness()) }
 
 // LastValue checks the final values of stores without contexts: [register.LastValue].
 func LastValue() harness.Checker { return register.LastValue() }
@@ -102,7 +102,7 @@ func TimedSessions() harness.Checker { return register.TimedSessions() }
 
 // Availability finds requests that the store should have served but did not:
 // [availability.Availability].
-func Availability() harness.Checker { return unclaimed(availability.Availability()) }
+func Availability() harness.Checker { return withBasicGuarantees(availability.Availability()) }
 
 // A Budget bounds the search of [Linearizable].
 type Budget = register.Budget

@@ -33,8 +33,7 @@ func TestCanceledCheckIsUnknown(t *testing.T) {
 	cancel(errors.New("enough"))
 	h := checkertest.Simulate(1, checkertest.Correct)
 	for _, c := range append(allCheckers(), ShareIndex(Sanity(), LostWrites())...) {
-		if f := c.Check(ctx, h); f.Verdict != harness.Unknown || !strings.Contains(f.Summary,
-			"enough") {
+		if f := c.Check(ctx, h); f.Verdict != harness.Unknown || !strings.Contains(f.Summary, "enough") {
 			t.Errorf("%s: got %s: %s", c.Name(), f.Verdict, f.Summary)
 		}
 	}
@@ -42,8 +41,7 @@ func TestCanceledCheckIsUnknown(t *testing.T) {
 
 func TestEmptyHistoryIsUnknown(t *testing.T) {
 	for _, c := range allCheckers() {
-		if f := c.Check(t.Context(), nil); f.Verdict != harness.Unknown || f.Summary == "" ||
-			f.Checker != c.Name() {
+		if f := c.Check(t.Context(), nil); f.Verdict != harness.Unknown || f.Summary == "" || f.Checker != c.Name() {
 			t.Errorf("%s: got %+v", c.Name(), f)
 		}
 	}
@@ -96,8 +94,8 @@ func TestHistoriesOfACorrectStoreAreValid(t *testing.T) {
 		}
 		for _, c := range checkers {
 			if f := c.Check(t.Context(), h); f.Verdict != harness.Valid {
-				t.Fatalf("seed %d: %s: %s: %s\n%s", seed, c.Name(), f.Verdict, f.Summary,
-					strings.Join(stories(f), "\n"))
+				t.Fatalf("seed %d: %s: %s: %s\n%s",
+					seed, c.Name(), f.Verdict, f.Summary, strings.Join(stories(f), "\n"))
 			}
 		}
 	}
@@ -141,12 +139,8 @@ func TestEveryBugIsCaught(t *testing.T) {
 					caught++
 				}
 				if f.Counts[c.kind] > 0 != slices.ContainsFunc(f.Anomalies,
-					func(a harness.Anomaly) bool {
-						return a.Kind == c.kind
-					}) {
-					t.Fatalf("seed %d: %d counted, but the examples are: %+v",
-						seed, f.Counts[c.kind],
-						f.Anomalies)
+					func(a harness.Anomaly) bool { return a.Kind == c.kind }) {
+					t.Fatalf("seed %d: %d counted, but the examples are: %+v", seed, f.Counts[c.kind], f.Anomalies)
 				}
 				for _, a := range f.Anomalies {
 					if len(a.Story) == 0 || len(a.Ops) == 0 || !slices.IsSorted(a.Ops) {
@@ -154,6 +148,7 @@ func TestEveryBugIsCaught(t *testing.T) {
 					}
 				}
 			}
+
 			if caught < c.least {
 				t.Errorf("caught in %d of %d runs, want %d", caught, runs, c.least)
 			}
@@ -164,9 +159,7 @@ func TestEveryBugIsCaught(t *testing.T) {
 // The anomaly counts of a history equal the sum of the counts of its single-key histories.
 func TestKeysAreCheckedIndependently(t *testing.T) {
 	for seed := range uint64(10) {
-		for _, b := range []checkertest.Bug{
-			checkertest.NoPruning, checkertest.Forgets, checkertest.NoAntiEntropy,
-		} {
+		for _, b := range []checkertest.Bug{checkertest.NoPruning, checkertest.Forgets, checkertest.NoAntiEntropy} {
 			h := checkertest.Simulate(seed, b)
 			for _, c := range []harness.Checker{Sanity(), Convergence(), LostWrites(), Elements()} {
 				sum := make(map[string]int)
@@ -179,8 +172,7 @@ func TestKeysAreCheckedIndependently(t *testing.T) {
 					}
 				}
 				if got := c.Check(t.Context(), h).Counts; !maps.Equal(got, sum) {
-					t.Errorf("seed %d, %s, %s: together %v, one by one %v", seed, b, c.Name(), got,
-						sum)
+					t.Errorf("seed %d, %s, %s: together %v, one by one %v", seed, b, c.Name(), got, sum)
 				}
 			}
 		}
@@ -194,16 +186,13 @@ func TestSharedIndexGivesSameFindings(t *testing.T) {
 	together := ShareIndex(alone...)
 	var wg sync.WaitGroup
 	for seed := range uint64(6) {
-		for _, b := range []checkertest.Bug{
-			checkertest.Correct, checkertest.LastWins, checkertest.NoPruning,
-		} {
+		for _, b := range []checkertest.Bug{checkertest.Correct, checkertest.LastWins, checkertest.NoPruning} {
 			h := checkertest.Simulate(seed, b)
 			for i := range alone {
 				wg.Go(func() {
 					got, want := together[i].Check(t.Context(), h), alone[i].Check(t.Context(), h)
 					if !reflect.DeepEqual(got, want) {
-						t.Errorf("seed %d, %s, %s:\ngot  %+v\nwant %+v", seed, b, want.Checker, got,
-							want)
+						t.Errorf("seed %d, %s, %s:\ngot  %+v\nwant %+v", seed, b, want.Checker, got, want)
 					}
 				})
 			}

@@ -65,11 +65,10 @@ func (c Claims) Promise(kind string) bool {
 	if c.Mode == "" {
 		c.Mode = Sloppy
 	}
-	for _, p := range promises {
-		for _, k := range p.kinds {
+	for _, g := range guaranteeTable {
+		for _, k := range g.kinds {
 			if k == kind {
-				return c.all || !(c.Repeats && p.unrepeated) && (p.modes[c.Mode] || c.Sessions &&
-					p.sessions)
+				return c.all || !(c.Repeats && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.sessions)
 			}
 		}
 	}
@@ -82,15 +81,15 @@ func Under(c Claims, checkers ...harness.Checker) []harness.Checker {
 	out := make([]harness.Checker, len(checkers))
 	for i, it := range checkers {
 		out[i] = it
-		if own, ok := it.(claimant); ok {
+		if own, ok := it.(termsAware); ok {
 			out[i] = own.Under(c.terms())
 		}
 	}
 	return out
 }
 
-// A claimant is a checker that can be told which guarantees to enforce.
-type claimant interface {
+// A termsAware is a checker that can be told which guarantees to enforce.
+type termsAware interface {
 	Under(finding.Terms) harness.Checker
 }
 

@@ -21,39 +21,43 @@ func TestEveryAnomalyHasMinimalCounterexample(t *testing.T) {
 			if d.Cmd != "check" {
 				return d.Expected
 			}
+
 			var claims Claims
 			if d.HasArg("mode") {
 				d.ScanArgs(t, "mode", (*string)(&claims.Mode))
 			}
+
 			claims.Sessions, claims.all = d.HasArg("clients-retry"), d.HasArg("told")
 			h := checkertest.History(t, d.Input)
 			for _, arg := range d.CmdArgs {
 				if slices.Contains(scriptOptions, arg.Key) {
 					continue
 				}
+
 				c := Under(claims, checkerNamed(t, arg.Key))[0]
 				if _, ok := c.(harness.Briefed); ok || arg.Key == "progress" {
 					break // these checkers need more than the operations that a core contains
 				}
+
 				f := c.Check(t.Context(), h)
 				if f.Verdict != harness.Invalid {
 					continue
 				}
+
 				for _, a := range f.Anomalies {
 					left := counterexample.Of(t.Context(), c, h, f, a)
 					small := slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool {
 						return !slices.Contains(left, op.Index)
 					})
 					if err := history.Validate(small); err != nil {
-						t.Errorf("%s: %s: the core of %s is invalid: %v", d.Pos, c.Name(),
-							a.Kind, err)
+						t.Errorf("%s: %s: the core of %s is invalid: %v", d.Pos, c.Name(), a.Kind, err)
 					}
 					again := c.Check(t.Context(), small)
 					if !slices.ContainsFunc(again.Anomalies, func(b harness.Anomaly) bool {
 						return a.Kind == b.Kind && a.Key == b.Key && a.Element == b.Element
 					}) {
-						t.Errorf("%s: %s: %s of %q: %v of %d lines do not show it", d.Pos, c.Name(),
-							a.Kind, a.Key, left, len(h))
+						t.Errorf("%s: %s: %s of %q: %v of %d lines do not show it",
+							d.Pos, c.Name(), a.Kind, a.Key, left, len(h))
 					}
 					anomalies, before, after = anomalies+1, before+len(h), after+len(left)
 				}
@@ -61,6 +65,7 @@ func TestEveryAnomalyHasMinimalCounterexample(t *testing.T) {
 			return d.Expected
 		})
 	})
+
 	if anomalies < 50 || after >= before {
 		t.Errorf("%d anomalies, of %d lines %d are left", anomalies, before, after)
 	}
@@ -73,6 +78,7 @@ func TestCounterexampleKeepsWritesThatCASNeeds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, c := range []struct {
 		name, history string
 		want          []int // indexes of the invocations in the core

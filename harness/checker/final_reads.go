@@ -10,25 +10,25 @@ import (
 // WithFinalReads makes a checker include the final phase. A store that does not expose its replicas
 // is read through a client of each node at the end. Those are ordinary reads, so they count as the
 // gets of one more client.
-func WithFinalReads(c harness.Checker) harness.Checker { return finalReads{Checker: c} }
+func WithFinalReads(c harness.Checker) harness.Checker { return finalReadsChecker{Checker: c} }
 
 // OnlyFinalReads is [WithFinalReads] for stores that guarantee nothing about earlier reads. It
 // omits all other gets, and the final reads from before the nodes converged.
 func OnlyFinalReads(c harness.Checker) harness.Checker {
-	return finalReads{Checker: c, only: true, last: true}
+	return finalReadsChecker{Checker: c, only: true, last: true}
 }
 
-type finalReads struct {
+type finalReadsChecker struct {
 	harness.Checker
 	only bool // ignore all gets but the final reads
 	last bool // only each node's last final read of a key counts
 }
 
-func (s finalReads) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (s finalReadsChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return s.CheckBatches(ctx, batch.Of(h))
 }
 
-func (s finalReads) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (s finalReadsChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	if s.only || h.MayHave(harness.ReplicaRead) {
 		h = h.Map(s.asGets)
 	}
@@ -36,26 +36,28 @@ func (s finalReads) CheckBatches(ctx context.Context, h *batch.History) harness.
 }
 
 // asGets returns a history in which the final reads are gets of clients.
-func (s finalReads) asGets(h []harness.Op) []harness.Op {
+func (s finalReadsChecker) asGets(h []harness.Op) []harness.Op {
 	client := 0
 	last := make(map[string]int) // position of each node's last read of each key
 	for i := range h {
 		op := &h[i]
 		client = max(client, op.Process+1)
 		if op.F == harness.ReplicaRead {
-			last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(*op)] = i
+			last[string(op.Node)+"\x00"+op.Key+"\x00"+lineStage(*op)] = i
 		}
 	}
+
 	if len(last) == 0 && !s.only {
 		return h
 	}
+
 	out := make([]harness.Op, 0, len(h))
 	open := make(map[string]int) // the process of each node's latest read of each key
 	busy := 0                    // reads that have not ended
 	for i, op := range h {
 		switch {
 		case op.F == harness.ReplicaRead:
-			if s.last && last[string(op.Node)+"\x00"+op.Key+"\x00"+stage(op)] != i {
+			if s.last && last[string(op.Node)+"\x00"+op.Key+"\x00"+lineStage(op)] != i {
 				continue
 			}
 			// The final reads belong to one new process, and to further ones where they overlap.
@@ -79,8 +81,8 @@ func (s finalReads) asGets(h []harness.Op) []harness.Op {
 	return out
 }
 
-// stage distinguishes invocations from completions, for use in map keys.
-func stage(op harness.Op) string {
+// lineStage distinguishes invocations from completions, for use in map keys.
+func lineStage(op harness.Op) string {
 	if op.Kind == harness.Invoke {
 		return "begun"
 	}

@@ -16,7 +16,7 @@ func TestModelsDetectLossInFinalReads(t *testing.T) {
 			h := checkertest.History(t, "0 put x 1 ok\n0 get x ok sees=1\nfinal n1 x\nfinal n1 x"+last)
 			for i, op := range h {
 				if op.F == harness.Put && name != "register" {
-					h[i].F, h[i].Value, h[i].Element = functions[name][1], "", "1"
+					h[i].F, h[i].Value, h[i].Element = functionsByModel[name][1], "", "1"
 				}
 				if len(op.Siblings) > 0 {
 					h[i].Siblings = []harness.Sibling{{Value: kept}}

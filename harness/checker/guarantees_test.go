@@ -46,50 +46,53 @@ func TestGuaranteesGolden(t *testing.T) {
 	for _, m := range Modes {
 		fmt.Fprintf(&b, " %s |", m)
 	}
+
 	fmt.Fprintf(&b, " anomalies |\n%s\n", strings.Repeat("| --- ", len(Modes)+3)+"|")
 	var notes []string
-	for _, p := range promises {
-		says := p.property
-		if p.note != "" {
-			if !slices.Contains(notes, p.note) {
-				notes = append(notes, p.note)
+	for _, g := range guaranteeTable {
+		says := g.property
+		if g.note != "" {
+			if !slices.Contains(notes, g.note) {
+				notes = append(notes, g.note)
 			}
-			says += fmt.Sprintf(" (%d)", slices.Index(notes, p.note)+1)
+			says += fmt.Sprintf(" (%d)", slices.Index(notes, g.note)+1)
 		}
-		fmt.Fprintf(&b, "| %s | `%s` |", says, p.checker)
+		fmt.Fprintf(&b, "| %s | `%s` |", says, g.checker)
 		for _, m := range Modes {
-			fmt.Fprintf(&b, " %s |", p.in(m))
+			fmt.Fprintf(&b, " %s |", g.describeForMode(m))
 		}
 		var anomalies []string
-		for _, kind := range p.kinds {
+		for _, kind := range g.kinds {
 			anomalies = append(anomalies, fmt.Sprintf("`%s` (%s)", kind, label.Kind(kind)))
 		}
 		fmt.Fprintf(&b, " %s |\n", strings.Join(anomalies, ", "))
 	}
+
 	b.WriteString("\n")
 	for i, n := range notes {
 		fmt.Fprintf(&b, "%d. %s.\n", i+1, n)
 	}
+
 	if f := flag.Lookup("rewrite"); f != nil && f.Value.String() == "true" {
 		if err := os.WriteFile(guaranteesFile, []byte(b.String()), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	got, err := os.ReadFile(guaranteesFile)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if string(got) != b.String() {
-		t.Errorf("%s is out of date: run 'make golden' and review the diff",
-			guaranteesFile)
+		t.Errorf("%s is out of date: run 'make golden' and review the diff", guaranteesFile)
 	}
 }
 
-func (p promise) in(m Mode) string {
+func (g guarantee) describeForMode(m Mode) string {
 	switch {
-	case p.modes[m]:
+	case g.modes[m]:
 		return "yes"
-	case p.sessions:
+	case g.sessions:
 		return "clients"
 	}
 	return "measured"
@@ -99,19 +102,19 @@ func (p promise) in(m Mode) string {
 // guarantees all that a weaker mode does.
 func TestGuaranteeTableIsConsistent(t *testing.T) {
 	seen := make(map[string]bool)
-	for _, p := range promises {
-		if _, err := Named(p.checker); err != nil {
-			t.Errorf("%s: %v", p.property, err)
+	for _, g := range guaranteeTable {
+		if _, err := Named(g.checker); err != nil {
+			t.Errorf("%s: %v", g.property, err)
 		}
-		for _, kind := range p.kinds {
+		for _, kind := range g.kinds {
 			if seen[kind] {
 				t.Errorf("%s is in two rows", kind)
 			}
 			seen[kind] = true
 		}
 		for i, m := range Modes[:len(Modes)-1] {
-			if p.modes[Modes[i+1]] && !p.modes[m] {
-				t.Errorf("%s: promised by %s and not by %s", p.property, Modes[i+1], m)
+			if g.modes[Modes[i+1]] && !g.modes[m] {
+				t.Errorf("%s: promised by %s and not by %s", g.property, Modes[i+1], m)
 			}
 		}
 	}
@@ -134,8 +137,7 @@ func TestClaimsFollowFromQuorums(t *testing.T) {
 		got := ClaimsOf(harness.ReadOptions{R: c.r, Strict: c.strict, Repair: c.repair},
 			harness.WriteOptions{W: c.w, Strict: c.strict}, 3)
 		if got.Mode != c.want {
-			t.Errorf("R=%d W=%d strict=%t repair=%q: %s, want %s", c.r, c.w, c.strict, c.repair,
-				got.Mode, c.want)
+			t.Errorf("R=%d W=%d strict=%t repair=%q: %s, want %s", c.r, c.w, c.strict, c.repair, got.Mode, c.want)
 		}
 	}
 }

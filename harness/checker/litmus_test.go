@@ -25,8 +25,9 @@ import (
 func TestLitmusCoversEveryCheckerAndAnomaly(t *testing.T) {
 	files, err := filepath.Glob("testdata/litmus/*")
 	if err != nil || len(files) == 0 {
-		t.Fatal(files, err)
+		t.Fatalf("got files %v and error %v, want at least one file", files, err)
 	}
+
 	corpus := ""
 	for _, name := range files {
 		b, err := os.ReadFile(name)
@@ -40,20 +41,24 @@ func TestLitmusCoversEveryCheckerAndAnomaly(t *testing.T) {
 			}
 		}
 	}
+
 	kinds := kindsOfAnomalies(t)
-	for _, p := range promises {
-		kinds = append(kinds, p.kinds...) // adds the kinds that node audits report
+	for _, g := range guaranteeTable {
+		kinds = append(kinds, g.kinds...) // adds the kinds that node audits report
 	}
+
 	slices.Sort(kinds)
 	for _, kind := range slices.Compact(kinds) {
 		if !strings.Contains(corpus, "\n  "+kind+" key=") {
 			t.Errorf("no history shows %s", kind)
 		}
 	}
+
 	page, err := os.ReadFile("../../docs/dev/CHECKERS.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range Names() {
 		if !strings.Contains(string(page), "\n| `"+name+"` |") {
 			t.Errorf("docs/dev/CHECKERS.md says nothing of %s", name)
@@ -71,19 +76,23 @@ func kindsOfAnomalies(t *testing.T) (kinds []string) {
 		Increment, Decrement, // actions
 		StaleSet, // reported by FreshSet, which is not in the table
 	}
+
 	files, err := filepath.Glob("*/*.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	packages := []string{"availability", "causality", "datatype", "register", "replica"}
 	for _, name := range files {
 		if !slices.Contains(packages, filepath.Dir(name)) || strings.HasSuffix(name, "_test.go") {
 			continue
 		}
+
 		f, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ast.Inspect(f, func(n ast.Node) bool {
 			spec, ok := n.(*ast.ValueSpec)
 			if !ok || !spec.Names[0].IsExported() || len(spec.Values) == 0 {
@@ -98,6 +107,7 @@ func kindsOfAnomalies(t *testing.T) (kinds []string) {
 			return true
 		})
 	}
+
 	if len(kinds) < 30 {
 		t.Fatalf("only %d kinds of anomalies: %v", len(kinds), kinds)
 	}
@@ -144,7 +154,7 @@ func TestLitmusScripts(t *testing.T) {
 					}
 					c := Under(claims, checkerNamed(t, arg.Key))[0]
 					if b, ok := c.(harness.Briefed); ok && d.HasArg("asked") {
-						c = b.Brief(planned(t, d))
+						c = b.Brief(planFromArgs(t, d))
 					}
 					writeFinding(&out, c.Check(t.Context(), h), d.HasArg("figures"))
 				}
@@ -164,9 +174,9 @@ func TestLitmusScripts(t *testing.T) {
 	})
 }
 
-// planned builds a plan with nodes n1 to n5 from a script's arguments: asked=2 sets R and W,
+// planFromArgs builds a plan with nodes n1 to n5 from a script's arguments: asked=2 sets R and W,
 // strict selects strict quorums, and world names the backend.
-func planned(t *testing.T, d *datadriven.TestData) harness.Plan {
+func planFromArgs(t *testing.T, d *datadriven.TestData) harness.Plan {
 	p := harness.Plan{World: "sim"}
 	for i := range 5 {
 		p.Nodes = append(p.Nodes, harness.NodeID(fmt.Sprintf("n%d", i+1)))
@@ -196,6 +206,7 @@ func writeFinding(out *strings.Builder, f harness.Finding, figures bool) {
 			fmt.Fprintf(out, "    %s\n", s)
 		}
 	}
+
 	if figures {
 		for _, name := range slices.Sorted(maps.Keys(f.Figures)) {
 			fmt.Fprintf(out, "  %s = %.3g\n", name, f.Figures[name])

@@ -9,18 +9,18 @@ import (
 
 // Measured runs a checker for a property, named by what, that the store does not guarantee. Its
 // anomalies are reported, but the finding is always valid.
-func Measured(what string, c harness.Checker) harness.Checker { return measured{c, what} }
+func Measured(what string, c harness.Checker) harness.Checker { return measuringChecker{c, what} }
 
-type measured struct {
+type measuringChecker struct {
 	harness.Checker
 	what string
 }
 
-func (m measured) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (m measuringChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return m.CheckBatches(ctx, batch.Of(h))
 }
 
-func (m measured) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (m measuringChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	f := batch.Check(ctx, m.Checker, h)
 	prefix := m.what + " is not guaranteed, but was satisfied: "
 	switch f.Verdict {
@@ -31,6 +31,7 @@ func (m measured) CheckBatches(ctx context.Context, h *batch.History) harness.Fi
 		f.Unchecked = true
 		prefix = m.what + " is not guaranteed, and could not be checked: "
 	}
+
 	f.Claims, f.Informational = []harness.ClaimResult{}, true
 	for kind, n := range f.Counts {
 		if f.Figures == nil {
@@ -38,7 +39,7 @@ func (m measured) CheckBatches(ctx context.Context, h *batch.History) harness.Fi
 		}
 		f.Figures["measured/"+kind] = float64(n)
 	}
-	f.Verdict, f.Summary, f.Anomalies, f.Counts, f.Picture = harness.Valid, prefix+f.Summary, nil,
-		nil, nil
+
+	f.Verdict, f.Summary, f.Anomalies, f.Counts, f.Picture = harness.Valid, prefix+f.Summary, nil, nil, nil
 	return f
 }

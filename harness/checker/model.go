@@ -20,7 +20,7 @@ type Model struct {
 	Checkers  func() []harness.Checker
 }
 
-var functions = map[string][]string{
+var functionsByModel = map[string][]string{
 	"register":          {harness.Get, harness.Put, harness.Delete, harness.Append},
 	"cas-register":      {harness.Get, harness.Put, harness.CAS, harness.Append},
 	"2-atomic-register": {harness.Get, harness.Put, harness.Delete},
@@ -66,9 +66,10 @@ func Models() []Model {
 			Doc: "multi-value registers that hold items; an acknowledged item is never lost",
 		},
 	}
+
 	for i := range models {
 		name := models[i].Name
-		models[i].Functions = functions[name]
+		models[i].Functions = functionsByModel[name]
 		models[i].Checkers = func() []harness.Checker { return checkersOf(name) }
 	}
 	return models
@@ -80,23 +81,25 @@ func checkersOf(model string) []harness.Checker {
 	if model == "2-atomic-register" {
 		claims.Mode = Strict // this mode guarantees 2-atomicity
 	}
+
 	var all []harness.Checker
-	for _, r := range table {
-		if slices.Contains(strings.Fields(r.models), model) {
-			all = append(all, r.build())
+	for _, e := range checkerTable {
+		if slices.Contains(strings.Fields(e.models), model) {
+			all = append(all, e.build())
 		}
 	}
+
 	// These models' checkers read only gets, so they would miss a loss that appears only in the
 	// final reads.
 	switch model {
 	case "register", "cas-register", "set", "counter", "list-append":
-		all[0] = finalReads{Checker: all[0], last: true}
+		all[0] = finalReadsChecker{Checker: all[0], last: true}
 	}
 	return ShareIndex(Under(claims, all...)...)
 }
 
-// maelstrom maps the names of Maelstrom's workloads to models.
-var maelstrom = map[string]string{
+// maelstromModels maps the names of Maelstrom's workloads to models.
+var maelstromModels = map[string]string{
 	"broadcast": "set", "g-set": "set", "lin-kv": "cas-register",
 	"g-counter": "eventual-counter", "pn-counter": "eventual-counter",
 }
@@ -106,7 +109,7 @@ var maelstrom = map[string]string{
 func ModelNamed(name string) (Model, error) {
 	var names []string
 	for _, m := range Models() {
-		if m.Name == name || m.Name == maelstrom[name] {
+		if m.Name == name || m.Name == maelstromModels[name] {
 			return m, nil
 		}
 		names = append(names, m.Name)

@@ -12,26 +12,28 @@ import (
 // acknowledged write were lost with their disks. Reads cannot return such a write, and no store
 // guarantees to survive that.
 func Outliving(c harness.Checker) harness.Checker {
-	if a, ok := c.(among); ok { // decide by the wrapped checker's keys whether any read remains
-		a.Checker = outliving{a.Checker}
-		return a
+	if f, ok := c.(filteredChecker); ok { // decide by the wrapped checker's keys whether any read remains
+		f.Checker = outlivingChecker{f.Checker}
+		return f
 	}
-	return outliving{c}
+	return outlivingChecker{c}
 }
 
-type outliving struct{ harness.Checker }
+type outlivingChecker struct{ harness.Checker }
 
-func (o outliving) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (o outlivingChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	if index.DisksLost(h) == 0 {
 		return o.Checker.Check(ctx, h)
 	}
-	if rewound(h) {
+	if hasDiskRollback(h) {
 		return Measured(onOldDisks, o.Checker).Check(ctx, h)
 	}
+
 	x, err := index.Build(ctx, h)
 	if err != nil {
 		return o.Checker.Check(ctx, h)
 	}
+
 	gone := map[string]bool{}
 	for _, k := range x.Keys {
 		for i := range k.Writes {
@@ -40,13 +42,14 @@ func (o outliving) Check(ctx context.Context, h []harness.Op) harness.Finding {
 			}
 		}
 	}
+
 	left := slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool { return gone[op.Key] })
 	read := func(op harness.Op) bool { return op.F == harness.Get && op.Kind == harness.OK }
 	if len(gone) > 0 && !slices.ContainsFunc(left, read) {
 		return Measured("survival of all copies", o.Checker).Check(ctx, h)
 	}
-	return alone(o.Checker).Check(ctx, left)
+	return withOwnIndex(o.Checker).Check(ctx, left)
 }
 
 // Alone returns a copy of the checker that builds its own index; see [ShareIndex].
-func (o outliving) Alone() harness.Checker { return outliving{alone(o.Checker)} }
+func (o outlivingChecker) Alone() harness.Checker { return outlivingChecker{withOwnIndex(o.Checker)} }

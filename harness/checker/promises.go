@@ -4,15 +4,15 @@ import (
 	"cartwheel/harness"
 )
 
-// A promise is one row of the table of guarantees: a property, and the modes that guarantee it.
-type promise struct {
-	property   string // description for docs/store/GUARANTEES.md
-	checker    string // name of the checker that checks it
-	kinds      []string
-	modes      map[Mode]bool
-	sessions   bool   // guaranteed in every mode to clients that use sessions
-	unrepeated bool   // guaranteed only if clients never retry a write
-	note       string // conditions of the guarantee, or why it does not hold
+// A guarantee is one row of the table of guarantees: a property, and the modes that guarantee it.
+type guarantee struct {
+	property       string // description for docs/store/GUARANTEES.md
+	checker        string // name of the checker that checks it
+	kinds          []string
+	modes          map[Mode]bool
+	sessions       bool   // guaranteed in every mode to clients that use sessions
+	needsNoRetries bool   // guaranteed only if clients never retry a write
+	note           string // conditions of the guarantee, or why it does not hold
 }
 
 var (
@@ -23,10 +23,10 @@ var (
 	writeBackOnly = map[Mode]bool{WriteBack: true}
 )
 
-// promises is the table of guarantees. It decides which anomalies are violations, and
+// guaranteeTable is the table of guarantees. It decides which anomalies are violations, and
 // docs/store/GUARANTEES.md is generated from it. Sources: section 4 of the Dynamo paper, Bailis and
 // others (PBS, 2012), and Attiya, Bar-Noy and Dolev (1995) for write-back reads.
-var promises = []promise{
+var guaranteeTable = []guarantee{
 	{
 		property: "a read returns only values written before it, and none whose write definitely failed",
 		checker:  "sanity",
@@ -39,7 +39,7 @@ var promises = []promise{
 	},
 	{
 		property: "a read returns no version together with its successor", checker: "sanity",
-		kinds: []string{FalseSibling, OwnWriteMissing}, modes: siblingModes, unrepeated: true,
+		kinds: []string{FalseSibling, OwnWriteMissing}, modes: siblingModes, needsNoRetries: true,
 		note: "last-write-wins has no siblings; a retried put may be applied on two nodes, and " +
 			"its successor may cover only one of them",
 	},
@@ -160,8 +160,9 @@ var promises = []promise{
 	{
 		property: "without faults the owners serve every request, and no request waits for a timeout while enough nodes answer",
 		checker:  "availability",
-		kinds:    []string{Detour}, modes: allModes,
-		note: "in simulation; nodes may avoid each other for six seconds after a fault",
+		kinds:    []string{Detour},
+		modes:    allModes,
+		note:     "in simulation; nodes may avoid each other for six seconds after a fault",
 	},
 	{
 		property: "no valid request is rejected as invalid, and stored data can be read",

@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness/checker/checkertest"
 )
 
-func streamed() []harness.Checker {
+func streamableCheckers() []harness.Checker {
 	return []harness.Checker{
 		Sanity(), Convergence(), LostWrites(), Elements(), Copies(), Recency(), Sessions(),
 		Causal(), MVR(), Siblings(),
@@ -25,19 +25,20 @@ func TestStreamMatchesWholeHistoryCheck(t *testing.T) {
 			checkertest.NoAntiEntropy,
 		} {
 			h := checkertest.Simulate(seed, b)
-			s, err := NewStream(Under(Claims{Mode: Strict}, streamed()...)...)
+			s, err := NewStream(Under(Claims{Mode: Strict}, streamableCheckers()...)...)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, op := range h {
 				s.Add(op)
 			}
+
 			got := s.Judge(t.Context(), slices.Values(h))
-			for i, c := range Under(Claims{Mode: Strict}, streamed()...) {
+			for i, c := range Under(Claims{Mode: Strict}, streamableCheckers()...) {
 				want := c.Check(t.Context(), h)
 				if got[i].Checker != want.Checker || got[i].Verdict != want.Verdict ||
-					!maps.Equal(got[i].Counts, want.Counts) || !maps.Equal(got[i].Figures,
-					want.Figures) {
+					!maps.Equal(got[i].Counts, want.Counts) || !maps.Equal(got[i].Figures, want.Figures) {
 					t.Errorf("seed %d, %s:\nstream %+v\nwhole  %+v", seed, b, got[i], want)
 				}
 				if want.Verdict == harness.Invalid && want.Checker != "causal" &&

@@ -11,38 +11,36 @@ import (
 // Surviving wraps a checker so that its anomalies are only measured if more disks were lost than a
 // write can survive. Use it when responses do not name the nodes that stored a write. With W = 2, a
 // write survives the loss of one disk.
-func Surviving(c harness.Checker) harness.Checker { return surviving{c} }
+func Surviving(c harness.Checker) harness.Checker { return diskLossChecker{c} }
 
-type surviving struct{ harness.Checker }
+type diskLossChecker struct{ harness.Checker }
 
-func (s surviving) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	if final, _ := s.Checker.(finalReads); rewound(h) && !final.only {
-		return Measured(onOldDisks, s.Checker).Check(ctx, h)
+func (c diskLossChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if final, _ := c.Checker.(finalReadsChecker); hasDiskRollback(h) && !final.only {
+		return Measured(onOldDisks, c.Checker).Check(ctx, h)
 	}
 	if index.DisksLost(h) > 1 {
-		return Measured("survival of several lost disks", s.Checker).Check(ctx, h)
+		return Measured("survival of several lost disks", c.Checker).Check(ctx, h)
 	}
-	return s.Checker.Check(ctx, h)
+	return c.Checker.Check(ctx, h)
 }
 
 const onOldDisks = "recency on a disk that was rolled back"
 
-// rewound reports whether a node was restarted on an old copy of its disk. Such a node has lost
-// acknowledged writes without noticing, and still counts towards quorums.
-func rewound(h []harness.Op) bool {
+// hasDiskRollback reports whether a node was restarted on an old copy of its disk. Such a node has
+// lost acknowledged writes without noticing, and still counts towards quorums.
+func hasDiskRollback(h []harness.Op) bool {
 	return slices.ContainsFunc(h, func(op harness.Op) bool {
 		return op.Fault != nil && op.Fault.RewindsDisk()
 	})
 }
 
-// rightClocks wraps a checker that relies on accurate clocks. If a fault skewed a clock, its
-// anomalies are only measured.
-type rightClocks struct{ harness.Checker }
+// accurateClocksChecker wraps a checker that relies on accurate clocks. If a fault skewed a clock,
+// its anomalies are only measured.
+type accurateClocksChecker struct{ harness.Checker }
 
-func (c rightClocks) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	if slices.ContainsFunc(h, func(op harness.Op) bool {
-		return op.Fault != nil && op.Fault.Skew != nil
-	}) {
+func (c accurateClocksChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	if slices.ContainsFunc(h, func(op harness.Op) bool { return op.Fault != nil && op.Fault.Skew != nil }) {
 		return Measured("expiry under clock skew", c.Checker).Check(ctx, h)
 	}
 	return c.Checker.Check(ctx, h)

@@ -13,21 +13,21 @@ import (
 	"cartwheel/harness/checker/replica"
 )
 
-// A row registers a checker under its name.
-type row struct {
+// A checkerEntry registers a checker under its name.
+type checkerEntry struct {
 	name   string
 	models string // the [Models] that use it, separated by spaces; workloads do not use this
 	build  func() harness.Checker
 	needs  string // what a history must contain for the checker to apply
 }
 
-// table lists the checkers. The checkers of a model run in this order.
-var table = []row{
+// checkerTable lists the checkers. The checkers of a model run in this order.
+var checkerTable = []checkerEntry{
 	{"register", "register cas-register", register.Register, "gets and puts or compare-and-sets"},
 	{"set", "set", datatype.Set, "adds of unique elements, and gets"},
-	{"contents", "", contents, "adds and removes of unique elements, and gets"},
+	{"contents", "", newContentsChecker, "adds and removes of unique elements, and gets"},
 	{"tally", "counter", datatype.StoreCounter, "adds of numbers, and gets"},
-	{"eventual-counter", "eventual-counter", eventualCounter, "adds of numbers, and final reads"},
+	{"eventual-counter", "eventual-counter", newEventualCounterChecker, "adds of numbers, and final reads"},
 	{"list-append", "list-append", datatype.List, "appends of unique elements, and gets"},
 	{"staleness", "2-atomic-register", register.Staleness, "gets, and puts of unique values"},
 	{"elements", "cart", datatype.Elements, "adds to carts, and final reads"},
@@ -45,22 +45,22 @@ var table = []row{
 	{"episodes", "", datatype.Episodes, "episodes"},
 	{"contexts", "", causality.Contexts, "writes with contexts"},
 	{"counter", "", datatype.SiblingCounter, "increments of siblings, and gets"},
-	{"linearizable", "", linearizable, "gets, and puts of unique values"},
+	{"linearizable", "", newLinearizableChecker, "gets, and puts of unique values"},
 	{"zones", "", register.Zones, "gets, and puts of unique values"},
 	{"availability", "", availability.Availability, "requests, and the run's plan to check them"},
 }
 
-func contents() harness.Checker { return datatype.Contents(true) }
+func newContentsChecker() harness.Checker { return datatype.Contents(true) }
 
-func eventualCounter() harness.Checker { return WithFinalReads(datatype.EventualCounter()) }
+func newEventualCounterChecker() harness.Checker { return WithFinalReads(datatype.EventualCounter()) }
 
-func linearizable() harness.Checker { return register.Linearizable(register.Budget{}) }
+func newLinearizableChecker() harness.Checker { return register.Linearizable(register.Budget{}) }
 
 // Names lists the checkers that [Named] knows, sorted.
 func Names() []string {
-	names := make([]string, len(table))
-	for i, r := range table {
-		names[i] = r.name
+	names := make([]string, len(checkerTable))
+	for i, e := range checkerTable {
+		names[i] = e.name
 	}
 	slices.Sort(names)
 	return names
@@ -69,13 +69,14 @@ func Names() []string {
 // Named returns a checker with its default budget and no claims about the store. The error for an
 // unknown name lists the known ones.
 func Named(name string) (harness.Checker, error) {
-	for _, r := range table {
-		if r.name == name {
-			return unclaimed(r.build()), nil
+	for _, e := range checkerTable {
+		if e.name == name {
+			return withBasicGuarantees(e.build()), nil
 		}
 	}
 	return nil, fmt.Errorf("no checker %q: there are %s", name, strings.Join(Names(), ", "))
 }
 
-// unclaimed configures a checker to enforce only what every Dynamo-style store guarantees.
-func unclaimed(c harness.Checker) harness.Checker { return Under(Claims{}, c)[0] }
+// withBasicGuarantees configures a checker to enforce only what every Dynamo-style store
+// guarantees.
+func withBasicGuarantees(c harness.Checker) harness.Checker { return Under(Claims{}, c)[0] }
