@@ -56,9 +56,9 @@ type checker struct {
 	plan  *harness.Plan
 }
 
-const name = "availability"
+const checkerName = "availability"
 
-func (c checker) Name() string { return name }
+func (c checker) Name() string { return checkerName }
 
 // Brief returns a copy of the checker that knows the run's plan.
 func (c checker) Brief(p harness.Plan) harness.Checker {
@@ -72,8 +72,8 @@ func (c checker) Under(t finding.Terms) harness.Checker {
 }
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	return finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
-		counted := count(ctx, batch.Of(h))
+	return finding.NewChecker(checkerName, func(ctx context.Context, h []harness.Op) harness.Finding {
+		counted := outcomesFinding(ctx, batch.Of(h))
 		if c.plan == nil || counted.Verdict != harness.Valid {
 			return counted
 		}
@@ -87,9 +87,9 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 
 // Outcomes only counts outcomes, like [Availability] without a plan. Use it for third-party
 // stores, since the harness does not know which requests they must serve.
-func Outcomes() harness.Checker { return batch.NewChecker(name, count) }
+func Outcomes() harness.Checker { return batch.NewChecker(checkerName, outcomesFinding) }
 
-func count(_ context.Context, h *batch.History) harness.Finding {
+func outcomesFinding(_ context.Context, h *batch.History) harness.Finding {
 	figures, summary := countOutcomes(h)
 	if summary == "" {
 		return finding.Unknown("no client ran an operation")
@@ -99,64 +99,62 @@ func count(_ context.Context, h *batch.History) harness.Finding {
 
 // checkRequests reports requests that failed but had to succeed, and those that succeeded but had
 // to fail.
-func (c checker) checkRequests(ctx context.Context, h []harness.Op,
-	figures map[string]float64,
-) harness.Finding {
-	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted,
-		Detour)
+func (c checker) checkRequests(ctx context.Context, h []harness.Op, figures map[string]float64) harness.Finding {
+	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted, Detour)
 	j := newModel(*c.plan, h)
 	for i, r := range calls.OfClients(h) {
 		if i%1024 == 0 && ctx.Err() != nil {
 			break
 		}
-		j.check(r, found)
+		j.checkRequest(r, found)
 	}
+
 	j.findOutOfService(found)
-	figures["owed"], figures["unserved"] = float64(j.owed), float64(j.unserved)
-	return found.Among(j.owed).Finding(
-		fmt.Sprintf("%s, of which %d had to be served", story.Count(j.seen, "request",
-			"requests"), j.owed),
+	figures["owed"], figures["unserved"] = float64(j.required), float64(j.unserved)
+	return found.Among(j.required).Finding(
+		fmt.Sprintf("%s, of which %d had to be served", story.Count(j.seen, "request", "requests"), j.required),
 		nil,
 		figures,
 	)
 }
 
-// outcomes counts completions.
-type outcomes struct{ ok, fail, info int }
+// outcomeCounts counts completions.
+type outcomeCounts struct{ ok, fail, info int }
 
 // outcomeOf counts one request.
-func outcomeOf(kind harness.Kind) outcomes {
+func outcomeOf(kind harness.Kind) outcomeCounts {
 	switch kind {
 	case harness.OK:
-		return outcomes{ok: 1}
+		return outcomeCounts{ok: 1}
 	case harness.Fail:
-		return outcomes{fail: 1}
+		return outcomeCounts{fail: 1}
 	}
-	return outcomes{info: 1}
+	return outcomeCounts{info: 1}
 }
 
-func (o outcomes) plus(p outcomes) outcomes {
-	return outcomes{o.ok + p.ok, o.fail + p.fail, o.info + p.info}
+func (o outcomeCounts) plus(p outcomeCounts) outcomeCounts {
+	return outcomeCounts{o.ok + p.ok, o.fail + p.fail, o.info + p.info}
 }
 
-func (o outcomes) total() int { return o.ok + o.fail + o.info }
+func (o outcomeCounts) total() int { return o.ok + o.fail + o.info }
 
-func (o outcomes) share() float64 { return float64(o.ok) / float64(max(o.total(), 1)) }
+func (o outcomeCounts) successShare() float64 { return float64(o.ok) / float64(max(o.total(), 1)) }
 
-func (o outcomes) into(figures map[string]float64, name string) {
+func (o outcomeCounts) addToFigures(figures map[string]float64, name string) {
 	if o.total() == 0 {
 		return
 	}
 	figures["ok/"+name], figures["fail/"+name], figures["info/"+name] = float64(o.ok),
 		float64(o.fail), float64(o.info)
-	figures["available/"+name] = o.share()
+	figures["available/"+name] = o.successShare()
 }
 
 // countOutcomes counts ok, failed and indeterminate operations, by fault and by side of a
 // partition.
 func countOutcomes(h *batch.History) (figures map[string]float64, summary string) {
 	faults, all, requests := timeline.Windows(h.Shared()), timeline.NodesOf(h.Outline()), h.Requests()
-	by, smaller, larger := make([]outcomes, len(faults)), make([]outcomes, len(faults)), make([]outcomes, len(faults))
+	by, smaller, larger := make([]outcomeCounts, len(faults)),
+		make([]outcomeCounts, len(faults)), make([]outcomeCounts, len(faults))
 	var faultTimes batch.Intervals
 	for i, w := range faults {
 		began := w.Evidence.Began() // as in reports: when the injection began
@@ -177,7 +175,7 @@ func countOutcomes(h *batch.History) (figures map[string]float64, summary string
 		}
 	}
 
-	var outside, inside outcomes
+	var outside, inside outcomeCounts
 	for r := range requests.All() {
 		if faultTimes.Overlap(r) {
 			inside = inside.plus(outcomeOf(r.Done.Kind))
@@ -190,23 +188,23 @@ func countOutcomes(h *batch.History) (figures map[string]float64, summary string
 	if inside.total()+outside.total() == 0 {
 		return figures, ""
 	}
-	outside.into(figures, "outside")
-	inside.into(figures, "inside")
+	outside.addToFigures(figures, "outside")
+	inside.addToFigures(figures, "inside")
 	both := outside.plus(inside)
 	summary = fmt.Sprintf("%d of %d operations succeeded", both.ok, both.total())
 	if inside.total() > 0 {
 		summary += fmt.Sprintf(", and %d of %d during faults", inside.ok, inside.total())
 	}
-	var small outcomes
+	var small outcomeCounts
 	for i, w := range faults {
-		by[i].into(figures, w.Fault.ID)
-		smaller[i].into(figures, w.Fault.ID+"/minority")
-		larger[i].into(figures, w.Fault.ID+"/majority")
+		by[i].addToFigures(figures, w.Fault.ID)
+		smaller[i].addToFigures(figures, w.Fault.ID+"/minority")
+		larger[i].addToFigures(figures, w.Fault.ID+"/majority")
 		small = small.plus(smaller[i])
 	}
 	if small.total() > 0 {
 		summary += fmt.Sprintf("; %d of %d on the smaller side of a partition", small.ok, small.total())
-		small.into(figures, "minority")
+		small.addToFigures(figures, "minority")
 	}
 	return figures, summary
 }

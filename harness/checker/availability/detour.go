@@ -12,36 +12,36 @@ import (
 )
 
 const (
-	// calmAfter is the time after a fault in which nodes may still avoid each other.
-	calmAfter = 6 * time.Second
-	// calmTakes is the latency limit without faults. It is far above a few simulated round trips
-	// and syncs, and below the time after which a node gives up on a peer.
-	calmTakes = 200 * time.Millisecond
-	// faultTakes is the latency limit during faults. It is enough to try fallback nodes in turn,
-	// and below the timeout of a call.
-	faultTakes = 950 * time.Millisecond
+	// healthyAfter is the time after a fault in which nodes may still avoid each other.
+	healthyAfter = 6 * time.Second
+	// healthyLatencyMax is the latency limit without faults. It is far above a few simulated round
+	// trips and syncs, and below the time after which a node gives up on a peer.
+	healthyLatencyMax = 200 * time.Millisecond
+	// faultLatencyMax is the latency limit during faults. It is enough to try fallback nodes in
+	// turn, and below the timeout of a call.
+	faultLatencyMax = 950 * time.Millisecond
 )
 
-// detour describes how a successful request was slower, or used more fallback nodes, than the
-// active faults justify. It returns "" for a normal request. Fallback nodes and timeouts mask many
-// bugs from all other checkers.
-func (m *model) detour(r calls.Call, at *timeline.Reach) string {
+// describeDetour describes how a successful request was slower, or used more fallback nodes, than
+// the active faults justify. It returns "" for a normal request. Fallback nodes and timeouts mask
+// many bugs from all other checkers.
+func (m *availabilityModel) describeDetour(r calls.Call, at *timeline.Reach) string {
 	if !harness.Simulated(m.plan.World) || r.Done.Kind != harness.OK || r.Done.Meta == nil ||
-		!m.blameless(r) ||
-		!r.Inv.IsWrite() && len(r.Inv.Context) > 0 { // a session read may wait for all nodes
+		!m.isValidRequest(r) || !r.Inv.IsWrite() && len(r.Inv.Context) > 0 { // a session read may wait for all nodes
 		return ""
 	}
+
 	took := r.Latency()
-	if !m.timeline.FaultFree(r.Inv.Time-calmAfter, r.Done.Time) {
-		if took > faultTakes && !at.Uncertain && !m.plan.Store.Routed && !r.Done.Meta.Forwarded &&
+	if !m.timeline.FaultFree(r.Inv.Time-healthyAfter, r.Done.Time) {
+		if took > faultLatencyMax && !at.Uncertain && !m.plan.Store.Routed && !r.Done.Meta.Forwarded &&
 			m.optionsOf(*r.Inv).Read.Repair != "blocking" && m.mustServe(*r.Inv, at) &&
 			m.timeline.Unchanged(r.Inv.Time, r.Done.Time, 0) {
-			return fmt.Sprintf("took %v, although enough nodes were in reach",
-				took.Round(time.Millisecond))
+			return fmt.Sprintf("took %v, although enough nodes were in reach", took.Round(time.Millisecond))
 		}
 		return ""
 	}
-	if took > calmTakes {
+
+	if took > healthyLatencyMax {
 		return fmt.Sprintf("took %v without any fault", took.Round(time.Millisecond))
 	}
 	if slices.ContainsFunc(r.Done.Meta.Replies, func(a harness.Reply) bool {
@@ -54,8 +54,7 @@ func (m *model) detour(r calls.Call, at *timeline.Reach) string {
 
 func explainDetour(r calls.Call, how string) harness.Anomaly {
 	return anomalyOf(r,
-		fmt.Sprintf("%s of key %s, called at %s, %s.", story.Subject(*r.Inv), r.Inv.Key,
-			story.Time(r.Inv.Time), how),
+		fmt.Sprintf("%s of key %s, called at %s, %s.", story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), how),
 		"The store reported: "+story.Replies(r.Done.Meta)+".",
 	)
 }

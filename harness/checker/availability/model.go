@@ -15,19 +15,19 @@ import (
 	"cartwheel/internal/checker/calls"
 )
 
-// A model decides which requests of a run the store must serve.
-type model struct {
+// An availabilityModel decides which requests of a run the store must serve.
+type availabilityModel struct {
 	plan     harness.Plan
 	timeline *timeline.Timeline
 	owners   map[string][]harness.NodeID // by key; nil if the membership changed
 	// For each context, the latest response so far that returned it.
 	issued map[string]issuedContext
 	// For each disk fault, the time of the first failed write, which may have revealed the fault.
-	firstFailures map[string]time.Duration
-	whileHealthy  map[harness.NodeID]outcomes // of the requests while no fault was active
-	opened        map[int]time.Duration       // by process: when its first request began
+	firstFailures  map[string]time.Duration
+	whileHealthy   map[harness.NodeID]outcomeCounts // of the requests while no fault was active
+	firstRequestAt map[int]time.Duration            // by process: when its first request began
 
-	seen, owed, unserved int
+	seen, required, unserved int
 }
 
 // An issuedContext describes the response that returned a context.
@@ -38,18 +38,22 @@ type issuedContext struct {
 	till time.Duration // when the response arrived
 }
 
-func newModel(p harness.Plan, h []harness.Op) *model {
+func newModel(p harness.Plan, h []harness.Op) *availabilityModel {
 	nodes := p.Nodes
 	if len(nodes) == 0 {
 		nodes = timeline.InitialNodes(h)
 	}
-	m := &model{
-		plan: p, timeline: timeline.New(nodes, h), owners: map[string][]harness.NodeID{},
-		issued:        map[string]issuedContext{},
-		firstFailures: map[string]time.Duration{},
-		whileHealthy:  map[harness.NodeID]outcomes{},
-		opened:        map[int]time.Duration{},
+
+	m := &availabilityModel{
+		plan:           p,
+		timeline:       timeline.New(nodes, h),
+		owners:         map[string][]harness.NodeID{},
+		issued:         map[string]issuedContext{},
+		firstFailures:  map[string]time.Duration{},
+		whileHealthy:   map[harness.NodeID]outcomeCounts{},
+		firstRequestAt: map[int]time.Duration{},
 	}
+
 	for _, op := range h {
 		switch {
 		case op.Kind == harness.Invoke:
@@ -58,6 +62,7 @@ func newModel(p harness.Plan, h []harness.Op) *model {
 		}
 		m.noteFirstFailure(op)
 	}
+
 	if slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
 		return w.Fault.Does(harness.ChangesMembers)
 	}) {
@@ -68,7 +73,7 @@ func newModel(p harness.Plan, h []harness.Op) *model {
 
 // noteFirstFailure records the first failed write after each disk fault began. Until that write,
 // no node can have detected the fault.
-func (m *model) noteFirstFailure(op harness.Op) {
+func (m *availabilityModel) noteFirstFailure(op harness.Op) {
 	if !op.IsWrite() || op.Process < 0 || op.Kind == harness.Invoke || op.Kind == harness.OK {
 		return
 	}
@@ -83,34 +88,32 @@ func (m *model) noteFirstFailure(op harness.Op) {
 }
 
 // optionsOf returns a request's own options, or else those of the plan.
-func (m *model) optionsOf(op harness.Op) harness.Request {
+func (m *availabilityModel) optionsOf(op harness.Op) harness.Request {
 	if op.Request != nil {
 		return *op.Request
 	}
 	return harness.Request{Read: m.plan.Read, Write: m.plan.Write}
 }
 
-// need returns a request's quorum size, and whether only owners count. The size is 0 if it is left
-// to the store's default, or if the request has further conditions.
-func (m *model) need(op harness.Op) (need int, strict bool) {
+// requiredQuorum returns a request's quorum size, and whether only owners count. The size is 0 if
+// it is left to the store's default, or if the request has further conditions.
+func (m *availabilityModel) requiredQuorum(op harness.Op) (need int, strict bool) {
 	r, w := m.optionsOf(op).Read, m.optionsOf(op).Write
 	if op.IsWrite() {
-		if w.N != 0 || w.PW != 0 || w.DW != 0 || w.NodeConfirms != 0 ||
-			m.plan.Store.HintBytes != 0 {
+		if w.N != 0 || w.PW != 0 || w.DW != 0 || w.NodeConfirms != 0 || m.plan.Store.HintBytes != 0 {
 			return 0, w.Strict
 		}
 		return w.W, w.Strict
 	}
-	if r.N != 0 || r.PR != 0 || r.NodeConfirms != 0 || r.NotFound != "" ||
-		r.Repair == "blocking" && !r.Strict {
+	if r.N != 0 || r.PR != 0 || r.NodeConfirms != 0 || r.NotFound != "" || r.Repair == "blocking" && !r.Strict {
 		return 0, r.Strict
 	}
 	return r.R, r.Strict
 }
 
 // mustServe reports whether a request can reach its quorum, and so must succeed.
-func (m *model) mustServe(op harness.Op, at *timeline.Reach) bool {
-	need, strict := m.need(op)
+func (m *availabilityModel) mustServe(op harness.Op, at *timeline.Reach) bool {
+	need, strict := m.requiredQuorum(op)
 	if need == 0 || !strict {
 		return need > 0 && at.MustServe(op.Node, need, op.IsWrite())
 	}
@@ -122,42 +125,46 @@ func (m *model) mustServe(op harness.Op, at *timeline.Reach) bool {
 	return at.OwnersMustServe(op.Node, owners, need, op.IsWrite())
 }
 
-// check applies all rules to one request.
-func (m *model) check(r calls.Call, c *finding.Collector) {
+// checkRequest applies all rules to one request.
+func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	m.seen++
-	if _, known := m.opened[r.Inv.Process]; !known {
-		m.opened[r.Inv.Process] = r.Inv.Time
+	if _, known := m.firstRequestAt[r.Inv.Process]; !known {
+		m.firstRequestAt[r.Inv.Process] = r.Inv.Time
 	}
 	if r.Done.GivenUp {
 		return
 	}
 	defer m.noteContext(r)
-	if r.Done.Blamed && m.blameless(r) {
-		c.Add(Blamed, r.Inv.Index, func() harness.Anomaly { return explainBlamed(r) })
+
+	if r.Done.Blamed && m.isValidRequest(r) {
+		c.Add(Blamed, r.Inv.Index, func() harness.Anomaly { return explainWrongRejection(r) })
 	}
 	if m.plan.Store.RequestsMax > 0 {
 		return // any node may have shed the request, and the history does not record load
 	}
-	need, strict := m.need(*r.Inv)
+
+	need, strict := m.requiredQuorum(*r.Inv)
 	at := m.timeline.During(r.Inv.Time, r.Done.Time)
-	if m.misrouted(r) {
+	if m.isMisrouted(r) {
 		c.Add(Misrouted, r.Inv.Index, func() harness.Anomaly { return explainMisrouted(r) })
 	}
-	if how := m.detour(r, at); how != "" {
+	if how := m.describeDetour(r, at); how != "" {
 		c.Add(Detour, r.Inv.Index, func() harness.Anomaly { return explainDetour(r, how) })
 	}
 	if m.plan.Store.Routed && at != m.timeline.Healthy {
 		return // the client may have contacted a node other than the recorded one
 	}
+
 	owners := m.owners[r.Inv.Key]
 	if strict && r.Done.Kind == harness.OK && need > 0 && len(owners) > 0 {
 		if most := at.MostOwners(r.Inv.Node, owners); most < need {
 			c.Add(AckedShort, most-need, func() harness.Anomaly {
-				return m.explainShort(r, owners, most, need)
+				return m.explainShortQuorum(r, owners, most, need)
 			})
 		}
 	}
-	if at.Uncertain || m.optionsOf(*r.Inv).MayBeFull || !m.decidable(r, at) {
+
+	if at.Uncertain || m.optionsOf(*r.Inv).MayBeFull || !m.isDecidable(r, at) {
 		return
 	}
 	if at == m.timeline.Healthy {
@@ -165,22 +172,23 @@ func (m *model) check(r calls.Call, c *finding.Collector) {
 	} else if !m.mustServe(*r.Inv, at) {
 		return
 	}
-	m.owed++
-	if r.Done.Kind == harness.OK || m.excused(r, at) {
+
+	m.required++
+	if r.Done.Kind == harness.OK || m.isExcusedByDiskFault(r, at) {
 		return
 	}
+
 	m.unserved++
 	if harness.Simulated(m.plan.World) {
 		c.Add(Unavailable, r.Inv.Index, func() harness.Anomaly { return m.explainUnserved(r, at) })
 	}
 }
 
-// blameless reports whether the store had no valid reason to reject the request as invalid or to
-// report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
+// isValidRequest reports whether the store had no valid reason to reject the request as invalid or
+// to report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
 // mix up contexts on purpose.
-func (m *model) blameless(r calls.Call) bool {
-	if of, known := m.issued[string(r.Inv.Context)]; len(r.Inv.Context) > 0 &&
-		(!known || of.key != r.Inv.Key) {
+func (m *availabilityModel) isValidRequest(r calls.Call) bool {
+	if of, known := m.issued[string(r.Inv.Context)]; len(r.Inv.Context) > 0 && (!known || of.key != r.Inv.Key) {
 		return false
 	}
 	return !slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
@@ -188,26 +196,26 @@ func (m *model) blameless(r calls.Call) bool {
 	})
 }
 
-// learnsLayout is how long a client with client-side routing may use an old layout. It fetches the
-// layout every ten seconds (section 6.4 of the paper).
-const learnsLayout = 12 * time.Second
+// layoutLearningTime is how long a client with client-side routing may use an old layout. It
+// fetches the layout every ten seconds (section 6.4 of the paper).
+const layoutLearningTime = 12 * time.Second
 
-// misrouted reports whether a client with client-side routing sent a write to the wrong node,
+// isMisrouted reports whether a client with client-side routing sent a write to the wrong node,
 // although it had time to learn the layout and no fault was active.
-func (m *model) misrouted(r calls.Call) bool {
-	knows := learnsLayout
+func (m *availabilityModel) isMisrouted(r calls.Call) bool {
+	knows := layoutLearningTime
 	if harness.Simulated(m.plan.World) { // it fetches the layout during its first request
-		knows = m.opened[r.Inv.Process] + calmTakes
+		knows = m.firstRequestAt[r.Inv.Process] + healthyLatencyMax
 	}
 	return m.plan.Store.Routed && r.Done.Meta != nil && r.Done.Meta.Forwarded &&
 		// With a smaller N, the client may pick a non-owner.
 		r.Inv.Time >= knows && m.optionsOf(*r.Inv).Write.N == 0 &&
-		m.timeline.FaultFree(r.Inv.Time-learnsLayout, r.Done.Time)
+		m.timeline.FaultFree(r.Inv.Time-layoutLearningTime, r.Done.Time)
 }
 
-// decidable reports whether the store can be held responsible for a request's outcome: the nodes
+// isDecidable reports whether the store can be held responsible for a request's outcome: the nodes
 // had time to detect the last change, and there was no reason to reject the request's context.
-func (m *model) decidable(r calls.Call, at *timeline.Reach) bool {
+func (m *availabilityModel) isDecidable(r calls.Call, at *timeline.Reach) bool {
 	if len(r.Inv.Context) == 0 {
 		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
@@ -218,21 +226,20 @@ func (m *model) decidable(r calls.Call, at *timeline.Reach) bool {
 	case r.Inv.IsWrite():
 		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
-	return m.mustSatisfy(r, of, at)
+	return m.mustSatisfySession(r, of, at)
 }
 
-// mustSatisfy reports whether the nodes that a session's read can reach must have all that the
-// session has seen. They must if the session's last response came from one of them, and they have
-// been an isolated group since before that request. Such a read asks every node that may respond,
-// so it needs no time for failure detection.
-func (m *model) mustSatisfy(r calls.Call, of issuedContext, at *timeline.Reach) bool {
+// mustSatisfySession reports whether the nodes that a session's read can reach must have all that
+// the session has seen. They must if the session's last response came from one of them, and they
+// have been an isolated group since before that request. Such a read asks every node that may
+// respond, so it needs no time for failure detection.
+func (m *availabilityModel) mustSatisfySession(r calls.Call, of issuedContext, at *timeline.Reach) bool {
 	return m.owners != nil && len(at.ReadOnly) == 0 && of.till <= r.Inv.Time &&
-		m.timeline.Unchanged(of.from, r.Done.Time, 0) &&
-		at.Isolated(r.Inv.Node) && at.Hears(r.Inv.Node, of.node)
+		m.timeline.Unchanged(of.from, r.Done.Time, 0) && at.Isolated(r.Inv.Node) && at.Hears(r.Inv.Node, of.node)
 }
 
 // noteContext records the context that a response returned.
-func (m *model) noteContext(r calls.Call) {
+func (m *availabilityModel) noteContext(r calls.Call) {
 	if r.Done.Kind == harness.OK && len(r.Done.Token) > 0 {
 		m.issued[string(r.Done.Token)] = issuedContext{
 			key: r.Inv.Key, node: r.Inv.Node, from: r.Inv.Time, till: r.Done.Time,
@@ -240,10 +247,11 @@ func (m *model) noteContext(r calls.Call) {
 	}
 }
 
-// excused reports whether a failed write may have been the one that revealed an unwritable disk.
-func (m *model) excused(r calls.Call, at *timeline.Reach) bool {
-	return r.Inv.IsWrite() && len(at.ReadOnly) > 0 && slices.ContainsFunc(m.timeline.Windows,
-		func(w timeline.Window) bool {
+// isExcusedByDiskFault reports whether a failed write may have been the one that revealed an
+// unwritable disk.
+func (m *availabilityModel) isExcusedByDiskFault(r calls.Call, at *timeline.Reach) bool {
+	return r.Inv.IsWrite() && len(at.ReadOnly) > 0 &&
+		slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
 			first, ok := m.firstFailures[w.Fault.ID]
 			return ok && w.Fault.Disk != nil && w.From <= r.Inv.Time && r.Inv.Time <= first
 		})
@@ -258,42 +266,47 @@ const (
 
 // findOutOfService reports nodes that served no request while no fault was active and the other
 // nodes worked.
-func (m *model) findOutOfService(c *finding.Collector) {
+func (m *availabilityModel) findOutOfService(c *finding.Collector) {
 	for _, n := range slices.Sorted(maps.Keys(m.whileHealthy)) {
-		var others outcomes
+		var others outcomeCounts
 		for other, it := range m.whileHealthy {
 			if other != n {
 				others = others.plus(it)
 			}
 		}
+
 		it := m.whileHealthy[n]
-		if it.ok > 0 || it.total() < requestsMin || others.total() < requestsMin ||
-			others.share() < servesMin {
+		if it.ok > 0 || it.total() < requestsMin || others.total() < requestsMin || others.successShare() < servesMin {
 			continue
 		}
+
 		c.Add(OutOfService, -it.total(), func() harness.Anomaly {
-			return harness.Anomaly{Element: string(n), Ops: []int{}, Story: []string{fmt.Sprintf(
-				"Without any fault, %s failed all %d of its requests, "+
-					"while the other nodes served %d of %d.",
-				n,
-				it.total(),
-				others.ok,
-				others.total(),
-			)}}
+			return harness.Anomaly{
+				Element: string(n),
+				Ops:     []int{},
+				Story: []string{fmt.Sprintf(
+					"Without any fault, %s failed all %d of its requests, "+
+						"while the other nodes served %d of %d.",
+					n,
+					it.total(),
+					others.ok,
+					others.total(),
+				)},
+			}
 		})
 	}
 }
 
-func (m *model) explainUnserved(r calls.Call, at *timeline.Reach) harness.Anomaly {
+func (m *availabilityModel) explainUnserved(r calls.Call, at *timeline.Reach) harness.Anomaly {
 	why := "No fault was active"
 	if in := m.timeline.InForce(r.Inv.Time); at != m.timeline.Healthy {
-		why = fmt.Sprintf("The active faults were %s, which left %s in reach", strings.Join(in, ", "),
-			story.Nodes(at.HeardBy(r.Inv.Node)))
+		why = fmt.Sprintf("The active faults were %s, which left %s in reach",
+			strings.Join(in, ", "), story.Nodes(at.HeardBy(r.Inv.Node)))
 	}
+
 	out := anomalyOf(r,
-		fmt.Sprintf("%s of key %s was called at %s and ended at %s: %s.", story.Subject(*r.Inv),
-			r.Inv.Key, story.Time(r.Inv.Time), ended(r.Done.Time), cmp.Or(r.Done.Error,
-				string(r.Done.Kind))),
+		fmt.Sprintf("%s of key %s was called at %s and ended at %s: %s.", story.Subject(*r.Inv), r.Inv.Key,
+			story.Time(r.Inv.Time), formatEndTime(r.Done.Time), cmp.Or(r.Done.Error, string(r.Done.Kind))),
 		why+", and nothing had changed for some seconds: it had to be served.",
 	)
 	if s := story.Replies(r.Done.Meta); s != "" {
@@ -302,11 +315,10 @@ func (m *model) explainUnserved(r calls.Call, at *timeline.Reach) harness.Anomal
 	return out
 }
 
-func explainBlamed(r calls.Call) harness.Anomaly {
+func explainWrongRejection(r calls.Call) harness.Anomaly {
 	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, was rejected at %s as invalid: %s.",
-			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), ended(r.Done.Time),
-			r.Done.Error),
+			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), formatEndTime(r.Done.Time), r.Done.Error),
 		"Nothing was wrong with it, and no disk had a fault before.",
 	)
 }
@@ -318,34 +330,30 @@ func explainMisrouted(r calls.Call) harness.Anomaly {
 		fmt.Sprintf(
 			"Its client uses client-side routing, and in the last %v there was no fault "+
 				"and no change: it uses an outdated layout.",
-			learnsLayout,
+			layoutLearningTime,
 		),
 	)
 }
 
-func (m *model) explainShort(r calls.Call, owners []harness.NodeID, most, need int,
-) harness.Anomaly {
+func (m *availabilityModel) explainShortQuorum(r calls.Call, owners []harness.NodeID, most, need int) harness.Anomaly {
 	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, was acknowledged at %s as a strict quorum of %d.",
-			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), story.Time(r.Done.Time),
-			need),
+			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), story.Time(r.Done.Time), need),
 		fmt.Sprintf("Owners are %s, of which %d at most could be reached; the active faults were %s.",
 			story.Nodes(owners), most, strings.Join(m.timeline.InForce(r.Inv.Time), ", ")),
 	)
 }
 
 func anomalyOf(r calls.Call, sentences ...string) harness.Anomaly {
-	a := harness.Anomaly{
-		Key: r.Inv.Key, Element: story.Element(*r.Inv), Ops: []int{r.Inv.Index}, Story: sentences,
-	}
+	a := harness.Anomaly{Key: r.Inv.Key, Element: story.Element(*r.Inv), Ops: []int{r.Inv.Index}, Story: sentences}
 	if r.Completed() {
 		a.Ops = append(a.Ops, r.Done.Index)
 	}
 	return a
 }
 
-// ended formats the completion time of a request.
-func ended(at time.Duration) string {
+// formatEndTime formats the completion time of a request.
+func formatEndTime(at time.Duration) string {
 	if at == timeline.Forever {
 		return "no time"
 	}

@@ -20,6 +20,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 	for _, l := range []harness.NodeID{"n4", "n5"} {
 		leaky.Links = append(leaky.Links, harness.Link{From: "n1", To: l})
 	}
+
 	leaky.Links = append(leaky.Links, one)
 	for _, c := range []struct {
 		name  string
@@ -35,7 +36,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 		{name: "from a side that is not isolated", fault: leaky, node: "n1", at: 12 * s},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := &model{
+			d := &availabilityModel{
 				owners: map[string][]harness.NodeID{}, issued: map[string]issuedContext{},
 				timeline: &timeline.Timeline{
 					Nodes: all, Reaches: map[string]*timeline.Reach{},
@@ -45,10 +46,12 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 					}},
 				},
 			}
+
 			d.noteContext(calls.Call{
 				Inv:  &harness.Op{F: harness.Put, Key: "k", Node: c.node, Time: c.at},
 				Done: &harness.Op{Kind: harness.OK, Token: []byte("seen"), Time: c.at + s/10},
 			})
+
 			r := calls.Call{Inv: &harness.Op{
 				F: harness.Get, Key: "k", Node: "n1",
 				Context: []byte("seen"), Time: 13 * s,
@@ -56,7 +59,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 				Kind: harness.Fail,
 				Time: 15 * s,
 			}}
-			if got := d.decidable(r, d.timeline.During(r.Inv.Time, r.Done.Time)); got != c.want {
+			if got := d.isDecidable(r, d.timeline.During(r.Inv.Time, r.Done.Time)); got != c.want {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})
@@ -81,7 +84,7 @@ func TestRoutingClientMustLearnLayout(t *testing.T) {
 		{name: "of a client that knows no layout", at: 33 * s, forwarded: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			d := &model{
+			d := &availabilityModel{
 				plan: harness.Plan{Store: harness.StoreOptions{Routed: c.routed}},
 				timeline: &timeline.Timeline{Windows: []timeline.Window{{
 					Fault: harness.Fault{Kind: "membership"},
@@ -89,13 +92,10 @@ func TestRoutingClientMustLearnLayout(t *testing.T) {
 				}}},
 			}
 			r := calls.Call{
-				Inv: &harness.Op{F: harness.Put, Time: c.at},
-				Done: &harness.Op{
-					Kind: harness.OK, Time: c.at + s/10,
-					Meta: &harness.Meta{Forwarded: c.forwarded},
-				},
+				Inv:  &harness.Op{F: harness.Put, Time: c.at},
+				Done: &harness.Op{Kind: harness.OK, Time: c.at + s/10, Meta: &harness.Meta{Forwarded: c.forwarded}},
 			}
-			if got := d.misrouted(r); got != c.want {
+			if got := d.isMisrouted(r); got != c.want {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})

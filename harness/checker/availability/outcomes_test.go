@@ -7,7 +7,7 @@ import (
 )
 
 // Reports draw a fault from the start of its injection, and must count the same operations.
-func TestAnOperationDuringASlowInjectionCountsAsDuringTheFault(t *testing.T) {
+func TestOperationDuringASlowInjectionCountsAsDuringTheFault(t *testing.T) {
 	fault := &harness.Fault{ID: "f1", Kind: "pause"}
 	evidence := &harness.Evidence{Injected: 9, Probes: []harness.Probe{{When: "before", Time: 2}}}
 	h := []harness.Op{

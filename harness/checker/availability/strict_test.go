@@ -29,7 +29,7 @@ func TestStrictRequestMustSucceedWithEnoughOwners(t *testing.T) {
 		{"n1 may coordinate", ownerAlone, harness.Put, 2, 2, "", false},
 		{"a read is not forwarded", ownerAlone, harness.Get, 2, 2, "", true},
 	} {
-		m := model{owners: map[string][]harness.NodeID{"k": nodes[:3]}}
+		m := availabilityModel{owners: map[string][]harness.NodeID{"k": nodes[:3]}}
 		m.plan.Read = harness.ReadOptions{R: c.r, Strict: true, Repair: c.repair}
 		m.plan.Write = harness.WriteOptions{W: c.w, Strict: true}
 		at := timeline.ReachUnder(nodes, []harness.Fault{c.fault})
