@@ -20,8 +20,7 @@ const CausalityBroken = "causality-broken"
 // MiB.
 const causalCellsMax = 128 << 20
 
-var errTooManySessions = errors.New(
-	"too many sessions and operations to track causal dependencies")
+var errTooManySessions = errors.New("too many sessions and operations to track causal dependencies")
 
 // Causal checks causal consistency across all keys: a client that sees a write must also see that
 // write's causal dependencies (Ahamad and others, 1995). These are the writer's own acknowledged
@@ -29,11 +28,11 @@ var errTooManySessions = errors.New(
 // another client counts as a read. An indeterminate write becomes a dependency only once some
 // client has read it. The property holds if all four guarantees of [Sessions] hold and clients
 // communicate only through the store. Dynamo does not guarantee it.
-func Causal() harness.Checker { return index.NewKeyChecker("causal", causal, CausalityBroken) }
+func Causal() harness.Checker { return index.NewKeyChecker("causal", checkCausal, CausalityBroken) }
 
-func causal(ctx context.Context, x *index.Index) harness.Finding {
+func checkCausal(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(CausalityBroken)
-	var judged, open, batches int
+	var checkedReads, open, batches int
 	sessions := make(map[int32]int32)
 	for part := range x.Batches() {
 		s := newSweep(part)
@@ -43,34 +42,34 @@ func causal(ctx context.Context, x *index.Index) harness.Finding {
 		if err != nil {
 			return finding.Unknown("%v", err)
 		}
-		judged, open, batches = judged+s.judged, open+s.open, batches+1
+		checkedReads, open, batches = checkedReads+s.checked, open+s.open, batches+1
 		maps.Copy(sessions, s.sessions)
 	}
-	if judged == 0 {
-		return unchecked(x.Terms, CausalityBroken, "no get with a known causal past")
+	if checkedReads == 0 {
+		return uncheckedFinding(x.Terms, CausalityBroken, "no get with a known causal past")
 	}
 
-	checked := story.Count(judged, "get", "gets") + " of " + story.Count(len(sessions), "session", "sessions")
+	checked := story.Count(checkedReads, "get", "gets") + " of " + story.Count(len(sessions), "session", "sessions")
 	if batches > 1 {
 		checked += ", without the dependencies between batches of keys"
 	}
-	return c.Among(judged).Finding(checked, nil, map[string]float64{
-		"reads": float64(judged), "unjudged": float64(open), "sessions": float64(len(sessions)),
+	return c.Among(checkedReads).Finding(checked, nil, map[string]float64{
+		"reads": float64(checkedReads), "unjudged": float64(open), "sessions": float64(len(sessions)),
 	})
 }
 
-// A sweep processes a history in line order and tracks vector clocks. A clock holds, for each
+// A clockSweep processes a history in line order and tracks vector clocks. A clock holds, for each
 // session, the number of its operations that happened before a given point.
-type sweep struct {
-	x            *index.Index
-	at           []lineEffect // by line
-	sessions     map[int32]int32
-	now          []index.Vector          // current clock of each session
-	known        []map[int32][]knowledge // by key and session
-	writes       [][]index.Vector        // clock of each write, by key
-	answers      []map[int32]index.Vector
-	cells        int
-	judged, open int
+type clockSweep struct {
+	x             *index.Index
+	effects       []lineEffect // by line
+	sessions      map[int32]int32
+	clocks        []index.Vector               // current clock of each session
+	known         []map[int32][]observedWrites // by key and session
+	writes        [][]index.Vector             // clock of each write, by key
+	answers       []map[int32]index.Vector
+	cells         int
+	checked, open int
 }
 
 // A lineEffect identifies the write that a history line invokes, or the response that it records.
@@ -81,12 +80,12 @@ type lineEffect struct {
 }
 
 const (
-	wrote int8 = iota + 1
-	answered
+	writeLine int8 = iota + 1
+	responseLine
 )
 
-// knowledge is the set of a key's writes that a session had observed as of its operation seq.
-type knowledge struct {
+// observedWrites is the set of a key's writes that a session had observed as of its operation seq.
+type observedWrites struct {
 	seq  int32
 	line int32
 	set  index.Vector
@@ -100,15 +99,15 @@ type missingWrite struct {
 	line   int32 // the response through which a client observed the write
 }
 
-func newSweep(x *index.Index) *sweep {
-	s := &sweep{x: x, at: make([]lineEffect, len(x.Times)), sessions: make(map[int32]int32)}
+func newSweep(x *index.Index) *clockSweep {
+	s := &clockSweep{x: x, effects: make([]lineEffect, len(x.Times)), sessions: make(map[int32]int32)}
 	for i, k := range x.Keys {
 		s.writes = append(s.writes, make([]index.Vector, len(k.Writes)))
-		s.known = append(s.known, make(map[int32][]knowledge))
+		s.known = append(s.known, make(map[int32][]observedWrites))
 		foreign := make(map[int32]index.Vector) // answers whose context another process used
 		for j := range k.Writes {
 			w := &k.Writes[j]
-			s.at[w.Inv] = lineEffect{int32(i), int32(j), wrote}
+			s.effects[w.Inv] = lineEffect{int32(i), int32(j), writeLine}
 			if w.From != index.None && k.Answers[w.From].Process != w.Process {
 				foreign[w.From] = nil
 			}
@@ -116,46 +115,48 @@ func newSweep(x *index.Index) *sweep {
 		s.answers = append(s.answers, foreign)
 		for j := range k.Answers {
 			if a := &k.Answers[j]; !a.Replica {
-				s.at[a.Done] = lineEffect{int32(i), int32(j), answered}
+				s.effects[a.Done] = lineEffect{int32(i), int32(j), responseLine}
 			}
 		}
 	}
 	return s
 }
 
-func (s *sweep) session(process int32) int32 {
+func (s *clockSweep) sessionNumber(process int32) int32 {
 	n, ok := s.sessions[process]
 	if !ok {
 		n = int32(len(s.sessions))
 		s.sessions[process] = n
-		s.now = append(s.now, nil)
+		s.clocks = append(s.clocks, nil)
 	}
 	return n
 }
 
-func (s *sweep) run(ctx context.Context, found func(missingWrite)) error {
-	for line, h := range s.at {
+func (s *clockSweep) run(ctx context.Context, found func(missingWrite)) error {
+	for line, h := range s.effects {
 		if line%4096 == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if h.kind == 0 {
 			continue
 		}
+
 		k := s.x.Keys[h.key]
 		switch h.kind {
-		case wrote:
+		case writeLine:
 			w := &k.Writes[h.number]
-			q := s.session(w.Process)
-			clock := s.now[q]
+			q := s.sessionNumber(w.Process)
+			clock := s.clocks[q]
 			if w.From != index.None && k.Answers[w.From].Process != w.Process {
 				clock = clock.Union(s.answers[h.key][w.From])
 			}
 			clock = clock.With(q, clock.At(q)+1)
-			s.now[q], s.writes[h.key][h.number] = clock, clock
+			s.clocks[q], s.writes[h.key][h.number] = clock, clock
 			s.cells += len(clock)
-		case answered:
-			s.answer(h, k, int32(line), found)
+		case responseLine:
+			s.applyResponse(h, k, int32(line), found)
 		}
+
 		if s.cells > causalCellsMax {
 			return errTooManySessions
 		}
@@ -163,10 +164,10 @@ func (s *sweep) run(ctx context.Context, found func(missingWrite)) error {
 	return nil
 }
 
-func (s *sweep) answer(h lineEffect, k *index.Key, line int32, found func(missingWrite)) {
+func (s *clockSweep) applyResponse(h lineEffect, k *index.Key, line int32, found func(missingWrite)) {
 	a := &k.Answers[h.number]
-	q := s.session(a.Process)
-	clock := s.now[q]
+	q := s.sessionNumber(a.Process)
+	clock := s.clocks[q]
 	set := a.Covered
 	if a.Write != index.None {
 		set = k.Writes[a.Write].Covered
@@ -180,28 +181,28 @@ func (s *sweep) answer(h lineEffect, k *index.Key, line int32, found func(missin
 		case a.Incomplete || k.NoTombstones:
 			s.open++
 		default:
-			s.judged++
+			s.checked++
 			s.checkGet(h, k, clock, found)
 		}
 		clock = clock.With(q, clock.At(q)+1)
 	}
-	s.now[q] = clock
+
+	s.clocks[q] = clock
 	if _, foreign := s.answers[h.key][h.number]; foreign {
 		s.answers[h.key][h.number] = clock
 		s.cells += len(clock)
 	}
+
 	of := s.known[h.key]
 	list := of[q]
 	if n := len(list); n > 0 {
 		set = list[n-1].set.Union(set)
 	}
-	of[q] = append(list, knowledge{clock.At(q), line, set})
+	of[q] = append(list, observedWrites{clock.At(q), line, set})
 }
 
 // checkGet verifies that a get covers every write to its key that happened before it.
-func (s *sweep) checkGet(h lineEffect, k *index.Key, clock index.Vector,
-	found func(missingWrite),
-) {
+func (s *clockSweep) checkGet(h lineEffect, k *index.Key, clock index.Vector, found func(missingWrite)) {
 	a := &k.Answers[h.number]
 	of := s.known[h.key]
 	worst := missingWrite{}
@@ -212,11 +213,11 @@ func (s *sweep) checkGet(h lineEffect, k *index.Key, clock index.Vector,
 			continue
 		}
 		w := k.FirstMissing(a, list[j-1].set)
-		if worst.write == nil || w.Inv < worst.write.Inv || w == worst.write &&
-			list[j-1].line < worst.line {
+		if worst.write == nil || w.Inv < worst.write.Inv || w == worst.write && list[j-1].line < worst.line {
 			worst = missingWrite{k, h.number, w, list[j-1].line}
 		}
 	}
+
 	if worst.write != nil {
 		found(worst)
 	}
@@ -226,10 +227,9 @@ func (m missingWrite) explain(x *index.Index) harness.Anomaly {
 	k, a := m.k, &m.k.Answers[m.answer]
 	put, get, learnt := k.Lines[m.write.Inv], k.Lines[a.Inv], k.Lines[m.line]
 	return harness.Anomaly{
-		Key: k.Name, Element: story.Element(put), Ops: []int{
-			put.Index, learnt.Index, get.Index,
-			k.Lines[a.Done].Index,
-		},
+		Key:     k.Name,
+		Element: story.Element(put),
+		Ops:     []int{put.Index, learnt.Index, get.Index, k.Lines[a.Done].Index},
 		Story: append([]string{
 			fmt.Sprintf(
 				"%s of key %s misses its causal dependency %s: process %d had seen that write "+

@@ -33,6 +33,7 @@ func (contextChecker) check(ctx context.Context, h []harness.Op) harness.Finding
 	if len(h) == 0 {
 		return finding.Unknown("an empty history")
 	}
+
 	c := finding.Collect(finding.Terms{}, ForeignContext)
 	issued := map[string]harness.Op{} // maps a context to the first response that had it
 	offered := 0
@@ -43,13 +44,15 @@ func (contextChecker) check(ctx context.Context, h []harness.Op) harness.Finding
 		if op.Kind == harness.Invoke {
 			continue
 		}
+
 		if from, known := issued[string(op.Context)]; len(op.Context) > 0 && op.IsWrite() &&
 			known && from.Key != op.Key {
 			offered++
 			if op.Kind == harness.OK {
 				c.Add(ForeignContext, op.Index, func() harness.Anomaly {
 					return harness.Anomaly{
-						Key: op.Key, Ops: []int{from.Index, op.Index},
+						Key: op.Key,
+						Ops: []int{from.Index, op.Index},
 						Story: []string{fmt.Sprintf(
 							"A %s of key %s was accepted with the context "+
 								"that op %d had received for key %s.",
@@ -62,11 +65,12 @@ func (contextChecker) check(ctx context.Context, h []harness.Op) harness.Finding
 				})
 			}
 		}
-		if _, known := issued[string(op.Token)]; len(op.Token) > 0 && op.Kind == harness.OK &&
-			!known {
+
+		if _, known := issued[string(op.Token)]; len(op.Token) > 0 && op.Kind == harness.OK && !known {
 			issued[string(op.Token)] = op
 		}
 	}
+
 	return c.Among(offered).Finding(
 		story.Count(offered, "write", "writes")+" with the context of another key",
 		nil,

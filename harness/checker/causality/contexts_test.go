@@ -13,6 +13,7 @@ func TestContextOfAnotherKeyMustBeRejected(t *testing.T) {
 			Token: []byte(token),
 		}
 	}
+
 	before := []harness.Op{put(0, harness.Invoke, "a", "", ""), put(1, harness.OK, "a", "", "of a")}
 	for _, c := range []struct {
 		name string
@@ -27,8 +28,7 @@ func TestContextOfAnotherKeyMustBeRejected(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := Contexts().Check(t.Context(), append(before[:2:2], c.op))
-			if f.Verdict != c.want ||
-				(c.want == harness.Invalid) != (f.Counts[ForeignContext] == 1) {
+			if f.Verdict != c.want || (c.want == harness.Invalid) != (f.Counts[ForeignContext] == 1) {
 				t.Errorf("got %s: %s, want %s", f.Verdict, f.Summary, c.want)
 			}
 		})

@@ -25,6 +25,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 		if err := history.Validate(h); err != nil {
 			t.Fatal(err)
 		}
+
 		x, err := index.Build(t.Context(), h)
 		if err != nil {
 			t.Fatal(err)
@@ -33,32 +34,36 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 			kinds["a context from the future"]++
 			continue // swapping reads made a write use a context before it was issued
 		}
+
 		ref := newReference(h)
 		_, sane := ref.gets()
 		kinds["sane "+strconv.FormatBool(sane)]++
-		if f := sanity(t.Context(), x); (f.Verdict != harness.Invalid) != sane {
+		if f := checkSanity(t.Context(), x); (f.Verdict != harness.Invalid) != sane {
 			t.Fatalf("seed %d: %s, want sane %t\n%s", seed, f.Summary, sane, checkertest.Print(h))
 		}
 		if !sane {
 			continue // the covered set of a malformed response is undefined
 		}
-		got, want := make(map[string]int), ref.sessions()
+
+		got, want := make(map[string]int), ref.countSessionViolations()
 		for _, k := range x.Keys {
 			con, ok := linearizeSiblings(k)
-			if legal := ref.linearizable(k.Name); legal != (con == nil) || !ok {
-				t.Fatalf("seed %d, key %s: by Porcupine linearizable: %t, by pairs: %t\n%s", seed,
-					k.Name, legal, con == nil, checkertest.Print(h))
+			if legal := ref.isLinearizable(k.Name); legal != (con == nil) || !ok {
+				t.Fatalf("seed %d, key %s: by Porcupine linearizable: %t, by pairs: %t\n%s",
+					seed, k.Name, legal, con == nil, checkertest.Print(h))
 			}
 			kinds["linearizable "+strconv.FormatBool(con == nil)]++
-			checkSessions(k, func(b breach) { got[b.kind]++ })
-			findStale(k, x.Terms, new(pbs.Curve), func(staleness) { got[Stale]++ })
+			checkSessionsOfKey(k, func(v sessionViolation) { got[v.kind]++ })
+			findStale(k, x.Terms, new(pbs.Curve), func(staleRead) { got[Stale]++ })
 		}
+
 		sweep := newSweep(x)
 		err = sweep.run(t.Context(), func(missingWrite) { got[CausalityBroken]++ })
 		if err != nil {
 			t.Fatal(err)
 		}
-		want[Stale], want[CausalityBroken] = ref.stale(), ref.causal()
+
+		want[Stale], want[CausalityBroken] = ref.countStale(), ref.countCausalViolations()
 		for _, kind := range []string{
 			Stale, OwnWriteUnread, ReadWentBack, WriteOvertaken,
 			ReadOvertaken, CausalityBroken,
@@ -78,6 +83,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 			}
 		}
 	}
+
 	for _, kind := range []string{
 		"sane true", "sane false", "linearizable true", "linearizable false",
 		Stale, OwnWriteUnread, ReadWentBack, WriteOvertaken, ReadOvertaken, CausalityBroken,

@@ -28,9 +28,9 @@ const (
 // In such an order, exactly the writes that a get covers come before it. So the covered sets of
 // all gets must be totally ordered by inclusion. That fixes the order, and it remains to find a
 // pair of operations that contradicts real time.
-func MVR() harness.Checker { return index.NewKeyChecker("mvr", mvr) }
+func MVR() harness.Checker { return index.NewKeyChecker("mvr", checkMultiValueRegister) }
 
-func mvr(ctx context.Context, x *index.Index) harness.Finding {
+func checkMultiValueRegister(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(IncomparableReads, Inversion)
 	keys, skipped := 0, 0
 	for k := range x.AllKeys() {
@@ -45,15 +45,17 @@ func mvr(ctx context.Context, x *index.Index) harness.Finding {
 		keys++
 		if con != nil {
 			kind := Inversion
-			if con.apart {
+			if con.incomparable {
 				kind = IncomparableReads
 			}
 			c.Add(kind, 0, func() harness.Anomaly { return explainMVR(k, con) })
 		}
 	}
+
 	if keys == 0 {
-		return unchecked(x.Terms, Inversion, "no key whose reads all have a known causal past")
+		return uncheckedFinding(x.Terms, Inversion, "no key whose reads all have a known causal past")
 	}
+
 	broken := c.Counts[IncomparableReads] + c.Counts[Inversion]
 	figures := map[string]float64{
 		"keys": float64(keys), "unjudged": float64(skipped),
@@ -62,8 +64,8 @@ func mvr(ctx context.Context, x *index.Index) harness.Finding {
 	return c.Among(keys).Finding(story.Count(keys, "key", "keys"), nil, figures)
 }
 
-// placed is a get or a write with its position (block) in the only possible order.
-type placed struct {
+// orderedOp is a get or a write with its position (block) in the only possible order.
+type orderedOp struct {
 	answer, write int32 // exactly one of them is index.None
 	inv, done     int32 // done is index.None if it never ended
 	block         int
@@ -71,8 +73,8 @@ type placed struct {
 
 // An mvrConflict is two operations that no order explains.
 type mvrConflict struct {
-	apart bool // two gets, neither of which covers all that the other covers
-	a, b  placed
+	incomparable bool // two gets, neither of which covers all that the other covers
+	a, b         orderedOp
 }
 
 // linearizeSiblings returns a conflict if the key is not linearizable. ok is false if the key
@@ -81,7 +83,8 @@ func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 	if k.NoTombstones {
 		return nil, false
 	}
-	var gets []placed
+
+	var gets []orderedOp
 	for i := range k.Answers {
 		a := &k.Answers[i]
 		if a.IsGet() && a.Incomplete {
@@ -90,10 +93,11 @@ func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 		if a.IsGet() {
 			gets = append(
 				gets,
-				placed{answer: int32(i), write: index.None, inv: a.Inv, done: a.Done},
+				orderedOp{answer: int32(i), write: index.None, inv: a.Inv, done: a.Done},
 			)
 		}
 	}
+
 	size := make(map[int32]int, len(gets))
 	for _, g := range gets {
 		n := 0
@@ -102,20 +106,22 @@ func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 		}
 		size[g.answer] = n
 	}
-	slices.SortStableFunc(gets, func(a, b placed) int {
+
+	slices.SortStableFunc(gets, func(a, b orderedOp) int {
 		return cmp.Compare(size[a.answer], size[b.answer])
 	})
 	var levels []index.Vector
 	for i := range gets {
 		down := k.Answers[gets[i].answer].Covered
 		if i > 0 && !down.Covers(k.Answers[gets[i-1].answer].Covered) {
-			return &mvrConflict{apart: true, a: gets[i-1], b: gets[i]}, true
+			return &mvrConflict{incomparable: true, a: gets[i-1], b: gets[i]}, true
 		}
 		if i == 0 || size[gets[i].answer] > size[gets[i-1].answer] {
 			levels = append(levels, down)
 		}
 		gets[i].block = 2*len(levels) - 1
 	}
+
 	ops := gets
 	for i := range k.Writes {
 		w := &k.Writes[i]
@@ -123,7 +129,7 @@ func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 		if !w.Effective() || !w.Acked() && level == len(levels) {
 			continue
 		}
-		p := placed{
+		o := orderedOp{
 			answer: index.None,
 			write:  int32(i),
 			inv:    w.Inv,
@@ -131,32 +137,33 @@ func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 			block:  2 * level,
 		}
 		if w.Acked() {
-			p.done = w.Done
+			o.done = w.Done
 		}
-		ops = append(ops, p)
+		ops = append(ops, o)
 	}
 	return findInversion(k, ops), true
 }
 
 // findInversion finds an operation that must be ordered before another, but began after that one
 // had ended.
-func findInversion(k *index.Key, ops []placed) *mvrConflict {
+func findInversion(k *index.Key, ops []orderedOp) *mvrConflict {
 	ended := slices.DeleteFunc(
 		slices.Clone(ops),
-		func(p placed) bool { return p.done == index.None },
+		func(o orderedOp) bool { return o.done == index.None },
 	)
-	slices.SortFunc(ops, func(a, b placed) int { return int(a.inv - b.inv) })
-	slices.SortFunc(ended, func(a, b placed) int { return int(a.done - b.done) })
-	latest := placed{block: -1}
-	for _, p := range ops {
-		for len(ended) > 0 && k.Times[ended[0].done] < k.Times[p.inv] {
+
+	slices.SortFunc(ops, func(a, b orderedOp) int { return int(a.inv - b.inv) })
+	slices.SortFunc(ended, func(a, b orderedOp) int { return int(a.done - b.done) })
+	latest := orderedOp{block: -1}
+	for _, o := range ops {
+		for len(ended) > 0 && k.Times[ended[0].done] < k.Times[o.inv] {
 			if ended[0].block > latest.block {
 				latest = ended[0]
 			}
 			ended = ended[1:]
 		}
-		if p.block < latest.block {
-			return &mvrConflict{a: latest, b: p}
+		if o.block < latest.block {
+			return &mvrConflict{a: latest, b: o}
 		}
 	}
 	return nil
@@ -164,14 +171,15 @@ func findInversion(k *index.Key, ops []placed) *mvrConflict {
 
 func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 	out := harness.Anomaly{Key: k.Name}
-	for _, p := range []placed{con.a, con.b} {
-		out.Ops = append(out.Ops, k.Lines[p.inv].Index)
-		if p.done != index.None {
-			out.Ops = append(out.Ops, k.Lines[p.done].Index)
+	for _, o := range []orderedOp{con.a, con.b} {
+		out.Ops = append(out.Ops, k.Lines[o.inv].Index)
+		if o.done != index.None {
+			out.Ops = append(out.Ops, k.Lines[o.done].Index)
 		}
 	}
+
 	a, b := k.Lines[con.a.inv], k.Lines[con.b.inv]
-	if con.apart {
+	if con.incomparable {
 		out.Story = []string{
 			fmt.Sprintf(
 				"No order of the operations on key %s explains %s and %s: "+
@@ -186,6 +194,7 @@ func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 		}
 		return out
 	}
+
 	out.Story = []string{fmt.Sprintf(
 		"%s of key %s ended at %s, before %s began at %s, "+
 			"but the results of the gets require the opposite order.",
@@ -197,9 +206,10 @@ func explainMVR(k *index.Key, con *mvrConflict) harness.Anomaly {
 		story.Op(b),
 		story.Time(b.Time),
 	)}
-	for _, p := range []placed{con.a, con.b} {
-		if p.answer != index.None {
-			out.Story = append(out.Story, k.TellAnswer(&k.Answers[p.answer])+".")
+
+	for _, o := range []orderedOp{con.a, con.b} {
+		if o.answer != index.None {
+			out.Story = append(out.Story, k.TellAnswer(&k.Answers[o.answer])+".")
 		}
 	}
 	return out

@@ -27,23 +27,24 @@ const Stale = "stale-read"
 // acknowledgement: the t-visibility of Bailis and others (PBS, VLDB 2012). If the store reports
 // replica latencies, they also include the predicted share. The lag of a write is the time from
 // its acknowledgement to the start of the last get that misses it.
-func Recency() harness.Checker { return index.NewKeyChecker("recency", recency) }
+func Recency() harness.Checker { return index.NewKeyChecker("recency", checkRecency) }
 
-// A staleness describes the acknowledged writes that one get missed.
-type staleness struct {
+// A staleRead describes the acknowledged writes that one get missed.
+type staleRead struct {
 	answer  int32
 	oldest  int32 // the missing write that was acknowledged first
 	age     time.Duration
 	missing []int32 // positions in Key.Writes, ordered by chain
 }
 
-func recency(ctx context.Context, x *index.Index) harness.Finding {
+func checkRecency(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Stale)
 	var reads, open, afterWrite, staleKeys int
 	var ages []time.Duration
 	var versions []int
-	curve := pbs.Curve{Predicted: pbs.Predict(replicasOf(x))}
+	curve := pbs.Curve{Predicted: pbs.Predict(replicaStats(x))}
 	lagging := make(map[string]time.Duration) // the longest lag of a key
+
 	// lags has one entry for every acknowledged write.
 	var lags []time.Duration
 	keys := 0
@@ -52,14 +53,13 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 		if ctx.Err() != nil {
 			break
 		}
+
 		lag, longest := make(map[int32]time.Duration), time.Duration(0)
 		staleAtEnd := false
-		n := findStale(k, x.Terms, &curve, func(s staleness) {
+		n := findStale(k, x.Terms, &curve, func(s staleRead) {
 			final := k.Answers[s.answer].Replica
 			if !final || !staleAtEnd { // final reads are repeated, so they count once for each key
-				c.Add(Stale, len(s.missing), func() harness.Anomaly {
-					return explainStale(k, x, s)
-				})
+				c.Add(Stale, len(s.missing), func() harness.Anomaly { return explainStale(k, x, s) })
 			}
 			if final {
 				staleAtEnd = true
@@ -70,10 +70,12 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 			}
 			ages, versions = append(ages, s.age), append(versions, len(s.missing))
 		})
+
 		reads, open, afterWrite = reads+n.checked, open+n.skipped, afterWrite+n.afterWrite
 		if staleAtEnd {
 			staleKeys++
 		}
+
 		for i := range k.Writes {
 			if k.Writes[i].Acked() {
 				lags = append(lags, lag[int32(i)])
@@ -84,13 +86,16 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 			finding.KeepGreatest(lagging, k.Name, longest)
 		}
 	}
+
 	if reads+afterWrite == 0 {
-		return unchecked(x.Terms, Stale, "no get with a known causal past")
+		return uncheckedFinding(x.Terms, Stale, "no get with a known causal past")
 	}
+
 	figures := map[string]float64{
 		"reads": float64(reads), "unjudged": float64(open),
 		"stale": float64(len(ages)), "stale_share": float64(len(ages)) / float64(max(reads, 1)),
 	}
+
 	finding.Percentiles(figures, "stale_seconds", ages, time.Duration.Seconds)
 	finding.Percentiles(
 		figures,
@@ -98,10 +103,12 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 		versions,
 		func(n int) float64 { return float64(n) },
 	)
+
 	finding.Percentiles(figures, "lag_seconds", lags, time.Duration.Seconds)
 	for _, key := range finding.Greatest(lagging) {
 		figures["lag_seconds_max/"+key] = lagging[key].Seconds()
 	}
+
 	curve.Into(figures)
 	checked := story.Count(reads, "get", "gets") + " of " + story.Count(keys, "key", "keys")
 	if len(ages) > 0 {
@@ -109,8 +116,7 @@ func recency(ctx context.Context, x *index.Index) harness.Finding {
 	}
 	if staleKeys > 0 {
 		figures["stale_final_keys"] = float64(staleKeys)
-		checked += ", and in the final reads, which were stale for " +
-			story.Count(staleKeys, "key", "keys")
+		checked += ", and in the final reads, which were stale for " + story.Count(staleKeys, "key", "keys")
 	}
 	return c.Among(afterWrite).Finding(checked, nil, figures)
 }
@@ -124,23 +130,25 @@ type readCounts struct {
 // findStale calls found for each read of a key that misses an acknowledged write. In a third-party
 // store an incomplete causal past is usual, so such a get is not skipped, but checked against all
 // that it may hold.
-func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(staleness),
-) (n readCounts) {
+func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(staleRead)) (n readCounts) {
 	if k.NoTombstones && !t.ThroughNodes {
 		return n // without tombstones, an empty get may be due to a delete
 	}
-	finalReads := t.ThroughNodes && guaranteed(t, Stale)
+
+	finalReads := t.ThroughNodes && forbidsAnomaly(t, Stale)
 	var ends, gets []int32
 	for i := range k.Writes {
 		if k.Writes[i].Acked() {
 			ends = append(ends, int32(i))
 		}
 	}
+
 	for i := range k.Answers {
 		if a := &k.Answers[i]; a.IsGet() || a.Replica && finalReads {
 			gets = append(gets, int32(i))
 		}
 	}
+
 	slices.SortFunc(ends, func(a, b int32) int { return int(k.Writes[a].Done - k.Writes[b].Done) })
 	slices.SortFunc(gets, func(a, b int32) int { return int(k.Answers[a].Inv - k.Answers[b].Inv) })
 	var acked index.Vector
@@ -153,6 +161,7 @@ func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(stale
 			acked = acked.Join(k.Writes[newest].Covered)
 			ends = ends[1:]
 		}
+
 		if a.Incomplete && !t.ThroughNodes {
 			n.skipped++
 			continue
@@ -160,7 +169,8 @@ func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(stale
 		if !a.Replica {
 			n.checked++
 		}
-		var s staleness
+
+		var s staleRead
 		if !a.Covered.Covers(acked) {
 			s = measureStaleness(k, g, acked, t.Doubles)
 		}
@@ -176,10 +186,10 @@ func findStale(k *index.Key, t finding.Terms, curve *pbs.Curve, found func(stale
 }
 
 // measureStaleness lists the writes in acked that get g missed, and finds the oldest.
-func measureStaleness(k *index.Key, g int32, acked index.Vector, doubles bool) staleness {
+func measureStaleness(k *index.Key, g int32, acked index.Vector, doubles bool) staleRead {
 	a := &k.Answers[g]
 	mayHold := k.MayHold(a, doubles)
-	s := staleness{answer: g, oldest: index.None}
+	s := staleRead{answer: g, oldest: index.None}
 	for c, n := range acked {
 		for pos := a.Covered.At(int32(c)); pos < n; pos++ {
 			i := k.Chains[c][pos]
@@ -196,13 +206,14 @@ func measureStaleness(k *index.Key, g int32, acked index.Vector, doubles bool) s
 	return s
 }
 
-func explainStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
+func explainStale(k *index.Key, x *index.Index, s staleRead) harness.Anomaly {
 	a, w := &k.Answers[s.answer], &k.Writes[s.oldest]
 	inv, done, put, acked := k.Lines[a.Inv], k.Lines[a.Done], k.Lines[w.Inv], k.Lines[w.Done]
 	out := harness.Anomaly{Key: k.Name, Element: story.Element(put), Ops: []int{
 		put.Index, acked.Index,
 		inv.Index, done.Index,
 	}}
+
 	out.Story = []string{
 		fmt.Sprintf(
 			"%s of key %s was called at %s and misses %s, acknowledged %.3f s earlier.",
@@ -217,6 +228,7 @@ func explainStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
 	if len(s.missing) > 1 {
 		out.Story[0] += fmt.Sprintf(" It lacks %d acknowledged writes in all.", len(s.missing))
 	}
+
 	if t := story.Replies(acked.Meta); t != "" {
 		out.Story = append(out.Story, fmt.Sprintf("Who stored %s: %s.", story.Title(put), t))
 	}
@@ -231,14 +243,14 @@ func explainStale(k *index.Key, x *index.Index, s staleness) harness.Anomaly {
 func StaleReads(x *index.Index) int {
 	n := 0
 	for _, k := range x.Keys {
-		findStale(k, x.Terms, new(pbs.Curve), func(staleness) { n++ })
+		findStale(k, x.Terms, new(pbs.Curve), func(staleRead) { n++ })
 	}
 	return n
 }
 
-// replicasOf returns the response times of replicas, and the most common number of replicas per key
-// in the final reads, or 0 if there are none.
-func replicasOf(x *index.Index) (latencies *pbs.Latencies, copies int) {
+// replicaStats returns the response times of replicas, and the most common number of replicas per
+// key in the final reads, or 0 if there are none.
+func replicaStats(x *index.Index) (latencies *pbs.Latencies, copies int) {
 	latencies = new(pbs.Latencies)
 	var keys [bits.UintSize]int
 	for part := range x.Batches() {

@@ -22,10 +22,12 @@ func randomSiblings(r *rand.Rand, n int) []harness.Op {
 		id   string
 		past map[string]bool
 	}
+
 	type pendingOp struct {
 		op     harness.Op
 		answer *harness.Op
 	}
+
 	replicas := [2]map[string][]version{{}, {}}
 	apply := func(at int, key string, v version) {
 		have := slices.DeleteFunc(slices.Clone(replicas[at][key]), func(o version) bool {
@@ -36,6 +38,7 @@ func randomSiblings(r *rand.Rand, n int) []harness.Op {
 		}
 		replicas[at][key] = have
 	}
+
 	together := r.IntN(3) > 0 // if set, every write reaches both replicas at once
 	pasts := make(map[string]map[string]bool)
 	var h []harness.Op
@@ -46,6 +49,7 @@ func randomSiblings(r *rand.Rand, n int) []harness.Op {
 		h = append(h, op)
 		return op
 	}
+
 	processes := []int{0, 1, 2}
 	open := make(map[int]*pendingOp)
 	tokens := make(map[string][]string) // the contexts issued so far, by key
@@ -106,8 +110,9 @@ func randomSiblings(r *rand.Rand, n int) []harness.Op {
 			delete(open, p)
 		}
 	}
+
 	if r.IntN(2) == 0 {
-		exchange(r, h)
+		swapGetResults(r, h)
 	}
 	return h
 }
@@ -121,8 +126,8 @@ func tokenOf(siblings []harness.Sibling) []byte {
 	return []byte(strings.Join(ids, " "))
 }
 
-// exchange swaps the results of two gets of the same key.
-func exchange(r *rand.Rand, h []harness.Op) {
+// swapGetResults swaps the results of two gets of the same key.
+func swapGetResults(r *rand.Rand, h []harness.Op) {
 	var gets []int
 	for i, op := range h {
 		if op.F == harness.Get && op.Kind == harness.OK && op.Key == "x" {
@@ -138,19 +143,21 @@ func exchange(r *rand.Rand, h []harness.Op) {
 	a.Token, b.Token = b.Token, a.Token
 }
 
-// A reference is a naive checker that applies each definition literally, using explicit sets.
-type reference struct {
+// A referenceChecker is a naive checker that applies each definition literally, using explicit
+// sets.
+type referenceChecker struct {
 	h    []harness.Op
 	done []int // maps an invocation to its completion, or index.None
 	past map[string]map[string]bool
 	by   map[string]int // maps a value to the invocation that wrote it
 }
 
-func newReference(h []harness.Op) *reference {
-	ref := &reference{
+func newReference(h []harness.Op) *referenceChecker {
+	ref := &referenceChecker{
 		h: h, done: make([]int, len(h)), past: make(map[string]map[string]bool),
 		by: make(map[string]int),
 	}
+
 	open := make(map[int]int)
 	for i, op := range h {
 		ref.done[i] = index.None
@@ -174,8 +181,8 @@ func newReference(h []harness.Op) *reference {
 	return ref
 }
 
-// covered returns the writes that a get returned or superseded.
-func (ref *reference) covered(get int) map[string]bool {
+// coveredWrites returns the writes that a get returned or superseded.
+func (ref *referenceChecker) coveredWrites(get int) map[string]bool {
 	d := make(map[string]bool)
 	for _, s := range ref.h[ref.done[get]].Siblings {
 		d[s.Value] = true
@@ -186,14 +193,13 @@ func (ref *reference) covered(get int) map[string]bool {
 	return d
 }
 
-func (ref *reference) acked(i int) bool {
-	return ref.h[i].F == harness.Put && ref.done[i] != index.None &&
-		ref.h[ref.done[i]].Kind == harness.OK
+func (ref *referenceChecker) isAcked(i int) bool {
+	return ref.h[i].F == harness.Put && ref.done[i] != index.None && ref.h[ref.done[i]].Kind == harness.OK
 }
 
 // gets returns all gets. wellFormed is false if one of them returned a future write, or a write
 // together with its successor.
-func (ref *reference) gets() (all []int, wellFormed bool) {
+func (ref *referenceChecker) gets() (all []int, wellFormed bool) {
 	wellFormed = true
 	for i, op := range ref.h {
 		if op.Kind != harness.Invoke || op.F != harness.Get {
@@ -202,10 +208,8 @@ func (ref *reference) gets() (all []int, wellFormed bool) {
 		all = append(all, i)
 		shown := ref.h[ref.done[i]].Siblings
 		for _, s := range shown {
-			if ref.by[s.Value] > ref.done[i] || slices.ContainsFunc(shown,
-				func(o harness.Sibling) bool {
-					return ref.past[o.Value][s.Value]
-				}) {
+			if ref.by[s.Value] > ref.done[i] ||
+				slices.ContainsFunc(shown, func(o harness.Sibling) bool { return ref.past[o.Value][s.Value] }) {
 				wellFormed = false
 			}
 		}
@@ -213,14 +217,14 @@ func (ref *reference) gets() (all []int, wellFormed bool) {
 	return all, wellFormed
 }
 
-// stale counts the gets that lack a write acknowledged before they were called.
-func (ref *reference) stale() int {
+// countStale counts the gets that lack a write acknowledged before they were called.
+func (ref *referenceChecker) countStale() int {
 	n := 0
 	gets, _ := ref.gets()
 	for _, g := range gets {
-		d := ref.covered(g)
+		d := ref.coveredWrites(g)
 		for i, op := range ref.h {
-			if op.Key == ref.h[g].Key && op.Kind == harness.Invoke && ref.acked(i) &&
+			if op.Key == ref.h[g].Key && op.Kind == harness.Invoke && ref.isAcked(i) &&
 				ref.h[ref.done[i]].Time < ref.h[g].Time && !d[op.Value] {
 				n++
 				break
@@ -230,23 +234,23 @@ func (ref *reference) stale() int {
 	return n
 }
 
-// order returns the acknowledged writes (own) and the reads (seen) of a session on a key, before a
-// given line.
-func (ref *reference) order(process int, key string, before int) (own, seen map[string]bool) {
+// sessionPast returns the acknowledged writes (own) and the reads (seen) of a session on a key,
+// before a given line.
+func (ref *referenceChecker) sessionPast(process int, key string, before int) (own, seen map[string]bool) {
 	own, seen = make(map[string]bool), make(map[string]bool)
 	for i, op := range ref.h[:before] {
 		if op.Process != process || op.Key != key || op.Kind != harness.Invoke ||
 			ref.done[i] == index.None || ref.done[i] >= before {
 			continue
 		}
-		if ref.acked(i) {
+		if ref.isAcked(i) {
 			own[op.Value] = true
 			for u := range ref.past[op.Value] {
 				own[u] = true
 			}
 		}
 		if op.F == harness.Get {
-			for u := range ref.covered(i) {
+			for u := range ref.coveredWrites(i) {
 				seen[u] = true
 			}
 		}
@@ -254,8 +258,8 @@ func (ref *reference) order(process int, key string, before int) (own, seen map[
 	return own, seen
 }
 
-// sessions counts the violations of each of the four session guarantees.
-func (ref *reference) sessions() map[string]int {
+// countSessionViolations counts the violations of each of the four session guarantees.
+func (ref *referenceChecker) countSessionViolations() map[string]int {
 	n := make(map[string]int)
 	gets, _ := ref.gets()
 	lacks := func(d, all map[string]bool) bool {
@@ -266,19 +270,20 @@ func (ref *reference) sessions() map[string]int {
 		}
 		return false
 	}
+
 	for _, g := range gets {
-		d, get := ref.covered(g), ref.h[g]
+		d, get := ref.coveredWrites(g), ref.h[g]
 		count := func(kind string, all map[string]bool) {
 			if lacks(d, all) {
 				n[kind]++
 			}
 		}
-		own, seen := ref.order(get.Process, get.Key, g)
+		own, seen := ref.sessionPast(get.Process, get.Key, g)
 		count(OwnWriteUnread, own)
 		count(ReadWentBack, seen)
 		for _, s := range ref.h[ref.done[g]].Siblings {
 			w := ref.by[s.Value]
-			own, seen := ref.order(ref.h[w].Process, get.Key, w)
+			own, seen := ref.sessionPast(ref.h[w].Process, get.Key, w)
 			count(WriteOvertaken, own)
 			count(ReadOvertaken, seen)
 		}
@@ -286,9 +291,9 @@ func (ref *reference) sessions() map[string]int {
 	return n
 }
 
-// causal counts the gets that miss a write that happened before them. Happens-before is the
-// transitive closure of session order, reads-from, and passing contexts between clients.
-func (ref *reference) causal() int {
+// countCausalViolations counts the gets that miss a write that happened before them. Happens-before
+// is the transitive closure of session order, reads-from, and passing contexts between clients.
+func (ref *referenceChecker) countCausalViolations() int {
 	before := make(map[int]map[int]bool) // predecessors of each invocation, transitively closed
 	under := func(i, j int) {            // records that j and its predecessors precede i
 		before[i][j] = true
@@ -297,6 +302,7 @@ func (ref *reference) causal() int {
 		}
 	}
 	last := make(map[int]int)
+
 	// For each key and context, the last get that returned it to each process; -1 means any
 	// process.
 	given := make(map[string]map[int]int)
@@ -317,33 +323,38 @@ func (ref *reference) causal() int {
 			}
 			continue
 		}
+
 		if op.F != harness.Get {
 			continue
 		}
+
 		g := slices.Index(ref.done, i)
 		for _, s := range op.Siblings {
 			under(g, ref.by[s.Value])
 		}
+
 		name := op.Key + " " + string(op.Token)
 		if given[name] == nil {
 			given[name] = make(map[int]int)
 		}
+
 		given[name][op.Process], given[name][-1] = g, g
-		d, lacks := ref.covered(g), false
+		d, lacks := ref.coveredWrites(g), false
 		for j := range before[g] {
 			o := ref.h[j]
 			if o.Key != op.Key || ref.done[j] == index.None || ref.done[j] > i {
 				continue
 			}
-			if ref.acked(j) {
+			if ref.isAcked(j) {
 				lacks = lacks || !d[o.Value]
 			}
 			if o.F == harness.Get {
-				for u := range ref.covered(j) {
+				for u := range ref.coveredWrites(j) {
 					lacks = lacks || !d[u]
 				}
 			}
 		}
+
 		if lacks {
 			n++
 		}
@@ -370,8 +381,8 @@ func mvrModel(past map[string]map[string]bool) porcupine.Model {
 	}
 }
 
-// linearizable checks one key with Porcupine.
-func (ref *reference) linearizable(key string) bool {
+// isLinearizable checks one key with Porcupine.
+func (ref *referenceChecker) isLinearizable(key string) bool {
 	var ops []porcupine.Operation
 	for i, op := range ref.h {
 		if op.Kind != harness.Invoke || op.Key != key {

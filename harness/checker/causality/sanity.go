@@ -27,11 +27,10 @@ const (
 // Sanity checks each response in isolation. A response may contain only writes that began before
 // it ended and did not definitely fail. It may contain each only once, and never together with its
 // successor (section 4.4 of the paper). Responses with equal contexts must have equal siblings.
-func Sanity() harness.Checker { return index.NewKeyChecker("sanity", sanity) }
+func Sanity() harness.Checker { return index.NewKeyChecker("sanity", checkSanity) }
 
-func sanity(ctx context.Context, x *index.Index) harness.Finding {
-	c := x.Collect(Phantom, FailedVisible, Future, FalseSibling, UnequalSiblings, DuplicateSibling,
-		OwnWriteMissing)
+func checkSanity(ctx context.Context, x *index.Index) harness.Finding {
+	c := x.Collect(Phantom, FailedVisible, Future, FalseSibling, UnequalSiblings, DuplicateSibling, OwnWriteMissing)
 	answers, unknownContexts := 0, 0
 	keys := 0
 	for k := range x.AllKeys() {
@@ -50,9 +49,11 @@ func sanity(ctx context.Context, x *index.Index) harness.Finding {
 			checkSameContext(k, c, first, int32(i))
 		}
 	}
+
 	if answers == 0 {
 		return finding.Unknown("no response to check")
 	}
+
 	checked := story.Count(
 		answers,
 		"answer",
@@ -62,6 +63,7 @@ func sanity(ctx context.Context, x *index.Index) harness.Finding {
 		"key",
 		"keys",
 	)
+
 	f := c.Among(answers).Finding(checked, nil, map[string]float64{
 		"answers":          float64(answers),
 		"unknown_contexts": float64(unknownContexts),
@@ -73,9 +75,9 @@ func sanity(ctx context.Context, x *index.Index) harness.Finding {
 	return f
 }
 
-// doubled reports whether the store may have applied w twice: duplicates are allowed, and w was
-// not acknowledged.
-func doubled(w *index.Write, allowed bool) bool { return allowed && !w.Acked() }
+// mayBeAppliedTwice reports whether the store may have applied w twice: duplicates are allowed, and
+// w was not acknowledged.
+func mayBeAppliedTwice(w *index.Write, allowed bool) bool { return allowed && !w.Acked() }
 
 // checkOrigins reports siblings that are duplicated, or that come from a nonexistent, failed or
 // future write.
@@ -86,7 +88,7 @@ func checkOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles b
 		case s == index.Doubtful:
 		case s == index.None:
 			c.Add(Phantom, 0, func() harness.Anomaly {
-				return misplaced(
+				return explainInvalidSibling(
 					k,
 					a,
 					n,
@@ -95,16 +97,16 @@ func checkOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles b
 					k.Name,
 				)
 			})
-		case slices.Contains(seen[:n], s) && !doubled(&k.Writes[s], doubles):
+		case slices.Contains(seen[:n], s) && !mayBeAppliedTwice(&k.Writes[s], doubles):
 			c.Add(DuplicateSibling, 1, func() harness.Anomaly {
-				return misplaced(k, a, n, s, "An answer shows %s twice.")
+				return explainInvalidSibling(k, a, n, s, "An answer shows %s twice.")
 			})
 		case !k.Writes[s].Effective():
-			c.Add(FailedVisible, 2, func() harness.Anomaly { return failedVisible(k, a, n, s) })
+			c.Add(FailedVisible, 2, func() harness.Anomaly { return explainFailedVisible(k, a, n, s) })
 		case k.Writes[s].Inv > a.Done:
 			c.Add(Future, 1, func() harness.Anomaly {
 				op := k.Lines[k.Writes[s].Inv]
-				return misplaced(
+				return explainInvalidSibling(
 					k,
 					a,
 					n,
@@ -118,29 +120,21 @@ func checkOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles b
 	}
 }
 
-// misplaced explains why the nth sibling of an answer is invalid. why is a format string, whose
-// first verb receives the sibling.
-func misplaced(
-	k *index.Key,
-	a *index.Answer,
-	n int,
-	s int32,
-	why string,
-	args ...any,
-) harness.Anomaly {
+// explainInvalidSibling explains why the nth sibling of an answer is invalid. why is a format
+// string, whose first verb receives the sibling.
+func explainInvalidSibling(k *index.Key, a *index.Answer, n int, s int32, why string, args ...any) harness.Anomaly {
 	done := k.Lines[a.Done]
 	var shown harness.Sibling
 	if n < len(done.Siblings) { // a put's response may list no siblings
 		shown = done.Siblings[n]
 	}
+
 	value := story.Value(shown.Value)
 	if shown.Tombstone {
 		value = "the tombstone"
 	}
-	out := harness.Anomaly{Key: k.Name, Element: shown.Value, Ops: []int{
-		k.Lines[a.Inv].Index,
-		done.Index,
-	}}
+
+	out := harness.Anomaly{Key: k.Name, Element: shown.Value, Ops: []int{k.Lines[a.Inv].Index, done.Index}}
 	if s != index.None {
 		out.Ops = append(out.Ops, k.Lines[k.Writes[s].Inv].Index)
 	}
@@ -148,13 +142,14 @@ func misplaced(
 	return out
 }
 
-func failedVisible(k *index.Key, a *index.Answer, n int, s int32) harness.Anomaly {
+func explainFailedVisible(k *index.Key, a *index.Answer, n int, s int32) harness.Anomaly {
 	w := &k.Writes[s]
 	when := "had definitely failed"
 	if w.Done > a.Done {
 		when = "was later reported to have definitely failed"
 	}
-	out := misplaced(
+
+	out := explainInvalidSibling(
 		k,
 		a,
 		n,
@@ -176,23 +171,20 @@ func checkSuccessors(k *index.Key, c *finding.Collector, a *index.Answer, double
 	}
 	for _, s := range seen {
 		for _, t := range seen {
-			if s < 0 || t < 0 || !k.Writes[t].Supersedes(&k.Writes[s]) ||
-				doubled(&k.Writes[s], doubles) {
+			if s < 0 || t < 0 || !k.Writes[t].Supersedes(&k.Writes[s]) || mayBeAppliedTwice(&k.Writes[s], doubles) {
 				continue
 			}
-			c.Add(FalseSibling, len(seen), func() harness.Anomaly {
-				return falseSibling(k, a, s, t)
-			})
+			c.Add(FalseSibling, len(seen), func() harness.Anomaly { return explainFalseSibling(k, a, s, t) })
 		}
 	}
 }
 
-// falseSibling explains why write t supersedes write s, by following contexts from t back to s.
-func falseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anomaly {
+// explainFalseSibling explains why write t supersedes write s, by following contexts from t back to
+// s.
+func explainFalseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anomaly {
 	old, next := k.Lines[k.Writes[s].Inv], k.Lines[k.Writes[t].Inv]
 	steps := []string{
-		fmt.Sprintf("An answer shows %s beside %s, which supersedes it.", story.Op(old),
-			story.Op(next)),
+		fmt.Sprintf("An answer shows %s beside %s, which supersedes it.", story.Op(old), story.Op(next)),
 	}
 	ops := []int{old.Index, next.Index, k.Lines[a.Inv].Index, k.Lines[a.Done].Index}
 	for at := t; at != s; {
@@ -222,14 +214,18 @@ func checkOwnWrite(k *index.Key, c *finding.Collector, a *index.Answer) {
 	if a.Write == index.None || a.Incomplete || a.Shown == 0 && a.Token == 0 {
 		return
 	}
+
 	w := &k.Writes[a.Write]
 	if w.Tombstone || a.Holds(w) || k.Deleted(w, false) {
 		return
 	}
+
 	c.Add(OwnWriteMissing, 0, func() harness.Anomaly {
 		op := k.Lines[w.Inv]
 		return harness.Anomaly{
-			Key: k.Name, Element: story.Element(op), Ops: []int{op.Index, k.Lines[w.Done].Index},
+			Key:     k.Name,
+			Element: story.Element(op),
+			Ops:     []int{op.Index, k.Lines[w.Done].Index},
 			Story: []string{fmt.Sprintf(
 				"%s was acknowledged, but its own answer shows %s: neither the write nor one that supersedes it.",
 				story.Subject(op),
@@ -247,21 +243,22 @@ func checkSameContext(k *index.Key, c *finding.Collector, first map[int32]int32,
 	if a.Token == 0 || a.Write != index.None && a.Set == 0 {
 		return
 	}
+
 	before, ok := first[a.Token]
 	if !ok {
 		first[a.Token] = i
 		return
 	}
+
 	b := &k.Answers[before]
 	if a.Set == b.Set {
 		return
 	}
+
 	c.Add(UnequalSiblings, 0, func() harness.Anomaly {
 		return harness.Anomaly{
-			Key: k.Name, Ops: []int{
-				k.Lines[b.Inv].Index, k.Lines[b.Done].Index, k.Lines[a.Inv].Index,
-				k.Lines[a.Done].Index,
-			},
+			Key: k.Name,
+			Ops: []int{k.Lines[b.Inv].Index, k.Lines[b.Done].Index, k.Lines[a.Inv].Index, k.Lines[a.Done].Index},
 			Story: []string{
 				fmt.Sprintf(
 					"Two answers about key %s carry the same context, but show different siblings.",

@@ -25,7 +25,7 @@ const (
 // your writes, monotonic reads, monotonic writes, and writes follow reads. A session is the
 // sequence of operations of one process, whichever nodes it contacts. An indeterminate operation
 // ends the process, and so its session.
-func Sessions() harness.Checker { return index.NewKeyChecker("sessions", sessions) }
+func Sessions() harness.Checker { return index.NewKeyChecker("sessions", checkSessionGuarantees) }
 
 // A session holds the writes to one key that a process has made (own) and read (seen). The vectors
 // are shared, and must not be modified.
@@ -34,17 +34,17 @@ type session struct {
 	lastWrite, lastGet int32 // its latest acknowledged write, and its latest get
 }
 
-// A breach is a get that violates a session guarantee.
-type breach struct {
-	kind   string
-	answer int32
-	lacks  index.Vector
-	// because is the returned write that depends on the missing writes, or index.None.
-	because int32
-	before  int32 // the earlier answer that covered the missing writes, or index.None
+// A sessionViolation is a get that violates a session guarantee.
+type sessionViolation struct {
+	kind    string
+	answer  int32
+	missing index.Vector
+	// dependentWrite is the returned write that depends on the missing writes, or index.None.
+	dependentWrite int32
+	earlierAnswer  int32 // the earlier answer that covered the missing writes, or index.None
 }
 
-func sessions(ctx context.Context, x *index.Index) harness.Finding {
+func checkSessionGuarantees(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(OwnWriteUnread, ReadWentBack, ReadOvertaken, WriteOvertaken)
 	reads, open := 0, 0
 	keys := 0
@@ -53,14 +53,16 @@ func sessions(ctx context.Context, x *index.Index) harness.Finding {
 		if ctx.Err() != nil {
 			break
 		}
-		n, skipped := checkSessions(k, func(b breach) {
-			c.Add(b.kind, 0, func() harness.Anomaly { return explainBreach(k, x, b) })
+		n, skipped := checkSessionsOfKey(k, func(v sessionViolation) {
+			c.Add(v.kind, 0, func() harness.Anomaly { return explainSessionViolation(k, x, v) })
 		})
 		reads, open = reads+n, open+skipped
 	}
+
 	if reads == 0 {
-		return unchecked(x.Terms, OwnWriteUnread, "no get with a known causal past")
+		return uncheckedFinding(x.Terms, OwnWriteUnread, "no get with a known causal past")
 	}
+
 	figures := map[string]float64{"reads": float64(reads), "unjudged": float64(open)}
 	return c.Among(reads).Finding(
 		story.Count(reads, "get", "gets")+" of "+story.Count(keys, "key", "keys"),
@@ -69,12 +71,13 @@ func sessions(ctx context.Context, x *index.Index) harness.Finding {
 	)
 }
 
-// checkSessions checks the operations on one key in history order. It returns the numbers of gets
-// that it checked and skipped.
-func checkSessions(k *index.Key, found func(breach)) (judged, open int) {
+// checkSessionsOfKey checks the operations on one key in history order. It returns the numbers of
+// gets that it checked and skipped.
+func checkSessionsOfKey(k *index.Key, found func(sessionViolation)) (checkedReads, open int) {
 	if k.NoTombstones {
 		return 0, 0
 	}
+
 	state := make(map[int32]session) // by process
 	begun := make([]session, len(k.Writes))
 	next := 0
@@ -87,13 +90,16 @@ func checkSessions(k *index.Key, found func(breach)) (judged, open int) {
 			}
 			begun[next] = s
 		}
+
 		if a.Replica {
 			continue
 		}
+
 		s, ok := state[a.Process]
 		if !ok {
 			s.lastWrite, s.lastGet = index.None, index.None
 		}
+
 		switch {
 		case a.Write != index.None:
 			s.own, s.lastWrite = s.own.Union(k.Writes[a.Write].Covered), a.Write
@@ -101,45 +107,47 @@ func checkSessions(k *index.Key, found func(breach)) (judged, open int) {
 			open++
 			continue
 		default:
-			judged++
+			checkedReads++
 			checkRead(k, int32(i), s, begun, found)
 			s.seen, s.lastGet = s.seen.Union(a.Covered), int32(i)
 		}
 		state[a.Process] = s
 	}
-	return judged, open
+	return checkedReads, open
 }
 
-func checkRead(k *index.Key, i int32, s session, begun []session, found func(breach)) {
+func checkRead(k *index.Key, i int32, s session, begun []session, found func(sessionViolation)) {
 	a := &k.Answers[i]
 	if !a.Covered.Covers(s.own) {
-		found(breach{OwnWriteUnread, i, s.own, index.None, index.None})
+		found(sessionViolation{OwnWriteUnread, i, s.own, index.None, index.None})
 	}
 	if !a.Covered.Covers(s.seen) {
-		found(breach{ReadWentBack, i, s.seen, index.None, s.lastGet})
+		found(sessionViolation{ReadWentBack, i, s.seen, index.None, s.lastGet})
 	}
+
 	for _, w := range k.Seen(a) {
 		if w < 0 || k.Writes[w].Inv > a.Done {
 			continue
 		}
 		if b := begun[w]; !a.Covered.Covers(b.own) {
-			found(breach{WriteOvertaken, i, b.own, w, index.None})
+			found(sessionViolation{WriteOvertaken, i, b.own, w, index.None})
 		}
 		if b := begun[w]; !a.Covered.Covers(b.seen) {
-			found(breach{ReadOvertaken, i, b.seen, w, b.lastGet})
+			found(sessionViolation{ReadOvertaken, i, b.seen, w, b.lastGet})
 		}
 	}
 }
 
-func explainBreach(k *index.Key, x *index.Index, b breach) harness.Anomaly {
-	a := &k.Answers[b.answer]
-	w := k.FirstMissing(a, b.lacks)
+func explainSessionViolation(k *index.Key, x *index.Index, v sessionViolation) harness.Anomaly {
+	a := &k.Answers[v.answer]
+	w := k.FirstMissing(a, v.missing)
 	get, put := k.Lines[a.Inv], k.Lines[w.Inv]
 	out := harness.Anomaly{Key: k.Name, Element: story.Element(put), Ops: []int{
 		put.Index, get.Index,
 		k.Lines[a.Done].Index,
 	}}
-	switch b.kind {
+
+	switch v.kind {
 	case OwnWriteUnread:
 		out.Story = append(
 			out.Story,
@@ -151,7 +159,7 @@ func explainBreach(k *index.Key, x *index.Index, b breach) harness.Anomaly {
 			),
 		)
 	case ReadWentBack:
-		seen := &k.Answers[b.before]
+		seen := &k.Answers[v.earlierAnswer]
 		out.Ops = append(out.Ops, k.Lines[seen.Done].Index)
 		out.Story = append(
 			out.Story,
@@ -164,17 +172,17 @@ func explainBreach(k *index.Key, x *index.Index, b breach) harness.Anomaly {
 			k.TellAnswer(seen)+".",
 		)
 	default:
-		by := k.Lines[k.Writes[b.because].Inv]
+		by := k.Lines[k.Writes[v.dependentWrite].Inv]
 		out.Ops = append(out.Ops, by.Index)
 		what := "written"
-		if b.kind == ReadOvertaken {
+		if v.kind == ReadOvertaken {
 			what = "read"
-			out.Ops = append(out.Ops, k.Lines[k.Answers[b.before].Done].Index)
+			out.Ops = append(out.Ops, k.Lines[k.Answers[v.earlierAnswer].Done].Index)
 		}
-		out.Story = append(out.Story,
-			fmt.Sprintf("%s shows %s, but not %s, which process %d had %s before.",
-				story.Subject(get), story.Op(by), story.Op(put), by.Process, what))
+		out.Story = append(out.Story, fmt.Sprintf("%s shows %s, but not %s, which process %d had %s before.",
+			story.Subject(get), story.Op(by), story.Op(put), by.Process, what))
 	}
+
 	out.Story = append(out.Story, k.TellAnswer(a)+".")
 	out.Story = append(out.Story, x.FaultsDuring(put.Time, k.Lines[a.Done].Time)...)
 	return out

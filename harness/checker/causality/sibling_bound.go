@@ -17,28 +17,29 @@ import (
 // Writes that the store may have stored twice do not count.
 func siblingBound(k *index.Key, a *index.Answer, doubles bool) (shown, bound int) {
 	seen := slices.DeleteFunc(slices.Clone(k.Seen(a)), func(s int32) bool {
-		return s == index.Doubtful || s >= 0 && doubled(&k.Writes[s], doubles)
+		return s == index.Doubtful || s >= 0 && mayBeAppliedTwice(&k.Writes[s], doubles)
 	})
 	if len(seen) < 2 || !slices.ContainsFunc(seen, func(s int32) bool {
 		return whyTooMany(k, seen, s) != ""
 	}) {
 		return 0, 0
 	}
+
 	for c, chain := range k.Chains {
 		n := sort.Search(len(chain), func(i int) bool { return k.Writes[chain[i]].Inv > a.Done })
 		for n > 0 && !k.Writes[chain[n-1]].Effective() {
 			n--
 		}
-		if n > 0 && (int(a.Covered.At(int32(c))) < n || slices.Contains(seen, chain[n-1]) &&
-			!supersededAmong(k, seen, chain[n-1])) {
+		if n > 0 && (int(a.Covered.At(int32(c))) < n ||
+			slices.Contains(seen, chain[n-1]) && !isSupersededByAny(k, seen, chain[n-1])) {
 			bound++
 		}
 	}
 	return len(seen), bound
 }
 
-// supersededAmong reports whether one of the writes in seen supersedes write s.
-func supersededAmong(k *index.Key, seen []int32, s int32) bool {
+// isSupersededByAny reports whether one of the writes in seen supersedes write s.
+func isSupersededByAny(k *index.Key, seen []int32, s int32) bool {
 	return slices.ContainsFunc(seen, func(t int32) bool {
 		return t >= 0 && k.Writes[t].Supersedes(&k.Writes[s])
 	})
@@ -49,15 +50,17 @@ func whyTooMany(k *index.Key, seen []int32, s int32) string {
 	switch {
 	case s < 0:
 		return "it was never written"
-	case supersededAmong(k, seen, s):
+	case isSupersededByAny(k, seen, s):
 		return "another one supersedes it"
 	}
+
 	n := 0
 	for _, t := range seen {
 		if t == s {
 			n++
 		}
 	}
+
 	if n > 1 {
 		return fmt.Sprintf("it is shown %d times", n)
 	}
@@ -76,6 +79,7 @@ func explainTooMany(k *index.Key, a *index.Answer, shown, bound int) harness.Ano
 		),
 		k.TellAnswer(a) + ".",
 	}
+
 	told := make(map[int32]bool)
 	seen := k.Seen(a)
 	for _, s := range seen {
@@ -83,8 +87,7 @@ func explainTooMany(k *index.Key, a *index.Answer, shown, bound int) harness.Ano
 			told[s] = true
 			inv := k.Lines[k.Writes[s].Inv]
 			out.Ops = append(out.Ops, inv.Index)
-			out.Story = append(out.Story, fmt.Sprintf("%s is one too many: %s.", story.Subject(inv),
-				why))
+			out.Story = append(out.Story, fmt.Sprintf("%s is one too many: %s.", story.Subject(inv), why))
 		}
 	}
 	return out

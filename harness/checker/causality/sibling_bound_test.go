@@ -11,10 +11,10 @@ import (
 	"cartwheel/harness/checker/index"
 )
 
-// width returns the maximum number of siblings that a get could return, by trying every subset of
-// the writes. The writes must have begun before the get ended, and be superseded neither by each
-// other nor by a sibling of the get.
-func (ref *reference) width(get int) int {
+// maxSiblings returns the maximum number of siblings that a get could return, by trying every
+// subset of the writes. The writes must have begun before the get ended, and be superseded neither
+// by each other nor by a sibling of the get.
+func (ref *referenceChecker) maxSiblings(get int) int {
 	shown := ref.h[ref.done[get]].Siblings
 	var writes []string
 	for value, i := range ref.by {
@@ -25,6 +25,7 @@ func (ref *reference) width(get int) int {
 			writes = append(writes, value)
 		}
 	}
+
 	most := 0
 	for set := range 1 << len(writes) {
 		var chosen []string
@@ -56,6 +57,7 @@ func TestFastAndSlowJudgesOfSiblingBoundAgree(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		ref := newReference(h)
 		for _, k := range x.Keys {
 			for i := range k.Answers {
@@ -64,11 +66,11 @@ func TestFastAndSlowJudgesOfSiblingBoundAgree(t *testing.T) {
 					continue
 				}
 				shown, bound := siblingBound(k, a, false)
-				want := len(h[a.Done].Siblings) > ref.width(int(a.Inv))
+				want := len(h[a.Done].Siblings) > ref.maxSiblings(int(a.Inv))
 				switch {
 				case shown > bound && !want:
-					t.Fatalf("%d siblings are called more than %d, but %d fit\n%s", shown, bound,
-						ref.width(int(a.Inv)), checkertest.Print(h))
+					t.Fatalf("%d siblings are called more than %d, but %d fit\n%s",
+						shown, bound, ref.maxSiblings(int(a.Inv)), checkertest.Print(h))
 				case shown > bound:
 					right++
 				case want:
@@ -79,9 +81,9 @@ func TestFastAndSlowJudgesOfSiblingBoundAgree(t *testing.T) {
 			}
 		}
 	}
+
 	if right < n/20 || within < n || kind > right/3 {
-		t.Errorf("%d answers found with too many siblings, %d missed, %d right", right, kind,
-			within)
+		t.Errorf("%d answers found with too many siblings, %d missed, %d right", right, kind, within)
 	}
 	t.Logf("%d answers found with too many siblings, %d missed, %d right", right, kind, within)
 }
@@ -94,10 +96,8 @@ func addOldSiblings(r *rand.Rand, h []harness.Op) {
 		}
 		h[i].Token = nil
 		for _, op := range h[:i] {
-			if op.F == harness.Put && op.Kind == harness.Invoke && op.Key == h[i].Key &&
-				r.IntN(2) == 0 {
-				h[i].Siblings = append(slices.Clone(h[i].Siblings),
-					harness.Sibling{Value: op.Value})
+			if op.F == harness.Put && op.Kind == harness.Invoke && op.Key == h[i].Key && r.IntN(2) == 0 {
+				h[i].Siblings = append(slices.Clone(h[i].Siblings), harness.Sibling{Value: op.Value})
 			}
 		}
 	}

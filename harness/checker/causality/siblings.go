@@ -21,9 +21,9 @@ const TooManySiblings = "too-many-siblings"
 // Anything more is a sibling explosion, which clients cannot stop by merging. The checker also
 // measures the number of live siblings: a high number within the bound means that clients write
 // without reading.
-func Siblings() harness.Checker { return index.NewKeyChecker("siblings", siblings) }
+func Siblings() harness.Checker { return index.NewKeyChecker("siblings", checkSiblingCounts) }
 
-func siblings(ctx context.Context, x *index.Index) harness.Finding {
+func checkSiblingCounts(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(TooManySiblings)
 	var keys, reads, shown, branched, most int
 	byKey := make(map[string]int)
@@ -31,6 +31,7 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 		if ctx.Err() != nil {
 			break
 		}
+
 		readsBefore, mostOfKey := reads, 0
 		for i := range k.Answers {
 			a := &k.Answers[i]
@@ -51,6 +52,7 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 				})
 			}
 		}
+
 		if reads > readsBefore {
 			keys++
 		}
@@ -58,21 +60,24 @@ func siblings(ctx context.Context, x *index.Index) harness.Finding {
 			finding.KeepGreatest(byKey, k.Name, mostOfKey)
 		}
 	}
+
 	if reads == 0 {
 		return finding.Unknown("no get succeeded")
 	}
+
 	mean := float64(shown) / float64(reads)
 	checked := story.Count(reads, "get", "gets") + " of " + story.Count(keys, "key", "keys")
 	f := c.Among(reads).Finding(checked, nil, map[string]float64{
 		"reads": float64(reads), "siblings_mean": mean, "siblings_max": float64(most),
 		"branched_reads": float64(branched),
 	})
+
 	// Replace the generic summary with the sibling statistics, which are more useful.
 	if rest, ok := strings.CutPrefix(f.Summary, "checked "+checked); ok {
-		f.Summary = fmt.Sprintf(
-			"%s showed %.2f siblings on average and %d at most; %d showed more than one%s", checked,
-			mean, most, branched, rest)
+		f.Summary = fmt.Sprintf("%s showed %.2f siblings on average and %d at most; %d showed more than one%s",
+			checked, mean, most, branched, rest)
 	}
+
 	for _, key := range finding.Greatest(byKey) {
 		f.Figures["siblings_max/"+key] = float64(byKey[key])
 	}
