@@ -23,8 +23,8 @@ func FuzzRuns(variable string) int {
 func Print(h []harness.Op) string {
 	s := ""
 	for _, op := range h {
-		s += fmt.Sprintf("%d %d %s %s %s %s ctx=%q sees=%v\n", op.Time, op.Process, op.Kind, op.F,
-			op.Key, op.Value, op.Context, op.Siblings)
+		s += fmt.Sprintf("%d %d %s %s %s %s ctx=%q sees=%v\n",
+			op.Time, op.Process, op.Kind, op.F, op.Key, op.Value, op.Context, op.Siblings)
 	}
 	return s
 }

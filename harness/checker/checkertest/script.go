@@ -38,7 +38,7 @@ func parseHistory(text string) ([]harness.Op, error) {
 		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
 			continue
 		}
-		if err := p.line(fields); err != nil {
+		if err := p.parseLine(fields); err != nil {
 			return nil, fmt.Errorf("%q: %w", line, err)
 		}
 	}
@@ -59,9 +59,9 @@ func (p *parser) add(op harness.Op) {
 	p.h = append(p.h, op)
 }
 
-var kinds = []string{"ok", "fail", "info"}
+var completionKinds = []string{"ok", "fail", "info"}
 
-func (p *parser) line(fields []string) error {
+func (p *parser) parseLine(fields []string) error {
 	p.now += time.Millisecond
 	options := make(map[string]string)
 	var words []string
@@ -72,6 +72,7 @@ func (p *parser) line(fields []string) error {
 			words = append(words, f)
 		}
 	}
+
 	if at, ok := options["at"]; ok {
 		d, err := time.ParseDuration(at)
 		if err != nil {
@@ -79,15 +80,19 @@ func (p *parser) line(fields []string) error {
 		}
 		p.now = d
 	}
+
 	switch words[0] {
 	case "final":
 		op := harness.Op{
-			Process: harness.FinalProcess, Kind: harness.Invoke,
-			F: harness.ReplicaRead, Phase: harness.Final, Node: harness.NodeID(words[1]),
-			Key: words[2],
+			Process: harness.FinalProcess,
+			Kind:    harness.Invoke,
+			F:       harness.ReplicaRead,
+			Phase:   harness.Final,
+			Node:    harness.NodeID(words[1]),
+			Key:     words[2],
 		}
 		p.add(op)
-		p.complete(op, append(words[3:], "ok")[0], options)
+		p.addCompletion(op, append(words[3:], "ok")[0], options)
 		return nil
 	case "audit":
 		op := harness.Op{
@@ -99,18 +104,13 @@ func (p *parser) line(fields []string) error {
 		if op.Kind != harness.OK {
 			op.Error = "refused"
 		}
-		for _, kind := range strings.FieldsFunc(options["flaws"], func(r rune) bool {
-			return r == ','
-		}) {
+		for _, kind := range strings.FieldsFunc(options["flaws"], func(r rune) bool { return r == ',' }) {
 			op.Flaws = append(op.Flaws, harness.Flaw{Kind: kind, Count: 1, What: "a " + kind})
 		}
 		p.add(op)
 		return nil
 	case "settle":
-		op := harness.Op{
-			Process: harness.FinalProcess, Kind: harness.Invoke, F: "settle",
-			Phase: harness.Settle,
-		}
+		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: "settle", Phase: harness.Settle}
 		p.add(op)
 		op.Kind, op.Error = harness.OK, strings.Join(words[1:], " ")
 		if op.Error != "" {
@@ -123,15 +123,17 @@ func (p *parser) line(fields []string) error {
 		p.add(op)
 		return nil
 	case "fault":
-		return p.fault(words, options)
+		return p.parseFault(words, options)
 	}
+
 	process, err := strconv.Atoi(words[0])
 	if err != nil {
 		return err
 	}
+
 	words = words[1:]
-	if !slices.Contains(kinds, words[0]) {
-		op, n, err := invocation(words, options)
+	if !slices.Contains(completionKinds, words[0]) {
+		op, n, err := parseInvocation(words, options)
 		if err != nil {
 			return err
 		}
@@ -140,18 +142,20 @@ func (p *parser) line(fields []string) error {
 		p.open[process] = op
 		words = words[n:]
 	}
+
 	if len(words) == 0 {
 		return nil
 	}
+
 	op, ok := p.open[process]
 	if !ok {
 		return errors.New("no operation is open")
 	}
-	p.complete(op, words[0], options)
+	p.addCompletion(op, words[0], options)
 	return nil
 }
 
-// invocation parses an operation, and returns the number of words that it consumed:
+// parseInvocation parses an operation, and returns the number of words that it consumed:
 //
 //	get x, put x a, delete x     plain operations on key x
 //	cas x a b                    set x to b if its value is a
@@ -161,7 +165,7 @@ func (p *parser) line(fields []string) error {
 //	into s 1, from s 1, empty s  add to, remove from or clear a set, read as holds=1,2
 //	append l 1                   append to a list, read as holds=1,2
 //	episode e keys               a model-based test sequence; wrong= adds a mismatch
-func invocation(words []string, options map[string]string) (harness.Op, int, error) {
+func parseInvocation(words []string, options map[string]string) (harness.Op, int, error) {
 	op := harness.Op{F: words[0], Context: []byte(options["ctx"])}
 	n := map[string]int{
 		"get": 2, "delete": 2, "put": 3, "add": 4, "remove": 4, "inc": 4, "dec": 4,
@@ -170,10 +174,12 @@ func invocation(words []string, options map[string]string) (harness.Op, int, err
 	if n == 0 || len(words) < n {
 		return op, 0, fmt.Errorf("cannot %v", words)
 	}
+
 	op.Key = words[1]
 	if n > 2 {
 		op.Value = words[2]
 	}
+
 	switch words[0] {
 	case "cas":
 		op.Element, op.Value = words[2], words[3]
@@ -231,14 +237,12 @@ func CartValue(id, items string) string {
 	return string(b)
 }
 
-func (p *parser) complete(op harness.Op, kind string, options map[string]string) {
+func (p *parser) addCompletion(op harness.Op, kind string, options map[string]string) {
 	op.Kind, op.Write = harness.Kind(kind), options["name"]
 	if op.Kind == harness.OK {
 		op.Token, op.State = []byte(options["token"]), options["state"]
-		for _, s := range strings.FieldsFunc(options["sees"], func(r rune) bool {
-			return r == ','
-		}) {
-			op.Siblings = append(op.Siblings, p.sibling(op.Key, s))
+		for _, s := range strings.FieldsFunc(options["sees"], func(r rune) bool { return r == ',' }) {
+			op.Siblings = append(op.Siblings, p.parseSibling(op.Key, s))
 		}
 		if items, ok := options["holds"]; ok {
 			op.Siblings = append(op.Siblings, harness.Sibling{Value: CartValue("", items)})
@@ -247,9 +251,11 @@ func (p *parser) complete(op harness.Op, kind string, options map[string]string)
 	} else if op.F != harness.CAS || op.Kind != harness.Fail {
 		op.Error = "refused"
 	}
+
 	if what, ok := options["wrong"]; ok {
 		op.Flaws = []harness.Flaw{{Kind: harness.WrongAnswer, Count: 1, What: "Get()\n" + what}}
 	}
+
 	op.Blamed = options["blamed"] == "yes"
 	op.GivenUp = op.Kind != harness.OK && options["given-up"] == "yes"
 	if acks, ok := options["acks"]; ok {
@@ -267,8 +273,8 @@ func (p *parser) complete(op harness.Op, kind string, options map[string]string)
 	p.add(op)
 }
 
-// sibling parses one sibling. It expands the id of a cart or counter to the full value.
-func (p *parser) sibling(key, s string) harness.Sibling {
+// parseSibling parses one sibling. It expands the id of a cart or counter to the full value.
+func (p *parser) parseSibling(key, s string) harness.Sibling {
 	if name, ok := strings.CutPrefix(s, "-"); ok {
 		return harness.Sibling{Tombstone: true, Write: name}
 	}
@@ -281,20 +287,23 @@ func (p *parser) sibling(key, s string) harness.Sibling {
 	return harness.Sibling{Value: s}
 }
 
-// fault parses "f1 inject kind name nodes=n1,n2 cut=n1-n3" and "f1 heal".
-func (p *parser) fault(words []string, options map[string]string) error {
+// parseFault parses "f1 inject kind name nodes=n1,n2 cut=n1-n3" and "f1 heal".
+func (p *parser) parseFault(words []string, options map[string]string) error {
 	f := &harness.Fault{ID: words[1], Kind: "partition", Name: "halves"}
 	if len(words) > 4 {
 		f.Kind, f.Name = words[3], words[4]
 	}
+
 	for _, op := range p.h {
 		if op.Fault != nil && op.Fault.ID == f.ID {
 			f = op.Fault
 		}
 	}
+
 	for _, n := range strings.FieldsFunc(options["nodes"], func(r rune) bool { return r == ',' }) {
 		f.Nodes = append(f.Nodes, harness.NodeID(n))
 	}
+
 	for _, l := range strings.FieldsFunc(options["cut"], func(r rune) bool { return r == ',' }) {
 		a, b, _ := strings.Cut(l, "-")
 		from, to := harness.NodeID(a), harness.NodeID(b)
@@ -303,6 +312,7 @@ func (p *parser) fault(words []string, options map[string]string) error {
 			To:   from,
 		})
 	}
+
 	switch options["disk"] {
 	case "full":
 		f.Disk = &harness.DiskFault{Full: true}
@@ -311,10 +321,8 @@ func (p *parser) fault(words []string, options map[string]string) error {
 	case "rotten":
 		f.Disk = &harness.DiskFault{Rotten: 1}
 	}
-	op := harness.Op{
-		Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind,
-		Action: words[2], Fault: f,
-	}
+
+	op := harness.Op{Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind, Action: words[2], Fault: f}
 	p.add(op)
 	p.now += time.Millisecond
 	op.Kind = harness.OK
@@ -322,6 +330,7 @@ func (p *parser) fault(words []string, options map[string]string) error {
 	if words[2] == "heal" {
 		e.Healed = p.now
 	}
+
 	op.Evidence = &e
 	p.add(op)
 	return nil

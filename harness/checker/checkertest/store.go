@@ -50,6 +50,7 @@ func (c *copyState) merge(o copyState, b Bug) {
 		*c = o.clone()
 		return
 	}
+
 	out := newCopy()
 	for _, pair := range [][2]copyState{{*c, o}, {o, *c}} {
 		for id, s := range pair[0].siblings {
@@ -59,15 +60,16 @@ func (c *copyState) merge(o copyState, b Bug) {
 		}
 		maps.Copy(out.heard, pair[0].heard)
 	}
+
 	if b == LastWins {
-		last := slices.MaxFunc(append(slices.Collect(maps.Keys(out.siblings)), ""), byAge)
+		last := slices.MaxFunc(append(slices.Collect(maps.Keys(out.siblings)), ""), compareByAge)
 		maps.DeleteFunc(out.siblings, func(id string, _ harness.Sibling) bool { return id != last })
 	}
 	*c = out
 }
 
-// byAge compares ids like v7, which are numbered in the order of their writes.
-func byAge(a, b string) int {
+// compareByAge compares ids like v7, which are numbered in the order of their writes.
+func compareByAge(a, b string) int {
 	if len(a) != len(b) {
 		return len(a) - len(b)
 	}
@@ -86,9 +88,7 @@ func (c *copyState) write(id string, s harness.Sibling, context []string, b Bug)
 	c.heard[id] = true
 	c.siblings[id] = s
 	if b == LastWins {
-		maps.DeleteFunc(c.siblings, func(other string, _ harness.Sibling) bool {
-			return other != id
-		})
+		maps.DeleteFunc(c.siblings, func(other string, _ harness.Sibling) bool { return other != id })
 	}
 }
 
@@ -98,7 +98,7 @@ func (c copyState) token() []byte {
 	return []byte(strings.Join(slices.Sorted(maps.Keys(c.heard)), " "))
 }
 
-func (c copyState) shown() []harness.Sibling {
+func (c copyState) sortedSiblings() []harness.Sibling {
 	var out []harness.Sibling
 	for _, id := range slices.Sorted(maps.Keys(c.siblings)) {
 		out = append(out, c.siblings[id])
@@ -114,48 +114,52 @@ const (
 
 // A simulation runs clients against replicas of two carts, one step at a time.
 type simulation struct {
-	r       *rand.Rand
-	b       Bug
-	h       []harness.Op
-	copies  map[string][]copyState
-	clients []*simClient
-	late    []func() // indeterminate writes that may still take effect
-	writes  int
-	time    time.Duration
+	r          *rand.Rand
+	bug        Bug
+	h          []harness.Op
+	copies     map[string][]copyState
+	clients    []*simClient
+	lateWrites []func() // indeterminate writes that may still take effect
+	writes     int
+	time       time.Duration
 }
 
 type simClient struct {
-	process  int
-	op       *harness.Op // in flight
-	answer   *copyState  // the result, once the operation has been executed
-	unsure   bool
-	lastRead harness.Op
+	process       int
+	op            *harness.Op // in flight
+	answer        *copyState  // the result, once the operation has been executed
+	indeterminate bool
+	lastRead      harness.Op
 }
 
 // Simulate returns a random history of a store with the given bug.
 func Simulate(seed uint64, b Bug) []harness.Op {
-	s := &simulation{r: rand.New(rand.NewPCG(seed, 1)), b: b, copies: make(map[string][]copyState)}
+	s := &simulation{r: rand.New(rand.NewPCG(seed, 1)), bug: b, copies: make(map[string][]copyState)}
 	for _, key := range []string{"c1", "c2"} {
 		for range simReplicas {
 			s.copies[key] = append(s.copies[key], newCopy())
 		}
 	}
+
 	for i := range simClients {
 		s.clients = append(s.clients, &simClient{process: i})
 	}
+
 	for range simSteps {
 		s.step(s.clients[s.r.IntN(simClients)])
-		if len(s.late) > 0 && s.r.IntN(20) == 0 {
-			s.late[0]()
-			s.late = s.late[1:]
+		if len(s.lateWrites) > 0 && s.r.IntN(20) == 0 {
+			s.lateWrites[0]()
+			s.lateWrites = s.lateWrites[1:]
 		}
 	}
+
 	for _, c := range s.clients {
 		for c.op != nil {
 			s.step(c)
 		}
 	}
-	s.final()
+
+	s.convergeAndRead()
 	return s.h
 }
 
@@ -169,16 +173,16 @@ func (s *simulation) add(op harness.Op) {
 func (s *simulation) step(c *simClient) {
 	switch {
 	case c.op == nil:
-		op := s.next(c)
+		op := s.nextOp(c)
 		op.Process, op.Kind, op.Phase = c.process, harness.Invoke, harness.Load
 		s.add(op)
 		c.op = &op
 	case c.answer == nil:
 		answer := newCopy()
-		c.unsure = s.r.IntN(12) == 0
+		c.indeterminate = s.r.IntN(12) == 0
 		do := func() { answer = s.execute(*c.op) }
-		if op := *c.op; c.unsure && s.r.IntN(2) == 0 {
-			s.late = append(s.late, func() { s.execute(op) })
+		if op := *c.op; c.indeterminate && s.r.IntN(2) == 0 {
+			s.lateWrites = append(s.lateWrites, func() { s.execute(op) })
 		} else {
 			do()
 		}
@@ -186,8 +190,8 @@ func (s *simulation) step(c *simClient) {
 	default:
 		op := *c.op
 		switch {
-		case !c.unsure:
-			op.Kind, op.Siblings, op.Token = harness.OK, c.answer.shown(), c.answer.token()
+		case !c.indeterminate:
+			op.Kind, op.Siblings, op.Token = harness.OK, c.answer.sortedSiblings(), c.answer.token()
 		case op.IsWrite():
 			op.Kind, op.Error = harness.Info, "no answer"
 		default:
@@ -204,18 +208,20 @@ func (s *simulation) step(c *simClient) {
 	}
 }
 
-// next chooses a get, or a write based on the client's last read. Some writes have no context.
-func (s *simulation) next(c *simClient) harness.Op {
+// nextOp chooses a get, or a write based on the client's last read. Some writes have no context.
+func (s *simulation) nextOp(c *simClient) harness.Op {
 	read := c.lastRead
 	if read.Key == "" || s.r.IntN(3) == 0 {
 		return harness.Op{F: harness.Get, Key: []string{"c1", "c2"}[s.r.IntN(2)]}
 	}
+
 	s.writes++
 	if s.r.IntN(6) == 0 {
 		read.Siblings, read.Token = nil, nil
 	}
+
 	op := harness.Op{F: harness.Put, Key: read.Key, Context: read.Token}
-	have := inCart(read.Siblings)
+	have := cartItems(read.Siblings)
 	c.lastRead = harness.Op{}
 	switch n := s.r.IntN(10); {
 	case n == 0 && len(read.Token) > 0:
@@ -228,14 +234,15 @@ func (s *simulation) next(c *simClient) harness.Op {
 		op.Action, op.Element = "add", fmt.Sprintf("e%d", s.writes)
 		have = append(have, op.Element)
 	}
+
 	op.Value = CartValue(fmt.Sprintf("v%d", s.writes), strings.Join(have, ","))
 	return op
 }
 
 func isLive(s harness.Sibling) bool { return !s.Tombstone }
 
-// inCart returns the sorted union of the siblings' items.
-func inCart(siblings []harness.Sibling) []string {
+// cartItems returns the sorted union of the siblings' items.
+func cartItems(siblings []harness.Sibling) []string {
 	all := make(map[string]bool)
 	for _, s := range siblings {
 		var v struct {
@@ -256,29 +263,33 @@ func (s *simulation) execute(op harness.Op) copyState {
 	if op.F == harness.Get {
 		merged := copies[order[0]].clone()
 		for _, i := range order[1 : 1+s.r.IntN(simReplicas)] {
-			merged.merge(copies[i], s.b)
+			merged.merge(copies[i], s.bug)
 		}
 		return merged
 	}
+
 	at := &copies[order[0]]
 	id, sibling := story.Value(op.Value), harness.Sibling{Value: op.Value}
 	if op.F == harness.Delete {
 		id = fmt.Sprintf("d%d", s.writes*10+op.Process%simClients)
 		sibling = harness.Sibling{Tombstone: true, Write: id}
 	}
+
 	before := at.clone()
-	at.write(id, sibling, strings.Fields(string(op.Context)), s.b)
+	at.write(id, sibling, strings.Fields(string(op.Context)), s.bug)
 	answer := at.clone()
-	if s.b == Forgets && s.r.IntN(8) == 0 {
+	if s.bug == Forgets && s.r.IntN(8) == 0 {
 		*at = before
 		return answer
 	}
+
 	for _, i := range order[1 : 1+s.r.IntN(simReplicas)] {
-		copies[i].merge(answer, s.b)
+		copies[i].merge(answer, s.bug)
 	}
-	if s.b == Reaps {
+
+	if s.bug == Reaps {
 		for i := range copies {
-			if !slices.ContainsFunc(copies[i].shown(), isLive) {
+			if !slices.ContainsFunc(copies[i].sortedSiblings(), isLive) {
 				copies[i] = newCopy()
 			}
 		}
@@ -286,25 +297,29 @@ func (s *simulation) execute(op harness.Op) copyState {
 	return answer
 }
 
-// final runs anti-entropy until the replicas converge, and then reads them all.
-func (s *simulation) final() {
+// convergeAndRead runs anti-entropy until the replicas converge, and then reads them all.
+func (s *simulation) convergeAndRead() {
 	for _, key := range slices.Sorted(maps.Keys(s.copies)) {
 		copies := s.copies[key]
-		if s.b != NoAntiEntropy {
+		if s.bug != NoAntiEntropy {
 			for range simReplicas {
 				for i := range copies {
-					copies[(i+1)%simReplicas].merge(copies[i], s.b)
+					copies[(i+1)%simReplicas].merge(copies[i], s.bug)
 				}
 			}
 		}
+
 		for i, c := range copies {
 			op := harness.Op{
-				Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.ReplicaRead,
-				Phase: harness.Final,
-				Key:   key, Node: harness.NodeID(fmt.Sprintf("n%d", i+1)),
+				Process: harness.FinalProcess,
+				Kind:    harness.Invoke,
+				F:       harness.ReplicaRead,
+				Phase:   harness.Final,
+				Key:     key,
+				Node:    harness.NodeID(fmt.Sprintf("n%d", i+1)),
 			}
 			s.add(op)
-			op.Kind, op.Siblings, op.Token = harness.OK, c.shown(), c.token()
+			op.Kind, op.Siblings, op.Token = harness.OK, c.sortedSiblings(), c.token()
 			op.State = string(op.Token) + "|" + harness.SiblingSet(op.Siblings)
 			s.add(op)
 		}
