@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	case "hang":
 		time.Sleep(time.Hour)
 	case "hog":
-		if err := limit(slack); err != nil {
+		if err := limitAddressSpace(extraAddressSpace); err != nil {
 			panic(err)
 		}
 		var all [][]byte
@@ -45,7 +45,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-func as(t *testing.T, role string) Process {
+func childWithRole(t *testing.T, role string) Process {
 	t.Helper()
 	program, err := os.Executable()
 	if err != nil {
@@ -54,7 +54,7 @@ func as(t *testing.T, role string) Process {
 	return Process{Command: []string{program}, Env: []string{roleVariable + "=" + role}}
 }
 
-func steps(last string) []checker.SearchStep {
+func searchSteps(last string) []checker.SearchStep {
 	return []checker.SearchStep{
 		{Process: 0, F: harness.Put, Value: "a", Call: 1, Return: 2},
 		{Process: 0, F: harness.Put, Value: "b", Call: 3, Return: 4},
@@ -63,12 +63,9 @@ func steps(last string) []checker.SearchStep {
 }
 
 func TestChildReturnsSearchResult(t *testing.T) {
-	p := as(t, "serve")
+	p := childWithRole(t, "serve")
 	for last, legal := range map[string]bool{"b": true, "a": false} {
-		a := p.Search(t.Context(), checker.Search{
-			Steps: steps(last), Time: time.Minute,
-			Memory: 1 << 30,
-		})
+		a := p.Search(t.Context(), checker.Search{Steps: searchSteps(last), Time: time.Minute, Memory: 1 << 30})
 		if a.Doubt != "" || a.Legal != legal {
 			t.Errorf("read of %s last: got %+v, want %t", last, a, legal)
 		}
@@ -84,48 +81,46 @@ func TestFailedChildGivesUnknownResult(t *testing.T) {
 	} {
 		t.Run(role, func(t *testing.T) {
 			budget := time.Minute
-			p := as(t, role)
+			p := childWithRole(t, role)
 			if role == "hang" {
 				budget, p.Grace = time.Millisecond, time.Millisecond
 			}
-			a := p.Search(t.Context(), checker.Search{
-				Steps: steps("b"), Time: budget,
-				Memory: 1 << 30,
-			})
+			a := p.Search(t.Context(), checker.Search{Steps: searchSteps("b"), Time: budget, Memory: 1 << 30})
 			if a.Legal || !strings.Contains(a.Doubt, want) {
 				t.Errorf("got %+v, want %q", a, want)
 			}
 		})
 	}
+
 	a := Process{Command: []string{"/nowhere/at-all"}}.Search(t.Context(),
-		checker.Search{Steps: steps("b"), Time: time.Minute})
+		checker.Search{Steps: searchSteps("b"), Time: time.Minute})
 	if a.Legal || !strings.Contains(a.Doubt, "failed") {
 		t.Errorf("no program: got %+v", a)
 	}
 }
 
 func TestChildOutputIsLimited(t *testing.T) {
-	a := as(t, "flood").Search(t.Context(), checker.Search{
-		Steps: steps("b"), Time: time.Minute, Memory: 1 << 30,
+	a := childWithRole(t, "flood").Search(t.Context(), checker.Search{
+		Steps: searchSteps("b"), Time: time.Minute, Memory: 1 << 30,
 	})
 	if got := strings.Count(a.Doubt, "#"); got != keepMax {
 		t.Errorf("kept %d bytes of the child's output, want %d", got, keepMax)
 	}
 }
 
-// hard returns n concurrent writes followed by two reads that disagree on the last one. A search
-// has to try every order to refute it.
-func hard(n int) (h []harness.Op) {
+// hardSearch returns n concurrent writes followed by two reads that disagree on the last one. A
+// search has to try every order to refute it.
+func hardSearch(n int) (h []harness.Op) {
 	line := func(op harness.Op) {
 		op.Index, op.Time = len(h), time.Duration(len(h))
 		h = append(h, op)
 	}
 	for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
 		for i := range n {
-			line(harness.Op{Process: i, Kind: kind, F: harness.Put, Key: "k", Value: fmt.Sprint("v",
-				i)})
+			line(harness.Op{Process: i, Kind: kind, F: harness.Put, Key: "k", Value: fmt.Sprint("v", i)})
 		}
 	}
+
 	for _, value := range []string{"v1", "v2"} {
 		line(harness.Op{Process: n, Kind: harness.Invoke, F: harness.Get, Key: "k"})
 		line(harness.Op{
@@ -139,16 +134,14 @@ func hard(n int) (h []harness.Op) {
 func TestOnlyLongSearchesRunInChild(t *testing.T) {
 	for _, tt := range []struct{ writes, asked int }{{3, 0}, {24, 1}} {
 		asked := 0
-		ctx := checker.WithSearcher(t.Context(), func(_ context.Context,
-			s checker.Search,
-		) checker.Answer {
+		ctx := checker.WithSearcher(t.Context(), func(_ context.Context, s checker.Search) checker.Answer {
 			asked++
 			if len(s.Steps) != tt.writes+2 || s.Memory != 1<<30 {
 				t.Errorf("asked for %d steps in %d bytes", len(s.Steps), s.Memory)
 			}
 			return checker.Answer{Doubt: "too hard"}
 		})
-		f := checker.Linearizable(checker.Budget{}).Check(ctx, hard(tt.writes))
+		f := checker.Linearizable(checker.Budget{}).Check(ctx, hardSearch(tt.writes))
 		if asked != tt.asked || f.Verdict != harness.Invalid {
 			t.Errorf("%d writes: %d searches elsewhere, %s; want %d and invalid by zones",
 				tt.writes, asked, f.Summary, tt.asked)

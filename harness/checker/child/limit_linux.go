@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// limit caps the address space of this process at its current size plus more bytes. The limit is
-// relative because the Go runtime reserves much that it never uses.
-func limit(more int64) error {
+// limitAddressSpace caps the address space of this process at its current size plus more bytes. The
+// limit is relative because the Go runtime reserves much that it never uses.
+func limitAddressSpace(more int64) error {
 	data, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
 		return err

@@ -3,4 +3,4 @@
 package child
 
 // limit does nothing on this platform. Only GOMEMLIMIT and the search's own estimate bound memory.
-func limit(int64) error { return nil }
+func limitAddressSpace(int64) error { return nil }

@@ -34,28 +34,25 @@ func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Time+p.Grace)
 	defer cancel()
+
 	cmd := exec.CommandContext(ctx, p.Command[0], p.Command[1:]...)
-	var out, stderr head
+	var out, stderr headBuffer
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &stderr, time.Second
 	cmd.Env = append(append(os.Environ(), fmt.Sprintf("GOMEMLIMIT=%d", s.Memory)), p.Env...)
 	err := runChild(cmd, s)
 	var a checker.Answer
 	switch {
 	case ctx.Err() != nil:
-		a.Doubt = fmt.Sprintf("the search of %d operations was killed after its time of %v",
-			len(s.Steps), s.Time)
-	case err != nil && outOfMemory(string(stderr)):
-		a.Doubt = fmt.Sprintf(
-			"the search of %d operations was ended by its memory budget of %d MiB", len(s.Steps),
-			s.Memory>>20)
+		a.Doubt = fmt.Sprintf("the search of %d operations was killed after its time of %v", len(s.Steps), s.Time)
+	case err != nil && isOutOfMemory(string(stderr)):
+		a.Doubt = fmt.Sprintf("the search of %d operations was ended by its memory budget of %d MiB",
+			len(s.Steps), s.Memory>>20)
 	case err != nil:
 		first, _, _ := strings.Cut(string(stderr), "\n")
-		a.Doubt = strings.TrimSuffix(fmt.Sprintf("the search process failed: %v: %s", err,
-			first), ": ")
+		a.Doubt = strings.TrimSuffix(fmt.Sprintf("the search process failed: %v: %s", err, first), ": ")
 	default:
 		if err := json.Unmarshal(out, &a); err != nil {
-			a = checker.Answer{Doubt: fmt.Sprintf("the search process gave no answer: %v",
-				err)}
+			a = checker.Answer{Doubt: fmt.Sprintf("the search process gave no answer: %v", err)}
 		}
 	}
 	return a
@@ -78,22 +75,20 @@ func runChild(cmd *exec.Cmd, s checker.Search) error {
 	return sendErr
 }
 
-// outOfMemory reports whether stderr shows that a Go program ran out of memory. The race detector
+// isOutOfMemory reports whether stderr shows that a Go program ran out of memory. The race detector
 // uses different messages, which are recognized too.
-func outOfMemory(stderr string) bool {
+func isOutOfMemory(stderr string) bool {
 	return slices.ContainsFunc([]string{
 		"out of memory", "cannot allocate memory",
 		"failed to allocate", "address space collisions",
-	}, func(words string) bool {
-		return strings.Contains(stderr, words)
-	})
+	}, func(words string) bool { return strings.Contains(stderr, words) })
 }
 
-// head is a writer that keeps only the first keepMax bytes. It must not embed a bytes.Buffer:
+// headBuffer is a writer that keeps only the first keepMax bytes. It must not embed a bytes.Buffer:
 // io.Copy would call the buffer's ReadFrom and bypass the limit.
-type head []byte
+type headBuffer []byte
 
-func (h *head) Write(p []byte) (int, error) {
+func (h *headBuffer) Write(p []byte) (int, error) {
 	*h = append(*h, p[:min(len(p), keepMax-len(*h))]...)
 	return len(p), nil
 }
