@@ -56,6 +56,7 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 			moving += into.Total()
 		}
 	}
+
 	var doubts []string
 	if t.attempted == 0 {
 		doubts = append(doubts, "nothing was added")
@@ -68,6 +69,7 @@ func checkCarts(ctx context.Context, x *index.Index) harness.Finding {
 		doubts = append(doubts, story.Count(moving, "element", "elements")+
 			" missing when the run ended, but perhaps only late: "+x.Unrest)
 	}
+
 	f := c.Among(t.attempted).Finding(fmt.Sprintf("%s, %d acknowledged, %d of them in the final carts",
 		story.Count(t.attempted, "add", "adds"), t.acked, t.survivors), doubts, t.figures())
 	return f
@@ -84,6 +86,7 @@ func (t cartCounts) figures() map[string]float64 {
 	if t.gone > 0 {
 		f["gone_with_disks"] = float64(t.gone)
 	}
+
 	if t.attempted > 0 {
 		f["ack_rate"] = float64(t.acked) / float64(t.attempted)
 	}
@@ -93,22 +96,23 @@ func (t cartCounts) figures() map[string]float64 {
 	return f
 }
 
-// A cart is a key whose values hold items.
-type cart struct {
+// A cartHistory is a key whose values hold items.
+type cartHistory struct {
 	*index.Key
 	x       *index.Index
 	adds    map[string][]int // for each element, the writes that added it
 	removes map[string][]int // the writes that may have removed it
 	final   map[string]bool
 	copies  []index.CopyRead // the successful reads of the last round
-	whole   bool             // every read of the last round succeeded
+	allRead bool             // every read of the last round succeeded
 }
 
-func newCart(k *index.Key, x *index.Index) *cart {
-	c := &cart{
+func newCart(k *index.Key, x *index.Index) *cartHistory {
+	c := &cartHistory{
 		Key: k, x: x, adds: make(map[string][]int), removes: make(map[string][]int),
-		final: make(map[string]bool), whole: len(k.FinalReads()) > 0,
+		final: make(map[string]bool), allRead: len(k.FinalReads()) > 0,
 	}
+
 	for _, i := range slices.Sorted(maps.Keys(k.Changes)) {
 		e := k.Changes[i]
 		switch {
@@ -118,21 +122,22 @@ func newCart(k *index.Key, x *index.Index) *cart {
 			c.removes[e.Element] = append(c.removes[e.Element], int(i))
 		}
 	}
+
 	for _, r := range k.FinalReads() {
 		if r.Answer == index.None {
-			c.whole = false
+			c.allRead = false
 			continue
 		}
 		c.copies = append(c.copies, r)
-		for _, e := range items(r.Siblings) {
+		for _, e := range liveItems(r.Siblings) {
 			c.final[e] = true
 		}
 	}
 	return c
 }
 
-// items returns the sorted union of the items in the live siblings.
-func items(siblings []harness.Sibling) []string {
+// liveItems returns the sorted union of the items in the live siblings.
+func liveItems(siblings []harness.Sibling) []string {
 	var all []string
 	for _, s := range siblings {
 		if !s.Tombstone {
@@ -145,12 +150,12 @@ func items(siblings []harness.Sibling) []string {
 
 // itemsOf returns the items in a value, or nil if the value is not a cart.
 func itemsOf(value string) []string {
-	items, _ := itemsIn(value)
+	items, _ := parseItems(value)
 	return items
 }
 
-// itemsIn returns the items in a value; ok is false if the value has no list of items.
-func itemsIn(value string) (items []string, ok bool) {
+// parseItems returns the items in a value; ok is false if the value has no list of items.
+func parseItems(value string) (items []string, ok bool) {
 	var v struct {
 		Items []string `json:"items"`
 	}
@@ -161,17 +166,19 @@ func itemsIn(value string) (items []string, ok bool) {
 }
 
 // check classifies every added element, and reports final elements that were never added.
-func (c *cart) check(found *finding.Collector, t *cartCounts) {
+func (c *cartHistory) check(found *finding.Collector, t *cartCounts) {
 	if len(c.adds) == 0 {
 		return // not a cart
 	}
+
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
-		acked, removed := index.None, c.removed(e)
+		acked, removed := index.None, c.wasRemoved(e)
 		for _, i := range c.adds[e] {
 			if c.Writes[i].Acked() && acked == index.None {
 				acked = i
 			}
 		}
+
 		t.attempted++
 		switch {
 		case acked == index.None && c.final[e]:
@@ -179,12 +186,14 @@ func (c *cart) check(found *finding.Collector, t *cartCounts) {
 		case acked == index.None:
 		default:
 			t.acked++
-			c.outcome(found, t, e, acked, removed)
+			c.classifyElement(found, t, e, acked, removed)
 		}
+
 		if removed && c.final[e] {
 			t.reappeared++
 		}
 	}
+
 	for _, e := range slices.Sorted(maps.Keys(c.final)) {
 		if !slices.ContainsFunc(c.adds[e], func(i int) bool { return c.Writes[i].Effective() }) {
 			found.Add(UnexplainedElement, 0, func() harness.Anomaly { return c.explainPhantom(e) })
@@ -192,13 +201,13 @@ func (c *cart) check(found *finding.Collector, t *cartCounts) {
 	}
 }
 
-func (c *cart) outcome(found *finding.Collector, t *cartCounts, e string, add int, removed bool) {
+func (c *cartHistory) classifyElement(found *finding.Collector, t *cartCounts, e string, add int, removed bool) {
 	switch {
 	case c.final[e]:
 		t.survivors++
-	case removed || c.emptied(&c.Writes[add]):
+	case removed || c.wasEmptiedAfter(&c.Writes[add]):
 		t.removed++
-	case !c.whole:
+	case !c.allRead:
 		t.unread++
 	case c.GoneWithDisks(&c.Writes[add]):
 		t.gone++
@@ -208,16 +217,13 @@ func (c *cart) outcome(found *finding.Collector, t *cartCounts, e string, add in
 	}
 }
 
-// removed reports whether a remove that had seen the element took effect, that is, whether a final
-// read covers it. A remove with an unknown context is assumed to have seen the element.
-func (c *cart) removed(e string) bool {
+// wasRemoved reports whether a remove that had seen the element took effect, that is, whether a
+// final read covers it. A remove with an unknown context is assumed to have seen the element.
+func (c *cartHistory) wasRemoved(e string) bool {
 	return slices.ContainsFunc(c.removes[e], func(r int) bool {
 		w := &c.Writes[r]
-		saw := w.Incomplete ||
-			w.From != index.None && slices.ContainsFunc(c.Seen(&c.Answers[w.From]),
-				func(s int32) bool {
-					return slices.Contains(itemsOf(c.Changes[s].Value), e)
-				})
+		saw := w.Incomplete || w.From != index.None && slices.ContainsFunc(c.Seen(&c.Answers[w.From]),
+			func(s int32) bool { return slices.Contains(itemsOf(c.Changes[s].Value), e) })
 		return saw && slices.ContainsFunc(c.copies, func(f index.CopyRead) bool {
 			a := &c.Answers[f.Answer]
 			return a.Holds(w) || a.Incomplete
@@ -225,20 +231,19 @@ func (c *cart) removed(e string) bool {
 	})
 }
 
-// emptied reports whether a delete of the whole cart superseded an add and took effect.
-func (c *cart) emptied(add *index.Write) bool {
+// wasEmptiedAfter reports whether a delete of the whole cart superseded an add and took effect.
+func (c *cartHistory) wasEmptiedAfter(add *index.Write) bool {
 	return slices.ContainsFunc(c.Deletes, func(i int32) bool {
 		d := &c.Writes[i]
 		return d.Effective() && d.Supersedes(add) &&
-			(c.NoTombstones || slices.ContainsFunc(c.copies,
-				func(f index.CopyRead) bool {
-					a := &c.Answers[f.Answer]
-					return a.Holds(d) || a.Incomplete
-				}))
+			(c.NoTombstones || slices.ContainsFunc(c.copies, func(f index.CopyRead) bool {
+				a := &c.Answers[f.Answer]
+				return a.Holds(d) || a.Incomplete
+			}))
 	})
 }
 
-func (c *cart) explainLost(e string, add int) harness.Anomaly {
+func (c *cartHistory) explainLost(e string, add int) harness.Anomaly {
 	w := &c.Writes[add]
 	absent := make([]index.CopyRead, 0, len(c.copies))
 	for _, r := range c.copies {
@@ -246,6 +251,7 @@ func (c *cart) explainLost(e string, add int) harness.Anomaly {
 			absent = append(absent, r)
 		}
 	}
+
 	if len(absent) > 0 {
 		a := replica.TellLoss(
 			c.Key,
@@ -255,6 +261,7 @@ func (c *cart) explainLost(e string, add int) harness.Anomaly {
 		a.Element = e
 		return a
 	}
+
 	// The write was superseded, but by a write that dropped its element.
 	inv := c.Lines[w.Inv]
 	a := harness.Anomaly{Key: c.Name, Element: e, Ops: []int{inv.Index, c.Lines[w.Done].Index}}
@@ -268,10 +275,10 @@ func (c *cart) explainLost(e string, add int) harness.Anomaly {
 			e,
 		),
 	)
+
 	for i := range c.Writes {
 		next := &c.Writes[i]
-		if !next.Supersedes(w) || next.From == index.None ||
-			slices.Contains(itemsOf(c.Lines[next.Inv].Value), e) {
+		if !next.Supersedes(w) || next.From == index.None || slices.Contains(itemsOf(c.Lines[next.Inv].Value), e) {
 			continue
 		}
 		from := c.Answers[next.From]
@@ -291,7 +298,7 @@ func (c *cart) explainLost(e string, add int) harness.Anomaly {
 	return a
 }
 
-func (c *cart) explainPhantom(e string) harness.Anomaly {
+func (c *cartHistory) explainPhantom(e string) harness.Anomaly {
 	a := harness.Anomaly{Key: c.Name, Element: e}
 	a.Story = append(
 		a.Story,
@@ -301,14 +308,16 @@ func (c *cart) explainPhantom(e string) harness.Anomaly {
 			e,
 		),
 	)
+
 	for _, i := range c.adds[e] {
 		a.Ops = append(a.Ops, c.Lines[c.Writes[i].Inv].Index)
 	}
+
 	for _, r := range c.copies {
-		if slices.Contains(items(c.Lines[r.Done].Siblings), e) {
+		if slices.Contains(liveItems(c.Lines[r.Done].Siblings), e) {
 			a.Ops = append(a.Ops, c.Lines[r.Done].Index)
-			a.Story = append(a.Story, fmt.Sprintf("%s holds %s (op %d).", r.Node,
-				story.Siblings(c.Lines[r.Done].Siblings), c.Lines[r.Inv].Index))
+			a.Story = append(a.Story, fmt.Sprintf("%s holds %s (op %d).",
+				r.Node, story.Siblings(c.Lines[r.Done].Siblings), c.Lines[r.Inv].Index))
 		}
 	}
 	return a

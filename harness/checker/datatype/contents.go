@@ -25,35 +25,33 @@ const ReturnedElement = "returned-element"
 // acknowledged before it, so that later reads omit the element. Stores with sloppy quorums do not
 // guarantee this, because the remove may miss the add.
 func Contents(fresh bool) harness.Checker {
-	return contentsFor(terms{fresh: fresh})
+	return newContentsChecker(contentsOptions{fresh: fresh})
 }
 
 // ExpiringContents is [Contents] with fresh set, for elements that expire after ttl.
 func ExpiringContents(ttl time.Duration) harness.Checker {
-	return contentsFor(terms{fresh: true, ttl: ttl})
+	return newContentsChecker(contentsOptions{fresh: true, ttl: ttl})
 }
 
-// terms configure the checks of [Contents].
-type terms struct {
+// contentsOptions configure the checks of [Contents].
+type contentsOptions struct {
 	fresh bool          // reads must omit removed elements
 	ttl   time.Duration // lifetime of an element; 0 means forever
 }
 
-func contentsFor(t terms) harness.Checker {
-	return finding.NewChecker("contents", func(ctx context.Context,
-		h []harness.Op,
-	) harness.Finding {
-		return checkContents(ctx, h, t)
+func newContentsChecker(o contentsOptions) harness.Checker {
+	return finding.NewChecker("contents", func(ctx context.Context, h []harness.Op) harness.Finding {
+		return checkContents(ctx, h, o)
 	})
 }
 
-func checkContents(ctx context.Context, h []harness.Op, t terms) harness.Finding {
-	keys, _, err := collections(h, harness.Add)
+func checkContents(ctx context.Context, h []harness.Op, o contentsOptions) harness.Finding {
+	keys, _, err := groupCollections(h, harness.Add)
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
-	c := finding.Collect(finding.Terms{}, LostElement, PhantomElement, FutureElement, TwiceElement,
-		ReturnedElement)
+
+	c := finding.Collect(finding.Terms{}, LostElement, PhantomElement, FutureElement, TwiceElement, ReturnedElement)
 	removes := removesOf(h)
 	adds, removed, reads := 0, 0, 0
 	for _, k := range keys {
@@ -63,13 +61,15 @@ func checkContents(ctx context.Context, h []harness.Op, t terms) harness.Finding
 		k.checkElements(c)
 		adds, removed, reads = adds+len(k.adds), removed+len(removes[k.key]), reads+len(k.reads)
 		for _, r := range k.reads {
-			k.checkRead(c, r, removes[k.key], t)
+			k.checkRead(c, r, removes[k.key], o)
 		}
 	}
+
 	var doubts []string
 	if reads == 0 {
 		doubts = append(doubts, "it needs reads")
 	}
+
 	return c.Among(adds).Finding(fmt.Sprintf("%s, %d of them removed again, in %s of %s",
 		story.Count(adds, "add", "adds"), removed, story.Count(reads, "read", "reads"),
 		story.Count(len(keys), "key", "keys")), doubts, map[string]float64{
@@ -94,45 +94,44 @@ func removesOf(h []harness.Op) map[string]map[string][]calls.Call {
 }
 
 // checkRead checks one read against the adds and removes of every element.
-func (c *collection) checkRead(found *finding.Collector, r wholeRead,
-	removes map[string][]calls.Call, t terms,
+func (c *collection) checkRead(
+	found *finding.Collector, r collectionRead, removes map[string][]calls.Call, o contentsOptions,
 ) {
 	shown := map[string]int{}
 	for _, e := range r.items {
 		shown[e]++
 	}
+
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a, removes := c.adds[e], slices.Concat(removes[e], removes[""])
 		began := slices.ContainsFunc(removes, func(m calls.Call) bool {
 			return m.Inv.Time <= r.Done.Time
-		}) || t.ttl > 0 && a.Inv.Time+t.ttl <= r.Done.Time
+		}) || o.ttl > 0 && a.Inv.Time+o.ttl <= r.Done.Time
 		switch {
 		case shown[e] == 0 && a.Acked() < r.Inv.Time && !began:
 			found.Add(LostElement, 0, func() harness.Anomaly {
-				return c.explainElementOf(r, "lacked", a, fmt.Sprintf(
-					"which %s had added, acknowledged at %s, and no client had removed",
-					story.Op(*a.Inv), story.Time(a.Acked())))
+				return c.explainElementOf(r,
+					"lacked", a, fmt.Sprintf("which %s had added, acknowledged at %s, and no client had removed",
+						story.Op(*a.Inv), story.Time(a.Acked())))
 			})
 		case shown[e] > 1:
 			found.Add(TwiceElement, 0, func() harness.Anomaly {
 				return c.explainElementOf(r, "showed", a, "more often than it was added")
 			})
-		case shown[e] == 1 && t.ttl > 0 && a.Acked() < r.Inv.Time-t.ttl:
+		case shown[e] == 1 && o.ttl > 0 && a.Acked() < r.Inv.Time-o.ttl:
 			found.Add(ReturnedElement, 0, func() harness.Anomaly {
-				return c.explainElementOf(r, "showed", a, fmt.Sprintf(
-					"which %s had added for %v, acknowledged at %s", story.Op(*a.Inv), t.ttl,
-					story.Time(a.Acked())))
+				return c.explainElementOf(r, "showed", a, fmt.Sprintf("which %s had added for %v, acknowledged at %s",
+					story.Op(*a.Inv), o.ttl, story.Time(a.Acked())))
 			})
-		case shown[e] == 1 && t.fresh:
+		case shown[e] == 1 && o.fresh:
 			i := slices.IndexFunc(removes, func(m calls.Call) bool {
 				return a.Acked() < m.Inv.Time && m.Acked() < r.Inv.Time
 			})
 			if i >= 0 {
 				m := removes[i]
 				found.Add(ReturnedElement, 0, func() harness.Anomaly {
-					return c.explainElementOf(r, "showed", a, fmt.Sprintf(
-						"which %s had removed, acknowledged at %s", story.Op(*m.Inv),
-						story.Time(m.Acked())), m.Inv.Index)
+					return c.explainElementOf(r, "showed", a, fmt.Sprintf("which %s had removed, acknowledged at %s",
+						story.Op(*m.Inv), story.Time(m.Acked())), m.Inv.Index)
 				})
 			}
 		}
@@ -140,13 +139,14 @@ func (c *collection) checkRead(found *finding.Collector, r wholeRead,
 }
 
 // explainElementOf explains why a read was wrong to return, or to omit, an added element.
-func (c *collection) explainElementOf(r wholeRead, did string, a calls.Call, why string,
-	more ...int,
+func (c *collection) explainElementOf(
+	r collectionRead, did string, a calls.Call, why string, more ...int,
 ) harness.Anomaly {
 	e := a.Inv.Element
 	return harness.Anomaly{
-		Key: c.key, Element: e,
-		Ops: append([]int{a.Inv.Index, r.Inv.Index, r.Done.Index}, more...),
+		Key:     c.key,
+		Element: e,
+		Ops:     append([]int{a.Inv.Index, r.Inv.Index, r.Done.Index}, more...),
 		Story: []string{fmt.Sprintf("%s of key %s, called at %s, %s %s, %s.",
 			story.Subject(*r.Inv), c.key, story.Time(r.Inv.Time), did, e, why)},
 	}

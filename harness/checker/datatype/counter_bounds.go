@@ -13,25 +13,25 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// sums is the value of a counter that clients build on siblings. It is a PN-counter, with each
-// session's total increments and decrements.
-type sums struct {
+// sessionSums is the value of a counter that clients build on siblings. It is a PN-counter, with
+// each session's total increments and decrements.
+type sessionSums struct {
 	Up   map[string]int `json:"up"`
 	Down map[string]int `json:"down"`
 }
 
-// sumsOf parses the value of a counter.
-func sumsOf(value string) (s sums, ok bool) {
+// parseSums parses the value of a counter.
+func parseSums(value string) (s sessionSums, ok bool) {
 	ok = strings.HasPrefix(value, "{") && json.Unmarshal([]byte(value), &s) == nil
 	return s, ok
 }
 
-// merged returns the per-session maximum of s and o, without modifying either.
-func (s sums) merged(o sums) sums {
-	return sums{maxEach(s.Up, o.Up), maxEach(s.Down, o.Down)}
+// mergedWith returns the per-session maximum of s and o, without modifying either.
+func (s sessionSums) mergedWith(o sessionSums) sessionSums {
+	return sessionSums{maxPerKey(s.Up, o.Up), maxPerKey(s.Down, o.Down)}
 }
 
-func maxEach(a, b map[string]int) map[string]int {
+func maxPerKey(a, b map[string]int) map[string]int {
 	out := make(map[string]int, max(len(a), len(b)))
 	for _, m := range []map[string]int{a, b} {
 		for who, n := range m {
@@ -41,8 +41,8 @@ func maxEach(a, b map[string]int) map[string]int {
 	return out
 }
 
-// within reports whether o includes every increment and decrement of s.
-func (s sums) within(o sums) bool {
+// isIncludedIn reports whether o includes every increment and decrement of s.
+func (s sessionSums) isIncludedIn(o sessionSums) bool {
 	for who, n := range s.Up {
 		if o.Up[who] < n {
 			return false
@@ -56,7 +56,7 @@ func (s sums) within(o sums) bool {
 	return true
 }
 
-func (s sums) total() int {
+func (s sessionSums) total() int {
 	n := 0
 	for _, up := range s.Up {
 		n += up
@@ -67,8 +67,8 @@ func (s sums) total() int {
 	return n
 }
 
-// countedBy returns the signed amount that a write adds to a counter.
-func countedBy(action, element string) (by int, ok bool) {
+// signedAmount returns the signed amount that a write adds to a counter.
+func signedAmount(action, element string) (by int, ok bool) {
 	by, err := strconv.Atoi(element)
 	switch {
 	case err != nil:
@@ -83,7 +83,7 @@ func countedBy(action, element string) (by int, ok bool) {
 
 // An increment adds a positive or negative amount to a counter.
 type increment struct {
-	by          int
+	amount      int
 	call, acked time.Duration // acked is timeline.Forever if it was not acknowledged
 	failed      bool          // it definitely failed
 }
@@ -99,9 +99,7 @@ type runningSum struct {
 
 func newTimedSums(all []increment) timedSums {
 	return timedSums{
-		called: newRunningSum(all, func(i increment) (time.Duration, bool) {
-			return i.call, !i.failed
-		}),
+		called: newRunningSum(all, func(i increment) (time.Duration, bool) { return i.call, !i.failed }),
 		acked: newRunningSum(all, func(i increment) (time.Duration, bool) {
 			return i.acked, i.acked < timeline.Forever
 		}),
@@ -116,13 +114,14 @@ func newRunningSum(all []increment, when func(increment) (time.Duration, bool)) 
 			some = append(some, i)
 		}
 	}
+
 	slices.SortFunc(some, func(a, b increment) int { return cmp.Compare(a.call, b.call) })
 	r := runningSum{
 		at: make([]time.Duration, len(some)),
 		up: make([]int, len(some)+1), down: make([]int, len(some)+1),
 	}
 	for n, i := range some {
-		r.at[n], r.up[n+1], r.down[n+1] = i.call, r.up[n]+max(i.by, 0), r.down[n]+max(-i.by, 0)
+		r.at[n], r.up[n+1], r.down[n+1] = i.call, r.up[n]+max(i.amount, 0), r.down[n]+max(-i.amount, 0)
 	}
 	return r
 }
@@ -130,34 +129,29 @@ func newRunningSum(all []increment, when func(increment) (time.Duration, bool)) 
 // before returns the sums of the increments before a time, including those at that time if
 // inclusive is set.
 func (r runningSum) before(at time.Duration, inclusive bool) (up, down int) {
-	n := sort.Search(len(r.at), func(i int) bool {
-		return r.at[i] > at || !inclusive && r.at[i] == at
-	})
+	n := sort.Search(len(r.at), func(i int) bool { return r.at[i] > at || !inclusive && r.at[i] == at })
 	return r.up[n], r.down[n]
 }
 
-// bounds are the values that a read of a counter may return. The range is low to high if the read
-// must include every increment acknowledged before it began, and least to most if it may be stale.
-type bounds struct {
+// counterBounds are the values that a read of a counter may return. The range is low to high if the
+// read must include every increment acknowledged before it began, and least to most if it may be
+// stale.
+type counterBounds struct {
 	least, low, high, most int
 	acked                  int // sum of the acknowledged increments
 }
 
-func (t timedSums) bounds(call, ret time.Duration) bounds {
+func (t timedSums) bounds(call, ret time.Duration) counterBounds {
 	up, down := t.acked.before(call, false)
 	allUp, allDown := t.called.before(ret, true)
-	return bounds{
-		least: -allDown, low: up - allDown, high: allUp - down, most: allUp,
-		acked: up - down,
-	}
+	return counterBounds{least: -allDown, low: up - allDown, high: allUp - down, most: allUp, acked: up - down}
 }
 
-func (b bounds) String() string {
+func (b counterBounds) String() string {
 	s := fmt.Sprintf("what had been acknowledged before adds up to %d", b.acked)
 	if b.low == b.high {
 		return s + ", and nothing else was under way"
 	}
-	return s + fmt.Sprintf(
-		", and with what was under way or of unknown outcome it may have been %d to %d", b.low,
-		b.high)
+	return s + fmt.Sprintf(", and with what was under way or of unknown outcome it may have been %d to %d",
+		b.low, b.high)
 }

@@ -45,19 +45,16 @@ func randomCounter(r *rand.Rand) []countOp {
 		}
 		o.ret = o.call + time.Duration(r.IntN(4))
 		if !o.read {
-			o.kind = []harness.Kind{
-				harness.OK, harness.OK, harness.OK, harness.Info,
-				harness.Fail,
-			}[r.IntN(5)]
+			o.kind = []harness.Kind{harness.OK, harness.OK, harness.OK, harness.Info, harness.Fail}[r.IntN(5)]
 		}
 		free[p] = o.ret + time.Duration(r.IntN(2))
 		ops = append(ops, o)
 	}
+
 	sloppy := r.IntN(3)
 	for i := range ops {
 		for j, inc := range ops {
-			if ops[i].read && !inc.read && inc.call <= ops[i].ret && inc.kind != harness.Fail &&
-				r.IntN(4) > sloppy {
+			if ops[i].read && !inc.read && inc.call <= ops[i].ret && inc.kind != harness.Fail && r.IntN(4) > sloppy {
 				ops[i].shown = append(ops[i].shown, j)
 			}
 		}
@@ -65,9 +62,9 @@ func randomCounter(r *rand.Rand) []countOp {
 	return ops
 }
 
-// explained decides by trying every subset of the increments whether a read may return number. If
-// demanded is set, the subset must include those acknowledged before the read.
-func explained(ops []countOp, read countOp, number int, demanded bool) bool {
+// isPossibleCount decides by trying every subset of the increments whether a read may return
+// number. If demanded is set, the subset must include those acknowledged before the read.
+func isPossibleCount(ops []countOp, read countOp, number int, demanded bool) bool {
 	sums := map[int]bool{0: true}
 	for _, inc := range ops {
 		if inc.read || inc.kind == harness.Fail || inc.call > read.ret {
@@ -85,13 +82,14 @@ func explained(ops []countOp, read countOp, number int, demanded bool) bool {
 	return sums[number]
 }
 
-// countLines converts the operations to a history of a native counter or, if siblings is set, of a
-// counter in which every increment creates a sibling.
-func countLines(ops []countOp, siblings bool) []harness.Op {
+// counterHistory converts the operations to a history of a native counter or, if siblings is set,
+// of a counter in which every increment creates a sibling.
+func counterHistory(ops []countOp, siblings bool) []harness.Op {
 	type line struct {
 		op harness.Op
 		at time.Duration
 	}
+
 	value := func(i int) string {
 		up, down := fmt.Sprintf("s%d:1", i), ""
 		if ops[i].by < 0 {
@@ -99,6 +97,7 @@ func countLines(ops []countOp, siblings bool) []harness.Op {
 		}
 		return checkertest.CounterValue(fmt.Sprintf("v%d", i), up, down)
 	}
+
 	var lines []line
 	for i, o := range ops {
 		inv := harness.Op{Process: i, Kind: harness.Invoke, F: harness.Get, Key: "c"}
@@ -112,11 +111,13 @@ func countLines(ops []countOp, siblings bool) []harness.Op {
 		default:
 			inv.F, inv.Element = harness.Add, strconv.Itoa(o.by)
 		}
+
 		done := inv
 		done.Kind = o.kind
 		if o.read && !siblings {
 			done.Siblings = []harness.Sibling{{Value: strconv.Itoa(o.sum(ops))}}
 		}
+
 		for _, s := range o.shown {
 			if siblings {
 				done.Siblings = append(done.Siblings, harness.Sibling{Value: value(s)})
@@ -124,12 +125,14 @@ func countLines(ops []countOp, siblings bool) []harness.Op {
 		}
 		lines = append(lines, line{inv, o.call}, line{done, o.ret})
 	}
+
 	slices.SortStableFunc(lines, func(a, b line) int {
 		if a.at != b.at {
 			return int(a.at - b.at)
 		}
 		return len(b.op.Kind) - len(a.op.Kind) // "invoke" first
 	})
+
 	h := make([]harness.Op, len(lines))
 	for i, l := range lines {
 		h[i] = l.op
@@ -151,19 +154,21 @@ func TestFastAndSlowJudgesOfCountersAgree(t *testing.T) {
 			if !o.read {
 				continue
 			}
-			if !explained(ops, o, o.sum(ops), false) {
+			if !isPossibleCount(ops, o, o.sum(ops), false) {
 				t.Fatal("the history shows what was not attempted")
 			}
-			if !explained(ops, o, o.sum(ops), true) {
+			if !isPossibleCount(ops, o, o.sum(ops), true) {
 				behind++
 			}
 		}
-		plain, kept := countLines(ops, false), countLines(ops, true)
+
+		plain, kept := counterHistory(ops, false), counterHistory(ops, true)
 		for _, h := range [][]harness.Op{plain, kept} {
 			if err := history.Validate(h); err != nil {
 				t.Fatal(err)
 			}
 		}
+
 		f := StoreCounter().Check(t.Context(), plain)
 		g := SiblingCounter().Check(t.Context(), kept)
 		if f.Counts[CountBehind] != behind || g.Counts[CountBehind] != behind ||
@@ -172,6 +177,7 @@ func TestFastAndSlowJudgesOfCountersAgree(t *testing.T) {
 		}
 		seen[fmt.Sprintf("right %t", behind == 0)]++
 	}
+
 	if seen["right true"] < n/20 || seen["right false"] < n/20 {
 		t.Errorf("the histories are one-sided: %v", seen)
 	}
@@ -186,7 +192,7 @@ func TestCounterBoundsAreTightForUnitSteps(t *testing.T) {
 		var incs []increment
 		for _, o := range ops {
 			if i := (increment{
-				by: o.by, call: o.call, acked: timeline.Forever,
+				amount: o.by, call: o.call, acked: timeline.Forever,
 				failed: o.kind == harness.Fail,
 			}); !o.read {
 				if o.kind == harness.OK {
@@ -195,18 +201,17 @@ func TestCounterBoundsAreTightForUnitSteps(t *testing.T) {
 				incs = append(incs, i)
 			}
 		}
+
 		for _, o := range ops {
 			b := newTimedSums(incs).bounds(o.call, o.ret)
 			for number := -12; o.read && number <= 12; number++ {
-				if got, want := number >= b.low && number <= b.high, explained(ops, o, number,
-					true); got != want {
-					t.Fatalf("%d within %+v: %t, by every choice %t\n%+v", number, b, got, want,
-						ops)
+				if got, want := number >= b.low &&
+					number <= b.high, isPossibleCount(ops, o, number, true); got != want {
+					t.Fatalf("%d within %+v: %t, by every choice %t\n%+v", number, b, got, want, ops)
 				}
-				if got, want := number >= b.least && number <= b.most, explained(ops, o, number,
-					false); got != want {
-					t.Fatalf("%d possible within %+v: %t, by every choice %t\n%+v", number, b, got,
-						want, ops)
+				if got, want := number >= b.least &&
+					number <= b.most, isPossibleCount(ops, o, number, false); got != want {
+					t.Fatalf("%d possible within %+v: %t, by every choice %t\n%+v", number, b, got, want, ops)
 				}
 			}
 		}

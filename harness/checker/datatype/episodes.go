@@ -16,13 +16,13 @@ import (
 // Episodes reports the responses that contradicted the model of a model-based test sequence
 // ([harness.Episode]). It skips time-dependent sequences that ran while a clock was skewed, or so
 // soon afterwards that nodes may still have used the skewed time.
-func Episodes() harness.Checker { return finding.NewChecker("episodes", episodes) }
+func Episodes() harness.Checker { return finding.NewChecker("episodes", checkEpisodes) }
 
 // clockMemory is how long a node of the reference store may keep using its peers' clock readings,
 // plus a margin for its timers (docs/store/OPERATIONS.md#clocks).
 const clockMemory = 12 * time.Second
 
-func episodes(_ context.Context, h []harness.Op) harness.Finding {
+func checkEpisodes(_ context.Context, h []harness.Op) harness.Finding {
 	c := finding.Collect(finding.Terms{}, harness.WrongAnswer)
 	skews := slices.DeleteFunc(timeline.Windows(h), func(w timeline.Window) bool {
 		return !w.Fault.Does(harness.SkewsClocks)
@@ -44,6 +44,7 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 		if ran++; op.Kind == harness.OK {
 			whole++
 		}
+
 		proof := []int{begun[op.Process].Index, op.Index}
 		for _, flaw := range op.Flaws {
 			c.Add(flaw.Kind, 0, func() harness.Anomaly {
@@ -57,6 +58,7 @@ func episodes(_ context.Context, h []harness.Op) harness.Finding {
 			})
 		}
 	}
+
 	if ran == 0 {
 		return finding.Unknown("no episode")
 	}

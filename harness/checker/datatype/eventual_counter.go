@@ -28,6 +28,7 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
+
 	found := finding.Collect(finding.Terms{}, ImpossibleCount, LostCount)
 	finals := finalGets(h)
 	adds, reads, unread, unsettled := 0, 0, 0, 0
@@ -36,9 +37,7 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 			break
 		}
 		t := keys[key]
-		final := slices.DeleteFunc(t.reads, func(r storeCounterRead) bool {
-			return !finals[r.Inv.Index]
-		})
+		final := slices.DeleteFunc(t.reads, func(r storeCounterRead) bool { return !finals[r.Inv.Index] })
 		adds, reads = adds+len(t.increments), reads+len(final)
 		if len(final) == 0 {
 			unread++
@@ -46,6 +45,7 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 		}
 		unsettled += t.checkFinal(key, final, found)
 	}
+
 	var doubts []string
 	if unread > 0 || reads == 0 {
 		doubts = append(doubts, "every counter needs a successful read after its last add")
@@ -55,9 +55,9 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 			"by another process; mark the final reads with :final? true or \"phase\":\"final\"",
 			story.Count(unsettled, "last read of a process", "last reads of processes")))
 	}
-	return found.Among(adds).Finding(
-		fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
-			story.Count(reads, "final read", "final reads"), story.Count(len(keys), "key", "keys")),
+
+	return found.Among(adds).Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
+		story.Count(reads, "final read", "final reads"), story.Count(len(keys), "key", "keys")),
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }
 
@@ -69,12 +69,14 @@ func finalGets(h []harness.Op) map[int]bool {
 		node    harness.NodeID
 		process int
 	}
+
 	marked, added := map[string]bool{}, map[string]bool{}
 	for _, op := range h {
 		if op.Process >= 0 && op.F == harness.Get && op.Phase == harness.Final {
 			marked[op.Key] = true
 		}
 	}
+
 	finals, seen := map[int]bool{}, map[reader]bool{}
 	for _, op := range slices.Backward(h) {
 		added[op.Key] = added[op.Key] || op.F == harness.Add
@@ -95,9 +97,7 @@ func finalGets(h []harness.Op) map[int]bool {
 
 // checkFinal checks final reads, given in invocation order. It returns the number of wrong reads
 // that may just have been too early: they were not marked as final, and a later read was correct.
-func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
-	found *finding.Collector,
-) (unsettled int) {
+func (t *storeCounter) checkFinal(key string, final []storeCounterRead, found *finding.Collector) (unsettled int) {
 	possible := possibleSums(t.increments, final[0].Inv.Time)
 	all, lastRight, lost := newTimedSums(t.increments), time.Duration(-1), false
 	for _, r := range slices.Backward(final) {
@@ -117,11 +117,11 @@ func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 		default:
 			kind, lost = LostCount, true
 		}
+
 		found.Add(kind, r.Inv.Index, func() harness.Anomaly {
 			a := t.explain(key, r, b)
 			if within {
-				a.Story = append(a.Story,
-					"No choice among the adds of unknown outcome gives this count.")
+				a.Story = append(a.Story, "No choice among the adds of unknown outcome gives this count.")
 			}
 			return a
 		})
@@ -129,42 +129,44 @@ func (t *storeCounter) checkFinal(key string, final []storeCounterRead,
 	return unsettled
 }
 
-// spans is a set of whole numbers, as sorted ranges that do not touch.
-type spans []span
+// rangeSet is a set of whole numbers, as sorted ranges that do not touch.
+type rangeSet []intRange
 
-type span struct{ low, high int }
+type intRange struct{ low, high int }
 
-// spansMax limits the ranges of possible sums, whose number can double with each add. Beyond it
+// rangesMax limits the ranges of possible sums, whose number can double with each add. Beyond it
 // every count between the least and the greatest sum is accepted.
-const spansMax = 1 << 12
+const rangesMax = 1 << 12
 
 // possibleSums returns the counts that a read may show from an instant on.
-func possibleSums(increments []increment, from time.Duration) spans {
+func possibleSums(increments []increment, from time.Duration) rangeSet {
 	sum := 0
 	var optional []int
 	for _, i := range increments {
 		if i.acked < from {
-			sum += i.by
+			sum += i.amount
 		} else if !i.failed {
-			optional = append(optional, i.by)
+			optional = append(optional, i.amount)
 		}
 	}
-	s := spans{{sum, sum}}
+
+	s := rangeSet{{sum, sum}}
 	for _, by := range optional {
-		if s = s.orPlus(by); len(s) > spansMax {
-			s = spans{{s[0].low, s[len(s)-1].high}}
+		if s = s.unionShifted(by); len(s) > rangesMax {
+			s = rangeSet{{s[0].low, s[len(s)-1].high}}
 		}
 	}
 	return s
 }
 
-// orPlus returns the union of s and of s with by added to each number.
-func (s spans) orPlus(by int) spans {
+// unionShifted returns the union of s and of s with by added to each number.
+func (s rangeSet) unionShifted(by int) rangeSet {
 	both := slices.Clone(s)
 	for _, r := range s {
-		both = append(both, span{r.low + by, r.high + by})
+		both = append(both, intRange{r.low + by, r.high + by})
 	}
-	slices.SortFunc(both, func(a, b span) int { return cmp.Compare(a.low, b.low) })
+
+	slices.SortFunc(both, func(a, b intRange) int { return cmp.Compare(a.low, b.low) })
 	out := both[:1]
 	for _, r := range both[1:] {
 		if last := &out[len(out)-1]; r.low <= last.high+1 {
@@ -176,6 +178,6 @@ func (s spans) orPlus(by int) spans {
 	return out
 }
 
-func (s spans) has(n int) bool {
-	return slices.ContainsFunc(s, func(r span) bool { return r.low <= n && n <= r.high })
+func (s rangeSet) has(n int) bool {
+	return slices.ContainsFunc(s, func(r intRange) bool { return r.low <= n && n <= r.high })
 }

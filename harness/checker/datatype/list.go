@@ -21,10 +21,11 @@ import (
 func List() harness.Checker { return finding.NewChecker("list-append", checkLists) }
 
 func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
-	keys, others, err := collections(h, harness.Append)
+	keys, others, err := groupCollections(h, harness.Append)
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
+
 	found := finding.Collect(
 		finding.Terms{},
 		TwoOrders,
@@ -33,6 +34,7 @@ func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
 		FutureElement,
 		TwiceElement,
 	)
+
 	appends, reads := 0, 0
 	for _, c := range keys {
 		if ctx.Err() != nil {
@@ -42,6 +44,7 @@ func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
 		c.checkElements(found)
 		c.checkOrder(found)
 	}
+
 	var doubts []string
 	if reads == 0 {
 		doubts = append(doubts, "it needs reads")
@@ -52,9 +55,9 @@ func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
 			story.Count(others, "write", "writes")+" did something other than append",
 		)
 	}
-	return found.Among(appends).Finding(
-		fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
-			story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
+
+	return found.Among(appends).Finding(fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
+		story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
 		doubts, map[string]float64{"appends": float64(appends), "reads": float64(reads)})
 }
 
@@ -66,7 +69,8 @@ func (c *collection) checkOrder(found *finding.Collector) {
 	if len(c.reads) == 0 {
 		return
 	}
-	longest := slices.MaxFunc(c.reads, func(a, b wholeRead) int {
+
+	longest := slices.MaxFunc(c.reads, func(a, b collectionRead) int {
 		return cmp.Compare(len(a.items), len(b.items))
 	})
 	whole := true
@@ -77,20 +81,21 @@ func (c *collection) checkOrder(found *finding.Collector) {
 				return c.explainOrders(r, longest, at)
 			})
 		}
-		if e, ok := repeated(r.items); ok {
+		if e, ok := firstDuplicate(r.items); ok {
 			whole = false
 			found.Add(TwiceElement, len(r.items), func() harness.Anomaly {
 				return c.explainElement(r, e, "twice")
 			})
 		}
 	}
+
 	if whole {
 		c.checkGrowth(found, longest.items)
 	}
 }
 
-// A bound is the minimum length of the list from a given time on, with the reason.
-type bound struct {
+// A lengthBound is the minimum length of the list from a given time on, with the reason.
+type lengthBound struct {
 	from   time.Duration
 	length int
 	why    string
@@ -104,7 +109,8 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 	for i, e := range order {
 		place[e] = i + 1
 	}
-	var bounds []bound
+
+	var bounds []lengthBound
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a := c.adds[e]
 		if a.Acked() == timeline.Forever {
@@ -114,22 +120,22 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 		if !ok {
 			length = len(order) + 1 // after all elements that reads returned
 		}
-		bounds = append(bounds, bound{a.Acked(), length, fmt.Sprintf("%s was acknowledged at %s",
+		bounds = append(bounds, lengthBound{a.Acked(), length, fmt.Sprintf("%s was acknowledged at %s",
 			story.Op(*a.Inv), story.Time(a.Acked())), []int{a.Inv.Index, a.Done.Index}})
 	}
+
 	for _, r := range c.reads {
-		bounds = append(bounds, bound{
-			r.Done.Time, len(r.items), fmt.Sprintf("%s had shown %s by %s", story.Op(*r.Inv),
-				story.Count(len(r.items), "element", "elements"), story.Time(r.Done.Time)),
+		bounds = append(bounds, lengthBound{
+			r.Done.Time, len(r.items), fmt.Sprintf("%s had shown %s by %s",
+				story.Op(*r.Inv), story.Count(len(r.items), "element", "elements"), story.Time(r.Done.Time)),
 			[]int{r.Inv.Index, r.Done.Index},
 		})
 	}
-	slices.SortStableFunc(bounds, func(a, b bound) int { return cmp.Compare(a.from, b.from) })
+
+	slices.SortStableFunc(bounds, func(a, b lengthBound) int { return cmp.Compare(a.from, b.from) })
 	reads := slices.Clone(c.reads)
-	slices.SortStableFunc(reads, func(a, b wholeRead) int {
-		return cmp.Compare(a.Inv.Time, b.Inv.Time)
-	})
-	most, next := bound{}, 0
+	slices.SortStableFunc(reads, func(a, b collectionRead) int { return cmp.Compare(a.Inv.Time, b.Inv.Time) })
+	most, next := lengthBound{}, 0
 	for _, r := range reads {
 		for ; next < len(bounds) && bounds[next].from < r.Inv.Time; next++ {
 			if bounds[next].length > most.length {
@@ -140,18 +146,17 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 			why := most
 			found.Add(StaleList, len(r.items), func() harness.Anomaly {
 				return harness.Anomaly{
-					Key: c.key, Ops: append([]int{r.Inv.Index, r.Done.Index}, why.ops...),
+					Key: c.key,
+					Ops: append([]int{r.Inv.Index, r.Done.Index}, why.ops...),
 					Story: []string{
 						fmt.Sprintf(
 							"%s%s, called at %s, showed %s only.",
 							story.Subject(*r.Inv),
 							story.With(" of key ", c.key),
 							story.Time(r.Inv.Time),
-							story.Count(len(r.items),
-								"element", "elements"),
+							story.Count(len(r.items), "element", "elements"),
 						),
-						fmt.Sprintf("Before that %s, so it had to show %d at least.", why.why,
-							why.length),
+						fmt.Sprintf("Before that %s, so it had to show %d at least.", why.why, why.length),
 					},
 				}
 			})
@@ -168,26 +173,31 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 	for _, e := range order {
 		seen[e] = true
 	}
+
 	order = slices.Clone(order)
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		if c.adds[e].Acked() < timeline.Forever && !seen[e] {
 			order = append(order, e)
 		}
 	}
+
 	latest := -1 // the element so far whose append began last
 	for i := range order {
 		a, ok := c.adds[order[i]]
 		if !ok {
 			continue
 		}
+
 		if latest >= 0 && a.Acked() < c.adds[order[latest]].Inv.Time {
 			b, how := c.adds[order[latest]], "after "
 			if i >= shown {
 				how = "nowhere, but "
 			}
+
 			found.Add(TwoOrders, 0, func() harness.Anomaly {
 				return harness.Anomaly{
-					Key: c.key, Ops: []int{a.Inv.Index, a.Done.Index, b.Inv.Index},
+					Key: c.key,
+					Ops: []int{a.Inv.Index, a.Done.Index, b.Inv.Index},
 					Story: []string{fmt.Sprintf(
 						"Lists%s show %s %s%s; yet %s was acknowledged at %s and %s began only at %s.",
 						story.With(" of key ", c.key),
@@ -202,6 +212,7 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 				}
 			})
 		}
+
 		if i >= shown {
 			continue // unread elements can be in any order among themselves
 		}
@@ -222,7 +233,7 @@ func firstDifference(list, longer []string) (at int, prefix bool) {
 	return len(list), true
 }
 
-func repeated(list []string) (string, bool) {
+func firstDuplicate(list []string) (string, bool) {
 	seen := make(map[string]bool, len(list))
 	for _, e := range list {
 		if seen[e] {
@@ -233,15 +244,16 @@ func repeated(list []string) (string, bool) {
 	return "", false
 }
 
-func (c *collection) explainOrders(a, b wholeRead, at int) harness.Anomaly {
-	part := func(r wholeRead) string {
+func (c *collection) explainOrders(a, b collectionRead, at int) harness.Anomaly {
+	part := func(r collectionRead) string {
 		if at >= len(r.items) {
 			return "nothing more"
 		}
 		return story.Value(r.items[at])
 	}
 	return harness.Anomaly{
-		Key: c.key, Ops: []int{a.Inv.Index, a.Done.Index, b.Inv.Index, b.Done.Index},
+		Key: c.key,
+		Ops: []int{a.Inv.Index, a.Done.Index, b.Inv.Index, b.Done.Index},
 		Story: []string{
 			fmt.Sprintf("%s and %s%s show lists that no one order explains.",
 				story.Subject(*a.Inv), story.Op(*b.Inv), story.With(" of key ", c.key)),

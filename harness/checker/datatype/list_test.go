@@ -22,10 +22,11 @@ func TestListCheckerAgreesWithPorcupine(t *testing.T) {
 	seen := map[bool]int{}
 	for seed := range uint64(4000) {
 		h := randomLists(rand.New(rand.NewPCG(seed, 1)))
-		keys, _, err := collections(h, harness.Append)
+		keys, _, err := groupCollections(h, harness.Append)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		found := finding.Collect(
 			finding.Terms{},
 			TwoOrders,
@@ -34,20 +35,22 @@ func TestListCheckerAgreesWithPorcupine(t *testing.T) {
 			FutureElement,
 			TwiceElement,
 		)
+
 		for _, c := range keys {
 			c.checkElements(found)
 			c.checkOrder(found)
 		}
+
 		want := searchLists(h)
 		seen[want]++
 		if got := found.Total() == 0; got != want {
 			for _, op := range h {
 				t.Logf("%+v", op)
 			}
-			t.Fatalf("seed %d: linearizable is %t, Porcupine says %t: %s", seed, got, want,
-				found.Summary(true))
+			t.Fatalf("seed %d: linearizable is %t, Porcupine says %t: %s", seed, got, want, found.Summary(true))
 		}
 	}
+
 	if seen[true] < 200 || seen[false] < 200 {
 		t.Errorf("the histories are one-sided: %v", seen)
 	}
@@ -86,10 +89,12 @@ func randomLists(r *rand.Rand) (h []harness.Op) {
 				b, _ := json.Marshal(map[string]any{"items": shown})
 				done.Siblings = []harness.Sibling{{Value: string(b)}}
 			}
+
 			delete(busy, p)
 			h = append(h, done)
 			continue
 		}
+
 		op := harness.Op{Process: p, Kind: harness.Invoke, F: harness.Get, Time: now, Index: len(h)}
 		if r.IntN(2) == 0 {
 			next++
@@ -106,6 +111,7 @@ func searchLists(h []harness.Op) bool {
 		add  string
 		read string
 	}
+
 	var ops []porcupine.Operation
 	for _, p := range history.Pairs(h) {
 		inv := h[p.Invoke]
@@ -113,6 +119,7 @@ func searchLists(h []harness.Op) bool {
 		if p.Completion >= 0 {
 			done = h[p.Completion]
 		}
+
 		o := porcupine.Operation{
 			ClientId: inv.Process, Call: int64(inv.Time),
 			Return: math.MaxInt64, Input: step{add: inv.Element},
@@ -120,6 +127,7 @@ func searchLists(h []harness.Op) bool {
 		if done.Kind == harness.OK {
 			o.Return = int64(done.Time)
 		}
+
 		if inv.F == harness.Get {
 			if done.Kind != harness.OK {
 				continue
@@ -128,6 +136,7 @@ func searchLists(h []harness.Op) bool {
 		}
 		ops = append(ops, o)
 	}
+
 	return porcupine.CheckOperations(porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, _ any) (bool, any) {
@@ -147,10 +156,7 @@ func TestListsByOutcome(t *testing.T) {
 		verdict harness.Verdict
 		kind    string
 	}{
-		{
-			name: "in order", words: []string{"add 1", "read 1", "add 2", "read 1 2"},
-			verdict: harness.Valid,
-		},
+		{name: "in order", words: []string{"add 1", "read 1", "add 2", "read 1 2"}, verdict: harness.Valid},
 		{name: "without an answer, anywhere", words: []string{
 			"add? 1", "add 2", "read 2",
 			"read 2 1",
@@ -167,18 +173,12 @@ func TestListsByOutcome(t *testing.T) {
 			name: "stale", words: []string{"add 1", "read 1", "add 2", "read 1", "read 1 2"},
 			verdict: harness.Invalid, kind: StaleList,
 		},
-		{
-			name: "shrunk", words: []string{"add? 1", "read 1", "read"}, verdict: harness.Invalid,
-			kind: StaleList,
-		},
+		{name: "shrunk", words: []string{"add? 1", "read 1", "read"}, verdict: harness.Invalid, kind: StaleList},
 		{
 			name: "acknowledged and skipped", words: []string{"add 1", "add 2", "read 2"},
 			verdict: harness.Invalid, kind: StaleList,
 		},
-		{
-			name: "twice", words: []string{"add 1", "read 1 1"}, verdict: harness.Invalid,
-			kind: TwiceElement,
-		},
+		{name: "twice", words: []string{"add 1", "read 1 1"}, verdict: harness.Invalid, kind: TwiceElement},
 		{
 			name: "never appended", words: []string{"add 1", "read 1 9"}, verdict: harness.Invalid,
 			kind: PhantomElement,

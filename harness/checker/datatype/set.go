@@ -49,19 +49,19 @@ func FreshSet() harness.Checker {
 type collection struct {
 	key   string
 	adds  map[string]calls.Call
-	reads []wholeRead // in invocation order
+	reads []collectionRead // in invocation order
 }
 
-// A wholeRead is one read of all elements.
-type wholeRead struct {
+// A collectionRead is one read of all elements.
+type collectionRead struct {
 	calls.Call
 	items []string // in the order returned
 }
 
-// collections groups a history by key, and counts the writes that are not adds. It fails if an
+// groupCollections groups a history by key, and counts the writes that are not adds. It fails if an
 // element is added twice, since reads could not be attributed to either add. It also fails if a
 // read returns anything but a list of elements.
-func collections(h []harness.Op, add string) (out []*collection, removes int, err error) {
+func groupCollections(h []harness.Op, add string) (out []*collection, removes int, err error) {
 	keys := map[string]*collection{}
 	for _, call := range calls.OfClients(h) {
 		inv, done := call.Inv, call.Done
@@ -72,31 +72,33 @@ func collections(h []harness.Op, add string) (out []*collection, removes int, er
 			}
 			continue
 		}
+
 		c := keys[inv.Key]
 		if c == nil {
 			c = &collection{key: inv.Key, adds: map[string]calls.Call{}}
 			keys[inv.Key] = c
 		}
+
 		if !adds {
 			if done.Kind == harness.OK {
 				for _, s := range index.Live(done.Siblings) {
-					if _, ok := itemsIn(s.Value); !ok {
-						return nil, 0, fmt.Errorf(
-							"op %d shows %s, which is not a list of strings: %s",
+					if _, ok := parseItems(s.Value); !ok {
+						return nil, 0, fmt.Errorf("op %d shows %s, which is not a list of strings: %s",
 							done.Index, story.Value(s.Value), `want {"items":["1","2"]}`)
 					}
 				}
-				c.reads = append(c.reads, wholeRead{call, elementsShown(done.Siblings)})
+				c.reads = append(c.reads, collectionRead{call, elementsShown(done.Siblings)})
 			}
 			continue
 		}
+
 		if other, ok := c.adds[inv.Element]; ok {
-			return nil, 0, fmt.Errorf(
-				"ops %d and %d both add %s to key %q: elements must be unique", other.Inv.Index,
-				inv.Index, story.Value(inv.Element), inv.Key)
+			return nil, 0, fmt.Errorf("ops %d and %d both add %s to key %q: elements must be unique",
+				other.Inv.Index, inv.Index, story.Value(inv.Element), inv.Key)
 		}
 		c.adds[inv.Element] = call
 	}
+
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		out = append(out, keys[key])
 	}
@@ -117,15 +119,17 @@ func checkSets(ctx context.Context, h []harness.Op) harness.Finding {
 }
 
 func checkSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Finding {
-	keys, removes, err := collections(h, harness.Add)
+	keys, removes, err := groupCollections(h, harness.Add)
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
+
 	found := finding.Collect(finding.Terms{}, LostElement, PhantomElement, FutureElement, StaleSet)
 	figures := map[string]float64{
 		"attempted": 0, "acknowledged": 0, "reads": 0, "stable": 0,
 		"lost": 0, "never_read": 0, "stale": 0,
 	}
+
 	for _, c := range keys {
 		if ctx.Err() != nil {
 			break
@@ -133,6 +137,7 @@ func checkSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Find
 		c.checkElements(found)
 		c.checkOutcomes(found, figures, fresh)
 	}
+
 	var doubts []string
 	if figures["reads"] == 0 {
 		doubts = append(doubts, "it needs reads")
@@ -143,10 +148,10 @@ func checkSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Find
 			story.Count(removes, "write", "writes")+" did something other than add",
 		)
 	}
+
 	found.Among(int(figures["attempted"]))
-	return found.Finding(fmt.Sprintf("%.0f adds, %.0f acknowledged, in %.0f reads of %s",
-		figures["attempted"], figures["acknowledged"],
-		figures["reads"], story.Count(len(keys), "key", "keys")), doubts, figures)
+	return found.Finding(fmt.Sprintf("%.0f adds, %.0f acknowledged, in %.0f reads of %s", figures["attempted"],
+		figures["acknowledged"], figures["reads"], story.Count(len(keys), "key", "keys")), doubts, figures)
 }
 
 // checkElements reports elements that a read returned before they were added, or that were never
@@ -169,8 +174,7 @@ func (c *collection) checkElements(found *finding.Collector) {
 					return c.explainElement(
 						r,
 						e,
-						fmt.Sprintf("which %s began to add only at %s", story.Op(*a.Inv),
-							story.Time(a.Inv.Time)),
+						fmt.Sprintf("which %s began to add only at %s", story.Op(*a.Inv), story.Time(a.Inv.Time)),
 						a.Inv.Index,
 					)
 				})
@@ -179,20 +183,18 @@ func (c *collection) checkElements(found *finding.Collector) {
 	}
 }
 
-func (c *collection) explainElement(r wholeRead, e, why string, more ...int) harness.Anomaly {
+func (c *collection) explainElement(r collectionRead, e, why string, more ...int) harness.Anomaly {
 	return harness.Anomaly{
-		Key: c.key, Element: e, Ops: append([]int{r.Inv.Index, r.Done.Index}, more...),
-		Story: []string{fmt.Sprintf("%s%s showed %s at %s, %s.", story.Subject(*r.Inv),
-			story.With(" of key ", c.key), story.Value(e), story.Time(r.Done.Time), why)},
+		Key:     c.key,
+		Element: e,
+		Ops:     append([]int{r.Inv.Index, r.Done.Index}, more...),
+		Story: []string{fmt.Sprintf("%s%s showed %s at %s, %s.",
+			story.Subject(*r.Inv), story.With(" of key ", c.key), story.Value(e), story.Time(r.Done.Time), why)},
 	}
 }
 
 // checkOutcomes classifies each element as stable, stale, lost or never read.
-func (c *collection) checkOutcomes(
-	found *finding.Collector,
-	figures map[string]float64,
-	fresh bool,
-) {
+func (c *collection) checkOutcomes(found *finding.Collector, figures map[string]float64, fresh bool) {
 	figures["reads"] += float64(len(c.reads))
 	shown := map[string][]int{} // positions of the reads that returned each element
 	for i, r := range c.reads {
@@ -200,11 +202,13 @@ func (c *collection) checkOutcomes(
 			shown[e] = append(shown[e], i)
 		}
 	}
+
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a := c.adds[e]
 		if figures["attempted"]++; a.Acked() < timeline.Forever {
 			figures["acknowledged"]++
 		}
+
 		known := a.Acked()
 		for _, i := range shown[e] {
 			known = min(known, c.reads[i].Done.Time)
@@ -212,7 +216,8 @@ func (c *collection) checkOutcomes(
 		if a.Done.Kind == harness.Fail || known == timeline.Forever {
 			continue // its add may never have taken effect
 		}
-		present, absent, lacking := c.sightings(shown[e], known)
+
+		present, absent, lacking := c.summarizeReads(shown[e], known)
 		switch {
 		case absent > present:
 			figures["lost"]++
@@ -235,11 +240,11 @@ func (c *collection) checkOutcomes(
 	}
 }
 
-// sightings summarizes the reads of one element, given the positions (shown) of those that
+// summarizeReads summarizes the reads of one element, given the positions (shown) of those that
 // returned it. present is the last of these. lacking is the number of reads that began after the
 // element was known and omitted it, and absent is the last of those. -1 means no such read. The
 // running time does not depend on the number of reads that omit the element.
-func (c *collection) sightings(shown []int, known time.Duration) (present, absent, lacking int) {
+func (c *collection) summarizeReads(shown []int, known time.Duration) (present, absent, lacking int) {
 	first := sort.Search(len(c.reads), func(i int) bool { return c.reads[i].Inv.Time > known })
 	early, _ := slices.BinarySearch(shown, first)
 	present, absent, lacking = -1, -1, len(c.reads)-first-len(shown[early:])
@@ -255,37 +260,38 @@ func (c *collection) sightings(shown []int, known time.Duration) (present, absen
 	return present, absent, lacking
 }
 
-func (c *collection) explainStale(r wholeRead, e string, a calls.Call,
-	known time.Duration,
-) harness.Anomaly {
+func (c *collection) explainStale(r collectionRead, e string, a calls.Call, known time.Duration) harness.Anomaly {
 	return harness.Anomaly{
-		Key: c.key, Element: e, Ops: []int{a.Inv.Index, r.Inv.Index, r.Done.Index},
+		Key:     c.key,
+		Element: e,
+		Ops:     []int{a.Inv.Index, r.Inv.Index, r.Done.Index},
 		Story: []string{
-			fmt.Sprintf("%s%s was acknowledged or shown at %s.", story.Subject(*a.Inv),
-				story.With(" to key ", c.key), story.Time(known)),
+			fmt.Sprintf("%s%s was acknowledged or shown at %s.",
+				story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(known)),
 			fmt.Sprintf("%s, called at %s, lacks it, and later reads show it again.",
 				story.Subject(*r.Inv), story.Time(r.Inv.Time)),
 		},
 	}
 }
 
-func (c *collection) explainLost(e string, a calls.Call, present, absent, lacking int,
-) harness.Anomaly {
+func (c *collection) explainLost(e string, a calls.Call, present, absent, lacking int) harness.Anomaly {
 	an := harness.Anomaly{Key: c.key, Element: e, Ops: []int{a.Inv.Index}}
 	if a.Done.Kind == harness.OK {
 		an.Ops = append(an.Ops, a.Done.Index)
 		an.Story = append(an.Story, fmt.Sprintf("%s%s was acknowledged at %s.",
 			story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(a.Acked())))
 	} else {
-		an.Story = append(an.Story, fmt.Sprintf("%s%s had no answer, but it was shown.",
-			story.Subject(*a.Inv), story.With(" to key ", c.key)))
+		an.Story = append(an.Story,
+			fmt.Sprintf("%s%s had no answer, but it was shown.", story.Subject(*a.Inv), story.With(" to key ", c.key)))
 	}
+
 	if present >= 0 {
 		r := c.reads[present]
 		an.Ops = append(an.Ops, r.Inv.Index, r.Done.Index)
-		an.Story = append(an.Story, fmt.Sprintf("%s, called at %s, was the last to show it.",
-			story.Subject(*r.Inv), story.Time(r.Inv.Time)))
+		an.Story = append(an.Story,
+			fmt.Sprintf("%s, called at %s, was the last to show it.", story.Subject(*r.Inv), story.Time(r.Inv.Time)))
 	}
+
 	r := c.reads[absent]
 	an.Ops = append(an.Ops, r.Inv.Index, r.Done.Index)
 	an.Story = append(

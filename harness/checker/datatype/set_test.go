@@ -20,10 +20,7 @@ func plainHistory(t *testing.T, f string, words ...string) (h []harness.Op) {
 	t.Helper()
 	for i, w := range words {
 		what := strings.Fields(w)
-		inv := harness.Op{
-			Process: i, Kind: harness.Invoke, Time: time.Duration(len(h)),
-			Index: len(h), Key: "s",
-		}
+		inv := harness.Op{Process: i, Kind: harness.Invoke, Time: time.Duration(len(h)), Index: len(h), Key: "s"}
 		done := inv
 		if what[0] == "read" {
 			inv.F = harness.Get
@@ -35,6 +32,7 @@ func plainHistory(t *testing.T, f string, words ...string) (h []harness.Op) {
 		} else {
 			inv.F, inv.Element = f, what[1]
 		}
+
 		done.F, done.Element = inv.F, inv.Element
 		done.Kind = map[string]harness.Kind{
 			"add": harness.OK, "read": harness.OK,
@@ -55,10 +53,7 @@ func TestSetsByOutcome(t *testing.T) {
 		figure  string
 		want    float64
 	}{
-		{
-			name: "stable", words: []string{"add 1", "read 1"}, verdict: harness.Valid,
-			figure: "stable", want: 1,
-		},
+		{name: "stable", words: []string{"add 1", "read 1"}, verdict: harness.Valid, figure: "stable", want: 1},
 		{
 			name: "lost", words: []string{"add 1", "read"}, verdict: harness.Invalid,
 			kind: LostElement, figure: "lost", want: 1,
@@ -83,28 +78,21 @@ func TestSetsByOutcome(t *testing.T) {
 			name: "failed and shown", words: []string{"add! 1", "read 1"}, verdict: harness.Invalid,
 			kind: PhantomElement,
 		},
-		{
-			name: "never added", words: []string{"add 2", "read 1 2"}, verdict: harness.Invalid,
-			kind: PhantomElement,
-		},
+		{name: "never added", words: []string{"add 2", "read 1 2"}, verdict: harness.Invalid, kind: PhantomElement},
 		{
 			name: "shown before it was added", words: []string{"read 1", "add 1", "read 1"},
 			verdict: harness.Invalid, kind: FutureElement,
 		},
 		{name: "nothing read", words: []string{"add 1"}, verdict: harness.Unknown},
-		{
-			name: "added twice", words: []string{"add 1", "add 1", "read 1"},
-			verdict: harness.Unknown,
-		},
+		{name: "added twice", words: []string{"add 1", "add 1", "read 1"}, verdict: harness.Unknown},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := Set().Check(t.Context(), plainHistory(t, harness.Add, c.words...))
-			if f.Verdict != c.verdict || c.kind != "" && f.Counts[c.kind] == 0 || c.figure != "" &&
-				f.Figures[c.figure] != c.want {
+			if f.Verdict != c.verdict || c.kind != "" && f.Counts[c.kind] == 0 ||
+				c.figure != "" && f.Figures[c.figure] != c.want {
 				t.Errorf("got %s, %v, %v: %s", f.Verdict, f.Counts, f.Figures, f.Summary)
 			}
-			if c.verdict == harness.Invalid && (len(f.Anomalies) == 0 ||
-				len(f.Anomalies[0].Story) == 0) {
+			if c.verdict == harness.Invalid && (len(f.Anomalies) == 0 || len(f.Anomalies[0].Story) == 0) {
 				t.Error("the anomaly has no explanation")
 			}
 		})
@@ -123,10 +111,7 @@ func randomSets(r *rand.Rand) (h []harness.Op) {
 		now := time.Duration(len(h))
 		done, ok := busy[p]
 		if !ok {
-			op := harness.Op{
-				Process: p, Kind: harness.Invoke, F: harness.Get, Time: now,
-				Index: len(h), Key: "s",
-			}
+			op := harness.Op{Process: p, Kind: harness.Invoke, F: harness.Get, Time: now, Index: len(h), Key: "s"}
 			if r.IntN(3) == 0 {
 				op.F, op.Element = harness.Add, fmt.Sprint(len(added))
 				added = append(added, op.Element)
@@ -135,16 +120,15 @@ func randomSets(r *rand.Rand) (h []harness.Op) {
 			h = append(h, op)
 			continue
 		}
+
 		done.Kind, done.Index, done.Time = harness.OK, len(h), now
 		if done.F == harness.Add && r.IntN(4) == 0 {
 			done.Kind, processes[i] = harness.Info, p+3
 		} else if done.F == harness.Get {
-			shown := slices.DeleteFunc(slices.Clone(added), func(string) bool {
-				return r.IntN(4) == 0
-			})
-			done.Siblings = []harness.Sibling{{Value: checkertest.CartValue("", strings.Join(shown,
-				","))}}
+			shown := slices.DeleteFunc(slices.Clone(added), func(string) bool { return r.IntN(4) == 0 })
+			done.Siblings = []harness.Sibling{{Value: checkertest.CartValue("", strings.Join(shown, ","))}}
 		}
+
 		delete(busy, p)
 		h = append(h, done)
 	}
@@ -158,6 +142,7 @@ func lostElements(h []harness.Op) (lost []string) {
 		call  time.Duration
 		shown []string
 	}
+
 	var reads []read
 	call, known := map[int]time.Duration{}, map[string]time.Duration{}
 	learn := func(e string, at time.Duration) {
@@ -165,6 +150,7 @@ func lostElements(h []harness.Op) (lost []string) {
 			known[e] = at
 		}
 	}
+
 	for _, op := range h {
 		switch {
 		case op.Kind == harness.Invoke:
@@ -178,12 +164,12 @@ func lostElements(h []harness.Op) (lost []string) {
 			}
 		}
 	}
+
 	for e, at := range known {
 		if slices.ContainsFunc(reads, func(r read) bool {
-			return r.call > at && !slices.Contains(r.shown, e) &&
-				!slices.ContainsFunc(reads, func(o read) bool {
-					return o.call > r.call && slices.Contains(o.shown, e)
-				})
+			return r.call > at && !slices.Contains(r.shown, e) && !slices.ContainsFunc(reads, func(o read) bool {
+				return o.call > r.call && slices.Contains(o.shown, e)
+			})
 		}) {
 			lost = append(lost, e)
 		}
@@ -204,6 +190,7 @@ func TestFastAndSlowJudgesOfSetsAgree(t *testing.T) {
 		}
 		seen[want == 0]++
 	}
+
 	if seen[true] < n/20 || seen[false] < n/20 {
 		t.Errorf("the histories are one-sided: %v", seen)
 	}

@@ -59,22 +59,22 @@ func checkCounters(ctx context.Context, x *index.Index) harness.Finding {
 			n.checkFinal(x, c, &t)
 		}
 	}
+
 	var doubts []string
 	if t.attempted == 0 || t.reads == 0 {
 		doubts = append(doubts, "it needs increments and gets")
 	}
 	if t.unread > 0 {
-		doubts = append(doubts, story.Count(t.unread, "counter", "counters")+
-			" not read everywhere at the end")
+		doubts = append(doubts, story.Count(t.unread, "counter", "counters")+" not read everywhere at the end")
 	}
 	if t.moving > 0 {
 		doubts = append(doubts, story.Count(t.moving, "counter", "counters")+
 			" too low when the run ended, but perhaps only late: "+x.Unrest)
 	}
+
 	return c.Among(t.attempted).Finding(fmt.Sprintf(
 		"%s, %d acknowledged, and %s of %s",
-		story.Count(t.attempted,
-			"increment", "increments"),
+		story.Count(t.attempted, "increment", "increments"),
 		t.acknowledged,
 		story.Count(
 			t.reads,
@@ -97,7 +97,7 @@ func (t siblingCounterCounts) figures() map[string]float64 {
 // A siblingCounter is a key that holds a counter.
 type siblingCounter struct {
 	*index.Key
-	tab        timedSums
+	sums       timedSums
 	increments []increment
 	writes     []int32 // the write of each increment
 }
@@ -105,13 +105,13 @@ type siblingCounter struct {
 func newSiblingCounter(k *index.Key) *siblingCounter {
 	n := &siblingCounter{Key: k}
 	for _, i := range slices.Sorted(maps.Keys(k.Changes)) {
-		by, ok := countedBy(k.Changes[i].Action, k.Changes[i].Element)
+		by, ok := signedAmount(k.Changes[i].Action, k.Changes[i].Element)
 		w := &k.Writes[i]
 		if !ok {
 			continue
 		}
 		inc := increment{
-			by:     by,
+			amount: by,
 			call:   k.Times[w.Inv],
 			acked:  timeline.Forever,
 			failed: !w.Effective(),
@@ -121,29 +121,28 @@ func newSiblingCounter(k *index.Key) *siblingCounter {
 		}
 		n.increments, n.writes = append(n.increments, inc), append(n.writes, i)
 	}
-	n.tab = newTimedSums(n.increments)
+
+	n.sums = newTimedSums(n.increments)
 	return n
 }
 
-// shows merges the siblings of an answer. ok is false if one of them is a tombstone, cannot be
-// attributed to a write, or is not a counter.
-func (n *siblingCounter) shows(a *index.Answer) (s sums, ok bool) {
+// mergeSiblings merges the siblings of an answer. ok is false if one of them is a tombstone, cannot
+// be attributed to a write, or is not a counter.
+func (n *siblingCounter) mergeSiblings(a *index.Answer) (s sessionSums, ok bool) {
 	for _, w := range n.Seen(a) {
 		if w < 0 || n.Key.Writes[w].Tombstone {
 			return s, false
 		}
-		v, ok := sumsOf(n.Changes[w].Value)
+		v, ok := parseSums(n.Changes[w].Value)
 		if !ok {
 			return s, false
 		}
-		s = s.merged(v)
+		s = s.mergedWith(v)
 	}
 	return s, true
 }
 
-func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector,
-	t *siblingCounterCounts,
-) {
+func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector, t *siblingCounterCounts) {
 	for _, inc := range n.increments {
 		t.attempted++
 		switch {
@@ -158,13 +157,15 @@ func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector,
 		if !a.IsGet() {
 			continue
 		}
-		s, ok := n.shows(a)
+
+		s, ok := n.mergeSiblings(a)
 		if !ok {
 			t.unjudged++
 			continue
 		}
+
 		t.reads++
-		b := n.tab.bounds(n.Times[a.Inv], n.Times[a.Done])
+		b := n.sums.bounds(n.Times[a.Inv], n.Times[a.Done])
 		switch v := s.total(); {
 		case v < b.least || v > b.most:
 			c.Add(ImpossibleCount, 0, func() harness.Anomaly { return n.explainRead(x, a, v, b) })
@@ -176,10 +177,8 @@ func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector,
 	}
 }
 
-func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector,
-	t *siblingCounterCounts,
-) {
-	b := n.tab.bounds(timeline.Forever, timeline.Forever)
+func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector, t *siblingCounterCounts) {
+	b := n.sums.bounds(timeline.Forever, timeline.Forever)
 	last := n.FinalReads()
 	whole, late := len(last) > 0, false
 	var short []func() harness.Anomaly // one for each replica that lacks increments
@@ -189,16 +188,19 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector,
 			whole = false
 			continue
 		}
-		s, ok := n.shows(&n.Answers[r.Answer])
+
+		s, ok := n.mergeSiblings(&n.Answers[r.Answer])
 		if !ok {
 			t.unjudged++
 			continue
 		}
+
 		v := s.total()
 		answered++
 		if t.finals++; i == 0 {
 			t.final, t.slack = t.final+v, t.slack+b.high-b.low
 		}
+
 		switch {
 		case v >= b.low && v <= b.high:
 		case v < b.least || v > b.most:
@@ -209,6 +211,7 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector,
 			short = append(short, func() harness.Anomaly { return n.explainFinal(x, r, s, b) })
 		}
 	}
+
 	// A counter is reported once. Through nodes it counts as lost only if none has the full count.
 	if len(short) > 0 && (!x.Terms.ThroughNodes || len(short) == answered) {
 		c.Add(LostCount, len(n.increments), short[0])
@@ -224,54 +227,40 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector,
 // explainedMax is the number of increments that an explanation lists.
 const explainedMax = 5
 
-func (n *siblingCounter) explainRead(
-	x *index.Index,
-	a *index.Answer,
-	v int,
-	b bounds,
-) harness.Anomaly {
+func (n *siblingCounter) explainRead(x *index.Index, a *index.Answer, v int, b counterBounds) harness.Anomaly {
 	inv, done := n.Lines[a.Inv], n.Lines[a.Done]
 	out := harness.Anomaly{Key: n.Name, Ops: []int{inv.Index, done.Index}}
 	out.Story = []string{
-		fmt.Sprintf("%s of counter %s, called at %s, showed %d at %s; %s.", story.Subject(inv),
-			n.Name, story.Time(inv.Time), v, story.Time(done.Time), b),
+		fmt.Sprintf("%s of counter %s, called at %s, showed %d at %s; %s.",
+			story.Subject(inv), n.Name, story.Time(inv.Time), v, story.Time(done.Time), b),
 	}
 	if v >= b.least && v <= b.most {
-		n.listMissing(&out, a.Covered, func(i int32) bool {
-			return n.Times[n.Key.Writes[i].Done] < inv.Time
-		})
+		n.listMissing(&out, a.Covered, func(i int32) bool { return n.Times[n.Key.Writes[i].Done] < inv.Time })
 	}
 	out.Story = append(out.Story, x.FaultsDuring(inv.Time, done.Time)...)
 	return out
 }
 
 func (n *siblingCounter) explainFinal(
-	x *index.Index,
-	r index.CopyRead,
-	s sums,
-	b bounds,
+	x *index.Index, r index.CopyRead, s sessionSums, b counterBounds,
 ) harness.Anomaly {
 	a := &n.Answers[r.Answer]
 	out := harness.Anomaly{Key: n.Name, Ops: []int{n.Lines[a.Inv].Index, n.Lines[a.Done].Index}}
-	out.Story = []string{fmt.Sprintf(
-		"The final read of counter %s at %s shows %d (op %d); %s.", n.Name, r.Node, s.total(),
-		n.Lines[a.Inv].Index, b)}
+	out.Story = []string{fmt.Sprintf("The final read of counter %s at %s shows %d (op %d); %s.",
+		n.Name, r.Node, s.total(), n.Lines[a.Inv].Index, b)}
 	n.listMissing(&out, a.Covered, func(i int32) bool {
-		v, ok := sumsOf(n.Changes[i].Value)
-		return ok && !v.within(s)
+		v, ok := parseSums(n.Changes[i].Value)
+		return ok && !v.isIncludedIn(s)
 	})
 	if x.Unrest != "" {
-		out.Story = append(out.Story, "The cluster reported that it was not quiescent: "+x.Unrest+
-			".")
+		out.Story = append(out.Story, "The cluster reported that it was not quiescent: "+x.Unrest+".")
 	}
 	return out
 }
 
 // listMissing adds to an explanation the acknowledged increments that are not in covered and that
 // satisfy match.
-func (n *siblingCounter) listMissing(out *harness.Anomaly, covered index.Vector,
-	match func(int32) bool,
-) {
+func (n *siblingCounter) listMissing(out *harness.Anomaly, covered index.Vector, match func(int32) bool) {
 	missing := slices.DeleteFunc(slices.Clone(n.writes), func(i int32) bool {
 		w := &n.Key.Writes[i]
 		return !w.Acked() || w.In(covered) || !match(i)
@@ -279,13 +268,12 @@ func (n *siblingCounter) listMissing(out *harness.Anomaly, covered index.Vector,
 	for i, m := range missing {
 		inv, done := n.Lines[n.Key.Writes[m].Inv], n.Lines[n.Key.Writes[m].Done]
 		if i == explainedMax {
-			out.Story = append(out.Story, fmt.Sprintf("It misses %d more increments.",
-				len(missing)-i))
+			out.Story = append(out.Story, fmt.Sprintf("It misses %d more increments.", len(missing)-i))
 			break
 		}
 		out.Ops = append(out.Ops, inv.Index, done.Index)
-		out.Story = append(out.Story, fmt.Sprintf("It misses %s, acknowledged at %s.",
-			story.Op(inv), story.Time(done.Time)))
+		out.Story = append(out.Story,
+			fmt.Sprintf("It misses %s, acknowledged at %s.", story.Op(inv), story.Time(done.Time)))
 		if out.Element == "" {
 			out.Element = story.Value(inv.Value)
 		}

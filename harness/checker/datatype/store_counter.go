@@ -39,6 +39,7 @@ func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
+
 	adds, reads := 0, 0
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		if ctx.Err() != nil {
@@ -51,9 +52,7 @@ func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 			b := all.bounds(r.Inv.Time, r.Done.Time)
 			switch {
 			case r.count < b.least || r.count > b.most:
-				found.Add(ImpossibleCount, 0, func() harness.Anomaly {
-					return t.explain(key, r, b)
-				})
+				found.Add(ImpossibleCount, 0, func() harness.Anomaly { return t.explain(key, r, b) })
 			case r.count < b.low || r.count > b.high:
 				found.Add(CountBehind, max(b.low-r.count, r.count-b.high), func() harness.Anomaly {
 					return t.explain(key, r, b)
@@ -61,13 +60,14 @@ func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 			}
 		}
 	}
+
 	var doubts []string
 	if reads == 0 {
 		doubts = append(doubts, "it needs reads")
 	}
-	return found.Among(adds).Finding(
-		fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
-			story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
+
+	return found.Among(adds).Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
+		story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }
 
@@ -81,27 +81,24 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 			t = new(storeCounter)
 			keys[inv.Key] = t
 		}
+
 		switch {
 		case inv.F == harness.Add:
 			by, err := strconv.Atoi(inv.Element)
 			if err != nil {
-				return nil, fmt.Errorf("op %d adds %q, which is not an integer", inv.Index,
-					inv.Element)
+				return nil, fmt.Errorf("op %d adds %q, which is not an integer", inv.Index, inv.Element)
 			}
-			i := increment{
-				by: by, call: inv.Time, acked: c.Acked(), failed: done.Kind == harness.Fail,
-			}
+			i := increment{amount: by, call: inv.Time, acked: c.Acked(), failed: done.Kind == harness.Fail}
 			t.increments, t.lines = append(t.increments, i), append(t.lines, inv)
 		case inv.F != harness.Get:
-			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index,
-				inv.F)
+			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index, inv.F)
 		case done.Kind == harness.OK:
 			r := storeCounterRead{Call: c}
 			if shown := index.Live(done.Siblings); len(shown) > 0 {
 				n, err := strconv.Atoi(shown[0].Value)
 				if err != nil || len(shown) > 1 {
-					return nil, fmt.Errorf("op %d shows %s, which is not an integer", done.Index,
-						story.Siblings(done.Siblings))
+					return nil, fmt.Errorf("op %d shows %s, which is not an integer",
+						done.Index, story.Siblings(done.Siblings))
 				}
 				r.count = n
 			}
@@ -113,32 +110,29 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 
 // explain describes a read that is out of bounds. It names the last increment acknowledged before
 // the read began or, for an impossible count, the last one attempted before it ended.
-func (t *storeCounter) explain(key string, r storeCounterRead, b bounds) harness.Anomaly {
-	out := harness.Anomaly{Key: key, Element: strconv.Itoa(r.count), Ops: []int{
-		r.Inv.Index,
-		r.Done.Index,
-	}}
-	out.Story = []string{fmt.Sprintf("%s%s, called at %s, showed %d at %s; %s.",
-		story.Subject(*r.Inv), story.With(" of counter ", key), story.Time(r.Inv.Time), r.count,
-		story.Time(r.Done.Time), b)}
+func (t *storeCounter) explain(key string, r storeCounterRead, b counterBounds) harness.Anomaly {
+	out := harness.Anomaly{Key: key, Element: strconv.Itoa(r.count), Ops: []int{r.Inv.Index, r.Done.Index}}
+	out.Story = []string{fmt.Sprintf("%s%s, called at %s, showed %d at %s; %s.", story.Subject(*r.Inv),
+		story.With(" of counter ", key), story.Time(r.Inv.Time), r.count, story.Time(r.Done.Time), b)}
 	explain := func(last int, what string, at func(increment) time.Duration) {
 		if last != index.None {
 			inv := t.lines[last]
 			out.Ops = append(out.Ops, inv.Index)
-			out.Story = append(out.Story, fmt.Sprintf("The last %s before was %s, at %s.", what,
-				story.Op(*inv), story.Time(at(t.increments[last]))))
+			out.Story = append(out.Story, fmt.Sprintf("The last %s before was %s, at %s.",
+				what, story.Op(*inv), story.Time(at(t.increments[last]))))
 		}
 	}
+
 	acked, called := index.None, index.None
 	for i, inc := range t.increments {
-		if inc.acked < r.Inv.Time &&
-			(acked == index.None || inc.acked >= t.increments[acked].acked) {
+		if inc.acked < r.Inv.Time && (acked == index.None || inc.acked >= t.increments[acked].acked) {
 			acked = i
 		}
 		if inc.call <= r.Done.Time && !inc.failed {
 			called = i
 		}
 	}
+
 	if r.count < b.least || r.count > b.most {
 		explain(called, "attempted", func(i increment) time.Duration { return i.call })
 	} else {
