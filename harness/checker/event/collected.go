@@ -16,7 +16,7 @@ func TombstoneCollected() harness.Event {
 		Count: func(h []harness.Op) int {
 			return countInIndex(
 				h,
-				func(x *index.Index) int { return countInKeys(x, collectedDeletes) },
+				func(x *index.Index) int { return countInKeys(x, countCollectedDeletes) },
 			)
 		},
 	}
@@ -31,7 +31,7 @@ func WrittenAfterCollection() harness.Event {
 		Count: func(h []harness.Op) int {
 			return countInIndex(
 				h,
-				func(x *index.Index) int { return countInKeys(x, writtenAfterCollection) },
+				func(x *index.Index) int { return countInKeys(x, countPutsAfterCollection) },
 			)
 		},
 	}
@@ -44,8 +44,9 @@ func countInKeys(x *index.Index, n func(*index.Key) int) (all int) {
 	return all
 }
 
-// collectedDeletes counts the deletes of a key whose tombstones are known to have been collected.
-func collectedDeletes(k *index.Key) (n int) {
+// countCollectedDeletes counts the deletes of a key whose tombstones are known to have been
+// collected.
+func countCollectedDeletes(k *index.Key) (n int) {
 	for i := range k.Writes {
 		if wasCollected(k, &k.Writes[i]) {
 			n++
@@ -54,10 +55,10 @@ func collectedDeletes(k *index.Key) (n int) {
 	return n
 }
 
-// writtenAfterCollection counts the acknowledged puts that began after a collected delete and that
-// every replica covers at the end. A put counts only if its context came from an empty response,
-// or if it had none.
-func writtenAfterCollection(k *index.Key) (n int) {
+// countPutsAfterCollection counts the acknowledged puts that began after a collected delete and
+// that every replica covers at the end. A put counts only if its context came from an empty
+// response, or if it had none.
+func countPutsAfterCollection(k *index.Key) (n int) {
 	for i := range k.Writes {
 		w := &k.Writes[i]
 		if !w.Acked() || w.Tombstone || w.From != index.None && k.Answers[w.From].Shown > 0 {
@@ -82,7 +83,6 @@ func wasCollected(k *index.Key, w *index.Write) bool {
 		return false
 	}
 	return !slices.ContainsFunc(k.FinalReads(), func(r index.CopyRead) bool {
-		return r.Answer == index.None || k.Answers[r.Answer].Incomplete ||
-			k.Answers[r.Answer].Holds(w)
+		return r.Answer == index.None || k.Answers[r.Answer].Incomplete || k.Answers[r.Answer].Holds(w)
 	})
 }

@@ -25,9 +25,7 @@ func Hinted() harness.Event {
 					return false
 				}
 				return op.Meta.Hinted > 0 || slices.ContainsFunc(op.Meta.Replies,
-					func(r harness.Reply) bool {
-						return r.For != "" && r.For != r.Node && r.State == "ok"
-					})
+					func(r harness.Reply) bool { return r.For != "" && r.For != r.Node && r.State == "ok" })
 			})
 		},
 		Needs: func(p harness.Plan) bool { return KeepsApart(p) && !p.Write.Strict },
@@ -39,8 +37,8 @@ func Hinted() harness.Event {
 // Degraded links and disk faults may not, and clock skew never does.
 func KeepsApart(p harness.Plan) bool {
 	return slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
-		return PartitionsNodes(f) || f.Does(harness.FreezesNodes|harness.KillsNodes) &&
-			(f.Role != nil || len(f.Nodes) < len(p.Nodes))
+		return PartitionsNodes(f) ||
+			f.Does(harness.FreezesNodes|harness.KillsNodes) && (f.Role != nil || len(f.Nodes) < len(p.Nodes))
 	})
 }
 
@@ -58,13 +56,12 @@ func CutOff() harness.Event {
 		Count: func(h []harness.Op) int {
 			faults := timeline.Windows(h)
 			return countPairs(h, func(inv, done harness.Op) bool {
-				return done.Kind != harness.OK &&
-					slices.ContainsFunc(faults, func(w timeline.Window) bool {
-						return w.Fault.OfClients() && w.Overlaps(inv.Time, inv.Time) &&
-							slices.ContainsFunc(w.Fault.Links, func(l harness.Link) bool {
-								return l.From == inv.Node || l.To == inv.Node
-							})
-					})
+				return done.Kind != harness.OK && slices.ContainsFunc(faults, func(w timeline.Window) bool {
+					return w.Fault.OfClients() && w.Overlaps(inv.Time, inv.Time) &&
+						slices.ContainsFunc(w.Fault.Links, func(l harness.Link) bool {
+							return l.From == inv.Node || l.To == inv.Node
+						})
+				})
 			})
 		},
 		Needs: func(p harness.Plan) bool {
@@ -83,8 +80,7 @@ func SiblingsMerged() harness.Event {
 				n := 0
 				for _, k := range x.Keys {
 					for _, w := range k.Writes {
-						if w.Acked() && !w.Tombstone && w.From != index.None &&
-							k.Answers[w.From].Live > 1 {
+						if w.Acked() && !w.Tombstone && w.From != index.None && k.Answers[w.From].Live > 1 {
 							n++
 						}
 					}
@@ -114,7 +110,7 @@ func MinorityAck() harness.Event {
 						break
 					}
 					if c.Inv.IsWrite() && c.Done.Kind == harness.OK && c.Done.Time <= w.HeldTill &&
-						slices.Contains(side, c.Inv.Node) && storedBy(*c.Done, side) {
+						slices.Contains(side, c.Inv.Node) && isStoredOnlyOn(*c.Done, side) {
 						counted[c] = true
 					}
 				}
@@ -125,40 +121,35 @@ func MinorityAck() harness.Event {
 			tours := slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
 				return f.Kind == "membership" && strings.HasPrefix(f.Name, "tour")
 			})
-			return !p.Write.Strict && !tours && slices.ContainsFunc(p.Schedule,
-				func(f harness.Fault) bool {
-					side := timeline.Minority(f, p.Nodes)
-					return side != nil && !slices.ContainsFunc(p.Schedule,
-						func(g harness.Fault) bool {
-							return g.ID != f.ID && disturbs(g, f, side)
-						})
-				})
+			return !p.Write.Strict && !tours && slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
+				side := timeline.Minority(f, p.Nodes)
+				return side != nil && !slices.ContainsFunc(p.Schedule,
+					func(g harness.Fault) bool { return g.ID != f.ID && mayInterfere(g, f, side) })
+			})
 		},
 	}
 }
 
-// lateMost is how much later than planned a fault may end on a busy machine.
-const lateMost = 10 * time.Second
+// latenessMax is how much later than planned a fault may end on a busy machine.
+const latenessMax = 10 * time.Second
 
-// disturbs reports whether fault g may overlap fault f, and either affects one of the nodes or
+// mayInterfere reports whether fault g may overlap fault f, and either affects one of the nodes or
 // changes the membership.
-func disturbs(g, f harness.Fault, nodes []harness.NodeID) bool {
+func mayInterfere(g, f harness.Fault, nodes []harness.NodeID) bool {
 	affected := slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
-		return slices.Contains(g.Nodes, n) || slices.ContainsFunc(g.Links,
-			func(l harness.Link) bool {
-				return l.From == n || l.To == n
-			})
+		return slices.Contains(g.Nodes, n) ||
+			slices.ContainsFunc(g.Links, func(l harness.Link) bool { return l.From == n || l.To == n })
 	})
-	late := lateMost
+	late := latenessMax
 	if g.Kind == f.Kind {
 		late = 0 // faults of one kind run one after the other
 	}
-	return g.Start < f.Stop+late && f.Start < g.Stop+late && (affected || g.Role != nil ||
-		g.Does(harness.ChangesMembers))
+	return g.Start < f.Stop+late && f.Start < g.Stop+late &&
+		(affected || g.Role != nil || g.Does(harness.ChangesMembers))
 }
 
-// storedBy reports whether no node outside nodes is known to have stored the write.
-func storedBy(done harness.Op, nodes []harness.NodeID) bool {
+// isStoredOnlyOn reports whether no node outside nodes is known to have stored the write.
+func isStoredOnlyOn(done harness.Op, nodes []harness.NodeID) bool {
 	return done.Meta == nil || !slices.ContainsFunc(done.Meta.Replies, func(r harness.Reply) bool {
 		return r.State == "ok" && !slices.Contains(nodes, r.Node)
 	})
@@ -170,8 +161,8 @@ func Repaired() harness.Event {
 		Name: "a read repaired a replica",
 		Count: func(h []harness.Op) int {
 			return countCompletions(h, func(op harness.Op) bool {
-				return op.F == harness.Get && op.Meta != nil && (op.Meta.Repairs > 0 ||
-					slices.ContainsFunc(op.Meta.Replies, func(r harness.Reply) bool {
+				return op.F == harness.Get && op.Meta != nil &&
+					(op.Meta.Repairs > 0 || slices.ContainsFunc(op.Meta.Replies, func(r harness.Reply) bool {
 						return r.State == "repaired"
 					}))
 			})
@@ -185,10 +176,8 @@ func Repaired() harness.Event {
 // detect stale reads.
 func StaleRead() harness.Event {
 	return harness.Event{
-		Name: "a read missed an acknowledged write",
-		Count: func(h []harness.Op) int {
-			return countInIndex(h, causality.StaleReads)
-		},
+		Name:  "a read missed an acknowledged write",
+		Count: func(h []harness.Op) int { return countInIndex(h, causality.StaleReads) },
 	}
 }
 
@@ -198,8 +187,7 @@ func Branched() harness.Event {
 		Name: "a read showed siblings",
 		Count: func(h []harness.Op) int {
 			return countCompletions(h, func(op harness.Op) bool {
-				return op.F == harness.Get && op.Kind == harness.OK &&
-					len(index.Live(op.Siblings)) > 1
+				return op.F == harness.Get && op.Kind == harness.OK && len(index.Live(op.Siblings)) > 1
 			})
 		},
 		Needs: func(p harness.Plan) bool { return p.Concurrency > 1 },

@@ -18,6 +18,7 @@ func TestEventsAreRequiredOnlyWhenPlanCanCauseThem(t *testing.T) {
 		{From: "n2", To: "n1"},
 		{From: "n3", To: "n1"},
 	}}
+
 	oneWay, named := split, split
 	oneWay.Links = split.Links[:2]
 	named.Nodes = all[1:] // the fault names the larger side; the minority is still n1
@@ -29,6 +30,7 @@ func TestEventsAreRequiredOnlyWhenPlanCanCauseThem(t *testing.T) {
 		}
 		return p
 	}
+
 	strict := func(p *harness.Plan) { p.Write.Strict = true }
 	for _, c := range []struct {
 		name  string
@@ -140,6 +142,7 @@ func TestPartitionIsActiveUntilLastConfirmingProbe(t *testing.T) {
 			{From: "n3", To: "n1"},
 		},
 	}
+
 	look := func(at time.Duration, got bool) harness.Probe {
 		return harness.Probe{When: "during", Want: true, Got: got, Time: at * time.Second}
 	}
@@ -179,6 +182,7 @@ func TestPartitionIsActiveUntilLastConfirmingProbe(t *testing.T) {
 				},
 			},
 		}
+
 		put := func(p int, node harness.NodeID, from, to time.Duration) {
 			op := harness.Op{
 				Process: p, Kind: harness.Invoke, F: harness.Put, Key: "k", Node: node,
@@ -188,6 +192,7 @@ func TestPartitionIsActiveUntilLastConfirmingProbe(t *testing.T) {
 			op.Kind, op.Time = harness.OK, to*time.Second
 			h = append(h, op)
 		}
+
 		put(0, "n1", 2, 3)
 		put(1, "n1", 7, 8)
 		put(2, "n1", 8, 13) // ends after the partition may have been healed
