@@ -22,43 +22,43 @@ type Collector struct {
 	terms Terms
 	cases int // see [Collector.Among]
 	empty bool
-	best  map[string][]example
-	first map[string]example // see [Collector.AddAt]
+	best  map[string][]anomalyExample
+	first map[string]anomalyExample // see [Collector.AddAt]
 }
 
-type example struct {
-	rank int // lower ranks make better examples
-	line int // at which the history has proved it; 0: not known
-	tell func() harness.Anomaly
+type anomalyExample struct {
+	rank    int // lower ranks make better examples
+	line    int // at which the history has proved it; 0: not known
+	explain func() harness.Anomaly
 }
 
 // Collect returns a new collector for the given terms. It reports kinds in the order given.
 func Collect(t Terms, kinds ...string) *Collector {
 	return &Collector{
 		kinds: kinds, terms: t, Counts: make(map[string]int),
-		best: make(map[string][]example), first: make(map[string]example),
+		best: make(map[string][]anomalyExample), first: make(map[string]anomalyExample),
 	}
 }
 
 // Add counts an anomaly. The [ExamplesMax] anomalies of each kind with the lowest rank become
 // examples, and tell is called only for those.
-func (c *Collector) Add(kind string, rank int, tell func() harness.Anomaly) {
-	c.AddAt(kind, rank, 0, tell)
+func (c *Collector) Add(kind string, rank int, explain func() harness.Anomaly) {
+	c.AddAt(kind, rank, 0, explain)
 }
 
 // AddAt is like Add, for an anomaly that the history proves at a line. The earliest of each kind is
 // always an example, because it rules out the most faults as its cause.
-func (c *Collector) AddAt(kind string, rank, line int, tell func() harness.Anomaly) {
+func (c *Collector) AddAt(kind string, rank, line int, explain func() harness.Anomaly) {
 	c.Counts[kind]++
-	if c.Mute || !c.terms.breaks(kind) { // an example keeps its lines in memory
+	if c.Mute || !c.terms.isViolation(kind) { // an example keeps its lines in memory
 		return
 	}
-	e := example{rank, line, tell}
+	e := anomalyExample{rank, line, explain}
 	if first, ok := c.first[kind]; !ok || line < first.line {
 		c.first[kind] = e
 	}
 	best := append(c.best[kind], e)
-	slices.SortStableFunc(best, func(a, b example) int { return cmp.Compare(a.rank, b.rank) })
+	slices.SortStableFunc(best, func(a, b anomalyExample) int { return cmp.Compare(a.rank, b.rank) })
 	c.best[kind] = best[:min(len(best), ExamplesMax)]
 }
 
@@ -73,7 +73,7 @@ func (c *Collector) Among(cases int) *Collector {
 func (c *Collector) Total() int {
 	n := 0
 	for kind, k := range c.Counts {
-		if c.terms.breaks(kind) {
+		if c.terms.isViolation(kind) {
 			n += k
 		}
 	}
@@ -84,16 +84,16 @@ func (c *Collector) Total() int {
 func (c *Collector) anomalies() []harness.Anomaly {
 	var out []harness.Anomaly
 	for _, kind := range c.kinds {
-		if c.Mute || !c.terms.breaks(kind) {
+		if c.Mute || !c.terms.isViolation(kind) {
 			continue
 		}
 		best, first := c.best[kind], c.first[kind]
-		isFirst := func(e example) bool { return e.line == first.line }
+		isFirst := func(e anomalyExample) bool { return e.line == first.line }
 		if len(best) > 0 && !slices.ContainsFunc(best, isFirst) {
 			best[len(best)-1] = first
 		}
 		for _, e := range best {
-			a := e.tell()
+			a := e.explain()
 			a.Kind = kind
 			slices.Sort(a.Ops)
 			a.Ops = slices.Compact(a.Ops)
@@ -108,7 +108,7 @@ func (c *Collector) anomalies() []harness.Anomaly {
 func (c *Collector) Summary(broken bool) string {
 	s := ""
 	for _, kind := range c.kinds {
-		if n := c.Counts[kind]; n > 0 && c.terms.breaks(kind) == broken {
+		if n := c.Counts[kind]; n > 0 && c.terms.isViolation(kind) == broken {
 			if s != "" {
 				s += ", "
 			}
@@ -120,21 +120,20 @@ func (c *Collector) Summary(broken bool) string {
 
 // Finding returns the result: invalid if a guarantee was violated, else unknown if there are
 // doubts. Anomalies that the consistency model allows are counted among the figures.
-func (c *Collector) Finding(checked string, doubts []string,
-	figures map[string]float64,
-) harness.Finding {
+func (c *Collector) Finding(checked string, doubts []string, figures map[string]float64) harness.Finding {
 	f := harness.Finding{
 		Verdict: harness.Valid, Summary: "checked " + checked,
 		Anomalies: c.anomalies(), Figures: figures, Checked: c.cases,
 	}
 	for kind, n := range c.Counts {
-		if !c.terms.breaks(kind) {
+		if !c.terms.isViolation(kind) {
 			f.Figures["measured/"+kind] = float64(n)
 		}
 	}
+
 	if c.Total() > 0 {
 		f.Verdict, f.Counts = harness.Invalid, maps.Clone(c.Counts)
-		maps.DeleteFunc(f.Counts, func(kind string, _ int) bool { return !c.terms.breaks(kind) })
+		maps.DeleteFunc(f.Counts, func(kind string, _ int) bool { return !c.terms.isViolation(kind) })
 		f.Summary = c.Summary(true) + " in " + checked
 		if len(f.Anomalies) > 0 && len(f.Anomalies[0].Story) > 0 {
 			f.Summary += ": " + f.Anomalies[0].Story[0]
@@ -143,6 +142,7 @@ func (c *Collector) Finding(checked string, doubts []string,
 		f.Verdict = harness.Unknown
 		f.Summary = "inconclusive"
 	}
+
 	f.Unchecked = c.empty && f.Verdict == harness.Valid
 	for i, d := range doubts {
 		if i == 0 && f.Verdict == harness.Unknown {
@@ -151,6 +151,7 @@ func (c *Collector) Finding(checked string, doubts []string,
 			f.Summary += "; " + d
 		}
 	}
+
 	if s := c.Summary(false); s != "" {
 		f.Summary += "; allowed by the consistency model: " + s
 	}

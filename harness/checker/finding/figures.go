@@ -28,9 +28,7 @@ func KeepGreatest[T cmp.Ordered](by map[string]T, key string, value T) {
 
 // Percentiles adds the figures NAME_p50, NAME_p99 and NAME_max, unless measured is empty. It sorts
 // measured in place.
-func Percentiles[T cmp.Ordered](figures map[string]float64, name string, measured []T,
-	value func(T) float64,
-) {
+func Percentiles[T cmp.Ordered](figures map[string]float64, name string, measured []T, value func(T) float64) {
 	n := len(measured)
 	if n == 0 {
 		return

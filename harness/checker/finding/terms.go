@@ -18,5 +18,5 @@ type Terms struct {
 	ThroughNodes bool
 }
 
-// breaks reports whether an anomaly of this kind violates a guarantee.
-func (t Terms) breaks(kind string) bool { return t.Promised == nil || t.Promised(kind) }
+// isViolation reports whether an anomaly of this kind violates a guarantee.
+func (t Terms) isViolation(kind string) bool { return t.Promised == nil || t.Promised(kind) }
