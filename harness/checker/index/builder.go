@@ -49,21 +49,23 @@ func (b *builder) add(h []harness.Op) {
 			}
 		}
 	}
+
 	n := uint64(len(b.shards))
 	var wg sync.WaitGroup
 	for id, s := range b.shards {
 		wg.Go(func() {
-			for _, i := range s.order.lines(h, uint64(id), n) {
-				s.line(b.lines+i, &h[i])
+			for _, i := range s.order.linesOfShard(h, uint64(id), n) {
+				s.addLine(b.lines+i, &h[i])
 			}
 		})
 	}
+
 	wg.Wait()
 	b.lines += int32(len(h))
 }
 
-// index finishes the index, computing the causal pasts of all keys in parallel.
-func (b *builder) index(ctx context.Context) (*Index, error) {
+// finish finishes the index, computing the causal pasts of all keys in parallel.
+func (b *builder) finish(ctx context.Context) (*Index, error) {
 	first := b.shards[0]
 	for _, s := range b.shards {
 		if s.err != nil && (first.err == nil || s.errLine < first.errLine) {
@@ -74,20 +76,24 @@ func (b *builder) index(ctx context.Context) (*Index, error) {
 		}
 		b.x.Latencies.Merge(&s.latencies)
 	}
+
 	if first.err != nil {
 		return nil, first.err
 	}
+
 	b.x.Faults, b.x.lostDisks, b.x.Unrest = timeline.Windows(
 		b.nemesis,
 	), lostDisks(
 		b.nemesis,
 	), b.unrest
+
 	slices.SortFunc(b.x.Keys, func(k, o *Key) int { return cmp.Compare(k.Name, o.Name) })
 	errs := make([]error, len(b.x.Keys))
-	eachKey(b.x.Keys, func(i int, k *Key) {
-		k.Lines, k.Times, k.lost = b.x.Lines, b.x.Times, b.x.lostDisks
-		errs[i] = k.linkPasts(ctx)
+	forEachKeyInParallel(b.x.Keys, func(i int, k *Key) {
+		k.Lines, k.Times, k.lostDisks = b.x.Lines, b.x.Times, b.x.lostDisks
+		errs[i] = k.computeCausalPasts(ctx)
 	})
+
 	for i, err := range errs {
 		if err != nil {
 			return nil, fmt.Errorf("key %q: %w", b.x.Keys[i].Name, err)
@@ -110,15 +116,17 @@ func Build(ctx context.Context, h []harness.Op) (*Index, error) {
 		}
 		b.add(part)
 	}
-	return b.index(ctx)
+	return b.finish(ctx)
 }
 
-// eachKey calls do for every key in parallel, starting with the keys that have the most responses.
-func eachKey(keys []*Key, do func(i int, k *Key)) {
+// forEachKeyInParallel calls do for every key in parallel, starting with the keys that have the
+// most responses.
+func forEachKeyInParallel(keys []*Key, do func(i int, k *Key)) {
 	order := make([]int, len(keys))
 	for i := range order {
 		order[i] = i
 	}
+
 	slices.SortStableFunc(order, func(i, j int) int {
 		return cmp.Compare(len(keys[j].Answers), len(keys[i].Answers))
 	})
@@ -126,6 +134,7 @@ func eachKey(keys []*Key, do func(i int, k *Key)) {
 	for _, i := range order {
 		next <- i
 	}
+
 	close(next)
 	var wg sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), len(keys)) {

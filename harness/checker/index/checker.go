@@ -18,10 +18,10 @@ func (x *Index) Collect(kinds ...string) *finding.Collector {
 
 // A Checker checks a history through its index.
 type Checker struct {
-	name   string
-	terms  finding.Terms
-	source func(context.Context, []harness.Op) (*Index, error)
-	judge  func(context.Context, *Index) harness.Finding
+	name       string
+	terms      finding.Terms
+	buildIndex func(context.Context, []harness.Op) (*Index, error)
+	checkIndex func(context.Context, *Index) harness.Finding
 
 	takesBatches bool // see [NewKeyChecker]
 	acrossKeys   []string
@@ -38,12 +38,12 @@ func (c *Checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 }
 
 func (c *Checker) check(ctx context.Context, h []harness.Op) harness.Finding {
-	x, err := c.source(ctx, h)
+	x, err := c.buildIndex(ctx, h)
 	if err != nil {
 		return finding.Unknown("the history was not checked: %v", err)
 	}
-	view := x.under(c.terms)
-	f := c.judge(ctx, &view)
+	view := x.withTerms(c.terms)
+	f := c.checkIndex(ctx, &view)
 	if ctx.Err() != nil && f.Verdict != harness.Invalid {
 		return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
 	}
@@ -69,13 +69,13 @@ func (c *Checker) checkEachBatch(ctx context.Context, h *batch.History) harness.
 	x.batches = func(yield func(*Index) bool) {
 		for lines := range h.Batches() {
 			var part *Index
-			if part, err = Build(ctx, lines); err != nil || !yield(new(part.under(c.terms))) {
+			if part, err = Build(ctx, lines); err != nil || !yield(new(part.withTerms(c.terms))) {
 				return
 			}
 		}
 	}
 
-	f := c.judge(ctx, x)
+	f := c.checkIndex(ctx, x)
 	if err != nil && ctx.Err() == nil {
 		return finding.Unknown("the history was not checked: %v", err)
 	}
@@ -91,7 +91,7 @@ func (c *Checker) Under(t finding.Terms) harness.Checker {
 
 // NewChecker turns a function that checks an index into a checker.
 func NewChecker(name string, judge func(context.Context, *Index) harness.Finding) harness.Checker {
-	return &Checker{name: name, source: Build, judge: judge}
+	return &Checker{name: name, buildIndex: Build, checkIndex: judge}
 }
 
 // NewKeyChecker is [NewChecker] for a function that needs only one key at a time, and so little
@@ -100,7 +100,8 @@ func NewChecker(name string, judge func(context.Context, *Index) harness.Finding
 //
 // acrossKeys names the kinds of anomalies that may involve several keys. If one of them is
 // forbidden, the checker needs the whole history. Otherwise they are measured within each batch.
-func NewKeyChecker(name string, judge func(context.Context, *Index) harness.Finding, acrossKeys ...string,
+func NewKeyChecker(
+	name string, judge func(context.Context, *Index) harness.Finding, acrossKeys ...string,
 ) harness.Checker {
-	return &Checker{name: name, source: Build, judge: judge, takesBatches: true, acrossKeys: acrossKeys}
+	return &Checker{name: name, buildIndex: Build, checkIndex: judge, takesBatches: true, acrossKeys: acrossKeys}
 }

@@ -14,16 +14,16 @@ type collectedKeys struct {
 	keys []*Key
 }
 
-// under returns the index as a checker with these terms sees it. Checkers share the index, and each
-// has its own terms.
-func (x *Index) under(t finding.Terms) Index {
+// withTerms returns the index as a checker with these terms sees it. Checkers share the index, and
+// each has its own terms.
+func (x *Index) withTerms(t finding.Terms) Index {
 	view := *x
 	view.Terms = t
 	if t.Collects {
 		b := x.collected
 		b.once.Do(func() {
 			b.keys = make([]*Key, len(x.Keys))
-			eachKey(x.Keys, func(i int, k *Key) { b.keys[i] = k.withTombstonesCollected() })
+			forEachKeyInParallel(x.Keys, func(i int, k *Key) { b.keys[i] = k.withTombstonesCollected() })
 		})
 		view.Keys = b.keys
 	}

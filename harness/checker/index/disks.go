@@ -13,10 +13,11 @@ type lostDisk struct {
 	fault string // ID of the fault
 	nodes []harness.NodeID
 	until time.Duration // latest time at which the data was lost
-	// part is set if only some files were damaged. The other owners can restore their contents.
-	part bool
-	// hindered is the earliest time at which another kind of fault may have prevented that repair.
-	hindered time.Duration
+	// partial is set if only some files were damaged. The other owners can restore their contents.
+	partial bool
+	// hinderedFrom is the earliest time at which another kind of fault may have prevented that
+	// repair.
+	hinderedFrom time.Duration
 }
 
 // lostDuring maps each type of disk loss to the fault action that destroys the data.
@@ -37,8 +38,8 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 		damaged := op.Fault.Disk != nil && op.Fault.Disk.HarmsFile()
 		if op.Kind == harness.Invoke {
 			out = append(out, lostDisk{
-				fault: op.Fault.ID, nodes: op.Fault.Nodes, part: damaged,
-				until: timeline.Forever, hindered: timeline.Forever,
+				fault: op.Fault.ID, nodes: op.Fault.Nodes, partial: damaged,
+				until: timeline.Forever, hinderedFrom: timeline.Forever,
 			})
 		} else if i := slices.IndexFunc(out, func(d lostDisk) bool {
 			return d.fault == op.Fault.ID
@@ -46,13 +47,15 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 			out[i].until = op.Time
 		}
 	}
+
 	if len(out) == 0 {
 		return nil
 	}
+
 	for _, w := range timeline.Windows(h) {
 		for i, d := range out {
 			if !w.Fault.Does(harness.DisturbsDisk|harness.SkewsClocks) && d.until <= w.To {
-				out[i].hindered = min(d.hindered, w.Begun)
+				out[i].hinderedFrom = min(d.hinderedFrom, w.Begun)
 			}
 		}
 	}
@@ -81,37 +84,40 @@ type placement struct {
 	copies      []storedCopy
 }
 
-// placements interns the placements of a shard's writes, since many writes have the same one.
-type placements struct {
+// placementTable interns the placements of a shard's writes, since many writes have the same one.
+type placementTable struct {
 	ids  map[string]int32
 	sets []placement // sets[0] is for writes whose placement is unknown
 	name []byte      // scratch buffer
 }
 
-func newPlacements() *placements {
-	return &placements{ids: make(map[string]int32), sets: make([]placement, 1)}
+func newPlacements() *placementTable {
+	return &placementTable{ids: make(map[string]int32), sets: make([]placement, 1)}
 }
 
-// of returns the number of the placement that an acknowledgement reports, or 0 if it reports none.
-func (h *placements) of(m *harness.Meta) int32 {
+// intern returns the number of the placement that an acknowledgement reports, or 0 if it reports
+// none.
+func (h *placementTable) intern(m *harness.Meta) int32 {
 	if m == nil {
 		return 0
 	}
+
 	h.name = append(append(h.name[:0], m.Coordinator...), ' ')
 	told := len(h.name)
 	for _, r := range m.Replies {
-		if onDisk(m, r) {
+		if isOnDisk(m, r) {
 			h.name = append(append(append(append(h.name, r.Node...), '/'), r.For...), ' ')
 		}
 	}
 	if len(h.name) == told {
 		return 0
 	}
+
 	id, known := h.ids[string(h.name)]
 	if !known {
 		set := placement{coordinator: m.Coordinator}
 		for _, r := range m.Replies {
-			if onDisk(m, r) {
+			if isOnDisk(m, r) {
 				set.copies = append(set.copies, storedCopy{r.Node, r.For})
 			}
 		}
@@ -121,7 +127,7 @@ func (h *placements) of(m *harness.Meta) int32 {
 	return id
 }
 
-func onDisk(m *harness.Meta, r harness.Reply) bool {
+func isOnDisk(m *harness.Meta, r harness.Reply) bool {
 	return r.State == "ok" && (!m.Buffered || r.Node == m.Coordinator)
 }
 
@@ -131,17 +137,18 @@ func onDisk(m *harness.Meta, r harness.Reply) bool {
 // the loss of at most one copy, because the other replicas restore it. It excuses more only if
 // another fault prevented that repair until the next copy was damaged.
 func (k *Key) GoneWithDisks(w *Write) bool {
-	if len(k.lost) == 0 || w.placement == 0 {
+	if len(k.lostDisks) == 0 || w.placement == 0 {
 		return false
 	}
+
 	damaged, first, last := 0, timeline.Forever, time.Duration(0)
 	for _, c := range k.placements.sets[w.placement].copies {
 		gone, whole := false, false
-		for _, d := range k.lost {
-			if k.Times[w.Inv] <= d.until && (slices.Contains(d.nodes, c.node) ||
-				c.owner != "" && slices.Contains(d.nodes, c.owner)) {
-				gone, whole = true, whole || !d.part
-				first, last = min(first, d.hindered), max(last, d.until)
+		for _, d := range k.lostDisks {
+			if k.Times[w.Inv] <= d.until &&
+				(slices.Contains(d.nodes, c.node) || c.owner != "" && slices.Contains(d.nodes, c.owner)) {
+				gone, whole = true, whole || !d.partial
+				first, last = min(first, d.hinderedFrom), max(last, d.until)
 			}
 		}
 		if !gone {
@@ -151,11 +158,12 @@ func (k *Key) GoneWithDisks(w *Write) bool {
 			damaged++
 		}
 	}
-	return damaged <= 1 || first <= last && k.vanished(w)
+	return damaged <= 1 || first <= last && k.isMissingFromFinalReads(w)
 }
 
-// vanished reports whether the key has final reads and none of them covers the write.
-func (k *Key) vanished(w *Write) bool {
+// isMissingFromFinalReads reports whether the key has final reads and none of them covers the
+// write.
+func (k *Key) isMissingFromFinalReads(w *Write) bool {
 	last := k.FinalReads()
 	return len(last) > 0 && !slices.ContainsFunc(last, func(r CopyRead) bool {
 		return r.Answer == None || k.Answers[r.Answer].Holds(w)
@@ -182,12 +190,14 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 	if w.placement == 0 {
 		return false
 	}
+
 	from, to := k.Times[w.Inv], k.Times[w.Done]+handOffTime
 	affected := func(n harness.NodeID, by func(timeline.Window) bool) bool {
 		return slices.ContainsFunc(x.Faults, func(v timeline.Window) bool {
 			return slices.Contains(v.Fault.Nodes, n) && v.Begun <= to && by(v)
 		})
 	}
+
 	told := k.placements.sets[w.placement]
 	return affected(told.coordinator, func(v timeline.Window) bool {
 		if d := v.Fault.Disk; d != nil && d.HarmsFile() { // healing this fault kills the node
@@ -199,7 +209,7 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 			c.node,
 			func(v timeline.Window) bool { return v.Fault.FailsDiskIO() && from <= v.To },
 		)
-	}) || slices.ContainsFunc(k.lost, func(d lostDisk) bool { return from <= d.until })
+	}) || slices.ContainsFunc(k.lostDisks, func(d lostDisk) bool { return from <= d.until })
 }
 
 // DifferByUnfinished reports whether the replicas differ only in writes that may not have reached
@@ -208,9 +218,7 @@ func (k *Key) DifferByUnfinished(x *Index, read []CopyRead) bool {
 	for i := range k.Writes {
 		w := &k.Writes[i]
 		if w.Acked() && !k.HandOffCutShort(x, w) &&
-			slices.ContainsFunc(read, func(r CopyRead) bool {
-				return !k.Answers[r.Answer].Holds(w)
-			}) {
+			slices.ContainsFunc(read, func(r CopyRead) bool { return !k.Answers[r.Answer].Holds(w) }) {
 			return false
 		}
 	}

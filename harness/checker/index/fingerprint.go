@@ -11,8 +11,7 @@ type fingerprint [2]uint64
 var fingerprintSeeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 
 func fingerprintOf(s string) fingerprint {
-	return fingerprint{maphash.String(fingerprintSeeds[0], s), maphash.String(fingerprintSeeds[1],
-		s)}
+	return fingerprint{maphash.String(fingerprintSeeds[0], s), maphash.String(fingerprintSeeds[1], s)}
 }
 
 func fingerprintOfBytes(b []byte) fingerprint {

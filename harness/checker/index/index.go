@@ -77,27 +77,27 @@ type Key struct {
 
 	Chains          [][]int32 // the writes of each chain
 	cells           int
-	lost            []lostDisk
-	placements      *placements // which nodes stored each write; see Write.placement
-	UnknownContexts int         // number of writes whose context came from no earlier response
-	NoTombstones    bool        // deletes took effect, but no answer ever showed a tombstone
+	lostDisks       []lostDisk
+	placements      *placementTable // which nodes stored each write; see Write.placement
+	UnknownContexts int             // number of writes whose context came from no earlier response
+	NoTombstones    bool            // deletes took effect, but no answer ever showed a tombstone
 	// TombstonesCollected is set if answers also cover deletes whose tombstones may have been
 	// garbage-collected.
 	TombstonesCollected bool
 
-	Sights  []int32          // the writes that each answer contains, concatenated; see Seen
-	names   []string         // names of the tombstones that responses contained
-	Deletes []int32          // positions of the deletes in Writes
-	byWrite map[string]int   // maps a tombstone's name to its delete
-	Changes map[int32]Change // by write, for the writes that have an Action
-	build   *keyBuild        // nil once the index is built
+	Sights         []int32          // the writes that each answer contains, concatenated; see Seen
+	tombstoneNames []string         // names of the tombstones that responses contained
+	Deletes        []int32          // positions of the deletes in Writes
+	byWrite        map[string]int   // maps a tombstone's name to its delete
+	Changes        map[int32]Change // by write, for the writes that have an Action
+	build          *keyBuildState   // nil once the index is built
 }
 
-// outcome is the result of a write, stored in one byte.
-type outcome uint8
+// writeOutcome is the result of a write, stored in one byte.
+type writeOutcome uint8
 
 const (
-	indeterminate outcome = iota // it may have taken effect, or may yet
+	indeterminate writeOutcome = iota // it may have taken effect, or may yet
 	acknowledged
 	failed
 )
@@ -110,7 +110,7 @@ type Write struct {
 	Chain, Pos     int32 // its chain and its position there; see Vector
 	placement      int32 // number of its placement; 0 if unknown
 	unknownBefore  int32 // it may also supersede any write that began before this line
-	outcome        outcome
+	outcome        writeOutcome
 	Tombstone      bool
 	Incomplete     bool   // part of its causal past is unknown
 	TombstoneKnown bool   // it is a delete whose tombstone could be identified
@@ -134,8 +134,8 @@ type Answer struct {
 	unknownBefore int32 // it may also cover any write that began before this line
 }
 
-// bare reports whether the answer acknowledges a write and lists no siblings.
-func (a *Answer) bare() bool { return a.Write != None && a.Set == 0 }
+// isBareAck reports whether the answer acknowledges a write and lists no siblings.
+func (a *Answer) isBareAck() bool { return a.Write != None && a.Set == 0 }
 
 // A Change is what a write did to a cart or a counter: its Action, Element and Value.
 type Change struct{ Action, Element, Value string }
@@ -207,7 +207,5 @@ func (k *Key) Deleted(w *Write, acked bool) bool {
 
 // Live returns the siblings that are not tombstones.
 func Live(siblings []harness.Sibling) []harness.Sibling {
-	return slices.DeleteFunc(slices.Clone(siblings), func(s harness.Sibling) bool {
-		return s.Tombstone
-	})
+	return slices.DeleteFunc(slices.Clone(siblings), func(s harness.Sibling) bool { return s.Tombstone })
 }

@@ -21,11 +21,13 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		for _, k := range x.Keys {
 			names := make(map[int]string) // maps a delete to its tombstone's name
 			for name, w := range k.byWrite {
 				names[w] = name
 			}
+
 			for i, a := range k.Answers {
 				heard := strings.Fields(string(k.Lines[a.Done].Token))
 				for j := range k.Writes {
@@ -34,8 +36,8 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 					if w.Tombstone {
 						id = names[j]
 					}
-					if got, want := a.Holds(w), slices.Contains(heard, id); got != want &&
-						!a.Incomplete {
+
+					if got, want := a.Holds(w), slices.Contains(heard, id); got != want && !a.Incomplete {
 						t.Fatalf(
 							"seed %d, key %s, answer %d (op %d), write %s: covered %t, received %t",
 							seed,
@@ -52,6 +54,7 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 			}
 		}
 	}
+
 	if compared < 50_000 {
 		t.Errorf("only %d memberships compared", compared)
 	}
@@ -59,28 +62,30 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 
 func TestSharedIndexIsBuiltOnceAndReleased(t *testing.T) {
 	h := checkertest.Simulate(1, checkertest.Correct)
-	s := &shared{members: 2, indices: make(map[*harness.Op]*sharing)}
-	a, b := s.member(0), s.member(1)
+	c := &indexCache{members: 2, indices: make(map[*harness.Op]*cacheEntry)}
+	a, b := c.sourceForChecker(0), c.sourceForChecker(1)
 	x, err := a(t.Context(), h)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if y, _ := b(t.Context(), h); x != y {
 		t.Error("two members got two indices")
 	}
-	if len(s.indices) != 0 {
+	if len(c.indices) != 0 {
 		t.Error("the index is kept although both members had it")
 	}
 	if y, _ := a(t.Context(), h); x == y {
 		t.Error("a second check got the index of the first")
 	}
+
 	cut, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("enough"))
-	s = &shared{members: 2, indices: make(map[*harness.Op]*sharing)}
-	if _, err := s.member(0)(cut, h); err == nil {
+	c = &indexCache{members: 2, indices: make(map[*harness.Op]*cacheEntry)}
+	if _, err := c.sourceForChecker(0)(cut, h); err == nil {
 		t.Error("Build succeeded with a canceled context")
 	}
-	if _, err := s.member(1)(t.Context(), h); err != nil {
+	if _, err := c.sourceForChecker(1)(t.Context(), h); err != nil {
 		t.Errorf("one checker's canceled context made another fail: %v", err)
 	}
 }

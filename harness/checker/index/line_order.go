@@ -22,8 +22,8 @@ const (
 
 var shardSeed = maphash.MakeSeed() // random: the sharding does not affect results
 
-// lines returns the positions in h of one shard's lines, grouped by bucket.
-func (d *lineOrder) lines(h []harness.Op, shard, shards uint64) []int32 {
+// linesOfShard returns the positions in h of one shard's lines, grouped by bucket.
+func (d *lineOrder) linesOfShard(h []harness.Op, shard, shards uint64) []int32 {
 	buckets := uint64(min(len(h)/bucketLines+1, bucketsMax))
 	d.bucket = append(d.bucket[:0], make([]uint16, len(h))...)
 	d.next = append(d.next[:0], make([]int32, buckets+1)...)
@@ -38,10 +38,12 @@ func (d *lineOrder) lines(h []harness.Op, shard, shards uint64) []int32 {
 		d.next[b]++
 		mine++
 	}
+
 	at := int32(0)
 	for b := range d.next {
 		at, d.next[b] = at+d.next[b], at
 	}
+
 	d.order = append(d.order[:0], make([]int32, mine)...)
 	for i, b := range d.bucket {
 		if b > 0 {

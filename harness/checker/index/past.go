@@ -5,9 +5,10 @@ import (
 	"math"
 )
 
-// linkPasts computes the causal past of every write and answer, and assigns the writes to chains.
-func (k *Key) linkPasts(ctx context.Context) error {
-	k.identifySights()
+// computeCausalPasts computes the causal past of every write and answer, and assigns the writes to
+// chains.
+func (k *Key) computeCausalPasts(ctx context.Context) error {
+	k.attributeSiblings()
 	k.build = nil
 	for i := range k.Writes {
 		if i%256 == 0 && ctx.Err() != nil {
@@ -17,24 +18,26 @@ func (k *Key) linkPasts(ctx context.Context) error {
 			return err
 		}
 	}
+
 	first := make(map[int32]int32) // maps a context to an earlier answer that had it
 	for i := range k.Answers {
 		if i%256 == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+
 		a := &k.Answers[i]
 		if same, ok := first[a.Token]; a.Token != 0 && ok && k.Answers[same].Set == a.Set &&
-			k.Answers[same].Shown == a.Shown && !a.bare() {
-			a.Covered, a.Incomplete = k.Answers[same].Covered, a.Incomplete ||
-				k.Answers[same].Incomplete
+			k.Answers[same].Shown == a.Shown && !a.isBareAck() {
+			a.Covered, a.Incomplete = k.Answers[same].Covered, a.Incomplete || k.Answers[same].Incomplete
 			a.unknownBefore = k.Answers[same].unknownBefore
 			continue
 		}
-		if a.Token != 0 && !a.bare() {
+		if a.Token != 0 && !a.isBareAck() {
 			first[a.Token] = int32(i)
 		}
+
 		before := a.Covered
-		k.coverShown(a, int32(len(k.Writes)))
+		k.computeCovered(a, int32(len(k.Writes)))
 		if a.Shown > 1 && before == nil {
 			k.cells += len(a.Covered)
 		}
@@ -45,10 +48,10 @@ func (k *Key) linkPasts(ctx context.Context) error {
 	return nil
 }
 
-// coverShown sets a.Covered to the answer's siblings and their causal pasts. Writes from position
-// limit on have no past yet; if the answer contains one, coverShown leaves a.Covered unset and
-// returns true.
-func (k *Key) coverShown(a *Answer, limit int32) (later bool) {
+// computeCovered sets a.Covered to the answer's siblings and their causal pasts. Writes from
+// position limit on have no past yet; if the answer contains one, computeCovered leaves a.Covered
+// unset and returns true.
+func (k *Key) computeCovered(a *Answer, limit int32) (later bool) {
 	var down Vector
 	for _, s := range k.Seen(a) {
 		switch {
@@ -64,6 +67,7 @@ func (k *Key) coverShown(a *Answer, limit int32) (later bool) {
 			a.unknownBefore = max(a.unknownBefore, k.Writes[s].unknownBefore)
 		}
 	}
+
 	if !later {
 		a.Covered = down
 	}
@@ -79,7 +83,7 @@ func (k *Key) placeInChain(i int32) error {
 	if w.From != None {
 		from := &k.Answers[w.From]
 		direct = k.Seen(from)
-		if from.Covered == nil && k.coverShown(from, i) {
+		if from.Covered == nil && k.computeCovered(from, i) {
 			w.Incomplete = true // its context came from a response with a future write
 			w.unknownBefore = math.MaxInt32
 			for _, s := range direct {
@@ -93,6 +97,7 @@ func (k *Key) placeInChain(i int32) error {
 		w.Incomplete = w.Incomplete || from.Incomplete
 		w.unknownBefore = max(w.unknownBefore, from.unknownBefore)
 	}
+
 	w.Chain = None
 	for _, s := range direct {
 		if s >= 0 && s < i && k.lastOfChain(k.Writes[s].Chain) == s {
@@ -100,15 +105,18 @@ func (k *Key) placeInChain(i int32) error {
 			break
 		}
 	}
+
 	for c := 0; w.Chain == None && c < len(w.Covered); c++ {
 		if w.Covered[c] > 0 && int32(len(k.Chains[c])) <= w.Covered[c] {
 			w.Chain = int32(c)
 		}
 	}
+
 	if w.Chain == None {
 		w.Chain = int32(len(k.Chains))
 		k.Chains = append(k.Chains, nil)
 	}
+
 	k.Chains[w.Chain] = append(k.Chains[w.Chain], i)
 	w.Pos = int32(len(k.Chains[w.Chain]))
 	w.Covered = w.Covered.With(w.Chain, w.Pos)

@@ -9,15 +9,15 @@ import (
 	"cartwheel/harness/checker/pbs"
 )
 
-// keyBuild holds the state of a key that is needed only while the index is built.
-type keyBuild struct {
+// keyBuildState holds the state of a key that is needed only while the index is built.
+type keyBuildState struct {
 	byValue map[fingerprint]int32 // maps a value to its write
 	byToken map[fingerprint]int32 // maps a context to its number
 	latest  []int32               // for each context, the last answer that had it
 	before  []int32               // for each answer, the previous one with the same context
-	early   []earlySight
+	early   []prematureValue
 	name    map[string]int32 // maps a tombstone's name to its number
-	open    []pending        // operations in progress
+	open    []pendingOp      // operations in progress
 
 	// The most recent context and value. The next line usually repeats them, which saves a map
 	// lookup.
@@ -27,20 +27,21 @@ type keyBuild struct {
 	recentWrite  int32
 }
 
-// An earlySight is a value that appeared in a response before any write of it was invoked.
-type earlySight struct {
+// A prematureValue is a value that appeared in a response before any write of it was invoked.
+type prematureValue struct {
 	sight int32
 	value fingerprint
 }
 
-// sightName encodes a tombstone's name as a negative entry of Key.Sights, until the tombstone is
-// attributed to a delete.
-func sightName(name int32) int32 { return Doubtful - 1 - name }
+// encodeTombstoneName encodes a tombstone's name as a negative entry of Key.Sights, until the
+// tombstone is attributed to a delete.
+func encodeTombstoneName(name int32) int32 { return Doubtful - 1 - name }
 
 func newKey(key string) *Key {
 	return &Key{
-		Name: key, byWrite: make(map[string]int),
-		build: &keyBuild{
+		Name:    key,
+		byWrite: make(map[string]int),
+		build: &keyBuildState{
 			byValue: make(map[fingerprint]int32),
 			byToken: make(map[fingerprint]int32), latest: []int32{None}, recentWrite: None,
 		},
@@ -51,9 +52,9 @@ func newKey(key string) *Key {
 type shard struct {
 	keys       map[string]*Key
 	recent     *Key // the key of the previous line
-	final      map[copyName]pending
+	final      map[keyOnNode]pendingOp
 	latencies  pbs.Latencies
-	placements *placements
+	placements *placementTable
 	err        error // the error on the earliest line that makes the history uncheckable
 	errLine    int32
 	order      lineOrder
@@ -66,13 +67,12 @@ func (s *shard) fail(line int32, err error) {
 	}
 }
 
-type copyName struct {
+type keyOnNode struct {
 	node harness.NodeID
 	key  string
 }
 
-// pending is an operation that has not completed.
-type pending struct {
+type pendingOp struct {
 	k       *Key
 	inv     int32
 	process int
@@ -81,13 +81,10 @@ type pending struct {
 }
 
 func newShard() *shard {
-	return &shard{
-		keys: make(map[string]*Key), final: make(map[copyName]pending),
-		placements: newPlacements(),
-	}
+	return &shard{keys: make(map[string]*Key), final: make(map[keyOnNode]pendingOp), placements: newPlacements()}
 }
 
-func (s *shard) key(name string) *Key {
+func (s *shard) getOrAddKey(name string) *Key {
 	if s.recent != nil && s.recent.Name == name {
 		return s.recent
 	}
@@ -101,31 +98,31 @@ func (s *shard) key(name string) *Key {
 	return k
 }
 
-// line processes one history line of one of the shard's keys.
-func (s *shard) line(line int32, op *harness.Op) {
+// addLine processes one history line of one of the shard's keys.
+func (s *shard) addLine(line int32, op *harness.Op) {
 	switch {
 	case op.F == harness.ReplicaRead:
-		s.replica(line, op)
+		s.addReplicaRead(line, op)
 	case op.Process < 0 || op.F != harness.Get && !op.IsWrite():
 	case op.Kind == harness.Invoke:
-		k := s.key(op.Key)
-		p := pending{k: k, inv: line, process: op.Process, write: None}
+		k := s.getOrAddKey(op.Key)
+		p := pendingOp{k: k, inv: line, process: op.Process, write: None}
 		if op.IsWrite() {
 			p.write = int32(len(k.Writes))
-			s.fail(line, k.invoked(line, op))
+			s.fail(line, k.recordWriteInvocation(line, op))
 		}
 		k.build.open = append(k.build.open, p)
 	default:
-		if p, ok := s.key(op.Key).completed(op.Process); ok {
-			s.completion(line, op, p)
+		if p, ok := s.getOrAddKey(op.Key).takePending(op.Process); ok {
+			s.addCompletion(line, op, p)
 		}
 	}
 }
 
-// completed removes and returns the pending operation of a process.
-func (k *Key) completed(process int) (p pending, ok bool) {
+// takePending removes and returns the pending operation of a process.
+func (k *Key) takePending(process int) (p pendingOp, ok bool) {
 	open := k.build.open
-	i := slices.IndexFunc(open, func(p pending) bool { return p.process == process })
+	i := slices.IndexFunc(open, func(p pendingOp) bool { return p.process == process })
 	if i < 0 {
 		return p, false
 	}
@@ -135,40 +132,39 @@ func (k *Key) completed(process int) (p pending, ok bool) {
 	return p, true
 }
 
-func (s *shard) completion(line int32, op *harness.Op, p pending) {
+func (s *shard) addCompletion(line int32, op *harness.Op, p pendingOp) {
 	if p.write != None {
 		w := &p.k.Writes[p.write]
 		w.Done = line
 		switch op.Kind {
 		case harness.OK:
-			w.outcome, w.placement = acknowledged, s.placements.of(op.Meta)
+			w.outcome, w.placement = acknowledged, s.placements.intern(op.Meta)
 		case harness.Fail:
 			w.outcome = failed
 		}
 	}
+
 	if op.Kind == harness.OK {
 		s.latencies.Add(op)
-		p.k.answered(Answer{Inv: p.inv, Done: line, Process: int32(op.Process), Write: p.write}, op)
+		p.k.recordAnswer(Answer{Inv: p.inv, Done: line, Process: int32(op.Process), Write: p.write}, op)
 	}
 	if p.write != None && op.Write != "" && op.F == harness.Delete {
-		s.fail(line, p.k.named(p.write, op.Write))
+		s.fail(line, p.k.recordDeleteName(p.write, op.Write))
 	}
 }
 
-// invoked records the invocation of a put or delete. The response that supplied its context has
-// already been recorded.
-func (k *Key) invoked(line int32, op *harness.Op) error {
+// recordWriteInvocation records the invocation of a put or delete. The response that supplied its
+// context has already been recorded.
+func (k *Key) recordWriteInvocation(line int32, op *harness.Op) error {
 	n := int32(len(k.Writes))
-	w := Write{
-		Inv: line, Done: None, Process: int32(op.Process), From: None,
-		Tombstone: op.F == harness.Delete,
-	}
+	w := Write{Inv: line, Done: None, Process: int32(op.Process), From: None, Tombstone: op.F == harness.Delete}
 	if len(op.Context) > 0 {
-		if w.From = k.source(op); w.From == None {
+		if w.From = k.contextSource(op); w.From == None {
 			w.Incomplete, w.unknownBefore = true, line
 			k.UnknownContexts++
 		}
 	}
+
 	k.Writes = append(k.Writes, w)
 	if op.Action != "" {
 		if k.Changes == nil {
@@ -176,10 +172,12 @@ func (k *Key) invoked(line int32, op *harness.Op) error {
 		}
 		k.Changes[n] = Change{op.Action, op.Element, op.Value}
 	}
+
 	if w.Tombstone {
 		k.Deletes = append(k.Deletes, n)
 		return nil
 	}
+
 	value := fingerprintOf(op.Value)
 	if other, ok := k.build.byValue[value]; ok {
 		return fmt.Errorf(
@@ -190,12 +188,13 @@ func (k *Key) invoked(line int32, op *harness.Op) error {
 			op.Value,
 		)
 	}
+
 	k.build.byValue[value] = n
 	return nil
 }
 
-// named records the name that the client gave to a delete.
-func (k *Key) named(n int32, name string) error {
+// recordDeleteName records the name that the client gave to a delete.
+func (k *Key) recordDeleteName(n int32, name string) error {
 	if other, ok := k.byWrite[name]; ok {
 		return fmt.Errorf(
 			"key %q: the deletes of lines %d and %d are both named %q, so reads cannot be attributed to either",
@@ -214,15 +213,16 @@ func (k *Key) named(n int32, name string) error {
 // that.
 const sourcesMax = 1000
 
-// source finds the answer that supplied a write's context: the latest one to the same process, or
-// else the latest one to any process. Among the process's own, it prefers one that lists siblings.
-func (k *Key) source(op *harness.Op) int32 {
-	latest := k.build.latest[k.number(op.Context, false)]
+// contextSource finds the answer that supplied a write's context: the latest one to the same
+// process, or else the latest one to any process. Among the process's own, it prefers one that
+// lists siblings.
+func (k *Key) contextSource(op *harness.Op) int32 {
+	latest := k.build.latest[k.contextNumber(op.Context, false)]
 	best := latest
 	for a, n := latest, 0; a != None && n < sourcesMax; a, n = k.build.before[a], n+1 {
 		switch {
 		case k.Answers[a].Process != int32(op.Process):
-		case !k.Answers[a].bare():
+		case !k.Answers[a].isBareAck():
 			return a
 		case k.Answers[best].Process != int32(op.Process):
 			best = a
@@ -231,14 +231,15 @@ func (k *Key) source(op *harness.Op) int32 {
 	return best
 }
 
-// number returns the number of a context within the key. An unknown context gets a new number if
-// add is set, and 0 otherwise.
-func (k *Key) number(token []byte, add bool) int32 {
+// contextNumber returns the number of a context within the key. An unknown context gets a new
+// number if add is set, and 0 otherwise.
+func (k *Key) contextNumber(token []byte, add bool) int32 {
 	s := k.build
 	f := fingerprintOfBytes(token)
 	if f == s.recentToken && s.recentNumber != 0 {
 		return s.recentNumber
 	}
+
 	n := s.byToken[f]
 	if n == 0 && add {
 		n = int32(len(s.latest))
@@ -251,15 +252,16 @@ func (k *Key) number(token []byte, add bool) int32 {
 	return n
 }
 
-// answered records a response, and returns its position in k.Answers.
-func (k *Key) answered(a Answer, op *harness.Op) int32 {
+// recordAnswer records a response, and returns its position in k.Answers.
+func (k *Key) recordAnswer(a Answer, op *harness.Op) int32 {
 	n := int32(len(k.Answers))
 	before := int32(None)
 	if len(op.Token) > 0 {
-		a.Token = k.number(op.Token, true)
+		a.Token = k.contextNumber(op.Token, true)
 		before = k.build.latest[a.Token]
 		k.build.latest[a.Token] = n
 	}
+
 	k.build.before = append(k.build.before, before)
 	a.first = int32(len(k.Sights))
 	if a.Write != None && len(op.Siblings) == 0 && len(op.Token) > 0 {
@@ -269,9 +271,10 @@ func (k *Key) answered(a Answer, op *harness.Op) int32 {
 			k.Sights = append(k.Sights, a.Write)
 		}
 	}
+
 	for i := range op.Siblings {
 		s := &op.Siblings[i]
-		sight, value := k.sight(s)
+		sight, value := k.writeOfSibling(s)
 		k.Sights = append(k.Sights, sight)
 		a.Set += value[0] ^ value[1]*3
 		if s.Write != "" {
@@ -281,14 +284,15 @@ func (k *Key) answered(a Answer, op *harness.Op) int32 {
 			a.Live++
 		}
 	}
+
 	a.Shown = int32(len(k.Sights)) - a.first
 	k.Answers = append(k.Answers, a)
 	return n
 }
 
-// sight returns the write that produced a sibling, if it is known yet, and the sibling's
+// writeOfSibling returns the write that produced a sibling, if it is known yet, and the sibling's
 // fingerprint.
-func (k *Key) sight(s *harness.Sibling) (int32, fingerprint) {
+func (k *Key) writeOfSibling(s *harness.Sibling) (int32, fingerprint) {
 	value := fingerprintOf(s.Value)
 	if s.Tombstone {
 		if k.build.name == nil {
@@ -296,30 +300,33 @@ func (k *Key) sight(s *harness.Sibling) (int32, fingerprint) {
 		}
 		name, ok := k.build.name[s.Write]
 		if !ok {
-			name = int32(len(k.names))
-			k.names = append(k.names, s.Write)
+			name = int32(len(k.tombstoneNames))
+			k.tombstoneNames = append(k.tombstoneNames, s.Write)
 			k.build.name[s.Write] = name
 		}
 		value[1]++
-		return sightName(name), value
+		return encodeTombstoneName(name), value
 	}
+
 	if value == k.build.recentValue && k.build.recentWrite != None {
 		return k.build.recentWrite, value
 	}
+
 	w, ok := k.build.byValue[value]
 	if !ok {
-		k.build.early = append(k.build.early, earlySight{int32(len(k.Sights)), value})
+		k.build.early = append(k.build.early, prematureValue{int32(len(k.Sights)), value})
 		return None, value
 	}
 	k.build.recentValue, k.build.recentWrite = value, w
 	return w, value
 }
 
-// replica records a final read of one replica. A second read of the same node starts a new round.
-func (s *shard) replica(line int32, op *harness.Op) {
-	name := copyName{op.Node, op.Key}
+// addReplicaRead records a final read of one replica. A second read of the same node starts a new
+// round.
+func (s *shard) addReplicaRead(line int32, op *harness.Op) {
+	name := keyOnNode{op.Node, op.Key}
 	if op.Kind == harness.Invoke {
-		k := s.key(op.Key)
+		k := s.getOrAddKey(op.Key)
 		c := CopyRead{Node: op.Node, Inv: line, Done: None, Answer: None}
 		last := len(k.Rounds) - 1
 		if last < 0 || slices.ContainsFunc(k.Rounds[last], func(o CopyRead) bool {
@@ -329,20 +336,22 @@ func (s *shard) replica(line int32, op *harness.Op) {
 			last++
 		}
 		k.Rounds[last] = append(k.Rounds[last], c)
-		s.final[name] = pending{k: k, inv: line, round: last}
+		s.final[name] = pendingOp{k: k, inv: line, round: last}
 		return
 	}
+
 	p, ok := s.final[name]
 	if !ok {
 		return
 	}
+
 	delete(s.final, name)
 	round := p.k.Rounds[p.round]
 	c := &round[slices.IndexFunc(round, func(o CopyRead) bool { return o.Node == op.Node })]
 	c.Done = line
 	if op.Kind == harness.OK {
 		c.State, c.Siblings = op.CopyState(), op.Siblings
-		c.Answer = p.k.answered(Answer{
+		c.Answer = p.k.recordAnswer(Answer{
 			Inv: p.inv, Done: line, Process: harness.FinalProcess,
 			Write: None, Replica: true,
 		}, op)

@@ -10,14 +10,14 @@ import (
 // Share returns the checkers, with the index-based ones changed to share one index per history. An
 // index is released once all of them have used it.
 func Share(checkers ...harness.Checker) []harness.Checker {
-	s := &shared{indices: make(map[*harness.Op]*sharing)}
+	ic := &indexCache{indices: make(map[*harness.Op]*cacheEntry)}
 	out := make([]harness.Checker, len(checkers))
 	for i, c := range checkers {
 		out[i] = c
 		if own, ok := c.(*Checker); ok {
 			member := *own
-			s.members++
-			member.source = s.member(i)
+			ic.members++
+			member.buildIndex = ic.sourceForChecker(i)
 			out[i] = &member
 		}
 	}
@@ -28,32 +28,32 @@ func Share(checkers ...harness.Checker) []harness.Checker {
 // history, whose index no other checker needs.
 func (c *Checker) Alone() harness.Checker {
 	alone := *c
-	alone.source = Build
+	alone.buildIndex = Build
 	return &alone
 }
 
-// shared caches the indexes of the histories being checked, keyed by the address of their first
+// indexCache caches the indexes of the histories being checked, keyed by the address of their first
 // line.
-type shared struct {
+type indexCache struct {
 	members int
 	mu      sync.Mutex
-	indices map[*harness.Op]*sharing
+	indices map[*harness.Op]*cacheEntry
 }
 
-type sharing struct {
-	lines int
-	had   map[int]bool // the checkers that have used this index
-	once  sync.Once
-	x     *Index
-	err   error
+type cacheEntry struct {
+	lines  int
+	usedBy map[int]bool // the checkers that have used this index
+	once   sync.Once
+	x      *Index
+	err    error
 }
 
-func (s *shared) member(id int) func(context.Context, []harness.Op) (*Index, error) {
+func (c *indexCache) sourceForChecker(id int) func(context.Context, []harness.Op) (*Index, error) {
 	return func(ctx context.Context, h []harness.Op) (*Index, error) {
 		if len(h) == 0 {
 			return Build(ctx, h)
 		}
-		it := s.take(id, h)
+		it := c.takeEntry(id, h)
 		it.once.Do(func() { it.x, it.err = Build(ctx, h) })
 		if it.err != nil && ctx.Err() == nil {
 			return Build(ctx, h) // the shared build failed, perhaps on another checker's deadline
@@ -62,19 +62,19 @@ func (s *shared) member(id int) func(context.Context, []harness.Op) (*Index, err
 	}
 }
 
-// take returns the cache entry of a history. A checker that asks a second time is starting a new
-// check, and gets a new entry.
-func (s *shared) take(id int, h []harness.Op) *sharing {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	it := s.indices[&h[0]]
-	if it == nil || it.lines != len(h) || it.had[id] {
-		it = &sharing{lines: len(h), had: make(map[int]bool)}
-		s.indices[&h[0]] = it
+// takeEntry returns the cache entry of a history. A checker that asks a second time is starting a
+// new check, and gets a new entry.
+func (c *indexCache) takeEntry(id int, h []harness.Op) *cacheEntry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	it := c.indices[&h[0]]
+	if it == nil || it.lines != len(h) || it.usedBy[id] {
+		it = &cacheEntry{lines: len(h), usedBy: make(map[int]bool)}
+		c.indices[&h[0]] = it
 	}
-	it.had[id] = true
-	if len(it.had) == s.members {
-		delete(s.indices, &h[0])
+	it.usedBy[id] = true
+	if len(it.usedBy) == c.members {
+		delete(c.indices, &h[0])
 	}
 	return it
 }

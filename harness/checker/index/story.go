@@ -15,13 +15,11 @@ func (x *Index) FaultsDuring(from, to time.Duration) []string {
 	var out []string
 	for _, f := range x.Faults {
 		if f.Overlaps(from, to) && len(out) < FaultsMax {
-			out = append(out, fmt.Sprintf("Between %s and %s there was %s.", story.Time(from),
-				story.Time(to), f))
+			out = append(out, fmt.Sprintf("Between %s and %s there was %s.", story.Time(from), story.Time(to), f))
 		}
 	}
 	if len(out) == 0 {
-		out = append(out, fmt.Sprintf("There was no fault between %s and %s.", story.Time(from),
-			story.Time(to)))
+		out = append(out, fmt.Sprintf("There was no fault between %s and %s.", story.Time(from), story.Time(to)))
 	}
 	return out
 }
@@ -29,8 +27,8 @@ func (x *Index) FaultsDuring(from, to time.Duration) []string {
 // TellAnswer describes a response and its siblings, for use in explanations.
 func (k *Key) TellAnswer(a *Answer) string {
 	inv, done := k.Lines[a.Inv], k.Lines[a.Done]
-	return fmt.Sprintf("%s of key %s ended at %s and showed %s", story.Subject(inv), k.Name,
-		story.Time(done.Time), story.Siblings(done.Siblings))
+	return fmt.Sprintf("%s of key %s ended at %s and showed %s",
+		story.Subject(inv), k.Name, story.Time(done.Time), story.Siblings(done.Siblings))
 }
 
 // FirstMissing returns the earliest invoked write in all that the answer does not cover.

@@ -14,13 +14,13 @@ import (
 // bytes per operation, plus the values of carts. It is not safe for concurrent use. The history
 // must be one that history.Validate accepts.
 type Stream struct {
-	checks  []*Checker
-	builder *builder
-	part    []harness.Op // being filled
-	spare   []harness.Op // being indexed, or empty
-	sorted  sync.WaitGroup
-	index   *Index
-	err     error
+	checks   []*Checker
+	builder  *builder
+	buffer   []harness.Op // being filled
+	spare    []harness.Op // being indexed, or empty
+	indexing sync.WaitGroup
+	index    *Index
+	err      error
 }
 
 // NewStream returns a stream for index-based checkers. It returns an error for a checker that
@@ -40,17 +40,17 @@ func NewStream(checkers ...harness.Checker) (*Stream, error) {
 // Add takes the next line. The stream keeps the strings and the siblings of some lines,
 // never the line itself.
 func (s *Stream) Add(op harness.Op) {
-	if s.part = append(s.part, op); len(s.part) == linesAtOnce {
+	if s.buffer = append(s.buffer, op); len(s.buffer) == linesAtOnce {
 		s.flush()
 	}
 }
 
 // flush indexes the buffered lines in the background.
 func (s *Stream) flush() {
-	s.sorted.Wait()
-	full := s.part
-	s.part, s.spare = s.spare[:0], full
-	s.sorted.Go(func() { s.builder.add(full) })
+	s.indexing.Wait()
+	full := s.buffer
+	s.buffer, s.spare = s.spare[:0], full
+	s.indexing.Go(func() { s.builder.add(full) })
 }
 
 // Judge returns a finding for each checker, in order. Lines added later are not checked. If there
@@ -59,26 +59,28 @@ func (s *Stream) flush() {
 // explained.
 func (s *Stream) Judge(ctx context.Context, again iter.Seq[harness.Op]) []harness.Finding {
 	s.flush()
-	s.sorted.Wait()
-	s.part, s.spare = nil, nil
-	s.index, s.err = s.builder.index(ctx)
+	s.indexing.Wait()
+	s.buffer, s.spare = nil, nil
+	s.index, s.err = s.builder.finish(ctx)
 	out := make([]harness.Finding, len(s.checks))
 	next := make(chan int)
 	var wg sync.WaitGroup
 	for range checksAtOnce {
 		wg.Go(func() {
 			for i := range next {
-				out[i] = s.judge(ctx, s.checks[i])
+				out[i] = s.runChecker(ctx, s.checks[i])
 			}
 		})
 	}
+
 	for i := range s.checks {
 		next <- i
 	}
+
 	close(next)
 	wg.Wait()
 	if again != nil && s.err == nil {
-		s.explain(ctx, again, out)
+		s.addExplanations(ctx, again, out)
 	}
 	return out
 }
@@ -86,30 +88,32 @@ func (s *Stream) Judge(ctx context.Context, again iter.Seq[harness.Op]) []harnes
 // checksAtOnce is the number of checkers that run concurrently.
 const checksAtOnce = 2
 
-func (s *Stream) judge(ctx context.Context, c *Checker) harness.Finding {
+func (s *Stream) runChecker(ctx context.Context, c *Checker) harness.Finding {
 	ready := *c
-	ready.source = func(context.Context, []harness.Op) (*Index, error) { return s.index, s.err }
+	ready.buildIndex = func(context.Context, []harness.Op) (*Index, error) { return s.index, s.err }
 	return ready.Check(ctx, nil)
 }
 
-// explain adds explanations to invalid findings, by checking the first few affected keys again
-// with their history lines. The counts still cover all keys.
-func (s *Stream) explain(ctx context.Context, again iter.Seq[harness.Op], out []harness.Finding) {
+// addExplanations adds explanations to invalid findings, by checking the first few affected keys
+// again with their history lines. The counts still cover all keys.
+func (s *Stream) addExplanations(ctx context.Context, again iter.Seq[harness.Op], out []harness.Finding) {
 	wanted := make(map[string]bool)
 	for i, f := range out {
 		if f.Verdict == harness.Invalid {
-			s.affectedKeys(ctx, s.checks[i], wanted)
+			s.addAffectedKeys(ctx, s.checks[i], wanted)
 		}
 	}
 	if len(wanted) == 0 {
 		return
 	}
+
 	var h []harness.Op
 	for op := range again {
 		if op.Process == harness.NemesisProcess || op.F == "settle" || wanted[op.Key] {
 			h = append(h, op)
 		}
 	}
+
 	for i := range out {
 		if out[i].Verdict != harness.Invalid {
 			continue
@@ -123,17 +127,17 @@ func (s *Stream) explain(ctx context.Context, again iter.Seq[harness.Op], out []
 	}
 }
 
-// affectedKeys adds to wanted the first few keys for which the checker reports a violation.
-func (s *Stream) affectedKeys(ctx context.Context, c *Checker, wanted map[string]bool) {
+// addAffectedKeys adds to wanted the first few keys for which the checker reports a violation.
+func (s *Stream) addAffectedKeys(ctx context.Context, c *Checker, wanted map[string]bool) {
 	found := 0
-	view := s.index.under(c.terms)
+	view := s.index.withTerms(c.terms)
 	for _, k := range view.Keys {
 		part := view
 		part.Keys = []*Key{k}
 		if found == finding.ExamplesMax || ctx.Err() != nil {
 			return
 		}
-		if c.judge(ctx, &part).Verdict == harness.Invalid {
+		if c.checkIndex(ctx, &part).Verdict == harness.Invalid {
 			wanted[k.Name] = true
 			found++
 		}

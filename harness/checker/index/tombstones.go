@@ -4,67 +4,68 @@ import (
 	"slices"
 )
 
-// identifySights attributes every sibling of every answer to a write. A value identifies its put,
-// since values are unique. A tombstone has no value, so it is identified by its write name, which
-// the client or else the store chose.
-func (k *Key) identifySights() {
-	for _, e := range k.build.early {
-		if w, ok := k.build.byValue[e.value]; ok {
-			k.Sights[e.sight] = w
+// attributeSiblings attributes every sibling of every answer to a write. A value identifies its
+// put, since values are unique. A tombstone has no value, so it is identified by its write name,
+// which the client or else the store chose.
+func (k *Key) attributeSiblings() {
+	for _, v := range k.build.early {
+		if w, ok := k.build.byValue[v.value]; ok {
+			k.Sights[v.sight] = w
 		}
 	}
-	k.NoTombstones = len(k.names) == 0 && slices.ContainsFunc(k.Deletes, func(d int32) bool {
+
+	k.NoTombstones = len(k.tombstoneNames) == 0 && slices.ContainsFunc(k.Deletes, func(d int32) bool {
 		return k.Writes[d].Effective()
 	})
-	if len(k.names) == 0 {
+	if len(k.tombstoneNames) == 0 {
 		return
 	}
-	k.nameTombstones()
+
+	k.attributeTombstones()
 	for _, d := range k.byWrite {
 		if d >= 0 {
 			k.Writes[d].TombstoneKnown = true
 		}
 	}
+
 	for i, s := range k.Sights {
 		if s >= Doubtful {
 			continue
 		}
 		k.Sights[i] = None
-		if w, ok := k.byWrite[k.nameOf(s)]; ok {
+		if w, ok := k.byWrite[k.decodeTombstoneName(s)]; ok {
 			k.Sights[i] = int32(w)
 		}
 	}
 }
 
-// nameOf decodes what sightName encoded.
-func (k *Key) nameOf(sight int32) string { return k.names[Doubtful-1-sight] }
+// decodeTombstoneName decodes what encodeTombstoneName encoded.
+func (k *Key) decodeTombstoneName(sight int32) string { return k.tombstoneNames[Doubtful-1-sight] }
 
-// tombstoneNames is the working state for attributing a key's tombstones to deletes.
-type tombstoneNames struct {
+// tombstoneAttribution is the working state for attributing a key's tombstones to deletes.
+type tombstoneAttribution struct {
 	deletes []int
 	taken   map[int]bool
 	own     map[int][]string // for each acknowledged delete, the tombstones in its response
 	first   map[string]int32 // for each tombstone, the first line that contains it
 }
 
-// nameTombstones attributes tombstones to deletes. A delete's response contains its own tombstone,
-// and possibly others. A tombstone that was seen before a delete was invoked cannot be that
-// delete's. Tombstones that remain ambiguous are marked Doubtful.
-func (k *Key) nameTombstones() {
-	t := tombstoneNames{
-		taken: make(map[int]bool), own: make(map[int][]string),
-		first: make(map[string]int32),
-	}
+// attributeTombstones attributes tombstones to deletes. A delete's response contains its own
+// tombstone, and possibly others. A tombstone that was seen before a delete was invoked cannot be
+// that delete's. Tombstones that remain ambiguous are marked Doubtful.
+func (k *Key) attributeTombstones() {
+	t := tombstoneAttribution{taken: make(map[int]bool), own: make(map[int][]string), first: make(map[string]int32)}
 	for _, d := range k.byWrite { // deletes that their clients named
 		t.taken[d] = true
 	}
+
 	for i := range k.Answers {
 		a := &k.Answers[i]
 		for _, s := range k.Seen(a) {
 			if s >= Doubtful {
 				continue
 			}
-			name := k.nameOf(s)
+			name := k.decodeTombstoneName(s)
 			if _, ok := t.first[name]; !ok {
 				t.first[name] = a.Done
 			}
@@ -73,46 +74,51 @@ func (k *Key) nameTombstones() {
 			}
 		}
 	}
+
 	for _, d := range k.Deletes {
 		t.deletes = append(t.deletes, int(d))
 	}
+
 	for _, d := range t.deletes { // the usual case: the response has exactly one new tombstone
 		fresh := slices.DeleteFunc(slices.Clone(t.own[d]), func(n string) bool {
 			return t.first[n] < k.Writes[d].Inv
 		})
-		if _, known := k.byWrite[append(fresh, "")[0]]; len(fresh) == 1 && fresh[0] != "" &&
-			!known && !t.taken[d] {
+		if _, known := k.byWrite[append(fresh, "")[0]]; len(fresh) == 1 && fresh[0] != "" && !known && !t.taken[d] {
 			k.byWrite[fresh[0]] = d
 			t.taken[d] = true
 		}
 	}
+
 	for again := true; again; {
 		again = false
-		for _, name := range k.names {
+		for _, name := range k.tombstoneNames {
 			if _, ok := k.byWrite[name]; ok {
 				continue
 			}
-			if d := k.onlyCandidate(name, t); d != None {
+			if d := k.onlyCandidateDelete(name, t); d != None {
 				k.byWrite[name] = d
 				t.taken[d] = true
 				again = true
 			}
 		}
 	}
-	for _, name := range k.names {
-		if _, ok := k.byWrite[name]; !ok && len(k.candidates(name, t, nil)) > 0 {
+
+	for _, name := range k.tombstoneNames {
+		if _, ok := k.byWrite[name]; !ok && len(k.candidateDeletes(name, t, nil)) > 0 {
 			k.byWrite[name] = Doubtful
 		}
 	}
 }
 
-// onlyCandidate returns the only delete that can have produced a tombstone, or None. That is a
-// delete whose response has no other unattributed tombstone, or else the only remaining candidate.
-func (k *Key) onlyCandidate(name string, t tombstoneNames) int {
+// onlyCandidateDelete returns the only delete that can have produced a tombstone, or None. That is
+// a delete whose response has no other unattributed tombstone, or else the only remaining
+// candidate.
+func (k *Key) onlyCandidateDelete(name string, t tombstoneAttribution) int {
 	failed := func(d int) bool { return !k.Writes[d].Effective() }
 	if name == "" && len(slices.DeleteFunc(slices.Clone(t.deletes), failed)) > 1 {
 		return None // the store does not name writes, and there are several deletes
 	}
+
 	for _, d := range t.deletes {
 		if t.taken[d] || t.first[name] < k.Writes[d].Inv {
 			continue
@@ -126,21 +132,21 @@ func (k *Key) onlyCandidate(name string, t tombstoneNames) int {
 			return d
 		}
 	}
-	if c := k.candidates(name, t, t.own); len(c) == 1 {
+
+	if c := k.candidateDeletes(name, t, t.own); len(c) == 1 {
 		return c[0]
 	}
 	return None
 }
 
-// candidates returns the deletes that may have produced a tombstone. It excludes deletes whose
-// response lists only other tombstones. Failed deletes are returned only if there is no other
+// candidateDeletes returns the deletes that may have produced a tombstone. It excludes deletes
+// whose response lists only other tombstones. Failed deletes are returned only if there is no other
 // candidate.
-func (k *Key) candidates(name string, t tombstoneNames, own map[int][]string) []int {
+func (k *Key) candidateDeletes(name string, t tombstoneAttribution, own map[int][]string) []int {
 	var effective, failed []int
 	for _, d := range t.deletes {
 		w := &k.Writes[d]
-		if t.taken[d] || t.first[name] < w.Inv || len(own[d]) > 0 && !slices.Contains(own[d],
-			name) {
+		if t.taken[d] || t.first[name] < w.Inv || len(own[d]) > 0 && !slices.Contains(own[d], name) {
 			continue
 		}
 		if w.Effective() {
@@ -149,6 +155,7 @@ func (k *Key) candidates(name string, t tombstoneNames, own map[int][]string) []
 			failed = append(failed, d)
 		}
 	}
+
 	if len(effective) > 0 {
 		return effective
 	}
