@@ -10,11 +10,11 @@ import (
 // acknowledged, and the share that the model predicts. Its buckets double in width, starting at
 // one millisecond.
 type Curve struct {
-	steps     [stepsMax]step
+	steps     [stepsMax]curvePoint
 	Predicted *Prediction // nil: no prediction
 }
 
-type step struct {
+type curvePoint struct {
 	seen, all int
 	predicted float64 // sum of the predicted probabilities
 }
@@ -30,7 +30,7 @@ func (v *Curve) Add(after time.Duration, seen bool) {
 		p.seen++
 	}
 	if v.Predicted != nil {
-		p.predicted += v.Predicted.after(after)
+		p.predicted += v.Predicted.probabilityAfter(after)
 	}
 }
 

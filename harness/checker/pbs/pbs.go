@@ -20,19 +20,19 @@ const (
 	repliesMin = 100
 )
 
-// delays is a histogram of replica latencies for one type of request. A request ends when it has a
-// quorum, so the latencies of the slower replicas are censored: we know only that they exceed that
-// of the last reply.
-type delays struct {
-	took    [delayBuckets]int // replies, by latency
-	over    [delayBuckets]int // requests, by the latency of their last reply
-	others  [delayBuckets]int // total replies to the requests counted in over
-	quorums [answersMax]int   // requests, by their number of replies
-	replies int
+// latencyHistogram is a histogram of replica latencies for one type of request. A request ends when
+// it has a quorum, so the latencies of the slower replicas are censored: we know only that they
+// exceed that of the last reply.
+type latencyHistogram struct {
+	byLatency           [delayBuckets]int // replies, by latency
+	requestsByLastReply [delayBuckets]int // requests, by the latency of their last reply
+	others              [delayBuckets]int // total replies to the requests counted in over
+	quorums             [answersMax]int   // requests, by their number of replies
+	replies             int
 }
 
 // Latencies records how long replicas took to serve the gets and writes of a history.
-type Latencies struct{ reads, writes delays }
+type Latencies struct{ reads, writes latencyHistogram }
 
 // Add records the replica latencies of a completion, if the store reported them.
 func (s *Latencies) Add(op *harness.Op) {
@@ -52,7 +52,7 @@ func (s *Latencies) Merge(o *Latencies) {
 }
 
 // add records the replies to one request.
-func (d *delays) add(replies []harness.Reply) {
+func (h *latencyHistogram) add(replies []harness.Reply) {
 	n, last := 0, time.Duration(0)
 	for _, r := range replies {
 		switch r.State {
@@ -60,35 +60,36 @@ func (d *delays) add(replies []harness.Reply) {
 			if r.RTT > 0 {
 				n++
 				last = max(last, r.RTT)
-				d.took[delayBucket(r.RTT)]++
+				h.byLatency[delayBucket(r.RTT)]++
 			}
 		}
 	}
+
 	if n > 0 {
-		d.over[delayBucket(last)]++
-		d.others[delayBucket(last)] += n
-		d.quorums[min(n, answersMax-1)]++
-		d.replies += n
+		h.requestsByLastReply[delayBucket(last)]++
+		h.others[delayBucket(last)] += n
+		h.quorums[min(n, answersMax-1)]++
+		h.replies += n
 	}
 }
 
-func (d *delays) merge(o *delays) {
-	for i := range d.took {
-		d.took[i] += o.took[i]
-		d.over[i] += o.over[i]
-		d.others[i] += o.others[i]
+func (h *latencyHistogram) merge(o *latencyHistogram) {
+	for i := range h.byLatency {
+		h.byLatency[i] += o.byLatency[i]
+		h.requestsByLastReply[i] += o.requestsByLastReply[i]
+		h.others[i] += o.others[i]
 	}
-	for i := range d.quorums {
-		d.quorums[i] += o.quorums[i]
+	for i := range h.quorums {
+		h.quorums[i] += o.quorums[i]
 	}
-	d.replies += o.replies
+	h.replies += o.replies
 }
 
-// quorum returns the most common number of replies to a request.
-func (d *delays) quorum() int {
+// usualQuorum returns the most common number of replies to a request.
+func (h *latencyHistogram) usualQuorum() int {
 	most := 0
-	for n, requests := range d.quorums {
-		if requests > d.quorums[most] {
+	for n, requests := range h.quorums {
+		if requests > h.quorums[most] {
 			most = n
 		}
 	}
@@ -103,8 +104,7 @@ func delayBucket(d time.Duration) int {
 // delayOf holds the midpoint of each bucket.
 var delayOf = func() (middle [delayBuckets]time.Duration) {
 	for i := range middle {
-		middle[i] = time.Duration(math.Exp2((float64(i)+0.5)/delaySteps) * float64(
-			time.Microsecond))
+		middle[i] = time.Duration(math.Exp2((float64(i)+0.5)/delaySteps) * float64(time.Microsecond))
 	}
 	return middle
 }()
@@ -112,20 +112,22 @@ var delayOf = func() (middle [delayBuckets]time.Duration) {
 // distribution estimates the cumulative distribution of latencies over all n replicas, with the
 // Kaplan-Meier estimator (JASA 1958). A replica that did not reply is censored at the time when
 // its request ended. The remaining probability is assigned to the longest observed latency.
-func (d *delays) distribution(n int) (cumulative [delayBuckets]float64) {
+func (h *latencyHistogram) distribution(n int) (cumulative [delayBuckets]float64) {
 	risk := 0
-	for i := range d.took {
-		risk += d.took[i] + max(0, n*d.over[i]-d.others[i])
+	for i := range h.byLatency {
+		risk += h.byLatency[i] + max(0, n*h.requestsByLastReply[i]-h.others[i])
 	}
+
 	left, last := 1.0, 0
-	for i := range d.took {
-		if d.took[i] > 0 {
-			left *= 1 - float64(d.took[i])/float64(risk)
+	for i := range h.byLatency {
+		if h.byLatency[i] > 0 {
+			left *= 1 - float64(h.byLatency[i])/float64(risk)
 			last = i
 		}
 		cumulative[i] = 1 - left
-		risk -= d.took[i] + max(0, n*d.over[i]-d.others[i])
+		risk -= h.byLatency[i] + max(0, n*h.requestsByLastReply[i]-h.others[i])
 	}
+
 	for i := last; i < delayBuckets; i++ {
 		cumulative[i] = 1
 	}
@@ -145,16 +147,18 @@ type Prediction struct {
 // Predict returns the prediction for n replicas. It returns nil if there are too few replies, or
 // if a quorum exceeds n.
 func Predict(s *Latencies, n int) *Prediction {
-	p := &Prediction{n: n, r: s.reads.quorum(), w: s.writes.quorum()}
+	p := &Prediction{n: n, r: s.reads.usualQuorum(), w: s.writes.usualQuorum()}
 	if s.reads.replies < repliesMin || s.writes.replies < repliesMin || p.r > n || p.w > n {
 		return nil
 	}
+
 	rs, ws := s.reads.distribution(n), s.writes.distribution(n)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	draw := func(from *[delayBuckets]float64) time.Duration {
 		at := rnd.Float64()
 		return delayOf[sort.Search(delayBuckets-1, func(i int) bool { return from[i] > at })]
 	}
+
 	type replica struct{ write, read time.Duration }
 	all := make([]replica, n)
 	p.visible = make([]time.Duration, 0, trials)
@@ -171,12 +175,13 @@ func Predict(s *Latencies, n int) *Prediction {
 		}
 		p.visible = append(p.visible, max(0, visible))
 	}
+
 	slices.Sort(p.visible)
 	return p
 }
 
-// after returns the probability that a get sees a write that was acknowledged t earlier.
-func (p *Prediction) after(t time.Duration) float64 {
+// probabilityAfter returns the probability that a get sees a write that was acknowledged t earlier.
+func (p *Prediction) probabilityAfter(t time.Duration) float64 {
 	n := sort.Search(len(p.visible), func(i int) bool { return p.visible[i] > t })
 	return float64(n) / float64(len(p.visible))
 }

@@ -34,13 +34,14 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 			0, time.Millisecond, 4 * time.Millisecond, 16 * time.Millisecond,
 			64 * time.Millisecond,
 		}
+
 		for range trials {
 			ws, rs := make([]time.Duration, c.n), make([]time.Duration, c.n)
 			for i := range ws {
 				ws[i], rs[i] = slow(), fast()
 			}
-			observe(&s.writes, ws, c.w)
-			observe(&s.reads, rs, c.r)
+			recordFastestReplies(&s.writes, ws, c.w)
+			recordFastestReplies(&s.reads, rs, c.r)
 			acked := slices.Sorted(slices.Values(ws))[c.w-1]
 			inTime := slices.Sorted(slices.Values(rs))[c.r-1]
 			for _, wait := range waits {
@@ -53,13 +54,15 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 				}
 			}
 		}
+
 		p := Predict(&s, c.n)
 		if p == nil || p.r != c.r || p.w != c.w {
 			t.Fatalf("%+v: the prediction is %+v", c, p)
 		}
+
 		for _, wait := range waits {
 			want := float64(truth[wait]) / trials
-			if got := p.after(wait); math.Abs(got-want) > 0.03 {
+			if got := p.probabilityAfter(wait); math.Abs(got-want) > 0.03 {
 				t.Errorf(
 					"%+v: %s after its acknowledgement a write is visible to %.3f, predicted %.3f",
 					c,
@@ -69,29 +72,30 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 				)
 			}
 		}
-		if c.r+c.w > c.n && p.after(0) != 1 {
-			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f", c, p.after(0))
+
+		if c.r+c.w > c.n && p.probabilityAfter(0) != 1 {
+			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f", c, p.probabilityAfter(0))
 		}
-		if c.r+c.w <= c.n && p.after(0) > 0.99 {
-			t.Errorf("%+v: immediate visibility is %.3f, want some staleness", c, p.after(0))
+		if c.r+c.w <= c.n && p.probabilityAfter(0) > 0.99 {
+			t.Errorf("%+v: immediate visibility is %.3f, want some staleness", c, p.probabilityAfter(0))
 		}
 	}
 }
 
-// observe records only the fastest replies to a request, as many as its quorum.
-func observe(d *delays, all []time.Duration, quorum int) {
+// recordFastestReplies records only the fastest replies to a request, as many as its quorum.
+func recordFastestReplies(h *latencyHistogram, all []time.Duration, quorum int) {
 	var replies []harness.Reply
 	for _, rtt := range slices.Sorted(slices.Values(all))[:quorum] {
 		replies = append(replies, harness.Reply{State: "ok", RTT: rtt})
 	}
-	d.add(replies)
+	h.add(replies)
 }
 
 func TestNoPredictionFromTooFewReplies(t *testing.T) {
 	var s Latencies
 	for range 10 {
-		observe(&s.reads, []time.Duration{time.Millisecond}, 1)
-		observe(&s.writes, []time.Duration{time.Millisecond}, 1)
+		recordFastestReplies(&s.reads, []time.Duration{time.Millisecond}, 1)
+		recordFastestReplies(&s.writes, []time.Duration{time.Millisecond}, 1)
 	}
 	if p := Predict(&s, 3); p != nil {
 		t.Errorf("predicted %+v of 10 answers", p)
