@@ -14,9 +14,10 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// registers yields the registers of each batch, sorted by key. It also yields whether the batch has
-// operations that only a search can check: compare-and-sets, appends, or puts that repeat a value.
-func registers(h *batch.History) iter.Seq2[[]*register, bool] {
+// registersByBatch yields the registers of each batch, sorted by key. It also yields whether the
+// batch has operations that only a search can check: compare-and-sets, appends, or puts that repeat
+// a value.
+func registersByBatch(h *batch.History) iter.Seq2[[]*register, bool] {
 	return func(yield func([]*register, bool) bool) {
 		for lines := range h.Streams() {
 			b := registerBuilder{byKey: make(map[string]*register), open: make(map[int]openCall)}
@@ -108,7 +109,7 @@ func (b *registerBuilder) complete(call openCall, done *harness.Op) {
 	if o.isOmitted = live > 1; o.isOmitted {
 		invocation := *done // a completion repeats its fields
 		invocation.Index = o.inv
-		call.register.broken = append(call.register.broken, siblingsIn(invocation, *done))
+		call.register.siblingAnomalies = append(call.register.siblingAnomalies, siblingsAnomaly(invocation, *done))
 	}
 }
 
@@ -121,7 +122,7 @@ func (b *registerBuilder) finish() (all []*register, needsSearch bool) {
 		r := b.byKey[key]
 		b.checkUniqueValues(r)
 		r.ops = slices.DeleteFunc(r.ops, func(o registerOp) bool { return o.isOmitted || o.isDelete })
-		slices.SortFunc(r.broken, func(x, y harness.Anomaly) int { return cmp.Compare(x.Ops[0], y.Ops[0]) })
+		slices.SortFunc(r.siblingAnomalies, func(x, y harness.Anomaly) int { return cmp.Compare(x.Ops[0], y.Ops[0]) })
 		all = append(all, r)
 	}
 	return all, b.needsSearch

@@ -26,53 +26,54 @@ import (
 //
 // A compare-and-set that failed without an error found a different value. One that failed with an
 // error is ignored.
-func Register() harness.Checker { return casRegister{Linearizable(Budget{}).(linearizable)} }
+func Register() harness.Checker { return casChecker{Linearizable(Budget{}).(linearizabilityChecker)} }
 
 // shortPictureTime limits the time for visualizing a register whose verdict needed no search.
 const shortPictureTime = 200 * time.Millisecond
 
-type casRegister struct{ linearizable }
+type casChecker struct{ linearizabilityChecker }
 
-func (casRegister) Name() string { return "register" }
+func (casChecker) Name() string { return "register" }
 
-func (c casRegister) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (c casChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return c.CheckBatches(ctx, batch.Of(h))
 }
 
-func (c casRegister) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	c.budget = c.budget.in(ctx)
+func (c casChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	c.budget = c.budget.withContextLimit(ctx)
 	f := c.checkRegisters(ctx, h)
 	f.Checker = c.Name()
 	return f
 }
 
 // checkRegisters begins with the zone check, and starts over with a search if a batch needs one.
-func (c casRegister) checkRegisters(ctx context.Context, h *batch.History) harness.Finding {
+func (c casChecker) checkRegisters(ctx context.Context, h *batch.History) harness.Finding {
 	var needsSearch, hasSiblings bool
 	untilSearchIsNeeded := func(yield func([]*register, bool) bool) {
-		for rs, batchNeedsSearch := range registers(h) {
+		for rs, batchNeedsSearch := range registersByBatch(h) {
 			needsSearch = needsSearch || batchNeedsSearch
-			hasSiblings = hasSiblings || slices.ContainsFunc(rs, func(r *register) bool { return r.broken != nil })
+			hasSiblings = hasSiblings ||
+				slices.ContainsFunc(rs, func(r *register) bool { return r.siblingAnomalies != nil })
 			if !needsSearch && !yield(rs, false) {
 				return
 			}
 		}
 	}
 
-	f := c.checkWith(ctx, h, untilSearchIsNeeded, byZones, shortPictureTime)
+	f := c.checkWith(ctx, h, untilSearchIsNeeded, decideByZones, shortPictureTime)
 	switch {
 	case !needsSearch:
 		return f
 	case hasSiblings: // that violation needs no search
-		return c.checkWith(ctx, h, registers(h), byZones, shortPictureTime)
+		return c.checkWith(ctx, h, registersByBatch(h), decideByZones, shortPictureTime)
 	}
 	return c.searchRegisters(ctx, h)
 }
 
-func (c casRegister) searchRegisters(ctx context.Context, h *batch.History) harness.Finding {
+func (c casChecker) searchRegisters(ctx context.Context, h *batch.History) harness.Finding {
 	batches := func(yield func([]*casKey) bool) {
 		for lines := range h.Batches() {
-			if !yield(casOps(lines)) {
+			if !yield(groupCASOpsByKey(lines)) {
 				return
 			}
 		}
@@ -86,10 +87,9 @@ func (c casRegister) searchRegisters(ctx context.Context, h *batch.History) harn
 		total += len(k.ops)
 		switch {
 		case k.doubt != "":
-			doubts = append(doubts, strings.TrimPrefix(
-				fmt.Sprintf("key %s: %s", k.name, k.doubt), "key : "))
+			doubts = append(doubts, strings.TrimPrefix(fmt.Sprintf("key %s: %s", k.name, k.doubt), "key : "))
 		case k.conflict != nil:
-			found.Add(NotLinearizable, len(k.conflict.ops()), func() harness.Anomaly {
+			found.Add(NotLinearizable, len(k.conflict.lineIndices()), func() harness.Anomaly {
 				return k.conflict.anomaly(k.name)
 			})
 		case !k.legal:
@@ -100,19 +100,19 @@ func (c casRegister) searchRegisters(ctx context.Context, h *batch.History) harn
 	if total == 0 {
 		doubts = append(doubts, "no operation to check")
 	}
-	return found.Among(total).Finding(
-		fmt.Sprintf("%s on %s", story.Count(total, "operation", "operations"),
-			story.Count(keys, "key", "keys")), doubtsShown(doubts),
+	return found.Among(total).Finding(fmt.Sprintf("%s on %s",
+		story.Count(total, "operation", "operations"), story.Count(keys, "key", "keys")), truncateDoubts(doubts),
 		map[string]float64{"operations": float64(total), "keys": float64(keys)})
 }
 
-// firstTime is each key's time limit in the first round of searches. Nearly all keys need less.
-const firstTime = 100 * time.Millisecond
+// firstRoundTime is each key's time limit in the first round of searches. Nearly all keys need
+// less.
+const firstRoundTime = 100 * time.Millisecond
 
 // checkKeys searches all keys in up to three rounds. The first round is brief. In the second, each
 // undecided key gets an equal share of the time, and the third divides what is left. A violation
 // on any key decides the verdict and ends the search. Each key is passed to report once.
-func (c casRegister) checkKeys(ctx context.Context, batches iter.Seq[[]*casKey], report func(*casKey)) {
+func (c casChecker) checkKeys(ctx context.Context, batches iter.Seq[[]*casKey], report func(*casKey)) {
 	end := time.Now().Add(c.budget.Time)
 	if deadline, ok := ctx.Deadline(); ok {
 		// Reserve a tenth of the time for explaining violations.
@@ -124,7 +124,7 @@ func (c casRegister) checkKeys(ctx context.Context, batches iter.Seq[[]*casKey],
 	search := func(keys []*casKey, isFirstRound bool) {
 		failed = c.searchRound(ctx, keys, end, isFirstRound) || failed
 		for _, k := range keys {
-			if k.late && ctx.Err() == nil && time.Until(end) > 0 {
+			if k.timedOut && ctx.Err() == nil && time.Until(end) > 0 {
 				undecided = append(undecided, k)
 			} else {
 				report(k)
@@ -150,22 +150,22 @@ func (c casRegister) checkKeys(ctx context.Context, batches iter.Seq[[]*casKey],
 }
 
 // searchRound divides the time until end among keys, and reports whether one is not linearizable.
-func (c casRegister) searchRound(ctx context.Context, keys []*casKey, end time.Time, isFirstRound bool) bool {
+func (c casChecker) searchRound(ctx context.Context, keys []*casKey, end time.Time, isFirstRound bool) bool {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 
 	var failed atomic.Bool
 	var left atomic.Int64
 	left.Store(int64(len(keys)))
-	forAll(len(keys), func(i int) {
+	forEachInParallel(len(keys), func(i int) {
 		turns := (left.Add(-1) + searchesMax) / searchesMax
 		share := time.Until(end) / time.Duration(turns)
 		if isFirstRound {
-			share = min(share, firstTime)
+			share = min(share, firstRoundTime)
 		}
 
 		k := keys[i]
-		k.check(ctx, limit{until: time.Now().Add(share), memory: c.budget.Memory})
+		k.check(ctx, searchLimit{until: time.Now().Add(share), memory: c.budget.Memory})
 		if k.doubt == "" && !k.legal {
 			failed.Store(true)
 			if !isFirstRound {
@@ -178,45 +178,46 @@ func (c casRegister) searchRound(ctx context.Context, keys []*casKey, end time.T
 
 // A casKey is a key with its operations, in invocation order.
 type casKey struct {
-	name  string
-	ops   []casOp
-	plain bool // values are unique, and there is no compare-and-set or append
+	name          string
+	ops           []casOp
+	fitsZoneCheck bool // values are unique, and there is no compare-and-set or append
 
-	lacks string // describes an operation that the model does not support
-	ruling
-	legal bool
-	proof []int // positions in ops of a counterexample, if known
-	part  part  // a non-linearizable part, if the search found one
-	last  int   // the operation that the search could not get past
-	took  time.Duration
-	late  bool // the search timed out
+	unsupportedOp string // describes an operation that the model does not support
+	registerResult
+	legal          bool
+	counterexample []int         // positions in ops of a counterexample, if known
+	part           failingSubset // a non-linearizable part, if the search found one
+	stuckOp        int           // the operation that the search could not get past
+	took           time.Duration
+	timedOut       bool // the search timed out
 }
 
-func (k *casKey) check(ctx context.Context, l limit) {
+func (k *casKey) check(ctx context.Context, l searchLimit) {
 	began := time.Now()
-	if k.ruling = (ruling{doubt: k.lacks}); k.lacks != "" {
+	if k.registerResult = (registerResult{doubt: k.unsupportedOp}); k.unsupportedOp != "" {
 		return
 	}
-	if k.plain {
-		k.conflict = zones(registerOps(k.ops))
+	if k.fitsZoneCheck {
+		k.conflict = findZoneConflict(registerOps(k.ops))
 		k.legal = k.conflict == nil
 		return
 	}
-	if k.text() {
+	if k.hasAppends() {
 		k.checkText(ctx, l)
 		return
 	}
-	q := newOrdering(stepsOf(k.ops))
-	for _, i := range q.refuted() {
-		k.proof = append(k.proof, int(i))
+
+	q := newOrderSearch(stepsOf(k.ops))
+	for _, i := range q.findObviousViolation() {
+		k.counterexample = append(k.counterexample, int(i))
 	}
-	if slices.Sort(k.proof); k.proof == nil {
+
+	if slices.Sort(k.counterexample); k.counterexample == nil {
 		s := k.search(ctx, q, l)
-		k.legal, k.doubt, k.late, k.last = s.legal, s.doubt, s.late, int(s.last)
+		k.legal, k.doubt, k.timedOut, k.stuckOp = s.legal, s.doubt, s.timedOut, int(s.stuckOp)
 	}
-	if k.took = time.Since(began); k.late {
-		k.doubt += fmt.Sprintf(" of %v; 'cartwheel check --budget' gives it more",
-			k.took.Round(time.Millisecond))
+	if k.took = time.Since(began); k.timedOut {
+		k.doubt += fmt.Sprintf(" of %v; 'cartwheel check --budget' gives it more", k.took.Round(time.Millisecond))
 	}
 }
 
@@ -228,7 +229,7 @@ const firstTries = 1 << 13
 // only the operations near the point where it is stuck. If those have no linearization, there is
 // no need to backtrack over earlier ones. Porcupine runs concurrently, because it tries orders in
 // a different sequence and sometimes finishes first.
-func (k *casKey) search(ctx context.Context, q *ordering, l limit) searchResult {
+func (k *casKey) search(ctx context.Context, q *orderSearch, l searchLimit) searchResult {
 	l.tries = firstTries
 	s := q.search(ctx, false, l)
 	if !s.paused {
@@ -236,32 +237,35 @@ func (k *casKey) search(ctx context.Context, q *ordering, l limit) searchResult 
 	}
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
+
 	var fromPorcupine Answer
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		fromPorcupine = Search{
 			Steps: stepsOf(k.ops), Time: max(time.Until(l.until), time.Millisecond),
 			Memory: l.memory / 2,
-		}.answerAnywhere(ctx)
+		}.runLocallyOrInChild(ctx)
 		if fromPorcupine.Doubt == "" {
 			stop()
 		}
 	})
+
 	for s.paused {
-		around, all := k.until(ctx, int(s.last), limit{l.until, l.memory / 4, l.tries / 8})
-		if part, ok := around.end(all); ok {
+		around, all := k.newShrinker(ctx, int(s.stuckOp), searchLimit{l.until, l.memory / 4, l.tries / 8})
+		if part, ok := around.findFailingSuffix(all); ok {
 			k.part = part
-			s = searchResult{last: s.last}
+			s = searchResult{stuckOp: s.stuckOp}
 			break
 		}
 		l.tries *= 2
 		s = q.resume(ctx, l)
 	}
+
 	if s.doubt == "" {
 		stop()
 	}
 	if wg.Wait(); s.doubt != "" && fromPorcupine.Doubt == "" {
-		return searchResult{legal: fromPorcupine.Legal, last: q.lastEnd()}
+		return searchResult{legal: fromPorcupine.Legal, stuckOp: q.lastCompletedOp()}
 	}
 	return s
 }
@@ -285,15 +289,16 @@ type casOp struct {
 	done int // index of its completion, or index.None
 }
 
-// casOps groups the operations by key, and sorts the keys by name. No read may have siblings.
-func casOps(h []harness.Op) (sorted []*casKey) {
+// groupCASOpsByKey groups the operations by key, and sorts the keys by name. No read may have
+// siblings.
+func groupCASOpsByKey(h []harness.Op) (sorted []*casKey) {
 	for name, own := range calls.ByKey(calls.OfClients(h)) {
 		k := &casKey{name: name}
 		for _, c := range own {
 			k.add(c)
 		}
 		if len(k.ops) > 0 {
-			k.plain = unique(k.ops)
+			k.fitsZoneCheck = canUseZoneCheck(k.ops)
 			sorted = append(sorted, k)
 		}
 	}
@@ -310,6 +315,7 @@ func (k *casKey) add(c calls.Call) {
 	if kind != harness.Info {
 		o.Unknown, o.Return = false, c.Done.Time
 	}
+
 	switch {
 	case inv.F == harness.Get && kind == harness.OK:
 		o.Value = ""
@@ -322,7 +328,7 @@ func (k *casKey) add(c calls.Call) {
 	case inv.F == harness.CAS && (kind != harness.Fail || c.Done.Error == ""):
 		o.Missed = kind == harness.Fail
 	case inv.F == harness.Delete && kind != harness.Fail:
-		k.lacks = fmt.Sprintf("op %d is a delete, which this model lacks", inv.Index)
+		k.unsupportedOp = fmt.Sprintf("op %d is a delete, which this model lacks", inv.Index)
 	default:
 		return
 	}
@@ -344,36 +350,40 @@ const explainedMax = 40
 // explain describes a small non-linearizable subset of the key's operations. If the values in the
 // subset are unique, it uses the zone check's explanation.
 func (k *casKey) explain(ctx context.Context) harness.Anomaly {
-	if k.proof == nil {
-		k.proof = k.shrink(ctx)
+	if k.counterexample == nil {
+		k.counterexample = k.shrink(ctx)
 	}
-	if len(k.proof) == 1 { // a read of a value that was written later, or never
+	if len(k.counterexample) == 1 { // a read of a value that was written later, or never
 		if i := slices.IndexFunc(k.ops, func(o casOp) bool {
-			return !o.readOnly() && o.Value == k.ops[k.proof[0]].Value
-		}); i > k.proof[0] {
-			k.proof = append(k.proof, i)
+			return !o.readOnly() && o.Value == k.ops[k.counterexample[0]].Value
+		}); i > k.counterexample[0] {
+			k.counterexample = append(k.counterexample, i)
 		}
 	}
+
 	var few []casOp
-	for _, i := range k.proof {
+	for _, i := range k.counterexample {
 		few = append(few, k.ops[i])
 	}
-	if unique(few) {
-		if con := zones(registerOps(few)); con != nil {
+
+	if canUseZoneCheck(few) {
+		if con := findZoneConflict(registerOps(few)); con != nil {
 			return con.anomaly(k.name)
 		}
 	}
+
 	a := harness.Anomaly{Kind: NotLinearizable, Key: k.name}
 	enough := fmt.Sprintf("these %d of %d are", len(few), len(k.ops))
 	if len(few) == 1 {
 		enough = "this operation is"
 	}
-	a.Story = append(a.Story, fmt.Sprintf(
-		"No order of the operations%s explains what they saw; %s enough to show it.",
-		onKey(k.name), enough))
+
+	a.Story = append(a.Story, fmt.Sprintf("No order of the operations%s explains what they saw; %s enough to show it.",
+		onKeyClause(k.name), enough))
 	if len(few) > explainedMax {
 		a.Story = append(a.Story, fmt.Sprintf("The last %d of them are:", explainedMax))
 	}
+
 	for i, o := range few {
 		a.Ops = append(a.Ops, o.inv.Index)
 		if o.done != index.None {
@@ -386,9 +396,9 @@ func (k *casKey) explain(ctx context.Context) harness.Anomaly {
 	return a
 }
 
-// unique reports whether the zone check applies: no value is written twice, and there is no
-// compare-and-set or append.
-func unique(ops []casOp) bool {
+// canUseZoneCheck reports whether the zone check applies: no value is written twice, and there is
+// no compare-and-set or append.
+func canUseZoneCheck(ops []casOp) bool {
 	written := map[string]bool{"": true}
 	for _, o := range ops {
 		if o.F == harness.CAS || o.F == harness.Append || o.F == harness.Put && written[o.Value] {
@@ -407,6 +417,7 @@ func (o casOp) describe() string {
 	if o.Return == timeline.Forever {
 		span = "from " + story.Time(o.Call)
 	}
+
 	switch {
 	case o.F == harness.Get:
 		seen := story.Value(o.Value)
@@ -415,11 +426,11 @@ func (o casOp) describe() string {
 		}
 		return fmt.Sprintf("Process %d read %s (op %d, %s).", o.Process, seen, o.inv.Index, span)
 	case o.F == harness.Put:
-		return fmt.Sprintf("Process %d wrote %s (op %d, %s%s).", o.Process, story.Value(o.Value),
-			o.inv.Index, span, what)
+		return fmt.Sprintf("Process %d wrote %s (op %d, %s%s).",
+			o.Process, story.Value(o.Value), o.inv.Index, span, what)
 	case o.F == harness.Append:
-		return fmt.Sprintf("Process %d appended %s (op %d, %s%s).", o.Process, story.Value(o.Value),
-			o.inv.Index, span, what)
+		return fmt.Sprintf("Process %d appended %s (op %d, %s%s).",
+			o.Process, story.Value(o.Value), o.inv.Index, span, what)
 	case o.Old == "" && o.Missed:
 		return fmt.Sprintf("Process %d found that the key had a value, and did not write %s (op %d, %s).",
 			o.Process, story.Value(o.Value), o.inv.Index, span)
@@ -436,6 +447,6 @@ func (o casOp) describe() string {
 			span,
 		)
 	}
-	return fmt.Sprintf("Process %d changed %s to %s (op %d, %s%s).", o.Process, story.Value(o.Old),
-		story.Value(o.Value), o.inv.Index, span, what)
+	return fmt.Sprintf("Process %d changed %s to %s (op %d, %s%s).",
+		o.Process, story.Value(o.Old), story.Value(o.Value), o.inv.Index, span, what)
 }

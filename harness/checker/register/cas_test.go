@@ -12,12 +12,10 @@ import (
 	"cartwheel/harness"
 )
 
-// lines makes a history of one key from steps that do not overlap.
-func lines(key string, steps ...SearchStep) (h []harness.Op) {
+// sequentialHistory makes a history of one key from steps that do not overlap.
+func sequentialHistory(key string, steps ...SearchStep) (h []harness.Op) {
 	for _, s := range steps {
-		op := harness.Op{
-			Process: s.Process, Kind: harness.Invoke, F: s.F, Key: key, Element: s.Old,
-		}
+		op := harness.Op{Process: s.Process, Kind: harness.Invoke, F: s.F, Key: key, Element: s.Old}
 		if s.F != harness.Get {
 			op.Value = s.Value
 		}
@@ -31,19 +29,18 @@ func lines(key string, steps ...SearchStep) (h []harness.Op) {
 	return h
 }
 
-func numbered(h []harness.Op) []harness.Op {
+func numberLines(h []harness.Op) []harness.Op {
 	for i := range h {
 		h[i].Index, h[i].Time = i, time.Duration(i+1)*time.Millisecond
 	}
 	return h
 }
 
-// repeated returns n operations that alternately write and read five recurring values.
-func repeated(n int) (steps []SearchStep) {
+// repeatedValueSteps returns n operations that alternately write and read five recurring values.
+func repeatedValueSteps(n int) (steps []SearchStep) {
 	for i := range n / 2 {
 		v := fmt.Sprint(i % 5)
-		steps = append(steps, SearchStep{F: harness.Put, Value: v},
-			SearchStep{F: harness.Get, Value: v})
+		steps = append(steps, SearchStep{F: harness.Put, Value: v}, SearchStep{F: harness.Get, Value: v})
 	}
 	return steps
 }
@@ -53,6 +50,7 @@ func TestLongRegisterHistoriesGetVerdict(t *testing.T) {
 	for i := range 5000 {
 		unique = append(unique, SearchStep{F: harness.Put, Value: fmt.Sprint(i)})
 	}
+
 	read := func(v string) SearchStep { return SearchStep{F: harness.Get, Value: v} }
 	put := func(v string) SearchStep { return SearchStep{F: harness.Put, Value: v} }
 	for _, c := range []struct {
@@ -62,35 +60,38 @@ func TestLongRegisterHistoriesGetVerdict(t *testing.T) {
 		says  string
 		proof int // number of history lines in the counterexample
 	}{
-		{name: "unique values", h: lines("x", unique...), want: harness.Valid},
-		{name: "repeated values", h: lines("x", repeated(5000)...), want: harness.Valid},
+		{name: "unique values", h: sequentialHistory("x", unique...), want: harness.Valid},
+		{name: "repeated values", h: sequentialHistory("x", repeatedValueSteps(5000)...), want: harness.Valid},
 		{
 			name: "a value that was never written", want: harness.Invalid, proof: 2,
-			h: lines("x", append(repeated(5000), read("7"))...), says: "was not written",
+			h: sequentialHistory("x", append(repeatedValueSteps(5000), read("7"))...), says: "was not written",
 		},
 		{
 			name: "a value that was written later", want: harness.Invalid, proof: 4,
-			h: lines("x", append(repeated(5000), read("7"), put("7"))...), says: "before put 7",
+			h: sequentialHistory("x", append(repeatedValueSteps(5000), read("7"), put("7"))...), says: "before put 7",
 		},
 		{
 			name: "a value that was replaced", want: harness.Invalid, proof: 6,
-			h: lines("x", append(repeated(5000), read("3"))...), says: "explains 3 and 4",
+			h: sequentialHistory("x", append(repeatedValueSteps(5000), read("3"))...), says: "explains 3 and 4",
 		},
 		{
 			name: "nothing, after a write", want: harness.Invalid, proof: 4,
-			h: lines("x", append(repeated(5000), read(""))...), says: "the initial value",
+			h: sequentialHistory("x", append(repeatedValueSteps(5000), read(""))...), says: "the initial value",
 		},
 		{
-			name: "one key of two", want: harness.Invalid, proof: 2,
-			h: append(lines("x", repeated(5000)...), lines("y", put("1"), read("2"))...),
+			name:  "one key of two",
+			want:  harness.Invalid,
+			proof: 2,
+			h: append(sequentialHistory("x", repeatedValueSteps(5000)...),
+				sequentialHistory("y", put("1"), read("2"))...),
 		},
 		{
 			name: "an operation that a register lacks", want: harness.Unknown, says: "is a delete",
-			h: lines("x", append(repeated(10), SearchStep{F: harness.Delete}, read(""))...),
+			h: sequentialHistory("x", append(repeatedValueSteps(10), SearchStep{F: harness.Delete}, read(""))...),
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := Register().Check(t.Context(), numbered(c.h))
+			f := Register().Check(t.Context(), numberLines(c.h))
 			if f.Verdict != c.want || !strings.Contains(f.Summary, c.says) {
 				t.Fatalf("got %s: %s; want %s with %q", f.Verdict, f.Summary, c.want, c.says)
 			}
@@ -104,7 +105,7 @@ func TestLongRegisterHistoriesGetVerdict(t *testing.T) {
 // hardSteps returns operations that are slow to search: many writes are indeterminate, and the
 // last reads depend on some of them.
 func hardSteps() []SearchStep {
-	steps := randomSteps(rand.New(rand.NewPCG(0, 1)), shape{
+	steps := randomSteps(rand.New(rand.NewPCG(0, 1)), historyShape{
 		clients: 20, ops: 2000, values: 5, cas: 30, pending: 3, missed: true,
 	}, false)
 	left := 16
@@ -118,7 +119,7 @@ func hardSteps() []SearchStep {
 }
 
 func TestSearchReportsExceededLimit(t *testing.T) {
-	for says, l := range map[string]limit{
+	for says, l := range map[string]searchLimit{
 		"ran out of its time of":          {until: time.Now(), memory: 1 << 30},
 		"ran out of its memory of 1 MiB":  {until: time.Now().Add(time.Minute), memory: 1 << 20},
 		"was cut short: context canceled": {until: time.Now().Add(time.Minute), memory: 1 << 30},
@@ -139,12 +140,11 @@ func TestSearchReportsExceededLimit(t *testing.T) {
 func TestHardKeyDoesNotStarveOthers(t *testing.T) {
 	steps := hardSteps()
 	keys := []*casKey{keyOf(steps), keyOf(steps), keyOf(steps)}
-	easy := casOps(numbered(lines("x", repeated(10)...)))
+	easy := groupCASOpsByKey(numberLines(sequentialHistory("x", repeatedValueSteps(10)...)))
 	keys = append(keys, easy...)
-	c := casRegister{linearizable{Budget{Time: 200 * time.Millisecond}.withDefaults()}}
+	c := casChecker{linearizabilityChecker{Budget{Time: 200 * time.Millisecond}.withDefaults()}}
 	c.checkKeys(context.WithoutCancel(t.Context()), slices.Values([][]*casKey{keys}), func(*casKey) {})
-	if last := keys[3]; !last.legal || last.doubt != "" || !keys[0].late {
-		t.Errorf("the easy key: legal %t %s; the hard one late %t", last.legal, last.doubt,
-			keys[0].late)
+	if last := keys[3]; !last.legal || last.doubt != "" || !keys[0].timedOut {
+		t.Errorf("the easy key: legal %t %s; the hard one late %t", last.legal, last.doubt, keys[0].timedOut)
 	}
 }

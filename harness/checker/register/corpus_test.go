@@ -13,8 +13,8 @@ import (
 	"cartwheel/harness"
 )
 
-// corpus returns the folder of histories with known verdicts in Porcupine's module.
-func corpus(t testing.TB) string {
+// corpusDir returns the folder of histories with known verdicts in Porcupine's module.
+func corpusDir(t testing.TB) string {
 	t.Helper()
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-m", "-f", "{{.Dir}}",
 		"github.com/anishathalye/porcupine").Output()
@@ -24,15 +24,16 @@ func corpus(t testing.TB) string {
 	return filepath.Join(strings.TrimSpace(string(out)), "test_data")
 }
 
-// etcdLog parses a log of Jepsen's etcd test. Each line has a process, a type, a function, and a
-// value or an error.
-func etcdLog(t testing.TB, name string) (h []harness.Op) {
+// parseEtcdLog parses a log of Jepsen's etcd test. Each line has a process, a type, a function, and
+// a value or an error.
+func parseEtcdLog(t testing.TB, name string) (h []harness.Op) {
 	t.Helper()
 	f, err := os.Open(name)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = f.Close() }() // it is only read
+
 	open := map[int]harness.Op{}
 	lines := bufio.NewScanner(f)
 	for lines.Scan() {
@@ -42,10 +43,12 @@ func etcdLog(t testing.TB, name string) (h []harness.Op) {
 		if n, err := fmt.Sscan(field[0], &process); !ok || n != 1 || err != nil || len(field) < 4 {
 			continue
 		}
+
 		op := harness.Op{
 			Process: process, Kind: harness.Kind(field[1][1:]),
 			Time: time.Duration(len(h)), Index: len(h),
 		}
+
 		value := strings.Join(field[3:], " ")
 		if op.Kind == harness.Invoke {
 			switch field[2] {
@@ -64,6 +67,7 @@ func etcdLog(t testing.TB, name string) (h []harness.Op) {
 			h = append(h, op)
 			continue
 		}
+
 		inv := open[process]
 		op.F, op.Value, op.Element = inv.F, inv.Value, inv.Element
 		switch {
@@ -80,16 +84,17 @@ func etcdLog(t testing.TB, name string) (h []harness.Op) {
 // The verdicts are those of the module's own tests: of 102 runs against etcd, 23 are
 // linearizable. (The log 095 is of a run that failed to start.)
 func TestKnownVerdictsOfTheEtcdCorpus(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(corpus(t), "jepsen", "etcd_*.log"))
+	files, err := filepath.Glob(filepath.Join(corpusDir(t), "jepsen", "etcd_*.log"))
 	if err != nil || len(files) != 103 {
 		t.Fatalf("%d logs, %v", len(files), err)
 	}
+
 	counts := map[harness.Verdict]int{}
 	for _, name := range files {
 		if strings.HasSuffix(name, "_095.log") {
 			continue
 		}
-		f := Register().Check(t.Context(), etcdLog(t, name))
+		f := Register().Check(t.Context(), parseEtcdLog(t, name))
 		counts[f.Verdict]++
 		for _, a := range f.Anomalies {
 			if len(a.Story) < 2 || len(a.Story) > 25 {
@@ -97,6 +102,7 @@ func TestKnownVerdictsOfTheEtcdCorpus(t *testing.T) {
 			}
 		}
 	}
+
 	if counts[harness.Valid] != 23 || counts[harness.Invalid] != 79 {
 		t.Errorf("got %v, want 23 linearizable and 79 not", counts)
 	}

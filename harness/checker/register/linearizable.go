@@ -42,8 +42,8 @@ func WithMemory(ctx context.Context, bytes int64) context.Context {
 	return context.WithValue(ctx, memoryKey{}, bytes)
 }
 
-// in returns the budget with the memory limit from [WithMemory], if ctx has one.
-func (b Budget) in(ctx context.Context) Budget {
+// withContextLimit returns the budget with the memory limit from [WithMemory], if ctx has one.
+func (b Budget) withContextLimit(ctx context.Context) Budget {
 	if bytes, ok := ctx.Value(memoryKey{}).(int64); ok {
 		b.Memory = bytes
 	}
@@ -59,38 +59,43 @@ const searchesMax = 2
 // conflicting operations. Porcupine double-checks the keys that fit the budget; if it disagrees,
 // the key's verdict is unknown. The finding includes Porcupine's visualization of the first key
 // that failed.
-func Linearizable(b Budget) harness.Checker { return linearizable{b.withDefaults()} }
+func Linearizable(b Budget) harness.Checker { return linearizabilityChecker{b.withDefaults()} }
 
-type linearizable struct{ budget Budget }
+type linearizabilityChecker struct{ budget Budget }
 
-func (linearizable) Name() string { return "linearizable" }
+func (linearizabilityChecker) Name() string { return "linearizable" }
 
-func (l linearizable) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (l linearizabilityChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return l.CheckBatches(ctx, batch.Of(h))
 }
 
-func (l linearizable) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	l.budget = l.budget.in(ctx)
+func (l linearizabilityChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	l.budget = l.budget.withContextLimit(ctx)
 	f := l.check(ctx, h)
 	f.Checker = l.Name()
 	return f
 }
 
-// A ruling is the result for one register: a conflict, a reason why it is unknown, or neither if
-// the register is linearizable.
-type ruling struct {
+// A registerResult is the result for one register: a conflict, a reason why it is unknown, or
+// neither if the register is linearizable.
+type registerResult struct {
 	conflict *conflict
 	doubt    string
 }
 
-func (l linearizable) check(ctx context.Context, h *batch.History) harness.Finding {
-	return l.checkWith(ctx, h, registers(h), func(r *register) ruling { return l.ruleOne(ctx, r) }, pictureTime)
+func (l linearizabilityChecker) check(ctx context.Context, h *batch.History) harness.Finding {
+	return l.checkWith(ctx, h, registersByBatch(h),
+		func(r *register) registerResult { return l.checkRegister(ctx, r) }, pictureTime)
 }
 
 // checkWith applies rule to every register. If picture is positive, it spends up to that long on
 // visualizing the first register that failed.
-func (l linearizable) checkWith(ctx context.Context, h *batch.History, batches iter.Seq2[[]*register, bool],
-	rule func(*register) ruling, picture time.Duration,
+func (l linearizabilityChecker) checkWith(
+	ctx context.Context,
+	h *batch.History,
+	batches iter.Seq2[[]*register, bool],
+	rule func(*register) registerResult,
+	picture time.Duration,
 ) harness.Finding {
 	results := newRegisterResults()
 	var page []byte
@@ -100,8 +105,8 @@ func (l linearizable) checkWith(ctx context.Context, h *batch.History, batches i
 			break
 		}
 
-		rulings := make([]ruling, len(rs))
-		forAll(len(rs), func(i int) {
+		rulings := make([]registerResult, len(rs))
+		forEachInParallel(len(rs), func(i int) {
 			switch err := rs[i].validate(); {
 			case rs[i].doubt != "":
 				rulings[i].doubt = rs[i].doubt
@@ -117,7 +122,7 @@ func (l linearizable) checkWith(ctx context.Context, h *batch.History, batches i
 		for i, r := range rs {
 			results.add(r, rulings[i])
 			if rulings[i].conflict != nil && picture > 0 {
-				page = l.picture(ctx, r, timeline.Windows(h.Shared()), picture)
+				page = l.visualize(ctx, r, timeline.Windows(h.Shared()), picture)
 				picture = 0
 			}
 		}
@@ -128,8 +133,8 @@ func (l linearizable) checkWith(ctx context.Context, h *batch.History, batches i
 	return f
 }
 
-// forAll calls a function with 0 to n-1, on searchesMax goroutines.
-func forAll(n int, call func(int)) {
+// forEachInParallel calls a function with 0 to n-1, on searchesMax goroutines.
+func forEachInParallel(n int, call func(int)) {
 	var begun atomic.Int64
 	var wg sync.WaitGroup
 	for range min(searchesMax, n) {
@@ -142,22 +147,23 @@ func forAll(n int, call func(int)) {
 	wg.Wait()
 }
 
-// byZones decides a register by the zone check alone.
-func byZones(r *register) ruling { return ruling{conflict: zones(r.ops)} }
-
-func (l linearizable) ruleOne(ctx context.Context, r *register) ruling {
-	con := zones(r.ops)
-	legal, doubt := l.search(ctx, r.steps())
-	return reconcile(con, legal, doubt)
+// decideByZones decides a register by the zone check alone.
+func decideByZones(r *register) registerResult {
+	return registerResult{conflict: findZoneConflict(r.ops)}
 }
 
-// reconcile combines the result of the zone check, which is exact, with that of Porcupine's
+func (l linearizabilityChecker) checkRegister(ctx context.Context, r *register) registerResult {
+	con := findZoneConflict(r.ops)
+	legal, doubt := l.search(ctx, r.steps())
+	return reconcileResults(con, legal, doubt)
+}
+
+// reconcileResults combines the result of the zone check, which is exact, with that of Porcupine's
 // search. If doubt is set, the search did not finish and is ignored.
-func reconcile(con *conflict, legal bool, doubt string) ruling {
+func reconcileResults(con *conflict, legal bool, doubt string) registerResult {
 	if doubt == "" && legal != (con == nil) {
-		return ruling{doubt: fmt.Sprintf(
-			"the checkers disagree: by Porcupine it is linearizable: %t; by zones: %t", legal,
-			con == nil)}
+		return registerResult{doubt: fmt.Sprintf(
+			"the checkers disagree: by Porcupine it is linearizable: %t; by zones: %t", legal, con == nil)}
 	}
-	return ruling{conflict: con}
+	return registerResult{conflict: con}
 }

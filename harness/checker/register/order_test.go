@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A shape holds the parameters for generating random operations on a register.
-type shape struct {
+// A historyShape holds the parameters for generating random operations on a register.
+type historyShape struct {
 	clients, ops, values int
 	cas, pending         int // percentages of compare-and-sets and indeterminate writes
 	missed               bool
@@ -23,11 +23,12 @@ type shape struct {
 
 // randomSteps generates a linearizable history. If wrong is set, the last read then gets a random
 // value.
-func randomSteps(r *rand.Rand, c shape, wrong bool) []SearchStep {
+func randomSteps(r *rand.Rand, c historyShape, wrong bool) []SearchStep {
 	type effect struct {
 		at time.Duration
 		op int
 	}
+
 	var steps []SearchStep
 	var effects []effect
 	free := make([]time.Duration, c.clients)
@@ -51,6 +52,7 @@ func randomSteps(r *rand.Rand, c shape, wrong bool) []SearchStep {
 		steps = append(steps, s)
 		effects = append(effects, effect{at, i})
 	}
+
 	slices.SortStableFunc(effects, func(a, b effect) int { return int(a.at - b.at) })
 	now := ""
 	for _, e := range effects {
@@ -65,6 +67,7 @@ func randomSteps(r *rand.Rand, c shape, wrong bool) []SearchStep {
 			s.Missed = true
 		}
 	}
+
 	steps = slices.DeleteFunc(steps, func(s SearchStep) bool { return s.Missed && !c.missed })
 	slices.SortStableFunc(steps, func(a, b SearchStep) int { return int(a.Call - b.Call) })
 	if wrong {
@@ -84,21 +87,22 @@ func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
 	verdicts := map[bool]int{}
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))
 	for range n {
-		c := shape{
+		c := historyShape{
 			clients: 1 + r.IntN(6), ops: 2 + r.IntN(18), values: 1 + r.IntN(5),
 			cas: r.IntN(3) * 25, pending: r.IntN(3) * 15, missed: r.IntN(2) == 0,
 		}
 		steps := randomSteps(r, c, r.IntN(2) == 0)
 		want := Search{Steps: steps, Time: time.Minute, Memory: 1 << 30}.Answer(t.Context())
 		if want.Doubt != "" {
-			t.Fatal(want.Doubt)
+			t.Fatalf("got the doubt %q from Porcupine, want a verdict", want.Doubt)
 		}
-		got := newOrdering(steps).search(t.Context(), false, generous())
+		got := newOrderSearch(steps).search(t.Context(), false, generousLimit())
 		if got.doubt != "" || got.legal != want.Legal {
 			t.Fatalf("got %+v, Porcupine says %t of %+v\n%s", got, want.Legal, c, describe(steps))
 		}
 		verdicts[got.legal]++
 	}
+
 	if verdicts[true] < n/8 || verdicts[false] < n/8 {
 		t.Errorf("%d linearizable and %d not: want plenty of both", verdicts[true], verdicts[false])
 	}
@@ -109,29 +113,33 @@ func TestJudgesOfProofsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(7, 8))
 	wrong, searched, shown := 0, 0, 0
 	for range checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 4 {
-		steps := randomSteps(r, shape{
+		steps := randomSteps(r, historyShape{
 			clients: 1 + r.IntN(6), ops: 10 + r.IntN(60), values: 2 + r.IntN(4),
 			cas: r.IntN(3) * 25, pending: r.IntN(2) * 5, missed: r.IntN(2) == 0,
 		}, true)
 		k := keyOf(steps)
-		if k.check(t.Context(), generous()); k.legal {
+		if k.check(t.Context(), generousLimit()); k.legal {
 			continue
 		}
+
 		wrong++
-		if k.proof == nil {
+		if k.counterexample == nil {
 			searched++
 		}
+
 		k.explain(t.Context())
-		shown += len(k.proof)
+		shown += len(k.counterexample)
 		var proof []SearchStep
-		for _, i := range k.proof {
+		for _, i := range k.counterexample {
 			proof = append(proof, steps[i])
 		}
+
 		alone := Search{Steps: proof, Time: time.Minute, Memory: 1 << 30}.Answer(t.Context())
 		if alone.Doubt != "" || alone.Legal {
 			t.Fatalf("the proof alone: %+v\n%s\nof\n%s", alone, describe(proof), describe(steps))
 		}
 	}
+
 	if searched < wrong/20 || shown > 10*wrong {
 		t.Errorf("%d proofs, %d of them by a search, with %d operations", wrong, searched, shown)
 	}
@@ -142,11 +150,12 @@ func TestJudgesOfProofsAgree(t *testing.T) {
 func TestJudgesOfPartsAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(9, 10))
 	for range checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable)) / 4 {
-		steps := randomSteps(r, shape{
+		steps := randomSteps(r, historyShape{
 			clients: 1 + r.IntN(6), ops: 10 + r.IntN(20), values: 2 + r.IntN(4),
 			cas: r.IntN(3) * 25, pending: r.IntN(2) * 15, missed: r.IntN(2) == 0,
 		}, false)
-		s := &shrinking{ctx: t.Context(), limit: generous()}
+
+		s := &shrinker{ctx: t.Context(), limit: generousLimit()}
 		var few []int
 		for i, step := range steps {
 			s.ops = append(s.ops, casOp{SearchStep: step})
@@ -155,27 +164,30 @@ func TestJudgesOfPartsAgree(t *testing.T) {
 		if len(steps) == 0 {
 			continue
 		}
+
 		s.to = s.ops[r.IntN(len(few))].Return
 		few = slices.DeleteFunc(few, func(i int) bool { return s.ops[i].Call > s.to })
 		from := beforeAll
 		if r.IntN(2) == 0 {
 			from = s.ops[few[r.IntN(len(few))]].Call
-			few = s.since(few, from)
+			few = s.relevantSince(few, from)
 		}
+
 		for range 4 {
-			if s.fail(few, from) {
-				t.Fatalf("%v from %v to %v have no order, the whole has one\n%s", few, from, s.to,
-					describe(steps))
+			if s.isNonLinearizable(few, from) {
+				t.Fatalf("%v from %v to %v have no order, the whole has one\n%s", few, from, s.to, describe(steps))
 			}
 			if len(few) > 1 {
 				at := r.IntN(len(few))
-				few = s.without(few, at, at+1+r.IntN(len(few)-at))
+				few = s.withoutRange(few, at, at+1+r.IntN(len(few)-at))
 			}
 		}
 	}
 }
 
-func generous() limit { return limit{until: time.Now().Add(time.Minute), memory: 1 << 30} }
+func generousLimit() searchLimit {
+	return searchLimit{until: time.Now().Add(time.Minute), memory: 1 << 30}
+}
 
 func describe(steps []SearchStep) (out string) {
 	for _, s := range steps {
@@ -187,20 +199,22 @@ func describe(steps []SearchStep) (out string) {
 // BenchmarkAgainstPorcupine reports the speedup over Porcupine, for the verdict alone and for the
 // verdict with its counterexample.
 func BenchmarkAgainstPorcupine(b *testing.B) {
-	logs, err := filepath.Glob(filepath.Join(corpus(b), "jepsen", "etcd_*.log"))
+	logs, err := filepath.Glob(filepath.Join(corpusDir(b), "jepsen", "etcd_*.log"))
 	if err != nil || len(logs) == 0 {
 		b.Fatal("no logs", err)
 	}
+
 	b.Run("logs of etcd", func(b *testing.B) {
 		compare(b, func(i int) []SearchStep {
-			keys := casOps(etcdLog(b, logs[i%len(logs)]))
+			keys := groupCASOpsByKey(parseEtcdLog(b, logs[i%len(logs)]))
 			if len(keys) == 0 {
 				return nil // the run failed to start
 			}
 			return stepsOf(keys[0].ops)
 		})
 	})
-	for _, c := range []shape{
+
+	for _, c := range []historyShape{
 		{clients: 5, ops: 2000, values: 5},
 		{clients: 5, ops: 2000, values: 5, cas: 30, pending: 1, missed: true},
 		{clients: 10, ops: 1000, values: 5, cas: 30, missed: true},
@@ -223,7 +237,7 @@ func compare(b *testing.B, steps func(int) []SearchStep) {
 	for i := range b.N {
 		steps := steps(i)
 		k := keyOf(steps)
-		k.check(b.Context(), generous())
+		k.check(b.Context(), generousLimit())
 		began := time.Now()
 		if verdicts += k.took; k.doubt == "" && !k.legal {
 			k.explain(b.Context())
@@ -236,6 +250,7 @@ func compare(b *testing.B, steps func(int) []SearchStep) {
 			b.Fatalf("legal %t %s, Porcupine says %+v", k.legal, k.doubt, a)
 		}
 	}
+
 	b.ReportMetric(float64(theirs)/float64(verdicts), "times-as-fast")
 	b.ReportMetric(float64(theirs)/float64(verdicts+proofs), "with-proof")
 }

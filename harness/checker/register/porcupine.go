@@ -21,34 +21,34 @@ import (
 // bitset of linearized operations.
 const stepOverhead = 160
 
-// A meter adds a memory limit to Porcupine, which has none. Once the budget is exceeded, it makes
-// every step fail. That ends the search quickly, and its result must be ignored.
-type meter struct {
-	ctx    context.Context
-	step   int64 // estimated bytes that each successful step retains
-	left   atomic.Int64
-	reason atomic.Pointer[string]
+// A memoryMeter adds a memory limit to Porcupine, which has none. Once the budget is exceeded, it
+// makes every step fail. That ends the search quickly, and its result must be ignored.
+type memoryMeter struct {
+	ctx          context.Context
+	bytesPerStep int64 // estimated bytes that each successful step retains
+	bytesLeft    atomic.Int64
+	reason       atomic.Pointer[string]
 }
 
-func newMeter(ctx context.Context, n int, memory int64) *meter {
-	m := &meter{ctx: ctx, step: int64(n)/8 + stepOverhead}
-	m.left.Store(memory)
+func newMemoryMeter(ctx context.Context, n int, memory int64) *memoryMeter {
+	m := &memoryMeter{ctx: ctx, bytesPerStep: int64(n)/8 + stepOverhead}
+	m.bytesLeft.Store(memory)
 	return m
 }
 
-func (m *meter) stop(reason string) bool {
+func (m *memoryMeter) stop(reason string) bool {
 	m.reason.CompareAndSwap(nil, &reason)
 	return false
 }
 
-// afford reports whether one more successful step is within the budget.
-func (m *meter) afford() bool {
+// tryChargeStep reports whether one more successful step is within the budget.
+func (m *memoryMeter) tryChargeStep() bool {
 	switch {
 	case m.reason.Load() != nil:
 		return false
 	case m.ctx.Err() != nil:
 		return m.stop(fmt.Sprintf("the search was cut short: %v", context.Cause(m.ctx)))
-	case m.left.Add(-m.step) < 0:
+	case m.bytesLeft.Add(-m.bytesPerStep) < 0:
 		return m.stop("the search ran out of its memory budget")
 	}
 	return true
@@ -58,13 +58,13 @@ var registerSeed = maphash.MakeSeed() // random: the hashes do not affect result
 
 // registerModel is Porcupine's model of a register with unique values. m may be nil if the model
 // is only used for drawing.
-func registerModel(m *meter) porcupine.Model {
+func registerModel(m *memoryMeter) porcupine.Model {
 	step := func(_ context.Context, state, input, _ any) (bool, any) {
 		o := input.(registerOp)
 		if !o.write && o.value != state.(string) {
 			return false, state
 		}
-		if m != nil && !m.afford() {
+		if m != nil && !m.tryChargeStep() {
 			return false, state
 		}
 		return true, o.value
@@ -82,9 +82,7 @@ func registerModel(m *meter) porcupine.Model {
 			return o.describe()
 		},
 		// Porcupine's page inserts a state as HTML, and operations and annotations as text.
-		DescribeState: func(state any) string {
-			return html.EscapeString(story.Value(state.(string)))
-		},
+		DescribeState: func(state any) string { return html.EscapeString(story.Value(state.(string))) },
 	}
 }
 
@@ -98,8 +96,7 @@ func (l clientNumbers) of(process int) int {
 	return l[process]
 }
 
-// operations converts a register's operations to Porcupine's format.
-func operations(ops []registerOp) []porcupine.Operation {
+func toPorcupineOps(ops []registerOp) []porcupine.Operation {
 	out := make([]porcupine.Operation, len(ops))
 	lanes := clientNumbers{}
 	for i, o := range ops {
@@ -113,13 +110,10 @@ func operations(ops []registerOp) []porcupine.Operation {
 
 // steps converts a register's operations to the input of a [Search].
 func (r *register) steps() []SearchStep {
-	ops := withoutPending(r.ops)
+	ops := resolvePendingWrites(r.ops)
 	out := make([]SearchStep, len(ops))
 	for i, o := range ops {
-		out[i] = SearchStep{
-			Process: o.process, F: harness.Get, Value: o.value, Call: o.call,
-			Return: o.ret,
-		}
+		out[i] = SearchStep{Process: o.process, F: harness.Get, Value: o.value, Call: o.call, Return: o.ret}
 		if o.write {
 			out[i].F = harness.Put
 		}
@@ -131,18 +125,18 @@ func (r *register) steps() []SearchStep {
 // longest partial linearizations. Those not found in time are omitted.
 const pictureTime = 3 * time.Second
 
-// picture returns Porcupine's HTML visualization of a register, annotated with the faults. It
+// visualize returns Porcupine's HTML visualization of a register, annotated with the faults. It
 // returns nil if the register exceeds the budget.
-func (l linearizable) picture(ctx context.Context, r *register, faults []timeline.Window,
-	limit time.Duration,
+func (l linearizabilityChecker) visualize(
+	ctx context.Context, r *register, faults []timeline.Window, limit time.Duration,
 ) []byte {
-	ops := withoutPending(r.ops)
+	ops := resolvePendingWrites(r.ops)
 	if len(ops) == 0 || len(ops) > l.budget.Ops || ctx.Err() != nil {
 		return nil
 	}
-	m := newMeter(ctx, 8*len(ops), l.budget.Memory) // partial linearizations take 8 bytes per op
-	_, info := porcupine.CheckOperationsVerbose(registerModel(m), operations(ops),
-		min(limit, l.budget.Time))
+
+	m := newMemoryMeter(ctx, 8*len(ops), l.budget.Memory) // partial linearizations take 8 bytes per op
+	_, info := porcupine.CheckOperationsVerbose(registerModel(m), toPorcupineOps(ops), min(limit, l.budget.Time))
 	var notes []porcupine.Annotation
 	end := ops[0].call
 	for _, o := range ops {
@@ -150,6 +144,7 @@ func (l linearizable) picture(ctx context.Context, r *register, faults []timelin
 			end = max(end, o.ret)
 		}
 	}
+
 	for _, f := range faults {
 		if f.From > end {
 			continue
@@ -159,6 +154,7 @@ func (l linearizable) picture(ctx context.Context, r *register, faults []timelin
 			Description: strings.TrimSpace(f.Fault.Kind + " " + f.Fault.Name), Details: f.String(),
 		})
 	}
+
 	info.AddAnnotations(notes)
 	var page bytes.Buffer
 	if err := porcupine.Visualize(registerModel(nil), info, &page); err != nil {

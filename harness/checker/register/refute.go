@@ -1,29 +1,31 @@
 package register
 
-// refuted finds obvious violations without a search, and returns the operations that prove one, or
-// nil. An operation is refuted if it saw a value that had not been written yet. It is also refuted
-// if the value was definitely overwritten: another write began after all writes of the value had
-// ended, and ended before the operation began.
-func (q *ordering) refuted() []int32 {
+// findObviousViolation finds obvious violations without a search, and returns the operations that
+// prove one, or nil. An operation is refuted if it saw a value that had not been written yet. It is
+// also refuted if the value was definitely overwritten: another write began after all writes of the
+// value had ended, and ended before the operation began.
+func (q *orderSearch) findObviousViolation() []int32 {
 	type written struct {
 		end int32 // latest completion among the value's writes so far
 		by  int32 // the value's most recently invoked write
 	}
+
 	values := make([]written, len(q.values))
 	for i := range values {
-		values[i] = written{nobody, nobody}
+		values[i] = written{noOp, noOp}
 	}
+
 	// Among the completed writes: the one invoked last, and the last one with a different value.
-	newest := [2]int32{nobody, nobody}
+	newest := [2]int32{noOp, noOp}
+
 	// For each operation, the completed write that overwrote its value.
 	over := make([]int32, len(q.effects))
 	for _, e := range q.events {
 		o := &q.effects[e.op]
-		needs := o.needs != anything && !o.not && !o.optional
+		needs := o.needs != anyValue && !o.negated && !o.optional
 		switch {
 		case !e.end:
-			if over[e.op] = newest[0]; needs && newest[0] != nobody &&
-				q.effects[newest[0]].sets == o.needs {
+			if over[e.op] = newest[0]; needs && newest[0] != noOp && q.effects[newest[0]].sets == o.needs {
 				over[e.op] = newest[1]
 			}
 			if !o.readOnly() {
@@ -32,29 +34,30 @@ func (q *ordering) refuted() []int32 {
 			continue
 		case needs:
 			w, x := values[o.needs], over[e.op]
-			if w.by == nobody && o.needs != 0 {
+			if w.by == noOp && o.needs != 0 {
 				return []int32{e.op}
 			}
-			if x != nobody && w.end < q.effects[x].call {
-				if w.by == nobody {
+			if x != noOp && w.end < q.effects[x].call {
+				if w.by == noOp {
 					return []int32{x, e.op}
 				}
 				return []int32{w.by, x, e.op}
 			}
 		}
+
 		if !o.readOnly() {
-			newest = q.newer(newest, e.op)
+			newest = q.updateNewestWrites(newest, e.op)
 		}
 	}
 	return nil
 }
 
-// newer updates the pair of newest writes with one that has just completed.
-func (q *ordering) newer(newest [2]int32, op int32) [2]int32 {
+// updateNewestWrites updates the pair of newest writes with one that has just completed.
+func (q *orderSearch) updateNewestWrites(newest [2]int32, op int32) [2]int32 {
 	o := &q.effects[op]
 	for i, n := range newest {
-		if n == nobody || q.effects[n].call < o.call {
-			if i == 0 && n != nobody && q.effects[n].sets != o.sets {
+		if n == noOp || q.effects[n].call < o.call {
+			if i == 0 && n != noOp && q.effects[n].sets != o.sets {
 				newest[1] = n
 			}
 			newest[i] = op

@@ -12,10 +12,10 @@ import (
 
 // A register is a key with a single value, which is initially empty.
 type register struct {
-	key    string
-	ops    []registerOp      // in call order
-	broken []harness.Anomaly // reads that showed siblings
-	doubt  string            // why it cannot be checked
+	key              string
+	ops              []registerOp      // in call order
+	siblingAnomalies []harness.Anomaly // reads that showed siblings
+	doubt            string            // why it cannot be checked
 }
 
 // A registerOp is a write or a read of a register. Its interval is closed.
@@ -30,11 +30,12 @@ type registerOp struct {
 	line                *harness.Op   // its invocation, or nil if the value says enough about it
 }
 
-func siblingsIn(inv, done harness.Op) harness.Anomaly {
+func siblingsAnomaly(inv, done harness.Op) harness.Anomaly {
 	return harness.Anomaly{
-		Kind: SiblingsInRegister, Key: inv.Key, Ops: []int{inv.Index, done.Index},
-		Story: []string{fmt.Sprintf(
-			"%s of key %s showed %s at %s: a register has one value at a time.",
+		Kind: SiblingsInRegister,
+		Key:  inv.Key,
+		Ops:  []int{inv.Index, done.Index},
+		Story: []string{fmt.Sprintf("%s of key %s showed %s at %s: a register has one value at a time.",
 			story.Subject(inv), inv.Key, story.Siblings(done.Siblings), story.Time(done.Time))},
 	}
 }
@@ -50,8 +51,7 @@ func (r *register) validate() error {
 		if i > 0 && o.call < r.ops[i-1].call {
 			return fmt.Errorf("op %d is out of order", o.inv)
 		}
-		if before, ok := busy[o.process]; ok &&
-			(before.ret == timeline.Forever || before.ret > o.call) {
+		if before, ok := busy[o.process]; ok && (before.ret == timeline.Forever || before.ret > o.call) {
 			return fmt.Errorf("process %d began op %d during op %d", o.process, o.inv, before.inv)
 		}
 		busy[o.process] = o
@@ -59,22 +59,24 @@ func (r *register) validate() error {
 	return nil
 }
 
-// withoutPending gives every write a completion time, which makes the search much smaller. An
+// resolvePendingWrites gives every write a completion time, which makes the search much smaller. An
 // indeterminate write that was never read is dropped, since it can always be ordered last. One
 // that was read must have taken effect before the first such read ended. If values are unique,
 // this does not change the verdict.
-func withoutPending(ops []registerOp) []registerOp {
+func resolvePendingWrites(ops []registerOp) []registerOp {
 	first := make(map[string]time.Duration)
 	for _, o := range ops {
 		if end, ok := first[o.value]; !o.write && (!ok || o.ret < end) {
 			first[o.value] = o.ret
 		}
 	}
+
 	out := slices.Clone(ops)
 	out = slices.DeleteFunc(out, func(o registerOp) bool {
 		_, read := first[o.value]
 		return o.write && o.ret == timeline.Forever && !read
 	})
+
 	for i := range out {
 		if out[i].write && out[i].ret == timeline.Forever {
 			// A read that ended before the write began stays a contradiction.

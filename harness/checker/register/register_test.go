@@ -15,9 +15,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// possible decides linearizability by trying every order. An operation may come next if no other
-// remaining one ended before it began.
-func possible(ops []registerOp, value string) bool {
+// isLinearizableByBruteForce decides linearizability by trying every order. An operation may come
+// next if no other remaining one ended before it began.
+func isLinearizableByBruteForce(ops []registerOp, value string) bool {
 	done := true
 	for i, o := range ops {
 		if !o.write || o.ret != timeline.Forever {
@@ -33,7 +33,7 @@ func possible(ops []registerOp, value string) bool {
 		if o.write {
 			next = o.value
 		}
-		if possible(slices.Delete(slices.Clone(ops), i, i+1), next) {
+		if isLinearizableByBruteForce(slices.Delete(slices.Clone(ops), i, i+1), next) {
 			return true
 		}
 	}
@@ -47,6 +47,7 @@ func randomRegister(r *rand.Rand, n int) *register {
 		at time.Duration
 		op int
 	}
+
 	var effects []effect
 	free := make(map[int]time.Duration)
 	for i := range n {
@@ -57,6 +58,7 @@ func randomRegister(r *rand.Rand, n int) *register {
 			process: p, call: call, ret: ret, inv: i, done: i, write: r.IntN(5) < 2,
 			line: &harness.Op{F: harness.Put},
 		}
+
 		at := call + time.Duration(r.Int64N(int64(ret-call)+1))
 		free[p] = ret + time.Duration(r.IntN(2))
 		if o.write {
@@ -70,12 +72,12 @@ func randomRegister(r *rand.Rand, n int) *register {
 				}
 			}
 		}
+
 		reg.ops = append(reg.ops, o)
 		effects = append(effects, effect{at, i})
 	}
-	slices.SortStableFunc(effects, func(a, b effect) int {
-		return int(min(a.at, 1000) - min(b.at, 1000))
-	})
+
+	slices.SortStableFunc(effects, func(a, b effect) int { return int(min(a.at, 1000) - min(b.at, 1000)) })
 	value := ""
 	for _, e := range effects {
 		if o := &reg.ops[e.op]; o.write {
@@ -84,12 +86,14 @@ func randomRegister(r *rand.Rand, n int) *register {
 			o.value = value
 		}
 	}
+
 	if reads := slices.DeleteFunc(r.Perm(n), func(i int) bool {
 		return reg.ops[i].write
 	}); r.IntN(2) == 0 && len(reads) > 1 {
 		a, b := &reg.ops[reads[0]], &reg.ops[reads[1]]
 		a.value, b.value = b.value, a.value
 	}
+
 	slices.SortStableFunc(reg.ops, func(a, b registerOp) int { return int(a.call - b.call) })
 	return reg
 }
@@ -98,33 +102,33 @@ func randomRegister(r *rand.Rand, n int) *register {
 // lengthening an operation never introduces a violation.
 func TestThreeJudgesOfRegistersAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	l := linearizable{Budget{}.withDefaults()}
+	l := linearizabilityChecker{Budget{}.withDefaults()}
 	verdicts := make(map[bool]int)
 	n := checkertest.FuzzRuns(os.Getenv(checkertest.FuzzVariable))
 	for range n {
 		reg := randomRegister(r, 3+r.IntN(6))
-		want := possible(reg.ops, "")
+		want := isLinearizableByBruteForce(reg.ops, "")
 		verdicts[want]++
-		con := zones(reg.ops)
+		con := findZoneConflict(reg.ops)
 		legal, doubt := l.search(t.Context(), reg.steps())
 		if (con == nil) != want || legal != want || doubt != "" {
-			t.Fatalf("every order: %t, zones: %t, Porcupine: %t %s\n%+v", want, con == nil, legal,
-				doubt, reg.ops)
+			t.Fatalf("every order: %t, zones: %t, Porcupine: %t %s\n%+v", want, con == nil, legal, doubt, reg.ops)
 		}
-		if con != nil && possible(slices.DeleteFunc(slices.Clone(reg.ops), func(o registerOp) bool {
-			return !slices.Contains(con.ops(), o.inv)
+		if con != nil && isLinearizableByBruteForce(slices.DeleteFunc(slices.Clone(reg.ops), func(o registerOp) bool {
+			return !slices.Contains(con.lineIndices(), o.inv)
 		}), "") {
-			t.Fatalf("the operations of the proof alone are linearizable: %v\n%+v", con.ops(),
-				reg.ops)
+			t.Fatalf("the operations of the proof alone are linearizable: %v\n%+v", con.lineIndices(), reg.ops)
 		}
+
 		i := r.IntN(len(reg.ops))
 		if o := &reg.ops[i]; o.ret != timeline.Forever {
 			o.ret += time.Duration(r.IntN(5))
 		}
-		if want && zones(reg.ops) != nil {
+		if want && findZoneConflict(reg.ops) != nil {
 			t.Fatalf("a longer interval of operation %d made a violation\n%+v", i, reg.ops)
 		}
 	}
+
 	if verdicts[true] < n/8 || verdicts[false] < n/8 {
 		t.Errorf("%d linearizable and %d not: want plenty of both", verdicts[true], verdicts[false])
 	}
@@ -133,12 +137,11 @@ func TestThreeJudgesOfRegistersAgree(t *testing.T) {
 // The test compares the zone check with Porcupine on histories too long for brute force.
 func TestZonesAndPorcupineAgreeOnLongHistories(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
-	l := linearizable{Budget{}.withDefaults()}
+	l := linearizabilityChecker{Budget{}.withDefaults()}
 	for range 300 {
 		reg := randomRegister(r, 60)
-		con := zones(reg.ops)
-		if legal, doubt := l.search(t.Context(), reg.steps()); doubt != "" ||
-			legal != (con == nil) {
+		con := findZoneConflict(reg.ops)
+		if legal, doubt := l.search(t.Context(), reg.steps()); doubt != "" || legal != (con == nil) {
 			t.Fatalf("zones: %t, Porcupine: %t %s\n%+v", con == nil, legal, doubt, reg.ops)
 		}
 	}
@@ -161,7 +164,7 @@ func TestDisagreementIsUnknown(t *testing.T) {
 		{name: "no answer, but a contradiction", con: con, doubt: "time", invalid: true},
 		{name: "no answer and no contradiction", doubt: "time"},
 	} {
-		got := reconcile(c.con, c.legal, c.doubt)
+		got := reconcileResults(c.con, c.legal, c.doubt)
 		if (got.conflict != nil) != c.invalid || !strings.Contains(got.doubt, c.unsure) ||
 			(got.doubt == "") != (c.unsure == "") {
 			t.Errorf("%s: got %+v, want invalid %t, doubt %q", c.name, got, c.invalid, c.unsure)
@@ -169,9 +172,9 @@ func TestDisagreementIsUnknown(t *testing.T) {
 	}
 }
 
-// wide returns a history that is slow to search: many concurrent writes, followed by a read. If
-// stale is set, a second read contradicts the first.
-func wide(clients int, stale bool) string {
+// concurrentWritesHistory returns a history that is slow to search: many concurrent writes,
+// followed by a read. If stale is set, a second read contradicts the first.
+func concurrentWritesHistory(clients int, stale bool) string {
 	var b strings.Builder
 	for i := range clients {
 		fmt.Fprintf(&b, "%d put x v%d\n", i, i)
@@ -198,15 +201,12 @@ func TestVerdictDoesNotDependOnBudget(t *testing.T) {
 		{name: "too many operations to search", budget: Budget{Ops: 3}, want: harness.Valid},
 		{name: "too little memory", budget: Budget{Memory: 50}, want: harness.Valid},
 		{name: "memory that runs out", budget: Budget{Memory: 800}, want: harness.Valid},
-		{
-			name: "a contradiction needs no search", budget: Budget{Ops: 3}, stale: true,
-			want: harness.Invalid,
-		},
+		{name: "a contradiction needs no search", budget: Budget{Ops: 3}, stale: true, want: harness.Invalid},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := Linearizable(
 				c.budget,
-			).Check(t.Context(), checkertest.History(t, wide(12, c.stale)))
+			).Check(t.Context(), checkertest.History(t, concurrentWritesHistory(12, c.stale)))
 			if f.Verdict != c.want {
 				t.Errorf("got %s: %s; want %s", f.Verdict, f.Summary, c.want)
 			}
@@ -222,16 +222,17 @@ func TestPictureShowsFailedKeyAndFaults(t *testing.T) {
 		1 get x ok sees=a
 		fault f7 heal
 		0 put y c ok sees=c`))
+
 	for _, want := range []string{"<html", "f7", "partition halves", "get -\\u003e a"} {
 		if !bytes.Contains(f.Picture, []byte(want)) {
 			t.Errorf("the picture of %d bytes lacks %q", len(f.Picture), want)
 		}
 	}
+
 	if bytes.Contains(f.Picture, []byte("put c")) {
 		t.Error("the picture shows a key without a violation")
 	}
-	if f := Linearizable(Budget{}).Check(t.Context(),
-		checkertest.History(t, "0 put x a ok sees=a")); f.Picture != nil {
+	if f := Linearizable(Budget{}).Check(t.Context(), checkertest.History(t, "0 put x a ok sees=a")); f.Picture != nil {
 		t.Error("a picture of a valid history")
 	}
 }

@@ -78,7 +78,7 @@ func WithSearcher(ctx context.Context, s Searcher) context.Context {
 
 // Answer runs the search in this process, until it exceeds its budget or ctx is done.
 func (s Search) Answer(ctx context.Context) Answer {
-	m := newMeter(ctx, len(s.Steps), s.Memory)
+	m := newMemoryMeter(ctx, len(s.Steps), s.Memory)
 	ops := make([]porcupine.Operation, len(s.Steps))
 	lanes := clientNumbers{}
 	for i, o := range s.Steps {
@@ -87,19 +87,21 @@ func (s Search) Answer(ctx context.Context) Answer {
 			Return: int64(o.Return),
 		}
 	}
+
 	model := porcupine.Model{
 		Init: func() any { return "" },
 		Step: func(state, input, _ any) (bool, any) {
 			ok, next := input.(SearchStep).step(state.(string))
-			return ok && m.afford(), next
+			return ok && m.tryChargeStep(), next
 		},
 		Equal: func(a, b any) bool { return a.(string) == b.(string) },
 		Hash:  func(state any) uint64 { return maphash.String(registerSeed, state.(string)) },
 	}
+
 	result := porcupine.CheckOperationsTimeout(model, ops, s.Time)
 	switch reason := m.reason.Load(); {
 	case reason != nil:
-		return Answer{Doubt: *reason, outOfMemory: m.left.Load() < 0}
+		return Answer{Doubt: *reason, outOfMemory: m.bytesLeft.Load() < 0}
 	case result == porcupine.Unknown:
 		return Answer{Doubt: fmt.Sprintf("the search of %d operations ran out of its time of %v",
 			len(ops), s.Time.Round(time.Millisecond))}
@@ -111,9 +113,9 @@ func (s Search) Answer(ctx context.Context) Answer {
 // Nearly all searches need far less.
 const localMemory = 32 << 20
 
-// answerAnywhere runs the search in this process. If that exceeds localMemory, it restarts the
+// runLocallyOrInChild runs the search in this process. If that exceeds localMemory, it restarts the
 // search with the context's Searcher.
-func (s Search) answerAnywhere(ctx context.Context) Answer {
+func (s Search) runLocallyOrInChild(ctx context.Context) Answer {
 	elsewhere, ok := ctx.Value(searcherKey{}).(Searcher)
 	if !ok || s.Memory <= localMemory {
 		return s.Answer(ctx)
@@ -128,21 +130,23 @@ func (s Search) answerAnywhere(ctx context.Context) Answer {
 
 // search runs Porcupine within the remaining budget. If there is no result, doubt gives the
 // reason.
-func (l linearizable) search(ctx context.Context, steps []SearchStep) (legal bool, doubt string) {
+func (l linearizabilityChecker) search(ctx context.Context, steps []SearchStep) (legal bool, doubt string) {
 	n := len(steps)
 	if n > l.budget.Ops {
 		return false, fmt.Sprintf("%d operations, the search is limited to %d", n, l.budget.Ops)
 	}
+
 	// Each linearized operation clones a bitset of n bits, which makes n*n/8 bytes. Triple that
 	// for garbage that has not been collected yet.
 	if need := int64(n) * int64(n) / 8 * 3; need > l.budget.Memory {
-		return false, fmt.Sprintf("%d operations need about %d MiB, the budget is %d MiB", n,
-			need>>20, l.budget.Memory>>20)
+		return false, fmt.Sprintf("%d operations need about %d MiB, the budget is %d MiB",
+			n, need>>20, l.budget.Memory>>20)
 	}
+
 	limit := l.budget.Time
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = max(min(limit, time.Until(deadline)), time.Millisecond)
 	}
-	a := Search{Steps: steps, Time: limit, Memory: l.budget.Memory}.answerAnywhere(ctx)
+	a := Search{Steps: steps, Time: limit, Memory: l.budget.Memory}.runLocallyOrInChild(ctx)
 	return a.Legal, a.Doubt
 }

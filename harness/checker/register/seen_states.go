@@ -15,16 +15,15 @@ type seenStates struct {
 const statesInChunk = 1 << 10
 
 func (m *seenStates) bytes() int64 {
-	return int64(len(m.chunks))*int64(m.width)*statesInChunk*8 +
-		4*int64(cap(m.next)+cap(m.buckets))
+	return int64(len(m.chunks))*int64(m.width)*statesInChunk*8 + 4*int64(cap(m.next)+cap(m.buckets))
 }
 
-func (m *seenStates) at(i int32) state {
+func (m *seenStates) at(i int32) searchState {
 	from := int(i) % statesInChunk * m.width
 	return m.chunks[i/statesInChunk][from : from+m.width]
 }
 
-func (m *seenStates) bucket(s state) int {
+func (m *seenStates) bucket(s searchState) int {
 	h := uint64(0)
 	for _, w := range s[:m.base] {
 		hi, lo := bits.Mul64(h^w^0x9e3779b97f4a7c15, 0xd6e8feb86659fd93)
@@ -34,10 +33,11 @@ func (m *seenStates) bucket(s state) int {
 }
 
 // add inserts a state. It returns false if an existing state subsumes it.
-func (m *seenStates) add(s state) bool {
+func (m *seenStates) add(s searchState) bool {
 	if m.count >= len(m.buckets) {
 		m.grow()
 	}
+
 	b := m.bucket(s)
 	for i := m.buckets[b]; i != 0; i = m.next[i-1] {
 		if m.subsumes(m.at(i-1), s) {
@@ -47,6 +47,7 @@ func (m *seenStates) add(s state) bool {
 	if m.count%statesInChunk == 0 {
 		m.chunks = append(m.chunks, make([]uint64, m.width*statesInChunk))
 	}
+
 	copy(m.at(int32(m.count)), s)
 	m.next = append(m.next, m.buckets[b])
 	m.count++
@@ -54,7 +55,7 @@ func (m *seenStates) add(s state) bool {
 	return true
 }
 
-func (m *seenStates) subsumes(old, s state) bool {
+func (m *seenStates) subsumes(old, s searchState) bool {
 	for i, w := range old {
 		if i < m.base && w != s[i] || w&^s[i] != 0 {
 			return false

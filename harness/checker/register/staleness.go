@@ -45,37 +45,39 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 		if ctx.Err() != nil {
 			break
 		}
-		v, why := newVersioned(k)
+
+		v, why := newVersionedRegister(k)
 		if why != "" {
 			doubts = append(doubts, fmt.Sprintf("key %s is not a register: %s", k.Name, why))
 			continue
 		}
+
 		delta := t.add(v)
 		switch {
 		case delta == 0:
 			t.atomic++
 			continue
-		case v.twoAtomic():
+		case v.isTwoAtomic():
 			t.two++
 		default:
 			t.more++
-			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly {
-				return explainTwoAtomic(k, x, v)
-			})
+			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainTwoAtomic(k, x, v) })
 		}
 		worst[k.Name] = delta.Seconds()
 	}
+
 	if t.reads == 0 && len(doubts) == 0 {
 		return finding.Unknown("no get of a register")
 	}
 	if len(doubts) > finding.ExamplesMax {
-		doubts = append(doubts[:finding.ExamplesMax], fmt.Sprintf("and %d more keys",
-			len(doubts)-finding.ExamplesMax))
+		doubts = append(doubts[:finding.ExamplesMax], fmt.Sprintf("and %d more keys", len(doubts)-finding.ExamplesMax))
 	}
+
 	figures := t.figures()
 	for _, key := range finding.Greatest(worst) {
 		figures["delta_seconds/"+key] = worst[key]
 	}
+
 	checked := story.Count(
 		t.reads,
 		"get",
@@ -91,12 +93,12 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 	return c.Among(t.reads).Finding(checked, doubts, figures)
 }
 
-func (t *registerCounts) add(v *versioned) time.Duration {
-	delta, gamma := v.delta()
+func (t *registerCounts) add(v *versionedRegister) time.Duration {
+	delta, gamma := v.deltaAndGamma()
 	t.keys++
 	t.reads += len(v.reads)
 	t.delta, t.gamma = max(t.delta, delta), max(t.gamma, gamma)
-	v.lags(func(versions int, age time.Duration) {
+	v.forEachReadLag(func(versions int, age time.Duration) {
 		if versions > 0 {
 			t.behind++
 			t.versions, t.ages = append(t.versions, versions), append(t.ages, age)
@@ -118,8 +120,8 @@ func (t *registerCounts) figures() map[string]float64 {
 }
 
 // explainTwoAtomic describes a minimal subset of the register's operations that is not 2-atomic.
-func explainTwoAtomic(k *index.Key, x *index.Index, v *versioned) harness.Anomaly {
-	part := v.smallest()
+func explainTwoAtomic(k *index.Key, x *index.Index, v *versionedRegister) harness.Anomaly {
+	part := v.minimize()
 	out := harness.Anomaly{Key: k.Name}
 	out.Story = append(
 		out.Story,
@@ -128,6 +130,7 @@ func explainTwoAtomic(k *index.Key, x *index.Index, v *versioned) harness.Anomal
 			k.Name,
 		),
 	)
+
 	from, to := timeline.Forever, time.Duration(0)
 	name := func(n int32) string {
 		if w := part.writes[n].write; w != index.None {
@@ -135,6 +138,7 @@ func explainTwoAtomic(k *index.Key, x *index.Index, v *versioned) harness.Anomal
 		}
 		return "nothing written yet"
 	}
+
 	for _, w := range part.writes[1:] {
 		inv := k.Lines[k.Writes[w.write].Inv]
 		from, to = min(from, inv.Time), max(to, w.call)
@@ -144,45 +148,48 @@ func explainTwoAtomic(k *index.Key, x *index.Index, v *versioned) harness.Anomal
 			out.Ops = append(out.Ops, k.Lines[d].Index)
 			s += fmt.Sprintf(" and ended at %s.", story.Time(w.ret))
 		} else {
-			s += fmt.Sprintf(" and had taken effect by %s, when a read had shown it.",
-				story.Time(w.ret))
+			s += fmt.Sprintf(" and had taken effect by %s, when a read had shown it.", story.Time(w.ret))
 		}
 		out.Story = append(out.Story, s)
 	}
+
 	for _, r := range part.reads {
 		a := &k.Answers[r.answer]
 		from, to = min(from, r.call), max(to, r.ret)
 		out.Ops = append(out.Ops, k.Lines[a.Inv].Index, k.Lines[a.Done].Index)
 		out.Story = append(out.Story, fmt.Sprintf("%s, from %s to %s, showed %s.",
-			story.Subject(k.Lines[a.Inv]), story.Time(r.call), story.Time(r.ret), name(r.of)))
+			story.Subject(k.Lines[a.Inv]), story.Time(r.call), story.Time(r.ret), name(r.write)))
 	}
+
 	if n := len(part.reads); n > 0 {
-		if w := part.writes[part.reads[n-1].of].write; w != index.None {
+		if w := part.writes[part.reads[n-1].write].write; w != index.None {
 			out.Element = story.Element(k.Lines[k.Writes[w].Inv])
 		}
 	}
+
 	out.Story = append(out.Story, x.FaultsDuring(from, to)...)
 	return out
 }
 
-// smallest removes reads, and then writes with their reads, as long as the rest is not 2-atomic.
+// minimize removes reads, and then writes with their reads, as long as the rest is not 2-atomic.
 // Such removals cannot introduce a violation. It tries large chunks first, then single operations.
-func (v *versioned) smallest() *versioned {
+func (v *versionedRegister) minimize() *versionedRegister {
 	keep := v
 	for size := len(v.reads); size > 0; size /= 2 {
 		for at := 0; at < len(keep.reads); {
-			less := &versioned{keep.writes, slices.Delete(slices.Clone(keep.reads), at,
+			less := &versionedRegister{keep.writes, slices.Delete(slices.Clone(keep.reads), at,
 				min(at+size, len(keep.reads)))}
-			if less.twoAtomic() {
+			if less.isTwoAtomic() {
 				at += size
 			} else {
 				keep = less
 			}
 		}
 	}
+
 	for size := len(v.writes); size > 0; size /= 2 {
 		for at := 1; at < len(keep.writes); {
-			if less := keep.without(at, min(at+size, len(keep.writes))); less.twoAtomic() {
+			if less := keep.withoutWrites(at, min(at+size, len(keep.writes))); less.isTwoAtomic() {
 				at += size
 			} else {
 				keep = less
@@ -192,13 +199,13 @@ func (v *versioned) smallest() *versioned {
 	return keep
 }
 
-// without returns a copy without writes[from:to] and their reads.
-func (v *versioned) without(from, to int) *versioned {
-	out := &versioned{writes: slices.Delete(slices.Clone(v.writes), from, to)}
+// withoutWrites returns a copy without writes[from:to] and their reads.
+func (v *versionedRegister) withoutWrites(from, to int) *versionedRegister {
+	out := &versionedRegister{writes: slices.Delete(slices.Clone(v.writes), from, to)}
 	for _, r := range v.reads {
-		switch of := int(r.of); {
+		switch of := int(r.write); {
 		case of >= to:
-			r.of -= int32(to - from)
+			r.write -= int32(to - from)
 		case of >= from:
 			continue
 		}

@@ -14,9 +14,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// within decides k-atomicity by trying every order. newest holds the k most recent values, newest
-// first; the initial value is empty.
-func within(ops []registerOp, newest []string, k int) bool {
+// isKAtomic decides k-atomicity by trying every order. newest holds the k most recent values,
+// newest first; the initial value is empty.
+func isKAtomic(ops []registerOp, newest []string, k int) bool {
 	done := true
 	for i, o := range ops {
 		if !o.write || o.ret != timeline.Forever {
@@ -33,15 +33,15 @@ func within(ops []registerOp, newest []string, k int) bool {
 			next = append([]string{o.value}, newest...)
 			next = next[:min(len(next), k)]
 		}
-		if within(slices.Delete(slices.Clone(ops), i, i+1), next, k) {
+		if isKAtomic(slices.Delete(slices.Clone(ops), i, i+1), next, k) {
 			return true
 		}
 	}
 	return done
 }
 
-// earlier moves the invocation of every read back in time.
-func earlier(ops []registerOp, by time.Duration) []registerOp {
+// withEarlierReads moves the invocation of every read back in time.
+func withEarlierReads(ops []registerOp, by time.Duration) []registerOp {
 	out := slices.Clone(ops)
 	for i := range out {
 		if !out[i].write {
@@ -57,6 +57,7 @@ func (r *register) lines() []harness.Op {
 		op harness.Op
 		at time.Duration
 	}
+
 	var lines []line
 	for i, o := range r.ops {
 		inv := harness.Op{Process: i, Kind: harness.Invoke, F: harness.Get, Key: "x"}
@@ -74,6 +75,7 @@ func (r *register) lines() []harness.Op {
 		}
 		lines = append(lines, line{done, o.ret})
 	}
+
 	// At equal times, invocations come first, so that the operations are concurrent.
 	slices.SortStableFunc(lines, func(a, b line) int {
 		if a.at != b.at {
@@ -81,6 +83,7 @@ func (r *register) lines() []harness.Op {
 		}
 		return len(b.op.Kind) - len(a.op.Kind)
 	})
+
 	h := make([]harness.Op, len(lines))
 	for i, l := range lines {
 		h[i] = l.op
@@ -102,20 +105,23 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		k := x.Keys[0]
-		v, why := newVersioned(k)
+		v, why := newVersionedRegister(k)
 		if why != "" {
 			seen["not a register"]++
 			continue
 		}
-		two := within(reg.ops, []string{""}, 2)
-		if got := v.twoAtomic(); got != two {
+
+		two := isKAtomic(reg.ops, []string{""}, 2)
+		if got := v.isTwoAtomic(); got != two {
 			t.Fatalf("2-atomic: %t, by every order %t\n%+v", got, two, reg.ops)
 		}
+
 		seen[fmt.Sprintf("2-atomic %t", two)]++
-		delta, gamma := v.delta()
-		if possible(earlier(reg.ops, delta), "") &&
-			(delta == 0 || !possible(earlier(reg.ops, delta-1), "")) {
+		delta, gamma := v.deltaAndGamma()
+		if isLinearizableByBruteForce(withEarlierReads(reg.ops, delta), "") &&
+			(delta == 0 || !isLinearizableByBruteForce(withEarlierReads(reg.ops, delta-1), "")) {
 			seen[fmt.Sprintf("late %t", delta > 0)]++
 		} else {
 			t.Fatalf("Delta is %d\n%+v", delta, reg.ops)
@@ -123,26 +129,26 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 		if gamma > delta || (gamma == 0) != (delta == 0) {
 			t.Fatalf("Gamma %d, Delta %d\n%+v", gamma, delta, reg.ops)
 		}
+
 		most, oldest := 0, time.Duration(0)
-		v.lags(func(versions int, age time.Duration) {
+		v.forEachReadLag(func(versions int, age time.Duration) {
 			most, oldest = max(most, versions), max(oldest, age)
 		})
 		if oldest > delta || most > 1 && two {
 			t.Fatalf("a read is certainly %d versions and %d behind, Delta is %d, 2-atomic %t\n%+v",
 				most, oldest, delta, two, reg.ops)
 		}
+
 		if !two {
-			if part := v.smallest(); part.twoAtomic() {
+			if part := v.minimize(); part.isTwoAtomic() {
 				t.Fatalf("the operations of the proof alone are 2-atomic: %+v\n%+v", part, reg.ops)
 			} else if len(part.writes)+len(part.reads) < len(v.writes)+len(v.reads) {
 				seen["smaller"]++
 			}
 		}
 	}
-	for _, kind := range []string{
-		"2-atomic true", "2-atomic false", "late true", "late false",
-		"smaller",
-	} {
+
+	for _, kind := range []string{"2-atomic true", "2-atomic false", "late true", "late false", "smaller"} {
 		if seen[kind] < n/20 {
 			t.Errorf("only %d of %d histories are %s", seen[kind], n, kind)
 		}

@@ -11,35 +11,38 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// text reports whether clients append text to the key. The result of an append depends on the
+// hasAppends reports whether clients append text to the key. The result of an append depends on the
 // previous value, so only Porcupine can check such a key.
-func (k *casKey) text() bool {
+func (k *casKey) hasAppends() bool {
 	return slices.ContainsFunc(k.ops, func(o casOp) bool { return o.F == harness.Append })
 }
 
 // checkText searches for a linearization of operations that include appends. If there is none, the
 // counterexample is the shortest non-linearizable prefix.
-func (k *casKey) checkText(ctx context.Context, l limit) {
+func (k *casKey) checkText(ctx context.Context, l searchLimit) {
 	if slices.ContainsFunc(k.ops, func(o casOp) bool {
 		return o.F == harness.Get && strings.HasPrefix(o.Value, `{"items":`)
 	}) {
 		k.doubt = "its reads show lists, so use the model list-append"
 		return
 	}
+
 	a := k.searchText(ctx, l, timeline.Forever)
 	if k.legal, k.doubt = a.Legal, a.Doubt; a.Doubt != "" {
-		k.late = !a.outOfMemory
+		k.timedOut = !a.outOfMemory
 		k.doubt += "; 'cartwheel check' gives it more with --budget and --memory"
 	}
 	if a.Legal || a.Doubt != "" {
 		return
 	}
+
 	var ends []time.Duration
 	for _, o := range k.ops {
 		if o.Return < timeline.Forever {
 			ends = append(ends, o.Return)
 		}
 	}
+
 	slices.Sort(ends)
 	first := sort.Search(len(ends)-1, func(i int) bool {
 		a := k.searchText(ctx, l, ends[i])
@@ -47,13 +50,13 @@ func (k *casKey) checkText(ctx context.Context, l limit) {
 	})
 	for i, o := range k.ops {
 		if o.Call <= ends[first] && (!o.readOnly() || o.Return <= ends[first]) {
-			k.proof = append(k.proof, i)
+			k.counterexample = append(k.counterexample, i)
 		}
 	}
 }
 
 // searchText runs Porcupine on the history up to the given time.
-func (k *casKey) searchText(ctx context.Context, l limit, until time.Duration) Answer {
+func (k *casKey) searchText(ctx context.Context, l searchLimit, until time.Duration) Answer {
 	var steps []SearchStep
 	for _, o := range k.ops {
 		if o.Return > until { // still running at that time, so indeterminate
@@ -65,5 +68,5 @@ func (k *casKey) searchText(ctx context.Context, l limit, until time.Duration) A
 	}
 	return Search{
 		Steps: steps, Time: max(time.Until(l.until), time.Millisecond), Memory: l.memory,
-	}.answerAnywhere(ctx)
+	}.runLocallyOrInChild(ctx)
 }

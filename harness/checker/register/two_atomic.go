@@ -8,47 +8,47 @@ import (
 	"cartwheel/harness/checker/index"
 )
 
-// twoAtomic reports whether the register is 2-atomic: whether some order that respects real time
+// isTwoAtomic reports whether the register is 2-atomic: whether some order that respects real time
 // lets every read return the latest or the second-latest write. It builds the order backwards, by
 // the limited backtracking of Golab, Hurwitz and Li (SSS 2013). A read that began after the last
 // write ended must have returned that write or its predecessor, which determines the predecessor.
 // If no read does so, each write that could come last is tried in turn. A failed attempt is
 // undone. An attempt that satisfies all its constraints is final.
-func (v *versioned) twoAtomic() bool {
+func (v *versionedRegister) isTwoAtomic() bool {
 	b := newOrderFromEnd(v)
-	for b.left > 0 {
-		if !slices.ContainsFunc(b.candidates(), b.epoch) {
+	for b.remaining > 0 {
+		if !slices.ContainsFunc(b.candidates(), b.placeChain) {
 			return false
 		}
 	}
 	return true
 }
 
-// orderFromEnd holds the writes and reads that twoAtomic has not placed yet.
+// orderFromEnd holds the writes and reads that isTwoAtomic has not placed yet.
 type orderFromEnd struct {
-	v                   *versioned
-	left                int
+	v                   *versionedRegister
+	remaining           int
 	byCall, byEnd       *removableOrder // the writes, sorted by invocation and by completion
 	reads               *removableOrder // sorted by invocation
-	of                  [][]int32
+	readsByWrite        [][]int32
 	placedNow, takenNow []int32
 }
 
-func newOrderFromEnd(v *versioned) *orderFromEnd {
-	b := &orderFromEnd{v: v, left: len(v.writes), of: make([][]int32, len(v.writes))}
-	b.byCall = newRemovableOrder(len(v.writes), func(i int32) time.Duration {
-		return v.writes[i].call
-	})
+func newOrderFromEnd(v *versionedRegister) *orderFromEnd {
+	b := &orderFromEnd{v: v, remaining: len(v.writes), readsByWrite: make([][]int32, len(v.writes))}
+	b.byCall = newRemovableOrder(len(v.writes), func(i int32) time.Duration { return v.writes[i].call })
 	b.byEnd = newRemovableOrder(
 		len(v.writes),
 		func(i int32) time.Duration { return v.writes[i].ret },
 	)
+
 	b.reads = newRemovableOrder(
 		len(v.reads),
 		func(i int32) time.Duration { return v.reads[i].call },
 	)
+
 	for i, r := range v.reads {
-		b.of[r.of] = append(b.of[r.of], int32(i))
+		b.readsByWrite[r.write] = append(b.readsByWrite[r.write], int32(i))
 	}
 	return b
 }
@@ -61,19 +61,18 @@ func (b *orderFromEnd) candidates() []int32 {
 	if last == index.None {
 		return nil
 	}
-	for w := b.byEnd.last(); w != index.None &&
-		b.v.writes[w].ret >= b.v.writes[last].call; w = b.byEnd.before(w) {
+	for w := b.byEnd.last(); w != index.None && b.v.writes[w].ret >= b.v.writes[last].call; w = b.byEnd.before(w) {
 		out = append(out, w)
 	}
 	return out
 }
 
-// epoch places write w last, followed by the chain of predecessors that this forces. On failure it
-// undoes all of these.
-func (b *orderFromEnd) epoch(w int32) bool {
+// placeChain places write w last, followed by the chain of predecessors that this forces. On
+// failure it undoes all of these.
+func (b *orderFromEnd) placeChain(w int32) bool {
 	b.placedNow, b.takenNow = b.placedNow[:0], b.takenNow[:0]
 	for w != index.None {
-		before, ok := b.place(w)
+		before, ok := b.placeWrite(w)
 		if !ok {
 			b.undo()
 			return false
@@ -83,36 +82,39 @@ func (b *orderFromEnd) epoch(w int32) bool {
 	return true
 }
 
-// place puts write w last among the remaining writes. It returns the write that must directly
+// placeWrite puts write w last among the remaining writes. It returns the write that must directly
 // precede w, or index.None if there is no such constraint.
-func (b *orderFromEnd) place(w int32) (before int32, ok bool) {
+func (b *orderFromEnd) placeWrite(w int32) (before int32, ok bool) {
 	end := b.v.writes[w].ret
 	if last := b.byCall.last(); b.v.writes[last].call > end {
 		return index.None, false
 	}
+
 	b.byCall.remove(w)
 	b.byEnd.remove(w)
 	b.placedNow = append(b.placedNow, w)
-	b.left--
+	b.remaining--
+
 	before = index.None
 	for r := b.reads.last(); r != index.None && b.v.reads[r].call > end; r = b.reads.last() {
-		if of := b.v.reads[r].of; of != w {
+		if of := b.v.reads[r].write; of != w {
 			if before != index.None && before != of {
 				return index.None, false
 			}
 			before = of
 		}
-		b.take(r)
+		b.takeRead(r)
 	}
-	for _, r := range b.of[w] {
-		if !b.reads.out[r] {
-			b.take(r)
+
+	for _, r := range b.readsByWrite[w] {
+		if !b.reads.removed[r] {
+			b.takeRead(r)
 		}
 	}
 	return before, true
 }
 
-func (b *orderFromEnd) take(r int32) {
+func (b *orderFromEnd) takeRead(r int32) {
 	b.reads.remove(r)
 	b.takenNow = append(b.takenNow, r)
 }
@@ -124,7 +126,7 @@ func (b *orderFromEnd) undo() {
 	for _, w := range slices.Backward(b.placedNow) {
 		b.byEnd.restore(w)
 		b.byCall.restore(w)
-		b.left++
+		b.remaining++
 	}
 }
 
@@ -132,7 +134,7 @@ func (b *orderFromEnd) undo() {
 // their links, so they can be restored in reverse order (dancing links).
 type removableOrder struct {
 	prev, next []int32 // entry n is the sentinel
-	out        []bool
+	removed    []bool
 }
 
 func newRemovableOrder(n int, key func(int32) time.Duration) *removableOrder {
@@ -151,11 +153,11 @@ func newRemovableOrder(n int, key func(int32) time.Duration) *removableOrder {
 }
 
 // last returns the last remaining entry, or index.None.
-func (l *removableOrder) last() int32 { return l.before(int32(len(l.out))) }
+func (l *removableOrder) last() int32 { return l.before(int32(len(l.removed))) }
 
 // before returns the remaining entry before i, or index.None.
 func (l *removableOrder) before(i int32) int32 {
-	if p := l.prev[i]; int(p) < len(l.out) {
+	if p := l.prev[i]; int(p) < len(l.removed) {
 		return p
 	}
 	return index.None
@@ -163,10 +165,10 @@ func (l *removableOrder) before(i int32) int32 {
 
 func (l *removableOrder) remove(i int32) {
 	l.next[l.prev[i]], l.prev[l.next[i]] = l.next[i], l.prev[i]
-	l.out[i] = true
+	l.removed[i] = true
 }
 
 func (l *removableOrder) restore(i int32) {
 	l.next[l.prev[i]], l.prev[l.next[i]] = i, i
-	l.out[i] = false
+	l.removed[i] = false
 }

@@ -22,8 +22,8 @@ const (
 	SiblingsInRegister = "siblings-in-register" // a read showed two values
 )
 
-// beginning is when the initial value was written.
-const beginning = time.Duration(-1 << 62)
+// initialWriteTime is when the initial value was written.
+const initialWriteTime = time.Duration(-1 << 62)
 
 // Zones checks that each key is a linearizable register by the zone check alone. It takes O(n log
 // n) time, so it suits histories that are too long for the search of [Linearizable]. Values must
@@ -39,7 +39,7 @@ func (z zoneChecker) Check(ctx context.Context, h []harness.Op) harness.Finding 
 }
 
 func (z zoneChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	f := linearizable{}.checkWith(ctx, h, registers(h), byZones, 0)
+	f := linearizabilityChecker{}.checkWith(ctx, h, registersByBatch(h), decideByZones, 0)
 	f.Checker = "zones"
 	return f
 }
@@ -58,17 +58,17 @@ func newRegisterResults() *registerResults {
 	return &registerResults{found: finding.Collect(finding.Terms{}, SiblingsInRegister, NotLinearizable)}
 }
 
-func (all *registerResults) add(r *register, result ruling) {
+func (all *registerResults) add(r *register, result registerResult) {
 	all.keys++
 	all.ops += len(r.ops)
-	r.addBroken(all.found)
+	r.reportSiblings(all.found)
 
 	if result.doubt != "" {
 		all.doubts = append(all.doubts, fmt.Sprintf("key %s: %s", r.key, result.doubt))
 	}
 	if con := result.conflict; con != nil {
 		all.gamma = max(all.gamma, con.gap)
-		all.found.Add(NotLinearizable, len(con.ops()), func() harness.Anomaly { return con.anomaly(r.key) })
+		all.found.Add(NotLinearizable, len(con.lineIndices()), func() harness.Anomaly { return con.anomaly(r.key) })
 	}
 }
 
@@ -78,29 +78,30 @@ func (all *registerResults) finding() harness.Finding {
 	}
 
 	checked := story.Count(all.ops, "operation", "operations") + " on " + story.Count(all.keys, "key", "keys")
-	return all.found.Among(all.ops).Finding(checked, doubtsShown(all.doubts), map[string]float64{
+	return all.found.Among(all.ops).Finding(checked, truncateDoubts(all.doubts), map[string]float64{
 		"operations": float64(all.ops), "keys": float64(all.keys), "gamma_seconds_max": all.gamma.Seconds(),
 	})
 }
 
-// doubtsShown keeps the first three doubts, and replaces the rest by a count.
-func doubtsShown(doubts []string) []string {
+// truncateDoubts keeps the first three doubts, and replaces the rest by a count.
+func truncateDoubts(doubts []string) []string {
 	if len(doubts) > 3 {
 		return append(doubts[:3], fmt.Sprintf("and %d more keys", len(doubts)-3))
 	}
 	return doubts
 }
 
-func (r *register) addBroken(c *finding.Collector) {
-	for _, a := range r.broken {
+func (r *register) reportSiblings(c *finding.Collector) {
+	for _, a := range r.siblingAnomalies {
 		c.Add(a.Kind, 0, func() harness.Anomaly { return a })
 	}
 }
 
-// A cluster is the write of a value together with all reads of it. f is the earliest completion
-// among these operations, and s the latest invocation. The register must have held the value at
-// some time up to f, and at some time from s on. The interval between them is the value's zone.
-type cluster struct {
+// A valueCluster is the write of a value together with all reads of it. f is the earliest
+// completion among these operations, and s the latest invocation. The register must have held the
+// value at some time up to f, and at some time from s on. The interval between them is the value's
+// zone.
+type valueCluster struct {
 	value string
 	write *registerOp // nil: the initial value
 	first *registerOp // the operation that ended first
@@ -111,27 +112,29 @@ type cluster struct {
 // A conflict is a minimal proof that a register is not linearizable.
 type conflict struct {
 	read *registerOp   // a read of a value not yet written; a is its later write, if any
-	a, b *cluster      // or else two values, each of which must precede the other
+	a, b *valueCluster // or else two values, each of which must precede the other
 	gap  time.Duration // the time by which they are out of order
 }
 
-// zones returns a conflict, or nil if the operations are linearizable. They are linearizable if
-// every read returns a value that was written, and no two clusters must each precede the other.
-// One cluster must precede another if one of its operations ended before one of the other's began.
-// Checking pairs is enough: in any longer cycle, the cluster with the earliest completion precedes
-// all the others, and so forms a cycle of two.
-func zones(ops []registerOp) *conflict {
-	clusters, con := clustered(ops)
+// findZoneConflict returns a conflict, or nil if the operations are linearizable. They are
+// linearizable if every read returns a value that was written, and no two clusters must each
+// precede the other. One cluster must precede another if one of its operations ended before one of
+// the other's began. Checking pairs is enough: in any longer cycle, the cluster with the earliest
+// completion precedes all the others, and so forms a cycle of two.
+func findZoneConflict(ops []registerOp) *conflict {
+	clusters, con := clusterByValue(ops)
 	if con != nil {
 		return con
 	}
+
 	sort.SliceStable(clusters, func(i, j int) bool { return clusters[i].f < clusters[j].f })
 	f, s := make([]time.Duration, len(clusters)), make([]time.Duration, len(clusters))
 	for i, c := range clusters {
 		f[i], s[i] = c.f, c.s
 	}
+
 	var worst *conflict
-	collisions(f, s, func(i, j int) bool {
+	forEachConflictingPair(f, s, func(i, j int) bool {
 		// Report the pair that is out of order by the most time.
 		a, b := clusters[i], clusters[j]
 		if gap := min(b.s-a.f, a.s-b.f); worst == nil || gap > worst.gap {
@@ -142,10 +145,10 @@ func zones(ops []registerOp) *conflict {
 	return worst
 }
 
-// collisions finds pairs of clusters that must each precede the other. f and s hold each cluster's
-// earliest completion and latest invocation, sorted by f. It calls found with at most one pair per
-// cluster, until found returns false.
-func collisions(f, s []time.Duration, found func(i, j int) bool) {
+// forEachConflictingPair finds pairs of clusters that must each precede the other. f and s hold
+// each cluster's earliest completion and latest invocation, sorted by f. It calls found with at
+// most one pair per cluster, until found returns false.
+func forEachConflictingPair(f, s []time.Duration, found func(i, j int) bool) {
 	latest := make([]int, len(f)) // latest[j] has the greatest s among clusters 0 to j
 	for j := range f {
 		latest[j] = j
@@ -153,6 +156,7 @@ func collisions(f, s []time.Duration, found func(i, j int) bool) {
 			latest[j] = latest[j-1]
 		}
 	}
+
 	for j := range f {
 		before := j // number of clusters that may have to precede j
 		if s[j] <= f[j] {
@@ -167,19 +171,20 @@ func collisions(f, s []time.Duration, found func(i, j int) bool) {
 	}
 }
 
-// clustered groups operations by value. It returns a conflict instead if a read returned a value
-// that was not written before the read ended.
-func clustered(ops []registerOp) ([]*cluster, *conflict) {
-	by := make(map[string]*cluster, len(ops)/2)
-	by[""] = &cluster{f: beginning, s: beginning}
-	order := []*cluster{by[""]}
+// clusterByValue groups operations by value. It returns a conflict instead if a read returned a
+// value that was not written before the read ended.
+func clusterByValue(ops []registerOp) ([]*valueCluster, *conflict) {
+	by := make(map[string]*valueCluster, len(ops)/2)
+	by[""] = &valueCluster{f: initialWriteTime, s: initialWriteTime}
+	order := []*valueCluster{by[""]}
 	for i := range ops {
 		if o := &ops[i]; o.write {
-			c := &cluster{value: o.value, write: o, first: o, last: o, f: o.ret, s: o.call}
+			c := &valueCluster{value: o.value, write: o, first: o, last: o, f: o.ret, s: o.call}
 			by[o.value] = c
 			order = append(order, c)
 		}
 	}
+
 	for i := range ops {
 		o := &ops[i]
 		if o.write {
@@ -199,14 +204,15 @@ func clustered(ops []registerOp) ([]*cluster, *conflict) {
 			c.s, c.last = o.call, o
 		}
 	}
+
 	// The initial value and indeterminate writes impose no constraint unless they were read.
-	return slices.DeleteFunc(order, func(c *cluster) bool {
+	return slices.DeleteFunc(order, func(c *valueCluster) bool {
 		return c.last == nil || c.f == timeline.Forever
 	}), nil
 }
 
-// ops returns the history indexes of the operations in the conflict.
-func (c *conflict) ops() []int {
+// lineIndices returns the history indexes of the operations in the conflict.
+func (c *conflict) lineIndices() []int {
 	var out []int
 	for _, o := range c.operations() {
 		if out = append(out, o.inv); o.done != index.None {
@@ -222,7 +228,8 @@ func (c *conflict) operations() []*registerOp {
 	if c.read != nil {
 		out = append(out, c.read)
 	}
-	for _, cl := range []*cluster{c.a, c.b} {
+
+	for _, cl := range []*valueCluster{c.a, c.b} {
 		if cl == nil {
 			continue
 		}
@@ -236,12 +243,11 @@ func (c *conflict) operations() []*registerOp {
 }
 
 func (c *conflict) anomaly(key string) harness.Anomaly {
-	a := harness.Anomaly{Kind: NotLinearizable, Key: key, Ops: c.ops()}
+	a := harness.Anomaly{Kind: NotLinearizable, Key: key, Ops: c.lineIndices()}
 	switch {
 	case c.read != nil && c.a == nil:
 		a.Element = c.read.value
-		a.Story = []string{fmt.Sprintf(
-			"%s showed %s, which was not written, or only by a put that definitely failed.",
+		a.Story = []string{fmt.Sprintf("%s showed %s, which was not written, or only by a put that definitely failed.",
 			story.Capital(c.read.describe()), story.Value(c.read.value))}
 	case c.read != nil:
 		a.Element = c.read.value
@@ -258,29 +264,28 @@ func (c *conflict) anomaly(key string) harness.Anomaly {
 	default:
 		a.Element = c.b.value
 		a.Story = []string{
-			fmt.Sprintf("No order of the operations%s explains %s and %s.", onKey(key), c.a.name(),
-				c.b.name()),
-			c.a.before(c.b), c.b.before(c.a),
+			fmt.Sprintf("No order of the operations%s explains %s and %s.", onKeyClause(key), c.a.name(), c.b.name()),
+			c.a.explainOrder(c.b), c.b.explainOrder(c.a),
 		}
 	}
 	return a
 }
 
-func (c *cluster) name() string {
+func (c *valueCluster) name() string {
 	if c.write == nil {
 		return "the initial value"
 	}
 	return story.Value(c.value)
 }
 
-// before explains why the register must have held c's value before d's.
-func (c *cluster) before(d *cluster) string {
+// explainOrder explains why the register must have held c's value before d's.
+func (c *valueCluster) explainOrder(d *valueCluster) string {
 	why := "The initial value was there from the beginning"
-	if c.first != nil && c.f > beginning {
+	if c.first != nil && c.f > initialWriteTime {
 		why = fmt.Sprintf("%s ended at %s", story.Capital(c.first.describe()), story.Time(c.f))
 	}
-	return fmt.Sprintf("%s, before %s began at %s, so %s comes before %s.", why, d.last.describe(),
-		story.Time(d.s), c.name(), d.name())
+	return fmt.Sprintf("%s, before %s began at %s, so %s comes before %s.",
+		why, d.last.describe(), story.Time(d.s), c.name(), d.name())
 }
 
 // describe formats an operation with its value.
@@ -296,5 +301,5 @@ func (o *registerOp) describe() string {
 	return fmt.Sprintf("get -> %s (op %d)", value, o.inv)
 }
 
-// onKey returns " on key K", or "" for the unnamed key of an imported history.
-func onKey(key string) string { return story.With(" on key ", key) }
+// onKeyClause returns " on key K", or "" for the unnamed key of an imported history.
+func onKeyClause(key string) string { return story.With(" on key ", key) }

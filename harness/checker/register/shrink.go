@@ -13,27 +13,27 @@ import (
 // beforeAll is earlier than every operation.
 const beforeAll = time.Duration(math.MinInt64)
 
-// A shrinking searches for a small non-linearizable subset of a key's operations. It may drop the
+// A shrinker searches for a small non-linearizable subset of a key's operations. It may drop the
 // operations invoked before some time; the register may then start with any value.
-type shrinking struct {
+type shrinker struct {
 	ctx   context.Context
-	limit limit
+	limit searchLimit
 	ops   []casOp
 	to    time.Duration // completion of the operation that the search could not get past
 }
 
-// A part is a non-linearizable subset of a key's operations, starting at time from. At that time
-// the register may hold any value.
-type part struct {
+// A failingSubset is a non-linearizable subset of a key's operations, starting at time from. At
+// that time the register may hold any value.
+type failingSubset struct {
 	ops  []int
 	from time.Duration
 }
 
-// until returns the starting point for shrinking: all operations invoked before operation last
-// completed.
-func (k *casKey) until(ctx context.Context, last int, l limit) (*shrinking, part) {
-	s := &shrinking{ctx: ctx, limit: l, ops: k.ops, to: k.ops[last].Return}
-	all := part{from: beforeAll}
+// newShrinker returns the starting point for shrinking: all operations invoked before operation
+// last completed.
+func (k *casKey) newShrinker(ctx context.Context, last int, l searchLimit) (*shrinker, failingSubset) {
+	s := &shrinker{ctx: ctx, limit: l, ops: k.ops, to: k.ops[last].Return}
+	all := failingSubset{from: beforeAll}
 	for i, o := range k.ops {
 		if o.Call <= s.to {
 			all.ops = append(all.ops, i)
@@ -42,14 +42,14 @@ func (k *casKey) until(ctx context.Context, last int, l limit) (*shrinking, part
 	return s, all
 }
 
-// end looks for a suffix of the operations that is non-linearizable from any initial value. It
-// doubles the suffix's length until it finds one.
-func (s *shrinking) end(all part) (part, bool) {
+// findFailingSuffix looks for a suffix of the operations that is non-linearizable from any initial
+// value. It doubles the suffix's length until it finds one.
+func (s *shrinker) findFailingSuffix(all failingSubset) (failingSubset, bool) {
 	for n := 2; n < len(all.ops); n *= 2 {
 		// Cut at an invocation, so that few operations span the cut.
 		from := s.ops[all.ops[len(all.ops)-n]].Call
-		if s.fail(all.ops, from) {
-			return part{s.since(all.ops, from), from}, true
+		if s.isNonLinearizable(all.ops, from) {
+			return failingSubset{s.relevantSince(all.ops, from), from}, true
 		}
 	}
 	return all, false
@@ -61,51 +61,51 @@ const shrinkTime = 100 * time.Millisecond
 // shrink returns a small non-linearizable subset of the operations. It takes no longer than the
 // original search did, or shrinkTime if that is more.
 func (k *casKey) shrink(ctx context.Context) []int {
-	s, all := k.until(ctx, k.last, limit{
+	s, all := k.newShrinker(ctx, k.stuckOp, searchLimit{
 		until: time.Now().Add(max(k.took, shrinkTime)), memory: 256 << 20,
 	})
 	few := k.part
 	if few.ops == nil {
-		few, _ = s.end(all)
+		few, _ = s.findFailingSuffix(all)
 	}
 	few.ops = s.reduce(few.ops, few.from)
-	return k.withBeginning(few.ops, all.ops, few.from)
+	return k.withInitialWrites(few.ops, all.ops, few.from)
 }
 
-// since returns those of the operations that are relevant from the given time on.
-func (s *shrinking) since(some []int, from time.Duration) []int {
+// relevantSince returns those of the operations that are relevant from the given time on.
+func (s *shrinker) relevantSince(some []int, from time.Duration) []int {
 	return slices.DeleteFunc(slices.Clone(some), func(i int) bool {
 		o := s.ops[i]
 		return o.Return < from || o.readOnly() && (o.Call < from || o.Return > s.to)
 	})
 }
 
-// fail reports whether the operations are definitely non-linearizable between from and s.to. An
-// operation that spans either bound is treated as indeterminate.
-func (s *shrinking) fail(some []int, from time.Duration) bool {
+// isNonLinearizable reports whether the operations are definitely non-linearizable between from and
+// s.to. An operation that spans either bound is treated as indeterminate.
+func (s *shrinker) isNonLinearizable(some []int, from time.Duration) bool {
 	if s.ctx.Err() != nil || time.Now().After(s.limit.until) {
 		return false
 	}
 	var steps []SearchStep
-	for _, i := range s.since(some, from) {
+	for _, i := range s.relevantSince(some, from) {
 		o := s.ops[i].SearchStep
 		if o.Call < from || o.Return > s.to {
 			o.Return, o.Unknown = timeline.Forever, true
 		}
 		steps = append(steps, o)
 	}
-	found := newOrdering(steps).search(s.ctx, from != beforeAll, s.limit)
+	found := newOrderSearch(steps).search(s.ctx, from != beforeAll, s.limit)
 	return found.doubt == "" && !found.paused && !found.legal
 }
 
 // reduce removes as many operations as it can by delta debugging: first halves, finally single
 // operations.
-func (s *shrinking) reduce(few []int, from time.Duration) []int {
+func (s *shrinker) reduce(few []int, from time.Duration) []int {
 	for size := (len(few) + 1) / 2; size > 0; {
 		smaller := false
 		for at := 0; at < len(few) && time.Now().Before(s.limit.until); {
-			rest := s.without(few, at, min(at+size, len(few)))
-			if len(rest) < len(few) && s.fail(rest, from) {
+			rest := s.withoutRange(few, at, min(at+size, len(few)))
+			if len(rest) < len(few) && s.isNonLinearizable(rest, from) {
 				few, smaller = rest, true
 			} else {
 				at += size
@@ -120,15 +120,16 @@ func (s *shrinking) reduce(few []int, from time.Duration) []int {
 	return few
 }
 
-// without removes few[from:to], but keeps the writes whose values a remaining operation needs.
+// withoutRange removes few[from:to], but keeps the writes whose values a remaining operation needs.
 // Otherwise the rest would be non-linearizable merely because a write is missing.
-func (s *shrinking) without(few []int, from, to int) []int {
+func (s *shrinker) withoutRange(few []int, from, to int) []int {
 	needed, all := make(map[string]bool), false
 	for i, op := range few {
 		if i < from || i >= to {
-			all = s.need(needed, op) || all
+			all = s.addNeededValue(needed, op) || all
 		}
 	}
+
 	keep := make([]bool, len(few))
 	for more := true; more; {
 		more = false
@@ -136,10 +137,11 @@ func (s *shrinking) without(few []int, from, to int) []int {
 			o := s.ops[op]
 			if !keep[i] && (i < from || i >= to || !o.readOnly() && (all || needed[o.Value])) {
 				keep[i], more = true, true
-				all = s.need(needed, op) || all
+				all = s.addNeededValue(needed, op) || all
 			}
 		}
 	}
+
 	var rest []int
 	for i, op := range few {
 		if keep[i] {
@@ -149,9 +151,9 @@ func (s *shrinking) without(few []int, from, to int) []int {
 	return rest
 }
 
-// need adds to values the value that an operation requires. It returns true for a missed
+// addNeededValue adds to values the value that an operation requires. It returns true for a missed
 // compare-and-set, which accepts all values but one.
-func (s *shrinking) need(values map[string]bool, op int) (other bool) {
+func (s *shrinker) addNeededValue(values map[string]bool, op int) (other bool) {
 	switch o := s.ops[op]; {
 	case o.F == harness.Get:
 		values[o.Value] = true
@@ -163,19 +165,21 @@ func (s *shrinking) need(values map[string]bool, op int) (other bool) {
 	return false
 }
 
-// withBeginning adds, for each value that few needs but does not write, its last write before
+// withInitialWrites adds, for each value that few needs but does not write, its last write before
 // from. The result is non-linearizable even for a register that starts empty.
-func (k *casKey) withBeginning(few, all []int, from time.Duration) []int {
-	s := &shrinking{ops: k.ops}
+func (k *casKey) withInitialWrites(few, all []int, from time.Duration) []int {
+	s := &shrinker{ops: k.ops}
 	needed := make(map[string]bool)
 	for _, i := range few {
-		s.need(needed, i)
+		s.addNeededValue(needed, i)
 	}
+
 	for _, i := range few {
 		if o := k.ops[i]; !o.readOnly() {
 			delete(needed, o.Value)
 		}
 	}
+
 	out := slices.Clone(few)
 	for _, i := range slices.Backward(all) {
 		if o := k.ops[i]; !o.readOnly() && o.Return < from && needed[o.Value] {
@@ -183,6 +187,7 @@ func (k *casKey) withBeginning(few, all []int, from time.Duration) []int {
 			out = append(out, i)
 		}
 	}
+
 	slices.Sort(out)
 	return out
 }
