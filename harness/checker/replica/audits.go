@@ -21,15 +21,16 @@ import (
 // faults corrupted the disks of several nodes, every copy of the record may be affected. The
 // verdict is then unknown, both for such a record and for a difference between replicas that
 // recurs after every repair.
-func Audits() harness.Checker { return index.NewChecker("audits", audits) }
+func Audits() harness.Checker { return index.NewChecker("audits", checkAudits) }
 
-func audits(_ context.Context, x *index.Index) harness.Finding {
+func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(harness.TreeDrift, harness.DamagedRecord, harness.Amnesia,
 		harness.TwiceOwner, harness.UnevenShares, harness.OtherLayout, harness.ForgottenMember,
 		harness.ReturnedMember,
 		harness.HintFlood, harness.WastedCalls, harness.Starved, harness.StuckHints,
 		harness.AstrayHints, harness.Unchecked, harness.TombstoneLeft, harness.EndlessRepair,
 		harness.WrongAnswer, harness.LostCopy, harness.Neglected, harness.Needless)
+
 	nodes := 0
 	var doubts []string
 	bad := corruptedNodes(x.Faults)
@@ -42,16 +43,15 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 		for _, flaw := range op.Flaws {
 			if mayBeBeyondRepair(flaw, op.Node, bad) {
 				doubts = append(doubts,
-					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well",
-						op.Node, flaw.What))
+					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well", op.Node, flaw.What))
 				continue
 			}
 			if flaw.Kind == harness.EndlessRepair && len(bad) > 1 {
 				doubts = append(doubts,
-					fmt.Sprintf("%s reports %s, and faults have damaged bytes of several owners",
-						op.Node, flaw.What))
+					fmt.Sprintf("%s reports %s, and faults have damaged bytes of several owners", op.Node, flaw.What))
 				continue
 			}
+
 			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly {
 				text := fmt.Sprintf("The audit of %s after the run found: %s.", op.Node, flaw.What)
 				switch flaw.Kind {
@@ -67,12 +67,12 @@ func audits(_ context.Context, x *index.Index) harness.Finding {
 			})
 		}
 	}
+
 	if len(x.Times) == 0 {
 		return finding.Unknown("an empty history")
 	}
 	if len(x.Audits) == 0 {
-		return c.Among(nodes).Finding("no node: this store cannot audit itself", nil,
-			map[string]float64{"audited": 0})
+		return c.Among(nodes).Finding("no node: this store cannot audit itself", nil, map[string]float64{"audited": 0})
 	}
 	return c.Among(nodes).Finding(story.Count(nodes, "node", "nodes"), doubts,
 		map[string]float64{"audited": float64(nodes)})

@@ -16,6 +16,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 		Node: "n1", Kind: harness.OK,
 		Flaws: []harness.Flaw{{Kind: harness.EndlessRepair, Count: 1, What: "the same again"}},
 	}}
+
 	for _, c := range []struct {
 		name   string
 		audits []harness.Op
@@ -53,10 +54,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 				{Node: "n1", Kind: harness.Fail, Error: "denied", Flaws: []harness.Flaw{drift}},
 			}, want: harness.Invalid, says: "2 leaves that are wrong",
 		},
-		{
-			name: "a record that nothing damaged", audits: one, want: harness.Invalid,
-			says: "damaged-record",
-		},
+		{name: "a record that nothing damaged", audits: one, want: harness.Invalid, says: "damaged-record"},
 		{
 			name: "a record of the one bad disk", audits: one, bad: []harness.NodeID{"n1"},
 			want: harness.Invalid, says: "damaged-record",
@@ -94,6 +92,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 					Kind: harness.Info, Fault: &f, Evidence: &harness.Evidence{Injected: 1},
 				})
 			}
+
 			for _, a := range c.audits {
 				a.F, a.Process, a.Phase = harness.Audit, harness.FinalProcess, harness.Final
 				for _, kind := range []harness.Kind{harness.Invoke, a.Kind} {
@@ -107,6 +106,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 					h = append(h, line)
 				}
 			}
+
 			f := Audits().Check(t.Context(), h)
 			if f.Verdict != c.want || !strings.Contains(f.Summary, c.says) {
 				t.Errorf("got %s: %s, want %s: %q", f.Verdict, f.Summary, c.want, c.says)
@@ -115,11 +115,13 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 				(f.Counts[c.audits[len(c.audits)-1].Flaws[0].Kind] != 1 || len(f.Anomalies) != 1) {
 				t.Errorf("got %v, %+v", f.Counts, f.Anomalies)
 			}
+
 			// Only records that may be beyond repair excuse a store that does not finish.
 			want := harness.Invalid
 			if c.name == "a record of two bad disks" {
 				want = harness.Unknown
 			}
+
 			h = append(h, harness.Op{
 				Index: len(h), Process: harness.FinalProcess, Phase: harness.Settle,
 				Kind: harness.Fail, Flaws: []harness.Flaw{{Kind: harness.Unfinished, Count: 1}},

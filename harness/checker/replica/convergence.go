@@ -26,9 +26,9 @@ const (
 // all faults are healed and the cluster is quiescent (section 4.7 of the paper). If the cluster
 // was not quiescent and the replicas still changed between rounds, a difference may only be a
 // delay, and the verdict is unknown. The figures report how long keys took to converge.
-func Convergence() harness.Checker { return index.NewKeyChecker("convergence", convergence) }
+func Convergence() harness.Checker { return index.NewKeyChecker("convergence", checkConvergence) }
 
-func convergence(ctx context.Context, x *index.Index) harness.Finding {
+func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Divergent, MissingReplica, StaleReplica)
 	copies, compared, unread, partial, moving, half, late := 0, 0, 0, 0, 0, 0, 0
 	var agreed []time.Duration // how long each key took to converge
@@ -39,23 +39,27 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 		if ctx.Err() != nil {
 			break
 		}
+
 		last := k.FinalReads()
 		if len(last) == 0 {
 			unread++
 			continue
 		}
-		read := answered(last)
+
+		read := successfulReads(last)
 		if len(read) < len(last) {
 			partial++
 		}
+
 		copies += len(read)
 		if len(read) > 1 || x.Terms.ThroughNodes && len(read) == len(last) {
 			compared++
 		}
+
 		odd := firstDifferent(read)
 		switch {
 		case odd == index.None && len(read) == len(last):
-			took := convergedAfter(k, x)
+			took := timeToConverge(k, x)
 			agreed = append(agreed, took)
 			finding.KeepGreatest(slowest, k.Name, took)
 		case odd == index.None:
@@ -64,23 +68,23 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 		case x.Terms.Uncompared && x.NodesFailed() && k.DifferByUnfinished(x, read):
 			half++
 		default:
-			kind := difference(k, x, read, odd)
+			kind := divergenceKind(k, x, read, odd)
 			if kind == Divergent && x.Terms.ThroughNodes && changedByLateWrites(k) {
 				late++
 			} else if kind != "" {
-				c.Add(kind, len(read), func() harness.Anomaly {
-					return explainDivergent(k, x, read)
-				})
+				c.Add(kind, len(read), func() harness.Anomaly { return explainDivergent(k, x, read) })
 			}
 		}
 	}
+
 	var doubts []string
 	doubt := func(n int, why string) {
 		if n > 0 {
 			doubts = append(doubts, story.Count(n, "key", "keys")+" "+why)
 		}
 	}
-	words := wordsFor(x)
+
+	words := wordingFor(x)
 	doubt(unread, "not read at the end")
 	doubt(partial, "not read "+words.onEvery+" at the end")
 	doubt(late, "changed between the last final reads, perhaps by an indeterminate write")
@@ -88,40 +92,42 @@ func convergence(ctx context.Context, x *index.Index) harness.Finding {
 	if compared == 0 {
 		doubts = append(doubts, "no key was read "+words.onSeveral+" at the end")
 	}
+
 	figures := convergenceFigures(agreed, slowest, copies, keys)
-	checked := fmt.Sprintf("%s of %s", story.Count(copies, words.final, words.finals),
-		story.Count(keys, "key", "keys"))
+	checked := fmt.Sprintf("%s of %s", story.Count(copies, words.final, words.finals), story.Count(keys, "key", "keys"))
 	if x.Terms.ThroughNodes && len(agreed) == keys {
-		checked += story.Converged(settledLate(x))
+		checked += story.Converged(countLateKeys(x))
 	}
 	if half > 0 {
-		checked += fmt.Sprintf(
-			", %s with a write on only some replicas, whose coordinator may have failed",
+		checked += fmt.Sprintf(", %s with a write on only some replicas, whose coordinator may have failed",
 			story.Count(half, "key", "keys"))
 		figures["half_written"] = float64(half)
 	}
+
 	f := c.Among(compared).Finding(checked, doubts, figures)
 	return f
 }
 
-// difference returns the kind of anomaly of a key whose copy odd differs from the first, or "" if
-// [LostWrites] reports the key.
-func difference(k *index.Key, x *index.Index, read []index.CopyRead, odd int) string {
+// divergenceKind returns the kind of anomaly of a key whose copy odd differs from the first, or ""
+// if [LostWrites] reports the key.
+func divergenceKind(k *index.Key, x *index.Index, read []index.CopyRead, odd int) string {
 	if !x.Terms.ThroughNodes {
 		if isEmpty(read[odd]) || isEmpty(read[0]) {
 			return MissingReplica
 		}
 		return Divergent
 	}
+
 	behind := make(map[harness.NodeID]bool)
 	for _, l := range findLosses(k, x, new(lossCounts)) {
-		if !l.partial(k) {
+		if !l.isPartial(k) {
 			return ""
 		}
 		for _, r := range l.Absent {
 			behind[r.Node] = true
 		}
 	}
+
 	if len(behind) > 0 && len(behind) < len(read) {
 		return StaleReplica
 	}
@@ -132,19 +138,19 @@ func difference(k *index.Key, x *index.Index, read []index.CopyRead, odd int) st
 // of a single copy would, if indeterminate writes took effect between them. Nodes that really
 // differ show that in a second round, where the answers go back to an earlier one.
 func changedByLateWrites(k *index.Key) bool {
-	reads := answered(slices.Concat(k.Rounds[max(0, len(k.Rounds)-2):]...))
+	reads := successfulReads(slices.Concat(k.Rounds[max(0, len(k.Rounds)-2):]...))
 	for i := 1; i < len(reads); i++ {
 		if firstDifferent(reads[i-1:i+1]) != index.None &&
-			!lateWriteBetween(k, &k.Answers[reads[i-1].Answer], &k.Answers[reads[i].Answer]) {
+			!hasLateWriteBetween(k, &k.Answers[reads[i-1].Answer], &k.Answers[reads[i].Answer]) {
 			return false
 		}
 	}
 	return true
 }
 
-// lateWriteBetween reports whether an indeterminate write may have turned one answer into another.
-// It does not count if a response had shown it before the first answer was asked for.
-func lateWriteBetween(k *index.Key, before, after *index.Answer) (late bool) {
+// hasLateWriteBetween reports whether an indeterminate write may have turned one answer into
+// another. It does not count if a response had shown it before the first answer was asked for.
+func hasLateWriteBetween(k *index.Key, before, after *index.Answer) (late bool) {
 	for i := range k.Writes {
 		w := &k.Writes[i]
 		shownEarlier := func(a index.Answer) bool { return a.Done < before.Inv && a.Holds(w) }
@@ -161,17 +167,16 @@ func lateWriteBetween(k *index.Key, before, after *index.Answer) (late bool) {
 	return late
 }
 
-// answered returns the reads that succeeded.
-func answered(reads []index.CopyRead) []index.CopyRead {
+func successfulReads(reads []index.CopyRead) []index.CopyRead {
 	return slices.DeleteFunc(slices.Clone(reads), func(r index.CopyRead) bool {
 		return r.Answer == index.None
 	})
 }
 
-// convergedAfter returns the time from the last heal, or from the key's last write if that is
+// timeToConverge returns the time from the last heal, or from the key's last write if that is
 // later, to the final read that found the replicas equal. It is an upper bound, because replicas
 // are first read when the cluster is quiescent.
-func convergedAfter(k *index.Key, x *index.Index) time.Duration {
+func timeToConverge(k *index.Key, x *index.Index) time.Duration {
 	var since time.Duration
 	for _, w := range x.Faults {
 		if w.To < timeline.Forever {
@@ -185,9 +190,9 @@ func convergedAfter(k *index.Key, x *index.Index) time.Duration {
 	return max(0, k.Times[last[len(last)-1].Done]-since)
 }
 
-// settledLate counts the keys whose first final reads did not return their final state. It also
+// countLateKeys counts the keys whose first final reads did not return their final state. It also
 // returns the time from the end of the load until the last of them did.
-func settledLate(x *index.Index) (late int, until time.Duration) {
+func countLateKeys(x *index.Index) (late int, until time.Duration) {
 	var loadEnd, at time.Duration
 	same := func(a, b index.CopyRead) bool { return a.Answer != index.None && a.State == b.State }
 	for part := range x.Batches() {
@@ -249,22 +254,24 @@ func explainDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harne
 		byState[s] = append(byState[s], r.Node)
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
 	}
-	a.Story = append(a.Story, fmt.Sprintf(wordsFor(x).differ, len(read), k.Name, len(states)))
+
+	a.Story = append(a.Story, fmt.Sprintf(wordingFor(x).differ, len(read), k.Name, len(states)))
 	for _, s := range states {
 		i := slices.IndexFunc(read, func(r index.CopyRead) bool { return r.Node == byState[s][0] })
 		done := k.Lines[read[i].Done]
 		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d%s).", story.Nodes(byState[s]),
-			story.Siblings(done.Siblings), k.Lines[read[i].Inv].Index,
-			story.With(", state ", done.State)))
+			story.Siblings(done.Siblings), k.Lines[read[i].Inv].Index, story.With(", state ", done.State)))
 	}
+
 	for _, r := range k.FinalReads() {
 		if r.Answer == index.None {
-			a.Story = append(a.Story, tellUnanswered(k, r))
+			a.Story = append(a.Story, describeUnanswered(k, r))
 		}
 	}
+
 	if n := len(k.Rounds); n > 1 {
-		a.Story = append(a.Story, fmt.Sprintf("The key was read in %d rounds, over %.1f s.", n,
-			(k.Lines[read[len(read)-1].Done].Time-k.Lines[k.Rounds[0][0].Inv].Time).Seconds()))
+		a.Story = append(a.Story, fmt.Sprintf("The key was read in %d rounds, over %.1f s.",
+			n, (k.Lines[read[len(read)-1].Done].Time-k.Lines[k.Rounds[0][0].Inv].Time).Seconds()))
 	}
 	if x.Unrest != "" {
 		a.Story = append(a.Story, "The cluster reported that it was not quiescent: "+x.Unrest+".")

@@ -16,9 +16,9 @@ const CopyWentBack = "copy-went-back"
 
 // Copies checks that no replica regresses between rounds of final reads. Versions are only merged
 // or superseded, so a replica must still cover every write that it covered before.
-func Copies() harness.Checker { return index.NewChecker("copies", copies) }
+func Copies() harness.Checker { return index.NewChecker("copies", checkCopies) }
 
-func copies(ctx context.Context, x *index.Index) harness.Finding {
+func checkCopies(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(CopyWentBack)
 	probes, compared := 0, 0
 	for _, k := range x.Keys {
@@ -28,6 +28,7 @@ func copies(ctx context.Context, x *index.Index) harness.Finding {
 		if k.NoTombstones {
 			continue
 		}
+
 		before := make(map[harness.NodeID]index.CopyRead)
 		for _, round := range k.Rounds {
 			for _, now := range round {
@@ -42,20 +43,19 @@ func copies(ctx context.Context, x *index.Index) harness.Finding {
 				}
 				compared++
 				if !k.Answers[now.Answer].Covered.Covers(k.Answers[was.Answer].Covered) {
-					c.Add(CopyWentBack, 0, func() harness.Anomaly {
-						return explainWentBack(k, was, now)
-					})
+					c.Add(CopyWentBack, 0, func() harness.Anomaly { return explainWentBack(k, was, now) })
 				}
 			}
 		}
 	}
+
 	if probes == 0 {
 		return finding.Unknown("no replica read with a known causal past")
 	}
+
 	figures := map[string]float64{"copies": float64(probes), "compared": float64(compared)}
 	return c.Among(compared).Finding(
-		story.Count(probes, "copy", "copies")+
-			fmt.Sprintf(", %d of them compared with an earlier read", compared),
+		story.Count(probes, "copy", "copies")+fmt.Sprintf(", %d of them compared with an earlier read", compared),
 		nil,
 		figures,
 	)
@@ -65,14 +65,14 @@ func explainWentBack(k *index.Key, was, now index.CopyRead) harness.Anomaly {
 	w := k.FirstMissing(&k.Answers[now.Answer], k.Answers[was.Answer].Covered)
 	put := k.Lines[w.Inv]
 	return harness.Anomaly{
-		Key: k.Name, Element: story.Element(put),
+		Key:     k.Name,
+		Element: story.Element(put),
 		Ops: []int{
 			put.Index, k.Lines[was.Inv].Index, k.Lines[was.Done].Index, k.Lines[now.Inv].Index,
 			k.Lines[now.Done].Index,
 		},
 		Story: []string{
-			fmt.Sprintf("The copy of key %s at %s covered %s and no longer does.", k.Name,
-				now.Node, story.Op(put)),
+			fmt.Sprintf("The copy of key %s at %s covered %s and no longer does.", k.Name, now.Node, story.Op(put)),
 			k.TellAnswer(&k.Answers[was.Answer]) + ".", k.TellAnswer(&k.Answers[now.Answer]) + ".",
 		},
 	}

@@ -29,7 +29,7 @@ const (
 // If a delete's tombstone cannot be identified, the checker only verifies that the deleted values
 // did not reappear. If the store never returns tombstones, any delete that may have taken effect
 // excuses the absence of the values that it supersedes.
-func LostWrites() harness.Checker { return index.NewKeyChecker("lost-writes", lostWrites) }
+func LostWrites() harness.Checker { return index.NewKeyChecker("lost-writes", checkLostWrites) }
 
 // A Loss is an acknowledged write that some final copies lack.
 type Loss struct {
@@ -38,19 +38,19 @@ type Loss struct {
 	Returned int              // for a delete, a deleted write that reappeared; else None
 }
 
-// partial reports whether some node still shows the write.
-func (l Loss) partial(k *index.Key) bool {
-	return len(l.Absent) < len(answered(k.FinalReads())) && l.Returned == index.None
+// isPartial reports whether some node still shows the write.
+func (l Loss) isPartial(k *index.Key) bool {
+	return len(l.Absent) < len(successfulReads(k.FinalReads())) && l.Returned == index.None
 }
 
-// buried reports whether the write is a put after an acknowledged delete, and the key ends empty.
-func (l Loss) buried(k *index.Key) bool {
+// isHiddenByDelete reports whether the write is a put after an acknowledged delete, and the key
+// ends empty.
+func (l Loss) isHiddenByDelete(k *index.Key) bool {
 	w := &k.Writes[l.Write]
 	shows := func(r index.CopyRead) bool { return len(index.Live(r.Siblings)) > 0 }
-	return !w.Tombstone && !slices.ContainsFunc(l.Absent, shows) &&
-		slices.ContainsFunc(k.Deletes, func(d int32) bool {
-			return k.Writes[d].Acked() && k.Writes[d].Done < w.Inv
-		})
+	return !w.Tombstone && !slices.ContainsFunc(l.Absent, shows) && slices.ContainsFunc(k.Deletes, func(d int32) bool {
+		return k.Writes[d].Acked() && k.Writes[d].Done < w.Inv
+	})
 }
 
 // Unsettled returns the keys whose last final reads failed, differ, or lack an acknowledged write.
@@ -66,7 +66,7 @@ func Unsettled(x *index.Index) (keys []string) {
 	return keys
 }
 
-func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
+func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostWrite, Resurrected, BuriedWrite)
 	t := lossCounts{}
 	keys := 0
@@ -75,24 +75,27 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 		if ctx.Err() != nil {
 			break
 		}
+
 		losses := findLosses(k, x, &t)
 		if x.Terms.ThroughNodes {
-			losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.partial(k) })
+			losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.isPartial(k) })
 		}
 		if x.Unrest != "" && !k.Stuck() {
 			t.moving += len(losses)
 			continue
 		}
+
 		var lost []int
 		for _, l := range losses {
 			lost = append(lost, l.Write)
 		}
+
 		older := supersededBy(k, lost)
 		for _, l := range losses {
 			kind, rank := LostWrite, 0
 			if l.Returned != index.None {
 				kind = Resurrected
-			} else if x.Terms.ThroughNodes && l.buried(k) &&
+			} else if x.Terms.ThroughNodes && l.isHiddenByDelete(k) &&
 				!timeline.MayLose(x.Faults, k.Times[k.Writes[l.Write].Inv]) {
 				kind = BuriedWrite
 			}
@@ -102,24 +105,26 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			c.Add(kind, rank, func() harness.Anomaly { return TellLoss(k, x, l) })
 		}
 	}
+
 	checked := fmt.Sprintf(
 		"%s of %s",
 		story.Count(t.acked, "acknowledged write", "acknowledged writes"),
 		story.Count(keys, "key", "keys"),
 	)
+
 	figures := map[string]float64{
 		"acknowledged": float64(t.acked),
 		"lost":         float64(c.Counts[LostWrite] + c.Counts[Resurrected] + c.Counts[BuriedWrite]),
 		"unjudged":     float64(t.open + t.unread + t.moving),
 	}
-	if t.gone > 0 {
-		checked += fmt.Sprintf(", %d lost with all disks that had acknowledged them", t.gone)
-		figures["gone_with_disks"] = float64(t.gone)
+	if t.lostWithDisks > 0 {
+		checked += fmt.Sprintf(", %d lost with all disks that had acknowledged them", t.lostWithDisks)
+		figures["gone_with_disks"] = float64(t.lostWithDisks)
 	}
-	if t.half > 0 {
-		checked += fmt.Sprintf(
-			", %d on only some replicas because a node failed before handing them off", t.half)
-		figures["half_written"] = float64(t.half)
+	if t.partlyReplicated > 0 {
+		checked += fmt.Sprintf(", %d on only some replicas because a node failed before handing them off",
+			t.partlyReplicated)
+		figures["half_written"] = float64(t.partlyReplicated)
 	}
 	return c.Among(t.acked).Finding(checked, t.doubts(x), figures)
 }
@@ -127,10 +132,10 @@ func lostWrites(ctx context.Context, x *index.Index) harness.Finding {
 // lossCounts counts acknowledged writes, and those that were excused or could not be checked.
 type lossCounts struct {
 	acked, open, unread, moving int
-	gone                        int // lost together with the disks of its whole quorum
+	lostWithDisks               int // lost together with the disks of its whole quorum
 	// On only some replicas, because a node failed before handing it off and there is no
 	// anti-entropy.
-	half int
+	partlyReplicated int
 }
 
 func (t lossCounts) doubts(x *index.Index) []string {
@@ -143,10 +148,12 @@ func (t lossCounts) doubts(x *index.Index) []string {
 			)
 		}
 	}
+
 	if t.acked == 0 {
 		doubts = append(doubts, "no write was acknowledged")
 	}
-	doubt(t.unread, "of keys that were not read "+wordsFor(x).onEvery+" at the end")
+
+	doubt(t.unread, "of keys that were not read "+wordingFor(x).onEvery+" at the end")
 	doubt(
 		t.open,
 		"may have been superseded by a context of unknown origin, or by a tombstone of an unknown delete",
@@ -164,6 +171,7 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 		if !w.Acked() {
 			continue
 		}
+
 		t.acked++
 		l := Loss{Write: i, Returned: index.None}
 		unread, open := len(last) == 0, false
@@ -173,7 +181,7 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 				continue
 			}
 			a := &k.Answers[r.Answer]
-			switch back := returnedAfter(k, w, a, x.Terms.Doubles); {
+			switch back := resurrectedWrite(k, w, a, x.Terms.Doubles); {
 			case back != index.None:
 				l.Returned = back
 				l.Absent = append(l.Absent, r)
@@ -186,12 +194,12 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 				l.Absent = append(l.Absent, r)
 			}
 		}
+
 		switch {
 		case len(l.Absent) > 0 && k.GoneWithDisks(w):
-			t.gone++
-		case len(l.Absent) > 0 && len(l.Absent) < len(last) && x.Terms.Uncompared &&
-			k.HandOffCutShort(x, w):
-			t.half++
+			t.lostWithDisks++
+		case len(l.Absent) > 0 && len(l.Absent) < len(last) && x.Terms.Uncompared && k.HandOffCutShort(x, w):
+			t.partlyReplicated++
 		case len(l.Absent) > 0:
 			out = append(out, l)
 		case unread:
@@ -203,9 +211,9 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 	return out
 }
 
-// returnedAfter returns a write that delete w removed, if the answer contains that write and does
-// not cover w; otherwise None. If doubles is set, indeterminate writes may reappear.
-func returnedAfter(k *index.Key, w *index.Write, a *index.Answer, doubles bool) int {
+// resurrectedWrite returns a write that delete w removed, if the answer contains that write and
+// does not cover w; otherwise None. If doubles is set, indeterminate writes may reappear.
+func resurrectedWrite(k *index.Key, w *index.Write, a *index.Answer, doubles bool) int {
 	if !w.Tombstone || a.Holds(w) {
 		return index.None
 	}

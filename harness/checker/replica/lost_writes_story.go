@@ -28,9 +28,10 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 		Element: story.Element(inv),
 		Ops:     []int{inv.Index, done.Index},
 	}
+
 	last := k.FinalReads()
-	words := wordsFor(x)
-	where := words.lacking(len(l.Absent), last)
+	words := wordingFor(x)
+	where := words.describeLacking(len(l.Absent), last)
 	a.Story = append(
 		a.Story,
 		fmt.Sprintf(
@@ -45,23 +46,25 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 	if l.Returned != index.None {
 		back := k.Lines[k.Writes[l.Returned].Inv]
 		a.Ops = append(a.Ops, back.Index)
-		a.Story[0] = fmt.Sprintf(
-			"%s of key %s was acknowledged at %s and removed %s, which is there again at the end.",
+		a.Story[0] = fmt.Sprintf("%s of key %s was acknowledged at %s and removed %s, which is there again at the end.",
 			story.Subject(inv), k.Name, story.Time(done.Time), story.Op(back))
 	}
+
 	if s := story.Replies(done.Meta); s != "" {
 		a.Story = append(a.Story, "Who stored it, by the store's own account: "+s+".")
 	}
+
 	for _, r := range last {
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index)
 		if r.Answer == index.None {
-			a.Story = append(a.Story, tellUnanswered(k, r))
+			a.Story = append(a.Story, describeUnanswered(k, r))
 			continue
 		}
 		a.Ops = append(a.Ops, k.Lines[r.Done].Index)
-		a.Story = append(a.Story, fmt.Sprintf(words.shows+" (op %d).", r.Node,
-			story.Siblings(k.Lines[r.Done].Siblings), k.Lines[r.Inv].Index))
+		a.Story = append(a.Story, fmt.Sprintf(words.shows+" (op %d).",
+			r.Node, story.Siblings(k.Lines[r.Done].Siblings), k.Lines[r.Inv].Index))
 	}
+
 	explainSuccessors(k, &a, l)
 	explainLastSeen(k, &a, x, l)
 	explainEqualTokens(k, &a, w)
@@ -77,40 +80,42 @@ func explainSuccessors(k *index.Key, a *harness.Anomaly, l Loss) {
 	if lost.Tombstone { // the responses may contain other tombstones
 		unseen = "the lost tombstone"
 	}
+
 	for _, s := range shown {
 		if s < 0 || told == storySuccessorsMax || int(s) == l.Returned {
 			continue
 		}
+
 		told++
 		w := &k.Writes[s]
 		inv := k.Lines[w.Inv]
 		a.Ops = append(a.Ops, inv.Index)
 		if w.From == index.None {
 			a.Story = append(a.Story,
-				fmt.Sprintf("%s was written without a context: it supersedes nothing.",
-					story.Subject(inv)))
+				fmt.Sprintf("%s was written without a context: it supersedes nothing.", story.Subject(inv)))
 			continue
 		}
+
 		from := &k.Answers[w.From]
 		a.Ops = append(a.Ops, k.Lines[from.Done].Index)
-		a.Story = append(a.Story,
-			fmt.Sprintf(
-				"%s carried the context of %s, which showed %s and not %s.",
-				story.Subject(
-					inv,
-				),
-				story.Op(k.Lines[from.Inv]),
-				story.Siblings(k.Lines[from.Done].Siblings),
-				unseen,
-			))
+		a.Story = append(a.Story, fmt.Sprintf(
+			"%s carried the context of %s, which showed %s and not %s.",
+			story.Subject(
+				inv,
+			),
+			story.Op(k.Lines[from.Inv]),
+			story.Siblings(k.Lines[from.Done].Siblings),
+			unseen,
+		))
 	}
+
 	if l.Returned != index.None {
 		return
 	}
+
 	a.Story = append(
 		a.Story,
-		fmt.Sprintf("Expected at the end: {%s}.", strings.Join(expectedWrites(k),
-			", ")),
+		fmt.Sprintf("Expected at the end: {%s}.", strings.Join(expectedWrites(k), ", ")),
 	)
 }
 
@@ -123,11 +128,13 @@ func expectedWrites(k *index.Key) []string {
 			must[i] = true
 		}
 	}
+
 	for _, s := range k.Sights {
 		if s >= 0 && k.Writes[s].Effective() {
 			must[int(s)] = true
 		}
 	}
+
 	all := slices.Sorted(maps.Keys(must))
 	older := supersededBy(k, all)
 	var out []string
@@ -136,6 +143,7 @@ func expectedWrites(k *index.Key) []string {
 			out = append(out, writeName(k, &k.Writes[i]))
 		}
 	}
+
 	if len(out) > expectedMax {
 		out = append(out[:expectedMax], fmt.Sprintf("and %d more", len(out)-expectedMax))
 	}
@@ -160,11 +168,13 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 			seen = r
 		}
 	}
+
 	write := "the lost " + k.Lines[w.Inv].F
 	text, after := "No response to a client contained "+write+".", w.Done
 	if w.Tombstone { // an empty response may or may not have been due to the delete
 		write, text = "the delete", ""
 	}
+
 	if seen != nil {
 		loss.Seen, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
@@ -172,12 +182,13 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 		if !slices.Contains(k.Seen(seen), int32(l.Write)) {
 			what = "a successor of " + write
 		}
-		text = fmt.Sprintf("The last response with %s was that to %s, at %s.", what,
-			story.Op(k.Lines[seen.Inv]), story.Time(k.Lines[seen.Done].Time))
+		text = fmt.Sprintf("The last response with %s was that to %s, at %s.",
+			what, story.Op(k.Lines[seen.Inv]), story.Time(k.Lines[seen.Done].Time))
 		if int(seen.Write) == l.Write && what == write {
 			text = "Only its own response contained " + write + "."
 		}
 	}
+
 	missed := &k.Answers[l.Absent[0].Answer]
 	for i := range k.Answers {
 		r := &k.Answers[i]
@@ -185,17 +196,17 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 		if w.Tombstone && len(k.Lines[r.Done].Siblings) == 0 {
 			continue
 		}
-		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete &&
-			(!r.Replica || provesLoss(k, l, r)) {
+		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete && (!r.Replica || provesLoss(k, l, r)) {
 			missed = r
 			break
 		}
 	}
+
 	inv, done := k.Lines[missed.Inv], k.Lines[missed.Done]
 	loss.Missed, a.Ops = done.Time, append(a.Ops, inv.Index, done.Index)
-	a.Story = slices.Insert(a.Story, 1, strings.TrimSpace(fmt.Sprintf(
-		"%s The first later response without %s was that to %s, at %s: %s.", text, write, story.Op(inv),
-		story.Time(done.Time), story.Siblings(done.Siblings))))
+	a.Story = slices.Insert(a.Story, 1,
+		strings.TrimSpace(fmt.Sprintf("%s The first later response without %s was that to %s, at %s: %s.",
+			text, write, story.Op(inv), story.Time(done.Time), story.Siblings(done.Siblings))))
 	loss.Replicas = cause.ReplicasOf(k.Lines, k.Name, k.Lines[w.Inv].Node, inv.Node)
 	loss.Explain(a, x.Faults)
 }
@@ -207,6 +218,7 @@ func explainEqualTokens(k *index.Key, a *harness.Anomaly, lost *index.Write) {
 	if len(token) == 0 || lost.Tombstone {
 		return
 	}
+
 	for i := range k.Answers {
 		r := &k.Answers[i]
 		if r.Write == index.None || !slices.Equal(k.Lines[r.Done].Token, token) {
@@ -218,8 +230,8 @@ func explainEqualTokens(k *index.Key, a *harness.Anomaly, lost *index.Write) {
 			continue
 		}
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
-		a.Story = slices.Insert(a.Story, 1, fmt.Sprintf(
-			"Two concurrent puts got the same token: this one and %s.", story.Op(k.Lines[r.Inv])))
+		a.Story = slices.Insert(a.Story, 1,
+			fmt.Sprintf("Two concurrent puts got the same token: this one and %s.", story.Op(k.Lines[r.Inv])))
 		return
 	}
 }

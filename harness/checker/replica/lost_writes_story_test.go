@@ -9,7 +9,7 @@ import (
 	"cartwheel/harness/checker/replica"
 )
 
-func TestALossNamesThePutThatGotTheSameToken(t *testing.T) {
+func TestLossNamesThePutThatGotTheSameToken(t *testing.T) {
 	for second, same := range map[string]bool{"1": true, "2": false} {
 		h := checkertest.History(t, "0 put x a ok\n1 put x b ok\nfinal n1 x sees=b")
 		h[1].Token, h[3].Token, h[1].Siblings, h[3].Siblings = []byte("1"), []byte(second), nil, nil
@@ -25,7 +25,7 @@ func TestALossNamesThePutThatGotTheSameToken(t *testing.T) {
 	}
 }
 
-func TestAResurrectedValueIsNotSaidToBeMissing(t *testing.T) {
+func TestResurrectedValueIsNotSaidToBeMissing(t *testing.T) {
 	h := checkertest.History(t, "0 put x a ok sees=a token=1\n0 delete x ctx=1 ok\n0 get x ok\nfinal n1 x sees=a")
 	f := replica.LostWrites().Check(t.Context(), h)
 	const want = "The first later response without the delete was that to replica-read"

@@ -16,9 +16,9 @@ import (
 // fault: delivering hints, converging replicas, completing membership changes and collecting
 // tombstones. The verdict is unknown if the store's status could not be queried. It is also
 // unknown if faults may have corrupted several copies of a record, since those can never converge.
-func Progress() harness.Checker { return finding.NewChecker("progress", progress) }
+func Progress() harness.Checker { return finding.NewChecker("progress", checkProgress) }
 
-func progress(_ context.Context, h []harness.Op) harness.Finding {
+func checkProgress(_ context.Context, h []harness.Op) harness.Finding {
 	c := finding.Collect(finding.Terms{}, harness.Unfinished)
 	begun, waited := harness.Op{}, 0
 	for _, op := range h {
@@ -30,25 +30,24 @@ func progress(_ context.Context, h []harness.Op) harness.Finding {
 			continue
 		}
 		if waited++; len(op.Flaws) > 0 && damageRemains(h) {
-			return finding.Unknown(
-				"the store had not finished, but faults may have damaged several copies of a record")
+			return finding.Unknown("the store had not finished, but faults may have damaged several copies of a record")
 		}
+
 		for _, flaw := range op.Flaws {
 			c.Add(flaw.Kind, 0, func() harness.Anomaly {
 				return harness.Anomaly{
 					Ops: []int{begun.Index, op.Index},
-					Story: []string{fmt.Sprintf(
-						"%v after the last fault was healed the store had not finished: %s.",
+					Story: []string{fmt.Sprintf("%v after the last fault was healed the store had not finished: %s.",
 						(op.Time - begun.Time).Round(time.Millisecond), flaw.What)},
 				}
 			})
 		}
 	}
+
 	if waited == 0 {
 		return finding.Unknown("the run did not wait for the store")
 	}
-	return c.Among(waited).Finding(
-		story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
+	return c.Among(waited).Finding(story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
 }
 
 // damageRemains reports whether an audit has found a record that may be beyond repair.

@@ -11,9 +11,9 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// throughNodes checks a history whose final reads are ordinary reads. It returns the verdict, and
-// the summary with all explanations.
-func throughNodes(t *testing.T, c harness.Checker, script string) (harness.Verdict, string) {
+// checkThroughNodes checks a history whose final reads are ordinary reads. It returns the verdict,
+// and the summary with all explanations.
+func checkThroughNodes(t *testing.T, c harness.Checker, script string) (harness.Verdict, string) {
 	t.Helper()
 	h := checkertest.History(t, strings.ReplaceAll(script, "; ", "\n"))
 	f := checker.Under(checker.Claims{ThroughNodes: true}, c)[0].Check(t.Context(), h)
@@ -28,7 +28,7 @@ func throughNodes(t *testing.T, c harness.Checker, script string) (harness.Verdi
 	return f.Verdict, text
 }
 
-func TestALossCountsOnlyTheNodesThatAnswered(t *testing.T) {
+func TestLossCountsOnlyTheNodesThatAnswered(t *testing.T) {
 	registers := property.FinalState{Type: property.Register}.Lost()
 	for _, c := range []struct {
 		checker     harness.Checker
@@ -41,14 +41,14 @@ func TestALossCountsOnlyTheNodesThatAnswered(t *testing.T) {
 		{registers, "final n2 x; final n3 x fail", "no node that answered shows it"},
 		{registers, "final n2 x fail; final n3 x fail", "n2, n3 did not answer"},
 	} {
-		got, text := throughNodes(t, c.checker, "0 put x a ok; final n1 x; "+c.reads)
+		got, text := checkThroughNodes(t, c.checker, "0 put x a ok; final n1 x; "+c.reads)
 		if got != harness.Invalid || !strings.Contains(text, c.want) {
 			t.Errorf("%s: got %s, want %q in %s", c.reads, got, c.want, text)
 		}
 	}
 }
 
-func TestAnIndeterminateWriteBetweenTwoReadsIsNoDivergence(t *testing.T) {
+func TestIndeterminateWriteBetweenTwoReadsIsNoDivergence(t *testing.T) {
 	const (
 		first  = "0 put x a ok sees=a token=t; "
 		put    = first + "0 put x b ctx=t info; "
@@ -68,7 +68,7 @@ func TestAnIndeterminateWriteBetweenTwoReadsIsNoDivergence(t *testing.T) {
 		for _, c := range []harness.Checker{
 			replica.Convergence(), property.FinalState{Type: property.Register}.Convergence(),
 		} {
-			if got, text := throughNodes(t, c, script); got != want {
+			if got, text := checkThroughNodes(t, c, script); got != want {
 				t.Errorf("%s: got %s, want %s: %s", script, got, want, text)
 			}
 		}
