@@ -37,14 +37,14 @@ func Count(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// numbered matches the carts and counters that our workloads write. Their ids are unique.
-var numbered = regexp.MustCompile(`^\{(?:"down":\{[^}]*\},)?"id":"(v\d+)","(?:items|up)":`)
+// numberedValue matches the carts and counters that our workloads write. Their ids are unique.
+var numberedValue = regexp.MustCompile(`^\{(?:"down":\{[^}]*\},)?"id":"(v\d+)","(?:items|up)":`)
 
 // Value formats a value for a sentence, so that different values read differently. It quotes a
 // value that would not show as it is, and replaces the end of a long one by a checksum. A cart or
 // counter of our workloads is named by its id.
 func Value(value string) string {
-	if m := numbered.FindStringSubmatch(value); m != nil {
+	if m := numberedValue.FindStringSubmatch(value); m != nil {
 		return m[1]
 	}
 	if utf8.RuneCountInString(value) <= valueMax {
@@ -136,6 +136,7 @@ func Replies(m *harness.Meta) string {
 	if m == nil || len(m.Replies) == 0 {
 		return ""
 	}
+
 	by := make(map[string][]string)
 	for _, r := range m.Replies {
 		who := string(r.Node)
@@ -144,10 +145,12 @@ func Replies(m *harness.Meta) string {
 		}
 		by[r.State] = append(by[r.State], who)
 	}
+
 	var out []string
 	for _, state := range slices.Sorted(maps.Keys(by)) {
 		out = append(out, fmt.Sprintf("%s: %s", state, strings.Join(by[state], ", ")))
 	}
+
 	s := strings.Join(out, "; ")
 	if m.Coordinator != "" {
 		s = fmt.Sprintf("%s coordinated it; %s", m.Coordinator, s)
