@@ -23,14 +23,15 @@ func ReachUnder(nodes []harness.NodeID, faults []harness.Fault) *Reach {
 		nodes: nodes, down: map[harness.NodeID]bool{}, ReadOnly: map[harness.NodeID]bool{},
 		cut: map[harness.Link]bool{},
 	}
+
 	for _, f := range faults {
 		switch {
 		case f.Does(harness.BlocksLinks):
-			r.partition(f)
+			r.applyPartition(f)
 		case f.Does(harness.FreezesNodes | harness.KillsNodes):
-			mark(r.down, f.Nodes)
+			addToSet(r.down, f.Nodes)
 		case f.Does(harness.DisturbsDisk) && f.Disk != nil && (f.Disk.Full || f.Disk.ReadOnly):
-			mark(r.ReadOnly, f.Nodes)
+			addToSet(r.ReadOnly, f.Nodes)
 		case f.Does(harness.RunsTask):
 			if f.Does(harness.RefusesClients) { // a drained node still serves other nodes
 				for _, n := range f.Nodes {
@@ -44,15 +45,15 @@ func ReachUnder(nodes []harness.NodeID, faults []harness.Fault) *Reach {
 	return r
 }
 
-func mark(set map[harness.NodeID]bool, nodes []harness.NodeID) {
+func addToSet(set map[harness.NodeID]bool, nodes []harness.NodeID) {
 	for _, n := range nodes {
 		set[n] = true
 	}
 }
 
-// partition blocks the links that a fault lists. If it lists none, it blocks all links between the
-// fault's nodes and the others.
-func (r *Reach) partition(f harness.Fault) {
+// applyPartition blocks the links that a fault lists. If it lists none, it blocks all links between
+// the fault's nodes and the others.
+func (r *Reach) applyPartition(f harness.Fault) {
 	for _, l := range f.Links {
 		r.cut[l] = true
 	}
@@ -62,26 +63,23 @@ func (r *Reach) partition(f harness.Fault) {
 	for _, a := range f.Nodes {
 		for _, b := range r.nodes {
 			if !slices.Contains(f.Nodes, b) {
-				r.cut[harness.Link{From: a, To: b}], r.cut[harness.Link{From: b, To: a}] = true,
-					true
+				r.cut[harness.Link{From: a, To: b}], r.cut[harness.Link{From: b, To: a}] = true, true
 			}
 		}
 	}
 }
 
-// serving reports whether the node is up and clients can reach it.
-func (r *Reach) serving(
-	n harness.NodeID,
-) bool {
-	return !r.down[n] && r.connected(harness.Clients, n)
+// isServing reports whether the node is up and clients can reach it.
+func (r *Reach) isServing(n harness.NodeID) bool {
+	return !r.down[n] && r.areConnected(harness.Clients, n)
 }
 
 // Hears reports whether node a can get responses from node b.
 func (r *Reach) Hears(a, b harness.NodeID) bool {
-	return a == b || !r.down[a] && !r.down[b] && r.connected(a, b)
+	return a == b || !r.down[a] && !r.down[b] && r.areConnected(a, b)
 }
 
-func (r *Reach) connected(a, b harness.NodeID) bool {
+func (r *Reach) areConnected(a, b harness.NodeID) bool {
 	return !r.cut[harness.Link{From: a, To: b}] && !r.cut[harness.Link{From: b, To: a}]
 }
 
@@ -104,8 +102,8 @@ func (r *Reach) Isolated(n harness.NodeID) bool {
 	})
 }
 
-// writable returns those of the nodes that can write to disk.
-func (r *Reach) writable(nodes []harness.NodeID) []harness.NodeID {
+// writableNodes returns those of the nodes that can write to disk.
+func (r *Reach) writableNodes(nodes []harness.NodeID) []harness.NodeID {
 	return slices.DeleteFunc(
 		slices.Clone(nodes),
 		func(n harness.NodeID) bool { return r.ReadOnly[n] },
@@ -115,19 +113,20 @@ func (r *Reach) writable(nodes []harness.NodeID) []harness.NodeID {
 // MustServe reports whether a sloppy-quorum request to node n must succeed. It must if every
 // possible coordinator reaches at least need nodes.
 func (r *Reach) MustServe(n harness.NodeID, need int, write bool) bool {
-	if !r.serving(n) {
+	if !r.isServing(n) {
 		return false
 	}
 	if !write {
-		others := r.writable(r.HeardBy(n)) // other nodes treat a node that cannot write as down
+		others := r.writableNodes(r.HeardBy(n)) // other nodes treat a node that cannot write as down
 		if !slices.Contains(others, n) {
 			others = append(others, n)
 		}
 		return len(others) >= need
 	}
-	coordinators := r.writable(r.HeardBy(n))
+
+	coordinators := r.writableNodes(r.HeardBy(n))
 	return len(coordinators) > 0 && !slices.ContainsFunc(coordinators, func(d harness.NodeID) bool {
-		return len(r.writable(r.HeardBy(d))) < need
+		return len(r.writableNodes(r.HeardBy(d))) < need
 	})
 }
 
@@ -148,24 +147,20 @@ func (r *Reach) MostOwners(n harness.NodeID, owners []harness.NodeID) (most int)
 
 // OwnersMustServe is MustServe for strict quorums: every possible coordinator must reach at least
 // need of the key's owners. It returns false if any node cannot write to disk.
-func (r *Reach) OwnersMustServe(n harness.NodeID, owners []harness.NodeID, need int,
-	write bool,
-) bool {
-	if !r.serving(n) || len(r.ReadOnly) > 0 {
+func (r *Reach) OwnersMustServe(n harness.NodeID, owners []harness.NodeID, need int, write bool) bool {
+	if !r.isServing(n) || len(r.ReadOnly) > 0 {
 		return false
 	}
 	coordinators := []harness.NodeID{n}
 	if write && !slices.Contains(owners, n) {
-		coordinators = r.among(owners, n)
+		coordinators = r.reachableAmong(owners, n)
 	}
 	return len(coordinators) > 0 && !slices.ContainsFunc(coordinators, func(d harness.NodeID) bool {
-		return len(r.among(owners, d)) < need
+		return len(r.reachableAmong(owners, d)) < need
 	})
 }
 
-// among returns those of the nodes that n can reach.
-func (r *Reach) among(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
-	return slices.DeleteFunc(slices.Clone(nodes), func(o harness.NodeID) bool {
-		return !r.Hears(n, o)
-	})
+// reachableAmong returns those of the nodes that n can reach.
+func (r *Reach) reachableAmong(nodes []harness.NodeID, n harness.NodeID) []harness.NodeID {
+	return slices.DeleteFunc(slices.Clone(nodes), func(o harness.NodeID) bool { return !r.Hears(n, o) })
 }

@@ -24,10 +24,10 @@ func permutations(nodes []harness.NodeID) (out [][]harness.NodeID) {
 	return out
 }
 
-// storing returns the number of distinct nodes that store a put coordinated by d, assuming
-// accurate failure detection. These are d itself and, for each owner, that owner or the next
-// fallback node.
-func storing(r *Reach, d harness.NodeID, list []harness.NodeID) int {
+// countStoringNodes returns the number of distinct nodes that store a put coordinated by d,
+// assuming accurate failure detection. These are d itself and, for each owner, that owner or the
+// next fallback node.
+func countStoringNodes(r *Reach, d harness.NodeID, list []harness.NodeID) int {
 	stored := map[harness.NodeID]bool{d: true}
 	spare := list[copiesOfAKey:]
 	for _, o := range list[:copiesOfAKey] {
@@ -58,7 +58,7 @@ func mustServe(r *Reach, n harness.NodeID, need int) bool {
 			may = []harness.NodeID{n}
 		}
 		if len(may) == 0 || slices.ContainsFunc(may, func(d harness.NodeID) bool {
-			return storing(r, d, list) < need
+			return countStoringNodes(r, d, list) < need
 		}) {
 			return false
 		}
@@ -94,27 +94,24 @@ func TestMustServeHoldsForEveryPreferenceList(t *testing.T) {
 						links = append(links, harness.Link{From: a, To: b})
 					}
 				}
-				faults = append(faults, harness.Fault{
-					Kind: "partition", Links: links,
-					Nodes: some[:1],
-				})
+				faults = append(faults, harness.Fault{Kind: "partition", Links: links, Nodes: some[:1]})
 			}
 		}
+
 		r := ReachUnder(all, faults)
 		n, need := all[rnd.IntN(5)], 1+rnd.IntN(3)
-		got, want := r.MustServe(n, need, true), r.serving(n) && mustServe(r, n, need)
+		got, want := r.MustServe(n, need, true), r.isServing(n) && mustServe(r, n, need)
 		switch {
 		case got && !want:
-			t.Errorf("%+v: a put that needs %d nodes must be served at %s, but a placement cannot",
-				faults, need, n)
+			t.Errorf("%+v: a put that needs %d nodes must be served at %s, but a placement cannot", faults, need, n)
 		case got:
 			required++
 		case want:
 			lenient++
 		}
 	}
+
 	if required < 100 || lenient > required {
-		t.Errorf("%d had to be served, %d more were excused: the rule is too lenient",
-			required, lenient)
+		t.Errorf("%d had to be served, %d more were excused: the rule is too lenient", required, lenient)
 	}
 }

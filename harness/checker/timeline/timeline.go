@@ -26,38 +26,35 @@ func New(nodes []harness.NodeID, h []harness.Op) *Timeline {
 
 // Upper bounds on the time that failure detection takes.
 const (
-	// detectsSilence is the time to detect an unresponsive node: two timeouts or two probes.
-	detectsSilence = 4 * time.Second
-	// detectsAnswers is the time to detect that a node responds again, or has finished starting.
-	detectsAnswers = 2 * time.Second
+	// silenceDetectionTime is the time to detect an unresponsive node: two timeouts or two probes.
+	silenceDetectionTime = 4 * time.Second
+	// recoveryDetectionTime is the time to detect that a node responds again, or has finished
+	// starting.
+	recoveryDetectionTime = 2 * time.Second
 )
 
 // Stable reports whether no fault began or ended in the interval, or so shortly before it that
 // nodes may not have detected the change.
-func (t *Timeline) Stable(
-	from, to time.Duration,
-) bool {
-	return t.Unchanged(from, to, detectsSilence)
+func (t *Timeline) Stable(from, to time.Duration) bool {
+	return t.Unchanged(from, to, silenceDetectionTime)
 }
 
 // Unchanged is Stable with a custom margin: no fault may have begun within sinceFault before the
 // interval.
 func (t *Timeline) Unchanged(from, to, sinceFault time.Duration) bool {
 	return !slices.ContainsFunc(t.Windows, func(v Window) bool {
-		if !v.costsRequests() {
+		if !v.mayFailRequests() {
 			return false
 		}
 		strikes := v.Begun <= to && from < v.From+sinceFault
-		heals := v.HeldTill <= to && (v.To == Forever || from < v.To+detectsAnswers)
+		heals := v.HeldTill <= to && (v.To == Forever || from < v.To+recoveryDetectionTime)
 		return strikes || heals || v.outlastsHeal() && v.Begun <= to
 	})
 }
 
 // FaultFree reports whether no fault overlaps the interval.
 func (t *Timeline) FaultFree(from, to time.Duration) bool {
-	return !slices.ContainsFunc(t.Windows, func(v Window) bool {
-		return v.Begun <= to && from < v.To
-	})
+	return !slices.ContainsFunc(t.Windows, func(v Window) bool { return v.Begun <= to && from < v.To })
 }
 
 // During returns the connectivity under the faults that were active throughout the interval.
@@ -65,12 +62,12 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 	var faults []harness.Fault
 	name, uncertain := "", false
 	for _, v := range t.Windows {
-		if !v.costsRequests() || v.From > from || to > v.HeldTill {
+		if !v.mayFailRequests() || v.From > from || to > v.HeldTill {
 			continue
 		}
 		f := v.Fault
 		name += " " + f.ID
-		if again := t.restarted(v, to); len(again) > 0 {
+		if again := t.restartedNodes(v, to); len(again) > 0 {
 			f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
 				return slices.Contains(again, n)
 			})
@@ -79,6 +76,7 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 		}
 		faults = append(faults, f)
 	}
+
 	if len(faults) == 0 {
 		return t.Healthy
 	}
@@ -89,9 +87,9 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 	return t.Reaches[name]
 }
 
-// restarted returns the nodes of a pause that another fault may have restarted before until. The
-// new process on such a node is not paused.
-func (t *Timeline) restarted(pause Window, until time.Duration) (out []harness.NodeID) {
+// restartedNodes returns the nodes of a pause that another fault may have restarted before until.
+// The new process on such a node is not paused.
+func (t *Timeline) restartedNodes(pause Window, until time.Duration) (out []harness.NodeID) {
 	if !pause.Fault.Does(harness.FreezesNodes) {
 		return nil
 	}

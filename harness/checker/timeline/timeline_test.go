@@ -17,6 +17,7 @@ func TestStableExcludesTimeAroundChanges(t *testing.T) {
 		Kind:  "pause",
 		Nodes: []harness.NodeID{"n1"},
 	}, Begun: 10 * s, From: 11 * s, HeldTill: 20 * s, To: 21 * s}}}
+
 	for _, c := range []struct {
 		from, to time.Duration
 		want     bool
@@ -24,10 +25,10 @@ func TestStableExcludesTimeAroundChanges(t *testing.T) {
 		{from: 0, to: 9 * s, want: true},
 		{from: 9 * s, to: 10 * s},
 		{from: 12 * s, to: 13 * s},
-		{from: 11*s + detectsSilence, to: 19 * s, want: true},
+		{from: 11*s + silenceDetectionTime, to: 19 * s, want: true},
 		{from: 18 * s, to: 20 * s},
 		{from: 22 * s, to: 22 * s},
-		{from: 21*s + detectsAnswers, to: 30 * s, want: true},
+		{from: 21*s + recoveryDetectionTime, to: 30 * s, want: true},
 		{from: 0, to: Forever},
 	} {
 		t.Run(fmt.Sprintf("%v to %v", c.from, c.to), func(t *testing.T) {
@@ -56,6 +57,7 @@ func TestKillEndsPause(t *testing.T) {
 			},
 		},
 	}
+
 	for _, c := range []struct {
 		at        time.Duration
 		down      string
@@ -68,10 +70,8 @@ func TestKillEndsPause(t *testing.T) {
 		{at: 40 * s, down: "[]"},
 	} {
 		r := w.During(c.at, c.at)
-		if got := fmt.Sprint(slices.Sorted(maps.Keys(r.down))); got != c.down ||
-			r.Uncertain != c.uncertain {
-			t.Errorf("at %v: down %s, uncertain %t; want %s, %t", c.at, got, r.Uncertain, c.down,
-				c.uncertain)
+		if got := fmt.Sprint(slices.Sorted(maps.Keys(r.down))); got != c.down || r.Uncertain != c.uncertain {
+			t.Errorf("at %v: down %s, uncertain %t; want %s, %t", c.at, got, r.Uncertain, c.down, c.uncertain)
 		}
 	}
 }

@@ -53,6 +53,7 @@ func Attempts(h []harness.Op) (out []Window) {
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
 			continue
 		}
+
 		if _, known := at[op.Fault.ID]; !known {
 			at[op.Fault.ID] = len(out)
 			out = append(out, Window{
@@ -60,11 +61,13 @@ func Attempts(h []harness.Op) (out []Window) {
 				HeldTill: Forever, To: Forever, Healing: Forever, Healed: Forever,
 			})
 		}
+
 		w, e := &out[at[op.Fault.ID]], op.Evidence
 		if w.From == 0 && op.Kind != harness.Invoke && e != nil && e.Injected > 0 {
 			w.Fault, w.Evidence = *op.Fault, *e
 			w.Begun, w.From = min(w.Begun, e.Injected), e.Injected
 		}
+
 		switch {
 		case op.Action != Heal:
 		case op.Kind == harness.Invoke:
@@ -72,17 +75,17 @@ func Attempts(h []harness.Op) (out []Window) {
 		default:
 			w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
 			if e != nil && e.Healed > 0 {
-				w.To, w.HeldTill = e.Healed, max(w.HeldTill, stillHeld(*e))
+				w.To, w.HeldTill = e.Healed, max(w.HeldTill, lastConfirmedAt(*e))
 			}
 		}
 	}
 	return out
 }
 
-// stillHeld returns the time of the last probe that confirmed the fault before it was healed. It
-// returns 0 if there was no probe, or if one found the fault partly gone. On a busy machine,
+// lastConfirmedAt returns the time of the last probe that confirmed the fault before it was healed.
+// It returns 0 if there was no probe, or if one found the fault partly gone. On a busy machine,
 // probing takes seconds.
-func stillHeld(e harness.Evidence) (at time.Duration) {
+func lastConfirmedAt(e harness.Evidence) (at time.Duration) {
 	for _, p := range e.Probes {
 		if p.When == "during" && p.Got != p.Want {
 			return 0
@@ -98,8 +101,7 @@ func stillHeld(e harness.Evidence) (at time.Duration) {
 // crashed them or damaged their disks afterwards.
 func MayLose(faults []Window, written time.Duration) bool {
 	return slices.ContainsFunc(faults, func(w Window) bool {
-		return w.To >= written &&
-			(w.Fault.Does(harness.KillsNodes) || w.Fault.DiskLoss() != harness.NoDiskLoss)
+		return w.To >= written && (w.Fault.Does(harness.KillsNodes) || w.Fault.DiskLoss() != harness.NoDiskLoss)
 	})
 }
 
@@ -122,11 +124,11 @@ func (w Window) String() string {
 	if len(w.Fault.Links) > 0 {
 		fmt.Fprintf(&b, ", cutting %s", story.Links(w.Fault.Links))
 	}
+
 	if w.Evidence.Injected-w.Evidence.Began() < slowInjection {
 		fmt.Fprintf(&b, ") from %s", story.Time(w.From))
 	} else {
-		fmt.Fprintf(&b, ") from %s (verified at %s)", story.Time(w.Evidence.Began()),
-			story.Time(w.From))
+		fmt.Fprintf(&b, ") from %s (verified at %s)", story.Time(w.Evidence.Began()), story.Time(w.From))
 	}
 	if w.To < Forever {
 		fmt.Fprintf(&b, " to %s", story.Time(w.To))
@@ -140,6 +142,7 @@ func Minority(f harness.Fault, all []harness.NodeID) []harness.NodeID {
 	if len(f.Nodes) == 0 || len(f.Links) == 0 {
 		return nil
 	}
+
 	var rest []harness.NodeID
 	for _, n := range all {
 		if !slices.Contains(f.Nodes, n) {
@@ -149,14 +152,16 @@ func Minority(f harness.Fault, all []harness.NodeID) []harness.NodeID {
 	if len(rest) == len(f.Nodes) || len(rest) == 0 {
 		return nil
 	}
+
 	for _, a := range f.Nodes {
 		for _, b := range rest {
-			if !slices.Contains(f.Links, harness.Link{From: a, To: b}) || !slices.Contains(f.Links,
-				harness.Link{From: b, To: a}) {
+			if !slices.Contains(f.Links, harness.Link{From: a, To: b}) ||
+				!slices.Contains(f.Links, harness.Link{From: b, To: a}) {
 				return nil
 			}
 		}
 	}
+
 	if len(f.Nodes) < len(rest) {
 		return f.Nodes
 	}
@@ -189,14 +194,15 @@ func namedNodes(h []harness.Op, inReplies bool) []harness.NodeID {
 			}
 		}
 	}
+
 	delete(seen, "")
 	delete(seen, harness.Clients)
 	return slices.Sorted(maps.Keys(seen))
 }
 
-// costsRequests reports whether a fault can make requests fail. Clock skew cannot, because
+// mayFailRequests reports whether a fault can make requests fail. Clock skew cannot, because
 // timeouts do not use the wall clock.
-func (v Window) costsRequests() bool { return !v.Fault.Does(harness.SkewsClocks) }
+func (v Window) mayFailRequests() bool { return !v.Fault.Does(harness.SkewsClocks) }
 
 // outlastsHeal reports whether a fault can have effects after it is healed, as corrupted bytes do
 // until a node finds them.
